@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // foreignCommands lists words that start the lines of an HTTP request, to prevent cross-protocol scripting. A web page
@@ -150,7 +151,7 @@ var connectionCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "capa", Arity: -3,
+				Name: "capa", Arity: -3, Format: formats.ConnectionCommands,
 				Flags: command.NoScript | command.Loading | command.Stale | command.AllowBusy,
 				Docs: command.Docs{
 					Syntax:     "capability [capability ...]",
@@ -160,7 +161,7 @@ var connectionCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "no-order", Arity: 3,
+				Name: "no-order", Arity: 3, Format: formats.ConnectionCommands,
 				Flags: command.NoScript | command.Loading | command.Stale,
 				Docs: command.Docs{
 					Syntax:     "<ON | OFF>",

@@ -102,3 +102,23 @@ func TestDataIsNotMistakenForNewOptions(t *testing.T) {
 		require.Less(t, catalog.Commands.Executable(args).NeededFormat(args), formats.Redis8, line)
 	}
 }
+
+func TestOnlyNodesRaiseTheLoggedFormat(t *testing.T) {
+	const allowed = formats.Redis8 - 1
+	check := func(want int, line string) {
+		args := catalogtest.Args(line)
+		spec := catalog.Commands.Executable(args)
+		require.Equal(t, want, spec.LoggedFormat(args, allowed), line)
+		var multi command.Transaction
+		multi.Add(spec, args, 2)
+		spec, args = multi.Command(nil)
+		require.Equal(t, want, spec.LoggedFormat(args, allowed), "%s in a transaction", line)
+	}
+	for line := range rejectedBeforeFormat6 {
+		check(allowed, line)
+	}
+	// The sender of these has a newer cluster map than the leader.
+	for _, line := range []string{"DELEX a", "ringkv.run eval/6 - - - return 0", "ringkv.look.stream s g 5"} {
+		check(formats.Redis8, line)
+	}
+}

@@ -1,17 +1,20 @@
 package catalog
 
-import "github.com/ringkv/ringkv/internal/kv/command"
+import (
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+)
 
 // Unlike in Sentinel, these commands are not in @admin, because applications send them to a port that also serves data.
 const sentinelFlags = command.Stale | command.NoScript
 
 var sentinelCommands = []*command.Spec{
 	{
-		Name: "sentinel", Arity: -2, Group: "server",
+		Name: "sentinel", Arity: -2, Format: formats.ConnectionCommands, Group: "server",
 		Docs: command.Docs{Since: "2.8.4", Summary: "Tells Sentinel clients which nodes to connect to."},
 		Subcommands: []*command.Spec{
 			{
-				Name: "get-master-addr-by-name", Arity: 3,
+				Name: "get-master-addr-by-name", Arity: 3, Format: formats.ConnectionCommands,
 				Flags: sentinelFlags, Category: command.CategoryConnection,
 				Docs: command.Docs{
 					Syntax: "master-name", Since: "2.8.4",
@@ -20,7 +23,7 @@ var sentinelCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "master", Arity: 3,
+				Name: "master", Arity: 3, Format: formats.ConnectionCommands,
 				Flags: sentinelFlags, Category: command.CategoryConnection,
 				Docs: command.Docs{
 					Syntax: "master-name", Since: "2.8.4",
@@ -28,7 +31,7 @@ var sentinelCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "masters", Arity: 2,
+				Name: "masters", Arity: 2, Format: formats.ConnectionCommands,
 				Flags: sentinelFlags, Category: command.CategoryConnection,
 				Docs: command.Docs{
 					Since:      "2.8.4",
@@ -37,7 +40,7 @@ var sentinelCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "replicas", Arity: 3,
+				Name: "replicas", Arity: 3, Format: formats.ConnectionCommands,
 				Flags: sentinelFlags, Category: command.CategoryConnection,
 				Docs: command.Docs{
 					Syntax: "master-name", Since: "5.0.0",
@@ -46,7 +49,7 @@ var sentinelCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "slaves", Arity: 3,
+				Name: "slaves", Arity: 3, Format: formats.ConnectionCommands,
 				Flags: sentinelFlags, Category: command.CategoryConnection,
 				Docs: command.Docs{
 					Syntax: "master-name", Since: "2.8.0",
@@ -54,7 +57,7 @@ var sentinelCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "sentinels", Arity: 3,
+				Name: "sentinels", Arity: 3, Format: formats.ConnectionCommands,
 				Flags: sentinelFlags, Category: command.CategoryConnection,
 				Docs: command.Docs{
 					Syntax: "master-name", Since: "2.8.4",
@@ -62,7 +65,7 @@ var sentinelCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "ckquorum", Arity: 3,
+				Name: "ckquorum", Arity: 3, Format: formats.ConnectionCommands,
 				Flags: sentinelFlags, Category: command.CategoryConnection,
 				Docs: command.Docs{
 					Syntax: "master-name", Since: "2.8.4",
@@ -70,7 +73,7 @@ var sentinelCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "myid", Arity: 2,
+				Name: "myid", Arity: 2, Format: formats.ConnectionCommands,
 				Flags: sentinelFlags, Category: command.CategoryConnection,
 				Docs: command.Docs{
 					Since:   "6.2.0",
@@ -78,7 +81,7 @@ var sentinelCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "help", Arity: 2,
+				Name: "help", Arity: 2, Format: formats.ConnectionCommands,
 				Flags: command.Loading | command.Stale,
 				Docs:  command.Docs{Since: "6.2.0", Summary: "Describes each subcommand."},
 			},

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/types/keys"
 )
 
@@ -592,7 +593,7 @@ var serverCommands = []*command.Spec{
 				},
 			},
 			{
-				Name: "spill", Arity: 2, Flags: adminFlags | command.Debugging,
+				Name: "spill", Arity: 2, Format: formats.ConnectionCommands, Flags: adminFlags | command.Debugging,
 				Docs: command.Docs{
 					Since:      "1.0.0",
 					Summary:    "Moves every value that can be cold to the volume.",

@@ -40,13 +40,22 @@ func SetFormat(batch []byte, format int) { batch[0] = byte(format) }
 
 // NeededFormat returns the lowest batch format, at least 1, that may contain the command with these arguments. For a
 // read, it determines which versions can serve it. The arity must have been checked.
-func (s *Spec) NeededFormat(args [][]byte) int {
+func (s *Spec) NeededFormat(args [][]byte) int { return s.LoggedFormat(args, formats.Latest) }
+
+// LoggedFormat is NeededFormat for a leader whose cluster map allows the given format. An older node forwards options that it does not
+// know. They must not raise the format of their batch, which that node could then not read. In the allowed format, every replica treats
+// them as the older version does; see Context.Allows.
+func (s *Spec) LoggedFormat(args [][]byte, allowed int) int {
 	needed := max(s.Format, 1)
 	if s.OptionFormat != nil {
-		needed = max(needed, s.OptionFormat(args))
+		option := s.OptionFormat(args)
+		if option >= formats.CheckedOptions && !s.NodeChoosesOptions {
+			option = min(option, allowed)
+		}
+		needed = max(needed, option)
 	}
 	if s.Program != nil {
-		s.forEachCommand(args, func(s *Spec, args [][]byte) { needed = max(needed, s.NeededFormat(args)) })
+		s.forEachCommand(args, func(s *Spec, args [][]byte) { needed = max(needed, s.LoggedFormat(args, allowed)) })
 	}
 	return needed
 }

@@ -19,13 +19,16 @@ type Spec struct {
 	// Arity is the number of arguments, including the name. A negative value -n means at least n.
 	Arity int
 	// Format is the first batch format that may contain the command, and thus determines which versions support it.
-	// Zero means 1. See NeededFormat.
+	// Zero means 1. See NeededFormat. With Connection scope, it only hides the command from scripts of earlier formats.
 	Format int
 	// OptionFormat, if set, returns the format needed by options that were added after the command, or 0 if the call
 	// uses none. Without it, older versions would reject a call that newer ones execute.
 	OptionFormat func(args [][]byte) int
-	Flags        Flags
-	Scope        Scope
+	// NodeChoosesOptions is set if those options never come from a client, but only from a node whose cluster map allows them. See
+	// LoggedFormat.
+	NodeChoosesOptions bool
+	Flags              Flags
+	Scope              Scope
 	// Group is the command's group in COMMAND DOCS. It implies an ACL category.
 	Group string
 	// Category, if nonzero, overrides the ACL category implied by the command's group.

@@ -91,6 +91,10 @@ const (
 	ProportionalSteps = 6
 	// UniformBatches gives every batch the cluster's format, even if its commands need less.
 	UniformBatches = 6
+	// CheckedOptions is the first format whose new options have no effect in a batch of an earlier format.
+	CheckedOptions = 6
+	// ConnectionCommands makes SENTINEL, CLIENT CAPA, CLIENT NO-ORDER and DEBUG SPILL known to scripts. Clients can always use them.
+	ConnectionCommands = 6
 	// Standby adds the commands that replicate a cluster to a standby cluster.
 	Standby = 6
 	// IncrementalBackups lets a cluster with tiering store its backups as layers.

@@ -37,6 +37,7 @@ type harness struct {
 	snapshotsStored              int
 
 	allowQuarantine bool // quarantine does not fail the test
+	format          int  // of the cluster map
 
 	// For the next start.
 	replayOrder *ReplayOrder
@@ -260,4 +261,4 @@ func (hs *harness) Changed(*Replica) {}
 func (hs *harness) StartChild(*Child)        {}
 func (hs *harness) SnapshotStored(*Replica)  { hs.snapshotsStored++ }
 func (hs *harness) Lost(cluster.NodeID) bool { return false }
-func (hs *harness) Format() int              { return 0 }
+func (hs *harness) Format() int              { return hs.format }

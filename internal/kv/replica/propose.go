@@ -183,7 +183,7 @@ func (r *Replica) propose(calls []*Request) error {
 	r.reads.inFlightSince.CompareAndSwap(0, max(r.time.latest.Load(), 1))
 	buf := payloads.Get().(*[]byte)
 	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, r.time.next())
-	format := 1
+	format, allowed := 1, r.host.Format()
 	if len(names) > 0 {
 		payload, format = command.AppendRequestIDs(payload, names)
 	}
@@ -192,7 +192,7 @@ func (r *Replica) propose(calls []*Request) error {
 	}
 	for _, c := range calls {
 		payload = command.AppendCommand(payload, r.shortened(c))
-		format = max(format, c.Call.Spec.NeededFormat(c.Call.Args))
+		format = max(format, c.Call.Spec.LoggedFormat(c.Call.Args, allowed))
 	}
 	command.SetFormat(payload, r.batchFormat(format))
 	if format >= formats.CompressedBatches && slices.ContainsFunc(calls, isTxnStep) {

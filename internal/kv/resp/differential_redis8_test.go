@@ -24,7 +24,7 @@ func startRedis8(t *testing.T) string {
 
 func TestCommandTableMatchesRedis8(t *testing.T) {
 	t.Parallel()
-	compareCommandTable(t, startRedis8(t), func(s *command.Spec) bool { return s.Format == formats.Redis8 })
+	compareCommandTable(t, startRedis8(t), func(s *command.Spec) bool { return s.Format == formats.Redis8 && s.Scope != command.Connection })
 }
 
 // pair sends commands to ringkv and to another server.

@@ -154,9 +154,11 @@ func (x *execution) checkPermissions(spec *command.Spec, args [][]byte) string {
 	if x.isServerQuery(spec) {
 		args = args[:1] // PUBSUB needs no channel permission
 	}
-	if x.dialect == lua.Legacy && spec.Name == "set" {
-		// Before format 5, IFEQ needed no read permission, and such log entries must replay as they ran.
-		options := slices.DeleteFunc(slices.Clone(args[3:]), func(option []byte) bool { return command.Is(option, "IFEQ") })
+	if spec.Name == "set" && !x.c.Allows(formats.Redis8) {
+		// IFEQ needs read permission since format 5, and the other conditions since format 6. Older log entries must replay as they ran.
+		options := slices.DeleteFunc(slices.Clone(args[3:]), func(option []byte) bool {
+			return !command.Is(option, "GET") && (x.dialect == lua.Legacy || !command.Is(option, "IFEQ"))
+		})
 		args = slices.Concat(args[:3], options)
 	}
 	errMsg := x.permissions.check(x.database, spec, args)

@@ -63,7 +63,7 @@ const (
 
 var (
 	runCommand = &command.Spec{
-		Name: runName, Arity: -1 - countAt, Format: format, OptionFormat: formatOfCall, Group: "scripting",
+		Name: runName, Arity: -1 - countAt, Format: format, OptionFormat: formatOfCall, NodeChoosesOptions: true, Group: "scripting",
 		Flags: command.Write | command.DenyOOM | command.Internal, Scope: command.Key, KeySpecs: keysOfRun(command.KeyRW),
 		Run: execute, ClientArgs: clientArgs, Shorten: shorten, WhenFull: whenFull,
 		LayoutHooks: command.LayoutHooks{ForLayout: forLayout},
@@ -75,7 +75,7 @@ var (
 		},
 	}
 	readCommand = &command.Spec{
-		Name: readName, Arity: -1 - countAt, Format: format, OptionFormat: formatOfCall, Group: "scripting",
+		Name: readName, Arity: -1 - countAt, Format: format, OptionFormat: formatOfCall, NodeChoosesOptions: true, Group: "scripting",
 		Flags: command.ReadOnly | command.Heavy | command.Internal, Scope: command.Key, KeySpecs: keysOfRun(command.KeyRO),
 		Run: execute, ClientArgs: clientArgs,
 		LayoutHooks: command.LayoutHooks{ForLayout: forLayout},

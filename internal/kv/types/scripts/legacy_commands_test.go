@@ -1,6 +1,8 @@
 package scripts_test
 
 import (
+	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -48,5 +50,37 @@ func TestSmallCollectionsAreScannedInOneCallExceptInOldLogEntries(t *testing.T) 
 		require.Equal(t, ":0", evalInFormat(c, 4, "", script), scan)
 		fill(600)
 		require.NotEqual(t, "0", cursor(), scan)
+	}
+}
+
+func TestNewerConditionsNeedNoReadPermissionInOldLogEntries(t *testing.T) {
+	const writeOnly, denied = "u\n%W~k +@all", "No permissions to access a key"
+	c := catalogtest.NewContext()
+	for _, condition := range []string{"IFNE", "IFDEQ", "IFDNE"} {
+		script := "return redis.pcall('set', 'k', 'v', '" + condition + "', 'x')"
+		require.Equal(t, "-ERR syntax error", evalInFormat(c, 4, writeOnly, script))
+		require.Equal(t, "-ERR syntax error", evalInFormat(c, 5, writeOnly, script))
+		require.Contains(t, evalInFormat(c, 6, writeOnly, script), denied)
+	}
+	for format := 4; format <= 6; format++ {
+		require.Contains(t, evalInFormat(c, format, writeOnly, "return redis.pcall('set', 'k', 'v', 'get')"), denied)
+	}
+}
+
+func TestInvalidClaimOptionKeepsItsKeysInOldLogEntries(t *testing.T) {
+	const script = "return redis.pcall('xread', 'claim', 'streams', 'other', 0)"
+	require.Contains(t, evalInFormat(catalogtest.NewContext(), 5, "u\n~k +@all", script), "No permissions to access a key")
+}
+
+// A script can store the error that it gets for a command, so even a command that scripts may not call needs a Format. The file lists
+// the commands of the release that introduced format 5, and must not change.
+func TestFormat5ScriptsKnowOnlyTheCommandsOfTheirRelease(t *testing.T) {
+	released, err := os.ReadFile("testdata/commands-format5.txt")
+	require.NoError(t, err)
+	c, names := catalogtest.NewContext(), strings.Fields(string(released))
+	for id := range catalog.Commands.NumSpecs() {
+		name := catalog.Commands.ByID(id).FullName
+		reply := evalInFormat(c, 5, "", "return redis.pcall('"+strings.ReplaceAll(name, "|", "', '")+"')")
+		require.Equal(t, slices.Contains(names, name), !strings.Contains(reply, "Unknown Redis command"), "%s: %s", name, reply)
 	}
 }

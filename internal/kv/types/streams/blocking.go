@@ -20,7 +20,8 @@ const probeName = "ringkv.look.stream"
 // probeSpec is RINGKV.LOOK.STREAM key group [min-idle-time], which blocks like XREADGROUP but consumes nothing.
 var probeSpec = &command.Spec{
 	Name: probeName, Arity: -3, Format: format, Flags: command.Write | command.Internal, Scope: command.Key,
-	KeySpecs: command.OneKey(command.KeyRO),
+	KeySpecs:           command.OneKey(command.KeyRO),
+	NodeChoosesOptions: true,
 	OptionFormat: func(args [][]byte) int {
 		if len(args) > 3 {
 			return formats.Redis8

@@ -33,7 +33,8 @@ const (
 func keysAfterStreams() []command.KeySpec {
 	return []command.KeySpec{{
 		Flags: command.KeyRO | command.KeyAccess, Begin: 1, Last: -1, Step: 1, After: "STREAMS", Paired: true, Advertised: true,
-		Skip: map[string]int{"COUNT": 1, "BLOCK": 1, "CLAIM": 1, "GROUP": 2},
+		// CLAIM is absent, because invalid calls in old log entries must keep their keys. Its valid arguments are never keywords.
+		Skip: map[string]int{"COUNT": 1, "BLOCK": 1, "GROUP": 2},
 	}}
 }
 
