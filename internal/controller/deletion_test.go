@@ -113,6 +113,23 @@ func TestDeletion(t *testing.T) {
 		b.Expect(b.events.allReasons()).To(ContainElement("LastBackupMade"))
 	})
 
+	t.Run("in the foreground leaves no object without an owner if the garbage collector is slow", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.create(ctx, final)
+		uid := b.waitConverged(ctx).UID
+		owners := func() []metav1.OwnerReference { return read(ctx, b, "demo-nodes", &corev1.Service{}).OwnerReferences }
+		b.Eventually(owners).Should(HaveLen(2))
+		b.stopOperator()
+		b.Expect(api.Delete(ctx, read(ctx, b, "demo", &appsv1.StatefulSet{}))).To(Succeed()) // so that no backup delays the operator
+		b.Expect(api.Delete(ctx, b.get(ctx), client.PropagationPolicy(metav1.DeletePropagationForeground))).To(Succeed())
+		b.startOperator()
+		b.Eventually(b.events.allReasons).Should(ContainElement("LastBackupFailed"))
+		b.Consistently(owners, "1s", "100ms").Should(HaveLen(2), "the collector may have seen both owners, and be about to remove one")
+		b.deleteInForeground(ctx)
+		b.waitDeleted(ctx)
+		b.Expect(owners()).To(ConsistOf(HaveField("UID", uid)))
+	})
+
 	t.Run("keeps the volumes whenever the final backup cannot be taken", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
 		kept := func(why string) {

@@ -78,6 +78,10 @@ func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 			return fmt.Errorf("delete pod %s: %w", pod.Name, err)
 		}
 	}
+	if controllerutil.ContainsFinalizer(s.kvc, metav1.FinalizerDeleteDependents) {
+		s.requeueAfter = time.Second
+		return nil // see releaseDependents
+	}
 	if err := r.releaseDependents(ctx, s, record); err != nil {
 		return err
 	}

@@ -76,6 +76,9 @@ func peerSecrets(s *scope) (keys []types.NamespacedName) {
 }
 
 // releaseDependents lets the garbage collector delete the objects that were kept for the final backup.
+//
+// In a foreground deletion, the collector must have finished first. Once it has seen both owners of an object, it removes the KVCluster
+// without checking the resource version. If the record were removed in between, the object would have no owner and never be deleted.
 func (r *Reconciler) releaseDependents(ctx context.Context, s *scope, record *corev1.ConfigMap) error {
 	if record == nil {
 		return nil
