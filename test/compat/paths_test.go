@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -58,6 +59,15 @@ func contentsOf(t *testing.T, address string) map[string]string {
 	return data
 }
 
+// awaitArchived waits until the archived log of a cluster that fillCluster has filled reaches the given time.
+func (c *dedicatedCluster) awaitArchived(t *testing.T, at time.Time) {
+	t.Helper()
+	require.EventuallyWithT(t, func(attempt *assert.CollectT) {
+		out, err := c.kvctlCommand(t, "get", "number", "--at", at.UTC().Format(time.RFC3339Nano)).CombinedOutput()
+		assert.NoError(attempt, err, "%s", out)
+	}, waitTimeout, 200*time.Millisecond)
+}
+
 func (c *dedicatedCluster) dumpTo(t *testing.T, args ...string) (file, contents, warnings string) {
 	t.Helper()
 	var stderr strings.Builder
@@ -87,8 +97,7 @@ func TestEveryExportPathPreservesAllData(t *testing.T) {
 	want, filled := contentsOf(t, source.address), time.Now()
 	source.kvctl(t, "backup", "now", "--name", "full")
 	at := filled.UTC().Format(time.RFC3339Nano)
-	archived := func() bool { return source.kvctlCommand(t, "get", "number", "--at", at).Run() == nil }
-	require.Eventually(t, archived, waitTimeout, 200*time.Millisecond)
+	source.awaitArchived(t, filled)
 
 	restored := func(restore cluster.RestoreRequest) func(*testing.T) string {
 		return func(t *testing.T) string {

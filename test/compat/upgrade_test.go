@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -25,10 +24,12 @@ import (
 
 // upgrade is a cluster in a rolling upgrade from a released version to the current one.
 type upgrade struct {
-	cluster *localcluster.Cluster
-	nodes   []localcluster.Node
-	program string       // symlink to the binary that nodes run
-	old     atomic.Int32 // nodes still on the released version
+	from         release
+	cluster      *localcluster.Cluster
+	nodes        []localcluster.Node
+	program      string       // symlink to the binary that nodes run
+	old          atomic.Int32 // nodes still on the released version
+	afterRestart func()       // optional
 
 	hashes  map[revisionKey]string // state hashes; used only by compare
 	matches int                    // number of successful hash comparisons
@@ -37,29 +38,15 @@ type upgrade struct {
 type revisionKey struct {
 	partition uint32
 	revision  uint64
+	metadata  string // hash of what changes without a new revision, such as locks
 }
 
 const upgradePartitions = 4
 
-// The commits of past releases, by the highest batch format that they support.
-const (
-	releaseOfFormat1 = "888013c73e2f98c918e18bd03956e3c1a47baa62"
-	releaseOfFormat4 = "6a91b5a2febed52f01bdeda8ae7734f3a2f748a4"
-)
-
 // startReleased starts a cluster of a released version.
-func startReleased(t *testing.T, commit string, edits ...func(*localcluster.Options)) *upgrade {
-	if nodes == nil {
-		t.Skip("slow: starts real processes")
-	}
-	dir := t.TempDir()
-	u := &upgrade{program: filepath.Join(dir, "kvnode"), hashes: map[revisionKey]string{}}
-	released := filepath.Join(dir, "released")
-	out, err := exec.Command("../../hack/previous", released, commit).CombinedOutput()
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 {
-		t.Skipf("%s", out)
-	}
-	require.NoError(t, err, "%s", out)
+func startReleased(t *testing.T, r release, edits ...func(*localcluster.Options)) *upgrade {
+	released, dir := r.build(t, "kvnode"), t.TempDir()
+	u := &upgrade{from: r, program: filepath.Join(dir, "kvnode"), hashes: map[revisionKey]string{}}
 	require.NoError(t, os.Symlink(released, u.program))
 	port, err := localcluster.FreePort(3)
 	require.NoError(t, err)
@@ -86,6 +73,13 @@ func startReleased(t *testing.T, commit string, edits ...func(*localcluster.Opti
 	return u
 }
 
+func (u *upgrade) addresses() (all []string) {
+	for _, node := range u.nodes {
+		all = append(all, node.RESP)
+	}
+	return all
+}
+
 // roll restarts the nodes one at a time with the current binary.
 func (u *upgrade) roll(t *testing.T) { u.rollTo(t, kvnodePath) }
 
@@ -102,6 +96,9 @@ func (u *upgrade) rollTo(t *testing.T, binary string) {
 			s := u.cluster.Status(t.Context())
 			return s.Nodes[i].Restarts > before.Restarts && s.Ready()
 		}, waitTimeout, 20*time.Millisecond, "%s did not rejoin", before.Name)
+		if u.afterRestart != nil {
+			u.afterRestart()
+		}
 	}
 }
 
@@ -153,16 +150,19 @@ func (c *counter) check(t *testing.T) {
 func (u *upgrade) compare(ctx context.Context, t *testing.T, admins []*admin.Client) bool {
 	converged := true
 	for p := range uint32(upgradePartitions) {
-		newest := uint64(0)
+		var previous revisionKey
 		for i, a := range admins {
 			s, err := a.PartitionState(ctx, p)
 			if err != nil {
 				converged = false
 				continue // the node is down
 			}
-			converged = converged && (newest == 0 || newest == s.Revision)
-			newest = s.Revision
-			k := revisionKey{p, s.Revision}
+			k := revisionKey{partition: p, revision: s.Revision}
+			if u.from.format >= releaseOfFormat5.format { // earlier releases do not report it
+				k.metadata = s.MetadataHash
+			}
+			converged = converged && (previous.revision == 0 || previous == k)
+			previous = k
 			if was, known := u.hashes[k]; known {
 				u.matches++
 				assert.Equal(t, was, s.Hash, "partition %d at revision %d on node %d", p, s.Revision, i+1)
@@ -263,10 +263,7 @@ func TestRollingUpgradeSwitchesLuaCompilerAtomically(t *testing.T) {
 	defer stop()
 	var all sync.WaitGroup
 	var counters []*counter
-	var addresses []string
-	for _, node := range u.nodes {
-		addresses = append(addresses, node.RESP)
-	}
+	addresses := u.addresses()
 	for i := range addresses {
 		key := "{" + strconv.Itoa(i) + "}"
 		c := &counter{command: []string{"EVAL", script, "2", key + "n", key + "x"}, read: []string{"GET", key + "n"}}
@@ -296,16 +293,17 @@ func TestRollingUpgradeSwitchesLuaCompilerAtomically(t *testing.T) {
 	}
 }
 
-// With the format held, everything that the current version writes, including snapshots, is readable by the last release.
+// With the format held, everything that the current version writes, including snapshots, is readable by the release.
 func TestHeldUpgradeRollsBack(t *testing.T) {
 	t.Parallel()
-	u := startReleased(t, releaseOfFormat4, func(o *localcluster.Options) { o.HoldFormat, o.CompactionOperations = true, 100 })
+	eachRelease(t, heldUpgradeRollsBack)
+}
+
+func heldUpgradeRollsBack(t *testing.T, r release) {
+	u := startReleased(t, r, func(o *localcluster.Options) { o.HoldFormat, o.CompactionOperations = true, 100 })
 	released, err := os.Readlink(u.program)
 	require.NoError(t, err)
-	var addresses []string
-	for _, node := range u.nodes {
-		addresses = append(addresses, node.RESP)
-	}
+	addresses := u.addresses()
 	counters := []*counter{
 		{command: []string{"INCRBY", "string"}, read: []string{"GET", "string"}},
 		{command: []string{"HINCRBY", "hash", "field"}, read: []string{"HGET", "hash", "field"}},
@@ -337,7 +335,7 @@ func TestHeldUpgradeRollsBack(t *testing.T) {
 		status, err := a.Status(t.Context())
 		a.Close()
 		require.NoError(t, err)
-		require.Equal(t, 4, status.BatchFormat)
+		require.Equal(t, r.format, status.BatchFormat)
 		require.Empty(t, status.Problems)
 	}
 }

@@ -15,12 +15,16 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// The data of the last release, in snapshots and in the log, opens with tiering and a third of the memory that it needs.
+// The data of a release, in snapshots and in the log, opens with tiering and a third of the memory that it needs.
 func TestRollingUpgradeAndThenTiering(t *testing.T) {
 	t.Parallel()
+	eachRelease(t, upgradeAndThenTiering)
+}
+
+func upgradeAndThenTiering(t *testing.T, r release) {
 	const limit, valueBytes = 4 << 20, 16 << 10
 	const count = limit / valueBytes // of each of three types
-	u := startReleased(t, releaseOfFormat4, func(o *localcluster.Options) { o.CompactionOperations = 100 })
+	u := startReleased(t, r, func(o *localcluster.Options) { o.CompactionOperations = 100 })
 	value := func(i int) string { return strings.Repeat(fmt.Sprintf("%8d", i), valueBytes/8) }
 	each := func(f func(i int, name string, do func(args ...string) string)) {
 		conn, err := respclient.Dial(t.Context(), u.nodes[0].RESP)

@@ -1,0 +1,109 @@
+package compat
+
+import (
+	"bufio"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/test/seeds"
+)
+
+// runLocal runs the release's own "kvctl local" with three nodes. kill ends it with SIGKILL, which on Linux also kills the nodes.
+func (r release) runLocal(t *testing.T, flags ...string) (c *dedicatedCluster, kill func()) {
+	kvctl, kvnode := r.build(t, "kvctl"), r.build(t, "kvnode")
+	port, err := localcluster.FreePort(3)
+	require.NoError(t, err)
+	c = &dedicatedCluster{address: fmt.Sprint("127.0.0.1:", port), dir: filepath.Join(t.TempDir(), "cluster"), program: kvctl}
+	cmd := exec.Command(kvctl, append([]string{"local", "--dir", c.dir, "--kvnode", kvnode, "--port", strconv.Itoa(port)}, flags...)...)
+	cmd.Stderr = t.Output()
+	out, err := cmd.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, cmd.Start())
+	c.Client = redis.NewClient(&redis.Options{Addr: c.address, Protocol: 2, ReadTimeout: waitTimeout})
+	kill = sync.OnceFunc(func() {
+		_, _, _ = c.Close(), cmd.Process.Kill(), cmd.Wait()
+		for node := range 3 {
+			require.Eventually(t, func() bool {
+				listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+10*node))
+				return err == nil && listener.Close() == nil
+			}, waitTimeout, 10*time.Millisecond, "a node is still running")
+		}
+	})
+	t.Cleanup(kill)
+	_, err = bufio.NewReader(out).ReadString('\n') // the addresses, once all nodes are ready
+	require.NoError(t, err)
+	return c, kill
+}
+
+// writeRandomly sends random commands, transactions and scripts, within one partition and across several.
+func writeRandomly(t *testing.T, address string, random *rand.Rand) {
+	const recordReply = `return redis.call('RPUSH', KEYS[1], cjson.encode(redis.pcall(unpack(ARGV))))`
+	conn := conversation{addresses: []string{address}}
+	defer conn.disconnect("")
+	for range 2000 {
+		commands := &commandGenerator{Rand: random}
+		commands.tag = pick(commands, "", "a", "b", "c", "d", "e")
+		next := commands.next()
+		if commands.IntN(4) == 0 {
+			next = [][]string{append([]string{"EVAL", recordReply, "1", commands.named("replies")}, commands.command()...)}
+		}
+		_, err := conn.do(t.Context(), next)
+		require.NoError(t, err)
+	}
+}
+
+// The release's own programs write the volumes, the cluster directory, the backup and the archived log.
+func TestDataOfReleasesOpensComplete(t *testing.T) {
+	t.Parallel()
+	eachRelease(t, func(t *testing.T, r release) {
+		random, location := seeds.Rand(t), cluster.BackupDestination{URL: "file://" + t.TempDir()}
+		old, kill := r.runLocal(t, "--partitions=16", "--compaction-operations=400", "--backup="+location.URL, "--backup-log=1s")
+		old.kvctl(t, "backup", "now", "--name", "empty")
+		state := func(t *testing.T, c *dedicatedCluster) map[string]string {
+			require.Eventually(t, func() bool { return c.Ping(t.Context()).Err() == nil }, waitTimeout, 10*time.Millisecond)
+			data := contentsOf(t, c.address)
+			data["users"], data["settings"] = c.ACLList(t.Context()).String(), c.ConfigGet(t.Context(), "notify-*").String()
+			return data
+		}
+		fillCluster(t, old)
+		writeRandomly(t, old.address, random)
+		backedUp, beforeBackup := state(t, old), time.Now()
+		require.Contains(t, backedUp, "0 replies{replies}")
+		old.kvctl(t, "backup", "now", "--name", "full")
+		writeRandomly(t, old.address, random)
+		last := state(t, old)
+		old.awaitArchived(t, time.Now())
+		kill()
+
+		restore := func(name string, want map[string]string, request cluster.RestoreRequest) {
+			request.Location = location
+			t.Run(name, func(t *testing.T) {
+				c := startDedicatedCluster(t, func(o *localcluster.Options) { o.Restore = &localcluster.Restore{RestoreRequest: request} })
+				require.Equal(t, want, state(t, c))
+			})
+		}
+		restore("backup", backedUp, cluster.RestoreRequest{Backup: "full"})
+		restore("log", backedUp, cluster.RestoreRequest{Backup: "empty", At: cluster.MillisOf(beforeBackup)})
+		restore("backup and log", last, cluster.RestoreRequest{})
+
+		upgraded := startDedicatedCluster(t, func(o *localcluster.Options) { o.Dir, o.Nodes, o.Partitions = old.dir, 3, 16 })
+		require.Equal(t, last, state(t, upgraded), "the volumes after a crash")
+		upgraded.kvctl(t, "backup", "verify", "full")
+		writeRandomly(t, upgraded.address, random)
+		last = state(t, upgraded)
+		upgraded.awaitArchived(t, time.Now())
+		restore("log across the upgrade", last, cluster.RestoreRequest{})
+	})
+}
