@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/test/pressure"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 const mib = 1 << 20
@@ -48,7 +49,7 @@ func pressurize(t *testing.T, pods []*pod, d time.Duration) {
 		c.Addresses = append(c.Addresses, p.addrs.RESP)
 		c.MemoryLimit, c.Volume = min(c.MemoryLimit, p.memoryLimit()), min(c.Volume, p.disk)
 	}
-	ctx, load := t.Context(), pressure.New(c)
+	ctx, load := t.Context(), pressure.New(c, seeds.Rand(t))
 	after := func(phase string) {
 		line := ""
 		for _, p := range pods {

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/tracking"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // monotonicKey is a counter key with a record of each acknowledged value and its time.
@@ -41,7 +42,7 @@ func (k *monotonicKey) minVisible(read time.Time) (value int64) {
 	return 0
 }
 
-func (k *monotonicKey) incrementLoop(ctx context.Context, writer rueidis.Client) {
+func (k *monotonicKey) incrementLoop(ctx context.Context, writer rueidis.Client, random *rand.Rand) {
 	for ctx.Err() == nil {
 		value, err := writer.Do(ctx, writer.B().Incr().Key(k.key).Build()).AsInt64()
 		if err == nil {
@@ -49,7 +50,7 @@ func (k *monotonicKey) incrementLoop(ctx context.Context, writer rueidis.Client)
 			k.acked = append(k.acked, ackedCount{value, time.Now()})
 			k.mu.Unlock()
 		}
-		time.Sleep(rand.N(300 * time.Millisecond)) // so that most reads hit the cache
+		time.Sleep(time.Duration(random.IntN(300)) * time.Millisecond) // so that most reads hit the cache
 	}
 }
 
@@ -70,9 +71,9 @@ func (c *cachingReader) setFrozen(frozen bool) {
 	c.frozen = frozen
 }
 
-func (c *cachingReader) run(ctx context.Context, counters []*monotonicKey) {
+func (c *cachingReader) run(ctx context.Context, counters []*monotonicKey, random *rand.Rand) {
 	for ctx.Err() == nil {
-		counter := counters[rand.IntN(len(counters))]
+		counter := counters[random.IntN(len(counters))]
 		c.mu.Lock()
 		frozen := c.frozen
 		start := time.Now()
@@ -111,18 +112,18 @@ func TestCacheStalenessIsBoundedDuringFailover(t *testing.T) {
 	var all sync.WaitGroup
 	var counters []*monotonicKey
 	var cachers []*cachingReader
-	prefix := newPrefix()
+	prefix, seed := newPrefix(), seeds.Pick(t)
 	for i := range 60 {
 		counters = append(counters, &monotonicKey{key: fmt.Sprint(prefix, i)})
 	}
 	for i, address := range plain.addresses() {
 		writer := connect(address, rueidis.ClientOption{DisableCache: true})
 		for n := i; n < len(counters); n += 3 {
-			all.Go(func() { counters[n].incrementLoop(ctx, writer) })
+			all.Go(func() { counters[n].incrementLoop(ctx, writer, rand.New(rand.NewPCG(seed, uint64(n)))) })
 		}
 		c := &cachingReader{client: connect(address, rueidis.ClientOption{})}
 		cachers = append(cachers, c)
-		all.Go(func() { c.run(ctx, counters) })
+		all.Go(func() { c.run(ctx, counters, rand.New(rand.NewPCG(seed, uint64(len(counters)+i)))) })
 	}
 	for i, n := range nodes.Status(t.Context()).Nodes {
 		cachers[i].setFrozen(true)

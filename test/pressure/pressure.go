@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"sync"
@@ -54,6 +55,7 @@ func footprint(i int) int64 { return int64(len(key(i)) + valueSize(i) + keyOverh
 // called one at a time.
 type Load struct {
 	cluster Cluster
+	random  *rand.Rand
 	keys    int   // the keys 0 to keys-1 exist
 	live    int64 // their footprint
 
@@ -65,7 +67,7 @@ type Load struct {
 }
 
 // New returns a load for an empty cluster.
-func New(cluster Cluster) *Load { return &Load{cluster: cluster} }
+func New(cluster Cluster, random *rand.Rand) *Load { return &Load{cluster: cluster, random: random} }
 
 func (l *Load) problem(kind, detail string) {
 	if _, again := l.reported.LoadOrStore(kind, true); !again {

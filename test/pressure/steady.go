@@ -82,8 +82,9 @@ func (l *Load) sustain(ctx context.Context, d time.Duration, bytes int64, activi
 	var stopped atomic.Bool // set when a problem is found
 	for _, address := range l.cluster.Addresses {
 		for _, a := range activities {
+			random := rand.New(rand.NewPCG(l.random.Uint64(), 0))
 			all.Go(func() {
-				c, random := client{load: l, address: address}, rand.New(rand.NewPCG(rand.Uint64(), 0))
+				c := client{load: l, address: address}
 				defer c.close()
 				for ctx.Err() == nil && !stopped.Load() && (time.Now().Before(end) || l.written.Load() < enough) {
 					r, ok := l.attempt(ctx, &c, a.name, a.next(l, random))
@@ -108,11 +109,10 @@ func (l *Load) sustain(ctx context.Context, d time.Duration, bytes int64, activi
 // pipeline. A single reply of that size may be rejected with an error. The pipeline must succeed, because its replies
 // can be streamed.
 func (l *Load) RequestHugeReplies(ctx context.Context) {
-	random := rand.New(rand.NewPCG(rand.Uint64(), 0))
 	for way, name := range []string{byMGET: "a huge MGET", byMULTI: "a huge MULTI", byPipeline: "a huge pipeline"} {
 		for _, address := range l.cluster.Addresses {
 			c := client{load: l, address: address}
-			r, _ := l.attempt(ctx, &c, name, l.reads(random, way, int(l.cluster.MemoryLimit)/len(padding)))
+			r, _ := l.attempt(ctx, &c, name, l.reads(l.random, way, int(l.cluster.MemoryLimit)/len(padding)))
 			if way == byPipeline && r.refusal != "" {
 				l.problem(name+" was refused", r.refusal)
 			}
