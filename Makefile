@@ -33,7 +33,7 @@ packages      := go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}'
 TEST_JOBS     ?= $(shell cpus=$$(getconf _NPROCESSORS_ONLN) && echo $$((cpus > 4 ? cpus : 4)))
 TEST_TIMEOUT  ?= 20m
 TEST_ARGS     ?=
-go_test        = go test -vet=off -p $(TEST_JOBS) -parallel $(TEST_JOBS) -timeout '$(TEST_TIMEOUT)' $(TEST_ARGS)
+test_flags     = -vet=off -p $(TEST_JOBS) -parallel $(TEST_JOBS) -timeout '$(TEST_TIMEOUT)' $(TEST_ARGS)
 # Tests with these imports build kvnode in a child process. Go's test cache does not see that, and would report stale results.
 runs_binaries := test\/binaries|localtest
 
@@ -56,12 +56,16 @@ test: export RINGKV_SEED    ?= 1
 test: export RAPID_SEED     ?= $(RINGKV_SEED)
 test: export RINGKV_MEASURE ?= 0
 test: ## Run the unit, crash, property and envtest suites with constant seeds (the first run also builds an API server: +8 minutes)
+ifneq (,$(filter -run -run=%,$(TEST_ARGS)))
+	@assets=$$(hack/envtest) && KUBEBUILDER_ASSETS="$$assets" hack/go-test $(test_flags) -count=1 $$($(packages) | cut -d' ' -f1)
+else
 	@assets=$$(hack/envtest) && skip=$$(hack/quarantine pattern) && list=$$($(packages)) && \
 	  export KUBEBUILDER_ASSETS="$$assets" RINGKV_SKIPPED="$$(mktemp)" && \
 	  trap 'hack/quarantine list; sort "$$RINGKV_SKIPPED"; rm "$$RINGKV_SKIPPED"' EXIT && { \
-	  $(go_test) -skip "$$skip" $$(echo "$$list" | awk '!/$(runs_binaries)/ {print $$1}'); status=$$?; \
-	  $(go_test) -skip "$$skip" -count=1 $$(echo "$$list" | awk '/$(runs_binaries)/ {print $$1}') && exit $$status; }
+	  go test $(test_flags) -skip "$$skip" $$(echo "$$list" | awk '!/$(runs_binaries)/ {print $$1}'); status=$$?; \
+	  go test $(test_flags) -skip "$$skip" -count=1 $$(echo "$$list" | awk '/$(runs_binaries)/ {print $$1}') && exit $$status; }
 	go -C test/alerts test -count=1 .
+endif
 
 test-measured: ## Like test, but with a new seed and the assertions on latency, rate and resident memory
 	@seed=$${RINGKV_SEED:-$$(date +%s)} && echo "RINGKV_SEED=$$seed" && \
@@ -77,7 +81,7 @@ nightly: ## Run the long random tests for TIME each, then the fuzzers, the race 
 	$(MAKE) --keep-going test-long test-quarantined compat-long sim sim-standby sim-tiering mixed chaos soak limits fuzz-lua fuzz test-race mutate e2e-long CHAOS_ARGS=-complete FUZZ_TIME=30s
 
 sim: ## Run the cluster simulation with new seeds, or from seed FIRST, for TIME; a failure prints its seed and a short schedule
-	go test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -v -budget '$(TIME)' $(if $(FIRST),-first $(FIRST)) $(SIM_ARGS)
+	hack/go-test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -budget '$(TIME)' $(if $(FIRST),-first $(FIRST)) $(SIM_ARGS)
 
 sim-standby: ## Like sim, with a standby cluster, switchovers and failovers
 	$(MAKE) sim SIM_ARGS='-standby $(SIM_ARGS)'
@@ -86,8 +90,8 @@ sim-tiering: ## Like sim, with so little memory that most values are cold
 	$(MAKE) sim SIM_ARGS='-tiering $(SIM_ARGS)'
 
 mixed: ## Run all kinds of operation at once on a few keys, and check the histories: for TIME in the simulation, then on real processes
-	go test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -v -mixed -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
-	go test ./test/mixed -count=1 -timeout 0 -run Clusters -v -budget '$(TIME)'
+	hack/go-test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -mixed -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))
+	hack/go-test ./test/mixed -count=1 -timeout 0 -run Clusters -budget '$(TIME)'
 
 fuzz: ## Fuzz every target for TIME, such as TIME=1m; failing inputs are saved in testdata
 	@grep -rnoE --include='*_test.go' '^func Fuzz[A-Za-z]+' internal | sed -E 's|^(.*)/[^/]+:[0-9]+:func (.*)|\1 \2|' | while read -r dir name; do \
@@ -97,22 +101,22 @@ mutate: ## Apply each named mutant and check that a test fails; RUN=regexp selec
 	go run ./hack/mutate -run '$(RUN)'
 
 chaos: ## Inject faults into real processes for TIME: kills, network partitions, power loss (Linux; best as root)
-	go test ./test/chaos -count=1 -timeout 0 -run Promises -v -budget '$(TIME)' $(CHAOS_ARGS)
+	hack/go-test ./test/chaos -count=1 -timeout 0 -run Promises -budget '$(TIME)' $(CHAOS_ARGS)
 
 fuzz-lua: ## Compare PROGRAMS random Lua programs with redis-server, such as PROGRAMS=100000; SEED=n repeats a run
-	go test ./internal/kv/lua -run 'RandomProgramsGive|SparseTables' -timeout 0 -lua-programs '$(or $(PROGRAMS),100000)' -lua-seed '$(or $(SEED),$(shell date +%s))'
+	hack/go-test ./internal/kv/lua -run 'RandomProgramsGive|SparseTables' -timeout 0 -lua-programs '$(or $(PROGRAMS),100000)' -lua-seed '$(or $(SEED),$(shell date +%s))'
 
 soak: ## Run a cluster under load, faults and scale events for TIME, such as TIME=30m, and check for resource leaks
-	go test ./test/chaos -count=1 -timeout 0 -run Grows -v -budget '$(TIME)' $(CHAOS_ARGS)
+	hack/go-test ./test/chaos -count=1 -timeout 0 -run Grows -budget '$(TIME)' $(CHAOS_ARGS)
 
 limits: ## Hold unequal nodes near their memory and disk limits for TIME; fails on a false refusal or too much resident memory (Linux)
-	go test ./test/chaos -count=1 -timeout 0 -run 'Limits/$(RUN)' -v -budget '$(TIME)' $(CHAOS_ARGS)
+	hack/go-test ./test/chaos -count=1 -timeout 0 -run 'Limits/($(RUN))' -budget '$(TIME)' $(CHAOS_ARGS)
 
-compat: compat-packages console-packages ## Run the tests with redis-cli and client libraries of Go, Python, JavaScript and C, and applications made for Redis (2 minutes)
-	go test ./test/compat -count=1 -v -parallel 3
+compat: compat-packages console-packages ## Run the tests with redis-cli and client libraries of Go, Python, JavaScript and C, and applications made for Redis
+	go test ./test/compat -count=1 -v -parallel 3 -timeout 25m
 
 compat-long: compat-packages ## Compare one partition with 16: random commands, events, applications and the test suite of Redis 7.0 (Debian)
-	RINGKV_LONG=1 go test ./test/compat -count=1 -v -timeout 90m -run 'Partition|AllCommands'
+	RINGKV_LONG=1 hack/go-test ./test/compat -count=1 -timeout 90m -run 'Partition|AllCommands'
 
 compat-packages:
 	@mkdir -p build/compat && cmp -s test/compat/js/package-lock.json build/compat/package-lock.json || { \
@@ -126,7 +130,7 @@ console-packages: # the type checker for the console's JavaScript
 
 gitops: ## Check config/gitops with the argocd and flux programs (needs micromamba)
 	@argocd=$$(hack/conda argocd-cli=3.4.3) && flux=$$(hack/conda flux=2.8.8) && assets=$$(hack/envtest) && \
-	PATH="$${argocd%/*}:$${flux%/*}:$$PATH" KUBEBUILDER_ASSETS="$$assets" go test ./internal/controller -count=1 -run 'ArgoCD|Flux' -gitops
+	PATH="$${argocd%/*}:$${flux%/*}:$$PATH" KUBEBUILDER_ASSETS="$$assets" hack/go-test ./internal/controller -count=1 -run 'ArgoCD|Flux' -gitops
 
 test-race: ## Run the data path's tests under the race detector
 	CGO_ENABLED=1 go test -race -short -timeout 20m ./internal/kv/... ./internal/kvctl/load/...
@@ -139,7 +143,7 @@ lint: console-packages ## Check style, common mistakes and the allowed import di
 	@buf=$$(hack/tool buf) && cd api && "$$buf" lint && "$$buf" format --diff --exit-code
 
 bench: ## Run the benchmarks; BENCH=pattern selects benchmarks
-	go test -run='^$$' -bench='$(BENCH)' -benchmem ./internal/...
+	hack/go-test -run='^$$' -bench='$(BENCH)' -benchmem ./internal/...
 
 bench-compare: ## Compare the benchmarks with those of an earlier commit; BASE=commit (default: the one before the last change)
 	BENCH='$(BENCH)' hack/bench-compare $(BASE)
@@ -172,7 +176,7 @@ generate: build ## Regenerate code, CRDs, the manager's role, the OpenAPI descri
 	go run ./hack/mutate -doc docs/inside/mutants.md
 
 golden: ## Write the golden files of a new format with this build: GENERATION=14
-	go test $$(git grep -l golden.Read -- '*/golden_test.go' | xargs dirname | sed 's|^|./|') -count=1 -run 'OfAll|OfThisProtocol|NoField' -args -golden '$(GENERATION)'
+	hack/go-test $$(git grep -l golden.Read -- '*/golden_test.go' | xargs dirname | sed 's|^|./|') -count=1 -run 'OfAll|OfThisProtocol|NoField' -args -golden '$(GENERATION)'
 
 clean: ## Delete build output; the tool cache is kept
 	rm -rf bin build
@@ -230,7 +234,7 @@ kind-load: kind-up image ## Build the image and load it into the kind cluster
 e2e: kind-load ## Run the end-to-end suite on the kind cluster; E2E_ARGS go to ginkgo
 	@helm=$$(hack/tool helm) && kubectl=$$(hack/tool kubectl) && kind=$$(hack/tool kind) && previous=$$(hack/kind/previous '$(IMAGE)') && store=$$(hack/kind/s3) && \
 	KUBECONFIG='$(kind_config)' HELM="$$helm" KUBECTL="$$kubectl" KIND="$$kind" RINGKV_IMAGE='$(IMAGE)' RINGKV_PREVIOUS_IMAGE="$$previous" RINGKV_S3_IMAGE="$$store" \
-	go test ./test/e2e -count=1 -timeout '$(E2E_TIMEOUT)' -v -ginkgo.v $(if $(RINGKV_SEED),-ginkgo.seed=$(RINGKV_SEED)) $(E2E_ARGS)
+	go test ./test/e2e -count=1 -timeout '$(E2E_TIMEOUT)' -v -ginkgo.v -ginkgo.fail-on-empty $(if $(RINGKV_SEED),-ginkgo.seed=$(RINGKV_SEED)) $(E2E_ARGS)
 
 e2e-long: docker-engine ## Inject faults on the kind cluster for TIME, kill the operator during 20 scale events, and test tiering at full size
 	$(MAKE) e2e E2E_TIMEOUT=0 E2E_ARGS="-ginkgo.label-filter='chaos || kill || tiering' -ginkgo.timeout=24h -chaos.time=$(TIME) -manager.kills=20 -tiering.long"
