@@ -73,7 +73,10 @@ func TestRepliesMatchRedisDuringRollingUpgrade(t *testing.T) {
 	awaitProgress()
 	u.afterRestart = func() {
 		awaitProgress()
-		require.False(t, u.old.Load() > 0 && hasNewCommands(), "a command was executed before all members supported it")
+		if u.old.Load() > 0 {
+			require.False(t, hasNewCommands(), "a command was executed before all members supported it")
+			requireNewOptionRejected(t, addresses[len(addresses)-1])
+		}
 	}
 	u.roll(t)
 	require.Eventually(t, hasNewCommands, waitTimeout, 20*time.Millisecond, "the format was not raised")
@@ -84,5 +87,16 @@ func TestRepliesMatchRedisDuringRollingUpgrade(t *testing.T) {
 	for _, c := range counters {
 		c.check(t)
 		require.Empty(t, c.refused)
+	}
+}
+
+// An old node forwards options that it does not know. An upgraded leader must not log them in a format that the old node cannot read.
+func requireNewOptionRejected(t *testing.T, oldNode string) {
+	c := conversation{addresses: []string{oldNode}}
+	defer c.disconnect("")
+	for i := range 8 * upgradePartitions {
+		text, err := c.do(t.Context(), [][]string{{"SET", "option" + strconv.Itoa(i), "v", "IFNE", "w"}})
+		require.NoError(t, err)
+		require.Equal(t, "(error) ERR syntax error\n", text)
 	}
 }
