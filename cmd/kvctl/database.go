@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -55,7 +56,12 @@ sets spec.databases.`),
 		if err := layout.Set(args[0]); err != nil {
 			return "", usageError{fmt.Errorf("%q is not a database layout: %w", args[0], err)}
 		}
-		if isStandby(cmd.Context(), t) {
+		switch _, current, err := observeRole(cmd, t); {
+		case err != nil:
+			return "", err
+		case !current.Status.IsConfirmed():
+			return "", errRoleUnknown
+		case current.Status.Role != cluster.Primary:
 			return "", errors.New("nothing was changed: a standby has the database layout of its primary, so run the command there")
 		}
 		return fmt.Sprintf("Changing the database layout to %s...", layout), t.SetDatabases(cmd.Context(), layout)

@@ -126,7 +126,7 @@ func (s *session) withStandby(cmd *cobra.Command, timeout time.Duration, run fun
 		if err := r.out.check(); err != nil {
 			return err
 		}
-		o, err := t.Observe(cmd.Context())
+		o, current, err := observeRole(cmd, t)
 		if err != nil {
 			return err
 		}
@@ -139,26 +139,16 @@ func (s *session) withStandby(cmd *cobra.Command, timeout time.Duration, run fun
 		if r.clusterID == "" {
 			return fmt.Errorf("%s has no running node that has joined the cluster: see kvctl status", t)
 		}
-		r.before = *cmp.Or(o.Standby(), &cluster.StandbyStatus{Role: cluster.Primary, Writable: true, Timeline: 1})
-		if fresh := r.askStatus(); fresh != nil {
-			if r.before = fresh.Status; fresh.Failover && r.before.Role == cluster.Primary {
-				r.failover = fresh
-			}
+		if r.before = current.Status; current.Failover && r.before.Role == cluster.Primary {
+			r.failover = current
 		}
 		return run(r)
 	})
 	return cmd
 }
 
-// askStatus returns the manager's status, or nil. The nodes lag behind it by a moment, but asking it needs more permissions and a leader.
 func (r *standbyRun) askStatus() *cluster.StandbyResult {
-	ctx, cancel := context.WithTimeout(r.cmd.Context(), 3*time.Second)
-	defer cancel()
-	result, err := target.StandbyAction(ctx, r.target, cluster.StandbyRequest{ClusterID: r.clusterID, Action: cluster.ActionStatus})
-	if err != nil {
-		return nil
-	}
-	return result
+	return askStandbyStatus(r.cmd.Context(), r.target, r.clusterID)
 }
 
 // do runs an action. waiting says what for, and late what a timeout means.
@@ -229,6 +219,8 @@ func (r *standbyRun) awaitDemotion() {
 // checkPromotable returns an error unless the cluster is the primary's standby.
 func (r *standbyRun) checkPromotable() error {
 	switch {
+	case !r.before.IsConfirmed():
+		return errRoleUnknown
 	case r.before.Role != cluster.Standby:
 		return fmt.Errorf("this cluster's role is %s: run %s on the standby", r.before.Role, r.cmd.Name())
 	case r.before.Reason == cluster.StandbyNotAccepted:

@@ -36,6 +36,9 @@ func newLostCommand(s *session) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if !r.before.IsConfirmed() {
+			return errRoleUnknown
+		}
 		if r.before.Fork == nil {
 			return fmt.Errorf("this cluster's role is %s: run lost on the former primary after a failover, once its role is Superseded",
 				r.before.Role)

@@ -17,7 +17,6 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
@@ -149,16 +148,6 @@ func (w *keyWatch) run(ctx context.Context) error {
 }
 
 func isNotPrimary(err error) bool { return strings.Contains(err.Error(), command.NotPrimaryText) }
-
-// isStandby reports whether the cluster is known not to be the primary. A node that has just started has no timeline yet.
-func isStandby(ctx context.Context, t target.Target) bool {
-	o, err := t.Observe(ctx)
-	if err != nil {
-		return false
-	}
-	s := o.Standby()
-	return s != nil && s.Timeline > 0 && s.Role != cluster.Primary
-}
 
 // errNoNodeResponds is retryable, because nodes may recover.
 var errNoNodeResponds = errors.New("no node responds")

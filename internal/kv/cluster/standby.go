@@ -126,6 +126,15 @@ type StandbyStatus struct {
 	Reshapes []Reshape `json:"reshapes,omitempty"`
 }
 
+// GuessedStandby returns the status of a cluster that seems to be a standby, before the leader of partition 0 has stated its role.
+func GuessedStandby() StandbyStatus {
+	return StandbyStatus{Role: Standby, Reason: StandbyStarting, Message: "waiting for the leader of partition 0"}
+}
+
+// IsConfirmed reports whether the role and the timeline come from the leader of partition 0. Otherwise s is nil or a guess, which is
+// wrong for a promoted cluster that has just restarted.
+func (s *StandbyStatus) IsConfirmed() bool { return s != nil && s.Timeline > 0 }
+
 // IsBetterThan reports whether s tells more than the status that another node has reported. Either may be nil.
 func (s *StandbyStatus) IsBetterThan(other *StandbyStatus) bool {
 	return s != nil && (other == nil || s.Timeline > other.Timeline ||

@@ -206,7 +206,7 @@ var (
 )
 
 func collectStandby(s *cluster.StandbyStatus, ch chan<- prometheus.Metric) {
-	if s == nil || s.Timeline == 0 {
+	if !s.IsConfirmed() {
 		return
 	}
 	ch <- prometheus.MustNewConstMetric(descRole, prometheus.GaugeValue, 1, string(s.Role))

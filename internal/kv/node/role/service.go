@@ -170,7 +170,7 @@ func (s *Service) Status() *cluster.StandbyStatus {
 		return nil
 	}
 	if s.status == nil {
-		return &cluster.StandbyStatus{Role: cluster.Standby, Reason: cluster.StandbyStarting, Message: "waiting for the leader of partition 0"}
+		return new(cluster.GuessedStandby())
 	}
 	status := *s.status
 	if age > statusLifetime && status.Role != cluster.Superseded {

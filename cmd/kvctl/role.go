@@ -1,0 +1,56 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/ops/target"
+)
+
+// askTimeout is how long a command waits for the leader of partition 0 to state the cluster's role.
+const askTimeout = 3 * time.Second
+
+var errRoleUnknown = errors.New("nothing was changed: the cluster does not know its role yet, which needs a leader for partition 0: " +
+	"check its nodes with kvctl status, and try again")
+
+// askStandbyStatus returns the manager's status, or nil. The nodes lag behind it by a moment, but asking it needs more permissions and
+// a leader.
+func askStandbyStatus(ctx context.Context, t target.Target, clusterID string) *cluster.StandbyResult {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	result, err := target.StandbyAction(ctx, t, cluster.StandbyRequest{ClusterID: clusterID, Action: cluster.ActionStatus})
+	if err != nil {
+		return nil
+	}
+	return result
+}
+
+// observeRole returns the state of replication according to the manager or, failing that, the nodes. Its role may be a guess; see
+// cluster.StandbyStatus.IsConfirmed.
+func observeRole(cmd *cobra.Command, t target.Target) (*target.Observation, *cluster.StandbyResult, error) {
+	defer showProgress(cmd.ErrOrStderr(), func() string { return "contacting " + t.String() })()
+	o, err := t.Observe(cmd.Context())
+	if err != nil {
+		return nil, nil, err
+	}
+	if fresh := askStandbyStatus(cmd.Context(), t, o.ClusterID()); fresh != nil {
+		return o, fresh, nil
+	}
+	status := cluster.StandbyStatus{Role: cluster.Primary, Writable: true, Timeline: 1}
+	if reported := o.Standby(); reported != nil {
+		status = *reported
+	} else if o.Record != nil && o.Record.Map != nil && o.Record.Map.BeganAsStandby() {
+		status = cluster.GuessedStandby()
+	}
+	return o, &cluster.StandbyResult{Status: status}, nil
+}
+
+// isStandby reports whether the nodes know that the cluster is not the primary.
+func isStandby(ctx context.Context, t target.Target) bool {
+	o, err := t.Observe(ctx)
+	return err == nil && o.Standby().IsConfirmed() && o.Standby().Role != cluster.Primary
+}
