@@ -28,6 +28,10 @@ type fileManager struct {
 	obsolete []string   // snapshot files to delete
 	sealed   []*segment // segments whose final sync marker is not yet synced
 
+	// firstInUse is the number of the oldest segment that may still be written or synced. The writer leaves a segment
+	// only after it has started the next one, so this is not always the newest.
+	firstInUse uint64
+
 	// extension is the number of bytes that the writer is waiting for; see writer.extend.
 	extension atomic.Int64
 
@@ -131,6 +135,7 @@ func (m *fileManager) syncSealed() {
 		if err := s.file.SyncData(); err != nil { // not fatal: the records are already synced
 			m.opts.Logger.Error("failed to sync the segment's continuation marker", "segment", s.number, "error", err)
 		}
+		m.firstInUse = s.number + 1
 	}
 }
 
@@ -353,11 +358,11 @@ func (m *fileManager) removeObsoleteSnapshots() {
 	}
 }
 
-// removeSegments deletes segments, oldest first, until it reaches one that a replica needs. Each deletion is durable
-// before the next starts, so that a crash cannot leave a gap.
+// removeSegments deletes segments, oldest first, until it reaches one that is in use or that a replica needs. Each
+// deletion is durable before the next starts, so that a crash cannot leave a gap.
 func (m *fileManager) removeSegments() {
 	list := m.segments.snapshot()
-	oldest := uint64(list[len(list)-1].number)
+	oldest := m.firstInUse
 	for _, g := range m.allGroups() {
 		if s, _, ok := g.oldestNeeded(); ok {
 			oldest = min(oldest, uint64(s))

@@ -86,6 +86,7 @@ func (l *Log) open() (*Recovery, error) {
 	if err := l.removeUnknownSnapshots(w.state); err != nil {
 		return nil, err
 	}
+	l.fileManager.firstInUse = w.seg.number
 	if l.opts.Manual != nil {
 		l.writer = w
 		close(l.fileManager.done)
