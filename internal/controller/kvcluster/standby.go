@@ -65,13 +65,15 @@ func (s *scope) standby() (status *cluster.StandbyStatus) {
 	return status
 }
 
-// role returns the last known role, or "" if the cluster has never had or been a standby.
+// role returns the last known role, or "" if the cluster has never had or been a standby. A node's guess counts only until
+// the first confirmed report.
 func (s *scope) role() cluster.ClusterRole {
-	if status := s.standby(); status != nil {
-		return status.Role
-	}
-	if before := s.oldStatus.Standby; before != nil {
+	status, before := s.standby(), s.oldStatus.Standby
+	switch {
+	case !status.IsConfirmed() && before != nil:
 		return cluster.ClusterRole(before.Role)
+	case status != nil:
+		return status.Role
 	}
 	return ""
 }
@@ -113,7 +115,7 @@ func (s *scope) reportStandby(next *v1alpha1.KVClusterStatus, now metav1.Time) {
 	switch {
 	case status == nil && next.Standby == nil:
 		return
-	case status == nil || status.Timeline == 0:
+	case !status.IsConfirmed():
 		following = condition.Unknown(condition.ReasonNotObserved, "the nodes have not reported the state of replication")
 	case status.Reason != "":
 		following = condition.False(string(status.Reason), "%s", status.Message)
@@ -123,7 +125,7 @@ func (s *scope) reportStandby(next *v1alpha1.KVClusterStatus, now metav1.Time) {
 		following = condition.True("Following", "the standby follows the primary")
 	}
 	s.setNotice(&next.Conditions, v1alpha1.ConditionFollowing, &following, now)
-	if status == nil || status.Timeline == 0 {
+	if !status.IsConfirmed() {
 		return
 	}
 	next.Standby = &v1alpha1.StandbyStatus{Role: string(status.Role), Timeline: int64(status.Timeline), Peer: status.Peer}
