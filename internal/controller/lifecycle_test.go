@@ -77,6 +77,7 @@ func TestLifecycle(t *testing.T) {
 				return len(slices.DeleteFunc(node.Replicas, func(r cluster.ReplicaStatus) bool { return r.Role != cluster.RoleLeader }))
 			}).Should(fairShare)
 		}
+		b.reconcileOnce(ctx) // an earlier pass could publish its stale counts after the clock has advanced, and restart the interval
 		b.advanceClock(ctx, 5*time.Minute)
 		b.waitFor(ctx, func(g Gomega, c *v1alpha1.KVCluster) {
 			g.Expect(c.Status.Members).To(HaveEach(HaveField("Leaders", fairShare)))
