@@ -37,6 +37,7 @@ type backupRun struct {
 	cluster.BackupAdmin
 	cmd     *cobra.Command
 	program string // see session.program
+	target  target.Target
 	status  *cluster.BackupsStatus
 	id      string    // cluster ID
 	now     time.Time // time of the observation
@@ -49,7 +50,7 @@ func (s *session) withBackups(out *output, run func(b *backupRun, args []string)
 		if err := out.check(); err != nil {
 			return err
 		}
-		b := &backupRun{BackupAdmin: t.Backups(), cmd: cmd, program: s.program(cmd)}
+		b := &backupRun{BackupAdmin: t.Backups(), target: t, cmd: cmd, program: s.program(cmd)}
 		stopProgress := showProgress(cmd.ErrOrStderr(), func() string { return "contacting " + t.String() })
 		o, err := t.Observe(cmd.Context())
 		if err == nil {
@@ -60,14 +61,26 @@ func (s *session) withBackups(out *output, run func(b *backupRun, args []string)
 		if err != nil {
 			return err
 		}
-		if role := o.Standby(); b.status.Settings.Location.URL == "" && role != nil && role.Role != cluster.Primary {
-			return fmt.Errorf("%w: %s is not the primary, and only the primary takes backups: list them with backup ls --from", target.ErrRefused, t)
-		}
 		if b.status.Settings.Location.URL == "" {
-			return fmt.Errorf("%w: %s has no backup location: %s", target.ErrRefused, t, enableBackupsHint(o, b.program))
+			return b.explainDisabled()
 		}
 		return run(b, args)
 	})
+}
+
+// explainDisabled returns the error for a cluster that reports no backup location.
+func (b *backupRun) explainDisabled() error {
+	switch o, current, err := observeRole(b.cmd, b.target); {
+	case err != nil:
+		return err
+	case !current.Status.IsConfirmed():
+		return errRoleUnknown
+	case current.Status.Role != cluster.Primary:
+		return fmt.Errorf("%w: %s is not the primary, and only the primary takes backups: list them with backup ls --from",
+			target.ErrRefused, b.target)
+	default:
+		return fmt.Errorf("%w: %s has no backup location: %s", target.ErrRefused, b.target, enableBackupsHint(o, b.program))
+	}
 }
 
 // enableBackupsHint explains how to enable backups for the cluster.
@@ -214,6 +227,9 @@ func (b *backupRun) await(p *cluster.BackupProgress, what string, done func(*clu
 			return nil, err
 		case err != nil:
 			reporter.setStatus(what + ": cannot get the status right now: " + err.Error())
+		case s.Settings.Location.URL == "":
+			reporter.clear()
+			return nil, fmt.Errorf("%s: interrupted: %w", what, b.explainDisabled())
 		default:
 			b.status = s
 			if one := findBackup(s, p.Name); one != nil && done(one) {

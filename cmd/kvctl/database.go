@@ -61,6 +61,8 @@ sets spec.databases.`),
 			return "", err
 		case !current.Status.IsConfirmed():
 			return "", errRoleUnknown
+		case current.Status.Role == cluster.Superseded:
+			return "", errors.New("nothing was changed: another cluster has taken over from this one, so run the command there")
 		case current.Status.Role != cluster.Primary:
 			return "", errors.New("nothing was changed: a standby has the database layout of its primary, so run the command there")
 		}

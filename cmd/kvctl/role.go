@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -29,8 +30,7 @@ func askStandbyStatus(ctx context.Context, t target.Target, clusterID string) *c
 	return result
 }
 
-// observeRole returns the state of replication according to the manager or, failing that, the nodes. Its role may be a guess; see
-// cluster.StandbyStatus.IsConfirmed.
+// observeRole returns the state of replication according to the manager or, failing that, the nodes. The role may be unknown.
 func observeRole(cmd *cobra.Command, t target.Target) (*target.Observation, *cluster.StandbyResult, error) {
 	defer showProgress(cmd.ErrOrStderr(), func() string { return "contacting " + t.String() })()
 	o, err := t.Observe(cmd.Context())
@@ -43,10 +43,16 @@ func observeRole(cmd *cobra.Command, t target.Target) (*target.Observation, *clu
 	status := cluster.StandbyStatus{Role: cluster.Primary, Writable: true, Timeline: 1}
 	if reported := o.Standby(); reported != nil {
 		status = *reported
-	} else if o.Record != nil && o.Record.Map != nil && o.Record.Map.BeganAsStandby() {
-		status = cluster.GuessedStandby()
+	} else if mayBeUnaware(o) {
+		status = cluster.UnconfirmedStatus()
 	}
 	return o, &cluster.StandbyResult{Status: status}, nil
+}
+
+// mayBeUnaware reports whether nodes that mention no standby may only have yet to learn of it.
+func mayBeUnaware(o *target.Observation) bool {
+	return o.Record != nil && o.Record.Map != nil && o.Record.Map.BeganAsStandby() ||
+		slices.ContainsFunc(o.Partitions(), func(p target.Partition) bool { return p.ID == 0 && p.Leader == nil })
 }
 
 // isStandby reports whether the nodes know that the cluster is not the primary.

@@ -35,7 +35,7 @@ func newStandbyCommand(s *session) *cobra.Command {
 // standbyReport is the output of the standby commands.
 type standbyReport struct {
 	Role           cluster.ClusterRole   `json:"role"`
-	Timeline       uint64                `json:"timeline"`
+	Timeline       uint64                `json:"timeline,omitempty"`
 	Point          string                `json:"point,omitempty"`
 	LagSeconds     *float64              `json:"lagSeconds,omitempty"`
 	Transport      string                `json:"transport,omitempty"`
@@ -82,7 +82,10 @@ func (r *standbyReport) print(w io.Writer, out *output, summary string) error {
 		_, err := fmt.Fprintln(wrapOutput(w), summary)
 		return err
 	}
-	lag, maxLoss, peer := "", "", cmp.Or(r.Peer, "none")
+	var timeline, peer, lag, maxLoss string
+	if r.Timeline > 0 {
+		timeline, peer = fmt.Sprint(r.Timeline), cmp.Or(r.Peer, "none")
+	}
 	if r.LagSeconds != nil {
 		lag = fmt.Sprintf("%.1f s", *r.LagSeconds)
 	}
@@ -93,7 +96,7 @@ func (r *standbyReport) print(w io.Writer, out *output, summary string) error {
 		peer += " (" + string(r.PeerRole) + ")"
 	}
 	for _, row := range [][2]string{
-		{"Role", string(r.Role)}, {"Timeline", fmt.Sprint(r.Timeline)}, {"Other cluster", peer}, {"Consistent point", r.Point},
+		{"Role", string(r.Role)}, {"Timeline", timeline}, {"Other cluster", peer}, {"Consistent point", r.Point},
 		{"Replication lag", lag}, {"Transport", r.Transport}, {"Last heard", r.LastHeard}, {"Max loss", maxLoss},
 		{"Failover point", r.FailoverPoint}, {"Reason", string(r.Reason)}, {"Message", r.Message},
 	} {
@@ -321,7 +324,7 @@ func newSwitchoverCommand(s *session) *cobra.Command {
 			return err
 		}
 		r.awaitDemotion()
-		result, err := r.do(cluster.ActionSwitchover, "switching over", "the switchover has not finished, and may still complete")
+		result, err := r.do(cluster.ActionSwitchover, "switching over", "the switchover may still complete, but has not finished")
 		if err != nil {
 			return err
 		}
@@ -351,6 +354,9 @@ func newFailoverCommand(s *session) *cobra.Command {
 	return s.withStandby(cmd, 10*time.Minute, func(r *standbyRun) error {
 		before := &cluster.StandbyResult{Status: r.before}
 		if r.failover != nil && r.before.PeerRole != cluster.Standby { // the command is being repeated
+			if *dryRun {
+				return r.print(r.failover, "This cluster is already the primary, on timeline %d. Nothing was changed.", r.before.Timeline)
+			}
 			return r.printFailover(r.failover)
 		}
 		if err := r.checkPromotable(); err != nil {
@@ -361,10 +367,8 @@ func newFailoverCommand(s *session) *cobra.Command {
 		if r.before.Reason == "" && r.before.LagSeconds < 5 {
 			plan += " The primary was running a moment ago: if it still is, use switchover, which loses nothing."
 		}
-		if r.before.Reason == cluster.StandbyNotEnoughRoom || r.before.Reason == cluster.StandbyPrimaryTooNew {
-			warning := fmt.Sprintf("Warning: a failover now also loses the writes that this standby could still get. To keep them, first resolve "+
-				"%s (%s), and wait until the consistent point stops advancing.", r.before.Reason, r.before.Message)
-			fmt.Fprintln(wrapOutput(r.cmd.ErrOrStderr()), warning)
+		if warning := failoverWarning(&r.before); warning != "" {
+			fmt.Fprintln(wrapOutput(r.cmd.ErrOrStderr()), "Warning:", warning)
 		}
 		if *dryRun {
 			return r.print(before, "%s Nothing was changed.", plan)
@@ -382,12 +386,26 @@ func newFailoverCommand(s *session) *cobra.Command {
 		if r.before.MaxLossSeconds > 0 {
 			waiting += ", once maxLoss has stopped the former primary"
 		}
-		result, err := r.do(cluster.ActionFailover, waiting, "the failover has not finished, and continues")
+		result, err := r.do(cluster.ActionFailover, waiting, "the failover may still complete, but has not finished")
 		if err != nil {
 			return err
 		}
 		return r.printFailover(result)
 	})
+}
+
+// failoverWarning returns what to resolve on a standby before a failover, or "".
+func failoverWarning(s *cluster.StandbyStatus) string {
+	switch s.Reason {
+	case cluster.StandbyNotEnoughRoom, cluster.StandbyPrimaryTooNew:
+		return fmt.Sprintf("a failover now also loses the writes that this standby could still get. To keep them, first resolve "+
+			"%s (%s), and wait until the consistent point stops advancing.", s.Reason, s.Message)
+	case cluster.StandbyUnavailable:
+		return fmt.Sprintf("a failover cannot finish until every partition of this standby has a leader (%s). Check its nodes with "+
+			"kvctl status.", s.Message)
+	default:
+		return ""
+	}
 }
 
 func (r *standbyRun) printFailover(result *cluster.StandbyResult) error {

@@ -103,6 +103,9 @@ func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Tar
 		return nil
 	}
 	err := w.run(ctx)
+	if err == nil && !started && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return errors.New("nothing was watched: no node accepted the watch within the time given with --for: check the nodes with kvctl status")
+	}
 	if token := r.GetResumeToken(); format != "json" && (err == nil || isNotPrimary(err)) && started {
 		fmt.Fprintf(errOut, "to continue from here: --resume %s\n", encodeToken(token))
 	}

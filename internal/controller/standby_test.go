@@ -53,7 +53,7 @@ func TestStandbyIsCreatedAndPromoted(t *testing.T) {
 	e.Expect(e.pods(ctx)).To(Equal(pods), "a promotion restarts nothing")
 
 	// After a restart, a node takes the cluster for a standby until it has replayed the promotion.
-	e.kube.withNodeState(func(k *fakeKube) { k.standby = new(cluster.GuessedStandby()) })
+	e.kube.withNodeState(func(k *fakeKube) { k.standby = new(cluster.UnconfirmedStatus()) })
 	e.waitCondition(ctx, v1alpha1.ConditionFollowing, "Unknown NotObserved")
 	e.reconcileOnce(ctx)
 	e.Expect(e.pod(ctx, 0).Labels).To(HaveKeyWithValue(objects.LabelRole, "Primary"))

@@ -29,7 +29,7 @@ func (p *process) startManagers(o *node.Options) {
 	m := &managers{host: backupHost{p.node.Backups(), p}}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.backups = backup.NewManager(backup.Options{
-		Host: m.host, OpenBackups: o.OpenBackups, Logger: o.Logger, IsStandby: p.node.IsStandby,
+		Host: m.host, OpenBackups: o.OpenBackups, Logger: o.Logger, IsStandby: p.node.IsStandby, KnowsRole: p.node.Role().HasChecked,
 		FindPrimary: func(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
 			return standby.Find(ctx, o.StandbyAccess(), r)
 		},

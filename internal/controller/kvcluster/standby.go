@@ -65,15 +65,17 @@ func (s *scope) standby() (status *cluster.StandbyStatus) {
 	return status
 }
 
-// role returns the last known role, or "" if the cluster has never had or been a standby. A node's guess counts only until
-// the first confirmed report.
+// role returns the last known role, or "" if the cluster has never had or been a standby. A cluster whose role has never been
+// confirmed is a new standby.
 func (s *scope) role() cluster.ClusterRole {
 	status, before := s.standby(), s.oldStatus.Standby
 	switch {
-	case !status.IsConfirmed() && before != nil:
+	case status.IsConfirmed():
+		return status.Role
+	case before != nil:
 		return cluster.ClusterRole(before.Role)
 	case status != nil:
-		return status.Role
+		return cluster.Standby
 	}
 	return ""
 }

@@ -48,6 +48,9 @@ type Options struct {
 	OpenBackups, OpenRestore func(cluster.BackupDestination) (bucket.Bucket, error)
 	// IsStandby, if not nil, reports whether the cluster is not the primary, and so takes no backups.
 	IsStandby func() bool
+	// KnowsRole, if not nil, reports whether IsStandby can be relied on. A former primary that has just restarted must not take the
+	// backup that became due while it was down.
+	KnowsRole func() bool
 	// FindPrimary serves the requests with cluster.RestoreRequest.Standby.
 	FindPrimary func(context.Context, cluster.RestoreRequest) (*cluster.FoundBackup, error)
 	Logger      *slog.Logger
@@ -129,12 +132,13 @@ func backupsEnabled(m *cluster.Map) bool {
 }
 
 func (mgr *Manager) isStandby() bool { return mgr.opts.IsStandby != nil && mgr.opts.IsStandby() }
+func (mgr *Manager) knowsRole() bool { return mgr.opts.KnowsRole == nil || mgr.opts.KnowsRole() }
 
 // syncActive activates or deactivates the manager according to the cluster map. It returns nil unless backups are
 // enabled and this node is responsible for them.
 func (mgr *Manager) syncActive() *activeManager {
 	m, managerID := mgr.opts.Host.Cluster()
-	if !backupsEnabled(m) || managerID != mgr.opts.Host.ID() || mgr.isStandby() {
+	if !backupsEnabled(m) || managerID != mgr.opts.Host.ID() || !mgr.knowsRole() || mgr.isStandby() {
 		mgr.deactivate()
 		return nil
 	}

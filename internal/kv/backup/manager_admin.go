@@ -123,6 +123,9 @@ func (a LocalAdmin) requireActive() (*activeManager, error) {
 		return nil, fmt.Errorf("another node is the backup manager: %w", cluster.ErrNotLeader)
 	case m.Settings.Backups.Location.URL == "":
 		return nil, errNoLocation
+	case !a.knowsRole():
+		return nil, fmt.Errorf("this node has just started, and is checking whether a standby has taken over: try again in a few seconds: %w",
+			cluster.ErrNotLeader)
 	case a.isStandby():
 		return nil, errStandby
 	}

@@ -66,6 +66,8 @@ const (
 	Standby ClusterRole = "Standby"
 	// Superseded is a former primary whose standby has taken over by a failover. It may have writes that the new primary lacks.
 	Superseded ClusterRole = "Superseded"
+	// UnknownRole is reported until the leader of partition 0 has stated the role.
+	UnknownRole ClusterRole = "Unknown"
 )
 
 // StandbyReason says why replication is not in its steady state.
@@ -126,13 +128,12 @@ type StandbyStatus struct {
 	Reshapes []Reshape `json:"reshapes,omitempty"`
 }
 
-// GuessedStandby returns the status of a cluster that seems to be a standby, before the leader of partition 0 has stated its role.
-func GuessedStandby() StandbyStatus {
-	return StandbyStatus{Role: Standby, Reason: StandbyStarting, Message: "waiting for the leader of partition 0"}
+// UnconfirmedStatus returns the status of a cluster that may be a standby, before the leader of partition 0 has stated its role.
+func UnconfirmedStatus() StandbyStatus {
+	return StandbyStatus{Role: UnknownRole, Reason: StandbyStarting, Message: "waiting for the leader of partition 0"}
 }
 
-// IsConfirmed reports whether the role and the timeline come from the leader of partition 0. Otherwise s is nil or a guess, which is
-// wrong for a promoted cluster that has just restarted.
+// IsConfirmed reports whether the role and the timeline come from the leader of partition 0. s may be nil.
 func (s *StandbyStatus) IsConfirmed() bool { return s != nil && s.Timeline > 0 }
 
 // IsBetterThan reports whether s tells more than the status that another node has reported. Either may be nil.

@@ -16,7 +16,7 @@ import (
 func newBackupManager(n *node.Node, o *Options) *backup.Manager {
 	return backup.NewManager(backup.Options{
 		Host: n.Backups(), OpenBackups: o.Node.OpenBackups, OpenRestore: o.Node.OpenRestore, Logger: o.Logger, Version: o.Node.Version,
-		IsStandby: n.IsStandby,
+		IsStandby: n.IsStandby, KnowsRole: n.Role().HasChecked,
 		FindPrimary: func(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
 			return standby.Find(ctx, o.Node.StandbyAccess(), r)
 		},

@@ -8,9 +8,11 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/nodetest"
@@ -198,6 +200,43 @@ func TestRestartedNodesWaitUntilPartitionsAreFenced(t *testing.T) {
 	east.crashAt.Store(nil)
 	fixture.WaitFor(t, "the end of the check", isChecked)
 	west.awaitStatus("the confirmation", func(s *cluster.StandbyStatus) bool { return s.PeerRole == cluster.Superseded })
+}
+
+// slowTimelines delays the reads by which a primary learns of its successor.
+type slowTimelines struct{ bucket.Bucket }
+
+func (b slowTimelines) Get(ctx context.Context, name string) (io.ReadCloser, error) {
+	if strings.HasSuffix(name, "/timeline.json") {
+		time.Sleep(300 * time.Millisecond)
+	}
+	return b.Bucket.Get(ctx, name)
+}
+
+func TestRestartedFormerPrimaryTakesNoBackup(t *testing.T) {
+	t.Parallel()
+	location := newBucket(t)
+	east := newSite(t, 1, location, func(n *nodetest.Node) {
+		n.Options.OpenBackups = func(d cluster.BackupDestination) (bucket.Bucket, error) {
+			b, err := openBucket(d)
+			return slowTimelines{b}, err
+		}
+	}).createPrimary(1)
+	west := newSite(t, 1, location).createStandby(cluster.Follow{Location: location})
+	west.act(cluster.ActionWait, 0)
+	restartAndBackUp := func(name string) (err error) {
+		east.start()
+		fixture.WaitFor(t, "a final reply", func() bool {
+			_, err = east.nodes[0].Server.Backups.StartBackup(t.Context(), cluster.StartBackup{ClusterID: east.id(), Name: name})
+			return !backup.IsRetryable(err)
+		})
+		return err
+	}
+
+	east.stop()
+	require.NoError(t, restartAndBackUp("still-primary"))
+	east.stop()
+	west.act(cluster.ActionFailover, 2)
+	require.ErrorContains(t, restartAndBackUp("superseded"), "only the primary takes backups")
 }
 
 func TestSwitchoverReportsPrimaryThatCannotFollow(t *testing.T) {

@@ -24,6 +24,9 @@ func (o *Observation) Standby() (status *cluster.StandbyStatus) {
 
 // DescribeStandby summarizes the state of replication in one line.
 func DescribeStandby(s *cluster.StandbyStatus) string {
+	if !s.IsConfirmed() {
+		return fmt.Sprintf("%s: %s", cluster.UnknownRole, s.Message)
+	}
 	text := fmt.Sprintf("%s, timeline %d", s.Role, s.Timeline)
 	switch {
 	case s.Role == cluster.Primary && s.HasLag():

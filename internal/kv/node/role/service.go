@@ -170,7 +170,7 @@ func (s *Service) Status() *cluster.StandbyStatus {
 		return nil
 	}
 	if s.status == nil {
-		return new(cluster.GuessedStandby())
+		return new(cluster.UnconfirmedStatus())
 	}
 	status := *s.status
 	if age > statusLifetime && status.Role != cluster.Superseded {
@@ -201,14 +201,8 @@ func (s *Service) Refuses(partition uint32, c *command.Call) bool {
 	if s.permit.isUnlimited() || !beginsChange(c) {
 		return false
 	}
-	if r := s.c.Replicas.Get(partition); r != nil && !s.permit.checked.Load() {
-		known := false
-		if r.State().View(func(st *store.Store) { known = st.MetadataCount(store.Replication) > 0 }); !known {
-			if _, leading := r.Leadership(); !leading {
-				return false // it has yet to apply its log
-			}
-			s.permit.checked.Store(true) // the cluster has never had a standby
-		}
+	if !s.decideCheck(partition) {
+		return false
 	}
 	refusal := s.permit.refusal()
 	if refusal != "" {
@@ -216,6 +210,26 @@ func (s *Service) Refuses(partition uint32, c *command.Call) bool {
 		c.Out.Error(refusal)
 	}
 	return refusal != ""
+}
+
+// HasChecked reports whether the node, if it leads partition 0, is done looking for a standby that took over while it was down.
+// Only then is IsStandby more than a guess.
+func (s *Service) HasChecked() bool { return s.decideCheck(0) && s.permit.checked.Load() }
+
+// decideCheck skips the check for a successor if the local replica of a partition shows that the cluster has never had a standby. It
+// returns false if that replica has yet to apply its log.
+func (s *Service) decideCheck(partition uint32) bool {
+	r := s.c.Replicas.Get(partition)
+	if r == nil || s.permit.checked.Load() {
+		return true
+	}
+	_, leading := r.Leadership() // first, so that the state is at least as new
+	involved := false
+	r.State().View(func(st *store.Store) { involved = st.MetadataCount(store.Replication) > 0 })
+	if leading && !involved {
+		s.permit.checked.Store(true)
+	}
+	return leading || involved
 }
 
 // beginsChange reports whether a command decides a change of data. A transaction does so when it commits, so one that only reads can
