@@ -10,12 +10,24 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 )
 
 // script runs a script in the internal form that the RESP server submits.
 func (s *testNode) script(text, keys string, args ...string) string {
 	return flattenReply(s.do(append([]string{"ringkv.run", "eval", "", "", "", text, keys}, args...)...))
+}
+
+// changeLibraries runs a subcommand of FUNCTION as the RESP server does.
+func (s *testNode) changeLibraries(args ...string) {
+	parts, ok := command.Elements([]byte(s.do(append([]string{"ringkv.library", "function"}, args...)...)))
+	require.True(s.t, ok)
+	spread := []string{"ringkv.libraries"}
+	for _, part := range parts[1:] {
+		spread = append(spread, string(command.BulkText(part)))
+	}
+	require.Equal(s.t, "+OK", flattenReply(s.do(spread...)))
 }
 
 // Keys a to d belong to four partitions.
@@ -67,19 +79,41 @@ func testFunctionsAccessKeysAcrossPartitions(t *testing.T, nodes []*testNode) {
 			for _, k in ipairs(args) do redis.call('INCR', k) end
 			return redis.call('MGET', unpack(keys))
 		end)`
-	parts, ok := command.Elements([]byte(nodes[0].do("ringkv.library", "function", "load", library)))
-	require.True(t, ok)
-	spread := []string{"ringkv.libraries"}
-	for _, part := range parts[1:] {
-		spread = append(spread, string(command.BulkText(part)))
-	}
-	require.Equal(t, "+OK", flattenReply(nodes[0].do(spread...)))
+	nodes[0].changeLibraries("load", library)
 	call := func(s *testNode, numkeys string, rest ...string) string {
 		return flattenReply(s.do(append([]string{"ringkv.run", "fcall", "", "", "count", "", numkeys}, rest...)...))
 	}
 	require.Equal(t, "*3 $1 1 $1 1 $1 1", call(nodes[0], "3", "a", "b", "c"))
 	require.Equal(t, "*1 $1 2", call(nodes[1], "1", "a", "d"))
 	require.Equal(t, "$1 1", flattenReply(nodes[2].do("GET", "d")))
+}
+
+// A node has no replicas while it joins the cluster, and after it has been drained.
+func TestNodeWithoutReplicasRunsStoredScripts(t *testing.T) {
+	t.Parallel()
+	nodes := []*testNode{startTestNode(t, "n1"), startTestNode(t, "n2")}
+	m := testMap(nodes[:1], 8, 1)
+	m.Members, m.BatchFormat = membersOf(nodes), formats.Latest
+	publish(t, m, nodes...)
+	waitReady(t, nodes...)
+	require.Empty(t, nodes[1].node.replicas.All())
+	call := func(how, name string) string {
+		return flattenReply(nodes[1].do("ringkv.run", how, "", "", name, "", "2", "a", "b"))
+	}
+	body := func(result string) string { return "redis.call('MSET', KEYS[1], 1, KEYS[2], 1) return " + result }
+
+	for _, version := range []string{"1", "2"} {
+		nodes[0].changeLibraries("load", "replace", "#!lua name=lib\nredis.register_function('both', function(KEYS) "+body(version)+" end)")
+		require.Equal(t, ":"+version, call("fcall", "both"))
+		require.Equal(t, ":"+version, call("fcall", "both"), "from the node's copy")
+	}
+	nodes[0].changeLibraries("delete", "lib")
+	require.Contains(t, call("fcall", "both"), "Function not found")
+
+	digest := string(command.BulkText([]byte(nodes[0].do("SCRIPT", "LOAD", body("3")))))
+	require.Equal(t, ":3", call("evalsha", digest))
+	require.Equal(t, "+OK", flattenReply(nodes[0].do("SCRIPT", "FLUSH")))
+	require.Contains(t, call("evalsha", digest), "NOSCRIPT")
 }
 
 func TestSortReadsKeysOfAllPartitions(t *testing.T) {

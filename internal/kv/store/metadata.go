@@ -62,6 +62,14 @@ func (s *Store) CopyMetadata(from *Store, namespaces ...Namespace) {
 // without a new revision. The caller must hold the read lock.
 func (s *Store) MetadataHash() uint64 { return s.metadata.hash() + s.hashStaged() + s.incoming.hash() }
 
+// HashNamespaces returns a hash of the entries in the given namespaces. The caller must hold the read lock.
+func (s *Store) HashNamespaces(namespaces ...Namespace) (sum uint64) {
+	for _, ns := range namespaces {
+		sum += s.metadata.hashNamespace(ns)
+	}
+	return sum
+}
+
 // AllMetadata iterates over the entries of a namespace in name order. The caller must hold the read lock.
 func (s *Store) AllMetadata(ns Namespace) iter.Seq2[string, []byte] {
 	return func(yield func(string, []byte) bool) {
@@ -121,12 +129,17 @@ func (md *metadata) count() (n int) {
 }
 
 func (md *metadata) hash() (sum uint64) {
+	for ns := range lastNamespace + 1 {
+		sum += md.hashNamespace(ns)
+	}
+	return sum
+}
+
+func (md *metadata) hashNamespace(ns Namespace) (sum uint64) {
 	const seed = 0x616e6e6578
-	for ns, m := range md.namespaces {
-		for name, value := range m {
-			h := wyhash.Mix(wyhash.Sum64([]byte(name), seed)^wyhash.K0, wyhash.Sum64(value, seed)^wyhash.K1)
-			sum += wyhash.Mix(h, uint64(ns)^wyhash.K2)
-		}
+	for name, value := range md.namespaces[ns] {
+		h := wyhash.Mix(wyhash.Sum64([]byte(name), seed)^wyhash.K0, wyhash.Sum64(value, seed)^wyhash.K1)
+		sum += wyhash.Mix(h, uint64(ns)^wyhash.K2)
 	}
 	return sum
 }

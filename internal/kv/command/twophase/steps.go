@@ -68,7 +68,7 @@ var Commands = []*command.Spec{
 	stepSpecs[command.StepCommit][0], stepSpecs[command.StepCommit][1], stepSpecs[command.StepFinish][0],
 	resolveSpec, deleteRecordsSpec, packSpec, putSpec,
 	tryDecideSpecs[0], tryDecideSpecs[1], fetchSpec, nodesSpec, unchangedSpec, checkSpec, clockSpec, storeSpec, replaySpec,
-	rangeSpec, stageSpec, unstageSpec, swapPageSpec, swapUnstageSpec, layoutSizeSpec, layoutSpec, listSpec, countSpec,
+	rangeSpec, stageSpec, unstageSpec, swapPageSpec, swapUnstageSpec, layoutSizeSpec, layoutSpec, listSpec, countSpec, sourcesSpec,
 }
 
 // CanFinish reports whether this version can execute the commands that a step commits on behalf of the other participants. It is

@@ -29,8 +29,9 @@ type Cluster interface {
 	Scan(args [][]byte) []byte
 	// Reserve raises the memory reserved for the workspace to the given total, and reports whether that was possible.
 	Reserve(Memory) bool
-	// CopyScripts copies the cluster's scripts and functions into a store, and CopySettings its settings.
-	CopyScripts(*store.Store)
+	// CopyScripts copies the cluster's scripts and functions into a store, or returns an error reply.
+	CopyScripts(*store.Store) (failure []byte)
+	// CopySettings copies the cluster's settings into a store.
 	CopySettings(*store.Store)
 }
 

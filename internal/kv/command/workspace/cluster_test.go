@@ -80,10 +80,10 @@ func (c *cluster) Read(requests []twophase.Request) (replies [][]byte) {
 	return replies
 }
 
-func (c *cluster) Keys([]byte) []byte      { return []byte("*0\r\n") }
-func (c *cluster) Scan([][]byte) []byte    { return []byte("*2\r\n$1\r\n0\r\n*0\r\n") }
-func (*cluster) CopyScripts(*store.Store)  {}
-func (*cluster) CopySettings(*store.Store) {}
+func (c *cluster) Keys([]byte) []byte            { return []byte("*0\r\n") }
+func (c *cluster) Scan([][]byte) []byte          { return []byte("*2\r\n$1\r\n0\r\n*0\r\n") }
+func (*cluster) CopyScripts(*store.Store) []byte { return nil }
+func (*cluster) CopySettings(*store.Store)       {}
 
 func (c *cluster) Reserve(m workspace.Memory) bool {
 	return c.memory == 0 || m.Data+m.Script <= c.memory

@@ -198,7 +198,9 @@ func (x *execution) runCalls() {
 			x.fail(command.ErrMalformedTxn)
 		}
 		if !hasScripts && slices.ContainsFunc(commands, func(c *command.Call) bool { return c.Spec.Group == scriptingGroup }) {
-			x.Cluster.CopyScripts(x.store)
+			if failure := x.Cluster.CopyScripts(x.store); failure != nil {
+				x.stop(&Failure{Reply: failure})
+			}
 			hasScripts = true
 		}
 		if x.hasChanged(watched) {

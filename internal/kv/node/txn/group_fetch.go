@@ -65,8 +65,28 @@ func (g *group) endComputation() {
 	g.lane.credit.Add(g.svc.since(g.computingSince))
 }
 
-// CopyScripts implements workspace.Cluster.
-func (g *group) CopyScripts(to *store.Store) { g.svc.shareScripts(to) }
+// CopyScripts implements workspace.Cluster. Every leader has all acknowledged scripts and libraries, but a follower may be behind or
+// still empty. A node that leads no partition therefore asks the leader of partition 0.
+func (g *group) CopyScripts(to *store.Store) (failure []byte) {
+	s := g.svc
+	for _, r := range s.replicas.All() {
+		if _, leading := r.Leadership(); leading && !r.IsFrozen() {
+			r.State().View(func(from *store.Store) { to.CopyMetadata(from, store.Scripts, store.EvalScripts, store.Libraries) })
+			s.fetchedScripts.Store(nil)
+			return nil
+		}
+	}
+	known := s.fetchedScripts.Load()
+	reply := g.Read([]twophase.Request{known.Refresh(g.router)})[0]
+	current := known.Updated(reply)
+	if current == nil {
+		return reply
+	}
+	s.fetchedScripts.Store(current)
+	current.CopyTo(to)
+	s.viewStore(func(from *store.Store) { to.CopyMetadata(from, store.EvalScripts) }) // only a cache
+	return nil
+}
 
 // CopySettings implements workspace.Cluster.
 func (g *group) CopySettings(to *store.Store) {

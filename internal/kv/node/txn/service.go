@@ -92,6 +92,8 @@ type Service struct {
 	// recordsFreedAt is the monotonic time by which the commit record of the last large workspace is expected to be deleted.
 	recordsFreedAt atomic.Int64
 	hits, misses   atomic.Uint64 // see TakeLookups
+	// fetchedScripts is kept while the node leads no partition; see group.CopyScripts.
+	fetchedScripts atomic.Pointer[twophase.StoredScripts]
 }
 
 // New returns a Service.
