@@ -33,7 +33,7 @@ packages      := go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}'
 TEST_JOBS     ?= $(shell cpus=$$(getconf _NPROCESSORS_ONLN) && echo $$((cpus > 4 ? cpus : 4)))
 TEST_TIMEOUT  ?= 20m
 TEST_ARGS     ?=
-test_flags     = -vet=off -p $(TEST_JOBS) -parallel $(TEST_JOBS) -timeout '$(TEST_TIMEOUT)' $(TEST_ARGS)
+test_flags     = -vet=off -p $(TEST_JOBS) -parallel $(TEST_JOBS) -timeout '$(TEST_TIMEOUT)' $(uncached) $(TEST_ARGS)
 # Tests with these imports build kvnode in a child process. Go's test cache does not see that, and would report stale results.
 runs_binaries := test\/binaries|localtest
 
@@ -64,12 +64,12 @@ else
 	  trap 'hack/quarantine list; sort "$$RINGKV_SKIPPED"; rm "$$RINGKV_SKIPPED"' EXIT && { \
 	  go test $(test_flags) -skip "$$skip" $$(echo "$$list" | awk '!/$(runs_binaries)/ {print $$1}'); status=$$?; \
 	  go test $(test_flags) -skip "$$skip" -count=1 $$(echo "$$list" | awk '/$(runs_binaries)/ {print $$1}') && exit $$status; }
-	go -C test/alerts test -count=1 .
+	go -C test/alerts test -count=1 -skip "$$(hack/quarantine pattern)" .
 endif
 
 test-measured: ## Like test, but with a new seed and the assertions on latency, rate and resident memory
 	@seed=$${RINGKV_SEED:-$$(date +%s)} && echo "RINGKV_SEED=$$seed" && \
-	  RINGKV_SEED=$$seed RINGKV_MEASURE=1 $(MAKE) test TEST_ARGS='-count=1 $(TEST_ARGS)'
+	  RINGKV_SEED=$$seed RINGKV_MEASURE=1 $(MAKE) test uncached=-count=1
 
 test-quarantined: ## Run the tests in test/quarantine.txt, which the other test targets skip
 	@assets=$$(hack/envtest) && KUBEBUILDER_ASSETS="$$assets" hack/quarantine run
