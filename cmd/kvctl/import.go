@@ -36,6 +36,7 @@ type importFlags struct {
 	// Flags for importing from a running server.
 	follow, cutOver, scan bool
 	onlyNode              bool
+	ignoreCutover         bool
 	writePause            time.Duration
 	caFile                string
 }
@@ -61,8 +62,8 @@ Import keys and function libraries from Redis or Valkey. The source can be a dum
 text file with one command per line. Files may be compressed with gzip, zstd or bzip2.
 
 If the source is a running server (redis://HOST:PORT), the command copies a snapshot. For a Redis Cluster node, it copies all
-primaries. With --follow, it then replicates changes until you press Ctrl-C. With --cutover, it catches up, pauses writes on the
-source, compares keys, and tells you when to switch your clients.
+primaries. With --follow, it then replicates changes until the cutover. With --cutover, it takes over from --follow, catches up,
+pauses writes on the source, compares keys, and tells you when to switch your clients.
 
 Either everything is imported, or the command lists what was not and fails. It checks the whole source first. If the source has
 unsupported data, such as module types, it writes nothing and names the flag that skips that data. Databases 0 to 15 keep their
@@ -96,6 +97,8 @@ pass --replace or --keep-existing. If the command is interrupted, run it again.`
 	flags.BoolVar(&f.cutOver, "cutover", false,
 		"from a server: replicate until caught up, then pause its writes so that you can switch clients")
 	durationVar(flags, &f.writePause, "hold", 30*time.Second, "how long --cutover pauses writes on the source")
+	flags.BoolVar(&f.ignoreCutover, "ignore-cutover", false,
+		"allow --follow or --cutover after a completed cutover, which overwrites what clients have written to the cluster")
 	flags.BoolVar(&f.scan, "scan", false, "from a server that does not allow replication: read key by key, which is not a consistent snapshot")
 	flags.BoolVar(&f.onlyNode, "only-node", false, "from a Redis Cluster: import only this node's slots")
 	flags.StringVar(&f.caFile, "cacert", "", "file with the CA certificates to trust for rediss://HOST:PORT")

@@ -2,8 +2,10 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -11,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
-	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -54,39 +56,104 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	if f.scan {
 		return f.transfer(cmd, s, origin.String(), redisimport.Scan(ctx, origin))
 	}
-	var size byteCounter
-	done := showProgress(cmd.ErrOrStderr(), func() string {
-		return "receiving keys from " + origin.String() + ": " + units.Bytes(uint64(size.Load()))
-	})
 	if f.dryRun || !f.follow && !f.cutOver {
-		source, err := redisimport.Download(ctx, origin, &size)
+		received, done := showReceiving(cmd, origin)
+		source, err := redisimport.Download(ctx, origin, received)
 		if done(); err != nil {
 			return err
 		}
 		defer source.Close()
 		return f.transfer(cmd, s, origin.String(), source)
 	}
+	if f.cutOver {
+		return f.runCutover(cmd, s, origin)
+	}
+	return f.runFollow(cmd, s, origin)
+}
+
+// showReceiving shows how many bytes have been written to received, until done is called.
+func showReceiving(cmd *cobra.Command, origin *redisimport.Origin) (received io.Writer, done func()) {
+	size := new(byteCounter)
+	return size, showProgress(cmd.ErrOrStderr(), func() string {
+		return "receiving keys from " + origin.String() + ": " + units.Bytes(uint64(size.Load()))
+	})
+}
+
+// runFollow runs --follow. While the cutover of another command is in progress, it waits for the result.
+func (f *importFlags) runFollow(cmd *cobra.Command, s *session, origin *redisimport.Origin) error {
+	ctx, out := cmd.Context(), cmd.OutOrStdout()
+	for options := (redisimport.FollowOptions{IgnoreCutover: f.ignoreCutover}); ; options = (redisimport.FollowOptions{Yield: true}) {
+		follower, snapshot, err := f.startFollower(cmd, s, origin, options)
+		if err == nil {
+			if err = f.copyAll(cmd, s, origin.String(), follower, snapshot); errors.Is(err, redisimport.ErrCutoverStarted) {
+				fmt.Fprintf(out, "A cutover of %s has taken over. Waiting for its result; if it was killed, run it again.\n", origin)
+				err = follower.AwaitCutover(ctx)
+			}
+			_ = follower.Close(ctx) // the next run repeats any write that failed
+		} else if !options.Yield && !errors.Is(err, redisimport.ErrCutoverStarted) {
+			return explainCutOver(err, origin)
+		}
+		switch {
+		case err == nil:
+			fmt.Fprintln(out, "The cutover failed, so this command continues.")
+		case errors.Is(err, redisimport.ErrCutoverStarted):
+			time.Sleep(replicationInterval)
+		case errors.Is(err, redisimport.ErrCutOver):
+			fmt.Fprintf(out, "Stopped following %s: the cutover is complete.\n", origin)
+			return nil
+		default:
+			return err
+		}
+	}
+}
+
+// startFollower returns a Follower, and the snapshot that it needs, if any.
+func (f *importFlags) startFollower(
+	cmd *cobra.Command, s *session, origin *redisimport.Origin, options redisimport.FollowOptions,
+) (*redisimport.Follower, redisimport.Source, error) {
+	to, err := s.importDestination(cmd.Context())
+	if err != nil {
+		return nil, nil, err
+	}
+	received, done := showReceiving(cmd, origin)
 	defer done()
+	options.Received, options.AllowFullSync = received, func() error { return f.checkOverwrite(cmd, s, origin.String()) }
+	return redisimport.Follow(cmd.Context(), origin, &redisimport.Loader{Rules: f.rules, Replace: true}, to, options)
+}
+
+// explainCutOver adds advice to the refusal to follow a source that has been cut over.
+func explainCutOver(err error, origin *redisimport.Origin) error {
+	if !errors.Is(err, redisimport.ErrCutOver) {
+		return err
+	}
+	return fmt.Errorf("%w, and copying from %s again would overwrite what clients have written to the cluster since. "+
+		"If your clients still use the source, pass --ignore-cutover", err, origin)
+}
+
+// importDestination returns the addresses that a Follower needs.
+func (s *session) importDestination(ctx context.Context) (*redisimport.Destination, error) {
 	options, err := s.clusterOptions(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	loader := &redisimport.Loader{Rules: f.rules, Replace: true}
-	mayBegin := func() error { return f.checkOverwrite(cmd, s, origin.String()) }
-	follower, source, err := redisimport.Follow(ctx, origin, loader, options, mayBegin, &size)
-	if done(); err != nil {
-		return err
+	seen, err := s.observe(ctx)
+	if err != nil {
+		return nil, err
 	}
-	defer follower.Close()
-	if source == nil {
+	nodes, _, err := s.addresses(ctx, seen, target.RESP)
+	return &redisimport.Destination{Options: options, Nodes: nodes}, err
+}
+
+// copyAll loads the snapshot, if there is one, and then copies changes. It returns nil only when a cutover can pause the source.
+func (f *importFlags) copyAll(
+	cmd *cobra.Command, s *session, from string, follower *redisimport.Follower, snapshot redisimport.Source,
+) error {
+	if snapshot == nil {
 		fmt.Fprintf(cmd.OutOrStdout(), "Resuming from the previous run.\n")
-	} else if err := cmp.Or(f.loadSnapshot(cmd, s, origin.String(), loader, source), source.Close()); err != nil {
+	} else if err := cmp.Or(f.loadSnapshot(cmd, s, from, follower.Loader, snapshot), snapshot.Close()); err != nil {
 		return err
 	}
-	if err := f.replicate(cmd, origin.String(), follower); err != nil || !f.cutOver {
-		return err
-	}
-	return f.switchClients(cmd, origin.String(), follower, options)
+	return f.replicate(cmd, from, follower)
 }
 
 // loadSnapshot checks and writes the initial snapshot of a replication.
@@ -103,28 +170,6 @@ func (f *importFlags) loadSnapshot(
 	return f.load(cmd, loader, source, found)
 }
 
-// switchClients performs the cutover and prints the result.
-func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *redisimport.Follower, options respcluster.Options) error {
-	start := time.Now()
-	compared, err := follower.CutOver(cmd.Context(), f.writePause, options)
-	if err != nil {
-		return fmt.Errorf("%w. Do not switch your clients: %s accepts writes again, and no data was lost", err, from)
-	}
-	left := max(f.writePause-time.Since(start), 0)
-	if left > time.Second {
-		left = left.Truncate(time.Second)
-	}
-	if servers := follower.Servers(); len(servers) > 1 {
-		from = "the Redis Cluster of " + from
-	}
-	out := cmd.OutOrStdout()
-	fmt.Fprintf(out, "Switch your clients now: writes to %s are paused for another %s.\nAll data is copied; %s compared, all equal.\n",
-		from, units.Duration(left), units.Plural(int64(compared), "key"))
-	fmt.Fprintf(out, "To reject writes permanently, send CONFIG SET min-replicas-to-write 1000 to %s.\n",
-		strings.Join(follower.Servers(), ", "))
-	return nil
-}
-
 // checkOverwrite returns an error if the cluster has keys that a full sync could overwrite, unless --replace is set.
 func (f *importFlags) checkOverwrite(cmd *cobra.Command, s *session, from string) error {
 	if f.replace {
@@ -139,6 +184,12 @@ func (f *importFlags) checkOverwrite(cmd *cobra.Command, s *session, from string
 		var db, keys int
 		if n, _ := fmt.Sscanf(line, "db%d:keys=%d", &db, &keys); n == 2 {
 			size += keys
+		}
+	}
+	if size == 1 { // a run that wrote nothing leaves its claim
+		reply, err := s.sendRedis(cmd.Context(), s.open, "", redisTimeout, []string{"EXISTS", redisimport.ClaimsKey})
+		if err != nil || string(reply.Text) == "1" {
+			return err
 		}
 	}
 	if size > 0 {

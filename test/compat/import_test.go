@@ -55,7 +55,7 @@ func startFollowing(t *testing.T, c *dedicatedCluster, args ...string) *followPr
 		output += line
 		require.NoError(t, err, output)
 	}
-	require.Eventually(t, func() bool { return len(c.Keys(t.Context(), "ringkv.import:*").Val()) > 0 }, waitTimeout, 10*time.Millisecond)
+	c.awaitCheckpoint(t)
 	return f
 }
 
@@ -68,6 +68,15 @@ func (f *followProcess) wait(t *testing.T) string {
 	return strings.Join(strings.Fields(string(rest)), " ")
 }
 
+// requireEndByCutover requires the process to exit successfully because of a cutover.
+func (f *followProcess) requireEndByCutover(t *testing.T) {
+	t.Helper()
+	rest, err := io.ReadAll(f.out)
+	require.NoError(t, err)
+	require.NoError(t, f.cmd.Wait(), "%s", rest)
+	require.Contains(t, string(rest), "the cutover is complete")
+}
+
 func (f *followProcess) interrupt(t *testing.T) {
 	t.Helper()
 	require.NoError(t, f.cmd.Process.Signal(os.Interrupt))
@@ -77,6 +86,11 @@ func (f *followProcess) interrupt(t *testing.T) {
 func (c *dedicatedCluster) awaitKey(t *testing.T, key string) {
 	t.Helper()
 	require.Eventually(t, func() bool { return c.Exists(t.Context(), key).Val() == 1 }, waitTimeout, 10*time.Millisecond, key)
+}
+
+func (c *dedicatedCluster) awaitCheckpoint(t *testing.T) {
+	t.Helper()
+	require.Eventually(t, func() bool { return len(c.Keys(t.Context(), "ringkv.import:*:*").Val()) > 0 }, waitTimeout, 10*time.Millisecond)
 }
 
 func awaitInfo(t *testing.T, s *realServer, field string) {
@@ -144,7 +158,7 @@ func TestCutoverAppliesEveryChange(t *testing.T) {
 		require.NoError(t, s.ClientUnpause(t.Context()).Err())
 
 		sendLines(t, c.Client, "XGROUP SETID one new 0", "PERSIST astring")
-		out = c.kvctlFails(t, "import", s.url(), "--cutover", "--skip-db", "9", "--hold", "1h")
+		out = c.kvctlFails(t, "import", s.url(), "--cutover", "--skip-db", "9", "--hold", "1h", "--ignore-cutover")
 		require.Regexp(t, `a different value for 2 keys: ("one", "astring"|"astring", "one")`, out)
 		requireWritable(t, s)
 	})
@@ -166,7 +180,7 @@ func TestFollowReplicaThenCutOverPrimary(t *testing.T) {
 	sendLines(t, primary.Client, "SET last 1")
 	c.awaitKey(t, "last")
 	require.Equal(t, dataOf(t, primary.address), dataOf(t, c.address))
-	require.Eventually(t, func() bool { return len(c.Keys(t.Context(), "ringkv.import:*").Val()) == 2 }, waitTimeout, 10*time.Millisecond)
+	c.awaitKey(t, "ringkv.import:"+primary.InfoMap(t.Context()).Item("Replication", "master_replid"))
 	f.interrupt(t)
 	require.NoError(t, conn.Del(t.Context(), "deleted").Err())
 	c.kvctl(t, "import", primary.url(), "--cutover")

@@ -11,7 +11,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/valuetype"
-	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -44,14 +43,14 @@ type expectation struct {
 }
 
 // compare compares a sample of keys, an equal share from each server, and returns their number.
-func (f *Follower) compare(ctx context.Context, cluster respcluster.Options, end time.Time) (compared int, err error) {
+func (f *Follower) compare(ctx context.Context, end time.Time) (compared int, err error) {
 	if err := f.flush(); err != nil {
 		return 0, err
 	}
 	c := &comparison{
 		rules: &f.Loader.Rules, horizon: end.Add(clockSkew).UnixMilli(), want: map[string]expectation{}, differ: map[string]bool{},
 	}
-	if c.writer, err = NewWriter(ctx, cluster, c.handleReply); err != nil {
+	if c.writer, err = NewWriter(ctx, f.to.Options, c.handleReply); err != nil {
 		return 0, err
 	}
 	for i, s := range f.servers {

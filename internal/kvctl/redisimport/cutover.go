@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -19,16 +18,23 @@ const pollInterval = 10 * time.Millisecond
 // errDone ends an iteration early.
 var errDone = errors.New("iteration stopped")
 
+// ErrOtherCutover means that a cutover gave way to a later one, and left the pause of the source to it.
+var ErrOtherCutover = errors.New("another cutover of this source has taken over: follow the instructions of that command")
+
 // CutOver pauses writes on all servers for pauseFor, copies the remaining changes, and compares a sample of keys. It
 // returns the number of keys compared. It succeeds only if the servers are still paused and nothing changed in the
-// meantime. On error, it resumes writes.
-func (f *Follower) CutOver(ctx context.Context, pauseFor time.Duration, cluster respcluster.Options) (compared int, err error) {
+// meantime. From then on, no Follower of these servers can write to the cluster. On error, it resumes writes.
+func (f *Follower) CutOver(ctx context.Context, pauseFor time.Duration) (compared int, err error) {
 	if err := f.checkServers(ctx); err != nil {
 		return 0, err
 	}
 	end := time.Now().Add(pauseFor)
 	defer func() {
 		if err == nil {
+			return
+		}
+		if f.hasYielded(ctx) {
+			err = ErrOtherCutover
 			return
 		}
 		if ctx.Err() == nil && !time.Now().Before(end) {
@@ -48,7 +54,7 @@ func (f *Follower) CutOver(ctx context.Context, pauseFor time.Duration, cluster 
 	if err := f.copyLibraries(paused, true); err != nil {
 		return 0, err
 	}
-	if compared, err = f.compare(paused, cluster, end); err != nil {
+	if compared, err = f.compare(paused, end); err != nil {
 		return compared, err
 	}
 	changed, err := f.catchUp(paused)
@@ -58,10 +64,27 @@ func (f *Follower) CutOver(ctx context.Context, pauseFor time.Duration, cluster 
 	if err == nil {
 		err = f.checkServers(paused)
 	}
+	if err == nil {
+		err = f.claim.complete(paused)
+	}
 	if err == nil && !time.Now().Before(end) {
 		err = context.DeadlineExceeded
 	}
+	f.switched = err == nil
 	return compared, err
+}
+
+// hasYielded reports whether another cutover has taken over, whose pause must not be ended.
+func (f *Follower) hasYielded(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second) // the source is waiting
+	defer cancel()
+	all, _ := f.claim.read(ctx) // without an answer, the pause is ended
+	for name := range f.claim.names() {
+		if r := all[name]; r.Run != f.claim.run && (r.State == cuttingOver || r.State == cutoverDone) {
+			return true
+		}
+	}
+	return false
 }
 
 // checkServers returns an error unless the followed servers are still the primaries.

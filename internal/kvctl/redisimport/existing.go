@@ -1,8 +1,6 @@
 package redisimport
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"sync"
 	"time"
@@ -109,7 +107,7 @@ func (x *existingKeys) close() error {
 
 // entryOf returns the value and expiry time that a SET or RESTORE of the Loader writes.
 func entryOf(command []byte) (*rdb.Entry, error) {
-	args, err := (&commandReader{in: bufio.NewReaderSize(bytes.NewReader(command), 64)}).next()
+	args, err := decodeCommand(command)
 	if err != nil {
 		return nil, err
 	}

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -20,12 +19,16 @@ import (
 //
 // It connects as a replica, so the server sends a snapshot followed by every command. The Follower extracts only the
 // key names from each command, and copies the current values of those keys. It stores a checkpoint in the cluster, from
-// which a later run resumes.
+// which a later run resumes. Only one Follower can write the data of a server at a time; see ClaimsKey.
 type Follower struct {
 	Loader  *Loader
 	origin  *Origin
+	to      *Destination
 	servers []*followedServer
 	readers *readerPool
+	claim   *claim
+	// switched is set once CutOver has succeeded.
+	switched bool
 
 	stop      context.CancelFunc
 	listening sync.WaitGroup
@@ -34,40 +37,48 @@ type Follower struct {
 // followedServer is the replication and checkpoint state of one server.
 type followedServer struct {
 	replStream
-	// shared is set for a replica or a node of a Redis Cluster. Another server may continue its history, so the checkpoint is also
-	// stored under the replication ID.
-	shared  bool
-	keys    []string // keys under which a checkpoint was found or stored
-	first   Position // position at which this run started
-	saved   Position
-	savedAt time.Time // time of the last checkpoint
+	keys  []string // keys under which a checkpoint was found or stored
+	first Position // position at which this run started
+	saved Position
 }
 
-const (
-	// checkpointInterval is how often a checkpoint is written.
-	checkpointInterval = time.Second
-	// reconnectTimeout is how long a server may be unreachable.
-	reconnectTimeout = 10 * time.Minute
-)
+// reconnectTimeout is how long a server may be unreachable.
+const reconnectTimeout = 10 * time.Minute
 
-// Follow starts following an origin. It returns the snapshots of the servers that have no checkpoint, or nil if all
-// have one; the caller must load them before calling Copy. allowFullSync is called before any snapshot is requested,
-// and can abort by returning an error.
-func Follow(
-	ctx context.Context, o *Origin, l *Loader, cluster respcluster.Options, allowFullSync func() error, received io.Writer,
-) (*Follower, Source, error) {
+// FollowOptions configures Follow.
+type FollowOptions struct {
+	// Cutover announces that the caller will call CutOver. A Follower that it takes over from waits for the outcome.
+	Cutover bool
+	// IgnoreCutover allows following a source that has been cut over.
+	IgnoreCutover bool
+	// Yield makes Follow return ErrCutoverStarted instead of taking over from a cutover in progress.
+	Yield bool
+	// AllowFullSync is called before any snapshot is requested, and can abort by returning an error.
+	AllowFullSync func() error
+	// Received gets the bytes of the snapshots, from several goroutines.
+	Received io.Writer
+}
+
+// Follow starts following an origin, and takes over from any other Follower of it. It returns the snapshots of the servers that
+// have no checkpoint, or nil if all have one; the caller must load them before calling Copy. It returns ErrCutOver if the origin
+// has been cut over.
+func Follow(ctx context.Context, o *Origin, l *Loader, to *Destination, options FollowOptions) (*Follower, Source, error) {
 	t, err := o.topology(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := l.Open(ctx, cluster); err != nil {
-		return nil, nil, err
+	f := &Follower{Loader: l, origin: o, to: to, readers: newReaderPool(t.servers), claim: newClaim(to, following)}
+	if options.Cutover {
+		f.claim.state = cuttingOver
 	}
-	f := &Follower{Loader: l, origin: o, readers: newReaderPool(t.servers)}
+	l.openFenced(ctx, to, f.claim)
 	ctx, f.stop = context.WithCancel(ctx)
-	snapshots, err := f.start(ctx, t, allowFullSync, received)
+	var snapshots combined
+	if err = f.takeOver(ctx, t, options); err == nil {
+		snapshots, err = f.start(ctx, options.Received)
+	}
 	if err != nil {
-		_, _ = snapshots.Close(), f.Close() // the first error takes precedence
+		_, _ = snapshots.Close(), f.Close(ctx) // the first error takes precedence
 		return nil, nil, err
 	}
 	if len(snapshots) == 0 {
@@ -76,19 +87,46 @@ func Follow(
 	return f, snapshots, nil
 }
 
-func (f *Follower) start(ctx context.Context, t *topology, allowFullSync func() error, received io.Writer) (combined, error) {
+// takeOver reads the checkpoints and claims the servers. The claim comes last, so that a wrong command does not stop another run.
+func (f *Follower) takeOver(ctx context.Context, t *topology, options FollowOptions) error {
+	claims, err := f.claim.read(ctx)
+	if err != nil {
+		return err
+	}
+	var protected []claimState
+	if !options.IgnoreCutover {
+		protected = append(protected, cutoverDone)
+	}
+	if options.Yield {
+		protected = append(protected, cuttingOver)
+	}
+	all := map[string]string{}
 	for _, server := range t.servers {
+		names, err := server.names(ctx)
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			all[name] = server.address
+		}
+		if err := claims.refuse(all, protected); err != nil {
+			return err
+		}
 		s := &followedServer{replStream: replStream{origin: server, rules: &f.Loader.Rules}}
-		if err := f.restoreCheckpoint(ctx, s); err != nil {
-			return nil, err
+		if err := f.restoreCheckpoint(ctx, s, names); err != nil {
+			return err
 		}
 		f.servers = append(f.servers, s)
 	}
 	if slices.ContainsFunc(f.servers, func(s *followedServer) bool { return s.at.ID == "" }) {
-		if err := allowFullSync(); err != nil {
-			return nil, err
+		if err := options.AllowFullSync(); err != nil {
+			return err
 		}
 	}
+	return f.claim.acquire(ctx, all, protected...)
+}
+
+func (f *Follower) start(ctx context.Context, received io.Writer) (combined, error) {
 	snapshots := make([]Source, len(f.servers))
 	err := inParallel(ctx, len(f.servers), func(starting context.Context, i int) error {
 		s := f.servers[i]
@@ -110,27 +148,37 @@ func (f *Follower) start(ctx context.Context, t *topology, allowFullSync func() 
 		f.listening.Go(func() { s.listen(ctx, conn, counted) })
 		return nil
 	})
+	for _, s := range f.servers {
+		if err == nil {
+			err = f.claimHistory(ctx, s, s.first)
+		}
+	}
 	return combine(snapshots), err
 }
 
-// restoreCheckpoint looks for a checkpoint under the server's address, and then for one of a server with the same history.
-func (f *Follower) restoreCheckpoint(ctx context.Context, s *followedServer) error {
-	info, err := s.origin.info(ctx)
-	if err != nil {
-		return err
+// claimHistory adds a server's replication ID to the claim. The ID changes when the server gets its first replica, and in a failover.
+func (f *Follower) claimHistory(ctx context.Context, s *followedServer, at Position) error {
+	if f.claim.names()[at.ID] != "" {
+		return nil
 	}
-	s.shared = info.isReplica() || info.isCluster()
-	for _, name := range []string{s.origin.address, info["master_replid"], info["master_replid2"]} {
+	return f.claim.acquire(ctx, map[string]string{at.ID: s.origin.address}, cutoverDone)
+}
+
+// restoreCheckpoint looks for a checkpoint under each of a server's names. It uses the first, unless another is later in the same
+// history.
+func (f *Follower) restoreCheckpoint(ctx context.Context, s *followedServer, names []string) error {
+	var libraries []string
+	for _, name := range names {
 		key := checkpointPrefix + name
-		reply, err := f.Loader.writer.Do([]byte(key), makeArgs("GET", key))
+		replies, err := f.claim.link.read(ctx, 0, makeArgs("GET", key))
 		if err != nil {
 			return err
 		}
-		c := parseCheckpoint(string(reply.Text))
+		c := parseCheckpoint(string(replies[0].Text))
 		if c.ID == "" {
 			continue
 		}
-		if s.keys = append(s.keys, key); s.at.ID != "" {
+		if s.keys = append(s.keys, key); s.at.ID != "" && (c.ID != s.at.ID || c.Offset <= s.at.Offset) {
 			continue
 		}
 		if flags := c.missingFlags(s.rules); len(flags) > 0 {
@@ -138,9 +186,10 @@ func (f *Follower) restoreCheckpoint(ctx context.Context, s *followedServer) err
 				"or delete the keys %s* and add --replace to start over", s.origin, strings.Join(flags, ", "), checkpointPrefix)
 		}
 		s.at = c.Position
-		for _, name := range c.Libraries {
-			f.Loader.libraries[name] = true
-		}
+		libraries = c.Libraries
+	}
+	for _, name := range libraries {
+		f.Loader.libraries[name] = true
 	}
 	return nil
 }
@@ -159,13 +208,16 @@ func (s *followedServer) addAdvice(err error) error {
 // Copy copies the changes since the last call. It returns the age of the oldest change and the number of changes. Even
 // on error, the checkpoints never advance past a change that was not copied.
 func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, err error) {
+	if err := f.claim.check(ctx); err != nil {
+		return 0, 0, err
+	}
 	var oldest time.Time
 	var ended error
 	libraries := false
 	positions := make([]Position, len(f.servers))
 	for i, s := range f.servers {
-		if s.savedAt.IsZero() { // checkpoint the loaded snapshot, so that a later failure does not repeat it
-			if err := f.save(s, s.first); err != nil {
+		if s.saved.ID == "" { // checkpoint the loaded snapshot, so that a later failure does not repeat it
+			if err := f.save(ctx, s, s.first); err != nil {
 				return 0, 0, err
 			}
 		}
@@ -189,8 +241,8 @@ func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, er
 		return 0, 0, err
 	}
 	for i, s := range f.servers {
-		if positions[i] != s.saved && (time.Since(s.savedAt) > checkpointInterval || ended != nil || libraries) {
-			if err := f.save(s, positions[i]); err != nil {
+		if positions[i] != s.saved { // in every round, because a cutover needs the backlog from there on
+			if err := f.save(ctx, s, positions[i]); err != nil {
 				return 0, 0, err
 			}
 		}
@@ -252,7 +304,7 @@ func (f *Follower) put(e *rdb.Entry, colliding map[string]string) error {
 			return nil
 		}
 	}
-	if !l.Rules.hasDatabase(e.DB) || collides {
+	if !l.Rules.hasDatabase(e.DB) || collides || l.Rules.isBookkeeping(e) {
 		return nil
 	}
 	// The key was deleted, has expired, or now has a skipped type, so remove any earlier value.
@@ -287,25 +339,27 @@ func (f *Follower) copyLibraries(ctx context.Context, final bool) error {
 	return f.Loader.syncLibraries(all)
 }
 
-// save writes a server's checkpoint.
-func (f *Follower) save(s *followedServer, at Position) error {
+// save writes a server's checkpoint. It is also stored under the replication ID, where a run finds it that reaches the same data at
+// another address.
+func (f *Follower) save(ctx context.Context, s *followedServer, at Position) error {
+	if err := f.claimHistory(ctx, s, at); err != nil {
+		return err
+	}
 	text, err := (&checkpoint{at, s.rules, f.Loader.Libraries()}).encode()
 	if err != nil {
 		return err
 	}
-	keys := []string{checkpointPrefix + s.origin.address}
-	if s.shared {
-		keys = append(keys, checkpointPrefix+at.ID)
-	}
-	for _, key := range keys {
-		if _, err := f.Loader.writer.Do([]byte(key), makeArgs("SET", key, text, "EX", formatInt(int64(checkpointTTL/time.Second)))); err != nil {
-			return err
-		}
+	var commands [][][]byte
+	for _, key := range []string{checkpointPrefix + s.origin.address, checkpointPrefix + at.ID} {
+		commands = append(commands, makeArgs("SET", key, text, "EX", formatInt(int64(checkpointTTL/time.Second))))
 		if !slices.Contains(s.keys, key) {
 			s.keys = append(s.keys, key)
 		}
 	}
-	s.saved, s.savedAt = at, time.Now()
+	if _, err := f.Loader.writer.Do(nil, commands...); err != nil {
+		return err
+	}
+	s.saved = at
 	return nil
 }
 
@@ -317,10 +371,21 @@ func (f *Follower) Servers() (addresses []string) {
 	return addresses
 }
 
-// Close stops following and closes the Loader.
-func (f *Follower) Close() error {
+// AwaitCutover waits for the outcome of the cutover that has caused ErrCutoverStarted. It returns ErrCutOver if that cutover
+// succeeds. If it fails, AwaitCutover returns nil, and a new Follower can resume.
+func (f *Follower) AwaitCutover(ctx context.Context) error { return f.claim.awaitCutover(ctx) }
+
+// Close stops following and closes the Loader. If an announced cutover has not succeeded, Close records that, even if ctx is canceled.
+func (f *Follower) Close(ctx context.Context) error {
 	f.stop()
 	f.listening.Wait()
 	f.readers.close()
-	return f.Loader.Close()
+	defer f.claim.link.close()
+	err := f.Loader.Close()
+	if f.claim.state != cuttingOver || f.switched || len(f.claim.names()) == 0 {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectTimeout)
+	defer cancel()
+	return cmp.Or(err, f.claim.abandon(ctx))
 }

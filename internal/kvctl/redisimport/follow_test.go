@@ -19,7 +19,7 @@ import (
 // startRedis starts a real Redis server.
 func startRedis(t *testing.T) *Origin {
 	t.Helper()
-	o, err := ParseOrigin("redis://"+redistest.Start(t), "")
+	o, err := ParseOrigin("redis://"+redistest.Start(t, "--enable-debug-command", "yes"), "")
 	require.NoError(t, err)
 	return o
 }
@@ -30,6 +30,12 @@ func runCommands(t *testing.T, conn *respclient.Conn, lines ...string) {
 		_, err := conn.Do(t.Context(), strings.Fields(line)...)
 		require.NoError(t, err, line)
 	}
+}
+
+// allowing completes options so that they allow a full sync.
+func allowing(o FollowOptions) FollowOptions {
+	o.AllowFullSync, o.Received = func() error { return nil }, io.Discard
+	return o
 }
 
 // writeRandomly sends n random writes to a small set of keys, so that they interact.
@@ -55,7 +61,7 @@ func TestFollowSurvivesDisconnectsAndRestarts(t *testing.T) {
 	for round := range 3 {
 		ctx, stop := context.WithCancel(t.Context())
 		l := &Loader{Replace: true}
-		f, source, err := Follow(ctx, origin, l, s.options(), func() error { return nil }, io.Discard)
+		f, source, err := Follow(ctx, origin, l, s.destination(), allowing(FollowOptions{Cutover: true, IgnoreCutover: true}))
 		require.NoError(t, err)
 		require.Equal(t, round == 0, source != nil, "only the first round starts a full import")
 		if source != nil {
@@ -69,19 +75,21 @@ func TestFollowSurvivesDisconnectsAndRestarts(t *testing.T) {
 		_, _, err = f.Copy(ctx)
 		require.NoError(t, err)
 		writeRandomly(t, conn, random, 100)
-		compared, err := f.CutOver(ctx, time.Minute, s.options())
+		compared, err := f.CutOver(ctx, time.Minute)
 		require.NoError(t, err)
 		require.Greater(t, compared, 20)
 		runCommands(t, conn, "CLIENT UNPAUSE")
 		stop()
-		_ = f.Close() // fails because ctx is canceled
+		_ = f.Close(ctx) // fails because ctx is canceled
 	}
 	l := new(Loader)
 	again := serve(t, nil)
 	require.NoError(t, l.Open(t.Context(), again.options()))
 	require.NoError(t, l.Load(Scan(t.Context(), origin)))
 	require.NoError(t, l.Close())
-	do(s.c, "DEL ringkv.import:"+origin.String())
+	for _, key := range strings.Fields(s.do("KEYS " + checkpointPrefix + "*")) {
+		s.do("DEL " + key)
+	}
 	require.EventuallyWithT(t, func(c *assert.CollectT) { // keys may expire between the two reads
 		assert.Equal(c, content(t, again.c), content(t, s.c))
 	}, 10*time.Second, 20*time.Millisecond)

@@ -48,11 +48,22 @@ const maxRestoreSize = 4 << 20
 const maxFailures = 100
 
 // Open connects to the cluster.
-func (l *Loader) Open(ctx context.Context, o respcluster.Options) (err error) {
-	if l.writer, err = NewWriter(ctx, o, l.handleReply); err == nil {
-		l.writer.onExists, l.existing.options, l.libraries = l.handleExists, o, map[string]bool{}
+func (l *Loader) Open(ctx context.Context, o respcluster.Options) error {
+	w, err := NewWriter(ctx, o, l.handleReply)
+	if err == nil {
+		l.use(w, o)
 	}
 	return err
+}
+
+// openFenced is like Open, but the Loader writes only while c holds.
+func (l *Loader) openFenced(ctx context.Context, to *Destination, c *claim) {
+	l.use(newWriter(ctx, fenced, func() sender { return &fencedSender{c, newNodeLink(to)} }, l.handleReply), to.Options)
+}
+
+func (l *Loader) use(w *Writer, o respcluster.Options) {
+	w.onExists = l.handleExists
+	l.writer, l.existing.options, l.libraries = w, o, map[string]bool{}
 }
 
 // Close flushes pending writes and closes the connections.

@@ -45,7 +45,7 @@ func (rs *readerPool) once(ctx context.Context, server *Origin, f func(*reader) 
 	return err
 }
 
-// finalError is an error that retry does not retry.
+// finalError is an error that is not retried.
 type finalError struct{ error }
 
 func (e finalError) Unwrap() error { return e.error }

@@ -1,6 +1,7 @@
 package redisimport
 
 import (
+	"bytes"
 	"fmt"
 	"time"
 
@@ -45,6 +46,7 @@ const (
 	unsupportedType // ringkv does not support the type
 	dbOutOfRange    // the database is out of range and has no prefix
 	tooLong
+	bookkeeping // a key in which an import into another cluster recorded its state
 )
 
 // IDMP in Rules.SkipTypes imports streams without the producer IDs that XADD IDMP records.
@@ -54,6 +56,8 @@ func (r *Rules) classify(e *rdb.Entry, now time.Time) verdict {
 	_, known := r.Prefixes[e.DB]
 	long := e.MaxStringLen > MaxBytes || len(e.Key) > MaxBytes
 	switch {
+	case r.isBookkeeping(e):
+		return bookkeeping
 	case r.SkipTypes[TypeOf(e)], r.SkipDatabases[e.DB] && e.Unsupported != rdb.Function, long && r.SkipLong:
 		return skipped
 	case e.Unsupported == rdb.Function:
@@ -70,6 +74,11 @@ func (r *Rules) classify(e *rdb.Entry, now time.Time) verdict {
 		return empty
 	}
 	return importable
+}
+
+// isBookkeeping reports whether a key would be imported under a name that the import itself uses.
+func (r *Rules) isBookkeeping(e *rdb.Entry) bool {
+	return bytes.HasPrefix(e.Key, []byte(checkpointPrefix)) && r.mapsToDB0(e.DB) && r.Prefixes[e.DB] == ""
 }
 
 // isBlocker reports whether a key cannot be imported and the rules do not skip it.

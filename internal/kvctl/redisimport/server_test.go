@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -28,6 +29,8 @@ type server struct {
 	mu       sync.Mutex
 	c        *command.Context
 	fail     func() fault
+	// beforeExec, if set, is called with the commands of each transaction after they have arrived.
+	beforeExec atomic.Pointer[func(transaction [][][]byte)]
 }
 
 type fault int
@@ -69,11 +72,23 @@ func (s *server) options() respcluster.Options {
 	return respcluster.Options{Addresses: []string{s.listener.Addr().String()}, Timeout: 10 * time.Second}
 }
 
+func (s *server) destination() *Destination {
+	return &Destination{Options: s.options(), Nodes: s.options().Addresses}
+}
+
+// do executes a space-separated command.
+func (s *server) do(line string) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return do(s.c, line)
+}
+
 func (s *server) serveConn(conn net.Conn) {
 	defer conn.Close()
 	in := bufio.NewReader(conn)
 	var words respclient.Reply
-	var transaction [][][]byte // since MULTI
+	var transaction [][][]byte    // since MULTI
+	var watched map[string]string // the value of each key
 	for words.Read(in) == nil {
 		args := make([][]byte, len(words.Elements))
 		for i := range args {
@@ -82,13 +97,18 @@ func (s *server) serveConn(conn net.Conn) {
 		reply, more := []byte("+OK\r\n"), true
 		switch name := commandName(args); {
 		case name == "PING":
+		case name == "WATCH":
+			watched = map[string]string{string(args[1]): s.do("DUMP " + string(args[1]))}
 		case name == "EXEC":
-			reply, more = s.handle(args, transaction[1:])
-			transaction = nil
+			if f := s.beforeExec.Load(); f != nil {
+				(*f)(transaction[1:])
+			}
+			reply, more = s.handle(args, transaction[1:], watched)
+			transaction, watched = nil, nil
 		case name == "MULTI" || transaction != nil:
 			transaction = append(transaction, cloned(args))
 		default:
-			reply, more = s.handle(args, nil)
+			reply, more = s.handle(args, nil, nil)
 		}
 		if _, err := conn.Write(reply); err != nil || !more {
 			return
@@ -96,7 +116,7 @@ func (s *server) serveConn(conn net.Conn) {
 	}
 }
 
-func (s *server) handle(args [][]byte, transaction [][][]byte) (reply []byte, more bool) {
+func (s *server) handle(args [][]byte, transaction [][][]byte, watched map[string]string) (reply []byte, more bool) {
 	if string(args[0]) == "CLUSTER" {
 		host, port, _ := net.SplitHostPort(s.listener.Addr().String())
 		return fmt.Appendf(nil, "*1\r\n*3\r\n:0\r\n:16383\r\n*2\r\n$%d\r\n%s\r\n:%s\r\n", len(host), host, port), true
@@ -109,6 +129,11 @@ func (s *server) handle(args [][]byte, transaction [][][]byte) (reply []byte, mo
 	}
 	if what == clusterDown {
 		return []byte("-CLUSTERDOWN no leader\r\n"), true
+	}
+	for key, value := range watched {
+		if do(s.c, "DUMP "+key) != value {
+			return []byte("*-1\r\n"), true
+		}
 	}
 	out := fmt.Appendf(nil, "*%d\r\n", len(transaction))
 	for _, queued := range transaction {

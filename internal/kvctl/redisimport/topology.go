@@ -62,6 +62,18 @@ func (o *Origin) info(ctx context.Context) (info serverInfo, err error) {
 	return info, err
 }
 
+// names returns what identifies a server's data: its address, and its current and previous replication IDs.
+func (o *Origin) names(ctx context.Context) ([]string, error) {
+	info, err := o.info(ctx)
+	names := []string{o.address}
+	for _, id := range []string{info["master_replid"], info["master_replid2"]} {
+		if strings.Trim(id, "0") != "" {
+			names = append(names, id)
+		}
+	}
+	return names, err
+}
+
 // topology is the set of servers that together hold all keys of an origin.
 type topology struct {
 	servers []*Origin

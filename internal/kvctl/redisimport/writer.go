@@ -15,11 +15,6 @@ import (
 )
 
 const (
-	// writeConcurrency is the number of batches in flight. Leaders combine concurrent commands into one log entry.
-	writeConcurrency = 8
-	// batchCommands and batchBytes are the approximate size limits of a batch.
-	batchCommands = 1000
-	batchBytes    = 256 << 10
 	// replyTimeout bounds the wait for the replies to a batch.
 	replyTimeout = time.Minute
 	// retryTimeout is how long a command is retried after transient errors, such as an election.
@@ -28,10 +23,34 @@ const (
 	retryDelay = 50 * time.Millisecond
 )
 
-// Writer sends commands to a cluster, each to the leader of its key. Commands with an unknown outcome are retried, so
-// they must be idempotent. A Writer is not safe for concurrent use.
+// batching is how a Writer divides its work.
+type batching struct {
+	// inFlight is the number of concurrent batches.
+	inFlight int
+	// commands and bytes are the approximate size limits of a batch.
+	commands, bytes int
+}
+
+var (
+	// pipelined suits commands that go straight to the leaders, which combine concurrent commands into one log entry.
+	pipelined = batching{inFlight: 8, commands: 1000, bytes: 256 << 10}
+	// fenced suits transactions that watch the same key. They would wait for each other, so they are sent one at a time.
+	fenced = batching{inFlight: 1, commands: 5000, bytes: 1 << 20}
+)
+
+// sender is one goroutine's way of sending commands to a cluster. Each call makes one attempt.
+type sender interface {
+	// send executes the unfinished requests of a batch, and passes each final reply to answer.
+	send(ctx context.Context, b *batch, answer func(*batch, *request, *respclient.Reply)) error
+	// do executes commands for one key in order. It returns the last reply and the first error.
+	do(ctx context.Context, key []byte, commands [][][]byte) (*respclient.Reply, error)
+	close()
+}
+
+// Writer sends commands to a cluster in concurrent batches. Commands with an unknown outcome are retried, so they must be
+// idempotent. A Writer is not safe for concurrent use.
 type Writer struct {
-	routes  *respcluster.Routes
+	size    batching
 	onReply func(key []byte, reply *respclient.Reply)
 	// onExists, if set, is called instead of onReply for a SET NX or RESTORE whose key exists. If retried is set, an
 	// earlier attempt may have created the key.
@@ -41,32 +60,36 @@ type Writer struct {
 	batches   chan *batch
 	batchPool sync.Pool // of *batch
 	current   *batch
-	own       links // connections used by Do
+	own       sender // used by Do
 	running   sync.WaitGroup
 	pending   sync.WaitGroup // dispatched batches that have not finished
 }
 
-// NewWriter connects to a cluster. onReply is called with the final reply to each command passed to Write, from any
-// goroutine.
+// NewWriter returns a Writer that sends each command to the leader of its key. onReply is called with the final reply to each
+// command passed to Write, from any goroutine.
 func NewWriter(ctx context.Context, o respcluster.Options, onReply func(key []byte, reply *respclient.Reply)) (*Writer, error) {
 	routes, err := respcluster.NewRoutes(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{routes: routes, onReply: onReply, batches: make(chan *batch), own: links{routes: routes}}
+	return newWriter(ctx, pipelined, func() sender { return &links{routes: routes} }, onReply), nil
+}
+
+func newWriter(ctx context.Context, size batching, newSender func() sender, onReply func(key []byte, reply *respclient.Reply)) *Writer {
+	w := &Writer{size: size, onReply: onReply, batches: make(chan *batch), own: newSender()}
 	w.ctx, w.stop = context.WithCancelCause(ctx)
 	w.batchPool.New = func() any { return new(batch) }
 	w.current = new(batch)
-	for range writeConcurrency {
+	for range size.inFlight {
 		w.running.Go(func() {
-			l := links{routes: routes}
-			defer l.close()
+			s := newSender()
+			defer s.close()
 			for b := range w.batches {
-				w.write(&l, b)
+				w.write(s, b)
 			}
 		})
 	}
-	return w, nil
+	return w
 }
 
 // Write queues a command for key. It is not ordered with respect to commands for other keys. add must append the
@@ -78,7 +101,7 @@ func (w *Writer) Write(key []byte, add func(dst []byte) []byte) error {
 	b.commands = add(b.commands)
 	r.to = len(b.commands)
 	b.requests = append(b.requests, r)
-	if len(b.requests) < batchCommands && len(b.commands) < batchBytes {
+	if len(b.requests) < w.size.commands && len(b.commands) < w.size.bytes {
 		return nil
 	}
 	return w.dispatch()
@@ -106,36 +129,13 @@ func (w *Writer) Flush() error {
 }
 
 // Do executes commands for one key in order, and returns the last reply. It returns an error if any reply is an error.
-func (w *Writer) Do(key []byte, commands ...[][]byte) (*respclient.Reply, error) {
-	var out []byte
-	for _, c := range commands {
-		out = respclient.AppendCommand(out, c...)
-	}
-	for start := time.Now(); ; {
-		link := w.own.to(w.routes.Of(int(ring.Slot(key))))
-		var failed error
-		err := link.Exchange(w.ctx, replyTimeout, out, len(commands), func() {
-			if _, moved := w.routes.Moved(&link.Reply, link.Server); moved {
-				failed = errMoved
-			} else if failed == nil {
-				failed = link.Reply.Err()
-			}
-		})
-		if err != nil {
-			failed = err
-			w.routes.Refresh(w.ctx)
-		}
-		if !isRetryable(failed) {
-			return &link.Reply, failed
-		}
-		if err := waitToRetry(w.ctx, start, failed); err != nil {
-			return nil, err
-		}
-	}
+func (w *Writer) Do(key []byte, commands ...[][]byte) (reply *respclient.Reply, err error) {
+	err = withRetries(w.ctx, func() (err error) {
+		reply, err = w.own.do(w.ctx, key, commands)
+		return err
+	})
+	return reply, err
 }
-
-// errMoved is the error for a command that another server has to execute.
-var errMoved = errors.New("the leader has changed")
 
 // Stop aborts the writer. Later calls return reason.
 func (w *Writer) Stop(reason error) { w.stop(reason) }
@@ -151,14 +151,10 @@ func (w *Writer) Close() error {
 }
 
 // write executes a batch.
-func (w *Writer) write(l *links, b *batch) {
+func (w *Writer) write(s sender, b *batch) {
 	defer w.pending.Done()
-	for start := time.Now(); w.ctx.Err() == nil; {
-		failed := b.exchange(w.ctx, l, w.reply)
-		if failed == nil {
-			break
-		}
-		if err := waitToRetry(w.ctx, start, failed); err != nil {
+	if w.ctx.Err() == nil {
+		if err := withRetries(w.ctx, func() error { return s.send(w.ctx, b, w.reply) }); err != nil {
 			w.stop(err)
 		}
 	}
@@ -190,6 +186,9 @@ func waitToRetry(ctx context.Context, start time.Time, failed error) error {
 // isRetryable reports whether err is transient, such as a lost connection or an election. The command may or may not
 // have been executed.
 func isRetryable(err error) bool {
+	if _, final := errors.AsType[finalError](err); final {
+		return false
+	}
 	answer, answered := errors.AsType[respclient.ServerError](err)
 	if !answered {
 		return err != nil
@@ -215,99 +214,4 @@ type request struct {
 	done     bool
 	// attempted is set once the command has been sent without a final reply.
 	attempted bool
-}
-
-// exchange sends the unfinished requests to their servers concurrently. It returns the last retryable error.
-func (b *batch) exchange(ctx context.Context, l *links, answer func(*batch, *request, *respclient.Reply)) error {
-	l.reset()
-	for i := range b.requests {
-		if r := &b.requests[i]; !r.done {
-			l.queue(l.routes.Of(r.slot), i, b.commands[r.from:r.to])
-		}
-	}
-	var all sync.WaitGroup
-	for _, link := range l.busy {
-		all.Go(func() {
-			n := 0
-			err := link.Exchange(ctx, replyTimeout, link.out, len(link.sent), func() {
-				r := &b.requests[link.sent[n]]
-				n++
-				if _, moved := l.routes.Moved(&link.Reply, link.Server); moved {
-					link.failed = errMoved
-				} else if err := link.Reply.Err(); isRetryable(err) {
-					link.failed = err
-				} else {
-					r.done = true
-					answer(b, r, &link.Reply)
-				}
-			})
-			if err != nil {
-				link.failed = err
-			}
-		})
-	}
-	all.Wait()
-	var failed error
-	for _, link := range l.busy {
-		if link.failed == nil {
-			continue
-		}
-		failed = link.failed
-		for _, i := range link.sent {
-			b.requests[i].attempted = true
-		}
-		if _, answered := errors.AsType[respclient.ServerError](failed); !answered && !errors.Is(failed, errMoved) {
-			l.routes.Refresh(ctx)
-		}
-	}
-	return failed
-}
-
-// links holds one goroutine's connections to the servers.
-type links struct {
-	routes *respcluster.Routes
-	all    map[string]*link
-	busy   []*link
-}
-
-// link is a connection to one server, with its queued commands.
-type link struct {
-	*respcluster.Link
-	out    []byte
-	sent   []int // indexes of the queued requests
-	failed error
-}
-
-func (l *links) to(server string) *link {
-	if l.all == nil {
-		l.all = map[string]*link{}
-	}
-	if l.all[server] == nil {
-		l.all[server] = &link{Link: l.routes.Link(server)}
-	}
-	return l.all[server]
-}
-
-// queue adds a command to the next exchange with server.
-func (l *links) queue(server string, request int, command []byte) {
-	link := l.to(server)
-	if len(link.sent) == 0 {
-		l.busy = append(l.busy, link)
-	}
-	link.out = append(link.out, command...)
-	link.sent = append(link.sent, request)
-}
-
-// reset clears the queued commands.
-func (l *links) reset() {
-	for _, b := range l.busy {
-		b.out, b.sent, b.failed = b.out[:0], b.sent[:0], nil
-	}
-	l.busy = l.busy[:0]
-}
-
-func (l *links) close() {
-	for _, link := range l.all {
-		link.Close()
-	}
 }

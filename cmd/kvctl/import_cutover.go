@@ -1,0 +1,53 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+// runCutover runs --cutover.
+func (f *importFlags) runCutover(cmd *cobra.Command, s *session, origin *redisimport.Origin) error {
+	follower, snapshot, err := f.startFollower(cmd, s, origin, redisimport.FollowOptions{Cutover: true, IgnoreCutover: f.ignoreCutover})
+	if err != nil {
+		return explainCutOver(err, origin)
+	}
+	defer follower.Close(cmd.Context())
+	switch err := f.copyAll(cmd, s, origin.String(), follower, snapshot); {
+	case errors.Is(err, redisimport.ErrCutoverStarted), errors.Is(err, redisimport.ErrCutOver):
+		return redisimport.ErrOtherCutover
+	case err != nil:
+		return err
+	}
+	return f.switchClients(cmd, origin.String(), follower)
+}
+
+// switchClients performs the cutover and prints the result.
+func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *redisimport.Follower) error {
+	start := time.Now()
+	compared, err := follower.CutOver(cmd.Context(), f.writePause)
+	if errors.Is(err, redisimport.ErrOtherCutover) {
+		return err
+	} else if err != nil {
+		return fmt.Errorf("%w. Do not switch your clients: %s accepts writes again, and no data was lost", err, from)
+	}
+	left := max(f.writePause-time.Since(start), 0)
+	if left > time.Second {
+		left = left.Truncate(time.Second)
+	}
+	if servers := follower.Servers(); len(servers) > 1 {
+		from = "the Redis Cluster of " + from
+	}
+	out := cmd.OutOrStdout()
+	fmt.Fprintf(out, "Switch your clients now: writes to %s are paused for another %s.\nAll data is copied; %s compared, all equal.\n",
+		from, units.Duration(left), units.Plural(int64(compared), "key"))
+	fmt.Fprintf(out, "To reject writes permanently, send CONFIG SET min-replicas-to-write 1000 to %s.\n",
+		strings.Join(follower.Servers(), ", "))
+	return nil
+}
