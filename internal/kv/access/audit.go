@@ -42,7 +42,7 @@ type Entry struct {
 	ID      int64
 	Count   int
 	Reason  Reason
-	Context string // "toplevel", "multi" or the protocol
+	Context string // "toplevel", "multi", "lua" or the protocol
 	Object  string // the command, key, channel or database
 	User    string
 	Client  string // as CLIENT LIST describes it

@@ -91,6 +91,7 @@ func CommandSize(args [][]byte) int { //nolint:revive // the size of a command, 
 type Batch struct {
 	Proposer, Seq uint64
 	Now           int64
+	Micros        int64 // the time of the first script, or 0; see script_time.go
 	Format        int
 	rest          []byte
 }
@@ -122,6 +123,9 @@ func DecodeBatch(payload []byte) (Batch, error) {
 	}
 	if _, err := countCommands(b.rest); err != nil {
 		return Batch{}, err
+	}
+	if b.Format >= formats.ScriptMicroseconds {
+		b.decodeScriptTime()
 	}
 	return b, nil
 }

@@ -50,6 +50,8 @@ type Call struct {
 	// without such writes. A read of a key that has expired since then is also reported as Locked. FirstTried is when
 	// that first happened to the call. Both are in milliseconds since the Unix epoch.
 	InFlightSince, FirstTried int64
+	// Micros is the time of the scripts of a read, in Unix microseconds; see Context.Micros.
+	Micros int64
 	// Splits is the partition's split count as known to the router. WrongPartition reports that a read was not executed
 	// because that count is out of date; see split.go.
 	Splits         int
@@ -68,6 +70,7 @@ type Call struct {
 	// AvoidsWaiters makes a write with WithoutLocks also fail with ErrLocked if a client is blocked on one of its keys.
 	AvoidsWaiters bool
 	// Admitted marks a write whose client has been blocked. It was accepted then, so it is served even if memory has run out since.
+	// It also marks a transaction whose scripts have been told that the node is full.
 	Admitted bool
 	// Layout lets the call survive a change of the database layout.
 	Layout LayoutState
@@ -211,7 +214,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Observer, c.OnRoute, c.NoTouch, c.OnStandby, c.Layout = nil, nil, false, false, LayoutState{}
 	c.Sequential, c.Rerouted, c.Atomic, c.WithoutLocks, c.AvoidsWaiters = false, false, false, false, false
 	c.Ordered, c.ReadAt, c.FirstTried, c.Loads, c.WasCold = false, Position{}, 0, nil, false
-	c.Admitted = false
+	c.Admitted, c.Micros = false, 0
 	c.Out = Reply{Buf: c.Out.Buf[:0], Proto: proto}
 	if c.wake == nil {
 		c.wake = make(chan struct{}, 1)

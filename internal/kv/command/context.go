@@ -15,6 +15,8 @@ type Context struct {
 	// Now is the time in milliseconds since the Unix epoch. For a write it is
 	// the leader's, taken from the batch by Begin.
 	Now int64
+	// Micros is the time of the next script, in Unix microseconds, or 0 to use Now. See ScriptTime.
+	Micros int64
 	// Format is the format of the batch or script that is running, or 0 outside the log. See Allows.
 	Format int
 	// Partition is the store's partition, and Partitions the total number of partitions.
@@ -204,7 +206,7 @@ func (p *ContextPool) Read(c *Call, st *store.Store, now int64, partition, parti
 	if !ok {
 		ctx = new(Context)
 	}
-	ctx.Now, ctx.Partition, ctx.Databases = now, partition, databases
+	ctx.Now, ctx.Micros, ctx.Partition, ctx.Databases = now, c.Micros, partition, databases
 	if ctx.SetStore(st, partitions); ctx.LayoutChange.Count > 0 {
 		ctx.Now = max(now, st.LayoutTime()) // the caller may have read its clock before the change was applied
 	}

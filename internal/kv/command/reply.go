@@ -12,11 +12,13 @@ type Reply struct {
 	Buf []byte
 	// Proto is the protocol version; anything below 3 means 2.
 	Proto uint8
+	// Denials lists the commands that the scripts which produced the reply were not permitted to call.
+	Denials Denials
 	metering
 }
 
 // Reset empties the reply and keeps its buffer and version.
-func (r *Reply) Reset() { r.Buf, r.skipped, r.dropped = r.Buf[:0], 0, 0 }
+func (r *Reply) Reset() { r.Buf, r.Denials, r.skipped, r.dropped = r.Buf[:0], nil, 0, 0 }
 
 // IsError reports whether the reply begins with an error.
 func (r *Reply) IsError() bool { return len(r.Buf) > 0 && r.Buf[0] == '-' }

@@ -95,6 +95,10 @@ const (
 	CheckedOptions = 6
 	// ConnectionCommands makes SENTINEL, CLIENT CAPA, CLIENT NO-ORDER and DEBUG SPILL known to scripts. Clients can always use them.
 	ConnectionCommands = 6
+	// ScriptMicroseconds gives each script of a batch a time of its own, in microseconds.
+	ScriptMicroseconds = 6
+	// ScriptDenials adds the commands that a script was denied to the reply of a forwarded command.
+	ScriptDenials = 6
 	// Standby adds the commands that replicate a cluster to a standby cluster.
 	Standby = 6
 	// IncrementalBackups lets a cluster with tiering store its backups as layers.

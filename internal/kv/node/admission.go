@@ -174,11 +174,11 @@ func (a *admission) wakeLater(r *replica.Replica) {
 	}
 }
 
-// refuse sets the call's error reply and returns true. A script is not refused: it runs, and fails if it tries to add
-// data.
+// refuse sets the call's error reply and returns true. A script is not refused, alone or in a transaction: it runs, and
+// fails if it tries to add data.
 func (a *admission) refuse(c *command.Call, v capacity.Verdict) bool {
-	if c.Spec.WhenFull != nil && v.Resource != capacity.Entry {
-		c.Args = c.Spec.WhenFull(c.Args, a.message(v))
+	if v.Resource != capacity.Entry && c.Spec.RunsWhenFull(c.Args) {
+		c.Args = c.Spec.ArgsWhenFull(c.Args, a.message(v))
 		return false
 	}
 	c.Out.Reset()

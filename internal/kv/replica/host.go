@@ -98,6 +98,12 @@ type DualClock interface {
 	Both() (monotonic, wall int64)
 }
 
+// WallMicros returns the Unix time in microseconds. It has that resolution only if c is a DualClock.
+func WallMicros(c Clock) int64 {
+	_, wall := readBoth(c)
+	return wall / 1000
+}
+
 func readBoth(c Clock) (monotonic, wall int64) {
 	if b, ok := c.(DualClock); ok {
 		return b.Both()

@@ -7,6 +7,7 @@ import "sync/atomic"
 type logTime struct {
 	clock  Clock
 	latest atomic.Int64 // latest applied or proposed batch, in Unix milliseconds
+	micros int64        // the first microsecond that no proposed script has; only the owner uses it
 }
 
 // now returns the Unix time in milliseconds.
@@ -21,6 +22,17 @@ func (t *logTime) clamp(wallMillis int64) int64 {
 func (t *logTime) next() int64 {
 	t.observe(t.now())
 	return t.latest.Load()
+}
+
+// reserveMicros reserves a microsecond for each script of a new batch, and returns the first.
+func (t *logTime) reserveMicros(batchTime int64, scripts int) int64 {
+	first := WallMicros(t.clock)
+	if first < batchTime*1000 {
+		first = (batchTime + 1) * 1000 // a leader with a faster clock has used this millisecond
+	}
+	first = max(first, t.micros)
+	t.micros = first + int64(scripts)
+	return first
 }
 
 // observe records the timestamp of a batch.

@@ -182,8 +182,11 @@ func (r *Replica) propose(calls []*Request) error {
 	// Set this before reading the clock, so that a read that does not see it started before the batch's time.
 	r.reads.inFlightSince.CompareAndSwap(0, max(r.time.latest.Load(), 1))
 	buf := payloads.Get().(*[]byte)
-	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, r.time.next())
-	format, allowed := 1, r.host.Format()
+	now, format, allowed := r.time.next(), 1, r.host.Format()
+	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, now)
+	if scripts := countScripts(calls); scripts > 0 && allowed >= formats.ScriptMicroseconds {
+		payload = command.AppendScriptTime(payload, now, r.time.reserveMicros(now, scripts)) // batchFormat covers it
+	}
 	if len(names) > 0 {
 		payload, format = command.AppendRequestIDs(payload, names)
 	}
@@ -213,6 +216,13 @@ func (r *Replica) batchFormat(needed int) int {
 		return max(needed, allowed)
 	}
 	return needed
+}
+
+func countScripts(calls []*Request) (n int) {
+	for _, c := range calls {
+		n += c.Call.Spec.CountScripts(c.Call.Args)
+	}
+	return n
 }
 
 func isTxnStep(c *Request) bool { return c.Call.Spec.Step != command.NoStep }

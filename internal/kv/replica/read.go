@@ -107,6 +107,9 @@ func (r *Replica) executeRead(c *command.Call, now int64) {
 		// The read keeps its time, so it waits only for the writes that were in flight then.
 		now = max(c.FirstTried, c.InFlightSince)
 	}
+	if c.Spec.CountScripts(c.Args) > 0 {
+		c.Micros = command.MicrosAt(now, WallMicros(r.time.clock))
+	}
 	r.State().Read(c, now, r.partition, r.partitionCount.Load(), r.databases)
 	if c.Locked && c.FirstTried == 0 {
 		c.FirstTried = now

@@ -116,6 +116,14 @@ func (call *Call) Executed(partition uint32, at command.Revisions) {
 	}
 }
 
+// MayHaveRun is false for a script with undeclared keys that was rejected or given up. Its keys are unknown, so tracking them
+// would invalidate the client's whole cache.
+func (call *Call) MayHaveRun() bool {
+	call.mu.Lock()
+	defer call.mu.Unlock()
+	return call.undeclared == nil || call.undeclared.Known || len(call.seen) > 0
+}
+
 // NeedsOwnRevisions implements command.TxnObserver. A NOLOOP client is not told of the changes within its revisions.
 func (call *Call) NeedsOwnRevisions() bool { return call.writes }
 

@@ -41,6 +41,7 @@ const (
 
 	statusRevisions = 1 << 7
 	statusReadSet   = 1 << 6
+	statusDenials   = 1 << 5
 
 	protoLayout  = 1 << 2 // the number of layout changes follows the limit
 	protoNoTouch = 1 << 3 // in the byte of the protocol version
@@ -174,13 +175,18 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 }
 
 // replySize returns an upper bound on the encoded size of r.
-func replySize(r *ForwardReply) int { return 72 + len(r.Hint) + len(r.Reply) + len(r.ReadSet) }
+func replySize(r *ForwardReply) int {
+	return 76 + len(r.Hint) + len(r.Reply) + len(r.ReadSet) + len(r.Denials)
+}
 
 func appendReply(dst []byte, r *ForwardReply) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, r.ID)
 	status := uint8(r.Status)
 	if len(r.ReadSet) > 0 {
 		status |= statusReadSet
+	}
+	if len(r.Denials) > 0 {
+		status |= statusDenials
 	}
 	if r.After == 0 {
 		dst = append(dst, status)
@@ -194,6 +200,9 @@ func appendReply(dst []byte, r *ForwardReply) []byte {
 	dst = append(dst, r.Hint...)
 	if dst = appendBytes(dst, r.Reply); len(r.ReadSet) > 0 {
 		dst = appendBytes(dst, r.ReadSet)
+	}
+	if len(r.Denials) > 0 {
+		dst = appendBytes(dst, r.Denials)
 	}
 	return dst
 }
@@ -209,7 +218,7 @@ func decodeReplies(payload []byte, count int) ([]ForwardReply, error) {
 		r := &replies[i]
 		r.ID = c.u64()
 		status := c.u8()
-		if r.Status = ForwardStatus(status &^ (statusRevisions | statusReadSet)); status&statusRevisions != 0 {
+		if r.Status = ForwardStatus(status &^ (statusRevisions | statusReadSet | statusDenials)); status&statusRevisions != 0 {
 			r.Before, r.Seen, r.After = c.uvarint(), c.uvarint(), c.uvarint()
 		}
 		hint := c.bytes()
@@ -220,6 +229,10 @@ func decodeReplies(payload []byte, count int) ([]ForwardReply, error) {
 		if r.Reply = c.bytes(); status&statusReadSet != 0 {
 			r.ReadSet = c.bytes()
 			c.bad = c.bad || len(r.ReadSet) == 0
+		}
+		if status&statusDenials != 0 {
+			r.Denials = c.bytes()
+			c.bad = c.bad || len(r.Denials) == 0
 		}
 		if c.bad {
 			return nil, malformed("reply %d of %d", i, count)

@@ -51,6 +51,11 @@ func TestReplyRoundTrip(t *testing.T) {
 		if rapid.Bool().Draw(t, "revisions") {
 			r.Before, r.Seen, r.After = rapid.Uint64().Draw(t, "before"), rapid.Uint64().Draw(t, "seen"), rapid.Uint64Min(1).Draw(t, "after")
 		}
+		for _, optional := range []*[]byte{&r.ReadSet, &r.Denials} {
+			if rapid.Bool().Draw(t, "present") {
+				*optional = rapid.SliceOfN(rapid.Byte(), 1, 200).Draw(t, "optional field")
+			}
+		}
 		return r
 	})
 	rapid.Check(t, func(t *rapid.T) {

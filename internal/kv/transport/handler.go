@@ -110,6 +110,8 @@ type ForwardReply struct {
 	Before, Seen, After uint64
 	// ReadSet is the encoded set of keys that the command's scripts read, or empty. It requires batch format 5.
 	ReadSet []byte
+	// Denials is the encoded list of commands that its scripts were denied, or empty. It requires batch format 6.
+	Denials []byte
 	// OnRelease, if set, must be called when the copy of Reply has left the send queue. A transport that queues the
 	// reply takes on that duty and sets the field to nil.
 	OnRelease func()

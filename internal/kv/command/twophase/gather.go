@@ -89,7 +89,7 @@ func (p *Plan) runGathered() {
 	for key := range g.keys {
 		_, existed[key] = c.Store.Get([]byte(key))
 	}
-	c.Begin(&command.Batch{Now: p.now, Proposer: p.random, Seq: 1})
+	c.Begin(&command.Batch{Now: p.now, Micros: p.Micros, Proposer: p.random, Seq: 1})
 	p.measure(c.Store, -1)
 	p.runIn(c)
 	p.measure(c.Store, 1)
@@ -134,7 +134,9 @@ func RunCall(c *command.Context, call *command.Call, commands []*command.Call) *
 	for i, end := range ends {
 		replies[i], from = out.Buf[from:end:end], end
 	}
-	return call.JoinReplies(replies)
+	joined := call.JoinReplies(replies)
+	joined.Denials = out.Denials
+	return joined
 }
 
 // writeBack plans the write that copies a participant's modified keys back to it.

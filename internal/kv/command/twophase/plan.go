@@ -50,6 +50,8 @@ type Plan struct {
 	Unlisted [][]byte
 	// Listed holds the patterns whose keys are included in the plan.
 	Listed map[string]struct{}
+	// Micros is the time of the first script that runs on gathered keys; see command.Context.Micros.
+	Micros int64
 	// ServerQueries, if set, lets scripts call commands that describe the server. Pending queries, like Missing keys,
 	// require another attempt.
 	ServerQueries *command.ServerQueries
@@ -335,6 +337,14 @@ func (p *Plan) Reply() []byte {
 		p.reply = p.replyOf(p.writes)
 	}
 	return p.reply.Buf
+}
+
+// Denials returns what the scripts that ran on the coordinating node were denied.
+func (p *Plan) Denials() command.Denials {
+	if p.reply == nil {
+		return nil
+	}
+	return p.reply.Denials
 }
 
 func (p *Plan) replyOf(s *command.Fanout) *command.Reply { return p.call.JoinReplies(s.Replies()) }

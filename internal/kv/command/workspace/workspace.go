@@ -55,8 +55,8 @@ type Transaction struct {
 	Router  *command.Router
 	Cluster Cluster
 	Cache   *Cache
-	// Now is the time at which the calls run, in Unix milliseconds.
-	Now int64
+	// Now is the time at which the calls run, in Unix milliseconds, and Micros the time of their first script.
+	Now, Micros int64
 	// Calls run in order, and each sees the writes of the earlier ones.
 	Calls []*Call
 	// BlockBytes is the size of the blocks in which a larger value is sent to another partition; 0 selects DefaultBlockBytes.
@@ -93,6 +93,7 @@ type Sender interface {
 type Outcome struct {
 	Reply    []byte
 	Messages []command.Message
+	Denials  command.Denials
 	Lookups  command.Lookups
 	// Reads holds the keys that its scripts read, if the call wants a read set.
 	Reads *command.ReadSet
@@ -164,7 +165,7 @@ func (t *Transaction) run(x *execution, prefetch [][]byte) *execution {
 	x.store.CopyLazily(x.probe != nil)
 	x.context = &command.Context{
 		Store: x.store, Now: t.Now, Partitions: 1, Databases: t.Router.Databases, Table: t.Calls[0].Spec.Table(), Workspace: x,
-		CountsLookups: true,
+		CountsLookups: true, Micros: t.Micros,
 	}
 	done := make(chan struct{})
 	go func() {
@@ -217,7 +218,7 @@ func (x *execution) runCalls() {
 
 func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
 	c := x.context
-	c.Begin(&command.Batch{Now: x.Now, Proposer: call.Seed, Seq: 1})
+	c.Begin(&command.Batch{Now: x.Now, Micros: c.Micros, Proposer: call.Seed, Seq: 1})
 	if c.Messages, c.ServerQueries = nil, nil; x.probe == nil {
 		c.ServerQueries = &call.Queries
 	}
@@ -227,7 +228,8 @@ func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
 	c.CollectReads(o.Reads)
 	call.Allowance().Restart()
 	call.Allowance().WillCopy()
-	o.Reply = twophase.RunCall(c, call.Call, commands).Buf
+	reply := twophase.RunCall(c, call.Call, commands)
+	o.Reply, o.Denials = reply.Buf, reply.Denials
 	o.Lookups, c.Lookups = c.Lookups, command.Lookups{}
 	if o.Messages = c.Messages; c.ServerQueries.HasPending() {
 		x.stop(ErrServerQuery)

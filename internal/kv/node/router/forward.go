@@ -1,6 +1,7 @@
 package router
 
 import (
+	"bytes"
 	"errors"
 	"math"
 	"strconv"
@@ -141,6 +142,9 @@ func (r *Router) replyToRemote(o remoteOrigin, c *replica.Request, outcome repli
 			reply.Before, reply.Seen, reply.After = seen.Before, seen.Seen, seen.After
 			reply.ReadSet = seen.Reads.Encode()
 		}
+		if len(c.Call.Out.Denials) > 0 && r.Map().Format() >= formats.ScriptDenials {
+			reply.Denials = c.Call.Out.Denials
+		}
 		deferForwarded(r.budget, c.Call, reply)
 	case replica.Unknown:
 		reply.Status = transport.ForwardUnknown
@@ -158,6 +162,7 @@ func (r *Router) OnReply(call peer.Call, reply *transport.ForwardReply) {
 	switch reply.Status {
 	case transport.ForwardOK:
 		c.Call.Receive(c.Partition, reply.Reply)
+		c.Call.Out.Denials = bytes.Clone(reply.Denials)
 		if !c.IsWrite() {
 			c.Call.ReadAt = command.Position{Known: true, Partition: c.Partition, Revision: reply.After}
 		}

@@ -142,6 +142,14 @@ func (s *Service) Refusal(c *command.Call) string {
 	return ""
 }
 
+// fullTransaction is Refusal for a transaction that can run on a full node, because only its scripts may add data.
+func (s *Service) fullTransaction(c *command.Call) string {
+	if !c.NeedsCapacity() || c.Spec.Program == nil || !c.Spec.RunsWhenFull(c.Args) {
+		return ""
+	}
+	return s.Refusal(c)
+}
+
 // releaseLog releases the reservation made by beginIfLogFits.
 func (t *txn) releaseLog() {
 	if t.logged > 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
+	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
 // cleanupTimeout is how long a node tries to clean up after a transaction. After that, the partition leaders do it; see
@@ -42,6 +43,7 @@ type txn struct {
 
 	now       int64  // the time and the random seed are fixed across attempts, so that a script
 	random    uint64 // that derives key names from them derives the same ones each time
+	micros    int64  // now, as scripts see it
 	id        []byte
 	plan      *twophase.Plan
 	replyLost bool // a partial reply that the client needs was lost
@@ -54,6 +56,7 @@ type txn struct {
 	permit    permit // see hasPermit
 
 	reserved reservedKeys
+	denials  stepDenials // of the current attempt
 }
 
 // Start runs a call whose keys span partitions. deadline is monotonic.
@@ -76,7 +79,7 @@ func (s *Service) WrapUndeclared(c *command.Call, deadline int64) *command.Call 
 	due := s.stalls.Deadline(stall.AnyPartition, deadline)
 	first.OnComplete = func(first *command.Call) {
 		if !c.Spec.NeedsNonLocalKeys(first.Out.Buf) {
-			c.ReadAt, c.Rerouted = first.ReadAt, first.Rerouted
+			c.ReadAt, c.Rerouted, c.Out.Denials = first.ReadAt, first.Rerouted, first.Out.Denials
 			c.Out.Take(first.Out.Buf)
 			c.Finish()
 			return
@@ -89,6 +92,11 @@ func (s *Service) WrapUndeclared(c *command.Call, deadline int64) *command.Call 
 		t.beginIfLogFits()
 	}
 	return first
+}
+
+// scriptTime returns the time, in Unix microseconds, of a script that runs on this node at nowMs.
+func (s *Service) scriptTime(nowMs int64) int64 {
+	return command.MicrosAt(nowMs, replica.WallMicros(s.rt.Clock))
 }
 
 // needsWorkspace reports whether a plan cannot know enough about a call in advance: which keys its scripts use, whether what they add
@@ -106,6 +114,7 @@ func needsWorkspace(c *command.Call) bool {
 
 func (t *txn) begin() {
 	t.releaseCapacity()
+	t.denials.take()
 	s := t.svc
 	if t.call.OnStandby && s.isStandby() {
 		t.optimisticReads = 0
@@ -120,6 +129,7 @@ func (t *txn) begin() {
 	number := s.peers.NextID()
 	if t.now == 0 {
 		t.now, t.random = s.rt.Clock.WallMillis(), number
+		t.micros = s.scriptTime(t.now)
 	}
 	plan, problem := twophase.NewPlan(s.router.Keys(), t.call, t.now, t.random, t.undeclaredKeys)
 	if problem == "" && !plan.Gathers() && s.router.Map().Format() < formats.NestedMove && t.call.Spec.NestsMove(t.call.Args) {
@@ -131,6 +141,11 @@ func (t *txn) begin() {
 	}
 	if hasWorkspaces && plan.Gathers() {
 		s.join(t, true)
+		return
+	}
+	if refusal := s.fullTransaction(t.call); refusal != "" && !plan.Gathers() {
+		t.call.Args, t.call.Admitted = t.call.Spec.ArgsWhenFull(t.call.Args, refusal), true
+		t.begin()
 		return
 	}
 	// A plan that meets no other transaction is cheaper than a workspace, because it fetches nothing.
@@ -149,7 +164,7 @@ func (t *txn) begin() {
 	if !t.call.WithoutLocks && s.router.Map().Format() >= formats.Workspaces { // the commands of a pipeline need no common time
 		plan.UseCommonTime()
 	}
-	plan.LoadScripts, plan.Listed, plan.ServerQueries = s.shareScripts, t.listed, &t.queries
+	plan.LoadScripts, plan.Listed, plan.ServerQueries, plan.Micros = s.shareScripts, t.listed, &t.queries, t.micros
 	if reads := t.call.ReadSet(); reads != nil && reads.Expect != nil && plan.Gathers() {
 		reads.Reset()
 		reads.Expect(t.undeclaredKeys) // a script that needs any other key restarts the transaction
@@ -202,7 +217,7 @@ func (t *txn) observer() command.TxnObserver {
 }
 
 func (t *txn) requester() requester {
-	b := requester{allowance: t.allowance(), reserved: &t.reserved}
+	b := requester{allowance: t.allowance(), reserved: &t.reserved, denials: &t.denials}
 	if !t.answered {
 		b.layoutChanges, b.onStandby = t.call.Layout.Changes, t.call.OnStandby
 	}
@@ -491,11 +506,15 @@ func (t *txn) release(participants []*twophase.Participant) {
 // succeed replies with the plan's result.
 func (t *txn) succeed() {
 	t.svc.countLookups(t.plan.Lookups)
-	t.svc.afterServed(&t.reserved, t.deadline.At(), func() { t.complete(t.plan.Reply(), t.plan.Messages) })
+	t.denials.add(t.plan.Denials())
+	t.svc.afterServed(&t.reserved, t.deadline.At(), func() { t.complete(t.plan.Reply(), t.plan.Messages, t.denials.take()) })
 }
 
 // complete publishes the messages of commands that ran on this node, and then replies.
-func (t *txn) complete(reply []byte, messages []command.Message) {
+func (t *txn) complete(reply []byte, messages []command.Message, denials command.Denials) {
+	if !t.answered {
+		t.call.Out.Denials = denials
+	}
 	if len(messages) == 0 {
 		t.answer(reply)
 		return

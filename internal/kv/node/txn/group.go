@@ -168,6 +168,7 @@ func (g *group) moveGate(keys [][]byte) bool {
 func (g *group) execute() *workspace.Result {
 	g.now = max(g.now, g.svc.rt.Clock.WallMillis())
 	t := workspace.Transaction{Router: g.router, Cluster: g, Cache: &g.cache, Now: g.now, BlockBytes: g.svc.blockBytes}
+	t.Micros = g.svc.scriptTime(g.now)
 	t.Exclusive = g.isExclusive()
 	for _, m := range g.members {
 		t.Calls = append(t.Calls, &m.Call)
@@ -373,7 +374,7 @@ func (g *group) succeed(r *workspace.Result) {
 	g.svc.afterServed(g.reserved, g.latestDeadline(), func() { // the lane continues, because the blocked clients may need it
 		for i, m := range members {
 			g.svc.countLookups(outcomes[i].Lookups)
-			m.txn.complete(outcomes[i].Reply, outcomes[i].Messages)
+			m.txn.complete(outcomes[i].Reply, outcomes[i].Messages, outcomes[i].Denials)
 		}
 	})
 	g.finished, g.members = append(g.finished, g.members...), nil

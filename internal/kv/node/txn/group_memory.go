@@ -233,8 +233,8 @@ func (g *group) refuseGrowth(message string) {
 	switch m := g.members[0]; {
 	case len(g.members) > 1:
 		g.shrink(1)
-	case m.Spec.WhenFull != nil && !m.whenFull:
-		m.Call.Call, m.whenFull = m.NewPart(m.Spec.WhenFull(m.Args, message)), true
+	case !m.whenFull && (m.Spec.WhenFull != nil || g.svc.fullTransaction(m.Call.Call) != ""):
+		m.Call.Call, m.whenFull = m.NewPart(m.Spec.ArgsWhenFull(m.Args, message)), true
 	default:
 		g.remove(0).txn.refuse(message)
 	}

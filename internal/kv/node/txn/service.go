@@ -128,6 +128,7 @@ type requester struct {
 	// layoutChanges is the call's command.LayoutState.Changes. A lock on a whole partition is granted only in that layout.
 	layoutChanges int
 	reserved      *reservedKeys // collects the keys that the step has reserved for blocked clients
+	denials       *stepDenials
 }
 
 // send executes a command on a partition and calls then with the reply.
@@ -151,6 +152,7 @@ func (s *Service) send(from requester, partition uint32, spec *command.Spec, arg
 				o.Executed(partition, command.Revisions{Before: seen.Before, Seen: seen.Before, After: seen.After})
 			}
 		}
+		from.denials.add(c.Out.Denials)
 		then(c.Out.Buf)
 	}
 	s.router.Route(&replica.Request{Call: c, Partition: partition, Deadline: deadline})

@@ -16,13 +16,15 @@ type execution struct {
 	dialect     lua.Dialect
 	c           *command.Context
 	database    int
+	micros      int64        // what TIME returns, in Unix microseconds
 	readOnly    bool         // writes are rejected
 	oomError    []byte       // reply to commands that need memory; empty if memory is available
 	permissions *permissions // nil allows everything
-	wrote       bool         // a write has been executed
-	needsRetry  bool         // the script needs a key or server that is unavailable here
-	grown       int64        // bytes that its commands may have added
-	nameBuf     []byte       // scratch buffer for stored key names
+	denials     command.Denials
+	wrote       bool   // a write has been executed
+	needsRetry  bool   // the script needs a key or server that is unavailable here
+	grown       int64  // bytes that its commands may have added
+	nameBuf     []byte // scratch buffer for stored key names
 
 	limits      Limits
 	replaced    replacedValues
@@ -56,7 +58,10 @@ var errGrowth = "ERR a script may add " + strconv.Itoa(maxGrowth>>20) + " MiB: d
 func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 	spec, errMsg := x.lookupCommand(args)
 	if errMsg == "" && x.permissions != nil {
-		errMsg = x.checkPermissions(spec, args)
+		if denial, allowed := x.checkPermissions(spec, args); !allowed {
+			x.denials.Add(denial)
+			errMsg = x.permissions.message(denial, x.c.Allows(formats.ScriptDenials))
+		}
 	}
 	switch {
 	case errMsg != "":
@@ -149,8 +154,8 @@ func (x *execution) isKnown(spec *command.Spec) bool {
 	return spec != nil && spec.Flags&command.Internal == 0 && x.c.Allows(spec.Format)
 }
 
-// checkPermissions returns an error reply if the user may not execute the command, and "" otherwise.
-func (x *execution) checkPermissions(spec *command.Spec, args [][]byte) string {
+// checkPermissions reports whether the user may execute the command, and otherwise why not.
+func (x *execution) checkPermissions(spec *command.Spec, args [][]byte) (_ command.Denial, allowed bool) {
 	if x.isServerQuery(spec) {
 		args = args[:1] // PUBSUB needs no channel permission
 	}
@@ -161,11 +166,11 @@ func (x *execution) checkPermissions(spec *command.Spec, args [][]byte) string {
 		})
 		args = slices.Concat(args[:3], options)
 	}
-	errMsg := x.permissions.check(x.database, spec, args)
-	if errMsg == "" && x.isMove(spec) && !x.permissions.mayChange(x.database, spec, args) {
-		return "ERR ACL failure in script: No permissions to access a key"
+	denial, allowed := x.permissions.check(x.database, spec, args)
+	if allowed && x.isMove(spec) && !x.permissions.mayChange(x.database, spec, args) {
+		return command.Denial{Reason: deniedKey, Command: spec.FullName, Object: string(args[1])}, false
 	}
-	return errMsg
+	return denial, allowed
 }
 
 // mayBlock reports whether an XREAD or XREADGROUP call has the BLOCK option.
@@ -257,8 +262,8 @@ func (x *execution) runConnectionCommand(spec *command.Spec, args [][]byte, r *c
 		r.Int(0)
 	case "time":
 		r.Array(2)
-		r.BulkString(strconv.FormatInt(x.c.Now/1000, 10))
-		r.BulkString(strconv.FormatInt(x.c.Now%1000*1000, 10))
+		r.BulkString(strconv.FormatInt(x.micros/1e6, 10))
+		r.BulkString(strconv.FormatInt(x.micros%1e6, 10))
 	case "select":
 		if n, ok := command.DatabaseArg(args[1], "", r); ok {
 			x.selectDatabase(n)
@@ -280,5 +285,9 @@ func (x *execution) allows(args [][]byte) (allowed, known bool) {
 	if !x.isKnown(spec) || !spec.ArityOK(len(args)) {
 		return false, false
 	}
-	return x.permissions == nil || x.checkPermissions(spec, args) == "", true
+	if x.permissions == nil {
+		return true, true
+	}
+	_, allowed = x.checkPermissions(spec, args)
+	return allowed, true
 }

@@ -37,17 +37,45 @@ func writeTransactions(t *testing.T) []byte {
 	return command.AppendCommand(batch, decide)
 }
 
+// applyBatch returns the replies to the commands of a batch.
+func applyBatch(t *testing.T, content []byte) (replies []string) {
+	batch, err := command.DecodeBatch(content)
+	require.NoError(t, err)
+	r := replica{t, catalogtest.NewContext()}
+	r.c.Table = catalog.Commands
+	r.c.Begin(&batch)
+	for args, ok := batch.Next(nil); ok; args, ok = batch.Next(nil) {
+		replies = append(replies, r.apply(args))
+	}
+	return replies
+}
+
 func TestApplyTransactionsOfAllGenerations(t *testing.T) {
 	golden.Read(t, "transactions", writeTransactions, func(t *testing.T, content []byte) {
-		batch, err := command.DecodeBatch(content)
-		require.NoError(t, err)
-		r := replica{t, catalogtest.NewContext()}
-		r.c.Table = catalog.Commands
-		r.c.Begin(&batch)
-		var replies []string
-		for args, ok := batch.Next(nil); ok; args, ok = batch.Next(nil) {
-			replies = append(replies, r.apply(args))
-		}
-		require.Equal(t, []string{"*1 :7", "*3 +OK +OK :5100"}, replies)
+		require.Equal(t, []string{"*1 :7", "*3 +OK +OK :5100"}, applyBatch(t, content))
 	})
+}
+
+// appendTimeScripts appends two calls of a script that returns TIME.
+func appendTimeScripts(batch []byte, format int) []byte {
+	command.SetFormat(batch, format)
+	script := toArgs("eval", "return table.concat(redis.call('time'), '.')", "0")
+	_, args := scripts.Command(catalog.Commands.Lookup(script[0]), script, &scripts.Caller{Format: format, Databases: ring.Spread})
+	return command.AppendCommand(command.AppendCommand(batch, args), args)
+}
+
+func TestScriptTimeOfAllGenerations(t *testing.T) {
+	write := func(*testing.T) []byte {
+		return appendTimeScripts(command.AppendScriptTime(command.AppendBatchHeader(nil, 1, 1, 1234), 1234, 1_234_999), formats.ScriptMicroseconds)
+	}
+	golden.Read(t, "time", write, func(t *testing.T, content []byte) {
+		require.Equal(t, []string{"$8 1.234999", "$8 1.235000"}, applyBatch(t, content))
+	})
+}
+
+func TestScriptsOfOlderBatchesSeeMilliseconds(t *testing.T) {
+	for _, format := range []int{formats.Scripts, formats.StandardLua, formats.ScriptMicroseconds} {
+		batch := appendTimeScripts(command.AppendBatchHeader(nil, 1, 1, 1234), format)
+		require.Equal(t, []string{"$8 1.234000", "$8 1.234000"}, applyBatch(t, batch), "format %d", format)
+	}
 }

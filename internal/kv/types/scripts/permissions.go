@@ -73,28 +73,56 @@ func (s *selector) add(rule string) {
 	}
 }
 
-// check returns an error reply if the user may not execute the command in a database, and "" otherwise.
-func (p *permissions) check(database int, spec *command.Spec, args [][]byte) string {
-	errMsg := "User " + p.user + " has no permissions to run the '" + spec.FullName + "' command"
-	deniedDatabase := len(p.selectors) > 0
+// The reasons of a command.Denial.
+const (
+	deniedCommand  = "command"
+	deniedKey      = "key"
+	deniedChannel  = "channel"
+	deniedDatabase = "database"
+)
+
+// check reports whether the user may execute the command in a database, and otherwise why not.
+func (p *permissions) check(database int, spec *command.Spec, args [][]byte) (d command.Denial, allowed bool) {
+	d = command.Denial{Reason: deniedDatabase, Command: spec.FullName}
+	if len(p.selectors) == 0 {
+		d.Reason = deniedCommand
+	}
 	for i := range p.selectors {
 		s := &p.selectors[i]
-		if denied, _ := spec.UsesDatabases(s.denied, database, args); denied {
-			continue
+		switch denied, at := spec.UsesDatabases(s.denied, database, args); {
+		case denied:
+			if d.Reason == deniedDatabase && at > 0 {
+				d.Object = string(args[at])
+			}
+		case s.commands[spec.FullName] == s.all:
+			if d.Reason == deniedDatabase {
+				d.Reason, d.Object = deniedCommand, ""
+			}
+		default:
+			name, ok := s.checkArgs(spec, args)
+			if ok {
+				return d, true
+			}
+			if d.Reason, d.Object = deniedKey, string(name); spec.Group == "pubsub" {
+				d.Reason = deniedChannel
+			}
 		}
-		deniedDatabase = false
-		if s.commands[spec.FullName] == s.all {
-			continue
-		}
-		if s.allowsArgs(spec, args) {
-			return ""
-		}
-		errMsg = "No permissions to access a key"
 	}
-	if deniedDatabase {
-		errMsg = "No permissions to access database"
+	return d, false
+}
+
+// message returns the error reply for a denial. Scripts can store the text, so older entries report a channel as a key.
+func (p *permissions) message(d command.Denial, namesChannels bool) string {
+	const prefix = "ERR ACL failure in script: "
+	switch {
+	case d.Reason == deniedCommand:
+		return prefix + "User " + p.user + " has no permissions to run the '" + d.Command + "' command"
+	case d.Reason == deniedDatabase:
+		return prefix + "No permissions to access database"
+	case d.Reason == deniedChannel && namesChannels:
+		return prefix + "No permissions to access a channel"
 	}
-	return "ERR ACL failure in script: " + errMsg
+	return prefix + "No permissions to access a key"
 }
 
 // mayChange reports whether the user may execute a command that reads and writes the key in its first argument.
@@ -105,28 +133,30 @@ func (p *permissions) mayChange(database int, spec *command.Spec, args [][]byte)
 	})
 }
 
-func (s *selector) allowsArgs(spec *command.Spec, args [][]byte) bool {
+// checkArgs reports whether the selector allows the keys or the channel of a command. If not, it returns the first that it
+// denies, or nil if the command needs all keys.
+func (s *selector) checkArgs(spec *command.Spec, args [][]byte) (denied []byte, ok bool) {
 	switch {
-	case spec.Group == "pubsub":
-		return len(args) < 2 || s.mayPublish(args[1])
-	case spec.Scope == command.Connection:
-		return true
+	case spec.Group == "pubsub" && len(args) > 1:
+		return args[1], s.mayPublish(args[1])
+	case spec.Group == "pubsub", spec.Scope == command.Connection:
+		return nil, true
 	case !spec.HasKeys():
-		return s.allowsAllKeys(!spec.IsWrite(), spec.IsWrite())
+		return nil, s.allowsAllKeys(!spec.IsWrite(), spec.IsWrite())
 	}
 	for i := range spec.KeySpecs {
 		if others := spec.KeySpecs[i].ReadsPatternKeys; others != nil && others(args) && !s.allowsAllKeys(true, false) {
-			return false
+			return nil, false
 		}
 		flags, first, last, step := spec.KeySpecs[i].Locate(args)
 		reads, writes := flags.Permissions()
 		for j := first; j <= last; j += step {
 			if !s.allowsKey(args[j], reads, writes) {
-				return false
+				return args[j], false
 			}
 		}
 	}
-	return true
+	return nil, true
 }
 
 func (s *selector) allowsKey(key []byte, reads, writes bool) bool {

@@ -40,6 +40,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	x := &execution{c: c, dialect: dialectOf(args), permissions: cachedPermissions(args[permissionsAt])}
+	x.micros = c.ScriptTime(string(args[0]) == runName)
 	x.limits, x.oomError = decodeLimits(args[oomErrorAt])
 	if len(keys) > 0 && ring.HasDatabasePrefix(keys[0]) {
 		x.database, keys = ring.Database(keys[0]), keys[1:]
@@ -122,6 +123,9 @@ func (x *execution) run(p program, env *lua.Env, r *command.Reply) {
 		if x.grown > freeGrowth/4 {
 			c.AddGrown(x.grown)
 		}
+	}
+	if !x.needsRetry {
+		r.Denials.Merge(x.denials)
 	}
 	if !x.needsRetry && command.IsNonLocalError(r.Buf[reply:]) { // alter the script's own reply so that the node does not retry
 		r.Buf = append(r.Buf[:len(r.Buf)-len("\r\n")], ".\r\n"...)
