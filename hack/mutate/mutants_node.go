@@ -39,7 +39,7 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "miss a client's disconnect", breaks: "the node detects closed connections, including TLS connections",
-		file: "internal/kv/resp/goroutine_driver.go", in: "func (d *goroutineDriver) run(",
+		file: "internal/kv/resp/goroutine_driver.go", in: "func (d *goroutineDriver) wait(",
 		old: "if hungUp(d.socket) {", new: "if false && hungUp(d.socket) {",
 		killers: []killer{{respTests, "TestBackendSeesClientDisconnect"}},
 	},

@@ -15,7 +15,7 @@ import (
 // The reads of a group may hold up to groupReplyBytes of replies in total. A read whose reply exceeds that limit or the
 // node's budget is deferred (see command.Allowance). When its reply is due, the connection frees the replies it has
 // sent, reserves the memory, and resubmits the read. Later reads are repeated too, so that they still take effect in
-// order. A client that does not read therefore stalls its own pipeline.
+// order. A client that does not read therefore stalls its own pipeline, unless it keeps sending; see read_ahead.go.
 
 const (
 	groupReplyBytes = 4 << 20

@@ -9,7 +9,8 @@ import (
 )
 
 // A client is blocked while a blocking command, such as BLPOP, waits for data. The command forms a group of its own: as
-// in Redis, earlier commands are answered first, and later ones are not parsed until it finishes.
+// in Redis, earlier commands are answered first, and later ones are not parsed until it finishes. They are dropped if the
+// connection ends first.
 
 // Reasons for unblocking a client early.
 const (
@@ -65,6 +66,9 @@ func (c *conn) finishBlocking(r *command.Reply) {
 	c.readAt = time.Now() // time spent blocked does not count as latency
 	c.groupStart = c.readAt
 	switch {
+	case c.client.IsDisconnected() && (r.IsNull() || isAbandoned(r)):
+		r.Reset() // the command never finished, so the ones behind it must not run
+		c.closing = true
 	case !r.IsNull():
 	case c.unblockReason.Load() == unblockForbidden && c.refreshUser() && c.denies(w.spec, w.args):
 		r.Buf = append(r.Buf[:0], c.rejection.Buf...)
@@ -75,6 +79,11 @@ func (c *conn) finishBlocking(r *command.Reply) {
 		r.Reset() // the client would mistake a null reply for a timeout, which it may not have set
 		c.closing = true
 	}
+}
+
+// isAbandoned reports whether a reply says that the cluster gave up on a command, as it does once the client has disconnected.
+func isAbandoned(r *command.Reply) bool {
+	return bytes.HasPrefix(r.Buf, clusterDownPrefix) || bytes.HasPrefix(r.Buf, []byte("-"+command.UnknownResult+" "))
 }
 
 // unblockIfForbidden unblocks the client if its user may no longer execute the blocking command. Any goroutine may call

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/tracking"
 )
 
 const (
@@ -19,8 +20,6 @@ const (
 	// maxRetainedOutput is the size of the output buffer that a connection retains. The replies to a larger pipeline
 	// are flushed whenever they reach this size.
 	maxRetainedOutput = 64 << 10
-	// writeChunkBytes is how much of a long reply a client must read within Options.WriteTimeout.
-	writeChunkBytes = 1 << 20
 )
 
 // need is the event that a connection is waiting for.
@@ -94,12 +93,13 @@ type conn struct {
 
 	backpressure backpressure
 	requests     requestMemory
+	ahead        readAhead
 
 	proto       uint8
 	readAny     bool
 	closing     bool          // close after sending the pending replies
 	replyDelay  time.Duration // delay before the next reply
-	discardLeft int           // bytes still to discard after a protocol error; 0 if there was none
+	discardLeft int           // bytes still to discard after a fatal error; 0 if there was none
 	linger      *time.Timer   // closes a connection that goes silent after a protocol error
 	// CLIENT REPLY state: suppress all replies, the reply to the command after the next, or the reply to the next
 	// command.
@@ -111,8 +111,9 @@ type conn struct {
 	clientSubscriptions
 
 	replConf    replConf
-	rdbTransfer *rdbTransfer   // nil unless an RDB file is being sent
-	tracking    *trackingState // nil unless CLIENT TRACKING is on
+	rdbTransfer *rdbTransfer     // nil unless an RDB file is being sent
+	tracking    *trackingState   // nil unless CLIENT TRACKING is on
+	nextTracker *tracking.Client // see trackTransaction
 
 	multi   *transaction // nil outside of MULTI
 	watched []command.Watched
@@ -126,7 +127,7 @@ type conn struct {
 	lastActive     atomic.Int64 // Unix nanoseconds
 	awaitingInput  atomic.Bool
 	isMonitor      atomic.Bool  // the client has sent MONITOR
-	writingSince   atomic.Int64 // Unix nanoseconds; 0 if not writing
+	writingSince   atomic.Int64 // Unix nanoseconds of the last progress; 0 unless the socket is full
 	lastCommand    atomic.Pointer[command.Spec]
 	sharedTracking atomic.Pointer[trackingState] // copy of tracking
 	queued         atomic.Int32                  // commands since MULTI, or notQueueing
@@ -180,6 +181,11 @@ func (c *conn) onRead(n int) need {
 	if c.parser.isEmpty() {
 		c.submitted = 0
 	}
+	return c.serveInput(n)
+}
+
+// serveInput is onRead for input that continues the current pipeline.
+func (c *conn) serveInput(n int) need {
 	c.parser.advance(n)
 	c.unparsed.Store(int64(len(c.parser.buf) - c.parser.start)) // so that CLIENT INFO counts its own bytes
 	c.shard.bytesIn.Add(uint64(n))
@@ -194,6 +200,12 @@ func (c *conn) onRead(n int) need {
 
 // proceed serves buffered commands until it would block, and returns the event to wait for.
 func (c *conn) proceed() need {
+	if c.ahead.refusal != nil && c.discardLeft == 0 {
+		c.countRefused()
+	}
+	if c.hasRepliesAhead() && c.sendRepliesAhead() != nil {
+		return needClose
+	}
 	for {
 		if len(c.unsent) > 0 {
 			if n := c.send(); n != needNothing {
@@ -242,11 +254,16 @@ func (c *conn) endRound() need {
 	if cap(c.out) > 2*maxRetainedOutput {
 		c.out = nil
 	}
-	if c.rdbTransfer != nil {
+	ending := c.closing || c.server.draining.Load()
+	switch {
+	case c.hasRepliesAhead() && (ending || c.rdbTransfer != nil || !c.hasInputAhead()):
+		return needWritable
+	case c.rdbTransfer != nil:
 		return c.continueRDBTransfer()
-	}
-	if c.closing || c.server.draining.Load() {
+	case ending:
 		return needClose
+	case c.ahead.refusal != nil:
+		return c.answerRefused()
 	}
 	if n := c.reserveInput(); n != needNothing {
 		return n
@@ -271,55 +288,6 @@ func (c *conn) trimBuffers() {
 	c.unparsed.Store(int64(unparsed))
 	c.inputFree.Store(int64(cap(c.parser.buf) - unparsed))
 	c.outputCap.Store(int64(cap(c.out)))
-}
-
-// send writes the unsent bytes. Once all are written, it resets the output buffer.
-func (c *conn) send() need {
-	if c.writingSince.Load() == 0 {
-		c.writing.Store(int64(len(c.unsent) + len(c.unsentTail)))
-		c.writingSince.Store(time.Now().UnixNano()) // lets the monitor close clients that do not read
-	}
-	for len(c.unsent) > 0 {
-		piece := c.unsent[:min(len(c.unsent), writeChunkBytes)]
-		n, err := c.socket.Write(piece)
-		c.shard.bytesOut.Add(uint64(n))
-		c.unsent = c.unsent[n:]
-		if n > 0 && len(c.unsent) > 0 {
-			c.writingSince.Store(time.Now().UnixNano()) // any progress restarts the timeout
-		}
-		switch {
-		case err != nil:
-			return needClose
-		case n < len(piece):
-			return needWritable
-		}
-		if len(c.unsent) == 0 {
-			c.unsent, c.unsentTail = c.unsentTail, nil
-		}
-	}
-	c.writingSince.Store(0)
-	c.writing.Store(0)
-	c.unsent, c.out = nil, c.out[:0]
-	return needNothing
-}
-
-// flushThen sends the buffered replies and push messages. It returns other if everything was written.
-func (c *conn) flushThen(other need) need {
-	if n := c.drainPushes(); n != needNothing {
-		return n
-	}
-	if n := c.flush(); n != needNothing {
-		return n
-	}
-	return other
-}
-
-// flush sends the output buffer.
-func (c *conn) flush() need {
-	if c.unsent = c.out; len(c.unsent) == 0 {
-		return needNothing
-	}
-	return c.send()
 }
 
 const (
@@ -352,6 +320,10 @@ func (c *conn) rejectRequest() {
 
 // discardInput discards the input read after a protocol error and asks for more.
 func (c *conn) discardInput() need {
+	if c.hasRepliesAhead() {
+		c.ahead.input.drain(func([]byte) {})
+		return needWritable
+	}
 	if c.linger == nil {
 		if c.socket.CloseWrite() != nil {
 			return needClose

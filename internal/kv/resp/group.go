@@ -170,7 +170,9 @@ func (c *conn) attachClient(call *command.Call) {
 	call.ReadAny, call.Cluster, call.Listener, call.Client = c.readAny, c.port.cluster &&
 		!isKeylessScriptCommand(call), c.port.audience, &c.client
 	call.NoTouch = c.attrs.noTouch
-	if c.tracking != nil {
+	if track := c.group.step.track; track != nil {
+		track(call)
+	} else if c.tracking != nil {
 		c.tracking.track(call)
 	}
 	c.applyReplyMode(call)
@@ -286,6 +288,9 @@ func (c *conn) collect() need {
 		if g.isOutOfOrder(call) {
 			return c.repeatReads(call)
 		}
+		if len(call.Out.Denials) > 0 {
+			c.recordScriptDenials(call)
+		}
 		if g.step.done != nil && call == g.remote[0] {
 			call.Spec = g.step.spec
 			g.step.done(&call.Out)
@@ -313,7 +318,7 @@ func (c *conn) collect() need {
 			c.recordSlow(call, time.Since(c.groupStart))
 		}
 		g.bytes += len(reply)
-		if limit := c.server.outputLimits.Load().replies.hard; limit > 0 && int64(g.bytes) > limit {
+		if limit := c.server.outputLimits.Load().replies.hard; limit > 0 && int64(max(g.bytes, c.ahead.replies.size)) > limit {
 			c.server.stats.outputLimit.Add(1)
 			c.server.options.Logger.Warn("closing a client that exceeded the limit for pending replies",
 				"client", c.id, "address", c.remote, "bytes", g.bytes)
@@ -345,6 +350,7 @@ func (c *conn) endGroup() {
 	g := &c.group
 	g.started = false
 	c.recordGroupStats()
+	c.dropNextTracker()
 	if g.finishedBlocking != nil {
 		close(g.finishedBlocking.done)
 	}

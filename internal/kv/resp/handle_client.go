@@ -170,7 +170,7 @@ func clientType(arg []byte, r *command.Reply) (ofType func(*conn) bool, ok bool)
 
 // memory returns the bytes that a connection holds. Any goroutine may call it.
 func (c *conn) memory() int64 {
-	return c.unparsed.Load() + c.inputFree.Load() + c.outputCap.Load() + c.queuedBytes.Load() + c.pushes.pendingBytes.Load()
+	return c.unparsed.Load() + c.inputFree.Load() + c.outputCap.Load() + c.queuedBytes.Load() + c.pushes.pendingBytes.Load() + c.ahead.reserved()
 }
 
 // describe returns the connection's line in CLIENT LIST.
@@ -200,7 +200,7 @@ func (c *conn) describe(now time.Time) string {
 		last = spec.FullName
 	}
 	unparsed, inputFree, outputCap, queuedBytes := c.unparsed.Load(), c.inputFree.Load(), c.outputCap.Load(), c.queuedBytes.Load()
-	writing, events := c.writing.Load(), "r"
+	writing, events := c.writing.Load()+c.ahead.replies.account.Reserved(), "r"
 	if writing > 0 {
 		events = "rw"
 	}
@@ -298,6 +298,7 @@ func (c *conn) kill(match func(*conn) bool) (killed int) {
 			c.closing = true
 		} else {
 			o.socket.Close()
+			o.client.Disconnect() // before the reply, so that a blocked client takes nothing afterwards
 		}
 	}
 	return killed

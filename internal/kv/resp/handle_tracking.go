@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/tracking"
 )
 
 // trackingOptions holds the arguments of CLIENT TRACKING. The error messages match Redis.
@@ -87,19 +86,24 @@ func (o *trackingOptions) validate(before *trackingState) string {
 
 func overlap(a, b string) bool { return strings.HasPrefix(a, b) || strings.HasPrefix(b, a) }
 
-// CLIENT TRACKING ON | OFF [option ...]
-func clientTracking(c *conn, args [][]byte, r *command.Reply) {
-	o, errMsg := c.parseTracking(args[3:])
-	isOn := is(args[2], "ON")
-	switch {
+// checkTracking parses and validates CLIENT TRACKING, given the previous state.
+func (c *conn) checkTracking(args [][]byte, before *trackingState) (o trackingOptions, isOn bool, errMsg string) {
+	o, errMsg = c.parseTracking(args[3:])
+	switch isOn = is(args[2], "ON"); {
 	case errMsg != "":
 	case !isOn && !is(args[2], "OFF"):
 		errMsg = command.ErrSyntax
 	case isOn && c.server.tracker == nil:
 		errMsg = "ERR unknown subcommand 'TRACKING ON': this server does not track changes"
 	case isOn:
-		errMsg = o.validate(c.tracking)
+		errMsg = o.validate(before)
 	}
+	return o, isOn, errMsg
+}
+
+// CLIENT TRACKING ON | OFF [option ...]
+func clientTracking(c *conn, args [][]byte, r *command.Reply) {
+	o, isOn, errMsg := c.checkTracking(args, c.tracking)
 	if errMsg != "" {
 		r.Error(errMsg)
 		return
@@ -122,24 +126,28 @@ func clientTracking(c *conn, args [][]byte, r *command.Reply) {
 	r.OK()
 }
 
-func (c *conn) startTracking(o *trackingOptions) {
-	before := c.tracking
+// newTrackingState returns the state after CLIENT TRACKING ON. It keeps the previous state's client, if any, and so the keys read
+// so far.
+func (c *conn) newTrackingState(o *trackingOptions, before *trackingState) *trackingState {
 	t := &trackingState{
 		conn: c, redirect: o.redirect, broadcast: o.broadcast, optIn: o.optIn, optOut: o.optOut, noLoop: o.noLoop, prefixes: o.prefixes,
 	}
 	if before != nil {
 		t.prefixes = append(slices.Clone(before.prefixes), o.prefixes...)
-		t.cachingSet = before.cachingSet
+		t.cachingSet, t.client = before.cachingSet, before.client
 	}
 	if t.broadcast && len(t.prefixes) == 0 {
 		t.prefixes = []string{""}
 	}
-	options := tracking.Options{NoLoop: t.noLoop, Invalidate: t.invalidate, MaySee: c.maySeeKey}
-	if before != nil {
-		t.client = before.client // keep tracking the keys read so far
-		t.client.SetOptions(options)
+	return t
+}
+
+func (c *conn) startTracking(o *trackingOptions) {
+	t := c.newTrackingState(o, c.tracking)
+	if t.client == nil {
+		t.client = c.server.tracker.Add(t.clientOptions())
 	} else {
-		t.client = c.server.tracker.Add(options)
+		t.client.SetOptions(t.clientOptions())
 	}
 	c.tracking = t
 	c.sharedTracking.Store(t)

@@ -194,6 +194,25 @@ func (c *conn) deniesIn(database int, spec *command.Spec, args [][]byte) bool {
 	return true
 }
 
+// recordScriptDenials adds the commands that the scripts of a call were denied to ACL LOG.
+func (c *conn) recordScriptDenials(call *command.Call) {
+	from := c.auditSource()
+	from.Context = "lua"
+	for _, d := range call.Out.Denials.Decode() {
+		denied := &access.Denied{User: c.userName(), Reason: access.Reason(d.Reason), Command: d.Command}
+		switch denied.Reason {
+		case access.ReasonKey:
+			denied.Key, denied.AllKeys = d.Object, d.Object == ""
+		case access.ReasonChannel:
+			denied.Channel = d.Object
+		default:
+			denied.Database = d.Object
+		}
+		c.server.audit.Denied(denied, from)
+	}
+	call.Out.Denials = nil
+}
+
 // checkPermissions authorizes a command that was sent in the given database. If its keys have their stored names, as they do after
 // translation or when an importer sends them to the cluster port, those names determine the databases instead.
 func checkPermissions(user *access.User, database int, spec *command.Spec, args [][]byte) error {

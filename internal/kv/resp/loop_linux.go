@@ -220,29 +220,50 @@ func (l *loop) handleEvent(e *unix.EpollEvent) {
 		}
 	}
 	switch {
-	case p.need == needWritable && e.Events&^unix.EPOLLIN != 0:
+	case (p.need == needWritable || c.hasRepliesAhead()) && e.Events&^unix.EPOLLIN != 0:
 		l.setNeed(c, p, c.proceed())
-	case p.need == needInput && p.readable:
+	default:
+		l.serveInput(c, p)
+	}
+}
+
+// serveInput reads once, if there is input that the connection can use.
+func (l *loop) serveInput(c *conn, p *polledSocket) {
+	switch {
+	case p.need == needInput && c.hasInputAhead():
+		c.awaitingInput.Store(false)
+		l.setNeed(c, p, c.serveInputAhead())
+	case p.need == needClose || !p.readable:
+	case p.need == needInput:
 		l.read(c, p)
+	case !p.hungUp: // otherwise the client has finished sending
+		l.readAhead(c, p)
 	}
 }
 
 // read reads once into the connection's buffer and serves the input.
 func (l *loop) read(c *conn, p *polledSocket) {
-	buf := c.parser.readBuffer()
-	n, err := syscall.Read(p.fd, buf)
-	switch {
-	case errors.Is(err, unix.EAGAIN):
-		p.readable = false
-	case errors.Is(err, unix.EINTR):
-		l.scheduleRead(c, p)
-	case err != nil || n == 0:
+	switch n, ended := p.read(c.parser.readBuffer()); {
+	case ended:
 		l.closeConn(c, p)
-	default:
-		p.readable = n == len(buf) || p.hungUp // epoll reports later input
+	case n > 0:
 		c.awaitingInput.Store(false)
 		l.setNeed(c, p, c.onRead(n))
 	}
+}
+
+// readAhead reads once on behalf of a connection that is waiting for something else, if it wants to.
+func (l *loop) readAhead(c *conn, p *polledSocket) {
+	buf := c.readAheadBuffer()
+	if buf == nil {
+		return
+	}
+	n, ended := p.read(buf)
+	if ended {
+		p.hungUp = true
+		c.client.Disconnect()
+	}
+	l.setNeed(c, p, c.onReadAhead(n))
 }
 
 // setNeed records a connection's next need and acts on it.
@@ -251,16 +272,17 @@ func (l *loop) setNeed(c *conn, p *polledSocket, n need) {
 	switch n {
 	case needClose:
 		l.closeConn(c, p)
+		return
 	case needInput:
 		c.awaitingInput.Store(true)
-		if p.readable {
-			l.scheduleRead(c, p) // serve other connections first
-		}
 	case needCalls:
 		if !p.inPartial && (c.group.size > 1 || len(c.out) > 0 || c.pushes.pendingBytes.Load() > 0) {
 			p.inPartial = true
 			l.partial = append(l.partial, c)
 		}
+	}
+	if n == needInput && c.hasInputAhead() || p.readable && (n == needInput || c.mayReadAhead()) {
+		l.scheduleRead(c, p) // serve other connections first
 	}
 }
 
@@ -278,9 +300,7 @@ func (l *loop) readScheduled() {
 	for _, c := range l.unread[:n] {
 		p := c.socket.(*polledSocket)
 		p.inUnread = false
-		if p.need == needInput && p.readable {
-			l.read(c, p)
-		}
+		l.serveInput(c, p)
 	}
 	l.unread = l.unread[:copy(l.unread, l.unread[n:])]
 }
@@ -380,13 +400,6 @@ func hungUp(socket net.Conn) bool {
 	return err != nil || gone
 }
 
-// untilHungUp blocks until the peer closes the socket, and returns true. It returns false if the read deadline passes
-// first. The socket must have no other reader.
-func untilHungUp(socket net.Conn) bool {
-	raw, _ := rawConn(socket)
-	return raw != nil && raw.Read(hasHungUp) == nil
-}
-
 // rawConn returns the underlying TCP socket, or nil if socket is closed or is not TCP.
 func rawConn(socket net.Conn) (syscall.RawConn, error) {
 	if secure, ok := socket.(*tls.Conn); ok {
@@ -405,7 +418,25 @@ func hasHungUp(fd uintptr) bool {
 	return events[0].Revents != 0
 }
 
-// Write implements wire.
+// read reads once without blocking, and reports whether the input has ended.
+func (p *polledSocket) read(buf []byte) (n int, ended bool) {
+	for {
+		n, err := syscall.Read(p.fd, buf)
+		switch {
+		case errors.Is(err, unix.EINTR):
+		case errors.Is(err, unix.EAGAIN):
+			p.readable = false
+			return 0, false
+		case err != nil || n == 0:
+			return 0, true
+		default:
+			p.readable = n == len(buf) || p.hungUp // epoll reports later input
+			return n, false
+		}
+	}
+}
+
+// Write implements clientSocket.
 func (p *polledSocket) Write(b []byte) (int, error) {
 	for {
 		n, err := syscall.Write(p.fd, b)
@@ -420,7 +451,7 @@ func (p *polledSocket) Write(b []byte) (int, error) {
 	}
 }
 
-// CloseWrite implements wire.
+// CloseWrite implements clientSocket.
 func (p *polledSocket) CloseWrite() error { return unix.Shutdown(p.fd, unix.SHUT_WR) }
 
 // Close implements clientSocket. It shuts the socket down; the resulting event makes the loop close the connection.

@@ -16,7 +16,5 @@ func (*loop) take(*conn, net.Conn) bool { return false }
 func (*loop) run()                      {}
 func (*loop) stop()                     {}
 
-// hungUp is only implemented on Linux. Elsewhere a disconnect is detected when a reply is written.
+// hungUp is only implemented on Linux. Elsewhere a disconnect is detected only by a read or a write.
 func hungUp(net.Conn) bool { return false }
-
-func untilHungUp(net.Conn) bool { return false }

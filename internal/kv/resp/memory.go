@@ -23,6 +23,8 @@ func (c *conn) initBudget() {
 	c.requests.input.Init(b, budget.Requests)
 	c.requests.queue.Init(b, budget.Requests)
 	c.requests.watched.Init(b, budget.Requests)
+	c.ahead.input.account.Init(b, budget.Requests)
+	c.ahead.replies.account.Init(b, budget.Replies)
 	c.pushes.slots.Init(b, budget.Backlog)
 }
 
@@ -33,6 +35,7 @@ func (c *conn) releaseBudget() {
 	c.requests.input.Close()
 	c.requests.queue.Close()
 	c.requests.watched.Close()
+	c.ahead.close()
 	c.pushes.close()
 }
 
@@ -47,9 +50,10 @@ func (c *conn) releaseGroup() {
 // isStalled reports whether the client holds memory while neither reading nor sending. Any goroutine may call it.
 func (c *conn) isStalled(now time.Time) bool {
 	since, held := c.writingSince.Load(), c.requests.input.Reserved()+c.requests.queue.Reserved()+c.requests.watched.Reserved()
+	held += c.ahead.reserved()
 	if since != 0 {
 		held += c.backpressure.account.Reserved() + c.pushes.backlog()
-	} else if c.awaitingInput.Load() {
+	} else if c.awaitingInput.Load() || c.ahead.reserved() > 0 && c.client.IsBlocked() {
 		since = c.lastActive.Load()
 	}
 	return since != 0 && held >= stalledBytes && now.Sub(time.Unix(0, since)) > c.server.options.StallTimeout

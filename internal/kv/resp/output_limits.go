@@ -38,7 +38,7 @@ func (l *outputLimit) exceeded(pending, message int64, softSince *time.Time) boo
 
 // outputLimits is the setting client-output-buffer-limit.
 type outputLimits struct {
-	replies outputLimit // replies of one group; only the hard limit applies
+	replies outputLimit // replies of one group, or buffered while reading ahead; only the hard limit applies
 	pushes  outputLimit // push messages
 	replica outputLimit // unused; stored for applications that read the setting back
 }

@@ -132,6 +132,14 @@ func (p *parser) advance(n int) { p.buf = p.buf[:len(p.buf)+n] }
 // isEmpty reports whether all input has been parsed.
 func (p *parser) isEmpty() bool { return p.argsLeft == 0 && p.next == len(p.buf) }
 
+// pending returns the input after the last complete command.
+func (p *parser) pending() []byte {
+	if p.argsLeft > 0 {
+		return p.buf[p.start:]
+	}
+	return p.buf[p.next:]
+}
+
 // discard drops the unparsed input and returns its length.
 func (p *parser) discard() int {
 	n := len(p.buf) - p.start

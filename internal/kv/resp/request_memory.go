@@ -60,6 +60,7 @@ func (c *conn) reserveInput() need {
 	}
 	// A request that needs more than half of the budget with all its copies runs alone rather than not at all.
 	more := max(least, min(int64(buffer+(requestCopies-1)*bytes)+arguments, b.Capacity()/2+1)) - m.input.Reserved()
+	more -= c.ahead.input.account.Reserved() // moves into the buffer, so waiting for it would never end
 	if more <= 0 || m.input.TryReserve(more) {
 		return needNothing
 	}

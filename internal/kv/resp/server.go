@@ -218,6 +218,7 @@ func (s *Server) removeConn(c *conn) {
 		c.rdbTransfer.stop()
 	}
 	c.stopTracking()
+	c.dropNextTracker()
 	s.subscriptions.unsubscribeAll(c)
 	s.monitors.remove(c)
 	c.releaseBudget()

@@ -289,7 +289,7 @@ type shortWriteSocket struct {
 	size int
 }
 
-// Write implements wire.
+// Write implements clientSocket.
 func (s shortWriteSocket) Write(b []byte) (int, error) { return min(s.size, len(b)), nil }
 
 // A client may read a long reply slowly. It is disconnected only if it makes no progress.

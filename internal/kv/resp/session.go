@@ -72,10 +72,10 @@ func (s *Session) interrupt(*conn) { s.wake() }
 // writerSocket adapts an io.Writer to clientSocket.
 type writerSocket struct{ io.Writer }
 
-// CloseWrite implements wire.
+// CloseWrite implements clientSocket.
 func (writerSocket) CloseWrite() error { return nil }
 
-// Close implements wire.
+// Close implements clientSocket.
 func (writerSocket) Close() error { return nil }
 
 // addrOnlyConn is a net.Conn that provides only the addresses that newConn needs.

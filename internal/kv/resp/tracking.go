@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"strings"
 	"sync/atomic"
 
@@ -38,13 +39,33 @@ func (s *Server) trackingCounts() (c tracking.Counts) {
 	return c
 }
 
-// track registers a backend call with the tracker if the client may cache its result or must be notified of its writes.
+// trackedReads are the reads of a call whose results the client may cache.
+type trackedReads struct {
+	keys       [][]byte
+	undeclared bool // a script may read other keys
+}
+
+func (r *trackedReads) add(spec *command.Spec, args [][]byte) {
+	r.keys, r.undeclared = keysRead(r.keys, spec, args), r.undeclared || spec.RunsUndeclaredScript(args)
+}
+
+// tracksReads reports whether the client may cache the result of its next command.
+func (t *trackingState) tracksReads() bool {
+	return !t.optIn && !t.optOut || t.optIn && t.cachingSet || t.optOut && !t.cachingSet
+}
+
+// track is register for a call whose reads are all tracked, or none.
 func (t *trackingState) track(call *command.Call) {
-	var keys [][]byte
-	undeclared := false
-	if !t.optIn && !t.optOut || t.optIn && t.cachingSet || t.optOut && !t.cachingSet {
-		keys, undeclared = keysRead(nil, call.Spec, call.Args), call.Spec.RunsUndeclaredScript(call.Args)
+	var reads trackedReads
+	if t.tracksReads() {
+		reads.add(call.Spec, call.Args)
 	}
+	t.register(call, reads)
+}
+
+// register registers a backend call with the tracker if the client may cache its result or must be notified of its writes.
+func (t *trackingState) register(call *command.Call, reads trackedReads) {
+	keys, undeclared := reads.keys, reads.undeclared
 	changed := t.keysChanged(call.Spec, call.Args)
 	clears := !t.noLoop && deletesAll(call.Spec, call.Args)
 	if len(keys)+len(changed) > 0 || undeclared || clears || t.noLoop && call.Spec.IsWrite() {
@@ -111,7 +132,9 @@ func endTracked(call *command.Call) {
 		if call.Layout.Converted {
 			w.KeysMoved()
 		}
-		w.End(call.Out.IsError())
+		// As in Redis, reads are tracked even if they end in an error, from which the client may learn as much as from a value.
+		isError := func(code string) bool { return bytes.HasPrefix(call.Out.Buf, []byte("-"+code+" ")) }
+		w.End(call.Out.IsError() && !isError("WRONGTYPE") && (call.Spec.Group != scriptingGroup || isError("NOSCRIPT") || !w.MayHaveRun()))
 	}
 }
 
@@ -171,6 +194,11 @@ func (c *conn) protocolVersion() uint8 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.attrs.proto
+}
+
+// clientOptions returns the options of the state's tracking client.
+func (t *trackingState) clientOptions() tracking.Options {
+	return tracking.Options{NoLoop: t.noLoop, Invalidate: t.invalidate, MaySee: t.conn.maySeeKey}
 }
 
 // stopTracking ends CLIENT TRACKING.

@@ -43,6 +43,10 @@ type queuedCommand struct {
 	sent bool     // a PUBLISH whose message a script sends
 	// database is the database that is selected when the command runs.
 	database int
+	// keyedBefore is the number of commands in transaction.keyed that precede it.
+	keyedBefore int
+	// enablesTracking marks the CLIENT TRACKING command that conn.nextTracker belongs to.
+	enablesTracking bool
 }
 
 var (
@@ -63,6 +67,8 @@ type step struct {
 	done func(r *command.Reply)
 	// forbidden, if set, rechecks permissions. It sets conn.rejection when it returns true.
 	forbidden func() bool
+	// track, if set, registers the call for client-side caching in place of conn.tracking.
+	track func(*command.Call)
 }
 
 // abortTransaction makes EXEC fail after a command was rejected. If the rejected command is EXEC itself, the
@@ -109,7 +115,7 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 		t.aborted = true
 		return
 	}
-	entry := queuedCommand{database: t.database}
+	entry := queuedCommand{database: t.database, keyedBefore: t.keyed.Len()}
 	entry.spec, _ = command.ClientCommand(spec, args)
 	if spec.Scope == command.Connection {
 		entry.args = make([][]byte, len(args))
@@ -272,7 +278,11 @@ func (c *conn) beginExec() {
 	spec, args := c.multi.keyed.Command(c.watched)
 	proto := c.proto
 	t := c.endTransaction()
-	c.submitStep(spec, args, step{spec: execSpec, done: func(r *command.Reply) {
+	var track func(*command.Call)
+	if slices.ContainsFunc(t.queue, changesTracking) {
+		track = func(call *command.Call) { c.trackTransaction(t, call) }
+	}
+	c.submitStep(spec, args, step{spec: execSpec, track: track, done: func(r *command.Reply) {
 		if elements, ok := command.Elements(r.Buf); ok && len(elements) == t.keyed.Len() {
 			c.buildExecReply(t, t.withoutHidden(elements), proto, r)
 			return
@@ -315,7 +325,13 @@ func (c *conn) finishTransaction(t *transaction, keyed [][]byte, r *command.Repl
 		} else {
 			c.server.handlers[q.spec.ID](c, q.args, r)
 		}
+		if q.enablesTracking {
+			c.useNextTracker()
+		}
 		run.add(q.spec, r.Buf[from:])
+	}
+	if c.tracking != nil {
+		c.tracking.afterCommand(execSpec)
 	}
 	run.flush()
 	c.awaitLateReplies(r)

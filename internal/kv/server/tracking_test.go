@@ -1,0 +1,60 @@
+package server_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/nodetest"
+)
+
+func TestReadsAreTrackedInEveryContext(t *testing.T) {
+	// $ON turns tracking on. $A and $B are in different partitions, if there are several.
+	cases := []struct{ lines, tracked string }{
+		{"$ON / EVAL redis.call('get','$A')error('x') 0", "$A"},
+		{"$ON / EVAL redis.call('get',KEYS[1])error('x') 1 $A", "$A"},
+		{"$ON / EVAL redis.call('mget',KEYS[1],KEYS[2])return(redis.error_reply('x')) 2 $A $B", "$A $B"},
+		{"$ON / EVAL_RO redis.call('mget',KEYS[1],KEYS[2])error('x') 2 $A $B", "$A $B"},
+		{"$ON / EVAL_RO redis.call('mget','$A','$B')error('x') 0", "$A $B"},
+		{"$ON / LLEN $A", "$A"},
+		{"$ON OPTIN / MULTI / CLIENT CACHING YES / GET $A / GET $B / EXEC", "$A $B"},
+		{"$ON OPTIN / MULTI / GET $A / CLIENT CACHING YES / GET $B / EXEC", "$B"},
+		{"$ON OPTIN / MULTI / GET $A / CLIENT CACHING YES / EXEC / GET $B", ""},
+		{"$ON OPTOUT / MULTI / GET $A / CLIENT CACHING NO / GET $B / EXEC", "$A"},
+		{"$ON OPTOUT / MULTI / CLIENT CACHING NO / GET $A / EXEC / GET $B", "$B"},
+		{"MULTI / GET $A / $ON / GET $B / EXEC", "$B"},
+		{"MULTI / $ON OPTIN / GET $A / CLIENT CACHING YES / GET $B / EXEC", "$B"},
+		{"$ON / MULTI / GET $A / CLIENT TRACKING OFF / $ON / GET $B / EXEC", "$B"},
+		{"WATCH $A / SET $A 2 / MULTI / $ON / GET $B / EXEC / $ON", ""},
+	}
+	onEveryPath(t, func(t *testing.T, n *nodetest.Node) {
+		writer := dial(t, n)
+		for _, test := range cases {
+			invalidations := dial(t, n)
+			id := strings.TrimPrefix(invalidations.do("CLIENT", "ID"), "(integer) ")
+			invalidations.do("SUBSCRIBE", "__redis__:invalidate")
+			expand := strings.NewReplacer("$ON", "CLIENT TRACKING ON REDIRECT "+id, "$A", keyA, "$B", keyB).Replace
+			writer.do("MSET", keyA, "1", keyB, "1")
+			reader := dial(t, n)
+			for line := range strings.SplitSeq(expand(test.lines), " / ") {
+				reader.do(strings.Fields(line)...)
+			}
+			var messages string
+			for _, key := range []string{keyA, keyB} {
+				// A later change in the same partition marks the end of the key's invalidations.
+				marker := "{" + key + "}marker"
+				reader.do("CLIENT", "CACHING", "YES") // fails unless the mode is OPTIN
+				reader.do("GET", marker)
+				writer.do("INCR", key)
+				writer.do("INCR", marker)
+				for !strings.Contains(messages, marker) {
+					messages += invalidations.next()
+				}
+				want := strings.Contains(expand(test.tracked), key)
+				require.Equal(t, want, strings.Contains(messages, `"`+key+`"`), "%s: %s", test.lines, messages)
+			}
+			reader.do("RESET")
+		}
+	})
+}
