@@ -34,11 +34,12 @@ type importFlags struct {
 	dryRun    bool
 
 	// Flags for importing from a running server.
-	follow, cutOver, scan bool
-	onlyNode              bool
-	ignoreCutover         bool
-	writePause            time.Duration
-	caFile                string
+	follow, cutOver, scan         bool
+	onlyNode                      bool
+	ignoreCutover, ignoreSentinel bool
+	keepExtra, deleteExtra        bool
+	writePause                    time.Duration
+	caFile                        string
 }
 
 // typesToSkip lists the type names that redisimport.TypeOf returns.
@@ -99,9 +100,16 @@ pass --replace or --keep-existing. If the command is interrupted, run it again.`
 	durationVar(flags, &f.writePause, "hold", 30*time.Second, "how long --cutover pauses writes on the source")
 	flags.BoolVar(&f.ignoreCutover, "ignore-cutover", false,
 		"allow --follow or --cutover after a completed cutover, which overwrites what clients have written to the cluster")
+	flags.BoolVar(&f.ignoreSentinel, "ignore-sentinel", false,
+		"with --cutover: do not check whether Sentinel would fail over during the pause")
+	flags.BoolVar(&f.keepExtra, "keep-extra", false,
+		"with --follow or --cutover: accept keys and function libraries that only the cluster has")
+	flags.BoolVar(&f.deleteExtra, "delete-extra", false,
+		"with --follow or --cutover: delete keys and function libraries that only the cluster has")
 	flags.BoolVar(&f.scan, "scan", false, "from a server that does not allow replication: read key by key, which is not a consistent snapshot")
 	flags.BoolVar(&f.onlyNode, "only-node", false, "from a Redis Cluster: import only this node's slots")
 	flags.StringVar(&f.caFile, "cacert", "", "file with the CA certificates to trust for rediss://HOST:PORT")
+	cmd.MarkFlagsMutuallyExclusive("keep-extra", "delete-extra")
 	cmd.MarkFlagsMutuallyExclusive("scan", "follow")
 	cmd.MarkFlagsMutuallyExclusive("scan", "cutover")
 	for _, other := range []string{"replace", "follow", "cutover"} {
@@ -129,6 +137,9 @@ func (f *importFlags) parse() error {
 			return usageError{fmt.Errorf("--skip-types %q: must be one of %s", name, strings.Join(typesToSkip, ", "))}
 		}
 		f.rules.SkipTypes[name] = true
+	}
+	if (f.keepExtra || f.deleteExtra || f.ignoreCutover || f.ignoreSentinel) && !f.follow && !f.cutOver {
+		return usageError{errors.New("--keep-extra, --delete-extra, --ignore-cutover and --ignore-sentinel require --follow or --cutover")}
 	}
 	if f.cutOver && f.writePause < time.Millisecond {
 		return usageError{errors.New("--hold: must be a positive duration, long enough to switch your clients, such as 30s")}

@@ -47,7 +47,10 @@ func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *r
 	out := cmd.OutOrStdout()
 	fmt.Fprintf(out, "Switch your clients now: writes to %s are paused for another %s.\nAll data is copied; %s compared, all equal.\n",
 		from, units.Duration(left), units.Plural(int64(compared), "key"))
-	fmt.Fprintf(out, "To reject writes permanently, send CONFIG SET min-replicas-to-write 1000 to %s.\n",
-		strings.Join(follower.Servers(), ", "))
+	servers := strings.Join(follower.Servers(), ", ")
+	if replicas := follower.Replicas(); len(replicas) > 0 {
+		servers += " and to every replica, because a failover can promote it: " + strings.Join(replicas, ", ")
+	}
+	fmt.Fprintf(out, "To reject writes permanently, send CONFIG SET min-replicas-to-write 1000 to %s.\n", servers)
 	return nil
 }

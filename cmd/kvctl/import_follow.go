@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -52,6 +53,11 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	}
 	for _, warning := range warnings {
 		fmt.Fprintln(cmd.OutOrStdout(), warning)
+	}
+	if f.cutOver && !f.ignoreSentinel {
+		if err := origin.CheckSentinels(ctx, f.writePause); err != nil {
+			return err
+		}
 	}
 	if f.scan {
 		return f.transfer(cmd, s, origin.String(), redisimport.Scan(ctx, origin))
@@ -153,7 +159,36 @@ func (f *importFlags) copyAll(
 	} else if err := cmp.Or(f.loadSnapshot(cmd, s, from, follower.Loader, snapshot), snapshot.Close()); err != nil {
 		return err
 	}
+	if f.cutOver || f.deleteExtra || snapshot != nil && f.replace && !f.keepExtra {
+		if err := f.reconcile(cmd, from, follower); err != nil {
+			return err
+		}
+	}
 	return f.replicate(cmd, from, follower)
+}
+
+// reconcile compares the key names of the cluster and the source, and reports the keys that only the cluster has.
+func (f *importFlags) reconcile(cmd *cobra.Command, from string, follower *redisimport.Follower) error {
+	r, out := &redisimport.Reconciliation{Delete: f.deleteExtra}, wrapOutput(cmd.OutOrStdout())
+	done := showProgress(cmd.ErrOrStderr(), func() string { return "comparing key names: " + units.Count(r.Checked.Load()) })
+	err := r.Run(cmd.Context(), follower)
+	done()
+	const advice = "If they are left over from an earlier import, pass --delete-extra. To keep them, pass --keep-extra"
+	switch _, refused := errors.AsType[respclient.ServerError](err); {
+	case refused && !f.cutOver && !f.deleteExtra: // following does not need SCAN
+		fmt.Fprintf(out, "Keys from an earlier import may remain in the cluster: cannot %v.\n", err)
+		return nil
+	case err != nil || r.Extra.Count == 0:
+	case f.deleteExtra:
+		fmt.Fprintf(out, "Deleted from the cluster, because they are not on %s: %s.\n", from, &r.Extra)
+	case f.keepExtra:
+		fmt.Fprintf(out, "Kept as requested, although they are not on %s: %s.\n", from, &r.Extra)
+	case f.cutOver:
+		return fmt.Errorf("the cluster has data that is not on %s, in %s. %s. The source was not paused", from, &r.Extra, advice)
+	default:
+		fmt.Fprintf(out, "The cluster has data that is not on %s, in %s. %s.\n", from, &r.Extra, advice)
+	}
+	return err
 }
 
 // loadSnapshot checks and writes the initial snapshot of a replication.

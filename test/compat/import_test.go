@@ -304,6 +304,9 @@ func TestImportRedisCluster(t *testing.T) {
 		c.wipe(t)
 		require.Contains(t, c.kvctl(t, "import", a.url(), "--only-node"), "The other primaries of its Redis Cluster are skipped")
 		require.Equal(t, dataOf(t, a.address), dataOf(t, c.address))
+		sendLines(t, c.Client, "SET {b}extra 1", "SET {a}extra 1")
+		require.Contains(t, c.kvctlFails(t, "import", a.url(), "--only-node", "--cutover", "--replace"), `in 1 key: "{b}extra"`)
+		require.Contains(t, c.kvctlFails(t, "import", a.url(), "--cutover", "--replace"), `in 2 keys`)
 
 		c.wipe(t)
 		f := startFollowing(t, c, a.url())

@@ -2,8 +2,11 @@ package compat
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -12,6 +15,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/test/redistest"
 )
 
 // The tests in this file follow "Migrate a live server" in docs/operate/from-redis.md to its last step.
@@ -101,7 +106,7 @@ func (a *writingApp) requireDataIn(t *testing.T, c *dedicatedCluster, others map
 	}
 	require.EventuallyWithT(t, func(collect *assert.CollectT) { // the last keys have yet to expire
 		got := map[string]string{}
-		for _, key := range c.Keys(t.Context(), "[^r]*").Val() { // all but those of kvctl import
+		for _, key := range c.Keys(t.Context(), "[^r]*").Val() { // all but the keys of kvctl import
 			got[key] = c.Get(t.Context(), key).Val()
 		}
 		assert.Equal(collect, a.values, got)
@@ -163,4 +168,80 @@ func TestMigrationContinuesAfterAFailedCutoverAndABrokenLink(t *testing.T) {
 	app.cutOver(t, c, s)
 	f.requireEndByCutover(t)
 	app.requireDataIn(t, c, map[string]string{"after-cutover": "1", "after-failure": "1"})
+}
+
+func TestMigrationAfterARehearsalDoesNotBringBackDeletedKeys(t *testing.T) {
+	t.Parallel()
+	c, s := startDedicatedCluster(t), valkey91.start(t)
+	sendLines(t, s.Client, "SET kept 1", "SET lock 1", "SELECT 2", "SET job 1 EX 5000")
+	loadLibrary(t, s, "dropped", 1)
+	c.kvctl(t, "import", s.url())
+	sendLines(t, s.Client, "DEL lock", "FUNCTION DELETE dropped", "SELECT 2", "DEL job")
+	app := startWritingApp(t, s.address)
+
+	const extra = `3 keys: "lock", "job" of database 2, function library "dropped"`
+	f := startFollowing(t, c, s.url(), "--replace")
+	sendLines(t, c.Client, "DEL kept") // so that the counts of database 0 are equal
+	out := c.kvctlFails(t, "import", s.url(), "--cutover", "--hold", "10m")
+	require.Contains(t, out, extra)
+	require.Contains(t, out, "pass --delete-extra")
+	app.work(t)
+	require.Contains(t, app.cutOver(t, c, s, "--delete-extra"), extra)
+	f.requireEndByCutover(t)
+	app.requireDataIn(t, c, map[string]string{"kept": "1"})
+	require.NotContains(t, dataOf(t, c.address), "2 job")
+	require.NotContains(t, dataOf(t, c.address), "library dropped")
+}
+
+func TestCutoverLeavesOtherDataAlone(t *testing.T) {
+	t.Parallel()
+	c, s := startDedicatedCluster(t), redis70.start(t)
+	sendLines(t, s.Client, "SET a 1", "SELECT 1", "SET b 1")
+	sendLines(t, c.Client, "SET other 1", "SET shop:gone 1", "SET shop:1:gone 1", "SELECT 1", "SET other 1", "SELECT 2", "SET other 1")
+	args := []string{"import", s.url(), "--cutover", "--replace", "--db", "0=shop:", "--db", "1=shop:1:", "--skip-db", "2", "--hold", "10m"}
+	require.Contains(t, c.kvctl(t, append(args, "--keep-extra")...), "Kept as requested, although they are not on "+s.address+": 2 keys")
+	require.Len(t, dataOf(t, c.address), 7)
+	sendLines(t, s.Client, "CLIENT UNPAUSE")
+	c.kvctl(t, append(args, "--delete-extra", "--ignore-cutover")...)
+	require.ElementsMatch(t, []string{"0 other", "1 other", "2 other", "0 shop:a", "0 shop:1:b"},
+		slices.Collect(maps.Keys(dataOf(t, c.address))))
+}
+
+func TestMigrationUnderSentinelCausesNoFailover(t *testing.T) {
+	t.Parallel()
+	c, primary := startDedicatedCluster(t), redis88.start(t)
+	replica := redis88.start(t, "--replicaof", "127.0.0.1", primary.port)
+	awaitInfo(t, replica, "master_link_status:up")
+	address := redistest.StartWith(t, redistest.Options{
+		Program: redis88.path(t), Sentinel: "sentinel monitor shop 127.0.0.1 " + primary.port + " 1\n",
+	})
+	sentinel := redis.NewClient(&redis.Options{Addr: address, Protocol: 2, ReadTimeout: waitTimeout})
+	defer sentinel.Close()
+	awaitInfo(t, primary, "pubsub_channels:1")
+	app := startWritingApp(t, primary.address)
+	f := startFollowing(t, c, primary.url())
+
+	out := c.kvctlFails(t, "import", primary.url(), "--cutover", "--hold", "10m")
+	require.Contains(t, out, "is monitored by Sentinel")
+	_, command, found := strings.Cut(out, "redis-cli -h 127.0.0.1 -p "+address[len("127.0.0.1:"):]+" ")
+	require.True(t, found, out)
+	require.Equal(t, "sentinel set shop down-after-milliseconds 3600000", command)
+	require.NoError(t, sentinel.Do(t.Context(), "SENTINEL", "SET", "shop", "down-after-milliseconds", "3600000").Err())
+
+	require.NoError(t, sentinel.Do(t.Context(), "ACL", "SETUSER", "default", ">secret").Err())
+	out = c.kvctlFails(t, "import", primary.url(), "--cutover", "--hold", "10m")
+	require.Contains(t, out, "NOAUTH")
+	require.Contains(t, out, "add --ignore-sentinel")
+	c.kvctl(t, "import", primary.url(), "--cutover", "--dry-run", "--ignore-sentinel")
+	require.NoError(t, sentinel.Do(t.Context(), "ACL", "SETUSER", "default", "nopass").Err())
+
+	require.Contains(t, app.cutOver(t, c, primary), "to every replica, because a failover can promote it: "+replica.address+".")
+	f.requireEndByCutover(t)
+	for _, s := range []*realServer{primary, replica} {
+		require.NoError(t, s.ConfigSet(t.Context(), "min-replicas-to-write", "1000").Err())
+	}
+	require.Contains(t, replica.Info(t.Context(), "replication").Val(), "role:slave")
+	require.NoError(t, replica.Do(t.Context(), "REPLICAOF", "NO", "ONE").Err()) // as when the primary is shut down
+	require.ErrorContains(t, replica.Set(t.Context(), "late", 1, 0).Err(), "NOREPLICAS")
+	app.requireDataIn(t, c, nil)
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -26,6 +27,8 @@ type Options struct {
 	Dir string
 	// Flags are added to the command line.
 	Flags []string
+	// Sentinel, if set, is the configuration with which the server runs as a Sentinel.
+	Sentinel string
 }
 
 // Start runs redis-server until the test ends, and returns its address.
@@ -47,9 +50,15 @@ func StartWith(t testing.TB, o Options) (address string) {
 	}
 	t.Cleanup(reserved.Release)
 	host, port, _ := net.SplitHostPort(reserved.Address)
-	cmd := exec.Command(o.Program, append([]string{
-		"--bind", host, "--port", port, "--dir", dir, "--logfile", "server.log", "--save", "", "--repl-diskless-sync-delay", "0",
-	}, o.Flags...)...)
+	mode := []string{"--save", "", "--repl-diskless-sync-delay", "0"}
+	if o.Sentinel != "" {
+		mode = []string{filepath.Join(dir, "sentinel.conf"), "--sentinel"}
+		if err := os.WriteFile(mode[0], []byte(o.Sentinel), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	cmd := exec.Command(o.Program, slices.Concat(mode, []string{"--bind", host, "--port", port, "--dir", dir, "--logfile", "server.log"},
+		o.Flags)...)
 	cmd.Env = append(os.Environ(), "LC_ALL=C") // strings compare by their bytes
 	// With a pipe as output, Wait also waits for the children that Redis forks to save, which write to the directory.
 	cmd.Stdout, cmd.WaitDelay = io.Discard, startTimeout

@@ -15,6 +15,8 @@ import (
 )
 
 const (
+	// tempKeyMark follows the name of a collection in its temporary name.
+	tempKeyMark = "{importing-"
 	// tempKeyTTL is how long a partly written collection is kept.
 	tempKeyTTL = 24 * time.Hour
 	// elementsPerGroup is how many elements are added in one round trip. A node with tiering may need a cold piece of the collection in
@@ -25,11 +27,17 @@ const (
 // tempKeyFor returns a temporary name in the same slot as key.
 func tempKeyFor(key []byte) []byte {
 	for n := int64(0); ; n++ {
-		name := append(append(bytes.Clone(key), "{importing-"...), strconv.AppendInt(nil, n, 10)...)
+		name := append(append(bytes.Clone(key), tempKeyMark...), strconv.AppendInt(nil, n, 10)...)
 		if name = append(name, '}'); ring.Slot(name) == ring.Slot(key) {
 			return name
 		}
 	}
+}
+
+// isTempKey reports whether a stored name is a result of tempKeyFor.
+func isTempKey(name []byte) bool {
+	i := bytes.LastIndex(name, []byte(tempKeyMark))
+	return i >= 0 && bytes.Equal(name, tempKeyFor(name[:i]))
 }
 
 // appendCommands yields groups of commands that append the elements of e to key. *total is the number of elements that

@@ -1,11 +1,10 @@
 package redisimport
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"hash/maphash"
-	"maps"
+	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
@@ -16,19 +15,12 @@ import (
 const collisionAdvice = "Choose prefixes with --db that keep the names apart"
 
 // collidingKeys returns the keys of other databases that would be imported under the same name as key.
-func (r *Rules) collidingKeys(db int, key []byte) (others []keyRef) {
+func (r *Rules) collidingKeys(db int, key []byte) []keyRef {
 	if len(r.Prefixes) == 0 || !r.mapsToDB0(db) {
 		return nil
 	}
-	prefixes := map[int]string{0: ""}
-	maps.Copy(prefixes, r.Prefixes)
-	name := append([]byte(prefixes[db]), key...)
-	for other, prefix := range prefixes {
-		if rest, ok := bytes.CutPrefix(name, []byte(prefix)); ok && other != db && !r.SkipDatabases[other] {
-			others = append(others, keyRef{other, string(rest)})
-		}
-	}
-	return others
+	name := append([]byte(r.Prefixes[db]), key...)
+	return slices.DeleteFunc(r.sourcesOf(0, name), func(k keyRef) bool { return k.db == db })
 }
 
 // collisions finds colliding keys in a source. It keeps a 128-bit hash of each key that could collide.

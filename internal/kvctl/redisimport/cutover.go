@@ -101,8 +101,17 @@ func (f *Follower) checkServers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		f.servers[i].replicas = info.replicas()
 		return f.servers[i].origin.checkPrimary(info)
 	})
+}
+
+// Replicas returns the addresses of the replicas that the servers had during the cutover.
+func (f *Follower) Replicas() (addresses []string) {
+	for _, s := range f.servers {
+		addresses = append(addresses, s.replicas...)
+	}
+	return addresses
 }
 
 // broadcast sends a command to every server, even if it fails on some.
@@ -133,7 +142,8 @@ func (f *Follower) catchUp(ctx context.Context) (changed int, err error) {
 			if err != nil {
 				return 0, s.addAdvice(err)
 			}
-			if at.ID == info["master_replid"] && at.Offset >= until { // offsets of different histories cannot be compared
+			// Offsets of different histories cannot be compared. Servers before Redis 4, which have no cutover, do not report theirs.
+			if id := info["master_replid"]; id == "" || at.ID == id && at.Offset >= until {
 				break
 			}
 			if !sleep(ctx, pollInterval) {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 // Follower keeps a cluster in sync with a running server, or with all primaries of a Redis Cluster.
@@ -27,6 +26,8 @@ type Follower struct {
 	servers []*followedServer
 	readers *readerPool
 	claim   *claim
+	// onCopy, if set, is called with the stored name of each changed key that is copied or deleted.
+	onCopy func(name []byte)
 	// switched is set once CutOver has succeeded.
 	switched bool
 
@@ -37,9 +38,10 @@ type Follower struct {
 // followedServer is the replication and checkpoint state of one server.
 type followedServer struct {
 	replStream
-	keys  []string // keys under which a checkpoint was found or stored
-	first Position // position at which this run started
-	saved Position
+	keys     []string // keys under which a checkpoint was found or stored
+	first    Position // position at which this run started
+	saved    Position
+	replicas []string // addresses; set by a cutover
 }
 
 // reconnectTimeout is how long a server may be unreachable.
@@ -201,8 +203,7 @@ func (s *followedServer) addAdvice(err error) error {
 	if len(s.keys) == 0 || !flushed && !errors.Is(err, ErrBacklogLost) && (keyless == "" || foreignType(string(keyless)) != "") {
 		return err
 	}
-	return fmt.Errorf("%w. Delete the key %s and add --replace to start over; "+
-		"keys deleted on the source in the meantime will remain in the cluster", err, strings.Join(s.keys, " and "))
+	return fmt.Errorf("%w. To start over, run DEL %s on the cluster, and add --replace", err, strings.Join(s.keys, " "))
 }
 
 // Copy copies the changes since the last call. It returns the age of the oldest change and the number of changes. Even
@@ -291,6 +292,9 @@ func (f *Follower) copyKeys(ctx context.Context, s *followedServer, keys map[key
 func (f *Follower) put(e *rdb.Entry, colliding map[string]string) error {
 	l := f.Loader
 	name := l.Rules.appendName(nil, e)
+	if f.onCopy != nil {
+		f.onCopy(name)
+	}
 	other, collides := colliding[string(name)]
 	if e.Exists() {
 		switch v := l.Rules.classify(e, time.Now()); {
@@ -308,7 +312,7 @@ func (f *Follower) put(e *rdb.Entry, colliding map[string]string) error {
 		return nil
 	}
 	// The key was deleted, has expired, or now has a skipped type, so remove any earlier value.
-	return l.writer.Write(name, func(dst []byte) []byte { return respclient.AppendCommand(dst, makeArgs("DEL", name)...) })
+	return l.delete(name)
 }
 
 // copyLibraries copies the function libraries of all servers. They may differ while a change is rolled out, but must

@@ -79,14 +79,26 @@ func (r *reader) libraries(ctx context.Context) (libraries, error) {
 	return parseLibraries(reply.Text)
 }
 
+func (l *Loader) clusterLibraries() (libraries, error) {
+	reply, err := l.writer.Do(nil, makeArgs("FUNCTION", "DUMP"))
+	if err != nil {
+		return nil, fmt.Errorf("read the cluster's function libraries: %w", err)
+	}
+	return parseLibraries(reply.Text)
+}
+
+func (l *Loader) deleteLibrary(name string) error {
+	if _, err := l.writer.Do(nil, makeArgs("FUNCTION", "DELETE", name)); err != nil && !strings.Contains(err.Error(), "not found") {
+		return fmt.Errorf("delete function library %q: %w", name, err)
+	}
+	delete(l.libraries, name)
+	return nil
+}
+
 // importLibrary loads a function library, unless the cluster already has identical code.
 func (l *Loader) importLibrary(e *rdb.Entry) error {
 	name := string(e.Key)
-	reply, err := l.writer.Do(nil, makeArgs("FUNCTION", "DUMP"))
-	if err != nil {
-		return fmt.Errorf("read the cluster's function libraries: %w", err)
-	}
-	existing, err := parseLibraries(reply.Text)
+	existing, err := l.clusterLibraries()
 	if err != nil {
 		return err
 	}
@@ -123,10 +135,9 @@ func (l *Loader) syncLibraries(source libraries) error {
 		if source[name] != nil {
 			continue
 		}
-		if _, err := l.writer.Do(nil, makeArgs("FUNCTION", "DELETE", name)); err != nil && !strings.Contains(err.Error(), "not found") {
-			return fmt.Errorf("delete function library %q: %w", name, err)
+		if err := l.deleteLibrary(name); err != nil {
+			return err
 		}
-		delete(l.libraries, name)
 	}
 	return source.each(l.importLibrary)
 }

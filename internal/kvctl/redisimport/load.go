@@ -173,6 +173,11 @@ func (l *Loader) Import(e *rdb.Entry) error {
 	return l.writer.Write(l.name, func(dst []byte) []byte { return l.appendRestore(dst, e) })
 }
 
+// delete deletes a key, given its stored name.
+func (l *Loader) delete(name []byte) error {
+	return l.writer.Write(name, func(dst []byte) []byte { return respclient.AppendCommand(dst, makeArgs("DEL", name)...) })
+}
+
 // importString writes a string as SET, which costs the leaders less than RESTORE.
 func (l *Loader) importString(e *rdb.Entry) (err error) {
 	valid := rdb.ReadValue(e.Type, e.Value, func(value rdb.Element) {

@@ -21,9 +21,11 @@ type Destination struct {
 // nodeLink is a connection to the standard port of any node. After a failure, it continues with the next node. It is not safe for
 // concurrent use.
 type nodeLink struct {
-	to   *Destination
-	next int
-	link *respcluster.Link
+	to *Destination
+	// unordered speeds up pipelines whose commands do not depend on each other.
+	unordered bool
+	next      int
+	link      *respcluster.Link
 }
 
 func newNodeLink(to *Destination) *nodeLink {
@@ -34,6 +36,7 @@ func newNodeLink(to *Destination) *nodeLink {
 func (l *nodeLink) exchange(ctx context.Context, commands []byte, n int) (replies []respclient.Reply, failed error) {
 	if l.link == nil {
 		l.link = respcluster.NewLink(l.to.Nodes[l.next%len(l.to.Nodes)], l.to.Login)
+		l.link.Unordered = l.unordered
 		l.next++
 	}
 	replies = make([]respclient.Reply, 0, n)

@@ -92,16 +92,12 @@ func (r *reader) fetchOwn(
 	if err := r.selectDB(ctx, db); err != nil {
 		return nil, err
 	}
-	expiry := "PTTL"
-	if r.exact {
-		expiry = "PEXPIRETIME"
-	}
 	moved := map[redirect][][]byte{}
 	var deadline, payload respclient.Reply
 	for some := range slices.Chunk(keys, fetchBatchSize) {
 		var out []byte
 		for _, key := range some {
-			for _, name := range []string{expiry, "DUMP"} {
+			for _, name := range []string{r.expiryCommand(), "DUMP"} {
 				if asking {
 					out = respclient.AppendCommand(out, "ASKING")
 				}
@@ -154,6 +150,42 @@ func (r *reader) read(asking bool, replies ...*respclient.Reply) (errReply error
 		errReply = cmp.Or(errReply, reply.Err())
 	}
 	return errReply
+}
+
+// find calls found for each key that exists. It returns the keys that another node of a Redis Cluster has to be asked about.
+func (r *reader) find(ctx context.Context, db int, keys [][]byte, found func(key []byte)) (moved [][]byte, err error) {
+	if err := r.selectDB(ctx, db); err != nil {
+		return nil, err
+	}
+	var reply respclient.Reply
+	for some := range slices.Chunk(keys, fetchBatchSize) {
+		var out []byte
+		for _, key := range some {
+			out = respclient.AppendCommand(out, makeArgs(r.expiryCommand(), key)...)
+		}
+		if err := errors.Join(r.conn.SetDeadline(time.Now().Add(fetchTimeout)), r.conn.Write(out)); err != nil {
+			return nil, err
+		}
+		for _, key := range some {
+			err := r.read(false, &reply)
+			switch _, redirected := redirectOf(err); {
+			case redirected:
+				moved = append(moved, key)
+			case err != nil:
+				return nil, fmt.Errorf("read key %s: %w", describe(db, key), err)
+			case parseInt(reply.Text) != noKey:
+				found(key)
+			}
+		}
+	}
+	return moved, r.conn.SetDeadline(time.Time{})
+}
+
+func (r *reader) expiryCommand() string {
+	if r.exact {
+		return "PEXPIRETIME"
+	}
+	return "PTTL"
 }
 
 // scan calls f with batches of the key names in a database.

@@ -191,7 +191,7 @@ func acknowledge(ctx context.Context, conn *respclient.Conn) {
 
 // listen follows the server, and reconnects after a network failure, until the context ends or it cannot continue.
 func (s *replStream) listen(ctx context.Context, conn *respclient.Conn, counted *countedConn) {
-	err := s.follow(ctx, conn, counted)
+	err := fmt.Errorf("follow %s: %w", s.origin, s.follow(ctx, conn, counted))
 	for lost := time.Now(); isTransient(err) && time.Since(lost) < reconnectTimeout; {
 		s.setDisconnected(lost)
 		if !sleep(ctx, time.Second) {
@@ -199,13 +199,13 @@ func (s *replStream) listen(ctx context.Context, conn *respclient.Conn, counted 
 		}
 		if conn, counted, err = s.begin(ctx); err == nil {
 			s.setDisconnected(time.Time{})
-			err = s.follow(ctx, conn, counted)
+			err = fmt.Errorf("follow %s: %w", s.origin, s.follow(ctx, conn, counted))
 			lost = time.Now()
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.err = fmt.Errorf("follow %s: %w", s.origin, err)
+	s.err = err
 }
 
 func (s *replStream) setDisconnected(since time.Time) {

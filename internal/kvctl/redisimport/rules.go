@@ -118,6 +118,19 @@ func (r *Rules) appendName(dst []byte, e *rdb.Entry) []byte {
 	return ring.Spread.AppendStoredKey(dst, e.DB, e.Key)
 }
 
+// sourcesOf returns the source keys that would be imported as the given key of the cluster.
+func (r *Rules) sourcesOf(db int, key []byte) (sources []keyRef) {
+	if _, prefixed := r.Prefixes[db]; !prefixed && !r.SkipDatabases[db] {
+		sources = append(sources, keyRef{db, string(key)})
+	}
+	for other, prefix := range r.Prefixes {
+		if rest, ok := bytes.CutPrefix(key, []byte(prefix)); ok && db == 0 && !r.SkipDatabases[other] {
+			sources = append(sources, keyRef{other, string(rest)})
+		}
+	}
+	return sources
+}
+
 // Describe formats an entry's name for messages.
 func Describe(e *rdb.Entry) string {
 	if e.Unsupported == rdb.Function {

@@ -19,6 +19,21 @@ type serverInfo map[string]string
 func (i serverInfo) isCluster() bool { return i["cluster_enabled"] == "1" || i["mode"] == "cluster" }
 func (i serverInfo) isReplica() bool { return i["role"] == "slave" || i["role"] == "replica" }
 
+// replicas returns the addresses of the server's replicas, except tools such as kvctl, which have no port.
+func (i serverInfo) replicas() (addresses []string) {
+	for n := range parseInt([]byte(i["connected_slaves"])) {
+		fields := map[string]string{}
+		for field := range strings.SplitSeq(i[fmt.Sprint("slave", n)], ",") {
+			name, value, _ := strings.Cut(field, "=")
+			fields[name] = value
+		}
+		if parseInt([]byte(fields["port"])) > 0 {
+			addresses = append(addresses, net.JoinHostPort(quoteUnlessPlain(fields["ip"]), fields["port"]))
+		}
+	}
+	return addresses
+}
+
 // readInfo falls back to the fields of HELLO, which needs no permission. The result is empty if the server refuses both.
 func readInfo(ctx context.Context, conn *respclient.Conn) (serverInfo, error) {
 	info := serverInfo{}
@@ -89,6 +104,14 @@ func (t *topology) addresses() []string {
 		all = append(all, server.address)
 	}
 	return all
+}
+
+// serverOf returns the server that has a key.
+func (t *topology) serverOf(key []byte) *Origin {
+	if t.slots == nil {
+		return t.servers[0]
+	}
+	return t.servers[slices.IndexFunc(t.servers, func(s *Origin) bool { return s.address == t.slots[ring.Slot(key)] })]
 }
 
 func (o *Origin) topology(ctx context.Context) (*topology, error) {
