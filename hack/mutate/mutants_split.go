@@ -14,7 +14,7 @@ var splitMutants = []mutant{
 	{
 		name: "overtake a write that a split rejected", breaks: "the commands of a connection take effect in order while their partition splits",
 		file: "internal/kv/command/split.go", in: "func (c *Call) ChecksSplits(", old: "c.Ordered || ", new: "",
-		killers: []killer{{nodeTests, "TestNoCallOvertakesOneThatASplitRejected"}},
+		killers: []killer{{nodeTests, "TestNoCallOvertakesOneThatASplitRejected"}, {simTests, "TestMixedWorkloadKeepsItsOrder"}},
 	},
 	{
 		name: "replay with the current partitions", breaks: "an entry has the same effect whatever cluster map the node has",

@@ -39,7 +39,7 @@ type generator struct {
 	random *rand.Rand
 	serial *int
 
-	forRedis7 bool
+	forRedis7, readsOwnWrites bool
 }
 
 func (g *generator) chance(percent int) bool { return g.random.IntN(100) < percent }
@@ -81,6 +81,11 @@ func (g *generator) request() [][]*operation {
 		for range 1 + g.random.IntN(3) {
 			pipeline = append(pipeline, g.operation())
 		}
+	}
+	if g.readsOwnWrites && g.chance(50) {
+		write := g.command(false, false)
+		key := write[slices.IndexFunc(write, isKey)]
+		pipeline = append(pipeline[:len(pipeline)-1], g.plain(write), g.plain(readAll(keyTypes[indexOf(key)], key)))
 	}
 	return [][]*operation{pipeline}
 }

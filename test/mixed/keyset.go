@@ -98,6 +98,8 @@ const Clients = 5
 type Workload struct {
 	// ForRedis7 omits the commands that Redis 7.0 lacks.
 	ForRedis7 bool
+	// ReadsOwnWrites ends half of the pipelines with a write and a read of the same key, which show at once if they change places.
+	ReadsOwnWrites bool
 
 	mu       sync.Mutex
 	sets     []*KeySet // the last one is current
@@ -114,7 +116,7 @@ func (w *Workload) Next(client int, random *rand.Rand) *Request {
 		w.sets = append(w.sets, newKeySet(fmt.Sprintf("m%d", w.setCount), random))
 	}
 	set := w.sets[len(w.sets)-1]
-	g := generator{set: set, client: client, random: random, serial: &w.serial, forRedis7: w.ForRedis7}
+	g := generator{set: set, client: client, random: random, serial: &w.serial, forRedis7: w.ForRedis7, readsOwnWrites: w.ReadsOwnWrites}
 	return &Request{set: set, pipelines: g.request()}
 }
 

@@ -68,6 +68,9 @@ func (o *oracle) recordReshape(partition uint32, index uint64, batch command.Bat
 		o.origins[child] = splitOrigin{partition, index << 20}
 	}
 	m := batch.MergeStep()
+	if m != nil {
+		o.w.mixed.burst()
+	}
 	if m == nil || m.Step != command.MergeAbsorb {
 		return
 	}

@@ -21,16 +21,20 @@ type mixedLoad struct {
 	sets     []*mixed.KeySet // set when the load has ended
 	servers  map[*process]*resp.Server
 	summary  mixed.Summary
+	idle     [mixed.Clients]func() // sends the next request of a client that is waiting for its turn
+	burstEnd int64
 }
 
 // All clients send at almost the same instant once per period, which produces many conflicts from few operations.
 const (
 	mixedPeriod = 80 * time.Millisecond
 	mixedJitter = 12 * time.Millisecond
+	// A split or a change of leader takes only a few milliseconds, so it would rarely meet a request; see Config.Bursts.
+	mixedBurst = 30 * time.Millisecond
 )
 
 func (m *mixedLoad) start() {
-	m.servers = map[*process]*resp.Server{}
+	m.servers, m.workload.ReadsOwnWrites = map[*process]*resp.Server{}, m.w.config.Bursts
 	for client := range mixed.Clients {
 		m.next(client)
 	}
@@ -40,7 +44,12 @@ func (m *mixedLoad) start() {
 func (m *mixedLoad) next(client int) {
 	w := m.w
 	random := w.random("mixed client " + strconv.Itoa(client))
-	w.after(mixedPeriod-time.Duration(w.now)%mixedPeriod+between(random, 0, mixedJitter), nil, func() {
+	sent := false
+	send := func() {
+		if sent {
+			return
+		}
+		sent, m.idle[client] = true, nil
 		switch p := w.machines[random.IntN(len(w.machines))].process; {
 		case w.clients.stopped:
 		case p == nil || p.node == nil:
@@ -48,7 +57,25 @@ func (m *mixedLoad) next(client int) {
 		default:
 			m.send(p, m.workload.Next(client, random), func(bool) { m.next(client) })
 		}
-	})
+	}
+	if w.now < m.burstEnd {
+		w.after(between(random, 50*time.Microsecond, 500*time.Microsecond), nil, send)
+		return
+	}
+	m.idle[client] = send
+	w.after(mixedPeriod-time.Duration(w.now)%mixedPeriod+between(random, 0, mixedJitter), nil, send)
+}
+
+// burst makes the clients send without pause for a while, if the configuration asks for that.
+func (m *mixedLoad) burst() {
+	if w := m.w; w.config.Bursts && w.now >= m.burstEnd+int64(mixedPeriod) { // a step that is being retried causes no endless burst
+		m.burstEnd = w.now + int64(mixedBurst)
+		for _, send := range m.idle {
+			if send != nil {
+				w.after(0, nil, send)
+			}
+		}
+	}
 }
 
 // readBack reads all keys once more after the cluster has recovered and the clients have stopped.

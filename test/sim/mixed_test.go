@@ -20,7 +20,7 @@ func withMixed(c Config) Config {
 	c.SmallBlocks = c.Seed%3 != 0
 	if *onlyMixed {
 		c.Mixed, c.Loads, c.Interval, c.Segment = true, nil, false, 0
-		c.Splits = c.Splits || c.Seed%3 == 0
+		c.Splits, c.Bursts = c.Splits || c.Seed%3 == 0, c.Seed%2 == 0
 		return c
 	}
 	c.Mixed = c.Seed%2 == 0 && !c.Interval // with Interval, a power loss may lose acknowledged writes
@@ -58,4 +58,17 @@ func TestMixedWorkloadIsDeterministic(t *testing.T) {
 	require.Positive(t, a.Mixed.Answered)
 	require.Equal(t, a.Mixed, b.Mixed)
 	require.Equal(t, a.Trace, b.Trace)
+}
+
+func TestMixedWorkloadKeepsItsOrderInSplitsAndMerges(t *testing.T) {
+	for seed := range uint64(long.Pick(1, 6)) {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+			r := Run(Config{
+				Seed: seed, Machines: 4, Partitions: 1, Replicas: 3, Duration: 20 * time.Second, Faults: []Fault{},
+				Mixed: true, Bursts: true, Splits: true, Merges: true,
+			})
+			require.Nil(t, r.Failure, "%+v", r.Failure)
+			require.Positive(t, r.Merges)
+		})
+	}
 }

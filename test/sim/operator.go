@@ -149,6 +149,14 @@ func (ac adminClient) call(do func(ctx context.Context, a cluster.Admin) error) 
 	return <-c.reply
 }
 
+// callInBurst is call for a step that changes where requests must go.
+func (ac adminClient) callInBurst(do func(ctx context.Context, a cluster.Admin) error) error {
+	return ac.call(func(ctx context.Context, a cluster.Admin) error {
+		ac.o.w.mixed.burst()
+		return do(ctx, a)
+	})
+}
+
 // Status implements cluster.Admin.
 func (ac adminClient) Status(context.Context) (*cluster.NodeStatus, error) {
 	var s *cluster.NodeStatus
@@ -175,12 +183,12 @@ func (ac adminClient) CreateReplica(_ context.Context, q cluster.CreateReplica) 
 
 // ChangeConfig implements cluster.Admin.
 func (ac adminClient) ChangeConfig(_ context.Context, q cluster.ChangeConfig) error {
-	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.ChangeConfig(ctx, q) })
+	return ac.callInBurst(func(ctx context.Context, a cluster.Admin) error { return a.ChangeConfig(ctx, q) })
 }
 
 // TransferLeader implements cluster.Admin.
 func (ac adminClient) TransferLeader(_ context.Context, q cluster.TransferLeader) error {
-	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.TransferLeader(ctx, q) })
+	return ac.callInBurst(func(ctx context.Context, a cluster.Admin) error { return a.TransferLeader(ctx, q) })
 }
 
 // ChangeLayout implements cluster.Admin.
@@ -190,7 +198,7 @@ func (ac adminClient) ChangeLayout(_ context.Context, q cluster.ChangeLayout) er
 
 // SplitPartition implements cluster.Admin.
 func (ac adminClient) SplitPartition(_ context.Context, q cluster.SplitPartition) error {
-	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.SplitPartition(ctx, q) })
+	return ac.callInBurst(func(ctx context.Context, a cluster.Admin) error { return a.SplitPartition(ctx, q) })
 }
 
 // RemoveReplica implements cluster.Admin.

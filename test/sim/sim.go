@@ -37,6 +37,8 @@ type Config struct {
 	Loads []string `json:",omitempty"`
 	// Mixed adds the clients of package mixed, which speak the Redis protocol.
 	Mixed bool `json:",omitempty"`
+	// Bursts makes those clients send without pause while a partition is split, merged or moved, and read their own writes.
+	Bursts bool `json:",omitempty"`
 	// Beyond allows faults beyond what replication can repair. The coordinator must then report the data as lost.
 	Beyond bool `json:",omitempty"`
 	// Old starts the machines on a version that reads only log format 1, until an "upgrade" fault upgrades them.

@@ -56,6 +56,22 @@ func TestCommandPairsInTransactionsAreAlikeOnAllPartitionCounts(t *testing.T) {
 	}
 }
 
+func TestKeylessCommandsOfACrossPartitionTransactionRunAndReply(t *testing.T) {
+	const publish = "return(redis.call('publish','ch','x')+1)"
+	onEveryPath(t, func(t *testing.T, n *nodetest.Node) {
+		c, subscriber := dial(t, n), dial(t, n, "SUBSCRIBE ch")
+		digest := strings.Trim(c.do("SCRIPT", "LOAD", publish), `"`)
+		for _, keyless := range []string{"EVAL " + publish + " 0", "EVALSHA " + digest + " 0", "EVAL_RO return(1) 0", "SCRIPT EXISTS " + digest} {
+			for _, keyed := range []string{"GET", "DEL", "INCR"} {
+				require.Regexp(t, `^1\) .*\n2\) .*\n3\) (1\) )?\(integer\) 1$`, c.exec(keyed+" "+keyA, keyed+" "+keyB, keyless), keyless)
+				if strings.HasPrefix(keyless, "EVAL ") || strings.HasPrefix(keyless, "EVALSHA ") {
+					require.Contains(t, subscriber.next(), `"x"`, keyless)
+				}
+			}
+		}
+	})
+}
+
 func TestMoveInTransactionNeedsItsFormat(t *testing.T) {
 	t.Parallel()
 	const partitions = 4
