@@ -144,8 +144,8 @@ func newBackupVerifyCommand(s *session) *cobra.Command {
 		Use:   "verify [NAME|latest]",
 		Short: "Verify that a backup can be restored",
 		Long: paragraphs(`
-Read an entire backup and check that it can be restored. Without a name, verify the newest backup. The exit code is 1 if
-verification fails.
+Read an entire backup, and the archived log up to the next backup, and check that they can be restored. Without a name, verify
+the newest backup. The exit code is 1 if verification fails.
 
 One node reads the backup, a part at a time, and keeps serving clients.`),
 		Example:           "  kvctl backup verify\n  kvctl backup verify before-release",
@@ -176,7 +176,7 @@ One node reads the backup, a part at a time, and keeps serving clients.`),
 			return err
 		}
 		seen, err := b.await(p, "verifying backup "+p.Name, func(seen *cluster.Backup) bool {
-			return seen.Verified > was[seen.Name] || seen.Damage != ""
+			return seen.Verified > was[seen.Name] || seen.Damage != "" && b.status.Running == nil
 		})
 		if err != nil {
 			return err
@@ -185,10 +185,13 @@ One node reads the backup, a part at a time, and keeps serving clients.`),
 		switch {
 		case err != nil:
 			return err
-		case seen.Damage != "" && !done:
-			return fmt.Errorf("backup %s is damaged: %s%s", seen.Name, seen.Damage, b.suggestAlternative())
-		case seen.Damage != "":
+		case done && (seen.Damage != "" || seen.LogDamage != ""):
 			return errReported
+		case seen.Damage != "":
+			return fmt.Errorf("backup %s is damaged: %s%s", seen.Name, seen.Damage, b.suggestAlternative())
+		case seen.LogDamage != "":
+			return fmt.Errorf("backup %s can be restored only up to %s: %s. Later times need a newer backup: check with %sbackup ls",
+				seen.Name, utc(seen.RestorableTo), seen.LogDamage, b.program)
 		case !done:
 			_, err = fmt.Fprintf(w, "backup %s is intact: %s, %s, as of %s\n",
 				seen.Name, units.Plural(seen.Keys, "key"), units.Bytes(seen.Bytes), utc(seen.Taken))
@@ -350,6 +353,9 @@ func printBackupTable(w io.Writer, backups []cluster.Backup, now time.Time, all,
 		case one.Damage != "":
 			verified = "DAMAGED"
 			damage = append(damage, one.Name+": "+one.Damage)
+		case one.LogDamage != "":
+			verified = "LOG DAMAGED"
+			damage = append(damage, one.Name+": "+one.LogDamage)
 		}
 		row := []string{one.Name, clock(one.Taken), units.Count(one.Keys), units.Bytes(one.Bytes), verified, clock(one.RestorableTo)}
 		if wide {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -148,4 +149,19 @@ func TestBenchUnreachableServer(t *testing.T) {
 	_, err := runKvctl(t, "bench", "127.0.0.1:1", "--quiet")
 	require.Equal(t, exitUnreachable, exitCode(err), "%v", err)
 	require.ErrorContains(t, err, "127.0.0.1:1")
+}
+
+func TestBackupCommandsReportADamagedLog(t *testing.T) {
+	for command, code := range map[string]int{"verify": exitFailed, "ls": 0} {
+		backups := targettest.NewBackups()
+		backups.Status.Backups[1].LogDamage = "the archived log has a gap"
+		var out bytes.Buffer
+		cmd := newCommand(&session{open: &targettest.Target{Observation: clusterWithBackups(), BackupAdmin: backups}})
+		cmd.SetOut(&out)
+		cmd.SetErr(&out)
+		cmd.SetArgs([]string{"backup", command})
+		err := cmd.ExecuteContext(t.Context())
+		require.Equal(t, code, exitCode(err))
+		require.Contains(t, fmt.Sprint(&out, err), "the archived log has a gap")
+	}
 }

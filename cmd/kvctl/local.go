@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -140,9 +141,13 @@ func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (er
 	reporter := newProgressReporter(cmd.ErrOrStderr(), "starting "+units.Plural(c.Shape().Nodes, "node"))
 	status, err := c.WaitFor(ctx, func(s *localcluster.Status) bool {
 		reporter.updateRestore(s.Restore)
-		return s.Ready()
+		return s.Ready() || foundDamage(s.Restore)
 	})
 	reporter.clear()
+	if err == nil && foundDamage(status.Restore) {
+		cancel()
+		return errors.Join(damagedRestoreError(options, status.Restore.Problem), <-ended)
+	}
 	if err == nil {
 		err = printReady(cmd.OutOrStdout(), form, options.Dir, &status)
 		if warning := c.EarlierBackups(ctx); warning != "" {
@@ -153,6 +158,20 @@ func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (er
 		err = nil // stopped before it was ready; report Run's error
 	}
 	return errors.Join(err, <-ended)
+}
+
+// foundDamage reports whether a node has found that the backup to restore is damaged. Waiting does not resolve that.
+func foundDamage(r *cluster.RestoreProgress) bool {
+	return r != nil && r.Problem != nil && r.Problem.Reason == cluster.BackupDamaged
+}
+
+func damagedRestoreError(options localcluster.Options, problem *cluster.BackupProblem) error {
+	unfinished := options.Dir
+	if len(options.Seeds) > 0 {
+		unfinished += " and the data directories of the nodes"
+	}
+	return fmt.Errorf("restore failed: %s. First delete %s, which holds the unfinished cluster. If you repair the backup instead, "+
+		"run the same command again", problem.Message, unfinished)
 }
 
 // warnIgnoredFlags warns about flags that have no effect because the cluster already exists.

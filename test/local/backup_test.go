@@ -1,11 +1,18 @@
 package local
 
 import (
+	"context"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 // With one replica, a moved partition's last entries are only on the node that it leaves. The archive interval is longer than the
@@ -28,6 +35,34 @@ func TestArchiveSurvivesMoveAndShutdown(t *testing.T) {
 
 	restored := start(t, "--nodes", "1", "--restore", backups)
 	require.EqualValues(t, 40, restored.redis(fmt.Sprintf("127.0.0.1:%d", restored.port)).DBSize(t.Context()).Val())
+}
+
+// A search does not read the snapshots, so the node is the first to find this damage.
+func TestRestoreOfACorruptBackupFailsAndNamesAnother(t *testing.T) {
+	t.Parallel()
+	backups := t.TempDir()
+	c := start(t, "--nodes", "1", "--partitions", "1", "--backup", backups)
+	client := c.redis(fmt.Sprintf("127.0.0.1:%d", c.port))
+	for _, name := range []string{"one", "two"} {
+		require.NoError(t, client.Set(t.Context(), "v", name, 0).Err())
+		c.mustKvctl("backup", "now", "--name", name)
+	}
+	c.stop()
+	snapshots, err := filepath.Glob(backups + "/*/backups/two/*/*.zst")
+	require.NoError(t, err)
+	content, err := os.ReadFile(snapshots[0])
+	require.NoError(t, err)
+	content[len(content)/2] ^= 1
+	require.NoError(t, os.WriteFile(snapshots[0], content, 0o600))
+
+	port, err := localcluster.FreePort(1)
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	defer cancel()
+	args := []string{"local", "--dir", t.TempDir(), "--port", strconv.Itoa(port), "--nodes", "1", "--restore", backups}
+	out, err := exec.CommandContext(ctx, kvctl(), args...).CombinedOutput()
+	require.EqualError(t, err, "exit status 1", "%s", out)
+	require.Regexp(t, `(?s)backup two is damaged.*--restore-backup\s+\w+/one`, string(out))
 }
 
 func TestRestoreKeysNamesKeysWhoseEarlierValueHasExpired(t *testing.T) {

@@ -161,9 +161,11 @@ func TestDamageIsDetected(t *testing.T) {
 			require.Contains(t, all[0].Damage, "00001.state.zst")
 			require.Empty(t, all[1].Damage)
 
-			found, _, err := Find(t.Context(), b, cluster.RestoreRequest{})
-			require.NoError(t, err)
-			require.Equal(t, "good", found.Backup.Name, "the newest good one is found")
+			for _, newest := range []string{"", latest} {
+				_, _, err = Find(t.Context(), b, cluster.RestoreRequest{Backup: newest})
+				require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
+				require.ErrorContains(t, err, "restore with --restore-backup "+clusterA+"/good (")
+			}
 			_, _, err = Find(t.Context(), b, cluster.RestoreRequest{Backup: "bad"})
 			require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
 		})

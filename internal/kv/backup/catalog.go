@@ -27,8 +27,6 @@ type Catalog struct {
 	mu    sync.Mutex
 	cache map[string]cachedObject // guarded by mu
 
-	// logHasGap is set if the log after the newest backup has a gap.
-	logHasGap bool
 	// logSize is the size of the log archived since the newest backup.
 	logSize int64
 	// layersSize is the size of the newest backup's layers, including those that earlier backups uploaded.
@@ -46,6 +44,7 @@ type catalogEntry struct {
 	cluster.Backup
 	manifest     *Manifest
 	verification verificationRecord
+	restoredFrom string
 }
 
 func backupsOf(all []catalogEntry) []cluster.Backup {
@@ -128,9 +127,9 @@ func (c *Catalog) describeEach(
 	return all, nil
 }
 
-// scanLog sets each backup's RestorableTo from the archived log. backups must be sorted newest first.
+// scanLog sets each backup's RestorableTo and LogDamage from the archived log. backups must be sorted newest first.
 func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
-	c.logHasGap, c.logSize, c.layersSize = false, 0, 0
+	c.logSize, c.layersSize = 0, 0
 	var oldest, newest *Manifest
 	for _, b := range backups {
 		oldest, newest = cmp.Or(b.manifest, oldest), cmp.Or(newest, b.manifest)
@@ -142,12 +141,27 @@ func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 	if err := c.archive.scan(ctx, oldest.Taken, newest); err != nil {
 		return err
 	}
+	var next cluster.Millis // of the next intact backup
+	var verified logEnd     // damage that a verification has found also limits all earlier backups
 	for i := range backups {
-		if m := backups[i].manifest; m != nil {
-			backups[i].RestorableTo, _ = c.archive.restorableTo(m)
+		b := &backups[i]
+		if b.manifest == nil {
+			continue
+		}
+		if b.verification.Log.Damage != "" {
+			verified = b.verification.Log
+		}
+		end := c.archive.end(b.manifest)
+		if verified.Damage != "" && verified.Time <= end.Time {
+			end = verified
+		}
+		if b.RestorableTo = max(end.Time, b.Taken); next == 0 || end.Time < next {
+			b.LogDamage = end.Damage
+		}
+		if b.Damage == "" {
+			next = b.Taken
 		}
 	}
-	_, c.logHasGap = c.archive.restorableTo(newest)
 	c.logSize = c.archive.bytesAfter(newest.Taken)
 	return nil
 }
@@ -182,7 +196,7 @@ func (c *Catalog) describe(ctx context.Context, name string, objects map[string]
 	manifest, ok := objects[backupDir(c.clusterID, name)+manifestFile]
 	if !ok {
 		backup.Incomplete = true
-		return backup, nil
+		return backup, c.describeByMarker(ctx, &backup, objects)
 	}
 	content, err := c.read(ctx, manifest)
 	if err != nil {
@@ -190,10 +204,10 @@ func (c *Catalog) describe(ctx context.Context, name string, objects map[string]
 	}
 	m, err := parseManifest(content, c.clusterID, name)
 	if err != nil {
-		backup.Damage = err.Error()
-		return backup, nil
+		backup.Damage, _ = DamageOf(err)
+		return backup, c.describeByMarker(ctx, &backup, objects)
 	}
-	backup.Taken, backup.RestorableTo, backup.Identity = m.Taken, m.Taken, m.Identity
+	backup.Taken, backup.RestorableTo, backup.Identity, backup.restoredFrom = m.Taken, m.Taken, m.Identity, m.RestoredFrom
 	backup.Version, backup.Partitions = m.Version, m.SlotMap().Partitions()
 	for _, p := range m.Partitions {
 		backup.Keys += p.Keys
@@ -213,6 +227,31 @@ func (c *Catalog) describe(ctx context.Context, name string, objects map[string]
 	}
 	backup.manifest = m
 	return backup, nil
+}
+
+// describeByMarker completes the description of a backup that has no usable manifest.
+func (c *Catalog) describeByMarker(ctx context.Context, backup *catalogEntry, objects map[string]bucket.Object) error {
+	dir := backupDir(c.clusterID, backup.Name)
+	if _, ok := objects[dir+startMarkerFile]; !ok {
+		return nil
+	}
+	marker, err := loadMarker(ctx, c.bucket, c.clusterID, backup.Name)
+	if err != nil {
+		return err
+	}
+	c.progress()
+	backup.Identity, backup.restoredFrom = marker.Identity, marker.RestoredFrom
+	if backup.Incomplete && marker.Taken != 0 {
+		// The backup may have been completed since the listing.
+		if _, err := readObject(ctx, c.bucket, dir+manifestFile); !errors.Is(err, bucket.ErrNotFound) {
+			return err
+		}
+		backup.Incomplete, backup.Damage = false, dir+manifestFile+" is missing"
+	}
+	if !backup.Incomplete {
+		backup.Taken = cmp.Or(marker.Taken, marker.At, backup.Taken)
+	}
+	return nil
 }
 
 // read returns the content of a small object, from the cache if the object is unchanged.
@@ -263,11 +302,11 @@ func earliest(objects map[string]bucket.Object) cluster.Millis {
 }
 
 // NeedsBase reports whether the archived log needs a new base backup regardless of the schedule: there is no intact
-// backup, the log has a gap, or the log is larger than the backup and would slow down a restore. It must be called
+// backup, the log is damaged, or the log is larger than the backup and would slow down a restore. It must be called
 // after List.
 func (c *Catalog) NeedsBase(backups []cluster.Backup) bool {
-	i := slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete && b.Damage == "" })
-	return i < 0 || c.logHasGap || c.logSize > max(minLogSizeForBase, int64(backups[i].Stored), c.layersSize)
+	i := newestIntact(backups)
+	return i < 0 || backups[i].LogDamage != "" || c.logSize > max(minLogSizeForBase, int64(backups[i].Stored), c.layersSize)
 }
 
 // minLogSizeForBase is the log size below which size alone never triggers a base backup.
@@ -289,9 +328,11 @@ func Delete(ctx context.Context, b bucket.Bucket, clusterID, name string) error 
 		return nil // no backup can have this name
 	}
 	dirName := backupDir(clusterID, name)
-	// Delete the manifest first, so that a partly deleted backup counts as incomplete.
-	if err := b.Delete(ctx, dirName+manifestFile); err != nil {
-		return err
+	// In this order, a partly deleted backup counts as incomplete, and never as damaged.
+	for _, file := range []string{startMarkerFile, manifestFile} {
+		if err := b.Delete(ctx, dirName+file); err != nil {
+			return err
+		}
 	}
 	var names []string
 	err := b.List(ctx, dirName, func(o bucket.Object) error {

@@ -21,7 +21,10 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 	if len(inventories) == 0 && req.IfExists {
 		return &cluster.FoundBackup{None: true}, nil, nil
 	}
-	found, err := search(ctx, b, inventories, req)
+	found, backups, err := search(ctx, b, inventories, req)
+	if err == nil && wantsNewest(req) {
+		err = checkLoss(inventories, backups, found, req.Backup == "")
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -47,16 +50,18 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 }
 
 // search chooses among the backups of the given clusters. It tries the likely candidates first, and reads all backups
-// only if none of them matches.
-func search(ctx context.Context, b bucket.Bucket, inventories []*inventory, req cluster.RestoreRequest) (found *cluster.Backup, err error) {
+// only if none of them matches. It also returns the backups that it has considered, newest first.
+func search(
+	ctx context.Context, b bucket.Bucket, inventories []*inventory, req cluster.RestoreRequest,
+) (found *cluster.Backup, backups []cluster.Backup, err error) {
 	for _, read := range []func(*inventory, context.Context, cluster.RestoreRequest) ([]catalogEntry, error){
 		(*inventory).candidates, (*inventory).allBackups,
 	} {
-		var backups []cluster.Backup
+		backups = nil
 		for _, v := range inventories {
 			some, err := read(v, ctx, req)
 			if err != nil {
-				return nil, err
+				return nil, nil, err
 			}
 			backups = append(backups, backupsOf(some)...)
 		}
@@ -65,11 +70,14 @@ func search(ctx context.Context, b bucket.Bucket, inventories []*inventory, req 
 			break
 		}
 	}
-	return found, err
+	return found, backups, err
 }
 
 // namesBackup reports whether req selects a backup by name.
 func namesBackup(req cluster.RestoreRequest) bool { return req.Backup != "" && req.Backup != latest }
+
+// wantsNewest reports whether req leaves the recovery point open.
+func wantsNewest(req cluster.RestoreRequest) bool { return !namesBackup(req) && req.At == 0 }
 
 // choose returns the backup that matches req. Damaged backups are skipped unless req names one.
 func choose(location string, backups []cluster.Backup, req cluster.RestoreRequest) (*cluster.Backup, error) {
@@ -142,10 +150,11 @@ func notCovered(complete []cluster.Backup, at cluster.Millis) error {
 	if after != nil {
 		choices = append(choices, formatRange(after))
 	}
-	return &cluster.BackupProblem{
-		Reason:  cluster.BackupNotCovered,
-		Message: fmt.Sprintf("%s is outside the restorable range: choose %s", formatTime(at), strings.Join(choices, ", or ")),
+	message := fmt.Sprintf("%s is outside the restorable range: choose %s", formatTime(at), strings.Join(choices, ", or "))
+	if before != nil && before.LogDamage != "" {
+		message += "; " + before.LogDamage
 	}
+	return &cluster.BackupProblem{Reason: cluster.BackupNotCovered, Message: message}
 }
 
 func formatRange(b *cluster.Backup) string {

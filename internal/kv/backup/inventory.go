@@ -64,7 +64,8 @@ func (inv *inventory) namesNear(at cluster.Millis) []string {
 	return append(other, dated[max(0, i-candidateWindow):min(len(dated), i+candidateWindow)]...)
 }
 
-// candidates returns the backup most likely to match req, with RestorableTo set.
+// candidates returns the backup most likely to match req, with RestorableTo set. If that is to be the newest, the unusable ones after it
+// are included.
 func (inv *inventory) candidates(ctx context.Context, req cluster.RestoreRequest) (some []catalogEntry, err error) {
 	switch name := strings.TrimPrefix(req.Backup, inv.catalog.clusterID+"/"); {
 	case namesBackup(req) && !slices.Contains(inv.names, name):
@@ -88,7 +89,10 @@ func (inv *inventory) candidates(ctx context.Context, req cluster.RestoreRequest
 	if best < 0 || req.At == 0 && some[best].Keys == 0 {
 		return inv.allBackups(ctx, req)
 	}
-	return some[best : best+1], inv.catalog.scanLog(ctx, some[best:best+1])
+	if some = some[:best+1]; req.At != 0 {
+		some = some[best:]
+	}
+	return some, inv.catalog.scanLog(ctx, some)
 }
 
 // allBackups returns all backups, with RestorableTo set.
@@ -115,8 +119,8 @@ func (inv *inventory) source() (s cluster.BackupSource, newest *catalogEntry, ok
 		if s.Identity.Name == "" {
 			s.Identity = d.Identity
 		}
-		if d.manifest != nil && s.RestoredFrom == "" {
-			s.RestoredFrom = d.manifest.RestoredFrom
+		if s.RestoredFrom == "" {
+			s.RestoredFrom = d.restoredFrom
 		}
 	}
 	if newest == nil {

@@ -52,14 +52,30 @@ func ProblemOf(err error) *cluster.BackupProblem {
 	}
 }
 
-// damaged returns the error for a corrupt or partly missing backup.
+// damageError is the error for a corrupt or partly missing backup. It wraps a *cluster.BackupProblem.
+type damageError struct {
+	backup, cause string
+	// logIntactTo is set if only the archived log is damaged.
+	logIntactTo cluster.Millis
+}
+
 func damaged(name, format string, args ...any) error {
-	return &cluster.BackupProblem{
-		Reason: cluster.BackupDamaged,
-		Message: fmt.Sprintf("backup %s is damaged: %s. Restore a different backup, and check whether a bucket lifecycle rule is "+
-			"deleting objects",
-			name, fmt.Sprintf(format, args...)),
+	return &damageError{backup: name, cause: fmt.Sprintf(format, args...)}
+}
+
+func (e *damageError) Error() string { return e.Unwrap().Error() }
+
+func (e *damageError) Unwrap() error {
+	return &cluster.BackupProblem{Reason: cluster.BackupDamaged, Message: fmt.Sprintf(
+		"backup %s is damaged: %s. Restore a different backup, and check whether a bucket lifecycle rule is deleting objects", e.backup, e.cause)}
+}
+
+// DamageOf describes an error without advice, and reports whether it means that a backup is damaged.
+func DamageOf(err error) (cause string, isDamage bool) {
+	if d, ok := errors.AsType[*damageError](err); ok {
+		return d.cause, true
 	}
+	return err.Error(), false
 }
 
 // tooNew returns the error for a backup that requires a newer version.

@@ -166,13 +166,33 @@ func (a *archive) combine(skipped bool) {
 	a.estimated.addAll(a.exact)
 }
 
-// restorableTo returns the time up to which the log extends a backup, and whether it ends at a gap that requires a new
-// backup.
-func (a *archive) restorableTo(m *Manifest) (through cluster.Millis, gap bool) {
-	if firstHour(m.Taken) > a.unread {
-		return a.exact.restorableTo(m)
+// end returns how far the log extends a backup.
+func (a *archive) end(m *Manifest) logEnd {
+	var corrupt []string
+	for _, h := range a.hours {
+		corrupt = append(corrupt, h.corrupt...)
 	}
-	return a.estimated.restorableTo(m)
+	if firstHour(m.Taken) > a.unread {
+		return a.exact.endOf(m, corrupt)
+	}
+	return a.estimated.endOf(m, corrupt)
+}
+
+// beyond returns when the first entries after t were archived, and the latest time that any partition's log reaches. Both are 0 if
+// there are no such entries.
+func (a *archive) beyond(t cluster.Millis) (first, last cluster.Millis) {
+	for _, h := range a.hours {
+		last = max(last, h.latest)
+		for written := range h.written {
+			if written > t && (first == 0 || written < first) {
+				first = written
+			}
+		}
+	}
+	if first == 0 {
+		return 0, 0
+	}
+	return first, last
 }
 
 // bytesAfter returns the approximate size of the log archived after t.

@@ -188,6 +188,10 @@ func (c compactor) readParts(ctx context.Context, name string) (parts []compress
 		if _, err := io.ReadFull(r, entries); err != nil {
 			return nil, "", fmt.Errorf("read %s: %w", name, truncatedAsBadLog(err))
 		}
+		// Joined with others, a corrupt part would make all of them unreadable.
+		if err := checkPart(p, bytes.NewReader(entries)); err != nil {
+			return nil, "", fmt.Errorf("read %s: %w", name, err)
+		}
 		parts = append(parts, compressedPart{p, entries})
 	}
 	return parts, index.Version, nil

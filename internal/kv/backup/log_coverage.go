@@ -35,6 +35,11 @@ func (c coverage) add(p LogPart) {
 	}
 }
 
+// addLost records a part whose entries are unreadable. They are a gap, unless another part has them.
+func (c coverage) addLost(p LogPart) {
+	c.addRange(p.Partition, indexRange{first: p.Last + 1, last: p.Last})
+}
+
 // addRange inserts a range, merging it with those that it overlaps or touches.
 func (c coverage) addRange(partition uint32, s indexRange) {
 	var apart []indexRange

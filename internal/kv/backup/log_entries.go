@@ -66,6 +66,14 @@ func eachEntry(compressed io.Reader, visit func(index uint64, batch []byte) (mor
 	}
 }
 
+// checkPart returns errBadLog unless the compressed entries of a part match their checksum.
+func checkPart(p LogPart, compressed io.Reader) error {
+	if p.Size == 0 {
+		return nil
+	}
+	return eachEntry(compressed, func(uint64, []byte) (bool, error) { return true, nil })
+}
+
 func readBatch(in *bufio.Reader, buffer []byte) ([]byte, error) {
 	length, err := binary.ReadUvarint(in)
 	if err != nil {

@@ -63,11 +63,21 @@ type hourDir struct {
 	mu       sync.Mutex // guards the fields below during concurrent reads
 	read     map[string]bool
 	coverage coverage
-	stale    bool // a listed object no longer exists
+	corrupt  []string                // objects that are truncated or have no readable index
+	written  map[cluster.Millis]bool // the Through of each part with entries
+	latest   cluster.Millis          // the latest Through of any part
+	stale    bool                    // a listed object no longer exists
 }
 
 func newHourDir(name string) *hourDir {
-	return &hourDir{name: name, read: map[string]bool{}, coverage: newCoverage()}
+	h := &hourDir{name: name}
+	h.forget()
+	return h
+}
+
+// forget discards all that was read.
+func (h *hourDir) forget() {
+	h.read, h.coverage, h.corrupt, h.written, h.latest = map[string]bool{}, newCoverage(), nil, map[cluster.Millis]bool{}, 0
 }
 
 // list updates the listing. If an object that was read has been deleted or changed, the coverage is reset.
@@ -82,7 +92,7 @@ func (h *hourDir) list(ctx context.Context, b bucket.Bucket, clusterID string) e
 	}
 	for name := range h.read {
 		if size, ok := objects[name]; !ok || size != h.objects[name] {
-			h.read, h.coverage = map[string]bool{}, newCoverage()
+			h.forget()
 			break
 		}
 	}
@@ -97,7 +107,7 @@ func (h *hourDir) unread() []string {
 	return names
 }
 
-// readIndex adds an object's parts to the coverage. A damaged object adds nothing.
+// readIndex adds an object's parts to the coverage, except those that its size shows to be cut off.
 func (h *hourDir) readIndex(ctx context.Context, b bucket.Bucket, object string) error {
 	index, r, err := openLog(ctx, b, object)
 	if err == nil {
@@ -108,12 +118,26 @@ func (h *hourDir) readIndex(ctx context.Context, b bucket.Bucket, object string)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.read[object], h.stale = true, h.stale || errors.Is(err, bucket.ErrNotFound)
-	if err == nil {
-		for _, p := range index.Parts {
+	if errors.Is(err, errBadLog) || err == nil && !h.addParts(index, h.objects[object]) {
+		h.corrupt = append(h.corrupt, object)
+	}
+	return nil
+}
+
+// addParts adds the parts of an object with the given size, and reports whether it has all of them.
+func (h *hourDir) addParts(index *logIndex, size int64) (complete bool) {
+	end := index.size
+	for _, p := range index.Parts {
+		if end, h.latest = end+p.Size, max(h.latest, p.Through); p.Size > 0 {
+			h.written[p.Through] = true
+		}
+		if p.Size > 0 && end > size {
+			h.coverage.addLost(p)
+		} else {
 			h.coverage.add(p)
 		}
 	}
-	return nil
+	return end <= size
 }
 
 // bytesAfter returns the size of the objects whose names sort after first.

@@ -48,7 +48,7 @@ func (l *logListing) next(ctx context.Context, count int, bytes int64) ([]bucket
 // markRead records that the result of next was read, and reports whether that was the end of the archive.
 func (l *logListing) markRead(objects []bucket.Object) (atEnd bool) {
 	for _, o := range objects {
-		l.read[o.Name], l.newest = true, max(l.newest, l.timeOf(o.Name))
+		l.read[o.Name], l.newest = true, max(l.newest, timeInName(o.Name))
 	}
 	l.unread = l.unread[len(objects):]
 	return l.complete && len(l.unread) == 0
@@ -104,14 +104,4 @@ func (l *logListing) listPrefixes(ctx context.Context, prefixes ...string) error
 	slices.SortFunc(found, func(a, b bucket.Object) int { return strings.Compare(a.Name, b.Name) })
 	l.unread = found
 	return nil
-}
-
-// timeOf returns the time in the name of a log object, or 0 if the name is malformed.
-func (l *logListing) timeOf(name string) cluster.Millis {
-	name = strings.TrimPrefix(name, logDir(l.clusterID))
-	t, err := time.Parse(timestampLayout, name[:min(len(name), len(timestampLayout))])
-	if err != nil {
-		return 0
-	}
-	return cluster.MillisOf(t)
 }

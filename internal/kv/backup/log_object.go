@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"math"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -54,6 +55,7 @@ const (
 type logIndex struct {
 	Version string    `json:"version"` // version of the binary that wrote it
 	Parts   []LogPart `json:"parts"`
+	size    int64     // of the stored header and index; set by readIndex
 }
 
 // LogPart describes a contiguous range of a partition's log.
@@ -209,7 +211,7 @@ func readIndex(r io.Reader) (*logIndex, error) {
 	}
 	format, length := binary.LittleEndian.Uint32(head[8:]), binary.LittleEndian.Uint32(head[12:])
 	switch {
-	case string(head[:8]) != logMagic || length > maxIndexSize:
+	case string(head[:8]) != logMagic || length > maxIndexSize || format > math.MaxUint8: // the checksum does not cover the format
 		return nil, errBadLog
 	case format > logFormat:
 		return nil, &cluster.BackupProblem{Reason: cluster.BackupTooNew, Message: fmt.Sprintf(
@@ -220,7 +222,7 @@ func readIndex(r io.Reader) (*logIndex, error) {
 	if _, err := io.ReadFull(r, content); err != nil {
 		return nil, truncatedAsBadLog(err)
 	}
-	index := &logIndex{}
+	index := &logIndex{size: logHeader + int64(length)}
 	if crc32.Checksum(content, castagnoli) != binary.LittleEndian.Uint32(head[16:]) || json.Unmarshal(content, index) != nil {
 		return nil, errBadLog
 	}

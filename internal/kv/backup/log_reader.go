@@ -73,7 +73,7 @@ func (r *LogReader) Read(ctx context.Context) (atEnd bool, err error) {
 		return true, nil
 	}
 	if len(objects) > 0 {
-		r.horizon = r.listing.timeOf(objects[0].Name) - readAheadMillis
+		r.horizon = timeInName(objects[0].Name) - readAheadMillis
 	}
 	return false, nil
 }
@@ -133,7 +133,7 @@ func (r *LogReader) decodeParts(index *logIndex, object io.Reader, name string) 
 			return nil, fmt.Errorf("read %s: %w", name, err)
 		}
 		if part, err := decodePart(p, compressed); err == nil && int64(len(compressed)) == p.Size {
-			part.archivedAt = max(r.listing.timeOf(name), p.Through)
+			part.archivedAt = max(timeInName(name), p.Through)
 			parts = append(parts, part)
 		}
 	}

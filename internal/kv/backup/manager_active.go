@@ -172,32 +172,33 @@ func (am *activeManager) refresh(ctx context.Context) error {
 	am.reportGap()
 	newest := newestComplete(backups)
 	recent := newest >= 0 && am.lastRefresh.Sub(timeOf(backups[newest].Taken)) < minBaseInterval
-	am.needsBase = am.settings.LogSeconds > 0 && !recent && am.catalog.NeedsBase(backups)
+	confirmed := newest >= 0 && all[newest].verification.Log.Damage != "" // once for each verification, so it need not wait
+	am.needsBase = am.settings.LogSeconds > 0 && (!recent || confirmed) && am.catalog.NeedsBase(backups)
 	am.nextRefresh = am.lastRefresh.Add(refreshInterval)
 	return nil
 }
 
-// reportGap logs a gap in the archived log once. The caller holds mu and refreshMu.
+// reportGap logs a gap in the archived log once. The caller holds mu.
 func (am *activeManager) reportGap() {
-	newest := newestComplete(am.backups)
-	if !am.catalog.logHasGap || newest < 0 || am.backups[newest].Taken == am.gapAfter {
+	newest := newestIntact(am.backups)
+	if newest < 0 || am.backups[newest].LogDamage == "" || am.backups[newest].Taken == am.gapAfter {
 		return
 	}
 	b := am.backups[newest]
 	am.gapAfter = b.Taken
-	am.manager.opts.Logger.Warn("the archived log has a gap, because a node had to delete entries before they were archived; "+
+	am.manager.opts.Logger.Warn("log entries were deleted before they were archived, or were damaged afterwards; "+
 		"later times cannot be restored until the next backup, which starts automatically",
-		"backup", b.Name, "restorableTo", timeOf(b.RestorableTo))
+		"backup", b.Name, "problem", b.LogDamage, "restorableTo", timeOf(b.RestorableTo))
 }
 
-// keepRestorableTo carries each backup's RestorableTo over from an earlier listing.
+// keepRestorableTo carries each backup's RestorableTo and LogDamage over from an earlier listing.
 func keepRestorableTo(backups, earlier []cluster.Backup) {
-	known := map[cluster.Millis]cluster.Millis{}
+	known := map[cluster.Millis]cluster.Backup{}
 	for _, b := range earlier {
-		known[b.Taken] = b.RestorableTo
+		known[b.Taken] = b
 	}
 	for i, b := range backups {
-		backups[i].RestorableTo = max(b.RestorableTo, known[b.Taken])
+		backups[i].RestorableTo, backups[i].LogDamage = max(b.RestorableTo, known[b.Taken].RestorableTo), known[b.Taken].LogDamage
 	}
 }
 
@@ -406,6 +407,10 @@ func (am *activeManager) status() *cluster.BackupsStatus {
 	case s.Problem != nil:
 	case complete >= 0 && complete != good:
 		s.Problem = damageProblem(am.backups, complete, good)
+	case good >= 0 && am.backups[good].LogDamage != "":
+		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupDamaged, Message: fmt.Sprintf(
+			"%s: writes after %s UTC cannot be restored until the next backup",
+			am.backups[good].LogDamage, timeOf(s.ArchivedTo).UTC().Format(time.DateTime))}
 	case s.Next != 0 && am.lastRefresh.Sub(timeOf(s.Next)) > maxScheduleDelay:
 		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupMissed, Message: fmt.Sprintf(
 			"the backup scheduled for %s UTC is overdue", timeOf(s.Next).UTC().Format(time.DateTime))}
@@ -420,10 +425,11 @@ func (am *activeManager) status() *cluster.BackupsStatus {
 
 // damageProblem reports the damage to the newest backup and names the newest intact one.
 func damageProblem(backups []cluster.Backup, newest, good int) *cluster.BackupProblem {
-	text := backups[newest].Damage + "; there is no other intact backup: create one now"
+	damage := fmt.Sprintf("backup %s is damaged: %s", backups[newest].Name, backups[newest].Damage)
+	text := damage + "; there is no other intact backup: create one now"
 	if good >= 0 {
 		text = fmt.Sprintf("%s; the newest intact backup is %s from %s",
-			backups[newest].Damage, backups[good].Name, timeOf(backups[good].Taken).UTC().Format(time.RFC3339))
+			damage, backups[good].Name, timeOf(backups[good].Taken).UTC().Format(time.RFC3339))
 	}
 	return &cluster.BackupProblem{Reason: cluster.BackupDamaged, Message: text}
 }

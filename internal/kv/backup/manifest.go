@@ -2,6 +2,7 @@
 // archived log. A backup location has this layout:
 //
 //	CLUSTERID/backups/NAME/manifest.json             written last; a backup without it is incomplete
+//	CLUSTERID/backups/NAME/begun.json                whether the backup was completed: see marker.go
 //	CLUSTERID/backups/NAME/ATTEMPT/00007.state.zst   the snapshot of partition 7
 //	CLUSTERID/backups/NAME/verified.json             time and result of the last verification
 //	CLUSTERID/backups/NAME/ATTEMPT/claim.json        the layers that a running backup needs: see layer_collect.go
@@ -12,10 +13,12 @@
 package backup
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"regexp"
 	"slices"
@@ -47,7 +50,7 @@ func hasLayers(partitions []Partition) bool {
 }
 
 // Manifest describes the contents of a backup. Its JSON tags are part of the stored format: fields may be added, but
-// never renamed or redefined.
+// never renamed or redefined. The stored object ends with one more field, a checksum; see appendChecksum.
 type Manifest struct {
 	Format    int    `json:"format"`
 	Name      string `json:"name"`
@@ -60,6 +63,8 @@ type Manifest struct {
 	RestoredFrom string `json:"restoredFrom,omitempty"`
 	// Lineage is the cluster's Map.Lineage, if that is not its own ID.
 	Lineage string `json:"lineage,omitempty"`
+	// LogSeconds is the interval at which the cluster archived its log, or 0 if it did not or that is unknown.
+	LogSeconds int `json:"logSeconds,omitempty"`
 	// Attempt is the directory that holds the snapshots. A backup may be attempted several times, but only one attempt
 	// can save the manifest.
 	Attempt string `json:"attempt"`
@@ -138,7 +143,7 @@ func (m *Manifest) Save(ctx context.Context, b bucket.Bucket) error {
 	if err != nil {
 		return fmt.Errorf("manifest: %w", err)
 	}
-	err = b.Create(ctx, backupDir(m.ClusterID, m.Name)+manifestFile, content)
+	err = b.Create(ctx, backupDir(m.ClusterID, m.Name)+manifestFile, appendChecksum(content[:len(content)-1]))
 	if errors.Is(err, bucket.ErrExists) {
 		return &cluster.BackupProblem{
 			Reason:  cluster.BackupFailed,
@@ -146,6 +151,20 @@ func (m *Manifest) Save(ctx context.Context, b bucket.Bucket) error {
 		}
 	}
 	return err
+}
+
+const checksumField = `,"checksum":"`
+
+// appendChecksum closes a JSON object with the CRC-32C of all bytes so far. Without it, one wrong digit in an index would make a
+// restore skip or repeat log entries.
+func appendChecksum(open []byte) []byte {
+	return fmt.Appendf(slices.Clip(open), `%s%08x"}`, checksumField, crc32.Checksum(open, castagnoli))
+}
+
+// hasWrongChecksum reports whether a manifest does not match its checksum. Earlier releases wrote no checksum.
+func hasWrongChecksum(content []byte) bool {
+	i := bytes.LastIndex(content, []byte(checksumField))
+	return i >= 0 && !bytes.Equal(appendChecksum(content[:i]), bytes.TrimSpace(content))
 }
 
 // Load reads the manifest of a backup. It returns a *cluster.BackupProblem if this version cannot restore the backup.
@@ -164,6 +183,9 @@ func Load(ctx context.Context, b bucket.Bucket, clusterID, name string) (*Manife
 }
 
 func parseManifest(content []byte, clusterID, name string) (*Manifest, error) {
+	if hasWrongChecksum(content) {
+		return nil, damaged(name, "its manifest does not match its checksum")
+	}
 	// Check the format first, because a later one may change the types of other fields.
 	var head struct {
 		Format  int    `json:"format"`

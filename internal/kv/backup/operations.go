@@ -15,16 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// startMarker is written to a backup's directory when the backup starts. If there is no manifest, it tells the next
-// manager to restart the backup.
-type startMarker struct {
-	Name     string         `json:"name"`
-	At       cluster.Millis `json:"at"`       // start of the first attempt
-	Attempts int            `json:"attempts"` // so far
-}
-
 const (
-	startMarkerFile = "begun.json"
 	// nameLayout formats the default name of a backup: its start time in UTC.
 	nameLayout = "2006-01-02-150405"
 	// A backup interrupted by the loss of its manager is restarted only within these limits, because it may be what
@@ -46,6 +37,8 @@ func (am *activeManager) startBackup(ctx context.Context, b startMarker) (*clust
 		now = time.Now()
 	}
 	b.Attempts++
+	m, _ := am.manager.opts.Host.Cluster()
+	b.Identity, b.RestoredFrom = m.Settings.Backups.Identity, restoredFrom(m)
 	if b.At == 0 {
 		b.At = cluster.MillisOf(now)
 	}
@@ -194,9 +187,7 @@ func (am *activeManager) runBackup(ctx context.Context, location bucket.Bucket, 
 		m.Lineage = now.Lineage()
 	}
 	m.Identity, m.Spec = now.Settings.Backups.Identity, now.Settings.Backups.Spec
-	if now.Restore != nil {
-		m.RestoredFrom, _, _ = strings.Cut(now.Restore.Backup, "/")
-	}
+	m.RestoredFrom, m.LogSeconds = restoredFrom(now), now.Settings.Backups.LogSeconds
 	if err := am.commit(ctx, location, m); err != nil {
 		return err
 	}
@@ -205,31 +196,40 @@ func (am *activeManager) runBackup(ctx context.Context, location bucket.Bucket, 
 	return nil
 }
 
+// restoredFrom returns the ID of the cluster from whose backup a cluster was restored, or "".
+func restoredFrom(m *cluster.Map) (id string) {
+	if m.Restore != nil {
+		id, _, _ = strings.Cut(m.Restore.Backup, "/")
+	}
+	return id
+}
+
 // commit saves the manifest. If the previous manager was only disconnected, it may have completed the same backup, in
 // which case its attempt wins.
 func (am *activeManager) commit(ctx context.Context, location bucket.Bucket, m *Manifest) error {
-	err := m.Save(ctx, location)
-	attempt := m.Attempt
-	if err != nil {
+	if err := m.Save(ctx, location); err != nil {
 		other, loadErr := Load(ctx, location, m.ClusterID, m.Name)
 		if loadErr != nil {
 			return err
 		}
-		attempt = other.Attempt
+		m = other
 	}
-	if err := removeOtherAttempts(ctx, location, m, attempt); err != nil {
+	if err := markComplete(ctx, location, m); err != nil {
+		am.manager.opts.Logger.Warn("failed to mark a backup as complete; it can be restored nevertheless", "name", m.Name, "error", err)
+	}
+	if err := removeOtherAttempts(ctx, location, m); err != nil {
 		am.manager.opts.Logger.Warn("failed to delete the leftovers of earlier attempts; they remain until the backup is deleted",
 			"name", m.Name, "error", err)
 	}
 	return nil
 }
 
-// removeOtherAttempts deletes the snapshots of all attempts except the given one.
-func removeOtherAttempts(ctx context.Context, location bucket.Bucket, m *Manifest, attempt string) error {
+// removeOtherAttempts deletes the snapshots of all attempts except the manifest's.
+func removeOtherAttempts(ctx context.Context, location bucket.Bucket, m *Manifest) error {
 	var others []string
 	dirName := backupDir(m.ClusterID, m.Name)
 	err := location.List(ctx, dirName, func(object bucket.Object) error {
-		if of, _, isState := strings.Cut(object.Name[len(dirName):], "/"); isState && of != attempt {
+		if of, _, isState := strings.Cut(object.Name[len(dirName):], "/"); isState && of != m.Attempt {
 			others = append(others, object.Name)
 		}
 		return nil
@@ -280,9 +280,8 @@ func (am *activeManager) restartInterrupted(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	marker, err := readObject(ctx, location, backupDir(am.clusterID, backups[0].Name)+startMarkerFile)
-	var b startMarker
-	if err != nil || json.Unmarshal(marker, &b) != nil || b.Attempts >= maxAttempts || time.Since(timeOf(b.At)) > resumeWindow {
+	b, err := loadMarker(ctx, location, am.clusterID, backups[0].Name)
+	if err != nil || b.Attempts >= maxAttempts || time.Since(timeOf(b.At)) > resumeWindow {
 		return
 	}
 	b.Name = backups[0].Name
@@ -320,9 +319,21 @@ func (am *activeManager) startVerifying(ctx context.Context, b cluster.Backup) (
 			}
 			defer release()
 			throttled := pacedBucket{location, am.manager.opts.Host.Pace()}
-			return verifyWith(ctx, throttled, m, count, func(done uint64) { am.setProgress(done, b.Bytes) })
+			return verifyWith(ctx, throttled, m, am.nextIntactAfter(m.Taken), count, func(done uint64) { am.setProgress(done, b.Bytes) })
 		}, nil
 	})
+}
+
+// nextIntactAfter returns the time of the first intact backup after t, or 0.
+func (am *activeManager) nextIntactAfter(t cluster.Millis) (next cluster.Millis) {
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	for _, b := range am.backups {
+		if b.Taken > t && !b.Incomplete && b.Damage == "" {
+			next = b.Taken
+		}
+	}
+	return next
 }
 
 // pacedBucket throttles reads so that they yield to client requests.

@@ -37,7 +37,7 @@ func At(ctx context.Context, b bucket.Bucket, at cluster.Millis, dir string, clu
 	if err != nil {
 		return nil, err
 	}
-	found, err := search(ctx, b, inventories, cluster.RestoreRequest{At: at})
+	found, _, err := search(ctx, b, inventories, cluster.RestoreRequest{At: at})
 	if err != nil {
 		return nil, err
 	}

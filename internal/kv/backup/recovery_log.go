@@ -39,6 +39,7 @@ type recoveryLog struct {
 	reshapes []step // splits and merges
 	hasTxns  bool   // a wanted partition takes part in a cross-partition transaction
 	tooNew   error  // set if a part has a newer format
+	vanished bool   // a listed object no longer exists
 	// changesLayout is set if the log has a change of the database layout, which may be after the recovery point.
 	changesLayout bool
 }
@@ -155,9 +156,13 @@ func (l *recoveryLog) check(partitions []uint32) error {
 
 // gapError is the error for a partition whose log does not reach the recovery point.
 func (l *recoveryLog) gapError(partition uint32) error {
+	if l.vanished {
+		return errors.New("the archived log was compacted while it was being read: try again")
+	}
 	through, _ := l.coverage.restorableTo(l.manifest)
-	return damaged(l.manifest.Name, "the archived log of partition %d has a gap before %s; the latest time that can be restored is %s",
-		partition, formatTime(l.until), formatTime(through))
+	return &damageError{backup: l.manifest.Name, logIntactTo: through, cause: fmt.Sprintf(
+		"the archived log of partition %d has a gap before %s; the latest time that can be restored is %s",
+		partition, formatTime(l.until), formatTime(through))}
 }
 
 // baseIndex returns the index after which a partition's replay starts, and whether the partition is wanted.
@@ -173,7 +178,13 @@ func (l *recoveryLog) baseIndex(partition uint32) (index uint64, wanted bool) {
 // their entries.
 func (l *recoveryLog) readObject(ctx context.Context, name string, number uint32) error {
 	index, r, err := openLog(ctx, l.bucket, name)
-	if errors.Is(err, errBadLog) || errors.Is(err, bucket.ErrNotFound) {
+	if errors.Is(err, bucket.ErrNotFound) {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.vanished = true
+		return nil
+	}
+	if errors.Is(err, errBadLog) {
 		return nil
 	}
 	if err != nil {
@@ -183,11 +194,8 @@ func (l *recoveryLog) readObject(ctx context.Context, name string, number uint32
 	l.decoders <- struct{}{}
 	defer func() { <-l.decoders }()
 	for _, p := range index.Parts {
-		err = l.addPart(p, &partReader{r: r, left: p.Size}, number)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
+		// Parts without entries count even after the end of a truncated object, as in hourDir.addParts.
+		if err := l.addPart(p, &partReader{r: r, left: p.Size}, number); err != nil && !errors.Is(err, io.EOF) {
 			return fmt.Errorf("read %s: %w", name, err)
 		}
 	}

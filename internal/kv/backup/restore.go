@@ -78,8 +78,11 @@ func (r *Restorer) ReadLog(ctx context.Context, partitions []uint32) error {
 	for _, group := range r.Groups(partitions) {
 		old = append(old, r.sources(group[0])...)
 	}
-	if err := r.source.Fetch(ctx, old); err != nil || r.source.log == nil || !r.source.log.changesLayout || r.mayMoveKeys() {
-		return err
+	if err := r.source.Fetch(ctx, old); err != nil {
+		return suggestFallback(ctx, r.source.bucket, r.manifest, r.restore.Until, err)
+	}
+	if r.source.log == nil || !r.source.log.changesLayout || r.mayMoveKeys() {
+		return nil
 	}
 	err := r.source.Close()
 	if r.source.log, r.logChangesLayout = nil, true; err != nil {
@@ -175,7 +178,7 @@ func (r *Restorer) Load(ctx context.Context, group []uint32, read func(bytes int
 	}
 	for _, old := range r.sources(group[0]) {
 		if err := r.loadOne(ctx, old, group, stores, read); err != nil {
-			return nil, err
+			return nil, suggestFallback(ctx, r.source.bucket, r.manifest, r.restore.Until, err)
 		}
 	}
 	for _, s := range stores {

@@ -37,7 +37,7 @@ func sourcesOf(ctx context.Context, inventories []*inventory) ([]cluster.BackupS
 			if err := log.scan(ctx, m.Taken, m); err != nil {
 				return err
 			}
-			s.Newest.RestorableTo, _ = log.restorableTo(m)
+			s.Newest.RestorableTo = log.end(m).Time
 		}
 		if len(inventories) > 1 {
 			if last := LastSuccession(ctx, v.catalog.bucket, s.ClusterID); last.Failover {

@@ -18,33 +18,39 @@ type verificationRecord struct {
 	Damage string         `json:"damage,omitempty"`
 	// Layer is the name of the object that is damaged, if other backups may share it.
 	Layer string `json:"layer,omitempty"`
+	// Log is set if the backup is intact, but the archived log after it is not.
+	Log logEnd `json:"log,omitzero"`
 }
 
-// Verify loads each partition of a backup in turn, checks it against the manifest, and stores the result in the backup
-// location. Errors other than damage leave the stored result unchanged. progress is called with the number of key and
-// value bytes read so far.
+// Verify loads each partition of a backup in turn, checks it against the manifest, reads the archived log after it, and stores
+// the result in the backup location. Damage to the log is not an error; List reports it. Errors other than damage leave the stored
+// result unchanged. progress is called with the number of key and value bytes read so far.
 func Verify(ctx context.Context, b bucket.Bucket, m *Manifest, progress func(done uint64)) error {
-	return verifyWith(ctx, b, m, loadAndCount, progress)
+	return verifyWith(ctx, b, m, 0, loadAndCount, progress)
 }
 
-func verifyWith(ctx context.Context, b bucket.Bucket, m *Manifest, count counter, progress func(done uint64)) error {
+// verifyWith is Verify for the log up to logUntil, or all of it if that is 0.
+func verifyWith(ctx context.Context, b bucket.Bucket, m *Manifest, logUntil cluster.Millis, count counter, progress func(uint64)) error {
 	done := uint64(0)
 	slotMap := m.SlotMap()
 	for i, p := range m.Partitions {
 		if slotMap.IsMerged(uint32(i)) {
 			continue
 		}
-		err := verifyPartition(ctx, b, m, i, count)
-		if problem := (*cluster.BackupProblem)(nil); errors.As(err, &problem) && problem.Reason == cluster.BackupDamaged {
-			return errors.Join(err, saveVerification(ctx, b, m, problem.Message, findCorruptLayer(ctx, b, m, i)))
-		}
-		if err != nil {
+		if err := verifyPartition(ctx, b, m, i, count); err != nil {
+			if cause, isDamage := DamageOf(err); isDamage {
+				return errors.Join(err, saveVerification(ctx, b, m, verificationRecord{Damage: cause, Layer: findCorruptLayer(ctx, b, m, i)}))
+			}
 			return err
 		}
 		done += p.Bytes
 		progress(done)
 	}
-	return saveVerification(ctx, b, m, "", "")
+	log, err := verifyLog(ctx, b, m, logUntil)
+	if err != nil {
+		return err
+	}
+	return saveVerification(ctx, b, m, verificationRecord{Log: log})
 }
 
 func verifyPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int, count counter) error {
@@ -82,8 +88,9 @@ func findCorruptLayer(ctx context.Context, b bucket.Bucket, m *Manifest, partiti
 	return ""
 }
 
-func saveVerification(ctx context.Context, b bucket.Bucket, m *Manifest, damage, layer string) error {
-	content, err := json.Marshal(verificationRecord{At: cluster.MillisOf(time.Now()), Damage: damage, Layer: layer})
+func saveVerification(ctx context.Context, b bucket.Bucket, m *Manifest, result verificationRecord) error {
+	result.At = cluster.MillisOf(time.Now())
+	content, err := json.Marshal(result)
 	if err != nil {
 		return err
 	}

@@ -96,6 +96,8 @@ type Backup struct {
 	Damage   string `json:"damage,omitempty" display:"long"`
 	// RestorableTo is the time up to which the subsequent log is archived without gaps, or Taken if none is.
 	RestorableTo Millis `json:"restorableTo,omitempty"`
+	// LogDamage is set if the log ends at RestorableTo, before the next intact backup, because entries are missing or corrupt.
+	LogDamage string `json:"logDamage,omitempty" display:"long"`
 }
 
 // BackupProgress describes a running backup or verification.

@@ -133,12 +133,21 @@ func findBackup(ctx context.Context, access Access, r *cluster.RestoreRequest) (
 	switch {
 	case !slices.Contains(dirs, "log"):
 		waiting = notYet("cluster %s has not archived its log in %s: set spec.backup.log in its KVCluster, or start it with --backup-log", id, b)
+	case i < 0 && len(backups) > 0 && backups[0].Damage != "":
+		waiting = notYet("waiting for cluster %s to take a new backup, because backup %s is damaged: %s", id, backups[0].Name, backups[0].Damage)
+		report.Request = Request{ID: backups[0].Name, Kind: requestBackup}
 	case i < 0:
 		waiting = notYet("waiting for the first backup that cluster %s takes as the primary in %s", id, b)
 	case m.BatchFormat < formats.Standby:
 		waiting = notYet("the newest backup of cluster %s is from a version without standbys: upgrade the primary, and finalize the upgrade "+
 			"if the format is held", id)
 		report.Request = Request{ID: backups[i].Name, Kind: requestBackup}
+	case backups[i].LogDamage != "":
+		waiting = notYet("waiting for cluster %s to take a new backup, because %s; if that cluster is lost, restore it instead",
+			id, backups[i].LogDamage)
+		if r.Address == "" {
+			report.Request = Request{ID: backups[i].Name, Kind: requestBackup}
+		}
 	case strings.HasPrefix(backups[i].Name, seedBackupPrefix) && time.Since(timeOf(backups[i].Taken)) < time.Hour:
 	case catalog.LogSize() > maxLogWithoutPoints || catalog.NeedsBase(backups):
 		waiting = notYet("waiting for cluster %s to take a new backup for this standby; if that cluster is lost, restore it instead", id)

@@ -75,6 +75,7 @@ func (s *Seed) Load(ctx context.Context, group []uint32, read func(bytes int) er
 	defer func() {
 		if err != nil {
 			st.CloseFiles()
+			err = explainDamage(s.manifest, err)
 		}
 	}()
 	snapshot, err := s.open(ctx, partition)
@@ -93,6 +94,16 @@ func (s *Seed) Load(ctx context.Context, group []uint32, read func(bytes int) er
 	}
 	steps.Initialize(st, partition, s.manifest.Partitions[partition].Index, content)
 	return []*store.Store{st}, nil
+}
+
+// explainDamage replaces the advice in an error about a damaged backup, since the user of a standby cannot choose another.
+func explainDamage(m *backup.Manifest, err error) error {
+	cause, isDamage := backup.DamageOf(err)
+	if !isDamage {
+		return err
+	}
+	return &cluster.BackupProblem{Reason: cluster.BackupDamaged, Message: fmt.Sprintf(
+		"backup %s is damaged: %s. Take a new backup of the primary, and create the standby again", m.Name, cause)}
 }
 
 func (s *Seed) open(ctx context.Context, partition uint32) (io.ReadCloser, error) {

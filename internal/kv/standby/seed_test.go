@@ -1,6 +1,9 @@
 package standby_test
 
 import (
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -43,4 +46,25 @@ func TestCreationSurvivesAnElectionOnThePrimary(t *testing.T) {
 		require.NoError(t, seed.Close())
 		return err != nil
 	})
+}
+
+func TestCreationNamesTheDamageToABackup(t *testing.T) {
+	t.Parallel()
+	location := newBucket(t)
+	east, west := newSite(t, 1, location).createPrimary(1), newSite(t, 1, location)
+	restore := west.find(cluster.Follow{Location: location}).spec.Restore
+	east.stop()
+	snapshots, err := filepath.Glob(strings.TrimPrefix(location.URL, "file://") + "/*/backups/*/*/*.zst")
+	require.NoError(t, err)
+	for _, name := range snapshots {
+		require.NoError(t, os.Remove(name))
+	}
+
+	access := standby.Access{OpenFollow: openBucket}
+	_, err = standby.Find(t.Context(), access, cluster.RestoreRequest{Location: location})
+	require.ErrorContains(t, err, "to take a new backup, because backup")
+	seed, err := standby.OpenSeed(t.Context(), access, &cluster.Map{Restore: restore})
+	require.NoError(t, err)
+	_, err = seed.Load(t.Context(), []uint32{0}, func(int) error { return nil })
+	require.ErrorContains(t, err, "is missing. Take a new backup of the primary")
 }

@@ -37,11 +37,29 @@ func (ch *checker) checkBackups() {
 		ch.problem(ch.adviceFor("EarlierBackupsFound"), "%s", warning)
 	}
 	ch.checkBackupAge()
+	ch.checkOldLog()
 	for _, b := range s.Backups {
 		if b.Damage != "" {
 			ch.problem(ch.adviceFor("BackupDamaged"), "backup %s is damaged: %s; %s", b.Name, b.Damage, until)
 			break // report only the newest
 		}
+	}
+}
+
+// checkOldLog reports the latest period between two backups that cannot be restored. Damage to the log after the newest backup is a
+// problem, which the backup manager reports.
+func (ch *checker) checkOldLog() {
+	var next cluster.Millis
+	for _, b := range ch.o.Backups.Backups {
+		if b.Incomplete || b.Damage != "" {
+			continue
+		}
+		if b.LogDamage != "" && next != 0 {
+			ch.note("check whether a lifecycle rule of the object store deletes objects", "times between %s and %s cannot be restored: %s",
+				target.FormatTime(b.RestorableTo, ch.o.At), target.FormatTime(next, ch.o.At), b.LogDamage)
+			return
+		}
+		next = b.Taken
 	}
 }
 

@@ -82,6 +82,14 @@ func TestExamineFindings(t *testing.T) {
 			},
 			want: []string{"are not in any backup", "no backup has been verified since"},
 		},
+		"the log between two backups has a gap": {
+			healthy: true,
+			inject: func(o *target.Observation) {
+				o.Backups = &targettest.NewBackups().Status
+				o.Backups.Backups[2].LogDamage = "the archived log has a gap"
+			},
+			want: []string{"cannot be restored: the archived log has a gap"},
+		},
 		"memory is almost full": {
 			inject: func(o *target.Observation) { o.Nodes[0].Status.MemoryUsed = 900 << 20 },
 			want:   []string{"n1 uses 900.0 MiB of its 1.0 GiB memory limit"},

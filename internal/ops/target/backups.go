@@ -194,7 +194,7 @@ func DescribeRestorable(s *cluster.BackupsStatus, now time.Time) string {
 	text := "restorable up to " + FormatTime(max(b.Taken, b.RestorableTo), now)
 	var verified cluster.Millis
 	for _, b := range s.Backups {
-		if b.Damage == "" {
+		if b.Damage == "" && b.LogDamage == "" {
 			verified = max(verified, b.Verified)
 		}
 	}

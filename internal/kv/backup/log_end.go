@@ -1,0 +1,45 @@
+package backup
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// logEnd says how far the archived log extends a backup. Its JSON tags are part of the stored format.
+type logEnd struct {
+	Time cluster.Millis `json:"time"`
+	// Damage is set if the archive has or had later entries, which cannot be replayed.
+	Damage string `json:"damage"`
+}
+
+// endOf returns the end of the log after a backup. corrupt lists the objects that are wholly or partly unreadable. Such an object
+// does not matter if the log reaches beyond it, because other objects then have its entries.
+func (c coverage) endOf(m *Manifest, corrupt []string) logEnd {
+	through, gap := c.restorableTo(m)
+	for _, name := range slices.Sorted(slices.Values(corrupt)) {
+		latest := timeInName(name)
+		if strings.HasSuffix(name, mergedSuffix) { // it is named after its oldest part
+			latest = cluster.MillisOf(timeOf(latest).Truncate(time.Hour).Add(time.Hour))
+		}
+		if latest > through {
+			return logEnd{through, "the archived log has a gap, because " + name + " is corrupt"}
+		}
+	}
+	if gap {
+		return logEnd{through, "the archived log has a gap"}
+	}
+	return logEnd{Time: through}
+}
+
+// timeInName returns the time in the name of a log object, or 0 if the name is malformed.
+func timeInName(name string) cluster.Millis {
+	_, name, _ = strings.Cut(name, "/log/")
+	t, err := time.Parse(timestampLayout, name[:min(len(name), len(timestampLayout))])
+	if err != nil {
+		return 0
+	}
+	return cluster.MillisOf(t)
+}

@@ -1,0 +1,85 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// A restore that names no backup and no time promises the newest data. If the location shows newer data than the restore can reach,
+// it fails, and names the recovery point that the user can choose to accept the loss.
+
+// checkLoss returns an error if the clusters have newer data than chosen, which is their newest intact backup. backups includes all
+// newer ones. withLog is set if the restore replays the archived log.
+func checkLoss(inventories []*inventory, backups []cluster.Backup, chosen *cluster.Backup, withLog bool) error {
+	reach := chosen.Taken
+	if withLog {
+		reach = chosen.RestorableTo
+	}
+	cause := ""
+	switch i := slices.IndexFunc(backups, func(b cluster.Backup) bool { return b.Damage != "" && b.Taken > reach }); {
+	case i >= 0:
+		cause = fmt.Sprintf("backup %s is damaged: %s", backups[i].Name, backups[i].Damage)
+	case !withLog:
+	case chosen.LogDamage != "":
+		cause = chosen.LogDamage
+	default:
+		own := slices.IndexFunc(inventories, func(v *inventory) bool { return v.catalog.clusterID == chosen.ClusterID })
+		if first, last := inventories[own].catalog.archive.beyond(reach); timeOf(last).Sub(timeOf(first)) > inventories[own].usualLogLag() {
+			cause = "the archived log continues until " + formatTime(last) + ", but ends earlier for some partitions"
+		}
+	}
+	if cause == "" {
+		return nil
+	}
+	return lossProblem(cause, chosen, reach)
+}
+
+// usualLogLag returns how long a healthy cluster may take to archive all partitions up to a write that one has archived. That is two
+// intervals if a leader has just changed.
+func (inv *inventory) usualLogLag() time.Duration {
+	for _, b := range inv.recent {
+		if b.manifest != nil && b.manifest.LogSeconds > 0 {
+			return time.Duration(2*b.manifest.LogSeconds+5) * time.Second
+		}
+	}
+	return maxLogLag
+}
+
+// lossProblem tells the user how to restore a backup and its log up to a time. It names the options of all tools, because a node does
+// not know which one has asked.
+func lossProblem(cause string, b *cluster.Backup, until cluster.Millis) error {
+	options := "(kubectl kv restore: --backup; KVCluster: spec.restore.backup, without ifNoBackup)"
+	if until > b.Taken {
+		options = "--restore-time " + formatTime(until) +
+			" (kubectl kv restore: --backup and --time; KVCluster: spec.restore.backup and time, without ifNoBackup)"
+	}
+	return &cluster.BackupProblem{Reason: cluster.BackupDamaged, Message: fmt.Sprintf(
+		"%s. To accept the loss of any writes after %s, restore with --restore-backup %s/%s %s",
+		cause, formatTime(max(until, b.Taken)), b.ClusterID, b.Name, options)}
+}
+
+// suggestFallback adds the best other recovery point to an error from restoring m up to until. A search reads only sizes and indexes,
+// so a restore can be the first to find damage.
+func suggestFallback(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, err error) error {
+	damage, ok := errors.AsType[*damageError](err)
+	if !ok {
+		return err
+	}
+	if damage.logIntactTo != 0 {
+		same := &cluster.Backup{ClusterID: m.ClusterID, Name: m.Name, Taken: m.Taken}
+		return lossProblem("the archived log has a gap, because an object is missing or corrupt", same, damage.logIntactTo)
+	}
+	backups, listErr := List(ctx, b, m.ClusterID)
+	i := slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete && b.Damage == "" && b.Taken < m.Taken })
+	if listErr != nil || i < 0 {
+		return err
+	}
+	cause := fmt.Sprintf("backup %s is damaged: %s", m.Name, damage.cause)
+	return lossProblem(cause, &backups[i], min(backups[i].RestorableTo, max(until, m.Taken)))
+}
