@@ -56,6 +56,8 @@ type pair struct {
 	config  Config
 	sites   [2]*site
 	objects objectStore
+	// backups, if it has a location, replaces the backup settings that the standby needs.
+	backups cluster.Backups
 	load    *pairLoad
 	admin   *administrator
 	result  StandbyResult
@@ -107,6 +109,7 @@ func (s *site) configure(spec *coordinator.Spec) {
 	if s.pair.config.Standby.Bucket {
 		spec.Settings.Backups = cluster.Backups{Location: spec.Settings.Follow.Location, LogSeconds: 1}
 	}
+	spec.Settings.Backups = cmp.Or(s.pair.backups, spec.Settings.Backups)
 	if s.pair.config.Standby.MaxLoss {
 		spec.Settings.MaxLossSeconds = int(cluster.MinMaxLoss.Seconds())
 	}

@@ -19,6 +19,12 @@ func run(t *testing.T, c Config) (r Result) {
 	if c.Standby == nil {
 		return Run(c)
 	}
+	inBubble(t, func(*testing.T) { r = Run(c) })
+	return r
+}
+
+// inBubble runs a simulation that has a bridge.
+func inBubble(t *testing.T, simulate func(*testing.T)) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // control changes hands all the time, which is slow between threads
 	defer func() {
 		// A process that is killed leaves its blocked goroutines behind, which synctest reports once the run has ended.
@@ -26,8 +32,7 @@ func run(t *testing.T, c Config) (r Result) {
 			panic(v)
 		}
 	}()
-	synctest.Test(t, func(*testing.T) { r = Run(c) })
-	return r
+	synctest.Test(t, simulate)
 }
 
 // runStandby runs a configuration with two clusters, which must not fail.

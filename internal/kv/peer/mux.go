@@ -32,6 +32,7 @@ const (
 	PrimaryChoice  Notice = 0x5052494d41525921 // "PRIMARY!"
 	WatchOpen      Notice = 0x5741544348494e47 // "WATCHING"
 	HotKeys        Notice = 0x484f545f4b455953 // "HOT_KEYS"
+	LogActivity    Notice = 0x4c4f475f47524557 // "LOG_GREW"
 )
 
 // namePrefix starts the name of every request that is not a command. It spares forwarded commands a map lookup.

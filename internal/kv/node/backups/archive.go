@@ -14,6 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/peer"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/standby/steps"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -26,7 +27,7 @@ const (
 	// Building an object takes up to three times its size. A node with tiering can receive many times its memory in a burst, as in a
 	// merge, so its objects are 1/shipmentShare of its memory limit if that is less, but at least minShipmentBytes.
 	shipmentShare, minShipmentBytes = 32, 2 << 20
-	// idleMarkerInterval is how often an idle node records in the archive that nothing was written.
+	// idleMarkerInterval is how often a node of an idle cluster records in the archive that nothing was written.
 	idleMarkerInterval = time.Minute
 	// refreshInterval is how often a node checks what other nodes have shipped.
 	refreshInterval = time.Minute
@@ -51,15 +52,16 @@ type Archiver struct {
 	version      string
 	objectBytes  int // see shipmentBytes
 
-	running atomic.Bool
-	failing atomic.Bool // the last round failed
-	urgent  atomic.Bool // a snapshot or the removal of a replica waits for beginRound
-	hurry   atomic.Bool // see Hurry
-	tenures tenures
-	sending sendRequests
-	flushes flushes
-	next    int64  // monotonic time of the next round; owned by Tick
-	written uint64 // log bytes written as of the last round; owned by Tick
+	running  atomic.Bool
+	failing  atomic.Bool // the last round failed
+	urgent   atomic.Bool // a snapshot or the removal of a replica waits for beginRound
+	hurry    atomic.Bool // see Hurry
+	tenures  tenures
+	sending  sendRequests
+	flushes  flushes
+	activity *activity
+	next     int64  // monotonic time of the next round; owned by Tick
+	written  uint64 // log bytes written as of the last round; owned by Tick
 
 	// The remaining fields are owned by the running round.
 
@@ -67,7 +69,9 @@ type Archiver struct {
 	bucket         bucket.Bucket
 	shipped        map[uint32]backup.LogPart // newest archived entries known to this node
 	ownAfter       map[uint32]uint64         // see steps.OwnLogAfter
-	peersActive    bool                      // other nodes have shipped entries recently
+	peersActive    bool                      // other nodes have shipped entries recently; earlier versions send no notices
+	peersVersion   uint64                    // activity.version when the last object was written
+	peersWereQuiet bool                      // it was the same for the object before
 	lastRefresh    int64                     // monotonic time of the last refreshShipped; 0 if never
 	lastWrite      int64                     // monotonic time at which the last object was written
 	applied        uint64                    // sum of the local applied indexes at that time
@@ -77,14 +81,14 @@ type Archiver struct {
 }
 
 // NewArchiver returns an Archiver for a node's log. version is the node's release, which is recorded in each object.
-func NewArchiver(c Config, log *wal.Log, version string) *Archiver {
+func NewArchiver(c Config, mux *peer.Mux, log *wal.Log, version string) *Archiver {
 	objectBytes := int64(shipmentBytes)
 	if c.Tiered {
 		objectBytes = min(max(c.Memory.Usage().Limit/shipmentShare, minShipmentBytes), shipmentBytes)
 	}
 	return &Archiver{
 		rt: c.Runtime, router: c.Router, replicas: c.Replicas, log: log, openLocation: c.Open, newPacer: c.NewPacer, version: version,
-		isSuperseded: c.IsSuperseded, hasStandby: c.HasStandby, objectBytes: int(objectBytes),
+		isSuperseded: c.IsSuperseded, hasStandby: c.HasStandby, objectBytes: int(objectBytes), activity: newActivity(mux),
 	}
 }
 
@@ -99,10 +103,13 @@ func (a *Archiver) Tick(now int64) {
 	m := a.router.Map()
 	on := ArchivingEnabled(m) && a.openLocation != nil
 	a.log.KeepForArchive(on)
-	if !on || a.running.Load() {
+	if !on {
 		return
 	}
-	written := a.log.Stats().Bytes
+	written, interval := a.log.Stats().Bytes, time.Duration(m.Settings.Backups.LogSeconds)*time.Second
+	if a.activity.announce(now, written, interval); a.running.Load() {
+		return
+	}
 	// The log holds the entries of all local replicas, but only the leaders' entries are shipped.
 	flush := a.flushes.asked.Load()
 	due := a.hurry.Swap(false) || a.flushes.served.Load() < flush || now >= a.next ||
@@ -111,7 +118,7 @@ func (a *Archiver) Tick(now int64) {
 		return
 	}
 	if a.urgent.Store(false); due {
-		a.next, a.written = now+int64(m.Settings.Backups.LogSeconds)*int64(time.Second), written
+		a.next, a.written = now+interval.Nanoseconds(), written
 	}
 	a.rt.Background(func() {
 		defer a.running.Store(false)
@@ -218,10 +225,12 @@ func (a *Archiver) shipLog(ctx context.Context, m *cluster.Map) error {
 			return err
 		}
 	}
+	peersVersion := a.activity.version()
 	now := cluster.Millis(a.rt.Clock.WallMillis())
 	before, applied := a.replicaPositions()
-	quiet := applied == a.applied
-	if quiet && a.wasIdle && !a.peersActive && a.rt.Clock.Monotonic()-a.lastWrite < idleMarkerInterval.Nanoseconds() {
+	quiet, peersQuiet := applied == a.applied, peersVersion == a.peersVersion
+	peersIdle := peersQuiet && a.peersWereQuiet && !a.peersActive
+	if quiet && a.wasIdle && peersIdle && a.rt.Clock.Monotonic()-a.lastWrite < idleMarkerInterval.Nanoseconds() {
 		return nil
 	}
 	if quiet && a.wasIdle && a.isSuperseded() { // its history has ended, and must not look more recent than its successor's
@@ -243,7 +252,7 @@ func (a *Archiver) shipLog(ctx context.Context, m *cluster.Map) error {
 	if err := a.ship(ctx, m.ClusterID, led); err != nil {
 		return err
 	}
-	a.applied, a.wasIdle = applied, quiet
+	a.applied, a.wasIdle, a.peersVersion, a.peersWereQuiet = applied, quiet, peersVersion, peersQuiet
 	return nil
 }
 
