@@ -16,8 +16,13 @@ const errPipelineTooLarge = "-OOM the pipeline's unread replies exceed the node'
 type pipelineRefusal struct {
 	requests requestCounter
 	answered int64
-	closeAt  time.Time // set when all requests have been answered for the first time
+	// lastInput is when a request was last counted, and caughtUp when all had been answered for the first time.
+	lastInput, caughtUp time.Time
 }
+
+// quietTime is how long no input must arrive before a pipeline is assumed to have ended. It is short, so that the connection is
+// closed before a pool reuses it.
+const quietTime = 20 * time.Millisecond
 
 // refusePipeline refuses all commands after the current group.
 func (c *conn) refusePipeline() {
@@ -35,13 +40,16 @@ func (c *conn) refusePipeline() {
 
 // countRefused counts and discards the buffered input.
 func (c *conn) countRefused() {
-	counter := &c.ahead.refusal.requests
-	counter.scan(c.parser.pending())
+	r, pending := c.ahead.refusal, c.parser.pending()
+	if len(pending) > 0 || c.hasInputAhead() {
+		r.lastInput = time.Now()
+	}
+	r.requests.scan(pending)
 	c.parser.discard()
-	c.ahead.input.drain(counter.scan)
+	c.ahead.input.drain(r.requests.scan)
 }
 
-// answerRefused sends the errors. The end of the pipeline may still be in transit, so it waits lingerTime for more requests.
+// answerRefused sends the errors. The end of the pipeline may still be in transit, so it waits up to lingerTime for more requests.
 func (c *conn) answerRefused() need {
 	r := c.ahead.refusal
 	for r.answered < r.requests.count {
@@ -52,10 +60,14 @@ func (c *conn) answerRefused() need {
 			return n
 		}
 	}
-	if r.closeAt.IsZero() {
-		r.closeAt = time.Now().Add(lingerTime)
+	if r.caughtUp.IsZero() {
+		r.caughtUp = time.Now()
 	}
-	if left := time.Until(r.closeAt); left > 0 {
+	left := lingerTime - time.Since(r.caughtUp)
+	if r.requests.isBetweenRequests() {
+		left = min(left, quietTime-time.Since(r.lastInput))
+	}
+	if left > 0 {
 		c.wakeAfter(left)
 		return needInput
 	}
@@ -70,6 +82,8 @@ type requestCounter struct {
 	skip     int    // bytes left of the current argument
 	line     []byte // the start of an incomplete line, without leading spaces
 }
+
+func (r *requestCounter) isBetweenRequests() bool { return r.argsLeft+r.skip+len(r.line) == 0 }
 
 // scan consumes the next bytes of the stream.
 func (r *requestCounter) scan(b []byte) {
