@@ -130,6 +130,21 @@ func TestDeletion(t *testing.T) {
 		b.Expect(owners()).To(ConsistOf(HaveField("UID", uid)))
 	})
 
+	t.Run("does not mistake a user's Service for an orphaned one", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.allowDataLoss = true
+		b.create(ctx, `{nodes: 1, replicationFactor: 1, storage: {whenDeleted: Delete}}`)
+		kvc := b.waitConverged(ctx)
+		b.stopOperator()
+		service := read(ctx, b, "demo", &corev1.Service{})
+		service.Labels, service.OwnerReferences = nil, nil
+		b.Expect(api.Update(ctx, service)).To(Succeed())
+		b.Expect(api.Delete(ctx, kvc)).To(Succeed())
+		b.startOperator()
+		b.waitDeleted(ctx)
+		b.Expect(b.events.allReasons()).To(ContainElement("DataDeleted"))
+	})
+
 	t.Run("keeps the volumes whenever the final backup cannot be taken", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
 		kept := func(why string) {

@@ -54,6 +54,10 @@ type testEnv struct {
 	allowDataLoss  bool         // the spec loses data on purpose
 	clockOffset    atomic.Int64 // added to the operator's clock, in nanoseconds
 	stopOperator   func()
+
+	// If staleCluster is set, the operator's cache returns it instead of the current KVCluster, and staleReads counts those reads.
+	staleCluster atomic.Pointer[v1alpha1.KVCluster]
+	staleReads   atomic.Int64
 }
 
 // podGrace is how long the operator waits before it reports a problem with a pod.
@@ -114,7 +118,7 @@ func (e *testEnv) startOperator() {
 			if err != nil {
 				return nil, err
 			}
-			return e.countingClient(inner), nil
+			return e.countingClient(e.staleClient(inner)), nil
 		},
 	})
 	e.Expect(err).NotTo(HaveOccurred())
@@ -140,6 +144,21 @@ func (e *testEnv) startOperator() {
 		// controller-runtime can deadlock if a manager is stopped while a controller is being added to it.
 		e.Eventually(started).WithPolling(20*time.Millisecond).Should(BeNumerically(">=", before+3), "controllers that have started")
 	}
+}
+
+// staleClient wraps a client to read e.staleCluster.
+func (e *testEnv) staleClient(inner client.WithWatch) client.WithWatch {
+	return interceptor.NewClient(inner, interceptor.Funcs{
+		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+			stale := e.staleCluster.Load()
+			if into, ok := o.(*v1alpha1.KVCluster); ok && stale != nil {
+				e.staleReads.Add(1)
+				stale.DeepCopyInto(into)
+				return nil
+			}
+			return c.Get(ctx, key, o, opts...)
+		},
+	})
 }
 
 // countingClient wraps a client to count its writes in e.writes.

@@ -93,6 +93,7 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 	operatorFailureSpecs()
 	volumeExpansionSpecs()
 	deletionSpecs()
+	orphanSpecs()
 	backupSpecs()
 	standbySpecs()
 	evictionSpecs()

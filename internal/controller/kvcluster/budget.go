@@ -32,7 +32,7 @@ func (r *Reconciler) applyBudget(ctx context.Context, s *scope) error {
 		// If every partition has a quorum, then a pod that is not ready is not part of one.
 		budget = objects.ClosedDisruptionBudget(s.kvc, s.result != nil && s.result.Health.AllAvailable())
 	}
-	changed, err := r.applier.apply(ctx, s.kvc.UID, orNil(s.budget), budget)
+	changed, err := r.applier.apply(ctx, s.kvc, orNil(s.budget), budget)
 	live := s.budget
 	s.budgetUnseen = err == nil &&
 		(changed || live == nil || live.Status.ObservedGeneration < max(live.Generation, r.applier.generation(live.UID)))

@@ -30,38 +30,36 @@ import (
 //
 // Volumes and record are kept or deleted together: a KVCluster with the same name reuses both, and a record without
 // volumes would prevent it from starting. The StatefulSet is deleted first so that it creates no new volumes. Services
-// and other dependents are garbage collected.
+// and other dependents are garbage collected. An orphaning deletion keeps everything: see orphan.go.
 func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 	if !controllerutil.ContainsFinalizer(s.kvc, kubeutil.Finalizer) {
 		r.runners.stop(s.key())
 		s.skipStatus = true
 		return nil
 	}
-	if err := r.observe(ctx, s); err != nil {
+	if err := r.observeDeletion(ctx, s); err != nil {
+		s.skipStatus = true
 		return err
 	}
 	record, err := r.record(ctx, s)
 	if err != nil {
 		return err
 	}
+	if s.isOrphaning() {
+		return r.orphan(ctx, s, record)
+	}
 	if done, err := r.ensureFinalBackup(ctx, s, record); err != nil || !done {
 		s.requeueAfter = nodeclient.BackupFastPollInterval
 		return err
 	}
 	r.runners.stop(s.key())
-	for _, o := range []client.Object{orNil(s.account), orNil(s.headless), orNil(s.service), orNil(s.budget), orNil(s.policy),
-		orNil(s.statefulSet)} {
-		if o != nil {
-			r.applier.forget(o.GetUID())
-		}
-	}
-	for _, service := range s.external.services {
-		r.applier.forget(service.UID)
+	for _, o := range s.appliedObjects() {
+		r.applier.forget(o.GetUID())
 	}
 	if s.statefulSet != nil {
 		if s.statefulSet.DeletionTimestamp == nil {
 			err := r.Delete(ctx, s.statefulSet, client.PropagationPolicy(metav1.DeletePropagationBackground),
-				client.Preconditions{UID: &s.statefulSet.UID})
+				client.Preconditions{UID: &s.statefulSet.UID, ResourceVersion: &s.statefulSet.ResourceVersion})
 			if client.IgnoreNotFound(err) != nil {
 				return fmt.Errorf("delete StatefulSet %s: %w", s.statefulSet.Name, err)
 			}
@@ -90,10 +88,43 @@ func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 	} else {
 		err = r.keepRecord(ctx, s, record)
 	}
-	if err == nil {
-		err = r.Backups.ReleaseAll(ctx, s.kvc)
-	}
 	if err != nil {
+		return err
+	}
+	return r.removeFinalizer(ctx, s)
+}
+
+// observeDeletion reads the KVCluster and then its objects, bypassing the cache as isOrphaning requires.
+func (r *Reconciler) observeDeletion(ctx context.Context, s *scope) error {
+	live, err := kubeutil.Find(ctx, r.Reader, &v1alpha1.KVCluster{}, s.kvc.Namespace, s.kvc.Name)
+	if err != nil {
+		return err
+	}
+	if live == nil || live.UID != s.kvc.UID || !controllerutil.ContainsFinalizer(live, kubeutil.Finalizer) {
+		return errDeleted // an earlier pass has finished
+	}
+	s.kvc = live
+	if err := observeDependents(ctx, r.Reader, s); err != nil {
+		return err
+	}
+	s.statefulSet, s.service, s.budget = unlessForeign(s, s.statefulSet), unlessForeign(s, s.service), unlessForeign(s, s.budget)
+	return r.observePods(ctx, r.Reader, s)
+}
+
+// unlessForeign returns o, or nil if it only has the name of one of the cluster's objects. The cache holds no such objects.
+func unlessForeign[P interface {
+	*T
+	client.Object
+}, T any](s *scope, o P) P {
+	if o == nil || !metav1.IsControlledBy(o, s.kvc) && !kubeutil.HasLabels(o, objects.Labels(s.kvc)) {
+		return nil
+	}
+	return o
+}
+
+// removeFinalizer is the last step of a deletion.
+func (r *Reconciler) removeFinalizer(ctx context.Context, s *scope) error {
+	if err := r.Backups.ReleaseAll(ctx, s.kvc); err != nil {
 		return err
 	}
 	before := s.kvc.DeepCopy()

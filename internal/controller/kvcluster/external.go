@@ -20,16 +20,17 @@ type externalAccess struct {
 	pending  []string                // Services that have no address yet, or that just changed
 }
 
-// observeExternalServices reads the Service of each pod from the cache.
-func (r *Reconciler) observeExternalServices(ctx context.Context, s *scope) error {
+// observeExternalServices reads the Service of each pod, including orphaned ones.
+func observeExternalServices(ctx context.Context, reader client.Reader, s *scope) error {
 	var list corev1.ServiceList
-	if err := r.List(ctx, &list, client.InNamespace(s.kvc.Namespace), client.MatchingLabels(objects.Labels(s.kvc))); err != nil {
+	if err := reader.List(ctx, &list, client.InNamespace(s.kvc.Namespace), client.MatchingLabels(objects.Labels(s.kvc))); err != nil {
 		return fmt.Errorf("list Services: %w", err)
 	}
 	s.external.services = map[int]*corev1.Service{}
 	for i := range list.Items {
 		service := &list.Items[i]
-		if ordinal, ok := objects.ExternalServiceOrdinal(s.kvc.Name, service.Name); ok && metav1.IsControlledBy(service, s.kvc) {
+		ours := metav1.IsControlledBy(service, s.kvc) || metav1.GetControllerOf(service) == nil
+		if ordinal, ok := objects.ExternalServiceOrdinal(s.kvc.Name, service.Name); ok && ours {
 			s.external.services[ordinal] = service
 		}
 	}
@@ -72,7 +73,7 @@ func (r *Reconciler) applyExternalServices(ctx context.Context, s *scope) error 
 		r.applier.forget(live.UID)
 	}
 	for ordinal := range count {
-		changed, err := r.applier.apply(ctx, s.kvc.UID, orNil(s.external.services[ordinal]), objects.ExternalService(s.kvc, ordinal))
+		changed, err := r.applier.apply(ctx, s.kvc, orNil(s.external.services[ordinal]), objects.ExternalService(s.kvc, ordinal))
 		if err != nil && !r.reportWriteError(s, err) {
 			failures = append(failures, err)
 		}

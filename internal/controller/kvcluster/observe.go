@@ -3,6 +3,7 @@ package kvcluster
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -32,30 +33,11 @@ func (r *Reconciler) addFinalizer(ctx context.Context, s *scope) error {
 
 // observe reads the live objects from the cache.
 func (r *Reconciler) observe(ctx context.Context, s *scope) error {
+	err := observeDependents(ctx, r, s)
+	if err != nil {
+		return err
+	}
 	name := s.kvc.Name
-	var err error
-	if s.statefulSet, err = kubeutil.Find(ctx, r, &appsv1.StatefulSet{}, s.kvc.Namespace, objects.StatefulSetName(name)); err != nil {
-		return err
-	}
-	if s.headless, err = kubeutil.Find(ctx, r, &corev1.Service{}, s.kvc.Namespace, objects.HeadlessName(name)); err != nil {
-		return err
-	}
-	if s.service, err = kubeutil.Find(ctx, r, &corev1.Service{}, s.kvc.Namespace, objects.ServiceName(name)); err != nil {
-		return err
-	}
-	if s.account, err = kubeutil.Find(ctx, r, &corev1.ServiceAccount{}, s.kvc.Namespace, objects.ServiceAccountName(name)); err != nil {
-		return err
-	}
-	if s.budget, err = kubeutil.Find(ctx, r, &policyv1.PodDisruptionBudget{}, s.kvc.Namespace,
-		objects.DisruptionBudgetName(name)); err != nil {
-		return err
-	}
-	if s.policy, err = kubeutil.Find(ctx, r, &networkingv1.NetworkPolicy{}, s.kvc.Namespace, objects.NetworkPolicyName(name)); err != nil {
-		return err
-	}
-	if err := r.observeExternalServices(ctx, s); err != nil {
-		return err
-	}
 	// With a replica count from before the operator's last write, the pass would undo that write. For spec.stopped, see stop.go.
 	if set := s.statefulSet; s.kvc.Spec.Stopped || set != nil && set.Generation < r.applier.generation(set.UID) {
 		if s.statefulSet, err = kubeutil.Find(ctx, r.Reader, &appsv1.StatefulSet{}, s.kvc.Namespace, objects.StatefulSetName(name)); err != nil {
@@ -63,6 +45,40 @@ func (r *Reconciler) observe(ctx context.Context, s *scope) error {
 		}
 	}
 	return r.observePods(ctx, r, s)
+}
+
+// observeDependents reads the objects that the applier writes.
+func observeDependents(ctx context.Context, reader client.Reader, s *scope) error {
+	namespace, name := s.kvc.Namespace, s.kvc.Name
+	var err error
+	if s.statefulSet, err = kubeutil.Find(ctx, reader, &appsv1.StatefulSet{}, namespace, objects.StatefulSetName(name)); err != nil {
+		return err
+	}
+	if s.headless, err = kubeutil.Find(ctx, reader, &corev1.Service{}, namespace, objects.HeadlessName(name)); err != nil {
+		return err
+	}
+	if s.service, err = kubeutil.Find(ctx, reader, &corev1.Service{}, namespace, objects.ServiceName(name)); err != nil {
+		return err
+	}
+	if s.account, err = kubeutil.Find(ctx, reader, &corev1.ServiceAccount{}, namespace, objects.ServiceAccountName(name)); err != nil {
+		return err
+	}
+	if s.budget, err = kubeutil.Find(ctx, reader, &policyv1.PodDisruptionBudget{}, namespace, objects.DisruptionBudgetName(name)); err != nil {
+		return err
+	}
+	if s.policy, err = kubeutil.Find(ctx, reader, &networkingv1.NetworkPolicy{}, namespace, objects.NetworkPolicyName(name)); err != nil {
+		return err
+	}
+	return observeExternalServices(ctx, reader, s)
+}
+
+// appliedObjects returns the objects that observeDependents found.
+func (s *scope) appliedObjects() []client.Object {
+	all := []client.Object{orNil(s.statefulSet), orNil(s.headless), orNil(s.service), orNil(s.account), orNil(s.budget), orNil(s.policy)}
+	for _, service := range s.external.services {
+		all = append(all, service)
+	}
+	return slices.DeleteFunc(all, func(o client.Object) bool { return o == nil })
 }
 
 // observePods reads the pods and volume claims. It ignores pods that have the cluster's labels but do not belong to its

@@ -63,7 +63,7 @@ func (r *Reconciler) retainPassword(ctx context.Context, s *scope, record *corev
 	}
 	key, data := retainedPasswordKey(s), map[string][]byte{writerKey: []byte(s.kvc.UID)}
 	var retained *corev1.Secret
-	if metav1.IsControlledBy(source, s.kvc) {
+	if secrets.BelongsTo(source, s.kvc) {
 		for _, k := range []string{objects.PasswordKey, objects.PreviousPasswordKey} {
 			if v := source.Data[k]; len(v) > 0 {
 				data[k] = v

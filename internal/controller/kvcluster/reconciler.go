@@ -92,7 +92,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		switch err = errors.Join(err, statusErr); {
 		case err == nil:
 			result.RequeueAfter = kubeutil.Sooner(s.requeueAfter, wait)
-		case errors.Is(err, nodeclient.ErrBusy), apierrors.IsConflict(err):
+		case errors.Is(err, nodeclient.ErrBusy), errors.Is(err, errDeleted), apierrors.IsConflict(err):
 			// A stale cache or a busy namespace is transient, so retry soon.
 			result, err = ctrl.Result{RequeueAfter: 100 * time.Millisecond}, nil
 		}
@@ -136,6 +136,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.growVolumes,           // if storage.size was raised
 		r.restartPods,           // at most one, if the template changed
 		r.replaceVolume,         // at most one, if a pod is annotated or the storage class changed
+		r.adoptSecrets,          // after an orphaning deletion
 		r.prepareForDeletion,    // objects that must outlive the KVCluster
 		r.applyMetadata,         // labels and annotations of claims and Secrets
 		r.labelRole,             // primary or standby

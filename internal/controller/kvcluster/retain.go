@@ -42,7 +42,7 @@ func (r *Reconciler) prepareForDeletion(ctx context.Context, s *scope) error {
 	}
 	failures = append(failures, runner.store.Disown(ctx), r.retainPassword(ctx, s, record))
 	for _, o := range r.neededForFinalBackup(s) {
-		if runner.ownersFixed[o.GetUID()] {
+		if runner.ownersFixed[o.GetUID()] || !metav1.IsControlledBy(o, s.kvc) { // see confirmNotDeleted
 			continue
 		}
 		err := r.shareOwnership(ctx, s, o, record, wantsFinalBackup(s.kvc))

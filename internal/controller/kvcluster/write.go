@@ -43,7 +43,7 @@ func (r *Reconciler) applyObjects(ctx context.Context, s *scope) error {
 	c := s.kvc
 	var failures []error
 	apply := func(live client.Object, config any) {
-		if _, err := r.applier.apply(ctx, c.UID, live, config); err != nil && !r.reportWriteError(s, err) {
+		if _, err := r.applier.apply(ctx, c, live, config); err != nil && !r.reportWriteError(s, err) {
 			failures = append(failures, err)
 		}
 	}
@@ -86,7 +86,7 @@ func (r *Reconciler) applyStatefulSet(ctx context.Context, s *scope) error {
 	if s.statefulSet != nil { // its claim template is immutable
 		in.VolumeSize, in.VolumeClass = claimTemplate(s.statefulSet)
 	}
-	changed, err := r.applier.apply(ctx, s.kvc.UID, orNil(s.statefulSet), objects.StatefulSet(s.kvc, in))
+	changed, err := r.applier.apply(ctx, s.kvc, orNil(s.statefulSet), objects.StatefulSet(s.kvc, in))
 	if err != nil {
 		r.reportWriteError(s, err)
 		return err

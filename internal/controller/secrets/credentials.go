@@ -10,7 +10,6 @@ import (
 	"unicode/utf8"
 
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -64,7 +63,7 @@ func (s *Store) Credentials(ctx context.Context, kvc *v1alpha1.KVCluster, user, 
 // SyncDerived updates the other keys of an operator-created Secret, such as the URI, after a user has
 // changed the password in it.
 func (s *Store) SyncDerived(ctx context.Context, owner client.Object, kvc *v1alpha1.KVCluster, user string, secret *corev1.Secret) error {
-	if !s.mayWrite || secret.Labels[objects.LabelManagedBy] != objects.Manager || !metav1.IsControlledBy(secret, owner) {
+	if !s.mayWrite || secret.Labels[objects.LabelManagedBy] != objects.Manager || !BelongsTo(secret, owner) {
 		return nil
 	}
 	given := secret.Data[objects.PasswordKey]

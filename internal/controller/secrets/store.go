@@ -147,10 +147,9 @@ func (s *Store) Ensure(ctx context.Context, owner client.Object, name string,
 
 // Update replaces the data of a Secret. It fails if the Secret does not belong to owner.
 func (s *Store) Update(ctx context.Context, owner client.Object, secret *corev1.Secret, data map[string][]byte) (*corev1.Secret, error) {
-	if ref := metav1.GetControllerOf(secret); ref == nil || ref.UID != owner.GetUID() ||
-		secret.Labels[objects.LabelManagedBy] != objects.Manager {
+	if !BelongsTo(secret, owner) || secret.Labels[objects.LabelManagedBy] != objects.Manager {
 		ownerName := "another owner"
-		if ref != nil {
+		if ref := metav1.GetControllerOf(secret); ref != nil {
 			ownerName = ref.Kind + " " + ref.Name
 		}
 		return nil, &kubeutil.NotOwnedError{Kind: "Secret", Name: secret.Name, Owner: ownerName}
