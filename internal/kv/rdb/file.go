@@ -79,9 +79,11 @@ type File struct {
 	in     io.Reader
 	err    error // last error from in
 
-	valkey  bool // Valkey assigns some type numbers differently
-	version int
-	aux     map[string]string
+	valkey      bool // Valkey assigns some type numbers differently
+	version     int
+	aux         map[string]string
+	modules     map[string]bool
+	hasChecksum bool
 
 	buf         []byte // bytes read from in
 	offset      int64  // file offset of buf[0]
@@ -100,6 +102,7 @@ type File struct {
 // NewFile reads the header from in. It returns an error if in is not an RDB file.
 func NewFile(in io.Reader) (*File, error) {
 	f := &File{in: in, buf: make([]byte, 0, readAhead), retainFrom: -1, sum: math.MaxUint64, aux: map[string]string{}}
+	f.modules = map[string]bool{}
 	f.refill = f.fill
 	head := f.take(9)
 	digits, ok := bytes.CutPrefix(head, []byte("REDIS"))
@@ -123,6 +126,16 @@ func (f *File) Version() string {
 
 // AuxFields returns the auxiliary fields read so far, such as redis-ver.
 func (f *File) AuxFields() map[string]string { return f.aux }
+
+// KeyMetadata is the name in ModuleData for what modules have attached to keys of other types.
+const KeyMetadata = "key metadata"
+
+// ModuleData returns the names of the module types whose data outside of values has been skipped so far. The value is false if that
+// data is only numbers, such as the count of 0 that a module without state writes.
+func (f *File) ModuleData() map[string]bool { return f.modules }
+
+// HasChecksum reports, after Next has returned io.EOF, whether a checksum has confirmed the content.
+func (f *File) HasChecksum() bool { return f.hasChecksum }
 
 // Offset returns the number of bytes consumed.
 func (f *File) Offset() int64 { return f.offset + int64(f.at()) }
@@ -205,9 +218,11 @@ func (f *File) Next() (*Entry, error) {
 				return nil, f.fail("it was written while slots were migrating to that server: create a new RDB file")
 			}
 			f.skipKeyMeta()
+			f.modules[KeyMetadata] = true
 		case opModuleAux:
-			f.skipLengths(3)
-			f.skipModuleValue()
+			name := moduleName(f.length(f.byte()))
+			f.skipLengths(2)
+			f.modules[name] = f.skipModuleValue() || f.modules[name]
 		case opFunction:
 			if code := f.string(nil); !f.bad {
 				return LibraryEntry(bytes.Clone(code)), nil
@@ -231,7 +246,7 @@ func (f *File) end() error {
 	if f.bad || got != 0 && got != want {
 		return f.fail("checksum mismatch: copy the file again")
 	}
-	f.checksummed = f.at()
+	f.checksummed, f.hasChecksum = f.at(), got != 0
 	return io.EOF
 }
 

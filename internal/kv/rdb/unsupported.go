@@ -129,12 +129,12 @@ func (r *reader) skipStrings(n uint64) {
 	}
 }
 
-// skipModuleValue skips a module value, which is a sequence of tagged items.
-func (r *reader) skipModuleValue() {
+// skipModuleValue skips a module value, which is a sequence of tagged items. It reports whether any is a string.
+func (r *reader) skipModuleValue() (hasString bool) {
 	for !r.bad {
 		switch r.length(r.byte()) {
 		case 0: // end marker
-			return
+			return hasString
 		case 1, 2:
 			r.skipLengths(1)
 		case 3:
@@ -143,10 +143,12 @@ func (r *reader) skipModuleValue() {
 			r.take(8)
 		case 5:
 			r.skipString()
+			hasString = true
 		default:
 			r.bad = true
 		}
 	}
+	return false
 }
 
 // skipKeyMeta skips the per-key module metadata of Redis 8.6.

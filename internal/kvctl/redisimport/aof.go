@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
 )
@@ -18,8 +19,10 @@ type aofSource struct {
 	parts      []string // file paths, in order
 	writer     string
 	warnings   []string
+	modules    moduleData
 	result     *replay // nil until the commands are replayed
 	touched    map[keyRef]bool
+	torn       bool // the last command is incomplete
 	allTouched bool // commands may have changed any key
 }
 
@@ -27,7 +30,7 @@ type aofSource struct {
 func (s *aofSource) Producer() string { return s.writer }
 
 // Warnings implements Source.
-func (s *aofSource) Warnings() []string { return s.warnings }
+func (s *aofSource) Warnings() []string { return slices.Concat(s.warnings, s.modules.warnings()) }
 
 // Close implements Source.
 func (s *aofSource) Close() error { return nil }
@@ -55,7 +58,9 @@ func (s *aofSource) isTouched(e *rdb.Entry) bool {
 	return e.Unsupported == rdb.Function || s.allTouched || s.touched[keyRef{e.DB, string(e.Key)}]
 }
 
-func (s *aofSource) blockers(r *Rules) []string { return s.result.blockers(r) }
+func (s *aofSource) blockers(r *Rules) []string {
+	return slices.Concat(s.result.blockers(r), s.modules.blockers(r))
+}
 
 // replay loads the keys that the commands touch, and executes the commands on them.
 func (s *aofSource) replay() error {
@@ -81,7 +86,7 @@ func (s *aofSource) replay() error {
 		}
 		return nil
 	}, func(args [][]byte) { _ = done.run(args) }) // failures are reported by blockers
-	if s.result = done; done.multi && len(s.warnings) == 0 {
+	if s.result = done; done.multi && !s.torn {
 		s.warning("The log ends inside a transaction, which is skipped, as in Redis.")
 	}
 	return err
@@ -98,7 +103,9 @@ func (s *aofSource) walk(entry func(*rdb.Entry) error, command func(args [][]byt
 	for i, path := range s.parts {
 		if err := s.walkPart(path, entry, command); err != nil {
 			if errors.Is(err, errTruncated) && i == len(s.parts)-1 {
-				s.warning(path + " ends with an incomplete command, which is skipped, as in Redis.")
+				s.torn = true
+				s.warning(path + " ends with an incomplete command, which is skipped, as in Redis. " +
+					"Unless the server crashed or is still writing the file, check that it was copied completely.")
 				return nil
 			}
 			return fmt.Errorf("%s: %w", path, err)
@@ -117,7 +124,7 @@ func (s *aofSource) walkPart(path string, entry func(*rdb.Entry) error, command 
 	if err != nil {
 		return err
 	}
-	if head, _ := in.Peek(len("REDIS")); isSnapshot(head) {
+	if head, _ := in.Peek(len("REDIS")); isSnapshot(head) || strings.HasSuffix(path, ".base.rdb") {
 		snapshot, err := rdb.NewFile(in)
 		if err != nil {
 			return err
@@ -128,7 +135,7 @@ func (s *aofSource) walkPart(path string, entry func(*rdb.Entry) error, command 
 		if err := eachEntry(snapshot, entry); err != nil {
 			return err
 		}
-		s.writer = writerOf(snapshot)
+		s.writer, s.modules = writerOf(snapshot), snapshot.ModuleData()
 		in = bufio.NewReaderSize(io.MultiReader(bytes.NewReader(bytes.Clone(snapshot.Rest())), in), 256<<10)
 	}
 	if command == nil {

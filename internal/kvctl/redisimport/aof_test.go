@@ -66,8 +66,9 @@ func TestAOFReplay(t *testing.T) {
 		require.Equal(t, []string{`unsupported type module in 1 key: "doc". Skip with --skip-types module`}, found.Blockers())
 		require.EqualValues(t, 1, found.Expired)
 		if path != single {
-			require.Len(t, source.Warnings(), 1)
-			require.Contains(t, source.Warnings()[0], "ends with an incomplete command")
+			warnings := slices.DeleteFunc(source.Warnings(), func(w string) bool { return strings.Contains(w, ".manifest") })
+			require.Len(t, warnings, 1)
+			require.Contains(t, warnings[0], "ends with an incomplete command")
 		}
 
 		s := serve(t, nil)

@@ -61,11 +61,24 @@ func (c combined) Producer() string {
 }
 
 // Warnings implements Source.
-func (c combined) Warnings() []string {
-	if len(c) < 2 {
-		return nil
+func (c combined) Warnings() (all []string) {
+	if len(c) > 1 {
+		all = append(all, "Each primary takes its own snapshot, so the snapshots are from slightly different points in time.")
 	}
-	return []string{"Each primary takes its own snapshot, so the snapshots are from slightly different points in time."}
+	return append(all, c.collect(Source.Warnings)...)
+}
+
+func (c combined) blockers(r *Rules) []string {
+	return c.collect(func(s Source) []string { return blockersOf(s, r) })
+}
+
+// collect returns the messages of all sources, without repetitions.
+func (c combined) collect(messages func(Source) []string) (all []string) {
+	for _, s := range c {
+		all = append(all, messages(s)...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
 }
 
 // Close implements Source.

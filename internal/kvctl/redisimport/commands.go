@@ -28,8 +28,10 @@ func (r *commandReader) next() ([][]byte, error) {
 		if first[0] != '#' && first[0] != '\r' && first[0] != '\n' { // skip annotations, such as timestamps, and blank lines
 			break
 		}
-		if _, err := r.in.ReadSlice('\n'); err != nil {
+		if _, err := r.in.ReadSlice('\n'); errors.Is(err, io.EOF) {
 			return nil, errTruncated
+		} else if err != nil {
+			return nil, err
 		}
 	}
 	switch err := r.reply.Read(r.in); {

@@ -6,6 +6,7 @@ import (
 	"compress/bzip2"
 	"compress/gzip"
 	"errors"
+	"fmt"
 	"io"
 
 	"github.com/klauspost/compress/zstd"
@@ -33,7 +34,33 @@ func decompress(in io.Reader) (*bufio.Reader, error) {
 		return file, nil
 	}
 	if err != nil {
-		return nil, err
+		return nil, decompressionError(err)
 	}
-	return bufio.NewReaderSize(decompressed, bufferSize), nil
+	return bufio.NewReaderSize(&decompressor{in: decompressed}, bufferSize), nil
+}
+
+// errCompressedTruncated does not wrap io.ErrUnexpectedEOF, which readers take for the end of the content.
+var errCompressedTruncated = errors.New("the compressed data is truncated: check that it was copied completely")
+
+func decompressionError(err error) error {
+	if errors.Is(err, io.ErrUnexpectedEOF) {
+		return errCompressedTruncated
+	}
+	return fmt.Errorf("the compressed data is corrupt: %w", err)
+}
+
+// decompressor keeps returning its first error, so that the error is not lost when a caller only peeks.
+type decompressor struct {
+	in  io.Reader
+	err error
+}
+
+// Read implements io.Reader.
+func (d *decompressor) Read(b []byte) (n int, _ error) {
+	if d.err == nil {
+		if n, d.err = d.in.Read(b); d.err != nil && !errors.Is(d.err, io.EOF) {
+			d.err = decompressionError(d.err)
+		}
+	}
+	return n, d.err
 }

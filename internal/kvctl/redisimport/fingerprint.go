@@ -11,27 +11,38 @@ import (
 
 // fingerprint returns a hash of a value that is independent of its encoding, or 0 for a missing key. Hash fields that
 // expire before horizon are ignored, since two servers drop them at different times.
-func fingerprint(e *rdb.Entry, horizon int64) (sum uint64) {
-	if !e.Exists() {
-		return 0
+func fingerprint(e *rdb.Entry, horizon int64) uint64 {
+	h := valueHash{horizon: horizon}
+	if e.Exists() {
+		h.add(e)
 	}
+	return h.sum
+}
+
+// valueHash computes the fingerprint of a value that may come in parts.
+type valueHash struct {
+	horizon int64
+	sum     uint64
+	index   int // of the next element of a list
+}
+
+func (h *valueHash) add(e *rdb.Entry) {
 	if e.Kind == store.Stream {
-		return streamFingerprint(e)
+		h.sum += streamFingerprint(e)
+		return
 	}
-	index := 0
 	rdb.ReadValue(e.Type, e.Value, func(x rdb.Element) {
-		if x.ExpireAt != 0 && x.ExpireAt < horizon {
+		if x.ExpireAt != 0 && x.ExpireAt < h.horizon {
 			return
 		}
 		if x.Score == 0 {
 			x.Score = 0 // normalize -0
 		}
-		sum += hashOf(fmt.Appendf(nil, "%d %g %d %d", e.Kind, x.Score, x.ExpireAt, index), x.Name, x.Value)
+		h.sum += hashOf(fmt.Appendf(nil, "%d %g %d %d", e.Kind, x.Score, x.ExpireAt, h.index), x.Name, x.Value)
 		if e.Kind == store.List {
-			index++
+			h.index++
 		}
 	})
-	return sum
 }
 
 // streamFingerprint covers the entries, the groups and their pending entries. It omits what Redis changes without telling its

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/rdb"
@@ -40,9 +41,9 @@ func Open(path string, in io.Reader) (Source, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	head, err := decompressed.Peek(len("REDIS"))
+	head, err := decompressed.Peek(decompressed.Size()) // so that damage is not reported as an unknown format
 	switch {
-	case err != nil && !errors.Is(err, io.EOF):
+	case err != nil && !errors.Is(err, io.EOF) && !isSnapshot(head):
 		return nil, fmt.Errorf("%s: %w", path, err)
 	case isSnapshot(head):
 		snapshotFile, err := rdb.NewFile(decompressed)
@@ -115,6 +116,9 @@ func openDir(path string) (Source, error) {
 		return nil, fmt.Errorf("%s contains %d .manifest files: specify the directory of one append-only file, such as appendonlydir, or a file",
 			path, len(found))
 	}
+	if filepath.Dir(found[0]) != filepath.Clean(path) {
+		return openDataDirectory(path, found[0])
+	}
 	return asSource(openManifest(found[0]))
 }
 
@@ -130,7 +134,7 @@ func openManifest(path string) (*aofSource, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &aofSource{writer: logWriter}
+	h, lastSeq := &aofSource{writer: logWriter}, int64(0)
 	for line := range bytes.Lines(text) {
 		words, ok := command.SplitWords(nil, line)
 		if bytes.HasPrefix(line, []byte("#")) || ok && len(words) == 0 {
@@ -147,19 +151,51 @@ func openManifest(path string) (*aofSource, error) {
 		case kind == "b":
 			h.parts = slices.Insert(h.parts, 0, part)
 		case kind == "i": // type h parts were superseded by a rewrite
-			h.parts = append(h.parts, part)
+			h.parts, lastSeq = append(h.parts, part), max(lastSeq, parseInt([]byte(about["seq"])))
 		}
 	}
 	if len(h.parts) == 0 {
 		return nil, fmt.Errorf("%s lists no files", path)
 	}
-	return h, nil
+	return h, checkManifestIsComplete(path, lastSeq)
+}
+
+// checkManifestIsComplete fails if a part with commands follows the last one that a manifest lists. A server adds a part to the
+// manifest before it writes to it.
+func checkManifestIsComplete(path string, lastSeq int64) error {
+	entries, _ := os.ReadDir(filepath.Dir(path)) // the parts can be read without permission to list them
+	prefix := strings.TrimSuffix(filepath.Base(path), "manifest")
+	for _, entry := range entries {
+		rest, isPart := strings.CutPrefix(entry.Name(), prefix)
+		seq, isIncremental := strings.CutSuffix(rest, ".incr.aof")
+		if info, err := entry.Info(); err == nil && isPart && isIncremental && parseInt([]byte(seq)) > lastSeq && info.Size() > 0 {
+			return fmt.Errorf("%s does not list %q, so it is truncated or out of date: copy the directory again, "+
+				"or remove that file if it is left over from other data", path, entry.Name())
+		}
+	}
+	return nil
 }
 
 // tempFileSource is a Source backed by a temporary file, which Close deletes.
 type tempFileSource struct {
 	Source
 	path string
+}
+
+// Each implements Source.
+func (s *tempFileSource) Each(f func(*rdb.Entry) error) error {
+	if err := s.Source.Each(f); err != nil {
+		return inputError{err, s.path}
+	}
+	return nil
+}
+
+// Warnings implements Source.
+func (s *tempFileSource) Warnings() (all []string) {
+	for _, warning := range s.Source.Warnings() {
+		all = append(all, strings.ReplaceAll(warning, s.path, "The input"))
+	}
+	return all
 }
 
 // Close implements Source.
@@ -173,15 +209,25 @@ func openInput(in io.Reader) (Source, error) {
 		return nil, err
 	}
 	_, err = io.Copy(file, in)
-	if err = errors.Join(err, file.Close()); err == nil {
-		var s Source
-		if s, err = Open(file.Name(), nil); err == nil {
-			return &tempFileSource{s, file.Name()}, nil
-		}
+	if err = errors.Join(err, file.Close()); err != nil {
+		_ = os.Remove(file.Name()) // the earlier error takes precedence
+		return nil, fmt.Errorf("copy standard input to a temporary file (TMPDIR sets the location): %w", err)
 	}
-	_ = os.Remove(file.Name()) // the earlier error takes precedence
-	if errors.Is(err, errNoFormat) {
-		return nil, fmt.Errorf("the input is %w", errNoFormat)
+	s, err := Open(file.Name(), nil)
+	if err != nil {
+		_ = os.Remove(file.Name()) // the earlier error takes precedence
+		return nil, inputError{err, file.Name()}
 	}
-	return nil, fmt.Errorf("copy standard input to a temporary file (TMPDIR sets the location): %w", err)
+	return &tempFileSource{s, file.Name()}, nil
 }
+
+// inputError is an error about a temporary file, whose name means nothing to the user.
+type inputError struct {
+	error
+	path string
+}
+
+// Error implements error.
+func (e inputError) Error() string { return strings.ReplaceAll(e.error.Error(), e.path, "the input") }
+
+func (e inputError) Unwrap() error { return e.error }

@@ -14,15 +14,18 @@ import (
 // snapshot is an RDB file written by SAVE, BGSAVE or redis-cli --rdb.
 type snapshot struct {
 	progress
-	path   string
-	writer string
+	path    string
+	writer  string
+	modules moduleData
 }
 
 // Producer implements Source.
 func (s *snapshot) Producer() string { return s.writer }
 
 // Warnings implements Source.
-func (s *snapshot) Warnings() []string { return nil }
+func (s *snapshot) Warnings() []string { return s.modules.warnings() }
+
+func (s *snapshot) blockers(r *Rules) []string { return s.modules.blockers(r) }
 
 // Close implements Source.
 func (s *snapshot) Close() error { return nil }
@@ -41,10 +44,10 @@ func (s *snapshot) Each(f func(*rdb.Entry) error) error {
 	file, err := rdb.NewFile(decompressed)
 	if err == nil {
 		err = eachEntry(file, f)
-		s.writer = writerOf(file)
+		s.writer, s.modules = writerOf(file), file.ModuleData()
 	}
 	if err == nil {
-		err = checkEnd(io.MultiReader(bytes.NewReader(file.Rest()), decompressed))
+		err = checkEnd(file, decompressed)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.path, err)
@@ -53,8 +56,11 @@ func (s *snapshot) Each(f func(*rdb.Entry) error) error {
 }
 
 // checkEnd fails if data follows a snapshot. Padding is allowed, and the end mark that redis-cli --rdb leaves in a pipe.
-func checkEnd(rest io.Reader) error {
-	tail, _ := io.ReadAll(io.LimitReader(rest, 1<<20)) // the snapshot itself is complete
+func checkEnd(file *rdb.File, in io.Reader) error {
+	tail, err := io.ReadAll(io.LimitReader(io.MultiReader(bytes.NewReader(file.Rest()), in), 1<<20))
+	if errors.Is(err, errCompressedTruncated) || err != nil && !file.HasChecksum() { // a decompressor takes padding for corruption
+		return err
+	}
 	if tail = bytes.Trim(tail, "\x00\r\n "); len(tail) > eofMarkLen || isSnapshot(tail) {
 		return errors.New("more data follows the end of the snapshot: if several files were concatenated, import them one at a time")
 	}

@@ -26,7 +26,9 @@ type textFile struct {
 	progress
 	path    string
 	dataLog bool
-	result  *replay
+	// unterminated is set if the file does not end with a line break.
+	unterminated bool
+	result       *replay
 }
 
 // Producer implements Source.
@@ -38,7 +40,12 @@ func (t *textFile) Producer() string {
 }
 
 // Warnings implements Source.
-func (t *textFile) Warnings() []string { return nil }
+func (t *textFile) Warnings() []string {
+	if t.unterminated {
+		return []string{"The last line has no line break. If a program wrote the file, check that it was copied completely."}
+	}
+	return nil
+}
 
 // Close implements Source.
 func (t *textFile) Close() error { return nil }
@@ -91,7 +98,8 @@ func (t *textFile) eachLine(f func(line []byte) error) error {
 	if err != nil {
 		return err
 	}
-	return eachLine(in, f)
+	t.unterminated, err = eachLine(in, f)
+	return err
 }
 
 func (t *textFile) parse(line []byte) ([][]byte, error) {
@@ -123,8 +131,8 @@ func cutWord(line []byte) (word, rest []byte) {
 }
 
 // eachLine calls f for the lines that are neither blank nor comments. It accepts a byte order mark, also of UTF-16, and any
-// kind of line ending. Errors name the line.
-func eachLine(raw io.Reader, f func(line []byte) error) error {
+// kind of line ending. Errors name the line. It reports whether the last line lacks its line ending.
+func eachLine(raw io.Reader, f func(line []byte) error) (unterminated bool, _ error) {
 	in := bufio.NewReaderSize(transform.NewReader(raw, unicode.BOMOverride(encoding.Nop.NewDecoder())), 64<<10)
 	end := byte('\n')
 	if head, _ := in.Peek(in.Size()); bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(head, '\r') >= 0 {
@@ -133,16 +141,16 @@ func eachLine(raw io.Reader, f func(line []byte) error) error {
 	for n := 1; ; n++ {
 		line, readErr := in.ReadBytes(end)
 		if readErr != nil && !errors.Is(readErr, io.EOF) {
-			return readErr
+			return false, readErr
 		}
 		line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
 		if text := bytes.TrimSpace(line); len(text) > 0 && text[0] != '#' {
 			if err := f(line); err != nil {
-				return fmt.Errorf("line %d: %w", n, err)
+				return false, fmt.Errorf("line %d: %w", n, err)
 			}
 		}
 		if readErr != nil {
-			return nil
+			return len(line) > 0, nil
 		}
 	}
 }
@@ -150,7 +158,7 @@ func eachLine(raw io.Reader, f func(line []byte) error) error {
 // firstLine returns the start of the first line that eachLine would deliver, or nil. It consumes nothing.
 func firstLine(in *bufio.Reader) (first []byte) {
 	head, _ := in.Peek(in.Size())
-	_ = eachLine(bytes.NewReader(head), func(line []byte) error { // the only error is errDone
+	_, _ = eachLine(bytes.NewReader(head), func(line []byte) error { // the only error is errDone
 		first = line
 		return errDone
 	})
