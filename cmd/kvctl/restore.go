@@ -153,7 +153,7 @@ func (r *clusterRestore) run(cmd *cobra.Command, s *session) error {
 		}
 		return nil
 	}
-	return awaitRestore(cmd, s, k)
+	return r.await(cmd, s, k)
 }
 
 // describeSource describes the selected backup for display.
@@ -207,8 +207,8 @@ var permanentRestoreFailures = []string{
 	string(cluster.BackupNotCovered), string(cluster.BackupInsufficientCapacity), string(cluster.BackupAmbiguous),
 }
 
-// awaitRestore waits until the new cluster serves the restored data.
-func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
+// await waits until the new cluster serves the restored data.
+func (r *clusterRestore) await(cmd *cobra.Command, s *session, t target.Restorer) error {
 	start, why, p := time.Now(), "", new(etaEstimator)
 	a := waiter{
 		target: t, out: wrapOutput(cmd.OutOrStdout()), cancelNote: "the restore continues; " + s.program(cmd) + "status shows the progress",
@@ -220,11 +220,11 @@ func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 				return ""
 			}
 		}
-		switch r := o.RestoreProgress(); {
-		case r != nil && r.Problem != nil:
-			return fmt.Sprintf("restore is blocked: %s: %s", r.Problem.Reason, r.Problem.Message)
-		case r != nil:
-			return "restoring: " + p.text(r.Done, r.Total, o.At)
+		switch now := o.RestoreProgress(); {
+		case now != nil && now.Problem != nil:
+			return fmt.Sprintf("restore is blocked: %s: %s", now.Problem.Reason, now.Problem.Message)
+		case now != nil:
+			return "restoring: " + p.text(now.Done, now.Total, o.At)
 		}
 		return pendingWork(o)
 	})
@@ -237,7 +237,7 @@ func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 	}
 	if why != "" {
 		return fmt.Errorf("restore failed: %s\nDelete the new KVCluster before you try again: kubectl -n %s delete %s",
-			withCandidates(why, restored.Candidates), o.Namespace, o.Object)
+			r.withCandidates(why, restored.Candidates), o.Namespace, o.Object)
 	}
 	fmt.Fprint(wrapOutput(cmd.OutOrStdout()), describeRestored(restored))
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is ready with %s, after %s\n",
@@ -246,11 +246,11 @@ func awaitRestore(cmd *cobra.Command, s *session, t target.Restorer) error {
 }
 
 // withCandidates appends the clusters found in the backup location to a failure message.
-func withCandidates(why string, candidates []string) string {
+func (r *clusterRestore) withCandidates(why string, candidates []string) string {
 	if len(candidates) == 0 {
 		return why
 	}
-	if strings.HasPrefix(why, string(cluster.BackupAmbiguous)) {
+	if r.Cluster == "" && strings.HasPrefix(why, string(cluster.BackupAmbiguous)) {
 		why = "the location has backups of several clusters"
 	}
 	return why + "\nSelect one with --from-cluster:\n  " + strings.Join(candidates, "\n  ")

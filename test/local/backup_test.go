@@ -65,6 +65,28 @@ func TestRestoreOfACorruptBackupFailsAndNamesAnother(t *testing.T) {
 	require.Regexp(t, `(?s)backup two is damaged.*--restore-backup\s+\w+/one`, string(out))
 }
 
+// Each start is in a new directory, as after the loss of the cluster.
+func TestOneCommandRecoversAgainAndAgain(t *testing.T) {
+	t.Parallel()
+	backups := t.TempDir()
+	run := func(name, want, next string, flags ...string) (clusterID string) {
+		c := start(t, append(flags, "--nodes", "1", "--partitions", "1", "--backup", backups, "--backup-cluster-name", name,
+			"--restore", backups, "--restore-if-exists")...)
+		defer c.stop()
+		client := c.redis(fmt.Sprintf("127.0.0.1:%d", c.port))
+		require.Equal(t, want, client.Get(t.Context(), "v").Val())
+		require.NoError(t, client.Set(t.Context(), "v", next, 0).Err())
+		c.mustKvctl("backup", "now", "--name", next)
+		return c.status().ClusterID
+	}
+	first := run("shop", "", "first")
+	run("blog", "", "other")
+	run("shop", "first", "second", "--restore-cluster", first)
+	run("shop", "second", "third", "--restore-cluster", first)
+	run("shop", "first", "fourth", "--restore-backup", "first")
+	run("shop", "fourth", "fifth")
+}
+
 func TestRestoreKeysNamesKeysWhoseEarlierValueHasExpired(t *testing.T) {
 	t.Parallel()
 	c := start(t, "--nodes", "1", "--backup", t.TempDir())

@@ -73,6 +73,13 @@ func TestRestoredFrom(t *testing.T) {
 	require.False(t, restoredFrom(&cluster.Map{}, cluster.RestoreRequest{}), "the cluster started empty")
 }
 
+// The nodes need the name to tell a second recovery with the same manifest from a trial restore.
+func TestRestoreRequestNamesTheNewCluster(t *testing.T) {
+	kvc := &v1alpha1.KVCluster{Spec: v1alpha1.KVClusterSpec{Restore: &v1alpha1.RestoreSpec{Cluster: "0123456789abcdef"}}}
+	kvc.Namespace, kvc.Name = "web", "shop"
+	require.Equal(t, cluster.Identity{Namespace: "web", Name: "shop"}, restoreRequest(kvc).As)
+}
+
 func TestPodsHaveBackupMounts(t *testing.T) {
 	bucket := func(p *corev1.Pod) {
 		p.Spec.Volumes = []corev1.Volume{{Name: "backup-credentials",

@@ -59,7 +59,7 @@ func summarizeFindings(findings []condition.Finding) string {
 		return findings[0].Message
 	}
 	var b strings.Builder
-	b.WriteString(condition.Truncate(findings[0].Message, 500))
+	b.WriteString(condition.Truncate(findings[0].Message, 700))
 	for i, f := range findings[1:] {
 		if i == 0 {
 			b.WriteString(". Besides: ")

@@ -34,7 +34,7 @@ func restoreRequest(kvc *v1alpha1.KVCluster) cluster.RestoreRequest {
 	spec := kvc.Spec.Restore
 	desired := cluster.RestoreRequest{
 		Location: objects.BackupLocation(&spec.BackupPlace, v1alpha1.BackupEncryptionSpec{}, objects.RestoreURL),
-		Cluster:  spec.Cluster, Backup: spec.Backup, ShiftExpiry: spec.Expiry == v1alpha1.ExpiryShift,
+		Cluster:  spec.Cluster, As: identityOf(kvc), Backup: spec.Backup, ShiftExpiry: spec.Expiry == v1alpha1.ExpiryShift,
 	}
 	if spec.Time != nil {
 		desired.At = cluster.MillisOf(spec.Time.Time)

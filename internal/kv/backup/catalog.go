@@ -248,9 +248,7 @@ func (c *Catalog) describeByMarker(ctx context.Context, backup *catalogEntry, ob
 		}
 		backup.Incomplete, backup.Damage = false, dir+manifestFile+" is missing"
 	}
-	if !backup.Incomplete {
-		backup.Taken = cmp.Or(marker.Taken, marker.At, backup.Taken)
-	}
+	backup.Taken = cmp.Or(marker.Taken, marker.At, backup.Taken) // a copy of the location has other modification times
 	return nil
 }
 

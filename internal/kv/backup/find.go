@@ -23,7 +23,7 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 	}
 	found, backups, err := search(ctx, b, inventories, req)
 	if err == nil && wantsNewest(req) {
-		err = checkLoss(inventories, backups, found, req.Backup == "")
+		err = checkLoss(ctx, inventories, backups, found, req.Backup == "")
 	}
 	if err != nil {
 		return nil, nil, err
@@ -46,7 +46,11 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 	if req.ShiftExpiry {
 		restore.ShiftExpiry = time.Now().UnixMilli() - int64(target)
 	}
-	return &cluster.FoundBackup{Restore: restore, Backup: *found, Spec: m.Spec}, m, nil
+	result := &cluster.FoundBackup{Restore: restore, Backup: *found, Spec: m.Spec}
+	if !(&cluster.BackupSource{ClusterID: found.ClusterID, Identity: found.Identity}).Matches(req.Cluster) {
+		result.Replaces = req.Cluster
+	}
+	return result, m, nil
 }
 
 // search chooses among the backups of the given clusters. It tries the likely candidates first, and reads all backups

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -104,9 +105,29 @@ func (inv *inventory) allBackups(ctx context.Context, _ cluster.RestoreRequest) 
 	return all, inv.catalog.scanLog(ctx, all)
 }
 
+// identity returns the newest name that the cluster's backups record.
+func (inv *inventory) identity() cluster.Identity {
+	if i := slices.IndexFunc(inv.recent, func(d catalogEntry) bool { return d.Identity.Name != "" }); i >= 0 {
+		return inv.recent[i].Identity
+	}
+	return cluster.Identity{}
+}
+
+// restoredFrom returns the ID of the cluster from whose backup this one was restored, or "".
+func (inv *inventory) restoredFrom() (id string) {
+	for _, d := range inv.recent {
+		id = cmp.Or(id, d.restoredFrom)
+	}
+	return id
+}
+
+func (inv *inventory) hasCompleteBackup() bool { return newestComplete(backupsOf(inv.recent)) >= 0 }
+
 // source summarizes the cluster without reading the archived log. ok is false if the cluster has no complete backup.
 func (inv *inventory) source() (s cluster.BackupSource, newest *catalogEntry, ok bool) {
-	s = cluster.BackupSource{ClusterID: inv.catalog.clusterID, Backups: len(inv.names)}
+	s = cluster.BackupSource{
+		ClusterID: inv.catalog.clusterID, Identity: inv.identity(), RestoredFrom: inv.restoredFrom(), Backups: len(inv.names),
+	}
 	for i := range inv.recent {
 		d := &inv.recent[i]
 		if d.Incomplete {
@@ -115,12 +136,6 @@ func (inv *inventory) source() (s cluster.BackupSource, newest *catalogEntry, ok
 		}
 		if s.Oldest = d.Taken; newest == nil || newest.Damage != "" && d.Damage == "" {
 			newest = d
-		}
-		if s.Identity.Name == "" {
-			s.Identity = d.Identity
-		}
-		if s.RestoredFrom == "" {
-			s.RestoredFrom = d.restoredFrom
 		}
 	}
 	if newest == nil {

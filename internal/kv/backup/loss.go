@@ -16,7 +16,7 @@ import (
 
 // checkLoss returns an error if the clusters have newer data than chosen, which is their newest intact backup. backups includes all
 // newer ones. withLog is set if the restore replays the archived log.
-func checkLoss(inventories []*inventory, backups []cluster.Backup, chosen *cluster.Backup, withLog bool) error {
+func checkLoss(ctx context.Context, inventories []*inventory, backups []cluster.Backup, chosen *cluster.Backup, withLog bool) error {
 	reach := chosen.Taken
 	if withLog {
 		reach = chosen.RestorableTo
@@ -34,10 +34,21 @@ func checkLoss(inventories []*inventory, backups []cluster.Backup, chosen *clust
 			cause = "the archived log continues until " + formatTime(last) + ", but ends earlier for some partitions"
 		}
 	}
-	if cause == "" {
-		return nil
+	if cause != "" {
+		return lossProblem(cause, chosen, reach)
 	}
-	return lossProblem(cause, chosen, reach)
+	for _, v := range inventories {
+		if !withLog || v.hasCompleteBackup() || v.recent[0].Taken <= reach {
+			continue
+		}
+		if hours, err := v.catalog.bucket.ListDirs(ctx, logDir(v.catalog.clusterID)); err != nil {
+			return err
+		} else if len(hours) > 0 {
+			cause = "the more recent cluster " + v.catalog.clusterID + " has archived a log, but has no complete backup to replay it on"
+			return lossProblem(cause, chosen, reach)
+		}
+	}
+	return nil
 }
 
 // usualLogLag returns how long a healthy cluster may take to archive all partitions up to a write that one has archived. That is two

@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -45,39 +47,63 @@ func TestARestoreNeverGuessesTheCluster(t *testing.T) {
 	type req = cluster.RestoreRequest
 	const none = "none"
 	var (
-		single    = []backupSpec{{"a", "shop", "", 0}}
-		trial     = []backupSpec{{"a", "shop", "", 0}, {"b", "trial", "a", 1}}
-		recovered = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "a", 1}, {"c", "shop", "b", 2}}
-		drill     = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "a", 1}, {"a", "shop", "", 2}, {"b", "shop", "a", 3}}
-		reapplied = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "", 1}}
-		old       = []backupSpec{{"a", "", "", 0}, {"b", "", "", 1}}
+		single      = []backupSpec{{"a", "shop", "", 0}}
+		trial       = []backupSpec{{"a", "shop", "", 0}, {"b", "trial", "a", 1}}
+		recovered   = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "a", 1}, {"c", "shop", "b", 2}}
+		drill       = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "a", 1}, {"a", "shop", "", 2}, {"b", "shop", "a", 3}}
+		reapplied   = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "", 1}}
+		branched    = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "a", 1}, {"c", "shop", "a", 2}}
+		repaired    = []backupSpec{{"a", "shop", "", 0}, {"b", "shop", "", 1}, {"c", "shop", "a", 2}}
+		drilled     = append(slices.Clone(drill), backupSpec{"c", "shop", "a", 4})
+		upgraded    = []backupSpec{{"a", "", "", 0}, {"b", "shop", "a", 1}}
+		shop, other = cluster.Identity{Namespace: "web", Name: "shop"}, cluster.Identity{Namespace: "web", Name: "trial"}
+		old         = []backupSpec{{"a", "", "", 0}, {"b", "", "", 1}}
 	)
 	for name, test := range map[string]struct {
 		backups []backupSpec
 		request req
 		want    string // a cluster ID, a reason, or none
 	}{
-		"the only one":                     {single, req{}, "a"},
-		"the only one, unnamed":            {old[:1], req{IfExists: true}, "a"},
-		"another name":                     {single, req{Cluster: "blog"}, "BackupNotFound"},
-		"after a trial":                    {trial, req{}, "SeveralClusters"},
-		"a time after a trial":             {trial, req{At: at(day.Add(time.Hour))}, "SeveralClusters"},
-		"by name":                          {trial, req{Cluster: "shop"}, "a"},
-		"by namespace and name":            {trial, req{Cluster: "web/trial"}, "b"},
-		"another namespace":                {trial, req{Cluster: "test/shop"}, "BackupNotFound"},
-		"backup of another cluster":        {trial, req{Cluster: "b", Backup: "a/" + day.Format(nameLayout)}, "BackupNotFound"},
-		"recovered, not selected":          {recovered, req{}, "SeveralClusters"},
-		"recovered twice":                  {recovered, req{Cluster: "shop"}, "c"},
-		"before the recovery":              {recovered, req{Cluster: "shop", At: at(day)}, "a"},
-		"trial restore with the same name": {drill, req{Cluster: "shop"}, "SeveralClusters"},
-		"started empty":                    {reapplied, req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
-		"by ID":                            {reapplied, req{Cluster: "a"}, "a"},
-		"unnamed":                          {old, req{}, "SeveralClusters"},
-		"unnamed cluster is ambiguous":     {old[:1], req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
-		"nothing yet":                      {nil, req{Cluster: "shop", IfExists: true}, none},
-		"only others":                      {trial, req{Cluster: "blog", IfExists: true}, none},
-		"time not covered":                 {single, req{At: 1, IfExists: true}, "NotCovered"},
-		"unknown name":                     {single, req{Backup: "typo", IfExists: true}, "BackupNotFound"},
+		"the only one":                          {single, req{}, "a"},
+		"the only one, unnamed":                 {old[:1], req{IfExists: true}, "a"},
+		"another name":                          {single, req{Cluster: "blog"}, "BackupNotFound"},
+		"after a trial":                         {trial, req{}, "SeveralClusters"},
+		"a time after a trial":                  {trial, req{At: at(day.Add(time.Hour))}, "SeveralClusters"},
+		"by name":                               {trial, req{Cluster: "shop"}, "a"},
+		"by namespace and name":                 {trial, req{Cluster: "web/trial"}, "b"},
+		"another namespace":                     {trial, req{Cluster: "test/shop"}, "BackupNotFound"},
+		"backup of another cluster":             {trial, req{Cluster: "b", Backup: "a/" + day.Format(nameLayout)}, "BackupNotFound"},
+		"recovered, not selected":               {recovered, req{}, "SeveralClusters"},
+		"recovered twice":                       {recovered, req{Cluster: "shop"}, "c"},
+		"before the recovery":                   {recovered, req{Cluster: "shop", At: at(day)}, "a"},
+		"trial restore with the same name":      {drill, req{Cluster: "shop"}, "SeveralClusters"},
+		"started empty":                         {reapplied, req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
+		"recovered to an earlier time":          {branched, req{Cluster: "shop"}, "c"},
+		"a time in an abandoned branch":         {branched, req{Cluster: "shop", At: at(day.Add(time.Hour))}, "b"},
+		"recovered after starting empty":        {repaired, req{Cluster: "shop"}, "c"},
+		"recovered after a drill":               {drilled, req{Cluster: "shop"}, "c"},
+		"a time during a drill":                 {drilled, req{Cluster: "shop", At: at(day.Add(time.Hour))}, "SeveralClusters"},
+		"ID in a lasting command":               {recovered, req{Cluster: "a", As: shop, IfExists: true}, "c"},
+		"ID from an earlier tool":               {branched, req{Cluster: "a", IfExists: true}, "c"},
+		"ID without a name":                     {upgraded, req{Cluster: "a", As: shop, IfExists: true}, "b"},
+		"ID whose backups are deleted":          {recovered[1:], req{Cluster: "a", As: shop, IfExists: true}, "c"},
+		"ID that nothing refers to":             {recovered[2:], req{Cluster: "a", As: shop, IfExists: true}, "BackupNotFound"},
+		"ID after starting empty":               {reapplied, req{Cluster: "a", As: shop, IfExists: true}, "a"},
+		"ID after a trial":                      {trial, req{Cluster: "a", As: shop, IfExists: true}, "a"},
+		"ID of the seed of a copy":              {trial, req{Cluster: "a", As: other, IfExists: true}, "b"},
+		"ID of a cluster that outlived a drill": {drill[:3], req{Cluster: "a", As: shop, IfExists: true}, "a"},
+		"ID during a drill":                     {drill, req{Cluster: "a", As: shop, IfExists: true}, "SeveralClusters"},
+		"ID in a second recovery":               {recovered, req{Cluster: "a", As: shop}, "SeveralClusters"},
+		"ID in a second trial":                  {trial, req{Cluster: "a", As: other}, "a"},
+		"ID and time":                           {recovered, req{Cluster: "a", As: shop, At: at(day), IfExists: true}, "a"},
+		"ID and a successor's backup":           {recovered, req{Cluster: "a", Backup: "b/2026-12-20-040000", IfExists: true}, "b"},
+		"by ID":                                 {reapplied, req{Cluster: "a"}, "a"},
+		"unnamed":                               {old, req{}, "SeveralClusters"},
+		"unnamed cluster is ambiguous":          {old[:1], req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
+		"nothing yet":                           {nil, req{Cluster: "shop", IfExists: true}, none},
+		"only others":                           {trial, req{Cluster: "blog", IfExists: true}, none},
+		"time not covered":                      {single, req{At: 1, IfExists: true}, "NotCovered"},
+		"unknown name":                          {single, req{Backup: "typo", IfExists: true}, "BackupNotFound"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			switch found, _, err := Find(t.Context(), saveAll(t, test.backups...), test.request); {
@@ -103,6 +129,27 @@ func TestAClusterDoesNotStartEmptyBecauseItsBackupIsBroken(t *testing.T) {
 		for _, selector := range []string{"", "shop", clusterA} {
 			_, _, err := Find(t.Context(), b, cluster.RestoreRequest{IfExists: true, Cluster: selector})
 			require.Error(t, err, "%s, %q", lost, selector)
+		}
+	}
+}
+
+func TestARestoreDoesNotFallBackToAReplacedCluster(t *testing.T) {
+	shop, name := cluster.Identity{Namespace: "web", Name: "shop"}, day.Add(time.Hour).Format(nameLayout)
+	for how, marker := range map[string]startMarker{"lost manifest": {Taken: at(day.Add(time.Hour))}, "interrupted first backup": {}} {
+		b := saveAll(t, backupSpec{"a", "shop", "", 0}, backupSpec{"b", "shop", "a", 1})
+		marker.Identity, marker.RestoredFrom = shop, "a"
+		content, err := json.Marshal(marker)
+		require.NoError(t, err)
+		require.NoError(t, b.Create(t.Context(), backupDir("b", name)+startMarkerFile, content))
+		require.NoError(t, b.Delete(t.Context(), backupDir("b", name)+manifestFile))
+		require.NoError(t, b.Create(t.Context(), logName("b", "n1", day.Add(time.Hour)), nil))
+		for _, selector := range []string{"shop", "a"} {
+			_, _, err := Find(t.Context(), b, cluster.RestoreRequest{Cluster: selector, As: shop, IfExists: true})
+			accept := suggestedBy(t, err)
+			accept.Cluster, accept.As, accept.IfExists = selector, shop, true
+			found, _, err := Find(t.Context(), b, accept)
+			require.NoError(t, err, how)
+			require.Equal(t, "a", found.Backup.ClusterID)
 		}
 	}
 }

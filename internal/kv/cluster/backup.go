@@ -159,9 +159,12 @@ type BackupAdmin interface {
 type RestoreRequest struct {
 	Location BackupDestination `json:"place"`
 	// Cluster selects whose backups are restored: a cluster ID, NAME or NAMESPACE/NAME. It is required if the location has
-	// several clusters and Backup does not identify one. Of clusters with the same name, one that was restored from another
-	// after that one's last write replaces it; otherwise the ID is required.
+	// several clusters and Backup does not identify one. Of clusters with the same name, the most recent one is selected if it was
+	// restored after the last write of all others; otherwise the ID is required.
 	Cluster string `json:"cluster,omitempty"`
+	// As is the name of the new cluster. If Cluster is an ID, it shows whether that cluster has already been recovered under this
+	// name. A request for the newest data then selects the successor if IfExists is set, and fails otherwise.
+	As Identity `json:"as,omitzero"`
 	// IfExists asks for FoundBackup.None instead of BackupNotFound if the location is readable and has no backup that could
 	// be of the selected cluster. Every other problem is still an error.
 	IfExists bool `json:"ifExists,omitempty"`
@@ -184,6 +187,8 @@ type FoundBackup struct {
 	Backup  Backup  `json:"backup"`
 	// Spec is the Backups.Spec that the cluster had when the backup was taken.
 	Spec string `json:"spec,omitempty" display:"-"`
+	// Replaces is the requested cluster ID if the backup is of a successor of that cluster.
+	Replaces string `json:"replaces,omitempty"`
 	// None is set for RestoreRequest.IfExists if there is nothing to restore. The other fields are then empty.
 	None bool `json:"none,omitempty"`
 }

@@ -182,14 +182,15 @@ func findPrimary(ctx context.Context, b bucket.Bucket, selector string) (id stri
 		}
 	}
 	var ids, names []string
+	var matching []cluster.BackupSource
 	for _, s := range sources {
 		last, first := ended[s.ClusterID], began[s.ClusterID]
 		if (last == nil || first != nil && first.supersedes(last)) && (selector == "" || s.Matches(selector)) {
-			ids, names = append(ids, s.ClusterID), append(names, s.String())
+			ids, names, matching = append(ids, s.ClusterID), append(names, s.String()), append(matching, s)
 		}
 	}
 	switch {
-	case len(ids) > 1:
+	case len(ids) > 1 && (selector == "" || !backup.IsOneLineage(matching)):
 		return "", 0, &cluster.BackupProblem{Reason: cluster.BackupAmbiguous, Message: fmt.Sprintf(
 			"%s has backups of %d clusters: %s. Select the primary by its ID or, if that is unique, its name",
 			b, len(ids), strings.Join(names, "; "))}

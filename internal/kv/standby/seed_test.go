@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/standby"
@@ -46,6 +47,19 @@ func TestCreationSurvivesAnElectionOnThePrimary(t *testing.T) {
 		require.NoError(t, seed.Close())
 		return err != nil
 	})
+}
+
+func TestNameOfThePrimarySelectsItsReplacement(t *testing.T) {
+	t.Parallel()
+	location := newBucket(t)
+	b, err := openBucket(location)
+	require.NoError(t, err)
+	for _, m := range []backup.Manifest{{ClusterID: "lost", Taken: 1}, {ClusterID: "recovered", Taken: 2, RestoredFrom: "lost"}} {
+		m.Format, m.Name, m.Attempt, m.Identity.Name, m.Partitions = 1, "first", "a", "shop", make([]backup.Partition, 1)
+		require.NoError(t, m.Save(t.Context(), b))
+	}
+	_, err = standby.Find(t.Context(), standby.Access{OpenFollow: openBucket}, cluster.RestoreRequest{Location: location, Cluster: "shop"})
+	require.ErrorContains(t, err, "cluster recovered has not archived its log")
 }
 
 func TestCreationNamesTheDamageToABackup(t *testing.T) {

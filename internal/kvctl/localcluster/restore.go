@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
+	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -31,7 +33,58 @@ func (c *Cluster) checkRestore(w *desiredState) error {
 	case c.persisted:
 		return fmt.Errorf("%s already contains a cluster, and a restore creates a new one: choose another directory with --dir", c.options.Dir)
 	}
-	w.Restore = wanted
+	if w.Restore = wanted; !w.External {
+		return wanted.checkMounted()
+	}
+	return nil
+}
+
+// checkMounted returns an error if the location is a directory whose parent is missing, as on a share that is not mounted. If it were
+// created as the backup location, it would seem to have no backups.
+func (r *Restore) checkMounted() error {
+	u, err := url.Parse(r.Location.URL)
+	if err != nil || u.Scheme != "file" || !r.IfExists {
+		return nil //nolint:nilerr // the node reports an invalid URL
+	}
+	if _, err := os.Stat(filepath.Dir(filepath.Clean(u.Path))); err != nil {
+		return fmt.Errorf("cannot tell whether %s has a backup: %w: mount the volume or, if this is the first start, create the directory",
+			u.Path, err)
+	}
+	return nil
+}
+
+// restoreRequest completes the request with the new cluster's name. Like the operator, an optional restore defaults to the backups
+// with that name. The defaults are not saved, so that a later version can resume the restore.
+func (c *Cluster) restoreRequest(w *desiredState) (cluster.RestoreRequest, error) {
+	r := w.Restore.RestoreRequest
+	dir, err := filepath.Abs(c.options.Dir)
+	if r.As.Name = filepath.Base(dir); w.Backups != nil && w.Backups.Identity.Name != "" {
+		r.As = w.Backups.Identity
+	}
+	if r.IfExists && r.Cluster == "" && !strings.Contains(r.Backup, "/") {
+		r.Cluster = r.As.String()
+	}
+	return r, err
+}
+
+// startEmpty reports that an optional restore has found no backup. It fails if the user seems to have meant another cluster's.
+func (c *Cluster) startEmpty(ctx context.Context, address string, wanted cluster.RestoreRequest) error {
+	var others []string
+	if l, err := c.client(address).ListLocation(ctx, cluster.ListLocation{Location: wanted.Location, ForRestore: true}); err == nil {
+		for i := range l.Clusters {
+			others = append(others, l.Clusters[i].String())
+		}
+	}
+	switch {
+	case len(others) == 0:
+		c.log.Warn("no backup to restore, starting an empty cluster", "location", wanted.Location.URL)
+	case wanted.Backup != "" || wanted.At != 0:
+		return fmt.Errorf("restore failed, and no cluster was created: %s has no backup of cluster %s: select one with --restore-cluster: %s",
+			wanted.Location.URL, wanted.Cluster, strings.Join(others, "; "))
+	default:
+		c.log.Warn("no backup to restore, starting an empty cluster; to restore another cluster, use a new --dir and --restore-cluster",
+			"location", wanted.Location.URL, "cluster", wanted.Cluster, "others", strings.Join(others, "; "))
+	}
 	return nil
 }
 
@@ -42,27 +95,30 @@ const findRetryInterval = 200 * time.Millisecond
 // It retries transient errors and returns only permanent ones.
 func (c *Cluster) findBackup(ctx context.Context) error {
 	c.mu.Lock()
-	wanted, address := c.desired.Restore, c.desired.Members[0].peerAddress(c.options.Port)
+	desired, address := *c.desired, c.desired.Members[0].peerAddress(c.options.Port)
 	c.mu.Unlock()
-	if wanted == nil {
+	if desired.Restore == nil {
 		return nil
 	}
 	record, err := coordinator.NewFileStore(filepath.Join(c.options.Dir, "coordinator.json")).Load(ctx)
 	if err != nil || record.Map != nil {
 		return err // after bootstrap the map records the backup
 	}
-	if wanted.Standby {
-		return c.findPrimary(ctx, address, wanted.RestoreRequest)
+	if desired.Restore.Standby {
+		return c.findPrimary(ctx, address, desired.Restore.RestoreRequest)
+	}
+	wanted, err := c.restoreRequest(&desired)
+	if err != nil {
+		return err
 	}
 	for start, warned := time.Now(), false; ; {
-		found, err := c.client(address).FindBackup(ctx, wanted.RestoreRequest)
+		found, err := c.client(address).FindBackup(ctx, wanted)
 		switch {
 		case ctx.Err() != nil:
 			return nil
 		case err == nil && found.None:
-			c.log.Warn("no backup to restore, starting an empty cluster", "location", wanted.Location.URL)
-			return nil
-		case err == nil && !selects(wanted.Cluster, &found.Backup):
+			return c.startEmpty(ctx, address, wanted)
+		case err == nil && found.Replaces == "" && !selects(wanted.Cluster, &found.Backup):
 			return fmt.Errorf("restore failed: the node selected backup %s, which does not belong to cluster %s; upgrade the nodes",
 				found.Restore.Backup, wanted.Cluster)
 		case isAmbiguous(err) && wanted.Cluster != "":
@@ -73,6 +129,10 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 			c.log.Info("restoring", "backup", found.Restore.Backup, "taken", time.UnixMilli(int64(found.Backup.Taken)).UTC(), "keys",
 				found.Backup.Keys,
 				"restorePoint", time.UnixMilli(int64(max(found.Backup.Taken, found.Restore.Until))).UTC())
+			if found.Replaces != "" {
+				c.log.Warn("the selected cluster has been recovered before, so its latest successor is restored",
+					"selected", found.Replaces, "successor", found.Backup.ClusterID)
+			}
 			if found.Restore.Until != 0 && wanted.At == 0 {
 				c.log.Warn("restoring the newest backup and the archived log after it, including any deletions; "+
 					"use --restore-backup or --restore-time for an earlier state",

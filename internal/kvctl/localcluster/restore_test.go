@@ -47,6 +47,19 @@ func TestAClusterStartsEmptyIfItsBackupIsOptional(t *testing.T) {
 	run(t, Options{Dir: dir, Port: r.options.Port, Restore: &other}).stop()
 }
 
+func TestAMissingShareIsNotAnEmptyLocation(t *testing.T) {
+	share := filepath.Join(t.TempDir(), "share")
+	location := cluster.BackupDestination{URL: "file://" + share + "/backups"}
+	port, err := FreePort(1)
+	require.NoError(t, err)
+	_, err = Open(Options{
+		Dir: t.TempDir(), Port: port, Nodes: 1, Backups: &Backups{Backups: cluster.Backups{Location: location}},
+		Restore: &Restore{RestoreRequest: cluster.RestoreRequest{Location: location, IfExists: true}},
+	})
+	require.ErrorContains(t, err, "mount the volume")
+	require.NoDirExists(t, share)
+}
+
 func TestMissingBackupPreventsBootstrap(t *testing.T) {
 	port, err := FreePort(1)
 	require.NoError(t, err)
