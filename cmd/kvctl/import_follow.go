@@ -238,13 +238,17 @@ func (f *importFlags) checkOverwrite(cmd *cobra.Command, s *session, from string
 func (f *importFlags) replicate(cmd *cobra.Command, from string, follower *redisimport.Follower) error {
 	ctx, out := cmd.Context(), cmd.OutOrStdout()
 	fmt.Fprintf(out, "Following %s. Press Ctrl-C to stop; run the same command to resume.\n", from)
-	var behind, copied atomic.Int64
+	var behind, copied, roundStart atomic.Int64
+	roundStart.Store(time.Now().UnixNano())
 	status := func() string {
-		return fmt.Sprintf("%s behind, %s copied", units.Duration(time.Duration(behind.Load())), units.Plural(copied.Load(), "change"))
+		stalled := time.Since(time.Unix(0, roundStart.Load())).Truncate(time.Second) // a round can wait long for either side
+		lag := max(time.Duration(behind.Load()), stalled)
+		return fmt.Sprintf("%s behind, %s copied", units.Duration(lag), units.Plural(copied.Load(), "change"))
 	}
 	done := showProgress(cmd.ErrOrStderr(), status)
 	defer done()
 	for round, lastReport := 0, time.Now(); ; round++ {
+		roundStart.Store(time.Now().UnixNano())
 		lag, keys, err := follower.Copy(ctx)
 		switch {
 		case ctx.Err() != nil:

@@ -50,6 +50,25 @@ func writeRandomly(t *testing.T, conn *respclient.Conn, random *rand.Rand, n int
 	}
 }
 
+// A network that drops packets closes no connection.
+func TestSilentStreamCountsAsLagAndIsReplaced(t *testing.T) {
+	m := startMigration(t, "CONFIG SET repl-ping-replica-period 3600")
+	m.origin.silence = silenceLimits{lag: time.Millisecond, reconnect: time.Hour}
+	f := m.follow(t, FollowOptions{})
+	require.Eventually(t, func() bool {
+		lag, _, err := f.Copy(t.Context())
+		return assert.NoError(t, err) && lag > 50*time.Millisecond
+	}, time.Minute, time.Millisecond)
+	require.NoError(t, f.Close(t.Context()))
+
+	m.origin.silence.reconnect = 10 * time.Millisecond
+	defer m.follow(t, FollowOptions{}).Close(t.Context())
+	require.Eventually(t, func() bool {
+		info, _ := m.origin.info(t.Context())
+		return parseInt([]byte(info["sync_partial_ok"])) > 1
+	}, time.Minute, 10*time.Millisecond)
+}
+
 // Each round kills the replication connection, and resumes from the previous round's checkpoint.
 func TestFollowSurvivesDisconnectsAndRestarts(t *testing.T) {
 	origin, s := startRedis(t), serve(t, randomFaults(1))

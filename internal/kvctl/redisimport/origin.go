@@ -24,6 +24,7 @@ type Origin struct {
 	address   string
 	login     respclient.Login
 	tlsConfig *tls.Config // nil for plain TCP
+	silence   silenceLimits
 }
 
 // ParseOrigin parses redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS. The password defaults to $REDISCLI_AUTH.
@@ -38,6 +39,7 @@ func ParseOrigin(text, caFile string) (*Origin, error) {
 		port = "6379"
 	}
 	o := &Origin{address: net.JoinHostPort(u.Hostname(), port), login: respclient.Login{Password: os.Getenv("REDISCLI_AUTH")}}
+	o.silence = defaultSilenceLimits
 	if password, ok := u.User.Password(); ok {
 		o.login = respclient.Login{User: u.User.Username(), Password: password}
 	}
@@ -77,16 +79,28 @@ func (o *Origin) at(host, port string) *Origin {
 	return &other
 }
 
-// countedConn counts the bytes read.
+// countedConn counts the bytes read, and notices when none arrive.
 type countedConn struct {
 	net.Conn
 	read atomic.Int64
+	// readAt is when bytes last arrived, in Unix nanoseconds.
+	readAt atomic.Int64
+	// idleTimeout, if not 0, fails a Read that receives nothing for that long.
+	idleTimeout time.Duration
 }
 
 // Read implements net.Conn.
 func (c *countedConn) Read(b []byte) (int, error) {
+	if c.idleTimeout != 0 {
+		if err := c.SetReadDeadline(time.Now().Add(c.idleTimeout)); err != nil {
+			return 0, err
+		}
+	}
 	n, err := c.Conn.Read(b)
-	c.read.Add(int64(n))
+	if n > 0 {
+		c.read.Add(int64(n))
+		c.readAt.Store(time.Now().UnixNano())
+	}
 	return n, err
 }
 

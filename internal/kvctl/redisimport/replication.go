@@ -57,17 +57,27 @@ func (e errKeyless) Error() string {
 // ackInterval is how often REPLCONF ACK is sent. The server drops a replica that is silent for a minute.
 const ackInterval = time.Second
 
+// silenceLimits says how long a replication stream may be silent.
+type silenceLimits struct {
+	// lag is the time after which silence counts as lag, and reconnect the time after which the connection is replaced.
+	lag, reconnect time.Duration
+}
+
+// defaultSilenceLimits follow from the defaults of Redis: a primary sends PING every 10 seconds, and a replica waits for 60.
+var defaultSilenceLimits = silenceLimits{lag: 12 * time.Second, reconnect: time.Minute}
+
 // replStream follows a server's replication stream and records which keys change. Their values are later read from the
 // server, so no command is applied twice or partially.
 type replStream struct {
 	origin *Origin
 	rules  *Rules
 
-	mu             sync.Mutex
-	at             Position  // all changes before it are recorded
-	changes        changes   // since the last drain
-	disconnectedAt time.Time // zero while connected
-	err            error     // why the stream ended
+	mu           sync.Mutex
+	at           Position     // all changes before it are recorded
+	changes      changes      // since the last drain
+	conn         *countedConn // the latest connection that was followed
+	disconnected bool
+	err          error // why the stream ended
 }
 
 // changes is the set of keys and libraries that changed during some period.
@@ -147,6 +157,9 @@ func (s *replStream) follow(ctx context.Context, conn *respclient.Conn, counted 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go acknowledge(ctx, conn)
+	counted.idleTimeout = s.origin.silence.reconnect
+	s.setConnection(counted)
+	defer s.setConnection(nil)
 	finder := &keyFinder{origin: s.origin}
 	defer finder.close()
 	in := conn.Stream()
@@ -193,12 +206,10 @@ func acknowledge(ctx context.Context, conn *respclient.Conn) {
 func (s *replStream) listen(ctx context.Context, conn *respclient.Conn, counted *countedConn) {
 	err := fmt.Errorf("follow %s: %w", s.origin, s.follow(ctx, conn, counted))
 	for lost := time.Now(); isTransient(err) && time.Since(lost) < reconnectTimeout; {
-		s.setDisconnected(lost)
 		if !sleep(ctx, time.Second) {
 			break
 		}
 		if conn, counted, err = s.begin(ctx); err == nil {
-			s.setDisconnected(time.Time{})
 			err = fmt.Errorf("follow %s: %w", s.origin, s.follow(ctx, conn, counted))
 			lost = time.Now()
 		}
@@ -208,10 +219,13 @@ func (s *replStream) listen(ctx context.Context, conn *respclient.Conn, counted 
 	s.err = err
 }
 
-func (s *replStream) setDisconnected(since time.Time) {
+// setConnection records the connection that is being followed, or nil when it has ended.
+func (s *replStream) setConnection(conn *countedConn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.disconnectedAt = since
+	if s.disconnected = conn == nil; conn != nil {
+		s.conn = conn
+	}
 }
 
 // isTransient reports whether reconnecting may resolve err.
@@ -269,8 +283,10 @@ func (s *replStream) drain() (c changes, at Position, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c, s.changes = s.changes, changes{}
-	if c.since.IsZero() {
-		c.since = s.disconnectedAt // changes may be waiting at the server
+	if c.since.IsZero() && s.conn != nil {
+		if heard := time.Unix(0, s.conn.readAt.Load()); s.disconnected || time.Since(heard) > s.origin.silence.lag {
+			c.since = heard // changes may be waiting at the server
+		}
 	}
 	return c, s.at, s.err
 }
