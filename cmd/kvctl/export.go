@@ -28,8 +28,11 @@ func newExportCommand(s *session) *cobra.Command {
 Export a consistent snapshot of all databases and function libraries to a dump.rdb for Redis or Valkey. The cluster keeps serving
 clients. Users and CONFIG SET settings are included only in backups.
 
-Redis 7.0 or later and Valkey load the file from their data directory at startup. If any hash has fields with a TTL, only Redis
-7.4 or later can load the file, and the command reports this. In that case, use --valkey to write a file for Valkey 9 or later.`),
+Redis 7.0 or later and Valkey load the file from their data directory at startup, but only with "appendonly no". To use an
+append-only file, run CONFIG SET appendonly yes afterwards.
+
+If any hash has fields with a TTL, only Redis 7.4 or later can load the file, and the command reports this. In that case, use
+--valkey to write a file for Valkey 9 or later.`),
 		Example: `  kvctl export dump.rdb
   kvctl export - | gzip >shop.rdb.gz`,
 		Args: cobra.ExactArgs(1),
@@ -115,6 +118,8 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 	if name != "" {
 		contents := keysAndLibraries(seen.keys.Load(), seen.libraries.Load())
 		fmt.Fprintf(cmd.OutOrStdout(), "Wrote %s: %s, %s.\n", name, contents, units.Bytes(uint64(seen.bytes.Load())))
+		fmt.Fprintln(wrapOutput(cmd.OutOrStdout()), `Start the server with "appendonly no": otherwise it ignores the file and overwrites it. `+
+			"To use an append-only file, run CONFIG SET appendonly yes afterwards.")
 	}
 	if n := seen.fieldTTLs.Load(); n > 0 && !valkey {
 		fmt.Fprintf(cmd.ErrOrStderr(),

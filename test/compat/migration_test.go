@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -191,6 +192,22 @@ func TestMigrationAfterARehearsalDoesNotBringBackDeletedKeys(t *testing.T) {
 	app.requireDataIn(t, c, map[string]string{"kept": "1"})
 	require.NotContains(t, dataOf(t, c.address), "2 job")
 	require.NotContains(t, dataOf(t, c.address), "library dropped")
+}
+
+// This follows "Export to Redis or Valkey".
+func TestExportSurvivesTheSwitchToAnAOF(t *testing.T) {
+	t.Parallel()
+	c := startDedicatedCluster(t)
+	sendLines(t, c.Client, "SET a 1 EX 5000", "SELECT 2", "RPUSH l a b")
+	eachServer(t, func(t *testing.T, kind serverKind) {
+		dir := t.TempDir()
+		require.Contains(t, c.kvctl(t, "export", filepath.Join(dir, "dump.rdb")), `Start the server with "appendonly no"`)
+		s := kind.startIn(t, dir, "--appendonly", "no")
+		sendLines(t, s.Client, "CONFIG SET appendonly yes")
+		awaitInfo(t, s, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
+		_ = s.Shutdown(t.Context()).Err() // the server does not reply
+		require.Equal(t, dataOf(t, c.address), dataOf(t, kind.startIn(t, dir, "--appendonly", "yes").address))
+	})
 }
 
 func TestCutoverLeavesOtherDataAlone(t *testing.T) {
