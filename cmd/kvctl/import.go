@@ -39,7 +39,7 @@ type importFlags struct {
 	ignoreCutover, ignoreSentinel bool
 	keepExtra, deleteExtra        bool
 	writePause                    time.Duration
-	caFile                        string
+	tlsFiles                      redisimport.TLSFiles
 }
 
 // typesToSkip lists the type names that redisimport.TypeOf returns.
@@ -108,7 +108,10 @@ pass --replace or --keep-existing. If the command is interrupted, run it again.`
 		"with --follow or --cutover: delete keys and function libraries that only the cluster has")
 	flags.BoolVar(&f.scan, "scan", false, "from a server that does not allow replication: read key by key, which is not a consistent snapshot")
 	flags.BoolVar(&f.onlyNode, "only-node", false, "from a Redis Cluster: import only this node's slots")
-	flags.StringVar(&f.caFile, "cacert", "", "file with the CA certificates to trust for rediss://HOST:PORT")
+	flags.StringVar(&f.tlsFiles.CA, "cacert", "", "file with the CA certificates to trust for rediss://HOST:PORT")
+	flags.StringVar(&f.tlsFiles.Cert, "cert", "", "file with the client certificate for rediss://HOST:PORT")
+	flags.StringVar(&f.tlsFiles.Key, "key", "", "file with the private key of --cert")
+	cmd.MarkFlagsRequiredTogether("cert", "key")
 	cmd.MarkFlagsMutuallyExclusive("keep-extra", "delete-extra")
 	cmd.MarkFlagsMutuallyExclusive("scan", "follow")
 	cmd.MarkFlagsMutuallyExclusive("scan", "cutover")

@@ -41,7 +41,7 @@ func (c *byteCounter) Write(b []byte) (int, error) {
 
 // runServer imports from a running server.
 func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) error {
-	origin, err := redisimport.ParseOrigin(from, f.caFile)
+	origin, err := redisimport.ParseOrigin(from, f.tlsFiles)
 	if err != nil {
 		return usageError{err}
 	}

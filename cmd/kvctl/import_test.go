@@ -28,7 +28,7 @@ func TestImportValidatesSourceBeforeConnecting(t *testing.T) {
 		{[]string{redisDumpFile, "--skip-types", "streams"}, exitUsage, "must be one of string, hash"},
 		{[]string{redisDumpFile, "--follow"}, exitUsage, "require a server as the source: redis://HOST:PORT"},
 		{[]string{"redis://"}, exitUsage, "expected redis://HOST:PORT"},
-		{[]string{"redis://h:1/3"}, exitUsage, "expected redis://HOST:PORT"},
+		{[]string{"redis://h:1/3"}, exitUsage, "expected redis://HOST:PORT without a database number"},
 		{[]string{"redis://h:1", "--cacert", redisDumpFile}, exitUsage, "use rediss:// instead"},
 		{[]string{"redis://127.0.0.1:1"}, exitFailed, "connection refused"},
 		{[]string{empty}, exitFailed, "not a Redis or Valkey file"},

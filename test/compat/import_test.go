@@ -271,6 +271,37 @@ func TestImportSuggestsScanWithoutReplication(t *testing.T) {
 	require.Contains(t, c.kvctlFails(t, "import", s.url()), "use --scan")
 }
 
+func TestImportAcceptsCommonURLs(t *testing.T) {
+	t.Parallel()
+	c, secured := startDedicatedCluster(t), unusedPort(t)
+	own, err := authority.Write(t.TempDir(), "redis", "127.0.0.1")
+	require.NoError(t, err)
+	ca := own.ClientCA
+	s := redis70.start(t, "--tls-port", secured, "--tls-cert-file", own.Cert, "--tls-key-file", own.Key, "--tls-ca-cert-file", ca)
+	dryRun := func(password, url string, flags ...string) (string, error) {
+		cmd := c.kvctlCommand(t, append([]string{"import", "--dry-run", url}, flags...)...)
+		cmd.Env = append(os.Environ(), "REDISCLI_AUTH="+password)
+		out, err := cmd.CombinedOutput()
+		return strings.Join(strings.Fields(string(out)), " "), err
+	}
+	accepts := func(password, url string, flags ...string) {
+		out, err := dryRun(password, url, flags...)
+		require.NoError(t, err, "%s: %s", url, out)
+	}
+	accepts("", s.url()+"/0")
+	accepts("", "valkey://default@"+s.address)
+	accepts("", "valkeys://127.0.0.1:"+secured, "--cacert", ca, "--cert", own.Cert, "--key", own.Key)
+	out, _ := dryRun("", "rediss://127.0.0.1:"+secured, "--cacert", ca)
+	require.Contains(t, out, "pass --cert and --key")
+
+	sendLines(t, s.Client, "ACL SETUSER mover on >moving ~* &* +@all", "CONFIG SET requirepass secret")
+	accepts("", "redis://secret@"+s.address)
+	accepts("secret", s.url())
+	accepts("moving", "redis://mover@"+s.address)
+	out, _ = dryRun("", "redis://wrong@"+s.address)
+	require.Contains(t, out, "WRONGPASS")
+}
+
 // startRedisCluster starts two primaries, of slots 0 to 8191 and of the rest.
 func startRedisCluster(t *testing.T, kind serverKind) (a, b *realServer) {
 	bus := unusedPort(t)

@@ -19,7 +19,7 @@ import (
 // startRedis starts a real Redis server.
 func startRedis(t *testing.T) *Origin {
 	t.Helper()
-	o, err := ParseOrigin("redis://"+redistest.Start(t, "--enable-debug-command", "yes"), "")
+	o, err := ParseOrigin("redis://"+redistest.Start(t, "--enable-debug-command", "yes"), TLSFiles{})
 	require.NoError(t, err)
 	return o
 }

@@ -201,7 +201,7 @@ func TestCompactHashesAreReadFieldByField(t *testing.T) {
 	for _, line := range []string{"HSET plain a 1 b 2", "HSET timed a 1 b 2", "HPEXPIREAT timed 5000000000000 FIELDS 1 b", "SET other v"} {
 		do(s.c, line)
 	}
-	origin, err := ParseOrigin("redis://"+s.listener.Addr().String(), "")
+	origin, err := ParseOrigin("redis://"+s.listener.Addr().String(), TLSFiles{})
 	require.NoError(t, err)
 	r, err := origin.reader(t.Context())
 	require.NoError(t, err)

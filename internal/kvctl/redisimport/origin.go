@@ -1,6 +1,7 @@
 package redisimport
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -9,6 +10,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -25,41 +27,66 @@ type Origin struct {
 	login     respclient.Login
 	tlsConfig *tls.Config // nil for plain TCP
 	silence   silenceLimits
+	// loginIsOptional is set if the password may really be the name of a user that needs none.
+	loginIsOptional bool
 }
 
-// ParseOrigin parses redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS. The password defaults to $REDISCLI_AUTH.
-// caFile holds the CA certificates to trust; if it is "", the system roots are used.
-func ParseOrigin(text, caFile string) (*Origin, error) {
+// TLSFiles are the optional PEM files for a TLS connection.
+type TLSFiles struct {
+	// CA holds the certificates to trust instead of the system roots.
+	CA string
+	// Cert and Key are the client's certificate and its private key.
+	Cert, Key string
+}
+
+// ParseOrigin parses redis://USER:PASSWORD@HOST:PORT, or rediss:// for TLS, or the same with valkey:// and valkeys://. The password
+// defaults to $REDISCLI_AUTH. A single word before the @ is the user if that variable is set, and otherwise the password.
+func ParseOrigin(text string, files TLSFiles) (*Origin, error) {
 	u, err := url.Parse(text)
-	if err != nil || u.Hostname() == "" || u.Scheme != "redis" && u.Scheme != "rediss" || strings.Trim(u.Path, "/") != "" {
+	if err != nil || u.Hostname() == "" || !slices.Contains([]string{"redis", "rediss", "valkey", "valkeys"}, u.Scheme) {
 		return nil, errors.New("expected redis://HOST:PORT, or rediss:// for TLS, with USER:PASSWORD@ before the host if needed")
 	}
-	port := u.Port()
-	if port == "" {
-		port = "6379"
+	if db := strings.Trim(u.Path, "/"); db != "" && db != "0" {
+		return nil, errors.New("expected redis://HOST:PORT without a database number: all databases are imported, except those in --skip-db")
 	}
-	o := &Origin{address: net.JoinHostPort(u.Hostname(), port), login: respclient.Login{Password: os.Getenv("REDISCLI_AUTH")}}
-	o.silence = defaultSilenceLimits
+	o := &Origin{address: net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "6379")), silence: defaultSilenceLimits}
+	o.login = respclient.Login{User: u.User.Username(), Password: os.Getenv("REDISCLI_AUTH")}
 	if password, ok := u.User.Password(); ok {
-		o.login = respclient.Login{User: u.User.Username(), Password: password}
+		o.login.Password = password
+	} else if o.login.Password == "" {
+		o.login, o.loginIsOptional = respclient.Login{Password: o.login.User}, true
 	}
-	if u.Scheme == "rediss" {
-		o.tlsConfig = &tls.Config{ServerName: u.Hostname(), MinVersion: tls.VersionTLS12}
+	switch {
+	case u.Scheme == "rediss" || u.Scheme == "valkeys":
+		o.tlsConfig, err = files.config(u.Hostname())
+	case files != TLSFiles{}:
+		err = errors.New("certificates require TLS: use rediss:// instead of redis://")
 	}
-	if caFile == "" {
-		return o, nil
-	}
-	certificates, err := os.ReadFile(caFile)
 	if err != nil {
 		return nil, err
 	}
-	if o.tlsConfig == nil {
-		return nil, errors.New("certificates require TLS: use rediss:// instead of redis://")
-	}
-	if o.tlsConfig.RootCAs = x509.NewCertPool(); !o.tlsConfig.RootCAs.AppendCertsFromPEM(certificates) {
-		return nil, fmt.Errorf("no certificate found in %s", caFile)
-	}
 	return o, nil
+}
+
+func (f TLSFiles) config(host string) (*tls.Config, error) {
+	config := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
+	if f.CA != "" {
+		certificates, err := os.ReadFile(f.CA)
+		if err != nil {
+			return nil, err
+		}
+		if config.RootCAs = x509.NewCertPool(); !config.RootCAs.AppendCertsFromPEM(certificates) {
+			return nil, fmt.Errorf("no certificate found in %s", f.CA)
+		}
+	}
+	if f.Cert != "" || f.Key != "" {
+		certificate, err := tls.LoadX509KeyPair(f.Cert, f.Key)
+		if err != nil {
+			return nil, fmt.Errorf("load the client certificate from --cert and --key: %w", err)
+		}
+		config.Certificates = []tls.Certificate{certificate}
+	}
+	return config, nil
 }
 
 // String returns the server's address.
@@ -129,8 +156,13 @@ func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, e
 		}
 		_, err = conn.Do(ctx, command...)
 	}
-	if err == nil {
-		_, err = conn.Do(ctx, "PING")
+	if refused := err; err == nil || o.loginIsOptional && isServerError(err) {
+		if _, err = conn.Do(ctx, "PING"); err != nil {
+			err = cmp.Or(refused, err)
+		}
+	}
+	if err != nil && o.tlsConfig != nil && len(o.tlsConfig.Certificates) == 0 && !isServerError(err) {
+		err = fmt.Errorf("%w. If the server requires a client certificate, pass --cert and --key", err)
 	}
 	if err != nil {
 		_ = conn.Close() // the earlier error takes precedence
