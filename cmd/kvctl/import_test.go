@@ -14,6 +14,8 @@ func TestImportValidatesSourceBeforeConnecting(t *testing.T) {
 	dir := t.TempDir()
 	empty := filepath.Join(dir, "empty")
 	require.NoError(t, os.WriteFile(empty, nil, 0o600))
+	dump := filepath.Join(dir, "dump")
+	require.NoError(t, os.WriteFile(dump, []byte(`{"key":"a","value":"1"}`), 0o600))
 	module, damaged := filepath.Join(dir, "module"), filepath.Join(dir, "damaged")
 	require.NoError(t, os.WriteFile(module, []byte("SET a 1\nJSON.SET doc . 1\n"), 0o600))
 	require.NoError(t, os.WriteFile(damaged, []byte("REDIS0004\x0b\x01k\x03bad\xff"), 0o600))
@@ -31,6 +33,7 @@ func TestImportValidatesSourceBeforeConnecting(t *testing.T) {
 		{[]string{"redis://h:1/3"}, exitUsage, "expected redis://HOST:PORT without a database number"},
 		{[]string{"redis://h:1", "--cacert", redisDumpFile}, exitUsage, "use rediss:// instead"},
 		{[]string{"redis://127.0.0.1:1"}, exitFailed, "connection refused"},
+		{[]string{dump}, exitFailed, "load a dump with kvctl restore"},
 		{[]string{empty}, exitFailed, "not a Redis or Valkey file"},
 		{[]string{dir}, exitFailed, "specify the directory of one append-only file"},
 		{[]string{redisDumpFile, "--db", "3=", "--skip-types", "stream,function"}, exitUnreachable, "no cluster is running in"},

@@ -33,14 +33,16 @@ func Each(in io.Reader, f func(*Record) error) error {
 // eachValue calls f for each top-level value, or element of a top-level array, with the line on which it starts.
 func eachValue(in io.Reader, f func(line int, text []byte) error) error {
 	buffered := bufio.NewReaderSize(in, 64<<10)
-	start, _ := buffered.Peek(3) // the decoder gets the error
+	start, _ := buffered.Peek(len("REDIS")) // the decoder gets the error
 	switch {
-	case string(start) == "\xef\xbb\xbf":
+	case bytes.HasPrefix(start, []byte("\xef\xbb\xbf")):
 		_, _ = buffered.Discard(3) // cannot fail: the bytes are buffered
 	case bytes.HasPrefix(start, []byte("\xff\xfe")), bytes.HasPrefix(start, []byte("\xfe\xff")):
 		return errors.New("the file is UTF-16: save it as UTF-8")
 	case bytes.HasPrefix(start, []byte("\x1f\x8b")):
 		return errors.New("the file is compressed: pipe it through gunzip")
+	case string(start) == "REDIS", string(start) == "VALKE", bytes.HasPrefix(start, []byte("*")):
+		return errors.New("this is a Redis or Valkey file, not a JSON dump: load it with kvctl import")
 	}
 	lines := &lineIndex{Reader: buffered, line: 1}
 	decoder, values, inArray := json.NewDecoder(lines), 0, false

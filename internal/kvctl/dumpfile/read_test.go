@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -38,6 +39,31 @@ func TestEditedFilesAreRead(t *testing.T) {
 	}
 }
 
+func TestOtherSpellingsAreAccepted(t *testing.T) {
+	for _, at := range []string{"2030-03-17 17:46:40Z", "2030-03-17T17:46:40.000+0000", "2030-03-17 18:46:40+01"} {
+		file := fmt.Sprintf(`{"key":"z","type":"zset","length":1,"etag":"x","elements":[{"name":"a","score":1}],"expires":%q}
+			{"key":"h","type":"hash","elements":[{"name":"f","value":"v","expires":%[1]q}],"expires":%[1]q}`, at)
+		require.NoError(t, Each(strings.NewReader(file), func(r *Record) error {
+			require.EqualValues(t, 1900000000, r.Expires.Unix())
+			if r.Type != "sorted_set" {
+				field, err := time.Parse(time.RFC3339Nano, r.Elements[0].Expires)
+				require.NoError(t, err)
+				require.True(t, field.Equal(r.Expires))
+			}
+			return nil
+		}))
+	}
+}
+
+func TestDumpThatIsCutInsideALineIsRejected(t *testing.T) {
+	dump := strings.Repeat(`{"key":"a","type":"list","elements":[{"value":"1"}],"version":1}`+"\n", 2)
+	for length := range len(dump) {
+		if _, err := describe(dump[:length]); length == 0 || dump[length] != '\n' && dump[length-1] != '\n' {
+			require.Error(t, err, "%q", dump[:length])
+		}
+	}
+}
+
 func TestMalformedFilesAreRejected(t *testing.T) {
 	const a = `{"key":"a","value":"1"}` + "\n"
 	for _, c := range [][2]string{
@@ -54,6 +80,10 @@ func TestMalformedFilesAreRejected(t *testing.T) {
 		{`{"key":"h","type":"set","elements":[{"member":"a"}]}`, `unknown field "member"`},
 		{`{"key":"h","type":"set"}`, `"elements" is missing`},
 		{`{"key":"\u001b","value":"","expires":"soon"}`, `key \x1b: "expires" is "soon"`},
+		{`{"key":"a","value":"1","ttl":60}`, `line 1 is not a dump record: unknown field "ttl"`},
+		{`{"key":"a","value":"1","database":2}`, `unknown field "database"`},
+		{"REDIS0011\xfa", "load it with kvctl import"},
+		{"*1\r\n", "load it with kvctl import"},
 		{`{"db":16,"key":"a","value":""}`, `"db" is 16`},
 		{`{"key":"s","type":"stream","continued":true}`, "does not follow"},
 		{`{"key":"s","type":"stream","stream":{"groups":[{"name":"g"}]}}`, `group 1: "lastDeliveredId" is ""`},

@@ -84,6 +84,9 @@ type line struct {
 	Stream      *httpapi.StreamJSON `json:"stream"`
 	Version     json.RawMessage     `json:"version"`
 	Page        string              `json:"page"`
+	// Listings have these fields, which a restore does not need.
+	Length json.RawMessage `json:"length"`
+	ETag   json.RawMessage `json:"etag"`
 }
 
 func parse(number int, text []byte) (*Record, error) {
@@ -91,7 +94,9 @@ func parse(number int, text []byte) (*Record, error) {
 	if !utf8.Valid(text) {
 		return nil, notARecord(number, errors.New("it is not valid UTF-8"))
 	}
-	if err := json.Unmarshal(text, &l); err != nil {
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields() // a misspelled "expires" or "db" must not be ignored
+	if err := decoder.Decode(&l); err != nil {
 		return nil, notARecord(number, plainError(err))
 	}
 	r := &Record{Line: number, Size: len(text), Continued: l.Continued, State: l.Stream, versioned: l.Version != nil}
@@ -103,8 +108,11 @@ func parse(number int, text []byte) (*Record, error) {
 		r.Value = bytesOf(l.Code, l.CodeBase64)
 		return r, nil
 	}
-	if r.Type = strings.ToLower(l.Type); r.Type == "string" {
+	switch r.Type = strings.ToLower(l.Type); r.Type {
+	case "string":
 		r.Type = ""
+	case valuetype.Of(store.SortedSet).Name:
+		r.Type = valuetype.Of(store.SortedSet).JSONName
 	}
 	switch {
 	case l.Page != "":
@@ -153,11 +161,12 @@ func parseExpiry(text string) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
 	}
-	at, err := time.Parse(time.RFC3339Nano, text)
-	if err != nil || at.UnixMilli() <= 0 {
-		return at, fmt.Errorf(`"expires" is %q: use a time such as 2030-01-31T12:00:00Z`, text)
+	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04:05Z0700", "2006-01-02T15:04:05Z07"} {
+		if at, err := time.Parse(layout, strings.Replace(text, " ", "T", 1)); err == nil && at.UnixMilli() > 0 {
+			return at, nil
+		}
 	}
-	return at, nil
+	return time.Time{}, fmt.Errorf(`"expires" is %q: use a time such as 2030-01-31T12:00:00Z`, text)
 }
 
 func (r *Record) readElements(text json.RawMessage) error {
@@ -209,7 +218,10 @@ func checkElement(t *valuetype.Type, e *httpapi.ElementJSON) error {
 			return fmt.Errorf("field %d: %w", i+1, err)
 		}
 	}
-	_, err := parseExpiry(e.Expires)
+	at, err := parseExpiry(e.Expires)
+	if !at.IsZero() {
+		e.Expires = at.Format(time.RFC3339Nano) // the only form that the API accepts
+	}
 	return err
 }
 

@@ -63,6 +63,8 @@ func Open(path string, in io.Reader) (Source, error) {
 		return openAOF(path)
 	case bytes.HasPrefix(line, []byte("file ")) && bytes.Contains(line, []byte(" seq ")):
 		return asSource(openManifest(path))
+	case bytes.HasPrefix(line, []byte("{")), bytes.HasPrefix(line, []byte("[")):
+		return nil, fmt.Errorf("%s is JSON, not a Redis or Valkey file: load a dump with kvctl restore", path)
 	case isCommand(line):
 		return &textFile{path: path}, nil
 	}
