@@ -170,7 +170,8 @@ func clientType(arg []byte, r *command.Reply) (ofType func(*conn) bool, ok bool)
 
 // memory returns the bytes that a connection holds. Any goroutine may call it.
 func (c *conn) memory() int64 {
-	return c.unparsed.Load() + c.inputFree.Load() + c.outputCap.Load() + c.queuedBytes.Load() + c.pushes.pendingBytes.Load() + c.ahead.reserved()
+	return c.unparsed.Load() + c.inputFree.Load() + c.outputCap.Load() + c.queuedBytes.Load() + c.pushes.pendingBytes.Load() +
+		c.ahead.reserved()
 }
 
 // describe returns the connection's line in CLIENT LIST.

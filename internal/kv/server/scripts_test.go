@@ -116,12 +116,12 @@ func TestFullNodeRunsTransactionsWhoseScriptsOnlyDelete(t *testing.T) {
 		t.Run(fmt.Sprint(partitions, " partitions"), func(t *testing.T) {
 			t.Parallel()
 			n := nodetest.Start(t, nodetest.Options{Partitions: partitions})[0]
-			c := dial(t, n, "SETRANGE ballast "+strconv.Itoa(16*mib)+" x", "RPUSH "+keyA+" 1 2 3 4 5", "RPUSH "+keyB+" 1 2 3 4 5 6 7 8 9 10")
+			dial(t, n, "SETRANGE ballast "+strconv.Itoa(16*mib)+" x", "RPUSH "+keyA+" 1 2 3 4 5", "RPUSH "+keyB+" 1 2 3 4 5 6 7 8 9 10")
 			n.Stop()
 			n.Options.MemoryLimit = 8 * mib
 			n.Start()
 			nodetest.WaitReady(t, n)
-			c = dial(t, n)
+			c := dial(t, n)
 			require.Contains(t, c.do("SET", "k", "v"), "OOM")
 
 			pop, set := "EVAL return(redis.call('lpop',KEYS[1])) 1 "+keyA, "EVAL return(redis.call('set',KEYS[1],1)) 1 {"+keyA+"}new"

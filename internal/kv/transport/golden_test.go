@@ -11,7 +11,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
 )
 
@@ -121,13 +120,10 @@ func TestSnapshotStreamsOfThisProtocolMatchGolden(t *testing.T) {
 }
 
 func TestDenialsOfAllGenerations(t *testing.T) {
-	want := ForwardReply{ID: 1, Status: ForwardOK, Reply: []byte(":1\r\n")}
-	denial := command.Denial{Reason: "key", Command: "set", Object: "k"}
-	(*command.Denials)(&want.Denials).Add(denial)
+	want := ForwardReply{ID: 1, Status: ForwardOK, Reply: []byte(":1\r\n"), Denials: []byte("\x03\x03key\x03set\x01k")}
 	golden.Read(t, "denials", func(*testing.T) []byte { return appendReply(nil, &want) }, func(t *testing.T, content []byte) {
 		got, err := decodeReplies(content, 1)
 		require.NoError(t, err)
-		require.Equal(t, want.Reply, got[0].Reply)
-		require.Equal(t, []command.Denial{denial}, (*command.Denials)(&got[0].Denials).Decode())
+		require.Equal(t, []ForwardReply{want}, got)
 	})
 }

@@ -66,7 +66,8 @@ func appendTimeScripts(batch []byte, format int) []byte {
 
 func TestScriptTimeOfAllGenerations(t *testing.T) {
 	write := func(*testing.T) []byte {
-		return appendTimeScripts(command.AppendScriptTime(command.AppendBatchHeader(nil, 1, 1, 1234), 1234, 1_234_999), formats.ScriptMicroseconds)
+		batch := command.AppendScriptTime(command.AppendBatchHeader(nil, 1, 1, 1234), 1234, 1_234_999)
+		return appendTimeScripts(batch, formats.ScriptMicroseconds)
 	}
 	golden.Read(t, "time", write, func(t *testing.T, content []byte) {
 		require.Equal(t, []string{"$8 1.234999", "$8 1.235000"}, applyBatch(t, content))
