@@ -33,7 +33,8 @@ func (f *restoreFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 	flags.BoolVar(&f.shift, "restore-shift-expiry", false,
 		"give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
 	if ownNodes {
-		flags.StringVar(&f.credentials, "restore-credentials", "", "like --backup-credentials, for the --restore location")
+		flags.StringVar(&f.credentials, "restore-credentials", "", "like --backup-credentials, for the --restore location "+
+			"(default: --backup-credentials if the locations are the same)")
 	}
 }
 

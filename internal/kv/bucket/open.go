@@ -12,14 +12,14 @@ import (
 type Options struct {
 	// URL is s3://BUCKET, s3://BUCKET/PREFIX or file:///DIRECTORY.
 	URL string
-	// Endpoint is the https:// address of an S3-compatible store. The default is AWS S3.
+	// Endpoint is the https:// address of an S3-compatible store. The default is AWS_ENDPOINT_URL, or else AWS S3.
 	Endpoint string
 	// Region is detected automatically if it is empty.
 	Region string
 	// KMSKey is the key for server-side encryption. If it is empty, the bucket's default applies.
 	KMSKey string
 	// Credentials is a directory with one file per key, as in a mounted Secret, plus ca.crt if the endpoint uses a
-	// private CA. Changes take effect immediately. If it is empty, credentials come from the environment or the
+	// private CA. Changes take effect immediately. If it is empty or has only ca.crt, credentials come from the environment or the
 	// identity of the pod or machine.
 	Credentials string
 }

@@ -44,9 +44,15 @@ func openS3(bucket, dirName string, o Options, transport *http.Transport) (Bucke
 		s.prefix = dirName + "/"
 	}
 	host, secure := "s3.amazonaws.com", true
+	variable := ""
+	if o.Endpoint == "" {
+		o.Endpoint, variable = endpointFromEnvironment()
+	}
 	if o.Endpoint != "" {
 		var err error
-		if host, secure, err = parseEndpoint(o.Endpoint); err != nil {
+		if host, secure, err = parseEndpoint(o.Endpoint); err != nil && variable != "" {
+			return nil, fmt.Errorf("%s: %w", variable, err)
+		} else if err != nil {
 			return nil, err
 		}
 		s.displayName += " at " + strings.TrimSuffix(o.Endpoint, "/")
@@ -68,7 +74,13 @@ func openS3(bucket, dirName string, o Options, transport *http.Transport) (Bucke
 	}
 	creds, roundTripper := credentialsOf(o.Credentials), withCustomCA(transport, o.Credentials)
 	s.regional.connect = func(region string) (*minio.Core, error) {
-		return minio.NewCore(host, &minio.Options{Creds: creds, Secure: secure, Region: region, Transport: roundTripper, MaxRetries: maxAttempts})
+		c, err := minio.NewCore(host, &minio.Options{
+			Creds: creds, Secure: secure, Region: region, Transport: roundTripper, MaxRetries: maxAttempts,
+		})
+		if err == nil && o.Endpoint != "" && !strings.Contains(host, ".dualstack.") {
+			c.SetS3EnableDualstack(false) // the dual-stack name would bypass an IPv4 VPC endpoint
+		}
+		return c, err
 	}
 	client, err := s.regional.connect(region)
 	if err != nil {
@@ -76,6 +88,19 @@ func openS3(bucket, dirName string, o Options, transport *http.Transport) (Bucke
 	}
 	s.regional.current.Store(client)
 	return s, nil
+}
+
+// endpointFromEnvironment returns the endpoint that the AWS tools would use instead of Amazon's, if any, and the variable that sets it.
+func endpointFromEnvironment() (endpoint, variable string) {
+	if strings.EqualFold(os.Getenv("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS"), "true") {
+		return "", ""
+	}
+	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL"} {
+		if value := os.Getenv(name); value != "" {
+			return value, name
+		}
+	}
+	return "", ""
 }
 
 func parseEndpoint(endpoint string) (host string, secure bool, err error) {

@@ -14,15 +14,20 @@ import (
 
 // credentialsOf returns the credentials in a directory, or those from the environment if it is "".
 func credentialsOf(dirName string) *credentials.Credentials {
+	environment := &wrappingProvider{Provider: defaultProvider()}
 	if dirName != "" {
-		return credentials.New(secretDir(dirName))
+		return credentials.New(secretDir{dirName, credentials.New(environment)})
 	}
-	return credentials.New(&wrappingProvider{Provider: defaultProvider()})
+	return credentials.New(environment)
 }
 
 // secretDir is a directory with one file per key, as in a mounted Secret. It is read on every request, which takes
 // microseconds and makes rotated keys take effect immediately.
-type secretDir string
+type secretDir struct {
+	name string
+	// environment is used if the directory has only a CA certificate.
+	environment *credentials.Credentials
+}
 
 // Accepted file names, normalized to lower case without '-', '_', '.' or a leading "aws".
 var (
@@ -31,10 +36,13 @@ var (
 	tokenFileNames     = []string{"sessiontoken"}
 )
 
-func (d secretDir) RetrieveWithCredContext(*credentials.CredContext) (credentials.Value, error) {
+func (d secretDir) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
 	files, err := d.read()
 	if err != nil {
 		return credentials.Value{}, fmt.Errorf("%w: %w", ErrAccessDenied, err)
+	}
+	if _, hasCA := files["cacrt"]; hasCA && len(files) == 1 {
+		return d.environment.GetWithContext(c)
 	}
 	v := credentials.Value{
 		AccessKeyID:     first(files, accessKeyFileNames),
@@ -45,7 +53,7 @@ func (d secretDir) RetrieveWithCredContext(*credentials.CredContext) (credential
 	if v.AccessKeyID == "" || v.SecretAccessKey == "" {
 		return v, fmt.Errorf("%w: %s (the Secret, if it is mounted there) needs the keys accessKeyID and secretAccessKey, "+
 			"or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY",
-			ErrAccessDenied, string(d))
+			ErrAccessDenied, d.name)
 	}
 	return v, nil
 }
@@ -57,7 +65,7 @@ func (d secretDir) Retrieve() (credentials.Value, error) { return d.RetrieveWith
 func (d secretDir) IsExpired() bool { return true }
 
 func (d secretDir) read() (map[string]string, error) {
-	dir := string(d)
+	dir := d.name
 	// The kubelet updates all files atomically by swapping this symlink. Resolve it once to read a consistent set.
 	if data, err := filepath.EvalSymlinks(filepath.Join(dir, "..data")); err == nil {
 		dir = data
@@ -90,27 +98,62 @@ func first(files map[string]string, names []string) string {
 // defaultProvider selects a credential source in the same order as the AWS tools.
 func defaultProvider() credentials.Provider {
 	has := func(name string) bool { return os.Getenv(name) != "" }
-	switch file := awsFile(); {
+	var identity credentials.Provider = &credentials.IAM{Client: &http.Client{Timeout: 5 * time.Second}}
+	switch {
 	case has("AWS_ACCESS_KEY_ID"):
 		return &credentials.EnvAWS{}
 	case has("AWS_WEB_IDENTITY_TOKEN_FILE") || has("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") || has("AWS_CONTAINER_CREDENTIALS_FULL_URI"):
-	case file != "":
-		return &credentials.FileAWSCredentials{Filename: file}
+		return identity
+	case hasAWSFile("AWS_SHARED_CREDENTIALS_FILE", "credentials"):
+		return &credentials.FileAWSCredentials{} // without a file name, it reads the configuration too
 	case strings.EqualFold(os.Getenv("AWS_EC2_METADATA_DISABLED"), "true"):
-		return noCredentials{}
+		identity = noCredentials{}
 	}
-	return &credentials.IAM{Client: &http.Client{Timeout: 5 * time.Second}}
+	if hasAWSFile("AWS_CONFIG_FILE", "config") {
+		return &profileOr{otherwise: identity}
+	}
+	return identity
 }
 
-func awsFile() string {
-	file := os.Getenv("AWS_SHARED_CREDENTIALS_FILE")
+// hasAWSFile reports whether the file in an environment variable exists or, if that is not set, the named one in ~/.aws.
+func hasAWSFile(variable, name string) bool {
+	file := os.Getenv(variable)
 	if home, err := os.UserHomeDir(); file == "" && err == nil {
-		file = filepath.Join(home, ".aws", "credentials")
+		file = filepath.Join(home, ".aws", name)
 	}
-	if _, err := os.Stat(file); err != nil {
-		return ""
+	_, err := os.Stat(file)
+	return err == nil
+}
+
+// profileOr provides the credentials of the profile in the AWS configuration. That often sets only a region, so it has a fallback.
+type profileOr struct {
+	profile   credentials.FileAWSCredentials
+	otherwise credentials.Provider
+	fellBack  bool
+}
+
+// RetrieveWithCredContext implements credentials.Provider.
+func (p *profileOr) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
+	v, profileErr := p.profile.RetrieveWithCredContext(c)
+	if p.fellBack = profileErr != nil || v.AccessKeyID == ""; !p.fellBack {
+		return v, nil
 	}
-	return file
+	v, err := p.otherwise.RetrieveWithCredContext(c)
+	if err != nil && profileErr != nil {
+		err = fmt.Errorf("AWS profile: %w; %w", profileErr, err)
+	}
+	return v, err
+}
+
+// Retrieve implements credentials.Provider.
+func (p *profileOr) Retrieve() (credentials.Value, error) { return p.RetrieveWithCredContext(nil) }
+
+// IsExpired implements credentials.Provider.
+func (p *profileOr) IsExpired() bool {
+	if p.fellBack {
+		return p.otherwise.IsExpired()
+	}
+	return p.profile.IsExpired()
 }
 
 // wrappingProvider wraps a provider's errors in ErrAccessDenied, with an explanation.

@@ -63,19 +63,26 @@ func withIdleDeadline(a *idleTimeoutConn, op func([]byte) (int, error), p []byte
 	return op(p)
 }
 
-// withCustomCA returns a transport that also trusts ca.crt in the directory of credentials, if there is one.
+// withCustomCA returns a transport that also trusts AWS_CA_BUNDLE, and ca.crt in the directory of credentials, if they exist.
 func withCustomCA(base *http.Transport, credentials string) http.RoundTripper {
-	if credentials == "" {
+	var files []string
+	if credentials != "" {
+		files = append(files, filepath.Join(credentials, "ca.crt"))
+	}
+	if bundle := os.Getenv("AWS_CA_BUNDLE"); bundle != "" {
+		files = append(files, bundle)
+	}
+	if len(files) == 0 {
 		return base
 	}
-	return &caTransport{base: base, file: filepath.Join(credentials, "ca.crt"), current: base}
+	return &caTransport{base: base, files: files, current: base}
 }
 
-// caTransport trusts the certificates in a file besides the public roots. It reads the file for each request, because the
-// file may be renewed.
+// caTransport trusts the certificates in some files besides the public roots. It reads the files for each request, because they
+// may be renewed.
 type caTransport struct {
-	base *http.Transport
-	file string
+	base  *http.Transport
+	files []string
 
 	mu      sync.Mutex
 	pem     []byte          // guarded by mu
@@ -95,10 +102,14 @@ func (c *caTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 func (c *caTransport) transport() (*http.Transport, error) {
-	pem, err := os.ReadFile(c.file)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
+	contents := make([][]byte, len(c.files))
+	for i, file := range c.files {
+		var err error
+		if contents[i], err = os.ReadFile(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
 	}
+	pem := bytes.Join(contents, nil)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if bytes.Equal(pem, c.pem) {
@@ -108,8 +119,10 @@ func (c *caTransport) transport() (*http.Transport, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(pem) > 0 && !roots.AppendCertsFromPEM(pem) {
-		return nil, fmt.Errorf("%s contains no PEM certificate", c.file)
+	for i, content := range contents {
+		if len(content) > 0 && !roots.AppendCertsFromPEM(content) {
+			return nil, fmt.Errorf("%s contains no PEM certificate", c.files[i])
+		}
 	}
 	c.current.CloseIdleConnections()
 	c.pem, c.current = pem, c.base.Clone()

@@ -22,8 +22,8 @@ func (d *desiredState) backupEnvironment() (variables []string) {
 	if b := d.Backups; b != nil && b.Credentials != "" {
 		variables = append(variables, "RINGKV_BACKUP_CREDENTIALS="+b.Credentials)
 	}
-	if r := d.Restore; r != nil && r.Credentials != "" {
-		variables = append(variables, "RINGKV_RESTORE_CREDENTIALS="+r.Credentials)
+	if dir := d.restoreCredentials(); dir != "" {
+		variables = append(variables, "RINGKV_RESTORE_CREDENTIALS="+dir)
 	}
 	if f := d.Follow; f != nil {
 		variables = append(variables, "RINGKV_FOLLOW_CREDENTIALS="+f.Credentials, "RINGKV_FOLLOW_LOGIN="+f.Login)
@@ -32,6 +32,18 @@ func (d *desiredState) backupEnvironment() (variables []string) {
 		variables = append(variables, "RINGKV_AWAIT_RESTORE=true")
 	}
 	return variables
+}
+
+// restoreCredentials returns the directory of credentials for the restore, which defaults to that for backups in the same location.
+func (d *desiredState) restoreCredentials() string {
+	r, b := d.Restore, d.Backups
+	switch {
+	case r == nil:
+		return ""
+	case r.Credentials == "" && b != nil && b.Location.URL == r.Location.URL && b.Location.Endpoint == r.Location.Endpoint:
+		return b.Credentials
+	}
+	return r.Credentials
 }
 
 // createDir creates the backup directory for nodes on this machine. Nodes do not create it themselves, because

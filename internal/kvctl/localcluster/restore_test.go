@@ -96,3 +96,14 @@ func TestBackupSettingsArePersisted(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, &Backups{}, w.Backups)
 }
+
+func TestRestoreUsesTheBackupCredentialsForTheSameLocation(t *testing.T) {
+	location := cluster.BackupDestination{URL: "s3://b"}
+	d := desiredState{
+		Backups: &Backups{Backups: cluster.Backups{Location: location}, Credentials: "/keys"},
+		Restore: &Restore{RestoreRequest: cluster.RestoreRequest{Location: location}},
+	}
+	require.Contains(t, d.backupEnvironment(), "RINGKV_RESTORE_CREDENTIALS=/keys")
+	d.Restore.Location.Endpoint = "https://other.example"
+	require.NotContains(t, d.backupEnvironment(), "RINGKV_RESTORE_CREDENTIALS=/keys")
+}
