@@ -51,25 +51,28 @@ type activeManager struct {
 	catalog       *Catalog      // guarded by refreshMu
 	nextOthers    time.Time     // when to list the other clusters again; guarded by refreshMu
 	restored      bool          // the cluster was restored from a backup
+	restoredFrom  string        // the ID of the cluster that took that backup
 
-	mu             sync.Mutex // guards the fields below
-	settings       cluster.Backups
-	backups        []cluster.Backup // newest first
-	lastRefresh    time.Time        // when backups was listed; zero if never
-	nextRefresh    time.Time
-	needsBase      bool                   // the archived log needs a base backup, regardless of the schedule
-	gapAfter       cluster.Millis         // the backup for which a gap in the log was last reported
-	listProblem    *cluster.BackupProblem // why the last refresh failed
-	logProblem     *cluster.BackupProblem // why the last refresh could not read the archived log
-	others         []cluster.BackupSource // the other clusters in the location
-	compacting     bool                   // a log compaction is running
-	lastCompaction time.Time              // when the last compaction started
-	running        *cluster.BackupProgress
-	lastFailure    *cluster.BackupProblem // why the last operation failed
-	retryAt        time.Time              // no operation starts automatically before this time
-	backoff        time.Duration          // the delay that produced retryAt
+	mu              sync.Mutex // guards the fields below
+	settings        cluster.Backups
+	backups         []cluster.Backup // newest first
+	lastRefresh     time.Time        // when backups was listed; zero if never
+	nextRefresh     time.Time
+	needsBase       bool                   // the archived log needs a base backup, regardless of the schedule
+	gapAfter        cluster.Millis         // the backup for which a gap in the log was last reported
+	listProblem     *cluster.BackupProblem // why the last refresh failed
+	logProblem      *cluster.BackupProblem // why the last refresh could not read the archived log
+	others          []cluster.BackupSource // the other clusters in the location
+	lastExpiryRound expiryRound            // see maybeExpirePredecessors
+	compacting      bool                   // a log compaction is running
+	lastCompaction  time.Time              // when the last compaction started
+	running         *cluster.BackupProgress
+	lastFailure     *cluster.BackupProblem // why the last operation failed
+	retryAt         time.Time              // no operation starts automatically before this time
+	backoff         time.Duration          // the delay that produced retryAt
 
-	layersAreCollected atomic.Bool // see collectLayers
+	layersAreCollected   atomic.Bool // see collectLayers
+	expiringPredecessors atomic.Bool // see maybeExpirePredecessors
 
 	tasks sync.WaitGroup // background operations
 }
@@ -85,7 +88,7 @@ func newActiveManager(k *Manager, m *cluster.Map) *activeManager {
 		manager: k, clusterID: m.ClusterID, since: time.Now(), settings: m.Settings.Backups, refreshedOnce: make(chan struct{}),
 		refreshMu: make(ioMutex, 1),
 	}
-	o.restored = m.Restore != nil
+	o.restored, o.restoredFrom = m.Restore != nil, restoredFrom(m)
 	o.ctx, o.cancel = context.WithCancel(context.Background())
 	return o
 }
@@ -117,6 +120,7 @@ func (am *activeManager) tick(ctx context.Context) {
 		am.removeExpired(ctx)
 		am.collectLayers(ctx)
 		am.maybeCompactLog()
+		am.maybeExpirePredecessors()
 		if first {
 			am.restartInterrupted(ctx)
 		}
