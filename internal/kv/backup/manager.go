@@ -51,6 +51,9 @@ type Options struct {
 	// KnowsRole, if not nil, reports whether IsStandby can be relied on. A former primary that has just restarted must not take the
 	// backup that became due while it was down.
 	KnowsRole func() bool
+	// CheckPrimary, if not nil, returns an error if the backup location shows that a standby has taken over, which IsStandby may not
+	// report yet.
+	CheckPrimary func(context.Context, bucket.Bucket) error
 	// FindPrimary serves the requests with cluster.RestoreRequest.Standby.
 	FindPrimary func(context.Context, cluster.RestoreRequest) (*cluster.FoundBackup, error)
 	Logger      *slog.Logger
@@ -133,6 +136,18 @@ func backupsEnabled(m *cluster.Map) bool {
 
 func (mgr *Manager) isStandby() bool { return mgr.opts.IsStandby != nil && mgr.opts.IsStandby() }
 func (mgr *Manager) knowsRole() bool { return mgr.opts.KnowsRole == nil || mgr.opts.KnowsRole() }
+
+// confirmPrimary returns an error if the cluster has been replaced by its standby. A backup that it completed then would look more
+// recent than the new primary's, although it lacks that cluster's writes.
+func (mgr *Manager) confirmPrimary(ctx context.Context, location bucket.Bucket) error {
+	if mgr.isStandby() {
+		return errStandby
+	}
+	if mgr.opts.CheckPrimary == nil {
+		return nil
+	}
+	return mgr.opts.CheckPrimary(ctx, location)
+}
 
 // syncActive activates or deactivates the manager according to the cluster map. It returns nil unless backups are
 // enabled and this node is responsible for them.

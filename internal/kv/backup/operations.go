@@ -188,6 +188,9 @@ func (am *activeManager) runBackup(ctx context.Context, location bucket.Bucket, 
 	}
 	m.Identity, m.Spec = now.Settings.Backups.Identity, now.Settings.Backups.Spec
 	m.RestoredFrom, m.LogSeconds = restoredFrom(now), now.Settings.Backups.LogSeconds
+	if err := am.manager.confirmPrimary(ctx, location); err != nil {
+		return err
+	}
 	if err := am.commit(ctx, location, m); err != nil {
 		return err
 	}

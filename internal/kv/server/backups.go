@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/standby"
@@ -17,6 +18,13 @@ func newBackupManager(n *node.Node, o *Options) *backup.Manager {
 	return backup.NewManager(backup.Options{
 		Host: n.Backups(), OpenBackups: o.Node.OpenBackups, OpenRestore: o.Node.OpenRestore, Logger: o.Logger, Version: o.Node.Version,
 		IsStandby: n.IsStandby, KnowsRole: n.Role().HasChecked,
+		CheckPrimary: func(ctx context.Context, location bucket.Bucket) error {
+			status := n.Role().Status()
+			if status == nil { // the cluster has never had a standby
+				return nil
+			}
+			return standby.CheckNotReplaced(ctx, location, n.Role().Map().ClusterID, status.Timeline)
+		},
 		FindPrimary: func(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
 			return standby.Find(ctx, o.Node.StandbyAccess(), r)
 		},

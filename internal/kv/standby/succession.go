@@ -156,3 +156,27 @@ func (s *session) confirmClaim(ctx context.Context, b bucket.Bucket, t *Timeline
 	}
 	return winner == s.clusterID
 }
+
+// claimGrace is how long a claim alone counts as a takeover. The new primary announces its timeline well before then, and a standby
+// that failed after its claim must not stop the primary's backups for good.
+const claimGrace = time.Minute
+
+// CheckNotReplaced returns an error if a primary's backup location shows that a standby has ended its timeline, or is about to. The
+// primary itself looks for that only from time to time.
+func CheckNotReplaced(ctx context.Context, b bucket.Bucket, clusterID string, timeline uint64) error {
+	claimed, name := false, claimObject(clusterID, timeline+1)
+	err := b.List(ctx, name, func(o bucket.Object) error {
+		claimed = claimed || o.Name == name && time.Since(o.Modified) < claimGrace
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	next, err := Successor(ctx, b, clusterID, timeline)
+	if err != nil || next == nil && !claimed {
+		return err
+	}
+	return &cluster.BackupProblem{
+		Reason: cluster.BackupFailed, Message: "a standby has taken over from this cluster, and only the primary takes backups",
+	}
+}

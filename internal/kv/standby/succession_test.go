@@ -4,7 +4,10 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
+	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -282,4 +285,33 @@ func TestCounterpartsOwnUsersOnlyAfterPromotion(t *testing.T) {
 	require.ErrorIs(t, own(east, "west"), cluster.ErrConflict)
 	west.act(cluster.ActionSwitchover, 2)
 	fixture.WaitFor(t, "the change of owner", func() bool { return own(west, "west") == nil })
+}
+
+// A standby claims the timeline before it is promoted, and the primary learns of that only later.
+func TestPrimaryCompletesNoBackupOnceItsTimelineIsClaimed(t *testing.T) {
+	t.Parallel()
+	location := newBucket(t)
+	east := newSite(t, 1, location).createPrimary(1)
+	newSite(t, 1, location).createStandby(cluster.Follow{Location: location})
+	timeline := east.awaitStatus("the role", func(s *cluster.StandbyStatus) bool { return s.Role == cluster.Primary }).Timeline
+	manager := east.nodes[0].Server.Backups
+	completes := func(name string) (isComplete bool) {
+		fixture.WaitFor(t, "the start of a backup", func() bool {
+			_, err := manager.StartBackup(t.Context(), cluster.StartBackup{ClusterID: east.id(), Name: name})
+			return err == nil
+		})
+		fixture.WaitFor(t, "its end", func() bool {
+			s, err := manager.BackupsStatus(t.Context())
+			require.NoError(t, err)
+			isComplete = slices.ContainsFunc(s.Backups, func(b cluster.Backup) bool { return b.Name == name && !b.Incomplete })
+			return s.Running == nil
+		})
+		return isComplete
+	}
+	claim := fmt.Sprintf("%s/%s/standby/successor-%d.json", strings.TrimPrefix(location.URL, "file://"), east.id(), timeline+1)
+	require.NoError(t, os.WriteFile(claim, []byte(`{"primary":"west"}`), 0o600))
+	require.NoError(t, os.Chtimes(claim, time.Time{}, time.Now().Add(time.Hour))) // recent, however slow the test is
+	require.False(t, completes("late"))
+	require.NoError(t, os.Chtimes(claim, time.Time{}, time.Now().Add(-time.Hour)))
+	require.True(t, completes("abandoned"), "the standby was never promoted")
 }
