@@ -170,7 +170,7 @@ func restoreCounters(t *testing.T, b bucket.Bucket, req cluster.RestoreRequest) 
 	value = int(max(found.Restore.Until, found.Backup.Taken)-at(day)) / 1000
 	for _, key := range counterKeys {
 		it, _ := stores[0].Get([]byte(key))
-		require.Equal(t, fmt.Sprint(value), string(it.Value), "the data is that of the recovery point")
+		require.Equal(t, fmt.Sprint(value), string(it.Value), "the data matches the recovery point")
 	}
 	return value, nil
 }

@@ -24,7 +24,7 @@ type logVerifier struct {
 	corrupt  []string
 }
 
-// verifyLog returns the damage to the log between a backup and until, or the zero value if there is none.
+// verifyLog returns the damage to the log between a backup and until, or the zero value if it is intact.
 //
 // Objects that are written or merged during a pass can look like a gap, so damage counts only if the next pass leaves it unchanged.
 func verifyLog(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis) (logEnd, error) {
