@@ -501,6 +501,7 @@ paths:
                         verified: {type: integer, description: "When the backup was last verified. Absent if it has never been verified."}
                         damage: {type: string, description: "The damage found by the last verification."}
                         restorableTo: {type: integer, description: "The latest time to which point-in-time recovery can restore from this backup."}
+                        logDamage: {type: string, description: "Why the archived log ends at restorableTo, if entries are missing or corrupt."}
                         identity: {type: object, description: "The name of the cluster that created the backup."}
                   running: {$ref: "#/components/schemas/backupProgress"}
                   next: {type: integer, description: "When the next backup is scheduled."}

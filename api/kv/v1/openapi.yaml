@@ -1597,6 +1597,10 @@ paths:
                           type: boolean
                         keys:
                           type: integer
+                        logDamage:
+                          description: Why the archived log ends at restorableTo,
+                            if entries are missing or corrupt.
+                          type: string
                         name:
                           type: string
                         partitions:
