@@ -131,11 +131,11 @@ func (c *conn) isDeadlocked() bool {
 	if needsMemory := len(c.unsent) > 0 || c.backpressure.batch > 0 || c.requests.waiting; since == 0 || !needsMemory {
 		return false
 	}
-	patience := refusalDelay
+	timeout := refusalDelay
 	if c.ahead.reserved() < c.server.options.Budget.Capacity()/4 {
-		patience = c.server.options.StallTimeout // other clients hold the memory, and may release it
+		timeout = c.server.options.StallTimeout // other clients hold the memory, and may release it
 	}
-	return time.Since(time.Unix(0, since)) > patience
+	return time.Since(time.Unix(0, since)) > timeout
 }
 
 // hasInputAhead reports whether the driver must call serveInputAhead instead of reading from the socket.
