@@ -42,7 +42,14 @@ func (a *readAhead) reserved() int64 {
 
 // isInputFull reports whether no more input can be buffered.
 func (a *readAhead) isInputFull() bool {
-	return a.input.size > 0 && len(a.input.tail()) == 0 && !hasRoom(a.input.account.Budget(), inputQuarters)
+	if a.input.size == 0 || len(a.input.tail()) > 0 {
+		return false
+	}
+	b := a.input.account.Budget()
+	if a.socketFullSince.IsZero() && int64(a.input.size) < b.Capacity()/16 {
+		return b.Available() < queueChunkBytes // a blocked client that is wrongly thought to be connected loses an element
+	}
+	return !hasRoom(b, inputQuarters)
 }
 
 func hasRoom(b *budget.Budget, quarters int64) bool {
@@ -133,7 +140,8 @@ func (c *conn) isDeadlocked() bool {
 	}
 	timeout := refusalDelay
 	if c.ahead.reserved() < c.server.options.Budget.Capacity()/4 {
-		timeout = c.server.options.StallTimeout // other clients hold the memory, and may release it
+		// Other clients hold the memory, and may release it. The refusal must come before the client counts as stalled.
+		timeout = c.server.options.StallTimeout / 2
 	}
 	return time.Since(time.Unix(0, since)) > timeout
 }

@@ -173,6 +173,20 @@ func TestCommandsBehindABlockedOneEndWithTheConnection(t *testing.T) {
 	})
 }
 
+func TestBlockedClientIsSeenToCloseWhileMemoryIsShort(t *testing.T) {
+	forEachDriver(t, func(t *testing.T, connect func(*Server) *client) {
+		memory := budget.New(1, func() uint64 { return 1 })
+		memory.Add(budget.Replies, memory.Capacity()/8*7)
+		s, address := startServer(t, blockingBackend{newFakeBackend()}, Options{Budget: memory})
+		admin, c := dial(t, address), connect(s)
+		c.send("BLPOP q 0\r\n" + request("SET", "x", strings.Repeat("v", 900_000)))
+		waitForBlocked(t, admin, "1")
+		require.Eventually(t, func() bool { return memory.UsedFor(budget.Requests) > 800_000 }, time.Minute, time.Millisecond)
+		require.NoError(t, c.conn.Close())
+		waitForBlocked(t, admin, "0")
+	})
+}
+
 // The request takes nearly half of the budget while it waits, and nearly all of it when it is parsed.
 func TestLargeRequestBehindABlockedCommandIsServed(t *testing.T) {
 	forEachDriver(t, func(t *testing.T, connect func(*Server) *client) {

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"bytes"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -132,10 +133,21 @@ func endTracked(call *command.Call) {
 		if call.Layout.Converted {
 			w.KeysMoved()
 		}
-		// As in Redis, reads are tracked even if they end in an error, from which the client may learn as much as from a value.
-		isError := func(code string) bool { return bytes.HasPrefix(call.Out.Buf, []byte("-"+code+" ")) }
-		w.End(call.Out.IsError() && !isError("WRONGTYPE") && (call.Spec.Group != scriptingGroup || isError("NOSCRIPT") || !w.MayHaveRun()))
+		w.End(call.Out.IsError() && !errorDependsOnData(call, w))
 	}
+}
+
+// errorDependsOnData reports whether a call's error may result from the keys that it read. As in Redis, they are then tracked, because
+// the client may learn as much from the error as from a value.
+func errorDependsOnData(call *command.Call, w *tracking.Call) bool {
+	code, _, _ := bytes.Cut(call.Out.Buf[1:], []byte(" "))
+	switch {
+	case call.Spec.Group == scriptingGroup:
+		return string(code) != "NOSCRIPT" && w.MayHaveRun()
+	case call.Spec.Flags&command.ReadOnly != 0:
+		return slices.Contains([]string{"ERR", "WRONGTYPE", "NOGROUP"}, string(code))
+	}
+	return false
 }
 
 // afterCommand clears CLIENT CACHING, which applies to a single command or transaction.

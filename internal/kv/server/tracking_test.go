@@ -18,6 +18,7 @@ func TestReadsAreTrackedInEveryContext(t *testing.T) {
 		{"$ON / EVAL_RO redis.call('mget',KEYS[1],KEYS[2])error('x') 2 $A $B", "$A $B"},
 		{"$ON / EVAL_RO redis.call('mget','$A','$B')error('x') 0", "$A $B"},
 		{"$ON / LLEN $A", "$A"},
+		{"DEL $A / $ON / XINFO GROUPS $A", "$A"},
 		{"$ON OPTIN / MULTI / CLIENT CACHING YES / GET $A / GET $B / EXEC", "$A $B"},
 		{"$ON OPTIN / MULTI / GET $A / CLIENT CACHING YES / GET $B / EXEC", "$B"},
 		{"$ON OPTIN / MULTI / GET $A / CLIENT CACHING YES / EXEC / GET $B", ""},
