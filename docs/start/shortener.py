@@ -37,5 +37,6 @@ class Shortener(BaseHTTPRequestHandler):
         self.wfile.write(f"{text}\n".encode())
 
 
+server = ThreadingHTTPServer(("127.0.0.1", 8000), Shortener)
 print("http://127.0.0.1:8000", flush=True)
-ThreadingHTTPServer(("127.0.0.1", 8000), Shortener).serve_forever()
+server.serve_forever()
