@@ -14,16 +14,22 @@ import (
 // Find returns the backup that matches a restore request. If there is none, or it cannot be restored, the error is a
 // *cluster.BackupProblem that lists the alternatives. The manifest is nil if FoundBackup.None is set.
 func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cluster.FoundBackup, *Manifest, error) {
-	inventories, err := selectClusters(ctx, b, req)
+	inventories, orphans, err := selectClusters(ctx, b, req)
 	if err != nil {
 		return nil, nil, err
 	}
 	if len(inventories) == 0 && req.IfExists {
+		if err := checkNoOrphans(orphans); err != nil {
+			return nil, nil, err
+		}
 		return &cluster.FoundBackup{None: true}, nil, nil
 	}
 	found, backups, err := search(ctx, b, inventories, req)
 	if err == nil && wantsNewest(req) {
 		err = checkLoss(ctx, inventories, backups, found, req.Backup == "")
+	}
+	if err == nil && req.Backup == "" && req.At == 0 {
+		err = checkNoOrphanSuccessor(orphans, found)
 	}
 	if err != nil {
 		return nil, nil, err
@@ -92,6 +98,11 @@ func choose(location string, backups []cluster.Backup, req cluster.RestoreReques
 	if len(complete) == 0 {
 		if len(backups) > 0 && backups[0].Damage != "" {
 			return nil, damaged(backups[0].Name, "%s (and there is no other complete backup)", backups[0].Damage)
+		}
+		if len(backups) > 0 && req.IfExists {
+			return nil, notFound("%s has no complete backup, but cluster %s has begun one, and may be an earlier instance of this cluster. "+
+				"To start empty, delete %s/, or omit --restore and --restore-if-exists (KVCluster: spec.restore)",
+				location, backups[0].ClusterID, backups[0].ClusterID)
 		}
 		return nil, notFound("%s has no complete backup: check that this is the backup URL of the source cluster", location)
 	}

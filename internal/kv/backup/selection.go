@@ -11,30 +11,36 @@ import (
 )
 
 // selectClusters returns the clusters whose backups req may use. It fails rather than guess between clusters. The
-// result is empty only if nothing in the location could be a backup of the requested cluster.
-func selectClusters(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) ([]*inventory, error) {
+// result is empty only if nothing in the location could be a backup of the requested cluster. It also returns the
+// orphan logs, unless req leaves no doubt about the cluster.
+func selectClusters(
+	ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest,
+) (selected []*inventory, orphans []orphanLog, err error) {
 	ids, err := b.ListDirs(ctx, "")
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if id, _, qualified := strings.Cut(req.Backup, "/"); qualified && req.Cluster == "" && slices.Contains(ids, id) {
-		return loadInventories(ctx, b, []string{id})
+		selected, err = loadInventories(ctx, b, []string{id})
+		return selected, nil, err
 	}
 	if slices.Contains(ids, req.Cluster) && !mayMeanSuccessor(req) {
-		return loadInventories(ctx, b, []string{req.Cluster})
+		selected, err = loadInventories(ctx, b, []string{req.Cluster})
+		return selected, nil, err
 	}
 	all, err := loadInventories(ctx, b, ids)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	selected, err := selectByID(ctx, b, all, req)
+	selected, err = selectByID(ctx, b, all, req)
 	if err == nil && len(selected) == 0 {
 		selected, err = selectByName(ctx, b, all, req)
 	}
 	if err != nil || req.Cluster != "" && !req.IfExists && slices.Contains(ids, req.Cluster) {
-		return selected, err
+		return selected, nil, err
 	}
-	return append(selected, unfinishedSuccessors(all, selected, req.As)...), nil
+	orphans, err = findOrphanLogs(ctx, b, ids, all)
+	return append(selected, unfinishedSuccessors(all, selected, req.As)...), orphans, err
 }
 
 // mayMeanSuccessor reports whether a cluster ID in req may be left over from an earlier recovery with the same command or manifest.
@@ -116,7 +122,9 @@ func selectByName(ctx context.Context, b bucket.Bucket, all []*inventory, req cl
 	for _, v := range all {
 		s, _, ok := v.source()
 		if !ok {
-			incomplete = append(incomplete, v)
+			if !req.IfExists || req.Cluster == "" || s.Identity.Name == "" || s.Identity == req.As || s.Matches(req.Cluster) {
+				incomplete = append(incomplete, v)
+			}
 			continue
 		}
 		if complete = append(complete, v); req.Cluster == "" || s.Matches(req.Cluster) {

@@ -1,0 +1,92 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// orphanLog is the archived log of a cluster that has no complete backup and no known name. Only backups record a name, so the log can
+// be of any cluster that was not running at the time.
+type orphanLog struct {
+	clusterID   string
+	first, last cluster.Millis // the times in the names of its objects
+}
+
+// findOrphanLogs returns the orphan logs of the given clusters. all has an inventory for each cluster with any backup. A cluster that has
+// been replaced is omitted, because its successor has its data and shows its name.
+func findOrphanLogs(ctx context.Context, b bucket.Bucket, ids []string, all []*inventory) (orphans []orphanLog, err error) {
+	for _, id := range ids {
+		if slices.ContainsFunc(all, func(v *inventory) bool {
+			return v.catalog.clusterID == id && (v.hasCompleteBackup() || v.identity().Name != "")
+		}) {
+			continue
+		}
+		o, err := loadOrphanLog(ctx, b, id)
+		if err != nil {
+			return nil, err
+		}
+		if o.last != 0 && !slices.ContainsFunc(all, o.isReplacedBy) {
+			orphans = append(orphans, o)
+		}
+	}
+	return orphans, nil
+}
+
+// loadOrphanLog lists the first and the last hour of a log. The times are 0 if it has no objects.
+func loadOrphanLog(ctx context.Context, b bucket.Bucket, clusterID string) (orphanLog, error) {
+	o := orphanLog{clusterID: clusterID}
+	hours, err := b.ListDirs(ctx, logDir(clusterID))
+	if err != nil {
+		return o, err
+	}
+	for range 2 { // from each end, up to an hour that is not empty
+		for found := false; !found && len(hours) > 0; hours = hours[1:] {
+			objects, err := listHour(ctx, b, clusterID, hours[0])
+			if err != nil {
+				return o, err
+			}
+			for name := range objects {
+				if t := timeInName(name); t != 0 {
+					if o.first == 0 || t < o.first {
+						o.first = t
+					}
+					o.last, found = max(o.last, t), true
+				}
+			}
+		}
+		slices.Reverse(hours)
+	}
+	return o, nil
+}
+
+func (o orphanLog) isReplacedBy(v *inventory) bool {
+	s, _, ok := v.source()
+	return ok && s.RestoredFrom == o.clusterID && s.Oldest >= o.last
+}
+
+// checkNoOrphans returns an error if a cluster would start empty although one of the logs may be its own.
+func checkNoOrphans(orphans []orphanLog) error {
+	if len(orphans) == 0 {
+		return nil
+	}
+	o := orphans[0]
+	return &cluster.BackupProblem{Reason: cluster.BackupDamaged, Message: fmt.Sprintf(
+		"cluster %s has archived a log until %s, but has no complete backup, and may be an earlier instance of this cluster. "+
+			"Recover %s/backups/ if it was deleted. To start empty instead, delete %s, or omit --restore and --restore-if-exists "+
+			"(KVCluster: spec.restore)", o.clusterID, formatTime(o.last), o.clusterID, logDir(o.clusterID))}
+}
+
+// checkNoOrphanSuccessor returns an error if one of the logs began after the end of chosen, as a successor's log would.
+func checkNoOrphanSuccessor(orphans []orphanLog, chosen *cluster.Backup) error {
+	for _, o := range orphans {
+		if o.first > chosen.RestorableTo {
+			cause := "cluster " + o.clusterID + " may be a successor: it has archived a later log, but has no complete backup to replay it on"
+			return lossProblem(cause, chosen, chosen.RestorableTo)
+		}
+	}
+	return nil
+}
