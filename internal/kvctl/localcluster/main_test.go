@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -91,7 +92,8 @@ func (fakeBackups) FindBackup(_ context.Context, r cluster.RestoreRequest) (*clu
 	if r.Backup != "nightly" {
 		return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no backup " + r.Backup}
 	}
-	return &cluster.FoundBackup{Restore: cluster.Restore{Location: r.Location, Backup: "c0/nightly"}}, nil
+	backup := cluster.Backup{Taken: cluster.MillisOf(time.Date(2026, 12, 20, 3, 0, 0, 0, time.UTC))}
+	return &cluster.FoundBackup{Restore: cluster.Restore{Location: r.Location, Backup: "c0/nightly"}, Backup: backup}, nil
 }
 
 type fakeHealth struct{}

@@ -133,7 +133,10 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 				c.log.Warn("the selected cluster has been recovered before, so its latest successor is restored",
 					"selected", found.Replaces, "successor", found.Backup.ClusterID)
 			}
-			if found.Restore.Until != 0 && wanted.At == 0 {
+			if found.Restore.Until == 0 {
+				c.log.Warn("restoring a backup without any later writes",
+					"backup", found.Restore.Backup, "restorePoint", time.UnixMilli(int64(found.Backup.Taken)).UTC())
+			} else if wanted.At == 0 {
 				c.log.Warn("restoring the newest backup and the archived log after it, including any deletions; "+
 					"use --restore-backup or --restore-time for an earlier state",
 					"backup", found.Restore.Backup, "restorePoint", time.UnixMilli(int64(found.Restore.Until)).UTC())

@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -30,6 +31,17 @@ func TestNewClusterRestoresBackup(t *testing.T) {
 	run(t, Options{Dir: dir, Port: r.options.Port}).stop()
 	_, err := Open(Options{Dir: dir, Port: r.options.Port, Restore: restoreOf("other")})
 	require.ErrorContains(t, err, dir+" already contains a cluster")
+}
+
+func TestRestoreWithoutALogReportsItsBackupAndTime(t *testing.T) {
+	out, err := os.Create(filepath.Join(t.TempDir(), "output"))
+	require.NoError(t, err)
+	defer out.Close()
+	logger := slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelWarn})) // the default of kvctl local
+	run(t, Options{Dir: t.TempDir(), Restore: restoreOf("nightly"), Logger: logger}).stop()
+	printed, err := os.ReadFile(out.Name())
+	require.NoError(t, err)
+	require.Contains(t, string(printed), "backup=c0/nightly restorePoint=2026-12-20T03:00:00.000Z")
 }
 
 func TestAClusterStartsEmptyIfItsBackupIsOptional(t *testing.T) {
