@@ -150,6 +150,32 @@ func saveCounters(t *testing.T, b bucket.Bucket, withLog bool) (newest int) {
 	return newest
 }
 
+// endWithHandover replaces the last object of each node of saveCounters with the three that a clean stop writes: the last entries, an
+// empty part that proves them complete, and the next leader's first entry, which has no commands.
+func endWithHandover(t *testing.T, b *memBucket, newest int) {
+	end, last := second(newest), uint64(newest)
+	for partition, key := range counterKeys {
+		var previous LogPart
+		for i, p := range []LogPart{
+			{First: last - 1, Last: last, Term: 1, Through: at(second(newest - 1))},
+			{First: last + 1, Last: last, Term: 1, Through: at(end)},
+			{First: last + 1, Last: last + 1, Term: 2},
+		} {
+			lb, err := NewLogBuilder()
+			require.NoError(t, err)
+			lb.Begin(uint32(partition), p.First)
+			for index := p.First; index <= last; index++ {
+				header := command.AppendBatchHeader(nil, 1, 0, second(int(index)).UnixMilli())
+				require.NoError(t, lb.Add(index, command.AppendCommand(header, words("INCR "+key))))
+			}
+			require.NoError(t, lb.End(p.Last, p.Term, p.Through))
+			lb.KeepThrough(previous)
+			previous = lb.Parts()[0]
+			require.NoError(t, lb.Put(t.Context(), b, clusterA, fmt.Sprint("n", partition), "v0.3.0", end.Add(time.Duration(i-2)*time.Millisecond)))
+		}
+	}
+}
+
 // restoreCounters runs a whole restore, and returns the value of the counters.
 func restoreCounters(t *testing.T, b bucket.Bucket, req cluster.RestoreRequest) (value int, err error) {
 	found, _, err := Find(t.Context(), b, req)
@@ -223,17 +249,20 @@ var damages = map[string]func(content []byte) []byte{
 
 // A default restore gives the newest data, or fails and names options that work. Verification agrees with it.
 func TestDamageToEveryObject(t *testing.T) {
-	for _, withLog := range []bool{true, false} {
+	for _, ending := range []string{"no log", "log", "handover"} {
 		intact := newMemBucket()
-		newest := saveCounters(t, intact, withLog)
+		newest := saveCounters(t, intact, ending != "no log")
+		if ending == "handover" {
+			endWithHandover(t, intact, newest)
+		}
 		for name, content := range intact.objects {
 			for how, damage := range damages {
-				t.Run(fmt.Sprintf("log %t, %s %s", withLog, name, how), func(t *testing.T) {
+				t.Run(fmt.Sprintf("%s, %s %s", ending, name, how), func(t *testing.T) {
 					t.Parallel()
 					b, want := intact.clone(), newest
 					if b.objects[name] = damage(content); b.objects[name] == nil {
 						delete(b.objects, name)
-						if timeInName(name) == at(second(newest)) {
+						if ending == "log" && timeInName(name) == at(second(newest)) {
 							want -= 2 // nothing refers to the last object of a node
 						}
 					}

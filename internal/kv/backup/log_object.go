@@ -152,6 +152,14 @@ func (lb *LogBuilder) End(last, term uint64, through cluster.Millis) error {
 	return err
 }
 
+// KeepThrough raises Through of the part just ended to the value in previous, if it continues that part. A former leader cannot prove
+// a later time. Without this, the loss of an object that has only a time and no entries would shorten the log and leave no gap.
+func (lb *LogBuilder) KeepThrough(previous LogPart) {
+	if p := &lb.parts[len(lb.parts)-1]; p.First == previous.Last+1 && p.Term >= previous.Term {
+		p.Through = max(p.Through, previous.Through)
+	}
+}
+
 // Size returns the uncompressed size of the entries in bytes.
 func (lb *LogBuilder) Size() int { return lb.size }
 

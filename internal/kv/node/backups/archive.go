@@ -380,7 +380,9 @@ func (a *Archiver) fill(s *backup.LogBuilder, p shipTarget, rest func()) (done b
 	} else if p.Frozen {
 		s.MarkFrozen()
 	}
-	return done, s.End(next-1, term, p.completeUntil)
+	err = s.End(next-1, term, p.completeUntil)
+	s.KeepThrough(a.shipped[p.Partition])
+	return done, err
 }
 
 // put uploads a shipment and allows the local log to discard its entries.
