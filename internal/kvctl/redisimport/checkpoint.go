@@ -1,6 +1,7 @@
 package redisimport
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -24,6 +25,13 @@ type checkpoint struct {
 	Rules *Rules `json:"rules"`
 	// Libraries names the function libraries imported from the server.
 	Libraries []string `json:"libraries,omitempty"`
+	// Reach is the latest position from which the cluster may have a value.
+	Reach Position `json:"reach,omitzero"`
+}
+
+// isAfter reports whether c is later than other in the same history.
+func (c *checkpoint) isAfter(other *checkpoint) bool {
+	return c.ID == other.ID && cmp.Or(cmp.Compare(c.Offset, other.Offset), cmp.Compare(c.Reach.Offset, other.Reach.Offset)) > 0
 }
 
 func (c *checkpoint) encode() ([]byte, error) {

@@ -59,11 +59,11 @@ func (m *migration) cutOver(t *testing.T) {
 	require.NoError(t, f.Close(t.Context()))
 }
 
-// delayNextWrite holds back the next transaction that starts with the given command, until release is called.
+// delayNextWrite holds back the next transaction that starts with the given command on an imported key, until release is called.
 func (s *server) delayNextWrite(name string) (arrived chan struct{}, release func()) {
 	arrived, released := make(chan struct{}), make(chan struct{})
 	hold := func(transaction [][][]byte) {
-		if commandName(transaction[0]) == name {
+		if commandName(transaction[0]) == name && !strings.HasPrefix(string(transaction[0][1]), checkpointPrefix) {
 			s.beforeExec.Store(nil)
 			close(arrived)
 			<-released

@@ -26,6 +26,10 @@ type Follower struct {
 	servers []*followedServer
 	readers *readerPool
 	claim   *claim
+	// probes has the connections for INFO, which is needed while readers is in the middle of a reply.
+	probes *readerPool
+	// newHistories counts how often a server was found to have a new replication ID.
+	newHistories int
 	// onCopy, if set, is called with the stored name of each changed key that is copied or deleted.
 	onCopy func(name []byte)
 	// switched is set once CutOver has succeeded.
@@ -42,6 +46,8 @@ type followedServer struct {
 	first    Position // position at which this run started
 	saved    Position
 	replicas []string // addresses; set by a cutover
+	// reach is the latest position from which the cluster may have a value; see errRolledBack.
+	reach, savedReach Position
 }
 
 // reconnectTimeout is how long a server may be unreachable.
@@ -70,6 +76,7 @@ func Follow(ctx context.Context, o *Origin, l *Loader, to *Destination, options 
 		return nil, nil, err
 	}
 	f := &Follower{Loader: l, origin: o, to: to, readers: newReaderPool(t.servers), claim: newClaim(to, following)}
+	f.probes = newReaderPool(t.servers)
 	if options.Cutover {
 		f.claim.state = cuttingOver
 	}
@@ -152,6 +159,9 @@ func (f *Follower) start(ctx context.Context, received io.Writer) (combined, err
 	})
 	for _, s := range f.servers {
 		if err == nil {
+			err = f.extendReach(ctx, s, s.first)
+		}
+		if err == nil {
 			err = f.claimHistory(ctx, s, s.first)
 		}
 	}
@@ -169,7 +179,7 @@ func (f *Follower) claimHistory(ctx context.Context, s *followedServer, at Posit
 // restoreCheckpoint looks for a checkpoint under each of a server's names. It uses the first, unless another is later in the same
 // history.
 func (f *Follower) restoreCheckpoint(ctx context.Context, s *followedServer, names []string) error {
-	var libraries []string
+	var used checkpoint
 	for _, name := range names {
 		key := checkpointPrefix + name
 		replies, err := f.claim.link.read(ctx, 0, makeArgs("GET", key))
@@ -180,17 +190,17 @@ func (f *Follower) restoreCheckpoint(ctx context.Context, s *followedServer, nam
 		if c.ID == "" {
 			continue
 		}
-		if s.keys = append(s.keys, key); s.at.ID != "" && (c.ID != s.at.ID || c.Offset <= s.at.Offset) {
+		if s.keys = append(s.keys, key); used.ID != "" && !c.isAfter(&used) {
 			continue
 		}
 		if flags := c.missingFlags(s.rules); len(flags) > 0 {
 			return fmt.Errorf("the import from %s was started with %s: run the command with the same flags, "+
 				"or delete the keys %s* and add --replace to start over", s.origin, strings.Join(flags, ", "), checkpointPrefix)
 		}
-		s.at = c.Position
-		libraries = c.Libraries
+		used = c
 	}
-	for _, name := range libraries {
+	s.at, s.reach = used.Position, used.Reach
+	for _, name := range used.Libraries {
 		f.Loader.libraries[name] = true
 	}
 	return nil
@@ -223,6 +233,9 @@ func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, er
 			}
 		}
 		c, at, streamErr := s.drain()
+		if err := f.extendReach(ctx, s, at); err != nil {
+			return 0, 0, err
+		}
 		if err := f.copyKeys(ctx, s, c.keys); err != nil {
 			return 0, 0, err
 		}
@@ -265,7 +278,19 @@ func (f *Follower) flush() error {
 	return nil
 }
 
+// copyKeys copies the current values of keys. If a server restarts meanwhile, it may lose values that were just read, so all are read
+// again.
 func (f *Follower) copyKeys(ctx context.Context, s *followedServer, keys map[keyRef]struct{}) error {
+	for {
+		before := f.newHistories
+		if err := f.copyKeysOnce(ctx, s, keys); err != nil || f.newHistories == before {
+			return err
+		}
+	}
+}
+
+func (f *Follower) copyKeysOnce(ctx context.Context, s *followedServer, keys map[keyRef]struct{}) error {
+	saveReach := func() error { return f.saveReach(ctx) }
 	byDB := map[int][][]byte{}
 	for k := range keys {
 		if !f.Loader.Rules.SkipDatabases[k.db] {
@@ -277,15 +302,18 @@ func (f *Follower) copyKeys(ctx context.Context, s *followedServer, keys map[key
 		if err != nil {
 			return err
 		}
-		put := func(e *rdb.Entry) error { return f.put(e, colliding) }
+		put := func(e *rdb.Entry) error {
+			f.Loader.writer.beforeSend = saveReach
+			return f.put(e, colliding)
+		}
 		if err := f.readers.fetch(ctx, s.origin, db, keys, put, f.Loader.Flush); err != nil {
 			return err
 		}
 	}
-	if len(keys) == 0 || len(f.servers) == 1 {
+	if len(keys) == 0 {
 		return nil
 	}
-	return f.Loader.Flush() // a moved key is read again for the next server, and the newer value must be written last
+	return f.Loader.Flush() // a key may be read again, as after a move to the next server, and the newer value must be written last
 }
 
 // put writes or deletes a key so that the cluster matches the server.
@@ -349,7 +377,7 @@ func (f *Follower) save(ctx context.Context, s *followedServer, at Position) err
 	if err := f.claimHistory(ctx, s, at); err != nil {
 		return err
 	}
-	text, err := (&checkpoint{at, s.rules, f.Loader.Libraries()}).encode()
+	text, err := (&checkpoint{at, s.rules, f.Loader.Libraries(), s.reach}).encode()
 	if err != nil {
 		return err
 	}
@@ -363,7 +391,7 @@ func (f *Follower) save(ctx context.Context, s *followedServer, at Position) err
 	if _, err := f.Loader.writer.Do(nil, commands...); err != nil {
 		return err
 	}
-	s.saved = at
+	s.saved, s.savedReach = at, s.reach
 	return nil
 }
 
@@ -384,6 +412,7 @@ func (f *Follower) Close(ctx context.Context) error {
 	f.stop()
 	f.listening.Wait()
 	f.readers.close()
+	f.probes.close()
 	defer f.claim.link.close()
 	err := f.Loader.Close()
 	if f.claim.state != cuttingOver || f.switched || len(f.claim.names()) == 0 {

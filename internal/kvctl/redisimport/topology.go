@@ -34,16 +34,21 @@ func (i serverInfo) replicas() (addresses []string) {
 	return addresses
 }
 
+func parseInfo(text []byte) serverInfo {
+	info := serverInfo{}
+	for line := range strings.Lines(string(text)) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
+		info[name] = value
+	}
+	return info
+}
+
 // readInfo falls back to the fields of HELLO, which needs no permission. The result is empty if the server refuses both.
 func readInfo(ctx context.Context, conn *respclient.Conn) (serverInfo, error) {
 	info := serverInfo{}
 	reply, err := conn.Do(ctx, "INFO")
 	if err == nil {
-		for line := range strings.Lines(string(reply.Text)) {
-			name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
-			info[name] = value
-		}
-		return info, nil
+		return parseInfo(reply.Text), nil
 	}
 	if isServerError(err) {
 		reply, err = conn.Do(ctx, "HELLO", "2")

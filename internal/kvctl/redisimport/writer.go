@@ -54,15 +54,17 @@ type Writer struct {
 	onReply func(key []byte, reply *respclient.Reply)
 	// onExists, if set, is called instead of onReply for a SET NX or RESTORE whose key exists. If retried is set, an
 	// earlier attempt may have created the key.
-	onExists  func(key, command []byte, retried bool)
-	ctx       context.Context
-	stop      context.CancelCauseFunc
-	batches   chan *batch
-	batchPool sync.Pool // of *batch
-	current   *batch
-	own       sender // used by Do
-	running   sync.WaitGroup
-	pending   sync.WaitGroup // dispatched batches that have not finished
+	onExists func(key, command []byte, retried bool)
+	// beforeSend, if set, is called once before anything else is sent. Its error stops the Writer.
+	beforeSend func() error
+	ctx        context.Context
+	stop       context.CancelCauseFunc
+	batches    chan *batch
+	batchPool  sync.Pool // of *batch
+	current    *batch
+	own        sender // used by Do
+	running    sync.WaitGroup
+	pending    sync.WaitGroup // dispatched batches that have not finished
 }
 
 // NewWriter returns a Writer that sends each command to the leader of its key. onReply is called with the final reply to each
@@ -107,8 +109,22 @@ func (w *Writer) Write(key []byte, add func(dst []byte) []byte) error {
 	return w.dispatch()
 }
 
+// prepare calls beforeSend, which may use Do.
+func (w *Writer) prepare() error {
+	if call := w.beforeSend; call != nil {
+		w.beforeSend = nil
+		if err := call(); err != nil {
+			w.stop(err)
+		}
+	}
+	return context.Cause(w.ctx)
+}
+
 // dispatch passes the current batch to an idle worker.
 func (w *Writer) dispatch() error {
+	if err := w.prepare(); err != nil {
+		return err
+	}
 	if len(w.current.requests) > 0 {
 		w.pending.Add(1)
 		select {
@@ -130,6 +146,9 @@ func (w *Writer) Flush() error {
 
 // Do executes commands for one key in order, and returns the last reply. It returns an error if any reply is an error.
 func (w *Writer) Do(key []byte, commands ...[][]byte) (reply *respclient.Reply, err error) {
+	if err := w.prepare(); err != nil {
+		return nil, err
+	}
 	err = withRetries(w.ctx, func() (err error) {
 		reply, err = w.own.do(w.ctx, key, commands)
 		return err
