@@ -228,8 +228,8 @@ func (f *importFlags) checkOverwrite(cmd *cobra.Command, s *session, from string
 		}
 	}
 	if size > 0 {
-		return fmt.Errorf("the cluster already has %d keys, and any that also exist on %s would be overwritten: pass --replace to confirm",
-			size, from)
+		return fmt.Errorf("the cluster already has %d keys, and any that also exist on %s would be overwritten: %w",
+			size, from, redisimport.ErrNotEmpty)
 	}
 	return nil
 }

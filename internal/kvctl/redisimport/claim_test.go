@@ -130,6 +130,23 @@ func TestCutoverLeavesFollowersOfOtherSourcesAlone(t *testing.T) {
 	require.NoError(t, f.Close(t.Context()))
 }
 
+func TestCutoverDuringTheFirstCopySaysToWait(t *testing.T) {
+	m := startMigration(t, "SET k old")
+	cutOver := func() error {
+		options := FollowOptions{Cutover: true, AllowFullSync: func() error { return ErrNotEmpty }}
+		_, _, err := Follow(t.Context(), m.origin, new(Loader), m.cluster.destination(), options)
+		return err
+	}
+	require.ErrorIs(t, cutOver(), ErrNotEmpty)
+
+	f, snapshot := m.begin(t, FollowOptions{})
+	defer f.Close(t.Context())
+	require.NoError(t, f.Loader.Load(snapshot))
+	require.ErrorContains(t, cutOver(), "is still running: wait")
+	_, _, err := f.Copy(t.Context())
+	require.NoError(t, err)
+}
+
 func TestOnlyTheLatestRunWrites(t *testing.T) {
 	m := startMigration(t, "SET k old")
 	first, second := m.follow(t, FollowOptions{}), m.follow(t, FollowOptions{})

@@ -53,6 +53,9 @@ type followedServer struct {
 // reconnectTimeout is how long a server may be unreachable.
 const reconnectTimeout = 10 * time.Minute
 
+// ErrNotEmpty is wrapped by the error with which AllowFullSync protects existing keys.
+var ErrNotEmpty = errors.New("pass --replace to confirm")
+
 // FollowOptions configures Follow.
 type FollowOptions struct {
 	// Cutover announces that the caller will call CutOver. A Follower that it takes over from waits for the outcome.
@@ -127,8 +130,12 @@ func (f *Follower) takeOver(ctx context.Context, t *topology, options FollowOpti
 		}
 		f.servers = append(f.servers, s)
 	}
-	if slices.ContainsFunc(f.servers, func(s *followedServer) bool { return s.at.ID == "" }) {
-		if err := options.AllowFullSync(); err != nil {
+	if i := slices.IndexFunc(f.servers, func(s *followedServer) bool { return s.at.ID == "" }); i >= 0 {
+		err := options.AllowFullSync()
+		if errors.Is(err, ErrNotEmpty) && options.Cutover && claims.refuse(all, []claimState{following}) != nil {
+			return fmt.Errorf("the first copy of %s by --follow is still running: wait until that command prints \"Following\", "+
+				"then run the cutover again. If --follow has stopped, restart it with --replace", f.servers[i].origin)
+		} else if err != nil {
 			return err
 		}
 	}
