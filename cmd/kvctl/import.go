@@ -33,6 +33,9 @@ type importFlags struct {
 	keep      bool
 	dryRun    bool
 
+	allowEviction bool
+	evictions     *redisimport.Evictions // set before the first write
+
 	// Flags for importing from a running server.
 	follow, cutOver, scan         bool
 	onlyNode                      bool
@@ -89,6 +92,7 @@ pass --replace or --keep-existing. If the command is interrupted, run it again.`
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only report what the source contains and what is unsupported")
 	flags.BoolVar(&f.replace, "replace", false, "overwrite keys that already exist in the cluster")
 	flags.BoolVar(&f.keep, "keep-existing", false, "keep the keys that already exist in the cluster, and succeed even if they differ")
+	flags.BoolVar(&f.allowEviction, "allow-eviction", false, "succeed even if the cluster evicts keys during the import")
 	flags.StringArrayVar(&f.prefixes, "db", nil, "import a database into database 0 with a key prefix, such as 1=shop: (or 1= for no prefix)")
 	flags.IntSliceVar(&f.skipDBs, "skip-db", nil, "skip these databases")
 	flags.StringSliceVar(&f.skipTypes, "skip-types", nil,
@@ -152,12 +156,39 @@ func (f *importFlags) parse() error {
 
 func (f *importFlags) run(cmd *cobra.Command, s *session, from string) error {
 	err := f.open(cmd, s, from)
+	if f.evictions != nil {
+		defer f.evictions.Close()
+		err = f.explainEvictions(cmd, err)
+		f.evictions = nil
+	}
 	if errors.Is(err, rdb.ErrUnknownType) {
 		return fmt.Errorf("%w. Nothing was written. Import from the running server with --scan instead, "+
 			"which reads the compact hashes of Redis 8.10 and lists the keys of any other unknown type", err)
 	}
 	if cmd.Context().Err() != nil {
 		return errors.New("interrupted: run the command again to resume")
+	}
+	return err
+}
+
+// watchEvictions starts counting evictions, unless it has already.
+func (f *importFlags) watchEvictions(ctx context.Context, to *redisimport.Destination) {
+	if f.evictions == nil {
+		f.evictions = redisimport.WatchEvictions(ctx, to, f.allowEviction)
+	}
+}
+
+// explainEvictions mentions evictions that the command's result does not. They may be the cause of its error.
+func (f *importFlags) explainEvictions(cmd *cobra.Command, err error) error {
+	evicted := f.evictions.Err()
+	switch count := f.evictions.Count(); {
+	case f.allowEviction && count > 0:
+		fmt.Fprintf(cmd.OutOrStdout(), "The cluster evicted %s, as --allow-eviction permits.\n", units.Plural(count, "key"))
+	case err == nil, evicted == nil, errors.Is(err, redisimport.ErrEvicted):
+	case errors.Is(err, errReported):
+		return evicted
+	default:
+		return fmt.Errorf("%w. Also, %w", err, evicted)
 	}
 	return err
 }
@@ -191,7 +222,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 		}
 		return nil
 	}
-	options, err := s.clusterOptions(cmd.Context())
+	to, err := s.importDestination(cmd.Context())
 	if err != nil {
 		return err
 	}
@@ -199,10 +230,11 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 		return err
 	}
 	loader := &redisimport.Loader{Rules: f.rules, Replace: f.replace, KeepExisting: f.keep}
-	if err := loader.Open(cmd.Context(), options); err != nil {
+	f.watchEvictions(cmd.Context(), to)
+	if err := loader.Open(cmd.Context(), to.Options); err != nil {
 		return err
 	}
-	return cmp.Or(f.load(cmd, loader, source, found), loader.Close())
+	return cmp.Or(f.load(cmd, loader, source, found), loader.Close(), f.evictions.Finish(cmd.Context()))
 }
 
 // check prints the contents of a source. It returns an error if any of them cannot be imported.

@@ -31,6 +31,7 @@ func (f *importFlags) runCutover(cmd *cobra.Command, s *session, origin *redisim
 // switchClients performs the cutover and prints the result.
 func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *redisimport.Follower) error {
 	start := time.Now()
+	follower.Evictions = f.evictions
 	compared, err := follower.CutOver(cmd.Context(), f.writePause)
 	if errors.Is(err, redisimport.ErrOtherCutover) {
 		return err
@@ -44,9 +45,12 @@ func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *r
 	if servers := follower.Servers(); len(servers) > 1 {
 		from = "the Redis Cluster of " + from
 	}
-	out := cmd.OutOrStdout()
-	fmt.Fprintf(out, "Switch your clients now: writes to %s are paused for another %s.\nAll data is copied; %s compared, all equal.\n",
-		from, units.Duration(left), units.Plural(int64(compared), "key"))
+	out, copied := cmd.OutOrStdout(), "All data is copied"
+	if f.evictions.Count() > 0 {
+		copied = "Evicted keys are missing, and the rest is copied"
+	}
+	fmt.Fprintf(out, "Switch your clients now: writes to %s are paused for another %s.\n%s; %s compared, all equal.\n",
+		from, units.Duration(left), copied, units.Plural(int64(compared), "key"))
 	servers := strings.Join(follower.Servers(), ", ")
 	if replicas := follower.Replicas(); len(replicas) > 0 {
 		servers += " and to every replica, because a failover can promote it: " + strings.Join(replicas, ", ")

@@ -121,6 +121,7 @@ func (f *importFlags) startFollower(
 	if err != nil {
 		return nil, nil, err
 	}
+	f.watchEvictions(cmd.Context(), to)
 	received, done := showReceiving(cmd, origin)
 	defer done()
 	options.Received, options.AllowFullSync = received, func() error { return f.checkOverwrite(cmd, s, origin.String()) }
@@ -136,7 +137,7 @@ func explainCutOver(err error, origin *redisimport.Origin) error {
 		"If your clients still use the source, pass --ignore-cutover", err, origin)
 }
 
-// importDestination returns the addresses that a Follower needs.
+// importDestination returns the addresses that an import needs.
 func (s *session) importDestination(ctx context.Context) (*redisimport.Destination, error) {
 	options, err := s.clusterOptions(ctx)
 	if err != nil {
@@ -255,6 +256,8 @@ func (f *importFlags) replicate(cmd *cobra.Command, from string, follower *redis
 			return errors.New("interrupted: run the command again to resume")
 		case err != nil:
 			return err
+		case f.evictions.Err() != nil:
+			return f.evictions.Err()
 		case f.cutOver && (lag < maxCutoverLag || round >= catchUpRounds && lag < f.writePause/3):
 			return nil
 		}

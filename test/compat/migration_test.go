@@ -262,3 +262,22 @@ func TestMigrationUnderSentinelCausesNoFailover(t *testing.T) {
 	require.ErrorContains(t, replica.Set(t.Context(), "late", 1, 0).Err(), "NOREPLICAS")
 	app.requireDataIn(t, c, nil)
 }
+
+func TestMigrationIntoASmallCacheFailsUnlessEvictionIsAllowed(t *testing.T) {
+	t.Parallel()
+	c, s := startDedicatedCluster(t), redis88.start(t)
+	sendLines(t, c.Client, "CONFIG SET maxmemory 32mb", "CONFIG SET maxmemory-policy volatile-lru")
+	for i := range 450 {
+		require.NoError(t, s.Set(t.Context(), fmt.Sprint("key", i), strings.Repeat("x", 100_000), time.Hour).Err())
+	}
+	for _, mode := range []string{"--scan", "--follow", "--cutover"} {
+		out := strings.Join(strings.Fields(c.kvctlFails(t, "import", s.url(), mode, "--replace")), " ")
+		require.Regexp(t, `the cluster evicted \d+ keys? during the import.*--allow-eviction`, out, mode)
+		require.NotContains(t, out, "different value", mode)
+		requireWritable(t, s)
+	}
+	require.Contains(t, c.kvctl(t, "import", s.url(), "--replace", "--allow-eviction"), "The cluster evicted")
+	out := c.kvctl(t, "import", s.url(), "--cutover", "--replace", "--allow-eviction")
+	require.Contains(t, out, "Switch your clients now")
+	require.NotContains(t, out, "All data is copied")
+}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -33,6 +34,8 @@ type comparison struct {
 	mu     sync.Mutex
 	want   map[string]expectation
 	differ map[string]bool
+	// missing has the keys that the cluster lacks, which may be in differ too.
+	missing map[string]bool
 }
 
 // expectation is the state of a key at the source.
@@ -40,6 +43,8 @@ type expectation struct {
 	value    uint64 // fingerprint of the value
 	expireAt int64
 	exact    bool // false if expireAt was computed from a TTL
+	// fleeting is set for a hash whose fields may all expire during the comparison.
+	fleeting bool
 }
 
 // compare compares a sample of keys, an equal share from each server, and returns their number.
@@ -49,6 +54,7 @@ func (f *Follower) compare(ctx context.Context, end time.Time) (compared int, er
 	}
 	c := &comparison{
 		rules: &f.Loader.Rules, horizon: end.Add(clockSkew).UnixMilli(), want: map[string]expectation{}, differ: map[string]bool{},
+		missing: map[string]bool{},
 	}
 	if c.writer, err = NewWriter(ctx, f.to.Options, c.handleReply); err != nil {
 		return 0, err
@@ -75,14 +81,42 @@ func (f *Follower) compare(ctx context.Context, end time.Time) (compared int, er
 	if err := c.writer.Close(); err != nil {
 		return 0, err
 	}
-	var differ Sample
+	if f.Evictions != nil {
+		if err := f.Evictions.Finish(ctx); err != nil {
+			if difference := c.err(); difference != nil {
+				err = fmt.Errorf("%w; %w", difference, err)
+			}
+			return compared, err
+		}
+		if f.Evictions.Count() > 0 { // they are allowed
+			maps.DeleteFunc(c.differ, func(name string, _ bool) bool { return c.missing[name] })
+			compared -= len(c.missing)
+			clear(c.missing)
+		}
+	}
+	return compared, c.err()
+}
+
+// err lists the keys that are missing or different.
+func (c *comparison) err() error {
+	var missing, differ Sample
+	for name := range c.missing {
+		missing.add(func() string { return describeStored([]byte(name)) })
+	}
 	for name := range c.differ {
-		differ.add(func() string { return describeStored([]byte(name)) })
+		if !c.missing[name] {
+			differ.add(func() string { return describeStored([]byte(name)) })
+		}
 	}
-	if differ.Count > 0 {
-		return compared, fmt.Errorf("the cluster has a different value for %s", &differ)
+	switch {
+	case missing.Count > 0 && differ.Count > 0:
+		return fmt.Errorf("the cluster has a different value for %s, and is missing %s", &differ, &missing)
+	case missing.Count > 0:
+		return fmt.Errorf("the cluster is missing %s", &missing)
+	case differ.Count > 0:
+		return fmt.Errorf("the cluster has a different value for %s", &differ)
 	}
-	return compared, nil
+	return nil
 }
 
 func (c *comparison) check(e *rdb.Entry, exact bool) error {
@@ -97,6 +131,7 @@ func (c *comparison) check(e *rdb.Entry, exact bool) error {
 		c.recordResult(name, want, parseInt(reply.Text) == length)
 	} else {
 		want.value, commands = fingerprint(e, c.horizon), append(commands, "DUMP")
+		want.fleeting = want.value == 0
 	}
 	c.mu.Lock()
 	c.want[string(name)] = want
@@ -125,13 +160,16 @@ func (c *comparison) handleReply(name []byte, reply *respclient.Reply) {
 	c.mu.Lock()
 	want := c.want[string(name)]
 	c.mu.Unlock()
-	switch reply.Kind {
-	case respclient.Integer:
+	switch {
+	case reply.Null, reply.Kind == respclient.Integer && parseInt(reply.Text) == noKey:
+		if !want.fleeting {
+			c.record(c.missing, name, want)
+		}
+	case reply.Kind == respclient.Integer:
 		got := parseInt(reply.Text)
 		difference := max(got, 0) - want.expireAt
-		// A missing key (-2) is detected when its value is compared.
-		c.recordResult(name, want, got == -2 || difference == 0 || !want.exact && max(difference, -difference) <= fetchTimeout.Milliseconds())
-	case respclient.Bulk:
+		c.recordResult(name, want, difference == 0 || !want.exact && max(difference, -difference) <= fetchTimeout.Milliseconds())
+	case reply.Kind == respclient.Bulk:
 		var got rdb.Entry
 		got.SetPayload(reply.Text)
 		c.recordResult(name, want, fingerprint(&got, c.horizon) == want.value)
@@ -141,10 +179,17 @@ func (c *comparison) handleReply(name []byte, reply *respclient.Reply) {
 }
 
 func (c *comparison) recordResult(name []byte, want expectation, equal bool) {
-	if hasExpired := want.expireAt != 0 && want.expireAt < time.Now().Add(clockSkew).UnixMilli(); equal || hasExpired {
+	if !equal {
+		c.record(c.differ, name, want)
+	}
+}
+
+// record adds a key to a set, unless it may have expired.
+func (c *comparison) record(set map[string]bool, name []byte, want expectation) {
+	if hasExpired := want.expireAt != 0 && want.expireAt < time.Now().Add(clockSkew).UnixMilli(); hasExpired {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.differ[string(name)] = true
+	set[string(name)] = true
 }

@@ -20,7 +20,10 @@ import (
 // key names from each command, and copies the current values of those keys. It stores a checkpoint in the cluster, from
 // which a later run resumes. Only one Follower can write the data of a server at a time; see ClaimsKey.
 type Follower struct {
-	Loader  *Loader
+	Loader *Loader
+	// Evictions, if set, lets CutOver check that the cluster has evicted nothing.
+	Evictions *Evictions
+
 	origin  *Origin
 	to      *Destination
 	servers []*followedServer

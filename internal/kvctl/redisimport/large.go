@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/valuetype"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -15,6 +16,7 @@ import (
 type largeKey struct {
 	name, tempName []byte
 	elements       int64
+	expiring       int64 // hash fields with an expiry time
 }
 
 func (k *largeKey) fail(err error) error {
@@ -53,9 +55,24 @@ func (l *Loader) importPart(e *rdb.Entry) (err error) {
 			return k.fail(err)
 		}
 	}
+	if e.HasFieldTTLs() {
+		rdb.ReadValue(e.Type, e.Value, func(x rdb.Element) {
+			if x.ExpireAt != 0 {
+				k.expiring++
+			}
+		})
+	}
 	if e.More {
 		l.large = k
 		return nil
+	}
+	// If the cluster has evicted the temporary key, the later parts have created it again.
+	reply, err := l.writer.Do(k.name, makeArgs(valuetype.Of(e.Kind).Commands.Length[0], k.tempName))
+	if err == nil && parseInt(reply.Text) < k.elements-k.expiring {
+		err = fmt.Errorf("the cluster kept only %s of %d elements", reply.Text, k.elements)
+	}
+	if err != nil {
+		return k.fail(err)
 	}
 	return l.finishLarge(k, e.ExpireAt)
 }
