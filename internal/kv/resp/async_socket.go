@@ -6,12 +6,13 @@ import (
 	"time"
 )
 
-// asyncSocket is a clientSocket for a net.Conn, whose writes block. A TLS write cannot be interrupted and resumed, so each
-// write runs on a goroutine of its own. Its bytes are reported as written only when it has finished; until then, the caller
-// keeps offering them.
+// asyncSocket is a clientSocket for a net.Conn, whose writes block. A TLS write cannot be interrupted and resumed, so a
+// write that might block runs on a goroutine of its own. Its bytes are reported as written only when it has finished;
+// until then, the caller keeps offering them.
 type asyncSocket struct {
 	net.Conn
 	onWritable func()
+	isWritable func() bool
 
 	inFlight   bool
 	unreported int // bytes that have been written
@@ -20,6 +21,9 @@ type asyncSocket struct {
 	grace      *time.Timer
 }
 
+// maxDirectWrite fits into a socket that is writable, even if its send buffer has the initial size of 16 KiB.
+const maxDirectWrite = 4 << 10
+
 type writeResult struct {
 	n   int
 	err error
@@ -27,11 +31,17 @@ type writeResult struct {
 
 // newAsyncSocket wraps socket. After a short write, onWritable is called once Write can make progress.
 func newAsyncSocket(socket net.Conn, onWritable func()) *asyncSocket {
-	return &asyncSocket{Conn: socket, onWritable: onWritable, done: make(chan writeResult, 1), grace: time.NewTimer(flushGrace)}
+	return &asyncSocket{
+		Conn: socket, onWritable: onWritable, isWritable: writableProbe(socket),
+		done: make(chan writeResult, 1), grace: time.NewTimer(flushGrace),
+	}
 }
 
 // Write implements clientSocket.
 func (s *asyncSocket) Write(b []byte) (int, error) {
+	if !s.inFlight && s.unreported == 0 && len(b) <= maxDirectWrite && s.isWritable() {
+		return s.Conn.Write(b)
+	}
 	for s.unreported < len(b) {
 		if !s.inFlight {
 			s.start(b[s.unreported:])

@@ -400,6 +400,17 @@ func hungUp(socket net.Conn) bool {
 	return err != nil || gone
 }
 
+// writableProbe returns a function that reports whether at least a third of the socket's send buffer is free.
+func writableProbe(socket net.Conn) func() bool {
+	raw, _ := rawConn(socket)
+	events := []unix.PollFd{{Events: unix.POLLOUT}}
+	poll := func(fd uintptr) {
+		events[0].Fd, events[0].Revents = int32(fd), 0
+		_, _ = unix.Poll(events, 0) // if interrupted, it reports no event
+	}
+	return func() bool { return raw != nil && raw.Control(poll) == nil && events[0].Revents&unix.POLLOUT != 0 }
+}
+
 // rawConn returns the underlying TCP socket, or nil if socket is closed or is not TCP.
 func rawConn(socket net.Conn) (syscall.RawConn, error) {
 	if secure, ok := socket.(*tls.Conn); ok {

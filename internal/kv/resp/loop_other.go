@@ -18,3 +18,6 @@ func (*loop) stop()                     {}
 
 // hungUp is only implemented on Linux. Elsewhere a disconnect is detected only by a read or a write.
 func hungUp(net.Conn) bool { return false }
+
+// writableProbe is only implemented on Linux. Elsewhere any write may block.
+func writableProbe(net.Conn) func() bool { return func() bool { return false } }

@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -76,6 +77,27 @@ func TestPipelineIsServedBeforeTheClientReads(t *testing.T) {
 			c.expect(last)
 			c.expectClosed()
 		}
+	})
+}
+
+// Each reply is written by itself, because the client waits for each request to be executed until the socket is full.
+func TestShortRepliesThatFillTheSocketDoNotStopTheClient(t *testing.T) {
+	forEachDriver(t, func(t *testing.T, connect func(*Server) *client) {
+		s, address := startServer(t, newFakeBackend(), Options{})
+		c, admin, value := connect(s), dial(t, address), strings.Repeat("v", 4000)
+		isSocketFull := func(c *conn) bool { return c.writingSince.Load() != 0 }
+		const rounds = 3000
+		for i := range rounds {
+			c.send("INCR n\r\n" + request("ECHO", value))
+			for caughtUp := false; !caughtUp; {
+				caughtUp = admin.roundTrip("GET n") == bulkOf(strconv.Itoa(i+1)) || slices.ContainsFunc(s.connections(), isSocketFull)
+			}
+		}
+		c.send(request("SET", "last", strings.Repeat("v", 20*mib)))
+		for i := range rounds {
+			c.expect(":" + strconv.Itoa(i+1) + "\r\n" + bulkOf(value))
+		}
+		c.expect("+OK\r\n")
 	})
 }
 
