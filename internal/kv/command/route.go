@@ -49,14 +49,14 @@ func (r *Router) PartitionLockKey(partition uint32) []byte {
 	return ring.WholePartitionKey(uint16(first), r.splitsOf(partition))
 }
 
-// StampSplits sets Call.Splits in each part to the split count that the router knows for its partition.
+// StampSplits sets Call.Splits and Call.Merges in each part to the counts that the router knows for its partition.
 func (r *Router) StampSplits(parts []Part) {
 	if r.SlotMap == nil {
 		return
 	}
 	for _, p := range parts {
 		if p.Partition != MultiPartition {
-			p.Call.Splits = r.splitsOf(p.Partition)
+			p.Call.Splits, p.Call.Merges = r.SlotMap.SplitCounts[p.Partition], r.SlotMap.MergeCounts[p.Partition]
 		}
 	}
 }

@@ -122,8 +122,10 @@ func TestMergeUnderLoad(t *testing.T) {
 	for _, child := range []uint32{3, 2, 1} {
 		merge(t, child, nodes...)
 	}
-	split(t, 0, nodes...)
-	merge(t, 4, nodes...)
+	for child := uint32(4); child < 12; child++ { // each step restores the split count from before the previous one
+		split(t, 0, nodes...)
+		merge(t, child, nodes...)
+	}
 	stop.Store(true)
 	all.Wait()
 

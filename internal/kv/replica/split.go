@@ -150,8 +150,28 @@ func (r *Replica) rejectMisrouted(batch []*Request) []*Request {
 	for _, c := range misrouted {
 		r.returnMisrouted(c)
 	}
+	if len(misrouted) > 0 {
+		r.rejectQueuedMisrouted()
+	}
 	clear(batch[len(kept):])
 	return kept
+}
+
+// rejectQueuedMisrouted rejects the misrouted writes that are queued behind a rejected one. Otherwise the next split or merge could
+// restore their split count, and they would overtake it. It loops for the same reason as rejectQueuedWrites.
+func (r *Replica) rejectQueuedMisrouted() {
+	for {
+		var misrouted []*Request
+		r.State().View(func(st *store.Store) {
+			misrouted = (&Leader{r}).TakeQueued(func(c *Request) bool { return c.Call.IsWrongPartition(st) })
+		})
+		if len(misrouted) == 0 {
+			return
+		}
+		for _, c := range r.hooks.Retries.Deduplicate(misrouted) {
+			r.returnMisrouted(c)
+		}
+	}
 }
 
 // returnMisrouted rejects a request whose keys moved in a split.

@@ -43,6 +43,8 @@ type SlotMap struct {
 	// SplitCounts holds the number of times each partition has been split, not counting merged splits. Together with
 	// the partition number, it determines the slots.
 	SplitCounts []int
+	// MergeCounts holds the number of merged children of each partition. Unlike a split count, it never decreases.
+	MergeCounts []int
 
 	initial int
 	splits  []Split
@@ -63,8 +65,9 @@ func NewSlotMap(initial int, splits []Split) *SlotMap {
 			splits[i].Done, later[s.Parent] = true, true
 		}
 	}
+	count := initial + len(splits)
 	d := &SlotMap{
-		Ranges: make([]Range, initial, initial+len(splits)), SplitCounts: make([]int, initial+len(splits)), initial: initial, splits: splits,
+		Ranges: make([]Range, initial, count), SplitCounts: make([]int, count), MergeCounts: make([]int, count), initial: initial, splits: splits,
 	}
 	span := Slots / initial
 	for p := range d.Ranges {
@@ -72,10 +75,14 @@ func NewSlotMap(initial int, splits []Split) *SlotMap {
 	}
 	for i := range splits {
 		s := &splits[i]
-		if s.Merged = s.Merged || int(s.Parent) < len(d.Ranges) && d.IsMerged(s.Parent); s.Merged {
+		hasParent := int(s.Parent) < len(d.Ranges)
+		if s.Merged = s.Merged || hasParent && d.IsMerged(s.Parent); s.Merged {
 			d.merges++
+			if hasParent {
+				d.MergeCounts[s.Parent]++
+			}
 		}
-		if int(s.Parent) >= len(d.Ranges) || !s.Done || s.Merged {
+		if !hasParent || !s.Done || s.Merged {
 			d.Ranges = append(d.Ranges, Range{})
 			continue
 		}

@@ -148,11 +148,16 @@ type reroutedCall struct {
 }
 
 // isRunning reports whether the client's other rerouted writes wait for c.
-func (r *rerouted) isRunning(c *command.Call) bool {
+func (r *rerouted) isRunning(c *command.Call) bool { return r.running(c.Client) == c }
+
+// running returns the first of a client's rerouted writes, or nil.
+func (r *rerouted) running(client *command.Client) *command.Call {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	queue := r.byClient[c.Client]
-	return len(queue) > 0 && queue[0].call == c
+	if queue := r.byClient[client]; len(queue) > 0 {
+		return queue[0].call
+	}
+	return nil
 }
 
 // add calls start once the client's earlier rerouted writes have completed.

@@ -1,6 +1,8 @@
 package router
 
 import (
+	"slices"
+
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
@@ -58,13 +60,22 @@ func (r *Router) retryLater(partitions []uint32) {
 }
 
 // admit is writeOrder.admit for writes that were routed with v. If v has been replaced meanwhile, replaceView may have found nothing
-// in flight to wait for, so admit sets its fences again.
+// in flight to wait for, so admit sets its fences again. It also rejects the stale writes, because a leader does not notice a split
+// that a merge has undone.
 func (r *Router) admit(v *View, writes []*replica.Request, to cluster.NodeID, again bool) []*replica.Request {
 	entered := r.writeOrder.admit(writes, to, again)
-	if next := r.nextView.Load(); next.SlotMap != v.SlotMap {
-		r.retryLater(r.fence(v, next))
+	next := r.nextView.Load()
+	if next.SlotMap == v.SlotMap {
+		return entered
 	}
-	return entered
+	r.retryLater(r.fence(v, next))
+	return slices.DeleteFunc(entered, func(c *replica.Request) bool {
+		isStale := next.isStaleRoute(c)
+		if isStale {
+			r.Reject(c)
+		}
+		return isStale
+	})
 }
 
 // fenceNewSplits makes new writes to each child created since the last view wait for the writes in flight to its
@@ -109,7 +120,8 @@ func (v *View) isStaleRoute(c *replica.Request) bool {
 	case v.SlotMap.IsMerged(c.Partition):
 		return true
 	case c.Call.Splits == v.SlotMap.SplitCounts[c.Partition]:
-		return false
+		// If a split and a merge have canceled out, an earlier call of the pipeline may have been routed again between them.
+		return c.Call.Sequential && c.Call.Merges != v.SlotMap.MergeCounts[c.Partition]
 	case c.Call.ChecksSplits(), c.Call.Sequential: // it must not overtake an earlier call that is routed again
 		return true
 	}
@@ -124,7 +136,7 @@ func (v *View) routeWait(c *replica.Request) bool {
 	keys := c.Call.Spec.KeyArgs(c.Call.Args)
 	location := func(i int) uint32 { return v.Keys.Partition(v.Keys.Slot(c.Call.Args[keys[i].Index])) }
 	c.Partition = location(0)
-	c.Call.Splits = v.SlotMap.SplitCounts[c.Partition]
+	v.Keys.StampSplits([]command.Part{{Partition: c.Partition, Call: c.Call}})
 	for i := range keys {
 		if location(i) != c.Partition {
 			return false
@@ -161,12 +173,8 @@ func (r *Router) rerouteAfterSplit(v *View, c *replica.Request, again bool) bool
 		}
 		return true
 	}
-	if call := c.Call; r.isSequential(call) && !call.Rerouted && !c.MayHaveExecuted() {
-		if call.Rerouted = true; c.IsWrite() {
-			deadline := r.stalls.Deadline(stall.AnyPartition, c.Deadline)
-			r.rerouted.add(call, func() { r.Start(call, deadline.At()) })
-			return true
-		}
+	if call := c.Call; r.isSequential(call) && !call.Rerouted && r.rerouteInOrder(c) {
+		return true
 	}
 	var room [4]command.Part
 	parts := v.Keys.Route(room[:0], c.Call)
@@ -185,5 +193,24 @@ func (r *Router) rerouteAfterSplit(v *View, c *replica.Request, again bool) bool
 	if len(parts) > 0 {
 		r.startAlone(v, c.Call, c.Deadline)
 	}
+	return true
+}
+
+// rerouteInOrder keeps a stale sequential call from overtaking the earlier ones of its pipeline. It returns true if it has queued or
+// failed the call.
+func (r *Router) rerouteInOrder(c *replica.Request) bool {
+	call := c.Call
+	if c.MayHaveExecuted() { // it cannot start again as a new write, and resending it would bypass the queue
+		isBehind := r.rerouted.running(call.Client) != nil
+		if isBehind {
+			r.failUnknown(c)
+		}
+		return isBehind
+	}
+	if call.Rerouted = true; !c.IsWrite() {
+		return false
+	}
+	deadline := r.stalls.Deadline(stall.AnyPartition, c.Deadline)
+	r.rerouted.add(call, func() { r.Start(call, deadline.At()) })
 	return true
 }

@@ -88,3 +88,54 @@ func TestReroutedWriteFailsAfterEarlierOneTimesOut(t *testing.T) {
 	require.Contains(t, string(second.Call.Wait()), errEarlierFailed)
 	require.Contains(t, string(third.Call.Wait()), errEarlierFailed)
 }
+
+// undoSplit merges the child of rejectAfterSplit, which restores the split count that the rejected writes were routed with.
+func undoSplit(r *Router) {
+	r.SetMap(&cluster.Map{Partitions: 1, Splits: []ring.Split{{Parent: 0, Done: true, Merged: true}}})
+}
+
+// requireOnlyQueued checks that no write but want is on its way to a leader.
+func requireOnlyQueued(t *testing.T, r *Router, want *replica.Request) {
+	t.Helper()
+	queued := r.writeOrder.drain()
+	require.Len(t, queued, 1)
+	require.Same(t, want.Call, queued[0].Call)
+}
+
+func TestWritesStayBehindReroutedOneWhenSplitIsUndone(t *testing.T) {
+	writes := []*replica.Request{newPipelinedSet(parentKey), newPipelinedSet(childKey), newPipelinedSet(parentKey)}
+	r, driver := rejectAfterSplit(t, writes...)
+	require.False(t, writes[1].Call.Rerouted, "the merge must come between the first write and the second")
+	undoSplit(r)
+	for _, c := range writes {
+		driver.step()
+		requireOnlyQueued(t, r, c)
+		r.reply(c)
+	}
+}
+
+// The goroutine that submits a pipeline is delayed between routing its second write and sending it.
+func TestDelayedWriteStaysBehindReroutedOneWhenSplitIsUndone(t *testing.T) {
+	first, second := newPipelinedSet(parentKey), newPipelinedSet(parentKey)
+	r, driver := rejectAfterSplit(t, first)
+	requireOnlyQueued(t, r, first)
+	undoSplit(r)
+	driver.step()
+
+	beforeSplit := r.newView(&cluster.Map{Partitions: 1}, nil)
+	require.Empty(t, r.admit(beforeSplit, []*replica.Request{second}, "leader", false))
+	driver.step()
+	require.Empty(t, r.writeOrder.drain(), "the first write has not completed")
+	r.reply(first)
+	requireOnlyQueued(t, r, second)
+}
+
+// The leader rejects the first write after a split, and fails before it replies to the second.
+func TestLostWriteIsNotResentAheadOfReroutedOne(t *testing.T) {
+	first, second := newPipelinedSet(parentKey), newPipelinedSet(parentKey)
+	second.Forwarding = &replica.Forwarding{ID: 1, Term: 7, LostTerm: 7}
+	r, driver := rejectAfterSplit(t, first, second)
+	driver.step()
+	requireOnlyQueued(t, r, first)
+	require.Contains(t, string(second.Call.Wait()), command.UnknownResult)
+}

@@ -1,0 +1,31 @@
+package replica
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// The writes were routed before a merge, and the next split restores the split count that they carry.
+func TestSplitDoesNotReviveTheSuccessorOfAMisroutedWrite(t *testing.T) {
+	s := newHarness(t)
+	s.lead()
+	pause := s.pauseWrites("fill the queue")
+	first, second := s.submit("SET", "b", strings.Repeat("v", maxBatchBytes)), s.submit("SET", "b", "v")
+	first.Call.Splits, second.Call.Splits = 1, 1
+	pause.frozen.Release()
+	s.r.ResumeWrites("fill the queue", func(error) {})
+	s.r.proposeQueued() // the first write fills the batch
+	s.requireOutcome(NotExecuted, first)
+
+	require.NoError(t, s.r.Split(&cluster.SplitPartition{Into: 1}))
+	for range 3 {
+		s.sync()
+		s.ack(2)
+	}
+	require.Equal(t, 1, s.r.shape.Splits)
+	s.requireOutcome(NotExecuted, second)
+}
