@@ -48,5 +48,5 @@ func (b *batch) send() {
 		writes[i].Sequence = first + uint64(i)
 	}
 	b.writes = b.writes[count:]
-	r.propose(r.admit(b.view, writes, r.rt.ID, false))
+	r.propose(r.admit(b.view, writes, r.rt.ID, notRetried))
 }

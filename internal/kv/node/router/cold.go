@@ -37,7 +37,7 @@ func (r *Router) readAny(local *replica.Replica, c *replica.Request) bool {
 				r.reply(c)
 			} else {
 				c.Call.DropLoads()
-				r.send(c, false)
+				r.send(c, notRetried)
 			}
 		})
 	default:

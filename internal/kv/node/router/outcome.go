@@ -136,7 +136,7 @@ func (r *Router) retryOrFail(v *View, c *replica.Request) {
 	case stopping:
 		r.fail(c, stoppingReply)
 	case isPriority(c) && !giveUp:
-		r.rt.AfterFunc(service.RetryAfter, func() { r.send(c, false) }) // priority commands bypass the queue
+		r.rt.AfterFunc(service.RetryAfter, func() { r.send(c, notRetried) }) // priority commands bypass the queue
 	case left:
 		r.fail(c, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader, and the client has disconnected: the command "+
 			"was not executed", c.Partition))
@@ -185,7 +185,7 @@ func (r *Router) retryQueued(partition uint32) {
 		if c.Call.Client.IsDisconnected() {
 			r.retryOrFail(r.view.Load(), c)
 		} else {
-			r.send(c, true)
+			r.send(c, retriedFrom(partition))
 		}
 	}
 	if c := r.writeOrder.endRetry(partition); c != nil {

@@ -62,8 +62,8 @@ func (r *Router) retryLater(partitions []uint32) {
 // admit is writeOrder.admit for writes that were routed with v. If v has been replaced meanwhile, replaceView may have found nothing
 // in flight to wait for, so admit sets its fences again. It also rejects the stale writes, because a leader does not notice a split
 // that a merge has undone.
-func (r *Router) admit(v *View, writes []*replica.Request, to cluster.NodeID, again bool) []*replica.Request {
-	entered := r.writeOrder.admit(writes, to, again)
+func (r *Router) admit(v *View, writes []*replica.Request, to cluster.NodeID, from retrySource) []*replica.Request {
+	entered := r.writeOrder.admit(writes, to, from)
 	next := r.nextView.Load()
 	if next.SlotMap == v.SlotMap {
 		return entered
@@ -147,11 +147,11 @@ func (v *View) routeWait(c *replica.Request) bool {
 
 // rerouteAfterSplit handles a call whose partition has been split since it was routed. If the call still maps to one
 // partition, it updates c.Partition and returns false. It returns true if it has queued, restarted or failed the call.
-func (r *Router) rerouteAfterSplit(v *View, c *replica.Request, again bool) bool {
+func (r *Router) rerouteAfterSplit(v *View, c *replica.Request, from retrySource) bool {
 	if !v.isStaleRoute(c) {
 		return false
 	}
-	if c.IsWrite() && r.writeOrder.enqueueIfBlocked(c, again) { // earlier writes must come back from the old partition first
+	if c.IsWrite() && r.writeOrder.enqueueIfBlocked(c, from) { // earlier writes must come back from the old partition first
 		return true
 	}
 	if spec := c.Call.Spec; spec.Scope == command.Partitions {

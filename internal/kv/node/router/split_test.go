@@ -51,7 +51,7 @@ func rejectAfterSplit(t *testing.T, writes ...*replica.Request) (*Router, *stepp
 	r.rt.ID, r.isStandby, r.rejections.from = "self", func() bool { return false }, map[rejectionKey]bool{}
 	r.SetMap(&cluster.Map{Partitions: 1})
 	for _, c := range writes {
-		require.True(t, admits(&r.writeOrder, c, "leader", false))
+		require.True(t, admits(&r.writeOrder, c, "leader", notRetried))
 	}
 	r.SetMap(&cluster.Map{Partitions: 1, Splits: []ring.Split{{Parent: 0, Done: true}}})
 	driver.step()
@@ -123,7 +123,7 @@ func TestDelayedWriteStaysBehindReroutedOneWhenSplitIsUndone(t *testing.T) {
 	driver.step()
 
 	beforeSplit := r.newView(&cluster.Map{Partitions: 1}, nil)
-	require.Empty(t, r.admit(beforeSplit, []*replica.Request{second}, "leader", false))
+	require.Empty(t, r.admit(beforeSplit, []*replica.Request{second}, "leader", notRetried))
 	driver.step()
 	require.Empty(t, r.writeOrder.drain(), "the first write has not completed")
 	r.reply(first)

@@ -219,7 +219,7 @@ func tryShortRead(r *replica.Replica, c *command.Call, now int64) bool {
 func (r *Router) Route(c *replica.Request) {
 	c.Sequence = r.sequence.Add(1)
 	r.trackDeadline(c)
-	r.send(c, false)
+	r.send(c, notRetried)
 }
 
 // trackDeadline makes the deadline of a call follow the stalls of its partition, which is new or has changed.
@@ -234,15 +234,15 @@ func (r *Router) extendDeadline(c *replica.Request) {
 	}
 }
 
-// send sends a call to the leader of its partition. again is true for calls from writeOrder.takeAll.
-func (r *Router) send(c *replica.Request, again bool) {
+// send sends a call to the leader of its partition.
+func (r *Router) send(c *replica.Request, from retrySource) {
 	r.extendDeadline(c)
 	if c.Wait != nil || isPriority(c) {
 		r.sendUnordered(c)
 		return
 	}
 	v := r.view.Load()
-	if r.endIfMerged(v, c) || r.rerouteAfterSplit(v, c, again) {
+	if r.endIfMerged(v, c) || r.rerouteAfterSplit(v, c, from) {
 		return
 	}
 	// On a standby, a replica that lags may not know yet that its cluster has stopped being the primary.
@@ -252,7 +252,7 @@ func (r *Router) send(c *replica.Request, again bool) {
 			return
 		}
 	}
-	if c.IsWrite() && r.writeOrder.enqueueIfBlocked(c, again) {
+	if c.IsWrite() && r.writeOrder.enqueueIfBlocked(c, from) {
 		return
 	}
 	leads := v.Leaders.Leadership(c.Partition)
@@ -267,7 +267,7 @@ func (r *Router) send(c *replica.Request, again bool) {
 		r.waitForSuccessor(v, c)
 	case leader != r.rt.ID && c.Call.Cluster && !c.Waited:
 		r.redirect(v, leads, c)
-	case c.IsWrite() && len(r.admit(v, []*replica.Request{c}, leader, again)) == 0:
+	case c.IsWrite() && len(r.admit(v, []*replica.Request{c}, leader, from)) == 0:
 		// Queued behind earlier writes.
 	case leader == r.rt.ID:
 		c.LastNode = leader

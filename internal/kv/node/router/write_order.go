@@ -48,6 +48,15 @@ type localWrite struct {
 	first bool // no earlier write was in flight
 }
 
+// retrySource identifies the queue from which takeAll has returned a write. In any other queue, the write waits like a new one.
+type retrySource uint32
+
+const notRetried retrySource = 0
+
+func retriedFrom(partition uint32) retrySource { return retrySource(partition + 1) }
+
+func (s retrySource) partition() uint32 { return uint32(s - 1) }
+
 // queue returns a partition's queue. The pointer is valid until w.mu is released.
 func (w *writeOrder) queue(partition uint32) *writeQueue {
 	if missing := int(partition) + 1 - len(w.queues); missing > 0 {
@@ -59,17 +68,21 @@ func (w *writeOrder) queue(partition uint32) *writeQueue {
 	return &w.queues[partition]
 }
 
-// queueFor returns the queue that a write belongs in, which is the parent's while a split is fenced.
-func (w *writeOrder) queueFor(partition uint32, again bool) *writeQueue {
-	l := w.queue(partition)
+// queueFor returns the queue that a write belongs in, and whether that is the queue it is retried from. While splits are fenced, a
+// write passes through the queues of its partition's ancestors, oldest first.
+func (w *writeOrder) queueFor(partition uint32, from retrySource) (l *writeQueue, again bool) {
+	l = w.queue(partition)
+	again = from != notRetried && l == w.queue(from.partition())
 	if l.parentPlusOne == 0 || again {
-		return l
+		return l, again
 	}
-	if parent := &w.queues[l.parentPlusOne-1]; parent.splitFenced {
-		return parent
+	if ancestor, passed := w.queueFor(l.parentPlusOne-1, from); ancestor.splitFenced && !passed {
+		return ancestor, false
 	}
-	l.parentPlusOne = 0
-	return l
+	if from == notRetried { // no ancestor is fenced
+		l.parentPlusOne = 0
+	}
+	return l, false
 }
 
 // fenceSplit makes new writes to parent and child wait for those sent to parent before the split. The caller must then
@@ -80,6 +93,8 @@ func (w *writeOrder) fenceSplit(parent, child uint32) {
 	w.queue(max(parent, child))
 	if p := &w.queues[parent]; p.inFlight > 0 || len(p.calls) > 0 || p.retrying > 0 {
 		p.fence()
+	}
+	if l, _ := w.queueFor(parent, notRetried); l.splitFenced {
 		w.queues[child].parentPlusOne = parent + 1
 	}
 }
@@ -102,19 +117,19 @@ func (q *writeQueue) fence() {
 	q.due = q.due || q.inFlight > 0
 }
 
-// mustWait reports whether a write has to queue behind others. again is true for writes returned by takeAll.
+// mustWait reports whether a write has to queue behind others. again is true for writes that takeAll took from this queue.
 func (q *writeQueue) mustWait(again bool) bool {
 	return len(q.calls) > 0 || (q.retrying > 0 || q.splitFenced) && !again || q.interrupted
 }
 
 // admit marks writes as in flight to a node and returns them, reusing the storage of writes. Writes that must wait are
 // queued instead, and the caller must not touch them again.
-func (w *writeOrder) admit(writes []*replica.Request, to cluster.NodeID, again bool) (entered []*replica.Request) {
+func (w *writeOrder) admit(writes []*replica.Request, to cluster.NodeID, from retrySource) (entered []*replica.Request) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	entered = writes[:0]
 	for _, c := range writes {
-		if w.queueFor(c.Partition, again).admit(c, to, again) {
+		if l, again := w.queueFor(c.Partition, from); l.admit(c, to, again) {
 			entered = append(entered, c)
 		}
 	}
@@ -137,10 +152,10 @@ func (q *writeQueue) admit(c *replica.Request, to cluster.NodeID, again bool) bo
 }
 
 // enqueueIfBlocked queues a write if it must wait for others, and reports whether it did.
-func (w *writeOrder) enqueueIfBlocked(c *replica.Request, again bool) bool {
+func (w *writeOrder) enqueueIfBlocked(c *replica.Request, from retrySource) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l := w.queueFor(c.Partition, again)
+	l, again := w.queueFor(c.Partition, from)
 	if !l.mustWait(again) {
 		return false
 	}

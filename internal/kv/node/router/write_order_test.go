@@ -9,19 +9,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-func admits(w *writeOrder, c *replica.Request, to cluster.NodeID, again bool) bool {
-	return len(w.admit([]*replica.Request{c}, to, again)) == 1
+func admits(w *writeOrder, c *replica.Request, to cluster.NodeID, from retrySource) bool {
+	return len(w.admit([]*replica.Request{c}, to, from)) == 1
 }
 
 func TestInFlightWritesGoToOneNode(t *testing.T) {
 	var w writeOrder
 	a, b, c, d := &replica.Request{}, &replica.Request{}, &replica.Request{}, &replica.Request{}
-	require.True(t, admits(&w, a, "x", false))
+	require.True(t, admits(&w, a, "x", notRetried))
 	require.Equal(t, localWrite{first: true}, a.Origin)
-	require.True(t, admits(&w, b, "x", false))
+	require.True(t, admits(&w, b, "x", notRetried))
 	require.Equal(t, localWrite{}, b.Origin)
-	require.False(t, admits(&w, c, "y", false), "two writes are in flight to x")
-	require.False(t, admits(&w, d, "x", false), "an earlier write is queued")
+	require.False(t, admits(&w, c, "y", notRetried), "two writes are in flight to x")
+	require.False(t, admits(&w, d, "x", notRetried), "an earlier write is queued")
 
 	later, due := w.complete(b, false)
 	require.False(t, later)
@@ -37,8 +37,8 @@ func TestInFlightWritesGoToOneNode(t *testing.T) {
 func TestRejectedWritesRetryWhenNoneInFlight(t *testing.T) {
 	var w writeOrder
 	a, b, c := &replica.Request{Sequence: 1}, &replica.Request{Sequence: 2}, &replica.Request{Sequence: 3}
-	require.True(t, admits(&w, a, "x", false))
-	require.True(t, admits(&w, b, "x", false))
+	require.True(t, admits(&w, a, "x", notRetried))
+	require.True(t, admits(&w, b, "x", notRetried))
 	later, due := w.complete(b, true) // a is still in flight
 	require.True(t, later)
 	require.False(t, due)
@@ -48,16 +48,16 @@ func TestRejectedWritesRetryWhenNoneInFlight(t *testing.T) {
 	require.True(t, due)
 	require.Equal(t, []*replica.Request{a, b}, w.takeAll(0))
 
-	require.True(t, admits(&w, a, "y", true))
-	require.True(t, w.enqueueIfBlocked(c, false), "c must wait behind b")
+	require.True(t, admits(&w, a, "y", retriedFrom(0)))
+	require.True(t, w.enqueueIfBlocked(c, notRetried), "c must wait behind b")
 	require.Empty(t, w.takeAll(0), "b is still being retried")
-	require.False(t, admits(&w, b, "y", true), "b joins c in the queue, which is sorted when it is drained")
+	require.False(t, admits(&w, b, "y", retriedFrom(0)), "b joins c in the queue, which is sorted when it is drained")
 	require.Nil(t, w.endRetry(0), "a is in flight, so its completion schedules the retry")
 	_, due = w.complete(a, false)
 	require.True(t, due)
 	require.Equal(t, []*replica.Request{b, c}, w.takeAll(0))
-	require.True(t, admits(&w, b, "y", true))
-	require.True(t, admits(&w, c, "y", true))
+	require.True(t, admits(&w, b, "y", retriedFrom(0)))
+	require.True(t, admits(&w, c, "y", retriedFrom(0)))
 	require.Nil(t, w.endRetry(0))
 }
 
@@ -73,7 +73,7 @@ func TestQueueSchedulesOneRetryAtATime(t *testing.T) {
 		require.Nil(t, w.endRetry(0), "a retry is already scheduled")
 	}
 	require.Len(t, w.takeAll(0), 2)
-	require.True(t, w.enqueueIfBlocked(a, false))
+	require.True(t, w.enqueueIfBlocked(a, notRetried))
 	require.Equal(t, a, w.endRetry(0), "no retry is scheduled yet")
 	require.Equal(t, []*replica.Request{a}, w.takeAll(0))
 	require.Nil(t, w.endRetry(0))
@@ -94,4 +94,50 @@ func TestWritesAfterRejectedWriteAreRejected(t *testing.T) {
 	require.True(t, admit("a", true), "the sender has seen the rejection")
 	require.True(t, admit("a", false))
 	require.Equal(t, 4, submitted)
+}
+
+// fencedWrites returns a writeOrder in which partition 0 has split, and two writes for its child wait in its queue.
+func fencedWrites(t *testing.T) (w *writeOrder, a, b *replica.Request) {
+	w, a, b = new(writeOrder), &replica.Request{Partition: 1, Sequence: 1}, &replica.Request{Partition: 1, Sequence: 2}
+	beforeSplit := &replica.Request{}
+	require.True(t, admits(w, beforeSplit, "x", notRetried))
+	w.fenceSplit(0, 1)
+	require.True(t, w.enqueueIfBlocked(a, notRetried))
+	require.True(t, w.enqueueIfBlocked(b, notRetried))
+	w.complete(beforeSplit, false)
+	return w, a, b
+}
+
+func TestFenceCoversGrandchildren(t *testing.T) {
+	w, a, b := fencedWrites(t)
+	w.fenceSplit(1, 2)
+	require.Empty(t, w.takeAll(1))
+	c := &replica.Request{Partition: 2, Sequence: 3}
+	require.False(t, admits(w, c, "x", notRetried))
+	require.Equal(t, []*replica.Request{a, b, c}, w.takeAll(0))
+	require.Nil(t, w.endRetry(0))
+	require.True(t, admits(w, c, "x", notRetried), "the fence has ended")
+}
+
+func TestRetryFromParentWaitsForFenceOfChild(t *testing.T) {
+	for _, partition := range []uint32{1, 2} {
+		w, a, b := fencedWrites(t)
+		require.Len(t, w.takeAll(0), 2)
+		require.True(t, admits(w, a, "x", retriedFrom(0)))
+		w.fenceSplit(1, 2)
+		b.Partition = partition
+		require.False(t, admits(w, b, "x", retriedFrom(0)), "the second split may reject a")
+		_, due := w.complete(a, true)
+		require.True(t, due)
+		require.Equal(t, []*replica.Request{a, b}, w.takeAll(1))
+	}
+}
+
+func TestRetryFromParentWaitsForRetryOfChild(t *testing.T) {
+	w, a, b := fencedWrites(t)
+	require.Len(t, w.takeAll(0), 2)
+	require.True(t, w.enqueue(a), "the child has no leader yet")
+	require.Equal(t, []*replica.Request{a}, w.takeAll(1))
+	require.False(t, admits(w, b, "x", retriedFrom(0)), "another goroutine is about to send a")
+	require.Same(t, b, w.endRetry(1))
 }
