@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/operations"
@@ -72,14 +73,17 @@ func (r *Router) handleOutcome(c *replica.Request, o replica.Outcome) {
 			r.extendDeadline(c)
 		}
 		again := o == replica.NotExecuted && c.Deadline > r.rt.Clock.Monotonic() && !c.Call.Client.IsDisconnected() && !r.rt.IsStopping()
-		c.Waited = c.Waited || again // set before another goroutine can send it
+		partition, delay := c.Partition, retryDelay{}
+		if again { // once it is queued, another goroutine can send it
+			c.Waited, delay = true, r.retryDelayOf(r.view.Load(), c)
+		}
 		later, due := r.writeOrder.complete(c, again)
 		if due {
-			defer r.retryQueued(c.Partition)
+			defer r.retryQueued(partition)
 		}
 		if again {
 			if later {
-				r.scheduleRetry(r.view.Load(), c.Partition, c)
+				r.scheduleRetry(partition, delay)
 			}
 			return
 		}
@@ -142,8 +146,8 @@ func (r *Router) retryOrFail(v *View, c *replica.Request) {
 			"was not executed", c.Partition))
 	case !late:
 		c.Waited = true
-		if r.writeOrder.enqueue(c) {
-			r.scheduleRetry(v, c.Partition, c)
+		if delay := r.retryDelayOf(v, c); r.writeOrder.enqueue(c) {
+			r.scheduleRetry(delay.partition, delay)
 		} // otherwise a retry of the queue is already scheduled
 	case c.Call.Cluster && r.setMovedReply(v, v.Leaders.Leader(c.Partition), c):
 		r.reply(c) // redirect, although this node could not get a reply from that leader
@@ -152,9 +156,16 @@ func (r *Router) retryOrFail(v *View, c *replica.Request) {
 	}
 }
 
-// scheduleRetry retries the queue that holds c after a leader change or a short delay. While a split is fenced, that can be the
-// queue of the parent of c's partition.
-func (r *Router) scheduleRetry(v *View, queue uint32, c *replica.Request) {
+// retryDelay is what a queued call waits for: a new leader of its partition, or a timeout.
+type retryDelay struct {
+	leaders   *Leaders
+	partition uint32
+	known     cluster.NodeID // the leader when the delay was chosen
+	timeout   time.Duration
+}
+
+// retryDelayOf returns the delay before a call is routed again. The caller must own the call.
+func (r *Router) retryDelayOf(v *View, c *replica.Request) retryDelay {
 	left := c.Deadline - r.rt.Clock.Monotonic()
 	known, wait := v.Leaders.Leader(c.Partition), time.Duration(0) // no delay if the leader has changed
 	switch known {
@@ -165,11 +176,16 @@ func (r *Router) scheduleRetry(v *View, queue uint32, c *replica.Request) {
 			wait = 0
 		}
 	}
+	return retryDelay{leaders: v.Leaders, partition: c.Partition, known: known, timeout: min(wait, time.Duration(left))}
+}
+
+// scheduleRetry retries a queue after the delay of one of its calls. While a split is fenced, that call can be for a child partition.
+func (r *Router) scheduleRetry(queue uint32, d retryDelay) {
 	var once sync.Once
 	again := func() { once.Do(func() { r.retryQueued(queue) }) }
-	forget := v.Leaders.onChange(c.Partition, again)
-	r.rt.AfterFunc(min(wait, time.Duration(left)), func() { forget(); again() })
-	if v.Leaders.Leader(c.Partition) != known { // learned just before onChange
+	forget := d.leaders.onChange(d.partition, again)
+	r.rt.AfterFunc(d.timeout, func() { forget(); again() })
+	if d.leaders.Leader(d.partition) != d.known { // learned just before onChange
 		forget()
 		again()
 	}
@@ -188,8 +204,9 @@ func (r *Router) retryQueued(partition uint32) {
 			r.send(c, retriedFrom(partition))
 		}
 	}
-	if c := r.writeOrder.endRetry(partition); c != nil {
-		r.scheduleRetry(r.view.Load(), partition, c)
+	var delay retryDelay
+	if r.writeOrder.endRetry(partition, func(c *replica.Request) { delay = r.retryDelayOf(r.view.Load(), c) }) {
+		r.scheduleRetry(partition, delay)
 	}
 }
 

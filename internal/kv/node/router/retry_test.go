@@ -45,7 +45,7 @@ func TestRetryIsImmediateAfterLeaderChange(t *testing.T) {
 			if c.leads != "" {
 				require.True(t, v.Leaders.update(newLeadership(1, 1, c.leads), false))
 			}
-			r.scheduleRetry(v, 0, &replica.Request{LastNode: c.asked, Deadline: time.Minute.Nanoseconds()})
+			r.scheduleRetry(0, r.retryDelayOf(v, &replica.Request{LastNode: c.asked, Deadline: time.Minute.Nanoseconds()}))
 			require.Equal(t, []time.Duration{c.pause}, driver.delays)
 		})
 	}

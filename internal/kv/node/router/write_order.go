@@ -217,14 +217,14 @@ func (w *writeOrder) takeAll(partition uint32) []*replica.Request {
 	return calls
 }
 
-// endRetry ends the retry that takeAll started. If the caller must schedule another takeAll, it returns one of the
-// queued calls.
-func (w *writeOrder) endRetry(partition uint32) *replica.Request {
+// endRetry ends the retry that takeAll started, and reports whether the caller must schedule another takeAll. If so, it passes one of
+// the queued calls to inspect, which runs under the lock and must not retain it.
+func (w *writeOrder) endRetry(partition uint32, inspect func(*replica.Request)) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l := w.queue(partition)
 	if l.retrying--; l.retrying > 0 {
-		return nil
+		return false
 	}
 	l.interrupted = false
 	switch {
@@ -235,9 +235,10 @@ func (w *writeOrder) endRetry(partition uint32) *replica.Request {
 	case l.inFlight > 0:
 		l.due = true // complete triggers the retry
 	case l.arm():
-		return l.calls[0]
+		inspect(l.calls[0])
+		return true
 	}
-	return nil
+	return false
 }
 
 // takeExpired removes and returns the queued calls whose deadline has passed. They may be stuck behind writes with

@@ -13,6 +13,14 @@ func admits(w *writeOrder, c *replica.Request, to cluster.NodeID, from retrySour
 	return len(w.admit([]*replica.Request{c}, to, from)) == 1
 }
 
+// endRetry returns a queued call if another retry must be scheduled.
+func endRetry(w *writeOrder, partition uint32) (queued *replica.Request) {
+	if !w.endRetry(partition, func(c *replica.Request) { queued = c }) {
+		return nil
+	}
+	return queued
+}
+
 func TestInFlightWritesGoToOneNode(t *testing.T) {
 	var w writeOrder
 	a, b, c, d := &replica.Request{}, &replica.Request{}, &replica.Request{}, &replica.Request{}
@@ -30,7 +38,7 @@ func TestInFlightWritesGoToOneNode(t *testing.T) {
 	_, due = w.complete(a, false)
 	require.True(t, due)
 	require.Equal(t, []*replica.Request{c, d}, w.takeAll(0))
-	require.Nil(t, w.endRetry(0))
+	require.Nil(t, endRetry(&w, 0))
 	require.Equal(t, writeQueue{to: w.queues[0].to}, w.queues[0])
 }
 
@@ -52,13 +60,13 @@ func TestRejectedWritesRetryWhenNoneInFlight(t *testing.T) {
 	require.True(t, w.enqueueIfBlocked(c, notRetried), "c must wait behind b")
 	require.Empty(t, w.takeAll(0), "b is still being retried")
 	require.False(t, admits(&w, b, "y", retriedFrom(0)), "b joins c in the queue, which is sorted when it is drained")
-	require.Nil(t, w.endRetry(0), "a is in flight, so its completion schedules the retry")
+	require.Nil(t, endRetry(&w, 0), "a is in flight, so its completion schedules the retry")
 	_, due = w.complete(a, false)
 	require.True(t, due)
 	require.Equal(t, []*replica.Request{b, c}, w.takeAll(0))
 	require.True(t, admits(&w, b, "y", retriedFrom(0)))
 	require.True(t, admits(&w, c, "y", retriedFrom(0)))
-	require.Nil(t, w.endRetry(0))
+	require.Nil(t, endRetry(&w, 0))
 }
 
 func TestQueueSchedulesOneRetryAtATime(t *testing.T) {
@@ -70,13 +78,13 @@ func TestQueueSchedulesOneRetryAtATime(t *testing.T) {
 		require.Equal(t, []*replica.Request{a, b}, w.takeAll(0))
 		require.True(t, w.enqueue(a), "there is no leader yet")
 		require.False(t, w.enqueue(b))
-		require.Nil(t, w.endRetry(0), "a retry is already scheduled")
+		require.Nil(t, endRetry(&w, 0), "a retry is already scheduled")
 	}
 	require.Len(t, w.takeAll(0), 2)
 	require.True(t, w.enqueueIfBlocked(a, notRetried))
-	require.Equal(t, a, w.endRetry(0), "no retry is scheduled yet")
+	require.Equal(t, a, endRetry(&w, 0), "no retry is scheduled yet")
 	require.Equal(t, []*replica.Request{a}, w.takeAll(0))
-	require.Nil(t, w.endRetry(0))
+	require.Nil(t, endRetry(&w, 0))
 	require.Equal(t, writeQueue{to: w.queues[0].to}, w.queues[0])
 }
 
@@ -115,7 +123,7 @@ func TestFenceCoversGrandchildren(t *testing.T) {
 	c := &replica.Request{Partition: 2, Sequence: 3}
 	require.False(t, admits(w, c, "x", notRetried))
 	require.Equal(t, []*replica.Request{a, b, c}, w.takeAll(0))
-	require.Nil(t, w.endRetry(0))
+	require.Nil(t, endRetry(w, 0))
 	require.True(t, admits(w, c, "x", notRetried), "the fence has ended")
 }
 
@@ -139,5 +147,5 @@ func TestRetryFromParentWaitsForRetryOfChild(t *testing.T) {
 	require.True(t, w.enqueue(a), "the child has no leader yet")
 	require.Equal(t, []*replica.Request{a}, w.takeAll(1))
 	require.False(t, admits(w, b, "x", retriedFrom(0)), "another goroutine is about to send a")
-	require.Same(t, b, w.endRetry(1))
+	require.Same(t, b, endRetry(w, 1))
 }
