@@ -9,6 +9,8 @@ type Workspace interface {
 	Load(key []byte) bool
 	// LoadMatching is like Load for the keys that match a command's pattern, which has the same database prefix as they do.
 	LoadMatching(spec *Spec, pattern []byte) bool
+	// RemoteString returns the string at key if the store has only a placeholder for it, and otherwise nil.
+	RemoteString(key []byte) RemoteString
 	// CanFlushAll reports whether a script may run FLUSHALL and SWAPDB.
 	CanFlushAll() bool
 	// Run is called in place of spec.Run.

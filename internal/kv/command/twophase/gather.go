@@ -41,6 +41,9 @@ func (*gathered) Run(c *command.Context, spec *command.Spec, args [][]byte, r *c
 // Rollback implements command.Workspace.
 func (*gathered) Rollback() {}
 
+// RemoteString implements command.Workspace.
+func (*gathered) RemoteString([]byte) command.RemoteString { return nil }
+
 // CanFlushAll implements command.Workspace.
 func (*gathered) CanFlushAll() bool { return false }
 

@@ -157,14 +157,19 @@ func (x *execution) fetchNodes(key []byte, refs []store.NodeRef) [][]byte {
 	version := x.Cache.records[string(key)].Version
 	reply := x.Cluster.Read([]twophase.Request{twophase.FetchNodes(x.partitionOf(key), key, version, refs)})[0]
 	bodies, ok := twophase.ParseNodes(reply)
+	x.requireCurrent(key, reply, ok && len(bodies) <= len(refs))
+	return bodies
+}
+
+// requireCurrent stops the execution unless the request for a part of a key has succeeded.
+func (x *execution) requireCurrent(key, reply []byte, parsed bool) {
 	switch {
 	case twophase.HasChanged(reply):
 		x.Cache.Drop(key)
 		x.stop(ErrStale)
-	case !ok || len(bodies) > len(refs):
+	case !parsed:
 		x.stop(&Failure{Reply: reply})
 	}
-	return bodies
 }
 
 // reserve accounts for the memory in use, plus more bytes.

@@ -2,8 +2,6 @@ package workspace
 
 import (
 	"bytes"
-	"crypto/rand"
-	"math"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
@@ -11,18 +9,27 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// placeholder, followed by the key that has the value in its partition, stands in for a long string until a command needs it. Clients
-// cannot know it.
-var placeholder = []byte(rand.Text())
-
 // maxLockedBytes is the total length of the keys above which a transaction locks all partitions instead. Its commit names each lock.
 const maxLockedBytes = 32 << 20
 
-// The lengths up to which a command needs strings, besides Transaction.BlockBytes for one that only moves them.
+// need says how much of its strings a command uses.
+type need uint8
+
 const (
-	noValues  = 0
-	allValues = math.MaxInt
+	noValues    need = iota
+	someBytes        // through a command.StringView
+	movedValues      // it only moves them to other partitions
+	allValues
 )
+
+// usesStringView reports whether a command reads and changes strings only through a command.StringView.
+func usesStringView(spec *command.Spec) bool {
+	switch spec.Name {
+	case "strlen", "append", "getrange", "substr", "setrange", "getbit", "setbit", "bitfield", "bitfield_ro", "bitcount", "bitpos":
+		return true
+	}
+	return false
+}
 
 // ignoresValues reports whether a command never looks at the strings that its keys hold.
 func ignoresValues(spec *command.Spec, args [][]byte) bool {
@@ -49,10 +56,13 @@ func keysOf(spec *command.Spec, args [][]byte) (keys [][]byte) {
 // Prepare implements command.Workspace.
 func (x *execution) Prepare(spec *command.Spec, args [][]byte) {
 	needed := allValues
-	if ignoresValues(spec, args) {
+	switch {
+	case ignoresValues(spec, args):
 		needed = noValues
-	} else if x.movesBetweenPartitions(spec, args) {
-		needed = x.BlockBytes
+	case usesStringView(spec):
+		needed = someBytes
+	case x.movesBetweenPartitions(spec, args):
+		needed = movedValues
 	}
 	x.use(keysOf(spec, args), needed)
 }
@@ -69,15 +79,15 @@ func (x *execution) movesBetweenPartitions(spec *command.Spec, args [][]byte) bo
 
 // Load implements command.Workspace.
 func (x *execution) Load(key []byte) bool {
-	if _, used := x.used[string(key)]; !used || x.holdsPlaceholder(key) || x.misordered[string(key)] {
+	if _, used := x.used[string(key)]; !used || x.omittedString(key) != nil || x.misordered[string(key)] {
 		x.use([][]byte{key}, allValues)
 	}
 	return true
 }
 
-// use adds keys to the store, and to the keys that the result depends on. It loads the strings up to the needed length.
-func (x *execution) use(keys [][]byte, needed int) {
-	var fresh, omitted, sources [][]byte
+// use adds keys to the store, and to the keys that the result depends on.
+func (x *execution) use(keys [][]byte, needed need) {
+	var fresh [][]byte
 	for _, key := range keys {
 		if _, used := x.used[string(key)]; !used {
 			x.used[string(key)] = struct{}{}
@@ -97,7 +107,7 @@ func (x *execution) use(keys [][]byte, needed int) {
 			case x.all.isFlushed(key):
 				it = store.Item{}
 			case r.IsOmitted():
-				it.Value = slices.Concat(placeholder, key)
+				it.Value = x.newPlaceholder(&stringVersion{stringSource: &stringSource{owner: key}, length: r.Length})
 			case !r.Exists() && x.isInStore(key): // it was listed
 				x.stop(ErrStale)
 			}
@@ -109,28 +119,8 @@ func (x *execution) use(keys [][]byte, needed int) {
 	}
 	for _, key := range keys {
 		x.reorder(key)
-		if source, ok := x.placeholderSource(key); ok && x.Cache.records[string(source)].Length <= needed {
-			omitted, sources = append(omitted, key), append(sources, bytes.Clone(source))
-		}
 	}
-	x.fetchValues(sources)
-	for i, key := range omitted {
-		it, _ := x.store.Get(key) // its expiry time may have changed
-		it.Value = x.Cache.records[string(sources[i])].Value
-		x.store.Adopt(key, it, x.Cache.records[string(key)].Seed)
-	}
-}
-
-// placeholderSource reports whether a key holds a placeholder. If so, it returns the key whose fetched record that stands for.
-func (x *execution) placeholderSource(key []byte) (source []byte, ok bool) {
-	it, _ := x.store.Get(key)
-	source, ok = bytes.CutPrefix(it.Value, placeholder)
-	return source, ok && it.Kind == store.String
-}
-
-func (x *execution) holdsPlaceholder(key []byte) bool {
-	_, ok := x.placeholderSource(key)
-	return ok
+	x.loadStrings(keys, needed)
 }
 
 // fetchOrGuess fetches the keys that the cache lacks. A probe only records them, and so guesses that they do not exist.

@@ -73,6 +73,7 @@ func (x *execution) Run(c *command.Context, spec *command.Spec, args [][]byte, r
 	case !c.InScript: // a script has already prepared its command
 		x.Prepare(spec, args)
 	}
+	x.mayAddData = x.mayAddData || spec.Flags&command.DenyOOM != 0
 	switch partition, one := x.Router.OnePartition(spec, args); {
 	case !spec.IsWrite() && spec.Merge == command.MergeFound && !c.InScript:
 		x.runStreamRead(spec, args, r)
@@ -133,7 +134,7 @@ func (x *execution) runStreamRead(spec *command.Spec, args [][]byte, r *command.
 // runInOnePartition runs a write that its partition can replay as it is.
 func (x *execution) runInOnePartition(partition uint32, spec *command.Spec, args [][]byte, r *command.Reply) {
 	c := x.context
-	seed, revision, written := c.Random(), x.store.Revision(), x.store.Written()
+	seed, revision, written := c.Random(), x.store.Revision(), x.written()
 	c.Reseed(seed)
 	spec.Run(c, args, r)
 	if x.store.Revision() == revision && !(notify.EmitsWithoutChange(spec) && c.Item(args[1]).Exists()) {
@@ -143,8 +144,11 @@ func (x *execution) runInOnePartition(partition uint32, spec *command.Spec, args
 	if c.HasDrawnRandom() {
 		commands = twophase.AppendClock(nil, c.Now, seed)
 	}
-	x.log.add(partition, twophase.AppendCommand(commands, args), x.store.Written()-written)
+	x.log.add(partition, twophase.AppendCommand(commands, args), x.written()-written)
 }
+
+// written returns the number of bytes by which writes have grown the keys.
+func (x *execution) written() int64 { return x.store.Written() + x.stringGrowth }
 
 // runAcrossPartitions runs a write that no partition can replay alone. It records equivalent single-partition commands if there are
 // any, and otherwise the resulting values.

@@ -49,7 +49,7 @@ func (x *execution) useDatabases(spec *command.Spec, databases ...int) [][]byte 
 		x.LoadMatching(spec, x.Router.Databases.AppendStoredKey(nil, database, []byte("*")))
 	}
 	keys := slices.DeleteFunc(x.keysInStore(), func(key []byte) bool { return !slices.Contains(databases, ring.Database(key)) })
-	x.useInPages(keys, x.BlockBytes)
+	x.useInPages(keys, movedValues)
 	return slices.DeleteFunc(keys, func(key []byte) bool {
 		it, _ := x.store.Get(key)
 		if it.Expired(x.Now) {
@@ -60,7 +60,7 @@ func (x *execution) useDatabases(spec *command.Spec, databases ...int) [][]byte 
 }
 
 // useInPages is like use for any number of keys.
-func (x *execution) useInPages(keys [][]byte, needed int) {
+func (x *execution) useInPages(keys [][]byte, needed need) {
 	for page := range slices.Chunk(keys, listedPage) {
 		x.fetch(page, shortString)
 		x.use(page, needed)

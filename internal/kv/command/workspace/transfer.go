@@ -65,8 +65,8 @@ func (x *execution) recordValue(key, events []byte) {
 	if it, exists := x.store.Get(key); exists {
 		t := &Transfer{Partition: x.partitionOf(key), Key: bytes.Clone(key), blockBytes: x.BlockBytes}
 		var unit int64
-		if owner, ok := x.placeholderSource(key); ok {
-			size = x.describeString(t, owner, it.ExpireAt)
+		if v := x.omittedString(key); v != nil {
+			size = x.describeString(t, v.owner, it.ExpireAt)
 		} else {
 			t.value = x.store.Outgoing(key, x.BlockBytes)
 			size, unit = x.measure(t)
@@ -114,13 +114,7 @@ func (x *execution) measure(t *Transfer) (size, unit int64) {
 	t.sourcePartition, t.sourceVersion = x.partitionOf(owner), source.Version
 	reply := x.Cluster.Read([]twophase.Request{twophase.FetchSize(t.sourcePartition, owner, source.Version)})[0]
 	total, _, ok := command.ReplyHeader(reply, ':')
-	switch {
-	case twophase.HasChanged(reply):
-		x.Cache.Drop(owner)
-		x.stop(ErrStale)
-	case !ok:
-		x.stop(&Failure{Reply: reply})
-	}
+	x.requireCurrent(owner, reply, ok)
 	trees := source.Collection().Trees
 	average := float64(total) / (float64(trees[0].Count) + float64(trees[1].Count))
 	return size + int64(average*float64(remote)), max(unit, int64(average))

@@ -88,7 +88,8 @@ func TestLongStringsMoveWithoutEnteringTheWorkspace(t *testing.T) {
 		{lines: []string{"COPY a b", "EXPIRE b 100", "RENAME b c", "RENAMENX a c", "SET a short"}},
 		{lines: []string{"RENAME a b", "COPY b c", "COPY c a", "COPY b a", "DEL b"}},
 		{lines: []string{"RENAME a b", "SET a other", "GETRANGE b 100000 100010", "APPEND b x", "COPY b c"}, fetches: true},
-		{lines: []string{"COPY a b", "SETRANGE a 5 x", "COPY b c", "GETRANGE c 0 10"}, fetches: true},
+		{lines: []string{"COPY a b", "SETRANGE a 5 x", "COPY b c", "GETRANGE c 0 10"}},
+		{lines: []string{"COPY a b", "SETRANGE a 5 x", "COPY b c", "GET c"}, fetches: true},
 		{lines: []string{"RENAME a b", "RENAME b bb", "STRLEN bb"}, fetches: true},
 	} {
 		for _, key := range []string{"b", "bb", "c"} {

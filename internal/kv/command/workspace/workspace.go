@@ -75,6 +75,8 @@ type Result struct {
 	// Writes holds the commands for each partition, encoded by twophase.AppendCommand, and Growth the bytes that they add.
 	Writes map[uint32][]byte
 	Growth map[uint32]int64
+	// MayAddData is set if a command with command.DenyOOM has run.
+	MayAddData bool
 	// StagedTrees is the part of Growth that Transfers add to large collections, whose leaves can be spilled as they arrive.
 	StagedTrees map[uint32]int64
 	// Transfers must be sent before the writes are committed. Staged has the size of the commands among them, which a partition holds
@@ -111,7 +113,11 @@ type execution struct {
 	// misordered marks the keys whose values still have the order of another partition; see reorder.
 	misordered map[string]bool
 
+	strings      []*stringVersion // by the index in their placeholder
+	stringGrowth int64            // what patches have added to their lengths
+
 	log         log
+	mayAddData  bool
 	script      scriptStart
 	scriptBytes int64 // see Memory.Script
 
@@ -242,6 +248,7 @@ func (x *execution) result() *Result {
 	if x.err != nil {
 		return r
 	}
+	r.MayAddData = x.mayAddData
 	isInline := x.inlineBytes() == x.log.bytes
 	for _, e := range x.log.entries {
 		if r.Writes[e.partition] == nil {

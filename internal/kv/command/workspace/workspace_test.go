@@ -43,7 +43,7 @@ var templates = []string{
 	"stop",
 }
 
-func randomLine(random *rand.Rand) string {
+func randomLine(random *rand.Rand, templates []string) string {
 	var line strings.Builder
 	for i, part := range strings.Split(templates[random.IntN(len(templates))], "%") {
 		switch {
@@ -79,37 +79,42 @@ func fill(c *cluster) {
 
 func TestCallsBehaveAsInOnePartition(t *testing.T) {
 	for seed := range uint64(6) {
-		random := rand.New(rand.NewPCG(seed, 0))
 		one, many := newCluster(t, 1), newCluster(t, 4)
 		many.blockBytes = int(seed/3) * 3000
 		fill(one)
 		fill(many)
-		for range 40 {
-			var want []string
-			var calls []*command.Call
-			var all [][]string
-			for range 1 + random.IntN(3) {
-				lines := make([]string, 1+random.IntN(5))
-				for i := range lines {
-					lines[i] = randomLine(random)
-				}
-				want, calls = append(want, one.direct(one.script(runLines, lines...))), append(calls, many.script(runLines, lines...))
-				all = append(all, lines)
-			}
-			var got []string
-			for len(got) < len(calls) { // a call with a transfer ends its transaction
-				got = append(got, many.commit(calls[len(got):]...)...)
-			}
-			require.Equal(t, want, got, "seed %d: %q", seed, all)
-			for key, events := range one.events {
-				require.Equal(t, events, many.events[key], "seed %d: events of %s after %q", seed, key, all)
-				one.events[key], many.events[key] = nil, nil
-			}
-			one.now += 10
-			many.now += 10
-		}
-		require.Equal(t, one.contents(), many.contents(), "seed %d", seed)
+		compareScripts(t, one, many, seed, templates)
 	}
+}
+
+// compareScripts runs the same random scripts directly in one partition and through workspaces.
+func compareScripts(t *testing.T, one, many *cluster, seed uint64, templates []string) {
+	random := rand.New(rand.NewPCG(seed, 0))
+	for range 40 {
+		var want []string
+		var calls []*command.Call
+		var all [][]string
+		for range 1 + random.IntN(3) {
+			lines := make([]string, 1+random.IntN(5))
+			for i := range lines {
+				lines[i] = randomLine(random, templates)
+			}
+			want, calls = append(want, one.direct(one.script(runLines, lines...))), append(calls, many.script(runLines, lines...))
+			all = append(all, lines)
+		}
+		var got []string
+		for len(got) < len(calls) { // a call with a transfer ends its transaction
+			got = append(got, many.commit(calls[len(got):]...)...)
+		}
+		require.Equal(t, want, got, "seed %d: %q", seed, all)
+		for key, events := range one.events {
+			require.Equal(t, events, many.events[key], "seed %d: events of %s after %q", seed, key, all)
+			one.events[key], many.events[key] = nil, nil
+		}
+		one.now += 10
+		many.now += 10
+	}
+	require.Equal(t, one.contents(), many.contents(), "seed %d", seed)
 }
 
 func TestParticipantsPopTheMembersThatTheScriptSaw(t *testing.T) {

@@ -83,7 +83,11 @@ func (x *execution) growthOf(spec *command.Spec, args [][]byte) int64 {
 	if _, limited := x.c.GrowthLeft(); limited {
 		return spec.LogicalGrowth(x.c.Store, args) + int64(command.CommandSize(args))
 	}
-	return spec.Growth(x.c.Store, args) + int64(command.CommandSize(args))
+	growth := spec.Growth(x.c.Store, args)
+	if growth > 0 && len(spec.KeySpecs) == 1 {
+		growth = max(0, growth-int64(x.c.OmittedBytes(args[1])))
+	}
+	return growth + int64(command.CommandSize(args))
 }
 
 // allowedGrowth returns the number of bytes the script may add before it is stopped. The leader's command.GrowthLimit takes

@@ -42,20 +42,21 @@ func bitfield(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	it, ok := c.String(args[1], r)
+	s, ok := c.StringView(args[1], r)
 	if !ok {
 		return
 	}
 	if end == 0 {
-		c.CountLookup(it.Exists())
-		readBitfields(it.Value, ops, r)
+		c.CountLookup(s.Exists())
+		readBitfields(s, ops, r)
 		return
 	}
-	length, value := int((end-1)>>3+1), bitView{stored: it.Value, words: map[int64]uint64{}}
-	changed := length > len(it.Value)
+	length, value := int((end-1)>>3+1), bitView{stored: s, words: map[int64]uint64{}}
+	changed := length > s.Len()
 	r.Array(len(ops))
 	for _, op := range ops {
-		before := value.load(op)
+		pair := value.pair(op)
+		before := op.load(pair)
 		if op.kind == bitfieldGet {
 			r.Int(before)
 			continue
@@ -66,12 +67,12 @@ func bitfield(c *command.Context, args [][]byte, r *command.Reply) {
 			continue
 		}
 		r.Int(result)
-		value.store(op, after)
+		value.store(op, pair, after)
 		changed = changed || after != before
 	}
 	if changed {
-		length = max(length, len(it.Value))
-		patch(c, args[1], it, length, value.patches(length)...)
+		length = max(length, s.Len())
+		c.PatchString(args[1], &s, length, value.patches(length)...)
 	}
 }
 
@@ -85,18 +86,18 @@ func bitfieldRO(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error("ERR BITFIELD_RO only supports the GET subcommand")
 		return
 	}
-	it, ok := c.String(args[1], r)
+	s, ok := c.StringView(args[1], r)
 	if !ok {
 		return
 	}
-	readBitfields(it.Value, ops, r)
+	readBitfields(s, ops, r)
 }
 
-func readBitfields(value []byte, ops []bitfieldOp, r *command.Reply) {
+func readBitfields(value command.StringView, ops []bitfieldOp, r *command.Reply) {
 	view := bitView{stored: value}
 	r.Array(len(ops))
 	for _, op := range ops {
-		r.Int(view.load(op))
+		r.Int(op.load(view.pair(op)))
 	}
 }
 
@@ -171,24 +172,28 @@ func (o *bitfieldOp) parseEncoding(arg []byte, r *command.Reply) bool {
 
 // bitView is a string with the changes of a BITFIELD call, which are kept apart so that the string need not be copied.
 type bitView struct {
-	stored []byte
+	stored command.StringView
 	words  map[int64]uint64 // the changed 64-bit words, big endian, by index
 }
 
-// word returns the word with the given index. Bits past the end of the string are zero.
-func (v *bitView) word(index int64) uint64 {
-	if word, changed := v.words[index]; changed {
-		return word
+// pair returns the two adjacent words within which the field that o addresses lies. Bits past the end of the string are zero.
+func (v *bitView) pair(o bitfieldOp) (pair [2]uint64) {
+	var b [16]byte
+	index := o.offset >> 6
+	copy(b[:], v.stored.Bytes(int(index*8), int(index*8)+len(b)))
+	for i := range pair {
+		var changed bool
+		if pair[i], changed = v.words[index+int64(i)]; !changed {
+			pair[i] = binary.BigEndian.Uint64(b[8*i:])
+		}
 	}
-	var b [8]byte
-	copy(b[:], v.stored[min(index*8, int64(len(v.stored))):])
-	return binary.BigEndian.Uint64(b[:])
+	return pair
 }
 
-// load reads the field that o addresses, which lies within two adjacent words.
-func (v *bitView) load(o bitfieldOp) int64 {
-	index, skipped := o.offset>>6, o.offset&63
-	n := v.word(index)<<skipped | v.word(index+1)>>(64-skipped)
+// load reads the field from its pair of words.
+func (o *bitfieldOp) load(pair [2]uint64) int64 {
+	skipped := o.offset & 63
+	n := pair[0]<<skipped | pair[1]>>(64-skipped)
 	if o.signed {
 		return int64(n) >> (64 - o.width)
 	}
@@ -196,12 +201,12 @@ func (v *bitView) load(o bitfieldOp) int64 {
 }
 
 // store writes the low bits of n to the field that o addresses.
-func (v *bitView) store(o bitfieldOp, n int64) {
+func (v *bitView) store(o bitfieldOp, pair [2]uint64, n int64) {
 	index, skipped := o.offset>>6, o.offset&63
 	mask, field := uint64(math.MaxUint64)<<(64-o.width), uint64(n)<<(64-o.width)
-	v.words[index] = v.word(index)&^(mask>>skipped) | field>>skipped
+	v.words[index] = pair[0]&^(mask>>skipped) | field>>skipped
 	if skipped+o.width > 64 {
-		v.words[index+1] = v.word(index+1)&^(mask<<(64-skipped)) | field<<(64-skipped)
+		v.words[index+1] = pair[1]&^(mask<<(64-skipped)) | field<<(64-skipped)
 	}
 }
 

@@ -37,17 +37,17 @@ func setBit(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ErrBit)
 		return
 	}
-	it, ok := c.String(args[1], r)
+	s, ok := c.StringView(args[1], r)
 	if !ok {
 		return
 	}
 	at, shift := int(offset>>3), 7-offset&7
-	old := byteAt(it.Value, at)
+	old := byteAt(s.Bytes(at, at+1), 0)
 	before := int64(old >> shift & 1)
-	if before == bit && at < len(it.Value) {
+	if before == bit && at < s.Len() {
 		c.MarkUnchanged()
 	}
-	patch(c, args[1], it, at+1, store.Patch{Offset: at, Bytes: []byte{old&^(1<<shift) | byte(bit)<<shift}})
+	c.PatchString(args[1], &s, at+1, store.Patch{Offset: at, Bytes: []byte{old&^(1<<shift) | byte(bit)<<shift}})
 	r.Int(before)
 }
 
@@ -57,15 +57,12 @@ func getBit(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	it, ok := c.String(args[1], r)
+	s, ok := c.StringView(args[1], r)
 	if !ok {
 		return
 	}
-	bit := int64(0)
-	if at := offset >> 3; at < int64(len(it.Value)) && it.Value[at]&(0x80>>(offset&7)) != 0 {
-		bit = 1
-	}
-	r.Int(bit)
+	at := int(offset >> 3)
+	r.Int(int64(byteAt(s.Bytes(at, at+1), 0) >> (7 - offset&7) & 1))
 }
 
 // byteAt returns value[i], or 0 if i is past the end.
@@ -100,6 +97,12 @@ func (b bitRange) clip(bytes int, byBit bool) bitRange {
 		b.first, b.last = b.first<<3, b.last<<3+7
 	}
 	return b
+}
+
+// window returns the bytes of s that the range covers, and the range relative to them.
+func (b bitRange) window(s *command.StringView) ([]byte, bitRange) {
+	skipped := b.first &^ 7
+	return s.Bytes(int(b.first>>3), int(b.last>>3)+1), bitRange{b.first - skipped, b.last - skipped}
 }
 
 // takesLong reports whether reading the range is slow enough that the command must be deferred. One kilobyte counts as
@@ -140,7 +143,7 @@ func bitCount(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ErrSyntax)
 		return
 	}
-	it, ok := c.String(args[1], r)
+	s, ok := c.StringView(args[1], r)
 	if !ok {
 		return
 	}
@@ -148,10 +151,10 @@ func bitCount(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Int(0)
 		return
 	}
-	if span = span.clip(len(it.Value), byBit); span.takesLong(c) {
+	if span = span.clip(s.Len(), byBit); span.takesLong(c) {
 		return
 	}
-	r.Int(countBits(it.Value, span))
+	r.Int(countBits(span.window(&s)))
 }
 
 // countBits returns how many bits of a range are set.
@@ -205,20 +208,23 @@ func bitPos(c *command.Context, args [][]byte, r *command.Reply) {
 			return
 		}
 	}
-	it, ok := c.String(args[1], r)
+	s, ok := c.StringView(args[1], r)
 	if !ok {
 		return
 	}
-	if !it.Exists() { // a missing key is an infinite run of zeros
+	if !s.Exists() { // a missing key is an infinite run of zeros
 		r.Int(-bit)
 		return
 	}
-	if span = span.clip(len(it.Value), byBit); span.takesLong(c) {
+	if span = span.clip(s.Len(), byBit); span.takesLong(c) {
 		return
 	}
-	at := findBit(it.Value, bit == 1, span)
-	if at < 0 && bit == 0 && len(args) < 5 && span.last >= span.first {
-		at = int64(len(it.Value)) << 3 // the first implicit zero past the end
+	window, within := span.window(&s)
+	at := findBit(window, bit == 1, within)
+	if at >= 0 {
+		at += span.first - within.first
+	} else if bit == 0 && len(args) < 5 && span.last >= span.first {
+		at = int64(s.Len()) << 3 // the first implicit zero past the end
 	}
 	r.Int(at)
 }

@@ -7,35 +7,25 @@ import (
 
 // STRLEN key
 func strLen(c *command.Context, args [][]byte, r *command.Reply) {
-	if it := c.Head(args[1]); it.Kind == store.String {
-		r.Int(int64(it.Len()))
-	} else {
+	switch it := c.Head(args[1]); {
+	case !it.Exists():
+		r.Int(0)
+	case it.Kind == store.String:
+		r.Int(int64(it.Len() + c.OmittedBytes(args[1])))
+	default:
 		r.Error(command.ErrWrongType)
 	}
 }
 
 // APPEND key value
 func appendValue(c *command.Context, args [][]byte, r *command.Reply) {
-	it, ok := c.String(args[1], r)
-	if !ok || it.Exists() && !checkLength(int64(len(it.Value)), len(args[2]), r) {
+	s, ok := c.StringView(args[1], r)
+	if !ok || s.Exists() && !checkLength(int64(s.Len()), len(args[2]), r) {
 		return
 	}
-	length := len(it.Value) + len(args[2])
-	patch(c, args[1], it, length, store.Patch{Offset: len(it.Value), Bytes: args[2]})
+	length := s.Len() + len(args[2])
+	c.PatchString(args[1], &s, length, store.Patch{Offset: s.Len(), Bytes: args[2]})
 	r.Int(int64(length))
-}
-
-// patch pads a string, which may be missing, with zeros to at least length bytes and applies the patches.
-func patch(c *command.Context, key []byte, it store.Item, length int, patches ...store.Patch) {
-	if it.Exists() {
-		c.Store.PatchString(key, length, patches...)
-		return
-	}
-	value := zeroExtend(c, nil, int64(length))
-	for _, p := range patches {
-		copy(value[p.Offset:], p.Bytes)
-	}
-	c.Store.Set(key, value, 0)
 }
 
 // GETRANGE key start end
@@ -48,11 +38,11 @@ func getRange(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	it, ok := c.String(args[1], r)
+	s, ok := c.StringView(args[1], r)
 	if !ok {
 		return
 	}
-	n := int64(len(it.Value))
+	n := int64(s.Len())
 	if start < 0 && end < 0 && start > end {
 		r.Bulk(nil)
 		return
@@ -68,7 +58,7 @@ func getRange(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Bulk(nil)
 		return
 	}
-	r.Bulk(it.Value[start : end+1])
+	r.Bulk(s.Bytes(int(start), int(end)+1))
 }
 
 // SETRANGE key offset value
@@ -81,19 +71,19 @@ func setRange(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ErrOffset)
 		return
 	}
-	it, ok := c.String(args[1], r)
+	s, ok := c.StringView(args[1], r)
 	if !ok {
 		return
 	}
 	if len(args[3]) == 0 {
-		r.Int(int64(len(it.Value)))
+		r.Int(int64(s.Len()))
 		return
 	}
 	if !checkLength(offset, len(args[3]), r) {
 		return
 	}
-	length := max(len(it.Value), int(offset)+len(args[3]))
-	patch(c, args[1], it, length, store.Patch{Offset: int(offset), Bytes: args[3]})
+	length := max(s.Len(), int(offset)+len(args[3]))
+	c.PatchString(args[1], &s, length, store.Patch{Offset: int(offset), Bytes: args[3]})
 	r.Int(int64(length))
 }
 
@@ -115,7 +105,6 @@ func zeroExtend(c *command.Context, value []byte, length int64) []byte {
 }
 
 // setRangeLength returns the key and the length to which SETRANGE extends it, or 0 for invalid arguments.
-
 func setRangeLength(_ *store.Store, args [][]byte) (key []byte, length int64) {
 	offset, ok := command.ParseInt(args[2])
 	if !ok || offset < 0 || offset > command.MaxValueBytes || len(args[3]) == 0 {
