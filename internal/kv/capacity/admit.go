@@ -104,6 +104,13 @@ func (l *Ledger) TryReserve(partition uint32, bytes int64) bool {
 	return true
 }
 
+// HasAmpleRoom reports whether TryReserve would admit a small write.
+func (l *Ledger) HasAmpleRoom() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.hasCredit(0)
+}
+
 func (l *Ledger) hasCredit(bytes int64) bool {
 	return bytes < l.credit && (l.heap.frozen == 0 || !l.heap.isAbove(slowAbove))
 }
@@ -311,7 +318,7 @@ func (l *Ledger) evaluate(now int64, demands []Demand, u Urgency) (worst Verdict
 		if n == &l.self && v.Outcome == Admit {
 			v = l.checkGarbage(now, u)
 		}
-		if v.Outcome > worst.Outcome {
+		if v.Outcome > worst.Outcome || v.IsFarOverLimit() && !worst.IsFarOverLimit() {
 			worst = v
 		}
 	}

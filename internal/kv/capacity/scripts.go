@@ -11,6 +11,19 @@ const (
 	maxScriptShare = 1 << 30
 )
 
+// As in Redis, a script that has written something may add data to a full node, so that it can move a job out of a queue. That ends
+// 1/scriptExcessShare above the limit, or minScriptExcess bytes if that is more.
+const (
+	scriptExcessShare = 16
+	minScriptExcess   = 4 << 20
+)
+
+// IsFarOverLimit reports whether the verdict is a refusal by a node on which no script may add data.
+func (v Verdict) IsFarOverLimit() bool {
+	return v.Outcome == Refuse && (v.Resource == Memory || v.Resource == Storage) &&
+		v.Used-max(v.Limit, 0) > max(v.Limit/scriptExcessShare, minScriptExcess)
+}
+
 // ReserveShare reserves a part of the headroom for the scripts of one entry, whose growth is not known in advance, and returns
 // its size. The part is so small that it never makes other writes wait, and is 0 if a node is almost full.
 func (l *Ledger) ReserveShare(now int64, partition uint32) int64 {

@@ -181,9 +181,13 @@ func (a *admission) refuse(c *command.Call, v capacity.Verdict) bool {
 		c.Args = c.Spec.ArgsWhenFull(c.Args, a.message(v))
 		return false
 	}
+	a.setError(c, v)
+	return true
+}
+
+func (a *admission) setError(c *command.Call, v capacity.Verdict) {
 	c.Out.Reset()
 	c.Out.Error(a.message(v))
-	return true
 }
 
 // refuseEarly refuses a write before it is queued, for a leader whose log is full and may not take another entry.

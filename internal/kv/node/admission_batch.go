@@ -17,6 +17,9 @@ import (
 // small scripts at full speed on an almost full node.
 const minScriptGrowth = 128 << 10
 
+// noGrowth is a limit that every command exceeds if it may add data.
+var noGrowth = command.GrowthLimit{Bytes: 1}
+
 // batchAdmission decides about the writes of one batch.
 type batchAdmission struct {
 	*admission
@@ -168,12 +171,17 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 		switch {
 		case v.Outcome == capacity.Wait && !decides:
 			result.Waiting = append(result.Waiting, c)
+		case b.mayOverfill(c, v):
+			b.setError(c.Call, v)
+			result.Refused = append(result.Refused, c)
 		case v.Outcome == capacity.Refuse && b.refuse(c.Call, v):
 			result.Refused = append(result.Refused, c)
 		default:
 			result.Admitted, b.logged = append(result.Admitted, c), b.logged+size
 			if b.isLimited(c.Call) {
-				b.scripts += size
+				if b.scripts += size; v.IsFarOverLimit() {
+					limit = noGrowth
+				}
 			}
 			if limit.Bytes > 0 {
 				result.Growth = limit
@@ -184,6 +192,12 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 		b.announce(b.now)
 		b.wakeLater(b.replica)
 	}
+}
+
+// mayOverfill reports whether a write must be refused although it may be a script. Far above the limit, a script runs under noGrowth, and
+// is deferred if it tries to add data.
+func (b *batchAdmission) mayOverfill(c *replica.Request, v capacity.Verdict) bool {
+	return b.limitsGrowth && v.IsFarOverLimit() && (c.Delay.Deferrals > 0 || !b.isLimited(c.Call))
 }
 
 // checkEntry decides whether the volumes can hold the entry with this write in it.

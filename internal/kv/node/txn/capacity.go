@@ -133,13 +133,21 @@ func (s *Service) Refusal(c *command.Call) string {
 	if !c.NeedsCapacity() {
 		return ""
 	}
-	now, urgency := s.rt.Clock.Monotonic(), capacity.Urgency{Since: s.rt.Clock.WallMillis()}
-	for _, p := range s.declaredPartitions(c) {
-		if v := s.ledger.Check(now, capacity.Demand{Partition: p}, urgency); v.Outcome == capacity.Refuse {
-			return s.refusal(v)
-		}
+	if v := s.checkFull(s.declaredPartitions(c)); v.Outcome == capacity.Refuse {
+		return s.refusal(v)
 	}
 	return ""
+}
+
+// checkFull returns the worst refusal that a small write to one of the partitions would get, or else the zero Verdict.
+func (s *Service) checkFull(partitions []uint32) (worst capacity.Verdict) {
+	now, urgency := s.rt.Clock.Monotonic(), capacity.Urgency{Since: s.rt.Clock.WallMillis()}
+	for _, p := range partitions {
+		if v := s.ledger.Check(now, capacity.Demand{Partition: p}, urgency); v.Outcome == capacity.Refuse && !worst.IsFarOverLimit() {
+			worst = v
+		}
+	}
+	return worst
 }
 
 // fullTransaction is Refusal for a transaction that can run on a full node, because only its scripts may add data.

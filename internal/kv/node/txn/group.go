@@ -122,7 +122,7 @@ func (g *group) attempt() {
 		return
 	}
 	g.shrink(len(r.Outcomes))
-	if !g.fitsReplicas(r) {
+	if !g.passesFullNodes(r) || !g.fitsReplicas(r) {
 		return
 	}
 	g.announceReads(r)

@@ -31,7 +31,7 @@ func (g *group) attemptExclusively() {
 		g.backOff(nil)
 	case r.Err != nil:
 		g.handleStop(0, r.Err)
-	case g.fitsReplicas(r):
+	case g.passesFullNodes(r) && g.fitsReplicas(r):
 		g.announceReads(r)
 		g.commitIfFits(r)
 	}

@@ -225,21 +225,6 @@ func (g *group) demands(r *workspace.Result) (demands []capacity.Demand) {
 	return demands
 }
 
-func (m *member) needsRoom() bool { return m.NeedsCapacity() && !m.whenFull }
-
-// refuseGrowth handles an execution whose writes do not fit. Each call gets its own verdict. A script runs again and gets the error
-// from the command that needs memory, so it can still delete.
-func (g *group) refuseGrowth(message string) {
-	switch m := g.members[0]; {
-	case len(g.members) > 1:
-		g.shrink(1)
-	case !m.whenFull && (m.Spec.WhenFull != nil || g.svc.fullTransaction(m.Call.Call) != ""):
-		m.Call.Call, m.whenFull = m.NewPart(m.Spec.ArgsWhenFull(m.Args, message)), true
-	default:
-		g.remove(0).txn.refuse(message)
-	}
-}
-
 // fitsReplicas reports whether all replicas could hold the commit of an execution, and fails it otherwise. Reserve has checked only
 // this node's budget, and other nodes may have less.
 func (g *group) fitsReplicas(r *workspace.Result) bool {
