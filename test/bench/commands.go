@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -22,6 +23,9 @@ var commandWorkloads = []struct {
 }{
 	{"LRANGE of 100, 50 connections", redisLoad{"LRANGE list 0 99", 50, 1, manyKeys, valueBytes}},
 	{"EVAL of a counter, 50 connections", redisLoad{"EVAL return(redis.call('INCR',KEYS[1])) 1 n:__rand_int__", 50, 1, manyKeys, valueBytes}},
+	{msetWork, redisLoad{"MSET" + strings.Repeat(" m:__rand_int__ __rand_int__", 10), 20, 1, manyKeys, valueBytes}},
+	{"MGET of 10 keys, 20 connections", redisLoad{"MGET" + strings.Repeat(" m:__rand_int__", 10), 20, 1, manyKeys, valueBytes}},
+	{queueWork, redisLoad{"EVALSHA " + string(scripts.Digest([]byte(queueScript))) + " 2 q:id q:wait q:job:", 20, 1, manyKeys, valueBytes}},
 	{"SET of 64 KiB, 50 connections", redisLoad{"set", 50, 1, 1000, 64 << 10}},
 }
 
@@ -73,7 +77,7 @@ func (r *run) runCommandWorkloads(ctx context.Context, c *sampleSet, system stri
 	for i := range 600 {
 		push = append(push, fmt.Sprintf("%016d", i))
 	}
-	if err := send(ctx, s, push...); err != nil {
+	if err := errors.Join(send(ctx, s, push...), send(ctx, s, "SCRIPT", "LOAD", queueScript)); err != nil {
 		return err
 	}
 	for _, w := range commandWorkloads {

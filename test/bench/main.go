@@ -115,6 +115,7 @@ var groups = []group{
 	{name: "rf3", measure: measureThreeNodes},
 	{name: layouts, measure: measureLayouts},
 	{name: spanning, measure: measureSpanning},
+	{name: scaledBack, measure: measureScaledBack},
 	{name: types, measure: measureTypes},
 	{name: applications, measure: measureApplications},
 	{name: "secure", measure: measureSecure},

@@ -41,6 +41,7 @@ var topics = []topic{
 	{group: "rf3", title: "Three nodes with three replicas", published: true},
 	{group: layouts, title: "Sixteen partitions compared with one", published: true},
 	{group: spanning, title: "Commands that span partitions", published: true},
+	{group: scaledBack, title: "After scaling from three nodes to five and back", published: true},
 	{group: types, title: "Hashes, lists, sets and sorted sets", published: true, except: "pipeline 16"},
 	{group: applications, title: "Scripts, streams, pub/sub and transactions", published: true, except: "pipeline 16"},
 	{group: "secure", title: "TLS between nodes", published: true},
