@@ -124,6 +124,16 @@ var txnMutants = []mutant{
 		killers: []killer{{nodeTests, "TestMultiKeyCommandsAreAtomic"}},
 	},
 	{
+		name: "list keys without waiting for a commit", breaks: "KEYS and DBSIZE see all of a transaction or none of it",
+		file: "internal/kv/command/twophase/key_set.go", in: "func runKeySet(", old: " || awaitsFinish(c, args[2])", new: "",
+		killers: []killer{{nodeTests, "TestListingsWaitForATransaction"}},
+	},
+	{
+		name: "let scripts overfill a node", breaks: "scripts cannot grow a full node without bound",
+		file: "internal/kv/capacity/scripts.go", in: "func (v Verdict) IsFarOverLimit(", old: "return ", new: "return false && ",
+		killers: []killer{{nodeTests, "TestScriptsCannotGrowAFullNode"}},
+	},
+	{
 		name: "reorder a pipeline in a split", breaks: "the commands of a connection take effect in order while their partition splits",
 		file: "internal/kv/node/router/split.go", in: "func (r *Router) rerouteAfterSplit(", old: "r.isSequential(call) && ", new: "false && ",
 		killers: []killer{{nodeTests, "TestCallsThatWereRoutedBeforeASplit"}},

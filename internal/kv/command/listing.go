@@ -28,6 +28,11 @@ func (s *Spec) KeyPattern(args [][]byte) (pattern []byte, ok bool) {
 	return nil, false
 }
 
+// IsListing reports whether the command is KEYS or DBSIZE, whose reply describes all keys at one instant.
+func (s *Spec) IsListing() bool {
+	return s.Scope == Partitions && (s.Name == "keys" || s.Name == "dbsize")
+}
+
 // HasKeysMatching reports whether the store holds all keys of the current database that match a command's pattern.
 func (c *Context) HasKeysMatching(spec *Spec, pattern []byte) bool {
 	if c.Workspace == nil {

@@ -153,7 +153,10 @@ const MaxStreamReadBytes = 32 << 20
 
 // IsAtomicOnRequest reports whether a call, such as MGET or DEL, may have Call.Atomic. Without it, each partition runs its share alone.
 func (s *Spec) IsAtomicOnRequest(args [][]byte) bool {
-	if s.Scope != Keys || s.Flags&(Atomic|Internal) != 0 || s.Flags&Blocking != 0 && (s.IsWrite() || s.MayBlock(args)) ||
+	if s.Scope != Keys {
+		return s.IsListing()
+	}
+	if s.Flags&(Atomic|Internal) != 0 || s.Flags&Blocking != 0 && (s.IsWrite() || s.MayBlock(args)) ||
 		s.KeysInterdependent != nil && s.KeysInterdependent(args) {
 		return false
 	}

@@ -69,6 +69,7 @@ var Commands = []*command.Spec{
 	resolveSpec, deleteRecordsSpec, packSpec, putSpec,
 	tryDecideSpecs[0], tryDecideSpecs[1], fetchSpec, nodesSpec, unchangedSpec, checkSpec, clockSpec, storeSpec, replaySpec,
 	rangeSpec, stageSpec, unstageSpec, swapPageSpec, swapUnstageSpec, layoutSizeSpec, layoutSpec, listSpec, countSpec, sourcesSpec,
+	keySetSpec,
 }
 
 // CanFinish reports whether this version can execute the commands that a step commits on behalf of the other participants. It is

@@ -35,6 +35,8 @@ type Transactions interface {
 	Start(c *command.Call, deadline int64)
 	// WrapUndeclared returns the call to route in place of one that may access keys that it does not declare.
 	WrapUndeclared(c *command.Call, deadline int64) *command.Call
+	// StartListing starts an atomic KEYS or DBSIZE.
+	StartListing(c *command.Call, deadline int64)
 	// StartSwap starts a SWAPDB, or a transaction that consists of one. It returns false for any other call.
 	StartSwap(c *command.Call, deadline int64) bool
 }

@@ -124,6 +124,10 @@ func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 		r.services.Blocking.Start(c)
 		return
 	}
+	if c.Atomic && c.Spec.IsListing() && len(v.Keys.AllPartitions()) > 1 && r.honorsAtomic(v, c) && !r.isStandby() {
+		r.services.Transactions.StartListing(c, deadline)
+		return
+	}
 	if v.Keys.SlotMap != nil && spansPartitions(c.Spec) {
 		c = r.wrapRestartable(v, c, deadline)
 	}

@@ -39,7 +39,7 @@
 //
 // A call that also flushes a database or lists keys locks all partitions first (group_exclusive.go).
 //
-// A SWAPDB without other commands runs as a group without a workspace (swap.go).
+// A SWAPDB without other commands runs as a group without a workspace (swap.go). So do KEYS and DBSIZE if they need locks (listing.go).
 //
 // If a coordinator fails, the leaders of the participants complete or abort its transactions (recovery.go).
 package txn

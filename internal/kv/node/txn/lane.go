@@ -159,6 +159,22 @@ func (ls *lanes) setRecent(l *lane, members []*member) {
 	l.recent = members
 }
 
+// enqueue adds a call to a lane without keys, and reports whether the caller must run the lane.
+func (ls *lanes) enqueue(l *lane, m *member) (wasIdle bool) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	wasIdle, l.queue, l.running = !l.running, append(l.queue, m), true
+	return wasIdle
+}
+
+// stopIfEmpty marks such a lane as idle if no call waits in it, and reports whether it did.
+func (ls *lanes) stopIfEmpty(l *lane) bool {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	l.running = len(l.queue) > 0
+	return !l.running
+}
+
 // take removes up to n calls from the front of a lane's queue.
 func (ls *lanes) take(l *lane, n int) []*member {
 	ls.mu.Lock()

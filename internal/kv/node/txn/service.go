@@ -85,6 +85,7 @@ type Service struct {
 	isStandby  func() bool
 
 	lanes     lanes
+	listings  lane // that wait for locks; see listWithLocks
 	recovery  recovery
 	overdraft overdraft
 	commits   commitQueue

@@ -1,0 +1,132 @@
+package txn
+
+import (
+	"bytes"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+)
+
+// KEYS and DBSIZE read each partition at a different instant. Their reply is a snapshot if no matching key is created or deleted meanwhile,
+// which the partitions confirm afterwards. Otherwise the call runs again while database 0 is locked in all partitions.
+
+const (
+	// After it has held the locks, a node leaves them alone for listingRestFactor times as long, up to maxListingRest. Clients that list
+	// keys in a loop thus cannot stall the others.
+	listingRestFactor = 9
+	maxListingRest    = time.Second
+)
+
+// StartListing runs a KEYS or DBSIZE atomically. deadline is monotonic.
+func (s *Service) StartListing(c *command.Call, deadline int64) {
+	t := s.newTxn(c, deadline)
+	spawn(s.rt, func(task *task) {
+		if reply := t.listWithoutLocks(task); reply != nil {
+			t.answer(reply)
+		} else {
+			s.listWithLocks(t, task)
+		}
+	})
+}
+
+// listWithoutLocks returns the call's reply, or nil if that may not be a snapshot.
+func (t *txn) listWithoutLocks(task *task) (reply []byte) {
+	router := t.svc.router.Keys()
+	pattern, _ := t.call.Spec.KeyPattern(t.call.Args)
+	partitions := router.AllPartitions()
+	tokens := make([][]byte, len(partitions))
+	renewTokens := func() (ok bool) {
+		requests := make([]twophase.Request, len(partitions))
+		for i, p := range partitions {
+			requests[i] = twophase.KeySet(router, p, pattern, tokens[i])
+		}
+		for i, answer := range task.sendAll(t.sendStep, t.deadline.At(), requests...) {
+			if tokens[i], ok = command.Text(answer); !ok {
+				if reply = nil; isError(answer) && !isErrorKind(answer, command.ErrTxnsPaused) {
+					reply = answer
+				}
+				return false
+			}
+		}
+		return true
+	}
+	if renewTokens() {
+		if reply = listEach(task, t)[0].Reply; !isError(reply) {
+			renewTokens()
+		}
+	}
+	return reply
+}
+
+func isError(reply []byte) bool { return bytes.HasPrefix(reply, []byte("-")) }
+
+// listEach runs calls in each partition separately, which ignores locks. The time does not count towards their deadlines.
+func listEach(task *task, txns ...*txn) []workspace.Outcome {
+	outcomes, startedAt := make([]workspace.Outcome, len(txns)), task.rt.Clock.Monotonic()
+	var left atomic.Int32
+	left.Store(int32(len(txns)))
+	task.await(func(done func()) {
+		for i, t := range txns {
+			t.allowance().Restart()
+			part := t.call.NewPart(t.call.Args)
+			part.Client, part.OnRoute = t.call.Client, t.call.OnRoute
+			part.OnComplete = func(*command.Call) {
+				t.creditRound(startedAt)
+				if outcomes[i].Reply = part.Out.Buf; left.Add(-1) == 0 {
+					done()
+				}
+			}
+			t.svc.router.Start(part, t.deadline.At())
+		}
+	})
+	return outcomes
+}
+
+// listWithLocks queues a listing. Unless another task serves the queue, this one does so until it is empty.
+func (s *Service) listWithLocks(t *txn, task *task) {
+	s.stats.Calls.Add(1)
+	t.allowance().Restart()
+	l := &s.listings
+	t.deadline.Join(&l.credit)
+	if !s.lanes.enqueue(l, &member{Call: workspace.Call{Call: t.call}, txn: t}) {
+		return
+	}
+	for !s.lanes.stopIfEmpty(l) {
+		g, startedAt := newGroup(s, l, task), s.rt.Clock.Monotonic()
+		g.runWith(g.attemptListing)
+		rest := min(listingRestFactor*s.since(startedAt), maxListingRest)
+		task.sleep(rest)
+		l.credit.Add(rest)
+	}
+}
+
+// canLockPromptly reports whether all partitions respond, and none is receiving a large value. If not, the group starts over or is
+// answered: while it waited for that partition, it would keep the others locked.
+func (g *group) canLockPromptly() bool {
+	var requests []twophase.Request
+	for _, p := range g.router.AllPartitions() {
+		requests = append(requests, twophase.KeySet(g.router, p, nil, nil))
+	}
+	for _, reply := range g.task.sendAll(g.send, g.deadline(), requests...) {
+		if isError(reply) || twophase.IsStaging(reply) {
+			g.fail(reply)
+			return false
+		}
+	}
+	return true
+}
+
+func (g *group) attemptListing() {
+	g.locks.RestrictTo(command.DatabaseSet(0).With(0))
+	if !g.canLockPromptly() || !g.lockPartitions(g.router.AllPartitions()) {
+		return
+	}
+	txns := make([]*txn, len(g.members))
+	for i, m := range g.members {
+		txns[i] = m.txn
+	}
+	g.commit(&workspace.Result{Outcomes: listEach(g.task, txns...)})
+}
