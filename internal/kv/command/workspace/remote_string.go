@@ -104,7 +104,8 @@ func (x *execution) mustLoad(v *stringVersion, needed need) bool {
 	}
 }
 
-// fetchRange returns the bytes in [from, to) that a source has. Once the ranges have cost as much as the whole string would, it fetches that.
+// fetchRange returns the bytes in [from, to) that a source has. Once the ranges have cost as much as the whole string would,
+// it fetches the whole string.
 func (x *execution) fetchRange(s *stringSource, from, to int) (window []byte) {
 	record := x.Cache.records[string(s.owner)]
 	from, to = min(from, record.Length), min(to, record.Length)
