@@ -7,7 +7,8 @@ import "math/bits"
 type MultiSlotTraffic struct {
 	// Commands counts all commands with keys. A transaction or a script is one command.
 	Commands uint64 `json:"commands"`
-	// Spanning[n] counts the commands whose keys share a partition if there are 2^n partitions, but not if there are more.
+	// Spanning[n] counts the commands whose keys share a partition if there are 2^n partitions, but not if there are more. In an
+	// ordered pipeline, that includes the first key of the previous command.
 	Spanning []uint64 `json:"spanning,omitempty"`
 	// Undeclared counts the other scripts that may use keys that they do not declare, and so may span partitions.
 	Undeclared uint64 `json:"undeclared,omitempty"`

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
@@ -57,4 +58,19 @@ func TestLongPollIsParkedOnlyOnLeader(t *testing.T) {
 	case <-time.After(30 * time.Second): // a missed wake-up would take a minute
 		t.Fatal("the poll was not woken")
 	}
+}
+
+// The leader's clock stands still, so it replies only if the poll has no time left.
+func TestAPollThatIsSentAgainKeepsItsTimeout(t *testing.T) {
+	t.Parallel()
+	nodes := startStoppedCluster(t, 2, 1)
+	leader, s := nodes[0], nodes[1]
+	if waitForLeader(t, nodes, 0) == s {
+		leader, s = s, leader
+	}
+	read := s.startBlocked("XREAD", "BLOCK", "200", "STREAMS", keyOf(1, 2), "$")
+	fixture.WaitFor(t, "the poll to be parked", func() bool { return leader.node.blocking.ParkedPolls() == 1 })
+	s.advance(201 * time.Millisecond)
+	split(t, 0, nodes...)
+	require.Equal(t, "*-1\r\n", fixture.Reply(t, read))
 }

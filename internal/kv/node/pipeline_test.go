@@ -189,3 +189,13 @@ func TestWritesKeepTheirOrderWhenASplitBecomesKnownBetweenThem(t *testing.T) {
 		}
 	}
 }
+
+func TestOrderedPipelinesCountAsTrafficThatWouldSpanPartitions(t *testing.T) {
+	t.Parallel()
+	s := startTxnCluster(t, 1, 1, 1)[0]
+	lines := []string{"INCR " + keyOf(0, 2), "INCR " + keyOf(1, 2), "INCR " + keyOf(1, 2)}
+	for want, sequential := range []bool{false, true} {
+		repliesOf(s.startPipeline(sequential, lines...))
+		require.EqualValues(t, want, s.node.keyStats.MultiSlotTraffic().SpanningCommands(2))
+	}
+}

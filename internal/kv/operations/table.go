@@ -65,7 +65,7 @@ var (
 		LayoutHooks: command.LayoutHooks{NeedsLayout: startsWatch},
 		BlockingHooks: command.BlockingHooks{
 			Wait:     changesWait,
-			LongPoll: &command.LongPoll{Continue: continueChanges, Interest: changesFilter, SkipTo: skipTo},
+			LongPoll: &command.LongPoll{WaitArg: 3, Continue: continueChanges, Interest: changesFilter, SkipTo: skipTo},
 		},
 	}
 	// RINGKV.KEYSPACE reports how many keys a partition has, and how many of them have a TTL.

@@ -39,8 +39,8 @@ type Request struct {
 	LastNode cluster.NodeID
 	// Peer is the node that forwarded the call; empty if its client is connected to this one.
 	Peer cluster.NodeID
-	// PollUntil is the monotonic time until which the host may hold a long poll that has no result yet. It is 0 until
-	// the read has run once.
+	// PollUntil is the monotonic time until which the host may hold a long poll that has no result yet. For a
+	// forwarded read, it is 0 until the read has run once.
 	PollUntil int64
 	// Wait is set for a blocking command.
 	Wait *Wait

@@ -35,6 +35,9 @@ func Partition(slot uint16, partitions int) uint32 {
 	return uint32(slot) * uint32(partitions) / Slots
 }
 
+// HasTag reports whether a key has a hash tag.
+func HasTag(key []byte) bool { return len(tag(key)) < len(key) }
+
 func tag(key []byte) []byte {
 	open := bytes.IndexByte(key, '{')
 	if open < 0 {

@@ -67,7 +67,10 @@ func (c *keyCounts) estimate(every int) (times [2]int, often bool) {
 }
 
 // Record counts the keys of a client's call, unless sampling skips it.
-func (s *Stats) Record(c *command.Call, now int64) {
+func (s *Stats) Record(c *command.Call, now int64) { s.RecordAfter(nil, c, now) }
+
+// RecordAfter is Record for a call that must take effect after the previous one of its pipeline, which may be nil.
+func (s *Stats) RecordAfter(previous, c *command.Call, now int64) {
 	weight := 1 // number of calls that this one represents
 	if now < s.sampleUntil.Load() {
 		if rand.Uint32N(s.rate) != 0 {
@@ -112,6 +115,15 @@ func (s *Stats) Record(c *command.Call, now int64) {
 		seen++
 		return seen == maxKeysPerCall
 	})
+	if differing != 0 && !c.Cluster {
+		s.multiSlot.total += uint64(weight)
+	}
+	if previous != nil && seen > 0 {
+		previous.Spec.AnyKey(previous.Args, func(key []byte) bool {
+			differing |= ring.Slot(key) ^ first
+			return true
+		})
+	}
 	s.multiSlot.record(c, differing, uint64(weight))
 }
 

@@ -40,8 +40,7 @@ func (m *multiSlot) record(c *command.Call, differing uint16, weight uint64) {
 		return
 	case differing != 0:
 		w.spanning[slotBits-bits.Len16(differing)] += weight
-		m.total += weight
-	case c.Spec.MayAccessUndeclared && c.Spec.UsesUndeclaredKeys(c.Args) && !c.Spec.AnyKey(c.Args, ring.IsWhole):
+	case c.Spec.MayAccessUndeclared && c.Spec.UsesUndeclaredKeys(c.Args) && !c.Spec.AnyKey(c.Args, isPlaced):
 		w.undeclared += weight
 	default:
 		return
@@ -62,6 +61,9 @@ func (m *multiSlot) record(c *command.Call, differing uint16, weight uint64) {
 		return len(seen) == maxPrefixesPerCall || keys == maxKeysPerCall
 	})
 }
+
+// isPlaced reports whether the application has chosen a key's slot. The keys that a script derives from it then share that slot.
+func isPlaced(key []byte) bool { return ring.IsWhole(key) || ring.HasTag(key) }
 
 func (m *multiSlot) rotate() { m.previous, m.current = m.current, multiSlotWindow{} }
 

@@ -34,11 +34,12 @@ func TestMultiSlotTrafficPredictsTheCommandsThatSpanPartitions(t *testing.T) {
 	}
 	script("return redis.call('GET', KEYS[1])", "declared:1")
 	script("return redis.call('GET', KEYS[1] .. 'x')", "queue:y")
+	script("return redis.call('GET', KEYS[1] .. 'x')", "{tagged}:1")
 	script("return redis.call('GET', KEYS[1] .. 'x')", string(ring.Spread.AppendStoredKey(nil, 1, []byte("whole:1"))))
 
 	h.Tick(loadWindow)
 	got := h.MultiSlotTraffic()
-	require.EqualValues(t, len(keys)+6, got.Commands)
+	require.EqualValues(t, len(keys)+7, got.Commands)
 	require.EqualValues(t, 1, got.Undeclared)
 	for partitions, n := range want {
 		require.Equal(t, n, got.SpanningCommands(partitions), "%d partitions", partitions)

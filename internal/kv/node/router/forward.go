@@ -47,6 +47,8 @@ func (r *Router) forward(leads *cluster.Leadership, c *replica.Request) {
 	args := c.Call.Args
 	if c.Wait != nil {
 		args = r.services.Blocking.ForwardArgs(c)
+	} else if c.PollUntil != 0 { // a new leader that started the wait over would reply after the deadline
+		args = c.Call.Spec.LongPoll.WithWait(args, time.Duration(c.PollUntil-r.rt.Clock.Monotonic()))
 	}
 	id, to, format := r.mux.NextID(), leads.Leader.Node, r.view.Load().Map.Format()
 	request := transport.ForwardRequest{

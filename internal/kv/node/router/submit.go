@@ -44,7 +44,11 @@ func (r *Router) Submit(calls []*command.Call) {
 		n := 0
 		for ; n < len(calls) && calls[n].Client == calls[0].Client; n++ {
 			r.adapt(v, calls[n])
-			r.keyStats.Record(calls[n], b.now)
+			if n > 0 && r.isSequential(calls[n]) {
+				r.keyStats.RecordAfter(calls[n-1], calls[n], b.now)
+			} else {
+				r.keyStats.Record(calls[n], b.now)
+			}
 		}
 		if r.stageLength(v, calls[:n]) == n {
 			r.startAll(v, &b, calls[:n])
@@ -222,6 +226,9 @@ func tryShortRead(r *replica.Replica, c *command.Call, now int64) bool {
 // Route sends a new call to the leader of the partition that it names.
 func (r *Router) Route(c *replica.Request) {
 	c.Sequence = r.sequence.Add(1)
+	if spec := c.Call.Spec; spec.LongPoll != nil {
+		c.PollUntil = r.rt.Clock.Monotonic() + spec.Wait(c.Call.Args).Nanoseconds()
+	}
 	r.trackDeadline(c)
 	r.send(c, notRetried)
 }

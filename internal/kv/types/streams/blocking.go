@@ -160,6 +160,7 @@ var tailSpec = &command.Spec{
 			return min(time.Duration(min(max(ms, 0), maxLongPoll.Milliseconds()))*time.Millisecond, maxLongPoll)
 		},
 		LongPoll: &command.LongPoll{
+			WaitArg: 1,
 			Continue: func(c *command.Call) (revision uint64, ok bool) {
 				n, _, ok := command.ReplyHeader(c.Out.Buf, ':')
 				if ok {
