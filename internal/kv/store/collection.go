@@ -43,11 +43,11 @@ func (c *Collection) roots() []tree.Root {
 	return c.Trees[:n]
 }
 
-// hasTrees reports whether the value has data outside its record.
-func (i Item) hasTrees() bool { return i.Kind != String && !i.IsCold() && i.Value[0]&treesMask != 0 }
+// HasTrees reports whether the value has data outside its record.
+func (i Item) HasTrees() bool { return i.Kind != String && !i.IsCold() && i.Value[0]&treesMask != 0 }
 
 func (r record) hasTrees() bool {
-	return !r.isCold() && Item{Kind: r.kind(), Value: r[r.keyStart()+r.keyLen():]}.hasTrees()
+	return !r.isCold() && Item{Kind: r.kind(), Value: r[r.keyStart()+r.keyLen():]}.HasTrees()
 }
 
 const (
@@ -206,7 +206,7 @@ func (s *Store) SetExpiry(key []byte, expireAt int64) {
 	s.revision++
 	if !it.IsCold() {
 		s.recordItemChange(key, it, expireAt)
-		s.set(key, it.Value, it.Kind, expireAt, s.revision, true)
+		s.keepingValue(key, key, it, func() { s.set(key, it.Value, it.Kind, expireAt, s.revision, true) })
 		return
 	}
 	if s.announceChange(ChangeSet, key); s.history != nil {
@@ -224,7 +224,7 @@ func (s *Store) Rename(from, to []byte) {
 	s.revision++
 	s.recordItemChange(to, it, it.ExpireAt)
 	s.set(to, it.Value, it.Kind, it.ExpireAt, s.revision, false)
-	s.deleteKey(from, ChangeDelete, true)
+	s.keepingValue(from, to, it, func() { s.deleteKey(from, ChangeDelete, true) })
 }
 
 // Copy copies the value of from, which must exist, to another key. The caller must hold the write lock.

@@ -113,7 +113,7 @@ func (s *Store) clearAndRestoreOthers(number int) bool {
 			if ring.Database(key) == number {
 				return true
 			}
-			if size += len(key) + it.Len(); size > maxPreservedBytes || it.hasTrees() {
+			if size += len(key) + it.Len(); size > maxPreservedBytes || it.HasTrees() {
 				size = maxPreservedBytes + 1
 				return false
 			}

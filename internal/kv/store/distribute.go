@@ -77,7 +77,7 @@ func (in *snapshotReader) distribute(to func(key []byte) (*Store, []byte), shift
 
 // skipTrees skips the tree elements that follow an item.
 func (in *snapshotReader) skipTrees(it *storedItem) error {
-	if !it.hasTrees() {
+	if !it.HasTrees() {
 		return nil
 	}
 	c := it.Collection()

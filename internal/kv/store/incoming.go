@@ -151,7 +151,7 @@ func (s *Store) addKeys(snapshot io.Reader, uses []byte) error {
 	}
 	return in.eachItem(func(it *storedItem) error {
 		key := it.key
-		if it.hasTrees() {
+		if it.HasTrees() {
 			key = bytes.Clone(key) // reading the trees overwrites it
 		}
 		hash := wyhash.Sum64(key, s.seed)
@@ -175,7 +175,7 @@ func (s *Store) addKeys(snapshot io.Reader, uses []byte) error {
 
 // extendTrees appends the elements that follow more in a snapshot to an existing collection.
 func (s *Store) extendTrees(in *snapshotReader, key []byte, have, more Item) error {
-	if !have.hasTrees() || have.Kind != more.Kind || have.Value[0] != more.Value[0] {
+	if !have.HasTrees() || have.Kind != more.Kind || have.Value[0] != more.Value[0] {
 		return fmt.Errorf("duplicate key: %w", ErrCorrupt)
 	}
 	c := have.Collection()

@@ -43,7 +43,7 @@ func (p *Piece) AppendTo(block []byte) []byte {
 func (s *Store) Outgoing(key []byte, pieceBytes int) *Outgoing {
 	it, _ := s.Get(key)
 	o := OutgoingOf(key, it, pieceBytes)
-	if it.hasTrees() {
+	if it.HasTrees() {
 		c := it.Collection()
 		o.Pieces = nil
 		for n, root := range c.roots() {
@@ -108,7 +108,7 @@ func (s *Store) AppendRange(block []byte, it Item, n int, rank, count uint32, li
 	if it.Kind == String && n == 0 && count > 0 && uint64(rank)+uint64(count) <= uint64(len(it.Value)) {
 		return append(block, it.Value[rank:][:min(int(count), max(limit-len(block), 1))]...), true
 	}
-	if !it.Exists() || !it.hasTrees() {
+	if !it.Exists() || !it.HasTrees() {
 		return nil, false
 	}
 	c := it.Collection()
@@ -133,7 +133,7 @@ func CountElements(block []byte) uint32 {
 
 // DependsOnSeed reports whether the order of a value's elements depends on the seed of its store.
 func (i Item) DependsOnSeed() bool {
-	return i.Exists() && i.hasTrees() && slices.ContainsFunc(layouts[i.Kind].orders[:], func(o tree.Order) bool { return o.By == tree.ByHash })
+	return i.Exists() && i.HasTrees() && slices.ContainsFunc(layouts[i.Kind].orders[:], func(o tree.Order) bool { return o.By == tree.ByHash })
 }
 
 // CopyLazily sets whether Copy in a partial store copies stubs instead of loading them. Written does not count such nodes.

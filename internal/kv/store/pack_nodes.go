@@ -57,7 +57,7 @@ func (s *Store) PackNodes() {
 	for n := range s.index.segments {
 		for i, e := range s.index.segments[n].slots {
 			r := s.ownRecord(e)
-			if r == nil || !r.hasTrees() || !r.item().hasTrees() { // a record's header may only say that it has short scores
+			if r == nil || !r.hasTrees() || !r.item().HasTrees() { // a record's header may only say that it has short scores
 				continue
 			}
 			c := r.item().Collection()

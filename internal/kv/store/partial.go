@@ -74,7 +74,7 @@ func (s *Store) Adopt(key []byte, it Item, seed uint64) {
 		return
 	}
 	defer s.beginAdopting()()
-	if it.hasTrees() {
+	if it.HasTrees() {
 		c, from := it.Collection(), &origin{key: slices.Clone(key)}
 		for i, root := range c.roots() {
 			c.Trees[i].Node = s.newStub(stub{ref: NodeRef{Tree: i, Height: root.Height, Count: root.Count}, origin: from})
@@ -100,7 +100,7 @@ func (s *Store) Written() int64 { return s.Bytes() - s.partial.adopted }
 // NodeAt returns the body of a collection's node. It returns false if the tree has no such node, which can
 // happen if the reference came from another replica.
 func (s *Store) NodeAt(it Item, ref NodeRef) ([]byte, bool) {
-	if !it.Exists() || !it.hasTrees() {
+	if !it.Exists() || !it.HasTrees() {
 		return nil, false
 	}
 	c := it.Collection()

@@ -293,7 +293,7 @@ func (s *Store) putItem(in *snapshotReader, it *storedItem, shift int64) error {
 	if it.Kind == Hash && shift != 0 {
 		shiftHash(it.Value, shift)
 	}
-	if !it.hasTrees() {
+	if !it.HasTrees() {
 		s.set(it.key, it.Value, it.Kind, expireAt, it.Version, false)
 		return nil
 	}

@@ -13,7 +13,8 @@ type undoLog struct {
 	revision, expiredKeys uint64
 	tombstones            *tombstoneSummary // nil until a key is deleted
 	keys                  []priorKey
-	patched               map[string]bool // keys whose latest entry in keys is a patch
+	patched               map[string]bool // keys whose current value an entry in keys relies on
+	headerSaved           bool            // for the change in progress
 	nodes                 []priorNode
 	seen                  map[uint32]struct{} // IDs of the saved nodes
 	freed                 []uint32            // nodes freed since Begin; their IDs are not reused before Commit
@@ -22,12 +23,23 @@ type undoLog struct {
 	outer                 *undoLog            // of the enclosing Begin, if any
 }
 
-// priorKey is a saved key: its record, the bytes that a patch replaced, or only its name if it did not exist.
+// priorKey is a saved key: its record, the bytes that a patch replaced, its header, or only its name if it did not exist.
 type priorKey struct {
 	name   []byte
 	record record
 	bytes  *priorBytes
+	header *priorHeader
 }
+
+// priorHeader undoes a change that kept the value: a new expiry time or name.
+type priorHeader struct {
+	holder   []byte // the key that has the value after the change
+	expireAt int64
+	version  uint64
+}
+
+// minKeptValue is the length from which a priorHeader takes less memory than a copy of the record.
+const minKeptValue = 128
 
 // priorNode is a saved node. A nil body means that it was not in use.
 type priorNode struct {
@@ -109,6 +121,9 @@ func (s *Store) Rollback() {
 		if k.record != nil {
 			r := k.record
 			s.set(r.key(), r.storedValue(), r.storedKind(), r.expireAt(), r.version(), true)
+		} else if h := k.header; h != nil {
+			_, _, r := s.find(h.holder, wyhash.Sum64(h.holder, s.seed))
+			s.set(k.name, r.storedValue(), r.storedKind(), h.expireAt, h.version, true)
 		} else if k.bytes != nil {
 			s.patchLarge(k.name, k.bytes.length, k.bytes.patches, k.bytes.version)
 		} else {
@@ -128,13 +143,34 @@ func (s *Store) Rollback() {
 // saveKey saves a key that is about to change. old is its record, or nil if it does not exist.
 func (l *undoLog) saveKey(key []byte, old record) {
 	switch {
-	case l.cleared != nil:
+	case l.cleared != nil, l.headerSaved:
 	case old == nil:
 		l.keys = append(l.keys, priorKey{name: slices.Clone(key)})
-	case old.version() <= l.revision || l.patched[string(key)]: // otherwise it has changed since Begin and is already saved
+	case !l.isSaved(key, old.version()):
 		delete(l.patched, string(key))
 		l.keys = append(l.keys, priorKey{record: slices.Clone(old[:old.size()])})
 	}
+}
+
+// isSaved reports whether a rollback can restore a key without its current record, which has the given version.
+func (l *undoLog) isSaved(key []byte, version uint64) bool {
+	return l.cleared != nil || version > l.revision && !l.patched[string(key)]
+}
+
+// keepingValue makes a change to a key after which holder has its value, so the undo log needs no copy of it. Otherwise a script that
+// only sets expiry times could double the size of the data.
+func (s *Store) keepingValue(key, holder []byte, old Item, change func()) {
+	l := s.undo
+	// In a partial store, Adopt replaces values without saving them.
+	if l == nil || len(old.Value) < minKeptValue || l.isSaved(key, old.Version) || s.partial != nil {
+		change()
+		return
+	}
+	l.keys = append(l.keys, priorKey{name: slices.Clone(key), header: &priorHeader{slices.Clone(holder), old.ExpireAt, old.Version}})
+	l.markPatched(string(holder))
+	l.headerSaved = true
+	change()
+	l.headerSaved = false
 }
 
 func (l *undoLog) saveTombstones(g *tombstoneSummary) {

@@ -23,7 +23,7 @@ func (s *Store) ResidentSizeOf(key []byte, it Item) int64 {
 func (s *Store) ColdBytesOf(key []byte, count int64) int64 {
 	const sample = 16
 	it, ok := s.Head(key)
-	if !ok || !it.hasTrees() {
+	if !ok || !it.HasTrees() {
 		return 0
 	}
 	root := it.Collection().Trees[0]

@@ -312,7 +312,7 @@ func (sn *Snapshot) writeRecord(b *bufio.Writer, r record, buf []byte) {
 		it = sn.cold.item(r)
 	}
 	writeItemHeader(b, r.key(), it)
-	if !it.hasTrees() { // the value is complete without trees
+	if !it.HasTrees() { // the value is complete without trees
 		b.Write(it.Value)
 		return
 	}

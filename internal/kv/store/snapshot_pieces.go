@@ -69,7 +69,7 @@ func (d *divider) endsAfter(name []byte, size int) bool {
 }
 
 func (d *divider) item(it *storedItem) error {
-	if it.hasTrees() {
+	if it.HasTrees() {
 		return d.collection(it)
 	}
 	d.piece = append(appendItemHeader(d.piece, it.key, it.Item), it.key...)

@@ -340,7 +340,7 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 	}
 
 	isStub := kind&coldKind != 0
-	trees := !isStub && Item{Kind: kind, Value: value}.hasTrees()
+	trees := !isStub && Item{Kind: kind, Value: value}.HasTrees()
 	if old != nil && old.expires() == expires && old.size() == size && (!trees || old.hasTrees()) && !isStub && !old.isCold() {
 		if l := s.index.segments[n].slots[i].location(); !s.isPinned(l.chunk()) {
 			s.overwrite(l, old, key, value, kind, expireAt, version)

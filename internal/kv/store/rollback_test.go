@@ -1,0 +1,56 @@
+package store
+
+import (
+	"bytes"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestRollbackUndoesChangesThatKeepValues(t *testing.T) {
+	random, s := rand.New(rand.NewPCG(1, 2)), New(1)
+	var hashes []uint64 // at each open Begin
+	for step := range 20_000 {
+		key, other := []byte{byte('a' + random.IntN(3))}, []byte{byte('a' + random.IntN(3))}
+		_, exists := s.Get(key)
+		switch n := random.IntN(20); {
+		case !exists || n == 0:
+			length := []int{minKeptValue, largeRecord - recordHeader}[random.IntN(2)] - 10 + random.IntN(20)
+			s.Set(key, bytes.Repeat([]byte{byte(step)}, length), int64(random.IntN(2)))
+		case n == 1 && step%8 == 0:
+			s.Clear()
+		case n == 1:
+			s.Delete(key)
+		case n <= 4 && len(hashes) < 2:
+			hashes = append(hashes, s.Hash())
+			s.Begin()
+		case n == 5 && len(hashes) > 0:
+			s.Commit()
+			hashes = hashes[:len(hashes)-1]
+		case n == 6 && len(hashes) > 0:
+			s.Rollback()
+			require.Equal(t, hashes[len(hashes)-1], s.Hash(), "step %d", step)
+			hashes = hashes[:len(hashes)-1]
+		case n <= 10:
+			s.PatchString(key, 0, Patch{random.IntN(100), []byte{byte(step)}})
+		case n <= 15 && key[0] != other[0]:
+			s.Rename(key, other)
+		default:
+			s.SetExpiry(key, int64(random.IntN(3)))
+		}
+	}
+}
+
+func TestTheUndoLogCopiesNoValueForANewExpiryTimeOrName(t *testing.T) {
+	s, a, b := New(1), []byte("a"), []byte("b")
+	s.Set(a, make([]byte, 1000), 0)
+	s.Begin()
+	s.SetExpiry(a, 5)
+	s.Rename(a, b)
+	s.SetExpiry(b, 0)
+	require.NotEmpty(t, s.undo.keys)
+	for _, k := range s.undo.keys {
+		require.Empty(t, k.record)
+	}
+}
