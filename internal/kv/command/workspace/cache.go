@@ -17,6 +17,8 @@ const (
 	longString = 64 << 10
 	// recordOverhead approximates the memory that a fetched key takes besides its name and value.
 	recordOverhead = 256
+	// maxNodeCache is the size up to which a Cache takes tree nodes.
+	maxNodeCache = 128 << 10
 )
 
 // Cluster is a workspace's access to the partitions. Its methods may block.
@@ -51,6 +53,7 @@ type Memory struct {
 // The zero value is empty.
 type Cache struct {
 	records map[string]*twophase.Record
+	nodes   map[string]map[store.NodeRef][]byte // by key; only nodes that were fetched alone
 	bytes   int64
 	counts  map[int]int64 // of the keys in a database; see Transaction.Exclusive
 }
@@ -73,15 +76,30 @@ func (c *Cache) Drop(keys ...[]byte) {
 			c.bytes -= recordBytes(key, r)
 			delete(c.records, string(key))
 		}
+		for _, body := range c.nodes[string(key)] {
+			c.bytes -= int64(len(body))
+		}
+		delete(c.nodes, string(key))
 	}
 }
 
 func (c *Cache) put(key []byte, r *twophase.Record) {
 	if c.Drop(key); c.records == nil {
-		c.records = map[string]*twophase.Record{}
+		c.records, c.nodes = map[string]*twophase.Record{}, map[string]map[store.NodeRef][]byte{}
 	}
 	c.records[string(key)] = r
 	c.bytes += recordBytes(key, r)
+}
+
+func (c *Cache) putNode(key []byte, ref store.NodeRef, body []byte) {
+	if c.bytes+int64(len(body)) > maxNodeCache {
+		return
+	}
+	if c.nodes[string(key)] == nil {
+		c.nodes[string(key)] = map[store.NodeRef][]byte{}
+	}
+	c.nodes[string(key)][ref] = body
+	c.bytes += int64(len(body))
 }
 
 func recordBytes(key []byte, r *twophase.Record) int64 {
@@ -154,10 +172,20 @@ func (x *execution) fetchValues(keys [][]byte) {
 // fetchNodes implements store.NodeLoader.
 func (x *execution) fetchNodes(key []byte, refs []store.NodeRef) [][]byte {
 	x.reserve(0)
+	if body := x.Cache.nodes[string(key)][refs[0]]; body != nil {
+		return [][]byte{body}
+	}
+	isScan := len(refs) > 1
+	if isScan && x.probe != nil && x.probe.speculative {
+		x.stop(errProbed)
+	}
 	version := x.Cache.records[string(key)].Version
 	reply := x.Cluster.Read([]twophase.Request{twophase.FetchNodes(x.partitionOf(key), key, version, refs)})[0]
 	bodies, ok := twophase.ParseNodes(reply)
 	x.requireCurrent(key, reply, ok && len(bodies) <= len(refs))
+	if !isScan {
+		x.Cache.putNode(key, refs[0], bodies[0])
+	}
 	return bodies
 }
 

@@ -30,6 +30,7 @@ type cluster struct {
 	blockBytes int
 
 	rounds, fetched, logged int
+	reservations            int
 	afterRead               func()
 	afterBlock              func(partition uint32)
 }
@@ -86,6 +87,7 @@ func (*cluster) CopyScripts(*store.Store) []byte { return nil }
 func (*cluster) CopySettings(*store.Store)       {}
 
 func (c *cluster) Reserve(m workspace.Memory) bool {
+	c.reservations++
 	return c.memory == 0 || m.Data+m.Script <= c.memory
 }
 

@@ -64,7 +64,7 @@ func (x *execution) Prepare(spec *command.Spec, args [][]byte) {
 	case x.movesBetweenPartitions(spec, args):
 		needed = movedValues
 	}
-	x.use(keysOf(spec, args), needed)
+	x.useFor(spec, keysOf(spec, args), needed)
 }
 
 // movesBetweenPartitions reports whether a command only copies a value, and is recorded by its result. A long string then goes from
@@ -86,7 +86,10 @@ func (x *execution) Load(key []byte) bool {
 }
 
 // use adds keys to the store, and to the keys that the result depends on.
-func (x *execution) use(keys [][]byte, needed need) {
+func (x *execution) use(keys [][]byte, needed need) { x.useFor(nil, keys, needed) }
+
+// useFor is use for the keys of a command.
+func (x *execution) useFor(spec *command.Spec, keys [][]byte, needed need) {
 	var fresh [][]byte
 	for _, key := range keys {
 		if _, used := x.used[string(key)]; !used {
@@ -99,7 +102,7 @@ func (x *execution) use(keys [][]byte, needed need) {
 	}
 	x.keys = append(x.keys, fresh...)
 	x.fetchIfListed(fresh)
-	x.fetchOrGuess(fresh, needed != noValues)
+	x.fetchMissing(spec, fresh, needed != noValues)
 	for _, key := range fresh {
 		if r := x.Cache.records[string(key)]; r != nil {
 			it := r.Item
@@ -112,6 +115,8 @@ func (x *execution) use(keys [][]byte, needed need) {
 				x.stop(ErrStale)
 			}
 			x.store.Adopt(key, it, r.Seed)
+		} else if r := x.probe.guess(spec); r != nil {
+			x.store.Adopt(key, r.Item, r.Seed)
 		}
 	}
 	if needed == noValues || x.probe != nil {
@@ -123,24 +128,26 @@ func (x *execution) use(keys [][]byte, needed need) {
 	x.loadStrings(keys, needed)
 }
 
-// fetchOrGuess fetches the keys that the cache lacks. A probe only records them, and so guesses that they do not exist.
-func (x *execution) fetchOrGuess(keys [][]byte, needsValues bool) {
+// fetchMissing fetches the keys of a command that the cache lacks. A probe only collects them.
+func (x *execution) fetchMissing(spec *command.Spec, keys [][]byte, needsValues bool) {
 	missing := slices.DeleteFunc(slices.Clone(keys), func(key []byte) bool { return x.Cache.records[string(key)] != nil })
 	switch {
-	case len(missing) == 0:
 	case x.probe != nil:
-		if x.probe.keys = append(x.probe.keys, missing...); len(x.probe.keys) >= x.probe.limit {
+		if x.probe.add(missing) {
 			x.stop(errProbed)
 		}
+		return
+	case len(missing) == 0:
+		return
 	case x.missesLeft == 0:
 		x.stop(errManyMisses)
 	case needsValues:
-		x.missesLeft--
 		x.fetch(missing, longString)
 	default:
-		x.missesLeft--
 		x.fetch(missing, shortString)
 	}
+	x.missesLeft--
+	x.missed[spec] = x.Cache.records[string(missing[0])]
 }
 
 // hasChanged reports whether a watched key has changed since WATCH, in its partition or through an earlier call in the workspace.

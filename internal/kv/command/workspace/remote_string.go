@@ -87,6 +87,8 @@ func (x *execution) loadStrings(keys [][]byte, needed need) {
 		it, _ := x.store.Get(key) // its expiry time may have changed
 		if v.isPatched() {
 			x.reserve(2 * int64(v.length))
+		} else {
+			x.reserve(int64(v.length))
 		}
 		it.Value = v.withPatches(x.Cache.records[string(v.owner)].Value, 0, v.length)
 		x.store.Adopt(key, it, x.Cache.records[string(key)].Seed)

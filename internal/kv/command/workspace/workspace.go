@@ -11,14 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-const (
-	// maxGroupLog is the size of the recorded writes at which an execution leaves the remaining calls for the next transaction.
-	maxGroupLog = 1 << 20
-	// firstProbeAfter is the number of keys that are fetched one at a time before the first probe, and keysPerMiss relates that
-	// number to the keys that the probe may collect.
-	firstProbeAfter = 4
-	keysPerMiss     = 64
-)
+// maxGroupLog is the size of the recorded writes at which an execution leaves the remaining calls for the next transaction.
+const maxGroupLog = 1 << 20
 
 // The reasons for which an execution stops early, besides a Failure.
 var (
@@ -32,9 +26,6 @@ var (
 	ErrNotExclusive = errors.New("the call needs locks on all partitions")
 	// ErrServerQuery means that the call's Queries must be answered first.
 	ErrServerQuery = errors.New("a script has queried the server")
-
-	errManyMisses = errors.New("many keys were fetched one at a time")
-	errProbed     = errors.New("the probe is complete")
 )
 
 // Failure is an error reply that ends a call. It may be a partition's reply to a fetch.
@@ -121,7 +112,9 @@ type execution struct {
 	script      scriptStart
 	scriptBytes int64 // see Memory.Script
 
+	prefetched bool
 	missesLeft int
+	missed     samples
 	probe      *probe // nil in a real execution
 
 	outcomes []Outcome
@@ -134,33 +127,30 @@ type scriptStart struct {
 	flushed       uint16
 }
 
-// probe collects the keys that calls ask for when all keys that the cache lacks appear to be missing.
-type probe struct {
-	keys  [][]byte
-	limit int
-}
-
 // Execute runs the calls.
 //
-// Fetching keys one at a time costs a round trip each. So after several such fetches it probes for the keys that will follow,
-// fetches them all at once, and starts again. The number of fetches between probes grows geometrically, which bounds the wasted work
-// if each name depends on the previous key.
+// Fetching keys one at a time costs a round trip each. So it first probes for undeclared keys, and fetches them all at once. After
+// several single fetches it probes again and starts over. The number of fetches between probes grows geometrically, which bounds the
+// wasted work if each name depends on the previous key.
 func (t *Transaction) Execute() *Result {
 	t.BlockBytes = cmp.Or(t.BlockBytes, DefaultBlockBytes)
 	var prefetch [][]byte
 	for _, c := range t.Calls {
 		prefetch = append(prefetch, keysOf(c.Spec, c.Args)...)
 	}
-	for misses := firstProbeAfter; ; misses *= 4 {
-		x := &execution{missesLeft: misses}
-		if misses == firstProbeAfter && len(t.Calls) >= firstProbeAfter {
-			x.missesLeft = 0 // if one call needs an undeclared key, the others probably do too
-		}
-		t.run(x, prefetch)
-		if !errors.Is(x.err, errManyMisses) {
+	if slices.ContainsFunc(t.Calls, func(c *Call) bool { return c.Spec.RunsUndeclaredScript(c.Args) }) && !t.Exclusive {
+		p := &probe{limit: keysPerMiss * max(firstProbeAfter, len(t.Calls)), speculative: true}
+		if x := t.run(&execution{probe: p}, prefetch); !x.prefetched {
 			return x.result()
 		}
-		prefetch = t.run(&execution{probe: &probe{limit: keysPerMiss * misses}}, nil).probe.keys
+		prefetch = p.keys
+	}
+	missed := samples{}
+	for misses := firstProbeAfter; ; misses *= 4 {
+		if x := t.run(&execution{missesLeft: misses, missed: missed}, prefetch); !errors.Is(x.err, errManyMisses) {
+			return x.result()
+		}
+		prefetch = t.run(&execution{probe: &probe{limit: keysPerMiss * misses, samples: missed}}, nil).probe.keys
 	}
 }
 
@@ -177,6 +167,7 @@ func (t *Transaction) run(x *execution, prefetch [][]byte) *execution {
 	go func() {
 		defer close(done)
 		x.fetch(distinct(prefetch), shortString)
+		x.prefetched = true
 		x.runCalls()
 	}()
 	<-done

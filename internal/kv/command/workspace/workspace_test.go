@@ -164,6 +164,43 @@ func TestKeysThatDoNotDependOnEachOtherAreFetchedTogether(t *testing.T) {
 	require.Less(t, c.rounds, 200)
 }
 
+func TestKeysAreFetchedTogetherIfTheScriptNeedsThemToExist(t *testing.T) {
+	for _, read := range []string{`redis.call('GET', 'a' .. i)`, `cjson.decode(redis.call('HGET', 'b' .. i, 'f'))[1]`} {
+		c := newCluster(t, 4)
+		for i := range 1000 {
+			c.direct(c.call(fmt.Sprintf("SET a%d %d", i, i)))
+			c.direct(c.call(fmt.Sprintf("HSET b%d f [%d]", i, i)))
+		}
+		require.Equal(t, ":499500", c.commit(c.script(`local n = 0 for i = 0, 999 do n = n + ` + read + ` end return n`))[0])
+		require.Less(t, c.rounds, 30, read)
+	}
+}
+
+// In a probe, each link of the chain appears to point to the same key.
+func TestAProbeEndsIfAGuessMakesTheScriptLoop(t *testing.T) {
+	c := newCluster(t, 4)
+	for i := range 30 {
+		c.direct(c.call(fmt.Sprintf("SET a%d a%d", i, i+1)))
+	}
+	const chain = `local key, n = 'a0', 0 while key do key, n = redis.call('GET', key), n + 1 end return n`
+	require.Equal(t, ":31", c.commit(c.script(chain))[0])
+	require.Less(t, c.reservations, 5000, "about one for each command")
+}
+
+func TestAnotherExecutionFetchesOnlyWhatHasChanged(t *testing.T) {
+	c := newCluster(t, 4)
+	fill(c)
+	var cache workspace.Cache
+	first := func() string { return flatten(c.execute(&cache, c.call("LINDEX aL 0")).Outcomes[0].Reply) }
+	want := first()
+	c.rounds = 0
+	require.Equal(t, want, first())
+	require.Zero(t, c.rounds)
+	c.direct(c.call("LSET aL 0 x"))
+	cache.Drop([]byte("aL"))
+	require.Equal(t, "$1 x", first())
+}
+
 func TestTheUndeclaredKeysOfAGroupAreFetchedInOneRound(t *testing.T) {
 	c := newCluster(t, 4)
 	var calls []*command.Call
