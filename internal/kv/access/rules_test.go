@@ -79,6 +79,15 @@ func TestRulesMatchRedis(t *testing.T) {
 	require.Contains(t, rulesOf(strings.Fields(strings.Repeat("(~a) ", 128))...), "256 rules")
 }
 
+func TestConditionsOnAValueNeedPermissionToRead(t *testing.T) {
+	u := newUser("u")
+	require.NoError(t, u.applyRules([]string{"%W~k", "+@all"}, false))
+	for line, allowed := range map[string]bool{"SET k v": true, "DELEX k": true, "SET k v IFEQ v": false, "DELEX k IFEQ v": false} {
+		call := catalogtest.Call(t, line)
+		require.Equal(t, allowed, u.Check(0, call.Spec, call.Args) == nil, line)
+	}
+}
+
 // SORT with BY or GET reads keys whose names are in the key that is sorted.
 func TestSortByPatternRequiresAllKeys(t *testing.T) {
 	for rules, allowed := range map[string]bool{"~{a}*": false, "%R~*": true, "~*": true, "%W~* ~{a}*": false} {

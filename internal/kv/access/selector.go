@@ -197,6 +197,9 @@ var singleKeys = func() []singleKey {
 			continue
 		}
 		if k := spec.KeySpecs[0]; k.Last == 0 && !k.ByCount {
+			if k.FlagsFor != nil { // some arguments may need both permissions
+				k.Flags |= command.KeyAccess | command.KeyUpdate
+			}
 			of[id] = singleKey{k.Begin, requiredPermissions(k.Flags)}
 		}
 	}
