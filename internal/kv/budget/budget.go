@@ -79,6 +79,10 @@ func (b *Budget) Capacity() int64 {
 	return max(minCapacity, b.limit/6) + max(0, b.limit-int64(b.data()))/4*3
 }
 
+// OverdraftLimit returns the most that one consumer may reserve by force if it can be refused instead. On a full node, that is
+// most of the memory that the pod has left.
+func (b *Budget) OverdraftLimit() int64 { return max(b.Capacity(), b.limit/4, 3*minCapacity) }
+
 // Limit is Capacity for display: 0 means no limit.
 func (b *Budget) Limit() int64 {
 	if b.limit == 0 {

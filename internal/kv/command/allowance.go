@@ -114,6 +114,14 @@ func (a *Allowance) WillCopy() {
 // WillExpand is WillCopy for a copy that takes up to three times the space, such as JSON.
 func (a *Allowance) WillExpand() { a.copies = 4 }
 
+// Reserved returns the memory that the call holds. a may be nil.
+func (a *Allowance) Reserved() int64 {
+	if a == nil {
+		return 0
+	}
+	return a.reserved.Load()
+}
+
 // Restart releases the memory reserved by earlier attempts at the call. a may be nil.
 func (a *Allowance) Restart() {
 	if a == nil || !a.touched.Load() {

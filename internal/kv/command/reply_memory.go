@@ -9,7 +9,7 @@ const (
 	maxEncodedReply = MaxReplyBytes + 64
 	// maxWriteReply is the size of a transaction's reply above which even long replies to writes are dropped.
 	maxWriteReply = 256 << 20
-	// maxUnreadReply limits the replies to reads that a replica builds when no client is waiting for them. Short replies
+	// maxUnreadReply limits the replies that a replica builds when no client is waiting for them. Short replies
 	// are kept because the next leader may have to resend them.
 	maxUnreadReply = 1 << 20
 )

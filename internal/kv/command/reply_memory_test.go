@@ -3,6 +3,7 @@ package command_test
 import (
 	"bytes"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -116,6 +117,23 @@ func TestCommitRecordOmitsIncompleteReply(t *testing.T) {
 		require.True(t, ok)
 		require.Empty(t, d.Reply)
 	}
+}
+
+func TestAFollowerDropsTheLongRepliesToTheWritesOfATransaction(t *testing.T) {
+	var tx command.Transaction
+	for i := range 20 {
+		c := callOfLine("GETEX big PXAT "+strconv.Itoa(1000+i), 2)
+		tx.Add(c.Spec, c.Args, 2)
+	}
+	_, args := tx.Command(nil)
+	st := storeAfter(t, "SETRANGE big 600000 x")
+	var r command.Reply
+	r.MarkUnread()
+	require.NoError(t, catalog.Commands.Apply(&command.Context{Store: st, Partitions: 1}, args, &r))
+	require.Less(t, len(r.Buf), 2<<20)
+	require.False(t, r.IsComplete())
+	it, _ := st.Get([]byte("big"))
+	require.EqualValues(t, 1019, it.ExpireAt)
 }
 
 func TestXREADIsMeasuredBeforeItIsBuilt(t *testing.T) {

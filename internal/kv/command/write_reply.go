@@ -73,7 +73,11 @@ func (c *Context) executeWriteWithin(spec *Spec, args [][]byte, r *Reply) {
 			r.drop(from, ErrReplyDiscarded)
 		}
 	}
-	if len(r.Buf) > maxWriteReply && len(r.Buf)-from > maxUnchargedReply {
+	switch {
+	case len(r.Buf)-from <= maxUnchargedReply:
+	case r.limit == maxUnreadReply && from > maxUnreadReply:
+		r.drop(from, ErrReplyDiscarded)
+	case len(r.Buf) > maxWriteReply:
 		r.drop(from, discarded+"the replies of a transaction are limited to "+strconv.Itoa(maxWriteReply>>20)+" MiB")
 	}
 }

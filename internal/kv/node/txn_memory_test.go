@@ -90,6 +90,18 @@ func TestCrossPartitionReadsReserveTheirIntermediateResults(t *testing.T) {
 	require.Greater(t, peak, int64(3_000_000))
 }
 
+func TestAWorkspaceCannotOverdrawMoreThanASmallPodHas(t *testing.T) {
+	t.Parallel()
+	s := startWithBudget(t, 48*mib)
+	args := []string{"BITOP", "OR", "result"}
+	for i := range 36 {
+		args = append(args, strconv.Itoa(i))
+		s.do("SETRANGE", strconv.Itoa(i), strconv.Itoa(mib-1), "x")
+	}
+	require.Contains(t, s.do(args...), "-OOM not enough memory for the data")
+	require.Equal(t, ":1048576\r\n", s.do(args[:19]...), "it needs more than the budget, but not too much")
+}
+
 func TestBlockedStreamReadsWaitForMemoryForAllCopies(t *testing.T) {
 	t.Parallel()
 	const size = 400_000

@@ -1,6 +1,8 @@
 package node
 
 import (
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -59,6 +62,40 @@ func TestSlowRoundTripsOfAScriptDoNotAddUpToATimeout(t *testing.T) {
 	const chain = "for _, key in ipairs{'a', 'b', 'c', 'a'} do redis.call('INCR', key) end return redis.call('GET', 'a')"
 	c := s.coordinateWithin(700*time.Millisecond, slow, scriptArgs("ringkv.run", chain, "a", "b")...)
 	require.Equal(t, "$1 2", repliesOf([]*command.Call{c}))
+}
+
+// Other calls wait for its locks, and must not time out.
+func TestAScriptThatHoldsLocksCountsAsALongCommand(t *testing.T) {
+	t.Parallel()
+	s := startStoppedCluster(t, 1, 4)[0]
+	const links, roundTrip = 12, 100 * time.Millisecond
+	for i := range links {
+		s.do("SET", strconv.Itoa(i), strconv.Itoa(i+1))
+	}
+	conflict := sync.OnceFunc(func() { s.do("SET", "a", "0") }) // the script runs again with its locks
+	slow := intercepting(func(c *replica.Request) bool {
+		if c.Call.Spec.Step == command.StepLock {
+			conflict()
+		} else if !c.IsWrite() {
+			s.advance(roundTrip)
+		}
+		return false
+	})
+	const chain = "local key = 'a' while key do key = redis.call('GET', key) end return redis.call('INCR', 'b')"
+	require.Equal(t, ":1\r\n", string(s.coordinate(slow, scriptArgs("ringkv.run", chain, "a", "b")...).Wait()))
+	require.GreaterOrEqual(t, time.Duration(s.node.stalls.InCommands()), (links-2)*roundTrip)
+}
+
+func TestALargeCallIsNotPlannedOnTheGoroutineThatSubmitsIt(t *testing.T) {
+	t.Parallel()
+	s := startStoppedCluster(t, 1, 4)[0]
+	var submitted atomic.Bool
+	c := s.coordinate(intercepting(func(*replica.Request) bool {
+		fixture.WaitFor(t, "Start to return", submitted.Load)
+		return false
+	}), multi([]string{"SET", "a", strings.Repeat("v", mib)}, []string{"SET", "b", "v"})...)
+	submitted.Store(true)
+	require.Equal(t, "*2 +OK +OK", repliesOf([]*command.Call{c}))
 }
 
 func TestALongCrossPartitionScriptDoesNotTimeOut(t *testing.T) {

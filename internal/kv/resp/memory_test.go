@@ -164,6 +164,20 @@ func TestATransactionWritesEvenIfItsReadsDoNotFit(t *testing.T) {
 	b.requireReleased(t)
 }
 
+func TestRepliesAboutTheServerInATransactionAreCharged(t *testing.T) {
+	b, address := startWithBudget(t, Options{})
+	c := dial(t, address)
+	c.send("MULTI\r\n" + strings.Repeat("COMMAND\r\n", 200) + "PING\r\nEXEC\r\n")
+	c.expect("+OK\r\n" + strings.Repeat("+QUEUED\r\n", 201))
+	reply, err := readReply(c.in, false)
+	require.NoError(t, err)
+	require.Less(t, len(reply), 8*mib)
+	elements, _ := command.Elements([]byte(reply))
+	require.Contains(t, string(elements[0]), "zadd")
+	require.Equal(t, "-"+command.ErrReplyDiscarded+"\r\n+PONG\r\n", string(elements[199])+string(elements[200]))
+	b.requireReleased(t)
+}
+
 func TestStalledClientIsClosedWhenOthersNeedMemory(t *testing.T) {
 	b, address := startWithBudget(t, Options{StallTimeout: time.Millisecond})
 	stalled, c := dial(t, address), dial(t, address)

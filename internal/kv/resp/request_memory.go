@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
 const (
@@ -94,6 +95,18 @@ func (c *conn) reserveQueue(t *transaction, arguments int) error {
 		hold.ReleaseAll()
 	}
 	return t.overBudget
+}
+
+// chargeQueuedReply reserves memory for the reply to a connection-scoped command of a transaction, which starts at offset from. If
+// there is none, it discards the reply.
+func (c *conn) chargeQueuedReply(r *command.Reply, from int) {
+	const copies = 3 // the buffer grows as replies are appended
+	size := len(r.Buf) - from
+	if size > queuedBytes && len(r.Buf) > maxRetainedInput && !c.requests.queue.TryOverdraw(copies*int64(size)) {
+		c.server.options.Budget.CountRefusal()
+		r.Buf = r.Buf[:from]
+		r.Error(command.ErrReplyDiscarded)
+	}
 }
 
 // reserveWatch reserves memory for watching more keys, which become part of the transaction's request.

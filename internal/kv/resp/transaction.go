@@ -324,6 +324,7 @@ func (c *conn) finishTransaction(t *transaction, keyed [][]byte, r *command.Repl
 			c.countReceivers(q, r)
 		} else {
 			c.server.handlers[q.spec.ID](c, q.args, r)
+			c.chargeQueuedReply(r, from)
 		}
 		if q.enablesTracking {
 			c.useNextTracker()

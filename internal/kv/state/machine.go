@@ -107,6 +107,7 @@ func (m *Machine) execute(batch *command.Batch, o Observer) (int, error) {
 		ctx.LimitGrowth(limit)
 	}
 	m.deferred = m.deferred[:0]
+	defer m.discard.MarkUnread() // frees a large buffer
 	for i := 0; ; i++ {
 		if i%store.MaxPrefetch == 0 {
 			prefetch(ctx.Store, batch)

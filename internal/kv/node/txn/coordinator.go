@@ -19,6 +19,9 @@ import (
 // recovery.
 const cleanupTimeout = 2 * time.Second
 
+// largeCall is the size from which planning a call can take milliseconds.
+const largeCall = 256 << 10
+
 // txn coordinates a cross-partition transaction with two-phase commit. Package twophase describes the protocol.
 //
 //	begin ──> lock ──> execute ──> commitPrimary ──> commitSecondaries ──> reply
@@ -30,6 +33,7 @@ type txn struct {
 	svc             *Service
 	call            *command.Call // the client's call; valid until answered
 	answered        bool
+	isLarge         bool // see largeCall
 	deadline        stall.Deadline
 	lockInOrder     bool                // a key was locked: join a lane, or else acquire locks one at a time, waiting for each
 	planOnly        bool                // a workspace cannot run the call
@@ -62,11 +66,26 @@ type txn struct {
 // Start runs a call whose keys span partitions. deadline is monotonic.
 func (s *Service) Start(c *command.Call, deadline int64) {
 	s.stats.Calls.Add(1)
-	s.newTxn(c, deadline).beginIfLogFits()
+	t := s.newTxn(c, deadline)
+	t.isLarge = command.CommandSize(c.Args) >= largeCall
+	t.offloadIfLarge(t.beginIfLogFits)
 }
 
 func (s *Service) newTxn(c *command.Call, deadline int64) *txn {
 	return &txn{svc: s, call: c, deadline: s.stalls.Deadline(stall.AnyPartition, deadline)}
+}
+
+// offloadIfLarge runs a step whose cost grows with the call. For a large call, it must not block the client's event loop or the shard
+// that delivered the last reply, and it counts as a long command.
+func (t *txn) offloadIfLarge(step func()) {
+	if t.svc.rt.IsSimulated() || !t.isLarge {
+		step()
+		return
+	}
+	go func() {
+		defer t.svc.stalls.Watch(nil).Stop()
+		step()
+	}()
 }
 
 // WrapUndeclared returns the call to route in place of one that may access undeclared keys. It first runs on the
@@ -377,7 +396,7 @@ func (t *txn) execute() {
 		t.abort(t.plan.Participants, []byte(twophase.ChangedReply))
 		return
 	}
-	t.compute(t.commit)
+	t.offloadIfLarge(func() { t.compute(t.commit) })
 }
 
 // commit applies the computed writes to the participants.

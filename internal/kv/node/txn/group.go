@@ -53,7 +53,7 @@ type group struct {
 
 	watchdog       *stall.Watchdog
 	computingSince int64 // monotonic
-	reportedAt     int64 // monotonic; see reportProgress
+	progress       progress
 
 	reserved *reservedKeys // by the latest commit
 
@@ -62,7 +62,7 @@ type group struct {
 }
 
 func newGroup(s *Service, l *lane, t *task) *group {
-	g := &group{svc: s, lane: l, task: t, members: s.lanes.take(l, maxGroup), limit: maxGroup}
+	g := &group{svc: s, lane: l, task: t, members: s.lanes.take(l, maxGroup), limit: maxGroup, progress: progress{svc: s}}
 	g.memory.Init(s.budget, budget.Replies)
 	for _, m := range g.members {
 		if m.txn.isContendedRead() {
@@ -435,6 +435,7 @@ func (g *group) newLockSet() *twophase.LockSet {
 
 // release unlocks all keys asynchronously. The transaction must not have committed.
 func (g *group) release() {
+	g.progress.end()
 	if g.locks != nil {
 		for _, r := range g.locks.Release() {
 			g.svc.sendIdempotent(requester{}, r.Partition, r.Spec, r.Args, g.svc.cleanupDeadline(), func([]byte) {})
@@ -491,7 +492,7 @@ func (g *group) declaredKeys() (keys [][]byte) {
 
 // requester has no allowance, because the group reserves its own memory.
 func (g *group) requester() (b requester) {
-	b.onStandby = true
+	b.onStandby, b.hasReplies = true, true
 	b.reserved = g.reserved
 	for _, m := range g.members {
 		b.onStandby = b.onStandby && m.txn.call.OnStandby

@@ -16,14 +16,14 @@ const maxRoundCredit = 500 * time.Millisecond
 // round sends requests in parallel and returns their replies.
 func (g *group) round(send stepSender, deadline int64, requests ...twophase.Request) [][]byte {
 	startedAt := g.svc.rt.Clock.Monotonic()
-	replies := g.task.sendAll(send, deadline, requests...)
+	replies := g.task.sendAll(g.progress.watching(send), deadline, requests...)
 	g.creditRound(startedAt, replies...)
 	return replies
 }
 
 // creditRound extends the deadlines by the duration of a round trip, unless it has failed.
 func (g *group) creditRound(startedAt int64, replies ...[]byte) {
-	if !slices.ContainsFunc(replies, func(reply []byte) bool { return len(reply) == 0 || reply[0] == '-' }) {
+	if !slices.ContainsFunc(replies, hasFailed) {
 		g.lane.credit.Add(min(g.svc.since(startedAt), maxRoundCredit))
 	}
 }

@@ -2,15 +2,11 @@ package txn
 
 import (
 	"errors"
-	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/command/twophase"
 	"github.com/ringkv/ringkv/internal/kv/command/workspace"
 )
-
-// reportEvery is how often an exclusive execution reports the time that it has kept other calls waiting.
-const reportEvery = 100 * time.Millisecond
 
 // isExclusive reports whether the group's first call needs all partitions to itself; see workspace.Transaction.Exclusive.
 func (g *group) isExclusive() bool { return len(g.members) > 0 && g.members[0].exclusive }
@@ -25,7 +21,6 @@ func (g *group) attemptExclusively() {
 	if !g.lockPartitions(g.router.AllPartitions()) {
 		return
 	}
-	g.reportedAt = g.svc.rt.Clock.Monotonic()
 	switch r := g.execute(); {
 	case errors.Is(r.Err, workspace.ErrStale): // a leader has changed
 		g.backOff(nil)
@@ -53,12 +48,4 @@ func (g *group) lockPartitions(partitions []uint32) bool {
 		}
 	}
 	return true
-}
-
-// reportProgress makes an exclusive execution count as a long command. A watchdog would also count the wait for a partition that is down.
-func (g *group) reportProgress() {
-	if now := g.svc.rt.Clock.Monotonic(); g.isExclusive() && now-g.reportedAt >= reportEvery.Nanoseconds() {
-		g.svc.stalls.Report(time.Duration(now - g.reportedAt))
-		g.reportedAt = now
-	}
 }

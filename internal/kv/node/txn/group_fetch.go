@@ -43,6 +43,7 @@ func (g *group) submit(list *command.Call) []byte {
 			g.svc.router.Submit([]*command.Call{list})
 		})
 		g.creditRound(startedAt, list.Out.Buf)
+		g.progress.onReply(list.Out.Buf)
 	})
 	return list.Out.Buf
 }
@@ -51,7 +52,6 @@ func (g *group) submit(list *command.Call) []byte {
 func (g *group) duringExecution(wait func()) {
 	g.endComputation()
 	wait()
-	g.reportProgress()
 	g.beginComputation()
 }
 

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// smallWorkspace is the memory that a workspace may always use, and maxOverdraft what it may use with the node's overdraft.
+	// smallWorkspace is the memory that a workspace may always use, and maxOverdraft the most that it may use with the node's overdraft.
 	smallWorkspace = 256 << 10
 	maxOverdraft   = 7 * command.MaxGatheredBytes
 	// growthWhenFull is what a script may add to a full node after its first write, as in a single partition.
@@ -22,8 +22,8 @@ const (
 	maxMemoryWait  = 2 * time.Second
 	recordLifetime = 500 * time.Millisecond
 
-	errNoWorkspace = "OOM not enough memory for the data that the command reads or writes in several partitions: it was not executed; " +
-		"try again, use less data in one call, or give the keys a common {hash tag}"
+	errNoWorkspace = "OOM not enough memory for the data that the command reads or writes: it was not executed; " +
+		"try again, use less data in one call, or declare all keys and give them a common {hash tag}"
 )
 
 // Reserve implements workspace.Cluster.
@@ -46,7 +46,7 @@ func (g *group) Reserve(m workspace.Memory) bool {
 	case bytes <= smallWorkspace:
 	case g.leavesRoomForOverdraft(more) && g.memory.TryOverdraw(more):
 		return true
-	case !g.overdraws || m.Data > maxOverdraft:
+	case !g.overdraws || m.Data > maxOverdraft || m.Data+g.members[0].Allowance().Reserved() > g.svc.budget.OverdraftLimit():
 		return false
 	default:
 		g.awaitOthers(more)
@@ -98,6 +98,7 @@ func (g *group) awaitMemory() bool {
 		return false
 	}
 	g.waited += capacityRetry
+	g.lane.credit.Add(capacityRetry)
 	g.duringExecution(func() { g.task.sleep(capacityRetry) })
 	return true
 }

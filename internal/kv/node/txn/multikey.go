@@ -28,15 +28,16 @@ func (t *txn) isBulk() bool {
 	return !t.answered && t.call.Atomic && t.plan != nil && t.plan.NeedsLocks
 }
 
-// reportingProgress wraps the callback of a step of a bulk call, so that the call counts as a long command.
+// reportingProgress wraps the callback of a step of a bulk or large call, so that the call counts as a long command.
 func (t *txn) reportingProgress(then func(reply []byte)) func(reply []byte) {
-	if !t.isBulk() {
+	isBulk := t.isBulk()
+	if !isBulk && !t.isLarge {
 		return then
 	}
 	sentAt := t.svc.rt.Clock.Monotonic()
 	return func(reply []byte) {
-		if twophase.IsExecuted(reply) {
-			t.svc.stalls.Report(t.svc.since(sentAt))
+		if took := t.svc.since(sentAt); twophase.IsExecuted(reply) && (isBulk || took >= shortHold) {
+			t.svc.stalls.Report(took)
 		}
 		then(reply)
 	}

@@ -25,12 +25,16 @@ const (
 	disconnectedTxnTimeout = 300 * time.Millisecond
 	// commitRecordTTL is how long a transaction's outcome is kept if it is never deleted explicitly.
 	commitRecordTTL = 24 * time.Hour
+	// A scan visits every lock, so the next one waits for scanPausePerLock for each, up to maxScanPause.
+	scanPausePerLock = 20 * time.Microsecond
+	maxScanPause     = 2 * time.Second
 )
 
 // recovery is the state for deleting commit records and resolving abandoned cross-partition transactions. Each
 // leader resolves the transactions that left locks or commit records in its partition.
 type recovery struct {
-	seen map[pendingTxnKey]int64 // monotonic time first seen; owned by housekeeping
+	seen     map[pendingTxnKey]int64 // monotonic time first seen; owned by housekeeping
+	nextScan int64                   // monotonic; owned by housekeeping
 
 	mu       sync.Mutex
 	cleanups map[cleanupKey][][]byte // transaction IDs; guarded by mu
@@ -62,7 +66,10 @@ func (r *recovery) queueCleanup(partition uint32, how []byte, ids ...[]byte) {
 // Tick implements service.Service. It sends the queued cleanups and resolves abandoned transactions.
 func (s *Service) Tick(now int64) {
 	s.flushRecordCleanups(now, func() {})
-	seen := map[pendingTxnKey]int64{}
+	if now < s.recovery.nextScan {
+		return
+	}
+	seen, locks := map[pendingTxnKey]int64{}, 0
 	active := now - s.stalls.InCommands() // a transaction that waits for a long command is not abandoned
 	for _, r := range s.replicas.All() {
 		if _, leading := r.Leadership(); !leading {
@@ -78,9 +85,10 @@ func (s *Service) Tick(now int64) {
 				x.resolve(s, now+cleanupTimeout.Nanoseconds())
 			}
 			seen[x.pendingTxnKey] = since
+			locks += len(x.lockedKeys)
 		}
 	}
-	s.recovery.seen = seen
+	s.recovery.seen, s.recovery.nextScan = seen, now+min(time.Duration(locks)*scanPausePerLock, maxScanPause).Nanoseconds()
 }
 
 // flushRecordCleanups sends the queued cleanups, and calls then when they have ended. If one fails, a later pass finds the record.

@@ -130,6 +130,7 @@ type requester struct {
 	layoutChanges int
 	reserved      *reservedKeys // collects the keys that the step has reserved for blocked clients
 	denials       *stepDenials
+	hasReplies    bool // it has run the commands itself, and ignores their replies in a commit
 }
 
 // send executes a command on a partition and calls then with the reply.
@@ -140,6 +141,9 @@ func (s *Service) send(from requester, partition uint32, spec *command.Spec, arg
 	c.Layout.Changes = from.layoutChanges
 	var seen *command.RevisionRecorder
 	commits := spec.Step == command.StepDecide || spec.Step == command.StepCommit || spec.Step == command.StepFinish
+	if commits && from.hasReplies {
+		c.Out.MarkUnread()
+	}
 	if len(from.observers) > 0 && (commits || from.isRead) {
 		seen = new(command.RevisionRecorder)
 		c.Observer = seen
