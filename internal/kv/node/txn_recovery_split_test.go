@@ -1,6 +1,7 @@
 package node
 
 import (
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
@@ -27,4 +29,25 @@ func TestRecoveryUnlocksPartitionsThatHaveSplit(t *testing.T) {
 	}
 	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, time.Millisecond)
 	require.Equal(t, "+OK\r\n", s.do("MSET", keyOf(0, 2), "v", keyOf(1, 2), "v"))
+}
+
+// The coordinator has not noticed the split when it asks the parent for a second key. Recovery does not run, because the clock is stopped.
+func TestLocksAreReleasedAfterARequestForAKeyThatHasMoved(t *testing.T) {
+	t.Parallel()
+	s := startStoppedCluster(t, 1, 1)[0]
+	stays, moves := keyOf(0, 2), keyOf(1, 2)
+	first := make(chan *replica.Request, 1)
+	var paused atomic.Bool
+	c := s.coordinate(intercepting(func(c *replica.Request) bool {
+		isFirst := c.Call.Spec.Step == command.StepLock && !paused.Swap(true)
+		if isFirst {
+			first <- c
+		}
+		return isFirst
+	}), scriptArgs("ringkv.run", "return redis.call('INCR', KEYS[1]) > 1 and redis.call('INCR', KEYS[2])", stays, moves)...)
+	lock := <-first
+	split(t, 0, s)
+	require.Equal(t, "+OK\r\n", s.do("SET", stays, "1"))
+	s.node.router.Route(lock)
+	require.Equal(t, ":1\r\n", fixture.Reply(t, c))
 }

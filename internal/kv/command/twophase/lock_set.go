@@ -18,6 +18,8 @@ type LockSet struct {
 	lock command.Lock
 	keys map[uint32][][]byte // by partition; includes the keys of failed requests
 	has  map[string]struct{}
+	// earlier has the keys of a partition without those of its last request. It is nil until a partition gets a second one.
+	earlier map[uint32][][]byte
 }
 
 // NewLockSet returns the empty lock set of a transaction; see command.Lock for the arguments.
@@ -54,6 +56,12 @@ func (s *LockSet) Lock(partition uint32, keys [][]byte, check *Check, alone bool
 		s.lock.Primary = partition
 	}
 	held := s.keys[partition]
+	if len(held) > 0 {
+		if s.earlier == nil {
+			s.earlier = map[uint32][][]byte{}
+		}
+		s.earlier[partition] = held
+	}
 	for _, key := range keys {
 		s.has[string(key)] = struct{}{}
 	}
@@ -107,6 +115,14 @@ func (s *LockSet) Release() (releases []Request) {
 		releases = append(releases, s.step(command.StepFinish, partition, nil, nil))
 	}
 	return releases
+}
+
+// ReleaseEarlier returns the request that replaces one of Release which a partition has rejected. That happens if its last Lock named a
+// key that a split had moved. ok is false if there was no earlier Lock.
+func (s *LockSet) ReleaseEarlier(partition uint32) (r Request, ok bool) {
+	r.Partition = partition
+	r.Spec, r.Args = Release(s.lock.ID, s.earlier[partition])
+	return r, len(s.earlier[partition]) > 0
 }
 
 func (s *LockSet) partitions() []uint32 { return slices.Sorted(maps.Keys(s.keys)) }

@@ -436,10 +436,19 @@ func (g *group) newLockSet() *twophase.LockSet {
 // release unlocks all keys asynchronously. The transaction must not have committed.
 func (g *group) release() {
 	g.progress.end()
-	if g.locks != nil {
-		for _, r := range g.locks.Release() {
-			g.svc.sendIdempotent(requester{}, r.Partition, r.Spec, r.Args, g.svc.cleanupDeadline(), func([]byte) {})
-		}
+	s, locks := g.svc, g.locks
+	if locks == nil {
+		return
+	}
+	for _, r := range locks.Release() {
+		s.sendIdempotent(requester{}, r.Partition, r.Spec, r.Args, s.cleanupDeadline(), func(reply []byte) {
+			if !isErrorKind(reply, command.ErrTxnsPaused) {
+				return
+			}
+			if r, ok := locks.ReleaseEarlier(r.Partition); ok {
+				s.sendIdempotent(requester{}, r.Partition, r.Spec, r.Args, s.cleanupDeadline(), func([]byte) {})
+			}
+		})
 	}
 }
 
