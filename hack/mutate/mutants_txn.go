@@ -129,6 +129,21 @@ var txnMutants = []mutant{
 		killers: []killer{{nodeTests, "TestListingsWaitForATransaction"}},
 	},
 	{
+		name: "hold locks without reporting progress", breaks: "calls that wait for a long cross-partition script do not time out",
+		file: "internal/kv/node/txn/group_deadline.go", in: "func (g *group) round(", old: "g.progress.watching(send)", new: "send",
+		killers: []killer{{nodeTests, "TestAScriptThatHoldsLocks"}},
+	},
+	{
+		name: "restart the wait of a rerouted poll", breaks: "XREAD BLOCK keeps its timeout while the cluster scales",
+		file: "internal/kv/node/router/forward.go", in: "func (r *Router) forward(", old: "c.PollUntil != 0", new: "false",
+		killers: []killer{{nodeTests, "TestAPollThatIsSentAgain"}},
+	},
+	{
+		name: "overdraw the budget of a small pod", breaks: "a cross-partition call fits into its pod's memory or is refused",
+		file: "internal/kv/budget/budget.go", in: "func (b *Budget) OverdraftLimit(", old: "3*minCapacity", new: "Unlimited",
+		killers: []killer{{nodeTests, "TestAWorkspaceCannotOverdraw"}},
+	},
+	{
 		name: "let scripts overfill a node", breaks: "scripts cannot grow a full node without bound",
 		file: "internal/kv/capacity/scripts.go", in: "func (v Verdict) IsFarOverLimit(", old: "return ", new: "return false && ",
 		killers: []killer{{nodeTests, "TestScriptsCannotGrowAFullNode"}},
