@@ -98,7 +98,7 @@ func (c *conn) reserveQueue(t *transaction, arguments int) error {
 }
 
 // chargeQueuedReply reserves memory for the reply to a connection-scoped command of a transaction, which starts at offset from. If
-// there is none, it discards the reply.
+// that fails, it discards the reply.
 func (c *conn) chargeQueuedReply(r *command.Reply, from int) {
 	const copies = 3 // the buffer grows as replies are appended
 	size := len(r.Buf) - from

@@ -18,7 +18,7 @@ type LockSet struct {
 	lock command.Lock
 	keys map[uint32][][]byte // by partition; includes the keys of failed requests
 	has  map[string]struct{}
-	// earlier has the keys of a partition without those of its last request. It is nil until a partition gets a second one.
+	// earlier has the keys that a partition had before its last request. It is nil until a partition gets a second one.
 	earlier map[uint32][][]byte
 }
 
