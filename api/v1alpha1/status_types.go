@@ -231,8 +231,8 @@ const (
 
 // The condition types of a KVCluster.
 const (
-	// ConditionAvailable is True while every partition has a leader and a quorum, so that every key
-	// can be read and written.
+	// ConditionAvailable is True while every partition has a leader and a quorum and a pod is ready,
+	// so that every key can be read and written.
 	ConditionAvailable = "Available"
 	// ConditionProgressing is True while the operator is applying the spec.
 	ConditionProgressing = "Progressing"

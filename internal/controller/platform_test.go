@@ -27,6 +27,20 @@ func read[T client.Object](ctx context.Context, b *testEnv, name string, into T)
 	return into
 }
 
+func TestClusterWithoutReadyPodIsNotAvailable(t *testing.T) {
+	ctx, b := newTestEnv(t)
+	b.kube.set(func(k *fakeKube) { k.badImages["agent:1"] = true })
+	b.create(ctx, `{pod: {sidecars: [{name: agent, image: "agent:1"}]}}`)
+	b.waitCondition(ctx, v1alpha1.ConditionRebalanced, "True Balanced")
+	b.Expect(b.waitCondition(ctx, v1alpha1.ConditionAvailable, "False Starting")).To(ContainSubstring("no pod is ready"))
+
+	b.kube.set(func(k *fakeKube) { clear(k.badImages) })
+	b.waitConverged(ctx)
+
+	b.kube.set(func(k *fakeKube) { k.badImages["agent:1"] = true })
+	b.waitCondition(ctx, v1alpha1.ConditionAvailable, "False NoEndpoints")
+}
+
 func TestFailingSidecarStopsRolloutUntilItIsCorrected(t *testing.T) {
 	ctx, b := newTestEnv(t)
 	b.kube.set(func(k *fakeKube) { k.badImages["agent:typo"] = true })

@@ -15,6 +15,7 @@ import (
 const (
 	reasonAllPartitionsAvailable = "AllPartitionsAvailable"
 	reasonPartitionsUnavailable  = "PartitionsUnavailable"
+	reasonNoEndpoints            = "NoEndpoints"
 	reasonStarting               = "Starting"
 	reasonStopping               = "Stopping"
 	reasonStopped                = "Stopped"
@@ -92,14 +93,14 @@ type conditionInput struct {
 	// electing is true while partitions of a previously available cluster have been leaderless for less than
 	// electionGrace. This is not reported as an outage.
 	electing  bool
+	routing   serviceRouting
 	backups   *backupObservation // nil without spec.backup
 	isStandby bool               // the cluster is not the primary
 	restoring *restoreProgress   // nil unless a restore is in progress
 }
 
 // conditions computes the detailed conditions of a KVCluster, which readiness summarizes. All but BackedUp are always present.
-// The caller sets the
-// transition times.
+// The caller sets the transition times.
 func conditions(s conditionInput) []metav1.Condition {
 	out := []metav1.Condition{
 		s.available().WithType(v1alpha1.ConditionAvailable),
@@ -116,7 +117,7 @@ func conditions(s conditionInput) []metav1.Condition {
 	return out
 }
 
-// available computes the Available condition: every partition has a leader that reports a quorum of followers.
+// available computes the Available condition: every partition has a leader that reports a quorum of followers, and clients can connect.
 func (in conditionInput) available() condition.Value {
 	switch p := in.result; {
 	case in.deleting:
@@ -132,7 +133,7 @@ func (in conditionInput) available() condition.Value {
 	case in.locked:
 		return condition.False(reasonStarting, "clients cannot log in yet: the nodes have not received the user list")
 	case p.Health.AllAvailable() || in.electing:
-		return condition.True(reasonAllPartitionsAvailable, "every partition has a leader and a quorum")
+		return in.routing.available()
 	case in.maintenance.starting:
 		return condition.False(reasonStarting, "%s", in.startingMessage())
 	case in.unreachableReadyPods() != "":
@@ -197,6 +198,8 @@ func (in conditionInput) progressing() condition.Value {
 		return condition.True(reasonResizingVolumes, "%s", joinLimited(in.growing))
 	case len(in.notReady()) > 0:
 		return condition.True(reasonPodsStarting, "%s", in.afterPendingClaims("not ready: "+joinLimited(in.notReady())))
+	case in.routing.remaining > 0:
+		return condition.True(reasonPodsStarting, "%s", in.routing.available().Message)
 	case len(in.unexposed) > 0:
 		return condition.True(reasonExposingNodes, "waiting for the external address of Service %s", joinLimited(in.unexposed))
 	case in.applying != "":

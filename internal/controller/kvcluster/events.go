@@ -36,8 +36,7 @@ func (r *Reconciler) recordTransitions(s *scope, before, after []metav1.Conditio
 		if !reported || was != nil && was.Status == c.Status && was.Reason == c.Reason {
 			continue
 		}
-		planned := c.Reason == reasonStarting || c.Reason == string(coordinator.ReasonRestoring) || c.Reason == reasonFirstBackup ||
-			c.Reason == reasonStopped || c.Reason == condition.ReasonDeleting
+		planned := isPlanned(c.Reason)
 		if was != nil && was.Status == c.Status && c.Status == wanted || planned && c.Type != v1alpha1.ConditionAvailable {
 			continue // still healthy, or covered by another condition
 		}
@@ -47,6 +46,12 @@ func (r *Reconciler) recordTransitions(s *scope, before, after []metav1.Conditio
 		}
 		r.event(s, eventType, c.Reason, c.Type, "%s is %s: %s", c.Type, c.Status, c.Message)
 	}
+}
+
+// isPlanned reports whether a reason is a normal stage in the life of a cluster.
+func isPlanned(reason string) bool {
+	return reason == reasonStarting || reason == string(coordinator.ReasonRestoring) || reason == reasonFirstBackup ||
+		reason == reasonStopped || reason == condition.ReasonDeleting
 }
 
 // event emits an event on the KVCluster.

@@ -60,6 +60,7 @@ func (s *scope) applyGracePeriods(runner *coordinatorRunner, seen *coordinator.R
 		clear(runner.timers) // no node is expected to be up
 		return
 	}
+	s.routing = observeRouting(s.pods, s.oldStatus.Conditions, runner.timers, now)
 	h := seen.Health
 	leaderless := runner.timers.since("leaderless", seen.Initialized && !h.AllAvailable(), now)
 	s.electing = !h.AllAvailable() && leaderless < electionGrace

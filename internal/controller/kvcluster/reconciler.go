@@ -199,6 +199,7 @@ func (r *Reconciler) chooseRequeue(_ context.Context, s *scope) error {
 	if status := s.standby(); status != nil && (status.Role != cluster.Primary || status.HasLag()) {
 		s.requeueAfter = min(s.requeueAfter, standbyPollInterval)
 	}
+	s.requeueAfter = kubeutil.Sooner(s.requeueAfter, s.routing.remaining)
 	return nil
 }
 

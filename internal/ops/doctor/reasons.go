@@ -20,6 +20,7 @@ const electionAdvice = "a leader election takes about a second and a half, so ch
 var advice = map[string]string{
 	// The cluster is unavailable or degraded.
 	"PartitionsUnavailable": "bring back the nodes that are down: KUBECTL get pods",
+	"NoEndpoints":           "find out why no pod is ready: KUBECTL describe pods",
 	"Unavailable":           "bring back the nodes that are down",
 	"NodesUnreachable":      "allow the operator to reach port 7000 of the pods: KUBECTL get networkpolicies",
 	"NodesDown":             "find out why Kubernetes is not running the pods: KUBECTL get events --sort-by=.lastTimestamp",
