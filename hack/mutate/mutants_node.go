@@ -119,8 +119,8 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "skip a frame's CRC", breaks: "a flipped bit between nodes is detected",
-		file: "internal/kv/transport/frame.go", in: "func (fr *frameReader) next(",
-		old: "got != f.crc {", new: "got != f.crc && false {",
+		file: "internal/kv/transport/frame.go", in: "func (f frameHeader) verify(",
+		old: "crc != f.crc {", new: "crc != f.crc && false {",
 		killers: []killer{
 			{
 				transportTests,

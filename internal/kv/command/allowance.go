@@ -211,6 +211,11 @@ func (a *Allowance) oomError(need int64) string {
 	if a.repeatable { // the caller counts the refusal if it stops retrying
 		return "OOM " + (&budget.Refusal{Need: need, Capacity: b.Capacity()}).Error()
 	}
+	return refuseReadInWrite(b)
+}
+
+// refuseReadInWrite counts a refusal, and returns the error for a read that cannot wait for memory.
+func refuseReadInWrite(b *budget.Budget) string {
 	b.CountRefusal()
 	return "OOM not enough memory for this reply in the node's budget of " + strconv.FormatInt(b.Capacity()>>20, 10) +
 		" MiB: read less data per command, or send reads separately from writes"
@@ -278,7 +283,7 @@ func (c *Call) Receive(partition uint32, reply []byte) {
 		c.Defer(partition, size)
 		return
 	default:
-		reply = c.withoutLongReplies(reply, a)
+		reply = c.withoutLongReplies(reply)
 		a.reserve(int64(len(reply))*int64(a.copies), true)
 	}
 	c.Out.Take(reply)
@@ -295,47 +300,4 @@ func (c *Call) Adopt(reply []byte) {
 	}
 	c.Out.Take(reply)
 	c.Finish()
-}
-
-// withoutLongReplies returns the reply to a non-repeatable call, with errors in place of the long parts that may be omitted.
-func (c *Call) withoutLongReplies(reply []byte, a *Allowance) []byte {
-	var out Reply
-	b, refusal := a.account.Budget(), ""
-	exhausted := b.Used() > b.Capacity()/2 // otherwise the reply does not fit because of its own size
-	replace := func(spec *Spec, args [][]byte, part []byte) bool {
-		switch {
-		case spec.hasDroppableReply() && len(part) > maxUnchargedReply:
-			if refusal == "" {
-				refusal = a.oomError(int64(len(reply)))
-			}
-			out.Error(refusal)
-		case exhausted && spec.hasDiscardableReply(args, len(part), 0):
-			out.Error(ErrReplyDiscarded)
-		default:
-			return false
-		}
-		return true
-	}
-	if c.Spec.Program == nil {
-		if replace(c.Spec, c.Args, reply) {
-			return out.Buf
-		}
-		return reply
-	}
-	elements, ok := Elements(reply)
-	if !ok {
-		return reply
-	}
-	i := 0
-	out.Array(len(elements))
-	c.Spec.forEachCommand(c.Args, func(spec *Spec, args [][]byte) {
-		if i < len(elements) && !replace(spec, args, elements[i]) {
-			out.Raw(elements[i])
-		}
-		i++
-	})
-	if i != len(elements) {
-		return reply
-	}
-	return out.Buf
 }

@@ -45,43 +45,40 @@ func Text(reply []byte) ([]byte, bool) {
 
 // ReplySize returns the encoded size of the reply that b begins with.
 func ReplySize(b []byte) (int, bool) {
-	if len(b) == 0 {
-		return 0, false
-	}
-	line := lineEnd(b)
-	if line < 0 {
-		return 0, false
-	}
-	n := int64(0)
-	switch b[0] {
-	case '+', '-', ':', '_', '#', ',', '(':
-		return line, true
-	case '$', '=', '*', '~', '%', '>':
-		var err error
-		if n, err = strconv.ParseInt(string(b[1:line-2]), 10, 32); err != nil {
+	size := 0
+	for pending := 1; pending > 0; pending-- {
+		line := lineEnd(b[size:])
+		if line < 0 {
 			return 0, false
 		}
+		body, elements, ok := parseReplyLine(b[size : size+line])
+		if size += line + body; !ok || size > len(b) {
+			return 0, false
+		}
+		pending += elements
+	}
+	return size, true
+}
+
+// parseReplyLine parses the first line of a reply, with its line end. It returns the number of bytes or nested replies that follow.
+func parseReplyLine(line []byte) (body, elements int, ok bool) {
+	switch line[0] {
+	case '+', '-', ':', '_', '#', ',', '(':
+		return 0, 0, true
+	case '$', '=', '*', '~', '%', '>':
 	default:
-		return 0, false
+		return 0, 0, false
 	}
-	if n < 0 { // null
-		return line, true
-	}
-	switch b[0] {
-	case '$', '=':
-		size := line + int(n) + 2
-		return size, size <= len(b)
-	case '%':
+	n, err := strconv.ParseInt(string(line[1:len(line)-2]), 10, 32)
+	switch {
+	case err != nil, n < 0: // a negative length means null
+		return 0, 0, err == nil
+	case line[0] == '$', line[0] == '=':
+		return int(n) + 2, 0, true
+	case line[0] == '%':
 		n *= 2
 	}
-	for ; n > 0; n-- {
-		size, ok := ReplySize(b[line:])
-		if !ok {
-			return 0, false
-		}
-		line += size
-	}
-	return line, true
+	return 0, int(n), true
 }
 
 // lineEnd returns the position after the first line end, or -1.

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"math"
 	"slices"
 	"strconv"
 )
@@ -23,14 +24,19 @@ const longTransactionReply = 1 << 20
 // hasDiscardableReply reports whether a write's reply of the given size may be discarded. removed is the number of bytes by which the
 // write has shrunk the store, if that is known.
 func (s *Spec) hasDiscardableReply(args [][]byte, size int, removed int64) bool {
-	if size <= smallReply || s.Program != nil || s.Flags&Internal != 0 && s.ClientArgs == nil || s.isPop() {
-		return false
+	return size > smallReply && size > s.maxKeptReply(args, removed)
+}
+
+// maxKeptReply returns the size up to which the reply to a write is never discarded.
+func (s *Spec) maxKeptReply(args [][]byte, removed int64) int {
+	if s.Program != nil || s.Flags&Internal != 0 && s.ClientArgs == nil || s.isPop() {
+		return math.MaxInt
 	}
 	covered := max(0, removed)
 	for _, arg := range args {
 		covered += int64(len(arg))
 	}
-	return int64(size) > 2*covered
+	return max(smallReply, int(2*covered))
 }
 
 // isPop reports whether the command removes the data that it returns, and stores it nowhere else.

@@ -134,6 +134,7 @@ func (n *Node) open(random *rand.Rand) error {
 	peers := transport.Config{
 		Self: n.id, ClusterID: func() string { return n.router.ClusterID() },
 		Handler: n, Logger: n.logger, TLS: n.opts.DialTLS, RequireTLS: n.RequiresPeerTLS,
+		LongReply: func(id uint64, size int) transport.ReplyReader { return n.mux.ReplyReader(id, size) },
 	}
 	if n.opts.Driver != nil {
 		n.transport = n.opts.Driver.Transport(peers)

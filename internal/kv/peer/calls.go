@@ -20,6 +20,12 @@ type Caller interface {
 	OnLost(c Call)
 }
 
+// StreamingCaller is a Caller that reads long replies as they arrive.
+type StreamingCaller interface {
+	// ReplyReader is like transport.Config.LongReply. It runs with the table locked, so that the call cannot end meanwhile.
+	ReplyReader(c Call, size int) transport.ReplyReader
+}
+
 // Call is a request that waits for its reply. It is stored by value, so a call allocates nothing.
 type Call struct {
 	ID     uint64 // set by Mux.Call
@@ -53,6 +59,20 @@ func (m *Mux) Call(c Call, req *transport.ForwardRequest) error {
 		return nil // already reported as lost
 	}
 	return err
+}
+
+// ReplyReader implements transport.Config.LongReply.
+func (m *Mux) ReplyReader(id uint64, size int) transport.ReplyReader {
+	m.calls.mu.Lock()
+	defer m.calls.mu.Unlock()
+	c, ok := m.calls.active[id]
+	if !ok {
+		c = m.calls.blocked[id]
+	}
+	if caller, ok := c.Caller.(StreamingCaller); ok {
+		return caller.ReplyReader(c, size)
+	}
+	return nil
 }
 
 // Cancel forgets a call without telling its caller, and reports whether it was pending.

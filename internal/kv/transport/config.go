@@ -19,6 +19,8 @@ type Config struct {
 	ClusterID func() string
 	Handler   Handler
 	Logger    *slog.Logger // nil: slog.Default()
+	// LongReply, if not nil, is called before a long reply is read. If it returns a reader, that is called exactly once.
+	LongReply func(id uint64, size int) ReplyReader
 
 	// Dial opens a connection to host:port, resolving names every time. Nil
 	// means a net.Dialer.

@@ -216,24 +216,9 @@ func decodeReplies(payload []byte, count int) ([]ForwardReply, error) {
 	c := cursor{b: payload}
 	for i := range replies {
 		r := &replies[i]
-		r.ID = c.u64()
-		status := c.u8()
-		if r.Status = ForwardStatus(status &^ (statusRevisions | statusReadSet | statusDenials)); status&statusRevisions != 0 {
-			r.Before, r.Seen, r.After = c.uvarint(), c.uvarint(), c.uvarint()
-		}
-		hint := c.bytes()
-		if c.bad || r.Status < ForwardOK || r.Status > ForwardDeferred || len(hint) > maxHintBytes {
-			return nil, malformed("reply %d of %d", i, count)
-		}
-		r.Hint = cluster.NodeID(hint)
-		if r.Reply = c.bytes(); status&statusReadSet != 0 {
-			r.ReadSet = c.bytes()
-			c.bad = c.bad || len(r.ReadSet) == 0
-		}
-		if status&statusDenials != 0 {
-			r.Denials = c.bytes()
-			c.bad = c.bad || len(r.Denials) == 0
-		}
+		status := c.replyHead(r)
+		r.Reply = c.bytes()
+		c.replyTail(r, status)
 		if c.bad {
 			return nil, malformed("reply %d of %d", i, count)
 		}
@@ -242,4 +227,31 @@ func decodeReplies(payload []byte, count int) ([]ForwardReply, error) {
 		return nil, malformed("%d bytes after %d replies", len(c.b), count)
 	}
 	return replies, nil
+}
+
+// replyHead decodes the fields before the body of a reply, and returns the status byte.
+func (c *cursor) replyHead(r *ForwardReply) uint8 {
+	r.ID = c.u64()
+	status := c.u8()
+	if r.Status = ForwardStatus(status &^ (statusRevisions | statusReadSet | statusDenials)); status&statusRevisions != 0 {
+		r.Before, r.Seen, r.After = c.uvarint(), c.uvarint(), c.uvarint()
+	}
+	if hint := c.bytes(); r.Status < ForwardOK || r.Status > ForwardDeferred || len(hint) > maxHintBytes {
+		c.bad = true
+	} else {
+		r.Hint = cluster.NodeID(hint)
+	}
+	return status
+}
+
+// replyTail decodes the fields after the body of a reply.
+func (c *cursor) replyTail(r *ForwardReply, status uint8) {
+	if status&statusReadSet != 0 {
+		r.ReadSet = c.bytes()
+		c.bad = c.bad || len(r.ReadSet) == 0
+	}
+	if status&statusDenials != 0 {
+		r.Denials = c.bytes()
+		c.bad = c.bad || len(r.Denials) == 0
+	}
 }

@@ -129,24 +129,41 @@ const firstAllocation = 1 << 20
 // next returns the next frame. The caller owns the payload until it calls recycle. io.EOF means that the stream ended
 // at a frame boundary.
 func (fr *frameReader) next() (frameHeader, []byte, error) {
-	if _, err := io.ReadFull(fr.r, fr.header); err != nil {
-		return frameHeader{}, nil, err
-	}
-	f, err := parseFrameHeader(fr.header)
+	f, err := fr.nextHeader()
 	if err != nil {
 		return frameHeader{}, nil, err
 	}
+	payload, err := fr.verifiedPayload(f)
+	return f, payload, err
+}
+
+func (fr *frameReader) nextHeader() (frameHeader, error) {
+	if _, err := io.ReadFull(fr.r, fr.header); err != nil {
+		return frameHeader{}, err
+	}
+	return parseFrameHeader(fr.header)
+}
+
+func (fr *frameReader) verifiedPayload(f frameHeader) ([]byte, error) {
 	payload, err := fr.payload(f.length)
 	if err != nil {
 		if errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
 		}
-		return frameHeader{}, nil, err
+		return nil, err
 	}
-	if got := crc32.Checksum(payload, castagnoli); got != f.crc {
-		return frameHeader{}, nil, malformed("frame of %d bytes has checksum %08x, expected %08x", f.length, got, f.crc)
+	if err := f.verify(crc32.Checksum(payload, castagnoli)); err != nil {
+		return nil, err
 	}
-	return f, payload, nil
+	return payload, nil
+}
+
+// verify checks the checksum of the frame's payload.
+func (f frameHeader) verify(crc uint32) error {
+	if crc != f.crc {
+		return malformed("frame of %d bytes has checksum %08x, expected %08x", f.length, crc, f.crc)
+	}
+	return nil
 }
 
 // payload reads n bytes. The buffer grows with the bytes received, not with the length that the header claims.

@@ -191,28 +191,39 @@ func (s *inStream) receive(r *bufio.Reader) error {
 	frames := newFrameReader(bufio.NewReaderSize(live, 64<<10))
 	var decoder raftDecoder
 	for {
-		f, payload, err := frames.next()
-		if err != nil {
+		if err := s.receiveFrame(frames, &decoder); err != nil {
 			return err
-		}
-		aliased, err := s.handle(&decoder, f, payload)
-		if err != nil {
-			return err
-		}
-		if !aliased {
-			frames.recycle(payload)
 		}
 	}
 }
 
-// handle counts a frame and delivers it.
-func (s *inStream) handle(d *raftDecoder, f frameHeader, payload []byte) (aliased bool, err error) {
-	h, from := s.p.t.config.Handler, s.p.id
+// receiveFrame reads a frame, counts it and delivers it.
+func (s *inStream) receiveFrame(frames *frameReader, d *raftDecoder) error {
+	config := &s.p.t.config
+	f, err := frames.nextHeader()
+	if err != nil {
+		return err
+	}
 	if f.typ != frameHeartbeat {
 		s.p.counters.framesReceived.Add(1)
 		s.p.counters.recordsReceived[f.typ].Add(uint64(f.count))
 	}
-	return deliver(h, from, d, f, payload)
+	switch reply, err := frames.longReply(f, config.LongReply); {
+	case err != nil:
+		return err
+	case reply != nil:
+		config.Handler.ForwardReply(s.p.id, reply)
+		return nil
+	}
+	payload, err := frames.verifiedPayload(f)
+	if err != nil {
+		return err
+	}
+	aliased, err := deliver(config.Handler, s.p.id, d, f, payload)
+	if !aliased {
+		frames.recycle(payload)
+	}
+	return err
 }
 
 // deliver decodes a frame and passes its records to h. It reports whether they alias the payload.

@@ -306,6 +306,10 @@ func (p *peer) queueForward(req *ForwardRequest) error {
 	return nil
 }
 
+// shortReplyBytes is the size up to which a reply is accepted by a full queue, so that one client's long replies do not make the
+// outcome of other clients' writes unknown.
+const shortReplyBytes = 256
+
 func (p *peer) sendReply(reply *ForwardReply) {
 	p.mu.Lock()
 	// The peer may consider the link up before this side has finished its handshake, so replies are queued as long as
@@ -317,7 +321,7 @@ func (p *peer) sendReply(reply *ForwardReply) {
 	}
 	l := &p.queues[frameReplies]
 	size := replySize(reply)
-	if size > MaxRecordBytes || l.full() {
+	if size > MaxRecordBytes || size > shortReplyBytes && l.full() {
 		p.counters.repliesDropped.Add(1)
 		reply = &ForwardReply{ID: reply.ID, Status: ForwardUnknown}
 		size = replySize(reply)

@@ -5,6 +5,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
 
@@ -63,4 +65,11 @@ func (r *Router) sendCharged(o remoteOrigin, reply *transport.ForwardReply) {
 	if o.account != nil {
 		o.account.Close()
 	}
+}
+
+var _ peer.StreamingCaller = (*Router)(nil)
+
+// ReplyReader implements peer.StreamingCaller.
+func (r *Router) ReplyReader(call peer.Call, size int) transport.ReplyReader {
+	return call.State.(*replica.Request).Call.ReplyReader(size)
 }
