@@ -102,6 +102,25 @@ func TestAWorkspaceCannotOverdrawMoreThanASmallPodHas(t *testing.T) {
 	require.Equal(t, ":1048576\r\n", s.do(args[:19]...), "it needs more than the budget, but not too much")
 }
 
+func TestContentionDoesNotMakeATransactionRunOutOfMemory(t *testing.T) {
+	t.Parallel()
+	s := startWithBudget(t, 72*mib)
+	commands := [][]string{{"INCR", "n"}}
+	for i := range 56 {
+		commands = append(commands, []string{"BITCOUNT", strconv.Itoa(i)})
+		s.do("SETBIT", strconv.Itoa(i), strconv.Itoa(8*mib-1), "1")
+	}
+	var conflict sync.Once
+	c := s.coordinate(intercepting(func(r *replica.Request) (refused bool) {
+		if conflict.Do(func() { refused = true }); refused {
+			r.Call.Out.Error(command.ErrLocked)
+			r.Call.Finish()
+		}
+		return refused
+	}), multi(commands...)...)
+	require.Equal(t, "*57\r\n"+strings.Repeat(":1\r\n", 57), string(c.Wait()))
+}
+
 func TestBlockedStreamReadsWaitForMemoryForAllCopies(t *testing.T) {
 	t.Parallel()
 	const size = 400_000

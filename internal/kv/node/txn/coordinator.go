@@ -37,6 +37,7 @@ type txn struct {
 	deadline        stall.Deadline
 	lockInOrder     bool                // a key was locked: join a lane, or else acquire locks one at a time, waiting for each
 	planOnly        bool                // a workspace cannot run the call
+	planSuffices    bool                // the call needs a workspace only to share a commit with others
 	dryRunDone      bool                // see dryRun
 	optimisticReads int                 // attempts made without locks
 	retries         int                 // attempts that ended in a conflict
@@ -134,6 +135,7 @@ func needsWorkspace(c *command.Call) bool {
 func (t *txn) begin() {
 	t.releaseCapacity()
 	t.denials.take()
+	t.planSuffices = false
 	s := t.svc
 	if t.call.OnStandby && s.isStandby() {
 		t.optimisticReads = 0

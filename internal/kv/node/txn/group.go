@@ -33,9 +33,9 @@ type group struct {
 	lane *lane
 	task *task
 
-	members  []*member // not answered yet, in order of execution
-	finished []*member
-	limit    int // of len(members)
+	members  []*member    // not answered yet, in order of execution
+	finished [][]*laneKey // of each member that has left
+	limit    int          // of len(members)
 
 	router *command.Router // fixed while locks are held
 	locks  *twophase.LockSet
@@ -72,10 +72,10 @@ func newGroup(s *Service, l *lane, t *task) *group {
 	return g
 }
 
-// run answers the group's calls, or puts some back into the lane. It returns those that have left the lane.
-func (g *group) run() []*member { return g.runWith(g.attempt) }
+// run answers the group's calls, or puts some back into the lane. It returns the keys of those that have left the lane.
+func (g *group) run() [][]*laneKey { return g.runWith(g.attempt) }
 
-func (g *group) runWith(attempt func()) []*member {
+func (g *group) runWith(attempt func()) [][]*laneKey {
 	g.restart()
 	if g.lane.gated > 0 {
 		g.lane.gated--
@@ -377,7 +377,10 @@ func (g *group) succeed(r *workspace.Result) {
 			m.txn.complete(outcomes[i].Reply, outcomes[i].Messages, outcomes[i].Denials)
 		}
 	})
-	g.finished, g.members = append(g.finished, g.members...), nil
+	for _, m := range g.members {
+		g.finished = append(g.finished, m.laneKeys)
+	}
+	g.members = nil
 }
 
 // isTransient reports whether a step that changed nothing may succeed in a new transaction.
@@ -462,7 +465,7 @@ func (g *group) shrink(n int) {
 
 func (g *group) remove(i int) *member {
 	m := g.members[i]
-	g.members, g.finished = slices.Delete(g.members, i, i+1), append(g.finished, m)
+	g.members, g.finished = slices.Delete(g.members, i, i+1), append(g.finished, m.laneKeys)
 	return m
 }
 

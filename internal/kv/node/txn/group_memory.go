@@ -103,7 +103,7 @@ func (g *group) awaitMemory() bool {
 	return true
 }
 
-// makeRoom handles an execution that ran out of memory in member i. It tries fewer calls, then waits for a permit or the overdraft.
+// makeRoom handles an execution that ran out of memory in member i. It tries fewer calls, then a plan, a permit or the overdraft.
 func (g *group) makeRoom(i int) {
 	g.restart()
 	g.cache = workspace.Cache{}
@@ -120,6 +120,8 @@ func (g *group) makeRoom(i int) {
 			g.svc.budget.CountRefusal()
 			g.remove(0).txn.refuse(errNoTurn)
 		}
+	case m.txn.planSuffices:
+		g.runAsPlan(0)
 	case g.overdraws || !g.awaitOverdraft(m):
 		g.svc.budget.CountRefusal()
 		g.remove(0).txn.refuse(errNoWorkspace)

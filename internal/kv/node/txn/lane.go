@@ -38,7 +38,7 @@ type laneKey struct {
 type lane struct {
 	// These fields are guarded by lanes.mu.
 	queue   []*member
-	recent  []*member // the members of the last group, which keep their keys until the next group ends
+	recent  [][]*laneKey // the keys of the last group's members; the members themselves would keep their replies in memory
 	running bool
 	groups  int
 
@@ -147,16 +147,16 @@ func (ls *lanes) claim(l *lane, keys [][]byte) (claimed []*laneKey) {
 	return claimed
 }
 
-// setRecent replaces a lane's recent members, and frees the keys that only they used.
-func (ls *lanes) setRecent(l *lane, members []*member) {
-	for _, m := range l.recent {
-		for _, k := range m.laneKeys {
+// setRecent replaces a lane's recent keys, and frees those that are no longer used.
+func (ls *lanes) setRecent(l *lane, recent [][]*laneKey) {
+	for _, keys := range l.recent {
+		for _, k := range keys {
 			if k.users--; k.users == 0 {
 				delete(ls.byKey, k.name)
 			}
 		}
 	}
-	l.recent = members
+	l.recent = recent
 }
 
 // enqueue adds a call to a lane without keys, and reports whether the caller must run the lane.

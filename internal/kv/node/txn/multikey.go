@@ -48,7 +48,8 @@ func (t *txn) joinsLane(plan *twophase.Plan) bool {
 	if t.call.Atomic && !t.call.Spec.IsWrite() { // it need not wait behind writes, and only its first attempts count as a use of its keys
 		return t.isContendedRead() && t.svc.join(t, true)
 	}
-	return t.svc.join(t, plan.PrefersWorkspace() || t.lockInOrder || t.isContendedRead())
+	t.planSuffices = !plan.PrefersWorkspace()
+	return t.svc.join(t, !t.planSuffices || t.lockInOrder || t.isContendedRead())
 }
 
 // creditRound gives a read the same time for its next round as for the one that has just ended, and returns the monotonic time.
