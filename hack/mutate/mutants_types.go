@@ -87,8 +87,14 @@ var typesMutants = []mutant{
 	{
 		name: "overtake a client that was called", breaks: "clients that are blocked on several partitions are served in order",
 		file: "internal/kv/leader/waiters/turns.go", in: "func (s *Set) isBehind(",
-		old: "s.watches == 0 && len(s.behind) == 0", new: "s.watches >= 0",
+		old: "s.watches == 0 && len(s.behind) == 0 && len(s.open) == 0", new: "s.watches >= 0",
 		killers: []killer{{waitersTests, "TestKeyIsReservedUntilCalledClientsHavePopped"}},
+	},
+	{
+		name: "acknowledge a push before its chain of moves ends", breaks: "a blocked client is served before later commands",
+		file: "internal/kv/leader/waiters/chains.go", in: "func (s *Set) chainKeys(",
+		old: "maxElements <= 1", new: "maxElements >= 0",
+		killers: []killer{{waitersTests, "TestChainOfMovesEndsBeforeTheNextCommand"}},
 	},
 	{
 		name: "miss an element that arrives during a retry", breaks: "no client stays blocked while an element is available",

@@ -27,6 +27,9 @@ func (l *Leader) State() *state.Store { return l.r.State() }
 // Pressure returns the memory pressure that the Gate last reported.
 func (l *Leader) Pressure() capacity.Pressure { return l.r.limits.pressure }
 
+// Format returns the latest batch format that the cluster may write.
+func (l *Leader) Format() int { return l.r.host.Format() }
+
 // Clock returns the node's clock.
 func (l *Leader) Clock() Clock { return l.r.clock }
 

@@ -12,13 +12,14 @@ import (
 
 // Admit implements replica.Hook. It returns the ready waiters followed by the queued calls.
 func (s *Set) Admit(queued []*replica.Request) []*replica.Request {
-	ready := s.ready
+	ready := slices.DeleteFunc(s.ready, func(w *waiter) bool { return w.state != waitReady })
 	s.ready = nil
 	if len(s.all) == 0 && !slices.ContainsFunc(queued, func(c *replica.Request) bool { return c.Wait != nil }) {
 		s.behind = nil
 		return queued
 	}
 	s.batch = s.batch[:0]
+	slices.SortFunc(ready, compareWaiters) // one may have been woken while the attempt of an older one was still in flight
 	for _, w := range ready {
 		switch {
 		case w.state != waitReady || !s.mayProceed(w, true):
@@ -83,7 +84,7 @@ func (s *Set) appendWithWaiters(c *replica.Request, w *waiter) {
 	for i := 0; i < len(signals); i++ {
 		maxElements := signals[i].maxElements
 		for _, next := range signals[i].queue.waiters {
-			if maxElements == 0 || next.isWatch() || next.state == waitBehind {
+			if maxElements == 0 || next.isWatch() || next.state == waitBehind || s.missesMove(next, signals[i]) {
 				break // the remaining waiters get their turn once the write is applied
 			}
 			if next.state == waitBlocked && len(next.queues) > 1 && s.isBehind(next, false) {
@@ -121,14 +122,16 @@ func (s *Set) isLockedInBatch(w *waiter) bool {
 type keySignal struct {
 	queue       *waitQueue
 	maxElements int
+	movedAt     uint64 // triedAt of the blocked move that adds them, or 0 for another write
 }
 
 // markProposed records that c, whose waiter is w or nil, is being proposed, and appends a signal for each awaited key to
 // which it may add elements.
 func (x *index) markProposed(signals []keySignal, c *replica.Request, w *waiter) []keySignal {
+	movedAt := uint64(0)
 	if w != nil {
 		x.clock++
-		w.state, w.triedAt = waitProposed, x.clock
+		w.state, w.triedAt, movedAt = waitProposed, x.clock, x.clock
 	}
 	if len(x.all) == 0 {
 		return signals
@@ -142,10 +145,10 @@ func (x *index) markProposed(signals []keySignal, c *replica.Request, w *waiter)
 			x.clock++
 			q.signaledAt = x.clock
 		}
-		signals = append(signals, keySignal{q, maxElements})
+		signals = append(signals, keySignal{q, maxElements, movedAt})
 		if c.Call.Spec.Flags&(command.DenyOOM|command.Internal) == command.DenyOOM { // it may be XADD
 			for _, g := range q.groups {
-				signals = append(signals, keySignal{g, 1})
+				signals = append(signals, keySignal{g, 1, movedAt})
 			}
 		}
 	})

@@ -15,7 +15,7 @@
 // group is deleted or the key changes type, so the changes of every batch are inspected (see serveChanged).
 //
 // A client with keys in several partitions only watches its keys here, and its node pops when the watch is called (turns.go). The key
-// is reserved in the meantime (reservations.go).
+// is reserved in the meantime (reservations.go). So are the keys of a chain of moves that may need several batches (chains.go).
 //
 // After a leader change, waiters arrive in arbitrary order. The new leader therefore allows a short grace period before
 // it hands out newly added elements.

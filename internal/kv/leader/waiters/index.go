@@ -81,6 +81,9 @@ type index struct {
 	claiming int    // number of those that claim idle entries
 	watches  int    // number of waiters with isWatch
 	clock    uint64 // logical time of attempts and signals
+	// destinations has the number of blocked moves to each key, and links is the number of those keys that have waiters.
+	destinations map[string]int
+	links        int
 	// touched are the queues whose watches may have to be called.
 	touched []*waitQueue
 }
@@ -110,7 +113,7 @@ func (x *index) find(c *replica.Request) *waiter {
 
 func (x *index) add(w *waiter) {
 	if x.keys == nil {
-		x.keys, x.byID = map[string]*waitQueue{}, map[uint64]*waiter{}
+		x.keys, x.byID, x.destinations = map[string]*waitQueue{}, map[uint64]*waiter{}, map[string]int{}
 	}
 	x.clock++
 	w.state, w.joinedAt = waitReady, x.clock
@@ -137,6 +140,7 @@ func (x *index) count(w *waiter, n int) {
 	}
 	if w.isMove() {
 		w.queues[0].moves += n
+		x.countMove(w.destination(), n)
 	}
 }
 
@@ -177,6 +181,7 @@ func (x *index) queueFor(w *waiter, key []byte) *waitQueue {
 	if q == nil {
 		q = &waitQueue{key: string(key)}
 		x.keys[q.key] = q
+		x.countLink(q.key, 1)
 	}
 	if !w.isGroupRead() {
 		return q
@@ -196,7 +201,8 @@ func (x *index) pruneQueues(key []byte) {
 	}
 	q.groups = slices.DeleteFunc(q.groups, func(g *waitQueue) bool { return len(g.waiters) == 0 })
 	if len(q.waiters) == 0 && len(q.groups) == 0 {
-		delete(x.keys, string(key))
+		x.countLink(q.key, -1)
+		delete(x.keys, q.key)
 	}
 }
 

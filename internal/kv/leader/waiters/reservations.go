@@ -49,6 +49,7 @@ type reservation struct {
 	until     int64              // monotonic
 	byPush    bool               // each write has only one key
 	isShared  bool               // by several writes
+	hasChain  bool               // see chains.go
 	calls     int
 	// steps is the number of transaction steps that have changed the keys, less those that the called clients account for.
 	steps int
@@ -63,9 +64,12 @@ func (r *reservation) countCall(w *waiter) {
 	}
 }
 
+// mayReserve reports whether a write could make a reservation or meet one.
+func (s *Set) mayReserve() bool { return s.watches > 0 || s.links > 0 || len(s.open) > 0 }
+
 // BeginBatch implements lockqueue.Waiters.
 func (s *Set) BeginBatch(batch []*replica.Request) bool {
-	if s.watches == 0 && len(s.open) == 0 {
+	if !s.mayReserve() {
 		return false
 	}
 	delayed := 0
@@ -81,9 +85,9 @@ func (s *Set) BeginBatch(batch []*replica.Request) bool {
 // IsAwaited implements lockqueue.Waiters.
 func (s *Set) IsAwaited(key []byte) bool { return s.keys[string(key)] != nil }
 
-// Delays implements lockqueue.Waiters. If the write may proceed, it reserves the keys on which the write may wake a watch.
+// Delays implements lockqueue.Waiters. If the write may proceed, it makes the write's reservation.
 func (s *Set) Delays(c *replica.Request) bool {
-	if s.watches == 0 && len(s.open) == 0 {
+	if !s.mayReserve() {
 		return false
 	}
 	isStep := c.Call.Spec.Step != command.NoStep
@@ -118,14 +122,22 @@ func isPush(c *command.Call) bool {
 		len(spec.KeySpecs) == 1 && spec.FirstKey == 1 && spec.LastKey == 1
 }
 
-// reserve reserves the keys through which a write may reach a watch.
+// reserve reserves the keys through which a write may reach a watch, or a waiter that its batch may not serve.
 func (s *Set) reserve(c *replica.Request, isStep bool) {
 	var r *reservation
 	var keys []string
-	forEachPushedKey(c.Call, func(key []byte, _ int) {
+	var pushed []*waitQueue
+	elements := 0
+	forEachPushedKey(c.Call, func(key []byte, maxElements int) {
 		switch earlier := s.reserved[string(key)]; {
 		case earlier == nil:
-			keys = s.appendWatched(keys, s.keys[string(key)])
+			q := s.keys[string(key)]
+			if s.watches > 0 {
+				keys = s.appendWatched(keys, q)
+			}
+			if q != nil && s.links > 0 && !slices.Contains(pushed, q) {
+				pushed, elements = append(pushed, q), elements+maxElements
+			}
 		case isStep: // it must not wait for an earlier reservation, which may be waiting for its transaction
 			earlier.entry, earlier.byPush = s.leader.NextProposal(), false
 			earlier.steps++
@@ -133,6 +145,8 @@ func (s *Set) reserve(c *replica.Request, isStep bool) {
 			r, earlier.isShared = earlier, true
 		}
 	})
+	chain := s.chainKeys(pushed, elements)
+	keys = append(keys, chain...)
 	if r == nil && len(keys) == 0 {
 		return
 	}
@@ -141,6 +155,7 @@ func (s *Set) reserve(c *replica.Request, isStep bool) {
 		r.isOpening, r.byPush = true, true
 	}
 	r.entry, r.byPush = s.leader.NextProposal(), r.byPush && isPush(c.Call) && len(keys) <= 1
+	r.hasChain = r.hasChain || chain != nil
 	s.addKeys(r, keys)
 	// A client that was called earlier may be waiting for this write's transaction.
 	if !isStep || !slices.ContainsFunc(keys, func(key string) bool { return s.keys[key].hasWatch(waitCalled) }) {
@@ -157,16 +172,7 @@ func (s *Set) appendWatched(keys []string, q *waitQueue) []string {
 	if q == nil || q.moves == 0 && !q.hasWatch(waitBlocked) {
 		return keys
 	}
-	reached := []*waitQueue{q}
-	for i := 0; i < len(reached); i++ {
-		for j := 0; j < len(reached[i].waiters) && reached[i].moves > 0; j++ {
-			forEachPushedKey(reached[i].waiters[j].Call, func(key []byte, _ int) {
-				if next := s.keys[string(key)]; next != nil && !slices.Contains(reached, next) {
-					reached = append(reached, next)
-				}
-			})
-		}
-	}
+	reached, _ := s.followMoves([]*waitQueue{q})
 	if slices.ContainsFunc(reached, func(q *waitQueue) bool { return q.hasWatch(waitBlocked) }) {
 		for _, q := range reached {
 			keys = append(keys, q.key)

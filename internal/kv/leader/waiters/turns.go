@@ -146,7 +146,7 @@ func (s *Set) replaceWatches(w *waiter) {
 // isBehind reports whether an attempt of w could take an element from an older waiter. early is true if the attempt would precede the
 // writes of the batch that is being built.
 func (s *Set) isBehind(w *waiter, early bool) bool {
-	if s.watches == 0 && len(s.behind) == 0 {
+	if s.watches == 0 && len(s.behind) == 0 && len(s.open) == 0 {
 		return false
 	}
 	for _, q := range w.queues {
@@ -165,6 +165,8 @@ func (s *Set) isBehind(w *waiter, early bool) bool {
 			case older.state == waitCalled, older.state == waitBehind:
 				return true
 			case older.isWatch() && r != nil && (!early || !r.isOpening):
+				return true
+			case r.holdsChain() && w.joinedAt > r.openedAt && (older.state == waitProposed || older.state == waitReady):
 				return true
 			}
 		}

@@ -38,6 +38,7 @@ type Harness struct {
 	Replica *replica.Replica
 	Leader  *replica.Leader
 	Clock   *Clock
+	Format  int // the result of Host.Format
 	// Finished holds the latest outcome of each request.
 	Finished map[*replica.Request]replica.Outcome
 
@@ -230,4 +231,4 @@ func (host) Changed(*replica.Replica)                       {}
 func (host) StartChild(*replica.Child)                      {}
 func (host) SnapshotStored(*replica.Replica)                {}
 func (host) Lost(cluster.NodeID) bool                       { return false }
-func (host) Format() int                                    { return 0 }
+func (h host) Format() int                                  { return h.Harness.Format }
