@@ -42,6 +42,9 @@ type Context struct {
 	InLegacyScript bool
 	// OnKeyReady, if set, is called for each key to which a script may have added elements.
 	OnKeyReady func(key []byte)
+	// Appended lists the streams that have got entries, if CollectsAppended is set. The context's owner clears it.
+	Appended         []string
+	CollectsAppended bool
 	// Messages holds the messages published by commands. The context's owner delivers them if it was the leader at the
 	// time, and clears the slice.
 	Messages []Message
@@ -156,6 +159,13 @@ func (c *Context) Grown() int64 { return c.grown }
 
 // AddGrown records bytes added by a large script; see Grown.
 func (c *Context) AddGrown(bytes int64) { c.grown += bytes }
+
+// MarkAppended records that the command has added an entry to a stream.
+func (c *Context) MarkAppended(key []byte) {
+	if n := len(c.Appended); c.CollectsAppended && (n == 0 || c.Appended[n-1] != string(key)) {
+		c.Appended = append(c.Appended, string(key))
+	}
+}
 
 // MarkUnchanged records that the command rewrote the existing value, which does not count as a change.
 func (c *Context) MarkUnchanged() { c.unchanged = true }

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
 // queues runs commands on a cluster with stopped clocks, each on the next node. In commands and replies, @a to @d stand for keys that
@@ -190,6 +192,64 @@ func TestBlockedStreamReadsAcrossPartitions(t *testing.T) {
 		first, second := q.block("XREADGROUP GROUP g 1 BLOCK 0 STREAMS @a @b > >"), q.block("XREADGROUP GROUP g 2 BLOCK 0 STREAMS @b >")
 		require.Equal(t, "$3 2-1, *-1, $3 3-1", q.do("XADD @b 2-1 f v, XREADGROUP GROUP g 3 STREAMS @b >, XADD @b 3-1 f v"))
 		require.Equal(t, "*1 "+entry("@b", "2-1")+", *1 "+entry("@b", "3-1"), q.replies(first, second))
+	})
+}
+
+func TestBlockedStreamReadGetsAnEntryThatIsRemovedAtOnce(t *testing.T) {
+	t.Parallel()
+	onOneAndFourPartitions(t, func(t *testing.T, q *queues) {
+		for _, streams := range []string{"@a $", "@a @b $ $"} {
+			for _, next := range []string{"DEL @a", "XADD @a MAXLEN 1 2-1 f v", "DEL @c, DEL @d, DEL @cx, DEL @a"} {
+				reader := q.block("XREAD BLOCK 0 STREAMS " + streams)
+				require.Eventually(t, func() bool { // a client counts as blocked before its poll has reached another node
+					return slices.ContainsFunc(q.nodes, func(s *testNode) bool { return s.node.blocking.AwaitsStream(0, []byte(q.keys.Replace("@a"))) })
+				}, testTimeout, time.Millisecond)
+				q.do("XADD @a 1-1 f v, " + next)
+				require.Equal(t, "*1 *2 @a *1 *2 $3 1-1 *2 $1 f $1 v", q.replies(reader), "%s, %s", streams, next)
+				q.do("DEL @a")
+			}
+		}
+	})
+}
+
+func TestPushToAnUndeclaredKeyServesTheBlockedClientsFirst(t *testing.T) {
+	t.Parallel()
+	onOneAndFourPartitions(t, func(t *testing.T, q *queues) {
+		for round := range 5 {
+			waiting := []*command.Call{q.block("BLPOP @a 0"), q.block("BLPOP @a 0"), q.block("BRPOPLPUSH @a @a2 0")}
+			s := q.node()
+			push := s.newCall("EVAL", "return redis.call('rpush', KEYS[1]:sub(1, -2), 'x', 'y', 'z')", "1", q.keys.Replace("@ax"))
+			require.Equal(t, ":3\r\n", s.call(scripts.Command(push.Spec, push.Args, &scripts.Caller{Format: formats.Latest})))
+			require.Equal(t, fmt.Sprint(":", round+1), q.do("LLEN @a2"))
+			require.Equal(t, "*2 @a $1 x, *2 @a $1 y, $1 z", q.replies(waiting...))
+		}
+	})
+}
+
+func TestFailedMoveLeavesItsElementToTheNextClient(t *testing.T) {
+	t.Parallel()
+	onOneAndFourPartitions(t, func(t *testing.T, q *queues) {
+		move, pop := q.block("BRPOPLPUSH @a @b 0"), q.block("BLPOP @a 0")
+		q.do("SET @b v")
+		require.Equal(t, ":1, $-1", q.do("RPUSH @a x, LPOP @a"))
+		require.Equal(t, "-"+command.ErrWrongType+", *2 @a $1 x", q.replies(move, pop))
+	})
+}
+
+func TestClientThatHasClosedItsSendingSideGetsWhatIsAvailable(t *testing.T) {
+	t.Parallel()
+	onOneAndFourPartitions(t, func(t *testing.T, q *queues) {
+		q.do("RPUSH @b x x, XADD @d 1-1 f v")
+		for line, want := range map[string]string{
+			"BLPOP @a @b 0": "*2 @b $1 x", "BRPOPLPUSH @b @c 0": "$1 x", "BLPOP @a @bx 0": "*-1",
+			"XREAD BLOCK 0 STREAMS @d 0": "*1 *2 @d *1 *2 $3 1-1 *2 $1 f $1 v", "XREAD BLOCK 0 STREAMS @d $": "*-1",
+		} {
+			s := q.node()
+			calls := s.newPipeline(false, q.keys.Replace(line))
+			calls[0].Client.Disconnect()
+			s.node.Submit(calls)
+			require.Equal(t, want, q.replies(calls...), line)
+		}
 	})
 }
 

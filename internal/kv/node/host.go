@@ -71,6 +71,14 @@ func (s *shard) Publish(messages []command.Message) { s.node.pubsub.PublishAll(m
 // Changed implements replica.Host.
 func (s *shard) Changed(r *replica.Replica) { s.node.blocking.OnChange(r) }
 
+// LongPolls implements replica.Host.
+func (s *shard) LongPolls() replica.LongPolls {
+	if s.node.blocking.ParkedPolls() == 0 {
+		return nil
+	}
+	return s.node.blocking
+}
+
 // LeadershipChanged implements replica.Host.
 func (s *shard) LeadershipChanged(r *replica.Replica) { s.node.leadershipChanged(r) }
 

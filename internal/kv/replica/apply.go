@@ -81,6 +81,9 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	// Only the leader of the entry's term publishes, so a message is delivered at most once.
 	publishes := r.leading && e.GetTerm() == r.raftTerm
 	entry := state.Entry{Batch: batch, Notify: publishes, OnKeyReady: r.hooks.Waiters.KeyListener(), MayMiss: true, Loads: r.tier.loads}
+	if polls := r.host.LongPolls(); polls != nil && publishes {
+		entry.OnAppended = polls.ServeStreams
+	}
 	r.time.observe(batch.Now)
 	r.observer = applyObserver{r: r, calls: calls}
 	effects, err := r.machine.Apply(r.store.Load(), entry, &r.observer)

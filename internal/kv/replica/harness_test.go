@@ -258,6 +258,9 @@ func (hs *harness) LeadershipChanged(*Replica) {}
 // Changed implements Host.
 func (hs *harness) Changed(*Replica) {}
 
+// LongPolls implements Host.
+func (hs *harness) LongPolls() LongPolls { return nil }
+
 func (hs *harness) StartChild(*Child)        {}
 func (hs *harness) SnapshotStored(*Replica)  { hs.snapshotsStored++ }
 func (hs *harness) Lost(cluster.NodeID) bool { return false }

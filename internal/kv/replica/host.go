@@ -74,6 +74,8 @@ type Host interface {
 	Publish(messages []command.Message)
 	// Changed is called after a batch of commands was applied.
 	Changed(r *Replica)
+	// LongPolls returns the reads that wait on this node for changes, or nil if there are none.
+	LongPolls() LongPolls
 	// StartChild starts the local replica of a partition created by a split.
 	StartChild(p *Child)
 	// SnapshotStored is called when a snapshot of the state is on stable storage.
@@ -82,6 +84,14 @@ type Host interface {
 	Lost(node cluster.NodeID) bool
 	// Format returns the latest batch format that all nodes support, or 0 if that is not known.
 	Format() int
+}
+
+// LongPolls holds the blocked stream reads of a node's partitions.
+type LongPolls interface {
+	// AwaitsStream reports whether a read waits for entries of a key.
+	AwaitsStream(partition uint32, key []byte) bool
+	// ServeStreams is the state.Entry.OnAppended function.
+	ServeStreams(*command.Context)
 }
 
 // Clock provides monotonic and wall time.

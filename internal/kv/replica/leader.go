@@ -123,6 +123,12 @@ func (l *Leader) Fail(c *Request, message string) {
 	l.Finish(c, Done)
 }
 
+// IsPolled reports whether a blocked stream read waits for a key.
+func (l *Leader) IsPolled(key []byte) bool {
+	polls := l.r.host.LongPolls()
+	return polls != nil && polls.AwaitsStream(l.r.partition, key)
+}
+
 // Wake asks for another round, in which Prepare and Admit are called if the leader can propose.
 func (l *Leader) Wake() { l.r.host.Wake(l.r) }
 

@@ -100,6 +100,9 @@ func (rr *recoveringReplica) LeadershipChanged(*Replica) {}
 // Changed implements Host.
 func (rr *recoveringReplica) Changed(*Replica) {}
 
+// LongPolls implements Host.
+func (rr *recoveringReplica) LongPolls() LongPolls { return nil }
+
 // awaitQueries ticks until the replica has sent its tail queries again.
 func (rr *recoveringReplica) awaitQueries() {
 	clear(rr.sent)

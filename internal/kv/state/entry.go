@@ -13,6 +13,9 @@ type Entry struct {
 	// OnKeyReady, if not nil, is called for each key to which a script or SWAPDB may have added elements. The store's
 	// write lock is held.
 	OnKeyReady func(key []byte)
+	// OnAppended, if not nil, is called after each command that has set Context.Appended. It may read the context's store, whose write
+	// lock is held. It is not called if the store has cold values, because the entry may then be rolled back.
+	OnAppended func(*command.Context)
 	// MayMiss makes Apply return Effects.Missed instead of waiting for cold values. Loads is what the last attempt returned, or nil.
 	MayMiss bool
 	Loads   *store.Loads

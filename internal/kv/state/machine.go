@@ -20,6 +20,7 @@ type Machine struct {
 	primary    *Machine      // applies the batches of a primary cluster; nil until there is one
 	loads      *store.Loads  // nil outside an attempt; see cold.go
 	held       heldResults
+	onAppended func(*command.Context) // as in Entry
 }
 
 // Config describes a partition to its Machine.
@@ -72,7 +73,9 @@ func (m *Machine) Apply(s *Store, e Entry, o Observer) (Effects, error) {
 	if st.HasCold() && !st.IsChildCopy() && m.loads == nil { // a copy, or a primary's batch, takes part in the enclosing attempt
 		n, missed, err = m.executeCold(e, o)
 	} else {
+		m.onAppended, ctx.CollectsAppended = e.OnAppended, e.OnAppended != nil
 		n, err = m.execute(&e.Batch, o)
+		ctx.CollectsAppended, ctx.Appended = false, nil
 	}
 	m.notifier.End()
 	st.CountLookups(ctx.Lookups.Hits, ctx.Lookups.Misses)
@@ -156,6 +159,10 @@ func (m *Machine) execute(batch *command.Batch, o Observer) (int, error) {
 			Args: args, Reply: reply, Revisions: ctx.ObservedRevisions(before),
 			RequestID: id, HasRequestID: hasID, Published: ctx.Published,
 		})
+		if len(ctx.Appended) > 0 {
+			m.onAppended(ctx)
+			ctx.Appended = ctx.Appended[:0]
+		}
 	}
 }
 

@@ -92,7 +92,9 @@ func (s *Set) appendWithWaiters(c *replica.Request, w *waiter) {
 				break
 			}
 			if next.state == waitBlocked && !s.isLocked(next, c) {
-				maxElements--
+				if !s.cannotMove(next) {
+					maxElements--
+				}
 				s.batch = append(s.batch, next.Request)
 				signals = s.markProposed(signals, next.Request, next)
 			}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // A batch has each waiter at most once, and is built from an upper bound on the elements that a write adds. So a waiter can find nothing
@@ -12,6 +13,22 @@ import (
 
 // destination returns the key to which a move adds its element.
 func (w *waiter) destination() []byte { return w.Call.Args[2] }
+
+// cannotMove reports whether w is a move that fails, and takes no element, because only its destination has the wrong type.
+func (s *Set) cannotMove(w *waiter) (fails bool) {
+	if !w.isMove() {
+		return false
+	}
+	now := s.leader.Now()
+	s.leader.State().View(func(st *store.Store) {
+		isWrong := func(key []byte) bool {
+			it, ok := st.Head(key)
+			return ok && !it.Expired(now) && it.Kind != store.List
+		}
+		fails = isWrong(w.destination()) && !isWrong(w.keys[0])
+	})
+	return fails
+}
 
 // countMove adds n to the number of blocked moves to a key.
 func (x *index) countMove(destination []byte, n int) {

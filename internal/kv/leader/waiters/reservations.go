@@ -83,7 +83,7 @@ func (s *Set) BeginBatch(batch []*replica.Request) bool {
 }
 
 // IsAwaited implements lockqueue.Waiters.
-func (s *Set) IsAwaited(key []byte) bool { return s.keys[string(key)] != nil }
+func (s *Set) IsAwaited(key []byte) bool { return s.keys[string(key)] != nil || s.leader.IsPolled(key) }
 
 // Delays implements lockqueue.Waiters. If the write may proceed, it makes the write's reservation.
 func (s *Set) Delays(c *replica.Request) bool {
@@ -187,14 +187,29 @@ func (q *waitQueue) hasWatch(state waitState) bool {
 		slices.ContainsFunc(q.groups, func(g *waitQueue) bool { return g.hasWatch(state) })
 }
 
-// reserveSignaled reserves a key that an applied write has changed without declaring it.
+// reserveSignaled reserves a key that the write being applied has changed, if its batch lacks a client that waits for the key. That
+// happens if a script has not declared the key.
 func (s *Set) reserveSignaled(key []byte) {
-	if s.watches == 0 || s.reserved[string(key)] != nil {
+	q := s.keys[string(key)]
+	if s.reserved[q.key] != nil || !q.hasBlocked() {
 		return
 	}
-	if keys := s.appendWatched(nil, s.keys[string(key)]); len(keys) > 0 {
-		s.addKeys(s.openReservation(), keys)
+	r := s.openReservation()
+	reached, _ := s.followMoves([]*waitQueue{q})
+	for _, q := range reached {
+		keys := []string{q.key}
+		for _, w := range q.waiters[:min(len(q.waiters), maxWakeups)] {
+			if w.isMove() {
+				keys = append(keys, string(w.destination()))
+			}
+		}
+		s.addKeys(r, keys)
 	}
+}
+
+func (q *waitQueue) hasBlocked() bool {
+	return slices.ContainsFunc(q.waiters, func(w *waiter) bool { return w.state == waitBlocked }) ||
+		slices.ContainsFunc(q.groups, (*waitQueue).hasBlocked)
 }
 
 func (s *Set) openReservation() *reservation {

@@ -277,7 +277,7 @@ func (s *Set) groupSupply(w *waiter) (reads int) {
 // was blocked counts as missing.
 func (s *Set) foundNothing(w *waiter) bool {
 	out := &w.Call.Out
-	return out.IsNull() || w.Wait.Waited && string(out.Buf) == "-"+command.ErrWrongType+"\r\n" && !s.hasDataFor(w)
+	return out.IsNull() || w.Wait.Waited && string(out.Buf) == "-"+command.ErrWrongType+"\r\n" && !s.hasDataFor(w) && !s.cannotMove(w)
 }
 
 // block marks w as blocked and notifies the host once.

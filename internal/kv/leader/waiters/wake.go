@@ -23,7 +23,6 @@ func (s *Set) Applied(e replica.Applied) {
 		return
 	}
 	for _, key := range signaled {
-		s.reserveSignaled(key)
 		s.serveNext(key)
 	}
 	if e.Unattended {
@@ -55,6 +54,7 @@ func (s *Set) KeyListener() func(key []byte) {
 func (s *Set) signal(key []byte) {
 	if s.keys[string(key)] != nil {
 		s.signaled = append(s.signaled, bytes.Clone(key))
+		s.reserveSignaled(key)
 	}
 }
 

@@ -16,5 +16,6 @@
 //
 // A watch or XREAD BLOCK changes nothing, so it is simply a read that is repeated. If the leader's result is empty,
 // Service.ParkLongPoll holds the call there and executes it again after a relevant change, a leader change or its
-// timeout. For XREAD, a blockingRead on the client's node sends such polls to all partitions of the keys.
+// timeout. For XREAD, a blockingRead on the client's node sends such polls to all partitions of the keys, and
+// Service.ServeStreams answers them.
 package blocking

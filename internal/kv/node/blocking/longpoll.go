@@ -84,7 +84,7 @@ func (svc *Service) wakePolls(partition uint32, take func(*pollSet) []*replica.R
 	}
 	svc.longPolls.mu.Unlock()
 	for _, c := range calls {
-		svc.router.Execute(c)
+		svc.resume(c)
 	}
 }
 
@@ -116,7 +116,7 @@ func (svc *Service) wakeExpiredPolls() {
 	}
 	svc.longPolls.mu.Unlock()
 	for _, c := range overdue {
-		svc.router.Execute(c)
+		svc.resume(c)
 	}
 }
 

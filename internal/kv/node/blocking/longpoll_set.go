@@ -21,6 +21,8 @@ type pollSet struct {
 	earliestDeadline int64 // monotonic; no call expires earlier
 	// keys and prefixes index the calls by what they watch.
 	keys, prefixes map[string]requests
+	// served holds the streams whose polls all have their replies; see ServeStreams.
+	served map[string]struct{}
 }
 
 type requests map[*replica.Request]struct{}
@@ -28,7 +30,7 @@ type requests map[*replica.Request]struct{}
 func newPollSet() *pollSet {
 	return &pollSet{
 		checked: math.MaxUint64, earliestDeadline: math.MaxInt64,
-		calls: map[*replica.Request]uint64{}, keys: map[string]requests{}, prefixes: map[string]requests{},
+		calls: map[*replica.Request]uint64{}, keys: map[string]requests{}, prefixes: map[string]requests{}, served: map[string]struct{}{},
 	}
 }
 
@@ -52,6 +54,7 @@ func (s *pollSet) add(c *replica.Request, revision uint64) {
 			in[string(f)] = requests{}
 		}
 		in[string(f)][c] = struct{}{}
+		delete(s.served, string(f))
 	}
 }
 
@@ -72,18 +75,23 @@ func (s *pollSet) take(fn func(*replica.Request) bool) (taken []*replica.Request
 // remove removes the calls and returns them in arrival order. Each is advanced past the checked revision, so it does
 // not depend on the store still retaining that history.
 func (s *pollSet) remove(chosen requests) []*replica.Request {
-	calls := slices.SortedFunc(maps.Keys(chosen), func(a, b *replica.Request) int { return cmp.Compare(s.calls[a], s.calls[b]) })
+	calls := s.inOrder(chosen)
 	for _, c := range calls {
 		delete(s.calls, c)
 		in, filters := s.interests(c)
 		for _, f := range filters {
 			if delete(in[string(f)], c); len(in[string(f)]) == 0 {
 				delete(in, string(f))
+				delete(s.served, string(f))
 			}
 		}
 		c.Call.Spec.LongPoll.SkipTo(c.Call, s.checked)
 	}
 	return calls
+}
+
+func (s *pollSet) inOrder(chosen requests) []*replica.Request {
+	return slices.SortedFunc(maps.Keys(chosen), func(a, b *replica.Request) int { return cmp.Compare(s.calls[a], s.calls[b]) })
 }
 
 // takeAffected removes and returns the calls affected by changes since the last check. The store's read lock must be
@@ -102,6 +110,9 @@ func (s *pollSet) takeAffected(st *store.Store) (taken []*replica.Request) {
 		}
 		return true
 	})
+	for key := range s.served { // a stream that was created and deleted again need not be among the changes
+		maps.Copy(affected, s.keys[key])
+	}
 	if !kept || all {
 		taken = s.take(func(*replica.Request) bool { return true })
 	} else if len(affected) > 0 {

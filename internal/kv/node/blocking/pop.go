@@ -68,7 +68,7 @@ var emptyStore = store.New(0)
 func (svc *Service) validate(c *command.Call, now int64) {
 	changes := c.Layout.Changes
 	c.Layout.Changes = 0 // as in emptyStore
-	svc.validator.Read(c, emptyStore, now, 0, 1, ring.Spread)
+	svc.contexts.Read(c, emptyStore, now, 0, 1, ring.Spread)
 	c.Layout.Changes = changes
 }
 

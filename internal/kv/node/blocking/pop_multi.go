@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
@@ -86,7 +87,7 @@ func (w *multiWait) tryKeys(from, to int) {
 		w.wait()
 		return
 	}
-	if w.call.Client.IsDisconnected() {
+	if w.isAbandoned() {
 		w.finishEmpty()
 		return
 	}
@@ -121,6 +122,14 @@ func (w *multiWait) tryKeys(from, to int) {
 		pop.Ticket = w.ticket
 	}
 	w.service.router.Route(w.service.newRequest(call, w.keys[from].partition, pop))
+}
+
+// halfCloseGrace is how long a command that has not blocked continues after its client has closed the connection. The client may have
+// closed only its sending side.
+const halfCloseGrace = time.Second
+
+func (w *multiWait) isAbandoned() bool {
+	return w.call.Client.IsDisconnected() && (w.isAdmitted() || w.service.rt.Clock.WallMillis()-w.startedAt > halfCloseGrace.Milliseconds())
 }
 
 func isWrongType(reply []byte) bool { return bytes.HasPrefix(reply, []byte("-WRONGTYPE ")) }

@@ -19,6 +19,7 @@ type Router interface {
 	Execute(c *replica.Request)
 	ExecuteFor(from cluster.NodeID, id uint64, c *replica.Request)
 	Reject(c *replica.Request)
+	OnReplicaOutcome(c *replica.Request, o replica.Outcome)
 }
 
 // Transactions executes commands that span partitions; see router.Transactions.
@@ -55,7 +56,7 @@ type Service struct {
 	replicas Replicas
 	budget   *budget.Budget
 
-	validator command.ContextPool // validates arguments against emptyStore
+	contexts  command.ContextPool
 	longPolls longPolls
 }
 
@@ -96,6 +97,7 @@ func (svc *Service) PeerDown(id cluster.NodeID) {
 // Close implements service.Service.
 func (svc *Service) Close() {
 	for _, c := range svc.takeLongPolls() {
+		c.Call.Out.Reset()
 		svc.router.Reject(c)
 	}
 }

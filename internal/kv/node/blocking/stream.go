@@ -3,6 +3,7 @@ package blocking
 import (
 	"bytes"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
@@ -53,23 +54,24 @@ func (svc *Service) startBlockingRead(c *command.Call) {
 	})
 }
 
-// wait blocks the client. It must be called only after the start IDs are fixed, because another client that sees this
-// one blocked may add an entry and expect it to be delivered.
+// wait reads the existing entries, and blocks the client if there are none. The start IDs must be fixed, because another client that
+// sees this one blocked may add an entry and expect it to be delivered.
 func (b *blockingRead) wait() {
-	b.call.Client.PrepareToBlock(func() { b.finish(nil) })
-	b.readCurrent()
-}
-
-// readCurrent reads the entries that already exist, and starts polling if there are none.
-func (b *blockingRead) readCurrent() {
-	b.send(b.spec, b.read.NonblockingArgs(), func(r *command.Reply) {
-		if r.IsNull() {
-			b.cluster = false // too late to redirect the client
-			b.confirmBlocked()
-			b.follow()
-		} else {
-			b.finish(r.Buf)
+	client := b.call.Client
+	var hasRead atomic.Bool
+	client.PrepareToBlock(func() {
+		if hasRead.Load() || !client.IsDisconnected() { // a client that has closed its sending side still gets the existing entries
+			b.finish(nil)
 		}
+	})
+	b.send(b.spec, b.read.NonblockingArgs(), func(r *command.Reply) {
+		if hasRead.Store(true); !r.IsNull() || client.IsDisconnected() {
+			b.finish(r.Buf)
+			return
+		}
+		b.cluster = false // too late to redirect the client
+		b.follow()
+		b.confirmBlocked()
 	})
 }
 
@@ -161,7 +163,7 @@ func (b *blockingRead) onEntries(polled []byte) {
 		// The other partitions keep a transaction's keys locked until it has changed them, so this read sees all of its entries.
 		polled = bytes.Clone(polled)
 		b.send(b.spec, b.read.NewEntriesArgs(), func(r *command.Reply) {
-			if r.IsNull() || r.IsError() { // the entries have been deleted since, or a partition is unavailable
+			if !streams.Includes(r.Buf, polled) { // the entries have been deleted since, or a partition is unavailable
 				b.finish(polled)
 			} else {
 				b.finish(r.Buf)

@@ -227,6 +227,7 @@ func (host) Pace(int) (rest func())                         { return func() {} }
 func (host) Wake(*replica.Replica)                          {}
 func (host) Publish([]command.Message)                      {}
 func (host) LeadershipChanged(*replica.Replica)             {}
+func (host) LongPolls() replica.LongPolls                   { return nil }
 func (host) Changed(*replica.Replica)                       {}
 func (host) StartChild(*replica.Child)                      {}
 func (host) SnapshotStored(*replica.Replica)                {}

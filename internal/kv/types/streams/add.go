@@ -64,6 +64,7 @@ func (a *addOptions) add(c *command.Context, key []byte, t *trimOptions, fields 
 	}
 	t.apply(&s)
 	s.Save()
+	c.MarkAppended(key)
 	addID(r, id)
 }
 

@@ -122,6 +122,17 @@ func (r *BlockingRead) TailCommand(wait time.Duration, keys []int) (spec *comman
 	return tailSpec, args
 }
 
+// IsTail reports whether a command is the result of TailCommand.
+func IsTail(spec *command.Spec) bool { return spec == tailSpec }
+
+// Includes reports whether a reply to XREAD has the entries of a reply to TailCommand for one key.
+func Includes(reply, tail []byte) bool {
+	key := tail[max(0, bytes.IndexByte(tail, '$')):]
+	size, _ := command.ReplySize(key)
+	_, entries, _ := command.ReplyHeader(key[size:], '*')
+	return bytes.Contains(reply, entries)
+}
+
 // IsEmptyTail reports whether a reply to TailCommand contains no entries.
 func IsEmptyTail(reply []byte) bool { return len(reply) > 0 && reply[0] == ':' }
 

@@ -1,0 +1,69 @@
+package blocking
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/types/streams"
+)
+
+// A poll that is repeated after a whole batch misses the entries that the same batch trims or deletes. Polls for streams are therefore
+// executed directly after the command that adds an entry. That needs no lease: the command is committed, and was not when the poll began.
+
+// AwaitsStream implements replica.LongPolls.
+func (svc *Service) AwaitsStream(partition uint32, key []byte) bool {
+	svc.longPolls.mu.Lock()
+	defer svc.longPolls.mu.Unlock()
+	if h := svc.longPolls.partitions[partition]; h != nil {
+		for c := range h.keys[string(key)] {
+			if streams.IsTail(c.Call.Spec) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// ServeStreams implements replica.LongPolls. The polls stay parked with their replies, which are sent when they are woken.
+func (svc *Service) ServeStreams(ctx *command.Context) {
+	svc.longPolls.mu.Lock()
+	defer svc.longPolls.mu.Unlock()
+	h := svc.longPolls.partitions[ctx.Partition]
+	if h == nil || ctx.Store.Access() != store.Writable {
+		return
+	}
+	for _, key := range ctx.Appended {
+		if _, served := h.served[key]; served {
+			continue
+		}
+		all := true
+		for _, c := range h.inOrder(h.keys[key]) {
+			all = (!streams.IsTail(c.Call.Spec) || hasReply(c) || svc.readTail(ctx, c.Call)) && all
+		}
+		if all && len(h.keys[key]) > 0 {
+			h.served[key] = struct{}{}
+		}
+	}
+}
+
+// readTail executes a poll, and reports whether it has a reply now. A long read is left for later.
+func (svc *Service) readTail(ctx *command.Context, c *command.Call) bool {
+	c.Inline = true
+	svc.contexts.Read(c, ctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases)
+	c.Inline, c.NeedsOffload, c.Locked, c.WrongPartition = false, false, false, false
+	if streams.IsEmptyTail(c.Out.Buf) {
+		c.Out.Reset()
+	}
+	return len(c.Out.Buf) > 0
+}
+
+func hasReply(c *replica.Request) bool { return streams.IsTail(c.Call.Spec) && len(c.Call.Out.Buf) > 0 }
+
+// resume continues a poll that is no longer parked.
+func (svc *Service) resume(c *replica.Request) {
+	if hasReply(c) {
+		svc.router.OnReplicaOutcome(c, replica.Done)
+	} else {
+		svc.router.Execute(c)
+	}
+}
