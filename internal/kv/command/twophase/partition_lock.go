@@ -70,3 +70,13 @@ func (p *Plan) lockUndeclared(commands []*command.Call) (added bool) {
 	}
 	return added
 }
+
+// lockForKeyless makes a participant of the partition that runs the commands without keys, unless it is one. It reports whether it did.
+func (p *Plan) lockForKeyless(commands *command.Fanout) (added bool) {
+	const partition = 0 // see command.Router.OnePartition
+	if len(commands.Calls(partition)) == 0 || len(p.participant(partition).keys) > 0 {
+		return false
+	}
+	p.participant(partition).addKey(p.router.PartitionLockKey(partition))
+	return true
+}

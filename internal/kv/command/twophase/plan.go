@@ -113,6 +113,9 @@ func NewPlan(r *command.Router, c *command.Call, now int64, random uint64, undec
 	if splittable && p.lockUndeclared(commands) {
 		locksPartitions = true
 	}
+	if splittable && p.lockForKeyless(all) {
+		locksPartitions = true
+	}
 	p.NeedsLocks = locksPartitions
 	switch {
 	case splittable && c.Spec.IsWrite():

@@ -221,6 +221,9 @@ func (g *group) announceReads(r *workspace.Result) {
 		if reads == nil || reads.Expect == nil {
 			continue
 		}
+		if seen == nil { // nothing was executed, as after a change to a watched key
+			seen = &command.ReadSet{Known: true}
+		}
 		keys := make([][]byte, 0, len(seen.Keys))
 		for key := range seen.Keys {
 			keys = append(keys, []byte(key))
