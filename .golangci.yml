@@ -465,6 +465,7 @@ linters:
             - github.com/ringkv/ringkv/internal/respclient # to whom keys migrate
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/test/redisdiff
             - github.com/ringkv/ringkv/test/redistest
             - github.com/ringkv/ringkv/test/long
             - github.com/ringkv/ringkv/test/seeds

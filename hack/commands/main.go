@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/test/redisdiff"
 )
 
 func main() {
@@ -18,6 +19,10 @@ func main() {
 	write(introduction)
 	for _, g := range groups {
 		writeGroup(write, g)
+	}
+	write("", "## Differences from Redis 8.8", "", differencesIntroduction, "", "| Commands | Difference |", "|---|---|")
+	for _, d := range redisdiff.Intended {
+		write("| " + d.Commands + " | " + d.Text + " |")
 	}
 	write("", "## Not supported", "", "| Commands | Why |", "|---|---|")
 	for _, m := range unsupported {
@@ -28,6 +33,10 @@ func main() {
 		os.Exit(1)
 	}
 }
+
+const differencesIntroduction = `The tests compare every command with Redis 8.8: alone, in pipelines, transactions and scripts, with
+client-side caching, as a restricted user, during a pause and on a full node. They allow only the following differences, apart from times,
+random results and additional invalidations. [Differences from Redis](redis.md) also covers limits, concurrent clients and several nodes.`
 
 // groups lists the COMMAND DOCS groups in page order.
 var groups = []struct{ name, title string }{

@@ -70,6 +70,7 @@ func TestConnectionsBehaveAlikeAtEveryNode(t *testing.T) {
 			t.Run("messages arrive in order", func(t *testing.T) { testMessageOrder(t, c.addresses()) })
 			t.Run("undeclared keys are tracked", func(t *testing.T) { testUndeclaredTracking(t, c.addresses()) })
 			t.Run("client IDs are unique", func(t *testing.T) { testClientIDs(t, c.addresses()) })
+			t.Run("transcripts", func(t *testing.T) { testTranscripts(t, c.addresses()) })
 			t.Run("settings are read back", func(t *testing.T) { testSharedSettings(t, c.addresses()) })
 		})
 	}

@@ -39,7 +39,7 @@ type Denied struct {
 // Error returns the message for the client, which does not name the key.
 func (d *Denied) Error() string {
 	if d.AllKeys {
-		return "NOPERM No permissions to access all keys, which '" + d.Command + "' changes"
+		return "NOPERM No permissions to access all keys, which '" + d.Command + "' " + d.use()
 	}
 	switch d.Reason {
 	case ReasonKey:
@@ -62,7 +62,15 @@ func (d *Denied) Detail() string {
 	case d.Reason == ReasonDatabase:
 		return "User " + d.User + " has no permissions to access database " + cmp.Or(d.Database, d.Command)
 	case d.AllKeys:
-		return "User " + d.User + " has no permissions to access all keys, which '" + d.Command + "' changes"
+		return "User " + d.User + " has no permissions to access all keys, which '" + d.Command + "' " + d.use()
 	}
 	return "User " + d.User + " has no permissions to access the '" + d.Key + "' key"
+}
+
+// use returns what a command with AllKeys does with the keys.
+func (d *Denied) use() string {
+	if d.Command == "sort" || d.Command == "sort_ro" {
+		return "may read with BY or GET"
+	}
+	return "changes"
 }

@@ -28,7 +28,7 @@ func (s *selector) scriptCommandRules() []string {
 	var allowed, denied []string
 	for id := range catalog.Commands.NumSpecs() {
 		switch spec := catalog.Commands.ByID(id); {
-		case spec.Flags&(command.Internal|command.NoScript) != 0:
+		case spec.Flags&(command.Internal|command.NoScript) != 0 && spec.Name != "wait" && spec.Name != "waitaof":
 		case s.has(id):
 			allowed = append(allowed, "+"+spec.FullName)
 		default:

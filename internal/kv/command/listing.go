@@ -73,3 +73,27 @@ func TooManyMatches(pattern []byte, limit int) string {
 	_, local := ring.ParseStoredKey(pattern)
 	return fmt.Sprintf("ERR more than %d keys match '%s': %s", limit, local, advice)
 }
+
+// FilteredListing adds the reply of a command that returns key names, with only the visible ones. It returns false and adds nothing
+// if RANDOMKEY has found no such key.
+func (r *Reply) FilteredListing(spec *Spec, reply []byte, visible func(key []byte) bool) bool {
+	names, isArray := Elements(reply)
+	switch {
+	case !isArray:
+		if name, isName := Text(reply); reply[0] != '-' && (!isName || !visible(name)) {
+			return false
+		}
+		r.Buf = append(r.Buf, reply...)
+		return true
+	case spec.Name == "scan" && len(names) == 2:
+		r.Array(2)
+		r.Buf = append(r.Buf, names[0]...)
+		names, _ = Elements(names[1])
+	}
+	names = slices.DeleteFunc(names, func(name []byte) bool { return !visible(BulkText(name)) })
+	r.Array(len(names))
+	for _, name := range names {
+		r.Buf = append(r.Buf, name...)
+	}
+	return true
+}

@@ -99,6 +99,9 @@ const (
 	ScriptMicroseconds = 6
 	// ScriptDenials adds the commands that a script was denied to the reply of a forwarded command.
 	ScriptDenials = 6
+	// Redis8Scripts lets scripts list the keys that their user may read, and call WAITAOF and stream reads with BLOCK. It checks
+	// permissions before it rejects a write in a read-only script.
+	Redis8Scripts = 6
 	// Standby adds the commands that replicate a cluster to a standby cluster.
 	Standby = 6
 	// IncrementalBackups lets a cluster with tiering store its backups as layers.

@@ -181,6 +181,27 @@ func TestClientPauseDelaysCommands(t *testing.T) {
 	c.do("SET k v", "+OK\r\n")
 }
 
+func TestClientPauseWriteDelaysWhatRedisDelays(t *testing.T) {
+	for lines, delayed := range map[string]bool{
+		"FUNCTION FLUSH": true, "FUNCTION DELETE none": true, "MIGRATE 127.0.0.1 no-port k 0 1": true,
+		"MULTI|PUBLISH c m|EXEC": true, "MULTI|PFCOUNT k|EXEC": true,
+		"SCRIPT FLUSH": false, "MULTI|DBSIZE|EXEC": false, "MULTI|FCALL_RO f 0|EXEC": false,
+	} {
+		t.Run(lines, func(t *testing.T) {
+			t.Parallel()
+			s, address := startServer(t, newFakeBackend(), Options{})
+			c := dial(t, address)
+			c.do("SET k v\r\nCLIENT PAUSE 100000 WRITE", "+OK\r\n+OK\r\n")
+			c.send("CLIENT REPLY OFF\r\n" + strings.ReplaceAll(lines, "|", "\r\n") + "\r\nCLIENT REPLY ON\r\n")
+			if delayed {
+				require.Eventually(t, func() bool { return s.pause.waiters.Load() == 1 }, 20*time.Second, time.Millisecond)
+				dial(t, address).do("CLIENT UNPAUSE", "+OK\r\n")
+			}
+			c.expect("+OK\r\n")
+		})
+	}
+}
+
 func TestDebugMustBeEnabled(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
 	c := dial(t, address)

@@ -20,7 +20,7 @@ func (c *conn) replyAsync(r *command.Reply, answer func(r *command.Reply)) bool 
 	return true
 }
 
-// replaceReply produces the reply to the most recent command on another goroutine.
+// replaceReply produces the reply to the most recent command on another goroutine. Later commands wait for it.
 func (c *conn) replaceReply(answer func(r *command.Reply)) {
 	g := &c.group
 	own := c.calls[g.size-1]
@@ -28,7 +28,7 @@ func (c *conn) replaceReply(answer func(r *command.Reply)) {
 	// replaces it.
 	later := c.resetCall(g.size, own.Spec, own.Args)
 	g.size++
-	own.Spec = nil
+	own.Spec, g.sealed = nil, true
 	if !g.started {
 		c.applyReplyMode(later)
 	} else if own.Out.Proto == noReply {

@@ -84,9 +84,7 @@ func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done fu
 	if !later {
 		c.changingUsers.Store(false)
 		r.Error("ERR users cannot be changed inside MULTI: send the command separately")
-		return
 	}
-	c.group.sealed = true
 }
 
 // implicitLogin returns the default user if change c set that user's password and anonymous access is now disabled. An

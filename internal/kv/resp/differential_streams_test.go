@@ -166,11 +166,6 @@ func (g *streamGenerator) add() []string {
 // progress in a trimmed stream, and the size of the radix tree.
 func withoutCounts(reply string) string { return countFields.ReplaceAllString(reply, "") }
 
-// withoutIdle removes the idle times from an XPENDING reply.
-func withoutIdle(reply string) string { return idleField.ReplaceAllString(reply, "$1") }
-
-var idleField = regexp.MustCompile(`(\$\d+\r\nc\d\r\n):\d+`)
-
 var countFields = regexp.MustCompile(`(consumers|entries-read|lag|radix-tree-keys|radix-tree-nodes)\r\n(:-?\d+|\$-1|_)`)
 
 // Redis restores streams dumped by ringkv, with deep payload validation enabled.

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/redisdiff"
 	"github.com/ringkv/ringkv/test/redistest"
 	"github.com/ringkv/ringkv/test/seeds"
 )
@@ -34,42 +35,11 @@ func startRedis(t *testing.T, options ...string) string {
 
 // readReply reads one raw reply. If sorted is set, it sorts the elements of arrays and the pairs of maps.
 func readReply(in *bufio.Reader, sorted bool) (string, error) {
-	line, err := in.ReadString('\n')
-	if err != nil {
-		return line, err
+	reply, err := redisdiff.Read(in)
+	if sorted && err == nil {
+		return reply.Sorted(), nil
 	}
-	n, _ := strconv.Atoi(strings.TrimSpace(line[1:]))
-	switch line[0] {
-	case '$', '=':
-		if n < 0 {
-			return line, nil
-		}
-		rest := make([]byte, n+2)
-		_, err := io.ReadFull(in, rest)
-		return line + string(rest), err
-	case '*', '~', '%':
-		parts := 1
-		if line[0] == '%' {
-			parts = 2
-		}
-		var elements []string
-		for range n {
-			element := ""
-			for range parts {
-				part, err := readReply(in, sorted)
-				if err != nil {
-					return line, err
-				}
-				element += part
-			}
-			elements = append(elements, element)
-		}
-		if sorted {
-			sort.Strings(elements)
-		}
-		return line + strings.Join(elements, ""), nil
-	}
-	return line, nil
+	return reply.String(), err
 }
 
 func appendCommand(b []byte, args []string) []byte {

@@ -163,7 +163,6 @@ func resetStats(c *conn, _ [][]byte, r *command.Reply) {
 		r.OK()
 	}
 	if _, blocks := c.server.options.Backend.(LookupCounter); blocks && c.replyAsync(r, reset) {
-		c.group.sealed = true
 		return
 	}
 	reset(r)

@@ -28,14 +28,16 @@ const (
 // group is a run of commands of one connection that are submitted together; see order.go. The next group starts when
 // all commands of this one are complete.
 type group struct {
-	size        int             // number of conn.calls in use
-	remote      []*command.Call // calls for the backend
-	step        step            // set if the only remote call is a step
-	sealed      bool            // later commands must wait for this group
-	flushPushes bool            // subscription confirmations or invalidations of the client's own writes must precede later replies
+	size                 int             // number of conn.calls in use
+	remote               []*command.Call // calls for the backend
+	step                 step            // set if the only remote call is a step
+	sealed               bool            // later commands must wait for this group
+	flushPushes          bool            // subscription confirmations or invalidations of the client's own writes must precede later replies
+	changesSubscriptions bool
 	ordering
 
 	started          bool             // the group is executing
+	paused           bool             // the group is empty, and lasts until CLIENT PAUSE allows the next command
 	delayed          bool             // execution waits for CLIENT PAUSE or a reply delay
 	collected        int              // number of calls whose replies were collected
 	bytes            int              // size of those replies
@@ -69,8 +71,12 @@ func (c *conn) fillGroup() bool {
 		return false
 	}
 	if spec, args := g.next, g.nextArgs; spec != nil {
+		if g.paused = c.isPaused(spec); g.paused {
+			return true
+		}
 		g.next, g.nextArgs = nil, nil
 		if !c.unrestricted && c.denies(spec, args) { // permissions may have changed since it was parsed
+			c.abortTransaction(args)
 			c.executeLocal(nil, args)
 		} else {
 			c.admit(spec, args)
@@ -103,11 +109,12 @@ func (c *conn) fillGroup() bool {
 		logged, loggedArgs := c.asLoggedRead(spec, args)
 		switch {
 		case spec.Scope != command.Connection && c.conflicts(logged, loggedArgs),
-			(spec == execSpec || spec == watchSpec || spec == migrateSpec) && len(g.remote) > 0,
+			spec.Scope == command.Connection && len(g.remote) > 0 && !mayRunAhead[spec.FullName],
+			c.server.pause.active.Load() && c.isPaused(spec),
 			spec.MayBlock(args) && g.size > 0,
 			c.couldReorderMessages(spec, args),
 			spec.Flags&command.PubSub != 0 && c.pubSubMustWait(spec):
-			g.next, g.nextArgs = spec, args
+			g.next, g.nextArgs, g.flushPushes = spec, args, g.flushPushes || spec.Scope == command.Connection
 			return true
 		}
 		c.admit(logged, loggedArgs)
@@ -178,8 +185,7 @@ func (c *conn) attachClient(call *command.Call) {
 	c.applyReplyMode(call)
 }
 
-// executeLocal runs a command's handler immediately, which is safe because it affects only this command and later ones.
-// If spec is nil, the reply is c.rejection.
+// executeLocal runs a command's handler immediately; see mayRunAhead. If spec is nil, the reply is c.rejection.
 func (c *conn) executeLocal(spec *command.Spec, args [][]byte) {
 	call := c.resetCall(c.group.size, spec, args)
 	c.group.size++
@@ -219,11 +225,10 @@ func (c *conn) applyReplyMode(call *command.Call) {
 func (c *conn) startGroup() bool {
 	g := &c.group
 	g.started = true
-	paused := len(g.remote) > 0 && c.server.pause.active.Load()
-	if !paused && c.replyDelay == 0 {
+	if !g.paused && c.replyDelay == 0 {
 		return c.execute()
 	}
-	writes := slices.ContainsFunc(g.remote, func(call *command.Call) bool { return isPausedAsWrite(call.Spec) })
+	paused, writes := g.paused, g.paused && c.isPausedAsWrite(g.next)
 	g.delayed = true
 	c.inFlight.Add(1)
 	go func() {

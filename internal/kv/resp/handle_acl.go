@@ -170,11 +170,11 @@ func aclLog(c *conn, args [][]byte, r *command.Reply) {
 		r.Error("ERR wrong number of arguments for 'acl|log' command")
 		return
 	case len(args) == 3:
-		if !countArg(args[2], 1<<31, errNotPositive, r) {
+		count, ok := command.IntArg(args[2], r)
+		if !ok {
 			return
 		}
-		count, _ := strconv.Atoi(string(args[2]))
-		entries = entries[:min(count, len(entries))]
+		entries = entries[:min(max(count, 0), int64(len(entries)))]
 	}
 	r.Array(len(entries))
 	now := time.Now()

@@ -117,7 +117,6 @@ func configGet(c *conn, args [][]byte, r *command.Reply) {
 		addSettings(found, r)
 	}
 	if c.server.canReadShared(found) && c.replyAsync(r, fromLeader) {
-		c.group.sealed = true
 		return
 	}
 	addSettings(found, r)
@@ -189,9 +188,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 	switch {
 	case len(shared) == 0:
 		finish(r)
-	case c.replyAsync(r, finish):
-		c.group.sealed = true
-	default:
+	case !c.replyAsync(r, finish):
 		r.Error("ERR '" + shared[0].Name + "' applies to all partitions and cannot be set inside MULTI: send the command separately")
 	}
 }

@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"strings"
@@ -62,7 +61,7 @@ func unsubscribe(kind subscriptionKind) handler {
 // is part of the reply.
 func (c *conn) subscriptionNotifier(kind subscriptionKind, word string, r *command.Reply) func(name []byte) {
 	inReply := c.isInExec(r)
-	c.group.sealed, c.group.flushPushes = true, true
+	c.group.sealed, c.group.flushPushes, c.group.changesSubscriptions = true, true, true
 	return func(name []byte) {
 		m := command.Reply{Buf: []byte(">3\r\n"), Proto: c.proto}
 		m.BulkString(word)
@@ -117,11 +116,9 @@ func publish(sharded bool) handler {
 			return
 		}
 		m := command.Message{Channel: args[1], Text: args[2], Sharded: sharded}
-		if c.server.pause.active.Load() && c.replyAsync(r, func(r *command.Reply) { c.publishAfterPause(m, r) }) {
-			c.group.sealed = true
-			return
+		if c.group.published = true; c.isSubscribed() { // its own message precedes later replies
+			c.group.sealed, c.group.flushPushes = true, true
 		}
-		c.group.published = true
 		clients := c.server.subscriptions.Deliver(m)
 		others := c.server.options.PubSub
 		switch {
@@ -151,19 +148,7 @@ func publish(sharded bool) handler {
 	}
 }
 
-// publishAfterPause publishes m once CLIENT PAUSE allows writes again.
-func (c *conn) publishAfterPause(m command.Message, r *command.Reply) {
-	m.Channel, m.Text = bytes.Clone(m.Channel), bytes.Clone(m.Text)
-	c.server.pause.wait(true, c.server.stop)
-	clients := c.server.subscriptions.Deliver(m)
-	if others := c.server.options.PubSub; others != nil {
-		all := make(chan int, 1)
-		if others.Publish(m, func(n int) { all <- n }) {
-			clients += <-all
-		}
-	}
-	r.Int(int64(clients))
-}
+func isPublish(spec *command.Spec) bool { return spec.Name == "publish" || spec.Name == "spublish" }
 
 // pubsub answers a PUBSUB query for all nodes. Cluster clients query each node themselves, so they get only this node's
 // result.
@@ -243,7 +228,7 @@ func (c *conn) mergePubSubReplies(query, answers [][]byte, r *command.Reply) {
 	for _, answer := range answers {
 		elements, _ := command.Elements(answer)
 		for _, e := range elements {
-			names[string(bulkValue(e))] = struct{}{}
+			names[string(command.BulkText(e))] = struct{}{}
 		}
 	}
 	if is(query[0], "NUMPAT") {

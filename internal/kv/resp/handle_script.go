@@ -103,9 +103,7 @@ func functionChange(c *conn, args [][]byte, r *command.Reply) {
 	})
 	if !later {
 		r.Error("ERR function libraries cannot be changed inside MULTI: send the command separately")
-		return
 	}
-	c.group.sealed = true
 }
 
 // SCRIPT DEBUG <YES | SYNC | NO>

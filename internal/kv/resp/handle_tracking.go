@@ -116,7 +116,6 @@ func clientTracking(c *conn, args [][]byte, r *command.Reply) {
 	c.startTracking(&o)
 	if t := c.tracking; t.broadcast {
 		if c.replyAsync(r, func(r *command.Reply) { t.client.Listen(t.prefixes); r.OK() }) {
-			c.group.sealed = true // changes made after the reply must be reported
 			return
 		}
 		c.stopTracking()

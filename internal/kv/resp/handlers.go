@@ -259,13 +259,14 @@ func rejectHTTP(c *conn, _ [][]byte, _ *command.Reply) {
 
 // RESET
 func reset(c *conn, _ [][]byte, r *command.Reply) {
-	c.replyOff, c.skip, c.skipNext = false, false, false
+	c.replyOff, c.skipNext = false, false
 	c.setReadAny(false)
 	c.stopTracking()
 	c.endTransaction()
 	c.database.Store(0)
 	c.server.subscriptions.unsubscribeAll(c)
 	c.server.monitors.remove(c)
+	c.group.sealed, c.group.flushPushes = true, true // drops the pending messages before the client can subscribe again
 	c.setProto(2, r)
 	c.mu.Lock()
 	c.attrs.name, c.attrs.noEvict, c.attrs.noTouch, c.attrs.noOrder = "", false, false, false

@@ -1,9 +1,8 @@
 package resp
 
 import (
-	"bytes"
+	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
@@ -35,7 +34,6 @@ func listReadableKeys(c *conn, args [][]byte, r *command.Reply) {
 	if spec == randomKeySpec {
 		calls, rounds = make([]command.Call, randomKeysAtOnce), randomKeyRounds
 	}
-	c.group.sealed = true
 	database := c.currentDatabase()
 	c.replyAsync(r, func(r *command.Reply) {
 		for range rounds {
@@ -46,7 +44,7 @@ func listReadableKeys(c *conn, args [][]byte, r *command.Reply) {
 				return
 			}
 			for i := range calls {
-				if appendFilteredReply(spec, calls[i].Out.Buf, user, database, r) {
+				if r.FilteredListing(spec, calls[i].Out.Buf, func(key []byte) bool { return user.MayRead(database, key) }) {
 					return
 				}
 			}
@@ -74,55 +72,22 @@ func (c *conn) submitAndWait(spec *command.Spec, args [][]byte, proto uint8, cal
 	}
 }
 
-// appendFilteredReply appends the reply to one of the keyListingCommands, without the keys that the user may not read.
-// It returns false and appends nothing if RANDOMKEY found no readable key.
-func appendFilteredReply(spec *command.Spec, reply []byte, user *access.User, database int, r *command.Reply) bool {
-	if reply[0] == '-' {
-		r.Buf = append(r.Buf, reply...)
-		return true
+// filterListings removes the keys that the user may not read from the replies to a transaction's keyed commands.
+func (c *conn) filterListings(t *transaction, keyed [][]byte) {
+	if !t.listsKeys || c.unrestricted {
+		return
 	}
-	switch spec {
-	case randomKeySpec:
-		name := bulkValue(reply)
-		if name == nil || !user.MayRead(database, name) {
-			return false
+	for _, q := range t.queue {
+		if q.args != nil {
+			continue
 		}
-		r.Bulk(name)
-	case scanSpec:
-		parts, ok := command.Elements(reply)
-		if !ok || len(parts) != 2 {
-			r.Error("ERR malformed reply to 'scan'")
-			return true
+		if slices.Contains(keyListingCommands, q.spec) {
+			r := command.Reply{Proto: c.proto}
+			if !r.FilteredListing(q.spec, keyed[0], func(key []byte) bool { return c.user != nil && c.user.MayRead(q.database, key) }) {
+				r.Null()
+			}
+			keyed[0] = r.Buf
 		}
-		r.Array(2)
-		r.Buf = append(r.Buf, parts[0]...)
-		appendReadableKeys(parts[1], user, database, r)
-	default:
-		appendReadableKeys(reply, user, database, r)
+		keyed = keyed[1:]
 	}
-	return true
-}
-
-// appendReadableKeys appends an array of keys, omitting those that the user may not read.
-func appendReadableKeys(array []byte, user *access.User, database int, r *command.Reply) {
-	names, _ := command.Elements(array)
-	kept := names[:0]
-	for _, name := range names {
-		if user.MayRead(database, bulkValue(name)) {
-			kept = append(kept, name)
-		}
-	}
-	r.Array(len(kept))
-	for _, name := range kept {
-		r.Buf = append(r.Buf, name...)
-	}
-}
-
-// bulkValue returns the contents of a bulk string reply, or nil.
-func bulkValue(reply []byte) []byte {
-	_, rest, ok := bytes.Cut(reply, []byte("\r\n"))
-	if !ok || len(rest) < 2 {
-		return nil
-	}
-	return rest[:len(rest)-2]
 }

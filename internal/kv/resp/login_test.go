@@ -106,7 +106,7 @@ func TestPausedCommandsAreReauthorized(t *testing.T) {
 	for line, want := range map[string]string{
 		"GET app:1":   noKey,
 		"WATCH app:1": noKey,
-		"EXEC":        noKey,
+		"EXEC":        "-EXECABORT Transaction discarded because of: " + noKey[1:],
 		"GET new:1":   "$-1\r\n",
 	} {
 		k.set(t, "app resetkeys ~app:* ~new:*")

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/tracking"
@@ -15,15 +14,13 @@ import (
 // delivered. Within a pipeline, they therefore share a group only if the same node sends their messages: a run of PUBLISH
 // commands, or of scripts in one partition.
 
-var configSetSpec = catalog.Commands.Lookup([]byte("config")).Subcommand([]byte("set"))
-
 // couldReorderMessages reports whether adding a command to the current group could reorder published messages.
 func (c *conn) couldReorderMessages(spec *command.Spec, args [][]byte) bool {
 	g := &c.group
 	switch {
 	case !g.published && len(g.remote) == 0:
 		return false
-	case spec == execSpec, spec == configSetSpec: // CONFIG SET may toggle notifications for earlier writes
+	case spec == execSpec:
 		return true
 	case !c.mayPublish(spec, args):
 		return false

@@ -50,9 +50,7 @@ func migrate(c *conn, args [][]byte, r *command.Reply) {
 	}
 	if !c.replyAsync(r, m.run) {
 		r.Error("ERR MIGRATE is not allowed inside MULTI: send the command separately")
-		return
 	}
-	c.group.sealed = true
 }
 
 // parse copies the arguments that it needs, and returns an error reply if they are invalid.

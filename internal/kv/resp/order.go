@@ -19,6 +19,12 @@ import (
 // maxLoggedReads bounds the consecutive reads that join a group of writes. More are cheaper in a group of their own.
 const maxLoggedReads = 16
 
+// mayRunAhead lists the common local commands that neither observe nor affect earlier commands. The others wait for them.
+var mayRunAhead = map[string]bool{
+	"ping": true, "echo": true, "select": true, "multi": true, "discard": true, "unwatch": true, "asking": true,
+	"client|caching": true, "client|reply": true, "wait": true, "waitaof": true,
+}
+
 // ordering is the part of a group that keeps its commands in order.
 type ordering struct {
 	writes      bool // the group's calls go through the log

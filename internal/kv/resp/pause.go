@@ -9,8 +9,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// pause implements CLIENT PAUSE. It delays the commands that this node's clients send to the backend. Commands that the
-// server handles itself, including CLIENT UNPAUSE, still run.
+// pause implements CLIENT PAUSE. It delays the commands of this node's clients that write or need the backend. The others, including
+// CLIENT UNPAUSE, still run.
 type pause struct {
 	active atomic.Bool // a pause may be in effect; checked without the lock
 
@@ -44,10 +44,44 @@ var (
 	loadStandardScript = catalog.Commands.Lookup([]byte("ringkv.script")) // SCRIPT LOAD from batch format 5 on
 )
 
-// isPausedAsWrite reports whether CLIENT PAUSE WRITE delays a command. That covers commands that may modify keys, and
-// PFCOUNT, which may do so in Redis.
-func isPausedAsWrite(spec *command.Spec) bool {
-	return spec.IsWrite() && spec != loadScript && spec != loadStandardScript || spec == pfCountSpec
+// isPausedAsWrite reports whether CLIENT PAUSE WRITE delays a command. That covers the commands that Redis may replicate.
+func (c *conn) isPausedAsWrite(spec *command.Spec) bool {
+	switch spec {
+	case execSpec:
+		return c.multi != nil && c.multi.pausedAsWrite
+	case loadScript, loadStandardScript, flushScripts:
+		return false
+	}
+	return spec.IsWrite() || spec == pfCountSpec || spec == migrateSpec || spec == moveSpec || isPublish(spec)
+}
+
+// isPaused reports whether CLIENT PAUSE delays a command now.
+func (c *conn) isPaused(spec *command.Spec) bool {
+	if !c.server.pause.active.Load() {
+		return false
+	}
+	select {
+	case <-c.server.stop:
+		return false
+	default:
+	}
+	writes := c.isPausedAsWrite(spec)
+	left, _ := c.server.pause.remaining(writes)
+	return left > 0 && (writes || spec.Scope != command.Connection || spec == watchSpec || spec == execSpec && c.execNeedsBackend())
+}
+
+// remaining returns how long commands of the given kind stay paused, and a channel that is closed if that changes.
+func (p *pause) remaining(writes bool) (time.Duration, <-chan struct{}) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	left := time.Until(p.writes)
+	if left <= 0 {
+		p.change = nil
+		p.active.Store(false)
+	} else if !writes {
+		left = time.Until(p.reads)
+	}
+	return left, p.change
 }
 
 func (p *pause) end() {
@@ -64,16 +98,8 @@ func (p *pause) end() {
 // wait blocks until commands of the given kind may execute, or until stop is closed.
 func (p *pause) wait(writes bool, stop <-chan struct{}) {
 	for {
-		p.mu.Lock()
-		left, change := time.Until(p.reads), p.change
-		if whole := time.Until(p.writes); whole <= 0 {
-			p.change = nil
-			p.active.Store(false)
-		} else if writes {
-			left = whole
-		}
-		p.mu.Unlock()
-		if left <= 0 || change == nil {
+		left, change := p.remaining(writes)
+		if left <= 0 {
 			return
 		}
 		p.waiters.Add(1)

@@ -189,6 +189,15 @@ func (c *conn) shouldDelayPushes() bool {
 	return g.started && g.collected < g.size && !c.hasBlockingCommand() && (time.Since(c.groupStart) < flushGrace || c.awaitsOwnMessages())
 }
 
+// expectsMessage reports whether the client can tell a message from a reply. It may have sent RESET or HELLO 2 since it was queued.
+func (c *conn) expectsMessage(text []byte) bool {
+	if text[0] != '>' {
+		return c.isMonitor.Load()
+	}
+	isInvalidation := text[1] == '2' // pub/sub messages have more elements
+	return c.proto >= 3 || !isInvalidation && (c.isSubscribed() || c.group.changesSubscriptions)
+}
+
 // appendMessage moves the next message to the output. A long message is written without copying.
 func (c *conn) appendMessage(m *message) need {
 	text := m.text
@@ -201,6 +210,10 @@ func (c *conn) appendMessage(m *message) need {
 	p.batch[p.next] = nil
 	p.next++
 	p.pendingBytes.Add(-int64(len(text)))
+	if !c.expectsMessage(text) {
+		m.release()
+		return needNothing
+	}
 	kind := text[0]
 	if kind == '>' && c.proto < 3 {
 		kind = '*'

@@ -47,6 +47,9 @@ func TestPushedMessagesArriveWholeAndInOrderBetweenReplies(t *testing.T) {
 	onBothDrivers(t, func(t *testing.T) {
 		s, address := startServer(t, newFakeBackend(), Options{})
 		c, client, r := dialConn(t, s, address)
+		_, _ = io.WriteString(client, "HELLO 3\r\n")
+		_, err := readReply(r, false)
+		require.NoError(t, err)
 		const messages, pings = 2000, 2000
 		long := strings.Repeat("x", 2*maxRetainedOutput)
 		var both sync.WaitGroup
@@ -71,7 +74,7 @@ func TestPushedMessagesArriveWholeAndInOrderBetweenReplies(t *testing.T) {
 		for pushed < messages || answered < pings {
 			line, err := r.ReadString('\n')
 			require.NoError(t, err)
-			isPush := line == "*1\r\n"
+			isPush := line == ">1\r\n"
 			if isPush {
 				line, err = r.ReadString('\n')
 				require.NoError(t, err)
@@ -119,4 +122,18 @@ func TestSoftOutputLimit(t *testing.T) {
 	since = since.Add(-2 * time.Hour)
 	require.True(t, limit.exceeded(90, 1, &since))
 	require.False(t, limit.exceeded(90, 90, &since), "draining the output resets the soft limit timer")
+}
+
+// A RESP2 client would take a late message for the reply to its next command.
+func TestNoMessageFollowsTheEndOfItsMode(t *testing.T) {
+	s, address := startServer(t, newFakeBackend(), Options{})
+	c := dial(t, address)
+	c.roundTrip("HELLO 3")
+	c.roundTrip("SUBSCRIBE c")
+	const message = ">3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\n1\r\n"
+	c.do("PUBLISH c 1\r\nRESET\r\nPING", ":1\r\n"+message+"+RESET\r\n+PONG\r\n")
+	for _, late := range []string{message, ">2\r\n$10\r\ninvalidate\r\n_\r\n", "+1.0 [0 client] \"ping\"\r\n"} {
+		s.connections()[0].push([]byte(late))
+		c.do("PING", "+PONG\r\n")
+	}
 }

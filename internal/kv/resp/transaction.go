@@ -27,8 +27,10 @@ type transaction struct {
 	database int
 	// aborted is set if a command was rejected, which makes EXEC fail. abortReason is the error, if the client has not
 	// seen it yet.
-	aborted     bool
-	abortReason string
+	aborted       bool
+	abortReason   string
+	listsKeys     bool // it has one of the keyListingCommands
+	pausedAsWrite bool // by CLIENT PAUSE WRITE
 	// user is the user against which the commands were authorized.
 	user *access.User
 	// unsent are the indexes in queue of the PUBLISH commands since the last script that may publish. hidden are the indexes in keyed
@@ -74,7 +76,7 @@ type step struct {
 // abortTransaction makes EXEC fail after a command was rejected. If the rejected command is EXEC itself, the
 // transaction is discarded immediately.
 func (c *conn) abortTransaction(args [][]byte) {
-	if is(args[0], "EXEC") && (c.multi != nil || len(args) > 1 && c.user != nil) {
+	if is(args[0], "EXEC") && (c.multi != nil || c.user != nil) {
 		c.endTransaction()
 		reason := strings.TrimPrefix(string(c.rejection.Buf[1:]), "ERR ")
 		c.rejection.Reset()
@@ -127,7 +129,7 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 				t.proto = o.version
 			}
 		}
-		if spec.Name == "publish" || spec.Name == "spublish" {
+		if isPublish(spec) {
 			t.unsent = append(t.unsent, len(t.queue))
 		}
 		if spec == selectSpec {
@@ -136,18 +138,18 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 	} else {
 		c.publishBefore(spec, args)
 		t.keyed.Add(spec, args, t.proto)
+		t.listsKeys = t.listsKeys || !entry.spec.HasKeys() && slices.Contains(keyListingCommands, entry.spec)
 	}
-	t.queue = append(t.queue, entry)
+	t.queue, t.pausedAsWrite = append(t.queue, entry), t.pausedAsWrite || c.isPausedAsWrite(spec)
 	c.queued.Store(int32(len(t.queue)))
 	c.queuedBytes.Store(int64(t.bytes))
 	r.Simple("QUEUED")
 }
 
 // canQueue reports whether a command is allowed in a transaction. Commands on all keys are not allowed on the cluster
-// port, and keyListingCommands are allowed only for unrestricted users.
+// port.
 func (c *conn) canQueue(spec *command.Spec) bool {
-	return spec.Scope == command.Connection || spec.FitsTransaction() ||
-		!c.port.cluster && (c.unrestricted || !slices.Contains(keyListingCommands, spec))
+	return spec.Scope == command.Connection || spec.FitsTransaction() || !c.port.cluster
 }
 
 // MULTI
@@ -223,11 +225,15 @@ func (c *conn) beginStep(spec *command.Spec, args [][]byte) bool {
 	case spec == watchSpec && c.multi == nil:
 		c.beginWatch(args)
 		return true
-	case spec == execSpec && c.multi != nil && !c.multi.aborted && (c.multi.keyed.Len() > 0 || len(c.watched) > 0):
+	case spec == execSpec && c.execNeedsBackend():
 		c.beginExec()
 		return true
 	}
 	return false
+}
+
+func (c *conn) execNeedsBackend() bool {
+	return c.multi != nil && !c.multi.aborted && (c.multi.keyed.Len() > 0 || len(c.watched) > 0)
 }
 
 func (c *conn) submitStep(spec *command.Spec, args [][]byte, s step) {
@@ -298,7 +304,8 @@ func (c *conn) beginExec() {
 
 // buildExecReply builds the EXEC reply from the replies to the keyed commands.
 func (c *conn) buildExecReply(t *transaction, keyed [][]byte, proto uint8, r *command.Reply) {
-	if len(keyed) == len(t.queue) {
+	c.filterListings(t, keyed)
+	if len(keyed) == len(t.queue) && !t.listsKeys {
 		c.countQueued(t, keyed)
 		return // r is already the complete reply
 	}

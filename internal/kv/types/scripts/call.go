@@ -65,6 +65,8 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 	}
 	switch {
 	case errMsg != "":
+	case x.rejectsAsWrite(spec):
+		errMsg = errReadOnly
 	case x.isServerQuery(spec):
 		x.queryServer(spec, args, r)
 		return 0
@@ -96,6 +98,9 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 	}
 	from := len(r.Buf)
 	x.execute(spec, args, r)
+	if x.permissions != nil && x.listsKeys(spec) && spec.Name != "dbsize" {
+		x.permissions.filter(x.database, spec, r, from)
+	}
 	x.needsRetry = x.needsRetry || spec.MayAccessUndeclared && spec.NeedsNonLocalKeys(r.Buf[from:])
 	if x.c.OnKeyReady != nil && spec.IsWrite() {
 		for _, k := range spec.KeyArgs(args) {
@@ -138,14 +143,22 @@ func (x *execution) lookupCommand(args [][]byte) (spec *command.Spec, errMsg str
 	case x.dialect == lua.Legacy && spec.NeededFormat(args) == formats.StandardLua:
 		// Replicas of the entry's format may not know the option. Commands reject later options themselves; see command.Context.Allows.
 		return nil, command.ErrSyntax
-	case spec.Flags&command.NoScript != 0 && spec.Name != "wait", spec.Flags&command.ClusterOnly != 0, spec.FullName == "cluster|keyslot":
+	case spec.Flags&command.NoScript != 0 && !x.isWait(spec), spec.Flags&command.ClusterOnly != 0, spec.FullName == "cluster|keyslot":
 		return nil, errNoScript
-	case strings.HasPrefix(spec.Name, "xread") && mayBlock(args):
+	case strings.HasPrefix(spec.Name, "xread") && mayBlock(args) && !x.c.Allows(formats.Redis8Scripts):
 		return nil, "ERR " + spec.Name + " command is not allowed with BLOCK option from scripts"
-	case x.readOnly && (spec.IsWrite() || x.isMove(spec) || spec.Group == "pubsub" && !x.isServerQuery(spec)):
+	case x.rejectsAsWrite(spec) && !x.c.Allows(formats.Redis8Scripts):
 		return nil, errReadOnly
 	}
 	return spec, ""
+}
+
+func (x *execution) rejectsAsWrite(spec *command.Spec) bool {
+	return x.readOnly && (spec.IsWrite() || x.isMove(spec) || spec.Group == "pubsub" && !x.isServerQuery(spec))
+}
+
+func (x *execution) isWait(spec *command.Spec) bool {
+	return spec.Name == "wait" || spec.Name == "waitaof" && x.c.Allows(formats.Redis8Scripts)
 }
 
 // isKnown reports whether a command is visible to the script. Commands newer than the format of the script's log entry
@@ -167,10 +180,18 @@ func (x *execution) checkPermissions(spec *command.Spec, args [][]byte) (_ comma
 		args = slices.Concat(args[:3], options)
 	}
 	denial, allowed := x.permissions.check(x.database, spec, args)
+	if denial.Reason == deniedKey && x.listsKeys(spec) {
+		return denial, true
+	}
 	if allowed && x.isMove(spec) && !x.permissions.mayChange(x.database, spec, args) {
 		return command.Denial{Reason: deniedKey, Command: spec.FullName, Object: string(args[1])}, false
 	}
 	return denial, allowed
+}
+
+// listsKeys reports whether a command lists or counts keys, and needs no permission for them.
+func (x *execution) listsKeys(spec *command.Spec) bool {
+	return slices.Contains([]string{"keys", "scan", "randomkey", "dbsize"}, spec.Name) && x.c.Allows(formats.Redis8Scripts)
 }
 
 // mayBlock reports whether an XREAD or XREADGROUP call has the BLOCK option.
@@ -259,6 +280,10 @@ func (x *execution) runConnectionCommand(spec *command.Spec, args [][]byte, r *c
 	case "echo":
 		r.Bulk(args[1])
 	case "wait": // does not block in a script, as in Redis
+		r.Int(0)
+	case "waitaof":
+		r.Array(2)
+		r.Int(0)
 		r.Int(0)
 	case "time":
 		r.Array(2)

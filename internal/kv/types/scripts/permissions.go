@@ -133,6 +133,17 @@ func (p *permissions) mayChange(database int, spec *command.Spec, args [][]byte)
 	})
 }
 
+// filter removes the keys that the user may not read from the listing at an offset of r.
+func (p *permissions) filter(database int, spec *command.Spec, r *command.Reply, from int) {
+	filtered := command.Reply{Proto: r.Proto}
+	if !filtered.FilteredListing(spec, r.Buf[from:], func(key []byte) bool {
+		return slices.ContainsFunc(p.selectors, func(s selector) bool { return !s.denied.Has(database) && s.allowsKey(key, true, false) })
+	}) {
+		filtered.Null()
+	}
+	r.Buf = append(r.Buf[:from], filtered.Buf...)
+}
+
 // checkArgs reports whether the selector allows the keys or the channel of a command. If not, it returns the first that it
 // denies, or nil if the command needs all keys.
 func (s *selector) checkArgs(spec *command.Spec, args [][]byte) (denied []byte, ok bool) {

@@ -212,7 +212,7 @@ func (x *execution) admit(flags lua.Flags, onlyReads bool, r *command.Reply) boo
 	case flags&lua.AllowOOM != 0:
 		x.oomError = nil
 	case len(x.oomError) > 0:
-		r.Error("OOM allow-oom flag is not set on the script, can not run it when used memory > 'maxmemory'")
+		r.Error(string(x.oomError))
 		return false
 	}
 	return true
