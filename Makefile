@@ -116,7 +116,7 @@ compat: compat-packages console-packages ## Run the tests with redis-cli and cli
 	go test ./test/compat -count=1 -v -parallel 3 -timeout 25m
 
 compat-long: compat-packages ## Compare one partition with 16: random commands, events, applications and the test suite of Redis 7.0 (Debian)
-	RINGKV_LONG=1 hack/go-test ./test/compat -count=1 -timeout 90m -run 'Partition|AllCommands|LeadersDie' -kill-leaders
+	RINGKV_LONG=1 hack/go-test ./test/compat -count=1 -timeout 90m -run 'Partition|AllCommands|LeadersDie|EveryContext|Conversations' -kill-leaders
 
 compat-packages:
 	@mkdir -p build/compat && cmp -s test/compat/js/package-lock.json build/compat/package-lock.json || { \

@@ -13,9 +13,9 @@ import (
 // replyTimeout bounds the wait for a reply. It is longer than a node's wait for a leader.
 const replyTimeout = 20 * time.Second
 
-// conversation sends commands to a server or to any node of a cluster, and follows MOVED like a Redis Cluster client.
+// retryingClient sends commands to a server or to any node of a cluster, and follows MOVED like a Redis Cluster client.
 // Each batch of commands must address a single slot.
-type conversation struct {
+type retryingClient struct {
 	addresses []string
 	current   string // address that executed the last command
 	next      int
@@ -29,7 +29,7 @@ var errUnknownOutcome = errors.New("the outcome is unknown")
 
 // do sends commands and returns their replies as text. It retries only if they certainly did not execute: after a
 // failure to connect, MOVED or CLUSTERDOWN. The only possible errors are errUnknownOutcome and the error of ctx.
-func (c *conversation) do(ctx context.Context, commands [][]string) (string, error) {
+func (c *retryingClient) do(ctx context.Context, commands [][]string) (string, error) {
 	for ctx.Err() == nil {
 		if c.conn == nil && !c.connect(ctx) {
 			continue
@@ -65,7 +65,7 @@ func movedTo(text string) (address string, moved bool) {
 }
 
 // connect connects to the current address, or to the next node if there is none, and reports whether it succeeded.
-func (c *conversation) connect(ctx context.Context) bool {
+func (c *retryingClient) connect(ctx context.Context) bool {
 	if c.current == "" {
 		c.current = c.addresses[c.next%len(c.addresses)]
 		c.next++
@@ -84,7 +84,7 @@ func (c *conversation) connect(ctx context.Context) bool {
 }
 
 // disconnect closes the connection. The next one goes to the given address, or to any node if it is empty.
-func (c *conversation) disconnect(to string) {
+func (c *retryingClient) disconnect(to string) {
 	if c.conn != nil {
 		_ = c.conn.Close()
 	}
@@ -92,7 +92,7 @@ func (c *conversation) disconnect(to string) {
 }
 
 // exchange pipelines the commands and returns their replies.
-func (c *conversation) exchange(commands [][]string) (string, error) {
+func (c *retryingClient) exchange(commands [][]string) (string, error) {
 	if err := c.conn.SetDeadline(time.Now().Add(replyTimeout)); err != nil {
 		return "", err
 	}

@@ -23,7 +23,7 @@ import (
 // the abandoned keys again at the end.
 type comparison struct {
 	name         string
-	ours, theirs *conversation
+	ours, theirs *retryingClient
 	commands     commandGenerator
 	group        int              // number of the current key group
 	abandoned    []unknownOutcome // key groups with an unknown outcome
@@ -38,7 +38,7 @@ type unknownOutcome struct {
 
 func newComparison(name string, ours []string, theirs string, random *rand.Rand) *comparison {
 	c := &comparison{
-		name: name, ours: &conversation{addresses: ours}, theirs: &conversation{addresses: []string{theirs}},
+		name: name, ours: &retryingClient{addresses: ours}, theirs: &retryingClient{addresses: []string{theirs}},
 		commands: commandGenerator{Rand: random},
 	}
 	c.newKeyGroup()

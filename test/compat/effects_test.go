@@ -14,7 +14,6 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/long"
 	"github.com/ringkv/ringkv/test/redistest"
-	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // markerPrefix begins the name of a key's marker, which is in the same slot. Notifications are ordered only within a partition, so
@@ -32,12 +31,12 @@ type effects struct {
 type observedServer struct {
 	t             *testing.T
 	keys          []string
-	writer        *conversation
+	writer        *retryingClient
 	cache, pushes *respclient.Conn
 }
 
 func observe(t *testing.T, address string, keys []string) *observedServer {
-	s := &observedServer{t: t, keys: keys, writer: &conversation{addresses: []string{address}}}
+	s := &observedServer{t: t, keys: keys, writer: &retryingClient{addresses: []string{address}}}
 	t.Cleanup(func() { s.writer.disconnect("") })
 	for _, conn := range []**respclient.Conn{&s.cache, &s.pushes} {
 		var err error
@@ -131,11 +130,7 @@ func (c *commandGenerator) nextOfAnyKind() [][]string {
 
 // Invalidations are compared only between the clusters: ringkv and Redis differ for writes that change nothing.
 func TestEventsAndInvalidationsAreAlikeOnAllPartitionCounts(t *testing.T) {
-	random := rand.New(rand.NewPCG(1, 0))
-	if long.Enabled() {
-		random = seeds.Rand(t)
-	}
-	commands := commandGenerator{Rand: random}
+	commands := commandGenerator{Rand: rand.New(rand.NewPCG(seedIfLong(t), 0))}
 	keys := commands.keys()
 	// Single nodes have no leader changes, which may lose events and invalidate all keys.
 	one, many := observe(t, startSingleNode(t, 1), keys), observe(t, startSingleNode(t, 16), keys)

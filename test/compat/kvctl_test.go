@@ -20,6 +20,7 @@ import (
 type dedicatedCluster struct {
 	*redis.Client
 	address, dir, program string
+	local                 *localcluster.Cluster
 }
 
 // startDedicatedCluster runs a cluster of one node and four partitions until the test ends.
@@ -50,7 +51,7 @@ func startDedicatedCluster(t *testing.T, change ...func(*localcluster.Options)) 
 	defer cancel()
 	status, err := local.WaitFor(starting, (*localcluster.Status).Ready)
 	require.NoError(t, err)
-	c := &dedicatedCluster{address: status.Nodes[0].RESP, dir: o.Dir, program: program}
+	c := &dedicatedCluster{address: status.Nodes[0].RESP, dir: o.Dir, program: program, local: local}
 	c.Client = redis.NewClient(&redis.Options{Addr: c.address, Protocol: 2, ReadTimeout: waitTimeout})
 	t.Cleanup(func() { _ = c.Close() })
 	return c

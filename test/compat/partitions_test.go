@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // startPartitioned runs three nodes with the given number of partitions until the test ends.
@@ -25,6 +26,14 @@ func needLong(t *testing.T) {
 	if !long.Enabled() {
 		t.Skip("takes minutes: enable with RINGKV_LONG=1")
 	}
+}
+
+// seedIfLong returns a new seed for a long run, and a constant one otherwise.
+func seedIfLong(t *testing.T) uint64 {
+	if long.Enabled() {
+		return seeds.Pick(t)
+	}
+	return 1
 }
 
 // The differential tests of package resp cover all commands and options. By default they use a server without partitions.

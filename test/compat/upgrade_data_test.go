@@ -50,7 +50,7 @@ func (r release) runLocal(t *testing.T, flags ...string) (c *dedicatedCluster, k
 // writeRandomly sends random commands, transactions and scripts, within one partition and across several.
 func writeRandomly(t *testing.T, address string, random *rand.Rand) {
 	const recordReply = `return redis.call('RPUSH', KEYS[1], cjson.encode(redis.pcall(unpack(ARGV))))`
-	conn := conversation{addresses: []string{address}}
+	conn := retryingClient{addresses: []string{address}}
 	defer conn.disconnect("")
 	for range 2000 {
 		commands := &commandGenerator{Rand: random}

@@ -64,7 +64,7 @@ func TestRepliesMatchRedisDuringRollingUpgrade(t *testing.T) {
 			waitTimeout, 10*time.Millisecond)
 	}
 	hasNewCommands := func() bool {
-		c := conversation{addresses: addresses}
+		c := retryingClient{addresses: addresses}
 		defer c.disconnect("")
 		text, err := c.do(t.Context(), [][]string{{"DELEX", "missing"}})
 		return err == nil && integerReply.MatchString(text)
@@ -92,7 +92,7 @@ func TestRepliesMatchRedisDuringRollingUpgrade(t *testing.T) {
 
 // An old node forwards options that it does not know. An upgraded leader must not log them in a format that the old node cannot read.
 func requireNewOptionRejected(t *testing.T, oldNode string) {
-	c := conversation{addresses: []string{oldNode}}
+	c := retryingClient{addresses: []string{oldNode}}
 	defer c.disconnect("")
 	for i := range 8 * upgradePartitions {
 		text, err := c.do(t.Context(), [][]string{{"SET", "option" + strconv.Itoa(i), "v", "IFNE", "w"}})

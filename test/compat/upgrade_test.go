@@ -104,7 +104,7 @@ func (u *upgrade) rollTo(t *testing.T, binary string) {
 
 // counter is a client that repeatedly increments a value by running command with 1 appended.
 type counter struct {
-	conversation
+	retryingClient
 	command, read  []string
 	added, unknown int
 	refused        map[string]int
