@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -50,7 +51,7 @@ the run. If a node fails, the dump continues on another node, and some lines may
 			done = showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(d.lines.Load(), "line") + " printed" })
 		}
 		d.stale = *stale
-		err := d.run(cmd.Context(), cmd.OutOrStdout())
+		err := d.runWithMarks(cmd.Context(), cmd.OutOrStdout())
 		done()
 		if refusal, refused := errors.AsType[*apiError](err); refused && refusal.isFromStandby() {
 			return errors.New("this cluster is not the primary, so its data may be stale: pass --stale to dump it anyway")
@@ -94,6 +95,14 @@ func (s *session) newDumper(cmd *cobra.Command, t target.Target, prefix string, 
 }
 
 func (d *dumper) isWholeCluster() bool { return d.allDatabases && d.prefix == "" && d.keep == nil }
+
+// runWithMarks is like run, but lets restore detect that the dump has failed or was cut off.
+func (d *dumper) runWithMarks(ctx context.Context, to io.Writer) error {
+	buffered := bufio.NewWriter(to)
+	marked := dumpfile.NewWriter(buffered)
+	err := d.run(ctx, marked)
+	return cmp.Or(err, marked.End(err == nil), buffered.Flush())
+}
 
 // run writes everything that it can read. Call incomplete afterwards to find out what is missing.
 func (d *dumper) run(ctx context.Context, to io.Writer) (err error) {

@@ -34,7 +34,7 @@ const (
 )
 
 // restoreFile returns the RunE of restore FILE.
-func restoreFile(s *session) func(*cobra.Command, target.Target, []string) error {
+func restoreFile(s *session, partial bool) func(*cobra.Command, target.Target, []string) error {
 	return func(cmd *cobra.Command, t target.Target, args []string) error {
 		file, cleanUp, err := openRereadable(args[0], cmd.InOrStdin())
 		if err != nil {
@@ -42,6 +42,7 @@ func restoreFile(s *session) func(*cobra.Command, target.Target, []string) error
 		}
 		defer cleanUp()
 		r := s.newDumpRestorer(cmd, t)
+		r.partial = partial
 		if err := r.run(cmd, file); err != nil {
 			return err
 		}
@@ -86,6 +87,7 @@ type dumpRestorer struct {
 	// database is the destination database, or -1 to use the databases in the file.
 	database int
 	only     dumpfile.Digests // keys to restore; nil means all
+	partial  bool             // the dump may lack its end
 
 	loader          *redisimport.Loader // nil until it is needed
 	inLoader        map[dumpfile.Name]bool
@@ -135,7 +137,7 @@ func (r *dumpRestorer) each(ctx context.Context, file io.ReadSeeker, f func(*dum
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	return dumpfile.Each(file, func(record *dumpfile.Record) error {
+	err := dumpfile.Each(file, func(record *dumpfile.Record) error {
 		if _, wanted := r.only[record.Name]; ctx.Err() != nil || r.only != nil && !wanted {
 			return context.Cause(ctx)
 		}
@@ -147,6 +149,13 @@ func (r *dumpRestorer) each(ctx context.Context, file io.ReadSeeker, f func(*dum
 		}
 		return f(record)
 	})
+	switch {
+	case !errors.Is(err, dumpfile.ErrIncomplete):
+		return err
+	case r.partial:
+		return nil
+	}
+	return fmt.Errorf("%w. If you have removed lines on purpose, or accept the loss, pass --partial", err)
 }
 
 func isForLoader(r *dumpfile.Record) bool {

@@ -38,10 +38,11 @@ func TestDumpRestoreRoundTrip(t *testing.T) {
 	require.Regexp(t, `^cart -> \{"key":"cart","type":"hash","length":1,.*"elements":\[\{"name":"apple","value":"3"\}\]\}\n$`,
 		c.mustKvctl("get", "cart"))
 
-	// Restored keys get new versions.
+	// Restored keys get new versions, and other lines may be the first and the last.
 	versionFields := regexp.MustCompile(`,"version":\d+,"etag":"\\"\d+\\""`)
 	dump := func() []string {
-		lines := strings.Split(versionFields.ReplaceAllString(c.mustKvctl("dump"), ""), "\n")
+		unmarked := regexp.MustCompile(` +}\n`).ReplaceAllString(c.mustKvctl("dump"), "}\n")
+		lines := strings.Split(versionFields.ReplaceAllString(unmarked, ""), "\n")
 		slices.Sort(lines)
 		return lines
 	}
@@ -86,4 +87,49 @@ func TestDumpRestoreRoundTrip(t *testing.T) {
 	c.mustKvctl("redis", "DEL", "new")
 	require.True(t, slices.Equal(before, dump()))
 	c.stop()
+}
+
+func TestDumpIsRestoredWhollyOrRefused(t *testing.T) {
+	t.Parallel()
+	c := start(t, "--nodes", "1")
+	ctx, client := t.Context(), c.redis(c.nodes[0].RESP)
+	dumpOf := func(t *testing.T, commands ...string) string {
+		require.NoError(t, client.FlushAll(ctx).Err())
+		for _, command := range commands {
+			c.mustKvctl(append([]string{"redis"}, strings.Fields(command)...)...)
+		}
+		defer client.FlushAll(ctx)
+		return c.mustKvctl("dump")
+	}
+	restore := func(t *testing.T, dump string, flags ...string) {
+		out, code := c.exitCode(dump, append([]string{"restore", "-"}, flags...)...)
+		require.Zero(t, code, "%.300s", out)
+	}
+
+	t.Run("cut between lines", func(t *testing.T) {
+		lines := slices.Collect(strings.Lines(dumpOf(t, "MSET a 1 b 2 c 3")))
+		require.Len(t, lines, 3)
+		out, code := c.exitCode(lines[0]+lines[1], "restore", "-")
+		require.Equal(t, 1, code, out)
+		require.Contains(t, out, "--partial")
+		require.Zero(t, client.DBSize(ctx).Val())
+		restore(t, lines[0]+lines[1], "--partial")
+		require.EqualValues(t, 2, client.DBSize(ctx).Val())
+	})
+	t.Run("long key names", func(t *testing.T) {
+		long := strings.Repeat("k", 70_000)
+		restore(t, dumpOf(t, "SET s"+long+" v", "RPUSH l"+long+strings.Repeat(" e", 1500), "EXPIRE l"+long+" 5000", "XADD x"+long+" 1-1 f v"))
+		require.Equal(t, "v", client.Get(ctx, "s"+long).Val())
+		require.EqualValues(t, 1500, client.LLen(ctx, "l"+long).Val())
+		require.Positive(t, client.TTL(ctx, "l"+long).Val())
+		require.EqualValues(t, 1, client.XLen(ctx, "x"+long).Val())
+	})
+	t.Run("active times of consumers", func(t *testing.T) {
+		dump := dumpOf(t, "XADD s 1-1 f v", "XGROUP CREATE s g 0", "XGROUP CREATECONSUMER s g never",
+			"XREADGROUP GROUP g reader STREAMS s >", "XREADGROUP GROUP g reader STREAMS s >")
+		restore(t, dump)
+		require.Negative(t, client.XInfoConsumers(ctx, "s", "g").Val()[0].Inactive)
+		consumers := regexp.MustCompile(`"consumers":.*?\]`)
+		require.Equal(t, consumers.FindString(dump), consumers.FindString(c.mustKvctl("dump")))
+	})
 }

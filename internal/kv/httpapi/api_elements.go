@@ -213,10 +213,16 @@ func (s *service) changeElements(ctx context.Context, r elementsChange, op opera
 	if err != nil {
 		return nil, nil, err
 	}
+	return s.changeElementsOf(ctx, key, r.GetIdempotencyKey(), op, elements)
+}
+
+// changeElementsOf is changeElements for a storage key.
+func (s *service) changeElementsOf(ctx context.Context, key []byte, once string, op operations.ElementsOp,
+	elements []operations.Element) (*operations.OpResult, *operations.Elements, *connect.Error) {
 	if err := s.authorizeChange(ctx, key, &op); err != nil {
 		return nil, nil, err
 	}
-	name, err := requestIdempotencyKey(ctx, r.GetIdempotencyKey())
+	name, err := requestIdempotencyKey(ctx, once)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -207,6 +207,10 @@ func checkKey(key []byte) *connect.Error {
 	if len(key) > MaxKeyBytes {
 		return invalid("the key has %d bytes: the limit is %d", len(key), MaxKeyBytes)
 	}
+	return checkNotReserved(key)
+}
+
+func checkNotReserved(key []byte) *connect.Error {
 	if ring.HasDatabasePrefix(key) {
 		return invalid("the key starts with bytes that ringkv reserves for single-partition databases")
 	}

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"connectrpc.com/connect"
+
+	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 const restoreResource = "/v1/restore"
@@ -75,7 +78,10 @@ func (h *restHandler) restore(w http.ResponseWriter, r *http.Request) {
 
 // restoreKey writes one key. It uses Redis commands for the expiry time, since operations have only a relative one.
 func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *connect.Error {
-	if err := checkKey(k.Key); err != nil {
+	if len(k.Key) > MaxValueBytes { // a dump has the keys of Redis clients, to which MaxKeyBytes does not apply
+		return invalid("the key has %d bytes: the limit is %d", len(k.Key), MaxValueBytes)
+	}
+	if err := checkNotReserved(k.Key); err != nil {
 		return err
 	}
 	key, err := s.storageKey(k.DB, k.Key)
@@ -104,9 +110,13 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 	if err != nil {
 		return err
 	}
-	put.Database, put.Key, put.Replace, put.IdempotencyKey = k.DB, k.Key, !k.Continued, once
-	if _, err := s.PutElements(ctx, put); err != nil {
-		return asConnect(err)
+	elements, err := elementsToPut(put)
+	if err != nil {
+		return err
+	}
+	op := operations.ElementsOp{Kind: operations.OpPut, Type: store.Kind(put.GetType()), Replace: !k.Continued}
+	if _, _, err := s.changeElementsOf(ctx, key, once, op, elements); err != nil {
+		return err
 	}
 	if expires {
 		spec, args := redisCommand("pexpireat", string(key), at)

@@ -56,6 +56,9 @@ type ConsumerJSON struct {
 	Name       *string   `json:"name,omitempty"`
 	NameBase64 []byte    `json:"nameBase64,omitempty"`
 	Seen       time.Time `json:"seen,omitzero"`
+	// Active is when the consumer last read or claimed an entry. If neither it nor NeverActive is set, it equals Seen.
+	Active      time.Time `json:"active,omitzero"`
+	NeverActive bool      `json:"neverActive,omitempty"`
 }
 
 // PendingJSON is an entry that was delivered and not acknowledged.
@@ -131,6 +134,10 @@ func groupOf(info map[string][]byte) GroupJSON {
 		consumer := replyMap(reply)
 		c := ConsumerJSON{Seen: time.UnixMilli(replyInt(consumer["seen-time"])).UTC()}
 		c.Name, c.NameBase64 = textOrBase64(replyBytes(consumer["name"]))
+		active := replyInt(consumer["active-time"])
+		if c.NeverActive = active < 0; active > 0 {
+			c.Active = time.UnixMilli(active).UTC()
+		}
 		g.Consumers = append(g.Consumers, c)
 	}
 	return g

@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"encoding/binary"
+	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
@@ -22,7 +23,8 @@ const (
 
 // streamWriter encodes a stream incrementally. Call Add for each entry, then End.
 type streamWriter struct {
-	remaining int // entries not yet added
+	id        byte // RDB type
+	remaining int  // entries not yet added
 	first     keyspace.ID
 	// State of the current pack.
 	packRemaining int // entries left in the pack
@@ -34,8 +36,17 @@ type streamWriter struct {
 
 // AppendStream appends the type and value of a stream. It stops early once it has appended more than limit bytes.
 func AppendStream(dst []byte, s *keyspace.Stream, limit int) []byte {
+	return appendStream(dst, streamTypeOf(s), s, limit)
+}
+
+// AppendStreamWithActiveTimes is like AppendStream, but always keeps the active times of consumers, which Redis 7.0 cannot read.
+func AppendStreamWithActiveTimes(dst []byte, s *keyspace.Stream) []byte {
+	return appendStream(dst, max(streamTypeOf(s), typeStream3), s, math.MaxInt)
+}
+
+func appendStream(dst []byte, id byte, s *keyspace.Stream, limit int) []byte {
 	from := len(dst)
-	dst, entries := beginStream(append(dst, streamTypeOf(s)), s.Len())
+	dst, entries := beginStream(append(dst, id), id, s.Len())
 	s.Each(keyspace.ID{}, func(e *keyspace.StreamEntry) bool {
 		dst = entries.Add(dst, e)
 		return len(dst)-from <= limit
@@ -51,9 +62,9 @@ func streamTypeOf(s *keyspace.Stream) byte {
 	return typeStream2
 }
 
-// beginStream appends the start of a stream value with the given number of entries.
-func beginStream(dst []byte, entries int) ([]byte, *streamWriter) {
-	return appendLength(dst, (entries+packEntries-1)/packEntries), &streamWriter{remaining: entries}
+// beginStream appends the start of a stream value with the given type and number of entries.
+func beginStream(dst []byte, id byte, entries int) ([]byte, *streamWriter) {
+	return appendLength(dst, (entries+packEntries-1)/packEntries), &streamWriter{id: id, remaining: entries}
 }
 
 // Add encodes the next entry, and appends its pack to dst once the pack is complete.
@@ -120,7 +131,7 @@ func (w *streamWriter) addEntry(id keyspace.ID, names [][]byte) {
 
 // End appends the stream's metadata and consumer groups.
 func (w *streamWriter) End(dst []byte, s *keyspace.Stream) []byte {
-	state, isType5 := s.State(), streamTypeOf(s) == typeStream5
+	state, isType5 := s.State(), w.id == typeStream5
 	dst = appendNumber(dst, uint64(s.Len()))
 	for _, id := range []keyspace.ID{state.Last, w.first, state.Deleted} {
 		dst = appendNumber(appendNumber(dst, id.Ms), id.Seq)
@@ -141,7 +152,7 @@ func (w *streamWriter) End(dst []byte, s *keyspace.Stream) []byte {
 		s.EachConsumer(g, func(name []byte, c *keyspace.Consumer) bool {
 			dst = append(appendLength(dst, len(name)), name...)
 			dst = binary.LittleEndian.AppendUint64(dst, uint64(c.Seen))
-			if isType5 {
+			if w.id >= typeStream3 {
 				dst = binary.LittleEndian.AppendUint64(dst, uint64(c.Active))
 			}
 			dst = appendLength(dst, s.NumOwned(g, c))

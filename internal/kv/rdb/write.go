@@ -108,7 +108,8 @@ func (w *Writer) addStream(r *store.Record, name, b []byte) error {
 	var entries *streamWriter
 	begin := func() { // the type depends on the groups and producers, which precede the entries
 		if entries == nil {
-			b, entries = beginStream(AppendString(append(b, streamTypeOf(&s)), name), s.Len())
+			id := streamTypeOf(&s)
+			b, entries = beginStream(AppendString(append(b, id), name), id, s.Len())
 			w.write(b)
 		}
 	}

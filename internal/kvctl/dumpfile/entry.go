@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/httpapi"
@@ -50,7 +49,7 @@ func (r *Record) Entry() (*rdb.Entry, error) {
 	if !r.Expires.IsZero() {
 		e.ExpireAt = r.Expires.UnixMilli()
 	}
-	e.SetPayload(rdb.End(rdb.AppendStream(nil, &s, math.MaxInt), 0))
+	e.SetPayload(rdb.End(rdb.AppendStreamWithActiveTimes(nil, &s), 0))
 	return e, nil
 }
 
@@ -127,10 +126,10 @@ func addGroup(s *keyspace.Stream, given *httpapi.GroupJSON) error {
 		g.Read = max(*given.EntriesRead, -1)
 	}
 	s.PutGroup(name, &g)
-	consumer := func(name []byte, seen int64) *keyspace.Consumer {
+	consumer := func(name []byte, seen, active int64) *keyspace.Consumer {
 		c, exists := s.Consumer(&g, name)
 		if !exists {
-			c = keyspace.Consumer{Seen: max(seen, 0), Active: -1}
+			c = keyspace.Consumer{Seen: max(seen, 0), Active: active}
 			s.PutConsumer(&g, name, &c)
 		}
 		return &c
@@ -139,7 +138,11 @@ func addGroup(s *keyspace.Stream, given *httpapi.GroupJSON) error {
 		if err := exactlyOne("name", c.Name, c.NameBase64); err != nil {
 			return fmt.Errorf("consumer: %w", err)
 		}
-		consumer(bytesOf(c.Name, c.NameBase64), c.Seen.UnixMilli())
+		active := max(cmp.Or(c.Active, c.Seen).UnixMilli(), 0)
+		if c.NeverActive {
+			active = -1
+		}
+		consumer(bytesOf(c.Name, c.NameBase64), c.Seen.UnixMilli(), active)
 	}
 	for _, p := range given.Pending {
 		id, err := parseID("id", p.ID)
@@ -155,7 +158,7 @@ func addGroup(s *keyspace.Stream, given *httpapi.GroupJSON) error {
 			return fmt.Errorf("pending entry %q: %w", p.ID, err)
 		}
 		delivered := max(p.Delivered.UnixMilli(), 0)
-		owner := consumer(bytesOf(p.Consumer, p.ConsumerBase64), delivered)
+		owner := consumer(bytesOf(p.Consumer, p.ConsumerBase64), delivered, delivered)
 		s.Deliver(&g, owner, keyspace.Pending{ID: id, Delivered: delivered, Count: p.Deliveries})
 	}
 	return nil

@@ -1,4 +1,4 @@
-// Package dumpfile reads and checks the files that kvctl dump writes: a sequence of JSON objects, or an array of them.
+// Package dumpfile marks, reads and checks the files of kvctl dump: a sequence of JSON objects, or an array of them.
 package dumpfile
 
 import (
@@ -16,18 +16,27 @@ var ErrEmpty = errors.New("the file is empty: check that the dump succeeded")
 // Each calls f for the records of a file. The lines of a stream are joined into one record, and large collections are split into
 // several.
 func Each(in io.Reader, f func(*Record) error) error {
-	j := joiner{emit: f}
+	j, unfinished := joiner{emit: f}, 0
 	err := eachValue(in, func(number int, text []byte) error {
 		r, err := parse(number, text)
 		if err != nil {
 			return err
 		}
+		switch markOf(r, text) {
+		case firstMark:
+			unfinished++
+		case lastMark:
+			unfinished--
+		}
 		return j.add(r)
 	})
-	if err != nil {
-		return err
+	if err == nil {
+		err = j.flush()
 	}
-	return j.flush()
+	if err == nil && unfinished > 0 {
+		return ErrIncomplete
+	}
+	return err
 }
 
 // eachValue calls f for each top-level value, or element of a top-level array, with the line on which it starts.

@@ -141,8 +141,8 @@ func (l *line) check(r *Record) (err error) {
 		return fmt.Errorf("type is %q: use %s", l.Type, valuetype.JSONNames(valuetype.Collections()))
 	case l.DB < 0 || l.DB >= ring.Databases:
 		return fmt.Errorf(`"db" is %d: use 0 to %d`, l.DB, ring.Databases-1)
-	case len(r.Name.Key) > httpapi.MaxKeyBytes || ring.HasDatabasePrefix([]byte(r.Name.Key)):
-		return fmt.Errorf("the key is reserved or longer than %d bytes: copy it with export and import", httpapi.MaxKeyBytes)
+	case len(r.Name.Key) > httpapi.MaxValueBytes || ring.HasDatabasePrefix([]byte(r.Name.Key)):
+		return fmt.Errorf("the key is reserved or longer than %d bytes: copy it with export and import", httpapi.MaxValueBytes)
 	case len(r.Value) > httpapi.MaxValueBytes:
 		return fmt.Errorf("the value is larger than %d bytes", httpapi.MaxValueBytes)
 	case isCollection && len(r.Value) > 0:
