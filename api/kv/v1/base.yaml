@@ -567,7 +567,14 @@ components:
         entriesRead: {type: integer, description: "Absent if unknown."}
         consumers:
           type: array
-          items: {type: object, properties: {name: {type: string}, nameBase64: {type: string}, seen: {type: string, format: date-time}}}
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              nameBase64: {type: string}
+              seen: {type: string, format: date-time}
+              active: {type: string, format: date-time, description: When the consumer last read or claimed an entry.}
+              neverActive: {type: boolean}
         pending:
           type: array
           items:

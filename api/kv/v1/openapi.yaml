@@ -136,10 +136,16 @@ components:
         consumers:
           items:
             properties:
+              active:
+                description: When the consumer last read or claimed an entry.
+                format: date-time
+                type: string
               name:
                 type: string
               nameBase64:
                 type: string
+              neverActive:
+                type: boolean
               seen:
                 format: date-time
                 type: string
