@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -148,7 +149,8 @@ func (s *session) importDestination(ctx context.Context) (*redisimport.Destinati
 		return nil, err
 	}
 	nodes, _, err := s.addresses(ctx, seen, target.RESP)
-	return &redisimport.Destination{Options: options, Nodes: nodes}, err
+	canEvict := slices.ContainsFunc(seen.Nodes, func(n target.Node) bool { return n.Status != nil && n.Status.HasEvictionPolicy })
+	return &redisimport.Destination{Options: options, Nodes: nodes, CanEvict: canEvict}, err
 }
 
 // copyAll loads the snapshot, if there is one, and then copies changes. It returns nil only when a cutover can pause the source.

@@ -26,9 +26,10 @@ var ErrEvicted = errors.New("imported keys may be missing")
 // Evictions counts the keys that a cluster evicts during an import. Each node counts only its own evictions, and starts again from zero
 // after a restart or CONFIG RESETSTAT.
 type Evictions struct {
-	allowed bool
-	nodes   []*evictingNode
-	count   atomic.Int64
+	allowed  bool
+	canEvict bool // see Destination
+	nodes    []*evictingNode
+	count    atomic.Int64
 
 	stop    context.CancelFunc
 	polling sync.WaitGroup
@@ -46,7 +47,7 @@ type evictingNode struct {
 
 // WatchEvictions counts evictions from now until Close is called. If allowed is set, they are no error.
 func WatchEvictions(ctx context.Context, to *Destination, allowed bool) *Evictions {
-	e := &Evictions{allowed: allowed}
+	e := &Evictions{allowed: allowed, canEvict: to.CanEvict}
 	for _, address := range to.Nodes {
 		e.nodes = append(e.nodes, &evictingNode{link: newNodeLink(&Destination{Options: to.Options, Nodes: []string{address}})})
 	}
@@ -128,9 +129,9 @@ func (e *Evictions) Finish(ctx context.Context) error {
 		return err
 	}
 	for _, n := range e.nodes {
-		if (n.silent || n.gap) && e.hasPolicy(ctx) {
+		if (n.silent || n.gap) && (e.canEvict || e.hasPolicy(ctx)) {
 			return fmt.Errorf("the cluster has an eviction policy, and node %s restarted or did not report its evictions, so %w: "+
-				"run the command again, or pass --allow-eviction to accept this", n.link.to.Nodes[0], ErrEvicted)
+				"run the command again as a user with +info, or pass --allow-eviction to accept this", n.link.to.Nodes[0], ErrEvicted)
 		}
 	}
 	return nil

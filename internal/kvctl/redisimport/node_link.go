@@ -16,6 +16,8 @@ type Destination struct {
 	respcluster.Options
 	// Nodes are the addresses of the standard port, on which a transaction can span partitions.
 	Nodes []string
+	// CanEvict is set if the status of a node shows an eviction policy. Unlike INFO, that needs no permission of the user.
+	CanEvict bool
 }
 
 // nodeLink is a connection to the standard port of any node. After a failure, it continues with the next node. It is not safe for
