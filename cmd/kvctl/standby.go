@@ -47,6 +47,8 @@ type standbyReport struct {
 	Message        string                `json:"message,omitempty"`
 	// FailoverPoint is the consistent point at which a primary took over by a failover.
 	FailoverPoint string `json:"failoverPoint,omitempty"`
+	// LogDamage is set by a failover that could not read the archived log to its end.
+	LogDamage string `json:"logDamage,omitempty"`
 	// PrimaryFenced is set by failover: whether the former primary is known to refuse writes.
 	PrimaryFenced *bool    `json:"primaryFenced,omitempty"`
 	Compared      int      `json:"compared,omitempty"`
@@ -65,7 +67,7 @@ func reportOf(r *cluster.StandbyResult) *standbyReport {
 	report := &standbyReport{
 		Role: s.Role, Timeline: s.Timeline, Point: formatPoint(cmp.Or(r.Point, s.Point)), Transport: s.Transport, Peer: s.Peer,
 		PeerRole: s.PeerRole, LastHeard: formatPoint(s.LastHeard), MaxLossSeconds: s.MaxLossSeconds, Reason: s.Reason, Message: s.Message,
-		Compared: r.Compared, Different: r.Different,
+		Compared: r.Compared, Different: r.Different, LogDamage: r.LogDamage,
 	}
 	if s.HasLag() {
 		report.LagSeconds = &s.LagSeconds
@@ -400,6 +402,9 @@ func failoverWarning(s *cluster.StandbyStatus) string {
 	case cluster.StandbyNotEnoughRoom, cluster.StandbyPrimaryTooNew:
 		return fmt.Sprintf("a failover now also loses the writes that this standby could still get. To keep them, first resolve "+
 			"%s (%s), and wait until the consistent point stops advancing.", s.Reason, s.Message)
+	case cluster.StandbyTooFarBehind:
+		return fmt.Sprintf("this standby cannot get the later writes (%s). A restore may have newer data: compare the consistent point "+
+			"with the time in kvctl backup ls --from.", s.Message)
 	case cluster.StandbyUnavailable:
 		return fmt.Sprintf("a failover cannot finish until every partition of this standby has a leader (%s). Check its nodes with "+
 			"kvctl status.", s.Message)
@@ -414,6 +419,9 @@ func (r *standbyRun) printFailover(result *cluster.StandbyResult) error {
 	report.PrimaryFenced, report.LastHeard = &fenced, formatPoint(r.before.LastHeard)
 	summary := fmt.Sprintf("This cluster is now the primary, on timeline %d. Send clients here.\nIt has all writes up to %s. If the former "+
 		"primary returns, run \"kvctl standby lost\" there to get the later ones.", report.Timeline, report.Point)
+	if result.LogDamage != "" {
+		summary += "\nIt could not read all that the former primary has archived: " + result.LogDamage + "."
+	}
 	if !fenced {
 		summary += "\nThe former primary has not confirmed that it has stopped. If it is running, it accepts writes until it reaches the " +
 			"backup location or this cluster reaches it."

@@ -36,6 +36,7 @@ func startArchivingCluster(t *testing.T, machines int) *archivingCluster {
 	e.bridge.tick()
 	p := &pair{engine: e, config: c, objects: objectStore{}}
 	p.backups = cluster.Backups{Location: cluster.BackupDestination{URL: "s3://simulated"}, LogSeconds: 10}
+	p.backups.Identity.Name = "shop"
 	s := &site{world: newWorld(c, e, ""), pair: p}
 	s.site = s
 	s.startMachines()

@@ -171,7 +171,8 @@ func endWithHandover(t *testing.T, b *memBucket, newest int) {
 			require.NoError(t, lb.End(p.Last, p.Term, p.Through))
 			lb.KeepThrough(previous)
 			previous = lb.Parts()[0]
-			require.NoError(t, lb.Put(t.Context(), b, clusterA, fmt.Sprint("n", partition), "v0.3.0", end.Add(time.Duration(i-2)*time.Millisecond)))
+			_, err = lb.Put(t.Context(), b, clusterA, fmt.Sprint("n", partition), LogOrigin{}, end.Add(time.Duration(i-2)*time.Millisecond))
+			require.NoError(t, err)
 		}
 	}
 }
@@ -247,7 +248,7 @@ var damages = map[string]func(content []byte) []byte{
 	"flipped late":   func(c []byte) []byte { return flipped(c, len(c)-6) },
 }
 
-// A default restore gives the newest data, or fails and names options that work. Verification agrees with it.
+// A default restore gives the newest data, or fails and names options that work. Verification and a standby agree with it.
 func TestDamageToEveryObject(t *testing.T) {
 	for _, ending := range []string{"no log", "log", "handover"} {
 		intact := newMemBucket()
@@ -262,15 +263,33 @@ func TestDamageToEveryObject(t *testing.T) {
 					b, want := intact.clone(), newest
 					if b.objects[name] = damage(content); b.objects[name] == nil {
 						delete(b.objects, name)
-						if ending == "log" && timeInName(name) == at(second(newest)) {
-							want -= 2 // nothing refers to the last object of a node
+						if ending == "log" && name == logName(clusterA, "n1", second(newest)) {
+							want -= 2 // nothing refers to the last object
 						}
 					}
+					requireReaderReachesOrReports(t, b, load(t, intact, "two"), want)
 					requireNewestOrRefusal(t, b, want)
 				})
 			}
 		}
 	}
+}
+
+// requireReaderReachesOrReports reads the log after a backup as a standby does.
+func requireReaderReachesOrReports(t *testing.T, b bucket.Bucket, m *Manifest, newest int) {
+	r, reached := NewLogReader(b, m), []uint64{m.Partitions[0].Index, m.Partitions[1].Index}
+	atEnd, err := r.Read(t.Context())
+	require.NoError(t, err)
+	require.True(t, atEnd)
+	require.NoError(t, r.Drain(func(partition uint32, index uint64, _ []byte) error {
+		reached[partition]++
+		require.Equal(t, reached[partition], index, "no entry is skipped")
+		return nil
+	}))
+	value := int(slices.Min(reached))
+	damage, err := r.Damage(t.Context(), at(second(value)))
+	require.NoError(t, err)
+	require.Equal(t, value < newest, damage != "" || r.CheckGaps(true) != nil, "it has reached %d: %s", value, damage)
 }
 
 func requireNewestOrRefusal(t *testing.T, b bucket.Bucket, newest int) {
@@ -338,6 +357,18 @@ func TestRestoreRefusesWhenAPartitionStoppedArchivingEarly(t *testing.T) {
 	_, err := restoreCounters(t, c.location, cluster.RestoreRequest{})
 	require.ErrorContains(t, err, "continues until "+formatTime(at(c.now)))
 	require.Equal(t, cluster.RestoreRequest{Backup: clusterA + "/one", At: at(second(2))}, suggestedBy(t, err))
+}
+
+// The missing objects may have had the only writes.
+func TestRestoreRefusesWhenOnlyIdlePartitionsContinue(t *testing.T) {
+	c := &counters{testCluster: newTestCluster(t, newMemBucket())}
+	c.complete("one")
+	c.count(2)
+	c.archiveAll()
+	c.now = c.now.Add(4 * time.Minute)
+	c.archive("n0", 0, 3, 0)
+	_, err := restoreCounters(t, c.location, cluster.RestoreRequest{})
+	require.ErrorContains(t, err, "ends earlier for some partitions")
 }
 
 func TestCompactionDoesNotSpreadDamage(t *testing.T) {

@@ -19,17 +19,20 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 		return nil, nil, err
 	}
 	if len(inventories) == 0 && req.IfExists {
-		if err := checkNoOrphans(orphans); err != nil {
+		if err := checkNoOrphans(orphans, req); err != nil {
 			return nil, nil, err
 		}
 		return &cluster.FoundBackup{None: true}, nil, nil
 	}
 	found, backups, err := search(ctx, b, inventories, req)
 	if err == nil && wantsNewest(req) {
+		err = checkStillPrimary(ctx, b, found)
+	}
+	if err == nil && wantsNewest(req) {
 		err = checkLoss(ctx, inventories, backups, found, req.Backup == "")
 	}
 	if err == nil && req.Backup == "" && req.At == 0 {
-		err = checkNoOrphanSuccessor(orphans, found)
+		err = checkNoOrphanSuccessor(orphans, found, req)
 	}
 	if err != nil {
 		return nil, nil, err

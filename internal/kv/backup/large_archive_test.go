@@ -265,7 +265,8 @@ func TestRestorableTimeIsMinimumOverPartitions(t *testing.T) {
 		b := newLargeBucket(t, 2, 10*time.Second, 24*time.Hour)
 		stopped := b.ended.Add(-90 * time.Minute)
 		b.lost = func(written time.Time, node int) bool { return node == 1 && written.After(stopped) }
-		found, _, err := Find(t.Context(), b, cluster.RestoreRequest{})
+		_, _, err := Find(t.Context(), b, cluster.RestoreRequest{})
+		found, _, err := Find(t.Context(), b, suggestedBy(t, err))
 		require.NoError(t, err)
 		require.Equal(t, at(stopped), found.Restore.Until)
 	})

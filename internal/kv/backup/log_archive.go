@@ -39,6 +39,8 @@ type archive struct {
 	unread string
 	// estimated is exact plus the summary and the ranges assumed in between.
 	estimated coverage
+	// lostTail is the end of the log if only a reference shows that objects are missing after it.
+	lostTail logEnd
 }
 
 func newArchive(b bucket.Bucket, clusterID string, budget int) *archive {
@@ -88,7 +90,27 @@ func (a *archive) scan(ctx context.Context, since cluster.Millis, newest *Manife
 	}
 	a.unread = max(a.unread, incomplete)
 	a.combine(incomplete > summarized)
-	return nil
+	return a.checkTail(ctx, newest)
+}
+
+// checkTail sets a.lostTail.
+func (a *archive) checkTail(ctx context.Context, newest *Manifest) (err error) {
+	a.lostTail = logEnd{}
+	end, referred := a.end(newest), references{}
+	if end.Damage != "" {
+		return nil
+	}
+	for _, h := range a.hours {
+		if h.name >= firstHour(end.Time) {
+			maps.Copy(referred, h.referred)
+		}
+	}
+	end.Damage, err = referred.checkExist(ctx, a.bucket, a.clusterID, end.Time, func(name string) bool {
+		h := a.hours[hourOf(timeInName(name))]
+		return h != nil && h.objects[name] > 0
+	})
+	a.lostTail = end
+	return err
 }
 
 // readBackwards reads hours, which are sorted newest first. It stops when the budget is used up and the end of every partition's
@@ -172,14 +194,19 @@ func (a *archive) end(m *Manifest) logEnd {
 	for _, h := range a.hours {
 		corrupt = append(corrupt, h.corrupt...)
 	}
+	known := a.estimated
 	if firstHour(m.Taken) > a.unread {
-		return a.exact.endOf(m, corrupt)
+		known = a.exact
 	}
-	return a.estimated.endOf(m, corrupt)
+	end := known.endOf(m, corrupt)
+	if end.Damage == "" && end.Time == a.lostTail.Time {
+		return a.lostTail
+	}
+	return end
 }
 
-// beyond returns when the first entries after t were archived, and the latest time that any partition's log reaches. Both are 0 if
-// there are no such entries.
+// beyond returns when the first entries after t were archived, or 0 if there are none, and the latest time that any partition's
+// log reaches.
 func (a *archive) beyond(t cluster.Millis) (first, last cluster.Millis) {
 	for _, h := range a.hours {
 		last = max(last, h.latest)
@@ -188,9 +215,6 @@ func (a *archive) beyond(t cluster.Millis) (first, last cluster.Millis) {
 				first = written
 			}
 		}
-	}
-	if first == 0 {
-		return 0, 0
 	}
 	return first, last
 }

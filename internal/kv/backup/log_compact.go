@@ -136,14 +136,14 @@ func (h *hourDir) mergeGroups() [][]string {
 
 // mergeGroup replaces several objects with one. If it is interrupted, some entries are stored twice, which is harmless.
 func (c compactor) mergeGroup(ctx context.Context, names []string) error {
-	parts, version, err := c.readAll(ctx, names)
+	parts, origin, err := c.readAll(ctx, names)
 	if err != nil {
 		return err
 	}
 	merged, entries := joinParts(parts)
 	to := strings.TrimSuffix(names[0], mergedSuffix)
 	to = to[:strings.LastIndexByte(to, '/')+len("/04-05.000")] + mergedSuffix
-	if err := putLog(ctx, c.bucket, to, logIndex{Version: version, Parts: merged}, entries); err != nil {
+	if err := putLog(ctx, c.bucket, to, logIndex{LogOrigin: origin, Parts: merged}, entries); err != nil {
 		return err
 	}
 	return c.deleteAll(ctx, slices.DeleteFunc(names, func(name string) bool { return name == to }))
@@ -159,8 +159,8 @@ func (c compactor) deleteAll(ctx context.Context, names []string) error {
 	return work.Wait()
 }
 
-// readAll returns the parts of the named objects in unspecified order, and the highest version that wrote any of them.
-func (c compactor) readAll(ctx context.Context, names []string) (parts []compressedPart, version string, err error) {
+// readAll returns the parts of the named objects in unspecified order, and their origin: the highest version and the last name.
+func (c compactor) readAll(ctx context.Context, names []string) (parts []compressedPart, origin LogOrigin, err error) {
 	var mu sync.Mutex
 	work, ctx := errgroup.WithContext(ctx)
 	work.SetLimit(maxConcurrentDownloads)
@@ -169,32 +169,35 @@ func (c compactor) readAll(ctx context.Context, names []string) (parts []compres
 			of, by, err := c.readParts(ctx, name)
 			mu.Lock()
 			defer mu.Unlock()
-			parts, version = append(parts, of...), max(version, by)
+			parts, origin.Version = append(parts, of...), max(origin.Version, by.Version)
+			if name == names[len(names)-1] {
+				origin.Identity = by.Identity
+			}
 			return err
 		})
 	}
 	err = work.Wait()
-	return parts, version, err
+	return parts, origin, err
 }
 
-func (c compactor) readParts(ctx context.Context, name string) (parts []compressedPart, version string, err error) {
+func (c compactor) readParts(ctx context.Context, name string) (parts []compressedPart, origin LogOrigin, err error) {
 	index, r, err := openLog(ctx, c.bucket, name)
 	if err != nil {
-		return nil, "", err
+		return nil, origin, err
 	}
 	defer r.Close()
 	for _, p := range index.Parts {
 		entries := make([]byte, p.Size)
 		if _, err := io.ReadFull(r, entries); err != nil {
-			return nil, "", fmt.Errorf("read %s: %w", name, truncatedAsBadLog(err))
+			return nil, origin, fmt.Errorf("read %s: %w", name, truncatedAsBadLog(err))
 		}
 		// Joined with others, a corrupt part would make all of them unreadable.
 		if err := checkPart(p, bytes.NewReader(entries)); err != nil {
-			return nil, "", fmt.Errorf("read %s: %w", name, err)
+			return nil, origin, fmt.Errorf("read %s: %w", name, err)
 		}
 		parts = append(parts, compressedPart{p, entries})
 	}
-	return parts, index.Version, nil
+	return parts, index.LogOrigin, nil
 }
 
 // compressedPart is a log part with its compressed entries.

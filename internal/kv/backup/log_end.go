@@ -20,18 +20,26 @@ type logEnd struct {
 func (c coverage) endOf(m *Manifest, corrupt []string) logEnd {
 	through, gap := c.restorableTo(m)
 	for _, name := range slices.Sorted(slices.Values(corrupt)) {
-		latest := timeInName(name)
-		if strings.HasSuffix(name, mergedSuffix) { // it is named after its oldest part
-			latest = cluster.MillisOf(timeOf(latest).Truncate(time.Hour).Add(time.Hour))
-		}
-		if latest > through {
-			return logEnd{through, "the archived log has a gap, because " + name + " is corrupt"}
+		if archivedUntil(name) > through {
+			return logEnd{through, gapBecause(name, "corrupt")}
 		}
 	}
 	if gap {
 		return logEnd{through, "the archived log has a gap"}
 	}
 	return logEnd{Time: through}
+}
+
+func gapBecause(object, state string) string {
+	return "the archived log has a gap, because " + object + " is " + state
+}
+
+// archivedUntil returns a time by which all entries of an object were archived.
+func archivedUntil(name string) cluster.Millis {
+	if isMerged(name) { // it is named after its oldest part
+		return cluster.MillisOf(timeOf(timeInName(name)).Truncate(time.Hour).Add(time.Hour))
+	}
+	return timeInName(name)
 }
 
 // timeInName returns the time in the name of a log object, or 0 if the name is malformed.

@@ -63,6 +63,7 @@ type hourDir struct {
 	mu       sync.Mutex // guards the fields below during concurrent reads
 	read     map[string]bool
 	coverage coverage
+	referred references
 	corrupt  []string                // objects that are truncated or have no readable index
 	written  map[cluster.Millis]bool // the Through of each part with entries
 	latest   cluster.Millis          // the latest Through of any part
@@ -78,6 +79,7 @@ func newHourDir(name string) *hourDir {
 // forget discards all that was read.
 func (h *hourDir) forget() {
 	h.read, h.coverage, h.corrupt, h.written, h.latest = map[string]bool{}, newCoverage(), nil, map[cluster.Millis]bool{}, 0
+	h.referred = references{}
 }
 
 // list updates the listing. If an object that was read has been deleted or changed, the coverage is reset.
@@ -126,6 +128,7 @@ func (h *hourDir) readIndex(ctx context.Context, b bucket.Bucket, object string)
 
 // addParts adds the parts of an object with the given size, and reports whether it has all of them.
 func (h *hourDir) addParts(index *logIndex, size int64) (complete bool) {
+	h.referred.add(index.After)
 	end := index.size
 	for _, p := range index.Parts {
 		if end, h.latest = end+p.Size, max(h.latest, p.Through); p.Size > 0 {

@@ -92,7 +92,7 @@ func (l *logListing) listPrefixes(ctx context.Context, prefixes ...string) error
 	for _, prefix := range prefixes {
 		err := l.bucket.List(ctx, logDir(l.clusterID)+prefix, func(o bucket.Object) error {
 			// A merged object is named after its oldest part.
-			if !l.read[o.Name] && (o.Name >= oldest || strings.HasSuffix(o.Name, mergedSuffix)) {
+			if !l.read[o.Name] && (o.Name >= oldest || isMerged(o.Name)) {
 				found = append(found, o)
 			}
 			return nil

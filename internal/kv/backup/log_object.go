@@ -10,6 +10,7 @@ import (
 	"hash/crc32"
 	"io"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/klauspost/compress/zstd"
@@ -53,9 +54,17 @@ const (
 
 // logIndex lists the contents of a log object. Its JSON tags are part of the stored format.
 type logIndex struct {
-	Version string    `json:"version"` // version of the binary that wrote it
-	Parts   []LogPart `json:"parts"`
-	size    int64     // of the stored header and index; set by readIndex
+	LogOrigin
+	Parts []LogPart `json:"parts"`
+	size  int64     // of the stored header and index; set by readIndex
+}
+
+// LogOrigin describes the writer of a log object. Earlier releases recorded only the version.
+type LogOrigin struct {
+	Version  string           `json:"version"` // of the binary
+	Identity cluster.Identity `json:"identity,omitzero"`
+	// After names the latest object of each node that the writer knew to be uploaded. A merged object names none.
+	After []string `json:"after,omitempty"`
 }
 
 // LogPart describes a contiguous range of a partition's log.
@@ -166,9 +175,11 @@ func (lb *LogBuilder) Size() int { return lb.size }
 // Parts returns the parts added so far.
 func (lb *LogBuilder) Parts() []LogPart { return lb.parts }
 
-// Put uploads the object under a name derived from node and now.
-func (lb *LogBuilder) Put(ctx context.Context, b bucket.Bucket, clusterID, node, version string, now time.Time) error {
-	return putLog(ctx, b, logName(clusterID, node, now), logIndex{Version: version, Parts: lb.parts}, &lb.compressed)
+// Put uploads the object under a name derived from node and now, and returns that name.
+func (lb *LogBuilder) Put(ctx context.Context, b bucket.Bucket, clusterID, node string, origin LogOrigin, now time.Time) (string, error) {
+	name, oldest := logName(clusterID, node, now), cluster.MillisOf(now)-maxSkewMillis // older objects are from nodes that have stopped
+	origin.After = slices.DeleteFunc(slices.Clone(origin.After), func(other string) bool { return timeInName(other) < oldest })
+	return name, putLog(ctx, b, name, logIndex{LogOrigin: origin, Parts: lb.parts}, &lb.compressed)
 }
 
 func logName(clusterID, node string, now time.Time) string {

@@ -31,12 +31,14 @@ type LogReader struct {
 	listing  logListing
 	queues   map[uint32]*logQueue // nil for a merged partition
 	horizon  cluster.Millis       // later entries are held back
+	corrupt  map[string]bool      // objects that are wholly or partly unreadable
+	referred references           // recent objects that have not been read
 }
 
 // NewLogReader returns a reader for the log after the backup m.
 func NewLogReader(b bucket.Bucket, m *Manifest) *LogReader {
 	r := &LogReader{
-		manifest: m, queues: map[uint32]*logQueue{},
+		manifest: m, queues: map[uint32]*logQueue{}, corrupt: map[string]bool{}, referred: references{},
 		listing: logListing{bucket: b, clusterID: m.ClusterID, newest: m.Taken, read: map[string]bool{}},
 	}
 	slotMap := m.SlotMap()
@@ -99,31 +101,55 @@ func (r *LogReader) queue(partition uint32) *logQueue {
 	return q
 }
 
-func (r *LogReader) download(ctx context.Context, objects []bucket.Object) ([]receivedPart, error) {
-	parts := make([][]receivedPart, len(objects))
+// download returns the intact parts of objects. The others show up as a gap, unless another object has their entries.
+func (r *LogReader) download(ctx context.Context, objects []bucket.Object) (parts []receivedPart, _ error) {
+	received := make([]receivedObject, len(objects))
 	work, ctx := errgroup.WithContext(ctx)
 	work.SetLimit(maxConcurrentDownloads)
 	for i, o := range objects {
 		work.Go(func() (err error) {
-			parts[i], err = r.readParts(ctx, o.Name)
+			received[i], err = r.readObject(ctx, o.Name)
 			return err
 		})
 	}
-	err := work.Wait()
-	return slices.Concat(parts...), err
-}
-
-// readParts returns the intact parts of an object. The others show up as a gap, unless another object has their entries.
-func (r *LogReader) readParts(ctx context.Context, name string) (parts []receivedPart, err error) {
-	index, object, err := openLog(ctx, r.listing.bucket, name)
-	if errors.Is(err, errBadLog) {
-		return nil, nil
-	}
-	if err != nil {
+	if err := work.Wait(); err != nil {
 		return nil, err
 	}
+	oldest := r.listing.progress() - maxSkewMillis
+	maps.DeleteFunc(r.referred, func(name string, _ bool) bool { return r.listing.read[name] || timeInName(name) < oldest })
+	for i, o := range received {
+		switch name := objects[i].Name; {
+		case o.intact:
+			delete(r.corrupt, name)
+		case r.corrupt[name]:
+			continue // its intact parts have been added before
+		default:
+			r.corrupt[name] = true
+		}
+		r.referred.add(o.after)
+		parts = append(parts, o.parts...)
+	}
+	return parts, nil
+}
+
+// receivedObject is what could be read of a log object.
+type receivedObject struct {
+	parts  []receivedPart
+	after  []string // see LogOrigin
+	intact bool
+}
+
+func (r *LogReader) readObject(ctx context.Context, name string) (receivedObject, error) {
+	index, object, err := openLog(ctx, r.listing.bucket, name)
+	if errors.Is(err, errBadLog) {
+		return receivedObject{}, nil
+	}
+	if err != nil {
+		return receivedObject{}, err
+	}
 	defer object.Close()
-	return r.decodeParts(index, object, name)
+	parts, err := r.decodeParts(index, object, name)
+	return receivedObject{parts, index.After, len(parts) == len(index.Parts)}, err
 }
 
 func (r *LogReader) decodeParts(index *logIndex, object io.Reader, name string) (parts []receivedPart, err error) {
@@ -182,6 +208,22 @@ func (r *LogReader) CheckGaps(strict bool) error {
 		}
 	}
 	return nil
+}
+
+// Damage describes an object that is corrupt or missing and may have entries after a time, or returns "". A later Read tries that object
+// again, in case it has been repaired.
+func (r *LogReader) Damage(ctx context.Context, after cluster.Millis) (string, error) {
+	damage, l := "", &r.listing
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(r.corrupt))) {
+		if archivedUntil(name) > after {
+			damage = gapBecause(name, "corrupt")
+			delete(l.read, name)
+		}
+	}
+	if damage != "" {
+		return damage, nil
+	}
+	return r.referred.checkExist(ctx, l.bucket, l.clusterID, after, func(name string) bool { return l.read[name] })
 }
 
 // GapError returns the error for a partition whose next entries are missing.

@@ -73,7 +73,8 @@ func (c *testCluster) archiveEntries(partition uint32, first uint64, start int, 
 		require.NoError(c.t, s.Add(first+uint64(i), batch))
 	}
 	require.NoError(c.t, s.End(first+uint64(len(entries))-1, 1, at(second(9))))
-	require.NoError(c.t, s.Put(c.t.Context(), c.location, clusterA, fmt.Sprint("n", partition), "v0.3.0", second(9)))
+	_, err = s.Put(c.t.Context(), c.location, clusterA, fmt.Sprint("n", partition), LogOrigin{}, second(9))
+	require.NoError(c.t, err)
 }
 
 func TestArchivesOfEarlierBuildsWithASplit(t *testing.T) {

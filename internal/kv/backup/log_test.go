@@ -33,6 +33,7 @@ type testCluster struct {
 	live     [2]*replay
 	batches  [2][][]byte // element i is entry i+1; nil for an entry without commands
 	hashes   [2]map[cluster.Millis]uint64
+	uploaded []string // what the next log object refers to
 }
 
 // newLiveReplay returns an empty partition of a testCluster.
@@ -123,7 +124,10 @@ func (c *testCluster) archive(node string, partition int, first, last uint64) {
 		}
 	}
 	require.NoError(c.t, s.End(last, c.term, through))
-	require.NoError(c.t, s.Put(c.t.Context(), c.location, clusterA, node, "v0.3.0", c.now))
+	origin := LogOrigin{Version: "v0.3.0", Identity: cluster.Identity{Name: "shop"}, After: c.uploaded}
+	name, err := s.Put(c.t.Context(), c.location, clusterA, node, origin, c.now)
+	require.NoError(c.t, err)
+	c.uploaded = []string{name}
 }
 
 func (c *testCluster) list() (*Catalog, []cluster.Backup) {

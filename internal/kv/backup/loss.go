@@ -30,7 +30,11 @@ func checkLoss(ctx context.Context, inventories []*inventory, backups []cluster.
 		cause = chosen.LogDamage
 	default:
 		own := slices.IndexFunc(inventories, func(v *inventory) bool { return v.catalog.clusterID == chosen.ClusterID })
-		if first, last := inventories[own].catalog.archive.beyond(reach); timeOf(last).Sub(timeOf(first)) > inventories[own].usualLogLag() {
+		first, last := inventories[own].catalog.archive.beyond(reach)
+		if first == 0 { // the other partitions are idle, and their nodes upload rarely
+			first = reach + cluster.Millis(maxLogLag.Milliseconds())
+		}
+		if timeOf(last).Sub(timeOf(first)) > inventories[own].usualLogLag() {
 			cause = "the archived log continues until " + formatTime(last) + ", but ends earlier for some partitions"
 		}
 	}

@@ -2,41 +2,13 @@ package backup
 
 import (
 	"bytes"
-	"context"
-	"encoding/json"
 	"io"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
 // This file has what the replication to a standby cluster needs of backups; see package standby.
-
-// TimelineObject follows a cluster's ID in the name of the object that tells it of its successor.
-const TimelineObject = "/standby/timeline.json"
-
-// Succession is the part of a TimelineObject that matters for backups.
-type Succession struct {
-	Primary  string `json:"primary"` // the ID of the cluster that has taken over
-	Failover bool   `json:"failover"`
-	Fork     struct {
-		Time cluster.Millis `json:"time"`
-	} `json:"fork"`
-}
-
-// LastSuccession returns how a standby last took over from a cluster, or the zero value if that is not known.
-func LastSuccession(ctx context.Context, b bucket.Bucket, clusterID string) (s Succession) {
-	r, err := b.Get(ctx, clusterID+TimelineObject)
-	if err != nil {
-		return s // the backups are usable without it
-	}
-	defer r.Close()
-	if json.NewDecoder(r).Decode(&s) != nil {
-		return Succession{}
-	}
-	return s
-}
 
 // Purpose is the prefix of a snapshot set's name, which tells the nodes how to treat it.
 type Purpose string

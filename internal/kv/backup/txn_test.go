@@ -198,7 +198,8 @@ func (b *bank) archive(end cluster.Millis) {
 		}
 		require.NoError(b.t, s.End(last, 1, end+b.skew[p]))
 	}
-	require.NoError(b.t, s.Put(b.t.Context(), b.location, clusterA, "n1", "v0.3.0", day))
+	_, err = s.Put(b.t.Context(), b.location, clusterA, "n1", LogOrigin{}, day)
+	require.NoError(b.t, err)
 }
 
 // balances returns the accounts at a time. Each partition is restored separately, as different nodes do.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -22,19 +21,22 @@ type logVerifier struct {
 	read     map[string]bool
 	coverage coverage
 	corrupt  []string
+	referred references
 }
 
 // verifyLog returns the damage to the log between a backup and until, or the zero value if it is intact.
 //
 // Objects that are written or merged during a pass can look like a gap, so damage counts only if the next pass leaves it unchanged.
 func verifyLog(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis) (logEnd, error) {
-	v := &logVerifier{bucket: b, manifest: m, until: until, read: map[string]bool{}, coverage: newCoverage()}
+	v := &logVerifier{bucket: b, manifest: m, until: until, read: map[string]bool{}, coverage: newCoverage(), referred: references{}}
 	for before := (logEnd{}); ; {
 		if err := v.readNewObjects(ctx); err != nil {
 			return logEnd{}, err
 		}
-		end := v.coverage.endOf(m, v.corrupt)
+		end, err := v.end(ctx)
 		switch {
+		case err != nil:
+			return logEnd{}, err
 		case end.Damage == "" || v.isDone():
 			return logEnd{}, nil
 		case end == before:
@@ -42,6 +44,13 @@ func verifyLog(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.
 		}
 		before = end
 	}
+}
+
+func (v *logVerifier) end(ctx context.Context) (end logEnd, err error) {
+	if end = v.coverage.endOf(v.manifest, v.corrupt); end.Damage == "" {
+		end.Damage, err = v.referred.checkExist(ctx, v.bucket, v.manifest.ClusterID, end.Time, func(name string) bool { return v.read[name] })
+	}
+	return end, err
 }
 
 func (v *logVerifier) isDone() bool {
@@ -65,7 +74,7 @@ func (v *logVerifier) readNewObjects(ctx context.Context) error {
 			return err
 		}
 		for _, name := range slices.Sorted(maps.Keys(objects)) {
-			if v.read[name] || name < first && !strings.HasSuffix(name, mergedSuffix) {
+			if v.read[name] || name < first && !isMerged(name) {
 				continue
 			}
 			switch err := v.readObject(ctx, name); {
@@ -87,6 +96,7 @@ func (v *logVerifier) readObject(ctx context.Context, name string) (damage error
 		return err
 	}
 	defer r.Close()
+	v.referred.add(index.After)
 	for _, p := range index.Parts {
 		compressed := &partReader{r: r, left: p.Size}
 		corrupt := checkPart(p, compressed)

@@ -226,6 +226,8 @@ type StandbyResult struct {
 	Different []uint32 `json:"different,omitempty"`
 	// Failover is set if the promotion was a failover.
 	Failover bool `json:"failover,omitempty"`
+	// LogDamage is set if the failover could not read the archived log to its end.
+	LogDamage string `json:"logDamage,omitempty" display:"long"`
 }
 
 // StandbyAdmin is the API for standby clusters. Any node serves it. An action that is refused returns ErrConflict or ErrInvalid.

@@ -33,6 +33,7 @@ const (
 	WatchOpen      Notice = 0x5741544348494e47 // "WATCHING"
 	HotKeys        Notice = 0x484f545f4b455953 // "HOT_KEYS"
 	LogActivity    Notice = 0x4c4f475f47524557 // "LOG_GREW"
+	LogUploaded    Notice = 0x4c4f475f53454e54 // "LOG_SENT"
 )
 
 // namePrefix starts the name of every request that is not a command. It spares forwarded commands a map lookup.

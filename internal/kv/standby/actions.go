@@ -39,7 +39,7 @@ func (s *session) act(ctx context.Context, r *cluster.StandbyRequest) (*cluster.
 	switch r.Action {
 	case cluster.ActionStatus:
 		if t := s.view().record.Timeline; t.Primary == s.clusterID && t.Fork != nil {
-			result.Point, result.Failover = t.Fork.Time, t.Failover
+			result.Point, result.Failover, result.LogDamage = t.Fork.Time, t.Failover, t.LogDamage
 		}
 	case cluster.ActionWait:
 		var q question
@@ -187,7 +187,7 @@ func (s *session) takeOver(ctx context.Context, r *cluster.StandbyRequest, resul
 	if f, _ := s.follows(); t.Failover && f.Address != "" { // so that the result can say whether the former primary has stopped
 		s.pause(ctx, 500*time.Millisecond, func() bool { return s.record.Announced })
 	}
-	result.Point, result.Failover = t.Fork.Time, t.Failover
+	result.Point, result.Failover, result.LogDamage = t.Fork.Time, t.Failover, t.LogDamage
 	return nil
 }
 

@@ -40,7 +40,7 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 		} else if refusal != nil {
 			return refusal
 		}
-		return s.beginPromotion(ctx, r.Timeline.Primary, false)
+		return s.beginPromotion(ctx, Timeline{Previous: r.Timeline.Primary})
 	case failover:
 		return s.failOver(ctx)
 	case r.Diverged != "":
@@ -64,7 +64,7 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 		if ended, err := f.catchUp(ctx); ended || err != nil {
 			return err
 		}
-		s.setProblem(f.checkGaps(atEnd))
+		s.setProblem(f.checkGaps(ctx, atEnd))
 	}
 	return ctx.Err()
 }
@@ -80,11 +80,13 @@ func (s *session) settle(ctx context.Context) error {
 
 // failOver takes over with as much of the log as is still available.
 func (s *session) failOver(ctx context.Context) error {
+	damage := ""
 	// A primary that is still running accepts writes until its lease ends, so the standby keeps reading until then.
 	for last := false; !last && s.view().record.Diverged == "" && s.view().record.Point.Successor == ""; {
 		left := time.Until(s.view().leaseEnded)
 		last = left <= 0
-		if err := s.drain(ctx); err != nil && ctx.Err() == nil {
+		var err error
+		if damage, err = s.drain(ctx); err != nil && ctx.Err() == nil {
 			if last = time.Until(s.view().leaseEnded) < 3*drainTimeout; last { // another attempt could delay the failover
 				s.opts.Logger.Warn("failing over without the rest of the primary's log", "error", err)
 			}
@@ -112,14 +114,17 @@ func (s *session) failOver(ctx context.Context) error {
 	if err := sleep(ctx, time.Until(v.leaseEnded)); err != nil {
 		return err
 	}
-	return s.beginPromotion(ctx, v.record.Timeline.Primary, true)
+	if damage != "" {
+		s.opts.Logger.Warn("failing over without the rest of the primary's log", "error", damage)
+	}
+	return s.beginPromotion(ctx, Timeline{Previous: v.record.Timeline.Primary, Failover: true, LogDamage: damage})
 }
 
-// drain follows the log to its end in each way that responds.
-func (s *session) drain(ctx context.Context) error {
+// drain follows the log to its end in each way that responds. It returns the damage that has stopped it, if any.
+func (s *session) drain(ctx context.Context) (damage string, _ error) {
 	f, err := newFollower(s)
 	if err != nil {
-		return err
+		return "", err
 	}
 	src := f.source
 	defer src.route.close()
@@ -140,11 +145,22 @@ func (s *session) drain(ctx context.Context) error {
 				break
 			}
 			if ended, err := f.catchUp(ctx); ended || err != nil {
-				return err
+				return "", err
 			}
 		}
 	}
-	return err
+	if damage = f.damage(ctx); damage == "" && src.log.CheckGaps(true) != nil {
+		damage = "the archived log has a gap"
+	}
+	return damage, err
+}
+
+// damage describes a corrupt or missing object of the archive that the standby has not got past, or returns "".
+func (f *follower) damage(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	defer cancel()
+	damage, _ := f.source.log.Damage(ctx, f.view().record.Point.Time) // reading the log reports a failure of the bucket
+	return damage
 }
 
 func newFollower(s *session) (*follower, error) {
@@ -182,10 +198,16 @@ func (f *follower) catchUp(ctx context.Context) (ended bool, err error) {
 // gapTimeout is how long a standby waits for missing entries before its status says so. A former leader can archive them late.
 const gapTimeout = time.Minute
 
-// checkGaps returns a problem if the standby has read all of the log, and has long been unable to use the later part. A gap at the end
-// of a merged partition shows only in the points that pile up.
-func (f *follower) checkGaps(atEnd bool) error {
-	if !atEnd || time.Since(f.source.progressedAt) < gapTimeout || f.source.log.CheckGaps(true) == nil && f.backlog.span() < gapTimeout/2 {
+// checkGaps returns a problem if the standby has read all of the log, and has found damage or has long been unable to use the later
+// part. A gap at the end of a merged partition shows only in the points that pile up.
+func (f *follower) checkGaps(ctx context.Context, atEnd bool) error {
+	if !atEnd {
+		return nil
+	}
+	if damage := f.damage(ctx); damage != "" {
+		return problemf(cluster.StandbyTooFarBehind, "%s: if this persists, recover that object, or else %s", damage, recreate)
+	}
+	if time.Since(f.source.progressedAt) < gapTimeout || f.source.log.CheckGaps(true) == nil && f.backlog.span() < gapTimeout/2 {
 		return nil
 	}
 	return problemf(cluster.StandbyTooFarBehind, "the primary's archived log lacks entries that this standby needs: check that all nodes of "+

@@ -44,6 +44,7 @@ func sampleMessages(t *testing.T) []byte {
 			Version: 1, Session: "s", Phase: phaseHandedOver, Point: point, Diverged: "why", LogsPoints: true, Standby: "west", Request: "r",
 			Announced: true, Rival: "north", Timeline: Timeline{
 				Number: 2, Primary: "east", Previous: "west", Failover: true, Fork: point, Start: point, Definitions: map[string]string{"user u": "d"},
+				LogDamage: "why",
 			},
 		},
 		Report: Report{

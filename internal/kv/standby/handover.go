@@ -98,7 +98,7 @@ func (s *session) awaitSuccessor(ctx context.Context, failover bool) error {
 	}
 	s.update(func() { s.fenced = true })
 	if failover {
-		return s.beginPromotion(ctx, r.Standby, true)
+		return s.beginPromotion(ctx, Timeline{Previous: r.Standby, Failover: true})
 	}
 	if err := s.publish(ctx, r.Point); err != nil {
 		return err

@@ -62,6 +62,8 @@ type Timeline struct {
 	Start    *Point `json:"start,omitempty"`
 	// Definitions is set for a failover. It is Host.Definitions at Fork.
 	Definitions map[string]string `json:"definitions,omitempty"`
+	// LogDamage is set if a failover could not read the archived log to its end.
+	LogDamage string `json:"logDamage,omitempty"`
 
 	claimedFirst bool // see confirmClaim
 }

@@ -14,17 +14,16 @@ import (
 // revisionJump is how far the revisions rise in a failover, so that no version of a lost write is used again for another value.
 const revisionJump = 1 << 40
 
-// beginPromotion decides that the cluster is the primary of the next timeline, starting at the record's point. previous is the
-// cluster that must learn of it.
-func (s *session) beginPromotion(ctx context.Context, previous string, failover bool) error {
+// beginPromotion decides that the cluster is the primary of the next timeline, starting at the record's point. t has the
+// fields Previous, Failover and LogDamage.
+func (s *session) beginPromotion(ctx context.Context, t Timeline) error {
 	look, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	_ = s.readMailbox(look, &lazyBucket{}) // without the bucket, the clusters settle a conflict later
 	if v := s.view(); v.isOvertaken() {
 		return errInterrupted
 	}
-	t := Timeline{Primary: s.clusterID, Previous: previous, Failover: failover}
-	if failover {
+	if t.Primary = s.clusterID; t.Failover {
 		t.Definitions, _ = s.host.Definitions() // they only serve a report, which must not stop a failover
 	}
 	return s.change(ctx, func(r *record) {

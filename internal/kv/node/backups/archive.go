@@ -60,12 +60,14 @@ type Archiver struct {
 	sending  sendRequests
 	flushes  flushes
 	activity *activity
+	uploads  *uploads
 	next     int64  // monotonic time of the next round; owned by Tick
 	written  uint64 // log bytes written as of the last round; owned by Tick
 
 	// The remaining fields are owned by the running round.
 
 	location       cluster.BackupDestination
+	identity       cluster.Identity
 	bucket         bucket.Bucket
 	shipped        map[uint32]backup.LogPart // newest archived entries known to this node
 	ownAfter       map[uint32]uint64         // see steps.OwnLogAfter
@@ -89,6 +91,7 @@ func NewArchiver(c Config, mux *peer.Mux, log *wal.Log, version string) *Archive
 	return &Archiver{
 		rt: c.Runtime, router: c.Router, replicas: c.Replicas, log: log, openLocation: c.Open, newPacer: c.NewPacer, version: version,
 		isSuperseded: c.IsSuperseded, hasStandby: c.HasStandby, objectBytes: int(objectBytes), activity: newActivity(mux),
+		uploads: newUploads(mux),
 	}
 }
 
@@ -201,6 +204,7 @@ func (a *Archiver) replicaPositions() (all map[uint32]replica.Checkpoint, applie
 
 // beginRound is the part of a round that needs no proof of leadership.
 func (a *Archiver) beginRound(ctx context.Context, m *cluster.Map) error {
+	a.identity = m.Settings.Backups.Identity
 	if err := a.open(m.Settings.Backups.Location); err != nil {
 		return err
 	}
@@ -394,9 +398,12 @@ func (a *Archiver) put(ctx context.Context, s *backup.LogBuilder, clusterID stri
 	if !now.After(a.lastObjectTime) {
 		now = a.lastObjectTime.Add(time.Millisecond)
 	}
-	if err := s.Put(ctx, a.bucket, clusterID, string(a.rt.ID), a.version, now); err != nil {
+	origin := backup.LogOrigin{Version: a.version, Identity: a.identity, After: a.uploads.latest(a.location.URL)}
+	name, err := s.Put(ctx, a.bucket, clusterID, string(a.rt.ID), origin, now)
+	if err != nil {
 		return err
 	}
+	a.uploads.announce(a.rt.ID, a.location.URL, name)
 	a.lastObjectTime, a.lastWrite = now, a.rt.Clock.Monotonic()
 	for _, p := range s.Parts() {
 		a.shipped[p.Partition] = p

@@ -1,0 +1,81 @@
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// TimelineObject follows a cluster's ID in the name of the object that tells it of its successor.
+const TimelineObject = "/standby/timeline.json"
+
+// Succession is the part of a TimelineObject that matters for backups.
+type Succession struct {
+	Number   uint64 `json:"number"`
+	Primary  string `json:"primary"` // the ID of the cluster that has taken over
+	Failover bool   `json:"failover"`
+	Fork     struct {
+		Time cluster.Millis `json:"time"`
+	} `json:"fork"`
+}
+
+// LastSuccession returns how a standby last took over from a cluster, or the zero value if that is not known.
+func LastSuccession(ctx context.Context, b bucket.Bucket, clusterID string) Succession {
+	s, _ := loadSuccession(ctx, b, clusterID+TimelineObject) // the backups are usable without it
+	return s
+}
+
+// loadSuccession returns the zero value for a corrupt object.
+func loadSuccession(ctx context.Context, b bucket.Bucket, name string) (s Succession, _ error) {
+	content, err := readObject(ctx, b, name)
+	if err != nil || json.Unmarshal(content, &s) == nil {
+		return s, err
+	}
+	return Succession{}, nil
+}
+
+// newestSuccession is like LastSuccession, but also reads the numbered copies that the former primary stores. Its successor may have no
+// access to the location.
+func newestSuccession(ctx context.Context, b bucket.Bucket, clusterID string) (newest Succession, _ error) {
+	var names []string
+	err := b.List(ctx, clusterID+strings.TrimSuffix(TimelineObject, ".json"), func(o bucket.Object) error {
+		names = append(names, o.Name)
+		return nil
+	})
+	if err != nil {
+		return newest, err
+	}
+	for _, name := range names {
+		s, err := loadSuccession(ctx, b, name)
+		if err != nil {
+			return newest, err
+		}
+		if s.Number > newest.Number {
+			newest = s
+		}
+	}
+	return newest, nil
+}
+
+// checkStillPrimary returns an error if a standby has taken over from the cluster of chosen, which is its newest backup.
+func checkStillPrimary(ctx context.Context, b bucket.Bucket, chosen *cluster.Backup) error {
+	s, err := newestSuccession(ctx, b, chosen.ClusterID)
+	if err != nil || s.Primary == "" {
+		return err
+	}
+	if !s.Failover && chosen.Taken > s.Fork.Time { // it may have become the primary again
+		others, err := Sources(ctx, b, chosen.ClusterID)
+		isLater := func(o cluster.BackupSource) bool {
+			return o.ClusterID == s.Primary && lastWrite(&o) > chosen.RestorableTo
+		}
+		if err != nil || !slices.ContainsFunc(others, isLater) {
+			return err
+		}
+	}
+	cause := "cluster " + s.Primary + " has taken over as the primary, and has the writes since " + formatTime(s.Fork.Time) + ": restore that one"
+	return lossProblem(cause, chosen, chosen.RestorableTo)
+}

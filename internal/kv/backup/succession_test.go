@@ -1,0 +1,46 @@
+package backup
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// Cluster b takes over from cluster a in hour 1.
+func TestDefaultRestoreOfAFormerPrimary(t *testing.T) {
+	before, after := backupSpec{"a", "east", "", 0}, backupSpec{"a", "east", "", 3}
+	for name, test := range map[string]struct {
+		backups           []backupSpec
+		failover, refused bool
+	}{
+		"failover":                        {[]backupSpec{before, {"b", "west", "a", 2}}, true, true},
+		"failover to another location":    {[]backupSpec{before}, true, true},
+		"backup after a failover":         {[]backupSpec{after, {"b", "west", "a", 2}}, true, true},
+		"switchover to another location":  {[]backupSpec{before}, false, true},
+		"backup during a switchover":      {[]backupSpec{after, {"b", "west", "a", 4}}, false, true},
+		"switched back":                   {[]backupSpec{after, {"b", "west", "a", 2}}, false, false},
+		"switched back, another location": {[]backupSpec{after}, false, false},
+	} {
+		for _, object := range []string{TimelineObject, "/standby/timeline-2.json"} {
+			t.Run(name+object, func(t *testing.T) {
+				b := saveAll(t, test.backups...)
+				timeline := fmt.Appendf(nil, `{"number":2,"primary":"b","failover":%t,"fork":{"time":%d}}`, test.failover, at(day.Add(time.Hour)))
+				require.NoError(t, b.Create(t.Context(), "a"+object, timeline))
+				for _, req := range []cluster.RestoreRequest{{Cluster: "east", IfExists: true}, {Cluster: "a"}} {
+					found, _, err := Find(t.Context(), b, req)
+					if test.refused {
+						require.ErrorContains(t, err, "cluster b has taken over")
+						req.Backup = suggestedBy(t, err).Backup
+						found, _, err = Find(t.Context(), b, req)
+					}
+					require.NoError(t, err)
+					require.Equal(t, "a", found.Backup.ClusterID)
+				}
+			})
+		}
+	}
+}
