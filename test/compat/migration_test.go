@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/test/redistest"
+	"github.com/ringkv/ringkv/test/stepapp"
 )
 
 // The tests in this file follow "Migrate a live server" in docs/operate/from-redis.md to its last step.
@@ -194,19 +195,38 @@ func TestMigrationAfterARehearsalDoesNotBringBackDeletedKeys(t *testing.T) {
 	require.NotContains(t, dataOf(t, c.address), "library dropped")
 }
 
+func TestMigrationAfterARehearsalWhileTheApplicationWrites(t *testing.T) {
+	t.Parallel()
+	c, s := startDedicatedCluster(t), redis88.start(t)
+	app := startWritingApp(t, s.address)
+	c.kvctl(t, "import", s.url())
+	app.work(t)
+	f := startFollowing(t, c, s.url(), "--replace")
+	app.cutOver(t, c, s, "--delete-extra")
+	f.requireEndByCutover(t)
+	app.requireDataIn(t, c, nil)
+}
+
 // This follows "Export to Redis or Valkey".
 func TestExportSurvivesTheSwitchToAnAOF(t *testing.T) {
 	t.Parallel()
 	c := startDedicatedCluster(t)
-	sendLines(t, c.Client, "SET a 1 EX 5000", "SELECT 2", "RPUSH l a b")
+	sendLines(t, c.Client, "SELECT 2", "RPUSH l a b")
+	list := dataOf(t, c.address)["2 l"]
+	app := stepapp.Start(t, c.Client, 0)
 	eachServer(t, func(t *testing.T, kind serverKind) {
-		dir := t.TempDir()
+		dir, before := t.TempDir(), app.Work(t)
 		require.Contains(t, c.kvctl(t, "export", filepath.Join(dir, "dump.rdb")), `Start the server with "appendonly no"`)
 		s := kind.startIn(t, dir, "--appendonly", "no")
+		moved := stepapp.Start(t, s.Client, stepapp.RequireState(t, s.Client, before))
 		sendLines(t, s.Client, "CONFIG SET appendonly yes")
 		awaitInfo(t, s, "aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
+		before = moved.Work(t)
 		_ = s.Shutdown(t.Context()).Err() // the server does not reply
-		require.Equal(t, dataOf(t, c.address), dataOf(t, kind.startIn(t, dir, "--appendonly", "yes").address))
+		_ = s.Close()                     // stops the application
+		s = kind.startIn(t, dir, "--appendonly", "yes")
+		stepapp.RequireState(t, s.Client, before)
+		require.Equal(t, list, dataOf(t, s.address)["2 l"])
 	})
 }
 
@@ -261,6 +281,20 @@ func TestMigrationUnderSentinelCausesNoFailover(t *testing.T) {
 	require.NoError(t, replica.Do(t.Context(), "REPLICAOF", "NO", "ONE").Err()) // as when the primary is shut down
 	require.ErrorContains(t, replica.Set(t.Context(), "late", 1, 0).Err(), "NOREPLICAS")
 	app.requireDataIn(t, c, nil)
+}
+
+func TestImportWithoutINFOFailsOnlyIfTheClusterCanEvict(t *testing.T) {
+	t.Parallel()
+	c, file := startDedicatedCluster(t), writeDump(t, "SET a 1\n")
+	sendLines(t, c.Client, "ACL SETUSER default -info")
+	c.kvctl(t, "import", file)
+	sendLines(t, c.Client, "CONFIG SET maxmemory 1gb", "CONFIG SET maxmemory-policy allkeys-lru")
+	require.EventuallyWithT(t, func(attempt *assert.CollectT) { // until a node's status shows the policy
+		out, err := c.kvctlCommand(t, "import", file).CombinedOutput()
+		assert.Error(attempt, err)
+		assert.Contains(attempt, string(out), "+info")
+	}, waitTimeout, 50*time.Millisecond)
+	c.kvctl(t, "import", file, "--allow-eviction")
 }
 
 func TestMigrationIntoASmallCacheFailsUnlessEvictionIsAllowed(t *testing.T) {

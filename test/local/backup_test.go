@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/test/stepapp"
 )
 
 // With one replica, a moved partition's last entries are only on the node that it leaves. The archive interval is longer than the
@@ -85,6 +86,29 @@ func TestOneCommandRecoversAgainAndAgain(t *testing.T) {
 	run("shop", "second", "third", "--restore-cluster", first)
 	run("shop", "first", "fourth", "--restore-backup", "first")
 	run("shop", "fourth", "fifth")
+}
+
+func TestOneCommandRecoversTwiceWhileTheApplicationWrites(t *testing.T) {
+	t.Parallel()
+	backups := t.TempDir()
+	flags := []string{"--nodes", "1", "--partitions", "2", "--backup", backups, "--backup-log", "1s", "--backup-cluster-name", "shop",
+		"--restore", backups, "--restore-if-exists"}
+	c, step := start(t, flags...), int64(0)
+	for range 2 {
+		client := c.redis(c.nodes[0].RESP)
+		app := stepapp.Start(t, client, step)
+		app.Work(t)
+		c.mustKvctl("backup", "now", "--name", "base")
+		archived := app.Work(t)
+		at := time.Now().Add(time.Millisecond).UTC().Format(time.RFC3339Nano)
+		require.Eventually(t, func() bool { _, err := c.kvctl("get", "step", "--at", at); return err == nil }, waitTimeout, 200*time.Millisecond)
+		c.kill()
+		_ = client.Close() // the next cluster may get the same port
+
+		c = start(t, flags...)
+		step = stepapp.RequireState(t, c.redis(c.nodes[0].RESP), archived)
+	}
+	c.stop()
 }
 
 func TestRestoreKeysNamesKeysWhoseEarlierValueHasExpired(t *testing.T) {

@@ -129,6 +129,17 @@ func (c *cluster) kvctl(args ...string) (string, error) {
 	return string(out), err
 }
 
+// kill ends all processes at once. The supervisor goes first, so that it restarts nothing.
+func (c *cluster) kill() {
+	pids := c.pids()
+	require.NoError(c.t, c.cmd.Process.Kill())
+	require.Error(c.t, c.cmd.Wait())
+	for _, pid := range pids {
+		_ = syscall.Kill(pid, syscall.SIGKILL) // on Linux the kernel has already killed it
+		require.Eventually(c.t, func() bool { return syscall.Kill(pid, 0) != nil }, waitTimeout, time.Millisecond)
+	}
+}
+
 func (c *cluster) mustKvctl(args ...string) string {
 	c.t.Helper()
 	out, err := c.kvctl(args...)

@@ -98,14 +98,7 @@ func TestAllProcessesKilledAtOnceLoseNothing(t *testing.T) {
 	l, end := c.withLoad()
 	before := l.Stats().Total.Writes.Succeeded
 	require.Eventually(t, func() bool { return l.Stats().Total.Writes.Succeeded > before+500 }, waitTimeout, 10*time.Millisecond)
-	// Kill the supervisor first so that it restarts nothing. Its nodes die with it, under load.
-	pids := c.pids()
-	require.NoError(t, c.cmd.Process.Kill())
-	require.Error(t, c.cmd.Wait())
-	for _, pid := range pids {
-		_ = syscall.Kill(pid, syscall.SIGKILL) // on Linux the kernel has already killed it
-		require.Eventually(t, func() bool { return syscall.Kill(pid, 0) != nil }, waitTimeout, time.Millisecond)
-	}
+	c.kill()
 	c.start()
 	end()
 	c.stop()
