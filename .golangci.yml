@@ -615,6 +615,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/httpapi # the JSON of the HTTP API
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/valuetype
+            - github.com/ringkv/ringkv/internal/kv/vfs/golden
           deny: *ours
         redisimport:
           list-mode: lax

@@ -76,6 +76,6 @@ func checkStillPrimary(ctx context.Context, b bucket.Bucket, chosen *cluster.Bac
 			return err
 		}
 	}
-	cause := "cluster " + s.Primary + " has taken over as the primary, and has the writes since " + formatTime(s.Fork.Time) + ": restore that one"
+	cause := "cluster " + s.Primary + " has taken over, and has the writes since " + formatTime(s.Fork.Time) + ": restore that one"
 	return lossProblem(cause, chosen, chosen.RestorableTo)
 }

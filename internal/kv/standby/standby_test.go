@@ -290,6 +290,13 @@ func TestFailoverThroughBucket(t *testing.T) {
 		r, err := b.Get(t.Context(), result.Status.Peer+"/standby/timeline.json")
 		return err == nil && r.Close() == nil
 	})
+	findBackupOf := func(id string) error {
+		b, _ := openBucket(location)
+		_, _, err := backup.Find(t.Context(), b, cluster.RestoreRequest{Cluster: id, As: cluster.Identity{Name: "restored"}})
+		return err
+	}
+	require.ErrorContains(t, findBackupOf(result.Status.Peer), "cluster "+west.id()+" has taken over")
+	fixture.WaitFor(t, "a backup of the cluster that is the primary again", func() bool { return findBackupOf(west.id()) == nil })
 	east.start()
 	status := east.awaitStatus("the fence", func(s *cluster.StandbyStatus) bool {
 		assert.NotEqual(t, "+OK\r\n", east.do("SET", "late", "1"), "the former primary accepted a write after its restart")
