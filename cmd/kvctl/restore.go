@@ -46,6 +46,8 @@ and expired keys are skipped. If the command fails, some keys may already be wri
 	f.register(cmd)
 	partial := cmd.Flags().Bool("partial", false, "accept a dump FILE whose last line is missing")
 	cmd.MarkFlagsMutuallyExclusive("partial", "from")
+	allowEviction := cmd.Flags().Bool("allow-eviction", false, "succeed even if the cluster evicts keys while it loads a dump FILE")
+	cmd.MarkFlagsMutuallyExclusive("allow-eviction", "from")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case f.from.URL != "" && len(args) == 0 && cmd.Flags().Changed("db"):
@@ -60,7 +62,7 @@ and expired keys are skipped. If the command fails, some keys may already be wri
 				return usageError{fmt.Errorf("--%s is for restoring a backup, but %s is a dump file: specify only one of them", name, args[0])}
 			}
 		}
-		return s.withTarget(restoreFile(s, *partial))(cmd, args)
+		return s.withTarget(restoreFile(s, *partial, *allowEviction))(cmd, args)
 	}
 	return cmd
 }

@@ -34,7 +34,7 @@ const (
 )
 
 // restoreFile returns the RunE of restore FILE.
-func restoreFile(s *session, partial bool) func(*cobra.Command, target.Target, []string) error {
+func restoreFile(s *session, partial, allowEviction bool) func(*cobra.Command, target.Target, []string) error {
 	return func(cmd *cobra.Command, t target.Target, args []string) error {
 		file, cleanUp, err := openRereadable(args[0], cmd.InOrStdin())
 		if err != nil {
@@ -42,7 +42,7 @@ func restoreFile(s *session, partial bool) func(*cobra.Command, target.Target, [
 		}
 		defer cleanUp()
 		r := s.newDumpRestorer(cmd, t)
-		r.partial = partial
+		r.partial, r.allowEviction = partial, allowEviction
 		if err := r.run(cmd, file); err != nil {
 			return err
 		}
@@ -89,6 +89,9 @@ type dumpRestorer struct {
 	only     dumpfile.Digests // keys to restore; nil means all
 	partial  bool             // the dump may lack its end
 
+	allowEviction bool
+	evictions     *redisimport.Evictions // nil unless the cluster is a cache
+
 	loader          *redisimport.Loader // nil until it is needed
 	inLoader        map[dumpfile.Name]bool
 	keys, libraries atomic.Int64
@@ -110,7 +113,13 @@ func (r *dumpRestorer) run(cmd *cobra.Command, file io.ReadSeeker) error {
 	ctx := cmd.Context()
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "checking the dump" })
 	needsLoader, err := r.check(ctx, file)
-	if done(); err == nil && needsLoader {
+	if done(); err == nil {
+		err = r.watchEvictions(ctx)
+	}
+	if r.evictions != nil {
+		defer r.evictions.Close()
+	}
+	if err == nil && needsLoader {
 		err = r.openLoader(ctx)
 	}
 	if err != nil {
@@ -125,7 +134,7 @@ func (r *dumpRestorer) run(cmd *cobra.Command, file io.ReadSeeker) error {
 	}
 	switch done(); {
 	case err == nil:
-		return nil
+		return r.checkEvictions(cmd)
 	case ctx.Err() != nil:
 		return fmt.Errorf("interrupted: %s restored so far; run the command again to restore the rest", r.written())
 	}

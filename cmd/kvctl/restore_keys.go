@@ -47,6 +47,7 @@ With --dry-run, it only lists the keys that it would restore.`),
 	flags.StringVar(&r.when, "at", "", "point to restore to: "+restorePointHelp)
 	flags.BoolVar(&r.dryRun, "dry-run", false, "list the keys that would be restored, without changing anything")
 	flags.StringVar(&r.onExpired, "expired", "", "what to do with existing keys whose earlier value would have expired by now: delete or keep")
+	flags.BoolVar(&r.allowEviction, "allow-eviction", false, "succeed even if the cluster evicts keys during the restore")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("at", s.backupNames))
 	cobra.CheckErr(cmd.MarkFlagRequired("prefix"))
@@ -66,13 +67,14 @@ With --dry-run, it only lists the keys that it would restore.`),
 
 // keyRestorer restores keys from the cluster's backups.
 type keyRestorer struct {
-	session   *session
-	prefix    string
-	when      string // value of --at
-	at        time.Time
-	dryRun    bool
-	onExpired string
-	out       io.Writer
+	session       *session
+	prefix        string
+	when          string // value of --at
+	at            time.Time
+	dryRun        bool
+	onExpired     string
+	allowEviction bool
+	out           io.Writer
 }
 
 func (r *keyRestorer) run(cmd *cobra.Command, t target.Target) error {
@@ -107,7 +109,7 @@ func (r *keyRestorer) run(cmd *cobra.Command, t target.Target) error {
 		fmt.Fprintf(r.out, "since %s, %s deleted and %d changed; %s\n", at, units.Plural(deleted, "key"), changed, outcome)
 	} else {
 		restorer := r.session.newDumpRestorer(cmd, t)
-		restorer.only = past
+		restorer.only, restorer.allowEviction = past, r.allowEviction
 		if err := restorer.run(cmd, dumpFile); err != nil {
 			return err
 		}

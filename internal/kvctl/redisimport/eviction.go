@@ -23,9 +23,14 @@ const (
 // ErrEvicted means that imported keys may be missing, because the cluster has evicted keys.
 var ErrEvicted = errors.New("imported keys may be missing")
 
+var errRestoredEvicted = errors.New("restored keys may be missing")
+
 // Evictions counts the keys that a cluster evicts during an import. Each node counts only its own evictions, and starts again from zero
 // after a restart or CONFIG RESETSTAT.
 type Evictions struct {
+	// Restoring makes the errors refer to a restore instead.
+	Restoring bool
+
 	allowed  bool
 	canEvict bool // see Destination
 	nodes    []*evictingNode
@@ -113,8 +118,16 @@ func (e *Evictions) Err() error {
 	if e.allowed || e.Count() == 0 {
 		return nil
 	}
-	return fmt.Errorf("the cluster evicted %s during the import, so %w: give it more memory and run the command again, "+
-		"or pass --allow-eviction to accept this", units.Plural(e.Count(), "key"), ErrEvicted)
+	operation, consequence := e.wording()
+	return fmt.Errorf("the cluster evicted %s during the %s, so %w: give it more memory and run the command again, "+
+		"or pass --allow-eviction to accept this", units.Plural(e.Count(), "key"), operation, consequence)
+}
+
+func (e *Evictions) wording() (operation string, consequence error) {
+	if e.Restoring {
+		return "restore", errRestoredEvicted
+	}
+	return "import", ErrEvicted
 }
 
 // Finish stops counting after the last write. It is like Err, but also fails if evictions may have gone uncounted.
@@ -130,8 +143,9 @@ func (e *Evictions) Finish(ctx context.Context) error {
 	}
 	for _, n := range e.nodes {
 		if (n.silent || n.gap) && (e.canEvict || e.hasPolicy(ctx)) {
+			_, consequence := e.wording()
 			return fmt.Errorf("the cluster has an eviction policy, and node %s restarted or did not report its evictions, so %w: "+
-				"run the command again as a user with +info, or pass --allow-eviction to accept this", n.link.to.Nodes[0], ErrEvicted)
+				"run the command again as a user with +info, or pass --allow-eviction to accept this", n.link.to.Nodes[0], consequence)
 		}
 	}
 	return nil

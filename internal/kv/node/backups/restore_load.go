@@ -1,6 +1,7 @@
 package backups
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -15,8 +16,9 @@ import (
 
 // initialReplica is a restored replica that is ready to start.
 type initialReplica struct {
-	write *wal.Write
-	state *store.Store
+	write  *wal.Write
+	state  *store.Store
+	memory uint64 // the part of the memory limit that it needs
 }
 
 // source provides the initial states of the partitions; see backup.Restorer.
@@ -77,7 +79,7 @@ func (r *restoreJob) load() error {
 			missing = append(missing, uint32(p))
 		}
 	}
-	if err := r.checkCapacity(from, mine); err != nil {
+	if err := cmp.Or(r.checkCapacity(from, mine), r.checkLoaded(len(mine))); err != nil {
 		return err
 	}
 	r.initProgress(from, mine)
@@ -87,6 +89,9 @@ func (r *restoreJob) load() error {
 	r.initProgress(from, mine) // the log may show that more partitions have to be read
 	for _, run := range from.Groups(missing) {
 		if err := r.loadRun(from, run); err != nil {
+			return err
+		}
+		if err := r.checkLoaded(len(mine)); err != nil {
 			return err
 		}
 	}
@@ -121,6 +126,21 @@ func (r *restoreJob) checkCapacity(from source, partitions []uint32) error {
 			"recreate the cluster with more nodes", disk/unit, usage.Free/unit)
 	}
 	return nil
+}
+
+// checkLoaded returns an error if the archived log has added more to the loaded replicas than fits into memory. A cache would evict it.
+func (r *restoreJob) checkLoaded(replicas int) error {
+	var memory uint64
+	for _, loaded := range r.loaded {
+		memory += loaded.memory
+	}
+	limit := uint64(r.restorer.config.Memory.Usage().Limit)
+	if r.m.Restore.Until == 0 || limit == 0 || memory <= limit {
+		return nil
+	}
+	return &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
+		"with the archived log, %d of its %d partitions already need %d MiB of memory, but the limit for data is %d MiB: "+
+			"give the nodes more memory, or recreate the cluster with more nodes", len(r.loaded), replicas, memory>>20+1, limit>>20)}
 }
 
 // initProgress computes the total and the already completed bytes.
@@ -194,7 +214,8 @@ func (rs *Restorer) writeInitialSnapshot(
 		return nil, err
 	}
 	w, err := replica.CreateWithState(p, id, initial, b)
-	return &initialReplica{write: w, state: st}, err
+	memory := m.Restore.MemoryLimit(uint64(st.Len()), uint64(st.Bytes()+st.ColdBytes()), rs.config.Tiered, blockMargin)
+	return &initialReplica{write: w, state: st, memory: memory}, err
 }
 
 // collect returns the loaded replicas.
