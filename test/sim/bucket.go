@@ -18,6 +18,11 @@ import (
 // objectStore is the bucket that two clusters share.
 type objectStore map[string]storedObject
 
+// rollbacks returns the names of the records of rollbacks.
+func (s objectStore) rollbacks() []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(s)), func(name string) bool { return !strings.Contains(name, "/rollbacks/") })
+}
+
 type storedObject struct {
 	content  []byte
 	modified time.Time

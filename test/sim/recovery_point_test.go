@@ -28,14 +28,18 @@ type archivingCluster struct {
 	acknowledged map[string][]int64
 }
 
-func startArchivingCluster(t *testing.T, machines int) *archivingCluster {
+func startArchivingCluster(t *testing.T, machines int, options ...func(*Config, *cluster.Backups)) *archivingCluster {
 	c := Config{Seed: 1, Machines: machines, Partitions: 8, Replicas: min(machines, 3), Segment: smallSegment, Standby: &Standby{}}
+	backups := cluster.Backups{Location: cluster.BackupDestination{URL: "s3://simulated"}, LogSeconds: 10}
+	for _, change := range options {
+		change(&c, &backups)
+	}
 	e := newEngine(&c)
 	t.Cleanup(e.seedCryptoRand())
 	e.bridge = &bridge{e: e}
 	e.bridge.tick()
 	p := &pair{engine: e, config: c, objects: objectStore{}}
-	p.backups = cluster.Backups{Location: cluster.BackupDestination{URL: "s3://simulated"}, LogSeconds: 10}
+	p.backups = backups
 	p.backups.Identity.Name = "shop"
 	s := &site{world: newWorld(c, e, ""), pair: p}
 	s.site = s

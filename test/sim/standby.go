@@ -198,6 +198,9 @@ func (p *pair) finish() {
 		s.awaitConvergence()
 		s.checkAnswered()
 	}
+	if names := p.objects.rollbacks(); len(names) > 0 {
+		p.fail("no volume was rolled back, but the bucket has %v", names)
+	}
 	if p.admin.failover != nil {
 		p.checkFailover(other, primary, p.admin.failover)
 	} else if h := p.load.readHistory(primary, func(*pairOp) bool { return true }); h != nil {

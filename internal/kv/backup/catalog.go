@@ -21,8 +21,8 @@ import (
 type Catalog struct {
 	bucket    bucket.Bucket
 	clusterID string
-	archive   *archive
-	progress  func() // called after each response from the bucket
+	archives  map[period]*archive // of the histories that were scanned
+	progress  func()              // called after each response from the bucket
 
 	mu    sync.Mutex
 	cache map[string]cachedObject // guarded by mu
@@ -31,6 +31,8 @@ type Catalog struct {
 	logSize int64
 	// layersSize is the size of the newest backup's layers, including those that earlier backups uploaded.
 	layersSize int64
+	// rollback is the result of LastRollback at the last scan of the log.
+	rollback cluster.Millis
 }
 
 // cachedObject is a cached manifest or verification record.
@@ -58,7 +60,7 @@ func backupsOf(all []catalogEntry) []cluster.Backup {
 // NewCatalog returns the catalog of a cluster's backups.
 func NewCatalog(b bucket.Bucket, clusterID string) *Catalog {
 	return &Catalog{
-		bucket: b, clusterID: clusterID, archive: newArchive(b, clusterID, scanBudget), cache: map[string]cachedObject{}, progress: func() {},
+		bucket: b, clusterID: clusterID, cache: map[string]cachedObject{}, progress: func() {},
 	}
 }
 
@@ -130,15 +132,12 @@ func (c *Catalog) describeEach(
 // scanLog sets each backup's RestorableTo and LogDamage from the archived log. backups must be sorted newest first.
 func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 	c.logSize, c.layersSize = 0, 0
-	var oldest, newest *Manifest
-	for _, b := range backups {
-		oldest, newest = cmp.Or(b.manifest, oldest), cmp.Or(newest, b.manifest)
-	}
+	_, newest := manifestsIn(backups, period{through: notEnded})
 	if newest == nil {
 		return nil
 	}
 	newest.eachLayerObject(func(_ string, _ layerPart, sum ObjectSum) { c.layersSize += sum.Size })
-	if err := c.archive.scan(ctx, oldest.Taken, newest); err != nil {
+	if err := c.scanHistories(ctx, backups); err != nil {
 		return err
 	}
 	var next cluster.Millis // of the next intact backup
@@ -151,19 +150,61 @@ func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 		if b.verification.Log.Damage != "" {
 			verified = b.verification.Log
 		}
-		end := c.archive.end(b.manifest)
+		own, log := c.archiveAt(b.Taken)
+		end := log.end(b.manifest)
 		if verified.Damage != "" && verified.Time <= end.Time {
 			end = verified
 		}
 		if b.RestorableTo = max(end.Time, b.Taken); next == 0 || end.Time < next {
 			b.LogDamage = end.Damage
 		}
+		if own.hasEnded() && next == 0 {
+			b.LogDamage = own.describeEnd()
+		}
 		if b.Damage == "" {
 			next = b.Taken
 		}
 	}
-	c.logSize = c.archive.bytesAfter(newest.Taken)
+	_, log := c.archiveAt(newest.Taken)
+	c.logSize = log.bytesAfter(newest.Taken)
 	return nil
+}
+
+// manifestsIn returns the oldest and the newest manifest of a period, or nil. backups must be sorted newest first.
+func manifestsIn(backups []catalogEntry, p period) (oldest, newest *Manifest) {
+	for _, b := range backups {
+		if p.contains(b.Taken) {
+			oldest, newest = cmp.Or(b.manifest, oldest), cmp.Or(newest, b.manifest)
+		}
+	}
+	return oldest, newest
+}
+
+// scanHistories scans the log of each history that has one of the backups.
+func (c *Catalog) scanHistories(ctx context.Context, backups []catalogEntry) error {
+	histories, err := loadHistories(ctx, c.bucket, c.clusterID)
+	if err != nil {
+		return err
+	}
+	earlier := c.archives
+	c.archives, c.rollback = map[period]*archive{}, histories[len(histories)-1].after
+	for _, h := range slices.Backward(histories) {
+		if oldest, newest := manifestsIn(backups, h.period); newest != nil {
+			c.archives[h.period] = cmp.Or(earlier[h.period], newArchive(h, c.clusterID, scanBudget))
+			err = cmp.Or(err, c.archives[h.period].scan(ctx, oldest.Taken, newest))
+		}
+	}
+	return err
+}
+
+// archiveAt returns the history that a backup belongs to, and what the last scan has read of its log.
+func (c *Catalog) archiveAt(taken cluster.Millis) (period, *archive) {
+	for p, log := range c.archives {
+		if p.contains(taken) {
+			return p, log
+		}
+	}
+	return period{through: notEnded}, newArchive(c.bucket, c.clusterID, scanBudget)
 }
 
 func newestFirst(a, b cluster.Backup) int {

@@ -238,14 +238,16 @@ func (a *archive) bytesAfter(t cluster.Millis) (size int64) {
 }
 
 // LastArchived returns the latest archived log part of each partition, according to the newest object of each node.
-// Partitions with nothing archived in the last few minutes are omitted.
-func LastArchived(ctx context.Context, b bucket.Bucket, clusterID string, now time.Time) (map[uint32]LogPart, error) {
+// Partitions with nothing archived in the last few minutes, and after the given time, are omitted.
+func LastArchived(ctx context.Context, b bucket.Bucket, clusterID string, after cluster.Millis, now time.Time) (map[uint32]LogPart, error) {
 	newest := map[string]string{} // object by node
 	for minutes := range 3 {      // a node archives at least once a minute
 		prefix := logDir(clusterID) + now.Add(-time.Duration(minutes)*time.Minute).UTC().Format(minuteLayout)
 		err := b.List(ctx, prefix, func(o bucket.Object) error {
 			node := o.Name[strings.LastIndexByte(o.Name, '-')+1:]
-			newest[node] = max(newest[node], o.Name)
+			if timeInName(o.Name) > after {
+				newest[node] = max(newest[node], o.Name)
+			}
 			return nil
 		})
 		if err != nil {

@@ -43,7 +43,12 @@ func (c compactor) compact(ctx context.Context, oldest cluster.Millis) error {
 		return err
 	}
 	needed, _ := slices.BinarySearch(hours, firstHour(oldest))
-	return errors.Join(c.remove(ctx, hours[:needed]), c.summarize(ctx, hours[needed:]))
+	histories, err := loadHistories(ctx, c.bucket, c.clusterID)
+	err = errors.Join(err, c.remove(ctx, hours[:needed]))
+	for _, h := range histories {
+		err = errors.Join(err, compactor{h, c.clusterID}.summarize(ctx, h.ownHours(hours[needed:])))
+	}
+	return err
 }
 
 func (c compactor) remove(ctx context.Context, hours []string) error {
@@ -170,6 +175,7 @@ func (c compactor) readAll(ctx context.Context, names []string) (parts []compres
 			mu.Lock()
 			defer mu.Unlock()
 			parts, origin.Version = append(parts, of...), max(origin.Version, by.Version)
+			origin.Rollback = max(origin.Rollback, by.Rollback)
 			if name == names[len(names)-1] {
 				origin.Identity = by.Identity
 			}
@@ -217,6 +223,9 @@ func joinParts(parts []compressedPart) ([]LogPart, io.Reader) {
 		entries = append(entries, bytes.NewReader(p.entries))
 		if n := len(joined); n > 0 && joined[n-1].isContinuedBy(p.LogPart) {
 			before := &joined[n-1]
+			if p.Last > before.Last {
+				before.Newest = p.Newest
+			}
 			before.Last, before.Through = max(before.Last, p.Last), max(before.Through, p.Through)
 			before.Size, before.Children = before.Size+p.Size, append(before.Children, p.Children...)
 			before.Frozen = before.Frozen || p.Frozen

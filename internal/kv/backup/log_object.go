@@ -2,6 +2,7 @@ package backup
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -65,6 +66,8 @@ type LogOrigin struct {
 	Identity cluster.Identity `json:"identity,omitzero"`
 	// After names the latest object of each node that the writer knew to be uploaded. A merged object names none.
 	After []string `json:"after,omitempty"`
+	// Rollback is the latest that the writer knew of; see history.go.
+	Rollback cluster.Millis `json:"rollback,omitempty"`
 }
 
 // LogPart describes a contiguous range of a partition's log.
@@ -76,6 +79,8 @@ type LogPart struct {
 	// Term is the term of entry Last. Entries of a higher term supersede entries of a lower one, because a log that is
 	// not synced on every write can lose its tail and continue with different entries.
 	Term uint64 `json:"term"`
+	// Newest is the timestamp of the latest batch up to entry Last, or 0 if that is unknown.
+	Newest cluster.Millis `json:"newest,omitempty"`
 	// Through is a time such that every write acknowledged before it has an index of at most Last.
 	Through cluster.Millis `json:"through"`
 	Size    int64          `json:"size"` // compressed size of the entries
@@ -84,6 +89,8 @@ type LogPart struct {
 	// Frozen is set if the partition was frozen for a merge by entry Last. Its keys never change afterwards.
 	Frozen bool `json:"frozen,omitempty"`
 }
+
+func (p *LogPart) lastEntry() EntryID { return EntryID{p.Last, p.Term, p.Newest} }
 
 // SplitChild is a partition created by a split. Its log starts after initialIndex.
 type SplitChild struct {
@@ -149,7 +156,7 @@ func (lb *LogBuilder) MarkFrozen() { lb.parts[len(lb.parts)-1].Frozen = true }
 // the log has further entries that were not added.
 func (lb *LogBuilder) End(last, term uint64, through cluster.Millis) error {
 	p := &lb.parts[len(lb.parts)-1]
-	p.Last, p.Term, p.Through = last, term, through
+	p.Last, p.Term, p.Through, p.Newest = last, term, through, lb.newest
 	if lb.newest == 0 { // without entries, not even an empty zstd frame is written
 		return nil
 	}
@@ -161,11 +168,11 @@ func (lb *LogBuilder) End(last, term uint64, through cluster.Millis) error {
 	return err
 }
 
-// KeepThrough raises Through of the part just ended to the value in previous, if it continues that part. A former leader cannot prove
-// a later time. Without this, the loss of an object that has only a time and no entries would shorten the log and leave no gap.
+// KeepThrough raises Through and Newest of the part just ended to those of previous, if it continues that part. A former leader cannot
+// prove a later time. Without this, the loss of an object that has only a time and no entries would shorten the log and leave no gap.
 func (lb *LogBuilder) KeepThrough(previous LogPart) {
 	if p := &lb.parts[len(lb.parts)-1]; p.First == previous.Last+1 && p.Term >= previous.Term {
-		p.Through = max(p.Through, previous.Through)
+		p.Through, p.Newest = max(p.Through, previous.Through), cmp.Or(p.Newest, previous.Newest)
 	}
 }
 
@@ -214,6 +221,9 @@ func openLog(ctx context.Context, b bucket.Bucket, name string) (*logIndex, io.R
 		return nil, nil, err
 	}
 	index, err := readIndex(r)
+	if err == nil && isOfLaterHistory(b, index.LogOrigin) {
+		err = errBadLog
+	}
 	if err != nil {
 		_ = r.Close()
 		return nil, nil, fmt.Errorf("%s: %w", name, err)

@@ -17,7 +17,7 @@ type logQueue struct {
 	entries  []queuedEntry // contiguous, and not consumed yet
 	consumed []entryChecksum
 	base     uint64         // the index that the log starts after
-	end      LogPart        // Last, Term and Through of the contiguous log
+	end      LogPart        // Last, Term, Newest and Through of the contiguous log
 	waiting  []receivedPart // parts beyond a gap, sorted by First
 }
 
@@ -56,6 +56,9 @@ func decodePart(p LogPart, compressed []byte) (receivedPart, error) {
 
 // add adds a part. It returns false if a part supersedes entries that were already consumed; see LogPart.Term.
 func (q *logQueue) add(p receivedPart) bool {
+	if q.isRewrittenBy(&p) {
+		return false
+	}
 	if p.Last < q.base {
 		return true
 	}
@@ -67,6 +70,16 @@ func (q *logQueue) add(p receivedPart) bool {
 		q.waiting = slices.Delete(q.waiting, 0, 1)
 	}
 	return true
+}
+
+// isRewrittenBy reports whether a part of the same term has other entries than the log, which only a rollback can cause.
+func (q *logQueue) isRewrittenBy(p *receivedPart) bool {
+	for _, e := range slices.Backward(p.entries) {
+		if e.index <= q.end.Last {
+			return p.Term == q.end.Term && q.end.lastEntry().IsOlderThan(e.batch)
+		}
+	}
+	return false
 }
 
 // join extends the contiguous log with a part that overlaps or touches it.
@@ -86,6 +99,9 @@ func (q *logQueue) join(p *receivedPart) bool {
 		if e.index > after {
 			q.entries = append(q.entries, e)
 		}
+	}
+	if n := len(p.entries); n > 0 && p.Last >= q.end.Last {
+		q.end.Newest = max(q.end.Newest, timeOfBatch(p.entries[n-1].batch))
 	}
 	q.end.Last, q.end.Term, q.end.Through = max(q.end.Last, p.Last), p.Term, max(q.end.Through, p.Through)
 	return true

@@ -28,6 +28,9 @@ const (
 // streams the log and keeps only a few seconds of it, in memory. It is not safe for concurrent use.
 type LogReader struct {
 	manifest *Manifest
+	location bucket.Bucket
+	own      period // of the backup's history; zero before the first Read
+	ended    bool   // that has ended, and was read to its end
 	listing  logListing
 	queues   map[uint32]*logQueue // nil for a merged partition
 	horizon  cluster.Millis       // later entries are held back
@@ -38,13 +41,13 @@ type LogReader struct {
 // NewLogReader returns a reader for the log after the backup m.
 func NewLogReader(b bucket.Bucket, m *Manifest) *LogReader {
 	r := &LogReader{
-		manifest: m, queues: map[uint32]*logQueue{}, corrupt: map[string]bool{}, referred: references{},
+		manifest: m, location: b, queues: map[uint32]*logQueue{}, corrupt: map[string]bool{}, referred: references{},
 		listing: logListing{bucket: b, clusterID: m.ClusterID, newest: m.Taken, read: map[string]bool{}},
 	}
 	slotMap := m.SlotMap()
 	for i, p := range m.Partitions {
 		if partition := uint32(i); slotMap.Exists(partition) {
-			r.queues[partition] = &logQueue{base: p.Index, end: LogPart{Last: p.Index, Term: p.Term, Through: m.Taken}}
+			r.queues[partition] = &logQueue{base: p.Index, end: LogPart{Last: p.Index, Term: p.Term, Newest: p.Newest, Through: m.Taken}}
 		} else if slotMap.IsMerged(partition) {
 			r.Forget(partition)
 		}
@@ -55,6 +58,9 @@ func NewLogReader(b bucket.Bucket, m *Manifest) *LogReader {
 // Read downloads the next few objects, and reports whether it has reached the current end of the archive. An error other than a
 // *cluster.BackupProblem may be temporary, and Read can be called again.
 func (r *LogReader) Read(ctx context.Context) (atEnd bool, err error) {
+	if err := r.checkHistory(ctx); err != nil {
+		return false, err
+	}
 	objects, err := r.listing.next(ctx, readObjects, readBytes)
 	if err != nil {
 		return false, err
@@ -71,8 +77,8 @@ func (r *LogReader) Read(ctx context.Context) (atEnd bool, err error) {
 		return false, err
 	}
 	if r.listing.markRead(objects) {
-		r.horizon = math.MaxInt64
-		return true, nil
+		r.horizon, r.ended = math.MaxInt64, r.own.hasEnded()
+		return !r.ended, nil
 	}
 	if len(objects) > 0 {
 		r.horizon = timeInName(objects[0].Name) - readAheadMillis
@@ -80,12 +86,29 @@ func (r *LogReader) Read(ctx context.Context) (atEnd bool, err error) {
 	return false, nil
 }
 
+// checkHistory limits the listing to the backup's history, and returns an error at its end. The objects that follow a new rollback
+// first appear as corrupt.
+func (r *LogReader) checkHistory(ctx context.Context) error {
+	if r.ended {
+		return &cluster.BackupProblem{Reason: cluster.BackupNotCovered, Message: r.own.describeEnd()}
+	}
+	if r.own != (period{}) && len(r.corrupt) == 0 {
+		return nil
+	}
+	h, err := historyAt(ctx, r.location, r.manifest.ClusterID, r.manifest.Taken)
+	if err == nil && h.period != r.own {
+		r.own, r.listing.bucket = h.period, h
+		r.listing.invalidate()
+	}
+	return err
+}
+
 func (r *LogReader) addParts(parts []receivedPart) error {
 	for _, p := range parts {
 		if q := r.queue(p.Partition); q != nil && !q.add(p) {
 			return &cluster.BackupProblem{Reason: cluster.BackupNotCovered, Message: fmt.Sprintf(
 				"partition %d has lost writes from before %s that were already read from its archived log, after a power failure with "+
-					"sync: Interval or the loss of its quorum: start again from an earlier time or a later backup",
+					"sync: Interval, a rollback or the loss of its quorum: start again from an earlier time or a later backup",
 				p.Partition, formatTime(q.end.Through))}
 		}
 	}

@@ -34,6 +34,7 @@ type testCluster struct {
 	batches  [2][][]byte // element i is entry i+1; nil for an entry without commands
 	hashes   [2]map[cluster.Millis]uint64
 	uploaded []string // what the next log object refers to
+	rollback cluster.Millis
 }
 
 // newLiveReplay returns an empty partition of a testCluster.
@@ -124,7 +125,7 @@ func (c *testCluster) archive(node string, partition int, first, last uint64) {
 		}
 	}
 	require.NoError(c.t, s.End(last, c.term, through))
-	origin := LogOrigin{Version: "v0.3.0", Identity: cluster.Identity{Name: "shop"}, After: c.uploaded}
+	origin := LogOrigin{Version: "v0.3.0", Identity: cluster.Identity{Name: "shop"}, After: c.uploaded, Rollback: c.rollback}
 	name, err := s.Put(c.t.Context(), c.location, clusterA, node, origin, c.now)
 	require.NoError(c.t, err)
 	c.uploaded = []string{name}
@@ -367,11 +368,11 @@ func TestLastArchivedGivesResumePoint(t *testing.T) {
 	h.now = h.now.Add(10 * time.Second)
 	h.archive("n1", 0, 41, 60)
 	h.archive("n2", 0, 30, 50)
-	archived, err := LastArchived(t.Context(), h.location, clusterA, h.now.Add(90*time.Second))
+	archived, err := LastArchived(t.Context(), h.location, clusterA, 0, h.now.Add(90*time.Second))
 	require.NoError(t, err)
 	require.Len(t, archived, 1)
 	require.EqualValues(t, 60, archived[0].Last)
-	archived, err = LastArchived(t.Context(), h.location, clusterA, h.now.Add(time.Hour))
+	archived, err = LastArchived(t.Context(), h.location, clusterA, 0, h.now.Add(time.Hour))
 	require.NoError(t, err)
 	require.Empty(t, archived)
 }

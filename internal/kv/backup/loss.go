@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,12 +31,9 @@ func checkLoss(ctx context.Context, inventories []*inventory, backups []cluster.
 		cause = chosen.LogDamage
 	default:
 		own := slices.IndexFunc(inventories, func(v *inventory) bool { return v.catalog.clusterID == chosen.ClusterID })
-		first, last := inventories[own].catalog.archive.beyond(reach)
-		if first == 0 { // the other partitions are idle, and their nodes upload rarely
-			first = reach + cluster.Millis(maxLogLag.Milliseconds())
-		}
-		if timeOf(last).Sub(timeOf(first)) > inventories[own].usualLogLag() {
-			cause = "the archived log continues until " + formatTime(last) + ", but ends earlier for some partitions"
+		var err error
+		if cause, err = inventories[own].findEarlyEnd(ctx, chosen); err != nil {
+			return err
 		}
 	}
 	if cause != "" {
@@ -53,6 +51,48 @@ func checkLoss(ctx context.Context, inventories []*inventory, backups []cluster.
 		}
 	}
 	return nil
+}
+
+// findEarlyEnd describes what shows that the log after a backup should reach further than it does, or returns "".
+func (inv *inventory) findEarlyEnd(ctx context.Context, chosen *cluster.Backup) (string, error) {
+	_, log := inv.catalog.archiveAt(chosen.Taken)
+	first, last := log.beyond(chosen.RestorableTo)
+	idleUntil := chosen.RestorableTo + cluster.Millis(maxLogLag.Milliseconds()) // idle nodes upload rarely
+	isLate := func(t, due cluster.Millis) bool { return timeOf(t).Sub(timeOf(due)) > inv.usualLogLag() }
+	since, until := inv.archivingPeriod(chosen)
+	switch {
+	case isLate(last, cmp.Or(first, idleUntil)):
+		return "the archived log continues until " + formatTime(last) + ", but ends earlier for some partitions", nil
+	case last == 0 && isLate(until, since):
+		return "the archived log is missing, although the cluster was running with log archiving at " + formatTime(until), nil
+	case isLate(until, idleUntil):
+		return "the archived log ends early: the cluster was still running with log archiving at " + formatTime(until), nil
+	case last != 0:
+		return "", nil
+	}
+	s, err := loadSummary(ctx, log.bucket, log.clusterID)
+	if err != nil || s.through < hourOf(chosen.Taken) {
+		return "", err
+	}
+	return "the archived log is missing, although its summary includes the hour " + s.through, nil
+}
+
+// archivingPeriod returns a period around a backup in which the cluster had log archiving, according to the manifests and
+// verifications. Both times are 0 if the backup was taken without it.
+func (inv *inventory) archivingPeriod(chosen *cluster.Backup) (since, until cluster.Millis) {
+	own, _ := inv.catalog.archiveAt(chosen.Taken)
+	for _, b := range inv.recent {
+		if b.manifest == nil || b.Taken > chosen.Taken {
+			continue
+		}
+		if b.manifest.LogSeconds == 0 || !own.contains(b.Taken) {
+			break
+		}
+		if since, until = b.Taken, max(until, b.Taken); b.verification.Archiving {
+			until = max(until, b.verification.At)
+		}
+	}
+	return since, until
 }
 
 // usualLogLag returns how long a healthy cluster may take to archive all partitions up to a write that one has archived. That is two

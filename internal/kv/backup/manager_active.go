@@ -60,6 +60,7 @@ type activeManager struct {
 	nextRefresh     time.Time
 	needsBase       bool                   // the archived log needs a base backup, regardless of the schedule
 	gapAfter        cluster.Millis         // the backup for which a gap in the log was last reported
+	rollback        cluster.Millis         // see Catalog
 	listProblem     *cluster.BackupProblem // why the last refresh failed
 	logProblem      *cluster.BackupProblem // why the last refresh could not read the archived log
 	others          []cluster.BackupSource // the other clusters in the location
@@ -73,6 +74,8 @@ type activeManager struct {
 
 	layersAreCollected   atomic.Bool // see collectLayers
 	expiringPredecessors atomic.Bool // see maybeExpirePredecessors
+
+	lastRollbackPoll time.Time // owned by tick
 
 	tasks sync.WaitGroup // background operations
 }
@@ -112,7 +115,7 @@ func (am *activeManager) tick(ctx context.Context) {
 	am.mu.Lock()
 	due := !time.Now().Before(am.nextRefresh)
 	am.mu.Unlock()
-	if due {
+	if due || am.hasNewRollback(ctx) {
 		first := am.isFirstRefresh()
 		if am.refresh(ctx) != nil {
 			return
@@ -173,19 +176,21 @@ func (am *activeManager) refresh(ctx context.Context) error {
 		keepRestorableTo(backups, am.backups)
 	}
 	am.backups, am.listProblem, am.lastRefresh = backups, nil, time.Now()
+	am.rollback = am.catalog.rollback
 	am.reportGap()
 	newest := newestComplete(backups)
 	recent := newest >= 0 && am.lastRefresh.Sub(timeOf(backups[newest].Taken)) < minBaseInterval
 	confirmed := newest >= 0 && all[newest].verification.Log.Damage != "" // once for each verification, so it need not wait
-	am.needsBase = am.settings.LogSeconds > 0 && (!recent || confirmed) && am.catalog.NeedsBase(backups)
+	rolledBack := newest >= 0 && backups[newest].Taken <= am.rollback && am.lastRefresh.After(timeOf(am.rollback))
+	am.needsBase = am.settings.LogSeconds > 0 && (!recent || confirmed || rolledBack) && am.catalog.NeedsBase(backups)
 	am.nextRefresh = am.lastRefresh.Add(refreshInterval)
 	return nil
 }
 
-// reportGap logs a gap in the archived log once. The caller holds mu.
+// reportGap logs a gap in the archived log once. The nodes log a rollback. The caller holds mu.
 func (am *activeManager) reportGap() {
 	newest := newestIntact(am.backups)
-	if newest < 0 || am.backups[newest].LogDamage == "" || am.backups[newest].Taken == am.gapAfter {
+	if newest < 0 || am.backups[newest].LogDamage == "" || am.backups[newest].Taken == am.gapAfter || am.backups[newest].Taken <= am.rollback {
 		return
 	}
 	b := am.backups[newest]

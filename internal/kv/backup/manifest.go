@@ -10,6 +10,7 @@
 //	CLUSTERID/layers/ATTEMPT/00007.index.zst
 //	CLUSTERID/log/HOUR/...                           the archived log: see log_object.go
 //	CLUSTERID/log-summary.json                       coverage of the sealed hours: see log_summary.go
+//	CLUSTERID/rollbacks/TIME                         the end of a history: see history.go
 package backup
 
 import (

@@ -322,7 +322,9 @@ func (am *activeManager) startVerifying(ctx context.Context, b cluster.Backup) (
 			}
 			defer release()
 			throttled := pacedBucket{location, am.manager.opts.Host.Pace()}
-			return verifyWith(ctx, throttled, m, am.nextIntactAfter(m.Taken), count, func(done uint64) { am.setProgress(done, b.Bytes) })
+			now, _ := am.manager.opts.Host.Cluster()
+			scope := logScope{until: am.nextIntactAfter(m.Taken), archiving: now.Settings.Backups.LogSeconds > 0}
+			return verifyWith(ctx, throttled, m, scope, count, func(done uint64) { am.setProgress(done, b.Bytes) })
 		}, nil
 	})
 }

@@ -56,12 +56,16 @@ type spooledPart struct {
 func fetchRecoveryLog(
 	ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, dir string, partitions []int,
 ) (*recoveryLog, error) {
+	own, err := historyAt(ctx, b, m.ClusterID, m.Taken)
+	if err != nil {
+		return nil, err
+	}
 	file, err := newScratchFile(dir)
 	if err != nil {
 		return nil, err
 	}
 	t := &recoveryLog{
-		bucket: b, manifest: m, slotMap: m.SlotMap(), until: until, partitions: slices.Sorted(slices.Values(partitions)), file: file,
+		bucket: own, manifest: m, slotMap: m.SlotMap(), until: until, partitions: slices.Sorted(slices.Values(partitions)), file: file,
 		parts: map[uint32][]spooledPart{}, coverage: newCoverage(), steps: stepSpool{file: file}, decoders: make(chan struct{}, maxDecoders),
 	}
 	if err = t.fetch(ctx); err == nil {

@@ -33,7 +33,11 @@ func sourcesOf(ctx context.Context, inventories []*inventory) ([]cluster.BackupS
 			return nil
 		}
 		if m := newest.manifest; m != nil {
-			log := newArchive(v.catalog.bucket, s.ClusterID, 2*maxConcurrentReads) // only the end of the log matters here
+			own, err := historyAt(ctx, v.catalog.bucket, s.ClusterID, m.Taken)
+			if err != nil {
+				return err
+			}
+			log := newArchive(own, s.ClusterID, 2*maxConcurrentReads) // only the end of the log matters here
 			if err := log.scan(ctx, m.Taken, m); err != nil {
 				return err
 			}

@@ -68,13 +68,13 @@ func (r *LogReader) SkipBefore(t cluster.Millis) {
 	r.listing.floor, r.listing.newest = t, max(r.listing.newest, t)
 }
 
-// End returns the index and term at which the contiguous log of a partition ends.
-func (r *LogReader) End(partition uint32) (index, term uint64) {
+// End returns the entry at which the contiguous log of a partition ends.
+func (r *LogReader) End(partition uint32) EntryID {
 	q := r.queue(partition)
 	if q == nil {
-		return 0, 0
+		return EntryID{}
 	}
-	return q.end.Last, q.end.Term
+	return q.end.lastEntry()
 }
 
 // HasReturned reports whether all entries up to the positions in m have been consumed.

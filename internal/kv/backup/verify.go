@@ -20,17 +20,25 @@ type verificationRecord struct {
 	Layer string `json:"layer,omitempty"`
 	// Log is set if the backup is intact, but the archived log after it is not.
 	Log logEnd `json:"log,omitzero"`
+	// Archiving is set if the cluster had log archiving at the time, so that its log should reach about as far as At.
+	Archiving bool `json:"archiving,omitempty"`
+}
+
+// logScope is what a verification needs to know about the archived log.
+type logScope struct {
+	until     cluster.Millis // how far to read it; 0 for all of it
+	archiving bool           // see verificationRecord
 }
 
 // Verify loads each partition of a backup in turn, checks it against the manifest, reads the archived log after it, and stores
 // the result in the backup location. Damage to the log is not an error; List reports it. Errors other than damage leave the stored
 // result unchanged. progress is called with the number of key and value bytes read so far.
 func Verify(ctx context.Context, b bucket.Bucket, m *Manifest, progress func(done uint64)) error {
-	return verifyWith(ctx, b, m, 0, loadAndCount, progress)
+	return verifyWith(ctx, b, m, logScope{}, loadAndCount, progress)
 }
 
-// verifyWith is Verify for the log up to logUntil, or all of it if that is 0.
-func verifyWith(ctx context.Context, b bucket.Bucket, m *Manifest, logUntil cluster.Millis, count counter, progress func(uint64)) error {
+// verifyWith is Verify for a part of the log.
+func verifyWith(ctx context.Context, b bucket.Bucket, m *Manifest, scope logScope, count counter, progress func(uint64)) error {
 	done := uint64(0)
 	slotMap := m.SlotMap()
 	for i, p := range m.Partitions {
@@ -39,18 +47,19 @@ func verifyWith(ctx context.Context, b bucket.Bucket, m *Manifest, logUntil clus
 		}
 		if err := verifyPartition(ctx, b, m, i, count); err != nil {
 			if cause, isDamage := DamageOf(err); isDamage {
-				return errors.Join(err, saveVerification(ctx, b, m, verificationRecord{Damage: cause, Layer: findCorruptLayer(ctx, b, m, i)}))
+				result := verificationRecord{Damage: cause, Layer: findCorruptLayer(ctx, b, m, i), Archiving: scope.archiving}
+				return errors.Join(err, saveVerification(ctx, b, m, result))
 			}
 			return err
 		}
 		done += p.Bytes
 		progress(done)
 	}
-	log, err := verifyLog(ctx, b, m, logUntil)
+	log, err := verifyLog(ctx, b, m, scope.until)
 	if err != nil {
 		return err
 	}
-	return saveVerification(ctx, b, m, verificationRecord{Log: log})
+	return saveVerification(ctx, b, m, verificationRecord{Log: log, Archiving: scope.archiving})
 }
 
 func verifyPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int, count counter) error {

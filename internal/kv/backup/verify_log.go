@@ -28,7 +28,11 @@ type logVerifier struct {
 //
 // Objects that are written or merged during a pass can look like a gap, so damage counts only if the next pass leaves it unchanged.
 func verifyLog(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis) (logEnd, error) {
-	v := &logVerifier{bucket: b, manifest: m, until: until, read: map[string]bool{}, coverage: newCoverage(), referred: references{}}
+	own, err := historyAt(ctx, b, m.ClusterID, m.Taken)
+	if err != nil {
+		return logEnd{}, err
+	}
+	v := &logVerifier{bucket: own, manifest: m, until: until, read: map[string]bool{}, coverage: newCoverage(), referred: references{}}
 	for before := (logEnd{}); ; {
 		if err := v.readNewObjects(ctx); err != nil {
 			return logEnd{}, err

@@ -102,7 +102,7 @@ func (b *backlog) span() time.Duration {
 func (b *backlog) reaches(current, p *Point) bool {
 	for i, at := range p.Partitions {
 		partition := uint32(i)
-		if end, _ := b.log.End(partition); end < at.Index || p.isMerged(partition) && !current.isMerged(partition) && !b.of(partition).frozen {
+		if b.log.End(partition).Index < at.Index || p.isMerged(partition) && !current.isMerged(partition) && !b.of(partition).frozen {
 			return false
 		}
 	}

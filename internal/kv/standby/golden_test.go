@@ -33,7 +33,7 @@ type messages struct {
 }
 
 func sampleMessages(t *testing.T) []byte {
-	at, reshape := Position{Index: 1, Term: 2, Revision: 3}, steps.Reshape{Child: 1, Merge: 2}
+	at, reshape := Position{Index: 1, Term: 2, Revision: 3, Newest: 4}, steps.Reshape{Child: 1, Merge: 2}
 	point := &Point{
 		ID: "p", Timeline: 1, Time: 2, Partitions: []Position{at, at}, Splits: []ring.Split{{Done: true}}, Databases: ring.Whole, Bytes: 3,
 		MaxLossSeconds: 4, LogSeconds: 5, Successor: "west", Standby: "west", HasFollow: true,

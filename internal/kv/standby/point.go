@@ -39,6 +39,8 @@ type Position struct {
 	Index    uint64 `json:"index,omitempty"`
 	Term     uint64 `json:"term,omitempty"`
 	Revision uint64 `json:"revision,omitempty"`
+	// Newest is as in backup.EntryID. A Point has it only for partition 0: that has the points, so every rollback affects it.
+	Newest cluster.Millis `json:"newest,omitempty"`
 }
 
 // Answer is the primary's response to a Request. The point that carries it was taken after the request arrived.
@@ -82,6 +84,7 @@ func pointOf(m *backup.Manifest, timeline uint64) *Point {
 		p.Partitions = append(p.Partitions, Position{Index: partition.Index, Term: partition.Term, Revision: partition.Revision})
 		p.Bytes += partition.Bytes
 	}
+	p.Partitions[0].Newest = m.Partitions[0].Newest
 	return p
 }
 
@@ -132,7 +135,7 @@ func (p *Point) isAfter(earlier *Point) bool {
 func (p *Point) Manifest(clusterID string) *backup.Manifest {
 	m := &backup.Manifest{ClusterID: clusterID, Name: p.ID, Taken: p.Time, Splits: p.Splits}
 	for _, at := range p.Partitions {
-		m.Partitions = append(m.Partitions, backup.Partition{Index: at.Index, Term: at.Term})
+		m.Partitions = append(m.Partitions, backup.Partition{Index: at.Index, Term: at.Term, Newest: at.Newest})
 	}
 	return m
 }

@@ -135,8 +135,8 @@ func (s *source) readDirect(ctx context.Context, wait bool, timeout time.Duratio
 		From: s.clusterID, To: v.record.Timeline.Primary, Timeline: point.Timeline, After: map[uint32]Position{}, Confirmed: confirmed(point),
 	}
 	for _, p := range s.log.Partitions() {
-		index, term := s.log.End(p)
-		request.After[p] = Position{Index: index, Term: term}
+		end := s.log.End(p)
+		request.After[p] = Position{Index: end.Index, Term: end.Term, Newest: end.Newest}
 	}
 	if wait {
 		request.Seen = s.seen
@@ -152,7 +152,7 @@ func (s *source) readDirect(ctx context.Context, wait bool, timeout time.Duratio
 		return false, problemOfRival(reply.Rival)
 	case len(reply.Diverged) > 0:
 		return false, problemf(cluster.StandbyDiverged, "the primary has lost writes in partition %d that this standby has read, after a "+
-			"power failure with sync: Interval or the loss of its quorum: %s", reply.Diverged[0], recreate)
+			"power failure with sync: Interval, a rollback or the loss of its quorum: %s", reply.Diverged[0], recreate)
 	case len(reply.Missing) > 0:
 		return false, problemf(cluster.StandbyTooFarBehind, "the primary's nodes no longer have entries of partition %d that this standby "+
 			"needs: also follow its backup location, or %s", reply.Missing[0], recreate)

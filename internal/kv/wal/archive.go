@@ -21,6 +21,13 @@ func (g *Group) MarkArchived(index uint64) {
 	g.archived = max(g.archived, index)
 }
 
+// ResetArchived undoes MarkArchived.
+func (g *Group) ResetArchived() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.archived = 0
+}
+
 // KeepForStandby is like KeepForArchive for a standby cluster that reads the log directly. The same limits apply.
 func (l *Log) KeepForStandby(on bool) { l.hasStandby.Store(on) }
 

@@ -51,6 +51,7 @@ type Archiver struct {
 	hasStandby   func() bool
 	version      string
 	objectBytes  int // see shipmentBytes
+	started      cluster.Millis
 
 	running  atomic.Bool
 	failing  atomic.Bool // the last round failed
@@ -70,6 +71,8 @@ type Archiver struct {
 	identity       cluster.Identity
 	bucket         bucket.Bucket
 	shipped        map[uint32]backup.LogPart // newest archived entries known to this node
+	unchecked      *backup.HistoryEnd        // see checkHistory
+	rollback       cluster.Millis            // see backup.LastRollback
 	ownAfter       map[uint32]uint64         // see steps.OwnLogAfter
 	peersActive    bool                      // other nodes have shipped entries recently; earlier versions send no notices
 	peersVersion   uint64                    // activity.version when the last object was written
@@ -91,7 +94,7 @@ func NewArchiver(c Config, mux *peer.Mux, log *wal.Log, version string) *Archive
 	return &Archiver{
 		rt: c.Runtime, router: c.Router, replicas: c.Replicas, log: log, openLocation: c.Open, newPacer: c.NewPacer, version: version,
 		isSuperseded: c.IsSuperseded, hasStandby: c.HasStandby, objectBytes: int(objectBytes), activity: newActivity(mux),
-		uploads: newUploads(mux),
+		uploads: newUploads(mux), started: cluster.Millis(c.Runtime.Clock.WallMillis()),
 	}
 }
 
@@ -208,6 +211,13 @@ func (a *Archiver) beginRound(ctx context.Context, m *cluster.Map) error {
 	if err := a.open(m.Settings.Backups.Location); err != nil {
 		return err
 	}
+	if a.unchecked == nil {
+		end, err := backup.LoadHistoryEnd(ctx, a.bucket, m)
+		if err != nil {
+			return err
+		}
+		a.unchecked = end
+	}
 	if a.lastRefresh == 0 {
 		if err := a.refreshShipped(ctx, m.ClusterID); err != nil {
 			return err
@@ -287,6 +297,10 @@ type shipTarget struct {
 
 // ship writes the new entries of the given partitions as one or more objects.
 func (a *Archiver) ship(ctx context.Context, clusterID string, led []shipTarget) error {
+	led, err := a.checkHistory(ctx, clusterID, led)
+	if err != nil {
+		return err
+	}
 	rest := a.newPacer(1)
 	s, err := backup.NewLogBuilder()
 	if err != nil {
@@ -321,12 +335,16 @@ func (a *Archiver) open(location cluster.BackupDestination) error {
 		return err
 	}
 	a.location, a.bucket, a.shipped, a.lastRefresh = location, b, map[uint32]backup.LogPart{}, 0
+	a.unchecked, a.rollback = nil, 0
 	return nil
 }
 
 // refreshShipped reads the archived position of each partition, and allows the local log to discard entries up to it.
 func (a *Archiver) refreshShipped(ctx context.Context, clusterID string) error {
-	shipped, err := backup.LastArchived(ctx, a.bucket, clusterID, time.UnixMilli(a.rt.Clock.WallMillis()))
+	if err := a.refreshRollback(ctx, clusterID); err != nil {
+		return err
+	}
+	shipped, err := backup.LastArchived(ctx, a.bucket, clusterID, a.rollback, time.UnixMilli(a.rt.Clock.WallMillis()))
 	if err != nil {
 		return err
 	}
@@ -398,7 +416,7 @@ func (a *Archiver) put(ctx context.Context, s *backup.LogBuilder, clusterID stri
 	if !now.After(a.lastObjectTime) {
 		now = a.lastObjectTime.Add(time.Millisecond)
 	}
-	origin := backup.LogOrigin{Version: a.version, Identity: a.identity, After: a.uploads.latest(a.location.URL)}
+	origin := backup.LogOrigin{Version: a.version, Identity: a.identity, After: a.uploads.latest(a.location.URL), Rollback: a.rollback}
 	name, err := s.Put(ctx, a.bucket, clusterID, string(a.rt.ID), origin, now)
 	if err != nil {
 		return err

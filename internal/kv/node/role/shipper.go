@@ -57,11 +57,11 @@ func (s *shipper) ReadLog(r *standby.LogRequest) (*standby.LogReply, error) {
 	if err != nil {
 		return nil, err
 	}
-	applied := map[uint32]uint64{} // the published status can lag
-	s.replicas.Visit(func(r *replica.Replica) { applied[r.Partition()] = r.Checkpoint().Applied })
+	positions := map[uint32]replica.Checkpoint{} // the published status can lag
+	s.replicas.Visit(func(r *replica.Replica) { positions[r.Partition()] = r.Checkpoint() })
 	limit := max(replyBytes/len(r.After), steps.BlockBytes)
 	for _, partition := range slices.Sorted(maps.Keys(r.After)) {
-		if err := s.add(object, reply, partition, r.After[partition], applied[partition], limit); err != nil {
+		if err := s.add(object, reply, partition, r.After[partition], positions[partition], limit); err != nil {
 			return nil, fmt.Errorf("partition %d: %w", partition, err)
 		}
 	}
@@ -72,19 +72,19 @@ func (s *shipper) ReadLog(r *standby.LogRequest) (*standby.LogReply, error) {
 
 // add adds about limit bytes of a partition's applied entries to an object, or records in the reply why it cannot.
 func (s *shipper) add(
-	object *backup.LogBuilder, reply *standby.LogReply, partition uint32, after standby.Position, applied uint64, limit int,
+	object *backup.LogBuilder, reply *standby.LogReply, partition uint32, after standby.Position, at replica.Checkpoint, limit int,
 ) error {
+	applied := at.Applied
 	if applied == 0 { // the replica is absent or empty
 		reply.Missing = append(reply.Missing, partition)
 		return nil
 	}
 	log := s.log.Group(partition)
-	term, err := log.Term(after.Index)
 	switch {
 	case after.Index+1 < log.FirstIndex():
 		reply.Missing = append(reply.Missing, partition)
 		return nil
-	case after.Index <= applied && err == nil && after.Term != 0 && term != after.Term:
+	case after.Term != 0 && hasLost(log, at, backup.EntryID{Index: after.Index, Term: after.Term, Newest: after.Newest}):
 		reply.Diverged = append(reply.Diverged, partition)
 		return nil
 	case after.Index >= applied:
@@ -106,6 +106,22 @@ func (s *shipper) add(
 	last := entries[len(entries)-1]
 	reply.More = reply.More || last.Index < applied
 	return object.End(last.Index, last.Term, 0)
+}
+
+// hasLost reports whether a replica shows that its partition no longer has an entry that was committed.
+func hasLost(log *wal.Group, at replica.Checkpoint, id backup.EntryID) bool {
+	if id.Index > at.Applied {
+		last := log.LastIndex()
+		return at.Term >= id.Term && id.Index > last && last >= at.Applied // such a leader would have it, unless it was removed since
+	}
+	if term, err := log.Term(id.Index); err != nil || term != id.Term {
+		return err == nil
+	}
+	if id.Index == at.Applied && at.Partition != 0 { // the last entry of an idle partition would be read for every request
+		return false
+	}
+	entries, _ := log.Entries(id.Index, id.Index+1, 1) // none if it was compacted
+	return len(entries) > 0 && entries[0].Kind == uint8(raftpb.EntryNormal) && id.IsOlderThan(entries[0].Data)
 }
 
 func (s *shipper) confirm(indexes map[uint32]uint64) {
