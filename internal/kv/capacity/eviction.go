@@ -83,6 +83,17 @@ func (l *Ledger) Excess(now int64, partition uint32, hasWrites bool) int64 {
 	return own.Eviction.Bytes - share
 }
 
+// EvictionThreshold returns the memory use above which this node evicts while it is idle, if other bytes cannot be evicted.
+func (l *Ledger) EvictionThreshold(other int64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.self.MemoryLimit == 0 {
+		return math.MaxInt64
+	}
+	full := l.self.MemoryLimit / 100 * evictAbove
+	return full - min(l.self.CacheMargin, max(full-other, 0)/2)
+}
+
 // isCrowded reports whether the node is full enough to evict.
 func (n *node) isCrowded() bool {
 	return n.MemoryLimit > 0 && n.memory+n.inFlight+n.Held+n.CacheMargin >= n.MemoryLimit/100*keepBelow

@@ -56,6 +56,7 @@ func (n *Node) wire(random *rand.Rand) {
 	n.snapshots = backups.NewSnapshots(backupConfig)
 	n.archiver = backups.NewArchiver(backupConfig, n.mux, n.log, n.opts.Version)
 	n.restorer = backups.NewRestorer(backups.RestoreConfig{
+		Eviction: n.eviction.defaults, EvictionThreshold: n.admission.ledger.EvictionThreshold,
 		Runtime: n.rt, Memory: n.admission.ledger, FS: n.fs, Dir: n.dir, Log: n.log, Open: n.opts.OpenRestore, Join: n.joinRestored,
 		NewStore: n.tiering.NewSpillingStore, Tiered: n.opts.Tiering, Standby: n.opts.StandbyAccess(),
 	})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/eviction"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/standby"
@@ -31,6 +32,9 @@ type RestoreConfig struct {
 	// NewStore, if set, returns an empty store to restore into. Tiered is set if that keeps its values on the volume.
 	NewStore func() *store.Store
 	Tiered   bool
+	// Eviction has the node's default settings. For EvictionThreshold, see capacity.Ledger.
+	Eviction          eviction.Settings
+	EvictionThreshold func(other int64) int64
 	// Open is nil if the node cannot restore backups.
 	Open Opener
 	// Standby opens the primary if the cluster begins as a standby.

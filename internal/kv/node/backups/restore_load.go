@@ -18,7 +18,7 @@ import (
 type initialReplica struct {
 	write  *wal.Write
 	state  *store.Store
-	memory uint64 // the part of the memory limit that it needs
+	memory footprint
 }
 
 // source provides the initial states of the partitions; see backup.Restorer.
@@ -79,7 +79,7 @@ func (r *restoreJob) load() error {
 			missing = append(missing, uint32(p))
 		}
 	}
-	if err := cmp.Or(r.checkCapacity(from, mine), r.checkLoaded(len(mine))); err != nil {
+	if err := cmp.Or(r.checkCapacity(from, mine), r.checkNothingIsEvicted(len(mine))); err != nil {
 		return err
 	}
 	r.initProgress(from, mine)
@@ -91,7 +91,7 @@ func (r *restoreJob) load() error {
 		if err := r.loadRun(from, run); err != nil {
 			return err
 		}
-		if err := r.checkLoaded(len(mine)); err != nil {
+		if err := r.checkNothingIsEvicted(len(mine)); err != nil {
 			return err
 		}
 	}
@@ -126,21 +126,6 @@ func (r *restoreJob) checkCapacity(from source, partitions []uint32) error {
 			"recreate the cluster with more nodes", disk/unit, usage.Free/unit)
 	}
 	return nil
-}
-
-// checkLoaded returns an error if the archived log has added more to the loaded replicas than fits into memory. A cache would evict it.
-func (r *restoreJob) checkLoaded(replicas int) error {
-	var memory uint64
-	for _, loaded := range r.loaded {
-		memory += loaded.memory
-	}
-	limit := uint64(r.restorer.config.Memory.Usage().Limit)
-	if r.m.Restore.Until == 0 || limit == 0 || memory <= limit {
-		return nil
-	}
-	return &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
-		"with the archived log, %d of its %d partitions already need %d MiB of memory, but the limit for data is %d MiB: "+
-			"give the nodes more memory, or recreate the cluster with more nodes", len(r.loaded), replicas, memory>>20+1, limit>>20)}
 }
 
 // initProgress computes the total and the already completed bytes.
@@ -193,7 +178,7 @@ func (rs *Restorer) writeInitialSnapshot(
 	p uint32, m *cluster.Map, st *store.Store, newest cluster.Millis,
 ) (_ *initialReplica, err error) {
 	defer store.CatchFailure(&err)
-	initial := m.Initial[p]
+	initial, memory := m.Initial[p], rs.measure(m, st)
 	id := replicaOn(initial, rs.rt.ID).ID
 	b := &replica.InitialState{Newest: int64(newest), Hash: fmt.Sprintf("%016x", st.Hash()), Shape: shapeOf(m, p)}
 	// The timestamp keeps file names unique across attempts.
@@ -214,7 +199,6 @@ func (rs *Restorer) writeInitialSnapshot(
 		return nil, err
 	}
 	w, err := replica.CreateWithState(p, id, initial, b)
-	memory := m.Restore.MemoryLimit(uint64(st.Len()), uint64(st.Bytes()+st.ColdBytes()), rs.config.Tiered, blockMargin)
 	return &initialReplica{write: w, state: st, memory: memory}, err
 }
 
