@@ -15,7 +15,7 @@ import (
 func TestRestoreIntoASmallerCacheIsNoSuccess(t *testing.T) {
 	t.Parallel()
 	location, onlyLog := t.TempDir(), t.TempDir()
-	c := start(t, "--nodes", "1", "--partitions", "16", "--backup", location, "--backup-log", "1s")
+	c := start(t, "--nodes", "1", "--partitions", "4", "--backup", location, "--backup-log", "1s")
 	backUp := func(name string) { // it is refused while the automatic backup runs
 		require.Eventually(t, func() bool { _, err := c.kvctl("backup", "now", "--name", name); return err == nil }, waitTimeout, time.Second/10)
 	}
@@ -23,7 +23,7 @@ func TestRestoreIntoASmallerCacheIsNoSuccess(t *testing.T) {
 	backUp("empty")
 	writes := c.redis(c.nodes[0].RESP).Pipeline()
 	for i := range 400 {
-		writes.SetRange(t.Context(), fmt.Sprint("k", i), 100_000, "x")
+		writes.SetRange(t.Context(), fmt.Sprint("k", i), 16_000, "x")
 	}
 	_, err := writes.Exec(t.Context())
 	require.NoError(t, err)
@@ -39,7 +39,7 @@ func TestRestoreIntoASmallerCacheIsNoSuccess(t *testing.T) {
 		require.NoError(t, err)
 		defer out.Close()
 		cmd := exec.Command(kvctl(), "local", "--dir", t.TempDir(), "--port", fmt.Sprint(c.port), "--nodes", "1",
-			"--restore", onlyLog, "--memory-limit", "32Mi")
+			"--restore", onlyLog, "--memory-limit", "5Mi")
 		cmd.Stdout, cmd.Stderr = out, out
 		require.NoError(t, cmd.Start())
 		defer func() { _, _ = cmd.Process.Signal(os.Interrupt), cmd.Wait() }()
@@ -50,10 +50,13 @@ func TestRestoreIntoASmallerCacheIsNoSuccess(t *testing.T) {
 
 	c.start()
 	c.mustKvctl("redis", "FLUSHALL")
-	c.stop()
-	c.flags = []string{"--memory-limit", "32Mi"}
-	c.start()
-	for _, args := range [][]string{{"restore-keys", "--prefix", "k", "--at", "full"}, {"restore", "-"}} {
+	c.mustKvctl("redis", "CONFIG", "SET", "maxmemory", "5mb")
+	restoreKeys := []string{"restore-keys", "--prefix", "k", "--at", "full"}
+	require.Eventually(t, func() bool { // the flush frees its memory in the background
+		_, err := c.kvctl(append(restoreKeys, "--dry-run")...)
+		return err == nil
+	}, waitTimeout, time.Second/10)
+	for _, args := range [][]string{restoreKeys, {"restore", "-"}} {
 		t.Run(args[0], func(t *testing.T) {
 			out, code := c.exitCode(dump, args...)
 			require.Equal(t, 1, code, out)
