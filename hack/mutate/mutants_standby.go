@@ -40,7 +40,7 @@ var standbyMutants = []mutant{
 	{
 		name: "advance without the log of every partition", breaks: "a standby shows one consistent point",
 		file: "internal/kv/standby/backlog.go", in: "func (b *backlog) reaches(",
-		old: "end < at.Index ||", new: "end < at.Index && false ||",
+		old: "b.log.End(partition).Index < at.Index ||", new: "b.log.End(partition).Index < at.Index && false ||",
 		killers: []killer{standbySimulation},
 	},
 	{
