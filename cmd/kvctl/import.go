@@ -35,6 +35,7 @@ type importFlags struct {
 
 	allowEviction bool
 	evictions     *redisimport.Evictions // set before the first write
+	inFirstCopy   bool                   // a follower is loading a snapshot, and has no checkpoint yet
 
 	// Flags for importing from a running server.
 	follow, cutOver, scan         bool
@@ -74,7 +75,8 @@ unsupported data, such as module types, it writes nothing and names the flag tha
 numbers.
 
 Existing keys in the cluster are not overwritten. If they differ from the source, the command lists them and fails, unless you
-pass --replace or --keep-existing. If the command is interrupted, run it again.`),
+pass --replace or --keep-existing. If the command is interrupted, run it again. Add --replace if --follow was interrupted during its
+first copy.`),
 		Example: `  kvctl import dump.rdb --dry-run
   kvctl import dump.rdb --db 1=shop: --skip-types module
   kvctl import /var/lib/redis/appendonlydir
@@ -164,6 +166,9 @@ func (f *importFlags) run(cmd *cobra.Command, s *session, from string) error {
 	if errors.Is(err, rdb.ErrUnknownType) {
 		return fmt.Errorf("%w. Nothing was written. Import from the running server with --scan instead, "+
 			"which reads the compact hashes of Redis 8.10 and lists the keys of any other unknown type", err)
+	}
+	if cmd.Context().Err() != nil && f.inFirstCopy {
+		return errors.New("interrupted: run the command again with --replace to repeat the first copy")
 	}
 	if cmd.Context().Err() != nil {
 		return errors.New("interrupted: run the command again to resume")

@@ -51,6 +51,10 @@ func (f *importFlags) switchClients(cmd *cobra.Command, from string, follower *r
 	}
 	fmt.Fprintf(out, "Switch your clients now: writes to %s are paused for another %s.\n%s; %s compared, all equal.\n",
 		from, units.Duration(left), copied, units.Plural(int64(compared), "key"))
+	if stale := &follower.StaleStreams; stale.Count > 0 {
+		fmt.Fprintf(out, "To keep the pause short, some streams were not copied again. Delivery counts and times, and consumers without "+
+			"pending entries, may be out of date in %s.\n", stale)
+	}
 	servers := strings.Join(follower.Servers(), ", ")
 	if replicas := follower.Replicas(); len(replicas) > 0 {
 		servers += " and to every replica, because a failover can promote it: " + strings.Join(replicas, ", ")

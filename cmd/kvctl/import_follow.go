@@ -55,7 +55,9 @@ func (f *importFlags) runServer(cmd *cobra.Command, s *session, from string) err
 	for _, warning := range warnings {
 		fmt.Fprintln(cmd.OutOrStdout(), warning)
 	}
-	if f.cutOver && !f.ignoreSentinel {
+	if f.cutOver && f.ignoreSentinel {
+		origin.FindSentinels(ctx)
+	} else if f.cutOver {
 		if err := origin.CheckSentinels(ctx, f.writePause); err != nil {
 			return err
 		}
@@ -157,11 +159,15 @@ func (s *session) importDestination(ctx context.Context) (*redisimport.Destinati
 func (f *importFlags) copyAll(
 	cmd *cobra.Command, s *session, from string, follower *redisimport.Follower, snapshot redisimport.Source,
 ) error {
-	if snapshot == nil {
+	if f.inFirstCopy = snapshot != nil; !f.inFirstCopy {
 		fmt.Fprintf(cmd.OutOrStdout(), "Resuming from the previous run.\n")
 	} else if err := cmp.Or(f.loadSnapshot(cmd, s, from, follower.Loader, snapshot), snapshot.Close()); err != nil {
 		return err
 	}
+	if err := follower.SaveStart(cmd.Context()); err != nil {
+		return err
+	}
+	f.inFirstCopy = false
 	if f.cutOver || f.deleteExtra || snapshot != nil && f.replace && !f.keepExtra {
 		if err := f.reconcile(cmd, from, follower); err != nil {
 			return err

@@ -55,7 +55,6 @@ func startFollowing(t *testing.T, c *dedicatedCluster, args ...string) *followPr
 		output += line
 		require.NoError(t, err, output)
 	}
-	c.awaitCheckpoint(t)
 	return f
 }
 
@@ -86,11 +85,6 @@ func (f *followProcess) interrupt(t *testing.T) {
 func (c *dedicatedCluster) awaitKey(t *testing.T, key string) {
 	t.Helper()
 	require.Eventually(t, func() bool { return c.Exists(t.Context(), key).Val() == 1 }, waitTimeout, 10*time.Millisecond, key)
-}
-
-func (c *dedicatedCluster) awaitCheckpoint(t *testing.T) {
-	t.Helper()
-	require.Eventually(t, func() bool { return len(c.Keys(t.Context(), "ringkv.import:*:*").Val()) > 0 }, waitTimeout, 10*time.Millisecond)
 }
 
 func awaitInfo(t *testing.T, s *realServer, field string) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -314,4 +315,53 @@ func TestMigrationIntoASmallCacheFailsUnlessEvictionIsAllowed(t *testing.T) {
 	out := c.kvctl(t, "import", s.url(), "--cutover", "--replace", "--allow-eviction")
 	require.Contains(t, out, "Switch your clients now")
 	require.NotContains(t, out, "All data is copied")
+}
+
+func TestCutoverCopiesStreamStateThatIsNotReplicated(t *testing.T) {
+	t.Parallel()
+	c := startDedicatedCluster(t)
+	eachServer(t, func(t *testing.T, kind serverKind) {
+		c.wipe(t)
+		s := kind.start(t)
+		sendLines(t, s.Client, "XADD x 1 f 1", "XGROUP CREATE x g 0", "XREADGROUP GROUP g c STREAMS x >", "XGROUP CREATE large g 0 MKSTREAM")
+		for range 17 {
+			sendLines(t, s.Client, "XADD large * f "+strings.Repeat("x", 1<<20))
+		}
+		f := startFollowing(t, c, s.url())
+		sendLines(t, s.Client, "XREADGROUP GROUP g c STREAMS x 0", "XAUTOCLAIM x g idle 3600000 0")
+		out := c.kvctl(t, "import", s.url(), "--cutover", "--hold", "10m")
+		f.requireEndByCutover(t)
+		pending := c.XPendingExt(t.Context(), &redis.XPendingExtArgs{Stream: "x", Group: "g", Start: "-", End: "+", Count: 1}).Val()
+		require.EqualValues(t, 2, pending[0].RetryCount)
+		require.Equal(t, s.XInfoGroups(t.Context(), "x").Val()[0].Consumers, c.XInfoGroups(t.Context(), "x").Val()[0].Consumers)
+		require.Contains(t, out, `may be out of date in 1 key: "large"`)
+	})
+}
+
+func TestCutoverSaysHowToRepairADifference(t *testing.T) {
+	t.Parallel()
+	c, s := startDedicatedCluster(t), redis88.start(t)
+	sendLines(t, s.Client, "SET k source")
+	startFollowing(t, c, s.url()).interrupt(t)
+	sendLines(t, c.Client, "SET k trial")
+	out := c.kvctlFails(t, "import", s.url(), "--cutover", "--hold", "10m")
+	advice := regexp.MustCompile(`run (DEL .*) on the cluster, and start again with --replace`).FindStringSubmatch(out)
+	require.NotNil(t, advice, out)
+	sendLines(t, c.Client, advice[1])
+	c.kvctl(t, "import", s.url(), "--cutover", "--hold", "10m", "--replace")
+	require.Equal(t, "source", c.Get(t.Context(), "k").Val())
+}
+
+func TestFollowCanBeKilledAsSoonAsItSaysFollowing(t *testing.T) {
+	t.Parallel()
+	c, s := startDedicatedCluster(t), redis88.start(t)
+	sendLines(t, s.Client, "SET k 1")
+	for range 20 { // a checkpoint that is written too late can still precede the signal
+		c.wipe(t)
+		f := startFollowing(t, c, s.url())
+		require.NoError(t, f.cmd.Process.Kill())
+		f.wait(t)
+		require.EqualValues(t, 1, c.Exists(t.Context(), "ringkv.import:"+s.address).Val())
+	}
+	require.Contains(t, c.kvctl(t, "import", s.url(), "--cutover", "--hold", "10m"), "Resuming")
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 // aofSource reads an append-only file, which is usually a snapshot followed by commands. Snapshot keys that no command
@@ -86,10 +87,27 @@ func (s *aofSource) replay() error {
 		}
 		return nil
 	}, func(args [][]byte) { _ = done.run(args) }) // failures are reported by blockers
-	if s.result = done; done.multi && !s.torn {
-		s.warning("The log ends inside a transaction, which is skipped, as in Redis.")
+	if s.result = done; err != nil || !done.multi {
+		return err
 	}
-	return err
+	return s.skipTransaction(done.queued)
+}
+
+// skipTransaction reports the commands of a transaction without an EXEC. An unknown one without arguments is a corrupt EXEC.
+func (s *aofSource) skipTransaction(queued [][][]byte) error {
+	for i, args := range queued {
+		if len(args) == 1 && effectOf(args, new(int)).unknown {
+			return fmt.Errorf("%s: the file is damaged: a transaction has %.16q instead of EXEC, followed by %s. Use another copy",
+				s.parts[len(s.parts)-1], args[0], units.Plural(len(queued)-i-1, "command"))
+		}
+	}
+	text := "The log ends inside a transaction, which is skipped, as in Redis. It has " + units.Plural(len(queued), "complete command") + "."
+	if s.torn { // one event gets one warning
+		s.warnings[len(s.warnings)-1] += " " + text
+	} else {
+		s.warning(text)
+	}
+	return nil
 }
 
 func (s *aofSource) warning(text string) {
@@ -102,9 +120,9 @@ func (s *aofSource) warning(text string) {
 func (s *aofSource) walk(entry func(*rdb.Entry) error, command func(args [][]byte)) error {
 	for i, path := range s.parts {
 		if err := s.walkPart(path, entry, command); err != nil {
-			if errors.Is(err, errTruncated) && i == len(s.parts)-1 {
+			if torn, ok := errors.AsType[errTorn](err); ok && i == len(s.parts)-1 {
 				s.torn = true
-				s.warning(path + " ends with an incomplete command, which is skipped, as in Redis. " +
+				s.warning(path + " " + torn.Error() + ", which is skipped, as in Redis. " +
 					"Unless the server crashed or is still writing the file, check that it was copied completely.")
 				return nil
 			}
@@ -141,7 +159,7 @@ func (s *aofSource) walkPart(path string, entry func(*rdb.Entry) error, command 
 	if command == nil {
 		return nil
 	}
-	for commands := (&commandReader{in: in}); ; {
+	for commands := (&aofReader{in: in}); ; {
 		args, err := commands.next()
 		if errors.Is(err, io.EOF) {
 			return nil

@@ -27,6 +27,8 @@ type checkpoint struct {
 	Libraries []string `json:"libraries,omitempty"`
 	// Reach is the latest position from which the cluster may have a value.
 	Reach Position `json:"reach,omitzero"`
+	// Peers are the Sentinels and replicas that the server has had.
+	Peers peers `json:"peers,omitzero"`
 }
 
 // isAfter reports whether c is later than other in the same history.

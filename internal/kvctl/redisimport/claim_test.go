@@ -19,12 +19,19 @@ type migration struct {
 
 func startMigration(t *testing.T, lines ...string) *migration {
 	t.Helper()
-	m := &migration{origin: startRedis(t), cluster: serve(t, nil)}
+	m := startMigrationWith(t)
+	runCommands(t, m.source, lines...)
+	return m
+}
+
+// startMigrationWith passes flags to Redis.
+func startMigrationWith(t *testing.T, flags ...string) *migration {
+	t.Helper()
+	m := &migration{origin: startRedis(t, flags...), cluster: serve(t, nil)}
 	var err error
 	m.source, _, err = m.origin.connect(t.Context())
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = m.source.Close() })
-	runCommands(t, m.source, lines...)
 	return m
 }
 
@@ -145,6 +152,16 @@ func TestCutoverDuringTheFirstCopySaysToWait(t *testing.T) {
 	require.ErrorContains(t, cutOver(), "is still running: wait")
 	_, _, err := f.Copy(t.Context())
 	require.NoError(t, err)
+}
+
+func TestFollowAfterAnInterruptedFirstCopySaysHowToRepeatIt(t *testing.T) {
+	m := startMigration(t, "SET k old")
+	f, _ := m.begin(t, FollowOptions{})
+	require.NoError(t, f.Close(t.Context()))
+	options := FollowOptions{AllowFullSync: func() error { return ErrNotEmpty }}
+	_, _, err := Follow(t.Context(), m.origin, new(Loader), m.cluster.destination(), options)
+	require.ErrorContains(t, err, "its first copy did not finish")
+	require.ErrorIs(t, err, ErrNotEmpty)
 }
 
 func TestOnlyTheLatestRunWrites(t *testing.T) {

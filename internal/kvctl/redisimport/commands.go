@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// commandReader reads commands from an append-only file or a replication stream.
+// commandReader reads commands from a replication stream or an encoded pipeline.
 type commandReader struct {
 	in    *bufio.Reader
 	reply respclient.Reply
@@ -25,7 +25,7 @@ func (r *commandReader) next() ([][]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if first[0] != '#' && first[0] != '\r' && first[0] != '\n' { // skip annotations, such as timestamps, and blank lines
+		if first[0] != '#' && first[0] != '\r' && first[0] != '\n' { // skip annotations and blank lines
 			break
 		}
 		if _, err := r.in.ReadSlice('\n'); errors.Is(err, io.EOF) {

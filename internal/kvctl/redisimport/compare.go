@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -81,6 +82,10 @@ func (f *Follower) compare(ctx context.Context, end time.Time) (compared int, er
 	if err := c.writer.Close(); err != nil {
 		return 0, err
 	}
+	// Any earlier, this would hide differences. Any later, the evictions that it causes would not be counted.
+	if err := f.refreshStreams(ctx); err != nil {
+		return 0, err
+	}
 	if f.Evictions != nil {
 		if err := f.Evictions.Finish(ctx); err != nil {
 			if difference := c.err(); difference != nil {
@@ -94,7 +99,21 @@ func (f *Follower) compare(ctx context.Context, end time.Time) (compared int, er
 			clear(c.missing)
 		}
 	}
-	return compared, c.err()
+	return compared, f.addRepairAdvice(c.err())
+}
+
+// addRepairAdvice explains how to remove the differences that a comparison has found.
+func (f *Follower) addRepairAdvice(differences error) error {
+	if differences == nil {
+		return nil
+	}
+	var checkpoints []string
+	for _, s := range f.servers {
+		checkpoints = append(checkpoints, s.keys...)
+	}
+	return fmt.Errorf("%w. If no other keys were changed in the cluster, delete these there and repeat the cutover, which copies them. "+
+		"Otherwise copy everything, because only a sample is compared: stop --follow, run DEL %s on the cluster, and start again with --replace",
+		differences, strings.Join(checkpoints, " "))
 }
 
 // err lists the keys that are missing or different.

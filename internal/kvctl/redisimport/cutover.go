@@ -93,6 +93,9 @@ func (f *Follower) checkServers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := f.checkFollowed(t.addresses()); err != nil {
+		return err
+	}
 	if !slices.Equal(t.addresses(), f.Servers()) {
 		return fmt.Errorf("the primaries of the Redis Cluster are now %s: run the command again", strings.Join(t.addresses(), ", "))
 	}
@@ -101,8 +104,10 @@ func (f *Follower) checkServers(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		f.servers[i].replicas = info.replicas()
-		return f.servers[i].origin.checkPrimary(info)
+		if err := f.servers[i].origin.checkPrimary(info); err != nil {
+			return err
+		}
+		return f.servers[i].checkNotReplaced(ctx, info)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,8 @@ type Follower struct {
 	Loader *Loader
 	// Evictions, if set, lets CutOver check that the cluster has evicted nothing.
 	Evictions *Evictions
+	// StaleStreams lists the streams that CutOver had no time to copy again; see refreshBudget.
+	StaleStreams Sample
 
 	origin  *Origin
 	to      *Destination
@@ -37,6 +40,11 @@ type Follower struct {
 	onCopy func(name []byte)
 	// switched is set once CutOver has succeeded.
 	switched bool
+	// groupStreams has the streams with consumer groups during a cutover.
+	groupStreams map[keyRef]groupStream
+	// surveys counts the surveys, the last of which ended at surveyedAt.
+	surveys    int
+	surveyedAt time.Time
 
 	stop      context.CancelFunc
 	listening sync.WaitGroup
@@ -48,7 +56,9 @@ type followedServer struct {
 	keys     []string // keys under which a checkpoint was found or stored
 	first    Position // position at which this run started
 	saved    Position
-	replicas []string // addresses; set by a cutover
+	replicas []string // addresses, at the start of the run or the last check of a cutover
+	// answering says whether a Sentinel has answered the cutover, by its key.
+	answering map[string]bool
 	// reach is the latest position from which the cluster may have a value; see errRolledBack.
 	reach, savedReach Position
 }
@@ -82,7 +92,7 @@ func Follow(ctx context.Context, o *Origin, l *Loader, to *Destination, options 
 		return nil, nil, err
 	}
 	f := &Follower{Loader: l, origin: o, to: to, readers: newReaderPool(t.servers), claim: newClaim(to, following)}
-	f.probes = newReaderPool(t.servers)
+	f.probes, f.groupStreams = newReaderPool(t.servers), map[keyRef]groupStream{}
 	if options.Cutover {
 		f.claim.state = cuttingOver
 	}
@@ -117,32 +127,53 @@ func (f *Follower) takeOver(ctx context.Context, t *topology, options FollowOpti
 	}
 	all := map[string]string{}
 	for _, server := range t.servers {
-		names, err := server.names(ctx)
+		info, err := server.info(ctx)
 		if err != nil {
 			return err
 		}
+		names := server.names(info)
 		for _, name := range names {
 			all[name] = server.address
 		}
 		if err := claims.refuse(all, protected); err != nil {
 			return err
 		}
-		s := &followedServer{replStream: replStream{origin: server, rules: &f.Loader.Rules}}
+		s := &followedServer{replStream: replStream{origin: server, rules: &f.Loader.Rules}, answering: map[string]bool{}}
 		if err := f.restoreCheckpoint(ctx, s, names); err != nil {
 			return err
+		}
+		s.replicas = info.replicas()
+		s.noteReplicas(info)
+		for _, monitor := range server.monitors {
+			s.noteSentinel(monitor)
 		}
 		f.servers = append(f.servers, s)
 	}
 	if i := slices.IndexFunc(f.servers, func(s *followedServer) bool { return s.at.ID == "" }); i >= 0 {
-		err := options.AllowFullSync()
-		if errors.Is(err, ErrNotEmpty) && options.Cutover && claims.refuse(all, []claimState{following}) != nil {
-			return fmt.Errorf("the first copy of %s by --follow is still running: wait until that command prints \"Following\", "+
-				"then run the cutover again. If --follow has stopped, restart it with --replace", f.servers[i].origin)
+		if err := options.AllowFullSync(); errors.Is(err, ErrNotEmpty) {
+			return f.explainFullSync(err, f.servers[i].origin, claims, all)
 		} else if err != nil {
 			return err
 		}
 	}
 	return f.claim.acquire(ctx, all, protected...)
+}
+
+// explainFullSync adds to ErrNotEmpty why a server has no checkpoint. names maps the names of all servers to their addresses.
+func (f *Follower) explainFullSync(err error, server *Origin, claims claimRecords, names map[string]string) error {
+	own := maps.Clone(names)
+	maps.DeleteFunc(own, func(_, address string) bool { return address != server.address })
+	switch {
+	case f.claim.state == cuttingOver && claims.refuse(own, []claimState{following}) != nil:
+		return fmt.Errorf("the first copy of %s by --follow is still running: wait until that command prints \"Following\", "+
+			"then run the cutover again. If --follow has stopped, restart it with --replace", server)
+	case claims.refuse(own, []claimState{following, cuttingOver, cutoverFailed}) != nil:
+		return fmt.Errorf("the import from %s has to start over, because its first copy did not finish or its checkpoint is gone; %w",
+			server, err)
+	case slices.ContainsFunc(f.servers, func(s *followedServer) bool { return s.at.ID != "" }):
+		return newPrimaryError(server.address)
+	}
+	return err
 }
 
 func (f *Follower) start(ctx context.Context, received io.Writer) (combined, error) {
@@ -209,7 +240,7 @@ func (f *Follower) restoreCheckpoint(ctx context.Context, s *followedServer, nam
 		}
 		used = c
 	}
-	s.at, s.reach = used.Position, used.Reach
+	s.at, s.reach, s.peers = used.Position, used.Reach, used.Peers
 	for _, name := range used.Libraries {
 		f.Loader.libraries[name] = true
 	}
@@ -226,22 +257,32 @@ func (s *followedServer) addAdvice(err error) error {
 	return fmt.Errorf("%w. To start over, run DEL %s on the cluster, and add --replace", err, strings.Join(s.keys, " "))
 }
 
+// SaveStart records that the snapshots are loaded, so that a later run does not repeat them.
+func (f *Follower) SaveStart(ctx context.Context) error {
+	for _, s := range f.servers {
+		if s.saved.ID == "" {
+			if err := f.save(ctx, s, s.first); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // Copy copies the changes since the last call. It returns the age of the oldest change and the number of changes. Even
 // on error, the checkpoints never advance past a change that was not copied.
 func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, err error) {
 	if err := f.claim.check(ctx); err != nil {
 		return 0, 0, err
 	}
+	if err := f.SaveStart(ctx); err != nil {
+		return 0, 0, err
+	}
 	var oldest time.Time
-	var ended error
+	ended := f.survey(ctx)
 	libraries := false
 	positions := make([]Position, len(f.servers))
 	for i, s := range f.servers {
-		if s.saved.ID == "" { // checkpoint the loaded snapshot, so that a later failure does not repeat it
-			if err := f.save(ctx, s, s.first); err != nil {
-				return 0, 0, err
-			}
-		}
 		c, at, streamErr := s.drain()
 		if err := f.extendReach(ctx, s, at); err != nil {
 			return 0, 0, err
@@ -314,6 +355,7 @@ func (f *Follower) copyKeysOnce(ctx context.Context, s *followedServer, keys map
 		}
 		put := func(e *rdb.Entry) error {
 			f.Loader.writer.beforeSend = saveReach
+			f.noteStream(s, e)
 			return f.put(e, colliding)
 		}
 		if err := f.readers.fetch(ctx, s.origin, db, keys, put, f.Loader.Flush); err != nil {
@@ -387,7 +429,7 @@ func (f *Follower) save(ctx context.Context, s *followedServer, at Position) err
 	if err := f.claimHistory(ctx, s, at); err != nil {
 		return err
 	}
-	text, err := (&checkpoint{at, s.rules, f.Loader.Libraries(), s.reach}).encode()
+	text, err := (&checkpoint{at, s.rules, f.Loader.Libraries(), s.reach, s.knownPeers()}).encode()
 	if err != nil {
 		return err
 	}

@@ -17,9 +17,9 @@ import (
 )
 
 // startRedis starts a real Redis server.
-func startRedis(t *testing.T) *Origin {
+func startRedis(t *testing.T, flags ...string) *Origin {
 	t.Helper()
-	o, err := ParseOrigin("redis://"+redistest.Start(t, "--enable-debug-command", "yes"), TLSFiles{})
+	o, err := ParseOrigin("redis://"+redistest.Start(t, append(flags, "--enable-debug-command", "yes")...), TLSFiles{})
 	require.NoError(t, err)
 	return o
 }

@@ -29,6 +29,8 @@ type Origin struct {
 	silence   silenceLimits
 	// loginIsOptional is set if the password may really be the name of a user that needs none.
 	loginIsOptional bool
+	// monitors are the Sentinels that were found before a cutover.
+	monitors []sentinel
 }
 
 // TLSFiles are the optional PEM files for a TLS connection.

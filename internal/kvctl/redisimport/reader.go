@@ -188,13 +188,13 @@ func (r *reader) expiryCommand() string {
 	return "PTTL"
 }
 
-// scan calls f with batches of the key names in a database.
-func (r *reader) scan(ctx context.Context, db int, f func(keys [][]byte) error) error {
+// scan calls f with batches of the key names in a database. The options are those of SCAN.
+func (r *reader) scan(ctx context.Context, db int, f func(keys [][]byte) error, options ...string) error {
 	if err := r.selectDB(ctx, db); err != nil {
 		return err
 	}
 	for cursor := "0"; ; {
-		reply, err := r.conn.Do(ctx, "SCAN", cursor, "COUNT", "1000")
+		reply, err := r.conn.Do(ctx, append([]string{"SCAN", cursor, "COUNT", "1000"}, options...)...)
 		if err != nil {
 			return err
 		}

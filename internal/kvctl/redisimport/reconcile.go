@@ -215,6 +215,9 @@ func (r *Reconciliation) scanSource(ctx context.Context, s *followedServer) erro
 		if err := scanner.scan(ctx, db, func(keys [][]byte) error { return r.copyMissing(ctx, s, db, keys) }); err != nil {
 			return err
 		}
+		if err := r.findStreams(ctx, s, scanner, db); err != nil {
+			return err
+		}
 	}
 	return nil
 }

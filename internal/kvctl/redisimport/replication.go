@@ -77,6 +77,7 @@ type replStream struct {
 	changes      changes      // since the last drain
 	conn         *countedConn // the latest connection that was followed
 	disconnected bool
+	peers        peers
 	err          error // why the stream ended
 }
 
@@ -97,7 +98,7 @@ func (s *replStream) begin(ctx context.Context) (*respclient.Conn, *countedConn,
 	err = s.handshake(ctx, conn)
 	if err != nil {
 		_ = conn.Close() // the handshake error takes precedence
-		if _, refused := errors.AsType[respclient.ServerError](err); refused {
+		if isServerError(err) && !isTransient(err) {
 			err = fmt.Errorf("%w. %s", err, scanAdvice)
 		}
 		return nil, nil, fmt.Errorf("follow %s: %w", s.origin, err)
@@ -170,6 +171,11 @@ func (s *replStream) follow(ctx context.Context, conn *respclient.Conn, counted 
 		args, err := commands.next()
 		if err != nil {
 			return err
+		}
+		if len(args) == 3 && string(args[1]) == helloChannel && commandName(args) == "PUBLISH" {
+			if announced, ok := parseAnnouncement(args[2]); ok {
+				s.noteSentinel(announced)
+			}
 		}
 		e := effectOf(args, &db)
 		if e.allDatabases || slices.ContainsFunc(e.databases, func(db int) bool { return !s.rules.SkipDatabases[db] }) {

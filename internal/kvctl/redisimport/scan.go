@@ -73,7 +73,14 @@ func (s *scanSource) eachOf(server *Origin, f func(*rdb.Entry) error) error {
 	if err := all.each(f); err != nil {
 		return err
 	}
-	return r.each(s.ctx, &s.progress, f)
+	if err := r.each(s.ctx, &s.progress, f); err != nil {
+		return err
+	}
+	info, err := server.info(s.ctx)
+	if err != nil {
+		return err
+	}
+	return server.checkCurrent(info)
 }
 
 // each calls f for all keys of the server.

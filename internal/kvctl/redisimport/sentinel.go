@@ -26,33 +26,66 @@ const (
 	safeDownAfter = time.Hour
 )
 
-// sentinel is a Sentinel that monitors a server.
+// sentinel is the announcement of a Sentinel that monitors a server.
 type sentinel struct {
-	host, port string
-	// primary is its name for the server.
-	primary string
+	Host string `json:"host"`
+	Port string `json:"port"`
+	// Name is its name for the server and its replicas.
+	Name string `json:"name"`
+	// Primary is the address of their primary, and Epoch rises with each failover.
+	Primary string `json:"primary"`
+	Epoch   int64  `json:"epoch"`
 }
 
-// CheckSentinels returns an error if a Sentinel could start a failover because the origin is paused for the given time.
+func (s sentinel) key() string { return s.Host + " " + s.Port + " " + s.Name }
+
+// parseAnnouncement parses a message on helloChannel:
+//
+//	host,port,run ID,epoch,name of the primary,its host,its port,its epoch
+func parseAnnouncement(message []byte) (sentinel, bool) {
+	f := strings.Split(string(message), ",")
+	if len(f) != 8 {
+		return sentinel{}, false
+	}
+	return sentinel{Host: f[0], Port: f[1], Name: f[4], Primary: printableAddress(f[5], f[6]), Epoch: parseInt([]byte(f[7]))}, true
+}
+
+func printableAddress(host, port string) string {
+	return net.JoinHostPort(quoteUnlessPlain(host), quoteUnlessPlain(port))
+}
+
+// FindSentinels only looks for the Sentinels that a cutover asks whether the origin is still the primary.
+func (o *Origin) FindSentinels(ctx context.Context) {
+	o.monitors, _ = o.sentinels(ctx) // they also announce themselves in the replication stream
+}
+
+// CheckSentinels is like FindSentinels, but returns an error if a Sentinel cannot be asked, has replaced the origin, or could start a
+// failover because the origin is paused for the given time.
 func (o *Origin) CheckSentinels(ctx context.Context, pause time.Duration) error {
 	required, suggested := pause+sentinelMargin, max(safeDownAfter, 2*pause).Milliseconds()
 	unknown := func(err error) error {
 		return fmt.Errorf("cannot check whether Sentinel would fail over while %s is paused: %w. Run SENTINEL SET NAME "+
 			"down-after-milliseconds %d on every Sentinel, if there are any, and then add --ignore-sentinel", o, err, suggested)
 	}
-	sentinels, err := o.sentinels(ctx)
+	info, err := o.info(ctx)
 	if err != nil {
+		return err
+	}
+	if o.monitors, err = o.sentinels(ctx); err != nil {
 		return unknown(err)
 	}
 	var commands []string
-	for _, s := range sentinels {
-		downAfter, err := o.downAfter(ctx, s)
+	for _, s := range o.monitors {
+		view, err := o.askSentinel(ctx, s)
 		if err != nil {
 			return unknown(err)
 		}
-		if downAfter < required {
+		if err := view.check(o, info); err != nil {
+			return err
+		}
+		if view.downAfter < required {
 			commands = append(commands, fmt.Sprintf("redis-cli -h %s -p %s sentinel set %s down-after-milliseconds %d",
-				quoteUnlessPlain(s.host), quoteUnlessPlain(s.port), quoteUnlessPlain(s.primary), suggested))
+				quoteUnlessPlain(s.Host), quoteUnlessPlain(s.Port), quoteUnlessPlain(s.Name), suggested))
 		}
 	}
 	if len(commands) > 0 {
@@ -86,9 +119,7 @@ func (o *Origin) sentinels(ctx context.Context) (all []sentinel, err error) {
 	return all, err
 }
 
-// listenForSentinels reads announcements until it has seen n Sentinels. Each has the form
-//
-//	host,port,run ID,epoch,name of the primary,its host,its port,its epoch
+// listenForSentinels reads announcements until it has seen n Sentinels.
 func listenForSentinels(ctx context.Context, conn *respclient.Conn, n int) ([]sentinel, error) {
 	if _, err := conn.Do(ctx, "SUBSCRIBE", helloChannel); err != nil {
 		return nil, err
@@ -103,8 +134,8 @@ func listenForSentinels(ctx context.Context, conn *respclient.Conn, n int) ([]se
 		if len(message.Elements) != 3 {
 			continue
 		}
-		if f := strings.Split(string(message.Elements[2].Text), ","); len(f) == 8 {
-			seen[f[0]+" "+f[1]+" "+f[4]] = sentinel{host: f[0], port: f[1], primary: f[4]}
+		if s, ok := parseAnnouncement(message.Elements[2].Text); ok {
+			seen[s.key()] = s
 		}
 	}
 	var all []sentinel
@@ -114,28 +145,58 @@ func listenForSentinels(ctx context.Context, conn *respclient.Conn, n int) ([]se
 	return all, nil
 }
 
-// downAfter asks a Sentinel how long it waits for the server. The server's password is not sent, because any client can publish an
-// announcement.
-func (o *Origin) downAfter(ctx context.Context, s sentinel) (d time.Duration, err error) {
-	at := o.at(s.host, s.port)
+// sentinelView is what a Sentinel knows about a primary.
+type sentinelView struct {
+	primary, runID string
+	flags          []string
+	epoch          int64
+	downAfter      time.Duration
+	// promoted is the address of the replica that a failover in progress has chosen.
+	promoted string
+}
+
+// failingOver is the flag of a primary that a Sentinel is replacing.
+const failingOver = "failover_in_progress"
+
+// askSentinel does not send the server's password, because any client can publish an announcement.
+func (o *Origin) askSentinel(ctx context.Context, s sentinel) (v sentinelView, err error) {
+	at := o.at(s.Host, s.Port)
 	at.login = respclient.Login{}
 	err = at.withConn(ctx, func(ctx context.Context, conn *respclient.Conn) error {
-		reply, err := conn.Do(ctx, "SENTINEL", "MASTER", s.primary)
+		reply, err := conn.Do(ctx, "SENTINEL", "MASTER", s.Name)
 		if err != nil {
 			return err
 		}
-		for pair := range slices.Chunk(reply.Elements, 2) {
-			if len(pair) == 2 && string(pair[0].Text) == "down-after-milliseconds" {
-				d = time.Duration(parseInt(pair[1].Text)) * time.Millisecond
-				return nil
-			}
+		f := fieldsOf(reply)
+		v = sentinelView{
+			primary: printableAddress(f["ip"], f["port"]), runID: f["runid"], flags: strings.Split(f["flags"], ","),
+			epoch:     parseInt([]byte(f["config-epoch"])),
+			downAfter: time.Duration(parseInt([]byte(f["down-after-milliseconds"]))) * time.Millisecond,
 		}
-		return errors.New("it does not report down-after-milliseconds")
+		if v.downAfter <= 0 {
+			return errors.New("it does not report down-after-milliseconds")
+		}
+		if slices.Contains(v.flags, failingOver) {
+			v.promoted = promotedReplica(ctx, conn, s.Name)
+		}
+		return nil
 	})
 	if err != nil {
-		return 0, fmt.Errorf("ask the Sentinel %q about %q: %w", net.JoinHostPort(s.host, s.port), s.primary, err)
+		return v, fmt.Errorf("ask the Sentinel %q about %q: %w", net.JoinHostPort(s.Host, s.Port), s.Name, err)
 	}
-	return d, nil
+	return v, nil
+}
+
+// promotedReplica returns the address of the replica that a Sentinel is promoting, or "" if that is not known.
+func promotedReplica(ctx context.Context, conn *respclient.Conn, name string) string {
+	if reply, err := conn.Do(ctx, "SENTINEL", "REPLICAS", name); err == nil {
+		for i := range reply.Elements {
+			if f := fieldsOf(&reply.Elements[i]); strings.Contains(f["flags"], "promoted") {
+				return printableAddress(f["ip"], f["port"])
+			}
+		}
+	}
+	return ""
 }
 
 // quoteUnlessPlain makes a word from a server safe to show as part of a shell command.

@@ -45,7 +45,6 @@ func parseInfo(text []byte) serverInfo {
 
 // readInfo falls back to the fields of HELLO, which needs no permission. The result is empty if the server refuses both.
 func readInfo(ctx context.Context, conn *respclient.Conn) (serverInfo, error) {
-	info := serverInfo{}
 	reply, err := conn.Do(ctx, "INFO")
 	if err == nil {
 		return parseInfo(reply.Text), nil
@@ -56,10 +55,16 @@ func readInfo(ctx context.Context, conn *respclient.Conn) (serverInfo, error) {
 	if err != nil && !isServerError(err) {
 		return nil, err
 	}
+	return fieldsOf(reply), nil
+}
+
+// fieldsOf converts a reply of alternating names and values.
+func fieldsOf(reply *respclient.Reply) map[string]string {
+	fields := map[string]string{}
 	for i := 0; i+1 < len(reply.Elements); i += 2 {
-		info[string(reply.Elements[i].Text)] = string(reply.Elements[i+1].Text)
+		fields[string(reply.Elements[i].Text)] = string(reply.Elements[i+1].Text)
 	}
-	return info, nil
+	return fields
 }
 
 // withConn calls f with a new connection and a context that expires after connectTimeout.
@@ -83,15 +88,14 @@ func (o *Origin) info(ctx context.Context) (info serverInfo, err error) {
 }
 
 // names returns what identifies a server's data: its address, and its current and previous replication IDs.
-func (o *Origin) names(ctx context.Context) ([]string, error) {
-	info, err := o.info(ctx)
+func (o *Origin) names(info serverInfo) []string {
 	names := []string{o.address}
 	for _, id := range []string{info["master_replid"], info["master_replid2"]} {
 		if strings.Trim(id, "0") != "" {
 			names = append(names, id)
 		}
 	}
-	return names, err
+	return names
 }
 
 // topology is the set of servers that together hold all keys of an origin.
@@ -221,14 +225,24 @@ func (o *Origin) Inspect(ctx context.Context, cutover bool) (warnings []string, 
 		if err != nil {
 			return nil, err
 		}
-		if info.isReplica() && info["master_link_status"] == "down" {
-			warnings = append(warnings, fmt.Sprintf("%s is a replica that has lost its primary, so its data may be stale.", server))
+		if err := server.checkCurrent(info); err != nil {
+			return nil, err
 		}
 		if info["min_slaves_good_slaves"] != "" {
 			warnings = append(warnings, fmt.Sprintf("%s counts kvctl as a replica: raise min-replicas-to-write by one during the import.", server))
 		}
 	}
 	return warnings, nil
+}
+
+// checkCurrent returns an error if the server is a replica that receives no changes.
+func (o *Origin) checkCurrent(info serverInfo) error {
+	if !info.isReplica() || info["master_link_status"] != "down" {
+		return nil
+	}
+	return fmt.Errorf("%s is a disconnected replica, so its data may be stale: wait until it reconnects, or import from its primary, %s. "+
+		"If the primary is gone for good, promote the replica first, with REPLICAOF NO ONE or CLUSTER FAILOVER TAKEOVER",
+		o, printableAddress(info["master_host"], info["master_port"]))
 }
 
 // checkPrimary returns an error if pausing the server would not stop writes, or if it does not report its replication
