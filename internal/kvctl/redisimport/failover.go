@@ -115,7 +115,7 @@ func (s *followedServer) checkNotReplaced(ctx context.Context, info serverInfo) 
 	return nil
 }
 
-const failoverAdvice = "when the failover is complete, run --follow and --cutover against the new primary"
+const failoverAdvice = "when the failover is complete, stop --follow, and repeat the migration with the new primary"
 
 // askSentinels checks that every known Sentinel regards the server as the primary. A Sentinel that has never answered this run may be
 // shut down or need a password, so only its last announcement counts.
@@ -171,6 +171,6 @@ func (v *sentinelView) check(server *Origin, info serverInfo) error {
 }
 
 func replacedError(server *Origin, primary string) error {
-	return fmt.Errorf("a Sentinel has replaced %s with %s, which now receives the writes: run --follow and --cutover against %[2]s",
-		server, primary)
+	return fmt.Errorf("a Sentinel has replaced %s with %s, which now receives the writes: "+
+		"stop --follow, and repeat the migration with the new primary", server, primary)
 }
