@@ -79,7 +79,7 @@ func (r *aofReader) skipAnnotations() error {
 		}
 		line, err := r.in.ReadSlice('\n')
 		r.size = int64(len(line))
-		if bytes.IndexByte(line, 0) >= 0 || errors.Is(err, bufio.ErrBufferFull) {
+		if bytes.ContainsAny(bytes.TrimRight(line, crlf), "\x00\r") || errors.Is(err, bufio.ErrBufferFull) {
 			return r.damaged("expected a command, found %.16q", line)
 		} else if err != nil {
 			return err

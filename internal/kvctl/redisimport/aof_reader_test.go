@@ -46,6 +46,7 @@ func TestDamagedAOFIsNotTakenForATornOne(t *testing.T) {
 		}
 	})
 	t.Run("EXEC", func(t *testing.T) { refused(t, []byte(strings.Replace(string(content), "EXEC", "EXEB", 1))) })
+	t.Run("line ends", func(t *testing.T) { refused(t, []byte(strings.ReplaceAll(string(content), "\n", ""))) })
 	t.Run("torn", func(t *testing.T) {
 		for length := last + 1; length < len(content); length++ {
 			require.NoError(t, os.WriteFile(part, content[:length], 0o600))
