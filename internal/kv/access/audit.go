@@ -1,7 +1,6 @@
 package access
 
 import (
-	"hash/maphash"
 	"log/slog"
 	"maps"
 	"slices"
@@ -76,7 +75,7 @@ const (
 func NewAudit(logger *slog.Logger) *Audit {
 	return &Audit{
 		logger: logger.With("audit", true), logLimiter: rate.NewLimiter(linesPerSecond, linesPerSecond),
-		throttle: loginThrottle{seed: maphash.MakeSeed()},
+		throttle: loginThrottle{hash: newSecretHash()},
 		logins:   map[Login]uint64{}, denied: map[Reason]uint64{},
 	}
 }

@@ -2,7 +2,7 @@ package access
 
 import (
 	"fmt"
-	"hash/maphash"
+	"hash/crc32"
 	"log/slog"
 	"testing"
 	"time"
@@ -16,7 +16,7 @@ func TestFailedLoginsBackOff(t *testing.T) {
 		return g.failed(address, name, now).Round(time.Millisecond)
 	}
 	for _, same := range []string{"address", "network", "name"} {
-		g := &loginThrottle{seed: maphash.MakeSeed()}
+		g := &loginThrottle{hash: func(s string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(s))) }} // a random one may collide
 		var waits []time.Duration
 		for i := range 14 {
 			address, name := "192.0.2.1:4000", fmt.Sprint("user", i)

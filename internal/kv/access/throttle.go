@@ -21,7 +21,7 @@ const (
 // throttled together. That is harmless, because only failures are delayed and a correct password is always accepted
 // immediately.
 type loginThrottle struct {
-	seed maphash.Seed
+	hash func(string) uint64
 
 	mu      sync.Mutex
 	buckets [1 << 12]struct {
@@ -38,7 +38,7 @@ func (t *loginThrottle) failed(address, name string, now time.Time) time.Duratio
 }
 
 func (t *loginThrottle) count(what string, now time.Time) time.Duration {
-	p := &t.buckets[maphash.String(t.seed, what)%uint64(len(t.buckets))]
+	p := &t.buckets[t.hash(what)%uint64(len(t.buckets))]
 	if now.Unix()-p.last > int64(failureWindow/time.Second) {
 		p.failures = 0
 	}
@@ -65,4 +65,10 @@ func network(address string) string {
 		return prefix.String()
 	}
 	return ip.String()
+}
+
+// newSecretHash returns a hash function whose collisions a client cannot predict.
+func newSecretHash() func(string) uint64 {
+	seed := maphash.MakeSeed()
+	return func(s string) uint64 { return maphash.String(seed, s) }
 }
