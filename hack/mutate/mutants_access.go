@@ -28,8 +28,8 @@ var accessMutants = []mutant{
 	},
 	{
 		name: "list unreadable keys", breaks: "KEYS, SCAN and RANDOMKEY return only keys that the user may read",
-		file: "internal/kv/resp/key_listing.go", in: "func appendReadableKeys(",
-		old: "user.MayRead(database, bulkValue(name))", new: "user != nil",
+		file: "internal/kv/command/listing.go", in: "func (r *Reply) FilteredListing(",
+		old: "!visible(BulkText(name))", new: "false",
 		killers: []killer{{respTests, "TestKeyListingsOmitUnreadableKeys"}},
 	},
 	{

@@ -60,6 +60,7 @@ func newContextServer(t *testing.T, address string, context *callContext, protoc
 	t.Cleanup(s.subscriber.abort)
 	s.admin.do("CONFIG", "SET", "notify-keyspace-events", "KAn")
 	s.admin.do("FLUSHALL")
+	s.admin.do("ACL", "DELUSER", "app")
 	s.subscriber.do("PSUBSCRIBE", "*")
 	s.resetServerState("scripting")
 	t.Cleanup(func() { s.setFull(false) })

@@ -18,20 +18,22 @@ import (
 	"github.com/ringkv/ringkv/test/redisdiff"
 )
 
-var conversations = flag.Int("conversations", long.Pick(150, 1500), "conversations that are compared with Redis")
+var (
+	conversations    = flag.Int("conversations", long.Pick(150, 1500), "conversations that are compared with Redis")
+	reportedFailures = flag.Int("failures", 3, "failed conversations after which the comparison stops")
+)
 
 const (
 	conversationLength = 60
 	// shrinkTimeout replaces replyTimeout while a failure is shrunk, which repeats it many times.
-	shrinkTimeout    = 500 * time.Millisecond
-	reportedFailures = 3
+	shrinkTimeout = 500 * time.Millisecond
 )
 
 func TestConversationsMatchRedis(t *testing.T) {
 	seed := seedIfLong(t)
 	eachLayout(t, func(t *testing.T, address string) {
 		redis := startReference(t)
-		for i, failures := 0, 0; i < *conversations && failures < reportedFailures; i++ {
+		for i, failures := 0, 0; i < *conversations && failures < *reportedFailures; i++ {
 			steps := newConversation(rand.New(rand.NewPCG(seed, uint64(i))), conversationLength)
 			played, err := converse(address, redis, steps, replyTimeout/4)
 			if err == nil {
@@ -39,10 +41,11 @@ func TestConversationsMatchRedis(t *testing.T) {
 			}
 			steps = shrink(steps[:played], func(shorter []step) bool {
 				_, again := converse(address, redis, shorter, shrinkTimeout)
-				if again != nil {
+				isSame := again != nil && kindOf(again) == kindOf(err)
+				if isSame {
 					err = again
 				}
-				return again != nil
+				return isSame
 			})
 			var transcript strings.Builder
 			for _, s := range steps {
@@ -52,6 +55,12 @@ func TestConversationsMatchRedis(t *testing.T) {
 			failures++
 		}
 	})
+}
+
+// kindOf returns what a difference is about, so that shrinking does not drift to another fault.
+func kindOf(difference error) string {
+	kind, _, _ := strings.Cut(difference.Error(), ":")
+	return kind
 }
 
 // twin is a connection to ringkv and its counterpart to Redis.

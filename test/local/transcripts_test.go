@@ -27,7 +27,6 @@ var transcripts = []struct{ name, pipeline, last string }{
 	{"RANDOMKEY in a script", asRestrictedUser + "DEL a1 / EVAL return(redis.call('randomkey')) 0", `nil`},
 	{"BLOCK in a script", "EVAL return(redis.call('xread','block',0,'streams','a','$')) 0", `nil`},
 	{"WAITAOF in a script", "EVAL return(redis.call('waitaof',0,0,0)) 0", `\[0 0]`},
-	{"ENTRIESREAD", "XGROUP CREATE a g 0 MKSTREAM ENTRIESREAD 5 / XINFO GROUPS a", `.* entries-read 0 .*`},
 	{"tracked script after a failed WATCH", "CLIENT TRACKING ON / WATCH a / SET a 1 / MULTI / EVAL redis.call('get','b') 0 / EXEC", `nil`},
 }
 

@@ -51,6 +51,7 @@ var Intended = []Difference{
 		Commands: "XREADGROUP, XACK, XACKDEL, XNACK, XCLAIM, XAUTOCLAIM, XGROUP, XSETID, XCFGSET, XIDMPRECORD",
 		Text:     "They count as changes for WATCH.", excuses: Watches,
 	},
+	{Commands: "XGROUP", Text: "ENTRIESREAD may exceed the number of entries added, as in Redis 7.", words: "ENTRIESREAD", excuses: Data},
 	{Commands: "SETBIT, BITFIELD", Text: "They count as changes for WATCH even if the bits had those values.", excuses: Watches},
 	{
 		Commands: "SWAPDB", Text: "An invalid database number aborts the transaction.",

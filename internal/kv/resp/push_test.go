@@ -43,13 +43,18 @@ func dialConn(t *testing.T, s *Server, address string) (*conn, net.Conn, *bufio.
 	return s.conns[id], client, r
 }
 
+// useRESP3 lets a client get messages without a subscription.
+func useRESP3(t *testing.T, client net.Conn, r *bufio.Reader) {
+	_, _ = io.WriteString(client, "HELLO 3\r\n")
+	_, err := readReply(r, false)
+	require.NoError(t, err)
+}
+
 func TestPushedMessagesArriveWholeAndInOrderBetweenReplies(t *testing.T) {
 	onBothDrivers(t, func(t *testing.T) {
 		s, address := startServer(t, newFakeBackend(), Options{})
 		c, client, r := dialConn(t, s, address)
-		_, _ = io.WriteString(client, "HELLO 3\r\n")
-		_, err := readReply(r, false)
-		require.NoError(t, err)
+		useRESP3(t, client, r)
 		const messages, pings = 2000, 2000
 		long := strings.Repeat("x", 2*maxRetainedOutput)
 		var both sync.WaitGroup
@@ -101,7 +106,8 @@ func TestSlowSubscriberIsDisconnected(t *testing.T) {
 	onBothDrivers(t, func(t *testing.T) {
 		s, address := startServer(t, newFakeBackend(), Options{})
 		s.outputLimits.Store(&outputLimits{pushes: outputLimit{hard: 8 << 20}})
-		c, client, _ := dialConn(t, s, address)
+		c, client, r := dialConn(t, s, address)
+		useRESP3(t, client, r)
 		message := []byte(">1\r\n$65536\r\n" + strings.Repeat("x", 65536) + "\r\n")
 		require.Eventually(t, func() bool {
 			c.push(message)

@@ -4,7 +4,6 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
@@ -69,14 +68,6 @@ func noGroupError(key, name []byte, r *command.Reply) {
 	r.Error("NOGROUP No such consumer group '" + string(name) + "' for key name '" + string(command.KeyName(key)) + "'")
 }
 
-// entriesReadOf limits ENTRIESREAD to the entries that were ever added, so that the group's lag cannot be negative.
-func (o groupOptions) entriesReadOf(c *command.Context, added uint64) int64 {
-	if o.entriesRead > 0 && uint64(o.entriesRead) > added && c.Allows(formats.Redis8) {
-		return int64(added)
-	}
-	return o.entriesRead
-}
-
 // XGROUP CREATE key group <id | $> [MKSTREAM] [ENTRIESREAD entries-read]
 func createGroup(c *command.Context, args [][]byte, r *command.Reply) {
 	o, ok := parseGroupOptions(args, true, r)
@@ -87,7 +78,7 @@ func createGroup(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	g := keyspace.Group{Last: s.State().Last, Read: o.entriesReadOf(c, s.State().Added)}
+	g := keyspace.Group{Last: s.State().Last, Read: o.entriesRead}
 	if string(args[4]) != "$" {
 		if g.Last, ok = idArg(args[4], r); !ok {
 			return
@@ -119,7 +110,7 @@ func setGroupID(c *command.Context, args [][]byte, r *command.Reply) {
 			return
 		}
 	}
-	g.Last, g.Read = last, o.entriesReadOf(c, s.State().Added)
+	g.Last, g.Read = last, o.entriesRead
 	s.PutGroup(args[3], &g)
 	s.Save()
 	r.OK()
