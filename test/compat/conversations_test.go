@@ -69,7 +69,7 @@ type twin struct {
 	ourID, theirID string
 	prefix         string // of its own keys
 	blocked, deaf  bool   // deaf: it does not read
-	// stoppedTracking is set if the step may have ended tracking, and with it the invalidations that were under way.
+	// stoppedTracking is set once tracking may have ended. Unlike Redis, ringkv then forgets the keys that the client has read.
 	stoppedTracking bool
 }
 
@@ -126,7 +126,7 @@ func (v *conversation) play(s step) error {
 	c := v.clients[s.client]
 	if s.action == queues || !c.blocked && !c.deaf {
 		requests := s.requests(c.prefix)
-		c.stoppedTracking = slices.ContainsFunc(s.commands, endsTracking.MatchString)
+		c.stoppedTracking = c.stoppedTracking || slices.ContainsFunc(s.commands, endsTracking.MatchString)
 		c.both(func(r *rawClient) { r.send(requests...) })
 	}
 	if err := errors.Join(c.ours.err, c.theirs.err); err != nil {
@@ -258,7 +258,6 @@ func (c *twin) compareReceived() error {
 		delete(ours.invalidated, key)
 	}
 	clear(theirs.invalidated)
-	c.stoppedTracking = false
 	return nil
 }
 
