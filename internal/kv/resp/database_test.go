@@ -158,7 +158,3 @@ func TestSinglePartitionDatabase0(t *testing.T) {
 	_, stored := b.store.Get(ring.Whole.AppendStoredKey(nil, 2, []byte("back")))
 	require.True(t, stored)
 }
-
-func TestFlushOfDatabaseZeroClearsTheClientsCache(t *testing.T) {
-	require.True(t, deletesAll(flushZero, [][]byte{[]byte(flushZero.Name)}))
-}

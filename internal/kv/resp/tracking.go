@@ -89,7 +89,7 @@ func deletesAll(spec *command.Spec, args [][]byte) bool {
 		return false
 	}
 	asked, _ := command.ClientCommand(spec, args)
-	return asked != nil && (asked.FullName == "flushall" || asked.FullName == "flushdb" || asked == flushZero)
+	return asked != nil && (asked.FullName == "flushall" || asked.FullName == "flushdb")
 }
 
 // keysChanged returns the keys that a command modifies, if the client wants invalidations for its own writes. It
