@@ -226,6 +226,15 @@ func TestPushToAnUndeclaredKeyServesTheBlockedClientsFirst(t *testing.T) {
 	})
 }
 
+func TestClientOfSeveralKeysDoesNotOvertakeThroughAKeyThatStaysEmpty(t *testing.T) {
+	t.Parallel()
+	onOneAndFourPartitions(t, func(t *testing.T, q *queues) {
+		older, younger := q.block("BLPOP @b 0"), q.block("BLPOP @a @b 0")
+		require.Equal(t, "*2 :0 :2", q.exec("RPUSHX @a w, RPUSH @b x y"))
+		require.Equal(t, "*2 @b $1 x, *2 @b $1 y", q.replies(older, younger))
+	})
+}
+
 func TestFailedMoveLeavesItsElementToTheNextClient(t *testing.T) {
 	t.Parallel()
 	onOneAndFourPartitions(t, func(t *testing.T, q *queues) {

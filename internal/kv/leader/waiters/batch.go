@@ -82,24 +82,36 @@ func (s *Set) appendWithWaiters(c *replica.Request, w *waiter) {
 	}
 	signals := s.markProposed(nil, c, w)
 	for i := 0; i < len(signals); i++ {
-		maxElements := signals[i].maxElements
-		for _, next := range signals[i].queue.waiters {
-			if maxElements == 0 || next.isWatch() || next.state == waitBehind || s.missesMove(next, signals[i]) {
-				break // the remaining waiters get their turn once the write is applied
-			}
-			if next.state == waitBlocked && len(next.queues) > 1 && s.isBehind(next, false) {
-				s.putBehind(next)
-				break
-			}
-			if next.state == waitBlocked && !s.isLocked(next, c) {
-				if !s.cannotMove(next) {
-					maxElements--
-				}
-				s.batch = append(s.batch, next.Request)
-				signals = s.markProposed(signals, next.Request, next)
+		signals = s.appendSignaled(c, signals, i, nil)
+	}
+}
+
+// appendSignaled appends the waiters of signal i, which the write c has caused, and adds their signals. It stops at the waiter until.
+func (s *Set) appendSignaled(c *replica.Request, signals []keySignal, i int, until *waiter) []keySignal {
+	for _, next := range signals[i].queue.waiters {
+		if next == until || signals[i].maxElements <= 0 || next.isWatch() || next.state == waitBehind || s.missesMove(next, signals[i]) {
+			break // the remaining waiters get their turn once the write is applied
+		}
+		if next.state == waitBlocked && len(next.queues) > 1 && s.isBehind(next, false) {
+			s.putBehind(next)
+			break
+		}
+		if next.state != waitBlocked || s.isLocked(next, c) {
+			continue
+		}
+		// This key may stay empty. The waiter would then pop from another one, so the older waiters of those go first.
+		for j := 0; j < len(signals) && len(next.queues) > 1; j++ {
+			if q := signals[j].queue; q != signals[i].queue && slices.Contains(next.queues, q) {
+				signals = s.appendSignaled(c, signals, j, next)
 			}
 		}
+		if !s.cannotMove(next) {
+			signals[i].maxElements--
+		}
+		s.batch = append(s.batch, next.Request)
+		signals = s.markProposed(signals, next.Request, next)
 	}
+	return signals
 }
 
 // isLocked reports whether a lock prevents w from running now, or after a write unless that is nil. If so, w is retried after the
