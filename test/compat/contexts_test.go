@@ -139,7 +139,7 @@ func without[V any](m, other map[string]V) map[string]V {
 	return m
 }
 
-// covered returns those of the keys that were invalidated. Additional invalidations do no harm.
+// covered returns the keys that were invalidated. Additional invalidations do no harm.
 func covered(keys, invalidated []string) []string {
 	return slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
 		return !slices.Contains(invalidated, key) && !slices.Contains(invalidated, allKeys)

@@ -178,7 +178,7 @@ var (
 	endsTracking = regexp.MustCompile(`RESET|HELLO 2|TRACKING OFF`)
 )
 
-// isIdle reads what Redis has sent to a client, and reports whether nothing is under way in either direction.
+// isIdle reads what Redis has sent to a client, and reports whether nothing is in flight in either direction.
 func (v *conversation) isIdle(c *twin) bool {
 	line := v.describe(c)
 	if c.blocked = blockedFlag.MatchString(line); !c.deaf {

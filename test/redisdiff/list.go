@@ -27,7 +27,7 @@ var Intended = []Difference{
 	{Commands: anyCommand, Text: "A map that a script returns has its keys in insertion order.", in: InScript, replies: sameMap},
 	{Commands: "SCAN", Text: "Cursors and pages differ.", replies: matching(`^\*2\r`, `^\*2\r`)},
 	{Commands: "DUMP", Text: "The payload is uncompressed, and has the oldest format that can hold the value.", replies: sameDump},
-	{Commands: "OBJECT ENCODING", Text: "The encoding is that of a newly set value.", replies: freshEncoding},
+	{Commands: "OBJECT ENCODING", Text: "It reports the encoding of a newly set value.", replies: freshEncoding},
 	{Commands: "OBJECT REFCOUNT", Text: "Small integers count as shared, as in Redis 7.", replies: matching("^:2147483647\r", "^:1\r")},
 	{Commands: "OBJECT IDLETIME", Text: "The reply is 0, because access times are not recorded.", replies: matching("^:0", "^:")},
 	{Commands: "WAIT, WAITAOF", Text: "Every acknowledged write is already replicated and on disk.", replies: sameType},

@@ -13,7 +13,7 @@ import (
 type Reply struct {
 	// Head is the encoding of a scalar, or the first line of an aggregate.
 	Head string
-	// Elements are those of an aggregate. A map has two for each pair.
+	// Elements is set for an aggregate. A map has two for each pair.
 	Elements []Reply
 }
 
