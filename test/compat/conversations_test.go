@@ -71,6 +71,10 @@ type twin struct {
 	blocked, deaf  bool   // deaf: it does not read
 	// stoppedTracking is set once tracking may have ended. Unlike Redis, ringkv then forgets the keys that the client has read.
 	stoppedTracking bool
+	// uncached are the keys that ringkv has invalidated after their last read. Redis may invalidate them again, which is not needed.
+	uncached []string
+	// commands were sent in the current step.
+	commands []string
 }
 
 func (c *twin) both(f func(*rawClient)) {
@@ -126,6 +130,7 @@ func (v *conversation) play(s step) error {
 	c := v.clients[s.client]
 	if s.action == queues || !c.blocked && !c.deaf {
 		requests := s.requests(c.prefix)
+		c.commands = s.commands
 		c.stoppedTracking = c.stoppedTracking || slices.ContainsFunc(s.commands, endsTracking.MatchString)
 		c.both(func(r *rawClient) { r.send(requests...) })
 	}
@@ -175,6 +180,7 @@ func (v *conversation) await(timeout time.Duration, condition func() bool) bool 
 
 var (
 	blockedFlag  = regexp.MustCompile(` flags=\w*b`)
+	readsKeys    = regexp.MustCompile(`GET|get|LLEN|ZCARD`)
 	endsTracking = regexp.MustCompile(`RESET|HELLO 2|TRACKING OFF`)
 )
 
@@ -252,12 +258,16 @@ func (c *twin) compareReceived() error {
 	}
 	for key := range theirs.invalidated {
 		// Redis also tracks the streams of a blocked XREAD, which has returned nothing to cache.
-		if !closed && !c.stoppedTracking && key[0] != 'x' && !ours.awaitInvalidation(key) {
+		if !closed && !c.stoppedTracking && key[0] != 'x' && !slices.Contains(c.uncached, key) && !ours.awaitInvalidation(key) {
 			return fmt.Errorf("%s is not invalidated: %w", key, ours.err)
 		}
 		delete(ours.invalidated, key)
 	}
 	clear(theirs.invalidated)
+	c.uncached = append(slices.DeleteFunc(c.uncached, func(key string) bool {
+		return slices.ContainsFunc(c.commands, func(line string) bool { return readsKeys.MatchString(line) && strings.Contains(line, key) })
+	}), ours.afterLastReply...)
+	c.commands, ours.afterLastReply = nil, nil
 	return nil
 }
 

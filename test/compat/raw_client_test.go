@@ -28,7 +28,8 @@ type rawClient struct {
 	sent, received    int // bytes
 	replies, messages []redisdiff.Reply
 	invalidated       map[string]bool
-	wasReset          bool // the last reply was to RESET, so a real client would take anything for a reply
+	afterLastReply    []string // the keys that have been invalidated since
+	wasReset          bool     // the last reply was to RESET, so a real client would take anything for a reply
 }
 
 func dialRaw(address string, timeout time.Duration) *rawClient {
@@ -88,9 +89,11 @@ func (c *rawClient) record(r redisdiff.Reply) {
 		for _, key := range keys {
 			c.invalidated[key] = true
 		}
+		c.afterLastReply = append(c.afterLastReply, keys...)
 	case kind == "message", kind == "pmessage", kind == "smessage":
 		c.messages = append(c.messages, r)
 	default:
+		c.afterLastReply = nil
 		c.replies, c.wasReset = append(c.replies, r), r.Head == "+RESET\r\n"
 	}
 }
