@@ -20,7 +20,7 @@ var backupMutants = []mutant{
 	{
 		name: "resume writes without proving leadership", breaks: "no other leader accepts writes during the backup pause",
 		file: "internal/kv/replica/pause.go", in: "func (r *Replica) confirmLeadership(",
-		old: "r.lease.isValid(r.clock) || ", new: "true || ",
+		old: "r.lease.isValid() || ", new: "true || ",
 		killers: []killer{{replicaTests, "."}},
 	},
 	{

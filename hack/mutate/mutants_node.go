@@ -45,7 +45,7 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "require all partitions for readiness", breaks: "one partition without a leader does not remove nodes from the Service",
-		file: "internal/kv/node/ready.go", in: "func (n *Node) canServe(",
+		file: "internal/kv/node/availability.go", in: "func (a *availability) canServe(",
 		old: "\tfor p := range", new: "\tif missing, _ := v.Leaders.Leaderless(); missing > 0 {\n\t\treturn false\n\t}\n\tfor p := range",
 		killers: []killer{{nodeTests, "TestNodeIsReadyIfAnyPartitionIsServable"}},
 	},

@@ -36,7 +36,7 @@ var tieringMutants = []mutant{
 	},
 	{
 		name: "keep the cold values of a move in memory", breaks: "a cold replica arrives cold",
-		file: "internal/kv/replica/tier.go", in: "func (r *Replica) receiveSpilling(",
+		file: "internal/kv/replica/snapshot_receiver.go", in: "func (sr *snapshotReceiver) receiveSpilling(",
 		old: "in.header.Cold", new: "false",
 		killers: []killer{{"./internal/kv/node/tiering", "TestMovedValuesStayColdOnBothSides"}},
 	},

@@ -34,8 +34,12 @@ func TestMutantsApplyAndTypeCheck(t *testing.T) {
 		names[m.name] = true
 		require.NotEqual(t, m.old, m.new, m.name)
 		content, err := m.apply(root)
-		require.NoError(t, err, m.name)
-		require.NoError(t, c.check(m.file, content), m.name)
+		if err == nil {
+			err = c.check(m.file, content)
+		}
+		if err != nil {
+			t.Errorf("%s: %v", m.name, err)
+		}
 	}
 }
 

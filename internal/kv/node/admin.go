@@ -63,7 +63,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 				"until all other replicas have responded", rs.Partition))
 		}
 	}
-	n.addChildStatus(s)
+	n.replicas.addChildStatus(s)
 	slices.SortFunc(s.Replicas, func(a, b cluster.ReplicaStatus) int { return cmp.Compare(a.Partition, b.Partition) })
 	if len(outdated) > 0 {
 		s.Problems = append(s.Problems, fmt.Sprintf("kvnode %s is too old for the log of partition %d and %d more: upgrade it to at "+
@@ -106,7 +106,7 @@ func (n *Node) CreateReplica(_ context.Context, req cluster.CreateReplica) error
 	if err := n.writeAndWait(w); err != nil {
 		return err
 	}
-	return n.openReplica(req.Partition, req.ID, &wal.Replica{Replica: req.ID, Create: w.Create})
+	return n.startReplica(n.replicaOptions(req.Partition, req.ID), &wal.Replica{Replica: req.ID, Create: w.Create})
 }
 
 // withReplica runs fn on the shard goroutine that owns the local replica of partition p.

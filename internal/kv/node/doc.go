@@ -14,6 +14,10 @@
 //	users      replicates the user list
 //	backups    snapshots for backups, log archiving and restore
 //	primary    chooses the node that Sentinel clients use
+//	merges     copies a partition into its parent for a merge
+//	watches    keeps the history of changes that watches read
+//	tiering    moves cold values to the volume
+//	role       replicates to a standby cluster, and fences a former primary
 //	keystats   hot keys and load
 //	stall      keeps a long command from causing elections and timeouts
 //

@@ -20,7 +20,7 @@ func (n *Node) Drain(ctx context.Context) error {
 	n.draining.Store(true)
 	for idle := false; ; {
 		before := n.router.RejectedForwards()
-		busy := n.transferLeaderships()
+		busy := n.replicas.transferLeaderships()
 		if idle && !busy {
 			return nil
 		}
@@ -37,8 +37,8 @@ func (n *Node) Drain(ctx context.Context) error {
 
 // transferLeaderships starts a few leadership transfers on each shard. It reports whether any are in progress, or any
 // writes are waiting for the next leader to resolve their outcome.
-func (n *Node) transferLeaderships() (busy bool) {
-	for _, s := range n.replicas.shards {
+func (rs *replicaSet) transferLeaderships() (busy bool) {
+	for _, s := range rs.shards {
 		s.do(func() {
 			busy = s.transferLeaderships() || slices.ContainsFunc(s.inOrder, (*replica.Replica).HasUnresolvedProposals) || busy
 		})

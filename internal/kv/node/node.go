@@ -155,17 +155,16 @@ type Node struct {
 	primary       *primary.Service
 	peers         *peerSet
 	announcer     *announcer
+	compactor     *compactor
+	availability  *availability
 
 	// mapMu is held while a map is applied or a replica is added or removed. That can take long, because on a full
 	// volume the log waits for space.
 	mapMu      sync.Mutex
 	membership atomic.Pointer[membership] // stored with mapMu held
 
-	newChildren newChildren
-	draining    atomic.Bool
-	compacting  atomic.Bool  // set while a replica writes a snapshot
-	lastTick    atomic.Int64 // monotonic time of the last tick of shard 0
-	lastServed  atomic.Int64 // monotonic time at which canServe was last true; 0 if never
+	draining atomic.Bool
+	lastTick atomic.Int64 // monotonic time of the last tick of shard 0
 
 	housekeepingCh chan struct{}
 

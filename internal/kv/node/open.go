@@ -222,7 +222,7 @@ func (n *Node) recoverReplicas(found *wal.Recovery, m *cluster.Map) error {
 			n.replicas.add(replica.NewQuarantined(n.replicaOptions(p, rec.Replica), problem))
 			continue
 		}
-		if err := n.openReplica(p, rec.Replica, rec); err != nil {
+		if err := n.startReplica(n.replicaOptions(p, rec.Replica), rec); err != nil {
 			return err
 		}
 	}
@@ -280,12 +280,8 @@ func (n *Node) seed(p uint32) uint64 {
 	return h.Sum64()
 }
 
-// openReplica starts a replica found in the log, and quarantines it if its state is unreadable. State in a newer format
+// startReplica starts a replica found in the log, and quarantines it if its state is unreadable. State in a newer format
 // is intact and must not be discarded, so it is an error instead.
-func (n *Node) openReplica(p uint32, id uint64, rec *wal.Replica) error {
-	return n.startReplica(n.replicaOptions(p, id), rec)
-}
-
 func (n *Node) startReplica(o replica.Options, rec *wal.Replica) error {
 	r, err := replica.New(o, rec)
 	if errors.Is(err, store.ErrNewerFormat) {

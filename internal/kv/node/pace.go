@@ -46,9 +46,7 @@ func (n *Node) newPacer(times int) (rest func()) {
 }
 
 // BeginCompaction implements replica.Host.
-func (s *shard) BeginCompaction() bool {
-	return s.node.admission.ledger.MaySnapshot() && s.node.compacting.CompareAndSwap(false, true)
-}
+func (s *shard) BeginCompaction() bool { return s.node.compactor.begin() }
 
 // EndCompaction implements replica.Host.
-func (s *shard) EndCompaction() { s.node.compacting.Store(false) }
+func (s *shard) EndCompaction() { s.node.compactor.end() }

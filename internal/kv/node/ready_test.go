@@ -56,7 +56,8 @@ func TestNodeIsReadyIfAnyPartitionIsServable(t *testing.T) {
 				}
 			}
 			n.draining.Store(c.draining)
-			n.lastServed.Store(int64(c.served))
+			n.availability = &availability{self: n.id, transport: n.transport, router: n.router}
+			n.availability.lastServed.Store(int64(c.served))
 			ready, reason := n.Ready()
 			require.Equal(t, c.reason == "", ready, reason)
 			require.Contains(t, reason, c.reason)

@@ -12,12 +12,12 @@ const (
 )
 
 // IsReclaiming reports whether much memory is being reallocated, as during splits.
-func (n *Node) IsReclaiming() bool { return !n.newChildren.isQuiet(n.clock.Monotonic()) }
+func (n *Node) IsReclaiming() bool { return !n.compactor.newChildren.isQuiet(n.clock.Monotonic()) }
 
 // keepReclaiming reclaims memory, one slice at a time, until none is left.
 func (s *shard) keepReclaiming() {
 	if s.isReclaiming = s.reclaim(); s.isReclaiming {
-		s.node.newChildren.markBusy(s.node.clock.Monotonic())
+		s.node.compactor.newChildren.markBusy(s.node.clock.Monotonic())
 		s.node.rt.AfterFunc(reclaimPause, func() { s.post(event{fn: s.keepReclaiming}) })
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/wal"
@@ -102,5 +103,28 @@ func (rs *replicaSet) PostAll(fn func(*replica.Replica)) {
 func (rs *replicaSet) Visit(fn func(*replica.Replica)) {
 	for _, s := range rs.shards {
 		s.do(func() { s.forEach(fn) })
+	}
+}
+
+// addChildStatus adds replicas that were created while s was being built, so that a status which shows a split also
+// shows the child. Replicas that wait for their parent's log are reported as healthy followers with no data yet.
+func (rs *replicaSet) addChildStatus(s *cluster.NodeStatus) {
+	isReported := func(p uint32) bool {
+		return slices.ContainsFunc(s.Replicas, func(r cluster.ReplicaStatus) bool { return r.Partition == p })
+	}
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	for p, r := range rs.byPartition {
+		if !isReported(p) {
+			s.Replicas = append(s.Replicas, r.Status())
+		}
+	}
+	for p, rec := range rs.pendingChildren {
+		if isReported(p) {
+			continue
+		}
+		s.Replicas = append(s.Replicas, cluster.ReplicaStatus{
+			Partition: p, ID: rec.Replica, State: cluster.ReplicaRunning, Role: cluster.RoleFollower, Config: replica.CreationConfig(rec.Create),
+		})
 	}
 }

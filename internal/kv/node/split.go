@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/replica"
@@ -61,7 +60,7 @@ func (n *Node) startChild(p *replica.Child, rec *wal.Replica, isNew bool) {
 	delete(n.replicas.pendingChildren, p.Partition)
 	n.replicas.mu.Unlock()
 	if r := n.replica(p.Partition); r != nil {
-		n.newChildren.add(r, n.clock.Monotonic())
+		n.compactor.newChildren.add(r, n.clock.Monotonic())
 		n.leadershipChanged(r) // no leader yet, but routing must learn that the partition exists
 	}
 }
@@ -112,28 +111,5 @@ func markSplitsCommitted(found *wal.Recovery) {
 		if parent := found.Replicas[from.Partition]; parent != nil && parent.Last >= from.Index {
 			parent.HardState.Commit = max(parent.HardState.Commit, from.Index)
 		}
-	}
-}
-
-// addChildStatus adds replicas that were created while s was being built, so that a status which shows a split also
-// shows the child. Replicas that wait for their parent's log are reported as healthy followers with no data yet.
-func (n *Node) addChildStatus(s *cluster.NodeStatus) {
-	isReported := func(p uint32) bool {
-		return slices.ContainsFunc(s.Replicas, func(r cluster.ReplicaStatus) bool { return r.Partition == p })
-	}
-	n.replicas.mu.RLock()
-	defer n.replicas.mu.RUnlock()
-	for p, r := range n.replicas.byPartition {
-		if !isReported(p) {
-			s.Replicas = append(s.Replicas, r.Status())
-		}
-	}
-	for p, rec := range n.replicas.pendingChildren {
-		if isReported(p) {
-			continue
-		}
-		s.Replicas = append(s.Replicas, cluster.ReplicaStatus{
-			Partition: p, ID: rec.Replica, State: cluster.ReplicaRunning, Role: cluster.RoleFollower, Config: replica.CreationConfig(rec.Create),
-		})
 	}
 }

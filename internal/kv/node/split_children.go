@@ -50,10 +50,3 @@ func (c *newChildren) take(now int64, isUrgent bool) []*replica.Replica {
 	c.replicas = nil
 	return due
 }
-
-// snapshotNewChildren requests the first snapshots of child partitions when they are due.
-func (n *Node) snapshotNewChildren(now int64, isUrgent bool) {
-	for _, r := range n.newChildren.take(now, isUrgent) {
-		n.replicas.Post(r, r.Compact)
-	}
-}

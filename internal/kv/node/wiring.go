@@ -19,7 +19,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/users"
 	"github.com/ringkv/ringkv/internal/kv/node/watches"
 	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
@@ -33,15 +32,14 @@ func (n *Node) wire(random *rand.Rand) {
 	n.router = router.New(router.Config{
 		Runtime: n.rt, Mux: n.mux, Replicas: n.replicas, Budget: n.budget, Stalls: n.stalls, KeyStats: n.keyStats,
 		Self: n.opts.endpoint(n.id), Announce: n.transport.SendLeaderships, IsStandby: n.IsStandby,
-		Setting: func(name string) (value string) {
-			n.ViewStore(func(st *store.Store) { value = string(st.Metadata(store.Settings, name)) })
-			return value
-		},
+		Setting: n.Setting,
 		RefuseEarly: func(partition uint32, c *command.Call) bool {
 			return n.role.Refuses(partition, c) || n.log.Full() && n.admission.refuseEarly(partition, c)
 		},
 	})
 	n.announcer = &announcer{self: n.id, transport: n.transport, router: n.router, replicas: n.replicas, random: random}
+	n.compactor = &compactor{log: n.log, replicas: n.replicas, volume: &n.volume, ledger: n.admission.ledger}
+	n.availability = &availability{self: n.id, transport: n.transport, router: n.router, replicas: n.replicas}
 	n.pubsub = pubsub.New(n.rt, n.mux)
 	n.users = users.New(users.Config{
 		Runtime: n.rt, Mux: n.mux, Router: n.router, Replicas: n.replicas, Storage: jsonFile{n.fs, n.dir, usersFile},
@@ -83,7 +81,7 @@ func (n *Node) wire(random *rand.Rand) {
 
 	// Events are delivered in this order.
 	n.services = []service.Service{
-		service.Periodic(n.updateLastServed),
+		service.Periodic(n.availability.sample),
 		n.keyStats,
 		n.role,
 		service.Periodic(n.learnLayout),

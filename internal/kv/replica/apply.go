@@ -5,9 +5,7 @@ import (
 	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -53,9 +51,9 @@ func (r *Replica) apply(entries []*raftpb.Entry) bool {
 		if newTerm {
 			r.failSupersededProposals(e.GetTerm())
 			r.host.Wake(r) // queued writes can be proposed now
-			r.renewLease(r.clock.Monotonic())
+			r.lease.renew(r.clock.Monotonic())
 			r.statusStale = true
-			if r.leading && r.appliedTerm == r.raftTerm {
+			if r.isServing() {
 				r.announce() // the leader can serve from now on
 			}
 		}
@@ -93,7 +91,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		return nil
 	}
 	if publishes && batch.Proposer == r.id {
-		r.proposals.applied = batch.Seq
+		r.proposals.lastApplied = batch.Seq
 	}
 	if isPending {
 		delete(r.proposals.pending, batch.Seq)
@@ -142,93 +140,4 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	}
 	r.host.Changed(r)
 	return nil
-}
-
-// applyConfChange applies a committed configuration change. If the change was proposed against a different
-// configuration, every replica rejects it.
-func (r *Replica) applyConfChange(e *raftpb.Entry) error {
-	var cc raftpb.ConfChangeV2
-	if err := proto.Unmarshal(e.GetData(), &cc); err != nil {
-		return fmt.Errorf("decode a configuration change: %w", err)
-	}
-	r.commits.confChangePending = false
-	ctx, err := checkCommittedChange(&r.config, &cc)
-	if err != nil {
-		r.logger.Warn("configuration change rejected", "index", e.GetIndex(), "error", err)
-		return nil
-	}
-	r.config = configOf(r.rn.ApplyConfChange(&cc), e.GetIndex(), &r.config, ctx.Nodes)
-	r.persistConfigCommit()
-	before := r.state
-	r.setState()
-	r.logger.Info("configuration applied", "index", e.GetIndex(), "voters", r.config.Voters,
-		"outgoing", r.config.Outgoing, "learners", r.config.Learners)
-	if r.state == cluster.ReplicaRemoved && before != r.state {
-		r.lease.revoke()
-		r.stopLeading()
-	}
-	r.requestReadIndex()
-	r.announce()
-	return nil
-}
-
-// ChangeConfig starts a membership change, which is complete when Status shows it. It returns cluster.ErrNotLeader,
-// ErrConflict or ErrInvalid.
-func (r *Replica) ChangeConfig(req *cluster.ChangeConfig) error {
-	if !r.leading || !r.running() {
-		return fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader)
-	}
-	if r.appliedTerm != r.raftTerm {
-		return fmt.Errorf("partition %d: the leader was just elected: %w", r.partition, cluster.ErrConflict)
-	}
-	cc, err := confChange(&r.config, req)
-	if err != nil {
-		return err
-	}
-	if r.change = cc; r.fastPath != nil {
-		r.leaveFastPath()
-	}
-	if err := r.proposeChange(); err != nil {
-		return fmt.Errorf("partition %d: propose the change: %w: %w", r.partition, err, cluster.ErrConflict)
-	}
-	return nil
-}
-
-// TransferLeader starts a leadership transfer to a voter.
-func (r *Replica) TransferLeader(to uint64) error {
-	switch {
-	case !r.leading || !r.running():
-		return fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader)
-	case !contains(r.config.Voters, to):
-		return fmt.Errorf("partition %d: replica %d is not a voter: %w", r.partition, to, cluster.ErrInvalid)
-	case to == r.id:
-		return nil
-	}
-	r.rn.TransferLeader(to)
-	return nil
-}
-
-// IsTransferringLeadership reports whether a leadership transfer is in progress. A transfer is aborted after an
-// election timeout.
-func (r *Replica) IsTransferringLeadership() bool {
-	return r.leading && r.running() && r.rn.BasicStatus().LeadTransferee != 0
-}
-
-// TransferToBestVoter starts a leadership transfer to the most up-to-date active voter. It reports whether such a voter
-// exists or may exist: a newly elected leader has not heard from its followers yet.
-func (r *Replica) TransferToBestVoter() bool {
-	if !r.leading || !r.running() {
-		return false
-	}
-	best, match := uint64(0), uint64(0)
-	for _, p := range r.progress() {
-		if p.ID != r.id && p.Active && contains(r.config.Voters, p.ID) && p.Match >= match {
-			best, match = p.ID, p.Match
-		}
-	}
-	if best == 0 {
-		return len(r.config.Voters) > 1 && r.ticks-r.electedAt < uint64(r.timing.ElectionTicks)
-	}
-	r.rn.TransferLeader(best)
-	return true
 }

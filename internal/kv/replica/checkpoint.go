@@ -16,7 +16,7 @@ type Checkpoint struct {
 // Checkpoint returns the current checkpoint. It must be called by the owner.
 func (r *Replica) Checkpoint() Checkpoint {
 	s := Checkpoint{Partition: r.partition, Applied: r.applied, Frozen: r.shape.Frozen != 0, ticks: r.ticks}
-	if r.running() && r.leading && r.appliedTerm == r.raftTerm {
+	if r.running() && r.isServing() {
 		s.Term = r.raftTerm
 	}
 	return s

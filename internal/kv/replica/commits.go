@@ -13,6 +13,7 @@ import (
 //
 // Followers therefore apply up to one tick later, which only stale reads can observe.
 type commitNotices struct {
+	*member
 	deferred map[uint64]*raftpb.Message // by recipient
 	// confChangePending is set during a membership change. Nothing is deferred then, because a removed replica learns
 	// of its removal only from a message sent before the change is applied.
@@ -21,10 +22,9 @@ type commitNotices struct {
 	acks followerAcks
 }
 
-// deferCommitNotice keeps an append message without entries for the next tick, and reports whether it did.
-func (r *Replica) deferCommitNotice(m *raftpb.Message) bool {
-	c := &r.commits
-	if len(m.GetEntries()) > 0 || !r.leading || r.appliedTerm != r.raftTerm || c.confChangePending || r.config.Joint() {
+// tryDefer keeps an append message without entries for the next tick, and reports whether it did.
+func (c *commitNotices) tryDefer(m *raftpb.Message) bool {
+	if len(m.GetEntries()) > 0 || !c.isServing() || c.confChangePending || c.config.Joint() {
 		delete(c.deferred, m.GetTo()) // m supersedes it
 		return false
 	}

@@ -17,6 +17,18 @@
 // Features that run on the leader, such as retry deduplication, the lock queue, blocked clients and expiry, attach as
 // hooks (hook.go). Package state applies the entries.
 //
+// # Structure
+//
+// Replica drives raft (drive.go), proposes (propose.go), applies (apply.go) and reads (read.go). Each extension of Raft is a
+// component that has its own state and sees only the replica's member:
+//
+//	lease, voter       the leader's and the follower's side of lease reads
+//	fastFailover       an early election when the connection to the leader breaks
+//	tailRecovery       withholds votes after the end of the log was lost
+//	validator          drops messages that would make raft panic
+//	commitNotices      defers messages that carry only a commit index
+//	snapshotReceiver   stores the snapshots that a leader sends
+//
 // # Concurrency
 //
 // A Replica belongs to one goroutine of its host, the owner, and most methods may be called only from there. Submit,

@@ -16,25 +16,25 @@ import (
 // Tick advances the logical clock. The host must leave at least Timing.Tick between calls and never tick twice to catch
 // up; otherwise followers could vote before the leader's lease has expired.
 func (r *Replica) Tick() {
-	if !r.running() || r.frozen || r.hasLostValue() {
+	if !r.running() || r.halted || r.hasLostValue() {
 		return
 	}
 	r.ticks++
-	now := r.checkClocks()
+	now := r.lease.checkClocks()
 	if r.recovery.active.Load() {
-		r.sendTailQueries()
+		r.recovery.sendQueries()
 	}
 	r.tickRaft()
-	r.maybeCampaignEarly()
+	r.failover.maybeCampaign()
 	r.expirePause()
 	for _, h := range r.hooks.All {
 		h.Tick(now)
 	}
 	r.expireCalls(now)
 	if r.leading {
-		r.renewLease(now) // a single voter gets no heartbeat responses
+		r.lease.renew(now) // a single voter gets no heartbeat responses
 		if r.ticks-r.reads.requestedAt >= readIndexRetryTicks {
-			r.requestReadIndex()
+			r.reads.requestReadIndex()
 		}
 	}
 	r.collectGarbage()
@@ -44,30 +44,45 @@ func (r *Replica) Tick() {
 	r.statusStale = r.statusStale || r.ticks%uint64(r.timing.HeartbeatTicks) == 0
 }
 
+// tickRaft ticks raft, except while voters take turns: its election timeout could start a second campaign and split the
+// vote.
+func (r *Replica) tickRaft() {
+	if r.failover.isTakingTurns() {
+		return
+	}
+	if r.raftRole == raft.StateLeader && !r.heartbeatsAligned {
+		r.heartbeatsAligned = r.ticks%uint64(r.timing.HeartbeatTicks) == 0
+		return
+	}
+	r.rn.Tick()
+}
+
 // Step handles a message from a replica on node from.
 func (r *Replica) Step(from cluster.NodeID, m Message) {
-	if r.dropIfInvalid(&m) {
+	if r.validator.dropIfInvalid(&m) {
 		return
 	}
 	raftMsg := m.Raft
 	switch raftMsg.GetType() {
 	case msgTailQuery:
-		r.handleTailQuery(from, raftMsg)
+		if !r.halted {
+			r.recovery.handleQuery(from, raftMsg)
+		}
 		return
 	case msgTailResp:
-		r.handleTailResp(raftMsg)
+		r.recovery.handleResponse(raftMsg)
 		return
 	}
-	if !r.running() || r.frozen {
+	if !r.running() || r.halted {
 		return
 	}
-	r.recordSender(raftMsg.GetFrom(), from)
+	r.senders.record(raftMsg.GetFrom(), from)
 	switch raftMsg.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
-		if r.recovery.withholdsVote(raftMsg) || !r.mayVote(raftMsg) {
+		if r.recovery.withholdsVote(raftMsg) || !r.voter.mayVote(raftMsg) {
 			return
 		}
-		r.favorSoleVoter(raftMsg)
+		r.voter.favorSoleVoter(raftMsg)
 	case raftpb.MsgHeartbeat:
 		// A heartbeat's commit index never exceeds what this replica has acknowledged.
 		if last := r.log.LastIndex(); raftMsg.GetCommit() > last {
@@ -78,9 +93,7 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 		if r.truncatedTo != 0 && raftMsg.GetCommit() > r.truncatedTo {
 			raftMsg.Commit = new(r.truncatedTo) // the next heartbeat advances it further
 		}
-		if raftMsg.GetTerm() >= r.heartbeatTerm {
-			r.heartbeatTerm, r.heartbeatSentAt, r.leaderLease = raftMsg.GetTerm(), m.SentAt, m.Echo
-		}
+		r.voter.recordHeartbeat(&m)
 		r.onLeaderMessage(raftMsg.GetTerm())
 	case raftpb.MsgApp:
 		committed := committedLog{r.log, r.hard.newest.Commit}
@@ -98,7 +111,7 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 		r.onLeaderMessage(raftMsg.GetTerm())
 	case raftpb.MsgHeartbeatResp:
 		if r.leading && raftMsg.GetTerm() == r.raftTerm && m.Echo != 0 {
-			r.acknowledge(raftMsg.GetFrom(), m.Echo)
+			r.lease.acknowledge(raftMsg.GetFrom(), m.Echo)
 		}
 		// Raft resends entries to a lagging follower for every response. A follower that was busy, for example starting
 		// up, responds to many heartbeats at once, so only one response per round is passed on.
@@ -119,7 +132,15 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 	}
 	r.step(raftMsg)
 	if raftMsg.GetType() == raftpb.MsgPreVote {
-		r.onVoteRequest(raftMsg)
+		r.failover.onVoteRequest(raftMsg)
+	}
+}
+
+// onLeaderMessage records a message from the leader of the current or a later term.
+func (r *Replica) onLeaderMessage(term uint64) {
+	if term >= r.raftTerm {
+		r.voter.grantLease(term)
+		r.failover.cancel()
 	}
 }
 
@@ -129,17 +150,6 @@ func (r *Replica) recordPendingTruncation(index uint64) {
 	if r.truncatedTo == 0 || index < r.truncatedTo {
 		r.truncatedTo = index
 	}
-}
-
-// maxSenderNodes bounds senderNodes. An evicted sender is added again with its next message.
-const maxSenderNodes = 64
-
-// recordSender remembers the node of a replica, which may not be in the local configuration.
-func (r *Replica) recordSender(replica uint64, node cluster.NodeID) {
-	if len(r.senderNodes) >= maxSenderNodes {
-		clear(r.senderNodes)
-	}
-	r.senderNodes[replica] = node
 }
 
 // step passes m to raft. Errors indicate stale or misdirected messages and are expected.
@@ -159,7 +169,7 @@ func (r *Replica) PeerUnreachable(node cluster.NodeID) {
 		return
 	}
 	if !r.leading {
-		r.leaderUnreachable(node)
+		r.failover.onUnreachable(node)
 		return
 	}
 	for _, set := range [][]cluster.Replica{r.config.Voters, r.config.Outgoing, r.config.Learners} {
@@ -199,7 +209,7 @@ func (r *Replica) Flush() {
 	r.advanceInFlight()
 	r.advancePause()
 	r.truncatedTo = 0
-	r.dropIncoming()
+	r.receiver.dropIgnored()
 	if r.statusStale {
 		r.publish()
 	}
@@ -209,7 +219,7 @@ func (r *Replica) Flush() {
 // this Ready's entries are applied.
 func (r *Replica) handleReady(rd raft.Ready) {
 	if rd.SoftState != nil || rd.HardState != nil {
-		r.updateLeadership(rd)
+		r.updateLeadership()
 	}
 	for _, rs := range rd.ReadStates {
 		r.reads.confirm(rs)
@@ -228,17 +238,16 @@ func (r *Replica) handleReady(rd raft.Ready) {
 }
 
 // updateLeadership reacts to a change of term, role or leader in raft.
-func (r *Replica) updateLeadership(rd raft.Ready) {
+func (r *Replica) updateLeadership() {
 	b := r.rn.BasicStatus()
 	term := b.GetTerm()
 	if term == r.raftTerm && b.Lead == r.raftLeader && b.RaftState == r.raftRole {
 		return
 	}
 	if term != r.raftTerm || b.RaftState != raft.StateLeader {
-		r.commits = commitNotices{}
-		r.lease.revoke()
-		r.sentTimeoutNow, r.heartbeatsAligned = false, false
-		clear(r.acked)
+		r.commits = commitNotices{member: &r.member}
+		r.lease.reset()
+		r.heartbeatsAligned = false
 	}
 	if term != r.raftTerm {
 		r.reads.sent = 0
@@ -269,7 +278,7 @@ func (r *Replica) announce() {
 
 // send passes m to the transport unless it can be deferred.
 func (r *Replica) send(m *raftpb.Message) {
-	if m.GetType() != raftpb.MsgApp || !r.deferCommitNotice(m) {
+	if m.GetType() != raftpb.MsgApp || !r.commits.tryDefer(m) {
 		r.deliver(m)
 	}
 }
@@ -278,7 +287,7 @@ func (r *Replica) send(m *raftpb.Message) {
 func (r *Replica) deliver(m *raftpb.Message) {
 	to := nodeOf(&r.config, m.GetTo())
 	if to == "" {
-		if to = r.senderNodes[m.GetTo()]; to == "" {
+		if to = r.senders[m.GetTo()]; to == "" {
 			return
 		}
 	}
@@ -294,12 +303,9 @@ func (r *Replica) deliver(m *raftpb.Message) {
 			r.reads.sent = max(r.reads.sent, n)
 		}
 	case raftpb.MsgHeartbeatResp:
-		if m.GetTerm() == r.heartbeatTerm {
-			out.Echo = r.heartbeatSentAt
-		}
+		out.Echo = r.voter.echo(m.GetTerm())
 	case raftpb.MsgTimeoutNow:
-		r.sentTimeoutNow = true
-		r.lease.revoke()
+		r.lease.relinquish()
 	case raftpb.MsgSnap:
 		r.sendSnapshot(to, m)
 		return
@@ -317,7 +323,7 @@ func (r *Replica) persist(m *raftpb.Message) {
 	responses := m.GetResponses()
 	var install *incomingSnapshot
 	if s := m.GetSnapshot(); !raft.IsEmptySnap(s) {
-		if install = r.takeIncoming(s); install == nil {
+		if install = r.receiver.takeAccepted(s); install == nil {
 			r.quarantine(fmt.Errorf("snapshot %d was accepted but is missing", s.GetMetadata().GetIndex()))
 			return
 		}

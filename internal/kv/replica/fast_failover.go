@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -16,80 +15,69 @@ const turnTicks = 3
 // less up-to-date log campaigns out of turn, since that candidate cannot get its vote. Once a new term starts or all
 // turns have passed, the regular election timeout applies.
 type fastFailover struct {
-	lastContact uint64 // tick of the last message from the leader
-	leaseTicks  uint64 // no votes for this long after lastContact
-	lostLeader  uint64 // leader whose connection has since broken, or 0
-	term        uint64 // term in which it broke
-	ahead       bool   // the local log is ahead of a candidate's
+	*member
+	voter    *voter
+	recovery *tailRecovery
+
+	lostLeader uint64 // leader whose connection has since broken, or 0
+	term       uint64 // term in which it broke
+	ahead      bool   // the local log is ahead of a candidate's
 }
 
-// onLeaderMessage records a message from the leader of the current or a later term.
-func (r *Replica) onLeaderMessage(term uint64) {
-	if term >= r.raftTerm {
-		r.failover = fastFailover{lastContact: r.ticks, leaseTicks: r.grantedLeaseTicks(term)}
-	}
-}
+// cancel ends the failover, because a leader has been heard from.
+func (f *fastFailover) cancel() { f.lostLeader, f.term, f.ahead = 0, 0, false }
 
-// leaderUnreachable starts fast failover if the leader is on node.
-func (r *Replica) leaderUnreachable(node cluster.NodeID) {
-	if r.raftLeader != 0 && nodeOf(&r.config, r.raftLeader) == node {
-		r.failover.lostLeader, r.failover.term = r.raftLeader, r.raftTerm
+func (f *fastFailover) isActive() bool { return f.lostLeader != 0 && f.term == f.raftTerm }
+
+// onUnreachable starts fast failover if the leader is on node.
+func (f *fastFailover) onUnreachable(node cluster.NodeID) {
+	if f.raftLeader != 0 && nodeOf(&f.config, f.raftLeader) == node {
+		f.lostLeader, f.term = f.raftLeader, f.raftTerm
 	}
 }
 
 // onVoteRequest campaigns out of turn if a pre-vote request shows that the candidate's log is behind.
-func (r *Replica) onVoteRequest(m *raftpb.Message) {
-	if r.failover.lostLeader == 0 {
+func (f *fastFailover) onVoteRequest(m *raftpb.Message) {
+	if f.lostLeader == 0 {
 		return
 	}
-	last := r.log.LastIndex()
-	term, err := r.log.Term(last)
-	if err == nil && !(position{m.GetLogTerm(), m.GetIndex()}).atLeast(position{term, last}) {
-		r.failover.ahead = true
-		r.maybeCampaignEarly()
+	if _, isAhead := f.logAheadOf(m); isAhead {
+		f.ahead = true
+		f.maybeCampaign()
 	}
 }
 
-// maybeCampaignEarly campaigns if the lost leader's lease has expired and it is this voter's turn.
-func (r *Replica) maybeCampaignEarly() {
-	s := &r.failover
-	leaseTicks := s.leaseTicks + 1
-	if s.lostLeader == 0 || s.term != r.raftTerm || r.ticks-s.lastContact < leaseTicks ||
-		r.recovery.active.Load() || !contains(r.config.Voters, r.id) {
+// maybeCampaign campaigns if the lost leader's lease has expired and it is this voter's turn.
+func (f *fastFailover) maybeCampaign() {
+	waited, expired := f.voter.ticksAfterLease()
+	if !f.isActive() || !expired || f.recovery.active.Load() || !contains(f.config.Voters, f.id) {
 		return
 	}
-	waited := r.ticks - s.lastContact - leaseTicks
-	turn, turns := r.campaignTurn()
-	if waited >= 2*turns*turnTicks || !s.ahead && waited/turnTicks%turns != turn {
+	turn, turns := f.campaignTurn()
+	if waited >= 2*turns*turnTicks || !f.ahead && waited/turnTicks%turns != turn {
 		return
 	}
-	_ = r.rn.Campaign() // on failure, the election timeout retries
+	_ = f.rn.Campaign() // on failure, the election timeout retries
 }
 
-// tickRaft ticks raft, except while voters take turns: its election timeout could start a second campaign and split the
-// vote.
-func (r *Replica) tickRaft() {
-	if s := &r.failover; s.lostLeader != 0 && s.term == r.raftTerm && !r.leading {
-		_, turns := r.campaignTurn()
-		if since := r.ticks - s.lastContact; since > s.leaseTicks && since <= s.leaseTicks+turns*turnTicks {
-			return
-		}
+// isTakingTurns reports whether the voters are in their first round of turns.
+func (f *fastFailover) isTakingTurns() bool {
+	if !f.isActive() || f.leading {
+		return false
 	}
-	if r.raftRole == raft.StateLeader && !r.heartbeatsAligned {
-		r.heartbeatsAligned = r.ticks%uint64(r.timing.HeartbeatTicks) == 0
-		return
-	}
-	r.rn.Tick()
+	waited, expired := f.voter.ticksAfterLease()
+	_, turns := f.campaignTurn()
+	return expired && waited < turns*turnTicks
 }
 
 // campaignTurn returns this voter's rank among the voters other than the lost leader, and their number.
-func (r *Replica) campaignTurn() (turn, turns uint64) {
-	for _, v := range r.config.Voters {
-		if v.ID == r.failover.lostLeader {
+func (f *fastFailover) campaignTurn() (turn, turns uint64) {
+	for _, v := range f.config.Voters {
+		if v.ID == f.lostLeader {
 			continue
 		}
 		turns++
-		if v.ID < r.id {
+		if v.ID < f.id {
 			turn++
 		}
 	}

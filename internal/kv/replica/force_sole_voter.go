@@ -30,7 +30,7 @@ func (r *Replica) ForceSoleVoter(req *cluster.SoleVoter) error {
 	case r.unsupported != "":
 		return fmt.Errorf("partition %d: replica %d needs a newer kvnode version: %s: %w",
 			r.partition, r.id, r.unsupported, cluster.ErrConflict)
-	case r.frozen || r.compact.running || r.HasPendingChildren() || r.isLoading():
+	case r.halted || r.compact.running || r.HasPendingChildren() || r.isLoading():
 		return fmt.Errorf("partition %d: busy writing a snapshot: %w", r.partition, cluster.ErrConflict)
 	}
 	config := cluster.Config{
@@ -45,7 +45,7 @@ func (r *Replica) ForceSoleVoter(req *cluster.SoleVoter) error {
 		return err
 	}
 	r.logger.Warn("this replica is now the only voter: quorum was permanently lost", "was", r.config.Voters)
-	r.frozen = true
+	r.halted = true
 	ref := &wal.SnapshotRef{Term: r.appliedTerm, Index: r.applied, Meta: meta}
 	snap := r.State().Snapshot()
 	name := fmt.Sprintf("p%05d-r%d-%d-sole.snap", r.partition, r.id, ref.Index)
@@ -64,18 +64,18 @@ func (r *Replica) finishForceSoleVoter(ref *wal.SnapshotRef, files *store.Files,
 	}
 	if err != nil {
 		r.logger.Error("failed to become the only voter", "error", err)
-		r.frozen = false
+		r.halted = false
 		return
 	}
 	r.host.Write(&wal.Write{Partition: r.partition, Replica: r.id, Snapshot: ref, ForceSync: files != nil, Done: func() {
 		r.host.Post(r, func() {
-			r.holdForSnapshot(ref.Index, files)
+			r.tier.holdForSnapshot(ref.Index, files)
 			if !r.running() {
 				return
 			}
 			r.config, r.reported = config, config
 			r.recovery.end() // no other replica can supply lost entries
-			r.frozen = false
+			r.halted = false
 			r.restartRaft()
 		})
 	}})

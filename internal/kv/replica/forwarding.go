@@ -1,10 +1,7 @@
 package replica
 
 import (
-	"errors"
 	"time"
-
-	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
 // Forwarding is the retry state of a forwarded write; see package dedup.
@@ -56,23 +53,4 @@ func (f *Forwarding) MarkLost(now int64) { f.LostTerm, f.LostAt = f.Term, now }
 // MayHaveExecuted reports whether an earlier attempt of the request may have been executed.
 func (r *Request) MayHaveExecuted() bool {
 	return r.Wait != nil && r.Wait.Lost || r.Forwarding != nil && r.Forwarding.LostTerm != 0
-}
-
-// errOtherTerm means that a write was sent for another term than this one.
-var errOtherTerm = errors.New("the write was sent to the leader of another term")
-
-// encodeRequestIDs encodes the IDs of the forwarded writes in calls, which their senders may retry.
-func (r *Replica) encodeRequestIDs(calls []*Request) ([]byte, error) {
-	names := r.proposals.requestIDs[:0]
-	for i, c := range calls {
-		if c.Forwarding == nil {
-			continue
-		}
-		if c.Forwarding.Term != r.raftTerm {
-			return nil, errOtherTerm
-		}
-		names = command.AppendRequestID(names, i, c.Forwarding.ID, c.Call.Out.Proto)
-	}
-	r.proposals.requestIDs = names
-	return names, nil
 }

@@ -87,18 +87,12 @@ func (g *gateState) releaseEntries() {
 	}
 }
 
-func (q *queue) hasWrites() bool {
-	q.Lock()
-	defer q.Unlock()
-	return len(q.writes) > 0
-}
-
 // admitByCapacity returns the writes that the gate admits. The others are refused or requeued.
 func (r *Replica) admitByCapacity(writes []*Request) []*Request {
 	if r.limits.gate == nil {
 		return writes
 	}
-	if writes = r.holdBehindScripts(writes); len(writes) == 0 {
+	if writes = r.proposals.holdBehindScripts(writes, &r.queue); len(writes) == 0 {
 		return writes
 	}
 	a := r.limits.gate.Admit(r, writes)
@@ -135,13 +129,13 @@ func (r *Replica) reportUsage() {
 	r.State().View(func(st *store.Store) { u, m.hasDeleted = st.Usage(), st.HasGarbageTrees() })
 	m.live = u.Live
 	size := capacity.Replica{
-		Partition: r.partition, Data: u.Data, Cold: u.Cold, Live: u.Live, Leader: r.leading && r.appliedTerm == r.raftTerm,
+		Partition: r.partition, Data: u.Data, Cold: u.Cold, Live: u.Live, Leader: r.isServing(),
 		Member: r.state == cluster.ReplicaRunning || r.state == cluster.ReplicaEmpty,
 		Splits: r.shape.Splits, Estimated: u.Estimated,
 	}
 	open := m.reserved[:0]
 	for _, x := range m.reserved {
-		if r.leading && x.sequence > r.proposals.applied {
+		if r.leading && x.sequence > r.proposals.lastApplied {
 			open, size.Reserved = append(open, x), size.Reserved+x.bytes
 		}
 	}

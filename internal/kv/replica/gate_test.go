@@ -27,7 +27,7 @@ func (*tightGate) Account(capacity.Replica, capacity.Garbage) capacity.Pressure 
 
 func TestFollowerAcknowledgesWhileApplyIsPostponed(t *testing.T) {
 	s, gate := newHarness(t), &tightGate{pinned: true}
-	s.r.limits.gate = gate
+	setGate(s.r, gate)
 	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
 	s.sync()
 	s.step(2, appendMsg(5, initialIndex+2, 5, batch(2, 2, 1000, "APPEND", "k", "b")))
@@ -42,7 +42,7 @@ func TestFollowerAcknowledgesWhileApplyIsPostponed(t *testing.T) {
 
 func TestLaggingFollowerCatchesUpBeforeItsSnapshot(t *testing.T) {
 	s, gate := newHarness(t), &tightGate{}
-	s.r.limits.gate = gate
+	setGate(s.r, gate)
 	compact := func() {
 		s.r.CompactIfCaughtUp()
 		s.r.Tick()
@@ -63,7 +63,7 @@ func TestLaggingFollowerCatchesUpBeforeItsSnapshot(t *testing.T) {
 
 func TestFollowerDropsEntriesWhenLogIsFull(t *testing.T) {
 	s, gate := newHarness(t), &tightGate{logFull: true}
-	s.r.limits.gate = gate
+	setGate(s.r, gate)
 	before := s.r.log.LastIndex()
 	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
 	s.sync()
@@ -77,7 +77,7 @@ func TestFollowerDropsEntriesWhenLogIsFull(t *testing.T) {
 
 func TestDeletedCollectionIsFreedBeforeTheReply(t *testing.T) {
 	s := newSingleVoterHarness(t)
-	s.r.limits.gate = &tightGate{}
+	setGate(s.r, &tightGate{})
 	s.submit(append([]string{"RPUSH", "list"}, slices.Repeat([]string{strings.Repeat("v", 4<<10)}, 500)...)...)
 	s.sync()
 	require.Greater(t, s.r.limits.live, int64(2e6))
@@ -103,7 +103,8 @@ func TestLowMemorySnapshotDropsOldStateFirst(t *testing.T) {
 	leader.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "old"), batch(2, 2, 1000, "SET", "k", "new")))
 	leader.sync()
 	host := &slowHost{harness: s}
-	s.r.host, s.r.limits.gate = host, &tightGate{}
+	s.r.host = host
+	setGate(s.r, &tightGate{})
 	s.receive(leader)
 	require.Zero(t, s.r.State().Len(), "the old state is gone before the new one is loaded")
 
@@ -159,3 +160,5 @@ func TestCatchUpStaysWithinTheSendWindow(t *testing.T) {
 	require.GreaterOrEqual(t, sent, window)
 	require.LessOrEqual(t, sent, window+maxMessageBytes)
 }
+
+func setGate(r *Replica, g Gate) { r.limits.gate, r.receiver.gate = g, g }

@@ -46,9 +46,9 @@ func (s sources) with(c *Request) sources {
 }
 
 // holdBehindScripts requeues the writes from the first one that must wait for a script's entry, and returns the others.
-func (r *Replica) holdBehindScripts(writes []*Request) []*Request {
+func (ps *proposals) holdBehindScripts(writes []*Request, q *queue) []*Request {
 	end := len(writes)
-	for _, p := range r.proposals.pending {
+	for _, p := range ps.pending {
 		if len(p.scripts) > 0 {
 			if i := slices.IndexFunc(writes[:end], p.scripts.precedes); i >= 0 {
 				end = i
@@ -67,7 +67,7 @@ func (r *Replica) holdBehindScripts(writes []*Request) []*Request {
 		}
 	}
 	if end < len(writes) {
-		r.queue.putBack(slices.Clone(writes[end:]))
+		q.putBack(slices.Clone(writes[end:]))
 	}
 	return writes[:end]
 }

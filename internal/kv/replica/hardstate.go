@@ -3,7 +3,6 @@ package replica
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
@@ -73,21 +72,5 @@ func (r *Replica) persistConfigCommit() {
 func (r *Replica) flushCommitIndex() {
 	if r.hard.dirty {
 		r.host.Write(&wal.Write{Partition: r.partition, Replica: r.id, HardState: r.hard.take(), NoSync: true})
-	}
-}
-
-// favorSoleVoter makes a removed replica vote for the group's only voter even if its own log is longer. That voter is
-// part of every majority of the current and the previous configuration, so it has all committed entries and the extra
-// ones here are uncommitted. The voter may not know that the change is committed, and would then wait for this vote
-// forever.
-func (r *Replica) favorSoleVoter(m *raftpb.Message) {
-	if r.state != cluster.ReplicaRemoved || len(r.config.Voters) != 1 || len(r.config.Outgoing) > 0 ||
-		r.config.Voters[0].ID != m.GetFrom() || m.GetIndex() < r.config.Index {
-		return
-	}
-	last := r.log.LastIndex()
-	term, err := r.log.Term(last)
-	if err == nil && !(position{m.GetLogTerm(), m.GetIndex()}).atLeast(position{term, last}) {
-		m.LogTerm, m.Index = new(term), new(last)
 	}
 }

@@ -55,10 +55,10 @@ func (l *Leader) IsFirst() bool { return l.r.raftTerm <= initialTerm+1 }
 func (l *Leader) IsLeading() bool { return l.r.leading }
 
 // IsServing reports whether the replica is the leader and has applied all entries of earlier terms.
-func (l *Leader) IsServing() bool { return l.r.leading && l.r.appliedTerm == l.r.raftTerm }
+func (l *Leader) IsServing() bool { return l.r.isServing() }
 
 // HasLease reports whether the lease proves that the applied state has every acknowledged write.
-func (l *Leader) HasLease() bool { return l.r.lease.isValid(l.r.clock) }
+func (l *Leader) HasLease() bool { return l.r.lease.isValid() }
 
 // IsLogApplied reports whether every entry in the log has been applied.
 func (l *Leader) IsLogApplied() bool {
@@ -76,7 +76,7 @@ type Proposal struct{ term, sequence uint64 }
 func (l *Leader) Propose(now int64, format int, args [][]byte) (Proposal, error) {
 	r := l.r
 	payload := command.AppendBatchHeader(nil, r.id, r.proposals.sequence+1, now)
-	command.SetFormat(payload, r.batchFormat(format))
+	command.SetFormat(payload, r.proposals.batchFormat(format))
 	if err := r.replicate(command.AppendCommand(payload, args)); err != nil {
 		return Proposal{}, err
 	}
@@ -89,7 +89,7 @@ func (l *Leader) NextProposal() Proposal { return Proposal{l.r.raftTerm, l.r.pro
 
 // InFlight reports whether p was proposed in the current term and has not been applied yet.
 func (l *Leader) InFlight(p Proposal) bool {
-	return p.term == l.r.raftTerm && l.r.proposals.applied < p.sequence
+	return p.term == l.r.raftTerm && l.r.proposals.lastApplied < p.sequence
 }
 
 // HasQueuedWrites reports whether any write is waiting to be proposed.

@@ -10,7 +10,7 @@ import (
 )
 
 // A lease lets the leader serve reads locally. Every voter refuses to vote for leaseDuration after hearing from its
-// leader (see vote_lease.go). So if a quorum has acknowledged heartbeats sent at or after time t, on the leader's
+// leader (see voter.go). So if a quorum has acknowledged heartbeats sent at or after time t, on the leader's
 // monotonic clock, no other leader can exist before t+leaseDuration, less a margin for clock drift. (Ongaro,
 // "Consensus: Bridging Theory and Practice", 6.4.1.)
 //
@@ -42,8 +42,9 @@ const clockJumpTolerance = 10 * time.Millisecond
 // distantPast precedes every monotonic time and is far enough from MinInt64 for arithmetic not to overflow.
 const distantPast = math.MinInt64 / 2
 
-// lease is read by any goroutine and written by the owner.
+// lease is the leader's side of the lease. Any goroutine may check it; only the owner changes it.
 type lease struct {
+	*member
 	// until is the monotonic time at which the lease ends; 0 when there is none.
 	until atomic.Int64
 	// wallOffset is wall time minus monotonic time, in nanoseconds, at the owner's last check.
@@ -51,6 +52,10 @@ type lease struct {
 	// generation is incremented on every revocation, so that a reader can verify that it held the same lease before and
 	// after a read.
 	generation atomic.Uint64
+
+	acked        map[uint64]int64 // by voter: SentAt of the newest heartbeat it answered
+	awakeSince   int64            // heartbeats up to this monotonic time grant no lease
+	relinquished bool             // a leadership transfer has started in this term
 }
 
 // leaseCheck identifies the lease under which a read started.
@@ -69,8 +74,8 @@ func (l *lease) stillValid(c leaseCheck, monotonic, wall int64) bool {
 }
 
 // isValid reports whether the lease is valid now.
-func (l *lease) isValid(clock Clock) bool {
-	monotonic, wall := readBoth(clock)
+func (l *lease) isValid() bool {
+	monotonic, wall := readBoth(l.clock)
 	check, ok := l.begin(monotonic)
 	return ok && l.stillValid(check, monotonic, wall)
 }
@@ -90,51 +95,64 @@ func (l *lease) revoke() {
 	l.generation.Add(1)
 }
 
+// relinquish revokes the lease for the rest of the term.
+func (l *lease) relinquish() {
+	l.relinquished = true
+	l.revoke()
+}
+
+// reset revokes the lease after a change of term or role, and forgets the acknowledgements on which it was based.
+func (l *lease) reset() {
+	l.revoke()
+	l.relinquished = false
+	clear(l.acked)
+}
+
 // checkClocks returns the monotonic time. If the machine was suspended, it revokes the lease and disregards responses
 // to earlier heartbeats.
-func (r *Replica) checkClocks() int64 {
-	monotonic, wall := readBoth(r.clock)
-	if r.lease.clockJumped(monotonic, wall) {
-		r.lease.revoke()
-		clear(r.acked)
-		r.awakeSince = monotonic
+func (l *lease) checkClocks() int64 {
+	monotonic, wall := readBoth(l.clock)
+	if l.clockJumped(monotonic, wall) {
+		l.revoke()
+		clear(l.acked)
+		l.awakeSince = monotonic
 	}
-	r.lease.wallOffset.Store(wall - monotonic)
+	l.wallOffset.Store(wall - monotonic)
 	return monotonic
 }
 
 // acknowledge records a voter's response to the heartbeat sent at sentAt.
-func (r *Replica) acknowledge(from uint64, sentAt int64) {
-	now := r.clock.Monotonic()
-	if sentAt > r.acked[from] && sentAt > r.awakeSince && sentAt <= now {
-		r.acked[from] = sentAt
-		r.renewLease(now)
+func (l *lease) acknowledge(from uint64, sentAt int64) {
+	now := l.clock.Monotonic()
+	if sentAt > l.acked[from] && sentAt > l.awakeSince && sentAt <= now {
+		l.acked[from] = sentAt
+		l.renew(now)
 	}
 }
 
-// renewLease recomputes the lease from what voters have acknowledged.
-func (r *Replica) renewLease(now int64) {
-	if !r.leading || r.sentTimeoutNow || r.appliedTerm != r.raftTerm || r.settings.Reads == cluster.ReadsIndex {
+// renew recomputes the lease from what voters have acknowledged.
+func (l *lease) renew(now int64) {
+	if !l.isServing() || l.relinquished || l.settings.Reads == cluster.ReadsIndex {
 		return
 	}
-	base := r.quorumAck(r.config.Voters, now)
-	if r.config.Joint() {
-		base = min(base, r.quorumAck(r.config.Outgoing, now))
+	base := l.quorumAck(l.config.Voters, now)
+	if l.config.Joint() {
+		base = min(base, l.quorumAck(l.config.Outgoing, now))
 	}
-	duration := r.timing.leaseDuration().Nanoseconds()
-	if until := base + duration - duration/driftDivisor; until > r.lease.until.Load() {
-		r.lease.until.Store(until)
+	duration := l.timing.leaseDuration().Nanoseconds()
+	if until := base + duration - duration/driftDivisor; until > l.until.Load() {
+		l.until.Store(until)
 	}
 }
 
 // quorumAck returns the latest time t such that a majority of voters have acknowledged a heartbeat sent at or after t.
 // The leader itself counts as now.
-func (r *Replica) quorumAck(voters []cluster.Replica, now int64) int64 {
+func (l *lease) quorumAck(voters []cluster.Replica, now int64) int64 {
 	ackTimes := make([]int64, 0, 7)
 	for _, v := range voters {
-		at, ok := r.acked[v.ID]
+		at, ok := l.acked[v.ID]
 		switch {
-		case v.ID == r.id:
+		case v.ID == l.id:
 			at = now
 		case !ok:
 			at = distantPast

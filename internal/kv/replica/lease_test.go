@@ -21,20 +21,22 @@ func (c *manualClock) leaseValid(r *Replica) bool { _, ok := r.lease.begin(c.mon
 func newTestLeader(config cluster.Config) (*Replica, *manualClock) {
 	c := &manualClock{}
 	c.moveTo(time.Hour)
-	return &Replica{
+	r := &Replica{member: member{
 		id: 1, clock: c, timing: DefaultTiming(), leading: true, raftTerm: 3, appliedTerm: 3,
-		config: config, acked: map[uint64]int64{}, settings: cluster.DefaultSettings(),
-	}, c
+		config: config, settings: cluster.DefaultSettings(),
+	}}
+	r.lease = lease{member: &r.member, acked: map[uint64]int64{}}
+	return r, c
 }
 
 func TestLeaseNeedsQuorumAndExpiresBeforeVotes(t *testing.T) {
 	r, c := newTestLeader(threeVoters())
-	r.renewLease(c.mono)
+	r.lease.renew(c.mono)
 	require.False(t, c.leaseValid(r), "no voter has responded")
 
 	sent := c.mono
 	c.advance(200 * time.Millisecond) // response latency
-	r.acknowledge(2, sent)
+	r.lease.acknowledge(2, sent)
 	require.True(t, c.leaseValid(r), "two of three voters have responded")
 
 	// A voter may vote leaseDuration after it heard this leader, which was at sent or later. Its clock may run a tenth
@@ -52,53 +54,52 @@ func TestJointLeaseNeedsBothQuorums(t *testing.T) {
 	config.Outgoing = config.Voters
 	config.Voters = []cluster.Replica{{ID: 1, Node: "a"}, {ID: 4, Node: "d"}, {ID: 5, Node: "e"}}
 	r, c := newTestLeader(config)
-	r.acknowledge(2, c.mono)
+	r.lease.acknowledge(2, c.mono)
 	require.False(t, c.leaseValid(r), "only the old voters' quorum")
-	r.acknowledge(4, c.mono)
+	r.lease.acknowledge(4, c.mono)
 	require.True(t, c.leaseValid(r))
 
 	r, c = newTestLeader(config)
-	r.acknowledge(4, c.mono)
+	r.lease.acknowledge(4, c.mono)
 	require.False(t, c.leaseValid(r), "only the new voters' quorum")
-	r.acknowledge(3, c.mono)
+	r.lease.acknowledge(3, c.mono)
 	require.True(t, c.leaseValid(r))
 }
 
 func TestTwoVoterLeaseNeedsBothVoters(t *testing.T) {
 	r, c := newTestLeader(InitialConfig([]cluster.Replica{{ID: 1, Node: "a"}, {ID: 2, Node: "b"}}))
-	r.renewLease(c.mono)
+	r.lease.renew(c.mono)
 	require.False(t, c.leaseValid(r))
-	r.acknowledge(2, c.mono)
+	r.lease.acknowledge(2, c.mono)
 	require.True(t, c.leaseValid(r))
 }
 
 func TestNoLeaseBeforeCurrentTermIsApplied(t *testing.T) {
 	r, c := newTestLeader(threeVoters())
 	r.appliedTerm = 2
-	r.acknowledge(2, c.mono)
+	r.lease.acknowledge(2, c.mono)
 	require.False(t, c.leaseValid(r), "the previous leader's writes may not be applied yet")
 }
 
 func TestNoLeaseAfterTransferInSameTerm(t *testing.T) {
 	r, c := newTestLeader(threeVoters())
-	r.acknowledge(2, c.mono)
-	r.sentTimeoutNow = true
-	r.lease.revoke()
+	r.lease.acknowledge(2, c.mono)
+	r.lease.relinquish()
 	c.advance(time.Millisecond)
-	r.acknowledge(3, c.mono)
+	r.lease.acknowledge(3, c.mono)
 	require.False(t, c.leaseValid(r), "MsgTimeoutNow may still be in flight")
 }
 
 func TestLeaseChangeInvalidatesRead(t *testing.T) {
 	r, c := newTestLeader(threeVoters())
-	r.acknowledge(2, c.mono)
+	r.lease.acknowledge(2, c.mono)
 	check, ok := r.lease.begin(c.mono)
 	require.True(t, ok)
 	require.True(t, r.lease.stillValid(check, c.mono, c.mono))
 
 	// The reader was paused after the first check, while the lease was lost and regained.
 	r.lease.revoke()
-	r.acknowledge(3, c.mono)
+	r.lease.acknowledge(3, c.mono)
 	require.True(t, c.leaseValid(r))
 	require.False(t, r.lease.stillValid(check, c.mono, c.mono))
 
@@ -112,7 +113,7 @@ func TestLeaseChangeInvalidatesRead(t *testing.T) {
 func TestLeaseEndsDuringSuspend(t *testing.T) {
 	r, c := newTestLeader(threeVoters())
 	sent := c.mono
-	r.acknowledge(2, sent)
+	r.lease.acknowledge(2, sent)
 	check, ok := r.lease.begin(c.mono)
 	require.True(t, ok && r.lease.stillValid(check, c.mono, c.mono))
 
@@ -122,10 +123,10 @@ func TestLeaseEndsDuringSuspend(t *testing.T) {
 	c.slept += (time.Minute + time.Second).Nanoseconds()
 	monotonic, wall = c.Both()
 	require.False(t, r.lease.stillValid(check, monotonic, wall), "immediately after the resume")
-	r.checkClocks()
+	r.lease.checkClocks()
 	c.advance(time.Millisecond)
-	r.acknowledge(3, sent)
+	r.lease.acknowledge(3, sent)
 	require.False(t, c.leaseValid(r), "a response to a heartbeat from before the suspend")
-	r.acknowledge(3, c.mono)
+	r.lease.acknowledge(3, c.mono)
 	require.True(t, c.leaseValid(r))
 }

@@ -52,7 +52,7 @@ func (r *Replica) MergeSource() (MergeSource, bool) {
 	return MergeSource{
 		State: r.State(), Slots: r.shape.Slots, Index: r.applied, Term: r.appliedTerm, Newest: r.time.latest.Load(),
 		Frozen: r.shape.Frozen, Declined: r.shape.Declined,
-	}, r.leading && r.running() && r.appliedTerm == r.raftTerm && r.shape.Splits == 0 && r.isWritable()
+	}, r.running() && r.isServing() && r.shape.Splits == 0 && r.isWritable()
 }
 
 // errLogChanged means that a copy cannot continue from its last entry.
@@ -113,7 +113,7 @@ func (r *Replica) Absorb() {
 }
 
 func (r *Replica) mayStartMerge() bool {
-	return r.leading && r.running() && r.appliedTerm == r.raftTerm && r.shape.Frozen == 0 && !r.writesPaused() && r.isWritable()
+	return r.running() && r.isServing() && r.shape.Frozen == 0 && !r.writesPaused() && r.isWritable()
 }
 
 // canAbsorb reports whether a copy is frozen, is new, and comes from the child of the partition's last split.

@@ -98,7 +98,7 @@ func (f *Frozen) Release() {
 // state or an error. The error is cluster.ErrNotLeader unless this replica is the leader and ready to serve.
 func (r *Replica) PauseWrites(name string, until int64, done func(*Frozen, error)) {
 	switch {
-	case !r.leading || !r.running() || r.appliedTerm != r.raftTerm || r.IsTransferringLeadership() || r.shape.Frozen != 0:
+	case !r.running() || !r.isServing() || r.IsTransferringLeadership() || r.shape.Frozen != 0:
 		done(nil, fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader))
 	case r.writesPaused():
 		done(nil, fmt.Errorf("partition %d: %w", r.partition, errAlreadyPaused))
@@ -215,11 +215,9 @@ func (r *Replica) CancelPause(name string) {
 // or on the fast path knows this already. Otherwise it asks a quorum: a voter that responds in this term has not voted
 // in a later one.
 func (r *Replica) confirmLeadership(onConfirm func(error)) {
-	if r.lease.isValid(r.clock) || r.fastPath != nil {
+	if r.lease.isValid() || r.fastPath != nil {
 		onConfirm(nil)
 		return
 	}
-	r.reads.sequence++
-	r.reads.unconfirmed = append(r.reads.unconfirmed, readBatch{at: r.reads.sequence, onConfirm: onConfirm})
-	r.requestReadIndex()
+	r.reads.askQuorum(readBatch{onConfirm: onConfirm})
 }

@@ -47,7 +47,7 @@ func (p *pauseResult) keys(t *testing.T) int {
 func TestFrozenStateIncludesOnlyInFlightWrites(t *testing.T) {
 	s := newHarness(t)
 	term := s.lead()
-	s.r.acknowledge(2, s.clock.mono)
+	s.r.lease.acknowledge(2, s.clock.mono)
 	before := s.submit("SET", "before", "v")
 	h := s.pauseWrites("cut")
 	after := s.submit("SET", "after", "v")

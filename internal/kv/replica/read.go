@@ -21,6 +21,7 @@ import (
 
 // reads tracks the reads that wait for a quorum or for entries to be applied.
 type reads struct {
+	*member
 	sequence    uint64      // of the latest ReadIndex request
 	unconfirmed []readBatch // in sequence order
 	requestedAt uint64      // ticks
@@ -119,7 +120,7 @@ func (r *Replica) executeRead(c *command.Call, now int64) {
 // advanceInFlight accounts for the writes that were applied in this round, and retries the reads that waited for them.
 func (r *Replica) advanceInFlight() {
 	before, since := r.reads.inFlightSince.Load(), int64(0)
-	if before != 0 && r.leading && r.proposals.applied < r.proposals.sequence {
+	if before != 0 && r.leading && r.proposals.lastApplied < r.proposals.sequence {
 		since = max(before, r.machine.Now())
 	}
 	if since == before {
@@ -138,7 +139,7 @@ func (r *Replica) advanceInFlight() {
 // It waits until an entry of the leader's own term is applied. Raft skips that wait for a single voter and would return
 // its initial commit index, which may precede writes acknowledged before a restart.
 func (r *Replica) startReads() {
-	if !r.leading || r.appliedTerm != r.raftTerm {
+	if !r.isServing() {
 		return
 	}
 	r.queue.Lock()
@@ -161,19 +162,24 @@ func (r *Replica) startReads() {
 			unconfirmed = append(unconfirmed, c)
 		}
 	}
-	if len(unconfirmed) == 0 {
-		return
+	if len(unconfirmed) > 0 {
+		r.reads.askQuorum(readBatch{calls: unconfirmed})
 	}
-	r.reads.sequence++
-	r.reads.unconfirmed = append(r.reads.unconfirmed, readBatch{at: r.reads.sequence, calls: unconfirmed})
-	r.requestReadIndex()
+}
+
+// askQuorum issues a new ReadIndex request for b.
+func (rs *reads) askQuorum(b readBatch) {
+	rs.sequence++
+	b.at = rs.sequence
+	rs.unconfirmed = append(rs.unconfirmed, b)
+	rs.requestReadIndex()
 }
 
 // requestReadIndex sends or resends the latest ReadIndex request.
-func (r *Replica) requestReadIndex() {
-	if r.leading && len(r.reads.unconfirmed) > 0 {
-		r.reads.requestedAt = r.ticks
-		r.rn.ReadIndex(binary.BigEndian.AppendUint64(nil, r.reads.sequence))
+func (rs *reads) requestReadIndex() {
+	if rs.leading && len(rs.unconfirmed) > 0 {
+		rs.requestedAt = rs.ticks
+		rs.rn.ReadIndex(binary.BigEndian.AppendUint64(nil, rs.sequence))
 	}
 }
 

@@ -8,11 +8,6 @@ import (
 // node's memory, it installs the snapshot file alone, drops the old state, and loads the file then. Until that is done it
 // serves no reads, applies no entries, writes no snapshot and does not stand for election. Its log takes entries.
 
-// hasMemoryFor reports whether a snapshot of the given size can be loaded alongside the old state.
-func (r *Replica) hasMemoryFor(bytes int64) bool {
-	return r.limits.gate == nil || r.limits.gate.Fits(bytes)
-}
-
 // isLoading reports whether the store is an empty placeholder. It is safe to call from any goroutine.
 func (r *Replica) isLoading() bool { return r.limits.loading.Load() }
 

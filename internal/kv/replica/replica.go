@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -12,7 +11,6 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/ring"
@@ -26,17 +24,10 @@ import (
 // that the owner has acted on (updateLeadership). leader and published expose it to other goroutines, including the
 // node's router.
 type Replica struct {
-	partition      uint32
+	member
 	partitionCount atomic.Uint32
 	databases      ring.Layout
-	id             uint64
-	node           cluster.NodeID
-	host           Host
-	clock          Clock
-	log            *wal.Group
 	files          snapshotFiles
-	logger         *slog.Logger
-	timing         Timing
 	sendWindow     uint64
 
 	store    atomic.Pointer[state.Store] // replaced when a snapshot arrives
@@ -52,47 +43,29 @@ type Replica struct {
 		leading    bool // and able to serve
 		readable   bool // the store has the partition's data
 	}
-	leader   atomic.Uint64 // replica ID, 0 if unknown
-	time     logTime
-	received atomic.Uint64 // counts received snapshots, to name their files
+	leader    atomic.Uint64 // replica ID, 0 if unknown
+	time      logTime
+	validator validator
+	receiver  snapshotReceiver
 
 	// Everything below belongs to the owner.
 
-	rn       *raft.RawNode
-	storage  *storage
-	hard     hardState
-	commits  commitNotices
-	settings cluster.Settings
-	state    cluster.ReplicaState
-	reason   string // why the replica is quarantined
+	hard    hardState
+	commits commitNotices
+	reason  string // why the replica is quarantined
 	// unsupported describes the entry that this version cannot apply, and unapplied holds the apply responses withheld
 	// from raft since then; see unsupported.go.
 	unsupported string
 	unapplied   []*raftpb.Message
 
-	raftTerm          uint64
-	raftRole          raft.StateType
-	raftLeader        uint64
-	leading           bool
-	electedAt         uint64           // ticks
-	leaderSince       int64            // monotonic; before any other node knew of it
-	heartbeatsAligned bool             // with the host's other leaders, so that they share frames
-	sentTimeoutNow    bool             // started a leadership transfer in this term
-	acked             map[uint64]int64 // by voter: SentAt of the newest heartbeat it answered
-	awakeSince        int64            // heartbeats up to this monotonic time grant no lease
-	answered          []uint64         // voters that answered a heartbeat in this round
-	noVotesUntil      int64            // no votes before this monotonic time
-	heartbeatSentAt   int64            // SentAt of the last heartbeat from the leader
-	heartbeatTerm     uint64           // and its term
-	leaderLease       int64            // lease advertised by that leader, in nanoseconds; 0 if none
+	electedAt         uint64   // ticks
+	leaderSince       int64    // monotonic; before any other node knew of it
+	heartbeatsAligned bool     // with the host's other leaders, so that they share frames
+	answered          []uint64 // voters that answered a heartbeat in this round
+	voter             voter
 	failover          fastFailover
-	senderNodes       map[uint64]cluster.NodeID
-	drops             dropStats
 	truncatedTo       uint64 // see recordPendingTruncation; 0 if none
 
-	applied             uint64
-	appliedTerm         uint64
-	config              cluster.Config
 	reported            cluster.Config // latest config whose commit is on stable storage
 	shape, initialShape Shape          // current and initial slots
 	pendingChildren     map[uint32]struct{}
@@ -106,16 +79,14 @@ type Replica struct {
 	observer  applyObserver // a field, so that applying an entry does not allocate it
 	reads     reads
 	compact   compaction
-	// frozen halts the replica while ForceSoleVoter persists its configuration.
-	frozen   bool
+	// halted is set while ForceSoleVoter persists its configuration.
+	halted   bool
 	pause    *writePause // nil unless writes are paused; see pause.go
 	reshapes reshapes
 	fastPath *fastPath            // nil unless active; see single_voter.go
 	change   *raftpb.ConfChangeV2 // pending membership change; see proposeChange
 	// generation is incremented by restartRaft, to detect completions meant for an earlier RawNode.
 	generation  uint64
-	incoming    map[uint64]*incomingSnapshot // by index
-	ticks       uint64
 	statusStale bool // the published status is out of date
 }
 
@@ -172,17 +143,17 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 		hard = &raftpb.HardState{Term: new(h.Term), Vote: new(h.Vote), Commit: new(h.Commit)}
 		fresh = h.Term <= initialTerm && h.Commit <= initialIndex
 	}
-	r.holdForSnapshot(r.applied, st.HoldFiles())
+	r.tier.holdForSnapshot(r.applied, st.HoldFiles())
 	r.adopt(st)
 	r.hooks.notify(StateLoaded)
 	if !fresh {
-		r.noVotesUntil = r.clock.Monotonic() + r.timing.maxLeaseDuration().Nanoseconds()
+		r.voter.noVotesUntil = r.clock.Monotonic() + r.timing.maxLeaseDuration().Nanoseconds()
 	}
 	if err := r.startRaft(hard); err != nil {
 		return nil, err
 	}
 	if recovered != nil && recovered.TailUnverified {
-		r.recovery.begin(r.log)
+		r.recovery.begin()
 	}
 	if o.Child != nil {
 		r.electInitialLeader(o.Child)
@@ -203,12 +174,11 @@ const (
 
 // startRaft creates the RawNode from the stored state.
 func (r *Replica) startRaft(hard *raftpb.HardState) error {
-	r.storage = &storage{r: r, hard: hard}
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID:                        r.id,
 		ElectionTick:              r.timing.ElectionTicks,
 		HeartbeatTick:             r.timing.HeartbeatTicks,
-		Storage:                   r.storage,
+		Storage:                   &storage{member: &r.member, hard: hard, quarantine: r.quarantine},
 		Applied:                   r.applied,
 		AsyncStorageWrites:        true,
 		MaxSizePerMsg:             maxMessageBytes,
@@ -248,31 +218,31 @@ func newReplica(o Options) *Replica {
 		initial.Slots = ring.AllSlots
 	}
 	r := &Replica{
-		partition:       o.Partition,
-		id:              o.ID,
-		node:            o.Node,
-		host:            o.Host,
-		clock:           o.Clock,
-		log:             o.Log,
+		member: member{
+			partition: o.Partition, id: o.ID, node: o.Node, host: o.Host, clock: o.Clock, log: o.Log, timing: o.Timing,
+			logger: o.Logger.With("partition", o.Partition, "replica", o.ID), settings: o.Settings, senders: senderNodes{},
+		},
 		time:            logTime{clock: o.Clock},
-		logger:          o.Logger.With("partition", o.Partition, "replica", o.ID),
-		timing:          o.Timing,
 		sendWindow:      min(max(cmp.Or(o.SendWindow, MaxSendWindow), maxMessageBytes), MaxSendWindow),
-		settings:        o.Settings,
-		acked:           map[uint64]int64{},
-		senderNodes:     map[uint64]cluster.NodeID{},
-		incoming:        map[uint64]*incomingSnapshot{},
+		tier:            tierState{Tiering: o.Tiering},
 		limits:          gateState{gate: o.Gate},
-		proposals:       proposals{pending: map[uint64]*proposal{}},
 		machine:         state.New(state.Config{Commands: o.Commands, Partition: o.Partition, Databases: o.Databases}),
 		databases:       o.Databases,
 		shape:           initial,
 		initialShape:    initial,
 		pendingChildren: map[uint32]struct{}{},
 	}
-	r.files = snapshotFiles{fs: o.FS, dir: o.SnapshotDir, seed: o.Seed, historyBytes: o.HistoryBytes, host: o.Host, logger: r.logger}
-	r.tier.Tiering, r.files.tiering = o.Tiering, o.Tiering
-	r.recovery.logger, r.recovery.onEnd = r.logger, func() { r.statusStale = true }
+	m := &r.member
+	r.files = snapshotFiles{member: m, fs: o.FS, dir: o.SnapshotDir, seed: o.Seed, historyBytes: o.HistoryBytes, tiering: o.Tiering}
+	r.receiver = snapshotReceiver{files: &r.files, gate: o.Gate, offered: map[uint64]*incomingSnapshot{}}
+	r.proposals = proposals{member: m, pending: map[uint64]*proposal{}}
+	r.reads = reads{member: m}
+	r.commits = commitNotices{member: m}
+	r.lease = lease{member: m, acked: map[uint64]int64{}}
+	r.voter = voter{member: m}
+	r.recovery = tailRecovery{member: m, onEnd: func() { r.statusStale = true }}
+	r.failover = fastFailover{member: m, voter: &r.voter, recovery: &r.recovery}
+	r.validator = validator{member: m, reads: &r.reads}
 	r.SetPartitions(o.Partitions)
 	if o.Hooks != nil {
 		r.hooks = o.Hooks(&Leader{r})
@@ -297,9 +267,6 @@ func (r *Replica) SetSettings(s cluster.Settings) {
 	}
 	r.settings = s
 }
-
-// running reports whether the replica participates in its group.
-func (r *Replica) running() bool { return r.rn != nil && r.state != cluster.ReplicaQuarantined }
 
 // quarantine takes the replica out of its group because its data cannot be trusted.
 func (r *Replica) quarantine(err error) {
@@ -342,13 +309,4 @@ func (r *Replica) Close() {
 	clear(r.proposals.pending)
 	r.queue.close()
 	r.rejectQueued()
-}
-
-// snapshotMetadata returns raft snapshot metadata for the applied state.
-func (r *Replica) snapshotMetadata() *raftpb.Snapshot {
-	return &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
-		ConfState: proto.Clone(confState(&r.config)).(*raftpb.ConfState),
-		Index:     new(r.applied),
-		Term:      new(r.appliedTerm),
-	}}
 }

@@ -459,11 +459,11 @@ func TestLargeWritesDelayCompactionFurther(t *testing.T) {
 	const excess = 64 << 10
 	s.r.State().Update(func(st *store.Store) { st.Set([]byte("large"), make([]byte, largeState+excess), 0) })
 	s.r.compact.operations, s.r.compact.bytes = 99, excess
-	require.False(t, s.r.hasLongLog())
+	require.False(t, s.r.compact.hasLongLog(&s.r.settings, s.r.State()))
 	s.r.compact.operations = 100
-	require.True(t, s.r.hasLongLog())
+	require.True(t, s.r.compact.hasLongLog(&s.r.settings, s.r.State()))
 	s.r.compact.operations, s.r.compact.bytes = 99, 3*excess
-	require.True(t, s.r.hasLongLog())
+	require.True(t, s.r.compact.hasLongLog(&s.r.settings, s.r.State()))
 }
 
 // The leader that removed the replica may crash before the commit is durable. The next election then uses the old

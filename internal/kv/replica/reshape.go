@@ -52,7 +52,7 @@ func (s *reshape) canPropose(r *Replica) bool {
 
 // propose makes s the next entry.
 func (s *reshape) propose(r *Replica) {
-	if !s.isMerge && !r.hasStableConfig() || !r.leading || r.appliedTerm != r.raftTerm {
+	if !s.isMerge && !r.hasStableConfig() || !r.isServing() {
 		r.endPause(errPauseEnded)
 		return
 	}

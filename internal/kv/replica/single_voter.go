@@ -44,7 +44,7 @@ type fastPath struct {
 func (r *Replica) canUseFastPath() bool {
 	c := &r.config
 	return len(c.Voters) == 1 && c.Voters[0].ID == r.id && !c.Joint() && len(c.Learners) == 0 &&
-		r.leading && r.appliedTerm == r.raftTerm && r.applied == r.log.LastIndex() &&
+		r.isServing() && r.applied == r.log.LastIndex() &&
 		r.proposals.unsynced == 0 && r.change == nil && !r.tier.fetching && !r.recovery.active.Load() && !r.rn.HasReady()
 }
 
@@ -144,19 +144,4 @@ func (r *Replica) restartRaft() {
 	r.setState()
 	r.announce()
 	_ = r.rn.Campaign() // on failure, the election timeout retries
-}
-
-// proposeChange proposes the pending membership change. A change that arrived on the fast path waits until raft is
-// leader again, and one that arrived during a write pause waits until writes resume.
-func (r *Replica) proposeChange() error {
-	if r.change == nil || !r.leading || r.appliedTerm != r.raftTerm || r.writesPaused() {
-		return nil
-	}
-	cc := r.change
-	r.change = nil
-	if err := r.rn.ProposeConfChange(cc); err != nil {
-		return err
-	}
-	r.commits.confChangePending = true
-	return nil
 }

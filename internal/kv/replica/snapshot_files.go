@@ -3,8 +3,8 @@ package replica
 import (
 	"fmt"
 	"io"
-	"log/slog"
 	"path"
+	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
@@ -13,13 +13,13 @@ import (
 
 // snapshotFiles reads and writes a replica's snapshot files. It is safe for concurrent use.
 type snapshotFiles struct {
+	*member
 	fs           vfs.FS
 	dir          string
 	seed         uint64 // see Options.Seed
 	historyBytes int
-	tiering      Tiering // may be nil
-	host         Host
-	logger       *slog.Logger
+	tiering      Tiering       // may be nil
+	named        atomic.Uint64 // counts the calls of uniqueNumber
 }
 
 // newStore returns an empty store to load a snapshot into.
@@ -77,4 +77,24 @@ func (s *snapshotFiles) load(st *store.Store, name string, pause func()) error {
 		return fmt.Errorf("load snapshot %s: %w", name, err)
 	}
 	return nil
+}
+
+// uniqueNumber returns a number for the name of a snapshot file. Its timestamp makes it unique across restarts.
+func (s *snapshotFiles) uniqueNumber() uint64 {
+	return uint64(s.clock.WallMillis())<<8 + s.named.Add(1)
+}
+
+// writeLocal is write for a snapshot that may refer to value files, which it returns.
+func (s *snapshotFiles) writeLocal(
+	ref *wal.SnapshotRef, name string, body func(io.Writer) (*store.Files, error),
+) (files *store.Files, err error) {
+	err = s.write(ref, name, func(w io.Writer) (err error) {
+		files, err = body(w)
+		return err
+	})
+	if err != nil {
+		files.Close()
+		return nil, err
+	}
+	return files, nil
 }

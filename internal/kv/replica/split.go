@@ -81,11 +81,6 @@ func (r *Replica) Split(req *cluster.SplitPartition) error {
 	return nil
 }
 
-// hasStableConfig reports whether the group has no learners and no membership change in progress.
-func (r *Replica) hasStableConfig() bool {
-	return !r.config.Joint() && len(r.config.Learners) == 0 && r.change == nil && !r.commits.confChangePending
-}
-
 // split applies a split entry. The result is the same on all replicas.
 func (r *Replica) split(s *command.SplitRequest, leader, index uint64) {
 	defer r.endReshape()
@@ -110,7 +105,8 @@ func (r *Replica) split(s *command.SplitRequest, leader, index uint64) {
 	}
 	r.pendingChildren[s.Into] = struct{}{}
 	r.host.StartChild(&Child{
-		Partition: s.Into, ID: r.id, State: half, Slots: upper, Parent: r.partition, Create: w, leader: leader, noVotesUntil: r.noVotesUntil,
+		Partition: s.Into, ID: r.id, State: half, Slots: upper, Parent: r.partition, Create: w,
+		leader: leader, noVotesUntil: r.voter.noVotesUntil,
 	})
 }
 
@@ -222,7 +218,7 @@ func SplitFrom(rec *wal.Replica) *Origin {
 // replica campaigns, and the others vote as if they had received its request, which may have been sent before they
 // existed.
 func (r *Replica) electInitialLeader(p *Child) {
-	r.noVotesUntil = p.noVotesUntil
+	r.voter.noVotesUntil = p.noVotesUntil
 	if r.id == p.leader {
 		r.step(&raftpb.Message{Type: raftpb.MsgTimeoutNow.Enum(), From: new(r.id), To: new(r.id), Term: new(uint64(initialTerm))})
 		return

@@ -13,7 +13,7 @@ import (
 func (r *Replica) proposeWithoutClients(access store.Access) {
 	r.hooks.Waiters.Return(func(*Request) bool { return true }) // they come back through the queue
 	var admitted, later []*Request
-	for _, c := range r.hooks.Retries.Deduplicate(r.takeBatch(nil)) {
+	for _, c := range r.hooks.Retries.Deduplicate(r.tier.takeBatch(&r.queue, r.State(), nil)) {
 		spec := c.Call.Spec
 		switch refusal := c.Call.StandbyRefusal(); {
 		case refusal == "" && len(admitted) > 0:

@@ -55,7 +55,7 @@ func (r *Replica) publish() {
 		s.Role = r.role(b.RaftState)
 		s.Term, s.CommitIndex, s.Leader = b.GetTerm(), max(b.GetCommit(), r.applied), r.raftLeader
 		s.FirstIndex, s.LastIndex = r.log.FirstIndex(), r.log.LastIndex()
-		if r.leading && r.appliedTerm == r.raftTerm {
+		if r.isServing() {
 			s.Progress = r.progress()
 		}
 	}
@@ -64,7 +64,7 @@ func (r *Replica) publish() {
 	defer p.Unlock()
 	p.status, p.shape = s, r.shape
 	p.readable = r.running() && r.config.Index != 0 && r.unsupported == ""
-	p.leading = r.leading && r.appliedTerm == r.raftTerm
+	p.leading = r.isServing()
 	p.leadership = cluster.Leadership{
 		Partition: r.partition,
 		Term:      r.raftTerm,
@@ -94,7 +94,7 @@ func (r *Replica) progress() []cluster.Progress {
 	var out []cluster.Progress
 	since := r.clock.Monotonic() - int64(r.timing.ElectionTicks)*r.timing.Tick.Nanoseconds()
 	r.rn.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		answered, ok := r.acked[id]
+		answered, ok := r.lease.acked[id]
 		if id == r.id {
 			p.Match = max(p.Match, r.applied) // raft's value is stale on the fast path
 		}

@@ -6,26 +6,28 @@ import (
 
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
 // storage implements raft.Storage on the replica's log. It is used only on the owner's goroutine.
 type storage struct {
-	r    *Replica
-	hard *raftpb.HardState // initial state
+	*member
+	hard       *raftpb.HardState // initial state
+	quarantine func(error)
 }
 
 var _ raft.Storage = (*storage)(nil)
 
 // InitialState implements raft.Storage.
 func (s *storage) InitialState() (*raftpb.HardState, *raftpb.ConfState, error) {
-	return s.hard, confState(&s.r.config), nil
+	return s.hard, confState(&s.config), nil
 }
 
 // Entries implements raft.Storage.
 func (s *storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
-	es, err := s.r.log.Entries(lo, hi, maxSize)
+	es, err := s.log.Entries(lo, hi, maxSize)
 	if err != nil {
 		return nil, s.translate(err)
 	}
@@ -34,20 +36,24 @@ func (s *storage) Entries(lo, hi, maxSize uint64) ([]*raftpb.Entry, error) {
 
 // Term implements raft.Storage.
 func (s *storage) Term(i uint64) (uint64, error) {
-	t, err := s.r.log.Term(i)
+	t, err := s.log.Term(i)
 	return t, s.translate(err)
 }
 
 // LastIndex implements raft.Storage.
-func (s *storage) LastIndex() (uint64, error) { return s.r.log.LastIndex(), nil }
+func (s *storage) LastIndex() (uint64, error) { return s.log.LastIndex(), nil }
 
 // FirstIndex implements raft.Storage.
-func (s *storage) FirstIndex() (uint64, error) { return s.r.log.FirstIndex(), nil }
+func (s *storage) FirstIndex() (uint64, error) { return s.log.FirstIndex(), nil }
 
 // Snapshot implements raft.Storage. It returns only metadata for the applied state; the data is captured when the
 // message is sent.
 func (s *storage) Snapshot() (*raftpb.Snapshot, error) {
-	return s.r.snapshotMetadata(), nil
+	return &raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{
+		ConfState: proto.Clone(confState(&s.config)).(*raftpb.ConfState),
+		Index:     new(s.applied),
+		Term:      new(s.appliedTerm),
+	}}, nil
 }
 
 func (s *storage) translate(err error) error {
@@ -61,7 +67,7 @@ func (s *storage) translate(err error) error {
 	}
 	// The log is unreadable. Raft would panic on this error, so quarantine the replica and return an error that makes
 	// raft wait.
-	s.r.quarantine(fmt.Errorf("read the log: %w", err))
+	s.quarantine(fmt.Errorf("read the log: %w", err))
 	return raft.ErrUnavailable
 }
 

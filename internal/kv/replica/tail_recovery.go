@@ -4,7 +4,6 @@ import (
 	crand "crypto/rand"
 	"encoding/binary"
 	"encoding/json"
-	"log/slog"
 	"slices"
 	"sync/atomic"
 
@@ -53,17 +52,10 @@ const (
 // tailQueryTicks is the interval at which unanswered queries are repeated or a new round starts.
 const tailQueryTicks = 6
 
-// position identifies a log entry.
-type position struct{ term, index uint64 }
-
-func (p position) atLeast(q position) bool {
-	return p.term > q.term || p.term == q.term && p.index >= q.index
-}
-
 // tailRecovery is the state of recovering an unverified log tail.
 type tailRecovery struct {
+	*member
 	active atomic.Bool // written by the owner
-	logger *slog.Logger
 	onEnd  func()
 
 	nonce       uint64 // identifies the query round
@@ -90,10 +82,10 @@ type tailResponse struct {
 func (r *Replica) TailUnverified() bool { return r.recovery.active.Load() }
 
 // begin starts recovery after the log was truncated.
-func (tr *tailRecovery) begin(log *wal.Group) {
+func (tr *tailRecovery) begin() {
 	tr.logger.Warn("the end of the log was truncated: this replica will not vote until it confirms that no entries were lost")
-	last := log.LastIndex()
-	term, _ := log.Term(last) // 0 for an empty log
+	last := tr.log.LastIndex()
+	term, _ := tr.log.Term(last) // 0 for an empty log
 	tr.durable = position{term, last}
 	tr.active.Store(true)
 	tr.newRound()
@@ -113,24 +105,23 @@ func (tr *tailRecovery) withholdsVote(m *raftpb.Message) bool {
 	return !tr.hasTarget || !position{m.GetLogTerm(), m.GetIndex()}.atLeast(tr.target)
 }
 
-// sendTailQueries queries the peers that have not responded in this round.
-func (r *Replica) sendTailQueries() {
-	d := &r.recovery
-	if r.ticks < d.nextQueryAt {
+// sendQueries queries the peers that have not responded in this round.
+func (tr *tailRecovery) sendQueries() {
+	if tr.ticks < tr.nextQueryAt {
 		return
 	}
-	d.nextQueryAt = r.ticks + tailQueryTicks
-	if r.maybeFinishQueryRound(); !d.active.Load() {
+	tr.nextQueryAt = tr.ticks + tailQueryTicks
+	if tr.maybeFinishQueryRound(); !tr.active.Load() {
 		return
 	}
-	voters := otherVoters(d.newestConfig(&r.config), r.id)
-	if r.raftLeader != 0 && !contains(voters, r.raftLeader) {
-		voters = append(voters, cluster.Replica{ID: r.raftLeader, Node: r.senderNodes[r.raftLeader]})
+	voters := otherVoters(tr.newestConfig(), tr.id)
+	if tr.raftLeader != 0 && !contains(voters, tr.raftLeader) {
+		voters = append(voters, cluster.Replica{ID: tr.raftLeader, Node: tr.senders[tr.raftLeader]})
 	}
 	for _, o := range voters {
-		if _, known := d.responses[o.ID]; !known && o.Node != "" {
-			r.host.Send(o.Node, r.partition, Message{Raft: &raftpb.Message{
-				Type: msgTailQuery.Enum(), From: new(r.id), To: new(o.ID), Context: binary.BigEndian.AppendUint64(nil, d.nonce),
+		if _, known := tr.responses[o.ID]; !known && o.Node != "" {
+			tr.host.Send(o.Node, tr.partition, Message{Raft: &raftpb.Message{
+				Type: msgTailQuery.Enum(), From: new(tr.id), To: new(o.ID), Context: binary.BigEndian.AppendUint64(nil, tr.nonce),
 			}})
 		}
 	}
@@ -143,8 +134,8 @@ func otherVoters(c *cluster.Config, self uint64) []cluster.Replica {
 }
 
 // newestConfig returns the newest configuration known locally or from a response.
-func (tr *tailRecovery) newestConfig(local *cluster.Config) *cluster.Config {
-	newest := local
+func (tr *tailRecovery) newestConfig() *cluster.Config {
+	newest := &tr.config
 	for _, a := range tr.responses {
 		if a.Config.Index > newest.Index {
 			newest = &a.Config
@@ -153,21 +144,21 @@ func (tr *tailRecovery) newestConfig(local *cluster.Config) *cluster.Config {
 	return newest
 }
 
-// handleTailQuery tells a recovering replica where the local log ends.
-func (r *Replica) handleTailQuery(from cluster.NodeID, m *raftpb.Message) {
-	if r.frozen || len(m.GetContext()) != 8 {
+// handleQuery tells a recovering replica where the local log ends.
+func (tr *tailRecovery) handleQuery(from cluster.NodeID, m *raftpb.Message) {
+	if len(m.GetContext()) != 8 {
 		return
 	}
-	a := tailResponse{Nonce: binary.BigEndian.Uint64(m.GetContext()), Config: r.config}
-	out := &raftpb.Message{Type: msgTailResp.Enum(), From: new(r.id), To: new(m.GetFrom())}
+	a := tailResponse{Nonce: binary.BigEndian.Uint64(m.GetContext()), Config: tr.config}
+	out := &raftpb.Message{Type: msgTailResp.Enum(), From: new(tr.id), To: new(m.GetFrom())}
 	switch {
-	case r.state == cluster.ReplicaQuarantined:
+	case tr.state == cluster.ReplicaQuarantined:
 		a.Refused, a.Config = true, cluster.Config{}
-	case r.running():
-		b := r.rn.BasicStatus()
+	case tr.running():
+		b := tr.rn.BasicStatus()
 		a.Leading = b.RaftState == raft.StateLeader
-		last := r.log.LastIndex()
-		term, err := r.log.Term(last)
+		last := tr.log.LastIndex()
+		term, err := tr.log.Term(last)
 		if err != nil && last > 0 {
 			return
 		}
@@ -177,7 +168,7 @@ func (r *Replica) handleTailQuery(from cluster.NodeID, m *raftpb.Message) {
 	}
 	var err error
 	if out.Context, err = json.Marshal(a); err == nil {
-		r.host.Send(from, r.partition, Message{Raft: out})
+		tr.host.Send(from, tr.partition, Message{Raft: out})
 	}
 }
 
@@ -193,50 +184,48 @@ func AnswerWithoutLog(m *raftpb.Message) *raftpb.Message {
 	return &raftpb.Message{Type: msgTailResp.Enum(), From: new(m.GetTo()), To: new(m.GetFrom()), Context: payload}
 }
 
-// handleTailResp records the response to a tail query.
-func (r *Replica) handleTailResp(m *raftpb.Message) {
-	d := &r.recovery
+// handleResponse records the response to a tail query.
+func (tr *tailRecovery) handleResponse(m *raftpb.Message) {
 	var a tailResponse
-	if !r.running() || !d.active.Load() || json.Unmarshal(m.GetContext(), &a) != nil || a.Nonce != d.nonce {
+	if !tr.running() || !tr.active.Load() || json.Unmarshal(m.GetContext(), &a) != nil || a.Nonce != tr.nonce {
 		return
 	}
 	a.end = position{m.GetLogTerm(), m.GetIndex()}
 	if a.Leading {
 		// A stale leader is ignored and will be queried again.
-		if m.GetTerm() >= r.rn.BasicStatus().GetTerm() {
-			d.setTarget(a.end)
+		if m.GetTerm() >= tr.rn.BasicStatus().GetTerm() {
+			tr.setTarget(a.end)
 		}
 		return
 	}
-	d.responses[m.GetFrom()] = a
-	r.maybeFinishQueryRound()
+	tr.responses[m.GetFrom()] = a
+	tr.maybeFinishQueryRound()
 }
 
 // maybeFinishQueryRound completes the round if all voters have responded.
-func (r *Replica) maybeFinishQueryRound() {
-	d := &r.recovery
-	config := d.newestConfig(&r.config)
+func (tr *tailRecovery) maybeFinishQueryRound() {
+	config := tr.newestConfig()
 	if config.Index == 0 {
 		return // an empty replica has no peers; it must wait for a leader
 	}
-	end := d.durable
-	for _, v := range otherVoters(config, r.id) {
-		a, known := d.responses[v.ID]
+	end := tr.durable
+	for _, v := range otherVoters(config, tr.id) {
+		a, known := tr.responses[v.ID]
 		switch {
-		case !known && !r.host.Lost(v.Node):
+		case !known && !tr.host.Lost(v.Node):
 			return
 		case a.end.atLeast(end):
 			end = a.end
 		}
 	}
-	d.rounds++
-	d.newRound()
-	if d.rounds == 1 && len(otherVoters(config, r.id)) > 0 {
-		d.nextQueryAt = 0 // start the second round immediately
+	tr.rounds++
+	tr.newRound()
+	if tr.rounds == 1 && len(otherVoters(config, tr.id)) > 0 {
+		tr.nextQueryAt = 0 // start the second round immediately
 		return
 	}
-	d.nextQueryAt = r.ticks + tailQueryTicks
-	d.setTarget(end)
+	tr.nextQueryAt = tr.ticks + tailQueryTicks
+	tr.setTarget(end)
 }
 
 // setTarget lowers the target to p. Every target is safe, so the lowest one is kept.

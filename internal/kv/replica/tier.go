@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"fmt"
-	"io"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -11,7 +9,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
 // With tiering, an entry that needs cold values has no effect at first. The replica stops applying, fetches the values in the
@@ -51,14 +48,14 @@ type tierState struct {
 // A batch is closed when its commands may bring maxBatchColdBytes into memory. Each argument may need a leaf of about leafBytes.
 const maxBatchColdBytes, leafBytes = 4 << 20, 2 << 10
 
-// takeBatch removes the next batch of writes from the queue.
-func (r *Replica) takeBatch(into []*Request) []*Request {
-	if r.tier.Tiering == nil || !r.State().HasCold() {
-		return r.queue.take(into, nil)
+// takeBatch removes the next batch of writes from q, and limits the cold data that it needs.
+func (t *tierState) takeBatch(q *queue, applied *state.Store, into []*Request) []*Request {
+	if t.Tiering == nil || !applied.HasCold() {
+		return q.take(into, nil)
 	}
-	r.State().View(func(st *store.Store) {
+	applied.View(func(st *store.Store) {
 		bytes := 0
-		into = r.queue.take(into, func(c *command.Call) bool {
+		into = q.take(into, func(c *command.Call) bool {
 			if c.Spec.IgnoresValues(c.Args) {
 				return false
 			}
@@ -137,9 +134,9 @@ func (r *Replica) adopt(st *store.Store) {
 }
 
 // holdForSnapshot keeps the value files of the snapshot that is now in the log, and releases the previous snapshot's files.
-func (r *Replica) holdForSnapshot(index uint64, files *store.Files) {
-	if index >= r.tier.durableIndex {
-		r.tier.durableIndex, files = index, r.tier.durable.Swap(files)
+func (t *tierState) holdForSnapshot(index uint64, files *store.Files) {
+	if index >= t.durableIndex {
+		t.durableIndex, files = index, t.durable.Swap(files)
 	}
 	files.Close()
 }
@@ -153,13 +150,6 @@ func (r *Replica) ReleaseFiles() {
 
 // RewriteSnapshot requests a snapshot even if nothing was applied since the last one, so that value files can be deleted.
 func (r *Replica) RewriteSnapshot() { r.tier.rewrite = r.log.Snapshot() != nil }
-
-// snapshotCost returns the size of the state for hasLongLog. A stub takes as long to write as a much larger value, so cold data counts
-// too, up to coldFactor times the size in memory.
-func (r *Replica) snapshotCost(coldFactor int64) (bytes int64) {
-	r.State().View(func(st *store.Store) { bytes = st.Bytes() + min(st.ColdBytes(), coldFactor*st.Bytes()) })
-	return bytes
-}
 
 // catchUpTicks is how long a leader keeps its log for a follower that has received a snapshot: a minute, by default.
 const catchUpTicks = 1200
@@ -177,45 +167,4 @@ func (r *Replica) keepsLogForFollower() bool {
 	const caughtUp = 64 // entries
 	isBehind := func(p cluster.Progress) bool { return p.Active && p.Match+caughtUp < r.applied }
 	return t.merging || t.sending > 0 || slices.ContainsFunc(r.progress(), isBehind)
-}
-
-// receiveSpilling loads a received snapshot as it arrives, and then writes a snapshot file that refers to the spilled values. They
-// are thus written to the volume only once.
-func (r *Replica) receiveSpilling(in *incomingSnapshot, name string, body io.Reader) error {
-	st := r.files.newStore()
-	err := r.tier.Load(st, in.header.Cold, func() error { return st.Restore(body) })
-	if err == nil {
-		snap := st.Snapshot()
-		in.files, err = r.files.writeLocal(in.ref, name, snap.WriteLocal)
-		snap.Release()
-	}
-	if err != nil {
-		st.CloseFiles()
-		return fmt.Errorf("receive snapshot %s: %w", name, err)
-	}
-	in.store = st
-	return nil
-}
-
-// discardIncoming deletes a received snapshot that is not installed.
-func (r *Replica) discardIncoming(in *incomingSnapshot) {
-	r.files.remove(in.ref)
-	if in.files.Close(); in.store != nil {
-		in.store.CloseFiles()
-	}
-}
-
-// writeLocal is write for a snapshot that may refer to value files, which it returns.
-func (s *snapshotFiles) writeLocal(
-	ref *wal.SnapshotRef, name string, body func(io.Writer) (*store.Files, error),
-) (files *store.Files, err error) {
-	err = s.write(ref, name, func(w io.Writer) (err error) {
-		files, err = body(w)
-		return err
-	})
-	if err != nil {
-		files.Close()
-		return nil, err
-	}
-	return files, nil
 }

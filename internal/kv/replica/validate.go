@@ -26,36 +26,38 @@ const (
 	dropLogInterval = 30 * time.Second
 )
 
-// dropStats counts dropped messages.
-type dropStats struct {
-	count     atomic.Uint64 // written by the owner
-	logged    uint64        // count at the last log message
+// validator checks incoming messages and counts those that it drops.
+type validator struct {
+	*member
+	reads *reads
+
+	dropped   atomic.Uint64 // written by the owner
+	logged    uint64        // the count at the last log message
 	nextLogAt int64         // monotonic
 }
 
 // Dropped returns the number of invalid messages received from peers. It is safe to call from any goroutine.
-func (r *Replica) Dropped() uint64 { return r.drops.count.Load() }
+func (r *Replica) Dropped() uint64 { return r.validator.dropped.Load() }
 
 // dropIfInvalid reports whether m is invalid, and if so counts and logs it.
-func (r *Replica) dropIfInvalid(m *Message) bool {
-	why := r.validateMessage(m)
+func (v *validator) dropIfInvalid(m *Message) bool {
+	why := v.validateMessage(m)
 	if why == nil {
 		return false
 	}
-	o := &r.drops
-	count := o.count.Add(1)
-	if now := r.clock.Monotonic(); now >= o.nextLogAt {
-		r.logger.Warn("dropped an invalid Raft message: the sending node is faulty or runs an incompatible version",
-			"from", m.Raft.GetFrom(), "type", m.Raft.GetType().String(), "reason", why, "dropped", count-o.logged)
-		o.logged, o.nextLogAt = count, now+dropLogInterval.Nanoseconds()
+	count := v.dropped.Add(1)
+	if now := v.clock.Monotonic(); now >= v.nextLogAt {
+		v.logger.Warn("dropped an invalid Raft message: the sending node is faulty or runs an incompatible version",
+			"from", m.Raft.GetFrom(), "type", m.Raft.GetType().String(), "reason", why, "dropped", count-v.logged)
+		v.logged, v.nextLogAt = count, now+dropLogInterval.Nanoseconds()
 	}
 	return true
 }
 
 // validateMessage returns an error if a correct replica cannot have sent m.
-func (r *Replica) validateMessage(m *Message) error {
+func (v *validator) validateMessage(m *Message) error {
 	g := m.Raft
-	if err := r.validateSender(g.GetFrom(), g.GetTo()); err != nil {
+	if err := v.validateSender(g.GetFrom(), g.GetTo()); err != nil {
 		return err
 	}
 	typ := g.GetType()
@@ -65,10 +67,10 @@ func (r *Replica) validateMessage(m *Message) error {
 	// A response in the current term can be checked against what this replica sent, but only by a leader or candidate.
 	// A restarted leader no longer knows what it sent, and raft ignores responses in other roles.
 	term := g.GetTerm()
-	current := term == r.raftTerm && (r.raftRole == raft.StateLeader || r.raftRole == raft.StateCandidate)
+	current := term == v.raftTerm && (v.raftRole == raft.StateLeader || v.raftRole == raft.StateCandidate)
 	switch {
-	case term == 0 || term > r.raftTerm+maxTermsAhead:
-		return fmt.Errorf("implausible term %d (the current term is %d)", term, r.raftTerm)
+	case term == 0 || term > v.raftTerm+maxTermsAhead:
+		return fmt.Errorf("implausible term %d (the current term is %d)", term, v.raftTerm)
 	case g.Snapshot != nil || len(g.Responses) > 0 || len(g.Entries) > 0 && typ != raftpb.MsgApp:
 		return errors.New("fields that this message type does not allow")
 	}
@@ -76,7 +78,7 @@ func (r *Replica) validateMessage(m *Message) error {
 	case raftpb.MsgApp:
 		return validateEntries(g)
 	case raftpb.MsgAppResp:
-		if last := r.log.LastIndex(); current && g.GetIndex() > last {
+		if last := v.log.LastIndex(); current && g.GetIndex() > last {
 			return fmt.Errorf("response for entry %d, but the log ends at %d", g.GetIndex(), last)
 		}
 	case raftpb.MsgHeartbeat:
@@ -87,8 +89,8 @@ func (r *Replica) validateMessage(m *Message) error {
 		return err
 	case raftpb.MsgHeartbeatResp:
 		answered, err := decodeReadSeq(g.Context)
-		if err == nil && current && answered > r.reads.sent {
-			return fmt.Errorf("response to read request %d, but only %d were sent", answered, r.reads.sent)
+		if err == nil && current && answered > v.reads.sent {
+			return fmt.Errorf("response to read request %d, but only %d were sent", answered, v.reads.sent)
 		}
 		return err
 	case raftpb.MsgVote, raftpb.MsgPreVote:
@@ -103,26 +105,25 @@ func (r *Replica) validateMessage(m *Message) error {
 }
 
 // validateSender returns an error unless a message is from another replica to this one.
-func (r *Replica) validateSender(from, to uint64) error {
-	if from == raft.None || from == r.id || raft.IsLocalMsgTarget(from) || to != r.id {
-		return fmt.Errorf("message from replica %d to %d was delivered to %d", from, to, r.id)
+func (v *validator) validateSender(from, to uint64) error {
+	if from == raft.None || from == v.id || raft.IsLocalMsgTarget(from) || to != v.id {
+		return fmt.Errorf("message from replica %d to %d was delivered to %d", from, to, v.id)
 	}
 	return nil
 }
 
 // validateSnapshot returns an error if a correct replica cannot have sent the snapshot. It is safe to call from any
 // goroutine.
-func (r *Replica) validateSnapshot(h *SnapshotHeader) error {
-	err := r.validateSender(h.From, h.To)
-	known, _ := r.Leadership()
-	if err == nil && (h.Index == 0 || h.Term == 0 || h.Term > h.RaftTerm || h.RaftTerm > known.Term+maxTermsAhead) {
+func (v *validator) validateSnapshot(h *SnapshotHeader, knownTerm uint64) error {
+	err := v.validateSender(h.From, h.To)
+	if err == nil && (h.Index == 0 || h.Term == 0 || h.Term > h.RaftTerm || h.RaftTerm > knownTerm+maxTermsAhead) {
 		err = fmt.Errorf("entry %d of term %d from a leader of term %d", h.Index, h.Term, h.RaftTerm)
 	}
 	if err == nil {
 		_, err = newTracker(&h.Meta.Config)
 	}
 	if err != nil {
-		return fmt.Errorf("partition %d: invalid snapshot: %w", r.partition, err)
+		return fmt.Errorf("partition %d: invalid snapshot: %w", v.partition, err)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func TestInvalidMessagesAreDroppedAndCounted(t *testing.T) {
 			if c.typ == raftpb.MsgApp {
 				m.Raft.Term, m.Raft.Index, m.Raft.LogTerm = new(term+1), new(last), new(term)
 				m.Raft.Entries = []*raftpb.Entry{entry(raftpb.EntryNormal, last+1, term+1, "")}
-				require.NoError(t, s.r.validateMessage(&m), "the unmodified message is valid")
+				require.NoError(t, s.r.validator.validateMessage(&m), "the unmodified message is valid")
 			}
 			c.change(&m)
 			before := s.r.Dropped()
@@ -110,7 +110,7 @@ func TestCommitIsClampedDuringTruncation(t *testing.T) {
 func TestInvalidSnapshotsAreRejected(t *testing.T) {
 	s := newHarness(t)
 	good := SnapshotHeader{From: 2, To: 1, RaftTerm: 5, Term: 5, Index: 9, Meta: SnapshotMeta{Config: threeVoters()}}
-	require.NoError(t, s.r.validateSnapshot(&good))
+	require.NoError(t, s.r.validator.validateSnapshot(&good, s.r.raftTerm))
 	for name, change := range map[string]func(h *SnapshotHeader){
 		"no term":              func(h *SnapshotHeader) { h.Term = 0 },
 		"a later term":         func(h *SnapshotHeader) { h.Term = 6 },

@@ -1,0 +1,107 @@
+package replica
+
+import (
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/state"
+	"github.com/ringkv/ringkv/internal/kv/store"
+)
+
+// This file encodes the writes of a proposal as a log entry.
+
+// payloads pools the buffers in which entries are built; replicate copies them.
+var payloads = sync.Pool{New: func() any { return new([]byte) }}
+
+// propose encodes calls as the next batch and replicates it.
+func (r *Replica) propose(calls []*Request) error {
+	ids, err := r.proposals.encodeRequestIDs(calls)
+	if err != nil {
+		return err
+	}
+	// Set this before reading the clock, so that a read that does not see it started before the batch's time.
+	r.reads.inFlightSince.CompareAndSwap(0, max(r.time.latest.Load(), 1))
+	buf := payloads.Get().(*[]byte)
+	now, format, allowed := r.time.next(), 1, r.host.Format()
+	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, now)
+	if scripts := countScripts(calls); scripts > 0 && allowed >= formats.ScriptMicroseconds {
+		payload = command.AppendScriptTime(payload, now, r.time.reserveMicros(now, scripts)) // batchFormat covers it
+	}
+	if len(ids) > 0 {
+		payload, format = command.AppendRequestIDs(payload, ids)
+	}
+	if r.limits.growth.Bytes > 0 {
+		payload, format = r.limits.growth.AppendTo(payload)
+	}
+	for _, c := range calls {
+		payload = command.AppendCommand(payload, r.proposals.shortened(c, r.State()))
+		format = max(format, c.Call.Spec.LoggedFormat(c.Call.Args, allowed))
+	}
+	command.SetFormat(payload, r.proposals.batchFormat(format))
+	if format >= formats.CompressedBatches && slices.ContainsFunc(calls, isTxnStep) {
+		payload = command.CompressBatch(payload)
+	}
+	err = r.replicate(payload)
+	if cap(payload) <= 2*maxBatchBytes { // a full batch ends after maxBatchBytes
+		*buf = payload
+		payloads.Put(buf)
+	}
+	return err
+}
+
+// batchFormat returns the format of a new batch whose commands need the given one. A format also corrects the behavior of older commands
+// (see command.Context.Allows), and that must not depend on the other commands of their batch.
+func (ps *proposals) batchFormat(needed int) int {
+	if allowed := min(ps.host.Format(), formats.Latest); allowed >= formats.UniformBatches {
+		return max(needed, allowed)
+	}
+	return needed
+}
+
+func countScripts(calls []*Request) (n int) {
+	for _, c := range calls {
+		n += c.Call.Spec.CountScripts(c.Call.Args)
+	}
+	return n
+}
+
+func isTxnStep(c *Request) bool { return c.Call.Spec.Step != command.NoStep }
+
+// shortened returns the arguments to log for c, omitting data that the state already has. Nothing is omitted while an
+// in-flight batch may remove that data.
+func (ps *proposals) shortened(c *Request, applied *state.Store) [][]byte {
+	args := c.logArgs()
+	if c.Call.Spec.Shorten == nil {
+		return args
+	}
+	var short [][]byte
+	invalidates := false
+	applied.View(func(st *store.Store) { short, invalidates = c.Call.Spec.Shorten(st, args) })
+	if !invalidates && (ps.invalidatedBy <= ps.lastApplied || &short[0] == &args[0]) {
+		return short
+	}
+	ps.invalidatedBy = ps.sequence + 1
+	return args
+}
+
+// errOtherTerm means that a write was sent for another term than this one.
+var errOtherTerm = errors.New("the write was sent to the leader of another term")
+
+// encodeRequestIDs encodes the IDs of the forwarded writes in calls, which their senders may retry.
+func (ps *proposals) encodeRequestIDs(calls []*Request) ([]byte, error) {
+	ids := ps.requestIDs[:0]
+	for i, c := range calls {
+		if c.Forwarding == nil {
+			continue
+		}
+		if c.Forwarding.Term != ps.raftTerm {
+			return nil, errOtherTerm
+		}
+		ids = command.AppendRequestID(ids, i, c.Forwarding.ID, c.Call.Out.Proto)
+	}
+	ps.requestIDs = ids
+	return ids, nil
+}
