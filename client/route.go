@@ -46,22 +46,24 @@ type leader struct {
 	address string // "" if unknown
 }
 
-func (t *route) init(addresses []string, only bool) { t.given, t.only = slices.Clone(addresses), only }
+func (rt *route) init(addresses []string, only bool) {
+	rt.given, rt.only = slices.Clone(addresses), only
+}
 
 // candidates returns the nodes to try for a key, in order of preference.
-func (t *route) candidates(key string) []string {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (rt *route) candidates(key string) []string {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
 	var out []string
-	if len(t.leaders) > 0 && key != "" {
-		i, _ := slices.BinarySearchFunc(t.leaders, uint32(ring.Slot([]byte(key))), func(l leader, slot uint32) int {
+	if len(rt.leaders) > 0 && key != "" {
+		i, _ := slices.BinarySearchFunc(rt.leaders, uint32(ring.Slot([]byte(key))), func(l leader, slot uint32) int {
 			return cmp.Compare(l.last, slot)
 		})
-		if i < len(t.leaders) && t.leaders[i].address != "" {
-			out = append(out, t.leaders[i].address)
+		if i < len(rt.leaders) && rt.leaders[i].address != "" {
+			out = append(out, rt.leaders[i].address)
 		}
 	}
-	others := slices.Concat(t.members, t.given)
+	others := slices.Concat(rt.members, rt.given)
 	rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	for _, a := range others {
 		if !slices.Contains(out, a) {
@@ -72,49 +74,49 @@ func (t *route) candidates(key string) []string {
 }
 
 // due reports whether the caller should refresh the cluster map now.
-func (t *route) due() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	age := time.Since(t.asked)
-	if t.only || t.refreshing || !(t.leaders == nil || age > refreshAfter || t.stale) || age < refreshPause {
+func (rt *route) due() bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	age := time.Since(rt.asked)
+	if rt.only || rt.refreshing || !(rt.leaders == nil || age > refreshAfter || rt.stale) || age < refreshPause {
 		return false
 	}
-	t.refreshing, t.stale, t.asked = true, false, time.Now()
+	rt.refreshing, rt.stale, rt.asked = true, false, time.Now()
 	return true
 }
 
 // suspect marks the cluster map as stale after a failed call.
-func (t *route) suspect() {
-	t.mu.Lock()
-	t.stale = true
-	t.mu.Unlock()
+func (rt *route) suspect() {
+	rt.mu.Lock()
+	rt.stale = true
+	rt.mu.Unlock()
 }
 
 // learn stores the result of a refresh. r is nil if no node responded.
-func (t *route) learn(r *kvv1.ClusterResponse) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.refreshing = false
-	if r != nil && t.leaders == nil {
-		t.leaders = []leader{}
+func (rt *route) learn(r *kvv1.ClusterResponse) {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	rt.refreshing = false
+	if r != nil && rt.leaders == nil {
+		rt.leaders = []leader{}
 	}
 	if len(r.GetPartitions()) == 0 {
 		return
 	}
-	t.whole.Store(r.GetWholeDatabases())
+	rt.whole.Store(r.GetWholeDatabases())
 	addresses := map[string]string{}
-	t.members = t.members[:0:0]
+	rt.members = rt.members[:0:0]
 	for _, m := range r.GetMembers() {
 		if m.GetHttpAddress() != "" {
 			addresses[m.GetId()] = m.GetHttpAddress()
-			t.members = append(t.members, m.GetHttpAddress())
+			rt.members = append(rt.members, m.GetHttpAddress())
 		}
 	}
-	t.leaders = make([]leader, len(r.GetPartitions()))
+	rt.leaders = make([]leader, len(r.GetPartitions()))
 	for i, p := range r.GetPartitions() {
-		t.leaders[i] = leader{last: p.GetLastSlot(), address: addresses[p.GetLeader()]}
+		rt.leaders[i] = leader{last: p.GetLastSlot(), address: addresses[p.GetLeader()]}
 	}
-	slices.SortFunc(t.leaders, func(a, b leader) int { return cmp.Compare(a.last, b.last) })
+	slices.SortFunc(rt.leaders, func(a, b leader) int { return cmp.Compare(a.last, b.last) })
 }
 
 // refresh fetches the cluster map if a refresh is due. Only the first refresh blocks the caller.
@@ -146,8 +148,8 @@ func (c *Client) refresh(ctx context.Context) {
 	ask(ctx)
 }
 
-func (t *route) known() bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return t.leaders != nil
+func (rt *route) known() bool {
+	rt.mu.Lock()
+	defer rt.mu.Unlock()
+	return rt.leaders != nil
 }

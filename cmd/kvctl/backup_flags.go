@@ -20,7 +20,7 @@ const locationFormsHelp = "s3://BUCKET/PREFIX (add ?endpoint=https://HOST for st
 	"or a directory such as file:///var/backups"
 
 // locationValue is a flag value for a backup location.
-type locationValue struct{ cluster.BackupDestination }
+type locationValue struct{ cluster.BackupLocation }
 
 // Set implements pflag.Value. Text that is not a URL is a local directory.
 func (v *locationValue) Set(text string) error {
@@ -29,7 +29,7 @@ func (v *locationValue) Set(text string) error {
 	}
 	if !strings.Contains(text, "://") {
 		dirName, err := filepath.Abs(text)
-		v.BackupDestination = cluster.BackupDestination{URL: (&url.URL{Scheme: "file", Path: dirName}).String()}
+		v.BackupLocation = cluster.BackupLocation{URL: (&url.URL{Scheme: "file", Path: dirName}).String()}
 		return err
 	}
 	u, err := url.Parse(text)
@@ -45,7 +45,7 @@ func (v *locationValue) Set(text string) error {
 	if err != nil {
 		return errors.New("expected " + locationFormsHelp)
 	}
-	v.BackupDestination = cluster.BackupDestination{Endpoint: parts.Get("endpoint"), Region: parts.Get("region"), KMSKey: parts.Get("kmsKey")}
+	v.BackupLocation = cluster.BackupLocation{Endpoint: parts.Get("endpoint"), Region: parts.Get("region"), KMSKey: parts.Get("kmsKey")}
 	for name := range parts {
 		if u.Scheme == "file" || !slices.Contains([]string{"endpoint", "region", "kmsKey"}, name) {
 			return fmt.Errorf("unknown parameter %s=: expected %s", name, locationFormsHelp)
@@ -133,7 +133,7 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 	}
 	b := &localcluster.Backups{Backups: cluster.Backups{
 		Identity: cluster.Identity{Name: f.name},
-		Location: p.BackupDestination, Schedule: f.schedule, KeepDays: f.keepDays, KeepAtLeast: f.keepAtLeast,
+		Location: p.BackupLocation, Schedule: f.schedule, KeepDays: f.keepDays, KeepAtLeast: f.keepAtLeast,
 		LogSeconds: int(f.log / time.Second),
 	}}
 	if f.verify.value != "Never" {

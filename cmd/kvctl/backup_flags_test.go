@@ -13,7 +13,7 @@ import (
 func TestParseBackupLocation(t *testing.T) {
 	here, err := filepath.Abs("b c")
 	require.NoError(t, err)
-	for text, want := range map[string]cluster.BackupDestination{
+	for text, want := range map[string]cluster.BackupLocation{
 		"s3://acme/shop":         {URL: "s3://acme/shop"},
 		"file:///var/backups":    {URL: "file:///var/backups"},
 		"/var/backups/":          {URL: "file:///var/backups"},
@@ -24,7 +24,7 @@ func TestParseBackupLocation(t *testing.T) {
 	} {
 		var p, again locationValue
 		require.NoError(t, p.Set(text), text)
-		require.Equal(t, want, p.BackupDestination)
+		require.Equal(t, want, p.BackupLocation)
 		require.NoError(t, again.Set(p.String()))
 		require.Equal(t, p, again)
 	}
@@ -54,7 +54,7 @@ func TestBackupFlagValidation(t *testing.T) {
 		{args: []string{"--backup", "/b", "--backup-log", "0.5"}, wrong: "whole seconds"},
 		{args: []string{"--backup", "/b", "--backup-schedule", "0 0 3 * * *"}, wrong: "6 fields instead of five"},
 		{args: []string{"--backup", "/b", "--backup-log", "10", "--backup-verify", "Weekly", "--backup-keep-days", "7"}, want: &cluster.Backups{
-			Location: cluster.BackupDestination{URL: "file:///b"}, KeepDays: 7, KeepAtLeast: 3, LogSeconds: 10, Verify: cluster.VerifyWeekly,
+			Location: cluster.BackupLocation{URL: "file:///b"}, KeepDays: 7, KeepAtLeast: 3, LogSeconds: 10, Verify: cluster.VerifyWeekly,
 		}},
 	} {
 		var f backupFlags

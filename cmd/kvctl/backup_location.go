@@ -55,7 +55,7 @@ func (f *locationFlags) listOr(
 
 // listedLocation is the JSON and YAML output for a location.
 type listedLocation struct {
-	cluster.BackupLocation
+	cluster.LocationListing
 	Backups []cluster.Backup `json:"backups,omitempty"`
 }
 
@@ -85,7 +85,7 @@ func (f *locationFlags) list(cmd *cobra.Command, out *output, all bool) error {
 // read returns the selected clusters and, if there is exactly one, its backups.
 func (f *locationFlags) read(cmd *cobra.Command) (l listedLocation, err error) {
 	defer showProgress(cmd.ErrOrStderr(), func() string { return "reading " + f.from.URL })()
-	location, err := backup.OpenLocation(f.from.BackupDestination, f.credentials)
+	location, err := backup.OpenLocation(f.from.BackupLocation, f.credentials)
 	if err != nil {
 		return l, err
 	}

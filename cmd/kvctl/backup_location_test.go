@@ -25,7 +25,7 @@ func TestListBackupLocationWithoutCluster(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, out, "has no complete backup")
 
-	location, err := backup.OpenLocation(cluster.BackupDestination{URL: "file://" + dir}, "")
+	location, err := backup.OpenLocation(cluster.BackupLocation{URL: "file://" + dir}, "")
 	require.NoError(t, err)
 	for id, name := range map[string]string{"id-1": "shop", "id-2": "trial"} {
 		m := &backup.Manifest{

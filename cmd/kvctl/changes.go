@@ -113,7 +113,7 @@ func (f *changesFlags) options(args []string, database int) (changefeed.Options,
 }
 
 func (f *changesFlags) open(ctx context.Context, o changefeed.Options) (*changefeed.Feed, error) {
-	location, err := backup.OpenLocation(f.from.BackupDestination, f.credentials)
+	location, err := backup.OpenLocation(f.from.BackupLocation, f.credentials)
 	if err == nil {
 		err = f.chooseCluster(ctx, location, &o)
 	}

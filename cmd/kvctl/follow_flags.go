@@ -88,6 +88,6 @@ func (f *followFlags) add(source string) error {
 	}
 	var location locationValue
 	err := location.Set(source)
-	f.follow.Location = location.BackupDestination
+	f.follow.Location = location.BackupLocation
 	return err
 }

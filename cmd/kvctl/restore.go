@@ -113,7 +113,7 @@ func (r *clusterRestore) run(cmd *cobra.Command, s *session) error {
 		return usageError{fmt.Errorf("--nodes %d: must be at least 1", r.Nodes)}
 	}
 	r.RestoreRequest = cluster.RestoreRequest{
-		Location: r.from.BackupDestination, Cluster: r.Cluster, Backup: r.Backup, At: r.at.millis(), ShiftExpiry: r.shift,
+		Location: r.from.BackupLocation, Cluster: r.Cluster, Backup: r.Backup, At: r.at.millis(), ShiftExpiry: r.shift,
 	}
 	if cmd.Flags().Changed("make-backups") {
 		r.MakeBackups = &r.makeBackups
@@ -224,11 +224,11 @@ func (r *clusterRestore) await(cmd *cobra.Command, s *session, t target.Restorer
 				return ""
 			}
 		}
-		switch now := o.RestoreProgress(); {
-		case now != nil && now.Problem != nil:
-			return fmt.Sprintf("restore is blocked: %s: %s", now.Problem.Reason, now.Problem.Message)
-		case now != nil:
-			return "restoring: " + p.text(now.Done, now.Total, o.At)
+		switch progress := o.RestoreProgress(); {
+		case progress != nil && progress.Problem != nil:
+			return fmt.Sprintf("restore is blocked: %s: %s", progress.Problem.Reason, progress.Problem.Message)
+		case progress != nil:
+			return "restoring: " + p.text(progress.Done, progress.Total, o.At)
 		}
 		return pendingWork(o)
 	})

@@ -50,7 +50,7 @@ func (f *restoreFlags) restore(flags *pflag.FlagSet) (_ *localcluster.Restore, e
 		return nil, orphanErr
 	}
 	r := &localcluster.Restore{RestoreRequest: cluster.RestoreRequest{
-		Location: f.from.BackupDestination, Cluster: f.cluster, IfExists: f.ifExists, Backup: f.backup, At: f.at.millis(), ShiftExpiry: f.shift,
+		Location: f.from.BackupLocation, Cluster: f.cluster, IfExists: f.ifExists, Backup: f.backup, At: f.at.millis(), ShiftExpiry: f.shift,
 	}}
 	if f.credentials != "" {
 		r.Credentials, err = filepath.Abs(f.credentials)

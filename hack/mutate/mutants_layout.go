@@ -7,7 +7,7 @@ var layoutMutants = []mutant{
 	{
 		name: "write in the old layout", breaks: "a write that was made for the old database layout is not lost",
 		file: "internal/kv/leader/layout/layout.go", in: "func (g *Guard) Admit(",
-		old: "c.Wait == nil && ", new: "false && ",
+		old: "req.Wait == nil && ", new: "false && ",
 		killers: []killer{{layoutTests, "TestLayoutChangesUnderLoadWithoutErrors"}},
 	},
 	{

@@ -20,7 +20,7 @@ var nodeMutants = []mutant{
 		name:   "retry a write with an unknown outcome",
 		breaks: "a write forwarded to a failed node is resent only if it has a request ID in the log",
 		file:   "internal/kv/node/router/forward.go", in: "func (r *Router) forwardLost(",
-		old: "r.handleOutcome(c, replica.Unknown)", new: "r.handleOutcome(c, replica.NotExecuted)",
+		old: "r.handleOutcome(req, replica.Unknown)", new: "r.handleOutcome(req, replica.NotExecuted)",
 		killers: []killer{{nodeTests, "TestLostWriteWithoutRequestIDIsNotResent"}},
 	},
 	{

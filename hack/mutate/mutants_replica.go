@@ -96,7 +96,7 @@ var replicaMutants = []mutant{
 	{
 		name: "retry a command that may be committed", breaks: "a command with an unknown outcome is not retried",
 		file: "internal/kv/replica/outcome.go", in: "func (r *Replica) expireCalls(",
-		old: "r.finish(c, Unknown)", new: "r.finish(c, NotExecuted)",
+		old: "r.finish(req, Unknown)", new: "r.finish(req, NotExecuted)",
 		killers: []killer{{replicaTests, "."}, fixedSeedSimulation},
 	},
 	{
@@ -319,7 +319,7 @@ var firstStates sync.Map`,
 	{
 		name: "execute a write meant for another term", breaks: "a resent write is not duplicated when its first attempt arrives late",
 		file: "internal/kv/replica/batch.go", in: "func (ps *proposals) encodeRequestIDs(",
-		old: "c.Forwarding.Term != ps.raftTerm", new: "false",
+		old: "req.Forwarding.Term != ps.raftTerm", new: "false",
 		killers: []killer{{"./internal/kv/leader/dedup", "TestRetriedWriteExecutesOnce"}},
 	},
 }

@@ -37,7 +37,7 @@ var splitMutants = []mutant{
 	{
 		name: "miss a split that a merge has undone", breaks: "the commands of a connection take effect in order across splits and merges",
 		file: "internal/kv/node/router/split.go", in: "func (v *View) isStaleRoute(",
-		old: "return c.Call.Sequential && ", new: "return false && ",
+		old: "return req.Call.Sequential && ", new: "return false && ",
 		killers: []killer{{"./internal/kv/node/router", "TestWritesStayBehindReroutedOneWhenSplitIsUndone"}},
 	},
 }

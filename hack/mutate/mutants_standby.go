@@ -63,7 +63,7 @@ var standbyMutants = []mutant{
 	},
 	{
 		name: "promote before all partitions are at the last point", breaks: "a switchover loses no write",
-		file: "internal/kv/standby/follower.go", in: "func (s *session) settle(",
+		file: "internal/kv/standby/follower.go", in: "func (s *session) alignToPoint(",
 		old: "point := s.view().record.Point", new: "point := s.view().record.Point\nif point.Successor != \"\" {\nreturn nil\n}",
 		killers: []killer{standbySimulation},
 	},

@@ -24,7 +24,7 @@ var tieringMutants = []mutant{
 	},
 	{
 		name: "truncate the log of a cold partition during its merge", breaks: "a merge completes under load",
-		file: "internal/kv/node/merges/sender.go", in: "func (x *sender) advance(",
+		file: "internal/kv/node/merges/sender.go", in: "func (s *sender) advance(",
 		old: "KeepLogForMerge(number != 0)", new: "KeepLogForMerge(false)",
 		killers: []killer{{simTests, "TestTieringMergesPartitionsUnderLoad"}},
 	},

@@ -57,18 +57,19 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "commit an execution on stale keys", breaks: "a cross-partition script takes effect as if it had run under its locks",
-		file: "internal/kv/node/txn/group.go", in: "func (g *group) attempt(", old: "_, unchanged := g.lock(r.Keys); unchanged",
+		file: "internal/kv/node/txn/group.go", in: "func (g *commitGroup) attempt(", old: "_, unchanged := g.lock(r.Keys); unchanged",
 		new:     "granted, _ := g.lock(r.Keys); granted",
 		killers: []killer{{nodeTests, "TestAScriptKeepsItsLocks"}},
 	},
 	{
 		name: "answer a read-only script without validation", breaks: "a read-only script sees all partitions at one instant",
-		file: "internal/kv/node/txn/group.go", in: "func (g *group) validate(", old: "unchanged = unchanged && same", new: "_ = same",
+		file: "internal/kv/node/txn/group.go", in: "func (g *commitGroup) validate(", old: "unchanged = unchanged && same", new: "_ = same",
 		killers: []killer{{nodeTests, "TestAReadOnlyScriptSeesOneInstant"}},
 	},
 	{
 		name: "assume that a lost commit has failed", breaks: "a cross-partition script takes effect once",
-		file: "internal/kv/node/txn/group.go", in: "func (g *group) commit(", old: "isErrorKind(reply, command.UnknownResult)", new: "false",
+		file: "internal/kv/node/txn/group.go", in: "func (g *commitGroup) commit(",
+		old: "isErrorKind(reply, command.UnknownResult)", new: "false",
 		killers: []killer{{nodeTests, "TestAScriptRunsOnce"}},
 	},
 	{
@@ -130,12 +131,12 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "hold locks without reporting progress", breaks: "calls that wait for a long cross-partition script do not time out",
-		file: "internal/kv/node/txn/group_deadline.go", in: "func (g *group) round(", old: "g.progress.watching(send)", new: "send",
+		file: "internal/kv/node/txn/group_deadline.go", in: "func (g *commitGroup) round(", old: "g.progress.watching(send)", new: "send",
 		killers: []killer{{nodeTests, "TestAScriptThatHoldsLocks"}},
 	},
 	{
 		name: "restart the wait of a rerouted poll", breaks: "XREAD BLOCK keeps its timeout while the cluster scales",
-		file: "internal/kv/node/router/forward.go", in: "func (r *Router) forward(", old: "c.PollUntil != 0", new: "false",
+		file: "internal/kv/node/router/forward.go", in: "func (r *Router) forward(", old: "req.PollUntil != 0", new: "false",
 		killers: []killer{{nodeTests, "TestAPollThatIsSentAgain"}},
 	},
 	{

@@ -81,7 +81,7 @@ var typesMutants = []mutant{
 	{
 		name: "pop a key that is reserved", breaks: "a client that is blocked on several partitions is served before later commands",
 		file: "internal/kv/leader/waiters/reservations.go", in: "func (s *Set) Delays(",
-		old: "s.conflicts(c)", new: "false",
+		old: "s.conflicts(req)", new: "false",
 		killers: []killer{{waitersTests, "TestKeyIsReservedUntilCalledClientsHavePopped"}},
 	},
 	{
@@ -105,7 +105,7 @@ var typesMutants = []mutant{
 	{
 		name: "keep the waits of a lost connection", breaks: "no element is popped for the clients of a failed node",
 		file: "internal/kv/node/blocking/service.go", in: "func (svc *Service) PeerDown(",
-		old: "router.ForwardedBy(c) == id", new: "router.ForwardedBy(c) == id && false",
+		old: "router.ForwardedBy(req) == id", new: "router.ForwardedBy(req) == id && false",
 		killers: []killer{{nodeTests, "TestWaitersOfStoppedNodeConsumeNothing"}},
 	},
 }

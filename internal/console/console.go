@@ -104,9 +104,9 @@ func New(o Options) *Console {
 	c.routes.Handle(Path+"api/session", o.Session)
 	c.api = o.Authorize(http.StripPrefix(Path+"api", o.API))
 	for _, part := range []struct {
-		name  string
-		serve http.HandlerFunc
-		right []string // the Redis command that exposes the same data
+		name       string
+		serve      http.HandlerFunc
+		permission []string // the Redis command that exposes the same data
 	}{
 		{"watch", c.watch, []string{"info"}},
 		{"size", c.size, []string{"info"}},
@@ -118,7 +118,7 @@ func New(o Options) *Console {
 		{"users", c.users, []string{"acl", "list"}},
 		{"backups", c.backups, []string{"lastsave"}},
 	} {
-		c.routes.Handle("GET "+Path+"api/"+part.name, o.Authorize(part.serve, part.right...))
+		c.routes.Handle("GET "+Path+"api/"+part.name, o.Authorize(part.serve, part.permission...))
 	}
 	return c
 }

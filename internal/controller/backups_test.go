@@ -57,7 +57,7 @@ func TestBackups(t *testing.T) {
 		b.Eventually(b.kvBackups(ctx)).Should(Equal(map[string]string{"early": "False Running"}))
 		b.kube.withNodeState(func(k *fakeKube) {
 			b.Expect(k.maps["demo-0"].Backups).To(Equal(cluster.Backups{
-				Location: cluster.BackupDestination{URL: "s3://acme/shop"}, Schedule: "0 3 * * *",
+				Location: cluster.BackupLocation{URL: "s3://acme/shop"}, Schedule: "0 3 * * *",
 				KeepDays: 14, KeepAtLeast: 3, Verify: cluster.VerifyWeekly, LogSeconds: 10,
 				Identity: cluster.Identity{Namespace: b.ns, Name: "demo"}, Spec: objects.RecordedSettings(&b.get(ctx).Spec),
 			}))

@@ -157,8 +157,8 @@ func (n *fakeNode) FindBackup(ctx context.Context, desired cluster.RestoreReques
 }
 
 // ListLocation implements cluster.BackupLister.
-func (n *fakeNode) ListLocation(ctx context.Context, _ cluster.ListLocation) (*cluster.BackupLocation, error) {
-	location := &cluster.BackupLocation{}
+func (n *fakeNode) ListLocation(ctx context.Context, _ cluster.ListLocation) (*cluster.LocationListing, error) {
+	location := &cluster.LocationListing{}
 	return location, n.backupCall(ctx, func(p *fakeBackups, _ string) error {
 		location.Clusters = p.sources()
 		return nil

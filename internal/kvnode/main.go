@@ -255,8 +255,8 @@ func run(ctx context.Context, f *flags) error {
 }
 
 // locationOpener returns a function that opens backup locations using the credentials in a directory.
-func locationOpener(credentials string) func(cluster.BackupDestination) (bucket.Bucket, error) {
-	return func(p cluster.BackupDestination) (bucket.Bucket, error) { return backup.OpenLocation(p, credentials) }
+func locationOpener(credentials string) func(cluster.BackupLocation) (bucket.Bucket, error) {
+	return func(p cluster.BackupLocation) (bucket.Bucket, error) { return backup.OpenLocation(p, credentials) }
 }
 
 // server returns an HTTP server for the peer or metrics port.

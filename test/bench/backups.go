@@ -56,7 +56,7 @@ func (r *run) backUpAndRestore(ctx context.Context, c *sampleSet) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	location := cluster.BackupDestination{URL: "file://" + dir}
+	location := cluster.BackupLocation{URL: "file://" + dir}
 	s, err := r.startCluster(ctx, ringkv, localcluster.Options{
 		Nodes: 3, ReplicationFactor: 3, Backups: &localcluster.Backups{Backups: cluster.Backups{Location: location}},
 	})

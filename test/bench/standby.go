@@ -66,7 +66,7 @@ func (r *run) replicate(ctx context.Context, c *sampleSet, direct bool) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	location := cluster.BackupDestination{URL: "file://" + dir}
+	location := cluster.BackupLocation{URL: "file://" + dir}
 	options := localcluster.Options{Nodes: 3, ReplicationFactor: 3}
 	if !direct {
 		options.Backups = &localcluster.Backups{Backups: cluster.Backups{Location: location, LogSeconds: 1}}
@@ -128,7 +128,7 @@ func (r *run) streamDirectly(ctx context.Context, c *sampleSet, east *ringkvServ
 	return promote(ctx, c, switchoverPause, west, cluster.ActionSwitchover)
 }
 
-func (r *run) followBucket(ctx context.Context, c *sampleSet, east *ringkvServer, at cluster.BackupDestination, load bench.Options) error {
+func (r *run) followBucket(ctx context.Context, c *sampleSet, east *ringkvServer, at cluster.BackupLocation, load bench.Options) error {
 	if _, _, err := takeBackup(ctx, east); err != nil {
 		return err
 	}

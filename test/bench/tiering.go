@@ -126,7 +126,7 @@ func (t *tieringRound) measureRingkv(ctx context.Context, system string) error {
 		}
 		defer os.RemoveAll(dir)
 		o.NodeFlags = []string{"--tiering", fmt.Sprintf("--memory-limit=%dMi", t.tieringMiB)}
-		o.Backups = &localcluster.Backups{Backups: cluster.Backups{Location: cluster.BackupDestination{URL: "file://" + dir}}}
+		o.Backups = &localcluster.Backups{Backups: cluster.Backups{Location: cluster.BackupLocation{URL: "file://" + dir}}}
 	}
 	s, err := t.startCluster(ctx, "ringkv", o)
 	if err != nil {

@@ -22,12 +22,12 @@ const maxMachines = nodes + 2
 var scaleKinds = []*faultKind{
 	{name: "scale up", weight: 3, soakSafe: true, inject: func(c *chaos, _ fault, _ *machine, _ func()) error {
 		c.mu.Lock()
-		room := len(c.machines)+c.starting < maxMachines
-		if room {
+		mayGrow := len(c.machines)+c.starting < maxMachines
+		if mayGrow {
 			c.starting++
 		}
 		c.mu.Unlock()
-		if !room {
+		if !mayGrow {
 			return errNotApplicable
 		}
 		defer func() {

@@ -161,7 +161,7 @@ func (v *conversation) play(s step) error {
 		v.clients[s.client] = nil
 	}
 	v.await(replyTimeout, func() bool { return !ends || v.describe(c) == "" })
-	return v.settle()
+	return v.awaitQuiet()
 }
 
 // describe returns the line of a connection in the CLIENT LIST of Redis, or "" if it is closed.
@@ -193,7 +193,7 @@ func (v *conversation) isIdle(c *twin) bool {
 	return line == "" || numberAfter(line, " tot-net-in=") == c.theirs.sent && (c.deaf || strings.Contains(line, " obl=0 oll=0 "))
 }
 
-func (v *conversation) settle() error {
+func (v *conversation) awaitQuiet() error {
 	for range 2 { // a client's commands may have woken one that was checked before it
 		for _, c := range v.clients {
 			if c != nil && !v.await(replyTimeout, func() bool { return v.isIdle(c) }) {

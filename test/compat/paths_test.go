@@ -88,7 +88,7 @@ func writeDump(t *testing.T, contents string) string {
 // TestEveryExportPathPreservesAllData sends one cluster's data through every export and import path.
 func TestEveryExportPathPreservesAllData(t *testing.T) {
 	t.Parallel()
-	location := cluster.BackupDestination{URL: "file://" + t.TempDir()}
+	location := cluster.BackupLocation{URL: "file://" + t.TempDir()}
 	source, other := startDedicatedCluster(t, func(o *localcluster.Options) {
 		o.Backups = &localcluster.Backups{Backups: cluster.Backups{Location: location, LogSeconds: 1}}
 	}), startDedicatedCluster(t)

@@ -68,7 +68,7 @@ func writeRandomly(t *testing.T, address string, random *rand.Rand) {
 func TestDataOfReleasesOpensComplete(t *testing.T) {
 	t.Parallel()
 	eachRelease(t, func(t *testing.T, r release) {
-		random, location := seeds.Rand(t), cluster.BackupDestination{URL: "file://" + t.TempDir()}
+		random, location := seeds.Rand(t), cluster.BackupLocation{URL: "file://" + t.TempDir()}
 		old, kill := r.runLocal(t, "--partitions=16", "--compaction-operations=400", "--backup="+location.URL, "--backup-log=1s")
 		old.kvctl(t, "backup", "now", "--name", "empty")
 		state := func(t *testing.T, c *dedicatedCluster) map[string]string {

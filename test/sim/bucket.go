@@ -40,7 +40,7 @@ var errBucket = errors.New("the bucket is unavailable")
 // bucketClient is a process's access to the objectStore.
 type bucketClient struct{ p *process }
 
-func (p *process) openBucket(cluster.BackupDestination) (bucket.Bucket, error) {
+func (p *process) openBucket(cluster.BackupLocation) (bucket.Bucket, error) {
 	return bucketClient{p}, nil
 }
 

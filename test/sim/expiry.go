@@ -18,16 +18,16 @@ const expiringKeys = 3
 func (c *clients) nextExpiry(client int, random *rand.Rand, p *process, scheduleNext func()) {
 	key := "expiring" + strconv.Itoa(random.IntN(expiringKeys))
 	if random.IntN(2) == 0 {
-		o := c.newOp(client, key, "PEEK", false)
+		o := c.newOp(client, key, "GET-EXPIRING", false)
 		o.raw = bytesOf([]string{"GET", key})
 		c.submitTimed(p, o, scheduleNext)
 		return
 	}
-	o := c.newOp(client, key, "LEND", true)
+	o := c.newOp(client, key, "SET-PX", true)
 	o.ttl = 1 + random.Int64N(2000)<<random.IntN(3)
 	o.raw = bytesOf([]string{"SET", key, o.args[2], "PX", strconv.FormatInt(o.ttl, 10)})
 	if random.IntN(2) == 0 {
-		o.args[0] = "LENDFIRST"
+		o.args[0] = "SET-PX-NX"
 		o.raw = append(o.raw, []byte("NX"))
 	}
 	c.submitTimed(p, o, scheduleNext)
@@ -46,7 +46,7 @@ func (c *clients) submitTimed(p *process, o *operation, done func()) {
 
 // expiringSetStep is the model of SET with a TTL.
 func expiringSetStep(s expiringValue, o *operation) (reply string, next expiringValue) {
-	if o.args[0] == "LENDFIRST" && s.present && s.expire >= o.entryTime {
+	if o.args[0] == "SET-PX-NX" && s.present && s.expire >= o.entryTime {
 		return expiringValue{}.bulk(), s
 	}
 	return "+OK\r\n", expiringValue{present: true, value: o.args[2], expire: o.entryTime + o.ttl}

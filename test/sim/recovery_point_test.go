@@ -30,7 +30,7 @@ type archivingCluster struct {
 
 func startArchivingCluster(t *testing.T, machines int, options ...func(*Config, *cluster.Backups)) *archivingCluster {
 	c := Config{Seed: 1, Machines: machines, Partitions: 8, Replicas: min(machines, 3), Segment: smallSegment, Standby: &Standby{}}
-	backups := cluster.Backups{Location: cluster.BackupDestination{URL: "s3://simulated"}, LogSeconds: 10}
+	backups := cluster.Backups{Location: cluster.BackupLocation{URL: "s3://simulated"}, LogSeconds: 10}
 	for _, change := range options {
 		change(&c, &backups)
 	}

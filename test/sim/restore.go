@@ -86,7 +86,7 @@ func (b *memBackup) Get(_ context.Context, name string) (io.ReadCloser, error) {
 func (b *memBackup) String() string { return "memory" }
 
 // openBackup gives a node access to the bucket.
-func (w *world) openBackup(cluster.BackupDestination) (bucket.Bucket, error) { return w.backup, nil }
+func (w *world) openBackup(cluster.BackupLocation) (bucket.Bucket, error) { return w.backup, nil }
 
 // restoreSpec returns the restore request for the coordinator, or nil if there is no backup.
 func (b *memBackup) restoreSpec() *cluster.Restore {

@@ -26,10 +26,10 @@ import (
 
 // backupObservation is the observed backup state of a cluster with spec.backup.
 type backupObservation struct {
-	location   cluster.BackupDestination // desired location, as the nodes see it
-	refused    *condition.Finding        // why spec.backup cannot be honored
-	status     *cluster.BackupsStatus    // nil if the nodes did not respond
-	fetchError string                    // why status is nil
+	location   cluster.BackupLocation // desired location, as the nodes see it
+	refused    *condition.Finding     // why spec.backup cannot be honored
+	status     *cluster.BackupsStatus // nil if the nodes did not respond
+	fetchError string                 // why status is nil
 }
 
 // observeBackups fetches the backup status from the nodes and decides what the pods must mount to reach the backup

@@ -13,7 +13,7 @@ import (
 )
 
 func TestBackedUpCondition(t *testing.T) {
-	destination := cluster.BackupDestination{URL: "s3://acme"}
+	destination := cluster.BackupLocation{URL: "s3://acme"}
 	night := cluster.Backup{Name: "night", Taken: cluster.MillisOf(noon)}
 	withStatus := func(change func(*cluster.BackupsStatus)) conditionInput {
 		s := healthyCluster()
@@ -61,7 +61,7 @@ func TestBackedUpCondition(t *testing.T) {
 }
 
 func TestRestoredFrom(t *testing.T) {
-	m := &cluster.Map{Restore: &cluster.Restore{Location: cluster.BackupDestination{URL: "s3://acme"}, Backup: "id/night", Until: 7}}
+	m := &cluster.Map{Restore: &cluster.Restore{Location: cluster.BackupLocation{URL: "s3://acme"}, Backup: "id/night", Until: 7}}
 	desired := cluster.RestoreRequest{Location: m.Restore.Location}
 	require.True(t, restoredFrom(m, desired), "the newest backup")
 	for backup, same := range map[string]bool{"night": true, "id/night": true, "other/night": false, "ight": false, "day": false} {

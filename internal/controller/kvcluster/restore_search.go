@@ -102,9 +102,9 @@ func ofCluster(i cluster.Identity) string {
 // candidates lists the clusters in a backup location. On failure it returns the list already in the status; the
 // condition also names them.
 func (r *Reconciler) candidates(
-	ctx context.Context, s *scope, nodeConn *nodeclient.Client, destination cluster.BackupDestination,
+	ctx context.Context, s *scope, nodeConn *nodeclient.Client, destination cluster.BackupLocation,
 ) (out []v1alpha1.BackupSource) {
-	list := func(ctx context.Context, n cluster.BackupLister) (*cluster.BackupLocation, error) {
+	list := func(ctx context.Context, n cluster.BackupLister) (*cluster.LocationListing, error) {
 		return n.ListLocation(ctx, cluster.ListLocation{Location: destination, ForRestore: true})
 	}
 	location, err := nodeclient.CallAny(ctx, nodeConn, list)

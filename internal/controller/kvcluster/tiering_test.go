@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
-func TestTieringFindingsSayWhatIsShort(t *testing.T) {
+func TestTieringFindingsNameTheExhaustedResource(t *testing.T) {
 	const limit = 768 << 20
 	for _, c := range []struct {
 		used           uint64

@@ -10,8 +10,8 @@ import (
 )
 
 // BackupLocation converts a backup location from the API. seen maps its URL to the one that the nodes use.
-func BackupLocation(p *v1alpha1.BackupPlace, e v1alpha1.BackupEncryptionSpec, seen func(url string) string) cluster.BackupDestination {
-	return cluster.BackupDestination{URL: seen(p.URL), Endpoint: p.Endpoint, Region: p.Region, KMSKey: e.KMSKey}
+func BackupLocation(p *v1alpha1.BackupPlace, e v1alpha1.BackupEncryptionSpec, seen func(url string) string) cluster.BackupLocation {
+	return cluster.BackupLocation{URL: seen(p.URL), Endpoint: p.Endpoint, Region: p.Region, KMSKey: e.KMSKey}
 }
 
 // APITime converts a timestamp to its API form. It returns nil for zero.

@@ -16,7 +16,7 @@ func Follow(f *v1alpha1.FollowSpec) cluster.Follow {
 	if f == nil {
 		return cluster.Follow{}
 	}
-	return cluster.Follow{Location: cluster.BackupDestination{URL: f.URL, Endpoint: f.Endpoint, Region: f.Region}, Address: f.Address}
+	return cluster.Follow{Location: cluster.BackupLocation{URL: f.URL, Endpoint: f.Endpoint, Region: f.Region}, Address: f.Address}
 }
 
 // mountFollow mounts the Secrets of spec.follow, which may be nil.

@@ -56,8 +56,8 @@ func (c *Client) FindBackup(ctx context.Context, r cluster.RestoreRequest) (*clu
 }
 
 // ListLocation implements cluster.BackupLister.
-func (c *Client) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.BackupLocation, error) {
-	return fetchJSON[cluster.BackupLocation](ctx, c, http.MethodPost, "backups/location", r)
+func (c *Client) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.LocationListing, error) {
+	return fetchJSON[cluster.LocationListing](ctx, c, http.MethodPost, "backups/location", r)
 }
 
 func fetchJSON[A any](ctx context.Context, c *Client, method, name string, body any) (*A, error) {

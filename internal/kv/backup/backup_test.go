@@ -30,7 +30,7 @@ var day = time.Date(2026, 12, 20, 3, 0, 0, 0, time.UTC)
 func at(t time.Time) cluster.Millis { return cluster.MillisOf(t) }
 
 func openDirBucket(t *testing.T, dir string) bucket.Bucket {
-	b, err := OpenLocation(cluster.BackupDestination{URL: "file://" + dir}, "")
+	b, err := OpenLocation(cluster.BackupLocation{URL: "file://" + dir}, "")
 	require.NoError(t, err)
 	return b
 }

@@ -386,12 +386,12 @@ func TestVerificationOfADamagedLogStartsABackup(t *testing.T) {
 		b := newMemBucket()
 		newest := saveCounters(t, b, true)
 		m := &cluster.Map{ClusterID: clusterA, Partitions: 2}
-		m.Settings.Backups = cluster.Backups{Location: cluster.BackupDestination{URL: "s3://b"}, LogSeconds: 2}
-		k := newTestManager(b, m)
-		defer k.deactivate()
-		active := k.syncActive()
+		m.Settings.Backups = cluster.Backups{Location: cluster.BackupLocation{URL: "s3://b"}, LogSeconds: 2}
+		mgr := newTestManager(b, m)
+		defer mgr.deactivate()
+		active := mgr.syncActive()
 		check := func(name string) *cluster.BackupsStatus {
-			_, err := k.VerifyBackup(t.Context(), cluster.NamedBackup{ClusterID: clusterA, Name: name})
+			_, err := mgr.VerifyBackup(t.Context(), cluster.NamedBackup{ClusterID: clusterA, Name: name})
 			require.NoError(t, err)
 			active.tasks.Wait()
 			return active.status()

@@ -285,7 +285,7 @@ func (fakeHost) HasMemoryFor(uint64) bool                              { return 
 func (fakeHost) Pace() func()                                          { return func() {} }
 
 func newTestManager(b bucket.Bucket, m *cluster.Map) *Manager {
-	open := func(cluster.BackupDestination) (bucket.Bucket, error) { return b, nil }
+	open := func(cluster.BackupLocation) (bucket.Bucket, error) { return b, nil }
 	return NewManager(Options{Host: fakeHost{m: m}, OpenBackups: open, OpenRestore: open, Logger: slog.New(slog.DiscardHandler)})
 }
 
@@ -296,18 +296,18 @@ func TestTheScheduleAndExpiryDoNotDependOnTheArchive(t *testing.T) {
 			b.logFails.Store(logFails)
 			m := &cluster.Map{ClusterID: clusterA, Partitions: 4}
 			m.Settings.Backups = cluster.Backups{
-				Location: cluster.BackupDestination{URL: "s3://old"}, Schedule: "0 3 * * *", KeepDays: 25, LogSeconds: 10,
+				Location: cluster.BackupLocation{URL: "s3://old"}, Schedule: "0 3 * * *", KeepDays: 25, LogSeconds: 10,
 			}
-			k := newTestManager(b, m)
+			mgr := newTestManager(b, m)
 			ctx, cancel := context.WithTimeout(t.Context(), 8*time.Second)
 			defer cancel()
 			var s *cluster.BackupsStatus
-			go k.Run(ctx)
+			go mgr.Run(ctx)
 			for s == nil || s.Running == nil {
 				require.NoError(t, ctx.Err(), "the backup that is due starts")
 				time.Sleep(100 * time.Millisecond)
 				var err error
-				s, err = k.BackupsStatus(ctx)
+				s, err = mgr.BackupsStatus(ctx)
 				require.NoError(t, err)
 			}
 			require.Len(t, s.Backups, 24)
@@ -323,10 +323,10 @@ func TestTheScheduleAndExpiryDoNotDependOnTheArchive(t *testing.T) {
 func TestASearchOutlivesItsCaller(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLargeBucket(t, 30, 10*time.Second, 24*time.Hour)
-		k := newTestManager(b, nil)
+		mgr := newTestManager(b, nil)
 		for try := 1; ; try++ {
 			ctx, cancel := context.WithTimeout(t.Context(), 4*requestLatency)
-			found, err := k.FindBackup(ctx, cluster.RestoreRequest{})
+			found, err := mgr.FindBackup(ctx, cluster.RestoreRequest{})
 			if cancel(); err == nil {
 				require.Greater(t, try, 1)
 				require.Equal(t, at(b.ended), found.Restore.Until)

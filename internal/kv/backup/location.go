@@ -12,7 +12,7 @@ import (
 
 // OpenLocation opens the bucket of a backup location. credentials is a directory with one file per key. If it is "",
 // credentials are taken from the environment, and then from the identity of the pod or machine.
-func OpenLocation(p cluster.BackupDestination, credentials string) (bucket.Bucket, error) {
+func OpenLocation(p cluster.BackupLocation, credentials string) (bucket.Bucket, error) {
 	b, err := bucket.Open(bucket.Options{
 		URL: p.URL, Endpoint: p.Endpoint, Region: p.Region, KMSKey: p.KMSKey, Credentials: credentials,
 	})

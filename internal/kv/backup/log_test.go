@@ -151,12 +151,12 @@ func (c *testCluster) hashAt(partition int, target cluster.Millis) uint64 {
 
 func (c *testCluster) requireRestoresAt(target cluster.Millis) {
 	c.t.Helper()
-	past, err := At(c.t.Context(), c.location, target, c.t.TempDir(), clusterA)
+	pointInTime, err := At(c.t.Context(), c.location, target, c.t.TempDir(), clusterA)
 	require.NoError(c.t, err)
-	defer past.Close()
-	require.NoError(c.t, past.Fetch(c.t.Context(), []int{0, 1}))
+	defer pointInTime.Close()
+	require.NoError(c.t, pointInTime.Fetch(c.t.Context(), []int{0, 1}))
 	for i := range c.live {
-		s, err := past.Store(c.t.Context(), i)
+		s, err := pointInTime.Store(c.t.Context(), i)
 		require.NoError(c.t, err)
 		require.Equal(c.t, c.hashAt(i, target), s.Hash(), "partition %d at %s", i, target)
 	}
@@ -187,9 +187,9 @@ func TestRestoreToEveryPointInTime(t *testing.T) {
 	require.Equal(t, cluster.BackupNotCovered, reasonOf(t, err))
 	require.ErrorContains(t, err, "to "+formatTime(end))
 
-	past, err := At(t.Context(), h.location, end, t.TempDir(), clusterA)
+	pointInTime, err := At(t.Context(), h.location, end, t.TempDir(), clusterA)
 	require.NoError(t, err)
-	r, err := past.Open(t.Context(), 1)
+	r, err := pointInTime.Open(t.Context(), 1)
 	require.NoError(t, err)
 	s := store.New(0)
 	require.NoError(t, s.Restore(r))
@@ -207,13 +207,13 @@ func testGapIsLogged(t *testing.T) {
 	h.archive("n1", 0, 1, 10)
 	h.archive("n1", 1, 1, 0)
 	m := &cluster.Map{ClusterID: clusterA, Partitions: 2}
-	m.Settings.Backups = cluster.Backups{Location: cluster.BackupDestination{URL: "s3://b"}, LogSeconds: 10}
+	m.Settings.Backups = cluster.Backups{Location: cluster.BackupLocation{URL: "s3://b"}, LogSeconds: 10}
 	var out strings.Builder
-	k := newTestManager(h.location, m)
-	k.opts.Logger = slog.New(slog.NewTextHandler(&out, nil))
-	defer k.deactivate()
+	mgr := newTestManager(h.location, m)
+	mgr.opts.Logger = slog.New(slog.NewTextHandler(&out, nil))
+	defer mgr.deactivate()
 	warnings := func() int {
-		require.NoError(t, k.syncActive().refresh(t.Context()))
+		require.NoError(t, mgr.syncActive().refresh(t.Context()))
 		return strings.Count(out.String(), "the archived log has a gap")
 	}
 	require.Zero(t, warnings())
@@ -346,10 +346,10 @@ func TestDamagedLogObjectIsAGap(t *testing.T) {
 			_, err = cat.List(t.Context())
 			require.NoError(t, err)
 			require.NoError(t, cat.CompactLog(t.Context(), backups), "compaction leaves it unchanged")
-			past := OpenPointInTime(h.location, load(t, h.location, "first"), backups[0].RestorableTo, t.TempDir())
-			_, err = past.Store(t.Context(), 0)
+			pointInTime := OpenPointInTime(h.location, load(t, h.location, "first"), backups[0].RestorableTo, t.TempDir())
+			_, err = pointInTime.Store(t.Context(), 0)
 			require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
-			_, err = past.Store(t.Context(), 1)
+			_, err = pointInTime.Store(t.Context(), 1)
 			require.NoError(t, err)
 		})
 	}
@@ -397,10 +397,10 @@ func TestArchivesOfEarlierBuilds(t *testing.T) {
 		require.NoError(t, err)
 		var hashes []uint64
 		require.NoError(t, json.Unmarshal(content, &hashes))
-		past, err := At(t.Context(), openDirBucket(t, dir), at(day.Add(40*time.Second)), t.TempDir(), clusterA)
+		pointInTime, err := At(t.Context(), openDirBucket(t, dir), at(day.Add(40*time.Second)), t.TempDir(), clusterA)
 		require.NoError(t, err)
 		for i, hash := range hashes {
-			s, err := past.Store(t.Context(), i)
+			s, err := pointInTime.Store(t.Context(), i)
 			require.NoError(t, err)
 			require.Equal(t, hash, s.Hash())
 		}

@@ -45,7 +45,7 @@ type Options struct {
 	// Dial returns a client for another node of the cluster. It connects lazily.
 	Dial func(clusterID string, m *cluster.Member) Remote
 	// OpenBackups and OpenRestore open a location with the backup and the restore credentials, respectively.
-	OpenBackups, OpenRestore func(cluster.BackupDestination) (bucket.Bucket, error)
+	OpenBackups, OpenRestore func(cluster.BackupLocation) (bucket.Bucket, error)
 	// IsStandby, if not nil, reports whether the cluster is not the primary, and so takes no backups.
 	IsStandby func() bool
 	// KnowsRole, if not nil, reports whether IsStandby can be relied on. A former primary that has just restarted must not take the
@@ -86,16 +86,16 @@ type remoteConn struct {
 
 // NewManager returns a manager that is ready to serve requests. Scheduled work is done by Run.
 func NewManager(o Options) *Manager {
-	k := &Manager{opts: o, wake: make(chan struct{}, 1), remotes: map[cluster.NodeID]remoteConn{}}
-	k.snapshotter.Cluster = k.members
-	k.snapshotter.Splits = func() []ring.Split {
-		m, _ := k.opts.Host.Cluster()
+	mgr := &Manager{opts: o, wake: make(chan struct{}, 1), remotes: map[cluster.NodeID]remoteConn{}}
+	mgr.snapshotter.Cluster = mgr.members
+	mgr.snapshotter.Splits = func() []ring.Split {
+		m, _ := mgr.opts.Host.Cluster()
 		if m == nil {
 			return nil
 		}
 		return m.Splits
 	}
-	return k
+	return mgr
 }
 
 // tickInterval is how often a manager checks for due work.

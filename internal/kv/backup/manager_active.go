@@ -86,9 +86,9 @@ type ioMutex chan struct{}
 func (m ioMutex) Lock()   { m <- struct{}{} }
 func (m ioMutex) Unlock() { <-m }
 
-func newActiveManager(k *Manager, m *cluster.Map) *activeManager {
+func newActiveManager(mgr *Manager, m *cluster.Map) *activeManager {
 	o := &activeManager{
-		manager: k, clusterID: m.ClusterID, since: time.Now(), settings: m.Settings.Backups, refreshedOnce: make(chan struct{}),
+		manager: mgr, clusterID: m.ClusterID, since: time.Now(), settings: m.Settings.Backups, refreshedOnce: make(chan struct{}),
 		refreshMu: make(ioMutex, 1),
 	}
 	o.restored, o.restoredFrom = m.Restore != nil, restoredFrom(m)

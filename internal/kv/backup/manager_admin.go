@@ -16,18 +16,18 @@ const forwardTimeout = 5 * time.Second
 var _ cluster.BackupAdmin = (*Manager)(nil)
 
 // forward runs call against the active manager, local or remote, and retries while leadership changes.
-func forward[A any](ctx context.Context, k *Manager, call func(context.Context, cluster.BackupAdmin) (A, error)) (A, error) {
+func forward[A any](ctx context.Context, mgr *Manager, call func(context.Context, cluster.BackupAdmin) (A, error)) (A, error) {
 	for until := time.Now().Add(forwardTimeout); ; {
-		m, managerID := k.opts.Host.Cluster()
+		m, managerID := mgr.opts.Host.Cluster()
 		var result A
 		if m == nil {
 			return result, fmt.Errorf("this node is not part of a cluster yet: %w", cluster.ErrWrongCluster)
 		}
 		err := fmt.Errorf("backups are managed by the leader of partition 0, which has no leader: %w", cluster.ErrNotLeader)
-		if managerID == k.opts.Host.ID() {
-			result, err = call(ctx, LocalAdmin{k})
+		if managerID == mgr.opts.Host.ID() {
+			result, err = call(ctx, LocalAdmin{mgr})
 		} else if member := m.Member(managerID); member != nil {
-			result, err = call(ctx, k.Remote(m, member))
+			result, err = call(ctx, mgr.Remote(m, member))
 		}
 		if !IsRetryable(err) || time.Now().After(until) {
 			return result, err
@@ -97,7 +97,7 @@ func (mgr *Manager) FindBackup(ctx context.Context, r cluster.RestoreRequest) (*
 }
 
 // ListLocation implements cluster.BackupLister.
-func (mgr *Manager) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.BackupLocation, error) {
+func (mgr *Manager) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.LocationListing, error) {
 	open := mgr.opts.OpenBackups
 	if r.ForRestore {
 		open = mgr.opts.OpenRestore
@@ -110,7 +110,7 @@ func (mgr *Manager) ListLocation(ctx context.Context, r cluster.ListLocation) (*
 	if err != nil {
 		return nil, ProblemOf(err)
 	}
-	return &cluster.BackupLocation{Clusters: sources}, nil
+	return &cluster.LocationListing{Clusters: sources}, nil
 }
 
 // LocalAdmin serves requests forwarded by other nodes. It returns cluster.ErrNotLeader if the manager is not active.

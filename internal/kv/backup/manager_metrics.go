@@ -44,7 +44,7 @@ var (
 // Collector returns a collector for the backup metrics.
 func (mgr *Manager) Collector() prometheus.Collector { return collector{mgr} }
 
-type collector struct{ k *Manager }
+type collector struct{ mgr *Manager }
 
 // Describe implements prometheus.Collector.
 func (c collector) Describe(ch chan<- *prometheus.Desc) {
@@ -55,19 +55,19 @@ func (c collector) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (c collector) Collect(ch chan<- prometheus.Metric) {
-	c.k.counts.mu.Lock()
-	for reason, n := range c.k.counts.failures {
+	c.mgr.counts.mu.Lock()
+	for reason, n := range c.mgr.counts.failures {
 		ch <- prometheus.MustNewConstMetric(descFailures, prometheus.CounterValue, n, string(reason))
 	}
-	c.k.counts.mu.Unlock()
+	c.mgr.counts.mu.Unlock()
 	enabled := 0.0
-	if m, _ := c.k.opts.Host.Cluster(); backupsEnabled(m) && !c.k.isStandby() {
+	if m, _ := c.mgr.opts.Host.Cluster(); backupsEnabled(m) && !c.mgr.isStandby() {
 		enabled = 1
 	}
 	ch <- prometheus.MustNewConstMetric(descEnabled, prometheus.GaugeValue, enabled)
-	c.k.mu.Lock()
-	o := c.k.active
-	c.k.mu.Unlock()
+	c.mgr.mu.Lock()
+	o := c.mgr.active
+	c.mgr.mu.Unlock()
 	if o == nil {
 		return
 	}

@@ -36,7 +36,7 @@ func TestAReplacementExpiresTheBackupsOfItsPredecessors(t *testing.T) {
 				}
 				m := &cluster.Map{ClusterID: "new", Restore: &cluster.Restore{Backup: "a/any", Finished: true}}
 				m.Settings.Backups = cluster.Backups{
-					Location: cluster.BackupDestination{URL: "s3://b"}, Identity: cluster.Identity{Namespace: "web", Name: "shop"},
+					Location: cluster.BackupLocation{URL: "s3://b"}, Identity: cluster.Identity{Namespace: "web", Name: "shop"},
 					KeepDays: 1, KeepAtLeast: test.atLeast,
 				}
 				active := newTestManager(b, m).syncActive()

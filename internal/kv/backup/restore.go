@@ -140,7 +140,7 @@ func (r *Restorer) Size(partition uint32) (keys, bytes uint64) {
 		p, had := &r.manifest.Partitions[old], uint64(r.old.Ranges[old].Len())
 		share, of := min(slots, had), had
 		switch {
-		case r.layoutChanged() && !r.databases.IsWhole(0):
+		case r.layoutChanged() && !r.databases.IsSinglePartition(0):
 			share, of = slots, ring.Slots
 		case r.layoutChanged() && partition != ring.Partition(r.databases.DefaultDatabaseSlot(0), r.partitions):
 			share = 0 // negligible compared with the partition that holds database 0
@@ -221,11 +221,11 @@ func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores 
 	for _, s := range stores {
 		metadata.CopySharedTo(s)
 	}
-	revision, document := metadata.Users()
+	revision, encoded := metadata.Users()
 	if old > 0 || group[0] > 0 || revision == 0 {
 		return nil
 	}
-	users, err := access.Decode(document)
+	users, err := access.Decode(encoded)
 	if err != nil {
 		return tooNew(r.manifest.Name, r.manifest.Version, err.Error())
 	}

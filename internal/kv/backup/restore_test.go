@@ -173,7 +173,7 @@ func cpuTime(b *testing.B) time.Duration {
 func BenchmarkRestore(b *testing.B) {
 	for _, valueBytes := range []int{100, 4096} {
 		b.Run(fmt.Sprint(valueBytes), func(b *testing.B) {
-			location, err := OpenLocation(cluster.BackupDestination{URL: "file://" + b.TempDir()}, "")
+			location, err := OpenLocation(cluster.BackupLocation{URL: "file://" + b.TempDir()}, "")
 			require.NoError(b, err)
 			m := saveKeys(b, location, 16, 200<<20/(valueBytes+32), valueBytes)
 			size := uint64(0)

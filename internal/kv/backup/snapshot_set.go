@@ -31,19 +31,19 @@ type Member interface {
 	// PauseAndSnapshot pauses writes to the partitions that the node leads, waits for in-flight writes, and snapshots
 	// the partitions. Writes resume on ResumeWrites, or after MaxWritePause. While the node evicts keys to make room
 	// for the snapshots, the error is a *cluster.BackupProblem with the reason BackupInsufficientCapacity.
-	PauseAndSnapshot(ctx context.Context, cut string) ([]PartitionSnapshot, error)
+	PauseAndSnapshot(ctx context.Context, setName string) ([]PartitionSnapshot, error)
 	// ResumeWrites resumes writes and returns how long they were paused. An error means that the snapshots may not be
 	// consistent with each other.
-	ResumeWrites(ctx context.Context, cut string) (time.Duration, error)
+	ResumeWrites(ctx context.Context, setName string) (time.Duration, error)
 	// UploadSnapshots starts uploading the node's snapshots to a backup location.
 	UploadSnapshots(ctx context.Context, u UploadRequest) error
 	// UploadStatus returns the progress of the upload. It also serves as a keep-alive: a node releases snapshots that
 	// have not been accessed for SnapshotIdleTimeout.
-	UploadStatus(ctx context.Context, cut string) (*UploadProgress, error)
+	UploadStatus(ctx context.Context, setName string) (*UploadProgress, error)
 	// OpenSnapshot returns a partition's snapshot in the store's format. Each can be opened only once.
-	OpenSnapshot(ctx context.Context, cut string, partition uint32) (io.ReadCloser, error)
+	OpenSnapshot(ctx context.Context, setName string, partition uint32) (io.ReadCloser, error)
 	// ReleaseSnapshots frees the remaining snapshots of a set. An unknown set is not an error.
-	ReleaseSnapshots(ctx context.Context, cut string) error
+	ReleaseSnapshots(ctx context.Context, setName string) error
 }
 
 const (

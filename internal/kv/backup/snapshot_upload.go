@@ -11,11 +11,11 @@ import (
 
 // UploadRequest tells a node where to upload the snapshots of a set.
 type UploadRequest struct {
-	SetName   string                    `json:"cut"`
-	Location  cluster.BackupDestination `json:"place"`
-	ClusterID string                    `json:"clusterID"`
-	Backup    string                    `json:"backup"`
-	Attempt   string                    `json:"attempt"`
+	SetName   string                 `json:"cut"`
+	Location  cluster.BackupLocation `json:"place"`
+	ClusterID string                 `json:"clusterID"`
+	Backup    string                 `json:"backup"`
+	Attempt   string                 `json:"attempt"`
 	// Layers is set for an incremental backup.
 	Layers *LayerRequest `json:"layers,omitempty"`
 }

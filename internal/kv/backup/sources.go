@@ -44,7 +44,7 @@ func sourcesOf(ctx context.Context, inventories []*inventory) ([]cluster.BackupS
 			s.Newest.RestorableTo = log.end(m).Time
 		}
 		if len(inventories) > 1 {
-			if last := LastSuccession(ctx, v.catalog.bucket, s.ClusterID); last.Failover {
+			if last := LastPromotion(ctx, v.catalog.bucket, s.ClusterID); last.Failover {
 				s.SupersededBy = last.Primary
 			}
 		}

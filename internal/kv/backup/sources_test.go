@@ -159,7 +159,7 @@ func TestANewClusterReportsEarlierBackups(t *testing.T) {
 	status := func(id, name string, restore *cluster.Restore) *cluster.BackupsStatus {
 		m := &cluster.Map{ClusterID: id, Restore: restore}
 		m.Settings.Backups = cluster.Backups{
-			Location: cluster.BackupDestination{URL: "s3://b"}, Identity: cluster.Identity{Namespace: "web", Name: name},
+			Location: cluster.BackupLocation{URL: "s3://b"}, Identity: cluster.Identity{Namespace: "web", Name: name},
 		}
 		o := newTestManager(b, m).syncActive()
 		defer o.cancel()
@@ -178,11 +178,11 @@ func TestANewClusterReportsEarlierBackups(t *testing.T) {
 func TestEnabledMetricWithUnreadableBucket(t *testing.T) {
 	m := &cluster.Map{ClusterID: clusterA}
 	m.Settings.Backups.Location.URL = "file:///missing"
-	k := newTestManager(openDirBucket(t, filepath.Join(t.TempDir(), "missing")), m)
-	require.Error(t, k.syncActive().refresh(t.Context()))
-	defer k.deactivate()
+	mgr := newTestManager(openDirBucket(t, filepath.Join(t.TempDir(), "missing")), m)
+	require.Error(t, mgr.syncActive().refresh(t.Context()))
+	defer mgr.deactivate()
 	registry := prometheus.NewRegistry()
-	registry.MustRegister(k.Collector())
+	registry.MustRegister(mgr.Collector())
 	families, err := registry.Gather()
 	require.NoError(t, err)
 	gauges := map[string]float64{}

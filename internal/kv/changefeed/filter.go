@@ -35,7 +35,7 @@ func (f *Filter) matches(kind store.ChangeKind, stored []byte) bool {
 
 // mayMatchIn reports whether a partition with the given slots can hold selected keys.
 func (f *Filter) mayMatchIn(slots ring.Range, layout ring.Layout) bool {
-	if f.Database == AllDatabases || !f.Exact && !layout.IsWhole(f.Database) {
+	if f.Database == AllDatabases || !f.Exact && !layout.IsSinglePartition(f.Database) {
 		return true
 	}
 	return slots.Has(ring.Slot(layout.AppendStoredKey(nil, f.Database, f.Name)))

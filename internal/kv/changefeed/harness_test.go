@@ -38,7 +38,7 @@ type testCluster struct {
 func startCluster(t *testing.T, partitions int) *testCluster {
 	settings := cluster.Backups{Schedule: "0 3 * * *", KeepDays: 7, KeepAtLeast: 1, LogSeconds: 3600}
 	settings.Location.URL = "file://" + filepath.ToSlash(t.TempDir())
-	open := func(d cluster.BackupDestination) (bucket.Bucket, error) { return backup.OpenLocation(d, "") }
+	open := func(d cluster.BackupLocation) (bucket.Bucket, error) { return backup.OpenLocation(d, "") }
 	location, err := open(settings.Location)
 	require.NoError(t, err)
 	c := &testCluster{t: t, location: location}

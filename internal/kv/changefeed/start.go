@@ -56,9 +56,9 @@ func listBackups(ctx context.Context, b bucket.Bucket, o *Options) ([]cluster.Ba
 	if err != nil {
 		return nil, err
 	}
-	own := backup.LastSuccession(ctx, b, o.ClusterID)
+	own := backup.LastPromotion(ctx, b, o.ClusterID)
 	for _, id := range o.Related {
-		if backup.LastSuccession(ctx, b, id).Failover {
+		if backup.LastPromotion(ctx, b, id).Failover {
 			continue
 		}
 		others, err := backup.List(ctx, b, id)

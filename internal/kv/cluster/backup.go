@@ -2,8 +2,8 @@ package cluster
 
 import "context"
 
-// BackupDestination is the location in which backups are stored.
-type BackupDestination struct {
+// BackupLocation is the location in which backups are stored.
+type BackupLocation struct {
 	// URL is s3://BUCKET, s3://BUCKET/PREFIX, or file:///DIR for a directory shared by all nodes.
 	URL string `json:"url,omitempty" display:"long"`
 	// Endpoint is the https:// address of an S3-compatible store, or empty for AWS.
@@ -16,7 +16,7 @@ type BackupDestination struct {
 // Backups holds a cluster's backup settings.
 type Backups struct {
 	// Location has an empty URL if backups are disabled.
-	Location BackupDestination `json:"place,omitzero"`
+	Location BackupLocation `json:"place,omitzero"`
 	// Schedule is a five-field cron expression in UTC, or empty for on-demand backups only.
 	Schedule string `json:"schedule,omitempty"`
 	// A backup is deleted when it is older than KeepDays (0: never) and there are KeepAtLeast newer complete backups.
@@ -157,7 +157,7 @@ type BackupAdmin interface {
 
 // RestoreRequest selects the backup from which a new cluster is initialized.
 type RestoreRequest struct {
-	Location BackupDestination `json:"place"`
+	Location BackupLocation `json:"place"`
 	// Cluster selects whose backups are restored: a cluster ID, NAME or NAMESPACE/NAME. It is required if the location has
 	// several clusters and Backup does not identify one. Of clusters with the same name, the most recent one is selected if it was
 	// restored after the last write of all others; otherwise the ID is required.
@@ -196,7 +196,7 @@ type FoundBackup struct {
 // Restore specifies a cluster's initial data. It is part of the first map, and every node derives the same state from
 // it.
 type Restore struct {
-	Location BackupDestination `json:"place"`
+	Location BackupLocation `json:"place"`
 	// Backup is CLUSTERID/NAME.
 	Backup string `json:"backup"`
 	// Until is the time up to which the archived log is replayed, or 0 for no replay.

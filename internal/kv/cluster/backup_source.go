@@ -41,19 +41,19 @@ type BackupSource struct {
 
 // ListLocation asks which clusters have backups in a location.
 type ListLocation struct {
-	Location BackupDestination `json:"place"`
+	Location BackupLocation `json:"place"`
 	// ForRestore uses the node's restore credentials instead of its backup credentials.
 	ForRestore bool `json:"forRestore,omitempty"`
 }
 
-// BackupLocation is the response to ListLocation.
-type BackupLocation struct {
+// LocationListing is the response to ListLocation.
+type LocationListing struct {
 	Clusters []BackupSource `json:"clusters,omitempty"` // the most recent first
 }
 
 // BackupLister is implemented by every node, also before it belongs to a cluster. It returns the same errors as BackupAdmin.
 type BackupLister interface {
-	ListLocation(ctx context.Context, r ListLocation) (*BackupLocation, error)
+	ListLocation(ctx context.Context, r ListLocation) (*LocationListing, error)
 }
 
 // Matches reports whether a RestoreRequest.Cluster selects the source.

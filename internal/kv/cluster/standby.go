@@ -13,7 +13,7 @@ import (
 // Follow says where a cluster finds the primary while it is a standby. At least one of Location and Address is set.
 type Follow struct {
 	// Location is the primary's backup location, with its archived log.
-	Location BackupDestination `json:"location,omitzero"`
+	Location BackupLocation `json:"location,omitzero"`
 	// Address is the http:// or https:// URL of the primary's HTTP port.
 	Address string `json:"address,omitempty" display:"long"`
 }

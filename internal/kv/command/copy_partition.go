@@ -34,13 +34,13 @@ func copySpec(name string, flags Flags) *Spec {
 	return &Spec{Name: name, Arity: -4, Format: formats.Merges, Flags: Write | Internal | flags, Scope: OnePartition, Run: runCopy}
 }
 
-// Command returns the command for s. If mayRefuse is set, it fails when the parent lacks memory.
-func (s *CopyRequest) Command(mayRefuse bool) (*Spec, [][]byte) {
+// Command returns the command for r. If mayRefuse is set, it fails when the parent lacks memory.
+func (r *CopyRequest) Command(mayRefuse bool) (*Spec, [][]byte) {
 	spec := copySpecs[0]
 	if mayRefuse {
 		spec = copySpecs[1]
 	}
-	return spec, append([][]byte{[]byte(spec.Name), []byte(s.Step), s.From.Encode(), s.To.Encode()}, s.Data...)
+	return spec, append([][]byte{[]byte(spec.Name), []byte(r.Step), r.From.Encode(), r.To.Encode()}, r.Data...)
 }
 
 // ParseCopyReply decodes the reply to a CopyRequest. It returns false if the reply is an error.

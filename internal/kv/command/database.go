@@ -16,7 +16,7 @@ const errReservedPrefix = "ERR a key cannot begin with these bytes: ringkv marks
 // QualifyKeys rewrites the keys in args, in place, to their stored names in the given database. The new names are appended to
 // buf, which is returned. A non-empty errMsg is the error reply.
 func (s *Spec) QualifyKeys(layout ring.Layout, database int, args [][]byte, buf []byte) (_ []byte, errMsg string) {
-	if !layout.IsWhole(database) && s.OtherDatabase == nil && !anyMarked(args) {
+	if !layout.IsSinglePartition(database) && s.OtherDatabase == nil && !anyMarked(args) {
 		return buf, ""
 	}
 	n := 0
@@ -32,7 +32,7 @@ func (s *Spec) QualifyKeys(layout ring.Layout, database int, args [][]byte, buf 
 					in = other
 				}
 			}
-			if layout.IsWhole(in) {
+			if layout.IsSinglePartition(in) {
 				from := len(buf)
 				buf = layout.AppendStoredKey(buf, in, args[j])
 				args[j] = buf[from:len(buf):len(buf)]

@@ -19,22 +19,22 @@ const (
 )
 
 // Add appends a denial, unless the list is full.
-func (l *Denials) Add(d Denial) {
-	if len(*l) < maxDenialsBytes {
-		*l = AppendCommand(*l, [][]byte{[]byte(d.Reason), []byte(d.Command), []byte(d.Object[:min(len(d.Object), maxDeniedObject)])})
+func (ds *Denials) Add(d Denial) {
+	if len(*ds) < maxDenialsBytes {
+		*ds = AppendCommand(*ds, [][]byte{[]byte(d.Reason), []byte(d.Command), []byte(d.Object[:min(len(d.Object), maxDeniedObject)])})
 	}
 }
 
 // Merge appends another list, unless this one is full.
-func (l *Denials) Merge(other Denials) {
-	if len(*l) < maxDenialsBytes {
-		*l = append(*l, other...)
+func (ds *Denials) Merge(other Denials) {
+	if len(*ds) < maxDenialsBytes {
+		*ds = append(*ds, other...)
 	}
 }
 
 // Decode returns the denials. It omits malformed ones.
-func (l *Denials) Decode() (denials []Denial) {
-	for _, fields := range DecodeCommands(*l) {
+func (ds *Denials) Decode() (denials []Denial) {
+	for _, fields := range DecodeCommands(*ds) {
 		if len(fields) == 3 {
 			denials = append(denials, Denial{Reason: string(fields[0]), Command: string(fields[1]), Object: string(fields[2])})
 		}

@@ -106,7 +106,7 @@ func (s *Spec) Convert(args [][]byte, layout ring.Layout, cluster bool) (*Spec, 
 	switch {
 	case s.ForLayout != nil:
 		return s.ForLayout(s, args, layout)
-	case s.Flags&(DatabaseWide|Internal) == DatabaseWide && layout.IsWhole(0) && !cluster:
+	case s.Flags&(DatabaseWide|Internal) == DatabaseWide && layout.IsSinglePartition(0) && !cluster:
 		return InDatabase(0, s, args)
 	case !s.NodeCoordinated && !s.AnyKey(args, layout.IsForeign):
 		return s, args

@@ -48,7 +48,7 @@ func (c *Context) HasKeysMatching(spec *Spec, pattern []byte) bool {
 func (t *Table) ListKeys(pattern []byte) *Call {
 	database, local := ring.ParseStoredKey(pattern)
 	spec, args := t.byName["keys"], [][]byte{[]byte("keys"), local}
-	if ring.IsWhole(pattern) {
+	if ring.IsSinglePartition(pattern) {
 		spec, args = InDatabase(database, spec, args)
 	}
 	return NewCall(spec, args, 2)
@@ -67,7 +67,7 @@ func ListedKeys(pattern, reply []byte) (keys [][]byte, ok bool) {
 // TooManyMatches returns the error reply for a pattern that matches more keys than a plan may gather.
 func TooManyMatches(pattern []byte, limit int) string {
 	advice := "use a single-partition database (SELECT 1)"
-	if ring.IsWhole(pattern) {
+	if ring.IsSinglePartition(pattern) {
 		advice = "access other databases in a separate transaction"
 	}
 	_, local := ring.ParseStoredKey(pattern)

@@ -120,13 +120,13 @@ func (l *Lock) Info() []byte {
 }
 
 // ParseLock decodes a stored lock. It returns false if the input is too short.
-func ParseLock(document []byte) (l Lock, ok bool) {
-	if len(document) < lockHeader {
+func ParseLock(encoded []byte) (l Lock, ok bool) {
+	if len(encoded) < lockHeader {
 		return l, false
 	}
-	flags, rest := document[12], document[lockHeader:]
+	flags, rest := encoded[12], encoded[lockHeader:]
 	l = Lock{
-		ID: document[:8], Primary: binary.LittleEndian.Uint32(document[8:]),
+		ID: encoded[:8], Primary: binary.LittleEndian.Uint32(encoded[8:]),
 		NoWait: flags&lockNoWait != 0, Overdraws: flags&lockOverdraws != 0, WaitDie: flags&lockWaitDie != 0,
 		AvoidsWaiters: flags&lockAvoidsWaiters != 0,
 	}
@@ -167,15 +167,15 @@ func hasLockFlag(args [][]byte, flag byte) bool { return len(args[2]) > 4 && arg
 
 // HoldsLock reports whether transaction id holds the lock on key.
 func HoldsLock(st *store.Store, id, key []byte) bool {
-	document := st.Metadata(store.Transactions, LockName(key))
-	return document != nil && bytes.HasPrefix(document, id)
+	encoded := st.Metadata(store.Transactions, LockName(key))
+	return encoded != nil && bytes.HasPrefix(encoded, id)
 }
 
 // IsLocked reports whether key is locked by a transaction other than exceptID, which may be nil. The caller must hold
 // the store's read lock.
 func IsLocked(st *store.Store, key, exceptID []byte) bool {
-	document := lockOn(st, key)
-	return document != nil && (exceptID == nil || !bytes.HasPrefix(document, exceptID))
+	encoded := lockOn(st, key)
+	return encoded != nil && (exceptID == nil || !bytes.HasPrefix(encoded, exceptID))
 }
 
 // LockOn returns the lock on key or on its whole partition. It returns false if there is neither.

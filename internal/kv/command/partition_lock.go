@@ -21,8 +21,8 @@ func LockName(key []byte) string {
 
 // lockOn returns the encoded lock on key or on the whole partition, or nil if there is neither.
 func lockOn(st *store.Store, key []byte) []byte {
-	if document := st.Metadata(store.Transactions, LockName(key)); document != nil {
-		return document
+	if encoded := st.Metadata(store.Transactions, LockName(key)); encoded != nil {
+		return encoded
 	}
 	if l, _ := ParseLock(st.Metadata(store.Transactions, partitionLockName)); l.Databases != 0 && l.Databases>>ring.Database(key)&1 == 0 {
 		return nil
@@ -72,7 +72,7 @@ func (r *Router) partitionsOf(databases [][]byte, out *Reply) (partitions []uint
 		switch {
 		case !ok:
 			return nil, false
-		case !r.Databases.IsWhole(database):
+		case !r.Databases.IsSinglePartition(database):
 			partitions = append(partitions, r.AllPartitions()...)
 		default:
 			partitions = append(partitions, r.Partition(r.Slot(ring.Anchor(database))))

@@ -33,16 +33,16 @@ func (s *Spec) UsesUndeclaredKeys(args [][]byte) bool {
 // blocksRead reports whether a read of key must wait for a transaction that may have committed in its primary partition
 // but is not yet applied in this one. The anchor key of a single-partition database stands for all of its keys.
 func blocksRead(st *store.Store, partition uint32, key []byte) bool {
-	decidedElsewhere := func(document []byte) bool {
-		l, locked := ParseLock(document)
+	decidedElsewhere := func(encoded []byte) bool {
+		l, locked := ParseLock(encoded)
 		return locked && l.Primary != partition
 	}
 	if decidedElsewhere(lockOn(st, key)) {
 		return true
 	}
 	if database, name := ring.ParseStoredKey(key); ring.HasDatabasePrefix(key) && len(name) == 0 {
-		for locked, document := range st.AllMetadata(store.Transactions) {
-			if ring.Database([]byte(locked)) == database && decidedElsewhere(document) {
+		for locked, encoded := range st.AllMetadata(store.Transactions) {
+			if ring.Database([]byte(locked)) == database && decidedElsewhere(encoded) {
 				return true
 			}
 		}

@@ -348,7 +348,7 @@ var recordMutations = map[string]func(in *coordinator.Input){
 	"not initialized":               func(in *coordinator.Input) { in.Record.Initialized = false },
 	"invalid spec":                  func(in *coordinator.Input) { in.Spec.ReplicationFactor = 0 },
 	"no observation":                func(in *coordinator.Input) { in.Observation = nil },
-	"no seats":                      func(in *coordinator.Input) { in.Spec.MemberSlots = nil },
+	"no member slots":               func(in *coordinator.Input) { in.Spec.MemberSlots = nil },
 }
 
 // TestNodeWithReplicasIsNotRemoved covers a replica that no group depends on, such as one that was created but never

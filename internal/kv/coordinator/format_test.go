@@ -21,11 +21,11 @@ func (h *harness) savedMap() *cluster.Map {
 func TestFormatRaisedWhenAllMembersSupportIt(t *testing.T) {
 	w := newHarness(t, smallSpec())
 	w.setSpec(3, makeSlots(3)...)
-	w.c.SetBuild("n0", 2, 0)
+	w.c.SetVersion("n0", 2, 0)
 	w.runUntilConverged(100)
 	require.Zero(t, w.savedMap().BatchFormat)
-	w.c.SetBuild("n1", 3, 0)
-	w.c.SetBuild("n2", 2, 0)
+	w.c.SetVersion("n1", 3, 0)
+	w.c.SetVersion("n2", 2, 0)
 	w.c.Stop("n0")
 	for range 20 {
 		w.pass()
@@ -34,7 +34,7 @@ func TestFormatRaisedWhenAllMembersSupportIt(t *testing.T) {
 	w.c.Start("n0")
 	w.runUntilConverged(100)
 	require.Equal(t, 2, w.savedMap().BatchFormat)
-	w.c.SetBuild("n1", 0, 0)
+	w.c.SetVersion("n1", 0, 0)
 	w.runUntilConverged(100)
 	require.Equal(t, 2, w.savedMap().BatchFormat)
 	require.Zero(t, w.savedMap().Member(w.c.NodeID("n1")).BatchFormat)
@@ -47,7 +47,7 @@ func TestHeldFormatIsRaisedOnlyWhenReleased(t *testing.T) {
 	w.setSpec(3, makeSlots(3)...)
 	run := func(format int) int {
 		for _, s := range makeSlots(3) {
-			w.c.SetBuild(s.Name, format, 0)
+			w.c.SetVersion(s.Name, format, 0)
 		}
 		w.runUntilConverged(100)
 		w.requireConverged()
@@ -65,12 +65,12 @@ func TestNodeWithOldFormatCannotJoin(t *testing.T) {
 	w := newHarness(t, smallSpec())
 	for _, s := range makeSlots(4) {
 		w.c.AddNode(s.Name, s.Zone)
-		w.c.SetBuild(s.Name, 2, 0)
+		w.c.SetVersion(s.Name, 2, 0)
 	}
 	w.setSpec(3, makeSlots(3)...)
 	w.runUntilConverged(100)
 	require.Equal(t, 2, w.savedMap().BatchFormat, "a new cluster uses the format from its first map")
-	w.c.SetBuild("n3", 1, 0)
+	w.c.SetVersion("n3", 1, 0)
 	w.setSpec(3, makeSlots(4)...)
 	for range 20 {
 		w.pass()
@@ -78,7 +78,7 @@ func TestNodeWithOldFormatCannotJoin(t *testing.T) {
 	require.Len(t, w.savedMap().Members, 3)
 	require.Equal(t, coordinator.ReasonBuildTooOld, w.last.Blocked[0].Reason)
 	require.Contains(t, w.last.Blocked[0].Message, "n3 runs kvnode simulated, which cannot read the log format of the other nodes")
-	w.c.SetBuild("n3", 2, 0)
+	w.c.SetVersion("n3", 2, 0)
 	w.runUntilConverged(100)
 	w.requireConverged()
 	require.Len(t, w.savedMap().Members, 4)
@@ -89,10 +89,10 @@ func TestHasUsersIsNeverCleared(t *testing.T) {
 	w.setSpec(3, makeSlots(3)...)
 	w.runUntilConverged(100)
 	require.False(t, w.savedMap().HasUsers)
-	w.c.SetBuild("n1", 2, 1)
+	w.c.SetVersion("n1", 2, 1)
 	w.runUntilConverged(100)
 	require.True(t, w.savedMap().HasUsers)
-	w.c.SetBuild("n1", 2, 0)
+	w.c.SetVersion("n1", 2, 0)
 	w.runUntilConverged(100)
 	require.True(t, w.savedMap().HasUsers)
 }
@@ -105,7 +105,7 @@ func TestOldNodesBlockSinglePartitionLayout(t *testing.T) {
 	w := newHarness(t, spec)
 	for i, s := range makeSlots(3) {
 		w.c.AddNode(s.Name, s.Zone)
-		w.c.SetBuild(s.Name, 3+min(i, 1), 0)
+		w.c.SetVersion(s.Name, 3+min(i, 1), 0)
 	}
 	w.setSpec(3, makeSlots(3)...)
 	for range 5 {
@@ -114,7 +114,7 @@ func TestOldNodesBlockSinglePartitionLayout(t *testing.T) {
 	require.Nil(t, w.savedMap())
 	require.Equal(t, coordinator.ReasonBuildTooOld, w.last.Blocked[0].Reason)
 	require.Contains(t, w.last.Blocked[0].Message, "n0 runs kvnode simulated, which does not support a single-partition database 0")
-	w.c.SetBuild("n0", 4, 0)
+	w.c.SetVersion("n0", 4, 0)
 	w.runUntilConverged(100)
 	require.Equal(t, ring.Whole, w.savedMap().Databases)
 }

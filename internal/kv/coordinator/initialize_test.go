@@ -142,7 +142,7 @@ func TestBlockedCreationReportsReason(t *testing.T) {
 		reason   coordinator.Reason
 		wantText string
 	}{
-		"no seats": {func(in *coordinator.Input) { in.Spec.MemberSlots = nil },
+		"no member slots": {func(in *coordinator.Input) { in.Spec.MemberSlots = nil },
 			coordinator.ReasonTooFewNodes, "0 nodes are requested"},
 		"fewer nodes than replicas": {func(in *coordinator.Input) { in.Spec.ReplicationFactor = 4 },
 			coordinator.ReasonTooFewNodes, "replication factor 4"},

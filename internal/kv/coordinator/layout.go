@@ -24,7 +24,7 @@ func (p *planner) updateLayout(next *cluster.Map) {
 }
 
 func describeLayout(l ring.Layout) string {
-	if l.IsWhole(0) {
+	if l.IsSinglePartition(0) {
 		return "in one partition"
 	}
 	return "spread over all partitions"

@@ -99,7 +99,7 @@ func TestReplicaAwaitingUpgradeIsKept(t *testing.T) {
 		w.pass()
 	}
 	for p := range uint32(4) {
-		w.c.Outdate("n1", p)
+		w.c.MarkUnsupportedFormat("n1", p)
 	}
 	for range 20 {
 		require.NoError(t, w.c.Dial(coordinator.MemberSlot{Name: "n1"}).Drain(t.Context())) // it steps down

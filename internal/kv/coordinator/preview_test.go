@@ -19,7 +19,7 @@ func TestPreviewPredictsMovesAndPlacement(t *testing.T) {
 		"scale-out with splits": func(w *harness) {
 			w.c.Format = canSplit
 			for _, slot := range w.spec.MemberSlots {
-				w.c.SetBuild(slot.Name, canSplit, 0)
+				w.c.SetVersion(slot.Name, canSplit, 0)
 			}
 			for range 5 {
 				w.pass()

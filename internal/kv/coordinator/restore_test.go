@@ -13,7 +13,7 @@ import (
 func restoreSpec() coordinator.Spec {
 	spec := smallSpec()
 	spec.Restore = &cluster.Restore{
-		Location: cluster.BackupDestination{URL: "s3://backups/shop"}, Backup: "c0/before-release", Keys: 1 << 20, Bytes: 1 << 30,
+		Location: cluster.BackupLocation{URL: "s3://backups/shop"}, Backup: "c0/before-release", Keys: 1 << 20, Bytes: 1 << 30,
 	}
 	return spec
 }

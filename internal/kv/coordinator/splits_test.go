@@ -62,7 +62,7 @@ func TestNodeCatchesUpAfterMissedSplit(t *testing.T) {
 			w.spec.Partitions = 16
 			w.co.SetSpec(w.spec)
 			for _, slot := range w.spec.MemberSlots {
-				w.c.SetBuild(slot.Name, canSplit, 0)
+				w.c.SetVersion(slot.Name, canSplit, 0)
 			}
 			splits := 0
 			for splits == 0 {
@@ -191,10 +191,10 @@ func TestSplitPreconditions(t *testing.T) {
 		require.Equal(t, 8, w.last.Health.Partitions)
 		require.Contains(t, strings.Join(w.last.Notes, "\n"), why)
 	}
-	w.c.SetBuild("n0", canSplit, 0)
-	w.c.SetBuild("n1", canSplit, 0)
+	w.c.SetVersion("n0", canSplit, 0)
+	w.c.SetVersion("n1", canSplit, 0)
 	stays("") // n2 runs an older version
-	w.c.SetBuild("n2", canSplit, 0)
+	w.c.SetVersion("n2", canSplit, 0)
 	w.spec.Paused = true
 	w.co.SetSpec(w.spec)
 	stays("8 of 8 partitions need to be split: 3 nodes need 16 partitions for an even load; delayed because rebalancing is paused")

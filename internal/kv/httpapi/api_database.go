@@ -17,7 +17,7 @@ import (
 // storageKey returns the storage key for a key, or key prefix, in the given database.
 func (s *service) storageKey(database uint32, key []byte) ([]byte, *connect.Error) {
 	if database == 0 {
-		if s.backend.Layout().IsWhole(0) {
+		if s.backend.Layout().IsSinglePartition(0) {
 			key = ring.Whole.AppendStoredKey(nil, 0, key)
 		}
 		return key, nil

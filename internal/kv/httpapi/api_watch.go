@@ -159,7 +159,7 @@ func (w *watch) locate(t *node.Placement) {
 // isSinglePartition reports whether all watched keys are in one partition.
 func (w *watch) isSinglePartition() bool {
 	_, isKey := w.request.GetTarget().(*kvv1.WatchRequest_Key)
-	return isKey || ring.IsWhole(w.target)
+	return isKey || ring.IsSinglePartition(w.target)
 }
 
 // setTarget sets the watched key or prefix.

@@ -117,7 +117,7 @@ func (b *historicalBackend) run(c *command.Call) {
 				Store: s, Now: int64(b.at), Partition: part.Partition, Partitions: uint32(partitions), Databases: past.Layout(),
 			})
 		}
-		if prefix := scanPrefix(c); ring.IsWhole(prefix) && router.Partition(ring.Slot(prefix)) != part.Partition {
+		if prefix := scanPrefix(c); ring.IsSinglePartition(prefix) && router.Partition(ring.Slot(prefix)) != part.Partition {
 			empty := store.New(0) // the database is in another partition, so this one need not be downloaded
 			empty.SetSlots(slotMap.Ranges[part.Partition], 0)
 			run(empty)

@@ -131,7 +131,7 @@ func (b faultyBucket) Create(ctx context.Context, name string, body []byte) erro
 func newBackupCluster(t *testing.T, settings cluster.Backups) *backupCluster {
 	s := &backupCluster{t: t}
 	settings.Location.URL = "file://" + filepath.ToSlash(t.TempDir())
-	open := func(p cluster.BackupDestination) (bucket.Bucket, error) {
+	open := func(p cluster.BackupLocation) (bucket.Bucket, error) {
 		b, err := backup.OpenLocation(p, "")
 		return faultyBucket{b, s}, err
 	}

@@ -75,7 +75,7 @@ func (s *service) newUsageScan(ctx context.Context, q *usageQuery) (*usageScan, 
 func (u *usageScan) start(t *node.Placement) {
 	u.partitions, u.merges = nil, t.SlotMap.Merges()
 	numbers := t.SlotMap.InOrder()
-	if prefix := u.scanner.prefix; ring.IsWhole(prefix) {
+	if prefix := u.scanner.prefix; ring.IsSinglePartition(prefix) {
 		numbers = []uint32{t.Partition(prefix)}
 	}
 	capacity := min(max(usageCapacity/len(numbers), minUsageCapacity), maxUsageCapacity)

@@ -59,8 +59,8 @@ func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) replica
 func (a *admission) countWaits(result *replica.Admission) {
 	now, waited := a.clock.Monotonic(), time.Duration(0)
 	lap := func(writes []*replica.Request, waits bool) {
-		for _, c := range writes {
-			waited += c.Delay.Lap(now, waits)
+		for _, req := range writes {
+			waited += req.Delay.Lap(now, waits)
 		}
 	}
 	lap(result.Admitted, false)
@@ -72,12 +72,12 @@ func (a *admission) countWaits(result *replica.Admission) {
 
 // needsCapacity reports whether a write can be rejected for lack of memory or disk space. Deletes cannot, and neither
 // can a write that an earlier leader may have executed.
-func needsCapacity(c *replica.Request) bool {
-	return c.Call.NeedsCapacity() && (!c.MayHaveExecuted() || c.Delay.Deferrals > 0)
+func needsCapacity(req *replica.Request) bool {
+	return req.Call.NeedsCapacity() && (!req.MayHaveExecuted() || req.Delay.Deferrals > 0)
 }
 
-func storesArguments(c *replica.Request) bool {
-	return c.Call.Spec.StoresArguments != nil && !c.MayHaveExecuted() && c.Call.Spec.StoresArguments(c.Call.Args)
+func storesArguments(req *replica.Request) bool {
+	return req.Call.Spec.StoresArguments != nil && !req.MayHaveExecuted() && req.Call.Spec.StoresArguments(req.Call.Args)
 }
 
 // With tiering, each argument of a write to a large collection may bring a leaf of about leafBytes into memory. Up to manyArgs of them
@@ -119,20 +119,20 @@ func (b *batchAdmission) isLimited(c *command.Call) bool {
 // admitAll admits the whole batch if it is ordinary and all nodes have ample room, and reports whether it did.
 func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
 	var logged, scripts, bytes, copies int64
-	for _, c := range writes {
-		size := int64(command.CommandSize(c.Call.Args))
-		if logged += size; size >= capacity.LargeEntry || b.volume.isDownToReserve(size) || c.Delay.Deferrals > 0 || storesArguments(c) {
+	for _, req := range writes {
+		size := int64(command.CommandSize(req.Call.Args))
+		if logged += size; size >= capacity.LargeEntry || b.volume.isDownToReserve(size) || req.Delay.Deferrals > 0 || storesArguments(req) {
 			return false
 		}
-		if b.isLimited(c.Call) {
+		if b.isLimited(req.Call) {
 			scripts += size
 		}
 		switch {
-		case !needsCapacity(c):
-		case !c.Call.Spec.MayGrow() && !mayLoadManyLeaves(c.Call):
+		case !needsCapacity(req):
+		case !req.Call.Spec.MayGrow() && !mayLoadManyLeaves(req.Call):
 			bytes += size
 		default:
-			if bytes += demandOf(b.partition, b.replica.State(), c.Call).Total(); c.Call.CopiesData() {
+			if bytes += demandOf(b.partition, b.replica.State(), req.Call).Total(); req.Call.CopiesData() {
 				copies++
 			}
 		}
@@ -151,34 +151,34 @@ func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
 func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 	result, wall := &b.result, b.clock.WallMillis()
 	result.Admitted, b.now, b.pending = writes[:0], b.clock.Monotonic(), b.ledger.InFlight(b.partition)
-	for _, c := range writes {
-		c.Delay.Begin(b.now, wall, c.Deadline)
+	for _, req := range writes {
+		req.Delay.Begin(b.now, wall, req.Deadline)
 		// A transaction's coordinator has already waited for capacity, and holds locks.
-		decides := c.Call.Spec.Step == command.StepDecide || c.Call.Spec.Step == command.StepCommit
+		decides := req.Call.Spec.Step == command.StepDecide || req.Call.Spec.Step == command.StepCommit
 		// Deletes take log space too, so they also wait for the snapshot. They are admitted when they are overdue.
-		needsSnapshot := !mayAppend && !decides && !c.Delay.Urgency(b.now).Overdue
-		if (len(result.Waiting) > 0 || needsSnapshot) && c.Call.Spec.Flags&command.Priority == 0 {
-			result.Waiting = append(result.Waiting, c)
+		needsSnapshot := !mayAppend && !decides && !req.Delay.Urgency(b.now).Overdue
+		if (len(result.Waiting) > 0 || needsSnapshot) && req.Call.Spec.Flags&command.Priority == 0 {
+			result.Waiting = append(result.Waiting, req)
 			continue
 		}
-		size := int64(command.CommandSize(c.Call.Args))
-		v, limit := b.checkEntry(c, size), command.GrowthLimit{}
-		if v.Outcome == capacity.Admit && needsCapacity(c) {
-			v, limit = b.reserve(c)
-		} else if v.Outcome == capacity.Admit && storesArguments(c) {
-			v = b.reserveExcess(c, size)
+		size := int64(command.CommandSize(req.Call.Args))
+		v, limit := b.checkEntry(req, size), command.GrowthLimit{}
+		if v.Outcome == capacity.Admit && needsCapacity(req) {
+			v, limit = b.reserve(req)
+		} else if v.Outcome == capacity.Admit && storesArguments(req) {
+			v = b.reserveExcess(req, size)
 		}
 		switch {
 		case v.Outcome == capacity.Wait && !decides:
-			result.Waiting = append(result.Waiting, c)
-		case b.mayOverfill(c, v):
-			b.setError(c.Call, v)
-			result.Refused = append(result.Refused, c)
-		case v.Outcome == capacity.Refuse && b.refuse(c.Call, v):
-			result.Refused = append(result.Refused, c)
+			result.Waiting = append(result.Waiting, req)
+		case b.mayOverfill(req, v):
+			b.setError(req.Call, v)
+			result.Refused = append(result.Refused, req)
+		case v.Outcome == capacity.Refuse && b.refuse(req.Call, v):
+			result.Refused = append(result.Refused, req)
 		default:
-			result.Admitted, b.logged = append(result.Admitted, c), b.logged+size
-			if b.isLimited(c.Call) {
+			result.Admitted, b.logged = append(result.Admitted, req), b.logged+size
+			if b.isLimited(req.Call) {
 				if b.scripts += size; v.IsFarOverLimit() {
 					limit = noGrowth
 				}
@@ -196,24 +196,24 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 
 // mayOverfill reports whether a write must be refused although it may be a script. Far above the limit, a script runs under noGrowth, and
 // is deferred if it tries to add data.
-func (b *batchAdmission) mayOverfill(c *replica.Request, v capacity.Verdict) bool {
-	return b.limitsGrowth && v.IsFarOverLimit() && (c.Delay.Deferrals > 0 || !b.isLimited(c.Call))
+func (b *batchAdmission) mayOverfill(req *replica.Request, v capacity.Verdict) bool {
+	return b.limitsGrowth && v.IsFarOverLimit() && (req.Delay.Deferrals > 0 || !b.isLimited(req.Call))
 }
 
 // checkEntry decides whether the volumes can hold the entry with this write in it.
-func (b *batchAdmission) checkEntry(c *replica.Request, size int64) capacity.Verdict {
-	if !needsCapacity(c) && (c.Call.Spec.Step != command.NoStep || c.MayHaveExecuted()) {
+func (b *batchAdmission) checkEntry(req *replica.Request, size int64) capacity.Verdict {
+	if !needsCapacity(req) && (req.Call.Spec.Step != command.NoStep || req.MayHaveExecuted()) {
 		return capacity.Verdict{} // it cannot be refused; a transaction's coordinator has checked its size
 	}
-	u := c.Delay.Urgency(b.now)
+	u := req.Delay.Urgency(b.now)
 	if size >= capacity.LargeEntry {
 		if v := b.ledger.CheckEntry(b.now, b.partition, size, u); v.Outcome != capacity.Admit {
 			return v
 		}
 	}
 	switch {
-	case !needsCapacity(c) && b.volume.isDownToReserve(size): // refused at once, because small deletes would wait behind it
-	case !needsCapacity(c) && u.Overdue && size > capacity.SmallWrite && b.volume.isFarOverLimit():
+	case !needsCapacity(req) && b.volume.isDownToReserve(size): // refused at once, because small deletes would wait behind it
+	case !needsCapacity(req) && u.Overdue && size > capacity.SmallWrite && b.volume.isFarOverLimit():
 	case b.volume.fits(b.logged + size):
 		return capacity.Verdict{}
 	case b.logged > 0 || !u.Overdue:
@@ -223,9 +223,9 @@ func (b *batchAdmission) checkEntry(c *replica.Request, size int64) capacity.Ver
 }
 
 // reserveExcess asks the ledger for the memory of a write that stores its arguments even on a full node.
-func (b *batchAdmission) reserveExcess(c *replica.Request, size int64) capacity.Verdict {
+func (b *batchAdmission) reserveExcess(req *replica.Request, size int64) capacity.Verdict {
 	const copies = 4 // in the entry, the log's write buffer, a message and the store
-	v := b.ledger.AdmitExcess(b.now, b.partition, copies*size, c.Delay.Urgency(b.now))
+	v := b.ledger.AdmitExcess(b.now, b.partition, copies*size, req.Delay.Urgency(b.now))
 	if v.Outcome == capacity.Admit {
 		b.result.Bytes += copies * size
 	}
@@ -234,27 +234,27 @@ func (b *batchAdmission) reserveExcess(c *replica.Request, size int64) capacity.
 
 // reserve asks the ledger for the capacity that a write needs. For a deferred script that is the first of its entry, that
 // includes a higher growth limit, which it returns.
-func (b *batchAdmission) reserve(c *replica.Request) (v capacity.Verdict, limit command.GrowthLimit) {
-	if c.Call.Spec.MayGrow() && c.Call.CopiesData() && (b.pending > 0 || b.scripts > 0) {
+func (b *batchAdmission) reserve(req *replica.Request) (v capacity.Verdict, limit command.GrowthLimit) {
+	if req.Call.Spec.MayGrow() && req.Call.CopiesData() && (b.pending > 0 || b.scripts > 0) {
 		// The estimate misses what earlier writes add to the source. It is exact once they have been applied.
 		if b.scripts > 0 || !b.ledger.TryReserve(b.partition, b.pending) {
 			return capacity.Verdict{Outcome: capacity.Wait}, limit
 		}
 		b.result.Bytes += b.pending
 	}
-	d := demandOf(b.partition, b.replica.State(), c.Call)
-	if c.Delay.Deferrals > 0 && b.scripts == 0 && b.isLimited(c.Call) {
+	d := demandOf(b.partition, b.replica.State(), req.Call)
+	if req.Delay.Deferrals > 0 && b.scripts == 0 && b.isLimited(req.Call) {
 		// The room is about to grow, so the limit cannot be final. The script has one attempt, and then waits for the room.
-		u := c.Delay.Urgency(b.now)
+		u := req.Delay.Urgency(b.now)
 		shrinking := !u.Overdue && b.ledger.IsShrinking(b.now, u.Since)
-		if shrinking && c.Delay.Deferrals > 1 {
+		if shrinking && req.Delay.Deferrals > 1 {
 			return capacity.Verdict{Outcome: capacity.Wait}, limit
 		}
-		if limit = b.limitDeferred(c, &d); shrinking {
+		if limit = b.limitDeferred(req, &d); shrinking {
 			limit.Refusal = ""
 		}
 	}
-	if v = b.ledger.Admit(b.now, d, c.Delay.Urgency(b.now)); v.Outcome == capacity.Admit {
+	if v = b.ledger.Admit(b.now, d, req.Delay.Urgency(b.now)); v.Outcome == capacity.Admit {
 		b.result.Bytes, b.pending = b.result.Bytes+d.Total(), b.pending+d.Total()
 	}
 	return v, limit
@@ -262,12 +262,12 @@ func (b *batchAdmission) reserve(c *replica.Request) (v capacity.Verdict, limit 
 
 // limitDeferred returns the growth limit for another attempt at a script, and adds it to the demand. That is all that a script
 // may use. But if the room would come from eviction, the limit rises in steps, so that not much more is evicted than necessary.
-func (b *batchAdmission) limitDeferred(c *replica.Request, d *capacity.Demand) command.GrowthLimit {
+func (b *batchAdmission) limitDeferred(req *replica.Request, d *capacity.Demand) command.GrowthLimit {
 	free := b.ledger.GrowthCapacity(b.now, b.partition)
 	most := scripts.MaxGrowth(free.WithEviction)
 	d.Allowance = most
 	if free.WithEviction > free.Free {
-		step := min(max(int64(minScriptGrowth)<<(2*min(c.Delay.Deferrals, 8)), free.Free/2), most)
+		step := min(max(int64(minScriptGrowth)<<(2*min(req.Delay.Deferrals, 8)), free.Free/2), most)
 		d.Allowance = min(step, scripts.MaxGrowth(0))
 		d.Growth += step - d.Allowance // growth must fit, so it waits for the eviction
 		if step < most {

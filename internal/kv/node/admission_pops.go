@@ -21,19 +21,19 @@ func (a *admission) refuseLongPops(s *state.Store, writes []*replica.Request) (o
 	}
 	others, limit = writes[:0], max(limit/coldPopShare, minColdPopBytes)
 	s.View(func(st *store.Store) {
-		for _, c := range writes {
+		for _, req := range writes {
 			bytes := int64(0)
-			if st.HasColdLeaves() && c.Call.Spec.Step == command.NoStep && !c.MayHaveExecuted() {
-				bytes = c.Call.ColdPopBytes(st)
+			if st.HasColdLeaves() && req.Call.Spec.Step == command.NoStep && !req.MayHaveExecuted() {
+				bytes = req.Call.ColdPopBytes(st)
 			}
 			if bytes <= limit {
-				others = append(others, c)
+				others = append(others, req)
 				continue
 			}
-			c.Call.Out.Reset()
-			c.Call.Out.Error(fmt.Sprintf("OOM the command would return about %s from the volume, and node %s has memory for %s: it "+
+			req.Call.Out.Reset()
+			req.Call.Out.Error(fmt.Sprintf("OOM the command would return about %s from the volume, and node %s has memory for %s: it "+
 				"was not executed; use a lower count", mebibytes(bytes), a.name, mebibytes(limit)))
-			refused = append(refused, c)
+			refused = append(refused, req)
 		}
 	})
 	return others, refused

@@ -20,7 +20,7 @@ import (
 // A backup plus the archived log reproduces the state of the replicas, even across a leader failure and a split.
 func TestArchivedLogReproducesReplicaState(t *testing.T) {
 	t.Parallel()
-	location := cluster.BackupDestination{URL: "file://" + t.TempDir()}
+	location := cluster.BackupLocation{URL: "file://" + t.TempDir()}
 	nodes := make([]*testNode, 3)
 	for i := range nodes {
 		nodes[i] = newTestNode(t, fmt.Sprintf("%s/n%d", t.TempDir(), i+1))
@@ -92,7 +92,7 @@ func TestArchivedLogReproducesReplicaState(t *testing.T) {
 // The archive interval is longer than the test, and a node that has restarted does not know that it was the leader.
 func TestArchiveHasNoGapAfterARestartDuringAMove(t *testing.T) {
 	t.Parallel()
-	location := cluster.BackupDestination{URL: "file://" + t.TempDir()}
+	location := cluster.BackupLocation{URL: "file://" + t.TempDir()}
 	b, err := openDirectory(location)
 	require.NoError(t, err)
 	from, to := newTestNode(t, t.TempDir()+"/n1"), newTestNode(t, t.TempDir()+"/n2")
@@ -150,7 +150,7 @@ func TestArchiveHasNoGapAfterARestartDuringAMove(t *testing.T) {
 // A transaction's lock delays the flush in one partition, so there is a recovery point at which the others could be empty already.
 func TestNoRecoveryPointIsInsideAFlush(t *testing.T) {
 	t.Parallel()
-	location := cluster.BackupDestination{URL: "file://" + t.TempDir()}
+	location := cluster.BackupLocation{URL: "file://" + t.TempDir()}
 	s := newTestNode(t, t.TempDir())
 	s.openBackups = openDirectory
 	s.start()

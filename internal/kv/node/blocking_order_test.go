@@ -38,7 +38,7 @@ func onOneAndFourPartitions(t *testing.T, test func(*testing.T, *queues)) {
 				key := "{" + keyOf(uint32(i), 4) + "}"
 				keys, labels = append(keys, label, key), append(labels, bulk(key), label+" ")
 			}
-			nodes := startStoppedCluster(t, 2, partitions)
+			nodes := startClusterWithStoppedClock(t, 2, partitions)
 			test(t, &queues{t: t, nodes: nodes, keys: strings.NewReplacer(keys...), labels: strings.NewReplacer(labels...)})
 		})
 	}
@@ -346,7 +346,7 @@ func pushAndAwaitApplied(t *testing.T, leader *testNode, partition uint32, push 
 
 func TestReservationEndsWithTheNodeOfItsClient(t *testing.T) {
 	t.Parallel()
-	nodes, key := startStoppedCluster(t, 2, 2), keyOf(1, 2)
+	nodes, key := startClusterWithStoppedClock(t, 2, 2), keyOf(1, 2)
 	leader, other := leaderOf(t, 1, nodes...), nodes[0]
 	if other == leader {
 		other = nodes[1]
@@ -368,7 +368,7 @@ func TestReservationEndsWithTheNodeOfItsClient(t *testing.T) {
 
 func TestClientThatDisconnectsDuringItsTurnTakesNothing(t *testing.T) {
 	t.Parallel()
-	nodes, locked, key := startStoppedCluster(t, 2, 2), keyOf(1, 2), keyOf(0, 2)
+	nodes, locked, key := startClusterWithStoppedClock(t, 2, 2), keyOf(1, 2), keyOf(0, 2)
 	s := leaderOf(t, 0, nodes...)
 	leaving := s.startBlocked("BLPOP", locked, key, "0")
 	s.advance(time.Millisecond)

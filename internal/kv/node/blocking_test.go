@@ -159,7 +159,7 @@ func TestWrongTypeEndsAWaitAcrossPartitions(t *testing.T) {
 // A pop can reach a leader just before its deadline, for example after a merge has delayed it. Its node waits for the result.
 func TestForwardedPopIsAnsweredAfterItsDeadline(t *testing.T) {
 	t.Parallel()
-	nodes, key := startStoppedCluster(t, 2, 2), keyOf(1, 2)
+	nodes, key := startClusterWithStoppedClock(t, 2, 2), keyOf(1, 2)
 	s := nodes[0]
 	if leaderOf(t, 1, nodes...) == s {
 		s = nodes[1]

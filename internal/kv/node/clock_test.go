@@ -28,9 +28,9 @@ func (c *stoppableClock) WallMillis() int64 {
 	return c.base.Add(time.Duration(c.Monotonic())).UnixMilli()
 }
 
-// startStoppedCluster starts a cluster with one replica per partition, and stops its clocks. However slow the machine is, no call
+// startClusterWithStoppedClock starts a cluster with one replica per partition, and stops its clocks. However slow the machine is, no call
 // times out and recovery takes no lock away.
-func startStoppedCluster(t testing.TB, nodeCount, partitions int) []*testNode {
+func startClusterWithStoppedClock(t testing.TB, nodeCount, partitions int) []*testNode {
 	nodes := startStoppableCluster(t, nodeCount, partitions)
 	stopClocks(nodes)
 	return nodes

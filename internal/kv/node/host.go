@@ -63,7 +63,9 @@ func (s *shard) Wake(r *replica.Replica) { s.post(event{r: r}) }
 func (s *shard) Background(fn func()) { s.node.rt.Background(fn) }
 
 // Finish implements replica.Host.
-func (s *shard) Finish(c *replica.Request, o replica.Outcome) { s.node.router.OnReplicaOutcome(c, o) }
+func (s *shard) Finish(req *replica.Request, o replica.Outcome) {
+	s.node.router.OnReplicaOutcome(req, o)
+}
 
 // Publish implements replica.Host.
 func (s *shard) Publish(messages []command.Message) { s.node.pubsub.PublishAll(messages) }

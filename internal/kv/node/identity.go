@@ -132,6 +132,6 @@ func (f jsonFile) Load() ([]byte, error) {
 	return document, err
 }
 
-func (f jsonFile) Save(document []byte) error {
-	return writeJSON(f.fs, f.dir, f.name, json.RawMessage(document))
+func (f jsonFile) Save(encoded []byte) error {
+	return writeJSON(f.fs, f.dir, f.name, json.RawMessage(encoded))
 }

@@ -42,15 +42,15 @@ type cutRouter struct {
 	committed atomic.Bool
 }
 
-func (r *cutRouter) Route(c *replica.Request) {
+func (r *cutRouter) Route(req *replica.Request) {
 	if r.left.Add(-1) < 0 {
-		c.Call.Fail("ERR the node is down")
+		req.Call.Fail("ERR the node is down")
 		return
 	}
-	if c.Call.Spec.Step == command.StepCommit {
+	if req.Call.Spec.Step == command.StepCommit {
 		r.committed.Store(true)
 	}
-	r.Router.Route(c)
+	r.Router.Route(req)
 }
 
 // The node that runs a change fails after each of its requests in turn. It restarts, and rebuilds its state from the log.
@@ -153,10 +153,10 @@ func startShiftedNode(t *testing.T, partitions int) (*testNode, *shiftedClock) {
 // changeLayoutWithout runs a change of layout in which the requests for which drop returns true fail.
 func (s *testNode) changeLayoutWithout(to ring.Layout, drop func(*replica.Request) bool) {
 	config := s.node.txnConfig()
-	intercepting(func(c *replica.Request) bool {
-		dropped := drop(c)
+	intercepting(func(req *replica.Request) bool {
+		dropped := drop(req)
 		if dropped {
-			c.Call.Fail("ERR the partition is down")
+			req.Call.Fail("ERR the partition is down")
 		}
 		return dropped
 	})(&config)
@@ -203,7 +203,7 @@ func TestLayoutChangeReachesPartitionsThatWereDownForDays(t *testing.T) {
 	for p := range uint32(4) {
 		s.do("SET", keyOf(p, 4), "v")
 	}
-	s.changeLayoutWithout(ring.Spread, func(c *replica.Request) bool { return c.Call.Spec.Step == command.StepFinish })
+	s.changeLayoutWithout(ring.Spread, func(req *replica.Request) bool { return req.Call.Spec.Step == command.StepFinish })
 	clock.shift.Store(48 * time.Hour.Milliseconds())
 	clock.awaitRecovery(t, func() bool { return lockCount([]*testNode{s}) == 0 })
 	for p := range uint32(4) {
@@ -215,21 +215,21 @@ func TestLayoutChangeReachesPartitionsThatWereDownForDays(t *testing.T) {
 func TestOldCommitRecordsExpireAfterASplit(t *testing.T) {
 	t.Parallel()
 	s, clock := startShiftedNode(t, 4)
-	s.changeLayoutWithout(ring.Whole, func(c *replica.Request) bool {
-		if c.Call.Spec.Step == command.StepFinish {
+	s.changeLayoutWithout(ring.Whole, func(req *replica.Request) bool {
+		if req.Call.Spec.Step == command.StepFinish {
 			s.node.txnConfig().Router.Route(&replica.Request{
-				Call: command.NewCall(c.Call.Spec, c.Call.Args, 2), Partition: c.Partition, Deadline: c.Deadline,
+				Call: command.NewCall(req.Call.Spec, req.Call.Args, 2), Partition: req.Partition, Deadline: req.Deadline,
 			})
 		}
-		return c.Call.Spec.Step == command.StepFinish
+		return req.Call.Spec.Step == command.StepFinish
 	})
 	split(t, 1, s)
 	clock.shift.Store(48 * time.Hour.Milliseconds())
 	clock.awaitRecovery(t, func() (gone bool) {
 		s.node.replica(0).State().View(func(st *store.Store) {
 			gone = true
-			for _, document := range st.AllMetadata(store.CommitRecords) {
-				record, _ := twophase.ParseCommitRecord(document)
+			for _, encoded := range st.AllMetadata(store.CommitRecords) {
+				record, _ := twophase.ParseCommitRecord(encoded)
 				gone = gone && record.Status != twophase.TxnCommitted
 			}
 		})
@@ -246,9 +246,9 @@ func TestPartitionsThatMissedALayoutChangeAreRepaired(t *testing.T) {
 		s.do("SET", "{"+keyOf(p, 4)+"}large", large)
 	}
 	// Partitions 2 and 3 release their locks instead of applying the change.
-	s.changeLayoutWithout(ring.Whole, func(c *replica.Request) bool {
-		if args := c.Call.Args; c.Call.Spec.Step == command.StepFinish && s.node.router.View().Keys.Partition(ring.Slot(args[4])) >= 2 {
-			c.Call.Spec, c.Call.Args = twophase.Release(args[1], args[4:])
+	s.changeLayoutWithout(ring.Whole, func(req *replica.Request) bool {
+		if args := req.Call.Args; req.Call.Spec.Step == command.StepFinish && s.node.router.View().Keys.Partition(ring.Slot(args[4])) >= 2 {
+			req.Call.Spec, req.Call.Args = twophase.Release(args[1], args[4:])
 		}
 		return false
 	})

@@ -23,14 +23,14 @@ func TestChangeBeforeParkingWakesPoll(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "1"))
-	c := newWatchRequest([]byte("k"), nil, 1)
-	c.Deadline = s.node.clock.Monotonic() + (2 * testTimeout).Nanoseconds()
-	require.True(t, s.node.replica(0).ReadAny(c), "the poll runs before any change")
+	req := newWatchRequest([]byte("k"), nil, 1)
+	req.Deadline = s.node.clock.Monotonic() + (2 * testTimeout).Nanoseconds()
+	require.True(t, s.node.replica(0).ReadAny(req), "the poll runs before any change")
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "2"))
-	s.node.router.OnReplicaOutcome(c, replica.Done)
+	s.node.router.OnReplicaOutcome(req, replica.Done)
 	select {
-	case <-c.Call.Done():
-		require.Contains(t, string(c.Call.Wait()), "$1\r\n2\r\n")
+	case <-req.Call.Done():
+		require.Contains(t, string(req.Call.Wait()), "$1\r\n2\r\n")
 	case <-time.After(30 * time.Second): // a missed wake-up would take a minute
 		t.Fatal("the poll was not woken")
 	}
@@ -45,16 +45,16 @@ func TestLongPollIsParkedOnlyOnLeader(t *testing.T) {
 	if follower == leader {
 		follower = nodes[1]
 	}
-	c := newWatchRequest([]byte("k"), nil, 0)
-	c.Deadline = follower.node.clock.Monotonic() + (2 * testTimeout).Nanoseconds()
-	require.Eventually(t, func() bool { return follower.node.replica(0).ReadAny(c) }, testTimeout, time.Millisecond)
-	follower.node.router.OnReplicaOutcome(c, replica.Done)
+	req := newWatchRequest([]byte("k"), nil, 0)
+	req.Deadline = follower.node.clock.Monotonic() + (2 * testTimeout).Nanoseconds()
+	require.Eventually(t, func() bool { return follower.node.replica(0).ReadAny(req) }, testTimeout, time.Millisecond)
+	follower.node.router.OnReplicaOutcome(req, replica.Done)
 	require.Eventually(t, func() bool { return follower.node.blocking.ParkedPolls() == 0 }, testTimeout, time.Millisecond,
 		"the poll should be forwarded to the leader")
 	require.Equal(t, "+OK\r\n", follower.do("SET", "k", "v"))
 	select {
-	case <-c.Call.Done():
-		require.Contains(t, string(c.Call.Wait()), "$1\r\nv\r\n")
+	case <-req.Call.Done():
+		require.Contains(t, string(req.Call.Wait()), "$1\r\nv\r\n")
 	case <-time.After(30 * time.Second): // a missed wake-up would take a minute
 		t.Fatal("the poll was not woken")
 	}
@@ -63,7 +63,7 @@ func TestLongPollIsParkedOnlyOnLeader(t *testing.T) {
 // The leader's clock stands still, so it replies only if the poll has no time left.
 func TestAPollThatIsSentAgainKeepsItsTimeout(t *testing.T) {
 	t.Parallel()
-	nodes := startStoppedCluster(t, 2, 1)
+	nodes := startClusterWithStoppedClock(t, 2, 1)
 	leader, s := nodes[0], nodes[1]
 	if waitForLeader(t, nodes, 0) == s {
 		leader, s = s, leader

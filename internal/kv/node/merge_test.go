@@ -459,7 +459,7 @@ func TestChildIsAbsorbedOnce(t *testing.T) {
 // has the start of the copy of 3.
 func TestPointInTimeRecoveryAcrossMerges(t *testing.T) {
 	t.Parallel()
-	location := cluster.BackupDestination{URL: "file://" + t.TempDir()}
+	location := cluster.BackupLocation{URL: "file://" + t.TempDir()}
 	s := newTestNode(t, t.TempDir())
 	s.openBackups = openDirectory
 	s.start()

@@ -49,7 +49,7 @@ func TestUnderReplicationMetrics(t *testing.T) {
 
 func TestTransactionMetrics(t *testing.T) {
 	t.Parallel()
-	s, key := startStoppedCluster(t, 1, 2)[0], keyOf(1, 2)
+	s, key := startClusterWithStoppedClock(t, 1, 2)[0], keyOf(1, 2)
 	holder, held := s.requestLock(key, 20)
 	held.Wait()
 	c := s.newCall("MSET", keyOf(0, 2), "1", key, "1")

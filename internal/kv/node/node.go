@@ -95,10 +95,10 @@ type Options struct {
 	PeerTLS func() cluster.PeerTLSStatus
 	// OpenBackups opens the location that backups are written to, and OpenRestore the one that the cluster is restored
 	// from. Either is nil if the node has no access to it.
-	OpenBackups, OpenRestore func(cluster.BackupDestination) (bucket.Bucket, error)
+	OpenBackups, OpenRestore func(cluster.BackupLocation) (bucket.Bucket, error)
 	// OpenFollow opens the backup location of the primary that the cluster follows as a standby, and FollowLogin is as in
 	// standby.Access.Login.
-	OpenFollow  func(cluster.BackupDestination) (bucket.Bucket, error)
+	OpenFollow  func(cluster.BackupLocation) (bucket.Bucket, error)
 	FollowLogin string
 	// Shards is the number of shards. The default is one per two CPUs, which leaves the rest for connections, the log
 	// and peers.

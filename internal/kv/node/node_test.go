@@ -42,8 +42,8 @@ type testNode struct {
 	blockBytes   int
 	memoryLimit  uint64
 	requireLogin bool
-	openRestore  func(cluster.BackupDestination) (bucket.Bucket, error)
-	openBackups  func(cluster.BackupDestination) (bucket.Bucket, error)
+	openRestore  func(cluster.BackupLocation) (bucket.Bucket, error)
+	openBackups  func(cluster.BackupLocation) (bucket.Bucket, error)
 
 	mergeFragment int
 }

@@ -31,16 +31,16 @@ func (p *pacer) pause() {
 }
 
 // Pace implements replica.Host.
-func (s *shard) Pace(times int) (rest func()) { return s.node.newPacer(times) }
+func (s *shard) Pace(ratio int) (pause func()) { return s.node.newPacer(ratio) }
 
 // newPacer returns a function that sleeps for the given multiple of the time worked since its last pause. In a
 // simulation it does nothing.
-func (n *Node) newPacer(times int) (rest func()) {
+func (n *Node) newPacer(ratio int) (pause func()) {
 	if n.opts.Driver != nil {
 		return func() {}
 	}
 	urgent := func() bool { return n.admission.ledger.SnapshotsAreUrgent() || n.rt.IsStopping() }
-	p := &pacer{ratio: times, now: n.clock.Monotonic, sleep: time.Sleep, urgent: urgent}
+	p := &pacer{ratio: ratio, now: n.clock.Monotonic, sleep: time.Sleep, urgent: urgent}
 	p.since = p.now()
 	return p.pause
 }

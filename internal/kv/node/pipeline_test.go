@@ -46,7 +46,7 @@ func repliesOf(calls []*command.Call) string {
 
 func TestPipelinesKeepTheirOrderAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	finish := lockKey(t, s, "b")
 	writes, reads := s.startPipeline(true, "INCR b", "SET a 1"), s.startPipeline(true, "EXISTS b", "GET c")
 	require.Equal(t, "+OK\r\n", s.do("SET", "{a}later", "1"))
@@ -121,7 +121,7 @@ func TestAPipelineDeletesOnAFullNode(t *testing.T) {
 
 func TestATransactionDoesNotOvertakeAnEarlierWriteToItsKeys(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	finish := lockKey(t, s, "b")
 	calls := s.startPipeline(false, "MSET b 1 {b}source 1", "COPY {b}source a", "SET c 1")
 	s.do("COPY", "d", "a") // passes through the same lane

@@ -28,7 +28,7 @@ type testBackup struct {
 	seen    []exchange
 }
 
-var openDirectory = func(p cluster.BackupDestination) (bucket.Bucket, error) { return backup.OpenLocation(p, "") }
+var openDirectory = func(p cluster.BackupLocation) (bucket.Bucket, error) { return backup.OpenLocation(p, "") }
 
 // createTestBackup backs up a single-node cluster with keys of all types.
 func createTestBackup(t *testing.T, partitions int) *testBackup {
@@ -54,7 +54,7 @@ func createTestBackup(t *testing.T, partitions int) *testBackup {
 	for _, r := range reads {
 		k.seen = append(k.seen, exchange{Command: r, Reply: []byte(s.do(r...))})
 	}
-	k.restore = cluster.Restore{Location: cluster.BackupDestination{URL: "file://" + k.dir}, Backup: m.ClusterID + "/first"}
+	k.restore = cluster.Restore{Location: cluster.BackupLocation{URL: "file://" + k.dir}, Backup: m.ClusterID + "/first"}
 	location, err := openDirectory(k.restore.Location)
 	require.NoError(t, err)
 	backedUp := &backup.Manifest{
@@ -80,7 +80,7 @@ func createTestBackup(t *testing.T, partitions int) *testBackup {
 
 // newRestoreNodes returns new nodes that can restore the backup, and their initial map.
 func (b *testBackup) newRestoreNodes(
-	t *testing.T, nodeCount, partitions int, open func(cluster.BackupDestination) (bucket.Bucket, error),
+	t *testing.T, nodeCount, partitions int, open func(cluster.BackupLocation) (bucket.Bucket, error),
 ) ([]*testNode, *cluster.Map) {
 	var nodes []*testNode
 	for i := range nodeCount {
@@ -199,7 +199,7 @@ func TestInterruptedRestoreStartsOver(t *testing.T) {
 	t.Parallel()
 	k := createTestBackup(t, 4)
 	b := &brokenBucket{}
-	open := func(p cluster.BackupDestination) (_ bucket.Bucket, err error) {
+	open := func(p cluster.BackupLocation) (_ bucket.Bucket, err error) {
 		b.Bucket, err = openDirectory(p)
 		return b, err
 	}

@@ -78,11 +78,11 @@ func TestStreamedSwapDBCarriesEveryKeyAndBlocksOnlyItsDatabases(t *testing.T) {
 	held, swap := make(chan *replica.Request, 1), s.newCall("ringkv.swapdb", "0", "5")
 	var blocks atomic.Int32
 	config := s.node.txnConfig()
-	intercepting(func(c *replica.Request) bool {
-		if c.Call.Spec.Step != command.StepLock || len(c.Call.Args[3]) < 1<<10 || blocks.Add(1) != 3 {
+	intercepting(func(req *replica.Request) bool {
+		if req.Call.Spec.Step != command.StepLock || len(req.Call.Args[3]) < 1<<10 || blocks.Add(1) != 3 {
 			return false
 		}
-		held <- c
+		held <- req
 		return true
 	})(&config)
 	require.True(t, txn.New(config).StartSwap(swap, s.node.clock.Monotonic()+testTimeout.Nanoseconds()))
@@ -204,13 +204,13 @@ func testSwapDBIsAtomic(t *testing.T, nodes []*testNode) {
 				}
 				var seen []string
 				for database := range 3 {
-					held := values[database*keys : (database+1)*keys]
-					for _, v := range held {
-						if string(v) != string(held[0]) {
-							t.Errorf("database %d holds %q", database, held)
+					contents := values[database*keys : (database+1)*keys]
+					for _, v := range contents {
+						if string(v) != string(contents[0]) {
+							t.Errorf("database %d holds %q", database, contents)
 						}
 					}
-					seen = append(seen, string(held[0]))
+					seen = append(seen, string(contents[0]))
 				}
 				slices.Sort(seen)
 				if strings.Join(seen, "") != bulk("0")+bulk("1")+bulk("2") {

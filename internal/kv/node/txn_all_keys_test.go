@@ -275,7 +275,7 @@ func TestAScanInAScriptSeesItsWrites(t *testing.T) {
 // One key moves between partitions all the time.
 func TestKeysInATransactionIsASnapshot(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	s.do("SET", "a", "v")
 	var done atomic.Bool
 	var mover sync.WaitGroup
@@ -294,7 +294,7 @@ func TestKeysInATransactionIsASnapshot(t *testing.T) {
 // Each client takes a semaphore if it finds no holder.
 func TestScriptsThatListKeysAreSerializable(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	for _, isHeld := range []string{"redis.call('KEYS', '*')[1]", "redis.call('SCAN', 0)[2][1]", "redis.call('RANDOMKEY')"} {
 		s.do("FLUSHALL")
 		script := "if " + isHeld + " then return 0 end return redis.call('INCR', KEYS[1])"

@@ -35,7 +35,7 @@ func TestWritesGetTheCorrectionsOfTheClustersFormat(t *testing.T) {
 // startWithOneClockAhead starts two nodes with stopped clocks and one partition each. It returns the first node, a key of each partition,
 // and a time in Unix milliseconds that has passed only for the second key.
 func startWithOneClockAhead(t *testing.T, ahead int) (s *testNode, behindKey, aheadKey string, between int64) {
-	nodes := startStoppedCluster(t, 2, 2)
+	nodes := startClusterWithStoppedClock(t, 2, 2)
 	between = max(nodes[0].clock.WallMillis(), nodes[1].clock.WallMillis()) + 1
 	nodes[ahead].advance(time.Duration(between-nodes[ahead].clock.WallMillis()+2) * time.Millisecond)
 	behindKey, aheadKey = keyOf(0, 2), keyOf(1, 2)
@@ -69,11 +69,11 @@ func TestAllPartitionsOfATransactionUseOneTime(t *testing.T) {
 
 func TestKeysDoNotExpireBetweenTheStepsOfATransaction(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 8)[0]
+	s := startClusterWithStoppedClock(t, 1, 8)[0]
 	s.do("SET", "a", "5", "PX", "5")
 	s.do("SET", "b", "5", "PX", "5")
-	slowFinish := intercepting(func(c *replica.Request) bool {
-		if c.Call.Spec.Step == command.StepFinish {
+	slowFinish := intercepting(func(req *replica.Request) bool {
+		if req.Call.Spec.Step == command.StepFinish {
 			s.advance(10 * time.Millisecond)
 		}
 		return false

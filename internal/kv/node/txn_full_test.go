@@ -21,7 +21,7 @@ func (s *testNode) inTransaction(args ...string) string {
 func TestAFullNodeRefusesWritesThatAddNothing(t *testing.T) {
 	t.Parallel()
 	for _, partitions := range []int{1, 4} {
-		s := startStoppedCluster(t, 1, partitions)[0]
+		s := startClusterWithStoppedClock(t, 1, partitions)[0]
 		s.do("MSET", "a", "1", "b", "1")
 		fill(t, s)
 		for _, args := range [][]string{
@@ -43,7 +43,7 @@ func TestScriptsCannotGrowAFullNodeWithoutBound(t *testing.T) {
 	t.Parallel()
 	const add = `redis.call('SET', KEYS[2], string.rep('x', 100000)) return 1`
 	for _, partitions := range []int{1, 4} {
-		s := startStoppedCluster(t, 1, partitions)[0]
+		s := startClusterWithStoppedClock(t, 1, partitions)[0]
 		s.do("RPUSH", "a", "job")
 		fill(t, s)
 		for _, do := range []func(...string) string{s.do, s.inTransaction} {

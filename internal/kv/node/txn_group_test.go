@@ -58,12 +58,12 @@ func TestScriptsUseManyUndeclaredKeysAndLargeValues(t *testing.T) {
 
 func TestWaitingCallsCommitTogether(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	var commits atomic.Int32
 	committing, queued := make(chan struct{}), make(chan struct{})
 	config := s.node.txnConfig()
-	intercepting(func(c *replica.Request) bool {
-		if step := c.Call.Spec.Step; (step == command.StepCommit || step == command.StepDecide) && commits.Add(1) == 1 {
+	intercepting(func(req *replica.Request) bool {
+		if step := req.Call.Spec.Step; (step == command.StepCommit || step == command.StepDecide) && commits.Add(1) == 1 {
 			close(committing)
 			<-queued
 		}
@@ -93,10 +93,10 @@ func TestWaitingCallsCommitTogether(t *testing.T) {
 
 func TestAScriptKeepsItsLocksWhenAKeyHasChanged(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	var changed, committed, releasedEarly atomic.Bool
-	c := s.coordinate(intercepting(func(c *replica.Request) bool {
-		switch step := c.Call.Spec.Step; {
+	c := s.coordinate(intercepting(func(req *replica.Request) bool {
+		switch step := req.Call.Spec.Step; {
 		case step == command.StepLock && !changed.Swap(true):
 			s.do("SET", "a", "41")
 		case step == command.StepCommit:
@@ -113,11 +113,11 @@ func TestAScriptKeepsItsLocksWhenAKeyHasChanged(t *testing.T) {
 
 func TestAReadOnlyScriptSeesOneInstant(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	s.do("MSET", "a", "1", "b", "1")
 	var fetches atomic.Int32
-	c := s.coordinate(intercepting(func(c *replica.Request) bool {
-		if c.Call.Spec.Step == command.StepFetch && fetches.Add(1) == 2 {
+	c := s.coordinate(intercepting(func(req *replica.Request) bool {
+		if req.Call.Spec.Step == command.StepFetch && fetches.Add(1) == 2 {
 			s.do("MSET", "a", "2", "b", "2")
 		}
 		return false
@@ -127,25 +127,25 @@ func TestAReadOnlyScriptSeesOneInstant(t *testing.T) {
 
 func TestAScriptRunsOnceWhateverHappensToItsCommit(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
-	for i, fault := range []func(c *replica.Request) (dropped bool){
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
+	for i, fault := range []func(req *replica.Request) (dropped bool){
 		func(*replica.Request) bool { return true },
-		func(c *replica.Request) bool { // only the reply is lost
-			s.submitTo(c.Partition, command.NewCall(c.Call.Spec, c.Call.Args, 2))
+		func(req *replica.Request) bool { // only the reply is lost
+			s.submitTo(req.Partition, command.NewCall(req.Call.Spec, req.Call.Args, 2))
 			return true
 		},
-		func(c *replica.Request) bool { // recovery is faster
-			spec, args := twophase.Resolve(c.Call.Args[1])
-			s.submitTo(c.Partition, command.NewCall(spec, args, 2))
+		func(req *replica.Request) bool { // recovery is faster
+			spec, args := twophase.Resolve(req.Call.Args[1])
+			s.submitTo(req.Partition, command.NewCall(spec, args, 2))
 			return false
 		},
 	} {
 		var injected atomic.Bool
-		c := s.coordinate(intercepting(func(c *replica.Request) bool {
-			if c.Call.Spec.Step != command.StepCommit || injected.Swap(true) || !fault(c) {
+		c := s.coordinate(intercepting(func(req *replica.Request) bool {
+			if req.Call.Spec.Step != command.StepCommit || injected.Swap(true) || !fault(req) {
 				return false
 			}
-			c.Call.Fail(command.UnknownResult + " lost")
+			req.Call.Fail(command.UnknownResult + " lost")
 			return true
 		}), scriptArgs("ringkv.run", addJob, "a", "b")...)
 		want := ":" + strconv.Itoa(i+1) + "\r\n"
@@ -175,7 +175,7 @@ func (s *testNode) awaitParked(key string) {
 
 func TestOlderTransactionsWin(t *testing.T) {
 	t.Parallel()
-	s, key := startStoppedCluster(t, 2, 2)[0], keyOf(1, 2)
+	s, key := startClusterWithStoppedClock(t, 2, 2)[0], keyOf(1, 2)
 	holder, held := s.requestLock(key, 20)
 	require.True(t, twophase.IsExecuted(held.Wait()))
 	_, older := s.requestLock(key, 10)
@@ -187,7 +187,7 @@ func TestOlderTransactionsWin(t *testing.T) {
 
 func TestAFetchWaitsOnlyForEarlierHoldersOfItsGate(t *testing.T) {
 	t.Parallel()
-	s, key := startStoppedCluster(t, 1, 2)[0], keyOf(1, 2)
+	s, key := startClusterWithStoppedClock(t, 1, 2)[0], keyOf(1, 2)
 	keys := [][]byte{[]byte(key)}
 	holding := func(id, gate string) *twophase.LockSet {
 		locks := twophase.NewLockSet([]byte(id), 1, string(s.node.id))
@@ -215,15 +215,15 @@ func TestAFetchWaitsOnlyForEarlierHoldersOfItsGate(t *testing.T) {
 
 func TestAfterAConflictALaneLocksBeforeItFetches(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	var commits atomic.Int32
 	var changed, fetchedUnlocked, locked atomic.Bool
 	var txns *txn.Service
 	start := func(c *command.Call) { txns.Start(c, s.node.clock.Monotonic()+testTimeout.Nanoseconds()) }
 	first, second := s.newCall(scriptArgs("ringkv.run", addJob, "a", "b")...), s.newCall(scriptArgs("ringkv.run", addJob, "a", "b")...)
 	config := s.node.txnConfig()
-	intercepting(func(c *replica.Request) bool {
-		switch step := c.Call.Spec.Step; {
+	intercepting(func(req *replica.Request) bool {
+		switch step := req.Call.Spec.Step; {
 		case step == command.StepLock && !changed.Swap(true):
 			s.do("SET", "a", "41")
 		case step == command.StepCommit && commits.Add(1) == 1:
@@ -255,11 +255,11 @@ func TestTimeoutsNameContention(t *testing.T) {
 		var locks atomic.Int32
 		atGate := make(chan struct{})
 		defer func() { <-atGate }()
-		return s.coordinateWithin(timeout, intercepting(func(c *replica.Request) bool {
-			if c.Call.Spec.Step != command.StepLock || c.Partition != 1 || locks.Add(1) != 2 {
+		return s.coordinateWithin(timeout, intercepting(func(req *replica.Request) bool {
+			if req.Call.Spec.Step != command.StepLock || req.Partition != 1 || locks.Add(1) != 2 {
 				return false
 			}
-			s.node.router.Route(c)
+			s.node.router.Route(req)
 			close(atGate)
 			return true
 		}), scriptArgs("ringkv.run", addJob, keyOf(0, 2), key)...)
@@ -274,7 +274,7 @@ func TestTimeoutsNameContention(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			nodes := startStoppedCluster(t, 2, 2)
+			nodes := startClusterWithStoppedClock(t, 2, 2)
 			_, held := nodes[leader].requestLock(key, 20)
 			require.True(t, twophase.IsExecuted(held.Wait()))
 			c := test.start(nodes[test.client])
@@ -288,7 +288,7 @@ func TestTimeoutsNameContention(t *testing.T) {
 // As in one partition, a script that has removed something may also add something.
 func TestAScriptMovesAJobOnAFullNode(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	s.do("RPUSH", "a", "job")
 	s.node.admission.ledger.SetMemoryLimit(1)
 	require.Contains(t, s.script(addJob, "2", "c", "b"), "OOM")
@@ -322,14 +322,14 @@ func TestTrackingLearnsExactlyTheChangesOfATransaction(t *testing.T) {
 
 func TestClientsBlockedOnSeveralPartitionsAreServedAsInOne(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	pop := s.startBlocked("BLPOP", "b", "a", "0") // the partition of a is the primary, and commits first
 	var finishing atomic.Bool
-	s.coordinate(intercepting(func(c *replica.Request) bool {
-		if c.Call.Spec.Step != command.StepFinish || finishing.Swap(true) {
+	s.coordinate(intercepting(func(req *replica.Request) bool {
+		if req.Call.Spec.Step != command.StepFinish || finishing.Swap(true) {
 			return false
 		}
-		time.AfterFunc(service.RetryAfter, func() { s.node.router.Route(c) })
+		time.AfterFunc(service.RetryAfter, func() { s.node.router.Route(req) })
 		return true
 	}), multi([]string{"RPUSH", "b", "high"}, []string{"RPUSH", "a", "low"})...)
 	require.Equal(t, popped("b", "high"), string(pop.Wait()))

@@ -16,7 +16,7 @@ import (
 
 func TestListingsWaitForATransactionThatMayHaveCommitted(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	for line, want := range map[string]string{"KEYS b*": "*1 $1 b", "DBSIZE": ":1"} {
 		s.do("DEL", "b")
 		finish, c, before := lockKey(t, s, "b"), s.newAtomic(line), s.node.txns.Stats().Calls.Load()
@@ -30,7 +30,7 @@ func TestListingsWaitForATransactionThatMayHaveCommitted(t *testing.T) {
 
 func TestListingsLockOnlyIfAMatchingKeyIsCreatedOrDeleted(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	for _, test := range []struct {
 		listing, write, reply string
 		locks                 bool
@@ -45,8 +45,8 @@ func TestListingsLockOnlyIfAMatchingKeyIsCreatedOrDeleted(t *testing.T) {
 		s.do("FLUSHALL")
 		s.do("MSET", "a", "1", "{a}x", "1")
 		var once sync.Once
-		txns := s.newCoordinator(func(c *replica.Request) bool {
-			if c.Call.Spec.Name == "ringkv.keyset" && len(c.Call.Args[3]) > 0 { // the keys have been listed
+		txns := s.newCoordinator(func(req *replica.Request) bool {
+			if req.Call.Spec.Name == "ringkv.keyset" && len(req.Call.Args[3]) > 0 { // the keys have been listed
 				once.Do(func() { s.do(strings.Fields(test.write)...) })
 			}
 			return false
@@ -85,8 +85,8 @@ func TestAListingTakesNoLocksDuringATransfer(t *testing.T) {
 	s := startTxnCluster(t, 1, 2, 1)[0]
 	rename, block := s.pauseRename()
 	var asked, locks atomic.Int32
-	txns := s.newCoordinator(func(c *replica.Request) bool {
-		if asked.Add(1); c.IsWrite() {
+	txns := s.newCoordinator(func(req *replica.Request) bool {
+		if asked.Add(1); req.IsWrite() {
 			locks.Add(1)
 		}
 		return false

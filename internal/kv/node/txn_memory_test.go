@@ -141,14 +141,14 @@ func TestBlockedStreamReadsWaitForMemoryForAllCopies(t *testing.T) {
 
 func TestCallsBehindALargeCommitGetMoreTime(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	const timeout = 400 * time.Millisecond
 	var deadlines []int64 // of the commits
 	queued, config := make(chan struct{}), s.node.txnConfig()
-	intercepting(func(c *replica.Request) bool {
-		if c.Call.Spec.Step == command.StepCommit {
+	intercepting(func(req *replica.Request) bool {
+		if req.Call.Spec.Step == command.StepCommit {
 			<-queued
-			deadlines = append(deadlines, c.Deadline)
+			deadlines = append(deadlines, req.Deadline)
 		}
 		return false
 	})(&config)
@@ -202,8 +202,8 @@ func TestLargeCommitsWaitForTheirTurn(t *testing.T) {
 		var held, drawn atomic.Bool
 		held.Store(true)
 		config := s.node.txnConfig()
-		intercepting(func(c *replica.Request) bool {
-			assert.False(t, held.Load() && c.Call.Spec.IsWrite(), "a write was sent out of turn")
+		intercepting(func(req *replica.Request) bool {
+			assert.False(t, held.Load() && req.Call.Spec.IsWrite(), "a write was sent out of turn")
 			return false
 		})(&config)
 		announce := config.Announce

@@ -43,7 +43,7 @@ func (s *testNode) startOn(txns *txn.Service, c *command.Call) *command.Call {
 // Each command starts while a transaction holds the lock on b, and must use a only when it can use b too.
 func TestMultiKeyCommandsAreAtomic(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	for _, test := range []struct{ line, reply, after string }{
 		{"MGET a b", "*2 $3 new $3 100", "$3 new"},
 		{"EXISTS a b", ":2", "$3 new"},
@@ -67,10 +67,10 @@ func TestCommandsWithManyKeysLockPartitionsInstead(t *testing.T) {
 	s := startTxnCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "2", "c", "3")
 	var locks, others atomic.Int32
-	txns := s.newCoordinator(func(c *replica.Request) bool {
-		if command.LocksPartition(c.Call.Spec, c.Call.Args) && len(c.Call.Args) == 5 {
+	txns := s.newCoordinator(func(req *replica.Request) bool {
+		if command.LocksPartition(req.Call.Spec, req.Call.Args) && len(req.Call.Args) == 5 {
 			locks.Add(1)
-		} else if c.Call.Spec.Step == command.StepLock || !c.IsWrite() {
+		} else if req.Call.Spec.Step == command.StepLock || !req.IsWrite() {
 			others.Add(1)
 		}
 		return false
@@ -89,7 +89,7 @@ func TestCommandsWithManyKeysLockPartitionsInstead(t *testing.T) {
 
 func TestAReadOfSeveralStreamsIsATransaction(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	c := s.newCall("XREAD", "STREAMS", "a", "c", "0", "0")
 	s.do("XADD", "a", "1-1", "f", "v")
 	c.Atomic = c.Spec.IsAtomicOnRequest(c.Args)
@@ -115,12 +115,12 @@ func TestMultiKeyCommandsAreSplitIfTheClusterSaysSo(t *testing.T) {
 
 // changing returns an interceptor that appends to key a before each attempt to read without locks, and passes other requests to next.
 func changing(s *testNode, next func(*replica.Request) bool) func(*replica.Request) bool {
-	return func(c *replica.Request) bool {
-		if c.Call.Spec.Name != "ringkv.view" {
-			return next(c)
+	return func(req *replica.Request) bool {
+		if req.Call.Spec.Name != "ringkv.view" {
+			return next(req)
 		}
 		write := s.newCall("APPEND", "a", "x")
-		write.OnComplete = func(*command.Call) { go s.node.router.Route(c) }
+		write.OnComplete = func(*command.Call) { go s.node.router.Route(req) }
 		s.node.Submit([]*command.Call{write})
 		return true
 	}
@@ -132,8 +132,8 @@ func TestReadsOfHotKeysShareTheirLocks(t *testing.T) {
 	const readers, attempts = 20, 3
 	var txns *txn.Service
 	var commits atomic.Int32
-	txns = s.newCoordinator(changing(s, func(c *replica.Request) bool {
-		switch c.Call.Spec.Step {
+	txns = s.newCoordinator(changing(s, func(req *replica.Request) bool {
+		switch req.Call.Spec.Step {
 		case command.StepCommit:
 			commits.Add(1)
 		case command.StepFetch: // it waits until all readers need locks
@@ -161,9 +161,9 @@ func TestReadOfHotKeysNeedsNoMemoryForAWorkspace(t *testing.T) {
 	s.do("SET", "b", value)
 	defer exhaustBudgets(s)()
 	var lastRead atomic.Pointer[command.Spec]
-	c := s.startOn(s.newCoordinator(changing(s, func(c *replica.Request) bool {
-		if step := c.Call.Spec.Step; step == command.StepLock || step == command.StepCommit {
-			lastRead.Store(c.Call.Spec)
+	c := s.startOn(s.newCoordinator(changing(s, func(req *replica.Request) bool {
+		if step := req.Call.Spec.Step; step == command.StepLock || step == command.StepCommit {
+			lastRead.Store(req.Call.Spec)
 		}
 		return false
 	})), s.newAtomic("MGET a b"))
@@ -179,8 +179,8 @@ func TestAtomicReadsReportTheirRevision(t *testing.T) {
 	c, seen := s.newAtomic("MGET a b"), new(revisionCounter)
 	c.Observer, c.NoTouch = seen, true
 	var touches atomic.Bool
-	s.startOn(s.newCoordinator(func(c *replica.Request) bool {
-		touches.CompareAndSwap(false, c.Call.Spec.Program != nil && !c.Call.NoTouch)
+	s.startOn(s.newCoordinator(func(req *replica.Request) bool {
+		touches.CompareAndSwap(false, req.Call.Spec.Program != nil && !req.Call.NoTouch)
 		return false
 	}), c)
 	require.Equal(t, "*2 $1 1 $1 1", flattenReply(fixture.Reply(t, c)))
@@ -208,9 +208,9 @@ func TestAtomicDeletesWorkOnAFullNode(t *testing.T) {
 	require.Regexp(t, "^-OOM ", s.doAtomic("MSETEX 2 a 2 b 2"))
 	require.Equal(t, ":2", s.doAtomic("DEL a b"))
 
-	noSpace := s.newCoordinator(func(c *replica.Request) bool {
-		if c.Call.Spec.Step == command.StepDecide {
-			c.Call.Fail("DISKFULL no space for the commit record")
+	noSpace := s.newCoordinator(func(req *replica.Request) bool {
+		if req.Call.Spec.Step == command.StepDecide {
+			req.Call.Fail("DISKFULL no space for the commit record")
 			return true
 		}
 		return false

@@ -146,10 +146,10 @@ func TestTheWritesOfAScriptNeedNotFitIntoItsCommit(t *testing.T) {
 	const blockBytes = 2 << 10
 	limited := func(c *txn.Config) {
 		c.BlockBytes = blockBytes
-		intercepting(func(c *replica.Request) bool {
-			tooLong := command.CommandSize(c.Call.Args) > 2*blockBytes
+		intercepting(func(req *replica.Request) bool {
+			tooLong := command.CommandSize(req.Call.Args) > 2*blockBytes
 			if tooLong {
-				c.Call.Fail("ERR the step is too long")
+				req.Call.Fail("ERR the step is too long")
 			}
 			return tooLong
 		})(c)

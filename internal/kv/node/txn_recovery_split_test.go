@@ -34,14 +34,14 @@ func TestRecoveryUnlocksPartitionsThatHaveSplit(t *testing.T) {
 // The coordinator has not noticed the split when it asks the parent for a second key. Recovery does not run, because the clock is stopped.
 func TestLocksAreReleasedAfterARequestForAKeyThatHasMoved(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 1)[0]
+	s := startClusterWithStoppedClock(t, 1, 1)[0]
 	stays, moves := keyOf(0, 2), keyOf(1, 2)
 	first := make(chan *replica.Request, 1)
 	var paused atomic.Bool
-	c := s.coordinate(intercepting(func(c *replica.Request) bool {
-		isFirst := c.Call.Spec.Step == command.StepLock && !paused.Swap(true)
+	c := s.coordinate(intercepting(func(req *replica.Request) bool {
+		isFirst := req.Call.Spec.Step == command.StepLock && !paused.Swap(true)
 		if isFirst {
-			first <- c
+			first <- req
 		}
 		return isFirst
 	}), scriptArgs("ringkv.run", "return redis.call('INCR', KEYS[1]) > 1 and redis.call('INCR', KEYS[2])", stays, moves)...)

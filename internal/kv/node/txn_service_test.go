@@ -37,9 +37,9 @@ type interceptor struct {
 	intercept func(*replica.Request) bool
 }
 
-func (r interceptor) Route(c *replica.Request) {
-	if !r.intercept(c) {
-		r.Router.Route(c)
+func (r interceptor) Route(req *replica.Request) {
+	if !r.intercept(req) {
+		r.Router.Route(req)
 	}
 }
 
@@ -54,7 +54,7 @@ func (stoppedWallClock) WallMillis() int64 { return 1000 }
 
 func TestSlowRoundTripsOfAScriptDoNotAddUpToATimeout(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	slow := intercepting(func(*replica.Request) bool {
 		s.advance(150 * time.Millisecond)
 		return false
@@ -67,16 +67,16 @@ func TestSlowRoundTripsOfAScriptDoNotAddUpToATimeout(t *testing.T) {
 // Other calls wait for its locks, and must not time out.
 func TestAScriptThatHoldsLocksCountsAsALongCommand(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	const links, roundTrip = 12, 100 * time.Millisecond
 	for i := range links {
 		s.do("SET", strconv.Itoa(i), strconv.Itoa(i+1))
 	}
 	conflict := sync.OnceFunc(func() { s.do("SET", "a", "0") }) // the script runs again with its locks
-	slow := intercepting(func(c *replica.Request) bool {
-		if c.Call.Spec.Step == command.StepLock {
+	slow := intercepting(func(req *replica.Request) bool {
+		if req.Call.Spec.Step == command.StepLock {
 			conflict()
-		} else if !c.IsWrite() {
+		} else if !req.IsWrite() {
 			s.advance(roundTrip)
 		}
 		return false
@@ -88,7 +88,7 @@ func TestAScriptThatHoldsLocksCountsAsALongCommand(t *testing.T) {
 
 func TestALargeCallIsNotPlannedOnTheGoroutineThatSubmitsIt(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	var submitted atomic.Bool
 	c := s.coordinate(intercepting(func(*replica.Request) bool {
 		fixture.WaitFor(t, "Start to return", submitted.Load)
@@ -100,7 +100,7 @@ func TestALargeCallIsNotPlannedOnTheGoroutineThatSubmitsIt(t *testing.T) {
 
 func TestALongCrossPartitionScriptDoesNotTimeOut(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	const timeout = 400 * time.Millisecond
 	running, resume := make(chan struct{}), make(chan struct{})
 	pause := sync.OnceFunc(func() { // the first run of the script lasts longer than its timeout
@@ -120,7 +120,7 @@ func TestALongCrossPartitionScriptDoesNotTimeOut(t *testing.T) {
 // Unlike the previous test, this one gives the watchdog no time to report a stall.
 func TestExecutionTimeExtendsTheDeadlinesOfALane(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	const timeout = 400 * time.Millisecond
 	running, resume := make(chan struct{}), make(chan struct{})
 	pause := sync.OnceFunc(func() {
@@ -161,11 +161,11 @@ func TestCrossPartitionReadsRetryWhenAPartitionRefusesThem(t *testing.T) {
 	s := startTxnCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "2")
 	var refused atomic.Bool
-	c := s.coordinate(intercepting(func(c *replica.Request) bool {
-		if c.Call.Spec.Name != "ringkv.view" || refused.Swap(true) {
+	c := s.coordinate(intercepting(func(req *replica.Request) bool {
+		if req.Call.Spec.Name != "ringkv.view" || refused.Swap(true) {
 			return false
 		}
-		c.Call.Fail(command.ErrTxnsPaused)
+		req.Call.Fail(command.ErrTxnsPaused)
 		return true
 	}), multi([]string{"GET", "a"}, []string{"GET", "b"})...)
 	require.Equal(t, "*2 $1 1 $1 2", flattenReply(string(c.Wait())))

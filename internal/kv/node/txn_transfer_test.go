@@ -46,11 +46,11 @@ func (s *testNode) pauseRename() (rename *command.Call, block *replica.Request) 
 	held := make(chan *replica.Request, 1)
 	rename = s.coordinate(func(c *txn.Config) {
 		c.BlockBytes = 2 << 10
-		intercepting(func(c *replica.Request) bool {
-			if c.Call.Spec.Step != command.StepLock || len(c.Call.Args[3]) < 1<<10 || blocks.Add(1) != 3 {
+		intercepting(func(req *replica.Request) bool {
+			if req.Call.Spec.Step != command.StepLock || len(req.Call.Args[3]) < 1<<10 || blocks.Add(1) != 3 {
 				return false
 			}
-			held <- c
+			held <- req
 			return true
 		})(c)
 	}, "RENAME", "b", "a")

@@ -56,7 +56,7 @@ func lockKey(t *testing.T, s *testNode, key string) (finish func()) {
 // Each command is submitted while a transaction that will set the key to 100 holds its lock, and must take effect after it.
 func TestUndeclaredKeysWaitForTransactionLocks(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	anchor, inOne := string(ring.Anchor(1)), string(ring.Spread.AppendStoredKey(nil, 1, []byte("k")))
 	for _, test := range []struct {
 		name, key    string
@@ -102,7 +102,7 @@ func TestUndeclaredKeysWaitForTransactionLocks(t *testing.T) {
 
 func TestScriptsWithDeclaredKeysDoNotWaitForOtherLocks(t *testing.T) {
 	t.Parallel()
-	s := startStoppedCluster(t, 1, 4)[0]
+	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	finish := lockKey(t, s, "b")
 	count := `for i = 1, #KEYS do redis.call('INCR', KEYS[i]) end for _, k in ipairs(KEYS) do redis.call('INCR', ` +
 		`k) end return redis.call('MGET', unpack(KEYS))`

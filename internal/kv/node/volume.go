@@ -116,7 +116,7 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 	v.spare.Store(plan.LogHeadroom - s.Retained)
 	v.end.Store(s.Written + plan.LogHeadroom - s.Retained)
 	largeEntryWaits := v.largeEntryWaits.Swap(false)
-	v.log.Trim(plan.Trim || largeEntryWaits)
+	v.log.SetTrimming(plan.Trim || largeEntryWaits)
 	v.log.LendReserve(holds && slack > 0 && slack < s.Ballast+s.Segment)
 	headroom := min(plan.LogHeadroom/2, plan.LogHeadroom-s.Retained) // half, because an entry may also enlarge a snapshot
 	v.limit.Update(now, capacity.LogState{

@@ -130,7 +130,7 @@ func TestFollowerRejectsAnEntryThatItsVolumeCannotHold(t *testing.T) {
 func TestSmallVolumeWithManyPartitionsAndLogArchiving(t *testing.T) {
 	t.Parallel()
 	const keys = 8 * 32
-	location := cluster.BackupDestination{URL: "file://" + t.TempDir()}
+	location := cluster.BackupLocation{URL: "file://" + t.TempDir()}
 	nodes, m := startWithSmallVolume(t, 16, cluster.Backups{Location: location, LogSeconds: 1})
 	overwrite := func(letter byte) {
 		value := strings.Repeat(string(letter), 32<<10)
@@ -164,10 +164,10 @@ func TestSmallVolumeWithManyPartitionsAndLogArchiving(t *testing.T) {
 		require.Eventually(t, func() bool { return hash(nodes[2], p) == hash(leaderOf(t, p, nodes...), p) }, testTimeout, 10*time.Millisecond)
 	}
 
-	past, err := backup.At(t.Context(), b, wanted, t.TempDir(), m.ClusterID)
+	pointInTime, err := backup.At(t.Context(), b, wanted, t.TempDir(), m.ClusterID)
 	require.NoError(t, err)
 	for p := range 16 {
-		restored, err := past.Store(t.Context(), p)
+		restored, err := pointInTime.Store(t.Context(), p)
 		require.NoError(t, err)
 		require.Equal(t, hash(nodes[2], uint32(p)), restored.Hash())
 	}

@@ -60,7 +60,7 @@ func (n *Node) wire(random *rand.Rand) {
 	})
 	n.role = role.New(role.Config{
 		Runtime: n.rt, Router: n.router, Replicas: n.replicas, Log: n.log, Ledger: n.admission.ledger, Stalls: n.stalls, SlotMap: n.SlotMap,
-		HurryArchive: n.archiver.Hurry, FlushArchive: n.archiver.Flush, Restarted: n.membership.Load().Joined,
+		StartArchiveRound: n.archiver.StartRound, FlushArchive: n.archiver.Flush, Restarted: n.membership.Load().Joined,
 	})
 	n.primary = primary.New(n.rt, n.mux, n.router, topology.Server{
 		ID: n.id, Plain: topology.ParseAddress(n.opts.RESPAddress), TLS: topology.ParseAddress(n.opts.RESPTLSAddress),

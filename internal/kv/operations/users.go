@@ -25,7 +25,7 @@ func GetUsers(revision uint64) (*command.Spec, [][]byte) {
 }
 
 // DecodeUsers returns the encoded user list in a successful reply to GetUsers, or false if there is none.
-func DecodeUsers(reply []byte) (document []byte, found bool) {
+func DecodeUsers(reply []byte) (encoded []byte, found bool) {
 	length, rest, ok := command.ReplyHeader(reply, '$')
 	if !ok || length < 0 || length > int64(len(rest)) {
 		return nil, false
@@ -38,15 +38,15 @@ func ReadsUsers(s *command.Spec) bool { return s == getUsersSpec }
 
 // SetUsers returns the command that replaces the user list if its revision is still before. The reply is 1 if the new
 // list is now stored, or already was, and 0 if a different list is. The command is therefore safe to retry.
-func SetUsers(before, revision uint64, document []byte) (*command.Spec, [][]byte) {
+func SetUsers(before, revision uint64, encoded []byte) (*command.Spec, [][]byte) {
 	return setUsersSpec, [][]byte{
-		[]byte(setUsersSpec.Name), usersCursor, strconv.AppendUint(nil, before, 10), strconv.AppendUint(nil, revision, 10), document,
+		[]byte(setUsersSpec.Name), usersCursor, strconv.AppendUint(nil, before, 10), strconv.AppendUint(nil, revision, 10), encoded,
 	}
 }
 
 // getUsers implements RINGKV.USERS.GET cursor revision.
 func getUsers(c *command.Context, args [][]byte, r *command.Reply) {
-	have, document := c.Store.Users()
+	have, encoded := c.Store.Users()
 	switch revision, ok := parseRevision(args[2]); {
 	case !ok:
 		r.Error(command.ErrSyntax)
@@ -55,7 +55,7 @@ func getUsers(c *command.Context, args [][]byte, r *command.Reply) {
 	case have == 0:
 		r.Null()
 	default:
-		r.Bulk(document)
+		r.Bulk(encoded)
 	}
 }
 
@@ -67,13 +67,13 @@ func setUsers(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ErrSyntax)
 		return
 	}
-	have, document := c.Store.Users()
+	have, encoded := c.Store.Users()
 	if have == before {
 		c.Store.SetUsers(revision, args[4])
 		r.Int(1)
 		return
 	}
-	r.Bool(have == revision && string(document) == string(args[4]))
+	r.Bool(have == revision && string(encoded) == string(args[4]))
 }
 
 func parseRevision(arg []byte) (uint64, bool) {

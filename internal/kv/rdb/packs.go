@@ -15,7 +15,7 @@ import (
 type pack struct {
 	reader
 	// next reads an entry, formatting an integer into buf.
-	next func(r *reader, room []byte) []byte
+	next func(r *reader, buf []byte) []byte
 	end  int // size of the terminator
 }
 

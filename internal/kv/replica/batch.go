@@ -36,9 +36,9 @@ func (r *Replica) propose(calls []*Request) error {
 	if r.limits.growth.Bytes > 0 {
 		payload, format = r.limits.growth.AppendTo(payload)
 	}
-	for _, c := range calls {
-		payload = command.AppendCommand(payload, r.proposals.shortened(c, r.State()))
-		format = max(format, c.Call.Spec.LoggedFormat(c.Call.Args, allowed))
+	for _, req := range calls {
+		payload = command.AppendCommand(payload, r.proposals.shortened(req, r.State()))
+		format = max(format, req.Call.Spec.LoggedFormat(req.Call.Args, allowed))
 	}
 	command.SetFormat(payload, r.proposals.batchFormat(format))
 	if format >= formats.CompressedBatches && slices.ContainsFunc(calls, isTxnStep) {
@@ -62,24 +62,24 @@ func (ps *proposals) batchFormat(needed int) int {
 }
 
 func countScripts(calls []*Request) (n int) {
-	for _, c := range calls {
-		n += c.Call.Spec.CountScripts(c.Call.Args)
+	for _, req := range calls {
+		n += req.Call.Spec.CountScripts(req.Call.Args)
 	}
 	return n
 }
 
-func isTxnStep(c *Request) bool { return c.Call.Spec.Step != command.NoStep }
+func isTxnStep(req *Request) bool { return req.Call.Spec.Step != command.NoStep }
 
-// shortened returns the arguments to log for c, omitting data that the state already has. Nothing is omitted while an
+// shortened returns the arguments to log for req, omitting data that the state already has. Nothing is omitted while an
 // in-flight batch may remove that data.
-func (ps *proposals) shortened(c *Request, applied *state.Store) [][]byte {
-	args := c.logArgs()
-	if c.Call.Spec.Shorten == nil {
+func (ps *proposals) shortened(req *Request, applied *state.Store) [][]byte {
+	args := req.logArgs()
+	if req.Call.Spec.Shorten == nil {
 		return args
 	}
 	var short [][]byte
 	invalidates := false
-	applied.View(func(st *store.Store) { short, invalidates = c.Call.Spec.Shorten(st, args) })
+	applied.View(func(st *store.Store) { short, invalidates = req.Call.Spec.Shorten(st, args) })
 	if !invalidates && (ps.invalidatedBy <= ps.lastApplied || &short[0] == &args[0]) {
 		return short
 	}
@@ -93,14 +93,14 @@ var errOtherTerm = errors.New("the write was sent to the leader of another term"
 // encodeRequestIDs encodes the IDs of the forwarded writes in calls, which their senders may retry.
 func (ps *proposals) encodeRequestIDs(calls []*Request) ([]byte, error) {
 	ids := ps.requestIDs[:0]
-	for i, c := range calls {
-		if c.Forwarding == nil {
+	for i, req := range calls {
+		if req.Forwarding == nil {
 			continue
 		}
-		if c.Forwarding.Term != ps.raftTerm {
+		if req.Forwarding.Term != ps.raftTerm {
 			return nil, errOtherTerm
 		}
-		ids = command.AppendRequestID(ids, i, c.Forwarding.ID, c.Call.Out.Proto)
+		ids = command.AppendRequestID(ids, i, req.Forwarding.ID, req.Call.Out.Proto)
 	}
 	ps.requestIDs = ids
 	return ids, nil

@@ -15,10 +15,10 @@ func TestForwardedOptionDoesNotRaiseBatchFormat(t *testing.T) {
 		hs := newHarness(t)
 		hs.format = format
 		hs.lead()
-		c := hs.submit(strings.Fields("SET k v IFNE other")...)
+		req := hs.submit(strings.Fields("SET k v IFNE other")...)
 		hs.sync()
 		hs.ack(2)
-		hs.requireOutcome(Done, c)
-		require.Equal(t, want, string(c.Call.Out.Buf), "format %d", format)
+		hs.requireOutcome(Done, req)
+		require.Equal(t, want, string(req.Call.Out.Buf), "format %d", format)
 	}
 }

@@ -81,9 +81,9 @@ func TestDeletedCollectionIsFreedBeforeTheReply(t *testing.T) {
 	s.submit(append([]string{"RPUSH", "list"}, slices.Repeat([]string{strings.Repeat("v", 4<<10)}, 500)...)...)
 	s.sync()
 	require.Greater(t, s.r.limits.live, int64(2e6))
-	c := s.submit("DEL", "list")
+	req := s.submit("DEL", "list")
 	s.sync()
-	s.requireOutcome(Done, c)
+	s.requireOutcome(Done, req)
 	require.Less(t, s.r.limits.live, int64(2e5))
 }
 

@@ -24,24 +24,24 @@ func (r *Request) Source() Source { return Source{r.Call.Client, r.Peer} }
 // sources is the set of sources that have a script in a batch.
 type sources map[Source]struct{}
 
-// precedes reports whether c must stay behind a script from the same source.
-func (s sources) precedes(c *Request) bool {
-	if !c.Call.Ordered {
+// precedes reports whether req must stay behind a script from the same source.
+func (s sources) precedes(req *Request) bool {
+	if !req.Call.Ordered {
 		return false
 	}
-	_, found := s[c.Source()]
+	_, found := s[req.Source()]
 	return found
 }
 
-// with adds the source of c if c may be deferred.
-func (s sources) with(c *Request) sources {
-	if !c.Call.Spec.IsDeferrable(c.Call.Args) {
+// with adds the source of req if req may be deferred.
+func (s sources) with(req *Request) sources {
+	if !req.Call.Spec.IsDeferrable(req.Call.Args) {
 		return s
 	}
 	if s == nil {
 		s = sources{}
 	}
-	s[c.Source()] = struct{}{}
+	s[req.Source()] = struct{}{}
 	return s
 }
 
@@ -56,14 +56,14 @@ func (ps *proposals) holdBehindScripts(writes []*Request, q *queue) []*Request {
 		}
 	}
 	// A blocking command cannot be a dependent, because the waiters own it once it is proposed.
-	if slices.ContainsFunc(writes[:end], func(c *Request) bool { return c.Wait != nil && c.Call.Ordered }) {
+	if slices.ContainsFunc(writes[:end], func(req *Request) bool { return req.Wait != nil && req.Call.Ordered }) {
 		var earlier sources
-		for i, c := range writes[:end] {
-			if c.Wait != nil && earlier.precedes(c) {
+		for i, req := range writes[:end] {
+			if req.Wait != nil && earlier.precedes(req) {
 				end = i
 				break
 			}
-			earlier = earlier.with(c)
+			earlier = earlier.with(req)
 		}
 	}
 	if end < len(writes) {
@@ -77,11 +77,11 @@ func (g *gateState) markDependents(calls []*Request) (scripts sources) {
 	if g.growth.Bytes == 0 {
 		return nil
 	}
-	for i, c := range calls {
-		if c.Wait == nil && scripts.precedes(c) {
+	for i, req := range calls {
+		if req.Wait == nil && scripts.precedes(req) {
 			g.growth.AddDependent(i)
 		} else {
-			scripts = scripts.with(c)
+			scripts = scripts.with(req)
 		}
 	}
 	return scripts
@@ -92,12 +92,12 @@ func (r *Replica) requeueDeferred(calls []*Request, deferred []state.Deferred) {
 	var again []*Request
 	for _, d := range deferred {
 		if d.Index < len(calls) && calls[d.Index] != nil {
-			c := calls[d.Index]
+			req := calls[d.Index]
 			if d.Exceeded {
-				c.Delay.Deferrals++
+				req.Delay.Deferrals++
 			}
-			c.Call.Out.Reset()
-			again, calls[d.Index] = append(again, c), nil
+			req.Call.Out.Reset()
+			again, calls[d.Index] = append(again, req), nil
 		}
 	}
 	if len(again) > 0 {

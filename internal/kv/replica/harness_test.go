@@ -175,23 +175,23 @@ func (hs *harness) submit(args ...string) *Request {
 	}
 	spec := catalog.Commands.Executable(raw)
 	require.NotNil(hs.t, spec)
-	c := &Request{Call: command.NewCall(spec, raw, 2), Deadline: hs.clock.mono + time.Second.Nanoseconds()}
-	hs.r.Submit(c)
+	req := &Request{Call: command.NewCall(spec, raw, 2), Deadline: hs.clock.mono + time.Second.Nanoseconds()}
+	hs.r.Submit(req)
 	hs.round()
-	return c
+	return req
 }
 
 // requireOutcome fails unless the request finished with the given outcome.
-func (hs *harness) requireOutcome(want Outcome, c *Request) {
+func (hs *harness) requireOutcome(want Outcome, req *Request) {
 	hs.t.Helper()
-	got, done := hs.finished[c]
-	require.True(hs.t, done, "%q is not finished", c.Call.Args)
-	require.Equal(hs.t, want, got, "%q", c.Call.Args)
+	got, done := hs.finished[req]
+	require.True(hs.t, done, "%q is not finished", req.Call.Args)
+	require.Equal(hs.t, want, got, "%q", req.Call.Args)
 }
 
-func (hs *harness) requirePending(c *Request) {
+func (hs *harness) requirePending(req *Request) {
 	hs.t.Helper()
-	require.NotContains(hs.t, hs.finished, c, "%q is finished", c.Call.Args)
+	require.NotContains(hs.t, hs.finished, req, "%q is finished", req.Call.Args)
 }
 
 // read runs a read against the replica's store at time now, in Unix milliseconds.
@@ -247,7 +247,7 @@ func (hs *harness) EndCompaction() { hs.compactionsEnded++ }
 func (hs *harness) Pace(int) (rest func()) { return func() {} }
 
 // Finish implements Host.
-func (hs *harness) Finish(c *Request, o Outcome) { hs.finished[c] = o }
+func (hs *harness) Finish(req *Request, o Outcome) { hs.finished[req] = o }
 
 // Publish implements Host.
 func (hs *harness) Publish([]command.Message) {}

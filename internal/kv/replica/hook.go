@@ -94,7 +94,7 @@ type Locks interface {
 type Waiters interface {
 	// Finish receives every outcome of a request that has a Wait or Reserves, and passes it to the host unless the command
 	// keeps waiting.
-	Finish(c *Request, o Outcome)
+	Finish(req *Request, o Outcome)
 	// KeyListener returns the state.Entry.OnKeyReady function for the next entry, or nil.
 	KeyListener() func(key []byte)
 	// End makes the waiter with the given ID time out, if it exists.
@@ -157,7 +157,7 @@ func (passThrough) Record(state.Result)                     {}
 func (passThrough) LockInFlight() bool                      { return false }
 func (passThrough) Drain(bool) []*Request                   { return nil }
 func (passThrough) ExtendDeadlines(int64)                   {}
-func (p passThrough) Finish(c *Request, o Outcome)          { p.host.Finish(c, o) }
+func (p passThrough) Finish(req *Request, o Outcome)        { p.host.Finish(req, o) }
 func (passThrough) KeyListener() func([]byte)               { return nil }
 func (passThrough) End(uint64)                              {}
 func (passThrough) Return(func(*Request) bool)              {}

@@ -64,7 +64,7 @@ type Host interface {
 	// Pace returns a function that background work calls between small steps to yield to client requests. The function
 	// sleeps for the given multiple of the time spent working. Any goroutine may call Pace, but only one may use the
 	// result.
-	Pace(times int) (rest func())
+	Pace(ratio int) (pause func())
 	// Finish reports the outcome of a submitted request.
 	Finish(req *Request, o Outcome)
 	// LeadershipChanged is called when the leader, the term or the

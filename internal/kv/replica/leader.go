@@ -100,10 +100,10 @@ func (l *Leader) TakeQueued(match func(*Request) bool) (taken []*Request) {
 	q := &l.r.queue
 	q.Lock()
 	defer q.Unlock()
-	q.writes = slices.DeleteFunc(q.writes, func(c *Request) bool {
-		matches := match(c)
+	q.writes = slices.DeleteFunc(q.writes, func(req *Request) bool {
+		matches := match(req)
 		if matches {
-			taken = append(taken, c)
+			taken = append(taken, req)
 		}
 		return matches
 	})
@@ -114,13 +114,13 @@ func (l *Leader) TakeQueued(match func(*Request) bool) (taken []*Request) {
 func (l *Leader) Requeue(writes []*Request) { l.r.queue.putBack(writes) }
 
 // Finish reports the outcome of a request to the host.
-func (l *Leader) Finish(c *Request, o Outcome) { l.r.host.Finish(c, o) }
+func (l *Leader) Finish(req *Request, o Outcome) { l.r.host.Finish(req, o) }
 
 // Fail finishes a request with an error reply.
-func (l *Leader) Fail(c *Request, message string) {
-	c.Call.Out.Reset()
-	c.Call.Out.Error(message)
-	l.Finish(c, Done)
+func (l *Leader) Fail(req *Request, message string) {
+	req.Call.Out.Reset()
+	req.Call.Out.Error(message)
+	l.Finish(req, Done)
 }
 
 // IsPolled reports whether a blocked stream read waits for a key.
@@ -149,10 +149,10 @@ func (r *Request) lockWaitDeadline(now int64) int64 {
 // ExpireLockWaits finishes and removes the requests that have run out of time while they waited for a lock.
 func (l *Leader) ExpireLockWaits(parked *[]*Request, now int64) {
 	var expired []*Request
-	*parked = slices.DeleteFunc(*parked, func(c *Request) bool {
-		late := c.lockWaitDeadline(l.Now()) <= now
+	*parked = slices.DeleteFunc(*parked, func(req *Request) bool {
+		late := req.lockWaitDeadline(l.Now()) <= now
 		if late {
-			expired = append(expired, c)
+			expired = append(expired, req)
 		}
 		return late
 	})
@@ -162,16 +162,16 @@ func (l *Leader) ExpireLockWaits(parked *[]*Request, now int64) {
 // expireRequeued is like ExpireLockWaits for writes that have waited for a lock and are back in the queue for another attempt.
 func (l *Leader) expireRequeued(now int64) {
 	if l.IsLeading() {
-		l.failLockWaits(l.TakeQueued(func(c *Request) bool { return c.ParkedAt != 0 && c.lockWaitDeadline(l.Now()) <= now }))
+		l.failLockWaits(l.TakeQueued(func(req *Request) bool { return req.ParkedAt != 0 && req.lockWaitDeadline(l.Now()) <= now }))
 	}
 }
 
 func (l *Leader) failLockWaits(expired []*Request) {
-	for _, c := range expired {
-		if c.Wait == nil && !c.MayHaveExecuted() && (c.ParkedAt != 0 || l.State().HasLocks()) {
-			l.Fail(c, command.ErrLockTimeout)
+	for _, req := range expired {
+		if req.Wait == nil && !req.MayHaveExecuted() && (req.ParkedAt != 0 || l.State().HasLocks()) {
+			l.Fail(req, command.ErrLockTimeout)
 		} else {
-			l.Finish(c, NotExecuted)
+			l.Finish(req, NotExecuted)
 		}
 	}
 }

@@ -18,15 +18,15 @@ func TestLockWaitsEndEarlyEnoughToTellAForwardingNode(t *testing.T) {
 		s := newHarness(t)
 		s.lead()
 		leader, start := &Leader{s.r}, time.Duration(s.clock.Monotonic())
-		c := &Request{Call: catalogtest.Call(t, "INCR k"), Deadline: (start + timeout).Nanoseconds(), ParkedAt: leader.Now()}
-		leader.Requeue([]*Request{c})
+		req := &Request{Call: catalogtest.Call(t, "INCR k"), Deadline: (start + timeout).Nanoseconds(), ParkedAt: leader.Now()}
+		leader.Requeue([]*Request{req})
 
 		s.clock.moveTo(start + ends - 5*time.Millisecond)
 		s.r.expireCalls(s.clock.Monotonic())
-		require.NotContains(t, s.finished, c)
+		require.NotContains(t, s.finished, req)
 
 		s.clock.moveTo(start + ends)
 		s.r.expireCalls(s.clock.Monotonic())
-		require.Equal(t, "-"+command.ErrLockTimeout+"\r\n", string(c.Call.Out.Buf))
+		require.Equal(t, "-"+command.ErrLockTimeout+"\r\n", string(req.Call.Out.Buf))
 	}
 }

@@ -11,18 +11,18 @@ import (
 // This file finishes requests, in particular those that fail or time out. The package comment defines the outcomes.
 
 // finish reports the outcome of a request. A blocking command may keep waiting instead.
-func (r *Replica) finish(c *Request, o Outcome) {
-	if c.Wait != nil || c.Reserves {
-		r.hooks.Waiters.Finish(c, o)
+func (r *Replica) finish(req *Request, o Outcome) {
+	if req.Wait != nil || req.Reserves {
+		r.hooks.Waiters.Finish(req, o)
 	} else {
-		r.host.Finish(c, o)
+		r.host.Finish(req, o)
 	}
 }
 
 func (r *Replica) finishAll(calls []*Request, o Outcome) {
-	for _, c := range calls {
-		if c != nil {
-			r.finish(c, o)
+	for _, req := range calls {
+		if req != nil {
+			r.finish(req, o)
 		}
 	}
 }
@@ -117,12 +117,12 @@ func (r *Replica) expireCalls(now int64) {
 	for _, seq := range slices.Sorted(maps.Keys(r.proposals.pending)) {
 		p := r.proposals.pending[seq]
 		waiting := false
-		for i, c := range p.calls {
+		for i, req := range p.calls {
 			switch {
-			case c == nil:
-			case c.isUnconfirmed(now):
+			case req == nil:
+			case req.isUnconfirmed(now):
 				p.calls[i] = nil
-				r.finish(c, Unknown)
+				r.finish(req, Unknown)
 			default:
 				waiting = true
 			}
@@ -148,9 +148,9 @@ func (r *Replica) ExtendDeadlines(by int64) {
 	}
 	for _, p := range r.proposals.pending {
 		extend(p.calls)
-		for _, c := range p.calls {
-			if c != nil && c.IsBlockingPop() { // it is no longer waiting for an element
-				c.Deadline = min(c.Deadline, math.MaxInt64-by) + by
+		for _, req := range p.calls {
+			if req != nil && req.IsBlockingPop() { // it is no longer waiting for an element
+				req.Deadline = min(req.Deadline, math.MaxInt64-by) + by
 			}
 		}
 	}

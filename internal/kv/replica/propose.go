@@ -37,16 +37,16 @@ type proposal struct {
 
 // Submit queues a request, whose outcome is reported through Host.Finish. It returns false and does nothing if the
 // replica is closed because it was removed or the node is stopping.
-func (r *Replica) Submit(c *Request) bool {
+func (r *Replica) Submit(req *Request) bool {
 	r.queue.Lock()
 	if r.queue.closed {
 		r.queue.Unlock()
 		return false
 	}
-	if c.IsWrite() {
-		r.queue.writes = append(r.queue.writes, c)
+	if req.IsWrite() {
+		r.queue.writes = append(r.queue.writes, req)
 	} else {
-		r.queue.reads = append(r.queue.reads, c)
+		r.queue.reads = append(r.queue.reads, req)
 	}
 	r.queue.Unlock()
 	r.host.Wake(r)

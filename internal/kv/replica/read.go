@@ -78,7 +78,7 @@ func (r *Replica) TryRead(c *command.Call, now int64) bool {
 
 // ReadAny serves a read from the locally applied, possibly stale, state and reports whether it did; an empty replica
 // cannot. It is safe to call from any goroutine.
-func (r *Replica) ReadAny(c *Request) bool {
+func (r *Replica) ReadAny(req *Request) bool {
 	r.published.Lock()
 	usable := r.published.readable
 	r.published.Unlock()
@@ -86,14 +86,14 @@ func (r *Replica) ReadAny(c *Request) bool {
 	if !usable || r.isLoading() || st.Access() != store.Writable { // only the leaders of a standby agree on a consistent point
 		return false
 	}
-	c.Call.ReadAny = true // a stale read need not wait for in-flight writes
-	r.executeRead(c.Call, r.time.now())
+	req.Call.ReadAny = true // a stale read need not wait for in-flight writes
+	r.executeRead(req.Call, r.time.now())
 	// It may have read the placeholder for a snapshot, or be behind the leader's layout.
-	if st != r.store.Load() || command.IsLayoutError(c.Call.Out.Buf) {
-		c.Call.Out.Reset()
+	if st != r.store.Load() || command.IsLayoutError(req.Call.Out.Buf) {
+		req.Call.Out.Reset()
 		return false
 	}
-	return !c.Call.WrongPartition && !c.Call.Missed()
+	return !req.Call.WrongPartition && !req.Call.Missed()
 }
 
 // executeRead runs a read against the current store at time now, in Unix milliseconds.
@@ -148,18 +148,18 @@ func (r *Replica) startReads() {
 	r.queue.Unlock()
 	var unconfirmed []*Request
 	now := r.clock.Monotonic()
-	for _, c := range calls {
+	for _, req := range calls {
 		switch {
-		case r.TryRead(c.Call, now), r.readFastPath(c.Call):
-			r.host.Finish(c, Done)
-		case c.Call.WrongPartition:
-			r.returnMisrouted(c)
-		case c.Call.Missed():
-			r.fetchForRead(c)
-		case c.Call.Locked:
-			r.reads.parked = append(r.reads.parked, c)
+		case r.TryRead(req.Call, now), r.readFastPath(req.Call):
+			r.host.Finish(req, Done)
+		case req.Call.WrongPartition:
+			r.returnMisrouted(req)
+		case req.Call.Missed():
+			r.fetchForRead(req)
+		case req.Call.Locked:
+			r.reads.parked = append(r.reads.parked, req)
 		default:
-			unconfirmed = append(unconfirmed, c)
+			unconfirmed = append(unconfirmed, req)
 		}
 	}
 	if len(unconfirmed) > 0 {
@@ -198,16 +198,16 @@ func (rs *reads) confirm(s raft.ReadState) {
 // serveReads executes the confirmed reads whose index is applied.
 func (r *Replica) serveReads() {
 	for len(r.reads.waiting) > 0 && r.reads.waiting[0].at <= r.applied {
-		for _, c := range r.reads.waiting[0].calls {
-			switch r.executeRead(c.Call, r.time.now()); {
-			case c.Call.WrongPartition:
-				r.returnMisrouted(c)
-			case c.Call.Missed():
-				r.fetchForRead(c)
-			case c.Call.Locked:
-				r.reads.parked = append(r.reads.parked, c)
+		for _, req := range r.reads.waiting[0].calls {
+			switch r.executeRead(req.Call, r.time.now()); {
+			case req.Call.WrongPartition:
+				r.returnMisrouted(req)
+			case req.Call.Missed():
+				r.fetchForRead(req)
+			case req.Call.Locked:
+				r.reads.parked = append(r.reads.parked, req)
 			default:
-				r.host.Finish(c, Done)
+				r.host.Finish(req, Done)
 			}
 		}
 		r.reads.waiting = r.reads.waiting[1:]

@@ -27,9 +27,9 @@ func TestSingleVoterHasNoStaleReadsAfterRestart(t *testing.T) {
 	elect()
 	s.sync()
 	for _, v := range []string{"old", "new"} {
-		c := s.submit("SET", "k", v)
+		req := s.submit("SET", "k", v)
 		s.sync()
-		s.requireOutcome(Done, c)
+		s.requireOutcome(Done, req)
 	}
 	s.crash()
 	s.clock.advance(time.Minute)

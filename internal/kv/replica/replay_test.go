@@ -9,9 +9,9 @@ import (
 // restartWithTail restarts the replica after a write whose commit index has not reached the log. It returns a function that reports
 // whether another replica of the node may replay a large entry from a later time.
 func (hs *harness) restartWithTail(commit func()) (othersMayReplay func() bool) {
-	c := hs.submit("DEL", "first")
+	req := hs.submit("DEL", "first")
 	commit()
-	hs.requireOutcome(Done, c)
+	hs.requireOutcome(Done, req)
 	hs.replayOrder = NewReplayOrder(1 << 20)
 	hs.crash()
 	require.Less(hs.t, hs.r.hard.newest.Commit, hs.r.log.LastIndex())

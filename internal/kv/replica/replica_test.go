@@ -73,12 +73,12 @@ func TestEntriesAreAcknowledgedAfterSync(t *testing.T) {
 func TestWriteIsAcknowledgedAfterQuorum(t *testing.T) {
 	s := newHarness(t)
 	s.lead()
-	c := s.submit("SET", "k", "v")
+	req := s.submit("SET", "k", "v")
 	s.sync()
-	s.requirePending(c)
+	s.requirePending(req)
 	s.ack(3)
-	s.requireOutcome(Done, c)
-	require.Equal(t, "+OK\r\n", string(c.Call.Out.Buf))
+	s.requireOutcome(Done, req)
+	require.Equal(t, "+OK\r\n", string(req.Call.Out.Buf))
 }
 
 func TestTimedOutProposalHasUnknownOutcome(t *testing.T) {
@@ -96,25 +96,25 @@ func TestTimedOutProposalHasUnknownOutcome(t *testing.T) {
 func TestSupersededProposalIsNotExecuted(t *testing.T) {
 	s := newHarness(t)
 	term := s.lead()
-	c := s.submit("SET", "k", "v")
+	req := s.submit("SET", "k", "v")
 	s.sync()
 	lost := s.r.log.LastIndex()
 	s.step(2, appendMsg(term+1, lost-1, term))
 	s.sync()
-	s.requirePending(c)
+	s.requirePending(req)
 	s.step(2, appendMsg(term+1, lost-1, term, nil))
 	s.sync()
-	s.requireOutcome(NotExecuted, c)
+	s.requireOutcome(NotExecuted, req)
 }
 
 // A leader's first entry is applied while writes of the same term are pending.
 func TestProposalSurvivesEntryOfSameTerm(t *testing.T) {
 	s := newHarness(t)
 	term := s.lead()
-	c := s.submit("SET", "k", "v")
+	req := s.submit("SET", "k", "v")
 	s.sync()
 	s.r.failSupersededProposals(term)
-	s.requirePending(c)
+	s.requirePending(req)
 }
 
 // Batch sequence numbers restart with the process, and an entry from before the restart may still be applied.
@@ -123,10 +123,10 @@ func TestEntryFromBeforeRestartDoesNotFinishProposal(t *testing.T) {
 	s.step(2, appendMsg(5, initialIndex, initialTerm))
 	earlier := batch(1, 1, 1000, "SET", "old", "reply")
 	s.lead()
-	c := s.submit("APPEND", "k", "v") // also sequence number 1
+	req := s.submit("APPEND", "k", "v") // also sequence number 1
 	s.sync()
 	s.r.apply([]*raftpb.Entry{{Term: new(s.r.raftTerm - 1), Index: new(s.r.applied + 1), Type: raftpb.EntryNormal.Enum(), Data: earlier}})
-	s.requirePending(c)
+	s.requirePending(req)
 }
 
 // The result of a command must not depend on the replica's clock.
@@ -171,10 +171,10 @@ func TestExpiredKeyStaysExpiredUnderSlowClock(t *testing.T) {
 	s.clock.advance(time.Minute) // let the lease expire
 	s.lead()
 	s.clock.moveTo(time.Hour)
-	c := s.submit("GET", "k")
+	req := s.submit("GET", "k")
 	s.stepStamped(2, Message{Raft: &raftpb.Message{Type: raftpb.MsgHeartbeatResp.Enum(), Term: new(s.r.raftTerm)}, Echo: s.clock.mono})
-	require.True(t, s.r.TryRead(c.Call, s.clock.mono))
-	require.Equal(t, "$-1\r\n", string(c.Call.Out.Buf))
+	require.True(t, s.r.TryRead(req.Call, s.clock.mono))
+	require.Equal(t, "$-1\r\n", string(req.Call.Out.Buf))
 }
 
 // A replica that starts from a snapshot has not applied the batches whose timestamps made a key expire.
@@ -310,7 +310,7 @@ func TestNoEntryIsReappliedAfterSnapshot(t *testing.T) {
 func TestProposalCoveredBySnapshotHasUnknownOutcome(t *testing.T) {
 	s := newHarness(t)
 	term := s.lead()
-	c := s.submit("INCR", "n")
+	req := s.submit("INCR", "n")
 	s.sync()
 	write := s.r.log.LastIndex()
 
@@ -328,7 +328,7 @@ func TestProposalCoveredBySnapshotHasUnknownOutcome(t *testing.T) {
 	s.sync()
 	s.sync()
 	require.Equal(t, "$1\r\n1\r\n", s.read(1001, "GET", "n"), "the snapshot is there")
-	s.requireOutcome(Unknown, c)
+	s.requireOutcome(Unknown, req)
 }
 
 // receive installs a snapshot of another replica's state, as if sent by voter 2.

@@ -67,10 +67,10 @@ func (r *Request) ExtendedDeadline(stalled int64) int64 {
 
 // ExtendDeadlines adds by nanoseconds to the deadlines of requests, some of which may be nil.
 func ExtendDeadlines(requests []*Request, by int64) {
-	for _, c := range requests {
+	for _, req := range requests {
 		// A blocking command has the timeout that its client chose, but cannot report that it found nothing while its keys are locked.
-		if c != nil && (c.Wait == nil || c.ParkedAt != 0) {
-			c.Deadline = min(c.Deadline, math.MaxInt64-by) + by
+		if req != nil && (req.Wait == nil || req.ParkedAt != 0) {
+			req.Deadline = min(req.Deadline, math.MaxInt64-by) + by
 		}
 	}
 }
@@ -79,11 +79,11 @@ func ExtendDeadlines(requests []*Request, by int64) {
 func TakeExpired(calls *[]*Request, now int64) []*Request {
 	var expired []*Request
 	kept := (*calls)[:0]
-	for _, c := range *calls {
-		if c.Deadline <= now {
-			expired = append(expired, c)
+	for _, req := range *calls {
+		if req.Deadline <= now {
+			expired = append(expired, req)
 		} else {
-			kept = append(kept, c)
+			kept = append(kept, req)
 		}
 	}
 	clear((*calls)[len(kept):])

@@ -15,7 +15,7 @@ type reshape struct {
 	proposed bool
 }
 
-func (s *reshape) isProposed() bool { return s != nil && s.proposed }
+func (rs *reshape) isProposed() bool { return rs != nil && rs.proposed }
 
 // reshapes is what a replica keeps between the pauses for splits and merges.
 type reshapes struct {
@@ -41,31 +41,31 @@ func (r *Replica) pauseForReshape(format int, isMerge bool, args func() [][]byte
 	r.pause = &writePause{until: until, reshape: &reshape{format: format, args: args, isMerge: isMerge}}
 }
 
-// canPropose reports whether s can be the next entry. No locks may be held or in flight; other in-flight writes are
+// canPropose reports whether rs can be the next entry. No locks may be held or in flight; other in-flight writes are
 // harmless to a split.
-func (s *reshape) canPropose(r *Replica) bool {
-	if s.isMerge && !(&Leader{r}).IsLogApplied() {
+func (rs *reshape) canPropose(r *Replica) bool {
+	if rs.isMerge && !(&Leader{r}).IsLogApplied() {
 		return false
 	}
 	return !r.hooks.Locks.LockInFlight() && !r.State().HasLocks() && (r.fastPath == nil || r.proposals.unsynced == 0)
 }
 
-// propose makes s the next entry.
-func (s *reshape) propose(r *Replica) {
-	if !s.isMerge && !r.hasStableConfig() || !r.isServing() {
+// propose makes rs the next entry.
+func (rs *reshape) propose(r *Replica) {
+	if !rs.isMerge && !r.hasStableConfig() || !r.isServing() {
 		r.endPause(errPauseEnded)
 		return
 	}
-	args := s.args()
+	args := rs.args()
 	if args == nil {
 		r.endPause(errPauseEnded)
 		return
 	}
-	if _, err := (&Leader{r}).Propose(r.time.next(), s.format, args); err != nil {
+	if _, err := (&Leader{r}).Propose(r.time.next(), rs.format, args); err != nil {
 		r.endPause(err)
 		return
 	}
-	s.proposed = true
+	rs.proposed = true
 	r.host.Wake(r) // another Flush must send the entry
 }
 

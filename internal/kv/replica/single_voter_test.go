@@ -23,9 +23,9 @@ func (hs *harness) enterFastPath() {
 		hs.r.Tick()
 		hs.sync()
 	}
-	c := hs.submit("SET", "first", "v")
+	req := hs.submit("SET", "first", "v")
 	hs.sync()
-	hs.requireOutcome(Done, c)
+	hs.requireOutcome(Done, req)
 	require.NotNil(hs.t, hs.r.fastPath, "the replica is the only member")
 }
 
@@ -43,12 +43,12 @@ func (hs *harness) addLearnerRequest(id uint64, node cluster.NodeID) *cluster.Ch
 
 func TestFastPathAcknowledgesAfterSync(t *testing.T) {
 	s := newSingleVoterHarness(t)
-	c, next := s.submit("INCR", "n"), s.submit("INCR", "n")
-	s.requirePending(c)
+	req, next := s.submit("INCR", "n"), s.submit("INCR", "n")
+	s.requirePending(req)
 	s.sync()
-	s.requireOutcome(Done, c)
+	s.requireOutcome(Done, req)
 	s.requirePending(next) // it is in the next batch
-	require.Equal(t, ":1\r\n", string(c.Call.Out.Buf))
+	require.Equal(t, ":1\r\n", string(req.Call.Out.Buf))
 	s.crash()
 	s.enterFastPath()
 	require.Contains(t, []string{"$1\r\n1\r\n", "$1\r\n2\r\n"}, s.read(1<<50, "GET", "n"))
@@ -57,9 +57,9 @@ func TestFastPathAcknowledgesAfterSync(t *testing.T) {
 func TestFastPathWritesSurviveCrash(t *testing.T) {
 	s := newSingleVoterHarness(t)
 	for i := range 20 {
-		c := s.submit("INCR", "n")
+		req := s.submit("INCR", "n")
 		s.sync()
-		s.requireOutcome(Done, c)
+		s.requireOutcome(Done, req)
 		if i%5 == 0 {
 			s.crash()
 			s.enterFastPath()
@@ -85,9 +85,9 @@ func TestAddingLearnerLeavesFastPath(t *testing.T) {
 	require.Greater(t, s.r.raftTerm, term)
 	require.Equal(t, []cluster.Replica{{ID: 2, Node: "b"}}, s.r.config.Learners)
 
-	c := s.submit("INCR", "n")
+	req := s.submit("INCR", "n")
 	s.stabilize()
-	s.requireOutcome(Done, c)
+	s.requireOutcome(Done, req)
 	require.Nil(t, s.r.fastPath, "a learner must receive every entry")
 
 	// The empty learner is sent the entries written on the fast path.
@@ -106,10 +106,10 @@ func TestAddingLearnerLeavesFastPath(t *testing.T) {
 	// The fast path resumes once the learner is removed.
 	require.NoError(t, s.r.ChangeConfig(&cluster.ChangeConfig{ExpectedIndex: s.r.config.Index, Remove: []uint64{2}}))
 	s.stabilize()
-	c = s.submit("INCR", "n")
+	req = s.submit("INCR", "n")
 	s.sync()
-	s.requireOutcome(Done, c)
-	require.Equal(t, ":3\r\n", string(c.Call.Out.Buf))
+	s.requireOutcome(Done, req)
+	require.Equal(t, ":3\r\n", string(req.Call.Out.Buf))
 	require.NotNil(t, s.r.fastPath)
 }
 
@@ -144,9 +144,9 @@ func TestFastPathCompactsLog(t *testing.T) {
 	s := newSingleVoterHarness(t)
 	s.r.SetSettings(cluster.Settings{CompactionOperations: 5, CompactionBytes: 1 << 20})
 	for range 12 {
-		c := s.submit("INCR", "n")
+		req := s.submit("INCR", "n")
 		s.sync()
-		s.requireOutcome(Done, c)
+		s.requireOutcome(Done, req)
 		s.r.Tick()
 		s.sync()
 	}
@@ -164,14 +164,14 @@ func TestFastPathServesReadsWithoutLease(t *testing.T) {
 	s := newSingleVoterHarness(t)
 	s.r.SetSettings(cluster.Settings{Reads: cluster.ReadsIndex, CompactionOperations: 1 << 20, CompactionBytes: 1 << 30})
 	for range 3 {
-		c := s.submit("INCR", "n")
+		req := s.submit("INCR", "n")
 		s.sync()
-		s.requireOutcome(Done, c)
+		s.requireOutcome(Done, req)
 	}
-	c := s.submit("GET", "n")
-	require.False(t, s.r.TryRead(c.Call, s.clock.mono))
-	s.requireOutcome(Done, c)
-	require.Equal(t, "$1\r\n3\r\n", string(c.Call.Out.Buf))
+	req := s.submit("GET", "n")
+	require.False(t, s.r.TryRead(req.Call, s.clock.mono))
+	s.requireOutcome(Done, req)
+	require.Equal(t, "$1\r\n3\r\n", string(req.Call.Out.Buf))
 	require.NotNil(t, s.r.fastPath)
 }
 
@@ -193,12 +193,12 @@ func (h *proposingHook) Prepare() {
 func TestHookProposesOnFastPath(t *testing.T) {
 	s := newSingleVoterHarness(t)
 	s.r.hooks.All = []Hook{&proposingHook{leader: &Leader{s.r}, armed: true}}
-	c := s.submit("INCR", "n")
+	req := s.submit("INCR", "n")
 	s.sync()
-	s.requirePending(c)
+	s.requirePending(req)
 	s.sync()
-	s.requireOutcome(Done, c)
-	require.Equal(t, ":2\r\n", string(c.Call.Out.Buf))
+	s.requireOutcome(Done, req)
+	require.Equal(t, ":2\r\n", string(req.Call.Out.Buf))
 	require.NotNil(t, s.r.fastPath)
 }
 

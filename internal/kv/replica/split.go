@@ -135,16 +135,16 @@ func (r *Replica) rejectMisrouted(batch []*Request) []*Request {
 	kept := batch[:0]
 	var misrouted []*Request
 	r.State().View(func(st *store.Store) {
-		for _, c := range batch {
-			if c.Call.IsWrongPartition(st) {
-				misrouted = append(misrouted, c)
+		for _, req := range batch {
+			if req.Call.IsWrongPartition(st) {
+				misrouted = append(misrouted, req)
 			} else {
-				kept = append(kept, c)
+				kept = append(kept, req)
 			}
 		}
 	})
-	for _, c := range misrouted {
-		r.returnMisrouted(c)
+	for _, req := range misrouted {
+		r.returnMisrouted(req)
 	}
 	if len(misrouted) > 0 {
 		r.rejectQueuedMisrouted()
@@ -159,26 +159,26 @@ func (r *Replica) rejectQueuedMisrouted() {
 	for {
 		var misrouted []*Request
 		r.State().View(func(st *store.Store) {
-			misrouted = (&Leader{r}).TakeQueued(func(c *Request) bool { return c.Call.IsWrongPartition(st) })
+			misrouted = (&Leader{r}).TakeQueued(func(req *Request) bool { return req.Call.IsWrongPartition(st) })
 		})
 		if len(misrouted) == 0 {
 			return
 		}
-		for _, c := range r.hooks.Retries.Deduplicate(misrouted) {
-			r.returnMisrouted(c)
+		for _, req := range r.hooks.Retries.Deduplicate(misrouted) {
+			r.returnMisrouted(req)
 		}
 	}
 }
 
 // returnMisrouted rejects a request whose keys moved in a split.
-func (r *Replica) returnMisrouted(c *Request) {
-	if !c.Call.Spec.IsTxnRequest() {
-		r.host.Finish(c, NotExecuted)
+func (r *Replica) returnMisrouted(req *Request) {
+	if !req.Call.Spec.IsTxnRequest() {
+		r.host.Finish(req, NotExecuted)
 		return
 	}
-	c.Call.Out.Reset()
-	c.Call.Out.Error(command.ErrTxnsPaused) // the transaction's coordinator starts over
-	r.host.Finish(c, Done)
+	req.Call.Out.Reset()
+	req.Call.Out.Error(command.ErrTxnsPaused) // the transaction's coordinator starts over
+	r.host.Finish(req, Done)
 }
 
 // createChild returns the log write that creates a child partition's replica.

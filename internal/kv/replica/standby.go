@@ -13,17 +13,17 @@ import (
 func (r *Replica) proposeWithoutClients(access store.Access) {
 	r.hooks.Waiters.Return(func(*Request) bool { return true }) // they come back through the queue
 	var admitted, later []*Request
-	for _, c := range r.hooks.Retries.Deduplicate(r.tier.takeBatch(&r.queue, r.State(), nil)) {
-		spec := c.Call.Spec
-		switch refusal := c.Call.StandbyRefusal(); {
+	for _, req := range r.hooks.Retries.Deduplicate(r.tier.takeBatch(&r.queue, r.State(), nil)) {
+		spec := req.Call.Spec
+		switch refusal := req.Call.StandbyRefusal(); {
 		case refusal == "" && len(admitted) > 0:
-			later = append(later, c)
+			later = append(later, req)
 		case refusal == "", access == store.Fenced && (spec.Step == command.StepFinish || spec.IsForCommitRecords()):
-			admitted = append(admitted, c)
-		case c.Wait != nil && c.Wait.Lost:
-			r.host.Finish(c, Unknown)
+			admitted = append(admitted, req)
+		case req.Wait != nil && req.Wait.Lost:
+			r.host.Finish(req, Unknown)
 		default:
-			(&Leader{r}).Fail(c, refusal)
+			(&Leader{r}).Fail(req, refusal)
 		}
 	}
 	if len(later) > 0 {

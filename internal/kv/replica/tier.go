@@ -96,19 +96,19 @@ func (r *Replica) fetchForEntry(l *store.Loads) {
 }
 
 // fetchForRead reads the values that a read has missed on the owner's goroutine, and then submits it again.
-func (r *Replica) fetchForRead(c *Request) {
+func (r *Replica) fetchForRead(req *Request) {
 	if r.State().Failure() != nil {
-		r.host.Finish(c, NotExecuted) // the next tick quarantines the replica
+		r.host.Finish(req, NotExecuted) // the next tick quarantines the replica
 		return
 	}
-	l := c.Call.Loads
+	l := req.Call.Loads
 	l.Schedule(r.host.Background, func() {
 		l.Reserve()
 		_ = l.Fetch() // the store records the error
 		l.HandOver()
 		r.host.Post(r, func() {
-			if !r.Submit(c) {
-				r.host.Finish(c, NotExecuted)
+			if !r.Submit(req) {
+				r.host.Finish(req, NotExecuted)
 			}
 		})
 	})

@@ -76,7 +76,7 @@ type conn struct {
 	parser     parser
 	slab       [][]byte // arguments of the commands being served
 	calls      []*command.Call
-	group      group
+	group      commandGroup
 	out        []byte    // buffered replies
 	unsent     []byte    // the part of out, or of one long reply, that is not yet written
 	unsentTail []byte    // written after unsent

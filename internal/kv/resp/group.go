@@ -25,9 +25,9 @@ const (
 	flushGrace = 5 * time.Millisecond
 )
 
-// group is a run of commands of one connection that are submitted together; see order.go. The next group starts when
+// commandGroup is a run of commands of one connection that are submitted together; see order.go. The next group starts when
 // all commands of this one are complete.
-type group struct {
+type commandGroup struct {
 	size                 int             // number of conn.calls in use
 	remote               []*command.Call // calls for the backend
 	step                 step            // set if the only remote call is a step
@@ -54,7 +54,7 @@ type group struct {
 }
 
 // maxOutput returns how many bytes of replies are sent together.
-func (g *group) maxOutput() int {
+func (g *commandGroup) maxOutput() int {
 	if g.cold > 0 {
 		return maxColdOutput
 	}
@@ -66,7 +66,7 @@ func (g *group) maxOutput() int {
 func (c *conn) fillGroup() bool {
 	g := &c.group
 	clear(g.remote)
-	*g = group{remote: g.remote[:0], ordering: ordering{newest: g.newest[:0]}, next: g.next, nextArgs: g.nextArgs, err: g.err}
+	*g = commandGroup{remote: g.remote[:0], ordering: ordering{newest: g.newest[:0]}, next: g.next, nextArgs: g.nextArgs, err: g.err}
 	if !c.refreshUser() {
 		return false
 	}

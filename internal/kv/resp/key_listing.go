@@ -56,7 +56,7 @@ func listReadableKeys(c *conn, args [][]byte, r *command.Reply) {
 // submitAndWait executes the same command once per call and waits for all of them.
 func (c *conn) submitAndWait(spec *command.Spec, args [][]byte, proto uint8, calls []command.Call) {
 	database, layout := int(c.database.Load()), c.server.options.Backend.Layout()
-	if layout.IsWhole(database) && !c.port.cluster && spec.Flags&command.DatabaseWide != 0 {
+	if layout.IsSinglePartition(database) && !c.port.cluster && spec.Flags&command.DatabaseWide != 0 {
 		spec, args = command.InDatabase(database, spec, args)
 	}
 	submitted := make([]*command.Call, len(calls))

@@ -43,8 +43,8 @@ func (l *Layout) Set(text string) error {
 // Type returns the type name shown in a flag's help.
 func (l *Layout) Type() string { return "string" }
 
-// IsWhole reports whether a database is single-partition.
-func (l Layout) IsWhole(database int) bool { return database > 0 || l == Whole }
+// IsSinglePartition reports whether a database is single-partition.
+func (l Layout) IsSinglePartition(database int) bool { return database > 0 || l == Whole }
 
 // databasePrefix and the database number are prepended to the keys of single-partition databases, so that code that
 // handles keys need not know about databases. Keys of a spread database are stored without a prefix. The prefix is
@@ -53,7 +53,7 @@ const databasePrefix = "\x00\x9d\xe1kv\x07"
 
 // AppendStoredKey appends the stored name of a database's key to dst.
 func (l Layout) AppendStoredKey(dst []byte, database int, key []byte) []byte {
-	if l.IsWhole(database) {
+	if l.IsSinglePartition(database) {
 		dst = append(append(dst, databasePrefix...), byte(database))
 	}
 	return append(dst, key...)
@@ -105,8 +105,8 @@ func MayHaveDatabasePrefix(start []byte) bool {
 	return string(start[:n]) == databasePrefix[:n]
 }
 
-// IsWhole reports whether a stored key belongs to a single-partition database.
-func IsWhole(stored []byte) bool { return HasDatabasePrefix(stored) }
+// IsSinglePartition reports whether a stored key belongs to a single-partition database.
+func IsSinglePartition(stored []byte) bool { return HasDatabasePrefix(stored) }
 
 // databaseSlot returns the slot that holds all keys of a single-partition database.
 func databaseSlot(database int) uint16 { return uint16(database % Databases * (Slots / Databases)) }

@@ -37,7 +37,7 @@ func (l Layout) Other() Layout {
 
 // IsForeign reports whether a stored key belongs to database 0 and has the form of the other layout.
 func (l Layout) IsForeign(stored []byte) bool {
-	return Database(stored) == 0 && IsWhole(stored) != l.IsWhole(0)
+	return Database(stored) == 0 && IsSinglePartition(stored) != l.IsSinglePartition(0)
 }
 
 // Convert returns the name that a stored key of either layout has in this one. The result may alias stored.

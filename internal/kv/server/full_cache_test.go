@@ -48,7 +48,7 @@ func startBackedUpCache(t *testing.T, nodes int) *backedUpCache {
 		Nodes: nodes, Partitions: 4,
 		Configure: func(n *nodetest.Node) {
 			n.Options.MemoryLimit, n.Options.EvictionPolicy = 8*mib, "allkeys-lru"
-			n.Options.OpenBackups = func(d cluster.BackupDestination) (bucket.Bucket, error) {
+			n.Options.OpenBackups = func(d cluster.BackupLocation) (bucket.Bucket, error) {
 				b, err := backup.OpenLocation(d, "")
 				return stallingBucket{b, &c.stalls}, err
 			}

@@ -25,7 +25,7 @@ type historyNode struct {
 	*node.Node
 	cluster.BackupAdmin
 	httpapi.Replicator
-	open func(cluster.BackupDestination) (bucket.Bucket, error)
+	open func(cluster.BackupLocation) (bucket.Bucket, error)
 	dir  string // scratch space for the archived log
 
 	mu     sync.Mutex

@@ -330,8 +330,8 @@ func TestLayoutChangeIsRefusedWithoutRoomOrFormat(t *testing.T) {
 // The first backup is older than both changes, and the second is between them.
 func TestBackupsSpanLayoutChanges(t *testing.T) {
 	t.Parallel()
-	location := cluster.BackupDestination{URL: "file://" + filepath.ToSlash(t.TempDir())}
-	open := func(d cluster.BackupDestination) (bucket.Bucket, error) { return backup.OpenLocation(d, "") }
+	location := cluster.BackupLocation{URL: "file://" + filepath.ToSlash(t.TempDir())}
+	open := func(d cluster.BackupLocation) (bucket.Bucket, error) { return backup.OpenLocation(d, "") }
 	configure := func(n *nodetest.Node) {
 		n.Options.OpenBackups, n.Options.OpenRestore, n.Options.FS, n.Options.Dir = open, open, vfs.OS{}, t.TempDir()
 	}

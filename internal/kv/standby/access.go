@@ -21,7 +21,7 @@ import (
 )
 
 // Opener opens a backup location.
-type Opener func(cluster.BackupDestination) (bucket.Bucket, error)
+type Opener func(cluster.BackupLocation) (bucket.Bucket, error)
 
 // Access holds the credentials with which a node reaches the other cluster.
 type Access struct {
@@ -35,12 +35,12 @@ type Access struct {
 
 // lazyBucket keeps a backup location open for as long as its settings stay the same. It is not safe for concurrent use.
 type lazyBucket struct {
-	location cluster.BackupDestination
+	location cluster.BackupLocation
 	bucket   bucket.Bucket
 }
 
 // open returns nil if the location is not set.
-func (l *lazyBucket) open(open Opener, location cluster.BackupDestination) (bucket.Bucket, error) {
+func (l *lazyBucket) open(open Opener, location cluster.BackupLocation) (bucket.Bucket, error) {
 	switch {
 	case location.URL == "":
 		return nil, nil

@@ -57,7 +57,7 @@ func (mgr *Manager) Call(ctx context.Context, name string, body []byte) (io.Read
 		mgr.refresh(ctx)
 		return reply(struct{}{})
 	case callArchive:
-		host.HurryArchive()
+		host.StartArchiveRound()
 		return reply(struct{}{})
 	case callFlushArchive:
 		if err := poll(ctx, host.FlushArchive()); err != nil {

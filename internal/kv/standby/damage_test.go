@@ -32,7 +32,7 @@ func TestStandbyNamesADamagedLogObject(t *testing.T) {
 	location, damaged := newBucket(t), new(atomic.Bool)
 	east := newSite(t, 1, location).createPrimary(1)
 	west := newSite(t, 1, location, func(n *nodetest.Node) {
-		n.Options.OpenFollow = func(d cluster.BackupDestination) (bucket.Bucket, error) {
+		n.Options.OpenFollow = func(d cluster.BackupLocation) (bucket.Bucket, error) {
 			b, err := openBucket(d)
 			return truncatedLog{b, damaged}, err
 		}

@@ -17,7 +17,7 @@ import (
 )
 
 // archivingPair is like directPair, but both clusters back up to location. They archive their logs only when they have a reason to.
-func archivingPair(t *testing.T, location cluster.BackupDestination) (east, west *site) {
+func archivingPair(t *testing.T, location cluster.BackupLocation) (east, west *site) {
 	east, west = newSite(t, 1, location), newSite(t, 1, location)
 	east.spec.Settings.Backups.LogSeconds, west.spec.Settings.Backups.LogSeconds = 3600, 3600
 	east.spec.Settings.Follow = west.direct()

@@ -30,7 +30,7 @@ type follower struct {
 
 // follow works in phaseStandby.
 func (s *session) follow(ctx context.Context, failover bool) error {
-	if err := s.settle(ctx); err != nil {
+	if err := s.alignToPoint(ctx); err != nil {
 		return err
 	}
 	switch r := s.view().record; {
@@ -69,8 +69,8 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 	return ctx.Err()
 }
 
-// settle brings all partitions to the record's point, and drops what an earlier follower has staged beyond it.
-func (s *session) settle(ctx context.Context) error {
+// alignToPoint brings all partitions to the record's point, and drops what an earlier follower has staged beyond it.
+func (s *session) alignToPoint(ctx context.Context) error {
 	point := s.view().record.Point
 	if err := s.reach(ctx, point, map[uint32]bool{}); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (s *session) failOver(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := s.settle(ctx); err != nil {
+		if err := s.alignToPoint(ctx); err != nil {
 			return err
 		}
 		if r := s.view().record; r.rival(s.clusterID) != "" {

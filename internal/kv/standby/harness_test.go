@@ -50,16 +50,16 @@ func (s *slowStore) Save(ctx context.Context, r *coordinator.Record) error {
 	return s.Store.Save(ctx, r)
 }
 
-func openBucket(d cluster.BackupDestination) (bucket.Bucket, error) {
+func openBucket(d cluster.BackupLocation) (bucket.Bucket, error) {
 	return backup.OpenLocation(d, "")
 }
 
-func newBucket(t *testing.T) cluster.BackupDestination {
-	return cluster.BackupDestination{URL: "file://" + t.TempDir()}
+func newBucket(t *testing.T) cluster.BackupLocation {
+	return cluster.BackupLocation{URL: "file://" + t.TempDir()}
 }
 
 // newSite starts the nodes of a cluster that does not exist yet. It backs up to location, unless that is empty.
-func newSite(t *testing.T, nodes int, location cluster.BackupDestination, configure ...func(*nodetest.Node)) *site {
+func newSite(t *testing.T, nodes int, location cluster.BackupLocation, configure ...func(*nodetest.Node)) *site {
 	s := &site{t: t, spec: coordinator.Spec{ReplicationFactor: nodes, VirtualNodes: 16, Settings: cluster.DefaultSettings()}}
 	if location.URL != "" {
 		s.spec.Settings.Backups = cluster.Backups{Location: location, LogSeconds: 1}
@@ -160,7 +160,7 @@ func (s *site) direct() cluster.Follow {
 
 // directPair returns a primary and its standby, which follow each other without a bucket.
 func directPair(t *testing.T, nodes, partitions int) (east, west *site) {
-	east, west = newSite(t, nodes, cluster.BackupDestination{}), newSite(t, 1, cluster.BackupDestination{})
+	east, west = newSite(t, nodes, cluster.BackupLocation{}), newSite(t, 1, cluster.BackupLocation{})
 	east.spec.Settings.Follow = west.direct()
 	return east.createPrimary(partitions), west.createStandby(east.direct())
 }

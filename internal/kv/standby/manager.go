@@ -40,8 +40,8 @@ type Host interface {
 	// Definitions returns a digest of each user, function library and setting in the node's replica of partition 0. The keys are as in
 	// cluster.Fork.Redefined.
 	Definitions() (map[string]string, error)
-	// HurryArchive makes the node archive its log soon.
-	HurryArchive()
+	// StartArchiveRound makes the node archive its log soon.
+	StartArchiveRound()
 	// FlushArchive makes it do so at once. The result reports whether the attempt has ended.
 	FlushArchive() (ended func() bool)
 }

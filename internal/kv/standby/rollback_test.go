@@ -14,7 +14,7 @@ import (
 // The primary writes as many keys in the same term as before, so that indexes, terms and revisions all match.
 func TestStandbyDoesNotFollowARolledBackPrimary(t *testing.T) {
 	t.Parallel()
-	for name, location := range map[string]cluster.BackupDestination{"direct": {}, "bucket": newBucket(t)} {
+	for name, location := range map[string]cluster.BackupLocation{"direct": {}, "bucket": newBucket(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			east, follow := newSite(t, 1, location).createPrimary(1), cluster.Follow{Location: location}

@@ -16,7 +16,7 @@ import (
 
 func TestCreationSurvivesAnElectionOnThePrimary(t *testing.T) {
 	t.Parallel()
-	east, west := newSite(t, 2, cluster.BackupDestination{}).createPrimary(1), newSite(t, 1, cluster.BackupDestination{})
+	east, west := newSite(t, 2, cluster.BackupLocation{}).createPrimary(1), newSite(t, 1, cluster.BackupLocation{})
 	require.Equal(t, "+OK\r\n", east.do("SET", "before", "1"))
 	first := west.find(east.direct()).spec.Restore.Backup
 

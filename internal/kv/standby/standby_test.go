@@ -168,11 +168,11 @@ func TestSwitchoverSurvivesCrashAtEachStep(t *testing.T) {
 
 func TestStandbyFollowsSplitsMergesAndLayouts(t *testing.T) {
 	t.Parallel()
-	t.Run("direct", func(t *testing.T) { t.Parallel(); followReshapes(t, cluster.BackupDestination{}) })
+	t.Run("direct", func(t *testing.T) { t.Parallel(); followReshapes(t, cluster.BackupLocation{}) })
 	t.Run("bucket", func(t *testing.T) { t.Parallel(); followReshapes(t, newBucket(t)) })
 }
 
-func followReshapes(t *testing.T, location cluster.BackupDestination) {
+func followReshapes(t *testing.T, location cluster.BackupLocation) {
 	east, west := newSite(t, 1, location).createPrimary(1), newSite(t, 1, location)
 	resize := func(s *site, partitions int) {
 		s.change(func(spec *coordinator.Spec) { spec.Partitions = partitions })
@@ -247,7 +247,7 @@ func TestStandbyFollowsEviction(t *testing.T) {
 	t.Parallel()
 	const limit, size = 32 << 20, 64<<10 - 100
 	cache := func(n *nodetest.Node) { n.Options.MemoryLimit, n.Options.EvictionPolicy = limit, "allkeys-lru" }
-	east, keys := newSite(t, 1, cluster.BackupDestination{}, cache).createPrimary(2), 0
+	east, keys := newSite(t, 1, cluster.BackupLocation{}, cache).createPrimary(2), 0
 	write := func() {
 		keys++
 		require.Equal(t, "+OK\r\n", east.do("SET", fmt.Sprint(keys), strings.Repeat("v", size)))
@@ -255,7 +255,7 @@ func TestStandbyFollowsEviction(t *testing.T) {
 	for keys*size < limit/100*95 {
 		write()
 	}
-	west := newSite(t, 1, cluster.BackupDestination{}, cache).createStandby(east.direct()) // a full cache needs no larger standby
+	west := newSite(t, 1, cluster.BackupLocation{}, cache).createStandby(east.direct()) // a full cache needs no larger standby
 	for east.nodes[0].Node.Eviction().EvictedKeys() < 50 {
 		write()
 	}
@@ -405,7 +405,7 @@ func TestMaxLossHoldsAcrossSwitchover(t *testing.T) {
 
 func TestDirectStreamingNeedsTrustAndPermissions(t *testing.T) {
 	t.Parallel()
-	east := newSite(t, 1, cluster.BackupDestination{}).createPrimary(1)
+	east := newSite(t, 1, cluster.BackupLocation{}).createPrimary(1)
 	_, err := east.nodes[0].Node.ChangeUsers(t.Context(), cluster.ChangeUsers{Set: []cluster.SetUser{
 		{Name: "default", Rules: []string{">admin"}}, {Name: "reader", Rules: []string{"on", ">secret", "~*", "+psync"}},
 		{Name: "standby", Rules: []string{"on", ">secret", "~*", "+psync", "+acl"}},
@@ -431,7 +431,7 @@ func TestDirectStreamingNeedsTrustAndPermissions(t *testing.T) {
 	put("password", "secret\n")
 	requireRefusal("needs the permissions")
 	put("user", "standby")
-	west := newSite(t, 1, cluster.BackupDestination{}, func(n *nodetest.Node) { n.Options.FollowLogin = login })
+	west := newSite(t, 1, cluster.BackupLocation{}, func(n *nodetest.Node) { n.Options.FollowLogin = login })
 	west.createStandby(cluster.Follow{Address: server.URL}).requireIdentical()
 }
 

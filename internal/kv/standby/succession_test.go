@@ -86,7 +86,7 @@ func TestSecondStandbyLeavesMailboxToAcceptedOne(t *testing.T) {
 	t.Parallel()
 	var reads atomic.Int32
 	_, west, north := twins(t, func(n *nodetest.Node) {
-		n.Options.OpenFollow = func(d cluster.BackupDestination) (bucket.Bucket, error) {
+		n.Options.OpenFollow = func(d cluster.BackupLocation) (bucket.Bucket, error) {
 			b, err := openBucket(d)
 			return mailboxReads{b, &reads}, err
 		}
@@ -120,7 +120,7 @@ func TestSilentStandbyIsReplaced(t *testing.T) {
 	east, west := directPair(t, 1, 1)
 	west.act(cluster.ActionWait, 0)
 	west.stop()
-	north := newSite(t, 1, cluster.BackupDestination{}).createStandby(east.direct())
+	north := newSite(t, 1, cluster.BackupLocation{}).createStandby(east.direct())
 	north.act(cluster.ActionWait, 0)
 	west.start()
 	west.awaitReason(cluster.StandbyNotAccepted)
@@ -152,7 +152,7 @@ func (b watchedBucket) Create(ctx context.Context, name string, body []byte) err
 }
 
 func watchBucket(before func(name string) error) func(*nodetest.Node) {
-	open := func(d cluster.BackupDestination) (bucket.Bucket, error) {
+	open := func(d cluster.BackupLocation) (bucket.Bucket, error) {
 		b, err := openBucket(d)
 		return watchedBucket{b, before}, err
 	}
@@ -219,7 +219,7 @@ func TestRestartedFormerPrimaryTakesNoBackup(t *testing.T) {
 	t.Parallel()
 	location := newBucket(t)
 	east := newSite(t, 1, location, func(n *nodetest.Node) {
-		n.Options.OpenBackups = func(d cluster.BackupDestination) (bucket.Bucket, error) {
+		n.Options.OpenBackups = func(d cluster.BackupLocation) (bucket.Bucket, error) {
 			b, err := openBucket(d)
 			return slowTimelines{b}, err
 		}
@@ -244,8 +244,8 @@ func TestRestartedFormerPrimaryTakesNoBackup(t *testing.T) {
 
 func TestSwitchoverReportsPrimaryThatCannotFollow(t *testing.T) {
 	t.Parallel()
-	east := newSite(t, 1, cluster.BackupDestination{}).createPrimary(1)
-	west := newSite(t, 1, cluster.BackupDestination{}).createStandby(east.direct())
+	east := newSite(t, 1, cluster.BackupLocation{}).createPrimary(1)
+	west := newSite(t, 1, cluster.BackupLocation{}).createStandby(east.direct())
 	west.setMaxLoss(3600)
 	west.requireRefusal(cluster.ActionSwitchover, 2, "kvctl standby follow")
 	east.setFollow(east.direct())
@@ -259,8 +259,8 @@ func TestSwitchoverReportsPrimaryThatCannotFollow(t *testing.T) {
 
 func TestPrimaryThatCannotFollowIsReportedBeforeItNotices(t *testing.T) {
 	t.Parallel()
-	east := newSite(t, 1, cluster.BackupDestination{}).createPrimary(1)
-	west := newSite(t, 1, cluster.BackupDestination{}).createStandby(east.direct())
+	east := newSite(t, 1, cluster.BackupLocation{}).createPrimary(1)
+	west := newSite(t, 1, cluster.BackupLocation{}).createStandby(east.direct())
 	east.crashAt.Store(new(func(step string) error {
 		if step == "follow 0" {
 			<-t.Context().Done()

@@ -95,7 +95,7 @@ func modifyCold(primary, standby *site, round int) {
 
 func TestTieringOnBothClusters(t *testing.T) {
 	t.Parallel()
-	east, west := newSite(t, 1, cluster.BackupDestination{}, tiered(64<<20)), newSite(t, 2, cluster.BackupDestination{}, tiered(64<<20))
+	east, west := newSite(t, 1, cluster.BackupLocation{}, tiered(64<<20)), newSite(t, 2, cluster.BackupLocation{}, tiered(64<<20))
 	east.spec.Settings.Follow = west.direct()
 	fillCollections(east.createPrimary(2))
 	spill(east)
@@ -128,9 +128,9 @@ func TestTieringOnBothClusters(t *testing.T) {
 
 func TestStandbyWithTieringFollowsSplitsAndMerges(t *testing.T) {
 	t.Parallel()
-	east := newSite(t, 1, cluster.BackupDestination{}, tiered(64<<20)).createPrimary(2)
+	east := newSite(t, 1, cluster.BackupLocation{}, tiered(64<<20)).createPrimary(2)
 	fillCollections(east)
-	west := newSite(t, long.Pick(1, 3), cluster.BackupDestination{}, tiered(64<<20)).createStandby(east.direct())
+	west := newSite(t, long.Pick(1, 3), cluster.BackupLocation{}, tiered(64<<20)).createStandby(east.direct())
 	for round, partitions := range long.Pick([]int{4, 2}, []int{4, 2, 8, 2, 4, 2}) {
 		spill(east, west)
 		east.change(func(spec *coordinator.Spec) { spec.Partitions = partitions })
@@ -145,8 +145,8 @@ func TestStandbyWithTieringFollowsSplitsAndMerges(t *testing.T) {
 func TestStandbyWithTieringCatchesUpWithMoreThanItsMemory(t *testing.T) {
 	t.Parallel()
 	const memory, keys, length = 8 << 20, 48, 256 << 10
-	east := newSite(t, 1, cluster.BackupDestination{}).createPrimary(1)
-	west := newSite(t, 1, cluster.BackupDestination{}, tiered(memory)).createStandby(east.direct())
+	east := newSite(t, 1, cluster.BackupLocation{}).createPrimary(1)
+	west := newSite(t, 1, cluster.BackupLocation{}, tiered(memory)).createStandby(east.direct())
 	for _, args := range [][]string{{"SETRANGE", fmt.Sprint(length), "a"}, {"APPEND", "b"}} {
 		written, resume := context.WithCancel(t.Context())
 		west.crashAt.Store(new(func(string) error { <-written.Done(); return nil })) // it falls behind
@@ -164,7 +164,7 @@ func TestStandbyWithTieringCatchesUpWithMoreThanItsMemory(t *testing.T) {
 
 func TestNodesReadOneColdSeedConcurrently(t *testing.T) {
 	t.Parallel()
-	east := newSite(t, 1, cluster.BackupDestination{}, tiered(64<<20)).createPrimary(1)
+	east := newSite(t, 1, cluster.BackupLocation{}, tiered(64<<20)).createPrimary(1)
 	fillCollections(east)
 	spill(east)
 	set, err := east.nodes[0].Server.Backups.Snapshotter(backup.ForSharing).Take(t.Context())

@@ -98,9 +98,9 @@ func (s *Store) Bytes() (bytes int64) {
 }
 
 // Users returns the encoded user list and its revision; see store.Store.Users. The list is never modified in place.
-func (s *Store) Users() (revision uint64, document []byte) {
-	s.View(func(st *store.Store) { revision, document = st.Users() })
-	return revision, document
+func (s *Store) Users() (revision uint64, encoded []byte) {
+	s.View(func(st *store.Store) { revision, encoded = st.Users() })
+	return revision, encoded
 }
 
 // HasLocks reports whether a cross-partition transaction has locked any keys.

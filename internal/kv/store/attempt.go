@@ -13,7 +13,7 @@ type attempt struct {
 	history     *history
 	users       users
 	staged      stagedValues
-	incoming    incoming
+	incoming    mergeCopy
 	evictedKeys [ring.Databases]uint64
 	commands    uint64
 	start       uint64 // Store.startRevision
@@ -37,10 +37,10 @@ func (s *Store) BeginAttempt(l *Loads, args int) {
 func (s *Store) beginAttempt(l *Loads) {
 	s.Begin()
 	s.loads, s.attempt = l, &attempt{
-		undo: s.undo, history: s.history, users: s.users, staged: s.staged.freeze(), incoming: s.incoming,
+		undo: s.undo, history: s.history, users: s.users, staged: s.staged.freeze(), incoming: s.mergeCopy,
 		evictedKeys: s.evictedKeys, commands: s.commands, start: s.startRevision,
 	}
-	if c := s.incoming.store; c != nil {
+	if c := s.mergeCopy.store; c != nil {
 		c.beginAttempt(l)
 	}
 }
@@ -62,7 +62,7 @@ func (s *Store) EndAttempt() (kept bool) {
 		s.Rollback()
 	}
 	s.Rollback()
-	s.users, s.staged, s.incoming, s.evictedKeys, s.commands = a.users, a.staged, a.incoming, a.evictedKeys, a.commands
+	s.users, s.staged, s.mergeCopy, s.evictedKeys, s.commands = a.users, a.staged, a.incoming, a.evictedKeys, a.commands
 	for _, m := range slices.Backward(a.metadata) {
 		s.metadata.putCopy(m.ns, m.name, m.value)
 	}

@@ -33,13 +33,13 @@ type compaction struct {
 // LimitGarbage makes the store compact while dead records take more than 1/divisor of its arena. The divisor is clamped
 // to the range in which compaction is worthwhile. The caller must hold the write lock.
 func (s *Store) LimitGarbage(divisor int) {
-	if divisor > s.divisor {
+	if divisor > s.wantedDivisor {
 		s.compact.notBefore = 0
 	}
-	s.divisor = divisor
+	s.wantedDivisor = divisor
 }
 
-func (s *Store) garbageDivisor() int { return min(max(s.divisor, defaultDivisor), maxDivisor) }
+func (s *Store) garbageDivisor() int { return min(max(s.wantedDivisor, defaultDivisor), maxDivisor) }
 
 // Compact scans about budget bytes of records, freeing the chunks with the most garbage. It moves records, so it must
 // not run between a call to find and the use of its result. The caller must hold the write lock.
@@ -80,12 +80,12 @@ func (s *Store) hasGarbage() bool {
 func (s *Store) moveIfLive(l location, r record) {
 	tag := tagOf(wyhash.Sum64(r.key(), s.seed))
 	n := s.index.segmentOf(tag)
-	g := &s.index.segments[n]
-	for i := g.home(tag); g.slots[i] != 0; i = g.nextSlot(i) {
-		if g.slots[i].location() != l {
+	seg := &s.index.segments[n]
+	for i := seg.home(tag); seg.slots[i] != 0; i = seg.nextSlot(i) {
+		if seg.slots[i].location() != l {
 			continue
 		}
-		moved := s.move(g.slots[i], r)
+		moved := s.move(seg.slots[i], r)
 		s.index.writable(n).slots[i] = moved
 		return
 	}
@@ -93,7 +93,7 @@ func (s *Store) moveIfLive(l location, r record) {
 
 // move copies an entry's record to an open chunk and returns the replacement entry.
 func (s *Store) move(e entry, r record) entry {
-	to, buf := s.allocate(r.size(), ring.Slot(r.key()), r.storedKind(), r.hasTrees() || s.foreign.has(r.key()))
+	to, buf := s.allocate(r.size(), ring.Slot(r.key()), r.storedKind(), r.hasTrees() || s.splitLeftovers.has(r.key()))
 	copy(buf, r[:r.size()])
 	s.arena.addToTally(to, r)
 	s.release(e.location(), r)

@@ -47,8 +47,8 @@ type Extras struct {
 }
 
 // Users returns the encoded user list and its revision, which is 0 if there is none.
-func (e *Extras) Users() (revision uint64, document []byte) {
-	return e.users.revision, e.users.document
+func (e *Extras) Users() (revision uint64, encoded []byte) {
+	return e.users.revision, e.users.encoded
 }
 
 // CopySharedTo copies the Restored namespaces, which are the same in all partitions, into a store. It skips each namespace

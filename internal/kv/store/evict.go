@@ -99,14 +99,14 @@ func (s *Store) useOfNewKey(key []byte, hash uint64, expireAt int64) use {
 }
 
 // endProbation removes the oldest key from the probation queue and returns its position. The slot is -1 if the key is gone.
-func (s *Store) endProbation() (g *segment, slot int) {
+func (s *Store) endProbation() (seg *segment, slot int) {
 	tag := s.evictor.probation.pop()
-	g = &s.index.segments[s.index.segmentOf(tag)]
-	if slot = g.slotOf(tag); slot < 0 || g.uses.get(slot)&onProbation == 0 {
-		return g, -1
+	seg = &s.index.segments[s.index.segmentOf(tag)]
+	if slot = seg.slotOf(tag); slot < 0 || seg.uses.get(slot)&onProbation == 0 {
+		return seg, -1
 	}
-	g.uses.set(slot, g.uses.get(slot)&^onProbation)
-	return g, slot
+	seg.uses.set(slot, seg.uses.get(slot)&^onProbation)
+	return seg, slot
 }
 
 // evictableKeys returns the number of keys that the policies allow to evict, and how many of them have an LFU policy.
@@ -191,12 +191,12 @@ type choice struct {
 	isLocked  func(key []byte) bool
 	taken     map[location]struct{}
 	nameBytes int
-	withCold  bool     // sizes include the data in files
-	groups    [2]group // for the random and the TTL policies
+	withCold  bool             // sizes include the data in files
+	groups    [2]evictionGroup // for the random and the TTL policies
 }
 
-// group holds the best of the candidates seen so far.
-type group struct {
+// evictionGroup holds the best of the candidates seen so far.
+type evictionGroup struct {
 	seen int
 	best entry
 	rank uint64
@@ -247,36 +247,36 @@ func (s *Store) chooseVictims(now, bytes int64, isLocked func(key []byte) bool, 
 
 // visitQueue takes the oldest new key, unless it has been used.
 func (c *choice) visitQueue() {
-	g, slot := c.endProbation()
+	seg, slot := c.endProbation()
 	if slot < 0 {
 		return
 	}
-	if u := g.uses.get(slot); u.count() > 0 {
-		c.addHint(g.slots[slot], u)
-	} else if _, _, ok := c.candidate(g.slots[slot]); ok {
-		g.uses.set(slot, failedProbation)
-		c.take(g.slots[slot])
+	if u := seg.uses.get(slot); u.count() > 0 {
+		c.addHint(seg.slots[slot], u)
+	} else if _, _, ok := c.candidate(seg.slots[slot]); ok {
+		seg.uses.set(slot, failedProbation)
+		c.take(seg.slots[slot])
 	}
 }
 
 // visitHand advances the hand by one slot.
 func (c *choice) visitHand() {
 	x := c.evictor
-	g := &c.index.segments[c.index.segmentOf(x.hand)]
-	if x.handSlot >= len(g.slots) {
-		span := uint32(1) << (tagBits - g.depth)
+	seg := &c.index.segments[c.index.segmentOf(x.hand)]
+	if x.handSlot >= len(seg.slots) {
+		span := uint32(1) << (tagBits - seg.depth)
 		x.hand, x.handSlot = (x.hand&^(span-1)+span)%CursorEnd, 0
-		g = &c.index.segments[c.index.segmentOf(x.hand)]
+		seg = &c.index.segments[c.index.segmentOf(x.hand)]
 	}
 	slot := x.handSlot
 	x.handSlot++
-	switch e, u := g.slots[slot], g.uses.get(slot); {
+	switch e, u := seg.slots[slot], seg.uses.get(slot); {
 	case e == 0, u&onProbation != 0, x.onlyVolatile && !e.expires():
 	case u.count() > 0:
 		c.addHint(e, u)
-		g.uses.set(slot, u&unvisited|(u.count()-1))
+		seg.uses.set(slot, u&unvisited|(u.count()-1))
 	case u&unvisited != 0:
-		g.uses.set(slot, 0)
+		seg.uses.set(slot, 0)
 	default:
 		c.consider(e)
 	}
@@ -296,7 +296,7 @@ func (c *choice) consider(e entry) {
 	}
 }
 
-func (c *choice) addToGroup(g *group, size int, e entry, rank uint64) {
+func (c *choice) addToGroup(g *evictionGroup, size int, e entry, rank uint64) {
 	if g.seen == 0 || rank < g.rank {
 		g.best, g.rank = e, rank
 	}
@@ -347,9 +347,9 @@ func (s *Store) ApplyHints(hints []byte) {
 	for ; len(hints) >= hintBytes; hints = hints[hintBytes:] {
 		hint := binary.LittleEndian.Uint32(hints)
 		tag := hint >> 2 % CursorEnd
-		g := &s.index.segments[s.index.segmentOf(tag)]
-		if slot := g.slotOf(tag); slot >= 0 {
-			g.uses.set(slot, min(use(hint).count()+1, maxUses)) // outlasts the new keys, which are spared once
+		seg := &s.index.segments[s.index.segmentOf(tag)]
+		if slot := seg.slotOf(tag); slot >= 0 {
+			seg.uses.set(slot, min(use(hint).count()+1, maxUses)) // outlasts the new keys, which are spared once
 		}
 	}
 }

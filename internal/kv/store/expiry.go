@@ -72,19 +72,19 @@ const (
 	sweepSegments = 64
 )
 
-func (s *Store) lowerExpiryBounds(g *segment, at int64) {
+func (s *Store) lowerExpiryBounds(seg *segment, at int64) {
 	if at == 0 {
 		return
 	}
-	g.earliest = min(g.earliest, at)
+	seg.earliest = min(seg.earliest, at)
 	s.expiry.earliest = min(s.expiry.earliest, at)
 	s.expiry.sweptEarliest = min(s.expiry.sweptEarliest, at)
 }
 
 // adjustSweepAfterMove is called after an insertion into or removal from a segment. If the segment split or merged,
 // keys may have moved to a segment that the sweep has already passed.
-func (s *Store) adjustSweepAfterMove(g *segment) {
-	s.expiry.sweptEarliest = min(s.expiry.sweptEarliest, g.earliest)
+func (s *Store) adjustSweepAfterMove(seg *segment) {
+	s.expiry.sweptEarliest = min(s.expiry.sweptEarliest, seg.earliest)
 }
 
 // Expired calls fn for up to limit keys that have expired, or have expired elements, at now (Unix milliseconds), and
@@ -99,13 +99,13 @@ func (s *Store) Expired(now int64, limit int, fn func(key []byte)) (more bool) {
 		if bounds == sweepBounds || scanned == sweepSegments || limit <= 0 {
 			return true
 		}
-		g := &s.index.segments[s.expiry.position]
-		if g.slots != nil && g.earliest < now {
+		seg := &s.index.segments[s.expiry.position]
+		if seg.slots != nil && seg.earliest < now {
 			scanned++
-			limit -= s.expiredIn(g, now, fn)
+			limit -= s.expiredIn(seg, now, fn)
 		}
-		if g.slots != nil {
-			s.expiry.sweptEarliest = min(s.expiry.sweptEarliest, g.earliest)
+		if seg.slots != nil {
+			s.expiry.sweptEarliest = min(s.expiry.sweptEarliest, seg.earliest)
 		}
 		s.expiry.position++
 	}
@@ -119,9 +119,9 @@ func (s *Store) Expired(now int64, limit int, fn func(key []byte)) (more bool) {
 func (s *Store) IsSweeping() bool { return s.expiry.position > 0 }
 
 // expiredIn calls fn for the expired keys of a segment and makes its bound exact.
-func (s *Store) expiredIn(g *segment, now int64, fn func(key []byte)) (found int) {
-	g.earliest = noExpiry
-	for _, e := range g.slots {
+func (s *Store) expiredIn(seg *segment, now int64, fn func(key []byte)) (found int) {
+	seg.earliest = noExpiry
+	for _, e := range seg.slots {
 		if !e.expires() {
 			continue
 		}
@@ -130,7 +130,7 @@ func (s *Store) expiredIn(g *segment, now int64, fn func(key []byte)) (found int
 			continue
 		}
 		at := r.nextExpiry()
-		g.earliest = min(g.earliest, at)
+		seg.earliest = min(seg.earliest, at)
 		if at < now {
 			found++
 			fn(r.key())

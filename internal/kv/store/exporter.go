@@ -44,8 +44,8 @@ type exportPosition struct {
 func (s *Store) NewExporter(limit int) *Exporter {
 	e := &Exporter{view: s.Snapshot(), changes: s.history.encodeEnd(childHistoryBytes), limit: limit}
 	for n := range s.index.segments {
-		if g := &s.index.segments[n]; g.count > 0 {
-			e.uses = append(e.uses, g.uses)
+		if seg := &s.index.segments[n]; seg.count > 0 {
+			e.uses = append(e.uses, seg.uses)
 		}
 	}
 	return e

@@ -12,13 +12,13 @@ func (s *Store) TakeHot(tags []uint32, from, limit int) (_ []uint32, next int) {
 	segments := s.index.segments
 	for n, slots := 0, 0; n < len(segments) && slots < hotScanSlots && len(tags) < limit; n, from = n+1, from+1 {
 		from %= len(segments)
-		g := &segments[from]
-		slots += len(g.slots)
-		for i := range g.slots {
-			if u := g.uses.get(i); u&unreported != 0 {
-				g.uses.set(i, u&^unreported)
-				if r := s.ownRecord(g.slots[i]); r != nil && s.isSpillable(r) {
-					tags = append(tags, g.slots[i].tag())
+		seg := &segments[from]
+		slots += len(seg.slots)
+		for i := range seg.slots {
+			if u := seg.uses.get(i); u&unreported != 0 {
+				seg.uses.set(i, u&^unreported)
+				if r := s.ownRecord(seg.slots[i]); r != nil && s.isSpillable(r) {
+					tags = append(tags, seg.slots[i].tag())
 				}
 			}
 		}
@@ -32,11 +32,11 @@ func (s *Store) CollectHot(t *Transfer, tags []uint32) (rest []uint32) {
 	for t.reset(s); len(tags) > 0 && !t.isFull(); tags = tags[1:] {
 		t.work += transferWork / transferItems
 		tag := tags[0] & (1<<tagBits - 1) // it comes from another node
-		g := &s.index.segments[s.index.segmentOf(tag)]
-		if i := g.slotOf(tag); i >= 0 {
-			g.uses.set(i, g.uses.get(i)|recentlyUsed)
-			if r := s.ownRecord(g.slots[i]); r != nil && r.isCold() && int64(r.ref().Length) <= s.tier.loadLimit {
-				t.add(place{ref: r.ref(), key: r.key()}, nil)
+		seg := &s.index.segments[s.index.segmentOf(tag)]
+		if i := seg.slotOf(tag); i >= 0 {
+			seg.uses.set(i, seg.uses.get(i)|recentlyUsed)
+			if r := s.ownRecord(seg.slots[i]); r != nil && r.isCold() && int64(r.ref().Length) <= s.tier.loadLimit {
+				t.add(stubID{ref: r.ref(), key: r.key()}, nil)
 			}
 		}
 	}

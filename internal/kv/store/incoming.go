@@ -47,33 +47,33 @@ func DecodeCopyStatus(b []byte) (c CopyStatus, ok bool) {
 	return c, err == nil && n == len(b) && c.FirstSlot <= c.EndSlot && c.EndSlot <= ring.Slots
 }
 
-// incoming is the copy of a child. It is replicated state, but commands do not see it.
-type incoming struct {
+// mergeCopy is the copy of a child. It is replicated state, but commands do not see it.
+type mergeCopy struct {
 	status  CopyStatus
 	pending []byte // the fragments of an incomplete piece; only ever appended to
 	store   *Store // nil until the first piece is complete
 }
 
 // CopyStatus returns the progress of the copy of a child. The caller must hold the read lock.
-func (s *Store) CopyStatus() CopyStatus { return s.incoming.status }
+func (s *Store) CopyStatus() CopyStatus { return s.mergeCopy.status }
 
 // ChildCopy returns the copy of a child, or nil. It has no lock of its own. The caller must hold the write lock.
-func (s *Store) ChildCopy() *Store { return s.incoming.store }
+func (s *Store) ChildCopy() *Store { return s.mergeCopy.store }
 
 // IsChildCopy reports whether the store was returned by ChildCopy.
 func (s *Store) IsChildCopy() bool { return s.isChildCopy }
 
 // DiscardCopy deletes the copy of a child. The caller must hold the write lock.
 func (s *Store) DiscardCopy() {
-	if c := s.incoming.store; c != nil && c.index.snapshots > 0 {
+	if c := s.mergeCopy.store; c != nil && c.index.snapshots > 0 {
 		s.pinned += c.MemoryBytes()
 	}
-	s.incoming = incoming{}
+	s.mergeCopy = mergeCopy{}
 }
 
 // SetCopyStatus records progress. After an error, the caller must discard the copy. The caller must hold the write lock.
 func (s *Store) SetCopyStatus(status CopyStatus) error {
-	in := &s.incoming
+	in := &s.mergeCopy
 	switch {
 	case (status.Index != 0 || status.Frozen) && (in.store == nil || len(in.pending) > 0):
 		return errors.New("the snapshot is incomplete")
@@ -87,7 +87,7 @@ func (s *Store) SetCopyStatus(status CopyStatus) error {
 // AddFragment adds the next fragment of an Exporter's pieces to the copy. After an error, the caller must discard the copy. The
 // caller must hold the write lock.
 func (s *Store) AddFragment(fragment []byte, endsPiece bool) error {
-	in := &s.incoming
+	in := &s.mergeCopy
 	if len(in.pending) > 0 || !endsPiece {
 		in.pending = append(in.pending, fragment...)
 		fragment = in.pending
@@ -109,7 +109,7 @@ func (s *Store) AddFragment(fragment []byte, endsPiece bool) error {
 
 // startCopy reads the first piece.
 func (s *Store) startCopy(snapshot io.Reader, changes []byte) error {
-	c, err := loadChildCopy(snapshot, s.incoming.status, s.tier, false)
+	c, err := loadChildCopy(snapshot, s.mergeCopy.status, s.tier, false)
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (s *Store) startCopy(snapshot io.Reader, changes []byte) error {
 	if !ok || c.seed != s.seed {
 		return fmt.Errorf("malformed changes, or a partition that was not split from this one: %w", ErrCorrupt)
 	}
-	c.history, s.incoming.store = h, c
+	c.history, s.mergeCopy.store = h, c
 	c.SetEvictionPolicies(s.EvictionPolicies())
 	return nil
 }
@@ -191,21 +191,21 @@ func (s *Store) extendTrees(in *snapshotReader, key []byte, have, more Item) err
 	return nil
 }
 
-func (in *incoming) memory() int64 {
+func (in *mergeCopy) memory() int64 {
 	if in.store == nil {
 		return int64(cap(in.pending))
 	}
 	return int64(cap(in.pending)) + in.store.MemoryBytes()
 }
 
-func (in *incoming) data() int64 {
+func (in *mergeCopy) data() int64 {
 	if in.store == nil {
 		return int64(len(in.pending))
 	}
 	return int64(len(in.pending)) + in.store.Usage().Data
 }
 
-func (in *incoming) hash() uint64 {
+func (in *mergeCopy) hash() uint64 {
 	if in.status == (CopyStatus{}) {
 		return 0
 	}
@@ -223,7 +223,7 @@ type frozenIncoming struct {
 	store   *Snapshot
 }
 
-func (in *incoming) freeze() frozenIncoming {
+func (in *mergeCopy) freeze() frozenIncoming {
 	f := frozenIncoming{status: in.status, pending: in.pending}
 	if in.store != nil {
 		f.store = in.store.Snapshot()
@@ -251,7 +251,7 @@ func (f *frozenIncoming) writeTo(w *bufio.Writer, parent *Snapshot) (err error) 
 }
 
 // load undoes frozenIncoming.writeTo.
-func (in *incoming) load(from *snapshotReader) error {
+func (in *mergeCopy) load(from *snapshotReader) error {
 	b, err := from.next(binary.Size(in.status))
 	if err != nil {
 		return err

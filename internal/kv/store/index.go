@@ -51,19 +51,19 @@ func (x *index) segmentOf(tag uint32) uint32 {
 
 // writable returns segment n, first copying its slots if they are shared.
 func (x *index) writable(n uint32) *segment {
-	g := &x.segments[n]
-	if x.isShared(g.epoch) {
-		x.accountReplaced(g)
-		g.slots, g.uses = append([]entry(nil), g.slots...), g.uses.clone()
-		g.epoch = x.epoch
+	seg := &x.segments[n]
+	if x.isShared(seg.epoch) {
+		x.accountReplaced(seg)
+		seg.slots, seg.uses = append([]entry(nil), seg.slots...), seg.uses.clone()
+		seg.epoch = x.epoch
 	}
-	return g
+	return seg
 }
 
 // accountReplaced accounts for the slots of a segment that are about to be replaced.
-func (x *index) accountReplaced(g *segment) {
-	if x.isFrozen(g.epoch) {
-		x.copied += int64(len(g.slots)) * 8
+func (x *index) accountReplaced(seg *segment) {
+	if x.isFrozen(seg.epoch) {
+		x.copied += int64(len(seg.slots)) * 8
 	}
 }
 
@@ -76,40 +76,40 @@ func (x *index) insert(e entry, u use) *segment {
 		}
 		n = x.segmentOf(e.tag())
 	}
-	g := x.writable(n)
-	g.insert(e, u)
+	seg := x.writable(n)
+	seg.insert(e, u)
 	x.count++
-	return g
+	return seg
 }
 
 // remove deletes the entry in slot i of segment n.
 func (x *index) remove(n uint32, i int) {
-	g := x.writable(n)
-	tag := g.slots[i].tag()
-	g.remove(i)
+	seg := x.writable(n)
+	tag := seg.slots[i].tag()
+	seg.remove(i)
 	x.count--
-	if g.count >= len(g.slots)/8 {
+	if seg.count >= len(seg.slots)/8 {
 		return
 	}
-	if !x.merge(n, tag) && len(g.slots) > minSlots {
-		x.resize(n, len(g.slots)/2)
+	if !x.merge(n, tag) && len(seg.slots) > minSlots {
+		x.resize(n, len(seg.slots)/2)
 	}
 }
 
 // refill rebuilds a segment from the given entries, which must be for a subset of its keys.
 func (x *index) refill(n uint32, entries []entry) {
-	g := &x.segments[n]
-	fresh := g.derive(min(slotsFor(len(entries)), len(g.slots)), g.depth, x.epoch)
+	seg := &x.segments[n]
+	fresh := seg.derive(min(slotsFor(len(entries)), len(seg.slots)), seg.depth, x.epoch)
 	for _, e := range entries {
 		var u use
-		if g.uses != nil {
-			u = g.uses.get(g.slotOf(e.tag()))
+		if seg.uses != nil {
+			u = seg.uses.get(seg.slotOf(e.tag()))
 		}
 		fresh.insert(e, u)
 	}
-	x.count += fresh.count - g.count
-	x.slots += len(fresh.slots) - len(g.slots)
-	*g = fresh
+	x.count += fresh.count - seg.count
+	x.slots += len(fresh.slots) - len(seg.slots)
+	*seg = fresh
 }
 
 // pack renumbers the segments if many numbers are vacant, and reports whether it did.
@@ -130,11 +130,11 @@ func (x *index) pack() bool {
 }
 
 func (x *index) resize(n uint32, slots int) {
-	g := &x.segments[n]
-	x.accountReplaced(g)
-	x.slots += slots - len(g.slots)
+	seg := &x.segments[n]
+	x.accountReplaced(seg)
+	x.slots += slots - len(seg.slots)
 	x.maxSegmentSlots = max(x.maxSegmentSlots, slots)
-	*g = g.resized(slots, x.epoch)
+	*seg = seg.resized(slots, x.epoch)
 }
 
 // split splits segment n, which contains tag. It returns false if the directory would grow out of proportion, which
@@ -188,31 +188,31 @@ func (x *index) double() {
 
 // merge merges segment n, which contains tag, with its buddy if both are sparse.
 func (x *index) merge(n, tag uint32) bool {
-	g := &x.segments[n]
-	depth := g.depth
+	seg := &x.segments[n]
+	depth := seg.depth
 	if depth == 0 {
 		return false
 	}
 	prefix := tag >> (tagBits - depth)
 	other := x.directory[int(prefix^1)<<(x.depth-depth)]
 	h := &x.segments[other]
-	if h.depth != depth || g.count+h.count > maxSlots*3/8 {
+	if h.depth != depth || seg.count+h.count > maxSlots*3/8 {
 		return false
 	}
 	slots := minSlots
-	for slots < 2*(g.count+h.count) {
+	for slots < 2*(seg.count+h.count) {
 		slots *= 2
 	}
-	joined := g.derive(slots, depth-1, x.epoch)
-	joined.earliest = min(g.earliest, h.earliest)
-	for _, from := range []*segment{g, h} {
+	joined := seg.derive(slots, depth-1, x.epoch)
+	joined.earliest = min(seg.earliest, h.earliest)
+	for _, from := range []*segment{seg, h} {
 		for i, e := range from.slots {
 			if e != 0 {
 				joined.insert(e, from.uses.get(i))
 			}
 		}
 	}
-	x.slots += len(joined.slots) - len(g.slots) - len(h.slots)
+	x.slots += len(joined.slots) - len(seg.slots) - len(h.slots)
 	x.maxSegmentSlots = max(x.maxSegmentSlots, slots)
 	x.segments[n] = joined
 	x.segments[other] = segment{}

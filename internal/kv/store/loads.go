@@ -19,8 +19,8 @@ import (
 type Loads struct {
 	tier     *tier
 	values   map[values.Ref][]byte // nil for those that are wanted
-	wanted   []place
-	fetched  []place
+	wanted   []stubID
+	fetched  []stubID
 	bytes    int64 // of values, including the wanted ones
 	rounds   int   // calls of Fetch
 	blocking bool
@@ -35,8 +35,8 @@ type Loads struct {
 	parent           []byte // the inner node that it read last
 }
 
-// place identifies a stub: the record of a key, or a leaf.
-type place struct {
+// stubID identifies a stub: the record of a key, or a leaf.
+type stubID struct {
 	ref  values.Ref
 	key  []byte
 	node uint32
@@ -116,7 +116,7 @@ func (l *Loads) step() {
 }
 
 // load returns the bytes that a stub stands for, or nil after a miss. Outside an attempt it reads the disk.
-func (s *Store) load(p place) []byte {
+func (s *Store) load(p stubID) []byte {
 	l := s.loads
 	if l == nil {
 		return s.tier.mustRead(p.ref, !s.isFrozenCopy && s.tier.relief == nil)
@@ -166,7 +166,7 @@ func (l *Loads) readNow(ref values.Ref) []byte {
 }
 
 // want adds a value to the next Fetch. It returns false if the attempt has asked for enough.
-func (l *Loads) want(p place) bool {
+func (l *Loads) want(p stubID) bool {
 	if _, known := l.values[p.ref]; known {
 		return true
 	}

@@ -22,14 +22,14 @@ const Frozen = -1
 // extends the store's slots by the child's. The revision jumps past the child's, so that the versions of every key keep increasing.
 // The caller must hold the write lock.
 func (s *Store) Absorb() error {
-	status, child := s.incoming.status, s.incoming.store
-	if !status.Frozen || status.Slots().First != s.foreign.own.End {
+	status, child := s.mergeCopy.status, s.mergeCopy.store
+	if !status.Frozen || status.Slots().First != s.splitLeftovers.own.End {
 		return errors.New("there is no complete copy of the partition with the next slots")
 	}
-	s.incoming = incoming{}
+	s.mergeCopy = mergeCopy{}
 	for s.Prune(math.MaxInt) { // the stale copies of the child's keys would become visible again
 	}
-	s.SetSlots(ring.Range{First: s.foreign.own.First, End: status.Slots().End}, s.splits-1)
+	s.SetSlots(ring.Range{First: s.splitLeftovers.own.First, End: status.Slots().End}, s.splits-1)
 	s.adoptCounts(child)
 	s.adoptKeys(child)
 	for i, version := range child.tombstones {
@@ -82,12 +82,12 @@ func (s *Store) adoptKeys(child *Store) {
 			if u&onProbation != 0 { // this store's queue does not have the key
 				u |= unvisited
 			}
-			g := s.index.insert(makeEntry(e.tag(), makeLocation(numbers[l.chunk()], l.offset()), e.expires()), u&(maxUses|unvisited))
-			s.adjustSweepAfterMove(g)
+			seg := s.index.insert(makeEntry(e.tag(), makeLocation(numbers[l.chunk()], l.offset()), e.expires()), u&(maxUses|unvisited))
+			s.adjustSweepAfterMove(seg)
 			if e.expires() {
-				s.lowerExpiryBounds(g, from.earliest)
+				s.lowerExpiryBounds(seg, from.earliest)
 			}
-			if !child.arena.chunks[l.chunk()].isWithin(child.foreign.own) { // see anySlot
+			if !child.arena.chunks[l.chunk()].isWithin(child.splitLeftovers.own) { // see anySlot
 				if r := child.arena.record(l); r.hasTrees() {
 					withTrees = append(withTrees, bytes.Clone(r.key()))
 				}

@@ -16,7 +16,7 @@ import (
 
 // copyChild builds a frozen copy of child in parent, from fragments of up to limit bytes. It calls between after each.
 func copyChild(t require.TestingT, parent, child *Store, limit int, between func()) {
-	slots := child.foreign.own
+	slots := child.splitLeftovers.own
 	status := CopyStatus{Merge: 1, Child: 1, FirstSlot: uint16(slots.First), EndSlot: uint16(slots.End)}
 	require.NoError(t, parent.SetCopyStatus(status))
 	e := child.NewExporter(limit)

@@ -64,10 +64,10 @@ func requireInvariants(t require.TestingT, s *Store) {
 	seen := map[uint32]bool{}
 	for i := 0; i < len(x.directory); {
 		n := x.directory[i]
-		g := &x.segments[n]
+		seg := &x.segments[n]
 		require.False(t, seen[n], "segment %d appears in two directory ranges", n)
 		seen[n] = true
-		span := 1 << (x.depth - g.depth)
+		span := 1 << (x.depth - seg.depth)
 		require.Zero(t, i%span)
 		bad := 0 // count violations, because calling require for each entry is slow
 		for _, m := range x.directory[i : i+span] {
@@ -76,7 +76,7 @@ func requireInvariants(t require.TestingT, s *Store) {
 			}
 		}
 		count := 0
-		for _, e := range g.slots {
+		for _, e := range seg.slots {
 			if e == 0 {
 				continue
 			}
@@ -91,19 +91,19 @@ func requireInvariants(t require.TestingT, s *Store) {
 			if slot < c.minSlot || slot > c.maxSlot || r.hasTrees() && c.maxSlot-c.minSlot != ring.Slots-1 {
 				bad++
 			}
-			if s.foreign.has(r.key()) {
+			if s.splitLeftovers.has(r.key()) {
 				continue // expiry bounds do not cover foreign keys
 			}
 			if x.segmentOf(e.tag()) != n || r.expires() != e.expires() {
 				bad++
 			}
-			if r.expires() && (g.earliest > r.expireAt() || s.expiry.earliest > r.expireAt()) {
+			if r.expires() && (seg.earliest > r.expireAt() || s.expiry.earliest > r.expireAt()) {
 				bad++
 			}
 		}
 		require.Zero(t, bad, "segment %d", n)
-		require.Equal(t, g.count, count)
-		keys, slots = keys+count, slots+len(g.slots)
+		require.Equal(t, seg.count, count)
+		keys, slots = keys+count, slots+len(seg.slots)
 		i += span
 	}
 	require.True(t, slices.EqualFunc(tallies, s.arena.chunks, func(counted tally, c chunk) bool {

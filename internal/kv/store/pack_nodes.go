@@ -18,7 +18,8 @@ const (
 // ShouldPackNodes reports whether PackNodes would free much of the node table. The caller must hold the read lock.
 func (s *Store) ShouldPackNodes() bool {
 	vacant, places := len(s.nodes.ids[leafClass].vacant)+len(s.nodes.ids[innerClass].vacant), s.nodes.places()
-	return (s.isWorthPacking(vacant) && vacant >= places*2/5 || s.isWorthPacking(s.foreign.nodes) && s.foreign.nodes >= places/8) &&
+	leftover := s.splitLeftovers.nodes
+	return (s.isWorthPacking(vacant) && vacant >= places*2/5 || s.isWorthPacking(leftover) && leftover >= places/8) &&
 		s.undo == nil && s.IsPruned() && !s.HasStaged()
 }
 
@@ -70,9 +71,9 @@ func (s *Store) PackNodes() {
 		}
 	}
 	if s.index.snapshots > 0 {
-		s.pinned += max(s.nodes.bytes()-packed.allocated-s.foreign.bytes-s.foreign.tableBytes, 0)
+		s.pinned += max(s.nodes.bytes()-packed.allocated-s.splitLeftovers.bytes-s.splitLeftovers.tableBytes, 0)
 	}
-	s.nodes, s.garbageTrees, s.foreign.nodes = packed, nil, 0
+	s.nodes, s.garbageTrees, s.splitLeftovers.nodes = packed, nil, 0
 	s.releaseForeignBytes(0)
 }
 

@@ -87,7 +87,7 @@ func TestSplitsInQuickSuccessionDoNotMultiplyTheNodeTable(t *testing.T) {
 	before := stores[0].nodes.bytes()
 	for range 3 {
 		for _, s := range stores {
-			low, high := s.foreign.own.Halves()
+			low, high := s.splitLeftovers.own.Halves()
 			stores = append(stores, s.Split(low, high, 1))
 		}
 		var held, counted int64

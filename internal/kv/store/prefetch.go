@@ -29,13 +29,13 @@ func (s *Store) Prefetch(keys [][]byte) (sum uint64) {
 		tags[i] = tagOf(wyhash.Sum64(key, s.seed))
 		segments[i] = &s.index.segments[s.index.segmentOf(tags[i])]
 	}
-	for i, g := range segments[:len(keys)] {
-		at := g.home(tags[i])
-		sum += uint64(g.slots[at]) + uint64(g.uses.get(at))
+	for i, seg := range segments[:len(keys)] {
+		at := seg.home(tags[i])
+		sum += uint64(seg.slots[at]) + uint64(seg.uses.get(at))
 	}
-	for i, g := range segments[:len(keys)] {
-		for at := g.home(tags[i]); g.slots[at] != 0; at = g.nextSlot(at) {
-			if e := g.slots[at]; e.tag() == tags[i] {
+	for i, seg := range segments[:len(keys)] {
+		for at := seg.home(tags[i]); seg.slots[at] != 0; at = seg.nextSlot(at) {
+			if e := seg.slots[at]; e.tag() == tags[i] {
 				records[i] = s.arena.record(e.location())
 				break
 			}

@@ -10,7 +10,7 @@ const (
 )
 
 // IsPruned reports whether Prune has nothing to do. The caller must hold the read lock.
-func (s *Store) IsPruned() bool { return s.foreign.keys == 0 }
+func (s *Store) IsPruned() bool { return s.splitLeftovers.keys == 0 }
 
 // Prune removes from the index the keys that Split assigned to another store. It does about as much work as reading
 // limit records, and reports whether more remains. The caller must hold the write lock.
@@ -18,11 +18,11 @@ func (s *Store) Prune(limit int) (more bool) {
 	if s.IsPruned() {
 		return false
 	}
-	for work := 0; work/entriesPerRecord < limit && !s.IsPruned(); s.foreign.next++ {
-		if int(s.foreign.next) >= len(s.index.segments) {
-			s.foreign.next = 0 // concurrent writes have moved some keys to segments already pruned
+	for work := 0; work/entriesPerRecord < limit && !s.IsPruned(); s.splitLeftovers.next++ {
+		if int(s.splitLeftovers.next) >= len(s.index.segments) {
+			s.splitLeftovers.next = 0 // concurrent writes have moved some keys to segments already pruned
 		}
-		work += s.pruneSegment(s.foreign.next)
+		work += s.pruneSegment(s.splitLeftovers.next)
 	}
 	s.endPruning()
 	return !s.IsPruned()
@@ -42,8 +42,8 @@ func (s *Store) endPruning() {
 
 // releaseForeignBytes accounts for freed bytes that may have belonged to another store.
 func (s *Store) releaseForeignBytes(bytes int) {
-	if s.foreign.bytes = max(0, s.foreign.bytes-int64(bytes)); s.IsPruned() && !s.HasGarbageTrees() {
-		s.foreign.bytes, s.foreign.tableBytes = 0, 0
+	if s.splitLeftovers.bytes = max(0, s.splitLeftovers.bytes-int64(bytes)); s.IsPruned() && !s.HasGarbageTrees() {
+		s.splitLeftovers.bytes, s.splitLeftovers.tableBytes = 0, 0
 	}
 }
 
@@ -52,10 +52,10 @@ func (s *Store) releaseForeignBytes(bytes int) {
 func (s *Store) pruneSegment(n uint32) (work int) {
 	var buf [maxSlots]entry
 	for {
-		g := &s.index.segments[n]
+		seg := &s.index.segments[n]
 		kept, tag, moved := buf[:0], uint32(0), false
-		work += 1 + g.count
-		for _, e := range g.slots {
+		work += 1 + seg.count
+		for _, e := range seg.slots {
 			if e == 0 {
 				continue
 			}
@@ -64,10 +64,10 @@ func (s *Store) pruneSegment(n uint32) (work int) {
 			if c.data == nil {
 				continue
 			}
-			if !c.isWithin(s.foreign.own) {
+			if !c.isWithin(s.splitLeftovers.own) {
 				r := s.arena.record(e.location())
 				work += entriesPerRecord + r.size()/bytesPerEntry
-				if s.foreign.has(r.key()) {
+				if s.splitLeftovers.has(r.key()) {
 					s.pruneRecord(e.location(), r)
 					continue
 				}
@@ -77,10 +77,10 @@ func (s *Store) pruneSegment(n uint32) (work int) {
 			}
 			kept = append(kept, e)
 		}
-		if len(kept) == g.count && !moved {
+		if len(kept) == seg.count && !moved {
 			return work
 		}
-		s.foreign.keys -= g.count - len(kept)
+		s.splitLeftovers.keys -= seg.count - len(kept)
 		s.index.refill(n, kept)
 		if !s.index.merge(n, tag) {
 			return work
@@ -99,7 +99,7 @@ func (s *Store) pruneRecord(l location, r record) {
 		before := len(s.garbageTrees)
 		if s.discardTrees(r); s.tier != nil {
 			for _, g := range s.garbageTrees[before:] {
-				s.foreign.nodes += s.countNodes(g.node, g.height)
+				s.splitLeftovers.nodes += s.countNodes(g.node, g.height)
 			}
 		}
 	}

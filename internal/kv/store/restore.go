@@ -52,10 +52,10 @@ func (s *Store) Restore(r io.Reader) error {
 	if s.history != nil {
 		s.KeepHistory(s.history.limit)
 	}
-	s.slots, s.foreign = fresh.slots, foreignKeys{own: s.foreign.own}
+	s.slots, s.splitLeftovers = fresh.slots, splitLeftovers{own: s.splitLeftovers.own}
 	s.seed, s.revision, s.tombstones = fresh.seed, fresh.revision, fresh.tombstones
 	s.idempotency, s.users, s.metadata, s.staged = fresh.idempotency, fresh.users, fresh.metadata, fresh.staged
-	s.incoming = fresh.incoming
+	s.mergeCopy = fresh.mergeCopy
 	s.expiredKeys, s.evictedKeys, s.evictor, s.startRevision = 0, fresh.evictedKeys, nil, fresh.revision
 	return nil
 }
@@ -106,7 +106,7 @@ func (in *snapshotReader) load() (*Store, error) {
 		}
 	}
 	if in.format >= formatWithCopy {
-		if err := fresh.incoming.load(in); err != nil {
+		if err := fresh.mergeCopy.load(in); err != nil {
 			return nil, err
 		}
 	}

@@ -59,7 +59,7 @@ type contents struct {
 	pinned       int64
 	databases    databases
 	slots        slotCounts
-	foreign      foreignKeys
+	foreign      splitLeftovers
 }
 
 // Begin starts recording undo information, until Commit or Rollback. The caller must hold the write lock continuously
@@ -111,7 +111,7 @@ func (s *Store) Rollback() {
 	if c := b.cleared; c != nil {
 		s.index, s.arena, s.compact, s.expiry = c.index, c.arena, c.compact, c.expiry
 		s.nodes, s.garbageTrees, s.collections, s.pinned = c.nodes, c.garbageTrees, c.collections, c.pinned
-		s.databases, s.slots, s.foreign = c.databases, c.slots, c.foreign
+		s.databases, s.slots, s.splitLeftovers = c.databases, c.slots, c.foreign
 	}
 	s.garbageTrees = s.garbageTrees[:b.garbageTrees]
 	for _, n := range b.nodes {
@@ -184,7 +184,7 @@ func (l *undoLog) saveContents(s *Store) {
 	l.saveTombstones(&s.tombstones)
 	if l.cleared == nil {
 		l.cleared = &contents{
-			s.index, s.arena, s.compact, s.expiry, s.nodes, s.garbageTrees, s.collections, s.pinned, s.databases, s.slots, s.foreign,
+			s.index, s.arena, s.compact, s.expiry, s.nodes, s.garbageTrees, s.collections, s.pinned, s.databases, s.slots, s.splitLeftovers,
 		}
 	}
 	l.freed = nil

@@ -12,12 +12,12 @@ func (s *Store) Positions() uint64 {
 func (s *Store) At(pos uint64) (key []byte, item Item, ok bool) {
 	x := &s.index
 	at, slot := pos/uint64(x.maxSegmentSlots), pos%uint64(x.maxSegmentSlots)
-	g := &x.segments[x.directory[at]]
+	seg := &x.segments[x.directory[at]]
 	// Count a segment only at its first directory entry.
-	if at&(1<<(x.depth-g.depth)-1) != 0 || slot >= uint64(len(g.slots)) {
+	if at&(1<<(x.depth-seg.depth)-1) != 0 || slot >= uint64(len(seg.slots)) {
 		return nil, Item{}, false
 	}
-	r := s.ownRecord(g.slots[slot])
+	r := s.ownRecord(seg.slots[slot])
 	if r == nil {
 		return nil, Item{}, false
 	}

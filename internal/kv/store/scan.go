@@ -23,9 +23,9 @@ func (s *Store) Scan(cursor uint64, count int, fn func(key []byte, item Item) bo
 	seen, steps := 0, 0
 	for cursor < CursorEnd && seen < count && steps < 10*count {
 		from := uint32(cursor)
-		g := &s.index.segments[s.index.segmentOf(from)]
-		span := uint32(1) << (tagBits - g.depth)
-		for _, e := range g.slots {
+		seg := &s.index.segments[s.index.segmentOf(from)]
+		span := uint32(1) << (tagBits - seg.depth)
+		for _, e := range seg.slots {
 			// After a merge the segment also holds keys before the cursor.
 			if e == 0 || e.tag() < from {
 				continue

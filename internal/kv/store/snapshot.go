@@ -86,7 +86,7 @@ type Snapshot struct {
 	seed             uint64
 	revision         uint64
 	count            int
-	foreign          foreignKeys
+	foreign          splitLeftovers
 	tombstones       tombstoneSummary
 	idempotency      []idempotencyChunk
 	idempotencyCount int // number of idempotency records
@@ -117,7 +117,7 @@ func (s *Store) Snapshot() *Snapshot {
 		seed:             s.seed,
 		revision:         s.revision,
 		count:            s.Len(),
-		foreign:          s.foreign,
+		foreign:          s.splitLeftovers,
 		tombstones:       s.tombstones,
 		idempotency:      slices.Clone(s.idempotency.chunks),
 		idempotencyCount: s.idempotency.count,
@@ -127,11 +127,11 @@ func (s *Store) Snapshot() *Snapshot {
 		nodes:            s.nodes.freeze(),
 
 		collections: s.collections,
-		incoming:    s.incoming.freeze(),
+		incoming:    s.mergeCopy.freeze(),
 	}
 	for n := range s.index.segments {
-		if g := &s.index.segments[n]; g.count > 0 {
-			p.segments = append(p.segments, g.slots)
+		if seg := &s.index.segments[n]; seg.count > 0 {
+			p.segments = append(p.segments, seg.slots)
 		}
 	}
 	for n := range s.arena.chunks {

@@ -37,7 +37,7 @@ func (s *Store) spillEdited() {
 		leaf := e.leaves[0]
 		e.bytes -= int64(leaf.bytes)
 		if body := s.leafAt(leaf.id); len(body) >= max(v.MinBytes, 1) && len(body) <= maxSpillBytes {
-			t.add(place{node: leaf.id}, body)
+			t.add(stubID{node: leaf.id}, body)
 		}
 	}
 	if v.MaySpill == nil || !v.MaySpill(t.Bytes()) {

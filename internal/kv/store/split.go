@@ -13,8 +13,8 @@ import (
 // incrementally removes the other store's keys, called foreign keys. Foreign keys are not observable: they are excluded
 // from counts, snapshots and Hash.
 
-// foreignKeys tracks the keys that remain in a store after a split assigned them to another.
-type foreignKeys struct {
+// splitLeftovers tracks the keys that remain in a store after a split assigned them to another.
+type splitLeftovers struct {
 	own   ring.Range // the slots that this store owns
 	keys  int        // number of foreign keys
 	bytes int64      // their estimated size in the chunks and nodes that the store still has
@@ -28,17 +28,17 @@ type foreignKeys struct {
 }
 
 // remain reports whether the store still holds memory for foreign keys, so that its own size is only an estimate.
-func (k *foreignKeys) remain() bool { return k.keys > 0 || k.bytes > 0 || k.tableBytes > 0 }
+func (k *splitLeftovers) remain() bool { return k.keys > 0 || k.bytes > 0 || k.tableBytes > 0 }
 
 // has reports whether a key is foreign.
-func (k *foreignKeys) has(key []byte) bool { return k.keys > 0 && !k.own.Has(ring.Slot(key)) }
+func (k *splitLeftovers) has(key []byte) bool { return k.keys > 0 && !k.own.Has(ring.Slot(key)) }
 
 // ownRecord returns the record of an entry, or nil if the entry is empty or foreign.
 func (s *Store) ownRecord(e entry) record {
 	if e == 0 {
 		return nil
 	}
-	if r := s.arena.record(e.location()); r != nil && !s.foreign.has(r.key()) {
+	if r := s.arena.record(e.location()); r != nil && !s.splitLeftovers.has(r.key()) {
 		return r
 	}
 	return nil
@@ -46,14 +46,14 @@ func (s *Store) ownRecord(e entry) record {
 
 // SetSlots sets the slot range that the store owns and the number of times it has been split. The caller must hold the
 // write lock.
-func (s *Store) SetSlots(own ring.Range, splits int) { s.foreign.own, s.splits = own, splits }
+func (s *Store) SetSlots(own ring.Range, splits int) { s.splitLeftovers.own, s.splits = own, splits }
 
 // Owns reports whether a key's slot belongs to the store, whether or not the key exists. The caller must hold the read
 // lock.
-func (s *Store) Owns(key []byte) bool { return s.foreign.own.Has(ring.Slot(key)) }
+func (s *Store) Owns(key []byte) bool { return s.splitLeftovers.own.Has(ring.Slot(key)) }
 
 // OwnsAllSlots reports whether every key belongs to the store. The caller must hold the read lock.
-func (s *Store) OwnsAllSlots() bool { return s.foreign.own == ring.AllSlots }
+func (s *Store) OwnsAllSlots() bool { return s.splitLeftovers.own == ring.AllSlots }
 
 // Splits returns the number of times the store has been split. The caller must hold the read lock.
 func (s *Store) Splits() int { return s.splits }
@@ -117,7 +117,7 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 		idempotency: s.idempotency.clone(), garbageTrees: slices.Clone(s.garbageTrees), seed: s.seed,
 		revision: s.revision, startRevision: s.revision, tier: s.tier.clone(), lookups: new(lookupCounts),
 		collections: s.collections, databases: s.databases, slots: s.slots.clone(),
-		foreign: s.foreign, // foreign keys left from the previous split
+		splitLeftovers: s.splitLeftovers, // foreign keys left from the previous split
 	}
 	if s.evictor != nil {
 		t.SetEvictionPolicies(s.evictor.policies)
@@ -140,25 +140,25 @@ func (s *Store) restrictTo(own ring.Range, privateEpoch uint32) {
 	before, bytes, cold := s.Len(), s.Bytes(), s.ColdBytes()
 	for slot := range ring.Slots {
 		if page := s.slots[slot/slotsInPage]; page != nil && !own.Has(uint16(slot)) {
-			s.foreign.keys += int(page[slot%slotsInPage])
+			s.splitLeftovers.keys += int(page[slot%slotsInPage])
 			page[slot%slotsInPage] = 0
 		}
 	}
 	for number := range s.databases {
 		if d := &s.databases[number]; !own.Has(ring.Slot(ring.Anchor(number))) {
-			s.foreign.keys += d.Keys
+			s.splitLeftovers.keys += d.Keys
 			s.expiry.subtract(&d.expirySum)
 			*d = DatabaseKeys{}
 		}
 	}
-	s.foreign.own, s.foreign.next = own, 0
+	s.splitLeftovers.own, s.splitLeftovers.next = own, 0
 	exclusiveBytes := s.keepChunks(own, privateEpoch)
 	// Assume that the store's share of the shared bytes equals its share of the keys.
 	share := func(total int64) int64 { return int64(float64(total) * float64(s.Len()) / float64(max(before, 1))) }
-	s.foreign.bytes = max(0, s.arena.live+s.nodes.used-max(share(bytes), exclusiveBytes))
-	s.foreign.ownCold = share(cold)
+	s.splitLeftovers.bytes = max(0, s.arena.live+s.nodes.used-max(share(bytes), exclusiveBytes))
+	s.splitLeftovers.ownCold = share(cold)
 	if table := s.nodes.bytes() - s.nodes.used; s.tier != nil {
-		s.foreign.tableBytes = table - share(max(table-s.foreign.tableBytes, 0))
+		s.splitLeftovers.tableBytes = table - share(max(table-s.splitLeftovers.tableBytes, 0))
 	}
 	s.arena.groups = groupsOf(own)
 	s.arena.groups.resize(s.Len(), s.arena.live)

@@ -46,29 +46,29 @@ func (i Item) Expired(now int64) bool { return i.ExpireAt != 0 && now > i.Expire
 // lock that its methods refer to, and a store that is not shared needs none.
 type Store struct {
 	// Methods that need only the read lock modify none of these fields.
-	index        index
-	arena        arena
-	compact      compaction
-	divisor      int // see LimitGarbage
-	expiry       expiry
-	tombstones   tombstoneSummary
-	idempotency  idempotencyLog
-	users        users
-	metadata     metadata
-	staged       stagedValues
-	nodes        nodeTable     // tree nodes of large collections
-	garbageTrees []garbageTree // trees of deleted collections, not yet freed
-	seed         uint64
-	revision     uint64
-	history      *history // nil if disabled
-	undo         *undoLog // nil outside Begin and Commit or Rollback
-	touched      *touched // nil unless enabled by TrackTouched
-	partial      *partial // nil unless the store was created by NewPartial
+	index         index
+	arena         arena
+	compact       compaction
+	wantedDivisor int // see LimitGarbage
+	expiry        expiry
+	tombstones    tombstoneSummary
+	idempotency   idempotencyLog
+	users         users
+	metadata      metadata
+	staged        stagedValues
+	nodes         nodeTable     // tree nodes of large collections
+	garbageTrees  []garbageTree // trees of deleted collections, not yet freed
+	seed          uint64
+	revision      uint64
+	history       *history // nil if disabled
+	undo          *undoLog // nil outside Begin and Commit or Rollback
+	touched       *touched // nil unless enabled by TrackTouched
+	partial       *partial // nil unless the store was created by NewPartial
 
 	tier         *tier    // nil unless UseVolume was called
 	loads        *Loads   // nil outside an attempt
 	attempt      *attempt // nil outside BeginAttempt and EndAttempt
-	hand         Cursor   // see CollectUnused
+	clockHand    Cursor   // see CollectUnused
 	isFrozenCopy bool     // see Freeze
 
 	// expiredKeys is the number of keys that have expired since startRevision, the revision at which the content was
@@ -81,22 +81,24 @@ type Store struct {
 	// pinned is the size of the freed chunks that an open snapshot may still reference.
 	pinned int64
 	// collections is the number of keys of each non-string kind.
-	collections [NumKinds]int
-	databases   databases
-	slots       slotCounts
-	foreign     foreignKeys
-	splits      int      // see Split
-	incoming    incoming // see Absorb
-	isChildCopy bool
-	scratch     []byte   // for Put
-	buffers     [][]byte // pool for GetBuffer
-	short       []byte   // for appendShort
+	collections    [NumKinds]int
+	databases      databases
+	slots          slotCounts
+	splitLeftovers splitLeftovers
+	splits         int       // see Split
+	mergeCopy      mergeCopy // see Absorb
+	isChildCopy    bool
+	scratch        []byte   // for Put
+	buffers        [][]byte // pool for GetBuffer
+	scoreBuf       []byte   // for appendShort
 }
 
 // New returns an empty store. The seed keys the hash function, so that clients who do not know it cannot craft
 // colliding keys. All replicas of a partition must use the same seed, because it determines the scan order.
 func New(seed uint64) *Store {
-	return &Store{index: newIndex(), expiry: newExpiry(), seed: seed, foreign: foreignKeys{own: ring.AllSlots}, lookups: new(lookupCounts)}
+	return &Store{
+		index: newIndex(), expiry: newExpiry(), seed: seed, splitLeftovers: splitLeftovers{own: ring.AllSlots}, lookups: new(lookupCounts),
+	}
 }
 
 // Get returns a key's item, even if it has expired, and whether the key exists. If the value is cold, it misses or reads the disk; see
@@ -214,15 +216,15 @@ func (s *Store) clear(anchor []byte) {
 	s.index.trackUses(s.TracksUses())
 	s.arena, s.compact, s.expiry = arena{}, compaction{}, newExpiry()
 	s.nodes, s.garbageTrees, s.collections, s.databases = nodeTable{}, nil, [NumKinds]int{}, databases{}
-	s.slots, s.foreign, s.staged = slotCounts{}, foreignKeys{own: s.foreign.own}, nil
+	s.slots, s.splitLeftovers, s.staged = slotCounts{}, splitLeftovers{own: s.splitLeftovers.own}, nil
 }
 
 // Len returns the number of keys, including expired ones. The caller must hold the read lock.
-func (s *Store) Len() int { return s.index.count - s.foreign.keys }
+func (s *Store) Len() int { return s.index.count - s.splitLeftovers.keys }
 
 // Bytes returns the size of all live data: keys, values, 16 to 31 bytes of overhead per record, and tree nodes. The
 // caller must hold the read lock.
-func (s *Store) Bytes() int64 { return max(0, s.arena.live+s.nodes.used-s.foreign.bytes) }
+func (s *Store) Bytes() int64 { return max(0, s.arena.live+s.nodes.used-s.splitLeftovers.bytes) }
 
 // ItemBytes returns the size of a key's record and index entry.
 func ItemBytes(key []byte, it Item) int {
@@ -232,9 +234,10 @@ func ItemBytes(key []byte, it Item) int {
 // MemoryBytes returns the total memory that the store uses: live and dead records, unused capacity, the index,
 // idempotency records, the history, and memory pinned by snapshots. The caller must hold the read lock.
 func (s *Store) MemoryBytes() int64 {
-	return max(0, s.arena.allocated+s.nodes.bytes()-s.foreign.bytes-s.foreign.tableBytes) + s.pinned + s.index.copied + s.index.bytes() +
-		int64(cap(s.arena.chunks))*48 + s.idempotency.memory() + s.history.memory() + int64(len(s.users.document)) + s.metadata.bytes +
-		s.slots.memory() + s.evictor.memory(s.index.slots) + s.staged.memory() + s.incoming.memory() + s.usesMemory()
+	return max(0, s.arena.allocated+s.nodes.bytes()-s.splitLeftovers.bytes-s.splitLeftovers.tableBytes) +
+		s.pinned + s.index.copied + s.index.bytes() +
+		int64(cap(s.arena.chunks))*48 + s.idempotency.memory() + s.history.memory() + int64(len(s.users.encoded)) + s.metadata.bytes +
+		s.slots.memory() + s.evictor.memory(s.index.slots) + s.staged.memory() + s.mergeCopy.memory() + s.usesMemory()
 }
 
 // Revision returns a counter that is incremented by every Set, every Delete of an existing key, and every Clear. The
@@ -296,9 +299,9 @@ func (s *Store) hashValue(it Item, seed uint64) uint64 {
 func (s *Store) find(key []byte, hash uint64) (n uint32, i int, r record) {
 	tag := tagOf(hash)
 	n = s.index.segmentOf(tag)
-	g := &s.index.segments[n]
-	for i = g.home(tag); ; i = g.nextSlot(i) {
-		e := g.slots[i]
+	seg := &s.index.segments[n]
+	for i = seg.home(tag); ; i = seg.nextSlot(i) {
+		e := seg.slots[i]
 		if e == 0 {
 			return 0, 0, nil
 		}
@@ -318,8 +321,8 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		panic("store: a key or a value is too long")
 	}
 	if kind == SortedSet {
-		s.short = appendShort(s.short[:0], value)
-		value = s.short
+		s.scoreBuf = appendShort(s.scoreBuf[:0], value)
+		value = s.scoreBuf
 	}
 	hash := wyhash.Sum64(key, s.seed)
 	expires := expireAt != 0
@@ -363,14 +366,14 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		if !ring.HasDatabasePrefix(key) {
 			s.slots.add(slot, 1)
 		}
-		g := s.index.insert(e, s.useOfNewKey(key, hash, expireAt))
-		s.adjustSweepAfterMove(g)
-		s.lowerExpiryBounds(g, due)
+		seg := s.index.insert(e, s.useOfNewKey(key, hash, expireAt))
+		s.adjustSweepAfterMove(seg)
+		s.lowerExpiryBounds(seg, due)
 	} else {
-		g := s.index.writable(n)
-		before := g.slots[i].location()
-		g.slots[i] = e
-		s.lowerExpiryBounds(g, due)
+		seg := s.index.writable(n)
+		before := seg.slots[i].location()
+		seg.slots[i] = e
+		s.lowerExpiryBounds(seg, due)
 		s.release(before, old)
 	}
 	s.amortizeCleanup(size)

@@ -70,7 +70,7 @@ func (s *Store) ValueLen(key []byte) int {
 
 // coldItem returns the item of a cold record with its value. After a miss, the key appears to be absent.
 func (s *Store) coldItem(r record) Item {
-	if stored := s.load(place{ref: r.ref(), key: r.key()}); stored != nil {
+	if stored := s.load(stubID{ref: r.ref(), key: r.key()}); stored != nil {
 		return r.withValue(stored)
 	}
 	return Item{}
@@ -162,14 +162,14 @@ func (t *tieredNodes) item(r record) Item { return (*Store)(t).coldItem(r) }
 func (s *Store) coldLeaf(id uint32, stub []byte) []byte {
 	ref, l := leafRef(stub), s.loads
 	isFirst := l != nil && !l.missed
-	if body := s.load(place{ref: ref, node: id}); body != nil {
+	if body := s.load(stubID{ref: ref, node: id}); body != nil {
 		return body
 	}
 	// Placeholders did not reveal everything in the earlier attempts, so the command is probably scanning.
 	if isFirst && l.rounds > 0 && l.parent != nil {
 		for _, other := range tree.Neighbors(l.parent, id, 1<<min(l.rounds-1, 6)) {
 			if body := (*treeNodes)(s).Node(other); isLeafStub(body) {
-				l.want(place{ref: leafRef(body), node: other})
+				l.want(stubID{ref: leafRef(body), node: other})
 			}
 		}
 	}

@@ -171,7 +171,7 @@ func (s *Store) Failure() error {
 
 // HasCold reports whether any value or leaf is in a file. The caller must hold the read lock.
 func (s *Store) HasCold() bool {
-	return s.tier != nil && (s.arena.coldKeys > 0 || s.nodes.cold > 0 || s.incoming.store != nil && s.incoming.store.HasCold())
+	return s.tier != nil && (s.arena.coldKeys > 0 || s.nodes.cold > 0 || s.mergeCopy.store != nil && s.mergeCopy.store.HasCold())
 }
 
 // HasColdLeaves reports whether any leaf is in a file. The caller must hold the read lock.
@@ -181,8 +181,8 @@ func (s *Store) HasColdLeaves() bool { return s.nodes.cold > 0 }
 func (s *Store) ColdBytes() int64 {
 	// Bytes includes the references that replace the values.
 	bytes := max(s.arena.coldBytes-int64(s.arena.coldKeys)*values.RefBytes, 0) + s.nodes.cold
-	if s.foreign.remain() {
-		return min(bytes, s.foreign.ownCold)
+	if s.splitLeftovers.remain() {
+		return min(bytes, s.splitLeftovers.ownCold)
 	}
 	return bytes
 }
@@ -204,7 +204,7 @@ func (s *Store) TierUsage() (u TierUsage) {
 	if s.tier == nil {
 		return u
 	}
-	if c := s.incoming.store; c != nil {
+	if c := s.mergeCopy.store; c != nil {
 		u = c.TierUsage()
 	}
 	u.ColdKeys += s.arena.coldKeys
@@ -257,8 +257,8 @@ func (s *Store) frozenCopy() *Store {
 	c := *s
 	c.index, c.arena, c.nodes, c.idempotency = s.index.clone(), s.arena.clone(), s.nodes.clone(), s.idempotency.clone()
 	c.staged, c.isFrozenCopy = s.staged.freeze(), true
-	if s.incoming.store != nil {
-		c.incoming.store = s.incoming.store.frozenCopy()
+	if s.mergeCopy.store != nil {
+		c.mergeCopy.store = s.mergeCopy.store.frozenCopy()
 	}
 	return &c
 }

@@ -387,7 +387,7 @@ func FuzzRestoreLocal(f *testing.F) {
 // SpillAll moves every value that can be cold to a file.
 func (s *Store) SpillAll() error {
 	var t Transfer
-	s.hand = Cursor{}
+	s.clockHand = Cursor{}
 	for complete := false; !complete; {
 		complete = s.CollectUnused(&t, true)
 		if err := t.Write(); err != nil {

@@ -33,7 +33,7 @@ type Transfer struct {
 }
 
 type transferItem struct {
-	place         // its ref is zero for a value in memory
+	stubID        // its ref is zero for a value in memory
 	from, to int  // in data
 	isGone   bool // its file was deleted before Read
 	written  values.Ref
@@ -67,11 +67,11 @@ func (t *Transfer) isFull() bool {
 // Bytes returns the size of the collected values.
 func (t *Transfer) Bytes() int64 { return int64(t.bytes) }
 
-func (t *Transfer) add(p place, resident []byte) {
+func (t *Transfer) add(p stubID, resident []byte) {
 	p.key = bytes.Clone(p.key)
 	from := len(t.data)
 	t.data, t.bytes = append(t.data, resident...), t.bytes+len(resident)+int(p.ref.Length)
-	t.items = append(t.items, transferItem{place: p, from: from, to: len(t.data)})
+	t.items = append(t.items, transferItem{stubID: p, from: from, to: len(t.data)})
 }
 
 // Cursor is a position in a pass over the chunks and the node pages of a store. The zero value is the start.
@@ -89,15 +89,15 @@ func (c *Cursor) progress(s *Store) (chunks, pages float64) {
 // starts the next.
 func (s *Store) walk(t *Transfer, c *Cursor, visitChunk, visitPage func(s *Store, n int)) (complete bool) {
 	parent := s
-	if c.inCopy && s.incoming.store != nil {
-		s = s.incoming.store
+	if c.inCopy && s.mergeCopy.store != nil {
+		s = s.mergeCopy.store
 	}
 	t.reset(s)
 	before := min(c.progress(s))
 	for !t.isFull() {
 		switch chunks, pages := c.progress(s); {
 		case min(chunks, pages) >= 1:
-			*c = Cursor{inCopy: s == parent && s.incoming.store != nil}
+			*c = Cursor{inCopy: s == parent && s.mergeCopy.store != nil}
 			t.Progress = max(1-before, 1.0/(1<<10))
 			return !c.inCopy
 		case chunks <= pages:
@@ -124,10 +124,10 @@ func (s *Store) eachRecord(n int, f func(location, record)) {
 	}
 }
 
-// slotAt returns the position of a record in the index. g is nil if the record is dead or foreign.
-func (s *Store) slotAt(l location, r record) (g *segment, slot int) {
+// slotAt returns the position of a record in the index. seg is nil if the record is dead or foreign.
+func (s *Store) slotAt(l location, r record) (seg *segment, slot int) {
 	n, i, found := s.find(r.key(), wyhash.Sum64(r.key(), s.seed))
-	if found == nil || s.index.segments[n].slots[i].location() != l || s.foreign.has(r.key()) {
+	if found == nil || s.index.segments[n].slots[i].location() != l || s.splitLeftovers.has(r.key()) {
 		return nil, 0
 	}
 	return &s.index.segments[n], i
@@ -148,7 +148,7 @@ func (s *Store) isSpillable(r record) bool {
 // The hand takes whole chunks, so spilling leaves no garbage to compact. The number of a freed chunk is reused first, so the newest
 // records are just behind the hand. The caller must hold the write lock.
 func (s *Store) CollectUnused(t *Transfer, force bool) (complete bool) {
-	hand := &s.hand
+	hand := &s.clockHand
 	return s.walk(t, hand, func(s *Store, n int) {
 		c := &s.arena.chunks[n]
 		if c.live == 0 || c.group == stubGroup || !force && s.index.isFrozen(c.epoch) {
@@ -160,12 +160,12 @@ func (s *Store) CollectUnused(t *Transfer, force bool) (complete bool) {
 			if !s.isSpillable(r) {
 				return
 			}
-			switch g, i := s.slotAt(l, r); {
-			case g == nil:
-			case !force && g.uses.get(i)&recentlyUsed != 0:
-				g.uses.set(i, g.uses.get(i)&^recentlyUsed)
+			switch seg, i := s.slotAt(l, r); {
+			case seg == nil:
+			case !force && seg.uses.get(i)&recentlyUsed != 0:
+				seg.uses.set(i, seg.uses.get(i)&^recentlyUsed)
 			default:
-				t.add(place{key: r.key()}, r.storedValue())
+				t.add(stubID{key: r.key()}, r.storedValue())
 			}
 		})
 		if len(t.items) > before {
@@ -178,7 +178,7 @@ func (s *Store) CollectUnused(t *Transfer, force bool) (complete bool) {
 			switch {
 			case len(body) < max(s.tier.MinBytes, 1) || len(body) > maxSpillBytes || isKept && !force:
 			case t.bytes < transferBytes:
-				t.add(place{node: uint32(n*pageNodes + i)}, body)
+				t.add(stubID{node: uint32(n*pageNodes + i)}, body)
 			default: // leaves with long elements
 				hand.page--
 				return
@@ -206,9 +206,9 @@ func (s *Store) CollectCold(t *Transfer, c *Cursor, isSelected func(file uint32)
 			if !isSelected(r.ref().File) {
 				return
 			}
-			if g, _ := s.slotAt(l, r); g != nil && t.bytes < transferBytes {
-				t.add(place{ref: r.ref(), key: r.key()}, nil)
-			} else if g != nil && !resumes { // the stubs of one chunk can stand for gigabytes
+			if seg, _ := s.slotAt(l, r); seg != nil && t.bytes < transferBytes {
+				t.add(stubID{ref: r.ref(), key: r.key()}, nil)
+			} else if seg != nil && !resumes { // the stubs of one chunk can stand for gigabytes
 				resumes = true
 				c.chunk--
 			}
@@ -218,7 +218,7 @@ func (s *Store) CollectCold(t *Transfer, c *Cursor, isSelected func(file uint32)
 			switch {
 			case !isLeafStub(body) || !isSelected(leafRef(body).File):
 			case t.bytes < transferBytes:
-				t.add(place{ref: leafRef(body), node: uint32(n*pageNodes + i)}, nil)
+				t.add(stubID{ref: leafRef(body), node: uint32(n*pageNodes + i)}, nil)
 			default:
 				c.page--
 				return
@@ -274,7 +274,7 @@ func (t *Transfer) writeTo(w *values.Writer) error {
 
 // Install completes a transfer. The caller must hold the write lock.
 func (s *Store) Install(t *Transfer) {
-	if t.store != s && t.store != s.incoming.store {
+	if t.store != s && t.store != s.mergeCopy.store {
 		return // the copy of a child has been absorbed or discarded
 	}
 	s = t.store
@@ -284,10 +284,10 @@ func (s *Store) Install(t *Transfer) {
 		case x.written.Length > 0 && s.tier.name(x.written) != nil:
 			return // the store has been closed
 		case x.ref.Length > 0:
-			s.replaceStub(x.place, t.data[x.from:x.to], x.written)
+			s.replaceStub(x.stubID, t.data[x.from:x.to], x.written)
 		case x.written.Length > 0:
 			s.tier.hasSpilled = true
-			s.replaceResident(x.place, t.data[x.from:x.to], x.written)
+			s.replaceResident(x.stubID, t.data[x.from:x.to], x.written)
 		}
 	}
 	for _, n := range t.chunks {
@@ -320,7 +320,7 @@ func (s *Store) leafAt(id uint32) []byte {
 }
 
 // replaceResident replaces a value with a stub if it still has the bytes that were written.
-func (s *Store) replaceResident(p place, stored []byte, ref values.Ref) {
+func (s *Store) replaceResident(p stubID, stored []byte, ref values.Ref) {
 	if p.node != 0 {
 		if bytes.Equal(s.leafAt(p.node), stored) {
 			(*treeNodes)(s).Put(p.node, makeLeafStub(ref, tree.LeafLen(stored)))
@@ -334,7 +334,7 @@ func (s *Store) replaceResident(p place, stored []byte, ref values.Ref) {
 }
 
 // replaceStub replaces a stub that still has the given ref with one for moved, or with its value if moved is zero.
-func (s *Store) replaceStub(p place, stored []byte, moved values.Ref) {
+func (s *Store) replaceStub(p stubID, stored []byte, moved values.Ref) {
 	if p.node != 0 {
 		switch body := s.leafAt(p.node); {
 		case !isLeafStub(body) || leafRef(body) != p.ref:
@@ -360,7 +360,7 @@ func (s *Store) replaceStub(p place, stored []byte, moved values.Ref) {
 // rewrite replaces the record in slot i of segment n with another form of the same value. That is not a change of the key.
 func (s *Store) rewrite(n uint32, i int, old record, stored []byte, kind Kind) {
 	key, e := old.key(), s.index.segments[n].slots[i]
-	if s.foreign.has(key) {
+	if s.splitLeftovers.has(key) {
 		return
 	}
 	l, r := s.allocate(recordSize(len(key), len(stored), old.expires()), ring.Slot(key), kind, false)

@@ -27,22 +27,22 @@ type Usage struct {
 // Usage returns the store's memory usage. The caller must hold the read lock.
 func (s *Store) Usage() Usage {
 	u := Usage{
-		Data:        s.Bytes() + 8*int64(s.Len()) + s.metadata.bytes + s.incoming.data(),
+		Data:        s.Bytes() + 8*int64(s.Len()) + s.metadata.bytes + s.mergeCopy.data(),
 		Garbage:     s.arena.used - s.arena.live + s.pinned + s.index.copied,
 		NextShrink:  s.expiry.earliest,
-		Estimated:   s.foreign.remain() || s.ShouldPackNodes(),
+		Estimated:   s.splitLeftovers.remain() || s.ShouldPackNodes(),
 		Frozen:      s.index.snapshots > 0,
 		Compactable: s.compact.victim != 0 || s.hasGarbage(),
-		Divisor:     s.divisor,
+		Divisor:     s.wantedDivisor,
 	}
 	if s.tier != nil {
-		if u.Cold = s.ColdBytes(); s.incoming.store != nil {
-			u.Cold += s.incoming.store.ColdBytes()
+		if u.Cold = s.ColdBytes(); s.mergeCopy.store != nil {
+			u.Cold += s.mergeCopy.store.ColdBytes()
 		}
 	}
 	u.Live = max(0, s.MemoryBytes()-u.Garbage)
-	if s.foreign.keys > 0 { // both halves of a split have the whole index until they are pruned
-		u.Live = max(0, u.Live-int64(float64(s.index.bytes())*float64(s.foreign.keys)/float64(s.index.count)))
+	if s.splitLeftovers.keys > 0 { // both halves of a split have the whole index until they are pruned
+		u.Live = max(0, u.Live-int64(float64(s.index.bytes())*float64(s.splitLeftovers.keys)/float64(s.index.count)))
 	}
 	if s.HasGarbageTrees() {
 		u.NextShrink = 0

@@ -14,22 +14,22 @@ const MaxUsersBytes = 1 << 20
 // that count, list, watch or delete keys do not see it, and it has its own revision. The store does not interpret it.
 type users struct {
 	revision uint64 // 0 if there is no user list
-	document []byte // immutable; replaced as a whole
+	encoded  []byte // immutable; replaced as a whole
 }
 
 // Users returns the encoded user list and its revision, which is 0 if there is none. The list may be retained but must
 // not be modified. The caller must hold the read lock.
-func (s *Store) Users() (revision uint64, document []byte) {
-	return s.users.revision, s.users.document
+func (s *Store) Users() (revision uint64, encoded []byte) {
+	return s.users.revision, s.users.encoded
 }
 
-// SetUsers replaces the user list with a copy of document, which must not exceed MaxUsersBytes. The revision must be
+// SetUsers replaces the user list with a copy of encoded, which must not exceed MaxUsersBytes. The revision must be
 // positive. The caller must hold the write lock.
-func (s *Store) SetUsers(revision uint64, document []byte) {
-	if revision == 0 || len(document) > MaxUsersBytes {
+func (s *Store) SetUsers(revision uint64, encoded []byte) {
+	if revision == 0 || len(encoded) > MaxUsersBytes {
 		panic("store: user list has no revision or is too large")
 	}
-	s.users = users{revision: revision, document: append([]byte(nil), document...)}
+	s.users = users{revision: revision, encoded: append([]byte(nil), encoded...)}
 }
 
 func (u *users) hash() uint64 {
@@ -37,14 +37,14 @@ func (u *users) hash() uint64 {
 	if u.revision == 0 {
 		return 0
 	}
-	return wyhash.Mix(u.revision^wyhash.K0, wyhash.Sum64(u.document, seed)^wyhash.K1)
+	return wyhash.Mix(u.revision^wyhash.K0, wyhash.Sum64(u.encoded, seed)^wyhash.K1)
 }
 
 // encode returns the users section of a snapshot (see snapshot.go).
 func (u *users) encode() []byte {
-	b := binary.LittleEndian.AppendUint64(make([]byte, 0, usersHeader+len(u.document)), u.revision)
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(u.document)))
-	return append(b, u.document...)
+	b := binary.LittleEndian.AppendUint64(make([]byte, 0, usersHeader+len(u.encoded)), u.revision)
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(u.encoded)))
+	return append(b, u.encoded...)
 }
 
 func (u *users) load(in *checksumReader) error {
@@ -56,10 +56,10 @@ func (u *users) load(in *checksumReader) error {
 	if revision == 0 && length > 0 || length > MaxUsersBytes {
 		return fmt.Errorf("user list with revision %d and %d bytes: %w", revision, length, ErrCorrupt)
 	}
-	document, err := in.next(int(length))
+	encoded, err := in.next(int(length))
 	if err != nil {
 		return err
 	}
-	*u = users{revision: revision, document: append([]byte(nil), document...)}
+	*u = users{revision: revision, encoded: append([]byte(nil), encoded...)}
 	return nil
 }

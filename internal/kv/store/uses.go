@@ -75,12 +75,12 @@ func (s *segment) slotOf(tag uint32) int {
 // trackUses gives every segment a use table, or removes the tables. It keeps only the counts.
 func (x *index) trackUses(on bool) {
 	for n := range x.segments {
-		g := &x.segments[n]
-		old := g.uses
-		if g.uses = nil; on && g.slots != nil {
-			g.uses = newUseTable(len(g.slots))
-			for i := range g.slots {
-				g.uses.set(i, old.get(i).count())
+		seg := &x.segments[n]
+		old := seg.uses
+		if seg.uses = nil; on && seg.slots != nil {
+			seg.uses = newUseTable(len(seg.slots))
+			for i := range seg.slots {
+				seg.uses.set(i, old.get(i).count())
 			}
 		}
 	}
@@ -117,12 +117,12 @@ func (s *Store) RecordUse(key []byte, modifies bool) {
 		return
 	}
 	tag := tagOf(wyhash.Sum64(key, s.seed))
-	g := &s.index.segments[s.index.segmentOf(tag)]
-	if i := g.slotOf(tag); i >= 0 {
-		if u := g.uses.get(i); u.count() < limit {
-			g.uses.set(i, (u+1)|mark)
+	seg := &s.index.segments[s.index.segmentOf(tag)]
+	if i := seg.slotOf(tag); i >= 0 {
+		if u := seg.uses.get(i); u.count() < limit {
+			seg.uses.set(i, (u+1)|mark)
 		} else if u&mark != mark {
-			g.uses.set(i, u|mark)
+			seg.uses.set(i, u|mark)
 		}
 	}
 }

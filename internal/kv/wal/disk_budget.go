@@ -75,9 +75,9 @@ func (l *Log) sizeOfFiles(dir string, include func(name string) bool) (sum int64
 	return sum
 }
 
-// Trim enables or disables trimming, for when the volume is low on space. While it is enabled, segments are not
+// SetTrimming enables or disables trimming, for when the volume is low on space. While it is enabled, segments are not
 // retained for lagging followers or for the archive, but deleted as soon as no replica needs them.
-func (l *Log) Trim(on bool) {
+func (l *Log) SetTrimming(on bool) {
 	if was := l.fileManager.trim.Swap(on); on && !was || l.Full() {
 		l.fileManager.wakeUp()
 	}

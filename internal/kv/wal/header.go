@@ -108,15 +108,15 @@ func (h *segmentHeader) encode() []byte {
 	return p
 }
 
-// errVersion reports a header with an unsupported format version.
-type errVersion uint32
+// versionError reports a header with an unsupported format version.
+type versionError uint32
 
-func (v errVersion) Error() string {
+func (v versionError) Error() string {
 	return fmt.Sprintf("format version %d, but this binary supports version %d: use the kvnode version that wrote it, or a newer one",
 		uint32(v), formatVersion)
 }
 
-// decodeHeader returns an errVersion for an intact block of another version, and
+// decodeHeader returns an versionError for an intact block of another version, and
 // ErrCorrupt for anything else that it cannot read.
 func decodeHeader(p []byte) (*segmentHeader, error) {
 	le := binary.LittleEndian
@@ -124,7 +124,7 @@ func decodeHeader(p []byte) (*segmentHeader, error) {
 		return nil, ErrCorrupt
 	}
 	if v := le.Uint32(p[8:]); v != formatVersion {
-		return nil, errVersion(v)
+		return nil, versionError(v)
 	}
 	n := int(p[73])
 	if n > maxNodeID {

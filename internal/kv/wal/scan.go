@@ -159,14 +159,14 @@ func readFile(f vfs.File, buf []byte) ([]byte, error) {
 }
 
 // bestHeader returns the newest readable copy of a segment's header, or nil if there is none, and reports whether the
-// original header is readable. It returns an errVersion if any copy has a different format version.
+// original header is readable. It returns an versionError if any copy has a different format version.
 func bestHeader(data []byte, number uint64) (best *segmentHeader, original bool, err error) {
 	for _, off := range []int{0, markerOffset1, markerOffset2} {
 		if len(data) < off+headerBytes {
 			continue
 		}
 		h, err := decodeHeader(data[off : off+headerBytes])
-		var version errVersion
+		var version versionError
 		if errors.As(err, &version) {
 			return nil, false, err
 		}

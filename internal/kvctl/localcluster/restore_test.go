@@ -13,7 +13,7 @@ import (
 
 func restoreOf(backup string) *Restore {
 	return &Restore{
-		RestoreRequest: cluster.RestoreRequest{Location: cluster.BackupDestination{URL: "file:///b"}, Backup: backup}, Credentials: "/keys",
+		RestoreRequest: cluster.RestoreRequest{Location: cluster.BackupLocation{URL: "file:///b"}, Backup: backup}, Credentials: "/keys",
 	}
 }
 
@@ -61,7 +61,7 @@ func TestAClusterStartsEmptyIfItsBackupIsOptional(t *testing.T) {
 
 func TestAMissingShareIsNotAnEmptyLocation(t *testing.T) {
 	share := filepath.Join(t.TempDir(), "share")
-	location := cluster.BackupDestination{URL: "file://" + share + "/backups"}
+	location := cluster.BackupLocation{URL: "file://" + share + "/backups"}
 	port, err := FreePort(1)
 	require.NoError(t, err)
 	_, err = Open(Options{
@@ -92,7 +92,7 @@ func TestMissingBackupPreventsBootstrap(t *testing.T) {
 
 func TestBackupSettingsArePersisted(t *testing.T) {
 	dir := t.TempDir()
-	wanted := &Backups{Backups: cluster.Backups{Location: cluster.BackupDestination{URL: "file:///b"}, KeepDays: 7}, Credentials: "/keys"}
+	wanted := &Backups{Backups: cluster.Backups{Location: cluster.BackupLocation{URL: "file:///b"}, KeepDays: 7}, Credentials: "/keys"}
 	r := run(t, Options{Dir: dir, Backups: wanted})
 	require.NoError(t, r.Cluster.persistState())
 	r.stop()
@@ -110,7 +110,7 @@ func TestBackupSettingsArePersisted(t *testing.T) {
 }
 
 func TestRestoreUsesTheBackupCredentialsForTheSameLocation(t *testing.T) {
-	location := cluster.BackupDestination{URL: "s3://b"}
+	location := cluster.BackupLocation{URL: "s3://b"}
 	d := desiredState{
 		Backups: &Backups{Backups: cluster.Backups{Location: location}, Credentials: "/keys"},
 		Restore: &Restore{RestoreRequest: cluster.RestoreRequest{Location: location}},

@@ -355,7 +355,7 @@ func (f *Follower) copyKeysOnce(ctx context.Context, s *followedServer, keys map
 		}
 		put := func(e *rdb.Entry) error {
 			f.Loader.writer.beforeSend = saveReach
-			f.noteStream(s, e)
+			f.trackStream(s, e)
 			return f.put(e, colliding)
 		}
 		if err := f.readers.fetch(ctx, s.origin, db, keys, put, f.Loader.Flush); err != nil {

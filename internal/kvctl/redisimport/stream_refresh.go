@@ -18,10 +18,10 @@ import (
 
 // The cost of copying a stream is its size in bytes plus the following amounts. refreshBudget keeps the pause short.
 const (
-	refreshBudget  = 16 << 20
-	costPerStream  = 2 << 10
-	costPerPending = 200
-	costOfParts    = 128 << 10
+	refreshBudget     = 16 << 20
+	costPerStream     = 2 << 10
+	costPerPending    = 200
+	costOfChunkedCopy = 128 << 10
 )
 
 // groupStream is a stream with consumer groups.
@@ -30,8 +30,8 @@ type groupStream struct {
 	cost   uint64
 }
 
-// noteStream keeps track of the streams with consumer groups during a cutover. e is the current value of any key.
-func (f *Follower) noteStream(s *followedServer, e *rdb.Entry) {
+// trackStream keeps track of the streams with consumer groups during a cutover. e is the current value of any key.
+func (f *Follower) trackStream(s *followedServer, e *rdb.Entry) {
 	if f.claim.state != cuttingOver {
 		return
 	}
@@ -49,7 +49,7 @@ func (f *Follower) noteStream(s *followedServer, e *rdb.Entry) {
 		cost += costPerPending * uint64(len(g.Pending)+len(g.Consumers))
 	}
 	if !fitsRestore(e, stream) {
-		cost += costOfParts
+		cost += costOfChunkedCopy
 	}
 	f.groupStreams[key] = groupStream{s, cost}
 }
@@ -61,7 +61,7 @@ func (r *Reconciliation) findStreams(ctx context.Context, s *followedServer, sca
 		return nil
 	}
 	note := func(e *rdb.Entry) error {
-		f.noteStream(s, e)
+		f.trackStream(s, e)
 		return nil
 	}
 	err := scanner.scan(ctx, db, func(keys [][]byte) error {

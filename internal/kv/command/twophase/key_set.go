@@ -51,8 +51,8 @@ func isListed(pattern, key []byte) bool {
 
 // awaitsFinish reports whether a matching key is locked by a transaction that may already have committed in another partition.
 func awaitsFinish(c *command.Context, pattern []byte) bool {
-	for name, document := range c.Store.AllMetadata(store.Transactions) {
-		lock, _ := command.ParseLock(document)
+	for name, encoded := range c.Store.AllMetadata(store.Transactions) {
+		lock, _ := command.ParseLock(encoded)
 		if key := []byte(name); lock.Primary != c.Partition && (ring.IsWholePartitionKey(key) || isListed(pattern, key)) {
 			return true
 		}

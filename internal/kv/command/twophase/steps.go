@@ -98,8 +98,8 @@ func runLock(c *command.Context, args [][]byte, r *command.Reply) {
 	c.TxnProgressed = true
 	p, ok := command.ParseProgram(args[2:])
 	id, keys := args[1], args[4:]
-	document := append(bytes.Clone(id), args[2]...)
-	lock, isLock := command.ParseLock(document)
+	encoded := append(bytes.Clone(id), args[2]...)
+	lock, isLock := command.ParseLock(encoded)
 	if !ok || len(id) != 8 || !isLock {
 		r.Error(command.ErrMalformedTxn)
 		return
@@ -122,7 +122,7 @@ func runLock(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	for _, key := range keys {
-		c.Store.PutMetadata(store.Transactions, command.LockName(key), document)
+		c.Store.PutMetadata(store.Transactions, command.LockName(key), encoded)
 	}
 	r.AllowOverdraft(lock.Overdraws)
 	// The reads under key locks are not the client's, as for LMOVE, or repeat an optimistic attempt.

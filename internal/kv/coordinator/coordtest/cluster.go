@@ -195,8 +195,8 @@ func (n *node) dropVolume() {
 	}
 }
 
-// Outdate marks a replica as waiting for its node to be upgraded.
-func (c *Cluster) Outdate(slot string, partition uint32) {
+// MarkUnsupportedFormat marks a replica as waiting for its node to be upgraded.
+func (c *Cluster) MarkUnsupportedFormat(slot string, partition uint32) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if r := c.nodes[slot].replicas[partition]; r != nil {
@@ -204,8 +204,8 @@ func (c *Cluster) Outdate(slot string, partition uint32) {
 	}
 }
 
-// SetBuild sets the highest format that a node can read and the revision of its user list.
-func (c *Cluster) SetBuild(slot string, format int, users uint64) {
+// SetVersion sets the highest format that a node can read and the revision of its user list.
+func (c *Cluster) SetVersion(slot string, format int, users uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[slot].format, c.nodes[slot].users = format, users

@@ -35,7 +35,7 @@ func (c *Cluster) Placement(clusterID string) [][]string {
 
 // ConvergenceProblems returns nil if the cluster is idle, consists only of the given member slots, and has the given
 // number of replicas of every partition. Otherwise it lists the differences.
-func (c *Cluster) ConvergenceProblems(clusterID string, slots []string, copies int) (problems []string) {
+func (c *Cluster) ConvergenceProblems(clusterID string, slots []string, replicas int) (problems []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	bad := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
@@ -46,7 +46,7 @@ func (c *Cluster) ConvergenceProblems(clusterID string, slots []string, copies i
 		}
 		groups++
 		p, config := g.key.partition, g.config()
-		if g.pending() || config.Joint() || len(config.Learners) > 0 || len(config.Voters) != copies {
+		if g.pending() || config.Joint() || len(config.Learners) > 0 || len(config.Voters) != replicas {
 			bad("partition %d: configuration %+v", p, *config)
 		}
 		if g.leader == nil {

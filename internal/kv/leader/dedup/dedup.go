@@ -35,21 +35,21 @@ func New(l *replica.Leader) *Filter { return &Filter{leader: l} }
 // Deduplicate implements replica.Retries. All entries of earlier terms must be applied.
 func (f *Filter) Deduplicate(batch []*replica.Request) []*replica.Request {
 	l := f.leader
-	return slices.DeleteFunc(batch, func(c *replica.Request) bool {
-		s := c.Forwarding
+	return slices.DeleteFunc(batch, func(req *replica.Request) bool {
+		s := req.Forwarding
 		if s == nil || s.LostTerm == 0 || s.Term != l.Term() {
 			return false
 		}
 		cached, found := f.cache.find(s.ID)
 		switch {
 		case found && len(cached.reply) > 0:
-			c.Call.Out.Buf = append(c.Call.Out.Buf[:0], cached.reply...)
-			if c.Call.Observer != nil {
-				c.Call.Observer.Executed(l.Partition(), command.Revisions{Before: cached.before, Seen: cached.before, After: cached.after})
+			req.Call.Out.Buf = append(req.Call.Out.Buf[:0], cached.reply...)
+			if req.Call.Observer != nil {
+				req.Call.Observer.Executed(l.Partition(), command.Revisions{Before: cached.before, Seen: cached.before, After: cached.after})
 			}
-			l.Finish(c, replica.Done)
+			l.Finish(req, replica.Done)
 		case found || f.cache.completeSince() > l.ElectedAt()-s.Age:
-			l.Fail(c, fmt.Sprintf(command.UnknownResult+" the leader of partition %d failed, and the new leader has no record of "+
+			l.Fail(req, fmt.Sprintf(command.UnknownResult+" the leader of partition %d failed, and the new leader has no record of "+
 				"the result: the command may or may not have been executed", l.Partition()))
 		default:
 			return false

@@ -20,18 +20,18 @@ func TestRetriedWriteExecutesOnce(t *testing.T) {
 	})
 	first := s.Leader.Term()
 	forward := func(sent replica.Forwarding) *replica.Request {
-		c := s.Request("INCR", "n")
-		c.Forwarding = &sent
-		return s.SubmitRequest(c)
+		req := s.Request("INCR", "n")
+		req.Forwarding = &sent
+		return s.SubmitRequest(req)
 	}
 	requireReply := func(want string, sent replica.Forwarding) {
 		t.Helper()
-		c := forward(sent)
-		if s.Finished[c] != replica.Done || len(c.Call.Out.Buf) == 0 {
+		req := forward(sent)
+		if s.Finished[req] != replica.Done || len(req.Call.Out.Buf) == 0 {
 			s.Ack()
 		}
-		s.RequireOutcome(replica.Done, c)
-		require.Contains(t, string(c.Call.Out.Buf), want)
+		s.RequireOutcome(replica.Done, req)
+		require.Contains(t, string(req.Call.Out.Buf), want)
 	}
 	requireReply(":1", replica.Forwarding{ID: 1, Term: first})
 	s.Depose()

@@ -95,9 +95,9 @@ func TestExpiredKeysAreDeletedPromptly(t *testing.T) {
 
 func TestExpiredKeysAreDeletedThroughLog(t *testing.T) {
 	s := replicatest.NewSingleVoter(t, hooks)
-	c := s.Submit("SET", "k", "v", "PX", "1000")
+	req := s.Submit("SET", "k", "v", "PX", "1000")
 	s.Sync()
-	s.RequireOutcome(replica.Done, c)
+	s.RequireOutcome(replica.Done, req)
 	s.Clock.Advance(time.Minute)
 	keys := s.Replica.State().Len()
 	for range maxExpiryTicks {

@@ -32,12 +32,12 @@ func TestExpiryKeepsUpWithWrites(t *testing.T) {
 			var first *replica.Request
 			var oneTick int64
 			for tick := range ticks {
-				c := s.Submit(write(tick)...)
+				req := s.Submit(write(tick)...)
 				s.Clock.Advance(50 * time.Millisecond)
 				s.Replica.Tick()
 				s.Ack()
 				if tick == 0 {
-					first, oneTick = c, s.Replica.State().Bytes()
+					first, oneTick = req, s.Replica.State().Bytes()
 				}
 			}
 			s.RequireOutcome(replica.Done, first)
@@ -59,10 +59,10 @@ func TestExpiryBacklogDrainsWithoutStarvingWrites(t *testing.T) {
 		s.Replica.Tick()
 	}
 	s.Round()
-	c := s.Submit("SET", "first", "again")
+	req := s.Submit("SET", "first", "again")
 	s.Sync()
 	s.Sync()
-	s.RequireOutcome(replica.Done, c)
+	s.RequireOutcome(replica.Done, req)
 	require.Greater(t, s.Replica.State().Len(), 5*expiryBatch)
 	for range 12 {
 		s.Sync()

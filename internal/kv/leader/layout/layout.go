@@ -27,18 +27,18 @@ func (g *Guard) Admit(batch []*replica.Request) []*replica.Request {
 		return batch
 	}
 	change := g.latest()
-	return slices.DeleteFunc(batch, func(c *replica.Request) bool { return c.Wait == nil && g.reject(c, change) })
+	return slices.DeleteFunc(batch, func(req *replica.Request) bool { return req.Wait == nil && g.reject(req, change) })
 }
 
 // Reject fails a write if it is for another layout, and reports whether it did.
-func (g *Guard) Reject(c *replica.Request) bool { return g.reject(c, g.latest()) }
+func (g *Guard) Reject(req *replica.Request) bool { return g.reject(req, g.latest()) }
 
-func (g *Guard) reject(c *replica.Request, change ring.LayoutChange) bool {
-	wrong := c.Call.IsWrongLayout(change)
+func (g *Guard) reject(req *replica.Request, change ring.LayoutChange) bool {
+	wrong := req.Call.IsWrongLayout(change)
 	if wrong {
-		c.Call.Out.Reset()
-		c.Call.Out.LayoutError(change)
-		g.leader.Finish(c, replica.Done)
+		req.Call.Out.Reset()
+		req.Call.Out.LayoutError(change)
+		g.leader.Finish(req, replica.Done)
 	}
 	return wrong
 }

@@ -93,17 +93,17 @@ func (q *Queue) LockInFlight() bool {
 
 // Drain implements replica.Locks.
 func (q *Queue) Drain(frozen bool) (ends []*replica.Request) {
-	steps := q.leader.TakeQueued(func(c *replica.Request) bool {
-		if releasesLocks(c) {
+	steps := q.leader.TakeQueued(func(req *replica.Request) bool {
+		if releasesLocks(req) {
 			return !frozen // otherwise it held no lock
 		}
-		return c.Call.Spec.Step != command.NoStep
+		return req.Call.Spec.Step != command.NoStep
 	})
-	for _, c := range steps {
-		if releasesLocks(c) {
-			ends = append(ends, c)
+	for _, req := range steps {
+		if releasesLocks(req) {
+			ends = append(ends, req)
 		} else {
-			q.leader.Fail(c, command.ErrTxnsPaused)
+			q.leader.Fail(req, command.ErrTxnsPaused)
 		}
 	}
 	return ends
@@ -112,15 +112,15 @@ func (q *Queue) Drain(frozen bool) (ends []*replica.Request) {
 // ExtendDeadlines implements replica.Locks.
 func (q *Queue) ExtendDeadlines(by int64) { replica.ExtendDeadlines(q.writes, by) }
 
-// Blocks reports whether a lock, or a write that waits for one, prevents c from running now. after, unless it is nil, is the write
-// that c would follow in its batch.
-func (q *Queue) Blocks(c, after *replica.Request) (blocks bool) {
+// Blocks reports whether a lock, or a write that waits for one, prevents req from running now. after, unless it is nil, is the write
+// that req would follow in its batch.
+func (q *Queue) Blocks(req, after *replica.Request) (blocks bool) {
 	q.leader.State().View(func(st *store.Store) {
 		if after != nil && commitsAndUnlocks(st, after.Call) {
-			blocks = c.Call.Spec.AnyKey(c.Call.Args, func(key []byte) bool { return staysLocked(st, key, after.Call) })
+			blocks = req.Call.Spec.AnyKey(req.Call.Args, func(key []byte) bool { return staysLocked(st, key, after.Call) })
 			return
 		}
-		blocks = (hasLocks(st) || q.hasLockWaits() || q.lockInFlight) && q.conflictsWithLock(st, c, nil)
+		blocks = (hasLocks(st) || q.hasLockWaits() || q.lockInFlight) && q.conflictsWithLock(st, req, nil)
 	})
 	return blocks
 }
@@ -148,21 +148,21 @@ func (q *Queue) parkConflicting(st *store.Store, batch []*replica.Request) []*re
 	passed := batch[:0]
 	var pendingLocks map[string]*replica.Request // keys that this batch locks
 	locksAll := false                            // this batch locks all keys
-	for _, c := range batch {
-		switch q.decide(st, c, pendingLocks, locksAll) {
+	for _, req := range batch {
+		switch q.decide(st, req, pendingLocks, locksAll) {
 		case proceed:
-			if q.delay(c) {
+			if q.delay(req) {
 				continue
 			}
-			passed = append(passed, c)
-			if isLock(c) {
-				pendingLocks, q.lockInFlight = withKeys(pendingLocks, c), true
-				locksAll = command.LocksPartition(c.Call.Spec, c.Call.Args)
+			passed = append(passed, req)
+			if isLock(req) {
+				pendingLocks, q.lockInFlight = withKeys(pendingLocks, req), true
+				locksAll = command.LocksPartition(req.Call.Spec, req.Call.Args)
 			}
 		case fail:
-			q.leader.Fail(c, command.ErrLocked)
+			q.leader.Fail(req, command.ErrLocked)
 		case wait:
-			q.park(c)
+			q.park(req)
 		}
 	}
 	clear(batch[len(passed):])
@@ -178,28 +178,28 @@ const (
 	fail
 )
 
-func (q *Queue) decide(st *store.Store, c *replica.Request, pendingLocks map[string]*replica.Request, locksAll bool) verdict {
-	if isLock(c) {
-		if lock, _ := command.RequestedLock(c.Call.Args); lock.WaitDie && locksAll {
+func (q *Queue) decide(st *store.Store, req *replica.Request, pendingLocks map[string]*replica.Request, locksAll bool) verdict {
+	if isLock(req) {
+		if lock, _ := command.RequestedLock(req.Call.Args); lock.WaitDie && locksAll {
 			return fail
 		} else if lock.WaitDie {
-			return q.waitOrDie(st, c, &lock, pendingLocks)
-		} else if lock.AvoidsWaiters && c.Call.Spec.AnyKey(c.Call.Args, q.waiters.IsAwaited) {
+			return q.waitOrDie(st, req, &lock, pendingLocks)
+		} else if lock.AvoidsWaiters && req.Call.Spec.AnyKey(req.Call.Args, q.waiters.IsAwaited) {
 			return fail
 		}
 	}
 	switch {
-	case !locksAll && !q.conflictsWithLock(st, c, pendingLocks):
+	case !locksAll && !q.conflictsWithLock(st, req, pendingLocks):
 		return proceed
-	case c.Call.FailsOnConflict():
+	case req.Call.FailsOnConflict():
 		return fail
 	}
 	return wait
 }
 
 // conflictsWithLock reports whether a write must wait. pendingLocks are the keys locked earlier in the same batch.
-func (q *Queue) conflictsWithLock(st *store.Store, c *replica.Request, pendingLocks map[string]*replica.Request) bool {
-	call := c.Call
+func (q *Queue) conflictsWithLock(st *store.Store, req *replica.Request, pendingLocks map[string]*replica.Request) bool {
+	call := req.Call
 	var own []byte
 	switch call.Spec.Step {
 	case command.StepFinish, command.StepResolve, command.StepCommit:
@@ -207,7 +207,7 @@ func (q *Queue) conflictsWithLock(st *store.Store, c *replica.Request, pendingLo
 	case command.StepLock, command.StepDecide:
 		own = call.Args[1]
 	case command.NoStep:
-		if _, behind := q.sources[c.Source()]; behind && call.Ordered {
+		if _, behind := q.sources[req.Source()]; behind && call.Ordered {
 			return true
 		}
 	}
@@ -221,20 +221,20 @@ func (q *Queue) conflictsWithLock(st *store.Store, c *replica.Request, pendingLo
 	})
 }
 
-func (q *Queue) park(c *replica.Request) {
-	if c.ParkedAt == 0 {
-		c.ParkedAt = q.leader.Now()
+func (q *Queue) park(req *replica.Request) {
+	if req.ParkedAt == 0 {
+		req.ParkedAt = q.leader.Now()
 	}
-	if !q.hasLockWaits() || c.ParkedAt < q.since {
-		q.since = c.ParkedAt
+	if !q.hasLockWaits() || req.ParkedAt < q.since {
+		q.since = req.ParkedAt
 	}
-	q.writes, q.keys = append(q.writes, c), withKeys(q.keys, c)
-	q.allKeys = q.allKeys || touchesAnyKey(c.Call)
-	if c.Call.Spec.Step == command.NoStep {
+	q.writes, q.keys = append(q.writes, req), withKeys(q.keys, req)
+	q.allKeys = q.allKeys || touchesAnyKey(req.Call)
+	if req.Call.Spec.Step == command.NoStep {
 		if q.sources == nil {
 			q.sources = map[replica.Source]struct{}{}
 		}
-		q.sources[c.Source()] = struct{}{}
+		q.sources[req.Source()] = struct{}{}
 	}
 }
 
@@ -248,18 +248,18 @@ func (q *Queue) requeue() {
 
 func hasLocks(st *store.Store) bool { return st.MetadataCount(store.Transactions) > 0 }
 
-func isLock(c *replica.Request) bool { return c.Call.Spec.Step == command.StepLock }
+func isLock(req *replica.Request) bool { return req.Call.Spec.Step == command.StepLock }
 
-func releasesLocks(c *replica.Request) bool {
-	return c.Call.Spec.Step == command.StepFinish || c.Call.Spec.Step == command.StepResolve
+func releasesLocks(req *replica.Request) bool {
+	return req.Call.Spec.Step == command.StepFinish || req.Call.Spec.Step == command.StepResolve
 }
 
-func withKeys(keys map[string]*replica.Request, c *replica.Request) map[string]*replica.Request {
+func withKeys(keys map[string]*replica.Request, req *replica.Request) map[string]*replica.Request {
 	if keys == nil {
 		keys = map[string]*replica.Request{}
 	}
-	c.Call.Spec.AnyKey(c.Call.Args, func(key []byte) bool {
-		keys[string(key)] = c
+	req.Call.Spec.AnyKey(req.Call.Args, func(key []byte) bool {
+		keys[string(key)] = req
 		return false
 	})
 	return keys

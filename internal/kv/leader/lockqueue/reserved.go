@@ -10,9 +10,9 @@ import (
 type Waiters interface {
 	// BeginBatch is called before the writes of a batch are checked, and reports whether Delays must see them.
 	BeginBatch(batch []*replica.Request) bool
-	// Delays is called in order for the writes that no lock holds back, under the store's read lock. It reports whether c must wait
+	// Delays is called in order for the writes that no lock holds back, under the store's read lock. It reports whether req must wait
 	// until Queue.RetryDelayed.
-	Delays(c *replica.Request) bool
+	Delays(req *replica.Request) bool
 	// IsAwaited reports whether a client is blocked on key.
 	IsAwaited(key []byte) bool
 }
@@ -34,17 +34,17 @@ func (q *Queue) RetryDelayed() {
 }
 
 // delay parks a write if it must wait for a reserved key, or follows such a write in a pipeline. It reports whether it did.
-func (q *Queue) delay(c *replica.Request) bool {
-	_, behind := q.delayed[c.Source()]
-	if behind = behind && c.Call.Ordered && c.Call.Spec.Step == command.NoStep; !behind && !q.waiters.Delays(c) {
+func (q *Queue) delay(req *replica.Request) bool {
+	_, behind := q.delayed[req.Source()]
+	if behind = behind && req.Call.Ordered && req.Call.Spec.Step == command.NoStep; !behind && !q.waiters.Delays(req) {
 		return false
 	}
-	if c.ParkedAt == 0 {
-		c.ParkedAt = q.leader.Now()
+	if req.ParkedAt == 0 {
+		req.ParkedAt = q.leader.Now()
 	}
 	if q.delayed == nil {
 		q.delayed = map[replica.Source]struct{}{}
 	}
-	q.writes, q.delayed[c.Source()] = append(q.writes, c), struct{}{}
+	q.writes, q.delayed[req.Source()] = append(q.writes, req), struct{}{}
 	return true
 }

@@ -14,7 +14,7 @@ import (
 func (s *Set) Admit(queued []*replica.Request) []*replica.Request {
 	ready := slices.DeleteFunc(s.ready, func(w *waiter) bool { return w.state != waitReady })
 	s.ready = nil
-	if len(s.all) == 0 && !slices.ContainsFunc(queued, func(c *replica.Request) bool { return c.Wait != nil }) {
+	if len(s.all) == 0 && !slices.ContainsFunc(queued, func(req *replica.Request) bool { return req.Wait != nil }) {
 		s.behind = nil
 		return queued
 	}
@@ -30,11 +30,11 @@ func (s *Set) Admit(queued []*replica.Request) []*replica.Request {
 		}
 	}
 	s.admitBehind(true)
-	for _, c := range queued {
-		if c.Wait == nil {
-			s.appendWithWaiters(c, nil)
-		} else if w := s.register(c, len(s.batch) == 0); w != nil {
-			s.appendWithWaiters(c, w)
+	for _, req := range queued {
+		if req.Wait == nil {
+			s.appendWithWaiters(req, nil)
+		} else if w := s.register(req, len(s.batch) == 0); w != nil {
+			s.appendWithWaiters(req, w)
 		}
 	}
 	s.admitBehind(false)
@@ -64,8 +64,8 @@ func (s *Set) admitBehind(early bool) {
 
 // Dropped implements replica.Hook. It schedules the batch's waiters for a retry.
 func (s *Set) Dropped(batch []*replica.Request) []*replica.Request {
-	return slices.DeleteFunc(batch, func(c *replica.Request) bool {
-		w := s.find(c)
+	return slices.DeleteFunc(batch, func(req *replica.Request) bool {
+		w := s.find(req)
 		if w != nil {
 			s.markReady(w)
 		}
@@ -73,21 +73,21 @@ func (s *Set) Dropped(batch []*replica.Request) []*replica.Request {
 	})
 }
 
-// appendWithWaiters appends c, whose waiter is w or nil, to the batch, followed by the waiters that it may unblock.
+// appendWithWaiters appends req, whose waiter is w or nil, to the batch, followed by the waiters that it may unblock.
 // Waiters that those unblock in turn come last, as in Redis, so that they cannot overtake waiters on other keys.
-func (s *Set) appendWithWaiters(c *replica.Request, w *waiter) {
-	s.batch = append(s.batch, c)
-	if c.Call.Spec.Step == command.StepLock {
-		s.batchLocks = append(s.batchLocks, c)
+func (s *Set) appendWithWaiters(req *replica.Request, w *waiter) {
+	s.batch = append(s.batch, req)
+	if req.Call.Spec.Step == command.StepLock {
+		s.batchLocks = append(s.batchLocks, req)
 	}
-	signals := s.markProposed(nil, c, w)
+	signals := s.markProposed(nil, req, w)
 	for i := 0; i < len(signals); i++ {
-		signals = s.appendSignaled(c, signals, i, nil)
+		signals = s.appendSignaled(req, signals, i, nil)
 	}
 }
 
-// appendSignaled appends the waiters of signal i, which the write c has caused, and adds their signals. It stops at the waiter until.
-func (s *Set) appendSignaled(c *replica.Request, signals []keySignal, i int, until *waiter) []keySignal {
+// appendSignaled appends the waiters of signal i, which the write req has caused, and adds their signals. It stops at the waiter until.
+func (s *Set) appendSignaled(req *replica.Request, signals []keySignal, i int, until *waiter) []keySignal {
 	for _, next := range signals[i].queue.waiters {
 		if next == until || signals[i].maxElements <= 0 || next.isWatch() || next.state == waitBehind || s.missesMove(next, signals[i]) {
 			break // the remaining waiters get their turn once the write is applied
@@ -96,13 +96,13 @@ func (s *Set) appendSignaled(c *replica.Request, signals []keySignal, i int, unt
 			s.putBehind(next)
 			break
 		}
-		if next.state != waitBlocked || s.isLocked(next, c) {
+		if next.state != waitBlocked || s.isLocked(next, req) {
 			continue
 		}
 		// This key may stay empty. The waiter would then pop from another one, so the older waiters of those go first.
 		for j := 0; j < len(signals) && len(next.queues) > 1; j++ {
 			if q := signals[j].queue; q != signals[i].queue && slices.Contains(next.queues, q) {
-				signals = s.appendSignaled(c, signals, j, next)
+				signals = s.appendSignaled(req, signals, j, next)
 			}
 		}
 		if !s.cannotMove(next) {
@@ -139,9 +139,9 @@ type keySignal struct {
 	movedAt     uint64 // triedAt of the blocked move that adds them, or 0 for another write
 }
 
-// markProposed records that c, whose waiter is w or nil, is being proposed, and appends a signal for each awaited key to
+// markProposed records that req, whose waiter is w or nil, is being proposed, and appends a signal for each awaited key to
 // which it may add elements.
-func (x *index) markProposed(signals []keySignal, c *replica.Request, w *waiter) []keySignal {
+func (x *index) markProposed(signals []keySignal, req *replica.Request, w *waiter) []keySignal {
 	movedAt := uint64(0)
 	if w != nil {
 		x.clock++
@@ -150,7 +150,7 @@ func (x *index) markProposed(signals []keySignal, c *replica.Request, w *waiter)
 	if len(x.all) == 0 {
 		return signals
 	}
-	forEachPushedKey(c.Call, func(key []byte, maxElements int) {
+	forEachPushedKey(req.Call, func(key []byte, maxElements int) {
 		q := x.keys[string(key)]
 		if q == nil {
 			return
@@ -160,7 +160,7 @@ func (x *index) markProposed(signals []keySignal, c *replica.Request, w *waiter)
 			q.signaledAt = x.clock
 		}
 		signals = append(signals, keySignal{q, maxElements, movedAt})
-		if c.Call.Spec.Flags&(command.DenyOOM|command.Internal) == command.DenyOOM { // it may be XADD
+		if req.Call.Spec.Flags&(command.DenyOOM|command.Internal) == command.DenyOOM { // it may be XADD
 			for _, g := range q.groups {
 				signals = append(signals, keySignal{g, 1, movedAt})
 			}

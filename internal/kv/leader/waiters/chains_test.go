@@ -26,16 +26,16 @@ func (h *harness) blockAll(lines string) (blocked []*replica.Request) {
 // write returns the request for a command, or for a transaction of several that are separated by commas.
 func (h *harness) write(lines string) *replica.Request {
 	var txn command.Transaction
-	var c *replica.Request
+	var req *replica.Request
 	for line := range strings.SplitSeq(lines, ", ") {
-		c = h.Request(strings.Fields(line)...)
-		txn.Add(c.Call.Spec, c.Call.Args, 2)
+		req = h.Request(strings.Fields(line)...)
+		txn.Add(req.Call.Spec, req.Call.Args, 2)
 	}
 	if strings.Contains(lines, ", ") {
 		spec, args := txn.Command(nil)
-		c.Call = command.NewCall(spec, args, 2)
+		req.Call = command.NewCall(spec, args, 2)
 	}
-	return c
+	return req
 }
 
 func TestChainOfMovesEndsBeforeTheNextCommand(t *testing.T) {
@@ -58,8 +58,8 @@ func TestChainOfMovesEndsBeforeTheNextCommand(t *testing.T) {
 
 			write, pop, late := s.write(test.write), s.write("LPOP jobs"), s.write("BLPOP jobs 0")
 			late.Wait = &replica.Wait{ID: 100, Until: late.Deadline}
-			for _, c := range []*replica.Request{write, pop, late} {
-				s.Replica.Submit(c)
+			for _, req := range []*replica.Request{write, pop, late} {
+				s.Replica.Submit(req)
 			}
 			for range len(blocked) {
 				if s.Sync(); s.Finished[served] != replica.Done {

@@ -39,11 +39,11 @@ const (
 	waitBehind                        // to be retried once the older waiters have had their turn
 )
 
-func newWaiter(c *replica.Request) *waiter {
-	w := &waiter{Request: c}
-	w.keys, w.queues = appendAwaitedKeys(w.oneKey[:0], c.Call), w.oneQueue[:0]
+func newWaiter(req *replica.Request) *waiter {
+	w := &waiter{Request: req}
+	w.keys, w.queues = appendAwaitedKeys(w.oneKey[:0], req.Call), w.oneQueue[:0]
 	if w.isGroupRead() {
-		w.reader = streams.ReaderOf(c.Call.Args)
+		w.reader = streams.ReaderOf(req.Call.Args)
 	}
 	return w
 }
@@ -102,9 +102,9 @@ type waitQueue struct {
 }
 
 // find returns the waiter of a request, or nil if the request is not registered.
-func (x *index) find(c *replica.Request) *waiter {
-	if c.Wait != nil {
-		if w := x.byID[c.Wait.ID]; w != nil && w.Request == c {
+func (x *index) find(req *replica.Request) *waiter {
+	if req.Wait != nil {
+		if w := x.byID[req.Wait.ID]; w != nil && w.Request == req {
 			return w
 		}
 	}

@@ -73,8 +73,8 @@ func (s *Set) BeginBatch(batch []*replica.Request) bool {
 		return false
 	}
 	delayed := 0
-	for _, c := range batch {
-		if c.ParkedAt != 0 {
+	for _, req := range batch {
+		if req.ParkedAt != 0 {
 			delayed++
 		}
 	}
@@ -86,30 +86,30 @@ func (s *Set) BeginBatch(batch []*replica.Request) bool {
 func (s *Set) IsAwaited(key []byte) bool { return s.keys[string(key)] != nil || s.leader.IsPolled(key) }
 
 // Delays implements lockqueue.Waiters. If the write may proceed, it makes the write's reservation.
-func (s *Set) Delays(c *replica.Request) bool {
+func (s *Set) Delays(req *replica.Request) bool {
 	if !s.mayReserve() {
 		return false
 	}
-	isStep := c.Call.Spec.Step != command.NoStep
-	if !isStep && c.Wait == nil && len(s.open) > 0 && s.conflicts(c) {
+	isStep := req.Call.Spec.Step != command.NoStep
+	if !isStep && req.Wait == nil && len(s.open) > 0 && s.conflicts(req) {
 		return true
 	}
-	if !isStep || c.Call.Spec.Step == command.StepDecide || len(c.Call.Args) > 4 && command.HasCommands(c.Call.Args[3]) {
-		s.reserve(c, isStep)
+	if !isStep || req.Call.Spec.Step == command.StepDecide || len(req.Call.Args) > 4 && command.HasCommands(req.Call.Args[3]) {
+		s.reserve(req, isStep)
 	}
 	return false
 }
 
 // conflicts reports whether a write must wait for a reservation. Concurrent pushes share one, so that more clients get more done.
-func (s *Set) conflicts(c *replica.Request) bool {
-	if c.ParkedAt != 0 && s.leader.Now()-c.ParkedAt > maxDelay.Milliseconds() {
+func (s *Set) conflicts(req *replica.Request) bool {
+	if req.ParkedAt != 0 && s.leader.Now()-req.ParkedAt > maxDelay.Milliseconds() {
 		return false
 	}
-	if r := s.bySource[c.Source()]; r != nil && c.Call.Ordered && (!r.isOpening || !s.isCrowded) {
+	if r := s.bySource[req.Source()]; r != nil && req.Call.Ordered && (!r.isOpening || !s.isCrowded) {
 		return true
 	}
-	shares := isPush(c.Call) || s.isCrowded && (c.Call.Spec.Flags&command.DenyOOM != 0 || c.Call.Spec.MayAccessUndeclared)
-	return c.Call.Spec.AnyKey(c.Call.Args, func(key []byte) bool {
+	shares := isPush(req.Call) || s.isCrowded && (req.Call.Spec.Flags&command.DenyOOM != 0 || req.Call.Spec.MayAccessUndeclared)
+	return req.Call.Spec.AnyKey(req.Call.Args, func(key []byte) bool {
 		r := s.reserved[string(key)]
 		return r != nil && (!r.isOpening || !shares)
 	})
@@ -123,12 +123,12 @@ func isPush(c *command.Call) bool {
 }
 
 // reserve reserves the keys through which a write may reach a watch, or a waiter that its batch may not serve.
-func (s *Set) reserve(c *replica.Request, isStep bool) {
+func (s *Set) reserve(req *replica.Request, isStep bool) {
 	var r *reservation
 	var keys []string
 	var pushed []*waitQueue
 	elements := 0
-	forEachPushedKey(c.Call, func(key []byte, maxElements int) {
+	forEachPushedKey(req.Call, func(key []byte, maxElements int) {
 		switch earlier := s.reserved[string(key)]; {
 		case earlier == nil:
 			q := s.keys[string(key)]
@@ -141,7 +141,7 @@ func (s *Set) reserve(c *replica.Request, isStep bool) {
 		case isStep: // it must not wait for an earlier reservation, which may be waiting for its transaction
 			earlier.entry, earlier.byPush = s.leader.NextProposal(), false
 			earlier.steps++
-		case c.Wait == nil:
+		case req.Wait == nil:
 			r, earlier.isShared = earlier, true
 		}
 	})
@@ -154,14 +154,14 @@ func (s *Set) reserve(c *replica.Request, isStep bool) {
 		r = s.openReservation()
 		r.isOpening, r.byPush = true, true
 	}
-	r.entry, r.byPush = s.leader.NextProposal(), r.byPush && isPush(c.Call) && len(keys) <= 1
+	r.entry, r.byPush = s.leader.NextProposal(), r.byPush && isPush(req.Call) && len(keys) <= 1
 	r.hasChain = r.hasChain || chain != nil
 	s.addKeys(r, keys)
 	// A client that was called earlier may be waiting for this write's transaction.
 	if !isStep || !slices.ContainsFunc(keys, func(key string) bool { return s.keys[key].hasWatch(waitCalled) }) {
-		c.Reserves, s.byWrite[c], r.writes = true, r, append(r.writes, c)
+		req.Reserves, s.byWrite[req], r.writes = true, r, append(r.writes, req)
 	}
-	if source := c.Source(); !isStep && c.Wait == nil && s.bySource[source] != r {
+	if source := req.Source(); !isStep && req.Wait == nil && s.bySource[source] != r {
 		s.bySource[source], r.sources = r, append(r.sources, source)
 	}
 }
@@ -232,14 +232,14 @@ func (s *Set) addKeys(r *reservation, keys []string) {
 }
 
 // reply passes an outcome to the host, or withholds it for the reservation that the write has made.
-func (s *Set) reply(c *replica.Request, o replica.Outcome) {
-	if c.Reserves && o == replica.Done {
-		if r := s.byWrite[c]; r != nil {
-			r.replies = append(r.replies, c)
+func (s *Set) reply(req *replica.Request, o replica.Outcome) {
+	if req.Reserves && o == replica.Done {
+		if r := s.byWrite[req]; r != nil {
+			r.replies = append(r.replies, req)
 			return
 		}
 	}
-	s.leader.Finish(c, o)
+	s.leader.Finish(req, o)
 }
 
 // endBatch is called when a batch is complete.
@@ -276,14 +276,14 @@ func (s *Set) advance() {
 			s.endReservation(r)
 			return true
 		}
-		r.replies = slices.DeleteFunc(r.replies, func(c *replica.Request) bool {
-			isStep := c.Call.Spec.Step != command.NoStep
+		r.replies = slices.DeleteFunc(r.replies, func(req *replica.Request) bool {
+			isStep := req.Call.Spec.Step != command.NoStep
 			if isStep {
-				c.Call.MarkReservedKey(indexOfKey(c.Call, r.keys))
-			} else if now < c.Deadline-replyMargin.Nanoseconds() {
+				req.Call.MarkReservedKey(indexOfKey(req.Call, r.keys))
+			} else if now < req.Deadline-replyMargin.Nanoseconds() {
 				return false
 			}
-			s.leader.Finish(c, replica.Done)
+			s.leader.Finish(req, replica.Done)
 			return true
 		})
 		return false
@@ -323,14 +323,14 @@ func (s *Set) endReservation(r *reservation) {
 			delete(s.bySource, source)
 		}
 	}
-	for _, c := range r.writes {
-		if s.byWrite[c] == r {
-			delete(s.byWrite, c)
+	for _, req := range r.writes {
+		if s.byWrite[req] == r {
+			delete(s.byWrite, req)
 		}
 	}
 	s.locks.RetryDelayed()
-	for _, c := range r.replies {
-		s.leader.Finish(c, replica.Done)
+	for _, req := range r.replies {
+		s.leader.Finish(req, replica.Done)
 	}
 	s.leader.Wake()
 }

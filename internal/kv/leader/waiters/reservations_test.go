@@ -21,16 +21,16 @@ func (h *harness) takeTurn(ticket uint64, key string) *replica.Request {
 }
 
 func (h *harness) do(args ...string) *replica.Request {
-	c := h.Submit(args...)
+	req := h.Submit(args...)
 	h.quiesce()
-	return c
+	return req
 }
 
-func requireReply(t *testing.T, h *harness, want string, c *replica.Request) {
+func requireReply(t *testing.T, h *harness, want string, req *replica.Request) {
 	t.Helper()
 	h.quiesce()
-	h.RequireOutcome(replica.Done, c)
-	require.Equal(t, want, string(c.Call.Out.Buf))
+	h.RequireOutcome(replica.Done, req)
+	require.Equal(t, want, string(req.Call.Out.Buf))
 }
 
 func poppedJob(element string) string { return "*2\r\n$4\r\njobs\r\n$1\r\n" + element + "\r\n" }
@@ -46,8 +46,8 @@ func TestKeyIsReservedUntilCalledClientsHavePopped(t *testing.T) {
 	requireReply(t, s, "+OK\r\n", s.do("SET", "other", "v"))
 	requireReply(t, s, ":1\r\n", s.do("EXISTS", "other"))
 	early := s.takeTurn(2, "jobs")
-	for _, c := range []*replica.Request{push, read, pop, early} {
-		s.RequirePending(c)
+	for _, req := range []*replica.Request{push, read, pop, early} {
+		s.RequirePending(req)
 	}
 	s.RequireOutcome(replica.Waiting, third)
 

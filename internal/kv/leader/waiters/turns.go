@@ -105,7 +105,7 @@ func (s *Set) supply(q *waitQueue) (n int) {
 
 // call answers a watch and begins its turn. r is the reservation of its key, or nil.
 func (s *Set) call(w *waiter, r *reservation) {
-	c, reply := w.Request, command.Called
+	req, reply := w.Request, command.Called
 	if r != nil {
 		r.countCall(w)
 		if r.byPush {
@@ -114,12 +114,12 @@ func (s *Set) call(w *waiter, r *reservation) {
 	}
 	until := s.leader.Clock().Monotonic() + maxTurn.Nanoseconds()
 	w.state, s.nextTimeout = waitCalled, min(s.nextTimeout, until)
-	w.Request = &replica.Request{ // c goes back to the host
-		Call: &command.Call{Spec: c.Call.Spec, Args: c.Call.Args}, Origin: c.Origin,
-		Wait: &replica.Wait{ID: c.Wait.ID, Start: c.Wait.Start, Until: until, Ticket: c.Wait.Ticket, Transacts: c.Wait.Transacts},
+	w.Request = &replica.Request{ // req goes back to the host
+		Call: &command.Call{Spec: req.Call.Spec, Args: req.Call.Args}, Origin: req.Origin,
+		Wait: &replica.Wait{ID: req.Wait.ID, Start: req.Wait.Start, Until: until, Ticket: req.Wait.Ticket, Transacts: req.Wait.Transacts},
 	}
-	c.Call.Out.Buf = append(c.Call.Out.Buf[:0], reply...)
-	s.leader.Finish(c, replica.Done)
+	req.Call.Out.Buf = append(req.Call.Out.Buf[:0], reply...)
+	s.leader.Finish(req, replica.Done)
 }
 
 // replaceWatches lets a new pop take the place of its client's watches.

@@ -13,17 +13,17 @@ import (
 // Locks is the lock queue. A waiter joins a batch after the lock queue has checked that batch, so it must be checked
 // separately. A waiter that Locks blocks is retried after the next step of a transaction.
 type Locks interface {
-	// Blocks reports whether a transaction's lock prevents c from running now. after, unless it is nil, is the write that c
+	// Blocks reports whether a transaction's lock prevents req from running now. after, unless it is nil, is the write that req
 	// would follow in its batch.
-	Blocks(c, after *replica.Request) bool
+	Blocks(req, after *replica.Request) bool
 	// RetryDelayed returns the writes that Set.Delays has held back to the replica's queue.
 	RetryDelayed()
 }
 
 // Layout is the guard against commands for another database layout.
 type Layout interface {
-	// Reject fails c if it is for another layout, and reports whether it did.
-	Reject(c *replica.Request) bool
+	// Reject fails req if it is for another layout, and reports whether it did.
+	Reject(req *replica.Request) bool
 }
 
 // Replies is the cache of recent replies, including those that earlier leaders computed.
@@ -99,21 +99,21 @@ func (s *Set) Notify(e replica.Event) {
 }
 
 // Finish implements replica.Waiters.
-func (s *Set) Finish(c *replica.Request, o replica.Outcome) {
-	if c.Wait == nil {
-		s.reply(c, o)
+func (s *Set) Finish(req *replica.Request, o replica.Outcome) {
+	if req.Wait == nil {
+		s.reply(req, o)
 		return
 	}
-	w := s.find(c)
+	w := s.find(req)
 	registered := w != nil
 	if !registered {
-		w = newWaiter(c)
+		w = newWaiter(req)
 	}
 	if o == replica.Done && s.foundNothing(w) {
 		switch {
-		case c.Wait.IsExpired(s.leader.Clock().Monotonic()):
-			c.Call.Out.Reset()
-			c.Call.Out.NullArray()
+		case req.Wait.IsExpired(s.leader.Clock().Monotonic()):
+			req.Call.Out.Reset()
+			req.Call.Out.NullArray()
 		case !registered: // no longer the leader
 			o = replica.NotExecuted
 		case s.grace.active:
@@ -131,7 +131,7 @@ func (s *Set) Finish(c *replica.Request, o replica.Outcome) {
 	if registered && o == replica.Done {
 		s.wakeSuccessors(w)
 	}
-	s.reply(c, o)
+	s.reply(req, o)
 }
 
 // End implements replica.Waiters.
@@ -173,31 +173,31 @@ func (s *Set) release() {
 
 // register adds a blocking command, and returns its waiter if it must be proposed. first is true if nothing precedes it
 // in the batch.
-func (s *Set) register(c *replica.Request, first bool) *waiter {
-	if before := s.byID[c.Wait.ID]; before != nil && before.state == waitCalled {
+func (s *Set) register(req *replica.Request, first bool) *waiter {
+	if before := s.byID[req.Wait.ID]; before != nil && before.state == waitCalled {
 		s.remove(before) // its node has not received the call
 	} else if before != nil {
 		// The node has resent the command after a broken connection. Reply to the latest request.
-		before.Origin, before.Deadline, before.Wait.Until, before.reported = c.Origin, c.Deadline, c.Wait.Until, false
+		before.Origin, before.Deadline, before.Wait.Until, before.reported = req.Origin, req.Deadline, req.Wait.Until, false
 		if before.state == waitBlocked {
 			s.block(before)
 		}
 		return nil
 	}
-	w := newWaiter(c)
-	if c.Wait.Lost {
-		if reply := s.replies.Reply(c.Wait.ID); len(reply) > 0 { // an earlier leader served it
-			c.Call.Out.Buf = append(c.Call.Out.Buf[:0], reply...)
-			s.leader.Finish(c, replica.Done)
+	w := newWaiter(req)
+	if req.Wait.Lost {
+		if reply := s.replies.Reply(req.Wait.ID); len(reply) > 0 { // an earlier leader served it
+			req.Call.Out.Buf = append(req.Call.Out.Buf[:0], reply...)
+			s.leader.Finish(req, replica.Done)
 			return nil
 		}
 		if !s.knownUnserved(w) {
-			s.leader.Fail(c, command.UnknownResult+" a node failed and may have popped an element for this command: check for a "+
+			s.leader.Fail(req, command.UnknownResult+" a node failed and may have popped an element for this command: check for a "+
 				"missing element, then retry")
 			return nil
 		}
 	}
-	if s.layout.Reject(c) {
+	if s.layout.Reject(req) {
 		return nil
 	}
 	s.add(w)

@@ -38,9 +38,9 @@ func newHarness(t *testing.T, start func(*testing.T, func(*replica.Leader) repli
 
 // wait submits a blocking command to a single voter and runs the replica until nothing changes.
 func (h *harness) wait(w *replica.Wait, line string) *replica.Request {
-	c := h.SubmitWait(w, line)
+	req := h.SubmitWait(w, line)
 	h.quiesce()
-	return c
+	return req
 }
 
 // quiesce runs a single voter until nothing changes.
@@ -86,15 +86,15 @@ func TestNoWaiterBlockedWhileDataExists(t *testing.T) {
 			require.False(t, s.set.hasDataFor(c), "step %d: %q", step, c.Call.Args)
 		}
 		left := waiting[:0]
-		for _, c := range waiting {
-			if s.Finished[c] != replica.Done {
-				left = append(left, c)
+		for _, req := range waiting {
+			if s.Finished[req] != replica.Done {
+				left = append(left, req)
 				continue
 			}
-			if string(c.Call.Args[0]) == "BLMOVE" {
+			if string(req.Call.Args[0]) == "BLMOVE" {
 				continue // another waiter may still get it
 			}
-			for _, e := range strings.Split(string(c.Call.Out.Buf), "\r\n") {
+			for _, e := range strings.Split(string(req.Call.Out.Buf), "\r\n") {
 				if strings.HasPrefix(e, "<") {
 					require.False(t, got[e], "step %d: %s was popped twice", step, e)
 					got[e] = true
@@ -144,9 +144,9 @@ func TestNewReplicaRepeatsLaterPops(t *testing.T) {
 	s.Lead()
 	recordAge := s.Leader.ElectedAt() - s.set.served.completeAt
 	pop := func(id, term uint64, age int64) string {
-		c := s.SubmitWait(&replica.Wait{ID: id, Lost: true, Attempts: replica.Forwarding{Term: term, Age: age}}, "BLPOP jobs 0")
+		req := s.SubmitWait(&replica.Wait{ID: id, Lost: true, Attempts: replica.Forwarding{Term: term, Age: age}}, "BLPOP jobs 0")
 		s.Ack()
-		return string(c.Call.Out.Buf)
+		return string(req.Call.Out.Buf)
 	}
 	require.Contains(t, pop(1, s.Leader.Term(), recordAge), command.UnknownResult, "it may be in the snapshot")
 	require.Contains(t, pop(2, s.Leader.Term()-1, 0), command.UnknownResult, "its age was measured before the election")
@@ -197,9 +197,9 @@ func TestNewLeaderGracePeriodForWaiters(t *testing.T) {
 	s.Depose()
 	s.Lead()
 	wait := func(id uint64, startedAt int64, args ...string) *replica.Request {
-		c := s.SubmitWait(&replica.Wait{ID: id, Start: startedAt}, strings.Join(args, " "))
+		req := s.SubmitWait(&replica.Wait{ID: id, Start: startedAt}, strings.Join(args, " "))
 		s.Ack()
-		return c
+		return req
 	}
 	worker := wait(1, 4000, "BLPOP", "old", "0")
 	s.RequireOutcome(replica.Done, worker) // that element cannot have had waiters
@@ -209,8 +209,8 @@ func TestNewLeaderGracePeriodForWaiters(t *testing.T) {
 	second := wait(3, 2000, "BLPOP", "jobs", "0")
 	first := wait(4, 1000, "BLPOP", "jobs", "0")
 	for range graceTicks {
-		for _, c := range []*replica.Request{first, second, last} {
-			require.NotContains(t, s.Finished, c)
+		for _, req := range []*replica.Request{first, second, last} {
+			require.NotContains(t, s.Finished, req)
 		}
 		s.Replica.Tick()
 		s.Ack()
@@ -265,24 +265,24 @@ func TestProposedPopOutlivesItsDeadline(t *testing.T) {
 	s.Submit("RPUSH", "k", "a", "b")
 	s.Ack()
 	proposeLate := func(id uint64) *replica.Request {
-		c := s.Request("BLPOP", "k", "1")
-		c.Deadline, c.Wait = s.Clock.Monotonic()+1, &replica.Wait{ID: id, Until: s.Clock.Monotonic()}
-		s.SubmitRequest(c)
+		req := s.Request("BLPOP", "k", "1")
+		req.Deadline, req.Wait = s.Clock.Monotonic()+1, &replica.Wait{ID: id, Until: s.Clock.Monotonic()}
+		s.SubmitRequest(req)
 		s.Clock.Advance(100 * time.Millisecond)
 		s.Replica.Tick()
-		s.RequirePending(c)
-		return c
+		s.RequirePending(req)
+		return req
 	}
-	c := proposeLate(1)
+	req := proposeLate(1)
 	s.Replica.ExtendDeadlines(replica.ConfirmTimeout.Nanoseconds()) // as after a long command
 	s.Clock.Advance(replica.ConfirmTimeout)
 	s.Replica.Tick()
 	s.Ack()
-	s.RequireOutcome(replica.Done, c)
-	require.Equal(t, "*2\r\n$1\r\nk\r\n$1\r\na\r\n", string(c.Call.Out.Buf))
+	s.RequireOutcome(replica.Done, req)
+	require.Equal(t, "*2\r\n$1\r\nk\r\n$1\r\na\r\n", string(req.Call.Out.Buf))
 
-	c = proposeLate(2)
+	req = proposeLate(2)
 	s.Clock.Advance(replica.ConfirmTimeout)
 	s.Replica.Tick()
-	s.RequireOutcome(replica.Unknown, c)
+	s.RequireOutcome(replica.Unknown, req)
 }

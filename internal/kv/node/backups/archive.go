@@ -53,21 +53,21 @@ type Archiver struct {
 	objectBytes  int // see shipmentBytes
 	started      cluster.Millis
 
-	running  atomic.Bool
-	failing  atomic.Bool // the last round failed
-	urgent   atomic.Bool // a snapshot or the removal of a replica waits for beginRound
-	hurry    atomic.Bool // see Hurry
-	tenures  tenures
-	sending  sendRequests
-	flushes  flushes
-	activity *activity
-	uploads  *uploads
-	next     int64  // monotonic time of the next round; owned by Tick
-	written  uint64 // log bytes written as of the last round; owned by Tick
+	running       atomic.Bool
+	failing       atomic.Bool // the last round failed
+	urgent        atomic.Bool // a snapshot or the removal of a replica waits for beginRound
+	isRoundWanted atomic.Bool // see StartRound
+	tenures       tenures
+	sending       sendRequests
+	flushes       flushes
+	activity      *activity
+	uploads       *uploads
+	next          int64  // monotonic time of the next round; owned by Tick
+	written       uint64 // log bytes written as of the last round; owned by Tick
 
 	// The remaining fields are owned by the running round.
 
-	location       cluster.BackupDestination
+	location       cluster.BackupLocation
 	identity       cluster.Identity
 	bucket         bucket.Bucket
 	shipped        map[uint32]backup.LogPart // newest archived entries known to this node
@@ -118,7 +118,7 @@ func (a *Archiver) Tick(now int64) {
 	}
 	// The log holds the entries of all local replicas, but only the leaders' entries are shipped.
 	flush := a.flushes.asked.Load()
-	due := a.hurry.Swap(false) || a.flushes.served.Load() < flush || now >= a.next ||
+	due := a.isRoundWanted.Swap(false) || a.flushes.served.Load() < flush || now >= a.next ||
 		written-a.written >= uint64(m.ReplicationFactor)*shipmentBytes
 	if !due && !a.urgent.Load() || !a.running.CompareAndSwap(false, true) {
 		return
@@ -143,8 +143,8 @@ func (a *Archiver) Tick(now int64) {
 	})
 }
 
-// Hurry starts the next round without waiting for the interval.
-func (a *Archiver) Hurry() { a.hurry.Store(true) }
+// StartRound starts the next round without waiting for the interval.
+func (a *Archiver) StartRound() { a.isRoundWanted.Store(true) }
 
 // awaitUrgentRound asks for beginRound, and waits for a tick.
 func (a *Archiver) awaitUrgentRound(ctx context.Context) error {
@@ -326,7 +326,7 @@ func (a *Archiver) ship(ctx context.Context, clusterID string, led []shipTarget)
 }
 
 // open opens the backup location, unless it is already open.
-func (a *Archiver) open(location cluster.BackupDestination) error {
+func (a *Archiver) open(location cluster.BackupLocation) error {
 	if a.bucket != nil && a.location == location {
 		return nil
 	}

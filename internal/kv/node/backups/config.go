@@ -36,7 +36,7 @@ type Memory interface {
 }
 
 // Opener opens a backup location.
-type Opener func(cluster.BackupDestination) (bucket.Bucket, error)
+type Opener func(cluster.BackupLocation) (bucket.Bucket, error)
 
 // Config holds what Snapshots and Archiver depend on.
 type Config struct {

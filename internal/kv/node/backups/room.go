@@ -18,10 +18,10 @@ const (
 	evictionTimeout = 30 * time.Second
 )
 
-// snapshotRoom frees memory for the snapshots of a cache. Evicting a key that a snapshot pins frees nothing, so the room has to
+// snapshotHeadroom frees memory for the snapshots of a cache. Evicting a key that a snapshot pins frees nothing, so the room has to
 // be made before the snapshots are taken. That happens only after a set was aborted, because most sets fit in the garbage
 // allowance. It is safe for concurrent use.
-type snapshotRoom struct {
+type snapshotHeadroom struct {
 	memory Memory
 
 	mu      sync.Mutex
@@ -32,7 +32,7 @@ type snapshotRoom struct {
 }
 
 // grow records that a set was aborted for lack of memory, and reports whether the next one gets more room.
-func (r *snapshotRoom) grow() bool {
+func (r *snapshotHeadroom) grow() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if u := r.memory.Usage(); r.steps == maxRoomSteps || u.Evictable <= u.Limit/minEvictableShare {
@@ -43,7 +43,7 @@ func (r *snapshotRoom) grow() bool {
 }
 
 // prepare starts making room if it is needed, and reports whether the snapshots can be taken.
-func (r *snapshotRoom) prepare(now int64) bool {
+func (r *snapshotHeadroom) prepare(now int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.steps == 0 {
@@ -56,13 +56,13 @@ func (r *snapshotRoom) prepare(now int64) bool {
 }
 
 // handOver lets writes use the room, once all nodes have taken their snapshots.
-func (r *snapshotRoom) handOver() {
+func (r *snapshotHeadroom) handOver() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.endHold()
 }
 
-func (r *snapshotRoom) endHold() {
+func (r *snapshotHeadroom) endHold() {
 	if r.release != nil {
 		r.release()
 		r.release = nil
@@ -70,7 +70,7 @@ func (r *snapshotRoom) endHold() {
 }
 
 // expire gives up room that is no longer needed.
-func (r *snapshotRoom) expire(now int64, hasOpenSets bool) {
+func (r *snapshotHeadroom) expire(now int64, hasOpenSets bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if hasOpenSets {

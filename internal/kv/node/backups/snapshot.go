@@ -27,7 +27,7 @@ type Snapshots struct {
 	memory       Memory
 	openLocation Opener
 	newPacer     func(ratio int) func()
-	room         *snapshotRoom
+	headroom     *snapshotHeadroom
 
 	mu       sync.Mutex
 	open     map[string]*snapshotSet // by name; guarded by mu
@@ -38,7 +38,7 @@ type Snapshots struct {
 func NewSnapshots(c Config) *Snapshots {
 	return &Snapshots{
 		rt: c.Runtime, router: c.Router, replicas: c.Replicas, memory: c.Memory, openLocation: c.Open, newPacer: c.NewPacer,
-		room: &snapshotRoom{memory: c.Memory}, open: map[string]*snapshotSet{}, tiered: c.Tiered,
+		headroom: &snapshotHeadroom{memory: c.Memory}, open: map[string]*snapshotSet{}, tiered: c.Tiered,
 	}
 }
 
@@ -177,7 +177,7 @@ func (sn *Snapshots) PauseWritesAsync(name string, done func([]backup.PartitionS
 	pause := (*replica.Replica).PauseWrites
 	if backup.ForPosition.IsOf(name) {
 		pause = (*replica.Replica).PauseAtPosition
-	} else if !sn.room.prepare(now) {
+	} else if !sn.headroom.prepare(now) {
 		done(nil, &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: "still evicting keys to make room for snapshots"})
 		return
 	}
@@ -253,7 +253,7 @@ func (sn *Snapshots) ResumeWritesAsync(name string, done func(time.Duration, err
 		return
 	}
 	if !backup.ForPosition.IsOf(name) {
-		sn.room.handOver()
+		sn.headroom.handOver()
 	}
 	paused := time.Duration(now - c.pausedAt)
 	var rs []*replica.Replica

@@ -17,9 +17,9 @@ import (
 // Each case lists the memory in use at successive checks.
 func TestSnapshotSetIsReleasedUnderMemoryPressure(t *testing.T) {
 	for _, c := range []struct {
-		name  string
-		used  []uint64 // the first value is at snapshot time; the limit is 1000
-		given bool
+		name        string
+		used        []uint64 // the first value is at snapshot time; the limit is 1000
+		wantAborted bool
 	}{
 		{"nothing changes", []uint64{990, 990, 990}, false},
 		{"enough space", []uint64{500, 600, 700}, false},
@@ -38,7 +38,7 @@ func TestSnapshotSetIsReleasedUnderMemoryPressure(t *testing.T) {
 			}
 			u, err := b.UploadStatus(context.Background(), "cut")
 			require.NoError(t, err)
-			if !c.given {
+			if !c.wantAborted {
 				require.Nil(t, u.Problem)
 				return
 			}
@@ -69,31 +69,31 @@ func TestSnapshotSetIsKeptRightAfterABulkLoad(t *testing.T) {
 
 func TestRoomForSnapshotsGrowsWithEachAbort(t *testing.T) {
 	ledger := capacity.New("a", 1000)
-	room := snapshotRoom{memory: ledger}
+	headroom := snapshotHeadroom{memory: ledger}
 	resize := func(bytes int64) {
 		ledger.Update(capacity.Replica{Member: true, Live: bytes}, capacity.Garbage{})
 		ledger.SetEviction(0, capacity.Eviction{Enabled: true, Bytes: bytes})
 	}
-	require.False(t, room.grow(), "nothing can be evicted")
+	require.False(t, headroom.grow(), "nothing can be evicted")
 	resize(960)
-	require.True(t, room.prepare(0), "the first attempt evicts nothing")
+	require.True(t, headroom.prepare(0), "the first attempt evicts nothing")
 	for _, want := range []int64{120, 240, 480} {
 		resize(960)
-		require.True(t, room.grow())
-		require.False(t, room.prepare(0))
+		require.True(t, headroom.grow())
+		require.False(t, headroom.prepare(0))
 		resize(1001 - want)
-		require.False(t, room.prepare(0))
+		require.False(t, headroom.prepare(0))
 		resize(1000 - want)
-		require.True(t, room.prepare(0))
-		room.handOver()
+		require.True(t, headroom.prepare(0))
+		headroom.handOver()
 	}
-	require.False(t, room.grow())
+	require.False(t, headroom.grow())
 
 	resize(960)
-	require.False(t, room.prepare(0))
-	require.True(t, room.prepare(int64(evictionTimeout)+1))
-	room.expire(int64(evictionTimeout)+roomTTL+2, false)
-	require.True(t, room.prepare(0))
+	require.False(t, headroom.prepare(0))
+	require.True(t, headroom.prepare(int64(evictionTimeout)+1))
+	headroom.expire(int64(evictionTimeout)+roomTTL+2, false)
+	require.True(t, headroom.prepare(0))
 	require.True(t, ledger.HoldsAreFree())
 }
 

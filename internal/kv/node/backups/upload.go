@@ -233,7 +233,7 @@ func (sn *Snapshots) expire(now int64, memory capacity.Usage, starved bool) {
 		all = append(all, c)
 	}
 	sn.mu.Unlock()
-	if sn.room.expire(now, len(all) > 0); len(all) == 0 {
+	if sn.headroom.expire(now, len(all) > 0); len(all) == 0 {
 		return
 	}
 	for _, c := range all {
@@ -258,7 +258,7 @@ func (sn *Snapshots) expire(now int64, memory capacity.Usage, starved bool) {
 			c.fail(&cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
 				"node %s aborted the backup because writes needed its memory (%d of %d bytes are in use): run the backup when fewer keys "+
 					"are changing, or give the nodes more memory",
-				sn.rt.Name, used, limit)}, sn.room.grow())
+				sn.rt.Name, used, limit)}, sn.headroom.grow())
 		}
 	}
 }

@@ -20,17 +20,17 @@ type longPolls struct {
 }
 
 // ParkLongPoll implements router.Blocking. It parks a call whose result is empty and whose wait has not expired.
-func (svc *Service) ParkLongPoll(c *replica.Request) bool {
+func (svc *Service) ParkLongPoll(req *replica.Request) bool {
 	now := svc.rt.Clock.Monotonic()
-	if c.PollUntil == 0 {
-		c.PollUntil = now + c.Call.Spec.Wait(c.Call.Args).Nanoseconds()
+	if req.PollUntil == 0 {
+		req.PollUntil = now + req.Call.Spec.Wait(req.Call.Args).Nanoseconds()
 	}
-	p := c.Partition
+	p := req.Partition
 	r := svc.replicas.Get(p)
-	if now >= c.PollUntil || r == nil {
+	if now >= req.PollUntil || r == nil {
 		return false
 	}
-	seen, ok := c.Call.Spec.LongPoll.Continue(c.Call)
+	seen, ok := req.Call.Spec.LongPoll.Continue(req.Call)
 	if !ok {
 		return false
 	}
@@ -40,7 +40,7 @@ func (svc *Service) ParkLongPoll(c *replica.Request) bool {
 		h = newPollSet()
 		svc.longPolls.partitions[p] = h
 	}
-	h.add(c, seen)
+	h.add(req, seen)
 	svc.longPolls.count.Add(1)
 	svc.longPolls.mu.Unlock()
 	// Changes applied since the call was executed did not wake it, so check for them.
@@ -83,8 +83,8 @@ func (svc *Service) wakePolls(partition uint32, take func(*pollSet) []*replica.R
 		calls = svc.longPolls.remove(partition, h, take)
 	}
 	svc.longPolls.mu.Unlock()
-	for _, c := range calls {
-		svc.resume(c)
+	for _, req := range calls {
+		svc.resume(req)
 	}
 }
 
@@ -111,12 +111,12 @@ func (svc *Service) wakeExpiredPolls() {
 			continue
 		}
 		overdue = append(overdue, svc.longPolls.remove(p, svc.longPolls.partitions[p], func(h *pollSet) []*replica.Request {
-			return h.take(func(c *replica.Request) bool { return c.PollUntil <= now })
+			return h.take(func(req *replica.Request) bool { return req.PollUntil <= now })
 		})...)
 	}
 	svc.longPolls.mu.Unlock()
-	for _, c := range overdue {
-		svc.resume(c)
+	for _, req := range overdue {
+		svc.resume(req)
 	}
 }
 

@@ -9,10 +9,10 @@ import (
 func (svc *Service) ReportProgress(partition uint32) {
 	now := svc.rt.Clock.Monotonic()
 	svc.wakePolls(partition, func(h *pollSet) []*replica.Request {
-		return h.take(func(c *replica.Request) bool {
-			isWatch := operations.IsWatch(c.Call)
+		return h.take(func(req *replica.Request) bool {
+			isWatch := operations.IsWatch(req.Call)
 			if isWatch {
-				c.PollUntil = now
+				req.PollUntil = now
 			}
 			return isWatch
 		})

@@ -35,8 +35,8 @@ func newPollSet() *pollSet {
 }
 
 // interests returns the index that a call belongs in, and its keys in that index.
-func (s *pollSet) interests(c *replica.Request) (in map[string]requests, filters [][]byte) {
-	filters, areKeys := c.Call.Spec.LongPoll.Interest(c.Call)
+func (s *pollSet) interests(req *replica.Request) (in map[string]requests, filters [][]byte) {
+	filters, areKeys := req.Call.Spec.LongPoll.Interest(req.Call)
 	if areKeys {
 		return s.keys, filters
 	}
@@ -44,16 +44,16 @@ func (s *pollSet) interests(c *replica.Request) (in map[string]requests, filters
 }
 
 // add parks a call whose result covered the changes up to revision.
-func (s *pollSet) add(c *replica.Request, revision uint64) {
-	s.checked, s.earliestDeadline = min(s.checked, revision), min(s.earliestDeadline, c.PollUntil)
+func (s *pollSet) add(req *replica.Request, revision uint64) {
+	s.checked, s.earliestDeadline = min(s.checked, revision), min(s.earliestDeadline, req.PollUntil)
 	s.next++
-	s.calls[c] = s.next
-	in, filters := s.interests(c)
+	s.calls[req] = s.next
+	in, filters := s.interests(req)
 	for _, f := range filters {
 		if in[string(f)] == nil {
 			in[string(f)] = requests{}
 		}
-		in[string(f)][c] = struct{}{}
+		in[string(f)][req] = struct{}{}
 		delete(s.served, string(f))
 	}
 }
@@ -62,11 +62,11 @@ func (s *pollSet) add(c *replica.Request, revision uint64) {
 func (s *pollSet) take(fn func(*replica.Request) bool) (taken []*replica.Request) {
 	s.earliestDeadline = math.MaxInt64
 	chosen := requests{}
-	for c := range s.calls {
-		if fn(c) {
-			chosen[c] = struct{}{}
+	for req := range s.calls {
+		if fn(req) {
+			chosen[req] = struct{}{}
 		} else {
-			s.earliestDeadline = min(s.earliestDeadline, c.PollUntil)
+			s.earliestDeadline = min(s.earliestDeadline, req.PollUntil)
 		}
 	}
 	return s.remove(chosen)
@@ -76,16 +76,16 @@ func (s *pollSet) take(fn func(*replica.Request) bool) (taken []*replica.Request
 // not depend on the store still retaining that history.
 func (s *pollSet) remove(chosen requests) []*replica.Request {
 	calls := s.inOrder(chosen)
-	for _, c := range calls {
-		delete(s.calls, c)
-		in, filters := s.interests(c)
+	for _, req := range calls {
+		delete(s.calls, req)
+		in, filters := s.interests(req)
 		for _, f := range filters {
-			if delete(in[string(f)], c); len(in[string(f)]) == 0 {
+			if delete(in[string(f)], req); len(in[string(f)]) == 0 {
 				delete(in, string(f))
 				delete(s.served, string(f))
 			}
 		}
-		c.Call.Spec.LongPoll.SkipTo(c.Call, s.checked)
+		req.Call.Spec.LongPoll.SkipTo(req.Call, s.checked)
 	}
 	return calls
 }

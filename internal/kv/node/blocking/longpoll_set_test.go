@@ -18,8 +18,8 @@ import (
 )
 
 // resumeRevision returns the revision after which a request resumes.
-func resumeRevision(t require.TestingT, c *replica.Request) uint64 {
-	after, err := strconv.ParseUint(string(c.Call.Args[2]), 10, 64)
+func resumeRevision(t require.TestingT, req *replica.Request) uint64 {
+	after, err := strconv.ParseUint(string(req.Call.Args[2]), 10, 64)
 	require.NoError(t, err)
 	return after
 }
@@ -31,8 +31,8 @@ func TestChangeWakesOnlyAffectedPolls(t *testing.T) {
 	key, other := newWatchRequest([]byte("p/a"), nil, 0), newWatchRequest([]byte("p/ab"), nil, 0)
 	prefix, otherPrefix := newWatchRequest(nil, []byte("p/"), 0), newWatchRequest(nil, []byte("q/"), 0)
 	all := newWatchRequest(nil, nil, 0)
-	for _, c := range []*replica.Request{key, other, prefix, otherPrefix, all} {
-		h.add(c, 0)
+	for _, req := range []*replica.Request{key, other, prefix, otherPrefix, all} {
+		h.add(req, 0)
 	}
 	requireWoken := func(want ...*replica.Request) { // compares pointers, because a diff of requests takes minutes
 		t.Helper()
@@ -82,14 +82,14 @@ func TestLongPollMissesNoChange(t *testing.T) {
 			return 0
 		}
 		woken := func(calls []*replica.Request) {
-			for _, c := range calls {
-				w, exists := held[c]
+			for _, req := range calls {
+				w, exists := held[req]
 				require.True(t, exists, "only a parked poll can be woken")
-				delete(held, c)
+				delete(held, req)
 				if first := firstFor(w, w.after); first != 0 {
-					require.Less(t, resumeRevision(t, c), first)
+					require.Less(t, resumeRevision(t, req), first)
 				}
-				require.GreaterOrEqual(t, resumeRevision(t, c), w.after)
+				require.GreaterOrEqual(t, resumeRevision(t, req), w.after)
 			}
 		}
 		for range rapid.IntRange(1, 100).Draw(t, "steps") {
@@ -98,13 +98,13 @@ func TestLongPollMissesNoChange(t *testing.T) {
 			case 0, 1, 2:
 				w := waiting{key: key, isKey: rapid.Bool().Draw(t, "isKey")}
 				w.after = st.Revision() - rapid.Uint64Range(0, min(3, st.Revision())).Draw(t, "behind")
-				c := newWatchRequest([]byte(key), nil, w.after)
+				req := newWatchRequest([]byte(key), nil, w.after)
 				if !w.isKey {
 					w.key = key[:2]
-					c = newWatchRequest(nil, []byte(w.key), w.after)
+					req = newWatchRequest(nil, []byte(w.key), w.after)
 				}
-				held[c] = w
-				h.add(c, w.after)
+				held[req] = w
+				h.add(req, w.after)
 			case 3, 4:
 				st.Set([]byte(key), make([]byte, 100), 0)
 				changes = append(changes, change{key: key})
@@ -117,11 +117,11 @@ func TestLongPollMissesNoChange(t *testing.T) {
 				changes = append(changes, change{clear: true})
 			case 7:
 				now := st.Revision()
-				woken(h.take(func(c *replica.Request) bool { return held[c].after+2 < now }))
+				woken(h.take(func(req *replica.Request) bool { return held[req].after+2 < now }))
 			default:
 				woken(h.takeAffected(st))
-				for c, w := range held {
-					require.Zero(t, firstFor(w, w.after), "the poll should have been woken: %q", c.Call.Args)
+				for req, w := range held {
+					require.Zero(t, firstFor(w, w.after), "the poll should have been woken: %q", req.Call.Args)
 				}
 			}
 			require.Len(t, h.calls, len(held))

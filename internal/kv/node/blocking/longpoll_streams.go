@@ -15,8 +15,8 @@ func (svc *Service) AwaitsStream(partition uint32, key []byte) bool {
 	svc.longPolls.mu.Lock()
 	defer svc.longPolls.mu.Unlock()
 	if h := svc.longPolls.partitions[partition]; h != nil {
-		for c := range h.keys[string(key)] {
-			if streams.IsTail(c.Call.Spec) {
+		for req := range h.keys[string(key)] {
+			if streams.IsTail(req.Call.Spec) {
 				return true
 			}
 		}
@@ -37,8 +37,8 @@ func (svc *Service) ServeStreams(ctx *command.Context) {
 			continue
 		}
 		all := true
-		for _, c := range h.inOrder(h.keys[key]) {
-			all = (!streams.IsTail(c.Call.Spec) || hasReply(c) || svc.readTail(ctx, c.Call)) && all
+		for _, req := range h.inOrder(h.keys[key]) {
+			all = (!streams.IsTail(req.Call.Spec) || hasReply(req) || svc.readTail(ctx, req.Call)) && all
 		}
 		if all && len(h.keys[key]) > 0 {
 			h.served[key] = struct{}{}
@@ -57,13 +57,15 @@ func (svc *Service) readTail(ctx *command.Context, c *command.Call) bool {
 	return len(c.Out.Buf) > 0
 }
 
-func hasReply(c *replica.Request) bool { return streams.IsTail(c.Call.Spec) && len(c.Call.Out.Buf) > 0 }
+func hasReply(req *replica.Request) bool {
+	return streams.IsTail(req.Call.Spec) && len(req.Call.Out.Buf) > 0
+}
 
 // resume continues a poll that is no longer parked.
-func (svc *Service) resume(c *replica.Request) {
-	if hasReply(c) {
-		svc.router.OnReplicaOutcome(c, replica.Done)
+func (svc *Service) resume(req *replica.Request) {
+	if hasReply(req) {
+		svc.router.OnReplicaOutcome(req, replica.Done)
 	} else {
-		svc.router.Execute(c)
+		svc.router.Execute(req)
 	}
 }

@@ -29,9 +29,9 @@ func (svc *Service) startPop(c *command.Call) {
 }
 
 // Restart implements router.Blocking.
-func (svc *Service) Restart(c *replica.Request) {
-	c.Call.Admitted = c.Call.Admitted || c.Wait.Waited
-	svc.routeBlocking(c.Call, c.Wait.Start, c.Wait.Until)
+func (svc *Service) Restart(req *replica.Request) {
+	req.Call.Admitted = req.Call.Admitted || req.Wait.Waited
+	svc.routeBlocking(req.Call, req.Wait.Start, req.Wait.Until)
 }
 
 // routeBlocking starts a blocking command on the partitions of its keys. start is the wall time at which the client
@@ -89,21 +89,21 @@ func (svc *Service) newRequest(c *command.Call, partition uint32, w *replica.Wai
 }
 
 // OnBlocked implements router.Blocking. It marks the client as blocked once the leader has reported that the call is waiting.
-func (svc *Service) OnBlocked(c *replica.Request) {
-	if f := c.Wait.OnBlocked; f != nil {
+func (svc *Service) OnBlocked(req *replica.Request) {
+	if f := req.Wait.OnBlocked; f != nil {
 		f()
 	}
-	c.Call.Client.Block(func() { svc.unblock(c) })
+	req.Call.Client.Block(func() { svc.unblock(req) })
 }
 
 // unblock makes a blocked call time out now. Any goroutine may call it.
-func (svc *Service) unblock(c *replica.Request) {
-	c.Wait.End() // in case it is resent to a new leader
-	leader := svc.router.View().Leaders.Leader(c.Partition)
+func (svc *Service) unblock(req *replica.Request) {
+	req.Wait.End() // in case it is resent to a new leader
+	leader := svc.router.View().Leaders.Leader(req.Partition)
 	if leader == svc.rt.ID {
-		svc.unblockLocal(c.Partition, c.Wait.ID)
+		svc.unblockLocal(req.Partition, req.Wait.ID)
 	} else if leader != "" {
-		svc.sendUnblock(leader, c)
+		svc.sendUnblock(leader, req)
 	}
 }
 

@@ -79,9 +79,9 @@ func parseWait(b []byte, now int64) (*replica.Wait, bool) {
 }
 
 // ForwardArgs implements router.Blocking.
-func (svc *Service) ForwardArgs(c *replica.Request) [][]byte {
-	header := appendWait(make([]byte, 0, waitHeader+ticketSize), c.Wait, svc.rt.Clock.Monotonic())
-	return append([][]byte{[]byte(waitRequest), header}, c.Call.Args...)
+func (svc *Service) ForwardArgs(req *replica.Request) [][]byte {
+	header := appendWait(make([]byte, 0, waitHeader+ticketSize), req.Wait, svc.rt.Clock.Monotonic())
+	return append([][]byte{[]byte(waitRequest), header}, req.Call.Args...)
 }
 
 // sendUnblock makes a call that is blocked on a remote leader time out now. If the request is lost, the connection is

@@ -15,11 +15,11 @@ type Router interface {
 	View() *router.View
 	Adapt(c *command.Call)
 	Start(c *command.Call, deadline int64)
-	Route(c *replica.Request)
-	Execute(c *replica.Request)
-	ExecuteFor(from cluster.NodeID, id uint64, c *replica.Request)
-	Reject(c *replica.Request)
-	OnReplicaOutcome(c *replica.Request, o replica.Outcome)
+	Route(req *replica.Request)
+	Execute(req *replica.Request)
+	ExecuteFor(from cluster.NodeID, id uint64, req *replica.Request)
+	Reject(req *replica.Request)
+	OnReplicaOutcome(req *replica.Request, o replica.Outcome)
 }
 
 // Transactions executes commands that span partitions; see router.Transactions.
@@ -90,15 +90,15 @@ func (svc *Service) LeaderChanged(partition uint32, _ bool) { svc.wakeAllPolls(p
 // alive.
 func (svc *Service) PeerDown(id cluster.NodeID) {
 	svc.replicas.PostAll(func(r *replica.Replica) {
-		r.ReturnWaits(func(c *replica.Request) bool { return router.ForwardedBy(c) == id })
+		r.ReturnWaits(func(req *replica.Request) bool { return router.ForwardedBy(req) == id })
 	})
 }
 
 // Close implements service.Service.
 func (svc *Service) Close() {
-	for _, c := range svc.takeLongPolls() {
-		c.Call.Out.Reset()
-		svc.router.Reject(c)
+	for _, req := range svc.takeLongPolls() {
+		req.Call.Out.Reset()
+		svc.router.Reject(req)
 	}
 }
 

@@ -148,7 +148,7 @@ func (r *watchRound) release(from int) {
 		}
 	}
 	r.mu.Unlock()
-	for _, c := range called {
-		r.owner.service.unblock(c)
+	for _, req := range called {
+		r.owner.service.unblock(req)
 	}
 }

@@ -48,8 +48,8 @@ func (m *multiSlot) record(c *command.Call, differing uint16, weight uint64) {
 	if w.prefixes == nil {
 		w.prefixes = prefixes.NewCounter(maxTrackedPrefixes)
 	}
-	var room [maxPrefixesPerCall][]byte
-	seen, keys := room[:0], 0
+	var buf [maxPrefixesPerCall][]byte
+	seen, keys := buf[:0], 0
 	c.Spec.AnyKey(c.Args, func(key []byte) bool {
 		_, name := ring.ParseStoredKey(key)
 		prefix := prefixes.Of(name, prefixSeparator, 1)
@@ -63,7 +63,7 @@ func (m *multiSlot) record(c *command.Call, differing uint16, weight uint64) {
 }
 
 // isPlaced reports whether the application has chosen a key's slot. The keys that a script derives from it then share that slot.
-func isPlaced(key []byte) bool { return ring.IsWhole(key) || ring.HasTag(key) }
+func isPlaced(key []byte) bool { return ring.IsSinglePartition(key) || ring.HasTag(key) }
 
 func (m *multiSlot) rotate() { m.previous, m.current = m.current, multiSlotWindow{} }
 

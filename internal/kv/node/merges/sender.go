@@ -67,133 +67,133 @@ type export struct {
 }
 
 // advance asks for the status of the copy, unless a request is in flight. number is the merge in the cluster map, or 0.
-func (x *sender) advance(number uint64) {
-	source, ok := x.child.MergeSource()
+func (s *sender) advance(number uint64) {
+	source, ok := s.child.MergeSource()
 	if !ok || number <= source.Declined {
 		number = 0
 	}
-	if number != x.number || source.Term != x.term {
-		x.endExport()
-		x.attempt = attempt{number: number, term: source.Term}
-		x.extendDeadline()
-		x.isActive.Store(number != 0)
-		x.child.KeepLogForMerge(number != 0)
+	if number != s.number || source.Term != s.term {
+		s.endExport()
+		s.attempt = attempt{number: number, term: source.Term}
+		s.extendDeadline()
+		s.isActive.Store(number != 0)
+		s.child.KeepLogForMerge(number != 0)
 	}
 	if number == 0 {
 		return
 	}
-	if x.changedAt == 0 {
-		x.keepCallsWaiting(x.status)
+	if s.changedAt == 0 {
+		s.keepCallsWaiting(s.status)
 	}
-	if e := x.export; e != nil && e.isReading && !e.isStarted { // detaching takes as long as a snapshot of the child
-		x.extendDeadline()
+	if e := s.export; e != nil && e.isReading && !e.isStarted { // detaching takes as long as a snapshot of the child
+		s.extendDeadline()
 	}
-	if x.refusal == "" && source.Frozen == 0 && x.config.Runtime.Clock.Monotonic() > x.deadline {
-		x.refuse("the copy takes too long")
+	if s.refusal == "" && source.Frozen == 0 && s.config.Runtime.Clock.Monotonic() > s.deadline {
+		s.refuse("the copy takes too long")
 	}
 	switch {
-	case x.refusal != "" && source.Frozen == 0:
-		x.endExport()
-		x.child.Decline(number)
-	case !x.inFlight:
-		x.send(&command.CopyRequest{Step: command.CopyQuery}, source)
+	case s.refusal != "" && source.Frozen == 0:
+		s.endExport()
+		s.child.Decline(number)
+	case !s.inFlight:
+		s.send(&command.CopyRequest{Step: command.CopyQuery}, source)
 	}
 }
 
 // keepCallsWaiting records that the parent is available. The whole merge extends deadlines, because the copy slows down the parent's
 // writes, and transactions lose their work at the freeze. Like a long command, it stops doing so after stall.Max without progress.
-func (x *sender) keepCallsWaiting(status store.CopyStatus) {
-	now := x.config.Runtime.Clock.Monotonic()
-	if x.changedAt == 0 || status != x.status {
-		x.status, x.changedAt = status, now
+func (s *sender) keepCallsWaiting(status store.CopyStatus) {
+	now := s.config.Runtime.Clock.Monotonic()
+	if s.changedAt == 0 || status != s.status {
+		s.status, s.changedAt = status, now
 	}
-	x.awaitedUntil.Store(min(now+parentTimeout.Nanoseconds(), x.changedAt+stall.Max.Nanoseconds()))
+	s.awaitedUntil.Store(min(now+parentTimeout.Nanoseconds(), s.changedAt+stall.Max.Nanoseconds()))
 }
 
 // delaysCalls reports whether the merge extends deadlines. It is safe to call from any goroutine.
-func (x *sender) delaysCalls(now int64) bool { return x.isActive.Load() && now < x.awaitedUntil.Load() }
+func (s *sender) delaysCalls(now int64) bool { return s.isActive.Load() && now < s.awaitedUntil.Load() }
 
-func (x *sender) extendDeadline() {
-	x.deadline = x.config.Runtime.Clock.Monotonic() + progressTimeout.Nanoseconds()
+func (s *sender) extendDeadline() {
+	s.deadline = s.config.Runtime.Clock.Monotonic() + progressTimeout.Nanoseconds()
 }
 
-func (x *sender) refuse(why string) {
-	if x.refusal == "" {
-		x.refusal = why
-		x.config.Runtime.Logger.Warn("a merge is postponed", "partition", x.child.Partition(), "into", x.parent, "reason", why)
+func (s *sender) refuse(why string) {
+	if s.refusal == "" {
+		s.refusal = why
+		s.config.Runtime.Logger.Warn("a merge is postponed", "partition", s.child.Partition(), "into", s.parent, "reason", why)
 	}
 }
 
-func (x *sender) send(request *command.CopyRequest, source replica.MergeSource) {
-	x.inFlight = true
+func (s *sender) send(request *command.CopyRequest, source replica.MergeSource) {
+	s.inFlight = true
 	mayRefuse := source.Frozen == 0 && len(request.Data) > 0
-	x.config.send(x.parent, request, mayRefuse, func(reply []byte) {
-		x.config.Replicas.Post(x.child, func() { x.onReply(reply) })
+	s.config.send(s.parent, request, mayRefuse, func(reply []byte) {
+		s.config.Replicas.Post(s.child, func() { s.onReply(reply) })
 	})
 }
 
 // onReply sends the next request. If no request is due or the last one failed, the next call of advance continues.
-func (x *sender) onReply(reply []byte) {
-	x.inFlight = false
-	source, leads := x.child.MergeSource()
-	if !leads || x.number == 0 || source.Term != x.term || x.refusal != "" && source.Frozen == 0 {
+func (s *sender) onReply(reply []byte) {
+	s.inFlight = false
+	source, leads := s.child.MergeSource()
+	if !leads || s.number == 0 || source.Term != s.term || s.refusal != "" && source.Frozen == 0 {
 		return
 	}
 	status, ok := command.ParseCopyReply(reply)
 	if !ok {
 		if source.Frozen == 0 && !bytes.HasPrefix(reply, []byte("-"+command.ClusterDown)) &&
 			!bytes.HasPrefix(reply, []byte("-"+command.UnknownResult)) {
-			x.refuse(string(bytes.Trim(reply, "-\r\n")))
+			s.refuse(string(bytes.Trim(reply, "-\r\n")))
 		}
 		return
 	}
-	x.keepCallsWaiting(status)
-	if request := x.next(status, source); request != nil {
-		x.send(request, source)
+	s.keepCallsWaiting(status)
+	if request := s.next(status, source); request != nil {
+		s.send(request, source)
 	}
 }
 
 // next returns the request that advances a copy with the given status, or nil.
-func (x *sender) next(status store.CopyStatus, source replica.MergeSource) *command.CopyRequest {
-	switch e := x.export; {
+func (s *sender) next(status store.CopyStatus, source replica.MergeSource) *command.CopyRequest {
+	switch e := s.export; {
 	case e != nil && status == e.sent.From:
 		return e.sent
 	case e != nil && status == e.sent.To && status.Index == 0:
-		if x.extendDeadline(); len(e.rest) == 0 && e.pieces.HasVolume() {
-			x.readPiece(e)
+		if s.extendDeadline(); len(e.rest) == 0 && e.pieces.HasVolume() {
+			s.readPiece(e)
 			return nil
 		}
-		return e.nextFragment(x.config.FragmentBytes)
+		return e.nextFragment(s.config.FragmentBytes)
 	}
-	x.endExport()
+	s.endExport()
 	switch {
-	case status.Merge > x.number, status.Merge == x.number && status.Frozen:
+	case status.Merge > s.number, status.Merge == s.number && status.Frozen:
 		return nil
-	case status.Merge == x.number && status.Index != 0:
-		if request, ok := x.nextEntries(status, source); ok {
+	case status.Merge == s.number && status.Index != 0:
+		if request, ok := s.nextEntries(status, source); ok {
 			return request
 		}
 	}
-	if x.snapshots++; x.snapshots > maxSnapshots && source.Frozen == 0 {
-		x.refuse("the copy was interrupted too often")
+	if s.snapshots++; s.snapshots > maxSnapshots && source.Frozen == 0 {
+		s.refuse("the copy was interrupted too often")
 		return nil
 	}
-	return x.startExport(status, source)
+	return s.startExport(status, source)
 }
 
-func (x *sender) startExport(status store.CopyStatus, source replica.MergeSource) *command.CopyRequest {
+func (s *sender) startExport(status store.CopyStatus, source replica.MergeSource) *command.CopyRequest {
 	e := &export{state: source.State, index: source.Index, term: source.Term}
-	e.state.Update(func(st *store.Store) { e.pieces = st.NewExporter(x.config.FragmentBytes / 2) }) // most then fit into one fragment
-	x.export, e.sent = e, &command.CopyRequest{Step: command.CopyReset, From: status, To: store.CopyStatus{
-		Merge: x.number, Child: x.child.Partition(), FirstSlot: uint16(source.Slots.First), EndSlot: uint16(source.Slots.End),
-		ID: x.config.NextID(),
+	e.state.Update(func(st *store.Store) { e.pieces = st.NewExporter(s.config.FragmentBytes / 2) }) // most then fit into one fragment
+	s.export, e.sent = e, &command.CopyRequest{Step: command.CopyReset, From: status, To: store.CopyStatus{
+		Merge: s.number, Child: s.child.Partition(), FirstSlot: uint16(source.Slots.First), EndSlot: uint16(source.Slots.End),
+		ID: s.config.NextID(),
 	}}
 	return e.sent
 }
 
-func (x *sender) endExport() {
-	if e := x.export; e != nil {
-		if x.export = nil; !e.isReading {
+func (s *sender) endExport() {
+	if e := s.export; e != nil {
+		if s.export = nil; !e.isReading {
 			e.release()
 		}
 	}
@@ -204,22 +204,22 @@ func (e *export) release() { e.state.Update(func(*store.Store) { e.pieces.Releas
 // readPiece prepares the next piece in the background, because it may need the disk, and then sends its first fragment.
 //
 // The export first moves to the volume. Memory that it pins cannot be spilled, and a node that also has the parent needs it for the copy.
-func (x *sender) readPiece(e *export) {
-	x.inFlight, e.isReading = true, true
-	x.config.Runtime.Background(func() {
+func (s *sender) readPiece(e *export) {
+	s.inFlight, e.isReading = true, true
+	s.config.Runtime.Background(func() {
 		if !e.isStarted && e.pieces.Detach() {
 			e.state.Update(func(*store.Store) { e.pieces.Unpin() })
 		}
 		piece, isLast := e.pieces.Next()
-		x.config.Replicas.Post(x.child, func() {
-			x.inFlight, e.isReading, e.isStarted, e.rest, e.isLast = false, false, true, piece, isLast
-			switch source, leads := x.child.MergeSource(); {
-			case x.export != e:
+		s.config.Replicas.Post(s.child, func() {
+			s.inFlight, e.isReading, e.isStarted, e.rest, e.isLast = false, false, true, piece, isLast
+			switch source, leads := s.child.MergeSource(); {
+			case s.export != e:
 				e.release()
 			case e.pieces.Err() != nil:
-				x.endExport() // the copy starts again, or the replica quarantines itself
-			case leads && source.Term == x.term:
-				x.send(e.nextFragment(x.config.FragmentBytes), source)
+				s.endExport() // the copy starts again, or the replica quarantines itself
+			case leads && source.Term == s.term:
+				s.send(e.nextFragment(s.config.FragmentBytes), source)
 			}
 		})
 	})
@@ -243,8 +243,8 @@ func (e *export) nextFragment(limit int) *command.CopyRequest {
 
 // nextEntries returns the request with the child's next entries, or nil if it has no more. It freezes the child once one request
 // holds them all. It returns false if the copy cannot continue from its last entry.
-func (x *sender) nextEntries(status store.CopyStatus, source replica.MergeSource) (request *command.CopyRequest, ok bool) {
-	batches, index, term, err := x.child.BatchesAfter(status.Index, status.Term, maxRequestBytes)
+func (s *sender) nextEntries(status store.CopyStatus, source replica.MergeSource) (request *command.CopyRequest, ok bool) {
+	batches, index, term, err := s.child.BatchesAfter(status.Index, status.Term, maxRequestBytes)
 	if err != nil || command.CommandSize(batches) > maxEntryBytes {
 		return nil, false
 	}
@@ -253,8 +253,8 @@ func (x *sender) nextEntries(status store.CopyStatus, source replica.MergeSource
 	switch {
 	case index < source.Index:
 	case source.Frozen == 0:
-		x.child.Freeze(x.number)
-	case source.Frozen == x.number:
+		s.child.Freeze(s.number)
+	case source.Frozen == s.number:
 		to.Frozen, to.Revision, to.Newest = true, source.State.Revision(), source.Newest
 	}
 	if to == status {

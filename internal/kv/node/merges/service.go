@@ -24,7 +24,7 @@ type Router interface {
 	// Map and SlotMap return nil before the node has joined a cluster.
 	Map() *cluster.Map
 	SlotMap() *ring.SlotMap
-	Route(c *replica.Request)
+	Route(req *replica.Request)
 }
 
 // Config holds the dependencies of a Service.

@@ -30,8 +30,8 @@ func (s *Service) Definitions() (digests map[string]string, err error) {
 		for name, value := range st.AllMetadata(store.Settings) {
 			add("setting "+name, value)
 		}
-		if revision, document := st.Users(); revision > 0 {
-			users, err = access.Decode(document)
+		if revision, encoded := st.Users(); revision > 0 {
+			users, err = access.Decode(encoded)
 		}
 	})
 	if err != nil {

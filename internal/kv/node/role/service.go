@@ -47,9 +47,9 @@ type Config struct {
 	Stalls   *stall.Tracker
 	// SlotMap returns the partitions that the router knows of.
 	SlotMap func() *ring.SlotMap
-	// HurryArchive and FlushArchive are as in standby.Host.
-	HurryArchive func()
-	FlushArchive func() (ended func() bool)
+	// StartArchiveRound and FlushArchive are as in standby.Host.
+	StartArchiveRound func()
+	FlushArchive      func() (ended func() bool)
 	// Restarted is set if the node was a member before this process started.
 	Restarted bool
 }
@@ -271,8 +271,8 @@ func (s *Service) IsInvolved() bool { return s.involved.Load() }
 // IsBusy implements standby.Host.
 func (s *Service) IsBusy() bool { return s.c.Runtime.Clock.Monotonic() < s.busyUntil.Load() }
 
-// HurryArchive implements standby.Host.
-func (s *Service) HurryArchive() { s.c.HurryArchive() }
+// StartArchiveRound implements standby.Host.
+func (s *Service) StartArchiveRound() { s.c.StartArchiveRound() }
 
 // FlushArchive implements standby.Host.
 func (s *Service) FlushArchive() (ended func() bool) { return s.c.FlushArchive() }

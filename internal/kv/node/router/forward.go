@@ -37,46 +37,46 @@ type remoteCall struct {
 }
 
 // forward sends a call to the node that leads its partition.
-func (r *Router) forward(leads *cluster.Leadership, c *replica.Request) {
-	left := time.Duration(c.Deadline - r.rt.Clock.Monotonic())
+func (r *Router) forward(leads *cluster.Leadership, req *replica.Request) {
+	left := time.Duration(req.Deadline - r.rt.Clock.Monotonic())
 	if left < time.Millisecond {
-		r.handleOutcome(c, replica.NotExecuted)
+		r.handleOutcome(req, replica.NotExecuted)
 		return
 	}
-	own, _ := c.Origin.(localWrite)
-	args := c.Call.Args
-	if c.Wait != nil {
-		args = r.services.Blocking.ForwardArgs(c)
-	} else if c.PollUntil != 0 { // a new leader that started the wait over would reply after the deadline
-		args = c.Call.Spec.LongPoll.WithWait(args, time.Duration(c.PollUntil-r.rt.Clock.Monotonic()))
+	own, _ := req.Origin.(localWrite)
+	args := req.Call.Args
+	if req.Wait != nil {
+		args = r.services.Blocking.ForwardArgs(req)
+	} else if req.PollUntil != 0 { // a new leader that started the wait over would reply after the deadline
+		args = req.Call.Spec.LongPoll.WithWait(args, time.Duration(req.PollUntil-r.rt.Clock.Monotonic()))
 	}
 	id, to, format := r.mux.NextID(), leads.Leader.Node, r.view.Load().Map.Format()
 	request := transport.ForwardRequest{
-		ID: id, Partition: c.Partition, Write: c.IsWrite(), ReadAny: c.Call.ReadAny || c.Call.OnStandby, First: own.first,
-		Proto: c.Call.Out.Proto, Splits: c.Call.Splits, NoTouch: c.Call.NoTouch && format >= formats.Eviction,
-		Revisions: (c.Call.Observer != nil || c.Call.Ordered && !c.IsWrite()) && format >= formats.Revisions,
-		Ordered:   c.Call.Ordered && c.IsWrite() && format >= formats.OrderedPipelines,
-		TimeoutMs: uint32(min(left.Milliseconds(), math.MaxUint32)), Args: args, LayoutChanges: uint32(c.Call.Layout.Changes),
+		ID: id, Partition: req.Partition, Write: req.IsWrite(), ReadAny: req.Call.ReadAny || req.Call.OnStandby, First: own.first,
+		Proto: req.Call.Out.Proto, Splits: req.Call.Splits, NoTouch: req.Call.NoTouch && format >= formats.Eviction,
+		Revisions: (req.Call.Observer != nil || req.Call.Ordered && !req.IsWrite()) && format >= formats.Revisions,
+		Ordered:   req.Call.Ordered && req.IsWrite() && format >= formats.OrderedPipelines,
+		TimeoutMs: uint32(min(left.Milliseconds(), math.MaxUint32)), Args: args, LayoutChanges: uint32(req.Call.Layout.Changes),
 	}
-	if c.IsWrite() && c.Wait == nil && !isPriority(c) && format >= formats.RequestIDs {
-		r.setTargetTerm(leads.Term, c, &request)
+	if req.IsWrite() && req.Wait == nil && !isPriority(req) && format >= formats.RequestIDs {
+		r.setTargetTerm(leads.Term, req, &request)
 	}
-	if c.Wait != nil && c.Wait.Lost && format >= formats.RequestIDs {
-		markAsRetry(&request, &c.Wait.Attempts)
+	if req.Wait != nil && req.Wait.Lost && format >= formats.RequestIDs {
+		markAsRetry(&request, &req.Wait.Attempts)
 	}
 	if format >= formats.ReplyLimits {
-		request.ReplyLimit = uint32(c.Call.ForwardLimit())
+		request.ReplyLimit = uint32(req.Call.ForwardLimit())
 	}
-	err := r.mux.Call(peer.Call{To: to, Caller: r, State: c, Deadline: &c.Deadline, Partition: c.Partition}, &request)
+	err := r.mux.Call(peer.Call{To: to, Caller: r, State: req, Deadline: &req.Deadline, Partition: req.Partition}, &request)
 	if err == nil {
 		return
 	}
 	if errors.Is(err, transport.ErrTooLarge) {
-		c.Call.Out.Error("ERR the command is too large to forward to the leader of its partition")
-		r.handleOutcome(c, replica.Done)
+		req.Call.Out.Error("ERR the command is too large to forward to the leader of its partition")
+		r.handleOutcome(req, replica.Done)
 		return
 	}
-	r.handleOutcome(c, replica.NotExecuted) // it was never sent
+	r.handleOutcome(req, replica.NotExecuted) // it was never sent
 }
 
 // handleForwarded executes a request from a node that believes this one to be the leader.
@@ -117,37 +117,37 @@ func (r *Router) handleForwarded(from cluster.NodeID, req *transport.ForwardRequ
 
 // ExecuteFor executes a call that a service has received from another node, and sends the outcome as the reply to the
 // request with the given ID. The call is rejected unless this node leads its partition.
-func (r *Router) ExecuteFor(from cluster.NodeID, id uint64, c *replica.Request) {
-	c.Origin = &remoteOrigin{from: from, id: id}
-	if r.Leader(c.Partition) != r.rt.ID {
-		r.Reject(c)
+func (r *Router) ExecuteFor(from cluster.NodeID, id uint64, req *replica.Request) {
+	req.Origin = &remoteOrigin{from: from, id: id}
+	if r.Leader(req.Partition) != r.rt.ID {
+		r.Reject(req)
 		return
 	}
-	r.Execute(c)
+	r.Execute(req)
 }
 
 // ForwardedBy returns the node that forwarded a call, or "" if it comes from a local client.
-func ForwardedBy(c *replica.Request) cluster.NodeID {
-	if o, ok := c.Origin.(*remoteOrigin); ok {
+func ForwardedBy(req *replica.Request) cluster.NodeID {
+	if o, ok := req.Origin.(*remoteOrigin); ok {
 		return o.from
 	}
 	return ""
 }
 
 // replyToRemote sends the outcome of a forwarded call back to its sender.
-func (r *Router) replyToRemote(o remoteOrigin, c *replica.Request, outcome replica.Outcome) {
+func (r *Router) replyToRemote(o remoteOrigin, req *replica.Request, outcome replica.Outcome) {
 	reply := &transport.ForwardReply{ID: o.id}
 	switch outcome {
 	case replica.Done:
-		reply.Status, reply.Reply = transport.ForwardOK, c.Call.Out.Buf
-		if seen, ok := c.Call.Observer.(*command.RevisionRecorder); ok {
+		reply.Status, reply.Reply = transport.ForwardOK, req.Call.Out.Buf
+		if seen, ok := req.Call.Observer.(*command.RevisionRecorder); ok {
 			reply.Before, reply.Seen, reply.After = seen.Before, seen.Seen, seen.After
 			reply.ReadSet = seen.Reads.Encode()
 		}
-		if len(c.Call.Out.Denials) > 0 && r.Map().Format() >= formats.ScriptDenials {
-			reply.Denials = c.Call.Out.Denials
+		if len(req.Call.Out.Denials) > 0 && r.Map().Format() >= formats.ScriptDenials {
+			reply.Denials = req.Call.Out.Denials
 		}
-		deferForwarded(r.budget, c.Call, reply)
+		deferForwarded(r.budget, req.Call, reply)
 	case replica.Unknown:
 		reply.Status = transport.ForwardUnknown
 	case replica.NotExecuted:
@@ -160,29 +160,29 @@ func (r *Router) replyToRemote(o remoteOrigin, c *replica.Request, outcome repli
 
 // OnReply implements peer.Caller. It handles the leader's reply to a forwarded call.
 func (r *Router) OnReply(call peer.Call, reply *transport.ForwardReply) {
-	c := call.State.(*replica.Request)
+	req := call.State.(*replica.Request)
 	switch reply.Status {
 	case transport.ForwardOK:
-		c.Call.Receive(c.Partition, reply.Reply)
-		c.Call.Out.Denials = bytes.Clone(reply.Denials)
-		if !c.IsWrite() {
-			c.Call.ReadAt = command.Position{Known: true, Partition: c.Partition, Revision: reply.After}
+		req.Call.Receive(req.Partition, reply.Reply)
+		req.Call.Out.Denials = bytes.Clone(reply.Denials)
+		if !req.IsWrite() {
+			req.Call.ReadAt = command.Position{Known: true, Partition: req.Partition, Revision: reply.After}
 		}
-		if reads := c.Call.ReadSet(); reads != nil {
+		if reads := req.Call.ReadSet(); reads != nil {
 			reads.Decode(reply.ReadSet)
 		}
-		if w := c.Call.Observer; w != nil && reply.After > 0 {
-			w.Executed(c.Partition, command.Revisions{Before: reply.Before, Seen: reply.Seen, After: reply.After})
+		if w := req.Call.Observer; w != nil && reply.After > 0 {
+			w.Executed(req.Partition, command.Revisions{Before: reply.Before, Seen: reply.Seen, After: reply.After})
 		}
-		r.handleOutcome(c, replica.Done)
+		r.handleOutcome(req, replica.Done)
 	case transport.ForwardDeferred:
 		size, _ := strconv.ParseInt(string(reply.Reply), 10, 64) // 0 if malformed; the call is retried anyway
-		c.Call.Defer(c.Partition, size)
-		r.handleOutcome(c, replica.Done)
+		req.Call.Defer(req.Partition, size)
+		r.handleOutcome(req, replica.Done)
 	case transport.ForwardUnknown:
-		r.forwardLost(c)
+		r.forwardLost(req)
 	default:
-		r.handleOutcome(c, replica.NotExecuted)
+		r.handleOutcome(req, replica.NotExecuted)
 	}
 }
 
@@ -191,32 +191,32 @@ func (r *Router) OnLost(call peer.Call) { r.forwardLost(call.State.(*replica.Req
 
 // forwardLost handles a forwarded call whose reply will never arrive. Reads can be retried, and so can writes with a
 // request ID. Other writes have an unknown outcome.
-func (r *Router) forwardLost(c *replica.Request) {
+func (r *Router) forwardLost(req *replica.Request) {
 	switch {
-	case !c.IsWrite():
-		r.handleOutcome(c, replica.NotExecuted)
-	case c.Forwarding != nil:
-		c.Forwarding.MarkLost(r.rt.Clock.Monotonic())
-		r.handleOutcome(c, replica.NotExecuted)
+	case !req.IsWrite():
+		r.handleOutcome(req, replica.NotExecuted)
+	case req.Forwarding != nil:
+		req.Forwarding.MarkLost(r.rt.Clock.Monotonic())
+		r.handleOutcome(req, replica.NotExecuted)
 	default:
-		r.handleOutcome(c, replica.Unknown)
+		r.handleOutcome(req, replica.Unknown)
 	}
 }
 
 // sendBlockedNotice tells the client's node that its call is blocked here.
-func (r *Router) sendBlockedNotice(o remoteOrigin, c *replica.Request) {
-	r.mux.ReplyBlocked(o.from, o.id, strconv.AppendUint(nil, c.Wait.Since, 10))
+func (r *Router) sendBlockedNotice(o remoteOrigin, req *replica.Request) {
+	r.mux.ReplyBlocked(o.from, o.id, strconv.AppendUint(nil, req.Wait.Since, 10))
 }
 
 // OnBlocked implements peer.BlockingCaller. It handles a leader's report that a call is blocked.
 func (r *Router) OnBlocked(call peer.Call, body []byte) {
-	c := call.State.(*replica.Request)
+	req := call.State.(*replica.Request)
 	since, err := strconv.ParseUint(string(body), 10, 64)
-	if c.Wait == nil || err != nil {
-		r.forwardLost(c)
+	if req.Wait == nil || err != nil {
+		r.forwardLost(req)
 		return
 	}
-	c.Wait.Since, c.Wait.Waited, c.Wait.Lost = since, true, false
+	req.Wait.Since, req.Wait.Waited, req.Wait.Lost = since, true, false
 	r.mux.KeepBlocked(call)
-	r.services.Blocking.OnBlocked(c)
+	r.services.Blocking.OnBlocked(req)
 }

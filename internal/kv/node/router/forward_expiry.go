@@ -12,25 +12,25 @@ import (
 func (r *Router) expireForwards(now int64) {
 	v := r.view.Load()
 	r.mux.Abandon(r, func(call peer.Call) bool {
-		c := call.State.(*replica.Request)
-		if r.isOverdue(c, now) {
+		req := call.State.(*replica.Request)
+		if r.isOverdue(req, now) {
 			return true
 		}
-		leads := v.Leaders.Leadership(c.Partition)
-		if s := c.Forwarding; s != nil {
+		leads := v.Leaders.Leadership(req.Partition)
+		if s := req.Forwarding; s != nil {
 			return leads.Leader.Node != "" && leads.Term > s.Term
 		}
-		return (!c.IsWrite() || c.Wait != nil) && leads.Leader.Node != "" && leads.Leader.Node != call.To
+		return (!req.IsWrite() || req.Wait != nil) && leads.Leader.Node != "" && leads.Leader.Node != call.To
 	})
 }
 
 // isOverdue reports whether it is time to give up on the reply to a forwarded call. A blocking pop may have been sent just before its
 // deadline. The leader then has a full call timeout to propose it, and replica.ConfirmTimeout to commit it.
-func (r *Router) isOverdue(c *replica.Request, now int64) bool {
-	if c.IsBlockingPop() {
+func (r *Router) isOverdue(req *replica.Request, now int64) bool {
+	if req.IsBlockingPop() {
 		now -= (r.rt.CallTimeout + replica.ConfirmTimeout).Nanoseconds()
 	}
-	return c.Deadline <= now
+	return req.Deadline <= now
 }
 
 // blockedCheckInterval is how often calls that are blocked on other nodes are checked if no leader has changed.
@@ -44,8 +44,8 @@ func (r *Router) checkBlockedForwards(now int64) {
 	r.nextBlockedCheck = now + blockedCheckInterval.Nanoseconds()
 	v := r.view.Load()
 	r.mux.AbandonBlocked(r, func(call peer.Call) bool {
-		c := call.State.(*replica.Request)
-		leader := v.Leaders.Leader(c.Partition)
-		return r.isOverdue(c, now) || leader != "" && leader != call.To
+		req := call.State.(*replica.Request)
+		leader := v.Leaders.Leader(req.Partition)
+		return r.isOverdue(req, now) || leader != "" && leader != call.To
 	})
 }

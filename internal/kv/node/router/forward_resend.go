@@ -10,10 +10,10 @@ import (
 
 // setTargetTerm records in request the term of the leader that the write is meant for and, if it is being resent, its
 // original request ID and age.
-func (r *Router) setTargetTerm(term uint64, c *replica.Request, request *transport.ForwardRequest) {
-	c.MarkForwarded(term, request.ID, r.rt.Clock)
-	if request.Term = term; c.Forwarding.LostTerm != 0 {
-		markAsRetry(request, c.Forwarding)
+func (r *Router) setTargetTerm(term uint64, req *replica.Request, request *transport.ForwardRequest) {
+	req.MarkForwarded(term, request.ID, r.rt.Clock)
+	if request.Term = term; req.Forwarding.LostTerm != 0 {
+		markAsRetry(request, req.Forwarding)
 	}
 }
 
@@ -32,13 +32,13 @@ func (r *Router) acceptTargetTerm(from cluster.NodeID, request *transport.Forwar
 	if request.Term == 0 {
 		return true
 	}
-	c := &a.request
-	a.sent, c.Forwarding = replica.Forwarding{ID: request.ID, Term: request.Term}, &a.sent
+	req := &a.request
+	a.sent, req.Forwarding = replica.Forwarding{ID: request.ID, Term: request.Term}, &a.sent
 	if request.RetryOf != 0 {
-		c.Forwarding.ID, c.Forwarding.LostTerm = request.RetryOf, request.Term-1
-		c.Forwarding.Age = RetryAge(request)
+		req.Forwarding.ID, req.Forwarding.LostTerm = request.RetryOf, request.Term-1
+		req.Forwarding.Age = RetryAge(request)
 	}
-	local := r.replicas.Get(c.Partition)
+	local := r.replicas.Get(req.Partition)
 	if local == nil {
 		return true // rejected later, for lack of a replica
 	}
@@ -51,20 +51,20 @@ func (r *Router) acceptTargetTerm(from cluster.NodeID, request *transport.Forwar
 }
 
 // retargetLocally prepares a previously forwarded write for local execution, now that this node leads its partition.
-func (r *Router) retargetLocally(term uint64, c *replica.Request) {
-	if c.Forwarding.LostTerm == 0 {
-		c.Forwarding = nil
+func (r *Router) retargetLocally(term uint64, req *replica.Request) {
+	if req.Forwarding.LostTerm == 0 {
+		req.Forwarding = nil
 	} else {
-		c.MarkForwarded(term, 0, r.rt.Clock)
+		req.MarkForwarded(term, 0, r.rt.Clock)
 	}
 }
 
 // waitForSuccessor queues a write whose leader never reported the outcome until a new leader is elected. If the same
 // Leader has announced itself since, only the connection failed, and the write fails with an unknown outcome.
-func (r *Router) waitForSuccessor(v *View, c *replica.Request) {
-	if v.Leaders.at(c.Partition).lastAnnounced.Load() > c.Forwarding.LostAt {
-		r.failUnknown(c)
+func (r *Router) waitForSuccessor(v *View, req *replica.Request) {
+	if v.Leaders.at(req.Partition).lastAnnounced.Load() > req.Forwarding.LostAt {
+		r.failUnknown(req)
 		return
 	}
-	r.retryOrFail(v, c)
+	r.retryOrFail(v, req)
 }

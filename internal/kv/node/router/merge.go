@@ -44,24 +44,24 @@ func spansPartitions(spec *command.Spec) bool {
 }
 
 // endIfMerged handles a call that cannot follow its keys after a merge, and reports whether it has finished the call.
-func (r *Router) endIfMerged(v *View, c *replica.Request) bool {
-	spec, gone := c.Call.Spec, v.SlotMap.IsMerged(c.Partition)
-	if !gone && (v.SlotMap.Merges() == 0 || !spansPartitions(spec) || c.Call.Splits <= v.SlotMap.SplitCounts[c.Partition]) {
+func (r *Router) endIfMerged(v *View, req *replica.Request) bool {
+	spec, gone := req.Call.Spec, v.SlotMap.IsMerged(req.Partition)
+	if !gone && (v.SlotMap.Merges() == 0 || !spansPartitions(spec) || req.Call.Splits <= v.SlotMap.SplitCounts[req.Partition]) {
 		return false
 	}
 	switch {
 	case spec.IsForCommitRecords(): // they have moved to the parent, and the commands are idempotent
-		c.Partition, c.Forwarding = v.SlotMap.CurrentOwner(c.Partition), nil
-		r.trackDeadline(c)
+		req.Partition, req.Forwarding = v.SlotMap.CurrentOwner(req.Partition), nil
+		r.trackDeadline(req)
 		return false
 	case !spansPartitions(spec) && !spec.IsTxnRequest():
 		return false
-	case c.MayHaveExecuted():
-		r.failUnknown(c)
+	case req.MayHaveExecuted():
+		r.failUnknown(req)
 	case spec.IsTxnRequest(): // the parent may take part in the same transaction
-		r.fail(c, command.ErrTxnsPaused)
+		r.fail(req, command.ErrTxnsPaused)
 	default:
-		r.fail(c, command.ErrMerged)
+		r.fail(req, command.ErrMerged)
 	}
 	return true
 }

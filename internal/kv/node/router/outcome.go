@@ -19,22 +19,22 @@ const leaderWaitTimeout = 500 * time.Millisecond
 const stoppingReply = command.ClusterDown + " this node is stopping: the command was not executed"
 
 // OnReplicaOutcome handles a call that a local replica has finished with.
-func (r *Router) OnReplicaOutcome(c *replica.Request, o replica.Outcome) {
-	if c.ParkedAt != 0 && c.Wait == nil && o == replica.Done {
+func (r *Router) OnReplicaOutcome(req *replica.Request, o replica.Outcome) {
+	if req.ParkedAt != 0 && req.Wait == nil && o == replica.Done {
 		r.lockWaits.Add(1)
-		r.lockWaitMillis.Add(max(0, r.rt.Clock.WallMillis()-c.ParkedAt))
+		r.lockWaitMillis.Add(max(0, r.rt.Clock.WallMillis()-req.ParkedAt))
 	}
-	if operations.IsWatch(c.Call) {
+	if operations.IsWatch(req.Call) {
 		r.services.Watches.OnPoll()
 	}
-	if c.Call.Spec.LongPoll != nil && !c.IsWrite() && o == replica.Done && r.services.Blocking.ParkLongPoll(c) {
+	if req.Call.Spec.LongPoll != nil && !req.IsWrite() && o == replica.Done && r.services.Blocking.ParkLongPoll(req) {
 		return
 	}
-	if c.Published && o == replica.Done {
-		r.services.PubSub.AfterDelivery(c.Deadline, func() { r.handleOutcome(c, o) })
+	if req.Published && o == replica.Done {
+		r.services.PubSub.AfterDelivery(req.Deadline, func() { r.handleOutcome(req, o) })
 		return
 	}
-	r.handleOutcome(c, o)
+	r.handleOutcome(req, o)
 }
 
 // LockWaits returns how many writes have waited for a lock at a local replica, and for how long in total.
@@ -43,41 +43,41 @@ func (r *Router) LockWaits() (uint64, time.Duration) {
 }
 
 // Reject ends a call that the local replica has not executed. It is retried like any other.
-func (r *Router) Reject(c *replica.Request) { r.handleOutcome(c, replica.NotExecuted) }
+func (r *Router) Reject(req *replica.Request) { r.handleOutcome(req, replica.NotExecuted) }
 
 // handleOutcome replies to or retries a call, given its outcome on a local replica or another node.
-func (r *Router) handleOutcome(c *replica.Request, o replica.Outcome) {
+func (r *Router) handleOutcome(req *replica.Request, o replica.Outcome) {
 	if o == replica.NotExecuted {
-		c.Call.DropLoads()
+		req.Call.DropLoads()
 	}
-	if origin, ok := c.Origin.(*remoteOrigin); ok {
+	if origin, ok := req.Origin.(*remoteOrigin); ok {
 		if o == replica.Waiting {
-			r.sendBlockedNotice(*origin, c)
+			r.sendBlockedNotice(*origin, req)
 			return
 		}
-		if c.IsWrite() && c.Wait == nil && !isPriority(c) && o == replica.NotExecuted {
-			r.rejections.record(origin.from, c.Partition)
+		if req.IsWrite() && req.Wait == nil && !isPriority(req) && o == replica.NotExecuted {
+			r.rejections.record(origin.from, req.Partition)
 		}
-		if o == replica.NotExecuted && c.PollUntil != 0 && operations.IsWatch(c.Call) {
+		if o == replica.NotExecuted && req.PollUntil != 0 && operations.IsWatch(req.Call) {
 			// The sender would repeat its request, and so ask the next leader for all the changes that the poll has skipped.
-			operations.ReplyProgress(c.Call)
+			operations.ReplyProgress(req.Call)
 			o = replica.Done
 		}
-		r.replyToRemote(*origin, c, o)
+		r.replyToRemote(*origin, req, o)
 		return
 	}
-	if _, ok := c.Origin.(localWrite); ok {
+	if _, ok := req.Origin.(localWrite); ok {
 		if o == replica.NotExecuted {
 			// If another node rejected it, the next local write is marked as first, which clears this record.
-			r.rejections.record(r.rt.ID, c.Partition)
-			r.extendDeadline(c)
+			r.rejections.record(r.rt.ID, req.Partition)
+			r.extendDeadline(req)
 		}
-		again := o == replica.NotExecuted && c.Deadline > r.rt.Clock.Monotonic() && !c.Call.Client.IsDisconnected() && !r.rt.IsStopping()
-		partition, delay := c.Partition, retryDelay{}
+		again := o == replica.NotExecuted && req.Deadline > r.rt.Clock.Monotonic() && !req.Call.Client.IsDisconnected() && !r.rt.IsStopping()
+		partition, delay := req.Partition, retryDelay{}
 		if again { // once it is queued, another goroutine can send it
-			c.Waited, delay = true, r.retryDelayOf(r.view.Load(), c)
+			req.Waited, delay = true, r.retryDelayOf(r.view.Load(), req)
 		}
-		later, due := r.writeOrder.complete(c, again)
+		later, due := r.writeOrder.complete(req, again)
 		if due {
 			defer r.retryQueued(partition)
 		}
@@ -90,69 +90,69 @@ func (r *Router) handleOutcome(c *replica.Request, o replica.Outcome) {
 	}
 	switch o {
 	case replica.Done:
-		r.reply(c)
+		r.reply(req)
 	case replica.Waiting:
-		r.services.Blocking.OnBlocked(c)
+		r.services.Blocking.OnBlocked(req)
 	case replica.Unknown:
-		if c.Wait != nil {
-			c.Wait.Lost = true // the next leader can resolve the outcome
-			r.retryOrFail(r.view.Load(), c)
+		if req.Wait != nil {
+			req.Wait.Lost = true // the next leader can resolve the outcome
+			r.retryOrFail(r.view.Load(), req)
 			return
 		}
-		r.failUnknown(c)
+		r.failUnknown(req)
 	case replica.NotExecuted:
-		r.retryOrFail(r.view.Load(), c)
+		r.retryOrFail(r.view.Load(), req)
 	}
 }
 
 // failUnknown fails a local call that may or may not have been executed.
-func (r *Router) failUnknown(c *replica.Request) {
-	r.fail(c, fmt.Sprintf(command.UnknownResult+" partition %d did not confirm in time: the command may or may not have been executed",
-		c.Partition))
+func (r *Router) failUnknown(req *replica.Request) {
+	r.fail(req, fmt.Sprintf(command.UnknownResult+" partition %d did not confirm in time: the command may or may not have been executed",
+		req.Partition))
 }
 
 // reply completes a local call with its current reply.
-func (r *Router) reply(c *replica.Request) {
-	if c.Wait != nil {
-		c.Call.Client.Block(nil)
+func (r *Router) reply(req *replica.Request) {
+	if req.Wait != nil {
+		req.Call.Client.Block(nil)
 	}
-	c.Call.Finish()
+	req.Call.Finish()
 }
 
 // fail completes a local call with an error.
-func (r *Router) fail(c *replica.Request, message string) {
-	c.Call.ReadAt = command.Position{}
-	c.Call.Out.Reset()
-	c.Call.Out.Error(message)
-	r.reply(c)
+func (r *Router) fail(req *replica.Request, message string) {
+	req.Call.ReadAt = command.Position{}
+	req.Call.Out.Reset()
+	req.Call.Out.Error(message)
+	r.reply(req)
 }
 
 // retryOrFail queues a call to be routed again after a leader change or a short delay. It fails the call instead if its
 // deadline has passed, its client has disconnected or the node is stopping.
-func (r *Router) retryOrFail(v *View, c *replica.Request) {
-	r.extendDeadline(c)
+func (r *Router) retryOrFail(v *View, req *replica.Request) {
+	r.extendDeadline(req)
 	// Evaluate each condition once, so that a concurrent change cannot select the wrong reply.
-	stopping, left, late := r.rt.IsStopping(), c.Call.Client.IsDisconnected(), c.Deadline <= r.rt.Clock.Monotonic()
+	stopping, left, late := r.rt.IsStopping(), req.Call.Client.IsDisconnected(), req.Deadline <= r.rt.Clock.Monotonic()
 	giveUp := stopping || left || late
 	switch {
-	case giveUp && c.MayHaveExecuted():
-		r.failUnknown(c)
+	case giveUp && req.MayHaveExecuted():
+		r.failUnknown(req)
 	case stopping:
-		r.fail(c, stoppingReply)
-	case isPriority(c) && !giveUp:
-		r.rt.AfterFunc(service.RetryAfter, func() { r.send(c, notRetried) }) // priority commands bypass the queue
+		r.fail(req, stoppingReply)
+	case isPriority(req) && !giveUp:
+		r.rt.AfterFunc(service.RetryAfter, func() { r.send(req, notRetried) }) // priority commands bypass the queue
 	case left:
-		r.fail(c, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader, and the client has disconnected: the command "+
-			"was not executed", c.Partition))
+		r.fail(req, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader, and the client has disconnected: the command "+
+			"was not executed", req.Partition))
 	case !late:
-		c.Waited = true
-		if delay := r.retryDelayOf(v, c); r.writeOrder.enqueue(c) {
+		req.Waited = true
+		if delay := r.retryDelayOf(v, req); r.writeOrder.enqueue(req) {
 			r.scheduleRetry(delay.partition, delay)
 		} // otherwise a retry of the queue is already scheduled
-	case c.Call.Cluster && r.setMovedReply(v, v.Leaders.Leader(c.Partition), c):
-		r.reply(c) // redirect, although this node could not get a reply from that leader
+	case req.Call.Cluster && r.setMovedReply(v, v.Leaders.Leader(req.Partition), req):
+		r.reply(req) // redirect, although this node could not get a reply from that leader
 	default:
-		r.fail(c, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader: the command was not executed", c.Partition))
+		r.fail(req, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader: the command was not executed", req.Partition))
 	}
 }
 
@@ -165,18 +165,18 @@ type retryDelay struct {
 }
 
 // retryDelayOf returns the delay before a call is routed again. The caller must own the call.
-func (r *Router) retryDelayOf(v *View, c *replica.Request) retryDelay {
-	left := c.Deadline - r.rt.Clock.Monotonic()
-	known, wait := v.Leaders.Leader(c.Partition), time.Duration(0) // no delay if the leader has changed
+func (r *Router) retryDelayOf(v *View, req *replica.Request) retryDelay {
+	left := req.Deadline - r.rt.Clock.Monotonic()
+	known, wait := v.Leaders.Leader(req.Partition), time.Duration(0) // no delay if the leader has changed
 	switch known {
 	case "":
 		wait = leaderWaitTimeout
-	case c.LastNode:
-		if wait = service.RetryAfter; v.isStaleRoute(c) {
+	case req.LastNode:
+		if wait = service.RetryAfter; v.isStaleRoute(req) {
 			wait = 0
 		}
 	}
-	return retryDelay{leaders: v.Leaders, partition: c.Partition, known: known, timeout: min(wait, time.Duration(left))}
+	return retryDelay{leaders: v.Leaders, partition: req.Partition, known: known, timeout: min(wait, time.Duration(left))}
 }
 
 // scheduleRetry retries a queue after the delay of one of its calls. While a split is fenced, that call can be for a child partition.
@@ -197,22 +197,22 @@ func (r *Router) retryQueued(partition uint32) {
 	if len(calls) == 0 {
 		return
 	}
-	for _, c := range calls {
-		if c.Call.Client.IsDisconnected() {
-			r.retryOrFail(r.view.Load(), c)
+	for _, req := range calls {
+		if req.Call.Client.IsDisconnected() {
+			r.retryOrFail(r.view.Load(), req)
 		} else {
-			r.send(c, retriedFrom(partition))
+			r.send(req, retriedFrom(partition))
 		}
 	}
 	var delay retryDelay
-	if r.writeOrder.endRetry(partition, func(c *replica.Request) { delay = r.retryDelayOf(r.view.Load(), c) }) {
+	if r.writeOrder.endRetry(partition, func(req *replica.Request) { delay = r.retryDelayOf(r.view.Load(), req) }) {
 		r.scheduleRetry(partition, delay)
 	}
 }
 
 // expireQueued fails the queued calls whose deadline has passed.
 func (r *Router) expireQueued(now int64) {
-	for _, c := range r.writeOrder.takeExpired(now, r.stalls.Elapsed) {
-		r.retryOrFail(r.view.Load(), c)
+	for _, req := range r.writeOrder.takeExpired(now, r.stalls.Elapsed) {
+		r.retryOrFail(r.view.Load(), req)
 	}
 }

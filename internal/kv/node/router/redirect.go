@@ -23,29 +23,29 @@ import (
 // already have tried other nodes, and clients follow only a few redirects.
 
 // redirect handles a cluster client's call for a partition that another node leads.
-func (r *Router) redirect(v *View, leads *cluster.Leadership, c *replica.Request) {
+func (r *Router) redirect(v *View, leads *cluster.Leadership, req *replica.Request) {
 	switch leader := leads.Leader.Node; {
 	case !r.mux.Linked(leader):
-		r.retryOrFail(v, c)
-	case !r.isLayoutSettling(v) && r.setMovedReply(v, leader, c):
-		r.reply(c)
+		r.retryOrFail(v, req)
+	case !r.isLayoutSettling(v) && r.setMovedReply(v, leader, req):
+		r.reply(req)
 	default:
-		r.forward(leads, c)
+		r.forward(leads, req)
 	}
 }
 
 // setMovedReply sets the call's reply to a redirect to leader and reports whether it did. It does not if leader is this
 // node, is not in the map, or serves no cluster clients.
-func (r *Router) setMovedReply(v *View, leader cluster.NodeID, c *replica.Request) bool {
-	first, last, _ := c.Call.Spec.KeyRange(c.Call.Args)
+func (r *Router) setMovedReply(v *View, leader cluster.NodeID, req *replica.Request) bool {
+	first, last, _ := req.Call.Spec.KeyRange(req.Call.Args)
 	if first > last {
 		return false
 	}
 	// Use the last key, because the first may be a placeholder for a database.
-	message := r.movedError(v, leader, ring.ClientSlot(c.Call.Args[last]), c.Call.Listener)
+	message := r.movedError(v, leader, ring.ClientSlot(req.Call.Args[last]), req.Call.Listener)
 	if message != "" {
-		c.Call.Out.Reset()
-		c.Call.Out.Error(message)
+		req.Call.Out.Reset()
+		req.Call.Out.Error(message)
 	}
 	return message != ""
 }

@@ -32,9 +32,9 @@ func (r *rejections) admit(self cluster.NodeID, writes []*replica.Request, submi
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	refused := writes[:0]
-	for _, c := range writes {
-		k, first := rejectionKey{self, c.Partition}, false
-		switch origin := c.Origin.(type) {
+	for _, req := range writes {
+		k, first := rejectionKey{self, req.Partition}, false
+		switch origin := req.Origin.(type) {
 		case localWrite:
 			first = origin.first
 		case *remoteOrigin:
@@ -43,9 +43,9 @@ func (r *rejections) admit(self cluster.NodeID, writes []*replica.Request, submi
 		if first {
 			delete(r.from, k)
 		}
-		if r.from[k] || !submit(c) {
+		if r.from[k] || !submit(req) {
 			r.from[k] = true
-			refused = append(refused, c)
+			refused = append(refused, req)
 		}
 	}
 	return refused

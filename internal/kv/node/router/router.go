@@ -20,13 +20,13 @@ type Blocking interface {
 	// Start starts a command that may block.
 	Start(c *command.Call)
 	// Restart starts a blocking write again because a split has separated its keys.
-	Restart(c *replica.Request)
+	Restart(req *replica.Request)
 	// ForwardArgs returns the arguments with which a blocking write is forwarded.
-	ForwardArgs(c *replica.Request) [][]byte
+	ForwardArgs(req *replica.Request) [][]byte
 	// OnBlocked reports that a local client's blocking write now waits on its leader.
-	OnBlocked(c *replica.Request)
+	OnBlocked(req *replica.Request)
 	// ParkLongPoll takes over a long poll that a local replica has executed, if it has nothing to return yet.
-	ParkLongPoll(c *replica.Request) (parked bool)
+	ParkLongPoll(req *replica.Request) (parked bool)
 }
 
 // Transactions executes the commands that span partitions and must be atomic.
@@ -158,8 +158,8 @@ func (r *Router) Tick(now int64) {
 
 // Close implements service.Service. It fails the queued calls.
 func (r *Router) Close() {
-	for _, c := range r.writeOrder.drain() {
-		r.retryOrFail(r.view.Load(), c) // fails the call, since the node is stopping
+	for _, req := range r.writeOrder.drain() {
+		r.retryOrFail(r.view.Load(), req) // fails the call, since the node is stopping
 	}
 }
 

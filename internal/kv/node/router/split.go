@@ -69,10 +69,10 @@ func (r *Router) admit(v *View, writes []*replica.Request, to cluster.NodeID, fr
 		return entered
 	}
 	r.retryLater(r.fence(v, next))
-	return slices.DeleteFunc(entered, func(c *replica.Request) bool {
-		isStale := next.isStaleRoute(c)
+	return slices.DeleteFunc(entered, func(req *replica.Request) bool {
+		isStale := next.isStaleRoute(req)
 		if isStale {
-			r.Reject(c)
+			r.Reject(req)
 		}
 		return isStale
 	})
@@ -109,36 +109,36 @@ func (r *Router) UpdateLeader(v *View, updates cluster.Leadership, local bool) {
 
 // isStaleRoute reports whether the call must be routed again because its partition has split or merged. It is the
 // router's counterpart of command.Call.IsWrongPartition.
-func (v *View) isStaleRoute(c *replica.Request) bool {
+func (v *View) isStaleRoute(req *replica.Request) bool {
 	if v.Keys.SlotMap == nil {
 		return false
 	}
-	spec := c.Call.Spec
+	spec := req.Call.Spec
 	switch {
 	case spec.IsTxnRequest():
 		return false
-	case v.SlotMap.IsMerged(c.Partition):
+	case v.SlotMap.IsMerged(req.Partition):
 		return true
-	case c.Call.Splits == v.SlotMap.SplitCounts[c.Partition]:
+	case req.Call.Splits == v.SlotMap.SplitCounts[req.Partition]:
 		// If a split and a merge have canceled out, an earlier call of the pipeline may have been routed again between them.
-		return c.Call.Sequential && c.Call.Merges != v.SlotMap.MergeCounts[c.Partition]
-	case c.Call.ChecksSplits(), c.Call.Sequential: // it must not overtake an earlier call that is routed again
+		return req.Call.Sequential && req.Call.Merges != v.SlotMap.MergeCounts[req.Partition]
+	case req.Call.ChecksSplits(), req.Call.Sequential: // it must not overtake an earlier call that is routed again
 		return true
 	}
-	return spec.AnyKey(c.Call.Args, func(key []byte) bool { return v.Keys.Partition(v.Keys.Slot(key)) != c.Partition })
+	return spec.AnyKey(req.Call.Args, func(key []byte) bool { return v.Keys.Partition(v.Keys.Slot(key)) != req.Partition })
 }
 
 // routeWait updates the partition of a blocking call, and reports whether all its keys are still in one partition.
-func (v *View) routeWait(c *replica.Request) bool {
+func (v *View) routeWait(req *replica.Request) bool {
 	if v.Keys.SlotMap == nil {
 		return true
 	}
-	keys := c.Call.Spec.KeyArgs(c.Call.Args)
-	location := func(i int) uint32 { return v.Keys.Partition(v.Keys.Slot(c.Call.Args[keys[i].Index])) }
-	c.Partition = location(0)
-	v.Keys.StampSplits([]command.Part{{Partition: c.Partition, Call: c.Call}})
+	keys := req.Call.Spec.KeyArgs(req.Call.Args)
+	location := func(i int) uint32 { return v.Keys.Partition(v.Keys.Slot(req.Call.Args[keys[i].Index])) }
+	req.Partition = location(0)
+	v.Keys.StampSplits([]command.Part{{Partition: req.Partition, Call: req.Call}})
 	for i := range keys {
-		if location(i) != c.Partition {
+		if location(i) != req.Partition {
 			return false
 		}
 	}
@@ -146,71 +146,71 @@ func (v *View) routeWait(c *replica.Request) bool {
 }
 
 // rerouteAfterSplit handles a call whose partition has been split since it was routed. If the call still maps to one
-// partition, it updates c.Partition and returns false. It returns true if it has queued, restarted or failed the call.
-func (r *Router) rerouteAfterSplit(v *View, c *replica.Request, from retrySource) bool {
-	if !v.isStaleRoute(c) {
+// partition, it updates req.Partition and returns false. It returns true if it has queued, restarted or failed the call.
+func (r *Router) rerouteAfterSplit(v *View, req *replica.Request, from retrySource) bool {
+	if !v.isStaleRoute(req) {
 		return false
 	}
-	if c.IsWrite() && r.writeOrder.enqueueIfBlocked(c, from) { // earlier writes must come back from the old partition first
+	if req.IsWrite() && r.writeOrder.enqueueIfBlocked(req, from) { // earlier writes must come back from the old partition first
 		return true
 	}
-	if spec := c.Call.Spec; spec.Scope == command.Partitions {
+	if spec := req.Call.Spec; spec.Scope == command.Partitions {
 		// A command that is atomic across partitions needs a transaction, now that its only partition has split.
-		wasAlone := v.Map.Partitions == 1 && c.Partition == 0 && c.Call.Splits == 0
+		wasAlone := v.Map.Partitions == 1 && req.Partition == 0 && req.Call.Splits == 0
 		if spec.Phases != nil || spec.Flags&command.Atomic != 0 && wasAlone {
-			if c.MayHaveExecuted() {
-				r.failUnknown(c)
+			if req.MayHaveExecuted() {
+				r.failUnknown(req)
 			} else {
-				r.startAlone(v, c.Call, c.Deadline)
+				r.startAlone(v, req.Call, req.Deadline)
 			}
 			return true
 		}
-		parts := v.Keys.RouteTo(nil, c.Call, v.SlotMap.Successors(c.Partition, c.Call.Splits))
-		command.Gather(c.Call, parts)
+		parts := v.Keys.RouteTo(nil, req.Call, v.SlotMap.Successors(req.Partition, req.Call.Splits))
+		command.Gather(req.Call, parts)
 		for _, p := range parts {
-			p.Call.Client = c.Call.Client
-			r.Route(&replica.Request{Call: p.Call, Partition: p.Partition, Deadline: c.Deadline})
+			p.Call.Client = req.Call.Client
+			r.Route(&replica.Request{Call: p.Call, Partition: p.Partition, Deadline: req.Deadline})
 		}
 		return true
 	}
-	if call := c.Call; r.isSequential(call) && !call.Rerouted && r.rerouteInOrder(c) {
+	if call := req.Call; r.isSequential(call) && !call.Rerouted && r.rerouteInOrder(req) {
 		return true
 	}
-	var room [4]command.Part
-	parts := v.Keys.Route(room[:0], c.Call)
-	stays := len(parts) == 1 && parts[0].Call == c.Call && parts[0].Partition == c.Partition
+	var buf [4]command.Part
+	parts := v.Keys.Route(buf[:0], req.Call)
+	stays := len(parts) == 1 && parts[0].Call == req.Call && parts[0].Partition == req.Partition
 	switch {
 	case stays:
 		return false
-	case c.MayHaveExecuted():
-		r.failUnknown(c) // the child cannot deduplicate against the parent
+	case req.MayHaveExecuted():
+		r.failUnknown(req) // the child cannot deduplicate against the parent
 		return true
-	case len(parts) == 1 && parts[0].Call == c.Call && parts[0].Partition != command.MultiPartition:
-		c.Partition, c.Forwarding = parts[0].Partition, nil
-		r.trackDeadline(c)
+	case len(parts) == 1 && parts[0].Call == req.Call && parts[0].Partition != command.MultiPartition:
+		req.Partition, req.Forwarding = parts[0].Partition, nil
+		r.trackDeadline(req)
 		return false
 	}
 	if len(parts) > 0 {
-		r.startAlone(v, c.Call, c.Deadline)
+		r.startAlone(v, req.Call, req.Deadline)
 	}
 	return true
 }
 
 // rerouteInOrder keeps a stale sequential call from overtaking the earlier ones of its pipeline. It returns true if it has queued or
 // failed the call.
-func (r *Router) rerouteInOrder(c *replica.Request) bool {
-	call := c.Call
-	if c.MayHaveExecuted() { // it cannot start again as a new write, and resending it would bypass the queue
+func (r *Router) rerouteInOrder(req *replica.Request) bool {
+	call := req.Call
+	if req.MayHaveExecuted() { // it cannot start again as a new write, and resending it would bypass the queue
 		isBehind := r.rerouted.running(call.Client) != nil
 		if isBehind {
-			r.failUnknown(c)
+			r.failUnknown(req)
 		}
 		return isBehind
 	}
-	if call.Rerouted = true; !c.IsWrite() {
+	if call.Rerouted = true; !req.IsWrite() {
 		return false
 	}
-	deadline := r.stalls.Deadline(stall.AnyPartition, c.Deadline)
+	deadline := r.stalls.Deadline(stall.AnyPartition, req.Deadline)
 	r.rerouted.add(call, func() { r.Start(call, deadline.At()) })
 	return true
 }

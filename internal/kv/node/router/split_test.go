@@ -50,13 +50,13 @@ func rejectAfterSplit(t *testing.T, writes ...*replica.Request) (*Router, *stepp
 	r := newDrivenRouter(driver)
 	r.rt.ID, r.isStandby, r.rejections.from = "self", func() bool { return false }, map[rejectionKey]bool{}
 	r.SetMap(&cluster.Map{Partitions: 1})
-	for _, c := range writes {
-		require.True(t, admits(&r.writeOrder, c, "leader", notRetried))
+	for _, req := range writes {
+		require.True(t, admits(&r.writeOrder, req, "leader", notRetried))
 	}
 	r.SetMap(&cluster.Map{Partitions: 1, Splits: []ring.Split{{Parent: 0, Done: true}}})
 	driver.step()
-	for _, c := range writes {
-		r.Reject(c)
+	for _, req := range writes {
+		r.Reject(req)
 	}
 	return r, driver
 }
@@ -107,10 +107,10 @@ func TestWritesStayBehindReroutedOneWhenSplitIsUndone(t *testing.T) {
 	r, driver := rejectAfterSplit(t, writes...)
 	require.False(t, writes[1].Call.Rerouted, "the merge must come between the first write and the second")
 	undoSplit(r)
-	for _, c := range writes {
+	for _, req := range writes {
 		driver.step()
-		requireOnlyQueued(t, r, c)
-		r.reply(c)
+		requireOnlyQueued(t, r, req)
+		r.reply(req)
 	}
 }
 

@@ -22,7 +22,7 @@ import (
 const maxCommandBytes = transport.MaxRecordBytes - 1<<20
 
 // isPriority reports whether a write bypasses the queued writes.
-func isPriority(c *replica.Request) bool { return c.Call.Spec.Flags&command.Priority != 0 }
+func isPriority(req *replica.Request) bool { return req.Call.Spec.Flags&command.Priority != 0 }
 
 // Submit starts the calls and does not wait for them. The calls of a client must be adjacent; pipeline.go describes their order.
 func (r *Router) Submit(calls []*command.Call) {
@@ -166,15 +166,15 @@ func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 	} else {
 		c.Atomic = c.Atomic && r.honorsAtomic(v, c)
 	}
-	var room [4]command.Part
-	parts := v.Keys.Route(room[:0], c)
+	var buf [4]command.Part
+	parts := v.Keys.Route(buf[:0], c)
 	r.retryPartsAlone(c, parts)
 	command.Gather(c, parts)
-	client, trail := c.Client, c.OnRoute
+	client, onRoute := c.Client, c.OnRoute
 	for _, p := range parts { // c must not be used once the last part completes
-		p.Call.Client, p.Call.OnRoute = client, trail
-		if trail != nil && p.Partition != command.MultiPartition && v.Leaders.Leader(p.Partition) == r.rt.ID {
-			trail(p.Partition, string(r.rt.ID)) // remote leaders are reported by send
+		p.Call.Client, p.Call.OnRoute = client, onRoute
+		if onRoute != nil && p.Partition != command.MultiPartition && v.Leaders.Leader(p.Partition) == r.rt.ID {
+			onRoute(p.Partition, string(r.rt.ID)) // remote leaders are reported by send
 		}
 		write := p.Call.Spec.IsWrite()
 		switch {
@@ -224,111 +224,111 @@ func tryShortRead(r *replica.Replica, c *command.Call, now int64) bool {
 }
 
 // Route sends a new call to the leader of the partition that it names.
-func (r *Router) Route(c *replica.Request) {
-	c.Sequence = r.sequence.Add(1)
-	if spec := c.Call.Spec; spec.LongPoll != nil {
-		c.PollUntil = r.rt.Clock.Monotonic() + spec.Wait(c.Call.Args).Nanoseconds()
+func (r *Router) Route(req *replica.Request) {
+	req.Sequence = r.sequence.Add(1)
+	if spec := req.Call.Spec; spec.LongPoll != nil {
+		req.PollUntil = r.rt.Clock.Monotonic() + spec.Wait(req.Call.Args).Nanoseconds()
 	}
-	r.trackDeadline(c)
-	r.send(c, notRetried)
+	r.trackDeadline(req)
+	r.send(req, notRetried)
 }
 
 // trackDeadline makes the deadline of a call follow the stalls of its partition, which is new or has changed.
-func (r *Router) trackDeadline(c *replica.Request) {
-	c.BaseDeadline = c.Deadline - r.stalls.Elapsed(c.Partition)
+func (r *Router) trackDeadline(req *replica.Request) {
+	req.BaseDeadline = req.Deadline - r.stalls.Elapsed(req.Partition)
 }
 
 // extendDeadline adds the stalls that a local client's call has waited for outside a replica. The caller must own the call.
-func (r *Router) extendDeadline(c *replica.Request) {
-	if extended := c.ExtendedDeadline(r.stalls.Elapsed(c.Partition)); extended > c.Deadline {
-		c.Deadline = extended
+func (r *Router) extendDeadline(req *replica.Request) {
+	if extended := req.ExtendedDeadline(r.stalls.Elapsed(req.Partition)); extended > req.Deadline {
+		req.Deadline = extended
 	}
 }
 
 // send sends a call to the leader of its partition.
-func (r *Router) send(c *replica.Request, from retrySource) {
-	r.extendDeadline(c)
-	if c.Wait != nil || isPriority(c) {
-		r.sendUnordered(c)
+func (r *Router) send(req *replica.Request, from retrySource) {
+	r.extendDeadline(req)
+	if req.Wait != nil || isPriority(req) {
+		r.sendUnordered(req)
 		return
 	}
 	v := r.view.Load()
-	if r.endIfMerged(v, c) || r.rerouteAfterSplit(v, c, from) {
+	if r.endIfMerged(v, req) || r.rerouteAfterSplit(v, req, from) {
 		return
 	}
 	// On a standby, a replica that lags may not know yet that its cluster has stopped being the primary.
-	if !c.IsWrite() && (c.Call.ReadAny || v.Map.Settings.Reads == cluster.ReadsAny) && !r.isStandby() &&
-		c.Call.Spec.Wait == nil && c.Call.Observer == nil && c.Call.Spec.Flags&command.Nestable == 0 {
-		if local := r.replicas.Get(c.Partition); local != nil && r.readAny(local, c) {
+	if !req.IsWrite() && (req.Call.ReadAny || v.Map.Settings.Reads == cluster.ReadsAny) && !r.isStandby() &&
+		req.Call.Spec.Wait == nil && req.Call.Observer == nil && req.Call.Spec.Flags&command.Nestable == 0 {
+		if local := r.replicas.Get(req.Partition); local != nil && r.readAny(local, req) {
 			return
 		}
 	}
-	if c.IsWrite() && r.writeOrder.enqueueIfBlocked(c, from) {
+	if req.IsWrite() && r.writeOrder.enqueueIfBlocked(req, from) {
 		return
 	}
-	leads := v.Leaders.Leadership(c.Partition)
+	leads := v.Leaders.Leadership(req.Partition)
 	leader := leads.Leader.Node
-	if trail := c.Call.OnRoute; trail != nil && leader != r.rt.ID {
-		trail(c.Partition, string(leader))
+	if onRoute := req.Call.OnRoute; onRoute != nil && leader != r.rt.ID {
+		onRoute(req.Partition, string(leader))
 	}
 	switch {
 	case leader == "":
-		r.retryOrFail(v, c)
-	case c.Forwarding != nil && c.Forwarding.LostTerm >= leads.Term:
-		r.waitForSuccessor(v, c)
-	case leader != r.rt.ID && c.Call.Cluster && !c.Waited:
-		r.redirect(v, leads, c)
-	case c.IsWrite() && len(r.admit(v, []*replica.Request{c}, leader, from)) == 0:
+		r.retryOrFail(v, req)
+	case req.Forwarding != nil && req.Forwarding.LostTerm >= leads.Term:
+		r.waitForSuccessor(v, req)
+	case leader != r.rt.ID && req.Call.Cluster && !req.Waited:
+		r.redirect(v, leads, req)
+	case req.IsWrite() && len(r.admit(v, []*replica.Request{req}, leader, from)) == 0:
 		// Queued behind earlier writes.
 	case leader == r.rt.ID:
-		c.LastNode = leader
-		if c.Forwarding != nil {
-			r.retargetLocally(leads.Term, c)
+		req.LastNode = leader
+		if req.Forwarding != nil {
+			r.retargetLocally(leads.Term, req)
 		}
-		r.Execute(c)
+		r.Execute(req)
 	default:
-		c.LastNode = leader
-		r.forward(leads, c)
+		req.LastNode = leader
+		r.forward(leads, req)
 	}
 }
 
 // Execute passes a call to the local replica, which rejects it unless it is the leader.
-func (r *Router) Execute(c *replica.Request) {
-	if c.Wait != nil && c.Wait.Waited {
-		c.Call.Admitted = true // by an earlier leader
+func (r *Router) Execute(req *replica.Request) {
+	if req.Wait != nil && req.Wait.Waited {
+		req.Call.Admitted = true // by an earlier leader
 	}
-	local := r.replicas.Get(c.Partition)
+	local := r.replicas.Get(req.Partition)
 	switch {
 	case local == nil:
-		r.handleOutcome(c, replica.NotExecuted)
-	case !c.MayHaveExecuted() && r.rejectInvalid(c.Partition, c.Call):
-		r.handleOutcome(c, replica.Done)
-	case c.Wait != nil, isPriority(c):
-		if !local.Submit(c) {
-			r.handleOutcome(c, replica.NotExecuted)
+		r.handleOutcome(req, replica.NotExecuted)
+	case !req.MayHaveExecuted() && r.rejectInvalid(req.Partition, req.Call):
+		r.handleOutcome(req, replica.Done)
+	case req.Wait != nil, isPriority(req):
+		if !local.Submit(req) {
+			r.handleOutcome(req, replica.NotExecuted)
 		}
-	case c.IsWrite():
-		r.propose([]*replica.Request{c})
-	case tryShortRead(local, c.Call, r.rt.Clock.Monotonic()):
-		r.OnReplicaOutcome(c, replica.Done)
-	case c.Call.NeedsOffload:
-		r.offload(c, func() { r.runLongRead(local, c) })
-	case !local.Submit(c):
-		r.handleOutcome(c, replica.NotExecuted)
+	case req.IsWrite():
+		r.propose([]*replica.Request{req})
+	case tryShortRead(local, req.Call, r.rt.Clock.Monotonic()):
+		r.OnReplicaOutcome(req, replica.Done)
+	case req.Call.NeedsOffload:
+		r.offload(req, func() { r.runLongRead(local, req) })
+	case !local.Submit(req):
+		r.handleOutcome(req, replica.NotExecuted)
 	}
 }
 
 // runLongRead serves a read that is long or needs cold values. It runs on its own goroutine so that it blocks no other work.
-func (r *Router) runLongRead(local *replica.Replica, c *replica.Request) {
-	answered := retryCold(c, func() bool {
+func (r *Router) runLongRead(local *replica.Replica, req *replica.Request) {
+	answered := retryCold(req, func() bool {
 		watchdog := r.stalls.Watch(nil)
 		defer watchdog.Stop()
-		return local.TryRead(c.Call, r.rt.Clock.Monotonic())
+		return local.TryRead(req.Call, r.rt.Clock.Monotonic())
 	})
 	if answered {
-		r.OnReplicaOutcome(c, replica.Done)
-	} else if c.Call.Loads.HandOver(); !local.Submit(c) {
-		r.handleOutcome(c, replica.NotExecuted)
+		r.OnReplicaOutcome(req, replica.Done)
+	} else if req.Call.Loads.HandOver(); !local.Submit(req) {
+		r.handleOutcome(req, replica.NotExecuted)
 	}
 }
 
@@ -354,45 +354,45 @@ func (r *Router) rejectInvalid(partition uint32, c *command.Call) bool {
 // propose submits admitted writes to their replicas, in order. A write that its replica rejects, or that follows a
 // rejected write, has the outcome NotExecuted.
 func (r *Router) propose(writes []*replica.Request) {
-	for _, c := range r.rejections.admit(r.rt.ID, writes, r.submitToReplica) {
-		r.handleOutcome(c, replica.NotExecuted)
+	for _, req := range r.rejections.admit(r.rt.ID, writes, r.submitToReplica) {
+		r.handleOutcome(req, replica.NotExecuted)
 	}
 }
 
 // submitToReplica submits a write to its local replica and reports whether it was accepted.
-func (r *Router) submitToReplica(c *replica.Request) bool {
-	local := r.replicas.Get(c.Partition)
-	return local != nil && local.Submit(c)
+func (r *Router) submitToReplica(req *replica.Request) bool {
+	local := r.replicas.Get(req.Partition)
+	return local != nil && local.Submit(req)
 }
 
 // sendUnordered sends a blocking or priority command to the leader of its partition, bypassing writeOrder.
-func (r *Router) sendUnordered(c *replica.Request) {
+func (r *Router) sendUnordered(req *replica.Request) {
 	v := r.view.Load()
-	if c.Wait == nil && r.endIfMerged(v, c) {
+	if req.Wait == nil && r.endIfMerged(v, req) {
 		return
 	}
-	if before := c.Partition; c.Wait != nil && !v.routeWait(c) {
-		r.services.Blocking.Restart(c)
+	if before := req.Partition; req.Wait != nil && !v.routeWait(req) {
+		r.services.Blocking.Restart(req)
 		return
-	} else if c.Partition != before && c.MayHaveExecuted() {
-		r.failUnknown(c) // the child cannot deduplicate against the parent
+	} else if req.Partition != before && req.MayHaveExecuted() {
+		r.failUnknown(req) // the child cannot deduplicate against the parent
 		return
 	}
-	r.trackDeadline(c) // the partition may have changed
-	leads := v.Leaders.Leadership(c.Partition)
-	if c.Wait != nil {
-		c.Wait.MarkSent(leads.Term, r.rt.Clock)
+	r.trackDeadline(req) // the partition may have changed
+	leads := v.Leaders.Leadership(req.Partition)
+	if req.Wait != nil {
+		req.Wait.MarkSent(leads.Term, r.rt.Clock)
 	}
 	switch leader := leads.Leader.Node; {
 	case leader == "":
-		r.retryOrFail(v, c)
+		r.retryOrFail(v, req)
 	case leader == r.rt.ID:
-		c.LastNode = leader
-		r.Execute(c)
-	case c.Call.Cluster && !c.Waited && !c.Wait.Waited && !c.Wait.Lost:
-		r.redirect(v, leads, c)
+		req.LastNode = leader
+		r.Execute(req)
+	case req.Call.Cluster && !req.Waited && !req.Wait.Waited && !req.Wait.Lost:
+		r.redirect(v, leads, req)
 	default:
-		c.LastNode = leader
-		r.forward(leads, c)
+		req.LastNode = leader
+		r.forward(leads, req)
 	}
 }

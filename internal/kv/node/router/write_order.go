@@ -128,47 +128,47 @@ func (w *writeOrder) admit(writes []*replica.Request, to cluster.NodeID, from re
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	entered = writes[:0]
-	for _, c := range writes {
-		if l, again := w.queueFor(c.Partition, from); l.admit(c, to, again) {
-			entered = append(entered, c)
+	for _, req := range writes {
+		if l, again := w.queueFor(req.Partition, from); l.admit(req, to, again) {
+			entered = append(entered, req)
 		}
 	}
 	return entered
 }
 
-func (q *writeQueue) admit(c *replica.Request, to cluster.NodeID, again bool) bool {
+func (q *writeQueue) admit(req *replica.Request, to cluster.NodeID, again bool) bool {
 	if q.mustWait(again) {
-		q.calls = append(q.calls, c)
+		q.calls = append(q.calls, req)
 		return false
 	}
 	if q.inFlight > 0 && q.to != to {
-		q.calls, q.due = append(q.calls, c), true
+		q.calls, q.due = append(q.calls, req), true
 		return false
 	}
-	c.Origin = localWrite{first: q.inFlight == 0}
+	req.Origin = localWrite{first: q.inFlight == 0}
 	q.inFlight++
 	q.to = to
 	return true
 }
 
 // enqueueIfBlocked queues a write if it must wait for others, and reports whether it did.
-func (w *writeOrder) enqueueIfBlocked(c *replica.Request, from retrySource) bool {
+func (w *writeOrder) enqueueIfBlocked(req *replica.Request, from retrySource) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l, again := w.queueFor(c.Partition, from)
+	l, again := w.queueFor(req.Partition, from)
 	if !l.mustWait(again) {
 		return false
 	}
-	l.calls = append(l.calls, c)
+	l.calls = append(l.calls, req)
 	return true
 }
 
 // enqueue queues a call and reports whether the caller must schedule a takeAll.
-func (w *writeOrder) enqueue(c *replica.Request) bool {
+func (w *writeOrder) enqueue(req *replica.Request) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l := w.queue(c.Partition)
-	l.calls = append(l.calls, c)
+	l := w.queue(req.Partition)
+	l.calls = append(l.calls, req)
 	return l.arm()
 }
 
@@ -181,16 +181,16 @@ func (q *writeQueue) arm() bool {
 
 // complete records that a write is no longer in flight. If again is set, it was not executed and is queued for retry.
 // The caller must schedule a takeAll if later is true, and call it immediately if due is true.
-func (w *writeOrder) complete(c *replica.Request, again bool) (later, due bool) {
+func (w *writeOrder) complete(req *replica.Request, again bool) (later, due bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	c.Origin = nil
-	l := w.queue(c.Partition)
+	req.Origin = nil
+	l := w.queue(req.Partition)
 	l.inFlight--
 	l.staleInFlight = l.staleInFlight && l.inFlight > 0
 	due = l.due && l.inFlight == 0
 	if again {
-		l.calls = append(l.calls, c)
+		l.calls = append(l.calls, req)
 		later = !due && l.arm()
 	}
 	return later, due
@@ -249,11 +249,11 @@ func (w *writeOrder) takeExpired(now int64, stalled func(partition uint32) int64
 	for i := range w.queues {
 		l := &w.queues[i]
 		if len(l.calls) > 0 {
-			l.calls = slices.DeleteFunc(l.calls, func(c *replica.Request) bool {
-				if c.ExtendedDeadline(stalled(c.Partition)) > now {
+			l.calls = slices.DeleteFunc(l.calls, func(req *replica.Request) bool {
+				if req.ExtendedDeadline(stalled(req.Partition)) > now {
 					return false
 				}
-				expired = append(expired, c)
+				expired = append(expired, req)
 				return true
 			})
 		}

@@ -9,13 +9,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
-func admits(w *writeOrder, c *replica.Request, to cluster.NodeID, from retrySource) bool {
-	return len(w.admit([]*replica.Request{c}, to, from)) == 1
+func admits(w *writeOrder, req *replica.Request, to cluster.NodeID, from retrySource) bool {
+	return len(w.admit([]*replica.Request{req}, to, from)) == 1
 }
 
 // endRetry returns a queued call if another retry must be scheduled.
 func endRetry(w *writeOrder, partition uint32) (queued *replica.Request) {
-	if !w.endRetry(partition, func(c *replica.Request) { queued = c }) {
+	if !w.endRetry(partition, func(req *replica.Request) { queued = req }) {
 		return nil
 	}
 	return queued
@@ -23,12 +23,12 @@ func endRetry(w *writeOrder, partition uint32) (queued *replica.Request) {
 
 func TestInFlightWritesGoToOneNode(t *testing.T) {
 	var w writeOrder
-	a, b, c, d := &replica.Request{}, &replica.Request{}, &replica.Request{}, &replica.Request{}
+	a, b, req, d := &replica.Request{}, &replica.Request{}, &replica.Request{}, &replica.Request{}
 	require.True(t, admits(&w, a, "x", notRetried))
 	require.Equal(t, localWrite{first: true}, a.Origin)
 	require.True(t, admits(&w, b, "x", notRetried))
 	require.Equal(t, localWrite{}, b.Origin)
-	require.False(t, admits(&w, c, "y", notRetried), "two writes are in flight to x")
+	require.False(t, admits(&w, req, "y", notRetried), "two writes are in flight to x")
 	require.False(t, admits(&w, d, "x", notRetried), "an earlier write is queued")
 
 	later, due := w.complete(b, false)
@@ -37,14 +37,14 @@ func TestInFlightWritesGoToOneNode(t *testing.T) {
 	require.Empty(t, w.takeAll(0), "one write is still in flight")
 	_, due = w.complete(a, false)
 	require.True(t, due)
-	require.Equal(t, []*replica.Request{c, d}, w.takeAll(0))
+	require.Equal(t, []*replica.Request{req, d}, w.takeAll(0))
 	require.Nil(t, endRetry(&w, 0))
 	require.Equal(t, writeQueue{to: w.queues[0].to}, w.queues[0])
 }
 
 func TestRejectedWritesRetryWhenNoneInFlight(t *testing.T) {
 	var w writeOrder
-	a, b, c := &replica.Request{Sequence: 1}, &replica.Request{Sequence: 2}, &replica.Request{Sequence: 3}
+	a, b, req := &replica.Request{Sequence: 1}, &replica.Request{Sequence: 2}, &replica.Request{Sequence: 3}
 	require.True(t, admits(&w, a, "x", notRetried))
 	require.True(t, admits(&w, b, "x", notRetried))
 	later, due := w.complete(b, true) // a is still in flight
@@ -57,15 +57,15 @@ func TestRejectedWritesRetryWhenNoneInFlight(t *testing.T) {
 	require.Equal(t, []*replica.Request{a, b}, w.takeAll(0))
 
 	require.True(t, admits(&w, a, "y", retriedFrom(0)))
-	require.True(t, w.enqueueIfBlocked(c, notRetried), "c must wait behind b")
+	require.True(t, w.enqueueIfBlocked(req, notRetried), "c must wait behind b")
 	require.Empty(t, w.takeAll(0), "b is still being retried")
 	require.False(t, admits(&w, b, "y", retriedFrom(0)), "b joins c in the queue, which is sorted when it is drained")
 	require.Nil(t, endRetry(&w, 0), "a is in flight, so its completion schedules the retry")
 	_, due = w.complete(a, false)
 	require.True(t, due)
-	require.Equal(t, []*replica.Request{b, c}, w.takeAll(0))
+	require.Equal(t, []*replica.Request{b, req}, w.takeAll(0))
 	require.True(t, admits(&w, b, "y", retriedFrom(0)))
-	require.True(t, admits(&w, c, "y", retriedFrom(0)))
+	require.True(t, admits(&w, req, "y", retriedFrom(0)))
 	require.Nil(t, endRetry(&w, 0))
 }
 
@@ -92,8 +92,8 @@ func TestWritesAfterRejectedWriteAreRejected(t *testing.T) {
 	r := rejections{from: map[rejectionKey]bool{}}
 	submitted := 0
 	admit := func(from cluster.NodeID, first bool) bool {
-		c := &replica.Request{Partition: 1, Origin: &remoteOrigin{from: from, first: first}}
-		return len(r.admit("self", []*replica.Request{c}, func(*replica.Request) bool { submitted++; return true })) == 0
+		req := &replica.Request{Partition: 1, Origin: &remoteOrigin{from: from, first: first}}
+		return len(r.admit("self", []*replica.Request{req}, func(*replica.Request) bool { submitted++; return true })) == 0
 	}
 	require.True(t, admit("a", false))
 	r.record("a", 1)
@@ -120,11 +120,11 @@ func TestFenceCoversGrandchildren(t *testing.T) {
 	w, a, b := fencedWrites(t)
 	w.fenceSplit(1, 2)
 	require.Empty(t, w.takeAll(1))
-	c := &replica.Request{Partition: 2, Sequence: 3}
-	require.False(t, admits(w, c, "x", notRetried))
-	require.Equal(t, []*replica.Request{a, b, c}, w.takeAll(0))
+	req := &replica.Request{Partition: 2, Sequence: 3}
+	require.False(t, admits(w, req, "x", notRetried))
+	require.Equal(t, []*replica.Request{a, b, req}, w.takeAll(0))
 	require.Nil(t, endRetry(w, 0))
-	require.True(t, admits(w, c, "x", notRetried), "the fence has ended")
+	require.True(t, admits(w, req, "x", notRetried), "the fence has ended")
 }
 
 func TestRetryFromParentWaitsForFenceOfChild(t *testing.T) {

@@ -26,12 +26,12 @@ type backedUp struct {
 	t         *testing.T
 	nodes     []*nodetest.Node
 	clusterID string
-	location  cluster.BackupDestination
+	location  cluster.BackupLocation
 	bucket    bucket.Bucket
 }
 
 func withBackups(t *testing.T, isTiered bool) func(*nodetest.Node) {
-	open := func(d cluster.BackupDestination) (bucket.Bucket, error) { return backup.OpenLocation(d, "") }
+	open := func(d cluster.BackupLocation) (bucket.Bucket, error) { return backup.OpenLocation(d, "") }
 	return func(n *nodetest.Node) {
 		if isTiered {
 			tiered(n)

@@ -148,14 +148,14 @@ func (c *cleaner) selectFiles(all []target, total, share int64) bool {
 	}
 	fullness := func(number uint32) float64 { return float64(live[number]) / float64(sizes[number]) }
 	// The copies take space until the snapshots are stored.
-	room := min(max(min(c.limit.Load()-total, c.config.Spare()/2), 0)+c.config.FileBytes, max(total/4, c.config.FileBytes))
+	headroom := min(max(min(c.limit.Load()-total, c.config.Spare()/2), 0)+c.config.FileBytes, max(total/4, c.config.FileBytes))
 	c.selected, c.toCopy = map[uint32]bool{}, 0
 	for _, number := range slices.SortedFunc(maps.Keys(live), func(a, b uint32) int {
 		return cmp.Or(cmp.Compare(fullness(a), fullness(b)), cmp.Compare(a, b))
 	}) {
 		isNeeded := dead > total/(3*share) && live[number] < sizes[number]
-		if (isNeeded || sizes[number] < c.config.FileBytes/smallFileShare) && (live[number] <= room || len(c.selected) == 0) {
-			c.selected[number], room, dead = true, room-live[number], dead-(sizes[number]-live[number])
+		if (isNeeded || sizes[number] < c.config.FileBytes/smallFileShare) && (live[number] <= headroom || len(c.selected) == 0) {
+			c.selected[number], headroom, dead = true, headroom-live[number], dead-(sizes[number]-live[number])
 			c.toCopy += live[number]
 		}
 	}

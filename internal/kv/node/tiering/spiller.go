@@ -58,83 +58,83 @@ type spiller struct {
 }
 
 // step spills one batch if that is needed and possible, and reports whether it did.
-func (p *spiller) step() (more bool) {
-	m, now := p.config.Ledger.Spill(), p.config.Runtime.Clock.Monotonic()
-	p.floor = min(p.floor, m.Used)
-	if p.files.Bytes()+p.cleaner.pendingBytes() >= p.limit.Load() {
-		return p.stop(0, !p.cleaner.isDue || now-p.hadSpaceAt > cleaningPause)
+func (s *spiller) step() (more bool) {
+	m, now := s.config.Ledger.Spill(), s.config.Runtime.Clock.Monotonic()
+	s.floor = min(s.floor, m.Used)
+	if s.files.Bytes()+s.cleaner.pendingBytes() >= s.limit.Load() {
+		return s.stop(0, !s.cleaner.isDue || now-s.hadSpaceAt > cleaningPause)
 	}
-	switch p.hadSpaceAt = now; {
+	switch s.hadSpaceAt = now; {
 	case m.Limit == 0 || m.Used <= m.Target:
-		return p.stop(0, false)
-	case now < p.failsUntil:
-		return p.stop(0, true)
-	case now < p.restsUntil && p.floor > 0 && m.Used <= p.floor+m.Limit/growthShare:
-		return p.stop(p.floor, false)
+		return s.stop(0, false)
+	case now < s.failsUntil:
+		return s.stop(0, true)
+	case now < s.restsUntil && s.floor > 0 && m.Used <= s.floor+m.Limit/growthShare:
+		return s.stop(s.floor, false)
 	}
-	p.restsUntil = 0
-	p.setFloor(p.floor, false)
-	all := p.targets()
-	if len(all) == 0 || p.passes >= allPasses || p.passes >= gentlePasses && m.Used < m.Urgent {
-		p.restsUntil = now + restPeriod
-		return p.stop(m.Used, false)
+	s.restsUntil = 0
+	s.setFloor(s.floor, false)
+	all := s.targets()
+	if len(all) == 0 || s.passes >= allPasses || s.passes >= gentlePasses && m.Used < m.Urgent {
+		s.restsUntil = now + restPeriod
+		return s.stop(m.Used, false)
 	}
-	next := p.slowest(all)
-	if _, err := p.spill(next, p.passes >= gentlePasses); err != nil {
-		p.config.Runtime.Logger.Error("failed to move values to the volume; they stay in memory", "error", err)
-		p.failsUntil = now + errorPause
-		return p.stop(0, true)
+	next := s.slowest(all)
+	if _, err := s.spill(next, s.passes >= gentlePasses); err != nil {
+		s.config.Runtime.Logger.Error("failed to move values to the volume; they stay in memory", "error", err)
+		s.failsUntil = now + errorPause
+		return s.stop(0, true)
 	}
-	p.hands[next.replica.Partition()] += p.transfer.Progress
-	p.passes += p.transfer.Progress / float64(len(all))
-	if p.freed += p.transfer.Bytes(); p.freed >= m.Limit/fruitShare {
-		p.passes, p.freed = 0, 0
+	s.hands[next.replica.Partition()] += s.transfer.Progress
+	s.passes += s.transfer.Progress / float64(len(all))
+	if s.freed += s.transfer.Bytes(); s.freed >= m.Limit/fruitShare {
+		s.passes, s.freed = 0, 0
 	}
 	return true
 }
 
 // stop tells the ledger why spilling has ended: at its target, at a floor, or because the volume is full. It returns false.
-func (p *spiller) stop(floor int64, isFull bool) bool {
-	p.passes, p.freed = 0, 0
-	p.setFloor(floor, isFull)
+func (s *spiller) stop(floor int64, isFull bool) bool {
+	s.passes, s.freed = 0, 0
+	s.setFloor(floor, isFull)
 	return false
 }
 
-func (p *spiller) setFloor(floor int64, isFull bool) {
-	p.floor = floor
-	p.isFull.Store(isFull)
-	p.config.Ledger.SetSpillFloor(floor, isFull)
+func (s *spiller) setFloor(floor int64, isFull bool) {
+	s.floor = floor
+	s.isFull.Store(isFull)
+	s.config.Ledger.SetSpillFloor(floor, isFull)
 }
 
 // slowest returns the target whose hand is furthest behind.
-func (p *spiller) slowest(all []target) target {
+func (s *spiller) slowest(all []target) target {
 	best := all[0]
 	for _, t := range all {
-		if p.hands[t.replica.Partition()] < p.hands[best.replica.Partition()] {
+		if s.hands[t.replica.Partition()] < s.hands[best.replica.Partition()] {
 			best = t
 		}
 	}
-	if behind := p.hands[best.replica.Partition()]; behind > 0 || p.hands == nil {
+	if behind := s.hands[best.replica.Partition()]; behind > 0 || s.hands == nil {
 		hands := make(map[uint32]float64, len(all))
 		for _, t := range all {
-			hands[t.replica.Partition()] = p.hands[t.replica.Partition()] - behind
+			hands[t.replica.Partition()] = s.hands[t.replica.Partition()] - behind
 		}
-		p.hands = hands
+		s.hands = hands
 	}
 	return best
 }
 
 // spill spills one batch of a store, and reports whether its hand has completed a pass.
-func (p *spiller) spill(t target, force bool) (complete bool, err error) {
-	t.state.Update(func(st *store.Store) { complete = st.CollectUnused(&p.transfer, force) })
-	if p.transfer.Bytes() == 0 {
+func (s *spiller) spill(t target, force bool) (complete bool, err error) {
+	t.state.Update(func(st *store.Store) { complete = st.CollectUnused(&s.transfer, force) })
+	if s.transfer.Bytes() == 0 {
 		return complete, nil
 	}
-	if err := p.transfer.Write(); err != nil && p.isCurrent(t) {
+	if err := s.transfer.Write(); err != nil && s.isCurrent(t) {
 		return false, err
 	}
-	p.metrics.spilled.Add(uint64(p.transfer.Bytes()))
-	p.install(t)
+	s.metrics.spilled.Add(uint64(s.transfer.Bytes()))
+	s.install(t)
 	return complete, nil
 }
 
@@ -147,32 +147,32 @@ type recaller struct {
 }
 
 // step recalls one batch if there is memory for it, and reports whether it did.
-func (c *recaller) step() (more bool) {
-	if !c.mayRecall(0) {
+func (rc *recaller) step() (more bool) {
+	if !rc.mayRecall(0) {
 		return false
 	}
-	if c.current.replica == nil || !c.isCurrent(c.current) {
-		c.current, c.cursor = target{}, store.Cursor{}
-		all := c.targets()
+	if rc.current.replica == nil || !rc.isCurrent(rc.current) {
+		rc.current, rc.cursor = target{}, store.Cursor{}
+		all := rc.targets()
 		for range all {
-			if c.last = (c.last + 1) % len(all); all[c.last].state.HasCold() {
-				c.current = all[c.last]
+			if rc.last = (rc.last + 1) % len(all); all[rc.last].state.HasCold() {
+				rc.current = all[rc.last]
 				break
 			}
 		}
-		if c.current.replica == nil {
+		if rc.current.replica == nil {
 			return false
 		}
 	}
-	t, complete := c.current, false
+	t, complete := rc.current, false
 	t.state.Update(func(st *store.Store) {
-		complete = st.CollectCold(&c.transfer, &c.cursor, func(uint32) bool { return true })
+		complete = st.CollectCold(&rc.transfer, &rc.cursor, func(uint32) bool { return true })
 	})
-	if c.transfer.Read() == nil { // otherwise the replica quarantines itself
-		c.install(t)
+	if rc.transfer.Read() == nil { // otherwise the replica quarantines itself
+		rc.install(t)
 	}
 	if complete {
-		c.current = target{}
+		rc.current = target{}
 	}
 	return !complete
 }

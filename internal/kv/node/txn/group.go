@@ -18,7 +18,7 @@ import (
 // gatedGroups is the number of groups that lock a lane's gate first after a conflict.
 const gatedGroups = 64
 
-// group runs calls of one lane in a workspace, and commits them as one transaction:
+// commitGroup runs calls of one lane in a workspace, and commits them as one transaction:
 //
 //	  +----------------- a key has changed: keep the locks -----------------+
 //	  v                                                                     |
@@ -28,7 +28,7 @@ const gatedGroups = 64
 //
 // Each round that finds a change leaves more keys locked, and locked keys do not change, so a script that derives its keys from
 // others finishes. A group that yields keeps its age, so it eventually is the oldest and yields to none; see command.Lock.WaitDie.
-type group struct {
+type commitGroup struct {
 	svc  *Service
 	lane *lane
 	task *task
@@ -61,8 +61,8 @@ type group struct {
 	neededPermit int64 // what the last execution needed when it stopped for lack of a permit, or 0
 }
 
-func newGroup(s *Service, l *lane, t *task) *group {
-	g := &group{svc: s, lane: l, task: t, members: s.lanes.take(l, maxGroup), limit: maxGroup, progress: progress{svc: s}}
+func newGroup(s *Service, l *lane, t *task) *commitGroup {
+	g := &commitGroup{svc: s, lane: l, task: t, members: s.lanes.take(l, maxGroup), limit: maxGroup, progress: progress{svc: s}}
 	g.memory.Init(s.budget, budget.Replies)
 	for _, m := range g.members {
 		if m.txn.isContendedRead() {
@@ -73,9 +73,9 @@ func newGroup(s *Service, l *lane, t *task) *group {
 }
 
 // run answers the group's calls, or puts some back into the lane. It returns the keys of those that have left the lane.
-func (g *group) run() [][]*laneKey { return g.runWith(g.attempt) }
+func (g *commitGroup) run() [][]*laneKey { return g.runWith(g.attempt) }
 
-func (g *group) runWith(attempt func()) [][]*laneKey {
+func (g *commitGroup) runWith(attempt func()) [][]*laneKey {
 	g.restart()
 	if g.lane.gated > 0 {
 		g.lane.gated--
@@ -94,7 +94,7 @@ func (g *group) runWith(attempt func()) [][]*laneKey {
 	return g.finished
 }
 
-func (g *group) attempt() {
+func (g *commitGroup) attempt() {
 	withoutLocks := g.svc.isStandby() && g.requester().onStandby
 	if withoutLocks {
 		g.gate, g.optimisticReads = nil, 0
@@ -136,7 +136,7 @@ func (g *group) attempt() {
 }
 
 // passGate locks the gate, and reports whether that succeeded. The calls that have arrived in the meantime join the group.
-func (g *group) passGate() bool {
+func (g *commitGroup) passGate() bool {
 	if granted, _ := g.lock(g.gate); !granted {
 		return false
 	}
@@ -152,7 +152,7 @@ func (g *group) passGate() bool {
 
 // moveGate records a conflict on some of the keys. It reports whether the lane's next groups can avoid it, which they do by locking
 // their declared keys in the lowest of those partitions first. Undeclared keys usually differ from call to call.
-func (g *group) moveGate(keys [][]byte) bool {
+func (g *commitGroup) moveGate(keys [][]byte) bool {
 	inConflict := map[string]bool{}
 	for _, key := range keys {
 		inConflict[string(key)] = true
@@ -165,7 +165,7 @@ func (g *group) moveGate(keys [][]byte) bool {
 	return len(partitions) > 0
 }
 
-func (g *group) execute() *workspace.Result {
+func (g *commitGroup) execute() *workspace.Result {
 	g.now = max(g.now, g.svc.rt.Clock.WallMillis())
 	t := workspace.Transaction{Router: g.router, Cluster: g, Cache: &g.cache, Now: g.now, BlockBytes: g.svc.blockBytes}
 	t.Micros = g.svc.scriptTime(g.now)
@@ -179,7 +179,7 @@ func (g *group) execute() *workspace.Result {
 }
 
 // handleStop handles an execution that stopped in member i.
-func (g *group) handleStop(i int, err error) {
+func (g *commitGroup) handleStop(i int, err error) {
 	m := g.members[i]
 	var failure *workspace.Failure
 	switch {
@@ -205,7 +205,7 @@ func (g *group) handleStop(i int, err error) {
 }
 
 // runAsPlan takes member i out of the group, and runs it without a workspace.
-func (g *group) runAsPlan(i int) {
+func (g *commitGroup) runAsPlan(i int) {
 	g.restart() // it needs the same keys
 	t := g.remove(i).txn
 	t.deadline.Join(nil)
@@ -215,7 +215,7 @@ func (g *group) runAsPlan(i int) {
 
 // announceReads tells client-side caching which keys the scripts have read. The keys are validated afterwards, so no change can fall
 // between the read and the start of tracking.
-func (g *group) announceReads(r *workspace.Result) {
+func (g *commitGroup) announceReads(r *workspace.Result) {
 	for i, m := range g.members {
 		reads, seen := m.txn.call.ReadSet(), r.Outcomes[i].Reads
 		if reads == nil || reads.Expect == nil {
@@ -236,7 +236,7 @@ func (g *group) announceReads(r *workspace.Result) {
 
 // validate reports whether keys are unchanged since they were fetched, without locking them. All fetches precede all checks, so the
 // keys then had their values at the same instant.
-func (g *group) validate(keys [][]byte) (unchanged bool) {
+func (g *commitGroup) validate(keys [][]byte) (unchanged bool) {
 	partitions, groups := workspace.ByPartition(g.router, keys)
 	checks, requests := make([]*twophase.Check, len(partitions)), make([]twophase.Request, len(partitions))
 	for i, p := range partitions {
@@ -256,7 +256,7 @@ func (g *group) validate(keys [][]byte) (unchanged bool) {
 	return unchanged
 }
 
-func (g *group) countChange(unchanged bool) {
+func (g *commitGroup) countChange(unchanged bool) {
 	if !unchanged {
 		g.svc.countRetry(RetryChanged)
 	}
@@ -264,7 +264,7 @@ func (g *group) countChange(unchanged bool) {
 
 // lock locks those keys that are not locked yet, and reports whether their cached records are current. If a lock is not granted, the
 // group starts over.
-func (g *group) lock(keys [][]byte) (granted, unchanged bool) {
+func (g *commitGroup) lock(keys [][]byte) (granted, unchanged bool) {
 	partitions, groups := workspace.ByPartition(g.router, slices.DeleteFunc(slices.Clone(keys), g.locks.Has))
 	alone, yielded := g.locks.IsEmpty() && len(partitions) == 1, g.yielded
 	g.yielded = false
@@ -295,7 +295,7 @@ func (g *group) lock(keys [][]byte) (granted, unchanged bool) {
 }
 
 // yield releases all locks after other transactions had some of the requested keys. The next attempt waits for those of one partition.
-func (g *group) yield(partitions []uint32, keys map[uint32][][]byte, replies [][]byte) {
+func (g *commitGroup) yield(partitions []uint32, keys map[uint32][][]byte, replies [][]byte) {
 	g.svc.countRetry(RetryLocked)
 	var refused [][]byte
 	for i, p := range partitions {
@@ -311,7 +311,7 @@ func (g *group) yield(partitions []uint32, keys map[uint32][][]byte, replies [][
 	g.restart()
 }
 
-func (g *group) handleCheck(check *twophase.Check, reply []byte) (unchanged, ok bool) {
+func (g *commitGroup) handleCheck(check *twophase.Check, reply []byte) (unchanged, ok bool) {
 	changed, now, ok := check.Changed(reply)
 	if g.cache.Drop(changed...); len(changed) > 0 && g.lane.gated == 0 {
 		g.moveGate(changed)
@@ -322,7 +322,7 @@ func (g *group) handleCheck(check *twophase.Check, reply []byte) (unchanged, ok 
 
 // commit commits the writes of an execution whose keys are all locked and unchanged. Even without writes it asks the primary, which
 // knows whether recovery has taken a lock away.
-func (g *group) commit(r *workspace.Result) {
+func (g *commitGroup) commit(r *workspace.Result) {
 	commit, finishes := g.locks.Commit(r.Writes)
 	g.reserved = new(reservedKeys)
 	r.Writes, r.Transfers = nil, nil // the steps have copies; see workspace.Memory
@@ -354,7 +354,7 @@ func (g *group) commit(r *workspace.Result) {
 
 // resolve asks the primary whether a commit with an unknown outcome took effect, and returns a reply that stands for the commit's.
 // If the outcome stays unknown, it answers the members and returns nil.
-func (g *group) resolve(unknown []byte) []byte {
+func (g *commitGroup) resolve(unknown []byte) []byte {
 	deadline := g.latestDeadline()
 	if !g.svc.canRetry(deadline) {
 		g.answerAll(unknown)
@@ -372,7 +372,7 @@ func (g *group) resolve(unknown []byte) []byte {
 	return nil
 }
 
-func (g *group) succeed(r *workspace.Result) {
+func (g *commitGroup) succeed(r *workspace.Result) {
 	members, outcomes := g.members, r.Outcomes
 	g.svc.afterServed(g.reserved, g.latestDeadline(), func() { // the lane continues, because the blocked clients may need it
 		for i, m := range members {
@@ -394,7 +394,7 @@ func isTransient(reply []byte) bool {
 }
 
 // fail handles the reply of a failed step, after which the transaction cannot commit.
-func (g *group) fail(reply []byte) {
+func (g *commitGroup) fail(reply []byte) {
 	if isTransient(reply) {
 		g.backOff(reply)
 		return
@@ -407,7 +407,7 @@ func (g *group) fail(reply []byte) {
 	}
 }
 
-func (g *group) backOff(why []byte) {
+func (g *commitGroup) backOff(why []byte) {
 	g.restart()
 	switch {
 	case bytes.Contains(g.lastError, []byte(command.ErrLockTimeout)): // later attempts had too little time to tell more
@@ -426,12 +426,12 @@ func (g *group) backOff(why []byte) {
 }
 
 // restart releases all locks and begins a new transaction.
-func (g *group) restart() {
+func (g *commitGroup) restart() {
 	g.release()
 	g.router, g.locks = g.svc.router.Keys(), g.newLockSet()
 }
 
-func (g *group) newLockSet() *twophase.LockSet {
+func (g *commitGroup) newLockSet() *twophase.LockSet {
 	age := uint64(0)
 	if len(g.members) > 0 && !g.isExclusive() { // like a plan, an exclusive group locks the partitions in order
 		age = g.members[0].age
@@ -440,7 +440,7 @@ func (g *group) newLockSet() *twophase.LockSet {
 }
 
 // release unlocks all keys asynchronously. The transaction must not have committed.
-func (g *group) release() {
+func (g *commitGroup) release() {
 	g.progress.end()
 	s, locks := g.svc, g.locks
 	if locks == nil {
@@ -459,27 +459,27 @@ func (g *group) release() {
 }
 
 // shrink returns all but the first n members to the lane.
-func (g *group) shrink(n int) {
+func (g *commitGroup) shrink(n int) {
 	if n < len(g.members) {
 		g.svc.lanes.putBack(g.lane, g.members[n:])
 		g.members, g.limit = g.members[:n:n], n
 	}
 }
 
-func (g *group) remove(i int) *member {
+func (g *commitGroup) remove(i int) *member {
 	m := g.members[i]
 	g.members, g.finished = slices.Delete(g.members, i, i+1), append(g.finished, m.laneKeys)
 	return m
 }
 
-func (g *group) answerAll(reply []byte) {
+func (g *commitGroup) answerAll(reply []byte) {
 	for len(g.members) > 0 {
 		g.remove(0).txn.answer(bytes.Clone(reply))
 	}
 }
 
 // dropExpired answers the members that have no time for another attempt.
-func (g *group) dropExpired() {
+func (g *commitGroup) dropExpired() {
 	for i := 0; i < len(g.members); {
 		switch m := g.members[i]; {
 		case g.svc.canRetry(m.txn.deadline.At()) && (g.retries == 0 || !m.txn.call.Client.IsDisconnected()):
@@ -492,7 +492,7 @@ func (g *group) dropExpired() {
 	}
 }
 
-func (g *group) declaredKeys() (keys [][]byte) {
+func (g *commitGroup) declaredKeys() (keys [][]byte) {
 	seen := map[string]bool{}
 	for _, m := range g.members {
 		m.Spec.AnyKey(m.Args, func(key []byte) bool {
@@ -506,7 +506,7 @@ func (g *group) declaredKeys() (keys [][]byte) {
 }
 
 // requester has no allowance, because the group reserves its own memory.
-func (g *group) requester() (b requester) {
+func (g *commitGroup) requester() (b requester) {
 	b.onStandby, b.hasReplies = true, true
 	b.reserved = g.reserved
 	for _, m := range g.members {
@@ -520,10 +520,10 @@ func (g *group) requester() (b requester) {
 }
 
 // send and sendIdempotent are stepSenders.
-func (g *group) send(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
+func (g *commitGroup) send(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
 	g.svc.send(g.requester(), partition, spec, args, deadline, then)
 }
 
-func (g *group) sendIdempotent(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
+func (g *commitGroup) sendIdempotent(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
 	g.svc.sendIdempotent(g.requester(), partition, spec, args, deadline, then)
 }

@@ -14,7 +14,7 @@ import (
 const maxRoundCredit = 500 * time.Millisecond
 
 // round sends requests in parallel and returns their replies.
-func (g *group) round(send stepSender, deadline int64, requests ...twophase.Request) [][]byte {
+func (g *commitGroup) round(send stepSender, deadline int64, requests ...twophase.Request) [][]byte {
 	startedAt := g.svc.rt.Clock.Monotonic()
 	replies := g.task.sendAll(g.progress.watching(send), deadline, requests...)
 	g.creditRound(startedAt, replies...)
@@ -22,14 +22,14 @@ func (g *group) round(send stepSender, deadline int64, requests ...twophase.Requ
 }
 
 // creditRound extends the deadlines by the duration of a round trip, unless it has failed.
-func (g *group) creditRound(startedAt int64, replies ...[]byte) {
+func (g *commitGroup) creditRound(startedAt int64, replies ...[]byte) {
 	if !slices.ContainsFunc(replies, hasFailed) {
 		g.lane.credit.Add(min(g.svc.since(startedAt), maxRoundCredit))
 	}
 }
 
 // deadline returns the earliest deadline of a member.
-func (g *group) deadline() int64 {
+func (g *commitGroup) deadline() int64 {
 	earliest := g.members[0].txn.deadline.At()
 	for _, m := range g.members[1:] {
 		earliest = min(earliest, m.txn.deadline.At())
@@ -37,14 +37,14 @@ func (g *group) deadline() int64 {
 	return earliest
 }
 
-func (g *group) latestDeadline() (latest int64) {
+func (g *commitGroup) latestDeadline() (latest int64) {
 	for _, m := range g.members {
 		latest = max(latest, m.txn.deadline.At())
 	}
 	return latest
 }
 
-func (g *group) finishDeadline() int64 {
+func (g *commitGroup) finishDeadline() int64 {
 	if deadline := g.latestDeadline(); g.svc.canRetry(deadline) {
 		return deadline
 	}

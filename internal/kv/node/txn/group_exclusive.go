@@ -9,11 +9,11 @@ import (
 )
 
 // isExclusive reports whether the group's first call needs all partitions to itself; see workspace.Transaction.Exclusive.
-func (g *group) isExclusive() bool { return len(g.members) > 0 && g.members[0].exclusive }
+func (g *commitGroup) isExclusive() bool { return len(g.members) > 0 && g.members[0].exclusive }
 
 // attemptExclusively locks all partitions before it executes the first call, so no key has to be checked. As in one partition, all
 // other calls wait for it.
-func (g *group) attemptExclusively() {
+func (g *commitGroup) attemptExclusively() {
 	g.shrink(1)
 	g.restart()
 	g.cache = workspace.Cache{}
@@ -33,7 +33,7 @@ func (g *group) attemptExclusively() {
 }
 
 // lockPartitions locks whole partitions, in order. If that fails, the group starts over or is answered, and it returns false.
-func (g *group) lockPartitions(partitions []uint32) bool {
+func (g *commitGroup) lockPartitions(partitions []uint32) bool {
 	for _, p := range partitions {
 		check := twophase.NewCheck(0)
 		lock := g.locks.Lock(p, [][]byte{g.router.PartitionLockKey(p)}, check, true)

@@ -9,10 +9,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-var _ workspace.Cluster = (*group)(nil)
+var _ workspace.Cluster = (*commitGroup)(nil)
 
 // Read implements workspace.Cluster.
-func (g *group) Read(requests []twophase.Request) (replies [][]byte) {
+func (g *commitGroup) Read(requests []twophase.Request) (replies [][]byte) {
 	for i, r := range requests {
 		requests[i] = g.locks.AfterPredecessors(r)
 	}
@@ -21,20 +21,20 @@ func (g *group) Read(requests []twophase.Request) (replies [][]byte) {
 }
 
 // Keys implements workspace.Cluster.
-func (g *group) Keys(pattern []byte) []byte {
-	if ring.IsWhole(pattern) && !g.locks.IsEmpty() { // KEYS would wait for the group's own locks
+func (g *commitGroup) Keys(pattern []byte) []byte {
+	if ring.IsSinglePartition(pattern) && !g.locks.IsEmpty() { // KEYS would wait for the group's own locks
 		return g.Read([]twophase.Request{twophase.List(g.router, pattern)})[0]
 	}
 	return g.submit(catalog.Commands.ListKeys(pattern))
 }
 
 // Scan implements workspace.Cluster.
-func (g *group) Scan(args [][]byte) []byte {
+func (g *commitGroup) Scan(args [][]byte) []byte {
 	return g.submit(command.NewCall(catalog.Commands.Lookup(args[0]), args, 2))
 }
 
 // submit runs a listing as a client would, and returns its reply.
-func (g *group) submit(list *command.Call) []byte {
+func (g *commitGroup) submit(list *command.Call) []byte {
 	list.OnStandby = g.requester().onStandby
 	g.duringExecution(func() {
 		startedAt := g.svc.rt.Clock.Monotonic()
@@ -49,25 +49,25 @@ func (g *group) submit(list *command.Call) []byte {
 }
 
 // duringExecution waits for other nodes in the middle of an execution. That must not be reported as a stall of this node.
-func (g *group) duringExecution(wait func()) {
+func (g *commitGroup) duringExecution(wait func()) {
 	g.endComputation()
 	wait()
 	g.beginComputation()
 }
 
-func (g *group) beginComputation() {
+func (g *commitGroup) beginComputation() {
 	g.watchdog, g.computingSince = g.svc.stalls.Watch(nil), g.svc.rt.Clock.Monotonic()
 }
 
 // endComputation extends the deadlines by the time that the calls have computed. As in one partition, a slow command does not time out.
-func (g *group) endComputation() {
+func (g *commitGroup) endComputation() {
 	g.watchdog.Stop()
 	g.lane.credit.Add(g.svc.since(g.computingSince))
 }
 
 // CopyScripts implements workspace.Cluster. Every leader has all acknowledged scripts and libraries, but a follower may be behind or
 // still empty. A node that leads no partition therefore asks the leader of partition 0.
-func (g *group) CopyScripts(to *store.Store) (failure []byte) {
+func (g *commitGroup) CopyScripts(to *store.Store) (failure []byte) {
 	s := g.svc
 	for _, r := range s.replicas.All() {
 		if _, leading := r.Leadership(); leading && !r.IsFrozen() {
@@ -89,6 +89,6 @@ func (g *group) CopyScripts(to *store.Store) (failure []byte) {
 }
 
 // CopySettings implements workspace.Cluster.
-func (g *group) CopySettings(to *store.Store) {
+func (g *commitGroup) CopySettings(to *store.Store) {
 	g.svc.viewStore(func(from *store.Store) { to.CopyMetadata(from, store.Settings) })
 }

@@ -13,7 +13,7 @@ import (
 func (m *member) needsRoom() bool { return m.NeedsCapacity() && !m.whenFull }
 
 // passesFullNodes reports whether an execution obeys those rules. If not, it refuses members or prepares them to run again.
-func (g *group) passesFullNodes(r *workspace.Result) bool {
+func (g *commitGroup) passesFullNodes(r *workspace.Result) bool {
 	s := g.svc
 	if !g.addsData() || s.ledger.HasAmpleRoom() {
 		return true
@@ -38,7 +38,7 @@ func (g *group) passesFullNodes(r *workspace.Result) bool {
 
 // treatDeclaredAsFull calls treatAsFull for the members that declare a key in a full partition, and reports whether there were any. The
 // scripts that drain a full queue thus still commit together.
-func (g *group) treatDeclaredAsFull() (found bool) {
+func (g *commitGroup) treatDeclaredAsFull() (found bool) {
 	for _, m := range slices.Clone(g.members) {
 		if refusal := g.svc.Refusal(m.Call.Call); m.needsRoom() && refusal != "" {
 			g.treatAsFull(m, refusal)
@@ -48,7 +48,7 @@ func (g *group) treatDeclaredAsFull() (found bool) {
 	return found
 }
 
-func (g *group) treatAsFull(m *member, refusal string) {
+func (g *commitGroup) treatAsFull(m *member, refusal string) {
 	if m.Spec.RunsWhenFull(m.Args) {
 		m.runWhenFull(refusal)
 	} else {
@@ -57,7 +57,7 @@ func (g *group) treatAsFull(m *member, refusal string) {
 }
 
 // refuseGrowth handles an execution whose writes do not fit. Each call gets its own verdict.
-func (g *group) refuseGrowth(message string) {
+func (g *commitGroup) refuseGrowth(message string) {
 	switch m := g.members[0]; {
 	case len(g.members) > 1:
 		g.shrink(1)

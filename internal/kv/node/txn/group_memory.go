@@ -29,7 +29,7 @@ const (
 // Reserve implements workspace.Cluster.
 //
 // The overdraft lets a full node read and delete. A workspace that adds more than growthWhenFull must fit into the budget.
-func (g *group) Reserve(m workspace.Memory) bool {
+func (g *commitGroup) Reserve(m workspace.Memory) bool {
 	bytes := m.Data + m.Script
 	if m.Data > smallWorkspace && !g.writes() {
 		bytes += 2 * m.Data // commands such as ZUNION build tables of all elements; for a write, Data includes the result
@@ -57,22 +57,22 @@ func (g *group) Reserve(m workspace.Memory) bool {
 
 // leavesRoomForOverdraft reports whether a workspace may grow without the node's overdraft. Large workspaces share only half of the
 // budget, because the one with the overdraft comes on top of them, and so does the garbage of those that had to stop.
-func (g *group) leavesRoomForOverdraft(more int64) bool {
+func (g *commitGroup) leavesRoomForOverdraft(more int64) bool {
 	b, own := g.svc.budget, g.memory.Reserved()
 	return own+more <= growthWhenFull || b.Used()+more <= b.Capacity()/2 || b.Used()-own <= b.Capacity()/8
 }
 
-func (g *group) writes() bool {
+func (g *commitGroup) writes() bool {
 	return slices.ContainsFunc(g.members, func(m *member) bool { return m.Spec.IsWrite() })
 }
 
-func (g *group) addsData() bool {
+func (g *commitGroup) addsData() bool {
 	return slices.ContainsFunc(g.members, func(m *member) bool { return m.NeedsCapacity() })
 }
 
 // awaitCapacity reports whether the whole budget could hold bytes. Garbage, expired keys and recent commit records do not
 // cause a refusal.
-func (g *group) awaitCapacity(bytes int64) bool {
+func (g *commitGroup) awaitCapacity(bytes int64) bool {
 	s := g.svc
 	for bytes > s.budget.Capacity()+s.ledger.Usage().Garbage/4*3 {
 		now := s.rt.Clock.Monotonic()
@@ -84,7 +84,7 @@ func (g *group) awaitCapacity(bytes int64) bool {
 }
 
 // awaitOthers delays a large overdraft while other clients hold much of the budget.
-func (g *group) awaitOthers(more int64) {
+func (g *commitGroup) awaitOthers(more int64) {
 	for b, own := g.svc.budget, g.memory.Reserved(); own+more > growthWhenFull; {
 		if more <= b.Available() || b.Used()-own <= b.Capacity()/8 || !g.awaitMemory() {
 			return
@@ -93,7 +93,7 @@ func (g *group) awaitOthers(more int64) {
 }
 
 // awaitMemory pauses an execution briefly. It returns false once the group has waited for maxMemoryWait, because it may hold locks.
-func (g *group) awaitMemory() bool {
+func (g *commitGroup) awaitMemory() bool {
 	if g.waited >= maxMemoryWait {
 		return false
 	}
@@ -104,7 +104,7 @@ func (g *group) awaitMemory() bool {
 }
 
 // makeRoom handles an execution that ran out of memory in member i. It tries fewer calls, then a plan, a permit or the overdraft.
-func (g *group) makeRoom(i int) {
+func (g *commitGroup) makeRoom(i int) {
 	g.restart()
 	g.cache = workspace.Cache{}
 	g.memory.ReleaseAll()
@@ -129,7 +129,7 @@ func (g *group) makeRoom(i int) {
 }
 
 // awaitPermit waits for a permit that covers bytes. The time does not count towards the deadlines of the lane's calls.
-func (g *group) awaitPermit(bytes int64) (granted bool) {
+func (g *commitGroup) awaitPermit(bytes int64) (granted bool) {
 	since := g.svc.rt.Clock.Monotonic()
 	g.task.await(func(done func()) {
 		g.svc.commits.await(&g.permit, bytes, func(ok bool) {
@@ -142,7 +142,7 @@ func (g *group) awaitPermit(bytes int64) (granted bool) {
 }
 
 // awaitOverdraft waits for the node's overdraft, and reports whether that took no longer than a client waits for memory.
-func (g *group) awaitOverdraft(m *member) bool {
+func (g *commitGroup) awaitOverdraft(m *member) bool {
 	since := g.svc.rt.Clock.Monotonic()
 	g.svc.commits.release(&g.permit)
 	g.task.await(g.svc.overdraft.acquire)
@@ -153,7 +153,7 @@ func (g *group) awaitOverdraft(m *member) bool {
 }
 
 // commitIfFits commits an execution once all participants have capacity for its writes; see txn.withCapacity.
-func (g *group) commitIfFits(r *workspace.Result) {
+func (g *commitGroup) commitIfFits(r *workspace.Result) {
 	demands := g.demands(r)
 	byBlock := g.svc.ledger.AllSpill() && deferStagedTrees(demands, r)
 	switch v := g.reserveCapacity(demands); v.Outcome {
@@ -184,7 +184,7 @@ func deferStagedTrees(demands []capacity.Demand, r *workspace.Result) (deferred 
 }
 
 // reserveCapacity waits until the ledger admits or refuses the demands, or time runs out, and returns the last verdict.
-func (g *group) reserveCapacity(demands []capacity.Demand) capacity.Verdict {
+func (g *commitGroup) reserveCapacity(demands []capacity.Demand) capacity.Verdict {
 	s := g.svc
 	var delay capacity.Delay
 	for len(demands) > 0 {
@@ -200,7 +200,7 @@ func (g *group) reserveCapacity(demands []capacity.Demand) capacity.Verdict {
 }
 
 // creditWrites gives a large commit as much extra time as a large command gets. The calls that wait in the lane get it too.
-func (g *group) creditWrites(r *workspace.Result) {
+func (g *commitGroup) creditWrites(r *workspace.Result) {
 	bytes := 0
 	for _, commands := range r.Writes {
 		bytes += len(commands)
@@ -211,7 +211,7 @@ func (g *group) creditWrites(r *workspace.Result) {
 }
 
 // demands returns the growth that needs admission.
-func (g *group) demands(r *workspace.Result) (demands []capacity.Demand) {
+func (g *commitGroup) demands(r *workspace.Result) (demands []capacity.Demand) {
 	var total, staged int64
 	for _, p := range slices.Sorted(maps.Keys(r.Growth)) {
 		if growth := max(r.Growth[p], 0); growth+r.Staged[p] > 0 {
@@ -230,7 +230,7 @@ func (g *group) demands(r *workspace.Result) (demands []capacity.Demand) {
 
 // fitsReplicas reports whether all replicas could hold the commit of an execution, and fails it otherwise. Reserve has checked only
 // this node's budget, and other nodes may have less.
-func (g *group) fitsReplicas(r *workspace.Result) bool {
+func (g *commitGroup) fitsReplicas(r *workspace.Result) bool {
 	if !g.permit.turn || !g.addsData() {
 		return true
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestAGroupDoesNotRetainACallThatHasLeft(t *testing.T) {
-	g := &group{members: []*member{{txn: new(txn)}}}
+	g := &commitGroup{members: []*member{{txn: new(txn)}}}
 	left := weak.Make(g.remove(0).txn)
 	runtime.GC()
 	require.Nil(t, left.Value(), "its replies are no longer charged to the budget")

@@ -20,7 +20,7 @@ const renewEvery = 50 * time.Millisecond
 // To the rest of the cluster, that is a long command (see package stall): calls that wait for its keys do not time out, and recovery
 // leaves its locks alone. Both end within stall.Max of the last block that got through.
 type stager struct {
-	group              *group
+	group              *commitGroup
 	reserved           []capacity.Demand // shrinks as the partitions receive the data
 	renewedAt          int64
 	watchdog, previous *stall.Watchdog // they overlap, because a new one is silent at first
@@ -29,7 +29,7 @@ type stager struct {
 
 // transfer stages the values of an execution whose keys are locked, and reports whether that succeeded. With byBlock, each block needs
 // admission.
-func (g *group) transfer(r *workspace.Result, reserved []capacity.Demand, byBlock bool) bool {
+func (g *commitGroup) transfer(r *workspace.Result, reserved []capacity.Demand, byBlock bool) bool {
 	return len(r.Transfers) == 0 || g.stage(reserved, func(s *stager) (err error) {
 		var to workspace.Stager = s
 		if byBlock {
@@ -43,7 +43,7 @@ func (g *group) transfer(r *workspace.Result, reserved []capacity.Demand, byBloc
 }
 
 // stage calls send with a stager. If that fails, the group starts over or is answered, and stage returns false.
-func (g *group) stage(reserved []capacity.Demand, send func(*stager) error) bool {
+func (g *commitGroup) stage(reserved []capacity.Demand, send func(*stager) error) bool {
 	s := &stager{group: g, reserved: reserved, renewedAt: g.svc.rt.Clock.Monotonic()}
 	s.reportProgress()
 	err := send(s)

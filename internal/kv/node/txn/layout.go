@@ -94,7 +94,7 @@ func (l *LayoutChanger) end(to ring.Layout, began int64, reply []byte) {
 
 // layoutTxn is a transaction that moves the keys of database 0 like a streamed SWAPDB, and records the new layout in the same commit.
 type layoutTxn struct {
-	*group
+	*commitGroup
 	txn    *txn
 	change ring.LayoutChange // its Revision is 0 until a partition has applied it
 }
@@ -127,7 +127,7 @@ func (x *layoutTxn) move(partitions []uint32, after int) {
 	}
 	// The idempotency records and the time of the old partitions follow the keys, so that a retry finds its result, and a key that has
 	// expired does not reappear in a partition whose clock is behind.
-	home, toWhole := target.Partition(ring.Whole.DefaultDatabaseSlot(0)), change.Layout.IsWhole(0)
+	home, toWhole := target.Partition(ring.Whole.DefaultDatabaseSlot(0)), change.Layout.IsSinglePartition(0)
 	replies, sourceTime := store.New(0), int64(0)
 	for _, p := range partitions {
 		size, ok := x.measure(p, store.CursorEnd)
@@ -186,7 +186,7 @@ func (x *layoutTxn) fits() bool {
 			x.txn.renewDeadline()
 		}
 	}
-	if to.IsWhole(0) {
+	if to.IsSinglePartition(0) {
 		partitions = []uint32{x.router.Partition(to.DefaultDatabaseSlot(0))}
 	}
 	demands := make([]capacity.Demand, len(partitions))

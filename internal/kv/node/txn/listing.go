@@ -105,7 +105,7 @@ func (s *Service) listWithLocks(t *txn, task *task) {
 
 // canLockPromptly reports whether all partitions respond, and none is receiving a large value. If not, the group starts over or is
 // answered: while it waited for that partition, it would keep the others locked.
-func (g *group) canLockPromptly() bool {
+func (g *commitGroup) canLockPromptly() bool {
 	var requests []twophase.Request
 	for _, p := range g.router.AllPartitions() {
 		requests = append(requests, twophase.KeySet(g.router, p, nil, nil))
@@ -119,7 +119,7 @@ func (g *group) canLockPromptly() bool {
 	return true
 }
 
-func (g *group) attemptListing() {
+func (g *commitGroup) attemptListing() {
 	g.locks.RestrictTo(command.DatabaseSet(0).With(0))
 	if !g.canLockPromptly() || !g.lockPartitions(g.router.AllPartitions()) {
 		return

@@ -160,8 +160,8 @@ func pendingTxnsIn(st *store.Store, partition uint32, old int64) (all []*pending
 		return nil
 	}
 	locks := map[string]*pendingTxn{}
-	for key, document := range st.AllMetadata(store.Transactions) {
-		l, ok := command.ParseLock(document)
+	for key, encoded := range st.AllMetadata(store.Transactions) {
+		l, ok := command.ParseLock(encoded)
 		if !ok {
 			continue
 		}
@@ -173,8 +173,8 @@ func pendingTxnsIn(st *store.Store, partition uint32, old int64) (all []*pending
 		}
 		x.lockedKeys = append(x.lockedKeys, []byte(key))
 	}
-	for id, document := range st.AllMetadata(store.CommitRecords) {
-		if d, ok := twophase.ParseCommitRecord(document); ok && (d.Status == twophase.TxnCommitted || d.Time < old) {
+	for id, encoded := range st.AllMetadata(store.CommitRecords) {
+		if d, ok := twophase.ParseCommitRecord(encoded); ok && (d.Status == twophase.TxnCommitted || d.Time < old) {
 			key := pendingTxnKey{partition, store.CommitRecords, id}
 			all = append(all, &pendingTxn{pendingTxnKey: key, decision: d, isExpired: d.Time < old})
 		}

@@ -69,7 +69,7 @@ func (s *Service) streamSwap(t *txn, task *task, request swapRequest) {
 }
 
 // lockDatabases is like lockPartitions for the databases of a swap and of its watched keys.
-func (g *group) lockDatabases(swap *workspace.Swap, watched ...command.Watched) bool {
+func (g *commitGroup) lockDatabases(swap *workspace.Swap, watched ...command.Watched) bool {
 	databases, partitions := command.DatabaseSet(0).With(swap.First).With(swap.Second), slices.Clone(swap.Partitions)
 	for _, w := range watched {
 		databases, partitions = databases.With(ring.Database(w.Key)), append(partitions, g.router.Partition(g.router.Slot(w.Key)))
@@ -80,7 +80,7 @@ func (g *group) lockDatabases(swap *workspace.Swap, watched ...command.Watched) 
 }
 
 // checkWatched reports whether locked keys are unchanged since WATCH. If not, the group starts over or is answered.
-func (g *group) checkWatched(watched []command.Watched) bool {
+func (g *commitGroup) checkWatched(watched []command.Watched) bool {
 	for _, reply := range g.round(g.send, g.deadline(), twophase.CheckWatched(g.router, watched)...) {
 		switch {
 		case twophase.HasChanged(reply):
@@ -97,7 +97,7 @@ func (g *group) checkWatched(watched []command.Watched) bool {
 }
 
 // stageSwap stages and commits a swap whose databases are locked.
-func (g *group) stageSwap(swap *workspace.Swap) {
+func (g *commitGroup) stageSwap(swap *workspace.Swap) {
 	reply := g.members[0].JoinReplies([][]byte{[]byte("+OK\r\n")})
 	r := &workspace.Result{Outcomes: []workspace.Outcome{{Reply: reply.Buf}}}
 	if g.stage(nil, func(to *stager) (err error) {

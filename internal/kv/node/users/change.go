@@ -47,7 +47,7 @@ var errUnknownOutcome = errors.New("the users may or may not have been changed: 
 
 // StartChange is the asynchronous form of Change. done is called once, on any goroutine.
 func (s *Service) StartChange(c cluster.ChangeUsers, limit time.Duration, done func(*cluster.UsersStatus, error)) {
-	u := &change{users: s, request: c, deadline: s.rt.Clock.Monotonic() + limit.Nanoseconds(), done: done}
+	ch := &change{users: s, request: c, deadline: s.rt.Clock.Monotonic() + limit.Nanoseconds(), done: done}
 	m := s.router.Map()
 	if m == nil {
 		done(nil, s.router.CheckClusterID(c.ClusterID))
@@ -73,7 +73,7 @@ func (s *Service) StartChange(c cluster.ChangeUsers, limit time.Duration, done f
 		done(first.Status(), nil)
 		return
 	}
-	u.read()
+	ch.read()
 }
 
 // unsupportedError returns an error that names the components which do not support users yet.
@@ -141,46 +141,46 @@ func (ch *change) onRead(reply string) {
 		ch.retry(strings.TrimSpace(problem))
 		return
 	}
-	now := ch.users.initial
-	if document, found := operations.DecodeUsers([]byte(reply)); found {
+	current := ch.users.initial
+	if encoded, found := operations.DecodeUsers([]byte(reply)); found {
 		var err error
-		if now, err = access.Decode(document); err != nil {
+		if current, err = access.Decode(encoded); err != nil {
 			ch.done(nil, err)
 			return
 		}
 	}
-	if ch.proposed != nil && ch.finishIfDecided(now) {
+	if ch.proposed != nil && ch.finishIfDecided(current) {
 		return
 	}
-	apply := now.Apply
+	apply := current.Apply
 	if ch.users.hasChangedPrimary() {
-		apply = now.ApplyAfterPromotion
+		apply = current.ApplyAfterPromotion
 	}
 	next, err := apply(ch.request)
 	switch {
 	case err != nil:
 		ch.done(nil, err)
-	case next == now:
-		ch.done(now.Status(), nil)
-	case ch.users.router.Map().Format() < formats.DatabaseRules && next.HasDatabaseRules() && !now.HasDatabaseRules():
+	case next == current:
+		ch.done(current.Status(), nil)
+	case ch.users.router.Map().Format() < formats.DatabaseRules && next.HasDatabaseRules() && !current.HasDatabaseRules():
 		ch.done(nil, errNoDatabaseRules)
 	default:
-		ch.set(now, next)
+		ch.set(current, next)
 	}
 }
 
 // finishIfDecided completes the change if the current list reveals its outcome, and reports whether it did.
-func (ch *change) finishIfDecided(now *access.Users) bool {
+func (ch *change) finishIfDecided(current *access.Users) bool {
 	switch {
-	case ch.committed && now.Revision() >= ch.proposed.Revision(), string(now.Encode()) == string(ch.proposed.Encode()):
+	case ch.committed && current.Revision() >= ch.proposed.Revision(), string(current.Encode()) == string(ch.proposed.Encode()):
 		var names []string
 		for _, s := range ch.request.Set {
 			names = append(names, s.Name)
 		}
 		ch.users.rt.Logger.Info("users changed", "by", ch.request.By, "set", names, "deleted", ch.request.Delete, "revision",
 			ch.proposed.Revision())
-		ch.done(now.Status(), nil)
-	case now.Revision() > ch.proposed.Revision():
+		ch.done(current.Status(), nil)
+	case current.Revision() > ch.proposed.Revision():
 		ch.done(nil, errUnknownOutcome)
 	default:
 		return false // not written, so apply the change again
@@ -188,9 +188,9 @@ func (ch *change) finishIfDecided(now *access.Users) bool {
 	return true
 }
 
-func (ch *change) set(now, next *access.Users) {
+func (ch *change) set(current, next *access.Users) {
 	ch.proposed, ch.committed = next, false
-	spec, args := operations.SetUsers(now.Revision(), next.Revision(), next.Encode())
+	spec, args := operations.SetUsers(current.Revision(), next.Revision(), next.Encode())
 	ch.submit(spec, args, func(reply string) {
 		switch {
 		case reply == ":1\r\n":

@@ -21,7 +21,7 @@ type Storage interface {
 	// Load returns the saved list. Without one, the error is os.ErrNotExist.
 	Load() ([]byte, error)
 	// Save replaces the saved list atomically and durably.
-	Save(document []byte) error
+	Save(encoded []byte) error
 }
 
 // Router executes commands anywhere in the cluster.
@@ -74,10 +74,10 @@ type Service struct {
 
 	// The following fields are owned by Tick.
 
-	// document is the encoded form of the applied list, or nil. It is passed on verbatim, because it may have fields
+	// encoded is the encoded form of the applied list, or nil. It is passed on verbatim, because it may have fields
 	// that this version does not know.
-	document   []byte
-	unsaved    bool   // document has not been written to the volume yet
+	encoded    []byte
+	unsaved    bool   // encoded has not been written to the volume yet
 	unreadable []byte // the last document that this version could not decode
 	restored   int64  // monotonic time of the last writeBack attempt
 }
@@ -132,13 +132,13 @@ func (s *Service) apply(next *access.Users) {
 // list.
 func (s *Service) load() {
 	s.applied.Store(s.initial.WithExtraPassword(s.extraPassword))
-	document, err := s.storage.Load()
+	encoded, err := s.storage.Load()
 	if errors.Is(err, os.ErrNotExist) {
 		return
 	}
 	var found *access.Users
 	if err == nil {
-		found, err = access.Decode(document)
+		found, err = access.Decode(encoded)
 	}
 	if err != nil {
 		s.rt.Logger.Error("cannot read the user list on the volume: rejecting logins until a peer sends it", "error", err)
@@ -146,7 +146,7 @@ func (s *Service) load() {
 		return
 	}
 	s.applied.Store(found.WithExtraPassword(s.extraPassword))
-	s.document = document
+	s.encoded = encoded
 }
 
 // Expect rejects logins if the map says that the cluster has users and this node has not received them yet.
@@ -164,8 +164,8 @@ func (s *Service) IsWaiting() bool { return s.Users() == access.Closed() }
 func (s *Service) Tick(now int64) {
 	updates := s.takeUpdates()
 	for _, q := range updates {
-		if len(q.document) > 0 {
-			s.applyDocument(q.document)
+		if len(q.encoded) > 0 {
+			s.applyDocument(q.encoded)
 		}
 		s.lastConfirmed.Store(now)
 	}
@@ -184,20 +184,20 @@ func (s *Service) Tick(now int64) {
 
 // applyDocument applies a user list from partition 0, unless it is older than the current one. Two lists with the
 // same revision differ only if one was lost along with the majority that stored it; the leader's list then wins.
-func (s *Service) applyDocument(document []byte) {
-	if len(s.unreadable) > 0 && bytes.Equal(document, s.unreadable) {
+func (s *Service) applyDocument(encoded []byte) {
+	if len(s.unreadable) > 0 && bytes.Equal(encoded, s.unreadable) {
 		return
 	}
-	next, err := access.Decode(document)
+	next, err := access.Decode(encoded)
 	if err != nil {
-		s.unreadable = document
+		s.unreadable = encoded
 		s.rt.Logger.Error("this version cannot read the user list that a peer sent, so the previous list stays in effect: upgrade kvnode to "+
 			"at least the version of the other nodes", "error", err)
 		return
 	}
-	if have := s.Users().Revision(); next.Revision() > have || next.Revision() == have && !bytes.Equal(document, s.document) {
+	if have := s.Users().Revision(); next.Revision() > have || next.Revision() == have && !bytes.Equal(encoded, s.encoded) {
 		s.apply(next)
-		s.document, s.unsaved = document, true
+		s.encoded, s.unsaved = encoded, true
 	}
 }
 
@@ -207,9 +207,9 @@ func (s *Service) applyStored() uint64 {
 	if r == nil {
 		return 0
 	}
-	revision, document := r.State().Users()
+	revision, encoded := r.State().Users()
 	if revision > s.Users().Revision() {
-		s.applyDocument(document)
+		s.applyDocument(encoded)
 	}
 	return revision
 }
@@ -220,7 +220,7 @@ func (s *Service) save() {
 	if !s.unsaved {
 		return
 	}
-	if err := s.storage.Save(s.document); err != nil {
+	if err := s.storage.Save(s.encoded); err != nil {
 		s.rt.Logger.Warn("applied the user list, but failed to write it to the volume; will retry", "error", err)
 		return
 	}
@@ -236,6 +236,6 @@ func (s *Service) writeBack(stored uint64, now int64) {
 	}
 	s.restored = now
 	s.rt.Logger.Warn("partition 0 has lost the latest user list; restoring it", "revision", have.Revision(), "stored", stored)
-	spec, args := operations.SetUsers(stored, have.Revision(), s.document)
+	spec, args := operations.SetUsers(stored, have.Revision(), s.encoded)
 	s.router.Submit([]*command.Call{command.NewCall(spec, args, 2)})
 }

@@ -39,9 +39,9 @@ type peerState struct {
 
 // update is an update received from the leader of partition 0.
 type update struct {
-	from     cluster.NodeID
-	id       uint64
-	document []byte // empty if this node has already confirmed it
+	from    cluster.NodeID
+	id      uint64
+	encoded []byte // empty if this node has already confirmed it
 }
 
 // handleUpdate serves updateRequest. It queues the update, because saving it may block.
@@ -51,7 +51,7 @@ func (s *Service) handleUpdate(from cluster.NodeID, req *transport.ForwardReques
 	}
 	q := update{from: from, id: req.ID}
 	if len(req.Args) > 2 {
-		q.document = bytes.Clone(req.Args[2])
+		q.encoded = bytes.Clone(req.Args[2])
 	}
 	s.mu.Lock()
 	s.updates = append(s.updates, q)
@@ -95,7 +95,7 @@ func (s *Service) broadcast(now int64) {
 		}
 		args := [][]byte{[]byte(updateRequest), strconv.AppendUint(nil, revision, 10)}
 		if t.confirmed < revision {
-			args = append(args, s.document)
+			args = append(args, s.encoded)
 		}
 		req := s.mux.NewRequest(replyTimeout, args)
 		s.mux.Cancel(t.request)

@@ -65,9 +65,9 @@ func NewSingleVoter(t *testing.T, hooks func(*replica.Leader) replica.Hooks) *Ha
 		h.Replica.Tick()
 		h.Sync()
 	}
-	c := h.Submit("SET", "first", "v")
+	req := h.Submit("SET", "first", "v")
 	h.Sync()
-	h.RequireOutcome(replica.Done, c)
+	h.RequireOutcome(replica.Done, req)
 	return h
 }
 
@@ -163,10 +163,10 @@ func (h *Harness) Request(args ...string) *replica.Request {
 func (h *Harness) Submit(args ...string) *replica.Request { return h.SubmitRequest(h.Request(args...)) }
 
 // SubmitRequest queues a request and runs a round.
-func (h *Harness) SubmitRequest(c *replica.Request) *replica.Request {
-	h.Replica.Submit(c)
+func (h *Harness) SubmitRequest(req *replica.Request) *replica.Request {
+	h.Replica.Submit(req)
 	h.Round()
-	return c
+	return req
 }
 
 // SubmitWait queues a blocking command, without a timeout unless w has one, and runs a round.
@@ -174,9 +174,9 @@ func (h *Harness) SubmitWait(w *replica.Wait, line string) *replica.Request {
 	if w.Until == 0 {
 		w.Until = math.MaxInt64
 	}
-	c := h.Request(strings.Fields(line)...)
-	c.Deadline, c.Wait = math.MaxInt64, w
-	return h.SubmitRequest(c)
+	req := h.Request(strings.Fields(line)...)
+	req.Deadline, req.Wait = math.MaxInt64, w
+	return h.SubmitRequest(req)
 }
 
 // LastIndex returns the index of the last log entry.
@@ -190,17 +190,17 @@ func (h *Harness) LastEntry() []byte {
 }
 
 // RequireOutcome fails unless the request finished with the given outcome.
-func (h *Harness) RequireOutcome(want replica.Outcome, c *replica.Request) {
+func (h *Harness) RequireOutcome(want replica.Outcome, req *replica.Request) {
 	h.t.Helper()
-	got, done := h.Finished[c]
-	require.True(h.t, done, "%q is not finished", c.Call.Args)
-	require.Equal(h.t, want, got, "%q", c.Call.Args)
+	got, done := h.Finished[req]
+	require.True(h.t, done, "%q is not finished", req.Call.Args)
+	require.Equal(h.t, want, got, "%q", req.Call.Args)
 }
 
 // RequirePending fails if the request has any outcome.
-func (h *Harness) RequirePending(c *replica.Request) {
+func (h *Harness) RequirePending(req *replica.Request) {
 	h.t.Helper()
-	require.NotContains(h.t, h.Finished, c, "%q is finished", c.Call.Args)
+	require.NotContains(h.t, h.Finished, req, "%q is finished", req.Call.Args)
 }
 
 // host is the replica.Host of a Harness.
@@ -217,19 +217,19 @@ func (host) SendSnapshot(_ cluster.NodeID, _ replica.SnapshotHeader, body io.Rea
 	done(io.ErrClosedPipe)
 }
 
-func (h host) Write(w *wal.Write)                           { h.log.Append(w) }
-func (h host) Post(_ *replica.Replica, fn func())           { h.posted = append(h.posted, fn) }
-func (h host) Finish(c *replica.Request, o replica.Outcome) { h.Finished[c] = o }
-func (host) Background(fn func())                           { fn() }
-func (host) BeginCompaction() bool                          { return true }
-func (host) EndCompaction()                                 {}
-func (host) Pace(int) (rest func())                         { return func() {} }
-func (host) Wake(*replica.Replica)                          {}
-func (host) Publish([]command.Message)                      {}
-func (host) LeadershipChanged(*replica.Replica)             {}
-func (host) LongPolls() replica.LongPolls                   { return nil }
-func (host) Changed(*replica.Replica)                       {}
-func (host) StartChild(*replica.Child)                      {}
-func (host) SnapshotStored(*replica.Replica)                {}
-func (host) Lost(cluster.NodeID) bool                       { return false }
-func (h host) Format() int                                  { return h.Harness.Format }
+func (h host) Write(w *wal.Write)                             { h.log.Append(w) }
+func (h host) Post(_ *replica.Replica, fn func())             { h.posted = append(h.posted, fn) }
+func (h host) Finish(req *replica.Request, o replica.Outcome) { h.Finished[req] = o }
+func (host) Background(fn func())                             { fn() }
+func (host) BeginCompaction() bool                            { return true }
+func (host) EndCompaction()                                   {}
+func (host) Pace(int) (rest func())                           { return func() {} }
+func (host) Wake(*replica.Replica)                            {}
+func (host) Publish([]command.Message)                        {}
+func (host) LeadershipChanged(*replica.Replica)               {}
+func (host) LongPolls() replica.LongPolls                     { return nil }
+func (host) Changed(*replica.Replica)                         {}
+func (host) StartChild(*replica.Child)                        {}
+func (host) SnapshotStored(*replica.Replica)                  {}
+func (host) Lost(cluster.NodeID) bool                         { return false }
+func (h host) Format() int                                    { return h.Harness.Format }

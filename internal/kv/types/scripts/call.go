@@ -107,7 +107,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 			x.c.OnKeyReady(args[k.Index])
 		}
 	}
-	return x.settle(cost, spec, args)
+	return x.actualCost(cost, spec, args)
 }
 
 // tryCall is call during an attempt that may miss; see store.Loads. It stops the script instead of unwinding the interpreter.
@@ -126,7 +126,7 @@ func (x *execution) tryCall(args [][]byte, r *command.Reply) (steps int64) {
 
 // selectDatabase sets the database for subsequent commands.
 func (x *execution) selectDatabase(database int) {
-	x.database, x.c.Database, x.c.SinglePartition = database, database, x.c.Databases.IsWhole(database)
+	x.database, x.c.Database, x.c.SinglePartition = database, database, x.c.Databases.IsSinglePartition(database)
 }
 
 // lookupCommand returns the command named by args, or an error reply if the script cannot call it.

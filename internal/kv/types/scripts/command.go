@@ -89,7 +89,7 @@ func Command(spec *command.Spec, args [][]byte, caller *Caller) (*command.Spec, 
 	out := make([][]byte, fixedArgs, len(args)+fixedArgs)
 	out[0], out[commandAt], out[permissionsAt] = []byte(run), withFormatSuffix(spec.Name, caller.Format), caller.Permissions
 	out[oomErrorAt], out[nameAt], out[textAt], out[countAt] = caller.Limits.encode(dialect), name, text, args[2]
-	if n, ok := command.ParseInt(args[2]); ok && n >= 0 && n <= int64(len(args)-3) && caller.Databases.IsWhole(caller.Database) {
+	if n, ok := command.ParseInt(args[2]); ok && n >= 0 && n <= int64(len(args)-3) && caller.Databases.IsSinglePartition(caller.Database) {
 		out[countAt] = strconv.AppendInt(nil, n+1, 10)
 		out = append(out, ring.Anchor(caller.Database))
 	}
@@ -103,11 +103,11 @@ func forLayout(run *command.Spec, args [][]byte, layout ring.Layout) (*command.S
 		return run, args
 	}
 	keys, rest := args[fixedArgs:fixedArgs+n], args[fixedArgs+n:]
-	if n == 0 && !layout.IsWhole(0) || n > 0 && !layout.IsForeign(keys[0]) {
+	if n == 0 && !layout.IsSinglePartition(0) || n > 0 && !layout.IsForeign(keys[0]) {
 		return run, args
 	}
 	out := slices.Clone(args[:fixedArgs])
-	if layout.IsWhole(0) {
+	if layout.IsSinglePartition(0) {
 		out = append(out, ring.Anchor(0))
 	} else {
 		keys = keys[1:]

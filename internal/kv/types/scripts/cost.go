@@ -66,8 +66,8 @@ func (x *execution) estimate(spec *command.Spec, args [][]byte) (e estimate) {
 	return e
 }
 
-// settle returns the cost of a command that has run.
-func (x *execution) settle(e estimate, spec *command.Spec, args [][]byte) int64 {
+// actualCost returns the cost of a command that has run.
+func (x *execution) actualCost(e estimate, spec *command.Spec, args [][]byte) int64 {
 	switch e.reach {
 	case removedElements:
 		e.steps = max(0, e.steps-x.stepsForAllElements(spec, args))

@@ -171,9 +171,9 @@ func changeLibraries(c *command.Context, args [][]byte, r *command.Reply) {
 	} else {
 		r.OK()
 	}
-	for name, document := range c.Store.AllMetadata(store.Libraries) {
+	for name, encoded := range c.Store.AllMetadata(store.Libraries) {
 		r.BulkString(name)
-		r.Bulk(document)
+		r.Bulk(encoded)
 	}
 }
 

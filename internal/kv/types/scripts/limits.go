@@ -31,8 +31,8 @@ const (
 // LimitsFor returns the limits for a script, given the number of bytes by which the data may grow and the capacity of
 // the node's memory budget. A script gets half of each, because others may be running and because its log entry and the
 // values it overwrites also take memory.
-func LimitsFor(room, budget int64) Limits {
-	growth, memory := MaxGrowth(room), min(max(budget/2, minScriptMemory), lua.DefaultBytes)
+func LimitsFor(headroom, budget int64) Limits {
+	growth, memory := MaxGrowth(headroom), min(max(budget/2, minScriptMemory), lua.DefaultBytes)
 	if growth == maxGrowth && memory == lua.DefaultBytes {
 		return Limits{}
 	}
@@ -76,7 +76,7 @@ func (l Limits) memoryBytes() int64 {
 
 // MaxGrowth returns how many bytes one script may add if the data may grow by room bytes. It gets half of that, because the
 // values that it overwrites also take memory.
-func MaxGrowth(room int64) int64 { return min(freeGrowth+max(room, 0)/2, maxGrowth) }
+func MaxGrowth(headroom int64) int64 { return min(freeGrowth+max(headroom, 0)/2, maxGrowth) }
 
 // growthOf estimates what a command adds.
 func (x *execution) growthOf(spec *command.Spec, args [][]byte) int64 {

@@ -115,7 +115,7 @@ func TestCreateClusterFromBackup(t *testing.T) {
 	at := time.Date(2026, 12, 21, 13, 3, 0, 0, time.UTC)
 	options := target.RestoreOptions{
 		RestoreRequest: cluster.RestoreRequest{
-			Location: cluster.BackupDestination{URL: "s3://acme/shop"}, At: cluster.MillisOf(at), ShiftExpiry: true,
+			Location: cluster.BackupLocation{URL: "s3://acme/shop"}, At: cluster.MillisOf(at), ShiftExpiry: true,
 		},
 		Secret: "shop-bucket", Nodes: 2, Storage: "20Gi", Like: "demo",
 	}

@@ -22,7 +22,7 @@ func NewBackups() *Backups {
 	at := cluster.MillisOf(At)
 	const minute, day = 60_000, 24 * 60 * 60_000
 	return &Backups{Status: cluster.BackupsStatus{
-		Settings: cluster.Backups{Location: cluster.BackupDestination{URL: "file:///backups"}, Schedule: "0 3 * * *"},
+		Settings: cluster.Backups{Location: cluster.BackupLocation{URL: "file:///backups"}, Schedule: "0 3 * * *"},
 		ListedAt: at, Next: at + day - 4*minute,
 		Backups: []cluster.Backup{
 			{Name: "half", ClusterID: "c1", Taken: at - minute, Incomplete: true},

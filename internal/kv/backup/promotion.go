@@ -10,11 +10,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// TimelineObject follows a cluster's ID in the name of the object that tells it of its successor.
+// TimelineObject is appended to a cluster ID to name the object that records the promotion of its standby.
 const TimelineObject = "/standby/timeline.json"
 
-// Succession is the part of a TimelineObject that matters for backups.
-type Succession struct {
+// Promotion is the part of a TimelineObject that matters for backups.
+type Promotion struct {
 	Number   uint64 `json:"number"`
 	Primary  string `json:"primary"` // the ID of the cluster that has taken over
 	Failover bool   `json:"failover"`
@@ -23,24 +23,24 @@ type Succession struct {
 	} `json:"fork"`
 }
 
-// LastSuccession returns how a standby last took over from a cluster, or the zero value if that is not known.
-func LastSuccession(ctx context.Context, b bucket.Bucket, clusterID string) Succession {
-	s, _ := loadSuccession(ctx, b, clusterID+TimelineObject) // the backups are usable without it
+// LastPromotion returns how a standby last took over from a cluster, or the zero value if that is not known.
+func LastPromotion(ctx context.Context, b bucket.Bucket, clusterID string) Promotion {
+	s, _ := loadPromotion(ctx, b, clusterID+TimelineObject) // the backups are usable without it
 	return s
 }
 
-// loadSuccession returns the zero value for a corrupt object.
-func loadSuccession(ctx context.Context, b bucket.Bucket, name string) (s Succession, _ error) {
+// loadPromotion returns the zero value for a corrupt object.
+func loadPromotion(ctx context.Context, b bucket.Bucket, name string) (s Promotion, _ error) {
 	content, err := readObject(ctx, b, name)
 	if err != nil || json.Unmarshal(content, &s) == nil {
 		return s, err
 	}
-	return Succession{}, nil
+	return Promotion{}, nil
 }
 
-// newestSuccession is like LastSuccession, but also reads the numbered copies that the former primary stores. Its successor may have no
+// newestPromotion is like LastPromotion, but also reads the numbered copies that the former primary stores. Its successor may have no
 // access to the location.
-func newestSuccession(ctx context.Context, b bucket.Bucket, clusterID string) (newest Succession, _ error) {
+func newestPromotion(ctx context.Context, b bucket.Bucket, clusterID string) (newest Promotion, _ error) {
 	var names []string
 	err := b.List(ctx, clusterID+strings.TrimSuffix(TimelineObject, ".json"), func(o bucket.Object) error {
 		names = append(names, o.Name)
@@ -50,7 +50,7 @@ func newestSuccession(ctx context.Context, b bucket.Bucket, clusterID string) (n
 		return newest, err
 	}
 	for _, name := range names {
-		s, err := loadSuccession(ctx, b, name)
+		s, err := loadPromotion(ctx, b, name)
 		if err != nil {
 			return newest, err
 		}
@@ -63,7 +63,7 @@ func newestSuccession(ctx context.Context, b bucket.Bucket, clusterID string) (n
 
 // checkStillPrimary returns an error if a standby has taken over from the cluster of chosen, which is its newest backup.
 func checkStillPrimary(ctx context.Context, b bucket.Bucket, chosen *cluster.Backup) error {
-	s, err := newestSuccession(ctx, b, chosen.ClusterID)
+	s, err := newestPromotion(ctx, b, chosen.ClusterID)
 	if err != nil || s.Primary == "" {
 		return err
 	}
