@@ -105,7 +105,7 @@ linters:
           files: ["**/internal/kv/store/**"]
           allow:
             - github.com/ringkv/ringkv/internal/kv/eviction
-            - github.com/ringkv/ringkv/internal/kv/ring # which database a key is in
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/tree
             - github.com/ringkv/ringkv/internal/kv/values
@@ -154,7 +154,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/keyspace
             - github.com/ringkv/ringkv/internal/kv/notify # a workspace captures events
             - github.com/ringkv/ringkv/internal/kv/valuetype # a workspace filters SCAN by type
-            - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/formats
@@ -163,7 +163,7 @@ linters:
           list-mode: lax
           files: ["**/internal/kv/lua/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/kv/command # how replies are encoded
+            - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/lua
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/test/redistest
@@ -171,15 +171,15 @@ linters:
           deny: *ours
         types:
           list-mode: lax
-          # No type looks into another, but for the commands that wait for elements or sort them.
+          # Only the blocking and sorting commands may import other types.
           files: ["**/internal/kv/types/**", "**/internal/kv/operations/**", "!**/types/waiting/**", "!**/types/sorting/**", "!$test"]
           allow:
             - github.com/ringkv/ringkv/internal/kv/eviction
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/keyspace
-            - github.com/ringkv/ringkv/internal/kv/lua # what scripts run in
+            - github.com/ringkv/ringkv/internal/kv/lua
             - github.com/ringkv/ringkv/internal/kv/rdb # DUMP and RESTORE
-            - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/formats
@@ -200,8 +200,8 @@ linters:
           files: ["**/internal/kv/rdb/**"]
           allow:
             - github.com/ringkv/ringkv/internal/kv/command
-            - github.com/ringkv/ringkv/internal/kv/keyspace # how snapshots have elements
-            - github.com/ringkv/ringkv/internal/kv/ring # which database a key is in
+            - github.com/ringkv/ringkv/internal/kv/keyspace
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/test/need
           deny: *ours
@@ -237,13 +237,13 @@ linters:
           list-mode: lax
           files: ["**/internal/kv/backup/**"]
           allow:
-            - github.com/ringkv/ringkv/internal/kv/access # the users that come back
+            - github.com/ringkv/ringkv/internal/kv/access
             - github.com/ringkv/ringkv/internal/kv/backup
             - github.com/ringkv/ringkv/internal/kv/bucket
             - github.com/ringkv/ringkv/internal/kv/catalog # the archived log has commands
             - github.com/ringkv/ringkv/internal/kv/cluster
-            - github.com/ringkv/ringkv/internal/kv/command # what a log may have
-            - github.com/ringkv/ringkv/internal/kv/ring # which keys go where
+            - github.com/ringkv/ringkv/internal/kv/command
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/state
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs/golden
@@ -262,7 +262,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/operations
             - github.com/ringkv/ringkv/internal/kv/ring
-            - github.com/ringkv/ringkv/internal/kv/standby # where the log continues after a switchover
+            - github.com/ringkv/ringkv/internal/kv/standby
             - github.com/ringkv/ringkv/internal/kv/state
             - github.com/ringkv/ringkv/internal/kv/store
           deny: *ours
@@ -293,7 +293,7 @@ linters:
           allow:
             - github.com/ringkv/ringkv/internal/kv/notify
             - github.com/ringkv/ringkv/internal/kv/command
-            - github.com/ringkv/ringkv/internal/kv/keyspace # what became of a stream
+            - github.com/ringkv/ringkv/internal/kv/keyspace
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/valuetype
@@ -330,7 +330,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/capacity
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/command
-            - github.com/ringkv/ringkv/internal/kv/ring # which databases are whole
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/state
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs
@@ -401,9 +401,9 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/state
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/transport
-            - github.com/ringkv/ringkv/internal/kv/types/streams # how clients wait for entries
-            - github.com/ringkv/ringkv/internal/kv/types/scripts # how much a script may add
-            - github.com/ringkv/ringkv/internal/prefixes # of commands that span slots
+            - github.com/ringkv/ringkv/internal/kv/types/streams
+            - github.com/ringkv/ringkv/internal/kv/types/scripts
+            - github.com/ringkv/ringkv/internal/prefixes
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/wal
             - github.com/ringkv/ringkv/test/need
@@ -450,19 +450,19 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/resp
             - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/access
-            - github.com/ringkv/ringkv/internal/kv/cluster # how users are changed
+            - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/catalog
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/operations
             - github.com/ringkv/ringkv/internal/kv/topology
-            - github.com/ringkv/ringkv/internal/kv/notify # which events there are
+            - github.com/ringkv/ringkv/internal/kv/notify
             - github.com/ringkv/ringkv/internal/kv/tracking
-            - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store # its tests serve a single store
-            - github.com/ringkv/ringkv/internal/kv/types/scripts # what a server adds to a script
-            - github.com/ringkv/ringkv/internal/kv/types/hyperloglog # whose counting PFSELFTEST checks
+            - github.com/ringkv/ringkv/internal/kv/types/scripts
+            - github.com/ringkv/ringkv/internal/kv/types/hyperloglog
             - github.com/ringkv/ringkv/internal/kv/vfs
-            - github.com/ringkv/ringkv/internal/respclient # to whom keys migrate
+            - github.com/ringkv/ringkv/internal/respclient
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
             - github.com/ringkv/ringkv/test/redisdiff
@@ -506,14 +506,14 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/budget
             - github.com/ringkv/ringkv/internal/kv/access
             - github.com/ringkv/ringkv/internal/kv/backup # its test cluster runs backup managers
-            - github.com/ringkv/ringkv/internal/kv/bucket # where its tests have some
+            - github.com/ringkv/ringkv/internal/kv/bucket
             - github.com/ringkv/ringkv/api/kv
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/catalog
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/operations
             - github.com/ringkv/ringkv/internal/kv/node
-            - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store # a fuzz test serves a single store
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/test/need
@@ -541,14 +541,14 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/eviction
             - github.com/ringkv/ringkv/internal/controller
             - github.com/ringkv/ringkv/internal/kv/access
-            - github.com/ringkv/ringkv/internal/certificate # whether nodes can serve with a Secret
+            - github.com/ringkv/ringkv/internal/certificate
             - github.com/ringkv/ringkv/internal/pki
             - github.com/ringkv/ringkv/api
             - github.com/ringkv/ringkv/internal/kv/access # the rules of a KVUser
             - github.com/ringkv/ringkv/internal/units
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/coordinator
-            - github.com/ringkv/ringkv/internal/kv/ring # which databases are whole
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
@@ -630,7 +630,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/keyspace # stream IDs
             - github.com/ringkv/ringkv/internal/kv/types/scripts # scripts and libraries in such a file
             - github.com/ringkv/ringkv/internal/kv/rdb
-            - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/test/need
             - github.com/ringkv/ringkv/internal/kv/formats
@@ -653,7 +653,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/admin
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/respclient
-            - github.com/ringkv/ringkv/internal/controller/objects # where the operator puts what: kube alone
+            - github.com/ringkv/ringkv/internal/controller/objects
             - github.com/ringkv/ringkv/api
           deny: *ours
         escape:
@@ -699,7 +699,7 @@ linters:
             - github.com/ringkv/ringkv/internal/ops/ringview
             - github.com/ringkv/ringkv/internal/ops/target
             - github.com/ringkv/ringkv/internal/kv/cluster
-            - github.com/ringkv/ringkv/internal/kv/coordinator # the form in which a target has the map
+            - github.com/ringkv/ringkv/internal/kv/coordinator
             - github.com/ringkv/ringkv/internal/units
           deny: *ours
         keytrace:
@@ -737,7 +737,7 @@ linters:
           files: ["**/internal/kvctl/bench/**"]
           allow:
             - github.com/ringkv/ringkv/internal/kvctl/bench
-            - github.com/ringkv/ringkv/internal/kv/ring # what slot a key is in
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/respclient
             - github.com/ringkv/ringkv/internal/kvctl/respcluster
             - github.com/ringkv/ringkv/internal/kvctl/svg
@@ -755,7 +755,7 @@ linters:
           files: ["**/internal/kvctl/nodemetrics/**"]
           allow:
             - github.com/ringkv/ringkv/internal/kvctl/nodemetrics
-            - github.com/ringkv/ringkv/internal/respclient # who logs in
+            - github.com/ringkv/ringkv/internal/respclient
           deny: *ours
         localcluster:
           list-mode: lax
@@ -766,7 +766,7 @@ linters:
             - github.com/ringkv/ringkv/internal/pki
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/coordinator
-            - github.com/ringkv/ringkv/internal/kv/ring # which databases are whole
+            - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/admin
             - github.com/ringkv/ringkv/internal/kv/vfs
             - github.com/ringkv/ringkv/internal/kv/httpapi # its tests serve the health checks

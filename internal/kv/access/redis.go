@@ -6,8 +6,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
-// redisCommands lists the commands and subcommands of Redis 8.8 and Valkey 9.1 that ringkv lacks. Rules may name them,
-// so that ACLs written for Redis are accepted unchanged. Such rules have no effect until ringkv implements the command.
+// redisCommands lists commands and subcommands of Redis 8.8 and Valkey 9.1 that rules may name whether or not ringkv implements them,
+// so that ACLs written for Redis are accepted unchanged. A rule for a command that ringkv lacks has no effect.
 var redisCommands = func() map[string][]string {
 	names := map[string][]string{}
 	for _, word := range strings.Fields(redisNames) {

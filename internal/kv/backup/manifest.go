@@ -11,6 +11,15 @@
 //	CLUSTERID/log/HOUR/...                           the archived log: see log_object.go
 //	CLUSTERID/log-summary.json                       coverage of the sealed hours: see log_summary.go
 //	CLUSTERID/rollbacks/TIME                         the end of a history: see history.go
+//
+// Every node runs a Manager, and the one on the leader of partition 0 is active. It takes a backup in these steps; package
+// node/backups has the part of each node.
+//
+//	activeManager.startBackup   on request or on schedule
+//	activeManager.runBackup
+//	 Snapshotter.Take           pauses writes on all leaders, snapshots their partitions and resumes
+//	 SnapshotSet.Upload         starts the uploads on all nodes, and waits for them
+//	 commit                     writes the manifest
 package backup
 
 import (

@@ -29,7 +29,8 @@ const (
 	// ErrNonLocalKey is the reply of a script that accesses a key in another partition when its keys cannot be gathered.
 	ErrNonLocalKey = "ERR Script attempted to access a non local key in a cluster node: name all keys in KEYS, " +
 		"or use a database that is whole, as SELECT 1 does"
-	// ErrNonLocalKeysFragment appears in the errors of other commands that need undeclared keys.
+	// ErrNonLocalKeysFragment appears in the errors of other commands that need undeclared keys. Nodes of other versions match
+	// this text, so it must not change.
 	ErrNonLocalKeysFragment = "its keys may lie in other partitions"
 	ErrOOM                  = "OOM command not allowed when used memory > 'maxmemory'."
 )

@@ -34,7 +34,8 @@
 //	 Replica.Flush             proposes the queue as one entry
 //	 shard.flush               passes entries to the log and messages to peers
 //	wal                        one write and one sync for all partitions
-//	Replica.apply              executes the commands once they are committed
+//	Replica.apply              runs once the entry is committed
+//	 state.Machine.Apply       executes its commands
 //	 shard.Finish
 //	  Router.OnReplicaOutcome  replies or retries
 package node

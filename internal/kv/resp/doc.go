@@ -9,8 +9,8 @@
 // Each connection has these guarantees:
 //
 //   - Replies are sent in command order.
-//   - Commands whose keys are in the same partition take effect in order,
-//     pipelined or not (see order.go).
+//   - Commands take effect in order, pipelined or not. On the cluster port, that
+//     holds only within each partition (see order.go).
 //   - A client may send a whole pipeline before it reads (see read_ahead.go).
 //   - Memory use is bounded by the data actually received, the pending output,
 //     and the limits in Options. Announced lengths are never trusted.

@@ -66,7 +66,7 @@ type Store struct {
 	partial       *partial // nil unless the store was created by NewPartial
 
 	tier         *tier    // nil unless UseVolume was called
-	loads        *Loads   // nil outside an attempt
+	loads        *Loads   // the cold values that the running command needs; nil between commands
 	attempt      *attempt // nil outside BeginAttempt and EndAttempt
 	clockHand    Cursor   // see CollectUnused
 	isFrozenCopy bool     // see Freeze
@@ -315,7 +315,7 @@ func (s *Store) find(key []byte, hash uint64) (n uint32, i int, r record) {
 }
 
 // set writes a record and returns it. keepTrees means that the value references the key's existing trees, which must
-// not be freed. It also accepts the stored kind and value of a stub.
+// not be freed. It also accepts the stored kind and value of a stub, the record that points to a cold value.
 func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64, keepTrees bool) record {
 	if len(key) > maxKeyBytes || len(value) > maxValueBytes {
 		panic("store: a key or a value is too long")

@@ -115,8 +115,8 @@ func TestInvalidRaftPayloads(t *testing.T) {
 		count   int
 	}{
 		"more records than bytes":      {good, len(good)},
-		"missing record":               {append(bytes.Clone(good), good...), 1},
-		"extra record":                 {append(bytes.Clone(good), 0, 0, 0), 2},
+		"more records than announced":  {append(bytes.Clone(good), good...), 1},
+		"invalid second record":        {append(bytes.Clone(good), 0, 0, 0), 2},
 		"partition beyond 32 bits":     {append(binary.AppendUvarint(nil, 1<<32), 0, 8, 0, 0), 1},
 		"endless number":               {bytes.Repeat([]byte{0xff}, 30), 1},
 		"unknown form":                 {[]byte{1, 2, 3, 0, 0}, 1},

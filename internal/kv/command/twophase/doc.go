@@ -51,5 +51,9 @@
 //	RINGKV.SETTLE   id                                     0 if aborted; 1 or DECIDE's reply if committed
 //	RINGKV.FORGET   mode id [id ...]
 //
+// These names are stored in logs. In Go, SETTLE is Resolve and FORGET is DeleteRecords. A step whose name ends in MORE may add data, so
+// a full node refuses it, and TRYDECIDE is a DECIDE that does not wait for locks. The other commands of this package read or stage
+// data for a transaction, and are described beside their specs.
+//
 // See command.Transaction for the encoding of programs and for the null array that reports a changed watched key.
 package twophase

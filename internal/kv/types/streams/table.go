@@ -1,5 +1,5 @@
-// Package streams implements the stream and consumer group commands. Blocking is implemented in packages node and
-// replica.
+// Package streams implements the stream and consumer group commands. Blocking is implemented in packages node/blocking and
+// leader/waiters.
 package streams
 
 import (
