@@ -135,6 +135,7 @@ linters:
           list-mode: lax
           files: ["**/internal/kv/cluster/**"]
           allow:
+            - github.com/ringkv/ringkv/internal/kv/formats
             - github.com/ringkv/ringkv/internal/kv/eviction
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/ring
@@ -428,6 +429,11 @@ linters:
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/txn, desc: *narrow}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/users, desc: *narrow}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/watches, desc: *narrow}
+        servers:
+          list-mode: lax
+          files: ["**/internal/kv/httpapi/*.go", "**/internal/kv/resp/*.go", "!$test"]
+          deny:
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node, desc: a server reaches the node through its Backend interface}
         sentinel:
           list-mode: lax
           files: ["**/internal/kv/sentinel/**"]
@@ -439,7 +445,11 @@ linters:
         topology:
           list-mode: lax
           files: ["**/internal/kv/topology/**"]
-          allow: [github.com/ringkv/ringkv/internal/kv/cluster, github.com/ringkv/ringkv/internal/kv/command]
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/kv/command
+            - github.com/ringkv/ringkv/internal/kv/formats
+            - github.com/ringkv/ringkv/internal/kv/ring
           deny: *ours
         resp:
           list-mode: lax
@@ -500,6 +510,7 @@ linters:
           list-mode: lax
           files: ["**/internal/kv/httpapi/**"]
           allow:
+            - github.com/ringkv/ringkv/internal/kv/topology
             - github.com/ringkv/ringkv/internal/kv/httpapi
             - github.com/ringkv/ringkv/internal/prefixes
             - github.com/ringkv/ringkv/internal/kv/admin

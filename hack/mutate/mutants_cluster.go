@@ -6,7 +6,7 @@ const coordinatorTests = "./internal/kv/coordinator"
 var clusterMutants = []mutant{
 	{
 		name: "treat an unreachable node as empty", breaks: "an unreachable node is unknown, never empty",
-		file: "internal/kv/coordinator/group.go", in: "func (g *commitGroup) brokenReason(",
+		file: "internal/kv/coordinator/group.go", in: "func (g *group) brokenReason(",
 		old: "if n == nil {\n\t\treturn \"\"", new: "if n == nil {\n\t\treturn \"it is missing from its node\"",
 		killers: []killer{{coordinatorTests, "."}},
 	},
@@ -31,7 +31,7 @@ var clusterMutants = []mutant{
 	},
 	{
 		name: "trust a leader without a quorum", breaks: "a leader's status counts only if a quorum has confirmed the leader",
-		file: "internal/kv/coordinator/group.go", in: "func (g *commitGroup) findLeader(",
+		file: "internal/kv/coordinator/group.go", in: "func (g *group) findLeader(",
 		old: "if claim == nil || len(claim.Progress) == 0 {", new: "if claim == nil {",
 		killers: []killer{{coordinatorTests, "."}},
 	},
@@ -43,13 +43,13 @@ var clusterMutants = []mutant{
 	},
 	{
 		name: "promote a lagging learner", breaks: "a learner is promoted only when it has caught up",
-		file: "internal/kv/coordinator/group.go", in: "func (g *commitGroup) isCaughtUp(",
+		file: "internal/kv/coordinator/group.go", in: "func (g *group) isCaughtUp(",
 		old: " && last+g.v.limits.CatchUpLag >= g.leader.LastIndex", new: "",
 		killers: []killer{{coordinatorTests, "TestLearnerPromotedOnlyWhenCaughtUp"}},
 	},
 	{
 		name: "allocate a replica ID twice", breaks: "the coordinator never reuses a replica ID",
-		file: "internal/kv/coordinator/group.go", in: "func (g *commitGroup) nextID(",
+		file: "internal/kv/coordinator/group.go", in: "func (g *group) nextID(",
 		old: "id = max(id, r.ID+1)", new: "_ = r",
 		killers: []killer{{coordinatorTests, "TestReplicaIDsAreNotReused"}},
 	},
@@ -67,7 +67,7 @@ var clusterMutants = []mutant{
 	},
 	{
 		name: "count an unreachable node's replicas as in sync", breaks: "a replica is in sync only if its node has reported recently",
-		file: "internal/kv/coordinator/group.go", in: "func (g *commitGroup) unhealthyVoters(",
+		file: "internal/kv/coordinator/group.go", in: "func (g *group) unhealthyVoters(",
 		old: "if n != nil && g.brokenReason(r) == \"\" {", new: "if g.brokenReason(r) == \"\" {\n\t\t\tif n == nil {\n\t\t\t\tcontinue\n\t\t\t}",
 		killers: []killer{{coordinatorTests, "TestHealthReportsUnhealthyReplicasImmediately"}},
 	},

@@ -90,7 +90,7 @@ var recoveryMutants = []mutant{
 	},
 	{
 		name: "replace a replica that needs a newer version", breaks: "the coordinator keeps such a replica and does not make it leader",
-		file: "internal/kv/coordinator/group.go", in: "func (g *commitGroup) outdated(",
+		file: "internal/kv/coordinator/group.go", in: "func (g *group) outdated(",
 		old: ` && reported.Unsupported != ""`, new: ` && false`,
 		killers: []killer{{coordinatorTests, "TestReplicaAwaitingUpgradeIsKept"}},
 	},

@@ -30,7 +30,8 @@ var usersMutants = []mutant{
 	{
 		name: "write a format that old members cannot read", breaks: "a new format is used only when all members can read it",
 		file: "internal/kv/coordinator/format.go", in: "func (p *planner) commonFormat(",
-		old: "if n == nil || n.status.BatchFormat <= 1 {", new: "if n != nil && n.status.BatchFormat <= 1 { continue }; if n == nil {",
+		old: "if n == nil || n.status.BatchFormat <= formats.Base {",
+		new: "if n != nil && n.status.BatchFormat <= formats.Base { continue }; if n == nil {",
 		killers: []killer{
 			{"./internal/kv/coordinator", "TestFormatRaisedWhenAllMembersSupportIt"}, {simTests, "TestRollingUpgradeWritesNoUnsupportedFormat"},
 		},

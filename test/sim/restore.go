@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -40,7 +41,7 @@ func (w *world) createBackup() {
 		k.values[key] = value
 		stores[ring.Partition(ring.Slot([]byte(key)), len(stores))].Set([]byte(key), []byte(value), 0)
 	}
-	m := &backup.Manifest{Format: backup.Format, Name: backupName, ClusterID: "old", Attempt: "a", BatchFormat: 1}
+	m := &backup.Manifest{Format: backup.Format, Name: backupName, ClusterID: "old", Attempt: "a", BatchFormat: formats.Base}
 	for i, s := range stores {
 		p := backup.Partition{Revision: s.Revision(), Keys: uint64(s.Len()), Bytes: uint64(s.Bytes())}
 		snapshot := s.Snapshot()

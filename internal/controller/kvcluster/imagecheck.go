@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // The nodes get a new image only after a Job has run it with kvnode --check-format:
@@ -95,7 +96,7 @@ func (r *Reconciler) judgeImage(ctx context.Context, s *scope, check *imageCheck
 	for _, pod := range s.pods {
 		// A node's status can outlive its pod, but then the new pod is not ready yet.
 		if n, ok := s.nodeStatuses[pod.Name]; ok && podReady(pod) && podImage(&pod.Spec) == image {
-			if max(n.BatchFormat, 1) < format {
+			if max(n.BatchFormat, formats.Base) < format {
 				return imageVerdict{refusal: imageTooOld(image, format)}, nil
 			}
 			return imageVerdict{}, nil
@@ -190,7 +191,8 @@ func (r *Reconciler) deleteImageCheck(ctx context.Context, s *scope, check *imag
 func (s *scope) describeOutdatedNode(format int) string {
 	for _, name := range s.podNames() {
 		image := podImage(&s.podNamed(name).Spec)
-		if n, ok := s.nodeStatuses[name]; ok && max(n.BatchFormat, 1) < format && s.statefulSet != nil && image == templateImage(s.statefulSet) {
+		n, ok := s.nodeStatuses[name]
+		if ok && max(n.BatchFormat, formats.Base) < format && s.statefulSet != nil && image == templateImage(s.statefulSet) {
 			return fmt.Sprintf("image %s on %s cannot read log format %d, which this cluster writes: set spec.image to a newer image", image, name,
 				format)
 		}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/eviction"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
@@ -173,7 +174,7 @@ type Map struct {
 }
 
 // Format returns the highest format of batches and snapshots that may be written.
-func (m *Map) Format() int { return max(m.BatchFormat, 1) }
+func (m *Map) Format() int { return max(m.BatchFormat, formats.Base) }
 
 // Count returns the number of partitions, including those of pending splits.
 func (m *Map) Count() int { return m.Partitions + len(m.Splits) }

@@ -79,11 +79,17 @@ func (t *Table) canRun(program *Spec, args [][]byte) bool {
 			return false
 		}
 		spec := t.Executable(args[1:])
-		ok = spec != nil && (spec.Flags&Internal == 0 || isDatabaseWrapper(spec) || spec.ClientArgs != nil ||
-			spec.Flags&program.Flags&Nestable != 0 && spec.Program == nil) &&
-			(spec.FitsTransaction() || program.NodeCoordinated || program.Flags&Nestable != 0) && (program.IsWrite() || !spec.IsWrite())
+		ok = spec != nil && program.mayContain(spec)
 	}
 	return false
+}
+
+// mayContain reports whether a command may be part of the program s.
+func (s *Spec) mayContain(inner *Spec) bool {
+	fromClient := inner.Flags&Internal == 0 || isDatabaseWrapper(inner) || inner.ClientArgs != nil
+	isNested := inner.Flags&s.Flags&Nestable != 0 && inner.Program == nil
+	fits := inner.FitsTransaction() || s.NodeCoordinated || s.Flags&Nestable != 0
+	return (fromClient || isNested) && fits && (s.IsWrite() || !inner.IsWrite())
 }
 
 // forEachCommand calls f for each command of a program that this version can execute.

@@ -46,7 +46,7 @@ func (s *Spec) NeededFormat(args [][]byte) int { return s.LoggedFormat(args, for
 // know. They must not raise the format of their batch, which that node could then not read. In the allowed format, every replica treats
 // them as the older version does; see Context.Allows.
 func (s *Spec) LoggedFormat(args [][]byte, allowed int) int {
-	needed := max(s.Format, 1)
+	needed := max(s.Format, formats.Base)
 	if s.OptionFormat != nil {
 		option := s.OptionFormat(args)
 		if option >= formats.CheckedOptions && !s.NodeChoosesOptions {

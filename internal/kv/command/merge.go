@@ -5,7 +5,6 @@ import (
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -282,20 +281,6 @@ func startsWithKey(replies, key []byte) bool {
 	var name Reply
 	name.Key(key)
 	return bytes.HasPrefix(replies, name.Buf)
-}
-
-// ReplyHeader parses a RESP header line of the given kind and returns its number and the remaining bytes.
-func ReplyHeader(b []byte, kind byte) (n int64, rest []byte, ok bool) {
-	if len(b) == 0 || b[0] != kind {
-		return 0, nil, false
-	}
-	for i := 1; i+1 < len(b); i++ {
-		if b[i] == '\r' && b[i+1] == '\n' {
-			n, err := strconv.ParseInt(string(b[1:i]), 10, 64)
-			return n, b[i+2:], err == nil
-		}
-	}
-	return 0, nil, false
 }
 
 // stringSize returns the encoded size of the bulk string or null that b begins

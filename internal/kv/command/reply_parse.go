@@ -19,6 +19,26 @@ func Elements(b []byte) ([][]byte, bool) {
 	return elements, len(rest) == 0
 }
 
+// ReplyHeader parses a RESP header line of the given kind and returns its number and the remaining bytes.
+func ReplyHeader(b []byte, kind byte) (n int64, rest []byte, ok bool) {
+	if len(b) == 0 || b[0] != kind {
+		return 0, nil, false
+	}
+	for i := 1; i+1 < len(b); i++ {
+		if b[i] == '\r' && b[i+1] == '\n' {
+			n, err := strconv.ParseInt(string(b[1:i]), 10, 64)
+			return n, b[i+2:], err == nil
+		}
+	}
+	return 0, nil, false
+}
+
+// IsInteger reports whether reply is the integer want.
+func IsInteger(reply []byte, want int64) bool {
+	n, rest, ok := ReplyHeader(reply, ':')
+	return ok && n == want && len(rest) == 0
+}
+
 // Integers decodes an array of integers. It returns false if b is anything else.
 func Integers(b []byte) ([]int64, bool) {
 	elements, ok := Elements(b)

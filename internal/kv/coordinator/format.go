@@ -37,7 +37,7 @@ func (p *planner) commonFormat(m *cluster.Map) int {
 			continue
 		}
 		n := p.nodes[member.ID]
-		if n == nil || n.status.BatchFormat <= 1 {
+		if n == nil || n.status.BatchFormat <= formats.Base {
 			return 0
 		}
 		if common == 0 || n.status.BatchFormat < common {
@@ -49,7 +49,7 @@ func (p *planner) commonFormat(m *cluster.Map) int {
 
 // isTooOld reports whether n runs a version too old to join, and if so adds a Blocked entry.
 func (p *planner) isTooOld(n *node) bool {
-	if max(n.status.BatchFormat, 1) >= p.m.Format() {
+	if max(n.status.BatchFormat, formats.Base) >= p.m.Format() {
 		return false
 	}
 	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot read the log format of the other nodes: upgrade it to at least "+

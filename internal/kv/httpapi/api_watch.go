@@ -11,10 +11,10 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
 const (
@@ -147,7 +147,7 @@ func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
 }
 
 // locate finds the partitions that hold the watched keys.
-func (w *watch) locate(t *node.Placement) {
+func (w *watch) locate(t *topology.Placement) {
 	w.slotMap, w.position = t.SlotMap, watchPosition{cluster: t.Map.Lineage(), revisions: map[uint32]uint64{}}
 	for _, p := range t.SlotMap.InOrder() {
 		if !w.isSinglePartition() || p == t.Partition(w.target) {

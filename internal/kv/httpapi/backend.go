@@ -3,8 +3,8 @@ package httpapi
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
 // Backend is the node behind the API. It is implemented by *node.Node.
@@ -14,9 +14,7 @@ type Backend interface {
 	// Submit starts the calls. Each completes asynchronously, on any goroutine.
 	Submit(calls []*command.Call)
 	// Placement returns the node's view of the cluster, or false if it has not joined one.
-	Placement() (*node.Placement, bool)
+	Placement() (*topology.Placement, bool)
 	// Layout reports which databases are single-partition.
 	Layout() ring.Layout
 }
-
-var _ Backend = (*node.Node)(nil)

@@ -13,9 +13,9 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
 // singleStoreBackend is a backend with one partition and no log.
@@ -37,8 +37,8 @@ func (b *singleStoreBackend) Submit(calls []*command.Call) {
 
 func (b *singleStoreBackend) Layout() ring.Layout { return ring.Spread }
 
-func (b *singleStoreBackend) Placement() (*node.Placement, bool) {
-	return &node.Placement{
+func (b *singleStoreBackend) Placement() (*topology.Placement, bool) {
+	return &topology.Placement{
 		SlotMap: ring.NewSlotMap(1, nil),
 		Map:     &cluster.Map{ClusterID: "fuzz", Partitions: 1, ReplicationFactor: 1, VirtualNodes: 1},
 		Leaders: make([]cluster.Leadership, 1),

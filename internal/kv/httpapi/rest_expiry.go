@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/command"
 )
 
 const never = "never"
@@ -74,5 +75,5 @@ func (h *restHandler) runBoolCommand(r *http.Request, key []byte, words ...strin
 		args = append(args, []byte(word))
 	}
 	reply, err := h.service.submit(r.Context(), catalog.Commands.Lookup(args[0]), args, 0).wait()
-	return string(reply) == ":1\r\n", err
+	return command.IsInteger(reply, 1), err
 }

@@ -10,10 +10,10 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/topology"
 	"github.com/ringkv/ringkv/internal/prefixes"
 )
 
@@ -72,7 +72,7 @@ func (s *service) newUsageScan(ctx context.Context, q *usageQuery) (*usageScan, 
 }
 
 // start positions the scan at the beginning of every partition.
-func (u *usageScan) start(t *node.Placement) {
+func (u *usageScan) start(t *topology.Placement) {
 	u.partitions, u.merges = nil, t.SlotMap.Merges()
 	numbers := t.SlotMap.InOrder()
 	if prefix := u.scanner.prefix; ring.IsSinglePartition(prefix) {

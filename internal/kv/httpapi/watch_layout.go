@@ -6,16 +6,16 @@ import (
 	"slices"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
 // When the layout of database 0 changes, each watched partition delivers its changes up to that point and then answers with a layout
 // error. Once all have done so, the watch continues in the partitions of the new layout. The client sees no event for the move.
 
 // chooseLayout names the target for the layout in which the watch starts. That is the previous one if it resumes from before a change.
-func (w *watch) chooseLayout(t *node.Placement) {
+func (w *watch) chooseLayout(t *topology.Placement) {
 	if w.layoutChanges = t.LayoutChange.Count; w.layoutChanges == 0 {
 		return
 	}

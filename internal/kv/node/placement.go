@@ -2,78 +2,23 @@ package node
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/formats"
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
-// Placement is a node's view of where the cluster's data is.
-type Placement struct {
-	// LayoutChange is the latest change of the database layout, which Map may lack.
-	LayoutChange ring.LayoutChange
-	// Map is the node's current cluster map. It must not be modified.
-	Map *cluster.Map
-	// Leaders holds the known leader of each partition. The node is "" if there is none.
-	Leaders []cluster.Leadership
-	// SlotMap is the assignment of slots to partitions.
-	SlotMap *ring.SlotMap
-
-	owner func(slot uint16) uint32 // nil if no partition was ever split
-}
-
 // Placement returns the current placement, or false if the node has not joined a cluster.
-func (n *Node) Placement() (*Placement, bool) {
+func (n *Node) Placement() (*topology.Placement, bool) {
 	v := n.router.View()
 	if v == nil {
 		return nil, false
 	}
-	t := &Placement{Map: v.Map, SlotMap: v.SlotMap, owner: v.Keys.Partition, Leaders: make([]cluster.Leadership, v.Map.Count())}
-	t.LayoutChange = v.Layout
+	t := &topology.Placement{
+		Map: v.Map, SlotMap: v.SlotMap, PartitionOf: v.Keys.Partition, LayoutChange: v.Layout,
+		Leaders: make([]cluster.Leadership, v.Map.Count()),
+	}
 	for p := range t.Leaders {
 		t.Leaders[p] = *v.Leaders.Leadership(uint32(p))
 	}
 	return t, true
-}
-
-// Partition returns the partition of a key.
-func (pl *Placement) Partition(key []byte) uint32 {
-	if pl.owner == nil {
-		return ring.Partition(ring.Slot(key), pl.Map.Partitions)
-	}
-	return pl.owner(ring.Slot(key))
-}
-
-// SupportsCrossPartition reports whether all nodes support cross-partition transactions.
-func (pl *Placement) SupportsCrossPartition() bool { return pl.Map.Format() >= formats.Transactions }
-
-// Databases returns the number of usable databases. Databases above 0 require support on all nodes.
-func (pl *Placement) Databases() int {
-	if pl.Map.Format() < formats.Transactions {
-		return 1
-	}
-	return ring.Databases
-}
-
-// Slot returns the slot of a key.
-func (pl *Placement) Slot(key []byte) uint16 { return ring.Slot(key) }
-
-// Preferred returns each partition's preferred nodes on the ring, best first, up to the replication factor.
-func (pl *Placement) Preferred() [][]string {
-	var members []ring.Member
-	for _, m := range pl.Map.Members {
-		if m.State == cluster.MemberActive {
-			members = append(members, ring.Member{ID: string(m.ID), Zone: m.Zone})
-		}
-	}
-	r := ring.New(members, pl.Map.VirtualNodes)
-	out := make([][]string, pl.Map.Count())
-	for p := range pl.Map.Partitions {
-		order := r.Preference(p, pl.Map.Partitions)
-		out[p] = order[:min(pl.Map.ReplicationFactor, len(order))]
-	}
-	for i, s := range pl.Map.Splits {
-		out[pl.Map.Partitions+i] = out[s.Parent]
-	}
-	return out
 }
 
 // SmallestMajority returns the minimum number of replicas that store an acknowledged write, or 0 before the node has

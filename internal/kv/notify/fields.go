@@ -35,7 +35,7 @@ func hgetexRule(x *execution) {
 
 // hsetexRule is the rule for HSETEX.
 func hsetexRule(x *execution) {
-	if string(x.reply) != ":1\r\n" {
+	if !command.IsInteger(x.reply, 1) {
 		return
 	}
 	key := x.args[1]

@@ -25,7 +25,7 @@ func (r *Replica) propose(calls []*Request) error {
 	// Set this before reading the clock, so that a read that does not see it started before the batch's time.
 	r.reads.inFlightSince.CompareAndSwap(0, max(r.time.latest.Load(), 1))
 	buf := payloads.Get().(*[]byte)
-	now, format, allowed := r.time.next(), 1, r.host.Format()
+	now, format, allowed := r.time.next(), formats.Base, r.host.Format()
 	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, now)
 	if scripts := countScripts(calls); scripts > 0 && allowed >= formats.ScriptMicroseconds {
 		payload = command.AppendScriptTime(payload, now, r.time.reserveMicros(now, scripts)) // batchFormat covers it

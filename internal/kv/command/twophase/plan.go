@@ -313,6 +313,13 @@ func Resolve(id []byte) (*command.Spec, [][]byte) {
 	return resolveSpec, [][]byte{[]byte(resolveSpec.Name), id}
 }
 
+// IsAborted reports whether the reply to Resolve says that the transaction has aborted.
+func IsAborted(reply []byte) bool { return command.IsInteger(reply, 0) }
+
+// IsCommittedWithoutReply reports whether the reply to Resolve says that the transaction has committed, but that the commit record
+// does not have the primary's reply.
+func IsCommittedWithoutReply(reply []byte) bool { return command.IsInteger(reply, 1) }
+
 // DeleteRecords returns the command that deletes or compacts commit records. mode is DropRecord or KeepStatus.
 func DeleteRecords(mode []byte, ids [][]byte) (*command.Spec, [][]byte) {
 	return deleteRecordsSpec, append([][]byte{[]byte(deleteRecordsSpec.Name), mode}, ids...)

@@ -147,7 +147,7 @@ func (w *multiWait) moveIfSourceIsList() {
 		switch replies, ok := command.Elements(c.Out.Buf); {
 		case !ok || len(replies) != 2:
 			w.finish(c.Out.Buf)
-		case isWrongType(replies[0]) || string(replies[0]) == ":0\r\n":
+		case isWrongType(replies[0]) || command.IsInteger(replies[0], 0):
 			w.wait()
 		default:
 			w.finish(replies[1])

@@ -1,15 +1,12 @@
 package txn
 
 import (
-	"encoding/binary"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/command/twophase"
-	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 	"github.com/ringkv/ringkv/internal/kv/replica"
@@ -119,106 +116,6 @@ func (s *Service) scriptTime(nowMs int64) int64 {
 	return command.MicrosAt(nowMs, replica.WallMicros(s.rt.Clock))
 }
 
-// needsWorkspace reports whether a plan cannot know enough about a call in advance: which keys its scripts use, whether what they add
-// fits, or what a SWAPDB that StartSwap has not taken leaves for the other commands.
-func needsWorkspace(c *command.Call) bool {
-	if c.Spec.MayAccessUndeclared || c.Spec.IsDeferrable(c.Args) {
-		return true
-	}
-	if !c.Spec.NodeCoordinated {
-		return false
-	}
-	_, commands, _ := c.Commands()
-	return slices.ContainsFunc(commands, func(c *command.Call) bool { return c.Spec.IsSwap() || c.Spec.IsInconclusive(c.Args) })
-}
-
-func (t *txn) begin() {
-	t.releaseCapacity()
-	t.denials.take()
-	t.planSuffices = false
-	s := t.svc
-	if t.call.OnStandby && s.isStandby() {
-		t.optimisticReads = 0
-	}
-	hasWorkspaces := !t.planOnly && !t.call.WithoutLocks && s.router.Map().Format() >= formats.Workspaces
-	if hasWorkspaces && needsWorkspace(t.call) {
-		s.join(t, true)
-		return
-	}
-	t.allowance().Restart()
-	t.allowance().WillCopy()
-	number := s.peers.NextID()
-	if t.now == 0 {
-		t.now, t.random = s.rt.Clock.WallMillis(), number
-		t.micros = s.scriptTime(t.now)
-	}
-	plan, problem := twophase.NewPlan(s.router.Keys(), t.call, t.now, t.random, t.undeclaredKeys)
-	if problem == "" && !plan.Gathers() && s.router.Map().Format() < formats.NestedMove && t.call.Spec.NestsMove(t.call.Args) {
-		problem = command.ErrNestedMove
-	}
-	if problem != "" {
-		t.refuse(problem)
-		return
-	}
-	if hasWorkspaces && plan.Gathers() {
-		s.join(t, true)
-		return
-	}
-	if refusal := s.fullTransaction(t.call); refusal != "" && !plan.Gathers() {
-		t.call.Args, t.call.Admitted = t.call.Spec.ArgsWhenFull(t.call.Args, refusal), true
-		t.begin()
-		return
-	}
-	// A plan that meets no other transaction is cheaper than a workspace, because it fetches nothing.
-	if plan.NoWait = hasWorkspaces && !plan.NeedsLocks; plan.NoWait && t.joinsLane(plan) {
-		return
-	}
-	if t.call.WithoutLocks && t.call.Spec.IsWrite() {
-		if plan.NoWait = !plan.NeedsLocks && !plan.PrefersWorkspace() && !t.lockInOrder; !plan.NoWait {
-			t.refuse(command.ErrLocked)
-			return
-		}
-	}
-	if !t.hasPermit() {
-		return
-	}
-	if !t.call.WithoutLocks && s.router.Map().Format() >= formats.Workspaces { // the commands of a pipeline need no common time
-		plan.UseCommonTime()
-	}
-	plan.LoadScripts, plan.Listed, plan.ServerQueries, plan.Micros = s.shareScripts, t.listed, &t.queries, t.micros
-	if reads := t.call.ReadSet(); reads != nil && reads.Expect != nil && plan.Gathers() {
-		reads.Reset()
-		reads.Expect(t.undeclaredKeys) // a script that needs any other key restarts the transaction
-	}
-	t.plan, t.id = plan, binary.LittleEndian.AppendUint64(nil, number)
-	t.allowShrinking()
-	if !t.call.Spec.IsWrite() && !plan.NeedsLocks && t.optimisticReads < maxOptimisticReads {
-		t.optimisticReads++
-		t.readOptimistic()
-		return
-	}
-	if t.call.WithoutLocks && !t.call.Spec.IsWrite() {
-		t.refuse(command.ErrLocked)
-		return
-	}
-	if t.call.Spec.MayAccessUndeclared && !t.dryRunDone {
-		t.dryRunDone = true
-		t.dryRun()
-		return
-	}
-	participants := plan.Participants
-	if plan.SkipsPrimaryLock() {
-		participants = participants[:len(participants)-1]
-	}
-	if t.lockInOrder || len(participants) == 1 && !plan.NoWait {
-		t.lockNext(participants, nil)
-		return
-	}
-	// Lock requests must not be resent: a duplicate could arrive after the transaction has ended.
-	lock := func(at *twophase.Participant) (*command.Spec, [][]byte) { return t.lockCommand(at, true) }
-	t.fanOut(participants, t.deadline.At(), t.sendStep, lock, func(replies [][]byte) { t.onLockReplies(participants, replies) })
-}
-
 // allowance returns the allowance that step replies are charged to, or nil once the call has been answered and returned
 // to its client.
 func (t *txn) allowance() *command.Allowance {
@@ -258,108 +155,6 @@ func (t *txn) sendIdempotent(partition uint32, spec *command.Spec, args [][]byte
 	t.svc.sendIdempotent(t.requester(), partition, spec, args, deadline, t.reportingProgress(then))
 }
 
-// dryRun runs a script on unlocked copies of its keys to discover which other keys it needs. That is faster than
-// discovering them with locks held.
-func (t *txn) dryRun() {
-	t.fanOut(t.plan.Participants, t.deadline.At(), t.sendStep, t.plan.UnvalidatedRead, func(replies [][]byte) {
-		for i, at := range t.plan.Participants {
-			if !t.plan.HandleLockReply(at, replies[i]) { // the error will recur in the real attempt
-				t.begin()
-				return
-			}
-		}
-		t.compute(func([]*twophase.Participant) {
-			if t.plan.IsIncomplete() {
-				t.dryRunDone = t.isExpired()
-				t.addMissingKeys()
-				return
-			}
-			t.begin()
-		})
-	})
-}
-
-// compute executes the plan and passes the participants with writes to then. Commands that run on this node, such as
-// scripts, may be slow. They must not block the shard or peer connection that delivered the last reply, and their time
-// does not count towards deadlines.
-func (t *txn) compute(then func(writers []*twophase.Participant)) {
-	s := t.svc
-	if !t.plan.RunsLocally() || s.rt.IsSimulated() { // simulated time does not advance meanwhile
-		then(t.plan.PlanWrites())
-		return
-	}
-	go func() {
-		watchdog := s.stalls.Watch(nil)
-		writers := t.plan.PlanWrites()
-		watchdog.Stop()
-		then(writers)
-	}()
-}
-
-// retryIfIncomplete reports whether a script needed keys outside the plan. If so, it restarts the transaction with
-// those keys, or fails it if time has run out.
-func (t *txn) retryIfIncomplete() bool {
-	if !t.plan.IsIncomplete() {
-		return false
-	}
-	if t.isExpired() {
-		t.refuse(command.ClusterDown + " the script accesses too many undeclared keys: it was not executed")
-	} else {
-		t.addMissingKeys()
-	}
-	return true
-}
-
-func (t *txn) lockCommand(at *twophase.Participant, noWait bool) (*command.Spec, [][]byte) {
-	return t.plan.Lock(at, &command.Lock{
-		ID: t.id, NoWait: noWait, AvoidsWaiters: t.call.AvoidsWaiters, Overdraws: t.overdraws, Coordinator: string(t.svc.rt.ID),
-	})
-}
-
-// lockNext locks the participants in order, waiting for each. replies holds the replies so far.
-func (t *txn) lockNext(participants []*twophase.Participant, replies [][]byte) {
-	if len(replies) == len(participants) {
-		t.execute()
-		return
-	}
-	at := participants[len(replies)]
-	spec, args := t.lockCommand(at, false)
-	t.sendStep(at.Partition, spec, args, t.deadline.At(), func(reply []byte) {
-		replies = append(replies, reply)
-		if t.plan.HandleLockReply(at, reply) {
-			t.lockNext(participants, replies)
-		} else {
-			t.abort(participants[:len(replies)], reply)
-		}
-	})
-}
-
-// onLockReplies handles the replies to lock requests that were sent in parallel.
-func (t *txn) onLockReplies(participants []*twophase.Participant, replies [][]byte) {
-	for i, at := range participants {
-		if !t.plan.HandleLockReply(at, replies[i]) {
-			t.abort(participants, replies[i])
-			return
-		}
-	}
-	t.execute()
-}
-
-// abort releases any locks on the participants after the failure reply why. Nothing has been written, and nothing will
-// be under this transaction ID.
-func (t *txn) abort(participants []*twophase.Participant, why []byte) {
-	t.release(participants)
-	switch {
-	case t.answered:
-	case twophase.HasChanged(why):
-		r := command.Reply{Proto: t.call.Out.Proto}
-		r.NullArray()
-		t.answer(r.Buf)
-	default:
-		t.fail(why)
-	}
-}
-
 // fail handles the error reply of a step that changed nothing. The protocol's own errors start another attempt, and
 // never reach the client.
 func (t *txn) fail(why []byte) {
@@ -388,121 +183,6 @@ func (t *txn) retryWithBackoff() {
 	t.retries++
 }
 
-// execute runs the commands once all required locks are held.
-func (t *txn) execute() {
-	if t.call.Spec.IsWrite() && !t.overdraws && t.plan.LacksMemory() {
-		t.awaitOverdraft()
-		return
-	}
-	if t.plan.HasCommonTime() && !t.plan.SetCommonTime() {
-		t.abort(t.plan.Participants, []byte(twophase.ChangedReply))
-		return
-	}
-	t.offloadIfLarge(func() { t.compute(t.commit) })
-}
-
-// commit applies the computed writes to the participants.
-func (t *txn) commit(writers []*twophase.Participant) {
-	switch {
-	case t.plan.IsIncomplete():
-		t.release(t.plan.Participants)
-		t.retryIfIncomplete()
-	case len(writers) == 0:
-		t.succeed()
-		t.release(t.plan.Participants)
-	case len(writers) == 1 && !t.plan.SkipsPrimaryLock() && !t.plan.HasCommonTime(): // its primary can resolve an unknown outcome
-		t.withCapacity(writers, func() { t.commitSingle(writers[0]) })
-	default:
-		t.withCapacity(writers, t.commitPrimary)
-	}
-}
-
-// commitSingle commits a transaction that writes to only one partition. The others were only read.
-func (t *txn) commitSingle(at *twophase.Participant) {
-	spec, args := t.plan.Finish(at, t.id)
-	t.sendStep(at.Partition, spec, args, t.deadline.At(), func(reply []byte) {
-		switch {
-		case t.plan.HandleFinishReply(at, reply):
-			t.succeed()
-			t.release(t.plan.Participants)
-		case twophase.HasChanged(reply), isErrorKind(reply, command.ErrTxnsPaused): // the lock was lost, or the partition has split
-			t.abort(t.plan.Participants, []byte("-"+command.ErrAborted))
-		default:
-			t.answer(reply)
-			t.release(t.plan.Participants)
-		}
-	})
-}
-
-func (t *txn) commitPrimary() {
-	primary := t.plan.Primary()
-	spec, args := t.plan.Commit(t.id)
-	t.sendStep(primary.Partition, spec, args, t.deadline.At(), func(reply []byte) {
-		switch {
-		case t.plan.HandleFinishReply(primary, reply):
-			t.commitSecondaries()
-		case isErrorKind(reply, command.UnknownResult):
-			t.resolve(reply)
-		default:
-			t.abort(t.plan.Participants, reply)
-		}
-	})
-}
-
-// resolve asks the primary whether a commit with an unknown outcome took effect. If it did not, the primary records an
-// abort, so that it never will.
-func (t *txn) resolve(unknown []byte) {
-	deadline := t.deadline.At()
-	if t.isExpired() {
-		t.answer(unknown)
-		deadline = t.svc.cleanupDeadline()
-	}
-	primary := t.plan.Primary()
-	spec, args := twophase.Resolve(t.id)
-	t.svc.sendIdempotent(requester{}, primary.Partition, spec, args, deadline, func(reply []byte) {
-		switch {
-		case string(reply) == ":0\r\n":
-			t.abort(t.plan.Participants, []byte("-"+command.ErrAborted))
-		case string(reply) == ":1\r\n":
-			t.replyLost = t.plan.NeedsReply(primary)
-			t.commitSecondaries()
-		case t.plan.HandleFinishReply(primary, reply):
-			t.commitSecondaries()
-		default:
-			t.answer(unknown)
-		}
-	})
-}
-
-// commitSecondaries applies a committed transaction to the remaining participants.
-func (t *txn) commitSecondaries() {
-	others, deadline := t.plan.Participants[:len(t.plan.Participants)-1], t.deadline.At()
-	if t.isExpired() {
-		deadline = t.svc.cleanupDeadline()
-	}
-	finish := func(at *twophase.Participant) (*command.Spec, [][]byte) { return t.plan.Finish(at, t.id) }
-	t.fanOut(others, deadline, t.sendIdempotent, finish, func(replies [][]byte) {
-		allDone := true
-		for i, at := range others {
-			switch {
-			case t.plan.HandleFinishReply(at, replies[i]):
-			case twophase.HasChanged(replies[i]): // another node has already applied it
-				t.replyLost = t.replyLost || t.plan.NeedsReply(at)
-			default:
-				t.replyLost, allDone = t.replyLost || t.plan.NeedsReply(at), false
-			}
-		}
-		if allDone {
-			t.svc.recovery.queueCleanup(t.plan.Primary().Partition, twophase.DropRecord, t.id)
-		}
-		if t.replyLost {
-			t.refuse(command.UnknownResult + " the command was executed, but a partition did not return its reply in time")
-		} else {
-			t.succeed()
-		}
-	})
-}
-
 // renewDeadline gives the transaction the time of a new call.
 func (t *txn) renewDeadline() {
 	s := t.svc
@@ -511,17 +191,6 @@ func (t *txn) renewDeadline() {
 
 func (t *txn) isExpired() bool {
 	return t.answered || t.svc.rt.Clock.Monotonic()+service.RetryAfter.Nanoseconds() >= t.deadline.At()
-}
-
-// release unlocks the participants asynchronously.
-func (t *txn) release(participants []*twophase.Participant) {
-	for _, at := range participants {
-		if t.plan.SkipsPrimaryLock() && at == t.plan.Primary() {
-			continue
-		}
-		spec, args := t.plan.Release(at, t.id)
-		t.svc.sendIdempotent(requester{}, at.Partition, spec, args, t.svc.cleanupDeadline(), func([]byte) {})
-	}
 }
 
 // succeed replies with the plan's result.

@@ -7,8 +7,9 @@
 // MSET a 1 b 2, with a and b in different partitions:
 //
 //	Service.Start                  called by the router (coordinator.go)
-//	 twophase.NewPlan              finds the participants, and splits the commands among them
-//	 txn.begin                     sends LOCK to the secondaries
+//	 txn.begin                     starts an attempt (coordinator_plan.go)
+//	  twophase.NewPlan             finds the participants, and splits the commands among them
+//	 txn.lock                      sends LOCK to the secondaries (coordinator_commit.go)
 //	  lockqueue.Queue.Admit        at each leader: holds back writes to locked keys
 //	  twophase.runLock             at each replica: stores the locks
 //	 txn.execute                   computes the writes, if they depend on what LOCK read
@@ -26,13 +27,13 @@
 // A script, a command that combines values such as RENAME, and a call that has met a lock take another path:
 //
 //	Service.join                   queues the call behind others with the same keys (lane.go)
-//	 group.run                     takes all calls that wait in the lane (group.go)
+//	 commitGroup.run               takes all calls that wait in the lane (group.go)
 //	  workspace.Transaction.Execute  runs them on this node, and fetches the parts of keys that they use (group_fetch.go)
-//	  group.lock                   sends LOCK for those keys; if one has changed, the group executes again
+//	  commitGroup.lock             sends LOCK for those keys; if one has changed, the group executes again
 //	   lockqueue.Queue.waitOrDie   at each leader: lets older transactions win
-//	  group.commitIfFits           checks that all parts fit (group_memory.go)
-//	  group.transfer               stages large values and writes in their partitions (group_transfer.go)
-//	  group.commit                 sends COMMIT and FINISH, with the commands that ran against each partition
+//	  commitGroup.commitIfFits     checks that all parts fit (group_memory.go)
+//	  commitGroup.transfer         stages large values and writes in their partitions (group_transfer.go)
+//	  commitGroup.commit           sends COMMIT and FINISH, with the commands that ran against each partition
 //	  txn.complete                 replies to each client
 //
 // Until all nodes support that, such calls follow the first path with whole copies of their keys (undeclared.go).

@@ -363,9 +363,9 @@ func (g *commitGroup) resolve(unknown []byte) []byte {
 	spec, args := twophase.Resolve(g.locks.ID())
 	reply := g.task.sendAll(g.sendIdempotent, deadline, twophase.Request{Partition: g.locks.Primary(), Spec: spec, Args: args})[0]
 	switch {
-	case string(reply) == ":0\r\n":
+	case twophase.IsAborted(reply):
 		return []byte("-" + command.ErrAborted + "\r\n")
-	case string(reply) == ":1\r\n", twophase.IsExecuted(reply):
+	case twophase.IsCommittedWithoutReply(reply), twophase.IsExecuted(reply):
 		return []byte("*0\r\n")
 	}
 	g.answerAll(unknown)

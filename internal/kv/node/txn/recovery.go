@@ -200,7 +200,7 @@ func (x *pendingTxn) resolve(s *Service, deadline int64) {
 		}
 		spec, args := twophase.Resolve(id)
 		s.sendIdempotent(requester{}, x.primary, spec, args, deadline, func(reply []byte) {
-			if string(reply) == ":0\r\n" { // aborted; if committed, the primary's leader rolls it forward
+			if twophase.IsAborted(reply) { // if it has committed, the primary's leader rolls it forward
 				spec, args := twophase.Release(id, x.lockedKeys)
 				s.sendIdempotent(requester{}, x.partition, spec, args, deadline, func([]byte) {})
 			}

@@ -93,7 +93,7 @@ type Service struct {
 	// recordsFreedAt is the monotonic time by which the commit record of the last large workspace is expected to be deleted.
 	recordsFreedAt atomic.Int64
 	hits, misses   atomic.Uint64 // see TakeLookups
-	// fetchedScripts is kept while the node leads no partition; see group.CopyScripts.
+	// fetchedScripts is kept while the node leads no partition; see commitGroup.CopyScripts.
 	fetchedScripts atomic.Pointer[twophase.StoredScripts]
 }
 

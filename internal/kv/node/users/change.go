@@ -193,9 +193,9 @@ func (ch *change) set(current, next *access.Users) {
 	spec, args := operations.SetUsers(current.Revision(), next.Revision(), next.Encode())
 	ch.submit(spec, args, func(reply string) {
 		switch {
-		case reply == ":1\r\n":
+		case command.IsInteger([]byte(reply), 1):
 			ch.committed = true
-		case reply == ":0\r\n":
+		case command.IsInteger([]byte(reply), 0):
 			ch.proposed = nil // lost to a concurrent change
 		case !strings.HasPrefix(reply, "-"+command.UnknownResult):
 			ch.proposed = nil

@@ -10,7 +10,7 @@ func movePhases(args [][]byte) *command.Phases {
 		Reads: [][][]byte{line("SCARD", source), line("SCARD", destination), line("SISMEMBER", source, member)},
 		Writes: func(replies [][]byte, r *command.Reply) [][][]byte {
 			for _, reply := range replies { // in order: empty source, errors, missing member
-				if string(reply) == ":0\r\n" && &reply[0] != &replies[1][0] || reply[0] == '-' {
+				if command.IsInteger(reply, 0) && &reply[0] != &replies[1][0] || reply[0] == '-' {
 					r.Buf = append(r.Buf, reply...)
 					return nil
 				}
