@@ -7,7 +7,7 @@ var placeholderSections = []InfoSection{
 	{"Clients", zeros("clients_in_timeout_table")},
 	{"Memory", append(zeros(
 		"used_memory_overhead", "used_memory_startup", "used_memory_lua", "used_memory_vm_eval",
-		"number_of_functions", "number_of_libraries", "used_memory_vm_functions", "used_memory_vm_total",
+		"used_memory_vm_functions", "used_memory_vm_total",
 		"used_memory_functions", "mem_not_counted_for_evict", "mem_replication_backlog",
 		"mem_total_replication_buffers", "mem_clients_slaves", "mem_cluster_links", "mem_aof_buffer", "active_defrag_running",
 		"lazyfree_pending_objects", "lazyfreed_objects"),

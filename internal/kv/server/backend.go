@@ -40,12 +40,16 @@ func (b backend) Info() []resp.InfoSection {
 	if b.Loading() {
 		loading = "1" // clients check this before sending other commands
 	}
+	var libraries, functions int
+	b.ViewStore(func(st *store.Store) { libraries, functions = scripts.CountFunctions(st) })
 	return []resp.InfoSection{
 		{Name: "Memory", Fields: []resp.InfoField{
 			{Name: "used_memory", Value: count(s.MemoryUsed)},
 			{Name: "used_memory_peak", Value: count(b.MemoryPeak())},
 			{Name: "maxmemory", Value: count(s.MemoryLimit)},
 			{Name: "used_memory_evictable", Value: count(s.MemoryEvictable)},
+			{Name: "number_of_functions", Value: strconv.Itoa(functions)},
+			{Name: "number_of_libraries", Value: strconv.Itoa(libraries)},
 			{Name: "mem_allocator", Value: "go"},
 		}},
 		{Name: "Persistence", Fields: []resp.InfoField{

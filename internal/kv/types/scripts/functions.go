@@ -99,6 +99,19 @@ func allLibraries(st *store.Store) libraries {
 // Libraries returns the code of a partition's function libraries by name. The caller must hold the store's read lock.
 func Libraries(st *store.Store) map[string][]byte { return allLibraries(st) }
 
+// CountFunctions returns the number of libraries in a store, and of the functions in them.
+func CountFunctions(st *store.Store) (libraries, functions int) {
+	for name := range st.AllMetadata(store.Libraries) {
+		switch {
+		case strings.HasPrefix(name, functionPrefix):
+			functions++
+		case name != "":
+			libraries++
+		}
+	}
+	return libraries, functions
+}
+
 // add adds a library and returns its name.
 func (l libraries) add(d lua.Dialect, code []byte, replace bool) (name string, err error) {
 	opened, err := openLibrary(d, code)
@@ -359,15 +372,7 @@ func btoi(b bool) int {
 
 // FUNCTION STATS
 func functionStats(c *command.Context, _ [][]byte, r *command.Reply) {
-	libraries, functions := 0, 0
-	for name := range c.Store.AllMetadata(store.Libraries) {
-		switch {
-		case strings.HasPrefix(name, functionPrefix):
-			functions++
-		case name != "":
-			libraries++
-		}
-	}
+	libraries, functions := CountFunctions(c.Store)
 	r.Map(2)
 	r.BulkString("running_script")
 	r.Null()
