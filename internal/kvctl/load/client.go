@@ -216,7 +216,7 @@ func (c *client) readBulk(a *attempt, length []byte) error {
 // so sending one for an executed command is a server bug, which the checker detects.
 var refusals = []string{
 	"CLUSTERDOWN", "TRYAGAIN", "LOADING", "MASTERDOWN", "READONLY", "NOREPLICAS",
-	"OOM", "MISCONF", "BUSY", "MOVED", "NOAUTH", "NOPERM",
+	"OOM", "DISKFULL", "MISCONF", "BUSY", "MOVED", "NOAUTH", "NOPERM",
 	"ERR max number of clients",
 }
 

@@ -215,7 +215,7 @@ func TestWriteOfUnknownOutcomeThatLandsLateIsLegalOnce(t *testing.T) {
 }
 
 func TestRefusalsAreRetriedUntilSuccess(t *testing.T) {
-	for _, refusal := range []string{"-CLUSTERDOWN no leader\r\n", "-TRYAGAIN\r\n", "-LOADING\r\n", "-OOM limit\r\n"} {
+	for _, refusal := range []string{"-CLUSTERDOWN no leader\r\n", "-TRYAGAIN\r\n", "-LOADING\r\n", "-OOM limit\r\n", "-DISKFULL\r\n"} {
 		s := startServer(t)
 		l := newLoad(t, Options{Addresses: []string{s.address()}})
 		var n int
