@@ -241,7 +241,7 @@ type keyChange struct {
 	KeyBase64   string    `json:"keyBase64,omitempty"` // if the key is not UTF-8
 	Value       string    `json:"value,omitempty"`
 	ValueBase64 string    `json:"valueBase64,omitempty"` // if the value is not UTF-8
-	Type        string    `json:"type,omitempty"`        // hash, list, set or sorted_set; omitted for a string
+	Type        string    `json:"type,omitempty"`        // valuetype.Type.JSONName; omitted for a string
 	// Elements holds the contents of a non-string value.
 	Elements []httpapi.ElementJSON `json:"elements,omitempty"`
 	// ValueOmitted is true if the value was too large to retain for watches or its elements have changed again. Use get

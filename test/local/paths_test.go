@@ -90,9 +90,9 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 	}
 	dump, _, _ := strings.Cut(c.mustKvctl("dump"), "Not included: ")
 	c.mustKvctl("export", filepath.Join(dir, "dump.rdb")) // uses SYNC
+	restored := start(t, "--nodes", "1", "--replication-factor", "1", "--partitions", "2", "--restore", backups)
 
 	t.Run("backup and restore", func(t *testing.T) {
-		restored := start(t, "--nodes", "1", "--partitions", "2", "--restore", backups)
 		s := &samples{restored.redis(restored.nodes[0].RESP), s.keys}
 		require.Equal(t, values, s.values(t))
 		require.Equal(t, metadata, s.metadata(t))
@@ -124,8 +124,12 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 			}
 		}
 	})
-	t.Run("snapshot transfer", func(t *testing.T) {
-		c.mustKvctl("addnode", "n2")
+	t.Run("splits and moves", func(t *testing.T) {
+		restored.mustKvctl("addnode", "n2")
+		restored.mustKvctl("removenode", "n1")
+		nodes := restored.awaitReady().Nodes
+		require.Len(t, nodes, 1)
+		s := &samples{restored.redis(nodes[0].RESP), s.keys}
 		require.Equal(t, values, s.values(t))
 		require.Equal(t, metadata, s.metadata(t))
 	})
@@ -139,6 +143,7 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 		"restore-keys":          {"restore-keys", "--prefix", "", "--at", "all"},
 		"dump and restore":      {"restore", file("dump.json", dump)},
 		"RDB export and import": {"import", filepath.Join(dir, "dump.rdb")},
+		"import from a server":  {"import", "--scan", "redis://" + restored.status().Nodes[0].RESP},
 		"AOF import":            {"import", file("appendonly.aof", string(aof))},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -153,6 +158,60 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 			require.Equal(t, metadata, s.metadata(t))
 		})
 	}
+}
+
+// TestTheLogCarriesEverything is like TestEveryPathCarriesEverything for the paths that execute the log. The only backup is empty.
+func TestTheLogCarriesEverything(t *testing.T) {
+	t.Parallel()
+	backups := t.TempDir()
+	c := start(t, "--nodes", "1", "--partitions", "4", "--backup", backups, "--backup-log", "1s")
+	backUp := func() bool { _, err := c.kvctl("backup", "now"); return err == nil }
+	require.Eventually(t, backUp, waitTimeout, 50*time.Millisecond)
+	standby := start(t, "--nodes", "1", "--follow", c.httpAddress())
+	standby.mustKvctl("standby", "wait")
+
+	s := newSamples(t, c.redis(c.nodes[0].RESP))
+	s.create(t)
+	values, metadata := s.values(t), s.metadata(t)
+	requireSamples := func(t *testing.T, in *cluster) {
+		s := &samples{in.redis(in.nodes[0].RESP), s.keys}
+		require.Equal(t, values, s.values(t))
+		require.Equal(t, metadata, s.metadata(t))
+	}
+	elements := map[string]int64{}
+	for key, k := range s.keys {
+		if k.IsCollection() {
+			elements[key] = s.do(t, k.Commands.Length[0], key).(int64)
+		}
+	}
+	standby.mustKvctl("standby", "wait")
+	c.stop() // archives the rest of the log
+
+	t.Run("point-in-time recovery", func(t *testing.T) { requireSamples(t, start(t, "--nodes", "1", "--restore", backups)) })
+	t.Run("change feed", func(t *testing.T) {
+		type change struct {
+			Key, Type, Value string
+			Elements         []json.RawMessage
+		}
+		last := map[string]change{}
+		for line := range strings.Lines(c.mustKvctl("changes", "--from", backups, "-o", "json")) {
+			var ch change
+			require.NoError(t, json.Unmarshal([]byte(line), &ch), line)
+			last[ch.Key] = ch
+		}
+		for key, k := range s.keys {
+			if k.IsCollection() {
+				require.Equal(t, k.JSONName, last[key].Type, key)
+				require.EqualValues(t, elements[key], len(last[key].Elements), key)
+			} else {
+				require.Equal(t, values["GET "+key], last[key].Value)
+			}
+		}
+	})
+	t.Run("standby", func(t *testing.T) {
+		standby.mustKvctl("standby", "failover", "--yes")
+		requireSamples(t, standby)
+	})
 }
 
 // samples are the keys and metadata of the test in one cluster.

@@ -4,7 +4,7 @@
 // Each type has one file here and one row in the table below. Its commands are in a package under types. Measuring, copying
 // and snapshotting a value need no code per type: package store derives them from the type's row in store/layout.go.
 //
-// TestEveryPathCarriesEverything in test/local sends every type in the table through each way into and out of a cluster.
+// The tests in test/local/paths_test.go send every type in the table through each way into and out of a cluster.
 package valuetype
 
 import (
