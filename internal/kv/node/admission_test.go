@@ -96,7 +96,7 @@ func TestOverwritesAreNeverRefused(t *testing.T) {
 
 func TestExpiredKeysAndDeletedCollectionsCauseNoRefusal(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 1, 1)[0]
+	s := startLatestCluster(t, 1, 1, 1)[0]
 	limitMemory(t, s, 4*mib, s)
 	value, large := strings.Repeat("v", 1000), []string{"SETRANGE", "large", strconv.Itoa(3 * mib), "x"}
 	fill := func(args func(key string) []string) (keys int) {
@@ -173,7 +173,7 @@ func TestANodeThatIsDownCanHoldWhatItsPeersAccept(t *testing.T) {
 // Keys a to d belong to four partitions.
 func TestTxnNeedsCapacityOnAllParticipants(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	nodes := startLatestCluster(t, 3, 8, 3)
 	s, small := nodes[0], nodes[2]
 	limitMemory(t, small, 8*mib, nodes...)
 	oom := "-" + command.ErrOOM + " Node " + small.name

@@ -13,24 +13,10 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/command/twophase"
-	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/peer"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 )
-
-// startLatestCluster starts a cluster with the latest batch format, in which all commands are available.
-func startLatestCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
-	nodes := make([]*testNode, nodeCount)
-	for i := range nodes {
-		nodes[i] = startTestNode(t, fmt.Sprintf("n%d", i+1))
-	}
-	m := testMap(nodes, partitions, rf)
-	m.BatchFormat = formats.Latest
-	publish(t, m, nodes...)
-	waitReady(t, nodes...)
-	return nodes
-}
 
 // startBlocked submits a blocking command and waits until it is blocked.
 func (s *testNode) startBlocked(args ...string) *command.Call {
@@ -225,7 +211,7 @@ func TestBlockedCallsSurviveFailover(t *testing.T) {
 // The replicas of a new partition have no record of the pops before the split, but this pop was sent after it.
 func TestLostPopIsRepeatedInANewPartition(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 1, 3)
+	nodes := startLatestCluster(t, 3, 1, 3)
 	require.Equal(t, ":3\r\n", nodes[0].do("RPUSH", "a", "0", "1", "2"))
 	split(t, 0, nodes...)
 	moveLeader(t, 1, nodes...)

@@ -1,13 +1,11 @@
 package node
 
 import (
-	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/formats"
-	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
 // stoppableClock follows the system's clock until it is stopped.
@@ -42,16 +40,7 @@ func startStoppableCluster(t testing.TB, nodeCount, partitions int) []*testNode 
 }
 
 func startStoppableClusterIn(t testing.TB, format, nodeCount, partitions int) []*testNode {
-	nodes := make([]*testNode, nodeCount)
-	for i := range nodes {
-		s := newTestNode(t, fmt.Sprintf("/n%d", i+1))
-		s.fs, s.clock, nodes[i] = crashfs.New(), &stoppableClock{base: time.Now()}, s
-		s.start()
-	}
-	m := testMap(nodes, partitions, 1)
-	m.BatchFormat = format
-	publish(t, m, nodes...)
-	waitReady(t, nodes...)
+	nodes := startClusterIn(t, format, nodeCount, partitions, 1, func(s *testNode) { s.clock = &stoppableClock{base: time.Now()} })
 	for _, s := range nodes {
 		for p := range partitions { // each leader is serving, and known to the node
 			s.do("EXISTS", keyOf(uint32(p), partitions))

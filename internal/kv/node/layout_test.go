@@ -15,13 +15,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/command/twophase"
-	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
 	"github.com/ringkv/ringkv/internal/kv/operations"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 	"github.com/ringkv/ringkv/test/long"
 )
 
@@ -140,14 +138,8 @@ func (c *shiftedClock) awaitRecovery(t *testing.T, condition func() bool) {
 
 // startShiftedNode starts a cluster of one node.
 func startShiftedNode(t *testing.T, partitions int) (*testNode, *shiftedClock) {
-	s, clock := newTestNode(t, "/n1"), &shiftedClock{base: time.Now()}
-	s.fs, s.blockBytes, s.clock = crashfs.New(), 4<<10, clock
-	s.start()
-	m := testMap([]*testNode{s}, partitions, 1)
-	m.BatchFormat = formats.Latest
-	publish(t, m, s)
-	waitReady(t, s)
-	return s, clock
+	clock := &shiftedClock{base: time.Now()}
+	return startLatestCluster(t, 1, partitions, 1, func(s *testNode) { s.blockBytes, s.clock = 4<<10, clock })[0], clock
 }
 
 // changeLayoutWithout runs a change of layout in which the requests for which drop returns true fail.

@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
@@ -49,9 +50,12 @@ type testNode struct {
 }
 
 // startTestNode starts a node with an in-memory file system.
-func startTestNode(t testing.TB, name string) *testNode {
+func startTestNode(t testing.TB, name string, configure ...func(*testNode)) *testNode {
 	s := newTestNode(t, "/"+name)
 	s.fs = crashfs.New()
+	for _, f := range configure {
+		f(s)
+	}
 	s.start()
 	return s
 }
@@ -66,7 +70,10 @@ func startNodeOnDisk(t testing.TB, name string) *testNode {
 // newTestNode returns a node on the real file system that is named after its directory and not yet started.
 func newTestNode(t testing.TB, dir string) *testNode {
 	s := &testNode{t: t, name: filepath.Base(dir), dir: dir, peer: fixture.Address(t), fs: vfs.OS{}, log: fixture.Log}
-	t.Cleanup(s.stop)
+	t.Cleanup(func() {
+		s.stop()
+		s.fs, s.http = nil, nil // package testing retains this function, and so the node's data, until all parallel tests have ended
+	})
 	return s
 }
 
@@ -112,12 +119,24 @@ func (s *testNode) stopAndWaitForPeers(others ...*testNode) {
 	}
 }
 
+// startCluster starts a cluster whose map has no batch format, like that of the first release.
 func startCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
+	return startClusterIn(t, 0, nodeCount, partitions, rf)
+}
+
+// startLatestCluster starts a cluster with the latest batch format.
+func startLatestCluster(t testing.TB, nodeCount, partitions, rf int, configure ...func(*testNode)) []*testNode {
+	return startClusterIn(t, formats.Latest, nodeCount, partitions, rf, configure...)
+}
+
+// startClusterIn starts a cluster with the given batch format, and waits until it is ready.
+func startClusterIn(t testing.TB, format, nodeCount, partitions, rf int, configure ...func(*testNode)) []*testNode {
 	nodes := make([]*testNode, nodeCount)
 	for i := range nodes {
-		nodes[i] = startTestNode(t, fmt.Sprintf("n%d", i+1))
+		nodes[i] = startTestNode(t, fmt.Sprintf("n%d", i+1), configure...)
 	}
 	m := testMap(nodes, partitions, rf)
+	m.BatchFormat = format
 	publish(t, m, nodes...)
 	waitReady(t, nodes...)
 	return nodes

@@ -232,7 +232,7 @@ func TestGrandchildOfALostReplicaDoesNotWaitForever(t *testing.T) {
 
 func TestCommandsForAllPartitionsThatWereRoutedBeforeASplitReachTheChild(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 1, 1)[0]
+	s := startLatestCluster(t, 1, 1, 1)[0]
 	split(t, 0, s)
 	toParent := func(args ...string) string { return flattenReply(s.submitTo(0, s.newCall(args...))) }
 	require.Equal(t, "+OK", toParent("ringkv.setting", "notify-keyspace-events", "KEA"))
@@ -253,7 +253,7 @@ func TestCommandsForAllPartitionsThatWereRoutedBeforeASplitReachTheChild(t *test
 
 func TestRandomKeyFollowsASplit(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 1, 1)[0]
+	s := startLatestCluster(t, 1, 1, 1)[0]
 	s.do("SET", "a", "1")
 	before := s.node.router.Keys()
 	split(t, 0, s)
@@ -274,7 +274,7 @@ func TestRandomKeyFollowsASplit(t *testing.T) {
 // A leader can learn of a planned split before the client's node does.
 func TestRandomKeyIgnoresAPlannedSplit(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 1, 1)[0]
+	s := startLatestCluster(t, 1, 1, 1)[0]
 	s.do("SET", "a", "1")
 	s.node.replicas.shardOf(0).do(func() { s.node.replica(0).SetPartitions(2) })
 	require.Equal(t, "$1\r\na\r\n", s.do("RANDOMKEY"))
@@ -283,7 +283,7 @@ func TestRandomKeyIgnoresAPlannedSplit(t *testing.T) {
 // The log from before the split is replayed with a cluster map that has two partitions.
 func TestWritesThatUsedAllKeysAreReplayedAfterSplit(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 1, 1)[0]
+	s := startLatestCluster(t, 1, 1, 1)[0]
 	s.do("MSET", "weight-x", "2", "weight-y", "1")
 	s.do("RPUSH", "list", "x", "y")
 	require.Equal(t, ":2\r\n", s.do("SORT", "list", "BY", "weight-*", "STORE", "sorted"))

@@ -76,7 +76,7 @@ func TestALongCommandCausesNoElectionAndFailsNoCall(t *testing.T) {
 
 func TestAReadThatOutlastsTheLeaseIsAnswered(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 1, 3)
+	nodes := startLatestCluster(t, 3, 1, 3)
 	s := nodes[slices.IndexFunc(nodes, func(s *testNode) bool { return s.node.id == s.node.router.View().Leaders.Leader(0) })]
 	r, slow := s.node.replica(0), *s.newCall("GET", "k").Spec
 	slow.Run = func(_ *command.Context, _ [][]byte, reply *command.Reply) {

@@ -19,7 +19,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
 )
 
 func inDatabase(database int, key string) string {
@@ -29,7 +28,7 @@ func inDatabase(database int, key string) string {
 // While databases are swapped continuously, a reader always sees the complete contents of one of them.
 func TestSwapDBIsAtomic(t *testing.T) {
 	t.Parallel()
-	testSwapDBIsAtomic(t, startTxnClusterIn(t, formats.Workspaces-1, 3, 8, 3))
+	testSwapDBIsAtomic(t, startClusterIn(t, formats.Workspaces-1, 3, 8, 3))
 }
 
 func TestStreamedSwapDBIsAtomic(t *testing.T) {
@@ -39,17 +38,7 @@ func TestStreamedSwapDBIsAtomic(t *testing.T) {
 
 // startStreamingCluster starts a cluster with one replica per partition that streams in small blocks.
 func startStreamingCluster(t *testing.T, nodeCount, partitions int) []*testNode {
-	nodes := make([]*testNode, nodeCount)
-	for i := range nodes {
-		nodes[i] = newTestNode(t, fmt.Sprintf("/n%d", i+1))
-		nodes[i].fs, nodes[i].blockBytes = crashfs.New(), 4<<10
-		nodes[i].start()
-	}
-	m := testMap(nodes, partitions, 1)
-	m.BatchFormat = formats.Latest
-	publish(t, m, nodes...)
-	waitReady(t, nodes...)
-	return nodes
+	return startLatestCluster(t, nodeCount, partitions, 1, func(s *testNode) { s.blockBytes = 4 << 10 })
 }
 
 func TestStreamedSwapDBCarriesEveryKeyAndBlocksOnlyItsDatabases(t *testing.T) {
@@ -107,7 +96,7 @@ func TestStreamedSwapDBCarriesEveryKeyAndBlocksOnlyItsDatabases(t *testing.T) {
 
 func TestSwapDBStreamsLargeDatabasesIfThereIsRoom(t *testing.T) {
 	t.Parallel()
-	s, size := startTxnCluster(t, 1, 1, 1)[0], fmt.Sprintf(":%d\r\n", 33*mib+1)
+	s, size := startLatestCluster(t, 1, 1, 1)[0], fmt.Sprintf(":%d\r\n", 33*mib+1)
 	require.Equal(t, size, s.do("SETRANGE", "long", fmt.Sprint(33*mib), "x"))
 	require.Equal(t, "+OK\r\n", s.do("ringkv.swapdb", "0", "1"))
 	require.Equal(t, size, s.do("STRLEN", inDatabase(1, "long")))
@@ -158,7 +147,7 @@ func TestSwapDBHasTheSameEffectOnARebuiltReplica(t *testing.T) {
 func TestAFullNodeSwapsSmallDatabases(t *testing.T) {
 	t.Parallel()
 	for _, partitions := range []int{1, 4} {
-		s := startTxnCluster(t, 1, partitions, 1)[0]
+		s := startLatestCluster(t, 1, partitions, 1)[0]
 		require.Equal(t, ":6000001\r\n", s.do("SETRANGE", inDatabase(2, "other"), "6000000", "x"))
 		require.Equal(t, ":1000001\r\n", s.do("SETRANGE", "long", "1000000", "x"))
 		require.Equal(t, ":1\r\n", s.do("SADD", inDatabase(1, "set"), "x"))
@@ -226,7 +215,7 @@ func testSwapDBIsAtomic(t *testing.T, nodes []*testNode) {
 
 func TestSwapDBActsLikeWrite(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnClusterIn(t, formats.Workspaces-1, 3, 8, 3) // it cannot stream large databases yet
+	nodes := startClusterIn(t, formats.Workspaces-1, 3, 8, 3) // it cannot stream large databases yet
 	one, two := inDatabase(1, "k"), inDatabase(2, "k")
 	require.Equal(t, "+OK\r\n", nodes[0].do("SET", one, "v", "EXAT", "4102444800"))
 	watched := nodes[1].watch(one, two)
@@ -256,7 +245,7 @@ func TestSwapDBActsLikeWrite(t *testing.T) {
 func TestSwapDBResolvesAfterCoordinatorFailure(t *testing.T) {
 	t.Parallel()
 	for _, decided := range []bool{false, true} {
-		nodes := startTxnCluster(t, 3, 8, 3)
+		nodes := startLatestCluster(t, 3, 8, 3)
 		for database := range 2 {
 			require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(database, "a"), fmt.Sprint(database)))
 		}

@@ -64,7 +64,7 @@ func TestMultiKeyCommandsAreAtomic(t *testing.T) {
 
 func TestCommandsWithManyKeysLockPartitionsInstead(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	s := startLatestCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "2", "c", "3")
 	var locks, others atomic.Int32
 	txns := s.newCoordinator(func(req *replica.Request) bool {
@@ -106,8 +106,8 @@ func TestMultiKeyCommandsAreSplitIfTheClusterSaysSo(t *testing.T) {
 		require.Equal(t, ":0", s.doAtomic("DEL a b"))
 		return s.node.txns.Stats().Calls.Load() == before
 	}
-	require.True(t, isSplit(startTxnClusterIn(t, formats.Workspaces-1, 1, 4, 1)[0]))
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	require.True(t, isSplit(startClusterIn(t, formats.Workspaces-1, 1, 4, 1)[0]))
+	s := startLatestCluster(t, 1, 4, 1)[0]
 	require.False(t, isSplit(s))
 	require.Equal(t, "+OK\r\n", s.do("ringkv.setting", command.PipelineOrderSetting, command.OrderByPartition))
 	require.Eventually(t, func() bool { return isSplit(s) }, testTimeout, service.RetryAfter)
@@ -128,7 +128,7 @@ func changing(s *testNode, next func(*replica.Request) bool) func(*replica.Reque
 
 func TestReadsOfHotKeysShareTheirLocks(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	s := startLatestCluster(t, 1, 4, 1)[0]
 	const readers, attempts = 20, 3
 	var txns *txn.Service
 	var commits atomic.Int32
@@ -156,7 +156,7 @@ func TestReadsOfHotKeysShareTheirLocks(t *testing.T) {
 
 func TestReadOfHotKeysNeedsNoMemoryForAWorkspace(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	s := startLatestCluster(t, 1, 4, 1)[0]
 	value := strings.Repeat("v", mib)
 	s.do("SET", "b", value)
 	defer exhaustBudgets(s)()
@@ -174,7 +174,7 @@ func TestReadOfHotKeysNeedsNoMemoryForAWorkspace(t *testing.T) {
 // Client-side caching invalidates a value immediately unless it knows the revision that was read.
 func TestAtomicReadsReportTheirRevision(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	s := startLatestCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "1")
 	c, seen := s.newAtomic("MGET a b"), new(revisionCounter)
 	c.Observer, c.NoTouch = seen, true
@@ -201,7 +201,7 @@ func (*revisionCounter) NeedsOwnRevisions() bool { return false }
 
 func TestAtomicDeletesWorkOnAFullNode(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	s := startLatestCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "1", "c", "1", "d", "1")
 	s.node.admission.ledger.SetMemoryLimit(1)
 	defer exhaustBudgets(s)()

@@ -40,7 +40,7 @@ func fill(t *testing.T, nodes ...*testNode) {
 func TestAFullNodeServesBlockedMovesAndRefusesNewOnes(t *testing.T) {
 	t.Parallel()
 	for _, partitions := range []int{1, 8} {
-		s := startTxnCluster(t, 1, partitions, 1)[0]
+		s := startLatestCluster(t, 1, partitions, 1)[0]
 		s.do("RPUSH", "c", "1", "2", "3")
 		blocked := []*command.Call{
 			s.startBlocked("BLMOVE", "a", "b", "LEFT", "LEFT", "0"), s.startBlocked("BRPOPLPUSH", "a", "d", "0"),
@@ -57,7 +57,7 @@ func TestAFullNodeServesBlockedMovesAndRefusesNewOnes(t *testing.T) {
 
 func TestABlockedMoveOnAFullNodeSurvivesASplit(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 1, 1)[0]
+	s := startLatestCluster(t, 1, 1, 1)[0]
 	lower, upper := keyOf(0, 2), keyOf(1, 2)
 	s.do("RPUSH", "source", "1", "2")
 	blocked := []*command.Call{
@@ -112,7 +112,7 @@ func TestAScriptInATransactionComputesTheNamesOfItsCommands(t *testing.T) {
 
 func TestATransactionThatStaysInItsDatabaseNeedsNoCoordinator(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	s := startLatestCluster(t, 1, 4, 1)[0]
 	script := latestScript("return redis.call('IN' .. 'CR', 'k')", inDatabase(1, ""))
 	require.Equal(t, "*2 :1 :2", flattenReply(s.do(multiIn(formats.Latest, script, script)...)))
 	require.Zero(t, s.node.txns.Stats().Calls.Load())
@@ -141,7 +141,7 @@ func TestScriptsSwapDatabases(t *testing.T) {
 
 func TestTheWritesOfAScriptNeedNotFitIntoItsCommit(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	s := startLatestCluster(t, 1, 4, 1)[0]
 	pop := s.startBlocked("BLPOP", "d", "0")
 	const blockBytes = 2 << 10
 	limited := func(c *txn.Config) {
@@ -166,7 +166,7 @@ func TestTheWritesOfAScriptNeedNotFitIntoItsCommit(t *testing.T) {
 
 func TestATransactionSwapsLargeDatabases(t *testing.T) {
 	t.Parallel()
-	s := startTxnCluster(t, 1, 4, 1)[0]
+	s := startLatestCluster(t, 1, 4, 1)[0]
 	size := s.do("SETRANGE", "long", strconv.Itoa(command.MaxGatheredBytes), "x")
 	require.Equal(t, "*1\r\n+OK\r\n", s.exec(nil, "ringkv.swapdb 0 1"))
 	require.Equal(t, size, s.do("STRLEN", inDatabase(1, "long")))
@@ -253,7 +253,7 @@ func TestStreamReadsOfSeveralPartitionsEndAtTheSizeLimit(t *testing.T) {
 // Each stream could fill the reply, and the client has memory for only one reply.
 func TestXReadOfSeveralPartitionsNeedsMemoryForOneReply(t *testing.T) {
 	t.Parallel()
-	s, value := startTxnCluster(t, 1, 8, 1)[0], strings.Repeat("v", 4*mib)
+	s, value := startLatestCluster(t, 1, 8, 1)[0], strings.Repeat("v", 4*mib)
 	for _, key := range []string{"a", "b", "c"} {
 		for i := range 8 {
 			s.do("XADD", key, strconv.Itoa(i+1), "f", value)

@@ -19,11 +19,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-// startTxnCluster starts a cluster that supports cross-partition transactions.
-func startTxnCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
-	return startTxnClusterIn(t, formats.Latest, nodeCount, partitions, rf)
-}
-
 // withAndWithoutWorkspaces runs a test on a cluster of three nodes and eight partitions, in the latest format and in that of a
 // cluster whose upgrade to workspaces is not complete.
 func withAndWithoutWorkspaces(t *testing.T, test func(t *testing.T, nodes []*testNode)) {
@@ -31,21 +26,9 @@ func withAndWithoutWorkspaces(t *testing.T, test func(t *testing.T, nodes []*tes
 	for _, format := range []int{formats.Workspaces - 1, formats.Latest} {
 		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
 			t.Parallel()
-			test(t, startTxnClusterIn(t, format, 3, 8, 3))
+			test(t, startClusterIn(t, format, 3, 8, 3))
 		})
 	}
-}
-
-func startTxnClusterIn(t testing.TB, format, nodeCount, partitions, rf int) []*testNode {
-	nodes := make([]*testNode, nodeCount)
-	for i := range nodes {
-		nodes[i] = startTestNode(t, fmt.Sprintf("n%d", i+1))
-	}
-	m := testMap(nodes, partitions, rf)
-	m.BatchFormat = format
-	publish(t, m, nodes...)
-	waitReady(t, nodes...)
-	return nodes
 }
 
 // lockCount returns the number of locked keys across all replicas.
@@ -65,7 +48,7 @@ func flattenReply(reply string) string {
 // In these tests, keys a to d belong to four partitions.
 func TestCrossPartitionCommands(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	nodes := startLatestCluster(t, 3, 8, 3)
 	for i, test := range []struct{ line, reply string }{
 		{"MSET a 1 b 2 c 3 d 4", "+OK"},
 		{"MGET a b c d", "*4 $1 1 $1 2 $1 3 $1 4"},
@@ -102,7 +85,7 @@ func TestCrossPartitionCommands(t *testing.T) {
 
 func TestCrossPartitionWatchAbortsTxn(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	nodes := startLatestCluster(t, 3, 8, 3)
 	for _, changed := range []string{"a", "b", "c", ""} {
 		w := nodes[0].watch("a", "b", "c")
 		if changed != "" {
@@ -121,7 +104,7 @@ func TestCrossPartitionWatchAbortsTxn(t *testing.T) {
 // leaders change.
 func TestCrossPartitionTransfersPreserveSum(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 4, 3)
+	nodes := startLatestCluster(t, 3, 4, 3)
 	changes := startLeaderChurn(nodes, 4)
 	accounts := []string{"a", "b", "c", "d", "e"}
 	const each = 1000
@@ -174,7 +157,7 @@ func TestCrossPartitionTransfersPreserveSum(t *testing.T) {
 // A client's writes stay in order even if some are multi-step transactions.
 func TestCrossPartitionWritesKeepPipelineOrder(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	nodes := startLatestCluster(t, 3, 8, 3)
 	for i := range 20 {
 		one, two := fmt.Sprint(2*i), fmt.Sprint(2*i+1)
 		var calls []*command.Call
@@ -192,7 +175,7 @@ func TestCrossPartitionWritesKeepPipelineOrder(t *testing.T) {
 
 func TestBlockingMoveAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	nodes := startLatestCluster(t, 3, 8, 3)
 	require.Equal(t, "*-1\r\n", nodes[0].do("BLMOVE", "a", "b", "LEFT", "RIGHT", "0.01"))
 	waits := nodes[0].newCall("BRPOPLPUSH", "a", "b", "0")
 	waits.Client = new(command.Client)
@@ -206,7 +189,7 @@ func TestBlockingMoveAcrossPartitions(t *testing.T) {
 // The coordinator fails before the commit. Its locks are released, and the transaction has no effect.
 func TestLocksOfFailedCoordinatorAreReleased(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 3, 8, 3)
+	nodes := startLatestCluster(t, 3, 8, 3)
 	require.Equal(t, "+OK\r\n", nodes[0].do("MSET", "a", "1", "b", "1"))
 	c := nodes[2].newCall("MSET", "a", "2", "b", "2")
 	plan, problem := twophase.NewPlan(&nodes[2].node.router.View().Keys, c, 0, 0, nil)

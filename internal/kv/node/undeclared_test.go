@@ -113,7 +113,7 @@ func TestScriptsWithDeclaredKeysDoNotWaitForOtherLocks(t *testing.T) {
 
 func TestPipelinedWritesDoNotOvertakeOneThatWaitsForALock(t *testing.T) {
 	t.Parallel()
-	nodes := startTxnCluster(t, 2, 4, 2)
+	nodes := startLatestCluster(t, 2, 4, 2)
 	for _, s := range nodes { // one leads the partition, the other forwards
 		finish := lockKey(t, s, "b")
 		client, first, second := new(command.Client), s.newCall("SET", "b", "1"), s.newCall("SET", "{b}"+s.name, "2")

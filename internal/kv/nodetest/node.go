@@ -43,7 +43,11 @@ func NewNode(t T, name string) *Node {
 		PeerAddress: fixture.Address(t), RESPAddress: fixture.Address(t), ClusterAddress: fixture.Address(t), HTTPAddress: fixture.Address(t),
 		Timing: fixture.Timing, CallTimeout: Timeout, // elections can be slow on a busy machine
 	}}
-	t.Cleanup(n.Stop)
+	t.Cleanup(func() {
+		n.Stop()
+		// Package testing retains this function, and so the node's data, until all parallel tests have ended.
+		n.Options.FS, n.peers, n.stopBackups = nil, nil, nil
+	})
 	return n
 }
 
