@@ -26,7 +26,7 @@ var splitMutants = []mutant{
 		name: "truncate a log that a child needs", breaks: "a partition retains its log as long as a child partition needs it",
 		file: "internal/kv/replica/compaction.go", in: "func (r *Replica) maybeCompact(",
 		old: "len(r.pendingChildren) > 0 || ", new: "",
-		killers: splitKillers,
+		killers: []killer{{replicaTests, "TestParentKeepsItsLog"}},
 	},
 	{
 		name: "retry a transaction at the parent", breaks: "a transaction or script in flight during a split follows its keys",

@@ -29,3 +29,22 @@ func TestSplitDoesNotReviveTheSuccessorOfAMisroutedWrite(t *testing.T) {
 	require.Equal(t, 1, s.r.shape.Splits)
 	s.requireOutcome(NotExecuted, second)
 }
+
+func TestParentKeepsItsLogUntilTheChildHasASnapshot(t *testing.T) {
+	s := newHarness(t)
+	s.lead()
+	require.NoError(t, s.r.Split(&cluster.SplitPartition{Into: 1}))
+	s.sync()
+	s.ack(2)
+	require.True(t, s.r.HasPendingChildren())
+
+	s.r.Compact()
+	s.r.Tick()
+	s.stabilize()
+	require.False(t, s.r.HasSnapshotFile(), "only the parent's log has the child's state")
+
+	s.r.ReleaseChild(1)
+	s.r.Tick()
+	s.stabilize()
+	require.True(t, s.r.HasSnapshotFile())
+}
