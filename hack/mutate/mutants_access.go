@@ -22,8 +22,8 @@ var accessMutants = []mutant{
 	},
 	{
 		name: "skip the permission check after CLIENT PAUSE", breaks: "paused commands use the permissions at execution time",
-		file: "internal/kv/resp/login.go", in: "func (c *conn) recheckPermissions(",
-		old: "c.users == before || c.unrestricted", new: "c.users == before || true",
+		file: "internal/kv/resp/group.go", in: "func (c *conn) fillGroup(",
+		old: "!c.unrestricted && c.denies(spec, args)", new: "false",
 		killers: []killer{{respTests, "TestPausedCommandsAreReauthorized"}},
 	},
 	{
