@@ -36,6 +36,8 @@ TEST_ARGS     ?=
 test_flags     = -vet=off -p $(TEST_JOBS) -parallel $(TEST_JOBS) -timeout '$(TEST_TIMEOUT)' $(uncached) $(TEST_ARGS)
 # Tests with these imports build kvnode in a child process. Go's test cache does not see that, and would report stale results.
 runs_binaries := test\/binaries|localtest
+# The linker and most tests have small heaps, so they spend much of their time collecting garbage. Measurements keep the default.
+lazy_gc        = $(if $(filter 0,$(RINGKV_MEASURE)),GOGC=400)
 
 .DEFAULT_GOAL := help
 .PHONY: help build demo test test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
@@ -62,7 +64,7 @@ else
 	@assets=$$(hack/envtest) && skip=$$(hack/quarantine pattern) && list=$$($(packages)) && \
 	  export KUBEBUILDER_ASSETS="$$assets" RINGKV_SKIPPED="$$(mktemp)" && \
 	  trap 'hack/quarantine list; sort "$$RINGKV_SKIPPED"; rm "$$RINGKV_SKIPPED"' EXIT && { \
-	  go test $(test_flags) -skip "$$skip" $$(echo "$$list" | awk '!/$(runs_binaries)/ {print $$1}'); status=$$?; \
+	  $(lazy_gc) go test $(test_flags) -skip "$$skip" $$(echo "$$list" | awk '!/$(runs_binaries)/ {print $$1}'); status=$$?; \
 	  go test $(test_flags) -skip "$$skip" -count=1 $$(echo "$$list" | awk '/$(runs_binaries)/ {print $$1}') && exit $$status; }
 	go -C test/alerts test -count=1 -skip "$$(hack/quarantine pattern)" .
 endif

@@ -119,7 +119,7 @@ func (s *testNode) stopAndWaitForPeers(others ...*testNode) {
 	}
 }
 
-// startCluster starts a cluster whose map has no batch format, like that of the first release.
+// startCluster starts a cluster whose map has no batch format, as in the first release.
 func startCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
 	return startClusterIn(t, 0, nodeCount, partitions, rf)
 }
