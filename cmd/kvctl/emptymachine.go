@@ -29,6 +29,7 @@ The machine stays cordoned. Other workloads are not moved: run kubectl drain for
 		Args:    cobra.ExactArgs(1),
 	}
 	all := cmd.Flags().Bool("all-clusters", false, "move the pods of all KVClusters in all namespaces")
+	cmd.PreRun = func(*cobra.Command, []string) { s.kube.AnyCluster = *all && s.kube.Name == "" }
 	s.maintenanceCommand(cmd, "all nodes run on one machine", func(k *maintenance, args []string) error {
 		if k.noWait {
 			return usageError{errors.New("--no-wait is not supported: this command moves the nodes one at a time and must wait for each")}

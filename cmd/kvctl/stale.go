@@ -31,6 +31,9 @@ func (s *session) withOperatorCheck(commands []*cobra.Command) []*cobra.Command 
 			if err != nil {
 				return err
 			}
+			if o.Paused {
+				fmt.Fprintln(cmd.ErrOrStderr(), "Warning"+operatorStatus(o))
+			}
 			if staleErr = staleError(o); staleErr == nil {
 				return nil
 			}

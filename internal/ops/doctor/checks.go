@@ -19,6 +19,13 @@ func (ch *checker) checkOperator() {
 		ch.problem(ch.o.Remedy, "%s: changes are not applied, lost replicas are not rebuilt and nodes are not restarted until this is fixed",
 			ch.o.Stale)
 	}
+	if ch.o.Paused {
+		report := ch.note
+		if ch.o.DegradedReason("") != "" && !ch.o.Stopped {
+			report = ch.problem
+		}
+		report(ch.adviceFor("ReconciliationPaused"), "spec.paused is set: changes are not applied, and lost replicas are not rebuilt")
+	}
 }
 
 // checkCoordinator reports the coordinator's own faults, and whether its status is current.
@@ -367,8 +374,15 @@ func (ch *checker) checkFormat() {
 	}
 }
 
-// isCutOff reports whether no node responds to this process, although their pods are running and the operator reaches them.
-func (ch *checker) isCutOff() bool {
-	return ch.o.Object != "" && ch.o.Available && ch.o.Stale == "" && len(ch.o.Nodes) > 0 &&
-		!slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Up() || n.PodUID == "" || n.NotReady != "" })
+// cutOffNodes returns the unreachable nodes if the fault is probably in this program's own connections: their pods are ready, and
+// without them the cluster would have an outage that the operator does not see.
+func (ch *checker) cutOffNodes() (down []target.Node) {
+	if ch.o.Object == "" || !ch.o.Available || ch.o.Stale != "" {
+		return nil
+	}
+	down = slices.DeleteFunc(slices.Clone(ch.o.Nodes), func(n target.Node) bool { return n.Up() })
+	if 2*len(down) <= len(ch.o.Nodes) || slices.ContainsFunc(down, func(n target.Node) bool { return n.PodUID == "" || n.NotReady != "" }) {
+		return nil
+	}
+	return down
 }

@@ -35,9 +35,10 @@ func Examine(o *target.Observation, program string) []Finding {
 		e.note("PROGRAM start", "the cluster is stopped: no nodes are running, and the data is kept on the volumes")
 		return e.findings
 	}
-	if e.isCutOff() {
-		e.problem("try again; if it persists, check that this works: KUBECTL port-forward "+o.Nodes[0].Name+" 7000",
-			"cannot reach any node from here, although the operator reports the cluster as available: %v", o.Nodes[0].Err)
+	if down := e.cutOffNodes(); len(down) > 0 {
+		e.problem("try again; if it persists, check that this works: KUBECTL port-forward "+down[0].Name+" 7000",
+			"cannot reach %d of %d nodes from here, although the operator reports the cluster as available: %v",
+			len(down), len(o.Nodes), down[0].Err)
 		return e.findings
 	}
 	for _, check := range []func(*checker){

@@ -284,7 +284,26 @@ func TestExamineFindings(t *testing.T) {
 				}
 				o.Available = true
 			},
-			want: []string{"cannot reach any node from here"},
+			want: []string{"cannot reach 3 of 3 nodes from here"},
+		},
+		"only kvctl cannot reach a majority": {
+			inject: func(o *target.Observation) {
+				targettest.NewMaintainer(o, 3, true)
+				for _, n := range o.Nodes[1:] {
+					targettest.SetDown(o, n.Name)
+				}
+				o.Available = true
+			},
+			want: []string{"cannot reach 2 of 3 nodes from here"},
+		},
+		"reconciliation is paused": {
+			healthy: true,
+			inject:  func(o *target.Observation) { o.Paused = true },
+			want:    []string{"spec.paused is set"},
+		},
+		"a pause prevents a repair": {
+			inject: func(o *target.Observation) { o.Paused = true; targettest.SetDown(o, "n2"); targettest.ElectLeaders(o) },
+			want:   []string{"spec.paused is set", "node n2 is down", "fewer than 3 healthy replicas"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

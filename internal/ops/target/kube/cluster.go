@@ -32,6 +32,8 @@ type Options struct {
 	Context    string // empty means the current context
 	Namespace  string // empty means the context's namespace
 	Name       string // empty means the only KVCluster in the namespace
+	// AnyCluster selects an arbitrary KVCluster of any namespace, for callers that go on to AllClusters.
+	AnyCluster bool
 }
 
 // Cluster is a client for one KVCluster.
@@ -73,7 +75,21 @@ func Open(ctx context.Context, o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, unreachable("connect to the API server: %w", err)
 	}
+	if o.AnyCluster {
+		return anyCluster(ctx, c, PodForwarder(config))
+	}
 	return New(ctx, c, PodForwarder(config), o.Namespace, o.Name)
+}
+
+func anyCluster(ctx context.Context, c client.Client, f Forwarder) (*Cluster, error) {
+	var all v1alpha1.KVClusterList
+	if err := c.List(ctx, &all, client.Limit(1)); err != nil {
+		return nil, unreachable("list the KVClusters of all namespaces: %w", err)
+	}
+	if len(all.Items) == 0 {
+		return nil, unreachable("no KVCluster found in any namespace")
+	}
+	return newCluster(c, f, client.ObjectKeyFromObject(&all.Items[0])), nil
 }
 
 // scheme returns a scheme with the API types that this package uses.
