@@ -184,6 +184,17 @@ func TestAccess(t *testing.T) {
 		b.waitConverged(ctx)
 		b.Expect(uri("demo-access")()).To(HaveSuffix(":6389"))
 		b.Expect(b.servicePorts(ctx)).To(ConsistOf(int32(6389), int32(6390), int32(8443)))
+
+		t.Log("disabling it in the same way")
+		b.kube.set(func(k *fakeKube) { k.unschedulable["demo-1"] = true })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.TLS = nil })
+		b.waitCondition(ctx, v1alpha1.ConditionRebalanced, "False CopiesMissing")
+		b.Expect(uri("demo-access")()).To(HaveSuffix(":6389"))
+		b.Expect(b.servicePorts(ctx)).To(ContainElements(int32(6379), int32(6389)))
+		b.kube.set(func(k *fakeKube) { k.unschedulable["demo-1"] = false })
+		b.waitConverged(ctx)
+		b.Expect(uri("demo-access")()).To(HaveSuffix(":6379"))
+		b.Eventually(uri("shop-kv")).Should(HaveSuffix(":6379"))
 	})
 
 	t.Run("is enabled on a running cluster in stages", func(t *testing.T) {

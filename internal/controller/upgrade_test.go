@@ -92,8 +92,11 @@ func (e *testEnv) setImage(ctx context.Context, image string) *v1alpha1.KVCluste
 	defer changes.Stop()
 	for change := range changes.ResultChan() {
 		c, ok := change.Object.(*v1alpha1.KVCluster)
-		if ok && c.Status.ObservedGeneration == changed.Generation &&
-			meta.IsStatusConditionFalse(c.Status.Conditions, v1alpha1.ConditionProgressing) {
+		if !ok || c.Status.ObservedGeneration != changed.Generation {
+			continue
+		}
+		e.Expect(conditionSummary(c, v1alpha1.ConditionStalled)).To(HavePrefix("False"))
+		if meta.IsStatusConditionFalse(c.Status.Conditions, v1alpha1.ConditionProgressing) {
 			break
 		}
 	}
@@ -163,5 +166,16 @@ func TestUpgrade(t *testing.T) {
 			return conditionSummary(b.get(ctx), v1alpha1.ConditionStalled)
 		}).WithPolling(time.Second).Should(Equal("True ImageTooOld"))
 		b.Expect(b.pod(ctx, 0).UID).To(Equal(first))
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "v6" })
+		b.Expect(b.waitConverged(ctx).Status.Image).To(Equal("v6"))
+	})
+
+	t.Run("is required by a feature that the nodes lack, which does not stall it", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.kube.withNodeState(func(k *fakeKube) { k.imageFormats = map[string]int{"v5": 5, "v6": 6} })
+		b.create(ctx, `{nodes: 2, replicationFactor: 2, image: v5, externalAccess: {type: NodePort}, eviction: {policy: allkeys-lru}}`)
+		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionStalled, "True ImageTooOld")).To(ContainSubstring("spec.eviction, spec.externalAccess"))
+		b.waitCondition(ctx, v1alpha1.ConditionProgressing, "False Complete")
+		b.setImage(ctx, "v6")
 	})
 }

@@ -108,7 +108,7 @@ func (r *Reconciler) syncAccessSecret(ctx context.Context, s *scope) error {
 	if secret == nil {
 		return nil
 	}
-	err := r.Secrets.SyncDerived(ctx, s.kvc, secrets.AsServed(s.kvc, s.allPodsServeTLS()), access.DefaultName, secret)
+	err := r.Secrets.SyncDerived(ctx, s.kvc, secrets.AsServed(s.kvc, s.servedTLS()), access.DefaultName, secret)
 	if s.reportCredentialError(err) {
 		return nil
 	}
@@ -185,7 +185,7 @@ func (s *scope) newNodeClient(runner *coordinatorRunner) *nodeclient.Client {
 		return nil
 	}
 	d := runner.nodes.NewClient(s.result.ClusterID, nil)
-	d.ClientTLS = s.allPodsServeTLS()
+	d.ClientTLS = s.servedTLS()
 	d.Secure = s.peerTLSMode() == v1alpha1.PeerTLSRequired
 	for _, slot := range s.slots {
 		if isNodeUp(s.result, slot.Name) {

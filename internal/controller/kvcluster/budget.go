@@ -3,8 +3,10 @@ package kvcluster
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/internal/controller/objects"
@@ -29,8 +31,7 @@ func (r *Reconciler) applyBudget(ctx context.Context, s *scope) error {
 		return nil
 	}
 	if closed {
-		// If every partition has a quorum, then a pod that is not ready is not part of one.
-		budget = objects.ClosedDisruptionBudget(s.kvc, s.result != nil && s.result.Health.AllAvailable())
+		budget = objects.ClosedDisruptionBudget(s.kvc, s.mayEvictUnready())
 	}
 	changed, err := r.applier.apply(ctx, s.kvc, orNil(s.budget), budget)
 	live := s.budget
@@ -44,10 +45,39 @@ func (r *Reconciler) applyBudget(ctx context.Context, s *scope) error {
 	return err
 }
 
+// closeBudgetEarly closes the budget as soon as Kubernetes shows a pod or volume being deleted. Querying the nodes can fail, or take
+// longer than the pod needs to become ready again. applyBudget reports a budget that cannot be written.
+func (r *Reconciler) closeBudgetEarly(ctx context.Context, s *scope) error {
+	last, closed := r.runners.getOrStart(s.kvc).last, objects.ClosedDisruptionBudget(s.kvc, false)
+	if last == nil || closed == nil || s.budget == nil || !s.isBudgetOpen() || s.isStopped() ||
+		(conditionInput{pods: s.pods, maintenance: s.maintenance, result: last}).missingReplicas() == "" {
+		return nil
+	}
+	if _, err := r.applier.apply(ctx, s.kvc, s.budget, closed); err == nil {
+		s.budget.Spec.MaxUnavailable = closed.Spec.MaxUnavailable
+	}
+	return nil
+}
+
+func (s *scope) isBudgetOpen() bool {
+	return s.budget == nil || s.budget.Spec.MaxUnavailable == nil || s.budget.Spec.MaxUnavailable.IntValue() > 0
+}
+
+// mayEvictUnready reports whether some pods are not ready, and no quorum depends on them. A pod whose sidecar fails still votes.
+func (s *scope) mayEvictUnready() bool {
+	if s.result == nil || !s.result.Health.AllAvailable() {
+		return false
+	}
+	unready := slices.DeleteFunc(slices.Collect(maps.Values(s.pods)), podReady)
+	if len(unready) == 1 && s.result.Health.Lacking[unready[0].Name] > 0 && s.result.Health.LacksAtMost(unready[0].Name) {
+		return true
+	}
+	return len(unready) > 0 && !slices.ContainsFunc(unready, func(pod *corev1.Pod) bool { return isNodeUp(s.result, pod.Name) })
+}
+
 // toleratesDisruption reports whether one more pod can be evicted without harm.
 func (s *scope) toleratesDisruption() bool {
-	unchanged := s.budget == nil || s.budget.Spec.MaxUnavailable == nil || s.budget.Spec.MaxUnavailable.IntValue() > 0
-	p := s.result
+	p, unchanged := s.result, s.isBudgetOpen()
 	switch {
 	case p == nil:
 		return unchanged

@@ -1,13 +1,17 @@
 package kvcluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/event"
 
@@ -15,6 +19,7 @@ import (
 	"github.com/ringkv/ringkv/internal/certificate"
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/controller/secrets"
 )
 
 // generateCertificate issues or renews the certificate of spec.tls.generate.
@@ -33,6 +38,24 @@ func (r *Reconciler) generateCertificate(ctx context.Context, s *scope) error {
 		s.warnings = append(s.warnings, condition.Findingf(reasonCertificateExpires,
 			"the CA for clients expires at %s: delete Secret %s to replace it, and give the new ca.crt to your applications",
 			caExpires.UTC().Format(time.RFC3339), objects.ClientAuthorityName(s.kvc.Name)))
+	}
+	return r.refreshCertificateMounts(ctx, s)
+}
+
+// annotationExternalAddress on a pod is the external address that the generated certificate covers.
+const annotationExternalAddress = "ringkv.dev/external-address"
+
+// refreshCertificateMounts annotates each pod that has a new external address. A kubelet updates the mounted Secrets of a changed pod
+// at once, and otherwise only after a minute or more, during which clients could not verify the address.
+func (r *Reconciler) refreshCertificateMounts(ctx context.Context, s *scope) error {
+	for ordinal, pod := range s.pods {
+		if address := s.externalAddress(ordinal); address != "" && pod.Annotations[annotationExternalAddress] != address {
+			changed := pod.DeepCopy()
+			metav1.SetMetaDataAnnotation(&changed.ObjectMeta, annotationExternalAddress, address)
+			if err := r.Patch(ctx, changed, client.MergeFrom(pod)); client.IgnoreNotFound(err) != nil {
+				return fmt.Errorf("annotate pod %s: %w", pod.Name, err)
+			}
+		}
 	}
 	return nil
 }
@@ -90,14 +113,17 @@ func validateTLSSecret(secret *corev1.Secret, auth v1alpha1.ClientAuth) string {
 	return ""
 }
 
-// allPodsServeTLS reports whether every pod has the TLS ports for clients.
-func (s *scope) allPodsServeTLS() bool {
-	for _, pod := range s.pods {
-		if objects.TLSOfPod(&pod.Spec) == nil {
-			return false
+// servedTLS returns the TLS settings for the Secrets of applications, or nil for plaintext. They follow a change of spec.tls once
+// every pod serves the new port.
+func (s *scope) servedTLS() *v1alpha1.TLSSpec {
+	desired := s.kvc.Spec.TLS
+	for _, n := range slices.Sorted(maps.Keys(s.pods)) {
+		tls := objects.TLSOfPod(&s.pods[n].Spec)
+		if desired != nil && tls == nil || desired == nil && tls != nil && tls.Plain == v1alpha1.PlainRefused {
+			return tls
 		}
 	}
-	return true
+	return desired
 }
 
 // clientTLS is what the TLS keys in the Secrets of applications depend on. It is zero until all pods serve TLS.
@@ -111,7 +137,7 @@ type clientTLS struct {
 // published. It never blocks, because that reconciler does not run without its CRD.
 func (r *Reconciler) announceClientTLS(ctx context.Context, s *scope) error {
 	var current clientTLS
-	if tls := s.kvc.Spec.TLS; tls != nil && len(s.pods) > 0 && s.allPodsServeTLS() {
+	if tls := s.servedTLS(); tls != nil && len(s.pods) > 0 {
 		current = clientTLS{served: true, generated: tls.Generate != nil, auth: tls.ClientAuth}
 		// checkCertificate reports a Secret that cannot be read.
 		if secret, _ := r.Secrets.Get(ctx, client.ObjectKey{Namespace: s.kvc.Namespace, Name: tls.SecretName}); secret != nil {
@@ -128,13 +154,15 @@ func (r *Reconciler) announceClientTLS(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// withPortsServed returns the KVCluster with plaintext allowed for as long as any pod serves it.
+// withPortsServed returns the KVCluster with the plaintext and the TLS ports for as long as any pod serves them.
 func (s *scope) withPortsServed() *v1alpha1.KVCluster {
+	desired := s.kvc.Spec.TLS
 	for _, pod := range s.pods {
-		if tls := objects.TLSOfPod(&pod.Spec); s.kvc.Spec.TLS != nil && (tls == nil || tls.Plain != v1alpha1.PlainRefused) {
-			served := s.kvc.DeepCopy()
-			served.Spec.TLS.Plain = v1alpha1.PlainAllowed
-			return served
+		tls := objects.TLSOfPod(&pod.Spec)
+		if desired == nil && tls != nil || desired != nil && (tls == nil || tls.Plain != v1alpha1.PlainRefused) {
+			both := cmp.Or(desired, tls).DeepCopy()
+			both.Plain = v1alpha1.PlainAllowed
+			return secrets.AsServed(s.kvc, both)
 		}
 	}
 	return s.kvc

@@ -83,6 +83,7 @@ type conditionInput struct {
 	unexposed            []string // external Services without an address
 	checkingImage        string   // the image that is being checked
 	applying             string   // which part of the spec has not taken effect, if nothing else shows it
+	ignoredFields        []string // fields of the spec that the nodes' image does not support
 	memoryFull           []string // nodes at their memory limit
 	nothingToEvict       []string // those at the limit despite an eviction policy, which memoryFull omits
 	tiering              tieringProblems
@@ -174,6 +175,9 @@ func (in conditionInput) progressing() condition.Value {
 	case in.unreachableReadyPods() != "" && !in.anyUp():
 		return condition.Unknown(condition.ReasonNodesUnreachable, "%s", in.unreachableReadyPods())
 	case in.paused && p.Progress.Active && p.Progress.Running == 0:
+		if pods := in.podProgress(); pods.Status == metav1.ConditionTrue {
+			return pods
+		}
 		return condition.False(reasonPaused, "%d moves are pending: spec.rebalance.paused is set", p.Progress.MovesTotal-p.Progress.MovesDone)
 	case p.Progress.Splitting != "":
 		return condition.True(reasonSplitting, "%s", p.Progress.Splitting)
@@ -190,6 +194,13 @@ func (in conditionInput) progressing() condition.Value {
 		return condition.True(reasonScalingOut, "scaling out to %d nodes; not yet members: %s", in.wanted, joinLimited(in.joining()))
 	case len(in.pods) > in.replicas:
 		return condition.True(reasonScalingIn, "%d pods are stopping", len(in.pods)-in.replicas)
+	}
+	return in.podProgress()
+}
+
+// podProgress is the part of progressing that does not depend on moves.
+func (in conditionInput) podProgress() condition.Value {
+	switch {
 	case in.checkingImage != "":
 		return condition.True(reasonCheckingImage, "checking that image %s can read the cluster's data", in.checkingImage)
 	case len(in.maintenance.pending) > 0:

@@ -21,7 +21,7 @@ import (
 func (in conditionInput) unreachableReadyPods() string {
 	var names []string
 	for _, m := range in.result.Members {
-		if m.State == "" || m.Up {
+		if m.State == "" || m.State == cluster.MemberLost || m.Up { // the pod of a lost member runs its successor
 			continue
 		}
 		if pod := in.podOf(m.Name); pod != nil && podReady(pod) && pod.DeletionTimestamp == nil {

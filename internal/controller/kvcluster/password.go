@@ -39,7 +39,7 @@ func (r *Reconciler) newAccessSecret(ctx context.Context, s *scope) (*corev1.Sec
 		string(retained.Data[writerKey]) != string(s.kvc.UID) && len(retained.Data[objects.PasswordKey]) > 0 {
 		password, previous = string(bytes.TrimRight(retained.Data[objects.PasswordKey], "\r\n")), retained.Data[objects.PreviousPasswordKey]
 	}
-	data, err := r.Secrets.Credentials(ctx, secrets.AsServed(s.kvc, s.allPodsServeTLS()), access.DefaultName, password)
+	data, err := r.Secrets.Credentials(ctx, secrets.AsServed(s.kvc, s.servedTLS()), access.DefaultName, password)
 	if err != nil {
 		return nil, err
 	}

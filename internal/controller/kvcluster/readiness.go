@@ -29,7 +29,12 @@ func (in conditionInput) readinessProblems() []condition.Finding {
 		return nil
 	}
 	in.warnings = nil
-	return in.findings()
+	problems := in.findings()
+	// These waits depend on other controllers, which report no failure if they never act.
+	if p := in.progressing(); p.Reason == reasonExposingNodes || p.Reason == reasonCheckingImage {
+		problems = append(problems, condition.Finding{Reason: p.Reason, Message: p.Message})
+	}
+	return problems
 }
 
 // ready computes the Ready condition: the cluster matches its spec, serves reads and writes, and has all its replicas. A

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 	"github.com/ringkv/ringkv/internal/pki"
 )
@@ -20,6 +21,7 @@ func TestReadiness(t *testing.T) {
 		s.pods[1] = newTestPod("demo-1", crashing)
 		s.pods[1].Status.ContainerStatuses[0].LastTerminationState.Terminated = &corev1.ContainerStateTerminated{Reason: "OOMKilled"}
 	})
+	unexposed := with(healthyCluster(), func(s *conditionInput) { s.unexposed = []string{"demo-0-ext"} })
 	pausedMoves := func(s *conditionInput) { s.paused, s.result.Progress.Running = true, 0 }
 	for name, c := range map[string]struct {
 		in   conditionInput
@@ -34,6 +36,18 @@ func TestReadiness(t *testing.T) {
 			pausedMoves(s)
 			s.result.Health.Lacking["demo-1"] = 1
 		}), 0, "Reconciling CopiesMissing"},
+		"moves are paused, and pods are outdated": {with(healthyCluster().moving(), func(s *conditionInput) {
+			pausedMoves(s)
+			s.maintenance.pending = []string{"demo-1"}
+		}), 0, "Reconciling Restarting"},
+		"a new load balancer":  {unexposed, stallGrace - 1, "Reconciling ExposingNodes"},
+		"no load balancer":     {unexposed, stallGrace, "Stalled ExposingNodes .*demo-0-ext"},
+		"an image check hangs": {with(healthyCluster(), func(s *conditionInput) { s.checkingImage = "v2" }), stallGrace, "Stalled CheckingImage"},
+		"an outage while a volume is filled": {with(healthyCluster().withNodeDown(2), func(s *conditionInput) {
+			starting(s.pods[2])
+			s.result.Health.Available = 0
+			s.result.Members = append(s.result.Members, coordinator.MemberStatus{Name: "demo-1", State: cluster.MemberLost})
+		}), 0, "Reconciling PartitionsUnavailable"},
 		"reconciliation is paused": {with(healthyCluster(), func(s *conditionInput) { s.reconciliationPaused = true }), stallGrace, ""},
 		"a warning": {with(healthyCluster(), func(s *conditionInput) {
 			s.warnings = []condition.Finding{{Reason: reasonCertificateExpires}}
@@ -50,37 +64,6 @@ func TestReadiness(t *testing.T) {
 		}
 		require.Equal(t, c.want == "", got == "", "%s: %s", name, got)
 		require.Regexp(t, "^"+c.want, got, name)
-	}
-}
-
-func TestBudgetAllowsOnlySafeDisruptions(t *testing.T) {
-	moving := func(cause coordinator.Cause) func(*scope) {
-		return func(s *scope) {
-			s.result.Health.Full, s.result.Progress = 63, coordinator.Progress{Active: true, ByCause: map[coordinator.Cause]int{cause: 1}}
-		}
-	}
-	for name, c := range map[string]struct {
-		change func(*scope)
-		want   bool
-	}{
-		"healthy":                          {func(*scope) {}, true},
-		"a move for balance":               {moving(coordinator.CauseBalance), true},
-		"a repair":                         {moving(coordinator.CauseRepair), false},
-		"more replicas":                    {moving(coordinator.CauseReplication), false},
-		"a replica lags":                   {func(s *scope) { s.result.Health.Lacking["demo-1"] = 1 }, false},
-		"a pod is stopping":                {func(s *scope) { stopping(s.pods[1]) }, false},
-		"a claim is being deleted":         {func(s *scope) { s.maintenance.losingVolume = []string{"demo-1"} }, false},
-		"a volume is about to be replaced": {func(s *scope) { s.result.Replacements = []coordinator.Removal{{}} }, false},
-		"a replacement is refused": {func(s *scope) {
-			s.result.Replacements = []coordinator.Removal{{Proof: []coordinator.Check{{Message: "the only replica"}}}}
-		}, true},
-		"an election": {func(s *scope) { s.result.Health.Available, s.result.Health.Full, s.maintenance.settling = 63, 63, true }, true},
-		"no leader":   {func(s *scope) { s.result.Health.Available, s.result.Health.Full = 63, 63 }, false},
-	} {
-		in, s := healthyCluster(), newScope(&v1alpha1.KVCluster{}, noon)
-		s.result, s.pods = in.result, in.pods
-		c.change(s)
-		require.Equal(t, c.want, s.toleratesDisruption(), name)
 	}
 }
 

@@ -108,7 +108,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 	for _, p := range []phase{
 		r.addFinalizer,
 		r.observe,          // Kubernetes objects
-		r.reportDisruption, // pods or volumes that are being deleted
+		r.closeBudgetEarly, // if pods or volumes are being deleted
+		r.reportDisruption, // likewise
 		r.reconcilePeerTLS, // certificates of the nodes and the operator
 		r.coordinate,       // node status and the next data moves
 		r.decideSize,       // number of pods

@@ -29,7 +29,8 @@ const annotationReplacedNodes = "ringkv.dev/replaced-nodes"
 // terminationMargin is how long a pod may outlast its grace period before its kubelet is considered gone.
 const terminationMargin = 10 * time.Second
 
-// toReplace returns the next pod whose volume should be replaced, or nil. A replacement in progress takes priority.
+// toReplace returns the next pod whose volume should be replaced, or nil. A replacement in progress takes priority. Then comes a
+// pod that is not ready, such as one whose machine was drained, because every other replacement would wait for it.
 func (s *scope) toReplace() *corev1.Pod {
 	var next *corev1.Pod
 	for _, n := range slices.Sorted(maps.Keys(s.pods)) {
@@ -41,7 +42,7 @@ func (s *scope) toReplace() *corev1.Pod {
 			return pod
 		case pod.DeletionTimestamp != nil, claim != nil && claim.DeletionTimestamp != nil:
 			return pod
-		case next == nil:
+		case next == nil, podReady(next) && !podReady(pod):
 			next = pod
 		}
 	}

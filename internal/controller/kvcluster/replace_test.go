@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
@@ -22,6 +23,7 @@ func newFakeClient(t *testing.T, all ...client.Object) client.Client {
 	t.Helper()
 	scheme := runtime.NewScheme()
 	require.NoError(t, corev1.AddToScheme(scheme))
+	require.NoError(t, policyv1.AddToScheme(scheme))
 	require.NoError(t, v1alpha1.AddToScheme(scheme))
 	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(all...).Build()
 }
@@ -86,4 +88,15 @@ func TestConditionsNamePendingClaim(t *testing.T) {
 			require.Equal(t, want+s.situation().ready().Message, pending.Message)
 		})
 	}
+}
+
+func TestDrainedPodGetsItsVolumeFirst(t *testing.T) {
+	s := newScope(&v1alpha1.KVCluster{Spec: v1alpha1.KVClusterSpec{Nodes: 3}}, noon)
+	s.pods = healthyCluster().pods
+	for _, pod := range s.pods {
+		pod.Annotations = map[string]string{annotationReplace: "true"}
+	}
+	require.Equal(t, "demo-0", s.toReplace().Name)
+	unschedulable(s.pods[2])
+	require.Equal(t, "demo-2", s.toReplace().Name)
 }

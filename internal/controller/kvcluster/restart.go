@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -81,6 +82,30 @@ func planRestart(sts *appsv1.StatefulSet, pods map[int]*corev1.Pod, result *coor
 		out.pod, out.broken = old[0], !podReady(old[0])
 	}
 	return out
+}
+
+// stuckGrace is how long the pod of stuckPod has to recover by itself.
+const stuckGrace = 30 * time.Second
+
+// stuckPod returns the outdated pod that alone holds up a rollout, or nil. Its node responds but does not become ready or catch up,
+// possibly because of the template that is being replaced. All other replicas are in sync, so deleting it costs no more than a restart.
+func stuckPod(plan restartPlan, pods map[int]*corev1.Pod, result *coordinator.Result) (stuck *corev1.Pod) {
+	if plan.pod != nil || result == nil || !result.Health.AllAvailable() || result.Progress.Running > 0 {
+		return nil
+	}
+	for _, pod := range pods {
+		isCause := !podReady(pod) || len(result.Health.Lacking) > 0 && result.Health.LacksAtMost(pod.Name)
+		switch {
+		case pod.DeletionTimestamp != nil, isCause && stuck != nil:
+			return nil
+		case isCause:
+			stuck = pod
+		}
+	}
+	if stuck == nil || !slices.Contains(plan.pending, stuck.Name) || !result.Health.LacksAtMost(stuck.Name) {
+		return nil
+	}
+	return stuck
 }
 
 // isNodeUp reports whether the pod's node responds to the coordinator.

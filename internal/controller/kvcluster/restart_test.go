@@ -98,3 +98,31 @@ func TestPlanRestart(t *testing.T) {
 		require.Nil(t, planRestart(sts, pods, nil).pod)
 	})
 }
+
+func TestOutdatedPodThatHoldsUpARolloutIsReplaced(t *testing.T) {
+	for name, c := range map[string]struct {
+		unready []int
+		lacking map[string]int
+		moves   int
+		want    bool
+	}{
+		"it is not ready":             {[]int{1}, nil, 0, true},
+		"it lags":                     {nil, map[string]int{"demo-1": 1}, 0, true},
+		"its empty volume is refused": {nil, map[string]int{"the lost node abc of demo-1": 64}, 0, true},
+		"its empty volume is filling": {nil, map[string]int{"the lost node abc of demo-1": 64}, 1, false},
+		"another pod lags too":        {[]int{1}, map[string]int{"demo-1": 1, "demo-2": 1}, 0, false},
+		"another pod is not ready":    {[]int{2}, map[string]int{"demo-1": 1}, 0, false},
+		"the cause is not outdated":   {[]int{2}, nil, 0, false},
+	} {
+		sts, pods, result := newRollout("demo-1")
+		result.Health.Full, result.Health.Lacking, result.Progress.Running = 64-len(c.lacking), c.lacking, c.moves
+		for _, n := range c.unready {
+			starting(pods[n])
+		}
+		if got := stuckPod(planRestart(sts, pods, result), pods, result); c.want {
+			require.Same(t, pods[1], got, name)
+		} else {
+			require.Nil(t, got, name)
+		}
+	}
+}

@@ -21,14 +21,19 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 	if s.maintenance.stopped {
 		return nil
 	}
+	runner := r.runners.getOrStart(s.kvc)
 	s.maintenance.restartPlan = planRestart(s.statefulSet, s.pods, s.result)
+	stuck := stuckPod(s.maintenance.restartPlan, s.pods, s.result)
+	if runner.timers.since("stuck pod", stuck != nil, r.Clock()) > stuckGrace && s.othersMissing(stuck.Name) == "" {
+		s.maintenance.pod = stuck
+	}
 	if why := cmp.Or(s.noCertificate, s.noPeerCertificate, s.outdatedImage); why != "" && s.maintenance.pod != nil && !s.maintenance.broken {
 		s.maintenance.pod, s.maintenance.waiting = nil, why
 	}
 	if s.heldImage != "" && s.maintenance.pod != nil && !s.maintenance.broken {
 		s.maintenance.pod, s.maintenance.waiting = nil, "spec.image has not been accepted"
 	}
-	pod, runner := s.maintenance.pod, r.runners.getOrStart(s.kvc)
+	pod := s.maintenance.pod
 	if pod == nil || pod.UID == runner.restarted || s.templateUnseen {
 		return nil // nothing to do, or the cache is stale
 	}
@@ -42,7 +47,7 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 		s.maintenance.waiting = "Kubernetes has not processed the PodDisruptionBudget yet"
 		return nil
 	}
-	waitReason, err := r.removePod(ctx, pod, s.maintenance.broken)
+	waitReason, err := r.removePod(ctx, pod, s.maintenance.broken || pod == stuck)
 	if err != nil || waitReason != "" {
 		s.maintenance.waiting = waitReason
 		return err

@@ -131,7 +131,7 @@ func (s *scope) situation() conditionInput {
 	var tiering tieringProblems
 	for _, name := range s.podNames() {
 		n := s.nodeStatuses[name]
-		switch tiering.add(name, &n, s.kvc.Spec.Storage.Tiering); {
+		switch tiering.add(name, &n); {
 		case !n.MemoryFull() || n.HasTiering():
 		case n.HasEvictionPolicy:
 			nothingToEvict = append(nothingToEvict, name)
@@ -144,7 +144,7 @@ func (s *scope) situation() conditionInput {
 		generation: s.kvc.Generation, deleting: !s.kvc.DeletionTimestamp.IsZero(),
 		wanted: s.wanted(), replicas: s.replicas, refusals: s.refusals, warnings: s.warnings, locked: s.locked, pods: s.pods,
 		claims: s.claims, maintenance: s.maintenance, growing: s.growing, paused: s.kvc.Spec.Rebalance.Paused,
-		reconciliationPaused: s.kvc.Spec.Paused, unexposed: s.external.pending,
+		reconciliationPaused: s.kvc.Spec.Paused, unexposed: s.external.pending, ignoredFields: s.ignoredFields(),
 		result: s.result, coordinatorErr: s.coordinatorErr,
 		backups: s.backups, restoring: s.restoring, isStandby: s.isStandby(), routing: s.routing,
 		electing: s.electing && meta.IsStatusConditionTrue(s.oldStatus.Conditions, v1alpha1.ConditionAvailable),

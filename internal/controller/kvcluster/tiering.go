@@ -3,21 +3,18 @@ package kvcluster
 import (
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // tieringProblems lists the nodes on which tiering cannot make room, by what is short.
 type tieringProblems struct {
-	keysFill, volumeFull, tooOld []string
+	keysFill, volumeFull []string
 	// memory is the highest data memory among keysFill, in bytes.
 	memory uint64
 }
 
-// add classifies a node. isWanted is spec.storage.tiering.
-func (p *tieringProblems) add(name string, n *cluster.NodeStatus, isWanted bool) {
+// add classifies a node.
+func (p *tieringProblems) add(name string, n *cluster.NodeStatus) {
 	switch {
-	case isWanted && n.Node != "" && n.BatchFormat < formats.Merges: // tiering came with that format
-		p.tooOld = append(p.tooOld, name)
 	case !n.HasTiering() || !n.MemoryFull():
 	case n.Tier.Full:
 		p.volumeFull = append(p.volumeFull, name)
@@ -36,10 +33,6 @@ func (p *tieringProblems) findings() (found []condition.Finding) {
 		found = append(found, condition.Findingf(reasonKeysFillMemory, "writes fail with OOM, because keys and short values fill the "+
 			"memory of %s, and tiering cannot move those: raise resources.limits.memory to %dMi or more, delete keys, or add nodes in "+
 			"every zone", joinLimited(p.keysFill), (2*p.memory>>26+1)<<6))
-	}
-	if len(p.tooOld) > 0 {
-		found = append(found, condition.Findingf(reasonImageTooOld, "the image of %s does not support storage.tiering, so all data "+
-			"stays in memory there: set spec.image to a newer one", joinLimited(p.tooOld)))
 	}
 	return found
 }

@@ -6,25 +6,22 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 func TestTieringFindingsNameTheExhaustedResource(t *testing.T) {
 	const limit = 768 << 20
 	for _, c := range []struct {
 		used           uint64
-		format         int
 		tier           *cluster.TierStatus
 		reason, advice string
 	}{
-		{limit / 100 * 85, formats.Latest, &cluster.TierStatus{Enabled: true}, "", ""},
-		{limit, formats.Latest, &cluster.TierStatus{Enabled: true}, reasonKeysFillMemory, "raise resources.limits.memory to 1600Mi"},
-		{limit, formats.Latest, &cluster.TierStatus{Enabled: true, Full: true}, reasonWritesRejected, "raise storage.size"},
-		{0, formats.Merges - 1, nil, reasonImageTooOld, "does not support storage.tiering"},
-		{0, formats.Latest, nil, "", ""}, // it has not restarted yet
+		{limit / 100 * 85, &cluster.TierStatus{Enabled: true}, "", ""},
+		{limit, &cluster.TierStatus{Enabled: true}, reasonKeysFillMemory, "raise resources.limits.memory to 1600Mi"},
+		{limit, &cluster.TierStatus{Enabled: true, Full: true}, reasonWritesRejected, "raise storage.size"},
+		{0, nil, "", ""}, // it has not restarted yet
 	} {
 		var p tieringProblems
-		p.add("shop-0", &cluster.NodeStatus{Node: "id", MemoryUsed: c.used, MemoryLimit: limit, BatchFormat: c.format, Tier: c.tier}, true)
+		p.add("shop-0", &cluster.NodeStatus{Node: "id", MemoryUsed: c.used, MemoryLimit: limit, Tier: c.tier})
 		if c.reason == "" {
 			require.Empty(t, p.findings())
 			continue

@@ -156,7 +156,10 @@ func (r *Reconciler) applyUser(ctx context.Context, u *v1alpha1.KVUser, kvc *v1a
 		}
 	}
 	nodes := r.Nodes.Of(kvc).Client()
-	served := secrets.AsServed(kvc, nodes == nil || nodes.ClientTLS)
+	served := kvc
+	if nodes != nil {
+		served = secrets.AsServed(kvc, nodes.ClientTLS)
+	}
 	secret, _, err := r.Secrets.Ensure(ctx, u, secretOf(u), func() (*corev1.Secret, error) {
 		data, err := r.Secrets.Credentials(ctx, served, u.Name, cmp.Or(password, rand.Text()))
 		return objects.UserSecret(u, data), err

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 	"github.com/ringkv/ringkv/internal/pki"
@@ -40,8 +41,8 @@ var (
 // Client addresses some nodes of one KVCluster. It is immutable once published. A nil Client has no nodes.
 type Client struct {
 	ClusterID string
-	Secure    bool // connections are authenticated and encrypted with peer TLS
-	ClientTLS bool // every pod has the TLS ports for clients
+	Secure    bool              // connections are authenticated and encrypted with peer TLS
+	ClientTLS *v1alpha1.TLSSpec // for the Secrets of applications; nil for plaintext
 	Slots     []coordinator.MemberSlot
 
 	nodes     *Nodes

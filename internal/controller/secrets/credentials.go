@@ -84,12 +84,9 @@ func (s *Store) SyncDerived(ctx context.Context, owner client.Object, kvc *v1alp
 	return err
 }
 
-// AsServed returns kvc as applications must see it in their Secrets: without spec.tls until all pods serve TLS.
-func AsServed(kvc *v1alpha1.KVCluster, allPodsServeTLS bool) *v1alpha1.KVCluster {
-	if kvc.Spec.TLS == nil || allPodsServeTLS {
-		return kvc
-	}
+// AsServed returns kvc with the TLS settings that its pods serve, which differ from spec.tls during a rollout. tls may be nil.
+func AsServed(kvc *v1alpha1.KVCluster, tls *v1alpha1.TLSSpec) *v1alpha1.KVCluster {
 	served := kvc.DeepCopy()
-	served.Spec.TLS = nil
+	served.Spec.TLS = tls
 	return served
 }

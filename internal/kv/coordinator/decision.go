@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"cmp"
+	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -230,6 +231,16 @@ func (h Health) AllFull() bool { return h.Partitions > 0 && h.Full == h.Partitio
 // FullyRedundant reports whether every replica of every partition is known to be in sync, so that one node can be
 // stopped or one volume lost without harm.
 func (h Health) FullyRedundant() bool { return h.AllFull() && len(h.Lacking) == 0 }
+
+// LacksAtMost reports whether all unhealthy replicas, if there are any, belong to one member slot or to its lost predecessors.
+func (h Health) LacksAtMost(slot string) bool {
+	for name := range h.Lacking {
+		if name != slot && !strings.HasSuffix(name, " of "+slot) { // see view.displayName
+			return false
+		}
+	}
+	return true
+}
 
 // MemberStatus is the status of one member or member slot.
 type MemberStatus struct {

@@ -106,4 +106,10 @@ const (
 	Standby = 6
 	// IncrementalBackups lets a cluster with tiering store its backups as layers.
 	IncrementalBackups = 6
+	// Tiering marks nodes that can keep values on their volume.
+	Tiering = 6
+	// Sentinel marks nodes that answer Sentinel clients.
+	Sentinel = 6
+	// OutsideAddresses marks nodes that take their address for outside clients from the cluster map.
+	OutsideAddresses = 6
 )
