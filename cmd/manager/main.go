@@ -75,6 +75,8 @@ func command() *cobra.Command {
 func run(config *rest.Config, f *flags) error {
 	// One pass makes few calls, but many clusters may be changing at once.
 	config.QPS, config.Burst = 50, 100
+	fence := &leaderFence{clock: time.Now}
+	config.Wrap(fence.guardAPI)
 	mgr, err := newManager(config, f)
 	if err != nil {
 		return err
@@ -85,7 +87,7 @@ func run(config *rest.Config, f *flags) error {
 	nodes := newDialer()
 	options := controller.Options{
 		Events:       mgr.GetEventRecorder("ringkv-operator"),
-		Dial:         nodes.dial,
+		Dial:         fence.guardNodes(nodes.dial),
 		DefaultImage: f.defaultImage, ManageSecrets: f.manageSecrets, Namespace: ownNamespace(), Concurrency: f.concurrency,
 	}
 	if err := controller.Setup(mgr, options); err != nil {
@@ -133,6 +135,7 @@ func newManager(config *rest.Config, f *flags) (manager.Manager, error) {
 		LeaderElection:          f.leaderElect,
 		LeaderElectionID:        "ringkv-operator.ringkv.dev",
 		LeaderElectionNamespace: f.leaderElectionNamespace,
+		LeaseDuration:           new(leaseDuration),
 		// The process exits when the manager stops, so the lease can be released immediately.
 		LeaderElectionReleaseOnCancel: true,
 

@@ -27,8 +27,8 @@ const (
 	defaultOperatorNamespace = "ringkv-system"
 
 	// leaseTimeout is how long a lease may go without renewal. The leader renews it every 2 seconds, and another
-	// manager takes over 15 seconds after the leader dies.
-	leaseTimeout = 20 * time.Second
+	// manager takes over 15 to 25 seconds after the leader dies.
+	leaseTimeout = 30 * time.Second
 	// renewalWait is how long to watch an apparently expired lease for a renewal, in case the local clock and the
 	// manager's differ.
 	renewalWait = 5 * time.Second
