@@ -20,6 +20,23 @@ func loadLibrary(t *testing.T, s *realServer, name string, result int) {
 	require.NoError(t, s.FunctionLoadReplace(t.Context(), code).Err())
 }
 
+// recentWrites are the commands and options that Redis 7.0 lacks. Servers log some of them in another form. % is a key prefix.
+var recentWrites = map[serverKind][]string{
+	redis88: {
+		"INCREX %rate BYINT 7 SATURATE UBOUND 5 EX 5000", "INCREX %rate BYFLOAT 0.5 EX 9000 ENX", "MSETEX 3 %x ab %y bc %z cd EX 5000",
+		"SET %x xy IFEQ ab KEEPTTL", "SET %y yz IFNE other", "SET %y zz IFDNE 0123456789abcdef", "DELEX %z IFEQ cd", "DELEX %x IFNE xy",
+		"BITOP DIFF1 %diff %x %y", "BITOP ANDOR %andor %x %y", "BITOP ONE %one %x %y", "ZUNIONSTORE %count 2 %zset %set AGGREGATE COUNT",
+		"XADD %jobs 1-1 a b", "XADD %jobs 2-1 a b", "XADD %jobs 3-1 a b", "XADD %jobs 4-1 a b", "XADD %jobs 5-1 a b", "XADD %jobs 6-1 a b",
+		"XGROUP CREATE %jobs g 0", "XREADGROUP GROUP g c STREAMS %jobs >", "XREADGROUP GROUP g d COUNT 5 CLAIM 0 STREAMS %jobs >",
+		"XDELEX %jobs DELREF IDS 1 2-1", "XDELEX %jobs ACKED IDS 1 3-1", "XACKDEL %jobs g ACKED IDS 1 4-1", "XTRIM %jobs MINID 2 DELREF",
+		"XNACK %jobs g SILENT IDS 1 6-1", "XADD %jobs ACKED IDMPAUTO producer MAXLEN 1 * a b",
+	},
+	valkey91: {
+		"HSETEX %fresh NX EX 5000 FIELDS 1 f v", "HSETEX %fresh XX FIELDS 1 g w", "HSETEX %absent XX FIELDS 1 f v",
+		"MSETEX 2 %x ab %y bc EX 5000", "SET %x xy IFEQ ab", "DELIFEQ %y bc",
+	},
+}
+
 // fillSource writes keys of every type, named with prefix, and loads a function library.
 func fillSource(t *testing.T, kind serverKind, s *realServer, prefix string) {
 	t.Helper()
@@ -29,6 +46,7 @@ func fillSource(t *testing.T, kind serverKind, s *realServer, prefix string) {
 		"XREADGROUP GROUP g c COUNT 2 STREAMS %stream >", "XDEL %stream 2-1", "XGROUP CREATE %empty g $ MKSTREAM",
 		"COPY %list %copy REPLACE DB 2", "SELECT 3", "XADD %stream 1-1 in three", "SET %moved 1", "MOVE %moved 4", "SELECT 0",
 	}
+	lines = append(lines, recentWrites[kind]...)
 	if kind.fieldExpiry {
 		lines = append(lines, "HEXPIRE %hash 5000 FIELDS 1 f")
 	}

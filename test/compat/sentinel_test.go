@@ -184,7 +184,11 @@ func TestSentinelClientsFailOver(t *testing.T) {
 	clients := map[string]roundTrip{}
 	for library, open := range sentinelClients {
 		for _, label := range sentinelLabels {
-			clients[library+" via "+label] = open(t, label, *configs[label])
+			config := *configs[label]
+			if library != "redis-py" { // only it looks for its name in SENTINEL MASTERS
+				config.Name = "unlisted"
+			}
+			clients[library+" via "+label] = open(t, label, config)
 		}
 	}
 	for name, roundTrip := range clients {
