@@ -108,6 +108,26 @@ func stuckPod(plan restartPlan, pods map[int]*corev1.Pod, result *coordinator.Re
 	return stuck
 }
 
+// crashGrace is how long a restarted container must run before a rollout relies on its pod.
+const crashGrace = 30 * time.Second
+
+// recentCrash describes a container of an updated pod that has just been restarted, or returns "". A container without a readiness
+// probe is ready for a moment on each turn of a crash loop, which would let the rollout break one pod after another.
+func recentCrash(plan restartPlan, pods map[int]*corev1.Pod, now time.Time) string {
+	for _, n := range slices.Sorted(maps.Keys(pods)) {
+		pod := pods[n]
+		if slices.Contains(plan.pending, pod.Name) {
+			continue
+		}
+		for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+			if running := c.State.Running; c.RestartCount > 0 && running != nil && now.Sub(running.StartedAt.Time) < crashGrace {
+				return fmt.Sprintf("container %s of %s has just been restarted", c.Name, pod.Name)
+			}
+		}
+	}
+	return ""
+}
+
 // isNodeUp reports whether the pod's node responds to the coordinator.
 func isNodeUp(result *coordinator.Result, pod string) bool {
 	return result != nil && slices.ContainsFunc(result.Members, func(m coordinator.MemberStatus) bool { return m.Name == pod && m.Up })

@@ -27,7 +27,8 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 	if runner.timers.since("stuck pod", stuck != nil, r.Clock()) > stuckGrace && s.othersMissing(stuck.Name) == "" {
 		s.maintenance.pod = stuck
 	}
-	if why := cmp.Or(s.noCertificate, s.noPeerCertificate, s.outdatedImage); why != "" && s.maintenance.pod != nil && !s.maintenance.broken {
+	why := cmp.Or(s.noCertificate, s.noPeerCertificate, s.outdatedImage, recentCrash(s.maintenance.restartPlan, s.pods, r.Clock()))
+	if why != "" && s.maintenance.pod != nil && !s.maintenance.broken {
 		s.maintenance.pod, s.maintenance.waiting = nil, why
 	}
 	if s.heldImage != "" && s.maintenance.pod != nil && !s.maintenance.broken {
