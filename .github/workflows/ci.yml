@@ -28,7 +28,7 @@ jobs:
           - .ci/run
           - make qualify PHASES='release measured quarantined'
           - make qualify PHASES='sim chaos limits'
-          - make qualify PHASES='compat demo'
+          - make qualify PHASES='compat gitops demo'
     steps:
       - uses: actions/checkout@v4
         with:

@@ -88,7 +88,14 @@ func accessSpecs() (rotationSpec func()) {
 		Expect(checkout.Set(ctx, "cart:1", "x", 0).Err()).To(Succeed())
 		Expect(checkout.Set(ctx, "price:1", "x", 0).Err()).To(MatchError(HavePrefix("NOPERM")))
 		Expect(as("", "").Get(ctx, "cart:1").Err()).To(MatchError(HavePrefix("NOAUTH")))
-		expectNoPasswordLeak(ctx, password)
+
+		runMaintenance(ctx, framework.NewCluster(env, "single"), "user", "rotate", "checkout")
+		rotated := string(secret(ctx, "checkout-kv").Data["password"])
+		Expect(rotated).NotTo(Equal(password))
+		for _, p := range []string{rotated, password} {
+			Expect(as("checkout", p).Get(ctx, "cart:1").Err()).To(Succeed())
+		}
+		expectNoPasswordLeak(ctx, password, rotated)
 	}, SpecTimeout(6*time.Minute))
 
 	return func() {

@@ -7,6 +7,7 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
+	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
@@ -31,6 +32,25 @@ func drainSpecs() {
 			framework.Step("uncordon both")
 			env.Uncordon(ctx)
 			cluster.WaitRebalanced(ctx, framework.PodReady)
+			cluster.ExpectTopology(ctx)
+		})
+	}, SpecTimeout(8*time.Minute))
+
+	It("moves a local volume off a worker, and warns until its replicas are spread again", Label("drain"), func(ctx SpecContext) {
+		cluster := fixture.Ready(ctx)
+		pod, err := cluster.Pod(ctx, cluster.PodName(2))
+		Expect(err).NotTo(HaveOccurred())
+		DeferCleanup(func(ctx SpecContext) { env.Uncordon(ctx) }, NodeTimeout(time.Minute))
+		recorder.UnderLoad(ctx, cluster, "worker emptied", framework.MaxPause, func() {
+			framework.Step("kubectl kv emptymachine %s, from a namespace without a KVCluster", pod.Spec.NodeName)
+			_, err := env.Kvctl(ctx, "--namespace", "default", "emptymachine", pod.Spec.NodeName, "--all-clusters")
+			Expect(err).NotTo(HaveOccurred())
+			Expect(cluster.Pods(ctx)).NotTo(ContainElement(HaveField("Spec.NodeName", pod.Spec.NodeName)))
+
+			env.Uncordon(ctx)
+			cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionDegraded, "ReplicasColocated")
+			runMaintenance(ctx, cluster, "replacevolume", pod.Name)
+			cluster.WaitRebalanced(ctx, framework.VolumeReplaced)
 			cluster.ExpectTopology(ctx)
 		})
 	}, SpecTimeout(8*time.Minute))

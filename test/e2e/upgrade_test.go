@@ -15,15 +15,24 @@ import (
 
 // nodeUpgradeSpecs creates its own KVCluster.
 func nodeUpgradeSpecs() {
-	It("upgrades its nodes from the last release, rolls back, finalizes, then enables authentication", Label("upgrade", "access"),
+	It("is upgraded from the last release, rolls back, finalizes, then enables authentication", Label("upgrade", "access"),
 		func(ctx SpecContext) {
 			if env.PreviousImage == "" {
 				Skip("RINGKV_PREVIOUS_IMAGE is not set: `make e2e` builds it if the Git history is deep enough")
 			}
-			cluster := fixture.Replace(ctx, "upgraded", partitions, func(s *v1alpha1.KVClusterSpec) { s.Image = env.PreviousImage })
+			fixture.Clear(ctx)
+			installOperator(ctx, env.PreviousImage)
+			DeferCleanup(installOperator, env.Image, NodeTimeout(3*time.Minute))
+			cluster := fixture.Replace(ctx, "upgraded", partitions)
 			cluster.StartLoad(ctx)
 			Expect(images(ctx, cluster)).To(HaveEach(env.PreviousImage))
 
+			recorder.UnderLoad(ctx, cluster, "operator upgraded", framework.MaxPause, func() {
+				before := containerInstances(ctx, cluster)
+				installOperator(ctx, env.Image)
+				cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionReady, "Complete")
+				framework.Throughout(ctx, framework.NothingMoves, func(g Gomega) { g.Expect(containerInstances(ctx, cluster)).To(Equal(before)) })
+			})
 			recorder.UnderLoad(ctx, cluster, "nodes upgraded", framework.MaxPause, func() {
 				format := cluster.MustGet(ctx).Status.LogFormat
 				changeImage(ctx, cluster, env.Image, true, "Ready")
@@ -50,6 +59,17 @@ func nodeUpgradeSpecs() {
 				setAccess(ctx, cluster, v1alpha1.AccessRequired)
 			})
 		}, SpecTimeout(15*time.Minute))
+}
+
+// installOperator returns once no manager with another image is left.
+func installOperator(ctx context.Context, image string) {
+	framework.Step("install the operator %s", image)
+	_, err := env.InstallOperator(ctx, image)
+	Expect(err).NotTo(HaveOccurred())
+	framework.Within(ctx, framework.OperatorInstalled, func(g Gomega) {
+		g.Expect(env.ManagerPods(ctx)).To(HaveEach(HaveField("Spec.Containers", ConsistOf(HaveField("Image", image)))))
+	})
+	env.WaitForOperator(ctx)
 }
 
 // changeImage changes the image as the manual describes, and checks that the wait for the condition does not end early.

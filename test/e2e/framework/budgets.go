@@ -55,7 +55,7 @@ var (
 	BackupComplete      = Budget{Description: "the requested backup is complete", Limit: time.Minute}
 	TieredDataMoved     = Budget{Description: "ten times the memory limit has been moved, backed up or restored", Limit: 10 * time.Minute}
 	ContainerRestarted  = Budget{Description: "the container has restarted", Limit: 60 * time.Second, Poll: 200 * time.Millisecond}
-	CertificateLoaded   = Budget{Description: "the kubelet has updated the mounted certificate", Limit: 3 * time.Minute}
+	CertificateLoaded   = Budget{Description: "the kubelet has updated the mounted certificate", Limit: 15 * time.Second}
 	Autoscaled          = Budget{Description: "the autoscaler has scaled the KVCluster", Limit: time.Minute}
 	Settled             = Budget{Description: "the API server receives no more writes", Limit: 2 * time.Minute}
 )
