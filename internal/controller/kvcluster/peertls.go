@@ -363,6 +363,9 @@ func (s *scope) warnOfExpiry(i *pki.Identity, holder, secret string) {
 	if i.CAExpiresFirst() {
 		what = "the CA of " + what
 	}
+	if desired := s.kvc.Spec.PeerTLS; desired != nil && desired.IssuerSecretName != "" {
+		what, secret = "the issuer of the "+holder+" certificate", desired.IssuerSecretName
+	}
 	s.warnings = append(s.warnings, condition.Findingf(reasonCertificateExpires,
 		"%s in Secret %s expires at %s: renew the certificate and its CA. After that, new connections to the nodes fail",
 		what, secret, i.Expires().UTC().Format(time.RFC3339)))

@@ -78,4 +78,8 @@ func TestShortLivedCertificateWarnsOnlyNearItsEnd(t *testing.T) {
 		s.recordCertExpiry(i, "from-cert-manager")
 		require.Len(t, s.warnings, warnings, age)
 	}
+	s := newScope(&v1alpha1.KVCluster{}, noon.Add(10*day))
+	s.kvc.Spec.PeerTLS = &v1alpha1.PeerTLSSpec{IssuerSecretName: "our-ca"}
+	s.recordCertExpiry(i, "demo-peer")
+	require.Contains(t, s.warnings[0].Message, "Secret our-ca", "the Secret that the user can renew")
 }

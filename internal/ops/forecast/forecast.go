@@ -93,6 +93,9 @@ type Placement struct {
 
 // Compute predicts the effect of w on the cluster t in the state o.
 func Compute(t target.Target, o *target.Observation, w Change) (*Forecast, error) {
+	if step := o.Desired.NodesMultipleOf; step > 1 {
+		w.Nodes = (w.Nodes + step - 1) / step * step
+	}
 	planned, err := plannedNodes(t, o, w)
 	if err != nil {
 		return nil, err

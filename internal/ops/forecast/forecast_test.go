@@ -143,6 +143,10 @@ func TestNewPodsAreExpectedInTheSmallestZone(t *testing.T) {
 	counts, warnings = replicas(Change{Nodes: 6})
 	require.Equal(t, []int{32, 32, 32, 32, 32, 32}, counts)
 	require.Empty(t, warnings)
+	o.Desired.NodesMultipleOf = 3
+	counts, _ = replicas(Change{Nodes: 5})
+	require.Len(t, counts, 6)
+	o.Desired.NodesMultipleOf = 0
 	counts, _ = replicas(Change{Nodes: 4, Zones: []string{"c"}})
 	require.Equal(t, []int{64, 64, 32, 32}, counts)
 }

@@ -54,6 +54,7 @@ type Observation struct {
 // DesiredState is the requested configuration of a cluster.
 type DesiredState struct {
 	Nodes             int
+	NodesMultipleOf   int // a new number of nodes is rounded up to a multiple of this, unless it is 0
 	ReplicationFactor int
 	Partitions        int
 	VirtualNodes      int

@@ -90,7 +90,7 @@ func observationFromStatus(kvc *v1alpha1.KVCluster) *target.Observation {
 	o := &target.Observation{
 		Stopped: kvc.Spec.Stopped, Paused: kvc.Spec.Paused, Merges: s.Rebalance.Merges,
 		Desired: target.DesiredState{
-			Nodes: nodes, ReplicationFactor: replicas,
+			Nodes: nodes, NodesMultipleOf: int(kvc.Spec.NodesMultipleOf), ReplicationFactor: replicas,
 			Partitions:   cmp.Or(int(kvc.Spec.Partitions), coordinator.EvenPartitions(nodes, replicas)),
 			VirtualNodes: int(cmp.Or(kvc.Spec.VirtualNodes, coordinator.DefaultVirtualNodes)),
 			HoldFormat:   kvc.Spec.HoldFormat,
