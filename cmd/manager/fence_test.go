@@ -44,7 +44,7 @@ func TestManagerActsOnlyWithinItsLease(t *testing.T) {
 		{"a standby has lost an election", http.StatusConflict, time.Hour, false},
 		{"it leads", http.StatusOK, fenceTimeout, false},
 		{"it cannot renew", http.StatusInternalServerError, time.Second, true},
-		{"nobody has taken over", http.StatusOK, 0, false},
+		{"it renews before a takeover", http.StatusOK, 0, false},
 		{"another manager has written the lease", http.StatusConflict, 0, true},
 		{"it was paused", http.StatusOK, leaseDuration, true},
 	} {

@@ -89,6 +89,8 @@ func accessSpecs() (rotationSpec func()) {
 		Expect(checkout.Set(ctx, "price:1", "x", 0).Err()).To(MatchError(HavePrefix("NOPERM")))
 		Expect(as("", "").Get(ctx, "cart:1").Err()).To(MatchError(HavePrefix("NOAUTH")))
 
+		admin := as("default", next) // kvctl logs in with this password, which startRotation put into the Secret by hand
+		framework.Within(ctx, framework.ConfigApplied, func(g Gomega) { g.Expect(admin.Ping(ctx).Err()).To(Succeed()) })
 		runMaintenance(ctx, framework.NewCluster(env, "single"), "user", "rotate", "checkout")
 		rotated := string(secret(ctx, "checkout-kv").Data["password"])
 		Expect(rotated).NotTo(Equal(password))

@@ -32,7 +32,7 @@ type Options struct {
 	Context    string // empty means the current context
 	Namespace  string // empty means the context's namespace
 	Name       string // empty means the only KVCluster in the namespace
-	// AnyCluster selects an arbitrary KVCluster of any namespace, for callers that go on to AllClusters.
+	// AnyCluster selects an arbitrary KVCluster of any namespace, for callers of AllClusters.
 	AnyCluster bool
 }
 
