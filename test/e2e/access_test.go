@@ -77,7 +77,7 @@ func accessSpecs() (rotationSpec func()) {
 			Spec:       v1alpha1.KVUserSpec{Cluster: "single", Rules: "~cart:* +@read +@write +@connection"},
 		}
 		Expect(env.Client.Create(ctx, user)).To(Succeed())
-		DeferCleanup(func(ctx SpecContext) { Expect(env.Client.Delete(ctx, user)).To(Succeed()) }, NodeTimeout(time.Minute))
+		DeferCleanup(func(ctx SpecContext) error { return client.IgnoreNotFound(env.Client.Delete(ctx, user)) }, NodeTimeout(time.Minute))
 		framework.Within(ctx, framework.ConfigApplied, func(g Gomega) {
 			g.Expect(env.Client.Get(ctx, client.ObjectKeyFromObject(user), user)).To(Succeed())
 			g.Expect(meta.IsStatusConditionTrue(user.Status.Conditions, v1alpha1.ConditionReady)).To(BeTrue(), "%v", user.Status.Conditions)
