@@ -427,6 +427,7 @@ linters:
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/role, desc: *narrow}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/tiering, desc: *narrow}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/txn, desc: *narrow}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/usehints, desc: *narrow}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/users, desc: *narrow}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/watches, desc: *narrow}
         servers:

@@ -50,6 +50,12 @@ var capacityMutants = []mutant{
 		killers: []killer{evictTest},
 	},
 	{
+		name: "tell no follower about reads", breaks: "a new leader knows which keys are in use",
+		file: "internal/kv/store/uses.go", in: "func (s *Store) RecordUse(",
+		old: "mark |= raisedByRead", new: "",
+		killers: []killer{{layoutTests, "TestPopularKeysSurviveAFailoverBeforeTheFirstEviction"}},
+	},
+	{
 		name: "evict from any database", breaks: "nothing in a noeviction database is evicted",
 		file: "internal/kv/store/evict.go", in: "func (c *choice) candidate(",
 		old: "!policy.Allows(r.expireAt())", new: "false",

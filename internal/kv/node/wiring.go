@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
+	"github.com/ringkv/ringkv/internal/kv/node/usehints"
 	"github.com/ringkv/ringkv/internal/kv/node/users"
 	"github.com/ringkv/ringkv/internal/kv/node/watches"
 	"github.com/ringkv/ringkv/internal/kv/peer"
@@ -103,6 +104,7 @@ func (n *Node) wire(random *rand.Rand) {
 		n.restorer,
 		n.announcer,
 		n.primary,
+		usehints.New(n.rt, n.mux, n.replicas, func() bool { return n.admission.ledger.Usage().Evictable > 0 }),
 	}
 	if n.tiering != nil {
 		n.mux.HandleNotice(peer.HotKeys, n.tiering.ReceiveHint)

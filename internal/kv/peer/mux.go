@@ -32,6 +32,7 @@ const (
 	PrimaryChoice  Notice = 0x5052494d41525921 // "PRIMARY!"
 	WatchOpen      Notice = 0x5741544348494e47 // "WATCHING"
 	HotKeys        Notice = 0x484f545f4b455953 // "HOT_KEYS"
+	KeyUses        Notice = 0x4b45595f55534553 // "KEY_USES"
 	LogActivity    Notice = 0x4c4f475f47524557 // "LOG_GREW"
 	LogUploaded    Notice = 0x4c4f475f53454e54 // "LOG_SENT"
 )

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -17,6 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/nodetest"
+	"github.com/ringkv/ringkv/internal/kv/store"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -212,6 +214,39 @@ func TestOnlyUsesRaiseTheFrequency(t *testing.T) {
 		const writes = "redis.call('DEL', KEYS[2]) return redis.call('OBJECT', 'FREQ', KEYS[1])"
 		require.Contains(t, c.do("EVAL", writes, "2", key, "{k}"), "not tracked", "replicas have different counts")
 	}
+}
+
+func TestPopularKeysSurviveAFailoverBeforeTheFirstEviction(t *testing.T) {
+	t.Parallel()
+	nodes := nodetest.Start(t, nodetest.Options{Nodes: 3, Partitions: 1, Configure: func(n *nodetest.Node) {
+		n.Options.MemoryLimit, n.Options.EvictionPolicy = 8*mib, "allkeys-lfu"
+	}})
+	leader := nodetest.Leader(t, 0, nodes...)
+	others := slices.DeleteFunc(slices.Clone(nodes), func(n *nodetest.Node) bool { return n == leader })
+	c := dial(t, others[0])
+	require.Empty(t, c.fill("hot", 16))
+	require.Empty(t, c.fill("cold", 256))
+	exists := []string{"EXISTS"}
+	for i := range 16 {
+		exists = append(exists, "hot"+strconv.Itoa(i))
+		require.Equal(t, cacheValue, c.number("STRLEN", exists[i+1]))
+	}
+	for _, n := range others {
+		require.Eventually(t, func() (knowsAll bool) {
+			n.Node.ViewStore(func(st *store.Store) {
+				knowsAll = !slices.ContainsFunc(exists[1:], func(key string) bool {
+					count, _ := st.UseCount([]byte(key))
+					return count == 0
+				})
+			})
+			return knowsAll
+		}, nodetest.Timeout, 10*time.Millisecond)
+	}
+	leader.StopAndWaitForPeers(others...)
+	nodetest.Leader(t, 0, others...)
+	require.Empty(t, c.fill("new", 512))
+	require.Zero(t, c.number("EXISTS", "cold0"))
+	require.Equal(t, 16, c.number(exists...))
 }
 
 func TestProtectedDatabaseIsNeverEvictedWhileSettingsChange(t *testing.T) {

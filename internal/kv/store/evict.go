@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"encoding/binary"
 	"math/rand/v2"
 
 	"github.com/ringkv/ringkv/internal/kv/eviction"
@@ -23,7 +22,6 @@ const (
 	randomGroup, expiryGroup = 4, 16
 	// sizeSamples is the number of index positions that SampleEvictable reads.
 	sizeSamples = 64
-	hintBytes   = 4
 )
 
 // evictor is the eviction state of a store. It exists only while a database has a policy, and differs between replicas.
@@ -252,7 +250,7 @@ func (c *choice) visitQueue() {
 		return
 	}
 	if u := seg.uses.get(slot); u.count() > 0 {
-		c.addHint(seg.slots[slot], u)
+		c.Hints = appendHint(c.Hints, seg.slots[slot], u)
 	} else if _, _, ok := c.candidate(seg.slots[slot]); ok {
 		seg.uses.set(slot, failedProbation)
 		c.take(seg.slots[slot])
@@ -273,7 +271,7 @@ func (c *choice) visitHand() {
 	switch e, u := seg.slots[slot], seg.uses.get(slot); {
 	case e == 0, u&onProbation != 0, x.onlyVolatile && !e.expires():
 	case u.count() > 0:
-		c.addHint(e, u)
+		c.Hints = appendHint(c.Hints, e, u)
 		seg.uses.set(slot, u&unvisited|(u.count()-1))
 	case u&unvisited != 0:
 		seg.uses.set(slot, 0)
@@ -326,31 +324,6 @@ func (c *choice) take(e entry) {
 	c.Victims.Bytes, c.nameBytes = c.Victims.Bytes+size, c.nameBytes+len(key)
 	if c.evictor.addSample(size); c.withCold {
 		c.Victims.Bytes += c.SizeOf(key, r.item()) - size
-	}
-}
-
-func (c *choice) addHint(e entry, u use) {
-	c.Hints = binary.LittleEndian.AppendUint32(c.Hints, e.tag()<<2|uint32(u.count()))
-}
-
-// ApplyHints records the uses that the leader saw. Followers see no reads, so this is how a future leader learns which keys are
-// in use. It does nothing in the store that chose the victims. The caller must hold the write lock.
-func (s *Store) ApplyHints(hints []byte) {
-	x := s.evictor
-	if x == nil {
-		return
-	}
-	if x.hasChosen {
-		x.hasChosen = false
-		return
-	}
-	for ; len(hints) >= hintBytes; hints = hints[hintBytes:] {
-		hint := binary.LittleEndian.Uint32(hints)
-		tag := hint >> 2 % CursorEnd
-		seg := &s.index.segments[s.index.segmentOf(tag)]
-		if slot := seg.slotOf(tag); slot >= 0 {
-			seg.uses.set(slot, min(use(hint).count()+1, maxUses)) // outlasts the new keys, which are spared once
-		}
 	}
 }
 

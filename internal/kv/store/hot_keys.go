@@ -3,27 +3,18 @@ package store
 // Followers see no reads, so they would spill the values that are hottest on the leader. The leader therefore reports the keys that are
 // read by their tags, which are the same on all replicas. A tag that matches the wrong key only keeps another value in memory.
 
-// hotScanSlots bounds the slots that TakeHot visits, which takes about a millisecond.
-const hotScanSlots = 1 << 18
-
 // TakeHot appends the tags of keys that have been read since they were last taken, and whose values are in memory. It continues at the
 // index segment from, stops after about limit tags, and returns where to continue. The read lock is sufficient.
 func (s *Store) TakeHot(tags []uint32, from, limit int) (_ []uint32, next int) {
-	segments := s.index.segments
-	for n, slots := 0, 0; n < len(segments) && slots < hotScanSlots && len(tags) < limit; n, from = n+1, from+1 {
-		from %= len(segments)
-		seg := &segments[from]
-		slots += len(seg.slots)
-		for i := range seg.slots {
-			if u := seg.uses.get(i); u&unreported != 0 {
-				seg.uses.set(i, u&^unreported)
-				if r := s.ownRecord(seg.slots[i]); r != nil && s.isSpillable(r) {
-					tags = append(tags, seg.slots[i].tag())
-				}
-			}
+	next = s.index.takeMarked(unreported, from, limit, func(e entry, _ use) bool {
+		r := s.ownRecord(e)
+		if r == nil || !s.isSpillable(r) {
+			return false
 		}
-	}
-	return tags, from
+		tags = append(tags, e.tag())
+		return true
+	})
+	return tags, next
 }
 
 // CollectHot marks the keys with the given tags as used, and starts a transfer that recalls the cold ones. It returns the tags that did

@@ -22,6 +22,8 @@ const (
 	recentlyUsed use = 1 << 5
 	// unreported marks a key that has been read since TakeHot last passed it.
 	unreported use = 1 << 6
+	// raisedByRead marks a key whose count a read has raised since TakeRaisedUses last passed it.
+	raisedByRead use = 1 << 7
 )
 
 func (u use) count() use { return u & maxUses }
@@ -86,6 +88,27 @@ func (x *index) trackUses(on bool) {
 	}
 }
 
+// scanSlotsPerKey bounds the slots that takeMarked visits, as a multiple of its limit.
+const scanSlotsPerKey = 16
+
+// takeMarked removes a mark from the keys that have it, and passes them to take. It starts at the segment from, stops at the end of a
+// segment once take has accepted limit keys, and returns where to continue.
+func (x *index) takeMarked(mark use, from, limit int, take func(entry, use) (accepted bool)) (next int) {
+	for n, slots := 0, limit*scanSlotsPerKey; n < len(x.segments) && slots > 0 && limit > 0; n, from = n+1, from+1 {
+		from %= len(x.segments)
+		seg := &x.segments[from]
+		slots -= len(seg.slots)
+		for i, e := range seg.slots {
+			if u := seg.uses.get(i); u&mark != 0 {
+				if seg.uses.set(i, u&^mark); take(e, u) {
+					limit--
+				}
+			}
+		}
+	}
+	return from
+}
+
 // TracksUses reports whether any database has an eviction policy, or the store has a volume. The caller must hold the read lock.
 func (s *Store) TracksUses() bool { return s.evictor != nil || s.tier != nil }
 
@@ -120,6 +143,9 @@ func (s *Store) RecordUse(key []byte, modifies bool) {
 	seg := &s.index.segments[s.index.segmentOf(tag)]
 	if i := seg.slotOf(tag); i >= 0 {
 		if u := seg.uses.get(i); u.count() < limit {
+			if !modifies { // followers see writes themselves
+				mark |= raisedByRead
+			}
 			seg.uses.set(i, (u+1)|mark)
 		} else if u&mark != mark {
 			seg.uses.set(i, u|mark)
