@@ -52,4 +52,28 @@ var tieringMutants = []mutant{
 		old: "-reserve-reservedFiles*batchBytes", new: "",
 		killers: []killer{{tieringTests, "TestCleanerStaysWithinTheTieringLimit"}},
 	},
+	{
+		name: "reuse the number of a missing value file", breaks: "putting a file back overwrites no other",
+		file: "internal/kv/values/numbers.go", in: "func (n *numbers) load(",
+		old: "n.skipTo(binary.LittleEndian.Uint32(b[:]))", new: "",
+		killers: []killer{{valuesTests, "TestNumberOfAMissingFileIsNotUsedAgain"}},
+	},
+	{
+		name: "load a snapshot into memory when the files are full", breaks: "a follower stays within its memory",
+		file: "internal/kv/node/tiering/load.go", in: "func (s *Service) CheckSpace(",
+		old: "m.Limit > 0 &&", new: "false &&",
+		killers: []killer{{tieringTests, "TestReplicaWithoutSpaceForASnapshotAsksToBeRebuilt"}},
+	},
+	{
+		name: "load a snapshot into memory with tiering off", breaks: "a node survives switching tiering off",
+		file: "internal/kv/node/tiering/load.go", in: "func (s *Service) Load(",
+		old: "m.Limit > 0 &&", new: "s.config.Enabled &&",
+		killers: []killer{{tieringTests, "TestSnapshotFitsAfterTieringIsSwitchedOff"}},
+	},
+	{
+		name: "count shared leaves as live once for each copy", breaks: "the space of dead values is freed",
+		file: "internal/kv/node/tiering/cleaner.go", in: "func (c *cleaner) liveBytes(",
+		old: "live-max(bytes-c.files.Size(number), 0)", new: "live+0*int64(number)",
+		killers: []killer{{tieringTests, "TestCopiesThatShareFilesDoNotHideDeadValues"}},
+	},
 }

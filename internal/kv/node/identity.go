@@ -96,28 +96,7 @@ func writeJSON(fs vfs.FS, dir, name string, v any) error {
 	if err != nil {
 		return err
 	}
-	temp := path.Join(dir, name+".tmp")
-	f, err := fs.Create(temp)
-	if err != nil {
-		return fmt.Errorf("create %s: %w", temp, err)
-	}
-	_, err = f.WriteAt(b, 0)
-	if err == nil {
-		err = f.Sync()
-	}
-	if e := f.Close(); err == nil {
-		err = e
-	}
-	if err == nil {
-		err = fs.Rename(temp, path.Join(dir, name))
-	}
-	if err == nil {
-		err = fs.SyncDir(dir)
-	}
-	if err != nil {
-		return fmt.Errorf("write %s: %w", path.Join(dir, name), err)
-	}
-	return nil
+	return vfs.ReplaceFile(fs, path.Join(dir, name), b)
 }
 
 // jsonFile is a JSON document in the data directory. It implements users.Storage.

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"fmt"
 	"io"
 
 	"go.etcd.io/raft/v3"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
 // SnapshotMeta is the JSON metadata stored and sent with a snapshot. Older versions ignore unknown fields.
@@ -65,6 +67,14 @@ func (r *Replica) ReceiveSnapshot(from cluster.NodeID, h SnapshotHeader, body io
 		return err
 	}
 	in, err := r.receiver.receive(h, body, r.State())
+	if vfs.IsOutOfSpace(err) && r.State().HasCold() {
+		// Every attempt would fail. To repair a replica, the coordinator deletes it first, and only if the others have a quorum.
+		r.host.Post(r, func() {
+			if r.running() && !r.leading {
+				r.quarantine(fmt.Errorf("it has fallen behind, and the volume has no space for a snapshot beside its old values: %w", err))
+			}
+		})
+	}
 	if err != nil {
 		return err
 	}

@@ -45,7 +45,7 @@ func (sr *snapshotReceiver) receive(h SnapshotHeader, body io.Reader, old *state
 	// The log may reference an earlier file with the same index, which must survive if this one is discarded.
 	name := fmt.Sprintf("p%05d-r%d-%d-received-%d.snap", sr.files.partition, sr.files.id, h.Index, sr.files.uniqueNumber())
 	if t := sr.files.tiering; t != nil && t.MayLoadBeside(old) {
-		err = sr.receiveSpilling(in, name, pacedReader{body, runtime.Gosched})
+		err = sr.receiveSpilling(in, name, guardedReader{pacedReader{body, runtime.Gosched}, t.CheckSpace})
 	} else {
 		err = sr.receiveToFile(in, name, body)
 	}
@@ -56,6 +56,20 @@ func (sr *snapshotReceiver) receive(h SnapshotHeader, body io.Reader, old *state
 		in.store.ImportHistory(h.History)
 	}
 	return in, nil
+}
+
+// guardedReader fails as soon as check does.
+type guardedReader struct {
+	r     io.Reader
+	check func() error
+}
+
+// Read implements io.Reader.
+func (g guardedReader) Read(b []byte) (int, error) {
+	if err := g.check(); err != nil {
+		return 0, err
+	}
+	return g.r.Read(b)
 }
 
 // receiveToFile stores a snapshot as it arrives, and then loads it if there is memory.

@@ -23,6 +23,8 @@ type Tiering interface {
 	Load(st *store.Store, isCold bool, fill func() error) error
 	// MayLoadBeside reports whether the node has memory for the keys of a second state like the given one.
 	MayLoadBeside(old *state.Store) bool
+	// CheckSpace returns an error that matches vfs.IsOutOfSpace if more values fit neither in the files nor in memory.
+	CheckSpace() error
 	// MayApply reports whether the node has memory for more entries. If not, the replica is woken later.
 	MayApply(r *Replica) bool
 	// CountPause records that a replica has waited for the values of an entry.

@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
-const suffix = ".val"
+const suffix, numbersFile = ".val", "last-value-file"
 
 // Options configures a Dir.
 type Options struct {
@@ -27,13 +27,13 @@ type Options struct {
 
 // Dir is a directory of value files. It is safe for concurrent use.
 type Dir struct {
-	opts  Options
-	bytes atomic.Int64 // of all files, including unused ones
+	opts    Options
+	numbers numbers
+	bytes   atomic.Int64 // of all files, including unused ones
 
 	mu     sync.RWMutex
 	files  map[uint32]*file
 	unused []*file // waiting for Sweep
-	last   uint32  // the highest number so far
 	closed bool
 }
 
@@ -51,13 +51,17 @@ func Open(o Options) (*Dir, *Holder, error) {
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, nil, fmt.Errorf("list the value files: %w", err)
 	}
-	d := &Dir{opts: o, files: map[uint32]*file{}}
+	d := &Dir{opts: o, numbers: numbers{fs: o.FS, file: path.Join(path.Dir(o.Dir), numbersFile)}, files: map[uint32]*file{}}
+	if err := d.numbers.load(); err != nil {
+		return nil, nil, err
+	}
 	found := d.NewHolder()
 	for _, name := range names {
 		number, err := strconv.ParseUint(strings.TrimSuffix(name, suffix), 10, 32)
 		if err != nil || name != path.Base(d.name(uint32(number))) {
 			continue
 		}
+		d.numbers.skipTo(uint32(number))
 		if err := d.openFile(uint32(number), found); err != nil {
 			d.Close()
 			return nil, nil, fmt.Errorf("open value file %s: %w", name, err)
@@ -84,11 +88,11 @@ func (d *Dir) openFile(number uint32, h *Holder) error {
 
 // create creates an empty file that h names.
 func (d *Dir) create(h *Holder) (*file, error) {
-	d.mu.Lock()
-	d.last++
-	number := d.last
-	d.mu.Unlock()
 	if err := d.opts.FS.MkdirAll(d.opts.Dir); err != nil {
+		return nil, err
+	}
+	number, err := d.numbers.next()
+	if err != nil {
 		return nil, err
 	}
 	created, err := d.opts.FS.Create(d.name(number))
@@ -103,7 +107,7 @@ func (d *Dir) create(h *Holder) (*file, error) {
 func (d *Dir) register(f *file, h *Holder) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.files[f.number], d.last = f, max(d.last, f.number)
+	d.files[f.number] = f
 	f.holders++
 	h.set.add(f)
 	d.release(f) // h may be closed

@@ -55,6 +55,16 @@ func (h *Holder) Add(r Ref) error {
 	}
 }
 
+// Has reports whether h names a file. h may be nil.
+func (h *Holder) Has(number uint32) bool {
+	if h == nil {
+		return false
+	}
+	h.set.dir.mu.RLock()
+	defer h.set.dir.mu.RUnlock()
+	return h.set.files[number] != nil
+}
+
 // Drop stops naming a file.
 func (h *Holder) Drop(number uint32) {
 	d := h.set.dir

@@ -56,6 +56,18 @@ func TestAppendedValuesSurviveAPowerLoss(t *testing.T) {
 	require.Greater(t, next.File, refs[len(refs)-1].File, "no earlier file is extended")
 }
 
+func TestNumberOfAMissingFileIsNotUsedAgain(t *testing.T) {
+	fs := crashfs.New()
+	d, found := open(t, fs)
+	missing := write(t, d.NewWriter(), found, []byte("old"))
+	fs = fs.Crash(0, 1)
+	require.NoError(t, fs.Remove(firstFile))
+
+	d, found = open(t, fs)
+	write(t, d.NewWriter(), found, []byte("new"))
+	require.ErrorContains(t, found.Add(missing), "is missing")
+}
+
 func TestFileIsDeletedWithItsLastHolder(t *testing.T) {
 	fs := crashfs.New()
 	d, _ := open(t, fs)

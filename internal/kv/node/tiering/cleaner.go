@@ -85,13 +85,11 @@ func (c *cleaner) step() (more bool) {
 	if len(c.awaited) > 0 {
 		return false
 	}
-	all, total, live, share := c.targets(), c.files.Bytes(), int64(0), int64(deadShare)
-	for _, t := range all {
-		live += usageOf(t).ColdBytes
-	}
+	all, total, share := c.targets(), c.files.Bytes(), int64(deadShare)
 	if limit := c.limit.Load(); total >= limit-limit/8 {
 		share = tightDeadShare
 	}
+	live := c.liveBytes(all, share)
 	switch c.isDue = total > 0 && (live == 0 || total-live >= max(total/share, minDeadBytes)); {
 	case !c.isDue:
 	case !c.isCounted:
@@ -108,14 +106,34 @@ func (c *cleaner) step() (more bool) {
 	return false
 }
 
-// countStale asks for snapshots of the stores whose counts are too high to select files by.
+// liveBytes estimates how much of the files is in use. The copies of a collection share their leaves, so that can be much less than
+// the size of the data. It returns 0 if only a snapshot can tell.
+func (c *cleaner) liveBytes(all []target, share int64) (live int64) {
+	for _, t := range all {
+		data, counted := usageOf(t).ColdBytes, int64(0)
+		for number, bytes := range fileUseOf(t) {
+			counted, live = counted+bytes, live-max(bytes-c.files.Size(number), 0)
+		}
+		if live += data; data > counted && isMiscounted(counted, data, share) {
+			return 0
+		}
+	}
+	return max(live, 0)
+}
+
+// isMiscounted reports whether the counts of a store's files are too far from the size of its cold data to select files by.
+func isMiscounted(counted, data, share int64) bool {
+	return max(counted-data, data-counted) > counted/(4*share)
+}
+
+// countStale asks for snapshots of the stores whose files are miscounted.
 func (c *cleaner) countStale(all []target, share int64) {
 	for _, t := range all {
-		counted, live := int64(0), usageOf(t).ColdBytes
+		counted, data := int64(0), usageOf(t).ColdBytes
 		for _, bytes := range fileUseOf(t) {
 			counted += bytes
 		}
-		isStale := counted-live > counted/(4*share)
+		isStale := isMiscounted(counted, data, share)
 		t.state.Update(func(st *store.Store) { st.SealFile(!isStale) })
 		if isStale {
 			c.requestSnapshot(t)
@@ -135,7 +153,9 @@ func (c *cleaner) selectFiles(all []target, total, share int64) bool {
 	for i, t := range all {
 		uses[i] = fileUseOf(t)
 		for number, bytes := range uses[i] {
-			live[number] += bytes
+			if !c.found.Has(number) { // otherwise it could not be deleted
+				live[number] += bytes
+			}
 		}
 	}
 	sizes, dead := map[uint32]int64{}, int64(0)

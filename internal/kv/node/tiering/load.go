@@ -2,6 +2,7 @@ package tiering
 
 import (
 	"fmt"
+	"syscall"
 
 	"github.com/ringkv/ringkv/internal/kv/state"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -10,11 +11,9 @@ import (
 // reliefSteps bounds the batches that a store spills each time it has grown a little, because it may have nothing to spill.
 const reliefSteps = 4
 
-// Load implements replica.Tiering. The store's memory is held in the ledger meanwhile, so the other stores make room for it.
+// Load implements replica.Tiering. The store's memory is held in the ledger meanwhile, so the other stores make room for it. With
+// tiering switched off, the store still spills what does not fit: the data may be many times the size of the memory.
 func (s *Service) Load(st *store.Store, isCold bool, fill func() error) error {
-	if !s.config.Enabled {
-		return fill()
-	}
 	var t store.Transfer
 	holds := map[*store.Store]func(){}
 	hold := func(growing *store.Store) {
@@ -28,7 +27,7 @@ func (s *Service) Load(st *store.Store, isCold bool, fill func() error) error {
 		return m.Limit > 0 && m.Used > m.Target
 	}
 	st.SetRelief(func(growing *store.Store) {
-		if isCold { // its values would otherwise fill the memory, and then displace the values that other stores use
+		if isCold && s.config.Enabled { // its values would otherwise fill the memory, and then displace the values that other stores use
 			s.spillUnshared(growing, &t)
 		}
 		if hold(growing); !isOver() {
@@ -51,7 +50,7 @@ func (s *Service) Load(st *store.Store, isCold bool, fill func() error) error {
 func (s *Service) spillOthers() (more bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.closed && s.spiller.step()
+	return !s.closed && s.config.Enabled && s.spiller.step()
 }
 
 // spillUnshared spills values of a store that no other goroutine uses. If the volume is full they stay in memory, as without tiering.
@@ -90,9 +89,20 @@ const besideShare = 8
 func (s *Service) MayLoadBeside(old *state.Store) (may bool) {
 	limit := s.config.Ledger.Usage().Limit
 	old.View(func(st *store.Store) {
-		may = s.config.Enabled && (limit == 0 || st.TierUsage().KeyBytes <= limit/besideShare)
+		may = (s.config.Enabled || st.HasCold()) && (limit == 0 || st.TierUsage().KeyBytes <= limit/besideShare)
 	})
 	return may
+}
+
+// CheckSpace implements replica.Tiering.
+func (s *Service) CheckSpace() error {
+	if s.files.Bytes() < s.limit.Load() {
+		return nil
+	}
+	if m := s.config.Ledger.Spill(); m.Limit > 0 && m.Used > m.Limit+m.Limit/besideShare {
+		return fmt.Errorf("the value files and the memory are full: %w", syscall.ENOSPC)
+	}
+	return nil
 }
 
 // Problem describes why the node cannot spill, or returns "". s may be nil.

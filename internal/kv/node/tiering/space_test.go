@@ -1,0 +1,60 @@
+package tiering_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/nodetest"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
+)
+
+// laggingValues take four times the memory limit.
+const laggingValues = 4 * memoryLimit / valueBytes
+
+// withLaggingReplica returns a leader, and a stopped node whose replica has cold values and needs a snapshot.
+func withLaggingReplica(t *testing.T) (leader, lagging *nodetest.Node) {
+	t.Parallel()
+	nodes := nodetest.Start(t, nodetest.Options{Nodes: 2, Replicas: 1, Configure: tiered, EditMap: func(m *cluster.Map) {
+		m.Settings.CompactionOperations = 100
+	}})
+	setStrings(t, nodes[0], laggingValues, 0)
+	addLearner(t, nodes[0], nodes[1], 2)
+	requireEqualReplicas(t, 0, nodes...)
+	nodes[1].StopAndWaitForPeers(nodes[0])
+	crash(t, nodes[0]) // so that it keeps no log for the other
+	setStrings(t, nodes[0], laggingValues, 1)
+	return nodes[0], nodes[1]
+}
+
+func TestReplicaWithoutSpaceForASnapshotAsksToBeRebuilt(t *testing.T) {
+	_, lagging := withLaggingReplica(t)
+	lagging.Options.TieringLimit = laggingValues * valueBytes * 3 / 2
+	lagging.Start()
+	awaitQuarantine(t, lagging, "no space for a snapshot beside its old values")
+	require.Less(t, lagging.Node.MemoryPeak(), uint64(2*memoryLimit))
+}
+
+func TestSnapshotFitsAfterTieringIsSwitchedOff(t *testing.T) {
+	leader, lagging := withLaggingReplica(t)
+	lagging.Options.Tiering = false
+	lagging.Start()
+	requireEqualReplicas(t, 0, leader, lagging)
+	require.Greater(t, status(t, lagging).Tier.ColdBytes, uint64(2*memoryLimit))
+}
+
+func TestCopiesThatShareFilesDoNotHideDeadValues(t *testing.T) {
+	n := start(t, 1, 1)[0]
+	const elements, count = 500, 2000
+	each(t, n, elements, collections[0].add, nil)
+	spill(t, n)
+	setStrings(t, n, count, 0)
+	spill(t, n)
+	for _, name := range []string{"a", "b", "c", "d"} {
+		require.Equal(t, ":1\r\n", n.Do("COPY", "hash", name))
+	}
+	each(t, n, count*3/4, func(i int) []string { return []string{"DEL", key(i)} }, nil)
+	fixture.WaitFor(t, "the cleaner", func() bool { return status(t, n).Tier.FileBytes < count*valueBytes })
+	each(t, n, elements, func(i int) []string { return []string{"HGET", "d", key(i)} }, collections[0].want)
+}
