@@ -399,12 +399,15 @@ func newFailoverCommand(s *session) *cobra.Command {
 // failoverWarning returns what to resolve on a standby before a failover, or "".
 func failoverWarning(s *cluster.StandbyStatus) string {
 	switch s.Reason {
-	case cluster.StandbyNotEnoughRoom, cluster.StandbyPrimaryTooNew:
+	case cluster.StandbyNotEnoughRoom, cluster.StandbyPrimaryTooNew, cluster.StandbyReshaping:
 		return fmt.Sprintf("a failover now also loses the writes that this standby could still get. To keep them, first resolve "+
 			"%s (%s), and wait until the consistent point stops advancing.", s.Reason, s.Message)
 	case cluster.StandbyTooFarBehind:
 		return fmt.Sprintf("this standby cannot get the later writes (%s). A restore may have newer data: compare the consistent point "+
 			"with the time in kvctl backup ls --from.", s.Message)
+	case cluster.StandbySwitchingOver:
+		return "this cluster has handed over, so the other one may already be the primary. Continue only if that cluster is down: " +
+			"otherwise both accept writes until they reach each other, even with maxLoss."
 	case cluster.StandbyUnavailable:
 		return fmt.Sprintf("a failover cannot finish until every partition of this standby has a leader (%s). Check its nodes with "+
 			"kvctl status.", s.Message)
@@ -414,7 +417,8 @@ func failoverWarning(s *cluster.StandbyStatus) string {
 }
 
 func (r *standbyRun) printFailover(result *cluster.StandbyResult) error {
-	fenced := !result.Failover || r.before.MaxLossSeconds > 0 || result.Status.PeerRole == cluster.Superseded
+	waitedForLease := r.before.MaxLossSeconds > 0 && r.before.Reason != cluster.StandbySwitchingOver
+	fenced := !result.Failover || waitedForLease || result.Status.PeerRole == cluster.Superseded
 	report := reportOf(result)
 	report.PrimaryFenced, report.LastHeard = &fenced, formatPoint(r.before.LastHeard)
 	summary := fmt.Sprintf("This cluster is now the primary, on timeline %d. Send clients here.\nIt has all writes up to %s. If the former "+

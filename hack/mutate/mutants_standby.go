@@ -97,4 +97,46 @@ var standbyMutants = []mutant{
 		old: "return errMaxLoss", new: "return \"\"",
 		killers: []killer{{standbyTests, "TestMaxLossStopsPrimaryBeforeFailover"}},
 	},
+	{
+		name: "announce a lowered maxLoss at once", breaks: "a failover outlasts every lease",
+		file: "internal/kv/standby/primary.go", in: "func (s *session) issue(",
+		old: "p.MaxLossSeconds == 0", new: "true",
+		killers: []killer{{standbyTests, "TestLoweredMaxLossCoversTheLeasesBeforeIt"}},
+	},
+	{
+		name: "let two failovers tie", breaks: "clusters that reach each other have one primary",
+		file: "internal/kv/standby/point.go", in: "func (t *Timeline) supersedes(",
+		old: " || other.isReopened() && !t.isReopened()", new: "",
+		killers: []killer{{standbyTests, "TestFailoversOnBothSidesOfASwitchoverLeaveOnePrimary"}},
+	},
+	{
+		name: "obey spec.promote after handing over", breaks: "one request causes one switchover",
+		file: "internal/kv/standby/actions.go", in: "func (s *session) obeySettings(",
+		old: "v.record.Phase == phaseHandedOver &&", new: "false &&",
+		killers: []killer{{standbyTests, "TestSharedRequestForASwitchoverIsNotReversed"}},
+	},
+	{
+		name: "fail over after the first error", breaks: "a failover takes all of the log that is available",
+		file: "internal/kv/standby/follower.go", in: "func (s *session) failOver(",
+		old: "retries > 0", new: "retries < 0",
+		killers: []killer{{standbyTests, "TestFailoverRetriesAndThenReportsWhatItCouldNotApply"}},
+	},
+	{
+		name: "retain no log before the standby asks", breaks: "a direct standby survives a restart of its primary",
+		file: "internal/kv/node/role/shipper.go", in: "func (s *shipper) expect(",
+		old: "s.confirmed = nil; reader", new: "s.confirmed = nil; false",
+		killers: []killer{{standbyTests, "TestRestartedPrimaryKeepsItsLogForADirectStandby"}},
+	},
+	{
+		name: "end the check for a successor before there is a quorum", breaks: "a former primary accepts no writes after a restart",
+		file: "internal/kv/node/role/permit.go", in: "func (p *permit) tick(",
+		old: "p.firstLed.Load()", new: "&p.started",
+		killers: []killer{{standbyTests, "TestFormerPrimaryServesNothingHoweverSlowlyItsNodesReturn"}},
+	},
+	{
+		name: "serve reads during the check for a successor", breaks: "nobody reads stale data without asking",
+		file: "internal/kv/node/role/service.go", in: "func (s *Service) Refuses(",
+		old: "!needsLatest(c)", new: "true",
+		killers: []killer{{standbyTests, "TestFormerPrimaryServesNothingHoweverSlowlyItsNodesReturn"}},
+	},
 }

@@ -197,3 +197,10 @@ func TestBackups(t *testing.T) {
 		b.Expect(b.waitConverged(ctx).Status.ClusterID).To(Equal(c.Status.ClusterID))
 	})
 }
+
+func TestNewStandbyWaitsWhilePromoteIsSet(t *testing.T) {
+	ctx, b := newTestEnv(t)
+	b.create(ctx, `{follow: {url: "s3://acme/shop"}, promote: {timeline: 2, mode: Failover}}`)
+	b.Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True PromoteSet")).To(ContainSubstring("remove that field"))
+	b.kube.withNodeState(func(k *fakeKube) { b.Expect(k.maps).To(BeEmpty(), "the cluster must not be bootstrapped") })
+}

@@ -58,6 +58,7 @@ const (
 	reasonFirstBackup            = "FirstBackup"
 	reasonEarlierBackupsFound    = "EarlierBackupsFound"
 	reasonDataFound              = "DataFound"
+	reasonPromoteSet             = "PromoteSet"
 	reasonPodsRefused            = "PodsRefused"
 	reasonNodesDown              = "NodesDown"
 	reasonNodeProblems           = "NodeProblems"

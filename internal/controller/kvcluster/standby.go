@@ -34,6 +34,10 @@ func applyStandbySpec(settings *cluster.Settings, spec *v1alpha1.KVClusterSpec) 
 
 // decideFollow is the part of decideRestore for a new cluster with spec.follow. It cannot start empty.
 func (r *Reconciler) decideFollow(ctx context.Context, s *scope, runner *coordinatorRunner) (*cluster.Restore, *coordinator.Blocked) {
+	if s.kvc.Spec.Promote != nil { // it is left over from an earlier cluster
+		return nil, &coordinator.Blocked{Reason: reasonPromoteSet,
+			Message: "spec.promote could make the new standby replace its primary: remove that field"}
+	}
 	f := objects.Follow(s.kvc.Spec.Follow)
 	desired := cluster.RestoreRequest{Standby: true, Location: f.Location, Address: f.Address, Cluster: s.kvc.Spec.Follow.Cluster}
 	// The primary keeps a snapshot only briefly, so the search waits for all nodes.

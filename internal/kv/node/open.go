@@ -164,6 +164,7 @@ func (n *Node) logOptions(m *cluster.Map) wal.Options {
 	o.FS, o.Dir, o.SnapshotDir = n.fs, path.Join(n.dir, logDir), path.Join(n.dir, snapshotDir)
 	o.NodeID, o.Sync, o.Logger, o.Fatal = string(n.id), syncOf(m), n.logger, n.opts.Fatal
 	o.KeepForArchive = backups.ArchivingEnabled(m) && n.opts.OpenBackups != nil
+	o.KeepForStandby = true // until the role service knows better
 	if o.SegmentBytes == 0 {
 		o.SegmentBytes = segmentBytes(n.fs, n.dir)
 	}

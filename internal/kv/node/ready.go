@@ -26,7 +26,7 @@ func (n *Node) Ready() (bool, string) {
 		return false, "stopping: transferring leadership"
 	case n.users.IsWaiting():
 		return false, "waiting for the user list: logins are rejected until it arrives"
-	case n.role != nil && n.role.IsChecking():
+	case n.role != nil && n.role.DelaysReadiness():
 		return false, "checking whether a standby has taken over"
 	case n.availability.canServe(v) || n.availability.servedRecently(n.clock.Monotonic()):
 		return true, ""

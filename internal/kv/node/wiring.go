@@ -33,7 +33,7 @@ func (n *Node) wire(random *rand.Rand) {
 	n.router = router.New(router.Config{
 		Runtime: n.rt, Mux: n.mux, Replicas: n.replicas, Budget: n.budget, Stalls: n.stalls, KeyStats: n.keyStats,
 		Self: n.opts.endpoint(n.id), Announce: n.transport.SendLeaderships, IsStandby: n.IsStandby,
-		Setting: n.Setting,
+		Setting: n.Setting, IsChecking: func() bool { return n.role.IsChecking() },
 		RefuseEarly: func(partition uint32, c *command.Call) bool {
 			return n.role.Refuses(partition, c) || n.log.Full() && n.admission.refuseEarly(partition, c)
 		},

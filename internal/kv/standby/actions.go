@@ -264,6 +264,9 @@ func (s *session) obeySettings() {
 		if !v.loaded || v.record.role() != cluster.Standby || want.Timeline != v.record.Timeline.Number+1 {
 			continue
 		}
+		if v.record.Phase == phaseHandedOver && want.Action == cluster.ActionSwitchover {
+			continue // the other cluster is beginning that timeline, and both have the setting
+		}
 		ctx, cancel := context.WithCancel(s.ctx)
 		s.tasks.Go(func() { // a failover must not wait for a switchover that cannot succeed
 			_ = poll(ctx, func() bool { return s.host.Map().Settings.Promote != want })

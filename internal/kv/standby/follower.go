@@ -3,6 +3,7 @@ package standby
 import (
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -78,16 +79,24 @@ func (s *session) alignToPoint(ctx context.Context) error {
 	return s.stepEach(ctx, steps.Discard, point.slotMap().InOrder())
 }
 
+// errDrainInterrupted means that more of the log was available. A failover then tries up to maxDrainRetries more times.
+var errDrainInterrupted = errors.New("replication was interrupted")
+
+const maxDrainRetries = 2
+
 // failOver takes over with as much of the log as is still available.
 func (s *session) failOver(ctx context.Context) error {
-	damage := ""
+	damage, retries := "", maxDrainRetries
 	// A primary that is still running accepts writes until its lease ends, so the standby keeps reading until then.
 	for last := false; !last && s.view().record.Diverged == "" && s.view().record.Point.Successor == ""; {
 		left := time.Until(s.view().leaseEnded)
 		last = left <= 0
 		var err error
 		if damage, err = s.drain(ctx); err != nil && ctx.Err() == nil {
-			if last = time.Until(s.view().leaseEnded) < 3*drainTimeout; last { // another attempt could delay the failover
+			last = time.Until(s.view().leaseEnded) < 3*drainTimeout // another attempt could delay the failover
+			if last && retries > 0 && errors.Is(err, errDrainInterrupted) && !errors.Is(err, context.DeadlineExceeded) {
+				last, left, retries = false, retryDelay, retries-1
+			} else if last && damage == "" {
 				s.opts.Logger.Warn("failing over without the rest of the primary's log", "error", err)
 			}
 			if err := s.reload(ctx); err != nil {
@@ -120,7 +129,7 @@ func (s *session) failOver(ctx context.Context) error {
 	return s.beginPromotion(ctx, Timeline{Previous: v.record.Timeline.Primary, Failover: true, LogDamage: damage})
 }
 
-// drain follows the log to its end in each way that responds. It returns the damage that has stopped it, if any.
+// drain follows the log to its end in each way that responds. It returns what has stopped it, unless that is only an unreachable primary.
 func (s *session) drain(ctx context.Context) (damage string, _ error) {
 	f, err := newFollower(s)
 	if err != nil {
@@ -136,7 +145,12 @@ func (s *session) drain(ctx context.Context) (damage string, _ error) {
 		look, cancel := context.WithTimeout(ctx, drainTimeout)
 		defer cancel()
 		if _, err = getMessage[Report](look, src.archive, s.view().record.Timeline.Primary+reportObject); err == nil {
-			reads = append(reads, func() (bool, error) { return src.readArchive(ctx) })
+			reads = append(reads, func() (atEnd bool, err error) {
+				if atEnd, err = src.readArchive(ctx); err != nil {
+					err = fmt.Errorf("%w: %w", errDrainInterrupted, err)
+				}
+				return atEnd, err
+			})
 		}
 	}
 	for _, read := range reads {
@@ -144,12 +158,18 @@ func (s *session) drain(ctx context.Context) (damage string, _ error) {
 			if atEnd, err = read(); err != nil {
 				break
 			}
-			if ended, err := f.catchUp(ctx); ended || err != nil {
-				return "", err
+			if ended, err := f.catchUp(ctx); err != nil {
+				return "applying the log failed: " + err.Error(), fmt.Errorf("%w: %w", errDrainInterrupted, err)
+			} else if ended {
+				return "", nil
 			}
 		}
 	}
-	if damage = f.damage(ctx); damage == "" && src.log.CheckGaps(true) != nil {
+	switch damage = f.damage(ctx); {
+	case damage != "":
+	case err != nil && src.archive != nil:
+		damage = err.Error()
+	case src.log.CheckGaps(true) != nil:
 		damage = "the archived log has a gap"
 	}
 	return damage, err

@@ -110,6 +110,8 @@ type Notice struct {
 	Checked bool `json:"checked,omitempty"`
 	// Lease is how much longer cluster.Settings.MaxLossSeconds allows writes.
 	Lease time.Duration `json:"lease,omitempty"`
+	// KeepLog is set if a standby may be about to read the log directly.
+	KeepLog bool `json:"keepLog,omitempty"`
 }
 
 func putMessage(ctx context.Context, b bucket.Bucket, name string, message any) error {

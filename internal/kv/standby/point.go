@@ -64,18 +64,24 @@ type Timeline struct {
 	Start    *Point `json:"start,omitempty"`
 	// Definitions is set for a failover. It is Host.Definitions at Fork.
 	Definitions map[string]string `json:"definitions,omitempty"`
-	// LogDamage is set if a failover could not read the archived log to its end.
+	// LogDamage is set if a failover could not follow the log to its end.
 	LogDamage string `json:"logDamage,omitempty"`
 
 	claimedFirst bool // see confirmClaim
 }
 
 // supersedes reports whether t replaces other. Two timelines have the same number if a former primary was reopened by a failover
-// because its standby seemed to be lost during a switchover. The failover is then the later decision.
+// because its standby seemed to be lost during a switchover. The failover is then the later decision. If the standby has had a failover
+// too, it wins, because only it is sure to know where the other cluster is.
 func (t *Timeline) supersedes(other *Timeline) bool {
-	return t.Number > other.Number ||
-		t.Number == other.Number && t.Primary != other.Primary && (t.claimedFirst || t.Failover && !other.Failover)
+	if t.Number != other.Number || t.Primary == other.Primary {
+		return t.Number > other.Number
+	}
+	return t.claimedFirst || t.Failover && (!other.Failover || other.isReopened() && !t.isReopened())
 }
+
+// isReopened reports whether the timeline's primary had handed over the one before.
+func (t *Timeline) isReopened() bool { return t.Fork != nil && t.Fork.Successor == t.Previous }
 
 // pointOf returns the point that a snapshot is at.
 func pointOf(m *backup.Manifest, timeline uint64) *Point {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -141,6 +142,13 @@ func (s *session) issue(set *backup.SnapshotSet, begun time.Time) *Point {
 			return begun.Sub(old.begun) > requestLifetime && begun.After(old.leaseUntil)
 		})
 		s.issued[p.ID] = issuedPoint{begun, begun.Add(time.Duration(p.MaxLossSeconds) * time.Second)}
+		if p.MaxLossSeconds == 0 {
+			return
+		}
+		// If the setting was lowered, a node may still hold a longer lease, and a failover must wait for that.
+		for _, old := range s.issued {
+			p.MaxLossSeconds = max(p.MaxLossSeconds, int(math.Ceil(old.leaseUntil.Sub(begun).Seconds())))
+		}
 	})
 	return p
 }

@@ -21,7 +21,7 @@ const becomingPrimary = "this cluster is becoming the primary"
 func (s *session) notice(ctx context.Context, _ *struct{}) (*Notice, error) {
 	v, maxLoss := s.view(), s.maxLoss()
 	looked := v.checked || !v.record.exists() || v.record.role() != cluster.Primary || time.Since(s.started) > checkTimeout
-	n := &Notice{Checked: looked && !v.isFencing()}
+	n := &Notice{Checked: looked && !v.isFencing(), KeepLog: v.expectsDirectReader()}
 	if v.record.exists() {
 		n.Status = s.status(&v)
 	}
@@ -39,6 +39,12 @@ func (s *session) notice(ctx context.Context, _ *struct{}) (*Notice, error) {
 		}
 	}
 	return n, nil
+}
+
+// expectsDirectReader reports whether the cluster has a standby, or gets one in a switchover, that is not known to use the bucket.
+func (v *shared) expectsDirectReader() bool {
+	r := &v.record
+	return r.Phase == phasePromoting && !r.Timeline.Failover || r.LogsPoints && (v.direct || v.report == Report{})
 }
 
 func (s *session) maxLoss() time.Duration {

@@ -145,7 +145,7 @@ func (s *session) claim(ctx context.Context, b bucket.Bucket, name string) (winn
 // confirmClaim repeats the claim of a promotion, which may have gone ahead without the bucket, and reports whether it holds. If another
 // standby was first, this cluster gives way to it.
 func (s *session) confirmClaim(ctx context.Context, b bucket.Bucket, t *Timeline) bool {
-	if t.Fork.Successor == t.Previous { // the cluster has reopened its own timeline after a switchover
+	if t.isReopened() {
 		return true
 	}
 	winner := s.claim(ctx, b, claimObject(t.Previous, t.Number))

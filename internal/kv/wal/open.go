@@ -53,6 +53,7 @@ func newLog(o Options) *Log {
 	}
 	l.SetSync(o.Sync)
 	l.KeepForArchive(o.KeepForArchive)
+	l.KeepForStandby(o.KeepForStandby)
 	l.fileManager = newFileManager(l)
 	return l
 }

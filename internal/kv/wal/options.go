@@ -50,8 +50,8 @@ type Options struct {
 	// be compacted. 0 means none.
 	ReserveBytes int64
 
-	// KeepForArchive is the initial setting of Log.KeepForArchive.
-	KeepForArchive bool
+	// KeepForArchive is the initial setting of Log.KeepForArchive, and KeepForStandby that of Log.KeepForStandby.
+	KeepForArchive, KeepForStandby bool
 
 	// Sync is the initial sync policy.
 	Sync Sync

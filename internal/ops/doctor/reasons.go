@@ -85,6 +85,7 @@ var advice = map[string]string{
 		"https://github.com/ringkv/ringkv/blob/main/docs/operate/restore.md#earlier-backups",
 	"FirstBackup":  "",
 	"CopiesDiffer": "delete the new cluster and restore again: the backup is unchanged",
+	"PromoteSet":   "remove spec.promote from the new standby",
 	"DataFound":    "use a different name for the KVCluster, or delete the volumes named in the message",
 
 	// Transitional or requested states.

@@ -17,7 +17,8 @@ const (
 		"maxLoss only if it has not been promoted"
 )
 
-// maxChecking is how long after its start a node waits for the leader of partition 0 before it accepts writes anyway.
+// maxChecking is how long a node waits for the leader of partition 0 before it serves anyway. It counts from the node's first
+// leadership, because the other nodes may start much later.
 const maxChecking = 10 * time.Second
 
 // instant is a time on both clocks, because the monotonic one may stop while the machine is suspended.
@@ -33,6 +34,8 @@ type permit struct {
 	started instant
 	// checked is set once the node has no reason to expect that a standby took over while it was down.
 	checked atomic.Bool
+	// firstLed is when the node first became the leader of a partition, or nil.
+	firstLed atomic.Pointer[instant]
 	// lease is when maxLoss stops writes, or nil if that is not set.
 	lease atomic.Pointer[instant]
 
@@ -47,6 +50,13 @@ func (p *permit) start(clock replica.Clock, restarted bool) {
 }
 
 func (p *permit) now() instant { return instant{p.clock.Monotonic(), p.clock.WallMillis()} }
+
+func (p *permit) noteLeadership() { p.firstLed.CompareAndSwap(nil, new(p.now())) }
+
+// isOverdue reports whether maxChecking has passed since a time, which may be nil.
+func (p *permit) isOverdue(since *instant) bool {
+	return since != nil && p.clock.Monotonic()-since.monotonic > maxChecking.Nanoseconds()
+}
 
 func (p *permit) isUnlimited() bool { return p.checked.Load() && p.lease.Load() == nil }
 
@@ -76,7 +86,7 @@ func (p *permit) tick(maxLoss time.Duration) {
 	case end == nil || end.monotonic > longest.monotonic:
 		p.lease.Store(longest)
 	}
-	if p.restarted = false; now.monotonic-p.started.monotonic > maxChecking.Nanoseconds() {
+	if p.restarted = false; p.isOverdue(p.firstLed.Load()) {
 		p.checked.Store(true)
 	}
 }

@@ -78,6 +78,7 @@ var _ standby.Host = (*Service)(nil)
 func New(c Config) *Service {
 	s := &Service{c: c, shipper: &shipper{rt: c.Runtime, replicas: c.Replicas, log: c.Log}}
 	s.permit.start(c.Runtime.Clock, c.Restarted)
+	s.expect(true) // until the replicas or the manager show that there is no standby
 	return s
 }
 
@@ -98,19 +99,29 @@ func (s *Service) Tick(now int64) {
 	s.SetMap(m)
 }
 
+// LeaderChanged implements service.Service.
+func (s *Service) LeaderChanged(_ uint32, leading bool) {
+	if leading {
+		s.permit.noteLeadership()
+	}
+}
+
 // SetMap applies the settings. It also derives the role from the local replicas, which know it even if partition 0 has no leader.
 func (s *Service) SetMap(m *cluster.Map) {
 	s.permit.tick(time.Duration(m.Settings.MaxLossSeconds) * time.Second)
-	writable, closed := false, false
-	for _, r := range s.c.Replicas.All() {
+	all := s.c.Replicas.All()
+	writable, closed, unseen := false, false, len(all)
+	for _, r := range all {
 		r.State().TryView(func(st *store.Store) {
-			if st.MetadataCount(store.Replication) > 0 && st.Splits() != store.Frozen {
+			if unseen--; st.MetadataCount(store.Replication) > 0 && st.Splits() != store.Frozen {
 				writable, closed = writable || st.Access() == store.Writable, closed || st.Access() != store.Writable
 			}
 		})
 	}
 	if writable || closed || m.BeganAsStandby() || m.Settings.MaxLossSeconds > 0 {
 		s.involved.Store(true)
+	} else if unseen == 0 && !s.IsInvolved() {
+		s.expect(false)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -153,7 +164,8 @@ func (s *Service) Learn(ask func() (*standby.Notice, error)) {
 	s.status, s.askedAt = now, asked.monotonic
 	s.isStandby.Store(now != nil && now.Role != cluster.Primary)
 	s.permit.grant(asked, notice)
-	if s.IsStandby() && now.Reason != cluster.StandbySwitchingOver { // no cluster reads this one's log any more
+	s.expect(notice.KeepLog)
+	if s.IsStandby() && !notice.KeepLog && now.Reason != cluster.StandbySwitchingOver { // no cluster reads this one's log any more
 		s.release()
 	}
 	if before != nil && before.Role == cluster.Primary && s.IsStandby() && s.onDemoted != nil {
@@ -193,12 +205,17 @@ func (s *Service) IsWritable() (bool, string) {
 	return true, ""
 }
 
-// IsChecking reports whether the node has just started, and refuses writes until it knows that no standby has taken over.
+// IsChecking reports whether the node has restarted, and refuses commands until it knows that no standby has taken over.
 func (s *Service) IsChecking() bool { return !s.permit.checked.Load() && s.IsInvolved() }
+
+// DelaysReadiness is IsChecking for a limited time. A node that leads nothing can still forward commands.
+func (s *Service) DelaysReadiness() bool {
+	return s.IsChecking() && !s.permit.isOverdue(&s.permit.started)
+}
 
 // Refuses reports whether a call must not reach the local leader of a partition, and if so sets its error reply.
 func (s *Service) Refuses(partition uint32, c *command.Call) bool {
-	if s.permit.isUnlimited() || !beginsChange(c) {
+	if s.permit.isUnlimited() || !beginsChange(c) && (!s.IsChecking() || !needsLatest(c)) {
 		return false
 	}
 	if !s.decideCheck(partition) {
@@ -240,6 +257,9 @@ func beginsChange(c *command.Call) bool {
 	}
 	return c.Spec.IsWrite() && c.Spec.Step != command.StepLock && c.Spec.Flags&command.Priority == 0
 }
+
+// needsLatest reports whether a command reads keys, and its client has not asked for stale data.
+func needsLatest(c *command.Call) bool { return !c.Spec.IsWrite() && c.StandbyRefusal() != "" }
 
 // HasChangedPrimary reports whether there has been a switchover or failover.
 func (s *Service) HasChangedPrimary() bool {

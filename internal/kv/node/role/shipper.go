@@ -37,6 +37,7 @@ type shipper struct {
 	mu        sync.Mutex
 	confirmed map[uint32]uint64 // nil unless a standby reads the log
 	askedAt   int64             // monotonic
+	expected  bool              // see expect
 	removals  map[uint32]removal
 }
 
@@ -132,6 +133,20 @@ func (s *shipper) confirm(indexes map[uint32]uint64) {
 	for _, r := range s.replicas.All() {
 		s.log.Group(r.Partition()).MarkReplicated(indexes[r.Partition()])
 	}
+}
+
+// expect says whether a standby may be about to read the log. Its entries are then retained before its first request, which can take long
+// after a restart or a switchover.
+func (s *shipper) expect(reader bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if reader != s.expected && len(s.confirmed) == 0 {
+		if s.confirmed = nil; reader {
+			s.confirmed, s.askedAt = map[uint32]uint64{}, s.rt.Clock.Monotonic()
+		}
+		s.log.KeepForStandby(reader)
+	}
+	s.expected = reader
 }
 
 // expire ends the retention for a standby that has stopped reading.

@@ -87,10 +87,12 @@ type Config struct {
 	Self topology.Endpoint
 	// Announce tells a peer which partitions this node leads.
 	Announce func(to cluster.NodeID, updates []cluster.Leadership)
-	// RefuseEarly reports whether a call must not even be queued for lack of space, and if so sets its error reply.
+	// RefuseEarly reports whether a call must not even be queued, and if so sets its error reply.
 	RefuseEarly func(partition uint32, c *command.Call) bool
 	// IsStandby reports whether the cluster is not the primary, as far as this node knows. The partitions have the last word.
 	IsStandby func() bool
+	// IsChecking reports whether RefuseEarly may refuse reads too.
+	IsChecking func() bool
 	// Setting returns the value of a cluster setting, or "".
 	Setting func(name string) string
 }
@@ -110,6 +112,7 @@ type Router struct {
 	refuseEarly func(uint32, *command.Call) bool
 	setting     func(string) string
 	isStandby   func() bool
+	isChecking  func() bool
 	services    Services
 
 	viewMu   sync.Mutex // held while view is replaced
@@ -137,7 +140,7 @@ type Router struct {
 func New(c Config) *Router {
 	r := &Router{
 		rt: c.Runtime, mux: c.Mux, replicas: c.Replicas, budget: c.Budget, stalls: c.Stalls, keyStats: c.KeyStats, self: c.Self,
-		announce: c.Announce, refuseEarly: c.RefuseEarly, setting: c.Setting, isStandby: c.IsStandby,
+		announce: c.Announce, refuseEarly: c.RefuseEarly, setting: c.Setting, isStandby: c.IsStandby, isChecking: c.IsChecking,
 		rejections: rejections{from: map[rejectionKey]bool{}},
 	}
 	r.onWrongLayout = r.retryWrongLayout

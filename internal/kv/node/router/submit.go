@@ -200,7 +200,7 @@ func (r *Router) honorsAtomic(v *View, c *command.Call) bool {
 // tryLeaseRead is the fast path for reads: it serves a part under the local leader's lease without allocating a
 // request. If it returns false, the part is unchanged.
 func (r *Router) tryLeaseRead(v *View, now int64, p command.Part) bool {
-	if p.Call.Spec.Program != nil || p.Call.Spec.Wait != nil || v.Leaders.Leader(p.Partition) != r.rt.ID {
+	if p.Call.Spec.Program != nil || p.Call.Spec.Wait != nil || v.Leaders.Leader(p.Partition) != r.rt.ID || r.isChecking() {
 		return false
 	}
 	local := r.replicas.Get(p.Partition)
