@@ -8,6 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/nodetest"
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
+	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
 // laggingValues take four times the memory limit.
@@ -54,7 +55,16 @@ func TestCopiesThatShareFilesDoNotHideDeadValues(t *testing.T) {
 	for _, name := range []string{"a", "b", "c", "d"} {
 		require.Equal(t, ":1\r\n", n.Do("COPY", "hash", name))
 	}
-	each(t, n, count*3/4, func(i int) []string { return []string{"DEL", key(i)} }, nil)
+	fixture.WaitFor(t, "a snapshot to count the copies", func() bool {
+		counted := int64(0)
+		n.Node.ViewStore(func(st *store.Store) {
+			for _, bytes := range st.FileUse() {
+				counted += bytes
+			}
+		})
+		return counted >= (count+5*elements)*valueBytes
+	})
+	each(t, n, count/4, func(i int) []string { return []string{"DEL", key(4 * i), key(4*i + 1), key(4*i + 2)} }, nil)
 	fixture.WaitFor(t, "the cleaner", func() bool { return status(t, n).Tier.FileBytes < count*valueBytes })
 	each(t, n, elements, func(i int) []string { return []string{"HGET", "d", key(i)} }, collections[0].want)
 }
