@@ -61,10 +61,10 @@ type KVClusterSpec struct {
 	Partitions int32 `json:"partitions,omitempty"`
 
 	// How database 0 is stored. Databases 1 to 15 are always stored
-	// in a single partition each, where all operations are atomic, as on a standalone Redis server.
+	// in a single partition each, where multi-key commands, transactions and scripts are faster.
 	// Spread: database 0 is sharded across all nodes.
-	// Whole: database 0 is also stored in a single partition. Applications written for standalone
-	// Redis then need only a new address, but their data must fit on one node.
+	// Whole: database 0 is also stored in a single partition. Its multi-key operations
+	// are then faster, but its data must fit on one node.
 	// If unset, a new cluster is Spread and an existing one keeps its layout. When the value changes,
 	// commands in database 0 wait while its keys move.
 	// +optional
@@ -231,7 +231,7 @@ type KVClusterSpec struct {
 	// +optional
 	Promote *PromoteSpec `json:"promote,omitempty"`
 
-	// MaxLoss makes a primary refuse writes while its standby is further behind, which limits what a failover can lose.
+	// Maximum replication lag of the standby. Above it, the primary rejects writes, which limits data loss in a failover.
 	//
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32

@@ -73,7 +73,7 @@ type PromoteSpec struct {
 	// +required
 	Timeline int64 `json:"timeline"`
 
-	// Mode is Switchover, which needs the primary and loses nothing, or Failover, which loses the writes that the standby lacks.
+	// Mode is Switchover, which needs the primary and loses nothing, or Failover, which loses the writes that have not been replicated.
 	//
 	// +required
 	Mode PromoteMode `json:"mode"`
@@ -89,7 +89,7 @@ type StandbyStatus struct {
 	//
 	// +optional
 	Peer string `json:"peer,omitempty"`
-	// SupersededAt is the time after which the writes of a superseded cluster are not in its successor.
+	// SupersededAt is the time after which this cluster's writes were not replicated to the new primary.
 	//
 	// +optional
 	SupersededAt *metav1.Time `json:"supersededAt,omitempty"`

@@ -35,7 +35,7 @@ func (d *databaseValue) String() string { return strconv.Itoa(int(*d)) }
 func (d *databaseValue) Type() string { return "number" }
 
 const layoutUsage = "database layout of a new cluster: Spread (database 0 is sharded across all nodes; 1 to 15 use one partition each) " +
-	"or Whole (database 0 also uses one partition, for applications written for standalone Redis); change it with kvctl setdatabases"
+	"or Whole (database 0 also uses one partition, for faster transactions and scripts); change it with kvctl setdatabases"
 
 func newSetDatabasesCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{

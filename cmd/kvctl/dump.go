@@ -96,7 +96,7 @@ func (s *session) newDumper(cmd *cobra.Command, t target.Target, prefix string, 
 
 func (d *dumper) isWholeCluster() bool { return d.allDatabases && d.prefix == "" && d.keep == nil }
 
-// runWithMarks is like run, but lets restore detect that the dump has failed or was cut off.
+// runWithMarks is like run, but lets restore detect that the dump has failed or was truncated.
 func (d *dumper) runWithMarks(ctx context.Context, to io.Writer) error {
 	buffered := bufio.NewWriter(to)
 	marked := dumpfile.NewWriter(buffered)
@@ -198,7 +198,7 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 	}
 }
 
-var errTruncatedResponse = errors.New("the node's response was cut off")
+var errTruncatedResponse = errors.New("the node's response was truncated")
 
 // copyLines copies complete lines to the output. If the last line holds the next page token, it returns the token
 // instead of copying that line.

@@ -178,7 +178,7 @@ func (r *standbyRun) do(action cluster.StandbyAction, waiting, late string) (*cl
 		why = now.Message
 		if action == cluster.ActionSwitchover && now.Role == cluster.Standby && now.Timeline < request.Timeline && !now.SwitchoverSent {
 			return nil, fmt.Errorf("the switchover did not begin within %s, and nothing was changed: %s", r.timeout,
-				cmp.Or(why, "the primary has not answered, or this standby has not caught up"))
+				cmp.Or(why, "the primary has not responded, or this standby has not caught up"))
 		}
 	}
 	return nil, fmt.Errorf("%s after %s: %s", late, r.timeout, cmp.Or(why, "see kvctl standby status"))
@@ -344,7 +344,7 @@ func newSwitchoverCommand(s *session) *cobra.Command {
 
 func newFailoverCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "failover", Short: "Make the standby the primary, because the primary is lost",
+		Use: "failover", Short: "Promote the standby after the primary is lost",
 		Long: paragraphs(`
 			Make this standby the primary without asking the current one. It first reads what it can still get of the primary's log.
 			Later writes are lost; "kvctl standby lost" lists them if the former primary returns.

@@ -108,7 +108,7 @@ func verifyLog(l logDirs, at *readProgress) (*verifyResult, error) {
 		NodeID: recovery.NodeID, Clean: recovery.Clean, Unaccounted: recovery.Unaccounted, Replicas: len(recovery.Replicas),
 	}
 	if c := recovery.TornTail; c != nil {
-		v.Torn = &logRegion{c.Segment, c.Offset, c.Bytes, "an incomplete write, or what is left of one"}
+		v.Torn = &logRegion{c.Segment, c.Offset, c.Bytes, "an incomplete write or its remains"}
 	}
 	for _, d := range recovery.Damage {
 		v.Damage = append(v.Damage, logRegion{d.Segment, d.Offset, d.Bytes, d.Reason})

@@ -89,7 +89,7 @@ func (f *flags) register(s *pflag.FlagSet) {
 	f.singleSet = func() bool { return s.Changed("single-node") }
 	s.Var(&f.databases, "databases",
 		"database layout of a new single-node cluster: Spread (database 0 is sharded across all partitions; 1 to 15 use one each) "+
-			"or Whole (database 0 also uses one partition, for applications written for standalone Redis); change it with kvctl setdatabases")
+			"or Whole (database 0 also uses one partition, for faster transactions and scripts); change it with kvctl setdatabases")
 	s.StringVar(&f.name, "name", "",
 		"name of this node in the cluster, such as the pod name (default: the host name, or n1 for a standalone node)")
 	s.StringVar(&f.zone, "zone", "", "failure zone of this node; replicas are spread across zones")

@@ -337,10 +337,10 @@ spec:
               databases:
                 description: |-
                   How database 0 is stored. Databases 1 to 15 are always stored
-                  in a single partition each, where all operations are atomic, as on a standalone Redis server.
+                  in a single partition each, where multi-key commands, transactions and scripts are faster.
                   Spread: database 0 is sharded across all nodes.
-                  Whole: database 0 is also stored in a single partition. Applications written for standalone
-                  Redis then need only a new address, but their data must fit on one node.
+                  Whole: database 0 is also stored in a single partition. Its multi-key operations
+                  are then faster, but its data must fit on one node.
                   If unset, a new cluster is Spread and an existing one keeps its layout. When the value changes,
                   commands in database 0 wait while its keys move.
                 enum:
@@ -616,8 +616,8 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               maxLoss:
-                description: MaxLoss makes a primary refuse writes while its standby
-                  is further behind, which limits what a failover can lose.
+                description: Maximum replication lag of the standby. Above it, the
+                  primary rejects writes, which limits data loss in a failover.
                 maxLength: 32
                 type: string
                 x-kubernetes-validations:
@@ -4895,8 +4895,8 @@ spec:
                 properties:
                   mode:
                     description: Mode is Switchover, which needs the primary and loses
-                      nothing, or Failover, which loses the writes that the standby
-                      lacks.
+                      nothing, or Failover, which loses the writes that have not been
+                      replicated.
                     enum:
                     - Switchover
                     - Failover
@@ -5884,8 +5884,8 @@ spec:
                     description: Role is Primary, Standby or Superseded.
                     type: string
                   supersededAt:
-                    description: SupersededAt is the time after which the writes of
-                      a superseded cluster are not in its successor.
+                    description: SupersededAt is the time after which this cluster's
+                      writes were not replicated to the new primary.
                     format: date-time
                     type: string
                   timeline:

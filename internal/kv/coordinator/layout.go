@@ -50,7 +50,7 @@ func (p *planner) planLayout() {
 	first := p.groups[0].leader
 	if first != nil {
 		if a := first.node.status.LayoutAttempt; a.After == after && a.Refusal != "" {
-			p.block(ReasonDatabasesUnchanged, "the database layout stays %s, and no data was changed: %s. Give the nodes more room, "+
+			p.block(ReasonDatabasesUnchanged, "the database layout stays %s, and no data was changed: %s. Give the nodes more capacity, "+
 				"delete keys, or set the layout back to %[1]s", p.m.Layout(), a.Refusal)
 		}
 	}

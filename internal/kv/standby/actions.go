@@ -227,7 +227,7 @@ func (s *session) switchOver(ctx context.Context) error {
 	if v := s.view(); err != nil && v.record.Timeline.Primary == s.clusterID && v.record.Phase != phaseHandedOver {
 		return nil // an earlier request has reached the primary
 	} else if errors.Is(err, context.DeadlineExceeded) {
-		why := cmp.Or(s.status(&v).Message, "it has not answered, or this standby has not caught up")
+		why := cmp.Or(s.status(&v).Message, "it has not responded, or this standby has not caught up")
 		return refusef("the primary did not confirm within %s (%s). Nothing was changed; if the primary is lost, use failover",
 			answerTimeout, why)
 	} else if err != nil {

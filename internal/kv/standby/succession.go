@@ -74,7 +74,7 @@ func (r *record) rival(self string) string {
 
 func problemOfRival(rival string) *problem {
 	return problemf(cluster.StandbyNotAccepted, "the primary has accepted cluster %s as its standby, so this one cannot be promoted: delete "+
-		"one of them. The primary accepts this one once the other has been silent for %s, but only while maxLoss is not set",
+		"one of them. The primary accepts this one once the other has not reported for %s, but only while maxLoss is not set",
 		rival, replaceAfter)
 }
 

@@ -24,7 +24,7 @@ const Frozen = -1
 func (s *Store) Absorb() error {
 	status, child := s.mergeCopy.status, s.mergeCopy.store
 	if !status.Frozen || status.Slots().First != s.splitLeftovers.own.End {
-		return errors.New("there is no complete copy of the partition with the next slots")
+		return errors.New("there is no complete copy of the adjacent partition")
 	}
 	s.mergeCopy = mergeCopy{}
 	for s.Prune(math.MaxInt) { // the stale copies of the child's keys would become visible again

@@ -230,7 +230,7 @@ func verifySnapshot(fs vfs.FS, dir string, ref *SnapshotRef) error {
 		return err
 	}
 	if r.off != ref.Size || r.crc.sum != ref.CRC {
-		return fmt.Errorf("%w: snapshot %s has %d bytes and CRC %08x, the log says %d and %08x",
+		return fmt.Errorf("%w: snapshot %s has %d bytes and CRC %08x, but the log records %d and %08x",
 			ErrCorrupt, ref.File, r.off, r.crc.sum, ref.Size, ref.CRC)
 	}
 	return nil

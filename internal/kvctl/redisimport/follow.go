@@ -168,7 +168,7 @@ func (f *Follower) explainFullSync(err error, server *Origin, claims claimRecord
 		return fmt.Errorf("the first copy of %s by --follow is still running: wait until that command prints \"Following\", "+
 			"then run the cutover again. If --follow has stopped, restart it with --replace", server)
 	case claims.refuse(own, []claimState{following, cuttingOver, cutoverFailed}) != nil:
-		return fmt.Errorf("the import from %s has to start over, because its first copy did not finish or its checkpoint is gone; %w",
+		return fmt.Errorf("the import from %s has to start over, because its initial sync did not finish or its checkpoint is missing; %w",
 			server, err)
 	case slices.ContainsFunc(f.servers, func(s *followedServer) bool { return s.at.ID != "" }):
 		return newPrimaryError(server.address)

@@ -86,7 +86,7 @@ func (a *Archiver) recordRollback(ctx context.Context, clusterID string, partiti
 	if err := backup.RecordRollback(ctx, a.bucket, clusterID, at); err != nil {
 		return err
 	}
-	a.rt.Logger.Warn("the cluster lacks writes that its backup location has, as after a rollback of its volumes; "+
+	a.rt.Logger.Warn("the backup location has writes that are missing from the cluster, as after a rollback of its volumes; "+
 		"new writes cannot be restored until the next backup, which starts automatically", "partition", partition, "index", lost.Index)
 	a.beginHistory(at)
 	return nil
