@@ -43,6 +43,16 @@ func (r *CopyRequest) Command(mayRefuse bool) (*Spec, [][]byte) {
 	return spec, append([][]byte{[]byte(spec.Name), []byte(r.Step), r.From.Encode(), r.To.Encode()}, r.Data...)
 }
 
+// ContinuesMerge reports whether a call may be needed to complete the merge of a frozen child. Until then the child's keys are
+// unavailable, so such a call must pass even if the cluster refuses the writes of clients.
+func (c *Call) ContinuesMerge() bool {
+	if c.Spec != copySpecs[0] {
+		return false
+	}
+	to, _ := store.DecodeCopyStatus(c.Args[3])
+	return to.Merge != 0 || CopyStep(c.Args[1]) == CopyQuery
+}
+
 // ParseCopyReply decodes the reply to a CopyRequest. It returns false if the reply is an error.
 func ParseCopyReply(reply []byte) (store.CopyStatus, bool) {
 	text, _ := Text(reply)

@@ -380,6 +380,25 @@ func TestFrozenChildResolvesTransactions(t *testing.T) {
 	require.Equal(t, ":0\r\n", s.do("EXISTS", a, b))
 }
 
+// A superseded primary stays fenced, and must still show the keys of a child that was frozen at the time.
+func TestFencedParentAbsorbsAFrozenChild(t *testing.T) {
+	t.Parallel()
+	s := startLatestCluster(t, 1, 1, 1)[0]
+	split(t, 0, s)
+	key := keyIn(s, 1)
+	require.Equal(t, "+OK\r\n", s.do("SET", key, "v"))
+	unlockParent := lockKey(t, s, keyIn(s, 0))
+	startMerge(t, 1, s)
+	fixture.WaitFor(t, "the freeze", s.node.replica(1).IsFrozen)
+	s.node.replica(0).State().Update(func(st *store.Store) { st.SetAccess(store.Fenced) })
+	unlockParent()
+	fixture.WaitFor(t, "the merge", func() bool { return s.node.SlotMap().IsMerged(1) })
+	read := s.newCall("GET", key)
+	read.ReadAny = true
+	require.Equal(t, bulk("v"), s.submit(read))
+	require.Contains(t, s.do("SET", key, "w"), "-READONLY")
+}
+
 // A lock in the parent keeps the child frozen for longer than the calls may take. Partition 1 has no part in the merge.
 func TestCallsWaitForASlowMerge(t *testing.T) {
 	t.Parallel()

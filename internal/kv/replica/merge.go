@@ -52,7 +52,7 @@ func (r *Replica) MergeSource() (MergeSource, bool) {
 	return MergeSource{
 		State: r.State(), Slots: r.shape.Slots, Index: r.applied, Term: r.appliedTerm, Newest: r.time.latest.Load(),
 		Frozen: r.shape.Frozen, Declined: r.shape.Declined,
-	}, r.running() && r.isServing() && r.shape.Splits == 0 && r.isWritable()
+	}, r.running() && r.isServing() && r.shape.Splits == 0 && (r.isWritable() || r.shape.Frozen != 0 && !r.isFollowing())
 }
 
 // errLogChanged means that a copy cannot continue from its last entry.
@@ -82,7 +82,7 @@ func (r *Replica) Freeze(number uint64) { r.decideMerge(command.MergeFreeze, num
 func (r *Replica) Decline(number uint64) { r.decideMerge(command.MergeDecline, number) }
 
 func (r *Replica) decideMerge(step command.MergeStep, number uint64) {
-	if r.shape.Splits == 0 && number > r.shape.Declined && r.mayStartMerge() {
+	if r.shape.Splits == 0 && number > r.shape.Declined && r.mayStartMerge() && r.isWritable() {
 		r.pauseForReshape(formats.Merges, true, command.MergeRequest{Step: step, Number: number, Child: r.partition}.Args)
 	}
 }
@@ -113,7 +113,7 @@ func (r *Replica) Absorb() {
 }
 
 func (r *Replica) mayStartMerge() bool {
-	return r.running() && r.isServing() && r.shape.Frozen == 0 && !r.writesPaused() && r.isWritable()
+	return r.running() && r.isServing() && r.shape.Frozen == 0 && !r.writesPaused() && !r.isFollowing()
 }
 
 // canAbsorb reports whether a copy is frozen, is new, and comes from the child of the partition's last split.

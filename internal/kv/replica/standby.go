@@ -7,7 +7,7 @@ import (
 
 // proposeWithoutClients replaces the rest of proposeQueued in a partition that is not writable. No hook may propose anything, because
 // the partition must stay equal to its counterpart in the other cluster. Only the steps of replication pass, and in a fenced
-// partition those that end a transaction.
+// partition those that end a transaction or a merge.
 //
 // An entry holds one step of replication, because a step can split or merge the partition.
 func (r *Replica) proposeWithoutClients(access store.Access) {
@@ -18,7 +18,7 @@ func (r *Replica) proposeWithoutClients(access store.Access) {
 		switch refusal := req.Call.StandbyRefusal(); {
 		case refusal == "" && len(admitted) > 0:
 			later = append(later, req)
-		case refusal == "", access == store.Fenced && (spec.Step == command.StepFinish || spec.IsForCommitRecords()):
+		case refusal == "", access == store.Fenced && (spec.Step == command.StepFinish || spec.IsForCommitRecords() || req.Call.ContinuesMerge()):
 			admitted = append(admitted, req)
 		case req.Wait != nil && req.Wait.Lost:
 			r.host.Finish(req, Unknown)
@@ -41,3 +41,5 @@ func (r *Replica) proposeWithoutClients(access store.Access) {
 }
 
 func (r *Replica) isWritable() bool { return r.State().Access() == store.Writable }
+
+func (r *Replica) isFollowing() bool { return r.State().Access() >= store.Following }

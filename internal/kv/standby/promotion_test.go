@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/nodetest"
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
@@ -122,6 +123,27 @@ func TestRestartedPrimaryKeepsItsLogForADirectStandby(t *testing.T) {
 	require.ErrorContains(t, east.nodes[0].Node.Role().AwaitRelease(t.Context(), 1), "the standby is still reading")
 	west.start()
 	west.requireIdentical()
+}
+
+// A frozen child prevents consistent points, and so the renewal of the lease. After a failover, it would hide its lost writes.
+func TestMergesContinueWhileWritesAreRefused(t *testing.T) {
+	t.Parallel()
+	east, west := directPair(t, 1, 1)
+	requireCopyPasses := func(refusal string) {
+		fixture.WaitFor(t, refusal, func() bool { return strings.HasPrefix(east.do("SET", "k", "v"), refusal) })
+		spec, args := (&command.CopyRequest{Step: command.CopyQuery}).Command(false)
+		reply, err := east.nodes[0].Node.Role().Execute(t.Context(), 0, command.NewCall(spec, args, 2))
+		require.NoError(t, err)
+		require.NotRegexp(t, "^-", string(reply))
+	}
+	east.setMaxLoss(1)
+	west.awaitStatus("the lease", func(s *cluster.StandbyStatus) bool { return s.MaxLossSeconds == 1 })
+	west.stop()
+	requireCopyPasses("-NOREPLICAS")
+	west.start()
+	west.act(cluster.ActionFailover, 2)
+	west.awaitStatus("the fence", func(s *cluster.StandbyStatus) bool { return s.PeerRole == cluster.Superseded })
+	requireCopyPasses("-READONLY")
 }
 
 // skippingClock is the system's clock plus an offset.

@@ -255,7 +255,7 @@ func beginsChange(c *command.Call) bool {
 	if c.Spec.Step == command.StepCommit {
 		return twophase.CommitsWrites(c.Args)
 	}
-	return c.Spec.IsWrite() && c.Spec.Step != command.StepLock && c.Spec.Flags&command.Priority == 0
+	return c.Spec.IsWrite() && c.Spec.Step != command.StepLock && c.Spec.Flags&command.Priority == 0 && !c.ContinuesMerge()
 }
 
 // needsLatest reports whether a command reads keys, and its client has not asked for stale data.
