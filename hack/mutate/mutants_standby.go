@@ -139,4 +139,16 @@ var standbyMutants = []mutant{
 		old: "!needsLatest(c)", new: "true",
 		killers: []killer{{standbyTests, "TestFormerPrimaryServesNothingHoweverSlowlyItsNodesReturn"}},
 	},
+	{
+		name: "refuse a frozen merge without the lease", breaks: "a primary with maxLoss recovers when its standby does",
+		file: "internal/kv/node/role/service.go", in: "func beginsChange(",
+		old: " && !c.ContinuesMerge()", new: "",
+		killers: []killer{{standbyTests, "TestMergesContinueWhileWritesAreRefused"}},
+	},
+	{
+		name: "call the time as a standby a gap", breaks: "a switchover damages no backup",
+		file: "internal/kv/backup/catalog.go", in: "func (c *Catalog) scanLog(",
+		old: "c.excuseSwitchovers(ctx, backups)", new: "nil",
+		killers: []killer{{standbyTests, "TestTimeAsTheStandbyIsNoDamageToTheArchivedLog"}},
+	},
 }

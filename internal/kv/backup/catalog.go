@@ -167,7 +167,7 @@ func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 	}
 	_, log := c.archiveAt(newest.Taken)
 	c.logSize = log.bytesAfter(newest.Taken)
-	return nil
+	return c.excuseSwitchovers(ctx, backups)
 }
 
 // manifestsIn returns the oldest and the newest manifest of a period, or nil. backups must be sorted newest first.

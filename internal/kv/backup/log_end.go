@@ -25,13 +25,15 @@ func (c coverage) endOf(m *Manifest, corrupt []string) logEnd {
 		}
 	}
 	if gap {
-		return logEnd{through, "the archived log has a gap"}
+		return logEnd{through, unexplainedGap}
 	}
 	return logEnd{Time: through}
 }
 
+const unexplainedGap = "the archived log has a gap"
+
 func gapBecause(object, state string) string {
-	return "the archived log has a gap, because " + object + " is " + state
+	return unexplainedGap + ", because " + object + " is " + state
 }
 
 // archivedUntil returns a time by which all entries of an object were archived.

@@ -38,36 +38,65 @@ func loadPromotion(ctx context.Context, b bucket.Bucket, name string) (s Promoti
 	return Promotion{}, nil
 }
 
-// newestPromotion is like LastPromotion, but also reads the numbered copies that the former primary stores. Its successor may have no
+// promotionsOf is like LastPromotion, but also reads the numbered copies that the former primary stores. Its successor may have no
 // access to the location.
-func newestPromotion(ctx context.Context, b bucket.Bucket, clusterID string) (newest Promotion, _ error) {
+func promotionsOf(ctx context.Context, b bucket.Bucket, clusterID string) ([]Promotion, error) {
 	var names []string
 	err := b.List(ctx, clusterID+strings.TrimSuffix(TimelineObject, ".json"), func(o bucket.Object) error {
 		names = append(names, o.Name)
 		return nil
 	})
-	if err != nil {
-		return newest, err
+	all := make([]Promotion, len(names))
+	for i := 0; i < len(names) && err == nil; i++ {
+		all[i], err = loadPromotion(ctx, b, names[i])
 	}
-	for _, name := range names {
-		s, err := loadPromotion(ctx, b, name)
-		if err != nil {
+	return all, err
+}
+
+// newestPromotion follows a cluster's successors, and theirs, to the last timeline that the location knows of.
+func newestPromotion(ctx context.Context, b bucket.Bucket, clusterID string) (newest Promotion, _ error) {
+	for before := newest; ; before, clusterID = newest, newest.Primary {
+		all, err := promotionsOf(ctx, b, clusterID)
+		for _, s := range all {
+			if s.Number > newest.Number {
+				newest = s
+			}
+		}
+		if err != nil || newest == before {
 			return newest, err
 		}
-		if s.Number > newest.Number {
-			newest = s
+	}
+}
+
+// excuseSwitchovers clears the LogDamage of backups whose log is complete up to a switchover, because a cluster archives nothing while it
+// is the standby. The newest backup keeps it, and so causes another. backups must be sorted newest first.
+func (c *Catalog) excuseSwitchovers(ctx context.Context, backups []catalogEntry) error {
+	older := backups[1+slices.IndexFunc(backups, func(b catalogEntry) bool { return b.manifest != nil && b.Damage == "" }):]
+	if !slices.ContainsFunc(older, func(b catalogEntry) bool { return b.LogDamage == unexplainedGap }) {
+		return nil
+	}
+	promotions, err := promotionsOf(ctx, c.bucket, c.clusterID)
+	for i := range older {
+		b := &older[i]
+		reaches := func(s Promotion) bool { return !s.Failover && b.Taken <= s.Fork.Time && s.Fork.Time <= b.RestorableTo }
+		if b.LogDamage == unexplainedGap && slices.ContainsFunc(promotions, reaches) {
+			b.LogDamage = ""
 		}
 	}
-	return newest, nil
+	return err
 }
 
 // checkStillPrimary returns an error if a standby has taken over from the cluster of chosen, which is its newest backup.
 func checkStillPrimary(ctx context.Context, b bucket.Bucket, chosen *cluster.Backup) error {
 	s, err := newestPromotion(ctx, b, chosen.ClusterID)
-	if err != nil || s.Primary == "" {
+	switch {
+	case err != nil, s.Primary == "", s.Primary == chosen.ClusterID && chosen.Taken >= s.Fork.Time:
 		return err
-	}
-	if !s.Failover && chosen.Taken > s.Fork.Time { // it may have become the primary again
+	case s.Primary == chosen.ClusterID:
+		cause := "the cluster has taken no backup since it became the primary again at " + formatTime(s.Fork.Time) +
+			": its predecessor may have later writes"
+		return lossProblem(cause, chosen, chosen.RestorableTo)
+	case !s.Failover && chosen.Taken > s.Fork.Time: // it may have become the primary again, unknown to this location
 		others, err := Sources(ctx, b, chosen.ClusterID)
 		isLater := func(o cluster.BackupSource) bool {
 			return o.ClusterID == s.Primary && lastWrite(&o) > chosen.RestorableTo

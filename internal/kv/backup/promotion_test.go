@@ -44,3 +44,20 @@ func TestDefaultRestoreOfAFormerPrimary(t *testing.T) {
 		}
 	}
 }
+
+// Cluster b takes over in hour 1, and is superseded in hour 2, but runs until hour 4.
+func TestDefaultRestoreOfAPrimaryThatHasFailedBack(t *testing.T) {
+	for want, own := range map[string]backupSpec{"": {"a", "east", "", 3}, "no backup since it became the primary": {"a", "east", "", 0}} {
+		b := saveAll(t, own, backupSpec{"b", "west", "a", 4})
+		const timeline = `{"number":%d,"primary":%q,"failover":%t,"fork":{"time":%d}}`
+		require.NoError(t, b.Create(t.Context(), "a"+TimelineObject, fmt.Appendf(nil, timeline, 2, "b", false, at(day.Add(time.Hour)))))
+		require.NoError(t, b.Create(t.Context(), "b"+TimelineObject, fmt.Appendf(nil, timeline, 3, "a", true, at(day.Add(2*time.Hour)))))
+		_, _, err := Find(t.Context(), b, cluster.RestoreRequest{Cluster: "b"})
+		require.ErrorContains(t, err, "cluster a has taken over")
+		if _, _, err = Find(t.Context(), b, cluster.RestoreRequest{Cluster: "a"}); want == "" {
+			require.NoError(t, err)
+		} else {
+			require.ErrorContains(t, err, want)
+		}
+	}
+}

@@ -34,7 +34,7 @@ func (s *session) receiveFromBucket() {
 	var own lazyBucket
 	for s.ctx.Err() == nil {
 		v := s.view()
-		if v.loaded && (v.record.role() == cluster.Primary || v.record.Phase == phaseHandedOver) {
+		if v.loaded && (v.record.role() == cluster.Primary || v.record.Phase == phaseHandedOver || v.isStalled()) {
 			_ = s.readMailbox(s.ctx, &own) // the backup manager reports problems with the location
 		}
 		after := s.view()
@@ -42,6 +42,11 @@ func (s *session) receiveFromBucket() {
 			return s.loaded != v.loaded || s.record.LogsPoints != after.record.LogsPoints
 		})
 	}
+}
+
+// isStalled reports whether a standby gets no points. Its primary may then have reopened after an interrupted switchover.
+func (v *shared) isStalled() bool {
+	return v.record.Phase == phaseStandby && time.Since(v.advanced) > silenceTimeout
 }
 
 func (v *shared) mailboxInterval(settings cluster.Backups) time.Duration {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/coordinator"
@@ -46,9 +47,8 @@ func TestLoweredMaxLossCoversTheLeasesBeforeIt(t *testing.T) {
 	require.Greater(t, west.act(cluster.ActionWait, 0).Status.MaxLossSeconds, 3000)
 }
 
-func TestFailoversOnBothSidesOfASwitchoverLeaveOnePrimary(t *testing.T) {
-	t.Parallel()
-	east, west := directPair(t, 1, 1)
+// interruptSwitchover makes east hand over, without west learning of that.
+func interruptSwitchover(east, west *site) {
 	var handedOver atomic.Bool
 	east.crashAt.Store(new(func(step string) error {
 		if handedOver.CompareAndSwap(false, step == "record handedOver"); handedOver.Load() && step == "point 0" {
@@ -58,6 +58,46 @@ func TestFailoversOnBothSidesOfASwitchoverLeaveOnePrimary(t *testing.T) {
 	}))
 	west.setPromote(2, cluster.ActionSwitchover)
 	east.awaitRole(cluster.Standby)
+}
+
+func bucketPair(t *testing.T) (east, west *site) {
+	location := newBucket(t)
+	return newSite(t, 1, location).createPrimary(1), newSite(t, 1, location).createStandby(cluster.Follow{Location: location})
+}
+
+func TestStandbyLearnsThroughTheBucketThatItsPrimaryHasReopened(t *testing.T) {
+	t.Parallel()
+	east, west := bucketPair(t)
+	interruptSwitchover(east, west)
+	west.stop()
+	east.act(cluster.ActionFailover, 2)
+	west.start()
+	west.awaitRole(cluster.Superseded)
+}
+
+func TestTimeAsTheStandbyIsNoDamageToTheArchivedLog(t *testing.T) {
+	t.Parallel()
+	east, west := bucketPair(t)
+	west.act(cluster.ActionSwitchover, 2)
+	west.write("SET", "k", "v")
+	east.act(cluster.ActionSwitchover, 3)
+	east.write("SET", "k", "w")
+	b, err := openBucket(east.spec.Settings.Backups.Location)
+	require.NoError(t, err)
+	var backups []cluster.Backup
+	fixture.WaitFor(t, "a backup and its log in the new timeline", func() bool {
+		backups, err = backup.List(t.Context(), b, east.id())
+		return err == nil && len(backups) > 1 && backups[0].RestorableTo > backups[0].Taken
+	})
+	for _, b := range backups {
+		require.Empty(t, b.LogDamage, b.Name)
+	}
+}
+
+func TestFailoversOnBothSidesOfASwitchoverLeaveOnePrimary(t *testing.T) {
+	t.Parallel()
+	east, west := directPair(t, 1, 1)
+	interruptSwitchover(east, west)
 	east.stopFollowing()
 	west.stopFollowing()
 	for _, s := range []*site{east, west} {

@@ -132,6 +132,8 @@ func (s *session) describePrimary(v *shared, status *cluster.StandbyStatus) *pro
 		status.LagSeconds = secondsBetween(cmp.Or(status.Point, cluster.MillisOf(s.started)), time.Now())
 		return problemf(cluster.StandbySilent, "the standby %s has stopped reporting: check that it is running and can reach this cluster or "+
 			"its backup location", r.Standby)
+	case status.MaxLossSeconds > 0 && r.Timeline.Start != nil && v.awaitsPredecessor() && !r.Timeline.Failover:
+		return problemf(cluster.StandbyStarting, "with maxLoss, writes are refused until the former primary %s follows", r.Standby)
 	case status.MaxLossSeconds > 0 && !v.leaseUntil.IsZero() && time.Now().After(v.leaseUntil):
 		return problemf(cluster.StandbySilent, "writes are refused, because the standby %s has not confirmed the last %d s: check the "+
 			"standby, and remove maxLoss only if it has not been promoted", r.Standby, status.MaxLossSeconds)
