@@ -73,4 +73,16 @@ var capacityMutants = []mutant{
 		old: " || !v.fits(bytes)", new: "",
 		killers: []killer{{nodeTests, "TestFollowerRejectsAnEntryThatItsVolumeCannotHold"}},
 	},
+	{
+		name: "evict nothing for a waiting transaction", breaks: "a full cache accepts writes that span partitions",
+		file: "internal/kv/capacity/admit.go", in: "func (l *Ledger) ReserveTxn(",
+		old: "l.want(now, demands)", new: "",
+		killers: []killer{{layoutTests, "TestLargeWritesAcrossPartitionsEvictWhatTheyNeed"}},
+	},
+	{
+		name: "retry SWAPDB on a full cache", breaks: "a swap that does not fit leaves the cache intact",
+		file: "internal/kv/node/txn/swap.go", in: "func (s *admittingStager) Stage(",
+		old: "v.Evicting = v.Evicting && s.addsData", new: "",
+		killers: []killer{{layoutTests, "TestSwapOfAFullCacheFailsWithoutEmptyingIt"}},
+	},
 }

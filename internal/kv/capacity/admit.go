@@ -187,6 +187,11 @@ func (l *Ledger) ReserveTxn(now int64, demands []Demand, u Urgency) (v Verdict) 
 	if !l.hasCredit(total) {
 		v = l.evaluate(now, demands, u)
 	}
+	if v.Outcome == Wait {
+		l.want(now, demands)
+	} else if total > SmallWrite { // the leaders would otherwise evict for it twice
+		l.stopWanting()
+	}
 	if v.Outcome == Admit {
 		for _, d := range demands {
 			l.txnReserved[d.Partition] += d.Growth

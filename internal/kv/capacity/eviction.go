@@ -72,7 +72,7 @@ func (l *Ledger) Excess(now int64, partition uint32, hasWrites bool) int64 {
 	share := int64(math.MaxInt64)
 	for _, n := range l.nodes {
 		if n.isCrowded() && n.replicates(partition) && n.evictionWeight > 0 {
-			available := max(n.MemoryLimit/100*evictAbove-n.inFlight-n.Held-(n.memory-n.evictable), 0)
+			available := max(n.MemoryLimit/100*evictAbove-n.inFlight-n.Held-n.wanted-(n.memory-n.evictable), 0)
 			available -= min(n.CacheMargin, available/2) // other data must not displace the whole cache while memory is free
 			share = min(share, int64(float64(available)*float64(own.Eviction.weight())/float64(n.evictionWeight)))
 			if hasWrites && n.memory+n.inFlight >= n.MemoryLimit/100*urgentAbove {
@@ -96,7 +96,7 @@ func (l *Ledger) EvictionThreshold(other int64) int64 {
 
 // isCrowded reports whether the node is full enough to evict.
 func (n *node) isCrowded() bool {
-	return n.MemoryLimit > 0 && n.memory+n.inFlight+n.Held+n.CacheMargin >= n.MemoryLimit/100*keepBelow
+	return n.MemoryLimit > 0 && n.memory+n.inFlight+n.Held+n.wanted+n.CacheMargin >= n.MemoryLimit/100*keepBelow
 }
 
 // canEvictFor reports whether eviction can make room for a write that adds that many bytes.

@@ -27,6 +27,7 @@ type Ledger struct {
 	heap        heap
 	replicas    map[uint32]*localReplica
 	txnReserved map[uint32]int64 // by partition; see ReserveTxn
+	wantedAt    int64            // see want
 	txnLogged   int64            // see ReserveTxnLog
 	commits     commits
 	self        node
@@ -187,6 +188,9 @@ func (l *Ledger) Tick(now int64) {
 	})
 	if l.claim.id != 0 && now-l.claim.renewed > claimTTL {
 		l.setClaim(claim{})
+	}
+	if now-l.wantedAt > claimTTL {
+		l.stopWanting()
 	}
 	if now-l.periodAt >= logPeriod*9/10 {
 		l.periodAt = now

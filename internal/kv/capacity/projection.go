@@ -18,7 +18,8 @@ type projection struct {
 	precedingInFlight int64
 	// evictable is the part of memory that eviction can free, and evictionWeight the sum of its partitions' weights.
 	evictable, evictionWeight int64
-	evicts                    bool // a database has an eviction policy
+	wanted                    int64 // see wanted.go
+	evicts                    bool  // a database has an eviction policy
 }
 
 // leader is a partition's leader replica and its node.
@@ -104,7 +105,7 @@ func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 		p.cold += r.Cold
 	}
 	slices.Sort(p.partitions)
-	p.leaders, p.memory = int64(len(seen)), n.retained(p.memory)
+	p.leaders, p.memory, p.wanted = int64(len(seen)), n.retained(p.memory), l.wantedOn(&p)
 	n.projection = p
 }
 

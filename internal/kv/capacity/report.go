@@ -26,6 +26,8 @@ type Report struct {
 	// Absent lists the peers that have stopped reporting. See absent.go.
 	Absent []AbsentNode
 	Tier   Tier
+	// Wanted is the memory that the node's transactions wait for. See wanted.go.
+	Wanted []Wanted
 }
 
 // Replica is the size of one replica, in bytes.
@@ -57,7 +59,8 @@ type Replica struct {
 // If there is a cache margin, marginTag and its size follow.
 // If the node was started with a limit, ownLimitTag and that limit follow. If peers are absent, absentTag and their number follow,
 // then the ID, name and limit of each. With tiering or cold data, tierTag follows, then its flags, the spillable memory, the cold
-// limit and the cold size of each replica. Later versions may append fields.
+// limit and the cold size of each replica. If memory is wanted, wantedTag and the number of partitions follow, then the number and
+// size of each. Later versions may append fields.
 const (
 	reportMagic = "RKVROOM1"
 	claimsTag   = 1
@@ -68,6 +71,7 @@ const (
 	ownLimitTag = 6
 	absentTag   = 7
 	tierTag     = 8
+	wantedTag   = 9
 )
 
 // The flags of a replica are Member, Leader and Estimated, from the lowest bit up, and then Splits.
@@ -124,6 +128,12 @@ func (r *Report) Encode() []byte {
 		put(tierTag, flags(r.Tier.Enabled, r.Tier.Full), r.Tier.Spillable, r.Tier.ColdLimit)
 		for _, p := range r.Replicas {
 			put(p.Cold)
+		}
+	}
+	if len(r.Wanted) > 0 {
+		put(wantedTag, int64(len(r.Wanted)))
+		for _, w := range r.Wanted {
+			put(int64(w.Partition), w.Bytes)
 		}
 	}
 	return b
@@ -209,6 +219,11 @@ func Decode(b []byte) (r Report, ok bool) {
 		r.Tier = Tier{Enabled: bits&1 != 0, Full: bits&2 != 0, Spillable: size(), ColdLimit: size()}
 		for i := range r.Replicas {
 			r.Replicas[i].Cold = size()
+		}
+	}
+	if has(wantedTag) {
+		for n := size(); n > 0 && ok; n-- {
+			r.Wanted = append(r.Wanted, Wanted{uint32(next()), size()})
 		}
 	}
 	return r, ok

@@ -205,7 +205,9 @@ func TestRepliesMatchValkey9(t *testing.T) {
 func TestModuleCommandsNameWhatIsMissing(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
 	p := pair{t: t}
-	for name, feature := range map[string]string{"JSON.SET": "JSON", "ft._list": "search", "BF.ADD": "Bloom", "TS.ADD": "time series"} {
+	for name, feature := range map[string]string{
+		"JSON.SET": "JSON", "ft._list": "search", "BF.ADD": "Bloom", "TS.ADD": "time series", "VADD": "vector", "arget": "the array",
+	} {
 		require.Regexp(t, "^-ERR unknown command '"+name+"': ringkv does not support "+feature+".*commands.md#not-supported\r\n$",
 			p.ask(dial(t, address), name, "key"))
 	}

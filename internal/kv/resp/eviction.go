@@ -114,6 +114,18 @@ func (s *Server) changeEviction(name, value, current string) (do func(), shared 
 	return nil, nil, "not all nodes support eviction yet: finish the upgrade first"
 }
 
+// withDefaultOverrides adds the current policies of the databases to a change of the default policy, if they come from a flag. A backup
+// has only the stored settings, so a restored cluster would otherwise evict from the databases that the flag protects.
+func (s *Server) withDefaultOverrides(changes []Setting, current string) []Setting {
+	has := func(name string) bool {
+		return slices.ContainsFunc(changes, func(o Setting) bool { return o.Name == name })
+	}
+	if has(eviction.PolicySetting) && !has(eviction.DatabasesSetting) && current != "" && current == s.evictionConfig().Defaults.Databases {
+		return append(changes, Setting{eviction.DatabasesSetting, current})
+	}
+	return changes
+}
+
 // inSafeOrder returns the changes to store, one after another, for a CONFIG SET of shared settings. A mix of old and new eviction
 // settings could evict keys that neither allows to evict, so eviction is off while they change, and a new limit comes last.
 func inSafeOrder(changes []Setting) (ordered []Setting) {

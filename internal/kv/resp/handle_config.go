@@ -171,7 +171,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 		apply = append(apply, do)
 	}
 	finish := func(r *command.Reply) {
-		for _, o := range inSafeOrder(shared) {
+		for _, o := range inSafeOrder(s.withDefaultOverrides(shared, current[eviction.DatabasesSetting])) {
 			if !s.setShared(o.Name, o.Value, r) {
 				return
 			}

@@ -171,6 +171,42 @@ func TestLargeWritesEvictWhatTheyNeed(t *testing.T) {
 	require.Equal(t, 7*mib+1, c.number("EVAL", "return redis.call('SETRANGE', KEYS[1], ARGV[1], 'x')", "1", "script", strconv.Itoa(7*mib)))
 }
 
+func TestLargeWritesAcrossPartitionsEvictWhatTheyNeed(t *testing.T) {
+	t.Parallel()
+	from, to := nodetest.KeyOf(0, 4), nodetest.KeyOf(1, 4)
+	c := dial(t, startCache(t, "allkeys-lru", 64*mib, 16*mib)[0]) // the node that must evict is not the coordinator
+	for i, line := range []string{"COPY FROM TO", "BITOP OR TO FROM", "RENAME FROM TO"} {
+		c.do("DEL", to)
+		require.Empty(t, c.fill(fmt.Sprint("k", i, "-"), 16*64))
+		require.Equal(t, "OK", c.do("SET", from, strings.Repeat("v", 2*mib)))
+		require.Equal(t, 2*mib, c.number("STRLEN", from))
+		require.NotContains(t, c.do(strings.Fields(strings.NewReplacer("FROM", from, " TO", " "+to).Replace(line))...), "(error)", line)
+		require.Equal(t, 2*mib, c.number("STRLEN", to), line)
+		require.Greater(t, c.number("DBSIZE"), 4*64, line)
+	}
+}
+
+func TestSwapOfAFullCacheFailsWithoutEmptyingIt(t *testing.T) {
+	t.Parallel()
+	c := dial(t, startCache(t, "allkeys-lru", 16*mib)[0])
+	require.Empty(t, c.fill("k", 16*64))
+	before := c.number("DBSIZE")
+	require.Contains(t, c.do("SWAPDB", "0", "2"), "OOM ")
+	require.Greater(t, c.number("DBSIZE"), before*3/4)
+}
+
+func TestStoredPolicyKeepsTheProtectionOfAFlag(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, nodetest.Options{Configure: func(n *nodetest.Node) { n.Options.EvictionDatabases = "1=noeviction" }})[0]
+	dial(t, n, "CONFIG SET maxmemory-policy allkeys-lfu")
+	n.Stop()
+	n.Options.EvictionDatabases = "" // as in a cluster that is restored without the flag
+	n.Start()
+	nodetest.WaitReady(t, n)
+	require.Equal(t, "allkeys-lfu", dial(t, n).info("maxmemory_policy"))
+	require.Equal(t, "noeviction", dial(t, n, "SELECT 1").info("maxmemory_policy"))
+}
+
 func TestClientsLearnOfAnEviction(t *testing.T) {
 	t.Parallel()
 	n := startCache(t, "", 0)[0]

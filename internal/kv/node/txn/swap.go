@@ -137,6 +137,7 @@ func (s *admittingStager) Stage(blocks ...workspace.Block) error {
 		defer s.group.svc.ledger.ReleaseTxn(demands)
 		return s.stager.Stage(blocks...)
 	case capacity.Refuse:
+		v.Evicting = v.Evicting && s.addsData // locked databases evict nothing, and retries would empty them between the attempts
 		return &workspace.Failure{Reply: []byte("-" + s.group.svc.refusal(v) + "\r\n")}
 	}
 	return &workspace.Failure{}
