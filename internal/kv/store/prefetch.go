@@ -41,12 +41,28 @@ func (s *Store) Prefetch(keys [][]byte) (sum uint64) {
 			}
 		}
 	}
-	for _, r := range records[:len(keys)] {
+	return sum + prefetchRecords(records[:len(keys)])
+}
+
+// prefetch loads the records of up to MaxPrefetch index entries, which are scattered over the arena.
+func (sn *Snapshot) prefetch(entries []entry) {
+	var records [MaxPrefetch]record
+	for i, e := range entries {
+		if l := e.location(); e != 0 && sn.chunks[l.chunk()] != nil {
+			records[i] = sn.recordAt(l)
+		}
+	}
+	prefetchRecords(records[:])
+}
+
+//go:noinline
+func prefetchRecords(records []record) (sum uint64) {
+	for _, r := range records {
 		if len(r) > 0 {
 			sum += uint64(r[0])
 		}
 	}
-	for _, r := range records[:len(keys)] {
+	for _, r := range records {
 		if len(r) > 0 {
 			for at, end := cacheLine, min(r.size(), prefetchBytes); at < end; at += cacheLine {
 				sum += uint64(r[at])

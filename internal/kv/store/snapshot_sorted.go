@@ -28,7 +28,10 @@ func (sn *Snapshot) eachRecord(f func(record) bool) {
 	}
 	stubs := stubOrder{}
 	for _, slots := range sn.segments {
-		for _, e := range slots {
+		for i, e := range slots {
+			if i%MaxPrefetch == 0 {
+				sn.prefetch(slots[i:min(i+MaxPrefetch, len(slots))])
+			}
 			if r := sn.ownRecord(e); r != nil && r.isCold() {
 				stubs.add(e.location())
 			} else if r != nil && !f(r) {

@@ -203,8 +203,8 @@ func clientArgs(args [][]byte) [][]byte {
 	if !isFunction(string(name)) && !isDigest(string(name)) {
 		first = args[textAt]
 	}
-	out := [][]byte{name, first, args[countAt]}
 	rest := args[fixedArgs:]
+	out := append(make([][]byte, 0, 3+len(rest)), name, first, args[countAt])
 	if len(rest) > 0 && ring.HasDatabasePrefix(rest[0]) {
 		n, _ := command.ParseInt(args[countAt])
 		out[2], rest = strconv.AppendInt(nil, n-1, 10), rest[1:]
