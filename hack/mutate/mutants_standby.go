@@ -134,7 +134,7 @@ var standbyMutants = []mutant{
 		killers: []killer{{standbyTests, "TestFormerPrimaryServesNothingHoweverSlowlyItsNodesReturn"}},
 	},
 	{
-		name: "serve reads during the check for a successor", breaks: "nobody reads stale data without asking",
+		name: "serve reads during the check for a successor", breaks: "no client reads stale data without asking",
 		file: "internal/kv/node/role/service.go", in: "func (s *Service) Refuses(",
 		old: "!needsLatest(c)", new: "true",
 		killers: []killer{{standbyTests, "TestFormerPrimaryServesNothingHoweverSlowlyItsNodesReturn"}},

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
@@ -324,4 +325,13 @@ func TestOpenRejectsNewerIdentityFormat(t *testing.T) {
 	require.NoError(t, writeJSON(vfs.OS{}, s.dir, identityFile, later))
 	_, err := Open(Options{FS: vfs.OS{}, Dir: s.dir, Logger: slog.New(slog.DiscardHandler)})
 	require.ErrorContains(t, err, "use the kvnode version that wrote it, or a newer one")
+}
+
+func TestWantedMemoryOfAllGenerations(t *testing.T) {
+	want := capacity.Report{Name: "n1", MemoryLimit: 1 << 30, Wanted: []capacity.Wanted{{Bytes: 1}, {Partition: 1023, Bytes: 5 << 20}}}
+	golden.Read(t, "wanted", func(*testing.T) []byte { return want.Encode() }, func(t *testing.T, content []byte) {
+		got, ok := capacity.Decode(content)
+		require.True(t, ok)
+		require.Equal(t, want, got)
+	})
 }

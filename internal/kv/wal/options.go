@@ -50,7 +50,7 @@ type Options struct {
 	// be compacted. 0 means none.
 	ReserveBytes int64
 
-	// KeepForArchive is the initial setting of Log.KeepForArchive, and KeepForStandby that of Log.KeepForStandby.
+	// The initial settings of Log.KeepForArchive and Log.KeepForStandby.
 	KeepForArchive, KeepForStandby bool
 
 	// Sync is the initial sync policy.
