@@ -73,7 +73,7 @@ var tieringMutants = []mutant{
 	{
 		name: "count shared leaves as live once for each copy", breaks: "the space of dead values is freed",
 		file: "internal/kv/node/tiering/cleaner.go", in: "func (c *cleaner) liveBytes(",
-		old: "live-max(bytes-c.files.Size(number), 0)", new: "live+0*int64(number)",
+		old: "live+data-excess", new: "live+data",
 		killers: []killer{{tieringTests, "TestCopiesThatShareFilesDoNotHideDeadValues"}},
 	},
 }

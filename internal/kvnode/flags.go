@@ -150,7 +150,7 @@ func (f *flags) register(s *pflag.FlagSet) {
 	s.DurationVar(&f.idleTimeout, "idle-timeout", 0,
 		"close Redis connections that are idle for this long, such as 5m; can be changed with CONFIG SET timeout (default: never)")
 	s.BoolVar(&f.auditLogins, "audit-logins", false, "log successful logins as well as failed ones")
-	s.BoolVar(&f.enableDebug, "enable-debug-command", false, "allow DEBUG ERROR, LOG, OBJECT, PROTOCOL and SLEEP")
+	s.BoolVar(&f.enableDebug, "enable-debug-command", false, "allow DEBUG ERROR, LOG, OBJECT, PROTOCOL, SLEEP and SPILL")
 	s.BoolVar(&f.pprof, "pprof", false, "serve CPU, memory and lock profiles under /debug/pprof/ on the metrics port; "+
 		"with authentication enabled, requires permission to run DEBUG")
 	s.StringVar(&f.otlpEndpoint, "otlp-endpoint", "", "OTLP/HTTP collector for traces of HTTP and gRPC calls, "+

@@ -116,6 +116,23 @@ func (l *Ledger) ColdExcess(now int64, partition uint32) (excess int64) {
 	return excess
 }
 
+// LacksColdSpace returns the name of a node whose value files could not hold its data if a partition that this node leads had that
+// much cold data, or "".
+func (l *Ledger) LacksColdSpace(now int64, partition uint32, cold int64) (node string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if own := l.replicas[partition]; own != nil {
+		cold -= own.Cold
+	}
+	l.project(now)
+	for _, n := range l.nodes {
+		if limit := n.Tier.ColdLimit / evictColdAbove * 100; limit > 0 && !n.absent && n.cold+cold > limit && n.replicates(partition) {
+			return n.Name
+		}
+	}
+	return ""
+}
+
 // Spill returns the node's memory use and the thresholds for spilling.
 func (l *Ledger) Spill() Spill {
 	l.mu.Lock()

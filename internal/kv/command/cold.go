@@ -90,3 +90,22 @@ func (c *Call) ColdPopBytes(st *store.Store) (sum int64) {
 	}
 	return sum
 }
+
+// ColdCopyBytes returns how much cold data the COPY commands of a call add. The caller must hold the store's read lock.
+func (c *Call) ColdCopyBytes(st *store.Store) (sum int64) {
+	coldSize := func(key []byte) int64 {
+		it, _ := st.Head(key)
+		return st.SizeOf(key, it) - st.ResidentSizeOf(key, it)
+	}
+	add := func(s *Spec, args [][]byte) {
+		if s.Name == "copy" {
+			sum += max(coldSize(args[1])-coldSize(args[2]), 0)
+		}
+	}
+	if c.Spec.Program == nil {
+		add(c.Spec, c.Args)
+	} else {
+		c.Spec.forEachCommand(c.Args, add)
+	}
+	return sum
+}

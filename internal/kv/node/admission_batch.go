@@ -40,7 +40,7 @@ type batchAdmission struct {
 func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) replica.Admission {
 	b := batchAdmission{admission: a, replica: r, partition: r.Partition(), limitsGrowth: a.format() >= formats.GrowthLimits}
 	if a.spill != nil {
-		writes, b.result.Refused = a.refuseLongPops(r.State(), writes)
+		writes, b.result.Refused = a.refuseLargeColdWrites(r, writes)
 	}
 	mayAppend := !a.volume.logLimitReached() && !a.ledger.IsSpillBehind()
 	if !mayAppend || !b.admitAll(writes) {

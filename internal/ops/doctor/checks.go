@@ -160,7 +160,7 @@ func (ch *checker) checkLeaders() {
 		}
 	}
 	if len(lost) > 0 {
-		advice := "wait until the nodes have started"
+		advice := "wait until the nodes have started; if one reports a missing file, put that back and restart the node"
 		if len(down) > 0 {
 			advice = "bring back " + joinNames(slices.Sorted(maps.Keys(down))) + ", or enough of them to give each partition a quorum"
 		}

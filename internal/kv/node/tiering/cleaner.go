@@ -34,6 +34,8 @@ type cleaner struct {
 	nextAt    int64 // monotonic
 	isCounted bool  // the stores have been asked for snapshots in this round
 	isDue     bool  // enough was dead at the last check
+	// shared is how much more space the copies of collections would take if they did not share their leaves, as in a new replica.
+	shared int64
 
 	awaited  []awaitedSnapshot
 	deadline int64
@@ -86,7 +88,7 @@ func (c *cleaner) step() (more bool) {
 		return false
 	}
 	all, total, share := c.targets(), c.files.Bytes(), int64(deadShare)
-	if limit := c.limit.Load(); total >= limit-limit/8 {
+	if limit := c.limit.Load(); total+c.shared >= limit-limit/8 {
 		share = tightDeadShare
 	}
 	live := c.liveBytes(all, share)
@@ -106,17 +108,20 @@ func (c *cleaner) step() (more bool) {
 	return false
 }
 
-// liveBytes estimates how much of the files is in use. The copies of a collection share their leaves, so that can be much less than
-// the size of the data. It returns 0 if only a snapshot can tell.
+// liveBytes updates shared, and estimates how much of the files is in use. It returns 0 if only a snapshot can tell.
 func (c *cleaner) liveBytes(all []target, share int64) (live int64) {
+	isKnown := true
+	c.shared = 0
 	for _, t := range all {
-		data, counted := usageOf(t).ColdBytes, int64(0)
+		data, counted, excess := usageOf(t).ColdBytes, int64(0), int64(0)
 		for number, bytes := range fileUseOf(t) {
-			counted, live = counted+bytes, live-max(bytes-c.files.Size(number), 0)
+			counted, excess = counted+bytes, excess+max(bytes-c.files.Size(number), 0)
 		}
-		if live += data; data > counted && isMiscounted(counted, data, share) {
-			return 0
-		}
+		live, c.shared = live+data-excess, c.shared+max(excess+data-counted, 0)
+		isKnown = isKnown && (data <= counted || !isMiscounted(counted, data, share))
+	}
+	if !isKnown {
+		return 0
 	}
 	return max(live, 0)
 }

@@ -61,7 +61,7 @@ type spiller struct {
 func (s *spiller) step() (more bool) {
 	m, now := s.config.Ledger.Spill(), s.config.Runtime.Clock.Monotonic()
 	s.floor = min(s.floor, m.Used)
-	if s.files.Bytes()+s.cleaner.pendingBytes() >= s.limit.Load() {
+	if s.files.Bytes()+s.cleaner.pendingBytes()+s.cleaner.shared >= s.limit.Load() {
 		return s.stop(0, !s.cleaner.isDue || now-s.hadSpaceAt > cleaningPause)
 	}
 	switch s.hadSpaceAt = now; {
