@@ -194,15 +194,19 @@ func (a *archive) end(m *Manifest) logEnd {
 	for _, h := range a.hours {
 		corrupt = append(corrupt, h.corrupt...)
 	}
-	known := a.estimated
-	if firstHour(m.Taken) > a.unread {
-		known = a.exact
-	}
-	end := known.endOf(m, corrupt)
+	end := a.coverageAfter(m).endOf(m, corrupt)
 	if end.Damage == "" && end.Time == a.lostTail.Time {
 		return a.lostTail
 	}
 	return end
+}
+
+// coverageAfter returns the best coverage that is known of the log after a backup.
+func (a *archive) coverageAfter(m *Manifest) coverage {
+	if firstHour(m.Taken) > a.unread {
+		return a.exact
+	}
+	return a.estimated
 }
 
 // beyond returns when the first entries after t were archived, or 0 if there are none, and the latest time that any partition's

@@ -19,7 +19,10 @@ type Promotion struct {
 	Primary  string `json:"primary"` // the ID of the cluster that has taken over
 	Failover bool   `json:"failover"`
 	Fork     struct {
-		Time cluster.Millis `json:"time"`
+		Time       cluster.Millis `json:"time"`
+		Partitions []struct {
+			Index uint64 `json:"index"`
+		} `json:"partitions"`
 	} `json:"fork"`
 }
 
@@ -62,7 +65,7 @@ func newestPromotion(ctx context.Context, b bucket.Bucket, clusterID string) (ne
 				newest = s
 			}
 		}
-		if err != nil || newest == before {
+		if err != nil || newest.Number == before.Number {
 			return newest, err
 		}
 	}
@@ -78,12 +81,33 @@ func (c *Catalog) excuseSwitchovers(ctx context.Context, backups []catalogEntry)
 	promotions, err := promotionsOf(ctx, c.bucket, c.clusterID)
 	for i := range older {
 		b := &older[i]
-		reaches := func(s Promotion) bool { return !s.Failover && b.Taken <= s.Fork.Time && s.Fork.Time <= b.RestorableTo }
+		reaches := func(s Promotion) bool { return !s.Failover && c.reachesFork(b, &s) }
 		if b.LogDamage == unexplainedGap && slices.ContainsFunc(promotions, reaches) {
 			b.LogDamage = ""
 		}
 	}
 	return err
+}
+
+// reachesFork reports whether the log after a backup has the last entries before a promotion. Its time can be a little earlier, because
+// idle nodes upload rarely.
+func (c *Catalog) reachesFork(b *catalogEntry, s *Promotion) bool {
+	if s.Fork.Time < b.Taken || timeOf(s.Fork.Time).Sub(timeOf(b.RestorableTo)) > maxLogLag {
+		return false
+	}
+	_, log := c.archiveAt(b.Taken)
+	for p, last := range s.Fork.Partitions {
+		ranges, next := log.coverageAfter(b.manifest).ranges[uint32(p)], uint64(1)
+		if p < len(b.manifest.Partitions) && b.manifest.Partitions[p].Index > 0 {
+			next = b.manifest.Partitions[p].Index + 1
+		} else if len(ranges) > 0 { // it was split off later
+			next = ranges[0].first
+		}
+		if next <= last.Index && !slices.ContainsFunc(ranges, func(r indexRange) bool { return r.first <= next && last.Index <= r.last }) {
+			return false
+		}
+	}
+	return true
 }
 
 // checkStillPrimary returns an error if a standby has taken over from the cluster of chosen, which is its newest backup.

@@ -60,14 +60,14 @@ func interruptSwitchover(east, west *site) {
 	east.awaitRole(cluster.Standby)
 }
 
-func bucketPair(t *testing.T) (east, west *site) {
+func bucketPair(t *testing.T, nodes, partitions int) (east, west *site) {
 	location := newBucket(t)
-	return newSite(t, 1, location).createPrimary(1), newSite(t, 1, location).createStandby(cluster.Follow{Location: location})
+	return newSite(t, nodes, location).createPrimary(partitions), newSite(t, 1, location).createStandby(cluster.Follow{Location: location})
 }
 
 func TestStandbyLearnsThroughTheBucketThatItsPrimaryHasReopened(t *testing.T) {
 	t.Parallel()
-	east, west := bucketPair(t)
+	east, west := bucketPair(t, 1, 1)
 	interruptSwitchover(east, west)
 	west.stop()
 	east.act(cluster.ActionFailover, 2)
@@ -77,7 +77,7 @@ func TestStandbyLearnsThroughTheBucketThatItsPrimaryHasReopened(t *testing.T) {
 
 func TestTimeAsTheStandbyIsNoDamageToTheArchivedLog(t *testing.T) {
 	t.Parallel()
-	east, west := bucketPair(t)
+	east, west := bucketPair(t, 2, 4)
 	west.act(cluster.ActionSwitchover, 2)
 	west.write("SET", "k", "v")
 	east.act(cluster.ActionSwitchover, 3)

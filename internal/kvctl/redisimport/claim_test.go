@@ -160,7 +160,7 @@ func TestFollowAfterAnInterruptedFirstCopySaysHowToRepeatIt(t *testing.T) {
 	require.NoError(t, f.Close(t.Context()))
 	options := FollowOptions{AllowFullSync: func() error { return ErrNotEmpty }}
 	_, _, err := Follow(t.Context(), m.origin, new(Loader), m.cluster.destination(), options)
-	require.ErrorContains(t, err, "its first copy did not finish")
+	require.ErrorContains(t, err, "its initial sync did not finish")
 	require.ErrorIs(t, err, ErrNotEmpty)
 }
 
