@@ -5,7 +5,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 )
 
 // stoppableClock follows the system's clock until it is stopped.
@@ -57,3 +61,16 @@ func stopClocks(nodes []*testNode) {
 
 // advance moves the stopped clock of a node forward.
 func (s *testNode) advance(d time.Duration) { s.clock.(*stoppableClock).stoppedAt.Add(int64(d)) }
+
+func TestShardTicksAgainAfterItsClockHasStoodStill(t *testing.T) {
+	t.Parallel()
+	s, key := startClusterWithStoppedClock(t, 1, 2)[0], keyOf(1, 2)
+	_, held := s.requestLock(key, 20)
+	held.Wait()
+	c := s.newCall("INCR", key)
+	s.node.router.Start(c, s.node.clock.Monotonic()+time.Second.Nanoseconds())
+	s.awaitParked(key)
+	time.Sleep(4 * s.node.timing.Tick) // the shard's timer fires, but no tick is due
+	s.advance(2 * time.Second)
+	require.Equal(t, "-"+command.ErrLockTimeout+"\r\n", fixture.Reply(t, c))
+}

@@ -143,6 +143,7 @@ func (s *shard) run() {
 			// when it would have little to batch.
 			runtime.Gosched()
 		case <-timer.C:
+			timer.Reset(tick) // no tick is due yet if the node's clock is slower than the timer
 		}
 		if s.round() {
 			timer.Reset(tick)
