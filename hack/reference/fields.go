@@ -31,7 +31,7 @@ const backupsHead = `
 ## KVBackup
 
 A KVBackup represents a [backup](backup.md) of a KVCluster in the same namespace. Create one to take an on-demand backup.
-Deleting a KVBackup [deletes its backup](restore.md#deleting-kvbackups).
+Deleting a KVBackup [deletes its backup](backup.md#deleting-kvbackups).
 `
 
 // kubernetesFields lists the fields that have a Kubernetes type. The Kubernetes documentation describes their subfields.
