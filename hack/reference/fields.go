@@ -24,7 +24,7 @@ Every field of a KVCluster's spec is optional. An empty spec creates a cluster o
 const usersHead = `
 ## KVUser
 
-A KVUser is an [ACL user](../security.md#users-and-acls) of a KVCluster in the same namespace.
+A KVUser is an [ACL user](authentication.md#users-and-acls) of a KVCluster in the same namespace.
 `
 
 const backupsHead = `

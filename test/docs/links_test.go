@@ -16,6 +16,7 @@ var (
 	link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	// manualURL matches links to the manual in messages. git grep uses it too, so it must be a valid POSIX expression.
 	manualURL = regexp.MustCompile(`https://github\.com/ringkv/ringkv/blob/main/([[:alnum:]_./-]+\.md)(#[[:alnum:]_-]+)?`)
+	anchorTag = regexp.MustCompile(`<a id="([^"]+)">`)
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
@@ -42,6 +43,20 @@ func TestLinksInMessagesResolve(t *testing.T) {
 	}
 }
 
+// TestLinksInReleasesResolve covers the links that released binaries print and the current code does not.
+func TestLinksInReleasesResolve(t *testing.T) {
+	for _, target := range []string{
+		"docs/operate/backup.md#switch-it-on",
+		"docs/operate/recover.md#the-record-is-gone",
+		"docs/operate/secure.md#tls-for-clients",
+		"docs/security.md#a-cluster-that-runs-already",
+		"docs/security.md#enable-authentication-on-a-running-cluster",
+	} {
+		name, anchor, _ := strings.Cut(target, "#")
+		requireTarget(t, "a released binary", name, anchor)
+	}
+}
+
 // requireTarget checks that the linked file exists and contains the anchor, if any.
 func requireTarget(t *testing.T, from, name, anchor string) {
 	t.Helper()
@@ -54,8 +69,11 @@ func requireTarget(t *testing.T, from, name, anchor string) {
 	assert.Contains(t, anchors(string(b)), anchor, "%s links to %s#%s", from, name, anchor)
 }
 
-// anchors returns the anchors that GitHub generates for the headings of a page.
+// anchors returns the anchors that GitHub generates for the headings of a page, and the explicit ones.
 func anchors(text string) (out []string) {
+	for _, m := range anchorTag.FindAllStringSubmatch(text, -1) {
+		out = append(out, m[1])
+	}
 	code := false
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "```") {
