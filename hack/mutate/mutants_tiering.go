@@ -76,4 +76,22 @@ var tieringMutants = []mutant{
 		old: "live+data-excess", new: "live+data",
 		killers: []killer{{tieringTests, "TestCopiesThatShareFilesDoNotHideDeadValues"}},
 	},
+	{
+		name: "serve a stream read from an attempt that has missed", breaks: "cold values change no reply",
+		file: "internal/kv/node/blocking/longpoll_streams.go", in: "func (svc *Service) readTail(",
+		old: "ctx.Store.Missed() ||", new: "",
+		killers: []killer{{tieringTests, "TestBlockedStreamReadGetsARemovedEntryDespiteColdValues"}},
+	},
+	{
+		name: "serve no stream reads while values are cold", breaks: "cold values change no reply",
+		file: "internal/kv/state/machine.go", in: "func (m *Machine) Apply(",
+		old: "e.OnAppended != nil", new: "e.OnAppended != nil && !st.HasCold()",
+		killers: []killer{{tieringTests, "TestBlockedStreamReadGetsARemovedEntryDespiteColdValues"}},
+	},
+	{
+		name: "reply to a stream read before its entry is applied", breaks: "reads are linearizable",
+		file: "internal/kv/node/blocking/longpoll_streams.go", in: "func (svc *Service) resume(",
+		old: "&& r.State().Revision() >= req.Call.ReadAt.Revision", new: "",
+		killers: []killer{{tieringTests, "TestBlockedStreamReadDoesNotSeeAnEntryThatWaitsForColdValues"}},
+	},
 }

@@ -14,7 +14,7 @@ type Entry struct {
 	// write lock is held.
 	OnKeyReady func(key []byte)
 	// OnAppended, if not nil, is called after each command that has set Context.Appended. It may read the context's store, whose write
-	// lock is held. It is not called if the store has cold values, because the entry may then be rolled back.
+	// lock is held. If the entry misses, it is called again in the next attempt.
 	OnAppended func(*command.Context)
 	// MayMiss makes Apply return Effects.Missed instead of waiting for cold values. Loads is what the last attempt returned, or nil.
 	MayMiss bool

@@ -70,13 +70,13 @@ func (m *Machine) Apply(s *Store, e Entry, o Observer) (Effects, error) {
 	var n int
 	var missed *store.Loads
 	var err error
+	m.onAppended, ctx.CollectsAppended = e.OnAppended, e.OnAppended != nil
 	if st.HasCold() && !st.IsChildCopy() && m.loads == nil { // a copy, or a primary's batch, takes part in the enclosing attempt
 		n, missed, err = m.executeCold(e, o)
 	} else {
-		m.onAppended, ctx.CollectsAppended = e.OnAppended, e.OnAppended != nil
 		n, err = m.execute(&e.Batch, o)
-		ctx.CollectsAppended, ctx.Appended = false, nil
 	}
+	ctx.CollectsAppended, ctx.Appended = false, nil
 	m.notifier.End()
 	st.CountLookups(ctx.Lookups.Hits, ctx.Lookups.Misses)
 	after := st.Revision()

@@ -9,6 +9,9 @@ import (
 
 // A poll that is repeated after a whole batch misses the entries that the same batch trims or deletes. Polls for streams are therefore
 // executed directly after the command that adds an entry. That needs no lease: the command is committed, and was not when the poll began.
+//
+// An entry that needs cold values is rolled back and applied again. Up to its first miss, an attempt passes through the same states as the
+// last one will, so replies from that part remain valid. They must not be sent before other reads can see the entry.
 
 // AwaitsStream implements replica.LongPolls.
 func (svc *Service) AwaitsStream(partition uint32, key []byte) bool {
@@ -46,13 +49,20 @@ func (svc *Service) ServeStreams(ctx *command.Context) {
 	}
 }
 
-// readTail executes a poll, and reports whether it has a reply now. A long read is left for later.
+// readTail executes a poll, and reports whether it has a reply now. A long read is left for later, and one that misses for the entry's
+// next attempt.
 func (svc *Service) readTail(ctx *command.Context, c *command.Call) bool {
+	read := func() { svc.contexts.Read(c, ctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases) }
+	start := c.Out.Mark()
 	c.Inline = true
-	svc.contexts.Read(c, ctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases)
+	if l := ctx.Store.Loads(); l != nil {
+		l.Try(read)
+	} else {
+		read()
+	}
 	c.Inline, c.NeedsOffload, c.Locked, c.WrongPartition = false, false, false, false
-	if streams.IsEmptyTail(c.Out.Buf) {
-		c.Out.Reset()
+	if ctx.Store.Missed() || streams.IsEmptyTail(c.Out.Buf) {
+		c.Out.Rewind(start)
 	}
 	return len(c.Out.Buf) > 0
 }
@@ -64,8 +74,11 @@ func hasReply(req *replica.Request) bool {
 // resume continues a poll that is no longer parked.
 func (svc *Service) resume(req *replica.Request) {
 	if hasReply(req) {
-		svc.router.OnReplicaOutcome(req, replica.Done)
-	} else {
-		svc.router.Execute(req)
+		if r := svc.replicas.Get(req.Partition); r != nil && r.State().Revision() >= req.Call.ReadAt.Revision {
+			svc.router.OnReplicaOutcome(req, replica.Done)
+			return
+		}
+		req.Call.Out.Reset() // its entry is waiting for cold values
 	}
+	svc.router.Execute(req)
 }

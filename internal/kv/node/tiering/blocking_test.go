@@ -1,0 +1,80 @@
+package tiering_test
+
+import (
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/nodetest"
+	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
+	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
+)
+
+// submit starts commands, separated by commas, as one pipeline.
+func submit(n *nodetest.Node, lines string) (calls []*command.Call) {
+	client := new(command.Client)
+	for line := range strings.SplitSeq(lines, ", ") {
+		c := n.NewCall(strings.Fields(line)...)
+		c.Client = client
+		calls = append(calls, c)
+	}
+	n.Node.Submit(slices.Clone(calls))
+	return calls
+}
+
+// block starts a blocking read, and waits until the client is blocked.
+func block(t *testing.T, n *nodetest.Node, line string) *command.Call {
+	c := submit(n, line)[0]
+	fixture.WaitFor(t, "the client to block", c.Client.IsBlocked)
+	n.Do("EXISTS", "s") // if the leader has no lease, this read queues behind the poll
+	return c
+}
+
+func TestBlockedStreamReadGetsARemovedEntryDespiteColdValues(t *testing.T) {
+	n := start(t, 1, 1)[0]
+	for lines, entry := range map[string]string{
+		"XADD s 1-1 f v, DEL s":                                             "$1 v",
+		"XADD s 1-1 f v, APPEND cold !, DEL s":                              "$1 v",
+		"APPEND cold !, XADD s 1-1 f v, XADD s MAXLEN 1 2-1 f w, DEL s":     "$1 v",
+		"EVAL " + addFromCold + " 2 s cold, XADD s MAXLEN 1 2-1 f w, DEL s": "$1 7",
+	} {
+		require.Equal(t, ok, n.Do("SET", "cold", value(7, 0)))
+		reader := block(t, n, "XREAD BLOCK 0 STREAMS s $")
+		spill(t, n)
+		for _, c := range submit(n, lines) {
+			require.NotEqual(t, byte('-'), fixture.Reply(t, c)[0])
+		}
+		reply := strings.Join(strings.Fields(fixture.Reply(t, reader)), " ")
+		require.Equal(t, "*1 *2 $1 s *1 *2 $3 1-1 *2 $1 f "+entry, reply, lines)
+	}
+	requireEqualReplicas(t, 0, n)
+}
+
+// addFromCold adds an entry that is wrong in an attempt that has missed.
+const addFromCold = "redis.call('xadd',KEYS[1],'1-1','f',redis.call('getrange',KEYS[2],6,6))"
+
+func TestBlockedStreamReadDoesNotSeeAnEntryThatWaitsForColdValues(t *testing.T) {
+	t.Parallel()
+	fs := &blockingFS{FS: crashfs.New()}
+	n := nodetest.Start(t, nodetest.Options{Configure: func(n *nodetest.Node) {
+		tiered(n)
+		n.Options.FS = fs
+	}})[0]
+	require.Equal(t, ok, n.Do("SET", "cold", value(0, 0)))
+	spill(t, n)
+	fs.gate.Lock()
+	unlock := sync.OnceFunc(fs.gate.Unlock)
+	defer unlock()
+
+	patient, expiring := block(t, n, "XREAD BLOCK 0 STREAMS s $"), submit(n, "XREAD BLOCK 300 STREAMS s 0")[0]
+	submit(n, "XADD s 1-1 f v, APPEND cold !, DEL s")
+	require.Equal(t, "*-1\r\n", fixture.Reply(t, expiring))
+	require.Equal(t, ":0\r\n", n.Do("XLEN", "s"))
+	require.False(t, patient.IsComplete())
+	unlock()
+	require.Contains(t, fixture.Reply(t, patient), "1-1")
+}
