@@ -30,32 +30,48 @@ func TestReadsAreTrackedInEveryContext(t *testing.T) {
 		{"WATCH $A / SET $A 2 / MULTI / $ON / GET $B / EXEC / $ON", ""},
 	}
 	onEveryPath(t, func(t *testing.T, n *nodetest.Node) {
-		writer := dial(t, n)
 		for _, test := range cases {
-			invalidations := dial(t, n)
-			id := strings.TrimPrefix(invalidations.do("CLIENT", "ID"), "(integer) ")
-			invalidations.do("SUBSCRIBE", "__redis__:invalidate")
-			expand := strings.NewReplacer("$ON", "CLIENT TRACKING ON REDIRECT "+id, "$A", keyA, "$B", keyB).Replace
-			writer.do("MSET", keyA, "1", keyB, "1")
-			reader := dial(t, n)
-			for line := range strings.SplitSeq(expand(test.lines), " / ") {
-				reader.do(strings.Fields(line)...)
+			// If the process stalls, the tracker flushes the client's cache to keep tracking.Bound. That hides which keys it had tracked.
+			tracked := flushed
+			for attempt := 0; attempt < 5 && tracked == flushed; attempt++ {
+				tracked = trackedKeys(t, n, test.lines)
 			}
-			var messages string
-			for _, key := range []string{keyA, keyB} {
-				// A later change in the same partition marks the end of the key's invalidations.
-				marker := "{" + key + "}marker"
-				reader.do("CLIENT", "CACHING", "YES") // fails unless the mode is OPTIN
-				reader.do("GET", marker)
-				writer.do("INCR", key)
-				writer.do("INCR", marker)
-				for !strings.Contains(messages, marker) {
-					messages += invalidations.next()
-				}
-				want := strings.Contains(expand(test.tracked), key)
-				require.Equal(t, want, strings.Contains(messages, `"`+key+`"`), "%s: %s", test.lines, messages)
-			}
-			reader.do("RESET")
+			require.Equal(t, test.tracked, tracked, test.lines)
 		}
 	})
+}
+
+const flushed = "the whole cache was flushed"
+
+// trackedKeys runs commands on a new connection, and returns which of $A and $B are invalidated when they change, or flushed.
+func trackedKeys(t *testing.T, n *nodetest.Node, lines string) string {
+	writer, reader, invalidations := dial(t, n), dial(t, n), dial(t, n)
+	id := strings.TrimPrefix(invalidations.do("CLIENT", "ID"), "(integer) ")
+	invalidations.do("SUBSCRIBE", "__redis__:invalidate")
+	expand := strings.NewReplacer("$ON", "CLIENT TRACKING ON REDIRECT "+id, "$A", keyA, "$B", keyB).Replace
+	require.Equal(t, "OK", writer.do("MSET", keyA, "1", keyB, "1"))
+	defer reader.do("RESET")
+	for line := range strings.SplitSeq(expand(lines), " / ") {
+		reader.do(strings.Fields(line)...)
+	}
+	var messages string
+	var tracked []string
+	for _, label := range []string{"$A", "$B"} {
+		// A later change in the same partition marks the end of the key's invalidations.
+		key := expand(label)
+		marker := "{" + key + "}marker"
+		reader.do("CLIENT", "CACHING", "YES") // fails unless the mode is OPTIN
+		require.NotContains(t, reader.do("GET", marker), "(error)")
+		require.Contains(t, writer.do("INCR", key), "(integer)")
+		require.Contains(t, writer.do("INCR", marker), "(integer)")
+		for !strings.Contains(messages, marker) {
+			if messages += invalidations.next(); strings.Contains(messages, "(nil)") {
+				return flushed
+			}
+		}
+		if strings.Contains(messages, `"`+key+`"`) {
+			tracked = append(tracked, label)
+		}
+	}
+	return strings.Join(tracked, " ")
 }
