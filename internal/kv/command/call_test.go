@@ -83,7 +83,11 @@ func TestPartialWriteErrorIsNotRetriable(t *testing.T) {
 		{"MSET a 1 b 2 c 3", func(int) string { return unavailable }, "-" + unavailable},
 		{"MSET a 1 b 2 c 3", func(i int) string { return []string{"", unavailable, ""}[i] },
 			"-UNKNOWNRESULT some of the keys were written, others were not: " + unavailable},
-		{"MSET a 1 b 2 c 3", func(i int) string { return []string{"", command.ErrOOM, ""}[i] }, "-" + command.ErrOOM},
+		{"MSET a 1 b 2 c 3", func(i int) string { return []string{"", command.ErrOOM, ""}[i] },
+			"-UNKNOWNRESULT some of the keys were written, others were not: " + command.ErrOOM},
+		{"DEL a b c", func(i int) string { return []string{"DISKFULL no space", "", ""}[i] },
+			"-UNKNOWNRESULT some of the keys were written, others were not: DISKFULL no space"},
+		{"MSET a 1 b 2 c 3", func(int) string { return command.ErrOOM }, "-" + command.ErrOOM},
 		{"MSET a 1 b 2 c 3", func(i int) string { return []string{unavailable, unknown, command.ErrOOM}[i] }, "-" + unknown},
 		{"MGET a b c", func(i int) string { return []string{"", unavailable, ""}[i] }, "-" + unavailable},
 	} {

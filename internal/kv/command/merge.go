@@ -54,8 +54,8 @@ func mergeReplies(c *Call, parts []Part) {
 	}
 }
 
-// retriable lists the error codes on which clients retry a command.
-var retriable = []string{NotLoaded, "READONLY", "MASTERDOWN", ClusterDown, "TRYAGAIN", "NOREPLICAS", "MOVED", "ASK"}
+// retriable lists the error codes that tell a client that its command was not executed, and may be repeated.
+var retriable = []string{NotLoaded, "READONLY", "MASTERDOWN", ClusterDown, "TRYAGAIN", "NOREPLICAS", "MOVED", "ASK", "OOM", "DISKFULL"}
 
 // mergeErrors writes the first error among the parts to c.Out and reports whether there was one. If other parts of a
 // write succeeded, a retriable error becomes UnknownResult, so that clients do not repeat the whole command.
@@ -81,13 +81,8 @@ func mergeErrors(c *Call, parts []Part) bool {
 	}
 	message := strings.TrimRight(string(first.Out.Buf[1:]), "\r\n")
 	kind, _, _ := strings.Cut(message, " ")
-	if c.Spec.IsWrite() && failed < len(parts) {
-		for _, k := range retriable {
-			if kind == k {
-				message = UnknownResult + " some of the keys were written, others were not: " + message
-				break
-			}
-		}
+	if c.Spec.IsWrite() && failed < len(parts) && slices.Contains(retriable, kind) {
+		message = UnknownResult + " some of the keys were written, others were not: " + message
 	}
 	c.Out.Error(message)
 	return true
