@@ -11,8 +11,6 @@ import (
 // Clients use key names that are local to their database, whereas commands see stored names, which encode the database
 // (see ring.Layout.AppendStoredKey). QualifyKeys converts to stored names, and Reply.Key converts back.
 
-const errReservedPrefix = "ERR a key cannot begin with these bytes: ringkv marks keys of whole databases with them"
-
 // QualifyKeys rewrites the keys in args, in place, to their stored names in the given database. The new names are appended to
 // buf, which is returned. A non-empty errMsg is the error reply.
 func (s *Spec) QualifyKeys(layout ring.Layout, database int, args [][]byte, buf []byte) (_ []byte, errMsg string) {
@@ -24,7 +22,7 @@ func (s *Spec) QualifyKeys(layout ring.Layout, database int, args [][]byte, buf 
 		first, last, step := s.KeySpecs[i].Find(args)
 		for j := first; j <= last; j += step {
 			if ring.HasDatabasePrefix(args[j]) {
-				return buf, errReservedPrefix
+				return buf, ErrReservedPrefix
 			}
 			in := database
 			if n++; n == 2 && s.OtherDatabase != nil {

@@ -67,5 +67,6 @@ var ErrReplyTooLong = replyTooLong + "read fewer keys at once, or use a pipeline
 // MaxGatheredBytes limits the total size of the values that a cross-partition call can gather.
 const MaxGatheredBytes = 32 << 20
 
-// ErrSwapTooLarge is the start of the reply to a SWAPDB whose databases exceed MaxGatheredBytes.
-var ErrSwapTooLarge = "ERR the two databases hold more than " + strconv.Itoa(MaxGatheredBytes>>20) + " MiB"
+// ErrSwapTooLarge is the reply to a SWAPDB whose databases exceed MaxGatheredBytes.
+var ErrSwapTooLarge = "ERR the two databases hold more than " + strconv.Itoa(MaxGatheredBytes>>20) +
+	" MiB, which is too much to swap atomically: use SELECT or MOVE instead. No data was changed"

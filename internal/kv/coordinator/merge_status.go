@@ -91,7 +91,7 @@ func (p *planner) mergeDelayReason(surplus []*group, l *load) string {
 	for _, g := range surplus {
 		switch full := (copyBytes{}).lackingRoom(g); {
 		case full != nil:
-			why = fmt.Sprintf("%s has no room for a copy of partition %d, which a merge needs", full.slot.Name, g.partition)
+			why = fmt.Sprintf("%s lacks the capacity for a copy of partition %d, which a merge needs", full.slot.Name, g.partition)
 		case p.wouldBeHot(g, l):
 			why = tooBusy(g)
 		case g.leader != nil && g.leader.Declined != 0:

@@ -168,7 +168,7 @@ func (p *planner) planMerges() {
 		case !p.isStandby() && p.isSurplus(g, load):
 			p.Surplus = append(p.Surplus, g.partition)
 			if full := (copyBytes{}).lackingRoom(g); full != nil && p.isReadyToMerge(g, load) {
-				p.note("partition %d is not merged into partition %d, because %s has no room for a copy of it",
+				p.note("partition %d is not merged into partition %d, because %s lacks the capacity for a copy of it",
 					g.partition, g.parent.partition, full.slot.Name)
 			}
 		}

@@ -78,7 +78,7 @@ func TestWhatPreventsMerges(t *testing.T) {
 		"an older version":        {formats.Merges - 1, 16, "some nodes run a version that cannot merge", func(*harness) {}},
 		"a held format":           {formats.Merges - 1, 16, "the log format is held", func(w *harness) { w.spec.HoldFormat = true }},
 		"not the size of a child": {formats.Merges, 1, "", func(w *harness) { w.c.SetBytes(1, coordinator.DefaultLargePartition/2) }},
-		"no room for a copy": {formats.Merges, 2, "has no room for a copy of partition 1", func(w *harness) {
+		"no room for a copy": {formats.Merges, 2, "lacks the capacity for a copy of partition 1", func(w *harness) {
 			w.c.SetBytes(1, 100<<20)
 			w.c.SetCapacity("n0", 1<<40, 1<<40, 300<<20)
 		}},

@@ -71,6 +71,8 @@ const (
 	Redis8 = 6
 	// Workspaces lets a coordinator fetch parts of keys, lock keys as it discovers them, and log commands instead of values.
 	Workspaces = 6
+	// ErrorTexts rewords some error replies that can be stored.
+	ErrorTexts = 6
 	// CompressedBatches lets a leader compress the commands of a batch.
 	CompressedBatches = 6
 	// Eviction adds the eviction of keys, and lets a forwarded read say that it does not count as a use.

@@ -73,7 +73,7 @@ func (oldFormatBackend) Format() int { return formats.Databases - 1 }
 
 func TestDatabaseErrors(t *testing.T) {
 	marked := strings.ReplaceAll(string(ring.Anchor(1))+"k", "\x00", `\x00`)
-	refusal := "-" + "ERR a key cannot begin with these bytes: ringkv marks keys of whole databases with them\r\n"
+	refusal := "-ERR this key prefix is reserved for internal use\r\n"
 	_, address := startServer(t, oldFormatBackend{newFakeBackend()}, Options{})
 	c := dial(t, address)
 	c.do("SELECT 0", "+OK\r\n")

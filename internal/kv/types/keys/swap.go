@@ -67,9 +67,6 @@ func swapForLayout(s *command.Spec, args [][]byte, layout ring.Layout) (*command
 	return s.Table().Lookup(args[0]), args
 }
 
-var errSwapTooLong = command.ErrSwapTooLarge +
-	", too much to be exchanged at one moment: have clients SELECT the other one, or MOVE the keys. Nothing has changed"
-
 // cannotSwap handles SWAPDB in transactions and scripts, where it is not translated to an internal command.
 func cannotSwap(_ *command.Context, _ [][]byte, r *command.Reply) { r.Error(command.ErrNestedSwap) }
 
@@ -143,7 +140,7 @@ func (s *swapState) load(replies [][]byte, r *command.Reply) bool {
 			return false
 		}
 		if size += len(payload); size > command.MaxGatheredBytes+command.MaxGatheredBytes/8 {
-			r.Error(errSwapTooLong)
+			r.Error(command.ErrSwapTooLarge)
 			return false
 		}
 		if _, err := store.Distribute(bytes.NewReader(payload), s.storeFor, 0); err != nil {
@@ -216,7 +213,7 @@ func exportDatabases(c *command.Context, args [][]byte, r *command.Reply) {
 		})
 	}
 	if size > command.MaxGatheredBytes {
-		r.Error(errSwapTooLong)
+		r.Error(command.ErrSwapTooLarge)
 		return
 	}
 	r.Bulk(c.Store.Export(keys))

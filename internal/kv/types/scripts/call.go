@@ -1,6 +1,7 @@
 package scripts
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -88,7 +89,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 		errMsg = x.checkRunnable(spec, args)
 	}
 	if errMsg != "" {
-		r.Error(errMsg)
+		r.Error(x.c.ErrorText(errMsg))
 		return 0
 	}
 	cost := x.estimate(spec, args)
@@ -297,7 +298,7 @@ func (x *execution) runConnectionCommand(spec *command.Spec, args [][]byte, r *c
 	case "publish", "spublish":
 		x.publish(command.Message{Channel: args[1], Text: args[2], Sharded: spec.Name == "spublish"}, r)
 	default:
-		r.Error("ERR '" + spec.FullName + "' is about the server that a client talks to, which a script does not know")
+		r.Error(fmt.Sprintf(x.c.ErrorText(command.ErrfServerCommand), spec.FullName))
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
@@ -143,4 +144,10 @@ func TestOldEntriesKeepLegacyErrorText(t *testing.T) {
 	require.Equal(t, "-ERR Script attempted to access all keys, and its partition has only some of them: "+
 		"use a database that is whole, as SELECT 1 does", r.send(4, "eval", script, "0"))
 	require.Contains(t, r.send(5, "eval", script, "0"), "use a single-partition database (SELECT 1)")
+
+	reserved := string(ring.Whole.AppendStoredKey(nil, 1, []byte("k")))
+	const get = "return redis.pcall('get', ARGV[1])"
+	require.Equal(t, "-ERR a key cannot begin with these bytes: ringkv marks keys of whole databases with them",
+		r.send(5, "eval", get, "0", reserved))
+	require.Equal(t, "-ERR this key prefix is reserved for internal use", r.send(6, "eval", get, "0", reserved))
 }

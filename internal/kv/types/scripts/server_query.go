@@ -48,7 +48,7 @@ func (x *execution) move(spec *command.Spec, args [][]byte, r *command.Reply) (*
 		errMsg = "ERR source and destination objects are the same"
 	}
 	if errMsg != "" {
-		r.Error(errMsg)
+		r.Error(x.c.ErrorText(errMsg))
 		return nil, nil
 	}
 	return command.Move(x.c.Databases, args[1], x.database, to)

@@ -111,8 +111,7 @@ func load(c *command.Context, d lua.Dialect, text []byte, r *command.Reply) {
 	if c.Store.Metadata(store.Scripts, string(digest)) == nil {
 		number, size := readCounters(c.Store, store.Scripts)
 		if size += uint64(len(text)); size > maxLoadedBytes {
-			r.Error(fmt.Sprintf("ERR more than %d MiB of scripts would be loaded: SCRIPT FLUSH unloads them, and EVAL needs no loading",
-				maxLoadedBytes>>20))
+			r.Error(fmt.Sprintf("ERR loaded scripts would exceed %d MiB: run SCRIPT FLUSH, or use EVAL", maxLoadedBytes>>20))
 			return
 		}
 		c.Store.PutMetadata(store.Scripts, string(digest), text)
