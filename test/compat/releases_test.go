@@ -8,27 +8,29 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/test/need"
+	"github.com/ringkv/ringkv/test/releases"
 )
 
 // release is a past release, which tests build from the Git history.
-type release struct {
-	commit string
-	format int // the highest batch format that it supports
-}
+type release releases.Release
 
 var (
-	releaseOfFormat1 = release{"888013c73e2f98c918e18bd03956e3c1a47baa62", 1}
-	releaseOfFormat4 = release{"6a91b5a2febed52f01bdeda8ae7734f3a2f748a4", 4}
-	releaseOfFormat5 = release{"d9b74371d4cfec36d7ad8fcfbb95c088305e1580", 5}
+	releaseOfFormat1 = release(releases.MustGet("0.1.0"))
+	releaseOfFormat4 = release(releases.MustGet("0.2.0"))
+	releaseOfFormat5 = release(releases.MustGet("0.3.0"))
 )
 
 // eachRelease runs a parallel subtest for each release that has collections, scripts and backups.
 func eachRelease(t *testing.T, test func(*testing.T, release)) {
-	for _, r := range []release{releaseOfFormat4, releaseOfFormat5} {
-		t.Run(r.commit[:8], func(t *testing.T) {
+	for _, r := range releases.Past() {
+		if r.Format < formats.Scripts {
+			continue
+		}
+		t.Run(r.Version, func(t *testing.T) {
 			t.Parallel()
-			test(t, r)
+			test(t, release(r))
 		})
 	}
 }
@@ -40,9 +42,9 @@ func (r release) build(t *testing.T, program string) string {
 		t.Skip("slow: starts real processes")
 	}
 	file := filepath.Join(t.TempDir(), program)
-	out, err := exec.Command("../../hack/previous", file, r.commit, program).CombinedOutput()
+	out, err := exec.Command("../../hack/previous", file, r.Commit, program).CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == 3 {
-		need.Missing(t, "this clone does not have the release commit %s: run git fetch --unshallow", r.commit)
+		need.Missing(t, "this clone does not have the release commit %s: run git fetch --unshallow", r.Commit)
 	}
 	require.NoError(t, err, "%s", out)
 	return file

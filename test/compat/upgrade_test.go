@@ -158,7 +158,7 @@ func (u *upgrade) compare(ctx context.Context, t *testing.T, admins []*admin.Cli
 				continue // the node is down
 			}
 			k := revisionKey{partition: p, revision: s.Revision}
-			if u.from.format >= releaseOfFormat5.format { // earlier releases do not report it
+			if u.from.Format >= releaseOfFormat5.Format { // releases before 0.3.0 do not report it
 				k.metadata = s.MetadataHash
 			}
 			converged = converged && (previous.revision == 0 || previous == k)
@@ -335,7 +335,7 @@ func heldUpgradeRollsBack(t *testing.T, r release) {
 		status, err := a.Status(t.Context())
 		a.Close()
 		require.NoError(t, err)
-		require.Equal(t, r.format, status.BatchFormat)
+		require.Equal(t, r.Format, status.BatchFormat)
 		require.Empty(t, status.Problems)
 	}
 }
