@@ -262,7 +262,7 @@ type BackupSource struct {
 	// +required
 	ClusterID string `json:"clusterID"`
 
-	// NAMESPACE/NAME of the KVCluster. Backups from earlier releases do not record it.
+	// NAMESPACE/NAME of the KVCluster. Backups from 0.2.0 do not record it.
 	// +optional
 	Name string `json:"name,omitempty"`
 

@@ -66,7 +66,7 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 		}
 		listener, err := net.Listen("tcp", net.JoinHostPort(bind, strconv.Itoa(x.port)))
 		if errors.Is(err, syscall.EADDRINUSE) && x.to == &l.https && !f.httpsPortSet() {
-			// Earlier versions did not use this port, so a conflict must not stop an upgraded node from starting.
+			// Releases before 0.2.0 did not use this port, so a conflict must not stop an upgraded node from starting.
 			logger.Warn("HTTPS is disabled because its port is in use: choose another with --https-port", "port", x.port)
 			continue
 		}

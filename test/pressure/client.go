@@ -41,7 +41,7 @@ func (c *client) do(ctx context.Context, commands [][]string) (r result, err err
 		if c.conn, err = respclient.Dial(ctx, c.address); err != nil {
 			return r, err
 		}
-		// Like any bulk loader, the client needs no order between partitions. Earlier releases reply with an error.
+		// Like any bulk loader, the client needs no order between partitions. Releases before 0.4.0 reply with an error.
 		if _, err = c.do(ctx, [][]string{{"CLIENT", "NO-ORDER", "ON"}}); err != nil {
 			return r, err
 		}

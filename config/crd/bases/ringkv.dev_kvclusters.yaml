@@ -5830,7 +5830,7 @@ spec:
                           type: integer
                         name:
                           description: NAMESPACE/NAME of the KVCluster. Backups from
-                            earlier releases do not record it.
+                            0.2.0 do not record it.
                           type: string
                         restorableUntil:
                           description: Latest restorable time.

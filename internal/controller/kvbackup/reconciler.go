@@ -88,7 +88,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		shown[backupOf(b)] = true
 		again, err := r.reconcileBackup(ctx, b, facts)
 		if err == nil && b.Labels[objects.LabelManagedBy] == objects.Manager {
-			err = kubeutil.PreventPruning(ctx, r, b) // earlier releases did not set the annotations
+			err = kubeutil.PreventPruning(ctx, r, b) // releases before 0.3.0 did not set the annotations
 		}
 		failures = append(failures, err)
 		result.RequeueAfter = kubeutil.Sooner(result.RequeueAfter, again)

@@ -105,10 +105,10 @@ func container(c *v1alpha1.KVCluster, image string) *corev1ac.ContainerApplyConf
 			WithPorts(containerPort("outside", PortOutside))
 	}
 	if c.Spec.OTLPEndpoint != "" {
-		ctr.WithEnv(env("RINGKV_OTLP_ENDPOINT", c.Spec.OTLPEndpoint)) // older versions ignore it
+		ctr.WithEnv(env("RINGKV_OTLP_ENDPOINT", c.Spec.OTLPEndpoint)) // releases before 0.2.0 ignore it
 	}
 	if c.Spec.Storage.Tiering {
-		ctr.WithEnv(env("RINGKV_TIERING", "true")) // older versions ignore it
+		ctr.WithEnv(env("RINGKV_TIERING", "true")) // releases before 0.4.0 ignore it
 	}
 	if r := c.Spec.Resources; len(r.Limits)+len(r.Requests)+len(r.Claims) > 0 {
 		ctr.WithResources(convert[corev1ac.ResourceRequirementsApplyConfiguration](r))

@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// serveSentinel applies spec.sentinel through the environment, which older versions ignore. A TLS port waits until the pod has a
+// serveSentinel applies spec.sentinel through the environment, which releases before 0.4.0 ignore. A TLS port waits until the pod has a
 // certificate, without which the node would not start.
 func serveSentinel(ctr *corev1ac.ContainerApplyConfiguration, desired v1alpha1.SentinelSpec, hasCertificate bool) {
 	if len(desired.MasterNames) > 0 {

@@ -46,7 +46,7 @@ type Store struct {
 	cachedAt time.Time
 	orphan   bool      // left by a deleted KVCluster and not written since
 	uid      types.UID // of the ConfigMap; empty if there is none, or it is not this cluster's
-	owned    bool      // an earlier release made the KVCluster its owner
+	owned    bool      // a release before 0.3.0 made the KVCluster its owner
 }
 
 // CacheTTL is how long a cached record is used.
@@ -167,7 +167,7 @@ func (s *Store) Object() *corev1.ConfigMap {
 	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: s.key.Namespace, Name: s.key.Name, UID: s.uid}}
 }
 
-// Disown removes the owner reference that an earlier release put on the ConfigMap.
+// Disown removes the owner reference that a release before 0.3.0 put on the ConfigMap.
 func (s *Store) Disown(ctx context.Context) error {
 	s.mu.Lock()
 	owned := s.owned

@@ -60,7 +60,7 @@ type logIndex struct {
 	size  int64     // of the stored header and index; set by readIndex
 }
 
-// LogOrigin describes the writer of a log object. Earlier releases recorded only the version.
+// LogOrigin describes the writer of a log object. Releases before 0.4.0 recorded only the version.
 type LogOrigin struct {
 	Version  string           `json:"version"` // of the binary
 	Identity cluster.Identity `json:"identity,omitzero"`

@@ -66,7 +66,7 @@ type Manifest struct {
 	Name      string `json:"name"`
 	ClusterID string `json:"clusterID"`
 	Version   string `json:"version"` // version of the binary that wrote it
-	// Identity and Spec come from the cluster's backup settings; earlier releases did not record them.
+	// Identity and Spec come from the cluster's backup settings; releases before 0.3.0 did not record them.
 	Identity cluster.Identity `json:"identity,omitzero"`
 	Spec     string           `json:"spec,omitempty"`
 	// RestoredFrom is the ID of the cluster from whose backup this cluster was restored.
@@ -171,7 +171,7 @@ func appendChecksum(open []byte) []byte {
 	return fmt.Appendf(slices.Clip(open), `%s%08x"}`, checksumField, crc32.Checksum(open, castagnoli))
 }
 
-// hasWrongChecksum reports whether a manifest does not match its checksum. Earlier releases wrote no checksum.
+// hasWrongChecksum reports whether a manifest does not match its checksum. Releases before 0.4.0 wrote no checksum.
 func hasWrongChecksum(content []byte) bool {
 	i := bytes.LastIndex(content, []byte(checksumField))
 	return i >= 0 && !bytes.Equal(appendChecksum(content[:i]), bytes.TrimSpace(content))

@@ -17,11 +17,11 @@ type startMarker struct {
 	Name     string         `json:"name"`
 	At       cluster.Millis `json:"at"`       // start of the first attempt
 	Attempts int            `json:"attempts"` // so far
-	// Identity and RestoredFrom are as in the Manifest. Earlier releases did not record them.
+	// Identity and RestoredFrom are as in the Manifest. Releases before 0.4.0 did not record them.
 	Identity     cluster.Identity `json:"identity,omitzero"`
 	RestoredFrom string           `json:"restoredFrom,omitempty"`
 	// Taken is set once the manifest is saved. It distinguishes a backup that has lost its manifest from one that was interrupted,
-	// which the next manager restarts. Earlier releases never set it.
+	// which the next manager restarts. Releases before 0.4.0 never set it.
 	Taken cluster.Millis `json:"taken,omitempty"`
 }
 

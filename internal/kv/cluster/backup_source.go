@@ -24,7 +24,7 @@ func (i Identity) String() string {
 // BackupSource summarizes the backups of one cluster in a location.
 type BackupSource struct {
 	ClusterID string `json:"clusterID"`
-	// Identity is the newest one that its backups record. Backups of earlier releases have none.
+	// Identity is the newest one that its backups record. Backups of releases before 0.3.0 have none.
 	Identity Identity `json:"identity,omitzero"`
 	// RestoredFrom is the ID of the cluster whose backup this one started with.
 	RestoredFrom string `json:"restoredFrom,omitempty"`

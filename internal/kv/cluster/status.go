@@ -97,7 +97,7 @@ type PeerTLSStatus struct {
 	Required bool `json:"required,omitempty"`
 	// Expires is when the node's certificate or its CA expires.
 	Expires Millis `json:"expires,omitempty"`
-	// RenewBy is when the renewal of that certificate becomes overdue. Older versions omit it.
+	// RenewBy is when the renewal of that certificate becomes overdue. Releases before 0.4.0 omit it.
 	RenewBy Millis `json:"renewBy,omitempty"`
 	// Authorities are the hexadecimal SHA-256 fingerprints of the trusted CAs.
 	Authorities []string `json:"authorities,omitempty"`

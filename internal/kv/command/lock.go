@@ -53,7 +53,7 @@ type Lock struct {
 	NoWait bool
 	// AvoidsWaiters makes the request fail if a client is blocked on one of the keys.
 	AvoidsWaiters bool
-	// Overdraws allows the replies to the lock's program to exceed the memory budget. Earlier releases have no budget
+	// Overdraws allows the replies to the lock's program to exceed the memory budget. Releases before 0.3.0 have no budget
 	// and ignore the flag.
 	Overdraws   bool
 	Coordinator string // the ID of the node that coordinates the transaction, or a digest of it

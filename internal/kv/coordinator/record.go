@@ -42,7 +42,7 @@ func (r *Record) Clone() *Record {
 	return &c
 }
 
-// HasMerges reports whether the map lists a merge. Stores then use a format that earlier versions reject, because those would
+// HasMerges reports whether the map lists a merge. Stores then use a format that releases before 0.4.0 reject, because those would
 // take merged partitions for lost ones, and drop the merges when they save the record.
 func (r *Record) HasMerges() bool {
 	return r.Map != nil && slices.ContainsFunc(r.Map.Splits, func(s ring.Split) bool { return s.Merge != 0 })

@@ -21,7 +21,7 @@ var _ replica.Host = (*shard)(nil)
 // SendSnapshot implements replica.Host.
 func (s *shard) SendSnapshot(to cluster.NodeID, h replica.SnapshotHeader, body io.ReadCloser, done func(error)) {
 	if m := s.node.router.Map(); m == nil || m.Format() < formats.Merges {
-		h.History = nil // the receiver may run an earlier release
+		h.History = nil // the receiver may run a release before 0.4.0
 	}
 	s.node.rt.Background(func() {
 		defer body.Close()

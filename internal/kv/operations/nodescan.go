@@ -16,7 +16,7 @@ import (
 //	|   start   |     partition      | F| start  |  position  |
 //	+-----------+--------------------+--+--------+------------+
 //
-// If F is clear, as in all cursors of versions up to 888013c, only the upper bits hold the start time, in ScanUnits
+// If F is clear, as in all cursors of 0.1.0, only the upper bits hold the start time, in ScanUnits
 // since 1970 modulo 128, so a scan may take 21 hours. F is set during the first hour of a scan. Both fields then hold
 // the start time in fineUnits, which leaves the client another hour to pause. The finer unit keeps a node from scanning
 // partitions that it lost well before the scan started.

@@ -23,7 +23,7 @@ type Wait struct {
 	Since uint64
 	// Lost is set if a leader failed after Since without reporting the outcome.
 	Lost bool
-	// Attempts holds the Term and Age of a pop that is Lost. They are 0 if its node runs an earlier version.
+	// Attempts holds the Term and Age of a pop that is Lost. They are 0 if its node runs a release before 0.4.0.
 	Attempts Forwarding
 	// Ticket, unless it is 0, identifies a client that is blocked on keys in several partitions. It is the same for the watches of
 	// its keys and for the pops that follow them. It needs formats.Workspaces.

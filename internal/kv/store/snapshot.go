@@ -269,7 +269,7 @@ func (sn *Snapshot) format() uint32 {
 	switch {
 	case sn.incoming.status != CopyStatus{}:
 		format = formatWithCopy
-	case len(sn.staged) > 0, len(sn.metadata.namespaces[Replication]) > 0: // older versions would take the namespace for damage
+	case len(sn.staged) > 0, len(sn.metadata.namespaces[Replication]) > 0: // releases before 0.4.0 would take the namespace for damage
 		format = formatWithStaged
 	case sn.metadata.count() > 0:
 		format = snapshotFormat

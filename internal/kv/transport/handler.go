@@ -129,7 +129,7 @@ type SnapshotHeader struct {
 	// size that is verified.
 	Size int64  `json:"size,omitempty"`
 	Meta []byte `json:"meta,omitempty"` // opaque to the transport
-	// History holds the partition's recent changes, and is also opaque. Earlier releases reject a header above 1 MiB.
+	// History holds the partition's recent changes, and is also opaque. Releases before 0.4.0 reject a header above 1 MiB.
 	History []byte `json:"history,omitempty"`
 	// Cold is set if the sender keeps most of the data on its volume. A receiver may ignore it.
 	Cold bool `json:"cold,omitempty"`

@@ -159,7 +159,7 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 	}
 }
 
-// selects reports whether a backup can be of the selected cluster. Nodes of earlier releases ignore the selection.
+// selects reports whether a backup can be of the selected cluster. Nodes of releases before 0.3.0 ignore the selection.
 func selects(selector string, b *cluster.Backup) bool {
 	return selector == "" || (&cluster.BackupSource{ClusterID: b.ClusterID, Identity: b.Identity}).Matches(selector)
 }

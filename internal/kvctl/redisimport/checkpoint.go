@@ -18,7 +18,7 @@ const (
 )
 
 // checkpoint records how far a server has been copied. It is stored in the cluster as the position followed by JSON;
-// earlier releases wrote and read only the position.
+// releases before 0.3.0 wrote and read only the position.
 type checkpoint struct {
 	Position `json:"-"`
 	// Rules are the rules used for the copy so far.

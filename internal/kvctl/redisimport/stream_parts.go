@@ -20,7 +20,7 @@ const (
 )
 
 // fitsRestore reports whether a stream can be written with one short RESTORE. Producer IDs and released entries are written
-// with their own commands, so that a cluster of an earlier version fails instead of dropping them.
+// with their own commands, so that a cluster of a release before 0.4.0 fails instead of dropping them.
 func fitsRestore(e *rdb.Entry, s *rdb.Stream) bool {
 	pending := 0
 	for _, g := range s.Groups {

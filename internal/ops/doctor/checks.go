@@ -229,7 +229,7 @@ const (
 // isDiskBelow reports whether less than a fraction of a node's disk is free. That does not matter on a large, shared disk whose free
 // space alone would be a sufficient volume.
 func isDiskBelow(s *cluster.NodeStatus, fraction float64) bool {
-	data := cmp.Or(s.DiskData, s.MemoryUsed) // earlier releases do not report DiskData
+	data := cmp.Or(s.DiskData, s.MemoryUsed) // releases before 0.3.0 do not report DiskData
 	return float64(s.DiskFree) < fraction*float64(s.DiskTotal) && s.DiskFree < max(volumeFactor*data, minVolume)
 }
 

@@ -96,7 +96,7 @@ func (f *function) upvalue(v *variable) int {
 	return i
 }
 
-// namedLabel is the target of goto. Lua 5.1 has neither, but earlier releases accepted both.
+// namedLabel is the target of goto. Lua 5.1 has neither, but 0.2.0 accepted both.
 type namedLabel struct {
 	label
 	block   *block

@@ -74,7 +74,7 @@ type Archiver struct {
 	unchecked      *backup.HistoryEnd        // see checkHistory
 	rollback       cluster.Millis            // see backup.LastRollback
 	ownAfter       map[uint32]uint64         // see steps.OwnLogAfter
-	peersActive    bool                      // other nodes have shipped entries recently; earlier versions send no notices
+	peersActive    bool                      // other nodes have shipped entries recently; releases before 0.4.0 send no notices
 	peersVersion   uint64                    // activity.version when the last object was written
 	peersWereQuiet bool                      // it was the same for the object before
 	lastRefresh    int64                     // monotonic time of the last refreshShipped; 0 if never
