@@ -41,14 +41,14 @@ func (r *release) image() error {
 	if err != nil {
 		return err
 	}
-	config, err := configOf(string(dockerfile))
+	config, err := parseDockerfile(string(dockerfile))
 	if err != nil {
 		return err
 	}
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
 	var single []singleImage
 	for _, p := range r.platforms {
-		if p.system != "linux" {
+		if p.os != "linux" {
 			continue
 		}
 		image, err := r.imageFor(p, config)
@@ -56,9 +56,9 @@ func (r *release) image() error {
 			return err
 		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{
-			Platform: &v1.Platform{OS: p.system, Architecture: p.processor},
+			Platform: &v1.Platform{OS: p.os, Architecture: p.arch},
 		}})
-		one, err := singleOf(image, imageName+":"+r.number()+"-"+p.processor)
+		one, err := newSingleImage(image, imageName+":"+r.number()+"-"+p.arch)
 		if err != nil {
 			return err
 		}
@@ -85,11 +85,11 @@ func (r *release) image() error {
 		if err != nil || entry.IsDir() {
 			return err
 		}
-		below, err := filepath.Rel(dir, path)
+		relative, err := filepath.Rel(dir, path)
 		if err != nil {
 			return err
 		}
-		f, err := fromDisk(filepath.ToSlash(below), 0o644, path)
+		f, err := fromDisk(filepath.ToSlash(relative), 0o644, path)
 		files = append(files, f)
 		return err
 	})
@@ -100,7 +100,7 @@ func (r *release) image() error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(writeTar(out, r.made, files), out.Close())
+	return errors.Join(writeTar(out, r.commitTime, files), out.Close())
 }
 
 // singleImage describes a single-architecture image for `docker load`. Docker's classic image store does not support
@@ -111,7 +111,7 @@ type singleImage struct {
 	Layers   []string
 }
 
-func singleOf(image v1.Image, name string) (singleImage, error) {
+func newSingleImage(image v1.Image, name string) (singleImage, error) {
 	manifest, err := image.Manifest()
 	if err != nil {
 		return singleImage{}, err
@@ -128,14 +128,14 @@ func (r *release) imageFor(p platform, config v1.Config) (v1.Image, error) {
 	const user = 65532 // owner of the data directory; see the Dockerfile
 	files := []file{{name: "kvnode-data/", mode: 0o755, owner: user}}
 	for _, program := range []string{"manager", "kvnode", "kvctl"} {
-		f, err := fromDisk(program, 0o755, filepath.Join(r.programs[p], program))
+		f, err := fromDisk(program, 0o755, r.binaries[p][program])
 		if err != nil {
 			return nil, err
 		}
 		files = append(files, f)
 	}
 	var content bytes.Buffer
-	if err := writeTar(&content, r.made, files); err != nil {
+	if err := writeTar(&content, r.commitTime, files); err != nil {
 		return nil, err
 	}
 	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
@@ -145,24 +145,24 @@ func (r *release) imageFor(p platform, config v1.Config) (v1.Image, error) {
 		return nil, err
 	}
 	image := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
-	about, err := image.ConfigFile()
+	configFile, err := image.ConfigFile()
 	if err != nil {
 		return nil, err
 	}
-	about = about.DeepCopy()
-	about.OS, about.Architecture, about.Created, about.Config = p.system, p.processor, v1.Time{Time: r.made}, config
-	about.Config.Labels["org.opencontainers.image.version"] = r.number()
-	if image, err = mutate.ConfigFile(image, about); err != nil {
+	configFile = configFile.DeepCopy()
+	configFile.OS, configFile.Architecture, configFile.Created, configFile.Config = p.os, p.arch, v1.Time{Time: r.commitTime}, config
+	configFile.Config.Labels["org.opencontainers.image.version"] = r.number()
+	if image, err = mutate.ConfigFile(image, configFile); err != nil {
 		return nil, err
 	}
 	return mutate.Append(image, mutate.Addendum{
-		Layer: layer, History: v1.History{Created: v1.Time{Time: r.made}, CreatedBy: "ringkv " + r.version},
+		Layer: layer, History: v1.History{Created: v1.Time{Time: r.commitTime}, CreatedBy: "ringkv " + r.version},
 	})
 }
 
-// configOf returns the image configuration of a Dockerfile. It supports only the instructions that the project's
+// parseDockerfile returns the image configuration of a Dockerfile. It supports only the instructions that the project's
 // Dockerfile uses.
-func configOf(dockerfile string) (v1.Config, error) {
+func parseDockerfile(dockerfile string) (v1.Config, error) {
 	config := v1.Config{Labels: map[string]string{}}
 	last := dockerfile[strings.LastIndex(dockerfile, "\nFROM ")+1:]
 	for line := range strings.Lines(strings.ReplaceAll(last, "\\\n", " ")) {

@@ -1,5 +1,5 @@
-// Command release builds the release artifacts from the last commit. Building needs no network access beyond that of
-// `go build`.
+// Command release builds the release artifacts from the last commit. It runs GoReleaser, and adds the image, the manifests
+// and the checksums.
 //
 //	release make   -version v0.1.0 -out DIR   # binaries, packages, image, chart, manifests, checksums
 //	release set    -version v0.2.0            # writes the next version into the source
@@ -19,8 +19,8 @@ import (
 
 const usage = "usage: release make|set|push [flags]; use --help after a subcommand to list its flags"
 
-// versionForm matches a semantic version tag.
-var versionForm = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
+// versionPattern matches a semantic version tag.
+var versionPattern = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
 
 func main() {
 	if err := run(os.Args[1:]); err != nil {
@@ -33,18 +33,18 @@ func run(arguments []string) error {
 	if len(arguments) == 0 {
 		return errors.New(usage)
 	}
-	top, err := output(".", "git", "rev-parse", "--show-toplevel")
+	root, err := output(".", "git", "rev-parse", "--show-toplevel")
 	if err != nil {
 		return err
 	}
 	var (
 		flags   = flag.NewFlagSet("release "+arguments[0], flag.ContinueOnError)
 		version = flags.String("version", "", "the version, such as v0.1.0 (default: the tag of the last commit)")
-		out     = flags.String("out", filepath.Join(top, "build", "release"), "output directory")
+		out     = flags.String("out", filepath.Join(root, "build", "release"), "output directory")
 		key     = flags.String("key", "", "file with an SSH key that signs the checksums")
 		image   = flags.String("image", "", "repository for the image, such as ghcr.io/ringkv/ringkv")
 		check   = flags.Bool("check", false,
-			"build only for this platform, with the version in the source, and skip artifacts that need other tools")
+			"build only for this platform, with the version in the source, and skip the SBOMs")
 	)
 	if err := flags.Parse(arguments[1:]); err != nil {
 		return err
@@ -56,26 +56,26 @@ func run(arguments []string) error {
 		return push(filepath.Join(*out, imageFile), *image)
 	}
 	if *version == "" && *check {
-		number, err := numberIn(top)
+		number, err := sourceVersion(root)
 		if err != nil {
 			return err
 		}
 		*version = "v" + number
 	}
 	if *version == "" && arguments[0] == "make" {
-		if *version, err = output(top, "git", "describe", "--exact-match", "--tags", "HEAD"); err != nil {
+		if *version, err = output(root, "git", "describe", "--exact-match", "--tags", "HEAD"); err != nil {
 			return errors.New("the last commit has no tag: specify a version, such as make release VERSION=v0.1.0")
 		}
 	}
-	if !versionForm.MatchString(*version) {
+	if !versionPattern.MatchString(*version) {
 		return fmt.Errorf("version %q: must look like v0.1.0 or v0.2.0-rc.1", *version)
 	}
 	switch arguments[0] {
 	case "make":
-		r := &release{version: *version, top: top, out: *out, key: *key, platforms: platforms, check: *check}
+		r := &release{version: *version, root: root, out: *out, key: *key, check: *check}
 		return r.make()
 	case "set":
-		return setNumber(top, strings.TrimPrefix(*version, "v"))
+		return setVersion(root, strings.TrimPrefix(*version, "v"))
 	}
 	return errors.New(usage)
 }
@@ -84,11 +84,11 @@ func run(arguments []string) error {
 func output(dir, program string, arguments ...string) (string, error) {
 	cmd := exec.Command(program, arguments...)
 	cmd.Dir = dir
-	var problems strings.Builder
-	cmd.Stderr = &problems
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
 	text, err := cmd.Output()
 	if err != nil {
-		return "", fmt.Errorf("%s: %w\n%s", cmd, err, problems.String())
+		return "", fmt.Errorf("%s: %w\n%s", cmd, err, stderr.String())
 	}
 	return strings.TrimSpace(string(text)), nil
 }

@@ -40,11 +40,12 @@ func write(t *testing.T, files map[string]string) string {
 func TestPushedImageMatchesDockerfile(t *testing.T) {
 	dockerfile, err := os.ReadFile("../../Dockerfile")
 	must(t, err)
-	r := &release{version: "v1.2.3", made: noon, out: t.TempDir(), work: t.TempDir(),
+	r := &release{version: "v1.2.3", commitTime: noon, out: t.TempDir(), work: t.TempDir(),
 		source:   write(t, map[string]string{"Dockerfile": string(dockerfile)}),
-		programs: map[platform]string{}, platforms: []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "arm64"}}}
+		binaries: map[platform]map[string]string{}, platforms: []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "arm64"}}}
 	for _, p := range r.platforms {
-		r.programs[p] = write(t, map[string]string{"kvctl": "a", "kvnode": p.processor, "manager": "c"})
+		dir := write(t, map[string]string{"kvctl": "a", "kvnode": p.arch, "manager": "c"})
+		r.binaries[p] = map[string]string{"kvctl": dir + "/kvctl", "kvnode": dir + "/kvnode", "manager": dir + "/manager"}
 	}
 	must(t, r.image())
 	first, err := os.ReadFile(filepath.Join(r.out, imageFile))
@@ -57,14 +58,14 @@ func TestPushedImageMatchesDockerfile(t *testing.T) {
 		t.Error("the image is not reproducible")
 	}
 
-	for _, processor := range []string{"amd64", "arm64"} { // as `docker load` names them
-		tag, err := name.NewTag(imageName + ":1.2.3-" + processor)
+	for _, arch := range []string{"amd64", "arm64"} { // as `docker load` names them
+		tag, err := name.NewTag(imageName + ":1.2.3-" + arch)
 		must(t, err)
 		image, err := tarball.ImageFromPath(filepath.Join(r.out, imageFile), &tag)
 		must(t, err)
 		config, err := image.ConfigFile()
 		must(t, err)
-		if config.Architecture != processor || len(config.RootFS.DiffIDs) != 1 {
+		if config.Architecture != arch || len(config.RootFS.DiffIDs) != 1 {
 			t.Errorf("%s: %+v", tag, config)
 		}
 	}
@@ -75,16 +76,16 @@ func TestPushedImageMatchesDockerfile(t *testing.T) {
 	must(t, push(filepath.Join(r.out, imageFile), repository))
 	numbered, err := name.NewTag(repository + ":1.2.3")
 	must(t, err)
-	for processor, tag := range map[string]name.Tag{"amd64": numbered, "arm64": numbered.Context().Tag("latest")} {
-		image, err := remote.Image(tag, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: processor}))
+	for arch, tag := range map[string]name.Tag{"amd64": numbered, "arm64": numbered.Context().Tag("latest")} {
+		image, err := remote.Image(tag, remote.WithPlatform(v1.Platform{OS: "linux", Architecture: arch}))
 		must(t, err)
 		config, err := image.ConfigFile()
 		must(t, err)
 		c := config.Config
-		if config.Architecture != processor || c.User != "65532:65532" || strings.Join(c.Cmd, " ") != "/kvnode --bind=0.0.0.0" ||
+		if config.Architecture != arch || c.User != "65532:65532" || strings.Join(c.Cmd, " ") != "/kvnode --bind=0.0.0.0" ||
 			strings.Join(c.Env, " ") != "PATH=/" ||
 			c.Labels["org.opencontainers.image.title"] != "ringkv" || c.Labels["org.opencontainers.image.version"] != "1.2.3" {
-			t.Errorf("%s: %+v", processor, config)
+			t.Errorf("%s: %+v", arch, config)
 		}
 	}
 	if err := push(filepath.Join(r.out, imageFile), ""); err == nil {
@@ -104,10 +105,10 @@ func TestVersionMismatchIsDetectedAndFixed(t *testing.T) {
 		_, err := output(source, "git", strings.Fields(arguments)...)
 		must(t, err)
 	}
-	must(t, checkNumbers(source, "0.1.0"))
-	must(t, setNumber(source, "0.2.0-rc.1"))
-	must(t, checkNumbers(source, "0.2.0-rc.1"))
-	err := checkNumbers(source, "0.1.0")
+	must(t, checkVersions(source, "0.1.0"))
+	must(t, setVersion(source, "0.2.0-rc.1"))
+	must(t, checkVersions(source, "0.2.0-rc.1"))
+	err := checkVersions(source, "0.1.0")
 	if err == nil {
 		t.Fatal("the version mismatch was not detected")
 	}
@@ -116,7 +117,7 @@ func TestVersionMismatchIsDetectedAndFixed(t *testing.T) {
 			t.Errorf("%q does not name %s", err, file)
 		}
 	}
-	if n, err := numberIn(source); n != "0.2.0-rc.1" {
+	if n, err := sourceVersion(source); n != "0.2.0-rc.1" {
 		t.Errorf("source version: got %q, %v", n, err)
 	}
 	chart, err := os.ReadFile(filepath.Join(source, "charts/ringkv/Chart.yaml"))
@@ -126,55 +127,60 @@ func TestVersionMismatchIsDetectedAndFixed(t *testing.T) {
 	}
 }
 
-func TestDebianPackageContents(t *testing.T) {
-	if _, err := exec.LookPath("dpkg-deb"); err != nil {
-		t.Skip("requires dpkg-deb")
-	}
-	source, err := filepath.Abs("../..")
+// stubRepository returns a repository with the real release configuration and stub programs, at version 0.2.0-rc.1.
+func stubRepository(t *testing.T) string {
+	t.Helper()
+	const program = "package main\nfunc main() {}"
+	root := write(t, map[string]string{
+		"go.mod":                      "module example.com/stub\ngo 1.26",
+		"cmd/kvctl/main.go":           program,
+		"cmd/kvnode/main.go":          program,
+		"cmd/manager/main.go":         program,
+		"hack/bundle/main.go":         `package main; import "os"; func main() { os.CopyFS(os.Args[3], os.DirFS("config/crd")) }`,
+		"internal/version/version.go": `package version; const Number = "0.1.0"`,
+	})
+	_, err := output("../..", "sh", "-c", `tar -cf - "$@" | tar -xof - -C "$0"`, root,
+		".gitignore", ".goreleaser.yaml", "Dockerfile", "LICENSE", "charts", "config", "hack/conda", "hack/krew", "hack/release/deb")
 	must(t, err)
-	r := &release{version: "v0.2.0-rc.1", made: noon, out: t.TempDir(), source: source}
-	made := filepath.Join(r.out, "ringkv_arm64.deb")
-	var packages [2][]byte
-	for i := range packages {
-		r.work = t.TempDir()
-		must(t, r.debian(platform{"linux", "arm64"}, []file{
-			{name: "usr/bin/kvctl", mode: 0o755, content: []byte("a program")}, {name: "usr/bin/kubectl-kv", target: "kvctl"},
-		}))
-		packages[i], err = os.ReadFile(made)
-		must(t, err)
-	}
-	if !bytes.Equal(packages[0], packages[1]) {
-		t.Error("the package is not reproducible")
-	}
-	version, err := output(".", "dpkg-deb", "--field", made, "Version", "Architecture")
+	_, err = output(root, "sh", "-c", "git init && git add .")
 	must(t, err)
-	if version != "Version: 0.2.0~rc.1\nArchitecture: arm64" {
-		t.Errorf("unexpected version: %s", version)
-	}
-	list, err := output(".", "dpkg-deb", "--contents", made)
+	must(t, setVersion(root, "0.2.0-rc.1"))
+	_, err = output(root, "git", "-c", "user.name=test", "-c", "user.email=test@example.com", "commit", "--no-gpg-sign", "-am", "Stub")
 	must(t, err)
-	for _, line := range []string{
-		"-rwxr-xr-x root/root", "./usr/bin/kubectl-kv -> kvctl", "./lib/systemd/system/ringkv.service", "./etc/default/ringkv",
-	} {
-		if !strings.Contains(list, line) {
-			t.Errorf("%s is not in\n%s", line, list)
-		}
-	}
+	return root
 }
 
-func TestKubectlPluginComesFromRelease(t *testing.T) {
-	source, err := filepath.Abs("../..")
-	must(t, err)
-	r := &release{version: "v1.2.3", made: noon, out: t.TempDir(), source: source, platforms: []platform{{"darwin", "arm64"}}}
-	must(t, writeArchive(filepath.Join(r.out, "ringkv_darwin_arm64.tar.gz"), noon, []file{
-		{name: "kvctl", mode: 0o755, content: []byte("a program")},
-	}))
-	must(t, r.plugin())
-	manifest, err := os.ReadFile(filepath.Join(r.out, "kv.yaml"))
-	must(t, err)
-	for _, part := range []string{"version: v1.2.3\n", "{os: darwin, arch: arm64}", "/releases/download/v1.2.3/ringkv_darwin_arm64.tar.gz\n"} {
-		if !strings.Contains(string(manifest), part) {
-			t.Errorf("%q is not in\n%s", part, manifest)
+func TestReleaseContentsAndReproducibility(t *testing.T) {
+	r := &release{version: "v0.2.0-rc.1", root: stubRepository(t), out: t.TempDir(), check: true}
+	expect := func(command string, parts ...string) string {
+		t.Helper()
+		text, err := output(r.out, "sh", "-c", command)
+		must(t, err)
+		for _, part := range parts {
+			if !strings.Contains(text, part) {
+				t.Errorf("%s: %q is not in\n%s", command, part, text)
+			}
 		}
+		return text
 	}
+	archive := "ringkv_" + host.String() + ".tar.gz"
+	must(t, r.make())
+	checksums := expect("cat SHA256SUMS", archive, imageFile, "install.yaml", "kv.yaml", "ringkv-bundle.tar.gz")
+
+	// Uncommitted changes and the time of the build must not affect the result.
+	must(t, os.WriteFile(filepath.Join(r.root, "LICENSE"), nil, 0o644))
+	time.Sleep(time.Second) // the resolution of timestamps in archives
+	must(t, r.make())
+	expect("cat SHA256SUMS", checksums)
+
+	expect("tar -tvf "+archive, " kvnode", " kubectl-kv -> kvctl", " LICENSE", " completions/_kvctl")
+	expect("tar -tvf ringkv-0.2.0-rc.1.tgz", " ringkv/Chart.yaml")
+	expect("cat kv.yaml", "version: v0.2.0-rc.1\n", "{os: "+host.os+", arch: "+host.arch+"}", "/download/v0.2.0-rc.1/"+archive)
+	if _, err := exec.LookPath("dpkg-deb"); err != nil || host.os != "linux" {
+		t.Skip("checking the Debian package requires Linux and dpkg-deb")
+	}
+	deb := "ringkv_" + host.arch + ".deb"
+	expect("dpkg-deb --info "+deb, "Version: 0.2.0~rc.1\n", "Architecture: "+host.arch, "postinst", "prerm", "postrm")
+	expect("dpkg-deb --info "+deb+" conffiles", "/etc/default/ringkv")
+	expect("dpkg-deb --contents "+deb, "-rwxr-xr-x root/root", "./usr/bin/kubectl-kv -> kvctl", "./lib/systemd/system/ringkv.service")
 }
