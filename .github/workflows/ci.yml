@@ -1,4 +1,4 @@
-# Runs the merge gate and the phases of `make qualify`, which call the same make targets as a contributor does.
+# Runs the merge gate, the phases of `make qualify`, the race detector, a vulnerability check and a macOS smoke test.
 name: CI
 
 on:
@@ -29,12 +29,39 @@ jobs:
           - make qualify PHASES='release measured quarantined'
           - make qualify PHASES='sim chaos limits'
           - make qualify PHASES='compat gitops demo'
+          - make test-race
+          - assets=$(hack/envtest) && KUBEBUILDER_ASSETS=$assets go test -race -short -timeout 40m ./internal/controller/...
     steps:
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # upgrade tests build earlier releases
       - uses: ./.github/actions/setup
+        with:
+          cache: ${{ strategy.job-index }}
       - run: ${{ matrix.command }}
+
+  vulncheck:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version: stable # as for releases; the standard library is checked too
+      - run: make vulncheck
+
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: make build demo
+      - run: go test -short ./internal/kv/vfs/... ./internal/kv/wal/... ./internal/kv/transport/... ./internal/tcp/...
+        env:
+          RINGKV_MEASURE: 0
 
   e2e:
     runs-on: ubuntu-24.04

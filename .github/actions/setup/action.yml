@@ -1,5 +1,9 @@
 name: Set up
 description: Install Go, micromamba and the Debian packages that the tests need, and restore the built tools.
+inputs:
+  cache:
+    description: A name that distinguishes the caches of the jobs in a matrix.
+    default: all
 runs:
   using: composite
   steps:
@@ -13,7 +17,7 @@ runs:
     - uses: actions/cache@v4
       with:
         path: ~/.cache/ringkv
-        key: tools-${{ github.job }}-${{ hashFiles('hack/tools/**/go.sum', 'hack/redis-servers') }}
+        key: tools-${{ github.job }}-${{ inputs.cache }}-${{ hashFiles('go.mod', 'hack/tools/**/go.sum', 'hack/redis-servers') }}
     - shell: bash
       run: |
         git config --global --add safe.directory "$GITHUB_WORKSPACE"
