@@ -133,6 +133,12 @@ func (r *results) lines(chart string) (out []series) {
 func (r *results) markdown() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\nMachine: %s.\n", r.Machine)
+	isOneRun := len(r.Comparisons) > 0 && !slices.ContainsFunc(r.Comparisons, func(c comparison) bool {
+		return c.Commit != r.Machine.Commit || c.Processors != r.Machine.processors()
+	})
+	if isOneRun {
+		fmt.Fprintln(&b, provenance(r.Comparisons, r.Machine.processors()))
+	}
 	for _, t := range topics {
 		rows := slices.DeleteFunc(slices.Clone(r.Comparisons), func(c comparison) bool { return c.Group != t.group })
 		if len(rows) == 0 {
@@ -144,7 +150,9 @@ func (r *results) markdown() string {
 		}
 		fmt.Fprintf(&b, "\n## %s\n\n", t.title)
 		writeTable(&b, subject, rows)
-		fmt.Fprintf(&b, "\n%s\n", provenance(rows, r.Machine.processors()))
+		if !isOneRun {
+			fmt.Fprintf(&b, "\n%s\n", provenance(rows, r.Machine.processors()))
+		}
 	}
 	return b.String()
 }
