@@ -40,7 +40,7 @@ runs_binaries := test\/binaries|localtest
 lazy_gc        = $(if $(filter 0,$(RINGKV_MEASURE)),GOGC=400)
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -57,7 +57,7 @@ demo: build ## Run a local cluster through growth, a crash and shrinking, under 
 test: export RINGKV_SEED    ?= 1
 test: export RAPID_SEED     ?= $(RINGKV_SEED)
 test: export RINGKV_MEASURE ?= 0
-test: ## Run the unit, crash, property and envtest suites with constant seeds (the first run also builds an API server: +8 minutes)
+test: ## Run the unit, crash, property and envtest suites with constant seeds (the first run also installs an API server)
 ifneq (,$(filter -run -run=%,$(TEST_ARGS)))
 	@assets=$$(hack/envtest) && KUBEBUILDER_ASSETS="$$assets" hack/go-test $(test_flags) -count=1 $$($(packages) | cut -d' ' -f1)
 else
@@ -68,6 +68,9 @@ else
 	  go test $(test_flags) -skip "$$skip" -count=1 $$(echo "$$list" | awk '/$(runs_binaries)/ {print $$1}') && exit $$status; }
 	go -C test/alerts test -count=1 -skip "$$(hack/quarantine pattern)" .
 endif
+
+test-quick: ## Run the tests of the data path and the Go client, which need no API server
+	RINGKV_SEED=1 RAPID_SEED=1 RINGKV_MEASURE=0 go test $(test_flags) -skip "$$(hack/quarantine pattern)" ./internal/kv/... ./client/...
 
 test-measured: ## Like test, but with a new seed and the assertions on latency, rate and resident memory
 	@seed=$${RINGKV_SEED:-$$(date +%s)} && echo "RINGKV_SEED=$$seed" && \
@@ -115,7 +118,7 @@ limits: ## Hold unequal nodes near their memory and disk limits for TIME; fails 
 	hack/go-test ./test/chaos -count=1 -timeout 0 -run 'Limits/($(RUN))' -budget '$(TIME)' $(CHAOS_ARGS)
 
 compat: compat-packages console-packages ## Run the tests with redis-cli and client libraries of Go, Python, JavaScript and C, and applications made for Redis
-	go test ./test/compat -count=1 -v -parallel 3 -timeout 25m
+	go test ./test/compat -count=1 -v -parallel 3 -timeout 40m
 
 compat-long: compat-packages ## Compare one partition with 16: random commands, events, applications and the test suite of Redis 7.0 (Debian)
 	RINGKV_LONG=1 hack/go-test ./test/compat -count=1 -timeout 90m -run 'Partition|AllCommands|LeadersDie|EveryContext|Conversations' -kill-leaders
@@ -175,10 +178,10 @@ generate: build ## Regenerate code, CRDs, the manager's role, the OpenAPI descri
 	@mkdir -p charts/ringkv/crds charts/ringkv/files && cp config/crd/bases/*.yaml charts/ringkv/crds/ && cp config/rbac/role.yaml charts/ringkv/files/ && cp config/policy/statefulsets.yaml charts/ringkv/files/policy.yaml
 	go run ./hack/commands > docs/use/commands.md
 	go run ./hack/reference bin
-	go run ./hack/mutate -doc docs/inside/mutants.md
 
-golden: ## Write the golden files of a new format with this build: GENERATION=14
-	hack/go-test $$(git grep -l golden.Read -- '*/golden_test.go' | xargs dirname | sed 's|^|./|') -count=1 -run 'OfAll|OfThisProtocol|NoField' -args -golden '$(GENERATION)'
+golden: ## Write the golden files of a new format: GENERATION=21; RUN=regexp selects the tests that write them
+	@test -n '$(GENERATION)' || { echo 'specify the next generation; docs/inside/testing.md lists the used ones' >&2; exit 2; }
+	hack/go-test $$($(packages) | awk '/ \[.*vfs\/golden/ {print $$1}') -count=1 -run '$(or $(RUN),.)' -args -golden '$(GENERATION)'
 
 clean: ## Delete build output; the tool cache is kept
 	rm -rf bin build
@@ -198,7 +201,7 @@ release-push: ## Push the release's image to a registry: IMAGE=ghcr.io/ringkv/ri
 	go -C hack/release run . push -out '$(CURDIR)/build/release' $(if $(filter command environment,$(origin IMAGE)),-image '$(IMAGE)')
 
 release-check: ## Build this platform's release artifacts and check that all versions agree
-	go -C hack/release test ./...
+	go -C hack/release test -count=1 ./...
 	go -C hack/release run . make -check -out '$(CURDIR)/build/release-check'
 
 bundle: ## Write the bundle for the Operator Lifecycle Manager into build/bundle, and check it

@@ -1,9 +1,9 @@
 // Command mutate runs mutation tests. Each mutant is a named source change that violates an invariant. The command
 // applies one mutant at a time and runs the tests that should detect it. A surviving mutant indicates a missing test.
 //
-//	go run ./hack/mutate                                # run all mutants
-//	go run ./hack/mutate -run lease                     # run those whose name matches
-//	go run ./hack/mutate -doc docs/inside/mutants.md    # only update the table in that page
+//	go run ./hack/mutate              # run all mutants
+//	go run ./hack/mutate -run lease   # run those whose name matches
+//	go run ./hack/mutate -list        # print them with their invariants and tests
 //
 // Source files are not modified: the changes are applied with the go command's -overlay flag.
 package main
@@ -20,17 +20,15 @@ import (
 
 func main() {
 	only := flag.String("run", "", "run only the mutants whose name matches this regular expression")
-	doc := flag.String("doc", "", "write the table of mutants between the markers of this page instead of running them")
+	list := flag.Bool("list", false, "print a table of all mutants instead of running them")
 	flag.Parse()
+	if *list {
+		fmt.Print(table(mutants))
+		return
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	var err error
-	if *doc != "" {
-		err = writeTable(*doc, mutants)
-	} else {
-		err = run(ctx, *only)
-	}
-	if err != nil {
+	if err := run(ctx, *only); err != nil {
 		fmt.Fprintln(os.Stderr, "mutate:", err)
 		os.Exit(1)
 	}
