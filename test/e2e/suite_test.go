@@ -100,6 +100,7 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 	tieringSpecs()
 	queueSpecs()
 	chaosSpecs()
+	lifecycleSpecs()
 	nodeUpgradeSpecs()
 	helmWaitSpecs()
 })

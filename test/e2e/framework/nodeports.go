@@ -19,6 +19,7 @@ import (
 // are ports on the control plane node, which no scenario disrupts.
 type NodePorts struct {
 	service localcluster.Addresses
+	tls     string
 	pods    []localcluster.Addresses // by ordinal
 }
 
@@ -31,18 +32,22 @@ func (kc *Cluster) ExposeNodePorts(ctx context.Context, pods int) *NodePorts {
 	addresses := controls.Items[0].Status.Addresses
 	i := slices.IndexFunc(addresses, func(a corev1.NodeAddress) bool { return a.Type == corev1.NodeInternalIP })
 	gomega.Expect(i).To(gomega.BeNumerically(">=", 0), "an address of the control plane")
-	at := func(s *corev1.Service) localcluster.Addresses {
+	portsOf := func(s *corev1.Service) map[int32]string {
 		port := map[int32]string{}
 		for _, p := range s.Spec.Ports {
 			gomega.Expect(p.NodePort).NotTo(gomega.BeZero(), "the Service %s has a node port for %d", s.Name, p.Port)
 			port[p.Port] = net.JoinHostPort(addresses[i].Address, strconv.Itoa(int(p.NodePort)))
 		}
+		return port
+	}
+	at := func(s *corev1.Service) localcluster.Addresses {
+		port := portsOf(s)
 		return localcluster.Addresses{RESP: port[6379], Cluster: port[6380], HTTP: port[8080]}
 	}
 
 	service := &corev1.Service{}
 	gomega.Expect(kc.env.Client.Get(ctx, kc.Key(), service)).To(gomega.Succeed())
-	e := &NodePorts{service: at(service)}
+	e := &NodePorts{service: at(service), tls: portsOf(service)[6389]}
 	for n := range pods {
 		// As inside Kubernetes, a redirected client reaches the pod even if it is not ready.
 		s := &corev1.Service{
@@ -65,6 +70,9 @@ func (kc *Cluster) ExposeNodePorts(ctx context.Context, pods int) *NodePorts {
 func (p *NodePorts) Addresses(pods int) []localcluster.Addresses {
 	return append([]localcluster.Addresses{p.service}, p.pods[:pods]...)
 }
+
+// TLS returns the address of the Service for Redis clients with TLS.
+func (p *NodePorts) TLS() string { return p.tls }
 
 // Resolve maps the address that a node announces to Redis Cluster clients to its external address, or "" if it has
 // none.
