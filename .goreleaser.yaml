@@ -44,6 +44,12 @@ archives:
         info: &file {owner: root, group: root, mode: 0644, mtime: "{{ .CommitDate }}"}
       - {src: build/completions, dst: completions, info: *file}
       - {src: build/kubectl-kv, strip_parent: true, info: {<<: *file, mode: 0777}}
+  - id: plugin # krew rejects archives with symbolic links
+    ids: [kvctl]
+    name_template: "kubectl-kv_{{ .Os }}_{{ .Arch }}"
+    builds_info: {owner: root, group: root}
+    files:
+      - {src: LICENSE, info: *file}
   - id: chart
     meta: true
     name_template: "ringkv-{{ .Version }}"
@@ -84,13 +90,26 @@ nfpms:
       preremove: hack/release/deb/prerm
       postremove: hack/release/deb/postrm
 
+krews:
+  - name: kv
+    ids: [plugin]
+    skip_upload: true
+    url_template: "https://github.com/ringkv/ringkv/releases/download/{{ .Tag }}/{{ .ArtifactName }}"
+    homepage: https://github.com/ringkv/ringkv
+    short_description: Manage ringkv clusters and their data
+    description: |
+      Shows the status of a KVCluster, diagnoses problems, previews and applies changes, reads and writes keys, and takes and
+      restores backups. It reads the cluster's password from its Secret automatically.
+    caveats: |
+      The operator must be installed: https://github.com/ringkv/ringkv/blob/main/docs/operate/install.md
+
 sboms:
   - artifacts: binary
     documents: ["{{ .Binary }}_{{ .Os }}_{{ .Arch }}.cdx.json"]
     cmd: cyclonedx-gomod
     args: [bin, -json, -std, -noserial, -notimestamp, -output, $document, $artifact]
 
-# The checksums must cover the image and the krew manifest, which hack/release writes afterwards.
+# The checksums must cover the image and install.yaml, which hack/release writes afterwards.
 checksum: {disable: true}
 changelog: {disable: true}
 release: {disable: true}

@@ -137,8 +137,9 @@ gitops: ## Check config/gitops with the argocd and flux programs (needs micromam
 	@argocd=$$(hack/conda argocd-cli=3.4.3) && flux=$$(hack/conda flux=2.8.8) && assets=$$(hack/envtest) && \
 	PATH="$${argocd%/*}:$${flux%/*}:$$PATH" KUBEBUILDER_ASSETS="$$assets" hack/go-test ./internal/controller -count=1 -run 'ArgoCD|Flux' -gitops
 
-test-race: ## Run the data path's tests under the race detector
-	CGO_ENABLED=1 go test -race -short -timeout 20m ./internal/kv/... ./internal/kvctl/load/...
+test-race: ## Run the tests of the data path and the operator under the race detector
+	assets=$$(hack/envtest) && KUBEBUILDER_ASSETS="$$assets" CGO_ENABLED=1 \
+	  go test -race -short -timeout 40m ./internal/controller/... ./internal/kv/... ./internal/kvctl/load/...
 
 lint: console-packages ## Check style, common mistakes and the allowed import directions
 	@linter=$$(hack/tool golangci-lint) && "$$linter" run

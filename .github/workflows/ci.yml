@@ -30,7 +30,6 @@ jobs:
           - make qualify PHASES='sim chaos limits'
           - make qualify PHASES='compat gitops demo'
           - make test-race
-          - assets=$(hack/envtest) && KUBEBUILDER_ASSETS=$assets go test -race -short -timeout 40m ./internal/controller/...
     steps:
       - uses: actions/checkout@v4
         with:

@@ -111,7 +111,7 @@ func (r *release) collectArtifacts() error {
 				r.binaries[p] = map[string]string{}
 			}
 			r.binaries[p][a.Name] = path
-		case "Archive", "Linux Package", "SBOM":
+		case "Archive", "Linux Package", "SBOM", "Krew Plugin Manifest":
 			content, err := os.ReadFile(path)
 			if err != nil {
 				return err

@@ -26,16 +26,3 @@ func (r *release) manifests() error {
 	}
 	return os.WriteFile(filepath.Join(r.out, "install.yaml"), text, 0o644)
 }
-
-// krewManifest writes the manifest for krew, the kubectl plugin manager. GoReleaser supports only archives with one binary.
-func (r *release) krewManifest() error {
-	arguments := []string{r.number(), "https://github.com/ringkv/ringkv/releases/download/" + r.version}
-	for _, p := range r.platforms {
-		arguments = append(arguments, filepath.Join(r.out, "ringkv_"+p.String()+".tar.gz"))
-	}
-	text, err := output(r.source, "hack/krew", arguments...)
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(r.out, "kv.yaml"), []byte(text+"\n"), 0o644)
-}

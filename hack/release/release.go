@@ -54,7 +54,6 @@ func (r *release) make() (err error) {
 		{"clone", r.clone},
 		{"version check", func() error { return checkVersions(r.source, r.number()) }},
 		{"GoReleaser", r.goreleaser},
-		{"krew manifest", r.krewManifest},
 		{"container image", r.image},
 		{"operator manifests", r.manifests},
 		{"checksums", r.checksums},

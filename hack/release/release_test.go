@@ -140,7 +140,7 @@ func stubRepository(t *testing.T) string {
 		"internal/version/version.go": `package version; const Number = "0.1.0"`,
 	})
 	_, err := output("../..", "sh", "-c", `tar -cf - "$@" | tar -xof - -C "$0"`, root,
-		".gitignore", ".goreleaser.yaml", "Dockerfile", "LICENSE", "charts", "config", "hack/conda", "hack/krew", "hack/release/deb")
+		".gitignore", ".goreleaser.yaml", "Dockerfile", "LICENSE", "charts", "config", "hack/conda", "hack/release/deb")
 	must(t, err)
 	_, err = output(root, "sh", "-c", "git init && git add .")
 	must(t, err)
@@ -175,7 +175,11 @@ func TestReleaseContentsAndReproducibility(t *testing.T) {
 
 	expect("tar -tvf "+archive, " kvnode", " kubectl-kv -> kvctl", " LICENSE", " completions/_kvctl")
 	expect("tar -tvf ringkv-0.2.0-rc.1.tgz", " ringkv/Chart.yaml")
-	expect("cat kv.yaml", "version: v0.2.0-rc.1\n", "{os: "+host.os+", arch: "+host.arch+"}", "/download/v0.2.0-rc.1/"+archive)
+	plugin := "kubectl-kv_" + host.String() + ".tar.gz"
+	expect("cat kv.yaml", "version: v0.2.0-rc.1\n", "bin: kvctl", "os: "+host.os, "arch: "+host.arch, "/download/v0.2.0-rc.1/"+plugin)
+	if files := expect("tar -tvf "+plugin, " kvctl", " LICENSE"); strings.Contains(files, "->") {
+		t.Errorf("krew rejects symbolic links:\n%s", files)
+	}
 	if _, err := exec.LookPath("dpkg-deb"); err != nil || host.os != "linux" {
 		t.Skip("checking the Debian package requires Linux and dpkg-deb")
 	}
