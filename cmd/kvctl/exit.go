@@ -70,6 +70,9 @@ func explainUnknownCommand(err error) error {
 	}
 	first, more, _ := strings.Cut(err.Error(), "\n")
 	what, program, _ := strings.Cut(first, " for ")
+	if what == `unknown command "set"` && strings.Contains(more, "put") { // its Redis name also resembles five other commands
+		return usageError{fmt.Errorf("%s: did you mean put?", what)}
+	}
 	if _, similar, found := strings.Cut(more, "Did you mean this?"); found {
 		return usageError{fmt.Errorf("%s: did you mean %s?", what, strings.Join(strings.Fields(similar), " or "))}
 	}

@@ -26,6 +26,7 @@ func TestSimplifyCanceled(t *testing.T) {
 
 func TestExplainUnknownCommand(t *testing.T) {
 	for word, want := range map[string]string{
+		"set":   `unknown command "set": did you mean put?`,
 		"staus": `unknown command "staus": did you mean start or stats or status?`,
 		"bogus": `unknown command "bogus": see kvctl --help`,
 	} {
@@ -33,4 +34,9 @@ func TestExplainUnknownCommand(t *testing.T) {
 		require.EqualError(t, explainUnknownCommand(err), want)
 		require.Equal(t, exitUsage, exitCode(explainUnknownCommand(err)))
 	}
+}
+
+func TestRestoreOfADirectoryNamesTheRightCommand(t *testing.T) {
+	_, _, err := openRereadable(t.TempDir(), nil)
+	require.ErrorContains(t, err, "run kvctl local --restore")
 }

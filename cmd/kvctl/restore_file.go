@@ -58,10 +58,14 @@ func openRereadable(path string, in io.Reader) (_ *os.File, cleanUp func(), _ er
 		if err != nil {
 			return nil, nil, err
 		}
-		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+		info, err := file.Stat()
+		if err == nil && info.Mode().IsRegular() {
 			return file, func() { _ = file.Close() }, nil
 		}
 		defer file.Close()
+		if err == nil && info.IsDir() {
+			return nil, nil, fmt.Errorf("%s is a directory, not a dump file: to restore a backup, run kvctl local --restore %[1]s", path)
+		}
 		in = file
 	}
 	file, cleanUp, err := temporaryFile()

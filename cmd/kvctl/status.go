@@ -135,7 +135,7 @@ func stateLines(s *target.Summary) (lines []string) {
 	case s.Leaderless > 0:
 		add("%s no leader right now", partitionsHave(s.Leaderless))
 	case !s.Available:
-		add("some nodes cannot serve all keys right now")
+		add("some nodes are down or not ready")
 	case s.Settled && slices.ContainsFunc(s.Nodes, func(n target.NodeSummary) bool { return n.Problem != "" }):
 		add("all replicas are in place, but some nodes report problems: run the doctor command")
 	case s.Settled:

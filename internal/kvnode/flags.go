@@ -188,6 +188,9 @@ var typeDescriptions = map[string]string{
 	"int": "an integer", "int64": "an integer", "bool": "true or false", "duration": "a duration such as 500ms, 30s or 5m",
 }
 
+// redisFlags maps options of redis-server to their equivalents.
+var redisFlags = map[string]string{"port": "resp-port", "maxmemory": "memory-limit", "maxclients": "max-connections"}
+
 // explainFlag rewrites a pflag error so that it says how to fix the flag.
 func explainFlag(err error) error {
 	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
@@ -197,7 +200,10 @@ func explainFlag(err error) error {
 		}
 		return fmt.Errorf("--%s %q: must be %s", f.Name, invalid.GetValue(), typeDescriptions[f.Value.Type()])
 	}
-	if _, ok := errors.AsType[*pflag.NotExistError](err); ok {
+	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		if name := redisFlags[unknown.GetSpecifiedName()]; name != "" {
+			return fmt.Errorf("%w; use --%s", err, name)
+		}
 		return fmt.Errorf("%w; see kvnode --help", err)
 	}
 	return err

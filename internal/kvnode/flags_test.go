@@ -66,6 +66,7 @@ func TestInvalidFlagErrorsDescribeExpectedValue(t *testing.T) {
 		"--databases=split":  `--databases "split": must be Spread or Whole`,
 		"--drain-timeout=20": `--drain-timeout "20": must be a duration such as 500ms, 30s or 5m`,
 		"--pprof=maybe":      `--pprof "maybe": must be true or false`,
+		"--maxmemory=1gb":    "unknown flag: --maxmemory; use --memory-limit",
 		"--dirr=x":           "unknown flag: --dirr; see kvnode --help",
 
 		"--maxmemory-policy-databases=16=noeviction": `--maxmemory-policy-databases "16=noeviction": must be a list such as ` +

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 const (
@@ -313,7 +314,8 @@ func (am *activeManager) startVerifying(ctx context.Context, b cluster.Backup) (
 		}
 		if !am.manager.opts.Host.HasMemoryFor(need) {
 			return nil, &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
-				"cannot verify backup %s: its largest partition needs %d bytes of memory, more than this node has free or can evict", b.Name, need)}
+				"cannot verify backup %s: its largest partition needs %s of memory, more than this node has free or can evict",
+				b.Name, units.Bytes(need))}
 		}
 		return func(ctx context.Context) error {
 			release, err := am.manager.opts.Host.ReserveMemory(ctx, need)

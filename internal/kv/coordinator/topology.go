@@ -133,7 +133,7 @@ func capacityProblem(s *cluster.NodeStatus, bytes, evictable uint64) string {
 		return fmt.Sprintf("its disk has %s free and %s are needed", units.Bytes(s.DiskFree), units.Bytes(disk))
 	}
 	if limit := s.MemoryLimit / 10 * 9; s.MemoryLimit > 0 && s.MemoryRetained()+bytes-evictable > limit {
-		return fmt.Sprintf("it holds %s in memory and its limit is %s", units.Bytes(s.MemoryRetained()), units.Bytes(limit))
+		return fmt.Sprintf("it holds %s in memory and may hold %s, 90%% of its limit", units.Bytes(s.MemoryRetained()), units.Bytes(limit))
 	}
 	return ""
 }
@@ -142,7 +142,7 @@ func capacityProblem(s *cluster.NodeStatus, bytes, evictable uint64) string {
 func tieredCapacityProblem(s *cluster.NodeStatus, bytes, memory uint64) string {
 	limit := s.MemoryLimit / 10 * 9
 	if s.MemoryRetained()+memory > limit {
-		return fmt.Sprintf("its keys would need %s of memory even with tiering, and its limit is %s",
+		return fmt.Sprintf("its keys would need %s of memory even with tiering, and it may hold %s, 90%% of its limit",
 			units.Bytes(s.MemoryRetained()+memory), units.Bytes(limit))
 	}
 	free := s.Tier.FileLimit - min(s.Tier.ColdBytes, s.Tier.FileLimit)

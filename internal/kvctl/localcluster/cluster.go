@@ -12,6 +12,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/admin"
@@ -88,8 +89,10 @@ func Open(o Options) (*Cluster, error) {
 		return nil, err
 	}
 	lock, err := vfs.OS{}.Lock(filepath.Join(o.Dir, lockFile))
-	if err != nil {
-		return nil, fmt.Errorf("a cluster is already running in %s, or the directory cannot be used: %w", o.Dir, err)
+	if errors.Is(err, syscall.EWOULDBLOCK) {
+		return nil, fmt.Errorf("a cluster is already running in %s: stop it, or choose another --dir", o.Dir)
+	} else if err != nil {
+		return nil, err
 	}
 	c := &Cluster{
 		options:   o,

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 var _ backup.Host = (*Snapshots)(nil)
@@ -44,7 +45,8 @@ func (sn *Snapshots) ReserveMemory(ctx context.Context, bytes uint64) (release f
 			err = ctx.Err()
 		case <-timeout:
 			err = &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
-				"node %s could not free %d bytes of memory within %s: try again, or give the nodes more memory", sn.rt.Name, bytes, evictionTimeout)}
+				"node %s could not free %s of memory within %s: try again, or give the nodes more memory",
+				sn.rt.Name, units.Bytes(bytes), evictionTimeout)}
 		}
 	}
 	if err != nil {
