@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/backup"
@@ -12,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/role"
+	"github.com/ringkv/ringkv/internal/kv/spool"
 	"github.com/ringkv/ringkv/internal/kv/standby"
 )
 
@@ -78,6 +80,15 @@ func (h standbyHost) Fits(bytes int64) bool {
 	fits, _ := locally(context.Background(), h.p, "fits", func() (bool, error) { return h.Service.Fits(bytes), nil })
 	return fits
 }
+
+// MayStage implements standby.Host.
+func (h standbyHost) MayStage(bytes int64) bool {
+	may, _ := locally(context.Background(), h.p, "may stage", func() (bool, error) { return h.Service.MayStage(bytes), nil })
+	return may
+}
+
+// NewSpool implements standby.Host. The spool needs no file, whose operations would not be events.
+func (standbyHost) NewSpool() *spool.Spool { return spool.New(nil, "", math.MaxInt) }
 
 // Definitions implements standby.Host.
 func (h standbyHost) Definitions() (map[string]string, error) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"math"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/spool"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 )
 
 // LogReader reads the archived log that follows a backup, including what is archived while it reads. Unlike PointInTime, it
-// streams the log and keeps only a few seconds of it, in memory. It is not safe for concurrent use.
+// streams the log and keeps only a few seconds of it, compressed. It is not safe for concurrent use.
 type LogReader struct {
 	manifest *Manifest
 	location bucket.Bucket
@@ -36,12 +36,15 @@ type LogReader struct {
 	horizon  cluster.Millis       // later entries are held back
 	corrupt  map[string]bool      // objects that are wholly or partly unreadable
 	referred references           // recent objects that have not been read
+
+	spool     *spool.Spool // may be nil
+	readBytes int64
 }
 
 // NewLogReader returns a reader for the log after the backup m.
 func NewLogReader(b bucket.Bucket, m *Manifest) *LogReader {
 	r := &LogReader{
-		manifest: m, location: b, queues: map[uint32]*logQueue{}, corrupt: map[string]bool{}, referred: references{},
+		manifest: m, location: b, queues: map[uint32]*logQueue{}, corrupt: map[string]bool{}, referred: references{}, readBytes: readBytes,
 		listing: logListing{bucket: b, clusterID: m.ClusterID, newest: m.Taken, read: map[string]bool{}},
 	}
 	slotMap := m.SlotMap()
@@ -61,11 +64,11 @@ func (r *LogReader) Read(ctx context.Context) (atEnd bool, err error) {
 	if err := r.checkHistory(ctx); err != nil {
 		return false, err
 	}
-	objects, err := r.listing.next(ctx, readObjects, readBytes)
+	objects, err := r.listing.next(ctx, readObjects, r.readBytes)
 	if err != nil {
 		return false, err
 	}
-	parts, err := r.download(ctx, objects)
+	downloaded, err := r.download(ctx, objects)
 	if errors.Is(err, bucket.ErrNotFound) {
 		r.listing.invalidate()
 		return false, nil
@@ -73,7 +76,7 @@ func (r *LogReader) Read(ctx context.Context) (atEnd bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if err := r.addParts(parts); err != nil {
+	if err := r.addObjects(downloaded); err != nil {
 		return false, err
 	}
 	if r.listing.markRead(objects) {
@@ -103,13 +106,49 @@ func (r *LogReader) checkHistory(ctx context.Context) error {
 	return err
 }
 
+// addObjects adds the intact parts of objects. The others show up as a gap, unless another object has their entries.
+func (r *LogReader) addObjects(objects []downloadedObject) error {
+	oldest := r.listing.progress() - maxSkewMillis
+	maps.DeleteFunc(r.referred, func(name string, _ bool) bool { return r.listing.read[name] || timeInName(name) < oldest })
+	for _, o := range objects {
+		parts, intact, err := o.receive(r.spool)
+		switch {
+		case err != nil:
+			return err
+		case intact:
+			delete(r.corrupt, o.name)
+		case r.corrupt[o.name]:
+			releaseParts(parts) // they have been added before
+			continue
+		default:
+			r.corrupt[o.name] = true
+		}
+		r.referred.add(o.after)
+		if err := r.addParts(parts); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addParts passes parts to their queues, or releases them.
 func (r *LogReader) addParts(parts []receivedPart) error {
-	for _, p := range parts {
-		if q := r.queue(p.Partition); q != nil && !q.add(p) {
-			return &cluster.BackupProblem{Reason: cluster.BackupNotCovered, Message: fmt.Sprintf(
+	for i, p := range parts {
+		q := r.queue(p.Partition)
+		if q == nil {
+			p.compressed.Release()
+			continue
+		}
+		err := q.add(p)
+		if errors.Is(err, errSuperseded) {
+			err = &cluster.BackupProblem{Reason: cluster.BackupNotCovered, Message: fmt.Sprintf(
 				"partition %d has lost writes from before %s that were already read from its archived log, after a power failure with "+
 					"sync: Interval, a rollback or the loss of its quorum: start again from an earlier time or a later backup",
 				p.Partition, formatTime(q.end.Through))}
+		}
+		if err != nil {
+			releaseParts(parts[i+1:])
+			return err
 		}
 	}
 	return nil
@@ -124,78 +163,26 @@ func (r *LogReader) queue(partition uint32) *logQueue {
 	return q
 }
 
-// download returns the intact parts of objects. The others show up as a gap, unless another object has their entries.
-func (r *LogReader) download(ctx context.Context, objects []bucket.Object) (parts []receivedPart, _ error) {
-	received := make([]receivedObject, len(objects))
+func (r *LogReader) download(ctx context.Context, objects []bucket.Object) ([]downloadedObject, error) {
+	downloaded := make([]downloadedObject, len(objects))
 	work, ctx := errgroup.WithContext(ctx)
 	work.SetLimit(maxConcurrentDownloads)
 	for i, o := range objects {
 		work.Go(func() (err error) {
-			received[i], err = r.readObject(ctx, o.Name)
+			downloaded[i], err = downloadObject(ctx, r.listing.bucket, o.Name)
 			return err
 		})
 	}
-	if err := work.Wait(); err != nil {
-		return nil, err
-	}
-	oldest := r.listing.progress() - maxSkewMillis
-	maps.DeleteFunc(r.referred, func(name string, _ bool) bool { return r.listing.read[name] || timeInName(name) < oldest })
-	for i, o := range received {
-		switch name := objects[i].Name; {
-		case o.intact:
-			delete(r.corrupt, name)
-		case r.corrupt[name]:
-			continue // its intact parts have been added before
-		default:
-			r.corrupt[name] = true
-		}
-		r.referred.add(o.after)
-		parts = append(parts, o.parts...)
-	}
-	return parts, nil
-}
-
-// receivedObject is what could be read of a log object.
-type receivedObject struct {
-	parts  []receivedPart
-	after  []string // see LogOrigin
-	intact bool
-}
-
-func (r *LogReader) readObject(ctx context.Context, name string) (receivedObject, error) {
-	index, object, err := openLog(ctx, r.listing.bucket, name)
-	if errors.Is(err, errBadLog) {
-		return receivedObject{}, nil
-	}
-	if err != nil {
-		return receivedObject{}, err
-	}
-	defer object.Close()
-	parts, err := r.decodeParts(index, object, name)
-	return receivedObject{parts, index.After, len(parts) == len(index.Parts)}, err
-}
-
-func (r *LogReader) decodeParts(index *logIndex, object io.Reader, name string) (parts []receivedPart, err error) {
-	for _, p := range index.Parts {
-		compressed, err := io.ReadAll(io.LimitReader(object, p.Size))
-		if err != nil {
-			return nil, fmt.Errorf("read %s: %w", name, err)
-		}
-		if part, err := decodePart(p, compressed); err == nil && int64(len(compressed)) == p.Size {
-			part.archivedAt = max(timeInName(name), p.Through)
-			parts = append(parts, part)
-		}
-	}
-	return parts, nil
+	return downloaded, work.Wait()
 }
 
 // Peek returns the next entry of a partition, or false if Read has to be called first.
 func (r *LogReader) Peek(partition uint32) (batch command.Batch, ok bool, err error) {
-	q := r.queue(partition)
-	if len(q.entries) == 0 {
-		return batch, false, nil
+	next, err := r.queue(partition).first()
+	if next == nil {
+		return batch, false, err
 	}
-	if batch, err = command.DecodeBatch(q.entries[0].batch); err != nil {
+	if batch, err = command.DecodeBatch(next.batch); err != nil {
 		return batch, false, r.EntryError(partition, err)
 	}
 	return batch, cluster.Millis(batch.Now) <= r.horizon, nil
@@ -205,21 +192,27 @@ func (r *LogReader) Peek(partition uint32) (batch command.Batch, ok bool, err er
 // that the entry is corrupt or has a newer format.
 func (r *LogReader) EntryError(partition uint32, err error) error {
 	return classifyReadError(r.manifest, int(partition),
-		fmt.Errorf("entry %d of the archived log: %w", r.queue(partition).entries[0].index, err))
+		fmt.Errorf("entry %d of the archived log: %w", r.queue(partition).head[0].index, err))
 }
 
 // Consume advances past the entry that Peek returned.
 func (r *LogReader) Consume(partition uint32) { r.queue(partition).consume() }
 
 // Forget discards the log of a partition that has been merged into its parent.
-func (r *LogReader) Forget(partition uint32) { r.queues[partition] = nil }
+func (r *LogReader) Forget(partition uint32) {
+	if q := r.queues[partition]; q != nil {
+		q.release()
+	}
+	r.queues[partition] = nil
+}
 
 // IsEmpty reports whether Read has found no object yet.
 func (r *LogReader) IsEmpty() bool { return len(r.listing.read) == 0 }
 
 // IsMissing reports whether a partition has no further entry, although all entries up to the time t should have been read by now.
 func (r *LogReader) IsMissing(partition uint32, t cluster.Millis) bool {
-	return len(r.queue(partition).entries) == 0 && t < r.listing.progress()-maxSkewMillis
+	_, hasNext := r.queue(partition).nextIndex()
+	return !hasNext && t < r.listing.progress()-maxSkewMillis
 }
 
 // CheckGaps returns an error if the log of a partition continues after entries that are missing. A former leader can archive its

@@ -1,12 +1,17 @@
 package backup
 
 import (
+	"bytes"
+	"runtime"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/spool"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
 
 // follower applies what a LogReader returns to the partitions of a backup.
@@ -39,7 +44,7 @@ func (f *follower) step() (atEnd bool, err error) {
 			if !ok {
 				break
 			}
-			r.batch = f.queue(partition).entries[0].batch
+			r.batch = f.queue(partition).head[0].batch
 			require.NoError(f.t, r.apply())
 		}
 	}
@@ -160,4 +165,79 @@ func TestLogReaderDoesNotHideLostEntries(t *testing.T) {
 	h.archive("n2", 1, 23, 0)
 	require.ErrorContains(t, early.catchUp(), "partition 0 has lost writes")
 	h.follow(m).requireEqual(h)
+}
+
+func liveHeap() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+func TestLogReaderDoesNotExpandTheLogInMemory(t *testing.T) {
+	const entries, entryBytes = 128, 1 << 20
+	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
+	h.writeAndArchive(5)
+	m := h.backUp("first")
+	batch := command.AppendBatchHeader(nil, 1, 0, h.now.UnixMilli())
+	batch = command.AppendCommand(batch, [][]byte{[]byte("SET"), []byte("k"), bytes.Repeat([]byte("v"), entryBytes)})
+	for range entries {
+		h.batches[0] = append(h.batches[0], batch)
+	}
+	h.archive("n3", 0, m.Partitions[0].Index+1, 0) // one part, as in a merged object
+
+	r, before, seen := NewLogReader(h.location, m), liveHeap(), 0
+	_, err := r.Read(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, r.Drain(func(_ uint32, _ uint64, got []byte) error {
+		if seen++; seen == entries/2 {
+			require.Less(t, liveHeap()-before, int64(16*entryBytes))
+		}
+		require.True(t, bytes.Equal(batch, got))
+		return nil
+	}))
+	require.Equal(t, entries, seen)
+}
+
+// countingFS counts the files that it has created and that are still open.
+type countingFS struct {
+	vfs.OS
+	open int
+}
+
+type countedFile struct {
+	vfs.File
+	fs *countingFS
+}
+
+func (fs *countingFS) Create(name string) (vfs.File, error) {
+	f, err := fs.OS.Create(name)
+	fs.open++
+	return countedFile{f, fs}, err
+}
+
+func (f countedFile) Close() error {
+	f.fs.open--
+	return f.File.Close()
+}
+
+func TestLogReaderKeepsPartsBeyondAGapOnTheVolume(t *testing.T) {
+	h, fs := newTestCluster(t, openDirBucket(t, t.TempDir())), &countingFS{}
+	h.writeAndArchive(5)
+	f := h.follow(h.backUp("first"))
+	f.UseSpool(spool.New(fs, t.TempDir(), 2))
+	h.write(5)
+	for range 5 {
+		h.writeAndArchive(5)
+	}
+	require.NoError(t, f.catchUp())
+	require.Error(t, f.CheckGaps(true))
+	require.Equal(t, 1, fs.open)
+
+	h.now = h.now.Add(time.Second)
+	h.archive("n1", 0, 3, 17)
+	h.term++
+	h.archive("n2", 1, 1, 0)
+	f.requireEqual(h)
+	require.Zero(t, fs.open, "every part has been released")
 }

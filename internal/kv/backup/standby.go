@@ -1,11 +1,11 @@
 package backup
 
 import (
-	"bytes"
 	"io"
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/spool"
 )
 
 // This file has what the replication to a standby cluster needs of backups; see package standby.
@@ -50,16 +50,20 @@ func (lb *LogBuilder) Encode() ([]byte, error) {
 
 // Add adds an object that does not come from the archive.
 func (r *LogReader) Add(object []byte) error {
-	content := bytes.NewReader(object)
-	index, err := readIndex(content)
+	o, err := parseObject(object)
 	if err != nil {
 		return err
 	}
-	parts, err := r.decodeParts(index, content, "")
+	parts, _, err := o.receive(r.spool)
 	if err != nil {
 		return err
 	}
 	return r.addParts(parts)
+}
+
+// UseSpool limits the reader's memory to that of a spool, plus about half as much during Read. It must precede Read and Add.
+func (r *LogReader) UseSpool(s *spool.Spool) {
+	r.spool, r.readBytes = s, min(int64(s.Memory()/2), readBytes)
 }
 
 // SkipBefore makes Read ignore the objects that were archived before a time, which the caller expects to have no new entries. 0
@@ -83,20 +87,24 @@ func (r *LogReader) HasReturned(m *Manifest) bool {
 		if p.Index == 0 {
 			continue // it has no slots
 		}
-		if q := r.queue(uint32(partition)); q != nil && (q.end.Last < p.Index || len(q.entries) > 0 && q.entries[0].index <= p.Index) {
-			return false
+		if q := r.queue(uint32(partition)); q != nil {
+			if next, ok := q.nextIndex(); q.end.Last < p.Index || ok && next <= p.Index {
+				return false
+			}
 		}
 	}
 	return true
 }
 
-// Drain consumes the entries that are contiguous so far, and passes them to visit in order for each partition.
+// Drain consumes the entries that are contiguous so far, and passes them to visit, one partition after the other. The batch is valid
+// only during the call.
 func (r *LogReader) Drain(visit func(partition uint32, index uint64, batch []byte) error) error {
 	for partition, q := range r.queues {
-		for ; q != nil && len(q.entries) > 0; q.consume() {
-			if err := visit(partition, q.entries[0].index, q.entries[0].batch); err != nil {
-				return err
-			}
+		if q == nil {
+			continue
+		}
+		if err := q.drain(func(index uint64, batch []byte) error { return visit(partition, index, batch) }); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -12,31 +12,28 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/spool"
 	"github.com/ringkv/ringkv/internal/kv/standby/steps"
 )
 
 // maxSkippedPoints limits the points that a standby passes in one step while it catches up. Reads wait during a step.
 const maxSkippedPoints = 20
 
-// backlog holds what a standby has read of the primary's log beyond its own point. It is not safe for concurrent use.
+// backlog holds what a standby has read of the primary's log beyond its own point. It is not safe for concurrent use, but the entries
+// of different partitions can be taken at once.
 type backlog struct {
 	log        *backup.LogReader
+	spool      *spool.Spool
 	format     int // the highest that the standby's nodes can execute
 	points     []*Point
 	partitions map[uint32]*partitionBacklog
-	bytes      int // of the entries that are not staged
+	filling    *partitionBacklog // the one with an open block, or nil
 }
 
 type partitionBacklog struct {
-	entries  []entry // not staged yet
-	staged   uint64  // the index of the last staged entry
+	entryQueue
 	reshapes []reshapeEntry
 	frozen   bool // its log has ended
-}
-
-type entry struct {
-	index uint64
-	batch []byte
 }
 
 type reshapeEntry struct {
@@ -46,9 +43,26 @@ type reshapeEntry struct {
 
 func (b *backlog) of(partition uint32) *partitionBacklog {
 	if b.partitions[partition] == nil {
-		b.partitions[partition] = &partitionBacklog{}
+		b.partitions[partition] = &partitionBacklog{entryQueue: entryQueue{spool: b.spool}}
 	}
 	return b.partitions[partition]
+}
+
+// fill takes the entries that have been read.
+func (b *backlog) fill() error {
+	if err := b.log.Drain(b.add); err != nil {
+		return err
+	}
+	return b.switchTo(nil)
+}
+
+// switchTo completes the open block of another partition, so that only one block is outside the spool.
+func (b *backlog) switchTo(q *partitionBacklog) error {
+	previous := b.filling
+	if b.filling = q; previous == nil || previous == q {
+		return nil
+	}
+	return previous.flush()
 }
 
 // add takes the next entry of a partition.
@@ -67,21 +81,25 @@ func (b *backlog) add(partition uint32, index uint64, payload []byte) error {
 			b.points = append(b.points, p)
 		}
 	}
-	if q := b.of(partition); hasOthers && !q.frozen {
-		q.entries, b.bytes = append(q.entries, entry{index, payload}), b.bytes+len(payload)
-		if r := steps.ReshapeOf(batch); r != (steps.Reshape{}) {
-			q.reshapes, q.frozen = append(q.reshapes, reshapeEntry{index, r}), r.Merge != 0 && r.Child == partition
-		}
+	q := b.of(partition)
+	if !hasOthers || q.frozen {
+		return nil
 	}
-	return nil
+	if r := steps.ReshapeOf(batch); r != (steps.Reshape{}) {
+		q.reshapes, q.frozen = append(q.reshapes, reshapeEntry{index, r}), r.Merge != 0 && r.Child == partition
+	}
+	if err := b.switchTo(q); err != nil {
+		return err
+	}
+	return q.push(index, payload)
 }
 
 // next returns the point to advance to, or nil if the log does not reach one in all partitions. It does not pass a point that needs
-// attention, or that has other partitions.
-func (b *backlog) next(current *Point) (target *Point) {
+// attention or has other partitions, and passes none if the entries to stage would then exceed maxBytes.
+func (b *backlog) next(current *Point, maxBytes int) (target *Point) {
 	b.points = slices.DeleteFunc(b.points, func(p *Point) bool { return !p.isAfter(current) })
 	for _, p := range b.points[:min(len(b.points), maxSkippedPoints)] {
-		if !p.isAfter(cmp.Or(target, current)) || !b.reaches(current, p) {
+		if !p.isAfter(cmp.Or(target, current)) || !b.reaches(current, p) || target != nil && b.bytesUpTo(p) > maxBytes {
 			break
 		}
 		if target = p; len(p.Answers) > 0 || p.Successor != "" || !slices.Equal(p.Splits, current.Splits) {
@@ -120,25 +138,12 @@ func through(p *Point, partition uint32) uint64 {
 	return 0
 }
 
-// block is the data of one steps.Stage.
-type block struct {
-	owner uint32
-	last  uint64
-	data  []byte
-}
-
-// take removes the entries of a partition up to an index, which count as staged from then on.
-func (b *backlog) take(partition uint32, last uint64) (blocks []block) {
-	q := b.of(partition)
-	for ; len(q.entries) > 0 && q.entries[0].index <= last; q.entries = q.entries[1:] {
-		if len(blocks) == 0 || len(blocks[len(blocks)-1].data) >= steps.BlockBytes {
-			blocks = append(blocks, block{owner: partition})
-		}
-		e, open := q.entries[0], &blocks[len(blocks)-1]
-		open.last, open.data = e.index, steps.AppendEntry(open.data, e.index, e.batch)
-		q.entries[0], q.staged, b.bytes = entry{}, e.index, b.bytes-len(e.batch)
+// bytesUpTo estimates the size of the entries on the way to a point.
+func (b *backlog) bytesUpTo(p *Point) (bytes int) {
+	for partition, q := range b.partitions {
+		bytes += q.bytesThrough(through(p, partition))
 	}
-	return blocks
+	return bytes
 }
 
 // firstReshapes returns the entry at which each partition first has to stop on the way to a point.

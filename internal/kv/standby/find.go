@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// maxLogWithoutPoints is how much archived log may follow the backup from which a standby starts. The primary may not have logged
+	// maxLogWithoutPoints is how much compressed log may follow the backup from which a standby starts. The primary may not have logged
 	// points yet, so the standby has to stage all of it at once.
 	maxLogWithoutPoints = 2 << 20
 	// seedBackupPrefix starts the names of the backups that a primary takes for a new standby. The log after them has points, for as
@@ -149,7 +149,7 @@ func findBackup(ctx context.Context, access Access, r *cluster.RestoreRequest) (
 			report.Request = Request{ID: backups[i].Name, Kind: requestBackup}
 		}
 	case strings.HasPrefix(backups[i].Name, seedBackupPrefix) && time.Since(timeOf(backups[i].Taken)) < time.Hour:
-	case catalog.LogSize() > maxLogWithoutPoints || catalog.NeedsBase(backups):
+	case catalog.LogSize() > maxLogWithoutPoints || catalog.NeedsBase(backups) || expandsTooMuch(ctx, b, m):
 		waiting = notYet("waiting for cluster %s to take a new backup for this standby; if that cluster is lost, restore it instead", id)
 		if r.Address == "" {
 			report.Request = Request{ID: backups[i].Name, Kind: requestBackup}
@@ -159,6 +159,27 @@ func findBackup(ctx context.Context, access Access, r *cluster.RestoreRequest) (
 		return nil, fmt.Errorf("a standby must be able to write to %s: %w", b, err)
 	}
 	return m, waiting
+}
+
+// expandsTooMuch reports whether the log after a backup may be too large to stage, once it is decompressed. It looks only briefly,
+// because a log of very many objects is that of a quiet cluster. The standby reports any damage when it follows.
+func expandsTooMuch(ctx context.Context, b bucket.Bucket, m *backup.Manifest) bool {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	log, size, errTooMuch := backup.NewLogReader(b, m), 0, errors.New("too much")
+	log.SkipBefore(m.Taken)
+	for {
+		atEnd, readErr := log.Read(ctx)
+		err := log.Drain(func(_ uint32, _ uint64, batch []byte) error {
+			if size += len(batch); size > safeStagingBytes {
+				return errTooMuch
+			}
+			return nil
+		})
+		if atEnd || readErr != nil || err != nil {
+			return size > safeStagingBytes
+		}
+	}
 }
 
 // findPrimary returns the cluster in a location that matches the selector and has no successor, and the time since which it has been

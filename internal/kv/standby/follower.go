@@ -4,17 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"math"
-	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/standby/steps"
 )
-
-// maxBacklogBytes is how much of the log a standby keeps on one node. Beyond that, it stages entries before their point is known.
-const maxBacklogBytes = 16 << 20
 
 // follower moves a standby from one consistent point of the primary to the next, in three rounds:
 //
@@ -51,7 +45,7 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 	if err != nil {
 		return err
 	}
-	defer f.source.route.close()
+	defer f.source.close()
 	for atEnd := false; ctx.Err() == nil; {
 		atEnd, err = f.source.read(ctx, atEnd)
 		if p, known := errors.AsType[*problem](err); known && p.mayPass() && ctx.Err() == nil {
@@ -136,7 +130,7 @@ func (s *session) drain(ctx context.Context) (damage string, _ error) {
 		return "", err
 	}
 	src := f.source
-	defer src.route.close()
+	defer src.close()
 	var reads []func() (bool, error)
 	if src.link != nil && (s.view().linkUp || src.archive == nil) {
 		reads = append(reads, func() (bool, error) { return src.readDirect(ctx, false, drainTimeout) })
@@ -188,22 +182,23 @@ func newFollower(s *session) (*follower, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &follower{s, src, backlog{log: src.log, format: s.host.Map().Format(), partitions: map[uint32]*partitionBacklog{}}}, nil
+	b := backlog{log: src.log, spool: src.spool, format: s.host.Map().Format(), partitions: map[uint32]*partitionBacklog{}}
+	return &follower{s, src, b}, nil
 }
 
 // catchUp advances as far as the log has been read. ended is set if there is nothing more to follow.
 func (f *follower) catchUp(ctx context.Context) (ended bool, err error) {
-	if err := f.source.log.Drain(f.backlog.add); err != nil {
-		return false, err
+	if err := f.backlog.fill(); err != nil {
+		return false, explainSpool(err)
 	}
 	for {
 		current := f.view().record.Point
-		target := f.backlog.next(current)
+		target := f.backlog.next(current, f.source.spool.Memory()/2)
 		if target == nil {
-			return false, f.stageEarly(ctx, current)
+			return false, nil
 		}
 		if err := f.advance(ctx, current, target); err != nil {
-			return false, err
+			return false, explainSpool(err)
 		}
 		f.backlog.forget(target)
 		f.source.reached(target)
@@ -234,56 +229,17 @@ func (f *follower) checkGaps(ctx context.Context, atEnd bool) error {
 		"the primary are running and can archive their log, or else %s", recreate)
 }
 
-// stageEarly moves a large backlog to the partitions.
-func (f *follower) stageEarly(ctx context.Context, current *Point) error {
-	if f.backlog.bytes < maxBacklogBytes {
-		return nil
-	}
-	if err := f.checkRoom(int64(f.backlog.bytes)); err != nil {
-		return err
-	}
-	blocks := map[uint32][]block{}
-	for _, p := range current.slotMap().InOrder() {
-		blocks[p] = f.backlog.take(p, math.MaxInt64)
-	}
-	return f.stage(ctx, blocks, false)
-}
-
-func (f *follower) checkRoom(bytes int64) error {
-	if f.host.Fits(bytes) {
-		return nil
-	}
-	return problemf(cluster.StandbyNotEnoughRoom, "this standby has no memory for more of the primary's data: give its nodes more memory, "+
-		"or add nodes")
-}
-
 func (f *follower) advance(ctx context.Context, current, target *Point) error {
-	if target.Bytes > current.Bytes {
-		if err := f.checkRoom(int64(target.Bytes-current.Bytes) / int64(len(f.host.Map().Members))); err != nil {
-			return err
-		}
+	if target.Bytes > current.Bytes && !f.host.Fits(int64(target.Bytes-current.Bytes)/int64(len(f.host.Map().Members))) {
+		return problemf(cluster.StandbyNotEnoughRoom, "this standby has no memory for more of the primary's data: give its nodes more memory, "+
+			"or add nodes")
 	}
 	// Reads would wait for the coordinator if this were left until the entries are executed.
 	if err := f.arrange(ctx, f.plan(target, f.backlog.firstReshapes(current, target), nil), true); err != nil {
 		return err
 	}
-	blocks, unchanged := map[uint32][]block{}, map[uint32]bool{}
-	for p := range uint32(len(target.Partitions)) {
-		if current.isMerged(p) {
-			continue
-		}
-		carrier := p
-		for !current.has(carrier) {
-			carrier = target.Splits[int(carrier)-target.initial()].Parent
-		}
-		taken := f.backlog.take(p, through(target, p))
-		if current.has(p) && f.backlog.of(p).staged <= current.Partitions[p].Index {
-			unchanged[p] = true
-		} else if len(taken) > 0 || carrier == p {
-			blocks[carrier] = append(blocks[carrier], taken...)
-		}
-	}
-	if err := f.stage(ctx, blocks, true); err != nil {
+	s := newStaging(f.session, &f.backlog, current, target)
+	if err := s.run(ctx); err != nil {
 		return err
 	}
 	err := f.change(ctx, func(r *record) {
@@ -294,22 +250,5 @@ func (f *follower) advance(ctx context.Context, current, target *Point) error {
 	if err != nil {
 		return err
 	}
-	return f.reach(ctx, target, unchanged)
-}
-
-// stage stores blocks in partitions. With hold, the reads of all those partitions wait afterwards.
-func (f *follower) stage(ctx context.Context, blocks map[uint32][]block, hold bool) error {
-	return each(slices.Collect(maps.Keys(blocks)), func(p uint32) error {
-		list := blocks[p]
-		if len(list) == 0 && hold {
-			list = []block{{}}
-		}
-		for i, b := range list {
-			step := steps.Step{Op: steps.Stage, Partition: p, Owner: b.owner, Index: b.last, Hold: hold && i == len(list)-1}
-			if _, err := f.step(ctx, step, b.data); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	return f.reach(ctx, target, s.unchanged)
 }

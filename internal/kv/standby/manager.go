@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/spool"
 )
 
 // Host is the node on which a Manager runs.
@@ -31,8 +32,12 @@ type Host interface {
 	IsInvolved() bool
 	// IsBusy reports whether a long command or transaction is running in the cluster.
 	IsBusy() bool
-	// Fits reports whether the nodes have memory for staging that many more bytes.
+	// Fits reports whether the nodes have memory for that many more bytes of data.
 	Fits(bytes int64) bool
+	// MayStage reports whether they have memory for that many more bytes of staged entries, which are temporary but cannot be spilled.
+	MayStage(bytes int64) bool
+	// NewSpool returns a buffer for the primary's log.
+	NewSpool() *spool.Spool
 	// Learn calls ask, and applies its result.
 	Learn(ask func() (*Notice, error))
 	// ReadLog returns entries from the node's own log.

@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/spool"
 )
 
 const (
@@ -32,6 +33,7 @@ type source struct {
 	archive bucket.Bucket  // may be nil
 	link    *link          // may be nil
 	log     *backup.LogReader
+	spool   *spool.Spool // for the log that has been read and is not staged yet
 
 	seen         string // see LogRequest.Seen
 	avoidUntil   time.Time
@@ -49,12 +51,28 @@ func newSource(s *session) (*source, error) {
 	}
 	r := s.view().record
 	src.log = backup.NewLogReader(src.archive, r.Point.Manifest(r.Timeline.Primary))
+	src.spool = s.host.NewSpool()
+	src.log.UseSpool(src.spool)
 	src.reached(r.Point)
 	return src, nil
 }
 
+func (s *source) close() {
+	s.route.close()
+	s.spool.Close()
+}
+
+// explainSpool replaces the error of a full spool with a problem.
+func explainSpool(err error) error {
+	if !errors.Is(err, spool.ErrNoSpace) {
+		return err
+	}
+	return problemf(cluster.StandbyNotEnoughRoom, "this standby has no disk space for the primary's log up to the next consistent point: "+
+		"check that all nodes of the primary are running and can archive their log, or enlarge the standby's volumes")
+}
+
 func unreachable(err error) error {
-	if p, known := errors.AsType[*problem](err); known {
+	if p, known := errors.AsType[*problem](explainSpool(err)); known {
 		return p
 	}
 	switch p := backup.ProblemOf(err); p.Reason {

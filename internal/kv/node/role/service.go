@@ -19,6 +19,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/standby"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/vfs"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
@@ -45,6 +46,8 @@ type Config struct {
 	Log      *wal.Log
 	Ledger   *capacity.Ledger
 	Stalls   *stall.Tracker
+	FS       vfs.FS
+	Dir      string // the data directory
 	// SlotMap returns the partitions that the router knows of.
 	SlotMap func() *ring.SlotMap
 	// StartArchiveRound and FlushArchive are as in standby.Host.
@@ -59,6 +62,7 @@ type Service struct {
 	service.Base
 	c Config
 	*shipper
+	room
 	permit permit
 
 	isStandby atomic.Bool
@@ -76,7 +80,7 @@ var _ standby.Host = (*Service)(nil)
 
 // New returns the service of a node.
 func New(c Config) *Service {
-	s := &Service{c: c, shipper: &shipper{rt: c.Runtime, replicas: c.Replicas, log: c.Log}}
+	s := &Service{c: c, shipper: &shipper{rt: c.Runtime, replicas: c.Replicas, log: c.Log}, room: room{c.Ledger, c.FS, c.Dir}}
 	s.permit.start(c.Runtime.Clock, c.Restarted)
 	s.expect(true) // until the replicas or the manager show that there is no standby
 	return s
@@ -296,18 +300,6 @@ func (s *Service) StartArchiveRound() { s.c.StartArchiveRound() }
 
 // FlushArchive implements standby.Host.
 func (s *Service) FlushArchive() (ended func() bool) { return s.c.FlushArchive() }
-
-// overdraftShare is the part of its memory limit by which a standby may exceed it. It cannot evict keys to make room, so it needs
-// that to follow a full cache of the same size.
-const overdraftShare = 16
-
-// Fits implements standby.Host.
-func (s *Service) Fits(bytes int64) bool {
-	if s.c.Ledger.AllSpill() {
-		bytes = 0 // spilling makes room as the data arrives, so only memory that is already full stops the standby
-	}
-	return s.c.Ledger.MinHeadroom() >= bytes-s.c.Ledger.Usage().Limit/overdraftShare
-}
 
 // stepTimeout allows for an election.
 const stepTimeout = 3 * time.Second

@@ -23,7 +23,8 @@ func AppendEntry(block []byte, index uint64, batch []byte) []byte {
 	return append(binary.AppendUvarint(binary.AppendUvarint(block, index), uint64(len(batch))), batch...)
 }
 
-func nextEntry(block []byte) (index uint64, batch, rest []byte, ok bool) {
+// NextEntry returns the first entry of the data of a Stage step, and the data after it. ok is false if there is no complete entry.
+func NextEntry(block []byte) (index uint64, batch, rest []byte, ok bool) {
 	index, n := binary.Uvarint(block)
 	length, m := binary.Uvarint(block[max(n, 0):])
 	if n <= 0 || m <= 0 || length > uint64(len(block)-n-m) {
@@ -103,7 +104,7 @@ func (p *partition) apply(s *Step) (refusal string) {
 // applyBlock executes the entries of a block that are due, and reports whether none remains.
 func (p *partition) applyBlock(s *Step, block []byte) (complete bool, err error) {
 	for len(block) > 0 {
-		index, payload, rest, ok := nextEntry(block)
+		index, payload, rest, ok := NextEntry(block)
 		if !ok {
 			return false, command.ErrBadBatch
 		}

@@ -32,7 +32,7 @@ func pauseOf(st *store.Store, s *Step) uint64 {
 		if !strings.HasPrefix(name, own) {
 			continue
 		}
-		for index, payload, rest, ok := nextEntry(block); ok && index <= s.Index; index, payload, rest, ok = nextEntry(rest) {
+		for index, payload, rest, ok := NextEntry(block); ok && index <= s.Index; index, payload, rest, ok = NextEntry(rest) {
 			if index <= applied {
 				continue
 			}

@@ -1,0 +1,44 @@
+package role
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/spool"
+	"github.com/ringkv/ringkv/internal/kv/vfs"
+)
+
+const (
+	// overdraftShare is the part of its memory limit by which a standby's data may exceed it. It cannot evict keys to make room, so it
+	// needs that to follow a full cache of the same size.
+	overdraftShare = 16
+	// The primary's log takes 1/spoolShare of the memory limit before it is staged, within these bounds.
+	spoolShare, minSpoolBytes, maxSpoolBytes = 16, 4 << 20, 32 << 20
+)
+
+// room decides how much of its primary's data and log a standby can hold.
+type room struct {
+	ledger *capacity.Ledger
+	fs     vfs.FS
+	dir    string
+}
+
+// Fits implements standby.Host.
+func (r room) Fits(bytes int64) bool {
+	if r.ledger.AllSpill() {
+		bytes = 0 // spilling makes room as the data arrives, so only memory that is already full stops the standby
+	}
+	return r.ledger.MinHeadroom() >= bytes-r.ledger.Usage().Limit/overdraftShare
+}
+
+// MayStage implements standby.Host. It assumes that the other nodes can exceed their limits by as much as this one.
+func (r room) MayStage(bytes int64) bool {
+	return r.ledger.MinHeadroom() >= bytes+r.ledger.Usage().Limit-r.ledger.Ceiling()
+}
+
+// NewSpool implements standby.Host.
+func (r room) NewSpool() *spool.Spool {
+	memory := int64(maxSpoolBytes)
+	if limit := r.ledger.Usage().Limit; limit > 0 {
+		memory = min(max(limit/spoolShare, minSpoolBytes), maxSpoolBytes)
+	}
+	return spool.New(r.fs, r.dir, int(memory))
+}

@@ -1,0 +1,91 @@
+package standby
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/standby/steps"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+// safeStagingBytes is how much even full nodes can stage: it is the least that they keep for the requests of clients.
+const safeStagingBytes = 16 << 20
+
+// staging is the first round on the way to a point: it moves entries from the backlog to the partitions, and makes their reads wait.
+type staging struct {
+	*session
+	target *Point
+	bytes  int
+	// pending is indexed by the partition that stores the entries. For a partition that does not exist yet, that is an ancestor.
+	pending   map[uint32][]pending
+	unchanged map[uint32]bool // the partitions that are at the target already
+}
+
+// pending is the entries of a partition that lead to the target.
+type pending struct {
+	owner   uint32
+	entries *entryQueue
+	through uint64
+}
+
+func newStaging(session *session, b *backlog, current, target *Point) *staging {
+	s := &staging{session: session, target: target, bytes: b.bytesUpTo(target), pending: map[uint32][]pending{}, unchanged: map[uint32]bool{}}
+	for p := range uint32(len(target.Partitions)) {
+		if current.isMerged(p) {
+			continue
+		}
+		carrier := p
+		for !current.has(carrier) {
+			carrier = target.Splits[int(carrier)-target.initial()].Parent
+		}
+		if c := (pending{p, &b.of(p).entryQueue, through(target, p)}); c.remains() {
+			s.pending[carrier] = append(s.pending[carrier], c)
+		} else if carrier == p {
+			s.unchanged[p] = true
+		}
+	}
+	return s
+}
+
+func (c pending) remains() bool { return c.entries.has(c.through) }
+
+func (s *staging) run(ctx context.Context) error {
+	carriers := slices.Collect(maps.Keys(s.pending))
+	if s.bytes <= safeStagingBytes {
+		return each(carriers, func(p uint32) error { return s.stage(ctx, p, false) })
+	}
+	// This takes long and may fail, so reads wait only afterwards.
+	if err := each(carriers, func(p uint32) error { return s.stage(ctx, p, true) }); err != nil {
+		return err
+	}
+	return each(carriers, func(p uint32) error {
+		_, err := s.step(ctx, steps.Step{Op: steps.Stage, Partition: p, Hold: true}, nil)
+		return err
+	})
+}
+
+// stage stores the entries that a partition carries. In a large round, it checks the memory first, and lets reads continue.
+func (s *staging) stage(ctx context.Context, partition uint32, isLarge bool) error {
+	all := s.pending[partition]
+	for _, c := range all {
+		for c.remains() {
+			b, err := c.entries.take(c.through)
+			if err != nil {
+				return err
+			}
+			if isLarge && !s.host.MayStage(int64(len(b.data))) {
+				return problemf(cluster.StandbyNotEnoughRoom, "this standby has no memory for the %s that the primary wrote just before %s, "+
+					"which it has to apply at once: give its nodes more memory, or %s",
+					units.Bytes(uint64(s.bytes)), formatTime(s.target.Time), recreate)
+			}
+			step := steps.Step{Op: steps.Stage, Partition: partition, Owner: c.owner, Index: b.last}
+			step.Hold = !isLarge && !slices.ContainsFunc(all, pending.remains)
+			if _, err := s.step(ctx, step, b.data); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
