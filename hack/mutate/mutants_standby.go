@@ -151,4 +151,16 @@ var standbyMutants = []mutant{
 		old: "c.excuseSwitchovers(ctx, backups)", new: "nil",
 		killers: []killer{{standbyTests, "TestTimeAsTheStandbyIsNoDamageToTheArchivedLog"}},
 	},
+	{
+		name: "stage a burst without checking the memory", breaks: "a standby stays within its memory limit",
+		file: "internal/kv/standby/staging.go", in: "func (s *staging) stage(",
+		old: "isLarge && !s.host.MayStage(", new: "false && !s.host.MayStage(",
+		killers: []killer{{standbyTests, "TestStandbyWaitsForMemoryToStageABurst"}},
+	},
+	{
+		name: "judge the log after a backup by its compressed size", breaks: "a new standby can reach its first point",
+		file: "internal/kv/standby/find.go", in: "func findBackup(",
+		old: " || expandsTooMuch(ctx, b, m)", new: "",
+		killers: []killer{{standbyTests, "TestCreationAsksForABackupIfTheLogIsSmallOnlyWhenCompressed"}},
+	},
 }

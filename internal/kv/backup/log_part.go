@@ -88,7 +88,7 @@ type receivedPart struct {
 	LogPart
 	archivedAt cluster.Millis
 	compressed spool.Blob
-	// The index and the timestamp of the last entry that is stored, or 0 if there is none.
+	// The index and the timestamp of the last entry that is stored, or 0 if the part stores no entry.
 	lastStored uint64
 	lastTime   cluster.Millis
 }

@@ -131,7 +131,7 @@ func (q *logQueue) lastConsumed() uint64 {
 	return q.consumed[len(q.consumed)-1].index
 }
 
-// nextIndex returns a lower bound for the index of the first unconsumed entry, or false if there is none. It is exact after first.
+// nextIndex returns a lower bound for the index of the first unconsumed entry, or false if all are consumed. It is exact after first.
 func (q *logQueue) nextIndex() (index uint64, ok bool) {
 	switch {
 	case len(q.head) > 0:

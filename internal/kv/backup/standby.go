@@ -61,7 +61,7 @@ func (r *LogReader) Add(object []byte) error {
 	return r.addParts(parts)
 }
 
-// UseSpool limits the reader's memory to that of a spool, plus about half as much during Read. It must precede Read and Add.
+// UseSpool keeps the compressed entries in a spool, and limits each Read to half of its memory. It must precede Read and Add.
 func (r *LogReader) UseSpool(s *spool.Spool) {
 	r.spool, r.readBytes = s, min(int64(s.Memory()/2), readBytes)
 }

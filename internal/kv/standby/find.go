@@ -162,7 +162,7 @@ func findBackup(ctx context.Context, access Access, r *cluster.RestoreRequest) (
 }
 
 // expandsTooMuch reports whether the log after a backup may be too large to stage, once it is decompressed. It looks only briefly,
-// because a log of very many objects is that of a quiet cluster. The standby reports any damage when it follows.
+// because only a quiet cluster has so small a log in very many objects. The standby reports any damage later.
 func expandsTooMuch(ctx context.Context, b bucket.Bucket, m *backup.Manifest) bool {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
