@@ -223,9 +223,9 @@ func TestFindSelectsRequestedBackup(t *testing.T) {
 			request: cluster.RestoreRequest{Backup: "sunday"}, reason: cluster.BackupNotFound, words: clusterA + "/monday",
 		},
 		"not covered": {request: cluster.RestoreRequest{Cluster: clusterA, At: at(day.Add(time.Hour))}, reason: cluster.BackupNotCovered,
-			words: "choose 2026-12-20T03:00:00Z (backup monday), or 2026-12-21T03:00:00Z (backup tuesday)"},
+			words: "has no archived log: choose 2026-12-20T03:00:00Z (backup monday), or 2026-12-21T03:00:00Z (backup tuesday)"},
 		"too early": {request: cluster.RestoreRequest{Cluster: clusterA, At: 1}, reason: cluster.BackupNotCovered,
-			words: "choose 2026-12-20T03:00:00Z"},
+			words: "too early: choose 2026-12-20T03:00:00Z"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found, m, err := Find(t.Context(), b, test.request)

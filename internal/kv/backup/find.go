@@ -168,16 +168,28 @@ func notCovered(complete []cluster.Backup, at cluster.Millis) error {
 	if after != nil {
 		choices = append(choices, formatRange(after))
 	}
-	message := fmt.Sprintf("%s is outside the restorable range: choose %s", formatTime(at), strings.Join(choices, ", or "))
+	message := fmt.Sprintf("cannot restore to %s, which is %s: choose %s", formatTime(at), describeGap(before), strings.Join(choices, ", or "))
 	if before != nil && before.LogDamage != "" {
 		message += "; " + before.LogDamage
 	}
 	return &cluster.BackupProblem{Reason: cluster.BackupNotCovered, Message: message}
 }
 
+// describeGap says why a time cannot be restored. before is the backup that reaches closest to it, or nil if all backups are later.
+func describeGap(before *cluster.Backup) string {
+	switch {
+	case before == nil:
+		return "too early"
+	case before.RestorableTo > before.Taken:
+		return "after the end of the archived log"
+	default:
+		return "after a backup that has no archived log"
+	}
+}
+
 func formatRange(b *cluster.Backup) string {
 	if b.RestorableTo > b.Taken {
-		return fmt.Sprintf("%s to %s (backup %s and the archived log)", formatTime(b.Taken), formatTime(b.RestorableTo), b.Name)
+		return fmt.Sprintf("a time from %s to %s (backup %s and the archived log)", formatTime(b.Taken), formatTime(b.RestorableTo), b.Name)
 	}
 	return fmt.Sprintf("%s (backup %s)", formatTime(b.Taken), b.Name)
 }

@@ -185,6 +185,7 @@ func TestRestoreToEveryPointInTime(t *testing.T) {
 	require.Equal(t, end, found.Restore.Until, "the default is the latest recovery point")
 	_, err = At(t.Context(), h.location, end+1, t.TempDir(), clusterA)
 	require.Equal(t, cluster.BackupNotCovered, reasonOf(t, err))
+	require.ErrorContains(t, err, "after the end of the archived log: choose a time from ")
 	require.ErrorContains(t, err, "to "+formatTime(end))
 
 	pointInTime, err := At(t.Context(), h.location, end, t.TempDir(), clusterA)

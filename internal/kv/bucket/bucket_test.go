@@ -188,6 +188,7 @@ func TestMissingRootIsNotCreated(t *testing.T) {
 	require.ErrorIs(t, err, bucket.ErrNoBucket)
 	_, err = b.Get(t.Context(), "a")
 	require.ErrorIs(t, err, bucket.ErrNoBucket)
+	require.EqualError(t, err, "the backup directory "+dir+" does not exist")
 	require.NoDirExists(t, dir)
 }
 

@@ -283,7 +283,7 @@ func (b *dirBucket) wrapError(name string, err error) error {
 		return fmt.Errorf("%s: %w: %s", b, ErrExists, name)
 	case errors.Is(err, fs.ErrNotExist):
 		if _, rootErr := os.Stat(b.root); rootErr != nil {
-			return fmt.Errorf("%s: %w: the directory does not exist", b, ErrNoBucket)
+			return missingDirError{b.root}
 		}
 		return fmt.Errorf("%s: %w: %s", b, ErrNotFound, name)
 	default:
@@ -291,6 +291,15 @@ func (b *dirBucket) wrapError(name string, err error) error {
 	}
 	return fmt.Errorf("%s: %w: %w", b, kind, err)
 }
+
+// missingDirError is the ErrNoBucket of a directory.
+type missingDirError struct{ root string }
+
+func (e missingDirError) Error() string {
+	return fmt.Sprintf("the backup directory %s does not exist", e.root)
+}
+
+func (missingDirError) Unwrap() error { return ErrNoBucket }
 
 // readerWithContext fails reads once its context is canceled.
 type readerWithContext struct {
