@@ -256,7 +256,7 @@ func newStandbyWaitCommand(s *session) *cobra.Command {
 		Use: "wait", Short: "Wait until the standby has all writes so far",
 		Long: "Wait until the standby has every write that the primary acknowledged before this command started.",
 	}, 30*time.Second, func(r *standbyRun) error {
-		result, err := r.do(cluster.ActionWait, "waiting for the primary", "the standby has not caught up")
+		result, err := r.do(cluster.ActionWait, "waiting for the standby to catch up", "the standby has not caught up")
 		if err != nil {
 			return err
 		}

@@ -56,12 +56,24 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 		if err != nil {
 			return err
 		}
+		before := s.view().advanced
 		if ended, err := f.catchUp(ctx); ended || err != nil {
 			return err
 		}
-		s.setProblem(f.checkGaps(ctx, atEnd))
+		f.updateStatus(ctx, atEnd, s.view().advanced.After(before))
 	}
 	return ctx.Err()
+}
+
+// updateStatus records the outcome of reading and applying a part of the log. A follower starts at the standby's point, so what has
+// stopped the previous one may still lie ahead until it has advanced or read everything.
+func (f *follower) updateStatus(ctx context.Context, atEnd, advanced bool) {
+	if p := f.view().problem; atEnd || advanced || p != nil && p.mayPass() {
+		f.setProblem(f.checkGaps(ctx, atEnd))
+	}
+	if atEnd {
+		f.update(func() { f.caughtUp = time.Now() })
+	}
 }
 
 // alignToPoint brings all partitions to the record's point, and drops what an earlier follower has staged beyond it.

@@ -142,6 +142,21 @@ func (s *site) setFollow(f cluster.Follow) {
 	fixture.WaitFor(s.t, "the setting", func() bool { return s.nodes[0].Node.Role().Map().Settings.Follow == f })
 }
 
+// pauseAt waits until replication is about to take a step whose description starts with prefix, and holds it there.
+func (s *site) pauseAt(prefix string) (resume func()) {
+	var reached atomic.Bool
+	paused, resume := context.WithCancel(s.t.Context())
+	s.crashAt.Store(new(func(step string) error {
+		if strings.HasPrefix(step, prefix) {
+			reached.Store(true)
+			<-paused.Done()
+		}
+		return nil
+	}))
+	fixture.WaitFor(s.t, "the step "+prefix, reached.Load)
+	return resume
+}
+
 func (s *site) stopFollowing() { s.setFollow(cluster.Follow{}) }
 
 func (s *site) awaitReason(reason cluster.StandbyReason) {

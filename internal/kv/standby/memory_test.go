@@ -2,6 +2,7 @@ package standby_test
 
 import (
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -32,6 +33,18 @@ func TestStandbyWaitsForMemoryToStageABurst(t *testing.T) {
 	status := west.awaitStatus("the refusal", func(s *cluster.StandbyStatus) bool { return s.Reason == cluster.StandbyNotEnoughRoom })
 	require.Contains(t, status.Message, "give its nodes more memory")
 	require.Equal(t, "$3\r\nold\r\n", west.read("GET", "key"))
+
+	var attempts atomic.Int32
+	west.crashAt.Store(new(func(step string) error {
+		if step == "discard 0" {
+			attempts.Add(1)
+		}
+		return nil
+	}))
+	fixture.WaitFor(t, "a whole further attempt", func() bool {
+		require.Equal(t, cluster.StandbyNotEnoughRoom, west.act(cluster.ActionStatus, 0).Status.Reason)
+		return attempts.Load() > 1
+	})
 
 	west.stop()
 	tiered(256 << 20)(west.nodes[0])

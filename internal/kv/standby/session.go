@@ -66,6 +66,7 @@ type shared struct {
 	question *question
 	reshapes []cluster.Reshape
 	advanced time.Time // when it last reached a point, or as a primary logged one
+	caughtUp time.Time // when it last had applied all of the log that was available
 	recorded time.Time // when the record got its point
 	// failover is set once a failover is requested. The former primary's lease has ended at leaseEnded.
 	failover   bool

@@ -183,6 +183,8 @@ func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *pro
 			"all nodes of this cluster")
 	case time.Since(timeOf(status.LastHeard)) <= timeout:
 		return nil
+	case v.caughtUp.Sub(timeOf(status.LastHeard)) <= timeout: // the primary may have sent points that the standby has not got to
+		return problemf(cluster.StandbyStarting, "catching up with the primary's log after %s", formatTime(r.Point.Time))
 	case time.Since(s.started) <= timeout:
 		return problemf(cluster.StandbyStarting, "waiting for the next consistent point of the primary")
 	}
