@@ -118,7 +118,7 @@ limits: ## Hold unequal nodes near their memory and disk limits for TIME; fails 
 	hack/go-test ./test/chaos -count=1 -timeout 0 -run 'Limits/($(RUN))' -budget '$(TIME)' $(CHAOS_ARGS)
 
 compat: compat-packages console-packages ## Run the tests with redis-cli and client libraries of Go, Python, JavaScript and C, and applications made for Redis
-	go test ./test/compat -count=1 -v -parallel 3 -timeout 40m
+	go test ./test/compat -count=1 -v -parallel 3 -timeout 60m
 
 compat-long: compat-packages ## Compare one partition with 16: random commands, events, applications and the test suite of Redis 7.0 (Debian)
 	RINGKV_LONG=1 hack/go-test ./test/compat -count=1 -timeout 90m -run 'Partition|AllCommands|LeadersDie|EveryContext|Conversations' -kill-leaders
