@@ -59,6 +59,17 @@ const addFromCold = "redis.call('xadd',KEYS[1],'1-1','f',redis.call('getrange',K
 
 func TestBlockedStreamReadDoesNotSeeAnEntryThatWaitsForColdValues(t *testing.T) {
 	t.Parallel()
+	for range 5 {
+		if readWhileAnEntryWaits(t) {
+			return
+		}
+	}
+	t.Fatal("the pipeline never became one log entry")
+}
+
+// readWhileAnEntryWaits checks that no read sees an XADD whose log entry waits for a cold value. It returns false if the leader gave the
+// XADD an entry of its own, which does not wait.
+func readWhileAnEntryWaits(t *testing.T) bool {
 	fs := &blockingFS{FS: crashfs.New()}
 	n := nodetest.Start(t, nodetest.Options{Configure: func(n *nodetest.Node) {
 		tiered(n)
@@ -71,10 +82,12 @@ func TestBlockedStreamReadDoesNotSeeAnEntryThatWaitsForColdValues(t *testing.T) 
 	defer unlock()
 
 	patient, expiring := block(t, n, "XREAD BLOCK 0 STREAMS s $"), submit(n, "XREAD BLOCK 300 STREAMS s 0")[0]
-	submit(n, "XADD s 1-1 f v, APPEND cold !, DEL s")
-	require.Equal(t, "*-1\r\n", fixture.Reply(t, expiring))
-	require.Equal(t, ":0\r\n", n.Do("XLEN", "s"))
-	require.False(t, patient.IsComplete())
+	add := submit(n, "XADD s 1-1 f v, APPEND cold !, DEL s")[0]
+	seen := fixture.Reply(t, expiring) != "*-1\r\n" || n.Do("XLEN", "s") != ":0\r\n" || patient.IsComplete()
+	if seen {
+		require.Equal(t, "$3\r\n1-1\r\n", fixture.Reply(t, add), "a read has seen the XADD, so it must not wait for the cold value")
+	}
 	unlock()
 	require.Contains(t, fixture.Reply(t, patient), "1-1")
+	return !seen
 }

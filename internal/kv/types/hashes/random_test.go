@@ -40,7 +40,7 @@ func TestHRandFieldIsUniform(t *testing.T) {
 		}
 		c.Now += 2
 		for _, count := range []int{-5, 1, 5, 30} {
-			const rounds = 400
+			const rounds = 1600 // single draws then miss a field about once in 10^16 runs
 			drawn, n := map[string]int{}, max(count, -count)
 			for range rounds {
 				reply := strings.Fields(catalogtest.Run(t, c, "HRANDFIELD", "h", fmt.Sprint(count)))
