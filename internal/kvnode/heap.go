@@ -44,7 +44,7 @@ const (
 	minHeapSlack = 12 << 20
 	// minAllocation is the room for new objects that goalFloor leaves between two collections.
 	minAllocation = 6 << 20
-	// goalMargin leaves room for programBytes and for a late collection within the 64 MiB that the manual promises.
+	// goalMargin leaves room for programBytes and for a late collection within 64 MiB above the size of the container.
 	goalMargin = 24 << 20
 )
 
