@@ -153,8 +153,8 @@ var standbyMutants = []mutant{
 	},
 	{
 		name: "stage a burst without checking the memory", breaks: "a standby stays within its memory limit",
-		file: "internal/kv/standby/staging.go", in: "func (s *staging) stage(",
-		old: "isLarge && !s.host.MayStage(", new: "false && !s.host.MayStage(",
+		file: "internal/kv/standby/staging.go", in: "func (s *staging) stageIfItFits(",
+		old: "!s.host.MayStage(", new: "false && !s.host.MayStage(",
 		killers: []killer{{standbyTests, "TestStandbyWaitsForMemoryToStageABurst"}},
 	},
 	{

@@ -3,6 +3,7 @@ package standby
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/spool"
 	"github.com/ringkv/ringkv/internal/kv/standby/steps"
@@ -63,6 +64,17 @@ func (q *entryQueue) bytesThrough(index uint64) (size int) {
 	return size
 }
 
+// nextBytes returns how much take would read from the spool.
+func (q *entryQueue) nextBytes(through uint64) (size int) {
+	for _, b := range q.blocks {
+		if size >= steps.BlockBytes || b.first > through {
+			break
+		}
+		size += b.data.Len()
+	}
+	return size
+}
+
 // take removes and returns about steps.BlockBytes of the entries up to an index.
 func (q *entryQueue) take(through uint64) (taken block, err error) {
 	for len(taken.data) < steps.BlockBytes && q.has(through) {
@@ -83,7 +95,12 @@ func (q *entryQueue) take(through uint64) (taken block, err error) {
 			}
 			taken.last, rest = index, after
 		}
-		if taken.data = append(taken.data, data[:len(data)-len(rest)]...); len(rest) == 0 {
+		if due := data[:len(data)-len(rest)]; taken.data == nil {
+			taken.data = slices.Clip(due) // a large entry is not copied
+		} else {
+			taken.data = append(taken.data, due...)
+		}
+		if len(rest) == 0 {
 			q.blocks = q.blocks[1:]
 		} else if head.data, err = q.spool.Put(bytes.Clone(rest)); err != nil {
 			return block{}, err

@@ -5,13 +5,20 @@ import (
 	"maps"
 	"slices"
 
+	"golang.org/x/sync/semaphore"
+
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/standby/steps"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// safeStagingBytes is how much even full nodes can stage: it is the least that they keep for the requests of clients.
-const safeStagingBytes = 16 << 20
+const (
+	// safeStagingBytes is how much even full nodes can stage: it is the least that they keep for the requests of clients.
+	safeStagingBytes = 16 << 20
+	// A larger round has at most stagingWindow bytes on their way to the partitions, or else a single block. Until it is stored, a
+	// block exists blockCopies times: as read from the spool, as a log entry, as a message to the followers, and in the store.
+	stagingWindow, blockCopies = 4 << 20, 4
+)
 
 // staging is the first round on the way to a point: it moves entries from the backlog to the partitions, and makes their reads wait.
 type staging struct {
@@ -54,10 +61,11 @@ func (c pending) remains() bool { return c.entries.has(c.through) }
 func (s *staging) run(ctx context.Context) error {
 	carriers := slices.Collect(maps.Keys(s.pending))
 	if s.bytes <= safeStagingBytes {
-		return each(carriers, func(p uint32) error { return s.stage(ctx, p, false) })
+		return each(carriers, func(p uint32) error { return s.stage(ctx, p) })
 	}
 	// This takes long and may fail, so reads wait only afterwards.
-	if err := each(carriers, func(p uint32) error { return s.stage(ctx, p, true) }); err != nil {
+	window := semaphore.NewWeighted(stagingWindow)
+	if err := each(carriers, func(p uint32) error { return s.stageLarge(ctx, p, window) }); err != nil {
 		return err
 	}
 	return each(carriers, func(p uint32) error {
@@ -66,8 +74,8 @@ func (s *staging) run(ctx context.Context) error {
 	})
 }
 
-// stage stores the entries that a partition carries. In a large round, it checks the memory first, and lets reads continue.
-func (s *staging) stage(ctx context.Context, partition uint32, isLarge bool) error {
+// stage stores the entries that a partition carries. With the last block, its reads begin to wait.
+func (s *staging) stage(ctx context.Context, partition uint32) error {
 	all := s.pending[partition]
 	for _, c := range all {
 		for c.remains() {
@@ -75,17 +83,44 @@ func (s *staging) stage(ctx context.Context, partition uint32, isLarge bool) err
 			if err != nil {
 				return err
 			}
-			if isLarge && !s.host.MayStage(int64(len(b.data))) {
-				return problemf(cluster.StandbyNotEnoughRoom, "this standby has no memory for the %s that the primary wrote just before %s, "+
-					"which it has to apply at once: give its nodes more memory, or %s",
-					units.Bytes(uint64(s.bytes)), formatTime(s.target.Time), recreate)
-			}
 			step := steps.Step{Op: steps.Stage, Partition: partition, Owner: c.owner, Index: b.last}
-			step.Hold = !isLarge && !slices.ContainsFunc(all, pending.remains)
+			step.Hold = !slices.ContainsFunc(all, pending.remains)
 			if _, err := s.step(ctx, step, b.data); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// stageLarge is like stage for a round that may not fit into memory. Reads continue.
+func (s *staging) stageLarge(ctx context.Context, partition uint32, window *semaphore.Weighted) error {
+	for _, c := range s.pending[partition] {
+		for c.remains() {
+			if err := s.stageIfItFits(ctx, partition, c, window); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// stageIfItFits stores the next block of c. It reads the block only when the window and the nodes' memory have room for it.
+func (s *staging) stageIfItFits(ctx context.Context, partition uint32, c pending, window *semaphore.Weighted) error {
+	size := int64(c.entries.nextBytes(c.through))
+	if err := window.Acquire(ctx, min(size, stagingWindow)); err != nil {
+		return err
+	}
+	defer window.Release(min(size, stagingWindow))
+	if !s.host.MayStage(size * blockCopies) {
+		return problemf(cluster.StandbyNotEnoughRoom, "this standby has no memory for the %s that the primary wrote just before %s, "+
+			"which it has to apply at once: give its nodes more memory, or %s",
+			units.Bytes(uint64(s.bytes)), formatTime(s.target.Time), recreate)
+	}
+	b, err := c.entries.take(c.through)
+	if err != nil {
+		return err
+	}
+	_, err = s.step(ctx, steps.Step{Op: steps.Stage, Partition: partition, Owner: c.owner, Index: b.last}, b.data)
+	return err
 }
