@@ -47,14 +47,18 @@ type table struct {
 	// blocked holds the calls that wait for data on the peer, possibly for days. There can be very many, so they are
 	// kept out of the frequent scans of active.
 	blocked map[uint64]Call
+	// sending is read-locked while a call is pending but the transport has not copied its request yet; see awaitSends.
+	sending sync.RWMutex
 }
 
 // Call sends a request with an ID from NextID, and keeps c pending until it ends. If Call returns an error, the request
 // was not sent and c.Caller is not called.
 func (m *Mux) Call(c Call, req *transport.ForwardRequest) error {
 	c.ID = req.ID
+	m.calls.sending.RLock()
 	m.calls.put(m.calls.active, c)
 	err := m.transport.SendForward(c.To, req)
+	m.calls.sending.RUnlock()
 	if err != nil && !m.Cancel(c.ID) {
 		return nil // already reported as lost
 	}
@@ -83,12 +87,12 @@ func (m *Mux) Cancel(id uint64) bool {
 
 // Abandon reports a caller's calls as lost if they match and are not blocked. match runs with the table locked.
 func (m *Mux) Abandon(caller Caller, match func(Call) bool) {
-	lose(m.calls.takeAll(m.calls.active, func(c Call) bool { return c.Caller == caller && match(c) }))
+	m.lose(m.calls.takeAll(m.calls.active, func(c Call) bool { return c.Caller == caller && match(c) }))
 }
 
 // AbandonBlocked is like Abandon for the calls that are blocked.
 func (m *Mux) AbandonBlocked(caller Caller, match func(Call) bool) {
-	lose(m.calls.takeAll(m.calls.blocked, func(c Call) bool { return c.Caller == caller && match(c) }))
+	m.lose(m.calls.takeAll(m.calls.blocked, func(c Call) bool { return c.Caller == caller && match(c) }))
 }
 
 // PeerDown reports all calls to a peer as lost, because its connection has failed.
@@ -98,10 +102,13 @@ func (m *Mux) PeerDown(id cluster.NodeID) { m.loseAll(func(c Call) bool { return
 func (m *Mux) Close() { m.loseAll(func(Call) bool { return true }) }
 
 func (m *Mux) loseAll(match func(Call) bool) {
-	lose(append(m.calls.takeAll(m.calls.active, match), m.calls.takeAll(m.calls.blocked, match)...))
+	m.lose(append(m.calls.takeAll(m.calls.active, match), m.calls.takeAll(m.calls.blocked, match)...))
 }
 
-func lose(calls []Call) {
+func (m *Mux) lose(calls []Call) {
+	if len(calls) > 0 {
+		m.calls.awaitSends()
+	}
 	for _, c := range calls {
 		c.Caller.OnLost(c)
 	}
@@ -138,6 +145,13 @@ func (c Call) extend(d time.Duration) {
 	if c.Deadline != nil {
 		*c.Deadline = min(*c.Deadline, math.MaxInt64-d.Nanoseconds()) + d.Nanoseconds()
 	}
+}
+
+// awaitSends waits until the transport has copied the requests that are being sent. A call must not be reported as lost before, because
+// the client's connection then reads its next command into the memory of the request.
+func (t *table) awaitSends() {
+	t.sending.Lock()
+	defer t.sending.Unlock()
 }
 
 func (t *table) put(in map[uint64]Call, c Call) {

@@ -116,11 +116,31 @@ func TestEveryCallEndsOnce(t *testing.T) {
 
 	w.onSend = func() error { return transport.ErrQueueFull }
 	require.ErrorIs(t, r.call("a", nil), transport.ErrQueueFull)
-	w.onSend = func() error { m.PeerDown("a"); return transport.ErrQueueFull }
-	require.NoError(t, r.call("a", nil), "the caller has been told that the call is lost")
 	m.Close()
-	require.Equal(t, []string{"blocked 1 ", "lost 3", "lost 2", "lost 4", "lost 1", "lost 9", "lost 5"}, r.events)
+	require.Equal(t, []string{"blocked 1 ", "lost 3", "lost 2", "lost 4", "lost 1", "lost 5"}, r.events)
 	require.Equal(t, []string{"lost 7"}, other.events)
+}
+
+// A caller reuses the memory of a lost request, so the peer could receive parts of the next command.
+func TestCallIsNotLostWhileItsRequestIsBeingSent(t *testing.T) {
+	for _, outcome := range []error{nil, transport.ErrQueueFull} {
+		w, reported := &wire{}, make(chan struct{})
+		m := NewMux(w, 0)
+		r := &recorder{mux: m}
+		w.onSend = func() error {
+			go func() { m.PeerDown("a"); close(reported) }()
+			require.Eventually(t, func() bool { return m.Pending(r) == 0 }, time.Minute, time.Millisecond)
+			select {
+			case <-reported:
+				t.Error("the call was reported as lost during SendForward")
+			case <-time.After(20 * time.Millisecond):
+			}
+			return outcome
+		}
+		require.NoError(t, r.call("a", nil), "the caller is told that the call is lost instead")
+		<-reported
+		require.Equal(t, []string{"lost 1"}, r.events)
+	}
 }
 
 // BLPOP with a timeout of 0 has the largest possible deadline.
