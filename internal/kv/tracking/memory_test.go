@@ -18,7 +18,7 @@ func TestTableUsesAtMostQuarterOfBudget(t *testing.T) {
 			c.read(fmt.Sprintf("%50000d", i))
 		}
 		require.InDelta(t, b.Capacity()/4-25_000, b.UsedFor(budget.Tracking), 26_000)
-		require.Len(t, c.values, tracker.Counts().Keys, "evicted keys are invalidated on the client")
+		require.Len(t, c.cached(), tracker.Counts().Keys, "evicted keys are invalidated on the client")
 		tracker.SetMaxKeys(1)
 		require.InDelta(t, 50_000, b.Used(), 1000)
 	})

@@ -2,6 +2,7 @@ package tracking_test
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -161,6 +162,25 @@ func (c *cache) invalidate(keys []string) {
 	}
 }
 
+// invalidated returns the number of invalidations so far.
+func (c *cache) invalidated() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.invalidations
+}
+
+func (c *cache) cached() map[string]int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return maps.Clone(c.values)
+}
+
+func (c *cache) store(key string, value int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.values[key] = value
+}
+
 // read reads a key, unless it is cached.
 func (c *cache) read(key string) {
 	c.mu.Lock()
@@ -180,9 +200,7 @@ func (c *cache) read(key string) {
 		call.Executed(0, unchanged(revision))
 	}
 	w.sleep(30 * time.Millisecond)
-	c.mu.Lock()
-	c.values[key] = value
-	c.mu.Unlock()
+	c.store(key, value)
 	call.End(false)
 }
 
@@ -263,7 +281,7 @@ func runRandomizedCaching(t *testing.T, seed uint64) {
 	}
 	all.Wait()
 	for _, c := range caches {
-		require.Positive(t, c.invalidations)
+		require.Positive(t, c.invalidated())
 		c.client.Remove()
 	}
 	require.Zero(t, tracker.Counts().Keys)
@@ -288,18 +306,18 @@ func withCache(t *testing.T, o tracking.Options, test func(*fakeCluster, *tracki
 func TestOneInvalidationPerCachedRead(t *testing.T) {
 	withCache(t, tracking.Options{}, func(w *fakeCluster, _ *tracking.Tracker, c *cache) {
 		for n := range 20 {
-			for c.read("a"); c.invalidations > n; { // its state is uncertain until the first poll returns
+			for c.read("a"); c.invalidated() > n; { // its state is uncertain until the first poll returns
 				t.Fatal("got an invalidation although the key has not changed")
 			}
 			time.Sleep(3 * time.Second)
-			require.Equal(t, n, c.invalidations)
+			require.Equal(t, n, c.invalidated())
 			w.write(t, "a")
 			w.write(t, "b")
 			time.Sleep(100 * time.Millisecond)
-			require.Equal(t, n+1, c.invalidations)
+			require.Equal(t, n+1, c.invalidated())
 			w.write(t, "a")
 			time.Sleep(100 * time.Millisecond)
-			require.Equal(t, n+1, c.invalidations, "no further invalidation until the key is read again")
+			require.Equal(t, n+1, c.invalidated(), "no further invalidation until the key is read again")
 		}
 	})
 }
@@ -312,7 +330,7 @@ func TestBroadcastReportsWritesSeparately(t *testing.T) {
 			w.write(t, key)
 		}
 		time.Sleep(100 * time.Millisecond)
-		require.Equal(t, 3, c.invalidations)
+		require.Equal(t, 3, c.invalidated())
 	})
 }
 
@@ -325,7 +343,7 @@ func TestRemovedClientGetsNoInvalidations(t *testing.T) {
 		w.write(t, "a")
 		time.Sleep(100 * time.Millisecond)
 		call.End(false)
-		require.Zero(t, c.invalidations)
+		require.Zero(t, c.invalidated())
 		time.Sleep(10 * time.Second)
 		require.Zero(t, tracker.Counts().Keys)
 		other.Remove()
@@ -341,10 +359,10 @@ func TestKeyReadDuringSplitIsInvalidated(t *testing.T) {
 			call := c.client.Begin([][]byte{[]byte(key)}, false)
 			w.split.Store(!w.split.Load())
 			time.Sleep(time.Second) // wait for the flush that the split triggers
-			c.values[key] = 1
+			c.store(key, 1)
 			call.Executed(0, unchanged(w.context.Store.Revision()))
 			call.End(false)
-			require.Equal(t, owners[ring.Slot([]byte(key))] == 0, c.values[key] == 1, "key %s", key)
+			require.Equal(t, owners[ring.Slot([]byte(key))] == 0, c.cached()[key] == 1, "key %s", key)
 		}
 	})
 }
@@ -354,10 +372,10 @@ func TestEvictedKeysAreInvalidated(t *testing.T) {
 		for i := range 100 {
 			c.read(fmt.Sprint(i))
 		}
-		notified := c.invalidations
+		notified := c.invalidated()
 		tracker.SetMaxKeys(10)
-		require.Equal(t, 90, c.invalidations-notified)
-		require.Len(t, c.values, 10)
+		require.Equal(t, 90, c.invalidated()-notified)
+		require.Len(t, c.cached(), 10)
 		require.Equal(t, 10, tracker.Counts().Keys)
 	})
 }
@@ -372,27 +390,27 @@ func TestOwnWritesAreInvalidatedImmediately(t *testing.T) {
 			w.write(t, "own")
 			call.Executed(0, command.Revisions{Before: before, Seen: before + 1, After: before + 1})
 			call.End(false)
-			require.Equal(t, n+1, c.invalidations)
-			require.Empty(t, c.values)
+			require.Equal(t, n+1, c.invalidated())
+			require.Empty(t, c.cached())
 			w.sleep(30 * time.Millisecond)
 		}
 		time.Sleep(100 * time.Millisecond)
-		require.Equal(t, 20, c.invalidations, "one invalidation per write")
+		require.Equal(t, 20, c.invalidated(), "one invalidation per write")
 
 		c.read("own")
 		call := c.client.Begin(nil, true)
 		call.Change([][]byte{[]byte("own")})
 		call.Executed(0, unchanged(w.context.Store.Revision()))
 		call.End(false)
-		require.Equal(t, 20, c.invalidations, "a no-op write invalidates nothing")
+		require.Equal(t, 20, c.invalidated(), "a no-op write invalidates nothing")
 
 		for n := range 3 { // consecutive flushes are not rate-limited
 			c.read("own")
 			call = c.client.Begin(nil, true)
 			call.Clear()
 			call.End(false)
-			require.Equal(t, 21+n, c.invalidations)
-			require.Empty(t, c.values)
+			require.Equal(t, 21+n, c.invalidated())
+			require.Empty(t, c.cached())
 		}
 	})
 }
@@ -411,11 +429,11 @@ func TestNoLoopSuppressesOwnWrites(t *testing.T) {
 			w.sleep(30 * time.Millisecond)
 		}
 		time.Sleep(100 * time.Millisecond)
-		require.Zero(t, c.invalidations)
+		require.Zero(t, c.invalidated())
 		call := c.client.Begin(nil, true)
 		w.write(t, "of another")
 		time.Sleep(2 * time.Second) // longer than an invalidation may be postponed for this write
-		require.Equal(t, 1, c.invalidations)
+		require.Equal(t, 1, c.invalidated())
 		call.End(true)
 	})
 }
