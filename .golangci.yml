@@ -71,7 +71,7 @@ linters:
         storage:
           list-mode: lax
           files:
-            - "**/internal/kv/{budget,bucket,capacity,eviction,formats,keyspace,ring,spool,store,tree,values,vfs,wal,wyhash}/*.go"
+            - "**/internal/kv/{budget,bucket,capacity,eviction,formats,keyspace,ring,spool,store,tasks,tree,values,vfs,wal,wyhash}/*.go"
             - "!$test"
           allow:
             - github.com/ringkv/ringkv/internal/kv/eviction

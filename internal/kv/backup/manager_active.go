@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/tasks"
 )
 
 const (
@@ -77,7 +78,7 @@ type activeManager struct {
 
 	lastRollbackPoll time.Time // owned by tick
 
-	tasks sync.WaitGroup // background operations
+	tasks tasks.Group // background operations
 }
 
 // ioMutex is a mutex that is held during requests to the bucket. Simulated time cannot pass while a goroutine waits for a sync.Mutex.

@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/standby/steps"
+	"github.com/ringkv/ringkv/internal/kv/tasks"
 )
 
 // session is the state of the active manager. One goroutine works through the phases, and only that one writes the record.
@@ -26,7 +27,7 @@ type session struct {
 	started   time.Time
 	ctx       context.Context
 	stop      context.CancelFunc
-	tasks     sync.WaitGroup
+	tasks     tasks.Group
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced by update

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"sync"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/tasks"
 )
 
 // ErrStopping is returned by operations that are interrupted because the node stops.
@@ -40,7 +40,7 @@ type Runtime struct {
 
 	scheduler Scheduler
 	stopping  chan struct{}
-	tasks     sync.WaitGroup
+	tasks     tasks.Group
 }
 
 // NewRuntime returns a Runtime whose fields the caller must set. scheduler is nil except in a simulation.
