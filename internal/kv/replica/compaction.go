@@ -33,7 +33,7 @@ const maxBacklogShare = 8
 // CompactIfCaughtUp is like Compact, but does nothing while much of the log is not applied yet. The snapshot would leave the log
 // long, so another would follow. And on a full node, a snapshot delays applying, so the replica would never catch up.
 func (r *Replica) CompactIfCaughtUp() {
-	if r.keepsLogForFollower() {
+	if r.postponesSnapshot() {
 		return
 	}
 	covered := uint64(0)
@@ -43,6 +43,17 @@ func (r *Replica) CompactIfCaughtUp() {
 	if backlog := max(r.hard.newest.Commit, r.applied) - r.applied; backlog <= (r.applied-covered)/maxBacklogShare {
 		r.Compact()
 	}
+}
+
+// maxStagedInSnapshot limits the entries of a standby's primary that a snapshot includes, unless the host needs one at once. The
+// snapshot keeps them in memory while they are executed, so their data would be there twice.
+const maxStagedInSnapshot = 4 << 20
+
+// postponesSnapshot reports whether a snapshot that is not urgent should wait.
+func (r *Replica) postponesSnapshot() bool {
+	staged := 0
+	r.State().View(func(st *store.Store) { staged = st.ReplicationBytes() })
+	return staged > maxStagedInSnapshot || r.keepsLogForFollower()
 }
 
 // A state larger than largeState is snapshotted only when the log has grown by half of the excess. Otherwise a
@@ -87,7 +98,7 @@ func (r *Replica) maybeCompact() {
 		return
 	}
 	isDue := (c.wanted || c.hasLongLog(&r.settings, r.State())) && r.applied >= r.log.FirstIndex()
-	if !isDue && !r.tier.rewrite || !c.wanted && r.keepsLogForFollower() {
+	if !isDue && !r.tier.rewrite || !c.wanted && r.postponesSnapshot() {
 		return
 	}
 	if r.isLoading() || !r.host.BeginCompaction() {
