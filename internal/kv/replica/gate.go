@@ -188,6 +188,7 @@ func (r *Replica) applyPostponed() {
 			}
 		}
 		if waits {
+			r.reportPartlyApplied(next)
 			m.postponed = slices.Insert(m.postponed, 0, next)
 			return
 		}
@@ -197,6 +198,18 @@ func (r *Replica) applyPostponed() {
 		}
 		for _, resp := range next.GetResponses() {
 			r.step(resp)
+		}
+	}
+}
+
+// reportPartlyApplied tells raft about the entries that have been taken from an apply message. A snapshot may now remove them from the
+// log, and raft reads all entries that it believes to be unapplied before it campaigns.
+func (r *Replica) reportPartlyApplied(m *raftpb.Message) {
+	for _, resp := range m.GetResponses() {
+		all := resp.GetEntries()
+		if applied := len(all) - len(m.GetEntries()); applied > 0 {
+			resp.Entries = all[applied:]
+			r.step(&raftpb.Message{Type: resp.Type, From: resp.From, To: resp.To, Term: resp.Term, Entries: all[:applied]})
 		}
 	}
 }
