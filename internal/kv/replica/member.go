@@ -25,7 +25,7 @@ type member struct {
 	// Everything below belongs to the owner.
 
 	settings cluster.Settings
-	rn       *raft.RawNode
+	rn       *rawNode
 	state    cluster.ReplicaState
 	ticks    uint64
 

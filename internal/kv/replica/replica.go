@@ -174,11 +174,12 @@ const (
 
 // startRaft creates the RawNode from the stored state.
 func (r *Replica) startRaft(hard *raftpb.HardState) error {
+	stored := &storage{member: &r.member, hard: hard, quarantine: r.quarantine}
 	rn, err := raft.NewRawNode(&raft.Config{
 		ID:                        r.id,
 		ElectionTick:              r.timing.ElectionTicks,
 		HeartbeatTick:             r.timing.HeartbeatTicks,
-		Storage:                   &storage{member: &r.member, hard: hard, quarantine: r.quarantine},
+		Storage:                   stored,
 		Applied:                   r.applied,
 		AsyncStorageWrites:        true,
 		MaxSizePerMsg:             maxMessageBytes,
@@ -196,7 +197,7 @@ func (r *Replica) startRaft(hard *raftpb.HardState) error {
 	if err != nil {
 		return fmt.Errorf("partition %d replica %d: start raft: %w", r.partition, r.id, err)
 	}
-	r.rn, r.limits.postponed = rn, nil
+	r.rn, r.limits.postponed = &rawNode{rn, stored}, nil
 	r.hard = hardState{newest: wal.HardState{Term: hard.GetTerm(), Vote: hard.GetVote(), Commit: hard.GetCommit()}}
 	r.raftTerm, r.raftLeader, r.raftRole, r.leading = hard.GetTerm(), 0, raft.StateFollower, false
 	return nil

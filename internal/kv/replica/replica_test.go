@@ -456,8 +456,10 @@ func TestLargeStateDelaysCompaction(t *testing.T) {
 // A snapshot would keep the entries in memory while they are executed.
 func TestEntriesThatAStandbyHasStagedDelayCompaction(t *testing.T) {
 	for name, end := range map[string]func(*Replica){
-		"executed": func(r *Replica) { r.State().Update(func(st *store.Store) { st.PutMetadata(store.Replication, "log", nil) }) },
-		"urgent":   (*Replica).Compact,
+		"executed": func(r *Replica) {
+			r.State().Update(func(st *store.Store) { st.PutMetadata(store.Replication, "log", nil) })
+		},
+		"urgent": (*Replica).Compact,
 	} {
 		s := newHarness(t)
 		s.r.SetSettings(cluster.Settings{CompactionOperations: 1, CompactionBytes: 1 << 20})

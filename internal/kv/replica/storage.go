@@ -16,6 +16,7 @@ type storage struct {
 	*member
 	hard       *raftpb.HardState // initial state
 	quarantine func(error)
+	unreadable bool // a read has failed, and the replica is quarantined
 }
 
 var _ raft.Storage = (*storage)(nil)
@@ -65,10 +66,9 @@ func (s *storage) translate(err error) error {
 	case errors.Is(err, wal.ErrUnavailable):
 		return raft.ErrUnavailable
 	}
-	// The log is unreadable. Raft would panic on this error, so quarantine the replica and return an error that makes
-	// raft wait.
+	s.unreadable = true
 	s.quarantine(fmt.Errorf("read the log: %w", err))
-	return raft.ErrUnavailable
+	return raft.ErrCompacted // the only error that a leader tolerates when it reads entries for a follower; see also rawNode
 }
 
 // raftEntries converts log entries to raft entries, with a constant number of allocations.
