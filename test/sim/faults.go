@@ -79,6 +79,7 @@ var faultKinds = []faultKind{
 		w.restart(m, f.For)
 	}, false, true},
 	{"full disk", 2, func(w *world, f Fault, m *machine) {
+		m.tiering.wasFull = true
 		m.fs.SetSize(int64(4+f.N%8) * w.config.Segment)
 		w.after(f.For, nil, func() { m.fs.SetSize(unlimitedDisk) })
 	}, false, false},

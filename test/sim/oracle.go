@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 	"syscall"
 	"time"
 
@@ -186,7 +187,8 @@ func (o *oracle) inspectProcess(p *process) {
 	for _, r := range p.node.Replicas() {
 		s := r.Status()
 		if s.State == cluster.ReplicaQuarantined {
-			if !o.allowQuarantine {
+			lackedSpace := p.m.tiering.wasFull && strings.Contains(s.Reason, "no space for a snapshot beside its old values")
+			if !o.allowQuarantine && !lackedSpace {
 				o.w.fail("%s quarantined replica %d of partition %d: %s", p.m.name, r.ID(), r.Partition(), s.Reason)
 			}
 			continue

@@ -50,6 +50,8 @@ type machineTiering struct {
 	switched bool // tiering is off if it was on at first, and the other way round
 	// damaged is set while a damaged value file may not have been noticed.
 	damaged bool
+	// wasFull is set once the volume has been full. A replica that could not receive a snapshot then asks to be rebuilt.
+	wasFull bool
 	trap    *Fault // a fileCrash that waits for its operation
 }
 
