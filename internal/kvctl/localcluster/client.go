@@ -34,6 +34,9 @@ var ErrNotRunning = errors.New("no cluster is running")
 func Connect(dir string) (*Client, error) {
 	b, err := os.ReadFile(filepath.Join(dir, controlFile))
 	if errors.Is(err, fs.ErrNotExist) {
+		if err := checkNotNodeDir(dir); err != nil {
+			return nil, fmt.Errorf("%w there, because %w", ErrNotRunning, err)
+		}
 		return nil, fmt.Errorf("%w in %s: start one with kvctl local --dir %s", ErrNotRunning, dir, dir)
 	}
 	if err != nil {

@@ -72,6 +72,9 @@ const lockFile = "lock"
 // Open locks the cluster directory and creates a new cluster in it if there is none. It starts no processes. The caller
 // must call Close.
 func Open(o Options) (*Cluster, error) {
+	if err := checkNotNodeDir(o.Dir); err != nil && len(o.Seeds) == 0 {
+		return nil, err
+	}
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
