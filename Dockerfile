@@ -6,14 +6,15 @@
 # packages or libraries, and building it needs no registry.
 FROM scratch AS folder
 WORKDIR /kvnode-data
+WORKDIR /tmp
 
 FROM scratch
 LABEL org.opencontainers.image.title="ringkv" \
       org.opencontainers.image.description="A distributed key-value store that Kubernetes runs" \
       org.opencontainers.image.licenses="Apache-2.0"
 COPY bin/manager bin/kvnode bin/kvctl /
-# The default data directory of kvnode. A new volume mounted there inherits its owner. It is not
-# /data, because compose.yaml mounts volumes there that belong to root.
+# /tmp for kvctl, and the default data directory of kvnode. A new volume mounted there inherits its
+# owner. It is not /data, because compose.yaml mounts volumes there that belong to root.
 COPY --from=folder --chown=65532:65532 / /
 ENV PATH=/
 USER 65532:65532

@@ -125,8 +125,8 @@ func newSingleImage(image v1.Image, name string) (singleImage, error) {
 }
 
 func (r *release) imageFor(p platform, config v1.Config) (v1.Image, error) {
-	const user = 65532 // owner of the data directory; see the Dockerfile
-	files := []file{{name: "kvnode-data/", mode: 0o755, owner: user}}
+	const user = 65532 // owner of the writable directories; see the Dockerfile
+	files := []file{{name: "kvnode-data/", mode: 0o755, owner: user}, {name: "tmp/", mode: 0o755, owner: user}}
 	for _, program := range []string{"manager", "kvnode", "kvctl"} {
 		f, err := fromDisk(program, 0o755, r.binaries[p][program])
 		if err != nil {

@@ -12,8 +12,9 @@ import (
 
 // manifests writes config/default rendered as a single file.
 func (r *release) manifests() error {
-	kustomizer := krusty.MakeKustomizer(krusty.MakeDefaultOptions())
-	resources, err := kustomizer.Run(filesys.MakeFsOnDisk(), filepath.Join(r.source, "config", "default"))
+	options := krusty.MakeDefaultOptions()
+	options.Reorder = krusty.ReorderOptionLegacy // kubectl applies the objects in order, so the namespace must come first
+	resources, err := krusty.MakeKustomizer(options).Run(filesys.MakeFsOnDisk(), filepath.Join(r.source, "config", "default"))
 	if err != nil {
 		return err
 	}

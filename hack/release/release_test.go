@@ -1,7 +1,10 @@
 package main
 
 import (
+	"archive/tar"
 	"bytes"
+	"errors"
+	"io"
 	"net/http/httptest"
 	"os"
 	"os/exec"
@@ -13,6 +16,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/name"
 	"github.com/google/go-containerregistry/pkg/registry"
 	v1 "github.com/google/go-containerregistry/pkg/v1"
+	"github.com/google/go-containerregistry/pkg/v1/mutate"
 	"github.com/google/go-containerregistry/pkg/v1/remote"
 	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
@@ -35,6 +39,21 @@ func write(t *testing.T, files map[string]string) string {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o755))
 	}
 	return dir
+}
+
+func writableDirectories(t *testing.T, image v1.Image) string {
+	content := mutate.Extract(image)
+	defer content.Close()
+	var names []string
+	for files := tar.NewReader(content); ; {
+		header, err := files.Next()
+		if errors.Is(err, io.EOF) {
+			return strings.Join(names, " ")
+		}
+		if must(t, err); header.Typeflag == tar.TypeDir && header.Uid == 65532 {
+			names = append(names, strings.Trim(header.Name, "/"))
+		}
+	}
 }
 
 func TestPushedImageMatchesDockerfile(t *testing.T) {
@@ -67,6 +86,9 @@ func TestPushedImageMatchesDockerfile(t *testing.T) {
 		must(t, err)
 		if config.Architecture != arch || len(config.RootFS.DiffIDs) != 1 {
 			t.Errorf("%s: %+v", tag, config)
+		}
+		if got := writableDirectories(t, image); got != "kvnode-data tmp" {
+			t.Errorf("%s can write to %q", tag, got)
 		}
 	}
 
@@ -175,6 +197,7 @@ func TestReleaseContentsAndReproducibility(t *testing.T) {
 
 	expect("tar -tvf "+archive, " kvnode", " kubectl-kv -> kvctl", " LICENSE", " completions/_kvctl")
 	expect("tar -tvf ringkv-0.2.0-rc.1.tgz", " ringkv/Chart.yaml")
+	expect("grep -m1 ^kind: install.yaml", "kind: Namespace")
 	plugin := "kubectl-kv_" + host.String() + ".tar.gz"
 	expect("cat kv.yaml", "version: v0.2.0-rc.1\n", "bin: kvctl", "os: "+host.os, "arch: "+host.arch, "/download/v0.2.0-rc.1/"+plugin)
 	if files := expect("tar -tvf "+plugin, " kvctl", " LICENSE"); strings.Contains(files, "->") {
