@@ -99,8 +99,9 @@ mixed: ## Run all kinds of operation at once on a few keys, and check the histor
 	hack/go-test ./test/mixed -count=1 -timeout 0 -run Clusters -budget '$(TIME)'
 
 fuzz: ## Fuzz every target for TIME, such as TIME=1m; failing inputs are saved in testdata
-	@grep -rnoE --include='*_test.go' '^func Fuzz[A-Za-z]+' internal | sed -E 's|^(.*)/[^/]+:[0-9]+:func (.*)|\1 \2|' | while read -r dir name; do \
-	  echo "$$dir $$name" && go test "./$$dir" -run '^$$' -fuzz "^$$name\$$" -fuzztime '$(or $(FUZZ_TIME),$(TIME))' -fuzzminimizetime 1s || exit 1; done
+	@grep -rnoE --include='*_test.go' '^func Fuzz[A-Za-z]+' internal | sed -E 's|^(.*)/[^/]+:[0-9]+:func (.*)|\1 \2|' | { failed=; while read -r dir name; do \
+	  echo "$$dir $$name" && go test "./$$dir" -run '^$$' -fuzz "^$$name\$$" -fuzztime '$(or $(FUZZ_TIME),$(TIME))' -fuzzminimizetime 1s || \
+	  failed="$$failed $$dir/$$name"; done; test -z "$$failed" || { echo "failed:$$failed" >&2; exit 1; }; }
 
 mutate: ## Apply each named mutant and check that a test fails; RUN=regexp selects mutants
 	go run ./hack/mutate -run '$(RUN)'

@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
@@ -135,7 +136,7 @@ func TestReadRedisPayloads(t *testing.T) {
 func FuzzRead(f *testing.F) {
 	for _, s := range []string{
 		"\x00\x05hello", "\x00\xc0\x7f", "\x00\xc1\x00\x80", "\x00\xc2\xff\xff\xff\xff", "\x00\xc3\x04\x08\x01ab\xa0", "\x00\x41\x00",
-		"\x00\x80\x00\x00\x00\x01a", "\x01",
+		"\x00\x80\x00\x00\x00\x01a", "\x01", "\x0f\x00\x00\x8000000\x00",
 	} {
 		f.Add([]byte(s))
 	}
@@ -149,8 +150,18 @@ func FuzzRead(f *testing.F) {
 		for _, e := range elements {
 			require.LessOrEqual(t, max(len(e.Name), len(e.Value)), command.MaxValueBytes)
 		}
-		again, ok := all(write(kind, elements))
+		again, ok := all(rewrite(t, kind, body, elements))
 		require.True(t, ok)
 		require.Equal(t, elements, again)
 	})
+}
+
+// rewrite encodes the value of a payload again. A stream is more than its elements.
+func rewrite(t *testing.T, kind store.Kind, payload []byte, elements []Element) []byte {
+	if kind != store.Stream {
+		return write(kind, elements)
+	}
+	s := keyspace.OpenStream(store.New(0), nil, store.Item{})
+	require.True(t, ReadLegacyStream(payload[0], payload[1:], &s))
+	return End(AppendStream(nil, &s, math.MaxInt), 0)
 }
