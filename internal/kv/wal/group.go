@@ -95,7 +95,7 @@ func (g *Group) Term(index uint64) (uint64, error) {
 		return 0, ErrUnavailable
 	}
 	if index+1 >= g.first {
-		if term := g.term(index); term != 0 || index == 0 {
+		if term := g.term(index); term != 0 || index == 0 || index >= g.first {
 			return term, nil
 		}
 	}
