@@ -193,7 +193,10 @@ func TestShellInteractive(t *testing.T) {
 	}
 	say("", "ringkv> ")
 	say("put apple 123\r", "(leader)")
-	say("get ap\x03", "ringkv> ") // Ctrl-C discards the line
+	// The echo shows that the line editor is reading. Until then, even after the prompt appears, the terminal turns Ctrl-C
+	// into a signal and drops the input itself.
+	say("get ap", "get ap")
+	say("\x03", "^C\r\nringkv> ") // Ctrl-C discards the line
 	say("get apple\r", "apple -> 123")
 	say("remo\t", "removenode ")
 	say("n\t\t", "n3")        // completes node names
