@@ -277,7 +277,7 @@ func newStandbyVerifyCommand(s *session) *cobra.Command {
 			return r.print(result, "The clusters are identical at %s (%s).", formatPoint(result.Point), units.Plural(result.Compared, "partition"))
 		}
 		return errors.Join(r.print(result, "Partitions that differ at %s: %s.", formatPoint(result.Point), units.List(result.Different, ", ")),
-			errors.New("the standby differs from the primary: delete it and create it again"))
+			errors.New("the standby differs from the primary: delete it, including its volumes and cluster record, and create it again"))
 	})
 }
 

@@ -151,6 +151,28 @@ func TestLifecycle(t *testing.T) {
 		b.Expect(b.waitConverged(ctx).Status.ClusterID).To(Equal(id))
 	})
 
+	t.Run("starts over only after its record is deleted along with its volumes (Retain)", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.allowDataLoss = true
+		b.create(ctx, "")
+		id := b.waitConverged(ctx).Status.ClusterID
+		recreateWithout := func(kinds ...client.Object) {
+			b.Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
+			b.waitDeleted(ctx)
+			b.collectGarbage(ctx)
+			selector := client.MatchingLabels{"app.kubernetes.io/name": "ringkv", "app.kubernetes.io/instance": "demo"} // as in the manual
+			for _, kind := range kinds {
+				b.Expect(api.DeleteAllOf(ctx, kind, client.InNamespace(b.key("demo").Namespace), selector)).To(Succeed())
+			}
+			b.Eventually(func() []string { return b.claims(ctx) }).Should(BeEmpty())
+			b.create(ctx, "")
+		}
+		recreateWithout(&corev1.PersistentVolumeClaim{})
+		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True DataLost")).To(ContainSubstring("its volumes and cluster record"))
+		recreateWithout(&corev1.PersistentVolumeClaim{}, &corev1.ConfigMap{})
+		b.Expect(b.waitConverged(ctx).Status.ClusterID).NotTo(Equal(id))
+	})
+
 	t.Run("leaves nothing behind when it is deleted (Delete)", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
 		b.allowDataLoss = true

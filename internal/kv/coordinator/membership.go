@@ -66,8 +66,8 @@ func (p *planner) hasLiveMember() bool {
 	}
 	if wantedUnknown == 0 && len(p.byName) > 0 {
 		p.block(ReasonDataLost, "cluster %s was initialized, but every node now reports no data, and the cluster will not start on empty "+
-			"volumes. Reattach at least one of the volumes of %s, or delete and recreate the cluster",
-			p.m.ClusterID, formatList(memberNames(p.m)))
+			"volumes. Reattach at least one of the volumes of %s, or %s",
+			p.m.ClusterID, formatList(memberNames(p.m)), cluster.StartOver)
 	} else {
 		p.block(ReasonUnavailable, "no member of the cluster is responding; waiting for %s", formatList(memberNames(p.m)))
 	}

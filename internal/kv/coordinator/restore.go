@@ -136,7 +136,7 @@ func (p *planner) isRestored() bool {
 		for _, c := range n.status.Restore.Replicas {
 			if replicas[c.Partition]++; replicas[c.Partition] > 1 && hash[c.Partition] != c.Hash {
 				p.block(ReasonCopiesDiffer, "the replica of partition %d restored on %s differs from the other replicas, so the cluster "+
-					"will not serve requests: delete and recreate the cluster; the backup is unchanged", c.Partition, n.slot.Name)
+					"will not serve requests: %s; the backup is unchanged", c.Partition, n.slot.Name, cluster.StartOver)
 				return false
 			}
 			hash[c.Partition] = c.Hash
@@ -144,8 +144,8 @@ func (p *planner) isRestored() bool {
 	}
 	for partition, initial := range p.m.Initial {
 		if len(initial) > 0 && replicas[uint32(partition)] <= len(initial)/2 {
-			p.block(ReasonDataLost, "a volume was lost while restoring backup %s, and too few replicas of partition %d remain: delete "+
-				"and recreate the cluster; the backup is unchanged", p.m.Restore.Backup, partition)
+			p.block(ReasonDataLost, "a volume was lost while restoring backup %s, and too few replicas of partition %d remain: %s; "+
+				"the backup is unchanged", p.m.Restore.Backup, partition, cluster.StartOver)
 			return false
 		}
 	}

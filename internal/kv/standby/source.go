@@ -87,7 +87,7 @@ func unreachable(err error) error {
 	}
 }
 
-const recreate = "delete this standby and create it again"
+const recreate = "delete this standby, including its volumes and cluster record, and create it again"
 
 // reached tells the source of the standby's new point.
 func (s *source) reached(p *Point) {

@@ -79,7 +79,7 @@ func (s *session) status(v *shared) *cluster.StandbyStatus {
 		status.PeerRole, status.Point, status.Fork = cluster.Primary, fork.Time, fork.fork()
 		status.Fork.Redefined = v.redefined
 		p = problemf(cluster.StandbySuperseded, "cluster %s took over by a failover, with the writes up to %s: save the later ones with "+
-			"'kvctl standby lost', then delete this cluster and create it again as a standby", r.Timeline.Primary, formatTime(fork.Time))
+			"'kvctl standby lost', then %s as a standby", r.Timeline.Primary, formatTime(fork.Time), cluster.StartOver)
 	}
 	if p != nil {
 		status.Reason, status.Message = p.reason, p.message

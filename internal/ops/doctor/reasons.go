@@ -12,6 +12,9 @@ import (
 const electionAdvice = "a leader election takes about a second and a half, so check again; if the problem persists, check the network " +
 	"between the nodes"
 
+// startOverPage explains how to delete everything that a new cluster with the same name would adopt.
+const startOverPage = "https://github.com/ringkv/ringkv/blob/main/docs/operate/delete.md#start-over-with-the-same-name"
+
 // advice maps the reasons of KVCluster conditions and of a blocked coordinator to a suggested fix. In the text, PROGRAM
 // stands for the kvctl invocation (empty in its shell), KUBECTL for kubectl with the namespace, and OBJECT for the
 // KVCluster.
@@ -35,8 +38,7 @@ var advice = map[string]string{
 	"ReplicasColocated": "add or uncordon a machine, then move a node there: PROGRAM replacevolume NODE if its volume is local, or else " +
 		"delete its pod",
 	"QuorumLost": "recover the volumes of the missing nodes: each has every acknowledged write",
-	"DataLost": "recover a volume or restore a backup; if you do not need the data, delete the KVCluster and its volumes " +
-		"and recreate it",
+	"DataLost": "recover a volume or restore a backup; if you do not need the data, start over: " + startOverPage,
 	"ReplicaRefused": "bring back the nodes that are down: the damaged replica is rebuilt from theirs",
 
 	// The desired state cannot be reached.
@@ -84,9 +86,9 @@ var advice = map[string]string{
 	"EarlierBackupsFound": "restore that data, or dismiss this warning: " +
 		"https://github.com/ringkv/ringkv/blob/main/docs/operate/restore.md#earlier-backups",
 	"FirstBackup":  "",
-	"CopiesDiffer": "delete the new cluster and restore again: the backup is unchanged",
+	"CopiesDiffer": "the backup is unchanged, so delete the new cluster and restore again: " + startOverPage,
 	"PromoteSet":   "remove spec.promote from the new standby",
-	"DataFound":    "use a different name for the KVCluster, or delete the volumes named in the message",
+	"DataFound":    "use a different name for the KVCluster, or delete the earlier one's data: " + startOverPage,
 
 	// Transitional or requested states.
 	"WaitingForNodes":      "",
