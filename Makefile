@@ -82,7 +82,7 @@ test-quarantined: ## Run the tests in test/quarantine.txt, which the other test 
 test-long: ## Like test-measured, but with the randomized and exhaustive tests at their full length (about 20 minutes)
 	RINGKV_LONG=1 $(MAKE) test-measured TEST_TIMEOUT=60m
 
-nightly: ## Run the long random tests for TIME each, then the fuzzers, the race detector, the mutants and e2e-long (about 3 hours; Linux, as root)
+nightly: ## Run the long random tests for TIME each, then the fuzzers, the race detector, the mutants and e2e-long (about 5 hours; Linux, as root)
 	$(MAKE) --keep-going test-long test-quarantined compat-long sim sim-standby sim-tiering mixed chaos soak limits fuzz-lua fuzz test-race mutate e2e-long CHAOS_ARGS=-complete FUZZ_TIME=30s
 
 sim: ## Run the cluster simulation with new seeds, or from seed FIRST, for TIME; a failure prints its seed and a short schedule
