@@ -84,6 +84,14 @@ func (a *Account) Detach(n int64) int64 {
 	}
 }
 
+// HandOver returns everything that is reserved, for memory that another account is about to reserve. So it does not count as garbage, and
+// is not offered to waiters.
+func (a *Account) HandOver() {
+	n := a.Detach(Unlimited)
+	a.budget.byKind[a.kind].Add(-n)
+	a.budget.used.Add(-n)
+}
+
 // ReleaseAll returns everything that is reserved.
 func (a *Account) ReleaseAll() { a.Release(Unlimited) }
 

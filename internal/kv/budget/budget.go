@@ -124,12 +124,17 @@ func (b *Budget) CountRefusal() { b.refused.Add(1) }
 // single owner; everything else uses a Hold.
 func (b *Budget) Add(k Kind, n int64) {
 	b.byKind[k].Add(n)
-	if n <= -largeBytes && b.limit > 0 {
-		b.garbage.Add(-n)
-	}
+	b.CountGarbage(-n)
 	b.used.Add(n)
 	if n < 0 && b.waiting.Load() > 0 {
 		b.processQueue()
+	}
+}
+
+// CountGarbage records that a block of n bytes was dropped. Releasing a reservation does so too.
+func (b *Budget) CountGarbage(n int64) {
+	if n >= largeBytes && b.limit > 0 {
+		b.garbage.Add(n)
 	}
 }
 

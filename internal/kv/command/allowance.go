@@ -280,6 +280,7 @@ func (c *Call) Receive(partition uint32, reply []byte) {
 	case a.reserve(size*int64(a.copies), !a.repeatable && (size <= smallReply || c.overdraws())):
 		a.recordSize(partition, size, false)
 	case a.repeatable:
+		a.account.Budget().CountGarbage(size)
 		c.Defer(partition, size)
 		return
 	default:

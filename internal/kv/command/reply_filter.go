@@ -11,30 +11,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/budget"
 )
 
-// A write cannot be deferred, so another node sends its reply whether or not this node has memory for it. All participants of a
-// transaction do so at the same time. Such replies are therefore charged before they are read, and filtered as a stream if they do not fit.
-
-// ReplyReader returns the function that reads the call's reply of the given size from another node, for Receive. It returns nil if the
-// reply needs no filter. The function must be called exactly once, and may outlive the call.
-func (c *Call) ReplyReader(size int) func(io.Reader) ([]byte, error) {
-	a := c.Out.allowance
-	if a == nil || a.repeatable || c.overdraws() {
-		return nil
-	}
-	var arriving budget.Account
-	arriving.Init(a.account.Budget(), budget.Replies)
-	var filter replyFilter
-	if cost := int64(size)*int64(a.copies) - a.account.credit.Load(); cost > 0 && !arriving.TryOverdraw(cost) {
-		if filter = c.newReplyFilter(); !filter.exhausted {
-			arriving.Force(int64(size)) // it keeps the replies to writes
-		}
-	}
-	return func(r io.Reader) ([]byte, error) {
-		defer arriving.Close()
-		return filter.read(r, size)
-	}
-}
-
 // replyFilter replaces the long parts of a reply with errors. The zero value replaces nothing.
 type replyFilter struct {
 	rules     []replyRule // one for each command

@@ -21,7 +21,7 @@ func TestRepliesThatArriveTogetherStayWithinTheBudget(t *testing.T) {
 		b := fullNodeBudget()
 		var readers []func(io.Reader) ([]byte, error)
 		for range 16 {
-			readers = append(readers, chargedTo(b, callOfTransaction(t, lines...)).ReplyReader(len(reply)))
+			readers = append(readers, readerOf(t, chargedTo(b, callOfTransaction(t, lines...)), len(reply)))
 		}
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -44,7 +44,7 @@ func TestAFilteredReplyKeepsShortElementsAndPops(t *testing.T) {
 	b := fullNodeBudget()
 	b.Add(budget.Backlog, 2*b.Capacity())
 	filter := func(stream string, size int) ([]byte, error) {
-		return chargedTo(b, callOfTransaction(t, lines...)).ReplyReader(size)(iotest.HalfReader(strings.NewReader(stream)))
+		return readerOf(t, chargedTo(b, callOfTransaction(t, lines...)), size)(iotest.HalfReader(strings.NewReader(stream)))
 	}
 	filtered, err := filter(reply, len(reply))
 	require.NoError(t, err)

@@ -65,13 +65,16 @@ func (m *Mux) Call(c Call, req *transport.ForwardRequest) error {
 	return err
 }
 
-// ReplyReader implements transport.Config.LongReply.
+// ReplyReader implements transport.Config.LongReply. The reply to a call that has ended is skipped, because no budget covers it.
 func (m *Mux) ReplyReader(id uint64, size int) transport.ReplyReader {
 	m.calls.mu.Lock()
 	defer m.calls.mu.Unlock()
 	c, ok := m.calls.active[id]
 	if !ok {
-		c = m.calls.blocked[id]
+		c, ok = m.calls.blocked[id]
+	}
+	if !ok && m.notices[Notice(id)] == nil {
+		return transport.DeferReply
 	}
 	if caller, ok := c.Caller.(StreamingCaller); ok {
 		return caller.ReplyReader(c, size)

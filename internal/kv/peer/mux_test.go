@@ -3,6 +3,7 @@ package peer
 import (
 	"fmt"
 	"math"
+	"strings"
 	"testing"
 	"time"
 
@@ -97,6 +98,25 @@ func TestInterimRepliesAndNoticesKeepTheirEncoding(t *testing.T) {
 		require.Equal(t, []string{"blocked 1 7", "reply 1 done"}, r.events)
 		require.Equal(t, 3*time.Second, time.Duration(deadline))
 	}
+}
+
+func TestTheLongReplyToAnEndedCallIsSkipped(t *testing.T) {
+	const size = 1 << 20
+	m := NewMux(&wire{}, 0)
+	m.HandleNotice(KeyUses, func(cluster.NodeID, []byte) {})
+	require.NoError(t, (&recorder{mux: m}).call("a", nil))
+	require.Nil(t, m.ReplyReader(1, size))
+	m.DispatchReply("a", &transport.ForwardReply{ID: 1 ^ blockedBit})
+	require.Nil(t, m.ReplyReader(1, size))
+	require.Nil(t, m.ReplyReader(uint64(KeyUses), size))
+
+	require.True(t, m.Cancel(1))
+	body := strings.NewReader("body")
+	skip := m.ReplyReader(1, size)
+	require.NotNil(t, skip)
+	kept, _ := skip(body)
+	require.Empty(t, kept)
+	require.Equal(t, len("body"), body.Len())
 }
 
 func TestEveryCallEndsOnce(t *testing.T) {

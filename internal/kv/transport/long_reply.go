@@ -1,14 +1,21 @@
 package transport
 
 import (
+	"errors"
 	"hash/crc32"
 	"io"
 	"slices"
+	"strconv"
 )
 
 // ReplyReader reads the body of a reply as it arrives, and returns what ForwardReply.Reply should hold. Bytes that it leaves unread are
 // skipped. The checksum is verified afterwards, so it must tolerate corrupt input.
 type ReplyReader func(body io.Reader) ([]byte, error)
+
+// DeferReply is the ReplyReader that skips the body. The reply is delivered as ForwardDeferred, as if the sender had withheld it.
+func DeferReply(io.Reader) ([]byte, error) { return nil, errDeferred }
+
+var errDeferred = errors.New("deferred reply")
 
 const (
 	// longReplyBytes is the size from which a reply is offered to Config.LongReply. Such a reply is alone in its frame.
@@ -44,7 +51,9 @@ func (fr *frameReader) longReply(f frameHeader, readerFor func(id uint64, size i
 	payload := io.TeeReader(fr.r, sum)
 	_, _ = io.ReadFull(payload, head) // cannot fail: it is buffered
 	body := &io.LimitedReader{R: payload, N: int64(size)}
-	if reply.Reply, err = read(body); err != nil {
+	if reply.Reply, err = read(body); errors.Is(err, errDeferred) {
+		reply.Status, reply.Reply = ForwardDeferred, strconv.AppendInt(nil, int64(size), 10)
+	} else if err != nil {
 		return nil, err
 	}
 	if _, err := io.CopyN(io.Discard, payload, body.N); err != nil {

@@ -37,6 +37,17 @@ func TestLongRepliesPassThroughTheirReader(t *testing.T) {
 	}
 }
 
+func TestALongReplyCanBeDeferredOnArrival(t *testing.T) {
+	checkLeaks(t)
+	a, b := pair(t, func(c *Config) { c.LongReply = func(uint64, int) ReplyReader { return DeferReply } })
+	b.SendForwardReply(a.id, replyOfSize(1, longReplyBytes))
+	b.SendForwardReply(a.id, replyOfSize(2, 10))
+	a.waitFor("both replies", func() bool { return len(a.replies) == 2 })
+	require.Equal(t, ForwardDeferred, a.replies[0].Status)
+	require.Equal(t, "1048576", string(a.replies[0].Reply))
+	require.Equal(t, replyOfSize(2, 10), a.replies[1])
+}
+
 func TestDamageToALongReplyIsDetected(t *testing.T) {
 	intact := appendReply(make([]byte, frameHeaderBytes), replyOfSize(1, longReplyBytes))
 	sealFrame(intact, frameReplies, 1)

@@ -11,7 +11,8 @@ import (
 )
 
 // A forwarded read carries the maximum reply size that its sender has memory for. If the reply is larger, or the leader
-// has no memory for it, the leader returns only the size, and the sender retries after reserving that much.
+// has no memory for it, the leader returns only the size, and the sender retries after reserving that much. The limit
+// reserves nothing, so the sender also defers a reply that no longer fits when it arrives.
 
 const (
 	// queuedReplyBytes is how much memory the replies to other nodes may hold before long ones are deferred. It keeps the
@@ -71,5 +72,9 @@ var _ peer.StreamingCaller = (*Router)(nil)
 
 // ReplyReader implements peer.StreamingCaller.
 func (r *Router) ReplyReader(call peer.Call, size int) transport.ReplyReader {
-	return call.State.(*replica.Request).Call.ReplyReader(size)
+	read, fits := call.State.(*replica.Request).Call.ReplyReader(size)
+	if !fits {
+		return transport.DeferReply
+	}
+	return read
 }
