@@ -145,6 +145,11 @@ var txnMutants = []mutant{
 		killers: []killer{{nodeTests, "TestAWorkspaceCannotOverdraw"}},
 	},
 	{
+		name: "read a forwarded reply that does not fit", breaks: "a cross-partition read fits into its pod's memory or is refused",
+		file: "internal/kv/command/reply_reader.go", in: "func (c *Call) ReplyReader(", old: "!arriving.TryReserve(cost)", new: "false",
+		killers: []killer{{commandTests, "TestRepliesToReadsAreCharged"}},
+	},
+	{
 		name: "let scripts overfill a node", breaks: "scripts cannot grow a full node without bound",
 		file: "internal/kv/capacity/scripts.go", in: "func (v Verdict) IsFarOverLimit(", old: "return ", new: "return false && ",
 		killers: []killer{{nodeTests, "TestScriptsCannotGrowAFullNode"}},
