@@ -106,8 +106,8 @@ func (s *outStream) writeFrames(buffers net.Buffers, frames []*frame) (net.Buffe
 	if s.secure {
 		buffers = s.pack(buffers)
 	}
-	rest := buffers // WriteTo consumes it
-	n, err := rest.WriteTo(s.conn)
+	rest := buffers // it is consumed
+	n, err := writeBuffers(s.conn, &rest)
 	s.p.counters.bytesSent.Add(uint64(n))
 	clear(buffers)
 	return buffers, err
