@@ -92,7 +92,8 @@ func TestDeletesOnAFullVolumeWithManyPartitions(t *testing.T) {
 	for range 2 { // the first one must release its reservation
 		require.Equal(t, "*1\r\n:0\r\n", s.exec(nil, strings.Join(del[:11], " ")))
 	}
-	require.Regexp(t, "^:0|^-DISKFULL .* smaller batches", s.do(del...), "outside a transaction, the parts wait for snapshots")
+	// Outside a transaction, each part waits for snapshots until its deadline. All, none or some of them get their turn.
+	require.Regexp(t, "^:0|^-(UNKNOWNRESULT some of the keys were written, others were not: )?DISKFULL .* smaller batches", s.do(del...))
 	require.Equal(t, ":1\r\n", s.do("DEL", "1"))
 	require.Equal(t, "+OK\r\n", s.do("FLUSHALL"))
 	require.Eventually(t, func() bool { return s.do("SET", "k", value) == "+OK\r\n" }, testTimeout, 10*time.Millisecond)
