@@ -40,7 +40,13 @@ func capturedRule(x *execution) {
 	}
 }
 
-// EmitsWithoutChange reports whether a command on an existing key emits an event even if it changes nothing.
-func EmitsWithoutChange(spec *command.Spec) bool {
-	return spec.Name == "ltrim" || spec.Name == "append"
+// EmitsWithoutChange reports whether a command that has run and changed nothing may still have events.
+func EmitsWithoutChange(c *command.Context, spec *command.Spec, args [][]byte) bool {
+	switch spec.Name {
+	case "ltrim", "append":
+		return c.Item(args[1]).Exists()
+	case "hsetex": // it creates and deletes a key if the expiry time has passed
+		return !c.Item(args[1]).Exists()
+	}
+	return false
 }

@@ -137,7 +137,7 @@ func (x *execution) runInOnePartition(partition uint32, spec *command.Spec, args
 	seed, revision, written := c.Random(), x.store.Revision(), x.written()
 	c.Reseed(seed)
 	spec.Run(c, args, r)
-	if x.store.Revision() == revision && !(notify.EmitsWithoutChange(spec) && c.Item(args[1]).Exists()) {
+	if x.store.Revision() == revision && !notify.EmitsWithoutChange(c, spec, args) {
 		return
 	}
 	var commands []byte
