@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -43,6 +44,9 @@ const (
 			callback=function(keys) return redis.call('exists', 'none', unpack(keys)) end}
 		redis.register_function('deletes', function(keys) return redis.call('del', 'none', unpack(keys)) end)`
 )
+
+// lastDecimals matches the digits of a distance in which Go's trigonometric functions differ from those of C.
+var lastDecimals = regexp.MustCompile(`(\.\d{4})\d+`)
 
 // contextServer runs calls in one context on ringkv or Redis.
 type contextServer struct {
@@ -124,7 +128,11 @@ func (s *contextServer) run(call redisdiff.Call, expected *outcome) (o outcome) 
 	o.invalidated = slices.DeleteFunc(invalidations(cache, expected.invalidated), func(key string) bool {
 		return key != allKeys && o.events["__keyspace@"+s.database()+"__:"+key] == nil // it has not changed
 	})
-	o.data = s.takeData()
+	if o.data = s.takeData(); slices.Contains(call.Words, "STOREDIST") {
+		for key, value := range o.data {
+			o.data[key] = lastDecimals.ReplaceAllString(value, "$1")
+		}
+	}
 	if s.tracks && !o.closed {
 		for _, key := range keys {
 			s.admin.pipeline([]string{"SET", key, ""}, []string{"DEL", key})

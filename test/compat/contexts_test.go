@@ -80,8 +80,25 @@ func serverValues(t *testing.T) map[string]string {
 	return values
 }
 
+// rareCalls need a combination of arguments that the generator seldom picks.
+var rareCalls = lines(
+	"HSETEX missing:0 EX 0 FIELDS 1 f v",
+	"HSETEX hash:0 PXAT 1 FIELDS 1 new v",
+	"XTRIM stream:1 MAXLEN ~ 2 DELREF",
+	"XADD stream:1 ACKED MAXLEN ~ 2 9-0 f v",
+	"XREADGROUP GROUP g c1 CLAIM 0 STREAMS stream:0 stream:1 0 >",
+	"GEOSEARCHSTORE geo:0 geo:2 FROMLONLAT 0 3 BYRADIUS 500 KM DESC STOREDIST",
+	"SWAPDB 0 x",
+)
+
 func distinctCalls(g *redisdiff.Generator, spec *command.Spec) []redisdiff.Call {
 	calls := []redisdiff.Call{g.Plain(spec)}
+	for _, words := range rareCalls {
+		if strings.EqualFold(words[0], spec.FullName) {
+			keys := slices.DeleteFunc(slices.Clone(words), func(word string) bool { return !strings.Contains(word, ":") })
+			calls = append(calls, redisdiff.Call{Spec: spec, Words: words, Keys: keys})
+		}
+	}
 	for range *variedCalls {
 		call := g.Varied(spec)
 		if g.Random.IntN(4) == 0 && spec.Scope != command.Connection {

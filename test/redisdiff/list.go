@@ -36,9 +36,14 @@ var Intended = []Difference{
 		replies: equalAfter(withoutFields(`^(radix-tree|idmp|[ip]ids|nacked)-|^(idle|inactive)$`)),
 	},
 	{
-		Commands: "XREADGROUP", Text: "With CLAIM, new entries have an idle time and a count even if another stream is read by ID.",
-		replies: equalWithout(`\*[24]\r\n|(\nf\r\n\$1\r\n.\r\n):\d+\r\n:\d+\r\n`), words: ` CLAIM .* STREAMS .* 0\b`,
+		Commands: "XREADGROUP", Text: "CLAIM applies to every stream that is read with >, even if another stream is read by ID.",
+		replies: equalOrSameType, words: ` CLAIM .* STREAMS .* (0 .*>|> .*0\b)`, excuses: Data,
 	},
+	{
+		Commands: "XADD, XTRIM", Text: "With ~, DELREF and ACKED also trim in multiples of stream-node-max-entries. Redis trims exactly.",
+		replies: equalOrSameType, words: ` ~ .* (DELREF|ACKED)\b| (DELREF|ACKED) .*~`, excuses: Everything,
+	},
+	{Commands: "GEOSEARCHSTORE, GEORADIUS, GEORADIUSBYMEMBER", Text: "The last digits of a stored distance can differ."},
 	{
 		Commands: "GEOPOS, GEOSEARCH, GEORADIUS, GEORADIUS_RO, GEORADIUSBYMEMBER, GEORADIUSBYMEMBER_RO",
 		Text:     "Coordinates have 17 decimal places, as in Redis 7.", replies: equalAfter(ShortNumbers),
@@ -56,6 +61,14 @@ var Intended = []Difference{
 	{
 		Commands: "SWAPDB", Text: "An invalid database number aborts the transaction.",
 		in: InTransaction, replies: matching("^-ERR (invalid .* DB index|DB index)", ""), excuses: Everything,
+	},
+	{
+		Commands: "SWAPDB", Text: "An invalid database number is reported at once, even during CLIENT PAUSE.",
+		replies: sameError("^-ERR (invalid .* DB index|DB index)"), excuses: Delay,
+	},
+	{
+		Commands: "HSETEX", Text: "On a missing key, an expiry time that has passed means no change for WATCH or client-side caching.",
+		words: ` missing:.* ([EP]X 0|[EP]XAT \d{1,9}) `, excuses: Watches | Invalidations,
 	},
 	{Commands: "PFCOUNT", Text: "It never counts as a change for WATCH.", excuses: Watches},
 	{

@@ -18,10 +18,19 @@ func matching(our, their string) matcher {
 	return func(ours, theirs string) bool { return x.MatchString(ours) && y.MatchString(theirs) }
 }
 
+// sameError accepts equal replies that match a regular expression.
+func sameError(pattern string) matcher {
+	re := regexp.MustCompile(pattern)
+	return func(ours, theirs string) bool { return ours == theirs && re.MatchString(ours) }
+}
+
 // sameType accepts replies of one type, except errors.
 func sameType(ours, theirs string) bool {
 	return ours[0] == theirs[0] && ours[0] != '-' && isString(ours) == isString(theirs)
 }
+
+// equalOrSameType is sameType for a difference that equal replies do not rule out.
+func equalOrSameType(ours, theirs string) bool { return ours == theirs || sameType(ours, theirs) }
 
 // sameCount accepts two strings, or aggregates of one length.
 func sameCount(ours, theirs string) bool {

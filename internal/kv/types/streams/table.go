@@ -18,7 +18,7 @@ var (
 
 	replyLimitNote    = fmt.Sprintf("Replies are limited to %d MiB.", command.MaxReplyBytes>>20)
 	truncatedReadNote = fmt.Sprintf("A reply is truncated at about %d MiB; continue from its last ID.", maxReadBytes>>20)
-	trimNote          = fmt.Sprintf("With ~, entries are trimmed in multiples of stream-node-max-entries (100 by default), as in Redis. "+
+	trimNote          = fmt.Sprintf("With ~, entries are trimmed in multiples of stream-node-max-entries (100 by default). "+
 		"An entry is limited to %d MiB.", maxEntryBytes>>20)
 )
 
