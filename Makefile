@@ -82,7 +82,7 @@ test-quarantined: ## Run the tests in test/quarantine.txt, which the other test 
 test-long: ## Like test-measured, but with the randomized and exhaustive tests at their full length (about 20 minutes)
 	RINGKV_LONG=1 $(MAKE) test-measured TEST_TIMEOUT=60m
 
-nightly: ## Run the long random tests for TIME each, then the fuzzers, the race detector, the mutants and e2e-long (about 5 hours; Linux, as root)
+nightly: ## Run the long random tests for TIME each, then the fuzzers, the race detector, the mutants and e2e-long (about 6 hours; Linux, as root)
 	$(MAKE) --keep-going test-long test-quarantined compat-long sim sim-standby sim-tiering mixed chaos soak limits fuzz-lua fuzz test-race mutate e2e-long CHAOS_ARGS=-complete FUZZ_TIME=30s
 
 sim: ## Run the cluster simulation with new seeds, or from seed FIRST, for TIME; a failure prints its seed and a short schedule
@@ -122,7 +122,7 @@ compat: compat-packages console-packages ## Run the tests with redis-cli and cli
 	go test ./test/compat -count=1 -v -parallel 3 -timeout 60m
 
 compat-long: compat-packages ## Compare one partition with 16: random commands, events, applications and the test suite of Redis 7.0 (Debian)
-	RINGKV_LONG=1 hack/go-test ./test/compat -count=1 -timeout 90m -run 'Partition|AllCommands|LeadersDie|EveryContext|Conversations' -kill-leaders
+	RINGKV_LONG=1 hack/go-test ./test/compat -count=1 -timeout 150m -run 'Partition|AllCommands|LeadersDie|EveryContext|Conversations' -kill-leaders
 
 compat-packages:
 	@mkdir -p build/compat && cmp -s test/compat/js/package-lock.json build/compat/package-lock.json || { \

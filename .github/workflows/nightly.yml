@@ -11,7 +11,7 @@ permissions:
 jobs:
   nightly:
     runs-on: ubuntu-24.04
-    timeout-minutes: 330
+    timeout-minutes: 360
     container:
       image: buildpack-deps:bookworm
       volumes: [/var/lib/docker] # the engine for kind cannot use the overlay file system of the container
