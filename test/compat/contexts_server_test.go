@@ -45,7 +45,7 @@ const (
 		redis.register_function('deletes', function(keys) return redis.call('del', 'none', unpack(keys)) end)`
 )
 
-// lastDecimals matches the digits of a distance in which Go's trigonometric functions differ from those of C.
+// lastDecimals matches the digits of a distance in which Go and C round trigonometric functions differently.
 var lastDecimals = regexp.MustCompile(`(\.\d{4})\d+`)
 
 // contextServer runs calls in one context on ringkv or Redis.
