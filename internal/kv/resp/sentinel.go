@@ -84,6 +84,14 @@ func sentinelInfo(c *conn, args [][]byte, r *command.Reply) {
 	r.Verbatim(formatInfo(parseInfo(args[1:]), sections))
 }
 
+// watchSentinel returns nil if the server has no Sentinel. It must be called before any client can ask for the master.
+func (s *Server) watchSentinel() *sentinel.Watcher {
+	if s.options.Sentinel == nil {
+		return nil
+	}
+	return s.options.Sentinel.Watch()
+}
+
 // publishSentinelEvents sends the watcher's new events to this server's subscribers. Every node publishes its own.
 func (s *Server) publishSentinelEvents(w *sentinel.Watcher) {
 	plain, tls := w.Poll()

@@ -128,7 +128,7 @@ func (s *Server) serve(l net.Listener, p listenerInfo) error {
 	if !s.serving {
 		s.serving = true
 		s.running.Add(1)
-		go s.monitor()
+		go s.monitor(s.watchSentinel())
 		s.startLoops()
 	}
 	s.mu.Unlock()
@@ -293,14 +293,10 @@ const monitorInterval = 250 * time.Millisecond
 
 // monitor disconnects clients that are idle or not reading their replies, samples the command rate and publishes Sentinel
 // events. Doing so centrally avoids a timer per connection.
-func (s *Server) monitor() {
+func (s *Server) monitor(watcher *sentinel.Watcher) {
 	defer s.running.Done()
 	tick := time.NewTicker(monitorInterval)
 	defer tick.Stop()
-	var watcher *sentinel.Watcher
-	if s.options.Sentinel != nil {
-		watcher = s.options.Sentinel.Watch()
-	}
 	for {
 		if watcher != nil {
 			s.publishSentinelEvents(watcher)

@@ -14,28 +14,31 @@ type Event struct{ Channel, Text string }
 // Watcher turns changes of the cluster into events. It is not safe for concurrent use.
 type Watcher struct {
 	sentinel *Sentinel
-	last     *topology.Group // the last group that had a primary
+	seen     *topology.Group // the latest group that has been reported
+	last     *topology.Group // the latest of those that had a primary, or else the first
 }
 
-// Watch returns a Watcher. Its first Poll reports the latest change of the primary, if there has been one.
-func (s *Sentinel) Watch() *Watcher { return &Watcher{sentinel: s} }
+// Watch returns a Watcher that reports every later change, however brief.
+func (s *Sentinel) Watch() *Watcher {
+	g := s.group()
+	return &Watcher{sentinel: s, seen: g, last: g}
+}
 
 // Poll returns the events since the last call, in order. They contain addresses, so there is one list for plaintext
 // connections and one for TLS.
 func (w *Watcher) Poll() (plain, tls []Event) {
-	before, now := w.last, w.sentinel.group()
-	if now == before || now.Primary == nil {
-		return nil, nil
-	}
-	if w.last = now; before == nil {
-		before = now.Previous // a client may have been given that primary before the first Poll
-	}
-	if before == nil {
-		return nil, nil
-	}
-	for _, name := range w.sentinel.Names() {
-		plain = append(plain, events(before, now, Client{}, name)...)
-		tls = append(tls, events(before, now, Client{TLS: true}, name)...)
+	for now := w.seen.Next.Load(); now != nil; now = now.Next.Load() {
+		w.seen = now
+		if now.Primary == nil {
+			continue
+		}
+		if w.last.Primary != nil {
+			for _, name := range w.sentinel.Names() {
+				plain = append(plain, events(w.last, now, Client{}, name)...)
+				tls = append(tls, events(w.last, now, Client{TLS: true}, name)...)
+			}
+		}
+		w.last = now
 	}
 	return plain, tls
 }

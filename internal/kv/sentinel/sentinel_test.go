@@ -78,7 +78,7 @@ func TestRequestedNamesAreRememberedWithinLimits(t *testing.T) {
 }
 
 func TestEventsDescribeEachChange(t *testing.T) {
-	var g *topology.Group
+	g := groupOf()
 	w := New(func() *topology.Group { return g }, []string{"m"}).Watch()
 	for _, step := range []struct {
 		nodes []string
@@ -92,7 +92,8 @@ func TestEventsDescribeEachChange(t *testing.T) {
 		{[]string{"b", "a"}, []Event{{"+switch-master", "m a 6379 b 6379"}, {"+slave", "slave a:6379 a 6379 @ m b 6379"}}},
 		{[]string{"b", "a"}, nil},
 	} {
-		g = groupOf(step.nodes...)
+		g.Next.Store(groupOf(step.nodes...))
+		g = g.Next.Load()
 		plain, tls := w.Poll()
 		require.Equal(t, step.want, plain, step.nodes)
 		require.Equal(t, strings.ReplaceAll(fmt.Sprint(step.want), "6379", "6389"), fmt.Sprint(tls))

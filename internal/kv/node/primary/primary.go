@@ -53,8 +53,6 @@ type Service struct {
 	adopted      cluster.NodeID // the latest choice of the leader of partition 0
 	lastEligible int64          // monotonic time at which some node was last eligible
 	nextNotice   int64          // monotonic
-
-	lastWithPrimary *topology.Group
 }
 
 // New returns a Service for the node with the addresses self, and registers its notice with mux.
@@ -96,8 +94,10 @@ func (s *Service) update(now int64) {
 	last := s.group.Load()
 	changed := last == nil || !slices.Equal(last.Servers, next.Servers) || primaryID(last) != primaryID(next)
 	if changed {
-		s.notePrimary(next)
 		s.group.Store(next)
+		if last != nil {
+			last.Next.Store(next) // second, so that a client that reacts to an event gets the new group
+		}
 	}
 	if next.Primary != nil && s.router.Leader(0) == s.self.ID {
 		s.adopted = s.chosen
@@ -108,20 +108,6 @@ func (s *Service) update(now int64) {
 			}
 		}
 	}
-}
-
-// notePrimary sets Previous in a group that is about to be published.
-func (s *Service) notePrimary(next *topology.Group) {
-	if next.Primary == nil {
-		return
-	}
-	if s.lastWithPrimary != nil {
-		previous := *s.lastWithPrimary
-		if next.Previous = previous.Previous; primaryID(&previous) != primaryID(next) {
-			previous.Previous, next.Previous = nil, &previous
-		}
-	}
-	s.lastWithPrimary = next
 }
 
 func primaryID(g *topology.Group) cluster.NodeID {

@@ -7,12 +7,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/peer"
 	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/sentinel"
 	"github.com/ringkv/ringkv/internal/kv/topology"
 	"github.com/ringkv/ringkv/internal/kv/transport"
 )
@@ -25,6 +27,15 @@ type network struct {
 	leaders [3]cluster.NodeID
 	nodes   map[cluster.NodeID]*Service // those that are up
 	now     time.Duration
+}
+
+func newNetwork() *network {
+	n := &network{m: cluster.Map{Partitions: 3}, nodes: map[cluster.NodeID]*Service{}}
+	for _, id := range []cluster.NodeID{"a", "b", "c"} {
+		n.m.Members = append(n.m.Members, cluster.Member{ID: id, RESPAddress: string(id) + ":6379"})
+		n.start(id)
+	}
+	return n
 }
 
 func (n *network) Map() *cluster.Map              { return &n.m }
@@ -59,11 +70,7 @@ func (n *network) primaries(d time.Duration) (all string) {
 }
 
 func TestNodesAgreeOnAPrimaryThatChangesOnlyWhenItMust(t *testing.T) {
-	n := &network{m: cluster.Map{Partitions: 3}, nodes: map[cluster.NodeID]*Service{}}
-	for _, id := range []cluster.NodeID{"a", "b", "c"} {
-		n.m.Members = append(n.m.Members, cluster.Member{ID: id, RESPAddress: string(id) + ":6379"})
-		n.start(id)
-	}
+	n := newNetwork()
 	require.Equal(t, "---", n.primaries(0), "no node can serve yet")
 
 	n.leaders = [3]cluster.NodeID{"c", "b", "a"}
@@ -86,4 +93,28 @@ func TestNodesAgreeOnAPrimaryThatChangesOnlyWhenItMust(t *testing.T) {
 	n.leaders = [3]cluster.NodeID{}
 	require.Equal(t, "aaa", n.primaries(time.Second), "an election is no reason to switch")
 	require.Equal(t, "---", n.primaries(electionGrace), "clients should ask another node")
+}
+
+// A client may have been given any of these primaries, however briefly it was one.
+func TestEverySwitchBetweenTwoPollsIsPublished(t *testing.T) {
+	n := newNetwork()
+	watcher := sentinel.New(n.nodes["c"].Group, []string{"m"}).Watch()
+	switches := func(primaries ...cluster.NodeID) (texts []string) {
+		for _, id := range primaries {
+			n.leaders = [3]cluster.NodeID{id, id, id}
+			n.primaries(electionGrace)
+		}
+		events, _ := watcher.Poll()
+		for _, e := range events {
+			if e.Channel == "+switch-master" {
+				texts = append(texts, e.Text)
+			}
+		}
+		return texts
+	}
+	thereAndBack := []string{"m a 6379 b 6379", "m b 6379 a 6379"}
+	assert.Equal(t, thereAndBack, switches("a", "b", "a"), "before the first poll")
+	assert.Equal(t, thereAndBack, switches("b", "a"))
+	assert.Equal(t, thereAndBack, switches("", "b", "", "a"), "with no primary in between")
+	assert.Empty(t, switches("", "a"))
 }
