@@ -3,7 +3,8 @@
 // A random read in a heap of gigabytes misses the CPU caches twice: for the data and for its page table entry. With
 // huge pages the page tables are small enough to stay cached, so such a read takes about half as long. Go does not
 // request huge pages, because sparsely used ones would waste memory. This package therefore collapses only ranges that
-// are almost fully resident, so that resident memory grows by at most a sixteenth.
+// are fully resident. Collapsing any other range would bring back pages that Go has released and no longer counts
+// toward its memory limit.
 //
 // It does nothing if transparent huge pages are set to "never".
 package hugepages

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"runtime/metrics"
+	"slices"
 	"strings"
 	"time"
 	"unsafe"
@@ -14,8 +15,6 @@ import (
 
 const (
 	hugeBytes = 2 << 20
-	// maxAbsentPages is how many small pages of a range may be non-resident for it to be collapsed.
-	maxAbsentPages = 32
 	// minHeap is the heap size below which small pages are fast enough.
 	minHeap       = 16 << 20
 	checkInterval = 5 * time.Second
@@ -108,15 +107,11 @@ func collapseRange(stop func() bool, from, to uintptr) {
 	}
 }
 
-// isFull reports whether nearly all small pages of the 2 MiB range at address are resident.
+// isFull reports whether all small pages of the 2 MiB range at address are resident.
 func isFull(address uintptr) bool {
 	var present [hugeBytes / 4096]byte
 	if _, _, err := unix.Syscall(unix.SYS_MINCORE, address, hugeBytes, uintptr(unsafe.Pointer(&present))); err != 0 {
 		return false // the range was unmapped
 	}
-	absent := 0
-	for _, p := range present {
-		absent += int(1 - p&1)
-	}
-	return absent <= maxAbsentPages
+	return !slices.ContainsFunc(present[:], func(p byte) bool { return p&1 == 0 })
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strconv"
 	"testing"
+	"unsafe"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
@@ -57,6 +58,21 @@ func TestOnlyResidentRangesAreCollapsed(t *testing.T) {
 		require.Greater(t, huge, size>>10/2, "at least half is collapsed; Linux may fail to allocate the rest")
 		require.Less(t, after-before, size>>10/16, "untouched memory must not become resident")
 	}
+}
+
+func TestRangeWithOneReleasedPageIsNotFull(t *testing.T) {
+	if !isSupported() {
+		t.Skip("transparent huge pages are unavailable")
+	}
+	b, err := unix.Mmap(-1, 0, hugeBytes, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_POPULATE)
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, unix.Munmap(b)) })
+	require.NoError(t, unix.Madvise(b, unix.MADV_NOHUGEPAGE)) // or the kernel might fill the gap itself
+	address := uintptr(unsafe.Pointer(&b[0]))
+	require.True(t, isFull(address))
+
+	require.NoError(t, unix.Madvise(b[hugeBytes-os.Getpagesize():], unix.MADV_DONTNEED)) // as the Go runtime releases memory
+	require.False(t, isFull(address))
 }
 
 func TestPassRunsAfterAllocationAndOnceMore(t *testing.T) {
