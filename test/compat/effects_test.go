@@ -135,8 +135,11 @@ func TestEventsAndInvalidationsAreAlikeOnAllPartitionCounts(t *testing.T) {
 	// Single nodes have no leader changes, which may lose events and invalidate all keys.
 	one, many := observe(t, startSingleNode(t, 1), keys), observe(t, startSingleNode(t, 16), keys)
 	redis, changes := observe(t, redistest.Start(t), keys), 0
-	for i := range long.Pick(300, 10_000) {
-		call := commands.nextOfAnyKind()
+	var call [][]string
+	for i := range long.Pick(400, 10_000) {
+		if i%4 != 3 { // a repeated call often changes nothing, and may have events all the same
+			call = commands.nextOfAnyKind()
+		}
 		theirs, ours, where := redis.run(call), one.run(call), fmt.Sprintf("call %d: %.300q", i, call)
 		require.Equal(t, theirs.Reply, ours.Reply, where)
 		// Redis has no event for a BITFIELD that extends the string and then overflows with FAIL.

@@ -2,6 +2,7 @@ package strings
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
 // GET key
@@ -61,7 +62,7 @@ func getEx(c *command.Context, args [][]byte, r *command.Reply) {
 		expireAt = 0
 	}
 	replyValue(it.Value, it.Exists(), r)
-	if expireAt != it.ExpireAt {
+	if expireAt != it.ExpireAt || it.Exists() && o.unit != command.NoUnit && c.Allows(formats.RepeatedGetEx) {
 		c.SetString(args[1], it.Value, expireAt)
 	}
 }
