@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/tracking"
+	"github.com/ringkv/ringkv/internal/kv/types/scripts"
 )
 
 // trackingState is a connection's CLIENT TRACKING state. It is owned by the driver, except for redirectBroken.
@@ -106,7 +107,8 @@ func (t *trackingState) keysChanged(spec *command.Spec, args [][]byte) (keys [][
 	return keys
 }
 
-// keysRead appends the keys that a command or its nested commands read. A script is assumed to read all of its keys.
+// keysRead appends the keys that a command or its nested commands read. A script that may read at all is assumed to read all of
+// its keys.
 func keysRead(keys [][]byte, spec *command.Spec, args [][]byte) [][]byte {
 	if spec.Program != nil {
 		commands, ok := spec.Program(args)
@@ -119,7 +121,8 @@ func keysRead(keys [][]byte, spec *command.Spec, args [][]byte) [][]byte {
 		}
 		return keys
 	}
-	if strings.HasPrefix(spec.Name, "ringkv.run") || spec.Flags&(command.ReadOnly|command.Internal) == command.ReadOnly {
+	isScript := strings.HasPrefix(spec.Name, "ringkv.run")
+	if isScript && scripts.MayRead(spec, args) || spec.Flags&(command.ReadOnly|command.Internal) == command.ReadOnly {
 		for _, k := range spec.KeyArgs(args) {
 			keys = append(keys, args[k.Index])
 		}

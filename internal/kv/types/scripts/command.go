@@ -144,6 +144,19 @@ func isProvablyReadOnly(table *command.Table, d lua.Dialect, text []byte) bool {
 	})
 }
 
+// MayRead reports whether a script may call a read-only command. It returns false only if the script's text proves that it does not.
+func MayRead(run *command.Spec, args [][]byte) bool {
+	p, err := programs.script(dialectOf(args), args[textAt])
+	if err != nil || len(args[textAt]) == 0 {
+		return true
+	}
+	names, known := p.Commands()
+	return !known || slices.ContainsFunc(names, func(name string) bool {
+		spec := run.Table().Lookup([]byte(name))
+		return spec != nil && (spec.Flags&command.ReadOnly != 0 || len(spec.Subcommands) > 0)
+	})
+}
+
 // mayCrossPartitions reports whether a script may need undeclared keys from other partitions.
 func mayCrossPartitions(run *command.Spec, args [][]byte) bool {
 	if rest := args[fixedArgs:]; len(rest) > 0 && ring.HasDatabasePrefix(rest[0]) {
