@@ -73,3 +73,18 @@ const ownMessageGrace = time.Second
 func (c *conn) awaitsOwnMessages() bool {
 	return c.group.publishesToSelf && c.tracking == nil && time.Since(c.groupStart) < ownMessageGrace
 }
+
+// awaitsOwnWrite reports whether a tracking client's messages wait for the reply to its write, which may have caused them. A
+// partition can report a change before a transaction is complete in the others. Redis sends the reply first.
+func (c *conn) awaitsOwnWrite() bool {
+	g, p, t := &c.group, &c.pushes, c.tracking
+	mayWrite := g.writes || g.step.spec == execSpec
+	if t == nil || t.noLoop || t.redirect != 0 || !mayWrite || g.collected > 0 {
+		return false
+	}
+	if p.heldSince.IsZero() {
+		p.heldSince = time.Now()
+		time.AfterFunc(tracking.MaxHold, func() { c.driver.interrupt(c) })
+	}
+	return time.Since(p.heldSince) < tracking.MaxHold
+}

@@ -57,6 +57,8 @@ type pushQueue struct {
 	batch   []*message
 	next    int
 	sending *message // a long message that is being written without copying
+
+	heldSince time.Time // see awaitsOwnWrite; zero if the queued messages have not been held. Owned by the driver.
 }
 
 // slotBytes returns the memory charged for a queue of the given capacity: a pointer per slot, plus the garbage left by
@@ -163,6 +165,7 @@ func (c *conn) drainPushes() need {
 	case c.rdbTransfer != nil, c.discardLeft > 0: // never write into an RDB file or after a protocol error
 		return needNothing
 	}
+	p.heldSince = time.Time{}
 	for last := false; ; last = true {
 		for p.next < len(p.batch) {
 			if n := c.appendMessage(p.batch[p.next]); n != needNothing {
@@ -186,7 +189,8 @@ func (c *conn) drainPushes() need {
 // directly or from a script, gets the reply before the message.
 func (c *conn) shouldDelayPushes() bool {
 	g := &c.group
-	return g.started && g.collected < g.size && !c.hasBlockingCommand() && (time.Since(c.groupStart) < flushGrace || c.awaitsOwnMessages())
+	return g.started && g.collected < g.size && !c.hasBlockingCommand() &&
+		(time.Since(c.groupStart) < flushGrace || c.awaitsOwnMessages() || c.awaitsOwnWrite())
 }
 
 // expectsMessage reports whether the client can tell a message from a reply. It may have sent RESET or HELLO 2 since it was queued.

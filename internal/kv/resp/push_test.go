@@ -11,6 +11,10 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/tracking"
 )
 
 // onBothDrivers runs a test once with event loops and once with a goroutine per connection.
@@ -142,4 +146,50 @@ func TestNoMessageFollowsTheEndOfItsMode(t *testing.T) {
 		s.connections()[0].push([]byte(late))
 		c.do("PING", "+PONG\r\n")
 	}
+}
+
+// stalledBackend supports tracking, and leaves it to the test to run each call.
+type stalledBackend struct {
+	*fakeBackend
+	calls chan *command.Call
+}
+
+func (b stalledBackend) Submit(calls []*command.Call) { b.calls <- calls[0] }
+func (stalledBackend) SlotMap() *ring.SlotMap         { return nil }
+func (stalledBackend) Reached(uint32) uint64          { return 0 }
+
+func TestInvalidationWaitsBrieflyForTheClientsOwnWrite(t *testing.T) {
+	onBothDrivers(t, func(t *testing.T) {
+		b := stalledBackend{newFakeBackend(), make(chan *command.Call, 1)}
+		s, address := startServer(t, b, Options{})
+		c, client, r := dialConn(t, s, address)
+		expect := func(want string) {
+			got := make([]byte, len(want))
+			_, err := io.ReadFull(r, got)
+			require.NoError(t, err)
+			require.Equal(t, want, string(got))
+		}
+		useRESP3(t, client, r)
+		_, _ = io.WriteString(client, "CLIENT TRACKING ON\r\n")
+		expect("+OK\r\n")
+		const invalidation = ">2\r\n$10\r\ninvalidate\r\n_\r\n"
+		for _, test := range []struct{ request, queued, reply string }{
+			{"SET k v\r\n", "", "+OK\r\n"},
+			{"MULTI\r\nSET k v\r\n", "+OK\r\n+QUEUED\r\n", "*1\r\n+OK\r\n"},
+		} {
+			_, _ = io.WriteString(client, test.request)
+			if test.queued != "" {
+				expect(test.queued)
+				_, _ = io.WriteString(client, "EXEC\r\n")
+			}
+			write := <-b.calls
+			pushed := time.Now()
+			c.push([]byte(invalidation))
+			expect(invalidation) // although the write is still running
+			held := time.Since(pushed)
+			b.run(write)
+			expect(test.reply)
+			require.GreaterOrEqual(t, held, tracking.MaxHold)
+		}
+	})
 }

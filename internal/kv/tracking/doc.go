@@ -33,6 +33,9 @@ import "time"
 // Bound is the maximum staleness of a cached value; see the package comment.
 const Bound = time.Second
 
+// MaxHold is how long a connection may delay an invalidation without exceeding Bound.
+const MaxHold = 75 * time.Millisecond
+
 const (
 	// pollWait is how long a leader holds a poll if nothing changes; it may take 0.1 s longer. Two polls plus
 	// pollInterval must stay well below syncTimeout.
@@ -41,7 +44,7 @@ const (
 	// partition.
 	pollInterval = 5 * time.Millisecond
 	// syncTimeout is the maximum age of a partition's last successful poll, and checkInterval is how often that is
-	// checked. Their sum is below Bound.
+	// checked. Their sum plus MaxHold is below Bound.
 	syncTimeout   = 800 * time.Millisecond
 	checkInterval = 50 * time.Millisecond
 	// sweepInterval is how often the entries of removed clients are deleted.
