@@ -3,6 +3,7 @@ package compat
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -16,6 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/tracking"
 	"github.com/ringkv/ringkv/test/need"
 )
 
@@ -67,15 +69,25 @@ func copySuite(t *testing.T) string {
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(strings.TrimSpace(string(source)))))
 	for _, unit := range suiteUnits {
-		if unit == "tracking" {
-			continue // it expects one BCAST message for all keys of a command, and each partition sends its own
+		edit := strings.NewReplacer("{t}", ":t")
+		if unit == "tracking" { // it keeps its tags: it expects one BCAST message for all keys of a command, and each partition sends its own
+			edit = awaitInvalidations("set inv_msg [r PING]", "assert_equal [s 0 tracking_total_keys] 0")
 		}
 		file := filepath.Join(dir, "tests/unit", unit+".tcl")
 		text, err := os.ReadFile(file)
 		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(file, bytes.ReplaceAll(text, []byte("{t}"), []byte(":t")), 0o600))
+		require.NoError(t, os.WriteFile(file, []byte(edit.Replace(string(text))), 0o600))
 	}
 	return dir
+}
+
+// awaitInvalidations delays statements that expect another client's write to have been reported already. That may take tracking.Bound.
+func awaitInvalidations(statements ...string) *strings.Replacer {
+	var pairs []string
+	for _, s := range statements {
+		pairs = append(pairs, s, fmt.Sprintf("after %d; %s", tracking.Bound.Milliseconds(), s))
+	}
+	return strings.NewReplacer(pairs...)
 }
 
 // runSuite runs one unit on a new cluster, and returns the names of the tests that passed.
