@@ -146,10 +146,8 @@ func TestEventsAndInvalidationsAreAlikeOnAllPartitionCounts(t *testing.T) {
 		if !slices.Contains(slices.Concat(call...), "FAIL") {
 			assert.Equal(t, theirs.Events, ours.Events, where)
 		}
-		for key, events := range theirs.Events {
-			if slices.ContainsFunc(events, func(e string) bool { return e != "ltrim" }) { // LTRIM has an event even if it removes nothing
-				assert.Contains(t, ours.Invalidated, key, where)
-			}
+		for key := range theirs.Events {
+			assert.Contains(t, ours.Invalidated, key, where)
 		}
 		assert.Equal(t, ours, many.run(call), "16 partitions, %s", where)
 		changes += len(theirs.Events)

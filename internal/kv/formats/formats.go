@@ -87,8 +87,8 @@ const (
 	LayoutChanges = 6
 	// ExactKeepTTL makes SET with KEEPTTL keep a key in the millisecond of its expiry. Entries of earlier formats delete it.
 	ExactKeepTTL = 6
-	// RepeatedGetEx makes GETEX count as a write even if the key already has the requested expiry time.
-	RepeatedGetEx = 6
+	// NoOpWrites makes LTRIM, and GETEX with an expiry time, count as writes even if they change nothing.
+	NoOpWrites = 6
 	// TentativeTransactions lets a partition roll back a transaction whose script needs another partition.
 	TentativeTransactions = 6
 	// ProportionalSteps charges a script for the elements that a command visits, instead of for all elements of its keys.

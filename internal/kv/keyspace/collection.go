@@ -78,6 +78,9 @@ func (c *collection) Save() {
 	c.releaseBuffer(c.c.Packed)
 }
 
+// MarkChanged makes Save write the collection even if its elements are the same.
+func (c *collection) MarkChanged() { c.changed = true }
+
 // releaseBuffer returns a borrowed edit buffer to the store and continues with packed, which holds the same elements.
 func (c *collection) releaseBuffer(packed tree.Elements) {
 	if e := &c.elements; e.owned && e.bufferSource != nil {

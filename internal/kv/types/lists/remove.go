@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
 
@@ -20,6 +21,9 @@ func lTrim(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	if first, n := resolveRange(&l, start, stop); n < l.Len() {
 		l.Trim(first, n)
+		l.Save()
+	} else if n > 0 && c.Allows(formats.NoOpWrites) {
+		l.MarkChanged()
 		l.Save()
 	}
 	r.OK()

@@ -62,7 +62,7 @@ func getEx(c *command.Context, args [][]byte, r *command.Reply) {
 		expireAt = 0
 	}
 	replyValue(it.Value, it.Exists(), r)
-	if expireAt != it.ExpireAt || it.Exists() && o.unit != command.NoUnit && c.Allows(formats.RepeatedGetEx) {
+	if expireAt != it.ExpireAt || it.Exists() && o.unit != command.NoUnit && c.Allows(formats.NoOpWrites) {
 		c.SetString(args[1], it.Value, expireAt)
 	}
 }

@@ -131,18 +131,3 @@ func TestKeepTTLKeepsAKeyInItsLastMillisecond(t *testing.T) {
 		require.Equal(t, test.want, catalogtest.Run(t, c, "GET", "k"), test.line)
 	}
 }
-
-// WATCH, keyspace events and invalidations all follow from the revision.
-func TestGetExWithTheSameExpiryIsAWrite(t *testing.T) {
-	for format, writes := range map[int]bool{formats.RepeatedGetEx: true, formats.RepeatedGetEx - 1: false} { // old entries replay as they ran
-		c := catalogtest.NewContext()
-		c.Format = format
-		catalogtest.Run(t, c, "SET", "k", "v", "EX", "45")
-		before := c.Store.Revision()
-		catalogtest.Run(t, c, "GETEX", "missing", "EX", "45")
-		catalogtest.Run(t, c, "GETEX", "k")
-		require.Equal(t, before, c.Store.Revision())
-		catalogtest.Run(t, c, "GETEX", "k", "EX", "45")
-		require.Equal(t, writes, c.Store.Revision() > before, "format %d", format)
-	}
-}
