@@ -87,6 +87,7 @@ var rareCalls = lines(
 	"XTRIM stream:1 MAXLEN ~ 2 DELREF",
 	"XADD stream:1 ACKED MAXLEN ~ 2 9-0 f v",
 	"XREADGROUP GROUP g c1 CLAIM 0 STREAMS stream:0 stream:1 0 >",
+	"XREAD BLOCK 1 STREAMS stream:0 stream:1 stream:0 $ 0 +",
 	"GEOSEARCHSTORE geo:0 geo:2 FROMLONLAT 0 3 BYRADIUS 500 KM DESC STOREDIST",
 	"SWAPDB 0 x",
 )

@@ -215,7 +215,7 @@ func mergeConcat(out *Reply, parts []Part) bool {
 // mergeFound merges the results of the keys that have any, in key order. Each part's reply is an array of key-result pairs,
 // a map, or a null array if it has no results.
 func mergeFound(c *Call, parts []Part) bool {
-	first, _, _ := c.Spec.KeyRange(c.Args)
+	first, last, _ := c.Spec.KeyRange(c.Args)
 	var all [][]byte
 	for _, p := range parts {
 		if p.Call.Out.IsNull() {
@@ -235,7 +235,7 @@ func mergeFound(c *Call, parts []Part) bool {
 			} else if ok {
 				_, named, ok = ReplyHeader(rest, '*')
 			}
-			for ok && len(keys) > 0 && !startsWithKey(named, c.Args[first+keys[0]]) {
+			for ok && len(keys) > 0 && !isResultOf(c.Spec, named, c.Args[first+keys[0]], c.Args[last+1+keys[0]]) {
 				keys = keys[1:]
 			}
 			if !ok || len(keys) == 0 {
@@ -271,11 +271,12 @@ func mergeFound(c *Call, parts []Part) bool {
 	return true
 }
 
-// startsWithKey reports whether the first encoded reply in replies is the name of key.
-func startsWithKey(replies, key []byte) bool {
+// isResultOf reports whether replies begins with the name of key and a result that its paired argument selects.
+func isResultOf(spec *Spec, replies, key, arg []byte) bool {
 	var name Reply
 	name.Key(key)
-	return bytes.HasPrefix(replies, name.Buf)
+	result, ok := bytes.CutPrefix(replies, name.Buf)
+	return ok && (spec.Selects == nil || spec.Selects(arg, result))
 }
 
 // stringSize returns the encoded size of the bulk string or null that b begins

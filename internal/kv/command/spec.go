@@ -107,6 +107,9 @@ type CrossPartitionHooks struct {
 	// ChecksAllKeys marks a write with Scope Keys that has no effect if any key causes an error. It runs in a workspace if it can, and
 	// is split by partition otherwise.
 	ChecksAllKeys bool
+	// Selects, if set along with MergeFound, reports whether the argument paired with a key can have produced an encoded result for
+	// that key. It tells the occurrences of a repeated key apart.
+	Selects func(arg, result []byte) bool
 	// MayAccessUndeclared is set if the command may access undeclared keys. If one is in another partition, the command has no
 	// effect and replies ErrNonLocalKey, and the caller can retry it on gathered keys.
 	MayAccessUndeclared bool

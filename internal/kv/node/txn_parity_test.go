@@ -270,3 +270,29 @@ func TestXReadOfSeveralPartitionsNeedsMemoryForOneReply(t *testing.T) {
 		require.True(t, reply == header+want, "%s: %.100q", args[0], reply)
 	}
 }
+
+// A partition's reply omits the IDs that have no entries, so a stream's name does not tell its position in the merged reply.
+func TestStreamThatIsNamedTwiceKeepsItsPositionInTheReply(t *testing.T) {
+	t.Parallel()
+	sameReplies(t, func(s *testNode) (replies []string) {
+		for _, key := range []string{"a", "b"} {
+			for _, id := range []string{"1", "2", "3"} {
+				s.do("XADD", key, id, "f", "v")
+			}
+			s.do("XDEL", key, "3")
+			s.do("XGROUP", "CREATE", key, "g", "$")
+		}
+		ids := []string{"0", "1", "2", "2-1", "3", "$", "+"}
+		for _, first := range ids {
+			for _, second := range ids {
+				line := "XREAD COUNT 1 STREAMS a b a " + first + " 0 " + second
+				read := strings.Fields(line)
+				resp3 := s.newCall(read...)
+				resp3.Out.Proto = 3
+				replies = append(replies, line, s.do(read...), s.submit(resp3), s.doAtomic(line), s.multi(read))
+			}
+		}
+		read := strings.Fields("XREADGROUP GROUP g me STREAMS a b a > 0 0")
+		return append(replies, s.do(read...), s.multi(read))
+	})
+}

@@ -1,6 +1,8 @@
 package streams
 
 import (
+	"bytes"
+
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/keyspace"
 )
@@ -58,4 +60,19 @@ func readAfter(c *command.Context, keys [][]byte, after []keyspace.ID, count int
 	}
 	a.end(r)
 	c.KeepScratch(a.Buf)
+}
+
+// selectsEntries reports whether an ID argument of XREAD selects the first entry of an encoded array. An ID that has no entries after it
+// selects none of its stream's arrays.
+func selectsEntries(arg, entries []byte) bool {
+	after, ok := parseID(arg, 0, true)
+	if !ok {
+		return string(arg) == "+"
+	}
+	_, entry, _ := command.ReplyHeader(entries, '*')
+	_, id, _ := command.ReplyHeader(entry, '*')
+	_, id, _ = command.ReplyHeader(id, '$')
+	id, _, _ = bytes.Cut(id, []byte("\r"))
+	first, _ := parseID(id, 0, true)
+	return first.Compare(after) > 0
 }

@@ -176,10 +176,11 @@ var Commands = []*command.Spec{
 	{
 		Name: "xread", Arity: -4, Format: format, Group: "stream",
 		Flags: command.ReadOnly | command.Blocking, Category: command.CategoryStream | command.CategoryBlocking, Scope: command.Keys,
-		Merge:         command.MergeFound,
-		KeySpecs:      keysAfterStreams(),
-		Run:           xRead,
-		BlockingHooks: command.BlockingHooks{BlockTimeout: BlockTimeout},
+		Merge:               command.MergeFound,
+		KeySpecs:            keysAfterStreams(),
+		Run:                 xRead,
+		CrossPartitionHooks: command.CrossPartitionHooks{Selects: selectsEntries},
+		BlockingHooks:       command.BlockingHooks{BlockTimeout: BlockTimeout},
 		Docs: command.Docs{
 			Syntax: "[COUNT count] [BLOCK milliseconds] STREAMS key [key ...] id [id ...]",
 			Since:  "5.0.0", Complexity: "O(log(N)+M) for M entries returned from a stream of N",
