@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"math"
 	"math/rand/v2"
 	"slices"
@@ -210,73 +209,6 @@ func mergeConcat(out *Reply, parts []Part) bool {
 		out.Buf = append(out.Buf, rest...)
 	}
 	return true
-}
-
-// mergeFound merges the results of the keys that have any, in key order. Each part's reply is an array of key-result pairs,
-// a map, or a null array if it has no results.
-func mergeFound(c *Call, parts []Part) bool {
-	first, last, _ := c.Spec.KeyRange(c.Args)
-	var all [][]byte
-	for _, p := range parts {
-		if p.Call.Out.IsNull() {
-			continue
-		}
-		kind := p.Call.Out.Buf[0]
-		n, rest, ok := ReplyHeader(p.Call.Out.Buf, kind)
-		if all == nil {
-			all = make([][]byte, len(c.Args))
-		}
-		for keys := p.keys; ok && n > 0; n-- {
-			size, named := 0, rest
-			if size, ok = ReplySize(rest); kind == '%' && ok {
-				var more int
-				more, ok = ReplySize(rest[size:])
-				size += more
-			} else if ok {
-				_, named, ok = ReplyHeader(rest, '*')
-			}
-			for ok && len(keys) > 0 && !isResultOf(c.Spec, named, c.Args[first+keys[0]], c.Args[last+1+keys[0]]) {
-				keys = keys[1:]
-			}
-			if !ok || len(keys) == 0 {
-				return false
-			}
-			all[keys[0]], rest, keys = rest[:size], rest[size:], keys[1:]
-		}
-		if !ok {
-			return false
-		}
-	}
-	if all == nil {
-		c.Out.NullArray()
-		return true
-	}
-	size := 0
-	all = slices.DeleteFunc(all, func(b []byte) bool {
-		if b == nil || size > MaxStreamReadBytes && !c.Spec.IsWrite() { // as in one partition, the other streams are left for the next read
-			return true
-		}
-		size += len(b)
-		return false
-	})
-	c.Out.Buf = slices.Grow(c.Out.Buf, size+headRoom)
-	if c.Out.Proto >= 3 {
-		c.Out.Map(len(all))
-	} else {
-		c.Out.Array(len(all))
-	}
-	for _, b := range all {
-		c.Out.Buf = append(c.Out.Buf, b...)
-	}
-	return true
-}
-
-// isResultOf reports whether replies begins with the name of key and a result that its paired argument selects.
-func isResultOf(spec *Spec, replies, key, arg []byte) bool {
-	var name Reply
-	name.Key(key)
-	result, ok := bytes.CutPrefix(replies, name.Buf)
-	return ok && (spec.Selects == nil || spec.Selects(arg, result))
 }
 
 // stringSize returns the encoded size of the bulk string or null that b begins

@@ -110,6 +110,9 @@ type CrossPartitionHooks struct {
 	// Selects, if set along with MergeFound, reports whether the argument paired with a key can have produced an encoded result for
 	// that key. It tells the occurrences of a repeated key apart.
 	Selects func(arg, result []byte) bool
+	// AlwaysFinds, if set along with MergeFound, reports whether the argument paired with a key always produces a result. Among the
+	// other occurrences of a repeated key, those with a result must come first.
+	AlwaysFinds func(arg []byte) bool
 	// MayAccessUndeclared is set if the command may access undeclared keys. If one is in another partition, the command has no
 	// effect and replies ErrNonLocalKey, and the caller can retry it on gathered keys.
 	MayAccessUndeclared bool

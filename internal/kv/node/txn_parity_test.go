@@ -296,3 +296,39 @@ func TestStreamThatIsNamedTwiceKeepsItsPositionInTheReply(t *testing.T) {
 		return append(replies, s.do(read...), s.multi(read))
 	})
 }
+
+// Without workspaces, XREADGROUP is split by partition, and a partition's reply omits each > that has no new entries.
+func TestSplitGroupReadKeepsThePositionsOfARepeatedStream(t *testing.T) {
+	t.Parallel()
+	one, many := startClusterIn(t, formats.Workspaces-1, 1, 1, 1)[0], startClusterIn(t, formats.Workspaces-1, 2, 8, 1)[0]
+	replies := func(s *testNode, read []string) (all []string) {
+		for _, send := range []func() string{
+			func() string { return s.do(read...) },
+			func() string { return s.multi(read) },
+			func() string {
+				resp3 := s.newCall(read...)
+				resp3.Out.Proto = 3
+				return s.submit(resp3)
+			},
+		} {
+			for _, key := range []string{"a", "{a}2", "b"} {
+				s.do("DEL", key)
+				require.Equal(t, "+OK\r\n", s.do("XGROUP", "CREATE", key, "g", "0", "MKSTREAM"))
+				for _, id := range []string{"1", "2", "3"} {
+					s.do("XADD", key, id, "f", "v")
+				}
+			}
+			for range 4 { // the last read finds nothing new
+				all = append(all, send())
+			}
+		}
+		return all
+	}
+	for _, streams := range []string{
+		"a b a > 0 0", "a b a 0 0 >", "a b a > 0 >", "a b a > 0 3", "a b a b a > 0 > 0 0", "a b a b a > > 0 0 >",
+		"a b {a}2 b a {a}2 > 0 > 0 1 0", "a b a 18446744073709551615-18446744073709551615 0 0",
+	} {
+		read := strings.Fields("XREADGROUP GROUP g me COUNT 1 STREAMS " + streams)
+		require.Equal(t, replies(one, read), replies(many, read), streams)
+	}
+}

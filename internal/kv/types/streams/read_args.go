@@ -140,6 +140,11 @@ func isUndeliveredID(arg []byte) bool {
 	return string(arg) == ">" || ok && id == keyspace.MaxID
 }
 
+// isHistoryID reports whether an ID argument of XREADGROUP asks for pending entries. The reply then always includes the stream.
+func isHistoryID(arg []byte) bool {
+	return !isUndeliveredID(arg)
+}
+
 const maxReadBytes = command.MaxStreamReadBytes
 
 // readReply builds the reply to a read, with one element per stream that has entries.

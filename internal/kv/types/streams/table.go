@@ -196,7 +196,7 @@ var Commands = []*command.Spec{
 		KeySpecs: keysAfterStreams(),
 		Run:      xReadGroup, OptionFormat: readGroupFormat, StoresArguments: hasLongConsumerName,
 		BlockingHooks:       command.BlockingHooks{Wait: BlockTimeout, BlockTimeout: BlockTimeout, Awaits: store.Stream},
-		CrossPartitionHooks: command.CrossPartitionHooks{ChecksAllKeys: true},
+		CrossPartitionHooks: command.CrossPartitionHooks{ChecksAllKeys: true, AlwaysFinds: isHistoryID},
 		Docs: command.Docs{
 			Syntax: "GROUP group consumer [COUNT count] [BLOCK milliseconds] [CLAIM min-idle-time] [NOACK] STREAMS key [key ...] id [id ...]",
 			Since:  "5.0.0", Complexity: "O(M*log(N)) for M entries returned from a stream of N",
