@@ -16,7 +16,7 @@ resources:
 images:
   - name: ringkv
     newName: ghcr.io/ringkv/ringkv
-    newTag: 0.4.0
+    newTag: 0.5.0
 replacements:
   - source:
       kind: Deployment
