@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command bench compares ringkv with Redis, Valkey and etcd. It runs them in turn on the same machine and disk, for
 // several rounds, and writes the results to docs/performance.md and a full report. Start it with `make bench-peers`.
 package main
