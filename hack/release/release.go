@@ -68,7 +68,7 @@ func (r *release) make() (err error) {
 	return nil
 }
 
-// clone clones the last commit and tags it if necessary, because the binaries derive their version from the tag.
+// clone clones the last commit and tags it if necessary, because GoReleaser needs the tag.
 func (r *release) clone() error {
 	r.source = filepath.Join(r.work, "source")
 	commit, err := output(r.root, "git", "rev-parse", "HEAD")

@@ -34,6 +34,14 @@ func TestReleaseListEndsWithTheSource(t *testing.T) {
 	require.Equal(t, newestGoldenGeneration(t), current.Generation, advice)
 }
 
+func TestProgramsNameTheirRelease(t *testing.T) {
+	for _, program := range []string{"kvnode", "kvctl"} {
+		out, err := exec.Command(filepath.Join(binDir, program), "--version").Output()
+		require.NoError(t, err)
+		require.Regexp(t, ` v`+regexp.QuoteMeta(version.Number)+`[+\n]`, string(out))
+	}
+}
+
 func newestGoldenGeneration(t *testing.T) int {
 	t.Helper()
 	files, err := exec.Command("git", "-C", root, "ls-files", "--cached", "--others", "--exclude-standard").Output()
