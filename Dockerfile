@@ -1,8 +1,8 @@
 # One image for both the operator and the nodes. The default command runs a standalone server:
 #
-#   docker run -p 6379:6379 -v ringkv:/kvnode-data ghcr.io/ringkv/ringkv
+#   docker run -p 6379:6379 -v ringkv:/kvnode-data ringkv/ringkv:dev
 #
-# The image contains only the static binaries that `make build` writes to bin/. It has no shell,
+# The image contains only the static binaries that `make image` compiles. It has no shell,
 # packages or libraries, and building it needs no registry.
 FROM scratch AS folder
 WORKDIR /kvnode-data
@@ -12,7 +12,8 @@ FROM scratch
 LABEL org.opencontainers.image.title="ringkv" \
       org.opencontainers.image.description="A distributed key-value store that Kubernetes runs" \
       org.opencontainers.image.licenses="Apache-2.0"
-COPY bin/manager bin/kvnode bin/kvctl /
+ARG BIN=bin
+COPY $BIN/manager $BIN/kvnode $BIN/kvctl /
 # /tmp for kvctl, and the default data directory of kvnode. A new volume mounted there inherits its
 # owner. It is not /data, because compose.yaml mounts volumes there that belong to root.
 COPY --from=folder --chown=65532:65532 / /

@@ -25,6 +25,13 @@ export CGO_ENABLED := 0
 export GOFLAGS     := $(sort -trimpath $(shell go env GOFLAGS))
 
 go_build    := go build -ldflags '-s -w'
+programs    := ./cmd/kvnode ./cmd/manager ./cmd/kvctl
+
+# An image needs Linux binaries, which must not replace those of another system in bin.
+image_bin = $(if $(filter linux,$(shell go env GOHOSTOS)),bin,bin/linux)
+# A colon before the last slash of IMAGE belongs to the registry's port.
+image_tag        = $(or $(word 2,$(subst :, ,$(notdir $(IMAGE)))),latest)
+image_repository = $(patsubst %:$(image_tag),%,$(IMAGE))
 
 # go test starts packages in the order given, so the slowest come first. Many tests mostly wait, so at least four packages, and
 # four tests in each, run at a time. The linter runs go vet.
@@ -40,7 +47,7 @@ runs_binaries := test\/binaries|localtest
 lazy_gc        = $(if $(filter 0,$(RINGKV_MEASURE)),GOGC=400)
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -49,7 +56,7 @@ help: ## Show this list
 
 build: ## Build kvnode, manager and kvctl into bin/
 	@mkdir -p bin
-	$(go_build) -o bin/ ./cmd/kvnode ./cmd/manager ./cmd/kvctl
+	$(go_build) -o bin/ $(programs)
 
 demo: build ## Run a local cluster through growth, a crash and shrinking, under load (about 1 minute)
 	bin/kvctl demo
@@ -199,15 +206,15 @@ version: ## Set the version throughout the source, such as VERSION=v0.2.0
 release: ## Build the release artifacts of the last commit into build/release; VERSION=v0.1.0 if it has no tag, KEY=file signs
 	go -C hack/release run . make -out '$(CURDIR)/build/release' -version '$(VERSION)' $(if $(KEY),-key '$(abspath $(KEY))')
 
-release-push: ## Push the release's image to a registry: IMAGE=ghcr.io/ringkv/ringkv
+release-push: ## Push the release's image to a registry: IMAGE=repository
 	go -C hack/release run . push -out '$(CURDIR)/build/release' $(if $(filter command environment,$(origin IMAGE)),-image '$(IMAGE)')
 
 release-check: ## Build this platform's release artifacts and check that all versions agree
 	go -C hack/release test -count=1 ./...
 	go -C hack/release run . make -check -out '$(CURDIR)/build/release-check'
 
-bundle: ## Write the bundle for the Operator Lifecycle Manager into build/bundle, and check it
-	go run ./hack/bundle build/bundle
+bundle: ## Write the bundle for the Operator Lifecycle Manager into build/bundle, and check it; IMAGE names the operator's image
+	go run ./hack/bundle $(if $(filter command environment,$(origin IMAGE)),-image '$(IMAGE)') build/bundle
 	"$$(hack/tool operator-verify)" manifests build/bundle
 
 vulncheck: ## Look for known vulnerabilities that the code can reach, in DB=URL (file:///DIR for a copy)
@@ -232,8 +239,9 @@ kind-up: ## Start a kind cluster with three workers in three zones, or reuse it
 kind-down: ## Delete the kind cluster
 	@hack/kind/down
 
-image: build ## Build the container image; IMAGE names it
-	docker build --tag '$(IMAGE)' .
+image: ## Build the container image for this machine's architecture; IMAGE names it
+	GOOS=linux $(go_build) -o $(image_bin)/ $(programs)
+	docker build --build-arg BIN=$(image_bin) --tag '$(IMAGE)' .
 
 kind-load: kind-up image ## Build the image and load it into the kind cluster
 	hack/kind/load '$(IMAGE)'
@@ -246,12 +254,22 @@ e2e: kind-load ## Run the end-to-end suite on the kind cluster; E2E_ARGS go to g
 e2e-long: docker-engine ## Inject faults on the kind cluster for TIME, kill the operator during 20 scale events, and test tiering at full size
 	$(MAKE) e2e E2E_TIMEOUT=0 E2E_ARGS="-ginkgo.label-filter='chaos || kill || tiering' -ginkgo.timeout=24h -chaos.time=$(TIME) -manager.kills=20 -tiering.long"
 
-##@ On the cluster that KUBECONFIG names
+##@ On your own Kubernetes cluster (docs/operate/install.md)
 
-install: ## Install or upgrade the operator with helm
+deploy = go -C hack/release run . deploy -registry '$(REGISTRY)' $(if $(ARCHS),-archs '$(ARCHS)') $(if $(PLAIN_HTTP),-plain-http='$(PLAIN_HTTP)')
+
+deploy: ## Push the image and the chart to REGISTRY=host/path, and install or upgrade the operator in kubectl's current context
+	$(strip $(deploy) $(if $(KUBE_CONTEXT),-context '$(KUBE_CONTEXT)') $(if $(PULL_SECRET),-pull-secret '$(PULL_SECRET)') $(if $(VALUES),-values '$(VALUES)'))
+
+push: ## Only push the image and the chart to REGISTRY=host/path
+	$(strip $(deploy) -push-only)
+
+##@ On the kind cluster, or the one that KUBECONFIG names
+
+install: ## Install or upgrade the operator, from an IMAGE that the cluster already has or can pull
 	@helm=$$(hack/tool helm) && KUBECONFIG='$(KUBECONFIG)' "$$helm" upgrade --install ringkv charts/ringkv \
-	  --namespace ringkv-system --create-namespace --set image.repository='$(firstword $(subst :, ,$(IMAGE)))' \
-	  --set image.tag='$(lastword $(subst :, ,$(IMAGE)))' --wait --timeout 2m
+	  --namespace ringkv-system --create-namespace --set image.repository='$(image_repository)' \
+	  --set-string image.tag='$(image_tag)' --wait --timeout 2m
 
 uninstall: ## Remove the operator; KVClusters and the CRDs are kept
 	@helm=$$(hack/tool helm) && KUBECONFIG='$(KUBECONFIG)' "$$helm" uninstall ringkv --namespace ringkv-system

@@ -1,6 +1,6 @@
 # Three nodes and a coordinator, without Kubernetes:
 #
-#   make build && docker compose up --build
+#   make image && docker compose up
 #   redis-cli set apple 123
 #   docker compose exec coordinator kvctl --dir /data status
 #

@@ -3,12 +3,13 @@ package main
 import (
 	"archive/tar"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 )
 
-// file is an entry in the image archive or in a layer.
+// file is an entry in the image archive, in a layer or in the chart.
 type file struct {
 	name    string // a trailing slash marks a directory
 	mode    int64
@@ -41,6 +42,19 @@ func writeTar(w io.Writer, modTime time.Time, files []file) error {
 		}
 	}
 	return t.Close()
+}
+
+// readFiles returns the files under root, in lexical order.
+func readFiles(root string) (files []file, err error) {
+	err = fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		f, err := fromDisk(name, 0o644, filepath.Join(root, name))
+		files = append(files, f)
+		return err
+	})
+	return files, err
 }
 
 // writeFiles writes files under root.

@@ -34,35 +34,41 @@ var (
 	quotedPair = regexp.MustCompile(`([\w.]+)="([^"]*)"`)
 )
 
-// image writes the multi-architecture image as an OCI archive. It reproduces the Dockerfile's result without a
-// container engine.
-func (r *release) image() error {
-	dockerfile, err := os.ReadFile(filepath.Join(r.source, "Dockerfile"))
+// imageIndex returns the multi-architecture image. It reproduces the Dockerfile's result without a container engine.
+func (b *build) imageIndex() (v1.ImageIndex, error) {
+	dockerfile, err := os.ReadFile(filepath.Join(b.source, "Dockerfile"))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	config, err := parseDockerfile(string(dockerfile))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	index := mutate.IndexMediaType(empty.Index, types.OCIImageIndex)
-	var single []singleImage
-	for _, p := range r.platforms {
+	for _, p := range b.platforms {
 		if p.os != "linux" {
 			continue
 		}
-		image, err := r.imageFor(p, config)
+		image, err := b.imageFor(p, config)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		index = mutate.AppendManifests(index, mutate.IndexAddendum{Add: image, Descriptor: v1.Descriptor{
 			Platform: &v1.Platform{OS: p.os, Architecture: p.arch},
 		}})
-		one, err := newSingleImage(image, imageName+":"+r.number()+"-"+p.arch)
-		if err != nil {
-			return err
-		}
-		single = append(single, one)
+	}
+	return index, nil
+}
+
+// image writes the multi-architecture image as an OCI archive.
+func (r *release) image() error {
+	index, err := r.imageIndex()
+	if err != nil {
+		return err
+	}
+	single, err := singleImages(index, imageName+":"+r.number())
+	if err != nil {
+		return err
 	}
 	dir := filepath.Join(r.work, "image")
 	archive, err := layout.Write(dir, empty.Index)
@@ -80,22 +86,11 @@ func (r *release) image() error {
 	if err != nil {
 		return err
 	}
-	files := []file{{name: "manifest.json", mode: 0o644, content: names}}
-	err = filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		relative, err := filepath.Rel(dir, path)
-		if err != nil {
-			return err
-		}
-		f, err := fromDisk(filepath.ToSlash(relative), 0o644, path)
-		files = append(files, f)
-		return err
-	})
+	files, err := readFiles(dir)
 	if err != nil {
 		return err
 	}
+	files = append([]file{{name: "manifest.json", mode: 0o644, content: names}}, files...)
 	out, err := os.Create(filepath.Join(r.out, imageFile))
 	if err != nil {
 		return err
@@ -111,31 +106,44 @@ type singleImage struct {
 	Layers   []string
 }
 
-func newSingleImage(image v1.Image, name string) (singleImage, error) {
-	manifest, err := image.Manifest()
+// singleImages describes each image of the index, and appends its architecture to the name.
+func singleImages(index v1.ImageIndex, name string) ([]singleImage, error) {
+	list, err := index.IndexManifest()
 	if err != nil {
-		return singleImage{}, err
+		return nil, err
 	}
 	path := func(d v1.Descriptor) string { return "blobs/" + d.Digest.Algorithm + "/" + d.Digest.Hex }
-	one := singleImage{Config: path(manifest.Config), RepoTags: []string{name}}
-	for _, layer := range manifest.Layers {
-		one.Layers = append(one.Layers, path(layer))
+	var all []singleImage
+	for _, entry := range list.Manifests {
+		image, err := index.Image(entry.Digest)
+		if err != nil {
+			return nil, err
+		}
+		manifest, err := image.Manifest()
+		if err != nil {
+			return nil, err
+		}
+		one := singleImage{Config: path(manifest.Config), RepoTags: []string{name + "-" + entry.Platform.Architecture}}
+		for _, layer := range manifest.Layers {
+			one.Layers = append(one.Layers, path(layer))
+		}
+		all = append(all, one)
 	}
-	return one, nil
+	return all, nil
 }
 
-func (r *release) imageFor(p platform, config v1.Config) (v1.Image, error) {
+func (b *build) imageFor(p platform, config v1.Config) (v1.Image, error) {
 	const user = 65532 // owner of the writable directories; see the Dockerfile
 	files := []file{{name: "kvnode-data/", mode: 0o755, owner: user}, {name: "tmp/", mode: 0o755, owner: user}}
-	for _, program := range []string{"manager", "kvnode", "kvctl"} {
-		f, err := fromDisk(program, 0o755, r.binaries[p][program])
+	for _, program := range programs {
+		f, err := fromDisk(program, 0o755, b.binaries[p][program])
 		if err != nil {
 			return nil, err
 		}
 		files = append(files, f)
 	}
 	var content bytes.Buffer
-	if err := writeTar(&content, r.commitTime, files); err != nil {
+	if err := writeTar(&content, b.commitTime, files); err != nil {
 		return nil, err
 	}
 	layer, err := tarball.LayerFromOpener(func() (io.ReadCloser, error) {
@@ -150,13 +158,13 @@ func (r *release) imageFor(p platform, config v1.Config) (v1.Image, error) {
 		return nil, err
 	}
 	configFile = configFile.DeepCopy()
-	configFile.OS, configFile.Architecture, configFile.Created, configFile.Config = p.os, p.arch, v1.Time{Time: r.commitTime}, config
-	configFile.Config.Labels["org.opencontainers.image.version"] = r.number()
+	configFile.OS, configFile.Architecture, configFile.Created, configFile.Config = p.os, p.arch, v1.Time{Time: b.commitTime}, config
+	configFile.Config.Labels["org.opencontainers.image.version"] = b.number()
 	if image, err = mutate.ConfigFile(image, configFile); err != nil {
 		return nil, err
 	}
 	return mutate.Append(image, mutate.Addendum{
-		Layer: layer, History: v1.History{Created: v1.Time{Time: r.commitTime}, CreatedBy: "ringkv " + r.version},
+		Layer: layer, History: v1.History{Created: v1.Time{Time: b.commitTime}, CreatedBy: "ringkv " + b.version},
 	})
 }
 
@@ -180,7 +188,7 @@ func parseDockerfile(dockerfile string) (v1.Config, error) {
 			for _, m := range quoted.FindAllStringSubmatch(rest, -1) {
 				config.Cmd = append(config.Cmd, m[1])
 			}
-		case "", "FROM", "COPY": // handled by imageFor
+		case "", "FROM", "ARG", "COPY": // handled by imageFor
 		default:
 			if !strings.HasPrefix(instruction, "#") {
 				return config, fmt.Errorf("hack/release does not support the Dockerfile instruction %s", instruction)

@@ -1,9 +1,10 @@
 // Command release builds the release artifacts from the last commit. It runs GoReleaser, and adds the image, the manifests
-// and the checksums.
+// and the checksums. It also installs the working tree through a registry of the user's.
 //
 //	release make   -version v0.1.0 -out DIR   # binaries, packages, image, chart, manifests, checksums
 //	release set    -version v0.2.0            # writes the next version into the source
 //	release push   -out DIR -image REPOSITORY # uploads the image to a registry
+//	release deploy -registry HOST/PATH        # builds the working tree, pushes its image and chart, and installs them
 package main
 
 import (
@@ -17,7 +18,7 @@ import (
 	"strings"
 )
 
-const usage = "usage: release make|set|push [flags]; use --help after a subcommand to list its flags"
+const usage = "usage: release make|set|push|deploy [flags]; use --help after a subcommand to list its flags"
 
 // versionPattern matches a semantic version tag.
 var versionPattern = regexp.MustCompile(`^v\d+\.\d+\.\d+(-[0-9A-Za-z.-]+)?$`)
@@ -33,9 +34,12 @@ func run(arguments []string) error {
 	if len(arguments) == 0 {
 		return errors.New(usage)
 	}
-	root, err := output(".", "git", "rev-parse", "--show-toplevel")
+	root, err := filepath.Abs("../..") // this module runs with go -C hack/release
 	if err != nil {
 		return err
+	}
+	if arguments[0] == "deploy" {
+		return deploy(root, arguments[1:], os.Stdout)
 	}
 	var (
 		flags   = flag.NewFlagSet("release "+arguments[0], flag.ContinueOnError)
@@ -72,7 +76,7 @@ func run(arguments []string) error {
 	}
 	switch arguments[0] {
 	case "make":
-		r := &release{version: *version, root: root, out: *out, key: *key, check: *check}
+		r := &release{build: build{version: *version}, root: root, out: *out, key: *key, check: *check}
 		return r.make()
 	case "set":
 		return setVersion(root, strings.TrimPrefix(*version, "v"))

@@ -5,34 +5,18 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"runtime"
-	"strconv"
 	"strings"
-	"time"
 )
-
-// platform is a target operating system and architecture.
-type platform struct{ os, arch string }
-
-func (p platform) String() string { return p.os + "_" + p.arch }
-
-var host = platform{runtime.GOOS, runtime.GOARCH}
 
 // release holds the state of a release build.
 type release struct {
-	version  string // the tag, such as v0.1.0
+	build // from a clone of the last commit, inside work
+
 	root     string // repository root
+	work     string // temporary directory
 	out, key string
 	check    bool
-
-	work       string                         // temporary directory
-	source     string                         // clone of the last commit, inside work
-	commitTime time.Time                      // commit time, used as the timestamp of all files
-	platforms  []platform                     // the targets that GoReleaser built
-	binaries   map[platform]map[string]string // paths by binary name
 }
-
-func (r *release) number() string { return strings.TrimPrefix(r.version, "v") }
 
 // make builds all artifacts. It works in a clone of the last commit, so that uncommitted and untracked files are
 // excluded and the output is reproducible.
@@ -87,12 +71,7 @@ func (r *release) clone() error {
 			return err
 		}
 	}
-	seconds, err := output(r.source, "git", "log", "-1", "--format=%ct")
-	if err != nil {
-		return err
-	}
-	unix, err := strconv.ParseInt(seconds, 10, 64)
-	r.commitTime = time.Unix(unix, 0).UTC()
+	r.commitTime, err = commitTime(r.source)
 	return err
 }
 

@@ -59,9 +59,9 @@ func writableDirectories(t *testing.T, image v1.Image) string {
 func TestPushedImageMatchesDockerfile(t *testing.T) {
 	dockerfile, err := os.ReadFile("../../Dockerfile")
 	must(t, err)
-	r := &release{version: "v1.2.3", commitTime: noon, out: t.TempDir(), work: t.TempDir(),
+	r := &release{out: t.TempDir(), work: t.TempDir(), build: build{version: "v1.2.3", commitTime: noon,
 		source:   write(t, map[string]string{"Dockerfile": string(dockerfile)}),
-		binaries: map[platform]map[string]string{}, platforms: []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "arm64"}}}
+		binaries: map[platform]map[string]string{}, platforms: []platform{{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "arm64"}}}}
 	for _, p := range r.platforms {
 		dir := write(t, map[string]string{"kvctl": "a", "kvnode": p.arch, "manager": "c"})
 		r.binaries[p] = map[string]string{"kvctl": dir + "/kvctl", "kvnode": dir + "/kvnode", "manager": dir + "/manager"}
@@ -162,7 +162,8 @@ func stubRepository(t *testing.T) string {
 		"internal/version/version.go": `package version; const Number = "0.1.0"`,
 	})
 	_, err := output("../..", "sh", "-c", `tar -cf - "$@" | tar -xof - -C "$0"`, root,
-		".gitignore", ".goreleaser.yaml", "Dockerfile", "LICENSE", "charts", "config", "hack/conda", "hack/release/deb")
+		".gitignore", ".goreleaser.yaml", "Dockerfile", "LICENSE", "charts", "config",
+		"hack/conda", "hack/tool", "hack/tools/helm", "hack/release/deb")
 	must(t, err)
 	_, err = output(root, "sh", "-c", "git init && git add .")
 	must(t, err)
@@ -173,7 +174,7 @@ func stubRepository(t *testing.T) string {
 }
 
 func TestReleaseContentsAndReproducibility(t *testing.T) {
-	r := &release{version: "v0.2.0-rc.1", root: stubRepository(t), out: t.TempDir(), check: true}
+	r := &release{build: build{version: "v0.2.0-rc.1"}, root: stubRepository(t), out: t.TempDir(), check: true}
 	expect := func(command string, parts ...string) string {
 		t.Helper()
 		text, err := output(r.out, "sh", "-c", command)
