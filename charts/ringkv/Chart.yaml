@@ -6,19 +6,11 @@ version: 0.5.0
 # The image tag. It must match config/default and the manager's default image.
 appVersion: "0.5.0"
 kubeVersion: ">=1.29.0-0"
-home: https://github.com/ringkv/ringkv
-icon: https://raw.githubusercontent.com/ringkv/ringkv/main/charts/ringkv/icon.svg
-sources: [https://github.com/ringkv/ringkv]
 keywords: [key-value, redis, raft, operator]
 annotations:
   artifacthub.io/category: database
   artifacthub.io/license: Apache-2.0
   artifacthub.io/operator: "true"
-  artifacthub.io/links: |
-    - name: Manual
-      url: https://github.com/ringkv/ringkv#the-manual
-    - name: Changelog
-      url: https://github.com/ringkv/ringkv/blob/main/CHANGELOG.md
   artifacthub.io/crds: |
     - {kind: KVCluster, version: v1alpha1, name: kvclusters.ringkv.dev, displayName: Cluster, description: A replicated key-value store}
     - {kind: KVUser, version: v1alpha1, name: kvusers.ringkv.dev, displayName: User, description: An ACL user of a cluster}

@@ -1,5 +1,6 @@
 # Image of the operator. It is also the default image for new KVClusters.
 image:
+  # `make deploy` and `make push` set this to the repository in your registry.
   repository: ghcr.io/ringkv/ringkv
   # Defaults to the chart's appVersion.
   tag: ""
@@ -59,6 +60,8 @@ alerts:
   labels: {}
   # Alerts to omit, such as [RingkvDiskSlow].
   disabled: []
+  # URL of your copy of docs/operate/runbook.md. If set, each alert links to its section in runbook_url.
+  runbookURL: ""
   # Maximum age of the latest restorable point, in hours, and of the last verification, in days.
   # Increase them if spec.backup takes or verifies backups less often.
   newestHours: 26

@@ -2,9 +2,8 @@
 #
 #   kubectl apply --server-side -k config/default
 #
-# To use another image, run `kustomize edit set image ringkv=registry.example.com/ringkv:v1` in this
-# directory. That image also becomes the default for new KVClusters. If you change the image in an
-# overlay instead, also set DEFAULT_IMAGE there.
+# First set newName and newTag below to the image that `make push` prints. That image also becomes the
+# default for new KVClusters. If you change the image in an overlay instead, also set DEFAULT_IMAGE there.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: ringkv-system

@@ -7,9 +7,9 @@ metadata:
 spec:
   project: default
   source:
-    repoURL: ghcr.io/ringkv/charts
+    repoURL: registry.example.com/team/charts
     chart: ringkv
-    targetRevision: "*" # pin a version
+    targetRevision: VERSION # `make push` prints the URL and the version
   destination:
     server: https://kubernetes.default.svc
     namespace: ringkv-system

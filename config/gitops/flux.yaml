@@ -6,9 +6,9 @@ metadata:
   namespace: flux-system
 spec:
   interval: 1h
-  url: oci://ghcr.io/ringkv/charts/ringkv
+  url: oci://registry.example.com/team/charts/ringkv
   ref:
-    semver: "*" # pin a version
+    tag: VERSION # `make push` prints the URL and the version
   layerSelector:
     mediaType: application/vnd.cncf.helm.chart.content.v1.tar+gzip
     operation: copy

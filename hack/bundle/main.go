@@ -26,9 +26,9 @@ type object = map[string]any
 
 // chart is the project metadata in Chart.yaml.
 type chart struct {
-	Version, Description, Home, Icon string
-	Keywords                         []string
-	Annotations                      map[string]string
+	Version, Description string
+	Keywords             []string
+	Annotations          map[string]string
 }
 
 // ownedCRD is a CRD, as listed in the chart's Artifact Hub annotation.
@@ -192,7 +192,6 @@ func clusterServiceVersion(meta chart, image string) (object, error) {
 				"categories":     "Database",
 				"containerImage": image,
 				"description":    meta.Description,
-				"repository":     meta.Home,
 				"support":        "ringkv",
 			},
 		},
@@ -203,8 +202,7 @@ func clusterServiceVersion(meta chart, image string) (object, error) {
 			"maturity":       "alpha",
 			"minKubeVersion": "1.29.0",
 			"keywords":       meta.Keywords,
-			"provider":       object{"name": "ringkv", "url": meta.Home},
-			"links":          []object{{"name": "Manual", "url": meta.Home + "#the-manual"}},
+			"provider":       object{"name": "ringkv"},
 			"icon":           []object{{"base64data": base64.StdEncoding.EncodeToString(icon), "mediatype": "image/svg+xml"}},
 			"relatedImages":  []object{{"name": "ringkv", "image": image}},
 			"installModes": []object{

@@ -46,7 +46,7 @@ func run(arguments []string) error {
 		version = flags.String("version", "", "the version, such as v0.1.0 (default: the tag of the last commit)")
 		out     = flags.String("out", filepath.Join(root, "build", "release"), "output directory")
 		key     = flags.String("key", "", "file with an SSH key that signs the checksums")
-		image   = flags.String("image", "", "repository for the image, such as ghcr.io/ringkv/ringkv")
+		image   = flags.String("image", "", "repository for the image, such as "+imageName)
 		check   = flags.Bool("check", false,
 			"build only for this platform, with the version in the source, and skip the SBOMs")
 	)

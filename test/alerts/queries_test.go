@@ -70,8 +70,7 @@ func TestEveryAlertSaysWhatToDo(t *testing.T) {
 		requireMetrics(t, r.Expr)
 		require.Contains(t, []string{"critical", "warning"}, r.Labels["severity"], r.Alert)
 		require.True(t, strings.HasPrefix(r.Annotations["description"], "Run: kubectl "), r.Alert)
-		require.Equal(t, "https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#"+strings.ToLower(r.Alert),
-			r.Annotations["runbook_url"])
+		require.Equal(t, "docs/operate/runbook.md#"+strings.ToLower(r.Alert), r.Annotations["runbook"])
 		require.Contains(t, runbook, "\n## "+r.Alert+"\n")
 	}
 }

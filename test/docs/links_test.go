@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,9 +14,7 @@ import (
 )
 
 var (
-	link = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	// manualURL matches links to the manual in messages. git grep uses it too, so it must be a valid POSIX expression.
-	manualURL = regexp.MustCompile(`https://github\.com/ringkv/ringkv/blob/main/([[:alnum:]_./-]+\.md)(#[[:alnum:]_-]+)?`)
+	link      = regexp.MustCompile(`\]\(([^)\s]+)\)`)
 	anchorTag = regexp.MustCompile(`<a id="([^"]+)">`)
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
@@ -34,12 +33,43 @@ func TestLinksResolve(t *testing.T) {
 	}
 }
 
-func TestLinksInMessagesResolve(t *testing.T) {
-	found, err := exec.Command("git", "-C", root, "grep", "--untracked", "-hoE", manualURL.String(), "--", "*.go", "*.yaml", "*.txt", "*.tpl").
-		Output()
-	require.NoError(t, err, "git grep fails if it finds no link")
-	for _, m := range manualURL.FindAllStringSubmatch(string(found), -1) {
-		requireTarget(t, "a message", m[1], strings.TrimPrefix(m[2], "#"))
+// match is a piece of text in a file of the repository.
+type match struct{ file, text string }
+
+// grep returns the matches of a POSIX expression outside the tests and the changelog. There must be at least one.
+func grep(t *testing.T, pattern string) (out []match) {
+	t.Helper()
+	found, err := exec.Command("git", "-C", root, "grep", "--untracked", "--no-line-number", "--no-color", "-IoE", pattern,
+		"--", ":!*_test.go", ":!*/testdata/*", ":!CHANGELOG.md").Output()
+	require.NoError(t, err, "git grep fails if it finds nothing")
+	for line := range strings.Lines(string(found)) {
+		file, text, _ := strings.Cut(strings.TrimSpace(line), ":")
+		out = append(out, match{file, text})
+	}
+	return out
+}
+
+func TestPagesNamedInMessagesExist(t *testing.T) {
+	for _, m := range grep(t, `docs/[[:alnum:]_/-]+\.md(#[[:alnum:]_-]+)?`) {
+		name, anchor, _ := strings.Cut(m.text, "#")
+		requireTarget(t, m.file, name, anchor)
+	}
+}
+
+func TestNothingRefersToUnpublishedLocations(t *testing.T) {
+	publishing := []string{"docs/inside/release.md", ".goreleaser.yaml"}
+	for pattern, allowed := range map[string][]string{
+		`(://|git@)(github\.com|raw\.githubusercontent\.com|pkg\.go\.dev/github\.com)[/:]ringkv|://([a-z]+\.)?ringkv\.(dev|io)|` +
+			`ghcr\.io/ringkv/charts|go (get|install|run) github\.com/ringkv`: publishing,
+		// These files only define the name of the image in a release's archive.
+		`ghcr\.io/ringkv`: append(publishing, "hack/release/image.go", "internal/version/version.go", "docs/operate/flags.md",
+			"charts/ringkv/values.yaml", "charts/ringkv/templates/NOTES.txt", "config/default/kustomization.yaml"),
+	} {
+		for _, m := range grep(t, pattern) {
+			if !slices.Contains(allowed, m.file) {
+				t.Errorf("%s: %q is not published: refer to a path or a make target of this repository", m.file, m.text)
+			}
+		}
 	}
 }
 

@@ -22,7 +22,7 @@ groups:
         annotations:
           summary: "KVCluster {{ $labels.kvcluster_namespace }}/{{ $labels.kvcluster }} has unavailable partitions: bring its nodes back up"
           description: "Run: kubectl kv doctor --namespace {{ $labels.kvcluster_namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvunavailable
+          runbook: docs/operate/runbook.md#ringkvunavailable
       - alert: RingkvWritesRefused
         expr: |-
           max by (namespace, kvcluster) (label_replace(
@@ -36,7 +36,7 @@ groups:
         annotations:
           summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} is rejecting writes: add memory or expand its volumes"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvwritesrefused
+          runbook: docs/operate/runbook.md#ringkvwritesrefused
       - alert: RingkvDegraded
         expr: |-
           max by (kvcluster_namespace, kvcluster) (ringkv_kvcluster_condition{condition="Degraded"}) == 1
@@ -48,7 +48,7 @@ groups:
         annotations:
           summary: "KVCluster {{ $labels.kvcluster_namespace }}/{{ $labels.kvcluster }} is degraded and needs attention"
           description: "Run: kubectl kv doctor --namespace {{ $labels.kvcluster_namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvdegraded
+          runbook: docs/operate/runbook.md#ringkvdegraded
       - alert: RingkvMemoryFilling
         expr: |-
           max by (namespace, kvcluster) (label_replace(
@@ -61,7 +61,7 @@ groups:
         annotations:
           summary: "A node of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has {{ $value | humanizePercentage }} of its data memory in use: add nodes or memory"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvmemoryfilling
+          runbook: docs/operate/runbook.md#ringkvmemoryfilling
       - alert: RingkvVolumeFilling
         expr: >-
           min by (namespace, kvcluster) (label_replace(
@@ -74,7 +74,7 @@ groups:
         annotations:
           summary: "A volume of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has only {{ $value | humanizePercentage }} of its capacity left: increase storage.size"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvvolumefilling
+          runbook: docs/operate/runbook.md#ringkvvolumefilling
       - alert: RingkvDiskSlow
         expr: max by (namespace, kvcluster) (label_replace(rate(ringkv_log_sync_seconds_total[5m]) / (rate(ringkv_log_syncs_total[5m]) > 0), "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0.05
         for: 15m
@@ -82,7 +82,7 @@ groups:
         annotations:
           summary: "A disk of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} takes {{ $value | humanizeDuration }} per fsync on average: check the storage"
           description: "Run: kubectl kv top --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvdiskslow
+          runbook: docs/operate/runbook.md#ringkvdiskslow
       - alert: RingkvCertificateEnds
         expr: min by (namespace, kvcluster, use) (label_replace(ringkv_certificate_expiry_seconds unless ringkv_certificate_renewal_seconds > 0, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) < 7 * 86400
         for: 1h
@@ -90,7 +90,7 @@ groups:
         annotations:
           summary: "The certificate for {{ $labels.use }} of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} expires in {{ $value | humanizeDuration }}: renew its Secret"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvcertificateends
+          runbook: docs/operate/runbook.md#ringkvcertificateends
       - alert: RingkvNotBackedUp
         expr: |-
           max by (kvcluster_namespace, kvcluster) (ringkv_kvcluster_condition{condition="BackedUp"}) < 1
@@ -100,7 +100,7 @@ groups:
         annotations:
           summary: "KVCluster {{ $labels.kvcluster_namespace }}/{{ $labels.kvcluster }} has missing, outdated or damaged backups"
           description: "Run: kubectl kv backup ls --namespace {{ $labels.kvcluster_namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvnotbackedup
+          runbook: docs/operate/runbook.md#ringkvnotbackedup
       # The chart replaces the 26 here with alerts.newestHours, and the 9 in RingkvBackupNotVerified with alerts.verifiedDays.
       - alert: RingkvBackupTooOld
         expr: time() - max by (namespace, kvcluster) (label_replace(ringkv_backup_restorable_timestamp_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 26 * 3600
@@ -109,7 +109,7 @@ groups:
         annotations:
           summary: "Writes to KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} in the last {{ $value | humanizeDuration }} are not backed up: take a backup"
           description: "Run: kubectl kv backup now --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvbackuptooold
+          runbook: docs/operate/runbook.md#ringkvbackuptooold
       # RingkvBackupTooOld cannot fire if no node reports a restorable time, so this alert covers that case.
       - alert: RingkvBackupsUnreadable
         expr: |-
@@ -120,7 +120,7 @@ groups:
         annotations:
           summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} cannot read its backup location and is not taking backups: check the bucket"
           description: "Run: kubectl kv backup ls --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvbackupsunreadable
+          runbook: docs/operate/runbook.md#ringkvbackupsunreadable
       - alert: RingkvStandbyBehind
         expr: min by (namespace, kvcluster) (label_replace(ringkv_standby_lag_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 120
         for: 5m
@@ -128,7 +128,7 @@ groups:
         annotations:
           summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} reports a standby that is {{ $value | humanizeDuration }} behind: check both clusters"
           description: "Run: kubectl kv standby status --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvstandbybehind
+          runbook: docs/operate/runbook.md#ringkvstandbybehind
       - alert: RingkvBackupNotVerified
         expr: time() - (max by (namespace, kvcluster) (label_replace(ringkv_backup_last_verified_timestamp_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0) > 9 * 86400
         for: 5m
@@ -136,7 +136,7 @@ groups:
         annotations:
           summary: "No backup of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has been verified for {{ $value | humanizeDuration }}: verify the latest backup"
           description: "Run: kubectl kv backup verify --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvbackupnotverified
+          runbook: docs/operate/runbook.md#ringkvbackupnotverified
       # Nodes are running, but the operator reports no metrics for them.
       - alert: RingkvOperatorAway
         expr: count(ringkv_map_epoch{container!=""}) > 0 unless on () count(ringkv_kvcluster_condition)
@@ -145,4 +145,4 @@ groups:
         annotations:
           summary: "The ringkv operator reports no metrics: check that it is running and that Prometheus scrapes it"
           description: "Run: kubectl get pods --all-namespaces --selector app.kubernetes.io/name=ringkv,app.kubernetes.io/component=manager"
-          runbook_url: https://github.com/ringkv/ringkv/blob/main/docs/operate/runbook.md#ringkvoperatoraway
+          runbook: docs/operate/runbook.md#ringkvoperatoraway

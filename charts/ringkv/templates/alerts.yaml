@@ -6,6 +6,9 @@
 {{- $rules := list }}
 {{- range (first $file.groups).rules }}
 {{- if not (has .alert $.Values.alerts.disabled) }}
+{{- if $.Values.alerts.runbookURL }}
+{{- $_ := set .annotations "runbook_url" (printf "%s#%s" $.Values.alerts.runbookURL (lower .alert)) }}
+{{- end }}
 {{- $rules = append $rules . }}
 {{- end }}
 {{- end }}

@@ -100,7 +100,7 @@ func (s *Store) read(ctx context.Context) (*coordinator.Record, error) {
 		s.uid, s.owned = "", false
 		if s.clusterID != "" {
 			return nil, fmt.Errorf("ConfigMap %s, the record of cluster %s, is missing: restore it "+
-				"(see https://github.com/ringkv/ringkv/blob/main/docs/operate/recover.md#the-cluster-record-is-missing); "+
+				"(see ringkv's docs/operate/recover.md#the-cluster-record-is-missing); "+
 				"a new cluster is never initialized on volumes that may hold data", s.key.Name, s.clusterID)
 		}
 		return &coordinator.Record{}, nil

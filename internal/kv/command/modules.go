@@ -40,6 +40,5 @@ func moduleError(name string) string {
 	default:
 		return ""
 	}
-	return "ERR unknown command '" + name + "': ringkv does not support " + feature + "; see " +
-		"https://github.com/ringkv/ringkv/blob/main/docs/use/commands.md#not-supported"
+	return "ERR unknown command '" + name + "': ringkv does not support " + feature + "; see its docs/use/commands.md#not-supported"
 }

@@ -31,10 +31,10 @@ func (ch *checker) checkAccess() {
 	switch {
 	case newest == 0 || ch.o.Users != nil && ch.o.Users.Mode == cluster.AccessOpen:
 		ch.note("set a password: "+
-			"https://github.com/ringkv/ringkv/blob/main/docs/operate/authentication.md#enable-authentication-on-a-running-cluster",
+			"see ringkv's docs/operate/authentication.md#enable-authentication-on-a-running-cluster",
 			"authentication is disabled: anyone who can reach a node can read and modify all data")
 	case !slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Status != nil && n.Status.ClusterTLSAddress != "" }):
-		ch.note("enable TLS: https://github.com/ringkv/ringkv/blob/main/docs/operate/tls.md#tls-for-clients",
+		ch.note("enable TLS: see ringkv's docs/operate/tls.md#tls-for-clients",
 			"TLS is not enabled for clients: passwords and data cross the network in plaintext")
 	}
 }

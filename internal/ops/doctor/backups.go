@@ -24,7 +24,7 @@ func (ch *checker) checkBackups() {
 		return
 	case s.Settings.Location.URL == "":
 		if ch.isRemotelyReachable() { // not just a local trial cluster
-			ch.note("https://github.com/ringkv/ringkv/blob/main/docs/operate/backup.md#enable-backups",
+			ch.note("see ringkv's docs/operate/backup.md#enable-backups",
 				"backups are not configured: replication does not protect against a mistaken command or a deleted namespace")
 		}
 		return

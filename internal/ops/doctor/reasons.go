@@ -13,7 +13,7 @@ const electionAdvice = "a leader election takes about a second and a half, so ch
 	"between the nodes"
 
 // startOverPage explains how to delete everything that a new cluster with the same name would adopt.
-const startOverPage = "https://github.com/ringkv/ringkv/blob/main/docs/operate/delete.md#start-over-with-the-same-name"
+const startOverPage = "see ringkv's docs/operate/delete.md#start-over-with-the-same-name"
 
 // advice maps the reasons of KVCluster conditions and of a blocked coordinator to a suggested fix. In the text, PROGRAM
 // stands for the kvctl invocation (empty in its shell), KUBECTL for kubectl with the namespace, and OBJECT for the
@@ -84,7 +84,7 @@ var advice = map[string]string{
 	"SeveralClusters":      "set spec.restore.cluster to one of the listed clusters: KUBECTL edit OBJECT",
 	"CertificateUntrusted": "add the object store's CA certificate to the credentials, as ca.crt",
 	"EarlierBackupsFound": "restore that data, or dismiss this warning: " +
-		"https://github.com/ringkv/ringkv/blob/main/docs/operate/restore.md#earlier-backups",
+		"see ringkv's docs/operate/restore.md#earlier-backups",
 	"FirstBackup":  "",
 	"CopiesDiffer": "the backup is unchanged, so delete the new cluster and restore again: " + startOverPage,
 	"PromoteSet":   "remove spec.promote from the new standby",

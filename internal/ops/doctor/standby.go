@@ -2,7 +2,7 @@ package doctor
 
 // checkStandby reports why the replication to a standby is not in its steady state.
 func (ch *checker) checkStandby() {
-	const advice = "https://github.com/ringkv/ringkv/blob/main/docs/operate/standby.md#troubleshooting"
+	const advice = "see ringkv's docs/operate/standby.md#troubleshooting"
 	switch s := ch.o.Standby(); {
 	case s == nil || s.Reason == "":
 	case s.Reason.IsTransient():
