@@ -63,11 +63,12 @@ func (in *installation) install(h helm, from *destination, version string, out i
 	if in.values != "" {
 		arguments = append(arguments, "--values", in.values)
 	}
-	notes, err := h.run(arguments...)
-	if err != nil {
-		return fmt.Errorf("%w\nIf the pods did not start, check that the Kubernetes nodes can pull %s:\n  %s", err, from.image, pods)
+	// Helm writes to the terminal itself. After Ctrl-C, a broken pipe would kill it before it unlocks the release.
+	cmd := exec.Command(h.program, arguments...)
+	cmd.Dir, cmd.Stdout, cmd.Stderr = in.root, out, out
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("helm: %w; if the pods did not start, check that the Kubernetes nodes can pull %s:\n  %s", err, from.image, pods)
 	}
-	fmt.Fprintln(out, notes)
 	return nil
 }
 
