@@ -71,10 +71,11 @@ linters:
         storage:
           list-mode: lax
           files:
-            - "**/internal/kv/{budget,bucket,capacity,eviction,formats,keyspace,ring,spool,store,tasks,tree,values,vfs,wal,wyhash}/*.go"
+            - "**/internal/kv/{budget,bucket,capacity,eviction,formats,keyspace,retry,ring,spool,store,tasks,tree,values,vfs,wal,wyhash}/*.go"
             - "!$test"
           allow:
             - github.com/ringkv/ringkv/internal/kv/eviction
+            - github.com/ringkv/ringkv/internal/kv/retry
             - github.com/ringkv/ringkv/internal/kv/ring
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/tree

@@ -31,7 +31,8 @@ type Object struct {
 	Modified time.Time
 }
 
-// Bucket is an object store. Writes are atomic, and all methods are safe for concurrent use.
+// Bucket is an object store. Writes are atomic, and all methods are safe for concurrent use. An implementation for a service makes its
+// requests through package retry, so callers that must not wait long use retry.WithIdleTimeout rather than a deadline.
 type Bucket interface {
 	// Put writes an object of unknown length, up to 160 GB, buffering at most 24 MiB. If reading body fails, Put
 	// creates no object and returns that error.

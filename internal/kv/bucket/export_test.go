@@ -14,6 +14,7 @@ func OpenVia(o Options, address string, proxy bool) (Bucket, error) {
 	if t.Proxy = nil; proxy {
 		t.Proxy = http.ProxyURL(&url.URL{Scheme: "http", Host: address})
 	}
+	dial := t.DialContext
 	t.DialContext = func(ctx context.Context, network, _ string) (net.Conn, error) { return dial(ctx, network, address) }
 	return openS3("backups", "", o, t)
 }

@@ -3,27 +3,29 @@ package bucket
 import (
 	"bytes"
 	"context"
+	"crypto/md5"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/url"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/encrypt"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/ringkv/ringkv/internal/kv/retry"
 )
 
 const (
 	// Objects smaller than this are uploaded in a single request.
 	maxSinglePutSize = 4 << 20
-	// Attempts per request, with a backoff of up to one second.
-	maxAttempts = 5
-	// Base delay after a conflict between conditional writes, doubled on each attempt.
-	conflictBackoff = 25 * time.Millisecond
+	// pageSize is the number of objects that S3 lists in one response.
+	pageSize = 1000
 )
 
 // s3 is a Bucket backed by an S3-compatible bucket, or by a prefix within one.
@@ -33,6 +35,7 @@ type s3 struct {
 	prefix      string // empty, or ends with a slash
 	displayName string // returned by String
 	encryption  encrypt.ServerSide
+	policies    s3Policies
 }
 
 func openS3(bucket, dirName string, o Options, transport *http.Transport) (Bucket, error) {
@@ -73,9 +76,10 @@ func openS3(bucket, dirName string, o Options, transport *http.Transport) (Bucke
 		s.regional.guessed.Store(region != "")
 	}
 	creds, roundTripper := credentialsOf(o.Credentials), withCustomCA(transport, o.Credentials)
+	s.policies = newS3Policies((&http.Client{Transport: roundTripper}).CloseIdleConnections)
 	s.regional.connect = func(region string) (*minio.Core, error) {
 		c, err := minio.NewCore(host, &minio.Options{
-			Creds: creds, Secure: secure, Region: region, Transport: roundTripper, MaxRetries: maxAttempts,
+			Creds: creds, Secure: secure, Region: region, Transport: roundTripper, MaxRetries: 1, // counts the first attempt
 		})
 		if err == nil && o.Endpoint != "" && !strings.Contains(host, ".dualstack.") {
 			c.SetS3EnableDualstack(false) // the dual-stack name would bypass an IPv4 VPC endpoint
@@ -116,8 +120,7 @@ func parseEndpoint(endpoint string) (host string, secure bool, err error) {
 func (s *s3) String() string { return s.displayName }
 
 func (s *s3) options() minio.PutObjectOptions {
-	// MD5 is the only checksum that all stores support.
-	return minio.PutObjectOptions{ServerSideEncryption: s.encryption, SendContentMd5: true, DisableMultipart: true}
+	return minio.PutObjectOptions{ServerSideEncryption: s.encryption}
 }
 
 func (s *s3) Put(ctx context.Context, name string, body io.Reader) error {
@@ -160,23 +163,6 @@ func (s *s3) Create(ctx context.Context, name string, body []byte) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	// S3 answers 409 while another conditional write of the object is in progress. That write may yet fail, so only another attempt
-	// shows which one wins.
-	for attempt := 1; ; attempt++ {
-		err := s.create(ctx, name, body)
-		var response minio.ErrorResponse
-		if attempt == maxAttempts || !errors.As(err, &response) || response.Code != "ConditionalRequestConflict" {
-			return err
-		}
-		select {
-		case <-time.After(conflictBackoff << attempt):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-func (s *s3) create(ctx context.Context, name string, body []byte) error {
 	// Some stores ignore the condition below and overwrite the object.
 	if existing, err := s.content(ctx, name); err == nil {
 		return s.compare(name, existing, body)
@@ -200,8 +186,17 @@ func (s *s3) create(ctx context.Context, name string, body []byte) error {
 }
 
 func (s *s3) put(ctx context.Context, name string, body []byte, options minio.PutObjectOptions) error {
-	_, err := s.client(ctx).Client.PutObject(ctx, s.bucket, s.prefix+name, bytes.NewReader(body), int64(len(body)), options)
+	sum := checksum(body)
+	_, err := request(ctx, s, s.policies.usual, func(ctx context.Context, c *minio.Core) (minio.UploadInfo, error) {
+		return c.PutObject(ctx, s.bucket, s.prefix+name, retry.Track(ctx, bytes.NewReader(body)), int64(len(body)), sum, "", options)
+	})
 	return err
+}
+
+// checksum returns the value for Content-MD5, the only checksum that all stores support.
+func checksum(body []byte) string {
+	sum := md5.Sum(body)
+	return base64.StdEncoding.EncodeToString(sum[:])
 }
 
 func (s *s3) content(ctx context.Context, name string) ([]byte, error) {
@@ -221,40 +216,56 @@ func (s *s3) compare(name string, existing, wanted []byte) error {
 }
 
 func (s *s3) List(ctx context.Context, prefix string, each func(Object) error) error {
-	return s.list(ctx, prefix, true, func(o minio.ObjectInfo) error {
-		return each(Object{Name: o.Key[len(s.prefix):], Size: o.Size, Modified: o.LastModified})
-	})
+	for options := (minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true}); ; {
+		page, err := s.list(ctx, options, pageSize)
+		for i := 0; i < len(page) && err == nil; i++ {
+			err = each(page[i])
+		}
+		if err != nil || len(page) < pageSize {
+			return err
+		}
+		options.StartAfter = s.prefix + page[pageSize-1].Name
+	}
 }
 
 func (s *s3) ListDirs(ctx context.Context, prefix string) ([]string, error) {
+	entries, err := s.list(ctx, minio.ListObjectsOptions{Prefix: s.prefix + prefix}, math.MaxInt)
 	var dirNames []string
-	err := s.list(ctx, prefix, false, func(o minio.ObjectInfo) error {
-		if dirName, is := strings.CutSuffix(o.Key[len(s.prefix+prefix):], "/"); is {
+	for _, e := range entries {
+		if dirName, is := strings.CutSuffix(e.Name[len(prefix):], "/"); is {
 			dirNames = append(dirNames, dirName)
 		}
-		return nil
-	})
+	}
 	return dirNames, err
 }
 
-func (s *s3) list(ctx context.Context, prefix string, recursive bool, each func(minio.ObjectInfo) error) error {
-	for o := range s.client(ctx).ListObjectsIter(ctx, s.bucket, minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: recursive}) {
-		if o.Err != nil {
-			return s.wrapError("", o.Err)
+// list returns up to limit entries.
+func (s *s3) list(ctx context.Context, options minio.ListObjectsOptions, limit int) ([]Object, error) {
+	entries, err := request(ctx, s, s.policies.usual, func(ctx context.Context, c *minio.Core) (entries []Object, _ error) {
+		for o := range c.ListObjectsIter(ctx, s.bucket, options) {
+			if o.Err != nil {
+				return nil, o.Err
+			}
+			if o.Key > options.StartAfter { // in case the store ignores that option
+				entries = append(entries, Object{Name: o.Key[len(s.prefix):], Size: o.Size, Modified: o.LastModified})
+			}
+			if len(entries) == limit {
+				break
+			}
 		}
-		if err := each(o); err != nil {
-			return err
-		}
-	}
-	return ctx.Err()
+		return entries, ctx.Err() // the iterator does not report that
+	})
+	return entries, s.wrapError("", err)
 }
 
 func (s *s3) Delete(ctx context.Context, name string) error {
 	if err := checkName(name); err != nil {
 		return err
 	}
-	err := s.wrapError(name, s.client(ctx).RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{}))
-	if errors.Is(err, ErrNotFound) {
+	_, err := request(ctx, s, s.policies.usual, func(ctx context.Context, c *minio.Core) (struct{}, error) {
+		return struct{}{}, c.RemoveObject(ctx, s.bucket, s.prefix+name, minio.RemoveObjectOptions{})
+	})
+	if err = s.wrapError(name, err); errors.Is(err, ErrNotFound) {
 		return nil
 	}
 	return err

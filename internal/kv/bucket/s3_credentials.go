@@ -97,12 +97,11 @@ func first(files map[string]string, names []string) string {
 
 // defaultProvider selects a credential source in the same order as the AWS tools.
 func defaultProvider() credentials.Provider {
-	has := func(name string) bool { return os.Getenv(name) != "" }
 	var identity credentials.Provider = &credentials.IAM{Client: &http.Client{Timeout: 5 * time.Second}}
 	switch {
-	case has("AWS_ACCESS_KEY_ID"):
+	case os.Getenv("AWS_ACCESS_KEY_ID") != "":
 		return &credentials.EnvAWS{}
-	case has("AWS_WEB_IDENTITY_TOKEN_FILE") || has("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") || has("AWS_CONTAINER_CREDENTIALS_FULL_URI"):
+	case hasTokenService():
 		return identity
 	case hasAWSFile("AWS_SHARED_CREDENTIALS_FILE", "credentials"):
 		return &credentials.FileAWSCredentials{} // without a file name, it reads the configuration too
@@ -113,6 +112,12 @@ func defaultProvider() credentials.Provider {
 		return &profileOr{otherwise: identity}
 	}
 	return identity
+}
+
+// hasTokenService reports whether the environment names a service that issues credentials to the pod.
+func hasTokenService() bool {
+	has := func(name string) bool { return os.Getenv(name) != "" }
+	return has("AWS_WEB_IDENTITY_TOKEN_FILE") || has("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") || has("AWS_CONTAINER_CREDENTIALS_FULL_URI")
 }
 
 // hasAWSFile reports whether the file in an environment variable exists or, if that is not set, the named one in ~/.aws.

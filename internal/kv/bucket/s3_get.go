@@ -3,74 +3,56 @@ package bucket
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
-	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/ringkv/ringkv/internal/kv/retry"
 )
 
 func (s *s3) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	if err := checkName(name); err != nil {
 		return nil, err
 	}
-	body, info, _, err := s.client(ctx).GetObject(ctx, s.bucket, s.prefix+name, minio.GetObjectOptions{})
+	object := s3Object{s, name}
+	body, err := retry.Open(ctx, s.policies.usual, object)
 	if err != nil {
 		return nil, s.wrapError(name, err)
 	}
-	return &download{s: s, ctx: ctx, name: name, etag: info.ETag, size: info.Size, body: body}, nil
+	return s3Reader{body, object}, nil
 }
 
-// download reads an object, and resumes with a range request if the connection breaks.
-type download struct {
-	s        *s3
-	ctx      context.Context // the context passed to Get
-	name     string
-	etag     string
-	size     int64
-	offset   int64
-	body     io.ReadCloser
-	failures int // consecutive failures without progress
+// s3Object is a retry.Source whose version is the ETag.
+type s3Object struct {
+	s    *s3
+	name string
 }
 
-func (d *download) Read(p []byte) (int, error) {
-	for {
-		n, err := d.body.Read(p)
-		d.offset += int64(n)
-		switch {
-		case n > 0:
-			d.failures = 0
-			return n, nil // any error recurs on the next Read
-		case err == nil || err == io.EOF && d.offset >= d.size:
-			return 0, err
-		}
-		if err := d.resume(err); err != nil {
-			return 0, err
+func (o s3Object) Open(ctx context.Context, offset int64, etag string) (io.ReadCloser, string, error) {
+	var options minio.GetObjectOptions
+	if offset > 0 {
+		if err := errors.Join(options.SetRange(offset, 0), options.SetMatchETag(etag)); err != nil {
+			return nil, "", err
 		}
 	}
+	body, err := inRegion(ctx, o.s, func(ctx context.Context, c *minio.Core) (io.ReadCloser, error) {
+		body, info, _, err := c.GetObject(ctx, o.s.bucket, o.s.prefix+o.name, options)
+		etag = info.ETag
+		return body, err
+	})
+	return body, etag, err
 }
 
-// resume requests the rest of the object after an error.
-func (d *download) resume(cause error) error {
-	d.failures++
-	if d.failures >= maxAttempts || d.ctx.Err() != nil {
-		return d.s.wrapError(d.name, errors.Join(d.ctx.Err(), cause))
-	}
-	select {
-	case <-time.After(time.Duration(d.failures) * 100 * time.Millisecond):
-	case <-d.ctx.Done():
-	}
-	options := minio.GetObjectOptions{}
-	if err := errors.Join(options.SetRange(d.offset, d.size-1), options.SetMatchETag(d.etag)); err != nil {
-		return fmt.Errorf("%s: %s: %w", d.s, d.name, err)
-	}
-	body, _, _, err := d.s.client(d.ctx).GetObject(d.ctx, d.s.bucket, d.s.prefix+d.name, options)
-	if err != nil {
-		return d.s.wrapError(d.name, err)
-	}
-	_ = d.body.Close()
-	d.body = body
-	return nil
+// s3Reader maps the errors of a download to the package's errors.
+type s3Reader struct {
+	io.ReadCloser
+	object s3Object
 }
 
-func (d *download) Close() error { return d.body.Close() }
+func (r s3Reader) Read(p []byte) (int, error) {
+	n, err := r.ReadCloser.Read(p)
+	if err != io.EOF { //nolint:errorlint // the end is never wrapped
+		err = r.object.s.wrapError(r.object.name, err)
+	}
+	return n, err
+}

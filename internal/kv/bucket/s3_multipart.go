@@ -3,13 +3,14 @@ package bucket
 import (
 	"bytes"
 	"context"
-	"crypto/md5"
-	"encoding/base64"
+	"crypto/rand"
 	"fmt"
 	"io"
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"github.com/ringkv/ringkv/internal/kv/retry"
 )
 
 const (
@@ -18,12 +19,17 @@ const (
 	maxParts = 10_000
 	// abortTimeout bounds the cleanup after a failed upload.
 	abortTimeout = 10 * time.Second
+	// uploadHeader is metadata that identifies the upload that has written an object.
+	uploadHeader = "X-Amz-Meta-Ringkv-Upload"
 )
 
 // putMultipart uploads an object of unknown length. The library's PutObject refuses to do that on Google Cloud Storage.
 func (s *s3) putMultipart(ctx context.Context, name string, body io.Reader) (err error) {
-	client, key := s.client(ctx), s.prefix+name
-	upload, err := client.NewMultipartUpload(ctx, s.bucket, key, minio.PutObjectOptions{ServerSideEncryption: s.encryption})
+	key, token, options := s.prefix+name, rand.Text(), s.options()
+	options.UserMetadata = map[string]string{uploadHeader: token}
+	upload, err := request(ctx, s, s.policies.usual, func(ctx context.Context, c *minio.Core) (string, error) {
+		return c.NewMultipartUpload(ctx, s.bucket, key, options)
+	})
 	if err != nil {
 		return err
 	}
@@ -31,7 +37,10 @@ func (s *s3) putMultipart(ctx context.Context, name string, body io.Reader) (err
 		if err != nil {
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abortTimeout)
 			defer cancel()
-			_ = client.AbortMultipartUpload(ctx, s.bucket, key, upload) // otherwise a lifecycle rule removes the parts
+			// If this fails, a lifecycle rule removes the parts.
+			_, _ = request(ctx, s, s.policies.usual, func(ctx context.Context, c *minio.Core) (struct{}, error) {
+				return struct{}{}, c.AbortMultipartUpload(ctx, s.bucket, key, upload)
+			})
 		}
 	}()
 	var parts []minio.CompletePart
@@ -46,14 +55,29 @@ func (s *s3) putMultipart(ctx context.Context, name string, body io.Reader) (err
 		if len(parts) == maxParts {
 			return fmt.Errorf("%s is larger than %d GiB", name, maxParts*partSize>>30)
 		}
-		sum := md5.Sum(buffer[:n])
-		part, err := client.PutObjectPart(ctx, s.bucket, key, upload, len(parts)+1, bytes.NewReader(buffer[:n]), int64(n),
-			minio.PutObjectPartOptions{Md5Base64: base64.StdEncoding.EncodeToString(sum[:])})
+		options := minio.PutObjectPartOptions{Md5Base64: checksum(buffer[:n])}
+		part, err := request(ctx, s, s.policies.part, func(ctx context.Context, c *minio.Core) (minio.ObjectPart, error) {
+			return c.PutObjectPart(ctx, s.bucket, key, upload, len(parts)+1, retry.Track(ctx, bytes.NewReader(buffer[:n])), int64(n), options)
+		})
 		if err != nil {
 			return err
 		}
 		parts = append(parts, minio.CompletePart{PartNumber: len(parts) + 1, ETag: part.ETag})
 	}
-	_, err = client.CompleteMultipartUpload(ctx, s.bucket, key, upload, parts, minio.PutObjectOptions{})
+	return s.complete(ctx, key, upload, token, parts)
+}
+
+// complete turns the parts into the object. Some stores forget an upload once it is complete, so if the answer to that is lost, only the
+// object shows that the upload has succeeded.
+func (s *s3) complete(ctx context.Context, key, upload, token string, parts []minio.CompletePart) error {
+	_, err := request(ctx, s, s.policies.complete, func(ctx context.Context, c *minio.Core) (minio.UploadInfo, error) {
+		info, err := c.CompleteMultipartUpload(ctx, s.bucket, key, upload, parts, minio.PutObjectOptions{})
+		if err != nil {
+			if object, _ := c.StatObject(ctx, s.bucket, key, minio.StatObjectOptions{}); object.Metadata.Get(uploadHeader) == token {
+				err = nil
+			}
+		}
+		return info, err
+	})
 	return err
 }

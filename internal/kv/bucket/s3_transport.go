@@ -2,7 +2,6 @@ package bucket
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -16,51 +15,18 @@ import (
 	"time"
 )
 
-const (
-	connectTimeout = 10 * time.Second
-	// idleTimeout is how long a connection may be silent before the request is retried. It must allow for the store to
-	// assemble a large multipart upload.
-	idleTimeout = 2 * time.Minute
-)
+const connectTimeout = 10 * time.Second
 
 // newTransport returns a transport that honors HTTPS_PROXY.
 func newTransport() *http.Transport {
 	return &http.Transport{
 		Proxy:               http.ProxyFromEnvironment,
-		DialContext:         dial,
+		DialContext:         (&net.Dialer{Timeout: connectTimeout}).DialContext,
 		TLSHandshakeTimeout: connectTimeout,
 		MaxIdleConnsPerHost: 32,
 		IdleConnTimeout:     time.Minute,
 		DisableCompression:  true, // return stored bytes unchanged
 	}
-}
-
-func dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: connectTimeout}).DialContext(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	return &idleTimeoutConn{conn}, nil
-}
-
-// idleTimeoutConn is a connection that fails after idleTimeout without traffic.
-type idleTimeoutConn struct{ net.Conn }
-
-func (c *idleTimeoutConn) Read(p []byte) (int, error) {
-	return withIdleDeadline(c, c.Conn.Read, p)
-}
-
-func (c *idleTimeoutConn) Write(p []byte) (int, error) {
-	return withIdleDeadline(c, c.Conn.Write, p)
-}
-
-// withIdleDeadline extends the deadline and calls op. It extends both directions, because a read for the response is
-// already pending while the request is written.
-func withIdleDeadline(a *idleTimeoutConn, op func([]byte) (int, error), p []byte) (int, error) {
-	if err := a.SetDeadline(time.Now().Add(idleTimeout)); err != nil {
-		return 0, err
-	}
-	return op(p)
 }
 
 // withCustomCA returns a transport that also trusts AWS_CA_BUNDLE, and ca.crt in the directory of credentials, if they exist.
@@ -99,6 +65,13 @@ func (c *caTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	return t.RoundTrip(r)
+}
+
+// CloseIdleConnections is like the method of http.Transport.
+func (c *caTransport) CloseIdleConnections() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.current.CloseIdleConnections()
 }
 
 func (c *caTransport) transport() (*http.Transport, error) {

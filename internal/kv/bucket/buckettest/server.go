@@ -58,6 +58,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// Serve serves a request without calling Intercept.
+func (s *Server) Serve(w http.ResponseWriter, r *http.Request) { s.handler.ServeHTTP(w, r) }
+
 // ServeUnsigned serves a request without checking its signature.
 func (s *Server) ServeUnsigned(w http.ResponseWriter, r *http.Request) { s.unsigned.ServeHTTP(w, r) }
 
