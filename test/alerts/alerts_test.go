@@ -151,6 +151,11 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
   ringkv_backup_restorable_timestamp_seconds{namespace="web", pod="shop-1"} 0x90`, 20 * time.Minute, ""},
 		{"backups are off", "RingkvBackupsUnreadable", `load 1m
   ringkv_backups_enabled{namespace="web", pod="shop-0"} 0x90`, 20 * time.Minute, ""},
+		{"the bucket stays full", "RingkvLogNotArchived", `load 30s
+  ringkv_backup_log_delayed{namespace="web", pod="shop-0", reason="BucketFull"} 1x90`, 10 * time.Minute,
+			"KVCluster web/shop is late in archiving its log (BucketFull): check the bucket"},
+		{"a brief delay", "RingkvLogNotArchived", `load 30s
+  ringkv_backup_log_delayed{namespace="web", pod="shop-0", reason="BucketFull"} 1x2`, 4 * time.Minute, ""},
 		{"ten minutes behind", "RingkvStandbyBehind", `load 1m
   ringkv_standby_lag_seconds{namespace="web", pod="shop-0"} 600x90`, 20 * time.Minute,
 			"KVCluster web/shop reports a standby that is 10m 0s behind: check both clusters"},

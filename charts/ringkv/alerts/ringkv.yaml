@@ -121,6 +121,14 @@ groups:
           summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} cannot read its backup location and is not taking backups: check the bucket"
           description: "Run: kubectl kv backup ls --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook: docs/operate/runbook.md#ringkvbackupsunreadable
+      - alert: RingkvLogNotArchived
+        expr: max by (namespace, kvcluster, reason) (label_replace(max_over_time(ringkv_backup_log_delayed[1m]), "kvcluster", "$1", "pod", "(.+)-[0-9]+")) == 1
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} is late in archiving its log ({{ $labels.reason }}): check the bucket"
+          description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
+          runbook: docs/operate/runbook.md#ringkvlognotarchived
       - alert: RingkvStandbyBehind
         expr: min by (namespace, kvcluster) (label_replace(ringkv_standby_lag_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 120
         for: 5m

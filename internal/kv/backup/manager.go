@@ -54,6 +54,8 @@ type Options struct {
 	// CheckPrimary, if not nil, returns an error if the backup location shows that a standby has taken over, which IsStandby may not
 	// report yet.
 	CheckPrimary func(context.Context, bucket.Bucket) error
+	// LogDelay, if not nil, returns why a node is late in archiving its log, or nil.
+	LogDelay func() *cluster.BackupProblem
 	// FindPrimary serves the requests with cluster.RestoreRequest.Standby.
 	FindPrimary func(context.Context, cluster.RestoreRequest) (*cluster.FoundBackup, error)
 	Logger      *slog.Logger
@@ -136,6 +138,13 @@ func backupsEnabled(m *cluster.Map) bool {
 
 func (mgr *Manager) isStandby() bool { return mgr.opts.IsStandby != nil && mgr.opts.IsStandby() }
 func (mgr *Manager) knowsRole() bool { return mgr.opts.KnowsRole == nil || mgr.opts.KnowsRole() }
+
+func (mgr *Manager) logDelay() *cluster.BackupProblem {
+	if mgr.opts.LogDelay == nil {
+		return nil
+	}
+	return mgr.opts.LogDelay()
+}
 
 // confirmPrimary returns an error if the cluster has been replaced by its standby. A backup that it completed then would look more
 // recent than the new primary's, although it lacks that cluster's writes.

@@ -158,7 +158,11 @@ func (a LocalAdmin) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, 
 	case <-ctx.Done(): // the status shows that no refresh has completed
 	case <-time.After(forwardTimeout):
 	}
-	return o.status(), nil
+	s := o.status()
+	if delay := a.logDelay(); delay != nil && (s.Problem == nil || s.Problem.Reason == cluster.BackupLogBehind) {
+		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupLogBehind, Message: delay.Message}
+	}
+	return s, nil
 }
 
 // StartBackup implements cluster.BackupAdmin.

@@ -37,6 +37,8 @@ var (
 		"1 while a backup is in progress. Reported only by the backup manager.", nil, nil)
 	descEnabled = prometheus.NewDesc("ringkv_backups_enabled",
 		"1 if the cluster has a backup location, even an unreadable one. Reported by every node.", nil, nil)
+	descLogDelayed = prometheus.NewDesc("ringkv_backup_log_delayed",
+		"1 while a node is late in archiving its log, by reason; otherwise absent. Reported only by the backup manager.", []string{"reason"}, nil)
 	descFailures = prometheus.NewDesc("ringkv_backup_failures_total",
 		"Failed backup operations on this node, by reason.", []string{"reason"}, nil)
 )
@@ -48,7 +50,9 @@ type collector struct{ mgr *Manager }
 
 // Describe implements prometheus.Collector.
 func (c collector) Describe(ch chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descRestorable, descVerified, descComplete, descStored, descRunning, descEnabled, descFailures} {
+	for _, d := range []*prometheus.Desc{
+		descRestorable, descVerified, descComplete, descStored, descRunning, descEnabled, descLogDelayed, descFailures,
+	} {
 		ch <- d
 	}
 }
@@ -70,6 +74,9 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	c.mgr.mu.Unlock()
 	if o == nil {
 		return
+	}
+	if delay := c.mgr.logDelay(); delay != nil {
+		ch <- prometheus.MustNewConstMetric(descLogDelayed, prometheus.GaugeValue, 1, string(delay.Reason))
 	}
 	s := o.status()
 	if s.ListedAt == 0 {

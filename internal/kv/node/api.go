@@ -80,6 +80,9 @@ func (n *Node) StartChangeUsers(c cluster.ChangeUsers, limit time.Duration, done
 // Backups returns the node's part in taking backups.
 func (n *Node) Backups() *backups.Snapshots { return n.snapshots }
 
+// Archiver returns the node's part in archiving the log.
+func (n *Node) Archiver() *backups.Archiver { return n.archiver }
+
 // ArchiveNow archives all writes that this node has acknowledged as a leader so far, if log archiving is enabled.
 func (n *Node) ArchiveNow(ctx context.Context) error { return n.archiver.ArchiveNow(ctx) }
 

@@ -35,6 +35,7 @@ const (
 	KeyUses        Notice = 0x4b45595f55534553 // "KEY_USES"
 	LogActivity    Notice = 0x4c4f475f47524557 // "LOG_GREW"
 	LogUploaded    Notice = 0x4c4f475f53454e54 // "LOG_SENT"
+	LogDelayed     Notice = 0x4c4f475f4c415445 // "LOG_LATE"
 )
 
 // namePrefix starts the name of every request that is not a command. It spares forwarded commands a map lookup.

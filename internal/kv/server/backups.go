@@ -17,7 +17,7 @@ import (
 func newBackupManager(n *node.Node, o *Options) *backup.Manager {
 	return backup.NewManager(backup.Options{
 		Host: n.Backups(), OpenBackups: o.Node.OpenBackups, OpenRestore: o.Node.OpenRestore, Logger: o.Logger, Version: o.Node.Version,
-		IsStandby: n.IsStandby, KnowsRole: n.Role().HasChecked,
+		IsStandby: n.IsStandby, KnowsRole: n.Role().HasChecked, LogDelay: n.Archiver().Delay,
 		CheckPrimary: func(ctx context.Context, location bucket.Bucket) error {
 			status := n.Role().Status()
 			if status == nil { // the cluster has never had a standby

@@ -74,7 +74,7 @@ var advice = map[string]string{
 	"BackupDamaged":        "create a new backup: PROGRAM backup now; check whether a lifecycle rule of the object store deletes objects",
 	"BackupTooNew":         "use the version that created the backup, or a later one",
 	"NotCovered":           "choose a time within the range given in the message",
-	"LogBehind":            "make the object store reachable from the nodes; they catch up automatically",
+	"LogBehind":            "check that the nodes can write to the object store; they then catch up automatically",
 	"ScheduleMissed":       "create a backup now: PROGRAM backup now",
 	"BackupFailed":         "fix the cause given in the message, then try again: PROGRAM backup now",
 	"NoVolumeClaim":        "create the PersistentVolumeClaim named in the message",

@@ -62,6 +62,7 @@ type Archiver struct {
 	flushes       flushes
 	activity      *activity
 	uploads       *uploads
+	delays        *delays
 	next          int64  // monotonic time of the next round; owned by Tick
 	written       uint64 // log bytes written as of the last round; owned by Tick
 
@@ -94,7 +95,7 @@ func NewArchiver(c Config, mux *peer.Mux, log *wal.Log, version string) *Archive
 	return &Archiver{
 		rt: c.Runtime, router: c.Router, replicas: c.Replicas, log: log, openLocation: c.Open, newPacer: c.NewPacer, version: version,
 		isSuperseded: c.IsSuperseded, hasStandby: c.HasStandby, objectBytes: int(objectBytes), activity: newActivity(mux),
-		uploads: newUploads(mux), started: cluster.Millis(c.Runtime.Clock.WallMillis()),
+		uploads: newUploads(mux), delays: newDelays(c, mux), started: cluster.Millis(c.Runtime.Clock.WallMillis()),
 	}
 }
 
@@ -110,8 +111,10 @@ func (a *Archiver) Tick(now int64) {
 	on := ArchivingEnabled(m) && a.openLocation != nil
 	a.log.KeepForArchive(on)
 	if !on {
+		a.delays.end(nil, false)
 		return
 	}
+	a.delays.announce(now, m.Settings.Backups.Location.URL)
 	written, interval := a.log.Stats().Bytes, time.Duration(m.Settings.Backups.LogSeconds)*time.Second
 	if a.activity.announce(now, written, interval); a.running.Load() {
 		return
@@ -126,6 +129,7 @@ func (a *Archiver) Tick(now int64) {
 	if a.urgent.Store(false); due {
 		a.next, a.written = now+interval.Nanoseconds(), written
 	}
+	a.delays.begin(now)
 	a.rt.Background(func() {
 		defer a.running.Store(false)
 		defer a.flushes.served.Store(flush)
@@ -139,6 +143,7 @@ func (a *Archiver) Tick(now int64) {
 		}
 		if err := round(ctx, m); !a.rt.IsStopping() {
 			a.logResult(err)
+			a.delays.end(err, !due)
 		}
 	})
 }
