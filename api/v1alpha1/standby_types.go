@@ -77,6 +77,11 @@ type PromoteSpec struct {
 	//
 	// +required
 	Mode PromoteMode `json:"mode"`
+
+	// AcceptLoss lets a failover go ahead if the standby cannot read or apply the rest of the primary's log, as when the bucket is gone.
+	//
+	// +optional
+	AcceptLoss bool `json:"acceptLoss,omitempty"`
 }
 
 // StandbyStatus describes the replication between a primary and its standby.

@@ -118,6 +118,8 @@ type standbyRun struct {
 	clusterID string
 	before    cluster.StandbyStatus
 	failover  *cluster.StandbyResult // set if the cluster is the primary because of a failover
+
+	acceptLoss bool // see cluster.StandbyRequest
 }
 
 // withStandby completes a command with its flags, and with a RunE that first observes the cluster. timeout is the default of --timeout,
@@ -161,7 +163,7 @@ func (r *standbyRun) do(action cluster.StandbyAction, waiting, late string) (*cl
 	ctx, cancel := context.WithTimeout(r.cmd.Context(), r.timeout)
 	defer cancel()
 	defer r.showWaiting(waiting)()
-	request := cluster.StandbyRequest{ClusterID: r.clusterID, Action: action, Timeline: r.before.Timeline + 1}
+	request := cluster.StandbyRequest{ClusterID: r.clusterID, Action: action, Timeline: r.before.Timeline + 1, AcceptLoss: r.acceptLoss}
 	if r.before.Reason == cluster.StandbyPromoting && r.before.PeerRole == "" { // it has already begun the timeline
 		request.Timeline--
 	}
@@ -349,11 +351,16 @@ func newFailoverCommand(s *session) *cobra.Command {
 			Make this standby the primary without asking the current one. It first reads what it can still get of the primary's log.
 			Later writes are lost; "kvctl standby lost" lists them if the former primary returns.
 
+			If the standby cannot read the backup location, or cannot apply the log, the failover stops and the cluster remains a standby.
+			Resolve that, or pass --accept-loss.
+
 			The former primary refuses writes once it learns of the failover. It cannot become a standby without being created again.`),
 	}
 	dryRun := cmd.Flags().Bool("dry-run", false, "show what would be lost, and change nothing")
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
+	acceptLoss := cmd.Flags().Bool("accept-loss", false, "go ahead even if the standby cannot read or apply the rest of the primary's log")
 	return s.withStandby(cmd, 10*time.Minute, func(r *standbyRun) error {
+		r.acceptLoss = *acceptLoss
 		before := &cluster.StandbyResult{Status: r.before}
 		if r.failover != nil && r.before.PeerRole != cluster.Standby { // the command is being repeated
 			if *dryRun {
@@ -400,8 +407,8 @@ func newFailoverCommand(s *session) *cobra.Command {
 func failoverWarning(s *cluster.StandbyStatus) string {
 	switch s.Reason {
 	case cluster.StandbyNotEnoughRoom, cluster.StandbyPrimaryTooNew, cluster.StandbyReshaping:
-		return fmt.Sprintf("a failover now also loses the writes that this standby could still get. To keep them, first resolve "+
-			"%s (%s), and wait until the consistent point stops advancing.", s.Reason, s.Message)
+		return fmt.Sprintf("a failover now needs --accept-loss, and also loses the writes that this standby could still get. To keep them, "+
+			"first resolve %s (%s), and wait until the consistent point stops advancing.", s.Reason, s.Message)
 	case cluster.StandbyTooFarBehind:
 		return fmt.Sprintf("this standby cannot get the later writes (%s). A restore may have newer data: compare the consistent point "+
 			"with the time in kvctl backup ls --from.", s.Message)

@@ -117,7 +117,7 @@ var standbyMutants = []mutant{
 	},
 	{
 		name: "fail over after the first error", breaks: "a failover takes all of the log that is available",
-		file: "internal/kv/standby/follower.go", in: "func (s *session) failOver(",
+		file: "internal/kv/standby/failover.go", in: "func (d *drainer) run(",
 		old: "retries > 0", new: "retries < 0",
 		killers: []killer{{standbyTests, "TestFailoverRetriesAndThenReportsWhatItCouldNotApply"}},
 	},

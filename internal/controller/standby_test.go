@@ -40,12 +40,12 @@ func TestStandbyIsCreatedAndPromoted(t *testing.T) {
 	pods := e.pods(ctx)
 
 	e.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
-		s.Promote = &v1alpha1.PromoteSpec{Timeline: 2, Mode: v1alpha1.PromoteFailover}
+		s.Promote = &v1alpha1.PromoteSpec{Timeline: 2, Mode: v1alpha1.PromoteFailover, AcceptLoss: true}
 	})
 	e.Eventually(func() (s cluster.Settings) {
 		e.kube.withNodeState(func(k *fakeKube) { s = k.maps["demo-0"] })
 		return s
-	}).Should(And(HaveField("Promote", cluster.Promotion{Timeline: 2, Action: cluster.ActionFailover}),
+	}).Should(And(HaveField("Promote", cluster.Promotion{Timeline: 2, Action: cluster.ActionFailover, AcceptLoss: true}),
 		HaveField("Follow.Location.URL", "s3://acme/shop"), HaveField("MaxLossSeconds", 30)))
 
 	e.reportStandby(ctx, cluster.StandbyStatus{Role: cluster.Primary, Timeline: 2, Peer: "first", Writable: true})

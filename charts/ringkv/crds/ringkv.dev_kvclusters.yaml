@@ -4893,6 +4893,11 @@ spec:
                 description: Promote makes a standby the primary. `kubectl kv standby`
                   sets it. Applying an old value again does nothing.
                 properties:
+                  acceptLoss:
+                    description: AcceptLoss lets a failover go ahead if the standby
+                      cannot read or apply the rest of the primary's log, as when
+                      the bucket is gone.
+                    type: boolean
                   mode:
                     description: Mode is Switchover, which needs the primary and loses
                       nothing, or Failover, which loses the writes that have not been

@@ -25,7 +25,7 @@ const standbyPollInterval = time.Second
 func applyStandbySpec(settings *cluster.Settings, spec *v1alpha1.KVClusterSpec) {
 	settings.Follow = objects.Follow(spec.Follow)
 	if p := spec.Promote; p != nil {
-		settings.Promote = cluster.Promotion{Timeline: uint64(p.Timeline), Action: cluster.StandbyAction(p.Mode)}
+		settings.Promote = cluster.Promotion{Timeline: uint64(p.Timeline), Action: cluster.StandbyAction(p.Mode), AcceptLoss: p.AcceptLoss}
 	}
 	if spec.MaxLoss != nil {
 		settings.MaxLossSeconds = int(spec.MaxLoss.Seconds())

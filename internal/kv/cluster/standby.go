@@ -90,6 +90,7 @@ const (
 	StandbySilent             StandbyReason = "StandbySilent"
 	StandbyNotFollowing       StandbyReason = "StandbyNotFollowing"
 	StandbyNotAccepted        StandbyReason = "NotAccepted"
+	StandbyFailoverRefused    StandbyReason = "FailoverRefused"
 	StandbySuperseded         StandbyReason = "Superseded"
 )
 
@@ -203,12 +204,16 @@ type StandbyRequest struct {
 	// Timeline is the timeline that a promotion begins. It must be the next one, or one that the cluster has already begun, so the
 	// request can be repeated.
 	Timeline uint64 `json:"timeline,omitempty"`
+	// AcceptLoss lets a failover go ahead without the part of the primary's log that the standby fails to read or apply.
+	AcceptLoss bool `json:"acceptLoss,omitempty"`
 }
 
 // Promotion is a standing request for ActionSwitchover or ActionFailover. It has no effect unless Timeline is the standby's next one.
 type Promotion struct {
 	Timeline uint64        `json:"timeline"`
 	Action   StandbyAction `json:"action"`
+	// AcceptLoss is as in StandbyRequest.
+	AcceptLoss bool `json:"acceptLoss,omitempty"`
 }
 
 // IsReadOnly reports whether the action changes no data and no role.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/retry"
 )
 
 // Opener opens a backup location.
@@ -65,6 +66,7 @@ const dialTimeout = 2 * time.Second
 type link struct {
 	address, login string
 	client         *http.Client
+	policy         *retry.Policy // nil if each call is sent once
 }
 
 func newLink(address string, access Access) *link {
@@ -75,8 +77,16 @@ func newLink(address string, access Access) *link {
 		}),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
+	// A cluster that is down should fail quickly, because the caller may have the bucket to fall back on.
+	l.policy = &retry.Policy{IsTemporary: isTemporary, MaxFailures: 2, Timeout: seedIdleTimeout, OnSilence: l.close}
 	return l
 }
+
+// refusalError is a response that would be the same for another attempt.
+type refusalError struct{ error }
+
+func isRefusal(err error) bool   { return errors.As(err, new(refusalError)) }
+func isTemporary(err error) bool { return !isRefusal(err) && !retry.IsMisconfigured(err) }
 
 func (l *link) close() { l.client.CloseIdleConnections() }
 
@@ -106,8 +116,24 @@ func (l *link) dialTLS(ctx context.Context, network, address string) (net.Conn, 
 	return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * dialTimeout}, Config: config}).DialContext(ctx, network, address)
 }
 
-// Call implements Peer.
+// Call implements Peer. All calls between clusters can be repeated.
 func (l *link) Call(ctx context.Context, name string, body []byte) (io.ReadCloser, error) {
+	if l.policy == nil {
+		return l.send(ctx, name, body)
+	}
+	return retry.Do(ctx, l.policy, func(ctx context.Context) (io.ReadCloser, error) {
+		r, err := l.send(ctx, name, body)
+		if err != nil {
+			return nil, err
+		}
+		defer r.Close()
+		content, err := io.ReadAll(retry.Track(ctx, r))
+		return bufferedReply{bytes.NewBuffer(content)}, err
+	})
+}
+
+// send makes one attempt at a call.
+func (l *link) send(ctx context.Context, name string, body []byte) (io.ReadCloser, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, l.address+PublicPath+name, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -130,7 +156,11 @@ func (l *link) Call(ctx context.Context, name string, body []byte) (io.ReadClose
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
-	return nil, fmt.Errorf("%s %s", l.address, describeFailure(resp))
+	err = fmt.Errorf("%s %s", l.address, describeFailure(resp))
+	if resp.Header.Get(RefusalHeader) != "" || !retry.IsTemporaryStatus(resp.StatusCode) {
+		err = refusalError{err}
+	}
+	return nil, err
 }
 
 // RefusalHeader marks the responses whose body is the reason for which a cluster has refused a call. Any server may respond at an

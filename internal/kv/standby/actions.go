@@ -11,8 +11,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// answerTimeout is how long a switchover waits for the primary's first answer.
-const answerTimeout = 20 * time.Second
+// answerTimeout is how long a switchover waits for the primary's first answer. While points keep arriving, as through a slow bucket, it
+// waits up to maxAnswerTimeout.
+const answerTimeout, maxAnswerTimeout = 20 * time.Second, time.Minute
 
 // question is a request to the primary that an action waits for. All fields but Request are guarded by session.mu.
 type question struct {
@@ -166,7 +167,7 @@ func (s *session) takeOver(ctx context.Context, r *cluster.StandbyRequest, resul
 	case r.Timeline != t.Number+1:
 		return refusef("the next timeline is %d, not %d", t.Number+1, r.Timeline)
 	case r.Action == cluster.ActionFailover:
-		s.requestFailover()
+		s.requestFailover(r.AcceptLoss)
 	default:
 		err = s.switchOver(ctx)
 	}
@@ -221,15 +222,22 @@ func (s *session) isStranded(p *Point) bool {
 
 // switchOver first catches up, so that writes stop only briefly, and only if both clusters work.
 func (s *session) switchOver(ctx context.Context) error {
-	first, cancel := context.WithTimeout(ctx, answerTimeout)
+	begun := time.Now()
+	first, cancel := context.WithTimeout(ctx, maxAnswerTimeout)
 	defer cancel()
+	s.tasks.Go(func() {
+		for wait := answerTimeout; wait > 0 && sleep(first, wait) == nil; {
+			wait = answerTimeout - time.Since(s.view().advanced)
+		}
+		cancel()
+	})
 	q, err := s.ask(first, Request{Kind: requestPoint, Probe: s.maxLoss() > 0})
 	if v := s.view(); err != nil && v.record.Timeline.Primary == s.clusterID && v.record.Phase != phaseHandedOver {
 		return nil // an earlier request has reached the primary
-	} else if errors.Is(err, context.DeadlineExceeded) {
+	} else if err != nil && errors.Is(err, first.Err()) {
 		why := cmp.Or(s.status(&v).Message, "it has not responded, or this standby has not caught up")
 		return refusef("the primary did not confirm within %s (%s). Nothing was changed; if the primary is lost, use failover",
-			answerTimeout, why)
+			time.Since(begun).Round(time.Second), why)
 	} else if err != nil {
 		return err
 	}
@@ -245,9 +253,9 @@ func (s *session) switchOver(ctx context.Context) error {
 }
 
 // requestFailover ends the reports, and with them the primary's lease. That began before the standby reached its last point.
-func (s *session) requestFailover() {
+func (s *session) requestFailover(acceptLoss bool) {
 	s.update(func() {
-		if s.failover {
+		if s.acceptLoss = acceptLoss || s.failover && s.acceptLoss; s.failover {
 			return
 		}
 		s.failover, s.leaseEnded, s.refusal = true, time.Time{}, nil
@@ -272,7 +280,8 @@ func (s *session) obeySettings() {
 			_ = poll(ctx, func() bool { return s.host.Map().Settings.Promote != want })
 			cancel()
 		})
-		err := s.takeOver(ctx, &cluster.StandbyRequest{Action: want.Action, Timeline: want.Timeline}, &cluster.StandbyResult{})
+		request := cluster.StandbyRequest{Action: want.Action, Timeline: want.Timeline, AcceptLoss: want.AcceptLoss}
+		err := s.takeOver(ctx, &request, &cluster.StandbyResult{})
 		if err != nil && ctx.Err() == nil {
 			s.opts.Logger.Warn("the requested promotion was refused; will retry", "action", want.Action, "error", err)
 			_ = sleep(ctx, stuckDelay)

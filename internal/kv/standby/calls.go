@@ -119,8 +119,13 @@ func decode(body []byte, into any) error {
 
 func reply(answer any) (io.ReadCloser, error) {
 	content, err := json.Marshal(answer)
-	return io.NopCloser(bytes.NewReader(content)), err
+	return bufferedReply{bytes.NewBuffer(content)}, err
 }
+
+// bufferedReply is a reply that is in memory, and so need not be copied.
+type bufferedReply struct{ *bytes.Buffer }
+
+func (bufferedReply) Close() error { return nil }
 
 // call makes a call whose reply is JSON.
 func call[A any](ctx context.Context, to Peer, name string, request any) (*A, error) {
@@ -148,6 +153,9 @@ func exchange(ctx context.Context, to Peer, name string, request any) ([]byte, e
 		return nil, err
 	}
 	defer r.Close()
+	if buffered, ok := r.(bufferedReply); ok {
+		return buffered.Bytes(), nil
+	}
 	return io.ReadAll(r) // to the end, so that the connection is reused
 }
 

@@ -62,7 +62,7 @@ func Find(ctx context.Context, access Access, r cluster.RestoreRequest) (*cluste
 
 // checkVacancy returns an error if the primary says that it has a standby.
 func checkVacancy(ctx context.Context, l *link) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	if reply, err := call[vacancy](ctx, l, callVacancy, nil); err == nil && reply.Standby != "" {
 		return errOccupied(reply.Standby)
@@ -164,7 +164,7 @@ func findBackup(ctx context.Context, access Access, r *cluster.RestoreRequest) (
 // expandsTooMuch reports whether the log after a backup may be too large to stage, once it is decompressed. It looks only briefly,
 // because only a quiet cluster has so small a log in very many objects. The standby reports any damage later.
 func expandsTooMuch(ctx context.Context, b bucket.Bucket, m *backup.Manifest) bool {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	log, size, errTooMuch := backup.NewLogReader(b, m), 0, errors.New("too much")
 	log.SkipBefore(m.Taken)

@@ -3,10 +3,10 @@ package standby
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/retry"
 	"github.com/ringkv/ringkv/internal/kv/standby/steps"
 )
 
@@ -30,12 +30,13 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 	}
 	switch r := s.view().record; {
 	case r.Point.Successor == s.clusterID && r.Diverged == "":
-		if refusal := s.checkSuccession(ctx); refusal != nil && failover {
+		isUrgent := s.view().question != nil && !failover // the primary has just handed over, and clients are waiting
+		if refusal := s.checkSuccession(ctx, isUrgent); refusal != nil && failover {
 			return s.refuseFailover(refusal)
 		} else if refusal != nil {
 			return refusal
 		}
-		return s.beginPromotion(ctx, Timeline{Previous: r.Timeline.Primary})
+		return s.beginPromotion(ctx, Timeline{Previous: r.Timeline.Primary}, isUrgent)
 	case failover:
 		return s.failOver(ctx)
 	case r.Diverged != "":
@@ -85,105 +86,9 @@ func (s *session) alignToPoint(ctx context.Context) error {
 	return s.stepEach(ctx, steps.Discard, point.slotMap().InOrder())
 }
 
-// errDrainInterrupted means that more of the log was available. A failover then tries up to maxDrainRetries more times.
-var errDrainInterrupted = errors.New("replication was interrupted")
-
-const maxDrainRetries = 2
-
-// failOver takes over with as much of the log as is still available.
-func (s *session) failOver(ctx context.Context) error {
-	damage, retries := "", maxDrainRetries
-	// A primary that is still running accepts writes until its lease ends, so the standby keeps reading until then.
-	for last := false; !last && s.view().record.Diverged == "" && s.view().record.Point.Successor == ""; {
-		left := time.Until(s.view().leaseEnded)
-		last = left <= 0
-		var err error
-		if damage, err = s.drain(ctx); err != nil && ctx.Err() == nil {
-			last = time.Until(s.view().leaseEnded) < 3*drainTimeout // another attempt could delay the failover
-			if last && retries > 0 && errors.Is(err, errDrainInterrupted) && !errors.Is(err, context.DeadlineExceeded) {
-				last, left, retries = false, retryDelay, retries-1
-			} else if last && damage == "" {
-				s.opts.Logger.Warn("failing over without the rest of the primary's log", "error", err)
-			}
-			if err := s.reload(ctx); err != nil {
-				return err
-			}
-		}
-		if err := s.alignToPoint(ctx); err != nil {
-			return err
-		}
-		if r := s.view().record; r.rival(s.clusterID) != "" {
-			break // there is no lease to wait for
-		}
-		if !last {
-			_ = sleep(ctx, min(left, time.Second)) // the next round fails if ctx has ended
-		}
-	}
-	v := s.view()
-	if v.record.Point.Successor == s.clusterID && v.record.Diverged == "" {
-		return nil // the primary has handed over after all
-	}
-	if refusal := s.checkSuccession(ctx); refusal != nil {
-		return s.refuseFailover(refusal)
-	}
-	if err := sleep(ctx, time.Until(v.leaseEnded)); err != nil {
-		return err
-	}
-	if damage != "" {
-		s.opts.Logger.Warn("failing over without the rest of the primary's log", "error", damage)
-	}
-	return s.beginPromotion(ctx, Timeline{Previous: v.record.Timeline.Primary, Failover: true, LogDamage: damage})
-}
-
-// drain follows the log to its end in each way that responds. It returns what has stopped it, unless that is only an unreachable primary.
-func (s *session) drain(ctx context.Context) (damage string, _ error) {
-	f, err := newFollower(s)
-	if err != nil {
-		return "", err
-	}
-	src := f.source
-	defer src.close()
-	var reads []func() (bool, error)
-	if src.link != nil && (s.view().linkUp || src.archive == nil) {
-		reads = append(reads, func() (bool, error) { return src.readDirect(ctx, false, drainTimeout) })
-	}
-	if src.archive != nil {
-		look, cancel := context.WithTimeout(ctx, drainTimeout)
-		defer cancel()
-		if _, err = getMessage[Report](look, src.archive, s.view().record.Timeline.Primary+reportObject); err == nil {
-			reads = append(reads, func() (atEnd bool, err error) {
-				if atEnd, err = src.readArchive(ctx); err != nil {
-					err = fmt.Errorf("%w: %w", errDrainInterrupted, err)
-				}
-				return atEnd, err
-			})
-		}
-	}
-	for _, read := range reads {
-		for atEnd := false; !atEnd; {
-			if atEnd, err = read(); err != nil {
-				break
-			}
-			if ended, err := f.catchUp(ctx); err != nil {
-				return "applying the log failed: " + err.Error(), fmt.Errorf("%w: %w", errDrainInterrupted, err)
-			} else if ended {
-				return "", nil
-			}
-		}
-	}
-	switch damage = f.damage(ctx); {
-	case damage != "":
-	case err != nil && src.archive != nil:
-		damage = err.Error()
-	case src.log.CheckGaps(true) != nil:
-		damage = "the archived log has a gap"
-	}
-	return damage, err
-}
-
 // damage describes a corrupt or missing object of the archive that the standby has not got past, or returns "".
 func (f *follower) damage(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, drainTimeout)
+	ctx, cancel := retry.WithIdleTimeout(ctx, probeTimeout)
 	defer cancel()
 	damage, _ := f.source.log.Damage(ctx, f.view().record.Point.Time) // reading the log reports a failure of the bucket
 	return damage

@@ -36,7 +36,7 @@ func (s *session) probeStandby(ctx context.Context, standby string) (refusal str
 	}
 	l := newLink(f.Address, s.opts.Access)
 	defer l.close()
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	reply, err := call[vacancy](ctx, l, callVacancy, nil)
 	if err == nil && reply.Cluster != standby {
@@ -98,7 +98,7 @@ func (s *session) awaitSuccessor(ctx context.Context, failover bool) error {
 	}
 	s.update(func() { s.fenced = true })
 	if failover {
-		return s.beginPromotion(ctx, Timeline{Previous: r.Standby, Failover: true})
+		return s.beginPromotion(ctx, Timeline{Previous: r.Standby, Failover: true}, false)
 	}
 	if err := s.publish(ctx, r.Point); err != nil {
 		return err

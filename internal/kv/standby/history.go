@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/retry"
 	"github.com/ringkv/ringkv/internal/kv/standby/steps"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -30,7 +31,7 @@ func (s *session) recordHistory(t *Timeline) {
 		if b == nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(s.ctx, bucketTimeout)
+		ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 		defer cancel()
 		return putMessage(ctx, b, historyObject(s.clusterID, t.Number), t)
 	}
@@ -49,7 +50,7 @@ func (s *session) archiveRest(ctx context.Context, start *Point) {
 	}
 	timeout := bucketTimeout
 	if s.maxLoss() > 0 { // the new primary accepts no writes meanwhile
-		timeout = callTimeout
+		timeout = probeTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

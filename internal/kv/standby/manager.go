@@ -14,6 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/retry"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/spool"
 )
@@ -86,6 +87,9 @@ const (
 	noticeInterval = 250 * time.Millisecond
 	// callTimeout bounds a call that has nothing to wait for.
 	callTimeout = 3 * time.Second
+	// probeTimeout is how long the bucket or the other cluster may be silent before it counts as down. It allows for a lost request,
+	// which urgentTimeout does not.
+	probeTimeout, urgentTimeout = 2*retry.DefaultPatience + time.Second, time.Second
 	// forwardTimeout is how long a call waits for partition 0 to get a leader.
 	forwardTimeout = 10 * time.Second
 )

@@ -4,11 +4,12 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/retry"
 )
 
 const (
@@ -22,7 +23,7 @@ const (
 	unacceptedReportInterval = bucketReportInterval * 3 / 2
 	// announceInterval is how often a new primary calls its predecessor. It must be below checkTimeout.
 	announceInterval = 2 * time.Second
-	// bucketTimeout bounds the transfer of a message.
+	// bucketTimeout is how long the transfer of a message may be silent.
 	bucketTimeout = 10 * time.Second
 	// forgetAfter is how long a primary keeps logging points for a standby that does not report.
 	forgetAfter = 24 * time.Hour
@@ -68,7 +69,7 @@ func (s *session) readMailbox(ctx context.Context, own *lazyBucket) error {
 	if b == nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, bucketTimeout)
+	ctx, cancel := retry.WithIdleTimeout(ctx, bucketTimeout)
 	defer cancel()
 	report, reportErr := getMessage[Report](ctx, b, s.clusterID+reportObject)
 	if v := s.view(); report == nil && reportErr == nil && !v.record.exists() {
@@ -223,7 +224,7 @@ type sender struct {
 	route
 	stored   Report // the last one in the bucket
 	storedAt time.Time
-	timeline uint64 // the last one in the bucket
+	timeline atomic.Uint64 // the last one that is in the bucket, or on its way there
 }
 
 func (s *sender) run() {
@@ -248,14 +249,12 @@ func (s *sender) run() {
 // announce tells the former primary of its successor in both ways at once, because either may hang.
 func (s *sender) announce(t *Timeline) {
 	b, l, _ := s.open(s.session)
-	var calls sync.WaitGroup
-	defer calls.Wait()
-	if b != nil && s.timeline != t.Number {
-		calls.Go(func() {
-			ctx, cancel := context.WithTimeout(s.ctx, callTimeout)
+	if b != nil && s.timeline.Swap(t.Number) != t.Number {
+		s.tasks.Go(func() {
+			ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 			defer cancel()
-			if s.confirmClaim(ctx, b, t) && putMessage(ctx, b, t.Previous+timelineObject, t) == nil {
-				s.timeline = t.Number
+			if !s.confirmClaim(ctx, b, t) || putMessage(ctx, b, t.Previous+timelineObject, t) != nil {
+				s.timeline.CompareAndSwap(t.Number, 0)
 			}
 		})
 	}
@@ -278,8 +277,12 @@ func (s *sender) sendReport(v *shared) {
 		cancel()
 		up = err == nil
 	}
-	if up != v.linkUp {
-		s.update(func() { s.linkUp = up })
+	if up != v.linkUp || l != nil && !up {
+		s.update(func() {
+			if s.linkUp, s.failedReports = up, s.failedReports+1; up {
+				s.failedReports = 0
+			}
+		})
 	}
 	interval, rival := bucketReportInterval, ""
 	if p := v.record.Point; p != nil && v.record.Phase == phaseStandby {
@@ -294,7 +297,7 @@ func (s *sender) sendReport(v *shared) {
 	if up {
 		s.stored = *report
 	} else if b != nil && (changed || time.Since(s.storedAt) >= interval) {
-		ctx, cancel := context.WithTimeout(s.ctx, bucketTimeout)
+		ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 		defer cancel()
 		if err := putReport(ctx, b, report, rival); err == nil {
 			s.stored, s.storedAt = *report, time.Now()

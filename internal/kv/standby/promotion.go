@@ -16,8 +16,8 @@ const revisionJump = 1 << 40
 
 // beginPromotion decides that the cluster is the primary of the next timeline, starting at the record's point. t has the
 // fields Previous, Failover and LogDamage.
-func (s *session) beginPromotion(ctx context.Context, t Timeline) error {
-	look, cancel := context.WithTimeout(ctx, time.Second)
+func (s *session) beginPromotion(ctx context.Context, t Timeline, isUrgent bool) error {
+	look, cancel := withOptionalBucket(ctx, isUrgent)
 	defer cancel()
 	_ = s.readMailbox(look, &lazyBucket{}) // without the bucket, the clusters settle a conflict later
 	if v := s.view(); v.isOvertaken() {

@@ -136,10 +136,11 @@ func TestFailoverRetriesAndThenReportsWhatItCouldNotApply(t *testing.T) {
 			east.failWhile("point", func() bool { points.Add(1); return false })
 			fixture.WaitFor(t, "a point after the write", func() bool { return points.Load() > 2 })
 			isFailingOver.Store(true)
-			if damage := west.act(cluster.ActionFailover, 2).LogDamage; name == "lasting" {
-				require.Contains(t, damage, "injected failure")
+			if name == "lasting" {
+				west.requireRefusal(cluster.ActionFailover, 2, "--accept-loss")
+				require.Contains(t, west.acceptLoss(), "injected failure")
 			} else {
-				require.Empty(t, damage)
+				west.promote(cluster.ActionFailover, 2)
 				require.Equal(t, nodetest.Bulk("v"), west.do("GET", "k"))
 			}
 		})

@@ -30,7 +30,9 @@ func OpenSeed(ctx context.Context, access Access, first *cluster.Map) (s *Seed, 
 	s = &Seed{newStore: func() *store.Store { return store.New(0) }}
 	clusterID, name, _ := strings.Cut(first.Restore.Backup, "/")
 	if address := first.Restore.Standby.Address; address != "" {
-		s.link = newLink(address, access)
+		if s.link = newLink(address, access); access.Transport != nil {
+			s.link.policy = nil // simulated time cannot pass while a restore waits for another goroutine
+		}
 		s.manifest, err = call[backup.Manifest](ctx, s.link, callSnapshot, seedRequest{Name: name})
 		return s, err
 	}
@@ -114,7 +116,7 @@ func (s *Seed) open(ctx context.Context, partition uint32) (io.ReadCloser, error
 	if err != nil {
 		return nil, err
 	}
-	return s.link.Call(ctx, callPartition, body)
+	return openSeedReader(ctx, s.link, body)
 }
 
 // firstRecord derives the standby's record from the one in the snapshot.

@@ -63,15 +63,17 @@ type shared struct {
 	releasedSeed string   // see releaseSeed
 
 	// On a standby.
-	linkUp   bool
-	question *question
-	reshapes []cluster.Reshape
-	advanced time.Time // when it last reached a point, or as a primary logged one
-	caughtUp time.Time // when it last had applied all of the log that was available
-	recorded time.Time // when the record got its point
+	linkUp        bool
+	failedReports int // to the HTTP port, since the last that succeeded
+	question      *question
+	reshapes      []cluster.Reshape
+	advanced      time.Time // when it last reached a point, or as a primary logged one
+	caughtUp      time.Time // when it last had applied all of the log that was available
+	recorded      time.Time // when the record got its point
 	// failover is set once a failover is requested. The former primary's lease has ended at leaseEnded.
 	failover   bool
 	leaseEnded time.Time
+	acceptLoss bool // see cluster.StandbyRequest
 	// refusal says why the last request for a failover was refused, and refused when.
 	refusal *problem
 	refused time.Time

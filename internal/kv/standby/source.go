@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/retry"
 	"github.com/ringkv/ringkv/internal/kv/spool"
 )
 
@@ -18,8 +19,8 @@ const (
 	// usualSkew is how far before its point a standby looks for log objects. After lateTimeout without progress, it also allows for
 	// nodes with wrong clocks.
 	usualSkew, lateTimeout = 30 * time.Second, 20 * time.Second
-	// readTimeout bounds one read of the log, and drainTimeout the wait for a sign of life during a failover.
-	readTimeout, drainTimeout = time.Minute, 2 * time.Second
+	// readTimeout is how long a read of the log may be silent.
+	readTimeout = time.Minute
 	// avoidDirectFor is how long a standby uses the bucket after the HTTP port has failed to provide the log.
 	avoidDirectFor = 5 * time.Second
 )
@@ -71,7 +72,7 @@ func explainSpool(err error) error {
 		"check that all nodes of the primary are running and can archive their log, or enlarge the standby's volumes")
 }
 
-func unreachable(err error) error {
+func unreachable(err error) *problem {
 	if p, known := errors.AsType[*problem](explainSpool(err)); known {
 		return p
 	}
@@ -114,7 +115,7 @@ func (s *source) read(ctx context.Context, wait bool) (atEnd bool, err error) {
 			}
 			s.pause(ctx, interval, func() bool { return s.question != v.question || s.linkUp && !v.linkUp })
 		}
-		atEnd, err = s.readArchive(ctx)
+		atEnd, err = s.readArchive(ctx, readTimeout)
 	}
 	if err != nil {
 		return false, unreachable(err)
@@ -125,8 +126,8 @@ func (s *source) read(ctx context.Context, wait bool) (atEnd bool, err error) {
 	return atEnd, nil
 }
 
-func (s *source) readArchive(ctx context.Context) (atEnd bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+func (s *source) readArchive(ctx context.Context, timeout time.Duration) (atEnd bool, err error) {
+	ctx, cancel := retry.WithIdleTimeout(ctx, timeout)
 	defer cancel()
 	if time.Since(s.progressedAt) > lateTimeout {
 		s.log.SkipBefore(0)
@@ -138,10 +139,10 @@ func (s *source) readArchive(ctx context.Context) (atEnd bool, err error) {
 }
 
 func (s *source) readDirect(ctx context.Context, wait bool, timeout time.Duration) (atEnd bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := retry.WithIdleTimeout(ctx, timeout)
 	defer cancel()
 	v := s.view()
-	if v.linkUp { // the reports notice a dead link sooner than a long transfer may take
+	if v.linkUp && !v.failover { // the reports notice a dead link sooner than a long transfer may take
 		s.tasks.Go(func() {
 			if s.await(ctx, func() bool { return !s.linkUp }) == nil {
 				cancel()

@@ -177,7 +177,7 @@ func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *pro
 	case v.problem != nil:
 		return v.problem
 	case v.failover:
-		return problemf(cluster.StandbyPromoting, becomingPrimary)
+		return problemf(cluster.StandbyPromoting, "reading the rest of the primary's log")
 	case len(v.reshapes) > 0:
 		return problemf(cluster.StandbyReshaping, "following a split or merge of the primary's partitions, which needs the coordinator and "+
 			"all nodes of this cluster")

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/retry"
 )
 
 // A timeline must have at most one successor, however many standbys follow it.
@@ -78,26 +79,33 @@ func problemOfRival(rival string) *problem {
 		rival, replaceAfter)
 }
 
-// claimTimeout is how long a promotion waits for the bucket.
-const claimTimeout = time.Second
+// withOptionalBucket limits how long a promotion waits for a bucket that it can do without.
+func withOptionalBucket(ctx context.Context, isUrgent bool) (context.Context, context.CancelFunc) {
+	if isUrgent {
+		return context.WithTimeout(ctx, urgentTimeout)
+	}
+	return retry.WithIdleTimeout(ctx, probeTimeout)
+}
 
 // refuseFailover withdraws the request for a failover.
 func (s *session) refuseFailover(why *problem) error {
-	s.update(func() { s.failover, s.refusal, s.refused = false, why, time.Now() })
+	s.update(func() { s.failover, s.problem, s.refusal, s.refused = false, nil, why, time.Now() })
 	return errInterrupted
 }
 
 // checkSuccession returns why the standby must not begin the next timeline, or nil.
-func (s *session) checkSuccession(ctx context.Context) *problem {
+func (s *session) checkSuccession(ctx context.Context, isUrgent bool) *problem {
 	r := s.view().record
 	if rival := r.rival(s.clusterID); rival != "" {
 		return problemOfRival(rival)
 	}
-	accepted, timeout := r.Point.Standby == s.clusterID, bucketTimeout
+	var cancel context.CancelFunc
+	accepted := r.Point.Standby == s.clusterID
 	if accepted {
-		timeout = claimTimeout
+		ctx, cancel = withOptionalBucket(ctx, isUrgent)
+	} else {
+		ctx, cancel = retry.WithIdleTimeout(ctx, bucketTimeout)
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	f, open := s.follows()
 	winner, name := "", claimObject(r.Timeline.Primary, r.Timeline.Number+1)

@@ -79,15 +79,17 @@ type Promoter interface {
 // promoteBySpec requests a promotion and waits for it. It withdraws a switchover that it has stopped waiting for, and a promotion that
 // is refused, because either would otherwise take effect at some later time.
 func promoteBySpec(ctx context.Context, t Target, p Promoter, r cluster.StandbyRequest) (*cluster.StandbyResult, error) {
-	if err := p.RequestPromotion(ctx, cluster.Promotion{Timeline: r.Timeline, Action: r.Action}); err != nil {
+	if err := p.RequestPromotion(ctx, cluster.Promotion{Timeline: r.Timeline, Action: r.Action, AcceptLoss: r.AcceptLoss}); err != nil {
 		return nil, err
 	}
-	for ctx.Err() == nil {
+	for isFresh := false; ctx.Err() == nil; { // at first, the status may show the refusal of an earlier failover
 		result, err := StandbyAction(ctx, t, cluster.StandbyRequest{ClusterID: r.ClusterID, Action: cluster.ActionStatus})
 		if err == nil && result.Status.Timeline >= r.Timeline && result.Status.Role == cluster.Primary {
 			return result, nil
 		}
-		if err == nil && result.Status.Reason == cluster.StandbyNotAccepted {
+		wouldLose := err == nil && result.Status.Reason == cluster.StandbyFailoverRefused
+		isFresh = isFresh || err == nil && !wouldLose
+		if wouldLose && isFresh && !r.AcceptLoss || err == nil && result.Status.Reason == cluster.StandbyNotAccepted {
 			return nil, errors.Join(errors.New(result.Status.Message), withdrawPromotion(ctx, p))
 		}
 		select {

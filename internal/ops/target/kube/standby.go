@@ -2,6 +2,7 @@ package kube
 
 import (
 	"context"
+	"errors"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -14,12 +15,20 @@ var _ target.Promoter = (*Cluster)(nil)
 
 // RequestPromotion implements target.Promoter.
 func (cl *Cluster) RequestPromotion(ctx context.Context, p cluster.Promotion) error {
-	var promote *v1alpha1.PromoteSpec
+	var promote map[string]any
 	if p.Timeline != 0 {
-		promote = &v1alpha1.PromoteSpec{Timeline: int64(p.Timeline), Mode: v1alpha1.PromoteMode(p.Action)}
+		// The null removes the value of an earlier promotion.
+		if promote = map[string]any{"timeline": p.Timeline, "mode": p.Action, "acceptLoss": nil}; p.AcceptLoss {
+			promote["acceptLoss"] = true
+		}
 	}
 	kvc := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: cl.key.Namespace, Name: cl.key.Name}}
-	return cl.mergePatch(ctx, kvc, map[string]any{"spec": map[string]any{"promote": promote}})
+	err := cl.mergePatch(ctx, kvc, map[string]any{"spec": map[string]any{"promote": promote}})
+	if stored := kvc.Spec.Promote; err == nil && p.AcceptLoss && stored != nil && !stored.AcceptLoss {
+		return errors.New("the failover was requested without --accept-loss, because the installed CRD has no spec.promote.acceptLoss: see " +
+			"kubectl kv standby status, and if it is refused, upgrade the CRDs and the operator")
+	}
+	return err
 }
 
 // SetFollowAddress implements target.Follower by setting spec.follow.address.
