@@ -22,12 +22,12 @@ func newS3Policies(closeIdleConnections func()) s3Policies {
 		// With a KMS key, each upload of a part has another ETag, and only the last one is valid.
 		part: &retry.Policy{
 			IsTemporary: isTemporary, OnSilence: closeIdleConnections, Exclusive: true,
-			Patience: 2 * retry.DefaultPatience, Timeout: 3 * time.Minute,
+			HedgeDelay: 2 * retry.DefaultHedgeDelay, Timeout: 3 * time.Minute,
 		},
 		// A store may need minutes to assemble the parts, and may reject another attempt in any way meanwhile.
 		complete: &retry.Policy{
 			IsTemporary: func(err error) bool { return kindOf(minio.ToErrorResponse(err)) == nil }, OnSilence: closeIdleConnections,
-			Patience: 2 * retry.DefaultPatience, Timeout: 15 * time.Minute,
+			HedgeDelay: 2 * retry.DefaultHedgeDelay, Timeout: 15 * time.Minute,
 		},
 	}
 }

@@ -17,15 +17,15 @@ import (
 )
 
 const (
-	// DefaultPatience is what AWS recommends for small requests to S3.
-	DefaultPatience    = 2 * time.Second
+	// DefaultHedgeDelay is what AWS recommends for small requests to S3.
+	DefaultHedgeDelay  = 2 * time.Second
 	defaultTimeout     = time.Minute
 	defaultMaxFailures = 5
 
 	// maxAttempts bounds the attempts of a request, whether they fail or stay silent.
 	maxAttempts = 8
-	// maxPatienceFactor limits the doubling of the patience, so that a request ends soon after an outage does.
-	maxPatienceFactor = 4
+	// maxDelayFactor limits the doubling of the hedge delay, so that a request ends soon after an outage does.
+	maxDelayFactor = 4
 	// firstBackoff is the delay after the first failure. It doubles with each further one.
 	firstBackoff = 100 * time.Millisecond
 )
@@ -34,8 +34,8 @@ const (
 type Policy struct {
 	// IsTemporary reports whether another attempt may succeed after an error. Any other error is the server's answer.
 	IsTemporary func(error) bool
-	// Patience is how long a request may be silent before it is sent again. It grows with each attempt, and with the server's latency.
-	Patience time.Duration
+	// HedgeDelay is how long a request may be silent before it is sent again. It grows with each attempt, and with the server's latency.
+	HedgeDelay time.Duration
 	// Timeout is how long all attempts may be silent before the request fails with a TimeoutError. The default is a minute.
 	Timeout time.Duration
 	// MaxFailures is the number of temporary errors after which no attempt is started. The default is five.
@@ -48,13 +48,13 @@ type Policy struct {
 	latency atomic.Int64 // moving average of the longest silence in answered attempts, in nanoseconds
 }
 
-// patience returns the silence that is tolerated after a request has been hedged that many times.
-func (p *Policy) patience(hedges int) time.Duration {
-	base, usual := cmp.Or(p.Patience, DefaultPatience), 2*time.Duration(p.latency.Load())
+// hedgeDelay returns the silence that is tolerated after a request has been hedged that many times.
+func (p *Policy) hedgeDelay(hedges int) time.Duration {
+	base, usual := cmp.Or(p.HedgeDelay, DefaultHedgeDelay), 2*time.Duration(p.latency.Load())
 	if p.Exclusive { // one attempt must eventually get as long as it needs
 		return max(base, usual) << hedges
 	}
-	return max(min(base<<hedges, base*maxPatienceFactor), usual)
+	return max(min(base<<hedges, base*maxDelayFactor), usual)
 }
 
 // observe records the latency of an answer, so that a server that is always slow does not get every request twice.
@@ -71,7 +71,7 @@ func Do[T any](ctx context.Context, p *Policy, send func(context.Context) (T, er
 	defer r.discardRest()
 	defer cancel()
 	r.start(ctx)
-	next := time.NewTimer(p.patience(0))
+	next := time.NewTimer(p.hedgeDelay(0))
 	defer next.Stop()
 	for backingOff := false; ; {
 		select {
@@ -93,7 +93,7 @@ func Do[T any](ctx context.Context, p *Policy, send func(context.Context) (T, er
 				return none, r.lastError
 			}
 		case <-next.C:
-			if left := p.patience(r.hedges) - min(progressOf(ctx).silence(), r.latest.silence()); left > 0 && !backingOff {
+			if left := p.hedgeDelay(r.hedges) - min(progressOf(ctx).silence(), r.latest.silence()); left > 0 && !backingOff {
 				next.Reset(left)
 			} else if r.mayStart() {
 				if !backingOff {
@@ -101,7 +101,7 @@ func Do[T any](ctx context.Context, p *Policy, send func(context.Context) (T, er
 				}
 				backingOff = false
 				r.start(ctx)
-				next.Reset(p.patience(r.hedges))
+				next.Reset(p.hedgeDelay(r.hedges))
 			}
 		case <-ctx.Done():
 			return none, errorOf(ctx)

@@ -75,7 +75,7 @@ func TestAttemptsAndDelays(t *testing.T) {
 	}
 }
 
-func TestPatienceFollowsTheLatencyOfTheServer(t *testing.T) {
+func TestHedgeDelayFollowsTheLatencyOfTheServer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p, attempts := newPolicy(), 0
 		for range 3 {
@@ -86,7 +86,7 @@ func TestPatienceFollowsTheLatencyOfTheServer(t *testing.T) {
 			_, _, _ = do(t.Context(), p, reply{})
 		}
 		_, took, _ := do(t.Context(), p, reply{after: never}, reply{})
-		require.Equal(t, retry.DefaultPatience, took)
+		require.Equal(t, retry.DefaultHedgeDelay, took)
 	})
 }
 

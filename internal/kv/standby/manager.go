@@ -89,7 +89,7 @@ const (
 	callTimeout = 3 * time.Second
 	// probeTimeout is how long the bucket or the other cluster may be silent before it counts as down. It allows for a lost request,
 	// which urgentTimeout does not.
-	probeTimeout, urgentTimeout = 2*retry.DefaultPatience + time.Second, time.Second
+	probeTimeout, urgentTimeout = 2*retry.DefaultHedgeDelay + time.Second, time.Second
 	// forwardTimeout is how long a call waits for partition 0 to get a leader.
 	forwardTimeout = 10 * time.Second
 )

@@ -15,7 +15,7 @@ import (
 // Fault serves one request badly. server would serve it well.
 type Fault func(w http.ResponseWriter, r *http.Request, server http.Handler)
 
-// Faults returns all faults by name. delay is that of a slow request.
+// Faults returns all faults by name. A slow request is late by delay.
 func Faults(delay time.Duration) map[string]Fault {
 	return map[string]Fault{
 		"hang": Hang, "slow": Slow(delay), "throttle": Throttle, "unanswered": Unanswered, "reset": Reset, "stall": Stall,
