@@ -16,6 +16,7 @@ func TestSplit(t *testing.T) {
 		"# a comment":                    nil,
 		"put apple 123":                  {"put", "apple", "123"},
 		"  put\tapple  123 # why":        {"put", "apple", "123"},
+		"on #" + strings.Repeat("a", 64): {"on", "#" + strings.Repeat("a", 64)},
 		"put a#b c":                      {"put", "a#b", "c"},
 		`put "a b" 'c "d" \n'`:           {"put", "a b", `c "d" \n`},
 		`put "" ''`:                      {"put", "", ""},

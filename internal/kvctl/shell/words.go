@@ -2,6 +2,7 @@ package shell
 
 import (
 	"errors"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -9,14 +10,17 @@ import (
 // errQuote is returned for an unterminated quote.
 var errQuote = errors.New("unterminated quote")
 
+// passwordHash matches the ACL rule that adds a password by its SHA-256.
+var passwordHash = regexp.MustCompile(`^#[[:xdigit:]]{64}`)
+
 // Split splits a line into words at unquoted white space. Double quotes support Go escapes (\n, \x00, \"), so any bytes
 // can be written. Single quotes are literal. Outside quotes, a backslash escapes the next character. A word that starts
-// with # begins a comment.
+// with # begins a comment, unless it is a password hash.
 func Split(line string) ([]string, error) {
 	var words []string
 	for {
 		line = strings.TrimLeft(line, " \t\r\n")
-		if line == "" || line[0] == '#' {
+		if line == "" || line[0] == '#' && !passwordHash.MatchString(line) {
 			return words, nil
 		}
 		word, rest, err := cutWord(line)
