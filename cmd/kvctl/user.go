@@ -40,7 +40,7 @@ Setting the first password of the default user enables authentication: from then
   kvctl user list`,
 	}
 	cmd.AddCommand(newUserListCommand(s), takeCategoryRules(newUserAddCommand(s)), takeCategoryRules(newUserSetCommand(s)),
-		newUserDeleteCommand(s), newUserRotateCommand(s), newUserTokenCommand(s), newUserKickCommand(s))
+		newUserDeleteCommand(s), newUserRotateCommand(s), newUserTokenCommand(s), newUserKickCommand(s), newUserRecoverCommand(s))
 	return cmd
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
 func (e *testEnv) accessMode(ctx context.Context) func() v1alpha1.AccessMode {
@@ -83,6 +84,35 @@ func TestAccess(t *testing.T) {
 		for _, text := range b.events.notes {
 			b.Expect(text).NotTo(Or(ContainSubstring(next), ContainSubstring(string(made["password"]))), "events must not contain passwords")
 		}
+	})
+
+	t.Run("ends a lockout, and resets the password when its Secret is deleted", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.create(ctx, `{}`)
+		b.waitConverged(ctx)
+		var err error
+		b.kube.withNodeState(func(k *fakeKube) {
+			k.users, err = k.users.Apply(cluster.ChangeUsers{Set: []cluster.SetUser{
+				{Name: "default", Rules: []string{"reset"}}, {Name: "app", Rules: []string{"on", ">pw"}},
+			}})
+		})
+		b.Expect(err).NotTo(HaveOccurred())
+
+		b.Expect(api.Patch(ctx, b.get(ctx), client.RawPatch(types.MergePatchType, []byte(`{"spec":{"access":{}}}`)))).To(Succeed())
+		first := b.waitSecret(ctx, "demo-access")
+		b.Eventually(func() bool { return b.kube.login("default", string(first.Data["password"])) }).Should(BeTrue())
+		b.Expect(b.kube.rulesOf("default")).To(HaveSuffix("~* &* +@all"))
+		b.Expect(b.kube.login("default", "")).To(BeFalse())
+		b.Expect(b.kube.login("app", "pw")).To(BeTrue())
+		b.waitConverged(ctx)
+
+		warned := len(b.events.allWarnings())
+		b.Expect(api.Delete(ctx, first)).To(Succeed())
+		b.advanceClock(ctx, secrets.CacheTTL)
+		second := b.waitSecret(ctx, "demo-access")
+		b.Eventually(func() bool { return b.kube.login("default", string(second.Data["password"])) }).Should(BeTrue())
+		b.Expect(b.kube.login("default", string(first.Data["password"]))).To(BeFalse())
+		b.Expect(b.events.allWarnings()[warned:]).To(ContainElement(ContainSubstring("PasswordReset")))
 	})
 
 	t.Run("admits declared users with their permissions", func(t *testing.T) {

@@ -167,7 +167,11 @@ func (r *Reconciler) desiredAccess(ctx context.Context, s *scope) (change *clust
 	if err != nil {
 		return nil, false, err
 	}
-	if created {
+	switch mode := s.oldStatus.Access.Mode; {
+	case created && (mode == v1alpha1.AccessRequired || mode == v1alpha1.AccessOptional):
+		r.event(s, corev1.EventTypeWarning, "PasswordReset", "Access", "Secret %s was missing and has been created with a new password, "+
+			"which replaces the default user's earlier ones: give it to the applications", secret.Name)
+	case created:
 		r.event(s, corev1.EventTypeNormal, "PasswordMade", "Access", "the password of the default user is in Secret %s", secret.Name)
 	}
 	passwords, trailingNewline, err := secrets.PasswordRules(secret)

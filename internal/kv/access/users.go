@@ -134,12 +134,12 @@ func (u *Users) Login(name, password string) (*User, bool) {
 // Current returns the current version of a user that logged in under an earlier list, or nil if that login is no longer
 // valid. A login ends when the user is deleted or disabled, even if it is later recreated or enabled, and when a user
 // without a password gets one. A login as the passwordless default user continues as the anonymous user, if there is
-// one.
+// one. Only AfterOwnChange returns a login as a disabled user.
 func (u *Users) Current(earlier *User) *User {
 	if earlier.name == DefaultName && earlier.allowsAnonymous() && u.anonymous != nil {
 		return u.anonymous
 	}
-	if now := u.byName[earlier.name]; now != nil && now.enabled && now.since == earlier.since {
+	if now := u.byName[earlier.name]; now != nil && now.enabled == earlier.enabled && now.since == earlier.since {
 		return now
 	}
 	return nil

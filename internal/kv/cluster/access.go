@@ -15,6 +15,15 @@ const (
 	AccessRequired AccessMode = "Required"
 )
 
+// Lockout is a state of the user list that no new client can repair.
+type Lockout string
+
+// The lockouts.
+const (
+	NoLogin         Lockout = "NoLogin"         // no client can log in
+	NoAdministrator Lockout = "NoAdministrator" // clients can log in, but none may change users
+)
+
 // ChangeUsers is an atomic change of the cluster's users and access mode.
 type ChangeUsers struct {
 	ClusterID string `json:"clusterID"`

@@ -60,6 +60,8 @@ type NodeStatus struct {
 	PeerTLS PeerTLSStatus `json:"peerTLS,omitzero"`
 	// UsersRevision is the revision of the users applied on the node, or 0 if there never were any.
 	UsersRevision uint64 `json:"usersRevision,omitempty"`
+	// Lockout is empty if some client can change those users. Versions up to 0.4.0 do not report it.
+	Lockout Lockout `json:"lockout,omitempty"`
 	// RequiresLogin is set if the node rejects all clients until it knows the users.
 	RequiresLogin bool `json:"requiresLogin,omitempty"`
 	// BackupFormat is the highest backup format that this version can restore, or 0 for none.

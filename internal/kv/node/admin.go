@@ -34,6 +34,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 		s.Epoch, s.Revision, s.LayoutChange, s.LayoutAttempt = v.Map.Epoch, v.Map.Revision, v.Layout, n.layoutChanger.Attempt()
 	}
 	n.addRestoreStatus(s)
+	s.Lockout = n.Users().Lockout()
 	s.Standby = n.role.Status()
 	if n.opts.PeerTLS != nil {
 		s.PeerTLS = n.opts.PeerTLS()

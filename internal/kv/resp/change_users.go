@@ -64,7 +64,7 @@ func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done fu
 		return
 	}
 	change.By = c.user.Name()
-	anonymous := c.login.Load() == nil
+	before := c.users
 	c.changingUsers.Store(true)
 	later := c.replyAsync(r, func(r *command.Reply) {
 		defer c.changingUsers.Store(false)
@@ -76,9 +76,7 @@ func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done fu
 			return
 		}
 		c.server.auditChange(change, status.Revision, c.remote)
-		if anonymous {
-			c.login.Store(implicitLogin(change, provider.Users()))
-		}
+		c.keepLogin(before, change)
 		done(r)
 	})
 	if !later {
@@ -87,22 +85,14 @@ func (c *conn) changeUsers(change cluster.ChangeUsers, r *command.Reply, done fu
 	}
 }
 
-// implicitLogin returns the default user if change c set that user's password and anonymous access is now disabled. An
-// anonymous client that sets the password evidently knows it, so it is logged in rather than locked out.
-func implicitLogin(c cluster.ChangeUsers, now *access.Users) *access.User {
-	if now.Anonymous() != nil {
-		return nil
+// keepLogin lets a client continue after a change with which it has revoked its own login, or its anonymous access.
+func (c *conn) keepLogin(before *access.Users, change cluster.ChangeUsers) {
+	if c.currentUser() != nil {
+		return
 	}
-	for _, s := range c.Set {
-		for _, rule := range s.Rules {
-			if password, is := strings.CutPrefix(rule, ">"); is && s.Name == access.DefaultName {
-				if user, ok := now.Login(s.Name, password); ok {
-					return user
-				}
-			}
-		}
+	if user := c.server.users().AfterOwnChange(before, change.By, change); user != nil {
+		c.login.Store(user)
 	}
-	return nil
 }
 
 // errorText formats err as a Redis error, whose first word is the error code.

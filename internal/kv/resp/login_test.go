@@ -173,6 +173,35 @@ func TestUserChangesApplyToOpenConnections(t *testing.T) {
 	last.expectClosed()
 }
 
+// An ACL file often begins with the default user, as whom its other lines are sent.
+func TestClientKeepsItsLoginWhenItChangesItsOwnUser(t *testing.T) {
+	for name, test := range map[string]struct{ before, rules string }{
+		"anonymous, disabled":      {"nopass", "off"},
+		"anonymous, password hash": {"nopass", "#" + strings.Repeat("a", 64)},
+		"anonymous, no passwords":  {"nopass", "resetpass"},
+		"logged in, disabled":      {">secret", "off"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			users := newUserStore(t, "default "+test.before)
+			_, address := startServer(t, newFakeBackend(), Options{Access: users})
+			author, other := dial(t, address), dial(t, address)
+			author.do("AUTH default secret", "+OK\r\n")
+			other.do("AUTH default secret", "+OK\r\n")
+
+			author.do("ACL SETUSER default "+test.rules+"\r\nACL SETUSER app on >pw ~* +@all", "+OK\r\n+OK\r\n")
+			dial(t, address).do("PING\r\nAUTH default secret\r\nAUTH app pw", noAuth+"-"+errWrongPassword+"\r\n+OK\r\n")
+			if test.before == "nopass" {
+				other.do("PING", noAuth)
+			}
+			other.expectClosed()
+
+			author.do("ACL SETUSER default -get\r\nGET k", "+OK\r\n-NOPERM User default has no permissions to run the 'get' command\r\n")
+			users.set(t, "default reset")
+			author.expectClosed()
+		})
+	}
+}
+
 // Failed logins are delayed progressively. A correct password and other clients are not delayed.
 func TestFailedLoginsAreThrottledWithoutLockout(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{Access: newUserStore(t, "default resetpass >secret")})

@@ -69,7 +69,7 @@ func (c *Cluster) secure() error {
 			return err
 		}
 	}
-	c.password = strings.TrimSpace(string(password))
+	c.password, c.newPassword = strings.TrimSpace(string(password)), !closed
 	c.options.Peers = &Peers{Files: pki.FilesIn(dir, pki.RoleOperator), Name: name, Strict: true}
 	return nil
 }
@@ -114,7 +114,7 @@ func (c *Cluster) setPassword(ctx context.Context, r *coordinator.Result) bool {
 		return true // the nodes accept it meanwhile
 	}
 	users, err := node.UsersStatus(ctx)
-	if err == nil && (users.Revision == 0 || lockedOut(users)) {
+	if err == nil && c.needsPassword(users) {
 		_, err = node.ChangeUsers(ctx, cluster.ChangeUsers{
 			ClusterID: r.ClusterID, By: "kvctl local", Mode: cluster.AccessRequired,
 			Set: []cluster.SetUser{{Name: "default", Rules: []string{"on", "resetpass", ">" + c.password}}},
@@ -144,12 +144,15 @@ func (c *Cluster) addPasswordOnceWritable(ctx context.Context, node *admin.Clien
 	return os.Remove(c.extraPassword())
 }
 
-// lockedOut reports whether the default user needs a password but has none. This happens after a restore, which brings
-// in the users of another cluster.
-func lockedOut(u *cluster.UsersStatus) bool {
-	i := slices.IndexFunc(u.Users, func(one cluster.UserStatus) bool { return one.Name == "default" })
-	return u.Mode == cluster.AccessRequired && i >= 0 && u.Users[i].Passwords == 0 &&
-		!slices.Contains(strings.Fields(u.Users[i].Rules), "nopass")
+// needsPassword reports whether the default user should get the directory's password. It should in a new cluster, in an open one that
+// has just been secured, and after a restore, which leaves that user enabled but without a password.
+func (c *Cluster) needsPassword(u *cluster.UsersStatus) bool {
+	if u.Revision == 0 || u.Mode == cluster.AccessOpen && c.newPassword {
+		return true
+	}
+	return u.Mode == cluster.AccessRequired && slices.ContainsFunc(u.Users, func(d cluster.UserStatus) bool {
+		return d.Name == "default" && d.Enabled && d.Passwords == 0 && !slices.Contains(strings.Fields(d.Rules), "nopass")
+	})
 }
 
 // openPeers reads the coordinator's certificate, if it has one.

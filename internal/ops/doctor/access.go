@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// checkAccess reports outdated user lists, disabled authentication and missing client TLS.
+// checkAccess reports outdated user lists, lockouts, disabled authentication and missing client TLS.
 func (ch *checker) checkAccess() {
 	newest, anyResponded := uint64(0), false
 	for i := range ch.o.Nodes {
@@ -25,6 +25,7 @@ func (ch *checker) checkAccess() {
 					"it", n.Name, n.Status.UsersRevision, newest)
 		}
 	}
+	ch.checkLockout(newest)
 	if !anyResponded || !ch.isRemotelyReachable() {
 		return
 	}
@@ -36,6 +37,32 @@ func (ch *checker) checkAccess() {
 	case !slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Status != nil && n.Status.ClusterTLSAddress != "" }):
 		ch.note("enable TLS: see ringkv's docs/operate/tls.md#tls-for-clients",
 			"TLS is not enabled for clients: passwords and data cross the network in plaintext")
+	}
+}
+
+// checkLockout reports a lockout by the user list with the given revision. Having no administrator can be intentional.
+func (ch *checker) checkLockout(revision uint64) {
+	i := slices.IndexFunc(ch.o.Nodes, func(n target.Node) bool {
+		return n.Status != nil && n.Status.UsersRevision == revision && n.Status.Lockout != ""
+	})
+	if i < 0 {
+		return
+	}
+	status := ch.o.Nodes[i].Status
+	advice := func(user string) string {
+		switch {
+		case status.Standby != nil && !status.Standby.Writable:
+			return "run doctor on the primary, whose users this cluster has"
+		case ch.o.Object != "":
+			return "let the operator reset the default user and its password: " + ch.o.RequirePasswordCommand()
+		}
+		return "PROGRAM user recover " + user
+	}
+	switch status.Lockout {
+	case cluster.NoLogin:
+		ch.problem(advice("default"), "no client can log in: every user is disabled or has no password")
+	case cluster.NoAdministrator:
+		ch.note(advice("NEW_NAME"), "no client can manage users: none of the users that can log in may run ACL SETUSER")
 	}
 }
 

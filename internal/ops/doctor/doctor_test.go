@@ -203,6 +203,15 @@ func TestExamineFindings(t *testing.T) {
 			},
 			want: []string{"authentication is disabled"},
 		},
+		"all clients are locked out": {
+			inject: func(o *target.Observation) { o.Nodes[1].Status.Lockout = cluster.NoLogin },
+			want:   []string{"no client can log in"},
+		},
+		"there is no administrator": {
+			healthy: true,
+			inject:  func(o *target.Observation) { o.Nodes[1].Status.Lockout = cluster.NoAdministrator },
+			want:    []string{"no client can manage users"},
+		},
 		"authentication was turned off": {
 			healthy: true,
 			inject:  func(o *target.Observation) { o.Users.Mode = cluster.AccessOpen },
