@@ -148,6 +148,7 @@ linters:
               desc: &services a service declares an interface for what it needs from the node and from other services
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/backups, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/blocking, desc: *services}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/discovery, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/merges, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/primary, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/pubsub, desc: *services}

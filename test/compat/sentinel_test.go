@@ -191,6 +191,9 @@ func TestSentinelClientsFailOver(t *testing.T) {
 			clients[library+" via "+label] = open(t, label, config)
 		}
 	}
+	// Predis 1 sends no password to Sentinel.
+	needDebianPackage(t, "php-predis")
+	clients["Predis"] = roundTripOf(t, openProgram(t, exec.Command("php", "clients/sentinel.php", configs["sentinel-port"].String())))
 	for name, roundTrip := range clients {
 		require.NoError(t, roundTrip("before"), name)
 	}

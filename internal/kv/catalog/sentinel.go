@@ -44,8 +44,8 @@ var sentinelCommands = []*command.Spec{
 				Flags: sentinelFlags, Category: command.CategoryConnection,
 				Docs: command.Docs{
 					Syntax: "master-name", Since: "5.0.0",
-					Summary:    "Lists the nodes that are up, except the master.",
-					Difference: "They accept writes, and ROLE reports them as masters.",
+					Summary:    "Lists the nodes other than the master, and flags those that are down.",
+					Difference: "They accept writes, and INFO reports them as masters. ROLE reports them as replicas to this host for 10 seconds.",
 				},
 			},
 			{
@@ -61,7 +61,7 @@ var sentinelCommands = []*command.Spec{
 				Flags: sentinelFlags, Category: command.CategoryConnection,
 				Docs: command.Docs{
 					Syntax: "master-name", Since: "2.8.4",
-					Summary: "Lists the other nodes that are up.",
+					Summary: "Lists the other nodes, and flags those that are down.",
 				},
 			},
 			{

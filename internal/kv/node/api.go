@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
+	"github.com/ringkv/ringkv/internal/kv/node/discovery"
 	"github.com/ringkv/ringkv/internal/kv/node/role"
 	"github.com/ringkv/ringkv/internal/kv/standby"
 	"github.com/ringkv/ringkv/internal/kv/topology"
@@ -36,6 +37,12 @@ func (n *Node) SlotHealth() topology.SlotHealth { return n.router.SlotHealth() }
 
 // SentinelGroup returns the cluster as it is presented to Sentinel clients. It returns the same pointer until that changes.
 func (n *Node) SentinelGroup() *topology.Group { return n.primary.Group() }
+
+// Map returns the current cluster map, or nil before the node has joined a cluster.
+func (n *Node) Map() *cluster.Map { return n.router.Map() }
+
+// Discovery returns the client hosts that have just asked for Sentinel's list of replicas.
+func (n *Node) Discovery() *discovery.Service { return n.discovery }
 
 // HotKeys implements cluster.HotKeyInspector.
 func (n *Node) HotKeys(context.Context) ([]cluster.HotKey, error) {

@@ -14,6 +14,7 @@
 //	users      replicates the user list
 //	backups    snapshots for backups, log archiving and restore
 //	primary    chooses the node that Sentinel clients use
+//	discovery  shares which clients have asked Sentinel for replicas
 //	merges     copies a partition into its parent for a merge
 //	watches    keeps the history of changes that watches read
 //	tiering    moves cold values to the volume

@@ -14,6 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
+	"github.com/ringkv/ringkv/internal/kv/node/discovery"
 	"github.com/ringkv/ringkv/internal/kv/node/keystats"
 	"github.com/ringkv/ringkv/internal/kv/node/primary"
 	"github.com/ringkv/ringkv/internal/kv/node/pubsub"
@@ -153,6 +154,7 @@ type Node struct {
 	stalls        *stall.Tracker
 	keyStats      *keystats.Stats
 	primary       *primary.Service
+	discovery     *discovery.Service
 	peers         *peerSet
 	announcer     *announcer
 	compactor     *compactor

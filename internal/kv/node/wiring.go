@@ -7,6 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
+	"github.com/ringkv/ringkv/internal/kv/node/discovery"
 	"github.com/ringkv/ringkv/internal/kv/node/keystats"
 	"github.com/ringkv/ringkv/internal/kv/node/merges"
 	"github.com/ringkv/ringkv/internal/kv/node/primary"
@@ -67,6 +68,7 @@ func (n *Node) wire(random *rand.Rand) {
 		ID: n.id, Plain: topology.ParseAddress(n.opts.RESPAddress), TLS: topology.ParseAddress(n.opts.RESPTLSAddress),
 		Sentinel: topology.ParseAddress(n.opts.SentinelAddress),
 	})
+	n.discovery = discovery.New(n.mux, n.clock.Monotonic)
 	n.txns = txn.New(n.txnConfig())
 	n.layoutChanger, n.layoutRepair = txn.NewLayoutChanger(n.txns), txn.NewLayoutRepairer(n.txns)
 	n.blocking = blocking.New(blocking.Config{
@@ -104,6 +106,7 @@ func (n *Node) wire(random *rand.Rand) {
 		n.restorer,
 		n.announcer,
 		n.primary,
+		n.discovery,
 		usehints.New(n.rt, n.mux, n.replicas, func() bool { return n.admission.ledger.Usage().Evictable > 0 }),
 	}
 	if n.tiering != nil {

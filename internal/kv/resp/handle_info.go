@@ -113,7 +113,7 @@ func (c *conn) infoSections(request infoRequest, keys *keyspace) []InfoSection {
 	}
 	db, expired, age := keys.infoFields()
 	all = slices.Concat([]InfoSection{
-		s.serverInfo(c), s.clientsInfo(), s.statsInfo(expired), s.replicationInfo(), cpuInfo(), {Name: "Modules"},
+		s.serverInfo(c), s.clientsInfo(), s.statsInfo(expired), c.replicationInfo(), cpuInfo(), {Name: "Modules"},
 		s.commandInfo(), s.errorInfo(), s.latencyInfo(), c.clusterInfo(), {"Keyspace", db},
 		{"Ringkv", []InfoField{numberField(keyspaceAgeField, age)}},
 	}, all, []InfoSection{s.memoryInfo(all), {"Stats", []InfoField{numberField("evicted_keys", s.evictedKeys())}}}, placeholderSections)

@@ -171,8 +171,8 @@ var handlers = map[string]handler{
 	"sentinel|get-master-addr-by-name": sentinelHandler((*sentinel.Sentinel).MasterAddress),
 	"sentinel|master":                  sentinelHandler((*sentinel.Sentinel).Master),
 	"sentinel|masters":                 sentinelHandler(sentinelMasters),
-	"sentinel|replicas":                sentinelHandler((*sentinel.Sentinel).Replicas),
-	"sentinel|slaves":                  sentinelHandler((*sentinel.Sentinel).Replicas),
+	"sentinel|replicas":                sentinelReplicas,
+	"sentinel|slaves":                  sentinelReplicas,
 	"sentinel|sentinels":               sentinelHandler((*sentinel.Sentinel).Sentinels),
 	"sentinel|ckquorum":                sentinelHandler((*sentinel.Sentinel).CheckQuorum),
 	"sentinel|myid":                    sentinelHandler(sentinelMyID),
@@ -410,16 +410,4 @@ func timeNow(_ *conn, _ [][]byte, r *command.Reply) {
 	r.Array(2)
 	r.BulkString(strconv.FormatInt(now/1e6, 10))
 	r.BulkString(strconv.FormatInt(now%1e6, 10))
-}
-
-// ROLE. Every node of a primary accepts writes, so each reports itself as a master.
-func role(c *conn, _ [][]byte, r *command.Reply) {
-	if c.server.isStandby() {
-		appendStandbyRole(r)
-		return
-	}
-	r.Array(3)
-	r.BulkString("master")
-	r.Int(0)
-	r.Array(0)
 }

@@ -155,20 +155,6 @@ func (s *Server) statsInfo(expired int64) InfoSection {
 	}}
 }
 
-// replicationInfo reports the node as a master without replicas. Partition replicas are not visible to clients.
-func (s *Server) replicationInfo() InfoSection {
-	return InfoSection{"Replication", []InfoField{
-		{"role", s.replicationRole()},
-		numberField("connected_slaves", 0),
-		{"master_failover_state", "no-failover"},
-		{"master_replid", s.runID},
-		{"master_replid2", strings.Repeat("0", len(s.runID))},
-		numberField("master_repl_offset", 0),
-		numberField("second_repl_offset", -1),
-		numberField("repl_backlog_active", 0),
-	}}
-}
-
 func cpuInfo() InfoSection {
 	user, system := cpuTimes()
 	return InfoSection{"CPU", []InfoField{

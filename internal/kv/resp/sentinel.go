@@ -2,6 +2,7 @@ package resp
 
 import (
 	"net"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -50,19 +51,35 @@ func (c *conn) deniesOnSentinelPort(spec *command.Spec) bool {
 	return true
 }
 
+// hasSentinel reports whether the client's port answers SENTINEL.
+func (c *conn) hasSentinel() bool { return c.server.options.Sentinel != nil && !c.port.cluster }
+
 func (c *conn) sentinelClient() sentinel.Client {
 	host, _, _ := net.SplitHostPort(c.local)
-	return sentinel.Client{TLS: c.port.tls, SentinelPort: c.server.options.SentinelOnly, LocalHost: host}
+	remote, _ := netip.ParseAddrPort(c.remote) // a script has none
+	return sentinel.Client{TLS: c.port.tls, SentinelPort: c.server.options.SentinelOnly, LocalHost: host, Host: remote.Addr().Unmap()}
 }
 
 // sentinelHandler returns the handler for a subcommand of SENTINEL. name is "" if it takes no master name.
 func sentinelHandler(answer func(s *sentinel.Sentinel, c sentinel.Client, name string, r *command.Reply)) handler {
 	return func(c *conn, args [][]byte, r *command.Reply) {
-		if s := c.server.options.Sentinel; s != nil && !c.port.cluster {
-			answer(s, c.sentinelClient(), string(slices.Concat(args[2:]...)), r)
+		if c.hasSentinel() {
+			answer(c.server.options.Sentinel, c.sentinelClient(), string(slices.Concat(args[2:]...)), r)
 		} else {
 			r.Error("ERR SENTINEL is not available on this port: use the standard port")
 		}
+	}
+}
+
+// SENTINEL REPLICAS master-name
+func sentinelReplicas(c *conn, args [][]byte, r *command.Reply) {
+	s, client, name := c.server.options.Sentinel, c.sentinelClient(), string(args[2])
+	later := c.hasSentinel() && c.replyAsync(r, func(r *command.Reply) {
+		s.PrepareReplicas(client)
+		s.Replicas(client, name, r)
+	})
+	if !later { // on the wrong port, or inside MULTI, which no Sentinel client uses
+		sentinelHandler((*sentinel.Sentinel).Replicas)(c, args, r)
 	}
 }
 

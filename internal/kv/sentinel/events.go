@@ -44,7 +44,7 @@ func (w *Watcher) Poll() (plain, tls []Event) {
 }
 
 // events returns what a Sentinel publishes when a master changes from one state to another. Most clients listen only for
-// +switch-master. Those that read from replicas also refresh their list on +sdown and +slave.
+// +switch-master. Those that read from replicas also refresh their list on +sdown, -sdown and +slave.
 func events(before, now *topology.Group, c Client, name string) (out []Event) {
 	address := func(s *topology.Server) string {
 		a := c.dataAddress(s)
@@ -69,6 +69,14 @@ func events(before, now *topology.Group, c Client, name string) (out []Event) {
 		if !slices.Contains(had, s) {
 			out = append(out, Event{"+slave", replica(&s)})
 		}
+		if !slices.Contains(before.Servers, s) {
+			out = append(out, Event{"-sdown", replica(&s)})
+		}
 	}
 	return out
+}
+
+// replicasOf returns the nodes that are up, except the primary.
+func replicasOf(g *topology.Group) []topology.Server {
+	return slices.DeleteFunc(slices.Clone(g.Servers), func(s topology.Server) bool { return s.ID == g.Primary.ID })
 }

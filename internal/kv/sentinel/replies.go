@@ -3,9 +3,9 @@ package sentinel
 import (
 	"fmt"
 	"net"
+	"slices"
 	"strconv"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/topology"
 )
@@ -36,7 +36,7 @@ func (s *Sentinel) Master(c Client, name string, r *command.Reply) {
 	case g.Primary == nil:
 		r.Error(errNoMaster)
 	default:
-		appendMaster(g, c, name, r)
+		s.appendMaster(g, c, name, r)
 	}
 }
 
@@ -49,7 +49,7 @@ func (s *Sentinel) Masters(c Client, r *command.Reply) {
 	}
 	r.Array(len(names))
 	for _, name := range names {
-		appendMaster(g, c, name, r)
+		s.appendMaster(g, c, name, r)
 	}
 }
 
@@ -63,12 +63,15 @@ func (s *Sentinel) Replicas(c Client, name string, r *command.Reply) {
 		r.Array(0)
 		return
 	}
-	replicas, master := replicasOf(g), c.dataAddress(g.Primary)
+	replicas, master := s.replicas(g, c), c.dataAddress(g.Primary)
 	r.Array(len(replicas))
-	for i := range replicas {
-		a := c.dataAddress(&replicas[i])
-		appendInstance(r, hostPort(a), a, replicas[i].ID, "slave",
-			"info-refresh", "0", "role-reported", "slave", "role-reported-time", "0", "master-link-down-time", "0", "master-link-status", "ok",
+	for _, replica := range replicas {
+		a, link := c.dataAddress(&replica.Server), "ok"
+		if replica.down {
+			link = "err"
+		}
+		appendInstance(r, hostPort(a), a, replica, "slave",
+			"info-refresh", "0", "role-reported", "slave", "role-reported-time", "0", "master-link-down-time", "0", "master-link-status", link,
 			"master-host", master.Host, "master-port", strconv.Itoa(master.Port), "slave-priority", "100", "slave-repl-offset", "0",
 			"replica-announced", "1")
 	}
@@ -79,11 +82,10 @@ func (s *Sentinel) Sentinels(c Client, name string, r *command.Reply) {
 	if !s.learn(name, r) {
 		return
 	}
-	others := otherSentinels(s.group(), c)
+	others := s.otherSentinels(s.group(), c)
 	r.Array(len(others))
-	for i := range others {
-		id := others[i].ID
-		appendInstance(r, string(id), c.sentinelAddress(&others[i]), id, "sentinel",
+	for _, other := range others {
+		appendInstance(r, string(other.ID), c.sentinelAddress(&other.Server), other, "sentinel",
 			"last-hello-message", "0", "voted-leader", "?", "voted-leader-epoch", "0")
 	}
 }
@@ -95,7 +97,8 @@ func (s *Sentinel) CheckQuorum(c Client, name string, r *command.Reply) {
 	case g.Primary == nil:
 		r.Error("NOQUORUM this node cannot reach any leader")
 	default:
-		r.Simple(fmt.Sprintf("OK %d usable Sentinels", len(otherSentinels(g, c))+1))
+		up := slices.DeleteFunc(s.otherSentinels(g, c), func(x instance) bool { return x.down })
+		r.Simple(fmt.Sprintf("OK %d usable Sentinels. Quorum and failover authorization can be reached", len(up)+1))
 	}
 }
 
@@ -119,29 +122,36 @@ func (s *Sentinel) Info(c Client) [][2]string {
 	if g.Primary == nil {
 		names = nil
 	}
-	fields := [][2]string{{"sentinel_masters", strconv.Itoa(len(names))}, {"sentinel_tilt", "0"}}
+	fields := [][2]string{
+		{"sentinel_masters", strconv.Itoa(len(names))}, {"sentinel_tilt", "0"}, {"sentinel_tilt_since_seconds", "-1"},
+		{"sentinel_total_tilt", "0"}, {"sentinel_running_scripts", "0"}, {"sentinel_scripts_queue_length", "0"},
+		{"sentinel_simulate_failure_flags", "0"},
+	}
 	for i, name := range names {
 		fields = append(fields, [2]string{"master" + strconv.Itoa(i), fmt.Sprintf("name=%s,status=ok,address=%s,slaves=%d,sentinels=%d",
-			name, hostPort(c.dataAddress(g.Primary)), len(g.Servers)-1, len(otherSentinels(g, c))+1)})
+			name, hostPort(c.dataAddress(g.Primary)), len(s.replicas(g, c)), len(s.otherSentinels(g, c))+1)})
 	}
 	return fields
 }
 
-func appendMaster(g *topology.Group, c Client, name string, r *command.Reply) {
-	appendInstance(r, name, c.dataAddress(g.Primary), g.Primary.ID, "master",
+func (s *Sentinel) appendMaster(g *topology.Group, c Client, name string, r *command.Reply) {
+	appendInstance(r, name, c.dataAddress(g.Primary), instance{Server: *g.Primary}, "master",
 		"info-refresh", "0", "role-reported", "master", "role-reported-time", "0", "config-epoch", "0",
-		"num-slaves", strconv.Itoa(len(g.Servers)-1), "num-other-sentinels", strconv.Itoa(len(otherSentinels(g, c))),
+		"num-slaves", strconv.Itoa(len(s.replicas(g, c))), "num-other-sentinels", strconv.Itoa(len(s.otherSentinels(g, c))),
 		"quorum", "1", "failover-timeout", "180000", "parallel-syncs", "1")
 }
 
 // appendInstance appends the fields that masters, replicas and Sentinels have in common, followed by the names and values
 // in more. Clients parse all of them, so the statistics of Sentinel's own monitoring are present as constants.
-func appendInstance(r *command.Reply, name string, a topology.Address, id cluster.NodeID, flags string, more ...string) {
-	fields := append([]string{
-		"name", name, "ip", a.Host, "port", strconv.Itoa(a.Port), "runid", string(id), "flags", flags,
+func appendInstance(r *command.Reply, name string, a topology.Address, node instance, flags string, more ...string) {
+	var downTime []string
+	if node.down {
+		flags, downTime = "s_down,"+flags+",disconnected", []string{"s-down-time", "0"}
+	}
+	fields := slices.Concat([]string{
+		"name", name, "ip", a.Host, "port", strconv.Itoa(a.Port), "runid", string(node.ID), "flags", flags,
 		"link-pending-commands", "0", "link-refcount", "1", "last-ping-sent", "0", "last-ok-ping-reply", "0", "last-ping-reply", "0",
-		"down-after-milliseconds", "1000",
-	}, more...)
+	}, downTime, []string{"down-after-milliseconds", "1000"}, more)
 	r.Map(len(fields) / 2)
 	for _, f := range fields {
 		r.BulkString(f)

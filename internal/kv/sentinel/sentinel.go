@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/topology"
 )
@@ -36,6 +37,8 @@ type Client struct {
 	SentinelPort bool
 	// LocalHost is the address that it has connected to. It replaces the host of a node that advertises 0.0.0.0 or ::.
 	LocalHost string
+	// Host is the address that it has connected from.
+	Host netip.Addr
 }
 
 // resolve returns an address that the client can connect to.
@@ -62,9 +65,30 @@ func (c Client) sentinelAddress(s *topology.Server) topology.Address {
 	return c.dataAddress(s)
 }
 
+// HostSet is a set that all nodes share, and whose elements expire after some seconds.
+type HostSet interface {
+	// Add blocks briefly, until the other nodes have the host.
+	Add(host netip.Addr)
+	Has(host netip.Addr) bool
+}
+
+// Config holds what a Sentinel depends on.
+type Config struct {
+	// Group returns the nodes that are up.
+	Group func() *topology.Group
+	// Map returns the cluster map, or nil before the node has joined a cluster.
+	Map func() *cluster.Map
+	// Discovery holds the hosts that have been given the list of replicas.
+	Discovery HostSet
+	// Names are the master names that SENTINEL MASTERS always lists. The default is DefaultName.
+	Names []string
+}
+
 // Sentinel is a node's Sentinel interface. It is safe for concurrent use.
 type Sentinel struct {
 	group      func() *topology.Group
+	clusterMap func() *cluster.Map
+	discovery  HostSet
 	configured []string
 	used       atomic.Bool
 
@@ -72,12 +96,13 @@ type Sentinel struct {
 	learned []string // least recently requested first; guarded by mu
 }
 
-// New returns a Sentinel that describes the result of group. SENTINEL MASTERS always lists names, or else DefaultName.
-func New(group func() *topology.Group, names []string) *Sentinel {
+// New returns a Sentinel.
+func New(c Config) *Sentinel {
+	names := c.Names
 	if len(names) == 0 {
 		names = []string{DefaultName}
 	}
-	return &Sentinel{group: group, configured: slices.Compact(slices.Sorted(slices.Values(names)))}
+	return &Sentinel{group: c.Group, clusterMap: c.Map, discovery: c.Discovery, configured: slices.Compact(slices.Sorted(slices.Values(names)))}
 }
 
 // IsUsed reports whether any client has asked for a master.
@@ -108,16 +133,4 @@ func (s *Sentinel) learn(name string, r *command.Reply) bool {
 		s.learned = slices.Delete(s.learned, 0, 1)
 	}
 	return true
-}
-
-// replicasOf returns the nodes that are up, except the primary.
-func replicasOf(g *topology.Group) []topology.Server {
-	return slices.DeleteFunc(slices.Clone(g.Servers), func(s topology.Server) bool { return g.Primary != nil && s.ID == g.Primary.ID })
-}
-
-// otherSentinels returns the nodes that are up and answer the client's kind of connection, except this one.
-func otherSentinels(g *topology.Group, c Client) []topology.Server {
-	return slices.DeleteFunc(slices.Clone(g.Servers), func(s topology.Server) bool {
-		return s.ID == g.Self || c.sentinelAddress(&s).Port == 0
-	})
 }

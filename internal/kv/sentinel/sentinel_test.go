@@ -37,7 +37,7 @@ func ask(answer func(Client, string, *command.Reply), c Client, name string) str
 
 func TestAddressesMatchTheClientsConnection(t *testing.T) {
 	g := groupOf("a", "b")
-	s := New(func() *topology.Group { return g }, nil)
+	s := New(Config{Group: func() *topology.Group { return g }, Map: func() *cluster.Map { return nil }})
 	for c, ports := range map[Client][2]string{
 		{}:                              {"6379", "6379"},
 		{TLS: true}:                     {"6389", "6389"},
@@ -62,8 +62,20 @@ func TestAddressesMatchTheClientsConnection(t *testing.T) {
 	require.Regexp(t, "^-NOQUORUM", ask(s.CheckQuorum, Client{}, "any"))
 }
 
+func TestMemberThatIsDownStaysListed(t *testing.T) {
+	m := &cluster.Map{Members: []cluster.Member{
+		{ID: "a", RESPAddress: "a:6379"}, {ID: "b", RESPAddress: "b:6379"}, {ID: "c", RESPAddress: "c:6379"},
+		{ID: "earlier-c", RESPAddress: "c:6379", State: cluster.MemberLost},
+	}}
+	s := New(Config{Group: func() *topology.Group { return groupOf("a", "c") }, Map: func() *cluster.Map { return m }})
+	require.Contains(t, ask(s.Master, Client{}, "any"), " num-slaves 2 num-other-sentinels 2 ")
+	require.Regexp(t, "^.2 .* runid c flags slave .* runid b flags s_down,slave,disconnected ", ask(s.Replicas, Client{}, "any"))
+	require.Regexp(t, "^.2 .* runid c flags sentinel .* runid b flags s_down,sentinel,disconnected ", ask(s.Sentinels, Client{}, "any"))
+	require.Regexp(t, "^.OK 2 usable", ask(s.CheckQuorum, Client{}, "any"))
+}
+
 func TestRequestedNamesAreRememberedWithinLimits(t *testing.T) {
-	s := New(func() *topology.Group { return groupOf("a") }, []string{"shop"})
+	s := New(Config{Group: func() *topology.Group { return groupOf("a") }, Names: []string{"shop"}})
 	for _, invalid := range []string{"", "two words", "a\r\nb", strings.Repeat("n", MaxNameBytes+1)} {
 		require.Regexp(t, "^-ERR No such master with that name: a master name has", ask(s.MasterAddress, Client{}, invalid))
 	}
@@ -79,7 +91,7 @@ func TestRequestedNamesAreRememberedWithinLimits(t *testing.T) {
 
 func TestEventsDescribeEachChange(t *testing.T) {
 	g := groupOf()
-	w := New(func() *topology.Group { return g }, []string{"m"}).Watch()
+	w := New(Config{Group: func() *topology.Group { return g }, Names: []string{"m"}}).Watch()
 	for _, step := range []struct {
 		nodes []string
 		want  []Event
@@ -87,7 +99,7 @@ func TestEventsDescribeEachChange(t *testing.T) {
 		{[]string{"b", "a", "c"}, nil},
 		{nil, nil},
 		{[]string{"a", "c"}, []Event{{"+sdown", "master m b 6379"}, {"+switch-master", "m b 6379 a 6379"}}},
-		{[]string{"a", "b", "c"}, []Event{{"+slave", "slave b:6379 b 6379 @ m a 6379"}}},
+		{[]string{"a", "b", "c"}, []Event{{"+slave", "slave b:6379 b 6379 @ m a 6379"}, {"-sdown", "slave b:6379 b 6379 @ m a 6379"}}},
 		{[]string{"a", "b"}, []Event{{"+sdown", "slave c:6379 c 6379 @ m a 6379"}}},
 		{[]string{"b", "a"}, []Event{{"+switch-master", "m a 6379 b 6379"}, {"+slave", "slave a:6379 a 6379 @ m b 6379"}}},
 		{[]string{"b", "a"}, nil},

@@ -87,6 +87,32 @@ func TestSwitchIsPublishedWhenTheMasterStops(t *testing.T) {
 	require.Contains(t, []string{next.Options.RESPAddress, unasked.Options.RESPAddress}, masterOf(ctx, application))
 }
 
+func TestNodesAreMastersUntilTheClientAsksForReplicas(t *testing.T) {
+	t.Parallel()
+	ctx, nodes := t.Context(), startCluster(t)
+	var clients []*redis.Client
+	for _, n := range nodes {
+		clients = append(clients, connect(t, redis.Options{Addr: n.Options.RESPAddress}))
+	}
+	master := []any{"master", int64(0), []any{}} // no partition has a second replica
+	for _, c := range clients {
+		fixture.WaitFor(t, "a master", func() bool { return masterOf(ctx, c) != "" })
+		require.Equal(t, master, c.Do(ctx, "ROLE").Val())
+	}
+	sentinel := connect(t, redis.Options{Addr: nodes[0].Options.SentinelAddress})
+	fixture.WaitFor(t, "ROLE to agree with Sentinel", func() bool {
+		require.NoError(t, sentinel.Do(ctx, "SENTINEL", "REPLICAS", "shop").Err())
+		return !slices.ContainsFunc(clients, func(c *redis.Client) bool {
+			return (c.Do(ctx, "ROLE").Val().([]any)[0] == "master") != (c.Options().Addr == masterOf(ctx, sentinel))
+		})
+	})
+	for i, c := range clients {
+		require.Contains(t, c.Info(ctx, "replication").Val(), "role:master\r\nconnected_slaves:0\r\n")
+		require.Equal(t, "master", c.Do(ctx, "HELLO", "3").Val().(map[any]any)["role"])
+		require.Equal(t, master, connect(t, redis.Options{Addr: nodes[i].Options.ClusterAddress}).Do(ctx, "ROLE").Val())
+	}
+}
+
 func TestSentinelPortNeedsNoLoginAndServesNoData(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), nodetest.Timeout)

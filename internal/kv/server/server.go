@@ -22,7 +22,7 @@ type Options struct {
 	Node *node.Options
 	// RESP holds the limits of the RESP server. New sets the fields that connect it to the node.
 	RESP resp.Options
-	// SentinelMasters are the master names that SENTINEL MASTERS lists; see sentinel.New.
+	// SentinelMasters are the master names that SENTINEL MASTERS lists; see sentinel.Config.
 	SentinelMasters []string
 	Audit           *access.Audit
 	Logger          *slog.Logger
@@ -58,7 +58,7 @@ func New(n *node.Node, o Options) *Server {
 	r.Backend, r.Cluster, r.PubSub, r.Access = backend{n}, n, n, n
 	r.Audit, r.Logger, r.Version = o.Audit, o.Logger, o.Node.Version
 	r.WriteRDB, r.Budget, r.DataHeadroom = rdbWriter(s.Backups), n.Budget(), n.DataHeadroom
-	r.Sentinel = sentinel.New(n.SentinelGroup, o.SentinelMasters)
+	r.Sentinel = sentinel.New(sentinel.Config{Group: n.SentinelGroup, Map: n.Map, Discovery: n.Discovery(), Names: o.SentinelMasters})
 	s.RESP = resp.New(r)
 	s.disconnectWhenDemoted(n)
 	if o.Node.SentinelAddress != "" {

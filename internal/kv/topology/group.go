@@ -24,3 +24,8 @@ type Server struct {
 	Plain, TLS Address // the standard ports
 	Sentinel   Address // the port that serves only discovery
 }
+
+// ServerOf returns the addresses that the cluster map has for a member.
+func ServerOf(m *cluster.Member) Server {
+	return Server{ID: m.ID, Plain: ParseAddress(m.RESPAddress), TLS: ParseAddress(m.RESPTLSAddress), Sentinel: ParseAddress(m.SentinelAddress)}
+}

@@ -9,7 +9,7 @@ config = json.loads(sys.argv[1])
 tls = {"ssl": True, "ssl_ca_certs": config["ca"]} if "ca" in config else {}
 sentinel = Sentinel(
     [(s["host"], s["port"]) for s in config["sentinels"]],
-    min_other_sentinels=1,
+    min_other_sentinels=2,
     sentinel_kwargs={"password": config.get("sentinelPassword"), **tls},
     password=config["password"],
     decode_responses=True,
