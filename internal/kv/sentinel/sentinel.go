@@ -98,11 +98,11 @@ type Sentinel struct {
 
 // New returns a Sentinel.
 func New(c Config) *Sentinel {
-	names := c.Names
+	names := slices.Compact(slices.Sorted(slices.Values(c.Names)))
 	if len(names) == 0 {
 		names = []string{DefaultName}
 	}
-	return &Sentinel{group: c.Group, clusterMap: c.Map, discovery: c.Discovery, configured: slices.Compact(slices.Sorted(slices.Values(names)))}
+	return &Sentinel{group: c.Group, clusterMap: c.Map, discovery: c.Discovery, configured: names}
 }
 
 // IsUsed reports whether any client has asked for a master.
