@@ -56,10 +56,10 @@ var capacityMutants = []mutant{
 		killers: []killer{{layoutTests, "TestPopularKeysSurviveAFailoverBeforeTheFirstEviction"}},
 	},
 	{
-		name: "evict from any database", breaks: "nothing in a noeviction database is evicted",
-		file: "internal/kv/store/evict.go", in: "func (c *choice) candidate(",
-		old: "!policy.Allows(r.expireAt())", new: "false",
-		killers: []killer{{storeTests, "TestOnlyUnlockedKeysOfEvictingDatabasesAreChosen"}},
+		name: "evict a key that its policy protects", breaks: "a volatile policy evicts no key without a TTL",
+		file: "internal/kv/store/evict_choice.go", in: "func (c *choice) candidate(",
+		old: "!c.evictor.policies.Of(r.key()).Allows(r.expireAt())", new: "false",
+		killers: []killer{{storeTests, "TestVolatilePolicyBesideAnotherKeepsKeysWithoutTTL"}},
 	},
 	{
 		name: "let a write see use counts", breaks: "applying the log is deterministic",

@@ -3,6 +3,8 @@ package capacity
 import (
 	"math"
 	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/eviction"
 )
 
 // With an eviction policy, the leaders keep each node at evictAbove percent of its memory limit. The memory that other data
@@ -10,7 +12,7 @@ import (
 //
 // A partition's weight is the size that its evictable keys would have without its recent evictions. Evicting therefore does not
 // change the shares, so leaders that act on late reports do not evict too much. And a partition that is written to gains on an
-// idle one until both lose keys at the same rate, as if the node had a single pool of keys.
+// idle one until both lose keys at the same rate, as if the node had a single pool of keys. See also precedence.go.
 const (
 	evictAbove = 98
 	// Above urgentAbove percent, a partition with queued writes evicts one percent of the limit at a time even within its share,
@@ -26,6 +28,8 @@ type Eviction struct {
 	Enabled bool
 	// Bytes is the size of the keys that may be evicted, and Turnover is the size of the keys evicted recently.
 	Bytes, Turnover int64
+	// Outlook is set only by a leader.
+	Outlook eviction.Outlook
 }
 
 func (e Eviction) weight() int64 {
@@ -71,16 +75,38 @@ func (l *Ledger) Excess(now int64, partition uint32, hasWrites bool) int64 {
 	l.project(now)
 	share := int64(math.MaxInt64)
 	for _, n := range l.nodes {
-		if n.isCrowded() && n.replicates(partition) && n.evictionWeight > 0 {
-			available := max(n.MemoryLimit/100*evictAbove-n.inFlight-n.Held-n.wanted-(n.memory-n.evictable), 0)
-			available -= min(n.CacheMargin, available/2) // other data must not displace the whole cache while memory is free
-			share = min(share, int64(float64(available)*float64(own.Eviction.weight())/float64(n.evictionWeight)))
-			if hasWrites && n.memory+n.inFlight >= n.MemoryLimit/100*urgentAbove {
-				share = min(share, own.Eviction.Bytes-n.MemoryLimit/100)
-			}
+		if n.isCrowded() && n.replicates(partition) {
+			share = min(share, n.cacheShare(own.Eviction, hasWrites))
 		}
 	}
 	return own.Eviction.Bytes - share
+}
+
+// cacheShare returns how many evictable bytes a partition may keep on a crowded node.
+func (n *node) cacheShare(own Eviction, hasWrites bool) int64 {
+	spared, isSpared := n.precedence.spares(own.Outlook)
+	if isSpared || n.evictionWeight <= spared.weight {
+		return math.MaxInt64
+	}
+	share := int64(float64(n.cacheRoom()-spared.bytes) * float64(own.weight()) / float64(n.evictionWeight-spared.weight))
+	if hasWrites && n.memory+n.inFlight >= n.MemoryLimit/100*urgentAbove {
+		share = min(share, own.Bytes-n.MemoryLimit/100)
+	}
+	if spared.bytes > 0 {
+		share = max(share, own.Bytes-own.Bytes/stepShare-1)
+	}
+	return share
+}
+
+// cacheRoom returns the memory that the node has for evictable keys.
+func (n *node) cacheRoom() int64 {
+	available := max(n.MemoryLimit/100*evictAbove-n.inFlight-n.Held-n.wanted-(n.memory-n.evictable), 0)
+	return available - min(n.CacheMargin, available/2) // other data must not displace the whole cache while memory is free
+}
+
+// needsEviction reports whether the node has more evictable keys than its memory or its value files have room for.
+func (n *node) needsEviction() bool {
+	return n.isCrowded() && n.evictable > n.cacheRoom() || n.coldExcess() > 0
 }
 
 // EvictionThreshold returns the memory use above which this node evicts while it is idle, if other bytes cannot be evicted.

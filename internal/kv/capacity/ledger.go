@@ -61,8 +61,9 @@ type node struct {
 	reportedAt int64
 	logged     int64 // bytes admitted in this logPeriod
 	// absent is set once the report has expired. assigned then lists the node's partitions. See absent.go.
-	absent   bool
-	assigned []uint32
+	absent     bool
+	assigned   []uint32
+	precedence precedence
 	projection
 }
 
@@ -199,6 +200,9 @@ func (l *Ledger) Tick(now int64) {
 		}
 	}
 	l.project(now)
+	for _, n := range l.nodes {
+		n.precedence.tick(n.evictable, n.needsEviction())
+	}
 }
 
 // Announce calls send with this node's encoded report, if one is due. send must not block or use the ledger; it is

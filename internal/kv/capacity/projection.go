@@ -70,6 +70,7 @@ func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 	p := projection{partitions: n.partitions[:0], due: math.MaxInt64}
 	var buf [8]*node
 	seen := buf[:0]
+	n.precedence.reset()
 	for _, r := range n.Replicas {
 		if r.Member {
 			p.partitions = append(p.partitions, r.Partition)
@@ -97,6 +98,7 @@ func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 		if r.Member {
 			p.evictable, p.evictionWeight = p.evictable+r.Eviction.Bytes, p.evictionWeight+r.Eviction.weight()
 			p.evicts = p.evicts || r.Eviction.Enabled
+			n.precedence.add(&r)
 		}
 		if r.Estimated {
 			p.due = 0 // a write waits for the exact size before it is refused
@@ -104,6 +106,7 @@ func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 		p.memory, p.data, p.largest = p.memory+r.Live, p.data+r.Data, max(p.largest, r.Data)
 		p.cold += r.Cold
 	}
+	n.precedence.decide(p.evictable)
 	slices.Sort(p.partitions)
 	p.leaders, p.memory, p.wanted = int64(len(seen)), n.retained(p.memory), l.wantedOn(&p)
 	n.projection = p

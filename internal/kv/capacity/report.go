@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/eviction"
 )
 
 // Report describes a node's capacity to its peers.
@@ -60,7 +62,8 @@ type Replica struct {
 // If the node was started with a limit, ownLimitTag and that limit follow. If peers are absent, absentTag and their number follow,
 // then the ID, name and limit of each. With tiering or cold data, tierTag follows, then its flags, the spillable memory, the cold
 // limit and the cold size of each replica. If memory is wanted, wantedTag and the number of partitions follow, then the number and
-// size of each. Later versions may append fields.
+// size of each. If a replica has an outlook for eviction, outlookTag follows, then three varints for each replica.
+// Later versions may append fields.
 const (
 	reportMagic = "RKVROOM1"
 	claimsTag   = 1
@@ -72,6 +75,7 @@ const (
 	absentTag   = 7
 	tierTag     = 8
 	wantedTag   = 9
+	outlookTag  = 10
 )
 
 // The flags of a replica are Member, Leader and Estimated, from the lowest bit up, and then Splits.
@@ -134,6 +138,12 @@ func (r *Report) Encode() []byte {
 		put(wantedTag, int64(len(r.Wanted)))
 		for _, w := range r.Wanted {
 			put(int64(w.Partition), w.Bytes)
+		}
+	}
+	if slices.ContainsFunc(r.Replicas, func(p Replica) bool { return p.Eviction.Outlook != eviction.Outlook{} }) {
+		put(outlookTag)
+		for _, p := range r.Replicas {
+			put(p.Eviction.Outlook.MinIdle, p.Eviction.Outlook.MaxIdle, p.Eviction.Outlook.TTL)
 		}
 	}
 	return b
@@ -224,6 +234,11 @@ func Decode(b []byte) (r Report, ok bool) {
 	if has(wantedTag) {
 		for n := size(); n > 0 && ok; n-- {
 			r.Wanted = append(r.Wanted, Wanted{uint32(next()), size()})
+		}
+	}
+	if has(outlookTag) {
+		for i := range r.Replicas {
+			r.Replicas[i].Eviction.Outlook = eviction.Outlook{MinIdle: size(), MaxIdle: size(), TTL: size()}
 		}
 	}
 	return r, ok

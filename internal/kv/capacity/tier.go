@@ -109,11 +109,25 @@ func (l *Ledger) ColdExcess(now int64, partition uint32) (excess int64) {
 	}
 	l.project(now)
 	for _, n := range l.nodes {
-		if limit := n.Tier.ColdLimit; limit > 0 && !n.absent && n.cold > limit && n.replicates(partition) {
-			excess = max(excess, int64(float64(n.cold-limit)*float64(own.Cold)/float64(n.cold)))
+		spared, isSpared := n.precedence.spares(own.Eviction.Outlook)
+		if isSpared || n.coldExcess() <= 0 || !n.replicates(partition) {
+			continue
 		}
+		part := int64(float64(n.coldExcess()) * float64(own.Cold) / float64(max(n.cold-spared.cold, 1)))
+		if spared.bytes > 0 {
+			part = min(part, own.Cold/stepShare+1)
+		}
+		excess = max(excess, part)
 	}
 	return excess
+}
+
+// coldExcess returns how far the node's cold data exceeds what a cache may fill.
+func (n *node) coldExcess() int64 {
+	if n.Tier.ColdLimit == 0 || n.absent {
+		return 0
+	}
+	return n.cold - n.Tier.ColdLimit
 }
 
 // LacksColdSpace returns the name of a node whose value files could not hold its data if a partition that this node leads had that

@@ -13,7 +13,7 @@ import (
 // Store.AddFragment. A piece is an unsigned varint, that many bytes of state that is not replicated, and a snapshot:
 //
 //   - The first piece has the end of the change history, and a snapshot of everything but the keys.
-//   - The others have a use count for each of their keys, and a snapshot that ends after those keys. A large collection
+//   - The others have a level of use for each of their keys, and a snapshot that ends after those keys. A large collection
 //     appears in several pieces, each with the next leaves of its trees.
 //
 // Each piece is first written as an outline (snapshot_filled.go). Its last part is a piecePart: a byte that is 1 in the last piece,
@@ -23,6 +23,7 @@ import (
 type Exporter struct {
 	view    *Snapshot
 	uses    []*useTable // parallel to view.segments
+	codec   useCodec
 	changes []byte
 	limit   int
 	err     error
@@ -42,7 +43,7 @@ type exportPosition struct {
 // NewExporter returns an Exporter of the store's current content. Its pieces have at most about twice limit bytes, unless a string
 // or a leaf is longer. The caller must hold the write lock.
 func (s *Store) NewExporter(limit int) *Exporter {
-	e := &Exporter{view: s.Snapshot(), changes: s.history.encodeEnd(childHistoryBytes), limit: limit}
+	e := &Exporter{view: s.Snapshot(), codec: s.evictor.codec(), changes: s.history.encodeEnd(childHistoryBytes), limit: limit}
 	for n := range s.index.segments {
 		if seg := &s.index.segments[n]; seg.count > 0 {
 			e.uses = append(e.uses, seg.uses)
@@ -143,7 +144,7 @@ func (e *Exporter) outlinePiece(to outline) (isLast bool, err error) {
 	b, buf := bufio.NewWriter(literal), make([]byte, 0, 4<<10)
 	r := e.seek()
 	for p := &e.next; r != nil && literal.err == nil && size+b.Buffered() < e.limit; r = e.seek() {
-		uses = append(uses, byte(e.uses[p.segment].get(p.slot).count()))
+		uses = append(uses, byte(e.codec.level(e.uses[p.segment].get(p.slot), e.codec.schemeOf(r.key()))))
 		if !r.hasTrees() {
 			view.writeRecord(b, r, buf)
 		} else if !e.writeLeaves(view, b, r) {

@@ -140,7 +140,7 @@ func loadChildCopy(snapshot io.Reader, status CopyStatus, t *tier, allowsStubs b
 	return c, nil
 }
 
-// addKeys reads a piece with keys. uses has a count for each.
+// addKeys reads a piece with keys. uses has a level for each.
 func (s *Store) addKeys(snapshot io.Reader, uses []byte) error {
 	in, err := openSnapshot(snapshot)
 	if err != nil {
@@ -166,8 +166,10 @@ func (s *Store) addKeys(snapshot io.Reader, uses []byte) error {
 		if err != nil {
 			return err
 		}
-		n, i, _ := s.find(key, hash)
-		s.index.segments[n].uses.set(i, use(uses[0]).count())
+		if x := s.evictor; x != nil {
+			n, i, _ := s.find(key, hash)
+			s.index.segments[n].uses.set(i, x.useAt(use(uses[0]).count(), x.schemeOf(key)))
+		}
 		uses = uses[1:]
 		return nil
 	})

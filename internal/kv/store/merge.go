@@ -71,6 +71,7 @@ func (s *Store) adoptKeys(child *Store) {
 		epoch = 0
 	}
 	numbers := s.arena.adopt(&child.arena, epoch)
+	ours, theirs := s.evictor.codec(), child.evictor.codec()
 	var withTrees [][]byte
 	for n := range child.index.segments {
 		from := &child.index.segments[n]
@@ -79,10 +80,13 @@ func (s *Store) adoptKeys(child *Store) {
 				continue
 			}
 			l, u := e.location(), from.uses.get(i)
-			if u&onProbation != 0 { // this store's queue does not have the key
-				u |= unvisited
+			by := theirs.schemeIn(child, e, u)
+			level := theirs.level(u, by)
+			if by == byFrequency && u&onProbation != 0 { // this store's queue does not have the key
+				level = max(level, 1)
 			}
-			seg := s.index.insert(makeEntry(e.tag(), makeLocation(numbers[l.chunk()], l.offset()), e.expires()), u&(maxUses|unvisited))
+			u = ours.useAt(level, ours.schemeIn(child, e, 0))
+			seg := s.index.insert(makeEntry(e.tag(), makeLocation(numbers[l.chunk()], l.offset()), e.expires()), u)
 			s.adjustSweepAfterMove(seg)
 			if e.expires() {
 				s.lowerExpiryBounds(seg, from.earliest)

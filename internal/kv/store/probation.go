@@ -1,6 +1,9 @@
 package store
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 // The LFU policies use S3-FIFO (Yang et al., SOSP 2023), with a clock in place of the main queue. A new key enters a FIFO queue,
 // and is evicted at its end unless it has been used. Keys that are used once therefore do not displace the others. A key that
@@ -21,6 +24,8 @@ type probation struct {
 	tags  []uint32 // the queue is tags[head:]; it includes keys that have been deleted since
 	head  int
 	share float64
+	// failed has the tags that the last choice of victims took from the queue, in the order of their eviction.
+	failed []uint32
 
 	ghosts []ghost // by hash; a newer one replaces an older one
 	// evictions counts the evictions by the clock (0) and by the queue (1).
@@ -48,9 +53,16 @@ func (p *probation) push(tag uint32) {
 	p.tags = append(p.tags, tag)
 }
 
-func (p *probation) pop() uint32 {
-	p.head++
-	return p.tags[p.head-1]
+func (p *probation) oldest() uint32 { return p.tags[p.head] }
+
+func (p *probation) pop() { p.head++ }
+
+// hasFailed reports whether a key that is being evicted was taken from the queue. An eviction skips a few of its keys at most.
+func (p *probation) hasFailed(tag uint32) bool {
+	const maxSkipped = 16
+	i := slices.Index(p.failed[:min(len(p.failed), maxSkipped)], tag)
+	p.failed = p.failed[i+1:]
+	return i >= 0
 }
 
 // ghostOf returns the table entry for a hash, and the hash's fingerprint.

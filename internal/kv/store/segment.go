@@ -96,6 +96,12 @@ func (s *segment) home(tag uint32) int {
 	return int(uint64(tag*0x9E3779B1) * uint64(len(s.slots)) >> 32)
 }
 
+// tagAfter returns the first tag of the next segment in hash order, given any tag of this one. After the last segment, it is 0.
+func (s *segment) tagAfter(tag uint32) uint32 {
+	span := uint32(1) << (tagBits - s.depth)
+	return (tag&^(span-1) + span) % CursorEnd
+}
+
 // nextSlot returns the slot after i in a probe sequence.
 func (s *segment) nextSlot(i int) int {
 	if i++; i < len(s.slots) {

@@ -120,7 +120,7 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 		splitLeftovers: s.splitLeftovers, // foreign keys left from the previous split
 	}
 	if s.evictor != nil {
-		t.SetEvictionPolicies(s.evictor.policies)
+		t.replaceEvictor(s.evictor, s.evictor.policies)
 	}
 	t.expiry.position, t.expiry.sweptEarliest = 0, noExpiry
 	t.metadata.copyFrom(&s.metadata, func(k MetadataKind) bool { return k.Inherited })

@@ -213,7 +213,9 @@ func (s *Store) clear(anchor []byte) {
 	s.index = newIndex()
 	s.index.epoch, s.index.snapshots = epoch, shared
 	s.index.segments[0].epoch = epoch
-	s.index.trackUses(s.TracksUses())
+	if s.TracksUses() {
+		s.index.trackUses()
+	}
 	s.arena, s.compact, s.expiry = arena{}, compaction{}, newExpiry()
 	s.nodes, s.garbageTrees, s.collections, s.databases = nodeTable{}, nil, [NumKinds]int{}, databases{}
 	s.slots, s.splitLeftovers, s.staged = slotCounts{}, splitLeftovers{own: s.splitLeftovers.own}, nil

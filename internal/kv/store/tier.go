@@ -106,7 +106,7 @@ func (s *Store) UseVolume(v *Volume) {
 
 func (s *Store) setTier(t *tier) {
 	if s.tier = t; t != nil {
-		s.index.trackUses(true)
+		s.index.trackUses()
 	}
 }
 

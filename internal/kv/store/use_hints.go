@@ -2,22 +2,27 @@ package store
 
 import "encoding/binary"
 
-// A hint passes a key's use count from a leader to its followers, which see no reads. It is the key's tag and, in the two lowest bits,
-// the count, in hintBytes bytes, little endian.
+// A hint tells followers, which see no reads, that a key is in use on their leader. It is the key's tag and, in the two lowest bits, its
+// count with an LFU policy or else 1, in hintBytes bytes, little endian.
 const hintBytes = 4
 
-func appendHint(hints []byte, e entry, u use) []byte {
+func appendHint(hints []byte, e entry, u use, by scheme) []byte {
+	if by != byFrequency {
+		u = 1
+	}
 	return binary.LittleEndian.AppendUint32(hints, e.tag()<<2|uint32(u.count()))
 }
 
-// forEachHint calls fn with the position and the hinted count of each key that exists.
-func (s *Store) forEachHint(hints []byte, fn func(uses *useTable, slot int, count use)) {
+// updateHinted replaces the use of each hinted key that exists with the result of fn.
+func (s *Store) updateHinted(hints []byte, fn func(u use, by scheme, count use) use) {
 	for ; len(hints) >= hintBytes; hints = hints[hintBytes:] {
 		hint := binary.LittleEndian.Uint32(hints)
 		tag := hint >> 2 % CursorEnd
 		seg := &s.index.segments[s.index.segmentOf(tag)]
 		if slot := seg.slotOf(tag); slot >= 0 {
-			fn(seg.uses, slot, use(hint).count())
+			u := seg.uses.get(slot)
+			seg.uses.set(slot, fn(u, s.schemeAt(seg.slots[slot], u), use(hint).count()))
+			s.evictor.aging.noteUse()
 		}
 	}
 }
@@ -33,19 +38,19 @@ func (s *Store) ApplyHints(hints []byte) {
 		x.hasChosen = false
 		return
 	}
-	s.forEachHint(hints, func(uses *useTable, slot int, count use) {
-		uses.set(slot, min(count+1, maxUses)) // outlasts the new keys, which are spared once
+	s.updateHinted(hints, func(u use, by scheme, count use) use {
+		return x.raised(u&^onProbation, by, count+1) // outlasts the keys that have only returned
 	})
 }
 
-// TakeRaisedUses returns hints for the keys whose counts reads have raised since they were last taken. It continues at the index segment
+// TakeRaisedUses returns hints for the keys whose uses reads have raised since they were last taken. It continues at the index segment
 // from, stops after about limit keys, and returns where to continue. The read lock is sufficient.
 func (s *Store) TakeRaisedUses(from, limit int) (hints []byte, next int) {
 	if s.evictor == nil {
 		return nil, 0
 	}
 	next = s.index.takeMarked(raisedByRead, from, limit, func(e entry, u use) bool {
-		hints = appendHint(hints, e, u)
+		hints = appendHint(hints, e, u, s.schemeAt(e, u))
 		return true
 	})
 	return hints, next
@@ -53,8 +58,7 @@ func (s *Store) TakeRaisedUses(from, limit int) (hints []byte, next int) {
 
 // RaiseUses applies the hints that TakeRaisedUses returned on another replica. The read lock is sufficient.
 func (s *Store) RaiseUses(hints []byte) {
-	s.forEachHint(hints, func(uses *useTable, slot int, count use) {
-		u := uses.get(slot)
-		uses.set(slot, u&^maxUses|max(u.count(), count))
-	})
+	if x := s.evictor; x != nil {
+		s.updateHinted(hints, func(u use, by scheme, count use) use { return x.raised(u, by, max(u.count(), count)) })
+	}
 }

@@ -8,25 +8,38 @@ import (
 )
 
 // use records how a key has been used, for eviction. It is not replicated state, so no write may depend on it.
+//
+//	          7       5      4      3        2 1     0
+//	         +---------+-----------+----------+-------+
+//	LFU      |  marks  | probation | idleness | count |
+//	         +---------+-----------+----------+-------+
+//	LRU, LRM |  marks  |   stamp of a generation      |
+//	         +---------+------------------------------+
 type use uint8
 
 const (
+	// policyBits is the mask for all but the marks. With other policies, these bits are 0.
+	policyBits use = 1<<5 - 1
 	// maxUses is the highest count, and the mask for it. Commands raise the count, and the clock hand lowers it.
 	maxUses use = 3
-	// onProbation marks a key in the probation queue, which the hand skips. failedProbation marks one that has left it unused.
-	onProbation     use = 1 << 2
-	failedProbation use = 1 << 3
-	// unvisited marks a new key that the hand spares once.
-	unvisited use = 1 << 4
+	// idleness is the highest idleness, and the mask for it. It rises by idleStep as time passes, and a use resets it.
+	idleness, idleStep use = 3 << 2, 1 << 2
+	// onProbation marks a key in the probation queue, which the hand skips.
+	onProbation use = 1 << 4
 	// recentlyUsed marks a key that has been used since the clock hand of tiering last passed it.
 	recentlyUsed use = 1 << 5
 	// unreported marks a key that has been read since TakeHot last passed it.
 	unreported use = 1 << 6
-	// raisedByRead marks a key whose count a read has raised since TakeRaisedUses last passed it.
+	// raisedByRead marks a key whose policyBits a read has changed since the last hint about it.
 	raisedByRead use = 1 << 7
 )
 
 func (u use) count() use { return u & maxUses }
+
+func (u use) isIdle() bool { return u&idleness == idleness }
+
+// with replaces the policyBits.
+func (u use) with(bits use) use { return u&^policyBits | bits }
 
 // useTable holds a use for each slot of a segment. Readers update it concurrently. A nil table reads as zero and ignores writes.
 type useTable []atomic.Uint32
@@ -74,16 +87,11 @@ func (s *segment) slotOf(tag uint32) int {
 	return -1
 }
 
-// trackUses gives every segment a use table, or removes the tables. It keeps only the counts.
-func (x *index) trackUses(on bool) {
+// trackUses gives a use table to every segment that has none.
+func (x *index) trackUses() {
 	for n := range x.segments {
-		seg := &x.segments[n]
-		old := seg.uses
-		if seg.uses = nil; on && seg.slots != nil {
+		if seg := &x.segments[n]; seg.uses == nil && seg.slots != nil {
 			seg.uses = newUseTable(len(seg.slots))
-			for i := range seg.slots {
-				seg.uses.set(i, old.get(i).count())
-			}
 		}
 	}
 }
@@ -122,13 +130,15 @@ func (s *Store) usesMemory() int64 {
 
 // RecordUse records that a command reads or modifies a key. The read lock is sufficient.
 func (s *Store) RecordUse(key []byte, modifies bool) {
-	limit, mark := use(0), use(0)
-	if s.evictor != nil {
-		switch order := s.evictor.policies.Of(key).Order; {
+	x, by, mark := s.evictor, never, use(0)
+	if x != nil {
+		switch order := x.policies.Of(key).Order; {
 		case order == eviction.LeastFrequentlyUsed:
-			limit = maxUses
+			by = byFrequency
 		case order == eviction.LeastRecentlyUsed, order == eviction.LeastRecentlyModified && modifies:
-			limit = 1
+			by = byRecency
+		case order == eviction.SoonestExpiry && modifies:
+			x.aging.noteUse() // the TTL may change
 		}
 	}
 	if s.tier != nil {
@@ -136,20 +146,36 @@ func (s *Store) RecordUse(key []byte, modifies bool) {
 			mark |= unreported
 		}
 	}
-	if limit|mark == 0 || s.Missed() {
+	if by == never && mark == 0 || s.Missed() {
 		return
 	}
 	tag := tagOf(wyhash.Sum64(key, s.seed))
 	seg := &s.index.segments[s.index.segmentOf(tag)]
-	if i := seg.slotOf(tag); i >= 0 {
-		if u := seg.uses.get(i); u.count() < limit {
-			if !modifies { // followers see writes themselves
-				mark |= raisedByRead
-			}
-			seg.uses.set(i, (u+1)|mark)
-		} else if u&mark != mark {
-			seg.uses.set(i, u|mark)
+	i := seg.slotOf(tag)
+	if i < 0 {
+		return
+	}
+	old := seg.uses.get(i)
+	u := x.raised(old, by, old.count()+1)
+	if u != old {
+		if x.aging.noteUse(); !modifies { // followers see writes themselves
+			mark |= raisedByRead
 		}
+	}
+	if u|mark != old {
+		seg.uses.set(i, u|mark)
+	}
+}
+
+// raised returns the use of a key that has just been used. With an LFU policy, it has the given count.
+func (e *evictor) raised(u use, by scheme, count use) use {
+	switch by {
+	case byRecency:
+		return u.with(e.generations.current)
+	case byFrequency:
+		return u.with(u&onProbation | min(count, maxUses))
+	default:
+		return u
 	}
 }
 

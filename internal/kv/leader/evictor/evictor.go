@@ -4,6 +4,8 @@
 package evictor
 
 import (
+	"time"
+
 	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/eviction"
@@ -47,6 +49,12 @@ type Evictor struct {
 	stored   eviction.Settings // the part of them that the state holds
 	usage    capacity.Eviction
 	sampled  uint64 // the revision of the last sample
+	observed int64  // the evictable bytes when the outlook was updated
+
+	second      int64 // of the monotonic clock, at the last tick
+	wall        int64 // Unix milliseconds when that second began
+	isAging     bool  // the store has more of that work
+	hasCaughtUp bool  // with the log, since the replica started
 
 	proposal replica.Proposal
 	proposed bool                   // proposal has not been counted yet
@@ -59,13 +67,32 @@ type Evictor struct {
 func New(l *replica.Leader, n Node) *Evictor { return &Evictor{leader: l, node: n} }
 
 // Tick implements replica.Hook. Followers also need the policies, to record uses, and report what they could evict.
-func (e *Evictor) Tick(int64) {
+func (e *Evictor) Tick(now int64) {
 	e.usage.Turnover, e.passes = e.usage.Turnover*(turnoverDecay-1)/turnoverDecay, min(e.passes, maxFruitlessPasses-1)
-	if e.refresh(); e.usage.Enabled && e.sampled != e.leader.State().Revision() {
-		e.leader.State().Update(func(st *store.Store) {
-			st.SampleEvictable()
-			e.sampled = st.Revision()
-		})
+	l, second := e.leader, now/int64(time.Second)
+	e.hasCaughtUp = e.hasCaughtUp || l.IsLogApplied() || l.IsServing()
+	if second != e.second || e.wall == 0 { // the outlooks of an idle node change together, and so cause no additional reports
+		e.second, e.wall, e.isAging = second, l.Now(), true
+	}
+	if e.usage.Enabled && (e.isAging || e.sampled != l.State().Revision()) {
+		l.State().Update(e.observe)
+	}
+	e.refresh()
+}
+
+// observe ages the store's uses, and updates what is known about its evictable keys. It needs the write lock.
+func (e *Evictor) observe(st *store.Store) {
+	if e.sampled != st.Revision() {
+		st.SampleEvictable()
+		e.sampled = st.Revision()
+	}
+	e.isAging = st.AgeUses(e.second, !e.hasCaughtUp)
+	e.updateOutlook(st)
+}
+
+func (e *Evictor) updateOutlook(st *store.Store) {
+	if e.usage.Outlook, e.observed = (eviction.Outlook{}), st.EvictableBytes(); e.leader.IsLeading() {
+		e.usage.Outlook = st.EvictionOutlook(e.wall)
 	}
 }
 
@@ -86,7 +113,8 @@ func (e *Evictor) refresh() {
 	if current != e.policies {
 		state.Update(func(st *store.Store) {
 			st.SetEvictionPolicies(e.policies)
-			st.SampleEvictable()
+			e.sampled = 0
+			e.observe(st)
 			e.usage.Bytes = st.EvictableBytes()
 		})
 	}
@@ -103,6 +131,10 @@ func (e *Evictor) Prepare() {
 	e.hadTurn = false
 	if e.refresh(); e.usage.Bytes == 0 || l.InFlight(e.proposal) || e.passes >= maxFruitlessPasses {
 		return
+	}
+	if e.usage.Bytes > 2*e.observed { // a burst can fill an empty partition before the next tick
+		l.State().Update(e.updateOutlook)
+		e.refresh()
 	}
 	hasWrites := l.HasQueuedWrites()
 	excess := e.node.Ledger().Excess(l.Clock().Monotonic(), l.Partition(), hasWrites)
@@ -146,7 +178,8 @@ func (e *Evictor) Applied(replica.Applied) {
 		return
 	}
 	e.proposed = false
-	e.leader.State().View(func(st *store.Store) {
+	e.leader.State().Update(func(st *store.Store) {
+		e.updateOutlook(st)
 		for database, n := range st.EvictedKeys() {
 			if n > e.before[database] {
 				e.node.CountEvicted(database, n-e.before[database])
