@@ -200,13 +200,15 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 
 var errTruncatedResponse = errors.New("the node's response was truncated")
 
-// copyLines copies complete lines to the output. If the last line holds the next page token, it returns the token
+// copyLines copies complete keys to the output. If the last line holds the next page token, it returns the token
 // instead of copying that line.
 func (d *dumper) copyLines(in io.Reader) (page string, err error) {
+	out := dumpfile.NewLengthWriter(d.out)
+	defer out.Close()
 	for lines := bufio.NewReaderSize(in, 64<<10); ; {
 		line, err := lines.ReadBytes('\n')
 		if errors.Is(err, io.EOF) && len(line) == 0 {
-			return "", nil
+			return "", out.Flush()
 		}
 		if err != nil {
 			return "", fmt.Errorf("%w: %w", errTruncatedResponse, err)
@@ -214,7 +216,7 @@ func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 		if bytes.HasPrefix(line, []byte(`{"page":`)) {
 			var last struct{ Page string }
 			err := json.Unmarshal(line, &last)
-			return last.Page, err
+			return last.Page, cmp.Or(err, out.Flush())
 		}
 		if d.keep != nil {
 			if keep, err := d.keep(line); err != nil {
@@ -228,7 +230,7 @@ func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 		}
 		d.noteStateless(line)
 		d.lines.Add(1)
-		if _, err := d.out.Write(escape.JSON(line)); err != nil {
+		if err := out.WriteLine(escape.JSON(line)); err != nil {
 			return "", err
 		}
 	}

@@ -32,10 +32,14 @@ only if it has the original's namespace and name, or with --make-backups.
 With FILE, load keys into an existing cluster from the output of "dump" or of "GET /v1/keys?values=true" in the HTTP API. The file
 may also be a single JSON array, and is validated in full before anything is written. Keys in the file are overwritten; other keys
 are not changed. Streams are restored with their consumer groups, and function libraries are replaced. Expiry times are preserved,
-and expired keys are skipped. If the command fails, some keys may already be written: run it again.`),
+and expired keys are skipped. If the command fails, some keys may already be written: run it again.
+
+To load only some keys, use --key and --prefix, which apply to all databases in the file. A large collection takes several lines, and
+is refused if any of them is missing.`),
 		Example: `  kubectl kv -n shop restore --from s3://acme/shop --secret shop-s3 --to shop
   kubectl kv -n shop restore --from s3://acme --like a --to b --time 14:03
   kvctl restore all.json
+  kvctl restore all.json --key jobs --prefix cart:
   kvctl --dir old dump | kvctl --dir new restore -`,
 		Args: cobra.MaximumNArgs(1),
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
@@ -48,6 +52,10 @@ and expired keys are skipped. If the command fails, some keys may already be wri
 	cmd.MarkFlagsMutuallyExclusive("partial", "from")
 	allowEviction := cmd.Flags().Bool("allow-eviction", false, "succeed even if the cluster evicts keys while it loads a dump FILE")
 	cmd.MarkFlagsMutuallyExclusive("allow-eviction", "from")
+	var selection keySelection
+	selection.register(cmd.Flags())
+	cmd.MarkFlagsMutuallyExclusive("key", "from")
+	cmd.MarkFlagsMutuallyExclusive("prefix", "from")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case f.from.URL != "" && len(args) == 0 && cmd.Flags().Changed("db"):
@@ -62,7 +70,7 @@ and expired keys are skipped. If the command fails, some keys may already be wri
 				return usageError{fmt.Errorf("--%s is for restoring a backup, but %s is a dump file: specify only one of them", name, args[0])}
 			}
 		}
-		return s.withTarget(restoreFile(s, *partial, *allowEviction))(cmd, args)
+		return s.withTarget(restoreFile(s, selection, *partial, *allowEviction))(cmd, args)
 	}
 	return cmd
 }

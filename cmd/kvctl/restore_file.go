@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"net/url"
 	"os"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -34,7 +36,7 @@ const (
 )
 
 // restoreFile returns the RunE of restore FILE.
-func restoreFile(s *session, partial, allowEviction bool) func(*cobra.Command, target.Target, []string) error {
+func restoreFile(s *session, selection keySelection, partial, allowEviction bool) func(*cobra.Command, target.Target, []string) error {
 	return func(cmd *cobra.Command, t target.Target, args []string) error {
 		file, cleanUp, err := openRereadable(args[0], cmd.InOrStdin())
 		if err != nil {
@@ -42,7 +44,7 @@ func restoreFile(s *session, partial, allowEviction bool) func(*cobra.Command, t
 		}
 		defer cleanUp()
 		r := s.newDumpRestorer(cmd, t)
-		r.partial, r.allowEviction = partial, allowEviction
+		r.selection, r.partial, r.allowEviction = selection, partial, allowEviction
 		if err := r.run(cmd, file); err != nil {
 			return err
 		}
@@ -89,9 +91,10 @@ func temporaryFile() (_ *os.File, cleanUp func(), _ error) {
 type dumpRestorer struct {
 	api *apiClient
 	// database is the destination database, or -1 to use the databases in the file.
-	database int
-	only     dumpfile.Digests // keys to restore; nil means all
-	partial  bool             // the dump may lack its end
+	database  int
+	only      dumpfile.Digests // keys to restore; nil means all
+	selection keySelection
+	partial   bool // the dump may lack its end
 
 	allowEviction bool
 	evictions     *redisimport.Evictions // nil unless the cluster is a cache
@@ -115,8 +118,9 @@ func (r *dumpRestorer) written() string { return keysAndLibraries(r.keys.Load(),
 // run checks the whole file and then writes it.
 func (r *dumpRestorer) run(cmd *cobra.Command, file io.ReadSeeker) error {
 	ctx := cmd.Context()
+	var warnings strings.Builder
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "checking the dump" })
-	needsLoader, err := r.check(ctx, file)
+	needsLoader, err := r.check(ctx, file, &warnings)
 	if done(); err == nil {
 		err = r.watchEvictions(ctx)
 	}
@@ -129,6 +133,7 @@ func (r *dumpRestorer) run(cmd *cobra.Command, file io.ReadSeeker) error {
 	if err != nil {
 		return fmt.Errorf("%w (nothing was written)", err)
 	}
+	fmt.Fprint(cmd.ErrOrStderr(), warnings.String())
 	done = showProgress(cmd.ErrOrStderr(), func() string { return r.written() + " restored" })
 	err = r.write(ctx, file)
 	if r.loader != nil {
@@ -145,12 +150,12 @@ func (r *dumpRestorer) run(cmd *cobra.Command, file io.ReadSeeker) error {
 	return fmt.Errorf("%w (%s restored so far)", err, r.written())
 }
 
-// each calls f for every selected record, after setting its destination database.
-func (r *dumpRestorer) each(ctx context.Context, file io.ReadSeeker, f func(*dumpfile.Record) error) error {
+// each calls f for every selected record, after setting its destination database. For unverified, see dumpfile.Reader.
+func (r *dumpRestorer) each(ctx context.Context, file io.ReadSeeker, unverified, f func(*dumpfile.Record) error) error {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	err := dumpfile.Each(file, func(record *dumpfile.Record) error {
+	err := dumpfile.Reader{Select: r.selection.matches, Unverified: unverified}.Each(file, func(record *dumpfile.Record) error {
 		if _, wanted := r.only[record.Name]; ctx.Err() != nil || r.only != nil && !wanted {
 			return context.Cause(ctx)
 		}
@@ -163,6 +168,9 @@ func (r *dumpRestorer) each(ctx context.Context, file io.ReadSeeker, f func(*dum
 		return f(record)
 	})
 	switch {
+	case errors.Is(err, dumpfile.ErrIncompleteKey):
+		return fmt.Errorf("%w. A large key takes several lines: keep all or none of them, or select keys from the original file with "+
+			`--key or --prefix. If you have edited its elements, remove "length" from its lines`, err)
 	case !errors.Is(err, dumpfile.ErrIncomplete):
 		return err
 	case r.partial:
@@ -175,15 +183,24 @@ func isForLoader(r *dumpfile.Record) bool {
 	return r.Type == dumpfile.Stream || r.Type == dumpfile.Library
 }
 
-func (r *dumpRestorer) check(ctx context.Context, file io.ReadSeeker) (needsLoader bool, _ error) {
-	err := r.each(ctx, file, func(record *dumpfile.Record) (err error) {
+func (r *dumpRestorer) check(ctx context.Context, file io.ReadSeeker, warnings io.Writer) (needsLoader bool, _ error) {
+	unverified := func(record *dumpfile.Record) error {
+		doubt := record.WrapError(errors.New(`the key may be incomplete, because its last line is full and has no "length"`))
+		if r.partial {
+			return fmt.Errorf(`%w. Select keys from the original file with --key or --prefix, or add "length":%d to the line if the key ends there`,
+				doubt, len(record.Elements))
+		}
+		_, err := fmt.Fprintf(warnings, "warning: %v. Ignore this unless you have removed lines from the file\n", doubt)
+		return err
+	}
+	err := r.each(ctx, file, unverified, func(record *dumpfile.Record) (err error) {
 		if isForLoader(record) {
 			needsLoader = true
 			_, err = record.Entry()
 		}
 		return err
 	})
-	return needsLoader, err
+	return needsLoader, cmp.Or(err, r.selection.checkFound())
 }
 
 // write distributes the records to workers by key.
@@ -201,7 +218,7 @@ func (r *dumpRestorer) write(ctx context.Context, file io.ReadSeeker) error {
 			}
 		}()
 		now := time.Now() // a single cutoff, so that no key is partially written
-		return r.each(ctx, file, func(record *dumpfile.Record) error {
+		return r.each(ctx, file, nil, func(record *dumpfile.Record) error {
 			switch {
 			case record.Expired(now):
 				if !record.Continued {

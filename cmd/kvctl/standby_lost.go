@@ -22,12 +22,12 @@ func newLostCommand(s *session) *cobra.Command {
 		Use: "lost", Short: "On a former primary, print the keys that a failover has lost",
 		Long: paragraphs(`
 			Print the keys that this cluster wrote after the point at which its standby took over, with their values here, in the format of
-			"dump". Review them, and load those that you want into the new primary with "restore". The output includes the function
+			"dump". Review them, and load those that you want into the new primary with "restore --key". The output includes the function
 			libraries that were loaded after that point. Changed users and settings and deleted libraries are named on standard error.
 
 			A deleted key leaves no trace here. With --primary, the command also lists on standard error the keys that were deleted here
-			and that the new primary still has unchanged.`),
-		Example: "  kvctl --dir east standby lost --primary 127.0.0.1:7103 >lost.json\n  kvctl --dir west restore lost.json",
+			and that the new primary still has unchanged, and the printed keys that the new primary has also written.`),
+		Example: "  kvctl --dir east standby lost --primary 127.0.0.1:7103 >lost.json\n  kvctl --dir west restore lost.json --key jobs",
 	}
 	var flags primaryFlags
 	flags.register(cmd.Flags())
@@ -60,7 +60,7 @@ func newLostCommand(s *session) *cobra.Command {
 		if primary == nil {
 			summary += "; use --primary to also list deleted keys"
 		} else {
-			if err := l.printDeleted(primary); err != nil {
+			if err := l.compareWith(primary); err != nil {
 				return fmt.Errorf("list the keys of the new primary: %w", err)
 			}
 			summary += fmt.Sprintf(", and %d deleted", l.deleted)
@@ -81,7 +81,7 @@ type lostKeys struct {
 	cmd      *cobra.Command
 	target   target.Target
 	fork     *cluster.Fork
-	existing map[keyName]bool // in the superseded cluster; nil unless needed
+	existing map[keyName]bool // the superseded cluster's keys, and whether each was written after the fork; nil unless needed
 
 	written, deleted int
 }
@@ -118,7 +118,7 @@ func (l *lostKeys) scan(at *apiEndpoint, to io.Writer, visit func(name keyName, 
 func (l *lostKeys) printWritten() error {
 	return l.scan(nil, l.cmd.OutOrStdout(), func(name keyName, isLater bool) bool {
 		if l.existing != nil {
-			l.existing[name] = true
+			l.existing[name] = isLater
 		}
 		if isLater {
 			l.written++
@@ -144,9 +144,13 @@ func (l *lostKeys) printRedefined() error {
 	}))
 }
 
-func (l *lostKeys) printDeleted(primary *apiEndpoint) error {
+// compareWith names the keys whose deletion the new primary has missed, and those that both clusters have written.
+func (l *lostKeys) compareWith(primary *apiEndpoint) error {
 	return l.scan(primary, io.Discard, func(name keyName, isLater bool) bool {
-		if !isLater && !l.existing[name] {
+		switch isLost, exists := l.existing[name]; {
+		case isLater && isLost:
+			fmt.Fprintf(l.cmd.ErrOrStderr(), "also written on the new primary, in database %d: %q\n", name.database, name.key)
+		case !isLater && !exists:
 			l.deleted++
 			fmt.Fprintf(l.cmd.ErrOrStderr(), "deleted from database %d: %q\n", name.database, name.key)
 		}

@@ -116,6 +116,27 @@ func TestDumpIsRestoredWhollyOrRefused(t *testing.T) {
 		restore(t, lines[0]+lines[1], "--partial")
 		require.EqualValues(t, 2, client.DBSize(ctx).Val())
 	})
+	t.Run("some lines of a queue", func(t *testing.T) {
+		dump := dumpOf(t, "RPUSH jobs"+strings.Repeat(" e", 2500), "MSET cart:1 a cart:2 b jobs:done c")
+		require.NoError(t, client.RPush(ctx, "jobs", "live").Err())
+		lines := regexp.MustCompile(`.*"jobs".*`).FindAllString(dump, -1)
+		require.Len(t, lines, 3)
+		for _, line := range lines {
+			for _, file := range []string{line, regexp.MustCompile(`,"length":\d+`).ReplaceAllString(line, "")} { // 0.4.0 wrote no lengths
+				out, code := c.exitCode(file, "restore", "-", "--partial")
+				require.Equal(t, 1, code, out)
+				require.Contains(t, out, "--key")
+			}
+		}
+		out, code := c.exitCode(dump, "restore", "-", "--key", "jobs", "--key", "cart")
+		require.Equal(t, 1, code, out)
+		require.Contains(t, out, `--key "cart": the file has no such key`)
+		require.EqualValues(t, 1, client.LLen(ctx, "jobs").Val())
+
+		restore(t, dump, "--key", "jobs", "--prefix", "cart:")
+		require.EqualValues(t, 2500, client.LLen(ctx, "jobs").Val())
+		require.ElementsMatch(t, []string{"jobs", "cart:1", "cart:2"}, client.Keys(ctx, "*").Val())
+	})
 	t.Run("long key names", func(t *testing.T) {
 		long := strings.Repeat("k", 70_000)
 		restore(t, dumpOf(t, "SET s"+long+" v", "RPUSH l"+long+strings.Repeat(" e", 1500), "EXPIRE l"+long+" 5000", "XADD x"+long+" 1-1 f v"))

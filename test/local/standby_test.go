@@ -56,7 +56,7 @@ func TestLostReportsWhatFailoverLeftBehind(t *testing.T) {
 
 	west.mustKvctl("standby", "follow", west.httpAddress()) // it loses its primary
 	west.awaitOutput("PrimaryUnreachable", "standby", "status")
-	east.mustKvctl("redis", "SET", "added", "1")
+	east.mustKvctl("redis", "MSET", "added", "1", "both", "1")
 	east.mustKvctl("redis", "DEL", "deleted")
 	east.mustKvctl(library("late")...)
 	east.mustKvctl("user", "add", "newcomer")
@@ -64,13 +64,15 @@ func TestLostReportsWhatFailoverLeftBehind(t *testing.T) {
 	west.mustKvctl("standby", "follow", east.httpAddress())
 	west.awaitOutput("(Superseded)", "standby", "status")
 
+	west.mustKvctl("redis", "SET", "both", "2")
 	east.requireFailure("but the new primary is", "standby", "lost", "--primary", east.httpAddress())
 	east.requireFailure("check that it is the HTTP port", "standby", "lost", "--primary", "https://"+west.status().Nodes[0].HTTP)
 	lost := east.mustKvctl("standby", "lost", "--primary", west.httpAddress())
 	for _, text := range []string{`"key":"added"`, `"library":"late"`, "user newcomer", `deleted from database 0: "deleted"`} {
 		require.Contains(t, lost, text)
 	}
-	require.NotRegexp(t, "kept|early|default", lost)
+	require.Contains(t, lost, `also written on the new primary, in database 0: "both"`)
+	require.NotRegexp(t, `kept|early|default|: "added"`, lost)
 
 	require.Eventually(t, func() bool {
 		_, err := os.Stat(filepath.Join(west.dir, "secure", "extra-password"))

@@ -13,10 +13,21 @@ import (
 // ErrEmpty is returned for a file without records.
 var ErrEmpty = errors.New("the file is empty: check that the dump succeeded")
 
+// Reader holds the options for reading a file. Each may be nil.
+type Reader struct {
+	// Select chooses the keys and libraries to read. The others may be incomplete.
+	Select func(Name) bool
+	// Unverified is called with the last line of a key that may lack further lines: the line is full, and has no length.
+	Unverified func(*Record) error
+}
+
+// Each is Reader.Each without options.
+func Each(in io.Reader, f func(*Record) error) error { return Reader{}.Each(in, f) }
+
 // Each calls f for the records of a file. The lines of a stream are joined into one record, and large collections are split into
 // several.
-func Each(in io.Reader, f func(*Record) error) error {
-	j, unfinished := joiner{emit: f}, 0
+func (o Reader) Each(in io.Reader, f func(*Record) error) error {
+	j, lengths, unfinished := joiner{emit: f}, lengthChecker{unverified: o.Unverified}, 0
 	err := eachValue(in, func(number int, text []byte) error {
 		r, err := parse(number, text)
 		if err != nil {
@@ -28,8 +39,17 @@ func Each(in io.Reader, f func(*Record) error) error {
 		case lastMark:
 			unfinished--
 		}
+		if o.Select != nil && !o.Select(r.Name) {
+			return nil
+		}
+		if err := lengths.add(r); err != nil {
+			return err
+		}
 		return j.add(r)
 	})
+	if err == nil {
+		err = lengths.endKey()
+	}
 	if err == nil {
 		err = j.flush()
 	}

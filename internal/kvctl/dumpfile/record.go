@@ -59,6 +59,7 @@ type Record struct {
 	State *httpapi.StreamJSON
 
 	versioned bool
+	length    int // 0 if the line has none; see lengths.go
 }
 
 // WrapError adds the record's line and name to an error.
@@ -84,9 +85,9 @@ type line struct {
 	Stream      *httpapi.StreamJSON `json:"stream"`
 	Version     json.RawMessage     `json:"version"`
 	Page        string              `json:"page"`
-	// Listings have these fields, which a restore does not need.
-	Length json.RawMessage `json:"length"`
-	ETag   json.RawMessage `json:"etag"`
+	Length      json.RawMessage     `json:"length"`
+	// Listings have this field, which a restore does not need.
+	ETag json.RawMessage `json:"etag"`
 }
 
 func parse(number int, text []byte) (*Record, error) {
@@ -100,6 +101,7 @@ func parse(number int, text []byte) (*Record, error) {
 		return nil, notARecord(number, plainError(err))
 	}
 	r := &Record{Line: number, Size: len(text), Continued: l.Continued, State: l.Stream, versioned: l.Version != nil}
+	r.length = lengthOf(&l, text)
 	if l.Library != "" {
 		r.Name, r.Type = Name{IsLibrary: true, Key: l.Library}, Library
 		if err := exactlyOne("code", l.Code, l.CodeBase64); err != nil {

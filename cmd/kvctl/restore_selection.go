@@ -1,0 +1,59 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
+)
+
+// keySelection selects the keys of a dump by name or prefix. The zero value selects everything, including function libraries.
+type keySelection struct {
+	keys, prefixes           []string
+	foundKeys, foundPrefixes map[string]bool
+}
+
+func (s *keySelection) register(flags *pflag.FlagSet) {
+	flags.StringArrayVar(&s.keys, "key", nil, "load only this key of a dump FILE; may be repeated")
+	flags.StringArrayVar(&s.prefixes, "prefix", nil, "load only the keys of a dump FILE with this prefix; may be repeated")
+}
+
+func (s *keySelection) matches(name dumpfile.Name) bool {
+	if isAll := len(s.keys)+len(s.prefixes) == 0; isAll || name.IsLibrary {
+		return isAll
+	}
+	if s.foundKeys == nil {
+		s.foundKeys, s.foundPrefixes = map[string]bool{}, map[string]bool{}
+		for _, key := range s.keys {
+			s.foundKeys[key] = false
+		}
+	}
+	_, matches := s.foundKeys[name.Key]
+	if matches {
+		s.foundKeys[name.Key] = true
+	}
+	for _, prefix := range s.prefixes {
+		if strings.HasPrefix(name.Key, prefix) {
+			s.foundPrefixes[prefix], matches = true, true
+		}
+	}
+	return matches
+}
+
+// checkFound returns an error for each name and prefix that has matched no key.
+func (s *keySelection) checkFound() (err error) {
+	for _, key := range s.keys {
+		if !s.foundKeys[key] {
+			err = errors.Join(err, fmt.Errorf("--key %q: the file has no such key", key))
+		}
+	}
+	for _, prefix := range s.prefixes {
+		if !s.foundPrefixes[prefix] {
+			err = errors.Join(err, fmt.Errorf("--prefix %q: no key in the file starts with it", prefix))
+		}
+	}
+	return err
+}
