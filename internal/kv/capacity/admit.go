@@ -74,6 +74,8 @@ type Verdict struct {
 	CannotSpill bool
 	// Used is the live memory or the data on the volume, and Limit its maximum.
 	Used, Limit int64
+	// Cold is the data in the value files of a full volume, which Used and Limit exclude.
+	Cold int64
 	// Growth is what the write would add to the node.
 	Growth int64
 }
@@ -353,7 +355,8 @@ func (n *node) checkGauge(g gauge, d Demand, u Urgency) Verdict {
 	}
 	if g.used+g.weight*d.Growth >= g.limit {
 		v := n.refusal(g, d.Growth)
-		if v.Evicting = g.canEvictFor(d.Growth); (n.due < u.Since || v.Evicting || n.isSpilling(g)) && !u.Overdue {
+		v.Evicting = g.canEvictFor(d.Growth) || n.awaitsCleaner(g, d.Growth)
+		if (n.due < u.Since || v.Evicting || n.isSpilling(g)) && !u.Overdue {
 			return Verdict{Outcome: Wait}
 		}
 		return v
@@ -379,7 +382,7 @@ func (n *node) refusal(g gauge, growth int64) Verdict {
 	v.CannotSpill = g.resource == Memory && n.Tier.Full
 	if g.resource == Storage {
 		// The limit includes the second snapshot of the largest replica; scale it to the data alone.
-		if v.Used = n.data; g.limit > 0 {
+		if v.Used, v.Cold = n.data, n.cold; g.limit > 0 {
 			v.Limit = int64(float64(g.limit) * float64(n.data+1) / float64(g.used+2))
 		}
 	}

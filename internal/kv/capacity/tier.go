@@ -1,6 +1,9 @@
 package capacity
 
-import "sync/atomic"
+import (
+	"slices"
+	"sync/atomic"
+)
 
 // A node with tiering spills values to its volume to stay at spillAbove percent of its memory limit. Each node does that by itself,
 // so its memory does not follow the size of a partition's leader, and it counts as full only when spilling frees nothing more.
@@ -128,6 +131,19 @@ func (n *node) coldExcess() int64 {
 		return 0
 	}
 	return n.cold - n.Tier.ColdLimit
+}
+
+// CannotSpill reports whether a node that replicates the partition is short of memory because its value files are full.
+func (l *Ledger) CannotSpill(partition uint32) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.ContainsFunc(l.nodes, func(n *node) bool { return n.Tier.Full && n.isCrowded() && n.replicates(partition) })
+}
+
+// awaitsCleaner reports whether g is the volume of a cache, on which eviction and the cleaner will make room for a write. Once the value
+// files are within their limit, the volume has space for two snapshots of a full memory.
+func (n *node) awaitsCleaner(g gauge, growth int64) bool {
+	return g.resource == Storage && n.evictable > 0 && n.cold > 0 && n.Tier.ColdLimit > 0 && !n.absent && growth < n.MemoryLimit/spillableShare
 }
 
 // LacksColdSpace returns the name of a node whose value files could not hold its data if a partition that this node leads had that

@@ -100,3 +100,15 @@ func TestWriteWaitsForSpillingInsteadOfBeingRefused(t *testing.T) {
 	l.SetSpillFloor(94<<20, false)
 	require.Equal(t, Refuse, outcome(94<<20, 20<<20))
 }
+
+func TestOnlyACacheWaitsForSpaceOnItsVolume(t *testing.T) {
+	for evictable, want := range map[int64]Outcome{80 * mib: Wait, 0: Refuse} {
+		r := leading(0, 80*mib)
+		r.Cold = 800 * mib
+		l := newCache(r, evictable)
+		l.EnableTiering()
+		l.SetValueLimit(1000 * mib)
+		l.SetDisk(Disk{Known: true, DataLimit: 150 * mib})
+		require.Equal(t, want, l.Check(0, Demand{Payload: 100}, Urgency{}).Outcome)
+	}
+}

@@ -202,6 +202,8 @@ func (a *admission) refuseEarly(partition uint32, c *command.Call) bool {
 // message returns the error reply for a refusal.
 func (a *admission) message(v capacity.Verdict) string {
 	switch {
+	case v.Evicting:
+		return fmt.Sprintf("%s timed out evicting keys to make room on node %s: the command was not executed", command.ClusterDown, v.Node)
 	case v.Resource == capacity.Storage:
 		return fmt.Sprintf("DISKFULL the volume of node %s is almost full: %s; reads and deletes still work", v.Node, diskAdvice(v))
 	case v.Resource == capacity.Log:
@@ -216,8 +218,6 @@ func (a *admission) message(v capacity.Verdict) string {
 	case v.Resource == capacity.Pinned:
 		return fmt.Sprintf("%s Node %s is writing a snapshot that holds %s, and its limit is %s: try again.",
 			command.ErrOOM, v.Node, mebibytes(v.Used), mebibytes(v.Limit))
-	case v.Evicting:
-		return fmt.Sprintf("%s timed out evicting keys to make room on node %s: the command was not executed", command.ClusterDown, v.Node)
 	case v.CannotSpill:
 		return fmt.Sprintf("DISKFULL node %s has no space for more values on its volume, and its memory is full: delete data, or enlarge "+
 			"the volume; reads and deletes still work", v.Node)
@@ -235,11 +235,15 @@ func (a *admission) message(v capacity.Verdict) string {
 // diskAdvice tells the operator how to free enough storage for writes to resume.
 func diskAdvice(v capacity.Verdict) string {
 	const unit = 1 << 20
-	excess := v.Used + v.Growth - v.Limit
+	excess := v.Used + v.Growth - v.Limit + v.Limit/256
 	if v.Limit <= v.Growth {
-		return fmt.Sprintf("enlarge it or remove other files, to free at least %d MiB", (2*(v.Used+v.Growth)-v.Limit)/unit+1)
+		if excess = 2*(v.Used+v.Growth) - v.Limit; excess >= v.Cold {
+			return fmt.Sprintf("enlarge it or remove other files, to free at least %d MiB", excess/unit+1)
+		}
+	} else if v.Cold > 0 {
+		excess *= 2 // a value in memory may take space in two snapshots, but a cold one takes it once
 	}
-	return fmt.Sprintf("delete at least %d MiB of the %s of data on it, or enlarge it", (excess+v.Limit/256)/unit+1, mebibytes(v.Used))
+	return fmt.Sprintf("delete at least %d MiB of the %s of data on it, or enlarge it", excess/unit+1, mebibytes(v.Used+v.Cold))
 }
 
 func mebibytes(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20)) }

@@ -48,7 +48,7 @@ type choice struct {
 	isLocked  func(key []byte) bool
 	taken     map[location]struct{}
 	nameBytes int
-	withCold  bool             // sizes include the data in files
+	target    victimTarget
 	groups    [2]evictionGroup // for the random and the TTL policies
 	pool      []pooledKey
 	// idleSearch is the number of slots that the hand may still pass before it must find an idle key.
@@ -62,6 +62,15 @@ type pooledKey struct {
 	version uint64 // is read only for the oldest keys
 }
 
+// victimTarget is what an eviction makes room in.
+type victimTarget uint8
+
+const (
+	inMemory victimTarget = iota
+	inValueFiles
+	inResidentValues // in memory, without touching keys that are mostly cold
+)
+
 // evictionGroup holds the best of the candidates seen so far.
 type evictionGroup struct {
 	seen int
@@ -72,20 +81,29 @@ type evictionGroup struct {
 // ChooseVictims chooses keys of about the given total size, but deletes nothing. The work per call is bounded, so it may choose
 // less or nothing. The next call continues where this one stopped. The caller must hold the write lock.
 func (s *Store) ChooseVictims(now, bytes int64, isLocked func(key []byte) bool) Victims {
-	return s.chooseVictims(now, bytes, isLocked, false)
+	return s.chooseVictims(now, bytes, isLocked, inMemory)
 }
 
 // ChooseColdVictims is like ChooseVictims, but makes room in the value files, so sizes include the cold data.
 func (s *Store) ChooseColdVictims(now, bytes int64, isLocked func(key []byte) bool) Victims {
-	return s.chooseVictims(now, bytes, isLocked, true)
+	return s.chooseVictims(now, bytes, isLocked, inValueFiles)
 }
 
-func (s *Store) chooseVictims(now, bytes int64, isLocked func(key []byte) bool, withCold bool) Victims {
+// ChooseResidentVictims is like ChooseVictims, for memory that is full of values which cannot be spilled. It avoids cold keys: each
+// frees only its stub, so a few megabytes of memory would cost most of the cache.
+func (s *Store) ChooseResidentVictims(now, bytes int64, isLocked func(key []byte) bool) Victims {
+	if v := s.chooseVictims(now, bytes, isLocked, inResidentValues); len(v.Keys) > 0 {
+		return v
+	}
+	return s.ChooseVictims(now, bytes, isLocked)
+}
+
+func (s *Store) chooseVictims(now, bytes int64, isLocked func(key []byte) bool, target victimTarget) Victims {
 	x := s.evictor
 	if x == nil {
 		return Victims{}
 	}
-	c := &choice{Store: s, now: now, wanted: bytes, isLocked: isLocked, taken: map[location]struct{}{}, withCold: withCold}
+	c := &choice{Store: s, now: now, wanted: bytes, isLocked: isLocked, taken: map[location]struct{}{}, target: target}
 	_, lfuKeys := s.evictableKeys()
 	queued, passed, lap := int(x.probation.share*float64(lfuKeys)), 0, s.index.slots
 	if x.probation.failed = nil; lfuKeys > 0 {
@@ -199,7 +217,7 @@ func (c *choice) drainPool() {
 	needsMore := func() bool { return taken*poolShare < eligible && !c.isComplete() }
 	for ; ranks != 0 && needsMore(); ranks &= ranks - 1 {
 		rank, oldest := bits.TrailingZeros32(ranks), buffer[:0]
-		if len(c.Keys) > 0 && c.evictor.exceedsOutlook(rank) {
+		if len(c.Keys) > 0 && c.target != inResidentValues && c.evictor.exceedsOutlook(rank) {
 			if taken == 0 {
 				c.wanted = 0 // other partitions may have better victims now
 			}
@@ -252,6 +270,9 @@ func (c *choice) candidate(e entry) record {
 	if r == nil || !c.evictor.policies.Of(r.key()).Allows(r.expireAt()) {
 		return nil
 	}
+	if c.target == inResidentValues && c.SizeOf(r.key(), r.item()) > 2*c.ResidentSizeOf(r.key(), r.item()) {
+		return nil
+	}
 	if _, taken := c.taken[e.location()]; taken || c.isLocked(r.key()) {
 		return nil
 	}
@@ -264,7 +285,7 @@ func (c *choice) take(e entry) {
 	c.taken[e.location()] = struct{}{}
 	c.Keys, c.Versions = append(c.Keys, bytes.Clone(key)), append(c.Versions, r.version())
 	c.Victims.Bytes, c.nameBytes = c.Victims.Bytes+size, c.nameBytes+len(key)
-	if c.evictor.addSample(size); c.withCold {
+	if c.evictor.addSample(size); c.target == inValueFiles {
 		c.Victims.Bytes += c.SizeOf(key, r.item()) - size
 	}
 }

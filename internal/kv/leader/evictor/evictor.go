@@ -141,6 +141,8 @@ func (e *Evictor) Prepare() {
 	choose := (*store.Store).ChooseVictims
 	if excess <= 0 {
 		excess, choose = e.node.Ledger().ColdExcess(l.Clock().Monotonic(), l.Partition()), (*store.Store).ChooseColdVictims
+	} else if e.node.Ledger().CannotSpill(l.Partition()) {
+		choose = (*store.Store).ChooseResidentVictims
 	}
 	switch {
 	case excess <= 0:

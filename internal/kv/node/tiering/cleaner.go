@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -44,6 +45,8 @@ type cleaner struct {
 	queue    []target // the stores that have values in the selected files
 	cursor   store.Cursor
 	toCopy   int64 // from the selected files
+	// copied is the size of the copies since the files were last within their limit. It is read without the lock.
+	copied atomic.Int64
 }
 
 // pendingBytes returns the space that the cleaner is about to use, which the spiller must leave free.
@@ -88,7 +91,11 @@ func (c *cleaner) step() (more bool) {
 		return false
 	}
 	all, total, share := c.targets(), c.files.Bytes(), int64(deadShare)
-	if limit := c.limit.Load(); total+c.shared >= limit-limit/8 {
+	limit := c.limit.Load()
+	if total <= limit {
+		c.copied.Store(0)
+	}
+	if total+c.shared >= limit-limit/8 {
 		share = tightDeadShare
 	}
 	live := c.liveBytes(all, share)
@@ -211,6 +218,7 @@ func (c *cleaner) copyBatch() {
 		c.nextAt = c.config.Runtime.Clock.Monotonic() + idleInterval
 	} else {
 		c.metrics.cleaned.Add(uint64(c.transfer.Bytes()))
+		c.copied.Add(c.transfer.Bytes())
 		c.toCopy -= c.transfer.Bytes()
 		c.install(t)
 	}

@@ -118,16 +118,18 @@ const (
 	minFiles, batchBytes = 32, 5 << 18
 )
 
-// Space returns the size of the value files, and the free space that the cleaner needs.
+// Space returns the size of the value files, and the free space that the cleaner needs. Its copies beyond the files' limit come
+// out of that reserve, and so not out of the space for snapshots.
 func (s *Service) Space() (size, reserve int64) {
-	return s.files.Bytes(), reservedFiles * s.config.FileBytes
+	size, reserve = s.files.Bytes(), reservedFiles*s.config.FileBytes
+	return size, reserve - min(max(size-s.limit.Load(), 0), s.cleaner.copied.Load(), reserve)
 }
 
 // updateLimit sets the limit so that the volume keeps space for two snapshots of a full memory. Memory therefore runs out first, where
 // eviction can make room, and deletes always find space in the log.
 func (s *Service) updateLimit() {
 	limit := int64(math.MaxInt64 / 2)
-	size, reserve := s.Space()
+	size, reserve := s.files.Bytes(), reservedFiles*s.config.FileBytes
 	if space, known := s.config.Space(); known {
 		limit = max(size+space-2*s.config.Ledger.Usage().Limit-reserve, 0)
 	}
