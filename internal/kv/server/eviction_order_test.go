@@ -90,6 +90,7 @@ func TestFirstFillingKeepsTheKeysThatRedisKeeps(t *testing.T) {
 	awaitIdle(4)
 	for _, s := range servers {
 		fill := func(c client) (oldKept, newKept int) {
+			require.NoError(t, c.SetDeadline(time.Time{})) // the connection has waited for the other servers
 			require.Equal(t, "OK", c.do("CONFIG", "SET", "maxmemory-policy", s.policy))
 			c.do("SELECT", s.newDatabase)
 			c.forKeys("SET", "new", newKeys, value, "EX", "86400")

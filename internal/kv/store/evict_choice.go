@@ -171,6 +171,7 @@ func (c *choice) visitHand() {
 	}
 	slot := x.handSlot
 	x.handSlot++
+	isSearching := c.idleSearch > 0
 	c.idleSearch--
 	e, u := seg.slots[slot], seg.uses.get(slot)
 	if e == 0 || x.onlyVolatile && !e.expires() {
@@ -182,7 +183,7 @@ func (c *choice) visitHand() {
 	}
 	if x.schemes.has(byFrequency) && x.isIdle(u, by) && c.candidate(e) != nil {
 		c.idleSearch = idleSearchSlots
-	} else if c.idleSearch > 0 && (by == byFrequency || by == byRecency) {
+	} else if isSearching && (by == byFrequency || by == byRecency) {
 		return
 	}
 	switch {

@@ -223,6 +223,17 @@ func TestVolatilePolicyBesideAnotherKeepsKeysWithoutTTL(t *testing.T) {
 	}
 }
 
+func TestSearchForIdleKeysLowersNoCount(t *testing.T) {
+	s := withPolicy("allkeys-lfu", "")
+	for i := range 3000 {
+		if s.Set(numberedKey(i), nil, 0); i < 100 {
+			s.RecordUse(numberedKey(i), false)
+		}
+		shrinkTo(t, 200, s)
+	}
+	require.Equal(t, 100, survivors(s, 0, 100))
+}
+
 func TestReplayedKeysDoNotCountAsRecent(t *testing.T) {
 	s := withPolicy("allkeys-lru", "")
 	s.AgeUses(1, true)
