@@ -9,8 +9,8 @@ import (
 // are ordered by their versions. That is the order of their last writes, which a replica also knows for the time before it recorded uses.
 //
 // Five bits allow only 32 stamps. When they run low, the neighboring generations with the fewest keys are merged, and a sweep over the
-// index frees their stamps (use_aging.go). A merged generation has at most an eighth of the keys, so the order is equally precise whether
-// a cache turns over in a second or in a month.
+// index frees their stamps (use_aging.go). A merged generation has up to about an eighth of the keys, so the order is equally precise
+// whether a cache turns over in a second or in a month.
 const (
 	stamps = int(policyBits) + 1
 	// Once there are mergeAbove generations, they are merged into mergeInto. The other stamps last until the sweep has ended.
@@ -87,7 +87,7 @@ func (g *generations) merge(keys []int) {
 	for g.len > mergeInto {
 		at := 0
 		for i := range g.len - 2 {
-			if keys[i]+keys[i+1] < keys[at]+keys[at+1] {
+			if g.mergeCost(keys, i) < g.mergeCost(keys, at) {
 				at = i
 			}
 		}
@@ -106,6 +106,15 @@ func (g *generations) merge(keys []int) {
 			}
 		}
 	}
+}
+
+// mergeCost returns the size of generation i with the next. A long pause between them counts extra, because the new keys would look old.
+func (g *generations) mergeCost(keys []int, i int) int {
+	cost, ended, began := keys[i]+keys[i+1], g.list[i].until, g.list[i+1].from
+	if keys[i] > 0 && keys[i+1] > 0 && began > ended && began-ended > g.list[g.len-1].from-began {
+		cost += censusKeys / poolShare
+	}
+	return cost
 }
 
 // freeRetired makes the retired stamps available again. No key may have them any more.
