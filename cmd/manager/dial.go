@@ -129,6 +129,7 @@ type unreachableNode struct{ err error }
 
 func (n unreachableNode) Status(context.Context) (*cluster.NodeStatus, error)          { return nil, n.err }
 func (n unreachableNode) PublishMap(context.Context, *cluster.Map) error               { return n.err }
+func (n unreachableNode) HintAddresses(context.Context, cluster.HintAddresses) error   { return n.err }
 func (n unreachableNode) CreateReplica(context.Context, cluster.CreateReplica) error   { return n.err }
 func (n unreachableNode) ChangeConfig(context.Context, cluster.ChangeConfig) error     { return n.err }
 func (n unreachableNode) TransferLeader(context.Context, cluster.TransferLeader) error { return n.err }

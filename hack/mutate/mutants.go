@@ -5,7 +5,7 @@ import "slices"
 // mutants lists all mutants in table order.
 var mutants = slices.Concat(
 	logMutants, replicaMutants, splitMutants, mergeMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants, usersMutants,
-	accessMutants, layoutMutants, standbyMutants,
+	accessMutants, layoutMutants, standbyMutants, dnsMutants,
 	operatorMutants, txnMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants,
 )
 

@@ -17,6 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/resp"
+	"github.com/ringkv/ringkv/internal/kv/server"
 )
 
 // newConsole creates the web console and registers the endpoint from which other nodes fetch this node's report.
@@ -31,7 +32,7 @@ func (f *flags) newConsole(
 	c := console.New(console.Options{
 		Node: n, Metrics: metrics, Kind: kindOf, Namespace: namespace, Object: object, RESPPort: respPort,
 		Dial: func(clusterID string, m *cluster.Member) console.Peer {
-			return admin.NewPeer(clusterID, m, o.DialTLS, func() bool { return !n.RequiresPeerTLS() })
+			return server.PeerDialer(n, o).Dial(clusterID, m)
 		},
 		Slow:   func() []console.SlowCommand { return slowCommands(redis) },
 		Logins: func() []console.Login { return consoleLogins(redis) },

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -351,6 +352,12 @@ func (t *simTransport) SendSnapshot(ctx context.Context, to cluster.NodeID, head
 func (t *simTransport) Linked(to cluster.NodeID) bool {
 	return t.open(to) != nil && t.peers[to].linked()
 }
+
+// HintAddress implements node.Transport. Simulated machines have only names.
+func (t *simTransport) HintAddress(cluster.NodeID, netip.Addr) {}
+
+// Address implements node.Transport.
+func (t *simTransport) Address(id cluster.NodeID) string { return t.peer(id).address }
 
 // SetSnapshotRate implements node.Transport.
 func (t *simTransport) SetSnapshotRate(int64) {}

@@ -191,6 +191,11 @@ func (ac adminClient) TransferLeader(_ context.Context, q cluster.TransferLeader
 	return ac.callInBurst(func(ctx context.Context, a cluster.Admin) error { return a.TransferLeader(ctx, q) })
 }
 
+// HintAddresses implements cluster.Admin.
+func (ac adminClient) HintAddresses(_ context.Context, q cluster.HintAddresses) error {
+	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.HintAddresses(ctx, q) })
+}
+
 // ChangeLayout implements cluster.Admin.
 func (ac adminClient) ChangeLayout(_ context.Context, q cluster.ChangeLayout) error {
 	return ac.call(func(ctx context.Context, a cluster.Admin) error { return a.ChangeLayout(ctx, q) })

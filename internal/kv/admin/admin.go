@@ -96,6 +96,7 @@ func NewHandler(a cluster.Admin) http.Handler {
 		mux.HandleFunc("POST "+usersPath, queryHandler(users.ChangeUsers))
 	}
 	mux.HandleFunc("POST /admin/map", commandHandler(func(ctx context.Context, m cluster.Map) error { return a.PublishMap(ctx, &m) }))
+	mux.HandleFunc("POST /admin/hint-addresses", commandHandler(a.HintAddresses))
 	mux.HandleFunc("POST /admin/create-replica", commandHandler(a.CreateReplica))
 	mux.HandleFunc("POST /admin/change-config", commandHandler(a.ChangeConfig))
 	mux.HandleFunc("POST /admin/transfer-leader", commandHandler(a.TransferLeader))

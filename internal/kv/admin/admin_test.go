@@ -40,6 +40,9 @@ func (a *fakeAdmin) RemoveReplica(_ context.Context, r cluster.RemoveReplica) er
 func (a *fakeAdmin) SplitPartition(_ context.Context, r cluster.SplitPartition) error {
 	return a.record(r)
 }
+func (a *fakeAdmin) HintAddresses(_ context.Context, r cluster.HintAddresses) error {
+	return a.record(r)
+}
 func (a *fakeAdmin) ChangeLayout(_ context.Context, r cluster.ChangeLayout) error {
 	return a.record(r)
 }
@@ -88,6 +91,7 @@ func TestAdminCallsRoundTrip(t *testing.T) {
 		cluster.TransferLeader{ClusterID: "c", Partition: 1, To: 2},
 		cluster.RemoveReplica{ClusterID: "c", Partition: 1, ID: 1},
 		cluster.SoleVoter{ClusterID: "c", Partition: 1, ID: 1, ExpectedIndex: 7},
+		cluster.HintAddresses{ClusterID: "c", Peers: []cluster.AddressHint{{Node: "n", IP: "::1"}}},
 		"drain",
 	}
 	require.NoError(t, c.PublishMap(ctx, &m))
@@ -96,6 +100,7 @@ func TestAdminCallsRoundTrip(t *testing.T) {
 	require.NoError(t, c.TransferLeader(ctx, want[3].(cluster.TransferLeader)))
 	require.NoError(t, c.RemoveReplica(ctx, want[4].(cluster.RemoveReplica)))
 	require.NoError(t, c.ForceSoleVoter(ctx, want[5].(cluster.SoleVoter)))
+	require.NoError(t, c.HintAddresses(ctx, want[6].(cluster.HintAddresses)))
 	require.NoError(t, c.Drain(ctx))
 	require.Equal(t, want, s.requests)
 }

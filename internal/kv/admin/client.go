@@ -47,29 +47,34 @@ var (
 
 // NewClient returns a client for the peer port at address (host:port). Calls are bounded by their context, and dialing
 // times out after two seconds.
-func NewClient(address string) *Client { return newClient("http", address, new(http.Transport)) }
+func NewClient(address string) *Client { return NewTLSClient(address, nil, nil) }
 
-// NewTLSClient is like NewClient but uses TLS. It calls config (see pki.ClientConfig) for every connection. If the node
-// does not support TLS, the client falls back to plaintext only if plain is not nil and returns true.
+// NewTLSClient is like NewClient but uses TLS, unless config is nil. It calls config (see pki.ClientConfig) for every connection. If
+// the node does not support TLS, the client falls back to plaintext only if plain is not nil and returns true.
 func NewTLSClient(address string, config func() *tls.Config, plain func() bool) *Client {
-	return newClient("https", address, &http.Transport{
-		DialTLSContext: func(ctx context.Context, network, address string) (net.Conn, error) {
-			ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
-			defer cancel()
-			return pki.Dial(ctx, func(ctx context.Context) (net.Conn, error) { return dial(ctx, network, address) },
-				config(), plain != nil && plain())
-		},
-	})
+	return newClient(address, func() string { return address }, config, plain)
 }
 
 const dialTimeout = 2 * time.Second
 
-func dial(ctx context.Context, network, address string) (net.Conn, error) {
-	return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, network, address)
-}
-
-func newClient(scheme, address string, t *http.Transport) *Client {
-	t.DialContext, t.MaxIdleConnsPerHost, t.IdleConnTimeout = dial, 2, 30*time.Second
+// newClient returns a client for the node named address, which calls target for the host:port of each connection.
+func newClient(address string, target func() string, config func() *tls.Config, plain func() bool) *Client {
+	dial := func(ctx context.Context) (net.Conn, error) {
+		return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", target())
+	}
+	t := &http.Transport{
+		MaxIdleConnsPerHost: 2, IdleConnTimeout: 30 * time.Second,
+		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
+	}
+	scheme := "http"
+	if config != nil {
+		scheme = "https"
+		t.DialTLSContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, 2*dialTimeout)
+			defer cancel()
+			return pki.Dial(ctx, dial, config(), plain != nil && plain())
+		}
+	}
 	return &Client{
 		base: scheme + "://" + address,
 		path: "/admin/",
@@ -116,6 +121,11 @@ func (c *Client) PartitionState(ctx context.Context, partition uint32) (*cluster
 // PublishMap implements cluster.Admin.
 func (c *Client) PublishMap(ctx context.Context, m *cluster.Map) error {
 	return c.do(ctx, http.MethodPost, "map", m, nil)
+}
+
+// HintAddresses implements cluster.Admin.
+func (c *Client) HintAddresses(ctx context.Context, r cluster.HintAddresses) error {
+	return c.do(ctx, http.MethodPost, "hint-addresses", r, nil)
 }
 
 // CreateReplica implements cluster.Admin.

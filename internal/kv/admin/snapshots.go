@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -101,13 +102,20 @@ type Peer struct{ *Client }
 
 var _ backup.Remote = Peer{}
 
-// NewPeer returns a client for a cluster member. config provides the TLS configuration, and is nil if this node has no
-// certificate. plain reports whether falling back to plaintext is allowed.
-func NewPeer(clusterID string, m *cluster.Member, config func() *tls.Config, plain func() bool) Peer {
-	c := NewClient(m.PeerAddress)
-	if config != nil {
-		c = NewTLSClient(m.PeerAddress, config, plain)
-	}
+// PeerDialer creates the clients with which a node calls other members.
+type PeerDialer struct {
+	// Address returns the host:port at which the node reaches a member, or "" to use the one in the cluster map. The name in the map
+	// may still resolve to the member's previous pod.
+	Address func(cluster.NodeID) string
+	// TLS is nil if the node has no certificate. AllowsPlain reports whether it may fall back to plaintext.
+	TLS         func() *tls.Config
+	AllowsPlain func() bool
+}
+
+// Dial returns a client for a member. It does not connect.
+func (d PeerDialer) Dial(clusterID string, m *cluster.Member) Peer {
+	id, address := m.ID, m.PeerAddress
+	c := newClient(address, func() string { return cmp.Or(d.Address(id), address) }, d.TLS, d.AllowsPlain)
 	c.path = "/peer/"
 	c.header = http.Header{headerCluster: {clusterID}, headerTo: {string(m.ID)}}
 	return Peer{c}

@@ -23,6 +23,7 @@ type wireTypes struct {
 	RemoveReplica  RemoveReplica
 	SoleVoter      SoleVoter
 	ChangeLayout   ChangeLayout
+	HintAddresses  HintAddresses
 	ChangeUsers    ChangeUsers
 	UsersStatus    UsersStatus
 	BackupsStatus  BackupsStatus

@@ -78,6 +78,8 @@ type NodeStatus struct {
 	LayoutAttempt LayoutAttempt     `json:"layoutAttempt,omitzero"`
 	// Standby is nil unless the cluster has, had or is a standby.
 	Standby *StandbyStatus `json:"standby,omitempty"`
+	// Unreachable lists the members that the node is not connected with, sorted by ID.
+	Unreachable []UnreachablePeer `json:"unreachable,omitempty"`
 	// Problems are human-readable descriptions of faults, such as a full disk (see DiskFullPrefix) or a corrupt log.
 	Problems []string `json:"problems,omitempty"`
 
@@ -273,6 +275,7 @@ type Admin interface {
 	// PublishMap gives the node a map. A node without a cluster becomes a member and creates the replicas that Initial
 	// assigns to it.
 	PublishMap(ctx context.Context, m *Map) error
+	HintAddresses(ctx context.Context, r HintAddresses) error
 	CreateReplica(ctx context.Context, r CreateReplica) error
 	ChangeConfig(ctx context.Context, r ChangeConfig) error
 	TransferLeader(ctx context.Context, r TransferLeader) error

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"reflect"
+	"slices"
 	"sync"
 	"time"
 
@@ -286,10 +287,11 @@ func (c *Coordinator) result(in Input, d Decision, events []Event) Result {
 
 // requeueAfter returns the delay until the next pass, or 0 to wait for a change.
 func (c *Coordinator) requeueAfter(d Decision) time.Duration {
+	changes := slices.ContainsFunc(d.Steps, func(s Step) bool { return s.Addresses == nil }) // hints repeat while a link is broken
 	switch {
 	case d.Converged && len(d.Steps) == 0:
 		return 0
-	case len(d.Steps) > 0 || d.Remaining.Active > 0 || d.Remaining.Cleanups > 0 || d.Remaining.Splits > 0 || d.Remaining.Merges > 0:
+	case changes || d.Remaining.Active > 0 || d.Remaining.Cleanups > 0 || d.Remaining.Splits > 0 || d.Remaining.Merges > 0:
 		return c.config.PassInterval
 	}
 	return c.config.HeartbeatInterval

@@ -220,6 +220,8 @@ type Health struct {
 	// Colocated counts, by MemberSlot.Machine, the partitions that have so many replicas on that machine that they would
 	// lose their quorum with it. It is nil if there are none.
 	Colocated map[string]int
+	// BrokenLinks lists the pairs of responding members that are not connected. No third node may be stopped while there are any.
+	BrokenLinks []cluster.BrokenLink
 }
 
 // AllAvailable reports whether every partition has a leader with a quorum.

@@ -27,6 +27,12 @@ func (g *group) mayLead(r cluster.Replica) bool {
 	return n != nil && !n.status.Draining && n.active() && g.inSync(r.ID) && g.brokenReason(r) == "" && !g.outdated(r)
 }
 
+// isWarmingUp reports whether the voter's node responds, but must not be given leadership yet.
+func (g *group) isWarmingUp(r cluster.Replica) bool {
+	n := g.v.nodes[r.Node]
+	return n != nil && n.slot.WarmingUp
+}
+
 // planLeaders balances leadership conservatively: only when every member has been up for a while and every group is
 // fully replicated, a few partitions at a time, and with a cooldown per partition. Until then, leaders elected after a
 // failure stay where they are.
@@ -62,12 +68,12 @@ func (p *planner) planLeaders() {
 
 // isStable reports whether the cluster is healthy and idle, and all members have been up for LeaderBalanceDelay.
 func (p *planner) isStable() bool {
-	if len(p.rejected) > 0 || len(p.Steps) > 0 {
+	if len(p.rejected) > 0 || len(p.Steps) > 0 || len(p.brokenLinks()) > 0 {
 		return false
 	}
 	for _, member := range p.m.Members {
 		n := p.nodes[member.ID]
-		if n == nil || !n.active() || n.status.Draining || n.status.Revision != p.m.Revision {
+		if n == nil || !n.active() || n.status.Draining || n.slot.WarmingUp || n.status.Revision != p.m.Revision {
 			return false
 		}
 		up := p.in.Observation[n.slot.Name].UpSince

@@ -112,3 +112,29 @@ func TestReplicaAwaitingUpgradeIsKept(t *testing.T) {
 	}
 	require.Zero(t, w.last.Health.Leaders["n1"])
 }
+
+func TestNodeThatWarmsUpIsGivenNoLeadership(t *testing.T) {
+	for _, replicas := range []int{1, 3} { // with one replica, a move has to transfer leadership
+		spec := smallSpec()
+		spec.Partitions = 16
+		w, slots := newHarness(t, spec), makeSlots(4)
+		w.setSpec(replicas, slots[:3]...)
+		w.runUntilConverged(100)
+
+		slots[3].WarmingUp = true
+		w.setSpec(replicas, slots...)
+		for range 200 {
+			require.Zero(t, w.pass().Health.Leaders["n3"])
+		}
+		require.NotZero(t, w.last.Members[3].Replicas)
+		require.Empty(t, w.last.Blocked, "waiting is no fault")
+
+		slots[3].WarmingUp = false
+		w.setSpec(replicas, slots...)
+		for range 100 {
+			w.pass()
+		}
+		w.requireConverged()
+		require.Equal(t, 4, w.last.Health.Leaders["n3"])
+	}
+}

@@ -261,7 +261,11 @@ func (mv *move) removeExtra() {
 		return
 	}
 	if old.ID == mv.leader.ID {
-		if !mv.transferLeadership() {
+		switch {
+		case mv.transferLeadership():
+		case slices.ContainsFunc(mv.config.Voters, mv.isWarmingUp):
+			mv.p.note("partition %d: %s leads until clients can reach its successor", mv.partition, mv.p.displayName(old.Node))
+		default:
 			mv.p.wait("partition %d: no replica can take over leadership from %s yet", mv.partition, mv.p.displayName(old.Node))
 		}
 		return
@@ -330,7 +334,7 @@ func (mv *move) unsafeToRemove(old cluster.Replica, voters []cluster.Replica) st
 func (mv *move) transferLeadership() bool {
 	var to *cluster.Replica
 	for _, r := range mv.config.Voters {
-		if r.ID == mv.leader.ID || !slices.Contains(mv.want, r.Node) || !mv.mayLead(r) {
+		if r.ID == mv.leader.ID || !slices.Contains(mv.want, r.Node) || !mv.mayLead(r) || mv.isWarmingUp(r) {
 			continue
 		}
 		if to == nil || mv.p.leaderCount(r.Node) < mv.p.leaderCount(to.Node) {

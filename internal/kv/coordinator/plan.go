@@ -66,6 +66,7 @@ func (p *planner) reconcile() {
 	p.planRemovals()
 	p.planReplacements()
 	p.Converged = p.converged()
+	p.planAddressHints()
 }
 
 func (p *planner) converged() bool {
@@ -159,7 +160,7 @@ func (p *planner) event(reason, format string, args ...any) {
 
 // fillStatus fills in Health and Members.
 func (p *planner) fillStatus() {
-	p.Health = Health{Partitions: len(p.groups), Leaders: map[string]int{}, Lacking: map[string]int{}}
+	p.Health = Health{Partitions: len(p.groups), Leaders: map[string]int{}, Lacking: map[string]int{}, BrokenLinks: p.brokenLinks()}
 	led := map[cluster.NodeID]int{}
 	for _, g := range p.groups {
 		if g.available {

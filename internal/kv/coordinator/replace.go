@@ -34,6 +34,11 @@ var othersRespond = predicate{"OthersAnswer", func(s subject) (string, bool) {
 			return member.Name + " is stopping", false
 		}
 	}
+	for _, link := range s.brokenLinks() {
+		if link.From != s.slot && link.To != s.slot {
+			return link.String() + " cannot reach each other", false
+		}
+	}
 	return "all other nodes respond", true
 }}
 

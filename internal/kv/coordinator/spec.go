@@ -26,6 +26,8 @@ type MemberSlot struct {
 	// Replace requests that the slot's volume be replaced with an empty one. Result.Replacements reports when that is
 	// safe.
 	Replace bool
+	// WarmingUp is true while clients may not reach the node at its advertised addresses yet. It gets replicas, but no leadership.
+	WarmingUp bool
 }
 
 // QuorumLoss is the policy for a two-replica group that has permanently lost one replica.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 // Step is one idempotent call to one node. Exactly one of the requests is set.
@@ -13,14 +14,15 @@ type Step struct {
 	MemberSlot string // the node to call
 	Note       string // human-readable reason
 
-	Map    *cluster.Map
-	Create *cluster.CreateReplica
-	Change *cluster.ChangeConfig
-	Leader *cluster.TransferLeader
-	Remove *cluster.RemoveReplica
-	Sole   *cluster.SoleVoter
-	Split  *cluster.SplitPartition
-	Layout *cluster.ChangeLayout
+	Map       *cluster.Map
+	Create    *cluster.CreateReplica
+	Change    *cluster.ChangeConfig
+	Leader    *cluster.TransferLeader
+	Remove    *cluster.RemoveReplica
+	Sole      *cluster.SoleVoter
+	Split     *cluster.SplitPartition
+	Layout    *cluster.ChangeLayout
+	Addresses *cluster.HintAddresses
 
 	// Proof justifies a Remove or Sole request.
 	Proof []Check
@@ -47,6 +49,8 @@ func (s Step) Do(ctx context.Context, node cluster.Admin) error {
 		return node.ChangeLayout(ctx, *s.Layout)
 	case s.Split != nil:
 		return node.SplitPartition(ctx, *s.Split)
+	case s.Addresses != nil:
+		return node.HintAddresses(ctx, *s.Addresses)
 	}
 	return fmt.Errorf("empty step: %w", cluster.ErrInvalid)
 }
@@ -80,6 +84,8 @@ func (s Step) String() string {
 		return fmt.Sprintf("%s: change the database layout to %s", s.MemberSlot, s.Layout.Databases)
 	case s.Split != nil:
 		return fmt.Sprintf("%s: partition %d: split half of its slots into partition %d", s.MemberSlot, s.Split.Partition, s.Split.Into)
+	case s.Addresses != nil:
+		return fmt.Sprintf("%s: dial %s by IP address", s.MemberSlot, units.Plural(len(s.Addresses.Peers), "peer"))
 	}
 	return s.MemberSlot + ": nothing"
 }

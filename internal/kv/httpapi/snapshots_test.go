@@ -328,11 +328,12 @@ func TestPeerCallsCheckRecipient(t *testing.T) {
 	nodes := startCluster(t, 3, 1, 3)
 	m, _ := nodes[0].Node.Cluster()
 	member := *m.Member(nodes[1].Node.ID())
-	_, err := admin.NewPeer(m.ClusterID, &member, nil, nil).LedPartitions(context.Background())
+	peers := admin.PeerDialer{Address: func(cluster.NodeID) string { return "" }}
+	_, err := peers.Dial(m.ClusterID, &member).LedPartitions(context.Background())
 	require.NoError(t, err)
-	_, err = admin.NewPeer("another", &member, nil, nil).LedPartitions(context.Background())
+	_, err = peers.Dial("another", &member).LedPartitions(context.Background())
 	require.ErrorIs(t, err, cluster.ErrWrongCluster)
 	member.PeerAddress = nodes[2].Options.PeerAddress
-	_, err = admin.NewPeer(m.ClusterID, &member, nil, nil).LedPartitions(context.Background())
+	_, err = peers.Dial(m.ClusterID, &member).LedPartitions(context.Background())
 	require.ErrorIs(t, err, cluster.ErrConflict)
 }

@@ -35,7 +35,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	}
 	n.addRestoreStatus(s)
 	s.Lockout = n.Users().Lockout()
-	s.Standby = n.role.Status()
+	s.Standby, s.Unreachable = n.role.Status(), n.peers.unreachable()
 	if n.opts.PeerTLS != nil {
 		s.PeerTLS = n.opts.PeerTLS()
 	}
@@ -231,3 +231,11 @@ func (n *Node) MemoryLimit() uint64 { return uint64(n.admission.ledger.Usage().L
 
 // MemoryPeak returns the peak memory use of the data since the node started.
 func (n *Node) MemoryPeak() uint64 { return uint64(n.admission.ledger.Usage().Peak) }
+
+// HintAddresses implements cluster.Admin.
+func (n *Node) HintAddresses(_ context.Context, req cluster.HintAddresses) error {
+	if err := n.router.CheckClusterID(req.ClusterID); err != nil {
+		return err
+	}
+	return n.peers.applyHints(req.Peers)
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -16,6 +17,8 @@ import (
 // Transport is the node's interface to its peers. *transport.Transport implements it over TCP.
 type Transport interface {
 	SetPeers(addresses map[cluster.NodeID]string)
+	HintAddress(id cluster.NodeID, ip netip.Addr)
+	Address(id cluster.NodeID) string
 	SetSnapshotRate(bytesPerSecond int64)
 	Send(to cluster.NodeID, msgs []transport.Message)
 	SendForward(to cluster.NodeID, req *transport.ForwardRequest) error

@@ -1,7 +1,9 @@
 package node
 
 import (
+	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -72,4 +74,37 @@ func (p *peerSet) connect() {
 	}
 	p.mux.SetPeers(slices.Sorted(maps.Keys(addresses)))
 	p.transport.SetPeers(addresses)
+}
+
+// unreachable returns the members that this node should be connected with, but is not.
+func (p *peerSet) unreachable() (peers []cluster.UnreachablePeer) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.m == nil || p.m.Member(p.rt.ID) == nil {
+		return nil
+	}
+	stats := sync.OnceValue(p.transport.Stats)
+	for _, member := range p.m.Members {
+		if member.ID == p.rt.ID || member.State == cluster.MemberLost || p.transport.Linked(member.ID) {
+			continue
+		}
+		unreachable := cluster.UnreachablePeer{Node: member.ID}
+		if err := stats().Peers[member.ID].DialError; err != nil {
+			unreachable.Error = err.Error()
+		}
+		peers = append(peers, unreachable)
+	}
+	return peers
+}
+
+// applyHints has the transport try the given addresses.
+func (p *peerSet) applyHints(hints []cluster.AddressHint) error {
+	for _, hint := range hints {
+		ip, err := netip.ParseAddr(hint.IP)
+		if err != nil {
+			return fmt.Errorf("%.64q is not an IP address: %w", hint.IP, cluster.ErrInvalid)
+		}
+		p.transport.HintAddress(hint.Node, ip)
+	}
+	return nil
 }

@@ -29,7 +29,7 @@ func newBackupManager(n *node.Node, o *Options) *backup.Manager {
 			return standby.Find(ctx, o.Node.StandbyAccess(), r)
 		},
 		Dial: func(clusterID string, m *cluster.Member) backup.Remote {
-			return admin.NewPeer(clusterID, m, o.Node.DialTLS, func() bool { return !n.RequiresPeerTLS() })
+			return PeerDialer(n, o.Node).Dial(clusterID, m)
 		},
 	})
 }

@@ -73,3 +73,8 @@ func New(n *node.Node, o Options) *Server {
 	s.API = httpapi.NewAPIServer(api, o.Audit)
 	return s
 }
+
+// PeerDialer returns the dialer for calls from n, which was opened with o, to the peer ports of other members.
+func PeerDialer(n *node.Node, o *node.Options) admin.PeerDialer {
+	return admin.PeerDialer{Address: n.Transport().Address, TLS: o.DialTLS, AllowsPlain: func() bool { return !n.RequiresPeerTLS() }}
+}

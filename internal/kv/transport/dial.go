@@ -23,20 +23,13 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 	t := &p.t.config.Timing
 	backoff := t.RetryMin
 	down := time.Now()
-	// Alternate between the configured address and the peer's observed address, if it has one.
-	useObserved := false
-	for ; ctx.Err() == nil; useObserved = !useObserved {
-		target := address
-		if seen := p.observedAddress(address); useObserved && seen != "" {
-			target = seen
-		}
-		s, err := p.dial(ctx, target, address)
+	for ctx.Err() == nil {
+		s, err := p.dialAny(ctx, address)
 		if err != nil {
 			if ctx.Err() != nil {
 				return
 			}
-			p.counters.dialFailures.Add(1)
-			p.logDialFailure(target, down, err)
+			p.logDialFailure(address, down, err)
 		} else {
 			p.logLimiter.reset()
 			up := time.Now()
@@ -45,7 +38,7 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 				backoff = t.RetryMin
 			}
 			if ctx.Err() == nil {
-				p.t.config.Logger.Info("lost connection to peer", "peer", p.id.Short(), "address", target, "error", err)
+				p.t.config.Logger.Info("lost connection to peer", "peer", p.id.Short(), "address", s.conn.RemoteAddr().String(), "error", err)
 			}
 		}
 		wait := time.NewTimer(backoff/2 + rand.N(backoff/2+1))
@@ -54,10 +47,24 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 		case <-wait.C:
 			backoff = min(backoff*3/2, t.RetryMax)
 		case <-p.redial:
-			backoff, useObserved = t.RetryMin, false // the next attempt uses the observed address
+			backoff = t.RetryMin
 		}
 		wait.Stop()
 	}
+}
+
+// dialAny tries each known address of the peer once. If all fail, it returns the error for the configured one.
+func (p *peer) dialAny(ctx context.Context, address string) (s *outStream, err error) {
+	for _, target := range p.takeTargets(address) {
+		if s, err = p.dial(ctx, target, address); err == nil || ctx.Err() != nil {
+			return s, err
+		}
+		p.counters.dialFailures.Add(1)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.dialError = err
+	return nil, err
 }
 
 // logDialFailure logs a rejection immediately, and other failures only if they persist, since nodes start and stop at
@@ -77,7 +84,7 @@ func (p *peer) logDialFailure(address string, down time.Time, err error) {
 // maxHandshakeBytes bounds the handshake response.
 const maxHandshakeBytes = 16 << 10
 
-// dial connects to target, the peer's configured or observed address, and performs the handshake.
+// dial connects to target and performs the handshake. address is the peer's configured one.
 func (p *peer) dial(ctx context.Context, target, address string) (*outStream, error) {
 	if p.t.config.ClusterID() == "" {
 		return nil, errors.New("this node is not part of a cluster yet")
@@ -154,6 +161,7 @@ func (p *peer) handshake(conn net.Conn, address string) (*outStream, error) {
 		return nil, err
 	}
 	limited.N = math.MaxInt64
+	p.t.applyHints(h.Get(headerHints))
 	return &outStream{p: p, conn: conn, idleReader: live, r: r, session: h.Get(headerSession), since: time.Now()}, nil
 }
 

@@ -17,7 +17,7 @@ import (
 //	Ringkv-Protocol: 1                  Ringkv-Protocol: 1
 //	Ringkv-Cluster: 0123456789abcdef    Ringkv-From: <responding node>
 //	Ringkv-From: <dialing node>         Ringkv-Session: <its process>
-//	Ringkv-To: <expected node>
+//	Ringkv-To: <expected node>          Ringkv-Hints: <node>=<IP address>,...
 //	Ringkv-Session: <dialing process>
 //	Ringkv-Attempt: 12
 //
@@ -44,6 +44,7 @@ const (
 	headerTo       = "Ringkv-To"
 	headerSession  = "Ringkv-Session"
 	headerAttempt  = "Ringkv-Attempt"
+	headerHints    = "Ringkv-Hints" // optional; see address.go
 
 	// protocolVersion is incremented when the frame or snapshot format changes. A dialer that supports several versions
 	// lists them, separated by commas, and the responder chooses.

@@ -147,6 +147,9 @@ func (s *inStream) acceptHandshake() error {
 	for _, h := range [][2]string{{headerProtocol, protocolVersion}, {headerFrom, string(t.config.Self)}, {headerSession, t.session}} {
 		b.WriteString(h[0] + ": " + h[1] + "\r\n")
 	}
+	if hints := t.encodeHints(s.p.id); hints != "" {
+		b.WriteString(headerHints + ": " + hints + "\r\n")
+	}
 	b.WriteString("\r\n")
 	if _, err := io.WriteString(s.conn, b.String()); err != nil {
 		return err

@@ -2,7 +2,7 @@ package transport
 
 import (
 	"context"
-	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"time"
@@ -28,6 +28,8 @@ type peer struct {
 
 	mu            sync.Mutex
 	address       string                // "" unless listed in SetPeers; guarded by mu, like all fields below
+	hint          netip.Addr            // for the next round of dialing; see address.go
+	dialError     error                 // of the last round; nil while connected
 	stop          context.CancelFunc    // stops dialLoop
 	stopped       chan struct{}         // closed when dialLoop has returned; nil if never started
 	queues        [frameTypes]sendQueue // by frame type
@@ -111,6 +113,7 @@ func (p *peer) linked() bool {
 func (p *peer) setOut(s *outStream) {
 	p.mu.Lock()
 	p.out, p.breakReported = s, false
+	p.hint, p.dialError = netip.Addr{}, nil
 	p.upgradeToTLS()
 	p.mu.Unlock()
 	p.counters.connects.Add(1)
@@ -152,10 +155,7 @@ func (p *peer) setIn(s *inStream) bool {
 	}
 	p.upgradeToTLS()
 	p.mu.Unlock()
-	select {
-	case p.redial <- struct{}{}: // the peer is up, so skip the backoff
-	default:
-	}
+	p.skipBackoff() // the peer is up
 	return true
 }
 
@@ -197,23 +197,11 @@ func (p *peer) dropRequests() {
 	p.counters.repliesDropped.Add(uint64(p.queues[frameReplies].clear()))
 }
 
-// observedAddress returns the source host of the inbound connection with the port of address, or "" if there is no such
-// connection. It helps when a pod has a new IP address and DNS still returns the old one.
-func (p *peer) observedAddress(address string) string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.in == nil {
-		return ""
+func (p *peer) skipBackoff() {
+	select {
+	case p.redial <- struct{}{}:
+	default:
 	}
-	host, _, err := net.SplitHostPort(p.in.conn.RemoteAddr().String())
-	if err != nil {
-		return ""
-	}
-	_, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return ""
-	}
-	return net.JoinHostPort(host, port)
 }
 
 func (p *peer) unreachable() {

@@ -96,21 +96,6 @@ func (t *Transport) sendSnapshot(ctx context.Context, to cluster.NodeID, header 
 	return err
 }
 
-// dialTarget returns the address to dial for a peer and its configured address, which is "" if it is not listed in
-// SetPeers. For a connected peer, the target is the connection's remote address.
-func (t *Transport) dialTarget(to cluster.NodeID) (target, address string) {
-	p := t.peer(to)
-	if p == nil {
-		return "", ""
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.out != nil {
-		return p.out.conn.RemoteAddr().String(), p.address
-	}
-	return p.address, p.address
-}
-
 // revocableReader is a reader whose source can be detached. It is needed because an http.Client may keep reading a
 // request body after Do has returned.
 type revocableReader struct {

@@ -36,6 +36,8 @@ type PeerStats struct {
 	// Connects counts the connections made to the peer, DialFailures the
 	// attempts that failed, Broken the connections that broke.
 	Connects, DialFailures, Broken uint64
+	// DialError is why the last attempt to connect failed. It is nil while the outbound connection is up.
+	DialError error
 
 	BytesSent, BytesReceived       uint64
 	FramesSent, FramesReceived     uint64 // excluding heartbeats
@@ -116,7 +118,7 @@ func (p *peer) stats() PeerStats {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s.Connected, s.Linked = p.out != nil, p.linked()
+	s.Connected, s.Linked, s.DialError = p.out != nil, p.linked(), p.dialError
 	if p.out != nil {
 		s.OutSince = p.out.since
 	}

@@ -64,6 +64,8 @@ func (ch *checker) isCoveredByOtherCheck(what string) bool {
 		return slices.ContainsFunc(ch.partitions, func(p target.Partition) bool { return p.Leader == nil })
 	case "WritesRejected", "KeysFillMemory", "NothingToEvict":
 		return node(func(n *target.Node) bool { return n.Status != nil && n.Status.MemoryFull() })
+	case "NodesDisconnected":
+		return len(ch.brokenLinks()) > 0
 	case "NodeProblems":
 		return node(func(n *target.Node) bool { return n.Status != nil && len(n.Status.Problems) > 0 })
 	}

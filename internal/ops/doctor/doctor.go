@@ -42,7 +42,7 @@ func Examine(o *target.Observation, program string) []Finding {
 		return e.findings
 	}
 	for _, check := range []func(*checker){
-		(*checker).checkCoordinator, (*checker).checkNodes, (*checker).checkBlockedDrains, (*checker).checkLeaders,
+		(*checker).checkCoordinator, (*checker).checkNodes, (*checker).checkLinks, (*checker).checkBlockedDrains, (*checker).checkLeaders,
 		(*checker).checkReplication, (*checker).checkCorruption, (*checker).checkCapacity, (*checker).checkClusterMaps,
 		(*checker).checkRestarts, (*checker).checkLag, (*checker).checkZones, (*checker).checkReplicationFactor,
 		(*checker).checkVersions, (*checker).checkAccess, (*checker).checkCertificates, (*checker).checkBackups,

@@ -33,6 +33,12 @@ func TestExamineFindings(t *testing.T) {
 			want: []string{"node n2 is down: dial tcp n2:7000: connect: connection refused",
 				"fewer than 3 healthy replicas for 16 partitions: 0, 1, 2, 3, 4 and 11 more"},
 		},
+		"two followers cannot reach each other": {
+			inject: func(o *target.Observation) {
+				o.Nodes[1].Status.Unreachable = []cluster.UnreachablePeer{{Node: o.Nodes[2].Status.Node, Error: "dial tcp n3:7000: i/o timeout"}}
+			},
+			want: []string{"may cost the quorum: n2 and n3; n2 reports: dial tcp n3:7000: i/o timeout"},
+		},
 		"election in progress": {
 			inject: func(o *target.Observation) {
 				for _, n := range o.Nodes {

@@ -27,6 +27,7 @@ var advice = map[string]string{
 	"Unavailable":           "bring back the nodes that are down",
 	"NodesUnreachable":      "allow the operator to reach port 7000 of the pods: KUBECTL get networkpolicies",
 	"NodesDown":             "find out why Kubernetes is not running the pods: KUBECTL get events --sort-by=.lastTimestamp",
+	"NodesDisconnected":     "check the network, and any firewall or network policy, between the peer ports of those nodes",
 	"PodsRefused":           "adjust the pods to fit the quotas and limits in the message: KUBECTL edit OBJECT",
 	"CopiesMissing":         "bring back the nodes that are down; replicas that are being rebuilt need no action: PROGRAM rebalance",
 	"VolumeLost": "find out why the volume was lost; its replicas are rebuilt automatically, and PROGRAM rebalance shows the " +

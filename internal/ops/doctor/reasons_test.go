@@ -16,7 +16,7 @@ import (
 var benignReasons = []string{
 	"AllPartitionsAvailable", "AsExpected", "Balanced", "Complete", "Moving", "PodsStarting", "ReplacingVolume",
 	"ResizingVolumes", "Restarting", "Restorable", "Running", "ScalingIn", "ScalingOut", "Splitting", "Stopping",
-	"Applying", "CheckingImage", "ExposingNodes", "Merging", "ChangingDatabases",
+	"Applying", "CheckingImage", "ExposingNodes", "Merging", "ChangingDatabases", "WarmingUp",
 }
 
 func TestEveryReasonHasAdvice(t *testing.T) {

@@ -77,6 +77,9 @@ type node struct {
 	keyLoad    []uint32
 	multiSlot  *cluster.MultiSlotTraffic
 
+	unreachable  []cluster.UnreachablePeer
+	addressHints []cluster.AddressHint
+
 	layout        ring.LayoutChange
 	layoutAttempt cluster.LayoutAttempt
 }

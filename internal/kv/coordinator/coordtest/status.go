@@ -14,7 +14,7 @@ func (n *node) status() *cluster.NodeStatus {
 		DiskTotal: n.diskTotal, DiskFree: n.diskFree, MemoryLimit: n.memory, Draining: n.draining, BatchFormat: n.format, UsersRevision: n.users,
 		Load: n.keyLoad, Replicas: []cluster.ReplicaStatus{}, BackupFormat: n.restore.format, Restore: n.restoreProgress(),
 		LayoutChange: n.layout, LayoutAttempt: n.layoutAttempt,
-		MultiSlot: n.multiSlot,
+		MultiSlot: n.multiSlot, Unreachable: n.unreachable,
 	}
 	if n.m != nil {
 		s.ClusterID, s.Epoch, s.Revision = n.m.ClusterID, n.m.Epoch, n.m.Revision

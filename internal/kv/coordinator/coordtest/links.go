@@ -1,0 +1,35 @@
+package coordtest
+
+import (
+	"context"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// SetUnreachable makes a node report that it does not reach the nodes in the given member slots. Replication is not affected, as if
+// none of them were a leader.
+func (c *Cluster) SetUnreachable(slot string, peers ...string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := c.nodes[slot]
+	n.unreachable = nil
+	for _, peer := range peers {
+		n.unreachable = append(n.unreachable, cluster.UnreachablePeer{Node: c.nodes[peer].id, Error: "i/o timeout"})
+	}
+}
+
+// AddressHints returns the hints that a node received last.
+func (c *Cluster) AddressHints(slot string) []cluster.AddressHint {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Clone(c.nodes[slot].addressHints)
+}
+
+// HintAddresses implements cluster.Admin.
+func (a *admin) HintAddresses(ctx context.Context, q cluster.HintAddresses) error {
+	return a.invoke(ctx, "HintAddresses", func(n *node) error {
+		n.addressHints = q.Peers
+		return nil
+	})
+}
