@@ -1,6 +1,8 @@
 package v1alpha1
 
 import (
+	"time"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -141,6 +143,15 @@ type KVClusterSpec struct {
 	// +optional
 	HoldFormat bool `json:"holdFormat,omitempty"`
 
+	// Seconds that a new pod must have been ready before it is given leadership, and before a rolling
+	// restart or a drain stops the next pod. It must cover the time that DNS caches and load balancers
+	// take to learn the pod's address.
+	// +kubebuilder:default=35
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=3600
+	// +optional
+	MinReadySeconds *int32 `json:"minReadySeconds,omitempty"`
+
 	// Secrets with credentials for pulling the image. Changing them triggers a rolling restart.
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=map
@@ -276,6 +287,17 @@ type KVClusterSpec struct {
 func (s *KVClusterSpec) DesiredNodes() int32 {
 	step := max(s.NodesMultipleOf, 1)
 	return (s.Nodes + step - 1) / step * step
+}
+
+// DefaultMinReady is the default of MinReadySeconds. CoreDNS commonly caches answers for 30 seconds.
+const DefaultMinReady = 35 * time.Second
+
+// MinReady returns MinReadySeconds, or its default.
+func (s *KVClusterSpec) MinReady() time.Duration {
+	if s.MinReadySeconds == nil {
+		return DefaultMinReady
+	}
+	return time.Duration(*s.MinReadySeconds) * time.Second
 }
 
 // ReadMode determines how reads are served.

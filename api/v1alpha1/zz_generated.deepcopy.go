@@ -499,6 +499,11 @@ func (in *KVClusterSpec) DeepCopyInto(out *KVClusterSpec) {
 	in.Storage.DeepCopyInto(&out.Storage)
 	out.Failover = in.Failover
 	in.Rebalance.DeepCopyInto(&out.Rebalance)
+	if in.MinReadySeconds != nil {
+		in, out := &in.MinReadySeconds, &out.MinReadySeconds
+		*out = new(int32)
+		**out = **in
+	}
 	if in.ImagePullSecrets != nil {
 		in, out := &in.ImagePullSecrets, &out.ImagePullSecrets
 		*out = make([]corev1.LocalObjectReference, len(*in))

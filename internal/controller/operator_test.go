@@ -198,11 +198,14 @@ func (e *testEnv) countingClient(inner client.WithWatch) client.Client {
 // partitions is the partition count of test clusters. It is small to keep rebalancing fast.
 const partitions = 16
 
-// create creates the KVCluster "demo".
+// create creates the KVCluster "demo". Its pods do not warm up, unless spec says so.
 func (e *testEnv) create(ctx context.Context, spec string) {
 	e.t.Helper()
 	c := e.parseCluster("demo", cmp.Or(spec, "{}"))
 	e.Expect(unstructured.SetNestedField(c.Object, int64(partitions), "spec", "partitions")).To(Succeed())
+	if !strings.Contains(spec, "minReadySeconds") {
+		e.Expect(unstructured.SetNestedField(c.Object, int64(0), "spec", "minReadySeconds")).To(Succeed())
+	}
 	e.Expect(api.Create(ctx, c)).To(Succeed())
 }
 

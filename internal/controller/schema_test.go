@@ -43,6 +43,7 @@ func TestSchema(t *testing.T) {
 		b.Expect(c.Spec.ReplicationFactor).To(BeEquivalentTo(3))
 		b.Expect(c.Spec.Partitions).To(BeZero(), "the partition count is derived from the node count")
 		b.Expect(c.Spec.VirtualNodes).To(BeEquivalentTo(128))
+		b.Expect(c.Spec.MinReadySeconds).To(HaveValue(BeEquivalentTo(v1alpha1.DefaultMinReady.Seconds())))
 		b.Expect(c.Spec.Reads).To(Equal(v1alpha1.ReadLease))
 		b.Expect(c.Spec.Sync).To(Equal(v1alpha1.SyncAlways))
 		b.Expect(c.Spec.Compaction.Operations).To(BeEquivalentTo(100_000))
@@ -96,6 +97,7 @@ func TestSchema(t *testing.T) {
 		"a named backup that may be missing": {`{restore: {url: "s3://acme", backup: night, ifNoBackup: StartEmpty}}`,
 			"remove backup and time"},
 		"an invalid databases value":  {`{databases: [0]}`, "databases"},
+		"a negative warm-up":          {`{minReadySeconds: -1}`, "should be greater than or equal to 0"},
 		"no virtual nodes":            {`{virtualNodes: 0}`, "should be greater than or equal to 1"},
 		"an unknown read mode":        {`{reads: Dirty}`, "Unsupported value"},
 		"an unknown sync mode":        {`{sync: Never}`, "Unsupported value"},

@@ -623,6 +623,16 @@ spec:
                 x-kubernetes-validations:
                 - message: maxLoss must be at least 10s
                   rule: duration(self) >= duration('10s')
+              minReadySeconds:
+                default: 35
+                description: |-
+                  Seconds that a new pod must have been ready before it is given leadership, and before a rolling
+                  restart or a drain stops the next pod. It must cover the time that DNS caches and load balancers
+                  take to learn the pod's address.
+                format: int32
+                maximum: 3600
+                minimum: 0
+                type: integer
               networkPolicy:
                 description: |-
                   If set, the operator creates a NetworkPolicy for the pods. Some network plugins do not enforce

@@ -1,6 +1,7 @@
 package kvcluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -15,7 +16,8 @@ import (
 
 // Drains, node pool upgrades and autoscalers consult only the PodDisruptionBudget, which counts ready pods. A pod with an empty
 // or outdated volume is ready long before its replicas are in sync. So the budget allows no disruption from the moment a replica is
-// missing, which is before the pod becomes ready again, until the nodes confirm that all are in sync.
+// missing, which is before the pod becomes ready again, until the nodes confirm that all are in sync and connected, and the
+// pod has warmed up.
 
 // applyBudget applies the PodDisruptionBudget, or deletes it if the cluster has a single node.
 func (r *Reconciler) applyBudget(ctx context.Context, s *scope) error {
@@ -72,7 +74,17 @@ func (s *scope) mayEvictUnready() bool {
 	if len(unready) == 1 && s.result.Health.Lacking[unready[0].Name] > 0 && s.result.Health.LacksAtMost(unready[0].Name) {
 		return true
 	}
+	if len(unready) == 1 && s.warmUp.includes(unready[0].Name) && s.result.Health.FullyRedundant() &&
+		s.stopDelay(unready[0].Name) == "" && s.toReplace() == nil && s.othersMissing(unready[0].Name) == "" {
+		return true // the budget is closed only for this pod, which may never become ready
+	}
 	return len(unready) > 0 && !slices.ContainsFunc(unready, func(pod *corev1.Pod) bool { return isNodeUp(s.result, pod.Name) })
+}
+
+// stopDelay returns why the other nodes cannot take over from the named pod even if their replicas are in sync, or "". An empty name
+// stands for any pod. s.result must not be nil.
+func (s *scope) stopDelay(pod string) string {
+	return cmp.Or(describeBrokenLinks(s.result, pod), s.warmUp.delaysStopOf(pod, s.result))
 }
 
 // toleratesDisruption reports whether one more pod can be evicted without harm.
@@ -83,7 +95,7 @@ func (s *scope) toleratesDisruption() bool {
 		return unchanged
 	case !p.Initialized, s.maintenance.stopped:
 		return true
-	case s.situation().missingReplicas() != "":
+	case s.situation().missingReplicas() != "", s.stopDelay("") != "":
 		return false
 	case slices.ContainsFunc(p.Replacements, func(r coordinator.Removal) bool { return coordinator.DescribeFailures(r.Proof) == "" }):
 		return false // replaceVolume is about to delete a volume

@@ -29,6 +29,7 @@ const (
 	reasonScalingOut             = "ScalingOut"
 	reasonScalingIn              = "ScalingIn"
 	reasonPodsStarting           = "PodsStarting"
+	reasonWarmingUp              = "WarmingUp"
 	reasonRestarting             = "Restarting"
 	reasonReplacingVolume        = "ReplacingVolume"
 	reasonResizingVolumes        = "ResizingVolumes"
@@ -61,6 +62,7 @@ const (
 	reasonPromoteSet             = "PromoteSet"
 	reasonPodsRefused            = "PodsRefused"
 	reasonNodesDown              = "NodesDown"
+	reasonNodesDisconnected      = "NodesDisconnected"
 	reasonNodeProblems           = "NodeProblems"
 	reasonAsExpected             = "AsExpected"
 )
@@ -96,6 +98,7 @@ type conditionInput struct {
 	// electionGrace. This is not reported as an outage.
 	electing  bool
 	routing   serviceRouting
+	warmUp    warmUp
 	backups   *backupObservation // nil without spec.backup
 	isStandby bool               // the cluster is not the primary
 	restoring *restoreProgress   // nil unless a restore is in progress
@@ -216,6 +219,8 @@ func (in conditionInput) podProgress() condition.Value {
 		return condition.True(reasonExposingNodes, "waiting for the external address of Service %s", joinLimited(in.unexposed))
 	case in.applying != "":
 		return condition.True(reasonApplying, "%s", in.applying)
+	case in.warmUp.replacements() != "":
+		return condition.True(reasonWarmingUp, "%s", in.warmUp.replacements())
 	default:
 		return condition.False(reasonComplete, "the cluster matches its spec")
 	}
@@ -258,6 +263,8 @@ func (in conditionInput) rebalanced() condition.Value {
 		return condition.False(reasonScalingIn, "scaling in to %d nodes, %d still have a pod%s", in.wanted, in.replicas, in.keptMessage())
 	case len(in.joining()) > 0:
 		return condition.False(reasonScalingOut, "not yet members: %s", joinLimited(in.joining()))
+	case len(p.Health.BrokenLinks) > 0 && (!in.maintenance.settling || in.maintenance.disconnectedFor >= electionGrace):
+		return condition.False(reasonNodesDisconnected, "%s%s", describeBrokenLinks(p, ""), doNotRemoveWarning)
 	case !p.Health.AllFull() && in.maintenance.settling:
 		// An election is in progress. Replicas that were in sync a moment ago still are.
 	case !p.Health.AllAvailable():

@@ -36,8 +36,11 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 		ctrl.LoggerFrom(ctx).Error(err, "cannot read the cluster record")
 		return nil
 	}
+	now := r.Clock()
+	runner.arrivals.update(s.pods, record.Map, isStarting(s.oldStatus.Conditions), now)
+	s.warmUp = runner.arrivals.warmUp(s.pods, s.kvc.Spec.MinReady(), now)
 	if !s.isStopped() { // a stopped cluster has no nodes to query
-		s.slots = r.memberSlots(ctx, s, record.Map)
+		s.slots = r.memberSlots(ctx, s, record.Map, runner.last)
 	}
 	spec := coordinatorSpec(s.kvc, s.slots)
 	spec.Settings.RequirePeerTLS = s.peerTLS // takes effect once all nodes support it
@@ -101,8 +104,8 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 }
 
 // memberSlots returns a slot for every ordinal that the spec, the StatefulSet or the cluster map uses. All slots are
-// queried; those at or above spec.nodes should leave.
-func (r *Reconciler) memberSlots(ctx context.Context, s *scope, m *cluster.Map) []coordinator.MemberSlot {
+// queried; those at or above spec.nodes should leave. m and last, the coordinator's previous result, may be nil.
+func (r *Reconciler) memberSlots(ctx context.Context, s *scope, m *cluster.Map, last *coordinator.Result) []coordinator.MemberSlot {
 	n := max(s.wanted(), s.liveReplicas())
 	if m != nil {
 		for _, member := range m.Members {
@@ -111,7 +114,10 @@ func (r *Reconciler) memberSlots(ctx context.Context, s *scope, m *cluster.Map) 
 			}
 		}
 	}
-	replace := s.toReplace()
+	replace, exposed := s.toReplace(), len(s.externalHosts()) > 0
+	if replace != nil && s.replacementDelay(replace, last) != "" {
+		replace = nil // with two replicas, the coordinator would remove one at once
+	}
 	slots := make([]coordinator.MemberSlot, n)
 	for i := range slots {
 		name := objects.PodName(s.kvc.Name, i)
@@ -122,6 +128,7 @@ func (r *Reconciler) memberSlots(ctx context.Context, s *scope, m *cluster.Map) 
 		}
 		slots[i].Replace, slots[i].OutsideAddress = pod == replace, s.externalAddress(i)
 		slots[i].Machine = pod.Spec.NodeName
+		slots[i].WarmingUp = s.warmUp.includes(name) || exposed && slots[i].OutsideAddress == ""
 		// Use the pod's IP, because DNS may still return its previous address.
 		if ip := pod.Status.PodIP; ip != "" {
 			slots[i].PeerAddress = net.JoinHostPort(ip, strconv.Itoa(objects.PortPeer))

@@ -74,6 +74,20 @@ func (in conditionInput) missingReplicas() string {
 	return "partitions are missing a replica: " + joinLimited(out) + doNotRemoveWarning
 }
 
+// describeBrokenLinks describes the running nodes that are not connected, apart from the one named except, or returns "".
+func describeBrokenLinks(result *coordinator.Result, except string) string {
+	var pairs []string
+	for _, link := range result.Health.BrokenLinks {
+		if link.From != except && link.To != except {
+			pairs = append(pairs, link.String())
+		}
+	}
+	if len(pairs) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("these nodes cannot reach each other on port %d: %s", objects.PortPeer, joinLimited(pairs))
+}
+
 func (in conditionInput) podOf(slot string) *corev1.Pod {
 	for _, pod := range in.pods {
 		if pod.Name == slot {

@@ -132,7 +132,7 @@ func (r *Reconciler) pollFinalBackup(ctx context.Context, s *scope) (made *clust
 	if r.Clock().Before(deleted) {
 		return nil, "", nil
 	}
-	nodes.Publish(nodes.NewClient(s.oldStatus.ClusterID, r.memberSlots(ctx, s, nil)))
+	nodes.Publish(nodes.NewClient(s.oldStatus.ClusterID, r.memberSlots(ctx, s, nil, nil)))
 	status, err := nodes.BackupStatus(ctx, nodeclient.BackupFastPollInterval)
 	if err == nil {
 		if last := newestComplete(status); last != nil && nodeclient.IsRestorable(last) && last.Taken >= cluster.MillisOf(deleted) {

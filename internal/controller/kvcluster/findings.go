@@ -24,6 +24,7 @@ var severity = []string{
 	reasonVolumeLost,
 	reasonPodsRefused,
 	reasonNodesDown,
+	reasonNodesDisconnected,
 	reasonCopiesMissing,
 	string(coordinator.ReasonReplicaRefused),
 	reasonWritesRejected,
@@ -118,6 +119,9 @@ func (in conditionInput) findings() []condition.Finding {
 	down := in.down(available.Status == metav1.ConditionUnknown)
 	if len(down) > 0 {
 		add(reasonNodesDown, in.afterPendingClaims(joinLimited(down)))
+	}
+	if in.maintenance.disconnectedFor > podGrace {
+		add(reasonNodesDisconnected, describeBrokenLinks(in.result, ""))
 	}
 	if missing := in.missingReplicas(); missing != "" && len(down) == 0 && in.maintenance.missingLong && !in.result.Progress.Active {
 		add(reasonCopiesMissing, missing)

@@ -33,6 +33,8 @@ type maintenanceState struct {
 	starting, settling bool
 	// missingLong and waitsLong are true if replicas have been missing, or moves blocked, for longer than startGrace.
 	missingLong, waitsLong bool
+	// disconnectedFor is how long there have been running nodes that cannot reach each other.
+	disconnectedFor time.Duration
 }
 
 // conditionTimers records when each named condition last became true.
@@ -74,6 +76,7 @@ func (s *scope) applyGracePeriods(runner *coordinatorRunner, seen *coordinator.R
 	notFull := runner.timers.since("not whole", seen.Initialized && !h.AllFull(), now)
 	u.settling = notFull < electionGrace && meta.IsStatusConditionTrue(s.oldStatus.Conditions, v1alpha1.ConditionRebalanced)
 	u.missingLong = notFull > startGrace
+	u.disconnectedFor = runner.timers.since("disconnected", len(h.BrokenLinks) > 0, now)
 	u.waitsLong = runner.timers.since("moves wait", waitReason, now) > startGrace
 	for id := range strings.FieldsSeq(s.kvc.Annotations[annotationReplacedNodes]) {
 		runner.replaced[cluster.NodeID(id)] = true

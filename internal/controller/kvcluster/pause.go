@@ -15,7 +15,7 @@ func (r *Reconciler) reconcilePaused(ctx context.Context, s *scope) error {
 			return err
 		}
 	}
-	s.replicas, s.requeueAfter = s.liveReplicas(), kubeutil.IdleRequeueInterval
+	s.replicas, s.requeueAfter = s.liveReplicas(), kubeutil.Sooner(kubeutil.IdleRequeueInterval, s.warmUp.remaining)
 	s.maintenance.stopped = s.statefulSet != nil && s.replicas == 0
 	runner := r.runners.getOrStart(s.kvc)
 	runner.nodes.Publish(s.newNodeClient(runner))

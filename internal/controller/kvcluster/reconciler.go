@@ -201,6 +201,7 @@ func (r *Reconciler) chooseRequeue(_ context.Context, s *scope) error {
 		s.requeueAfter = min(s.requeueAfter, standbyPollInterval)
 	}
 	s.requeueAfter = kubeutil.Sooner(s.requeueAfter, s.routing.remaining)
+	s.requeueAfter = kubeutil.Sooner(s.requeueAfter, s.warmUp.remaining)
 	return nil
 }
 

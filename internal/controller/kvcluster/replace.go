@@ -66,6 +66,10 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 		s.maintenance.replacing = pod.Name + " is stopping and will restart with an empty volume"
 		return nil
 	}
+	if delay := s.replacementDelay(pod, s.result); delay != "" {
+		s.maintenance.replacing = fmt.Sprintf("the volume of %s will be replaced next; first, %s", pod.Name, delay)
+		return nil
+	}
 	proof := coordinator.Removal{Proof: []coordinator.Check{{Message: "the status of the nodes is unavailable"}}}
 	if s.result != nil {
 		for _, p := range s.result.Replacements {
@@ -120,6 +124,15 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 	r.event(s, corev1.EventTypeNormal, "VolumeReplaced", "Replace",
 		"replacing the volume of %s and rebuilding its replicas from the other nodes: %s", pod.Name, coordinator.Describe(proof.Proof))
 	return nil
+}
+
+// replacementDelay describes the pods that must warm up before the volume of pod is replaced, or returns "". A node that is down or
+// stopping has no leadership to pass on, so its repair does not wait.
+func (s *scope) replacementDelay(pod *corev1.Pod, result *coordinator.Result) string {
+	if pod.DeletionTimestamp != nil || !isNodeUp(result, pod.Name) {
+		return ""
+	}
+	return s.warmUp.delaysStopOf(pod.Name, result)
 }
 
 // recordReplaced updates annotationReplacedNodes, and removes it once those members have left the cluster map. The annotation affects

@@ -31,6 +31,11 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 	if why != "" && s.maintenance.pod != nil && !s.maintenance.broken {
 		s.maintenance.pod, s.maintenance.waiting = nil, why
 	}
+	if pod := s.maintenance.pod; pod != nil && isNodeUp(s.result, pod.Name) {
+		if why := s.stopDelay(pod.Name); why != "" {
+			s.maintenance.pod, s.maintenance.waiting = nil, why
+		}
+	}
 	if s.heldImage != "" && s.maintenance.pod != nil && !s.maintenance.broken {
 		s.maintenance.pod, s.maintenance.waiting = nil, "spec.image has not been accepted"
 	}

@@ -19,13 +19,19 @@ const routingDelay = 2 * time.Second
 type serviceRouting struct {
 	noReadyPod bool
 	remaining  time.Duration // of routingDelay
-	starting   bool          // the cluster has not been available since it was created, restored or resumed
+	starting   bool          // see isStarting
+}
+
+// isStarting reports whether the cluster has not been available since it was created, restored or resumed.
+func isStarting(conditions []metav1.Condition) bool {
+	available := meta.FindStatusCondition(conditions, v1alpha1.ConditionAvailable)
+	return available == nil || isPlanned(available.Reason)
 }
 
 // observeRouting derives the state of the client Service from the pods and the previous conditions.
 func observeRouting(pods map[int]*corev1.Pod, previous []metav1.Condition, timers conditionTimers, now time.Time) serviceRouting {
 	was := meta.FindStatusCondition(previous, v1alpha1.ConditionAvailable)
-	out := serviceRouting{noReadyPod: true, starting: was == nil || isPlanned(was.Reason)}
+	out := serviceRouting{noReadyPod: true, starting: isStarting(previous)}
 	var readyFor time.Duration
 	for _, pod := range pods { // a Service falls back to terminating pods that are still ready
 		for _, c := range pod.Status.Conditions {

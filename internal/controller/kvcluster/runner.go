@@ -50,6 +50,7 @@ type coordinatorRunner struct {
 	restarted  types.UID
 	replaced   map[cluster.NodeID]bool
 	podFailure podEvent
+	arrivals   podArrivals
 	// backupSearch is the last search for the backup to restore, or nil.
 	backupSearch *backupSearch
 	// onOpenShift is true once the namespace is known to have a range of user IDs.

@@ -146,7 +146,7 @@ func (s *scope) situation() conditionInput {
 		claims: s.claims, maintenance: s.maintenance, growing: s.growing, paused: s.kvc.Spec.Rebalance.Paused,
 		reconciliationPaused: s.kvc.Spec.Paused, unexposed: s.external.pending, ignoredFields: s.ignoredFields(),
 		result: s.result, coordinatorErr: s.coordinatorErr,
-		backups: s.backups, restoring: s.restoring, isStandby: s.isStandby(), routing: s.routing,
+		backups: s.backups, restoring: s.restoring, isStandby: s.isStandby(), routing: s.routing, warmUp: s.warmUp,
 		electing: s.electing && meta.IsStatusConditionTrue(s.oldStatus.Conditions, v1alpha1.ConditionAvailable),
 	}
 }

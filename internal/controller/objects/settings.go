@@ -117,5 +117,8 @@ func withoutState(s *spec) *spec {
 	out.Restore, out.Stopped, out.Paused, out.Rebalance.Paused = nil, false, false, false
 	out.Follow, out.Promote = nil, nil
 	out.Pod, out.Databases = v1alpha1.PodSpec{}, cmp.Or(s.Databases, v1alpha1.DatabasesSpread)
+	if s.MinReady() == v1alpha1.DefaultMinReady {
+		out.MinReadySeconds = nil // as in the backups of releases before 0.5.0
+	}
 	return &out
 }
