@@ -18,7 +18,7 @@ import (
 // backupSpecs tests recovery after everything but the backups is lost.
 func backupSpecs() {
 	It("is deleted with its volumes and restored with every acknowledged write", Label("delete", "backup"), func(ctx SpecContext) {
-		Expect(env.S3Image).NotTo(BeEmpty(), "RINGKV_S3_IMAGE is not set: `make e2e` builds it")
+		Expect(env.SupportImage).NotTo(BeEmpty(), "RINGKV_SUPPORT_IMAGE is not set: `make e2e` builds it")
 		cluster := fixture.Ready(ctx)
 		DeferCleanup(func(SpecContext) { fixture.MarkDirty() })
 		location := env.StartStore(ctx)

@@ -21,7 +21,7 @@ import (
 func standbySpecs() {
 	It("switches over to a standby in another namespace", Label("standby"), func(ctx SpecContext) {
 		const east, west, name = framework.Namespace, framework.Namespace + "-west", "shop"
-		Expect(env.S3Image).NotTo(BeEmpty(), "RINGKV_S3_IMAGE is not set: `make e2e` builds it")
+		Expect(env.SupportImage).NotTo(BeEmpty(), "RINGKV_SUPPORT_IMAGE is not set: `make e2e` builds it")
 		fixture.Clear(ctx)
 		fixture.Prepare(ctx)
 		DeferCleanup(func(SpecContext) { fixture.MarkDirty() })

@@ -96,6 +96,7 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 	orphanSpecs()
 	backupSpecs()
 	standbySpecs()
+	rolloutSpecs()
 	evictionSpecs()
 	tieringSpecs()
 	queueSpecs()

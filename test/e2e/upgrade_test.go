@@ -10,6 +10,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
@@ -35,19 +36,21 @@ func nodeUpgradeSpecs() {
 			})
 			recorder.UnderLoad(ctx, cluster, "nodes upgraded", framework.MaxPause, func() {
 				format := cluster.MustGet(ctx).Status.LogFormat
+				raisesFormat := format < formats.Latest
 				changeImage(ctx, cluster, env.Image, true, "Ready")
-				cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionUpgradePending, "FormatHeld")
+				if raisesFormat {
+					cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionUpgradePending, "FormatHeld")
+				}
+				// Nodes before 0.5.0 find each other only through DNS.
+				Expect(cluster.UpdateSpec(ctx, defaultWarmUp)).To(Succeed())
 				changeImage(ctx, cluster, env.PreviousImage, true, "Progressing=false")
 				Expect(cluster.MustGet(ctx).Status.LogFormat).To(Equal(format))
+				Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.MinReadySeconds = new(int32(0)) })).To(Succeed())
 				changeImage(ctx, cluster, env.Image, true, "Ready")
 				runMaintenance(ctx, cluster, "upgrade", "finalize")
-
-				framework.Step("the old image is refused")
-				before := containerInstances(ctx, cluster)
-				Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = env.PreviousImage })).To(Succeed())
-				cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionStalled, "ImageTooOld")
-				changeImage(ctx, cluster, env.Image, false, "Ready")
-				Expect(containerInstances(ctx, cluster)).To(Equal(before))
+				if raisesFormat {
+					expectPreviousImageRefused(ctx, cluster)
+				}
 				cluster.WaitRebalanced(ctx, framework.Rebalanced)
 				cluster.ExpectTopology(ctx)
 				setAccess(ctx, cluster, v1alpha1.AccessOptional)
@@ -59,6 +62,15 @@ func nodeUpgradeSpecs() {
 				setAccess(ctx, cluster, v1alpha1.AccessRequired)
 			})
 		}, SpecTimeout(15*time.Minute))
+}
+
+func expectPreviousImageRefused(ctx context.Context, cluster *framework.Cluster) {
+	framework.Step("the old image is refused")
+	before := containerInstances(ctx, cluster)
+	Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = env.PreviousImage })).To(Succeed())
+	cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionStalled, "ImageTooOld")
+	changeImage(ctx, cluster, env.Image, false, "Ready")
+	Expect(containerInstances(ctx, cluster)).To(Equal(before))
 }
 
 // installOperator returns once no manager with another image is left.

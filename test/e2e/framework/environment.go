@@ -33,8 +33,8 @@ type Environment struct {
 	Image string
 	// PreviousImage is like Image, but has an earlier kvnode. It may be empty.
 	PreviousImage string
-	// S3Image is the image of an S3-compatible store: see test/e2e/s3.
-	S3Image string
+	// SupportImage has the programs test/e2e/s3 and test/e2e/apps.
+	SupportImage string
 	// Root is the repository root, and Artifacts the directory for diagnostics and reports.
 	Root, Artifacts string
 
@@ -44,7 +44,7 @@ type Environment struct {
 	paused sync.Map // Kubernetes node name to *sync.RWMutex; see pauseLock
 }
 
-// NewEnvironment reads KUBECONFIG, RINGKV_IMAGE, RINGKV_PREVIOUS_IMAGE, RINGKV_S3_IMAGE, HELM,
+// NewEnvironment reads KUBECONFIG, RINGKV_IMAGE, RINGKV_PREVIOUS_IMAGE, RINGKV_SUPPORT_IMAGE, HELM,
 // KUBECTL, DOCKER and RINGKV_ARTIFACTS. The programs default to those on the PATH.
 func NewEnvironment() (*Environment, error) {
 	e := &Environment{
@@ -52,7 +52,7 @@ func NewEnvironment() (*Environment, error) {
 		kubeconfig: os.Getenv("KUBECONFIG"),
 
 		PreviousImage: os.Getenv("RINGKV_PREVIOUS_IMAGE"),
-		S3Image:       os.Getenv("RINGKV_S3_IMAGE"),
+		SupportImage:  os.Getenv("RINGKV_SUPPORT_IMAGE"),
 		kubectl:       envOr("KUBECTL", "kubectl"),
 		helm:          envOr("HELM", "helm"),
 		docker:        envOr("DOCKER", "docker"),

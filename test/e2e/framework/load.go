@@ -10,7 +10,6 @@ import (
 	"github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -35,55 +34,29 @@ type Load struct {
 	pod string
 }
 
-// StartLoad starts the load against the KVCluster's Service and waits until every key is written. The pod runs on the
-// control plane, which no scenario disrupts.
+// StartLoad starts the load against the KVCluster's Service and waits until every key is written.
 func (kc *Cluster) StartLoad(ctx context.Context) {
 	l := &Load{env: kc.env, pod: kc.Name + "-load"}
-	pod := &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: l.pod, Labels: maps.Clone(loadLabels)},
-		Spec: corev1.PodSpec{
-			RestartPolicy:                 corev1.RestartPolicyNever, // a restart would lose its record of writes
-			AutomountServiceAccountToken:  ptr.To(false),
-			TerminationGracePeriodSeconds: ptr.To(int64(1)),
-			NodeSelector:                  map[string]string{"node-role.kubernetes.io/control-plane": ""},
-			Tolerations:                   []corev1.Toleration{{Key: "node-role.kubernetes.io/control-plane", Operator: corev1.TolerationOpExists}},
-			SecurityContext: &corev1.PodSecurityContext{
-				RunAsNonRoot: ptr.To(true), RunAsUser: ptr.To(int64(65532)),
-				SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
-			},
-			Containers: []corev1.Container{{
-				Name:            "load",
-				Image:           kc.env.Image,
-				ImagePullPolicy: corev1.PullNever,
-				Command:         []string{"/kvctl"},
-				Args: []string{
-					"load",
-					// The trailing dot avoids the DNS search list: one query instead of four.
-					fmt.Sprintf("--addresses=%s.%s.svc.cluster.local.:6379", kc.Name, Namespace),
-					fmt.Sprintf("--keys=%d", loadKeys),
-					fmt.Sprintf("--workers=%d", loadWorkers),
-					fmt.Sprintf("--rate=%d", loadRate),
-					"--read-fraction=0.5",
-					"--value-bytes=128",
-					// A connection to a vanished address hangs, so the timeout must be below the 2s pause guarantee.
-					"--timeout=1s",
-					fmt.Sprintf("--control-port=%d", controlPort), "--control-bind=0.0.0.0",
-				},
-				// A cluster without authentication accepts any password.
-				Env: []corev1.EnvVar{{Name: "RINGKV_PASSWORD", ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
-					LocalObjectReference: corev1.LocalObjectReference{Name: kc.Name + "-access"}, Key: "password", Optional: ptr.To(true),
-				}}}},
-				// Without a CPU request the pod has 1% of the API server's weight, and would measure its own scheduling
-				// delays as pauses.
-				Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("500m")}},
-				SecurityContext: &corev1.SecurityContext{
-					AllowPrivilegeEscalation: ptr.To(false),
-					ReadOnlyRootFilesystem:   ptr.To(true),
-					Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
-				},
-			}},
+	pod := supportPod(metav1.ObjectMeta{Namespace: Namespace, Name: l.pod, Labels: maps.Clone(loadLabels)}, corev1.Container{
+		Name: "load", Image: kc.env.Image, Command: []string{"/kvctl"}, Resources: clientResources(),
+		Args: []string{
+			"load",
+			// The trailing dot avoids the DNS search list: one query instead of four.
+			fmt.Sprintf("--addresses=%s.%s.svc.cluster.local.:6379", kc.Name, Namespace),
+			fmt.Sprintf("--keys=%d", loadKeys),
+			fmt.Sprintf("--workers=%d", loadWorkers),
+			fmt.Sprintf("--rate=%d", loadRate),
+			"--read-fraction=0.5",
+			"--value-bytes=128",
+			// A connection to a vanished address hangs, so the timeout must be below the 2s pause guarantee.
+			"--timeout=1s",
+			fmt.Sprintf("--control-port=%d", controlPort), "--control-bind=0.0.0.0",
 		},
-	}
+		// A cluster without authentication accepts any password.
+		Env: []corev1.EnvVar{{Name: "RINGKV_PASSWORD", ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
+			LocalObjectReference: corev1.LocalObjectReference{Name: kc.Name + "-access"}, Key: "password", Optional: ptr.To(true),
+		}}}},
+	})
 	gomega.Expect(kc.env.Client.Create(ctx, pod)).To(gomega.Succeed(), "start the load")
 	kc.Load = l
 	Within(ctx, LoadReady, func(g gomega.Gomega) {

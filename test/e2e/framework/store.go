@@ -9,7 +9,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/utils/ptr"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
@@ -44,30 +43,14 @@ func (e *Environment) startStore(ctx context.Context, name string, issuer pkix.N
 	}
 	service := &corev1.Service{ObjectMeta: objectMeta,
 		Spec: corev1.ServiceSpec{Selector: objectMeta.Labels, Ports: []corev1.ServicePort{{Port: port}}}}
-	pod := &corev1.Pod{ObjectMeta: objectMeta, Spec: corev1.PodSpec{
-		RestartPolicy:                 corev1.RestartPolicyNever, // its data is in memory
-		AutomountServiceAccountToken:  ptr.To(false),
-		TerminationGracePeriodSeconds: ptr.To(int64(1)),
-		NodeSelector:                  map[string]string{"node-role.kubernetes.io/control-plane": ""},
-		Tolerations:                   []corev1.Toleration{{Key: "node-role.kubernetes.io/control-plane", Operator: corev1.TolerationOpExists}},
-		SecurityContext: &corev1.PodSecurityContext{
-			RunAsNonRoot: ptr.To(true), RunAsUser: ptr.To(int64(65532)),
-			SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
-		},
-		Containers: []corev1.Container{{
-			Name: name, Image: e.S3Image, ImagePullPolicy: corev1.PullNever,
-			Env: []corev1.EnvVar{{Name: "TLS_CERT", Value: certificate}, {Name: "TLS_KEY", Value: key}},
-			ReadinessProbe: &corev1.Probe{PeriodSeconds: 1,
-				ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(port)}}},
-			EnvFrom: []corev1.EnvFromSource{{
-				SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: name}}}},
-			SecurityContext: &corev1.SecurityContext{
-				AllowPrivilegeEscalation: ptr.To(false),
-				ReadOnlyRootFilesystem:   ptr.To(true),
-				Capabilities:             &corev1.Capabilities{Drop: []corev1.Capability{"ALL"}},
-			},
-		}},
-	}}
+	pod := supportPod(objectMeta, corev1.Container{
+		Name: name, Image: e.SupportImage, Command: []string{"/s3"},
+		Env: []corev1.EnvVar{{Name: "TLS_CERT", Value: certificate}, {Name: "TLS_KEY", Value: key}},
+		ReadinessProbe: &corev1.Probe{PeriodSeconds: 1,
+			ProbeHandler: corev1.ProbeHandler{TCPSocket: &corev1.TCPSocketAction{Port: intstr.FromInt32(port)}}},
+		EnvFrom: []corev1.EnvFromSource{{
+			SecretRef: &corev1.SecretEnvSource{LocalObjectReference: corev1.LocalObjectReference{Name: name}}}},
+	})
 	gomega.Expect(e.Client.Create(ctx, secret)).To(gomega.Succeed())
 	gomega.Expect(e.Client.Create(ctx, service)).To(gomega.Succeed())
 	gomega.Expect(e.Client.Create(ctx, pod)).To(gomega.Succeed())
