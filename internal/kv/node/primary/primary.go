@@ -128,10 +128,7 @@ func (s *Service) servers(m *cluster.Map) (up []topology.Server) {
 		if member.State == cluster.MemberLost || !s.mux.Linked(member.ID) {
 			continue
 		}
-		server := topology.Server{
-			ID: member.ID, Plain: topology.ParseAddress(member.RESPAddress), TLS: topology.ParseAddress(member.RESPTLSAddress),
-			Sentinel: topology.ParseAddress(member.SentinelAddress),
-		}
+		server := topology.ServerOf(member)
 		if server.TLS.Port == 0 && s.self.TLS.Port != 0 {
 			// An older coordinator does not record this address. Pods all use the same ports.
 			server.TLS = topology.Address{Host: server.Plain.Host, Port: s.self.TLS.Port}
