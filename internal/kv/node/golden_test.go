@@ -335,3 +335,13 @@ func TestWantedMemoryOfAllGenerations(t *testing.T) {
 		require.Equal(t, want, got)
 	})
 }
+
+func TestEvictionOutlookOfAllGenerations(t *testing.T) {
+	usage := capacity.Eviction{Enabled: true, Bytes: 1 << 20, Outlook: eviction.Outlook{MinIdle: 30, MaxIdle: 3600, TTL: 5}}
+	want := capacity.Report{Name: "n1", MemoryLimit: 1 << 30, Replicas: []capacity.Replica{{Partition: 1023, Eviction: usage}}}
+	golden.Read(t, "outlook", func(*testing.T) []byte { return want.Encode() }, func(t *testing.T, content []byte) {
+		got, ok := capacity.Decode(content)
+		require.True(t, ok)
+		require.Equal(t, want, got)
+	})
+}

@@ -51,7 +51,8 @@ func TestDumpThatIsCutAnywhereIsRejected(t *testing.T) {
 }
 
 func TestDumpsOfEarlierBuilds(t *testing.T) {
-	golden.Read(t, "dump", func(t *testing.T) []byte { return []byte(marked(t, true, sampleLines...)) }, requireOnlyWholeIsRead)
+	write := func(t *testing.T) []byte { return []byte(marked(t, true, withLengths(t, sampleLines)...)) }
+	golden.Read(t, "dump", write, requireOnlyWholeIsRead)
 }
 
 func TestEditedDumpIsIncompleteOnlyWithoutItsEnd(t *testing.T) {
