@@ -98,7 +98,7 @@ func TestNodesAgreeOnAPrimaryThatChangesOnlyWhenItMust(t *testing.T) {
 // A client may have been given any of these primaries, however briefly it was one.
 func TestEverySwitchBetweenTwoPollsIsPublished(t *testing.T) {
 	n := newNetwork()
-	watcher := sentinel.New(n.nodes["c"].Group, []string{"m"}).Watch()
+	watcher := sentinel.New(sentinel.Config{Group: n.nodes["c"].Group, Names: []string{"m"}}).Watch()
 	switches := func(primaries ...cluster.NodeID) (texts []string) {
 		for _, id := range primaries {
 			n.leaders = [3]cluster.NodeID{id, id, id}
