@@ -249,7 +249,7 @@ kind-load: kind-up image ## Build the image and load it into the kind cluster
 e2e: kind-load ## Run the end-to-end suite on the kind cluster; E2E_ARGS go to ginkgo
 	@helm=$$(hack/tool helm) && kubectl=$$(hack/tool kubectl) && kind=$$(hack/tool kind) && previous=$$(hack/kind/previous '$(IMAGE)') && support=$$(hack/kind/support) && \
 	KUBECONFIG='$(kind_config)' HELM="$$helm" KUBECTL="$$kubectl" KIND="$$kind" RINGKV_IMAGE='$(IMAGE)' RINGKV_PREVIOUS_IMAGE="$$previous" RINGKV_SUPPORT_IMAGE="$$support" \
-	go test ./test/e2e -count=1 -timeout '$(E2E_TIMEOUT)' -v -ginkgo.v -ginkgo.fail-on-empty $(if $(RINGKV_SEED),-ginkgo.seed=$(RINGKV_SEED)) $(E2E_ARGS)
+	go test ./test/e2e -vet=off -count=1 -timeout '$(E2E_TIMEOUT)' -v -ginkgo.v -ginkgo.fail-on-empty $(if $(RINGKV_SEED),-ginkgo.seed=$(RINGKV_SEED)) $(E2E_ARGS)
 
 e2e-long: docker-engine ## Inject faults on the kind cluster for TIME, kill the operator during 20 scale events, and test tiering at full size
 	$(MAKE) e2e E2E_TIMEOUT=0 E2E_ARGS="-ginkgo.label-filter='chaos || kill || tiering' -ginkgo.timeout=24h -chaos.time=$(TIME) -manager.kills=20 -tiering.long"

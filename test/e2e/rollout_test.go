@@ -58,6 +58,9 @@ func restartAll(ctx context.Context, cluster *framework.Cluster) {
 func waitAllLead(ctx context.Context, cluster *framework.Cluster) {
 	GinkgoHelper()
 	framework.Within(ctx, framework.Rebalanced, func(g Gomega) {
-		g.Expect(cluster.MustGet(ctx).Status.Members).To(HaveEach(HaveField("Leaders", BeNumerically(">", 0))))
+		view, err := cluster.View(ctx) // the counts in the KVCluster's status can be minutes old
+		g.Expect(err).NotTo(HaveOccurred())
+		g.Expect(view.Errors).To(BeEmpty())
+		g.Expect(view.Statuses).To(HaveEach(HaveField("Replicas", ContainElement(HaveField("Role", BeEquivalentTo("Leader"))))))
 	})
 }
