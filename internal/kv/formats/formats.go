@@ -9,7 +9,7 @@
 package formats
 
 // Latest is the highest format that this version reads.
-const Latest = 6
+const Latest = 7
 
 // Base has strings, expiry and the key commands.
 const Base = 1
