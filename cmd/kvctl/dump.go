@@ -43,7 +43,7 @@ the run. If a node fails, the dump continues on another node, and some lines may
 		Args:    cobra.NoArgs,
 	}
 	prefix := cmd.Flags().String("prefix", "", "dump only keys with this prefix")
-	stale := cmd.Flags().Bool("stale", false, "allow stale data, which a standby requires")
+	stale := cmd.Flags().Bool("stale", false, "allow stale data, as from a standby or from the survivor of a cluster without a quorum")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
 	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
 		d, done := s.newDumper(cmd, t, *prefix, time.Time{}), func() {}

@@ -109,7 +109,7 @@ func (m *maintenance) replaceVolume(o *target.Observation, node string) error {
 	if m.noWait {
 		return nil
 	}
-	kept := false
+	kept, next := false, ""
 	err := m.wait(node+" still gets a new volume", func(o *target.Observation) string {
 		n := o.Node(node)
 		switch {
@@ -121,11 +121,18 @@ func (m *maintenance) replaceVolume(o *target.Observation, node string) error {
 			kept = true
 			return ""
 		}
+		if i := slices.IndexFunc(o.Nodes, func(n target.Node) bool { return o.IsAbandoned(n.Name) }); i >= 0 {
+			next = o.Nodes[i].Name // the cluster cannot become complete without it
+			return ""
+		}
 		return pendingWork(o)
 	})
 	switch {
 	case err != nil:
 		return err
+	case next != "" && !kept:
+		m.printf("%s has an empty volume; %s needs one too: %sreplacevolume %[2]s", node, next, m.program)
+		return nil
 	case kept:
 		return fmt.Errorf("%s restarted with its old volume because its pod was replaced at the same time; run the command again", node)
 	}
@@ -138,7 +145,7 @@ func (m *maintenance) checkVolumeRemovable(o *target.Observation, node string) e
 	if err := m.checkNodeRemovable(o, node); err != nil {
 		return err
 	}
-	if o.MinOtherReplicas(node) == 0 {
+	if o.MinOtherReplicas(node) == 0 && !o.IsAbandoned(node) {
 		return m.refuse("%s has the only replica of some partitions; raise the replication factor first: %ssetreplica 3", node, m.program)
 	}
 	return nil
@@ -156,7 +163,7 @@ func (m *maintenance) checkNodeRemovable(o *target.Observation, node string) err
 	if o.Stopped {
 		return m.refuse("%s is stopped, and rebuilding a volume requires running nodes: %sstart", o.Name, m.program)
 	}
-	if degraded := o.DegradedReason(node); degraded != "" {
+	if degraded := o.DegradedReason(node); degraded != "" && !o.IsAbandoned(node) {
 		return m.refuse("%s is still needed because %s; see %sdoctor", node, degraded, m.program)
 	}
 	return nil

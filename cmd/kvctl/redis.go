@@ -77,10 +77,8 @@ func (s *session) connectRedis(ctx context.Context, t target.Target, node string
 			return nil, err
 		}
 		names = nil
-		for i := range o.Nodes {
-			if o.Nodes[i].Up() {
-				names = append(names, o.Nodes[i].Name)
-			}
+		for _, n := range o.NodesForReading() {
+			names = append(names, n.Name)
 		}
 	}
 	err := fmt.Errorf("%w: no node responds", keytrace.ErrNoNode)

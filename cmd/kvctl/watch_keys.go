@@ -161,12 +161,9 @@ func httpAddress(ctx context.Context, t target.Target, attempt int) (string, err
 	if err != nil {
 		return "", err
 	}
-	for i := range o.Nodes {
-		n := &o.Nodes[(i+attempt)%len(o.Nodes)]
-		if !n.Up() {
-			continue
-		}
-		address, err := t.Address(ctx, n.Name, target.HTTP)
+	nodes := o.NodesForReading()
+	for i := range nodes {
+		address, err := t.Address(ctx, nodes[(i+attempt)%len(nodes)].Name, target.HTTP)
 		if err == nil {
 			return address, nil
 		}

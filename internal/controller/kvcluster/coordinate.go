@@ -201,5 +201,6 @@ func coordinatorSpec(kvc *v1alpha1.KVCluster, slots []coordinator.MemberSlot) co
 		MaxConcurrentMoves: int(spec.Rebalance.MaxConcurrentMoves),
 		Paused:             spec.Rebalance.Paused,
 		OnQuorumLoss:       coordinator.QuorumLoss(spec.Failover.OnQuorumLoss),
+		ConfirmedRecovery:  kvc.Annotations[objects.AnnotationConfirmRecovery],
 	}
 }

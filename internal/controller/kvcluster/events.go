@@ -16,7 +16,8 @@ import (
 func (r *Reconciler) recordCoordinatorEvents(s *scope, result *coordinator.Result) {
 	for _, e := range result.Events {
 		eventType := corev1.EventTypeNormal
-		if e.Reason == "MemberLost" && len(s.situation().unexpectedlyLost()) > 0 || e.Reason == coordinator.EventCrossPartitionTraffic {
+		if e.Reason == "MemberLost" && len(s.situation().unexpectedlyLost()) > 0 || e.Reason == coordinator.EventCrossPartitionTraffic ||
+			e.Reason == coordinator.EventRecoveryStarted {
 			eventType = corev1.EventTypeWarning
 		}
 		r.event(s, eventType, e.Reason, "Coordinate", "%s", e.Message)

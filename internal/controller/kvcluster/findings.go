@@ -21,6 +21,7 @@ var severity = []string{
 	string(coordinator.ReasonRecordUnreadable),
 	string(coordinator.ReasonStaleRecord),
 	string(coordinator.ReasonForeignData),
+	string(coordinator.ReasonVolumeAbandoned),
 	reasonVolumeLost,
 	reasonPodsRefused,
 	reasonNodesDown,
@@ -113,7 +114,8 @@ func (in conditionInput) findings() []condition.Finding {
 	if available.Reason == reasonPartitionsUnavailable {
 		add(available.Reason, available.Message)
 	}
-	if lost := in.unexpectedlyLost(); len(lost) > 0 {
+	if lost := in.unexpectedlyLost(); len(lost) > 0 && !in.isBlockedBy(coordinator.ReasonDataLost, coordinator.ReasonQuorumLost,
+		coordinator.ReasonVolumeAbandoned, reasonDataFound) {
 		add(reasonVolumeLost, "the volume of "+joinLimited(lost)+" is lost; its replicas are being rebuilt from the other nodes")
 	}
 	down := in.down(available.Status == metav1.ConditionUnknown)
@@ -171,6 +173,11 @@ func (in conditionInput) coordinatorBlockers() (out []condition.Finding) {
 		out = append(out, condition.Finding{Reason: string(b.Reason), Message: b.Message})
 	}
 	return sortBySeverity(out)
+}
+
+// isBlockedBy reports whether the coordinator is blocked for one of the reasons.
+func (in conditionInput) isBlockedBy(reasons ...coordinator.Reason) bool {
+	return slices.ContainsFunc(in.result.Blocked, func(b coordinator.Blocked) bool { return slices.Contains(reasons, b.Reason) })
 }
 
 // unexpectedlyLost returns the members whose volume is lost, except those that the operator replaced on purpose.

@@ -91,7 +91,9 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 			s.maintenance.replacing = "the volume of " + pod.Name + " has been replaced"
 			return nil
 		}
-		waitReason = s.othersMissing(pod.Name)
+		if !proof.Abandoned { // the pods of several abandoned nodes may be stuck, and would wait for each other
+			waitReason = s.othersMissing(pod.Name)
+		}
 	}
 	if waitReason != "" {
 		s.maintenance.replacing = fmt.Sprintf("the volume of %s will be replaced once all other replicas are in sync: %s", pod.Name, waitReason)

@@ -13,6 +13,9 @@ import (
 // AnnotationClusterUID names the KVCluster that last wrote an object which outlives it.
 const AnnotationClusterUID = "ringkv.dev/cluster-uid"
 
+// AnnotationConfirmRecovery on a KVCluster holds coordinator.Spec.ConfirmedRecovery.
+const AnnotationConfirmRecovery = "ringkv.dev/confirm-recovery"
+
 // AnnotationDeleteBackup set to "true" on a KVBackup makes its deletion delete the backup even if it is one of the last.
 const AnnotationDeleteBackup = "ringkv.dev/delete-backup"
 

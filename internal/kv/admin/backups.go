@@ -26,6 +26,12 @@ func routeBackups(mux *http.ServeMux, path string, b cluster.BackupAdmin) {
 	if lister, ok := b.(cluster.BackupLister); ok {
 		mux.HandleFunc("POST "+path+"/location", queryHandler(lister.ListLocation))
 	}
+	if inspector, ok := b.(cluster.ArchiveInspector); ok {
+		mux.HandleFunc("GET "+path+"/ends", func(w http.ResponseWriter, r *http.Request) {
+			ends, err := inspector.ArchiveEnds(r.Context())
+			writeAdminResponse(w, ends, err)
+		})
+	}
 }
 
 var _ cluster.BackupAdmin = (*Client)(nil)
@@ -58,6 +64,12 @@ func (c *Client) FindBackup(ctx context.Context, r cluster.RestoreRequest) (*clu
 // ListLocation implements cluster.BackupLister.
 func (c *Client) ListLocation(ctx context.Context, r cluster.ListLocation) (*cluster.LocationListing, error) {
 	return fetchJSON[cluster.LocationListing](ctx, c, http.MethodPost, "backups/location", r)
+}
+
+// ArchiveEnds implements cluster.ArchiveInspector.
+func (c *Client) ArchiveEnds(ctx context.Context) (ends []cluster.ArchiveEnd, err error) {
+	err = c.do(ctx, http.MethodGet, "backups/ends", nil, &ends)
+	return ends, err
 }
 
 func fetchJSON[A any](ctx context.Context, c *Client, method, name string, body any) (*A, error) {

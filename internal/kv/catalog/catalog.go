@@ -29,7 +29,7 @@ var Commands = command.NewTable(
 	hyperloglog.Commands, geo.Commands, streams.Commands, scripts.Commands,
 	connectionCommands, transactionCommands, pubsubCommands, serverCommands, clusterCommands, sentinelCommands, foreignCommands,
 	command.TransactionCommands, command.DatabaseCommands, twophase.Commands, command.SplitCommands, command.BlockingCommands,
-	operations.Commands, scripts.Internal, keys.SwapCommands, steps.Commands,
+	operations.Commands, scripts.Internal, keys.SwapCommands, steps.Commands, command.RecoveryCommands,
 )
 
 // connectionFlags holds the flags of commands that need neither data nor a password.

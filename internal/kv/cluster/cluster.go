@@ -9,6 +9,7 @@ import (
 	"crypto/rand"
 	"encoding/hex"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/eviction"
@@ -101,7 +102,7 @@ type MemberState string
 const (
 	MemberActive  MemberState = "Active"  // holds its share of the ring
 	MemberLeaving MemberState = "Leaving" // off the ring; its replicas move away, then it is removed
-	MemberLost    MemberState = "Lost"    // its volume is gone: a different node ID has appeared in its slot
+	MemberLost    MemberState = "Lost"    // a different node ID has appeared in its slot, or the node is abandoned
 )
 
 // Member is a node's entry in the cluster map.
@@ -167,6 +168,10 @@ type Map struct {
 	// Restore, if not nil, specifies the cluster's initial data. It is in the first map and all later ones.
 	Restore *Restore `json:"restore,omitempty"`
 	Members []Member `json:"members"` // sorted by ID
+	// Recovery is the latest recovery from a loss of quorum. Abandoned lists the nodes that any recovery has continued without. They
+	// never take part in the cluster again, and entries are never removed.
+	Recovery  Recovery `json:"recovery,omitzero"`
+	Abandoned []NodeID `json:"abandoned,omitempty"`
 	// Initial is the initial configuration of each original partition, indexed by partition. It is written once, when
 	// the cluster is created, and prevents two coordinators from bootstrapping a partition differently. For a cluster that began
 	// as a standby, it also has the children of the primary's splits, and is empty for those that had no slots.
@@ -203,6 +208,7 @@ func (m *Map) Clone() *Map {
 	c := *m
 	c.Members = append([]Member(nil), m.Members...)
 	c.Splits = append([]ring.Split(nil), m.Splits...)
+	c.Abandoned, c.Recovery.Pending = slices.Clone(m.Abandoned), slices.Clone(m.Recovery.Pending)
 	if m.Restore != nil {
 		restore := *m.Restore
 		c.Restore = &restore

@@ -144,6 +144,7 @@ type ReplicaStatus struct {
 
 	FirstIndex   uint64 `json:"firstIndex"` // first entry still in the log
 	LastIndex    uint64 `json:"lastIndex"`
+	LastTerm     uint64 `json:"lastTerm,omitempty"` // of that entry; versions up to 0.4.0 omit it
 	CommitIndex  uint64 `json:"commitIndex"`
 	AppliedIndex uint64 `json:"appliedIndex"`
 	Keys         uint64 `json:"keys"`
@@ -152,6 +153,8 @@ type ReplicaStatus struct {
 	Cold         uint64 `json:"cold,omitempty"`      // the part of Bytes that is in value files
 	// Revision is incremented by every applied write.
 	Revision uint64 `json:"revision,omitempty"`
+	// Newest is the time of the last applied entry, or 0 if unknown.
+	Newest Millis `json:"newest,omitempty"`
 
 	// Splits is the number of times that the partition has been split, not counting merged splits.
 	Splits int `json:"splits,omitempty"`
@@ -255,13 +258,17 @@ type RemoveReplica struct {
 	ConfIndex uint64 `json:"confIndex,omitempty"`
 }
 
-// SoleVoter asks a surviving voter to become the only voter after its group has permanently lost quorum. See the
+// SoleVoter asks a surviving replica to become the only voter after its group has permanently lost quorum. See Recovery, and the
 // KVCluster's failover.onQuorumLoss.
 type SoleVoter struct {
 	ClusterID     string `json:"clusterID"`
 	Partition     uint32 `json:"partition"`
 	ID            uint64 `json:"id"`
 	ExpectedIndex uint64 `json:"expectedIndex"`
+	// Term and Revision are set if the survivor may lack committed entries. It continues from them, so that no later entry or
+	// version can be mistaken for a lost one.
+	Term     uint64 `json:"term,omitempty"`
+	Revision uint64 `json:"revision,omitempty"`
 }
 
 // Admin is the API that a node offers to the coordinator. It is implemented by *node.Node and, over the peer port, by

@@ -152,6 +152,7 @@ const (
 	ReasonNotEnoughRoom      Reason = "NotEnoughRoom"      // the receiving nodes lack disk space or memory
 	ReasonDataLost           Reason = "DataLost"           // all replicas of a partition are lost
 	ReasonQuorumLost         Reason = "QuorumLost"         // a majority of a group is permanently lost
+	ReasonVolumeAbandoned    Reason = "VolumeAbandoned"    // a recovery has continued without a node, which needs an empty volume
 	ReasonUnavailable        Reason = "Unavailable"        // some groups currently have no leader
 	ReasonNodeUnknown        Reason = "NodeUnknown"        // a node does not respond, or its status is invalid
 	ReasonForeignData        Reason = "ForeignData"        // a node belongs to another cluster, or to one with no record
@@ -270,4 +271,5 @@ type Removal struct {
 	MemberSlot string
 	Node       cluster.NodeID // the identity that the proof is about; empty if unknown
 	Proof      []Check
+	Abandoned  bool // a recovery has continued without the volume, so no other replica matters
 }

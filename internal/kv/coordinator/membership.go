@@ -19,7 +19,8 @@ import (
 //	-         the member, and proof  Leaving        removed from the map
 //	-         another, and proof     Lost           removed from the map
 //
-// Being unreachable does not by itself change a member's state: it keeps its share of the ring.
+// Being unreachable does not by itself change a member's state: it keeps its share of the ring. Only a recovery
+// (recovery.go) makes such a member Lost, and then for good.
 
 // nextMap returns the updated map, or nil if no change is needed.
 func (p *planner) nextMap() *cluster.Map {
@@ -28,6 +29,7 @@ func (p *planner) nextMap() *cluster.Map {
 	}
 	next := p.m.Clone()
 	p.updateMembers(next)
+	p.updateRecovery(next)
 	p.applySpec(next)
 	p.dropMembers(next)
 	p.updateFormat(next)
@@ -44,7 +46,8 @@ func (p *planner) nextMap() *cluster.Map {
 	} else if slices.Equal(p.m.Members, next.Members) && p.m.Settings == next.Settings &&
 		p.m.ReplicationFactor == next.ReplicationFactor && p.m.VirtualNodes == next.VirtualNodes &&
 		p.m.BatchFormat == next.BatchFormat && p.m.HasUsers == next.HasUsers && slices.Equal(p.m.Splits, next.Splits) &&
-		restoreFinished(p.m) == restoreFinished(next) && p.m.LayoutChange == next.LayoutChange {
+		restoreFinished(p.m) == restoreFinished(next) && p.m.LayoutChange == next.LayoutChange &&
+		p.m.Recovery.ID == next.Recovery.ID && len(p.m.Recovery.Pending) == len(next.Recovery.Pending) {
 		return nil
 	}
 	next.Revision++

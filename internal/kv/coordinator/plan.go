@@ -61,6 +61,8 @@ func (p *planner) reconcile() {
 	p.planCleanups()
 	p.planMerges()
 	p.planSurvivors()
+	p.planRecoverySteps()
+	p.planAbandoned()
 	p.planLayout()
 	p.planLeaders()
 	p.planRemovals()
@@ -114,7 +116,7 @@ func (p *planner) reportRejectedProbes() {
 		if !rejected {
 			continue
 		}
-		if d.reason != ReasonNodeUnknown {
+		if d.reason != ReasonNodeUnknown && d.reason != ReasonVolumeAbandoned { // see planAbandoned
 			p.block(d.reason, "%s", d.message)
 		} else {
 			p.note("%s", d.message)

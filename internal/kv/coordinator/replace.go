@@ -83,7 +83,11 @@ func (p *planner) planReplacements() {
 				id = member.ID
 			}
 		}
-		p.Replacements = append(p.Replacements, Removal{MemberSlot: slot.Name, Node: id, Proof: p.check(replacePredicates, id, slot.Name)})
+		removal := Removal{MemberSlot: slot.Name, Node: id, Proof: p.check(replacePredicates, id, slot.Name)}
+		if p.isSlotAbandoned(slot.Name) {
+			removal = Removal{MemberSlot: slot.Name, Proof: p.abandonedVolumeProof(slot.Name), Abandoned: true}
+		}
+		p.Replacements = append(p.Replacements, removal)
 	}
 }
 

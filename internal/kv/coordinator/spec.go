@@ -75,6 +75,8 @@ type Spec struct {
 	// QuorumLossAfter is how long one coordinator must see a node continuously down before OnQuorumLoss applies; 0
 	// means DefaultQuorumLossAfter.
 	QuorumLossAfter time.Duration
+	// ConfirmedRecovery is the ID of a RecoveryPlan that an administrator has accepted. It has no effect unless that is the current plan.
+	ConfirmedRecovery string
 	// HoldFormat keeps the log format from being raised, so that upgraded nodes can be rolled back.
 	HoldFormat bool
 	// Restore, if not nil, is the backup that a new cluster starts from. It is copied into the initial map and ignored

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
@@ -14,6 +15,8 @@ func (p *planner) reportLeaderless() {
 			continue
 		}
 		switch alive, total := p.votersLeft(g); {
+		case p.isRecovering(g):
+			waiting = append(waiting, g.partition)
 		case total > 0 && alive == 0, total == 0 && p.hasNoUsableReplica(g):
 			dataLost = append(dataLost, g.partition)
 		case total > 0 && alive <= total/2:
@@ -26,12 +29,36 @@ func (p *planner) reportLeaderless() {
 		p.block(ReasonDataLost, "every replica of partitions %s is lost or damaged: reattach one of the volumes", formatList(dataLost))
 	}
 	if len(quorumLost) > 0 {
-		p.block(ReasonQuorumLost, "a majority of the replicas of partitions %s are lost or damaged: reattach one of the volumes, or see "+
-			"failover.onQuorumLoss", formatList(quorumLost))
+		p.block(ReasonQuorumLost, "a majority of the replicas of partitions %s are lost or damaged, and cannot be rebuilt: reattach one of the "+
+			"volumes, continue from the surviving replicas with 'kvctl recover', restore a backup, or fail over to a standby%s",
+			formatList(quorumLost), p.explainPolicy(quorumLost))
 	}
 	if len(waiting) > 0 {
-		p.block(ReasonUnavailable, "partitions %s currently have no leader with a quorum", formatList(waiting))
+		p.block(ReasonUnavailable, "partitions %s currently have no leader with a quorum%s", formatList(waiting), p.explainPolicy(waiting))
 	}
+}
+
+// explainPolicy returns a clause that says why QuorumLossPromoteSurvivor does not help the partitions, or "". It is the same in every pass
+// of an outage, because it becomes part of a condition.
+func (p *planner) explainPolicy(partitions []uint32) string {
+	if p.spec.OnQuorumLoss != QuorumLossPromoteSurvivor {
+		return ""
+	}
+	for _, g := range p.groups {
+		if !slices.Contains(partitions, g.partition) || g.config == nil || g.hasLiveQuorum() || p.isRecovering(g) {
+			continue
+		}
+		if voters := len(g.config.Voters); voters != 2 {
+			return fmt.Sprintf(" (PromoteSurvivor applies only to two replicas: with %d, a survivor may lack acknowledged writes, so "+
+				"'kvctl recover' has to confirm that)", voters)
+		}
+		for _, r := range g.reports {
+			if failed := firstFailed(p.survivorProof(g, r)); failed != nil && r.State == cluster.ReplicaRunning {
+				return fmt.Sprintf(" (PromoteSurvivor does not apply yet: %s)", failed.Message)
+			}
+		}
+	}
+	return ""
 }
 
 // hasNoUsableReplica reports whether every member either is lost or has responded without a usable replica of g.
@@ -77,24 +104,30 @@ func (p *planner) planSurvivors() {
 		return
 	}
 	for _, g := range p.groups {
-		if g.available || g.config == nil || len(g.config.Voters) != 2 {
+		if g.available || g.config == nil || len(g.config.Voters) != 2 || p.isRecovering(g) {
 			continue
 		}
 		for _, r := range g.reports {
-			proof := p.survivorProof(g, r)
-			if failed := firstFailed(proof); failed != nil {
-				p.note("partition %d: %s cannot continue as the only voter: %s", g.partition, r.node.slot.Name, failed.Message)
-				continue
+			request := cluster.SoleVoter{Partition: g.partition, ID: r.ID, ExpectedIndex: r.Config.Index}
+			if p.forceSoleVoter(r, request, p.survivorProof(g, r), "has every acknowledged write") {
+				break
 			}
-			p.partitionStep(g.partition, Step{
-				MemberSlot: r.node.slot.Name,
-				Sole:       &cluster.SoleVoter{ClusterID: p.m.ClusterID, Partition: g.partition, ID: r.ID, ExpectedIndex: r.Config.Index},
-				Note:       fmt.Sprintf("%s has every acknowledged write and continues as the only voter", r.node.slot.Name),
-				Proof:      proof,
-			})
-			break
 		}
 	}
+}
+
+// forceSoleVoter plans the step that makes r the only voter if the proof holds, and reports whether it does.
+func (p *planner) forceSoleVoter(r replicaReport, request cluster.SoleVoter, proof []Check, why string) bool {
+	if failed := firstFailed(proof); failed != nil {
+		p.note("partition %d: %s cannot continue as the only voter: %s", r.Partition, r.node.slot.Name, failed.Message)
+		return false
+	}
+	request.ClusterID = p.m.ClusterID
+	p.partitionStep(r.Partition, Step{
+		MemberSlot: r.node.slot.Name, Sole: &request, Proof: proof,
+		Note: fmt.Sprintf("%s %s and continues as the only voter", r.node.slot.Name, why),
+	})
+	return true
 }
 
 func (p *planner) survivorProof(g *group, r replicaReport) []Check {
@@ -123,9 +156,9 @@ func (p *planner) survivorProof(g *group, r replicaReport) []Check {
 	}
 	return []Check{
 		{"Running", r.State == cluster.ReplicaRunning, fmt.Sprintf("the replica on %s is %s", r.node.slot.Name, r.State)},
-		{"VoterOfTwo", len(c.Voters) == 2 && findReplica(c.Voters, r.ID) != nil, "it is one of two voters"},
-		{"NotJoint", !c.Joint(), "no membership change is in progress"},
-		{"CurrentMap", p.hasCurrentEpoch(r.node), fmt.Sprintf("%s has the cluster map of epoch %d", r.node.slot.Name, p.m.Epoch)},
+		{"VoterOfTwo", len(c.Voters) == 2 && findReplica(c.Voters, r.ID) != nil, "it must be one of two voters"},
+		{"NotJoint", !c.Joint(), "no membership change may be in progress"},
+		{"CurrentMap", p.hasCurrentEpoch(r.node), fmt.Sprintf("%s must have the cluster map of epoch %d", r.node.slot.Name, p.m.Epoch)},
 		{"OtherIsGone", gone, fmt.Sprintf("%s %s", otherName, reason)},
 		{"EverybodyAnswers", silent == "", fmt.Sprintf("all other members must respond, to rule out a later configuration (%s)", silent)},
 		{"NobodyKnowsBetter", newer == "", fmt.Sprintf("no other member may hold the partition in a later configuration (%s)", newer)},
@@ -146,7 +179,5 @@ func (p *planner) isVoterGone(g *group, other cluster.Replica) (string, bool) {
 	if !asked || answer.DownSince.IsZero() {
 		return "was not queried", false
 	}
-	reason := p.in.Now.Sub(answer.DownSince)
-	return fmt.Sprintf("has been unreachable for %s; the threshold is %s",
-		reason.Round(1e9), p.spec.QuorumLossAfter), reason >= p.spec.QuorumLossAfter
+	return fmt.Sprintf("must have been unreachable for %s", p.spec.QuorumLossAfter), p.in.Now.Sub(answer.DownSince) >= p.spec.QuorumLossAfter
 }

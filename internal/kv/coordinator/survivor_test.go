@@ -135,8 +135,8 @@ func TestQuorumLossWaitsByDefault(t *testing.T) {
 	}
 	require.Contains(t, w.last.Blocked, coordinator.Blocked{
 		Reason: coordinator.ReasonQuorumLost,
-		Message: "a majority of the replicas of partitions 0, 1, 2, 3 are lost or damaged: reattach one of the volumes, " +
-			"or see failover.onQuorumLoss",
+		Message: "a majority of the replicas of partitions 0, 1, 2, 3 are lost or damaged, and cannot be rebuilt: reattach one of the " +
+			"volumes, continue from the surviving replicas with 'kvctl recover', restore a backup, or fail over to a standby",
 	})
 	require.Empty(t, w.c.Lost(), "the surviving replicas are kept")
 }

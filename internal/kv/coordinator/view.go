@@ -137,6 +137,8 @@ func (v *view) validateProbe(slot MemberSlot, a Probe, asked bool) *rejection {
 	case v.m != nil && a.Status.ClusterID != "" && a.Status.ClusterID != v.m.ClusterID:
 		return &rejection{ReasonForeignData, fmt.Sprintf("%s belongs to cluster %s, not to %s: give the node an empty volume",
 			slot.Name, a.Status.ClusterID, v.m.ClusterID)}
+	case v.m.IsAbandoned(a.Status.Node) && a.Status.Revision <= v.m.Revision:
+		return &rejection{ReasonVolumeAbandoned, slot.Name + " needs an empty volume: " + cluster.AbandonedVolume}
 	case v.m != nil && (a.Status.Revision > v.m.Revision || a.Status.Epoch > v.m.Epoch):
 		return &rejection{ReasonStaleRecord, fmt.Sprintf("%s has map revision %d, but the coordinator's record has only %d: the record is "+
 			"out of date, so no changes are made", slot.Name, a.Status.Revision, v.m.Revision)}

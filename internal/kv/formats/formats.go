@@ -117,3 +117,9 @@ const (
 	// OutsideAddresses marks nodes that take their address for outside clients from the cluster map.
 	OutsideAddresses = 6
 )
+
+// Format 7.
+const (
+	// Recovery adds the command that skips the revisions of lost writes, and marks nodes that reject abandoned peers.
+	Recovery = 7
+)

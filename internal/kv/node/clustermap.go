@@ -83,6 +83,9 @@ func (n *Node) checkNextMap(m *cluster.Map) error {
 	if len(m.Members) == 0 {
 		return fmt.Errorf("the cluster map has no members: %w", cluster.ErrInvalid)
 	}
+	if m.IsAbandoned(n.id) {
+		return nil // none of its former peers need be left
+	}
 	members := 0
 	for _, r := range n.replicas.All() {
 		config := r.Status().Config
@@ -156,6 +159,9 @@ func mergeMonotonicFields(have, m *cluster.Map) *cluster.Map {
 	next := *m
 	next.BatchFormat = max(have.BatchFormat, m.BatchFormat)
 	next.HasUsers = have.HasUsers || m.HasUsers
+	if len(m.Abandoned) < len(have.Abandoned) {
+		next.Abandoned = have.Abandoned
+	}
 	next.Splits = slices.Clone(m.Splits)
 	for i, s := range have.Splits {
 		if i == len(next.Splits) {
@@ -244,6 +250,7 @@ func (n *Node) writeAndWait(ws ...*wal.Write) error {
 // applyMap installs m as the current map and updates peers, settings and routing.
 func (n *Node) applyMap(m *cluster.Map) {
 	n.router.SetMap(m)
+	n.fence.setMap(m)
 	n.peers.setMap(m)
 	n.role.SetMap(m)
 	for _, s := range n.replicas.shards {

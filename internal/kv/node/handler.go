@@ -16,6 +16,9 @@ var _ transport.Handler = (*Node)(nil)
 
 // Raft implements transport.Handler.
 func (n *Node) Raft(from cluster.NodeID, msgs []transport.Message) {
+	if n.fence.blocks(from) {
+		return
+	}
 	byShard := make([][]event, len(n.replicas.shards))
 	for i := range msgs {
 		s := int(msgs[i].Partition) % len(n.replicas.shards)
@@ -39,9 +42,9 @@ func (n *Node) ForwardReply(from cluster.NodeID, reply *transport.ForwardReply) 
 }
 
 // Leaderships implements transport.Handler.
-func (n *Node) Leaderships(_ cluster.NodeID, updates []cluster.Leadership) {
+func (n *Node) Leaderships(from cluster.NodeID, updates []cluster.Leadership) {
 	v := n.router.View()
-	if v == nil {
+	if v == nil || n.fence.blocks(from) {
 		return
 	}
 	for _, l := range updates {
@@ -64,7 +67,7 @@ func (n *Node) Unreachable(to cluster.NodeID) {
 // Snapshot implements transport.Handler.
 func (n *Node) Snapshot(_ context.Context, from cluster.NodeID, h transport.SnapshotHeader, body io.Reader) error {
 	r := n.replica(h.Partition)
-	if r == nil || r.ID() != h.To {
+	if r == nil || r.ID() != h.To || n.fence.blocks(from) {
 		return fmt.Errorf("partition %d replica %d: %w", h.Partition, h.To, cluster.ErrNotFound)
 	}
 	var meta replica.SnapshotMeta

@@ -156,6 +156,7 @@ type Node struct {
 	primary       *primary.Service
 	discovery     *discovery.Service
 	peers         *peerSet
+	fence         *fence
 	announcer     *announcer
 	compactor     *compactor
 	availability  *availability

@@ -131,7 +131,9 @@ func (n *Node) open(random *rand.Rand) error {
 		return fmt.Errorf("%s has a cluster map, but its log has no cluster membership record, so the log was lost: wipe the volume so "+
 			"that the node rejoins as a new node", n.dir)
 	}
+	n.fence = &fence{self: n.id, logger: n.logger, currentMap: func() *cluster.Map { return n.router.Map() }, replicas: n.replicas}
 	peers := transport.Config{
+		IsAbandoned: n.fence.excludes, OnAbandoned: n.fence.abandonSelf,
 		Self: n.id, ClusterID: func() string { return n.router.ClusterID() },
 		Handler: n, Logger: n.logger, TLS: n.opts.DialTLS, RequireTLS: n.RequiresPeerTLS,
 		LongReply: func(id uint64, size int) transport.ReplyReader { return n.mux.ReplyReader(id, size) },

@@ -68,7 +68,7 @@ func (p *peerSet) connect() {
 		addresses[id] = d.address
 	}
 	for _, member := range p.m.Members {
-		if member.ID != p.rt.ID {
+		if member.ID != p.rt.ID && !p.m.IsAbandoned(member.ID) {
 			addresses[member.ID] = member.PeerAddress
 		}
 	}

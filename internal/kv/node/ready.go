@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 )
 
@@ -22,6 +23,8 @@ func (n *Node) Ready() (bool, string) {
 		return false, n.restorer.Describe(n.router.Map())
 	case v == nil:
 		return false, "waiting to join a cluster"
+	case n.fence.abandoned.Load():
+		return false, cluster.AbandonedVolume
 	case n.draining.Load():
 		return false, "stopping: transferring leadership"
 	case n.users.IsWaiting():

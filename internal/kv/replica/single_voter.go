@@ -126,12 +126,16 @@ func (r *Replica) leaveFastPath() {
 	r.lease.revoke()
 	r.leading = false
 	r.stopLeading()
-	r.restartRaft()
+	r.restartRaft(0)
 }
 
-// restartRaft rebuilds the RawNode from the log and campaigns. Outstanding completions for the old RawNode are ignored.
-func (r *Replica) restartRaft() {
+// restartRaft rebuilds the RawNode from the log and campaigns for a term above minTerm. Outstanding completions for the old RawNode
+// are ignored.
+func (r *Replica) restartRaft(minTerm uint64) {
 	hard := r.rn.BasicStatus().HardState
+	if hard.GetTerm() < minTerm {
+		hard = &raftpb.HardState{Term: &minTerm, Commit: hard.Commit}
+	}
 	r.proposals.unsynced = 0
 	r.generation++
 	err := r.startRaft(&raftpb.HardState{

@@ -55,6 +55,8 @@ func (r *Replica) publish() {
 		s.Role = r.role(b.RaftState)
 		s.Term, s.CommitIndex, s.Leader = b.GetTerm(), max(b.GetCommit(), r.applied), r.raftLeader
 		s.FirstIndex, s.LastIndex = r.log.FirstIndex(), r.log.LastIndex()
+		s.LastTerm, _ = r.log.Term(s.LastIndex) // 0 for an empty log
+		s.Newest = cluster.Millis(r.time.latest.Load())
 		if r.isServing() {
 			s.Progress = r.progress()
 		}

@@ -19,6 +19,10 @@ type Config struct {
 	ClusterID func() string
 	Handler   Handler
 	Logger    *slog.Logger // nil: slog.Default()
+	// IsAbandoned reports whether the cluster has continued without a node, whose connections are then rejected. OnAbandoned is
+	// called whenever a peer rejects this node for that reason. Either may be nil.
+	IsAbandoned func(cluster.NodeID) bool
+	OnAbandoned func()
 	// LongReply, if not nil, is called before a long reply is read. If it returns a reader, that is called exactly once.
 	LongReply func(id uint64, size int) ReplyReader
 

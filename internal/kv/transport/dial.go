@@ -147,6 +147,9 @@ func (p *peer) handshake(conn net.Conn, address string) (*outStream, error) {
 	if err != nil {
 		return nil, err
 	}
+	if resp.StatusCode == http.StatusGone && resp.Header.Get(headerFrom) == string(p.id) && p.t.config.OnAbandoned != nil {
+		p.t.config.OnAbandoned()
+	}
 	if resp.StatusCode != http.StatusSwitchingProtocols {
 		return nil, readRefusal(resp)
 	}

@@ -29,6 +29,7 @@ import (
 //	400  not a peer, or an invalid header
 //	403  different cluster, or either node has no cluster yet
 //	409  superseded by a later attempt
+//	410  the cluster has recovered without the dialing node
 //	421  the address belongs to a different node
 //	426  no common protocol version
 //	429  too many concurrent snapshots
@@ -111,6 +112,8 @@ func (t *Transport) checkIdentities(h http.Header) (cluster.NodeID, *refusal) {
 		return from, refuse(http.StatusForbidden, "this node is not part of a cluster yet")
 	case theirs != ours:
 		return from, refuse(http.StatusForbidden, "this node belongs to cluster %s, not to %.32q", ours, theirs)
+	case t.config.IsAbandoned != nil && t.config.IsAbandoned(from):
+		return from, refuse(http.StatusGone, "node %s needs an empty volume: %s", from.Short(), cluster.AbandonedVolume)
 	case t.ctx.Err() != nil:
 		return from, refuse(http.StatusServiceUnavailable, "this node is stopping")
 	}
@@ -124,6 +127,7 @@ func (t *Transport) writeRefusal(w http.ResponseWriter, r *http.Request, from cl
 		t.config.Logger.Warn("rejected a peer connection", "path", r.URL.Path, "peer", from.Short(), "address", r.RemoteAddr,
 			"status", refused.status, "reason", refused.reason, "unreported", suppressed)
 	}
+	w.Header().Set(headerFrom, string(t.config.Self)) // tells the rejection from that of another server at this address
 	http.Error(w, refused.reason, refused.status)
 }
 

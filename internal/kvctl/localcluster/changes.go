@@ -84,6 +84,14 @@ func (c *Cluster) SetHoldFormat(hold bool) error {
 	})
 }
 
+// ConfirmRecovery sets coordinator.Spec.ConfirmedRecovery.
+func (c *Cluster) ConfirmRecovery(id string) error {
+	return c.change(func(w *desiredState) error {
+		w.ConfirmedRecovery = id
+		return nil
+	})
+}
+
 // SetPartitions splits partitions until there are at least n, which must be a power of two. It returns immediately.
 func (c *Cluster) SetPartitions(n int) error {
 	return c.change(func(w *desiredState) error {

@@ -86,6 +86,11 @@ func (c *Client) SetFollowAddress(ctx context.Context, address string) error {
 	return c.do(ctx, http.MethodPost, "/follow", followAddress{address}, nil)
 }
 
+// ConfirmRecovery calls Cluster.ConfirmRecovery.
+func (c *Client) ConfirmRecovery(ctx context.Context, id string) error {
+	return c.do(ctx, http.MethodPost, "/recover", confirmedRecovery{id}, nil)
+}
+
 // Rebalance calls Cluster.Rebalance.
 func (c *Client) Rebalance(ctx context.Context) error {
 	return c.do(ctx, http.MethodPost, "/rebalance", struct{}{}, nil)

@@ -196,6 +196,7 @@ func (c *Cluster) spec(w *desiredState) coordinator.Spec {
 		MaxConcurrentMoves: c.options.MaxConcurrentMoves,
 		Restore:            c.restore,
 		HoldFormat:         w.HoldFormat,
+		ConfirmedRecovery:  w.ConfirmedRecovery,
 	}
 	s.Settings.RequirePeerTLS = c.options.Peers != nil && !c.options.Peers.Optional
 	if n := c.options.CompactionOperations; n != 0 {

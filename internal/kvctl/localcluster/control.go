@@ -25,6 +25,7 @@ import (
 //	POST /databases           {"value": "Whole"}
 //	POST /hold-format         {"value": true}
 //	POST /follow              {"address": "http://127.0.0.1:7103"}
+//	POST /recover             {"id": "5d41402abc4b2a76"}
 //	POST /rebalance
 //
 // The port listens on loopback, and every request must carry a token that only the directory's owner can read. A Unix
@@ -54,6 +55,10 @@ type holdFormat struct {
 
 type followAddress struct {
 	Address string `json:"address"`
+}
+
+type confirmedRecovery struct {
+	ID string `json:"id"`
 }
 
 type controlError struct {
@@ -121,6 +126,7 @@ func (c *Cluster) controlHandler() http.Handler {
 	mux.HandleFunc("POST /databases", changeHandler(func(_ *http.Request, l databaseLayout) error { return c.SetDatabases(l.Value) }))
 	mux.HandleFunc("POST /hold-format", changeHandler(func(_ *http.Request, h holdFormat) error { return c.SetHoldFormat(h.Value) }))
 	mux.HandleFunc("POST /follow", changeHandler(func(_ *http.Request, f followAddress) error { return c.SetFollowAddress(f.Address) }))
+	mux.HandleFunc("POST /recover", changeHandler(func(_ *http.Request, r confirmedRecovery) error { return c.ConfirmRecovery(r.ID) }))
 	mux.HandleFunc("POST /rebalance", changeHandler(func(*http.Request, struct{}) error {
 		c.Rebalance()
 		return nil

@@ -28,6 +28,8 @@ type desiredState struct {
 	External bool `json:"external,omitempty"`
 	// HoldFormat keeps the log format from being raised after an upgrade.
 	HoldFormat bool `json:"holdFormat,omitempty"`
+	// ConfirmedRecovery is as in coordinator.Spec.
+	ConfirmedRecovery string `json:"confirmedRecovery,omitempty"`
 	// Backups is nil if backups were never configured.
 	Backups *Backups `json:"backups,omitempty"`
 	// Restore is the backup that the cluster was bootstrapped from, or nil.

@@ -64,6 +64,8 @@ func (ch *checker) isCoveredByOtherCheck(what string) bool {
 		return slices.ContainsFunc(ch.partitions, func(p target.Partition) bool { return p.Leader == nil })
 	case "WritesRejected", "KeysFillMemory", "NothingToEvict":
 		return node(func(n *target.Node) bool { return n.Status != nil && n.Status.MemoryFull() })
+	case "VolumeAbandoned":
+		return node(func(n *target.Node) bool { return ch.o.IsAbandoned(n.Name) })
 	case "NodesDisconnected":
 		return len(ch.brokenLinks()) > 0
 	case "NodeProblems":
@@ -79,6 +81,9 @@ func (ch *checker) checkNodes() {
 		switch {
 		case n.PodUID == "" && ch.o.Object != "" && ch.o.Stale != "":
 			continue // no operator to create its pod
+		case ch.o.IsAbandoned(n.Name):
+			ch.problem(ch.abandonedAdvice(n.Name), "node %s needs an empty volume: %s", n.Name, cluster.AbandonedVolume)
+			continue
 		case !n.Up():
 			ch.problem(ch.downNodeAdvice(n), "node %s is down: %v", n.Name, n.Err)
 		case n.NotReady != "":
@@ -164,7 +169,8 @@ func (ch *checker) checkLeaders() {
 	if len(lost) > 0 {
 		advice := "wait until the nodes have started; if one reports a missing file, put that back and restart the node"
 		if len(down) > 0 {
-			advice = "bring back " + joinNames(slices.Sorted(maps.Keys(down))) + ", or enough of them to give each partition a quorum"
+			advice = "bring back " + joinNames(slices.Sorted(maps.Keys(down))) + ", or enough of them to give each partition a quorum. " +
+				"If they are gone for good: " + ch.waysOut()
 		}
 		ch.problem(advice, "%s unavailable for reads and writes, because a majority of replicas is down: %s",
 			units.Plural(len(lost), "partition"),
@@ -297,7 +303,7 @@ func (ch *checker) checkClusterMaps() {
 		}
 	}
 	for _, member := range m.Members {
-		if member.State == cluster.MemberLost {
+		if member.State == cluster.MemberLost && !m.IsAbandoned(member.ID) {
 			ch.problem("find out why; its replicas are rebuilt automatically from the other nodes", "the volume of node %s (%s) is lost",
 				member.Name,
 				member.ID.Short())

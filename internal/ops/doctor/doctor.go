@@ -41,6 +41,9 @@ func Examine(o *target.Observation, program string) []Finding {
 			len(down), len(o.Nodes), down[0].Err)
 		return e.findings
 	}
+	if e.checkQuorumLoss() {
+		return e.findings
+	}
 	for _, check := range []func(*checker){
 		(*checker).checkCoordinator, (*checker).checkNodes, (*checker).checkLinks, (*checker).checkBlockedDrains, (*checker).checkLeaders,
 		(*checker).checkReplication, (*checker).checkCorruption, (*checker).checkCapacity, (*checker).checkClusterMaps,

@@ -38,9 +38,10 @@ var advice = map[string]string{
 	"NothingToEvict": "give keys a TTL, use an allkeys policy, delete keys, or give the nodes more memory: KUBECTL edit OBJECT",
 	"ReplicasColocated": "add or uncordon a machine, then move a node there: PROGRAM replacevolume NODE if its volume is local, or else " +
 		"delete its pod",
-	"QuorumLost":     "recover the volumes of the missing nodes: each has every acknowledged write",
-	"DataLost":       "recover a volume or restore a backup; if you do not need the data, start over: " + startOverPage,
-	"ReplicaRefused": "bring back the nodes that are down: the damaged replica is rebuilt from theirs",
+	"QuorumLost":      "reattach the missing volumes, or see what continuing without them would lose: PROGRAM recover",
+	"VolumeAbandoned": "give those nodes empty volumes: PROGRAM replacevolume NODE",
+	"DataLost":        "recover a volume or restore a backup; if you do not need the data, start over: " + startOverPage,
+	"ReplicaRefused":  "bring back the nodes that are down: the damaged replica is rebuilt from theirs",
 
 	// The desired state cannot be reached.
 	"TooFewNodes":         "add nodes: PROGRAM addnode; or lower the replication factor: PROGRAM setreplica 1",

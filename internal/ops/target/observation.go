@@ -201,6 +201,7 @@ type Replica struct {
 	Node              string
 	Learner           bool // still catching up; does not count toward a quorum
 	Responding        bool // its node responded and has the replica
+	Lost              bool // its node's volume is known to be gone
 	QuarantineReason  string
 	ReceivingSnapshot bool
 	// Lag is the number of log entries by which the replica trails the leader, or -1 if unknown.
@@ -233,7 +234,7 @@ func (o *Observation) Partitions() []Partition {
 	reports := make([][]replicaReport, len(ranges))
 	for i := range o.Nodes {
 		n := &o.Nodes[i]
-		if n.Status == nil {
+		if n.Status == nil || o.IsAbandoned(n.Name) {
 			continue
 		}
 		for j := range n.Status.Replicas {
@@ -302,6 +303,10 @@ func (o *Observation) partition(id uint32, reports []replicaReport) Partition {
 
 func (o *Observation) newReplica(r cluster.Replica, reports []replicaReport, leader *replicaReport) Replica {
 	c := Replica{ID: r.ID, Node: o.NameOf(r.Node), Lag: -1}
+	if m := o.Map(); m != nil {
+		member := m.Member(r.Node)
+		c.Lost = member == nil || member.State == cluster.MemberLost
+	}
 	for _, own := range reports {
 		if own.ID == r.ID && own.node.Status.Node == r.Node {
 			c.Responding = true

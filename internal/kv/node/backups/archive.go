@@ -73,6 +73,7 @@ type Archiver struct {
 	bucket         bucket.Bucket
 	shipped        map[uint32]backup.LogPart // newest archived entries known to this node
 	unchecked      *backup.HistoryEnd        // see checkHistory
+	recovery       string                    // the ID of the map's latest recovery
 	rollback       cluster.Millis            // see backup.LastRollback
 	ownAfter       map[uint32]uint64         // see steps.OwnLogAfter
 	peersActive    bool                      // other nodes have shipped entries recently; releases before 0.4.0 send no notices
@@ -213,6 +214,9 @@ func (a *Archiver) replicaPositions() (all map[uint32]replica.Checkpoint, applie
 // beginRound is the part of a round that needs no proof of leadership.
 func (a *Archiver) beginRound(ctx context.Context, m *cluster.Map) error {
 	a.identity = m.Settings.Backups.Identity
+	if a.recovery != m.Recovery.ID { // the survivors may lack archived entries, so the history is checked as after a restart
+		a.recovery, a.bucket = m.Recovery.ID, nil
+	}
 	if err := a.open(m.Settings.Backups.Location); err != nil {
 		return err
 	}

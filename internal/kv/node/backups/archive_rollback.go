@@ -52,6 +52,9 @@ func compare(log *wal.Group, p shipTarget, stored backup.StoredEntry, mayLoseTai
 
 // checkHistory returns the targets that can be archived, after recording a rollback if one of them shows it.
 func (a *Archiver) checkHistory(ctx context.Context, clusterID string, targets []shipTarget) (checked []shipTarget, _ error) {
+	if a.router.Map().Recovery.ID != a.recovery {
+		return nil, nil // a recovery has begun during this round
+	}
 	mayLoseTail := a.router.Map().Settings.Sync == cluster.SyncInterval
 	for _, p := range targets {
 		decided := true
