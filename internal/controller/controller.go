@@ -77,7 +77,9 @@ func Setup(mgr manager.Manager, o Options) error {
 	c, reader := mgr.GetClient(), mgr.GetAPIReader()
 	nodes, store := nodeclient.NewPool(o.Concurrency, o.Clock), secrets.NewStore(c, reader, o.ManageSecrets, o.Clock)
 	tlsChanged := make(chan event.GenericEvent, 64)
-	users := &kvuser.Reconciler{Client: c, Events: o.Events, Clock: o.Clock, Nodes: nodes, Secrets: store, TLSChanged: tlsChanged}
+	users := &kvuser.Reconciler{
+		Client: c, Reader: reader, Events: o.Events, Clock: o.Clock, Nodes: nodes, Secrets: store, TLSChanged: tlsChanged,
+	}
 	backups := &kvbackup.Reconciler{Client: c, Reader: reader, Events: o.Events, Clock: o.Clock, Nodes: nodes}
 	clusters := &kvcluster.Reconciler{
 		Client: c, Reader: reader, Events: o.Events, Clock: o.Clock, Nodes: nodes, Secrets: store, Backups: backups,

@@ -53,6 +53,8 @@ const (
 // while the operator is down.
 type Reconciler struct {
 	client.Client
+	// Reader reads from the API server, bypassing the cache.
+	Reader  client.Reader
 	Events  events.EventRecorder
 	Clock   func() time.Time
 	Nodes   *nodeclient.Pool
@@ -63,6 +65,8 @@ type Reconciler struct {
 	mu      sync.Mutex
 	synced  map[types.UID]userSync // last change sent, by KVUser
 	pending map[types.UID]string   // generated passwords that are not in a Secret yet
+	// unadopted holds the KVUsers that the API server does not allow to adopt their Secrets.
+	unadopted map[types.UID]bool
 }
 
 // userSync records a user change that the nodes have accepted.
@@ -146,6 +150,11 @@ func (r *Reconciler) applyUser(ctx context.Context, u *v1alpha1.KVUser, kvc *v1a
 	existing, err := r.Secrets.Get(ctx, types.NamespacedName{Namespace: u.Namespace, Name: secretOf(u)})
 	if err != nil {
 		return 0, err
+	}
+	if existing != nil {
+		if err := r.adoptSecret(ctx, u, existing); err != nil {
+			return 0, err
+		}
 	}
 	var revision uint64
 	password := r.pendingPassword(u, existing == nil)
@@ -256,7 +265,7 @@ func (r *Reconciler) sendUser(
 
 // applyMetadata applies spec.secretMetadata to the user's Secret, if the operator created it for this user.
 func (r *Reconciler) applyMetadata(ctx context.Context, u *v1alpha1.KVUser, secret *corev1.Secret) error {
-	if !metav1.IsControlledBy(secret, u) {
+	if !secrets.BelongsTo(secret, u) {
 		return nil
 	}
 	err := r.Secrets.SetMetadata(ctx, secret, u.Spec.SecretMetadata)
@@ -304,6 +313,7 @@ func (r *Reconciler) remove(ctx context.Context, u *v1alpha1.KVUser, kvc *v1alph
 	r.mu.Lock()
 	delete(r.synced, u.UID)
 	delete(r.pending, u.UID)
+	delete(r.unadopted, u.UID)
 	r.mu.Unlock()
 	return ctrl.Result{}, kubeutil.SetFinalizer(ctx, r, u, false)
 }
@@ -337,7 +347,7 @@ func (r *Reconciler) recordEvent(u *v1alpha1.KVUser, reason, format string, args
 
 // SetupWithManager registers the reconciler and its watches. It also watches KVClusters, which KVUsers may be waiting for.
 func (r *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) error {
-	r.synced, r.pending = map[types.UID]userSync{}, map[types.UID]string{}
+	r.synced, r.pending, r.unadopted = map[types.UID]userSync{}, map[types.UID]string{}, map[types.UID]bool{}
 	ofCluster := handler.EnqueueRequestsFromMapFunc(func(ctx context.Context, kvc client.Object) (out []reconcile.Request) {
 		var users v1alpha1.KVUserList
 		if err := r.List(ctx, &users, client.InNamespace(kvc.GetNamespace())); err != nil {

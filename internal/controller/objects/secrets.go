@@ -7,6 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
@@ -56,13 +57,22 @@ func Secret(c *v1alpha1.KVCluster, kind corev1.SecretType, data map[string][]byt
 func UserSecret(u *v1alpha1.KVUser, data map[string][]byte) *corev1.Secret {
 	secret := &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
-			Labels:          map[string]string{LabelName: AppName, LabelInstance: u.Spec.Cluster, LabelComponent: "user", LabelManagedBy: Manager},
+			Labels:          userLabels(u),
 			OwnerReferences: []metav1.OwnerReference{*metav1.NewControllerRef(u, v1alpha1.GroupVersion.WithKind("KVUser"))},
 		},
 		Type: corev1.SecretTypeOpaque, Data: data,
 	}
 	SetCustomMetadata(secret, u.Spec.SecretMetadata)
 	return secret
+}
+
+func userLabels(u *v1alpha1.KVUser) map[string]string {
+	return map[string]string{LabelName: AppName, LabelInstance: u.Spec.Cluster, LabelComponent: "user", LabelManagedBy: Manager}
+}
+
+// IsUserSecret reports whether UserSecret built the Secret for a KVUser with the name and cluster of u.
+func IsUserSecret(secret *corev1.Secret, u *v1alpha1.KVUser) bool {
+	return labels.SelectorFromSet(userLabels(u)).Matches(labels.Set(secret.Labels)) && string(secret.Data[usernameKey]) == u.Name
 }
 
 // Credentials returns the Secret data that an application needs to connect to a KVCluster as user. authority is the CA

@@ -14,17 +14,23 @@ import (
 
 // BelongsTo reports whether the operator maintains a Secret for owner.
 func BelongsTo(secret *corev1.Secret, owner client.Object) bool {
-	if kvc, ok := owner.(*v1alpha1.KVCluster); ok && IsOrphanOf(secret, kvc) {
-		return true
-	}
-	return metav1.IsControlledBy(secret, owner)
+	return IsOrphanOf(secret, owner) || metav1.IsControlledBy(secret, owner)
 }
 
-// IsOrphanOf reports whether an earlier KVCluster with the name of kvc left the Secret behind. An ownerless Secret that is newer than
-// kvc was detached or created by a user.
-func IsOrphanOf(secret *corev1.Secret, kvc *v1alpha1.KVCluster) bool {
-	return metav1.GetControllerOf(secret) == nil && kubeutil.HasLabels(secret, objects.Labels(kvc)) &&
-		!secret.CreationTimestamp.After(kvc.CreationTimestamp.Time)
+// IsOrphanOf reports whether the operator created the Secret for an earlier KVCluster or KVUser with the name of owner. An orphaning
+// deletion leaves such a Secret, and so does a restore of the namespace that drops owner references. An ownerless Secret that is newer
+// than owner was detached or created by a user.
+func IsOrphanOf(secret *corev1.Secret, owner client.Object) bool {
+	if metav1.GetControllerOf(secret) != nil || secret.CreationTimestamp.After(owner.GetCreationTimestamp().Time) {
+		return false
+	}
+	switch o := owner.(type) {
+	case *v1alpha1.KVCluster:
+		return kubeutil.HasLabels(secret, objects.Labels(o))
+	case *v1alpha1.KVUser:
+		return objects.IsUserSecret(secret, o)
+	}
+	return false
 }
 
 // AddOwner adds an owner reference to a Secret.
