@@ -23,6 +23,10 @@ type Config struct {
 	// called whenever a peer rejects this node for that reason. Either may be nil.
 	IsAbandoned func(cluster.NodeID) bool
 	OnAbandoned func()
+	// Address, if not nil, returns the node's own address in its cluster map. If the node has been started at another one, it returns
+	// that and true until the map changes. Drill is set if the node was started for a drill. See duplicates.go.
+	Address func() (address string, hasMoved bool)
+	Drill   bool
 	// LongReply, if not nil, is called before a long reply is read. If it returns a reader, that is called exactly once.
 	LongReply func(id uint64, size int) ReplyReader
 

@@ -150,6 +150,9 @@ func (p *peer) handshake(conn net.Conn, address string) (*outStream, error) {
 	if resp.StatusCode == http.StatusGone && resp.Header.Get(headerFrom) == string(p.id) && p.t.config.OnAbandoned != nil {
 		p.t.config.OnAbandoned()
 	}
+	if resp.StatusCode == http.StatusLocked && resp.Header.Get(headerDuplicate) != "" {
+		p.t.isDuplicate.Store(true)
+	}
 	if resp.StatusCode != http.StatusSwitchingProtocols {
 		return nil, readRefusal(resp)
 	}
@@ -164,6 +167,7 @@ func (p *peer) handshake(conn net.Conn, address string) (*outStream, error) {
 		return nil, err
 	}
 	limited.N = math.MaxInt64
+	p.t.isDuplicate.Store(false)
 	p.t.applyHints(h.Get(headerHints))
 	return &outStream{p: p, conn: conn, idleReader: live, r: r, session: h.Get(headerSession), since: time.Now()}, nil
 }

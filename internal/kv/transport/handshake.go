@@ -20,6 +20,7 @@ import (
 //	Ringkv-To: <expected node>          Ringkv-Hints: <node>=<IP address>,...
 //	Ringkv-Session: <dialing process>
 //	Ringkv-Attempt: 12
+//	Ringkv-Address: <its host:port>
 //
 // Each process numbers its attempts, so that an abandoned attempt that is handled late does not replace a newer
 // connection.
@@ -31,6 +32,7 @@ import (
 //	409  superseded by a later attempt
 //	410  the cluster has recovered without the dialing node
 //	421  the address belongs to a different node
+//	423  the dialing process is not the member that it claims to be; see duplicates.go
 //	426  no common protocol version
 //	429  too many concurrent snapshots
 //	503  too many connections, or shutting down
@@ -39,13 +41,15 @@ const (
 	snapshotPath = "/peer/snapshot"
 	upgradeName  = "ringkv-peer"
 
-	headerProtocol = "Ringkv-Protocol"
-	headerCluster  = "Ringkv-Cluster"
-	headerFrom     = "Ringkv-From"
-	headerTo       = "Ringkv-To"
-	headerSession  = "Ringkv-Session"
-	headerAttempt  = "Ringkv-Attempt"
-	headerHints    = "Ringkv-Hints" // optional; see address.go
+	headerProtocol  = "Ringkv-Protocol"
+	headerCluster   = "Ringkv-Cluster"
+	headerFrom      = "Ringkv-From"
+	headerTo        = "Ringkv-To"
+	headerSession   = "Ringkv-Session"
+	headerAttempt   = "Ringkv-Attempt"
+	headerAddress   = "Ringkv-Address"   // optional
+	headerDuplicate = "Ringkv-Duplicate" // in a rejection; see refusal.isDuplicate
+	headerHints     = "Ringkv-Hints"     // optional; see address.go
 
 	// protocolVersion is incremented when the frame or snapshot format changes. A dialer that supports several versions
 	// lists them, separated by commas, and the responder chooses.
@@ -56,6 +60,8 @@ const (
 type refusal struct {
 	status int
 	reason string
+	// isDuplicate tells the dialer that the other process with its ID is no predecessor that is about to exit.
+	isDuplicate bool
 }
 
 func (r *refusal) Error() string { return r.reason }
@@ -67,7 +73,11 @@ func refuse(status int, format string, args ...any) *refusal {
 // setHandshakeHeaders sets the headers of a request to a peer.
 func (t *Transport) setHandshakeHeaders(h http.Header, to cluster.NodeID) {
 	h.Set(headerProtocol, protocolVersion)
-	h.Set(headerCluster, t.config.ClusterID())
+	mark, address := t.ownMark()
+	h.Set(headerCluster, strings.TrimSpace(t.config.ClusterID()+" "+mark))
+	if address != "" {
+		h.Set(headerAddress, address)
+	}
 	h.Set(headerFrom, string(t.config.Self))
 	h.Set(headerTo, string(to))
 	h.Set(headerSession, t.session)
@@ -97,7 +107,8 @@ func (t *Transport) checkHandshake(h http.Header) (dialerInfo, *refusal) {
 
 func (t *Transport) checkIdentities(h http.Header) (cluster.NodeID, *refusal) {
 	from, to := cluster.NodeID(h.Get(headerFrom)), cluster.NodeID(h.Get(headerTo))
-	theirs, ours := h.Get(headerCluster), t.config.ClusterID()
+	theirs, _, _ := strings.Cut(h.Get(headerCluster), " ") // a mark may follow
+	ours := t.config.ClusterID()
 	switch {
 	case !offers(h.Get(headerProtocol), protocolVersion):
 		return "", refuse(http.StatusUpgradeRequired, "unsupported peer protocol %.16q: this node uses %s; upgrade the older of "+
@@ -128,6 +139,9 @@ func (t *Transport) writeRefusal(w http.ResponseWriter, r *http.Request, from cl
 			"status", refused.status, "reason", refused.reason, "unreported", suppressed)
 	}
 	w.Header().Set(headerFrom, string(t.config.Self)) // tells the rejection from that of another server at this address
+	if refused.isDuplicate {
+		w.Header().Set(headerDuplicate, "true")
+	}
 	http.Error(w, refused.reason, refused.status)
 }
 

@@ -31,7 +31,7 @@ func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
 		t.writeRefusal(w, r, "", refuse(http.StatusBadRequest, "%s requires GET with Upgrade: %s", streamPath, upgradeName))
 		return
 	}
-	from, refused := t.checkHandshake(r.Header)
+	from, refused := t.checkDialer(r)
 	if refused == nil && !t.beginTask() {
 		refused = refuse(http.StatusServiceUnavailable, "this node is stopping")
 	}

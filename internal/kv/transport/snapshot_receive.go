@@ -17,7 +17,7 @@ func (t *Transport) serveSnapshot(w http.ResponseWriter, r *http.Request) {
 		t.writeRefusal(w, r, "", refuse(http.StatusBadRequest, "%s wants POST", snapshotPath))
 		return
 	}
-	from, refused := t.checkHandshake(r.Header)
+	from, refused := t.checkDialer(r)
 	if refused == nil && !t.beginTask() {
 		refused = refuse(http.StatusServiceUnavailable, "this node is stopping")
 	}

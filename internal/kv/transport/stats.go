@@ -16,6 +16,8 @@ type Stats struct {
 	Plain int
 	// Refused counts the rejected stream and snapshot requests.
 	Refused uint64
+	// Duplicates lists the processes that are being rejected because they are not the peers that they claim to be.
+	Duplicates []Duplicate
 	// UnknownPeer counts the Raft messages for nodes not listed in SetPeers.
 	UnknownPeer uint64
 
@@ -74,6 +76,7 @@ func (t *Transport) Stats() Stats {
 	s := Stats{
 		Peers:                  map[cluster.NodeID]PeerStats{},
 		Refused:                t.refused.Load(),
+		Duplicates:             t.duplicates.lasting(t.proofDelay()),
 		UnknownPeer:            t.unknownPeer.Load(),
 		SnapshotsSent:          t.snapshots.sent.Load(),
 		SnapshotsReceived:      t.snapshots.received.Load(),

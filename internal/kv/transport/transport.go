@@ -31,6 +31,9 @@ type Transport struct {
 	unknownPeer atomic.Uint64
 	logLimiter  logLimiter // for rejected inbound connections
 
+	duplicates  duplicates
+	isDuplicate atomic.Bool // a peer has found another process that runs as this node, and none has accepted this one since
+
 	snapshots    snapshotCounters
 	snapshotRate *rateLimit
 	sending      chan struct{} // semaphore for outgoing snapshots
