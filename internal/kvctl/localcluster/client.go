@@ -46,6 +46,10 @@ func Connect(dir string) (*Client, error) {
 	if err := json.Unmarshal(b, &c.info); err != nil {
 		return nil, fmt.Errorf("read %s: %w", filepath.Join(dir, controlFile), err)
 	}
+	if c.info.isCopiedTo(dir) {
+		return nil, fmt.Errorf("%w in %s, which is a copy of %s: start it with kvctl local --dir %[2]s --drill and another --port",
+			ErrNotRunning, dir, c.info.Dir)
+	}
 	return c, nil
 }
 

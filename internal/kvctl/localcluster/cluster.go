@@ -134,6 +134,10 @@ func (c *Cluster) open() error {
 		return err
 	}
 	changed, err := c.applyStandby(w)
+	if w.External && w.followSeeds(c.options.Seeds) {
+		changed = true
+		c.log.Warn("all nodes have new addresses: using those in --seeds")
+	}
 	if err == nil && changed && c.persisted {
 		err = w.save(c.options.Dir)
 	}

@@ -38,6 +38,7 @@ type controlInfo struct {
 	PID     int    `json:"pid"`
 	Address string `json:"address"`
 	Token   string `json:"token"`
+	Dir     string `json:"dir,omitempty"`   // the cluster's, as an absolute path
 	Peers   *Peers `json:"peers,omitempty"` // the coordinator's credentials for the nodes
 }
 
@@ -75,6 +76,7 @@ func (c *Cluster) serveControl() (stop func(), err error) {
 		return nil, fmt.Errorf("open the control port: %w", err)
 	}
 	info := controlInfo{PID: os.Getpid(), Address: listener.Addr().String(), Token: rand.Text(), Peers: c.options.Peers}
+	info.Dir, _ = filepath.Abs(c.options.Dir)
 	b, err := json.Marshal(info)
 	if err != nil {
 		return nil, errors.Join(err, listener.Close())
