@@ -52,15 +52,19 @@ func NewClient(address string) *Client { return NewTLSClient(address, nil, nil) 
 // NewTLSClient is like NewClient but uses TLS, unless config is nil. It calls config (see pki.ClientConfig) for every connection. If
 // the node does not support TLS, the client falls back to plaintext only if plain is not nil and returns true.
 func NewTLSClient(address string, config func() *tls.Config, plain func() bool) *Client {
-	return newClient(address, func() string { return address }, config, plain)
+	return newClient(address, func() (string, error) { return address, nil }, config, plain)
 }
 
 const dialTimeout = 2 * time.Second
 
 // newClient returns a client for the node named address, which calls target for the host:port of each connection.
-func newClient(address string, target func() string, config func() *tls.Config, plain func() bool) *Client {
+func newClient(address string, target func() (string, error), config func() *tls.Config, plain func() bool) *Client {
 	dial := func(ctx context.Context) (net.Conn, error) {
-		return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", target())
+		to, err := target()
+		if err != nil {
+			return nil, err
+		}
+		return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", to)
 	}
 	t := &http.Transport{
 		MaxIdleConnsPerHost: 2, IdleConnTimeout: 30 * time.Second,

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -107,6 +108,8 @@ type PeerDialer struct {
 	// Address returns the host:port at which the node reaches a member, or "" to use the one in the cluster map. The name in the map
 	// may still resolve to the member's previous pod.
 	Address func(cluster.NodeID) string
+	// MayCall, if not nil, reports whether the node may connect to a member. The map of a copy can have the addresses of its original.
+	MayCall func(cluster.NodeID) bool
 	// TLS is nil if the node has no certificate. AllowsPlain reports whether it may fall back to plaintext.
 	TLS         func() *tls.Config
 	AllowsPlain func() bool
@@ -115,7 +118,12 @@ type PeerDialer struct {
 // Dial returns a client for a member. It does not connect.
 func (d PeerDialer) Dial(clusterID string, m *cluster.Member) Peer {
 	id, address := m.ID, m.PeerAddress
-	c := newClient(address, func() string { return cmp.Or(d.Address(id), address) }, d.TLS, d.AllowsPlain)
+	c := newClient(address, func() (string, error) {
+		if d.MayCall != nil && !d.MayCall(id) {
+			return "", &net.OpError{Op: "dial", Net: "tcp", Err: fmt.Errorf("node %s is not connected", id.Short())}
+		}
+		return cmp.Or(d.Address(id), address), nil
+	}, d.TLS, d.AllowsPlain)
 	c.path = "/peer/"
 	c.header = http.Header{headerCluster: {clusterID}, headerTo: {string(m.ID)}}
 	return Peer{c}

@@ -24,6 +24,7 @@ type wireTypes struct {
 	SoleVoter      SoleVoter
 	ChangeLayout   ChangeLayout
 	HintAddresses  HintAddresses
+	Declaration    Declaration
 	ChangeUsers    ChangeUsers
 	UsersStatus    UsersStatus
 	BackupsStatus  BackupsStatus

@@ -36,6 +36,7 @@ const (
 	LogActivity    Notice = 0x4c4f475f47524557 // "LOG_GREW"
 	LogUploaded    Notice = 0x4c4f475f53454e54 // "LOG_SENT"
 	LogDelayed     Notice = 0x4c4f475f4c415445 // "LOG_LATE"
+	OriginClaim    Notice = 0x4f524947494e414c // "ORIGINAL"
 )
 
 // namePrefix starts the name of every request that is not a command. It spares forwarded commands a map lookup.

@@ -32,6 +32,8 @@ type Access struct {
 	Login string
 	// Transport, if not nil, replaces the network in a simulation.
 	Transport http.RoundTripper
+	// Hold, if not nil, returns why the cluster must have no contact with the other one, as a copy of the volumes must not, or nil.
+	Hold func() *cluster.BackupProblem
 }
 
 // lazyBucket keeps a backup location open for as long as its settings stay the same. It is not safe for concurrent use.
@@ -65,12 +67,13 @@ const dialTimeout = 2 * time.Second
 // link is a client for the HTTP port of the other cluster. It reads its credentials when it needs them, so they can be rotated.
 type link struct {
 	address, login string
+	checkHold      func(call string) error
 	client         *http.Client
 	policy         *retry.Policy // nil if each call is sent once
 }
 
 func newLink(address string, access Access) *link {
-	l := &link{address: strings.TrimSuffix(address, "/"), login: access.Login}
+	l := &link{address: strings.TrimSuffix(address, "/"), login: access.Login, checkHold: access.checkHold}
 	l.client = &http.Client{
 		Transport: cmp.Or[http.RoundTripper](access.Transport, &http.Transport{
 			DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, DialTLSContext: l.dialTLS, IdleConnTimeout: 30 * time.Second,
@@ -134,6 +137,9 @@ func (l *link) Call(ctx context.Context, name string, body []byte) (io.ReadClose
 
 // send makes one attempt at a call.
 func (l *link) send(ctx context.Context, name string, body []byte) (io.ReadCloser, error) {
+	if err := l.checkHold(name); err != nil {
+		return nil, err
+	}
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, l.address+PublicPath+name, bytes.NewReader(body))
 	if err != nil {
 		return nil, err

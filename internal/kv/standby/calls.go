@@ -41,6 +41,9 @@ func (mgr *Manager) CallFromCluster(ctx context.Context, name string, body []byt
 	if !slices.Contains([]string{callReport, callTimeline, callLog, callSnapshot, callPartition, callVacancy}, name) {
 		return nil, errUnknownCall(name)
 	}
+	if err := mgr.opts.Access.checkHold(name); err != nil && name != callTimeline { // a former primary must always learn of its successor
+		return nil, err
+	}
 	return mgr.forward(ctx, name, body)
 }
 

@@ -1,0 +1,257 @@
+package origin
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/bucket"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/standby"
+)
+
+const clusterID = "0123456789abcdef"
+
+// world runs the services of a cluster and its copies on one goroutine, in simulated time.
+type world struct {
+	t        *testing.T
+	now      time.Duration
+	location cluster.BackupLocation
+	sites    []*site
+	dirs     map[string]bool // the volumes that exist, by host and path
+	// isCutOff makes the backup location and the primary fail.
+	isCutOff bool
+}
+
+// site is the original or a copy. Its first running node leads partition 0.
+type site struct {
+	w         *world
+	settings  cluster.Settings
+	isStandby bool
+	nodes     []*testNode
+}
+
+type testNode struct {
+	*Service // nil while it is stopped
+	site     *site
+	id       cluster.NodeID
+	place    Place
+	listed   string // its address in the map on its volume
+	isDrill  bool
+	file     []byte
+	receive  func(cluster.NodeID, []byte)
+}
+
+// newWorld returns a cluster that has been running for a minute, with each node on a machine of its own.
+func newWorld(t *testing.T, nodes int, configure ...func(*site)) (*world, *site) {
+	t.Parallel()
+	w := &world{t: t, location: cluster.BackupLocation{URL: "file://" + t.TempDir()}, dirs: map[string]bool{}}
+	s := &site{w: w, settings: cluster.Settings{Backups: cluster.Backups{Location: w.location}}}
+	for i := range nodes {
+		host := fmt.Sprint("n", i+1)
+		s.nodes = append(s.nodes, &testNode{site: s, id: cluster.NodeID(host), place: Place{
+			Host: host, Interfaces: []string{host}, Boot: host, Mounts: "host", Dir: "/data", Inode: "1", Address: host + ":7000",
+		}})
+	}
+	for _, f := range configure {
+		f(s)
+	}
+	w.sites = append(w.sites, s)
+	s.start()
+	w.run(time.Minute)
+	s.requireActs()
+	return w, s
+}
+
+func (w *world) Monotonic() int64                { return int64(w.now) }
+func (w *world) WallMillis() int64               { return w.now.Milliseconds() }
+func (w *world) Background(fn func())            { fn() }
+func (w *world) AfterFunc(time.Duration, func()) { panic("unused") }
+func (w *world) Sleep(time.Duration)             { panic("unused") }
+
+func (w *world) run(d time.Duration) {
+	for end := w.now + d; w.now < end; w.now += 250 * time.Millisecond {
+		for _, s := range w.sites {
+			for _, n := range s.running() {
+				n.Tick(int64(w.now))
+			}
+		}
+	}
+}
+
+func (w *world) open(l cluster.BackupLocation) (bucket.Bucket, error) {
+	if w.isCutOff {
+		return nil, os.ErrDeadlineExceeded
+	}
+	return backup.OpenLocation(l, "")
+}
+
+// RoundTrip is a primary that hears from every running standby that does not hold back.
+func (w *world) RoundTrip(*http.Request) (*http.Response, error) {
+	reply := &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader("{}"))}
+	if w.isCutOff {
+		reply.StatusCode = http.StatusForbidden
+	}
+	for _, s := range w.sites {
+		if s.isStandby && slices.ContainsFunc(s.running(), func(n *testNode) bool { return n.Hold() == nil }) {
+			reply.Body = io.NopCloser(strings.NewReader(`{"standby":"` + clusterID + `"}`))
+		}
+	}
+	return reply, nil
+}
+
+func (s *site) HasChecked() bool { return true }
+func (s *site) IsStandby() bool  { return s.isStandby }
+func (s *site) IsInvolved() bool { return s.settings.Follow.IsSet() }
+func (s *site) Map() *cluster.Map {
+	return &cluster.Map{ClusterID: clusterID, Settings: s.settings}
+}
+
+func (s *site) Leader(uint32) cluster.NodeID {
+	if up := s.running(); len(up) > len(s.nodes)/2 {
+		return up[0].id
+	}
+	return ""
+}
+
+func (s *site) running() []*testNode {
+	return slices.DeleteFunc(slices.Clone(s.nodes), func(n *testNode) bool { return n.Service == nil })
+}
+
+func (s *site) start() *site {
+	for _, n := range s.nodes {
+		n.start()
+	}
+	return s
+}
+
+func (s *site) stop() {
+	for _, n := range s.nodes {
+		n.Service = nil
+	}
+}
+
+// copyTo returns a stopped copy of the volumes.
+func (s *site) copyTo(move func(*Place)) *site {
+	c := &site{w: s.w, settings: s.settings, isStandby: s.isStandby}
+	for _, n := range s.nodes {
+		c.nodes = append(c.nodes, &testNode{site: c, id: n.id, place: n.place, listed: n.listed, file: n.file})
+	}
+	s.w.sites = append(s.w.sites, c.moveTo(move))
+	return c
+}
+
+func (s *site) moveTo(move func(*Place)) *site {
+	for _, n := range s.nodes {
+		move(&n.place)
+	}
+	return s
+}
+
+func (s *site) deleteVolumes() {
+	s.stop()
+	for _, n := range s.nodes {
+		delete(s.w.dirs, n.place.Host+n.place.Dir)
+	}
+}
+
+func otherMachines(p *Place) {
+	p.Host += "+"
+	p.Interfaces, p.Boot, p.Address = []string{p.Host}, p.Host, p.Host+":7000"
+}
+
+func otherDirectory(p *Place) { p.Dir, p.Inode, p.Address = p.Dir+"+", p.Inode+"+", p.Address+"1" }
+
+func (s *site) declare(d cluster.Declaration) {
+	d.ClusterID = clusterID
+	for _, n := range s.running() {
+		_, err := n.Declare(s.w.t.Context(), d)
+		require.NoError(s.w.t, err)
+	}
+}
+
+func (s *site) requireActs() {
+	s.w.t.Helper()
+	for _, n := range s.running() {
+		require.NoError(s.w.t, n.write(), n.id)
+	}
+}
+
+// requireHolds checks that no node can change the location, and that the cluster says why.
+func (s *site) requireHolds(reason cluster.BackupReason, text string) {
+	s.w.t.Helper()
+	var all []*cluster.OriginStatus
+	for _, n := range s.running() {
+		require.ErrorAs(s.w.t, n.write(), new(*cluster.BackupProblem), n.id)
+		all = append(all, n.Status())
+	}
+	require.Equal(s.w.t, reason, cluster.Hold(all).Reason, cluster.Hold(all).Message)
+	require.Contains(s.w.t, cluster.Hold(all).Message, text)
+}
+
+func (n *testNode) start() {
+	w := n.site.w
+	rt := service.NewRuntime(w)
+	rt.ID, rt.Clock, rt.Logger = n.id, w, slog.New(slog.DiscardHandler)
+	w.dirs[n.place.Host+n.place.Dir] = true
+	n.Service = New(Config{
+		Runtime: rt, Router: n.site, Peers: n, Role: func() Role { return n.site }, Storage: n,
+		Access: standby.Access{OpenBackups: w.open, OpenFollow: w.open, Transport: w},
+		Place:  n.place, Drill: n.isDrill, ListedAddress: n.listed,
+		HasVolume: func(dir string) bool { return w.dirs[n.place.Host+dir] },
+	})
+	n.listed = n.place.Address
+}
+
+func (n *testNode) write() error {
+	w := n.site.w
+	b, err := n.Guard(func(l cluster.BackupLocation) (bucket.Bucket, error) { return backup.OpenLocation(l, "") })(n.site.writesTo())
+	require.NoError(w.t, err)
+	return b.Delete(w.t.Context(), clusterID+"/backups/old/manifest.json")
+}
+
+func (s *site) writesTo() cluster.BackupLocation {
+	if l := s.settings.Backups.Location; l.URL != "" {
+		return l
+	}
+	return s.w.location
+}
+
+func (n *testNode) Load() ([]byte, error) {
+	if n.file == nil {
+		return nil, os.ErrNotExist
+	}
+	return n.file, nil
+}
+
+func (n *testNode) Save(content []byte) error { n.file = content; return nil }
+
+func (n *testNode) HandleNotice(_ peer.Notice, h func(cluster.NodeID, []byte)) { n.receive = h }
+
+func (n *testNode) Peers() (ids []cluster.NodeID) {
+	for _, other := range n.site.nodes {
+		if other != n {
+			ids = append(ids, other.id)
+		}
+	}
+	return ids
+}
+
+func (n *testNode) Notify(to cluster.NodeID, _ peer.Notice, body []byte) {
+	for _, other := range n.site.running() {
+		if other.id == to {
+			other.receive(n.id, body)
+		}
+	}
+}
