@@ -75,6 +75,18 @@ var replicaMutants = []mutant{
 		killers: []killer{{replicaTests, "."}, {nodeTests, "Expir|Clock"}},
 	},
 	{
+		name: "trust every clock", breaks: "one wrong clock dates no entry",
+		file: "internal/kv/replica/log_time.go", in: "func (t *logTime) correct(",
+		old: "t.keeper == nil", new: "true",
+		killers: []killer{{"./internal/kv/node/walltime", "StepOfTheLeadersClock"}},
+	},
+	{
+		name: "keep the time after a reset", breaks: "keys expire again after a reset of the time",
+		file: "internal/kv/state/machine.go", in: "func (m *Machine) Apply(",
+		old: "ctx.ResetTo != 0 && e.Time != nil", new: "false",
+		killers: []killer{{"./internal/kv/node/walltime", "ResetLetsKeysExpire"}},
+	},
+	{
 		name: "omit the timestamp from a snapshot", breaks: "an expired key stays expired on a replica that starts from a snapshot",
 		file: "internal/kv/replica/snapshot.go", in: "func (r *Replica) snapshotMeta(",
 		old: ", Newest: r.time.latest.Load()", new: "",

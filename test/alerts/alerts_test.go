@@ -156,6 +156,17 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 			"KVCluster web/shop is late in archiving its log (BucketFull): check the bucket"},
 		{"a brief delay", "RingkvLogNotArchived", `load 30s
   ringkv_backup_log_delayed{namespace="web", pod="shop-0", reason="BucketFull"} 1x2`, 4 * time.Minute, ""},
+		{"an hour behind", "RingkvClockWrong", `load 1m
+  ringkv_clock_skew_seconds{namespace="web", pod="shop-0"} -3600x90
+  ringkv_clock_skew_seconds{namespace="web", pod="shop-1"} 0x90`, 10 * time.Minute,
+			"The clock of web/shop-0 is off by 1h 0m 0s: check NTP on its machine"},
+		{"a step that is accepted", "RingkvClockWrong", `load 1m
+  ringkv_clock_skew_seconds{namespace="web", pod="shop-0"} 30 30 0x90`, 6 * time.Minute, ""},
+		{"the log is an hour ahead", "RingkvExpiryStopped", `load 1m
+  ringkv_log_time_ahead_seconds{namespace="web", pod="shop-0"} 3600x90`, 10 * time.Minute,
+			"Keys of KVCluster web/shop do not expire, because its log is 1h 0m 0s in the future: check the clocks"},
+		{"real time catches up", "RingkvExpiryStopped", `load 1m
+  ringkv_log_time_ahead_seconds{namespace="web", pod="shop-0"} 90 30 0x90`, 3 * time.Minute, ""},
 		{"ten minutes behind", "RingkvStandbyBehind", `load 1m
   ringkv_standby_lag_seconds{namespace="web", pod="shop-0"} 600x90`, 20 * time.Minute,
 			"KVCluster web/shop reports a standby that is 10m 0s behind: check both clusters"},

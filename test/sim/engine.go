@@ -25,6 +25,7 @@ type engine struct {
 	streams    map[string]*mrand.Rand
 	// The range of wall clock offsets that any machine has had, in milliseconds.
 	minClockOffset, maxClockOffset int64
+	timeError                      time.Duration // see Result
 
 	bridge  *bridge // nil unless Config.Standby is set
 	task    *task   // the running coroutine, if any

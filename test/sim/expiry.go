@@ -3,6 +3,7 @@ package sim
 import (
 	"math/rand/v2"
 	"strconv"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 )
@@ -62,9 +63,25 @@ func isValidExpiringRead(s expiringValue, o *operation) bool {
 
 // recordClockOffset widens the known range of wall clock offsets to include m's. Lease reads extrapolate from the last
 // tick using the monotonic clock, which drifts by up to 5% in the simulation.
-func (w *world) recordClockOffset(m *machine) {
+func (w *world) recordClockOffset(m *machine) { w.recordOffset(m.clockOffset) }
+
+func (w *world) recordOffset(millis int64) {
 	const maxDrift = 20 // milliseconds, for a lease of 315 ms
-	w.minClockOffset, w.maxClockOffset = min(w.minClockOffset, m.clockOffset-maxDrift), max(w.maxClockOffset, m.clockOffset+maxDrift)
+	w.minClockOffset, w.maxClockOffset = min(w.minClockOffset, millis-maxDrift), max(w.maxClockOffset, millis+maxDrift)
+}
+
+// recordNodeTime adds the time of a node that ignores its wall clock, and so also extrapolates.
+func (p *process) recordNodeTime() {
+	if p.node == nil {
+		return
+	}
+	if wall, isUsed := p.node.Time().At(p.monotonic(), p.wall()); isUsed {
+		offset := time.Duration(wall - p.w.now - epoch*1e6)
+		p.w.recordOffset(offset.Milliseconds())
+		if len(p.node.Replicas()) > 0 {
+			p.w.timeError = max(p.w.timeError, offset.Abs())
+		}
+	}
 }
 
 // maxWallMillis returns an upper bound on every wall clock of the run so far, in Unix milliseconds.

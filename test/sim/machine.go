@@ -305,7 +305,9 @@ func (p *process) Loop(period time.Duration, round func()) func() {
 
 func (l *loop) runOnce() {
 	l.queued = false
+	l.p.recordNodeTime()
 	l.round()
+	l.p.recordNodeTime()
 }
 
 // unlimitedDisk is the size of a volume that never fills up.

@@ -68,7 +68,7 @@ func (c *archivingCluster) requireRestorable(key string) {
 	b := bucketClient{c.machines[0].process}
 	found, m, err := backup.Find(c.t.Context(), b, cluster.RestoreRequest{})
 	require.NoError(c.t, err)
-	state := backup.OpenPointInTime(b, m, found.Restore.Until, c.t.TempDir())
+	state := backup.OpenRestorePoint(b, m, &found.Restore, c.t.TempDir())
 	defer state.Close()
 	s, err := state.Store(c.t.Context(), int(c.partitionOf(key)))
 	require.NoError(c.t, err)

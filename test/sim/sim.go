@@ -106,6 +106,7 @@ type Result struct {
 	BlockingPops   int                   // blocking calls that returned elements
 	Blocked        []coordinator.Blocked // the coordinator's final blockers
 	Recovery       time.Duration         // time from the last fault to full health
+	TimeError      time.Duration         // the largest difference between the true time and one that a node has used
 	Mixed          mixed.Summary
 	Standby        StandbyResult
 	Tiering        TieringResult
@@ -212,6 +213,7 @@ func Run(c Config) Result {
 	w.drain()
 	r := Result{
 		Config: c, Failure: failure, Trace: w.trace.Sum64(), Simulated: time.Duration(w.now), Events: w.count, Faults: w.faults, Pauses: w.pauses,
+		TimeError:  w.timeError,
 		Operations: len(w.clients.ops), Checks: w.oracle.checks, LoginsAccepted: w.users.accepted, LoginsRejected: w.users.rejected,
 		Snapshots: w.snapshotter.count(), BlockingPops: w.blocking.successfulPops(), Recovery: recovery, Blocked: blocked,
 		ReplyGaps: w.clients.longestReplyGaps(), LayoutChanges: w.layouts.latest().Count, Tiering: tiering,

@@ -129,6 +129,22 @@ groups:
           summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} is late in archiving its log ({{ $labels.reason }}): check the bucket"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook: docs/operate/runbook.md#ringkvlognotarchived
+      - alert: RingkvClockWrong
+        expr: max by (namespace, kvcluster, pod) (label_replace(abs(ringkv_clock_skew_seconds), "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.namespace }}/{{ $labels.pod }} is off by {{ $value | humanizeDuration }}: check NTP on its machine"
+          description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
+          runbook: docs/operate/runbook.md#ringkvclockwrong
+      - alert: RingkvExpiryStopped
+        expr: max by (namespace, kvcluster) (label_replace(ringkv_log_time_ahead_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Keys of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} do not expire, because its log is {{ $value | humanizeDuration }} in the future: check the clocks"
+          description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
+          runbook: docs/operate/runbook.md#ringkvexpirystopped
       - alert: RingkvStandbyBehind
         expr: min by (namespace, kvcluster) (label_replace(ringkv_standby_lag_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 120
         for: 5m

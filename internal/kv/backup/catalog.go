@@ -23,6 +23,7 @@ type Catalog struct {
 	clusterID string
 	archives  map[period]*archive // of the histories that were scanned
 	progress  func()              // called after each response from the bucket
+	now       func() time.Time
 
 	mu    sync.Mutex
 	cache map[string]cachedObject // guarded by mu
@@ -33,6 +34,8 @@ type Catalog struct {
 	layersSize int64
 	// rollback is the result of LastRollback at the last scan of the log.
 	rollback cluster.Millis
+	// latestLog is the latest time that the log of any partition reaches.
+	latestLog cluster.Millis
 }
 
 // cachedObject is a cached manifest or verification record.
@@ -60,7 +63,7 @@ func backupsOf(all []catalogEntry) []cluster.Backup {
 // NewCatalog returns the catalog of a cluster's backups.
 func NewCatalog(b bucket.Bucket, clusterID string) *Catalog {
 	return &Catalog{
-		bucket: b, clusterID: clusterID, cache: map[string]cachedObject{}, progress: func() {},
+		bucket: b, clusterID: clusterID, cache: map[string]cachedObject{}, progress: func() {}, now: time.Now,
 	}
 }
 
@@ -167,6 +170,7 @@ func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 	}
 	_, log := c.archiveAt(newest.Taken)
 	c.logSize = log.bytesAfter(newest.Taken)
+	_, c.latestLog = log.beyond(newest.Taken)
 	return c.excuseSwitchovers(ctx, backups)
 }
 
@@ -190,7 +194,7 @@ func (c *Catalog) scanHistories(ctx context.Context, backups []catalogEntry) err
 	c.archives, c.rollback = map[period]*archive{}, histories[len(histories)-1].after
 	for _, h := range slices.Backward(histories) {
 		if oldest, newest := manifestsIn(backups, h.period); newest != nil {
-			c.archives[h.period] = cmp.Or(earlier[h.period], newArchive(h, c.clusterID, scanBudget))
+			c.archives[h.period] = cmp.Or(earlier[h.period], newArchive(h, c.clusterID, scanBudget, c.now))
 			err = cmp.Or(err, c.archives[h.period].scan(ctx, oldest.Taken, newest))
 		}
 	}
@@ -204,7 +208,7 @@ func (c *Catalog) archiveAt(taken cluster.Millis) (period, *archive) {
 			return p, log
 		}
 	}
-	return period{through: notEnded}, newArchive(c.bucket, c.clusterID, scanBudget)
+	return period{through: notEnded}, newArchive(c.bucket, c.clusterID, scanBudget, c.now)
 }
 
 func newestFirst(a, b cluster.Backup) int {
@@ -355,7 +359,7 @@ const minLogSizeForBase = 256 << 20
 func (c *Catalog) CompactLog(ctx context.Context, backups []cluster.Backup) error {
 	for _, b := range slices.Backward(backups) {
 		if !b.Incomplete {
-			return compactor{c.bucket, c.clusterID}.compact(ctx, b.Taken)
+			return compactor{c.bucket, c.clusterID}.compact(ctx, b.Taken, c.now())
 		}
 	}
 	return nil

@@ -376,7 +376,7 @@ func TestCompactionDoesNotSpreadDamage(t *testing.T) {
 	newest := saveCounters(t, b, true)
 	last := logName(clusterA, "n0", second(newest))
 	b.objects[last] = damages["flipped late"](b.objects[last])
-	require.NoError(t, compactor{b, clusterA}.compact(t.Context(), at(day)))
+	require.NoError(t, compactor{b, clusterA}.compact(t.Context(), at(day), time.Now()))
 	require.Equal(t, at(second(newest-2)), verifyAll(t, b)[0].RestorableTo)
 }
 

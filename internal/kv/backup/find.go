@@ -28,16 +28,16 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 	if err == nil && wantsNewest(req) {
 		err = checkStillPrimary(ctx, b, found)
 	}
-	if err == nil && wantsNewest(req) {
-		err = checkLoss(ctx, inventories, backups, found, req.Backup == "")
-	}
-	if err == nil && req.Backup == "" && req.At == 0 {
-		err = checkNoOrphanSuccessor(orphans, found, req)
-	}
 	if err != nil {
 		return nil, nil, err
 	}
 	m, err := Load(ctx, b, found.ClusterID, found.Name)
+	if err == nil && wantsNewest(req) {
+		err = checkLoss(ctx, inventories, backups, found, m, req.Backup == "")
+	}
+	if err == nil && req.Backup == "" && req.At == 0 {
+		err = checkNoOrphanSuccessor(orphans, found, req)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -51,6 +51,12 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 	}
 	if target = max(target, found.Taken); target > found.Taken {
 		restore.Until = target
+	}
+	if req.At == 0 && req.Backup == "" {
+		_, log := inventoryOf(inventories, found).catalog.archiveAt(found.Taken)
+		if newest := log.misdatedUntil(m); newest != 0 {
+			restore.Until, restore.Ends = max(newest, target)+1, log.coverageAfter(m).logEnds(m)
+		}
 	}
 	if req.ShiftExpiry {
 		restore.ShiftExpiry = time.Now().UnixMilli() - int64(target)

@@ -3,6 +3,7 @@ package backup
 import (
 	"math/rand/v2"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -31,11 +32,11 @@ func TestHistoriesOfEarlierBuildsStayApart(t *testing.T) {
 		dir := t.TempDir()
 		b := openDirBucket(t, dir)
 		saveRollback(t, b)
-		require.NoError(t, compactor{b, clusterA}.compact(t.Context(), at(day)))
+		require.NoError(t, compactor{b, clusterA}.compact(t.Context(), at(day), time.Now()))
 		return golden.Pack(t, dir)
 	}, func(t *testing.T, content []byte) {
 		before, after := saveRollback(t, newMemBucket())
-		require.NoError(t, compactor{before.location, clusterA}.compact(t.Context(), at(day)))
+		require.NoError(t, compactor{before.location, clusterA}.compact(t.Context(), at(day), time.Now()))
 		for _, b := range []bucket.Bucket{before.location, openDirBucket(t, golden.Unpack(t, content))} {
 			before.location, after.location = b, b
 			before.requireRestoresAt(at(before.now))

@@ -44,6 +44,11 @@ func loadInventories(ctx context.Context, b bucket.Bucket, clusterIDs []string) 
 	return slices.DeleteFunc(all, func(v *inventory) bool { return len(v.recent) == 0 }), nil
 }
 
+// inventoryOf returns the inventory that has a backup.
+func inventoryOf(all []*inventory, b *cluster.Backup) *inventory {
+	return all[slices.IndexFunc(all, func(v *inventory) bool { return v.catalog.clusterID == b.ClusterID })]
+}
+
 // namesNear returns the names of the backups that may be the last one before at. If at is 0, it returns the newest
 // backups and the oldest one.
 func (inv *inventory) namesNear(at cluster.Millis) []string {

@@ -220,7 +220,7 @@ func TestRestoreReadsOnlyNeededLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newLargeBucket(t, 30, 10*time.Second, 24*time.Hour)
 		m := load(t, b, b.start.AddDate(0, 0, 1).Format(nameLayout))
-		archived, err := fetchRecoveryLog(t.Context(), b, m, m.Taken+600_000, t.TempDir(), []int{0})
+		archived, err := fetchRecoveryLog(t.Context(), OpenPointInTime(b, m, m.Taken+600_000, t.TempDir()), []int{0})
 		require.NoError(t, err)
 		require.NoError(t, archived.Close())
 		require.Less(t, b.requests.Load(), int64(500), "ten minutes before the backup, and eleven after it")
@@ -237,7 +237,7 @@ func TestSummaryRecordsOldGaps(t *testing.T) {
 		// Without a summary, the search misses the gap but the restore detects it.
 		_, m, err := Find(t.Context(), b, req)
 		require.NoError(t, err)
-		_, err = fetchRecoveryLog(t.Context(), b, m, req.At, t.TempDir(), []int{1})
+		_, err = fetchRecoveryLog(t.Context(), OpenPointInTime(b, m, req.At, t.TempDir()), []int{1})
 		require.ErrorContains(t, err, "the latest time that can be restored is "+formatTime(at(gap.Add(-b.interval))))
 
 		cat := NewCatalog(b, clusterA)

@@ -30,6 +30,7 @@ type archive struct {
 	bucket    bucket.Bucket
 	clusterID string
 	budget    int
+	now       func() time.Time
 
 	hours   map[string]*hourDir // listed hours; nil before the first scan
 	summary *summary            // nil until needed
@@ -43,13 +44,13 @@ type archive struct {
 	lostTail logEnd
 }
 
-func newArchive(b bucket.Bucket, clusterID string, budget int) *archive {
-	return &archive{bucket: b, clusterID: clusterID, budget: budget}
+func newArchive(b bucket.Bucket, clusterID string, budget int, now func() time.Time) *archive {
+	return &archive{bucket: b, clusterID: clusterID, budget: budget, now: now}
 }
 
 // scan updates the coverage of the log archived after since. newest is the newest backup of interest to the caller.
 func (a *archive) scan(ctx context.Context, since cluster.Millis, newest *Manifest) error {
-	names, err := hoursSince(ctx, a.bucket, a.clusterID, since)
+	names, err := hoursSince(ctx, a.bucket, a.clusterID, logSince(since, a.now()))
 	if err != nil {
 		return err
 	}
@@ -135,7 +136,9 @@ func (a *archive) readBackwards(ctx context.Context, hours []*hourDir, newest *M
 				requests++
 			}
 		}
-		err := concurrently(ctx, batch, func(ctx context.Context, _ int, h *hourDir) error { return h.list(ctx, a.bucket, a.clusterID) })
+		err := concurrently(ctx, batch, func(ctx context.Context, _ int, h *hourDir) error {
+			return h.list(ctx, a.bucket, a.clusterID, isSealed(h.name, a.now()))
+		})
 		if err != nil {
 			return "", err
 		}

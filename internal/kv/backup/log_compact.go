@@ -37,16 +37,16 @@ type compactor struct {
 
 // compact deletes the hours that no backup taken at or after oldest needs. It then merges and summarizes the hours
 // sealed since the last run.
-func (c compactor) compact(ctx context.Context, oldest cluster.Millis) error {
+func (c compactor) compact(ctx context.Context, oldest cluster.Millis, now time.Time) error {
 	hours, err := c.bucket.ListDirs(ctx, logDir(c.clusterID))
 	if err != nil {
 		return err
 	}
-	needed, _ := slices.BinarySearch(hours, firstHour(oldest))
+	needed, _ := slices.BinarySearch(hours, firstHour(logSince(oldest, now)))
 	histories, err := loadHistories(ctx, c.bucket, c.clusterID)
 	err = errors.Join(err, c.remove(ctx, hours[:needed]))
 	for _, h := range histories {
-		err = errors.Join(err, compactor{h, c.clusterID}.summarize(ctx, h.ownHours(hours[needed:])))
+		err = errors.Join(err, compactor{h, c.clusterID}.summarize(ctx, h.ownHours(hours[needed:]), now))
 	}
 	return err
 }
@@ -64,7 +64,7 @@ func (c compactor) remove(ctx context.Context, hours []string) error {
 	return nil
 }
 
-func (c compactor) summarize(ctx context.Context, hours []string) error {
+func (c compactor) summarize(ctx context.Context, hours []string, now time.Time) error {
 	if len(hours) == 0 {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (c compactor) summarize(ctx context.Context, hours []string) error {
 		return err
 	}
 	maps.DeleteFunc(s.sizes, func(hour string, _ int64) bool { return hour < hours[0] })
-	hours = slices.DeleteFunc(hours, func(hour string) bool { return hour <= s.through || !isSealed(hour) })
+	hours = slices.DeleteFunc(hours, func(hour string) bool { return hour <= s.through || !isSealed(hour, now) })
 	saved := time.Now()
 	for i, name := range hours {
 		h, err := c.compactHour(ctx, name)
@@ -94,7 +94,7 @@ func (c compactor) summarize(ctx context.Context, hours []string) error {
 // result.
 func (c compactor) compactHour(ctx context.Context, name string) (*hourDir, error) {
 	h := newHourDir(name)
-	if err := h.list(ctx, c.bucket, c.clusterID); err != nil {
+	if err := h.list(ctx, c.bucket, c.clusterID, true); err != nil {
 		return nil, err
 	}
 	for _, group := range h.mergeGroups() {
@@ -104,7 +104,7 @@ func (c compactor) compactHour(ctx context.Context, name string) (*hourDir, erro
 			return nil, err
 		}
 	}
-	if err := h.list(ctx, c.bucket, c.clusterID); err != nil {
+	if err := h.list(ctx, c.bucket, c.clusterID, true); err != nil {
 		return nil, err
 	}
 	err := concurrently(ctx, h.unread(), func(ctx context.Context, _ int, object string) error { return h.readIndex(ctx, c.bucket, object) })

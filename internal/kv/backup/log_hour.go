@@ -49,9 +49,9 @@ func listHour(ctx context.Context, b bucket.Bucket, clusterID, hour string) (map
 	return objects, err
 }
 
-func isSealed(hour string) bool {
+func isSealed(hour string, now time.Time) bool {
 	start, err := time.Parse(hourLayout, hour)
-	return err == nil && time.Since(start) > sealAge
+	return err == nil && now.Sub(start) > sealAge
 }
 
 // hourDir is one hour's directory of the archive, with the coverage of the objects read so far.
@@ -67,6 +67,7 @@ type hourDir struct {
 	corrupt  []string                // objects that are truncated or have no readable index
 	written  map[cluster.Millis]bool // the Through of each part with entries
 	latest   cluster.Millis          // the latest Through of any part
+	dated    map[uint32]datedPart    // by partition
 	stale    bool                    // a listed object no longer exists
 }
 
@@ -79,15 +80,14 @@ func newHourDir(name string) *hourDir {
 // forget discards all that was read.
 func (h *hourDir) forget() {
 	h.read, h.coverage, h.corrupt, h.written, h.latest = map[string]bool{}, newCoverage(), nil, map[cluster.Millis]bool{}, 0
-	h.referred = references{}
+	h.referred, h.dated = references{}, map[uint32]datedPart{}
 }
 
-// list updates the listing. If an object that was read has been deleted or changed, the coverage is reset.
-func (h *hourDir) list(ctx context.Context, b bucket.Bucket, clusterID string) error {
+// list updates the listing. If an object that was read has been deleted or changed, the coverage is reset. final means that the hour is sealed.
+func (h *hourDir) list(ctx context.Context, b bucket.Bucket, clusterID string, final bool) error {
 	if h.final && !h.stale {
 		return nil
 	}
-	final := isSealed(h.name)
 	objects, err := listHour(ctx, b, clusterID, h.name)
 	if err != nil {
 		return err
@@ -120,17 +120,20 @@ func (h *hourDir) readIndex(ctx context.Context, b bucket.Bucket, object string)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.read[object], h.stale = true, h.stale || errors.Is(err, bucket.ErrNotFound)
-	if errors.Is(err, errBadLog) || err == nil && !h.addParts(index, h.objects[object]) {
+	if errors.Is(err, errBadLog) || err == nil && !h.addParts(index, object) {
 		h.corrupt = append(h.corrupt, object)
 	}
 	return nil
 }
 
-// addParts adds the parts of an object with the given size, and reports whether it has all of them.
-func (h *hourDir) addParts(index *logIndex, size int64) (complete bool) {
+// addParts adds the parts of an object, and reports whether it is large enough to have all of them.
+func (h *hourDir) addParts(index *logIndex, object string) (complete bool) {
 	h.referred.add(index.After)
-	end := index.size
+	end, size := index.size, h.objects[object]
 	for _, p := range index.Parts {
+		if known := h.dated[p.Partition]; p.Newest > known.newest || p.Newest == known.newest && p.Last > known.last {
+			h.dated[p.Partition] = datedPart{p.Last, p.Newest, latestPossible(object)}
+		}
 		if end, h.latest = end+p.Size, max(h.latest, p.Through); p.Size > 0 {
 			h.written[p.Through] = true
 		}

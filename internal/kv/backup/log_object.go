@@ -228,6 +228,7 @@ func openLog(ctx context.Context, b bucket.Bucket, name string) (*logIndex, io.R
 		_ = r.Close()
 		return nil, nil, fmt.Errorf("%s: %w", name, err)
 	}
+	index.dropFutureClaims(name)
 	return index, r, nil
 }
 

@@ -133,7 +133,7 @@ func TestLogReaderContinuesInMergedObjects(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, atEnd)
 
-	require.NoError(t, compactor{h.location, clusterA}.compact(t.Context(), m.Taken))
+	require.NoError(t, compactor{h.location, clusterA}.compact(t.Context(), m.Taken, time.Now()))
 	objects, err := listHour(t.Context(), h.location, clusterA, hourOf(m.Taken))
 	require.NoError(t, err)
 	require.Len(t, objects, 1)

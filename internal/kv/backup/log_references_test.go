@@ -21,7 +21,7 @@ func TestReferencesAndNamesInLogsOfEarlierBuilds(t *testing.T) {
 		_, _, err := Find(t.Context(), b, cluster.RestoreRequest{})
 		require.ErrorContains(t, err, lost+" is missing")
 
-		require.NoError(t, compactor{b, clusterA}.compact(t.Context(), at(day)))
+		require.NoError(t, compactor{b, clusterA}.compact(t.Context(), at(day), time.Now()))
 		o, err := loadOrphanLog(t.Context(), b, clusterA)
 		require.NoError(t, err)
 		require.Equal(t, "shop", o.identity.Name, "merging keeps the name")
@@ -35,7 +35,7 @@ func TestObjectThatIsMergedOrWasNotListedIsNotMissing(t *testing.T) {
 		damage, err := refs.checkExist(t.Context(), b, clusterA, 0, func(string) bool { return false })
 		require.NoError(t, err)
 		require.Empty(t, damage)
-		require.NoError(t, compactor{b, clusterA}.compact(t.Context(), at(day)))
+		require.NoError(t, compactor{b, clusterA}.compact(t.Context(), at(day), time.Now()))
 	}
 }
 

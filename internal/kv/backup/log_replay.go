@@ -100,7 +100,7 @@ func (l *recoveryLog) replayParts(r *replay) error {
 			}
 		}
 		if r.ended {
-			return nil
+			return l.checkEnd(partition, r.applied, r.endedAt)
 		}
 		r.applied = max(r.applied, r.last)
 	}
@@ -141,6 +141,7 @@ type replay struct {
 	end      uint64          // if not 0, the log ends before this entry
 	outcomes map[uint64]bool // see replayPlan
 	ended    bool            // the replay has reached the recovery point or end
+	endedAt  cluster.Millis  // the time of the entry after the recovery point, which has the index applied; 0 at end
 	slots    ring.Range      // the partition's current slots
 	children []splitChild
 	frozen   bool // see lineage
@@ -223,7 +224,7 @@ func (r *replay) apply() error {
 		return err
 	}
 	if batch.Now > r.until {
-		r.ended = true
+		r.ended, r.endedAt = true, cluster.Millis(batch.Now)
 		return nil
 	}
 	before := r.store.Bytes()

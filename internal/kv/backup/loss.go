@@ -15,9 +15,11 @@ import (
 // A restore that names no backup and no time promises the newest data. If the location shows newer data than the restore can reach,
 // it fails, and names the recovery point that the user can choose to accept the loss.
 
-// checkLoss returns an error if the clusters have newer data than chosen, which is their newest intact backup. backups includes all
-// newer ones. withLog is set if the restore replays the archived log.
-func checkLoss(ctx context.Context, inventories []*inventory, backups []cluster.Backup, chosen *cluster.Backup, withLog bool) error {
+// checkLoss returns an error if the clusters have newer data than chosen, which is their newest intact backup and has the
+// manifest m. backups includes all newer ones. withLog is set if the restore replays the archived log.
+func checkLoss(
+	ctx context.Context, inventories []*inventory, backups []cluster.Backup, chosen *cluster.Backup, m *Manifest, withLog bool,
+) error {
 	reach := chosen.Taken
 	if withLog {
 		reach = chosen.RestorableTo
@@ -30,9 +32,8 @@ func checkLoss(ctx context.Context, inventories []*inventory, backups []cluster.
 	case chosen.LogDamage != "":
 		cause = chosen.LogDamage
 	default:
-		own := slices.IndexFunc(inventories, func(v *inventory) bool { return v.catalog.clusterID == chosen.ClusterID })
 		var err error
-		if cause, err = inventories[own].findEarlyEnd(ctx, chosen); err != nil {
+		if cause, err = inventoryOf(inventories, chosen).findEarlyEnd(ctx, chosen, m); err != nil {
 			return err
 		}
 	}
@@ -54,8 +55,11 @@ func checkLoss(ctx context.Context, inventories []*inventory, backups []cluster.
 }
 
 // findEarlyEnd describes what shows that the log after a backup should reach further than it does, or returns "".
-func (inv *inventory) findEarlyEnd(ctx context.Context, chosen *cluster.Backup) (string, error) {
+func (inv *inventory) findEarlyEnd(ctx context.Context, chosen *cluster.Backup, m *Manifest) (string, error) {
 	_, log := inv.catalog.archiveAt(chosen.Taken)
+	if log.misdatedUntil(m) != 0 {
+		return "", nil // its times show nothing, and the restore replays all of it
+	}
 	first, last := log.beyond(chosen.RestorableTo)
 	idleUntil := chosen.RestorableTo + cluster.Millis(maxLogLag.Milliseconds()) // idle nodes upload rarely
 	isLate := func(t, due cluster.Millis) bool { return timeOf(t).Sub(timeOf(due)) > inv.usualLogLag() }
@@ -88,7 +92,7 @@ func (inv *inventory) archivingPeriod(chosen *cluster.Backup) (since, until clus
 		if b.manifest.LogSeconds == 0 || !own.contains(b.Taken) {
 			break
 		}
-		if since, until = b.Taken, max(until, b.Taken); b.verification.Archiving {
+		if since, until = b.Taken, max(until, b.Taken); b.verification.Archiving && !isFuture(b.verification.At, inv.catalog.now()) {
 			until = max(until, b.verification.At)
 		}
 	}

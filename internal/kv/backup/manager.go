@@ -58,8 +58,10 @@ type Options struct {
 	LogDelay func() *cluster.BackupProblem
 	// FindPrimary serves the requests with cluster.RestoreRequest.Standby.
 	FindPrimary func(context.Context, cluster.RestoreRequest) (*cluster.FoundBackup, error)
-	Logger      *slog.Logger
-	Version     string // version of this binary
+	// Now returns the node's time. It defaults to time.Now.
+	Now     func() time.Time
+	Logger  *slog.Logger
+	Version string // version of this binary
 }
 
 // Manager manages the backups of a cluster. Every node has one, but only the manager on the leader of partition 0 is
@@ -88,8 +90,11 @@ type remoteConn struct {
 
 // NewManager returns a manager that is ready to serve requests. Scheduled work is done by Run.
 func NewManager(o Options) *Manager {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
 	mgr := &Manager{opts: o, wake: make(chan struct{}, 1), remotes: map[cluster.NodeID]remoteConn{}}
-	mgr.snapshotter.Cluster = mgr.members
+	mgr.snapshotter.Cluster, mgr.snapshotter.Now = mgr.members, o.Now
 	mgr.snapshotter.Splits = func() []ring.Split {
 		m, _ := mgr.opts.Host.Cluster()
 		if m == nil {

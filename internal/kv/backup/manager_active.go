@@ -62,6 +62,7 @@ type activeManager struct {
 	needsBase       bool                   // the archived log needs a base backup, regardless of the schedule
 	gapAfter        cluster.Millis         // the backup for which a gap in the log was last reported
 	rollback        cluster.Millis         // see Catalog
+	latestLog       cluster.Millis         // see Catalog
 	listProblem     *cluster.BackupProblem // why the last refresh failed
 	logProblem      *cluster.BackupProblem // why the last refresh could not read the archived log
 	others          []cluster.BackupSource // the other clusters in the location
@@ -89,13 +90,16 @@ func (m ioMutex) Unlock() { <-m }
 
 func newActiveManager(mgr *Manager, m *cluster.Map) *activeManager {
 	o := &activeManager{
-		manager: mgr, clusterID: m.ClusterID, since: time.Now(), settings: m.Settings.Backups, refreshedOnce: make(chan struct{}),
+		manager: mgr, clusterID: m.ClusterID, since: mgr.opts.Now(), settings: m.Settings.Backups, refreshedOnce: make(chan struct{}),
 		refreshMu: make(ioMutex, 1),
 	}
 	o.restored, o.restoredFrom = m.Restore != nil, restoredFrom(m)
 	o.ctx, o.cancel = context.WithCancel(context.Background())
 	return o
 }
+
+// now returns the time to store or to compare with stored times.
+func (am *activeManager) now() time.Time { return am.manager.opts.Now() }
 
 func (am *activeManager) setSettings(s cluster.Backups) {
 	am.mu.Lock()
@@ -176,15 +180,15 @@ func (am *activeManager) refresh(ctx context.Context) error {
 		am.manager.counts.inc(cluster.BackupLogBehind)
 		keepRestorableTo(backups, am.backups)
 	}
-	am.backups, am.listProblem, am.lastRefresh = backups, nil, time.Now()
-	am.rollback = am.catalog.rollback
+	am.backups, am.listProblem, am.lastRefresh = backups, nil, am.now()
+	am.rollback, am.latestLog = am.catalog.rollback, am.catalog.latestLog
 	am.reportGap()
 	newest := newestComplete(backups)
 	recent := newest >= 0 && am.lastRefresh.Sub(timeOf(backups[newest].Taken)) < minBaseInterval
 	confirmed := newest >= 0 && all[newest].verification.Log.Damage != "" // once for each verification, so it need not wait
 	rolledBack := newest >= 0 && backups[newest].Taken <= am.rollback && am.lastRefresh.After(timeOf(am.rollback))
 	am.needsBase = am.settings.LogSeconds > 0 && (!recent || confirmed || rolledBack) && am.catalog.NeedsBase(backups)
-	am.nextRefresh = am.lastRefresh.Add(refreshInterval)
+	am.nextRefresh = time.Now().Add(refreshInterval)
 	return nil
 }
 
@@ -221,6 +225,7 @@ func (am *activeManager) list(ctx context.Context) ([]catalogEntry, error) {
 			return nil, err
 		}
 		am.catalog = NewCatalog(location, am.clusterID)
+		am.catalog.now = am.now
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -274,9 +279,9 @@ func (am *activeManager) requestRefresh() {
 
 // startDueOperation starts a backup or a verification if one is due.
 func (am *activeManager) startDueOperation(ctx context.Context) {
-	now := time.Now()
+	now := am.now()
 	am.mu.Lock()
-	busy := am.running != nil || now.Before(am.retryAt) || am.listProblem != nil || !now.Before(am.nextRefresh)
+	busy := am.running != nil || time.Until(am.retryAt) > 0 || am.listProblem != nil || time.Until(am.nextRefresh) <= 0
 	needed := am.needsBase
 	next, verify := nextBackup(&am.settings, am.backups, am.since), toVerify(&am.settings, am.backups, now)
 	var b cluster.Backup
@@ -298,7 +303,7 @@ func (am *activeManager) removeExpired(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
 	defer cancel()
 	am.mu.Lock()
-	expired := Expired(am.backups, am.settings, time.Now())
+	expired := Expired(am.backups, am.settings, am.now())
 	if am.running != nil {
 		expired = slices.DeleteFunc(expired, func(b cluster.Backup) bool { return b.Name == am.running.Name })
 	}
@@ -415,6 +420,11 @@ func (am *activeManager) status() *cluster.BackupsStatus {
 	complete := newestComplete(am.backups)
 	switch {
 	case s.Problem != nil:
+	case complete >= 0 && isFuture(max(am.backups[complete].Taken, am.latestLog), am.lastRefresh):
+		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupInFuture, Message: fmt.Sprintf(
+			"the location has data that is dated %s UTC, which is in the future, so schedules and restores use wrong times: set the "+
+				"clock if it is behind, and otherwise run kvctl resettime (kubectl kv resettime)",
+			timeOf(max(am.backups[complete].Taken, am.latestLog)).UTC().Format(time.DateTime))}
 	case complete >= 0 && complete != good:
 		s.Problem = damageProblem(am.backups, complete, good)
 	case good >= 0 && am.backups[good].LogDamage != "":

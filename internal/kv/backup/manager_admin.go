@@ -176,7 +176,7 @@ func (a LocalAdmin) StartBackup(ctx context.Context, r cluster.StartBackup) (*cl
 			return nil, fmt.Errorf("%w: %w", err, cluster.ErrInvalid)
 		}
 	}
-	return o.startBackup(ctx, startMarker{Name: r.Name})
+	return o.startBackup(ctx, startMarker{Name: r.Name, discardsFuture: r.DiscardFuture})
 }
 
 // VerifyBackup implements cluster.BackupAdmin.

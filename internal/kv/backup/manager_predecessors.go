@@ -2,7 +2,6 @@ package backup
 
 import (
 	"slices"
-	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -22,11 +21,11 @@ func (am *activeManager) maybeExpirePredecessors() {
 	am.mu.Lock()
 	defer am.mu.Unlock()
 	r := &replacement{restoredFrom: am.restoredFrom, settings: am.settings, backups: slices.Clone(am.backups)}
-	if len(r.expiring(am.others, time.Now())) == 0 {
+	if len(r.expiring(am.others, am.now())) == 0 {
 		return
 	}
 	// KeepAtLeast can retain old backups for a long time, which must not cost a listing every minute.
-	round := expiryRound{r.settings, r.backups[0].Taken, newestIntact(r.backups), time.Now().Truncate(othersInterval).Unix()}
+	round := expiryRound{r.settings, r.backups[0].Taken, newestIntact(r.backups), am.now().Truncate(othersInterval).Unix()}
 	if round == am.lastExpiryRound || am.expiringPredecessors.Swap(true) {
 		return
 	}
@@ -48,7 +47,7 @@ func (am *activeManager) expirePredecessors(location bucket.Bucket, r *replaceme
 	if err != nil {
 		return err
 	}
-	deleted, err := r.expire(am.ctx, location, r.expiring(others, time.Now()), time.Now())
+	deleted, err := r.expire(am.ctx, location, r.expiring(others, am.now()), am.now())
 	if deleted > 0 {
 		am.manager.opts.Logger.Info("old backups of replaced clusters deleted", "count", deleted)
 	}

@@ -14,7 +14,7 @@ func (am *activeManager) hasNewRollback(ctx context.Context) bool {
 	am.mu.Lock()
 	known, archives := am.rollback, am.settings.LogSeconds > 0 && am.listProblem == nil
 	am.mu.Unlock()
-	if !archives || time.Since(am.since) > refreshInterval || time.Since(am.lastRollbackPoll) < rollbackPollInterval {
+	if !archives || am.now().Sub(am.since) > refreshInterval || time.Since(am.lastRollbackPoll) < rollbackPollInterval {
 		return false
 	}
 	am.lastRollbackPoll = time.Now()

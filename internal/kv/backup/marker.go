@@ -23,6 +23,8 @@ type startMarker struct {
 	// Taken is set once the manifest is saved. It distinguishes a backup that has lost its manifest from one that was interrupted,
 	// which the next manager restarts. Releases before 0.4.0 never set it.
 	Taken cluster.Millis `json:"taken,omitempty"`
+
+	discardsFuture bool // see cluster.StartBackup
 }
 
 // markComplete records that a manifest has been saved.

@@ -32,10 +32,10 @@ const (
 // startBackup starts a backup in the background. It first writes the start marker, so that writes are not paused for a
 // backup that cannot be stored.
 func (am *activeManager) startBackup(ctx context.Context, b startMarker) (*cluster.BackupProgress, error) {
-	now := time.Now()
+	now := am.now()
 	if b.Name == "" && am.isNameTaken(now.UTC().Format(nameLayout)) { // default names have a resolution of one second
-		time.Sleep(time.Until(now.Truncate(time.Second).Add(time.Second)))
-		now = time.Now()
+		time.Sleep(now.Truncate(time.Second).Add(time.Second).Sub(now))
+		now = am.now()
 	}
 	b.Attempts++
 	m, _ := am.manager.opts.Host.Cluster()
@@ -71,6 +71,9 @@ func (am *activeManager) startBackup(ctx context.Context, b startMarker) (*clust
 			}
 			if err != nil && ctx.Err() == nil {
 				am.cleanUpFailed(location, b.Name, marker)
+			}
+			if err == nil && b.discardsFuture {
+				err = am.discardFuture(ctx, location)
 			}
 			return err
 		}, location.Put(ctx, dirName+startMarkerFile, strings.NewReader(string(marker)))
@@ -285,7 +288,7 @@ func (am *activeManager) restartInterrupted(ctx context.Context) {
 		return
 	}
 	b, err := loadMarker(ctx, location, am.clusterID, backups[0].Name)
-	if err != nil || b.Attempts >= maxAttempts || time.Since(timeOf(b.At)) > resumeWindow {
+	if err != nil || b.Attempts >= maxAttempts || am.now().Sub(timeOf(b.At)) > resumeWindow {
 		return
 	}
 	b.Name = backups[0].Name
@@ -296,7 +299,7 @@ func (am *activeManager) restartInterrupted(ctx context.Context) {
 
 // startVerifying starts verifying a backup in the background.
 func (am *activeManager) startVerifying(ctx context.Context, b cluster.Backup) (*cluster.BackupProgress, error) {
-	p := cluster.BackupProgress{Name: b.Name, Verifying: true, Started: cluster.MillisOf(time.Now()), Total: b.Bytes}
+	p := cluster.BackupProgress{Name: b.Name, Verifying: true, Started: cluster.MillisOf(am.now()), Total: b.Bytes}
 	return am.startTask(ctx, p, func() (task, error) {
 		location, err := am.open()
 		if err != nil {

@@ -17,7 +17,8 @@ import (
 type PointInTime struct {
 	Manifest    *Manifest
 	bucket      bucket.Bucket
-	until       cluster.Millis // recovery point; 0 for the backup alone
+	until       cluster.Millis    // recovery point; 0 for the backup alone
+	ends        map[uint32]uint64 // see cluster.Restore
 	dir         string
 	log         *recoveryLog        // nil unless Fetch was called
 	resolved    *resolution         // shared by all partitions; computed on first use
@@ -28,6 +29,13 @@ type PointInTime struct {
 // grow as large as the data itself.
 func OpenPointInTime(b bucket.Bucket, m *Manifest, until cluster.Millis, dir string) *PointInTime {
 	return &PointInTime{Manifest: m, bucket: b, until: until, dir: dir}
+}
+
+// OpenRestorePoint is like OpenPointInTime for the recovery point that Find has chosen.
+func OpenRestorePoint(b bucket.Bucket, m *Manifest, r *cluster.Restore, dir string) *PointInTime {
+	p := OpenPointInTime(b, m, r.Until, dir)
+	p.ends = r.Ends
+	return p
 }
 
 // At opens the state at the given time of whichever of the clusters covers it. If none does, the error is a
@@ -61,7 +69,7 @@ func (p *PointInTime) Fetch(ctx context.Context, partitions []int) error {
 		return nil
 	}
 	var err error
-	p.log, err = fetchRecoveryLog(ctx, p.bucket, p.Manifest, p.until, p.dir, partitions)
+	p.log, err = fetchRecoveryLog(ctx, p, partitions)
 	return err
 }
 
@@ -91,7 +99,7 @@ func (p *PointInTime) recoverLineage(ctx context.Context, partition int) (*linea
 		}
 		p.resolved = resolved
 	}
-	plan := &replayPlan{}
+	plan := &replayPlan{resolution: resolution{ends: t.firstUnreplayed()}}
 	if p.resolved != nil {
 		plan.resolution = *p.resolved
 	}
@@ -105,7 +113,7 @@ func (p *PointInTime) execute(ctx context.Context, partition int, txns map[uint6
 		return err
 	}
 	defer release()
-	_, err = p.replay(ctx, t, partition, &replayPlan{outcomes: txns})
+	_, err = p.replay(ctx, t, partition, &replayPlan{resolution: resolution{ends: t.firstUnreplayed()}, outcomes: txns})
 	return err
 }
 
@@ -114,7 +122,7 @@ func (p *PointInTime) logFor(ctx context.Context, partition int) (t *recoveryLog
 	if p.log != nil && slices.Contains(p.log.partitions, partition) {
 		return p.log, func() {}, nil
 	}
-	t, err = fetchRecoveryLog(ctx, p.bucket, p.Manifest, p.until, p.dir, []int{partition})
+	t, err = fetchRecoveryLog(ctx, p, []int{partition})
 	return t, func() { _ = t.Close() }, err
 }
 

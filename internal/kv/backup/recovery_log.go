@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -27,7 +28,8 @@ type recoveryLog struct {
 	manifest   *Manifest
 	slotMap    *ring.SlotMap // slot assignment in the backup
 	until      cluster.Millis
-	partitions []int // wanted backup partitions, sorted; later children are always wanted
+	ends       map[uint32]uint64 // see cluster.Restore
+	partitions []int             // wanted backup partitions, sorted; later children are always wanted
 	file       *scratchFile
 	objects    []string      // names of the objects read
 	decoders   chan struct{} // has an element for each object that is being decompressed
@@ -50,24 +52,26 @@ const maxDecoders = 4
 type spooledPart struct {
 	LogPart
 	offset int64
+	latest cluster.Millis // see latestPossible
 }
 
-// fetchRecoveryLog downloads the log of the given partitions to a temporary file in dir.
-func fetchRecoveryLog(
-	ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, dir string, partitions []int,
-) (*recoveryLog, error) {
-	own, err := historyAt(ctx, b, m.ClusterID, m.Taken)
+// fetchRecoveryLog downloads the log of the given partitions to a temporary file.
+func fetchRecoveryLog(ctx context.Context, of *PointInTime, partitions []int) (*recoveryLog, error) {
+	m := of.Manifest
+	own, err := historyAt(ctx, of.bucket, m.ClusterID, m.Taken)
 	if err != nil {
 		return nil, err
 	}
-	file, err := newScratchFile(dir)
+	file, err := newScratchFile(of.dir)
 	if err != nil {
 		return nil, err
 	}
 	t := &recoveryLog{
-		bucket: own, manifest: m, slotMap: m.SlotMap(), until: until, partitions: slices.Sorted(slices.Values(partitions)), file: file,
-		parts: map[uint32][]spooledPart{}, coverage: newCoverage(), steps: stepSpool{file: file}, decoders: make(chan struct{}, maxDecoders),
+		bucket: own, manifest: m, slotMap: m.SlotMap(), until: of.until, ends: of.ends, partitions: slices.Sorted(slices.Values(partitions)),
+		file: file, parts: map[uint32][]spooledPart{}, coverage: newCoverage(), steps: stepSpool{file: file},
+		decoders: make(chan struct{}, maxDecoders),
 	}
+	t.coverage.requireEnds(t.ends)
 	if err = t.fetch(ctx); err == nil {
 		err = t.check(t.wantedPartitions())
 	}
@@ -80,11 +84,15 @@ func fetchRecoveryLog(
 // fetch reads objects in chronological order until the recovery point is covered. The set of objects does not depend on
 // the wanted partitions, so all nodes see the same transactions.
 func (l *recoveryLog) fetch(ctx context.Context) error {
-	hours, err := hoursSince(ctx, l.bucket, l.manifest.ClusterID, l.manifest.Taken)
+	since := l.manifest.Taken
+	if l.ends != nil {
+		since = logSince(since, time.Now())
+	}
+	hours, err := hoursSince(ctx, l.bucket, l.manifest.ClusterID, since)
 	if err != nil {
 		return err
 	}
-	first := logPrefix(l.manifest.ClusterID, l.manifest.Taken-maxSkewMillis)
+	first := logPrefix(l.manifest.ClusterID, since-maxSkewMillis)
 	for _, hour := range hours {
 		objects, err := listHour(ctx, l.bucket, l.manifest.ClusterID, hour)
 		if err != nil {
@@ -198,8 +206,11 @@ func (l *recoveryLog) readObject(ctx context.Context, name string, number uint32
 	l.decoders <- struct{}{}
 	defer func() { <-l.decoders }()
 	for _, p := range index.Parts {
+		if l.ends != nil {
+			p.Through = 0 // only the ends count
+		}
 		// Parts without entries count even after the end of a truncated object, as in hourDir.addParts.
-		if err := l.addPart(p, &partReader{r: r, left: p.Size}, number); err != nil && !errors.Is(err, io.EOF) {
+		if err := l.addPart(spooledPart{LogPart: p, latest: latestPossible(name)}, &partReader{r: r, left: p.Size}, number); err != nil && !errors.Is(err, io.EOF) {
 			return fmt.Errorf("read %s: %w", name, err)
 		}
 	}
@@ -207,12 +218,12 @@ func (l *recoveryLog) readObject(ctx context.Context, name string, number uint32
 }
 
 // addPart reads a part to its end. It returns io.EOF if the object ends earlier.
-func (l *recoveryLog) addPart(p LogPart, compressed *partReader, object uint32) (err error) {
+func (l *recoveryLog) addPart(part spooledPart, compressed *partReader, object uint32) (err error) {
+	p := part.LogPart
 	after, wanted := l.baseIndex(p.Partition)
 	if p.Last < after || l.slotMap.IsMerged(p.Partition) {
 		return compressed.finish()
 	}
-	part := spooledPart{LogPart: p}
 	if wanted {
 		part.offset = l.file.reserve(max(p.Size, 0))
 		compressed.r = io.TeeReader(compressed.r, io.NewOffsetWriter(l.file.file, part.offset))

@@ -22,8 +22,11 @@ func (l *recoveryLog) resolve(ctx context.Context, execute executor) (*resolutio
 		return nil, err
 	}
 	isValid := l.validSteps()
-	r := &resolver{until: l.until, splits: map[uint32]step{}, executed: map[uint64]bool{}, ends: map[uint32]uint64{}}
+	r := &resolver{until: l.until, splits: map[uint32]step{}, executed: map[uint64]bool{}, ends: l.firstUnreplayed()}
 	r.through = func(partition uint32) cluster.Millis {
+		if l.ends != nil {
+			return 0 // unknown
+		}
 		through, _, _ := l.coverage.partitionReach(l.manifest, l.slotMap, partition)
 		return through
 	}

@@ -58,7 +58,7 @@ func BeginRestore(ctx context.Context, location bucket.Bucket, first *cluster.Ma
 			m.BatchFormat, formats.Latest))
 	}
 	r := &Restorer{
-		source: OpenPointInTime(location, m, first.Restore.Until, dir), manifest: m, restore: *first.Restore, partitions: first.Partitions,
+		source: OpenRestorePoint(location, m, first.Restore, dir), manifest: m, restore: *first.Restore, partitions: first.Partitions,
 		databases: first.Databases,
 	}
 	r.slots, r.old = ring.NewSlotMap(first.Partitions, nil), m.SlotMap()

@@ -57,7 +57,7 @@ func toVerify(settings *cluster.Backups, backups []cluster.Backup, now time.Time
 		return -1
 	}
 	for _, b := range backups {
-		if b.Verified != 0 && now.Sub(timeOf(b.Verified)) < every {
+		if b.Verified != 0 && now.Sub(timeOf(b.Verified)).Abs() < every {
 			return -1
 		}
 	}

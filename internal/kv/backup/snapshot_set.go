@@ -70,6 +70,8 @@ type Snapshotter struct {
 	Cluster func() (partitions int, nodes []Peer)
 	// Splits returns the splits in the cluster map. A nil function means no splits.
 	Splits func() []ring.Split
+	// Now dates the snapshot sets. A nil function means time.Now.
+	Now func() time.Time
 	// Sequential makes calls to nodes one at a time, for simulations.
 	Sequential bool
 	// Purpose says what the snapshot sets are for.
@@ -151,7 +153,7 @@ func (s *Snapshotter) TryTake(ctx context.Context) (*SnapshotSet, error) {
 		err = set.record(snapshots)
 	}
 	if err == nil {
-		set.Taken = cluster.MillisOf(time.Now())
+		set.Taken = cluster.MillisOf(s.now())
 		err = s.resumeWrites(ctx, set)
 	}
 	if err != nil {
@@ -382,3 +384,10 @@ func (set *SnapshotSet) Close() {
 
 // oneLine formats the result of errors.Join on a single line.
 func oneLine(err error) string { return strings.ReplaceAll(err.Error(), "\n", "; ") }
+
+func (s *Snapshotter) now() time.Time {
+	if s.Now == nil {
+		return time.Now()
+	}
+	return s.Now()
+}

@@ -37,7 +37,7 @@ func sourcesOf(ctx context.Context, inventories []*inventory) ([]cluster.BackupS
 			if err != nil {
 				return err
 			}
-			log := newArchive(own, s.ClusterID, 2*maxConcurrentReads) // only the end of the log matters here
+			log := newArchive(own, s.ClusterID, 2*maxConcurrentReads, v.catalog.now) // only the end of the log matters here
 			if err := log.scan(ctx, m.Taken, m); err != nil {
 				return err
 			}

@@ -185,6 +185,7 @@ func (b *bank) run(random *rand.Rand, entries int) {
 
 // archive replaces the archive by one with all that was logged up to a real time.
 func (b *bank) archive(end cluster.Millis) {
+	require.NoError(b.t, compactor{b.location, clusterA}.remove(b.t.Context(), []string{hourOf(b.now)}))
 	s, err := NewLogBuilder()
 	require.NoError(b.t, err)
 	for p, log := range b.logs {
@@ -198,16 +199,20 @@ func (b *bank) archive(end cluster.Millis) {
 		}
 		require.NoError(b.t, s.End(last, 1, end+b.skew[p]))
 	}
-	_, err = s.Put(b.t.Context(), b.location, clusterA, "n1", LogOrigin{}, day)
+	_, err = s.Put(b.t.Context(), b.location, clusterA, "n1", LogOrigin{}, timeOf(b.now))
 	require.NoError(b.t, err)
 }
 
 // balances returns the accounts at a time. Each partition is restored separately, as different nodes do.
 func (b *bank) balances(until cluster.Millis) (balances map[string]int, total int) {
+	return b.balancesAt(&cluster.Restore{Until: until})
+}
+
+func (b *bank) balancesAt(point *cluster.Restore) (balances map[string]int, total int) {
 	balances = map[string]int{}
 	dir := b.t.TempDir()
 	for p := range bankPartitions {
-		s, err := OpenPointInTime(b.location, b.m, until, dir).Store(b.t.Context(), p)
+		s, err := OpenRestorePoint(b.location, b.m, point, dir).Store(b.t.Context(), p)
 		require.NoError(b.t, err)
 		require.Zero(b.t, s.MetadataCount(store.Transactions), "no key stays locked")
 		s.Scan(0, 1000, func(key []byte, it store.Item) bool {

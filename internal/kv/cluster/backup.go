@@ -59,6 +59,7 @@ const (
 	BackupNotCovered           BackupReason = "NotCovered"           // no backup and archived log cover that time
 	BackupInsufficientCapacity BackupReason = "NotEnoughRoom"        // the nodes lack memory or disk space
 	BackupLogBehind            BackupReason = "LogBehind"            // the newest writes are not archived
+	BackupInFuture             BackupReason = "DatedInFuture"        // a clock is or was wrong
 	BackupMissed               BackupReason = "ScheduleMissed"
 	BackupFailed               BackupReason = "BackupFailed" // anything else; see the message
 )
@@ -133,6 +134,9 @@ type StartBackup struct {
 	ClusterID string `json:"clusterID"`
 	// Name has up to 63 letters, digits, '-', '_' and '.'; empty: the time in UTC.
 	Name string `json:"name,omitempty"`
+	// DiscardFuture says that the cluster's time is right, so whatever the location dates in the future is wrong. Such log objects get
+	// the present time, and such backups are deleted once the new one is complete. Versions up to 0.4.0 ignore it.
+	DiscardFuture bool `json:"discardFuture,omitempty"`
 }
 
 // NamedBackup is a request about one backup.
@@ -201,6 +205,9 @@ type Restore struct {
 	Backup string `json:"backup"`
 	// Until is the time up to which the archived log is replayed, or 0 for no replay.
 	Until Millis `json:"until,omitempty"`
+	// Ends, if set, has the last entry to replay of each partition, because a wrong clock has dated some of the log. Until is then
+	// later than all of them. Versions up to 0.4.0 ignore it, and report a gap. It is never modified.
+	Ends map[uint32]uint64 `json:"ends,omitempty"`
 	// ShiftExpiry is added to every expiry time.
 	ShiftExpiry int64 `json:"shiftExpiry,omitempty"` // milliseconds
 	// Keys and Bytes (of keys and values) are the amount of data, or 0 if unknown. They prevent starting a cluster that

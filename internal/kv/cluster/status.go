@@ -78,6 +78,8 @@ type NodeStatus struct {
 	LayoutAttempt LayoutAttempt     `json:"layoutAttempt,omitzero"`
 	// Standby is nil unless the cluster has, had or is a standby.
 	Standby *StandbyStatus `json:"standby,omitempty"`
+	// Clock is the state of the node's time.
+	Clock ClockStatus `json:"clock,omitzero"`
 	// Unreachable lists the members that the node is not connected with, sorted by ID.
 	Unreachable []UnreachablePeer `json:"unreachable,omitempty"`
 	// Problems are human-readable descriptions of faults, such as a full disk (see DiskFullPrefix) or a corrupt log.

@@ -34,10 +34,11 @@ func (r *Reply) Rewind(to ReplyMark) {
 	r.growth, r.start, r.limit = to.metering.growth, to.metering.start, to.metering.limit
 }
 
-// valueBlind are the writes that replace, delete or expire keys without reading their values.
+// valueBlind are the writes that replace, delete or expire keys without reading their values. A reset of the time reads some, but
+// waits for the disk instead, because it may change too many keys to be undone.
 var valueBlind = []string{
 	"set", "setex", "psetex", "setnx", "mset", "del", "unlink", "expire", "pexpire", "expireat", "pexpireat", "persist",
-	"flushall", "flushdb", "ringkv.flushdb", "ringkv.expire", "ringkv.evict",
+	"flushall", "flushdb", "ringkv.flushdb", "ringkv.expire", "ringkv.evict", "ringkv.resettime",
 }
 
 // IgnoresValues reports whether a write never needs a cold value, apart from store.Store.MayReadToExpire.

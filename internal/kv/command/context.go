@@ -71,6 +71,8 @@ type Context struct {
 	Merge *MergeRequest
 	// CopyFrozen is set when a command has completed the copy of a child partition. The context's owner clears it.
 	CopyFrozen bool
+	// ResetTo is the time to which a command has reset the partition, or 0. The context's owner clears it.
+	ResetTo int64
 	// ReplayChild applies log entries of a child partition to its copy. It is nil unless the context applies a log.
 	ReplayChild func(entries [][]byte) error
 	// ReplayPrimary applies a batch from the log of a primary cluster to the store. It is nil unless the context applies the

@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/node/walltime"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/wal"
 )
@@ -50,6 +51,8 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	if problem := n.admission.absentProblem(); problem != "" {
 		s.Problems = append(s.Problems, problem)
 	}
+	s.Clock = n.time.Status()
+	s.Problems = append(s.Problems, walltime.Problems(s.Clock)...)
 	var outdated []cluster.ReplicaStatus
 	for _, r := range n.replicas.All() {
 		rs := r.Status()

@@ -118,11 +118,21 @@ func failLayoutChange(t *testing.T, to ring.Layout, steps int) (sent int) {
 type shiftedClock struct {
 	base  time.Time
 	shift atomic.Int64 // of the wall time, in milliseconds
-	skip  atomic.Int64 // of the monotonic time
+	skip  atomic.Int64 // of both times
 }
 
-func (c *shiftedClock) Monotonic() int64  { return int64(time.Since(c.base)) + c.skip.Load() }
-func (c *shiftedClock) WallMillis() int64 { return time.Now().UnixMilli() + c.shift.Load() }
+func (c *shiftedClock) Monotonic() int64 { return int64(time.Since(c.base)) + c.skip.Load() }
+func (c *shiftedClock) WallMillis() int64 {
+	return c.base.Add(time.Duration(c.Monotonic())).UnixMilli() + c.shift.Load()
+}
+
+// setShift sets the wall clock, and skips the time for which the node ignores that.
+func (c *shiftedClock) setShift(s *testNode, d time.Duration) {
+	c.shift.Store(d.Milliseconds())
+	require.Eventually(s.t, func() bool { return s.node.time.Status().IsIgnored }, testTimeout, time.Millisecond)
+	c.skip.Add(int64(time.Minute))
+	require.Eventually(s.t, func() bool { return !s.node.time.Status().IsIgnored }, testTimeout, time.Millisecond)
+}
 
 // awaitRecovery waits for a condition, and skips most of the time for which recovery leaves a transaction to its coordinator.
 func (c *shiftedClock) awaitRecovery(t *testing.T, condition func() bool) {
@@ -170,10 +180,15 @@ func TestExpiredKeysStayExpiredInTheNewLayout(t *testing.T) {
 			unrelated = inDatabase(db, "k")
 		}
 		expireAt := time.Now().Add(time.Hour).UnixMilli()
+		clock.setShift(s, 2*time.Hour)
+		s.do("SET", key, "v")
+		clock.setShift(s, 0)
+		for p := range uint32(4) {
+			if p != uint32(source) { // which stays two hours ahead of the others
+				require.NoError(t, s.node.time.ResetTime(t.Context(), cluster.ResetTime{ClusterID: s.node.Map().ClusterID, Partition: p}))
+			}
+		}
 		s.do("SET", unrelated, "v", "PXAT", strconv.FormatInt(expireAt, 10))
-		clock.shift.Store(2 * time.Hour.Milliseconds())
-		s.do("SET", key, "v") // its partition is now two hours ahead of the others
-		clock.shift.Store(0)
 		s.node.replica(uint32(source)).State().Update(func(st *store.Store) { st.Set(stored, []byte("v"), expireAt) }) // not deleted yet
 		require.Equal(t, "$-1\r\n", s.do("GET", key))
 

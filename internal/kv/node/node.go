@@ -25,6 +25,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/tiering"
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
 	"github.com/ringkv/ringkv/internal/kv/node/users"
+	"github.com/ringkv/ringkv/internal/kv/node/walltime"
 	"github.com/ringkv/ringkv/internal/kv/peer"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
@@ -169,6 +170,7 @@ type Node struct {
 	draining atomic.Bool
 	lastTick atomic.Int64 // monotonic time of the last tick of shard 0
 
+	time           *walltime.Clock
 	housekeepingCh chan struct{}
 
 	stopped chan struct{} // closed when the shards have exited
@@ -191,6 +193,9 @@ func (c systemClock) Both() (monotonic, wall int64) {
 	now := time.Now()
 	return int64(now.Sub(c.base)), now.UnixNano()
 }
+
+// Time returns the node's time of day.
+func (n *Node) Time() *walltime.Clock { return n.time }
 
 // HasPeers reports whether the cluster has other nodes.
 func (n *Node) HasPeers() bool {

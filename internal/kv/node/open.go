@@ -20,6 +20,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/leader/evictor"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/node/walltime"
 	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -62,11 +63,14 @@ func Open(o Options) (*Node, error) {
 		housekeepingCh: make(chan struct{}, 1),
 		stopped:        make(chan struct{}),
 	}
+	suspended := walltime.Suspended
 	if o.Driver != nil {
-		n.clock = o.Driver
+		n.clock, suspended = o.Driver, nil
 	} else if o.Clock != nil {
-		n.clock = o.Clock
+		n.clock, suspended = o.Clock, nil
 	}
+	n.time = walltime.New(n.clock, suspended)
+	n.rt.Time = n.time
 	n.rt.Name, n.rt.Clock, n.rt.Timing, n.rt.CallTimeout = o.Name, n.clock, o.Timing, o.CallTimeout
 	n.rt.WakeHousekeeping = n.signalHousekeeping
 	n.admission = newAdmission(n)
@@ -258,7 +262,7 @@ func (n *Node) replicaOptions(p uint32, id uint64) replica.Options {
 	}
 	return replica.Options{
 		Partition: p, Partitions: partitions, Slots: slots, Databases: databases, ID: id, Node: n.id,
-		Host: n.replicas.shardOf(p), Clock: n.clock, Log: n.log.Group(p), FS: n.fs,
+		Host: n.replicas.shardOf(p), Clock: n.clock, Time: n.time, Log: n.log.Group(p), FS: n.fs,
 		SnapshotDir: path.Join(n.dir, snapshotDir), Seed: n.seed(p), Logger: n.logger, Timing: n.timing, Settings: settings,
 		HistoryBytes: n.opts.HistoryBytes, Gate: n.admission, ReplayOrder: n.replayOrder, Commands: catalog.Commands,
 		SendWindow: sendWindow(n.opts.MemoryLimit, partitions), Tiering: n.replicaTiering(),

@@ -44,7 +44,7 @@ func TestNodeIsReadyIfAnyPartitionIsServable(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			clock := &stoppedClock{now: now}
-			n := &Node{id: "self", clock: clock, transport: stubTransport{up: c.up}}
+			n := &Node{id: "self", clock: clock, transport: stubTransport{up: c.up}, fence: new(fence)}
 			n.users = users.New(users.Config{Mux: peer.NewMux(nil, 0), Storage: jsonFile{crashfs.New(), "/", usersFile}})
 			n.router = router.New(router.Config{Runtime: &service.Runtime{ID: "self", Clock: clock}, Mux: peer.NewMux(nil, 0)})
 			n.router.SetMap(&cluster.Map{Partitions: 2})

@@ -150,7 +150,7 @@ func TestARetriedTransactionDoesNotSeeExpiredKeys(t *testing.T) {
 	r.State().Update(func(st *store.Store) { st.Set([]byte("a"), []byte("v"), 2000) }) // expired, and not deleted yet
 	c := s.coordinate(func(c *txn.Config) {
 		c.Runtime = service.NewRuntime(nil)
-		c.Runtime.ID, c.Runtime.Clock = s.node.id, stoppedWallClock{s.node.clock}
+		c.Runtime.ID, c.Runtime.Clock, c.Runtime.Time = s.node.id, s.node.clock, stoppedWallClock{s.node.clock}
 	}, "COPY", "a", "b")
 	require.Equal(t, ":0\r\n", string(c.Wait()))
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
 	"github.com/ringkv/ringkv/internal/kv/node/usehints"
 	"github.com/ringkv/ringkv/internal/kv/node/users"
+	"github.com/ringkv/ringkv/internal/kv/node/walltime"
 	"github.com/ringkv/ringkv/internal/kv/node/watches"
 	"github.com/ringkv/ringkv/internal/kv/peer"
 	"github.com/ringkv/ringkv/internal/kv/topology"
@@ -39,6 +40,7 @@ func (n *Node) wire(random *rand.Rand) {
 			return n.role.Refuses(partition, c) || n.log.Full() && n.admission.refuseEarly(partition, c)
 		},
 	})
+	n.time.Attach(walltime.Config{Runtime: n.rt, Mux: n.mux, Router: n.router, Replicas: n.replicas})
 	n.announcer = &announcer{self: n.id, transport: n.transport, router: n.router, replicas: n.replicas, random: random}
 	n.compactor = &compactor{log: n.log, replicas: n.replicas, volume: &n.volume, ledger: n.admission.ledger}
 	n.availability = &availability{self: n.id, transport: n.transport, router: n.router, replicas: n.replicas}
@@ -84,6 +86,7 @@ func (n *Node) wire(random *rand.Rand) {
 
 	// Events are delivered in this order.
 	n.services = []service.Service{
+		n.time,
 		service.Periodic(n.availability.sample),
 		n.keyStats,
 		n.role,

@@ -79,6 +79,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	// Only the leader of the entry's term publishes, so a message is delivered at most once.
 	publishes := r.leading && e.GetTerm() == r.raftTerm
 	entry := state.Entry{Batch: batch, Notify: publishes, OnKeyReady: r.hooks.Waiters.KeyListener(), MayMiss: true, Loads: r.tier.loads}
+	entry.Time = &r.time
 	if polls := r.host.LongPolls(); polls != nil && publishes {
 		entry.OnAppended = polls.ServeStreams
 	}
@@ -129,6 +130,9 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	}
 	if effects.LayoutChanged && r.leading {
 		r.hooks.notify(SlotsChanged)
+	}
+	if effects.TimeReset && r.isWritable() {
+		r.endReshape()
 	}
 	if effects.TxnProgressed && r.leading {
 		r.reads.requeueParked(&r.queue)

@@ -25,7 +25,7 @@ func (r *Replica) propose(calls []*Request) error {
 	// Set this before reading the clock, so that a read that does not see it started before the batch's time.
 	r.reads.inFlightSince.CompareAndSwap(0, max(r.time.latest.Load(), 1))
 	buf := payloads.Get().(*[]byte)
-	now, format, allowed := r.time.next(), formats.Base, r.host.Format()
+	now, format, allowed := r.batchTime(), formats.Base, r.host.Format()
 	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, now)
 	if scripts := countScripts(calls); scripts > 0 && allowed >= formats.ScriptMicroseconds {
 		payload = command.AppendScriptTime(payload, now, r.time.reserveMicros(now, scripts)) // batchFormat covers it
@@ -50,6 +50,15 @@ func (r *Replica) propose(calls []*Request) error {
 		payloads.Put(buf)
 	}
 	return err
+}
+
+// batchTime returns the timestamp for a batch of calls. A standby's own timestamps affect no key; see time_reset.go.
+func (r *Replica) batchTime() int64 {
+	now := r.time.nextUnlessAhead()
+	if now < r.time.latest.Load() && !r.isFollowing() {
+		return r.time.next()
+	}
+	return now
 }
 
 // batchFormat returns the format of a new batch whose commands need the given one. A format also corrects the behavior of older commands

@@ -196,9 +196,11 @@ func (r *Replica) Flush() {
 	}
 	r.answered = r.answered[:0]
 	r.applyPostponed()
-	_ = r.proposeChange() // the coordinator retries a dropped change
-	r.proposeQueued()
-	r.startReads()
+	_ = r.proposeChange()                 // the coordinator retries a dropped change
+	if !r.leading || r.time.isChecked() { // otherwise a later tick continues
+		r.proposeQueued()
+		r.startReads()
+	}
 	for before := r.compact.bytes; r.hasReady(); {
 		if r.compact.bytes-before >= maxApplyBytes {
 			r.host.Wake(r)

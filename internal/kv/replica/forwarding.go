@@ -31,7 +31,7 @@ func (r *Request) MarkForwarded(term, id uint64, clock Clock) {
 
 // markSent records an attempt. It counts as the first unless an earlier one was lost.
 func (f *Forwarding) markSent(term, id uint64, lost bool, clock Clock) {
-	now, wall := readBoth(clock)
+	now, wall := ReadBoth(clock)
 	if !lost {
 		*f = Forwarding{ID: id, since: now, sinceWall: wall}
 	}

@@ -98,7 +98,7 @@ type LongPolls interface {
 type Clock interface {
 	// Monotonic returns a time in nanoseconds that never jumps. It may stop while the machine is suspended.
 	Monotonic() int64
-	// WallMillis returns the Unix time in milliseconds, for use in stored data.
+	// WallMillis returns the Unix time in milliseconds.
 	WallMillis() int64
 }
 
@@ -108,13 +108,21 @@ type DualClock interface {
 	Both() (monotonic, wall int64)
 }
 
+// TimeKeeper protects stored data from a wrong Clock. It is safe for concurrent use.
+type TimeKeeper interface {
+	// Correct converts a reading of the Clock, in nanoseconds, to the node's Unix time in nanoseconds. isChecked is false for the
+	// moment that it takes to examine a step of the clock. The replica then serves no reads or writes.
+	Correct(monotonic, wall int64) (corrected int64, isChecked bool)
+}
+
 // WallMicros returns the Unix time in microseconds. It has that resolution only if c is a DualClock.
 func WallMicros(c Clock) int64 {
-	_, wall := readBoth(c)
+	_, wall := ReadBoth(c)
 	return wall / 1000
 }
 
-func readBoth(c Clock) (monotonic, wall int64) {
+// ReadBoth returns both times in nanoseconds.
+func ReadBoth(c Clock) (monotonic, wall int64) {
 	if b, ok := c.(DualClock); ok {
 		return b.Both()
 	}
@@ -144,8 +152,10 @@ type Options struct {
 	// Hooks creates the components that run on the leader. It may be nil.
 	Hooks func(*Leader) Hooks
 	Clock Clock
-	Log   *wal.Group
-	FS    vfs.FS
+	// Time corrects the Clock for stored data. It may be nil.
+	Time TimeKeeper
+	Log  *wal.Group
+	FS   vfs.FS
 	// SnapshotDir is where snapshot files go.
 	SnapshotDir string
 	// Seed seeds the store's hash function. It is the same on all replicas of a partition.

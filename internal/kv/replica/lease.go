@@ -75,13 +75,13 @@ func (l *lease) stillValid(c leaseCheck, monotonic, wall int64) bool {
 
 // isValid reports whether the lease is valid now.
 func (l *lease) isValid() bool {
-	monotonic, wall := readBoth(l.clock)
+	monotonic, wall := ReadBoth(l.clock)
 	check, ok := l.begin(monotonic)
 	return ok && l.stillValid(check, monotonic, wall)
 }
 
-// wallMillis converts a monotonic time to wall time, using the offset measured on the last tick.
-func (l *lease) wallMillis(monotonic int64) int64 { return (monotonic + l.wallOffset.Load()) / 1e6 }
+// wall converts a monotonic time to wall time in nanoseconds, using the offset measured on the last tick.
+func (l *lease) wall(monotonic int64) int64 { return monotonic + l.wallOffset.Load() }
 
 // clockJumped reports whether the clock offset has changed since the owner's last check, which means that the monotonic
 // clock may have stopped. Both directions count, because the wall clock may also have been set back.
@@ -111,7 +111,7 @@ func (l *lease) reset() {
 // checkClocks returns the monotonic time. If the machine was suspended, it revokes the lease and disregards responses
 // to earlier heartbeats.
 func (l *lease) checkClocks() int64 {
-	monotonic, wall := readBoth(l.clock)
+	monotonic, wall := ReadBoth(l.clock)
 	if l.clockJumped(monotonic, wall) {
 		l.revoke()
 		clear(l.acked)

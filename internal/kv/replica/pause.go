@@ -145,6 +145,9 @@ func (r *Replica) endPause(err error) {
 	r.pause = nil
 	r.reshapes.isPaused.Store(false)
 	r.host.Wake(r)
+	if h.reshape != nil && h.reshape.done != nil {
+		h.reshape.done(err)
+	}
 	if h.done != nil {
 		h.done(nil, fmt.Errorf("partition %d: %w", r.partition, err))
 	}

@@ -61,15 +61,19 @@ func (r *Replica) TryRead(c *command.Call, now int64) bool {
 	if !ok {
 		return false
 	}
+	at, ok := r.time.correct(now, r.lease.wall(now))
+	if !ok {
+		return false
+	}
 	if !c.Inline {
-		if monotonic, wall := readBoth(r.clock); !r.lease.stillValid(check, monotonic, wall) {
+		if monotonic, wall := ReadBoth(r.clock); !r.lease.stillValid(check, monotonic, wall) {
 			return false
 		}
-		r.executeRead(c, r.time.clamp(r.lease.wallMillis(now)))
+		r.executeRead(c, at/1e6)
 		return !c.Locked && !c.WrongPartition && !c.Missed()
 	}
-	r.executeRead(c, r.time.clamp(r.lease.wallMillis(now)))
-	if monotonic, wall := readBoth(r.clock); c.Locked || c.WrongPartition || !r.lease.stillValid(check, monotonic, wall) {
+	r.executeRead(c, at/1e6)
+	if monotonic, wall := ReadBoth(r.clock); c.Locked || c.WrongPartition || !r.lease.stillValid(check, monotonic, wall) {
 		c.Out.Reset()
 		return false
 	}
@@ -87,7 +91,7 @@ func (r *Replica) ReadAny(req *Request) bool {
 		return false
 	}
 	req.Call.ReadAny = true // a stale read need not wait for in-flight writes
-	r.executeRead(req.Call, r.time.now())
+	r.executeRead(req.Call, r.time.nodeMillis())
 	// It may have read the placeholder for a snapshot, or be behind the leader's layout.
 	if st != r.store.Load() || command.IsLayoutError(req.Call.Out.Buf) {
 		req.Call.Out.Reset()
@@ -96,8 +100,18 @@ func (r *Replica) ReadAny(req *Request) bool {
 	return !req.Call.WrongPartition && !req.Call.Missed()
 }
 
-// executeRead runs a read against the current store at time now, in Unix milliseconds.
-func (r *Replica) executeRead(c *command.Call, now int64) {
+// executeRead runs a read against the current store. nodeTime is in Unix milliseconds.
+func (r *Replica) executeRead(c *command.Call, nodeTime int64) {
+	for {
+		latest := r.time.latest.Load()
+		if r.executeReadAt(c, max(nodeTime, latest)); r.time.latest.Load() >= latest {
+			return
+		}
+		c.Out.Reset() // the time has been reset meanwhile
+	}
+}
+
+func (r *Replica) executeReadAt(c *command.Call, now int64) {
 	if r.reads.reserved.count.Load() > 0 && r.reads.reserved.delay(c, now) {
 		return
 	}
@@ -105,11 +119,11 @@ func (r *Replica) executeRead(c *command.Call, now int64) {
 		c.InFlightSince = r.reads.inFlightSince.Load()
 	}
 	if c.InFlightSince != 0 && c.FirstTried != 0 {
-		// The read keeps its time, so it waits only for the writes that were in flight then.
-		now = max(c.FirstTried, c.InFlightSince)
+		// The read keeps its time, so it waits only for the writes that were in flight then. A reset may have undone that time.
+		now = max(min(c.FirstTried, now), c.InFlightSince)
 	}
 	if c.Spec.CountScripts(c.Args) > 0 {
-		c.Micros = command.MicrosAt(now, WallMicros(r.time.clock))
+		c.Micros = command.MicrosAt(now, r.time.nodeMicros())
 	}
 	r.State().Read(c, now, r.partition, r.partitionCount.Load(), r.databases)
 	if c.Locked && c.FirstTried == 0 {
@@ -199,7 +213,7 @@ func (rs *reads) confirm(s raft.ReadState) {
 func (r *Replica) serveReads() {
 	for len(r.reads.waiting) > 0 && r.reads.waiting[0].at <= r.applied {
 		for _, req := range r.reads.waiting[0].calls {
-			switch r.executeRead(req.Call, r.time.now()); {
+			switch r.executeRead(req.Call, r.time.nodeMillis()); {
 			case req.Call.WrongPartition:
 				r.returnMisrouted(req)
 			case req.Call.Missed():

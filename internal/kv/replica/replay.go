@@ -69,7 +69,7 @@ func (r *Replica) describeReplayed(e *raftpb.Entry) (at, growth int64, replayed 
 	}
 	recent := int64(caughtUp)
 	if e.GetIndex() > r.replay.recovered {
-		recent = r.clock.WallMillis() - replayAge
+		recent = r.time.nodeMillis() - replayAge
 	}
 	if r.time.latest.Load() > recent { // times never decrease, so there is no need to decode the entry
 		return 0, 0, false

@@ -223,7 +223,7 @@ func newReplica(o Options) *Replica {
 			partition: o.Partition, id: o.ID, node: o.Node, host: o.Host, clock: o.Clock, log: o.Log, timing: o.Timing,
 			logger: o.Logger.With("partition", o.Partition, "replica", o.ID), settings: o.Settings, senders: senderNodes{},
 		},
-		time:            logTime{clock: o.Clock},
+		time:            logTime{clock: o.Clock, keeper: o.Time},
 		sendWindow:      min(max(cmp.Or(o.SendWindow, MaxSendWindow), maxMessageBytes), MaxSendWindow),
 		tier:            tierState{Tiering: o.Tiering},
 		limits:          gateState{gate: o.Gate},

@@ -5,14 +5,16 @@ import (
 	"time"
 )
 
-// reshape is an entry that changes the partition's slots: a split, or a step of a merge. The leader pauses writes,
+// reshape is an entry that changes the whole partition: a split, a step of a merge, or a reset of its time. The leader pauses writes,
 // proposes the entry once no transaction holds locks, and proposes nothing else until it is applied.
 type reshape struct {
 	format int
 	args   func() [][]byte // called when the entry is proposed; nil cancels it
-	// isMerge is set if the log must be applied first. A split needs a stable configuration instead.
-	isMerge  bool
-	proposed bool
+	time   func() int64    // returns the entry's timestamp
+	done   func(error)     // called when the pause ends; may be nil
+	// needsAppliedLog is set if the log must be applied first. A split needs a stable configuration instead.
+	needsAppliedLog bool
+	proposed        bool
 }
 
 func (rs *reshape) isProposed() bool { return rs != nil && rs.proposed }
@@ -32,19 +34,20 @@ func (r *Replica) IsPausedForReshape() bool { return r.reshapes.isPaused.Load() 
 const reshapePauseTimeout = time.Second
 
 func (r *Replica) pauseForReshape(format int, isMerge bool, args func() [][]byte) {
-	now := r.clock.Monotonic()
-	if now < r.reshapes.retryAt && r.State().HasLocks() {
-		return
+	if r.clock.Monotonic() >= r.reshapes.retryAt || !r.State().HasLocks() {
+		r.startReshape(&reshape{format: format, args: args, time: r.time.next, needsAppliedLog: isMerge})
 	}
-	until := now + reshapePauseTimeout.Nanoseconds()
+}
+
+func (r *Replica) startReshape(rs *reshape) {
 	r.reshapes.isPaused.Store(true)
-	r.pause = &writePause{until: until, reshape: &reshape{format: format, args: args, isMerge: isMerge}}
+	r.pause = &writePause{until: r.clock.Monotonic() + reshapePauseTimeout.Nanoseconds(), reshape: rs}
 }
 
 // canPropose reports whether rs can be the next entry. No locks may be held or in flight; other in-flight writes are
 // harmless to a split.
 func (rs *reshape) canPropose(r *Replica) bool {
-	if rs.isMerge && !(&Leader{r}).IsLogApplied() {
+	if rs.needsAppliedLog && !(&Leader{r}).IsLogApplied() {
 		return false
 	}
 	return !r.hooks.Locks.LockInFlight() && !r.State().HasLocks() && (r.fastPath == nil || r.proposals.unsynced == 0)
@@ -52,7 +55,7 @@ func (rs *reshape) canPropose(r *Replica) bool {
 
 // propose makes rs the next entry.
 func (rs *reshape) propose(r *Replica) {
-	if !rs.isMerge && !r.hasStableConfig() || !r.isServing() {
+	if !rs.needsAppliedLog && !r.hasStableConfig() || !r.isServing() {
 		r.endPause(errPauseEnded)
 		return
 	}
@@ -61,7 +64,7 @@ func (rs *reshape) propose(r *Replica) {
 		r.endPause(errPauseEnded)
 		return
 	}
-	if _, err := (&Leader{r}).Propose(r.time.next(), rs.format, args); err != nil {
+	if _, err := (&Leader{r}).Propose(rs.time(), rs.format, args); err != nil {
 		r.endPause(err)
 		return
 	}
@@ -69,7 +72,7 @@ func (rs *reshape) propose(r *Replica) {
 	r.host.Wake(r) // another Flush must send the entry
 }
 
-// endReshape resumes writes after a split or a step of a merge. It sends the commit index at once, because a new child
+// endReshape resumes writes after a reshape. It sends the commit index at once, because a new child
 // needs the followers to apply the split.
 func (r *Replica) endReshape() {
 	if h := r.pause; h != nil && h.reshape != nil {

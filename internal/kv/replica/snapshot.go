@@ -119,7 +119,9 @@ func (r *Replica) offerSnapshot(from cluster.NodeID, in *incomingSnapshot) {
 func (r *Replica) install(in *incomingSnapshot) {
 	h := &in.header
 	r.clearUnsupported()
-	r.time.observe(h.Meta.Newest)
+	if h.Meta.Newest != 0 {
+		r.time.Rewind(h.Meta.Newest)
+	}
 	r.shape = r.initialShape
 	if h.Meta.Shape != nil {
 		r.shape = *h.Meta.Shape

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"sync"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/backup"
@@ -18,6 +19,7 @@ func newBackupManager(n *node.Node, o *Options) *backup.Manager {
 	return backup.NewManager(backup.Options{
 		Host: n.Backups(), OpenBackups: o.Node.OpenBackups, OpenRestore: o.Node.OpenRestore, Logger: o.Logger, Version: o.Node.Version,
 		IsStandby: n.IsStandby, KnowsRole: n.Role().HasChecked, LogDelay: n.Archiver().Delay,
+		Now: func() time.Time { return time.UnixMilli(n.Time().WallMillis()) },
 		CheckPrimary: func(ctx context.Context, location bucket.Bucket) error {
 			status := n.Role().Status()
 			if status == nil { // the cluster has never had a standby

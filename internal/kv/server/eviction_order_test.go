@@ -15,14 +15,16 @@ import (
 	"github.com/ringkv/ringkv/test/redistest"
 )
 
-// skippingClock is the system's clock, with a monotonic time that can skip ahead.
+// skippingClock is the system's clock, which can skip ahead.
 type skippingClock struct {
 	start   time.Time
 	skipped atomic.Int64
 }
 
-func (c *skippingClock) Monotonic() int64  { return int64(time.Since(c.start)) + c.skipped.Load() }
-func (c *skippingClock) WallMillis() int64 { return time.Now().UnixMilli() }
+func (c *skippingClock) Monotonic() int64 { return int64(time.Since(c.start)) + c.skipped.Load() }
+func (c *skippingClock) WallMillis() int64 {
+	return c.start.Add(time.Duration(c.Monotonic())).UnixMilli()
+}
 
 // forKeys sends a command for each of count numbered keys, and returns how many replies were 1.
 func (c client) forKeys(command, prefix string, count int, args ...string) (ones int) {
@@ -75,7 +77,7 @@ func TestFirstFillingKeepsTheKeysThatRedisKeeps(t *testing.T) {
 		for _, each := range []client{s.ours, s.redis} {
 			require.Equal(t, "OK", each.do("CONFIG", "SET", "maxmemory", "8mb", "maxmemory-policy", c.before))
 			each.do("SELECT", c.oldDatabase)
-			each.forKeys("SET", "old", oldKeys, value, "EX", "3600")
+			each.forKeys("SET", "old", oldKeys, value, "EX", "7200")
 			each.forKeys("STRLEN", "old", oldKeys)
 		}
 		servers = append(servers, s)

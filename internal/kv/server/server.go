@@ -50,6 +50,7 @@ func New(n *node.Node, o Options) *Server {
 	s := &Server{Peer: http.NewServeMux(), Backups: newBackupManager(n, &o)}
 	s.Peer.Handle("/peer/", n.Transport().Handler())
 	s.Peer.Handle("/admin/", admin.NewHandler(n))
+	admin.ServeTime(s.Peer, n.Time())
 	serveBackups(s.Peer, n, s.Backups)
 	s.Standby = newStandbyManager(n, s.Backups, &o)
 	admin.ServeStandby(s.Peer, n.Backups(), s.Standby)

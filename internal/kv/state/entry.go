@@ -16,9 +16,17 @@ type Entry struct {
 	// OnAppended, if not nil, is called after each command that has set Context.Appended. It may read the context's store, whose write
 	// lock is held. If the entry misses, it is called again in the next attempt.
 	OnAppended func(*command.Context)
+	// Time, if not nil, is told if the entry resets the partition's time.
+	Time Time
 	// MayMiss makes Apply return Effects.Missed instead of waiting for cold values. Loads is what the last attempt returned, or nil.
 	MayMiss bool
 	Loads   *store.Loads
+}
+
+// Time is the time that the readers of a store use.
+type Time interface {
+	// Rewind takes it back to a Unix time in milliseconds. The store's write lock is held.
+	Rewind(to int64)
 }
 
 // Effects describes what an entry did, and the work that it leaves to the machine's owner.
@@ -45,6 +53,8 @@ type Effects struct {
 	CopyFrozen bool
 	// LayoutChanged is set if the entry changed the layout of database 0.
 	LayoutChanged bool
+	// TimeReset is set if the entry has reset the partition's time.
+	TimeReset bool
 	// TxnProgressed is set if a step of a cross-partition transaction ran, so waiting calls may be able to proceed.
 	TxnProgressed bool
 	// Unlocked lists the keys that transactions unlocked. They alias the entry.

@@ -80,6 +80,9 @@ func (m *Machine) Apply(s *Store, e Entry, o Observer) (Effects, error) {
 	m.notifier.End()
 	st.CountLookups(ctx.Lookups.Hits, ctx.Lookups.Misses)
 	after := st.Revision()
+	if ctx.ResetTo != 0 && e.Time != nil {
+		e.Time.Rewind(ctx.ResetTo)
+	}
 	s.mu.Unlock()
 
 	effects := Effects{
@@ -94,6 +97,7 @@ func (m *Machine) Apply(s *Store, e Entry, o Observer) (Effects, error) {
 		Merge:          ctx.Merge,
 		CopyFrozen:     ctx.CopyFrozen,
 		LayoutChanged:  ctx.LayoutChange != layout,
+		TimeReset:      ctx.ResetTo != 0,
 		TxnProgressed:  ctx.TxnProgressed,
 		Unlocked:       ctx.Unlocked,
 	}
@@ -187,5 +191,5 @@ func (m *Machine) reset() {
 	clear(m.args[:cap(m.args)]) // each argument would keep its whole entry in memory
 	ctx.Served, ctx.Messages = ctx.Served[:0], ctx.Messages[:0]
 	ctx.Split, ctx.TxnProgressed, ctx.Unlocked = nil, false, nil
-	ctx.Merge, ctx.CopyFrozen, m.childErr = nil, false, nil
+	ctx.Merge, ctx.CopyFrozen, ctx.ResetTo, m.childErr = nil, false, 0, nil
 }

@@ -16,8 +16,12 @@ func (m *Machine) replayPrimary(batch command.Batch) error {
 	m.primary.loads = m.loads // it takes part in the attempt, if there is one
 	defer func() { m.primary.loads = nil }()
 	// The caller holds the lock of the store.
-	if _, m.childErr = m.primary.Apply(NewStore(ctx.Store), Entry{Batch: batch}, unobserved{}); m.childErr != nil {
-		return m.childErr
+	effects, err := m.primary.Apply(NewStore(ctx.Store), Entry{Batch: batch}, unobserved{})
+	if m.childErr = err; err != nil {
+		return err
+	}
+	if effects.TimeReset {
+		ctx.ResetTo = batch.Now
 	}
 	ctx.SetStore(ctx.Store, m.partitions) // the layout may have changed
 	return nil

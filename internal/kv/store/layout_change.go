@@ -44,6 +44,15 @@ func (s *Store) LayoutTime() int64 {
 	return int64(binary.LittleEndian.Uint64(b[13:]))
 }
 
+// LimitLayoutTime lowers LayoutTime to at most latest. The caller must hold the write lock.
+func (s *Store) LimitLayoutTime(latest int64) {
+	if s.LayoutTime() > latest {
+		b := bytes.Clone(s.Metadata(Settings, layoutSetting))
+		binary.LittleEndian.PutUint64(b[13:], uint64(latest))
+		s.PutMetadata(Settings, layoutSetting, b)
+	}
+}
+
 // ForgetLayoutChange removes the record of layout changes, which does not apply to a restored cluster. The caller must hold the
 // write lock.
 func (s *Store) ForgetLayoutChange() {

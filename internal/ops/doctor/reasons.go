@@ -77,6 +77,7 @@ var advice = map[string]string{
 	"BackupTooNew":         "use the version that created the backup, or a later one",
 	"NotCovered":           "choose a time within the range given in the message",
 	"LogBehind":            "check that the nodes can write to the object store; they then catch up automatically",
+	"DatedInFuture":        "check the clocks; if they are right: PROGRAM resettime",
 	"ScheduleMissed":       "create a backup now: PROGRAM backup now",
 	"BackupFailed":         "fix the cause given in the message, then try again: PROGRAM backup now",
 	"NoVolumeClaim":        "create the PersistentVolumeClaim named in the message",

@@ -96,7 +96,7 @@ func NewArchiver(c Config, mux *peer.Mux, log *wal.Log, version string) *Archive
 	return &Archiver{
 		rt: c.Runtime, router: c.Router, replicas: c.Replicas, log: log, openLocation: c.Open, newPacer: c.NewPacer, version: version,
 		isSuperseded: c.IsSuperseded, hasStandby: c.HasStandby, objectBytes: int(objectBytes), activity: newActivity(mux),
-		uploads: newUploads(mux), delays: newDelays(c, mux), started: cluster.Millis(c.Runtime.Clock.WallMillis()),
+		uploads: newUploads(mux), delays: newDelays(c, mux), started: cluster.Millis(c.Runtime.Time.WallMillis()),
 	}
 }
 
@@ -249,7 +249,7 @@ func (a *Archiver) shipLog(ctx context.Context, m *cluster.Map) error {
 		}
 	}
 	peersVersion := a.activity.version()
-	now := cluster.Millis(a.rt.Clock.WallMillis())
+	now := cluster.Millis(a.rt.Time.WallMillis())
 	before, applied := a.replicaPositions()
 	quiet, peersQuiet := applied == a.applied, peersVersion == a.peersVersion
 	peersIdle := peersQuiet && a.peersWereQuiet && !a.peersActive
@@ -353,7 +353,7 @@ func (a *Archiver) refreshShipped(ctx context.Context, clusterID string) error {
 	if err := a.refreshRollback(ctx, clusterID); err != nil {
 		return err
 	}
-	shipped, err := backup.LastArchived(ctx, a.bucket, clusterID, a.rollback, time.UnixMilli(a.rt.Clock.WallMillis()))
+	shipped, err := backup.LastArchived(ctx, a.bucket, clusterID, a.rollback, time.UnixMilli(a.rt.Time.WallMillis()))
 	if err != nil {
 		return err
 	}
@@ -412,8 +412,17 @@ func (a *Archiver) fill(s *backup.LogBuilder, p shipTarget, rest func()) (done b
 		s.MarkFrozen()
 	}
 	err = s.End(next-1, term, p.completeUntil)
-	s.KeepThrough(a.shipped[p.Partition])
+	previous := a.shipped[p.Partition]
+	if a.isFuture(previous.Through) {
+		previous.Through = 0
+	}
+	s.KeepThrough(previous)
 	return done, err
+}
+
+// isFuture reports whether a time comes from a clock that was wrong. It must not be passed on to later objects.
+func (a *Archiver) isFuture(t cluster.Millis) bool {
+	return int64(t) > a.rt.Time.WallMillis()+cluster.MaxLogAhead.Milliseconds()
 }
 
 // put uploads a shipment and allows the local log to discard its entries.
@@ -421,7 +430,10 @@ func (a *Archiver) put(ctx context.Context, s *backup.LogBuilder, clusterID stri
 	if len(s.Parts()) == 0 {
 		return nil
 	}
-	now := time.UnixMilli(a.rt.Clock.WallMillis())
+	now := time.UnixMilli(a.rt.Time.WallMillis())
+	if a.isFuture(cluster.MillisOf(a.lastObjectTime)) {
+		a.lastObjectTime = time.UnixMilli(int64(a.rollback))
+	}
 	if !now.After(a.lastObjectTime) {
 		now = a.lastObjectTime.Add(time.Millisecond)
 	}

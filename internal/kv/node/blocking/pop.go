@@ -13,7 +13,7 @@ import (
 // startPop starts a blocking write.
 func (svc *Service) startPop(c *command.Call) {
 	// As in Redis, invalid arguments are rejected immediately, whatever the keys contain.
-	now := svc.rt.Clock.WallMillis()
+	now := svc.rt.Time.WallMillis()
 	if c.Spec.Awaits != store.Stream { // a stream command only blocks if its arguments are valid
 		svc.validate(c, now)
 		if c.Out.IsError() {

@@ -129,7 +129,7 @@ func (w *multiWait) tryKeys(from, to int) {
 const halfCloseGrace = time.Second
 
 func (w *multiWait) isAbandoned() bool {
-	return w.call.Client.IsDisconnected() && (w.isAdmitted() || w.service.rt.Clock.WallMillis()-w.startedAt > halfCloseGrace.Milliseconds())
+	return w.call.Client.IsDisconnected() && (w.isAdmitted() || w.service.rt.Time.WallMillis()-w.startedAt > halfCloseGrace.Milliseconds())
 }
 
 func isWrongType(reply []byte) bool { return bytes.HasPrefix(reply, []byte("-WRONGTYPE ")) }

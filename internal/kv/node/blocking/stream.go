@@ -30,7 +30,7 @@ type blockingRead struct {
 }
 
 func (svc *Service) startBlockingRead(c *command.Call) {
-	svc.validate(c, svc.rt.Clock.WallMillis())
+	svc.validate(c, svc.rt.Time.WallMillis())
 	if c.Out.IsError() { // invalid arguments, whatever the keys contain
 		c.Finish()
 		return

@@ -22,7 +22,7 @@ const stoppingReply = command.ClusterDown + " this node is stopping: the command
 func (r *Router) OnReplicaOutcome(req *replica.Request, o replica.Outcome) {
 	if req.ParkedAt != 0 && req.Wait == nil && o == replica.Done {
 		r.lockWaits.Add(1)
-		r.lockWaitMillis.Add(max(0, r.rt.Clock.WallMillis()-req.ParkedAt))
+		r.lockWaitMillis.Add(max(0, r.rt.Time.WallMillis()-req.ParkedAt))
 	}
 	if operations.IsWatch(req.Call) {
 		r.services.Watches.OnPoll()

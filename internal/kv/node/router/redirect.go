@@ -124,7 +124,7 @@ func (r *Router) startOnLedPartitions(v *View, c *command.Call, deadline int64) 
 // scanLedPartitions continues a scan of the partitions that this node leads, or has led since shortly before the scan
 // started.
 func (r *Router) scanLedPartitions(v *View, c *command.Call, deadline int64) {
-	wall := r.rt.Clock.WallMillis()
+	wall := r.rt.Time.WallMillis()
 	at, begins, ok := operations.ParseNodeCursor(c.Args[1], wall)
 	if !ok || int(at.Partition) >= v.Map.Count() {
 		c.Fail(command.ErrCursor)

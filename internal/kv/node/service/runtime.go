@@ -27,12 +27,13 @@ type Scheduler interface {
 // Runtime is a node's identity, clock and lifetime. The fields do not change once the node runs, and the methods are safe
 // for concurrent use.
 type Runtime struct {
-	ID      cluster.NodeID
-	Name    string // the member's name
-	Clock   replica.Clock
-	Logger  *slog.Logger
-	Timing  replica.Timing
-	Started time.Time
+	ID   cluster.NodeID
+	Name string // the member's name
+	// Clock is the system's clock. Its wall time only reveals suspensions; Time has the one to store or to compare with other nodes.
+	Clock, Time replica.Clock
+	Logger      *slog.Logger
+	Timing      replica.Timing
+	Started     time.Time
 	// CallTimeout is how long a command may wait for a leader and a quorum.
 	CallTimeout time.Duration
 	// WakeHousekeeping has Service.Tick called soon, without waiting for the next interval.

@@ -34,7 +34,7 @@ func (t *txn) beginIfLogFits() {
 func (t *txn) awaitLogSpace(partitions []uint32, size int64) {
 	s := t.svc
 	now := s.rt.Clock.Monotonic()
-	t.delay.Begin(now, s.rt.Clock.WallMillis(), t.deadline.At())
+	t.delay.Begin(now, s.rt.Time.WallMillis(), t.deadline.At())
 	v := s.ledger.CheckFit(now, t.payloads(), t.delay.Urgency(now))
 	if v.Outcome == capacity.Admit {
 		v = s.ledger.ReserveTxnLog(now, partitions, size, t.delay.Urgency(now))
@@ -141,7 +141,7 @@ func (s *Service) Refusal(c *command.Call) string {
 
 // checkFull returns the worst refusal that a small write to one of the partitions would get, or else the zero Verdict.
 func (s *Service) checkFull(partitions []uint32) (worst capacity.Verdict) {
-	now, urgency := s.rt.Clock.Monotonic(), capacity.Urgency{Since: s.rt.Clock.WallMillis()}
+	now, urgency := s.rt.Clock.Monotonic(), capacity.Urgency{Since: s.rt.Time.WallMillis()}
 	for _, p := range partitions {
 		if v := s.ledger.Check(now, capacity.Demand{Partition: p}, urgency); v.Outcome == capacity.Refuse && !worst.IsFarOverLimit() {
 			worst = v
@@ -197,7 +197,7 @@ func (t *txn) withCapacity(participants []*twophase.Participant, commit func()) 
 		return
 	}
 	now := t.svc.rt.Clock.Monotonic()
-	t.delay.Begin(now, t.svc.rt.Clock.WallMillis(), t.deadline.At())
+	t.delay.Begin(now, t.svc.rt.Time.WallMillis(), t.deadline.At())
 	switch v := t.svc.ledger.ReserveTxn(now, demands, t.delay.Urgency(now)); {
 	case v.Outcome == capacity.Admit:
 		t.demands = demands

@@ -115,6 +115,6 @@ func (s *Service) checkCommit(partitions []uint32, bytes int64, delay *capacity.
 		return capacity.Verdict{}
 	}
 	now := s.rt.Clock.Monotonic()
-	delay.Begin(now, s.rt.Clock.WallMillis(), deadline)
+	delay.Begin(now, s.rt.Time.WallMillis(), deadline)
 	return s.ledger.CheckCommit(now, partitions, bytes, delay.Urgency(now))
 }

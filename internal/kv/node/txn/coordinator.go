@@ -113,7 +113,7 @@ func (s *Service) WrapUndeclared(c *command.Call, deadline int64) *command.Call 
 
 // scriptTime returns the time, in Unix microseconds, of a script that runs on this node at nowMs.
 func (s *Service) scriptTime(nowMs int64) int64 {
-	return command.MicrosAt(nowMs, replica.WallMicros(s.rt.Clock))
+	return command.MicrosAt(nowMs, replica.WallMicros(s.rt.Time))
 }
 
 // allowance returns the allowance that step replies are charged to, or nil once the call has been answered and returned

@@ -40,7 +40,7 @@ func (t *txn) begin() {
 	t.allowance().WillCopy()
 	number := s.peers.NextID()
 	if t.now == 0 {
-		t.now, t.random = s.rt.Clock.WallMillis(), number
+		t.now, t.random = s.rt.Time.WallMillis(), number
 		t.micros = s.scriptTime(t.now)
 	}
 	plan, problem := twophase.NewPlan(s.router.Keys(), t.call, t.now, t.random, t.undeclaredKeys)

@@ -166,7 +166,7 @@ func (g *commitGroup) moveGate(keys [][]byte) bool {
 }
 
 func (g *commitGroup) execute() *workspace.Result {
-	g.now = max(g.now, g.svc.rt.Clock.WallMillis())
+	g.now = max(g.now, g.svc.rt.Time.WallMillis())
 	t := workspace.Transaction{Router: g.router, Cluster: g, Cache: &g.cache, Now: g.now, BlockBytes: g.svc.blockBytes}
 	t.Micros = g.svc.scriptTime(g.now)
 	t.Exclusive = g.isExclusive()

@@ -189,7 +189,7 @@ func (g *commitGroup) reserveCapacity(demands []capacity.Demand) capacity.Verdic
 	var delay capacity.Delay
 	for len(demands) > 0 {
 		now := s.rt.Clock.Monotonic()
-		delay.Begin(now, s.rt.Clock.WallMillis(), g.deadline())
+		delay.Begin(now, s.rt.Time.WallMillis(), g.deadline())
 		v := s.ledger.ReserveTxn(now, demands, delay.Urgency(now))
 		if v.Outcome == capacity.Admit || v.Outcome == capacity.Refuse || !s.canRetry(g.deadline()) {
 			return v

@@ -97,7 +97,7 @@ func (s *Service) join(t *txn, create bool) bool {
 	if l == nil {
 		l = new(lane)
 	}
-	all.lastAge = max(all.lastAge+1, uint64(s.rt.Clock.WallMillis())*1000)
+	all.lastAge = max(all.lastAge+1, uint64(s.rt.Time.WallMillis())*1000)
 	m := &member{Call: workspace.Call{Call: t.call, Seed: s.peers.NextID()}, txn: t, age: all.lastAge}
 	t.deadline.Join(&l.credit)
 	if claims {

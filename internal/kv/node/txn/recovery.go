@@ -75,7 +75,7 @@ func (s *Service) Tick(now int64) {
 		if _, leading := r.Leadership(); !leading {
 			continue
 		}
-		for _, x := range pendingTxns(r, s.rt.Clock.WallMillis()-commitRecordTTL.Milliseconds()) {
+		for _, x := range pendingTxns(r, s.rt.Time.WallMillis()-commitRecordTTL.Milliseconds()) {
 			since, known := s.recovery.seen[x.pendingTxnKey]
 			if !known {
 				since = active

@@ -455,7 +455,12 @@ var Commands = []*command.Spec{
 		KeySpecs: command.AllKeys(1, command.KeyRM|command.KeyDelete),
 		Run:      deleteExpired,
 	},
-	// RINGKV.EVICT is also proposed by the leader.
+	// RINGKV.RESETTIME and RINGKV.EVICT are also proposed by the leader.
+	{
+		Name: resetTimeName, Arity: 2, Format: formats.TimeReset,
+		Flags: command.Write | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
+		Run: resetTime,
+	},
 	{
 		Name: evictName, Arity: -firstVictimAt, Format: formats.Eviction,
 		Flags: command.Write | command.Internal, Scope: command.Key,

@@ -1,0 +1,140 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+// maxClockBehind is how far a node's clock may be behind this machine's in a reset.
+const maxClockBehind = time.Minute
+
+func newResetTimeCommand(s *session) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "resettime",
+		Short: "Repair a cluster whose log is dated in the future",
+		Long: paragraphs(`
+Take the time of the log back to the present, after a clock was ahead. Until then, keys do not expire. Correct the clocks first.
+
+A key whose TTL is shorter than the correction keeps that TTL, which counts down again. Other keys keep their expiry time. Each
+partition pauses while it visits its keys.
+
+A cluster with backups then takes one, and deletes those that are dated in the future. It is safe to repeat the command.`),
+		Example: "  kvctl resettime",
+		Args:    cobra.NoArgs,
+	}
+	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
+		o, err := t.Observe(cmd.Context())
+		if err != nil {
+			return err
+		}
+		if err := checkTimeReset(o); err != nil {
+			return err
+		}
+		w := wrapOutput(cmd.OutOrStdout())
+		if !describeTimeReset(w, o) {
+			return nil
+		}
+		if !*yes {
+			if err := s.confirm(cmd); err != nil {
+				return err
+			}
+		}
+		if err := resetPartitions(cmd, t); err != nil {
+			return err
+		}
+		fmt.Fprintln(w, "The log has the present time.")
+		if !hasBackups(o) {
+			return nil
+		}
+		return s.withBackups(&output{format: "text", formats: []string{"text"}}, replaceFutureBackups)(cmd, nil)
+	})
+	return cmd
+}
+
+// checkTimeReset returns an error if the cluster cannot be reset, or if its clocks seem to be the problem.
+func checkTimeReset(o *target.Observation) error {
+	if role := o.Standby(); role != nil && role.Role != cluster.Primary {
+		return fmt.Errorf("%w: this cluster is not the primary: run the command there, and the standby follows", target.ErrRefused)
+	}
+	for i := range o.Nodes {
+		switch n := &o.Nodes[i]; {
+		case n.Status == nil:
+		case n.Status.BatchFormat < formats.TimeReset:
+			return fmt.Errorf("%w: node %s is too old for this command: upgrade the nodes first", target.ErrRefused, n.Name)
+		case o.At.Sub(time.UnixMilli(int64(n.Status.Clock.Now))) > maxClockBehind:
+			return fmt.Errorf("%w: node %s has the time %s, but this machine has %s: set the clock that is wrong first",
+				target.ErrRefused, n.Name, utc(n.Status.Clock.Now), utc(cluster.MillisOf(o.At)))
+		}
+	}
+	return nil
+}
+
+// describeTimeReset says what a reset would do, and reports whether it is needed.
+func describeTimeReset(w io.Writer, o *target.Observation) (isNeeded bool) {
+	var worst cluster.ClockStatus
+	for i := range o.Nodes {
+		if s := o.Nodes[i].Status; s != nil && s.Clock.LogAhead() > worst.LogAhead() {
+			worst = s.Clock
+		}
+	}
+	switch {
+	case worst.LogAhead() > 0:
+		fmt.Fprintf(w, "The log is dated %s, which is %s in the future. Resetting it to %s. Keys with a shorter TTL than that difference "+
+			"keep their TTL, and others their expiry time.\n", utc(worst.LogTime), units.Duration(worst.LogAhead()), utc(worst.Now))
+	case hasBackups(o) && o.Backups.Problem != nil && o.Backups.Problem.Reason == cluster.BackupInFuture:
+		fmt.Fprintln(w, "The backup location has data that is dated in the future.")
+	case o.Standby() != nil:
+		fmt.Fprintln(w, "The log is not dated in the future. Resetting it changes no key, but corrects the time of the standby.")
+	default:
+		fmt.Fprintln(w, "Nothing is dated in the future.")
+		return false
+	}
+	if hasBackups(o) {
+		var future []string
+		for _, b := range o.Backups.Backups {
+			if b.Taken > o.Backups.ListedAt+cluster.Millis(maxClockBehind.Milliseconds()) {
+				future = append(future, b.Name)
+			}
+		}
+		if len(future) > 0 {
+			fmt.Fprintf(w, "A new backup replaces those that are dated in the future, which are deleted: %s.\n", units.List(future, ", "))
+		}
+	}
+	return true
+}
+
+func hasBackups(o *target.Observation) bool {
+	return o.Backups != nil && o.Backups.Settings.Location.URL != ""
+}
+
+func resetPartitions(cmd *cobra.Command, t target.Target) error {
+	var progress atomic.Value
+	progress.Store("resetting the time")
+	defer showProgress(cmd.ErrOrStderr(), func() string { return progress.Load().(string) })()
+	return target.ResetTime(cmd.Context(), t, func(done, total int) {
+		progress.Store(fmt.Sprintf("resetting the time: %d of %s", done, units.Plural(total, "partition")))
+	})
+}
+
+// replaceFutureBackups takes the backup from which later times can be restored.
+func replaceFutureBackups(b *backupRun, _ []string) error {
+	p, err := b.StartBackup(b.cmd.Context(), cluster.StartBackup{ClusterID: b.id, DiscardFuture: true})
+	if err == nil {
+		_, err = b.await(p, "backup "+p.Name, func(made *cluster.Backup) bool { return !made.Incomplete && b.status.Running == nil })
+	}
+	if err != nil {
+		return fmt.Errorf("take a new backup: %w", err)
+	}
+	_, err = fmt.Fprintf(wrapOutput(b.cmd.OutOrStdout()), "Backup %s completed. Later times can be restored.\n", p.Name)
+	return err
+}

@@ -1,0 +1,64 @@
+package target
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+const (
+	// resetPatience is how long ResetTime goes on without finishing a partition, as during an election.
+	resetPatience = 15 * time.Second
+	resetRetry    = 200 * time.Millisecond
+)
+
+// ResetTime takes the time of every partition back from the future. It calls progress before each.
+func ResetTime(ctx context.Context, t Target, progress func(done, total int)) error {
+	done, giveUp := map[uint32]bool{}, time.Now().Add(resetPatience)
+	for {
+		o, err := t.Observe(ctx) // again after a failure, because leaders change, and partitions split and merge
+		if err != nil {
+			return err
+		}
+		partitions := o.Partitions()
+		for _, p := range partitions {
+			if done[p.ID] {
+				continue
+			}
+			progress(len(done), len(partitions))
+			if err = resetPartition(ctx, t, o.ClusterID(), p); err != nil {
+				break
+			}
+			done[p.ID], giveUp = true, time.Now().Add(resetPatience)
+		}
+		switch {
+		case err == nil:
+			return nil
+		case errors.Is(err, cluster.ErrInvalid):
+			return fmt.Errorf("%w: %w", ErrRefused, trimSentinel(err))
+		case time.Now().After(giveUp):
+			return fmt.Errorf("%w; run the command again to continue", trimSentinel(err))
+		}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-time.After(resetRetry):
+		}
+	}
+}
+
+func resetPartition(ctx context.Context, t Target, clusterID string, p Partition) error {
+	if p.Leader == nil {
+		return fmt.Errorf("partition %d has no leader: start the nodes that are down", p.ID)
+	}
+	address, err := t.Address(ctx, p.Leader.Name, Peer)
+	if err != nil {
+		return err
+	}
+	client := t.NewClient(address)
+	defer client.Close()
+	return client.ResetTime(ctx, cluster.ResetTime{ClusterID: clusterID, Partition: p.ID})
+}
