@@ -36,6 +36,7 @@ func (set *SnapshotSet) Manifest(m *cluster.Map) *Manifest {
 	return &Manifest{
 		Format: formatFor(set.Splits, nil), Name: set.Name, ClusterID: m.ClusterID, Lineage: m.Lineage(), Attempt: set.Name, Taken: set.Taken,
 		BatchFormat: m.Format(), Databases: set.Partitions[0].LayoutChange.Or(m.Databases), Partitions: set.Partitions, Splits: set.Splits,
+		FirstFormat: m.FirstFormat,
 	}
 }
 

@@ -214,6 +214,8 @@ type Restore struct {
 	// is too small.
 	Keys  uint64 `json:"keys,omitempty"`
 	Bytes uint64 `json:"bytes,omitempty"`
+	// FirstFormat is that of the backup's cluster; see Map.
+	FirstFormat int `json:"firstFormat,omitempty"`
 	// OwnUsers is set if the cluster's first step is to get its own password. Until then, logins as the default user
 	// and as users without a password are rejected.
 	OwnUsers bool `json:"ownUsers,omitempty"`

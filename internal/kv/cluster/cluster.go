@@ -163,6 +163,9 @@ type Map struct {
 	// BatchFormat is the highest batch and snapshot format that leaders may write; 0 means 1. The coordinator raises it
 	// once every member can read the next format (NodeStatus.BatchFormat), and never lowers it.
 	BatchFormat int `json:"batchFormat,omitempty"`
+	// FirstFormat is the batch format with which the cluster began, or the one whose data it has restored or follows. It is 0 if that was
+	// before 0.5.0. It selects the defaults of settings whose behavior has changed.
+	FirstFormat int `json:"firstFormat,omitempty"`
 	// HasUsers is set once users have been configured. A node that has not loaded them yet then rejects all clients.
 	HasUsers bool `json:"hasUsers,omitempty"`
 	// Restore, if not nil, specifies the cluster's initial data. It is in the first map and all later ones.

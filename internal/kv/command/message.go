@@ -5,6 +5,9 @@ type Message struct {
 	Channel, Text []byte
 	// Sharded is set if the message is for SSUBSCRIBE rather than SUBSCRIBE subscribers.
 	Sharded bool
+	// IsNotification marks a keyspace notification, unless it comes from a version up to 0.4.0. IsRemote is set if another node has
+	// published the message.
+	IsNotification, IsRemote bool
 }
 
 // Subscribers is the set of local pub/sub clients. It must be safe for concurrent use.

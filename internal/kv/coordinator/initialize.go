@@ -61,6 +61,9 @@ func (p *planner) initialMap() *cluster.Map {
 	}
 	sortMembers(m)
 	m.BatchFormat = p.commonFormat(m)
+	if m.FirstFormat = m.BatchFormat; m.Restore != nil {
+		m.FirstFormat = m.Restore.FirstFormat
+	}
 	switch {
 	case p.spec.Partitions > 0:
 		m.Partitions = p.spec.Partitions

@@ -120,6 +120,8 @@ const (
 
 // Format 7.
 const (
+	// ClientDefaults changes the defaults of cluster-keyspace-events and sentinel-replica-role, in clusters that begin with it.
+	ClientDefaults = 7
 	// TimeReset adds the command that takes a partition's time back from the future.
 	TimeReset = 7
 	// Recovery adds the command that skips the revisions of lost writes, and marks nodes that reject abandoned peers.

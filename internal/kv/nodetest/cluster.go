@@ -65,7 +65,7 @@ func NewMap(nodes []*Node, partitions, replicas int) *cluster.Map {
 		members[i] = n.Member()
 	}
 	m := fixture.NewMap(members, partitions, replicas)
-	m.BatchFormat = formats.Latest
+	m.BatchFormat, m.FirstFormat = formats.Latest, formats.Latest
 	return m
 }
 

@@ -133,7 +133,7 @@ func (nt *Notifier) emit(key []byte, class Classes, event string) {
 }
 
 func (nt *Notifier) publish(channel, text []byte) {
-	nt.context.Messages = append(nt.context.Messages, command.Message{Channel: channel, Text: text})
+	nt.context.Messages = append(nt.context.Messages, command.Message{Channel: channel, Text: text, IsNotification: true})
 }
 
 // emitWrite emits an event, preceded by "new" if the command created the key.

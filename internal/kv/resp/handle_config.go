@@ -82,12 +82,14 @@ func (s *Server) settings(database int) []Setting {
 		{eviction.PolicySetting, ""},
 		{eviction.DatabasesSetting, ""},
 		{notify.Setting, ""},
-		{command.PipelineOrderSetting, cmp.Or(s.options.Backend.Setting(command.PipelineOrderSetting), command.OrderByConnection)},
 		{"proto-max-bulk-len", strconv.Itoa(s.options.MaxBulkBytes)},
 		{"replicaof", ""},
 		{"requirepass", ""},
 		{"save", ""},
 		{"slaveof", ""},
+	}
+	for _, c := range choices {
+		all = append(all, Setting{c.name, c.current(s)})
 	}
 	for _, p := range parameters {
 		all = append(all, Setting{p.name, strconv.FormatInt(p.get(s), 10)})
@@ -223,11 +225,8 @@ func (s *Server) prepareChange(name, value, current string) (do func(), shared *
 				return nil, nil, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
 			}
 			return func() {}, &Setting{name, value}, ""
-		case name == command.PipelineOrderSetting:
-			if value = strings.ToLower(value); value != command.OrderByConnection && value != command.OrderByPartition {
-				return nil, nil, "argument(s) must be one of the following: " + command.OrderByConnection + ", " + command.OrderByPartition
-			}
-			return func() {}, &Setting{name, value}, ""
+		case choiceNamed(name) != nil:
+			return choiceNamed(name).change(value)
 		case isEvictionSetting(name):
 			return s.changeEviction(name, value, current)
 		case value == current:

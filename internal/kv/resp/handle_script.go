@@ -1,8 +1,6 @@
 package resp
 
 import (
-	"time"
-
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/ring"
@@ -10,13 +8,10 @@ import (
 )
 
 var (
-	flushScripts       = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("flush"))
-	loadScript         = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("load"))
-	scriptsExist       = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("exists"))
-	changeLibrary      = catalog.Commands.Lookup([]byte("ringkv.library"))
-	shrinkLibrary      = catalog.Commands.Lookup([]byte("ringkv.lesslibrary"))
-	broadcastLibraries = catalog.Commands.Lookup([]byte("ringkv.libraries"))
-	scriptingGroup     = flushScripts.Group
+	flushScripts   = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("flush"))
+	loadScript     = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("load"))
+	scriptsExist   = catalog.Commands.Lookup([]byte("script")).Subcommand([]byte("exists"))
+	scriptingGroup = flushScripts.Group
 )
 
 // translateScript converts a scripting command into the backend's command. Its keys must already have their stored
@@ -60,50 +55,6 @@ func isKeylessScriptCommand(call *command.Call) bool {
 	}
 	first, last, _ := call.Spec.KeyRange(call.Args)
 	return first > last
-}
-
-// libraryChangeTimeout bounds a change to function libraries. It is longer than an election.
-const libraryChangeTimeout = 15 * time.Second
-
-// functionChange implements FUNCTION LOAD, DELETE, FLUSH and RESTORE. One partition applies the change, and its
-// libraries are then copied to all others.
-func functionChange(c *conn, args [][]byte, r *command.Reply) {
-	if limit := map[bool]int{true: 3, false: 4}[is(args[1], "FLUSH")]; len(args) > limit && !is(args[1], "LOAD") {
-		r.Error("ERR unknown subcommand or wrong number of arguments for '" + string(args[1]) + "'. Try FUNCTION HELP.")
-		return
-	}
-	deadline := time.Now().Add(libraryChangeTimeout)
-	ask := func(spec *command.Spec, args [][]byte) *command.Reply {
-		call := command.NewCall(spec, append([][]byte{[]byte(spec.Name)}, args...), 2)
-		call.Deadline, call.Client = deadline, &c.client
-		c.server.options.Backend.Submit([]*command.Call{call})
-		call.Wait()
-		return &call.Out
-	}
-	change := changeLibrary
-	if is(args[1], "FLUSH") || is(args[1], "DELETE") {
-		change = shrinkLibrary
-	}
-	later := c.replyAsync(r, func(r *command.Reply) {
-		decided := ask(change, scripts.LibraryChange(args, c.server.options.Backend.Format()))
-		parts, ok := command.Elements(decided.Buf)
-		if !ok {
-			r.Buf = append(r.Buf, decided.Buf...)
-			return
-		}
-		documents := make([][]byte, len(parts)-1)
-		for i, part := range parts[1:] {
-			documents[i] = command.BulkText(part)
-		}
-		if spread := ask(broadcastLibraries, documents); spread.IsError() {
-			r.Buf = append(r.Buf, spread.Buf...)
-			return
-		}
-		r.Buf = append(r.Buf, parts[0]...)
-	})
-	if !later {
-		r.Error("ERR function libraries cannot be changed inside MULTI: send the command separately")
-	}
 }
 
 // SCRIPT DEBUG <YES | SYNC | NO>

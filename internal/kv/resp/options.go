@@ -22,6 +22,8 @@ type Options struct {
 	Cluster Cluster
 	// PubSub reaches the subscribers on other nodes. It is nil if there are no other nodes.
 	PubSub PubSub
+	// FirstFormat returns cluster.Map.FirstFormat, which selects the defaults of some settings. nil means the latest format.
+	FirstFormat func() int
 	// Sentinel answers SENTINEL commands. If nil, they are rejected.
 	Sentinel *sentinel.Sentinel
 	// SentinelOnly makes the server look like a Sentinel without a password. It serves no data and accepts any credentials.

@@ -36,7 +36,8 @@ func (c *conn) replicaOf() (master topology.Address, ok bool) {
 	if standby := c.server.isStandby(); standby || !c.hasSentinel() {
 		return topology.Address{}, standby
 	}
-	return c.server.options.Sentinel.ReplicaOf(c.sentinelClient())
+	master, ok = c.server.options.Sentinel.ReplicaOf(c.sentinelClient())
+	return master, ok && sentinelRole.isUsual(c.server)
 }
 
 // connectedReplicas returns the nodes that this one lists as its replicas. The list is empty if WAIT returns 0, because Redisson then

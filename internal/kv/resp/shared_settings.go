@@ -19,7 +19,7 @@ const settingsReadTimeout = time.Second
 
 func isShared(o Setting) bool {
 	_, packing := operations.EncodingDefaults[canonicalName(o.Name)]
-	return packing || o.Name == notify.Setting || o.Name == command.PipelineOrderSetting || isEvictionSetting(o.Name)
+	return packing || o.Name == notify.Setting || choiceNamed(o.Name) != nil || isEvictionSetting(o.Name)
 }
 
 // canReadShared reports whether some of the settings are shared, and the cluster has the command that reads them.
@@ -50,8 +50,8 @@ func (s *Server) readShared(settings []Setting, database int) {
 		name := canonicalName(o.Name)
 		if defaultValue, packing := operations.EncodingDefaults[name]; packing {
 			settings[i].Value = cmp.Or(stored[name], strconv.Itoa(defaultValue))
-		} else if name == command.PipelineOrderSetting {
-			settings[i].Value = cmp.Or(stored[name], command.OrderByConnection)
+		} else if c := choiceNamed(name); c != nil {
+			settings[i].Value = c.value(s, stored[name])
 		} else if name == notify.Setting {
 			events, _ := notify.Parse(stored[name]) // CONFIG SET has validated it
 			settings[i].Value = events.String()

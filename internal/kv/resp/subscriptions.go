@@ -224,7 +224,12 @@ func (t *topic) deliver(m command.Message, push []byte) (clients int) {
 	database, key, namesKey := notify.KeyOf(m)
 	shared := t.clients[0].server.newMessage(push) // a topic always has at least one client
 	defer shared.release()
+	// A cluster client subscribes on every node, so it would get the notification from each.
+	isLocalOnly := sync.OnceValue(func() bool { return clusterEvents.isUsual(t.clients[0].server) })
 	for _, c := range t.clients {
+		if m.IsNotification && m.IsRemote && c.port.cluster && isLocalOnly() {
+			continue
+		}
 		if !namesKey || c.maySeeKey(database, key) {
 			c.pushShared(shared)
 			clients++

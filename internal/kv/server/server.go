@@ -3,12 +3,14 @@
 package server
 
 import (
+	"cmp"
 	"log/slog"
 	"net/http"
 
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/backup"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/resp"
@@ -60,6 +62,7 @@ func New(n *node.Node, o Options) *Server {
 	r.Audit, r.Logger, r.Version = o.Audit, o.Logger, o.Node.Version
 	r.WriteRDB, r.Budget, r.DataHeadroom = rdbWriter(s.Backups), n.Budget(), n.DataHeadroom
 	r.Sentinel = sentinel.New(sentinel.Config{Group: n.SentinelGroup, Map: n.Map, Discovery: n.Discovery(), Names: o.SentinelMasters})
+	r.FirstFormat = func() int { return cmp.Or(n.Map(), new(cluster.Map)).FirstFormat }
 	s.RESP = resp.New(r)
 	s.disconnectWhenDemoted(n)
 	if o.Node.SentinelAddress != "" {

@@ -13,8 +13,8 @@ import (
 //
 //	RINGKV.MESSAGES kinds channel text [channel text ...]
 //
-// kinds has one byte per message: s for SSUBSCRIBE, otherwise m. The reply has one uvarint per message: the number of
-// clients that received it.
+// kinds has one byte per message: s for SSUBSCRIBE, n for a keyspace notification, otherwise m. The reply has one uvarint per
+// message: the number of clients that received it.
 const messagesRequest = "RINGKV.MESSAGES"
 
 const (

@@ -96,6 +96,8 @@ func messageArgs(msgs []*queuedMessage) [][]byte {
 	for i, l := range msgs {
 		if kinds[i] = 'm'; l.Sharded {
 			kinds[i] = 's'
+		} else if l.IsNotification {
+			kinds[i] = 'n'
 		}
 		args = append(args, l.Channel, l.Text)
 	}
