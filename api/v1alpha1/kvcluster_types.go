@@ -18,7 +18,7 @@ import (
 // +kubebuilder:printcolumn:name="Rebalance",type=string,JSONPath=`.status.rebalance.progress`,description="Progress of the rebalance"
 // +kubebuilder:printcolumn:name="Available",type=string,JSONPath=`.status.conditions[?(@.type=="Available")].status`,description="True if every key can be read and written"
 // +kubebuilder:printcolumn:name="Access",type=string,JSONPath=`.status.access.mode`,description="Authentication mode: Required, Optional or Open"
-// +kubebuilder:printcolumn:name="Role",type=string,priority=1,JSONPath=`.status.standby.role`,description="Role in the replication to a standby"
+// +kubebuilder:printcolumn:name="Role",type=string,JSONPath=`.status.standby.role`,description="Role in the replication to a standby"
 // +kubebuilder:printcolumn:name="Degraded",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Degraded")].reason`,description="Reason of the Degraded condition"
 // +kubebuilder:printcolumn:name="Backup",type=date,priority=1,JSONPath=`.status.backup.last`,description="Age of the latest backup"
 // +kubebuilder:printcolumn:name="Image",type=string,priority=1,JSONPath=`.status.image`,description="Container image of the nodes"

@@ -110,3 +110,7 @@ type KVUserStatus struct {
 // ConditionReady is True while a KVUser can authenticate with the permissions in its spec, and
 // while a KVBackup can be restored.
 const ConditionReady = "Ready"
+
+// ConditionPasswordsDiffer is present on a KVCluster and on a KVUser while a user has passwords from another cluster that its Secret
+// lacks: on a standby, and after a promotion or a restore until they are revoked.
+const ConditionPasswordsDiffer = "PasswordsDiffer"

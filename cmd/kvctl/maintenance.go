@@ -121,7 +121,7 @@ func (m *maintenance) replaceVolume(o *target.Observation, node string) error {
 			kept = true
 			return ""
 		}
-		if i := slices.IndexFunc(o.Nodes, func(n target.Node) bool { return o.IsAbandoned(n.Name) }); i >= 0 {
+		if i := slices.IndexFunc(o.Nodes, func(n target.Node) bool { return n.Abandoned }); i >= 0 {
 			next = o.Nodes[i].Name // the cluster cannot become complete without it
 			return ""
 		}
@@ -145,7 +145,7 @@ func (m *maintenance) checkVolumeRemovable(o *target.Observation, node string) e
 	if err := m.checkNodeRemovable(o, node); err != nil {
 		return err
 	}
-	if o.MinOtherReplicas(node) == 0 && !o.IsAbandoned(node) {
+	if o.MinOtherReplicas(node) == 0 && !o.Node(node).Abandoned {
 		return m.refuse("%s has the only replica of some partitions; raise the replication factor first: %ssetreplica 3", node, m.program)
 	}
 	return nil
@@ -163,7 +163,7 @@ func (m *maintenance) checkNodeRemovable(o *target.Observation, node string) err
 	if o.Stopped {
 		return m.refuse("%s is stopped, and rebuilding a volume requires running nodes: %sstart", o.Name, m.program)
 	}
-	if degraded := o.DegradedReason(node); degraded != "" && !o.IsAbandoned(node) {
+	if degraded := o.DegradedReason(node); degraded != "" && !o.Node(node).Abandoned {
 		return m.refuse("%s is still needed because %s; see %sdoctor", node, degraded, m.program)
 	}
 	return nil

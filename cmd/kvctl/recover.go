@@ -147,7 +147,7 @@ func (r *recovery) printNextSteps(o *target.Observation) {
 		"%srebalance shows the progress.", r.program)
 	for _, n := range o.Nodes {
 		switch {
-		case !o.IsAbandoned(n.Name):
+		case !n.Abandoned:
 		case o.Object != "":
 			r.printf("%s needs an empty volume: %sreplacevolume %[1]s", n.Name, r.program)
 		default:

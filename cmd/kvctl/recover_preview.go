@@ -33,14 +33,13 @@ func (r *recovery) preview(ctx context.Context, o *target.Observation) {
 	if o.Map().Settings.Backups.Location.URL != "" {
 		r.printArchive(ctx)
 	}
-	switch s := o.Standby(); {
-	case s == nil:
-	case s.Role == cluster.Standby:
+	// A node that has restarted without a quorum does not know whether there is a standby.
+	if s := o.Standby(); s.IsConfirmed() && s.Role == cluster.Standby {
 		r.printf("\nThis cluster is a standby. If its primary is intact, create the standby again instead.")
-	default:
-		r.printf("\nA standby may have later writes: compare the times above with its consistent point, in standby status there. If " +
-			"that is later, fail over instead. A standby that is ahead cannot continue from its data after this recovery.")
+		return
 	}
+	r.printf("\nIf this cluster has a standby, run standby status there. If its consistent point is later than the last write above, " +
+		"failing over may lose less. A standby that is ahead cannot continue from its data after this recovery.")
 }
 
 // printSurvivors prints a line for each node that has survivors.

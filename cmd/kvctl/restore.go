@@ -216,7 +216,7 @@ func (r *clusterRestore) localCommand() string {
 // options.
 var permanentRestoreFailures = []string{
 	string(cluster.BackupNotFound), string(cluster.BackupDamaged), string(cluster.BackupTooNew),
-	string(cluster.BackupNotCovered), string(cluster.BackupInsufficientCapacity), string(cluster.BackupAmbiguous),
+	string(cluster.BackupNotCovered), string(cluster.BackupInsufficientCapacity), string(cluster.BackupAmbiguous), "DataFound",
 }
 
 // await waits until the new cluster serves the restored data.
@@ -252,6 +252,9 @@ func (r *clusterRestore) await(cmd *cobra.Command, s *session, t target.Restorer
 			r.withCandidates(why, restored.Candidates), o.Namespace, o.Object)
 	}
 	fmt.Fprint(wrapOutput(cmd.OutOrStdout()), describeRestored(restored))
+	if o.PasswordsDiffer != "" {
+		fmt.Fprintf(wrapOutput(cmd.OutOrStdout()), "Note: %s.\n", o.PasswordsDiffer)
+	}
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is ready with %s, after %s\n",
 		t, units.Plural(o.Summarize().Keys, "key"), units.Duration(time.Since(start)))
 	return err

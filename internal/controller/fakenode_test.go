@@ -108,7 +108,18 @@ func (n *fakeNode) ChangeUsers(ctx context.Context, c cluster.ChangeUsers) (stat
 	}
 	n.kube.withNodeState(func(k *fakeKube) {
 		var next *access.Users
-		if next, err = k.users.Apply(c); err == nil {
+		apply := k.users.Apply
+		switch {
+		case c.Preview:
+			status, err = k.users.Preview(c)
+			return
+		case k.standby != nil && k.standby.Role != cluster.Primary:
+			err = errors.New("READONLY this cluster is not the primary")
+			return
+		case k.standby != nil && k.standby.Timeline > 1:
+			apply = k.users.ApplyAfterPromotion
+		}
+		if next, err = apply(c); err == nil {
 			k.users, status = next, next.Status()
 		}
 	})

@@ -48,7 +48,6 @@ spec:
     - description: Role in the replication to a standby
       jsonPath: .status.standby.role
       name: Role
-      priority: 1
       type: string
     - description: Reason of the Degraded condition
       jsonPath: .status.conditions[?(@.type=="Degraded")].reason

@@ -24,6 +24,8 @@ type userSync struct {
 	digest [sha256.Size]byte
 	at     time.Time
 	status v1alpha1.AccessStatus
+	// differs is set if the default user has a password that its Secret lacks.
+	differs bool
 }
 
 // reconcileAccess applies spec.access to the nodes. The change is idempotent. Without spec.access, users are managed
@@ -37,8 +39,11 @@ func (r *Reconciler) reconcileAccess(ctx context.Context, s *scope) error {
 	}
 	runner.nodes.Publish(s.newNodeClient(runner))
 	if s.isStandby() {
-		r.observeAccess(ctx, s, runner)
-		return nil
+		if r.observeAccess(ctx, s, runner); s.kvc.Spec.Access == nil || s.role() == cluster.Superseded {
+			runner.accessSync = userSync{at: r.Clock()}
+			return nil
+		}
+		return r.previewAccess(ctx, s, runner)
 	}
 	newest := uint64(0)
 	for _, n := range s.nodeStatuses {
@@ -74,8 +79,12 @@ func (r *Reconciler) reconcileAccess(ctx context.Context, s *scope) error {
 			return nodes.ChangeUsers(ctx, *change)
 		}
 		status, err := nodes.UsersStatus(ctx)
-		if err != nil || nodeclient.OwnerOf(status, access.DefaultName) != change.By {
-			return status, err
+		if err != nil {
+			return nil, err
+		}
+		// The primary of a promoted standby may have had the same name. Its spec.access was not this KVCluster's.
+		if user := nodeclient.UserOf(status, access.DefaultName); user.Owner != change.By || user.SetIn != "" && user.SetIn != change.ClusterID {
+			return status, nil
 		}
 		return nodes.ChangeUsers(ctx, *change)
 	})
@@ -93,7 +102,8 @@ func (r *Reconciler) reconcileAccess(ctx context.Context, s *scope) error {
 			"a password in Secret %s ends with a newline, which is ignored: write it with echo -n", s.accessSecret())
 	}
 	runner.accessSync = userSync{digest, r.Clock(),
-		v1alpha1.AccessStatus{Mode: v1alpha1.AccessMode(status.Mode), Revision: int64(status.Revision)}}
+		v1alpha1.AccessStatus{Mode: v1alpha1.AccessMode(status.Mode), Revision: int64(status.Revision)},
+		nodeclient.HasInheritedPasswords(status, access.DefaultName)}
 	s.setAccess(r, runner.accessSync.status)
 	return r.syncAccessSecret(ctx, s)
 }
@@ -168,7 +178,7 @@ func (r *Reconciler) desiredAccess(ctx context.Context, s *scope) (change *clust
 		return nil, false, err
 	}
 	switch mode := s.oldStatus.Access.Mode; {
-	case created && (mode == v1alpha1.AccessRequired || mode == v1alpha1.AccessOptional):
+	case created && !s.isStandby() && (mode == v1alpha1.AccessRequired || mode == v1alpha1.AccessOptional):
 		r.event(s, corev1.EventTypeWarning, "PasswordReset", "Access", "Secret %s was missing and has been created with a new password, "+
 			"which replaces the default user's earlier ones: give it to the applications", secret.Name)
 	case created:
@@ -178,7 +188,7 @@ func (r *Reconciler) desiredAccess(ctx context.Context, s *scope) (change *clust
 	if err != nil {
 		return nil, false, err
 	}
-	user.Rules = append(user.Rules, passwords...)
+	user.Rules, user.KeepInherited = append(user.Rules, passwords...), secrets.KeepsInherited(secret, s.timelineID(change.ClusterID))
 	change.Mode, change.Set = cluster.AccessMode(s.kvc.Spec.Access.Mode), []cluster.SetUser{user}
 	return change, trailingNewline, nil
 }
@@ -190,6 +200,7 @@ func (s *scope) newNodeClient(runner *coordinatorRunner) *nodeclient.Client {
 	}
 	d := runner.nodes.NewClient(s.result.ClusterID, nil)
 	d.ClientTLS = s.servedTLS()
+	d.IsStandby, d.Timeline = s.isStandby(), s.timelineID(s.result.ClusterID)
 	d.Secure = s.peerTLSMode() == v1alpha1.PeerTLSRequired
 	for _, slot := range s.slots {
 		if isNodeUp(s.result, slot.Name) {

@@ -15,6 +15,8 @@ import (
 // severity lists reasons from most to least severe. Reasons not listed describe a part of the spec that cannot be
 // honored; they cause no harm and sort last.
 var severity = []string{
+	reasonDataFound,
+	reasonSuperseded,
 	string(coordinator.ReasonDataLost),
 	string(coordinator.ReasonQuorumLost),
 	reasonPartitionsUnavailable,

@@ -128,6 +128,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.generateCertificate,   // with spec.tls.generate
 		r.reconcileCertificate,  // TLS for clients
 		r.reconcileAccess,       // default user and access mode
+		r.comparePasswords,      // with those inherited from another cluster
 		r.announceClientTLS,     // to the KVUser reconciler
 		r.observeBackups,        // backup status and mounts
 		r.checkImage,            // whether the nodes may get a new image
@@ -141,6 +142,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.prepareForDeletion,    // objects that must outlive the KVCluster
 		r.applyMetadata,         // labels and annotations of claims and Secrets
 		r.labelRole,             // primary or standby
+		reportSuperseded,        // after a failover
 		r.chooseRequeue,         // time of the next pass
 	} {
 		failures = append(failures, p(ctx, s))
@@ -228,6 +230,7 @@ func (r *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) erro
 		Owns(&networkingv1.NetworkPolicy{}).
 		Watches(&corev1.Pod{}, ofLabel).
 		Watches(&corev1.PersistentVolumeClaim{}, ofLabel).
+		Watches(&v1alpha1.KVUser{}, handler.EnqueueRequestsFromMapFunc(clusterIfPasswordsDiffer)).
 		WatchesRawSource(source.Channel(r.runners.wake, &handler.TypedEnqueueRequestForObject[client.Object]{})).
 		WithOptions(controller.Options{MaxConcurrentReconciles: concurrency}).
 		Complete(r)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -38,14 +37,9 @@ func (r *Reconciler) decideRestore(
 ) (restore *cluster.Restore, blocked *coordinator.Blocked) {
 	spec := s.kvc.Spec.Restore
 	if m := record.Map; m != nil {
-		if spec != nil && spec.IfNoBackup != v1alpha1.IfNoBackupStartEmpty && s.oldStatus.ClusterID == "" && runner.store.Inherited() &&
-			!restoredFrom(m, restoreRequest(s.kvc)) {
+		if conflict := objects.RestoreConflict(s.kvc, m); conflict != "" && s.oldStatus.ClusterID == "" && runner.store.Inherited() {
 			s.restoreConflict = true
-			return nil, &coordinator.Blocked{Reason: reasonDataFound, Message: fmt.Sprintf(
-				"data from an earlier KVCluster %s still exists, and a restore does not overwrite it. To use that data, remove spec.restore. "+
-					"To restore, choose another name, or delete the old data: set storage.whenDeleted to Delete without backup.final, "+
-					"then delete and recreate this KVCluster",
-				s.kvc.Name)}
+			return nil, &coordinator.Blocked{Reason: reasonDataFound, Message: conflict}
 		}
 		return m.Restore, nil
 	}
@@ -68,7 +62,7 @@ func (r *Reconciler) decideRestore(
 		return nil, &coordinator.Blocked{Reason: reasonImageTooOld,
 			Message: fmt.Sprintf("image %s does not support restoring from a backup: set spec.image to a newer image", old)}
 	}
-	desired := restoreRequest(s.kvc)
+	desired := objects.RestoreRequest(s.kvc)
 	for _, name := range s.podNames() {
 		if node, ok := s.nodeStatuses[name]; ok && !supportsRequest(node, desired) {
 			return nil, &coordinator.Blocked{Reason: reasonImageTooOld, Message: fmt.Sprintf(
@@ -90,16 +84,6 @@ func (r *Reconciler) decideRestore(
 		return nil, blocked
 	}
 	return &found.Restore, nil
-}
-
-// restoredFrom reports whether the cluster was initialized from the requested backup.
-func restoredFrom(m *cluster.Map, desired cluster.RestoreRequest) bool {
-	startedAt := m.Restore
-	// The map does not have the source's name, so a selection by name cannot be confirmed.
-	return startedAt != nil && startedAt.Location.URL == desired.Location.URL &&
-		(desired.Cluster == "" || strings.HasPrefix(startedAt.Backup, desired.Cluster+"/")) &&
-		(desired.Backup == "" || desired.Backup == startedAt.Backup || strings.HasSuffix(startedAt.Backup, "/"+desired.Backup)) &&
-		(desired.At == 0 || startedAt.Until == 0 || desired.At == startedAt.Until)
 }
 
 // restoreMounts returns the mounts that pods need to read the backup until the restore has finished.

@@ -29,22 +29,6 @@ type backupSearch struct {
 	at         time.Time
 }
 
-// restoreRequest converts spec.restore.
-func restoreRequest(kvc *v1alpha1.KVCluster) cluster.RestoreRequest {
-	spec := kvc.Spec.Restore
-	desired := cluster.RestoreRequest{
-		Location: objects.BackupLocation(&spec.BackupPlace, v1alpha1.BackupEncryptionSpec{}, objects.RestoreURL),
-		Cluster:  spec.Cluster, As: identityOf(kvc), Backup: spec.Backup, ShiftExpiry: spec.Expiry == v1alpha1.ExpiryShift,
-	}
-	if spec.Time != nil {
-		desired.At = cluster.MillisOf(spec.Time.Time)
-	}
-	if spec.IfNoBackup == v1alpha1.IfNoBackupStartEmpty {
-		desired.IfExists, desired.Cluster = true, cmp.Or(spec.Cluster, identityOf(kvc).String())
-	}
-	return desired
-}
-
 // supportsRequest reports whether a node's version supports all options of a restore request.
 func supportsRequest(node cluster.NodeStatus, desired cluster.RestoreRequest) bool {
 	return desired.Cluster == "" || node.BatchFormat >= formats.RestoreSelection

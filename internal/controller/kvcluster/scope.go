@@ -60,6 +60,9 @@ type scope struct {
 	// restoreConflict is true while the user has not chosen between spec.restore and retained data.
 	restoreConflict bool
 
+	// Set by comparePasswords.
+	passwords passwordDifferences
+
 	// Set by decideSize.
 	departures []departure
 	replicas   int

@@ -22,6 +22,9 @@ import (
 // standbyPollInterval is how often a cluster with a standby is reconciled, because no Kubernetes object shows a change of role.
 const standbyPollInterval = time.Second
 
+// reasonSuperseded is the condition reason of a cluster with that role.
+const reasonSuperseded = string(cluster.Superseded)
+
 func applyStandbySpec(settings *cluster.Settings, spec *v1alpha1.KVClusterSpec) {
 	settings.Follow = objects.Follow(spec.Follow)
 	if p := spec.Promote; p != nil {
@@ -84,6 +87,26 @@ func (s *scope) role() cluster.ClusterRole {
 	return ""
 }
 
+// timelineID returns the objects.TimelineID of the last known timeline.
+func (s *scope) timelineID(clusterID string) string {
+	var timeline int64
+	if status := s.standby(); status.IsConfirmed() {
+		timeline = int64(status.Timeline)
+	} else if before := s.oldStatus.Standby; before != nil {
+		timeline = before.Timeline
+	}
+	return objects.TimelineID(clusterID, timeline)
+}
+
+// reportSuperseded reports a former primary that a failover has replaced. It needs a user, although its nodes are healthy.
+func reportSuperseded(_ context.Context, s *scope) error {
+	if s.role() == cluster.Superseded {
+		s.refuse(reasonSuperseded, "a standby has taken over, and this cluster refuses all writes: send the clients to the new primary, "+
+			"and see ringkv's docs/operate/standby.md#recover-the-lost-writes")
+	}
+	return nil
+}
+
 // isStandby reports whether the cluster is known not to be the primary.
 func (s *scope) isStandby() bool { return s.role() != "" && s.role() != cluster.Primary }
 
@@ -105,7 +128,6 @@ func (r *Reconciler) labelRole(ctx context.Context, s *scope) error {
 
 // observeAccess replaces reconcileAccess on a standby, which has the users of its primary.
 func (r *Reconciler) observeAccess(ctx context.Context, s *scope, runner *coordinatorRunner) {
-	runner.accessSync = userSync{}
 	nodes := runner.nodes.Client()
 	status, err := nodeclient.CallAny(ctx, nodes, func(ctx context.Context, n cluster.UserAdmin) (*cluster.UsersStatus, error) {
 		return n.UsersStatus(ctx)

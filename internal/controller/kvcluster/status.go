@@ -93,6 +93,9 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	s.reportEarlierBackups(&next.Conditions, now)
 	next.Restore = s.restoreStatus(r.runners.get(s.key()), now.Time)
 	s.reportStandby(&next, now)
+	if s.passwords.known {
+		s.setNotice(&next.Conditions, v1alpha1.ConditionPasswordsDiffer, s.passwordsDiffer(), now)
+	}
 	next.LogFormat = int32(s.logFormat())
 	if s.layout != "" {
 		var ignored *condition.Value

@@ -43,6 +43,7 @@ import (
 // Reasons of a KVUser's Ready condition, which also uses the reasons in package condition.
 const (
 	userApplied      = "InForce"
+	userOnStandby    = "Standby"
 	userRulesInvalid = "RulesInvalid"
 	userNameTaken    = "NameTaken"
 	userNotApplied   = "NotInForce"
@@ -73,20 +74,21 @@ type Reconciler struct {
 type userSync struct {
 	digest [sha256.Size]byte
 	at     time.Time
+	// isPreview is set if the cluster is a standby, and differs if the user has a password there that its Secret lacks.
+	isPreview, differs bool
 }
 
-// recentlySynced reports whether the same change was sent to the nodes within nodeclient.UserResyncInterval.
-func (r *Reconciler) recentlySynced(u *v1alpha1.KVUser, digest [sha256.Size]byte) bool {
+// lastSync returns the last change that was sent for a user, or the zero value.
+func (r *Reconciler) lastSync(u *v1alpha1.KVUser) userSync {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	last := r.synced[u.UID]
-	return last.digest == digest && r.Clock().Sub(last.at) < nodeclient.UserResyncInterval
+	return r.synced[u.UID]
 }
 
-func (r *Reconciler) markSynced(u *v1alpha1.KVUser, digest [sha256.Size]byte) {
+func (r *Reconciler) markSynced(u *v1alpha1.KVUser, change *cluster.ChangeUsers, result *cluster.UsersStatus) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.synced[u.UID] = userSync{digest: digest, at: r.Clock()}
+	r.synced[u.UID] = userSync{nodeclient.DigestOf(change), r.Clock(), change.Preview, nodeclient.HasInheritedPasswords(result, u.Name)}
 }
 
 // Reconcile reconciles one KVUser.
@@ -115,7 +117,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	switch {
 	case err == nil:
 		ready := condition.True(userApplied, "the user can log in on all nodes")
-		if kvc.Spec.Access == nil {
+		if r.lastSync(u).isPreview {
+			ready = condition.True(userOnStandby, "KVCluster %s has the users of its primary, and gets this one when it is promoted", kvc.Name)
+		} else if kvc.Spec.Access == nil {
 			ready.Message += fmt.Sprintf(", but unauthenticated clients have full access: KVCluster %s has no spec.access", kvc.Name)
 		}
 		return ctrl.Result{RequeueAfter: secrets.PollInterval}, r.writeStatus(ctx, u, ready, revision)
@@ -223,14 +227,17 @@ func (r *Reconciler) sendUser(
 	if nodeConn == nil {
 		return 0, condition.Findingf(userNotApplied, "the nodes of KVCluster %s are not responding yet", kvc.Name)
 	}
-	change := cluster.ChangeUsers{ClusterID: nodeConn.ClusterID, By: ownerName(u), Set: []cluster.SetUser{
-		{Name: u.Name, Owner: ownerName(u), Rules: slices.Concat([]string{"reset", "on"}, passwords, rules)},
-	}}
-	if r.recentlySynced(u, nodeclient.DigestOf(&change)) {
+	change := cluster.ChangeUsers{ClusterID: nodeConn.ClusterID, By: ownerName(u), Preview: nodeConn.IsStandby, Set: []cluster.SetUser{{
+		Name: u.Name, Owner: ownerName(u), Rules: slices.Concat([]string{"reset", "on"}, passwords, rules),
+		KeepInherited: secrets.KeepsInherited(secret, nodeConn.Timeline),
+	}}}
+	// A preview is always repeated, because the primary's users can change at any time.
+	last := r.lastSync(u)
+	if !change.Preview && last.digest == nodeclient.DigestOf(&change) && r.Clock().Sub(last.at) < nodeclient.UserResyncInterval {
 		return 0, nil
 	}
 	var revision uint64
-	_, err = nodeclient.CallAny(ctx, nodeConn.ForPasswords(),
+	result, err := nodeclient.CallAny(ctx, nodeConn.ForPasswords(),
 		func(ctx context.Context, nodes cluster.UserAdmin) (*cluster.UsersStatus, error) {
 			before, err := nodes.UsersStatus(ctx)
 			if err != nil {
@@ -239,7 +246,7 @@ func (r *Reconciler) sendUser(
 			after, err := nodes.ChangeUsers(ctx, change)
 			if err == nil && after.Revision != before.Revision {
 				revision = after.Revision
-				if hasUser(before, u.Name) && nodeclient.OwnerOf(before, u.Name) == "" {
+				if was := nodeclient.UserOf(before, u.Name); was.Name != "" && was.Owner == "" && was.SetIn != cluster.SetInBackup {
 					r.recordEvent(u, "TakenOver", "user %s was created manually and is now managed by this KVUser", u.Name)
 				}
 				if trailingNewline {
@@ -251,7 +258,7 @@ func (r *Reconciler) sendUser(
 		})
 	switch {
 	case err == nil:
-		r.markSynced(u, nodeclient.DigestOf(&change))
+		r.markSynced(u, &change, result)
 		return revision, nil
 	case errors.Is(err, nodeclient.ErrBusy):
 		return 0, err
@@ -282,19 +289,15 @@ func secretOf(u *v1alpha1.KVUser) string {
 	return objects.UserSecretName(u.Name)
 }
 
-func hasUser(status *cluster.UsersStatus, name string) bool {
-	for _, u := range status.Users {
-		if u.Name == name {
-			return true
-		}
-	}
-	return false
+// isPrimary reports whether the cluster has users of its own, as far as its status shows.
+func isPrimary(kvc *v1alpha1.KVCluster) bool {
+	return kvc.Status.Standby == nil || kvc.Status.Standby.Role == string(cluster.Primary)
 }
 
 // remove deletes the user from the nodes, which closes its connections, and then removes the finalizer. It skips the
-// nodes if the KVCluster is also being deleted or never had the user.
+// nodes if the KVCluster is also being deleted, never had the user, or is not the primary.
 func (r *Reconciler) remove(ctx context.Context, u *v1alpha1.KVUser, kvc *v1alpha1.KVCluster) (ctrl.Result, error) {
-	gone := kvc == nil || !kvc.DeletionTimestamp.IsZero() || u.Name == access.DefaultName ||
+	gone := kvc == nil || !kvc.DeletionTimestamp.IsZero() || u.Name == access.DefaultName || !isPrimary(kvc) ||
 		meta.FindStatusCondition(u.Status.Conditions, v1alpha1.ConditionReady) == nil
 	if !gone {
 		nodeConn := r.Nodes.Of(kvc).Client()
@@ -329,9 +332,16 @@ func (r *Reconciler) writeStatus(ctx context.Context, u *v1alpha1.KVUser, ready 
 	if revision > 0 {
 		u.Status.Revision = int64(revision)
 	}
-	c := ready.WithType(v1alpha1.ConditionReady)
-	c.ObservedGeneration, c.LastTransitionTime = u.Generation, metav1.NewTime(r.Clock().Truncate(time.Second))
-	meta.SetStatusCondition(&u.Status.Conditions, c)
+	conditions := []metav1.Condition{ready.WithType(v1alpha1.ConditionReady)}
+	if last := r.lastSync(u); last.differs {
+		conditions = append(conditions, condition.PasswordsDiffer(u.Name, last.isPreview).WithType(v1alpha1.ConditionPasswordsDiffer))
+	} else if !last.at.IsZero() {
+		meta.RemoveStatusCondition(&u.Status.Conditions, v1alpha1.ConditionPasswordsDiffer)
+	}
+	for _, c := range conditions {
+		c.ObservedGeneration, c.LastTransitionTime = u.Generation, metav1.NewTime(r.Clock().Truncate(time.Second))
+		meta.SetStatusCondition(&u.Status.Conditions, c)
+	}
 	if equality.Semantic.DeepEqual(before.Status, u.Status) {
 		return nil
 	}
@@ -363,7 +373,7 @@ func (r *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) erro
 	relevantChange := predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, after := e.ObjectOld.(*v1alpha1.KVCluster), e.ObjectNew.(*v1alpha1.KVCluster)
 		return before.Status.ClusterID != after.Status.ClusterID || before.Status.PeerTLS.Mode != after.Status.PeerTLS.Mode ||
-			(before.Spec.TLS == nil) != (after.Spec.TLS == nil) ||
+			(before.Spec.TLS == nil) != (after.Spec.TLS == nil) || isPrimary(before) != isPrimary(after) ||
 			before.DeletionTimestamp.IsZero() != after.DeletionTimestamp.IsZero()
 	}}
 	err := ctrl.NewControllerManagedBy(mgr).

@@ -44,6 +44,9 @@ type Client struct {
 	Secure    bool              // connections are authenticated and encrypted with peer TLS
 	ClientTLS *v1alpha1.TLSSpec // for the Secrets of applications; nil for plaintext
 	Slots     []coordinator.MemberSlot
+	// IsStandby is set if the cluster is not the primary, and Timeline is its objects.TimelineID.
+	IsStandby bool
+	Timeline  string
 
 	nodes     *Nodes
 	timeout   time.Duration // per node

@@ -21,12 +21,17 @@ func DigestOf(change *cluster.ChangeUsers) [sha256.Size]byte {
 	return sha256.Sum256(b)
 }
 
-// OwnerOf returns the owner of the named user, or "" if the user has no owner or does not exist.
-func OwnerOf(status *cluster.UsersStatus, name string) string {
+// UserOf returns the named user, or the zero value if it does not exist.
+func UserOf(status *cluster.UsersStatus, name string) cluster.UserStatus {
 	for _, u := range status.Users {
 		if u.Name == name {
-			return u.Owner
+			return u
 		}
 	}
-	return ""
+	return cluster.UserStatus{}
+}
+
+// HasInheritedPasswords reports whether the named user has passwords from another cluster that its Secret lacks.
+func HasInheritedPasswords(status *cluster.UsersStatus, name string) bool {
+	return UserOf(status, name).InheritedPasswords > 0
 }

@@ -45,6 +45,12 @@ func PasswordRules(secret *corev1.Secret) (rules []string, trailingNewline bool,
 	return rules, trailingNewline, nil
 }
 
+// KeepsInherited reports whether the user of a Secret keeps its inherited passwords in the given objects.TimelineID.
+func KeepsInherited(secret *corev1.Secret, timeline string) bool {
+	revoked, found := secret.Annotations[objects.AnnotationRevokeInherited]
+	return !found || revoked != timeline
+}
+
 // Credentials returns the Secret data that an application needs to log in as user.
 func (s *Store) Credentials(ctx context.Context, kvc *v1alpha1.KVCluster, user, password string) (map[string][]byte, error) {
 	var authority []byte
@@ -60,10 +66,11 @@ func (s *Store) Credentials(ctx context.Context, kvc *v1alpha1.KVCluster, user, 
 	return objects.Credentials(kvc, user, password, authority), nil
 }
 
-// SyncDerived updates the other keys of an operator-created Secret, such as the URI, after a user has
-// changed the password in it.
+// SyncDerived updates the other keys of a Secret, such as the URI, after a user has changed the password in it. The operator must
+// have created the Secret, or found it with only passwords.
 func (s *Store) SyncDerived(ctx context.Context, owner client.Object, kvc *v1alpha1.KVCluster, user string, secret *corev1.Secret) error {
-	if !s.mayWrite || secret.Labels[objects.LabelManagedBy] != objects.Manager || !BelongsTo(secret, owner) {
+	isOwn := secret.Labels[objects.LabelManagedBy] == objects.Manager && BelongsTo(secret, owner)
+	if !s.mayWrite || !isOwn && !mayComplete(secret, kvc, user) {
 		return nil
 	}
 	given := secret.Data[objects.PasswordKey]
@@ -79,6 +86,9 @@ func (s *Store) SyncDerived(ctx context.Context, owner client.Object, kvc *v1alp
 	}
 	if maps.EqualFunc(next, secret.Data, bytes.Equal) {
 		return nil
+	}
+	if !isOwn {
+		return s.complete(ctx, secret, next, completedFor(kvc, user))
 	}
 	_, err = s.Update(ctx, owner, secret, next)
 	return err

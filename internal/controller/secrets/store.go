@@ -27,7 +27,7 @@ const CacheTTL = 30 * time.Second
 // PollInterval is how often user-editable Secrets are reread: just after their cache entry expires.
 const PollInterval = CacheTTL + time.Second
 
-// Store reads Secrets by name, creates missing ones, and updates those it created. It has no permission to list,
+// Store reads Secrets by name, creates missing ones, and updates those it created or has completed. It has no permission to list,
 // watch or delete Secrets.
 type Store struct {
 	client client.Client

@@ -28,13 +28,16 @@ type documentUser struct {
 	Owner string   `json:"owner,omitempty"`
 	Since uint64   `json:"since,omitempty"` // see User
 	Rules []string `json:"rules"`           // includes password hashes
+
+	SetIn     string `json:"setIn,omitempty"`
+	Inherited int    `json:"inherited,omitempty"`
 }
 
 // Encode returns the user list as deterministic JSON for Decode. It contains password hashes and must be kept secret.
 func (u *Users) Encode() []byte {
 	d := document{Version: documentVersion, Revision: u.revision, Mode: u.mode}
 	for _, user := range u.All() {
-		d.Users = append(d.Users, documentUser{user.name, user.owner, user.since, user.Rules()})
+		d.Users = append(d.Users, documentUser{user.name, user.owner, user.since, user.Rules(), user.setIn, user.inherited})
 	}
 	b, err := json.Marshal(d)
 	if err != nil {
@@ -62,6 +65,7 @@ func Decode(b []byte) (*Users, error) {
 		if err := user.applyRules(entry.Rules, true); err != nil {
 			return nil, fmt.Errorf("the user list has an invalid user %.128q: %w", entry.Name, err)
 		}
+		user.setIn, user.inherited = entry.SetIn, min(max(entry.Inherited, 0), len(user.passwords))
 		u.byName[entry.Name] = user
 	}
 	if u.byName[DefaultName] == nil {

@@ -34,7 +34,7 @@ func TestRestoredUsersHaveNoOwner(t *testing.T) {
 	require.NoError(t, err)
 	closed := open.Restored(true)
 	require.Nil(t, closed.Anonymous())
-	require.False(t, login(closed, "default", "old"))
+	require.True(t, login(closed, "default", "old"), "the applications still use it")
 	require.False(t, login(closed, "anybody", ""))
 	require.True(t, login(closed, "checkout", "secret"))
 }

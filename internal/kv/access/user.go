@@ -39,6 +39,9 @@ type User struct {
 	selectors []selector
 	// since is the revision at which the user's earlier logins were last invalidated; see Users.Current.
 	since uint64
+	// setIn is as in cluster.UserStatus. The first inherited passwords came from another cluster; see inherited.go.
+	setIn     string
+	inherited int
 
 	unrestricted     bool
 	hasDatabaseRules bool
@@ -75,7 +78,9 @@ func (u *User) clone() *User {
 	return &c
 }
 
-func (u *User) equal(o *User) bool { return u.owner == o.owner && slices.Equal(u.Rules(), o.Rules()) }
+func (u *User) equal(o *User) bool {
+	return u.owner == o.owner && u.setIn == o.setIn && u.inherited == o.inherited && slices.Equal(u.Rules(), o.Rules())
+}
 
 // validateName returns the reason why name is invalid for a new user, or "".
 func validateName(name string) string {

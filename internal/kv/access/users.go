@@ -151,7 +151,7 @@ func (u *Users) Status() *cluster.UsersStatus {
 	for _, user := range u.All() {
 		s.Users = append(s.Users, cluster.UserStatus{
 			Name: user.name, Owner: user.owner, Enabled: user.enabled, Passwords: len(user.passwords),
-			Rules: strings.Join(user.rules(false), " "),
+			Rules: strings.Join(user.rules(false), " "), SetIn: user.setIn, InheritedPasswords: user.inherited,
 		})
 	}
 	return s
@@ -168,16 +168,17 @@ func (u *Users) Status() *cluster.UsersStatus {
 // logins once that user has a password or is disabled, and becomes Open again when the user is enabled without a
 // password.
 func (u *Users) Apply(c cluster.ChangeUsers) (*Users, error) {
-	return u.apply(c, func(a, b string) bool { return a == b })
+	return u.apply(c, false)
 }
 
 // ApplyAfterPromotion is Apply for a cluster that has taken over from another. Its resources may change the users that their counterparts
 // in the other cluster own.
 func (u *Users) ApplyAfterPromotion(c cluster.ChangeUsers) (*Users, error) {
-	return u.apply(c, areCounterparts)
+	return u.apply(c, true)
 }
 
-func (u *Users) apply(c cluster.ChangeUsers, sameOwner ownerMatch) (*Users, error) {
+func (u *Users) apply(c cluster.ChangeUsers, isPromoted bool) (*Users, error) {
+	sameOwner := func(a, b string) bool { return a == b || isPromoted && areCounterparts(a, b) }
 	next := &Users{revision: u.revision + 1, mode: u.mode, byName: maps.Clone(u.byName)}
 	switch c.Mode {
 	case "":
@@ -192,7 +193,11 @@ func (u *Users) apply(c cluster.ChangeUsers, sameOwner ownerMatch) (*Users, erro
 		}
 	}
 	for _, s := range c.Set {
-		if err := next.set(s, sameOwner); err != nil {
+		var inherited []hash
+		if s.KeepInherited {
+			inherited = u.byName[s.Name].inheritedPasswords(c.ClusterID, isPromoted)
+		}
+		if err := next.set(s, c.ClusterID, inherited, sameOwner); err != nil {
 			return nil, err
 		}
 	}
@@ -226,7 +231,7 @@ func (u *Users) remove(name string, c cluster.ChangeUsers, sameOwner ownerMatch)
 	return nil
 }
 
-func (u *Users) set(s cluster.SetUser, sameOwner ownerMatch) error {
+func (u *Users) set(s cluster.SetUser, clusterID string, inherited []hash, sameOwner ownerMatch) error {
 	before := u.byName[s.Name]
 	user := newUser(s.Name)
 	if before != nil {
@@ -241,6 +246,10 @@ func (u *Users) set(s cluster.SetUser, sameOwner ownerMatch) error {
 	if err := user.applyRules(s.Rules, false); err != nil {
 		return err
 	}
+	if user.setIn = ""; s.Owner != "" {
+		user.setIn = clusterID
+	}
+	user.inherit(inherited)
 	if before != nil && user.equal(before) {
 		return nil
 	}

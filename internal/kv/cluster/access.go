@@ -33,6 +33,9 @@ type ChangeUsers struct {
 	Mode   AccessMode `json:"mode,omitempty"`
 	Set    []SetUser  `json:"set,omitempty"`
 	Delete []string   `json:"delete,omitempty"` // user names; unknown ones are ignored
+	// Preview changes nothing, and asks for the users that would result after a promotion. A standby serves it. Versions up to 0.4.0
+	// ignore it, so it must not be sent to a primary.
+	Preview bool `json:"preview,omitempty"`
 }
 
 // SetUser creates or updates a user.
@@ -44,6 +47,8 @@ type SetUser struct {
 	// Owner identifies the resource that manages the user, such as "KVUser shop/checkout", if any. Only changes with
 	// the same owner can update or delete an owned user.
 	Owner string `json:"owner,omitempty"`
+	// KeepInherited keeps the passwords valid that the user had in the cluster that this one was restored from or has taken over from.
+	KeepInherited bool `json:"keepInherited,omitempty"`
 }
 
 // UsersStatus describes the users applied on a node. It contains no passwords or hashes.
@@ -60,7 +65,14 @@ type UserStatus struct {
 	Enabled   bool   `json:"enabled"`
 	Passwords int    `json:"passwords"`
 	Rules     string `json:"rules"` // as ACL LIST shows them, without passwords
+	// SetIn is the ID of the cluster in which the owner last set the user, SetInBackup, or empty if unknown.
+	SetIn string `json:"setIn,omitempty"`
+	// InheritedPasswords counts the passwords that are valid only because of SetUser.KeepInherited.
+	InheritedPasswords int `json:"inheritedPasswords,omitempty"`
 }
+
+// SetInBackup is the UserStatus.SetIn of a user that has not been changed since it was restored.
+const SetInBackup = "backup"
 
 // UserAdmin manages the users of a cluster through a node.
 type UserAdmin interface {

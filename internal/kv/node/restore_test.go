@@ -155,14 +155,14 @@ func TestRestoreIntoClustersOfAnySize(t *testing.T) {
 	for _, size := range []struct{ nodes, partitions int }{{1, 1}, {4, 64}, {3, 16}} {
 		t.Run(fmt.Sprintf("%d nodes, %d partitions", size.nodes, size.partitions), func(t *testing.T) {
 			nodes, m := k.newRestoreNodes(t, size.nodes, size.partitions, openDirectory)
-			own := size.partitions == 1 // this cluster does not inherit the default user's password
+			own := size.partitions == 1 // this cluster gets a password of its own too
 			restore := k.restore
 			restore.OwnUsers, m.Restore = own, &restore
 			publish(t, m, nodes...)
 			finishRestore(t, m, nodes...)
 			for _, s := range nodes {
 				require.Eventually(t, func() bool { return s.canLogIn("ann", "secret") }, testTimeout, time.Millisecond)
-				require.Equal(t, !own, s.canLogIn("default", "old"))
+				require.True(t, s.canLogIn("default", "old"))
 				require.False(t, s.canLogIn("default", "any"))
 			}
 			k.requireServed(t, nodes[0])

@@ -117,7 +117,7 @@ func (c *Cluster) setPassword(ctx context.Context, r *coordinator.Result) bool {
 	if err == nil && c.needsPassword(users) {
 		_, err = node.ChangeUsers(ctx, cluster.ChangeUsers{
 			ClusterID: r.ClusterID, By: "kvctl local", Mode: cluster.AccessRequired,
-			Set: []cluster.SetUser{{Name: "default", Rules: []string{"on", "resetpass", ">" + c.password}}},
+			Set: []cluster.SetUser{{Name: "default", Rules: []string{"on", "resetpass", ">" + c.password}, KeepInherited: true}},
 		})
 	}
 	if err != nil {
@@ -145,13 +145,14 @@ func (c *Cluster) addPasswordOnceWritable(ctx context.Context, node *admin.Clien
 }
 
 // needsPassword reports whether the default user should get the directory's password. It should in a new cluster, in an open one that
-// has just been secured, and after a restore, which leaves that user enabled but without a password.
+// has just been secured, and after a restore, which leaves that user with its old passwords or none.
 func (c *Cluster) needsPassword(u *cluster.UsersStatus) bool {
 	if u.Revision == 0 || u.Mode == cluster.AccessOpen && c.newPassword {
 		return true
 	}
 	return u.Mode == cluster.AccessRequired && slices.ContainsFunc(u.Users, func(d cluster.UserStatus) bool {
-		return d.Name == "default" && d.Enabled && d.Passwords == 0 && !slices.Contains(strings.Fields(d.Rules), "nopass")
+		return d.Name == "default" && d.Enabled && (d.Passwords == 0 || d.SetIn == cluster.SetInBackup) &&
+			!slices.Contains(strings.Fields(d.Rules), "nopass")
 	})
 }
 

@@ -26,6 +26,9 @@ func (ch *checker) checkAccess() {
 		}
 	}
 	ch.checkLockout(newest)
+	if ch.o.PasswordsDiffer != "" {
+		ch.note("see ringkv's docs/operate/authentication.md#passwords-after-a-promotion-or-restore", "%s", ch.o.PasswordsDiffer)
+	}
 	if !anyResponded || !ch.isRemotelyReachable() {
 		return
 	}

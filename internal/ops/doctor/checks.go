@@ -64,8 +64,10 @@ func (ch *checker) isCoveredByOtherCheck(what string) bool {
 		return slices.ContainsFunc(ch.partitions, func(p target.Partition) bool { return p.Leader == nil })
 	case "WritesRejected", "KeysFillMemory", "NothingToEvict":
 		return node(func(n *target.Node) bool { return n.Status != nil && n.Status.MemoryFull() })
-	case "VolumeAbandoned":
-		return node(func(n *target.Node) bool { return ch.o.IsAbandoned(n.Name) })
+	case "Superseded":
+		return ch.o.Standby() != nil && ch.o.Standby().Role == cluster.Superseded
+	case "VolumeAbandoned", "WaitingForNodes":
+		return node(func(n *target.Node) bool { return n.Abandoned })
 	case "NodesDisconnected":
 		return len(ch.brokenLinks()) > 0
 	case "NodeProblems":
@@ -81,7 +83,7 @@ func (ch *checker) checkNodes() {
 		switch {
 		case n.PodUID == "" && ch.o.Object != "" && ch.o.Stale != "":
 			continue // no operator to create its pod
-		case ch.o.IsAbandoned(n.Name):
+		case n.Abandoned:
 			ch.problem(ch.abandonedAdvice(n.Name), "node %s needs an empty volume: %s", n.Name, cluster.AbandonedVolume)
 			continue
 		case !n.Up():

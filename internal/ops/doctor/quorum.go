@@ -40,7 +40,7 @@ func (ch *checker) checkQuorumLoss() bool {
 func (ch *checker) isRecovering(partition uint32) bool {
 	m := ch.o.Map()
 	return m != nil && slices.ContainsFunc(m.Recovery.Pending, func(s cluster.SoleVoter) bool { return s.Partition == partition }) &&
-		!slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return !n.Up() && !ch.o.IsAbandoned(n.Name) })
+		!slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return !n.Up() && !n.Abandoned })
 }
 
 // waysOut lists the ways in which this cluster can continue after it has lost a majority for good.
@@ -49,8 +49,8 @@ func (ch *checker) waysOut() string {
 	if m := ch.o.Map(); m != nil && m.Settings.Backups.Location.URL != "" {
 		ways += "; or restore a backup"
 	}
-	if s := ch.o.Standby(); s != nil && s.Role != cluster.Standby {
-		ways += "; or fail over to the standby"
+	if s := ch.o.Standby(); !s.IsConfirmed() || s.Role == cluster.Primary { // a node that has restarted without a quorum does not know
+		ways += "; or fail over, if the cluster has a standby"
 	}
 	return ways + "; see ringkv's docs/operate/recover.md#a-majority-is-lost-for-good"
 }

@@ -37,6 +37,7 @@ func TestLostMajorityIsOneProblemWithItsWaysOut(t *testing.T) {
 func TestAbandonedNodeNeedsAnEmptyVolume(t *testing.T) {
 	o := targettest.Observe(3, 4, 3)
 	o.Object, o.Record.Map.Abandoned = "kvcluster/demo", []cluster.NodeID{targettest.NodeID(0)}
+	o.MarkAbandoned()
 	require.Contains(t, Examine(o, "kubectl kv "), Finding{
 		Problem: true, What: "node n1 needs an empty volume: " + cluster.AbandonedVolume, Advice: "kubectl kv replacevolume n1",
 	})

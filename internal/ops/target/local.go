@@ -103,6 +103,7 @@ func (l *Local) observeOnce(ctx context.Context) (*Observation, error) {
 	if o.RecordErr != nil {
 		o.Record = nil
 	}
+	o.MarkAbandoned()
 	return o, nil
 }
 

@@ -28,6 +28,8 @@ type Observation struct {
 
 	// Users is the access control status, or nil if it has not been fetched.
 	Users *cluster.UsersStatus
+	// PasswordsDiffer is the message of that condition of a KVCluster, or "".
+	PasswordsDiffer string
 	// Backups is the backup status, or nil if it has not been fetched or no node provided it.
 	Backups *cluster.BackupsStatus
 	// IgnoresEarlierBackups is true if the warning about a predecessor's backups was dismissed.
@@ -73,6 +75,7 @@ type Node struct {
 	Name      string
 	Zone      string
 	Leaving   bool
+	Abandoned bool            // a recovery has continued without its volume; it then counts as down
 	Addresses map[Port]string // as advertised within the cluster
 
 	PID      int // process ID of a running local node, otherwise 0
@@ -234,7 +237,7 @@ func (o *Observation) Partitions() []Partition {
 	reports := make([][]replicaReport, len(ranges))
 	for i := range o.Nodes {
 		n := &o.Nodes[i]
-		if n.Status == nil || o.IsAbandoned(n.Name) {
+		if n.Status == nil {
 			continue
 		}
 		for j := range n.Status.Replicas {

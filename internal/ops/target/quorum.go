@@ -3,6 +3,7 @@ package target
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/admin"
@@ -44,40 +45,43 @@ func (o *Observation) Map() *cluster.Map {
 	return o.Record.Map
 }
 
-// IsAbandoned reports whether a recovery has continued without the volume that the named node has, or last had.
-func (o *Observation) IsAbandoned(node string) bool {
+// MarkAbandoned sets Node.Abandoned from the record, and discards what those nodes have reported.
+func (o *Observation) MarkAbandoned() {
 	m := o.Map()
-	if id := o.IDOf(node); id != "" || m == nil {
-		return m.IsAbandoned(id)
+	for i := 0; m != nil && i < len(o.Nodes); i++ {
+		n := &o.Nodes[i]
+		isItsVolume := func(member cluster.Member) bool { return member.Name == n.Name && m.IsAbandoned(member.ID) }
+		if id := o.IDOf(n.Name); m.IsAbandoned(id) || id == "" && slices.ContainsFunc(m.Members, isItsVolume) {
+			n.Abandoned, n.Status, n.Err = true, nil, errors.New(cluster.AbandonedVolume)
+		}
 	}
-	return slices.ContainsFunc(m.Members, func(member cluster.Member) bool { return member.Name == node && m.IsAbandoned(member.ID) })
 }
 
 // NodesForReading returns the nodes that are up. A partition without a leader can be read only on a node that has a replica of it, so
-// the nodes with most of those come first. Abandoned nodes are left out.
+// the nodes with most of those come first.
 func (o *Observation) NodesForReading() (nodes []*Node) {
 	for i := range o.Nodes {
-		if n := &o.Nodes[i]; n.Up() && !o.IsAbandoned(n.Name) {
+		if n := &o.Nodes[i]; n.Up() {
 			nodes = append(nodes, n)
 		}
 	}
 	partitions, unreadable := o.Partitions(), map[*Node]int{}
 	for _, n := range nodes {
-		unreadable[n] = len(n.Unreadable(partitions))
+		unreadable[n] = n.countUnreadable(partitions)
 	}
 	slices.SortStableFunc(nodes, func(a, b *Node) int { return cmp.Compare(unreadable[a], unreadable[b]) })
 	return nodes
 }
 
-// Unreadable returns the partitions for which a node that is up has neither a replica nor a leader to ask.
-func (n *Node) Unreadable(partitions []Partition) (ids []uint32) {
+// countUnreadable counts the partitions for which a node that is up has neither a replica nor a leader to ask.
+func (n *Node) countUnreadable(partitions []Partition) (count int) {
 	for _, p := range partitions {
 		isLocal := func(r cluster.ReplicaStatus) bool { return r.Partition == p.ID && r.State == cluster.ReplicaRunning }
 		if p.Leader == nil && !slices.ContainsFunc(n.Status.Replicas, isLocal) {
-			ids = append(ids, p.ID)
+			count++
 		}
 	}
-	return ids
+	return count
 }
 
 // AheadInArchive returns the partitions of which the backup location has log entries that their survivors lack.

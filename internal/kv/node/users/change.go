@@ -59,6 +59,10 @@ func (s *Service) StartChange(c cluster.ChangeUsers, limit time.Duration, done f
 			return
 		}
 	}
+	if c.Preview {
+		done(s.Users().Preview(c))
+		return
+	}
 	if spec, _ := operations.GetUsers(0); m.Format() < spec.Format {
 		// The cluster does not support users yet, so the list is still the initial one and cannot be changed.
 		first := s.initial

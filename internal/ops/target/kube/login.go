@@ -18,6 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/admin"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/pki"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -96,7 +97,7 @@ func (cl *Cluster) Rotate(ctx context.Context, user, password string, accepted f
 		return cl.mergePatch(ctx, secret, map[string]any{"data": data})
 	}
 	if password == "" {
-		return "Secret " + name, set(ctx, map[string]any{previousKey: nil})
+		return "Secret " + name, cl.finishRotation(ctx, secret)
 	}
 	if len(secret.Data[previousKey]) > 0 {
 		return "", fmt.Errorf("%w: Secret %s still contains a previous password: complete that rotation first, with --finish", target.ErrRefused,
@@ -117,6 +118,21 @@ func (cl *Cluster) Rotate(ctx context.Context, user, password string, accepted f
 		data[uriKey] = []byte(uri.String())
 	}
 	return "Secret " + name, set(ctx, data)
+}
+
+// finishRotation revokes all passwords but the current one of a Secret, including those that its user has inherited. A standby has
+// inherited none yet.
+func (cl *Cluster) finishRotation(ctx context.Context, secret *corev1.Secret) error {
+	kvc, err := cl.get(ctx)
+	if err != nil {
+		return err
+	}
+	change := map[string]any{"data": map[string]any{previousKey: nil}}
+	if s := cmp.Or(kvc.Status.Standby, &v1alpha1.StandbyStatus{Role: string(cluster.Primary)}); s.Role == string(cluster.Primary) {
+		revoke := map[string]string{objects.AnnotationRevokeInherited: objects.TimelineID(kvc.Status.ClusterID, s.Timeline)}
+		change["metadata"] = map[string]any{"annotations": revoke}
+	}
+	return cl.mergePatch(ctx, secret, change)
 }
 
 // NewClient implements target.Target.

@@ -62,6 +62,7 @@ func (cl *Cluster) observeOnce(ctx context.Context) (*target.Observation, error)
 	} else if kvc.Status.ClusterID == "" {
 		o.RecordErr = nil // a new cluster has no record yet
 	}
+	o.MarkAbandoned()
 	return o, nil
 }
 
@@ -102,6 +103,9 @@ func observationFromStatus(kvc *v1alpha1.KVCluster) *target.Observation {
 		},
 	}
 	o.IgnoresEarlierBackups = kvc.Annotations[objects.AnnotationIgnoreEarlierBackups] == "true"
+	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionPasswordsDiffer); c != nil {
+		o.PasswordsDiffer = c.Message
+	}
 	current := s.ObservedGeneration == kvc.Generation
 	o.Settled = current && is(v1alpha1.ConditionRebalanced) && !is(v1alpha1.ConditionProgressing) && s.Nodes == kvc.Spec.DesiredNodes()
 	if s.Rebalance.ETA != nil {

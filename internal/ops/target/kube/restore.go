@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
@@ -90,16 +90,36 @@ func specLike(spec v1alpha1.KVClusterSpec, name string) v1alpha1.KVClusterSpec {
 
 // Create implements target.Restorer.
 func (cl *Cluster) Create(ctx context.Context, manifest any) error {
-	err := cl.client.Create(ctx, manifest.(client.Object))
+	kvc := manifest.(*v1alpha1.KVCluster)
+	if conflict := cl.restoreConflict(ctx, kvc); conflict != "" {
+		return fmt.Errorf("%w, nothing was created: DataFound: %s", target.ErrRefused, conflict)
+	}
+	err := cl.client.Create(ctx, kvc)
 	switch {
 	case apierrors.IsAlreadyExists(err):
-		return fmt.Errorf("%w: %s already exists, and a restore creates a new cluster: choose another name", target.ErrRefused, cl)
+		return fmt.Errorf("%w: %s already exists, and a restore creates a new cluster: choose another name, or see ringkv's "+
+			"docs/operate/restore.md#restore-under-the-same-name", target.ErrRefused, cl)
 	case apierrors.IsNotFound(err):
 		return fmt.Errorf("%w: create namespace %s and the credentials Secret in it first: %w", target.ErrRefused, cl.key.Namespace, err)
 	case apierrors.IsInvalid(err), apierrors.IsForbidden(err):
 		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}
 	return err
+}
+
+// restoreConflict returns objects.RestoreConflict for the record that a deleted KVCluster has left, or "". If the record cannot be
+// read, the operator reports the conflict instead.
+func (cl *Cluster) restoreConflict(ctx context.Context, kvc *v1alpha1.KVCluster) string {
+	var cm corev1.ConfigMap
+	if !apierrors.IsNotFound(cl.client.Get(ctx, cl.key, &v1alpha1.KVCluster{})) ||
+		cl.client.Get(ctx, types.NamespacedName{Namespace: cl.key.Namespace, Name: objects.RecordName(cl.key.Name)}, &cm) != nil {
+		return ""
+	}
+	record, err := objects.ReadRecord(&cm)
+	if err != nil {
+		return ""
+	}
+	return objects.RestoreConflict(kvc, record.Map)
 }
 
 // RestoreResult implements target.Restorer.
