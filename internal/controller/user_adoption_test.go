@@ -12,7 +12,6 @@ import (
 
 // Velero restores Secrets before custom resources, and without owner references.
 func TestRestoredUserAdoptsItsSecret(t *testing.T) {
-	t.Parallel()
 	ctx, e := newTestEnv(t)
 	e.allowOwnerChanges(ctx)
 	restore := func(name, userInSecret string) *v1alpha1.KVUser {
