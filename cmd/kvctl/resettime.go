@@ -40,6 +40,9 @@ A cluster with backups then takes one, and deletes those that are dated in the f
 		if err := checkTimeReset(o); err != nil {
 			return err
 		}
+		if o.Backups, err = t.Backups().BackupsStatus(cmd.Context()); err != nil {
+			return err
+		}
 		w := wrapOutput(cmd.OutOrStdout())
 		if !describeTimeReset(w, o) {
 			return nil
@@ -113,9 +116,7 @@ func describeTimeReset(w io.Writer, o *target.Observation) (isNeeded bool) {
 	return true
 }
 
-func hasBackups(o *target.Observation) bool {
-	return o.Backups != nil && o.Backups.Settings.Location.URL != ""
-}
+func hasBackups(o *target.Observation) bool { return o.Backups.Settings.Location.URL != "" }
 
 func resetPartitions(cmd *cobra.Command, t target.Target) error {
 	var progress atomic.Value

@@ -3,6 +3,7 @@ package walltime_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/nodetest"
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
+	"github.com/ringkv/ringkv/internal/kv/replica"
 )
 
 const year = 365 * 24 * time.Hour
@@ -138,7 +140,8 @@ func TestNodeThatStartsWithAWrongClockUsesTheTimeOfTheOthers(t *testing.T) {
 
 func TestResetLetsKeysExpireAgain(t *testing.T) {
 	t.Parallel()
-	for _, o := range []nodetest.Options{{Nodes: 1, Partitions: 1}, {Nodes: 3, Partitions: 4}} {
+	tiered := func(n *nodetest.Node) { n.Options.Tiering, n.Options.MemoryLimit = n.Options.Name != "n3", 256<<20 }
+	for _, o := range []nodetest.Options{{Nodes: 1, Partitions: 1}, {Nodes: 3, Partitions: 4, Configure: tiered}} {
 		t.Run(fmt.Sprint(o.Nodes, " nodes"), func(t *testing.T) {
 			t.Parallel()
 			nodes := start(t, o)
@@ -152,18 +155,20 @@ func TestResetLetsKeysExpireAgain(t *testing.T) {
 			}
 			restartWithSkew(t, 0, nodes...)
 			n.Do("SET", "lock", "1", "PX", "20")
-			n.Do("HSETEX", "fields", "PX", "20", "FIELDS", "1", "short", "1")
-			n.Do("HSETEX", "fields", "EX", "600", "FIELDS", "1", "long", "1")
+			value := strings.Repeat("v", 2000) // large enough for trees and value files
+			n.Do("HSETEX", "fields", "PX", "20", "FIELDS", "2", "short", value, "brief", value)
+			n.Do("HSETEX", "fields", "EX", "600", "FIELDS", "1", "long", value)
 			n.Do("XGROUP", "CREATE", "jobs", "workers", "$", "MKSTREAM")
-			n.Do("XADD", "jobs", "*", "job", "1")
+			n.Do("XADD", "jobs", "*", "job", value)
 			n.Do("XREADGROUP", "GROUP", "workers", "crashed", "STREAMS", "jobs", ">")
 			sessions := []string{"EXISTS"}
 			for i := range 200 {
 				sessions = append(sessions, fmt.Sprint("session", i))
-				n.Do("SET", sessions[i+1], "1", "EX", "600")
+				n.Do("SET", sessions[i+1], value, "EX", "600")
 			}
 			require.Equal(t, ":20\r\n", n.Do("PTTL", "lock"))
 			require.Contains(t, problems(t, n), "keys do not expire")
+			spill(t, nodes)
 
 			var readers sync.WaitGroup
 			stop := make(chan struct{})
@@ -199,6 +204,18 @@ func TestResetLetsKeysExpireAgain(t *testing.T) {
 				restartWithSkew(t, 0, nodes...)
 			}
 		})
+	}
+}
+
+// spill moves all values to the volume, on the nodes with tiering.
+func spill(t *testing.T, nodes []*nodetest.Node) {
+	for _, n := range nodes {
+		if n.Options.Tiering {
+			fixture.WaitFor(t, "cold values", func() bool {
+				require.NoError(t, n.Node.Tiering().SpillAll())
+				return !slices.ContainsFunc(n.Node.Replicas(), func(r *replica.Replica) bool { return !r.State().HasCold() })
+			})
+		}
 	}
 }
 

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/admin"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/ops/target/targettest"
+)
+
+// electingLeader fails the first reset, and records the others.
+type electingLeader struct {
+	hasFailed bool
+	resets    []uint32
+}
+
+func (l *electingLeader) ResetTime(_ context.Context, r cluster.ResetTime) error {
+	if !l.hasFailed {
+		l.hasFailed = true
+		return cluster.ErrNotLeader
+	}
+	l.resets = append(l.resets, r.Partition)
+	return nil
+}
+
+func TestResetTime(t *testing.T) {
+	const hour = cluster.Millis(time.Hour / time.Millisecond)
+	for name, test := range map[string]struct {
+		edit          func(*cluster.NodeStatus)
+		says, refusal string
+		resets        []uint32
+	}{
+		"a log in the future": {edit: func(*cluster.NodeStatus) {}, says: "1h0m0s in the future", resets: []uint32{0, 1}},
+		"a healthy cluster":   {edit: func(s *cluster.NodeStatus) { s.Clock.LogTime = 0 }, says: "Nothing is dated in the future"},
+		"a clock behind":      {edit: func(s *cluster.NodeStatus) { s.Clock.Now -= hour }, refusal: "set the clock that is wrong"},
+		"an old node":         {edit: func(s *cluster.NodeStatus) { s.BatchFormat-- }, refusal: "upgrade the nodes"},
+		"a standby": {
+			edit: func(s *cluster.NodeStatus) { s.Standby = &cluster.StandbyStatus{Role: cluster.Standby, Timeline: 1} }, refusal: "not the primary",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			leader, mux, backups := new(electingLeader), http.NewServeMux(), targettest.NewBackups()
+			admin.ServeTime(mux, leader)
+			server := httptest.NewServer(mux)
+			defer server.Close()
+			fake := &targettest.Target{Observation: targettest.Observe(1, 2, 1), BackupAdmin: backups}
+			node, now, before := &fake.Observation.Nodes[0], cluster.MillisOf(fake.Observation.At), len(backups.Status.Backups)
+			node.Addresses[target.Peer] = server.Listener.Addr().String()
+			node.Status.BatchFormat, node.Status.Clock = formats.TimeReset, cluster.ClockStatus{Now: now, LogTime: now + hour}
+			test.edit(node.Status)
+
+			out, err := runOn(t, fake, "resettime --yes")
+
+			if test.refusal != "" {
+				require.ErrorContains(t, err, test.refusal)
+			} else {
+				require.NoError(t, err)
+				require.Contains(t, out, test.says)
+			}
+			require.Equal(t, test.resets, leader.resets)
+			require.Len(t, backups.Status.Backups, before+min(len(test.resets), 1), "a backup follows a reset")
+		})
+	}
+}
