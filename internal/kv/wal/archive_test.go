@@ -54,14 +54,25 @@ func TestEntriesRetainedUntilArchived(t *testing.T) {
 	require.NoError(t, log.Close())
 }
 
-func TestArchiveBacklogDoesNotFillVolume(t *testing.T) {
+func TestArchiveBacklogGrowsWhileTheVolumeHasRoom(t *testing.T) {
 	fs := crashfs.New()
 	s := logWithArchiveBacklog(t, fs)
 	first := s.log.Group(1).FirstIndex()
 	require.EqualValues(t, 1, first)
-	fs.SetSize(1 << 20) // the backlog may use a tenth of this
+	u, err := fs.Usage("/")
+	require.NoError(t, err)
+	used := int64(u.Total - u.Free)
+	fs.SetSize(3 * used) // the backlog has more than a tenth, but there is room
+	awaitBacklog := func(holds func(wal.Backlog) bool) {
+		require.Eventually(t, func() bool { compact(s.log); return holds(s.log.Backlog()) }, waitTimeout, time.Millisecond)
+	}
+	awaitBacklog(func(b wal.Backlog) bool { return b.Bytes > 3*used/10 && b.Limit > b.Bytes && b.Limit < 3*used })
 	compact(s.log)
+	require.Zero(t, s.log.Backlog().Dropped)
+	require.EqualValues(t, 1, s.log.Group(1).FirstIndex())
+
+	fs.SetSize(used + used/20)
+	awaitBacklog(func(b wal.Backlog) bool { return b.Dropped > 0 })
 	awaitFirstIndexAbove(t, 1, s.log.Group(1))
-	require.Less(t, s.log.Group(1).FirstIndex(), uint64(60))
 	require.NoError(t, s.log.Close())
 }

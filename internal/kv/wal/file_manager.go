@@ -40,6 +40,7 @@ type fileManager struct {
 	reserveLent  atomic.Bool // see Log.LendReserve
 	hasBallast   bool        // the ballast file exists
 	usage        atomic.Pointer[vfs.Usage]
+	backlog      backlog
 	deleteFailed bool // a deletion failed, so no more segments are deleted
 	fileSeq      int  // number of files prepared; keeps their temporary names unique
 	filling      *preparedFile
@@ -375,15 +376,20 @@ func (m *fileManager) removeSegments() {
 			unneeded += s.size()
 		}
 	}
+	var freed, retained int64
+	defer func() { m.backlog.bytes.Store(retained) }()
 	for _, s := range list {
 		if s.number >= oldest || m.deleteFailed {
 			return
 		}
-		sealed -= s.size()
-		if sealed < m.opts.RetainBytes && !m.lowOnSpace() || m.neededForArchive(s.number, unneeded) {
+		if sealed -= s.size(); sealed < m.opts.RetainBytes && !m.lowOnSpace() {
 			return
 		}
-		unneeded -= s.size()
+		if m.retains(s, unneeded, freed) {
+			retained = unneeded
+			return
+		}
+		unneeded, freed = unneeded-s.size(), freed+s.size()
 		for _, g := range m.allGroups() {
 			g.release(uint32(s.number))
 		}
