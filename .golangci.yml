@@ -77,6 +77,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/eviction
             - github.com/ringkv/ringkv/internal/kv/retry
             - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/spool
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/tree
             - github.com/ringkv/ringkv/internal/kv/values
@@ -116,6 +117,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/command
             - github.com/ringkv/ringkv/internal/kv/formats
             - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/spool
             - github.com/ringkv/ringkv/internal/kv/state
             - github.com/ringkv/ringkv/internal/kv/store
             - github.com/ringkv/ringkv/internal/kv/vfs

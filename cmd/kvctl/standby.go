@@ -45,6 +45,9 @@ type standbyReport struct {
 	MaxLossSeconds int                   `json:"maxLossSeconds,omitempty"`
 	Reason         cluster.StandbyReason `json:"reason,omitempty"`
 	Message        string                `json:"message,omitempty"`
+	// RetainedBytes and RetentionBytes are set on a primary that keeps log for its standby.
+	RetainedBytes  int64 `json:"retainedBytes,omitempty"`
+	RetentionBytes int64 `json:"retentionBytes,omitempty"`
 	// FailoverPoint is the consistent point at which a primary took over by a failover.
 	FailoverPoint string `json:"failoverPoint,omitempty"`
 	// LogDamage is set by a failover that could not read the archived log to its end.
@@ -67,7 +70,7 @@ func reportOf(r *cluster.StandbyResult) *standbyReport {
 	report := &standbyReport{
 		Role: s.Role, Timeline: s.Timeline, Point: formatPoint(cmp.Or(r.Point, s.Point)), Transport: s.Transport, Peer: s.Peer,
 		PeerRole: s.PeerRole, LastHeard: formatPoint(s.LastHeard), MaxLossSeconds: s.MaxLossSeconds, Reason: s.Reason, Message: s.Message,
-		Compared: r.Compared, Different: r.Different, LogDamage: r.LogDamage,
+		Compared: r.Compared, Different: r.Different, LogDamage: r.LogDamage, RetainedBytes: s.RetainedBytes, RetentionBytes: s.RetentionBytes,
 	}
 	if s.HasLag() {
 		report.LagSeconds = &s.LagSeconds
@@ -94,13 +97,17 @@ func (r *standbyReport) print(w io.Writer, out *output, summary string) error {
 	if r.MaxLossSeconds > 0 {
 		maxLoss = fmt.Sprintf("%d s", r.MaxLossSeconds)
 	}
+	retained := ""
+	if r.RetentionBytes > 0 {
+		retained = fmt.Sprintf("%s of %s", units.Bytes(uint64(r.RetainedBytes)), units.Bytes(uint64(r.RetentionBytes)))
+	}
 	if r.PeerRole != "" {
 		peer += " (" + string(r.PeerRole) + ")"
 	}
 	for _, row := range [][2]string{
 		{"Role", string(r.Role)}, {"Timeline", timeline}, {"Other cluster", peer}, {"Consistent point", r.Point},
 		{"Replication lag", lag}, {"Transport", r.Transport}, {"Last heard", r.LastHeard}, {"Max loss", maxLoss},
-		{"Failover point", r.FailoverPoint}, {"Reason", string(r.Reason)}, {"Message", r.Message},
+		{"Retained log", retained}, {"Failover point", r.FailoverPoint}, {"Reason", string(r.Reason)}, {"Message", r.Message},
 	} {
 		if row[1] != "" {
 			fmt.Fprintf(w, "%-18s%s\n", row[0]+":", row[1])
@@ -406,10 +413,10 @@ func newFailoverCommand(s *session) *cobra.Command {
 // failoverWarning returns what to resolve on a standby before a failover, or "".
 func failoverWarning(s *cluster.StandbyStatus) string {
 	switch s.Reason {
-	case cluster.StandbyNotEnoughRoom, cluster.StandbyPrimaryTooNew, cluster.StandbyReshaping:
+	case cluster.StandbyNotEnoughRoom, cluster.StandbyPrimaryTooNew, cluster.StandbyReshaping, cluster.StandbyReshapeBlocked:
 		return fmt.Sprintf("a failover now needs --accept-loss, and also loses the writes that this standby could still get. To keep them, "+
 			"first resolve %s (%s), and wait until the consistent point stops advancing.", s.Reason, s.Message)
-	case cluster.StandbyTooFarBehind:
+	case cluster.StandbyTooFarBehind, cluster.StandbyCopying:
 		return fmt.Sprintf("this standby cannot get the later writes (%s). A restore may have newer data: compare the consistent point "+
 			"with the time in kvctl backup ls --from.", s.Message)
 	case cluster.StandbySwitchingOver:

@@ -19,6 +19,21 @@ func (l *Ledger) MinHeadroom() int64 {
 	return headroom
 }
 
+// MinStorage returns how much more the fullest volume can hold, beside the snapshots of its data. It is math.MaxInt64 if no volume has
+// a known size.
+func (l *Ledger) MinStorage(now int64) int64 {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.project(now)
+	room := int64(math.MaxInt64)
+	for _, n := range l.nodes {
+		if g := n.storage(); g.limited {
+			room = min(room, g.limit-g.used)
+		}
+	}
+	return room
+}
+
 // AllSpill reports whether every node has tiering, and space for more values on its volume.
 func (l *Ledger) AllSpill() bool {
 	l.mu.Lock()

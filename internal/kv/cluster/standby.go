@@ -84,6 +84,8 @@ const (
 	StandbyDiverged           StandbyReason = "Diverged"
 	StandbyNotEnoughRoom      StandbyReason = "NotEnoughRoom"
 	StandbyReshaping          StandbyReason = "Reshaping"
+	StandbyReshapeBlocked     StandbyReason = "ReshapeBlocked"
+	StandbyCopying            StandbyReason = "Copying"
 	StandbyUnavailable        StandbyReason = "PartitionUnavailable"
 	StandbySwitchingOver      StandbyReason = "SwitchingOver"
 	StandbyPromoting          StandbyReason = "Promoting"
@@ -118,6 +120,10 @@ type StandbyStatus struct {
 	Transport string `json:"transport,omitempty"`
 	// MaxLossSeconds is Settings.MaxLossSeconds of the primary, if that is being enforced.
 	MaxLossSeconds int `json:"maxLossSeconds,omitempty"`
+	// RetainedBytes is the log that the primary keeps only for the standby or the archive, and RetentionBytes how much it can keep. They
+	// describe the node that leads partition 0.
+	RetainedBytes  int64 `json:"retainedBytes,omitempty"`
+	RetentionBytes int64 `json:"retentionBytes,omitempty"`
 	// Reason and Message are empty while the standby keeps up.
 	Reason  StandbyReason `json:"reason,omitempty"`
 	Message string        `json:"message,omitempty" display:"long"`

@@ -78,6 +78,8 @@ type Context struct {
 	// ReplayPrimary applies a batch from the log of a primary cluster to the store. It is nil unless the context applies the
 	// partition's own log.
 	ReplayPrimary func(Batch) error
+	// FailReplica makes the entry fail on this replica, for a fault that the other replicas do not have. It is set with ReplayPrimary.
+	FailReplica func(error)
 
 	// TxnProgressed is set when a step of a cross-partition transaction has run, so waiting calls may be able to
 	// proceed. Unlocked lists the keys that were unlocked; they alias the command's arguments. The context's owner

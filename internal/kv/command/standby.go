@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"encoding/json"
 
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -47,6 +48,27 @@ func (c *Call) stoppedByAccess(access store.Access) bool {
 const StandbyStep = "ringkv.standby"
 
 var standbyPrefix = appendArgs([]byte{3}, [][]byte{[]byte(StandbyStep)})
+
+// maxApplyBatch is an upper bound on the size of a batch with a step of replication that has no data.
+const maxApplyBatch = 1 << 10
+
+// StandbyChild returns the child whose split or merge the step of replication in an encoded batch allows, if there is one.
+func StandbyChild(payload []byte) (partition uint32, ok bool) {
+	if len(payload) > maxApplyBatch || !bytes.Contains(payload, standbyPrefix) {
+		return 0, false
+	}
+	batch, err := DecodeBatch(payload)
+	if err != nil {
+		return 0, false
+	}
+	batch.RequestIDs()
+	var step struct{ Allow struct{ Child uint32 } }
+	args, _ := batch.Next(nil)
+	if len(args) < 2 || string(args[0]) != StandbyStep || json.Unmarshal(args[1], &step) != nil {
+		return 0, false
+	}
+	return step.Allow.Child, step.Allow.Child != 0
+}
 
 // IsStandbyEntry reports whether an encoded batch begins with a step of replication, as it does in a partition that is not writable.
 func IsStandbyEntry(batch []byte) bool {

@@ -204,9 +204,11 @@ func mergedProof(p *planner, g *group, r replicaReport) []Check {
 	isBehind := func(r replicaReport) bool {
 		return owner.config != nil && findReplica(owner.config.Voters, r.ID) != nil && r.Merge < p.splitOf(last).Merge
 	}
+	// A standby keeps following while a node is down, and needs the memory. The parent's log has all that a voter needs to catch up.
+	isSound := owner.leader != nil && (owner.isHealthy() || p.isStandby() && owner.available)
 	return []Check{
 		{"CurrentMap", r.node.status.Revision == p.m.Revision, fmt.Sprintf("its node must have the cluster map of revision %d", p.m.Revision)},
-		{"OwnerSound", owner.leader != nil && owner.isHealthy(), fmt.Sprintf("every voter of partition %d must be in sync", owner.partition)},
+		{"OwnerSound", isSound, fmt.Sprintf("every voter of partition %d must be in sync", owner.partition)},
 		{"Absorbed", !owner.anyReport(isBehind), fmt.Sprintf("every voter of partition %d must have applied the merge", owner.partition)},
 	}
 }

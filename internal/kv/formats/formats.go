@@ -126,4 +126,6 @@ const (
 	TimeReset = 7
 	// Recovery adds the command that skips the revisions of lost writes, and marks nodes that reject abandoned peers.
 	Recovery = 7
+	// StandbyCopies lets a standby take a new copy, execute entries before all are staged, and split while a node is down.
+	StandbyCopies = 7
 )

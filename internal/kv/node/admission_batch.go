@@ -147,6 +147,12 @@ func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
 	return true
 }
 
+// isBulkStep reports whether a call is a step of a standby that would outrun snapshots or spilling if it had priority.
+func (b *batchAdmission) isBulkStep(c *command.Call) bool {
+	return c.Spec.Name == command.StandbyStep &&
+		(command.CommandSize(c.Args) > capacity.SmallWrite || b.ledger.IsSpillBehind() && b.replica.State().Access() == store.Advancing)
+}
+
 // admitEach decides about the writes one by one. Once a write has to wait, the later ones wait behind it.
 func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 	result, wall := &b.result, b.clock.WallMillis()
@@ -157,7 +163,7 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 		decides := req.Call.Spec.Step == command.StepDecide || req.Call.Spec.Step == command.StepCommit
 		// Deletes take log space too, so they also wait for the snapshot. They are admitted when they are overdue.
 		needsSnapshot := !mayAppend && !decides && !req.Delay.Urgency(b.now).Overdue
-		if (len(result.Waiting) > 0 || needsSnapshot) && req.Call.Spec.Flags&command.Priority == 0 {
+		if (len(result.Waiting) > 0 || needsSnapshot) && (req.Call.Spec.Flags&command.Priority == 0 || b.isBulkStep(req.Call)) {
 			result.Waiting = append(result.Waiting, req)
 			continue
 		}

@@ -45,14 +45,14 @@ func (r *Replica) CompactIfCaughtUp() {
 	}
 }
 
-// maxStagedInSnapshot limits the entries of a standby's primary that a snapshot includes, unless the host needs one at once. The
-// snapshot keeps them in memory while they are executed, so their data would be there twice.
+// maxStagedInSnapshot limits the entries of a standby's primary that a snapshot includes, unless the host needs one at once. They
+// are about to be executed, and each snapshot would write them all again.
 const maxStagedInSnapshot = 4 << 20
 
 // postponesSnapshot reports whether a snapshot that is not urgent should wait.
 func (r *Replica) postponesSnapshot() bool {
-	staged := 0
-	r.State().View(func(st *store.Store) { staged = st.ReplicationBytes() })
+	staged := int64(0)
+	r.State().View(func(st *store.Store) { staged = st.BlockBytes() })
 	return staged > maxStagedInSnapshot || r.keepsLogForFollower()
 }
 

@@ -179,6 +179,9 @@ func (r *Replica) applyPostponed() {
 			return
 		}
 		next := m.postponed[0]
+		if r.awaitsMap(next.GetEntries()) {
+			return
+		}
 		n := copy(m.postponed, m.postponed[1:])
 		m.postponed[n], m.postponed = nil, m.postponed[:n]
 		ok, waits := r.applyInTurn(next)

@@ -453,17 +453,17 @@ func TestLargeStateDelaysCompaction(t *testing.T) {
 	require.NotEmpty(t, s.r.log.Snapshot().File)
 }
 
-// A snapshot would keep the entries in memory while they are executed.
+// Each snapshot would write them all again.
 func TestEntriesThatAStandbyHasStagedDelayCompaction(t *testing.T) {
 	for name, end := range map[string]func(*Replica){
 		"executed": func(r *Replica) {
-			r.State().Update(func(st *store.Store) { st.PutMetadata(store.Replication, "log", nil) })
+			r.State().Update(func(st *store.Store) { st.PutBlock(store.BlockPrefix, nil) })
 		},
 		"urgent": (*Replica).Compact,
 	} {
 		s := newHarness(t)
 		s.r.SetSettings(cluster.Settings{CompactionOperations: 1, CompactionBytes: 1 << 20})
-		s.r.State().Update(func(st *store.Store) { st.PutMetadata(store.Replication, "log", make([]byte, maxStagedInSnapshot+1)) })
+		s.r.State().Update(func(st *store.Store) { st.PutBlock(store.BlockPrefix, make([]byte, maxStagedInSnapshot+1)) })
 		s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
 		s.step(2, appendMsg(5, initialIndex+1, 5, batch(2, 2, 1000, "INCR", "n")))
 		s.sync()

@@ -1,6 +1,10 @@
 package replica
 
 import (
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
@@ -38,6 +42,15 @@ func (r *Replica) proposeWithoutClients(access store.Access) {
 		r.proposeOrReturn(admitted)
 	}
 	r.releaseUnproposed()
+}
+
+// awaitsMap reports whether one of the entries may create a partition that the node's cluster map lacks. A standby splits as soon as
+// a majority of its nodes has the map, so the others must wait for it here.
+func (r *Replica) awaitsMap(entries []*raftpb.Entry) bool {
+	return slices.ContainsFunc(entries, func(e *raftpb.Entry) bool {
+		child, ok := command.StandbyChild(e.GetData())
+		return ok && child >= r.partitionCount.Load()
+	})
 }
 
 func (r *Replica) isWritable() bool { return r.State().Access() == store.Writable }

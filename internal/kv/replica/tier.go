@@ -128,6 +128,7 @@ func (r *Replica) hasLostValue() bool {
 // adopt makes a loaded store the replica's state.
 func (r *Replica) adopt(st *store.Store) {
 	st.SetRelief(nil)
+	st.UseSpool(r.files.spool())
 	st.SetSlots(r.shape.Slots, r.shape.storeSplits())
 	r.tier.loads, r.tier.rewrite = nil, st.TierUsage().HasSpilled // the snapshot file holds those values too
 	if old := r.store.Swap(state.NewStore(st)); old != nil {

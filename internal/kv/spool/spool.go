@@ -21,9 +21,10 @@ var ErrNoSpace = errors.New("the volume has too little free space")
 
 // Spool holds blobs until they are released. It is safe for concurrent use. A nil Spool keeps all blobs in memory.
 type Spool struct {
-	fs     vfs.FS
-	dir    string
-	memory int
+	fs       vfs.FS
+	dir      string
+	memory   int
+	isGreedy bool // see NewGreedy
 
 	mu       sync.Mutex
 	resident int      // bytes of the blobs in memory
@@ -38,6 +39,11 @@ func New(fs vfs.FS, dir string, memory int) *Spool {
 	return &Spool{fs: fs, dir: dir, memory: memory}
 }
 
+// NewGreedy is like New, but the file may take all free space. It is for data that the caller has already found room for.
+func NewGreedy(fs vfs.FS, dir string, memory int) *Spool {
+	return &Spool{fs: fs, dir: dir, memory: memory, isGreedy: true}
+}
+
 // Memory returns how many bytes the spool keeps in memory at most.
 func (s *Spool) Memory() int { return s.memory }
 
@@ -49,10 +55,13 @@ type Blob struct {
 	size  int
 }
 
+// InMemory returns a blob that belongs to no spool.
+func InMemory(data []byte) Blob { return Blob{data: data, size: len(data)} }
+
 // Put stores data, which the caller must not modify afterwards.
 func (s *Spool) Put(data []byte) (Blob, error) {
 	if s == nil || len(data) == 0 {
-		return Blob{data: data, size: len(data)}, nil
+		return InMemory(data), nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -85,7 +94,7 @@ func (s *Spool) allocate() (int64, error) {
 		s.free = s.free[:n]
 		return page, nil
 	}
-	if u, err := s.fs.Usage(s.dir); err == nil && u.Total > 0 && uint64(s.size+pageBytes) > u.Free/2 {
+	if !s.isGreedy && s.exceedsShare() {
 		return 0, ErrNoSpace
 	}
 	if s.file == nil {
@@ -95,6 +104,11 @@ func (s *Spool) allocate() (int64, error) {
 	}
 	s.size += pageBytes
 	return s.size - pageBytes, nil
+}
+
+func (s *Spool) exceedsShare() bool {
+	u, err := s.fs.Usage(s.dir)
+	return err == nil && u.Total > 0 && uint64(s.size+pageBytes) > u.Free/2
 }
 
 // files makes the names of the files unique for the moment in which they have one.

@@ -68,7 +68,8 @@ func (s *session) checkFollowing() error {
 	case status.Role == cluster.Primary:
 		return refusef("this cluster is the primary: run the command on its standby")
 	case v.record.Phase != phaseStandby && v.record.Phase != phaseDemoting || v.failover,
-		status.Reason == cluster.StandbyDiverged, status.Reason == cluster.StandbyTooFarBehind && v.record.Point.Successor == "":
+		status.Reason == cluster.StandbyDiverged,
+		status.Reason == cluster.StandbyTooFarBehind && v.record.Point.Successor == "" && !s.mayCopy(&v.record):
 		return refusef("%s", status.Message)
 	}
 	if f, _ := s.follows(); !f.IsSet() {
@@ -79,7 +80,18 @@ func (s *session) checkFollowing() error {
 
 // ask sends a request to the primary, and waits until the standby has reached the point that answers it. A request for a switchover
 // is answered only if it is refused, and otherwise ends with the promotion.
-func (s *session) ask(ctx context.Context, r Request) (result question, err error) {
+func (s *session) ask(ctx context.Context, r Request) (question, error) {
+	for {
+		if result, err := s.askOnce(ctx, r); !errors.Is(err, errAnswerSkipped) {
+			return result, err
+		}
+	}
+}
+
+var errAnswerSkipped = errors.New("a new copy may have skipped the point with the answer")
+
+func (s *session) askOnce(ctx context.Context, r Request) (result question, err error) {
+	copies := s.view().copies
 	// A cluster that has just handed over is about to hear that it is the standby.
 	s.pause(ctx, answerTimeout, func() bool { return s.record.Phase != phaseHandedOver })
 	if err := s.checkFollowing(); err != nil {
@@ -102,11 +114,13 @@ func (s *session) ask(ctx context.Context, r Request) (result question, err erro
 		result = *q
 		verified := q.digests != nil || q.digestsErr != nil
 		return q.answer != nil && (q.answer.Digests == nil || verified) || s.record.Diverged != "" || s.failover ||
-			s.record.Phase != phaseStandby && s.record.Phase != phaseDemoting
+			s.copies != copies || s.record.Phase != phaseStandby && s.record.Phase != phaseDemoting
 	})
 	switch {
 	case err != nil, result.answer == nil && r.Kind == requestSwitchover && s.view().record.Timeline.Primary == s.clusterID:
 		return result, err
+	case s.view().copies != copies:
+		return result, errAnswerSkipped
 	case result.answer == nil:
 		return result, cmp.Or(s.checkFollowing(), errNoManager)
 	case result.answer.Refusal != "":
@@ -166,6 +180,8 @@ func (s *session) takeOver(ctx context.Context, r *cluster.StandbyRequest, resul
 		return refusef("%s", s.status(&v).Message)
 	case r.Timeline != t.Number+1:
 		return refusef("the next timeline is %d, not %d", t.Number+1, r.Timeline)
+	case r.Action == cluster.ActionFailover && v.record.Copy != nil && v.record.isBetweenPoints(): // it would only interrupt the copy
+		return refusef("%s", errBetweenPoints)
 	case r.Action == cluster.ActionFailover:
 		s.requestFailover(r.AcceptLoss)
 	default:

@@ -69,8 +69,7 @@ func (b *backlog) switchTo(q *partitionBacklog) error {
 func (b *backlog) add(partition uint32, index uint64, payload []byte) error {
 	batch, err := command.DecodeBatch(payload)
 	if errors.Is(err, command.ErrUnsupportedFormat) || err == nil && batch.Format > b.format {
-		return problemf(cluster.StandbyPrimaryTooNew, "the primary writes log format %d, and this cluster uses %d: upgrade the standby",
-			payload[0], b.format)
+		return problemOfFormat(int(payload[0]), b.format)
 	}
 	if err != nil {
 		return fmt.Errorf("entry %d of the primary's partition %d: %w", index, partition, err)
@@ -92,6 +91,16 @@ func (b *backlog) add(partition uint32, index uint64, payload []byte) error {
 		return err
 	}
 	return q.push(index, payload)
+}
+
+func problemOfFormat(primarys, own int) *problem {
+	return problemf(cluster.StandbyPrimaryTooNew, "the primary writes log format %d, and this cluster uses %d: upgrade the standby",
+		primarys, own)
+}
+
+// skipTo drops the points before one that the partitions are already on their way to.
+func (b *backlog) skipTo(ahead *Point) {
+	b.points = slices.DeleteFunc(b.points, ahead.isAfter)
 }
 
 // next returns the point to advance to, or nil if the log does not reach one in all partitions. It does not pass a point that needs

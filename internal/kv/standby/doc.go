@@ -11,6 +11,7 @@
 //
 //	primary.go, handover.go   logs consistent points, answers the standby's requests, and hands over in a switchover
 //	follower.go               moves the standby from one consistent point to the next
+//	copy.go                   gives it a new copy of the primary if it cannot use the log
 //	promotion.go              changes the role
 //	succession.go             keeps a second standby from taking over too
 //	messenger.go              exchanges reports and timelines with the other cluster, directly or through the bucket

@@ -18,6 +18,7 @@ import (
 //	the archived log is corrupt or has a gap         it goes ahead, and reports the damage
 //	the bucket, or a primary that responds, fails    it retries, and is then refused unless the loss is accepted
 //	the standby cannot apply the log                 the same
+//	the standby is left between points               it is refused
 
 const (
 	// drainTimeout is how long a failover tries to read the log without progress.
@@ -42,6 +43,9 @@ type drainError struct {
 
 func (e *drainError) Error() string { return e.cause }
 
+var errBetweenPoints = problemf(cluster.StandbyFailoverRefused, "this standby has no consistent point to take over from, because it had no "+
+	"disk space to keep one while it catches up: wait for it if the primary is running, and otherwise restore a backup")
+
 // failOver takes over with all of the log that is still available.
 func (s *session) failOver(ctx context.Context) error {
 	d := drainer{session: s, timeout: drainTimeout}
@@ -54,6 +58,8 @@ func (s *session) failOver(ctx context.Context) error {
 	switch {
 	case err != nil && !remains:
 		return err
+	case v.record.isBetweenPoints():
+		return s.refuseFailover(errBetweenPoints)
 	case v.record.Point.Successor == s.clusterID && v.record.Diverged == "":
 		return nil // the primary has handed over after all
 	case remains && !v.acceptLoss && v.record.Diverged == "":
@@ -82,7 +88,7 @@ func (d *drainer) run(ctx context.Context) (damage string, err error) {
 	progressed := time.Now()
 	for retries := maxDrainRetries; ; {
 		before := d.view()
-		if before.record.Diverged != "" || before.record.Point.Successor != "" {
+		if before.record.Diverged != "" || before.record.Point.Successor != "" || before.record.Copy != nil {
 			return damage, err
 		}
 		lease := time.Until(before.leaseEnded)
@@ -182,7 +188,7 @@ func (f *follower) drain(ctx context.Context, read func() (atEnd bool, _ error))
 			return false, err
 		}
 		if ended, err = f.catchUp(ctx); errors.Is(err, context.DeadlineExceeded) {
-			return true, &drainError{cause: "applying the log timed out; a split or merge needs the coordinator and all nodes", isFinal: true}
+			return true, &drainError{cause: "applying the log timed out; a split or merge needs the coordinator and most nodes", isFinal: true}
 		} else if err != nil {
 			return true, &drainError{cause: "applying the log failed: " + err.Error()}
 		}

@@ -41,6 +41,8 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 		return s.failOver(ctx)
 	case r.Diverged != "":
 		return problemf(cluster.StandbyDiverged, "%s: %s", r.Diverged, recreate)
+	case r.Copy != nil || s.view().copyDue:
+		return s.takeCopy(ctx)
 	}
 	f, err := newFollower(s)
 	if err != nil {
@@ -61,7 +63,9 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 		if ended, err := f.catchUp(ctx); ended || err != nil {
 			return err
 		}
-		f.updateStatus(ctx, atEnd, s.view().advanced.After(before))
+		if f.updateStatus(ctx, atEnd, s.view().advanced.After(before)); s.view().copyDue {
+			return errInterrupted
+		}
 	}
 	return ctx.Err()
 }
@@ -77,13 +81,28 @@ func (f *follower) updateStatus(ctx context.Context, atEnd, advanced bool) {
 	}
 }
 
-// alignToPoint brings all partitions to the record's point, and drops what an earlier follower has staged beyond it.
+// alignToPoint brings all partitions to the record's point, and drops what an earlier follower has staged beyond it. If the record is
+// between points, their reads keep waiting.
 func (s *session) alignToPoint(ctx context.Context) error {
-	point := s.view().record.Point
-	if err := s.reach(ctx, point, map[uint32]bool{}); err != nil {
+	r := s.view().record
+	if r.Ahead == nil {
+		if err := s.reach(ctx, r.Point, map[uint32]bool{}); err != nil {
+			return err
+		}
+	}
+	endsCopy := r.Copy != nil && r.Copy.IsStaged
+	err := each(r.Point.slotMap().InOrder(), func(p uint32) error {
+		discard := steps.Step{Op: steps.Discard, Partition: p, Hold: r.isBetweenPoints()}
+		if endsCopy {
+			discard.Index = r.Point.Partitions[p].Index
+		}
+		_, err := s.step(ctx, discard, nil)
+		return err
+	})
+	if err != nil || !endsCopy {
 		return err
 	}
-	return s.stepEach(ctx, steps.Discard, point.slotMap().InOrder())
+	return s.endCopy(ctx)
 }
 
 // damage describes a corrupt or missing object of the archive that the standby has not got past, or returns "".
@@ -109,7 +128,11 @@ func (f *follower) catchUp(ctx context.Context) (ended bool, err error) {
 		return false, explainSpool(err)
 	}
 	for {
-		current := f.view().record.Point
+		r := f.view().record
+		if r.Ahead != nil {
+			f.backlog.skipTo(r.Ahead)
+		}
+		current := r.Point
 		target := f.backlog.next(current, f.source.spool.Memory()/2)
 		if target == nil {
 			return false, nil
@@ -119,7 +142,11 @@ func (f *follower) catchUp(ctx context.Context) (ended bool, err error) {
 		}
 		f.backlog.forget(target)
 		f.source.reached(target)
-		f.update(func() { f.advanced = time.Now() })
+		f.update(func() {
+			if f.advanced, f.backupRequest = time.Now(), (Request{}); f.isAtCopy {
+				f.isAtCopy, f.copies = false, f.copies+1
+			}
+		})
 		if f.view().record.Diverged != "" || target.Successor == f.clusterID {
 			return true, nil
 		}
@@ -137,34 +164,39 @@ func (f *follower) checkGaps(ctx context.Context, atEnd bool) error {
 		return nil
 	}
 	if damage := f.damage(ctx); damage != "" {
-		return problemf(cluster.StandbyTooFarBehind, "%s: if this persists, recover that object, or else %s", damage, recreate)
+		return problemf(cluster.StandbyTooFarBehind, "%s", damage).needsCopy(silenceTimeout)
 	}
 	if time.Since(f.source.progressedAt) < gapTimeout || f.source.log.CheckGaps(true) == nil && f.backlog.span() < gapTimeout/2 {
 		return nil
 	}
 	return problemf(cluster.StandbyTooFarBehind, "the primary's archived log lacks entries that this standby needs: check that all nodes of "+
-		"the primary are running and can archive their log, or else %s", recreate)
+		"the primary are running and can archive their log").needsCopy(atOnce)
 }
 
 func (f *follower) advance(ctx context.Context, current, target *Point) error {
-	if target.Bytes > current.Bytes && !f.host.Fits(int64(target.Bytes-current.Bytes)/int64(len(f.host.Map().Members))) {
-		return problemf(cluster.StandbyNotEnoughRoom, "this standby has no memory for more of the primary's data: give its nodes more memory, "+
-			"or add nodes")
+	if err := f.checkMemory(ctx, current, target); err != nil {
+		return err
 	}
 	// Reads would wait for the coordinator if this were left until the entries are executed.
 	if err := f.arrange(ctx, f.plan(target, f.backlog.firstReshapes(current, target), nil), true); err != nil {
 		return err
 	}
 	s := newStaging(f.session, &f.backlog, current, target)
+	if s.mayOverflow { // only this follower may have the rest of the entries, so not even a failover interrupts it
+		ctx = f.ctx
+	}
 	if err := s.run(ctx); err != nil {
 		return err
 	}
-	err := f.change(ctx, func(r *record) {
-		if r.Point = target; target.Standby == f.clusterID && current.Standby != f.clusterID {
+	arrive := func(r *record) {
+		if r.Point, r.Ahead = target, nil; target.Standby == f.clusterID && current.Standby != f.clusterID {
 			r.Rival = ""
 		}
-	})
-	if err != nil {
+	}
+	if s.mayOverflow {
+		return s.execute(ctx, target, arrive)
+	}
+	if err := f.change(ctx, arrive); err != nil {
 		return err
 	}
 	return f.reach(ctx, target, s.unchanged)

@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/standby/steps"
 	"github.com/ringkv/ringkv/internal/kv/state"
@@ -42,6 +43,7 @@ func sampleMessages(t *testing.T) []byte {
 	content, err := json.MarshalIndent(messages{
 		Record: record{
 			Version: 1, Session: "s", Phase: phaseHandedOver, Point: point, Diverged: "why", LogsPoints: true, Standby: "west", Request: "r",
+			Ahead: point, Copy: &copyState{Number: 1, IsStaged: true, Replaces: 2},
 			Announced: true, Rival: "north", Timeline: Timeline{
 				Number: 2, Primary: "east", Previous: "west", Failover: true, Fork: point, Start: point, Definitions: map[string]string{"user u": "d"},
 				LogDamage: "why",
@@ -49,7 +51,7 @@ func sampleMessages(t *testing.T) []byte {
 		},
 		Report: Report{
 			From: "west", To: "east", Sent: 1, Role: cluster.Standby, Timeline: 2, Point: "p", PointTime: 3, Seed: "s",
-			Request: Request{ID: "r", Kind: requestSwitchover, After: "p", Probe: true}, Problem: "why",
+			Request: Request{ID: "r", Kind: requestSwitchover, After: "p", Probe: true}, Problem: "why", Copying: true,
 		},
 		LogRequest: LogRequest{
 			From: "west", To: "east", Timeline: 1, After: map[uint32]Position{1: at}, Confirmed: map[uint32]uint64{1: 2}, Seen: "p",
@@ -58,7 +60,7 @@ func sampleMessages(t *testing.T) []byte {
 		Claim:    claim{Primary: "west"},
 		LogReply: LogReply{Sizes: []int{1}, More: true, Missing: []uint32{1}, Diverged: []uint32{2}, Latest: "p", Rival: "north"},
 		Seed:     seedRequest{Name: "s", Partition: 1},
-		Notice:   Notice{Checked: true, Lease: 1},
+		Notice:   Notice{Checked: true, Lease: 1, Copying: true},
 		Step: steps.Step{
 			Op: steps.Apply, Partition: 1, Version: 2, Timeline: 3, Index: 4, Revision: 5, Owner: 6, Hold: true, Allow: reshape, Pause: 7,
 		},
@@ -82,6 +84,7 @@ func TestNoFieldIsRenamedOrRemoved(t *testing.T) {
 
 func batchOf(commands ...[][]byte) []byte {
 	batch := command.AppendBatchHeader(nil, 1, 1, 1_800_000_000_000)
+	command.SetFormat(batch, formats.StandbyCopies)
 	for _, args := range commands {
 		batch = command.AppendCommand(batch, args)
 	}
@@ -90,16 +93,36 @@ func batchOf(commands ...[][]byte) []byte {
 
 func words(line string) [][]byte { return bytes.Fields([]byte(line)) }
 
-// stagingEntry returns a log entry that makes a partition follow, stages three entries of the primary, and pauses after the first.
-func stagingEntry(*testing.T) []byte {
+// copyBlock returns the entries of a copy in which the key a is -4.
+func copyBlock(t *testing.T) (block []byte, last uint64) {
+	st, snapshot := store.New(1), new(bytes.Buffer)
+	applyEntry(t, st, batchOf(words("SET a -4"), words("RPUSH list"+strings.Repeat(" element", 400))))
+	_, err := st.Snapshot().WriteTo(snapshot)
+	require.NoError(t, err)
+	last = steps.CopyIndex(0)
+	require.NoError(t, store.DivideSnapshot(snapshot, 1<<10, func(piece []byte) error {
+		last++
+		block = steps.AppendEntry(block, last, steps.PieceEntry(piece))
+		return nil
+	}))
+	return block, last
+}
+
+// stagingEntry returns a log entry that makes a partition follow, loads a copy, stages three entries of the primary, and pauses after
+// the first.
+func stagingEntry(t *testing.T) []byte {
+	copied, last := copyBlock(t)
 	var block []byte
-	for i, line := range []string{"SET a 1", "INCR a", "INCR a"} {
+	for i, line := range []string{"INCRBY a 5", "INCR a", "INCR a"} {
 		block = steps.AppendEntry(block, uint64(11+i), batchOf(words(line)))
 	}
 	return batchOf(
 		steps.Step{Op: steps.Record, Version: 1}.Call([]byte("record")).Args,
 		steps.Step{Op: steps.Fence, Version: 1}.Call(nil).Args,
-		steps.Step{Op: steps.Follow, Version: 1, Timeline: 2, Index: 10}.Call(nil).Args,
+		steps.Step{Op: steps.Follow, Version: 1, Timeline: 2, Index: 5}.Call(nil).Args,
+		steps.Step{Op: steps.Stage, Version: 1, Index: last, Hold: true}.Call(copied).Args,
+		steps.Step{Op: steps.Apply, Version: 1, Index: last, Hold: true}.Call(nil).Args,
+		steps.Step{Op: steps.Discard, Version: 1, Index: 10}.Call(nil).Args,
 		steps.Step{Op: steps.Stage, Version: 1, Index: 13, Hold: true}.Call(block).Args,
 		steps.Step{Op: steps.Apply, Version: 1, Index: 12, Pause: 11}.Call(nil).Args,
 	)

@@ -17,6 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/retry"
 	"github.com/ringkv/ringkv/internal/kv/ring"
 	"github.com/ringkv/ringkv/internal/kv/spool"
+	"github.com/ringkv/ringkv/internal/kv/wal"
 )
 
 // Host is the node on which a Manager runs.
@@ -35,14 +36,18 @@ type Host interface {
 	IsBusy() bool
 	// Fits reports whether the nodes have memory for that many more bytes of data.
 	Fits(bytes int64) bool
-	// MayStage reports whether they have memory for that many more bytes of staged entries, which are temporary but cannot be spilled.
+	// MayStage reports whether they have memory for one entry of that size.
 	MayStage(bytes int64) bool
+	// HasSpace reports whether their volumes can hold that many more bytes.
+	HasSpace(bytes int64) bool
 	// NewSpool returns a buffer for the primary's log.
 	NewSpool() *spool.Spool
 	// Learn calls ask, and applies its result.
 	Learn(ask func() (*Notice, error))
 	// ReadLog returns entries from the node's own log.
 	ReadLog(*LogRequest) (*LogReply, error)
+	// Backlog returns how much of that log is kept only for the standby or the archive.
+	Backlog() wal.Backlog
 	// Definitions returns a digest of each user, function library and setting in the node's replica of partition 0. The keys are as in
 	// cluster.Fork.Redefined.
 	Definitions() (map[string]string, error)

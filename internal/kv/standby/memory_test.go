@@ -1,15 +1,21 @@
 package standby_test
 
 import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/nodetest"
 	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
 	"github.com/ringkv/ringkv/internal/kv/standby"
 )
@@ -23,33 +29,83 @@ func (s *site) overwrite(mebibytes int) {
 	s.write(append(args, "key", "new")...)
 }
 
-func TestStandbyWaitsForMemoryToStageABurst(t *testing.T) {
+// noise returns a value that does not compress.
+func noise(length int) string {
+	b := make([]byte, length)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(b) // never fails
+	return string(b)
+}
+
+// burst calls write while the primary logs no points.
+func (s *site) burst(write func()) {
+	resume := s.pauseAt("point")
+	write()
+	resume()
+}
+
+func TestStandbyFollowsARenameOfMoreThanItsMemory(t *testing.T) {
+	t.Parallel()
+	from, to := nodetest.KeyOf(0, 2), nodetest.KeyOf(1, 2)
+	east := newSite(t, 1, cluster.BackupLocation{}, tiered(8<<20)).createPrimary(2)
+	west := newSite(t, 1, cluster.BackupLocation{}, tiered(8<<20)).createStandby(east.direct())
+	elements := append([]string{"RPUSH", from}, slices.Repeat([]string{noise(10 << 10)}, 100)...)
+	for range 48 {
+		east.write(elements...)
+	}
+	west.act(cluster.ActionWait, 0)
+	copied := west.failOnce(func(string) bool { return west.reason() != "" && !west.reason().IsTransient() })
+	east.burst(func() {
+		rename := fixture.NewCall(t, "RENAME", from, to)
+		east.nodes[0].Node.Submit([]*command.Call{rename})
+		require.Equal(t, "+OK\r\n", string(rename.Wait()))
+	})
+	west.requireIdentical()
+	require.False(t, copied(), "it has had no problem")
+	require.Equal(t, ":4800\r\n", west.read("LLEN", to))
+}
+
+func TestStandbyExecutesABurstInPartsIfItsVolumeIsSmall(t *testing.T) {
+	t.Parallel()
+	east := newSite(t, 1, cluster.BackupLocation{}).createPrimary(2)
+	west := newSite(t, 1, cluster.BackupLocation{}, withVolume(32<<20)).createStandby(east.direct())
+	keys := []string{nodetest.KeyOf(0, 2), nodetest.KeyOf(1, 2)}
+	west.act(cluster.ActionWait, 0)
+	var applied atomic.Bool
+	east.burst(func() {
+		for i := range 36 {
+			east.write("SET", keys[i%2], fmt.Sprint(i, noise(512<<10)))
+		}
+	})
+	interrupted := west.failOnce(func(step string) bool {
+		if assert.NotEqual(t, cluster.StandbyCopying, west.reason()); !west.isBetweenPoints() {
+			return false
+		}
+		applied.Store(applied.Load() || strings.HasPrefix(step, "apply"))
+		return applied.Load() && strings.HasPrefix(step, "stage")
+	})
+	fixture.WaitFor(t, "the whole burst, and never a part of it", func() bool {
+		reply := west.read("GETRANGE", keys[1], "0", "1")
+		require.Contains(t, []string{nodetest.Bulk(""), nodetest.Bulk("35")}, reply)
+		return reply == nodetest.Bulk("35")
+	})
+	require.True(t, interrupted())
+	west.requireIdentical()
+}
+
+func (s *site) isBetweenPoints() bool {
+	result, err := s.try(cluster.ActionStatus, 0)
+	return err == nil && strings.Contains(result.Status.Message, "cannot be read or promoted")
+}
+
+func TestSmallerStandbyTakesACopyInsteadOfAWriteThatItHasNoMemoryFor(t *testing.T) {
 	t.Parallel()
 	east := newSite(t, 1, cluster.BackupLocation{}).createPrimary(1)
 	east.write("SET", "key", "old")
 	west := newSite(t, 1, cluster.BackupLocation{}, tiered(8<<20)).createStandby(east.direct())
 	west.act(cluster.ActionWait, 0)
-	east.overwrite(48)
+	east.overwrite(20)
 	status := west.awaitStatus("the refusal", func(s *cluster.StandbyStatus) bool { return s.Reason == cluster.StandbyNotEnoughRoom })
-	require.Contains(t, status.Message, "give its nodes more memory")
-	require.Equal(t, "$3\r\nold\r\n", west.read("GET", "key"))
-
-	var attempts atomic.Int32
-	west.crashAt.Store(new(func(step string) error {
-		if step == "discard 0" {
-			attempts.Add(1)
-		}
-		return nil
-	}))
-	fixture.WaitFor(t, "a whole further attempt", func() bool {
-		require.Equal(t, cluster.StandbyNotEnoughRoom, west.act(cluster.ActionStatus, 0).Status.Reason)
-		return attempts.Load() > 1
-	})
-
-	west.stop()
-	tiered(256 << 20)(west.nodes[0])
-	west.start()
-	fixture.WaitFor(t, "the write", func() bool { return west.read("GET", "key") == "$3\r\nnew\r\n" })
+	require.Contains(t, status.Message, "no memory for a write of 20")
 	west.requireIdentical()
 }
 

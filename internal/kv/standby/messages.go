@@ -41,11 +41,13 @@ type Report struct {
 	// Point is the ID of the standby's consistent point, and PointTime its time.
 	Point     string         `json:"point,omitempty"`
 	PointTime cluster.Millis `json:"pointTime,omitempty"`
-	// Seed is the name of the snapshot from which the standby was created.
+	// Seed is the name of the snapshot from which the standby was created, or has last taken a copy.
 	Seed    string  `json:"seed,omitempty"`
 	Request Request `json:"request,omitzero"`
 	// Problem says why the standby does not follow.
 	Problem string `json:"problem,omitempty"`
+	// Copying is set while the standby takes a new copy. It reads no log meanwhile, but needs it afterwards.
+	Copying bool `json:"copying,omitempty"`
 }
 
 // Request asks the primary for an Answer. It is repeated in every report until that arrives.
@@ -112,6 +114,8 @@ type Notice struct {
 	Lease time.Duration `json:"lease,omitempty"`
 	// KeepLog is set if a standby may be about to read the log directly.
 	KeepLog bool `json:"keepLog,omitempty"`
+	// Copying is Report.Copying of a standby that keeps reporting.
+	Copying bool `json:"copying,omitempty"`
 }
 
 func putMessage(ctx context.Context, b bucket.Bucket, name string, message any) error {

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -169,16 +170,17 @@ func (s *session) ownReport(v *shared) *Report {
 		Timeline: v.record.Timeline.Number,
 	}
 	if p := v.record.Point; p != nil {
-		r.Point, r.PointTime = p.ID, p.Time
+		r.Point, r.PointTime = p.ID, v.record.pointTime()
 	}
 	if m := s.host.Map(); m.BeganAsStandby() && m.Restore.Standby.Address != "" {
 		_, r.Seed, _ = strings.Cut(m.Restore.Backup, "/")
 	}
-	if v.question != nil {
+	r.Seed, r.Request = cmp.Or(v.usedSeed, r.Seed), v.backupRequest
+	if v.question != nil && r.Request == (Request{}) {
 		r.Request = v.question.Request
 	}
 	if status := s.status(v); status.Role == cluster.Standby && status.Reason != "" && !status.Reason.IsTransient() {
-		r.Problem = fmt.Sprintf("%s: %s", status.Reason, status.Message)
+		r.Problem, r.Copying = fmt.Sprintf("%s: %s", status.Reason, status.Message), status.Reason == cluster.StandbyCopying
 	}
 	return r
 }

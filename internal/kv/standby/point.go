@@ -124,6 +124,15 @@ func (p *Point) isMerged(partition uint32) bool {
 	return i >= 0 && i < len(p.Splits) && p.Splits[i].Merged
 }
 
+// carrier returns the partition that stages the entries of a partition on the way to p: itself or, if it does not exist at the
+// current point, an ancestor.
+func (p *Point) carrier(partition uint32, current *Point) uint32 {
+	for !current.has(partition) {
+		partition = p.Splits[int(partition)-p.initial()].Parent
+	}
+	return partition
+}
+
 // isAfter reports whether p is a later point of the same timeline. A deposed manager can log its point out of order.
 func (p *Point) isAfter(earlier *Point) bool {
 	if p.Timeline != earlier.Timeline || len(p.Partitions) < len(earlier.Partitions) || p.Partitions[0].Index <= earlier.Partitions[0].Index {

@@ -11,17 +11,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/standby/steps"
 )
 
-const (
-	// mapPollInterval is how often a standby checks whether its nodes know of a split or merge.
-	mapPollInterval = 20 * time.Millisecond
-	// arrangeTimeout is how long a failover waits for the coordinator before it does without the later points.
-	arrangeTimeout = 10 * time.Second
-)
+// mapPollInterval is how often a standby checks whether its nodes know of a split or merge.
+const mapPollInterval = 20 * time.Millisecond
 
 // journey is the progress of the partitions on their way to a point. It is safe for concurrent use.
 type journey struct {
 	*session
 	target *Point
+	record record // at the start
 
 	mu       sync.Mutex
 	arrived  map[uint32]bool
@@ -30,9 +27,12 @@ type journey struct {
 	diverged string
 }
 
-// reach executes the staged entries up to a point in all partitions that have not arrived there. It can be repeated.
+// reach executes the staged entries up to a point in all partitions that have not arrived there. It can be repeated. If the record is
+// between points, it executes those that are staged so far.
 func (s *session) reach(ctx context.Context, target *Point, arrived map[uint32]bool) error {
-	j := &journey{session: s, target: target, arrived: arrived, frozen: map[uint32]bool{}, waiting: map[uint32]steps.Reshape{}}
+	j := &journey{
+		session: s, target: target, record: s.view().record, arrived: arrived, frozen: map[uint32]bool{}, waiting: map[uint32]steps.Reshape{},
+	}
 	for wanted := target.slotMap().InOrder(); slices.ContainsFunc(wanted, func(p uint32) bool { return !j.arrived[p] }); {
 		moving := slices.DeleteFunc(s.host.SlotMap().InOrder(), func(p uint32) bool {
 			return j.arrived[p] || j.frozen[p] || j.waiting[p] != steps.Reshape{}
@@ -53,7 +53,10 @@ func (s *session) reach(ctx context.Context, target *Point, arrived map[uint32]b
 
 // apply executes a partition's entries until it arrives, ends, or meets a split or merge other than the allowed one.
 func (j *journey) apply(ctx context.Context, p uint32, allow steps.Reshape) error {
-	step := steps.Step{Op: steps.Apply, Partition: p, Index: through(j.target, p), Allow: allow}
+	step := steps.Step{Op: steps.Apply, Partition: p, Index: through(j.target, p), Allow: allow, Hold: j.record.Ahead != nil}
+	if c := j.record.Copy; c != nil {
+		step.Index, step.Hold = steps.CopyIndex(c.Number+1), true
+	}
 	progress := steps.Progress{More: true}
 	for attempts := 0; progress.More && !progress.Frozen; {
 		var err error
@@ -78,7 +81,7 @@ func (j *journey) apply(ctx context.Context, p uint32, allow steps.Reshape) erro
 	case !j.target.has(p):
 		return fmt.Errorf("partition %d has not ended, although the primary has merged it", p)
 	default:
-		if j.arrived[p] = true; progress.Revision != j.target.Partitions[p].Revision {
+		if j.arrived[p] = true; progress.Revision != j.target.Partitions[p].Revision && !j.record.isBetweenPoints() {
 			j.diverged = fmt.Sprintf("at %s, partition %d has revision %d on the primary and %d here", formatTime(j.target.Time), p,
 				j.target.Partitions[p].Revision, progress.Revision)
 		}
@@ -145,46 +148,6 @@ func (s *session) plan(target *Point, waiting map[uint32]steps.Reshape, frozen m
 		}
 	}
 	return plan[:needed]
-}
-
-// arrange waits until all nodes have a cluster map with the given splits and merges. optional is set if the standby can stay where
-// it is.
-func (s *session) arrange(ctx context.Context, plan []cluster.Reshape, optional bool) error {
-	if len(plan) == 0 {
-		return nil
-	}
-	if optional && s.view().failover {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, arrangeTimeout)
-		defer cancel()
-	}
-	// The map must first record the earlier ones, as it would have on the primary.
-	err := poll(ctx, func() bool {
-		recorded, known := s.host.Map().SlotMap(), s.host.SlotMap()
-		return slices.Equal(recorded.InOrder(), known.InOrder()) && recorded.Merges() == known.Merges()
-	})
-	if err != nil {
-		return err
-	}
-	s.update(func() { s.reshapes = plan })
-	defer s.update(func() { s.reshapes = nil })
-	s.refresh(ctx)
-	return poll(ctx, func() bool {
-		m := s.host.Map()
-		return !slices.ContainsFunc(plan, func(r cluster.Reshape) bool { return !m.HasAdopted(r) }) && s.allNodesHave(ctx, m.Revision)
-	})
-}
-
-func (s *session) allNodesHave(ctx context.Context, revision uint64) bool {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	return nil == s.eachNode(func(_ *cluster.Member, node Peer) error {
-		has, err := call[uint64](ctx, node, callRevision, nil)
-		if err == nil && *has < revision {
-			err = cluster.ErrConflict
-		}
-		return err
-	})
 }
 
 // poll waits until a condition holds.

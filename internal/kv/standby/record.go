@@ -31,6 +31,11 @@ type record struct {
 	// Point is the standby's consistent point, which its partitions have reached or can reach without the primary. In
 	// phaseHandedOver, it is the primary's last point.
 	Point *Point `json:"point,omitempty"`
+	// Ahead is set while the partitions are somewhere between Point and this later one, because the entries in between did not fit on
+	// the volumes.
+	Ahead *Point `json:"ahead,omitempty"`
+	// Copy is set while the partitions load a new copy, which leads to Point.
+	Copy *copyState `json:"copy,omitempty"`
 	// Diverged says why a standby has stopped for good.
 	Diverged string `json:"diverged,omitempty"`
 	// Rival is the ID of the standby for which the primary has refused this one its log.
@@ -43,6 +48,26 @@ type record struct {
 	Request string `json:"request,omitempty"`
 	// Announced is set once Timeline.Previous has confirmed that it is not the primary.
 	Announced bool `json:"announced,omitempty"`
+}
+
+// copyState describes a copy that the partitions have begun to load.
+type copyState struct {
+	Number uint64 `json:"number,omitempty"` // see steps.CopyIndex
+	// IsStaged is set once the partitions can complete the copy without the primary.
+	IsStaged bool `json:"staged,omitempty"`
+	// Replaces is the time of the standby's last complete point.
+	Replaces cluster.Millis `json:"replaces"`
+}
+
+// isBetweenPoints reports whether the standby needs more from the primary before it has a consistent point again.
+func (r *record) isBetweenPoints() bool { return r.Ahead != nil || r.Copy != nil && !r.Copy.IsStaged }
+
+// pointTime returns the time of the last point that the standby has completely.
+func (r *record) pointTime() cluster.Millis {
+	if r.Copy != nil && !r.Copy.IsStaged {
+		return r.Copy.Replaces
+	}
+	return r.Point.Time
 }
 
 // parseRecord decodes a stored record. Without one, the cluster with the given ID is the primary of the first timeline.

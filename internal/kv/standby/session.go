@@ -66,10 +66,18 @@ type shared struct {
 	linkUp        bool
 	failedReports int // to the HTTP port, since the last that succeeded
 	question      *question
-	reshapes      []cluster.Reshape
+	arranging     arrangement
 	advanced      time.Time // when it last reached a point, or as a primary logged one
 	caughtUp      time.Time // when it last had applied all of the log that was available
 	recorded      time.Time // when the record got its point
+	// stuckSince is when a problem began that a new copy would resolve, and copyDue is set once it is time for one.
+	stuckSince time.Time
+	copyDue    bool
+	// isAtCopy is set until the standby has advanced from a new copy, and copies counts the times that it has.
+	isAtCopy      bool
+	copies        int
+	backupRequest Request // for a new copy
+	usedSeed      string  // the last snapshot that the primary has held for a new copy
 	// failover is set once a failover is requested. The former primary's lease has ended at leaseEnded.
 	failover   bool
 	leaseEnded time.Time
@@ -79,23 +87,6 @@ type shared struct {
 	refused time.Time
 	// switchoverUntil is the time on the primary's clock until which it may act on a request for a switchover, or 0.
 	switchoverUntil cluster.Millis
-}
-
-// problem is an error with a reason for the status.
-type problem struct {
-	reason  cluster.StandbyReason
-	message string
-}
-
-func (p *problem) Error() string { return p.message }
-
-// mayPass reports whether the problem can end at any moment, without a change to this cluster.
-func (p *problem) mayPass() bool {
-	return p.reason == cluster.StandbyPrimaryUnreachable || p.reason == cluster.StandbyNotAccepted
-}
-
-func problemf(reason cluster.StandbyReason, format string, args ...any) *problem {
-	return &problem{reason, fmt.Sprintf(format, args...)}
 }
 
 func newSession(ctx context.Context, mgr *Manager) *session {
@@ -152,42 +143,22 @@ func (s *session) pause(ctx context.Context, d time.Duration, condition func() b
 	_ = s.await(ctx, condition) // the caller looks at the state again
 }
 
-// setProblem records why replication is stuck, or with nil that it is not.
-func (s *session) setProblem(err error) {
-	p, known := errors.AsType[*problem](err)
-	if err != nil && !known {
-		p = &problem{cluster.StandbyUnavailable, err.Error()}
-	}
-	before := s.view().problem
-	if p != nil && (before == nil || before.reason != p.reason) {
-		s.opts.Logger.Warn("replication between the clusters is interrupted; will retry", "reason", p.reason, "error", p.message)
-	}
-	if p != nil || before != nil {
-		s.update(func() { s.problem = p })
-	}
-}
-
-const (
-	// retryDelay is the delay after a failure. After one that only an administrator can resolve, it is stuckDelay.
-	retryDelay = 250 * time.Millisecond
-	stuckDelay = 5 * time.Second
-)
-
 func (s *session) run() {
 	defer s.tasks.Wait()
 	s.tasks.Go(s.receiveFromBucket)
 	s.tasks.Go((&sender{session: s}).run)
 	s.tasks.Go(s.obeySettings)
+	var delays backoff
 	for s.ctx.Err() == nil {
 		err := s.resume()
 		failover, follow := s.view().failover, s.host.Map().Settings.Follow
 		if s.ctx.Err() != nil || errors.Is(err, errInterrupted) {
 			continue
 		}
-		delay := retryDelay
-		if s.setProblem(err); errors.As(err, new(*problem)) {
-			delay = stuckDelay
+		if s.setProblem(err); s.view().copyDue {
+			continue
 		}
+		delay := delays.after(err, s.view().advanced)
 		for ; delay > 0 && s.view().failover == failover && s.host.Map().Settings.Follow == follow; delay -= retryDelay {
 			s.pause(s.ctx, retryDelay, func() bool { return s.failover != failover })
 		}
@@ -296,7 +267,7 @@ func (s *session) write(ctx context.Context, r record) error {
 		}
 		if s.record, s.loaded = r, true; r.Phase != before.record.Phase {
 			s.problem, s.failover = nil, s.failover && r.role() == cluster.Standby
-			s.fenced, s.switchoverUntil = false, 0
+			s.fenced, s.switchoverUntil, s.copyDue, s.stuckSince = false, 0, false, time.Time{}
 		}
 	})
 	if before.loaded && r.Phase != before.record.Phase {

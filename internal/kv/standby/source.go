@@ -69,7 +69,7 @@ func explainSpool(err error) error {
 		return err
 	}
 	return problemf(cluster.StandbyNotEnoughRoom, "this standby has no disk space for the primary's log up to the next consistent point: "+
-		"check that all nodes of the primary are running and can archive their log, or enlarge the standby's volumes")
+		"check that all nodes of the primary are running and can archive their log, or enlarge the standby's volumes").needsCopy(atOnce)
 }
 
 func unreachable(err error) *problem {
@@ -133,7 +133,7 @@ func (s *source) readArchive(ctx context.Context, timeout time.Duration) (atEnd 
 		s.log.SkipBefore(0)
 	}
 	if atEnd, err = s.log.Read(ctx); err == nil && s.log.CheckGaps(false) != nil {
-		err = problemf(cluster.StandbyTooFarBehind, "the primary's archived log lacks entries that this standby needs: %s", recreate)
+		err = problemf(cluster.StandbyTooFarBehind, "the primary's archived log lacks entries that this standby needs").needsCopy(atOnce)
 	}
 	return atEnd, err
 }
@@ -174,7 +174,7 @@ func (s *source) readDirect(ctx context.Context, wait bool, timeout time.Duratio
 			"power failure with sync: Interval, a rollback or the loss of its quorum: %s", reply.Diverged[0], recreate)
 	case len(reply.Missing) > 0:
 		return false, problemf(cluster.StandbyTooFarBehind, "the primary's nodes no longer have entries of partition %d that this standby "+
-			"needs: also follow its backup location, or %s", reply.Missing[0], recreate)
+			"needs", reply.Missing[0]).needsCopy(atOnce)
 	}
 	for _, object := range reply.Objects {
 		if err := s.log.Add(object); err != nil {

@@ -20,6 +20,8 @@ type stagingHost struct {
 
 func (h stagingHost) MayStage(bytes int64) bool { return bytes <= h.free }
 
+func (stagingHost) HasSpace(int64) bool { return true }
+
 func (h stagingHost) Execute(context.Context, uint32, *command.Call) ([]byte, error) {
 	h.steps <- struct{}{}
 	return []byte("$2\r\n{}\r\n"), nil
@@ -27,7 +29,8 @@ func (h stagingHost) Execute(context.Context, uint32, *command.Call) ([]byte, er
 
 // roundOf returns a round in which each partition has one entry.
 func roundOf(t *testing.T, host Host, partitions uint32, entryBytes int) *staging {
-	s := &staging{session: &session{Manager: NewManager(Options{}), host: host}, target: &Point{}, pending: map[uint32][]pending{}}
+	s := &staging{target: &Point{}, pending: map[uint32][]pending{}}
+	s.session = &session{Manager: NewManager(Options{}), host: host}
 	entry := make([]byte, entryBytes)
 	for p := range partitions {
 		q := new(entryQueue)
@@ -62,14 +65,14 @@ func TestLargeRoundLimitsTheBytesThatAllPartitionsReadAtOnce(t *testing.T) {
 	}
 }
 
-func TestLargeEntryNeedsMemoryForItsCopies(t *testing.T) {
+func TestLargeEntryNeedsMemory(t *testing.T) {
 	t.Parallel()
 	const entryBytes = safeStagingBytes + 1
 	stage := func(free int64) error {
 		return roundOf(t, stagingHost{free: free, steps: make(chan struct{}, 2)}, 1, entryBytes).run(t.Context())
 	}
 	var refusal *problem
-	require.ErrorAs(t, stage(2*entryBytes), &refusal)
+	require.ErrorAs(t, stage(entryBytes/2), &refusal)
 	require.Equal(t, cluster.StandbyNotEnoughRoom, refusal.reason)
-	require.NoError(t, stage(5*entryBytes))
+	require.NoError(t, stage(2*entryBytes))
 }

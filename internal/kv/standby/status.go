@@ -3,9 +3,11 @@ package standby
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
 const (
@@ -15,13 +17,18 @@ const (
 	checkTimeout = 5 * time.Second
 )
 
-const becomingPrimary = "this cluster is becoming the primary"
+const (
+	becomingPrimary = "this cluster is becoming the primary"
+	betweenPoints   = "It had no disk space to keep its last consistent point meanwhile, so it cannot be read or promoted until it has " +
+		"reached the next"
+)
 
 // notice serves callNotice.
 func (s *session) notice(ctx context.Context, _ *struct{}) (*Notice, error) {
 	v, maxLoss := s.view(), s.maxLoss()
 	looked := v.checked || !v.record.exists() || v.record.role() != cluster.Primary || time.Since(s.started) > checkTimeout
 	n := &Notice{Checked: looked && !v.isFencing(), KeepLog: v.expectsDirectReader()}
+	n.Copying = v.report.Copying && time.Since(v.heard) < replaceAfter
 	if v.record.exists() {
 		n.Status = s.status(&v)
 	}
@@ -62,7 +69,8 @@ func (s *session) enforcedMaxLoss(r *record) int {
 func (s *session) status(v *shared) *cluster.StandbyStatus {
 	r := &v.record
 	status := &cluster.StandbyStatus{
-		Role: r.role(), Writable: r.Phase == phasePrimary, Timeline: r.Timeline.Number, Peer: r.peer(s.clusterID), Reshapes: v.reshapes,
+		Role: r.role(), Writable: r.Phase == phasePrimary, Timeline: r.Timeline.Number, Peer: r.peer(s.clusterID),
+		Reshapes: v.arranging.reshapes,
 	}
 	var p *problem
 	switch status.Role {
@@ -73,6 +81,9 @@ func (s *session) status(v *shared) *cluster.StandbyStatus {
 		if p != nil && v.isSwitchoverPending() && (p.reason == cluster.StandbyPrimaryUnreachable || p.reason == cluster.StandbyPrimarySilent) {
 			p = problemf(p.reason, "%s. A switchover has begun, and may complete when the primary returns; if the primary is lost, "+
 				"run 'kvctl standby failover' here", p.message)
+		}
+		if r.isBetweenPoints() {
+			p = cmp.Or(p, problemf(cluster.StandbyStarting, "catching up with the primary's log")).followedBy(betweenPoints)
 		}
 	case cluster.Superseded:
 		fork := r.Timeline.Fork
@@ -111,6 +122,9 @@ func secondsBetween(from cluster.Millis, to time.Time) float64 {
 func (s *session) describePrimary(v *shared, status *cluster.StandbyStatus) *problem {
 	r, silent := &v.record, time.Since(cmp.Or(v.heard, s.started)) > replaceAfter
 	status.MaxLossSeconds = s.enforcedMaxLoss(r)
+	if backlog := s.host.Backlog(); r.Standby != "" && backlog.Bytes > 0 {
+		status.RetainedBytes, status.RetentionBytes = backlog.Bytes, backlog.Limit
+	}
 	if r.Announced && r.Standby == "" && r.Timeline.Failover {
 		status.PeerRole = cluster.Superseded
 	}
@@ -131,7 +145,7 @@ func (s *session) describePrimary(v *shared, status *cluster.StandbyStatus) *pro
 	case r.Standby != "" && silent:
 		status.LagSeconds = secondsBetween(cmp.Or(status.Point, cluster.MillisOf(s.started)), time.Now())
 		return problemf(cluster.StandbySilent, "the standby %s has stopped reporting: check that it is running and can reach this cluster or "+
-			"its backup location", r.Standby)
+			"its backup location%s", r.Standby, describeRetention(status))
 	case status.MaxLossSeconds > 0 && r.Timeline.Start != nil && v.awaitsPredecessor() && !r.Timeline.Failover:
 		return problemf(cluster.StandbyStarting, "with maxLoss, writes are refused until the former primary %s follows", r.Standby)
 	case status.MaxLossSeconds > 0 && !v.leaseUntil.IsZero() && time.Now().After(v.leaseUntil):
@@ -143,9 +157,17 @@ func (s *session) describePrimary(v *shared, status *cluster.StandbyStatus) *pro
 	return v.problem
 }
 
+func describeRetention(status *cluster.StandbyStatus) string {
+	if status.RetentionBytes == 0 {
+		return ""
+	}
+	return fmt.Sprintf(". This cluster keeps %s of log for it, of at most %s on each node", units.Bytes(uint64(status.RetainedBytes)),
+		units.Bytes(uint64(status.RetentionBytes)))
+}
+
 func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *problem {
 	r := &v.record
-	status.Point, status.LagSeconds = r.Point.Time, secondsBetween(r.Point.Time, time.Now())
+	status.Point, status.LagSeconds = r.pointTime(), secondsBetween(r.pointTime(), time.Now())
 	status.MaxLossSeconds, status.Transport, status.PeerRole = r.Point.MaxLossSeconds, v.transport(), cluster.Primary
 	status.SwitchoverSent = v.isSwitchoverPending() || time.Since(s.started) < requestLifetime // an earlier session may have sent it
 	if f, _ := s.follows(); f.Address != "" && f.Location.URL == "" {
@@ -174,13 +196,12 @@ func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *pro
 	case v.failover && time.Now().Before(v.leaseEnded):
 		return problemf(cluster.StandbyPromoting, "waiting %s until maxLoss has stopped the former primary",
 			time.Until(v.leaseEnded).Round(time.Second))
+	case !v.arranging.since.IsZero() && (v.problem == nil || time.Since(v.arranging.since) > silenceTimeout):
+		return v.arranging.problem()
 	case v.problem != nil:
 		return v.problem
 	case v.failover:
 		return problemf(cluster.StandbyPromoting, "reading the rest of the primary's log")
-	case len(v.reshapes) > 0:
-		return problemf(cluster.StandbyReshaping, "following a split or merge of the primary's partitions, which needs the coordinator and "+
-			"all nodes of this cluster")
 	case time.Since(timeOf(status.LastHeard)) <= timeout:
 		return nil
 	case v.caughtUp.Sub(timeOf(status.LastHeard)) <= timeout: // the primary may have sent points that the standby has not got to
@@ -188,6 +209,7 @@ func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *pro
 	case time.Since(s.started) <= timeout:
 		return problemf(cluster.StandbyStarting, "waiting for the next consistent point of the primary")
 	}
-	return problemf(cluster.StandbyPrimarySilent, "no consistent point has arrived since %s: the primary is down, has a partition without "+
-		"a leader, or does not archive its log to the location that this cluster follows", formatTime(status.LastHeard))
+	return problemf(cluster.StandbyPrimarySilent, "no consistent point has arrived since %s: the primary is down, is in a long "+
+		"transaction, has a partition without a leader, or does not archive its log to the location that this cluster follows",
+		formatTime(status.LastHeard))
 }

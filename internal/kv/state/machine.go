@@ -16,7 +16,7 @@ type Machine struct {
 	args       [][]byte // of the command being applied
 	deferred   []Deferred
 	discard    command.Reply // receives the replies that no caller waits for
-	childErr   error         // why replayChild or replayPrimary could not apply an entry
+	childErr   error         // why a nested entry could not be applied
 	primary    *Machine      // applies the batches of a primary cluster; nil until there is one
 	loads      *store.Loads  // nil outside an attempt; see cold.go
 	held       heldResults
@@ -41,6 +41,7 @@ func New(c Config) *Machine {
 		context:    command.Context{Partition: c.Partition, Databases: c.Databases},
 	}
 	m.context.ReplayChild, m.context.ReplayPrimary = m.replayChild, m.replayPrimary
+	m.context.FailReplica = func(err error) { m.childErr = err }
 	return m
 }
 

@@ -18,6 +18,7 @@ type attempt struct {
 	commands    uint64
 	start       uint64 // Store.startRevision
 	metadata    []priorMetadata
+	blocks      []priorBlock
 	idempotency *idempotencyLog // nil until it changes; without its index
 	edited      editedLeaves
 }
@@ -50,6 +51,7 @@ func (s *Store) EndAttempt() (kept bool) {
 	a, l := s.attempt, s.loads
 	s.attempt, s.loads, l.parent = nil, nil, nil
 	a.edited.close()
+	s.blocks.endAttempt(a.blocks, !l.missed)
 	if c := a.incoming.store; c != nil && c.EndAttempt() {
 		c.Reclaim(math.MaxInt) // the copy has no other opportunity
 	}

@@ -33,7 +33,7 @@ func (s *Store) Export(keys [][]byte) []byte {
 	}
 	b.Write(make([]byte, 8)) // no idempotency records
 	b.Write(p.users.encode())
-	p.metadata.writeTo(b)
+	b.Write(make([]byte, 8)) // no metadata
 	_ = b.Flush()
 	return binary.LittleEndian.AppendUint32(out.Bytes(), sum.crc)
 }

@@ -7,6 +7,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
@@ -60,7 +61,9 @@ func (s *Store) CopyMetadata(from *Store, namespaces ...Namespace) {
 
 // MetadataHash returns a hash that is equal for stores with the same metadata, staged values and copy of a child, which change
 // without a new revision. The caller must hold the read lock.
-func (s *Store) MetadataHash() uint64 { return s.metadata.hash() + s.hashStaged() + s.mergeCopy.hash() }
+func (s *Store) MetadataHash() uint64 {
+	return s.metadata.hash() + s.blocks.hash + s.hashStaged() + s.mergeCopy.hash()
+}
 
 // HashNamespaces returns a hash of the entries in the given namespaces. The caller must hold the read lock.
 func (s *Store) HashNamespaces(namespaces ...Namespace) (sum uint64) {
@@ -136,29 +139,39 @@ func (md *metadata) hash() (sum uint64) {
 }
 
 func (md *metadata) hashNamespace(ns Namespace) (sum uint64) {
-	const seed = 0x616e6e6578
 	for name, value := range md.namespaces[ns] {
-		h := wyhash.Mix(wyhash.Sum64([]byte(name), seed)^wyhash.K0, wyhash.Sum64(value, seed)^wyhash.K1)
-		sum += wyhash.Mix(h, uint64(ns)^wyhash.K2)
+		sum += hashEntry(ns, name, value)
 	}
 	return sum
 }
 
-// writeTo writes the metadata section of a snapshot (see snapshot.go). It does not copy the values, which include large commit records.
-func (md *metadata) writeTo(w *bufio.Writer) {
-	w.Write(binary.LittleEndian.AppendUint64(w.AvailableBuffer(), uint64(md.count()))) // w's errors are sticky
-	for ns, m := range md.namespaces {
-		for _, name := range slices.Sorted(maps.Keys(m)) {
-			b := append(w.AvailableBuffer(), byte(ns))
-			b = binary.LittleEndian.AppendUint32(b, uint32(len(name)))
-			b = binary.LittleEndian.AppendUint32(b, uint32(len(m[name])))
-			w.Write(append(b, name...))
-			w.Write(m[name])
-		}
-	}
+func hashEntry(ns Namespace, name string, value []byte) uint64 {
+	const seed = 0x616e6e6578
+	h := wyhash.Mix(wyhash.Sum64([]byte(name), seed)^wyhash.K0, wyhash.Sum64(value, seed)^wyhash.K1)
+	return wyhash.Mix(h, uint64(ns)^wyhash.K2)
 }
 
-func (md *metadata) load(in *checksumReader) error {
+// writeTo writes the metadata section of a snapshot (see snapshot.go). It does not copy the values, which include large commit records.
+func (md *metadata) writeTo(w *bufio.Writer, blocks *blockSet) error {
+	w.Write(binary.LittleEndian.AppendUint64(w.AvailableBuffer(), uint64(md.count()+blocks.len()))) // w's errors are sticky
+	for ns, m := range md.namespaces {
+		for _, name := range slices.Sorted(maps.Keys(m)) {
+			writeEntry(w, Namespace(ns), name, m[name])
+		}
+	}
+	return blocks.writeTo(w)
+}
+
+func writeEntry(w *bufio.Writer, ns Namespace, name string, value []byte) {
+	b := append(w.AvailableBuffer(), byte(ns))
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(name)))
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(value)))
+	w.Write(append(b, name...))
+	w.Write(value)
+}
+
+// load reads the metadata section of a snapshot, and passes its blocks to putBlock.
+func (md *metadata) load(in *checksumReader, putBlock func(name string, data []byte)) error {
 	head, err := in.next(8)
 	if err != nil {
 		return err
@@ -182,7 +195,11 @@ func (md *metadata) load(in *checksumReader) error {
 		if len(value) == 0 {
 			value = []byte{} // nil would delete the entry
 		}
-		md.putCopy(ns, string(b[:name]), value)
+		if name := string(b[:name]); ns == Replication && strings.HasPrefix(name, BlockPrefix) {
+			putBlock(name, value)
+		} else {
+			md.putCopy(ns, name, value)
+		}
 	}
 	return nil
 }

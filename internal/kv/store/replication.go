@@ -24,12 +24,3 @@ func (s *Store) Access() Access {
 
 // SetAccess changes what clients may do. The caller must hold the write lock.
 func (s *Store) SetAccess(a Access) { s.PutMetadata(Replication, accessEntry, []byte{byte(a)}) }
-
-// ReplicationBytes returns the size of the Replication namespace, which is small except for the entries that a standby has staged. The
-// caller must hold the read lock.
-func (s *Store) ReplicationBytes() (size int) {
-	for _, value := range s.metadata.namespaces[Replication] {
-		size += len(value)
-	}
-	return size
-}

@@ -10,6 +10,7 @@ import (
 	"io"
 	"math"
 
+	"github.com/ringkv/ringkv/internal/kv/spool"
 	"github.com/ringkv/ringkv/internal/kv/tree"
 	"github.com/ringkv/ringkv/internal/kv/values"
 )
@@ -25,7 +26,7 @@ var ErrNewerFormat = errors.New("use the kvnode version that wrote it, or a newe
 //
 // The new content is built separately, so both are in memory for a while. The caller must hold the write lock.
 func (s *Store) Restore(r io.Reader) error {
-	fresh, err := load(r, s.tier)
+	fresh, err := load(r, s.tier, s.spool)
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
@@ -55,25 +56,26 @@ func (s *Store) Restore(r io.Reader) error {
 	s.slots, s.splitLeftovers = fresh.slots, splitLeftovers{own: s.splitLeftovers.own}
 	s.seed, s.revision, s.tombstones = fresh.seed, fresh.revision, fresh.tombstones
 	s.idempotency, s.users, s.metadata, s.staged = fresh.idempotency, fresh.users, fresh.metadata, fresh.staged
-	s.mergeCopy = fresh.mergeCopy
+	s.blocks.close()
+	s.mergeCopy, s.blocks = fresh.mergeCopy, fresh.blocks
 	s.expiredKeys, s.evictedKeys, s.evictor, s.startRevision = 0, fresh.evictedKeys, nil, fresh.revision
 	return nil
 }
 
-// load builds a store from a snapshot. t may be nil.
-func load(src io.Reader, t *tier) (_ *Store, err error) {
+// load builds a store from a snapshot. t and blocks may be nil.
+func load(src io.Reader, t *tier, blocks *spool.Spool) (_ *Store, err error) {
 	defer CatchFailure(&err)
 	in, err := openAnySnapshot(src, t != nil)
 	if err != nil {
 		return nil, err
 	}
-	in.tier = t
+	in.tier, in.spool = t, blocks
 	return in.load()
 }
 
 func (in *snapshotReader) load() (*Store, error) {
 	fresh := New(in.seed)
-	fresh.revision = in.revision
+	fresh.revision, fresh.spool = in.revision, in.spool
 	fresh.setTier(in.tier)
 	if err := fresh.loadTombstones(in); err != nil {
 		return nil, err
@@ -81,19 +83,28 @@ func (in *snapshotReader) load() (*Store, error) {
 	if err := in.eachItem(func(it *storedItem) error { return fresh.add(in, it, 0) }); err != nil {
 		return nil, err
 	}
+	if err := in.loadRest(fresh); err != nil {
+		fresh.blocks.close()
+		return nil, err
+	}
+	return fresh, nil
+}
+
+// loadRest loads the sections after the keys, to the end of the snapshot.
+func (in *snapshotReader) loadRest(fresh *Store) error {
 	if in.format > formatWithoutIdempotency {
 		if err := fresh.idempotency.load(in.checksumReader); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if in.format > formatWithoutUsers {
 		if err := fresh.users.load(in.checksumReader); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if in.format > formatWithoutMetadata {
-		if err := fresh.metadata.load(in.checksumReader); err != nil {
-			return nil, err
+		if err := fresh.metadata.load(in.checksumReader, fresh.PutBlock); err != nil {
+			return err
 		}
 	}
 	if in.format >= formatWithStaged {
@@ -102,15 +113,15 @@ func (in *snapshotReader) load() (*Store, error) {
 			return fresh.Stage(key, part, block)
 		})
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if in.format >= formatWithCopy {
 		if err := fresh.mergeCopy.load(in); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return fresh, in.end()
+	return in.end()
 }
 
 // snapshotReader reads a snapshot whose header has been parsed.
@@ -118,8 +129,9 @@ type snapshotReader struct {
 	*checksumReader
 	format, tombstoneCount uint32
 	seed, revision, count  uint64
-	tier                   *tier // for the store that load builds; may be nil
-	isNested               bool  // it is the copy of a child in another snapshot
+	tier                   *tier        // for the store that load builds; may be nil
+	spool                  *spool.Spool // likewise
+	isNested               bool         // it is the copy of a child in another snapshot
 }
 
 // openSnapshot opens a snapshot that contains all its values.
@@ -160,7 +172,7 @@ func (in *snapshotReader) readRest(b *Extras) (err error) {
 		err = b.users.load(in.checksumReader)
 	}
 	if err == nil && in.format > formatWithoutMetadata {
-		err = b.metadata.load(in.checksumReader)
+		err = b.metadata.load(in.checksumReader, func(string, []byte) {})
 	}
 	if err == nil && in.format >= formatWithStaged {
 		err = in.eachStagedBlock(func([]byte, StagedPart, []byte) error { return nil }) // their transactions have not committed

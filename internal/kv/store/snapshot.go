@@ -92,6 +92,7 @@ type Snapshot struct {
 	idempotencyCount int // number of idempotency records
 	users            users
 	metadata         metadata
+	blocks           blockSet
 	staged           stagedValues
 	nodes            frozenNodes
 	collections      [NumKinds]int
@@ -123,6 +124,7 @@ func (s *Store) Snapshot() *Snapshot {
 		idempotencyCount: s.idempotency.count,
 		users:            s.users,
 		metadata:         s.metadata.freeze(),
+		blocks:           s.blocks.clone(),
 		staged:           s.staged.freeze(),
 		nodes:            s.nodes.freeze(),
 
@@ -162,6 +164,7 @@ func (sn *Snapshot) Release() {
 		sn.incoming.store.Release()
 	}
 	sn.tier.release()
+	sn.blocks.close()
 	s := sn.store
 	s.index.snapshots--
 	if s.index.snapshots == 0 {
@@ -216,12 +219,12 @@ func (sn *Snapshot) writeSections(sum *checksumWriter, format uint32) (err error
 		b.Write(sn.users.encode())
 	}
 	if format > formatWithoutMetadata {
-		sn.metadata.writeTo(b)
+		err = sn.metadata.writeTo(b, &sn.blocks)
 	}
 	if format >= formatWithStaged {
 		sn.staged.writeTo(b, sn.treeNodes())
 	}
-	if format >= formatWithCopy {
+	if format >= formatWithCopy && err == nil {
 		err = sn.incoming.writeTo(b, sn)
 	}
 	if err = cmp.Or(err, b.Flush(), sum.err); err != nil {
@@ -269,7 +272,8 @@ func (sn *Snapshot) format() uint32 {
 	switch {
 	case sn.incoming.status != CopyStatus{}:
 		format = formatWithCopy
-	case len(sn.staged) > 0, len(sn.metadata.namespaces[Replication]) > 0: // releases before 0.4.0 would take the namespace for damage
+	case len(sn.staged) > 0, sn.blocks.bytes > 0, len(sn.metadata.namespaces[Replication]) > 0:
+		// Releases before 0.4.0 would take the Replication namespace for damage.
 		format = formatWithStaged
 	case sn.metadata.count() > 0:
 		format = snapshotFormat

@@ -116,7 +116,7 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 		index: s.index.clone(), arena: s.arena.clone(), nodes: s.nodes.clone(), expiry: s.expiry, tombstones: s.tombstones,
 		idempotency: s.idempotency.clone(), garbageTrees: slices.Clone(s.garbageTrees), seed: s.seed,
 		revision: s.revision, startRevision: s.revision, tier: s.tier.clone(), lookups: new(lookupCounts),
-		collections: s.collections, databases: s.databases, slots: s.slots.clone(),
+		collections: s.collections, databases: s.databases, slots: s.slots.clone(), blocks: s.blocks.clone(),
 		splitLeftovers: s.splitLeftovers, // foreign keys left from the previous split
 	}
 	if s.evictor != nil {

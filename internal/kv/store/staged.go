@@ -14,7 +14,7 @@ import (
 
 // A value that is too large for one log entry is staged: it is built block by block in the store's own tree nodes, where no command
 // can see it, and then assigned to its key in constant time. Staged values are replicated state. They exist only while a transaction
-// has locked their key, so splits and backups never meet them.
+// has locked their key or a standby reloads the store, so splits and backups never meet them.
 
 // StagedPart identifies a staged string, or one tree of a staged collection, among those for a key.
 type StagedPart struct {
@@ -81,19 +81,11 @@ func (p StagedPart) accepts(block []byte) bool {
 
 // Unstage assigns a value that was staged for the key from to key. header is Outgoing.Header. The caller must hold the write lock.
 func (s *Store) Unstage(from, key []byte, value uint32, kind Kind, header []byte, expireAt int64) error {
-	parts := s.staged[string(from)]
-	find := func(n int) staged {
-		i := slices.IndexFunc(parts, func(x staged) bool { return x.StagedPart == StagedPart{value, kind, uint8(n)} })
-		if i < 0 {
-			return staged{}
-		}
-		return parts[i]
-	}
 	switch {
 	case kind >= NumKinds || expireAt < 0:
 		return errStagedValue
 	case kind == String:
-		text := find(0).text
+		text := s.Staged(from, value)
 		if length, _ := binary.Uvarint(header); length != uint64(len(text)) || length > maxValueBytes {
 			return errStagedValue
 		}
@@ -101,17 +93,28 @@ func (s *Store) Unstage(from, key []byte, value uint32, kind Kind, header []byte
 	case checkCollection(kind, header) != nil:
 		return errStagedValue
 	default:
-		var c Collection
-		c.decode(header)
-		for n, root := range c.roots() {
-			if c.Trees[n] = find(n).root; c.Trees[n].Count != root.Count || root.Count == 0 {
-				return errStagedValue
-			}
+		c, err := s.stagedCollection(from, value, kind, header)
+		if err != nil {
+			return err
 		}
 		s.Put(key, kind, &c, expireAt)
 	}
 	s.staged.remove(from, value, kind)
 	return nil
+}
+
+// stagedCollection returns the collection that has a well-formed header, and the trees that are staged for a key.
+func (s *Store) stagedCollection(key []byte, value uint32, kind Kind, header []byte) (c Collection, err error) {
+	parts := s.staged[string(key)]
+	c.decode(header)
+	for n, root := range c.roots() {
+		i := slices.IndexFunc(parts, func(x staged) bool { return x.StagedPart == StagedPart{value, kind, uint8(n)} })
+		if i < 0 || parts[i].root.Count != root.Count || root.Count == 0 {
+			return c, errStagedValue
+		}
+		c.Trees[n] = parts[i].root
+	}
+	return c, nil
 }
 
 // Staged returns a staged string, or nil if it does not exist. The caller must hold the read lock.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/spool"
 	"github.com/ringkv/ringkv/internal/kv/wyhash"
 )
 
@@ -55,6 +56,8 @@ type Store struct {
 	idempotency   idempotencyLog
 	users         users
 	metadata      metadata
+	blocks        blockSet
+	spool         *spool.Spool // see UseSpool
 	staged        stagedValues
 	nodes         nodeTable     // tree nodes of large collections
 	garbageTrees  []garbageTree // trees of deleted collections, not yet freed
@@ -239,7 +242,7 @@ func (s *Store) MemoryBytes() int64 {
 	return max(0, s.arena.allocated+s.nodes.bytes()-s.splitLeftovers.bytes-s.splitLeftovers.tableBytes) +
 		s.pinned + s.index.copied + s.index.bytes() +
 		int64(cap(s.arena.chunks))*48 + s.idempotency.memory() + s.history.memory() + int64(len(s.users.encoded)) + s.metadata.bytes +
-		s.slots.memory() + s.evictor.memory(s.index.slots) + s.staged.memory() + s.mergeCopy.memory() + s.usesMemory()
+		s.slots.memory() + s.evictor.memory(s.index.slots) + s.staged.memory() + s.mergeCopy.memory() + s.usesMemory() + s.blocks.memory
 }
 
 // Revision returns a counter that is incremented by every Set, every Delete of an existing key, and every Clear. The

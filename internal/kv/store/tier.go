@@ -124,6 +124,7 @@ func (t *tier) clone() *tier {
 
 // CloseFiles releases the store's files. Its cold values cannot be read afterwards, except through open snapshots. It needs no lock.
 func (s *Store) CloseFiles() {
+	s.blocks.close()
 	if s.tier != nil {
 		s.tier.files.Close()
 		s.tier.writer.Close()

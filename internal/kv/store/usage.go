@@ -27,7 +27,7 @@ type Usage struct {
 // Usage returns the store's memory usage. The caller must hold the read lock.
 func (s *Store) Usage() Usage {
 	u := Usage{
-		Data:        s.Bytes() + 8*int64(s.Len()) + s.metadata.bytes + s.mergeCopy.data(),
+		Data:        s.Bytes() + 8*int64(s.Len()) + s.metadata.bytes + s.blocks.bytes + s.mergeCopy.data(),
 		Garbage:     s.arena.used - s.arena.live + s.pinned + s.index.copied,
 		NextShrink:  s.expiry.earliest,
 		Estimated:   s.splitLeftovers.remain() || s.ShouldPackNodes(),

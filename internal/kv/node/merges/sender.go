@@ -30,6 +30,7 @@ const (
 // the goroutine that owns the child uses a sender.
 type sender struct {
 	config   *Config
+	window   *window
 	child    *replica.Replica
 	parent   uint32
 	isActive atomic.Bool // an attempt has started; any goroutine may read it
@@ -127,6 +128,9 @@ func (s *sender) refuse(why string) {
 func (s *sender) send(request *command.CopyRequest, source replica.MergeSource) {
 	s.inFlight = true
 	mayRefuse := source.Frozen == 0 && len(request.Data) > 0
+	if mayRefuse && s.export != nil {
+		s.window.add(s.config.Runtime.Clock.Monotonic(), command.CommandSize(request.Data))
+	}
 	s.config.send(s.parent, request, mayRefuse, func(reply []byte) {
 		s.config.Replicas.Post(s.child, func() { s.onReply(reply) })
 	})
@@ -147,7 +151,9 @@ func (s *sender) onReply(reply []byte) {
 		}
 		return
 	}
-	s.keepCallsWaiting(status)
+	if s.keepCallsWaiting(status); s.export != nil && source.Frozen == 0 && s.window.isFull() {
+		return
+	}
 	if request := s.next(status, source); request != nil {
 		s.send(request, source)
 	}

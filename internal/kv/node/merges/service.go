@@ -35,6 +35,8 @@ type Config struct {
 	Stalls   *stall.Tracker
 	// NextID returns a number that is unique in the cluster.
 	NextID func() uint64
+	// StandbyConfirmed is as in role.Service.Confirmed.
+	StandbyConfirmed func() (at int64, ok bool)
 	// FragmentBytes is how much of a child's snapshot goes into one entry of the parent. 0 means the default.
 	FragmentBytes int
 }
@@ -43,6 +45,7 @@ type Config struct {
 type Service struct {
 	service.Base
 	config   Config
+	window   window
 	lastTick int64 // monotonic; owned by Tick
 
 	mu      sync.Mutex
@@ -52,7 +55,10 @@ type Service struct {
 // New returns a Service.
 func New(c Config) *Service {
 	c.FragmentBytes = cmp.Or(c.FragmentBytes, maxRequestBytes)
-	return &Service{config: c, senders: map[*replica.Replica]*sender{}}
+	if c.StandbyConfirmed == nil {
+		c.StandbyConfirmed = func() (int64, bool) { return 0, false }
+	}
+	return &Service{config: c, window: window{confirmed: c.StandbyConfirmed}, senders: map[*replica.Replica]*sender{}}
 }
 
 // Tick implements service.Service. It also extends the deadlines of the calls that a local split or merge delays.
@@ -104,7 +110,7 @@ func (s *Service) advanceChild(m *cluster.Map, r *replica.Replica) {
 	s.mu.Lock()
 	x := s.senders[r]
 	if x == nil && split.Merge != 0 {
-		x = &sender{config: &s.config, child: r, parent: split.Parent}
+		x = &sender{config: &s.config, window: &s.window, child: r, parent: split.Parent}
 		s.senders[r] = x
 	}
 	s.mu.Unlock()

@@ -2,6 +2,7 @@ package role
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/replica"
 	"github.com/ringkv/ringkv/internal/kv/spool"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
 )
@@ -17,6 +18,7 @@ const (
 // room decides how much of its primary's data and log a standby can hold.
 type room struct {
 	ledger *capacity.Ledger
+	clock  replica.Clock
 	fs     vfs.FS
 	dir    string
 }
@@ -29,10 +31,15 @@ func (r room) Fits(bytes int64) bool {
 	return r.ledger.MinHeadroom() >= bytes-r.ledger.Usage().Limit/overdraftShare
 }
 
-// MayStage implements standby.Host. It assumes that the other nodes can exceed their limits by as much as this one.
+// MayStage implements standby.Host. A request takes twice its size from the memory budget for clients, so this accepts every write
+// that a node with the same limit and data would.
 func (r room) MayStage(bytes int64) bool {
-	return r.ledger.MinHeadroom() >= bytes+r.ledger.Usage().Limit-r.ledger.Ceiling()
+	limit := r.ledger.Usage().Limit
+	return limit == 0 || 2*bytes <= limit/6+min(max(r.ledger.MinHeadroom(), 0), limit)
 }
+
+// HasSpace implements standby.Host.
+func (r room) HasSpace(bytes int64) bool { return r.ledger.MinStorage(r.clock.Monotonic()) >= bytes }
 
 // NewSpool implements standby.Host.
 func (r room) NewSpool() *spool.Spool {

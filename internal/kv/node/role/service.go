@@ -68,7 +68,7 @@ type Service struct {
 	isStandby atomic.Bool
 	involved  atomic.Bool
 	busyUntil atomic.Int64 // monotonic
-	stalled   int64        // Stalls.Elapsed at the last Tick, which owns it
+	stalled   int64        // Stalls.InCommands at the last Tick, which owns it
 
 	mu        sync.Mutex
 	status    *cluster.StandbyStatus // the last one from the manager; this and the following fields are guarded by mu
@@ -80,7 +80,9 @@ var _ standby.Host = (*Service)(nil)
 
 // New returns the service of a node.
 func New(c Config) *Service {
-	s := &Service{c: c, shipper: &shipper{rt: c.Runtime, replicas: c.Replicas, log: c.Log}, room: room{c.Ledger, c.FS, c.Dir}}
+	s := &Service{
+		c: c, shipper: &shipper{rt: c.Runtime, replicas: c.Replicas, log: c.Log}, room: room{c.Ledger, c.Runtime.Clock, c.FS, c.Dir},
+	}
 	s.permit.start(c.Runtime.Clock, c.Restarted)
 	s.expect(true) // until the replicas or the manager show that there is no standby
 	return s
@@ -95,7 +97,7 @@ func (s *Service) Tick(now int64) {
 	if m == nil {
 		return
 	}
-	if elapsed := s.c.Stalls.Elapsed(stall.AnyPartition); elapsed != s.stalled {
+	if elapsed := s.c.Stalls.InCommands(); elapsed != s.stalled {
 		s.stalled = elapsed
 		s.busyUntil.Store(now + busyFor.Nanoseconds())
 	}
@@ -168,7 +170,9 @@ func (s *Service) Learn(ask func() (*standby.Notice, error)) {
 	s.status, s.askedAt = now, asked.monotonic
 	s.isStandby.Store(now != nil && now.Role != cluster.Primary)
 	s.permit.grant(asked, notice)
-	s.expect(notice.KeepLog)
+	if s.expect(notice.KeepLog); notice.Copying {
+		s.renew()
+	}
 	if s.IsStandby() && !notice.KeepLog && now.Reason != cluster.StandbySwitchingOver { // no cluster reads this one's log any more
 		s.release()
 	}
@@ -207,6 +211,15 @@ func (s *Service) IsWritable() (bool, string) {
 		return false, refusal
 	}
 	return true, ""
+}
+
+// Confirmed returns the monotonic time up to which the standby has confirmed the log. It returns false without maxLoss.
+func (s *Service) Confirmed() (at int64, ok bool) {
+	end, m := s.permit.lease.Load(), s.Map()
+	if end == nil || m == nil {
+		return 0, false
+	}
+	return end.monotonic - (time.Duration(m.Settings.MaxLossSeconds) * time.Second).Nanoseconds(), true
 }
 
 // IsChecking reports whether the node has restarted, and refuses commands until it knows that no standby has taken over.
@@ -294,6 +307,13 @@ func (s *Service) IsInvolved() bool { return s.involved.Load() }
 
 // IsBusy implements standby.Host.
 func (s *Service) IsBusy() bool { return s.c.Runtime.Clock.Monotonic() < s.busyUntil.Load() }
+
+// Backlog implements standby.Host. The log also gives up its backlog for the space that snapshots need.
+func (s *Service) Backlog() wal.Backlog {
+	b := s.c.Log.Backlog()
+	b.Limit = min(b.Limit, max(s.c.Ledger.MinStorage(s.c.Runtime.Clock.Monotonic()), b.Bytes))
+	return b
+}
 
 // StartArchiveRound implements standby.Host.
 func (s *Service) StartArchiveRound() { s.c.StartArchiveRound() }

@@ -149,6 +149,13 @@ func (s *shipper) expect(reader bool) {
 	s.expected = reader
 }
 
+// renew extends the retention for a standby that is not reading the log, but will.
+func (s *shipper) renew() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.askedAt = s.rt.Clock.Monotonic()
+}
+
 // expire ends the retention for a standby that has stopped reading.
 func (s *shipper) expire(now int64) {
 	s.mu.Lock()

@@ -51,39 +51,45 @@ func ReshapeOf(batch command.Batch) Reshape {
 	return Reshape{}
 }
 
-func stagedOf(owner uint32) string { return fmt.Sprintf("%s%08x/", stagedPrefix, owner) }
+func stagedOf(owner uint32) string { return fmt.Sprintf("%s%08x/", store.BlockPrefix, owner) }
 
 // stage stores entries. A partition that does not exist yet inherits its entries from the ancestor in which they are staged.
 func (p *partition) stage(s *Step, block []byte) {
 	if len(block) > 0 {
-		p.Store.PutMetadata(store.Replication, fmt.Sprintf("%s%016x", stagedOf(s.Owner), s.Index), block)
+		p.Store.PutBlock(fmt.Sprintf("%s%016x", stagedOf(s.Owner), s.Index), block)
 	}
 	if s.Hold {
 		p.Store.SetAccess(store.Advancing)
 	}
 }
 
-// release lets reads continue, and drops the staged blocks whose names match.
-func (p *partition) release(drop func(name string) bool) {
-	for name := range p.Store.AllMetadata(store.Replication) {
-		if strings.HasPrefix(name, stagedPrefix) && drop(name) {
-			p.Store.PutMetadata(store.Replication, name, nil)
+// release drops the staged blocks whose names match, and lets reads continue unless the step holds them.
+func (p *partition) release(s *Step, drop func(name string) bool) {
+	for name := range p.Store.BlockNames(store.BlockPrefix) {
+		if drop(name) {
+			p.Store.PutBlock(name, nil)
 		}
 	}
-	p.Store.SetAccess(store.Following)
+	if !s.Hold {
+		p.Store.SetAccess(store.Following)
+	}
 }
+
+func (p *partition) discard(s *Step) { p.release(s, func(string) bool { return true }) }
 
 func (p *partition) apply(s *Step) (refusal string) {
 	if p.Store.Splits() == store.Frozen {
 		return ""
 	}
 	own, executed := stagedOf(p.Partition), 0
-	for name, block := range p.Store.AllMetadata(store.Replication) {
-		if !strings.HasPrefix(name, own) {
-			continue
-		}
+	for name := range p.Store.BlockNames(own) {
 		if p.progress.More = executed >= BlockBytes; p.progress.More {
 			return ""
+		}
+		block, err := p.Store.Block(name)
+		if err != nil {
+			p.FailReplica(err)
+			return "ERR " + err.Error()
 		}
 		complete, err := p.applyBlock(s, block)
 		if err != nil {
@@ -93,10 +99,10 @@ func (p *partition) apply(s *Step) (refusal string) {
 			break
 		}
 		executed += len(block)
-		p.Store.PutMetadata(store.Replication, name, nil)
+		p.Store.PutBlock(name, nil)
 	}
 	if !p.progress.More && p.progress.Next == (Reshape{}) {
-		p.release(func(name string) bool { return !strings.HasPrefix(name, own) }) // all children have inherited theirs
+		p.release(s, func(name string) bool { return !strings.HasPrefix(name, own) }) // all children have inherited theirs
 	}
 	return ""
 }
@@ -117,20 +123,27 @@ func (p *partition) applyBlock(s *Step, block []byte) (complete bool, err error)
 		if p.progress.More = s.Pause != 0 && index > s.Pause; p.progress.More {
 			return false, nil
 		}
-		batch, err := command.DecodeBatch(payload)
-		if err != nil {
-			return false, err
-		}
-		if ReshapeOf(batch) != (Reshape{}) {
-			if !p.reshape(s, index, batch) {
-				return false, nil
-			}
-		} else if err := p.ReplayPrimary(batch); err != nil {
+		if done, err := p.applyEntry(s, index, payload); !done || err != nil {
 			return false, err
 		}
 		p.state.Index = index
 	}
 	return true, nil
+}
+
+// applyEntry executes an entry, and reports whether the step can continue after it.
+func (p *partition) applyEntry(s *Step, index uint64, payload []byte) (done bool, err error) {
+	if isPiece(index, payload) {
+		return true, p.Store.Reload(payload[1:])
+	}
+	batch, err := command.DecodeBatch(payload)
+	if err != nil {
+		return false, err
+	}
+	if ReshapeOf(batch) != (Reshape{}) {
+		return p.reshape(s, index, batch), nil
+	}
+	return true, p.ReplayPrimary(batch)
 }
 
 // reshape handles an entry that changes the slots, and reports whether the step can continue after it. The replica makes the change

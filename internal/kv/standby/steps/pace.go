@@ -2,7 +2,6 @@ package steps
 
 import (
 	"encoding/json"
-	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/store"
@@ -28,10 +27,8 @@ func pace(st *store.Store, args [][]byte) (paced [][]byte, invalidates bool) {
 func pauseOf(st *store.Store, s *Step) uint64 {
 	own, applied := stagedOf(s.Partition), loadState(st, s.Partition).Index
 	cold, executed := 0, 0
-	for name, block := range st.AllMetadata(store.Replication) {
-		if !strings.HasPrefix(name, own) {
-			continue
-		}
+	for name := range st.BlockNames(own) {
+		block, _ := st.Block(name) // the step reports a failure
 		for index, payload, rest, ok := NextEntry(block); ok && index <= s.Index; index, payload, rest, ok = NextEntry(rest) {
 			if index <= applied {
 				continue
@@ -51,7 +48,7 @@ func pauseOf(st *store.Store, s *Step) uint64 {
 func coldBytes(st *store.Store, payload []byte) (bytes int) {
 	batch, err := command.DecodeBatch(payload)
 	if err != nil {
-		return 0 // the step reports it
+		return 0 // it is a piece of a copy, or the step reports it
 	}
 	batch.RequestIDs()
 	batch.GrowthLimit()

@@ -8,9 +8,8 @@ import (
 
 // The entries of the store.Replication namespace.
 const (
-	stateEntry   = "partition"
-	recordEntry  = "cluster"
-	stagedPrefix = "log/"
+	stateEntry  = "partition"
+	recordEntry = "cluster"
 )
 
 // state is a partition's part in replication. Its JSON tags are part of the stored format.

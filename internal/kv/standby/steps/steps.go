@@ -5,7 +5,7 @@
 //	access             the store.Access
 //	partition          the partition's state, as JSON
 //	cluster            the record of package standby, in partition 0
-//	log/OWNER/LAST     staged entries of the primary's partition OWNER, up to the index LAST
+//	log/OWNER/LAST     staged entries of the primary's partition OWNER, up to the index LAST, as a block of the store
 //
 // Every step is idempotent, and carries the version of the record from which it follows. A partition refuses versions below the
 // highest that it has seen, so neither a delayed step nor a deposed manager can undo anything.
@@ -13,6 +13,7 @@ package steps
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 
 	"github.com/ringkv/ringkv/internal/kv/command"
@@ -31,9 +32,10 @@ const (
 	Point Op = "point"
 	// Stage stores the data, which holds entries of the partition Owner up to Index. With Hold, reads begin to wait.
 	Stage Op = "stage"
-	// Apply executes some staged entries up to Index. When all are executed, reads continue.
+	// Apply executes some staged entries up to Index. When all are executed, reads continue, except with Hold.
 	Apply Op = "apply"
-	// Discard drops the staged entries, and lets reads continue.
+	// Discard drops the staged entries, and lets reads continue, except with Hold. Index, if set, ends a copy: the partition is at
+	// that entry of the primary's log.
 	Discard Op = "discard"
 	// Fence makes the partition refuse clients.
 	Fence Op = "fence"
@@ -167,9 +169,10 @@ func (p *partition) take(s *Step, data []byte) (refusal string) {
 	case s.Op == Apply && following:
 		return p.apply(s)
 	case s.Op == Discard && following:
-		p.release(func(string) bool { return true })
+		p.discard(s)
+		p.state.Index = cmp.Or(s.Index, p.state.Index)
 	case s.Op == Fence:
-		p.release(func(string) bool { return true })
+		p.discard(s)
 		st.SetAccess(store.Fenced)
 	case s.Op == Follow && st.Access() != store.Writable:
 		if p.enter(s.Timeline) {
@@ -200,6 +203,6 @@ func (p *partition) open(s *Step) {
 			p.Store.StartAtRevision(s.Revision)
 		}
 	}
-	p.release(func(string) bool { return true })
+	p.discard(s)
 	p.Store.SetAccess(store.Writable)
 }
