@@ -45,6 +45,11 @@ type KVClusterSpec struct {
 	// +optional
 	Stopped bool `json:"stopped,omitempty"`
 
+	// If true, the volumes are a copy for a recovery drill. The cluster serves its clients, but never
+	// writes to the backup location or contacts a primary or standby, even if the original is down.
+	// +optional
+	Drill bool `json:"drill,omitempty"`
+
 	// Number of replicas of each key. Must not exceed `nodes`. A write is acknowledged once a majority
 	// of replicas have it on disk. When this field changes, replicas are added or removed in the
 	// background.

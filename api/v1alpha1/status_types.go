@@ -255,4 +255,7 @@ const (
 	// ConditionDatabasesIgnored is present while spec.databases has no effect, because it has never
 	// matched the layout of the existing data.
 	ConditionDatabasesIgnored = "DatabasesIgnored"
+	// ConditionHoldsBack is present while the cluster keeps away from its backup location and its
+	// primary or standby, because it may run on a copy of another cluster's volumes.
+	ConditionHoldsBack = "HoldsBack"
 )

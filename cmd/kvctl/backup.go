@@ -112,6 +112,9 @@ The retention policy applies to on-demand backups as it does to scheduled ones.`
 	wait := waitFlag(cmd)
 	out := outputFlag(cmd, "json", "yaml")
 	cmd.RunE = s.withBackups(out, func(b *backupRun, _ []string) error {
+		if err := b.awaitOriginCheck(); err != nil {
+			return err
+		}
 		p, err := b.StartBackup(cmd.Context(), cluster.StartBackup{ClusterID: b.id, Name: *name})
 		if err != nil {
 			return err

@@ -25,6 +25,7 @@ func newLocalCommand(dir *string) *cobra.Command {
 		follows followFlags
 		out     *enumFlag
 		tiering bool
+		drill   bool
 		memory  string
 	)
 	cmd := &cobra.Command{
@@ -59,6 +60,9 @@ removenode and setreplica.`),
 			if options.NodeFlags, err = withMemoryFlags(options.NodeFlags, memory, tiering); err != nil {
 				return err
 			}
+			if drill {
+				options.NodeFlags = append(options.NodeFlags, "--drill")
+			}
 			if options.Backups, err = backups.backups(cmd.Flags()); err != nil {
 				return usageError{err}
 			}
@@ -92,6 +96,8 @@ removenode and setreplica.`),
 	flags.StringVar(&binary, "kvnode", "", "path of the kvnode binary (default: next to kvctl, then in PATH, then kvctl itself)")
 	flags.StringVar(&memory, "memory-limit", "", "maximum memory for the data of each node, such as 256Mi (default: no limit)")
 	flags.BoolVar(&tiering, "tiering", false, "keep cold values on disk, so that the data may exceed --memory-limit")
+	flags.BoolVar(&drill, "drill", false,
+		"--dir is a copy for a recovery drill: never write to the backup location, or contact a primary or standby")
 	flags.StringArrayVar(&options.NodeFlags, "node-flag", nil,
 		"flag to pass to every kvnode, such as --node-flag=--log-level=debug; can be repeated")
 	flags.BoolVarP(&verbose, "verbose", "v", false, "log the coordinator's actions")

@@ -62,7 +62,8 @@ type fakeKube struct {
 	users        *access.Users             // the nodes' user list
 	maps         map[string]cluster.Settings
 	backups      fakeBackups
-	imageFormats map[string]int // the format of each image, if not batchFormat
+	origin       *cluster.OriginStatus // of every node
+	imageFormats map[string]int        // the format of each image, if not batchFormat
 	memoryFull   bool
 	evicts       bool // the nodes have an eviction policy
 	batchFormat  int  // minimum format that the nodes report

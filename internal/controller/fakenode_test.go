@@ -74,7 +74,7 @@ func (n *fakeNode) Status(ctx context.Context) (*cluster.NodeStatus, error) {
 		return nil, err
 	}
 	n.kube.withNodeState(func(k *fakeKube) {
-		s.UsersRevision, s.Standby = k.users.Revision(), k.standby
+		s.UsersRevision, s.Standby, s.Origin = k.users.Revision(), k.standby, k.origin
 		if spec := k.nodes[n.pod]; len(spec.Containers) > 0 && spec.Containers[0].Image != oldImage {
 			s.BackupFormat, s.BatchFormat = 1, cmp.Or(k.imageFormats[spec.Containers[0].Image], max(s.BatchFormat, k.batchFormat))
 		}

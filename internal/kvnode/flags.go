@@ -46,6 +46,7 @@ type flags struct {
 	followCredentials   string
 	followLogin         string
 	awaitRestore        bool
+	drill               bool
 	requireLogin        bool
 	extraPasswordFile   string
 	metricsLogin        bool
@@ -122,6 +123,8 @@ func (f *flags) register(s *pflag.FlagSet) {
 	s.StringVar(&f.backupCredentials, "backup-credentials", "",
 		"directory with the credentials for the backup bucket, one file per key as in a mounted Secret; reloaded when they change "+
 			"(default: from the environment, the pod's workload identity or the instance role)")
+	s.BoolVar(&f.drill, "drill", false, "the data directory is a copy for a recovery drill: never write to the backup location, contact "+
+		"a primary or standby, or connect to nodes without this flag")
 	s.StringVar(&f.restoreCredentials, "restore-credentials", "",
 		"directory with the credentials for the bucket that a new cluster is restored from")
 	s.StringVar(&f.followCredentials, "follow-credentials", "",

@@ -28,6 +28,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/kv/node/origin"
 	"github.com/ringkv/ringkv/internal/kv/resp"
 	"github.com/ringkv/ringkv/internal/kv/server"
 	"github.com/ringkv/ringkv/internal/kv/vfs"
@@ -168,6 +169,7 @@ func run(ctx context.Context, f *flags) error {
 		RequirePeerTLS: f.peers.require, RequireLogin: f.requireLogin, ExtraPassword: passwordReader(f.extraPasswordFile),
 		OpenBackups: locationOpener(f.backupCredentials), OpenRestore: locationOpener(f.restoreCredentials),
 		OpenFollow: locationOpener(cmp.Or(f.followCredentials, f.backupCredentials)), FollowLogin: f.followLogin,
+		Locate: origin.Locate, Drill: f.drill,
 	}
 	secure.configure(&options)
 	n, err := openNode(ctx, options, f.volumeLockTimeout(), logger)

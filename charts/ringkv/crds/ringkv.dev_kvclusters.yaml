@@ -346,6 +346,11 @@ spec:
                 - Spread
                 - Whole
                 type: string
+              drill:
+                description: |-
+                  If true, the volumes are a copy for a recovery drill. The cluster serves its clients, but never
+                  writes to the backup location or contacts a primary or standby, even if the original is down.
+                type: boolean
               eviction:
                 description: |-
                   Which keys are deleted when memory is full. Changes take effect immediately. By default, no key is

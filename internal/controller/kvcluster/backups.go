@@ -185,6 +185,10 @@ func (in conditionInput) backedUp() condition.Value {
 	}
 	last := newestComplete(b.status)
 	switch p := b.status.Problem; {
+	case p != nil && p.Reason == cluster.BackupDrill:
+		return condition.Unknown(string(p.Reason), "a drill takes no backups")
+	case p != nil && p.Reason.IsHold():
+		return condition.False(string(p.Reason), "this cluster takes no backups: see the condition %s", v1alpha1.ConditionHoldsBack)
 	case p != nil && last != nil:
 		return condition.False(string(p.Reason), "%s. The newest complete backup was taken at %s", p.Message, formatTime(last.Taken))
 	case p != nil:

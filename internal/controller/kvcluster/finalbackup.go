@@ -54,6 +54,8 @@ func (r *Reconciler) ensureFinalBackup(ctx context.Context, s *scope, record *co
 		failure = "the cluster has not started on its volumes"
 	case s.isStandby():
 		failure = "the cluster is not the primary"
+	case s.isCopy():
+		failure = "the cluster runs on a copy of the volumes"
 	case s.liveReplicas() == 0:
 		failure = "the cluster is stopped"
 	}

@@ -20,7 +20,11 @@ func (r *Reconciler) reconcilePaused(ctx context.Context, s *scope) error {
 	runner := r.runners.getOrStart(s.kvc)
 	runner.nodes.Publish(s.newNodeClient(runner))
 	s.heldImage = s.oldStatus.Image
-	err := errors.Join(r.generateCertificate(ctx, s), r.announceClientTLS(ctx, s), r.observeBackups(ctx, s), r.checkPlacement(ctx, s))
+	err := errors.Join(r.declareOrigin(ctx, s),
+		r.generateCertificate(ctx, s), r.announceClientTLS(ctx, s), r.observeBackups(ctx, s), r.checkPlacement(ctx, s))
+	if s.hold() != nil {
+		s.requeueAfter = min(s.requeueAfter, holdPollInterval)
+	}
 	if s.budget != nil && s.wanted() > 1 {
 		err = errors.Join(err, r.applyBudget(ctx, s))
 	}

@@ -123,6 +123,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 	var failures []error
 	for _, p := range []phase{
 		r.explainMissingPods,
+		r.declareOrigin,         // whether the volumes are a copy
 		r.markBeforeShrinking,   // volumes of departed nodes
 		r.applyExternalServices, // one per pod, with spec.externalAccess
 		r.generateCertificate,   // with spec.tls.generate
@@ -201,6 +202,9 @@ func (r *Reconciler) chooseRequeue(_ context.Context, s *scope) error {
 	}
 	if status := s.standby(); status != nil && (status.Role != cluster.Primary || status.HasLag()) {
 		s.requeueAfter = min(s.requeueAfter, standbyPollInterval)
+	}
+	if s.hold() != nil {
+		s.requeueAfter = min(s.requeueAfter, holdPollInterval)
 	}
 	s.requeueAfter = kubeutil.Sooner(s.requeueAfter, s.routing.remaining)
 	s.requeueAfter = kubeutil.Sooner(s.requeueAfter, s.warmUp.remaining)

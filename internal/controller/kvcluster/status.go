@@ -93,6 +93,7 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	s.reportEarlierBackups(&next.Conditions, now)
 	next.Restore = s.restoreStatus(r.runners.get(s.key()), now.Time)
 	s.reportStandby(&next, now)
+	s.reportHold(&next.Conditions, now)
 	if s.passwords.known {
 		s.setNotice(&next.Conditions, v1alpha1.ConditionPasswordsDiffer, s.passwordsDiffer(), now)
 	}

@@ -19,6 +19,10 @@ import (
 // AnnotationIgnoreEarlierBackups set to "true" on a KVCluster removes the condition EarlierBackups.
 const AnnotationIgnoreEarlierBackups = "ringkv.dev/ignore-earlier-backups"
 
+// AnnotationTakeOver on a KVCluster that runs on copied volumes makes it replace its original. The value must be the KVCluster's UID, so
+// that a copy does not inherit the request. The operator removes it once the nodes have it.
+const AnnotationTakeOver = "ringkv.dev/take-over"
+
 // BackupMounts is what pods mount to reach a backup location. It is empty if they need nothing, as with workload
 // identity.
 type BackupMounts struct {

@@ -54,6 +54,8 @@ type Options struct {
 	// CheckPrimary, if not nil, returns an error if the backup location shows that a standby has taken over, which IsStandby may not
 	// report yet.
 	CheckPrimary func(context.Context, bucket.Bucket) error
+	// Hold, if not nil, returns why the cluster must leave its backup location alone, as a copy of the volumes must, or nil.
+	Hold func() *cluster.BackupProblem
 	// LogDelay, if not nil, returns why a node is late in archiving its log, or nil.
 	LogDelay func() *cluster.BackupProblem
 	// FindPrimary serves the requests with cluster.RestoreRequest.Standby.
@@ -144,6 +146,13 @@ func backupsEnabled(m *cluster.Map) bool {
 func (mgr *Manager) isStandby() bool { return mgr.opts.IsStandby != nil && mgr.opts.IsStandby() }
 func (mgr *Manager) knowsRole() bool { return mgr.opts.KnowsRole == nil || mgr.opts.KnowsRole() }
 
+func (mgr *Manager) hold() *cluster.BackupProblem {
+	if mgr.opts.Hold == nil {
+		return nil
+	}
+	return mgr.opts.Hold()
+}
+
 func (mgr *Manager) logDelay() *cluster.BackupProblem {
 	if mgr.opts.LogDelay == nil {
 		return nil
@@ -167,7 +176,7 @@ func (mgr *Manager) confirmPrimary(ctx context.Context, location bucket.Bucket) 
 // enabled and this node is responsible for them.
 func (mgr *Manager) syncActive() *activeManager {
 	m, managerID := mgr.opts.Host.Cluster()
-	if !backupsEnabled(m) || managerID != mgr.opts.Host.ID() || !mgr.knowsRole() || mgr.isStandby() {
+	if !backupsEnabled(m) || managerID != mgr.opts.Host.ID() || !mgr.knowsRole() || mgr.isStandby() || mgr.hold() != nil {
 		mgr.deactivate()
 		return nil
 	}

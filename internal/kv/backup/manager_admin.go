@@ -129,6 +129,9 @@ func (a LocalAdmin) requireActive() (*activeManager, error) {
 	case a.isStandby():
 		return nil, errStandby
 	}
+	if hold := a.hold(); hold != nil {
+		return nil, hold
+	}
 	if m.Restore != nil && !m.Restore.Finished {
 		return nil, fmt.Errorf("this cluster is still being restored: try again when the restore has finished: %w", cluster.ErrConflict)
 	}
@@ -148,6 +151,10 @@ func (a LocalAdmin) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, 
 	o, err := a.requireActive()
 	if errors.Is(err, errNoLocation) || errors.Is(err, errStandby) {
 		return &cluster.BackupsStatus{}, nil
+	}
+	if hold, ok := errors.AsType[*cluster.BackupProblem](err); ok {
+		m, _ := a.opts.Host.Cluster()
+		return &cluster.BackupsStatus{Settings: m.Settings.Backups, Problem: hold}, nil
 	}
 	if err != nil {
 		return nil, err

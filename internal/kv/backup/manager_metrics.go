@@ -65,7 +65,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	c.mgr.counts.mu.Unlock()
 	enabled := 0.0
-	if m, _ := c.mgr.opts.Host.Cluster(); backupsEnabled(m) && !c.mgr.isStandby() {
+	if m, _ := c.mgr.opts.Host.Cluster(); backupsEnabled(m) && !c.mgr.isStandby() && c.mgr.hold() == nil {
 		enabled = 1
 	}
 	ch <- prometheus.MustNewConstMetric(descEnabled, prometheus.GaugeValue, enabled)

@@ -100,7 +100,7 @@ func deleteWithData(ctx context.Context, b bucket.Bucket, clusterID string, name
 	if oldestKept == 0 {
 		var rest []string
 		err := b.List(ctx, clusterID+"/", func(o bucket.Object) error {
-			if o.Name == summaryName(clusterID) || strings.HasPrefix(o.Name, layersDir(clusterID)) ||
+			if o.Name == summaryName(clusterID) || o.Name == ownerName(clusterID) || strings.HasPrefix(o.Name, layersDir(clusterID)) ||
 				strings.HasPrefix(o.Name, rollbackDir(clusterID)) {
 				rest = append(rest, o.Name)
 			}

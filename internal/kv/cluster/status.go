@@ -80,6 +80,8 @@ type NodeStatus struct {
 	Standby *StandbyStatus `json:"standby,omitempty"`
 	// Clock is the state of the node's time.
 	Clock ClockStatus `json:"clock,omitzero"`
+	// Origin is nil from releases up to 0.4.0.
+	Origin *OriginStatus `json:"origin,omitempty"`
 	// Unreachable lists the members that the node is not connected with, sorted by ID.
 	Unreachable []UnreachablePeer `json:"unreachable,omitempty"`
 	// Problems are human-readable descriptions of faults, such as a full disk (see DiskFullPrefix) or a corrupt log.

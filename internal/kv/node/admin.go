@@ -53,6 +53,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	}
 	s.Clock = n.time.Status()
 	s.Problems = append(s.Problems, walltime.Problems(s.Clock)...)
+	s.Origin, s.Problems = n.origin.Status(), append(s.Problems, n.duplicateProblems()...)
 	var outdated []cluster.ReplicaStatus
 	for _, r := range n.replicas.All() {
 		rs := r.Status()

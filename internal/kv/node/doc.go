@@ -19,6 +19,7 @@
 //	watches    keeps the history of changes that watches read
 //	tiering    moves cold values to the volume
 //	role       replicates to a standby cluster, and fences a former primary
+//	origin     keeps a copy of the volumes from acting for its original
 //	keystats   hot keys and load
 //	stall      keeps a long command from causing elections and timeouts
 //

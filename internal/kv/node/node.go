@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
 	"github.com/ringkv/ringkv/internal/kv/node/keystats"
+	"github.com/ringkv/ringkv/internal/kv/node/origin"
 	"github.com/ringkv/ringkv/internal/kv/node/primary"
 	"github.com/ringkv/ringkv/internal/kv/node/pubsub"
 	"github.com/ringkv/ringkv/internal/kv/node/role"
@@ -102,6 +103,10 @@ type Options struct {
 	// standby.Access.Login.
 	OpenFollow  func(cluster.BackupLocation) (bucket.Bucket, error)
 	FollowLogin string
+	// Locate, if not nil, returns the place of the data directory; see origin.Locate. Drill makes the node hold back, and keeps it from
+	// connecting to nodes without that option.
+	Locate func(dir string) origin.Place
+	Drill  bool
 	// Shards is the number of shards. The default is one per two CPUs, which leaves the rest for connections, the log
 	// and peers.
 	Shards int
@@ -152,6 +157,7 @@ type Node struct {
 	archiver      *backups.Archiver
 	restorer      *backups.Restorer
 	role          *role.Service
+	origin        *origin.Service
 	stalls        *stall.Tracker
 	keyStats      *keystats.Stats
 	primary       *primary.Service

@@ -139,6 +139,7 @@ func (n *Node) open(random *rand.Rand) error {
 	peers := transport.Config{
 		IsAbandoned: n.fence.excludes, OnAbandoned: n.fence.abandonSelf,
 		Self: n.id, ClusterID: func() string { return n.router.ClusterID() },
+		Address: n.presentedAddress(m), Drill: n.opts.Drill,
 		Handler: n, Logger: n.logger, TLS: n.opts.DialTLS, RequireTLS: n.RequiresPeerTLS,
 		LongReply: func(id uint64, size int) transport.ReplyReader { return n.mux.ReplyReader(id, size) },
 	}
@@ -150,7 +151,7 @@ func (n *Node) open(random *rand.Rand) error {
 	for range n.opts.Shards {
 		n.replicas.shards = append(n.replicas.shards, newShard(n))
 	}
-	n.wire(random)
+	n.wire(random, m)
 	if m != nil {
 		n.users.Expect(m)
 	}

@@ -25,8 +25,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/topology"
 )
 
-// wire creates the node's services. The log and the transport must be open.
-func (n *Node) wire(random *rand.Rand) {
+// wire creates the node's services. The log and the transport must be open. stored is the map on the volume, or nil.
+func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	n.mux = peer.NewMux(n.transport, random.Uint64())
 	n.peers = &peerSet{rt: n.rt, transport: n.transport, mux: n.mux, departed: map[cluster.NodeID]departedPeer{}}
 	n.mux.HandleNotice(peer.CapacityReport, n.admission.receive)
@@ -50,13 +50,14 @@ func (n *Node) wire(random *rand.Rand) {
 		RequireLogin: n.opts.RequireLogin, HasChangedPrimary: func() bool { return n.role.HasChangedPrimary() },
 		ExtraPassword: n.opts.ExtraPassword,
 	})
+	n.origin = n.newOrigin(stored)
 	backupConfig := backups.Config{
-		Runtime: n.rt, Router: n.router, Replicas: n.replicas, Memory: n.admission.ledger, Open: n.opts.OpenBackups, NewPacer: n.newPacer,
+		Runtime: n.rt, Router: n.router, Replicas: n.replicas, Memory: n.admission.ledger, NewPacer: n.newPacer,
 		Tiered: n.opts.Tiering, IsSuperseded: func() bool { return n.role.IsSuperseded() },
-		HasStandby: func() bool { return n.role.IsInvolved() },
+		HasStandby: func() bool { return n.role.IsInvolved() }, Open: n.origin.Guard(n.opts.OpenBackups),
 	}
 	n.snapshots = backups.NewSnapshots(backupConfig)
-	n.archiver = backups.NewArchiver(backupConfig, n.mux, n.log, n.opts.Version)
+	n.archiver = backups.NewArchiver(backupConfig, n.mux, n.log, n.opts.Version, n.origin.Hold)
 	n.restorer = backups.NewRestorer(backups.RestoreConfig{
 		Eviction: n.eviction.defaults, EvictionThreshold: n.admission.ledger.EvictionThreshold,
 		Runtime: n.rt, Memory: n.admission.ledger, FS: n.fs, Dir: n.dir, Log: n.log, Open: n.opts.OpenRestore, Join: n.joinRestored,
@@ -100,6 +101,7 @@ func (n *Node) wire(random *rand.Rand) {
 			FragmentBytes: n.opts.MergeFragmentBytes,
 		}),
 		service.Periodic(n.manageSpace),
+		n.origin,
 		n.snapshots,
 		n.archiver,
 		n.peers,

@@ -17,7 +17,8 @@ import (
 // newBackupManager returns the node's backup manager, which is active only while this node is responsible for backups.
 func newBackupManager(n *node.Node, o *Options) *backup.Manager {
 	return backup.NewManager(backup.Options{
-		Host: n.Backups(), OpenBackups: o.Node.OpenBackups, OpenRestore: o.Node.OpenRestore, Logger: o.Logger, Version: o.Node.Version,
+		Host: n.Backups(), OpenRestore: o.Node.OpenRestore, Logger: o.Logger, Version: o.Node.Version,
+		OpenBackups: n.Origin().Guard(o.Node.OpenBackups), Hold: n.Origin().Hold,
 		IsStandby: n.IsStandby, KnowsRole: n.Role().HasChecked, LogDelay: n.Archiver().Delay,
 		Now: func() time.Time { return time.UnixMilli(n.Time().WallMillis()) },
 		CheckPrimary: func(ctx context.Context, location bucket.Bucket) error {
@@ -28,7 +29,7 @@ func newBackupManager(n *node.Node, o *Options) *backup.Manager {
 			return standby.CheckNotReplaced(ctx, location, n.Role().Map().ClusterID, status.Timeline)
 		},
 		FindPrimary: func(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
-			return standby.Find(ctx, o.Node.StandbyAccess(), r)
+			return standby.Find(ctx, n.Origin().Access(), r)
 		},
 		Dial: func(clusterID string, m *cluster.Member) backup.Remote {
 			return PeerDialer(n, o.Node).Dial(clusterID, m)

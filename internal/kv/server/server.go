@@ -53,6 +53,7 @@ func New(n *node.Node, o Options) *Server {
 	s.Peer.Handle("/peer/", n.Transport().Handler())
 	s.Peer.Handle("/admin/", admin.NewHandler(n))
 	admin.ServeTime(s.Peer, n.Time())
+	admin.ServeOrigin(s.Peer, n.Origin())
 	serveBackups(s.Peer, n, s.Backups)
 	s.Standby = newStandbyManager(n, s.Backups, &o)
 	admin.ServeStandby(s.Peer, n.Backups(), s.Standby)
@@ -80,5 +81,8 @@ func New(n *node.Node, o Options) *Server {
 
 // PeerDialer returns the dialer for calls from n, which was opened with o, to the peer ports of other members.
 func PeerDialer(n *node.Node, o *node.Options) admin.PeerDialer {
-	return admin.PeerDialer{Address: n.Transport().Address, TLS: o.DialTLS, AllowsPlain: func() bool { return !n.RequiresPeerTLS() }}
+	return admin.PeerDialer{
+		Address: n.Transport().Address, TLS: o.DialTLS, AllowsPlain: func() bool { return !n.RequiresPeerTLS() },
+		MayCall: func(id cluster.NodeID) bool { return n.Origin().IsWhereItWas() || n.Transport().Linked(id) },
+	}
 }

@@ -20,7 +20,7 @@ func (ch *checker) checkBackups() {
 	}
 	s := ch.o.Backups
 	switch {
-	case s == nil:
+	case s == nil, s.Problem != nil && s.Problem.Reason.IsHold(): // see checkOrigin
 		return
 	case s.Settings.Location.URL == "":
 		if ch.isRemotelyReachable() { // not just a local trial cluster

@@ -93,6 +93,11 @@ var advice = map[string]string{
 	"PromoteSet":   "remove spec.promote from the new standby",
 	"DataFound":    "use a different name for the KVCluster, or delete the earlier one's data: " + startOverPage,
 
+	// The cluster may run on a copy of the volumes.
+	"CheckingOriginal": "",
+	"CopyOfVolumes":    "if this is a drill, see ringkv's docs/operate/drill.md; if it replaces the original: PROGRAM takeover",
+	"Drill":            "",
+
 	// Transitional or requested states.
 	"WaitingForNodes":      "",
 	"Waiting":              "",

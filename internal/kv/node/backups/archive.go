@@ -49,10 +49,11 @@ type Archiver struct {
 	newPacer     func(ratio int) func()
 	isSuperseded func() bool
 	hasStandby   func() bool
+	hold         func() *cluster.BackupProblem
 	version      string
 	objectBytes  int // see shipmentBytes
-	started      cluster.Millis
 
+	heldAt        atomic.Int64 // wall time at which the node last held back, until a round has seen it
 	running       atomic.Bool
 	failing       atomic.Bool // the last round failed
 	urgent        atomic.Bool // a snapshot or the removal of a replica waits for beginRound
@@ -68,6 +69,7 @@ type Archiver struct {
 
 	// The remaining fields are owned by the running round.
 
+	started        cluster.Millis // when the node began to act for the cluster
 	location       cluster.BackupLocation
 	identity       cluster.Identity
 	bucket         bucket.Bucket
@@ -87,8 +89,9 @@ type Archiver struct {
 	lastError      string                    // last error logged
 }
 
-// NewArchiver returns an Archiver for a node's log. version is the node's release, which is recorded in each object.
-func NewArchiver(c Config, mux *peer.Mux, log *wal.Log, version string) *Archiver {
+// NewArchiver returns an Archiver for a node's log. version is the node's release, which is recorded in each object. hold returns why
+// the node must leave the backup location alone, or nil.
+func NewArchiver(c Config, mux *peer.Mux, log *wal.Log, version string, hold func() *cluster.BackupProblem) *Archiver {
 	objectBytes := int64(shipmentBytes)
 	if c.Tiered {
 		objectBytes = min(max(c.Memory.Usage().Limit/shipmentShare, minShipmentBytes), shipmentBytes)
@@ -96,7 +99,7 @@ func NewArchiver(c Config, mux *peer.Mux, log *wal.Log, version string) *Archive
 	return &Archiver{
 		rt: c.Runtime, router: c.Router, replicas: c.Replicas, log: log, openLocation: c.Open, newPacer: c.NewPacer, version: version,
 		isSuperseded: c.IsSuperseded, hasStandby: c.HasStandby, objectBytes: int(objectBytes), activity: newActivity(mux),
-		uploads: newUploads(mux), delays: newDelays(c, mux), started: cluster.Millis(c.Runtime.Time.WallMillis()),
+		uploads: newUploads(mux), delays: newDelays(c, mux), hold: hold, started: cluster.Millis(c.Runtime.Time.WallMillis()),
 	}
 }
 
@@ -113,6 +116,12 @@ func (a *Archiver) Tick(now int64) {
 	a.log.KeepForArchive(on)
 	if !on {
 		a.delays.end(nil, false)
+		return
+	}
+	if a.hold() != nil { // the log is kept, because the node may yet find that it is the original
+		a.heldAt.Store(a.rt.Time.WallMillis())
+		a.delays.end(nil, false)
+		a.next = now
 		return
 	}
 	a.delays.announce(now, m.Settings.Backups.Location.URL)
@@ -165,6 +174,9 @@ func (a *Archiver) ArchiveNow(ctx context.Context) error {
 	if !ArchivingEnabled(m) || a.openLocation == nil {
 		return nil
 	}
+	if hold := a.hold(); hold != nil {
+		return hold
+	}
 	for !a.running.CompareAndSwap(false, true) {
 		if err := a.rt.Sleep(ctx, a.rt.Timing.Tick); err != nil {
 			return err
@@ -214,6 +226,9 @@ func (a *Archiver) replicaPositions() (all map[uint32]replica.Checkpoint, applie
 // beginRound is the part of a round that needs no proof of leadership.
 func (a *Archiver) beginRound(ctx context.Context, m *cluster.Map) error {
 	a.identity = m.Settings.Backups.Identity
+	if at := a.heldAt.Swap(0); at != 0 { // the original may have written until then, so the history is checked as after a restart
+		a.started, a.bucket = cluster.Millis(at), nil
+	}
 	if a.recovery != m.Recovery.ID { // the survivors may lack archived entries, so the history is checked as after a restart
 		a.recovery, a.bucket = m.Recovery.ID, nil
 	}

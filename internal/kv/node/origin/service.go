@@ -82,6 +82,7 @@ type Service struct {
 	service.Base
 	c            Config
 	isWhereItWas bool
+	started      int64 // monotonic
 
 	mu        sync.Mutex
 	state     standing                         // guarded by mu, like the next three
@@ -121,7 +122,7 @@ func New(c Config) *Service {
 	s.state.markDrill()
 	s.isWhereItWas = !s.state.holdsBack() && !s.state.hasMoved
 	s.save()
-	s.lastLed = s.now()
+	s.started, s.lastLed = s.now(), s.now()
 	c.Peers.HandleNotice(peer.OriginClaim, s.receive)
 	return s
 }
@@ -270,7 +271,9 @@ func (s *Service) logHold() {
 	case hold == nil && s.logged != "":
 		s.logged = ""
 		s.c.Runtime.Logger.Info("this node acts for its cluster, and no longer holds back")
-	case hold != nil && hold.Reason != s.logged:
+	case hold == nil, hold.Reason == cluster.BackupCheckingOriginal && s.now()-s.started < pollInterval.Nanoseconds():
+		// Every pod holds back for a moment after it has started.
+	case hold.Reason != s.logged:
 		s.logged = hold.Reason
 		s.c.Runtime.Logger.Warn("this node holds back", "reason", hold.Reason, "message", hold.Message)
 	}

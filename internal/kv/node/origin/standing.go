@@ -110,6 +110,6 @@ func (s *standing) hold() *cluster.BackupProblem {
 	case s.obstacle != "":
 		return problem(cluster.BackupCopy, "%s, and %s: %s. %s", cause, s.obstacle, effect, remedy)
 	}
-	return problem(cluster.BackupCheckingOriginal, "%s. It takes over by itself once the original has been silent for %.0f seconds; "+
-		"until then, %s", cause, silenceTimeout.Seconds(), effect)
+	return problem(cluster.BackupCheckingOriginal, "%s. This cluster takes over by itself once the other has been silent for %.0f "+
+		"seconds; until then, %s", cause, silenceTimeout.Seconds(), effect)
 }

@@ -78,7 +78,7 @@ func (cl *Cluster) Manifest(ctx context.Context, r target.RestoreOptions) (any, 
 // specLike adapts the spec of another KVCluster for a new one with the given name, which must start and run next to it.
 func specLike(spec v1alpha1.KVClusterSpec, name string) v1alpha1.KVClusterSpec {
 	spec = *spec.DeepCopy()
-	spec.Stopped, spec.Paused, spec.Service.NodePorts = false, false, nil
+	spec.Stopped, spec.Paused, spec.Drill, spec.Service.NodePorts = false, false, false, nil
 	if spec.ExternalAccess != nil {
 		spec.ExternalAccess.FirstNodePort = 0
 	}

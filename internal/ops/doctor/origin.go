@@ -1,0 +1,14 @@
+package doctor
+
+import "github.com/ringkv/ringkv/internal/kv/cluster"
+
+// checkOrigin reports a cluster that holds back because it may run on a copy of the volumes.
+func (ch *checker) checkOrigin() {
+	switch hold := ch.o.Hold(); {
+	case hold == nil:
+	case hold.Reason == cluster.BackupDrill:
+		ch.note("", "%s", hold.Message)
+	default:
+		ch.problem(ch.adviceFor(string(hold.Reason)), "%s: %s", hold.Reason, hold.Message)
+	}
+}

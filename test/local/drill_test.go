@@ -1,0 +1,99 @@
+package local
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/test/long"
+)
+
+// copyDir returns a stopped copy of a stopped cluster, with other ports.
+func (c *cluster) copyDir(flags ...string) *cluster {
+	port, err := localcluster.FreePort(3)
+	require.NoError(c.t, err)
+	other := &cluster{t: c.t, dir: filepath.Join(c.t.TempDir(), "copy"), port: port, flags: flags}
+	require.NoError(c.t, os.CopyFS(other.dir, os.DirFS(c.dir)))
+	return other
+}
+
+const smallLog = "--node-flag=--log-segment-size=1Mi"
+
+func TestCopyOfADirectoryHoldsBackUntilTheOriginalIsGone(t *testing.T) {
+	t.Parallel()
+	location := t.TempDir()
+	shop := start(t, "--nodes", "1", "--backup", location, "--backup-log", "1s", smallLog)
+	shop.mustKvctl("put", "who", "snapshot")
+	control, err := os.ReadFile(filepath.Join(shop.dir, "control.json"))
+	require.NoError(t, err)
+	shop.stop()
+	drill, spare := shop.copyDir(), shop.copyDir()
+	require.NoError(t, os.WriteFile(filepath.Join(drill.dir, "control.json"), control, 0o600)) // as in a snapshot of a running cluster
+	drill.requireFailure("which is a copy of", "get", "who")
+
+	drill.start() // while the original is down
+	drill.mustKvctl("put", "who", "drill")
+	drill.requireFailure("the original still exists in", "backup", "now")
+	drill.requireFailure("takeover", "doctor")
+	shop.start()
+	shop.mustKvctl("put", "who", "production")
+	shop.mustKvctl("backup", "now", "--name", "production")
+	shop.mustKvctl("doctor")
+	drill.stop()
+	drill.flags = []string{"--drill"}
+	drill.start()
+	require.Contains(t, drill.mustKvctl("doctor"), "this cluster is a drill")
+	drill.requireFailure("without --drill", "takeover")
+	drill.stop()
+	shop.stop()
+	rollbacks := func() []string {
+		names, err := filepath.Glob(filepath.Join(location, "*", "rollbacks", "*[0-9]"))
+		require.NoError(t, err)
+		return names
+	}
+	require.Empty(t, rollbacks())
+
+	require.NoError(t, os.RemoveAll(shop.dir))
+	spare.start()
+	spare.awaitOutput("completed", "backup", "now")
+	require.Eventually(t, func() bool { return len(rollbacks()) == 1 }, waitTimeout, 50*time.Millisecond)
+	spare.stop()
+}
+
+func TestCopiedNodesAreRejectedAndReported(t *testing.T) {
+	t.Parallel()
+	if !long.Enabled() {
+		t.Skip("slow: a node reports another process after 4 s")
+	}
+	shop, drill := newComposeCluster(t, 3), newComposeCluster(t, 3)
+	startAll := func(c *composeCluster) {
+		for _, n := range c.nodes {
+			n.args = append(n.args, "--log-segment-size=1Mi")
+			n.start()
+		}
+	}
+	startAll(shop)
+	shop.coordinator.start()
+	shop.awaitCoordinator()
+	shop.mustKvctl("put", "who", "snapshot")
+	dirOf := func(n *process) string { return n.args[slices.Index(n.args, "--dir")+1] }
+	for i, n := range shop.nodes {
+		n.stop()
+		require.NoError(t, os.CopyFS(dirOf(drill.nodes[i]), os.DirFS(dirOf(n))))
+		n.start()
+	}
+	require.NoError(t, os.CopyFS(drill.dir, os.DirFS(shop.dir)))
+	startAll(drill)
+	shop.awaitOutput("claims to be node n2", "doctor")
+
+	drill.coordinator.start()
+	drill.awaitCoordinator()
+	drill.mustKvctl("put", "who", "drill")
+	shop.awaitOutput("healthy", "doctor")
+	require.Contains(t, shop.mustKvctl("get", "who"), "snapshot")
+}
