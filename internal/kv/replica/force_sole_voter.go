@@ -103,17 +103,19 @@ func (r *Replica) skipEntries(term, revision uint64) ([]wal.Entry, error) {
 	if revision == 0 || r.isFollowing() {
 		return nil, nil
 	}
-	last := r.log.LastIndex()
-	for index := r.applied + 1; index <= last; index++ { // timestamps never decrease
+	// It has the time of the last batch, because no peer may be left to check the node's clock.
+	last, at := r.log.LastIndex(), r.Time()
+	for index := last; index > r.applied; index-- {
 		entries, err := r.log.Entries(index, index+1, 1)
 		if err != nil {
 			return nil, err
 		}
 		if batch, err := command.DecodeBatch(entries[0].Data); entries[0].Kind == uint8(raftpb.EntryNormal) && err == nil {
-			r.time.observe(batch.Now)
+			at = batch.Now
+			break
 		}
 	}
-	payload := command.AppendBatchHeader(nil, r.id, 0, r.time.next())
+	payload := command.AppendBatchHeader(nil, r.id, 0, at)
 	command.SetFormat(payload, r.proposals.batchFormat(formats.Recovery))
 	payload = command.AppendCommand(payload, command.SkipRevisions(revision))
 	return []wal.Entry{{Term: term, Index: last + 1, Kind: uint8(raftpb.EntryNormal), Data: payload}}, nil
