@@ -108,7 +108,7 @@ func (p *planner) planRecoverySteps() {
 	}
 }
 
-// isSlotAbandoned reports whether the volume in a member slot is, as far as is known, that of an abandoned node.
+// isSlotAbandoned reports whether a member slot still has the volume of an abandoned node, as far as is known.
 func (v *view) isSlotAbandoned(slot string) bool {
 	if d, rejected := v.rejected[slot]; !rejected || d.reason == ReasonVolumeAbandoned {
 		return rejected

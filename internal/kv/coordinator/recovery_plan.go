@@ -108,7 +108,7 @@ func (g *group) hasLiveQuorum() bool {
 	return g.config != nil && isMajority(g.config.Voters) && (!g.config.Joint() || isMajority(g.config.Outgoing))
 }
 
-// mostAdvanced returns the replica that an election would prefer, or nil if there is none with the partition's data. Its log has every
+// mostAdvanced returns the replica that an election would prefer, or nil if no replica has the partition's data. Its log has every
 // committed entry that any responding replica has.
 func (g *group) mostAdvanced() (best *replicaReport) {
 	for i, r := range g.reports {

@@ -138,7 +138,7 @@ func (t *Transport) writeRefusal(w http.ResponseWriter, r *http.Request, from cl
 		t.config.Logger.Warn("rejected a peer connection", "path", r.URL.Path, "peer", from.Short(), "address", r.RemoteAddr,
 			"status", refused.status, "reason", refused.reason, "unreported", suppressed)
 	}
-	w.Header().Set(headerFrom, string(t.config.Self)) // tells the rejection from that of another server at this address
+	w.Header().Set(headerFrom, string(t.config.Self)) // shows that no other server at this address has answered
 	if refused.isDuplicate {
 		w.Header().Set(headerDuplicate, "true")
 	}
