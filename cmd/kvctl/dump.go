@@ -46,6 +46,12 @@ the run. If a node fails, the dump continues on another node, and some lines may
 	stale := cmd.Flags().Bool("stale", false, "allow stale data, as from a standby or from the survivor of a cluster without a quorum")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("prefix", s.prefixNames))
 	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
+		if *stale {
+			if o, err := t.Observe(cmd.Context()); err == nil && o.HasScatteredSurvivors() {
+				return fmt.Errorf("no single node has replicas of all partitions that lack a quorum: bring back a node, or first continue from "+
+					"the surviving replicas, which keeps their data: %srecover", s.program(cmd))
+			}
+		}
 		d, done := s.newDumper(cmd, t, *prefix, time.Time{}), func() {}
 		if !isTerminal(cmd.OutOrStdout()) { // on a terminal, the output itself shows progress
 			done = showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(d.lines.Load(), "line") + " printed" })

@@ -32,6 +32,7 @@ func TestLostMajorityIsOneProblemWithItsWaysOut(t *testing.T) {
 	require.Contains(t, findings[0].What, "4 partitions unavailable until you act")
 	require.Contains(t, findings[0].Advice, "kvctl recover; or restore a backup")
 	require.Equal(t, "n3", o.NodesForReading()[0].Name, "dump --stale must not pick an empty node")
+	require.False(t, o.HasScatteredSurvivors())
 }
 
 func TestAbandonedNodeNeedsAnEmptyVolume(t *testing.T) {

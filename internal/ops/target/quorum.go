@@ -73,6 +73,13 @@ func (o *Observation) NodesForReading() (nodes []*Node) {
 	return nodes
 }
 
+// HasScatteredSurvivors reports whether a quorum is lost, and no single node can serve stale reads of all partitions.
+func (o *Observation) HasScatteredSurvivors() bool {
+	partitions, nodes := o.Partitions(), o.NodesForReading()
+	partitions = slices.DeleteFunc(partitions, func(p Partition) bool { return p.HasQuorum() || len(p.Replicas) == 0 })
+	return len(nodes) > 0 && !slices.ContainsFunc(nodes, func(n *Node) bool { return n.countUnreadable(partitions) == 0 })
+}
+
 // countUnreadable counts the partitions for which a node that is up has neither a replica nor a leader to ask.
 func (n *Node) countUnreadable(partitions []Partition) (count int) {
 	for _, p := range partitions {
