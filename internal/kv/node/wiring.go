@@ -98,7 +98,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 		service.Periodic(func(int64) { n.eviction.RefreshMemoryLimit() }),
 		merges.New(merges.Config{
 			Runtime: n.rt, Router: n.router, Replicas: n.replicas, Stalls: n.stalls, NextID: n.mux.NextID,
-			FragmentBytes: n.opts.MergeFragmentBytes,
+			FragmentBytes: n.opts.MergeFragmentBytes, StandbyConfirmed: n.role.Confirmed,
 		}),
 		service.Periodic(n.manageSpace),
 		n.origin,

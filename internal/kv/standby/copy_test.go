@@ -4,11 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -26,6 +28,16 @@ func withVolume(bytes int64) func(*nodetest.Node) {
 	return func(n *nodetest.Node) {
 		n.Options.FS.(*crashfs.FS).SetSize(bytes)
 		n.Options.Log.RetainBytes = -1
+	}
+}
+
+// inAnotherRegion gives each request to a node's HTTP port the round trip between two regions.
+func inAnotherRegion(n *nodetest.Node) {
+	n.WrapAPI = func(api http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			time.Sleep(70 * time.Millisecond)
+			api.ServeHTTP(w, r)
+		})
 	}
 }
 
@@ -58,7 +70,7 @@ func (s *site) failOnce(match func(step string) bool) (failed func() bool) {
 
 func TestStandbyTakesANewCopyAcrossSplitsAndMerges(t *testing.T) {
 	t.Parallel()
-	east := newSite(t, 1, cluster.BackupLocation{}, withVolume(24<<20)).createPrimary(1)
+	east := newSite(t, 1, cluster.BackupLocation{}, withVolume(24<<20), inAnotherRegion).createPrimary(1)
 	east.setPartitions(2)
 	east.write("MSET", "kept", "1", "deleted", "1")
 	west := newSite(t, long.Pick(1, 3), cluster.BackupLocation{}).createStandby(east.direct())

@@ -43,8 +43,8 @@ type drainError struct {
 
 func (e *drainError) Error() string { return e.cause }
 
-var errBetweenPoints = problemf(cluster.StandbyFailoverRefused, "this standby has no consistent point to take over from, because it had no "+
-	"disk space to keep one while it catches up: wait for it if the primary is running, and otherwise restore a backup")
+var errBetweenPoints = problemf(cluster.StandbyFailoverRefused, "this standby has no consistent point to take over from, because it had "+
+	"no disk space to keep one while it catches up: wait for it if the primary is running, and otherwise restore a backup")
 
 // failOver takes over with all of the log that is still available.
 func (s *session) failOver(ctx context.Context) error {

@@ -46,7 +46,7 @@ func (s *site) burst(write func()) {
 func TestStandbyFollowsARenameOfMoreThanItsMemory(t *testing.T) {
 	t.Parallel()
 	from, to := nodetest.KeyOf(0, 2), nodetest.KeyOf(1, 2)
-	east := newSite(t, 1, cluster.BackupLocation{}, tiered(8<<20)).createPrimary(2)
+	east := newSite(t, 1, cluster.BackupLocation{}, tiered(8<<20), inAnotherRegion).createPrimary(2)
 	west := newSite(t, 1, cluster.BackupLocation{}, tiered(8<<20)).createStandby(east.direct())
 	elements := append([]string{"RPUSH", from}, slices.Repeat([]string{noise(10 << 10)}, 100)...)
 	for range 48 {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/backup"
@@ -63,8 +65,11 @@ func (s *source) close() {
 	s.spool.Close()
 }
 
-// explainSpool replaces the error of a full spool with a problem.
+// explainSpool replaces the error of a full spool or volume with a problem.
 func explainSpool(err error) error {
+	if _, refusal, isFull := strings.Cut(fmt.Sprint(err), ": DISKFULL "); isFull {
+		return problemf(cluster.StandbyNotEnoughRoom, "this standby has no disk space for the primary's log: %s", refusal)
+	}
 	if !errors.Is(err, spool.ErrNoSpace) {
 		return err
 	}

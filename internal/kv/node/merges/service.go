@@ -55,9 +55,6 @@ type Service struct {
 // New returns a Service.
 func New(c Config) *Service {
 	c.FragmentBytes = cmp.Or(c.FragmentBytes, maxRequestBytes)
-	if c.StandbyConfirmed == nil {
-		c.StandbyConfirmed = func() (int64, bool) { return 0, false }
-	}
 	return &Service{config: c, window: window{confirmed: c.StandbyConfirmed}, senders: map[*replica.Replica]*sender{}}
 }
 
