@@ -242,9 +242,7 @@ func TestCopyOfAStandbyHoldsBackAfterItsPromotion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			w, original := newWorld(t, 1, func(s *site) { s.isStandby, s.settings = true, cluster.Settings{Follow: follow(s.w)} })
 			drill := original.copyTo(otherMachines).start()
-			w.run(moment)
 			drill.isStandby = false
-			drill.start()
 			w.run(longTime)
 			drill.requireHolds(cluster.BackupCopy, "the original has")
 
@@ -254,6 +252,14 @@ func TestCopyOfAStandbyHoldsBackAfterItsPromotion(t *testing.T) {
 			require.Nil(t, replacement.nodes[0].Hold())
 		})
 	}
+}
+
+func TestReplacementOfAPrimaryIgnoresTheClusterThatItOnceFollowed(t *testing.T) {
+	w, original := newWorld(t, 1, func(s *site) { s.settings.Follow.Location.URL = "file://" + filepath.Join(t.TempDir(), "gone") })
+	original.stop()
+	replacement := original.copyTo(otherMachines).start()
+	w.run(silenceTimeout + 2*pollInterval)
+	replacement.requireActs()
 }
 
 func TestLocateTellsARenamedDirectoryFromACopy(t *testing.T) {
@@ -277,7 +283,7 @@ func TestStoredFormatsAreRead(t *testing.T) {
 	original.start().requireHolds(cluster.BackupCheckingOriginal, "another copy")
 	n := original.nodes[0]
 	n.file = []byte(`{"place":{"host":"n1","interfaces":["n1"],"boot":"n1","mounts":"host","dir":"/data","inode":"1","address":"n1:7000"},
-		"site":"uid","claim":{"number":2,"id":"new","replaces":["old"]},"copy":"why","wasStandby":true}`)
+		"site":"uid","claim":{"number":2,"id":"new","replaces":["old"]},"copy":"why","wasPrimary":true}`)
 	n.start()
 	require.Equal(t, stored{n.place, "uid", claim{2, "new", []string{"old"}}, "why", true}, n.view().stored)
 }

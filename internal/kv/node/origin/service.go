@@ -109,7 +109,6 @@ type situation struct {
 	address     string // of the primary
 	isLeader    bool   // of partition 0
 	knowsRole   bool
-	isStandby   bool
 }
 
 // New returns the service of a node that is starting.
@@ -220,13 +219,7 @@ func (s *Service) Tick(now int64) {
 	if leader != "" {
 		s.lastLed = now
 	}
-	current := situation{
-		own: m.Settings.Backups.Location, isLeader: leader == s.c.Runtime.ID,
-		knowsRole: !st.holdsBack() || s.c.Role().HasChecked(), isStandby: s.c.Role().IsStandby(),
-	}
-	if current.isStandby || st.WasStandby {
-		current.follow, current.address = m.Settings.Follow.Location, m.Settings.Follow.Address
-	}
+	current := s.observe(m.Settings, &st, leader)
 	// A cluster that has lost its quorum is not gone, so all of its nodes then renew the record.
 	renews := current.isLeader || st.isOwner() && now-s.lastLed > pollInterval.Nanoseconds()
 	if s.running.Load() {
@@ -241,6 +234,24 @@ func (s *Service) Tick(now int64) {
 		s.running.Store(true)
 		s.c.Runtime.Background(func() { s.round(m.ClusterID, current, renews) })
 	}
+}
+
+// observe returns the current situation, and notes the cluster's role in st and on the volume.
+func (s *Service) observe(settings cluster.Settings, st *standing, leader cluster.NodeID) situation {
+	role, follow := s.c.Role(), settings.Follow
+	at := situation{own: settings.Backups.Location, isLeader: leader == s.c.Runtime.ID}
+	at.knowsRole = !st.holdsBack() && !follow.IsSet() || role.HasChecked()
+	if isPrimary := !role.IsStandby(); follow.IsSet() && at.knowsRole && isPrimary != st.WasPrimary && (!isPrimary || !st.holdsBack()) {
+		st.WasPrimary = isPrimary
+		s.update(func(current *standing) bool {
+			current.WasPrimary = isPrimary
+			return true
+		})
+	}
+	if role.IsStandby() || st.holdsBack() && !st.WasPrimary {
+		at.follow, at.address = follow.Location, follow.Address
+	}
+	return at
 }
 
 func (s *Service) round(clusterID string, at situation, renews bool) {

@@ -16,8 +16,9 @@ type stored struct {
 	Claim claim  `json:"claim,omitzero"`
 	// Copy, if not empty, is how the node has found out that it is part of a copy.
 	Copy string `json:"copy,omitempty"`
-	// WasStandby is set if the cluster was a standby while it held back. After a promotion, the original still shows at its primary.
-	WasStandby bool `json:"wasStandby,omitempty"`
+	// WasPrimary is set if the cluster was known to be the primary, despite a setting to follow another, when the node last acted for it.
+	// Otherwise the original may be a standby, which shows at its primary even after the copy has been promoted.
+	WasPrimary bool `json:"wasPrimary,omitempty"`
 }
 
 // standing is what a node knows about its right to act for the cluster. Its methods do no I/O.
@@ -54,7 +55,7 @@ func (s *standing) own(c claim) {
 		s.Site = "" // that of the original
 	}
 	s.arrive()
-	s.Claim, s.Copy, s.WasStandby = c, "", false
+	s.Claim, s.Copy = c, ""
 	s.hasMoved, s.rival, s.obstacle, s.declared.TakeOver = false, "", "", false
 }
 

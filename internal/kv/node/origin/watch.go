@@ -106,7 +106,6 @@ func (s *Service) lookForOriginal(ctx context.Context, clusterID string, at situ
 	s.mu.Lock()
 	if s.state.holdsBack() {
 		s.state.Copy, s.state.obstacle = cmp.Or(seen.running, s.state.Copy), obstacle
-		s.state.WasStandby = s.state.WasStandby || at.knowsRole && at.isStandby
 		s.state.declared.TakeOver = s.state.declared.TakeOver && seen.running == ""
 	}
 	st = s.state
