@@ -152,6 +152,7 @@ linters:
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/blocking, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/discovery, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/merges, desc: *services}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/origin, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/primary, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/pubsub, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/role, desc: *services}

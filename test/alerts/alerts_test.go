@@ -167,6 +167,16 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 			"Keys of KVCluster web/shop do not expire, because its log is 1h 0m 0s in the future: check the clocks"},
 		{"real time catches up", "RingkvExpiryStopped", `load 1m
   ringkv_log_time_ahead_seconds{namespace="web", pod="shop-0"} 90 30 0x90`, 3 * time.Minute, ""},
+		{"a copy", "RingkvHoldsBack", `load 1m
+  ringkv_holds_back{namespace="web", pod="shop-0", reason="CopyOfVolumes"} 1x90`, 10 * time.Minute,
+			"KVCluster web/shop runs on a copy of the volumes, without backups or a standby: declare a drill, or take over"},
+		{"a drill", "RingkvHoldsBack", `load 1m
+  ringkv_holds_back{namespace="web", pod="shop-0", reason="Drill"} 1x90`, 10 * time.Minute, ""},
+		{"a copy keeps dialing", "RingkvDuplicateNode", `load 1m
+  ringkv_duplicate_peers{namespace="web", pod="shop-0"} 2x90`, 10 * time.Minute,
+			"A second process claims to be a node of KVCluster web/shop: stop it"},
+		{"a node has moved", "RingkvDuplicateNode", `load 1m
+  ringkv_duplicate_peers{namespace="web", pod="shop-0"} 1 0x90`, 4 * time.Minute, ""},
 		{"ten minutes behind", "RingkvStandbyBehind", `load 1m
   ringkv_standby_lag_seconds{namespace="web", pod="shop-0"} 600x90`, 20 * time.Minute,
 			"KVCluster web/shop reports a standby that is 10m 0s behind: check both clusters"},

@@ -145,6 +145,22 @@ groups:
           summary: "Keys of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} do not expire, because its log is {{ $value | humanizeDuration }} in the future: check the clocks"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook: docs/operate/runbook.md#ringkvexpirystopped
+      - alert: RingkvHoldsBack
+        expr: max by (namespace, kvcluster) (label_replace(ringkv_holds_back{reason!="Drill"}, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) == 1
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} runs on a copy of the volumes, without backups or a standby: declare a drill, or take over"
+          description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
+          runbook: docs/operate/runbook.md#ringkvholdsback
+      - alert: RingkvDuplicateNode
+        expr: max by (namespace, kvcluster) (label_replace(ringkv_duplicate_peers, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "A second process claims to be a node of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }}: stop it"
+          description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
+          runbook: docs/operate/runbook.md#ringkvduplicatenode
       - alert: RingkvStandbyBehind
         expr: min by (namespace, kvcluster) (label_replace(ringkv_standby_lag_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 120
         for: 5m

@@ -140,6 +140,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descSyncMax, log.Sync.Max.Seconds())
 	counter(descLogWritten, float64(log.Bytes))
 	net := c.n.transport.Stats()
+	collectCopies(c.n.origin.Status(), len(net.Duplicates), ch)
 	connected, dropped := 0, uint64(0)
 	for _, p := range net.Peers {
 		if p.Connected {
