@@ -160,6 +160,7 @@ linters:
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/txn, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/usehints, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/users, desc: *services}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/walltime, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/watches, desc: *services}
         data-plane:
           list-mode: lax

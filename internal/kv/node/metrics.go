@@ -118,6 +118,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	collectBudget(c.n.budget, ch)
 	c.n.eviction.collect(ch)
 	c.n.tiering.Collect(ch)
+	c.n.time.Collect(ch)
 	c.collectTransactions(ch)
 	collectStandby(c.n.role.Status(), ch)
 	usage := c.n.log.Usage()

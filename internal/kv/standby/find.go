@@ -96,6 +96,7 @@ func found(m *backup.Manifest, r *cluster.RestoreRequest) (*cluster.FoundBackup,
 		b.Keys, b.Bytes = b.Keys+p.Keys, b.Bytes+p.Bytes
 	}
 	restore := cluster.Restore{Location: r.Location, Backup: m.ClusterID + "/" + m.Name, Keys: b.Keys, Bytes: b.Bytes, Standby: start}
+	restore.FirstFormat = m.FirstFormat
 	return &cluster.FoundBackup{Restore: restore, Backup: b}, nil
 }
 
