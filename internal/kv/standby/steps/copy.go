@@ -4,6 +4,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/types/keys"
 )
 
 // A new copy of the primary is staged and executed like its log, as entries that the manager makes up. Their indexes are above those
@@ -25,16 +26,21 @@ func PieceEntry(piece []byte) []byte { return append([]byte{pieceMarker}, piece.
 // ClearEntry returns the entry that empties a partition.
 func ClearEntry() []byte { return PieceEntry(store.ClearPiece()) }
 
-// TimeEntry returns an entry that only makes a partition's time reach now, in Unix milliseconds.
+// TimeEntry returns an entry that only sets a partition's time to now, in Unix milliseconds. It is a reset, because the log that the
+// copy replaces may have had one.
 func TimeEntry(now int64) []byte {
+	return command.AppendCommand(emptyBatch(now, formats.TimeReset), keys.ResetTimeArgs(now))
+}
+
+func emptyBatch(now int64, format int) []byte {
 	batch := command.AppendBatchHeader(nil, 0, 0, now)
-	command.SetFormat(batch, formats.Merges)
+	command.SetFormat(batch, format)
 	return batch
 }
 
 // SplitEntry returns the entry that splits a child off a partition which has depth other children.
 func SplitEntry(child uint32, depth int) []byte {
-	return command.AppendCommand(TimeEntry(0), command.Split(command.SplitRequest{Into: child, Splits: depth}))
+	return command.AppendCommand(emptyBatch(0, formats.Merges), command.Split(command.SplitRequest{Into: child, Splits: depth}))
 }
 
 // FreezeEntry returns the last entry of a child that is merged.
@@ -46,5 +52,5 @@ func AbsorbEntries(merge Reshape) [][]byte {
 }
 
 func mergeEntry(step command.MergeStep, r Reshape) []byte {
-	return command.AppendCommand(TimeEntry(0), command.MergeRequest{Step: step, Number: r.Merge, Child: r.Child}.Args())
+	return command.AppendCommand(emptyBatch(0, formats.Merges), command.MergeRequest{Step: step, Number: r.Merge, Child: r.Child}.Args())
 }
