@@ -36,12 +36,12 @@ type OriginAdmin interface {
 	Declare(ctx context.Context, d Declaration) (*OriginStatus, error)
 }
 
-// IsHold reports whether the reason is that of an OriginStatus.Hold.
+// IsHold reports whether the reason is one for which a node holds back.
 func (r BackupReason) IsHold() bool {
 	return r == BackupCheckingOriginal || r == BackupCopy || r == BackupDrill
 }
 
-// Hold returns the hold that says most among those of a cluster's nodes, or nil if none holds back. A status may be nil.
+// Hold returns the most specific hold of a cluster's nodes, or nil if no node holds back. A status may be nil.
 func Hold(nodes []*OriginStatus) (hold *BackupProblem) {
 	for _, s := range nodes {
 		if s != nil && s.Hold != nil && (hold == nil || hold.Reason == BackupCheckingOriginal) {

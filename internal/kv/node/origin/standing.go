@@ -52,7 +52,7 @@ func (s *standing) arrive() {
 // own makes the node act under a claim.
 func (s *standing) own(c claim) {
 	if c.ID != s.Claim.ID && !s.isHome {
-		s.Site = "" // that of the original
+		s.Site = "" // it names the original
 	}
 	s.arrive()
 	s.Claim, s.Copy = c, ""
