@@ -64,7 +64,7 @@ var standbyMutants = []mutant{
 	{
 		name: "promote before all partitions are at the last point", breaks: "a switchover loses no write",
 		file: "internal/kv/standby/follower.go", in: "func (s *session) alignToPoint(",
-		old: "point := s.view().record.Point", new: "point := s.view().record.Point\nif point.Successor != \"\" {\nreturn nil\n}",
+		old: "r := s.view().record", new: "r := s.view().record\nif r.Point.Successor != \"\" {\nreturn nil\n}",
 		killers: []killer{standbySimulation},
 	},
 	{
@@ -152,10 +152,16 @@ var standbyMutants = []mutant{
 		killers: []killer{{standbyTests, "TestTimeAsTheStandbyIsNoDamageToTheArchivedLog"}},
 	},
 	{
-		name: "stage a burst without checking the memory", breaks: "a standby stays within its memory limit",
+		name: "stage a large write without checking the memory", breaks: "a standby stays within its memory limit",
 		file: "internal/kv/standby/staging.go", in: "func (s *staging) stageIfItFits(",
 		old: "!s.host.MayStage(", new: "false && !s.host.MayStage(",
-		killers: []killer{{standbyTests, "TestStandbyWaitsForMemoryToStageABurst"}},
+		killers: []killer{{standbyTests, "TestLargeEntryNeedsMemory"}},
+	},
+	{
+		name: "let reads continue while a round overflows", breaks: "a standby shows only consistent points",
+		file: "internal/kv/standby/reach.go", in: "func (j *journey) apply(",
+		old: "Hold: j.record.Ahead != nil", new: "Hold: false",
+		killers: []killer{{standbyTests, "TestStandbyExecutesABurstInPartsIfItsVolumeIsSmall"}},
 	},
 	{
 		name: "judge the log after a backup by its compressed size", breaks: "a new standby can reach its first point",

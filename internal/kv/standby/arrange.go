@@ -18,7 +18,7 @@ const (
 	stragglerTimeout = time.Second
 )
 
-// arrangement describes a wait for the cluster map. The zero value means that there is none.
+// arrangement describes a wait for the cluster map. The zero value means that the standby is not waiting.
 type arrangement struct {
 	since    time.Time
 	reshapes []cluster.Reshape // for the coordinator

@@ -25,7 +25,7 @@ type copier struct {
 	seed            *Seed
 	current, target *Point
 	state           copyState
-	entries         map[uint32]uint64 // counts those of each partition
+	entries         map[uint32]uint64 // the number of entries of each partition
 	read            uint64            // bytes of the snapshot
 	hasSpace        bool              // the volumes can hold the copy in place of the old data
 }

@@ -54,7 +54,7 @@ func (f *copyFinder) findBackup(ctx context.Context, archive bucket.Bucket) (*ba
 		return nil, err
 	}
 	f.request = Request{ID: "first", Kind: requestBackup}
-	err = errors.New("there is none")
+	err = errors.New("it has no complete backup")
 	if i := slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete }); i >= 0 {
 		var m *backup.Manifest
 		f.request.ID = backups[i].Name

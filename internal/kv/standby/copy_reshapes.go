@@ -2,7 +2,7 @@ package standby
 
 import "github.com/ringkv/ringkv/internal/kv/standby/steps"
 
-// reshapeHistory is the way from the partitions of one point to those of a later one, for a standby that lacks the log in between.
+// reshapeHistory has the splits and merges between two points, for a standby that lacks the log in between.
 type reshapeHistory struct {
 	// entries empties each partition, and then splits and merges it in the same order as on the primary.
 	entries map[uint32][][]byte

@@ -44,7 +44,7 @@ func newStaging(session *session, b *backlog, current, target *Point) *staging {
 		overflow: overflow{session: session}, target: target, bytes: b.bytesUpTo(target), pending: map[uint32][]pending{},
 		unchanged: map[uint32]bool{},
 	}
-	// After an interruption, the standby reads the log again, so its partitions must still be those of the current point.
+	// After an interruption, the standby reads the log again, so no partition may have split or merged.
 	v := s.view()
 	s.mayOverflow = v.record.Ahead != nil || s.bytes > safeStagingBytes && s.host.Map().Format() >= formats.StandbyCopies &&
 		!v.failover && len(b.firstReshapes(current, target)) == 0 && s.host.HasSpace(s.growth(current, target))

@@ -158,8 +158,7 @@ func (bs *blockSet) writeTo(w *bufio.Writer) error {
 	return nil
 }
 
-// UseSpool sets where the store keeps the data of new blocks, also those of a snapshot that it restores. The caller must hold the
-// write lock.
+// UseSpool sets where the store keeps the data of new blocks, also when it restores a snapshot. The caller must hold the write lock.
 func (s *Store) UseSpool(to *spool.Spool) { s.spool = to }
 
 // PutBlock sets a block to a copy of data. Nil data deletes it. The caller must hold the write lock.
@@ -206,8 +205,8 @@ func (s *Store) BlockNames(prefix string) iter.Seq[string] {
 	}
 }
 
-// Block returns the data of a block, or nil if there is none. It may read the disk. The data must not be modified. The caller must
-// hold the read lock.
+// Block returns the data of a block, or nil if it does not exist. It may read the disk. The data must not be modified. The caller
+// must hold the read lock.
 func (s *Store) Block(name string) ([]byte, error) {
 	if b := s.blocks.from(name); b != nil && b.name == name {
 		return b.read()

@@ -92,7 +92,7 @@ func (g *Group) oldestUnarchived(forArchive, forStandby bool) (segment uint32, e
 }
 
 // retains reports whether an otherwise obsolete segment must be kept for the archive or a standby. obsolete is the total size of
-// the obsolete segments, and freed that of the segments deleted since the volume was measured.
+// the obsolete segments, and freed the size of the segments deleted since the volume was measured.
 func (m *fileManager) retains(s *segment, obsolete, freed int64) bool {
 	forArchive, forStandby := m.archiving.Load(), m.hasStandby.Load()
 	if !forArchive && !forStandby {
