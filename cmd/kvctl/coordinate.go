@@ -35,7 +35,8 @@ machines.
 
 --seeds lists the nodes of a new cluster, each with its name (kvnode --name) and peer address. If you omit NAME=, the host is used
 as the name. The cluster starts when all seeds are reachable and empty. After that, its state is stored in --dir and the seeds are
-ignored, unless they give every node a new address, as for a copy of the cluster. While the coordinator is down, the nodes keep serving clients, but no data is rebalanced.
+ignored, unless they give every node a new address, as for a copy of the cluster. While the coordinator is down, the nodes
+keep serving clients, but no data is rebalanced.
 
 Other kvctl commands find the cluster through the same --dir. addnode takes the peer address of the new node. After removenode,
 stop the drained node yourself.`),

@@ -124,6 +124,7 @@ type standbyRun struct {
 	timeout   time.Duration
 	clusterID string
 	before    cluster.StandbyStatus
+	passwords string                 // see target.Observation.PasswordsDiffer
 	failover  *cluster.StandbyResult // set if the cluster is the primary because of a failover
 
 	acceptLoss bool // see cluster.StandbyRequest
@@ -145,6 +146,7 @@ func (s *session) withStandby(cmd *cobra.Command, timeout time.Duration, run fun
 			return err
 		}
 		r.cmd, r.target, r.clusterID, r.failover = cmd, t, "", nil
+		r.passwords = o.PasswordsDiffer
 		for _, n := range o.Nodes {
 			if n.Status != nil {
 				r.clusterID = cmp.Or(r.clusterID, n.Status.ClusterID)
@@ -159,6 +161,13 @@ func (s *session) withStandby(cmd *cobra.Command, timeout time.Duration, run fun
 		return run(r)
 	})
 	return cmd
+}
+
+// warnOfPasswords names the users whose Secrets differ from their passwords on the primary.
+func (r *standbyRun) warnOfPasswords() {
+	if r.passwords != "" {
+		fmt.Fprintf(wrapOutput(r.cmd.ErrOrStderr()), "Warning: %s.\n", r.passwords)
+	}
 }
 
 func (r *standbyRun) askStatus() *cluster.StandbyResult {
@@ -334,6 +343,7 @@ func newSwitchoverCommand(s *session) *cobra.Command {
 		if err := r.checkPromotable(); err != nil {
 			return err
 		}
+		r.warnOfPasswords()
 		r.awaitDemotion()
 		result, err := r.do(cluster.ActionSwitchover, "switching over", "the switchover may still complete, but has not finished")
 		if err != nil {
@@ -386,6 +396,7 @@ func newFailoverCommand(s *session) *cobra.Command {
 		if warning := failoverWarning(&r.before); warning != "" {
 			fmt.Fprintln(wrapOutput(r.cmd.ErrOrStderr()), "Warning:", warning)
 		}
+		r.warnOfPasswords()
 		if *dryRun {
 			return r.print(before, "%s Nothing was changed.", plan)
 		}

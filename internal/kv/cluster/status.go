@@ -155,6 +155,8 @@ type ReplicaStatus struct {
 	Bytes        uint64 `json:"bytes"`               // of keys and values
 	Evictable    uint64 `json:"evictable,omitempty"` // the part of Bytes that may be evicted
 	Cold         uint64 `json:"cold,omitempty"`      // the part of Bytes that is in value files
+	// Received is the size of the snapshot that an empty replica has received so far.
+	Received uint64 `json:"received,omitempty"`
 	// Revision is incremented by every applied write.
 	Revision uint64 `json:"revision,omitempty"`
 	// Newest is the time of the last applied entry, or 0 if unknown.

@@ -192,8 +192,10 @@ const (
 
 // Remaining counts the outstanding work.
 type Remaining struct {
-	Moves   int    // replicas to create
-	Bytes   uint64 // known size of their keys and values
+	Moves int    // replicas to create
+	Bytes uint64 // known size of their keys and values
+	// Copied is the part of Bytes that the moves in progress have transferred.
+	Copied  uint64
 	ByCause map[Cause]int
 	Active  int // moves in progress
 	Splits  int // partitions to be split; more may follow

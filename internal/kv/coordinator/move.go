@@ -64,6 +64,7 @@ func (p *planner) planMoves() {
 		p.Remaining.Cleanups += len(mv.extra)
 		if len(mv.missing) > 0 {
 			p.Remaining.Bytes += uint64(len(mv.missing)) * mv.bytes()
+			p.Remaining.Copied += mv.copiedBytes()
 			p.Remaining.ByCause[mv.cause] += len(mv.missing)
 		}
 		if mv.started && !mv.stalled() {
@@ -154,6 +155,16 @@ func (p *planner) newMove(g *group, want []cluster.NodeID) *move {
 		}
 	}
 	return mv
+}
+
+// copiedBytes returns how much of the partition's data its learners have.
+func (mv *move) copiedBytes() (n uint64) {
+	for _, r := range mv.reports {
+		if findReplica(mv.config.Learners, r.ID) != nil && slices.Contains(mv.missing, r.node.status.Node) {
+			n += min(max(r.Received, r.Bytes), mv.bytes())
+		}
+	}
+	return n
 }
 
 // stalled reports whether the move's learner is on an unresponsive node. A stalled move does not hold up other moves.

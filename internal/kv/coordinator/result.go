@@ -48,7 +48,7 @@ type Progress struct {
 	MovesDone  int
 	BytesTotal uint64 // size of keys and values
 	BytesDone  uint64
-	Percent    int // of the moves, 100 when nothing is left
+	Percent    int // of the moves, including the copied part of those in progress; 100 when nothing is left
 	// ETA is the estimated time remaining, or 0 if unknown.
 	ETA     time.Duration
 	ByCause map[Cause]int // moves left
@@ -88,8 +88,12 @@ func progress(saved *Rebalance, r Remaining, left int, unavailable bool, now tim
 	bytesTotal := max(totals.BytesTotal, r.Bytes) // data can grow during the rebalance
 	p.Active, p.Started = true, totals.Started
 	p.MovesTotal, p.MovesDone = totals.MovesTotal, totals.MovesTotal-r.Moves
-	p.BytesTotal, p.BytesDone = bytesTotal, bytesTotal-r.Bytes
-	p.Percent = min(99, 100*p.MovesDone/p.MovesTotal)
+	p.BytesTotal, p.BytesDone = bytesTotal, bytesTotal-r.Bytes+r.Copied
+	done := float64(p.MovesDone)
+	if r.Bytes > 0 { // a single move can take minutes
+		done += float64(r.Moves) * float64(r.Copied) / float64(r.Bytes)
+	}
+	p.Percent = min(99, int(100*done)/p.MovesTotal)
 	if elapsed := now.Sub(totals.Started); p.MovesDone > 0 && elapsed > 0 {
 		p.ETA = (elapsed * time.Duration(r.Moves) / time.Duration(p.MovesDone)).Round(time.Second)
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"runtime"
 	"slices"
+	"sync/atomic"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -19,6 +20,8 @@ import (
 type snapshotReceiver struct {
 	files *snapshotFiles
 	gate  Gate // nil: no limits
+	// received counts the bytes of the latest stream.
+	received atomic.Uint64
 	// offered holds the snapshots that were passed to raft in this round, by index. It belongs to the owner.
 	offered map[uint64]*incomingSnapshot
 }
@@ -42,6 +45,8 @@ func (sr *snapshotReceiver) receive(h SnapshotHeader, body io.Reader, old *state
 		header: h,
 		ref:    &wal.SnapshotRef{Term: h.Term, Index: h.Index, Received: true, Meta: meta},
 	}
+	sr.received.Store(0)
+	body = countingReader{body, &sr.received}
 	// The log may reference an earlier file with the same index, which must survive if this one is discarded.
 	name := fmt.Sprintf("p%05d-r%d-%d-received-%d.snap", sr.files.partition, sr.files.id, h.Index, sr.files.uniqueNumber())
 	if t := sr.files.tiering; t != nil && t.MayLoadBeside(old) {
@@ -56,6 +61,19 @@ func (sr *snapshotReceiver) receive(h SnapshotHeader, body io.Reader, old *state
 		in.store.ImportHistory(h.History)
 	}
 	return in, nil
+}
+
+// countingReader adds the bytes that it reads to a counter.
+type countingReader struct {
+	r     io.Reader
+	count *atomic.Uint64
+}
+
+// Read implements io.Reader.
+func (c countingReader) Read(b []byte) (int, error) {
+	n, err := c.r.Read(b)
+	c.count.Add(uint64(n))
+	return n, err
 }
 
 // guardedReader fails as soon as check does.

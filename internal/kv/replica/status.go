@@ -15,6 +15,9 @@ func (r *Replica) Status() cluster.ReplicaStatus {
 	r.published.Lock()
 	s := r.published.status
 	r.published.Unlock()
+	if s.State == cluster.ReplicaEmpty {
+		s.Received = r.receiver.received.Load()
+	}
 	r.State().View(func(st *store.Store) {
 		s.Keys, s.Bytes, s.Revision = uint64(st.Len()), uint64(st.Bytes()+st.ColdBytes()), st.Revision()
 		s.Cold = uint64(st.ColdBytes())
