@@ -157,3 +157,14 @@ func TestWaitForBackupEndsWithDemotion(t *testing.T) {
 	require.ErrorContains(t, err, "backup last: interrupted")
 	require.ErrorContains(t, err, "only the primary takes backups")
 }
+
+func TestFailoverPreviewAndDoctorNameDifferingPasswords(t *testing.T) {
+	standby := &cluster.StandbyStatus{Role: cluster.Standby, Timeline: 1}
+	fake, _ := withRoles(t, standby, standby)
+	fake.Observation.PasswordsDiffer = "these users have other passwords: checkout"
+	for _, args := range []string{"standby failover --dry-run", "doctor"} {
+		out, err := runOn(t, fake, args)
+		require.NoError(t, err, out)
+		require.Contains(t, out, fake.Observation.PasswordsDiffer, args)
+	}
+}

@@ -121,6 +121,9 @@ func TestRecoveredClusterIgnoresTheMajorityThatReturns(t *testing.T) {
 		ready, why := n.Node.Ready()
 		require.False(t, ready)
 		require.Equal(t, cluster.AbandonedVolume, why)
+		b, err := n.Node.Origin().Guard(openLocation)(cluster.BackupLocation{URL: "file://" + t.TempDir()})
+		require.NoError(t, err)
+		require.ErrorContains(t, b.Create(t.Context(), "log", nil), cluster.AbandonedVolume, "a former leader would archive lost writes")
 	}
 	require.Equal(t, nodetest.Bulk("new"), survivor.Do("GET", a))
 
@@ -140,6 +143,12 @@ func TestRecoveryBehindTheArchiveBeginsANewHistory(t *testing.T) {
 	c := startRealCluster(t, 1, cluster.Backups{Location: location, LogSeconds: 1})
 	survivor := c.nodes[2]
 	require.Equal(t, "+OK\r\n", survivor.Do("SET", "k", "kept"))
+	b, err := openLocation(location)
+	require.NoError(t, err)
+	fixture.WaitFor(t, "the cluster to claim the location", func() bool { // a survivor that has missed that waits for a takeover
+		owner, err := backup.LoadOwner(t.Context(), b, statusOf(survivor).ClusterID)
+		return err == nil && owner != backup.Owner{}
+	})
 	const writes = 20 // far more entries than the survivor has
 	c.recoverAfter(func(n *nodetest.Node) {
 		for range writes {
@@ -150,8 +159,6 @@ func TestRecoveryBehindTheArchiveBeginsANewHistory(t *testing.T) {
 			return err == nil && slices.ContainsFunc(ends, func(e cluster.ArchiveEnd) bool { return e.Index >= writes })
 		})
 	})
-	b, err := openLocation(location)
-	require.NoError(t, err)
 	fixture.WaitFor(t, "the rollback to be recorded", func() bool {
 		at, err := backup.LastRollback(t.Context(), b, statusOf(survivor).ClusterID)
 		return err == nil && at != 0

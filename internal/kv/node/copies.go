@@ -46,7 +46,7 @@ func (n *Node) newOrigin(stored *cluster.Map) *origin.Service {
 	c := origin.Config{
 		Runtime: n.rt, Router: n.router, Peers: n.mux, Storage: jsonFile{n.fs, n.dir, originFile}, Access: n.opts.StandbyAccess(),
 		Role:  func() origin.Role { return n.role },
-		Place: place, Drill: n.opts.Drill,
+		Place: place, Drill: n.opts.Drill, IsAbandoned: n.fence.abandoned.Load,
 		HasVolume: func(dir string) bool {
 			var id identity
 			err := readJSON(n.fs, path.Join(dir, identityFile), &id)

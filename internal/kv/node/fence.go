@@ -11,7 +11,8 @@ import (
 
 // fence separates the cluster from the nodes that a recovery has abandoned. Those still have the old Raft configurations, in which
 // they may be a majority. Members therefore ignore them, and an abandoned node stops its replicas as soon as a member rejects its
-// connection or the coordinator sends it the map. Its files are left as they are.
+// connection or the coordinator sends it the map.
+// Its files are left as they are, and it no longer writes to the backup location.
 type fence struct {
 	self       cluster.NodeID
 	logger     *slog.Logger

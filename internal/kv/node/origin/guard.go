@@ -36,8 +36,8 @@ func (s *Service) Access() standby.Access {
 
 // permit returns nil if the node may write to a location.
 func (s *Service) permit(ctx context.Context, b bucket.Bucket, l cluster.BackupLocation) error {
+	hold := s.Hold()
 	s.mu.Lock()
-	hold := s.state.hold()
 	checked, isChecked := s.checked[l]
 	s.mu.Unlock()
 	switch m := s.c.Router.Map(); {

@@ -75,6 +75,8 @@ type Config struct {
 	ListedAddress string
 	// HasVolume reports whether a directory on this machine has a volume with this node's ID, or may have one.
 	HasVolume func(dir string) bool
+	// IsAbandoned reports whether a recovery has continued without this node. It may be nil.
+	IsAbandoned func() bool
 }
 
 // Service decides whether the node acts for its cluster. It is safe for concurrent use.
@@ -292,6 +294,9 @@ func (s *Service) logHold() {
 
 // Hold returns why the node holds back, or nil.
 func (s *Service) Hold() *cluster.BackupProblem {
+	if s.c.IsAbandoned != nil && s.c.IsAbandoned() { // its log belongs to a history that has ended
+		return &cluster.BackupProblem{Reason: cluster.BackupCopy, Message: cluster.AbandonedVolume}
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.state.hold()
