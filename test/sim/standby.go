@@ -29,6 +29,7 @@ type Standby struct {
 // StandbyResult is what a run with two clusters has exercised.
 type StandbyResult struct {
 	Switchovers, Failovers int
+	TookCopy               bool           // a standby has taken a new copy
 	StaleReads             int            // that a standby has answered
 	StepCrashes            map[string]int // by the step after which a manager has crashed
 }

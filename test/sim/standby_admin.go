@@ -141,8 +141,6 @@ func (a *administrator) promote() {
 		switch {
 		case r.Status.Role == cluster.Primary && r.Status.Timeline >= a.timeline:
 			a.notePromotion(r)
-		case r.Status.Reason == cluster.StandbyTooFarBehind && a.mayLoseLog && a.promoting == cluster.ActionSwitchover:
-			a.begin(cluster.ActionFailover) // what the standby has must still be consistent
 		default:
 			a.do(a.promoting, r.Status.Timeline+1, a.promote, a.notePromotion)
 		}

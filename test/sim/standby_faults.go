@@ -98,7 +98,10 @@ func (s *site) loseRegion(reason string) {
 // beginStep notes a call of p's standby manager. The returned function takes the reply, before the manager gets it.
 func (s *site) beginStep(p *process, c *command.Call) (completed func(reply []byte)) {
 	var step steps.Step
-	var record struct{ Phase string }
+	var record struct {
+		Phase string
+		Copy  json.RawMessage
+	}
 	if len(c.Args) != 3 || json.Unmarshal(c.Args[1], &step) != nil {
 		return func([]byte) {}
 	}
@@ -108,6 +111,11 @@ func (s *site) beginStep(p *process, c *command.Call) (completed func(reply []by
 		name += " " + record.Phase
 	case (step.Op == steps.Point || record.Phase == "standby") && bytes.Contains(data, []byte(`"successor"`)):
 		name = "last " + name
+	}
+	if record.Copy != nil {
+		if s.pair.result.TookCopy = true; !s.pair.mayLoseLog {
+			s.fail("%s takes a new copy, although no fault has deleted the log", s.name)
+		}
 	}
 	if record.Phase == "promoting" && s.pair.promoted != s {
 		s.pair.promoted = s

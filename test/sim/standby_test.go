@@ -85,10 +85,12 @@ func TestStandbyFailsOverFromIsolatedPrimary(t *testing.T) {
 	}
 }
 
-// TestStandbyReportsGapInArchivedLog makes the primary delete entries that it could not archive. The administrator then fails over.
-func TestStandbyReportsGapInArchivedLog(t *testing.T) {
+// TestStandbyTakesACopyAfterAGapInTheArchivedLog makes the primary delete entries that it could not archive.
+func TestStandbyTakesACopyAfterAGapInTheArchivedLog(t *testing.T) {
 	c := Config{Seed: 1, Machines: 1, Partitions: 1, Replicas: 1, Duration: 15 * time.Second, Faults: []Fault{
 		{At: warmUp, Kind: bucketUnreachable, For: 10 * time.Second}, {At: warmUp, Kind: "full disk", For: 10 * time.Second},
 	}}
-	require.Equal(t, 1, runStandby(t, c, Standby{Machines: 1, Replicas: 1, Bucket: true}).Standby.Failovers)
+	r := runStandby(t, c, Standby{Machines: 1, Replicas: 1, Bucket: true}).Standby
+	require.True(t, r.TookCopy)
+	require.Positive(t, r.Switchovers)
 }
