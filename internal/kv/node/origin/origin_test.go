@@ -229,8 +229,9 @@ func TestCopyOfAnEarlierReleaseWatchesTheArchivedLog(t *testing.T) {
 	for minute := range 4 {
 		require.NoError(t, b.Put(t.Context(), fmt.Sprintf("%s/log/2026-01-01T00/0%d-00.000-n1.log", clusterID, minute), strings.NewReader("")))
 		w.run(time.Minute)
-		drill.start().requireHolds(cluster.BackupCheckingOriginal, "")
 	}
+	drill.requireHolds(cluster.BackupCopy, "still archiving")
+	drill.start().requireHolds(cluster.BackupCheckingOriginal, "") // although the map has its address by now
 	original.start().requireActs() // upgraded in place
 }
 

@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/standby"
 )
 
-// location is a backup location in which the cluster has an owner record: its own, and for a standby that of its primary.
+// location is a backup location in which the cluster has an owner record: its own, and for a standby its primary's.
 type location struct {
 	cluster.BackupLocation
 	open standby.Opener

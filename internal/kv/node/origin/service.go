@@ -302,7 +302,7 @@ func (s *Service) Hold() *cluster.BackupProblem {
 	return s.state.hold()
 }
 
-// IsWhereItWas reports whether the node has started in the same place as the last time, so that the addresses in its map are not those of
+// IsWhereItWas reports whether the node has started in the same place as the last time, so that the addresses in its map do not lead to
 // an original.
 func (s *Service) IsWhereItWas() bool { return s.isWhereItWas }
 

@@ -23,6 +23,9 @@ type watch struct {
 	signs map[string]sign // by the URL of the location
 	// silentSince is the time of the last change of a sign, or of the first look at it.
 	silentSince int64
+	// hasArchived is set once the log of an original without an owner record has grown. That is no proof, because during an upgrade it
+	// may be a peer's doing.
+	hasArchived bool
 	// reportsSince is the time since which the primary has been hearing from a standby with this cluster's ID, if isReporting.
 	reportsSince int64
 	isReporting  bool
@@ -56,7 +59,7 @@ func (s *Service) look(ctx context.Context, clusterID string, at situation) sigh
 		}
 		before, isKnown := w.signs[l.URL]
 		if w.signs[l.URL] = now; !isKnown || now != before {
-			w.silentSince = s.now()
+			w.silentSince, w.hasArchived = s.now(), w.hasArchived || isKnown && now.trace != ""
 		}
 		if now.owner.Claim != "" {
 			if seen.claims = append(seen.claims, now.owner.Claim); isKnown && now.owner != before.owner {
@@ -96,12 +99,14 @@ func (s *Service) askPrimary(ctx context.Context, clusterID, address string, see
 // lookForOriginal is the round of a node that holds back.
 func (s *Service) lookForOriginal(ctx context.Context, clusterID string, at situation) {
 	seen, st := s.look(ctx, clusterID, at), s.view()
-	original, obstacle := s.existingOriginal(&st), ""
+	original, obstacle, silence := s.existingOriginal(&st), "", time.Duration(s.now()-s.watch.silentSince)
 	switch {
 	case original != "":
 		obstacle = "the original still exists in " + original
 	case seen.failure != nil:
 		obstacle = seen.failure.Error()
+	case s.watch.hasArchived && silence < silenceTimeout:
+		obstacle = "the original is still archiving its log"
 	}
 	s.mu.Lock()
 	if s.state.holdsBack() {
@@ -114,7 +119,7 @@ func (s *Service) lookForOriginal(ctx context.Context, clusterID string, at situ
 	if !at.isLeader || !at.knowsRole || !st.holdsBack() {
 		return
 	}
-	silence, isUnopposed := time.Duration(s.now()-s.watch.silentSince), st.Copy == "" && obstacle == ""
+	isUnopposed := st.Copy == "" && obstacle == ""
 	switch {
 	case seen.isBlank && (isUnopposed || !s.c.Role().IsInvolved()):
 		s.makeClaim(st.Claim, st.Claim.successor(nil))
