@@ -51,8 +51,8 @@ func addClusterCommands(root *cobra.Command, s *session) {
 		newPlanCommand(s), newRingCommand(s), newDoctorCommand(s), newUICommand(s))...)
 	addGroup(root, groupChange, "Scale a cluster:", s.withOperatorCheck(newChangeCommands(s))...)
 	addGroup(root, groupUpgrade, "Upgrades:", newUpgradeCommand(s))
-	addGroup(root, groupBackup, "Backups and recovery:", newBackupCommand(s), newChangesCommand(s), newStandbyCommand(s), newTakeoverCommand(s),
-		newRecoverCommand(s), newResetTimeCommand(s))
+	addGroup(root, groupBackup, "Backups and recovery:", newBackupCommand(s), newChangesCommand(s), newStandbyCommand(s),
+		newTakeoverCommand(s), newRecoverCommand(s), newResetTimeCommand(s))
 	addGroup(root, groupUsers, "Users:", newUserCommand(s), newACLCommand(s))
 	addGroup(root, groupMaintenance, "Maintenance (Kubernetes only):", newMaintenanceCommands(s)...)
 	addGroup(root, groupLoad, "Benchmarking and debugging:", newBenchCommand(s), newWALCommand())
