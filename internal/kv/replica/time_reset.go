@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
 )
 
@@ -17,9 +18,9 @@ import (
 // Time returns the time of the partition's latest batch in Unix milliseconds. It is safe to call from any goroutine.
 func (r *Replica) Time() int64 { return r.time.latest.Load() }
 
-// ResetTime proposes a reset, which changes no key unless the partition's time is in the future. args returns the command for a reset
-// from the given time. The owner calls done once, with nil if the reset has been applied.
-func (r *Replica) ResetTime(args func(from int64) [][]byte, done func(error)) {
+// ResetTime proposes a reset, which changes no key unless the partition's time is in the future. The owner calls done once, with nil if
+// the reset has been applied.
+func (r *Replica) ResetTime(done func(error)) {
 	switch {
 	case !r.running() || !r.isServing() || r.IsTransferringLeadership():
 		done(fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader))
@@ -28,7 +29,7 @@ func (r *Replica) ResetTime(args func(from int64) [][]byte, done func(error)) {
 	default:
 		r.startReshape(&reshape{
 			format: formats.TimeReset, needsAppliedLog: true, time: r.time.nextUnlessAhead, done: done,
-			args: func() [][]byte { return args(r.Time()) },
+			args: func() [][]byte { return command.ResetTime(r.Time()) },
 		})
 	}
 }

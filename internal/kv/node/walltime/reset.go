@@ -6,7 +6,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/formats"
-	"github.com/ringkv/ringkv/internal/kv/types/keys"
 )
 
 var _ cluster.TimeAdmin = (*Clock)(nil)
@@ -27,7 +26,7 @@ func (c *Clock) ResetTime(ctx context.Context, req cluster.ResetTime) error {
 		return fmt.Errorf("the clock of node %s has just stepped, and is not in use yet: %w", rt.Name, cluster.ErrConflict)
 	}
 	result := make(chan error, 1)
-	c.config.Replicas.Post(r, func() { r.ResetTime(keys.ResetTimeArgs, func(err error) { result <- err }) })
+	c.config.Replicas.Post(r, func() { r.ResetTime(func(err error) { result <- err }) })
 	for len(result) == 0 && !rt.IsStopping() {
 		if err := rt.Sleep(ctx, rt.Timing.Tick/5); err != nil {
 			return err

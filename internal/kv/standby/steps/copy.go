@@ -4,7 +4,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/command"
 	"github.com/ringkv/ringkv/internal/kv/formats"
 	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/types/keys"
 )
 
 // A new copy of the primary is staged and executed like its log, as entries that the manager makes up. Their indexes are above those
@@ -29,7 +28,7 @@ func ClearEntry() []byte { return PieceEntry(store.ClearPiece()) }
 // TimeEntry returns an entry that only sets a partition's time to now, in Unix milliseconds. It is a reset, because the log that the
 // copy replaces may have had one.
 func TimeEntry(now int64) []byte {
-	return command.AppendCommand(emptyBatch(now, formats.TimeReset), keys.ResetTimeArgs(now))
+	return command.AppendCommand(emptyBatch(now, formats.TimeReset), command.ResetTime(now))
 }
 
 func emptyBatch(now int64, format int) []byte {

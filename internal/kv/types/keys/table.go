@@ -457,7 +457,7 @@ var Commands = []*command.Spec{
 	},
 	// RINGKV.RESETTIME and RINGKV.EVICT are also proposed by the leader.
 	{
-		Name: resetTimeName, Arity: 2, Format: formats.TimeReset,
+		Name: command.ResetTimeName, Arity: 2, Format: formats.TimeReset,
 		Flags: command.Write | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
 		Run: resetTime,
 	},

@@ -9,13 +9,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/store"
 )
 
-const resetTimeName = "ringkv.resettime"
-
-// ResetTimeArgs returns the command that takes a partition's time back from a Unix time in milliseconds, to that of its batch.
-func ResetTimeArgs(from int64) [][]byte {
-	return [][]byte{[]byte(resetTimeName), strconv.AppendInt(nil, from, 10)}
-}
-
 // timeReset converts the times in a store from a clock that stood still at from, to one that shows to.
 //
 // The store does not say whether an expiry time was computed before the clock went wrong, or afterwards. A TTL that is shorter than the
