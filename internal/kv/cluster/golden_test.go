@@ -25,6 +25,7 @@ type wireTypes struct {
 	ChangeLayout   ChangeLayout
 	HintAddresses  HintAddresses
 	Declaration    Declaration
+	ResetTime      ResetTime
 	ChangeUsers    ChangeUsers
 	UsersStatus    UsersStatus
 	BackupsStatus  BackupsStatus
@@ -49,6 +50,12 @@ func fill(v reflect.Value) {
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		fill(v.Index(0))
+	case reflect.Map:
+		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
+		fill(key)
+		fill(value)
+		v.Set(reflect.MakeMap(v.Type()))
+		v.SetMapIndex(key, value)
 	case reflect.String:
 		v.SetString("text")
 	case reflect.Bool:

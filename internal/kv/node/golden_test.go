@@ -180,7 +180,7 @@ func goldenVolume(t *testing.T) []byte {
 	s.log, s.blockBytes = smallLog, 6<<10
 	s.start()
 	m := testMap([]*testNode{s}, 4, 1)
-	m.Settings.CompactionOperations, m.BatchFormat = 60, formats.Latest
+	m.Settings.CompactionOperations, m.BatchFormat, m.FirstFormat = 60, formats.Latest, formats.Latest
 	publish(t, m, s)
 	waitReady(t, s)
 	s.changeUsers(setUser("golden", "on", ">golden password", "~*", "+@all"))
