@@ -83,7 +83,8 @@ func (h *hourDir) forget() {
 	h.referred, h.dated = references{}, map[uint32]datedPart{}
 }
 
-// list updates the listing. If an object that was read has been deleted or changed, the coverage is reset. final means that the hour is sealed.
+// list updates the listing. If an object that was read has been deleted or changed, the coverage is reset. final means that the hour
+// is sealed.
 func (h *hourDir) list(ctx context.Context, b bucket.Bucket, clusterID string, final bool) error {
 	if h.final && !h.stale {
 		return nil

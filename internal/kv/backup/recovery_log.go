@@ -209,8 +209,9 @@ func (l *recoveryLog) readObject(ctx context.Context, name string, number uint32
 		if l.ends != nil {
 			p.Through = 0 // only the ends count
 		}
+		part := spooledPart{LogPart: p, latest: latestPossible(name)}
 		// Parts without entries count even after the end of a truncated object, as in hourDir.addParts.
-		if err := l.addPart(spooledPart{LogPart: p, latest: latestPossible(name)}, &partReader{r: r, left: p.Size}, number); err != nil && !errors.Is(err, io.EOF) {
+		if err := l.addPart(part, &partReader{r: r, left: p.Size}, number); err != nil && !errors.Is(err, io.EOF) {
 			return fmt.Errorf("read %s: %w", name, err)
 		}
 	}

@@ -96,7 +96,8 @@ func TestUpgradedClusterReportsNoReplicaRole(t *testing.T) {
 	ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{
 		Nodes: 2, Partitions: 2, Replicas: 1, EditMap: func(m *cluster.Map) { m.FirstFormat = 0 },
 	})
-	first, second := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress}), connect(t, redis.Options{Addr: nodes[1].Options.RESPAddress})
+	first := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
+	second := connect(t, redis.Options{Addr: nodes[1].Options.RESPAddress})
 	hasReplica := func() bool {
 		require.NoError(t, first.Do(ctx, "SENTINEL", "REPLICAS", "shop").Err())
 		return first.Do(ctx, "ROLE").Val().([]any)[0] == "slave" || second.Do(ctx, "ROLE").Val().([]any)[0] == "slave"

@@ -38,7 +38,8 @@ func replayed(t *testing.T, entries [][]byte) *goldenLog {
 		_, err = machine.Apply(state.NewStore(st), state.Entry{Batch: batch}, l)
 		require.NoError(t, err)
 	}
-	for _, line := range []string{"XPENDING jobs g - + 1", "PTTL lock", "EXISTS expired", "TTL month", "HTTL fields FIELDS 3 expired kept short"} {
+	reads := []string{"XPENDING jobs g - + 1", "PTTL lock", "EXISTS expired", "TTL month", "HTTL fields FIELDS 3 expired kept short"}
+	for _, line := range reads {
 		args := bytes.Fields([]byte(line))
 		c := command.NewCall(catalog.Commands.Lookup(args[0]), args, 2)
 		state.NewStore(st).Read(c, machine.Now(), 0, 1, "")

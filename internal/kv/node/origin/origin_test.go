@@ -232,7 +232,7 @@ func TestCopyOfAnEarlierReleaseWatchesTheArchivedLog(t *testing.T) {
 	}
 	drill.requireHolds(cluster.BackupCopy, "still archiving")
 	drill.start().requireHolds(cluster.BackupCheckingOriginal, "") // although the map has its address by now
-	original.start().requireActs() // upgraded in place
+	original.start().requireActs()                                 // upgraded in place
 }
 
 func TestCopyOfAStandbyHoldsBackAfterItsPromotion(t *testing.T) {

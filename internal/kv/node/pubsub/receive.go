@@ -103,7 +103,9 @@ func (s *Service) handleMessages(from cluster.NodeID, req *transport.ForwardRequ
 	}
 	x := delivery{from: from, id: req.ID, messages: make([]command.Message, len(kinds))}
 	for i, kind := range kinds {
-		x.messages[i] = command.Message{Channel: texts[2*i], Text: texts[2*i+1], Sharded: kind == 's', IsNotification: kind == 'n', IsRemote: true}
+		x.messages[i] = command.Message{
+			Channel: texts[2*i], Text: texts[2*i+1], Sharded: kind == 's', IsNotification: kind == 'n', IsRemote: true,
+		}
 	}
 	s.inbox.post(x)
 	return true

@@ -72,7 +72,9 @@ func New(system replica.Clock, suspended func() time.Duration) *Clock {
 	now, wall := replica.ReadBoth(system)
 	offset := time.Duration(wall - now)
 	c.holdUntil = now
-	c.state.Store(&state{choice: choice{offset: offset}, system: offset, hasVote: true, isAsking: true, connectBy: now + connectWait.Nanoseconds()})
+	c.state.Store(&state{
+		choice: choice{offset: offset}, system: offset, hasVote: true, isAsking: true, connectBy: now + connectWait.Nanoseconds(),
+	})
 	return c
 }
 

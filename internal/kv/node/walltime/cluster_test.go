@@ -179,7 +179,8 @@ func TestResetLetsKeysExpireAgain(t *testing.T) {
 						return
 					default:
 					}
-					if ttl, gone := n.Do("TTL", "session7"), n.Do("EXISTS", "gone"); ttl != ":600\r\n" && !strings.HasPrefix(ttl, ":5") || gone != ":0\r\n" {
+					ttl, gone := n.Do("TTL", "session7"), n.Do("EXISTS", "gone")
+					if ttl != ":600\r\n" && !strings.HasPrefix(ttl, ":5") || gone != ":0\r\n" {
 						t.Errorf("TTL %q, and EXISTS of an expired key %q", ttl, gone)
 						return
 					}

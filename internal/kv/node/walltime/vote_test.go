@@ -28,7 +28,7 @@ func TestChoiceOfClock(t *testing.T) {
 		{"a step that is undone", choice{0, held, true}, evidence{hasStepped: true}, running},
 		{"a step that a peer confirms", running, evidence{system: hour, hasStepped: true, peers: peers{hour}}, choice{hour, fromSystem, true}},
 		{"outvoted, and the peers are gone", choice{0, fromPeers, true}, evidence{system: hour}, choice{0, fromPeers, true}},
-		{"outvoted, and still at the edge", choice{0, fromPeers, true}, evidence{system: Tolerance, peers: peers{0, 0}}, choice{0, fromPeers, true}},
+		{"outvoted, at the edge", choice{0, fromPeers, true}, evidence{system: Tolerance, peers: peers{0, 0}}, choice{0, fromPeers, true}},
 		{"outvoted, and corrected", choice{0, fromPeers, true}, evidence{hasStepped: true, peers: peers{0, 0}}, running},
 		{"a start, outvoted", starting(hour), evidence{system: hour, peers: peers{0, 0}}, choice{0, fromPeers, true}},
 		{"a start, ahead of the only peer", starting(hour), evidence{system: hour, peers: peers{0}}, choice{source: fromPeers}},
