@@ -421,6 +421,8 @@ paths:
                         owner: {type: string, description: "The resource that manages this user, such as a KVUser. Change the user through that resource."}
                         enabled: {type: boolean}
                         passwords: {type: integer, description: "The number of passwords."}
+                        inheritedPasswords: {type: integer, description: "How many of the passwords came from a backup or a primary and are not the owner's."}
+                        setIn: {type: string, description: "The ID of the cluster in which the owner last set the user."}
                         rules: {type: string, description: "The ACL rules, in the format of ACL LIST."}
         default: {$ref: "#/components/responses/failure"}
   /v1/users/{name}:

@@ -3431,6 +3431,10 @@ paths:
                       properties:
                         enabled:
                           type: boolean
+                        inheritedPasswords:
+                          description: How many of the passwords came from a backup
+                            or a primary and are not the owner's.
+                          type: integer
                         name:
                           type: string
                         owner:
@@ -3442,6 +3446,10 @@ paths:
                           type: integer
                         rules:
                           description: The ACL rules, in the format of ACL LIST.
+                          type: string
+                        setIn:
+                          description: The ID of the cluster in which the owner last
+                            set the user.
                           type: string
                       type: object
                     type: array

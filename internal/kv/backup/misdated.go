@@ -20,7 +20,7 @@ import (
 //   - A restore of the latest data replays every partition to the end of its archived log, as Find has seen it.
 //   - After a reset, the objects that are themselves dated in the future get new names, so that they no longer look like the newest.
 
-// futureMargin is how far the clock of a reader may be behind that of the cluster that wrote a location.
+// futureMargin is how far a reader's clock may be behind the clock of the cluster that wrote a location.
 const futureMargin cluster.Millis = 60_000
 
 // latestPossible returns the latest time that can truthfully be in a log object.

@@ -214,7 +214,7 @@ type Restore struct {
 	// is too small.
 	Keys  uint64 `json:"keys,omitempty"`
 	Bytes uint64 `json:"bytes,omitempty"`
-	// FirstFormat is that of the backup's cluster; see Map.
+	// FirstFormat is the Map.FirstFormat of the backup's cluster.
 	FirstFormat int `json:"firstFormat,omitempty"`
 	// OwnUsers is set if the cluster's first step is to get its own password. Until then, logins as the default user
 	// and as users without a password are rejected.

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// resetPatience is how long ResetTime goes on without finishing a partition, as during an election.
+	// resetPatience is how long ResetTime continues without finishing a partition, as during an election.
 	resetPatience = 15 * time.Second
 	resetRetry    = 200 * time.Millisecond
 )
