@@ -126,12 +126,12 @@ func (s *Service) Space() (size, reserve int64) {
 }
 
 // updateLimit sets the limit so that the volume keeps space for two snapshots of a full memory. Memory therefore runs out first, where
-// eviction can make room, and deletes always find space in the log.
+// eviction can make room, and deletes always find space in the log. The spiller's last batch may end beyond the limit.
 func (s *Service) updateLimit() {
 	limit := int64(math.MaxInt64 / 2)
 	size, reserve := s.files.Bytes(), reservedFiles*s.config.FileBytes
 	if space, known := s.config.Space(); known {
-		limit = max(size+space-2*s.config.Ledger.Usage().Limit-reserve, 0)
+		limit = max(size+space-2*s.config.Ledger.Usage().Limit-reserve-batchBytes, 0)
 	}
 	if s.config.Limit > 0 {
 		limit = min(limit, max(s.config.Limit-reserve-reservedFiles*batchBytes, s.config.Limit/2))
