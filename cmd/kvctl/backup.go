@@ -57,7 +57,9 @@ func (s *session) withBackups(out *output, run func(b *backupRun, args []string)
 			b.id, b.now = o.ClusterID(), o.At
 			b.status, err = b.BackupsStatus(cmd.Context())
 		}
-		stopProgress()
+		if stopProgress(); err == nil {
+			err = b.awaitOriginCheck()
+		}
 		if err != nil {
 			return err
 		}
@@ -112,7 +114,7 @@ The retention policy applies to on-demand backups as it does to scheduled ones.`
 	wait := waitFlag(cmd)
 	out := outputFlag(cmd, "json", "yaml")
 	cmd.RunE = s.withBackups(out, func(b *backupRun, _ []string) error {
-		if err := b.awaitOriginCheck(); err != nil {
+		if err := b.refuseIfHeldBack(); err != nil {
 			return err
 		}
 		p, err := b.StartBackup(cmd.Context(), cluster.StartBackup{ClusterID: b.id, Name: *name})
@@ -158,6 +160,9 @@ One node reads the backup, a part at a time, and keeps serving clients.`),
 	wait := waitFlag(cmd)
 	out := outputFlag(cmd, "json", "yaml")
 	cmd.RunE = s.withBackups(out, func(b *backupRun, args []string) error {
+		if err := b.refuseIfHeldBack(); err != nil {
+			return err
+		}
 		name := latest
 		if len(args) > 0 {
 			name = args[0]
@@ -277,6 +282,9 @@ func newBackupRemoveCommand(s *session) *cobra.Command {
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 	out := &output{format: "text", formats: []string{"text"}}
 	cmd.RunE = s.withBackups(out, func(b *backupRun, args []string) error {
+		if err := b.refuseIfHeldBack(); err != nil {
+			return err
+		}
 		one := findBackup(b.status, args[0])
 		if one == nil {
 			return fmt.Errorf("backup %s not found; list backups with %sbackup ls --all", printable(args[0]), b.program)

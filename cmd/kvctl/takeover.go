@@ -71,20 +71,30 @@ func pendingTakeover(o *target.Observation) string {
 	return ""
 }
 
-// awaitOriginCheck waits while a cluster finds out whether its original is gone, and fails if it then holds back.
+// awaitOriginCheck waits while a cluster finds out whether its original is gone, because it has no list of backups until then.
 func (b *backupRun) awaitOriginCheck() error {
-	if p := b.status.Problem; p == nil || !p.Reason.IsHold() {
+	if p := b.status.Problem; p == nil || p.Reason != cluster.BackupCheckingOriginal {
 		return nil
 	}
-	w := waiter{target: b.target, out: wrapOutput(b.cmd.ErrOrStderr()), cancelNote: "no backup was started"}
+	w := waiter{target: b.target, out: wrapOutput(b.cmd.ErrOrStderr()), cancelNote: "nothing was changed"}
 	o, err := w.until(b.cmd.Context(), func(o *target.Observation) string {
 		if hold := o.Hold(); hold != nil && hold.Reason == cluster.BackupCheckingOriginal {
 			return "waiting: " + hold.Message
 		}
 		return ""
 	})
-	if err == nil && o.Hold() != nil {
-		return fmt.Errorf("%w: %w", target.ErrRefused, o.Hold())
+	if err != nil {
+		return err
 	}
+	b.now = o.At
+	b.status, err = b.BackupsStatus(b.cmd.Context())
 	return err
+}
+
+// refuseIfHeldBack fails if the cluster may not write to its backup location.
+func (b *backupRun) refuseIfHeldBack() error {
+	if p := b.status.Problem; p != nil && p.Reason.IsHold() {
+		return fmt.Errorf("%w: %w", target.ErrRefused, p)
+	}
+	return nil
 }
