@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -23,11 +24,11 @@ func (b blockingBackend) Submit(calls []*command.Call) {
 			b.run(c)
 			continue
 		}
-		c.Client.Block(func() {
+		c.Client.Block(sync.OnceFunc(func() { // CLIENT KILL and the connection may both end the call
 			c.Client.Block(nil)
 			c.Out.NullArray()
 			c.Finish()
-		})
+		}))
 	}
 }
 
