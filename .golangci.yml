@@ -64,82 +64,131 @@ linters:
             - "!$test"
           allow:
             - github.com/ringkv/ringkv/api
-            - github.com/ringkv/ringkv/internal/kv/ring
+            - github.com/ringkv/ringkv/internal/kv/cluster/ring
           deny:
             - pkg: github.com/ringkv/ringkv
               desc: the public packages must stay small, because applications import them
+        cluster:
+          list-mode: lax
+          files:
+            - "**/internal/kv/cluster/**"
+            - "!$test"
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/cluster
+          deny:
+            - pkg: github.com/ringkv/ringkv/internal/kv/
+              desc: the coordinator sees nodes only through the types of package cluster
+        limits:
+          list-mode: lax
+          files:
+            - "**/internal/kv/limits/**"
+            - "!$test"
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/cluster/eviction
+          deny:
+            - pkg: github.com/ringkv/ringkv/internal/kv/
+              desc: limits are arithmetic on sizes that their callers report
         storage:
           list-mode: lax
           files:
-            - "**/internal/kv/{budget,bucket,capacity,eviction,formats,keyspace,retry,ring,spool,store,tasks,tree,values,vfs,wal,wyhash}/*.go"
+            - "**/internal/kv/storage/**"
             - "!$test"
           allow:
-            - github.com/ringkv/ringkv/internal/kv/eviction
-            - github.com/ringkv/ringkv/internal/kv/retry
-            - github.com/ringkv/ringkv/internal/kv/ring
-            - github.com/ringkv/ringkv/internal/kv/spool
-            - github.com/ringkv/ringkv/internal/kv/store
-            - github.com/ringkv/ringkv/internal/kv/tree
-            - github.com/ringkv/ringkv/internal/kv/values
-            - github.com/ringkv/ringkv/internal/kv/vfs
-            - github.com/ringkv/ringkv/internal/kv/wyhash
+            - github.com/ringkv/ringkv/internal/kv/cluster/eviction
+            - github.com/ringkv/ringkv/internal/kv/cluster/ring
+            - github.com/ringkv/ringkv/internal/kv/storage
           deny:
-            - pkg: github.com/ringkv/ringkv
-              desc: storage knows no commands and no cluster
+            - pkg: github.com/ringkv/ringkv/internal/kv/
+              desc: storage knows no commands and no other nodes
         commands:
           list-mode: lax
           files:
-            - "**/internal/kv/{command,lua,notify,operations,rdb,standby/steps,state,types,valuetype}/**"
+            - "**/internal/kv/commands/**"
             - "!$test"
           allow:
-            - github.com/ringkv/ringkv/internal/kv/budget
-            - github.com/ringkv/ringkv/internal/kv/command
-            - github.com/ringkv/ringkv/internal/kv/eviction
-            - github.com/ringkv/ringkv/internal/kv/formats
-            - github.com/ringkv/ringkv/internal/kv/keyspace
-            - github.com/ringkv/ringkv/internal/kv/lua
-            - github.com/ringkv/ringkv/internal/kv/notify
-            - github.com/ringkv/ringkv/internal/kv/rdb
-            - github.com/ringkv/ringkv/internal/kv/ring
-            - github.com/ringkv/ringkv/internal/kv/store
-            - github.com/ringkv/ringkv/internal/kv/valuetype
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/kv/commands
+            - github.com/ringkv/ringkv/internal/kv/limits/budget
+            - github.com/ringkv/ringkv/internal/kv/storage/keyspace
+            - github.com/ringkv/ringkv/internal/kv/storage/store
           deny:
-            - pkg: github.com/ringkv/ringkv
-              desc: commands must be deterministic and independent of each other, so they see only the store
+            - pkg: github.com/ringkv/ringkv/internal/kv/
+              desc: commands must be deterministic, so they see only the store
+        replication:
+          list-mode: lax
+          files:
+            - "**/internal/kv/replication/**"
+            - "!$test"
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/kv/commands
+            - github.com/ringkv/ringkv/internal/kv/limits
+            - github.com/ringkv/ringkv/internal/kv/replication
+            - github.com/ringkv/ringkv/internal/kv/storage
+          deny:
+            - pkg: github.com/ringkv/ringkv/internal/kv/
+              desc: &above that layer is above this one, so declare an interface and connect it in package node or server
+        recovery:
+          list-mode: lax
+          files:
+            - "**/internal/kv/recovery/**"
+            - "!$test"
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/kv/commands
+            - github.com/ringkv/ringkv/internal/kv/recovery
+            - github.com/ringkv/ringkv/internal/kv/replication/state
+            - github.com/ringkv/ringkv/internal/kv/storage
+          deny:
+            - pkg: github.com/ringkv/ringkv/internal/kv/
+              desc: backups and standbys reach replicas only through the interfaces that the node implements
+        node:
+          list-mode: lax
+          files:
+            - "**/internal/kv/node/**"
+            - "!$test"
+          deny:
+            - pkg: github.com/ringkv/ringkv/internal/kv/protocol
+              desc: *above
+        # Rules within a layer.
+        types:
+          list-mode: lax
+          files:
+            - "**/internal/kv/commands/{command,lua,notify,operations,rdb,standbysteps,types,valuetype}/**"
+            - "!$test"
+          deny:
+            - pkg: github.com/ringkv/ringkv/internal/kv/commands/types
+              desc: &types command families are independent of each other and of the cluster map
+            - {pkg: github.com/ringkv/ringkv/internal/kv/cluster$, desc: *types}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/commands/catalog, desc: *types}
         replica:
           list-mode: lax
           files:
-            - "**/internal/kv/replica/*.go"
+            - "**/internal/kv/replication/{replica,state}/*.go"
             - "!$test"
           allow:
-            - github.com/ringkv/ringkv/internal/kv/capacity
-            - github.com/ringkv/ringkv/internal/kv/cluster
-            - github.com/ringkv/ringkv/internal/kv/command
-            - github.com/ringkv/ringkv/internal/kv/formats
-            - github.com/ringkv/ringkv/internal/kv/ring
-            - github.com/ringkv/ringkv/internal/kv/spool
-            - github.com/ringkv/ringkv/internal/kv/state
-            - github.com/ringkv/ringkv/internal/kv/store
-            - github.com/ringkv/ringkv/internal/kv/vfs
-            - github.com/ringkv/ringkv/internal/kv/wal
+            - github.com/ringkv/ringkv/internal/kv/commands/command
+            - github.com/ringkv/ringkv/internal/kv/commands/notify
           deny:
-            - pkg: github.com/ringkv/ringkv
-              desc: a replica runs Raft, and knows no particular command or hook
-        components:
+            - pkg: github.com/ringkv/ringkv/internal/kv/commands
+              desc: &replica a replica runs Raft, and knows no particular command, hook or network
+            - {pkg: github.com/ringkv/ringkv/internal/kv/replication/leader, desc: *replica}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/replication/peer, desc: *replica}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/replication/transport, desc: *replica}
+        servers:
           list-mode: lax
           files:
-            - "**/internal/kv/**"
-            - "!**/internal/kv/{node,leader,server}/*.go"
-            - "!**/internal/kv/node/*/*.go"
-            - "!**/internal/kv/nodetest/**"
+            - "**/internal/kv/protocol/**"
+            - "!**/internal/kv/protocol/server/*.go"
             - "!$test"
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/node/topology
           deny:
             - pkg: github.com/ringkv/ringkv/internal/kv/node
-              desc: &components declare an interface for what you need, and connect it in package node, leader or server
-            - {pkg: github.com/ringkv/ringkv/internal/kv/leader, desc: *components}
-            - {pkg: github.com/ringkv/ringkv/internal/kv/resp, desc: *components}
-            - {pkg: github.com/ringkv/ringkv/internal/kv/httpapi, desc: *components}
-            - {pkg: github.com/ringkv/ringkv/internal/kv/server, desc: *components}
+              desc: &servers a server declares an interface for what it needs, and package server connects it
+            - {pkg: github.com/ringkv/ringkv/internal/kv/protocol/httpapi, desc: *servers}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/protocol/resp, desc: *servers}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/replication, desc: *servers}
         services:
           list-mode: lax
           files:
@@ -162,6 +211,7 @@ linters:
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/users, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/walltime, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/watches, desc: *services}
+        # Rules between the programs.
         data-plane:
           list-mode: lax
           files:
@@ -175,33 +225,19 @@ linters:
             - {pkg: sigs.k8s.io, desc: *data-plane}
             - {pkg: github.com/ringkv/ringkv/internal/controller, desc: *data-plane}
             - {pkg: github.com/ringkv/ringkv/internal/kvctl, desc: *data-plane}
-        coordinator:
-          list-mode: lax
-          files:
-            - "**/internal/kv/{cluster,coordinator}/*.go"
-            - "!$test"
-          allow:
-            - github.com/ringkv/ringkv/internal/kv/cluster
-            - github.com/ringkv/ringkv/internal/kv/eviction
-            - github.com/ringkv/ringkv/internal/kv/formats
-            - github.com/ringkv/ringkv/internal/kv/ring
-            - github.com/ringkv/ringkv/internal/units
-          deny:
-            - pkg: github.com/ringkv/ringkv
-              desc: the coordinator sees nodes only through the types of package cluster
         control-plane:
           list-mode: lax
           files:
             - "**/cmd/manager/**"
             - "**/internal/{controller,console,ops}/**"
-            - "**/internal/kv/admin/**"
+            - "**/internal/kv/protocol/admin/**"
             - "!$test"
           deny:
             - pkg: github.com/ringkv/ringkv/internal/kv/node
               desc: &control-plane the operator and the tools reach a node through its admin API
-            - {pkg: github.com/ringkv/ringkv/internal/kv/replica, desc: *control-plane}
-            - {pkg: github.com/ringkv/ringkv/internal/kv/store, desc: *control-plane}
-            - {pkg: github.com/ringkv/ringkv/internal/kv/wal, desc: *control-plane}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/replication/replica, desc: *control-plane}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/storage/store, desc: *control-plane}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/storage/wal, desc: *control-plane}
         reconcilers:
           list-mode: lax
           files:

@@ -117,7 +117,7 @@ chaos: ## Inject faults into real processes for TIME: kills, network partitions,
 	hack/go-test ./test/chaos -count=1 -timeout 0 -run Promises -budget '$(TIME)' $(CHAOS_ARGS)
 
 fuzz-lua: ## Compare PROGRAMS random Lua programs with redis-server, such as PROGRAMS=100000; SEED=n repeats a run
-	hack/go-test ./internal/kv/lua -run 'RandomProgramsGive|SparseTables' -timeout 0 -lua-programs '$(or $(PROGRAMS),100000)' -lua-seed '$(or $(SEED),$(shell date +%s))'
+	hack/go-test ./internal/kv/commands/lua -run 'RandomProgramsGive|SparseTables' -timeout 0 -lua-programs '$(or $(PROGRAMS),100000)' -lua-seed '$(or $(SEED),$(shell date +%s))'
 
 soak: ## Run a cluster under load, faults and scale events for TIME, such as TIME=30m, and check for resource leaks
 	hack/go-test ./test/chaos -count=1 -timeout 0 -run Grows -budget '$(TIME)' $(CHAOS_ARGS)

@@ -15,7 +15,7 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // Client is a client for one cluster. It is safe for concurrent use. Create one with [New] or [NewWithOptions].

@@ -17,8 +17,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/client"
-	"github.com/ringkv/ringkv/internal/kv/nodetest"
-	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
+	"github.com/ringkv/ringkv/test/nodetest"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 // Writers continue while a node is killed. Every error must report an unknown outcome, and every acknowledged write

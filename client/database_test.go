@@ -12,7 +12,7 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/client"
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 func TestEachDatabaseHasItsOwnKeys(t *testing.T) {

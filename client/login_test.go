@@ -11,10 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/client"
-	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 )
 
 // guarded wraps a node with its own set of users.

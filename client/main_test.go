@@ -13,7 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/node"
-	"github.com/ringkv/ringkv/internal/kv/nodetest"
+	"github.com/ringkv/ringkv/test/nodetest"
 )
 
 // address is the address of the node that the examples use.

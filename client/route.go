@@ -11,7 +11,7 @@ import (
 	"time"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 const (

@@ -58,7 +58,7 @@ jobs:
         with:
           go-version-file: go.mod
       - run: make build demo
-      - run: go test -short ./internal/kv/vfs/... ./internal/kv/wal/... ./internal/kv/transport/... ./internal/tcp/...
+      - run: go test -short ./internal/kv/storage/vfs/... ./internal/kv/storage/wal/... ./internal/kv/replication/transport/... ./internal/tcp/...
         env:
           RINGKV_MEASURE: 0
 

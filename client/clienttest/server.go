@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/client"
-	"github.com/ringkv/ringkv/internal/kv/nodetest"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/test/nodetest"
 )
 
 // Server is a single-node cluster that starts out empty. Servers are independent, so parallel tests can each have their

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/keyspace"
-	"github.com/ringkv/ringkv/internal/kv/notify"
+	"github.com/ringkv/ringkv/internal/kv/commands/notify"
+	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/units"

@@ -13,7 +13,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"

@@ -15,8 +15,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kv/valuetype"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/ops/target"

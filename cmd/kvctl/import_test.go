@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const redisDumpFile = "../../internal/kv/rdb/testdata/redis74.rdb"
+const redisDumpFile = "../../internal/kv/commands/rdb/testdata/redis74.rdb"
 
 func TestImportValidatesSourceBeforeConnecting(t *testing.T) {
 	dir := t.TempDir()

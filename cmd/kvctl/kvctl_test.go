@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kvctl/load"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"

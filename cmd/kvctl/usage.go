@@ -13,8 +13,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/kv/httpapi"
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )

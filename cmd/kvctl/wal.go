@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/kv/vfs"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 func newWALCommand() *cobra.Command {

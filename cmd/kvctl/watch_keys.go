@@ -17,8 +17,8 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"

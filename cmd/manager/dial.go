@@ -14,9 +14,9 @@ import (
 
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
-	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 

@@ -12,9 +12,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
-	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 

@@ -21,7 +21,7 @@ type mutant struct {
 
 // killer selects the tests that should detect a mutant.
 type killer struct {
-	dir   string // package directory, such as ./internal/kv/wal
+	dir   string // package directory, such as ./internal/kv/storage/wal
 	tests string // pattern for go test -run
 }
 

@@ -11,10 +11,10 @@ var mutants = slices.Concat(
 
 // The test packages that detect most mutants.
 const (
-	walTests     = "./internal/kv/wal"
-	storeTests   = "./internal/kv/store"
-	replicaTests = "./internal/kv/replica"
-	waitersTests = "./internal/kv/leader/waiters"
+	walTests     = "./internal/kv/storage/wal"
+	storeTests   = "./internal/kv/storage/store"
+	replicaTests = "./internal/kv/replication/replica"
+	waitersTests = "./internal/kv/replication/leader/waiters"
 	nodeTests    = "./internal/kv/node"
 	simTests     = "./test/sim"
 )

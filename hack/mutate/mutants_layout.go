@@ -1,18 +1,18 @@
 package main
 
-const layoutTests = "./internal/kv/server"
+const layoutTests = "./internal/kv/protocol/server"
 
 // layoutMutants break the change of the database layout.
 var layoutMutants = []mutant{
 	{
 		name: "write in the old layout", breaks: "a write that was made for the old database layout is not lost",
-		file: "internal/kv/leader/layout/layout.go", in: "func (g *Guard) Admit(",
+		file: "internal/kv/replication/leader/layout/layout.go", in: "func (g *Guard) Admit(",
 		old: "req.Wait == nil && ", new: "false && ",
 		killers: []killer{{layoutTests, "TestLayoutChangesUnderLoadWithoutErrors"}},
 	},
 	{
 		name: "leave clients blocked in the old layout", breaks: "blocked clients follow their keys to the new database layout",
-		file: "internal/kv/replica/apply.go", in: "func (r *Replica) applyBatch(",
+		file: "internal/kv/replication/replica/apply.go", in: "func (r *Replica) applyBatch(",
 		old: "effects.LayoutChanged && ", new: "false && ",
 		killers: []killer{{layoutTests, "TestWaitingClientsFollowALayoutChange"}},
 	},
@@ -36,13 +36,13 @@ var layoutMutants = []mutant{
 	},
 	{
 		name: "forget a waiter that ended under a lock", breaks: "a blocked command that is canceled during a transaction returns",
-		file: "internal/kv/leader/waiters/wake.go", in: "func (s *Set) Applied(",
+		file: "internal/kv/replication/leader/waiters/wake.go", in: "func (s *Set) Applied(",
 		old: "s.lockSkipped, s.nextTimeout = false, 0", new: "s.lockSkipped = false",
-		killers: []killer{{"./internal/kv/leader/waiters", "TestWaiterThatIsEndedWhileLockedTimesOutAfterwards"}},
+		killers: []killer{{"./internal/kv/replication/leader/waiters", "TestWaiterThatIsEndedWhileLockedTimesOutAfterwards"}},
 	},
 	{
 		name: "restore as if the layout had not changed", breaks: "point-in-time recovery works across a change of the database layout",
-		file: "internal/kv/backup/restore.go", in: "func (r *Restorer) ReadLog(",
+		file: "internal/kv/recovery/backup/restore.go", in: "func (r *Restorer) ReadLog(",
 		old: "!r.source.log.changesLayout", new: "true",
 		killers: []killer{{layoutTests, "TestBackupsSpanLayoutChanges"}},
 	},

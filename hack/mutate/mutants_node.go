@@ -1,11 +1,11 @@
 package main
 
 const (
-	transportTests = "./internal/kv/transport"
-	ringTests      = "./internal/kv/ring"
-	respTests      = "./internal/kv/resp"
-	commandTests   = "./internal/kv/command"
-	operationTests = "./internal/kv/operations"
+	transportTests = "./internal/kv/replication/transport"
+	ringTests      = "./internal/kv/cluster/ring"
+	respTests      = "./internal/kv/protocol/resp"
+	commandTests   = "./internal/kv/commands/command"
+	operationTests = "./internal/kv/commands/operations"
 )
 
 // nodeMutants break a node's routing, peer transport and command handling.
@@ -25,7 +25,7 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "execute an abandoned command", breaks: "a command that waits for a leader is canceled when its client disconnects",
-		file: "internal/kv/command/call.go", in: "func (c *Client) IsDisconnected(",
+		file: "internal/kv/commands/command/call.go", in: "func (c *Client) IsDisconnected(",
 		old: "c != nil && ", new: "false && ",
 		killers: []killer{{nodeTests, "TestWriteRejectedWithoutQuorumIsNeverApplied"}},
 	},
@@ -39,7 +39,7 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "miss a client's disconnect", breaks: "the node detects closed connections, including TLS connections",
-		file: "internal/kv/resp/goroutine_driver.go", in: "func (d *goroutineDriver) wait(",
+		file: "internal/kv/protocol/resp/goroutine_driver.go", in: "func (d *goroutineDriver) wait(",
 		old: "if hungUp(d.socket) {", new: "if false && hungUp(d.socket) {",
 		killers: []killer{{respTests, "TestBackendSeesClientDisconnect"}},
 	},
@@ -51,13 +51,13 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "use one timeout for all sizes", breaks: "the timeout grows with the size of the value",
-		file: "internal/kv/peer/interim.go", in: "func TransferTime(",
+		file: "internal/kv/replication/peer/interim.go", in: "func TransferTime(",
 		old: "time.Duration(bytes) * time.Second", new: "0 * time.Duration(bytes) * time.Second",
 		killers: []killer{{nodeTests, "TestLargeValueExtendsDeadline"}},
 	},
 	{
 		name: "account for memory only periodically", breaks: "a write succeeds immediately after FLUSHALL at the memory limit",
-		file: "internal/kv/replica/apply.go", in: "func (r *Replica) applyBatch(",
+		file: "internal/kv/replication/replica/apply.go", in: "func (r *Replica) applyBatch(",
 		old: "r.reportApplied()", new: "",
 		killers: []killer{{nodeTests, "TestFreedMemoryIsReusableImmediately"}},
 	},
@@ -119,7 +119,7 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "skip a frame's CRC", breaks: "a flipped bit between nodes is detected",
-		file: "internal/kv/transport/frame.go", in: "func (f frameHeader) verify(",
+		file: "internal/kv/replication/transport/frame.go", in: "func (f frameHeader) verify(",
 		old: "crc != f.crc {", new: "crc != f.crc && false {",
 		killers: []killer{
 			{
@@ -131,7 +131,7 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "end a snapshot stream early", breaks: "a truncated snapshot transfer is rejected",
-		file: "internal/kv/transport/snapshot_format.go", in: "func (d *snapshotDecoder) end(",
+		file: "internal/kv/replication/transport/snapshot_format.go", in: "func (d *snapshotDecoder) end(",
 		old: "if size != d.size || total != d.total {", new: "if false {",
 		killers: []killer{
 			{
@@ -147,43 +147,43 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "accept a peer from another cluster", breaks: "nodes of different clusters do not connect",
-		file: "internal/kv/transport/handshake.go", in: "func (t *Transport) checkIdentities(",
+		file: "internal/kv/replication/transport/handshake.go", in: "func (t *Transport) checkIdentities(",
 		old: "case theirs != ours:", new: "case theirs != ours && false:",
 		killers: []killer{{transportTests, "TestInvalidHandshakes|TestWrongIdentityIsRejectedWithReason"}},
 	},
 	{
 		name: "accept a connection meant for another node", breaks: "a reused address does not lead to the wrong node",
-		file: "internal/kv/transport/handshake.go", in: "func (t *Transport) checkIdentities(",
+		file: "internal/kv/replication/transport/handshake.go", in: "func (t *Transport) checkIdentities(",
 		old: "case to != t.config.Self:", new: "case to != t.config.Self && false:",
 		killers: []killer{{transportTests, "TestInvalidHandshakes|TestWrongIdentityIsRejectedWithReason"}},
 	},
 	{
 		name: "slot mapping off by one", breaks: "the mapping of slots to partitions is the same on all nodes and versions",
-		file: "internal/kv/ring/slot.go", in: "func Partition(",
+		file: "internal/kv/cluster/ring/slot.go", in: "func Partition(",
 		old: "uint32(slot) * uint32(partitions) / Slots", new: "(uint32(slot) + 1) % Slots * uint32(partitions) / Slots",
 		killers: []killer{{ringTests, "."}},
 	},
 	{
 		name: "ignore the hash tag", breaks: "keys with the same hash tag share a slot, as in Redis Cluster",
-		file: "internal/kv/ring/slot.go", in: "func tag(",
+		file: "internal/kv/cluster/ring/slot.go", in: "func tag(",
 		old: "if length <= 0 {", new: "if length <= 0 || true {",
 		killers: []killer{{ringTests, "."}},
 	},
 	{
 		name: "execute after a watched key changed", breaks: "a transaction aborts if a watched key has changed",
-		file: "internal/kv/store/tombstones.go", in: "func (s *Store) SetSince(",
+		file: "internal/kv/storage/store/tombstones.go", in: "func (s *Store) SetSince(",
 		old: "return r.version() > revision", new: "return r.version() > revision && false",
 		killers: []killer{{storeTests, "TestSetSinceDetectsDeletedKey"}, {commandTests, "Transaction"}},
 	},
 	{
 		name: "repeat an idempotent write", breaks: "a write with an idempotency key is executed only once",
-		file: "internal/kv/operations/idempotency.go", in: "func deduplicate(",
+		file: "internal/kv/commands/operations/idempotency.go", in: "func deduplicate(",
 		old: "; found {", new: "; found && false {",
 		killers: []killer{{operationTests, "TestIdempotentWriteExecutesOnce"}},
 	},
 	{
 		name: "omit idempotency records from a snapshot", breaks: "a write that is retried after a restart is not executed again",
-		file: "internal/kv/store/restore.go", in: "func (l *idempotencyLog) load(",
+		file: "internal/kv/storage/store/restore.go", in: "func (l *idempotencyLog) load(",
 		old: "l.add(id, fingerprint, reply, expireAt)", new: "_, _, _ = id, fingerprint, reply",
 		killers: []killer{{storeTests, "TestIdempotencyRecordsKeptUntilExpiredOrEvicted"}},
 	},
@@ -201,19 +201,19 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "accept a reused idempotency key", breaks: "an idempotency key is rejected if it comes with a different write",
-		file: "internal/kv/operations/idempotency.go", in: "func deduplicate(",
+		file: "internal/kv/commands/operations/idempotency.go", in: "func deduplicate(",
 		old: "if before != wantFingerprint {", new: "if before != wantFingerprint && false {",
 		killers: []killer{{operationTests, "TestReusedIdempotencyKeyIsRejected"}},
 	},
 	{
 		name: "omit values from the fingerprint", breaks: "an idempotency key covers the entire write, including its values",
-		file: "internal/kv/operations/idempotency.go", in: "func NewIdempotency(",
+		file: "internal/kv/commands/operations/idempotency.go", in: "func NewIdempotency(",
 		old: "[][]byte{o.Key, o.encode(), o.Value}", new: "[][]byte{o.Key, o.encode()}",
 		killers: []killer{{operationTests, "TestReusedIdempotencyKeyIsRejected"}},
 	},
 	{
 		name: "expire idempotency records immediately", breaks: "an idempotency record is kept for a day, if there is space",
-		file: "internal/kv/store/idempotency.go", in: "func (s *Store) LookupReply(",
+		file: "internal/kv/storage/store/idempotency.go", in: "func (s *Store) LookupReply(",
 		old: "if a.expireAt() < now {", new: "if a.expireAt() < now+3_600_000 {",
 		killers: []killer{
 			{

@@ -48,9 +48,9 @@ var operatorMutants = []mutant{
 	},
 	{
 		name: "raise a held format", breaks: "an upgrade can be rolled back until it is finalized",
-		file: "internal/kv/coordinator/format.go", in: "func (p *planner) updateFormat(",
+		file: "internal/kv/cluster/coordinator/format.go", in: "func (p *planner) updateFormat(",
 		old: " && !p.spec.HoldFormat", new: "",
-		killers: []killer{{"./internal/kv/coordinator", "TestHeldFormatIsRaisedOnlyWhenReleased"}},
+		killers: []killer{{"./internal/kv/cluster/coordinator", "TestHeldFormatIsRaisedOnlyWhenReleased"}},
 	},
 	{
 		name: "delete an unchecked KVBackup", breaks: "a KVBackup is removed only when its backup is known to be gone",

@@ -7,24 +7,24 @@ var splitKillers = []killer{{nodeTests, "TestSplitUnderLoad"}, {simTests, "TestP
 var splitMutants = []mutant{
 	{
 		name: "execute in the parent after a split", breaks: "a command is executed in the partition that has its keys",
-		file: "internal/kv/command/split.go", in: "func (c *Call) IsWrongPartition(",
+		file: "internal/kv/commands/command/split.go", in: "func (c *Call) IsWrongPartition(",
 		old: "return c.Splits != splits", new: "return false",
 		killers: splitKillers,
 	},
 	{
 		name: "overtake a write that a split rejected", breaks: "the commands of a connection take effect in order while their partition splits",
-		file: "internal/kv/command/split.go", in: "func (c *Call) ChecksSplits(", old: "c.Ordered || ", new: "",
+		file: "internal/kv/commands/command/split.go", in: "func (c *Call) ChecksSplits(", old: "c.Ordered || ", new: "",
 		killers: []killer{{nodeTests, "TestNoCallOvertakesOneThatASplitRejected"}, {simTests, "TestMixedWorkloadKeepsItsOrder"}},
 	},
 	{
 		name: "replay with the current partitions", breaks: "an entry has the same effect whatever cluster map the node has",
-		file: "internal/kv/command/context.go", in: "func (c *Context) SetStore(",
+		file: "internal/kv/commands/command/context.go", in: "func (c *Context) SetStore(",
 		old: "st.OwnsAllSlots()", new: "partitions <= 1",
-		killers: []killer{{"./internal/kv/state", "TestWritesDoNotDependOnTheClusterMap"}},
+		killers: []killer{{"./internal/kv/replication/state", "TestWritesDoNotDependOnTheClusterMap"}},
 	},
 	{
 		name: "truncate a log that a child needs", breaks: "a partition retains its log as long as a child partition needs it",
-		file: "internal/kv/replica/compaction.go", in: "func (r *Replica) maybeCompact(",
+		file: "internal/kv/replication/replica/compaction.go", in: "func (r *Replica) maybeCompact(",
 		old: "len(r.pendingChildren) > 0 || ", new: "",
 		killers: []killer{{replicaTests, "TestParentKeepsItsLog"}},
 	},

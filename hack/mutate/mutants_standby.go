@@ -1,6 +1,6 @@
 package main
 
-const standbyTests = "./internal/kv/standby"
+const standbyTests = "./internal/kv/recovery/standby"
 
 // standbySimulation selects the simulations of two clusters that have fixed seeds.
 var standbySimulation = killer{simTests, "TestStandby"}
@@ -9,37 +9,37 @@ var standbySimulation = killer{simTests, "TestStandby"}
 var standbyMutants = []mutant{
 	{
 		name: "apply past the consistent point", breaks: "a standby shows one consistent point",
-		file: "internal/kv/standby/steps/apply.go", in: "func (p *partition) applyBlock(",
+		file: "internal/kv/commands/standbysteps/apply.go", in: "func (p *partition) applyBlock(",
 		old: "index > s.Index", new: "false",
 		killers: []killer{{standbyTests, "TestEntriesOfAllFormatsAreApplied"}},
 	},
 	{
 		name: "apply an entry of the primary twice", breaks: "a repeated step changes nothing",
-		file: "internal/kv/standby/steps/apply.go", in: "func (p *partition) applyBlock(",
+		file: "internal/kv/commands/standbysteps/apply.go", in: "func (p *partition) applyBlock(",
 		old: "index <= p.state.Index", new: "false",
 		killers: []killer{{standbyTests, "TestRepeatedApplyExecutesEachEntryOnce"}},
 	},
 	{
 		name: "obey a deposed standby manager", breaks: "a delayed step cannot reopen a partition",
-		file: "internal/kv/standby/steps/steps.go", in: "func (p *partition) take(",
+		file: "internal/kv/commands/standbysteps/steps.go", in: "func (p *partition) take(",
 		old: "s.Version < p.state.Version", new: "false",
 		killers: []killer{{standbyTests, "TestEntriesOfAllFormatsAreApplied"}},
 	},
 	{
 		name: "read while the standby advances", breaks: "a reader of a standby sees no part of a transaction",
-		file: "internal/kv/standby/steps/apply.go", in: "func (p *partition) stage(",
+		file: "internal/kv/commands/standbysteps/apply.go", in: "func (p *partition) stage(",
 		old: "if s.Hold {", new: "if false {",
 		killers: []killer{standbySimulation},
 	},
 	{
 		name: "leave a fenced partition writable", breaks: "a switchover loses no write",
-		file: "internal/kv/standby/steps/steps.go", in: "func (p *partition) take(",
+		file: "internal/kv/commands/standbysteps/steps.go", in: "func (p *partition) take(",
 		old: "st.SetAccess(store.Fenced)", new: "st.SetAccess(store.Writable)",
 		killers: []killer{{standbyTests, "TestEntriesOfAllFormatsAreApplied"}},
 	},
 	{
 		name: "advance without the log of every partition", breaks: "a standby shows one consistent point",
-		file: "internal/kv/standby/backlog.go", in: "func (b *backlog) reaches(",
+		file: "internal/kv/recovery/standby/backlog.go", in: "func (b *backlog) reaches(",
 		old: "b.log.End(partition).Index < at.Index ||", new: "b.log.End(partition).Index < at.Index && false ||",
 		killers: []killer{standbySimulation},
 	},
@@ -51,31 +51,31 @@ var standbyMutants = []mutant{
 	},
 	{
 		name: "take a point in the middle of a transaction", breaks: "a consistent point has all or none of a transaction",
-		file: "internal/kv/replica/pause.go", in: "func (r *Replica) advancePause(",
+		file: "internal/kv/replication/replica/pause.go", in: "func (r *Replica) advancePause(",
 		old: "r.State().HasLocks()", new: "r.State().HasLocks() && !h.noData",
 		killers: []killer{standbySimulation},
 	},
 	{
 		name: "expire keys on the standby", breaks: "a standby changes only through the log of its primary",
-		file: "internal/kv/replica/standby.go", in: "func (r *Replica) proposeWithoutClients(",
+		file: "internal/kv/replication/replica/standby.go", in: "func (r *Replica) proposeWithoutClients(",
 		old: "var admitted, later []*Request", new: "var admitted, later []*Request\nfor _, h := range r.hooks.All {\nh.Prepare()\n}",
 		killers: []killer{standbySimulation},
 	},
 	{
 		name: "promote before all partitions are at the last point", breaks: "a switchover loses no write",
-		file: "internal/kv/standby/follower.go", in: "func (s *session) alignToPoint(",
+		file: "internal/kv/recovery/standby/follower.go", in: "func (s *session) alignToPoint(",
 		old: "r := s.view().record", new: "r := s.view().record\nif r.Point.Successor != \"\" {\nreturn nil\n}",
 		killers: []killer{standbySimulation},
 	},
 	{
 		name: "fail over without waiting for the lease", breaks: "with maxLoss, two clusters never accept writes at once",
-		file: "internal/kv/standby/actions.go", in: "func (s *session) requestFailover(",
+		file: "internal/kv/recovery/standby/actions.go", in: "func (s *session) requestFailover(",
 		old: "lease > 0 &&", new: "false &&",
 		killers: []killer{standbySimulation},
 	},
 	{
 		name: "keep the revisions in a failover", breaks: "the version of a lost write is not used again",
-		file: "internal/kv/standby/promotion.go", in: "func (s *session) promote(",
+		file: "internal/kv/recovery/standby/promotion.go", in: "func (s *session) promote(",
 		old: "revision += revisionJump", new: "revision = 0",
 		killers: []killer{{standbyTests, "TestFailoverThroughBucket"}},
 	},
@@ -87,7 +87,7 @@ var standbyMutants = []mutant{
 	},
 	{
 		name: "become the standby without archiving", breaks: "the change feed skips no change",
-		file: "internal/kv/standby/promotion.go", in: "func (s *session) demote(",
+		file: "internal/kv/recovery/standby/promotion.go", in: "func (s *session) demote(",
 		old: "s.archiveRest(ctx, start)", new: "",
 		killers: []killer{{standbyTests, "TestFeedContinuesThroughSwitchovers"}},
 	},
@@ -99,25 +99,25 @@ var standbyMutants = []mutant{
 	},
 	{
 		name: "announce a lowered maxLoss at once", breaks: "a failover outlasts every lease",
-		file: "internal/kv/standby/primary.go", in: "func (s *session) issue(",
+		file: "internal/kv/recovery/standby/primary.go", in: "func (s *session) issue(",
 		old: "p.MaxLossSeconds == 0", new: "true",
 		killers: []killer{{standbyTests, "TestLoweredMaxLossCoversTheLeasesBeforeIt"}},
 	},
 	{
 		name: "let two failovers tie", breaks: "clusters that reach each other have one primary",
-		file: "internal/kv/standby/point.go", in: "func (t *Timeline) supersedes(",
+		file: "internal/kv/recovery/standby/point.go", in: "func (t *Timeline) supersedes(",
 		old: " || other.isReopened() && !t.isReopened()", new: "",
 		killers: []killer{{standbyTests, "TestFailoversOnBothSidesOfASwitchoverLeaveOnePrimary"}},
 	},
 	{
 		name: "obey spec.promote after handing over", breaks: "one request causes one switchover",
-		file: "internal/kv/standby/actions.go", in: "func (s *session) obeySettings(",
+		file: "internal/kv/recovery/standby/actions.go", in: "func (s *session) obeySettings(",
 		old: "v.record.Phase == phaseHandedOver &&", new: "false &&",
 		killers: []killer{{standbyTests, "TestSharedRequestForASwitchoverIsNotReversed"}},
 	},
 	{
 		name: "fail over after the first error", breaks: "a failover takes all of the log that is available",
-		file: "internal/kv/standby/failover.go", in: "func (d *drainer) run(",
+		file: "internal/kv/recovery/standby/failover.go", in: "func (d *drainer) run(",
 		old: "retries > 0", new: "retries < 0",
 		killers: []killer{{standbyTests, "TestFailoverRetriesAndThenReportsWhatItCouldNotApply"}},
 	},
@@ -147,25 +147,25 @@ var standbyMutants = []mutant{
 	},
 	{
 		name: "call the time as a standby a gap", breaks: "a switchover damages no backup",
-		file: "internal/kv/backup/catalog.go", in: "func (c *Catalog) scanLog(",
+		file: "internal/kv/recovery/backup/catalog.go", in: "func (c *Catalog) scanLog(",
 		old: "c.excuseSwitchovers(ctx, backups)", new: "nil",
 		killers: []killer{{standbyTests, "TestTimeAsTheStandbyIsNoDamageToTheArchivedLog"}},
 	},
 	{
 		name: "stage a large write without checking the memory", breaks: "a standby stays within its memory limit",
-		file: "internal/kv/standby/staging.go", in: "func (s *staging) stageIfItFits(",
+		file: "internal/kv/recovery/standby/staging.go", in: "func (s *staging) stageIfItFits(",
 		old: "!s.host.MayStage(", new: "false && !s.host.MayStage(",
 		killers: []killer{{standbyTests, "TestLargeEntryNeedsMemory"}},
 	},
 	{
 		name: "let reads continue while a round overflows", breaks: "a standby shows only consistent points",
-		file: "internal/kv/standby/reach.go", in: "func (j *journey) apply(",
+		file: "internal/kv/recovery/standby/reach.go", in: "func (j *journey) apply(",
 		old: "Hold: j.record.Ahead != nil", new: "Hold: false",
 		killers: []killer{{standbyTests, "TestStandbyExecutesABurstInPartsIfItsVolumeIsSmall"}},
 	},
 	{
 		name: "judge the log after a backup by its compressed size", breaks: "a new standby can reach its first point",
-		file: "internal/kv/standby/find.go", in: "func findBackup(",
+		file: "internal/kv/recovery/standby/find.go", in: "func findBackup(",
 		old: " || expandsTooMuch(ctx, b, m)", new: "",
 		killers: []killer{{standbyTests, "TestCreationAsksForABackupIfTheLogIsSmallOnlyWhenCompressed"}},
 	},

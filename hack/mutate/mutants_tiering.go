@@ -1,24 +1,24 @@
 package main
 
-const valuesTests, tieringTests = "./internal/kv/values", "./internal/kv/node/tiering"
+const valuesTests, tieringTests = "./internal/kv/storage/valuefile", "./internal/kv/node/tiering"
 
 // tieringMutants break the handling of cold values.
 var tieringMutants = []mutant{
 	{
 		name: "do not sync a value file", breaks: "a cold value survives a power loss",
-		file: "internal/kv/values/writer.go", in: "func (w *Writer) append(",
+		file: "internal/kv/storage/valuefile/writer.go", in: "func (w *Writer) append(",
 		old: "w.current.SyncData()", new: "nil",
 		killers: []killer{{valuesTests, "TestAppendedValuesSurviveAPowerLoss"}},
 	},
 	{
 		name: "skip the checksum of a cold value", breaks: "a corrupt value is never served",
-		file: "internal/kv/values/read.go", in: "func (d *Dir) readSpan(",
+		file: "internal/kv/storage/valuefile/read.go", in: "func (d *Dir) readSpan(",
 		old: "Checksum(buf[from:to]) != r.CRC", new: "false",
 		killers: []killer{{valuesTests, "TestDamageNamesTheFile"}},
 	},
 	{
 		name: "drop a value file that was added during a snapshot", breaks: "a file with live values is never deleted",
-		file: "internal/kv/store/snapshot_local.go", in: "func (f *frozenTier) release(",
+		file: "internal/kv/storage/store/snapshot_local.go", in: "func (f *frozenTier) release(",
 		old: "u.addedAt <= f.clock && ", new: "",
 		killers: []killer{{storeTests, "TestFilesAreDroppedOnlyAfterASnapshotWithoutThem"}},
 	},
@@ -30,19 +30,19 @@ var tieringMutants = []mutant{
 	},
 	{
 		name: "spill a value that has changed", breaks: "spilling loses no write",
-		file: "internal/kv/store/transfer.go", in: "func (s *Store) replaceResident(",
+		file: "internal/kv/storage/store/transfer.go", in: "func (s *Store) replaceResident(",
 		old: " && bytes.Equal(r.storedValue(), stored)", new: "",
 		killers: []killer{{storeTests, "TestTransfersSkipValuesThatChange"}},
 	},
 	{
 		name: "keep the cold values of a move in memory", breaks: "a cold replica arrives cold",
-		file: "internal/kv/replica/snapshot_receiver.go", in: "func (sr *snapshotReceiver) receiveSpilling(",
+		file: "internal/kv/replication/replica/snapshot_receiver.go", in: "func (sr *snapshotReceiver) receiveSpilling(",
 		old: "in.header.Cold", new: "false",
 		killers: []killer{{"./internal/kv/node/tiering", "TestMovedValuesStayColdOnBothSides"}},
 	},
 	{
 		name: "keep the metadata of an entry that missed", breaks: "an entry takes effect once",
-		file: "internal/kv/store/attempt.go", in: "func (s *Store) EndAttempt(",
+		file: "internal/kv/storage/store/attempt.go", in: "func (s *Store) EndAttempt(",
 		old: "slices.Backward(a.metadata)", new: "slices.Backward(a.metadata[:0])",
 		killers: []killer{{storeTests, "TestAttemptThatMissesIsUndoneEntirely"}},
 	},
@@ -54,7 +54,7 @@ var tieringMutants = []mutant{
 	},
 	{
 		name: "reuse the number of a missing value file", breaks: "putting a file back overwrites no other",
-		file: "internal/kv/values/numbers.go", in: "func (n *numbers) load(",
+		file: "internal/kv/storage/valuefile/numbers.go", in: "func (n *numbers) load(",
 		old: "n.skipTo(binary.LittleEndian.Uint32(b[:]))", new: "",
 		killers: []killer{{valuesTests, "TestNumberOfAMissingFileIsNotUsedAgain"}},
 	},
@@ -84,7 +84,7 @@ var tieringMutants = []mutant{
 	},
 	{
 		name: "serve no stream reads while values are cold", breaks: "cold values change no reply",
-		file: "internal/kv/state/machine.go", in: "func (m *Machine) Apply(",
+		file: "internal/kv/replication/state/machine.go", in: "func (m *Machine) Apply(",
 		old: "e.OnAppended != nil", new: "e.OnAppended != nil && !st.HasCold()",
 		killers: []killer{{tieringTests, "TestBlockedStreamReadGetsARemovedEntryDespiteColdValues"}},
 	},

@@ -1,57 +1,59 @@
 package main
 
-const workspaceTests = "./internal/kv/command/workspace"
+const workspaceTests = "./internal/kv/commands/workspace"
 
 var (
 	txnIsolation = killer{simTests, "TestCrossPartitionTransactionsAreAtomic"}
-	stepTests    = killer{"./internal/kv/command/twophase", "TestTwoPhaseStepsApplyOnce|TestStepsOfAbortedTransactionHaveNoEffect"}
+	stepTests    = killer{"./internal/kv/commands/twophase", "TestTwoPhaseStepsApplyOnce|TestStepsOfAbortedTransactionHaveNoEffect"}
 )
 
 // txnMutants break cross-partition transactions.
 var txnMutants = []mutant{
 	{
 		name: "commit an aborted transaction", breaks: "an aborted transaction takes effect in no partition",
-		file: "internal/kv/command/twophase/steps.go", in: "func runCommit(",
+		file: "internal/kv/commands/twophase/steps.go", in: "func runCommit(",
 		old: "case c.Store.Metadata(store.CommitRecords, string(id)) != nil:", new: "case false:",
 		killers: []killer{stepTests},
 	},
 	{
 		name: "finish a transaction twice", breaks: "each participant executes its part of a transaction once",
-		file: "internal/kv/command/twophase/steps.go", in: "func runFinish(", old: "!command.HoldsLock(c.Store, id, keys[0])", new: "false",
+		file: "internal/kv/commands/twophase/steps.go", in: "func runFinish(", old: "!command.HoldsLock(c.Store, id, keys[0])", new: "false",
 		killers: []killer{stepTests},
 	},
 	{
 		name: "read a locked key", breaks: "no client sees part of a cross-partition transaction",
-		file: "internal/kv/command/context.go", in: "func (c *Call) readLocked(", old: "c.blockedByLock(st, partition)",
+		file: "internal/kv/commands/command/context.go", in: "func (c *Call) readLocked(", old: "c.blockedByLock(st, partition)",
 		new:     "c.blockedByLock(st, partition) && false",
 		killers: []killer{txnIsolation},
 	},
 	{
 		name: "write a locked key", breaks: "keys that a cross-partition transaction has read do not change until it ends",
-		file: "internal/kv/leader/lockqueue/queue.go", in: "func (q *Queue) conflictsWithLock(",
+		file: "internal/kv/replication/leader/lockqueue/queue.go", in: "func (q *Queue) conflictsWithLock(",
 		old:     "return waits || pending || q.allKeys || command.IsLocked(st, key, own)",
 		new:     "return (waits || pending || q.allKeys || command.IsLocked(st, key, own)) && own != nil",
 		killers: []killer{txnIsolation},
 	},
 	{
 		name: "write an undeclared key that is locked", breaks: "a script waits for transaction locks on keys that it does not declare",
-		file: "internal/kv/leader/lockqueue/queue.go", in: "func touchesAnyKey(", old: " || c.Spec.UsesUndeclaredKeys(c.Args)", new: "",
+		file: "internal/kv/replication/leader/lockqueue/queue.go", in: "func touchesAnyKey(",
+		old: " || c.Spec.UsesUndeclaredKeys(c.Args)", new: "",
 		killers: []killer{{nodeTests, "TestUndeclaredKeys"}},
 	},
 	{
 		name: "read an undeclared key that is locked", breaks: "a read-only script never sees part of a cross-partition transaction",
-		file: "internal/kv/command/context.go", in: "func (c *Context) CanAccess(", old: "c.checkLocks && ", new: "false && ",
+		file: "internal/kv/commands/command/context.go", in: "func (c *Context) CanAccess(", old: "c.checkLocks && ", new: "false && ",
 		killers: []killer{{nodeTests, "TestUndeclaredKeys"}},
 	},
 	{
 		name: "overtake a write that waits for a lock", breaks: "the writes of a pipeline take effect in order",
-		file: "internal/kv/leader/lockqueue/queue.go", in: "func (q *Queue) conflictsWithLock(", old: "behind && call.Ordered",
+		file: "internal/kv/replication/leader/lockqueue/queue.go", in: "func (q *Queue) conflictsWithLock(", old: "behind && call.Ordered",
 		new:     "behind && false",
 		killers: []killer{{nodeTests, "TestPipelinedWrites"}},
 	},
 	{
 		name: "swap databases without locking", breaks: "no client sees a partial SWAPDB",
-		file: "internal/kv/command/partition_lock.go", in: "func lockOn(", old: "return st.Metadata(store.Transactions, partitionLockName)",
+		file: "internal/kv/commands/command/partition_lock.go", in: "func lockOn(",
+		old:     "return st.Metadata(store.Transactions, partitionLockName)",
 		new:     "return nil",
 		killers: []killer{{nodeTests, "TestSwapDBIsAtomic"}},
 	},
@@ -74,44 +76,44 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "wait for an older transaction", breaks: "transactions that lock keys in any order do not deadlock",
-		file: "internal/kv/command/lock.go", in: "func (l *Lock) MayWaitFor(", old: "l.Age < holder.Age", new: "l.Age != holder.Age",
+		file: "internal/kv/commands/command/lock.go", in: "func (l *Lock) MayWaitFor(", old: "l.Age < holder.Age", new: "l.Age != holder.Age",
 		killers: []killer{{nodeTests, "TestOlderTransactionsWin"}},
 	},
 	{
 		name: "let a fetch wait for any lock", breaks: "fetches do not deadlock",
-		file: "internal/kv/command/twophase/lock_set.go", old: " && holder.Gate == binary.LittleEndian.Uint32(gate)", new: "",
+		file: "internal/kv/commands/twophase/lock_set.go", old: " && holder.Gate == binary.LittleEndian.Uint32(gate)", new: "",
 		killers: []killer{{nodeTests, "TestAFetchWaitsOnly"}},
 	},
 	{
 		name: "bring back a key that expired during a script", breaks: "a key that a client has seen expired stays expired",
-		file: "internal/kv/command/twophase/check.go", in: "func isCurrent(", old: "!it.Expired(c.Now) && ", new: "",
+		file: "internal/kv/commands/twophase/check.go", in: "func isCurrent(", old: "!it.Expired(c.Now) && ", new: "",
 		killers: []killer{{workspaceTests, "TestCheckFindsEveryChange"}},
 	},
 	{
 		name: "replay a command at the participant's time", breaks: "participants repeat what a script did in its workspace",
-		file: "internal/kv/command/twophase/replay.go", old: "c.Now = now", new: "_ = now",
+		file: "internal/kv/commands/twophase/replay.go", old: "c.Now = now", new: "_ = now",
 		killers: []killer{{workspaceTests, "TestCallsBehaveAsInOnePartition"}},
 	},
 	{
 		name: "replay SPOP with other random numbers", breaks: "participants repeat what a script did in its workspace",
-		file: "internal/kv/command/workspace/log.go", in: "func (x *execution) runInOnePartition(", old: "c.HasDrawnRandom()", new: "false",
+		file: "internal/kv/commands/workspace/log.go", in: "func (x *execution) runInOnePartition(", old: "c.HasDrawnRandom()", new: "false",
 		killers: []killer{{workspaceTests, "TestParticipantsPop"}},
 	},
 	{
 		name: "log the writes of a stopped script", breaks: "a script that is rolled back changes no partition",
-		file: "internal/kv/command/workspace/log.go", old: "x.log.truncate(x.script.entries)", new: "",
+		file: "internal/kv/commands/workspace/log.go", old: "x.log.truncate(x.script.entries)", new: "",
 		killers: []killer{{workspaceTests, "TestCallsBehaveAsInOnePartition"}},
 	},
 	{
 		name: "ignore a write by an earlier call of the group", breaks: "WATCH sees the writes of calls that commit together with it",
-		file: "internal/kv/command/workspace/keys.go", in: "func (x *execution) hasChanged(",
+		file: "internal/kv/commands/workspace/keys.go", in: "func (x *execution) hasChanged(",
 		old: "x.store.SetSince(w.Key, store.PartialRevision) || ", new: "",
 		killers: []killer{{workspaceTests, "TestWatchSeesChanges"}},
 	},
 	{
 		name: "restore a transaction without its last lock", breaks: "point-in-time recovery replays a script on the state that it saw",
-		file: "internal/kv/backup/txn_resolve.go", in: "func newTransaction(", old: "own.lock = s", new: "_ = s",
-		killers: []killer{{"./internal/kv/backup", "TestTransactionIsNotRestoredWithoutItsLastLock"}},
+		file: "internal/kv/recovery/backup/txn_resolve.go", in: "func newTransaction(", old: "own.lock = s", new: "_ = s",
+		killers: []killer{{"./internal/kv/recovery/backup", "TestTransactionIsNotRestoredWithoutItsLastLock"}},
 	},
 	{
 		name: "run a pipeline in all partitions at once", breaks: "the commands of a connection take effect in order across partitions",
@@ -121,12 +123,12 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "split MGET and DEL by partition", breaks: "a command with several keys is atomic",
-		file: "internal/kv/command/route.go", in: "func (r *Router) route(", old: " || c.Atomic", new: "",
+		file: "internal/kv/commands/command/route.go", in: "func (r *Router) route(", old: " || c.Atomic", new: "",
 		killers: []killer{{nodeTests, "TestMultiKeyCommandsAreAtomic"}},
 	},
 	{
 		name: "list keys without waiting for a commit", breaks: "KEYS and DBSIZE see all of a transaction or none of it",
-		file: "internal/kv/command/twophase/key_set.go", in: "func runKeySet(", old: " || awaitsFinish(c, args[2])", new: "",
+		file: "internal/kv/commands/twophase/key_set.go", in: "func runKeySet(", old: " || awaitsFinish(c, args[2])", new: "",
 		killers: []killer{{nodeTests, "TestListingsWaitForATransaction"}},
 	},
 	{
@@ -141,17 +143,17 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "overdraw the budget of a small pod", breaks: "a cross-partition call fits into its pod's memory or is refused",
-		file: "internal/kv/budget/budget.go", in: "func (b *Budget) OverdraftLimit(", old: "3*minCapacity", new: "Unlimited",
+		file: "internal/kv/limits/budget/budget.go", in: "func (b *Budget) OverdraftLimit(", old: "3*minCapacity", new: "Unlimited",
 		killers: []killer{{nodeTests, "TestAWorkspaceCannotOverdraw"}},
 	},
 	{
 		name: "read a forwarded reply that does not fit", breaks: "a cross-partition read fits into its pod's memory or is refused",
-		file: "internal/kv/command/reply_reader.go", in: "func (c *Call) ReplyReader(", old: "!arriving.TryReserve(cost)", new: "false",
+		file: "internal/kv/commands/command/reply_reader.go", in: "func (c *Call) ReplyReader(", old: "!arriving.TryReserve(cost)", new: "false",
 		killers: []killer{{commandTests, "TestRepliesToReadsAreCharged"}},
 	},
 	{
 		name: "let scripts overfill a node", breaks: "scripts cannot grow a full node without bound",
-		file: "internal/kv/capacity/scripts.go", in: "func (v Verdict) IsFarOverLimit(", old: "return ", new: "return false && ",
+		file: "internal/kv/limits/capacity/scripts.go", in: "func (v Verdict) IsFarOverLimit(", old: "return ", new: "return false && ",
 		killers: []killer{{nodeTests, "TestScriptsCannotGrowAFullNode"}},
 	},
 	{
@@ -166,7 +168,7 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "freeze in the middle of a transaction", breaks: "a backup contains all or none of a cross-partition transaction",
-		file: "internal/kv/replica/pause.go", in: "func (r *Replica) advancePause(", old: " || r.State().HasLocks()", new: "",
+		file: "internal/kv/replication/replica/pause.go", in: "func (r *Replica) advancePause(", old: " || r.State().HasLocks()", new: "",
 		killers: []killer{txnIsolation},
 	},
 }

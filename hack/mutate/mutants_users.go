@@ -23,17 +23,18 @@ var usersMutants = []mutant{
 	},
 	{
 		name: "omit the users from a snapshot", breaks: "a replica that starts from a snapshot has the users",
-		file: "internal/kv/store/restore.go", in: "func (s *Store) Restore(",
+		file: "internal/kv/storage/store/restore.go", in: "func (s *Store) Restore(",
 		old: "fresh.idempotency, fresh.users", new: "fresh.idempotency, s.users",
 		killers: []killer{{storeTests, "TestUsersAreState"}},
 	},
 	{
 		name: "write a format that old members cannot read", breaks: "a new format is used only when all members can read it",
-		file: "internal/kv/coordinator/format.go", in: "func (p *planner) commonFormat(",
+		file: "internal/kv/cluster/coordinator/format.go", in: "func (p *planner) commonFormat(",
 		old: "if n == nil || n.status.BatchFormat <= formats.Base {",
 		new: "if n != nil && n.status.BatchFormat <= formats.Base { continue }; if n == nil {",
 		killers: []killer{
-			{"./internal/kv/coordinator", "TestFormatRaisedWhenAllMembersSupportIt"}, {simTests, "TestRollingUpgradeWritesNoUnsupportedFormat"},
+			{"./internal/kv/cluster/coordinator", "TestFormatRaisedWhenAllMembersSupportIt"},
+			{simTests, "TestRollingUpgradeWritesNoUnsupportedFormat"},
 		},
 	},
 }

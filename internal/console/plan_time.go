@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/ops/forecast"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )

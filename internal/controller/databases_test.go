@@ -8,8 +8,8 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/kv/coordinator/coordtest"
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator/coordtest"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 func (e *testEnv) setDatabases(ctx context.Context, layout v1alpha1.DatabaseLayout) {

@@ -28,10 +28,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/internal/controller/objects"
-	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/coordinator/coordtest"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator/coordtest"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
 
 // fakeKube simulates, for one namespace, the components that a bare API server lacks: the StatefulSet controller, the

@@ -24,7 +24,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // clusterObjects returns the objects that make up the cluster, by type and name. It omits those that are being deleted.

@@ -15,10 +15,10 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
-	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
 
 func (e *testEnv) annotate(ctx context.Context, o client.Object, key, value string) {

@@ -16,7 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 func (e *testEnv) statefulSet(ctx context.Context) *appsv1.StatefulSet {

@@ -18,7 +18,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/test/seeds"
 )
 

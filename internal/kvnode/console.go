@@ -9,15 +9,15 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ringkv/ringkv/internal/console"
-	"github.com/ringkv/ringkv/internal/kv/access"
-	"github.com/ringkv/ringkv/internal/kv/admin"
-	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node"
-	"github.com/ringkv/ringkv/internal/kv/resp"
-	"github.com/ringkv/ringkv/internal/kv/server"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
+	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
+	"github.com/ringkv/ringkv/internal/kv/protocol/server"
 )
 
 // newConsole creates the web console and registers the endpoint from which other nodes fetch this node's report.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 
 	"github.com/ringkv/ringkv/internal/certificate"
-	"github.com/ringkv/ringkv/internal/kv/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 )
 
 // listeners holds the node's open ports. Ports that are not enabled are nil.

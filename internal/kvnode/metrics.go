@@ -9,11 +9,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/ringkv/ringkv/internal/certificate"
-	"github.com/ringkv/ringkv/internal/kv/access"
-	"github.com/ringkv/ringkv/internal/kv/backup"
-	"github.com/ringkv/ringkv/internal/kv/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/node"
-	"github.com/ringkv/ringkv/internal/kv/resp"
+	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 )
 
 // metricsHandler serves the process's Prometheus metrics.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/ringkv/ringkv/internal/kv/sentinel"
+	"github.com/ringkv/ringkv/internal/kv/protocol/sentinel"
 )
 
 // sentinelFlags configures the service for Sentinel clients.

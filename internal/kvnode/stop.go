@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/node"
-	"github.com/ringkv/ringkv/internal/kv/resp"
+	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
 )
 
 // acceptGracePeriod returns how long to keep accepting clients after leadership has been transferred. Kubernetes

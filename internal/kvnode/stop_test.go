@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
 func TestAcceptGracePeriodAppliesOnlyInKubernetes(t *testing.T) {

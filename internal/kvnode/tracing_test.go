@@ -11,7 +11,7 @@ import (
 	tracepb "go.opentelemetry.io/proto/otlp/trace/v1"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/ringkv/ringkv/internal/kv/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 )
 
 func TestTracesGoToCollectorFromEnvironment(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 

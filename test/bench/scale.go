@@ -9,7 +9,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )

@@ -16,7 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/test/binaries"
 	"github.com/ringkv/ringkv/test/clients"

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
 // dataLossKinds permanently destroy data that a node has acknowledged. No replicated system survives that on several

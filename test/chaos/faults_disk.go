@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 )
 
 func supportsPowerLoss(m *capabilities) bool { return m.noSandbox == "" && m.noFUSE == "" }

@@ -12,7 +12,7 @@ import (
 	"github.com/redis/rueidis"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/tracking"
+	"github.com/ringkv/ringkv/internal/kv/protocol/tracking"
 	"github.com/ringkv/ringkv/test/seeds"
 )
 

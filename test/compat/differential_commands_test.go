@@ -9,7 +9,7 @@ import (
 )
 
 // commandGenerator generates random commands on a few keys. It avoids commands whose replies may legitimately
-// differ between Redis and ringkv, and prefers those whose loss or duplication is visible later. internal/kv/resp
+// differ between Redis and ringkv, and prefers those whose loss or duplication is visible later. internal/kv/protocol/resp
 // compares all commands and their options.
 type commandGenerator struct {
 	*rand.Rand

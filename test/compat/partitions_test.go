@@ -41,7 +41,7 @@ func TestAllCommandsMatchRedis(t *testing.T) {
 	needLong(t)
 	for _, partitions := range []int{1, 16} {
 		t.Run(fmt.Sprint("partitions=", partitions), func(t *testing.T) {
-			out, err := exec.CommandContext(t.Context(), "../../hack/go-test", "../../internal/kv/resp", "-count=1", "-timeout=20m",
+			out, err := exec.CommandContext(t.Context(), "../../hack/go-test", "../../internal/kv/protocol/resp", "-count=1", "-timeout=20m",
 				"-run=^Test(Replies|Collections|GeoAndHyperLogLog|Streams)MatchRedis$",
 				"-differential-commands=20000", "-differential-address="+startSingleNode(t, partitions)).CombinedOutput()
 			require.NoError(t, err, "%s", out)

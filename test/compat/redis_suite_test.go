@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/tracking"
+	"github.com/ringkv/ringkv/internal/kv/protocol/tracking"
 	"github.com/ringkv/ringkv/test/need"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/test/need"
 	"github.com/ringkv/ringkv/test/releases"
 )

@@ -9,7 +9,7 @@ import (
 	"github.com/redis/rueidis"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/tracking"
+	"github.com/ringkv/ringkv/internal/kv/protocol/tracking"
 )
 
 // rueidisClient is github.com/redis/rueidis. It uses cluster mode if it is given several addresses, or if its only

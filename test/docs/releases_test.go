@@ -14,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/version"
 	"github.com/ringkv/ringkv/test/releases"
 )

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/bucket/buckettest"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket/buckettest"
 	"github.com/ringkv/ringkv/test/long"
 )
 

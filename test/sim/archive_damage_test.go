@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 )
 
 func (c *archivingCluster) find(req cluster.RestoreRequest) (*cluster.FoundBackup, error) {

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
 
 // objectStore is the bucket that two clusters share.

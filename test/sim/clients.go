@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // clients generates load and records every operation and its result.

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 )
 
 // Expiring keys are checked against the simulated clocks. A write uses the timestamp of its log entry, which the oracle

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 )
 
 // Fault is one entry of a fault schedule. The meaning of the fields depends on Kind.

@@ -2,7 +2,7 @@ package sim
 
 import (
 	"fmt"
-	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"math/rand/v2"
 	"strconv"
 	"strings"

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // layouts changes the layout of database 0 back and forth while the clients run; see Config.Layouts.

@@ -13,10 +13,10 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/transport"
-	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // machine is a simulated host: a disk, a clock and at most one process.

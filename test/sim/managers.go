@@ -7,14 +7,14 @@ import (
 	"math"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/role"
-	"github.com/ringkv/ringkv/internal/kv/spool"
-	"github.com/ringkv/ringkv/internal/kv/standby"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 )
 
 // managers are the backup manager and the standby manager of a process, which run on the bridge's goroutines.

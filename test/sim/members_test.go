@@ -10,7 +10,7 @@ import (
 )
 
 // TestMembershipChangeSurvivesPowerLossOfAllNodes cuts the power to all machines right after a membership change is
-// applied, before any replica has persisted its commit index. internal/kv/replica/hardstate.go explains why restarting
+// applied, before any replica has persisted its commit index. internal/kv/replication/replica/hardstate.go explains why restarting
 // with the older configuration is safe.
 func TestMembershipChangeSurvivesPowerLossOfAllNodes(t *testing.T) {
 	c := Config{Seed: 1, Machines: 5, Partitions: 2, Replicas: 3, Duration: long.Pick(35*time.Second, 2*time.Minute)}

@@ -6,9 +6,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node"
-	"github.com/ringkv/ringkv/internal/kv/resp"
+	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/mixed"
 )

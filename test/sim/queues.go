@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/test/history"
 )
 

@@ -8,12 +8,12 @@ import (
 	"io"
 	"math/rand/v2"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
-	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/formats"
-	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // memBackup is an unreliable in-memory bucket that holds the backup from which the cluster is restored.

@@ -9,9 +9,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 	"github.com/ringkv/ringkv/test/mixed"
 )
 

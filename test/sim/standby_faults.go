@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/standby/steps"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 )
 
 // The faults that only a pair of clusters has.
@@ -97,7 +97,7 @@ func (s *site) loseRegion(reason string) {
 
 // beginStep notes a call of p's standby manager. The returned function takes the reply, before the manager gets it.
 func (s *site) beginStep(p *process, c *command.Call) (completed func(reply []byte)) {
-	var step steps.Step
+	var step standbysteps.Step
 	var record struct {
 		Phase string
 		Copy  json.RawMessage
@@ -107,9 +107,9 @@ func (s *site) beginStep(p *process, c *command.Call) (completed func(reply []by
 	}
 	name, data := string(step.Op), c.Args[2]
 	switch {
-	case step.Op == steps.Record && json.Unmarshal(data, &record) == nil && record.Phase != s.phase:
+	case step.Op == standbysteps.Record && json.Unmarshal(data, &record) == nil && record.Phase != s.phase:
 		name += " " + record.Phase
-	case (step.Op == steps.Point || record.Phase == "standby") && bytes.Contains(data, []byte(`"successor"`)):
+	case (step.Op == standbysteps.Point || record.Phase == "standby") && bytes.Contains(data, []byte(`"successor"`)):
 		name = "last " + name
 	}
 	if record.Copy != nil {
@@ -125,7 +125,7 @@ func (s *site) beginStep(p *process, c *command.Call) (completed func(reply []by
 		if reply[0] == '-' {
 			return
 		}
-		if step.Op == steps.Record {
+		if step.Op == standbysteps.Record {
 			s.phase = record.Phase
 		}
 		if i := slices.IndexFunc(s.pair.crashAfter, func(f Fault) bool { return f.Step == name }); i >= 0 {

@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // maxCallDuration is longer than the timeout of any call, including the extensions for pauses and stalls.

@@ -15,8 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
-	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
 
 // userSync records the last user change sent to the nodes and its result.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 func TestBudgetAllowsOnlySafeDisruptions(t *testing.T) {

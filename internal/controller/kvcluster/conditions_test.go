@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // newTestPod returns a ready pod with the given changes applied.

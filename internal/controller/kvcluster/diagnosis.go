@@ -12,7 +12,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/units"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // recordCoordinatorEvents emits the coordinator's events as Kubernetes events.

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/kv/eviction"
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
 )
 
 func TestEvictionSpecReachesTheClusterSettings(t *testing.T) {

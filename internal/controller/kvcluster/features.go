@@ -1,6 +1,6 @@
 package kvcluster
 
-import "github.com/ringkv/ringkv/internal/kv/formats"
+import "github.com/ringkv/ringkv/internal/kv/cluster/formats"
 
 // ignoredFields returns the fields of the spec that the desired image silently ignores. Nodes that are about to get another image do
 // not count, so that one change can upgrade the nodes and enable a feature.

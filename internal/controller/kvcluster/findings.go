@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // severity lists reasons from most to least severe. Reasons not listed describe a part of the spec that cannot be

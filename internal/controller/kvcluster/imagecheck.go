@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // The nodes get a new image only after a Job has run it with kvnode --check-format:

@@ -13,8 +13,8 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
-	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
 
 // passwordDifferences is what a pass has found out for the PasswordsDiffer condition.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
-	"github.com/ringkv/ringkv/internal/kv/access"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
 
 // The Secret with the generated password is deleted with its KVCluster, and the operator cannot change that: where the API server

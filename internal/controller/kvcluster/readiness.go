@@ -9,7 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // stallGrace is how long a problem may last before the cluster is Stalled, unless it is known to be permanent. Deployment tools

@@ -12,8 +12,8 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/units"
 )
 

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // Only the nodes can read a backup, so the settings that it records are known once the pods run. If the KVCluster asks for them

@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // The role of a cluster is in its data, and the nodes change it. The operator passes spec.follow, promote and maxLoss to them through

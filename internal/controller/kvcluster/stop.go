@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // spec.stopped stops and starts a cluster as follows:

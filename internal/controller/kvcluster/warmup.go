@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // Sentinel and cluster clients are sent to a leader by its pod's name or load balancer. Neither leads to a new pod at once: DNS caches

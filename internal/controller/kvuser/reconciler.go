@@ -36,8 +36,8 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
-	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
 
 // Reasons of a KVUser's Ready condition, which also uses the reasons in package condition.

@@ -12,7 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // The format of the ConfigMap that stores the coordinator's record. A ConfigMap holds at most 1 MiB, so the record of a

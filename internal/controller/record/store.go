@@ -18,7 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // Store stores the coordinator's record in a ConfigMap, which is durable in etcd and is updated only by

@@ -12,9 +12,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/eviction"
-	"github.com/ringkv/ringkv/internal/kv/formats"
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // NodeID identifies a node. As in Redis Cluster, it is 40 lowercase hexadecimal digits. It is generated randomly on an

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/golden"
 )
 
 // wireTypes has one field for each type that nodes and the coordinator store or exchange.

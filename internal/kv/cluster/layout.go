@@ -1,6 +1,6 @@
 package cluster
 
-import "github.com/ringkv/ringkv/internal/kv/ring"
+import "github.com/ringkv/ringkv/internal/kv/cluster/ring"
 
 // ChangeLayout asks a node to move database 0 to another layout, in one transaction. It is idempotent, because After gives the
 // expected number of earlier changes. NodeStatus reports the result.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // Follow says where a cluster finds the primary while it is a standby. At least one of Location and Address is set.

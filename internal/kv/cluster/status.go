@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // DiskFullPrefix begins the NodeStatus.Problems entry of a node that refuses writes because its volume is almost full.

@@ -12,9 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
 func TestRemovedReplicaIDCannotBeReused(t *testing.T) {

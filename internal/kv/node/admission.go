@@ -8,12 +8,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/router"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // admissionRetry is the interval at which a write that waits for capacity is checked again.

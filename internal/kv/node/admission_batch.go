@@ -3,14 +3,14 @@ package node
 import (
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/capacity"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/eviction"
-	"github.com/ringkv/ringkv/internal/kv/formats"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/state"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/state"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // minScriptGrowth is what the scripts of one entry may add without a reservation, beyond the size of their arguments. It keeps

@@ -3,9 +3,9 @@ package node
 import (
 	"fmt"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // The reply to a pop may exceed the memory budget, because the pop frees as much memory. That is not true of cold elements, and every

@@ -9,9 +9,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/capacity"
-	"github.com/ringkv/ringkv/internal/kv/catalog"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 )
 
 // growingScript counts its executions in KEYS[1], and adds ARGV[1] values of 256 KiB.

@@ -4,15 +4,15 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/access"
-	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
 	"github.com/ringkv/ringkv/internal/kv/node/role"
-	"github.com/ringkv/ringkv/internal/kv/standby"
-	"github.com/ringkv/ringkv/internal/kv/topology"
+	"github.com/ringkv/ringkv/internal/kv/node/topology"
+	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 )
 
 // The methods in this file make up the interfaces that package resp, package httpapi and package admin expect of a node.

@@ -3,9 +3,9 @@ package node
 import (
 	"sync/atomic"
 
-	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/router"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // compactor decides which replicas must write a snapshot so that the node's log, which they share, can be truncated.

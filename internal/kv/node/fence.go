@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // fence separates the cluster from the nodes that a recovery has abandoned. Those still have the old Raft configurations, in which

@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // FuzzClusterMap publishes an arbitrary map to an empty node, which must promptly accept or reject it and be able to

@@ -13,19 +13,19 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/capacity"
-	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/eviction"
-	"github.com/ringkv/ringkv/internal/kv/formats"
-	"github.com/ringkv/ringkv/internal/kv/operations"
-	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/types/keys"
-	"github.com/ringkv/ringkv/internal/kv/vfs"
-	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/keys"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/golden"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // goldenReplies is the file in a golden volume's archive that holds the expected replies.

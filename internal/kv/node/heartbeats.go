@@ -6,7 +6,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/transport"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 )
 
 // heartbeats keeps the latest heartbeat or heartbeat response that each replica of a shard has sent to each peer.

@@ -9,7 +9,7 @@ import (
 	"path"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
 // formatVersion is the version of the files that a node stores next to its log.

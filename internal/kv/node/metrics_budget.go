@@ -3,7 +3,7 @@ package node
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/ringkv/ringkv/internal/kv/budget"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 )
 
 var (

@@ -9,9 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/bucket"
-	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
@@ -27,10 +26,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
 	"github.com/ringkv/ringkv/internal/kv/node/users"
 	"github.com/ringkv/ringkv/internal/kv/node/walltime"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/vfs"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // Subdirectories of the data directory.

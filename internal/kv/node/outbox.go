@@ -8,8 +8,8 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/transport"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 )
 
 const (

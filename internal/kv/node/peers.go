@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
 // departedPeerGrace is how long connections to a node are kept after it is removed from the map. Its clients reconnect

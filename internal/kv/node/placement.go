@@ -2,7 +2,7 @@ package node
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/topology"
+	"github.com/ringkv/ringkv/internal/kv/node/topology"
 )
 
 // Placement returns the current placement, or false if the node has not joined a cluster.

@@ -10,8 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/router"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/users"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/vfs/crashfs"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 )
 
 // stubTransport is a transport that only reports which peers are connected.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // A call can reach a closed replica, because removal writes a tombstone before the node drops the replica.

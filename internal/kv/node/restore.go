@@ -3,10 +3,10 @@ package node
 import (
 	"context"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
-	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 )
 
 // joinRestored joins the cluster with the replicas that were loaded from a backup; see backups.RestoreConfig.

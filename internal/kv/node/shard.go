@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/transport"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // A shard is a goroutine that owns a subset of the node's replicas. It works in rounds: it passes all pending events to

@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // splitQuietPeriod is the time without splits after which a series of splits is considered finished.

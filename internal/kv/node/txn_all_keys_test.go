@@ -12,11 +12,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
-	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 // Keys a to d belong to four partitions.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog/catalogtest"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 )
 
 func TestPopsAcrossPartitionsReplyAsInOnePartition(t *testing.T) {

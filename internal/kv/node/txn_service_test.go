@@ -10,13 +10,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
-	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 // coordinate starts a call on a second transaction service of the node, whose dependencies adjust may replace.

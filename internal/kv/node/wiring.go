@@ -4,7 +4,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
@@ -16,13 +16,13 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/router"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
+	"github.com/ringkv/ringkv/internal/kv/node/topology"
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
 	"github.com/ringkv/ringkv/internal/kv/node/usehints"
 	"github.com/ringkv/ringkv/internal/kv/node/users"
 	"github.com/ringkv/ringkv/internal/kv/node/walltime"
 	"github.com/ringkv/ringkv/internal/kv/node/watches"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/topology"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
 // wire creates the node's services. The log and the transport must be open. stored is the map on the volume, or nil.

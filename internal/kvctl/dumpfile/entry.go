@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/httpapi"
-	"github.com/ringkv/ringkv/internal/kv/keyspace"
-	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // continueStream adds the entries and pending entries of a continued line.

@@ -10,9 +10,9 @@ import (
 	"os"
 	"strconv"
 
-	"github.com/ringkv/ringkv/internal/kv/operations"
-	"github.com/ringkv/ringkv/internal/kv/spool"
-	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/units"
 )
 

@@ -9,9 +9,9 @@ import (
 	"path/filepath"
 	"sync/atomic"
 
-	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 )
 
 // newCoordinator creates a coordinator that keeps its record and its log in the cluster directory.

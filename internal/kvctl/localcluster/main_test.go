@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
+	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 )
 
 // TestMain makes the test binary act as kvnode if fakeNode is set in the environment, so that the supervisor is tested

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // warnAfter is how long progress must be blocked before it is logged. Every start and every election blocks it briefly.

@@ -13,9 +13,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 )
 
 // Rules.Prefixes maps keys of several databases into database 0, where their names can collide.

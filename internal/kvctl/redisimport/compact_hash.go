@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 

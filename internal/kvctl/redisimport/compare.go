@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/valuetype"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 )
 
 // openDataDirectory opens the append-only file in a server's data directory. A server leaves that file behind when appendonly is

@@ -8,7 +8,7 @@ import (
 	"os"
 	"sync"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
 )

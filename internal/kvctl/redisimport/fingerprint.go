@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"hash/fnv"
 
-	"github.com/ringkv/ringkv/internal/kv/keyspace"
-	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // fingerprint returns a hash of a value that is independent of its encoding, or 0 for a missing key. Hash fields that

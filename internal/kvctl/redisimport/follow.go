@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 )
 
 // Follower keeps a cluster in sync with a running server, or with all primaries of a Redis Cluster.

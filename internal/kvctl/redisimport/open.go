@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 )
 
 // Open opens a snapshot, an append-only file, its directory or manifest, or a text file of commands. If path is "-", it

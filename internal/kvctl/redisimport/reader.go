@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 

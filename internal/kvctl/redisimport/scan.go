@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 )
 
 // scanSource reads the keys of a running server with SCAN. The result is not a consistent snapshot.

@@ -14,10 +14,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/rdb"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
 )

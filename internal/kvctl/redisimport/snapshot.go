@@ -8,7 +8,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/ringkv/ringkv/internal/kv/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 )
 
 // snapshot is an RDB file written by SAVE, BGSAVE or redis-cli --rdb.

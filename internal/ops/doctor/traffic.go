@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 // checkTraffic reports commands that would start to span partitions with the next node.

@@ -6,7 +6,7 @@ import (
 	"math"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/units"
 )
 

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/admin"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 )
 
 // recoverTimeout is longer than a node's own timeout for a change of users, whose error says more.

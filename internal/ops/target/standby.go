@@ -7,8 +7,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 )
 
 // Standby returns the state of replication, or nil if the cluster has never had or been a standby. It prefers a node that has heard

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // Summary holds the statistics of an Observation that commands print as JSON and YAML. Fields may be added, but must

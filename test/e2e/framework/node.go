@@ -11,8 +11,8 @@ import (
 	"github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/ringkv/ringkv/internal/kv/admin"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 )
 
 // NodeStatus fetches the status of the node in a pod directly from its peer port, bypassing the operator.

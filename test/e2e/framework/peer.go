@@ -10,7 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/ringkv/ringkv/internal/kv/admin"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/ops/target/kube"
 	"github.com/ringkv/ringkv/internal/pki"
 )

@@ -10,15 +10,15 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
-	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/standby/steps"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 const (
@@ -77,7 +77,7 @@ type Archiver struct {
 	unchecked      *backup.HistoryEnd        // see checkHistory
 	recovery       string                    // the ID of the map's latest recovery
 	rollback       cluster.Millis            // see backup.LastRollback
-	ownAfter       map[uint32]uint64         // see steps.OwnLogAfter
+	ownAfter       map[uint32]uint64         // see standbysteps.OwnLogAfter
 	peersActive    bool                      // other nodes have shipped entries recently; releases before 0.4.0 send no notices
 	peersVersion   uint64                    // activity.version when the last object was written
 	peersWereQuiet bool                      // it was the same for the object before
@@ -210,7 +210,7 @@ func (a *Archiver) replicaPositions() (all map[uint32]replica.Checkpoint, applie
 	all, a.ownAfter = map[uint32]replica.Checkpoint{}, map[uint32]uint64{}
 	a.replicas.Visit(func(r *replica.Replica) {
 		p, s, own := r.Partition(), r.Checkpoint(), false
-		r.State().View(func(st *store.Store) { a.ownAfter[p], own = steps.OwnLogAfter(st, p) })
+		r.State().View(func(st *store.Store) { a.ownAfter[p], own = standbysteps.OwnLogAfter(st, p) })
 		if own {
 			all[p] = s
 		} else { // the primary archives these writes

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
 // A write can be restored only when the archive shows that the logs of all partitions are complete up to its time. An idle node rarely

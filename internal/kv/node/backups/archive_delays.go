@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
 // The backup manager sees only after minutes that the archive has stopped growing, and cannot see why. So a node whose log is overdue

@@ -6,9 +6,9 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // A node cannot tell from its volume that this was rolled back to a snapshot. Before it first archives a partition, it therefore checks

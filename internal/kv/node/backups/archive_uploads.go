@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
 // uploads tracks the latest log object of each node, for backup.LogOrigin.After. A notice has the URL of the location, a newline and

@@ -1,11 +1,11 @@
 package backups
 
 import (
-	"github.com/ringkv/ringkv/internal/kv/bucket"
-	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // Replicas is the set of replicas on the node.

@@ -8,15 +8,15 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/eviction"
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/standby"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/vfs"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // restoreRetryDelay is the delay before a failed restore attempt is retried.

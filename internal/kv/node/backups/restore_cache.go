@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/eviction"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // The manifest shows neither what the archived log adds, nor whether the data is a cache. A node therefore measures what it has loaded,

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // Snapshots holds the node's snapshots for the backups in progress, and uploads them. It implements backup.Host and is

@@ -7,11 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
-	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // Each case lists the memory in use at successive checks.

@@ -3,8 +3,8 @@ package blocking
 import (
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/budget"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 )
 
 const (

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // longPolls holds requests for changes or stream entries that have nothing to return yet. They are parked, by

@@ -1,8 +1,8 @@
 package blocking
 
 import (
-	"github.com/ringkv/ringkv/internal/kv/operations"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // ReportProgress ends the wait of the watches that are parked on a partition. Their empty replies have the current revision.

@@ -6,8 +6,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // pollSet holds the parked long polls of one partition. A change costs one lookup for the calls that watch keys, and

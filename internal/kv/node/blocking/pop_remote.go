@@ -6,12 +6,12 @@ import (
 	"math"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/router"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/transport"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 )
 
 // A blocking command is forwarded and canceled with these internal requests:

@@ -4,10 +4,10 @@ import (
 	"bytes"
 	"sync"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/types/streams"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/streams"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // watchRound watches each key of a multiWait with a blocking call that pops nothing; see command.AwaitKeyArgs. The first watch to be

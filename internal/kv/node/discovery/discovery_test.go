@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/transport"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 )
 
 // network carries the requests of node a. A node that is not in it is connected, but never replies.

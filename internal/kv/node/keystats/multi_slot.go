@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/prefixes"
 )
 

@@ -4,9 +4,9 @@ import (
 	"context"
 	"io"
 
-	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/standby"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 )
 
 // checkLifetime is how long a node writes to a location after it has read the owner record. Together with renewInterval, it is below

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
-	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/standby"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 )
 
 // location is a backup location in which the cluster has an owner record: its own, and for a standby its primary's.

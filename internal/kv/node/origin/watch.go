@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
-	"github.com/ringkv/ringkv/internal/kv/bucket"
-	"github.com/ringkv/ringkv/internal/kv/standby"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 )
 
 // sign is what a location shows of the cluster that writes to it. It is the zero value if there has never been one.

@@ -19,8 +19,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/topology"
+	"github.com/ringkv/ringkv/internal/kv/node/topology"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
 const (

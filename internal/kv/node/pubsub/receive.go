@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/transport"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 )
 
 // deliveryQueue holds messages for local subscribers. A dedicated goroutine delivers them, because a message may have

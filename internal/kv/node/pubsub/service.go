@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
 // Service sends messages to the other nodes and delivers theirs. It is safe for concurrent use.

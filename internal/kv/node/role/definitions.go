@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/types/scripts"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // Definitions implements standby.Host.

@@ -1,10 +1,10 @@
 package role
 
 import (
-	"github.com/ringkv/ringkv/internal/kv/capacity"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/spool"
-	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
 const (

@@ -10,13 +10,13 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/ringkv/ringkv/internal/kv/backup"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/standby"
-	"github.com/ringkv/ringkv/internal/kv/standby/steps"
-	"github.com/ringkv/ringkv/internal/kv/wal"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 const (
@@ -60,7 +60,7 @@ func (s *shipper) ReadLog(r *standby.LogRequest) (*standby.LogReply, error) {
 	}
 	positions := map[uint32]replica.Checkpoint{} // the published status can lag
 	s.replicas.Visit(func(r *replica.Replica) { positions[r.Partition()] = r.Checkpoint() })
-	limit := max(replyBytes/len(r.After), steps.BlockBytes)
+	limit := max(replyBytes/len(r.After), standbysteps.BlockBytes)
 	for _, partition := range slices.Sorted(maps.Keys(r.After)) {
 		if err := s.add(object, reply, partition, r.After[partition], positions[partition], limit); err != nil {
 			return nil, fmt.Errorf("partition %d: %w", partition, err)

@@ -1,8 +1,8 @@
 package router
 
 import (
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // batch collects the writes of one Submit call for partitions that this node leads, which is the common case. The

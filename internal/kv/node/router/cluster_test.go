@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/node/router"
-	"github.com/ringkv/ringkv/internal/kv/nodetest"
+	"github.com/ringkv/ringkv/test/nodetest"
 )
 
 func TestNodesAgreeOnTheTopology(t *testing.T) {

@@ -1,6 +1,6 @@
 package router
 
-import "github.com/ringkv/ringkv/internal/kv/replica"
+import "github.com/ringkv/ringkv/internal/kv/replication/replica"
 
 // retryCold calls try, which makes an attempt at a read, until that does not miss. Before each attempt it fetches the cold values that the
 // last one has missed. It returns the last result of try, and false if a value cannot be read.

@@ -3,8 +3,8 @@ package router
 import (
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // expireForwards gives up on forwarded calls whose deadline has passed, and on retryable ones whose partition has a new

@@ -3,9 +3,9 @@ package router
 import (
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
-	"github.com/ringkv/ringkv/internal/kv/ring"
 )
 
 // A node learns that the layout of database 0 has changed from its own replicas, from the cluster map, or from a partition that

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // Calls that take effect at the same instant are also in order. A transaction takes three rounds for writes and two for reads,

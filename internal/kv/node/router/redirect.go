@@ -6,10 +6,10 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/operations"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/ring"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // Calls from cluster clients follow the normal path, with two differences. A call for a partition that another node

@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // rejections tracks the nodes, including this one, whose write to a partition was rejected here. To preserve order, the

@@ -4,15 +4,15 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/ringkv/ringkv/internal/kv/budget"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/keystats"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/topology"
+	"github.com/ringkv/ringkv/internal/kv/node/topology"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // Blocking executes the commands that wait for data.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // stampReply stamps the cursor with which the reply to a scan starts; see command.StampCursor. If isStale is set, partitions

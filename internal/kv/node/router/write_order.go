@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // writeOrder keeps clients' writes in order across retries. For each partition:

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // RetryAfter is the delay before a call is resent to a leader that rejected it, unless the leader changes first.

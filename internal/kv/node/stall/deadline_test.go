@@ -9,8 +9,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/transport"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 )
 
 type manualClock struct{ now time.Duration }

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // Stores do not track which file a deleted value was in. A snapshot visits every stub anyway, so it also counts the live bytes of each

@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/golden"
 )
 
 func TestHintsOfAllGenerations(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // A hint tells a follower which keys are being read on its leader, so that it has their values in memory if it becomes the leader. It

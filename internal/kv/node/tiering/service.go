@@ -1,6 +1,6 @@
 // Package tiering keeps a node within its memory limit by moving cold values to its volume.
 //
-// Package store decides which values are cold, and package values manages their files. This service does all the work that writes or
+// Package store decides which values are cold, and package valuefile manages their files. This service does all the work that writes or
 // deletes files, in small steps on one background goroutine:
 //
 //   - The spiller moves values to files while the node uses too much memory.
@@ -20,13 +20,13 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/capacity"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/values"
-	"github.com/ringkv/ringkv/internal/kv/vfs"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/valuefile"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
 // Config holds what the service needs from its node.
@@ -61,7 +61,7 @@ const parallelReads = 16
 type Service struct {
 	service.Base
 	config  Config
-	files   *values.Dir
+	files   *valuefile.Dir
 	volume  *store.Volume
 	metrics metrics
 
@@ -74,7 +74,7 @@ type Service struct {
 	// mu is held during each step. It guards the fields below.
 	mu sync.Mutex
 	// found names the files that existed at startup. A quarantined replica may need any of them if it is repaired by hand.
-	found    *values.Holder
+	found    *valuefile.Holder
 	transfer store.Transfer
 	spiller  spiller
 	cleaner  cleaner
@@ -90,11 +90,11 @@ func Open(c Config) (*Service, error) {
 	if c.Limit > 0 {
 		c.FileBytes = min(c.FileBytes, max(c.Limit/minFiles, 1))
 	}
-	o := values.Options{FS: c.FS, Dir: c.Dir, FileBytes: c.FileBytes, Parallel: parallelReads}
+	o := valuefile.Options{FS: c.FS, Dir: c.Dir, FileBytes: c.FileBytes, Parallel: parallelReads}
 	if c.Runtime.IsSimulated() {
 		o.Parallel = 1
 	}
-	files, found, err := values.Open(o)
+	files, found, err := valuefile.Open(o)
 	if err != nil || !c.Enabled && files.Len() == 0 {
 		return nil, err
 	}

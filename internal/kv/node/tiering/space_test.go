@@ -6,9 +6,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/nodetest"
-	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/test/nodetest"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 // laggingValues take four times the memory limit.

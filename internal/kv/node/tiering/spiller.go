@@ -3,9 +3,9 @@ package tiering
 import (
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/state"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/state"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // target is the state that a replica had when some work began.

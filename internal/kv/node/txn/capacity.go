@@ -5,11 +5,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/capacity"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/command/twophase"
-	"github.com/ringkv/ringkv/internal/kv/state"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
+	"github.com/ringkv/ringkv/internal/kv/replication/state"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // Once a cross-partition transaction is decided, no participant can refuse its part. So the coordinator checks that all

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/ringkv/ringkv/internal/kv/budget"
-	"github.com/ringkv/ringkv/internal/kv/capacity"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 )
 
 // A large commit takes memory on all replicas of its participants, so it needs a permit: a part of this node's share, or else the

@@ -4,12 +4,12 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/capacity"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // cleanupTimeout is how long a node tries to clean up after a transaction. After that, the partition leaders do it; see

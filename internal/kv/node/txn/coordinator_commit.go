@@ -1,8 +1,8 @@
 package txn
 
 import (
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 )
 
 // lock is the first phase of the commit. It locks all participants in parallel, or in order after a conflict.

@@ -3,7 +3,7 @@ package txn
 import (
 	"sync"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // stepDenials collects what the scripts in the steps of a plan were denied. The steps complete concurrently.

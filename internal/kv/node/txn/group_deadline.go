@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 )
 
 // A call in one partition has the whole command timeout for one round trip. A group needs many, and waits for earlier groups,

@@ -3,9 +3,9 @@ package txn
 import (
 	"errors"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/command/twophase"
-	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
 )
 
 // isExclusive reports whether the group's first call needs all partitions to itself; see workspace.Transaction.Exclusive.

@@ -1,12 +1,12 @@
 package txn
 
 import (
-	"github.com/ringkv/ringkv/internal/kv/catalog"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/command/twophase"
-	"github.com/ringkv/ringkv/internal/kv/command/workspace"
-	"github.com/ringkv/ringkv/internal/kv/ring"
-	"github.com/ringkv/ringkv/internal/kv/store"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 var _ workspace.Cluster = (*commitGroup)(nil)

@@ -3,8 +3,8 @@ package txn
 import (
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/capacity"
-	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 )
 
 // A full node treats a call in a workspace as it would in one partition. A command that may add data is refused, whatever it would add.

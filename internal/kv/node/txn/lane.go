@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/command/workspace"
+	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 )
 

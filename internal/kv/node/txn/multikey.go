@@ -3,8 +3,8 @@ package txn
 import (
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 )
 
 // Commands such as MGET and DEL are transactions only on request; see command.Call.Atomic. Being one must not make them fail where

@@ -3,9 +3,9 @@ package txn
 import (
 	"sync"
 
-	"github.com/ringkv/ringkv/internal/kv/budget"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/peer"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
 // A cross-partition write may have to copy keys that do not fit into the memory budget. Refusing it would keep clients from

@@ -1,8 +1,8 @@
 package txn
 
 import (
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 )
 
 // maxOptimisticReads limits the lock-free attempts of a read-only transaction, which concurrent writes could otherwise

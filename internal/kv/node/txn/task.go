@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/command/twophase"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 )
 

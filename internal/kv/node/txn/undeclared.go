@@ -3,8 +3,8 @@ package txn
 import (
 	"fmt"
 
-	"github.com/ringkv/ringkv/internal/kv/catalog"
-	"github.com/ringkv/ringkv/internal/kv/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // maxListed limits the undeclared or pattern-matched keys of a command, all of which are locked while it runs.

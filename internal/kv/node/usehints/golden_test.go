@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/eviction"
-	"github.com/ringkv/ringkv/internal/kv/store"
-	"github.com/ringkv/ringkv/internal/kv/vfs/golden"
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/golden"
 )
 
 func TestNoticesOfAllGenerations(t *testing.T) {

@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/access"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/command"
-	"github.com/ringkv/ringkv/internal/kv/formats"
-	"github.com/ringkv/ringkv/internal/kv/operations"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 )
 
 const (

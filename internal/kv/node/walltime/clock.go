@@ -8,9 +8,9 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/peer"
-	"github.com/ringkv/ringkv/internal/kv/replica"
-	"github.com/ringkv/ringkv/internal/kv/transport"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 )
 
 // connectWait is how long a node that has just started waits for a peer to connect. That delays only partitions with one replica.

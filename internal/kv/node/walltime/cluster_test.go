@@ -12,14 +12,14 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/admin"
-	"github.com/ringkv/ringkv/internal/kv/backup"
-	"github.com/ringkv/ringkv/internal/kv/bucket"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/formats"
-	"github.com/ringkv/ringkv/internal/kv/nodetest"
-	"github.com/ringkv/ringkv/internal/kv/nodetest/fixture"
-	"github.com/ringkv/ringkv/internal/kv/replica"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/test/nodetest"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 const year = 365 * 24 * time.Hour

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 var _ cluster.TimeAdmin = (*Clock)(nil)

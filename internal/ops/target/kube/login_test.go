@@ -15,7 +15,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
-	"github.com/ringkv/ringkv/internal/kv/admin"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 	"github.com/ringkv/ringkv/internal/pki"
 	"github.com/ringkv/ringkv/internal/respclient"

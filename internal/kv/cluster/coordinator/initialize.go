@@ -1,0 +1,165 @@
+package coordinator
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+// The record passes through these states:
+//
+//	no map            once every wanted node responds and is empty, the initial map is created
+//	map               the map is published until all of its members confirm it
+//	map, Initialized  final; from here on, an empty node means a lost volume
+//
+// The initial map holds each group's initial configuration. It is saved before any node sees it, so a coordinator that
+// crashes in between resumes with the same map, and two coordinators cannot bootstrap a partition differently.
+
+// createCluster creates the initial map once every wanted node responds and is empty.
+func (p *planner) createCluster() {
+	if wanted := p.spec.wanted(); wanted < p.spec.ReplicationFactor || wanted == 0 {
+		p.block(ReasonTooFewNodes, "%d nodes are requested, fewer than the replication factor %d: add nodes or lower the "+
+			"replication factor", wanted, p.spec.ReplicationFactor)
+		return
+	}
+	if !p.allWantedRespond() {
+		return
+	}
+	if first := p.initialMap(); p.supportsDatabaseLayout(first) && p.canRestore(first) {
+		p.NextMap = first
+		p.event("ClusterCreated", "cluster %s: %s, %s, replication factor %d",
+			first.ClusterID, units.Plural(len(first.Members), "node"), units.Plural(first.Partitions, "partition"), first.ReplicationFactor)
+	}
+}
+
+func (p *planner) allWantedRespond() bool {
+	var missing []string
+	for _, slot := range p.spec.MemberSlots {
+		if slot.Wanted && p.byName[slot.Name] == nil {
+			missing = append(missing, slot.Name)
+		}
+	}
+	if len(missing) > 0 {
+		p.block(ReasonWaitingForNodes, "the cluster is created once all of its nodes respond; waiting for %s", formatList(missing))
+	}
+	return len(missing) == 0
+}
+
+func (p *planner) initialMap() *cluster.Map {
+	m := &cluster.Map{
+		ClusterID: p.in.NewClusterID, Epoch: 1, Revision: 1,
+		Databases: p.spec.Databases, VirtualNodes: p.spec.VirtualNodes,
+		ReplicationFactor: p.spec.ReplicationFactor, Settings: p.settings(), Restore: p.initialRestore(),
+	}
+	for _, n := range p.sortedNodes() {
+		if n.slot.Wanted {
+			m.Members = append(m.Members, newMember(n))
+		}
+	}
+	sortMembers(m)
+	m.BatchFormat = p.commonFormat(m)
+	if m.FirstFormat = m.BatchFormat; m.Restore != nil {
+		m.FirstFormat = m.Restore.FirstFormat
+	}
+	switch {
+	case p.spec.Partitions > 0:
+		m.Partitions = p.spec.Partitions
+	case p.supportsSplits(m):
+		m.Partitions = InitialPartitions(len(m.Members), m.ReplicationFactor, m.Restore != nil)
+	default:
+		m.Partitions = legacyPartitionCount
+	}
+	if m.BeganAsStandby() {
+		startAsStandby(m)
+	}
+	assignInitial(m)
+	return m
+}
+
+// confirmInitialMap publishes the initial map until all members have it.
+func (p *planner) confirmInitialMap() {
+	waiting, confirmed, replaced := p.confirmations()
+	if confirmed == 0 && len(waiting) == 0 && len(replaced) > 0 && p.allWantedRespond() && p.spec.wanted() >= p.spec.ReplicationFactor {
+		// No node has applied the map, and one of its members is gone. Start over with a new cluster ID, so that the
+		// old map is harmless wherever it arrives.
+		if first := p.initialMap(); p.supportsDatabaseLayout(first) && p.canRestore(first) {
+			p.NextMap = first
+			p.event("ClusterCreated", "cluster %s replaces %s, which never started", first.ClusterID, p.m.ClusterID)
+		}
+		return
+	}
+	p.publish()
+	if len(waiting) > 0 && p.m.Restore != nil {
+		p.reportRestore(waiting)
+		return
+	}
+	if len(waiting) > 0 {
+		p.block(ReasonWaitingForNodes, "distributing the initial cluster map; waiting for %s", formatList(waiting))
+		return
+	}
+	if confirmed > 0 && (restoreFinished(p.m) || p.isRestored()) {
+		p.MarkInitialized = true
+		p.Steps = nil
+		p.event("ClusterInitialized", "all nodes have confirmed the initial cluster map")
+	}
+}
+
+// confirmations classifies the members of the initial map. It returns the member slots that have not confirmed it, the
+// number that have, and the slots where a different node now responds.
+func (p *planner) confirmations() (waiting []string, confirmed int, replaced []string) {
+	untouched := true // no node with a valid probe has applied the map
+	for _, n := range p.nodes {
+		untouched = untouched && n.status.ClusterID == ""
+	}
+	for _, member := range p.m.Members {
+		n := p.nodes[member.ID]
+		switch {
+		case n != nil && n.status.Revision == p.m.Revision:
+			confirmed++
+		case n == nil && p.byName[member.Name] != nil:
+			replaced = append(replaced, member.Name)
+		default:
+			waiting = append(waiting, member.Name)
+		}
+	}
+	if len(replaced) > 0 && untouched && len(p.rejected) == 0 {
+		waiting = nil // starting over, so there is no need to wait for confirmations
+	}
+	return waiting, confirmed, replaced
+}
+
+func newMember(n *node) cluster.Member {
+	member := cluster.Member{ID: n.status.Node, Name: n.slot.Name, State: cluster.MemberActive}
+	updateMember(&member, n)
+	return member
+}
+
+// updateMember refreshes the member's name, zone, addresses and format from n.
+func updateMember(member *cluster.Member, n *node) {
+	member.Name = n.slot.Name
+	member.Zone = cmp.Or(n.slot.Zone, n.status.Zone)
+	member.PeerAddress = cmp.Or(n.status.PeerAddress, n.slot.PeerAddress)
+	member.RESPAddress = n.status.RESPAddress
+	member.RESPTLSAddress = n.status.RESPTLSAddress
+	member.SentinelAddress = n.status.SentinelAddress
+	member.ClusterAddress = n.status.ClusterAddress
+	member.ClusterTLSAddress = n.status.ClusterTLSAddress
+	member.OutsideAddress = cmp.Or(n.slot.OutsideAddress, n.status.OutsideAddress)
+	member.HTTPAddress = n.status.HTTPAddress
+	member.BatchFormat = n.status.BatchFormat
+}
+
+func sortMembers(m *cluster.Map) {
+	slices.SortFunc(m.Members, func(a, b cluster.Member) int { return cmp.Compare(a.ID, b.ID) })
+}
+
+func ringMembers(members []cluster.Member) []ring.Member {
+	out := make([]ring.Member, len(members))
+	for i, member := range members {
+		out[i] = ring.Member{ID: string(member.ID), Zone: member.Zone}
+	}
+	return out
+}

@@ -1,0 +1,65 @@
+package coordinator
+
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+)
+
+// placement returns, for each group, the nodes that hold or are receiving a replica, leader first. It is the Previous
+// input of ring.Assign. Replicas still being created are included so that replanning does not redirect them. So are
+// broken replicas: if the ring keeps them in place, they are rebuilt on the same node.
+func (v *view) placement() [][]string {
+	out := make([][]string, len(v.groups))
+	for p, g := range v.groups {
+		if g.config == nil {
+			continue
+		}
+		add := func(id cluster.NodeID) {
+			if !slices.Contains(out[p], string(id)) {
+				out[p] = append(out[p], string(id))
+			}
+		}
+		if g.leader != nil {
+			add(g.leader.node.status.Node)
+		}
+		for _, r := range g.config.Voters {
+			add(r.Node)
+		}
+		for _, r := range g.config.Learners {
+			if g.brokenReason(r) == "" {
+				add(r.Node)
+			}
+		}
+		for _, r := range g.reports {
+			waiting := r.State == cluster.ReplicaEmpty && r.ID >= g.config.NextReplicaID
+			damaged := r.State == cluster.ReplicaQuarantined && len(out[p]) < v.m.ReplicationFactor
+			if waiting || damaged {
+				add(r.node.status.Node)
+			}
+		}
+	}
+	return out
+}
+
+// assignment returns the desired replica locations of each group.
+func (v *view) assignment() ring.Assignment {
+	return ring.Assign(ring.AssignInput{
+		Previous: v.placement(), Members: ringMembers(v.active), VirtualNodes: v.m.VirtualNodes,
+		Ranges: v.ranges(), ReplicationFactor: v.m.ReplicationFactor,
+	})
+}
+
+// zoneSpread returns the number of pairs of nodes that are in different zones. It is comparable only between sets of
+// equal size.
+func (v *view) zoneSpread(nodes []cluster.NodeID) (pairs int) {
+	for i, a := range nodes {
+		for _, b := range nodes[:i] {
+			if v.zoneOf(a) != v.zoneOf(b) {
+				pairs++
+			}
+		}
+	}
+	return pairs
+}

@@ -1,0 +1,115 @@
+package coordinator
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+)
+
+// Forecast is the predicted outcome of a spec, based on the nodes' current status.
+type Forecast struct {
+	// Decision is the plan under the final map. Its Blocked field lists what would be rejected; a rejected change moves
+	// nothing.
+	Decision Decision
+	// Partitions lists the resulting partitions in order.
+	Partitions []PartitionPlacement
+	// SplitFor lists the reasons for any splits.
+	SplitFor []string
+}
+
+// PartitionPlacement is the current and predicted placement of a partition's replicas.
+type PartitionPlacement struct {
+	Partition uint32
+	Slots     ring.Range
+	// New is true if a split would create the partition. Before is then its parent's placement.
+	New           bool
+	Before, After []string // node IDs
+	Keys, Bytes   uint64   // per replica
+}
+
+// Preview predicts the outcome of the input by running Plan repeatedly, assuming that maps and splits take effect
+// immediately. Like Plan, it is pure. The amount of data moved and each node's final share are accurate to within one
+// replica, but which partitions move can change as leadership changes.
+func Preview(in Input) (Forecast, error) {
+	if in.Record == nil || in.Record.Map == nil || !in.Record.Initialized {
+		return Forecast{}, errors.New("the cluster is not initialized yet: there is nothing to move")
+	}
+	exist := len(newView(in).groups)
+	in.Record = in.Record.Clone()
+	in.Spec.MaxConcurrentMoves = ring.Slots // do not limit the splits per pass
+	var splitFor []string
+	for range 20 {
+		in.Observation = simulateMapApplied(in.Observation, in.Record.Map)
+		d := Plan(in)
+		if d.NextMap == nil {
+			f := forecast(in, d, exist)
+			f.SplitFor = splitFor
+			return f, nil
+		}
+		for _, why := range d.SplitFor {
+			if !slices.Contains(splitFor, why) {
+				splitFor = append(splitFor, why)
+			}
+		}
+		in.Record.Map = d.NextMap
+	}
+	return Forecast{}, errors.New("the plan keeps changing the cluster map: this is a bug")
+}
+
+func forecast(in Input, d Decision, exist int) Forecast {
+	f := Forecast{Decision: d}
+	v := newView(in)
+	before, after := v.placement(), v.assignment()
+	for i, g := range v.groups {
+		p := PartitionPlacement{Partition: g.partition, Slots: g.slots, New: i >= exist, Before: before[i], After: after[i], Bytes: g.bytes()}
+		for _, r := range g.reports {
+			p.Keys = max(p.Keys, r.Keys)
+		}
+		f.Partitions = append(f.Partitions, p)
+	}
+	return f
+}
+
+// simulateMapApplied returns the observation as it would be after all responding members applied m and its splits. It
+// marks the splits in m as done.
+func simulateMapApplied(o Observation, m *cluster.Map) Observation {
+	out := make(Observation, len(o))
+	for slot, answer := range o {
+		if answer.Status != nil && m.Member(answer.Status.Node) != nil {
+			status := *answer.Status
+			status.ClusterID, status.Epoch, status.Revision = m.ClusterID, m.Epoch, m.Revision
+			status.Replicas = slices.Clone(status.Replicas)
+			answer.Status = &status
+		}
+		out[slot] = answer
+	}
+	for i := range m.Splits {
+		if s := &m.Splits[i]; !s.Done {
+			s.Done = true
+			for _, answer := range out {
+				if answer.Status != nil {
+					simulateSplit(answer.Status, s.Parent, uint32(m.Partitions+i))
+				}
+			}
+		}
+	}
+	return out
+}
+
+// simulateSplit splits the node's replica of parent, creating a replica of into.
+func simulateSplit(s *cluster.NodeStatus, parent, into uint32) {
+	of := func(partition uint32) int {
+		return slices.IndexFunc(s.Replicas, func(r cluster.ReplicaStatus) bool { return r.Partition == partition })
+	}
+	i := of(parent)
+	if i < 0 || of(into) >= 0 {
+		return
+	}
+	upper, lower := s.Replicas[i], &s.Replicas[i]
+	upper.Partition, upper.Splits = into, 0
+	upper.Keys, upper.Bytes = upper.Keys/2, upper.Bytes/2
+	lower.Keys, lower.Bytes, lower.Splits = lower.Keys-upper.Keys, lower.Bytes-upper.Bytes, lower.Splits+1
+	s.Replicas = append(s.Replicas, upper)
+}

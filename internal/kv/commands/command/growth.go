@@ -1,0 +1,91 @@
+package command
+
+import (
+	"bytes"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// Growth estimates how many bytes a write may add to its partition beyond the size of its arguments; a few bytes of
+// arguments can allocate 64 MiB. The caller must hold the store's read lock. A write that fails, or finds a different
+// value when it runs, adds less than the estimate, apart from growth already estimated for earlier writes.
+func (c *Call) Growth(st *store.Store) (sum int64) {
+	if c.Spec.Program == nil {
+		return c.Spec.Growth(st, c.Args)
+	}
+	copies := c.CopiesData()
+	var added map[string]int64   // by key: what earlier commands add, which a later one may copy
+	var reached map[string]int64 // by key: the growth that is already in sum
+	if copies {
+		added = map[string]int64{}
+	}
+	c.Spec.forEachCommand(c.Args, func(s *Spec, args [][]byte) {
+		growth := s.Growth(st, args)
+		switch {
+		case s.copiesData():
+			target, _ := s.Length(st, args)
+			s.AnyKey(args, func(key []byte) bool {
+				if !bytes.Equal(key, target) {
+					growth += added[string(key)]
+				}
+				return false
+			})
+			growth = max(0, growth-added[string(target)])
+			added[string(target)] += growth
+			sum += growth
+			return
+		case growth > 0:
+			if reached == nil {
+				reached = map[string]int64{}
+			}
+			key, _ := s.Length(st, args)
+			growth = max(0, growth-reached[string(key)])
+			reached[string(key)] += growth
+		case len(reached) > 0 && s.IsWrite() && (len(s.KeySpecs) != 1 || s.WhenFull != nil):
+			clear(reached) // RENAME or a script may move a value away
+		}
+		if copies && s.Flags&DenyOOM != 0 && s.FirstKey > 0 {
+			added[string(args[s.FirstKey])] += growth + int64(CommandSize(args))
+		}
+		sum += growth
+	})
+	return sum
+}
+
+// CopiesData reports whether the call stores data that it reads from other keys. Growth then misses whatever writes in flight
+// add to those keys.
+func (c *Call) CopiesData() (copies bool) {
+	if c.Spec.Program == nil {
+		return c.Spec.copiesData()
+	}
+	c.Spec.forEachCommand(c.Args, func(s *Spec, _ [][]byte) { copies = copies || s.copiesData() })
+	return copies
+}
+
+func (s *Spec) copiesData() bool { return s.Length != nil && len(s.KeySpecs) > 1 }
+
+// MayGrow reports whether Growth can be nonzero for the command.
+func (s *Spec) MayGrow() bool { return s.Length != nil || s.Program != nil && s.Flags&DenyOOM != 0 }
+
+// Growth is like Call.Growth for a single command with the given arguments.
+func (s *Spec) Growth(st *store.Store, args [][]byte) int64 {
+	if s.Length == nil {
+		return 0
+	}
+	key, length := s.Length(st, args)
+	return max(0, length-ValueLength(st, key)-int64(CommandSize(args)))
+}
+
+// LogicalGrowth is like Growth, but is the same on all replicas.
+func (s *Spec) LogicalGrowth(st *store.Store, args [][]byte) int64 {
+	if s.Name != "copy" { // the only estimate that depends on how a replica has divided a collection into nodes
+		return s.Growth(st, args)
+	}
+	it, _ := st.Get(args[1])
+	return max(0, st.LogicalSizeOf(args[1], it)-ValueLength(st, args[2]))
+}
+
+// ValueLength returns the length of the value at key, for use in Spec.Length.
+func ValueLength(st *store.Store, key []byte) int64 {
+	return int64(st.ValueLen(key))
+}

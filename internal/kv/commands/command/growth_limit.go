@@ -1,0 +1,142 @@
+package command
+
+import (
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+)
+
+// GrowthLimit bounds the data that the scripts of one log entry may add, because a leader cannot know their growth in advance.
+// A script that exceeds the limit is rolled back and deferred: it has no effect and no reply, and the leader proposes it again
+// with a higher limit. A transaction that contains the script is deferred as a whole.
+//
+// The limit follows the request IDs of a batch:
+//
+//	RINGKV.GROWTH bytes refusal dependents
+type GrowthLimit struct {
+	// Bytes is what the scripts may add together.
+	Bytes int64
+	// Refusal is set if Bytes is all that the first script can get. It then fails with this error instead of being deferred.
+	Refusal string
+
+	dependents []byte // a bit for each command
+}
+
+var growthLimitSpec = &Spec{
+	Name: "ringkv.growth", Arity: 4, Format: formats.GrowthLimits, Flags: Write | Internal, Scope: OnePartition,
+	Run: func(_ *Context, _ [][]byte, r *Reply) { r.OK() },
+}
+
+// AddDependent marks a command that must not overtake an earlier script. It is deferred if any earlier command is.
+func (l *GrowthLimit) AddDependent(index int) {
+	for len(l.dependents) <= index/8 {
+		l.dependents = append(l.dependents, 0)
+	}
+	l.dependents[index/8] |= 1 << (index % 8)
+}
+
+// IsDependent reports whether AddDependent was called for a command.
+func (l *GrowthLimit) IsDependent(index int) bool {
+	return index/8 < len(l.dependents) && l.dependents[index/8]&(1<<(index%8)) != 0
+}
+
+// AppendTo appends the limit to a batch that has no commands yet, apart from its request IDs. It also returns the format that
+// the batch then needs.
+func (l *GrowthLimit) AppendTo(batch []byte) (_ []byte, format int) {
+	var digits [20]byte
+	args := [][]byte{[]byte(growthLimitSpec.Name), strconv.AppendInt(digits[:0], l.Bytes, 10), []byte(l.Refusal), l.dependents}
+	return AppendCommand(batch, args), growthLimitSpec.Format
+}
+
+// GrowthLimit consumes and returns the growth limit of the batch, if it has one. It must be called after RequestIDs and
+// before Next.
+func (b *Batch) GrowthLimit() (l GrowthLimit, ok bool) {
+	if len(b.rest) == 0 || int(b.rest[0]) != growthLimitSpec.Arity {
+		return l, false
+	}
+	var buf [4][]byte
+	before := b.rest
+	args, _ := b.Next(buf[:0])
+	if string(args[0]) != growthLimitSpec.Name {
+		b.rest = before
+		return l, false
+	}
+	bytes, _ := ParseInt(args[1])
+	return GrowthLimit{Bytes: bytes, Refusal: string(args[2]), dependents: args[3]}, true
+}
+
+// growthAccount is what remains of a GrowthLimit while its entry is applied.
+type growthAccount struct {
+	limited bool // the entry has a limit
+	left    int64
+	refusal string // cleared after the first command with a script
+	// enforced is set while a command runs that the limit applies to, and deferred once it has exceeded the limit.
+	enforced, deferred bool
+}
+
+// LimitGrowth applies a limit to the remaining commands of the batch that Begin started.
+func (c *Context) LimitGrowth(l GrowthLimit) {
+	c.growth = growthAccount{limited: true, left: l.Bytes, refusal: l.Refusal}
+}
+
+// GrowthLeft returns the number of bytes that the running script may add. It returns false if no GrowthLimit applies to it.
+func (c *Context) GrowthLeft() (bytes int64, ok bool) { return c.growth.left, c.growth.enforced }
+
+// UseGrowth records what a script has added.
+func (c *Context) UseGrowth(bytes int64) {
+	if c.growth.enforced {
+		c.growth.left = max(0, c.growth.left-bytes)
+	}
+}
+
+// ExceedGrowth records that the running script needs more than GrowthLeft. The script must be rolled back, and reply with the
+// returned error.
+func (c *Context) ExceedGrowth() (refusal string) {
+	if c.growth.refusal != "" {
+		return c.growth.refusal
+	}
+	c.growth.deferred = true
+	return ErrOOM // never sent
+}
+
+// IsDeferred reports whether the last command passed to Table.Apply was deferred.
+func (c *Context) IsDeferred() bool { return c.growth.deferred }
+
+// IsDeferrable reports whether a GrowthLimit applies to a call: it is a script, or a transaction with a script that can be
+// rolled back as a whole. Commands without keys may change metadata, which a rollback does not restore.
+func (s *Spec) IsDeferrable(args [][]byte) bool {
+	if s.Program == nil || s != execGrowing && s != tentativeSpecs[execGrowing] {
+		return s.WhenFull != nil
+	}
+	hasScript, reversible := false, true
+	s.forEachCommand(args, func(s *Spec, _ [][]byte) {
+		hasScript, reversible = hasScript || s.WhenFull != nil, reversible && (s.HasKeys() || !s.IsWrite())
+	})
+	return hasScript && reversible
+}
+
+// executeDeferrable is Execute under the growth limit.
+func (c *Context) executeDeferrable(spec *Spec, args [][]byte, r *Reply) {
+	g, messages := &c.growth, len(c.Messages)
+	left, isTransaction := g.left, spec.Program != nil // a script rolls itself back
+	if isTransaction {
+		c.Store.Begin()
+	}
+	lookups := c.Lookups
+	g.enforced = true
+	if c.Execute(spec, args, r); g.deferred {
+		c.Lookups = lookups
+	}
+	g.enforced, g.refusal = false, ""
+	switch {
+	case !isTransaction:
+	case g.deferred:
+		c.Store.Rollback()
+		c.Messages, g.left = c.Messages[:messages], left
+		if c.Executed != nil {
+			c.Executed(spec, args, nil) // the hook sees the restored revision, and drops what it recorded
+		}
+	default:
+		c.Store.Commit()
+	}
+}

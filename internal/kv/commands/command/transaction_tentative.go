@@ -1,0 +1,46 @@
+package command
+
+import "github.com/ringkv/ringkv/internal/kv/cluster/formats"
+
+// A script in a single-partition database rarely leaves it, so its transaction goes to that partition unless the script's text shows
+// that it does. If the text is inconclusive, the transaction is tentative: the partition rolls it back as a whole if a script needs
+// another partition, and the client's node then runs it in a workspace, as it does for a script by itself.
+
+// tentativeSpecs holds the tentative variant of each command that executes a Transaction in one partition.
+var tentativeSpecs = map[*Spec]*Spec{
+	execGrowing: tentativeSpec(execGrowing), execWriting: tentativeSpec(execWriting), execReading: tentativeSpec(execReading),
+}
+
+func tentativeSpec(of *Spec) *Spec {
+	s := execSpec(of.Name+".try", of.Flags)
+	s.Format, s.MayAccessUndeclared = formats.TentativeTransactions, true
+	s.Run = func(c *Context, args [][]byte, r *Reply) { runTentatively(c, s.IsWrite(), args, r) }
+	return s
+}
+
+// IsInconclusive reports whether a call may need other partitions although its arguments do not show that.
+func (s *Spec) IsInconclusive(args [][]byte) bool {
+	return s.Inconclusive != nil && s.Inconclusive(args)
+}
+
+// MarkNonLocal records that a script was rolled back because it needs another partition or the client's server.
+func (c *Context) MarkNonLocal() { c.nonLocal = true }
+
+func runTentatively(c *Context, writes bool, args [][]byte, r *Reply) {
+	messages, lookups, mark := len(c.Messages), c.Lookups, r.Mark()
+	if c.nonLocal = false; writes {
+		c.Store.Begin()
+	}
+	if runTransaction(c, args, r); !c.nonLocal {
+		if writes {
+			c.Store.Commit()
+		}
+		return
+	}
+	if writes {
+		c.Store.Rollback()
+	}
+	c.Messages, c.Lookups = c.Messages[:messages], lookups
+	r.Rewind(mark)
+	r.Error(ErrNonLocalKey)
+}

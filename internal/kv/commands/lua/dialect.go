@@ -1,0 +1,79 @@
+package lua
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	vm "github.com/yuin/gopher-lua"
+	"github.com/yuin/gopher-lua/ast"
+	"github.com/yuin/gopher-lua/parse"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua/codegen"
+)
+
+// Dialect is a version of the language and its libraries. A log entry names the dialect of its script, and a released
+// dialect never changes: neither its results nor its step counts.
+type Dialect uint8
+
+const (
+	// Legacy is the dialect of batch format 4. It uses gopher-lua's compiler, including that compiler's bugs.
+	Legacy Dialect = iota
+	// Standard is the dialect since batch format 5. It uses package codegen, and adds coroutines and os.clock.
+	Standard
+)
+
+// compile compiles text and returns its main function and the commands it calls. chunk is the name used in error
+// messages.
+func (d Dialect) compile(text, chunk string) (main *vm.FunctionProto, called *callAnalysis, err error) {
+	if len(text) > MaxSource {
+		return nil, nil, fmt.Errorf("%s: the script is longer than %d bytes", chunk, MaxSource)
+	}
+	defer func() { // gopher-lua panics on unexpected syntax trees
+		if problem := recover(); problem != nil {
+			err = fmt.Errorf("%s: %v", chunk, problem)
+		}
+	}()
+	if d == Legacy {
+		return compileLegacy(text, chunk)
+	}
+	return compileStandard(text, chunk)
+}
+
+func compileStandard(text, chunk string) (*vm.FunctionProto, *callAnalysis, error) {
+	text, alias := normalize(text)
+	statements, err := parse.Parse(strings.NewReader(text), chunk)
+	if err != nil {
+		return nil, nil, errors.New(alias.restore(syntaxError(err, text, chunk).Error()))
+	}
+	called, err := analyze(statements, alias)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s:%w", chunk, err)
+	}
+	main, err := codegen.Compile(statements, chunk, standardRuntime)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s:%w", chunk, err)
+	}
+	return main, called, nil
+}
+
+func compileLegacy(text, chunk string) (*vm.FunctionProto, *callAnalysis, error) {
+	statements, err := parse.Parse(strings.NewReader(text), chunk)
+	if err != nil {
+		return nil, nil, syntaxError(err, text, chunk)
+	}
+	called, _ := analyze(statements, "") // rewrite has its own limit on depth
+	body, err := rewrite(statements)
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s:%w", chunk, err)
+	}
+	outer, err := vm.Compile([]ast.Stmt{declareHidden(), body}, chunk)
+	var limit *vm.CompileError
+	if errors.As(err, &limit) {
+		return nil, nil, fmt.Errorf("%s:%d: %s", chunk, limit.Line, limit.Message)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	return outer.FunctionPrototypes[0], called, nil
+}

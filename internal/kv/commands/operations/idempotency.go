@@ -1,0 +1,97 @@
+package operations
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+const (
+	// IdempotencyTTL is the maximum time for which the reply to a write with an idempotency key is retained; see also
+	// store.IdempotencyBytes. It is part of the command's semantics.
+	IdempotencyTTL = 24 * time.Hour
+	// MaxOperations limits the number of operations in such a write. That bounds the stored reply, since a result
+	// without a requested value holds at most a 20-digit number.
+	MaxOperations = 10_000
+	// maxIdempotentReplyBytes limits the total size of the values in the stored reply, per partition.
+	maxIdempotentReplyBytes = 64 << 10
+
+	// errKeyReused is the error for an idempotency key that was already used for a different write.
+	errKeyReused = "KEYREUSED the idempotency key has been used for another write"
+	// ErrIdempotentReplyTooLong is the error for a reply that is too long to store.
+	ErrIdempotentReplyTooLong = "TOOLONG the requested values exceed 64 KiB in total, the limit for a write with an idempotency " +
+		"key: request " +
+		"fewer values"
+)
+
+// Idempotency identifies a write that must be executed at most once, however often it is sent.
+type Idempotency struct {
+	id          store.RequestID
+	fingerprint store.Fingerprint
+}
+
+// NewIdempotency derives the identity of a write from the client's idempotency key and all of its operations. The parts of a
+// cross-partition write share one identity.
+func NewIdempotency(key string, ops []Op, atomic bool) *Idempotency {
+	id := sha256.Sum256([]byte(key))
+	fingerprint := sha256.New()
+	fingerprint.Write([]byte{modeOf(atomic)})
+	for i := range ops {
+		o := &ops[i]
+		for _, part := range [][]byte{o.Key, o.encode(), o.Value} {
+			fingerprint.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(part))))
+			fingerprint.Write(part)
+		}
+	}
+	return &Idempotency{id: store.RequestID(id[:]), fingerprint: store.Fingerprint(fingerprint.Sum(nil))}
+}
+
+// writeOnce implements RINGKV.WRITEONCE mode id fingerprint (key operation value).... It is like RINGKV.WRITE, except
+// that a request that the partition has already executed gets its stored reply.
+func writeOnce(c *command.Context, args [][]byte, r *command.Reply) {
+	atomic, ops, ok := decodeWrite(args[1], args[4:])
+	if !ok || len(ops) > MaxOperations {
+		r.Error(command.ErrSyntax)
+		return
+	}
+	deduplicate(c, args[2], args[3], r, func(answer *command.Reply) bool {
+		if wantsValues(ops) && resultBytes(c, ops) > maxIdempotentReplyBytes {
+			r.Error(ErrIdempotentReplyTooLong)
+			return false
+		}
+		if args[1][0] == modeDryRun {
+			dryRun(c, ops, r)
+			return false
+		}
+		execute(c, ops, atomic, answer)
+		return true
+	})
+}
+
+// deduplicate writes the stored reply for a request to r. If there is none, it calls do to produce the reply and stores
+// it. do returns false if it rejected the request instead.
+func deduplicate(c *command.Context, name, fingerprint []byte, r *command.Reply, do func(answer *command.Reply) bool) {
+	if len(name) != len(store.RequestID{}) || len(fingerprint) != len(store.Fingerprint{}) {
+		r.Error(command.ErrSyntax)
+		return
+	}
+	id, wantFingerprint := store.RequestID(name), store.Fingerprint(fingerprint)
+	if before, answer, found := c.Store.LookupReply(id, c.Now); found {
+		if before != wantFingerprint {
+			r.Error(errKeyReused)
+			return
+		}
+		r.Buf = append(r.Buf, answer...)
+		return
+	}
+	answer := command.Reply{Buf: c.Scratch()}
+	if !do(&answer) {
+		return
+	}
+	c.Store.RecordReply(id, wantFingerprint, answer.Buf, c.Now+IdempotencyTTL.Milliseconds(), c.Now)
+	r.Buf = append(r.Buf, answer.Buf...)
+	c.KeepScratch(answer.Buf)
+}

@@ -1,0 +1,149 @@
+package geo
+
+import (
+	"math"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
+)
+
+// area is the region to search, a circle or a rectangle.
+type area struct {
+	center        point
+	radius        float64 // meters
+	isBox         bool
+	width, height float64
+}
+
+// contains returns the distance from the center to p and reports whether p is in the area.
+func (a *area) contains(p point) (meters float64, ok bool) {
+	if !a.isBox {
+		meters = distance(a.center, p)
+		return meters, meters <= a.radius
+	}
+	if latitudeDistance(a.center.latitude, p.latitude) > a.height/2 ||
+		distance(point{a.center.longitude, p.latitude}, p) > a.width/2 {
+		return 0, false
+	}
+	return distance(a.center, p), true
+}
+
+// boundingRadius returns the radius in meters of the circle that encloses the area.
+func (a *area) boundingRadius() float64 {
+	if a.isBox {
+		return math.Sqrt(mul(a.width, a.width)+mul(a.height, a.height)) / 2
+	}
+	return a.radius
+}
+
+// span is a half-open range of scores.
+type span struct{ from, to uint64 }
+
+// spans returns score ranges that cover the area. They correspond to a few cells of the finest possible grid, so they
+// include little else.
+func (a *area) spans() []span {
+	// Add a margin for rounding errors.
+	angle := mul(a.boundingRadius()/earthRadius, 1+1e-9) + 1e-9
+	latDelta := degrees(angle)
+	south, north := max(-maxLatitude, a.center.latitude-latDelta), min(maxLatitude, a.center.latitude+latDelta)
+	west, east := -maxLongitude, maxLongitude
+	// Circles of latitude shrink toward the poles, so the same distance spans more degrees of longitude.
+	if far := math.Abs(a.center.latitude) + latDelta; far < 89 {
+		if lonDelta := latDelta / cosine(radians(far)); lonDelta < maxLongitude {
+			west, east = a.center.longitude-lonDelta, a.center.longitude+lonDelta
+		}
+	}
+	var out []span
+	if west < -maxLongitude {
+		out = appendCoveringSpans(out, west+2*maxLongitude, maxLongitude, south, north)
+		west = -maxLongitude
+	}
+	if east > maxLongitude {
+		out = appendCoveringSpans(out, -maxLongitude, east-2*maxLongitude, south, north)
+		east = maxLongitude
+	}
+	return mergeSpans(appendCoveringSpans(out, west, east, south, north))
+}
+
+// edgeSpan covers points at the maximum longitude or latitude, whose scores are past the last cell.
+var edgeSpan = span{1 << (2 * coordinateBits), math.MaxUint64}
+
+// maxCellsPerAxis limits the number of covering cells in each direction.
+const maxCellsPerAxis = 3
+
+// appendCoveringSpans appends the spans of the cells that cover a rectangle.
+func appendCoveringSpans(out []span, west, east, south, north float64) []span {
+	for bits := coordinateBits; ; bits-- {
+		last := uint32(1)<<bits - 1
+		left, right := min(last, quantize(west, maxLongitude, bits)), min(last, quantize(east, maxLongitude, bits))
+		low, high := min(last, quantize(south, maxLatitude, bits)), min(last, quantize(north, maxLatitude, bits))
+		if right-left >= maxCellsPerAxis || high-low >= maxCellsPerAxis {
+			continue
+		}
+		shift := 2 * (coordinateBits - bits)
+		for x := left; x <= right; x++ {
+			for y := low; y <= high; y++ {
+				cell := spread(x)<<1 | spread(y)
+				out = append(out, span{cell << shift, (cell + 1) << shift})
+			}
+		}
+		if right == last || high == last {
+			out = append(out, edgeSpan)
+		}
+		return out
+	}
+}
+
+// mergeSpans sorts spans and merges those that overlap or touch.
+func mergeSpans(spans []span) []span {
+	slices.SortFunc(spans, func(a, b span) int {
+		if a.from < b.from {
+			return -1
+		}
+		return 1
+	})
+	out := spans[:1]
+	for _, s := range spans[1:] {
+		if last := &out[len(out)-1]; s.from <= last.to {
+			last.to = max(last.to, s.to)
+		} else {
+			out = append(out, s)
+		}
+	}
+	return out
+}
+
+// match is a member found by a search.
+type match struct {
+	member []byte // aliases the store's memory
+	score  float64
+	point
+	meters float64
+	cell   int // index into neighborCells; see sortByCell
+}
+
+// find returns the members of set that are in the area, up to limit if it is positive. It stops early if the context
+// defers the command as too slow.
+func (a *area) find(c *command.Context, set *keyspace.SortedSet, limit int) (found []match) {
+	scanned := 0
+	for _, s := range a.spans() {
+		set.Each(set.CountBelowScore(float64(s.from), false), func(member []byte, score float64) bool {
+			if score >= float64(s.to) {
+				return false
+			}
+			if scanned++; c.ShouldOffload(scanned) {
+				return false
+			}
+			p := pointOf(score)
+			if meters, ok := a.contains(p); ok {
+				found = append(found, match{member: member, score: score, point: p, meters: meters})
+			}
+			return limit == 0 || len(found) < limit
+		})
+		if limit > 0 && len(found) == limit || c.ShouldOffload(scanned) {
+			break
+		}
+	}
+	return found
+}

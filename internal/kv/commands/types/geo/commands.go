@@ -1,0 +1,276 @@
+package geo
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// GEOADD key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]
+func add(c *command.Context, args [][]byte, r *command.Reply) {
+	var onlyNew, onlyExisting, countChanged bool
+	triples := args[2:]
+	for ; len(triples) > 0; triples = triples[1:] {
+		if command.Is(triples[0], "NX") {
+			onlyNew = true
+		} else if command.Is(triples[0], "XX") {
+			onlyExisting = true
+		} else if command.Is(triples[0], "CH") {
+			countChanged = true
+		} else {
+			break
+		}
+	}
+	if len(triples) == 0 || len(triples)%3 != 0 || onlyNew && onlyExisting {
+		r.Error(command.ErrSyntax)
+		return
+	}
+	scores := make([]float64, 0, len(triples)/3)
+	for i := 0; i < len(triples); i += 3 {
+		p, ok := pointArgs(triples[i:], r)
+		if !ok {
+			return
+		}
+		scores = append(scores, float64(p.score(maxLatitude)))
+	}
+	set, ok := c.SortedSet(args[1], r)
+	if !ok || !r.HasRoom(set.Len(), len(scores)) {
+		return
+	}
+	before, changed := set.Len(), 0
+	for i, score := range scores {
+		if set.Update(triples[3*i+2], func(_ float64, exists bool) (float64, bool) {
+			return score, exists && !onlyNew || !exists && !onlyExisting
+		}) {
+			changed++
+		}
+	}
+	set.Save()
+	if !countChanged {
+		changed = set.Len() - before
+	}
+	r.Int(int64(changed))
+}
+
+// addCoordinate appends a number with up to 17 decimal places.
+func addCoordinate(r *command.Reply, f float64) {
+	text := strconv.AppendFloat(make([]byte, 0, 32), f, 'f', 17, 64)
+	for text[len(text)-1] == '0' {
+		text = text[:len(text)-1]
+	}
+	if text[len(text)-1] == '.' {
+		text = text[:len(text)-1]
+	}
+	if r.Proto < 3 {
+		r.Bulk(text)
+		return
+	}
+	r.Buf = append(append(append(r.Buf, ','), text...), "\r\n"...)
+}
+
+func addPoint(r *command.Reply, p point) {
+	r.Array(2)
+	addCoordinate(r, p.longitude)
+	addCoordinate(r, p.latitude)
+}
+
+func addDistance(r *command.Reply, meters float64, u unit) {
+	r.Bulk(strconv.AppendFloat(nil, meters/float64(u), 'f', 4, 64))
+}
+
+// GEOPOS key [member [member ...]]
+func positions(c *command.Context, args [][]byte, r *command.Reply) {
+	set, ok := c.SortedSet(args[1], r)
+	if !ok {
+		return
+	}
+	r.Array(len(args) - 2)
+	for _, member := range args[2:] {
+		if score, exists := set.Score(member); exists {
+			addPoint(r, pointOf(score))
+		} else {
+			r.NullArray()
+		}
+	}
+}
+
+// GEOHASH key [member [member ...]]
+func hashes(c *command.Context, args [][]byte, r *command.Reply) {
+	set, ok := c.SortedSet(args[1], r)
+	if !ok {
+		return
+	}
+	r.Array(len(args) - 2)
+	for _, member := range args[2:] {
+		if score, exists := set.Score(member); exists {
+			r.Bulk(pointOf(score).geohash())
+		} else {
+			r.Null()
+		}
+	}
+}
+
+// GEODIST key member1 member2 [M | KM | FT | MI]
+func distanceBetween(c *command.Context, args [][]byte, r *command.Reply) {
+	u := unit(1)
+	switch {
+	case len(args) > 5:
+		r.Error(command.ErrSyntax)
+		return
+	case len(args) == 5:
+		var ok bool
+		if u, ok = unitArg(args[4], r); !ok {
+			return
+		}
+	}
+	set, ok := c.SortedSet(args[1], r)
+	if !ok {
+		return
+	}
+	a, exists := set.Score(args[2])
+	b, otherExists := set.Score(args[3])
+	if !exists || !otherExists {
+		r.Null()
+		return
+	}
+	addDistance(r, distance(pointOf(a), pointOf(b)), u)
+}
+
+// GEOSEARCH key FROM... BY... [options]
+func geoSearch(c *command.Context, args [][]byte, r *command.Reply) {
+	var s search
+	if set, ok := c.SortedSet(args[1], r); ok && s.parse(args[2:], searchSyntax{name: "GEOSEARCH", hasShapeOptions: true}, r) {
+		s.run(c, &set, r)
+	}
+}
+
+// GEOSEARCHSTORE destination source FROM... BY... [options]
+func geoSearchStore(c *command.Context, args [][]byte, r *command.Reply) {
+	s := search{store: args[1]}
+	if set, ok := c.SortedSet(args[2], r); ok &&
+		s.parse(args[3:], searchSyntax{name: "GEOSEARCHSTORE", hasShapeOptions: true, hasDestination: true}, r) {
+		s.run(c, &set, r)
+	}
+}
+
+// GEORADIUS key longitude latitude radius unit [options]
+func geoRadius(stores bool) func(c *command.Context, args [][]byte, r *command.Reply) {
+	return func(c *command.Context, args [][]byte, r *command.Reply) {
+		set, ok := c.SortedSet(args[1], r)
+		if !ok {
+			return
+		}
+		var s search
+		if s.center, ok = pointArgs(args[2:], r); ok && s.parseRadius(args[4:], r) &&
+			s.parse(args[6:], searchSyntax{name: "STORE option in GEORADIUS", hasStoreOption: stores}, r) {
+			s.run(c, &set, r)
+		}
+	}
+}
+
+// GEORADIUSBYMEMBER key member radius unit [options]
+func geoRadiusByMember(stores bool) func(c *command.Context, args [][]byte, r *command.Reply) {
+	return func(c *command.Context, args [][]byte, r *command.Reply) {
+		s := search{member: args[2]}
+		if set, ok := c.SortedSet(args[1], r); ok && s.parseRadius(args[3:], r) &&
+			s.parse(args[5:], searchSyntax{name: "STORE option in GEORADIUS", hasStoreOption: stores}, r) {
+			s.run(c, &set, r)
+		}
+	}
+}
+
+// run executes the search, and replies with or stores the result.
+func (s *search) run(c *command.Context, set *keyspace.SortedSet, r *command.Reply) {
+	var found []match
+	if set.Len() > 0 {
+		if s.member != nil {
+			score, exists := set.Score(s.member)
+			if !exists {
+				r.Error("ERR could not decode requested zset member")
+				return
+			}
+			s.center = pointOf(score)
+		}
+		if found = s.orderedMatches(c, set); c.ShouldOffload(0) {
+			return
+		}
+	}
+	if s.store != nil {
+		s.storeResult(c, found, r)
+		return
+	}
+	s.reply(found, r)
+}
+
+// orderedMatches returns the members in the area, in reply order and truncated to the limit.
+func (s *search) orderedMatches(c *command.Context, set *keyspace.SortedSet) []match {
+	scanLimit := 0
+	if s.any {
+		scanLimit = int(s.limit)
+	}
+	found := s.find(c, set, scanLimit)
+	if !s.sorted && (s.limit == 0 || s.any) {
+		s.sortByCell(found)
+	} else {
+		slices.SortStableFunc(found, func(a, b match) int {
+			if s.descending {
+				a, b = b, a
+			}
+			return cmp.Compare(a.meters, b.meters)
+		})
+	}
+	if s.limit > 0 && int64(len(found)) > s.limit {
+		found = found[:s.limit]
+	}
+	return found
+}
+
+func (s *search) reply(found []match, r *command.Reply) {
+	fields := 1
+	for _, with := range []bool{s.withDistance, s.withHash, s.withCoordinates} {
+		if with {
+			fields++
+		}
+	}
+	from := len(r.Buf)
+	r.Array(len(found))
+	for _, p := range found {
+		if fields > 1 {
+			r.Array(fields)
+		}
+		r.Bulk(p.member)
+		if s.withDistance {
+			addDistance(r, p.meters, s.unit)
+		}
+		if s.withHash {
+			r.Int(int64(p.score))
+		}
+		if s.withCoordinates {
+			addPoint(r, p.point)
+		}
+		if !r.Fits(from, "ask for fewer members with COUNT, or for a smaller area") {
+			return
+		}
+	}
+}
+
+// storeResult replaces the destination key with a sorted set of the matches.
+func (s *search) storeResult(c *command.Context, found []match, r *command.Reply) {
+	result := keyspace.OpenSortedSet(c.Store, s.store, store.Item{})
+	for _, p := range found {
+		score := p.score
+		if s.storeDistances {
+			score = p.meters / float64(s.unit)
+		}
+		result.Put(p.member, score)
+	}
+	if len(found) == 0 && c.Head(s.store).Exists() {
+		c.Store.Delete(s.store)
+	}
+	result.Save()
+	r.Int(int64(len(found)))
+}

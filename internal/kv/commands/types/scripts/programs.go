@@ -1,0 +1,45 @@
+package scripts
+
+import (
+	"sync"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/lua"
+)
+
+// programCache caches compiled programs by dialect and source. Compilation depends on nothing else, so all partitions
+// share the cache.
+type programCache struct {
+	scripts   [dialects]generationalCache[*lua.Program]
+	libraries [dialects]generationalCache[*library]
+	rules     generationalCache[*permissions]
+	machines  sync.Pool
+}
+
+const dialects = lua.Standard + 1
+
+// programCacheBytes limits the source size of one cache generation.
+const programCacheBytes = 16 << 20
+
+var programs = &programCache{
+	scripts:   [dialects]generationalCache[*lua.Program]{{limit: programCacheBytes}, {limit: programCacheBytes}},
+	libraries: [dialects]generationalCache[*library]{{limit: programCacheBytes}, {limit: programCacheBytes}},
+	rules:     generationalCache[*permissions]{limit: 1 << 20},
+	machines:  sync.Pool{New: func() any { return lua.New() }},
+}
+
+// script returns the compiled script. The error text is suitable as a reply.
+func (p *programCache) script(d lua.Dialect, text []byte) (*lua.Program, error) {
+	return getOrBuild(&p.scripts[d], text, d.Compile)
+}
+
+// getOrBuild returns the cached value for text, building and caching it on a miss.
+func getOrBuild[V any](from *generationalCache[V], text []byte, make func([]byte) (V, error)) (V, error) {
+	if v, ok := from.get(text); ok {
+		return v, nil
+	}
+	v, err := make(text)
+	if err == nil {
+		from.put(text, v, len(text))
+	}
+	return v, err
+}

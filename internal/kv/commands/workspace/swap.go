@@ -1,0 +1,137 @@
+package workspace
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// Block is a part of a value that is to be staged for a locked key.
+type Block struct {
+	Partition uint32
+	Key       []byte
+	Part      store.StagedPart
+	Data      []byte
+}
+
+// Stager sends the requests of a Transfer or a Swap.
+type Stager interface {
+	// Read returns the reply to a request.
+	Read(twophase.Request) []byte
+	// Stage stages blocks, which are for different partitions. It does not retain them.
+	Stage(...Block) error
+}
+
+// Swap exchanges the keys of two databases, a page at a time. The databases must be locked in all their partitions.
+type Swap struct {
+	Router        *command.Router
+	Stager        Stager
+	First, Second int
+	// Partitions are the partitions that take part. Keys that belong in any other are dropped.
+	Partitions []uint32
+	BlockBytes int
+	// KeepsVersions adds the versions of large values to their steps, for a change of layout.
+	KeepsVersions bool
+	// Extra holds a further step for some partitions.
+	Extra map[uint32][]byte
+	// Commit returns the command that puts a partition's staged steps in place.
+	Commit func(partition, steps uint32) [][]byte
+
+	steps  map[uint32]uint32 // staged so far, by partition
+	values uint32
+}
+
+// Stage stages the new contents of the databases, and returns the commands that put them in place, as in Result.Writes.
+func (s *Swap) Stage() (writes map[uint32][]byte, err error) {
+	s.steps, writes = map[uint32]uint32{}, map[uint32][]byte{}
+	for _, p := range s.Partitions {
+		for cursor, more := uint64(0), true; more; more = cursor != 0 {
+			if cursor, err = s.stagePage(p, cursor); err != nil {
+				return nil, err
+			}
+		}
+	}
+	for _, p := range s.Partitions {
+		if step := s.Extra[p]; step != nil {
+			if err := s.Stager.Stage(s.step(p, step)); err != nil {
+				return nil, err
+			}
+		}
+		writes[p] = twophase.AppendCommand(nil, s.Commit(p, s.steps[p]))
+	}
+	return writes, nil
+}
+
+// swapped returns the name of a key in the other database.
+func (s *Swap) swapped(key []byte) []byte {
+	database, name := ring.ParseStoredKey(key)
+	return s.Router.Databases.AppendStoredKey(nil, s.First+s.Second-database, name)
+}
+
+func (s *Swap) step(partition uint32, step []byte) Block {
+	s.steps[partition]++
+	return Block{partition, s.Router.PartitionLockKey(partition), store.StagedPart{Value: s.steps[partition] - 1}, step}
+}
+
+func (s *Swap) stagePage(partition uint32, cursor uint64) (next uint64, err error) {
+	reply := s.Stager.Read(twophase.FetchSwapPage(partition, s.Router.PartitionLockKey(partition), s.First, s.Second, cursor, s.BlockBytes))
+	page, ok := twophase.ParseSwapPage(reply)
+	if !ok {
+		return 0, &Failure{Reply: reply}
+	}
+	var keys [][]byte
+	renamed := store.New(0)
+	if _, err := store.DistributeAs(bytes.NewReader(page.Exported), func(key []byte) (*store.Store, []byte) {
+		keys = append(keys, s.swapped(key))
+		return renamed, keys[len(keys)-1]
+	}, 0); err != nil {
+		return 0, &Failure{Reply: []byte("-ERR " + err.Error() + "\r\n")}
+	}
+	renamed.StartAtRevision(store.PartialRevision)
+	partitions, groups := ByPartition(s.Router, keys)
+	blocks := make([]Block, 0, len(partitions))
+	for _, p := range partitions {
+		if slices.Contains(s.Partitions, p) {
+			blocks = append(blocks, s.step(p, twophase.SwapPut(renamed.Export(groups[p]))))
+		}
+	}
+	err = s.Stager.Stage(blocks...)
+	for i := 0; i < len(page.Large) && err == nil; i++ {
+		err = s.stageLarge(partition, page.Large[i])
+	}
+	return page.Next, err
+}
+
+func (s *Swap) stageLarge(partition uint32, key []byte) error {
+	to := s.swapped(key)
+	destination := s.Router.Partition(s.Router.Slot(to))
+	if !slices.Contains(s.Partitions, destination) {
+		return nil
+	}
+	reply := s.Stager.Read(twophase.Fetch(partition, [][]byte{key}, s.BlockBytes))
+	records, ok := twophase.ParseRecords(reply)
+	if !ok || !records[0].Exists() {
+		return &Failure{Reply: reply} // only if the lock is gone
+	}
+	source := &records[0]
+	t := &Transfer{
+		Partition: destination, number: twophase.FirstSwappedValue + s.values, blockBytes: s.BlockBytes,
+		value: store.OutgoingOf(key, source.Item, s.BlockBytes), sourcePartition: partition, sourceVersion: source.Version,
+	}
+	if source.IsOmitted() {
+		t.value = store.OutgoingString(key, source.Length, source.ExpireAt)
+	}
+	t.Key, s.values = s.Router.PartitionLockKey(t.Partition), s.values+1
+	if err := t.Send(s.Stager); err != nil {
+		return err
+	}
+	var step []byte
+	if s.KeepsVersions {
+		step = twophase.VersionStep(source.Version)
+	}
+	return s.Stager.Stage(s.step(t.Partition, command.AppendCommand(step, twophase.Unstage(to, t.number, t.value, nil))))
+}

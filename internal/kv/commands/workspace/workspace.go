@@ -1,0 +1,274 @@
+package workspace
+
+import (
+	"cmp"
+	"errors"
+	"runtime"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// maxGroupLog is the size of the recorded writes at which an execution leaves the remaining calls for the next transaction.
+const maxGroupLog = 1 << 20
+
+// The reasons for which an execution stops early, besides a Failure.
+var (
+	// ErrStale means that a key changed while its parts were being fetched.
+	ErrStale = errors.New("a key has changed")
+	// ErrNoMemory means that Cluster.Reserve failed.
+	ErrNoMemory = errors.New("not enough memory")
+	// ErrUnsupported means that the call has a command that does not work on keys alone.
+	ErrUnsupported = errors.New("the call cannot run in a workspace")
+	// ErrNotExclusive means that the call needs Transaction.Exclusive.
+	ErrNotExclusive = errors.New("the call needs locks on all partitions")
+	// ErrServerQuery means that the call's Queries must be answered first.
+	ErrServerQuery = errors.New("a script has queried the server")
+)
+
+// Failure is an error reply that ends a call. It may be a partition's reply to a fetch.
+type Failure struct{ Reply []byte }
+
+func (f *Failure) Error() string { return string(f.Reply) }
+
+// Call is a client's call, with the state that it keeps across executions.
+type Call struct {
+	*command.Call
+	// Seed seeds its random numbers, so that a script that derives key names from them derives the same ones each time.
+	Seed    uint64
+	Queries command.ServerQueries
+}
+
+// Transaction holds the inputs of an execution.
+type Transaction struct {
+	Router  *command.Router
+	Cluster Cluster
+	Cache   *Cache
+	// Now is the time at which the calls run, in Unix milliseconds, and Micros the time of their first script.
+	Now, Micros int64
+	// Calls run in order, and each sees the writes of the earlier ones.
+	Calls []*Call
+	// BlockBytes is the size of the blocks in which a larger value is sent to another partition; 0 selects DefaultBlockBytes.
+	BlockBytes int
+	// Exclusive is set if all partitions were locked before anything in the cache was fetched.
+	Exclusive bool
+}
+
+// Result is the outcome of an execution.
+type Result struct {
+	// Outcomes belong to the first calls. If Err is set, it concerns the next call, and only Keys is valid besides.
+	Outcomes []Outcome
+	Err      error
+	// Keys lists the keys that the calls used.
+	Keys [][]byte
+	// Writes holds the commands for each partition, encoded by twophase.AppendCommand, and Growth the bytes that they add.
+	Writes map[uint32][]byte
+	Growth map[uint32]int64
+	// MayAddData is set if a command with command.DenyOOM has run.
+	MayAddData bool
+	// StagedTrees is the part of Growth that Transfers add to large collections, whose leaves can be spilled as they arrive.
+	StagedTrees map[uint32]int64
+	// Transfers must be sent before the writes are committed. Staged has the size of the commands among them, which a partition holds
+	// until then.
+	Transfers []Sender
+	Staged    map[uint32]int64
+}
+
+// Sender is data that must be staged in its partition.
+type Sender interface {
+	// Send stages it, block by block.
+	Send(Stager) error
+}
+
+// Outcome is what a call returns if its transaction commits.
+type Outcome struct {
+	Reply    []byte
+	Messages []command.Message
+	Denials  command.Denials
+	Lookups  command.Lookups
+	// Reads holds the keys that its scripts read, if the call wants a read set.
+	Reads *command.ReadSet
+}
+
+// execution is one run of a transaction's calls. It implements command.Workspace.
+type execution struct {
+	*Transaction
+	store    *store.Store
+	context  *command.Context
+	used     map[string]struct{}
+	keys     [][]byte // those in used, in order
+	keyBytes int
+	all      allKeys
+	// misordered marks the keys whose values still have the order of another partition; see reorder.
+	misordered map[string]bool
+
+	strings      []*stringVersion // by the index in their placeholder
+	stringGrowth int64            // what patches have added to their lengths
+
+	log         log
+	mayAddData  bool
+	script      scriptStart
+	scriptBytes int64 // see Memory.Script
+
+	prefetched bool
+	missesLeft int
+	missed     samples
+	probe      *probe // nil in a real execution
+
+	outcomes []Outcome
+	err      error
+}
+
+// scriptStart is the state of an execution when the current script began.
+type scriptStart struct {
+	entries, keys int // the lengths of the log and of execution.keys
+	flushed       uint16
+}
+
+// Execute runs the calls.
+//
+// Fetching keys one at a time costs a round trip each. So it first probes for undeclared keys, and fetches them all at once. After
+// several single fetches it probes again and starts over. The number of fetches between probes grows geometrically, which bounds the
+// wasted work if each name depends on the previous key.
+func (t *Transaction) Execute() *Result {
+	t.BlockBytes = cmp.Or(t.BlockBytes, DefaultBlockBytes)
+	var prefetch [][]byte
+	for _, c := range t.Calls {
+		prefetch = append(prefetch, keysOf(c.Spec, c.Args)...)
+	}
+	if slices.ContainsFunc(t.Calls, func(c *Call) bool { return c.Spec.RunsUndeclaredScript(c.Args) }) && !t.Exclusive {
+		p := &probe{limit: keysPerMiss * max(firstProbeAfter, len(t.Calls)), speculative: true}
+		if x := t.run(&execution{probe: p}, prefetch); !x.prefetched {
+			return x.result()
+		}
+		prefetch = p.keys
+	}
+	missed := samples{}
+	for misses := firstProbeAfter; ; misses *= 4 {
+		if x := t.run(&execution{missesLeft: misses, missed: missed}, prefetch); !errors.Is(x.err, errManyMisses) {
+			return x.result()
+		}
+		prefetch = t.run(&execution{probe: &probe{limit: keysPerMiss * misses, samples: missed}}, nil).probe.keys
+	}
+}
+
+// run runs an execution on its own goroutine, so that stop can end it from any depth.
+func (t *Transaction) run(x *execution, prefetch [][]byte) *execution {
+	x.Transaction, x.used, x.all.patterns, x.misordered = t, map[string]struct{}{}, map[string]bool{}, map[string]bool{}
+	x.store = store.NewPartial(x.fetchNodes)
+	x.store.CopyLazily(x.probe != nil)
+	x.context = &command.Context{
+		Store: x.store, Now: t.Now, Partitions: 1, Databases: t.Router.Databases, Table: t.Calls[0].Spec.Table(), Workspace: x,
+		CountsLookups: true, Micros: t.Micros,
+	}
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		x.fetch(distinct(prefetch), shortString)
+		x.prefetched = true
+		x.runCalls()
+	}()
+	<-done
+	return x
+}
+
+// stop ends the execution and does not return. Unlike a panic, it cannot be caught by a script's pcall, and the interrupted Lua
+// machine never returns to its pool.
+func (x *execution) stop(err error) {
+	x.err = err
+	runtime.Goexit()
+}
+
+func (x *execution) fail(message string) {
+	var r command.Reply
+	r.Error(message)
+	x.stop(&Failure{Reply: r.Buf})
+}
+
+func (x *execution) runCalls() {
+	x.Cluster.CopySettings(x.store)
+	hasScripts := false
+	for _, call := range x.Calls {
+		watched, commands, ok := call.Commands()
+		if !ok {
+			x.fail(command.ErrMalformedTxn)
+		}
+		if !hasScripts && slices.ContainsFunc(commands, func(c *command.Call) bool { return c.Spec.Group == scriptingGroup }) {
+			if failure := x.Cluster.CopyScripts(x.store); failure != nil {
+				x.stop(&Failure{Reply: failure})
+			}
+			hasScripts = true
+		}
+		if x.hasChanged(watched) {
+			null := command.Reply{Proto: call.Out.Proto}
+			null.NullArray()
+			x.outcomes = append(x.outcomes, Outcome{Reply: null.Buf})
+			continue
+		}
+		if x.outcomes = append(x.outcomes, x.runCall(call, commands)); x.log.bytes >= maxGroupLog || x.log.blockBytes > 0 {
+			return
+		}
+	}
+}
+
+func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
+	c := x.context
+	c.Begin(&command.Batch{Now: x.Now, Micros: c.Micros, Proposer: call.Seed, Seq: 1})
+	if c.Messages, c.ServerQueries = nil, nil; x.probe == nil {
+		c.ServerQueries = &call.Queries
+	}
+	if call.ReadSet() != nil {
+		o.Reads = new(command.ReadSet)
+	}
+	c.CollectReads(o.Reads)
+	call.Allowance().Restart()
+	call.Allowance().WillCopy()
+	reply := twophase.RunCall(c, call.Call, commands)
+	o.Reply, o.Denials = reply.Buf, reply.Denials
+	o.Lookups, c.Lookups = c.Lookups, command.Lookups{}
+	if o.Messages = c.Messages; c.ServerQueries.HasPending() {
+		x.stop(ErrServerQuery)
+	}
+	return o
+}
+
+func (x *execution) result() *Result {
+	r := &Result{Outcomes: x.outcomes, Err: x.err, Keys: x.keys, Writes: map[uint32][]byte{}, Growth: map[uint32]int64{}}
+	if x.err != nil {
+		return r
+	}
+	r.MayAddData = x.mayAddData
+	isInline := x.inlineBytes() == x.log.bytes
+	for _, e := range x.log.entries {
+		if r.Writes[e.partition] == nil {
+			r.Writes[e.partition] = twophase.AppendClock(nil, x.Now, 0)
+		}
+		if isInline {
+			r.Writes[e.partition] = append(r.Writes[e.partition], e.commands...)
+		}
+		if r.Growth[e.partition] += e.growth; e.transfer != nil {
+			if r.Transfers = append(r.Transfers, e.transfer); e.transfer.value.Kind != store.String {
+				if r.StagedTrees == nil {
+					r.StagedTrees = map[uint32]int64{}
+				}
+				r.StagedTrees[e.partition] += e.growth
+			}
+		}
+	}
+	if !isInline {
+		r.Staged = map[uint32]int64{}
+		x.stageWrites(r)
+	}
+	return r
+}
+
+func distinct(keys [][]byte) [][]byte {
+	seen := map[string]bool{}
+	return slices.DeleteFunc(keys, func(key []byte) bool {
+		repeated := seen[string(key)]
+		seen[string(key)] = true
+		return repeated
+	})
+}

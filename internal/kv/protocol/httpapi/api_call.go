@@ -1,0 +1,91 @@
+package httpapi
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"connectrpc.com/connect"
+	"go.opentelemetry.io/otel/trace"
+
+	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+)
+
+// pendingCall is a submitted command whose reply may not have arrived yet.
+type pendingCall struct {
+	call   *command.Call
+	client *command.Client // disconnected when ctx is done
+	ctx    context.Context
+	span   trace.Span
+}
+
+// newCall creates a call that times out shortly before the client's deadline, so that the client still receives a reply
+// describing the outcome.
+func newCall(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) *command.Call {
+	call := command.NewCall(spec, args, 2)
+	call.ReadAny = consistency == kvv1.Consistency_CONSISTENCY_ANY_REPLICA
+	if deadline, ok := ctx.Deadline(); ok {
+		call.Deadline = deadline.Add(-min(time.Until(deadline)/10, 50*time.Millisecond))
+	}
+	return call
+}
+
+// submit creates a call and submits it to the backend.
+func (s *service) submit(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) pendingCall {
+	return s.send(ctx, newCall(ctx, spec, args, consistency))
+}
+
+// send submits an existing call to the backend.
+func (s *service) send(ctx context.Context, call *command.Call) pendingCall {
+	client := &command.Client{}
+	call.Client = client
+	span := s.traceCommand(ctx, call)
+	s.backend.Submit([]*command.Call{call})
+	return pendingCall{call: call, client: client, ctx: ctx, span: span}
+}
+
+// wait waits for the reply. Error replies are converted to errors.
+func (p pendingCall) wait() ([]byte, *connect.Error) {
+	defer p.span.End()
+	select {
+	case <-p.call.Done():
+	case <-p.ctx.Done():
+		// The client has disconnected or is about to time out, and may retry. Prevent the call from executing later if
+		// it is still queued. The node owns the call until it completes, so it must not be modified here.
+		p.client.Disconnect()
+		if p.call.Spec.IsWrite() {
+			return nil, unknownOutcome("the call was canceled or timed out before its outcome was known")
+		}
+		code := connect.CodeCanceled
+		if errors.Is(p.ctx.Err(), context.DeadlineExceeded) {
+			code = connect.CodeDeadlineExceeded
+		}
+		return nil, apiError(code, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOT_EXECUTED}, "the call was canceled or timed out "+
+			"before a response arrived")
+	}
+	if p.call.Out.IsError() {
+		return nil, replyError(p.call.Out.Buf)
+	}
+	return p.call.Out.Buf, nil
+}
+
+// results waits for the results of n operations.
+func (p pendingCall) results(n int) ([]operations.OpResult, *connect.Error) {
+	reply, err := p.wait()
+	if err != nil {
+		return nil, err
+	}
+	results, derr := operations.DecodeResults(reply)
+	if derr != nil || len(results) != n {
+		return nil, malformedResponse(derr)
+	}
+	return results, nil
+}
+
+// malformedResponse returns the error for a reply that this version cannot decode.
+func malformedResponse(err error) *connect.Error {
+	return apiError(connect.CodeInternal, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_OUTCOME_UNKNOWN},
+		"malformed response from another node: %w", err)
+}

@@ -1,0 +1,126 @@
+package httpapi
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+
+	"connectrpc.com/connect"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+const restoreResource = "/v1/restore"
+
+// MaxRestoredKeys is the maximum number of keys in a RestoreJSON.
+const MaxRestoredKeys = 1000
+
+// RestoreJSON is the body of POST /v1/restore.
+type RestoreJSON struct {
+	Keys []RestoredKey `json:"keys"`
+}
+
+// RestoredKey is a string or collection to write.
+type RestoredKey struct {
+	DB       uint32        `json:"db,omitempty"`
+	Key      []byte        `json:"keyBase64"`
+	Type     string        `json:"type,omitempty"` // omitted for strings
+	Value    []byte        `json:"valueBase64,omitempty"`
+	Elements []ElementJSON `json:"elements,omitempty"`
+	// Continued adds the elements instead of replacing the key.
+	Continued bool      `json:"continued,omitempty"`
+	Expires   time.Time `json:"expires,omitzero"`
+}
+
+// restore writes many keys concurrently, so that they share log entries. Each needs the permissions of a PUT of that key.
+func (h *restHandler) restore(w http.ResponseWriter, r *http.Request) {
+	request, err := idempotencyKey(r.Header)
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	var body RestoreJSON
+	in := json.NewDecoder(&countedJSON{Reader: http.MaxBytesReader(nil, r.Body, maxRequestBytes)})
+	in.DisallowUnknownFields()
+	if err := in.Decode(&body); err != nil {
+		writeError(w, bodyError(err,
+			invalid(`invalid request body: %v: expected JSON such as {"keys":[{"keyBase64":"aw==","valueBase64":"dg=="}]}`, err)))
+		return
+	}
+	if len(body.Keys) > MaxRestoredKeys {
+		writeError(w, invalid("too many keys (%d): the limit is %d per request", len(body.Keys), MaxRestoredKeys))
+		return
+	}
+	failures := make([]*connect.Error, len(body.Keys))
+	var writes sync.WaitGroup
+	for i := range body.Keys {
+		once := ""
+		if request != "" {
+			once = fmt.Sprintf("%.16x/%d", sha256.Sum256([]byte(request)), i)
+		}
+		writes.Go(func() { failures[i] = h.service.restoreKey(r.Context(), &body.Keys[i], once) })
+	}
+	writes.Wait()
+	for i, err := range failures {
+		if k := &body.Keys[i]; err != nil {
+			writeError(w, apiError(err.Code(), detailOf(err), "key %.100q of database %d: %s", k.Key, k.DB, err.Message()))
+			return
+		}
+	}
+	w.WriteHeader(http.StatusNoContent)
+}
+
+// restoreKey writes one key. It uses Redis commands for the expiry time, since operations have only a relative one.
+func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *connect.Error {
+	if len(k.Key) > MaxValueBytes { // a dump has the keys of Redis clients, to which MaxKeyBytes does not apply
+		return invalid("the key has %d bytes: the limit is %d", len(k.Key), MaxValueBytes)
+	}
+	if err := checkNotReserved(k.Key); err != nil {
+		return err
+	}
+	key, err := s.storageKey(k.DB, k.Key)
+	if err != nil {
+		return err
+	}
+	expires, at := !k.Expires.IsZero(), strconv.FormatInt(max(k.Expires.UnixMilli(), 1), 10)
+	if k.Type == "" {
+		if len(k.Elements) > 0 || k.Continued || len(k.Value) > MaxValueBytes {
+			return invalid("a string must have a value of at most %d bytes and no elements", MaxValueBytes)
+		}
+		if err := s.authorizeCommand(ctx, k.DB, "set", string(k.Key), ""); err != nil {
+			return err
+		}
+		spec, args := redisCommand("set")
+		if args = append(args, key, k.Value); expires {
+			args = append(args, []byte("PXAT"), []byte(at))
+		}
+		_, err = s.submit(ctx, spec, args, 0).wait()
+		return err
+	}
+	put, err := putRequest(k.Type, k.Elements)
+	if err == nil && expires {
+		err = s.authorizeCommand(ctx, k.DB, "expire", string(k.Key), "1")
+	}
+	if err != nil {
+		return err
+	}
+	elements, err := elementsToPut(put)
+	if err != nil {
+		return err
+	}
+	op := operations.ElementsOp{Kind: operations.OpPut, Type: store.Kind(put.GetType()), Replace: !k.Continued}
+	if _, _, err := s.changeElementsOf(ctx, key, once, op, elements); err != nil {
+		return err
+	}
+	if expires {
+		spec, args := redisCommand("pexpireat", string(key), at)
+		_, err = s.submit(ctx, spec, args, 0).wait()
+	}
+	return err
+}

@@ -1,0 +1,132 @@
+package httpapi
+
+import (
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+
+	"connectrpc.com/connect"
+	"google.golang.org/protobuf/types/known/durationpb"
+
+	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+)
+
+func (h *restHandler) put(w http.ResponseWriter, r *http.Request, key []byte) {
+	cond, err := parseCondition(r)
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	req := &kvv1.PutRequest{Database: h.database, Key: key, IfAbsent: cond.absent}
+	if req.IdempotencyKey, err = cond.idempotencyKey(r.Header); err != nil {
+		writeError(w, err)
+		return
+	}
+	switch ttl := r.URL.Query().Get("ttl"); ttl {
+	case "":
+	case "keep":
+		req.KeepTtl = true
+	default:
+		d, err := parseTTL(ttl)
+		if err != nil {
+			writeError(w, err)
+			return
+		}
+		req.Ttl = durationpb.New(d)
+	}
+	value, rerr := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxValueBytes))
+	if tooLarge := new(http.MaxBytesError); errors.As(rerr, &tooLarge) {
+		writeError(w, invalid("the value has more than %d bytes", MaxValueBytes))
+		return
+	}
+	if rerr != nil {
+		writeError(w, bodyError(rerr, invalid("read the value: %v", rerr)))
+		return
+	}
+	req.Value = value
+	var result *operations.OpResult
+	err = h.writeConditionally(r.Context(), key, cond, func(version *uint64) (err *connect.Error) {
+		req.IfVersion = version
+		_, result, err = h.service.put(r.Context(), req)
+		return err
+	})
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	status := http.StatusCreated
+	if result.Found {
+		status = http.StatusOK
+	}
+	sendWriteResult(w, status, writeResult{Version: result.Version})
+}
+
+// writeResult is the response to a write that gave the key a new version.
+type writeResult struct {
+	Value   *int64 `json:"value,omitempty,string"`
+	Version uint64 `json:"version,string"`
+	ETag    string `json:"etag"`
+}
+
+func sendWriteResult(w http.ResponseWriter, status int, result writeResult) {
+	result.ETag = etag(result.Version)
+	w.Header().Set("ETag", result.ETag)
+	writeJSON(w, status, result)
+}
+
+func (h *restHandler) delete(w http.ResponseWriter, r *http.Request, key []byte) {
+	cond, err := parseCondition(r)
+	if err == nil && cond.absent {
+		err = invalid("DELETE does not support If-None-Match: *")
+	}
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	req := &kvv1.DeleteRequest{Database: h.database, Key: key}
+	if req.IdempotencyKey, err = cond.idempotencyKey(r.Header); err != nil {
+		writeError(w, err)
+		return
+	}
+	var response *kvv1.DeleteResponse
+	rerr := h.writeConditionally(r.Context(), key, cond, func(version *uint64) (err *connect.Error) {
+		req.IfVersion = version
+		response, err = h.service.delete(r.Context(), req)
+		return err
+	})
+	if rerr != nil {
+		writeError(w, rerr)
+		return
+	}
+	writeMessage(w, response, nil)
+}
+
+func (h *restHandler) add(w http.ResponseWriter, r *http.Request, key []byte) {
+	delta, err := strconv.ParseInt(r.URL.Query().Get("add"), 10, 64)
+	if err != nil {
+		writeError(w, invalid("POST requires ?ttl=, or ?add= with a 64-bit integer (got %q)", r.URL.Query().Get("add")))
+		return
+	}
+	cond, rerr := parseCondition(r)
+	if rerr == nil && cond.isSet() {
+		rerr = invalid("POST does not support If-Match or If-None-Match: read the key, then PUT the sum with its version in If-Match")
+	}
+	if rerr != nil {
+		writeError(w, rerr)
+		return
+	}
+	once, rerr := idempotencyKey(r.Header)
+	if rerr != nil {
+		writeError(w, rerr)
+		return
+	}
+	response, err := h.service.Increment(r.Context(),
+		&kvv1.IncrementRequest{Database: h.database, Key: key, Delta: &delta, IdempotencyKey: once})
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	sendWriteResult(w, http.StatusOK, writeResult{Value: &response.Value, Version: response.Version})
+}

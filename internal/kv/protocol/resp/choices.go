@@ -1,0 +1,60 @@
+package resp
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+)
+
+// choice is a shared setting that selects one of two behaviors.
+type choice struct {
+	name string
+	// usual is the default in clusters that began with the format since or a later one, and other is the default in older ones. An upgrade
+	// thus changes nothing that an application may rely on.
+	usual, other string
+	since        int
+}
+
+var (
+	pipelineOrder = &choice{command.PipelineOrderSetting, command.OrderByConnection, command.OrderByPartition, 0}
+	// clusterEvents selects whether the cluster port delivers only the keyspace notifications of the partitions that the node leads.
+	clusterEvents = &choice{"cluster-keyspace-events", "local", "all", formats.ClientDefaults}
+	// sentinelRole selects what ROLE tells a client that Sentinel has sent to a replica.
+	sentinelRole = &choice{"sentinel-replica-role", "slave", "master", formats.ClientDefaults}
+
+	choices = []*choice{pipelineOrder, clusterEvents, sentinelRole}
+)
+
+// choiceNamed returns nil if a setting is not a choice.
+func choiceNamed(name string) *choice {
+	if i := slices.IndexFunc(choices, func(c *choice) bool { return c.name == name }); i >= 0 {
+		return choices[i]
+	}
+	return nil
+}
+
+// value returns the value that is in effect if the cluster has stored the given one, which may be empty.
+func (c *choice) value(s *Server, stored string) string {
+	switch {
+	case stored != "":
+		return stored
+	case s.options.FirstFormat != nil && s.options.FirstFormat() < c.since:
+		return c.other
+	}
+	return c.usual
+}
+
+// current returns the value according to the node's own replicas.
+func (c *choice) current(s *Server) string { return c.value(s, s.options.Backend.Setting(c.name)) }
+
+func (c *choice) isUsual(s *Server) bool { return c.current(s) == c.usual }
+
+// change is like Server.prepareChange.
+func (c *choice) change(value string) (do func(), shared *Setting, errMsg string) {
+	if value = strings.ToLower(value); value != c.usual && value != c.other {
+		return nil, nil, "argument(s) must be one of the following: " + c.usual + ", " + c.other
+	}
+	return func() {}, &Setting{c.name, value}, ""
+}

@@ -1,0 +1,249 @@
+package resp
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/notify"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+)
+
+// parameter is a setting that can be changed at run time. A change applies to this node only and lasts until it exits.
+type parameter struct {
+	name string
+	get  func(s *Server) int64
+	set  func(s *Server, n int64)
+	// minValue and maxValue are inclusive.
+	minValue, maxValue int64
+}
+
+var parameters = []parameter{
+	{"latency-monitor-threshold", // milliseconds; 0: off
+		func(s *Server) int64 { return s.latency.threshold.Load() / int64(time.Millisecond) },
+		func(s *Server, n int64) { s.latency.threshold.Store(n * int64(time.Millisecond)) },
+		0, math.MaxInt64 / int64(time.Millisecond)},
+	{"maxclients",
+		func(s *Server) int64 { return s.maxConnections.Load() },
+		func(s *Server, n int64) { s.maxConnections.Store(n) },
+		1, math.MaxInt32},
+	{"slowlog-log-slower-than", // microseconds; negative: off
+		func(s *Server) int64 {
+			if t := s.slowlog.threshold.Load(); t >= 0 {
+				return t / int64(time.Microsecond)
+			}
+			return -1
+		},
+		func(s *Server, n int64) { s.slowlog.threshold.Store(n * int64(time.Microsecond)) },
+		-1, math.MaxInt64 / int64(time.Microsecond)},
+	{"slowlog-max-len",
+		func(s *Server) int64 { return int64(s.slowlog.maxLength()) },
+		func(s *Server, n int64) { s.slowlog.setLength(int(n)) },
+		0, maxSlowlogLength},
+	{"timeout", // seconds; 0: none
+		func(s *Server) int64 { return int64(time.Duration(s.idleTimeout.Load()).Seconds()) },
+		func(s *Server, n int64) { s.idleTimeout.Store(n * int64(time.Second)) },
+		0, math.MaxInt32},
+	{"tracking-table-max-keys", // 0: no limit
+		func(s *Server) int64 {
+			if s.tracker == nil {
+				return 0
+			}
+			return int64(s.tracker.Counts().MaxKeys)
+		},
+		func(s *Server, n int64) {
+			if s.tracker != nil {
+				s.tracker.SetMaxKeys(int(n))
+			}
+		},
+		0, math.MaxInt32},
+}
+
+const notAnInteger = "argument couldn't be parsed into an integer"
+
+// maxSlowlogLength bounds the memory of the slow log, at about 5 KiB an entry.
+const maxSlowlogLength = 100_000
+
+// settings returns all settings, sorted by name: those that clients and benchmarks query, and the backend's. The
+// backend's values take precedence.
+func (s *Server) settings(database int) []Setting {
+	all := []Setting{
+		{"appendonly", "yes"},
+		{"client-output-buffer-limit", s.outputLimits.Load().String()},
+		{"client-query-buffer-limit", strconv.Itoa(s.options.MaxRequestBytes)},
+		{"daemonize", "no"},
+		{"databases", strconv.Itoa(s.databases())},
+		{eviction.PolicySetting, ""},
+		{eviction.DatabasesSetting, ""},
+		{notify.Setting, ""},
+		{"proto-max-bulk-len", strconv.Itoa(s.options.MaxBulkBytes)},
+		{"replicaof", ""},
+		{"requirepass", ""},
+		{"save", ""},
+		{"slaveof", ""},
+	}
+	for _, c := range choices {
+		all = append(all, Setting{c.name, c.current(s)})
+	}
+	for _, p := range parameters {
+		all = append(all, Setting{p.name, strconv.FormatInt(p.get(s), 10)})
+	}
+	all = append(all, s.packingSettings()...)
+	all = append(s.options.Backend.Settings(), all...)
+	s.showEviction(all, database, s.options.Backend.Setting)
+	slices.SortStableFunc(all, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(all, func(a, b Setting) bool { return a.Name == b.Name })
+}
+
+// CONFIG GET pattern [pattern ...]
+func configGet(c *conn, args [][]byte, r *command.Reply) {
+	var found []Setting
+	database := c.currentDatabase()
+	for _, s := range c.server.settings(database) {
+		for _, pattern := range args[2:] {
+			if command.GlobMatch(bytes.ToLower(pattern), []byte(s.Name)) {
+				found = append(found, s)
+				break
+			}
+		}
+	}
+	fromLeader := func(r *command.Reply) {
+		c.server.readShared(found, database)
+		addSettings(found, r)
+	}
+	if c.server.canReadShared(found) && c.replyAsync(r, fromLeader) {
+		return
+	}
+	addSettings(found, r)
+}
+
+func addSettings(found []Setting, r *command.Reply) {
+	r.Map(len(found))
+	for _, s := range found {
+		r.BulkString(s.Name)
+		r.BulkString(s.Value)
+	}
+}
+
+// CONFIG SET parameter value [parameter value ...]. All values are validated before any is applied. An immutable
+// setting may be set to its current value.
+func configSet(c *conn, args [][]byte, r *command.Reply) {
+	if len(args)%2 != 0 {
+		r.Error("ERR wrong number of arguments for 'config|set' command")
+		return
+	}
+	s := c.server
+	current := map[string]string{}
+	for _, o := range s.settings(c.currentDatabase()) {
+		current[o.Name] = o.Value
+	}
+	seen := map[string]bool{}
+	var apply []func()
+	var password *string
+	var shared []Setting // stored in every partition
+	for i := 2; i < len(args); i += 2 {
+		name, value := strings.ToLower(string(args[i])), string(args[i+1])
+		oldValue, known := current[name]
+		if !known {
+			r.Error("ERR Unknown option or number of arguments for CONFIG SET - '" + string(args[i]) + "'")
+			return
+		}
+		do, share, errMsg := s.prepareChange(name, value, oldValue)
+		if share != nil && (value != oldValue || !c.isInExec(r) && s.canShare()) { // the local value may be stale
+			shared = append(shared, *share)
+		}
+		if name == "requirepass" && s.options.Access != nil {
+			password, do, errMsg = &value, func() {}, ""
+		}
+		if seen[name] {
+			errMsg = "duplicate parameter"
+		}
+		if errMsg != "" {
+			r.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + errMsg)
+			return
+		}
+		seen[name] = true
+		apply = append(apply, do)
+	}
+	finish := func(r *command.Reply) {
+		for _, o := range inSafeOrder(s.withDefaultOverrides(shared, current[eviction.DatabasesSetting])) {
+			if !s.setShared(o.Name, o.Value, r) {
+				return
+			}
+		}
+		for _, do := range apply {
+			do()
+		}
+		r.OK()
+	}
+	if password != nil {
+		c.requirePassword(*password, r, finish)
+		return
+	}
+	switch {
+	case len(shared) == 0:
+		finish(r)
+	case !c.replyAsync(r, finish):
+		r.Error("ERR '" + shared[0].Name + "' applies to all partitions and cannot be set inside MULTI: send the command separately")
+	}
+}
+
+// setShared stores a setting in all partitions and waits for the result. On failure it appends an error reply and
+// returns false.
+func (s *Server) setShared(name, value string, r *command.Reply) bool {
+	spec, args := operations.SetSetting(name, value)
+	call := command.NewCall(spec, args, 2)
+	s.options.Backend.Submit([]*command.Call{call})
+	call.Wait()
+	if !call.Out.IsError() {
+		return true
+	}
+	r.Error("ERR CONFIG SET failed (possibly related to argument '" + name + "') - " + strings.TrimSpace(string(call.Out.Buf[1:])))
+	return false
+}
+
+// prepareChange validates a new value. It returns a function that applies it and, for a shared setting, the value to
+// store in all partitions. If the value is invalid, it returns an error message.
+func (s *Server) prepareChange(name, value, current string) (do func(), shared *Setting, errMsg string) {
+	i := slices.IndexFunc(parameters, func(p parameter) bool { return p.name == name })
+	if i < 0 {
+		if do, shared, errMsg, known := s.changePacking(name, value); known {
+			return do, shared, errMsg
+		}
+		switch {
+		case name == "client-output-buffer-limit":
+			do, errMsg = s.changeOutputLimits(value)
+			return do, nil, errMsg
+		case name == notify.Setting:
+			if _, known := notify.Parse(value); !known {
+				return nil, nil, "Invalid event class character. Use 'Ag$lshzxeKEtmdn'."
+			}
+			return func() {}, &Setting{name, value}, ""
+		case choiceNamed(name) != nil:
+			return choiceNamed(name).change(value)
+		case isEvictionSetting(name):
+			return s.changeEviction(name, value, current)
+		case value == current:
+			return func() {}, nil, ""
+		}
+		return nil, nil, "can't set immutable config"
+	}
+	p := parameters[i]
+	n, err := strconv.ParseInt(value, 10, 64)
+	if err != nil {
+		return nil, nil, notAnInteger
+	}
+	if n < p.minValue || n > p.maxValue {
+		return nil, nil, fmt.Sprintf("argument must be between %d and %d inclusive", p.minValue, p.maxValue)
+	}
+	if limit, limited := connectionLimit(); name == "maxclients" && limited && n > limit {
+		return nil, nil, fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", limit)
+	}
+	return func() { p.set(s, n) }, nil, ""
+}

@@ -1,0 +1,60 @@
+package resp
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/notify"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+)
+
+// Shared settings are stored in every partition. This node's replicas may lag behind a CONFIG SET that has been acknowledged,
+// so CONFIG GET reads them from a leader, and CONFIG SET never concludes from the local value that there is nothing to do.
+
+// settingsReadTimeout bounds that read. After it CONFIG GET shows the local values, so that it also works without a quorum.
+const settingsReadTimeout = time.Second
+
+func isShared(o Setting) bool {
+	_, packing := operations.EncodingDefaults[canonicalName(o.Name)]
+	return packing || o.Name == notify.Setting || choiceNamed(o.Name) != nil || isEvictionSetting(o.Name)
+}
+
+// canReadShared reports whether some of the settings are shared, and the cluster has the command that reads them.
+func (s *Server) canReadShared(settings []Setting) bool {
+	spec, _ := operations.GetSettings()
+	return slices.ContainsFunc(settings, isShared) && s.options.Backend.Format() >= spec.Format
+}
+
+// canShare reports whether the cluster has the command that sets shared settings.
+func (s *Server) canShare() bool {
+	spec, _ := operations.SetSetting("", "")
+	return s.options.Backend.Format() >= spec.Format
+}
+
+// readShared replaces the values of the shared settings with a leader's. It blocks.
+func (s *Server) readShared(settings []Setting, database int) {
+	spec, args := operations.GetSettings()
+	call := command.NewCall(spec, args, 2)
+	call.Deadline = time.Now().Add(settingsReadTimeout)
+	call.Observer = new(command.RevisionRecorder) // with a witness, only the leader answers
+	s.options.Backend.Submit([]*command.Call{call})
+	stored, ok := operations.DecodeSettings(call.Wait())
+	if !ok {
+		return
+	}
+	s.showEviction(settings, database, func(name string) string { return stored[name] })
+	for i, o := range settings {
+		name := canonicalName(o.Name)
+		if defaultValue, packing := operations.EncodingDefaults[name]; packing {
+			settings[i].Value = cmp.Or(stored[name], strconv.Itoa(defaultValue))
+		} else if c := choiceNamed(name); c != nil {
+			settings[i].Value = c.value(s, stored[name])
+		} else if name == notify.Setting {
+			events, _ := notify.Parse(stored[name]) // CONFIG SET has validated it
+			settings[i].Value = events.String()
+		}
+	}
+}

@@ -1,0 +1,109 @@
+package server_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/test/nodetest"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
+)
+
+// deliveries writes a key of each partition, and returns how many events the subscribers on a port of all nodes receive.
+func deliveries(t *testing.T, nodes []*nodetest.Node, address func(*nodetest.Node) string) (count int) {
+	var subscribers []*redis.PubSub
+	for _, n := range nodes {
+		subscribers = append(subscribers, subscribed(t, connect(t, redis.Options{Addr: address(n)}).PSubscribe(t.Context(), "*")))
+	}
+	for p := range uint32(len(nodes)) { // a message follows the events of its script, and reaches all nodes
+		script := "redis.call('SET', KEYS[1], 1) redis.call('PUBLISH', 'end', 1)"
+		require.Equal(t, "$-1\r\n", nodes[0].Do("EVAL", script, "1", nodetest.KeyOf(p, 2)))
+	}
+	for _, s := range subscribers {
+		for ends := 0; ends < len(nodes); {
+			m, err := s.ReceiveTimeout(t.Context(), nodetest.Timeout)
+			require.NoError(t, err)
+			if m.(*redis.Message).Channel == "end" {
+				ends++
+			} else {
+				count++
+			}
+		}
+	}
+	return count
+}
+
+func TestClusterClientsGetEachEventOnce(t *testing.T) {
+	t.Parallel()
+	clusterPort := func(n *nodetest.Node) string { return n.Options.ClusterAddress }
+	want := map[string]int{"local": 2, "all": 4}
+	for isUpgraded, values := range map[bool][]string{false: {"local", "all"}, true: {"all", "local"}} {
+		t.Run(fmt.Sprint("upgraded: ", isUpgraded), func(t *testing.T) {
+			t.Parallel()
+			ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{Nodes: 2, Partitions: 2, Replicas: 1, EditMap: func(m *cluster.Map) {
+				if isUpgraded {
+					m.FirstFormat = 0
+				}
+			}})
+			c := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
+			require.NoError(t, c.ConfigSet(ctx, "notify-keyspace-events", "E$").Err())
+			require.Equal(t, values[0], c.ConfigGet(ctx, "cluster-keyspace-events").Val()["cluster-keyspace-events"])
+			require.Equal(t, want[values[0]], deliveries(t, nodes, clusterPort))
+			require.Equal(t, 4, deliveries(t, nodes, func(n *nodetest.Node) string { return n.Options.RESPAddress }))
+
+			require.ErrorContains(t, c.ConfigSet(ctx, "cluster-keyspace-events", "some").Err(), "local, all")
+			require.NoError(t, c.ConfigSet(ctx, "cluster-keyspace-events", strings.ToUpper(values[1])).Err())
+			require.Equal(t, want[values[1]], deliveries(t, nodes, clusterPort))
+		})
+	}
+}
+
+func TestClusterClientsRepeatFunctionChangesOnEveryNode(t *testing.T) {
+	t.Parallel()
+	const library = "#!lua name=lib\nredis.register_function('f', function() return 1 end)"
+	ctx, nodes := t.Context(), startCluster(t)
+	plain := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
+	onEveryNode := func(args ...any) (replies []string) {
+		for _, n := range nodes {
+			reply, err := connect(t, redis.Options{Addr: n.Options.ClusterAddress}).Do(ctx, args...).Text()
+			if err != nil {
+				reply = err.Error()
+			}
+			replies = append(replies, reply)
+		}
+		return replies
+	}
+	all := func(reply string) []string { return []string{reply, reply, reply} }
+
+	require.Equal(t, all("lib"), onEveryNode("FUNCTION", "LOAD", library))
+	require.Equal(t, all("ERR Library 'lib' already exists"), onEveryNode("FUNCTION", "LOAD", library+" -- other code"))
+	require.ErrorContains(t, plain.FunctionLoad(ctx, library).Err(), "already exists")
+	dump := plain.FunctionDump(ctx).Val()
+	require.Equal(t, all("OK"), onEveryNode("FUNCTION", "DELETE", "lib"))
+	require.ErrorContains(t, plain.FunctionDelete(ctx, "lib").Err(), "Library not found")
+	require.Equal(t, all("OK"), onEveryNode("FUNCTION", "RESTORE", dump))
+	require.Equal(t, int64(1), plain.FCall(ctx, "f", nil).Val())
+	require.NoError(t, plain.FunctionLoadReplace(ctx, library+" -- other code").Err())
+	require.Equal(t, all("ERR Library lib already exists"), onEveryNode("FUNCTION", "RESTORE", dump))
+}
+
+func TestUpgradedClusterReportsNoReplicaRole(t *testing.T) {
+	t.Parallel()
+	ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{
+		Nodes: 2, Partitions: 2, Replicas: 1, EditMap: func(m *cluster.Map) { m.FirstFormat = 0 },
+	})
+	first := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
+	second := connect(t, redis.Options{Addr: nodes[1].Options.RESPAddress})
+	hasReplica := func() bool {
+		require.NoError(t, first.Do(ctx, "SENTINEL", "REPLICAS", "shop").Err())
+		return first.Do(ctx, "ROLE").Val().([]any)[0] == "slave" || second.Do(ctx, "ROLE").Val().([]any)[0] == "slave"
+	}
+	fixture.WaitFor(t, "a master", func() bool { return masterOf(ctx, first) != "" && masterOf(ctx, first) == masterOf(ctx, second) })
+	require.False(t, hasReplica())
+	require.NoError(t, first.ConfigSet(ctx, "sentinel-replica-role", "slave").Err())
+	fixture.WaitFor(t, "a replica", hasReplica)
+}

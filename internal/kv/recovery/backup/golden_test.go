@@ -1,0 +1,32 @@
+package backup
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/golden"
+)
+
+// The golden location has two backups, and a third that is still running and whose base has been deleted.
+func TestLayersOfAllGenerationsAreReadAndExtended(t *testing.T) {
+	golden.Read(t, "layers", func(t *testing.T) []byte {
+		dir := t.TempDir()
+		l := newLayered(t, openDirBucket(t, dir))
+		for i, name := range []string{"first", "second", "deleted"} {
+			l.change(10*i, 2)
+			l.backUp(name)
+		}
+		l.claim("running")
+		l.remove("deleted")
+		return golden.Pack(t, dir)
+	}, func(t *testing.T, content []byte) {
+		l := newLayered(t, openDirBucket(t, golden.Unpack(t, content)))
+		for i, name := range []string{"first", "second"} {
+			l.change(10*i, 2)
+			l.requireRestores(name, l.store.Hash())
+		}
+		require.Equal(t, 3, l.remove(), "the claim is understood")
+		require.Len(t, l.backUp("unchanged"), 2, "the index is understood, and the pieces are the same")
+	})
+}

@@ -1,0 +1,269 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket/buckettest"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// layered takes incremental backups of one partition, in the steps of a manager and a node.
+type layered struct {
+	t      *testing.T
+	bucket bucket.Bucket
+	store  *store.Store
+	random *rand.ChaCha8
+	taken  time.Time
+}
+
+const layeredKeys = 200
+
+func newLayered(t *testing.T, b bucket.Bucket) *layered {
+	l := &layered{t: t, bucket: b, store: store.New(0), random: rand.NewChaCha8([32]byte{}), taken: day}
+	l.change(0, layeredKeys)
+	return l
+}
+
+// change gives some keys values that cannot be compressed.
+func (l *layered) change(from, count int) {
+	for i := range count {
+		value := make([]byte, 50+(from+i)%3*100)
+		_, _ = l.random.Read(value)
+		l.store.Set(fmt.Append(nil, "key", from+i), value, 0)
+	}
+}
+
+func (l *layered) claim(name string) *UploadRequest {
+	all, err := NewCatalog(l.bucket, clusterA).describeAll(l.t.Context())
+	require.NoError(l.t, err)
+	u := &UploadRequest{ClusterID: clusterA, Backup: name, Attempt: "of-" + name}
+	u.Layers, err = claimLayers(l.t.Context(), l.bucket, u, chooseBase(all))
+	require.NoError(l.t, err)
+	return u
+}
+
+func (l *layered) upload(u *UploadRequest) *Manifest {
+	snapshot := l.store.Snapshot()
+	defer snapshot.Release()
+	snapshot.Sort()
+	p := Partition{Revision: l.store.Revision(), Keys: uint64(l.store.Len()), Bytes: uint64(l.store.Bytes())}
+	var err error
+	p.Layers, err = NewLayerUploader(l.bucket, u).Put(l.t.Context(), 0, p.Bytes, func(w io.Writer) error {
+		_, err := snapshot.WriteTo(w)
+		return err
+	})
+	require.NoError(l.t, err)
+	l.taken = l.taken.Add(time.Hour)
+	m := &Manifest{Name: u.Backup, ClusterID: clusterA, Attempt: u.Attempt, Taken: at(l.taken), BatchFormat: 6, Partitions: []Partition{p}}
+	m.Format = formatFor(m.Splits, m.Partitions)
+	return m
+}
+
+// commit saves a backup, and checks that it has the store's current state.
+func (l *layered) commit(m *Manifest) []Layer {
+	require.NoError(l.t, requireLayers(l.t.Context(), l.bucket, m))
+	require.NoError(l.t, m.Save(l.t.Context(), l.bucket))
+	l.requireRestores(m.Name, l.store.Hash())
+	return m.Partitions[0].Layers
+}
+
+func (l *layered) backUp(name string) []Layer { return l.commit(l.upload(l.claim(name))) }
+
+func (l *layered) load(name string) *Manifest {
+	m, err := Load(l.t.Context(), l.bucket, clusterA, name)
+	require.NoError(l.t, err)
+	return m
+}
+
+func (l *layered) requireRestores(name string, hash uint64) {
+	s, err := LoadPartition(l.t.Context(), l.bucket, l.load(name), 0)
+	require.NoError(l.t, err)
+	require.Equal(l.t, hash, s.Hash())
+}
+
+func (l *layered) list() map[string]cluster.Backup {
+	all, err := List(l.t.Context(), l.bucket, clusterA)
+	require.NoError(l.t, err)
+	byName := map[string]cluster.Backup{}
+	for _, b := range all {
+		byName[b.Name] = b
+	}
+	return byName
+}
+
+// remove deletes backups, collects the layers, and returns the number of those that remain.
+func (l *layered) remove(names ...string) int {
+	for _, name := range names {
+		require.NoError(l.t, Delete(l.t.Context(), l.bucket, clusterA, name))
+	}
+	require.NoError(l.t, CollectLayers(l.t.Context(), l.bucket, clusterA))
+	sizes, err := NewCatalog(l.bucket, clusterA).listLayers(l.t.Context())
+	require.NoError(l.t, err)
+	return len(sizes) / 2
+}
+
+func TestLayersLiveAsLongAsTheirBackups(t *testing.T) {
+	for name, b := range map[string]bucket.Bucket{"directory": openDirBucket(t, t.TempDir()), "S3": buckettest.New(t).Open(t)} {
+		t.Run(name, func(t *testing.T) {
+			l := newLayered(t, b)
+			l.backUp("first")
+			first := l.store.Hash()
+			l.change(7, layeredKeys/100)
+			require.Len(t, l.backUp("second"), 2)
+			require.Len(t, l.backUp("unchanged"), 2)
+			require.Equal(t, 4, l.load("second").Format)
+			require.Equal(t, 2, l.remove())
+
+			stored := l.list()
+			require.Less(t, stored["second"].Stored, stored["first"].Stored/8)
+			l.requireRestores("first", first)
+			require.Equal(t, 2, l.remove("first", "second"))
+			l.requireRestores("unchanged", l.store.Hash())
+			require.Greater(t, l.list()["unchanged"].Stored, stored["first"].Stored, "the remaining backup accounts for the layers")
+			foreign := layersDir(clusterA) + "notes.txt"
+			require.NoError(t, b.Put(t.Context(), foreign, strings.NewReader("not a layer")))
+			require.Zero(t, l.remove("unchanged"))
+			_, err := readObject(t.Context(), b, foreign)
+			require.NoError(t, err)
+		})
+	}
+}
+
+func TestLayersAreBounded(t *testing.T) {
+	l := newLayered(t, openDirBucket(t, t.TempDir()))
+	for i := range maxLayers + 1 {
+		l.change(i, 1)
+		require.Len(t, l.backUp(fmt.Sprint(i)), i%maxLayers+1)
+	}
+	l.change(0, layeredKeys)
+	require.Len(t, l.backUp("all-changed"), 1)
+	for i := range layeredKeys * 3 / 4 {
+		l.store.Delete(fmt.Append(nil, "key", i))
+	}
+	require.Len(t, l.backUp("mostly-deleted"), 1)
+}
+
+func TestRunningBackupKeepsItsLayers(t *testing.T) {
+	l := newLayered(t, openDirBucket(t, t.TempDir()))
+	l.backUp("base")
+	l.change(0, 1)
+	running := l.upload(l.claim("running"))
+	require.Equal(t, 2, l.remove("base"))
+	require.Len(t, l.commit(running), 2)
+
+	// The base is deleted and collected between its choice and the claim.
+	u := &UploadRequest{ClusterID: clusterA, Backup: "late", Attempt: "of-late"}
+	require.Zero(t, l.remove("running"))
+	var err error
+	u.Layers, err = claimLayers(t.Context(), l.bucket, u, running)
+	require.NoError(t, err)
+	abandoned := l.upload(u)
+	require.Len(t, abandoned.Partitions[0].Layers, 1)
+	require.Zero(t, l.remove("late"))
+	require.Equal(t, cluster.BackupDamaged, reasonOf(t, requireLayers(t.Context(), l.bucket, abandoned)))
+}
+
+// overtakenBucket changes the backups during their first listing, which misses them all.
+type overtakenBucket struct {
+	bucket.Bucket
+	meanwhile func()
+}
+
+func (b *overtakenBucket) List(ctx context.Context, prefix string, each func(bucket.Object) error) error {
+	if f := b.meanwhile; f != nil && strings.HasSuffix(prefix, "/backups/") {
+		b.meanwhile = nil
+		f()
+		return nil
+	}
+	return b.Bucket.List(ctx, prefix, each)
+}
+
+func TestCollectorSeesAClaimThatOvertakesItsListing(t *testing.T) {
+	l := newLayered(t, openDirBucket(t, t.TempDir()))
+	l.backUp("z")
+	l.change(0, 1)
+	var running *Manifest
+	require.NoError(t, CollectLayers(t.Context(), &overtakenBucket{l.bucket, func() {
+		running = l.upload(l.claim("a"))
+		require.NoError(t, Delete(t.Context(), l.bucket, clusterA, "z"))
+	}}, clusterA))
+	require.Len(t, l.commit(running), 2)
+}
+
+func TestUnreadableManifestStopsTheCollector(t *testing.T) {
+	l := newLayered(t, openDirBucket(t, t.TempDir()))
+	layers := l.backUp("newer")
+	require.NoError(t, l.bucket.Put(t.Context(), backupDir(clusterA, "newer")+manifestFile, strings.NewReader(`{"format": 9}`)))
+	require.Equal(t, cluster.BackupTooNew, reasonOf(t, CollectLayers(t.Context(), l.bucket, clusterA)))
+	_, err := readObject(t.Context(), l.bucket, layers[0].objectName(clusterA, 0, dataPart))
+	require.NoError(t, err)
+}
+
+func TestBackupDoesNotBuildOnADamagedLayer(t *testing.T) {
+	flip := func(name string) error {
+		content, err := os.ReadFile(name)
+		if err != nil {
+			return err
+		}
+		content[len(content)/2] ^= 1
+		return os.WriteFile(name, content, 0o600)
+	}
+	for name, c := range map[string]struct {
+		part   layerPart
+		damage func(name string) error
+	}{
+		"missing data": {dataPart, os.Remove}, "corrupt data": {dataPart, flip},
+		"missing index": {indexPart, os.Remove}, "corrupt index": {indexPart, flip},
+	} {
+		t.Run(name, func(t *testing.T) {
+			dir := t.TempDir()
+			l := newLayered(t, openDirBucket(t, dir))
+			object := l.backUp("first")[0].objectName(clusterA, 0, c.part)
+			l.change(0, 1)
+			l.backUp("second")
+			require.NoError(t, c.damage(filepath.Join(dir, object)))
+
+			if err := verify(t, l.bucket, l.load("first")); c.part == indexPart {
+				require.NoError(t, err, "a restore does not need the index")
+			} else {
+				require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
+				require.Contains(t, l.list()["second"].Damage, object)
+			}
+			require.Len(t, l.backUp("third"), 1)
+			require.Empty(t, l.list()["third"].Damage)
+		})
+	}
+}
+
+func TestVerificationFindsADuplicateKey(t *testing.T) {
+	s := store.New(0)
+	s.Set([]byte("key-a"), []byte("1"), 0)
+	s.Set([]byte("key-b"), []byte("2"), 0)
+	intact, err := io.ReadAll(snapshotReader(s))
+	require.NoError(t, err)
+	repeated := bytes.Replace(intact[:len(intact)-crc32.Size], []byte("key-b"), []byte("key-a"), 1)
+	repeated = binary.LittleEndian.AppendUint32(repeated, crc32.Checksum(repeated, castagnoli))
+	for _, count := range []counter{loadAndCount, scanAndCount} {
+		keys, _, err := count(func(use func(io.Reader) error) error { return use(bytes.NewReader(intact)) })
+		require.NoError(t, err)
+		require.Equal(t, uint64(2), keys)
+		_, _, err = count(func(use func(io.Reader) error) error { return use(bytes.NewReader(repeated)) })
+		require.ErrorIs(t, err, store.ErrCorrupt)
+		require.ErrorContains(t, err, "duplicate key")
+	}
+}

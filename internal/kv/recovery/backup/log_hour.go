@@ -1,0 +1,173 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+)
+
+const (
+	// maxSkewMillis bounds the difference between the time in an object's name and the times of its entries. They
+	// differ because of clock skew, and because a new leader archives entries again.
+	maxSkewMillis cluster.Millis = 10 * 60_000
+	// sealAge is the age after which an hour of the archive receives no more objects.
+	sealAge = 2 * time.Hour
+	// Concurrency limits: the first is for listings and small reads, the second for whole objects.
+	maxConcurrentReads, maxConcurrentDownloads = 32, 16
+)
+
+// logPrefix returns the name prefix of the log objects written at t.
+func logPrefix(clusterID string, t cluster.Millis) string {
+	return logDir(clusterID) + timeOf(t).UTC().Format(timestampLayout)
+}
+
+// firstHour returns the first hour that may have entries after a time.
+func firstHour(t cluster.Millis) string { return hourOf(t - maxSkewMillis) }
+
+// hoursSince returns the hours of the archive that may have entries after a time, oldest first.
+func hoursSince(ctx context.Context, b bucket.Bucket, clusterID string, t cluster.Millis) ([]string, error) {
+	hours, err := b.ListDirs(ctx, logDir(clusterID))
+	first := firstHour(t)
+	return slices.DeleteFunc(hours, func(hour string) bool { return hour < first }), err
+}
+
+// listHour returns the sizes of an hour's objects by name.
+func listHour(ctx context.Context, b bucket.Bucket, clusterID, hour string) (map[string]int64, error) {
+	objects := map[string]int64{}
+	err := b.List(ctx, logDir(clusterID)+hour+"/", func(o bucket.Object) error {
+		objects[o.Name] = o.Size
+		return nil
+	})
+	return objects, err
+}
+
+func isSealed(hour string, now time.Time) bool {
+	start, err := time.Parse(hourLayout, hour)
+	return err == nil && now.Sub(start) > sealAge
+}
+
+// hourDir is one hour's directory of the archive, with the coverage of the objects read so far.
+type hourDir struct {
+	name    string
+	objects map[string]int64 // sizes by name
+	final   bool             // the listing can change only by merging
+
+	mu       sync.Mutex // guards the fields below during concurrent reads
+	read     map[string]bool
+	coverage coverage
+	referred references
+	corrupt  []string                // objects that are truncated or have no readable index
+	written  map[cluster.Millis]bool // the Through of each part with entries
+	latest   cluster.Millis          // the latest Through of any part
+	dated    map[uint32]datedPart    // by partition
+	stale    bool                    // a listed object no longer exists
+}
+
+func newHourDir(name string) *hourDir {
+	h := &hourDir{name: name}
+	h.forget()
+	return h
+}
+
+// forget discards all that was read.
+func (h *hourDir) forget() {
+	h.read, h.coverage, h.corrupt, h.written, h.latest = map[string]bool{}, newCoverage(), nil, map[cluster.Millis]bool{}, 0
+	h.referred, h.dated = references{}, map[uint32]datedPart{}
+}
+
+// list updates the listing. If an object that was read has been deleted or changed, the coverage is reset. final means that the hour
+// is sealed.
+func (h *hourDir) list(ctx context.Context, b bucket.Bucket, clusterID string, final bool) error {
+	if h.final && !h.stale {
+		return nil
+	}
+	objects, err := listHour(ctx, b, clusterID, h.name)
+	if err != nil {
+		return err
+	}
+	for name := range h.read {
+		if size, ok := objects[name]; !ok || size != h.objects[name] {
+			h.forget()
+			break
+		}
+	}
+	h.objects, h.final, h.stale = objects, final, false
+	return nil
+}
+
+// unread returns the objects that have not been read, newest first.
+func (h *hourDir) unread() []string {
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(h.objects)), func(name string) bool { return h.read[name] })
+	slices.Reverse(names)
+	return names
+}
+
+// readIndex adds an object's parts to the coverage, except those that its size shows to be cut off.
+func (h *hourDir) readIndex(ctx context.Context, b bucket.Bucket, object string) error {
+	index, r, err := openLog(ctx, b, object)
+	if err == nil {
+		_ = r.Close() // the entries are not needed
+	} else if !errors.Is(err, errBadLog) && !errors.Is(err, bucket.ErrNotFound) {
+		return err
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.read[object], h.stale = true, h.stale || errors.Is(err, bucket.ErrNotFound)
+	if errors.Is(err, errBadLog) || err == nil && !h.addParts(index, object) {
+		h.corrupt = append(h.corrupt, object)
+	}
+	return nil
+}
+
+// addParts adds the parts of an object, and reports whether it is large enough to have all of them.
+func (h *hourDir) addParts(index *logIndex, object string) (complete bool) {
+	h.referred.add(index.After)
+	end, size := index.size, h.objects[object]
+	for _, p := range index.Parts {
+		if known := h.dated[p.Partition]; p.Newest > known.newest || p.Newest == known.newest && p.Last > known.last {
+			h.dated[p.Partition] = datedPart{p.Last, p.Newest, latestPossible(object)}
+		}
+		if end, h.latest = end+p.Size, max(h.latest, p.Through); p.Size > 0 {
+			h.written[p.Through] = true
+		}
+		if p.Size > 0 && end > size {
+			h.coverage.addLost(p)
+		} else {
+			h.coverage.add(p)
+		}
+	}
+	return end <= size
+}
+
+// bytesAfter returns the size of the objects whose names sort after first.
+func (h *hourDir) bytesAfter(first string) (size int64) {
+	for name, bytes := range h.objects {
+		if name > first {
+			size += bytes
+		}
+	}
+	return size
+}
+
+// concurrently calls do for each item, at most maxConcurrentReads at a time, and stops at the first error.
+func concurrently[T any](ctx context.Context, items []T, do func(ctx context.Context, i int, item T) error) error {
+	work, ctx := errgroup.WithContext(ctx)
+	work.SetLimit(maxConcurrentReads)
+	for i, item := range items {
+		work.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			return do(ctx, i, item)
+		})
+	}
+	return work.Wait()
+}

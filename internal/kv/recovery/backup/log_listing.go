@@ -1,0 +1,107 @@
+package backup
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+)
+
+const (
+	// fullListingInterval is how often a reader at the end of the archive lists whole hours. In between it lists only the last
+	// few minutes, and so misses the objects of a node whose clock is wrong.
+	fullListingInterval = 30 * time.Second
+	recentMinutes       = 3
+)
+
+// logListing finds the objects of a growing archive that have not been read yet, oldest first.
+type logListing struct {
+	bucket    bucket.Bucket
+	clusterID string
+
+	newest   cluster.Millis // the latest time in the name of an object that was read
+	floor    cluster.Millis // see LogReader.SkipBefore
+	read     map[string]bool
+	unread   []bucket.Object
+	complete bool      // unread reaches the end of the archive, as of the last listing
+	listedAt time.Time // of the last full listing
+}
+
+// next returns the next objects to read, up to a number and approximate total size, or none at the end of the archive.
+func (l *logListing) next(ctx context.Context, count int, bytes int64) ([]bucket.Object, error) {
+	if len(l.unread) == 0 {
+		if err := l.list(ctx); err != nil {
+			return nil, err
+		}
+	}
+	n := 0
+	for ; n < min(count, len(l.unread)) && bytes > 0; n++ {
+		bytes -= l.unread[n].Size
+	}
+	return l.unread[:n], nil
+}
+
+// markRead records that the result of next was read, and reports whether that was the end of the archive.
+func (l *logListing) markRead(objects []bucket.Object) (atEnd bool) {
+	for _, o := range objects {
+		l.read[o.Name], l.newest = true, max(l.newest, timeInName(o.Name))
+	}
+	l.unread = l.unread[len(objects):]
+	return l.complete && len(l.unread) == 0
+}
+
+// progress returns the time up to which the archive has been read. An object from the future does not count, or a node with a wrong
+// clock would hide the objects of all others.
+func (l *logListing) progress() cluster.Millis { return min(l.newest, cluster.MillisOf(time.Now())) }
+
+// invalidate discards the listing, because the compactor has replaced some of its objects.
+func (l *logListing) invalidate() { l.unread, l.complete = nil, false }
+
+func (l *logListing) list(ctx context.Context) error {
+	now := time.Now()
+	if l.complete && now.Sub(l.listedAt) < fullListingInterval {
+		var prefixes []string
+		for ago := recentMinutes - 1; ago >= 0; ago-- {
+			prefixes = append(prefixes, now.Add(-time.Duration(ago)*time.Minute).UTC().Format(minuteLayout))
+		}
+		return l.listPrefixes(ctx, prefixes...)
+	}
+	hours, err := hoursSince(ctx, l.bucket, l.clusterID, l.progress())
+	if err != nil {
+		return err
+	}
+	first := logDir(l.clusterID) + firstHour(l.progress())
+	maps.DeleteFunc(l.read, func(name string, _ bool) bool { return name < first })
+	for l.complete = false; len(hours) > 0 && len(l.unread) == 0; hours = hours[1:] {
+		if err := l.listPrefixes(ctx, hours[0]+"/"); err != nil {
+			return err
+		}
+	}
+	l.complete, l.listedAt = len(hours) == 0, now
+	return nil
+}
+
+// listPrefixes sets l.unread to the unread objects with the given prefixes.
+func (l *logListing) listPrefixes(ctx context.Context, prefixes ...string) error {
+	var found []bucket.Object
+	oldest := logPrefix(l.clusterID, max(l.progress()-maxSkewMillis, l.floor))
+	for _, prefix := range prefixes {
+		err := l.bucket.List(ctx, logDir(l.clusterID)+prefix, func(o bucket.Object) error {
+			// A merged object is named after its oldest part.
+			if !l.read[o.Name] && (o.Name >= oldest || isMerged(o.Name)) {
+				found = append(found, o)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	slices.SortFunc(found, func(a, b bucket.Object) int { return strings.Compare(a.Name, b.Name) })
+	l.unread = found
+	return nil
+}

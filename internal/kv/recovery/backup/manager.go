@@ -1,0 +1,244 @@
+package backup
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+)
+
+// Host is the node on which a Manager runs.
+type Host interface {
+	Member
+	ID() cluster.NodeID
+	// Cluster returns the latest cluster map, or nil if there is none yet, and the ID of the node whose manager should
+	// be active, or "" if there is none.
+	Cluster() (m *cluster.Map, manager cluster.NodeID)
+	// HasMemoryFor reports whether the node can allocate this many more bytes, if necessary after evicting keys.
+	HasMemoryFor(bytes uint64) bool
+	// ReserveMemory waits until this many bytes are free, and keeps the cache out of them until release is called. Callers check
+	// HasMemoryFor first, so that nothing is evicted in vain.
+	ReserveMemory(ctx context.Context, bytes uint64) (release func(), err error)
+	// Pace returns a function that background work calls between small steps to yield to client requests.
+	Pace() (rest func())
+}
+
+// TieredHost is a Host that may hold more data than fits into its memory.
+type TieredHost interface {
+	IsTiered() bool
+}
+
+// Remote is a client for another node. Its BackupAdmin methods succeed only if that node's manager is active.
+type Remote interface {
+	Member
+	cluster.BackupAdmin
+	Close()
+}
+
+// Options configures a Manager.
+type Options struct {
+	Host Host
+	// Dial returns a client for another node of the cluster. It connects lazily.
+	Dial func(clusterID string, m *cluster.Member) Remote
+	// OpenBackups and OpenRestore open a location with the backup and the restore credentials, respectively.
+	OpenBackups, OpenRestore func(cluster.BackupLocation) (bucket.Bucket, error)
+	// IsStandby, if not nil, reports whether the cluster is not the primary, and so takes no backups.
+	IsStandby func() bool
+	// KnowsRole, if not nil, reports whether IsStandby can be relied on. A former primary that has just restarted must not take the
+	// backup that became due while it was down.
+	KnowsRole func() bool
+	// CheckPrimary, if not nil, returns an error if the backup location shows that a standby has taken over, which IsStandby may not
+	// report yet.
+	CheckPrimary func(context.Context, bucket.Bucket) error
+	// Hold, if not nil, returns why the cluster must leave its backup location alone, as a copy of the volumes must, or nil.
+	Hold func() *cluster.BackupProblem
+	// LogDelay, if not nil, returns why a node is late in archiving its log, or nil.
+	LogDelay func() *cluster.BackupProblem
+	// FindPrimary serves the requests with cluster.RestoreRequest.Standby.
+	FindPrimary func(context.Context, cluster.RestoreRequest) (*cluster.FoundBackup, error)
+	// Now returns the node's time. It defaults to time.Now.
+	Now     func() time.Time
+	Logger  *slog.Logger
+	Version string // version of this binary
+}
+
+// Manager manages the backups of a cluster. Every node has one, but only the manager on the leader of partition 0 is
+// active: it takes scheduled and requested backups, verifies them, and deletes expired ones. The others forward
+// requests to it.
+//
+// All durable state is in the backup location. If a manager stops during a backup, its successor restarts that backup.
+// It is safe for two managers to be active briefly: each attempt writes to its own directory, and the manifest can be
+// created only once.
+type Manager struct {
+	opts        Options
+	snapshotter Snapshotter
+	wake        chan struct{} // signals pending work
+	counts      failureCounts
+	searches    searches
+
+	mu      sync.Mutex
+	remotes map[cluster.NodeID]remoteConn // guarded by mu
+	active  *activeManager                // nil unless this manager is active; guarded by mu
+}
+
+type remoteConn struct {
+	address string
+	Remote
+}
+
+// NewManager returns a manager that is ready to serve requests. Scheduled work is done by Run.
+func NewManager(o Options) *Manager {
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	mgr := &Manager{opts: o, wake: make(chan struct{}, 1), remotes: map[cluster.NodeID]remoteConn{}}
+	mgr.snapshotter.Cluster, mgr.snapshotter.Now = mgr.members, o.Now
+	mgr.snapshotter.Splits = func() []ring.Split {
+		m, _ := mgr.opts.Host.Cluster()
+		if m == nil {
+			return nil
+		}
+		return m.Splits
+	}
+	return mgr
+}
+
+// tickInterval is how often a manager checks for due work.
+const tickInterval = time.Second
+
+// Run performs scheduled work until ctx is canceled.
+func (mgr *Manager) Run(ctx context.Context) {
+	ticker := time.NewTicker(tickInterval)
+	defer ticker.Stop()
+	for {
+		if o := mgr.syncActive(); o != nil {
+			o.tick(ctx)
+		}
+		select {
+		case <-ctx.Done():
+			if o := mgr.deactivate(); o != nil {
+				o.tasks.Wait()
+			}
+			return
+		case <-ticker.C:
+		case <-mgr.wake:
+		}
+	}
+}
+
+// wakeUp makes Run check for work immediately.
+func (mgr *Manager) wakeUp() {
+	select {
+	case mgr.wake <- struct{}{}:
+	default:
+	}
+}
+
+// backupsEnabled reports whether the cluster has a backup location and is not being restored. m may be nil.
+func backupsEnabled(m *cluster.Map) bool {
+	return m != nil && m.Settings.Backups.Location.URL != "" && (m.Restore == nil || m.Restore.Finished)
+}
+
+func (mgr *Manager) isStandby() bool { return mgr.opts.IsStandby != nil && mgr.opts.IsStandby() }
+func (mgr *Manager) knowsRole() bool { return mgr.opts.KnowsRole == nil || mgr.opts.KnowsRole() }
+
+func (mgr *Manager) hold() *cluster.BackupProblem {
+	if mgr.opts.Hold == nil {
+		return nil
+	}
+	return mgr.opts.Hold()
+}
+
+func (mgr *Manager) logDelay() *cluster.BackupProblem {
+	if mgr.opts.LogDelay == nil {
+		return nil
+	}
+	return mgr.opts.LogDelay()
+}
+
+// confirmPrimary returns an error if the cluster has been replaced by its standby. A backup that it completed then would look more
+// recent than the new primary's, although it lacks that cluster's writes.
+func (mgr *Manager) confirmPrimary(ctx context.Context, location bucket.Bucket) error {
+	if mgr.isStandby() {
+		return errStandby
+	}
+	if mgr.opts.CheckPrimary == nil {
+		return nil
+	}
+	return mgr.opts.CheckPrimary(ctx, location)
+}
+
+// syncActive activates or deactivates the manager according to the cluster map. It returns nil unless backups are
+// enabled and this node is responsible for them.
+func (mgr *Manager) syncActive() *activeManager {
+	m, managerID := mgr.opts.Host.Cluster()
+	if !backupsEnabled(m) || managerID != mgr.opts.Host.ID() || !mgr.knowsRole() || mgr.isStandby() || mgr.hold() != nil {
+		mgr.deactivate()
+		return nil
+	}
+	mgr.mu.Lock()
+	defer mgr.mu.Unlock()
+	if o := mgr.active; o != nil {
+		if o.settings.Location == m.Settings.Backups.Location {
+			o.setSettings(m.Settings.Backups)
+			return o
+		}
+		o.cancel()
+	}
+	mgr.active = newActiveManager(mgr, m)
+	return mgr.active
+}
+
+// deactivate cancels and returns the active state, if any. The next active manager restarts an interrupted backup.
+func (mgr *Manager) deactivate() *activeManager {
+	mgr.mu.Lock()
+	defer mgr.mu.Unlock()
+	o := mgr.active
+	if mgr.active = nil; o != nil {
+		o.cancel()
+	}
+	return o
+}
+
+// members returns the partition count and the nodes that may take part in a snapshot set.
+func (mgr *Manager) members() (partitions int, nodes []Peer) {
+	m, _ := mgr.opts.Host.Cluster()
+	if m == nil {
+		return 0, nil
+	}
+	for i := range m.Members {
+		member := &m.Members[i]
+		switch {
+		case member.ID == mgr.opts.Host.ID():
+			nodes = append(nodes, Peer{Member: mgr.opts.Host, Name: member.Name})
+		case member.State != cluster.MemberLost:
+			nodes = append(nodes, Peer{Member: mgr.Remote(m, member), Name: member.Name})
+		}
+	}
+	return m.Partitions, nodes
+}
+
+// Remote returns the client for another node. Clients are cached until the node's address changes.
+func (mgr *Manager) Remote(m *cluster.Map, member *cluster.Member) Remote {
+	mgr.mu.Lock()
+	defer mgr.mu.Unlock()
+	for id, d := range mgr.remotes {
+		if m.Member(id) == nil || id == member.ID && d.address != member.PeerAddress {
+			d.Close()
+			delete(mgr.remotes, id)
+		}
+	}
+	if _, known := mgr.remotes[member.ID]; !known {
+		mgr.remotes[member.ID] = remoteConn{address: member.PeerAddress, Remote: mgr.opts.Dial(m.ClusterID, member)}
+	}
+	return mgr.remotes[member.ID].Remote
+}
+
+// Snapshot takes a consistent snapshot of the whole cluster. It works on any node. The caller must close the result.
+func (mgr *Manager) Snapshot(ctx context.Context) (*SnapshotSet, error) {
+	return mgr.snapshotter.Take(ctx)
+}

@@ -1,0 +1,62 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+)
+
+// Owner is the content of CLUSTERID/owner.json, which tells a cluster from the copies of its volumes; see package origin. Its JSON tags
+// are part of the stored format.
+type Owner struct {
+	// Claim identifies the copy that may write under the cluster's ID.
+	Claim string `json:"claim"`
+	// Node is the peer address of the node that has written the object.
+	Node string `json:"node"`
+	// Renewed only makes each version differ from the last. Readers do not compare it with their clocks.
+	Renewed cluster.Millis `json:"renewed"`
+}
+
+func ownerName(clusterID string) string { return clusterID + "/owner.json" }
+
+// PutOwner writes the owner record of a cluster.
+func PutOwner(ctx context.Context, b bucket.Bucket, clusterID string, o Owner) error {
+	content, err := json.Marshal(o)
+	if err != nil {
+		return err
+	}
+	return b.Put(ctx, ownerName(clusterID), bytes.NewReader(content))
+}
+
+// LoadOwner returns the owner record of a cluster, or the zero value if it is missing or corrupt.
+func LoadOwner(ctx context.Context, b bucket.Bucket, clusterID string) (o Owner, _ error) {
+	content, err := readObject(ctx, b, ownerName(clusterID))
+	if errors.Is(err, bucket.ErrNotFound) {
+		return Owner{}, nil
+	}
+	if err == nil && json.Unmarshal(content, &o) != nil {
+		o = Owner{}
+	}
+	return o, err
+}
+
+// LatestTrace returns a name that changes while a cluster archives its log, or "" if the location has nothing of that cluster. It is
+// the only sign of life of releases up to 0.4.0, which write no owner record.
+func LatestTrace(ctx context.Context, b bucket.Bucket, clusterID string) (string, error) {
+	dirs, err := b.ListDirs(ctx, clusterID+"/")
+	if err != nil || len(dirs) == 0 {
+		return "", err
+	}
+	hours, err := b.ListDirs(ctx, logDir(clusterID))
+	if err != nil || len(hours) == 0 {
+		return clusterID, err
+	}
+	objects, err := listHour(ctx, b, clusterID, hours[len(hours)-1])
+	return slices.Max(slices.AppendSeq([]string{clusterID}, maps.Keys(objects))), err
+}

@@ -1,0 +1,208 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// PointInTime is the state of a cluster at a recovery point, read one partition at a time from a backup and the
+// archived log. It must be closed. It is not safe for concurrent use.
+type PointInTime struct {
+	Manifest    *Manifest
+	bucket      bucket.Bucket
+	until       cluster.Millis    // recovery point; 0 for the backup alone
+	ends        map[uint32]uint64 // see cluster.Restore
+	dir         string
+	log         *recoveryLog        // nil unless Fetch was called
+	resolved    *resolution         // shared by all partitions; computed on first use
+	storeSource func() *store.Store // see SetNewStore
+}
+
+// OpenPointInTime opens the backup m, recovered up to until. The archived log is downloaded to a file in dir, which may
+// grow as large as the data itself.
+func OpenPointInTime(b bucket.Bucket, m *Manifest, until cluster.Millis, dir string) *PointInTime {
+	return &PointInTime{Manifest: m, bucket: b, until: until, dir: dir}
+}
+
+// OpenRestorePoint is like OpenPointInTime for the recovery point that Find has chosen.
+func OpenRestorePoint(b bucket.Bucket, m *Manifest, r *cluster.Restore, dir string) *PointInTime {
+	p := OpenPointInTime(b, m, r.Until, dir)
+	p.ends = r.Ends
+	return p
+}
+
+// At opens the state at the given time of whichever of the clusters covers it. If none does, the error is a
+// *cluster.BackupProblem that lists the closest restorable times.
+func At(ctx context.Context, b bucket.Bucket, at cluster.Millis, dir string, clusterIDs ...string) (*PointInTime, error) {
+	inventories, err := loadInventories(ctx, b, clusterIDs)
+	if err != nil {
+		return nil, err
+	}
+	found, _, err := search(ctx, b, inventories, cluster.RestoreRequest{At: at})
+	if err != nil {
+		return nil, err
+	}
+	m, err := Load(ctx, b, found.ClusterID, found.Name)
+	if err != nil {
+		return nil, err
+	}
+	return OpenPointInTime(b, m, at, dir), nil
+}
+
+// SetNewStore sets the function that creates the stores to load partitions into. It may be nil.
+func (p *PointInTime) SetNewStore(f func() *store.Store) { p.storeSource = f }
+
+// Partitions returns the number of partitions in the backup.
+func (p *PointInTime) Partitions() int { return len(p.Manifest.Partitions) }
+
+// Fetch downloads the archived log of several partitions in one pass. Without it, the whole log is read again for each
+// partition.
+func (p *PointInTime) Fetch(ctx context.Context, partitions []int) error {
+	if p.until <= p.Manifest.Taken || p.log != nil {
+		return nil
+	}
+	var err error
+	p.log, err = fetchRecoveryLog(ctx, p, partitions)
+	return err
+}
+
+// Store returns the state of a partition. Transactions are atomic across the stores of all partitions.
+func (p *PointInTime) Store(ctx context.Context, partition int) (*store.Store, error) {
+	if p.until <= p.Manifest.Taken {
+		return loadPartition(ctx, p.bucket, p.Manifest, partition, p.newStore())
+	}
+	s, hasOthers, err := p.followMerges(ctx, partition)
+	if err == nil && hasOthers {
+		restrict(s, p.Manifest.SlotMap().Ranges[partition], p.Manifest.Partitions[partition].Splits)
+	}
+	return s, err
+}
+
+// recoverLineage replays a partition of the backup up to the recovery point.
+func (p *PointInTime) recoverLineage(ctx context.Context, partition int) (*lineage, error) {
+	t, release, err := p.logFor(ctx, partition)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	if p.resolved == nil && t.hasTxns {
+		resolved, err := t.resolve(ctx, p.execute)
+		if err != nil {
+			return nil, err
+		}
+		p.resolved = resolved
+	}
+	plan := &replayPlan{resolution: resolution{ends: t.firstUnreplayed()}}
+	if p.resolved != nil {
+		plan.resolution = *p.resolved
+	}
+	return p.replay(ctx, t, partition, plan)
+}
+
+// execute implements executor.
+func (p *PointInTime) execute(ctx context.Context, partition int, txns map[uint64]bool) error {
+	t, release, err := p.logFor(ctx, partition)
+	if err != nil {
+		return err
+	}
+	defer release()
+	_, err = p.replay(ctx, t, partition, &replayPlan{resolution: resolution{ends: t.firstUnreplayed()}, outcomes: txns})
+	return err
+}
+
+// logFor returns the log that Fetch downloaded if it includes partition, and otherwise downloads a temporary one.
+func (p *PointInTime) logFor(ctx context.Context, partition int) (t *recoveryLog, release func(), err error) {
+	if p.log != nil && slices.Contains(p.log.partitions, partition) {
+		return p.log, func() {}, nil
+	}
+	t, err = fetchRecoveryLog(ctx, p, []int{partition})
+	return t, func() { _ = t.Close() }, err
+}
+
+func (p *PointInTime) replay(ctx context.Context, t *recoveryLog, partition int, plan *replayPlan) (*lineage, error) {
+	s, err := loadPartition(ctx, p.bucket, p.Manifest, partition, p.newStore())
+	if err != nil {
+		return nil, err
+	}
+	l, err := t.replay(partition, s, plan)
+	if err != nil {
+		return nil, classifyReadError(p.Manifest, partition, err)
+	}
+	return l, nil
+}
+
+// LoadPartition loads a partition's snapshot from a backup.
+func LoadPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int) (*store.Store, error) {
+	return loadPartition(ctx, b, m, partition, store.New(0))
+}
+
+func (p *PointInTime) newStore() *store.Store {
+	if p.storeSource == nil {
+		return store.New(0)
+	}
+	return p.storeSource()
+}
+
+func loadPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int, s *store.Store) (*store.Store, error) {
+	r, err := OpenSnapshot(ctx, b, m, partition)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	if err := s.Restore(r); err != nil {
+		return nil, classifyReadError(m, partition, err)
+	}
+	return s, nil
+}
+
+// classifyReadError converts an error caused by corruption or a newer format to a *cluster.BackupProblem. Other errors
+// are returned unchanged.
+func classifyReadError(m *Manifest, partition int, err error) error {
+	switch {
+	case errors.Is(err, store.ErrNewerFormat) || errors.Is(err, command.ErrUnsupportedFormat) || errors.Is(err, command.ErrNotApplicable):
+		return tooNew(m.Name, m.Version, err.Error())
+	case errors.Is(err, store.ErrCorrupt) || errors.Is(err, command.ErrBadBatch) || errors.Is(err, errBadLog):
+		return damaged(m.Name, "partition %d: %v", partition, err)
+	}
+	return err
+}
+
+// Open returns the state of a partition in the same format as OpenSnapshot.
+func (p *PointInTime) Open(ctx context.Context, partition int) (io.ReadCloser, error) {
+	if p.until <= p.Manifest.Taken {
+		return OpenSnapshot(ctx, p.bucket, p.Manifest, partition)
+	}
+	s, err := p.Store(ctx, partition)
+	if err != nil {
+		return nil, err
+	}
+	return snapshotReader(s), nil
+}
+
+// snapshotReader streams a snapshot of s. The caller must not use s afterwards.
+func snapshotReader(s *store.Store) io.ReadCloser {
+	r, w := io.Pipe()
+	snapshot := s.Snapshot()
+	go func() {
+		_, err := snapshot.WriteTo(w)
+		snapshot.Release()
+		s.CloseFiles()
+		_ = w.CloseWithError(err) // nil yields io.EOF
+	}()
+	return r
+}
+
+// Close deletes the downloaded log.
+func (p *PointInTime) Close() error {
+	if p.log == nil {
+		return nil
+	}
+	return p.log.Close()
+}

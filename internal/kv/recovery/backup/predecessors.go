@@ -1,0 +1,122 @@
+package backup
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+)
+
+// replacement is a restored cluster. The clusters that it has replaced cannot expire their own backups, so it applies its retention
+// settings to them.
+type replacement struct {
+	restoredFrom string
+	settings     cluster.Backups
+	backups      []cluster.Backup // newest first
+}
+
+// expiring returns the predecessors among the other clusters in the location, or nil if none has a backup that is old enough to expire.
+//
+// A predecessor has the same name, stopped before this cluster's oldest backup, and is linked to it by restores. An unrelated cluster
+// with that name may have the only copy of its data.
+func (r *replacement) expiring(others []cluster.BackupSource, now time.Time) (ids []string) {
+	if r.restoredFrom == "" || r.settings.KeepDays == 0 || r.settings.Identity.Name == "" || len(r.backups) == 0 {
+		return nil
+	}
+	others = slices.DeleteFunc(slices.Clone(others), func(s cluster.BackupSource) bool {
+		return s.Identity != r.settings.Identity || lastWrite(&s) > r.backups[len(r.backups)-1].Taken
+	})
+	related, isDue := map[string]bool{r.restoredFrom: true}, false
+	for range others { // each pass follows at least one more link
+		for _, s := range others {
+			if s.RestoredFrom != "" && (related[s.ClusterID] || related[s.RestoredFrom]) {
+				related[s.ClusterID], related[s.RestoredFrom] = true, true
+			}
+		}
+	}
+	for _, s := range others {
+		if related[s.ClusterID] {
+			ids, isDue = append(ids, s.ClusterID), isDue || timeOf(s.Oldest).AddDate(0, 0, r.settings.KeepDays).Before(now)
+		}
+	}
+	if !isDue {
+		return nil
+	}
+	return ids
+}
+
+// expire deletes the expired backups of the given predecessors, and the data that only those need. It returns how many there were.
+func (r *replacement) expire(ctx context.Context, b bucket.Bucket, ids []string, now time.Time) (deleted int, err error) {
+	all := slices.Clone(r.backups)
+	for _, id := range ids {
+		entries, err := NewCatalog(b, id).describeAll(ctx)
+		if err != nil {
+			return 0, err
+		}
+		all = append(all, backupsOf(entries)...)
+	}
+	slices.SortStableFunc(all, newestFirst)
+	expired := Expired(all, r.settings, now)
+	for _, id := range ids {
+		var names []string
+		var oldestKept cluster.Millis
+		for _, one := range all {
+			switch {
+			case one.ClusterID != id:
+			case slices.Contains(expired, one):
+				names = append(names, one.Name)
+			case !one.Incomplete:
+				oldestKept = one.Taken
+			}
+		}
+		if len(names) == 0 {
+			continue
+		}
+		if err := deleteWithData(ctx, b, id, names, oldestKept); err != nil {
+			return deleted, err
+		}
+		deleted += len(names)
+	}
+	return deleted, nil
+}
+
+// deleteWithData deletes backups of a stopped cluster, with their log and layers. oldestKept is 0 if no backup remains. The backups go
+// last, because a cluster without any would not be found again after an interruption.
+func deleteWithData(ctx context.Context, b bucket.Bucket, clusterID string, names []string, oldestKept cluster.Millis) error {
+	c := compactor{b, clusterID}
+	hours, err := b.ListDirs(ctx, logDir(clusterID))
+	if err != nil {
+		return err
+	}
+	if oldestKept != 0 {
+		hours = slices.DeleteFunc(hours, func(hour string) bool { return hour >= firstHour(oldestKept) })
+	}
+	if err := c.remove(ctx, hours); err != nil {
+		return err
+	}
+	if oldestKept == 0 {
+		var rest []string
+		err := b.List(ctx, clusterID+"/", func(o bucket.Object) error {
+			if o.Name == summaryName(clusterID) || o.Name == ownerName(clusterID) || strings.HasPrefix(o.Name, layersDir(clusterID)) ||
+				strings.HasPrefix(o.Name, rollbackDir(clusterID)) {
+				rest = append(rest, o.Name)
+			}
+			return nil
+		})
+		if err == nil {
+			err = c.deleteAll(ctx, rest)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, name := range slices.Backward(names) {
+		if err := Delete(ctx, b, clusterID, name); err != nil {
+			return err
+		}
+	}
+	return CollectLayers(ctx, b, clusterID)
+}

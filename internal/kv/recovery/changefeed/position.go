@@ -1,0 +1,104 @@
+package changefeed
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+)
+
+// position records how far the caller has seen the changes of each partition that it follows. After resuming, it is ahead of the
+// replay until that catches up. It follows keys that move as a watch does.
+type position struct {
+	replay    *replay
+	filter    Filter
+	cluster   uint64
+	revisions map[uint32]uint64
+	verified  bool // see verify
+}
+
+func newPosition(r *replay, o Options) *position {
+	pos := &position{replay: r, filter: o.Filter, cluster: operations.ClusterHash(o.ClusterID), revisions: map[uint32]uint64{}}
+	if o.Resume != nil {
+		maps.Copy(pos.revisions, o.Resume.Revisions)
+		return pos
+	}
+	for _, p := range r.partitions {
+		pos.follow(p)
+	}
+	return pos
+}
+
+func (pos *position) token() []byte {
+	return operations.ResumeToken{Cluster: pos.cluster, Revisions: pos.revisions}.Encode()
+}
+
+func (pos *position) hasSelectedKeys(p *partition) bool {
+	return pos.filter.mayMatchIn(p.slots, pos.replay.layout.Layout)
+}
+
+// follow moves the position up to p's revision if p can hold selected keys, and otherwise removes p from it.
+func (pos *position) follow(p *partition) {
+	if pos.hasSelectedKeys(p) {
+		pos.revisions[p.number] = max(pos.revisions[p.number], p.store.Revision())
+	} else {
+		delete(pos.revisions, p.number)
+	}
+}
+
+// advance moves the position past an entry of p, which had the given changes.
+func (pos *position) advance(p *partition, changes []Change, event reshaping) {
+	if event.layoutChanged {
+		pos.followLayout()
+		return
+	}
+	if pos.replay.isAhead(p) { // a watch needs all revisions of a token on the same side of the change
+		if len(changes) > 0 {
+			pos.revisions[p.number] = changes[len(changes)-1].Revision
+		}
+		return
+	}
+	seen, follows := pos.revisions[p.number]
+	isNew := follows && p.store.Revision() > seen
+	if child := event.absorbed; child != nil {
+		_, followsChild := pos.revisions[child.number]
+		isNew = isNew || followsChild
+		delete(pos.revisions, child.number)
+	}
+	if !isNew {
+		return
+	}
+	if pos.follow(p); event.split != nil {
+		pos.follow(event.split)
+	}
+}
+
+// followLayout continues in the partitions of the new layout, unless the position is already there.
+func (pos *position) followLayout() {
+	if pos.verified || slices.Min(slices.Collect(maps.Values(pos.revisions))) < pos.replay.layout.Revision {
+		for _, p := range pos.replay.partitions {
+			pos.follow(p)
+		}
+	}
+}
+
+// verify checks that a resumed position misses no partition with selected keys. That is only known once the replay has reached
+// the position, because a token does not list the splits and merges that precede it.
+func (pos *position) verify() error {
+	if pos.verified || slices.ContainsFunc(pos.replay.partitions, pos.replay.isAhead) {
+		return nil
+	}
+	for number, revision := range pos.revisions {
+		if p := pos.replay.find(number); p == nil || p.store.Revision() < revision {
+			return nil
+		}
+	}
+	for _, p := range pos.replay.partitions {
+		if _, follows := pos.revisions[p.number]; !follows && pos.hasSelectedKeys(p) {
+			return ErrOtherKeys
+		}
+		pos.follow(p)
+	}
+	pos.verified = true
+	return nil
+}

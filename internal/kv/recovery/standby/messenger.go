@@ -1,0 +1,323 @@
+package standby
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
+)
+
+const (
+	// A primary reads its mailbox in the bucket every pollInterval while it has a standby, and otherwise every idlePollInterval. If it
+	// has never had one and each request to the bucket costs money, it does so every billedPollInterval.
+	pollInterval, idlePollInterval, billedPollInterval = 500 * time.Millisecond, 2 * time.Second, 10 * time.Second
+	// A standby reports every directReportInterval, or through the bucket every bucketReportInterval. With maxLoss, the primary's
+	// lease depends on the reports, so it uses the bucket every leaseReportInterval.
+	directReportInterval, bucketReportInterval, leaseReportInterval = 500 * time.Millisecond, 5 * time.Second, time.Second
+	// unacceptedReportInterval applies while the primary has another standby. It is longer, so that the two cannot write in step.
+	unacceptedReportInterval = bucketReportInterval * 3 / 2
+	// announceInterval is how often a new primary calls its predecessor. It must be below checkTimeout.
+	announceInterval = 2 * time.Second
+	// bucketTimeout is how long the transfer of a message may be silent.
+	bucketTimeout = 10 * time.Second
+	// forgetAfter is how long a primary keeps logging points for a standby that does not report.
+	forgetAfter = 24 * time.Hour
+)
+
+// receiveFromBucket polls the cluster's mailbox for as long as the session runs. A standby needs the archived log, so without
+// archiving it has no mailbox.
+func (s *session) receiveFromBucket() {
+	var own lazyBucket
+	for s.ctx.Err() == nil {
+		v := s.view()
+		if v.loaded && (v.record.role() == cluster.Primary || v.record.Phase == phaseHandedOver || v.isStalled()) {
+			_ = s.readMailbox(s.ctx, &own) // the backup manager reports problems with the location
+		}
+		after := s.view()
+		s.pause(s.ctx, after.mailboxInterval(s.host.Map().Settings.Backups), func() bool {
+			return s.loaded != v.loaded || s.record.LogsPoints != after.record.LogsPoints
+		})
+	}
+}
+
+// isStalled reports whether a standby gets no points. Its primary may then have reopened after an interrupted switchover.
+func (v *shared) isStalled() bool {
+	return v.record.Phase == phaseStandby && time.Since(v.advanced) > silenceTimeout
+}
+
+func (v *shared) mailboxInterval(settings cluster.Backups) time.Duration {
+	switch {
+	case v.record.LogsPoints:
+		return pollInterval
+	case !v.record.exists() && strings.HasPrefix(settings.Location.URL, "s3:"):
+		return billedPollInterval
+	}
+	return idlePollInterval
+}
+
+func (s *session) readMailbox(ctx context.Context, own *lazyBucket) error {
+	settings := s.host.Map().Settings.Backups
+	if settings.LogSeconds == 0 {
+		return nil
+	}
+	b, err := own.open(s.opts.Access.OpenBackups, settings.Location)
+	if b == nil {
+		return err
+	}
+	ctx, cancel := retry.WithIdleTimeout(ctx, bucketTimeout)
+	defer cancel()
+	report, reportErr := getMessage[Report](ctx, b, s.clusterID+reportObject)
+	if v := s.view(); report == nil && reportErr == nil && !v.record.exists() {
+		return nil // a standby reports before it is created, so there can be no successor
+	}
+	timeline, err := getMessage[Timeline](ctx, b, s.clusterID+timelineObject)
+	if err != nil {
+		return err
+	}
+	if timeline != nil {
+		_ = s.receiveTimeline(timeline) // a malformed one has no effect
+	}
+	if report != nil && time.Since(timeOf(report.Sent)) < forgetAfter {
+		s.receiveReport(report, false)
+	}
+	if !s.view().checked {
+		s.update(func() { s.checked = true })
+	}
+	return reportErr
+}
+
+func (s *session) receiveTimeline(t *Timeline) error {
+	if t.Previous != s.clusterID || t.Primary == s.clusterID || !t.Fork.isValid() || !t.Start.isValid() {
+		return fmt.Errorf("this is cluster %s, and the timeline is not one that replaces it: %w", s.clusterID, cluster.ErrInvalid)
+	}
+	s.noteSuccessor(t)
+	return nil
+}
+
+func (s *session) noteSuccessor(t *Timeline) {
+	s.update(func() {
+		if s.successor == nil || t.supersedes(s.successor) {
+			s.successor = t
+		}
+	})
+}
+
+func (s *session) receiveReport(r *Report, direct bool) {
+	s.update(func() {
+		isNew := direct || *r != s.mailed
+		if !direct {
+			s.mailed = *r
+		}
+		if isNew && r.From == s.record.Standby {
+			s.standbyHeard = time.Now()
+		}
+		if !s.heeds(&s.shared, r, isNew) || r.From == s.report.From && r.Sent <= s.report.Sent && !direct {
+			return
+		}
+		if !direct && s.direct && time.Since(s.heard) < bucketReportInterval {
+			return // an older one
+		}
+		first := s.heard.IsZero()
+		s.checked = s.checked || direct && r.From != "" && r.From == s.record.Standby // the standby has not taken over
+		if s.report, s.heard, s.direct = *r, time.Now(), direct; first && !direct {
+			s.heard = timeOf(min(r.Sent, cluster.MillisOf(s.heard)))
+		}
+		if p, known := s.issued[r.Point]; known && r.From == s.record.Standby && p.leaseUntil.After(s.leaseUntil) {
+			s.leaseUntil = p.leaseUntil
+		}
+	})
+	s.releaseSeed(r.Seed)
+}
+
+func (s *session) checkRecipient(id string) error {
+	if id != s.clusterID {
+		return fmt.Errorf("this is cluster %s, not cluster %.32q: correct the address: %w", s.clusterID, id, cluster.ErrConflict)
+	}
+	return nil
+}
+
+// serveReport serves callReport.
+func (s *session) serveReport(_ context.Context, r *Report) (struct{}, error) {
+	err := s.checkRecipient(r.To)
+	if err == nil {
+		s.receiveReport(r, true)
+	}
+	return struct{}{}, err
+}
+
+// serveTimeline serves callTimeline. It replies once the cluster has stopped being the primary for good.
+func (s *session) serveTimeline(ctx context.Context, t *Timeline) (*Report, error) {
+	if err := s.receiveTimeline(t); err != nil {
+		return nil, err
+	}
+	if err := s.await(ctx, func() bool { return !s.isFencing() }); err != nil {
+		return nil, err
+	}
+	s.tellNodes(ctx, callRefresh, nil)
+	v := s.view()
+	return s.ownReport(&v), nil
+}
+
+func (s *session) ownReport(v *shared) *Report {
+	r := &Report{
+		From: s.clusterID, To: v.record.Timeline.Primary, Sent: cluster.MillisOf(time.Now()), Role: v.record.role(),
+		Timeline: v.record.Timeline.Number,
+	}
+	if p := v.record.Point; p != nil {
+		r.Point, r.PointTime = p.ID, v.record.pointTime()
+	}
+	if m := s.host.Map(); m.BeganAsStandby() && m.Restore.Standby.Address != "" {
+		_, r.Seed, _ = strings.Cut(m.Restore.Backup, "/")
+	}
+	r.Seed, r.Request = cmp.Or(v.usedSeed, r.Seed), v.backupRequest
+	if v.question != nil && r.Request == (Request{}) {
+		r.Request = v.question.Request
+	}
+	if status := s.status(v); status.Role == cluster.Standby && status.Reason != "" && !status.Reason.IsTransient() {
+		r.Problem, r.Copying = fmt.Sprintf("%s: %s", status.Reason, status.Message), status.Reason == cluster.StandbyCopying
+	}
+	return r
+}
+
+// route is the way to the other cluster. It is not safe for concurrent use.
+type route struct {
+	bucket lazyBucket
+	link   *link
+}
+
+// follows returns where the other cluster is. A former primary without a setting looks in its own backup location.
+func (s *session) follows() (f cluster.Follow, open Opener) {
+	settings := s.host.Map().Settings
+	if settings.Follow.IsSet() || s.view().record.Timeline.Previous == "" || settings.Backups.LogSeconds == 0 {
+		return settings.Follow, s.opts.Access.OpenFollow
+	}
+	return cluster.Follow{Location: settings.Backups.Location}, s.opts.Access.OpenBackups
+}
+
+// open returns the other cluster's backup location and HTTP port. Either may be nil.
+func (r *route) open(s *session) (bucket.Bucket, *link, error) {
+	f, open := s.follows()
+	if r.link != nil && r.link.address != strings.TrimSuffix(f.Address, "/") {
+		r.close()
+	}
+	if r.link == nil && f.Address != "" {
+		r.link = newLink(f.Address, s.opts.Access)
+	}
+	b, err := r.bucket.open(open, f.Location)
+	return b, r.link, err
+}
+
+func (r *route) close() {
+	if r.link != nil {
+		r.link.close()
+		r.link = nil
+	}
+}
+
+// sender sends the cluster's messages.
+type sender struct {
+	*session
+	route
+	stored   Report // the last one in the bucket
+	storedAt time.Time
+	timeline atomic.Uint64 // the last one that is in the bucket, or on its way there
+}
+
+func (s *sender) run() {
+	defer s.close()
+	for s.ctx.Err() == nil {
+		v, interval := s.view(), announceInterval
+		switch r := &v.record; {
+		case !v.loaded:
+		case r.Timeline.Primary == s.clusterID && r.Timeline.Start != nil && !r.Announced:
+			s.announce(&r.Timeline)
+		case r.Phase == phaseStandby && !v.failover, r.Phase == phaseSuperseded && v.fenced && s.stored.Role != cluster.Superseded:
+			s.sendReport(&v)
+			interval = directReportInterval
+		}
+		s.pause(s.ctx, interval, func() bool {
+			return s.question != v.question || s.record.Phase != v.record.Phase || s.record.Timeline.Start != v.record.Timeline.Start ||
+				s.fenced != v.fenced
+		})
+	}
+}
+
+// announce tells the former primary of its successor in both ways at once, because either may hang.
+func (s *sender) announce(t *Timeline) {
+	b, l, _ := s.open(s.session)
+	if b != nil && s.timeline.Swap(t.Number) != t.Number {
+		s.tasks.Go(func() {
+			ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
+			defer cancel()
+			if !s.confirmClaim(ctx, b, t) || putMessage(ctx, b, t.Previous+timelineObject, t) != nil {
+				s.timeline.CompareAndSwap(t.Number, 0)
+			}
+		})
+	}
+	if l != nil {
+		ctx, cancel := context.WithTimeout(s.ctx, dialTimeout)
+		defer cancel()
+		if report, err := call[Report](ctx, l, callTimeline, t); err == nil {
+			s.receiveReport(report, true)
+		}
+	}
+}
+
+// sendReport reports directly if it can, and otherwise through the bucket. Failures show in the follower, which uses the same ways.
+func (s *sender) sendReport(v *shared) {
+	b, l, _ := s.open(s.session)
+	report, up := s.ownReport(v), false
+	if l != nil {
+		ctx, cancel := context.WithTimeout(s.ctx, dialTimeout)
+		_, err := call[struct{}](ctx, l, callReport, report)
+		cancel()
+		up = err == nil
+	}
+	if up != v.linkUp || l != nil && !up {
+		s.update(func() {
+			if s.linkUp, s.failedReports = up, s.failedReports+1; up {
+				s.failedReports = 0
+			}
+		})
+	}
+	interval, rival := bucketReportInterval, ""
+	if p := v.record.Point; p != nil && v.record.Phase == phaseStandby {
+		if rival = v.record.rival(s.clusterID); rival != "" {
+			interval = unacceptedReportInterval
+		} else if p.MaxLossSeconds > 0 {
+			interval = leaseReportInterval
+		}
+	}
+	changed := report.Request != s.stored.Request || report.Timeline != s.stored.Timeline ||
+		(report.Problem == "") != (s.stored.Problem == "")
+	if up {
+		s.stored = *report
+	} else if b != nil && (changed || time.Since(s.storedAt) >= interval) {
+		ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
+		defer cancel()
+		if err := putReport(ctx, b, report, rival); err == nil {
+			s.stored, s.storedAt = *report, time.Now()
+		} else if s.storedAt.IsZero() && s.ctx.Err() == nil {
+			s.storedAt = time.Now()
+			s.opts.Logger.Warn("failed to write a report for the primary to its backup location; will retry", "error", err)
+		}
+	}
+}
+
+// putReport writes a report to the primary's mailbox, unless that would replace a recent one from rival, the accepted standby. The
+// mailbox holds only one report, so the primary would miss that standby's requests and the renewals of its lease.
+func putReport(ctx context.Context, b bucket.Bucket, r *Report, rival string) error {
+	if rival != "" {
+		last, _ := getMessage[Report](ctx, b, r.To+reportObject) // an unreadable one is replaced
+		if last != nil && last.From == rival && time.Since(timeOf(last.Sent)) < replaceAfter {
+			return nil
+		}
+	}
+	return putMessage(ctx, b, r.To+reportObject, r)
+}

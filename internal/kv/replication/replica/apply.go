@@ -1,0 +1,147 @@
+package replica
+
+import (
+	"fmt"
+	"slices"
+
+	"go.etcd.io/raft/v3/raftpb"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/replication/state"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// apply executes committed entries in order and reports whether all of them were applied. It also stops at an entry that
+// needs cold values; see tier.go.
+func (r *Replica) apply(entries []*raftpb.Entry) bool {
+	if r.unsupported != "" {
+		return false
+	}
+	for _, e := range entries {
+		if e.GetIndex() != r.applied+1 {
+			r.quarantine(fmt.Errorf("entry %d was delivered after entry %d", e.GetIndex(), r.applied))
+			return false
+		}
+		newTerm := e.GetTerm() != r.appliedTerm
+		switch e.GetType() {
+		case raftpb.EntryNormal:
+			if len(e.GetData()) == 0 {
+				r.commits.confChangePending = false // raft replaces a rejected change with an empty entry
+			} else {
+				if err := r.applyBatch(e); r.tier.fetching {
+					return false
+				} else if err != nil {
+					err = fmt.Errorf("apply entry %d: %w", e.GetIndex(), err)
+					if isUnsupported(err) {
+						r.stallOnUnsupported(err)
+					} else {
+						r.quarantine(err)
+					}
+					return false
+				}
+			}
+		case raftpb.EntryConfChangeV2, raftpb.EntryConfChange:
+			if err := r.applyConfChange(e); err != nil {
+				r.quarantine(fmt.Errorf("apply entry %d: %w", e.GetIndex(), err))
+				return false
+			}
+		}
+		r.applied, r.appliedTerm = e.GetIndex(), e.GetTerm()
+		r.compact.bytes += int64(len(e.GetData()))
+		if newTerm {
+			r.failSupersededProposals(e.GetTerm())
+			r.host.Wake(r) // queued writes can be proposed now
+			r.lease.renew(r.clock.Monotonic())
+			r.statusStale = true
+			if r.isServing() {
+				r.announce() // the leader can serve from now on
+			}
+		}
+	}
+	return true
+}
+
+// applyBatch applies one entry to the state machine and acts on its effects. The resulting state is the same on all
+// replicas; the proposer also replies to the callers.
+func (r *Replica) applyBatch(e *raftpb.Entry) error {
+	batch, err := command.DecodeBatch(e.GetData())
+	if err != nil {
+		return err
+	}
+	var calls []*Request
+	isPending := false
+	if batch.Proposer == r.id {
+		// Sequence numbers restart with the process, so the term must match too.
+		if p := r.proposals.pending[batch.Seq]; p != nil && p.term == e.GetTerm() {
+			calls, isPending = p.calls, true
+		}
+	}
+	// Only the leader of the entry's term publishes, so a message is delivered at most once.
+	publishes := r.leading && e.GetTerm() == r.raftTerm
+	entry := state.Entry{Batch: batch, Notify: publishes, OnKeyReady: r.hooks.Waiters.KeyListener(), MayMiss: true, Loads: r.tier.loads}
+	entry.Time = &r.time
+	if polls := r.host.LongPolls(); polls != nil && publishes {
+		entry.OnAppended = polls.ServeStreams
+	}
+	r.time.observe(batch.Now)
+	r.observer = applyObserver{r: r, calls: calls}
+	effects, err := r.machine.Apply(r.store.Load(), entry, &r.observer)
+	r.observer.calls, r.tier.loads = nil, nil
+	if effects.Missed != nil && err == nil {
+		r.fetchForEntry(effects.Missed)
+		return nil
+	}
+	if publishes && batch.Proposer == r.id {
+		r.proposals.lastApplied = batch.Seq
+	}
+	if isPending {
+		delete(r.proposals.pending, batch.Seq)
+	}
+	if err != nil {
+		r.finishAll(calls, Unknown)
+		return err
+	}
+	if at := r.machine.PrimaryTime(); at != 0 {
+		r.time.observe(at)
+	}
+	if effects.LayoutChanged {
+		r.State().View(func(st *store.Store) { r.time.observe(st.LayoutTime()) })
+	}
+	r.compact.operations += int64(effects.Commands)
+	r.reportApplied()
+	if publishes && len(effects.Messages) > 0 {
+		r.host.Publish(effects.Messages)
+	}
+	clear(effects.Messages)
+	if effects.Split != nil {
+		r.split(effects.Split, batch.Proposer, e.GetIndex())
+	}
+	r.requeueDeferred(calls, effects.Deferred)
+	if effects.Merge != nil {
+		if err := r.applyMerge(effects.Merge, e.GetIndex()); err != nil {
+			r.finishAll(calls, Unknown)
+			return err
+		}
+	}
+	r.finishAll(calls, Done)
+	applied := Applied{Effects: effects, Unattended: len(calls) < effects.Commands || slices.Contains(calls, nil)}
+	for _, h := range r.hooks.All {
+		h.Applied(applied)
+	}
+	if effects.LayoutChanged && r.leading {
+		r.hooks.notify(SlotsChanged)
+	}
+	if effects.TimeReset && r.isWritable() {
+		r.endReshape()
+	}
+	if effects.TxnProgressed && r.leading {
+		r.reads.requeueParked(&r.queue)
+		r.host.Wake(r)
+	}
+	if effects.CopyFrozen {
+		r.Absorb()
+		r.host.Wake(r)
+	}
+	r.host.Changed(r)
+	return nil
+}

@@ -1,0 +1,58 @@
+package state
+
+import (
+	"errors"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// Freeze makes the store of a child partition reject all calls for its keys.
+func (s *Store) Freeze(slots ring.Range) {
+	s.Update(func(st *store.Store) { st.SetSlots(slots, store.Frozen) })
+}
+
+// CopyStatus returns the progress of the copy of a child partition.
+func (s *Store) CopyStatus() (status store.CopyStatus) {
+	s.View(func(st *store.Store) { status = st.CopyStatus() })
+	return status
+}
+
+// Absorb adds the content and the slots of a child partition, and returns the status of its copy; see store.Store.Absorb.
+func (s *Store) Absorb() (child store.CopyStatus, err error) {
+	s.Update(func(st *store.Store) {
+		child = st.CopyStatus()
+		err = st.Absorb()
+	})
+	return child, err
+}
+
+// replayChild implements command.Context.ReplayChild. The child's replicas have already served the clients, so the effects of its
+// entries do not matter.
+func (m *Machine) replayChild(entries [][]byte) error {
+	ctx := &m.context
+	child := NewStore(ctx.Store.ChildCopy())
+	machine := New(Config{Commands: m.commands, Partition: ctx.Store.CopyStatus().Child, Partitions: ctx.Partitions, Databases: ctx.Databases})
+	for _, entry := range entries {
+		var effects Effects
+		batch, err := command.DecodeBatch(entry)
+		if err == nil {
+			effects, err = machine.Apply(child, Entry{Batch: batch}, unobserved{})
+		}
+		switch {
+		case err != nil:
+			m.childErr = err // other replicas may run a version that can apply it
+			return err
+		case effects.Split != nil, effects.Merge != nil && effects.Merge.Step == command.MergeAbsorb:
+			return errors.New("its slots have changed")
+		}
+	}
+	child.FreeDeleted()
+	return nil
+}
+
+type unobserved struct{}
+
+func (unobserved) Call(int) *command.Call { return nil }
+func (unobserved) Executed(int, Result)   {}

@@ -1,0 +1,115 @@
+package store
+
+import (
+	"math"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+)
+
+// attempt is what it takes to undo a whole log entry that misses: the undo log, and the state that Rollback does not cover.
+type attempt struct {
+	undo        *undoLog
+	history     *history
+	users       users
+	staged      stagedValues
+	incoming    mergeCopy
+	evictedKeys [ring.Databases]uint64
+	commands    uint64
+	start       uint64 // Store.startRevision
+	metadata    []priorMetadata
+	blocks      []priorBlock
+	idempotency *idempotencyLog // nil until it changes; without its index
+	edited      editedLeaves
+}
+
+type priorMetadata struct {
+	metadataKey
+	value []byte
+}
+
+// BeginAttempt starts an attempt at writes with that many arguments; see Loads. The caller must hold the write lock continuously
+// until EndAttempt returns.
+func (s *Store) BeginAttempt(l *Loads, args int) {
+	l.begin(s.tier, args)
+	s.beginAttempt(l)
+}
+
+func (s *Store) beginAttempt(l *Loads) {
+	s.Begin()
+	s.loads, s.attempt = l, &attempt{
+		undo: s.undo, history: s.history, users: s.users, staged: s.staged.freeze(), incoming: s.mergeCopy,
+		evictedKeys: s.evictedKeys, commands: s.commands, start: s.startRevision,
+	}
+	if c := s.mergeCopy.store; c != nil {
+		c.beginAttempt(l)
+	}
+}
+
+// EndAttempt keeps the changes since BeginAttempt and returns true, unless the attempt has missed. It then undoes them all.
+func (s *Store) EndAttempt() (kept bool) {
+	a, l := s.attempt, s.loads
+	s.attempt, s.loads, l.parent = nil, nil, nil
+	a.edited.close()
+	s.blocks.endAttempt(a.blocks, !l.missed)
+	if c := a.incoming.store; c != nil && c.EndAttempt() {
+		c.Reclaim(math.MaxInt) // the copy has no other opportunity
+	}
+	if !l.missed {
+		s.Commit()
+		return true
+	}
+	s.history, s.startRevision = a.history, a.start
+	for s.undo != a.undo { // a command that has ended early leaves its log open
+		s.Rollback()
+	}
+	s.Rollback()
+	s.users, s.staged, s.mergeCopy, s.evictedKeys, s.commands = a.users, a.staged, a.incoming, a.evictedKeys, a.commands
+	for _, m := range slices.Backward(a.metadata) {
+		s.metadata.putCopy(m.ns, m.name, m.value)
+	}
+	if a.idempotency != nil {
+		s.idempotency = *a.idempotency
+		s.idempotency.reindex()
+	}
+	return false
+}
+
+// saveIdempotency is called before the idempotency records change. a may be nil.
+func (a *attempt) saveIdempotency(l *idempotencyLog) {
+	if a != nil && a.idempotency == nil {
+		a.idempotency = new(*l)
+		a.idempotency.chunks = slices.Clone(l.chunks)
+	}
+}
+
+// reindex rebuilds the index from the records.
+func (l *idempotencyLog) reindex() {
+	clear(l.index)
+	for i, c := range l.chunks {
+		for offset := c.head; offset < len(c.buf); {
+			r := idempotencyRecord(c.buf[offset:])
+			l.index[r.id()] = idempotencyPos{chunk: l.first + uint64(i), offset: uint64(offset)}
+			offset += r.size()
+		}
+	}
+}
+
+// isRestorable reports whether a rollback may bring back keys that Clear has removed from the index.
+func (s *Store) isRestorable() bool {
+	if s.attempt == nil {
+		return s.undo != nil
+	}
+	for l := s.undo; l != nil; l = l.outer {
+		if l.cleared != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// MayReadToExpire reports whether finding out if a key has expired at now may need a cold leaf, because that depends on the fields
+// of a large hash. The caller must hold the read lock.
+func (s *Store) MayReadToExpire(now int64) bool {
+	return s.nodes.cold > 0 && s.collections[Hash] > 0 && s.expiry.earliest < now
+}

@@ -1,0 +1,272 @@
+package store
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/tree"
+	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
+)
+
+// Collection is the value of a key of any type but string. A small collection is packed into the key's record, and a
+// large one is stored in trees. The record's value is, little endian:
+//
+//	+-------+--------+----------------------+--------+
+//	| flags | expiry | node, count, height  | packed |
+//	+-------+--------+----------------------+--------+
+//	    1       8       4     4      1, for each tree
+//
+// The two lowest bits of flags are the number of trees. The highest bit is set if expiry is present.
+type Collection struct {
+	// TypeFlags holds five bits whose meaning is defined by the value type.
+	TypeFlags uint8
+	// NextExpiry is the earliest expiry time of any element, in Unix milliseconds, or 0 if none expires.
+	NextExpiry int64
+	// Trees hold the elements: one tree for most kinds, and two for sorted sets. If there are no trees, Packed holds
+	// the elements. The first element of a stream is always in Packed.
+	Trees  [2]tree.Root
+	Packed tree.Elements
+
+	stored bool // the collection was read from a record
+}
+
+// IsLarge reports whether the elements are stored in trees.
+func (c *Collection) IsLarge() bool { return c.Trees[0].Node != 0 }
+
+// roots returns the roots of the trees in use.
+func (c *Collection) roots() []tree.Root {
+	n := 0
+	for n < len(c.Trees) && c.Trees[n].Node != 0 {
+		n++
+	}
+	return c.Trees[:n]
+}
+
+// HasTrees reports whether the value has data outside its record.
+func (i Item) HasTrees() bool { return i.Kind != String && !i.IsCold() && i.Value[0]&treesMask != 0 }
+
+func (r record) hasTrees() bool {
+	return !r.isCold() && Item{Kind: r.kind(), Value: r[r.keyStart()+r.keyLen():]}.HasTrees()
+}
+
+const (
+	treesMask         = 3
+	typeFlagsShift    = 2
+	expiryPresentFlag = 0x80
+	rootBytes         = 9
+)
+
+// Collection decodes the value of a non-string key. The result aliases the store's memory.
+func (i Item) Collection() (c Collection) {
+	c.Read(i)
+	return c
+}
+
+// Read decodes an item's value into c, which must be the zero Collection.
+func (c *Collection) Read(i Item) {
+	c.decode(i.Value)
+	c.stored = true
+}
+
+// NextExpiry returns Collection.NextExpiry without decoding the rest of the collection.
+func (i Item) NextExpiry() int64 {
+	if i.IsCold() || i.Value[0]&expiryPresentFlag == 0 {
+		return 0
+	}
+	return int64(binary.LittleEndian.Uint64(i.Value[1:]))
+}
+
+// decode parses a record's value, which must be well-formed.
+func (c *Collection) decode(b []byte) {
+	flags := b[0]
+	b = b[1:]
+	c.TypeFlags = flags &^ expiryPresentFlag >> typeFlagsShift
+	if flags&expiryPresentFlag != 0 {
+		c.NextExpiry, b = int64(binary.LittleEndian.Uint64(b)), b[8:]
+	}
+	for i := range int(flags & treesMask) {
+		c.Trees[i] = tree.Root{Node: binary.LittleEndian.Uint32(b), Count: binary.LittleEndian.Uint32(b[4:]), Height: b[8]}
+		b = b[rootBytes:]
+	}
+	c.Packed = b
+}
+
+// discardTrees queues the trees of a record for Reclaim.
+func (s *Store) discardTrees(r record) {
+	if s.partial != nil {
+		return // it is short-lived, and finding the nodes would load them
+	}
+	if r.isCold() {
+		return
+	}
+	c := r.item().Collection()
+	for _, root := range c.roots() {
+		s.garbageTrees = append(s.garbageTrees, garbageTree{root.Node, root.Height})
+	}
+}
+
+func (c *Collection) append(dst []byte) []byte {
+	flags := uint8(len(c.roots())) | c.TypeFlags<<typeFlagsShift
+	if c.NextExpiry != 0 {
+		flags |= expiryPresentFlag
+	}
+	dst = append(dst, flags)
+	if c.NextExpiry != 0 {
+		dst = binary.LittleEndian.AppendUint64(dst, uint64(c.NextExpiry))
+	}
+	for _, r := range c.roots() {
+		dst = binary.LittleEndian.AppendUint32(dst, r.Node)
+		dst = binary.LittleEndian.AppendUint32(dst, r.Count)
+		dst = append(dst, r.Height)
+	}
+	return append(dst, c.Packed...)
+}
+
+// checkCollection validates a collection value read from a snapshot.
+func checkCollection(kind Kind, b []byte) error {
+	switch {
+	case len(b) == 0:
+		return errors.New("collection has no header")
+	case !slices.Contains(layouts[kind].treeCounts, b[0]&treesMask):
+		return errors.New("collection has the wrong number of trees")
+	}
+	head := 1 + int(b[0]&treesMask)*rootBytes
+	if b[0]&expiryPresentFlag != 0 {
+		head += 8
+	}
+	if len(b) < head || !validElements(kind, 0, b[head:]) || kind == Stream && len(b) == head {
+		return errors.New("collection has malformed elements")
+	}
+	return nil
+}
+
+// nextExpiry returns the earliest expiry time of the key or any of its elements, or 0 if there is none.
+func (r record) nextExpiry() int64 {
+	at := r.expireAt()
+	if r.storedKind() != Hash {
+		return at // only hashes have elements that expire
+	}
+	value := r.item().Value
+	if value[0]&expiryPresentFlag == 0 {
+		return at
+	}
+	if due := int64(binary.LittleEndian.Uint64(value[1:])); at == 0 || due < at {
+		return due
+	}
+	return at
+}
+
+// Put stores a collection under key and gives the key a new version. expireAt is as for Set. The collection must be
+// non-empty, and either new or a modified version of the key's current one. Afterwards c.Packed aliases the store's
+// memory, except for sorted sets. The caller must hold the write lock.
+func (s *Store) Put(key []byte, kind Kind, c *Collection, expireAt int64) {
+	s.revision++
+	s.scratch = c.append(s.scratch[:0])
+	s.recordChange(ChangeSet, kind, key, nil, expireAt)
+	r := s.set(key, s.scratch, kind, expireAt, s.revision, c.stored)
+	if kind != SortedSet {
+		end := r.keyStart() + r.keyLen() + r.valueLen()
+		c.Packed = tree.Elements(r[end-len(c.Packed) : end : end])
+	}
+	if cap(s.scratch) > maxScratchBytes {
+		s.scratch = nil
+	}
+	c.stored = true
+}
+
+// editBufferBytes is the size of the buffers used to edit packed elements.
+const editBufferBytes = 2 << 10
+
+// GetBuffer returns a pooled buffer for editing packed elements. The caller must hold the write lock.
+func (s *Store) GetBuffer() []byte {
+	if n := len(s.buffers); n > 0 {
+		buf := s.buffers[n-1]
+		s.buffers = s.buffers[:n-1]
+		return buf
+	}
+	return make([]byte, 0, editBufferBytes)
+}
+
+// PutBuffer returns a buffer from GetBuffer to the pool, unless it has grown. The caller must not use it afterwards.
+func (s *Store) PutBuffer(buf []byte) {
+	if cap(buf) == editBufferBytes {
+		s.buffers = append(s.buffers, buf[:0])
+	}
+}
+
+// maxScratchBytes is the largest scratch buffer that is kept between calls to Put.
+const maxScratchBytes = 64 << 10
+
+// SetExpiry changes the expiry time of an existing key and gives the key a new version. The caller must hold the write
+// lock.
+func (s *Store) SetExpiry(key []byte, expireAt int64) {
+	_, _, r := s.find(key, wyhash.Sum64(key, s.seed))
+	it := r.item()
+	s.revision++
+	if !it.IsCold() {
+		s.recordItemChange(key, it, expireAt)
+		s.keepingValue(key, key, it, func() { s.set(key, it.Value, it.Kind, expireAt, s.revision, true) })
+		return
+	}
+	if s.announceChange(ChangeSet, key); s.history != nil {
+		s.history.add(ChangeSet|valueOmitted, it.Kind, s.revision, key, nil, expireAt)
+	}
+	s.set(key, r.storedValue(), r.storedKind(), expireAt, s.revision, true)
+}
+
+// DeleteEmpty is Delete for a collection that has lost its last element, and whose trees are therefore already freed.
+func (s *Store) DeleteEmpty(key []byte) { s.deleteKey(key, ChangeDelete, true) }
+
+// Rename moves a value to another key. from must exist and differ from to. The caller must hold the write lock.
+func (s *Store) Rename(from, to []byte) {
+	it, _ := s.Get(from)
+	s.revision++
+	s.recordItemChange(to, it, it.ExpireAt)
+	s.set(to, it.Value, it.Kind, it.ExpireAt, s.revision, false)
+	s.keepingValue(from, to, it, func() { s.deleteKey(from, ChangeDelete, true) })
+}
+
+// Copy copies the value of from, which must exist, to another key. The caller must hold the write lock.
+func (s *Store) Copy(from, to []byte) {
+	it, _ := s.Get(from)
+	if it.Kind == String {
+		s.Set(to, it.Value, it.ExpireAt)
+		return
+	}
+	c := it.Collection()
+	c.stored, c.Packed = false, slices.Clone(c.Packed)
+	for i, root := range c.roots() {
+		if s.partial != nil && s.partial.copiesLazily {
+			c.Trees[i].Node = s.copyLazily(root.Node, root.Height)
+			continue
+		}
+		if s.tier != nil {
+			c.Trees[i].Node = s.copyTiered(root.Node, root.Height)
+			continue
+		}
+		source := s.Tree(from, it.Kind, i, root)
+		c.Trees[i] = source.Copy()
+	}
+	s.Put(to, it.Kind, &c, it.ExpireAt)
+}
+
+// recordItemChange records that key is set to an existing item's value.
+func (s *Store) recordItemChange(key []byte, it Item, expireAt int64) {
+	value := it.Value
+	if it.Kind != String {
+		value = nil
+	}
+	s.recordChange(ChangeSet, it.Kind, key, value, expireAt)
+}
+
+// Tree returns a handle for tree n of the collection of the given kind at key.
+func (s *Store) Tree(key []byte, kind Kind, n int, root tree.Root) tree.Tree {
+	t := tree.Tree{Root: root, Nodes: (*treeNodes)(s), Order: s.order(kind, n)}
+	if s.partial != nil {
+		t.Nodes, t.Order.Seed = (*partialNodes)(s), s.partial.seeds[string(key)]
+	} else if s.tier != nil {
+		t.Nodes = (*tieredNodes)(s)
+	}
+	return t
+}

@@ -1,0 +1,54 @@
+package store
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
+)
+
+// Export encodes the values of the given keys as a small snapshot, for Distribute or Import. Absent keys are skipped,
+// and keys must not contain duplicates. The caller must hold the read lock.
+func (s *Store) Export(keys [][]byte) []byte {
+	var records []record
+	for _, key := range keys {
+		if _, _, r := s.find(key, wyhash.Sum64(key, s.seed)); r != nil {
+			s.resolveAll(r)
+			records = append(records, r)
+		}
+	}
+	p := &Snapshot{nodes: s.nodes.bodies, seed: s.seed, revision: s.revision, count: len(records)}
+	if s.tier != nil {
+		p.cold = (*tieredNodes)(s)
+	}
+	var out bytes.Buffer // writes to it cannot fail
+	sum := &checksumWriter{w: &out}
+	b := bufio.NewWriter(sum)
+	b.Write(p.head(snapshotFormat, nil))
+	buf := make([]byte, 0, 4<<10)
+	for _, r := range records {
+		p.writeRecord(b, r, buf)
+	}
+	b.Write(make([]byte, 8)) // no idempotency records
+	b.Write(p.users.encode())
+	b.Write(make([]byte, 8)) // no metadata
+	_ = b.Flush()
+	return binary.LittleEndian.AppendUint32(out.Bytes(), sum.crc)
+}
+
+// Import sets the keys encoded by Export to their exported values, each with a new version. It fails only on corrupt
+// input, in which case some keys may already have been set. The caller must hold the write lock.
+func (s *Store) Import(exported []byte) error {
+	in, err := openSnapshot(bytes.NewReader(exported))
+	if err != nil {
+		return fmt.Errorf("read exported values: %w", err)
+	}
+	return in.eachItem(func(it *storedItem) error {
+		s.revision++
+		it.Version = s.revision
+		s.recordItemChange(it.key, it.Item, it.ExpireAt)
+		return s.putItem(in, it, 0)
+	})
+}

@@ -1,0 +1,162 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"math"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/storage/tree"
+)
+
+// A merge undoes a split. The parent first builds a copy of the child in a separate store (incoming.go). It then takes over that
+// store's chunks and tree nodes, so only the index entries are inserted one by one.
+
+// Frozen is the split count of a store whose content is moving to its parent. No router has it, so every call for the
+// store's keys is rejected.
+const Frozen = -1
+
+// Absorb adds the keys of the frozen copy of a child with their versions, its idempotency records and its commit records, and
+// extends the store's slots by the child's. The revision jumps past the child's, so that the versions of every key keep increasing.
+// The caller must hold the write lock.
+func (s *Store) Absorb() error {
+	status, child := s.mergeCopy.status, s.mergeCopy.store
+	if !status.Frozen || status.Slots().First != s.splitLeftovers.own.End {
+		return errors.New("there is no complete copy of the adjacent partition")
+	}
+	s.mergeCopy = mergeCopy{}
+	for s.Prune(math.MaxInt) { // the stale copies of the child's keys would become visible again
+	}
+	s.SetSlots(ring.Range{First: s.splitLeftovers.own.First, End: status.Slots().End}, s.splits-1)
+	s.adoptCounts(child)
+	s.adoptKeys(child)
+	for i, version := range child.tombstones {
+		s.tombstones[i] = max(s.tombstones[i], version)
+	}
+	s.idempotency = mergeIdempotency(&s.idempotency, &child.idempotency)
+	for id, record := range child.metadata.namespaces[CommitRecords] {
+		s.metadata.put(CommitRecords, id, record)
+	}
+	marker := s.revision + 1
+	s.revision = max(marker, child.revision+1)
+	if s.history != nil {
+		s.history.addMerge(marker, Absorbed{status.Child, status.Slots(), child.revision, s.revision, child.history})
+	}
+	return nil
+}
+
+func (s *Store) adoptCounts(child *Store) {
+	s.expiry.addAll(&child.expiry.expirySum)
+	for kind, count := range child.collections {
+		s.collections[kind] += count
+	}
+	for number := range child.databases {
+		d := &child.databases[number]
+		s.databases[number].Keys += d.Keys
+		s.databases[number].addAll(&d.expirySum)
+	}
+	for n, page := range child.slots {
+		for i := 0; page != nil && i < slotsInPage; i++ {
+			s.slots.add(uint16(n*slotsInPage+i), int(page[i]))
+		}
+	}
+}
+
+// adoptKeys moves the records and trees of child, which must not be used afterwards.
+func (s *Store) adoptKeys(child *Store) {
+	isShared, epoch := child.index.snapshots > 0, s.index.epoch
+	if isShared { // with snapshots of this store, which include the copy
+		epoch = 0
+	}
+	numbers := s.arena.adopt(&child.arena, epoch)
+	ours, theirs := s.evictor.codec(), child.evictor.codec()
+	var withTrees [][]byte
+	for n := range child.index.segments {
+		from := &child.index.segments[n]
+		for i, e := range from.slots {
+			if e == 0 {
+				continue
+			}
+			l, u := e.location(), from.uses.get(i)
+			by := theirs.schemeIn(child, e, u)
+			level := theirs.level(u, by)
+			if by == byFrequency && u&onProbation != 0 { // this store's queue does not have the key
+				level = max(level, 1)
+			}
+			u = ours.useAt(level, ours.schemeIn(child, e, 0))
+			seg := s.index.insert(makeEntry(e.tag(), makeLocation(numbers[l.chunk()], l.offset()), e.expires()), u)
+			s.adjustSweepAfterMove(seg)
+			if e.expires() {
+				s.lowerExpiryBounds(seg, from.earliest)
+			}
+			if !child.arena.chunks[l.chunk()].isWithin(child.splitLeftovers.own) { // see anySlot
+				if r := child.arena.record(l); r.hasTrees() {
+					withTrees = append(withTrees, bytes.Clone(r.key()))
+				}
+			}
+		}
+	}
+	for _, key := range withTrees {
+		it, _ := s.Head(key)
+		c := it.Collection()
+		for i, root := range c.roots() {
+			c.Trees[i].Node = s.adoptNode(child, root.Node, root.Height, isShared)
+		}
+		s.set(key, c.append(nil), it.Kind, it.ExpireAt, it.Version, true)
+	}
+	s.compact.notBefore = 0
+}
+
+// adopt takes over the chunks of another arena, and returns their new numbers.
+func (a *arena) adopt(other *arena, epoch uint32) (numbers []uint32) {
+	numbers = make([]uint32, len(other.chunks))
+	a.coldKeys, a.stubBytes, a.coldBytes = a.coldKeys+other.coldKeys, a.stubBytes+other.stubBytes, a.coldBytes+other.coldBytes
+	for n, c := range other.chunks {
+		if c.live == 0 {
+			continue
+		}
+		numbers[n], c.epoch = a.vacantNumber(), epoch
+		a.chunks[numbers[n]] = c
+		a.allocated, a.used, a.live = a.allocated+int64(cap(c.data)), a.used+int64(len(c.data)), a.live+c.liveBytes()
+	}
+	return numbers
+}
+
+// adoptNode takes over a subtree of child, and returns its new ID.
+func (s *Store) adoptNode(child *Store, id uint32, height uint8, isShared bool) uint32 {
+	body := (*treeNodes)(child).Node(id)
+	if isShared && !isLeafStub(body) {
+		s.pinned += int64(cap(body))
+		body = append(make([]byte, 0, cap(body)), body...)
+	}
+	if height > 0 {
+		children := tree.Children(body)
+		tree.ReplaceChildren(body, func(i int, _ uint32) uint32 { return s.adoptNode(child, children[i], height-1, isShared) })
+	}
+	return (*treeNodes)(s).New(body, height > 0)
+}
+
+// mergeIdempotency returns the records of two logs that expire last, in order of expiry. Records from before the split
+// are in both logs.
+func mergeIdempotency(logs ...*idempotencyLog) (merged idempotencyLog) {
+	var all []idempotencyRecord
+	for _, m := range logs {
+		for _, c := range m.chunks {
+			for rest := idempotencyRecord(c.buf[c.head:]); len(rest) > 0; rest = rest[rest.size():] {
+				all = append(all, rest[:rest.size()])
+			}
+		}
+	}
+	slices.SortFunc(all, func(a, b idempotencyRecord) int {
+		return cmp.Or(cmp.Compare(a.expireAt(), b.expireAt()), bytes.Compare(a, b))
+	})
+	for _, a := range slices.CompactFunc(all, func(a, b idempotencyRecord) bool { return bytes.Equal(a, b) }) {
+		for merged.count > 0 && merged.size+idempotencyOverhead+len(a.reply()) > IdempotencyBytes {
+			merged.evictOldest()
+		}
+		merged.add(a.id(), a.fingerprint(), a.reply(), a.expireAt())
+	}
+	return merged
+}

@@ -1,0 +1,187 @@
+package store
+
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/tree"
+)
+
+// A partial store holds copies of keys that other stores own. Of a large collection it holds only the tree nodes that commands have
+// visited. Every other node is a stub, which is loaded on first use, so commands run unchanged and cost what they read.
+
+// NodeRef identifies a tree node by its position. Node IDs would not do, because they differ between replicas.
+type NodeRef struct {
+	Tree   int   // which of the collection's trees
+	Height uint8 // 0 for a leaf
+	// Rank is the rank of the first element under the node, and Count the number of elements under it.
+	Rank, Count uint32
+}
+
+// NodeLoader returns the bodies of a key's nodes, as NodeAt returns them in the store that owns the key. It may return only some
+// of the first, but at least one. If it cannot, it must not return, and the partial store must be discarded.
+type NodeLoader func(key []byte, refs []NodeRef) [][]byte
+
+const (
+	// PartialRevision is the initial revision of a partial store. It exceeds the version of every adopted key.
+	PartialRevision = 1 << 58
+	// partialSeed differs from the seeds of partitions, so that Import does not rely on the order of exported elements.
+	partialSeed = 0x7061727469616c
+	// readAheadAfter is the number of leaves of a collection that are loaded one at a time. After that, a command is probably
+	// scanning it, and each miss also loads the leaf's siblings.
+	readAheadAfter = 4
+)
+
+type partial struct {
+	load    NodeLoader
+	seeds   map[string]uint64 // of the stores that own the keys
+	stubs   map[uint32]stub   // by node ID; an entry counts only while the node's body is stubBody
+	adopted int64             // the part of Store.Bytes that was copied, not written
+
+	copiesLazily bool // see CopyLazily
+}
+
+type stub struct {
+	ref      NodeRef
+	origin   *origin
+	siblings []uint32
+}
+
+// origin is the collection that stubs belong to.
+type origin struct {
+	key    []byte
+	leaves int // loaded so far
+}
+
+// stubBody is the body of every stub, and is recognized by its address.
+var stubBody = []byte{0}
+
+// NewPartial returns an empty partial store.
+func NewPartial(load NodeLoader) *Store {
+	s := New(partialSeed)
+	s.partial = &partial{load: load, seeds: map[string]uint64{}, stubs: map[uint32]stub{}}
+	s.StartAtRevision(PartialRevision)
+	return s
+}
+
+// Seed returns the seed of the store's hash function.
+func (s *Store) Seed() uint64 { return s.seed }
+
+// Adopt adds a key to a partial store, as Get returned it in a store with the given seed. The item need not exist. Adopting a
+// key is not a change, and Rollback does not undo it.
+func (s *Store) Adopt(key []byte, it Item, seed uint64) {
+	s.partial.seeds[string(key)] = seed
+	if !it.Exists() {
+		return
+	}
+	defer s.beginAdopting()()
+	if it.HasTrees() {
+		c, from := it.Collection(), &origin{key: slices.Clone(key)}
+		for i, root := range c.roots() {
+			c.Trees[i].Node = s.newStub(stub{ref: NodeRef{Tree: i, Height: root.Height, Count: root.Count}, origin: from})
+		}
+		it.Value = c.append(nil)
+	}
+	s.set(key, it.Value, it.Kind, it.ExpireAt, it.Version, false)
+}
+
+// beginAdopting suspends the undo log and the count of Written until end is called.
+func (s *Store) beginAdopting() (end func()) {
+	undo, before := s.undo, s.Bytes()
+	s.undo = nil
+	return func() {
+		s.undo = undo
+		s.partial.adopted += s.Bytes() - before
+	}
+}
+
+// Written returns the number of bytes by which writes have grown a partial store. It is negative if they shrank it.
+func (s *Store) Written() int64 { return s.Bytes() - s.partial.adopted }
+
+// NodeAt returns the body of a collection's node. It returns false if the tree has no such node, which can
+// happen if the reference came from another replica.
+func (s *Store) NodeAt(it Item, ref NodeRef) ([]byte, bool) {
+	if !it.Exists() || !it.HasTrees() {
+		return nil, false
+	}
+	c := it.Collection()
+	if ref.Tree < 0 || ref.Tree >= len(c.roots()) {
+		return nil, false
+	}
+	t := tree.Tree{Root: c.Trees[ref.Tree], Nodes: s.ownNodes()}
+	return t.NodeAt(ref.Height, ref.Rank, ref.Count)
+}
+
+func (s *Store) newStub(x stub) uint32 {
+	id := (*treeNodes)(s).New(stubBody, x.ref.Height > 0)
+	s.partial.stubs[id] = x
+	return id
+}
+
+func (s *Store) isStub(id uint32) bool {
+	body := (*treeNodes)(s).Node(id)
+	return len(body) == 1 && &body[0] == &stubBody[0]
+}
+
+// resolve replaces a stub with the node that it stands for. It does nothing for any other node.
+func (s *Store) resolve(id uint32) {
+	if !s.isStub(id) {
+		return
+	}
+	p := s.partial
+	x := p.stubs[id]
+	ids, refs := []uint32{id}, []NodeRef{x.ref}
+	if x.ref.Height == 0 {
+		if x.origin.leaves++; x.origin.leaves > readAheadAfter {
+			for _, other := range x.siblings {
+				if other != id && s.isStub(other) && p.stubs[other].origin == x.origin {
+					ids, refs = append(ids, other), append(refs, p.stubs[other].ref)
+				}
+			}
+		}
+	}
+	bodies := p.load(x.origin.key, refs)
+	defer s.beginAdopting()()
+	for i, body := range bodies {
+		(*treeNodes)(s).Put(ids[i], s.withStubs(slices.Clone(body), refs[i], x.origin))
+	}
+}
+
+// withStubs replaces the children of a loaded node with stubs.
+func (s *Store) withStubs(body []byte, ref NodeRef, from *origin) []byte {
+	if ref.Height == 0 {
+		return body
+	}
+	siblings, rank := tree.Children(body), ref.Rank
+	tree.ReplaceChildren(body, func(i int, count uint32) uint32 {
+		child := NodeRef{Tree: ref.Tree, Height: ref.Height - 1, Rank: rank, Count: count}
+		siblings[i], rank = s.newStub(stub{ref: child, origin: from, siblings: siblings}), rank+count
+		return siblings[i]
+	})
+	return body
+}
+
+// resolveAll loads all nodes of a value.
+func (s *Store) resolveAll(r record) {
+	if s.partial != nil && r.hasTrees() {
+		s.ExactSizeOf(r.key(), r.item())
+	}
+}
+
+// partialNodes adapts a partial Store to the tree.Nodes interface.
+type partialNodes Store
+
+func (n *partialNodes) Node(id uint32) []byte {
+	(*Store)(n).resolve(id)
+	return (*treeNodes)(n).Node(id)
+}
+
+func (n *partialNodes) Edit(id uint32) []byte {
+	(*Store)(n).resolve(id)
+	return (*treeNodes)(n).Edit(id)
+}
+
+func (n *partialNodes) Put(id uint32, body []byte) { (*treeNodes)(n).Put(id, body) }
+func (n *partialNodes) New(body []byte, isInner bool) uint32 {
+	return (*treeNodes)(n).New(body, isInner)
+}
+func (n *partialNodes) Free(id uint32) { (*treeNodes)(n).Free(id) }

@@ -1,0 +1,452 @@
+package store
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"math"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
+	"github.com/ringkv/ringkv/internal/kv/storage/tree"
+	"github.com/ringkv/ringkv/internal/kv/storage/valuefile"
+)
+
+// ErrCorrupt is wrapped by the error of Restore if the input is not a snapshot or is damaged.
+var ErrCorrupt = errors.New("corrupt snapshot")
+
+// ErrNewerFormat is wrapped by the error of Restore if the snapshot is not damaged but was written by a newer version.
+var ErrNewerFormat = errors.New("use the kvnode version that wrote it, or a newer one")
+
+// Restore replaces the content, seed and revision with those of a snapshot, which must be the reader's entire content.
+// All input is validated, and no length is trusted before its bytes have been read. On failure the store is unchanged.
+//
+// The new content is built separately, so both are in memory for a while. The caller must hold the write lock.
+func (s *Store) Restore(r io.Reader) error {
+	fresh, err := load(r, s.tier, s.spool)
+	if err != nil {
+		return fmt.Errorf("restore snapshot: %w", err)
+	}
+	if s.index.snapshots > 0 {
+		s.pinned += s.arena.allocated + s.nodes.allocated
+	}
+	epoch, shared := s.index.epoch, s.index.snapshots
+	s.index, s.arena, s.compact, s.expiry = fresh.index, fresh.arena, fresh.compact, fresh.expiry
+	s.index.epoch, s.index.snapshots = epoch, shared
+	// No open snapshot references the new content.
+	for n := range s.index.segments {
+		s.index.segments[n].epoch = epoch
+	}
+	for n := range s.arena.chunks {
+		s.arena.chunks[n].epoch = epoch
+	}
+	s.nodes, s.garbageTrees, s.collections, s.databases = fresh.nodes, nil, fresh.collections, fresh.databases
+	for _, p := range s.nodes.pages {
+		p.epoch = epoch
+		for i := range p.epochs {
+			p.epochs[i] = epoch
+		}
+	}
+	if s.history != nil {
+		s.KeepHistory(s.history.limit)
+	}
+	s.slots, s.splitLeftovers = fresh.slots, splitLeftovers{own: s.splitLeftovers.own}
+	s.seed, s.revision, s.tombstones = fresh.seed, fresh.revision, fresh.tombstones
+	s.idempotency, s.users, s.metadata, s.staged = fresh.idempotency, fresh.users, fresh.metadata, fresh.staged
+	s.blocks.close()
+	s.mergeCopy, s.blocks = fresh.mergeCopy, fresh.blocks
+	s.expiredKeys, s.evictedKeys, s.evictor, s.startRevision = 0, fresh.evictedKeys, nil, fresh.revision
+	return nil
+}
+
+// load builds a store from a snapshot. t and blocks may be nil.
+func load(src io.Reader, t *tier, blocks *spool.Spool) (_ *Store, err error) {
+	defer CatchFailure(&err)
+	in, err := openAnySnapshot(src, t != nil)
+	if err != nil {
+		return nil, err
+	}
+	in.tier, in.spool = t, blocks
+	return in.load()
+}
+
+func (in *snapshotReader) load() (*Store, error) {
+	fresh := New(in.seed)
+	fresh.revision, fresh.spool = in.revision, in.spool
+	fresh.setTier(in.tier)
+	if err := fresh.loadTombstones(in); err != nil {
+		return nil, err
+	}
+	if err := in.eachItem(func(it *storedItem) error { return fresh.add(in, it, 0) }); err != nil {
+		return nil, err
+	}
+	if err := in.loadRest(fresh); err != nil {
+		fresh.blocks.close()
+		return nil, err
+	}
+	return fresh, nil
+}
+
+// loadRest loads the sections after the keys, to the end of the snapshot.
+func (in *snapshotReader) loadRest(fresh *Store) error {
+	if in.format > formatWithoutIdempotency {
+		if err := fresh.idempotency.load(in.checksumReader); err != nil {
+			return err
+		}
+	}
+	if in.format > formatWithoutUsers {
+		if err := fresh.users.load(in.checksumReader); err != nil {
+			return err
+		}
+	}
+	if in.format > formatWithoutMetadata {
+		if err := fresh.metadata.load(in.checksumReader, fresh.PutBlock); err != nil {
+			return err
+		}
+	}
+	if in.format >= formatWithStaged {
+		err := in.eachStagedBlock(func(key []byte, part StagedPart, block []byte) error {
+			fresh.Relieve(len(block))
+			return fresh.Stage(key, part, block)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if in.format >= formatWithCopy {
+		if err := fresh.mergeCopy.load(in); err != nil {
+			return err
+		}
+	}
+	return in.end()
+}
+
+// snapshotReader reads a snapshot whose header has been parsed.
+type snapshotReader struct {
+	*checksumReader
+	format, tombstoneCount uint32
+	seed, revision, count  uint64
+	tier                   *tier        // for the store that load builds; may be nil
+	spool                  *spool.Spool // likewise
+	isNested               bool         // it is the copy of a child in another snapshot
+}
+
+// openSnapshot opens a snapshot that contains all its values.
+func openSnapshot(src io.Reader) (*snapshotReader, error) { return openAnySnapshot(src, false) }
+
+func openAnySnapshot(src io.Reader, allowsStubs bool) (*snapshotReader, error) {
+	in := &snapshotReader{checksumReader: &checksumReader{r: bufio.NewReaderSize(src, snapshotBuffered)}}
+	head, err := in.next(snapshotHeader)
+	if err != nil {
+		return nil, err
+	}
+	if string(head[:8]) != snapshotMagic {
+		return nil, fmt.Errorf("missing %s signature: %w", snapshotMagic, ErrCorrupt)
+	}
+	in.format, in.tombstoneCount = binary.LittleEndian.Uint32(head[8:]), binary.LittleEndian.Uint32(head[12:])
+	in.seed, in.revision = binary.LittleEndian.Uint64(head[16:]), binary.LittleEndian.Uint64(head[24:])
+	in.count = binary.LittleEndian.Uint64(head[32:])
+	switch {
+	case in.format < 1:
+		return nil, fmt.Errorf("invalid format %d: %w", in.format, ErrCorrupt)
+	case in.format > latestFormat:
+		return nil, fmt.Errorf("format %d, but this version supports up to %d: %w", in.format, latestFormat, ErrNewerFormat)
+	case in.format == formatWithStubs && !allowsStubs:
+		return nil, fmt.Errorf("it refers to value files, which are missing: %w", ErrCorrupt)
+	case in.revision > versionMask:
+		return nil, fmt.Errorf("revision %d: %w", in.revision, ErrCorrupt)
+	}
+	return in, nil
+}
+
+// readRest reads the sections after the keys, to the end of the snapshot.
+func (in *snapshotReader) readRest(b *Extras) (err error) {
+	b.Revision = in.revision
+	if in.format > formatWithoutIdempotency {
+		err = new(idempotencyLog).load(in.checksumReader)
+	}
+	if err == nil && in.format > formatWithoutUsers {
+		err = b.users.load(in.checksumReader)
+	}
+	if err == nil && in.format > formatWithoutMetadata {
+		err = b.metadata.load(in.checksumReader, func(string, []byte) {})
+	}
+	if err == nil && in.format >= formatWithStaged {
+		err = in.eachStagedBlock(func([]byte, StagedPart, []byte) error { return nil }) // their transactions have not committed
+	}
+	if err == nil && in.format >= formatWithCopy {
+		err = in.skipIncoming()
+	}
+	if err == nil {
+		err = in.end()
+	}
+	return err
+}
+
+// end verifies the checksum and that nothing follows it.
+func (in *snapshotReader) end() error {
+	want := in.crc
+	tail, err := in.next(4)
+	if err != nil {
+		return err
+	}
+	if got := binary.LittleEndian.Uint32(tail); got != want {
+		return fmt.Errorf("stored checksum %08x does not match computed checksum %08x: %w", got, want, ErrCorrupt)
+	}
+	if _, err := in.r.ReadByte(); err != io.EOF {
+		return fmt.Errorf("unexpected data after the end, at byte %d: %w", in.n, ErrCorrupt)
+	}
+	return nil
+}
+
+func (s *Store) loadTombstones(in *snapshotReader) error {
+	if in.tombstoneCount == 0 {
+		return nil
+	}
+	if in.tombstoneCount != tombstoneBuckets {
+		return fmt.Errorf("%d buckets of deleted keys, expected %d: %w", in.tombstoneCount, tombstoneBuckets, ErrCorrupt)
+	}
+	b, err := in.next(8 * tombstoneBuckets)
+	if err != nil {
+		return err
+	}
+	for i := range s.tombstones {
+		version := binary.LittleEndian.Uint64(b[8*i:])
+		if version > s.revision {
+			return fmt.Errorf("a deleted key has version %d in revision %d: %w", version, s.revision, ErrCorrupt)
+		}
+		s.tombstones[i] = version
+	}
+	return nil
+}
+
+// storedItem is a key read from a snapshot. Its key and value are valid until the next read.
+type storedItem struct {
+	Item
+	key []byte
+}
+
+// eachItem calls f for every key. f must read the tree elements that follow the key (see Snapshot).
+func (in *snapshotReader) eachItem(f func(*storedItem) error) error {
+	var it storedItem
+	for n := uint64(0); n < in.count; n++ {
+		err := in.item(&it)
+		if err == nil {
+			err = f(&it)
+		}
+		if err != nil {
+			return fmt.Errorf("key %d of %d, at byte %d: %w", n+1, in.count, in.n, err)
+		}
+	}
+	return nil
+}
+
+func (in *snapshotReader) item(it *storedItem) error {
+	h, err := in.next(snapshotRecord)
+	if err != nil {
+		return err
+	}
+	keyLen, valueLen := binary.LittleEndian.Uint32(h), binary.LittleEndian.Uint32(h[4:])
+	version, expireAt := binary.LittleEndian.Uint64(h[8:]), binary.LittleEndian.Uint64(h[16:])
+	kind := String
+	if in.format > formatStringsOnly {
+		kind, version = Kind(version>>kindShift), version&versionMask
+	}
+	isStub := in.format == formatWithStubs && kind&coldKind != 0 && valueLen == valuefile.RefBytes
+	if isStub {
+		kind &^= coldKind
+	}
+	switch {
+	case kind >= NumKinds || uint32(in.format) < layouts[kind].snapshotFormat:
+		return fmt.Errorf("type %d: %w", kind, ErrCorrupt)
+	case keyLen > maxKeyBytes:
+		return fmt.Errorf("key length %d: %w", keyLen, ErrCorrupt)
+	case version == 0 || version > in.revision:
+		return fmt.Errorf("version %d in revision %d: %w", version, in.revision, ErrCorrupt)
+	case expireAt > math.MaxInt64:
+		return fmt.Errorf("expiry time %d: %w", expireAt, ErrCorrupt)
+	}
+	kv, err := in.next(int(keyLen) + int(valueLen))
+	if err != nil {
+		return err
+	}
+	it.key, it.Item = kv[:keyLen], Item{Kind: kind, Value: kv[keyLen:], ExpireAt: int64(expireAt), Version: version}
+	if isStub {
+		it.Kind |= coldKind
+	}
+	if kind == String || isStub {
+		return nil
+	}
+	if err := checkCollection(kind, it.Value); err != nil {
+		return fmt.Errorf("%w: %w", err, ErrCorrupt)
+	}
+	return nil
+}
+
+// add inserts a new key from a snapshot, adding shift to the expiry times of the key and its elements.
+func (s *Store) add(in *snapshotReader, it *storedItem, shift int64) error {
+	if _, exists := s.Head(it.key); exists {
+		return fmt.Errorf("duplicate key: %w", ErrCorrupt)
+	}
+	return s.putItem(in, it, shift)
+}
+
+// putItem is like add, but overwrites the key if it exists.
+func (s *Store) putItem(in *snapshotReader, it *storedItem, shift int64) error {
+	expireAt := shifted(it.ExpireAt, shift)
+	s.Relieve(snapshotRecord + len(it.key) + len(it.Value))
+	if it.Kind&coldKind != 0 {
+		s.set(it.key, it.Value, it.Kind, expireAt, it.Version, false)
+		return s.nameStored(it.Value)
+	}
+	if it.Kind == Hash && shift != 0 {
+		shiftHash(it.Value, shift)
+	}
+	if !it.HasTrees() {
+		s.set(it.key, it.Value, it.Kind, expireAt, it.Version, false)
+		return nil
+	}
+	key := bytes.Clone(it.key)
+	c := Item{Value: bytes.Clone(it.Value)}.Collection()
+	for i, root := range c.roots() {
+		t := s.Tree(key, it.Kind, i, tree.Root{})
+		var err error
+		if in.format == formatWithStubs {
+			err = s.loadLeaves(in, &t, it.Kind, i)
+		} else {
+			err = s.fillTree(in, &t, it.Kind, i, shift)
+		}
+		if err != nil {
+			return err
+		}
+		if t.Count != root.Count {
+			return fmt.Errorf("collection has %d elements, expected %d: %w", t.Count, root.Count, ErrCorrupt)
+		}
+		c.Trees[i] = t.Root
+	}
+	s.set(key, c.append(nil), it.Kind, expireAt, it.Version, false)
+	return nil
+}
+
+// eachBlock calls f for each block of a tree's elements.
+func (in *snapshotReader) eachBlock(f func(tree.Elements) error) error {
+	for {
+		head, err := in.next(4)
+		if err != nil {
+			return err
+		}
+		length := binary.LittleEndian.Uint32(head)
+		if length == 0 {
+			return nil
+		}
+		b, err := in.next(int(length))
+		if err != nil {
+			return err
+		}
+		if err := f(b); err != nil {
+			return err
+		}
+	}
+}
+
+// fillTree reads the elements of tree n of a collection into t.
+func (s *Store) fillTree(in *snapshotReader, t *tree.Tree, kind Kind, n int, shift int64) error {
+	// Most trees are ordered by hash, so a different seed changes their order.
+	inOrder := shift == 0 && (t.Order.By != tree.ByHash || t.Order.Seed == in.seed)
+	var before, key []byte
+	return in.eachBlock(func(b tree.Elements) error {
+		if !validElements(kind, n, b) {
+			return fmt.Errorf("malformed elements: %w", ErrCorrupt)
+		}
+		shiftFields(kind, n, b, shift)
+		s.Relieve(len(b))
+		for offset := 0; offset < len(b); {
+			var element []byte
+			element, offset = b.At(offset)
+			if kind == List {
+				t.Append(element)
+				continue
+			}
+			key = t.Order.AppendKey(key[:0], element)
+			switch {
+			case !inOrder:
+				p, exists := t.Seek(key)
+				if exists {
+					return fmt.Errorf("duplicate element: %w", ErrCorrupt)
+				}
+				t.Insert(&p, element)
+				s.Relieve(1 << 10) // it may have read a cold leaf
+			case t.Count > 0 && bytes.Compare(before, key) >= 0:
+				return fmt.Errorf("elements are out of order: %w", ErrCorrupt)
+			default:
+				t.Append(element)
+			}
+			before, key = key, before
+		}
+		return nil
+	})
+}
+
+// load reads the idempotency section of a snapshot.
+func (l *idempotencyLog) load(in *checksumReader) error {
+	head, err := in.next(8)
+	if err != nil {
+		return err
+	}
+	count := binary.LittleEndian.Uint64(head)
+	for n := uint64(0); n < count; n++ {
+		h, err := in.next(idempotencyHeader)
+		if err != nil {
+			return fmt.Errorf("idempotency record %d of %d: %w", n+1, count, err)
+		}
+		a := idempotencyRecord(h)
+		id, fingerprint, expireAt, size := a.id(), a.fingerprint(), a.expireAt(), a.size()-idempotencyHeader
+		switch {
+		case expireAt < 0:
+			return fmt.Errorf("idempotency record %d of %d has invalid expiry time %d: %w", n+1, count, expireAt, ErrCorrupt)
+		case size > MaxReplyBytes || l.size+idempotencyOverhead+size > IdempotencyBytes:
+			return fmt.Errorf("idempotency record %d of %d is too long: %w", n+1, count, ErrCorrupt)
+		}
+		reply, err := in.next(size)
+		if err != nil {
+			return fmt.Errorf("idempotency record %d of %d: %w", n+1, count, err)
+		}
+		l.add(id, fingerprint, reply, expireAt)
+	}
+	return nil
+}
+
+// checksumReader computes the CRC of the bytes read.
+type checksumReader struct {
+	r   *bufio.Reader
+	n   int64
+	crc uint32
+	buf []byte
+}
+
+// next returns the next n bytes, valid until the next call. The buffer grows only
+// as bytes arrive, so a damaged length costs no memory.
+func (r *checksumReader) next(n int) ([]byte, error) {
+	r.buf = r.buf[:0]
+	for len(r.buf) < n {
+		from := len(r.buf)
+		want := min(n, max(cap(r.buf), 2*from, snapshotBuffered))
+		if want > cap(r.buf) {
+			r.buf = append(make([]byte, 0, want), r.buf...)
+		}
+		r.buf = r.buf[:want]
+		read, err := io.ReadFull(r.r, r.buf[from:])
+		r.n += int64(read)
+		if err == io.EOF || err == io.ErrUnexpectedEOF {
+			return nil, fmt.Errorf("truncated at byte %d: %w", r.n, ErrCorrupt)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	r.crc = crc32.Update(r.crc, castagnoli, r.buf)
+	return r.buf, nil
+}
