@@ -123,7 +123,7 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "split MGET and DEL by partition", breaks: "a command with several keys is atomic",
-		file: "internal/kv/commands/command/route.go", in: "func (r *Router) route(", old: " || c.Atomic", new: "",
+		file: "internal/kv/commands/routing/router.go", in: "func (r *Router) route(", old: " || c.Atomic", new: "",
 		killers: []killer{{nodeTests, "TestMultiKeyCommandsAreAtomic"}},
 	},
 	{

@@ -20,6 +20,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
@@ -259,11 +260,11 @@ func TestRandomKeyFollowsASplit(t *testing.T) {
 	split(t, 0, s)
 	between := s.node.router.Keys()
 	split(t, 1, s)
-	for _, stale := range []*command.Router{before, between} {
+	for _, stale := range []*routing.Router{before, between} {
 		c := s.newCall("RANDOMKEY")
 		deadline := s.node.clock.Monotonic() + testTimeout.Nanoseconds()
 		parts := stale.Route(nil, c)
-		command.Gather(c, parts)
+		routing.Gather(c, parts)
 		for _, p := range parts {
 			s.node.router.Route(&replica.Request{Call: p.Call, Partition: p.Partition, Deadline: deadline})
 		}

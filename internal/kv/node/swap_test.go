@@ -14,6 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
@@ -251,7 +252,7 @@ func TestSwapDBResolvesAfterCoordinatorFailure(t *testing.T) {
 		}
 		c, id := nodes[2].newCall("ringkv.swapdb", "0", "1"), []byte("12345678")
 		router := &nodes[2].node.router.View().Keys
-		require.Equal(t, uint32(command.MultiPartition), router.Route(nil, c)[0].Partition)
+		require.Equal(t, uint32(routing.MultiPartition), router.Route(nil, c)[0].Partition)
 		plan, problem := twophase.NewPlan(router, c, 0, 0, nil)
 		require.Empty(t, problem)
 		require.Len(t, plan.Participants, 8)

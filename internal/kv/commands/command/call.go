@@ -310,3 +310,12 @@ var closed = func() chan struct{} {
 	close(c)
 	return c
 }()
+
+// NewPart returns a call for a part of c.
+func (c *Call) NewPart(args [][]byte) *Call {
+	p := NewCall(c.Spec, args, c.Out.Proto)
+	p.ReadAny, p.NoTouch, p.Deadline, p.Observer, p.Ordered = c.ReadAny, c.NoTouch, c.Deadline, c.Observer, c.Ordered
+	p.Layout.Changes, p.OnStandby = c.Layout.Changes, c.OnStandby
+	p.ChargeTo(c.Allowance())
+	return p
+}

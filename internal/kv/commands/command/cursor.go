@@ -20,7 +20,7 @@ func (c *Context) Cursor(arg []byte, r *Reply) (cursor uint64, ok bool) {
 		r.Error(ErrCursor)
 		return 0, false
 	case c.scanned != c.Partition && !c.SinglePartition:
-		return store.CursorEnd, true // that partition has no keys yet; see Router.scanOwner
+		return store.CursorEnd, true // that partition has no keys yet; see package routing
 	}
 	return n & (1<<CursorBits - 1), true
 }
@@ -37,14 +37,6 @@ func (c *Context) CursorAfter(next uint64) uint64 {
 		return uint64(c.scanned+1) << CursorBits
 	}
 	return 0
-}
-
-func cursorPartition(arg []byte, partitions uint32) (uint32, bool) {
-	n, ok := ParseCursor(arg)
-	if !ok || n>>CursorBits >= uint64(partitions) {
-		return 0, false
-	}
-	return uint32(n >> CursorBits), true
 }
 
 // ParseCursor parses a cursor as Redis does with strtoul: the empty string is 0, and a leading plus sign is allowed.

@@ -246,3 +246,16 @@ func (s *Spec) SingleKeyArgs(args [][]byte, i int) [][]byte {
 	}
 	return append(single, args[last+1:]...)
 }
+
+// IsAtomicOnRequest reports whether a call, such as MGET or DEL, may have Call.Atomic. Without it, each partition runs its share alone.
+func (s *Spec) IsAtomicOnRequest(args [][]byte) bool {
+	if s.Scope != Keys {
+		return s.IsListing()
+	}
+	if s.Flags&(Atomic|Internal) != 0 || s.Flags&Blocking != 0 && (s.IsWrite() || s.MayBlock(args)) ||
+		s.KeysInterdependent != nil && s.KeysInterdependent(args) {
+		return false
+	}
+	first, last, _ := s.KeyRange(args)
+	return first < last
+}

@@ -1,6 +1,11 @@
 package command
 
-import "math"
+import (
+	"math"
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+)
 
 // ParseInt parses a 64-bit integer as Redis does, rejecting a plus sign, whitespace, leading zeros and negative zero.
 func ParseInt(b []byte) (int64, bool) {
@@ -44,4 +49,18 @@ func IntArg(b []byte, r *Reply) (int64, bool) {
 		r.Error(ErrNotInteger)
 	}
 	return n, ok
+}
+
+// SlotArg parses a slot number. On failure it writes the same error as Redis and returns false.
+func SlotArg(arg []byte, r *Reply) (uint16, bool) {
+	slot, err := strconv.ParseInt(string(arg), 10, 64)
+	if err != nil {
+		r.Error(ErrNotInteger)
+		return 0, false
+	}
+	if slot < 0 || slot >= ring.Slots {
+		r.Error("ERR Invalid slot")
+		return 0, false
+	}
+	return uint16(slot), true
 }

@@ -1,12 +1,15 @@
 package command
 
-import "strconv"
+import (
+	"slices"
+	"strconv"
+)
 
 const (
 	// maxDoublingSize is the size up to which the buffer of a read grows by doubling. A longer reply is measured first.
 	maxDoublingSize = 8 << 20
-	// maxEncodedReply is MaxReplyBytes with room for the header of a string of that length.
-	maxEncodedReply = MaxReplyBytes + 64
+	// MaxEncodedReply is MaxReplyBytes with room for the header of a string of that length.
+	MaxEncodedReply = MaxReplyBytes + 64
 	// maxWriteReply is the size of a transaction's reply above which even long replies to writes are dropped.
 	maxWriteReply = 256 << 20
 	// maxUnreadReply limits the replies that a replica builds when no client is waiting for them. Short replies
@@ -153,7 +156,7 @@ func (r *Reply) maxSize() int {
 	if r.limit > 0 {
 		return r.limit
 	}
-	return maxEncodedReply
+	return MaxEncodedReply
 }
 
 // doublingLimit returns the size up to which a read's buffer grows without a second run. The reservation for a deferred call
@@ -300,4 +303,14 @@ func (r *Reply) drop(from int, message string) {
 	r.dropped += r.Len() - from
 	r.Buf, r.skipped = r.Buf[:from], 0
 	r.Error(message)
+}
+
+// MaxStreamReadBytes is the approximate size limit of a stream read's reply. The remaining entries are left for the next read.
+const MaxStreamReadBytes = 32 << 20
+
+// GrowForCopy makes room for a copy of other replies, which has already been charged to them; see Allowance.WillCopy.
+func (r *Reply) GrowForCopy(size int) {
+	if size > maxUnchargedReply {
+		r.Buf = slices.Grow(r.Buf, size+headRoom)
+	}
 }

@@ -69,6 +69,12 @@ func Tokens(reply []byte, keys int) ([]uint64, bool) {
 // Other commands require one that a node coordinates (Spec.NodeCoordinated).
 func (s *Spec) FitsTransaction() bool { return s.Scope == Key || s.Scope == Keys }
 
+// AppendToProgram appends the encoding of a command in a program. proto is the protocol version of its reply.
+func AppendToProgram(commands []byte, args [][]byte, proto uint8) []byte {
+	commands = binary.AppendUvarint(commands, uint64(len(args)+1))
+	return appendArgs(append(commands, 1, proto), args)
+}
+
 // Add appends a command, copying its arguments. proto is the protocol version of its reply. The arity must have been
 // checked.
 func (t *Transaction) Add(spec *Spec, args [][]byte, proto uint8) {
@@ -77,9 +83,7 @@ func (t *Transaction) Add(spec *Spec, args [][]byte, proto uint8) {
 		!t.OneSlot && spec.AccessesUndeclared != nil && spec.AccessesUndeclared(spec, args)
 	t.inconclusive = t.inconclusive || t.Format >= formats.TentativeTransactions && !t.OneSlot && spec.IsInconclusive(args)
 	t.specs = append(t.specs, spec)
-	t.commands = binary.AppendUvarint(t.commands, uint64(len(args)+1))
-	t.commands = append(t.commands, 1, proto)
-	t.commands = appendArgs(t.commands, args)
+	t.commands = AppendToProgram(t.commands, args, proto)
 	for k := range spec.KeySpecs {
 		first, last, step := spec.KeySpecs[k].Find(args)
 		for i := first; i <= last; i += step {
@@ -334,7 +338,7 @@ func (c *Call) JoinReplies(replies [][]byte) *Reply {
 		size += len(reply)
 	}
 	switch {
-	case size > maxEncodedReply && !c.Spec.IsWrite():
+	case size > MaxEncodedReply && !c.Spec.IsWrite():
 		r.Error(ErrReplyTooLong)
 		return r
 	case !isExec && len(replies) == 1:

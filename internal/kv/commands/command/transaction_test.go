@@ -130,38 +130,6 @@ func TestChangedWatchedKeyAbortsTransaction(t *testing.T) {
 	}
 }
 
-func TestTransactionNeedsOneSlot(t *testing.T) {
-	router := command.Router{Partitions: 16, Slot: func(key []byte) uint16 { return uint16(key[0]) }, Partition: func(slot uint16) uint32 {
-		return uint32(slot) % 16
-	}}
-	for _, test := range []struct {
-		lines   []string
-		watched string
-		ok      bool
-	}{
-		{lines: []string{"SET a1 v", "DEL a2 a3"}, watched: "a4", ok: true},
-		{lines: []string{"SET a1 v", "SET b1 v"}},
-		{lines: []string{"MSET a1 v b1 v"}},
-		{lines: []string{"SET a1 v"}, watched: "b1"},
-		{watched: "a1", ok: true},
-	} {
-		var watched []command.Watched
-		if test.watched != "" {
-			watched = []command.Watched{{Key: []byte(test.watched)}}
-		}
-		spec, args := transactionOf(t, test.lines...).Command(watched)
-		call := command.NewCall(spec, args, 2)
-		parts := router.Route(nil, call)
-		if test.ok {
-			require.Len(t, parts, 1)
-			require.EqualValues(t, 'a'%16, parts[0].Partition)
-		} else {
-			require.Empty(t, parts)
-			require.Equal(t, "-"+command.ErrCrossSlotPlain+"\r\n", string(call.Wait()))
-		}
-	}
-}
-
 // A transaction logged by a newer version must stop the replica rather than make it diverge.
 func TestUnsupportedTransactionIsNotApplied(t *testing.T) {
 	good := func() [][]byte {

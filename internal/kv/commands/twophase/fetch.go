@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -185,7 +186,7 @@ func ParseNodes(reply []byte) (bodies [][]byte, ok bool) {
 
 // List returns the request for the keys of a single-partition database that match a stored pattern. Its reply is like the reply to
 // command.Table.ListKeys.
-func List(r *command.Router, pattern []byte) Request {
+func List(r *routing.Router, pattern []byte) Request {
 	database, local := ring.ParseStoredKey(pattern)
 	anchor := ring.Anchor(database)
 	return request(r.Partition(r.Slot(anchor)), listSpec, nil, anchor, local)
@@ -197,7 +198,7 @@ func runList(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // Count returns the request for the number of keys that a database has in a partition. Its reply is an integer.
-func Count(r *command.Router, partition uint32, database int) Request {
+func Count(r *routing.Router, partition uint32, database int) Request {
 	return request(partition, countSpec, nil, r.PartitionLockKey(partition), strconv.AppendInt(nil, int64(database), 10))
 }
 
@@ -208,7 +209,7 @@ func runCount(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // CheckWatched returns the requests that check watched keys. HasChanged interprets their replies.
-func CheckWatched(r *command.Router, watched []command.Watched) (requests []Request) {
+func CheckWatched(r *routing.Router, watched []command.Watched) (requests []Request) {
 	groups, keys := map[uint32][]command.Watched{}, map[uint32][][]byte{}
 	for _, w := range watched {
 		p := r.Partition(r.Slot(w.Key))

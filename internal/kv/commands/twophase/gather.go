@@ -6,6 +6,7 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -58,7 +59,7 @@ func (g *gathered) LoadMatching(_ *command.Spec, pattern []byte) bool {
 // runGathered loads the values exported in the read phase into a temporary store, executes the call there, and plans
 // the writes that copy the modified keys back to their partitions.
 func (p *Plan) runGathered() {
-	p.writes, p.reply = command.NewFanout(p.router), &command.Reply{Proto: p.call.Out.Proto}
+	p.writes, p.reply = routing.NewFanout(p.router), &command.Reply{Proto: p.call.Out.Proto}
 	g := &gathered{plan: p, keys: map[string]struct{}{}}
 	c := &command.Context{
 		Store: store.New(0), Partitions: 1, Databases: p.router.Databases, Table: p.call.Spec.Table(),

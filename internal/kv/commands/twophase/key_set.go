@@ -3,6 +3,7 @@ package twophase
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -16,7 +17,7 @@ import (
 var keySetSpec = fetchingSpec("ringkv.keyset", 4, command.KeySpec{Begin: 1}, runKeySet)
 
 // KeySet returns the request for a token, which checks the earlier one unless that is nil. Its reply is a bulk string or ChangedReply.
-func KeySet(r *command.Router, partition uint32, pattern, token []byte) Request {
+func KeySet(r *routing.Router, partition uint32, pattern, token []byte) Request {
 	return request(partition, keySetSpec, nil, r.PartitionLockKey(partition), pattern, token)
 }
 

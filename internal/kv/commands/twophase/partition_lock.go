@@ -1,6 +1,9 @@
 package twophase
 
-import "github.com/ringkv/ringkv/internal/kv/commands/command"
+import (
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
+)
 
 // addPartitionLocks adds a partition lock for every partition that one of the commands operates on as a whole. If the
 // commands run on gathered keys rather than in place, they see only those keys; see KeyPattern and isBroadcast.
@@ -72,8 +75,8 @@ func (p *Plan) lockUndeclared(commands []*command.Call) (added bool) {
 }
 
 // lockForKeyless makes a participant of the partition that runs the commands without keys, unless it is one. It reports whether it did.
-func (p *Plan) lockForKeyless(commands *command.Fanout) (added bool) {
-	const partition = 0 // see command.Router.OnePartition
+func (p *Plan) lockForKeyless(commands *routing.Fanout) (added bool) {
+	const partition = 0 // see routing.Router.OnePartition
 	if len(commands.Calls(partition)) == 0 || len(p.participant(partition).keys) > 0 {
 		return false
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -20,16 +21,16 @@ import (
 //     are written back.
 type Plan struct {
 	Participants []*Participant // in ascending partition order
-	router       *command.Router
+	router       *routing.Router
 	call         *command.Call
 	now          int64
 	random       uint64
 
-	reads       *command.Fanout // commands executed under the locks
+	reads       *routing.Fanout // commands executed under the locks
 	phases      *command.Phases
 	gather      bool
 	splitsCheck bool            // a command with ChecksAllKeys or MergeFound is split
-	writes      *command.Fanout // commands that modify data
+	writes      *routing.Fanout // commands that modify data
 	time        *commonTime     // see UseCommonTime
 	reply       *command.Reply  // if nil, the reply is merged from the commands' replies
 	// NeedsLocks is set if the call covers whole partitions, so validating key versions (ReadVersions, ValidatedRead)
@@ -73,7 +74,7 @@ type Participant struct {
 // NewPlan builds the plan for a cross-partition call, or returns an error reply. now, in milliseconds since the Unix
 // epoch, and random supply the commands' clock and random seed. undeclared lists the undeclared keys that a script is
 // known to need, and is nil if it needs none.
-func NewPlan(r *command.Router, c *command.Call, now int64, random uint64, undeclared [][]byte) (p *Plan, errMsg string) {
+func NewPlan(r *routing.Router, c *command.Call, now int64, random uint64, undeclared [][]byte) (p *Plan, errMsg string) {
 	// Copy the call, because the client may reuse it before cleanup has finished.
 	p = &Plan{router: r, call: command.NewCall(c.Spec, c.Args, c.Out.Proto), now: now, random: random}
 	p.call.ChargeTo(c.Allowance())
@@ -90,7 +91,7 @@ func NewPlan(r *command.Router, c *command.Call, now int64, random uint64, undec
 	for _, key := range undeclared {
 		p.participant(r.Partition(r.Slot(key))).addKey(key)
 	}
-	all, splittable := command.NewFanout(r), undeclared == nil
+	all, splittable := routing.NewFanout(r), undeclared == nil
 	swaps := c.Spec.NodeCoordinated && len(commands) == 1 && commands[0].Spec.IsSwap()
 	locksPartitions := p.lockInBulk(c)
 	for _, each := range commands {
@@ -120,7 +121,7 @@ func NewPlan(r *command.Router, c *command.Call, now int64, random uint64, undec
 	switch {
 	case splittable && c.Spec.IsWrite():
 		if p.writes = all; locksPartitions || c.AvoidsWaiters {
-			p.reads = command.NewFanout(r) // the primary needs a lock too
+			p.reads = routing.NewFanout(r) // the primary needs a lock too
 		}
 	case splittable:
 		p.reads = all
@@ -133,7 +134,7 @@ func NewPlan(r *command.Router, c *command.Call, now int64, random uint64, undec
 		p.reads = p.splitCommands(p.phases.Reads)
 	default:
 		p.gather = true
-		p.reads = command.NewFanout(r)
+		p.reads = routing.NewFanout(r)
 		for _, participant := range p.Participants {
 			p.reads.Add(packSpec, append([][]byte{[]byte(packSpec.Name)}, participant.keys...), 2)
 		}
@@ -165,8 +166,8 @@ func (p *Participant) addKey(key []byte) {
 }
 
 // splitCommands splits commands by partition. It panics if one cannot be split.
-func (p *Plan) splitCommands(commands [][][]byte) *command.Fanout {
-	s := command.NewFanout(p.router)
+func (p *Plan) splitCommands(commands [][][]byte) *routing.Fanout {
+	s := routing.NewFanout(p.router)
 	for _, args := range commands {
 		if spec := p.call.Spec.Table().Executable(args); spec == nil || !s.Add(spec, args, p.call.Out.Proto) {
 			panic("command: the steps of " + p.call.Spec.FullName + " cannot be split by partition")
@@ -229,7 +230,7 @@ func (p *Plan) readCommand(participant *Participant, watched []command.Watched) 
 
 // step returns the command for one step of the transaction at a participant.
 func (p *Plan) step(
-	step command.Step, participant *Participant, id, info []byte, watched []command.Watched, s *command.Fanout,
+	step command.Step, participant *Participant, id, info []byte, watched []command.Watched, s *routing.Fanout,
 ) (*command.Spec, [][]byte) {
 	specs := stepSpecs[step]
 	if step == command.StepDecide && p.NoWait {
@@ -277,7 +278,7 @@ func (p *Plan) PlanWrites() []*Participant {
 			}
 		}
 	default:
-		p.writes = command.NewFanout(p.router)
+		p.writes = routing.NewFanout(p.router)
 		p.reply = p.replyOf(p.reads)
 	}
 	return slices.DeleteFunc(slices.Clone(p.Participants), func(at *Participant) bool { return len(p.writes.Calls(at.Partition)) == 0 })
@@ -357,7 +358,7 @@ func (p *Plan) Denials() command.Denials {
 	return p.reply.Denials
 }
 
-func (p *Plan) replyOf(s *command.Fanout) *command.Reply { return p.call.JoinReplies(s.Replies()) }
+func (p *Plan) replyOf(s *routing.Fanout) *command.Reply { return p.call.JoinReplies(s.Replies()) }
 
 // Gathers reports whether the commands run on the coordinating node, on copies of keys that are known in advance.
 func (p *Plan) Gathers() bool { return p.gather }

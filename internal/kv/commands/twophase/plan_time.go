@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 )
 
 // In one partition, all commands of a transaction run at the time of their batch. The participants of a plan apply different batches, so
@@ -23,7 +24,7 @@ func (p *Plan) UseCommonTime() {
 	if p.writes == nil || len(p.Participants) == 1 || !slices.ContainsFunc(p.Participants, p.dependsOnTime) {
 		return
 	}
-	p.reads, p.time = command.NewFanout(p.router), new(commonTime)
+	p.reads, p.time = routing.NewFanout(p.router), new(commonTime)
 	expireTime := p.call.Spec.Table().Lookup([]byte("pexpiretime"))
 	for _, at := range p.Participants {
 		check := NewCheck(0).Request(at.Partition)

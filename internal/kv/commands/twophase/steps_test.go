@@ -8,20 +8,21 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 )
 
 // twoPartitions is a cluster of two partitions, one for keys with an a and one for keys with a b.
 type twoPartitions struct {
 	t      *testing.T
-	router command.Router
+	router routing.Router
 	at     [2]*command.Context
 }
 
 func newTwoPartitions(t *testing.T) *twoPartitions {
 	return &twoPartitions{
 		t: t,
-		router: command.Router{
+		router: routing.Router{
 			Partitions: 2, CrossPartition: true,
 			Slot:      func(key []byte) uint16 { return uint16(key[0] - 'a') },
 			Partition: func(slot uint16) uint32 { return uint32(slot) },
@@ -34,7 +35,7 @@ func (tp *twoPartitions) plan(line string) *twophase.Plan {
 	call := catalogtest.Call(tp.t, line)
 	parts := tp.router.Route(nil, call)
 	require.Len(tp.t, parts, 1)
-	require.EqualValues(tp.t, command.MultiPartition, parts[0].Partition, line)
+	require.EqualValues(tp.t, routing.MultiPartition, parts[0].Partition, line)
 	p, errMsg := twophase.NewPlan(&tp.router, call, 1, 1, nil)
 	require.Empty(tp.t, errMsg)
 	return p

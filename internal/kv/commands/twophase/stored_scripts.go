@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -41,7 +42,7 @@ type StoredScripts struct {
 }
 
 // Refresh returns the request for a newer copy.
-func (s *StoredScripts) Refresh(r *command.Router) Request {
+func (s *StoredScripts) Refresh(r *routing.Router) Request {
 	var hash []byte
 	if s != nil {
 		hash = s.hash

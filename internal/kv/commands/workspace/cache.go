@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -107,7 +107,7 @@ func recordBytes(key []byte, r *twophase.Record) int64 {
 }
 
 // ByPartition groups keys by partition, and returns the partitions in ascending order.
-func ByPartition(router *command.Router, keys [][]byte) (partitions []uint32, groups map[uint32][][]byte) {
+func ByPartition(router *routing.Router, keys [][]byte) (partitions []uint32, groups map[uint32][][]byte) {
 	groups = map[uint32][][]byte{}
 	for _, key := range keys {
 		p := router.Partition(router.Slot(key))

@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/notify"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
@@ -21,7 +22,7 @@ import (
 // cluster is a set of partitions with different seeds, and a coordinator that meets no contention.
 type cluster struct {
 	t          *testing.T
-	router     *command.Router
+	router     *routing.Router
 	partitions []*command.Context
 	now        int64
 	events     map[string][]string // by key
@@ -38,7 +39,7 @@ type cluster struct {
 // newCluster returns a cluster in which the first letter of a key selects its partition.
 func newCluster(t *testing.T, partitions uint32) *cluster {
 	c := &cluster{t: t, now: catalogtest.Now, events: map[string][]string{}, afterRead: func() {}, afterBlock: func(uint32) {}}
-	c.router = &command.Router{
+	c.router = &routing.Router{
 		Partitions: partitions, CrossPartition: true,
 		Slot:      func(key []byte) uint16 { return uint16(key[0] - 'a') },
 		Partition: func(slot uint16) uint32 { return uint32(slot) % partitions },

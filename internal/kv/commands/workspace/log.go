@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/notify"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 )
 
@@ -210,7 +211,7 @@ func perKey(spec *command.Spec, args, changed [][]byte) (commands [][][]byte) {
 // record splits commands by partition and records the parts.
 func (x *execution) record(commands [][][]byte) {
 	for _, args := range commands {
-		spec, parts := x.context.Table.Executable(args), command.NewFanout(x.Router)
+		spec, parts := x.context.Table.Executable(args), routing.NewFanout(x.Router)
 		parts.Add(spec, args, 2)
 		partitions, _ := ByPartition(x.Router, keysOf(spec, args))
 		for _, p := range partitions {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -28,7 +29,7 @@ type Stager interface {
 
 // Swap exchanges the keys of two databases, a page at a time. The databases must be locked in all their partitions.
 type Swap struct {
-	Router        *command.Router
+	Router        *routing.Router
 	Stager        Stager
 	First, Second int
 	// Partitions are the partitions that take part. Keys that belong in any other are dropped.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -43,7 +44,7 @@ type Call struct {
 
 // Transaction holds the inputs of an execution.
 type Transaction struct {
-	Router  *command.Router
+	Router  *routing.Router
 	Cluster Cluster
 	Cache   *Cache
 	// Now is the time at which the calls run, in Unix milliseconds, and Micros the time of their first script.

@@ -1,7 +1,7 @@
 package router
 
 import (
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
@@ -18,7 +18,7 @@ type batch struct {
 // maxBatch bounds the shared allocation that a single delayed write can keep alive.
 const maxBatch = 64
 
-func (b *batch) add(p command.Part, deadline int64) {
+func (b *batch) add(p routing.Part, deadline int64) {
 	if b.router.rejectInvalid(p.Partition, p.Call) {
 		p.Call.Finish()
 		return

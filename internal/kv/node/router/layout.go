@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 )
 
@@ -98,7 +99,7 @@ func (r *Router) restartInLayout(c *command.Call) {
 }
 
 // retryPartsAlone makes the parts of a write handle a change of layout themselves, because others may have been executed.
-func (r *Router) retryPartsAlone(c *command.Call, parts []command.Part) {
+func (r *Router) retryPartsAlone(c *command.Call, parts []routing.Part) {
 	if len(parts) < 2 || c.Spec.Scope != command.Keys || !c.Spec.IsWrite() {
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 )
 
 // Calls that take effect at the same instant are also in order. A transaction takes three rounds for writes and two for reads,
@@ -66,7 +67,7 @@ func (p *pipeline) mergeLength(v *View) (n int) {
 	if !r.isSequential(p.calls[0]) || v.Map.Format() < formats.Workspaces || !writes && v.Map.Settings.Reads == cluster.ReadsAny {
 		return 0
 	}
-	stages, size, last := 0, 0, uint32(command.MultiPartition)
+	stages, size, last := 0, 0, uint32(routing.MultiPartition)
 	for ; n < len(p.calls) && canMerge(p.calls[n]); n++ {
 		c := p.calls[n]
 		if size += command.CommandSize(c.Args); size > maxMergedBytes {

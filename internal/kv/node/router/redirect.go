@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
@@ -113,7 +114,7 @@ func (r *Router) startOnLedPartitions(v *View, c *command.Call, deadline int64) 
 		}
 	}
 	parts := v.Keys.RouteTo(nil, c, led)
-	command.Gather(c, parts)
+	routing.Gather(c, parts)
 	client := c.Client
 	for _, p := range parts { // c must not be used once the last part completes
 		p.Call.Client = client
@@ -154,6 +155,6 @@ func (r *Router) scanLedPartitions(v *View, c *command.Call, deadline int64) {
 	}
 	part := operations.ScanPart(c, at, owner, func(after uint32) (uint32, bool) { return next(after + 1) })
 	part.Client = c.Client
-	v.Keys.StampSplits([]command.Part{{Partition: owner, Call: part}})
+	v.Keys.StampSplits([]routing.Part{{Partition: owner, Call: part}})
 	r.Route(&replica.Request{Call: part, Partition: owner, Deadline: deadline})
 }

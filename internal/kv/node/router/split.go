@@ -6,6 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
@@ -136,7 +137,7 @@ func (v *View) routeWait(req *replica.Request) bool {
 	keys := req.Call.Spec.KeyArgs(req.Call.Args)
 	location := func(i int) uint32 { return v.Keys.Partition(v.Keys.Slot(req.Call.Args[keys[i].Index])) }
 	req.Partition = location(0)
-	v.Keys.StampSplits([]command.Part{{Partition: req.Partition, Call: req.Call}})
+	v.Keys.StampSplits([]routing.Part{{Partition: req.Partition, Call: req.Call}})
 	for i := range keys {
 		if location(i) != req.Partition {
 			return false
@@ -166,7 +167,7 @@ func (r *Router) rerouteAfterSplit(v *View, req *replica.Request, from retrySour
 			return true
 		}
 		parts := v.Keys.RouteTo(nil, req.Call, v.SlotMap.Successors(req.Partition, req.Call.Splits))
-		command.Gather(req.Call, parts)
+		routing.Gather(req.Call, parts)
 		for _, p := range parts {
 			p.Call.Client = req.Call.Client
 			r.Route(&replica.Request{Call: p.Call, Partition: p.Partition, Deadline: req.Deadline})
@@ -176,7 +177,7 @@ func (r *Router) rerouteAfterSplit(v *View, req *replica.Request, from retrySour
 	if call := req.Call; r.isSequential(call) && !call.Rerouted && r.rerouteInOrder(req) {
 		return true
 	}
-	var buf [4]command.Part
+	var buf [4]routing.Part
 	parts := v.Keys.Route(buf[:0], req.Call)
 	stays := len(parts) == 1 && parts[0].Call == req.Call && parts[0].Partition == req.Partition
 	switch {
@@ -185,7 +186,7 @@ func (r *Router) rerouteAfterSplit(v *View, req *replica.Request, from retrySour
 	case req.MayHaveExecuted():
 		r.failUnknown(req) // the child cannot deduplicate against the parent
 		return true
-	case len(parts) == 1 && parts[0].Call == req.Call && parts[0].Partition != command.MultiPartition:
+	case len(parts) == 1 && parts[0].Call == req.Call && parts[0].Partition != routing.MultiPartition:
 		req.Partition, req.Forwarding = parts[0].Partition, nil
 		r.trackDeadline(req)
 		return false

@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
@@ -166,19 +167,19 @@ func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 	} else {
 		c.Atomic = c.Atomic && r.honorsAtomic(v, c)
 	}
-	var buf [4]command.Part
+	var buf [4]routing.Part
 	parts := v.Keys.Route(buf[:0], c)
 	r.retryPartsAlone(c, parts)
-	command.Gather(c, parts)
+	routing.Gather(c, parts)
 	client, onRoute := c.Client, c.OnRoute
 	for _, p := range parts { // c must not be used once the last part completes
 		p.Call.Client, p.Call.OnRoute = client, onRoute
-		if onRoute != nil && p.Partition != command.MultiPartition && v.Leaders.Leader(p.Partition) == r.rt.ID {
+		if onRoute != nil && p.Partition != routing.MultiPartition && v.Leaders.Leader(p.Partition) == r.rt.ID {
 			onRoute(p.Partition, string(r.rt.ID)) // remote leaders are reported by send
 		}
 		write := p.Call.Spec.IsWrite()
 		switch {
-		case p.Partition == command.MultiPartition:
+		case p.Partition == routing.MultiPartition:
 			b.send() // earlier writes go first
 			r.services.Transactions.Start(c, deadline)
 		case !write && r.tryLeaseRead(v, b.now, p):
@@ -199,7 +200,7 @@ func (r *Router) honorsAtomic(v *View, c *command.Call) bool {
 
 // tryLeaseRead is the fast path for reads: it serves a part under the local leader's lease without allocating a
 // request. If it returns false, the part is unchanged.
-func (r *Router) tryLeaseRead(v *View, now int64, p command.Part) bool {
+func (r *Router) tryLeaseRead(v *View, now int64, p routing.Part) bool {
 	if p.Call.Spec.Program != nil || p.Call.Spec.Wait != nil || v.Leaders.Leader(p.Partition) != r.rt.ID || r.isChecking() {
 		return false
 	}

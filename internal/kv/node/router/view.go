@@ -7,6 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 )
 
 // View is a cluster map with the routing state derived from it. It is immutable, and is replaced when a newer map
@@ -14,7 +15,7 @@ import (
 type View struct {
 	Map       *cluster.Map
 	Restoring bool           // a backup is being restored, so no clients are served
-	Keys      command.Router // maps keys and commands to partitions
+	Keys      routing.Router // maps keys and commands to partitions
 	Leaders   *Leaders       // mutable, and shared by all views
 	// SlotMap is the assignment of slots to partitions as known to this node.
 	SlotMap *ring.SlotMap
@@ -25,7 +26,7 @@ type View struct {
 
 // newView builds the view for m, reusing the routing table of last if it is not nil.
 func (r *Router) newView(m *cluster.Map, last *View) *View {
-	v := &View{Map: m, Restoring: m.Restore != nil && !m.Restore.Finished, Keys: command.Router{
+	v := &View{Map: m, Restoring: m.Restore != nil && !m.Restore.Finished, Keys: routing.Router{
 		Partitions:     uint32(m.Count()),
 		CrossPartition: m.Format() >= formats.Transactions,
 		Workspaces:     m.Format() >= formats.Workspaces,
@@ -69,7 +70,7 @@ func (r *Router) Map() *cluster.Map {
 }
 
 // Keys returns the current mapping of keys to partitions. The node must have joined a cluster.
-func (r *Router) Keys() *command.Router { return &r.view.Load().Keys }
+func (r *Router) Keys() *routing.Router { return &r.view.Load().Keys }
 
 // Leader returns the leader of a partition, or "" if none is known. The node must have joined a cluster.
 func (r *Router) Leader(partition uint32) cluster.NodeID {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
@@ -37,7 +38,7 @@ type commitGroup struct {
 	finished [][]*laneKey // of each member that has left
 	limit    int          // of len(members)
 
-	router *command.Router // fixed while locks are held
+	router *routing.Router // fixed while locks are held
 	locks  *twophase.LockSet
 	gate   [][]byte // keys of one partition, to be locked before anything else
 	cache  workspace.Cache

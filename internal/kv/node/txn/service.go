@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
@@ -25,7 +26,7 @@ type Router interface {
 	// Route sends a request to the leader of its partition.
 	Route(*replica.Request)
 	// Keys returns the current mapping of keys to partitions.
-	Keys() *command.Router
+	Keys() *routing.Router
 	// Map returns the current cluster map.
 	Map() *cluster.Map
 }

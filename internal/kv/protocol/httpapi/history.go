@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -102,7 +103,7 @@ func (b *historicalBackend) run(c *command.Call) {
 	}
 	slotMap := past.SlotMap()
 	partitions, owners := len(slotMap.Ranges), ring.Owners(slotMap.Ranges)
-	router := command.Router{
+	router := routing.Router{
 		Partitions: uint32(partitions), Databases: past.Layout(), Slot: ring.Slot,
 		Partition: func(slot uint16) uint32 { return uint32(owners[slot]) },
 	}
@@ -110,7 +111,7 @@ func (b *historicalBackend) run(c *command.Call) {
 		router.SlotMap = slotMap
 	}
 	parts := router.Route(nil, c)
-	command.Gather(c, parts)
+	routing.Gather(c, parts)
 	for _, part := range parts {
 		run := func(s *store.Store) {
 			part.Call.Run(&command.Context{

@@ -5,6 +5,7 @@ import (
 	"hash/crc32"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -19,8 +20,8 @@ func tagOf(key []byte) []byte {
 }
 
 // Router returns a router for the given number of partitions.
-func Router(partitions uint32) *command.Router {
-	return &command.Router{
+func Router(partitions uint32) *routing.Router {
+	return &routing.Router{
 		Partitions: partitions,
 		Slot:       func(key []byte) uint16 { return uint16(crc32.ChecksumIEEE(tagOf(key)) & 16383) },
 		Partition:  func(slot uint16) uint32 { return uint32(slot) * partitions / 16384 },
@@ -29,7 +30,7 @@ func Router(partitions uint32) *command.Router {
 
 // Cluster runs calls on several partitions, as a node would.
 type Cluster struct {
-	Router *command.Router
+	Router *routing.Router
 	Stores []*command.Context
 }
 
@@ -45,7 +46,7 @@ func NewCluster(partitions uint32) *Cluster {
 // Do executes a call and returns its reply.
 func (c *Cluster) Do(call *command.Call) string {
 	parts := c.Router.Route(nil, call)
-	command.Gather(call, parts)
+	routing.Gather(call, parts)
 	for i := len(parts) - 1; i >= 0; i-- { // out of order on purpose
 		parts[i].Call.Run(c.Stores[parts[i].Partition])
 		parts[i].Call.Finish()

@@ -1,12 +1,12 @@
-package command
+package routing
 
 import (
 	"math"
 	"slices"
 	"strconv"
-	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // Router maps calls to partitions, based only on their arguments.
@@ -67,7 +67,7 @@ const MultiPartition = math.MaxUint32
 // Part is the share of a call for one partition. It has the deadline and protocol version of the original call.
 type Part struct {
 	Partition uint32
-	Call      *Call
+	Call      *command.Call
 	// keys holds the indexes of the part's keys among the keys of the original call.
 	keys []int
 }
@@ -75,66 +75,66 @@ type Part struct {
 // Route appends the parts of c, which must not have Connection scope, to dst[:0]. If c involves a single partition, the
 // only part is c itself and Route does not allocate. If the arguments cannot be routed, Route fails c and returns no
 // parts.
-func (r *Router) Route(dst []Part, c *Call) []Part {
+func (r *Router) Route(dst []Part, c *command.Call) []Part {
 	dst = r.route(dst[:0], c)
 	r.StampSplits(dst)
 	return dst
 }
 
-func (r *Router) route(dst []Part, c *Call) []Part {
+func (r *Router) route(dst []Part, c *command.Call) []Part {
 	scope := c.Spec.Scope
-	if scope == Keys && c.Spec.KeysInterdependent != nil && c.Spec.KeysInterdependent(c.Args) {
-		scope = Key
+	if scope == command.Keys && c.Spec.KeysInterdependent != nil && c.Spec.KeysInterdependent(c.Args) {
+		scope = command.Key
 	}
 	switch scope {
-	case Key:
+	case command.Key:
 		slot, ok := r.commonSlot(c)
 		if ok {
 			return append(dst, Part{Partition: r.Partition(slot), Call: c})
 		}
 		return r.routeSlots(dst, c)
-	case Keys:
+	case command.Keys:
 		if _, last, step := c.Spec.KeyRange(c.Args); last+step > len(c.Args) {
 			// The last key has no value. Reject the call here, so that no partition executes part of an invalid
 			// command.
-			c.Fail(ArityError(c.Spec.FullName))
+			c.Fail(command.ArityError(c.Spec.FullName))
 			return dst
 		}
 		if c.Cluster {
 			if _, ok := r.commonSlot(c); !ok {
-				c.Fail(ErrCrossSlot)
+				c.Fail(command.ErrCrossSlot)
 				return dst
 			}
 		}
 		if p, ok := r.commonPartition(c); ok {
 			return append(dst, Part{Partition: p, Call: c})
 		}
-		if r.CrossPartition && (c.Spec.Flags&Atomic != 0 || c.Atomic || c.Spec.ChecksAllKeys && r.Workspaces) && !c.Cluster {
+		if r.CrossPartition && (c.Spec.Flags&command.Atomic != 0 || c.Atomic || c.Spec.ChecksAllKeys && r.Workspaces) && !c.Cluster {
 			return append(dst, Part{Partition: MultiPartition, Call: c})
 		}
 		return r.splitKeys(dst, c)
-	case OnePartition:
+	case command.OnePartition:
 		p, ok := cursorPartition(c.Args[1], r.Partitions)
 		if !ok {
-			c.Fail(ErrCursor)
+			c.Fail(command.ErrCursor)
 			return dst
 		}
 		return append(dst, Part{Partition: r.scanOwner(p), Call: c})
-	case Slot:
-		slot, ok := SlotArg(c.Args[2], &c.Out)
+	case command.Slot:
+		slot, ok := command.SlotArg(c.Args[2], &c.Out)
 		if !ok {
 			c.Finish()
 			return dst
 		}
 		return append(dst, Part{Partition: r.Partition(r.Databases.DefaultDatabaseSlot(slot)), Call: c})
-	case Partitions:
-		if r.Partitions == 1 && c.Spec.Merge != MergeRandom { // a leader that knows of a split adds its key count
+	case command.Partitions:
+		if r.Partitions == 1 && c.Spec.Merge != command.MergeRandom { // a leader that knows of a split adds its key count
 			return append(dst, Part{Call: c})
 		}
 		if c.Spec.Phases != nil {
 			return r.routeDatabases(dst, c)
 		}
-		if r.CrossPartition && c.Spec.Flags&Atomic != 0 && !c.Cluster {
+		if r.CrossPartition && c.Spec.Flags&command.Atomic != 0 && !c.Cluster {
 			return append(dst, Part{Partition: MultiPartition, Call: c})
 		}
 		for p := range r.Partitions {
@@ -148,32 +148,16 @@ func (r *Router) route(dst []Part, c *Call) []Part {
 	return dst
 }
 
-// MaxStreamReadBytes is the approximate size limit of a stream read's reply. The remaining entries are left for the next read.
-const MaxStreamReadBytes = 32 << 20
-
-// IsAtomicOnRequest reports whether a call, such as MGET or DEL, may have Call.Atomic. Without it, each partition runs its share alone.
-func (s *Spec) IsAtomicOnRequest(args [][]byte) bool {
-	if s.Scope != Keys {
-		return s.IsListing()
-	}
-	if s.Flags&(Atomic|Internal) != 0 || s.Flags&Blocking != 0 && (s.IsWrite() || s.MayBlock(args)) ||
-		s.KeysInterdependent != nil && s.KeysInterdependent(args) {
-		return false
-	}
-	first, last, _ := s.KeyRange(args)
-	return first < last
-}
-
 // crossSlot returns the CROSSSLOT error appropriate for the call's client.
-func crossSlot(c *Call) string {
+func crossSlot(c *command.Call) string {
 	if c.Cluster {
-		return ErrCrossSlot
+		return command.ErrCrossSlot
 	}
-	return ErrCrossSlotPlain
+	return command.ErrCrossSlotPlain
 }
 
 // routeSlots routes a call whose keys are interdependent and in different slots.
-func (r *Router) routeSlots(dst []Part, c *Call) []Part {
+func (r *Router) routeSlots(dst []Part, c *command.Call) []Part {
 	partition, one := r.OnePartition(c.Spec, c.Args)
 	switch {
 	case c.Cluster:
@@ -184,14 +168,14 @@ func (r *Router) routeSlots(dst []Part, c *Call) []Part {
 	case !r.CrossPartition:
 		c.Fail(crossSlot(c))
 		return dst
-	case c.Spec.Merge == MergeTokens:
+	case c.Spec.Merge == command.MergeTokens:
 		return r.splitKeys(dst, c)
 	}
 	return append(dst, Part{Partition: MultiPartition, Call: c})
 }
 
 // OnePartition returns the partition of all keys of a command, or false if there are several.
-func (r *Router) OnePartition(spec *Spec, args [][]byte) (partition uint32, ok bool) {
+func (r *Router) OnePartition(spec *command.Spec, args [][]byte) (partition uint32, ok bool) {
 	found := false
 	different := spec.AnyKey(args, func(key []byte) bool {
 		p := r.Partition(r.Slot(key))
@@ -206,7 +190,7 @@ func (r *Router) OnePartition(spec *Spec, args [][]byte) (partition uint32, ok b
 
 // RouteTo is like Route for a call of Partitions scope that is restricted to the given partitions. If there are none,
 // it completes the call.
-func (r *Router) RouteTo(dst []Part, c *Call, partitions []uint32) []Part {
+func (r *Router) RouteTo(dst []Part, c *command.Call, partitions []uint32) []Part {
 	dst = dst[:0]
 	for _, p := range partitions {
 		dst = append(dst, Part{Partition: p, Call: c.NewPart(c.Args)})
@@ -220,7 +204,7 @@ func (r *Router) RouteTo(dst []Part, c *Call, partitions []uint32) []Part {
 }
 
 // KeySlot returns the slot of the first key of a call, or false if it has none.
-func (r *Router) KeySlot(c *Call) (uint16, bool) {
+func (r *Router) KeySlot(c *command.Call) (uint16, bool) {
 	first, last, _ := c.Spec.KeyRange(c.Args)
 	if first > last {
 		return 0, false
@@ -229,7 +213,7 @@ func (r *Router) KeySlot(c *Call) (uint16, bool) {
 }
 
 // commonSlot returns the slot of all keys; a call without keys belongs to slot 0.
-func (r *Router) commonSlot(c *Call) (slot uint16, ok bool) {
+func (r *Router) commonSlot(c *command.Call) (slot uint16, ok bool) {
 	found := false
 	for k := range c.Spec.KeySpecs {
 		first, last, step := c.Spec.KeySpecs[k].Find(c.Args)
@@ -244,7 +228,7 @@ func (r *Router) commonSlot(c *Call) (slot uint16, ok bool) {
 	return slot, true
 }
 
-func (r *Router) commonPartition(c *Call) (p uint32, ok bool) {
+func (r *Router) commonPartition(c *command.Call) (p uint32, ok bool) {
 	first, last, step := c.Spec.KeyRange(c.Args)
 	for i := first; i <= last; i += step {
 		q := r.Partition(r.Slot(c.Args[i]))
@@ -258,7 +242,7 @@ func (r *Router) commonPartition(c *Call) (p uint32, ok bool) {
 
 // splitKeys creates one call per partition, in order of first appearance. The arguments before and after the keys are
 // passed to every part.
-func (r *Router) splitKeys(dst []Part, c *Call) []Part {
+func (r *Router) splitKeys(dst []Part, c *command.Call) []Part {
 	first, last, step := c.Spec.KeyRange(c.Args)
 	partIndex := map[uint32]int{}
 	for n, i := 0, first; i <= last; n, i = n+1, i+step {
@@ -289,53 +273,18 @@ func (r *Router) splitKeys(dst []Part, c *Call) []Part {
 	return dst
 }
 
-// NewPart returns a call for a part of c.
-func (c *Call) NewPart(args [][]byte) *Call {
-	p := NewCall(c.Spec, args, c.Out.Proto)
-	p.ReadAny, p.NoTouch, p.Deadline, p.Observer, p.Ordered = c.ReadAny, c.NoTouch, c.Deadline, c.Observer, c.Ordered
-	p.Layout.Changes, p.OnStandby = c.Layout.Changes, c.OnStandby
-	p.ChargeTo(c.Allowance())
-	return p
-}
-
-// Gather arranges for c to complete with the merged reply once all its parts have completed. It does nothing if the
-// only part is c itself. It must be called before any part is submitted.
-func Gather(c *Call, parts []Part) {
-	if len(parts) == 0 || parts[0].Call == c {
-		return
-	}
-	c.Allowance().WillCopy()
-	own := append([]Part(nil), parts...) // the caller reuses its slice
-	left := new(atomic.Int32)
-	left.Store(int32(len(own)))
-	for _, p := range own {
-		p.Call.OnComplete = func(*Call) {
-			if left.Add(-1) == 0 {
-				mergeReplies(c, own)
-				c.Finish()
-			}
-		}
-	}
-}
-
-// SlotArg parses a slot number. On failure it writes the same error as Redis and returns false.
-func SlotArg(arg []byte, r *Reply) (uint16, bool) {
-	slot, err := strconv.ParseInt(string(arg), 10, 64)
-	if err != nil {
-		r.Error(ErrNotInteger)
-		return 0, false
-	}
-	if slot < 0 || slot >= ring.Slots {
-		r.Error("ERR Invalid slot")
-		return 0, false
-	}
-	return uint16(slot), true
-}
-
 // scanOwner returns the partition that serves a scan positioned at the given partition, which may not exist yet.
 func (r *Router) scanOwner(partition uint32) uint32 {
 	if r.SlotMap == nil {
 		return partition
 	}
 	return r.SlotMap.CurrentOwner(partition)
+}
+
+func cursorPartition(arg []byte, partitions uint32) (uint32, bool) {
+	n, ok := command.ParseCursor(arg)
+	if !ok || n>>command.CursorBits >= uint64(partitions) {
+		return 0, false
+	}
+	return uint32(n >> command.CursorBits), true
 }

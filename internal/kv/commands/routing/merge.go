@@ -1,14 +1,37 @@
-package command
+package routing
 
 import (
 	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
+// Gather arranges for c to complete with the merged reply once all its parts have completed. It does nothing if the
+// only part is c itself. It must be called before any part is submitted.
+func Gather(c *command.Call, parts []Part) {
+	if len(parts) == 0 || parts[0].Call == c {
+		return
+	}
+	c.Allowance().WillCopy()
+	own := append([]Part(nil), parts...) // the caller reuses its slice
+	left := new(atomic.Int32)
+	left.Store(int32(len(own)))
+	for _, p := range own {
+		p.Call.OnComplete = func(*command.Call) {
+			if left.Add(-1) == 0 {
+				mergeReplies(c, own)
+				c.Finish()
+			}
+		}
+	}
+}
+
 // mergeReplies merges the replies of the parts into c.Out.
-func mergeReplies(c *Call, parts []Part) {
+func mergeReplies(c *command.Call, parts []Part) {
 	out := &c.Out
 	if mergeErrors(c, parts) {
 		return
@@ -17,34 +40,34 @@ func mergeReplies(c *Call, parts []Part) {
 	for _, p := range parts {
 		size += len(p.Call.Out.Buf)
 	}
-	if size > maxEncodedReply && !c.Spec.IsWrite() && c.Spec.Merge != MergeFound { // which ends the reply early
-		out.Error(ErrReplyTooLong)
+	if size > command.MaxEncodedReply && !c.Spec.IsWrite() && c.Spec.Merge != command.MergeFound { // which ends the reply early
+		out.Error(command.ErrReplyTooLong)
 		return
 	}
-	if size > maxUnchargedReply && c.Spec.Merge != MergeFound {
-		out.Buf = slices.Grow(out.Buf, size+headRoom) // this copy was charged to the parts
+	if c.Spec.Merge != command.MergeFound {
+		out.GrowForCopy(size)
 	}
 	var ok bool
 	switch c.Spec.Merge {
-	case MergeSum:
+	case command.MergeSum:
 		ok = mergeSum(out, parts)
-	case MergeMin:
+	case command.MergeMin:
 		ok = mergeMin(out, parts)
-	case MergeRandom:
+	case command.MergeRandom:
 		ok = mergeRandom(out, parts)
-	case MergeOK:
+	case command.MergeOK:
 		out.OK()
 		ok = true
-	case MergeSame:
+	case command.MergeSame:
 		out.Buf = append(out.Buf, parts[0].Call.Out.Buf...)
 		ok = true
-	case MergeByKey:
+	case command.MergeByKey:
 		ok = mergeByKey(out, parts)
-	case MergeConcat:
+	case command.MergeConcat:
 		ok = mergeConcat(out, parts)
-	case MergeFound:
+	case command.MergeFound:
 		ok = mergeFound(c, parts)
-	case MergeTokens:
+	case command.MergeTokens:
 		ok = mergeTokens(out, parts)
 	}
 	if !ok {
@@ -54,12 +77,14 @@ func mergeReplies(c *Call, parts []Part) {
 }
 
 // retriable lists the error codes that tell a client that its command was not executed, and may be repeated.
-var retriable = []string{NotLoaded, "READONLY", "MASTERDOWN", ClusterDown, "TRYAGAIN", "NOREPLICAS", "MOVED", "ASK", "OOM", "DISKFULL"}
+var retriable = []string{
+	command.NotLoaded, "READONLY", "MASTERDOWN", command.ClusterDown, "TRYAGAIN", "NOREPLICAS", "MOVED", "ASK", "OOM", "DISKFULL",
+}
 
 // mergeErrors writes the first error among the parts to c.Out and reports whether there was one. If other parts of a
 // write succeeded, a retriable error becomes UnknownResult, so that clients do not repeat the whole command.
-func mergeErrors(c *Call, parts []Part) bool {
-	var first *Call
+func mergeErrors(c *command.Call, parts []Part) bool {
+	var first *command.Call
 	failed := 0
 	for _, p := range parts {
 		if !p.Call.Out.IsError() {
@@ -67,30 +92,30 @@ func mergeErrors(c *Call, parts []Part) bool {
 		}
 		failed++
 		// An unknown outcome takes precedence over any other error.
-		if first == nil || strings.HasPrefix(string(p.Call.Out.Buf[1:]), UnknownResult) {
+		if first == nil || strings.HasPrefix(string(p.Call.Out.Buf[1:]), command.UnknownResult) {
 			first = p.Call
 		}
 	}
 	if first == nil {
 		return false
 	}
-	if IsLayoutError(first.Out.Buf) {
+	if command.IsLayoutError(first.Out.Buf) {
 		c.Out.Buf = append(c.Out.Buf, first.Out.Buf...)
 		return true
 	}
 	message := strings.TrimRight(string(first.Out.Buf[1:]), "\r\n")
 	kind, _, _ := strings.Cut(message, " ")
 	if c.Spec.IsWrite() && failed < len(parts) && slices.Contains(retriable, kind) {
-		message = UnknownResult + " some of the keys were written, others were not: " + message
+		message = command.UnknownResult + " some of the keys were written, others were not: " + message
 	}
 	c.Out.Error(message)
 	return true
 }
 
-func mergeSum(out *Reply, parts []Part) bool {
+func mergeSum(out *command.Reply, parts []Part) bool {
 	total := int64(0)
 	for _, p := range parts {
-		n, rest, ok := ReplyHeader(p.Call.Out.Buf, ':')
+		n, rest, ok := command.ReplyHeader(p.Call.Out.Buf, ':')
 		if !ok || len(rest) > 0 {
 			return false
 		}
@@ -100,10 +125,10 @@ func mergeSum(out *Reply, parts []Part) bool {
 	return true
 }
 
-func mergeMin(out *Reply, parts []Part) bool {
+func mergeMin(out *command.Reply, parts []Part) bool {
 	least := int64(math.MaxInt64)
 	for _, p := range parts {
-		n, rest, ok := ReplyHeader(p.Call.Out.Buf, ':')
+		n, rest, ok := command.ReplyHeader(p.Call.Out.Buf, ':')
 		if !ok || len(rest) > 0 {
 			return false
 		}
@@ -115,13 +140,13 @@ func mergeMin(out *Reply, parts []Part) bool {
 
 // mergeRandom picks the key of one part, weighted by key count. Each part's reply holds its key count and one key or null.
 // The count is missing if the part was merged from several after a split, or if its leader does not know of a split yet.
-func mergeRandom(out *Reply, parts []Part) bool {
+func mergeRandom(out *command.Reply, parts []Part) bool {
 	total := int64(0)
 	var chosen []byte
 	for _, p := range parts {
 		n, key := int64(1), p.Call.Out.Buf
-		if elements, rest, ok := ReplyHeader(key, '*'); ok {
-			if n, key, ok = ReplyHeader(rest, ':'); !ok || elements != 2 || n < 0 {
+		if elements, rest, ok := command.ReplyHeader(key, '*'); ok {
+			if n, key, ok = command.ReplyHeader(rest, ':'); !ok || elements != 2 || n < 0 {
 				return false
 			}
 		}
@@ -144,14 +169,14 @@ func mergeRandom(out *Reply, parts []Part) bool {
 }
 
 // mergeByKey merges the elements of the parts' arrays in key order.
-func mergeByKey(out *Reply, parts []Part) bool {
+func mergeByKey(out *command.Reply, parts []Part) bool {
 	n := 0
 	for _, p := range parts {
 		n += len(p.keys)
 	}
 	elements := make([][]byte, n)
 	for _, p := range parts {
-		count, rest, ok := ReplyHeader(p.Call.Out.Buf, '*')
+		count, rest, ok := command.ReplyHeader(p.Call.Out.Buf, '*')
 		if !ok || int(count) != len(p.keys) {
 			return false
 		}
@@ -171,14 +196,14 @@ func mergeByKey(out *Reply, parts []Part) bool {
 }
 
 // mergeTokens merges RINGKV.WATCH replies into -1 followed by one token per key; see Watched.
-func mergeTokens(out *Reply, parts []Part) bool {
+func mergeTokens(out *command.Reply, parts []Part) bool {
 	n := 0
 	for _, p := range parts {
 		n += len(p.keys)
 	}
 	all := make([]int64, n)
 	for _, p := range parts {
-		state, ok := Integers(p.Call.Out.Buf)
+		state, ok := command.Integers(p.Call.Out.Buf)
 		if !ok || len(state) != len(p.keys)+1 {
 			return false
 		}
@@ -194,10 +219,10 @@ func mergeTokens(out *Reply, parts []Part) bool {
 	return true
 }
 
-func mergeConcat(out *Reply, parts []Part) bool {
+func mergeConcat(out *command.Reply, parts []Part) bool {
 	total := 0
 	for _, p := range parts {
-		n, _, ok := ReplyHeader(p.Call.Out.Buf, '*')
+		n, _, ok := command.ReplyHeader(p.Call.Out.Buf, '*')
 		if !ok || n < 0 {
 			return false
 		}
@@ -205,7 +230,7 @@ func mergeConcat(out *Reply, parts []Part) bool {
 	}
 	out.Array(total)
 	for _, p := range parts {
-		_, rest, _ := ReplyHeader(p.Call.Out.Buf, '*')
+		_, rest, _ := command.ReplyHeader(p.Call.Out.Buf, '*')
 		out.Buf = append(out.Buf, rest...)
 	}
 	return true
@@ -217,7 +242,7 @@ func stringSize(b []byte) (int, bool) {
 	if len(b) >= 3 && b[0] == '_' {
 		return 3, true
 	}
-	n, rest, ok := ReplyHeader(b, '$')
+	n, rest, ok := command.ReplyHeader(b, '$')
 	if !ok {
 		return 0, false
 	}

@@ -1,15 +1,16 @@
-package command
+package routing
 
 import (
 	"bytes"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // mergeFound merges the results of the keys that have any, in key order. Each part's reply is an array of key-result pairs,
 // a map, or a null array if it has no results.
-func mergeFound(c *Call, parts []Part) bool {
+func mergeFound(c *command.Call, parts []Part) bool {
 	var all [][]byte
 	for _, p := range parts {
 		if p.Call.Out.IsNull() {
@@ -29,13 +30,14 @@ func mergeFound(c *Call, parts []Part) bool {
 	}
 	size := 0
 	all = slices.DeleteFunc(all, func(b []byte) bool {
-		if b == nil || size > MaxStreamReadBytes && !c.Spec.IsWrite() { // as in one partition, the other streams are left for the next read
+		// As in one partition, the streams beyond the limit are left for the next read.
+		if b == nil || size > command.MaxStreamReadBytes && !c.Spec.IsWrite() {
 			return true
 		}
 		size += len(b)
 		return false
 	})
-	c.Out.Buf = slices.Grow(c.Out.Buf, size+headRoom)
+	c.Out.GrowForCopy(size)
 	if c.Out.Proto >= 3 {
 		c.Out.Map(len(all))
 	} else {
@@ -57,18 +59,18 @@ type keyResult struct {
 // parseFound splits an array of key-result pairs, or a map, into its pairs.
 func parseFound(reply []byte) (results []keyResult, ok bool) {
 	kind := reply[0]
-	n, rest, ok := ReplyHeader(reply, kind)
+	n, rest, ok := command.ReplyHeader(reply, kind)
 	for ; ok && n > 0; n-- {
 		pair := rest
 		if kind != '%' {
-			_, rest, _ = ReplyHeader(rest, '*')
+			_, rest, _ = command.ReplyHeader(rest, '*')
 		}
-		length, name, isString := ReplyHeader(rest, '$')
+		length, name, isString := command.ReplyHeader(rest, '$')
 		if !isString || length < 0 || length > int64(len(name)-2) {
 			return nil, false
 		}
 		result := name[length+2:]
-		size, complete := ReplySize(result)
+		size, complete := command.ReplySize(result)
 		if !complete {
 			return nil, false
 		}
@@ -80,7 +82,7 @@ func parseFound(reply []byte) (results []keyResult, ok bool) {
 
 // placeFound stores each result of a part in all, at the position of its key among the keys of c. It reports whether every result has
 // a key. A name does not identify the position, because a key may be repeated and have a result for only some of its occurrences.
-func placeFound(all [][]byte, c *Call, keys []int, results []keyResult) bool {
+func placeFound(all [][]byte, c *command.Call, keys []int, results []keyResult) bool {
 	first, last, _ := c.Spec.KeyRange(c.Args)
 	occurrence := func(k int) (name, arg []byte) {
 		_, name = ring.ParseStoredKey(c.Args[first+k])

@@ -1,6 +1,10 @@
-package command
+package routing
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+)
 
 // Fanout is a sequence of commands, split into one program per partition.
 type Fanout struct {
@@ -12,12 +16,12 @@ type Fanout struct {
 // partitionProgram holds the commands for one partition and the calls that receive their replies.
 type partitionProgram struct {
 	partition uint32
-	commands  Transaction
-	calls     []*Call
+	commands  []byte
+	calls     []*command.Call
 }
 
 type fanoutCommand struct {
-	call  *Call
+	call  *command.Call
 	parts []Part
 }
 
@@ -26,12 +30,12 @@ func NewFanout(r *Router) *Fanout { return &Fanout{router: r} }
 
 // Add appends a command. It returns false if the command cannot be split because its keys are interdependent and in
 // different partitions.
-func (f *Fanout) Add(spec *Spec, args [][]byte, proto uint8) bool {
-	call := NewCall(spec, args, proto)
+func (f *Fanout) Add(spec *command.Spec, args [][]byte, proto uint8) bool {
+	call := command.NewCall(spec, args, proto)
 	partition, one := f.router.OnePartition(spec, args)
 	parts := []Part{{Partition: partition, Call: call}}
 	if all := f.router.AffectedPartitions(spec, args); len(all) > 0 {
-		if parts[0].Partition = all[0]; spec.Scope == Partitions && f.router.Partitions > 1 && spec.Phases == nil {
+		if parts[0].Partition = all[0]; spec.Scope == command.Partitions && f.router.Partitions > 1 && spec.Phases == nil {
 			parts = nil
 			for _, p := range all {
 				parts = append(parts, Part{Partition: p, Call: call.NewPart(args)})
@@ -40,7 +44,7 @@ func (f *Fanout) Add(spec *Spec, args [][]byte, proto uint8) bool {
 			return false
 		}
 	} else if !one {
-		if spec.Scope != Keys || spec.KeysInterdependent != nil && spec.KeysInterdependent(args) {
+		if spec.Scope != command.Keys || spec.KeysInterdependent != nil && spec.KeysInterdependent(args) {
 			return false
 		}
 		if _, last, step := spec.KeyRange(args); last+step <= len(args) { // otherwise the receiving partition rejects it
@@ -49,7 +53,7 @@ func (f *Fanout) Add(spec *Spec, args [][]byte, proto uint8) bool {
 	}
 	for _, p := range parts {
 		share := f.programFor(p.Partition)
-		share.commands.Add(spec, p.Call.Args, proto)
+		share.commands = command.AppendToProgram(share.commands, p.Call.Args, proto)
 		share.calls = append(share.calls, p.Call)
 	}
 	f.commands = append(f.commands, fanoutCommand{call, parts})
@@ -57,20 +61,19 @@ func (f *Fanout) Add(spec *Spec, args [][]byte, proto uint8) bool {
 }
 
 // AddTo appends a command for one partition, and returns the call that receives its reply. Replies omits it.
-func (f *Fanout) AddTo(partition uint32, spec *Spec, args [][]byte) *Call {
-	call, share := NewCall(spec, args, 2), f.programFor(partition)
-	share.commands.Add(spec, args, 2)
+func (f *Fanout) AddTo(partition uint32, spec *command.Spec, args [][]byte) *command.Call {
+	call, share := command.NewCall(spec, args, 2), f.programFor(partition)
+	share.commands = command.AppendToProgram(share.commands, args, 2)
 	share.calls = append(share.calls, call)
 	return call
 }
 
 // Prepend inserts a command before the commands of each partition that has any. Replies omits it.
-func (f *Fanout) Prepend(spec *Spec, args [][]byte) {
-	var first Transaction
-	first.Add(spec, args, 2)
+func (f *Fanout) Prepend(spec *command.Spec, args [][]byte) {
+	first := command.AppendToProgram(nil, args, 2)
 	for _, share := range f.programs {
-		share.commands.commands = slices.Concat(first.commands, share.commands.commands)
-		share.calls = slices.Insert(share.calls, 0, NewCall(spec, args, 2))
+		share.commands = slices.Concat(first, share.commands)
+		share.calls = slices.Insert(share.calls, 0, command.NewCall(spec, args, 2))
 	}
 }
 
@@ -98,13 +101,13 @@ func (f *Fanout) of(partition uint32) *partitionProgram {
 // Commands returns the encoded commands of a partition, for EncodeProgram. f may be nil.
 func (f *Fanout) Commands(partition uint32) []byte {
 	if p := f.of(partition); p != nil {
-		return p.commands.commands
+		return p.commands
 	}
 	return nil
 }
 
 // Calls returns the calls of a partition, in order. f may be nil.
-func (f *Fanout) Calls(partition uint32) []*Call {
+func (f *Fanout) Calls(partition uint32) []*command.Call {
 	if p := f.of(partition); p != nil {
 		return p.calls
 	}
@@ -121,7 +124,7 @@ func (p *partitionProgram) setReplies(reply []byte) bool {
 	if p == nil {
 		return true
 	}
-	elements, ok := Elements(reply)
+	elements, ok := command.Elements(reply)
 	if !ok || len(elements) != len(p.calls) {
 		return false
 	}
@@ -135,7 +138,7 @@ func (p *partitionProgram) setReplies(reply []byte) bool {
 // split commands that reply OK. A command that was not split has no other source for its reply, and may have failed.
 func (f *Fanout) NeedsReplies(partition uint32) bool {
 	return slices.ContainsFunc(f.commands, func(c fanoutCommand) bool {
-		isImplied := c.call.Spec.Merge == MergeOK && c.parts[0].Call != c.call
+		isImplied := c.call.Spec.Merge == command.MergeOK && c.parts[0].Call != c.call
 		return !isImplied && slices.ContainsFunc(c.parts, func(p Part) bool { return p.Partition == partition })
 	})
 }
