@@ -26,6 +26,9 @@ func analyze(statements []ast.Stmt, alias gotoAlias) (*callAnalysis, error) {
 	return &a.calls, nil
 }
 
+// maxDepth limits the depth of the syntax tree, on each level of which the compiler recurses.
+const maxDepth = 10_000
+
 // descend enters one more nesting level and reports whether the limit allows it. On success the caller must decrement
 // depth.
 func (a *analyzer) descend(line int) bool {

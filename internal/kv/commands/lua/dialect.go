@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	vm "github.com/yuin/gopher-lua"
-	"github.com/yuin/gopher-lua/ast"
 	"github.com/yuin/gopher-lua/parse"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/lua/codegen"
@@ -55,25 +54,4 @@ func compileStandard(text, chunk string) (*vm.FunctionProto, *callAnalysis, erro
 		return nil, nil, fmt.Errorf("%s:%w", chunk, err)
 	}
 	return main, called, nil
-}
-
-func compileLegacy(text, chunk string) (*vm.FunctionProto, *callAnalysis, error) {
-	statements, err := parse.Parse(strings.NewReader(text), chunk)
-	if err != nil {
-		return nil, nil, syntaxError(err, text, chunk)
-	}
-	called, _ := analyze(statements, "") // rewrite has its own limit on depth
-	body, err := rewrite(statements)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%s:%w", chunk, err)
-	}
-	outer, err := vm.Compile([]ast.Stmt{declareHidden(), body}, chunk)
-	var limit *vm.CompileError
-	if errors.As(err, &limit) {
-		return nil, nil, fmt.Errorf("%s:%d: %s", chunk, limit.Line, limit.Message)
-	}
-	if err != nil {
-		return nil, nil, err
-	}
-	return outer.FunctionPrototypes[0], called, nil
 }

@@ -104,7 +104,7 @@ func (k *keyAnalysis) assignment(s *ast.AssignStmt) {
 // loop records the variables of a generic for loop, recognizing "for _, key in ipairs(KEYS)".
 func (k *keyAnalysis) loop(s *ast.GenericForStmt) {
 	for i, name := range s.Names {
-		k.set(name, i == 1 && isCallOn(first(s.Exprs), "ipairs"))
+		k.set(name, i == 1 && len(s.Exprs) > 0 && isCallOn(s.Exprs[0], "ipairs"))
 	}
 }
 

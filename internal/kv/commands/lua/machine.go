@@ -160,17 +160,7 @@ func (m *Machine) build() {
 		return 0
 	})
 	m.ipairsIter = L.NewFunction(m.ipairsNext)
-	m.hidden = map[string]*vm.Upvalue{}
-	for name, f := range map[string]vm.LGFunction{
-		hiddenConcat: m.concat, hiddenSet: m.set,
-		hiddenPower: compute("__pow", pow), hiddenModulo: compute("__mod", modulo),
-		hiddenKey: m.key, hiddenBound: bound, hiddenExtend: m.extend,
-	} {
-		cell := &vm.Upvalue{}
-		cell.Close()
-		cell.SetValue(L.NewFunction(f))
-		m.hidden[name] = cell
-	}
+	m.hidden = m.legacyOperators(L)
 	m.null = &vm.LUserData{Metatable: vm.LNil}
 	m.openLibraries()
 }

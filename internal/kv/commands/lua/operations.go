@@ -82,13 +82,3 @@ func compute(event string, f func(a, b float64) float64) vm.LGFunction {
 		return 1
 	}
 }
-
-// bound converts a bound of a numeric for loop to a number.
-func bound(L *vm.LState) int {
-	f, ok := asNumber(L.Get(1))
-	if !ok {
-		fail(L, "'for' %s must be a number", L.Get(2))
-	}
-	L.Push(vm.LNumber(f))
-	return 1
-}

@@ -89,33 +89,6 @@ func (m *Machine) set(L *vm.LState) int {
 	return 0
 }
 
-// key validates and charges for a key in a table constructor, which the interpreter then stores itself.
-func (m *Machine) key(L *vm.LState) int {
-	switch k := L.Get(1).(type) {
-	case vm.LNumber:
-		if math.IsNaN(float64(k)) {
-			fail(L, "table index is NaN")
-		}
-		if k > maxUncheckedKey && k <= maxArray {
-			m.chargeBytes(L, int(k)*slotBytes)
-		}
-	case *vm.LNilType:
-		fail(L, "table index is nil")
-	}
-	return 1
-}
-
-// extend adds values to the list in a table, and returns the table.
-func (m *Machine) extend(L *vm.LState) int {
-	t := argTable(L, 1)
-	length := t.Len()
-	for i := 2; i <= L.GetTop(); i++ {
-		m.storeAt(L, t, length+i-1, L.Get(i))
-	}
-	L.Push(t)
-	return 1
-}
-
 // next returns the entry after key, or nil at the end. It visits the array part in index order, then the other keys in
 // insertion order.
 func (m *Machine) next(L *vm.LState, t *vm.LTable, key vm.LValue) (vm.LValue, vm.LValue) {

@@ -1,4 +1,4 @@
-package lua
+package legacycompiler
 
 import (
 	"fmt"
@@ -7,40 +7,10 @@ import (
 	"github.com/yuin/gopher-lua/ast"
 )
 
-// Names of the functions that replace operators. They are not valid identifiers, so scripts cannot refer to them.
-const (
-	hiddenConcat = "(concat)" // a .. b: numbers have 14 digits, and memory is counted
-	hiddenPower  = "(power)"  // a ^ b: identical on every CPU
-	hiddenModulo = "(modulo)" // a % b: rounded as in Lua 5.1
-	hiddenSet    = "(set)"    // t[k] = v: charges for the memory that a large k allocates
-	hiddenKey    = "(key)"    // {[k] = v}
-	hiddenBound  = "(bound)"  // for i = "1", ARGV[1]
-	hiddenExtend = "(extend)" // {50 values, ...}
-)
-
-var hiddenNames = []string{hiddenConcat, hiddenPower, hiddenModulo, hiddenSet, hiddenKey, hiddenBound, hiddenExtend}
-
-const (
-	maxDepth     = 10_000 // syntax tree depth; the compiler recurses on each level
-	maxNames     = 1 << 15
-	maxArguments = 100 // per call; a function has about 200 registers
-	maxListItems = 25_000
-	// Setting an index grows the array to that size at once. Constant indexes up to maxUncheckedKey are not charged
-	// for.
-	maxUncheckedKey = 256
-	// listGroup is the batch size in which the compiler stores the items of a table constructor.
-	listGroup = 50
-)
-
-// declareHidden returns a statement that declares the hidden functions as locals of the enclosing chunk.
-func declareHidden() ast.Stmt {
-	declaration := &ast.LocalAssignStmt{Names: hiddenNames}
-	declaration.SetLine(1)
-	return declaration
-}
-
-// rewriter works around some bugs of gopher-lua's compiler. Only the Legacy dialect uses it, so it must not change.
+// rewriter changes a syntax tree to work around some bugs of gopher-lua's compiler.
 type rewriter struct {
+	parseNumber func(string) (float64, bool)
+
 	functions int  // function nesting depth
 	varArgs   bool // the main function uses ...
 	depth     int
@@ -49,8 +19,7 @@ type rewriter struct {
 }
 
 // rewrite returns the statement "return function(...) statements end".
-func rewrite(statements []ast.Stmt) (ast.Stmt, error) {
-	r := &rewriter{}
+func (r *rewriter) rewrite(statements []ast.Stmt) (ast.Stmt, error) {
 	body := r.block(statements)
 	if r.err != nil {
 		return nil, r.err
@@ -92,8 +61,7 @@ func (r *rewriter) statement(s ast.Stmt) ast.Stmt {
 		return r.assignment(s)
 	case *ast.LocalAssignStmt:
 		r.all(s.Exprs)
-		_, isFunction := first(s.Exprs).(*ast.FunctionExpr)
-		if len(s.Names) == 1 && isFunction && s.LastLine() == 0 {
+		if len(s.Names) == 1 && len(s.Exprs) > 0 && isFunction(s.Exprs[0]) && s.LastLine() == 0 {
 			// In "local f = function() f() end" the inner f refers to an outer variable; only "local function f" is
 			// recursive. The compiler distinguishes the two by the number of names.
 			s.Names = append(s.Names, "(none)")
@@ -136,14 +104,12 @@ func (r *rewriter) statement(s ast.Stmt) ast.Stmt {
 	return s
 }
 
-func first(list []ast.Expr) ast.Expr {
-	if len(list) == 0 {
-		return nil
-	}
-	return list[0]
+func isFunction(e ast.Expr) bool {
+	_, ok := e.(*ast.FunctionExpr)
+	return ok
 }
 
-// assignment rewrites s to evaluate all values first and to store table fields through hiddenSet. The compiler
+// assignment rewrites s to evaluate all values first and to store table fields through Set. The compiler
 // miscompiles "a, b = b, a".
 func (r *rewriter) assignment(s *ast.AssignStmt) ast.Stmt {
 	r.all(s.Lhs)
@@ -190,7 +156,7 @@ func (r *rewriter) assignment(s *ast.AssignStmt) ast.Stmt {
 }
 
 func callStatement(line int, object, key, value ast.Expr) ast.Stmt {
-	s := &ast.FuncCallStmt{Expr: call(line, hiddenSet, object, key, value)}
+	s := &ast.FuncCallStmt{Expr: call(line, Set, object, key, value)}
 	s.SetLine(line)
 	return s
 }
@@ -202,7 +168,7 @@ func (r *rewriter) bound(e ast.Expr, which string) ast.Expr {
 	case *ast.NumberExpr, *ast.UnaryLenOpExpr:
 		return e
 	}
-	return call(e.Line(), hiddenBound, e, at(e.Line(), &ast.StringExpr{Value: which}))
+	return call(e.Line(), Bound, e, at(e.Line(), &ast.StringExpr{Value: which}))
 }
 
 // isUncheckedKey reports whether a store at key needs no runtime check, which holds for string, boolean and small
@@ -213,7 +179,7 @@ func isUncheckedKey(key ast.Expr) bool {
 		return true
 	case *ast.NumberExpr:
 		f, err := strconv.ParseFloat(k.Value, 64)
-		return err == nil && f <= maxUncheckedKey
+		return err == nil && f <= MaxUncheckedKey
 	}
 	return false
 }

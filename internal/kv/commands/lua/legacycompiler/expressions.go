@@ -1,4 +1,4 @@
-package lua
+package legacycompiler
 
 import (
 	"math"
@@ -51,9 +51,9 @@ func (r *rewriter) expression(e ast.Expr) ast.Expr {
 		e.Lhs, e.Rhs = r.expression(e.Lhs), r.expression(e.Rhs)
 		switch {
 		case e.Operator == "^":
-			return call(e.Line(), hiddenPower, single(e.Lhs), e.Rhs)
+			return call(e.Line(), Power, single(e.Lhs), e.Rhs)
 		case e.Operator == "%" && !isIntegerLiteral(e.Rhs):
-			return call(e.Line(), hiddenModulo, single(e.Lhs), e.Rhs)
+			return call(e.Line(), Modulo, single(e.Lhs), e.Rhs)
 		}
 	case *ast.UnaryMinusOpExpr:
 		e.Expr = r.expression(e.Expr)
@@ -93,7 +93,7 @@ func (r *rewriter) name(line int) {
 
 // number normalizes a numeral, because the compiler would read 010 as octal.
 func (r *rewriter) number(e *ast.NumberExpr) ast.Expr {
-	f, ok := parseNumber(e.Value)
+	f, ok := r.parseNumber(e.Value)
 	if !ok {
 		r.fail(e.Line(), "malformed number near '%s'", e.Value)
 	}
@@ -123,9 +123,9 @@ func (r *rewriter) concat(e *ast.StringConcatOpExpr) ast.Expr {
 	for len(parts) > maxArguments {
 		from := len(parts) - maxArguments
 		last := append([]ast.Expr{}, parts[from:]...)
-		parts = append(parts[:from], call(e.Line(), hiddenConcat, last...))
+		parts = append(parts[:from], call(e.Line(), Concat, last...))
 	}
-	return call(parts[0].Line(), hiddenConcat, parts...)
+	return call(parts[0].Line(), Concat, parts...)
 }
 
 // table works around two compiler bugs. If keyed fields follow a full batch of items, the batch is stored again with
@@ -139,7 +139,7 @@ func (r *rewriter) table(e *ast.TableExpr) ast.Expr {
 			continue
 		}
 		if field.Key = r.expression(field.Key); !isUncheckedKey(field.Key) {
-			field.Key = call(e.Line(), hiddenKey, field.Key)
+			field.Key = call(e.Line(), Key, field.Key)
 		}
 		field.Value = single(field.Value) // otherwise the compiler treats extra results as list items
 		named = append(named, field)
@@ -157,7 +157,7 @@ func (r *rewriter) table(e *ast.TableExpr) ast.Expr {
 	last := e.Fields[len(e.Fields)-1]
 	if len(listed)%listGroup == 1 && isMultiple(last.Value) {
 		e.Fields = e.Fields[:len(e.Fields)-1]
-		extend := call(e.Line(), hiddenExtend, e)
+		extend := call(e.Line(), Extend, e)
 		extend.Args = append(extend.Args, last.Value)
 		return extend
 	}
