@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -60,4 +61,21 @@ func benchmarkSubmit(b *testing.B, s *testNode, name string, batch int) {
 		}
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N*batch), "ns/command")
+}
+
+// BenchmarkCrossPartition measures an atomic read and an atomic write of four partitions on a single node.
+func BenchmarkCrossPartition(b *testing.B) {
+	s := startLatestCluster(b, 1, 4, 1)[0]
+	for _, line := range []string{"MSET a 1 b 2 c 3 d 4", "MGET a b c d"} {
+		b.Run(line[:4], func(b *testing.B) {
+			b.ReportAllocs()
+			for b.Loop() {
+				c := s.newCall(strings.Fields(line)...)
+				c.Atomic = c.Spec.IsAtomicOnRequest(c.Args)
+				if reply := s.submit(c); reply[0] == '-' {
+					b.Fatal(reply)
+				}
+			}
+		})
+	}
 }
