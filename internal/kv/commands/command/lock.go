@@ -39,6 +39,20 @@ const (
 	StepFetch // a read that ignores locks, except as CrossPartitionHooks.WaitsFor says
 )
 
+// firstStepKey is the index of the first key of a LOCK, DECIDE, COMMIT or FINISH, which all have these arguments:
+//
+//	id info program key [key ...]
+const firstStepKey = 4
+
+// StepID returns the ID of the transaction of such a step.
+func (c *Call) StepID() []byte { return c.Args[1] }
+
+// StepKeys returns the keys of such a step.
+func (c *Call) StepKeys() [][]byte { return c.Args[firstStepKey:] }
+
+// StepHasCommands reports whether the call is such a step, and has keys and a program that is not empty.
+func (c *Call) StepHasCommands() bool { return len(c.Args) > firstStepKey && len(c.Args[3]) > 1 }
+
 // Lock identifies the transaction that has locked a key. It is stored in the metadata namespace store.Transactions
 // under the key's name.
 //

@@ -17,11 +17,11 @@ import (
 
 const reservedMarkSize = 5
 
-// MarkReservedKey adds to a step's reply that the key in Args[index] is reserved. A long reply gets no mark, because its receiver may
+// MarkReservedKey adds to a step's reply that StepKeys()[index] is reserved. A long reply gets no mark, because its receiver may
 // have to shorten it.
 func (c *Call) MarkReservedKey(index int) {
 	if len(c.Out.Buf)+reservedMarkSize <= smallReply {
-		c.Out.Buf = append(binary.LittleEndian.AppendUint32(c.Out.Buf, uint32(index)), 0)
+		c.Out.Buf = append(binary.LittleEndian.AppendUint32(c.Out.Buf, uint32(firstStepKey+index)), 0)
 	}
 }
 

@@ -156,9 +156,6 @@ func EncodeProgram(watched []Watched, commands []byte) []byte {
 	return append(program, commands...)
 }
 
-// HasCommands reports whether an encoded program without watched keys contains a command.
-func HasCommands(program []byte) bool { return len(program) > 1 }
-
 // Program is a decoded transaction.
 type Program struct {
 	watched  [][]byte

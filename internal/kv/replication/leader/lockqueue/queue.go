@@ -130,12 +130,12 @@ func commitsAndUnlocks(st *store.Store, c *command.Call) bool {
 	if c.Spec.Step != command.StepCommit && c.Spec.Step != command.StepFinish {
 		return false
 	}
-	return command.HasCommands(c.Args[3]) && len(c.Args) > 4 && command.HoldsLock(st, c.Args[1], c.Args[4])
+	return c.StepHasCommands() && command.HoldsLock(st, c.StepID(), c.StepKeys()[0])
 }
 
 func staysLocked(st *store.Store, key []byte, step *command.Call) bool {
-	if command.HoldsLock(st, step.Args[1], key) {
-		return !slices.ContainsFunc(step.Args[4:], func(unlocked []byte) bool { return bytes.Equal(unlocked, key) })
+	if command.HoldsLock(st, step.StepID(), key) {
+		return !slices.ContainsFunc(step.StepKeys(), func(unlocked []byte) bool { return bytes.Equal(unlocked, key) })
 	}
 	return command.IsLocked(st, key, nil)
 }
@@ -205,7 +205,7 @@ func (q *Queue) conflictsWithLock(st *store.Store, req *replica.Request, pending
 	case command.StepFinish, command.StepResolve, command.StepCommit:
 		return false // it holds the locks or needs none
 	case command.StepLock, command.StepDecide:
-		own = call.Args[1]
+		own = call.StepID()
 	case command.NoStep:
 		if _, behind := q.sources[req.Source()]; behind && call.Ordered {
 			return true

@@ -16,7 +16,7 @@ const maxOvertaken = 100 * time.Millisecond
 // transactions. It waits only for holders that command.Lock.MayWaitFor allows. It never waits for a parked write, which may in turn
 // wait for any transaction: it overtakes the write, or fails if the write would starve.
 func (q *Queue) waitOrDie(st *store.Store, req *replica.Request, lock *command.Lock, pendingLocks map[string]*replica.Request) verdict {
-	keys := req.Call.Args[4:]
+	keys := req.Call.StepKeys()
 	// A transaction that already has locks here delays the parked writes anyway.
 	yields := q.hasLockWaits() && int64(lock.Age/1000) > q.since+maxOvertaken.Milliseconds() &&
 		len(keys) > 0 && !command.HoldsLock(st, lock.ID, keys[0])

@@ -58,6 +58,8 @@ type reservation struct {
 // isSerial reports whether the transactions of called clients must run one at a time. r may be nil.
 func (r *reservation) isSerial() bool { return r != nil && !r.isShared && r.calls <= maxSerial }
 
+func (r *reservation) hasKey(key []byte) bool { return slices.Contains(r.keys, string(key)) }
+
 func (r *reservation) countCall(w *waiter) {
 	if r.calls++; w.Wait.Transacts {
 		r.steps--
@@ -94,7 +96,7 @@ func (s *Set) Delays(req *replica.Request) bool {
 	if !isStep && req.Wait == nil && len(s.open) > 0 && s.conflicts(req) {
 		return true
 	}
-	if !isStep || req.Call.Spec.Step == command.StepDecide || len(req.Call.Args) > 4 && command.HasCommands(req.Call.Args[3]) {
+	if !isStep || req.Call.Spec.Step == command.StepDecide || req.Call.StepHasCommands() {
 		s.reserve(req, isStep)
 	}
 	return false
@@ -279,7 +281,7 @@ func (s *Set) advance() {
 		r.replies = slices.DeleteFunc(r.replies, func(req *replica.Request) bool {
 			isStep := req.Call.Spec.Step != command.NoStep
 			if isStep {
-				req.Call.MarkReservedKey(indexOfKey(req.Call, r.keys))
+				req.Call.MarkReservedKey(slices.IndexFunc(req.Call.StepKeys(), r.hasKey))
 			} else if now < req.Deadline-replyMargin.Nanoseconds() {
 				return false
 			}
@@ -288,11 +290,6 @@ func (s *Set) advance() {
 		})
 		return false
 	})
-}
-
-// indexOfKey returns the index of an argument of a step that is one of the keys.
-func indexOfKey(step *command.Call, keys []string) int {
-	return 4 + slices.IndexFunc(step.Args[4:], func(key []byte) bool { return slices.Contains(keys, string(key)) })
 }
 
 // offerReserved offers the elements of all reserved keys, and reports whether the reservation is still needed.
