@@ -44,4 +44,15 @@ var accessMutants = []mutant{
 		old: "!s.mayUseAllKeys(permWrite)", new: "false",
 		killers: []killer{{respTests, "TestPermissionsApplyInsideAndOutsideTransactions"}},
 	},
+	{
+		name: "keep a deleted user connected", breaks: "deleting or disabling a user closes its connections",
+		file: "internal/kv/protocol/resp/login.go", in: "func (c *conn) refreshUser(",
+		old: "c.closing = true", new: "",
+		killers: []killer{{respTests, "TestUserChangesApplyToOpenConnections"}},
+	},
+	{
+		name: "keep an idle client connected", breaks: "the idle timeout closes connections",
+		file: "internal/kv/protocol/resp/server.go", old: "idle > 0 && ", new: "idle < 0 && ",
+		killers: []killer{{respTests, "TestIdleClientsAreClosed"}},
+	},
 }

@@ -40,4 +40,10 @@ var httpMutants = []mutant{
 		old: "err != nil || now == w.user", new: "now != nil",
 		killers: []killer{{httpapiTests, "TestWatchEndsWhenPermissionsChange"}},
 	},
+	{
+		name: "omit overwritten values from a watch", breaks: "a watch that has caught up after a gap receives every later write",
+		file: "internal/kv/commands/operations/changes.go", in: "func runChanges(",
+		old: " && ch.Type != store.String", new: "",
+		killers: []killer{{simTests, "TestCacheEvictsUnderFaults"}},
+	},
 }

@@ -108,4 +108,10 @@ var typesMutants = []mutant{
 		old: "router.ForwardedBy(req) == id", new: "router.ForwardedBy(req) == id && false",
 		killers: []killer{{nodeTests, "TestWaitersOfStoppedNodeConsumeNothing"}},
 	},
+	{
+		name: "miscount a trimmed stream", breaks: "a collection has the right length when it shrinks",
+		file: "internal/kv/storage/keyspace/stream.go", in: "func (s *Stream) DropFirst(",
+		old: "s.length -= uint64(n)", new: "s.length--",
+		killers: []killer{{keyspaceTests, "TestStreamMatchesModel"}},
+	},
 }

@@ -282,7 +282,7 @@ func (w *world) inject(f Fault) {
 			w.oracle.allowQuarantine, w.oracle.damaged = true, true
 			if w.config.Beyond {
 				// An acknowledged write may now be in a log that no replica can apply, and never reach a watcher.
-				w.oracle.sawAllEntries, w.watchers.missed = false, true
+				w.oracle.sawAllEntries, w.watchers.mayLoseWrites = false, true
 			}
 		}
 		k.inject(w, f, m)

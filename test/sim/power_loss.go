@@ -54,7 +54,7 @@ func (o *oracle) preparePowerLoss() bool {
 		}
 	}
 	o.allowQuarantine = true // a replica with a longer log than the others is quarantined
-	o.w.watchers.missed = true
+	o.w.watchers.mayLoseWrites = true
 	clear(o.w.watchers.changes)
 	return true
 }

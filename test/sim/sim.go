@@ -110,6 +110,8 @@ type Result struct {
 	Mixed          mixed.Summary
 	Standby        StandbyResult
 	Tiering        TieringResult
+	// WatchedAfterGap counts the writes that the watchers had to receive, in a run in which they missed others.
+	WatchedAfterGap int
 	// MergeFaults counts the faults that took effect at each stage of a merge.
 	MergeFaults [mergeAbsorbed]int
 	// ReplyGaps is the longest interval between successful replies for each kind of operation.
@@ -213,7 +215,7 @@ func Run(c Config) Result {
 	w.drain()
 	r := Result{
 		Config: c, Failure: failure, Trace: w.trace.Sum64(), Simulated: time.Duration(w.now), Events: w.count, Faults: w.faults, Pauses: w.pauses,
-		TimeError:  w.timeError,
+		TimeError: w.timeError, WatchedAfterGap: w.watchers.checkedAfterGap,
 		Operations: len(w.clients.ops), Checks: w.oracle.checks, LoginsAccepted: w.users.accepted, LoginsRejected: w.users.rejected,
 		Snapshots: w.snapshotter.count(), BlockingPops: w.blocking.successfulPops(), Recovery: recovery, Blocked: blocked,
 		ReplyGaps: w.clients.longestReplyGaps(), LayoutChanges: w.layouts.latest().Count, Tiering: tiering,

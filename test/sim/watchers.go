@@ -2,6 +2,9 @@ package sim
 
 import (
 	"fmt"
+	"maps"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -20,15 +23,26 @@ type watchers struct {
 	changes map[stateKey]string
 	// mergedAt holds the revisions of merges, after which a partition may skip revisions.
 	mergedAt map[stateKey]bool
-	// missed is set if some changes were no longer available.
-	missed   bool
-	requests int
+	// lastGap holds, for each partition that a watcher follows, the last time at which changes were no longer available to it.
+	lastGap [watcherCount]map[uint32]int64
+	// mayLoseWrites is set after a fault that is allowed to lose acknowledged writes.
+	mayLoseWrites bool
+	requests      int
+	// checkedAfterGap counts the writes that were looked for although some watcher had a gap.
+	checkedAfterGap int
 }
+
+// Values of watchers.lastGap that are not times.
+const (
+	noGap        = -1
+	stoppedAtGap = math.MaxInt64
+)
 
 const watcherCount = 2
 
 func (ws *watchers) start() {
 	for i := range watcherCount {
+		ws.lastGap[i] = map[uint32]int64{}
 		for p := range uint32(ws.w.config.Partitions) {
 			ws.w.after(time.Duration(i)*time.Millisecond, nil, func() { ws.next(i, p, 0, ring.Spread) })
 		}
@@ -37,6 +51,9 @@ func (ws *watchers) start() {
 
 // next requests the changes after a revision.
 func (ws *watchers) next(watcher int, partition uint32, after uint64, layout ring.Layout) {
+	if _, follows := ws.lastGap[watcher][partition]; !follows {
+		ws.lastGap[watcher][partition] = noGap
+	}
 	random := ws.w.random("watcher " + strconv.Itoa(watcher))
 	p := ws.w.machines[random.IntN(len(ws.w.machines))].process
 	later := func(after uint64) {
@@ -61,11 +78,11 @@ func (ws *watchers) next(watcher int, partition uint32, after uint64, layout rin
 			ws.mergedAt[stateKey{partition: partition, revision: change.Revision}] = true // it skips revisions too
 			later(max(after, change.Revision))
 		case strings.HasPrefix(reply, "-COMPACTED") && ws.w.config.Layouts:
-			ws.missed = true // it cannot tell the layout of the oldest change
+			ws.lastGap[watcher][partition] = stoppedAtGap // it cannot tell the layout of the oldest change
 		case operations.HasNoHistory([]byte(reply)) && ws.w.slotMap().IsMerged(partition):
-			ws.missed = true
+			ws.lastGap[watcher][partition] = stoppedAtGap
 		case strings.HasPrefix(reply, "-COMPACTED"):
-			ws.missed = true
+			ws.lastGap[watcher][partition] = ws.w.now
 			words := strings.Fields(reply)
 			oldest, err := strconv.ParseUint(words[len(words)-1], 10, 64)
 			if err != nil || oldest <= after+1 {
@@ -136,7 +153,7 @@ func changeText(ch *store.Change) string {
 
 // check verifies that every acknowledged SET of a register appeared exactly once in the change feed.
 func (ws *watchers) check(ops []*operation) {
-	if ws.missed {
+	if ws.mayLoseWrites {
 		return
 	}
 	times := map[string]int{}
@@ -148,8 +165,27 @@ func (ws *watchers) check(ops []*operation) {
 			continue
 		}
 		text := changeText(&store.Change{Kind: store.ChangeSet, Key: []byte(o.key), Value: []byte(o.args[2])})
-		if times[text] != 1 {
+		isDue := ws.mustHaveReceived(o)
+		if times[text] > 1 || times[text] == 0 && isDue {
 			ws.w.fail("watchers received an acknowledged write %d times: %v", times[text], o)
 		}
+		if isDue && (ws.hadGap(0) || ws.hadGap(1)) {
+			ws.checkedAfterGap++
+		}
 	}
+}
+
+// mustHaveReceived reports whether some watcher has followed the partition of a write without a gap since before it was sent.
+func (ws *watchers) mustHaveReceived(o *operation) bool {
+	for watcher := range watcherCount {
+		gap, follows := ws.lastGap[watcher][o.partition]
+		if !ws.hadGap(watcher) || o.timesLogged > 0 && follows && gap < o.call { // a gap may have hidden a split
+			return true
+		}
+	}
+	return false
+}
+
+func (ws *watchers) hadGap(watcher int) bool {
+	return slices.Max(slices.Collect(maps.Values(ws.lastGap[watcher]))) != noGap
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
@@ -91,5 +92,6 @@ func TestGoRedisWithTLS(t *testing.T) {
 	plain.send("PING\r\n")
 	_, err = plain.in.ReadString('\n')
 	require.Error(t, err)
+	require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
 	require.NoError(t, c.Ping(t.Context()).Err())
 }

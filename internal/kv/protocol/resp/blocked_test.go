@@ -86,8 +86,7 @@ func TestBlockedClient(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	require.NoError(t, s.Shutdown(ctx))
-	_, err = last.in.ReadByte()
-	require.Error(t, err)
+	last.expectClosed()
 }
 
 func TestUnblockedCommandIsCountedBeforeUnblockReplies(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -56,12 +57,13 @@ func (c *client) do(line, want string) {
 	c.expect(want)
 }
 
+// expectClosed requires that the server closes the connection without sending anything more.
 func (c *client) expectClosed() {
 	c.t.Helper()
 	rest, err := io.ReadAll(c.in)
 	require.Empty(c.t, string(rest))
 	if err != nil {
-		require.NotErrorIs(c.t, err, context.DeadlineExceeded)
+		require.ErrorIs(c.t, err, syscall.ECONNRESET)
 	}
 }
 

@@ -94,14 +94,19 @@ func (p *storePair) name() []byte {
 	return fmt.Appendf(nil, "name%d", n)
 }
 
-func steps() int { return long.Pick(1000, 5000) }
+// phaseSteps is the length of the phases in which a collection alternately grows and shrinks.
+const phaseSteps = 1000
+
+func steps() int { return long.Pick(2, 5) * phaseSteps }
+
+func isGrowing(step int) bool { return step/phaseSteps%2 == 0 }
 
 func TestListMatchesModel(t *testing.T) {
 	for seed := range uint64(3) {
 		p := newPair(t, seed)
 		var model []string
 		for i := range steps() {
-			grows, element := i/1000%2 == 0, p.name()
+			grows, element := isGrowing(i), p.name()
 			at := p.random.IntN(len(model) + 1)
 			n := min(1+p.random.IntN(3), len(model)-at)
 			choice := p.random.IntN(5)
@@ -144,7 +149,7 @@ func TestSetMatchesModel(t *testing.T) {
 		p := newPair(t, seed)
 		model := map[string]bool{}
 		for i := range steps() {
-			adds, member := i/1000%2 == 0, p.name()
+			adds, member := isGrowing(i), p.name()
 			if at := p.random.IntN(1000); at%4 == 0 && len(model) > 0 {
 				delete(model, p.both(func(st *store.Store) any {
 					s := OpenSet(st, []byte("k"), p.item(st, "k"))
@@ -198,7 +203,7 @@ func TestHashWithExpiryMatchesModel(t *testing.T) {
 			if p.random.IntN(3) == 0 {
 				f.ExpireAt = p.now + int64(p.random.IntN(900))
 			}
-			puts := i/1000%2 == 0 || p.random.IntN(3) == 0
+			puts := isGrowing(i) || p.random.IntN(3) == 0
 			for name, f := range model {
 				if f.ExpireAt != 0 && p.now > f.ExpireAt {
 					delete(model, name)
@@ -255,7 +260,7 @@ func TestSortedSetMatchesModel(t *testing.T) {
 		p := newPair(t, seed)
 		var model []scored
 		for i := range steps() {
-			puts := i/1000%2 == 0 || p.random.IntN(3) == 0
+			puts := isGrowing(i) || p.random.IntN(3) == 0
 			e := scored{string(p.name()), scores[p.random.IntN(len(scores))]}
 			at := slices.IndexFunc(model, func(s scored) bool { return s.member == e.member })
 			changed := p.both(func(st *store.Store) any {
@@ -336,7 +341,7 @@ func TestStreamMatchesModel(t *testing.T) {
 			last.Seq += uint64(1 + p.random.IntN(300))
 			fields := [][]byte{fmt.Appendf(nil, "f%d", p.random.IntN(50)/49), p.name()}
 			choice, n := p.random.IntN(4), p.random.IntN(4)
-			grows := i/1000%2 == 0
+			grows := isGrowing(i)
 			at := ID{}
 			if len(model) > 0 {
 				at = model[p.random.IntN(len(model))]
