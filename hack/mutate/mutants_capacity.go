@@ -58,7 +58,7 @@ var capacityMutants = []mutant{
 	{
 		name: "evict a key that its policy protects", breaks: "a volatile policy evicts no key without a TTL",
 		file: "internal/kv/storage/store/evict_choice.go", in: "func (c *choice) candidate(",
-		old: "!c.evictor.policies.Of(r.key()).Allows(r.expireAt())", new: "false",
+		old: "!c.policies.Of(r.key()).Allows(r.expireAt())", new: "false",
 		killers: []killer{{storeTests, "TestVolatilePolicyBesideAnotherKeepsKeysWithoutTTL"}},
 	},
 	{

@@ -18,7 +18,7 @@ var typesMutants = []mutant{
 	{
 		name: "share tree nodes with a copy", breaks: "a key and its copy are modified independently",
 		file: "internal/kv/storage/store/collection.go", in: "func (s *Store) Copy(",
-		old: "= source.Copy()", new: "= source.Root",
+		old: "= s.copySubtree(root.Node, root.Height)", new: "= root.Node",
 		killers: []killer{{keyspaceTests, "TestRenameAndCopyCollections"}},
 	},
 	{

@@ -102,7 +102,7 @@ func demandOf(partition uint32, s *state.Store, c *command.Call) capacity.Demand
 	}
 	if d.Payload > capacity.SmallWrite && c.Spec.Step == command.NoStep {
 		s.View(func(st *store.Store) {
-			if st.EvictionPolicies() != (eviction.Policies{}) {
+			if st.Evictor.Policies() != (eviction.Policies{}) {
 				for _, p := range c.Payloads() {
 					d.Net += p.Net(st)
 				}

@@ -39,7 +39,7 @@ func (c *Call) Payloads() (all []Payload) {
 // must hold the store's read lock.
 func (p Payload) Net(st *store.Store) int64 {
 	if p.Replaces {
-		policies := st.EvictionPolicies()
+		policies := st.Evictor.Policies()
 		if it, ok := st.Head(p.Key); ok && !policies.Of(p.Key).Allows(it.ExpireAt) {
 			return p.Bytes - st.ResidentSizeOf(p.Key, it)
 		}

@@ -38,5 +38,5 @@ func (c *Context) UseCount(key []byte) (count int, ok bool) {
 	if !c.isRead {
 		return 0, false
 	}
-	return c.Store.UseCount(key)
+	return c.Store.Evictor.UseCount(key)
 }

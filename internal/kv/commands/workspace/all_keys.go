@@ -181,7 +181,7 @@ func (x *execution) runBroadcast(spec *command.Spec, args [][]byte, r *command.R
 		c.Store = store.New(0) // only its reply is needed
 	}
 	spec.Run(c, args, r)
-	if c.Store = x.store; bytes.HasPrefix(r.Buf[min(from, len(r.Buf)):], []byte("-")) {
+	if c.Store = x.store.Store; bytes.HasPrefix(r.Buf[min(from, len(r.Buf)):], []byte("-")) {
 		return
 	}
 	partitions := x.Router.AllPartitions()

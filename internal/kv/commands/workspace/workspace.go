@@ -96,7 +96,7 @@ type Outcome struct {
 // execution is one run of a transaction's calls. It implements command.Workspace.
 type execution struct {
 	*Transaction
-	store    *store.Store
+	store    *store.Partial
 	context  *command.Context
 	used     map[string]struct{}
 	keys     [][]byte // those in used, in order
@@ -161,7 +161,7 @@ func (t *Transaction) run(x *execution, prefetch [][]byte) *execution {
 	x.store = store.NewPartial(x.fetchNodes)
 	x.store.CopyLazily(x.probe != nil)
 	x.context = &command.Context{
-		Store: x.store, Now: t.Now, Partitions: 1, Databases: t.Router.Databases, Table: t.Calls[0].Spec.Table(), Workspace: x,
+		Store: x.store.Store, Now: t.Now, Partitions: 1, Databases: t.Router.Databases, Table: t.Calls[0].Spec.Table(), Workspace: x,
 		CountsLookups: true, Micros: t.Micros,
 	}
 	done := make(chan struct{})
@@ -189,7 +189,7 @@ func (x *execution) fail(message string) {
 }
 
 func (x *execution) runCalls() {
-	x.Cluster.CopySettings(x.store)
+	x.Cluster.CopySettings(x.store.Store)
 	hasScripts := false
 	for _, call := range x.Calls {
 		watched, commands, ok := call.Commands()
@@ -197,7 +197,7 @@ func (x *execution) runCalls() {
 			x.fail(command.ErrMalformedTxn)
 		}
 		if !hasScripts && slices.ContainsFunc(commands, func(c *command.Call) bool { return c.Spec.Group == scriptingGroup }) {
-			if failure := x.Cluster.CopyScripts(x.store); failure != nil {
+			if failure := x.Cluster.CopyScripts(x.store.Store); failure != nil {
 				x.stop(&Failure{Reply: failure})
 			}
 			hasScripts = true

@@ -22,7 +22,7 @@ func (rs *Restorer) measure(m *cluster.Map, st *store.Store) footprint {
 	config := eviction.Config{Fixed: m.Settings.Eviction, Defaults: rs.config.Eviction}
 	st.SetEvictionPolicies(config.Resolve(st.EvictionSettings()).Policies())
 	defer st.SetEvictionPolicies(eviction.Policies{}) // the replica sets them when it starts
-	st.SampleEvictable()
+	st.Evictor.SampleEvictable()
 	usage := st.Usage()
 	switch {
 	case rs.config.Tiered:
@@ -30,7 +30,7 @@ func (rs *Restorer) measure(m *cluster.Map, st *store.Store) footprint {
 	case usage.Estimated:
 		usage.Live = usage.Data
 	}
-	return footprint{usage.Live, st.EvictableBytes()}
+	return footprint{usage.Live, st.Evictor.EvictableBytes()}
 }
 
 // checkNothingIsEvicted returns an error if the node would evict keys of the replicas that are loaded so far.

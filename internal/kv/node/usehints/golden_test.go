@@ -26,8 +26,8 @@ func TestNoticesOfAllGenerations(t *testing.T) {
 			leader.RecordUse(key, false)
 		}
 	}
-	hints, next := leader.TakeRaisedUses(0, maxKeys)
-	again, _ := leader.TakeRaisedUses(next, maxKeys)
+	hints, next := leader.Evictor.TakeRaisedUses(0, maxKeys)
+	again, _ := leader.Evictor.TakeRaisedUses(next, maxKeys)
 	require.Empty(t, again)
 
 	golden.Read(t, "key-uses", func(*testing.T) []byte { return notice{1023, hints}.encode() }, func(t *testing.T, content []byte) {
@@ -37,9 +37,9 @@ func TestNoticesOfAllGenerations(t *testing.T) {
 		s.receive("leader", content) // is dropped
 		n := <-s.received
 		require.Equal(t, notice{1023, hints}, n, "notices must stay readable by earlier versions")
-		follower.RaiseUses(n.hints)
+		follower.Evictor.RaiseUses(n.hints)
 		for reads, key := range keys {
-			count, _ := follower.UseCount(key)
+			count, _ := follower.Evictor.UseCount(key)
 			require.Equal(t, reads, count)
 		}
 	})

@@ -86,7 +86,7 @@ func (s *Service) apply() {
 	for range len(s.received) {
 		n := <-s.received
 		if r := s.replicas.Get(n.partition); r != nil {
-			r.State().View(func(st *store.Store) { st.RaiseUses(n.hints) })
+			r.State().View(func(st *store.Store) { st.Evictor.RaiseUses(n.hints) })
 		}
 	}
 }
@@ -100,7 +100,7 @@ func (s *Service) send() {
 		}
 		n := notice{partition: r.Partition()}
 		r.State().View(func(st *store.Store) {
-			n.hints, cursors[n.partition] = st.TakeRaisedUses(s.cursors[n.partition], max(maxKeys/len(all), minPartitionKeys))
+			n.hints, cursors[n.partition] = st.Evictor.TakeRaisedUses(s.cursors[n.partition], max(maxKeys/len(all), minPartitionKeys))
 		})
 		if len(n.hints) == 0 {
 			continue

@@ -271,7 +271,7 @@ func TestPopularKeysSurviveAFailoverBeforeTheFirstEviction(t *testing.T) {
 		require.Eventually(t, func() (knowsAll bool) {
 			n.Node.ViewStore(func(st *store.Store) {
 				knowsAll = !slices.ContainsFunc(exists[1:], func(key string) bool {
-					count, _ := st.UseCount([]byte(key))
+					count, _ := st.Evictor.UseCount([]byte(key))
 					return count == 0
 				})
 			})

@@ -21,7 +21,7 @@ func (r *Replica) Status() cluster.ReplicaStatus {
 	r.State().View(func(st *store.Store) {
 		s.Keys, s.Bytes, s.Revision = uint64(st.Len()), uint64(st.Bytes()+st.ColdBytes()), st.Revision()
 		s.Cold = uint64(st.ColdBytes())
-		s.Evictable = min(uint64(st.EvictableBytes()), s.Bytes)
+		s.Evictable = min(uint64(st.Evictor.EvictableBytes()), s.Bytes)
 	})
 	return s
 }

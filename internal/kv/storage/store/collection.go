@@ -93,8 +93,8 @@ func (c *Collection) decode(b []byte) {
 }
 
 // discardTrees queues the trees of a record for Reclaim.
-func (s *Store) discardTrees(r record) {
-	if s.partial != nil {
+func (tb *table) discardTrees(r record) {
+	if tb.partial != nil {
 		return // it is short-lived, and finding the nodes would load them
 	}
 	if r.isCold() {
@@ -102,7 +102,7 @@ func (s *Store) discardTrees(r record) {
 	}
 	c := r.item().Collection()
 	for _, root := range c.roots() {
-		s.garbageTrees = append(s.garbageTrees, garbageTree{root.Node, root.Height})
+		tb.garbageTrees = append(tb.garbageTrees, garbageTree{root.Node, root.Height})
 	}
 }
 
@@ -237,18 +237,30 @@ func (s *Store) Copy(from, to []byte) {
 	c := it.Collection()
 	c.stored, c.Packed = false, slices.Clone(c.Packed)
 	for i, root := range c.roots() {
-		if s.partial != nil && s.partial.copiesLazily {
-			c.Trees[i].Node = s.copyLazily(root.Node, root.Height)
-			continue
-		}
-		if s.tier != nil {
-			c.Trees[i].Node = s.copyTiered(root.Node, root.Height)
-			continue
-		}
-		source := s.Tree(from, it.Kind, i, root)
-		c.Trees[i] = source.Copy()
+		c.Trees[i].Node = s.copySubtree(root.Node, root.Height)
 	}
 	s.Put(to, it.Kind, &c, it.ExpireAt)
+}
+
+// copySubtree returns a copy of a subtree. It shares the cold leaves, and with Partial.CopyLazily the nodes that are not loaded.
+func (s *Store) copySubtree(id uint32, height uint8) uint32 {
+	switch p := s.partial; {
+	case p != nil && p.copiesLazily && p.isStub(id):
+		return p.newStub(stub{ref: p.stubs[id].ref, origin: p.stubs[id].origin})
+	case p != nil:
+		p.resolve(id)
+	case s.tier != nil:
+		(*tieredNodes)(s).inUse(id)
+	}
+	body := (*treeNodes)(&s.table).Node(id)
+	if !isLeafStub(body) {
+		body = slices.Clone(body)
+	}
+	if height > 0 {
+		children := tree.Children(body)
+		tree.ReplaceChildren(body, func(i int, _ uint32) uint32 { return s.copySubtree(children[i], height-1) })
+	}
+	return (*treeNodes)(&s.table).New(body, height > 0)
 }
 
 // recordItemChange records that key is set to an existing item's value.
@@ -262,9 +274,9 @@ func (s *Store) recordItemChange(key []byte, it Item, expireAt int64) {
 
 // Tree returns a handle for tree n of the collection of the given kind at key.
 func (s *Store) Tree(key []byte, kind Kind, n int, root tree.Root) tree.Tree {
-	t := tree.Tree{Root: root, Nodes: (*treeNodes)(s), Order: s.order(kind, n)}
+	t := tree.Tree{Root: root, Nodes: (*treeNodes)(&s.table), Order: s.order(kind, n)}
 	if s.partial != nil {
-		t.Nodes, t.Order.Seed = (*partialNodes)(s), s.partial.seeds[string(key)]
+		t.Nodes, t.Order.Seed = partialNodes{(*treeNodes)(&s.table)}, s.partial.seeds[string(key)]
 	} else if s.tier != nil {
 		t.Nodes = (*tieredNodes)(s)
 	}

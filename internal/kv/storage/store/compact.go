@@ -32,85 +32,85 @@ type compaction struct {
 
 // LimitGarbage makes the store compact while dead records take more than 1/divisor of its arena. The divisor is clamped
 // to the range in which compaction is worthwhile. The caller must hold the write lock.
-func (s *Store) LimitGarbage(divisor int) {
-	if divisor > s.wantedDivisor {
-		s.compact.notBefore = 0
+func (tb *table) LimitGarbage(divisor int) {
+	if divisor > tb.wantedDivisor {
+		tb.compact.notBefore = 0
 	}
-	s.wantedDivisor = divisor
+	tb.wantedDivisor = divisor
 }
 
-func (s *Store) garbageDivisor() int { return min(max(s.wantedDivisor, defaultDivisor), maxDivisor) }
+func (tb *table) garbageDivisor() int { return min(max(tb.wantedDivisor, defaultDivisor), maxDivisor) }
 
 // Compact scans about budget bytes of records, freeing the chunks with the most garbage. It moves records, so it must
 // not run between a call to find and the use of its result. The caller must hold the write lock.
-func (s *Store) Compact(budget int) {
-	for budget > 0 && (s.compact.victim != 0 || s.chooseVictim()) {
-		victim := s.compact.victim
-		c := &s.arena.chunks[victim]
-		if s.compact.offset >= len(c.data) {
+func (tb *table) Compact(budget int) {
+	for budget > 0 && (tb.compact.victim != 0 || tb.chooseVictim()) {
+		victim := tb.compact.victim
+		c := &tb.arena.chunks[victim]
+		if tb.compact.offset >= len(c.data) {
 			// A chunk is normally freed with its last live record, but not if that record died while the chunk was
 			// still open.
-			s.freeChunk(victim)
+			tb.freeChunk(victim)
 			budget -= compactBase
 			continue
 		}
-		r := record(c.data[s.compact.offset:])
+		r := record(c.data[tb.compact.offset:])
 		size := r.size()
-		s.moveIfLive(makeLocation(victim, s.compact.offset), r)
+		tb.moveIfLive(makeLocation(victim, tb.compact.offset), r)
 		budget -= size
-		if s.compact.victim == victim { // otherwise it was freed with its last live record
-			s.compact.offset += size
+		if tb.compact.victim == victim { // otherwise it was freed with its last live record
+			tb.compact.offset += size
 		}
 	}
 }
 
 // compactSome does an amount of compaction proportional to a write of the given size.
-func (s *Store) compactSome(written int) {
-	s.Compact(min(s.garbageDivisor()*written*3/2+compactBase, maxCompactStep))
+func (tb *table) compactSome(written int) {
+	tb.Compact(min(tb.garbageDivisor()*written*3/2+compactBase, maxCompactStep))
 }
 
 // hasGarbage reports whether there is enough garbage to search for a victim.
-func (s *Store) hasGarbage() bool {
-	a := &s.arena
+func (tb *table) hasGarbage() bool {
+	a := &tb.arena
 	garbage := a.used - a.live
-	return garbage >= max(compactFloor, s.compact.notBefore) && garbage*int64(s.garbageDivisor()) >= a.used
+	return garbage >= max(compactFloor, tb.compact.notBefore) && garbage*int64(tb.garbageDivisor()) >= a.used
 }
 
 // moveIfLive copies the record to an open chunk if the index points to it.
-func (s *Store) moveIfLive(l location, r record) {
-	tag := tagOf(wyhash.Sum64(r.key(), s.seed))
-	n := s.index.segmentOf(tag)
-	seg := &s.index.segments[n]
+func (tb *table) moveIfLive(l location, r record) {
+	tag := tagOf(wyhash.Sum64(r.key(), tb.seed))
+	n := tb.index.segmentOf(tag)
+	seg := &tb.index.segments[n]
 	for i := seg.home(tag); seg.slots[i] != 0; i = seg.nextSlot(i) {
 		if seg.slots[i].location() != l {
 			continue
 		}
-		moved := s.move(seg.slots[i], r)
-		s.index.writable(n).slots[i] = moved
+		moved := tb.move(seg.slots[i], r)
+		tb.index.writable(n).slots[i] = moved
 		return
 	}
 }
 
 // move copies an entry's record to an open chunk and returns the replacement entry.
-func (s *Store) move(e entry, r record) entry {
-	to, buf := s.allocate(r.size(), ring.Slot(r.key()), r.storedKind(), r.hasTrees() || s.splitLeftovers.has(r.key()))
+func (tb *table) move(e entry, r record) entry {
+	to, buf := tb.allocate(r.size(), ring.Slot(r.key()), r.storedKind(), r.hasTrees() || tb.splitLeftovers.has(r.key()))
 	copy(buf, r[:r.size()])
-	s.arena.addToTally(to, r)
-	s.release(e.location(), r)
+	tb.arena.addToTally(to, r)
+	tb.release(e.location(), r)
 	return makeEntry(e.tag(), to, e.expires())
 }
 
 // chooseVictim picks the chunk with the lowest live ratio, if there is enough garbage. It skips chunks pinned by a
 // snapshot, since compacting them would free no memory.
-func (s *Store) chooseVictim() bool {
-	if !s.hasGarbage() {
+func (tb *table) chooseVictim() bool {
+	if !tb.hasGarbage() {
 		return false
 	}
-	a := &s.arena
-	best, bestLive := uint32(0), 1-0.5/float64(s.garbageDivisor())
+	a := &tb.arena
+	best, bestLive := uint32(0), 1-0.5/float64(tb.garbageDivisor())
 	for n := range a.chunks {
 		c := &a.chunks[n]
-		if c.data == nil || a.isOpen(uint32(n)) || s.index.isFrozen(c.epoch) {
+		if c.data == nil || a.isOpen(uint32(n)) || tb.index.isFrozen(c.epoch) {
 			continue
 		}
 		if live := float64(c.liveBytes()) / float64(len(c.data)); live < bestLive {
@@ -119,9 +119,9 @@ func (s *Store) chooseVictim() bool {
 	}
 	if best == 0 {
 		garbage := a.used - a.live
-		s.compact.notBefore = garbage + garbage/8
+		tb.compact.notBefore = garbage + garbage/8
 		return false
 	}
-	s.compact = compaction{victim: best}
+	tb.compact = compaction{victim: best}
 	return true
 }

@@ -22,14 +22,14 @@ type DatabaseKeys struct {
 func (d *DatabaseKeys) Expiring() (keys int, mean int64) { return d.count, d.mean() }
 
 // Database returns the key counts of a database. The caller must hold the read lock.
-func (s *Store) Database(number int) DatabaseKeys {
+func (tb *table) Database(number int) DatabaseKeys {
 	if number > 0 {
-		return s.databases[number%ring.Databases]
+		return tb.databases[number%ring.Databases]
 	}
-	rest := DatabaseKeys{Keys: s.Len(), expirySum: s.expiry.expirySum}
-	for i := 1; i < len(s.databases); i++ {
-		rest.Keys -= s.databases[i].Keys
-		rest.subtract(&s.databases[i].expirySum)
+	rest := DatabaseKeys{Keys: tb.Len(), expirySum: tb.expiry.expirySum}
+	for i := 1; i < len(tb.databases); i++ {
+		rest.Keys -= tb.databases[i].Keys
+		rest.subtract(&tb.databases[i].expirySum)
 	}
 	return rest
 }

@@ -11,9 +11,12 @@ import (
 // sizeSamples is the number of index positions that SampleEvictable reads.
 const sizeSamples = 64
 
-// evictor is the eviction state of a store. It exists only while a database has a policy, and differs between replicas.
-type evictor struct {
+// Evictor ranks the keys of a store by their uses, and chooses victims. It deletes nothing: the leader proposes the victims, and every
+// replica calls Store.Evict. Its state is therefore not replicated, and exists only while a database has a policy.
+type Evictor struct {
 	useCodec
+	keys         *table
+	isChildCopy  bool // see Incoming
 	onlyVolatile bool // keys without a TTL are never evicted
 	probation    probation
 	aging        aging
@@ -27,13 +30,6 @@ type evictor struct {
 	hasChosen bool
 }
 
-func (e *evictor) memory(indexSlots int) int64 {
-	if e == nil {
-		return 0
-	}
-	return int64(indexSlots) + e.probation.memory()
-}
-
 // EvictionSettings returns the eviction settings that clients have stored. The caller must hold the read lock.
 func (s *Store) EvictionSettings() eviction.Settings {
 	return eviction.Settings{
@@ -41,24 +37,24 @@ func (s *Store) EvictionSettings() eviction.Settings {
 	}
 }
 
-// EvictionPolicies returns the policies set by SetEvictionPolicies. Restore resets them. The caller must hold the
+// Policies returns the policies set by Store.SetEvictionPolicies. Restore resets them. The caller must hold the
 // read lock.
-func (s *Store) EvictionPolicies() (p eviction.Policies) {
-	if s.evictor != nil {
-		p = s.evictor.policies
+func (x *Evictor) Policies() (p eviction.Policies) {
+	if x != nil {
+		p = x.policies
 	}
 	return p
 }
 
 // SetEvictionPolicies sets the policies by which uses are recorded and victims are chosen. It takes time proportional to the
 // number of keys. The caller must hold the write lock.
-func (s *Store) SetEvictionPolicies(p eviction.Policies) { s.replaceEvictor(s.evictor, p) }
+func (s *Store) SetEvictionPolicies(p eviction.Policies) { s.replaceEvictor(s.Evictor, p) }
 
 // replaceEvictor starts to evict by the given policies. old, which may be nil, has recorded the uses in the index.
-func (s *Store) replaceEvictor(old *evictor, p eviction.Policies) {
+func (s *Store) replaceEvictor(old *Evictor, p eviction.Policies) {
 	before := old.codec()
-	if s.evictor = nil; p != (eviction.Policies{}) {
-		x := &evictor{onlyVolatile: true, probation: probation{share: initialProbationShare}}
+	if s.Evictor = nil; p != (eviction.Policies{}) {
+		x := &Evictor{keys: &s.table, isChildCopy: s.isChildCopy, onlyVolatile: true, probation: probation{share: initialProbationShare}}
 		x.random.Seed(s.seed, s.revision)
 		for _, policy := range p {
 			x.onlyVolatile = x.onlyVolatile && !policy.Allows(0)
@@ -69,49 +65,48 @@ func (s *Store) replaceEvictor(old *evictor, p eviction.Policies) {
 		}
 		x.aging.now, x.aging.usesFrom, x.aging.restamping.isRunning = -1, anyTime.from, x.generations.retired != 0
 		x.aging.noteUse()
-		s.evictor = x
+		s.Evictor = x
 	}
 	s.convertUses(&before)
 }
 
-// useOfNewKey returns the initial use of a key that is about to be inserted.
-func (s *Store) useOfNewKey(key []byte, hash uint64, expireAt int64) use {
-	x := s.evictor
+// useOfNewKey returns the initial use of a key that is about to be inserted. For isRestorable, see Store.isRestorable.
+func (x *Evictor) useOfNewKey(key []byte, hash uint64, expireAt int64, isRestorable bool) use {
 	if x == nil {
 		return 0
 	}
 	x.aging.noteUse()
 	switch policy := x.policies.Of(key); {
 	case policy.Order == eviction.LeastRecentlyUsed, policy.Order == eviction.LeastRecentlyModified:
-		return s.stampNewKey()
+		return x.stampNewKey()
 	case policy.Order != eviction.LeastFrequentlyUsed || !policy.Allows(expireAt):
 		return 0
 	case x.probation.hasReturned(hash):
 		return 1 // it was used before its eviction
 	}
 	// Only a leader with full memory empties the queue, so bound it. A rollback may need the keys of a cleared index.
-	for i := 0; i < 2 && x.probation.len() > s.Len() && !s.isRestorable(); i++ {
-		s.endProbation()
+	for i := 0; i < 2 && x.probation.len() > x.keys.Len() && !isRestorable; i++ {
+		x.endProbation()
 	}
 	x.probation.push(tagOf(hash))
 	return onProbation
 }
 
 // endProbation removes the oldest key from the probation queue and returns its position. The slot is -1 if the key is gone.
-func (s *Store) endProbation() (seg *segment, slot int) {
-	if seg, slot = s.oldestOnProbation(); slot >= 0 {
+func (x *Evictor) endProbation() (seg *segment, slot int) {
+	if seg, slot = x.oldestOnProbation(); slot >= 0 {
 		seg.uses.set(slot, seg.uses.get(slot)&^onProbation)
 	}
-	s.evictor.probation.pop()
+	x.probation.pop()
 	return seg, slot
 }
 
 // oldestOnProbation is like endProbation, but leaves the key in the queue.
-func (s *Store) oldestOnProbation() (seg *segment, slot int) {
-	tag := s.evictor.probation.oldest()
-	seg = &s.index.segments[s.index.segmentOf(tag)]
+func (x *Evictor) oldestOnProbation() (seg *segment, slot int) {
+	tag := x.probation.oldest()
+	seg = &x.keys.index.segments[x.keys.index.segmentOf(tag)]
 	if slot = seg.slotOf(tag); slot >= 0 {
-		if u := seg.uses.get(slot); u&onProbation != 0 && s.schemeAt(seg.slots[slot], u) == byFrequency {
+		if u := seg.uses.get(slot); u&onProbation != 0 && x.schemeAt(seg.slots[slot], u) == byFrequency {
 			return seg, slot
 		}
 	}
@@ -119,12 +114,12 @@ func (s *Store) oldestOnProbation() (seg *segment, slot int) {
 }
 
 // evictableKeys returns the number of keys that the policies allow to evict, and how many of them have an LFU policy.
-func (s *Store) evictableKeys() (all, lfu int) {
-	for database, policy := range s.evictor.policies {
+func (x *Evictor) evictableKeys() (all, lfu int) {
+	for database, policy := range x.policies {
 		if policy.Order == eviction.Never {
 			continue
 		}
-		d := s.Database(database)
+		d := x.keys.Database(database)
 		keys := d.Keys
 		if policy.Volatile {
 			keys = min(keys, d.count)
@@ -138,51 +133,50 @@ func (s *Store) evictableKeys() (all, lfu int) {
 
 // EvictableBytes estimates the size of the keys that may be evicted. It is 0 only if there are none. The caller must hold the
 // read lock.
-func (s *Store) EvictableBytes() int64 {
-	if s.evictor == nil {
+func (x *Evictor) EvictableBytes() int64 {
+	if x == nil {
 		return 0
 	}
-	keys, _ := s.evictableKeys()
-	data := s.Bytes() + 8*int64(s.Len())
+	keys, _ := x.evictableKeys()
+	data := x.keys.Bytes() + 8*int64(x.keys.Len())
 	switch {
 	case keys <= 0:
 		return 0
-	case keys == s.Len():
+	case keys == x.keys.Len():
 		return data
 	}
-	return min(int64(float64(keys)*max(s.evictor.meanSize, minRecordEstimate)), data)
+	return min(int64(float64(keys)*max(x.meanSize, minRecordEstimate)), data)
 }
 
 // minRecordEstimate is the size that EvictableBytes assumes for a key until it has a sample.
 const minRecordEstimate = 32
 
 // SampleEvictable refines the estimate of EvictableBytes. The caller must hold the write lock.
-func (s *Store) SampleEvictable() {
-	x := s.evictor
+func (x *Evictor) SampleEvictable() {
 	if x == nil {
 		return
 	}
-	if keys, _ := s.evictableKeys(); keys == 0 || keys == s.Len() {
+	if keys, _ := x.evictableKeys(); keys == 0 || keys == x.keys.Len() {
 		return
 	}
 	for range sizeSamples {
-		if key, it, ok := s.At(x.random.Uint64() % s.Positions()); ok && x.policies.Of(key).Allows(it.ExpireAt) {
-			x.addSample(s.sizeOf(key, it, 4, true))
+		if key, it, ok := x.keys.At(x.random.Uint64() % x.keys.Positions()); ok && x.policies.Of(key).Allows(it.ExpireAt) {
+			x.addSample(x.keys.sizeOf(key, it, 4, true))
 		}
 	}
 }
 
-func (e *evictor) addSample(size int64) {
+func (x *Evictor) addSample(size int64) {
 	const weight = 1.0 / 128
-	if e.meanSize == 0 {
-		e.meanSize = float64(size)
+	if x.meanSize == 0 {
+		x.meanSize = float64(size)
 	}
-	e.meanSize += (float64(size) - e.meanSize) * weight
+	x.meanSize += (float64(size) - x.meanSize) * weight
 }
 
 // Evict is like Delete, but counts the key as evicted. The caller must hold the write lock.
 func (s *Store) Evict(key []byte) bool {
-	if x := s.evictor; x != nil && x.policies.Of(key).Order == eviction.LeastFrequentlyUsed {
+	if x := s.Evictor; x != nil && x.policies.Of(key).Order == eviction.LeastFrequentlyUsed {
 		hash := wyhash.Sum64(key, s.seed)
 		if n, i, r := s.find(key, hash); r != nil {
 			fromQueue := s.index.segments[n].uses.get(i)&onProbation != 0 || x.probation.hasFailed(tagOf(hash))
@@ -192,8 +186,8 @@ func (s *Store) Evict(key []byte) bool {
 	if !s.Delete(key) {
 		return false
 	}
-	if s.evictor != nil {
-		s.evictor.survey.isValid = false
+	if s.Evictor != nil {
+		s.Evictor.survey.isValid = false
 	}
 	s.evictedKeys[ring.Database(key)%ring.Databases]++
 	return true

@@ -42,13 +42,13 @@ type Victims struct {
 // choice is the state of one call to ChooseVictims.
 type choice struct {
 	Victims
-	*Store
+	*Evictor
 	now       int64
 	wanted    int64 // bytes
 	isLocked  func(key []byte) bool
 	taken     map[location]struct{}
 	nameBytes int
-	target    victimTarget
+	target    VictimTarget
 	groups    [2]evictionGroup // for the random and the TTL policies
 	pool      []pooledKey
 	// idleSearch is the number of slots that the hand may still pass before it must find an idle key.
@@ -62,13 +62,16 @@ type pooledKey struct {
 	version uint64 // is read only for the oldest keys
 }
 
-// victimTarget is what an eviction makes room in.
-type victimTarget uint8
+// VictimTarget is what an eviction makes room in.
+type VictimTarget uint8
 
+// The targets of an eviction.
 const (
-	inMemory victimTarget = iota
-	inValueFiles
-	inResidentValues // in memory, without touching keys that are mostly cold
+	InMemory     VictimTarget = iota
+	InValueFiles              // sizes include the cold data
+	// InResidentValues is for memory that is full of values which cannot be spilled. It avoids cold keys: each frees only its stub, so a
+	// few megabytes of memory would cost most of the cache.
+	InResidentValues
 )
 
 // evictionGroup holds the best of the candidates seen so far.
@@ -80,37 +83,18 @@ type evictionGroup struct {
 
 // ChooseVictims chooses keys of about the given total size, but deletes nothing. The work per call is bounded, so it may choose
 // less or nothing. The next call continues where this one stopped. The caller must hold the write lock.
-func (s *Store) ChooseVictims(now, bytes int64, isLocked func(key []byte) bool) Victims {
-	return s.chooseVictims(now, bytes, isLocked, inMemory)
-}
-
-// ChooseColdVictims is like ChooseVictims, but makes room in the value files, so sizes include the cold data.
-func (s *Store) ChooseColdVictims(now, bytes int64, isLocked func(key []byte) bool) Victims {
-	return s.chooseVictims(now, bytes, isLocked, inValueFiles)
-}
-
-// ChooseResidentVictims is like ChooseVictims, for memory that is full of values which cannot be spilled. It avoids cold keys: each
-// frees only its stub, so a few megabytes of memory would cost most of the cache.
-func (s *Store) ChooseResidentVictims(now, bytes int64, isLocked func(key []byte) bool) Victims {
-	if v := s.chooseVictims(now, bytes, isLocked, inResidentValues); len(v.Keys) > 0 {
-		return v
-	}
-	return s.ChooseVictims(now, bytes, isLocked)
-}
-
-func (s *Store) chooseVictims(now, bytes int64, isLocked func(key []byte) bool, target victimTarget) Victims {
-	x := s.evictor
+func (x *Evictor) ChooseVictims(target VictimTarget, now, bytes int64, isLocked func(key []byte) bool) Victims {
 	if x == nil {
 		return Victims{}
 	}
-	c := &choice{Store: s, now: now, wanted: bytes, isLocked: isLocked, taken: map[location]struct{}{}, target: target}
-	_, lfuKeys := s.evictableKeys()
-	queued, passed, lap := int(x.probation.share*float64(lfuKeys)), 0, s.index.slots
+	c := &choice{Evictor: x, now: now, wanted: bytes, isLocked: isLocked, taken: map[location]struct{}{}, target: target}
+	_, lfuKeys := x.evictableKeys()
+	queued, passed, lap := int(x.probation.share*float64(lfuKeys)), 0, x.keys.index.slots
 	if x.probation.failed = nil; lfuKeys > 0 {
 		c.idleSearch = idleSearchSlots
 	}
 	// The hand needs four passes to find a key if all are in use.
-	for visits := min(maxVisits, 6*s.index.slots+c.idleSearch); visits > 0 && !c.isComplete(); visits-- {
+	for visits := min(maxVisits, 6*x.keys.index.slots+c.idleSearch); visits > 0 && !c.isComplete(); visits-- {
 		if x.probation.len() > queued && !c.sparesQueue() {
 			c.visitQueue()
 			continue
@@ -118,7 +102,7 @@ func (s *Store) chooseVictims(now, bytes int64, isLocked func(key []byte) bool, 
 		c.visitHand()
 		if passed++; len(c.pool) == poolKeys || passed == lap { // no key may be in the pool twice
 			c.drainPool()
-			lap = passed + s.index.slots
+			lap = passed + x.keys.index.slots
 		}
 	}
 	c.drainPool()
@@ -130,12 +114,15 @@ func (s *Store) chooseVictims(now, bytes int64, isLocked func(key []byte) bool, 
 	if len(c.Keys) == 0 && x.probation.len() > 0 { // the other keys may all be locked
 		c.visitQueue()
 	}
-	c.Passes, x.hasChosen = float64(passed)/float64(s.index.slots), len(c.Keys)+len(c.Hints) > 0
+	c.Passes, x.hasChosen = float64(passed)/float64(x.keys.index.slots), len(c.Keys)+len(c.Hints) > 0
+	if len(c.Keys) == 0 && target == InResidentValues {
+		return x.ChooseVictims(InMemory, now, bytes, isLocked)
+	}
 	return c.Victims
 }
 
 func (c *choice) isComplete() bool {
-	return c.Victims.Bytes >= c.wanted || len(c.Keys) >= maxVictims || c.nameBytes >= maxVictimBytes
+	return c.Bytes >= c.wanted || len(c.Keys) >= maxVictims || c.nameBytes >= maxVictimBytes
 }
 
 // sparesQueue reports whether visitQueue would take a recent key while the hand may find an idle one.
@@ -156,39 +143,38 @@ func (c *choice) visitQueue() {
 	if u := seg.uses.get(slot); u.count() > 0 {
 		c.hintCount(seg.slots[slot], u)
 	} else if c.candidate(seg.slots[slot]) != nil {
-		c.evictor.probation.failed = append(c.evictor.probation.failed, seg.slots[slot].tag())
+		c.probation.failed = append(c.probation.failed, seg.slots[slot].tag())
 		c.take(seg.slots[slot])
 	}
 }
 
 // visitHand advances the hand by one slot.
 func (c *choice) visitHand() {
-	x := c.evictor
-	seg := &c.index.segments[c.index.segmentOf(x.hand)]
-	if x.handSlot >= len(seg.slots) {
-		x.hand, x.handSlot = seg.tagAfter(x.hand), 0
-		seg = &c.index.segments[c.index.segmentOf(x.hand)]
+	seg := &c.keys.index.segments[c.keys.index.segmentOf(c.hand)]
+	if c.handSlot >= len(seg.slots) {
+		c.hand, c.handSlot = seg.tagAfter(c.hand), 0
+		seg = &c.keys.index.segments[c.keys.index.segmentOf(c.hand)]
 	}
-	slot := x.handSlot
-	x.handSlot++
+	slot := c.handSlot
+	c.handSlot++
 	isSearching := c.idleSearch > 0
 	c.idleSearch--
 	e, u := seg.slots[slot], seg.uses.get(slot)
-	if e == 0 || x.onlyVolatile && !e.expires() {
+	if e == 0 || c.onlyVolatile && !e.expires() {
 		return
 	}
 	by := c.schemeAt(e, u)
 	if by == never || by == byFrequency && u&onProbation != 0 {
 		return
 	}
-	if x.schemes.has(byFrequency) && x.isIdle(u, by) && c.candidate(e) != nil {
+	if c.schemes.has(byFrequency) && c.isIdle(u, by) && c.candidate(e) != nil {
 		c.idleSearch = idleSearchSlots
 	} else if isSearching && (by == byFrequency || by == byRecency) {
 		return
 	}
 	switch {
 	case by == byRecency:
-		if c.pool = append(c.pool, pooledKey{entry: e, rank: x.generations.rank(u)}); u&raisedByRead != 0 {
+		if c.pool = append(c.pool, pooledKey{entry: e, rank: c.generations.rank(u)}); u&raisedByRead != 0 {
 			c.Hints = appendHint(c.Hints, e, u, by)
 			seg.uses.set(slot, u&^raisedByRead)
 		}
@@ -218,7 +204,7 @@ func (c *choice) drainPool() {
 	needsMore := func() bool { return taken*poolShare < eligible && !c.isComplete() }
 	for ; ranks != 0 && needsMore(); ranks &= ranks - 1 {
 		rank, oldest := bits.TrailingZeros32(ranks), buffer[:0]
-		if len(c.Keys) > 0 && c.target != inResidentValues && c.evictor.exceedsOutlook(rank) {
+		if len(c.Keys) > 0 && c.target != InResidentValues && c.exceedsOutlook(rank) {
 			if taken == 0 {
 				c.wanted = 0 // other partitions may have better victims now
 			}
@@ -247,7 +233,7 @@ func (c *choice) consider(e entry, by scheme) {
 	switch r := c.candidate(e); {
 	case r == nil:
 	case by == byChance:
-		c.addToGroup(&c.groups[0], randomGroup, e, c.evictor.random.Uint64())
+		c.addToGroup(&c.groups[0], randomGroup, e, c.random.Uint64())
 	case by == byExpiry && r.expireAt() >= c.now:
 		c.addToGroup(&c.groups[1], expiryGroup, e, uint64(r.expireAt()))
 	default:
@@ -267,11 +253,11 @@ func (c *choice) addToGroup(g *evictionGroup, size int, e entry, rank uint64) {
 
 // candidate returns the record of an entry, or nil if it may not be taken.
 func (c *choice) candidate(e entry) record {
-	r := c.ownRecord(e)
-	if r == nil || !c.evictor.policies.Of(r.key()).Allows(r.expireAt()) {
+	r := c.keys.ownRecord(e)
+	if r == nil || !c.policies.Of(r.key()).Allows(r.expireAt()) {
 		return nil
 	}
-	if c.target == inResidentValues && c.SizeOf(r.key(), r.item()) > 2*c.ResidentSizeOf(r.key(), r.item()) {
+	if c.target == InResidentValues && c.keys.SizeOf(r.key(), r.item()) > 2*c.keys.ResidentSizeOf(r.key(), r.item()) {
 		return nil
 	}
 	if _, taken := c.taken[e.location()]; taken || c.isLocked(r.key()) {
@@ -281,12 +267,12 @@ func (c *choice) candidate(e entry) record {
 }
 
 func (c *choice) take(e entry) {
-	r := c.arena.record(e.location())
-	key, size := r.key(), c.ResidentSizeOf(r.key(), r.item())
+	r := c.keys.arena.record(e.location())
+	key, size := r.key(), c.keys.ResidentSizeOf(r.key(), r.item())
 	c.taken[e.location()] = struct{}{}
 	c.Keys, c.Versions = append(c.Keys, bytes.Clone(key)), append(c.Versions, r.version())
-	c.Victims.Bytes, c.nameBytes = c.Victims.Bytes+size, c.nameBytes+len(key)
-	if c.evictor.addSample(size); c.target == inValueFiles {
-		c.Victims.Bytes += c.SizeOf(key, r.item()) - size
+	c.Bytes, c.nameBytes = c.Bytes+size, c.nameBytes+len(key)
+	if c.addSample(size); c.target == InValueFiles {
+		c.Bytes += c.keys.SizeOf(key, r.item()) - size
 	}
 }

@@ -42,7 +42,7 @@ func newTestCache(t *testing.T, policy, databases string) *testCache {
 func (c *testCache) setPolicy(policy, databases string) {
 	for _, s := range c.stores {
 		s.SetEvictionPolicies(eviction.Settings{Policy: policy, Databases: databases}.Policies())
-		s.AgeUses(c.now, false)
+		s.Evictor.AgeUses(c.now, false)
 	}
 }
 
@@ -65,14 +65,14 @@ func (c *testCache) read(r keyRange) {
 }
 
 func (c *testCache) wait(seconds int) {
-	hints, _ := c.stores[0].TakeRaisedUses(0, cacheKeys)
+	hints, _ := c.stores[0].Evictor.TakeRaisedUses(0, cacheKeys)
 	for _, s := range c.stores[1:] {
-		s.RaiseUses(hints)
+		s.Evictor.RaiseUses(hints)
 	}
 	for range seconds {
 		c.now++
 		for _, s := range c.stores {
-			for s.AgeUses(c.now, false) {
+			for s.Evictor.AgeUses(c.now, false) {
 			}
 		}
 	}
@@ -94,7 +94,7 @@ func (c *testCache) failOver() { c.stores = c.stores[1:] }
 func (c *testCache) restart() {
 	for _, s := range c.stores {
 		var file bytes.Buffer
-		policies, snapshot := s.EvictionPolicies(), s.Snapshot()
+		policies, snapshot := s.Evictor.Policies(), s.Snapshot()
 		_, err := snapshot.WriteTo(&file)
 		require.NoError(c.t, err)
 		snapshot.Release()
@@ -189,7 +189,7 @@ func TestOrderOfReadsIsKeptAtAnyPace(t *testing.T) {
 			c.wait(pause)
 			c.read(keyRange{0, to - 20, to})
 		}
-		outlook := c.stores[0].EvictionOutlook(0)
+		outlook := c.stores[0].Evictor.Outlook(0)
 		require.InEpsilon(t, 375*pause, outlook.MinIdle, 0.2)
 		require.InEpsilon(t, 375*pause, outlook.MaxIdle, 0.2)
 		c.write(keyRange{0, cacheKeys, cacheKeys * 3 / 2})
@@ -236,11 +236,11 @@ func TestSearchForIdleKeysLowersNoCount(t *testing.T) {
 
 func TestReplayedKeysDoNotCountAsRecent(t *testing.T) {
 	s := withPolicy("allkeys-lru", "")
-	s.AgeUses(1, true)
+	s.Evictor.AgeUses(1, true)
 	s.Set([]byte("k"), nil, 0)
-	s.AgeUses(2, false)
-	s.AgeUses(12, false)
-	require.Equal(t, eviction.Outlook{MinIdle: 10}, s.EvictionOutlook(0))
+	s.Evictor.AgeUses(2, false)
+	s.Evictor.AgeUses(12, false)
+	require.Equal(t, eviction.Outlook{MinIdle: 10}, s.Evictor.Outlook(0))
 }
 
 func TestAgingEndsInAnIdleStore(t *testing.T) {
@@ -251,7 +251,7 @@ func TestAgingEndsInAnIdleStore(t *testing.T) {
 	}
 	c.wait(600)
 	for second := range int64(600) {
-		require.False(t, s.AgeUses(c.now+second, false))
+		require.False(t, s.Evictor.AgeUses(c.now+second, false))
 	}
 }
 
@@ -263,7 +263,7 @@ func BenchmarkCache(b *testing.B) {
 		key, value, calls := make([]byte, 0, 16), make([]byte, 64), int64(0)
 		use := func(i int, modifies bool) {
 			if calls++; calls%(keys/20) == 0 {
-				s.AgeUses(calls/keys, false)
+				s.Evictor.AgeUses(calls/keys, false)
 			}
 			key = benchKey(key, i)
 			s.RecordUse(key, modifies)
@@ -272,7 +272,7 @@ func BenchmarkCache(b *testing.B) {
 			use(next, true)
 			s.Set(key, value, 0)
 			if next++; s.Len() > keys {
-				for _, victim := range s.ChooseVictims(0, 1<<20, noneLocked).Keys {
+				for _, victim := range s.Evictor.ChooseVictims(InMemory, 0, 1<<20, noneLocked).Keys {
 					s.Evict(victim)
 				}
 			}

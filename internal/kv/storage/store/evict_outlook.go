@@ -21,15 +21,14 @@ type survey struct {
 	expireAt int64 // 0 unless all keys are evicted by their TTL
 }
 
-// EvictionOutlook describes the keys that ChooseVictims would take next. now is in Unix milliseconds. The caller must hold the write lock.
-func (s *Store) EvictionOutlook(now int64) (o eviction.Outlook) {
-	x := s.evictor
+// Outlook describes the keys that ChooseVictims would take next. now is in Unix milliseconds. The caller must hold the write lock.
+func (x *Evictor) Outlook(now int64) (o eviction.Outlook) {
 	if x == nil {
 		return o
 	}
 	v := &x.survey
-	if !v.isValid || max(s.Len()-v.keys, v.keys-s.Len()) > v.keys/4 {
-		*v = s.takeSurvey()
+	if !v.isValid || max(x.keys.Len()-v.keys, v.keys-x.keys.Len()) > v.keys/4 {
+		*v = x.takeSurvey()
 	}
 	if v.expireAt != 0 {
 		return eviction.Outlook{TTL: max(v.expireAt-now, 0)/1000 + 1}
@@ -48,18 +47,18 @@ func (p period) outlook(now int64) (o eviction.Outlook) {
 	return o
 }
 
-// exceedsOutlook reports whether the keys of a generation are clearly more recent than EvictionOutlook has announced.
-func (e *evictor) exceedsOutlook(rank int) bool {
-	now := e.aging.now
-	return e.survey.isValid && e.survey.lastUse.outlook(now).Precedes(e.generations.list[rank].outlook(now))
+// exceedsOutlook reports whether the keys of a generation are clearly more recent than Outlook has announced.
+func (x *Evictor) exceedsOutlook(rank int) bool {
+	now := x.aging.now
+	return x.survey.isValid && x.survey.lastUse.outlook(now).Precedes(x.generations.list[rank].outlook(now))
 }
 
-func (s *Store) takeSurvey() survey {
+func (x *Evictor) takeSurvey() survey {
 	from, until, expiries := make([]int64, 0, surveyKeys), make([]int64, 0, surveyKeys), make([]int64, 0, surveyKeys)
-	s.sampleUses(surveyKeys, func(e entry, u use, by scheme) {
-		p := s.evictor.lastUse(u, by)
+	x.sampleUses(surveyKeys, func(e entry, u use, by scheme) {
+		p := x.lastUse(u, by)
 		if from, until = append(from, p.from), append(until, p.until); by == byExpiry {
-			if r := s.ownRecord(e); r != nil {
+			if r := x.keys.ownRecord(e); r != nil {
 				expiries = append(expiries, r.expireAt())
 			}
 		}
@@ -68,7 +67,7 @@ func (s *Store) takeSurvey() survey {
 		slices.Sort(times)
 		return times[len(times)/surveyShare]
 	}
-	v := survey{isValid: true, keys: s.Len(), lastUse: anyTime}
+	v := survey{isValid: true, keys: x.keys.Len(), lastUse: anyTime}
 	switch len(from) {
 	case 0:
 	case len(expiries):
@@ -80,18 +79,17 @@ func (s *Store) takeSurvey() survey {
 }
 
 // sampleUses visits up to that many keys with a policy, in the segments that the hand reaches next.
-func (s *Store) sampleUses(keys int, visit func(entry, use, scheme)) {
-	x := s.evictor
-	tag := s.index.segments[s.index.segmentOf(x.hand)].tagAfter(x.hand)
-	for slots := min(keys*sampleSlotsPerKey, s.index.slots); slots > 0; {
-		seg := &s.index.segments[s.index.segmentOf(tag)]
+func (x *Evictor) sampleUses(keys int, visit func(entry, use, scheme)) {
+	tag := x.keys.index.segments[x.keys.index.segmentOf(x.hand)].tagAfter(x.hand)
+	for slots := min(keys*sampleSlotsPerKey, x.keys.index.slots); slots > 0; {
+		seg := &x.keys.index.segments[x.keys.index.segmentOf(tag)]
 		slots, tag = slots-len(seg.slots), seg.tagAfter(tag)
 		for i, e := range seg.slots {
 			if x.onlyVolatile && !e.expires() {
 				continue
 			}
 			u := seg.uses.get(i)
-			if by := s.schemeAt(e, u); by != never {
+			if by := x.schemeAt(e, u); by != never {
 				visit(e, u, by)
 				if keys--; keys == 0 {
 					return

@@ -24,10 +24,10 @@ func noneLocked([]byte) bool { return false }
 // shrinkTo evicts keys as a leader does, and applies the same entries to the followers.
 func shrinkTo(t *testing.T, keys int, leader *Store, followers ...*Store) {
 	for leader.Len() > keys {
-		v := leader.ChooseVictims(0, int64(leader.Len()-keys)*(leader.Bytes()/int64(leader.Len())), noneLocked)
+		v := leader.Evictor.ChooseVictims(InMemory, 0, int64(leader.Len()-keys)*(leader.Bytes()/int64(leader.Len())), noneLocked)
 		require.NotEmpty(t, v.Keys)
 		for _, s := range append(followers, leader) {
-			s.ApplyHints(v.Hints)
+			s.Evictor.ApplyHints(v.Hints)
 			for _, key := range v.Keys {
 				require.True(t, s.Evict(key))
 			}
@@ -88,14 +88,14 @@ func TestOnlyUnlockedKeysOfEvictingDatabasesAreChosen(t *testing.T) {
 		for i := range 300 {
 			s.Set(append(slices.Clone(ring.Anchor(1)), numberedKey(i)...), make([]byte, 1000), 5)
 		}
-		require.Zero(t, s.EvictableBytes())
+		require.Zero(t, s.Evictor.EvictableBytes())
 		for i := range 30 {
 			s.Set(numberedKey(i), make([]byte, 100), 5)
 			s.RecordUse(numberedKey(i), true)
 		}
 		for range 100 {
-			s.SampleEvictable()
-			for _, key := range s.ChooseVictims(0, 1, func(key []byte) bool { return string(key) == "000007" }).Keys {
+			s.Evictor.SampleEvictable()
+			for _, key := range s.Evictor.ChooseVictims(InMemory, 0, 1, func(key []byte) bool { return string(key) == "000007" }).Keys {
 				s.Evict(key)
 			}
 		}
@@ -105,7 +105,7 @@ func TestOnlyUnlockedKeysOfEvictingDatabasesAreChosen(t *testing.T) {
 		}
 		require.Equal(t, [ring.Databases]uint64{29}, s.EvictedKeys(), policy)
 		require.Equal(t, 1, survivors(s, 7, 8))
-		require.InDelta(t, 140, s.EvictableBytes(), 20)
+		require.InDelta(t, 140, s.Evictor.EvictableBytes(), 20)
 	}
 }
 
@@ -113,7 +113,7 @@ func TestUsesFollowKeysThroughIndexChanges(t *testing.T) {
 	s := withPolicy("allkeys-lfu", "")
 	check := func(s *Store, from, to int) (found int) {
 		for i := from; i < to; i++ {
-			if count, ok := s.UseCount(numberedKey(i)); ok {
+			if count, ok := s.Evictor.UseCount(numberedKey(i)); ok {
 				require.Equal(t, i%4, count, i)
 				found++
 			}

@@ -72,19 +72,19 @@ const (
 	sweepSegments = 64
 )
 
-func (s *Store) lowerExpiryBounds(seg *segment, at int64) {
+func (tb *table) lowerExpiryBounds(seg *segment, at int64) {
 	if at == 0 {
 		return
 	}
 	seg.earliest = min(seg.earliest, at)
-	s.expiry.earliest = min(s.expiry.earliest, at)
-	s.expiry.sweptEarliest = min(s.expiry.sweptEarliest, at)
+	tb.expiry.earliest = min(tb.expiry.earliest, at)
+	tb.expiry.sweptEarliest = min(tb.expiry.sweptEarliest, at)
 }
 
 // adjustSweepAfterMove is called after an insertion into or removal from a segment. If the segment split or merged,
 // keys may have moved to a segment that the sweep has already passed.
-func (s *Store) adjustSweepAfterMove(seg *segment) {
-	s.expiry.sweptEarliest = min(s.expiry.sweptEarliest, seg.earliest)
+func (tb *table) adjustSweepAfterMove(seg *segment) {
+	tb.expiry.sweptEarliest = min(tb.expiry.sweptEarliest, seg.earliest)
 }
 
 // Expired calls fn for up to limit keys that have expired, or have expired elements, at now (Unix milliseconds), and

@@ -15,7 +15,9 @@ func (s *Store) Export(keys [][]byte) []byte {
 	var records []record
 	for _, key := range keys {
 		if _, _, r := s.find(key, wyhash.Sum64(key, s.seed)); r != nil {
-			s.resolveAll(r)
+			if s.partial != nil && r.hasTrees() {
+				s.ExactSizeOf(r.key(), r.item()) // loads all nodes
+			}
 			records = append(records, r)
 		}
 	}

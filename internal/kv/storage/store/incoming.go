@@ -118,7 +118,7 @@ func (s *Store) startCopy(snapshot io.Reader, changes []byte) error {
 		return fmt.Errorf("malformed changes, or a partition that was not split from this one: %w", ErrCorrupt)
 	}
 	c.history, s.mergeCopy.store = h, c
-	c.SetEvictionPolicies(s.EvictionPolicies())
+	c.SetEvictionPolicies(s.Evictor.Policies())
 	return nil
 }
 
@@ -166,7 +166,7 @@ func (s *Store) addKeys(snapshot io.Reader, uses []byte) error {
 		if err != nil {
 			return err
 		}
-		if x := s.evictor; x != nil {
+		if x := s.Evictor; x != nil {
 			n, i, _ := s.find(key, hash)
 			s.index.segments[n].uses.set(i, x.useAt(use(uses[0]).count(), x.schemeOf(key)))
 		}

@@ -71,7 +71,7 @@ func (s *Store) adoptKeys(child *Store) {
 		epoch = 0
 	}
 	numbers := s.arena.adopt(&child.arena, epoch)
-	ours, theirs := s.evictor.codec(), child.evictor.codec()
+	ours, theirs := s.Evictor.codec(), child.Evictor.codec()
 	var withTrees [][]byte
 	for n := range child.index.segments {
 		from := &child.index.segments[n]
@@ -80,12 +80,12 @@ func (s *Store) adoptKeys(child *Store) {
 				continue
 			}
 			l, u := e.location(), from.uses.get(i)
-			by := theirs.schemeIn(child, e, u)
+			by := theirs.schemeIn(&child.table, e, u)
 			level := theirs.level(u, by)
 			if by == byFrequency && u&onProbation != 0 { // this store's queue does not have the key
 				level = max(level, 1)
 			}
-			u = ours.useAt(level, ours.schemeIn(child, e, 0))
+			u = ours.useAt(level, ours.schemeIn(&child.table, e, 0))
 			seg := s.index.insert(makeEntry(e.tag(), makeLocation(numbers[l.chunk()], l.offset()), e.expires()), u)
 			s.adjustSweepAfterMove(seg)
 			if e.expires() {
@@ -126,7 +126,7 @@ func (a *arena) adopt(other *arena, epoch uint32) (numbers []uint32) {
 
 // adoptNode takes over a subtree of child, and returns its new ID.
 func (s *Store) adoptNode(child *Store, id uint32, height uint8, isShared bool) uint32 {
-	body := (*treeNodes)(child).Node(id)
+	body := (*treeNodes)(&child.table).Node(id)
 	if isShared && !isLeafStub(body) {
 		s.pinned += int64(cap(body))
 		body = append(make([]byte, 0, cap(body)), body...)
@@ -135,7 +135,7 @@ func (s *Store) adoptNode(child *Store, id uint32, height uint8, isShared bool) 
 		children := tree.Children(body)
 		tree.ReplaceChildren(body, func(i int, _ uint32) uint32 { return s.adoptNode(child, children[i], height-1, isShared) })
 	}
-	return (*treeNodes)(s).New(body, height > 0)
+	return (*treeNodes)(&s.table).New(body, height > 0)
 }
 
 // mergeIdempotency returns the records of two logs that expire last, in order of expiry. Records from before the split

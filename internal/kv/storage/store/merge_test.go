@@ -202,7 +202,7 @@ func TestMergeKeepsUseCounts(t *testing.T) {
 	copyChild(t, s, child, 100, func() {})
 	require.NoError(t, s.Absorb())
 	for i := range 100 {
-		count, _ := s.UseCount(numberedKey(i))
+		count, _ := s.Evictor.UseCount(numberedKey(i))
 		require.Equal(t, i%4, count, i)
 	}
 	shrinkTo(t, 0, s)

@@ -41,8 +41,8 @@ type nodePage struct {
 	used   [pageNodes / 32]uint32 // a bit for each leaf that was read since the clock hand passed; readers set it atomically
 }
 
-// treeNodes adapts a Store to the tree.Nodes interface.
-type treeNodes Store
+// treeNodes adapts a table to the tree.Nodes interface.
+type treeNodes table
 
 func (t *treeNodes) Node(id uint32) []byte { return t.nodes.bodies[id/pageNodes][id%pageNodes] }
 
@@ -173,7 +173,7 @@ type garbageTree struct {
 const reclaimStep = 16
 
 // HasGarbageTrees reports whether Reclaim has work to do. The caller must hold the read lock.
-func (s *Store) HasGarbageTrees() bool { return len(s.garbageTrees) > 0 }
+func (tb *table) HasGarbageTrees() bool { return len(tb.garbageTrees) > 0 }
 
 // Reclaim frees up to limit nodes of deleted collections and reports whether more remain. The caller must hold the
 // write lock.
@@ -181,7 +181,7 @@ func (s *Store) Reclaim(limit int) (more bool) {
 	if s.attempt != nil {
 		return false // a rollback may need them
 	}
-	table := (*treeNodes)(s)
+	table := (*treeNodes)(&s.table)
 	for ; limit > 0 && len(s.garbageTrees) > 0; limit-- {
 		d := s.garbageTrees[len(s.garbageTrees)-1]
 		s.garbageTrees = s.garbageTrees[:len(s.garbageTrees)-1]

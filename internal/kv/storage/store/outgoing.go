@@ -40,14 +40,14 @@ func (p *Piece) AppendTo(block []byte) []byte {
 
 // Outgoing describes the value of an existing key, with strings in pieces of the given size. The description is valid until the next
 // write, or for good after Pin.
-func (s *Store) Outgoing(key []byte, pieceBytes int) *Outgoing {
-	it, _ := s.Get(key)
+func (p *Partial) Outgoing(key []byte, pieceBytes int) *Outgoing {
+	it, _ := p.Get(key)
 	o := OutgoingOf(key, it, pieceBytes)
 	if it.HasTrees() {
 		c := it.Collection()
 		o.Pieces = nil
 		for n, root := range c.roots() {
-			s.addPieces(o, uint8(n), root.Node, root.Height)
+			p.addPieces(o, uint8(n), root.Node, root.Height)
 		}
 	}
 	return o
@@ -79,13 +79,13 @@ func OutgoingString(owner []byte, length int, expireAt int64) *Outgoing {
 	}
 }
 
-func (s *Store) addPieces(o *Outgoing, n uint8, id uint32, height uint8) {
-	switch body := (*treeNodes)(s).Node(id); {
-	case s.isStub(id):
-		x := s.partial.stubs[id]
+func (p *Partial) addPieces(o *Outgoing, n uint8, id uint32, height uint8) {
+	switch body := (*treeNodes)(&p.table).Node(id); {
+	case p.isStub(id):
+		x := p.stubs[id]
 		if last := len(o.Pieces) - 1; last >= 0 {
-			if p := &o.Pieces[last]; p.Tree == n && p.Owner != nil && p.Rank+p.Count == x.ref.Rank {
-				p.Count += x.ref.Count // all stubs of a tree have the same origin
+			if prior := &o.Pieces[last]; prior.Tree == n && prior.Owner != nil && prior.Rank+prior.Count == x.ref.Rank {
+				prior.Count += x.ref.Count // all stubs of a tree have the same origin
 				return
 			}
 		}
@@ -94,13 +94,13 @@ func (s *Store) addPieces(o *Outgoing, n uint8, id uint32, height uint8) {
 		o.Pieces = append(o.Pieces, Piece{Tree: n, leaf: body})
 	default:
 		for _, child := range tree.Children(body) {
-			s.addPieces(o, n, child, height-1)
+			p.addPieces(o, n, child, height-1)
 		}
 	}
 }
 
 // Pin keeps later writes to a partial store from changing the memory of its current values.
-func (s *Store) Pin() { s.Snapshot() }
+func (p *Partial) Pin() { p.Snapshot() }
 
 // AppendRange appends bytes of a string, or elements of tree n of a collection, to a block for Stage, from a rank on. It stops after count
 // elements or once the block has reached limit bytes. It returns false if there are no such elements.
@@ -137,18 +137,4 @@ func (i Item) DependsOnSeed() bool {
 }
 
 // CopyLazily sets whether Copy in a partial store copies stubs instead of loading them. Written does not count such nodes.
-func (s *Store) CopyLazily(on bool) { s.partial.copiesLazily = on }
-
-// copyLazily returns a copy of a subtree.
-func (s *Store) copyLazily(id uint32, height uint8) uint32 {
-	if s.isStub(id) {
-		x := s.partial.stubs[id]
-		return s.newStub(stub{ref: x.ref, origin: x.origin})
-	}
-	body := slices.Clone((*treeNodes)(s).Node(id))
-	if height > 0 {
-		children := tree.Children(body)
-		tree.ReplaceChildren(body, func(i int, _ uint32) uint32 { return s.copyLazily(children[i], height-1) })
-	}
-	return (*treeNodes)(s).New(body, height > 0)
-}
+func (p *Partial) CopyLazily(on bool) { p.copiesLazily = on }

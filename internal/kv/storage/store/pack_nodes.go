@@ -38,11 +38,11 @@ func (s *Store) finishSplit() {
 }
 
 // countNodes returns the number of nodes in a subtree. It reads no leaf.
-func (s *Store) countNodes(id uint32, height uint8) int {
+func (tb *table) countNodes(id uint32, height uint8) int {
 	count := 1
 	if height > 0 {
-		for _, child := range tree.Children((*treeNodes)(s).Node(id)) {
-			count += s.countNodes(child, height-1)
+		for _, child := range tree.Children((*treeNodes)(tb).Node(id)) {
+			count += tb.countNodes(child, height-1)
 		}
 	}
 	return count
@@ -79,7 +79,7 @@ func (s *Store) PackNodes() {
 
 // moveSubtree adds a subtree to another table, and returns its ID there.
 func (s *Store) moveSubtree(to *nodeTable, id uint32, height uint8) uint32 {
-	body, from := (*treeNodes)(s).Node(id), s.nodes.pages[id/pageNodes]
+	body, from := (*treeNodes)(&s.table).Node(id), s.nodes.pages[id/pageNodes]
 	epoch := from.epochs[id%pageNodes]
 	if height > 0 {
 		children := tree.Children(body)

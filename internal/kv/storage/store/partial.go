@@ -6,9 +6,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/tree"
 )
 
-// A partial store holds copies of keys that other stores own. Of a large collection it holds only the tree nodes that commands have
-// visited. Every other node is a stub, which is loaded on first use, so commands run unchanged and cost what they read.
-
 // NodeRef identifies a tree node by its position. Node IDs would not do, because they differ between replicas.
 type NodeRef struct {
 	Tree   int   // which of the collection's trees
@@ -31,13 +28,15 @@ const (
 	readAheadAfter = 4
 )
 
-type partial struct {
-	load    NodeLoader
-	seeds   map[string]uint64 // of the stores that own the keys
-	stubs   map[uint32]stub   // by node ID; an entry counts only while the node's body is stubBody
-	adopted int64             // the part of Store.Bytes that was copied, not written
-
-	copiesLazily bool // see CopyLazily
+// Partial is a store that holds copies of keys that other stores own. Of a large collection it holds only the tree nodes that commands
+// have visited. Every other node is a stub, which is loaded on first use, so commands run unchanged and cost what they read.
+type Partial struct {
+	*Store
+	load         NodeLoader
+	seeds        map[string]uint64 // of the stores that own the keys
+	stubs        map[uint32]stub   // by node ID; an entry counts only while the node's body is stubBody
+	adopted      int64             // the part of Store.Bytes that was copied, not written
+	copiesLazily bool              // see CopyLazily
 }
 
 type stub struct {
@@ -56,46 +55,43 @@ type origin struct {
 var stubBody = []byte{0}
 
 // NewPartial returns an empty partial store.
-func NewPartial(load NodeLoader) *Store {
-	s := New(partialSeed)
-	s.partial = &partial{load: load, seeds: map[string]uint64{}, stubs: map[uint32]stub{}}
-	s.StartAtRevision(PartialRevision)
-	return s
+func NewPartial(load NodeLoader) *Partial {
+	p := &Partial{Store: New(partialSeed), load: load, seeds: map[string]uint64{}, stubs: map[uint32]stub{}}
+	p.partial = p
+	p.StartAtRevision(PartialRevision)
+	return p
 }
-
-// Seed returns the seed of the store's hash function.
-func (s *Store) Seed() uint64 { return s.seed }
 
 // Adopt adds a key to a partial store, as Get returned it in a store with the given seed. The item need not exist. Adopting a
 // key is not a change, and Rollback does not undo it.
-func (s *Store) Adopt(key []byte, it Item, seed uint64) {
-	s.partial.seeds[string(key)] = seed
+func (p *Partial) Adopt(key []byte, it Item, seed uint64) {
+	p.seeds[string(key)] = seed
 	if !it.Exists() {
 		return
 	}
-	defer s.beginAdopting()()
+	defer p.beginAdopting()()
 	if it.HasTrees() {
 		c, from := it.Collection(), &origin{key: slices.Clone(key)}
 		for i, root := range c.roots() {
-			c.Trees[i].Node = s.newStub(stub{ref: NodeRef{Tree: i, Height: root.Height, Count: root.Count}, origin: from})
+			c.Trees[i].Node = p.newStub(stub{ref: NodeRef{Tree: i, Height: root.Height, Count: root.Count}, origin: from})
 		}
 		it.Value = c.append(nil)
 	}
-	s.set(key, it.Value, it.Kind, it.ExpireAt, it.Version, false)
+	p.set(key, it.Value, it.Kind, it.ExpireAt, it.Version, false)
 }
 
 // beginAdopting suspends the undo log and the count of Written until end is called.
-func (s *Store) beginAdopting() (end func()) {
-	undo, before := s.undo, s.Bytes()
-	s.undo = nil
+func (p *Partial) beginAdopting() (end func()) {
+	undo, before := p.undo, p.Bytes()
+	p.undo = nil
 	return func() {
-		s.undo = undo
-		s.partial.adopted += s.Bytes() - before
+		p.undo = undo
+		p.adopted += p.Bytes() - before
 	}
 }
 
 // Written returns the number of bytes by which writes have grown a partial store. It is negative if they shrank it.
-func (s *Store) Written() int64 { return s.Bytes() - s.partial.adopted }
+func (p *Partial) Written() int64 { return p.Bytes() - p.adopted }
 
 // NodeAt returns the body of a collection's node. It returns false if the tree has no such node, which can
 // happen if the reference came from another replica.
@@ -111,77 +107,63 @@ func (s *Store) NodeAt(it Item, ref NodeRef) ([]byte, bool) {
 	return t.NodeAt(ref.Height, ref.Rank, ref.Count)
 }
 
-func (s *Store) newStub(x stub) uint32 {
-	id := (*treeNodes)(s).New(stubBody, x.ref.Height > 0)
-	s.partial.stubs[id] = x
+func (p *Partial) newStub(x stub) uint32 {
+	id := (*treeNodes)(&p.table).New(stubBody, x.ref.Height > 0)
+	p.stubs[id] = x
 	return id
 }
 
-func (s *Store) isStub(id uint32) bool {
-	body := (*treeNodes)(s).Node(id)
+func (p *Partial) isStub(id uint32) bool {
+	body := (*treeNodes)(&p.table).Node(id)
 	return len(body) == 1 && &body[0] == &stubBody[0]
 }
 
 // resolve replaces a stub with the node that it stands for. It does nothing for any other node.
-func (s *Store) resolve(id uint32) {
-	if !s.isStub(id) {
+func (p *Partial) resolve(id uint32) {
+	if !p.isStub(id) {
 		return
 	}
-	p := s.partial
 	x := p.stubs[id]
 	ids, refs := []uint32{id}, []NodeRef{x.ref}
 	if x.ref.Height == 0 {
 		if x.origin.leaves++; x.origin.leaves > readAheadAfter {
 			for _, other := range x.siblings {
-				if other != id && s.isStub(other) && p.stubs[other].origin == x.origin {
+				if other != id && p.isStub(other) && p.stubs[other].origin == x.origin {
 					ids, refs = append(ids, other), append(refs, p.stubs[other].ref)
 				}
 			}
 		}
 	}
 	bodies := p.load(x.origin.key, refs)
-	defer s.beginAdopting()()
+	defer p.beginAdopting()()
 	for i, body := range bodies {
-		(*treeNodes)(s).Put(ids[i], s.withStubs(slices.Clone(body), refs[i], x.origin))
+		(*treeNodes)(&p.table).Put(ids[i], p.withStubs(slices.Clone(body), refs[i], x.origin))
 	}
 }
 
 // withStubs replaces the children of a loaded node with stubs.
-func (s *Store) withStubs(body []byte, ref NodeRef, from *origin) []byte {
+func (p *Partial) withStubs(body []byte, ref NodeRef, from *origin) []byte {
 	if ref.Height == 0 {
 		return body
 	}
 	siblings, rank := tree.Children(body), ref.Rank
 	tree.ReplaceChildren(body, func(i int, count uint32) uint32 {
 		child := NodeRef{Tree: ref.Tree, Height: ref.Height - 1, Rank: rank, Count: count}
-		siblings[i], rank = s.newStub(stub{ref: child, origin: from, siblings: siblings}), rank+count
+		siblings[i], rank = p.newStub(stub{ref: child, origin: from, siblings: siblings}), rank+count
 		return siblings[i]
 	})
 	return body
 }
 
-// resolveAll loads all nodes of a value.
-func (s *Store) resolveAll(r record) {
-	if s.partial != nil && r.hasTrees() {
-		s.ExactSizeOf(r.key(), r.item())
-	}
+// partialNodes adapts a Partial to the tree.Nodes interface.
+type partialNodes struct{ *treeNodes }
+
+func (n partialNodes) Node(id uint32) []byte {
+	n.partial.resolve(id)
+	return n.treeNodes.Node(id)
 }
 
-// partialNodes adapts a partial Store to the tree.Nodes interface.
-type partialNodes Store
-
-func (n *partialNodes) Node(id uint32) []byte {
-	(*Store)(n).resolve(id)
-	return (*treeNodes)(n).Node(id)
+func (n partialNodes) Edit(id uint32) []byte {
+	n.partial.resolve(id)
+	return n.treeNodes.Edit(id)
 }
-
-func (n *partialNodes) Edit(id uint32) []byte {
-	(*Store)(n).resolve(id)
-	return (*treeNodes)(n).Edit(id)
-}
-
-func (n *partialNodes) Put(id uint32, body []byte) { (*treeNodes)(n).Put(id, body) }
-func (n *partialNodes) New(body []byte, isInner bool) uint32 {
-	return (*treeNodes)(n).New(body, isInner)
-}
-func (n *partialNodes) Free(id uint32) { (*treeNodes)(n).Free(id) }

@@ -41,9 +41,9 @@ func (s *Store) endPruning() {
 }
 
 // releaseForeignBytes accounts for freed bytes that may have belonged to another store.
-func (s *Store) releaseForeignBytes(bytes int) {
-	if s.splitLeftovers.bytes = max(0, s.splitLeftovers.bytes-int64(bytes)); s.IsPruned() && !s.HasGarbageTrees() {
-		s.splitLeftovers.bytes, s.splitLeftovers.tableBytes = 0, 0
+func (tb *table) releaseForeignBytes(bytes int) {
+	if tb.splitLeftovers.bytes = max(0, tb.splitLeftovers.bytes-int64(bytes)); tb.splitLeftovers.keys == 0 && !tb.HasGarbageTrees() {
+		tb.splitLeftovers.bytes, tb.splitLeftovers.tableBytes = 0, 0
 	}
 }
 

@@ -34,7 +34,8 @@ func (s *Store) Restore(r io.Reader) error {
 		s.pinned += s.arena.allocated + s.nodes.allocated
 	}
 	epoch, shared := s.index.epoch, s.index.snapshots
-	s.index, s.arena, s.compact, s.expiry = fresh.index, fresh.arena, fresh.compact, fresh.expiry
+	fresh.pinned, fresh.wantedDivisor, fresh.splitLeftovers.own = s.pinned, s.wantedDivisor, s.splitLeftovers.own
+	s.table = fresh.table
 	s.index.epoch, s.index.snapshots = epoch, shared
 	// No open snapshot references the new content.
 	for n := range s.index.segments {
@@ -43,7 +44,6 @@ func (s *Store) Restore(r io.Reader) error {
 	for n := range s.arena.chunks {
 		s.arena.chunks[n].epoch = epoch
 	}
-	s.nodes, s.garbageTrees, s.collections, s.databases = fresh.nodes, nil, fresh.collections, fresh.databases
 	for _, p := range s.nodes.pages {
 		p.epoch = epoch
 		for i := range p.epochs {
@@ -53,12 +53,11 @@ func (s *Store) Restore(r io.Reader) error {
 	if s.history != nil {
 		s.KeepHistory(s.history.limit)
 	}
-	s.slots, s.splitLeftovers = fresh.slots, splitLeftovers{own: s.splitLeftovers.own}
-	s.seed, s.revision, s.tombstones = fresh.seed, fresh.revision, fresh.tombstones
+	s.revision, s.tombstones = fresh.revision, fresh.tombstones
 	s.idempotency, s.users, s.metadata, s.staged = fresh.idempotency, fresh.users, fresh.metadata, fresh.staged
 	s.blocks.close()
 	s.mergeCopy, s.blocks = fresh.mergeCopy, fresh.blocks
-	s.expiredKeys, s.evictedKeys, s.evictor, s.startRevision = 0, fresh.evictedKeys, nil, fresh.revision
+	s.expiredKeys, s.evictedKeys, s.Evictor, s.startRevision = 0, fresh.evictedKeys, nil, fresh.revision
 	return nil
 }
 

@@ -19,7 +19,7 @@ type undoLog struct {
 	seen                  map[uint32]struct{} // IDs of the saved nodes
 	freed                 []uint32            // nodes freed since Begin; their IDs are not reused before Commit
 	garbageTrees          int                 // length of Store.garbageTrees at Begin
-	cleared               *contents           // nil unless Clear was called
+	cleared               *table              // what Clear has replaced, if it was called
 	outer                 *undoLog            // of the enclosing Begin, if any
 }
 
@@ -45,21 +45,6 @@ const minKeptValue = 128
 type priorNode struct {
 	id, epoch uint32
 	body      []byte
-}
-
-// contents is the state that Clear replaces.
-type contents struct {
-	index        index
-	arena        arena
-	compact      compaction
-	expiry       expiry
-	nodes        nodeTable
-	garbageTrees []garbageTree
-	collections  [NumKinds]int
-	pinned       int64
-	databases    databases
-	slots        slotCounts
-	foreign      splitLeftovers
 }
 
 // Begin starts recording undo information, until Commit or Rollback. The caller must hold the write lock continuously
@@ -109,13 +94,12 @@ func (s *Store) Rollback() {
 	}
 	b.saveTombstones(&s.tombstones)
 	if c := b.cleared; c != nil {
-		s.index, s.arena, s.compact, s.expiry = c.index, c.arena, c.compact, c.expiry
-		s.nodes, s.garbageTrees, s.collections, s.pinned = c.nodes, c.garbageTrees, c.collections, c.pinned
-		s.databases, s.slots, s.splitLeftovers = c.databases, c.slots, c.foreign
+		c.undo = s.undo
+		s.table = *c
 	}
 	s.garbageTrees = s.garbageTrees[:b.garbageTrees]
 	for _, n := range b.nodes {
-		(*treeNodes)(s).restore(n)
+		(*treeNodes)(&s.table).restore(n)
 	}
 	for _, k := range slices.Backward(b.keys) {
 		if k.record != nil {
@@ -179,13 +163,11 @@ func (l *undoLog) saveTombstones(g *tombstoneSummary) {
 	}
 }
 
-// saveContents saves the state that Clear is about to replace.
-func (l *undoLog) saveContents(s *Store) {
+// saveTable saves the state that Clear is about to replace.
+func (l *undoLog) saveTable(s *Store) {
 	l.saveTombstones(&s.tombstones)
 	if l.cleared == nil {
-		l.cleared = &contents{
-			s.index, s.arena, s.compact, s.expiry, s.nodes, s.garbageTrees, s.collections, s.pinned, s.databases, s.slots, s.splitLeftovers,
-		}
+		l.cleared = new(s.table)
 	}
 	l.freed = nil
 }

@@ -12,11 +12,11 @@ const sampleNodes = 256
 
 // SizeOf returns the size in bytes of a key and its value: the record, its index entry and its tree nodes. For a very
 // large collection it extrapolates from a sample of the nodes. The caller must hold the read lock.
-func (s *Store) SizeOf(key []byte, it Item) int64 { return s.sizeOf(key, it, sampleNodes, false) }
+func (tb *table) SizeOf(key []byte, it Item) int64 { return tb.sizeOf(key, it, sampleNodes, false) }
 
 // ResidentSizeOf is like SizeOf, but counts only the stubs of what is cold.
-func (s *Store) ResidentSizeOf(key []byte, it Item) int64 {
-	return s.sizeOf(key, it, sampleNodes, true)
+func (tb *table) ResidentSizeOf(key []byte, it Item) int64 {
+	return tb.sizeOf(key, it, sampleNodes, true)
 }
 
 // ColdBytesOf roughly estimates how much of count elements of a large collection is in files. The caller must hold the read lock.
@@ -57,7 +57,7 @@ func (s *Store) LogicalSizeOf(key []byte, it Item) int64 {
 	return size
 }
 
-func (s *Store) sizeOf(key []byte, it Item, sample int, resident bool) int64 {
+func (tb *table) sizeOf(key []byte, it Item, sample int, resident bool) int64 {
 	if it.IsCold() && resident {
 		it.coldLength = valuefile.RefBytes
 	}
@@ -70,21 +70,21 @@ func (s *Store) sizeOf(key []byte, it Item, sample int, resident bool) int64 {
 	}
 	size := int64(ItemBytes(key, it))
 	for _, root := range c.roots() {
-		size += s.treeBytes(root, sample, resident)
+		size += tb.treeBytes(root, sample, resident)
 	}
 	return size
 }
 
-func (s *Store) treeBytes(root tree.Root, sample int, resident bool) (size int64) {
-	level, nodes := []uint32{root.Node}, int64(1) // level is a sample of this level's nodes; nodes is their total
+func (tb *table) treeBytes(root tree.Root, sample int, resident bool) (size int64) {
+	level, nodes := []uint32{root.Node}, int64(1) // level is a sample of this level'tb nodes; nodes is their total
 	for height := root.Height; ; height-- {
 		var children []uint32
 		bytes := int64(0)
 		for _, id := range level {
-			if s.partial != nil {
-				s.resolve(id)
+			if tb.partial != nil {
+				tb.partial.resolve(id)
 			}
-			body := (*treeNodes)(s).Node(id)
+			body := (*treeNodes)(tb).Node(id)
 			if bytes += int64(len(body)); !resident {
 				bytes += coldLength(body)
 			} else if isLeafStub(body) {

@@ -147,7 +147,7 @@ func (s *Store) loadLeaves(in *snapshotReader, t *tree.Tree, kind Kind, n int) e
 		if count == 0 {
 			return fmt.Errorf("malformed leaf: %w", ErrCorrupt)
 		}
-		builder.Add(tree.Leaf{ID: (*treeNodes)(s).New(body, false), Count: uint32(count), Separator: b[leafBlockHeader:end]})
+		builder.Add(tree.Leaf{ID: (*treeNodes)(&s.table).New(body, false), Count: uint32(count), Separator: b[leafBlockHeader:end]})
 		s.Relieve(len(b))
 		return nil
 	})

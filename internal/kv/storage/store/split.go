@@ -33,17 +33,6 @@ func (k *splitLeftovers) remain() bool { return k.keys > 0 || k.bytes > 0 || k.t
 // has reports whether a key is foreign.
 func (k *splitLeftovers) has(key []byte) bool { return k.keys > 0 && !k.own.Has(ring.Slot(key)) }
 
-// ownRecord returns the record of an entry, or nil if the entry is empty or foreign.
-func (s *Store) ownRecord(e entry) record {
-	if e == 0 {
-		return nil
-	}
-	if r := s.arena.record(e.location()); r != nil && !s.splitLeftovers.has(r.key()) {
-		return r
-	}
-	return nil
-}
-
 // SetSlots sets the slot range that the store owns and the number of times it has been split. The caller must hold the
 // write lock.
 func (s *Store) SetSlots(own ring.Range, splits int) { s.splitLeftovers.own, s.splits = own, splits }
@@ -112,15 +101,11 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	s.index.epoch++
 	s.index.splitEpoch = s.index.epoch
 	s.compact.victim, s.compact.notBefore = 0, 0
-	t := &Store{
-		index: s.index.clone(), arena: s.arena.clone(), nodes: s.nodes.clone(), expiry: s.expiry, tombstones: s.tombstones,
-		idempotency: s.idempotency.clone(), garbageTrees: slices.Clone(s.garbageTrees), seed: s.seed,
-		revision: s.revision, startRevision: s.revision, tier: s.tier.clone(), lookups: new(lookupCounts),
-		collections: s.collections, databases: s.databases, slots: s.slots.clone(), blocks: s.blocks.clone(),
-		splitLeftovers: s.splitLeftovers, // foreign keys left from the previous split
-	}
-	if s.evictor != nil {
-		t.replaceEvictor(s.evictor, s.evictor.policies)
+	t := New(s.seed)
+	t.table, t.tier, t.revision, t.startRevision = s.table.clone(), s.tier.clone(), s.revision, s.revision
+	t.tombstones, t.idempotency, t.blocks = s.tombstones, s.idempotency.clone(), s.blocks.clone()
+	if s.Evictor != nil {
+		t.replaceEvictor(s.Evictor, s.Evictor.policies)
 	}
 	t.expiry.position, t.expiry.sweptEarliest = 0, noExpiry
 	t.metadata.copyFrom(&s.metadata, func(k MetadataKind) bool { return k.Inherited })
@@ -187,6 +172,14 @@ func (s *Store) keepChunks(own ring.Range, privateEpoch uint32) (exclusiveBytes 
 		}
 	}
 	return exclusiveBytes
+}
+
+// clone returns a table that shares the records, index entries and nodes of this one.
+func (tb *table) clone() table {
+	return table{
+		seed: tb.seed, index: tb.index.clone(), arena: tb.arena.clone(), nodes: tb.nodes.clone(), garbageTrees: slices.Clone(tb.garbageTrees),
+		expiry: tb.expiry, collections: tb.collections, databases: tb.databases, slots: tb.slots.clone(), splitLeftovers: tb.splitLeftovers,
+	}
 }
 
 // clone returns an index that shares the slots of its segments with this one.

@@ -1,8 +1,6 @@
 package store
 
 import (
-	"bytes"
-
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
@@ -43,66 +41,55 @@ func (i Item) Exists() bool { return i.Version != 0 }
 // millisecond of its expiry time.
 func (i Item) Expired(now int64) bool { return i.ExpireAt != 0 && now > i.ExpireAt }
 
-// Store is the data of one partition. Create one with New. It is not safe for concurrent use: state.Store adds the
-// lock that its methods refer to, and a store that is not shared needs none.
+// Store is the data of one partition. Create one with New. It is not safe for concurrent use: state.Store adds the lock that its methods
+// and those of its components refer to, and a store that is not shared needs none. Methods that need only the read lock modify no field.
 type Store struct {
-	// Methods that need only the read lock modify none of these fields.
-	index         index
-	arena         arena
-	compact       compaction
-	wantedDivisor int // see LimitGarbage
-	expiry        expiry
-	tombstones    tombstoneSummary
-	idempotency   idempotencyLog
-	users         users
-	metadata      metadata
-	blocks        blockSet
-	spool         *spool.Spool // see UseSpool
-	staged        stagedValues
-	nodes         nodeTable     // tree nodes of large collections
-	garbageTrees  []garbageTree // trees of deleted collections, not yet freed
-	seed          uint64
-	revision      uint64
-	history       *history // nil if disabled
-	undo          *undoLog // nil outside Begin and Commit or Rollback
-	touched       *touched // nil unless enabled by TrackTouched
-	partial       *partial // nil unless the store was created by NewPartial
+	table
 
-	tier         *tier    // nil unless UseVolume was called
-	loads        *Loads   // the cold values that the running command needs; nil between commands
-	attempt      *attempt // nil outside BeginAttempt and EndAttempt
-	clockHand    Cursor   // see CollectUnused
-	isFrozenCopy bool     // see Freeze
+	// The components; see the package comment. Other packages must not assign or copy them.
+	Evictor *Evictor // nil without an eviction policy, which its exported methods allow
+
+	revision     uint64
+	tombstones   tombstoneSummary
+	idempotency  idempotencyLog
+	users        users
+	metadata     metadata
+	blocks       blockSet
+	spool        *spool.Spool // see UseSpool
+	staged       stagedValues
+	history      *history  // nil if disabled
+	touched      *touched  // nil unless enabled by TrackTouched
+	tier         *tier     // nil unless UseVolume was called
+	loads        *Loads    // the cold values that the running command needs; nil between commands
+	attempt      *attempt  // nil outside BeginAttempt and EndAttempt
+	clockHand    Cursor    // see CollectUnused
+	isFrozenCopy bool      // see Freeze
+	splits       int       // see Split
+	mergeCopy    mergeCopy // see Absorb
+	isChildCopy  bool
 
 	// expiredKeys is the number of keys that have expired since startRevision, the revision at which the content was
 	// loaded into this store.
 	expiredKeys, startRevision uint64
-	commands                   uint64                 // see CountCommand
 	evictedKeys                [ring.Databases]uint64 // since startRevision
-	evictor                    *evictor               // nil without an eviction policy
+	commands                   uint64                 // see CountCommand
 	lookups                    *lookupCounts          // see CountLookups
-	// pinned is the size of the freed chunks that an open snapshot may still reference.
-	pinned int64
-	// collections is the number of keys of each non-string kind.
-	collections    [NumKinds]int
-	databases      databases
-	slots          slotCounts
-	splitLeftovers splitLeftovers
-	splits         int       // see Split
-	mergeCopy      mergeCopy // see Absorb
-	isChildCopy    bool
-	scratch        []byte   // for Put
-	buffers        [][]byte // pool for GetBuffer
-	scoreBuf       []byte   // for appendShort
+
+	scratch  []byte   // for Put
+	buffers  [][]byte // pool for GetBuffer
+	scoreBuf []byte   // for appendShort
 }
 
 // New returns an empty store. The seed keys the hash function, so that clients who do not know it cannot craft
 // colliding keys. All replicas of a partition must use the same seed, because it determines the scan order.
 func New(seed uint64) *Store {
-	return &Store{
-		index: newIndex(), expiry: newExpiry(), seed: seed, splitLeftovers: splitLeftovers{own: ring.AllSlots}, lookups: new(lookupCounts),
-	}
+	s := &Store{lookups: new(lookupCounts)}
+	s.seed, s.index, s.expiry, s.splitLeftovers.own = seed, newIndex(), newExpiry(), ring.AllSlots
+	return s
 }
+
+// Seed returns the seed of the store's hash function.
+func (s *Store) Seed() uint64 { return s.seed }
 
 // Get returns a key's item, even if it has expired, and whether the key exists. If the value is cold, it misses or reads the disk; see
 // Loads and Head. The caller must hold the read lock.
@@ -204,7 +191,7 @@ func (s *Store) Clear() {
 // clear implements Clear. anchor identifies the cleared database in the history; nil means all keys.
 func (s *Store) clear(anchor []byte) {
 	if s.undo != nil {
-		s.undo.saveContents(s)
+		s.undo.saveTable(s)
 	}
 	s.tombstoneAllKeys()
 	s.revision++
@@ -224,13 +211,6 @@ func (s *Store) clear(anchor []byte) {
 	s.slots, s.splitLeftovers, s.staged = slotCounts{}, splitLeftovers{own: s.splitLeftovers.own}, nil
 }
 
-// Len returns the number of keys, including expired ones. The caller must hold the read lock.
-func (s *Store) Len() int { return s.index.count - s.splitLeftovers.keys }
-
-// Bytes returns the size of all live data: keys, values, 16 to 31 bytes of overhead per record, and tree nodes. The
-// caller must hold the read lock.
-func (s *Store) Bytes() int64 { return max(0, s.arena.live+s.nodes.used-s.splitLeftovers.bytes) }
-
 // ItemBytes returns the size of a key's record and index entry.
 func ItemBytes(key []byte, it Item) int {
 	return recordSize(len(key), it.Len(), it.ExpireAt != 0) + 8
@@ -242,7 +222,7 @@ func (s *Store) MemoryBytes() int64 {
 	return max(0, s.arena.allocated+s.nodes.bytes()-s.splitLeftovers.bytes-s.splitLeftovers.tableBytes) +
 		s.pinned + s.index.copied + s.index.bytes() +
 		int64(cap(s.arena.chunks))*48 + s.idempotency.memory() + s.history.memory() + int64(len(s.users.encoded)) + s.metadata.bytes +
-		s.slots.memory() + s.evictor.memory(s.index.slots) + s.staged.memory() + s.mergeCopy.memory() + s.usesMemory() + s.blocks.memory
+		s.slots.memory() + s.staged.memory() + s.mergeCopy.memory() + s.usesMemory() + s.blocks.memory
 }
 
 // Revision returns a counter that is incremented by every Set, every Delete of an existing key, and every Clear. The
@@ -300,25 +280,6 @@ func (s *Store) hashValue(it Item, seed uint64) uint64 {
 	return wyhash.Mix(h^wyhash.K2, wyhash.Sum64(c.Packed, seed)^wyhash.K3)
 }
 
-// find returns a key's segment, slot and record. The record is nil if the key does not exist.
-func (s *Store) find(key []byte, hash uint64) (n uint32, i int, r record) {
-	tag := tagOf(hash)
-	n = s.index.segmentOf(tag)
-	seg := &s.index.segments[n]
-	for i = seg.home(tag); ; i = seg.nextSlot(i) {
-		e := seg.slots[i]
-		if e == 0 {
-			return 0, 0, nil
-		}
-		if e.tag() != tag {
-			continue
-		}
-		if r = s.arena.record(e.location()); r != nil && bytes.Equal(r.key(), key) {
-			return n, i, r
-		}
-	}
-}
-
 // set writes a record and returns it. keepTrees means that the value references the key's existing trees, which must
 // not be freed. It also accepts the stored kind and value of a stub, the record that points to a cold value.
 func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64, keepTrees bool) record {
@@ -371,7 +332,7 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		if !ring.HasDatabasePrefix(key) {
 			s.slots.add(slot, 1)
 		}
-		seg := s.index.insert(e, s.useOfNewKey(key, hash, expireAt))
+		seg := s.index.insert(e, s.Evictor.useOfNewKey(key, hash, expireAt, s.isRestorable()))
 		s.adjustSweepAfterMove(seg)
 		s.lowerExpiryBounds(seg, due)
 	} else {
@@ -383,14 +344,6 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 	}
 	s.amortizeCleanup(size)
 	return r
-}
-
-// allocate reserves space for a record whose stored kind is given; see arena.allocate.
-func (s *Store) allocate(size int, slot uint16, kind Kind, inspectOnSplit bool) (location, record) {
-	if kind&coldKind != 0 {
-		return s.arena.allocateIn(stubGroup, size, 0, ring.Slots-1, s.index.epoch)
-	}
-	return s.arena.allocate(size, slot, inspectOnSplit, s.index.epoch)
 }
 
 // overwrite writes a record over one of the same key and size.
@@ -416,24 +369,4 @@ func (s *Store) updateCollectionCounts(old record, kind Kind, keepTrees bool) {
 	if kind != String {
 		s.collections[kind]++
 	}
-}
-
-// release frees a record, and its chunk if no live record remains in it.
-func (s *Store) release(l location, r record) {
-	if s.arena.release(l, r) {
-		s.freeChunk(l.chunk())
-	}
-}
-
-func (s *Store) freeChunk(n uint32) {
-	if s.compact.victim == n {
-		s.compact = compaction{}
-	}
-	epoch := s.arena.chunks[n].epoch
-	(*treeNodes)(s).accountPinned(epoch, s.arena.free(n))
-}
-
-// isPinned reports whether a snapshot or another store may reference a chunk.
-func (s *Store) isPinned(n uint32) bool {
-	return s.index.isShared(s.arena.chunks[n].epoch)
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/storage/tree"
 	"github.com/ringkv/ringkv/internal/kv/storage/valuefile"
-	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
 // The record of a cold value has coldKind in its kind, and a valuefile.Ref as its value. The file has the value as the record had it.
@@ -49,15 +48,6 @@ func (i Item) IsCold() bool { return i.coldLength != 0 }
 
 // Len returns the length of the value, even if it is cold. For a cold sorted set it may be less; see Store.ValueLen.
 func (i Item) Len() int { return len(i.Value) + int(i.coldLength) }
-
-// Head is like Get, but returns a cold item without its value, so it never needs the disk. The caller must hold the read lock.
-func (s *Store) Head(key []byte) (Item, bool) {
-	_, _, r := s.find(key, wyhash.Sum64(key, s.seed))
-	if r == nil {
-		return Item{}, false
-	}
-	return r.item(), true
-}
 
 // ValueLen returns the length of the value that Get would return. The caller must hold the read lock.
 func (s *Store) ValueLen(key []byte) int {
@@ -99,7 +89,7 @@ func (s *Store) ownNodes() tree.Nodes {
 	if s.tier != nil {
 		return (*tieredNodes)(s)
 	}
-	return (*treeNodes)(s)
+	return (*treeNodes)(&s.table)
 }
 
 // tieredNodes adapts a Store with a volume to the tree.Nodes interface. After a miss, trees have placeholders and may be left
@@ -123,7 +113,7 @@ func (t *tieredNodes) Node(id uint32) []byte {
 
 func (t *tieredNodes) inUse(id uint32) []byte {
 	t.loads.step()
-	body := (*treeNodes)(t).Node(id)
+	body := (*treeNodes)(&t.table).Node(id)
 	if body == nil {
 		panic("store: a tree refers to a free node")
 	}
@@ -136,7 +126,7 @@ func (t *tieredNodes) Edit(id uint32) []byte {
 		t.Put(id, (*Store)(t).coldLeaf(id, body))
 		return t.Node(id)
 	}
-	return (*treeNodes)(t).Edit(id)
+	return (*treeNodes)(&t.table).Edit(id)
 }
 
 func (t *tieredNodes) Put(id uint32, body []byte) {
@@ -144,16 +134,16 @@ func (t *tieredNodes) Put(id uint32, body []byte) {
 		(*Store)(t).noteEdited(id, stub)
 		body = slices.Clone(body) // it may belong to the Loads, which the next attempt reads again
 	}
-	(*treeNodes)(t).Put(id, body)
+	(*treeNodes)(&t.table).Put(id, body)
 }
 
 func (t *tieredNodes) New(body []byte, isInner bool) uint32 {
-	return (*treeNodes)(t).New(body, isInner)
+	return (*treeNodes)(&t.table).New(body, isInner)
 }
 
 func (t *tieredNodes) Free(id uint32) {
 	t.inUse(id)
-	(*treeNodes)(t).Free(id)
+	(*treeNodes)(&t.table).Free(id)
 }
 
 func (t *tieredNodes) item(r record) Item { return (*Store)(t).coldItem(r) }
@@ -168,25 +158,12 @@ func (s *Store) coldLeaf(id uint32, stub []byte) []byte {
 	// Placeholders did not reveal everything in the earlier attempts, so the command is probably scanning.
 	if isFirst && l.rounds > 0 && l.parent != nil {
 		for _, other := range tree.Neighbors(l.parent, id, 1<<min(l.rounds-1, 6)) {
-			if body := (*treeNodes)(s).Node(other); isLeafStub(body) {
+			if body := (*treeNodes)(&s.table).Node(other); isLeafStub(body) {
 				l.want(stubID{ref: leafRef(body), node: other})
 			}
 		}
 	}
 	return tree.PlaceholderLeaf(leafCount(stub), int(ref.Length))
-}
-
-// copyTiered returns a copy of a subtree that shares its cold leaves.
-func (s *Store) copyTiered(id uint32, height uint8) uint32 {
-	body := (*tieredNodes)(s).inUse(id)
-	if !isLeafStub(body) {
-		body = slices.Clone(body)
-	}
-	if height > 0 {
-		children := tree.Children(body)
-		tree.ReplaceChildren(body, func(i int, _ uint32) uint32 { return s.copyTiered(children[i], height-1) })
-	}
-	return (*treeNodes)(s).New(body, height > 0)
 }
 
 // stubOrder collects cold records in order to visit them by location. That is the order in which they were spilled, so their files

@@ -256,7 +256,7 @@ func (s *Store) Freeze() (frozen *Store, release func()) {
 
 func (s *Store) frozenCopy() *Store {
 	c := *s
-	c.index, c.arena, c.nodes, c.idempotency = s.index.clone(), s.arena.clone(), s.nodes.clone(), s.idempotency.clone()
+	c.table, c.idempotency = s.table.clone(), s.idempotency.clone()
 	c.staged, c.isFrozenCopy = s.staged.freeze(), true
 	if s.mergeCopy.store != nil {
 		c.mergeCopy.store = s.mergeCopy.store.frozenCopy()

@@ -314,7 +314,7 @@ func (s *Store) evacuate(n uint32) {
 // leafAt returns the body of a node if it is a leaf. The table may have been replaced since the ID was collected.
 func (s *Store) leafAt(id uint32) []byte {
 	if n := int(id / pageNodes); n < len(s.nodes.pages) && s.nodes.pages[n].class == leafClass {
-		return (*treeNodes)(s).Node(id)
+		return (*treeNodes)(&s.table).Node(id)
 	}
 	return nil
 }
@@ -323,7 +323,7 @@ func (s *Store) leafAt(id uint32) []byte {
 func (s *Store) replaceResident(p stubID, stored []byte, ref valuefile.Ref) {
 	if p.node != 0 {
 		if bytes.Equal(s.leafAt(p.node), stored) {
-			(*treeNodes)(s).Put(p.node, makeLeafStub(ref, tree.LeafLen(stored)))
+			(*treeNodes)(&s.table).Put(p.node, makeLeafStub(ref, tree.LeafLen(stored)))
 		}
 		return
 	}
@@ -339,9 +339,9 @@ func (s *Store) replaceStub(p stubID, stored []byte, moved valuefile.Ref) {
 		switch body := s.leafAt(p.node); {
 		case !isLeafStub(body) || leafRef(body) != p.ref:
 		case moved.Length > 0:
-			(*treeNodes)(s).Put(p.node, makeLeafStub(moved, leafCount(body)))
+			(*treeNodes)(&s.table).Put(p.node, makeLeafStub(moved, leafCount(body)))
 		default:
-			(*treeNodes)(s).Put(p.node, slices.Clone(stored))
+			(*treeNodes)(&s.table).Put(p.node, slices.Clone(stored))
 		}
 		return
 	}

@@ -60,30 +60,28 @@ func (w *useSweep) advance(x *index, slots int, visit func(*segment)) (completed
 
 // AgeUses tells the store the time, in seconds of the monotonic clock. isReplaying means that the writes which it applies may be much
 // older. Call it every second, and sooner if it reports more work. The caller must hold the write lock.
-func (s *Store) AgeUses(now int64, isReplaying bool) (more bool) {
-	x := s.evictor
+func (x *Evictor) AgeUses(now int64, isReplaying bool) (more bool) {
 	if x == nil {
 		return false
 	}
 	a := &x.aging
 	if now != a.now {
-		s.startSecond(now, isReplaying)
+		x.startSecond(now, isReplaying)
 	}
-	s.restamp(sweepSlots)
-	if a.idling.advance(&s.index, sweepSlots, s.raiseIdleness) {
+	x.restamp(sweepSlots)
+	if a.idling.advance(&x.keys.index, sweepSlots, x.raiseIdleness) {
 		x.survey.isValid = false
 	}
 	return a.restamping.isRunning || a.idling.isRunning
 }
 
-func (s *Store) startSecond(now int64, isReplaying bool) {
-	x := s.evictor
+func (x *Evictor) startSecond(now int64, isReplaying bool) {
 	a, g := &x.aging, &x.generations
 	if a.now, a.usesFrom = now, now; isReplaying {
 		a.usesFrom = anyTime.from
 	}
 	if a.wasUsed.Swap(false) {
-		s.beginGeneration()
+		x.beginGeneration()
 		a.lastIdleStep, x.survey.isValid = a.idleSteps+maxIdleSteps, false
 	} else {
 		g.of(g.current).from = a.usesFrom
@@ -95,18 +93,17 @@ func (s *Store) startSecond(now int64, isReplaying bool) {
 }
 
 // stampNewKey returns the stamp of a key that is about to be inserted.
-func (s *Store) stampNewKey() use {
-	a := &s.evictor.aging
-	if a.newKeys++; a.newKeys%keysPerSweepStep == 0 && !s.isChildCopy { // the stamps of a copy are levels
-		if s.restamp(1); a.newKeys >= s.Len()/generationShare {
-			s.beginGeneration()
+func (x *Evictor) stampNewKey() use {
+	a := &x.aging
+	if a.newKeys++; a.newKeys%keysPerSweepStep == 0 && !x.isChildCopy { // the stamps of a copy are levels
+		if x.restamp(1); a.newKeys >= x.keys.Len()/generationShare {
+			x.beginGeneration()
 		}
 	}
-	return s.evictor.generations.current
+	return x.generations.current
 }
 
-func (s *Store) beginGeneration() {
-	x := s.evictor
+func (x *Evictor) beginGeneration() {
 	if !x.schemes.has(byRecency) {
 		return
 	}
@@ -114,7 +111,7 @@ func (s *Store) beginGeneration() {
 	g.begin(a.usesFrom)
 	if a.newKeys = 0; g.len >= mergeAbove && !a.restamping.isRunning {
 		var keys [stamps]int
-		s.sampleUses(censusKeys, func(_ entry, u use, by scheme) {
+		x.sampleUses(censusKeys, func(_ entry, u use, by scheme) {
 			if by == byRecency {
 				keys[g.rank(u)]++
 			}
@@ -125,11 +122,11 @@ func (s *Store) beginGeneration() {
 }
 
 // restamp advances the sweep that replaces retired stamps.
-func (s *Store) restamp(slots int) {
-	g := &s.evictor.generations
-	if s.evictor.aging.restamping.advance(&s.index, slots, func(seg *segment) {
+func (x *Evictor) restamp(slots int) {
+	g := &x.generations
+	if x.aging.restamping.advance(&x.keys.index, slots, func(seg *segment) {
 		for i, e := range seg.slots {
-			if u := seg.uses.get(i); g.isRetired(u) && s.schemeAt(e, u) == byRecency {
+			if u := seg.uses.get(i); g.isRetired(u) && x.schemeAt(e, u) == byRecency {
 				seg.uses.set(i, u.with(g.of(u).stamp))
 			}
 		}
@@ -138,20 +135,20 @@ func (s *Store) restamp(slots int) {
 	}
 }
 
-func (s *Store) raiseIdleness(seg *segment) {
-	withPopular := s.evictor.aging.idleSteps%popularSteps == 0
+func (x *Evictor) raiseIdleness(seg *segment) {
+	withPopular := x.aging.idleSteps%popularSteps == 0
 	for i, e := range seg.slots {
-		if u := seg.uses.get(i); !u.isIdle() && (withPopular || u.count() < maxUses) && s.schemeAt(e, u) == byFrequency {
+		if u := seg.uses.get(i); !u.isIdle() && (withPopular || u.count() < maxUses) && x.schemeAt(e, u) == byFrequency {
 			seg.uses.set(i, u+idleStep)
 		}
 	}
 }
 
 // lastUse returns when a key was last used. A popular key with an LFU policy counts as more recent than it is.
-func (e *evictor) lastUse(u use, by scheme) period {
-	switch now := e.aging.now; {
+func (x *Evictor) lastUse(u use, by scheme) period {
+	switch now := x.aging.now; {
 	case by == byRecency:
-		return e.generations.of(u).period
+		return x.generations.of(u).period
 	case by != byFrequency:
 		return anyTime
 	case u.isIdle():
@@ -163,6 +160,6 @@ func (e *evictor) lastUse(u use, by scheme) period {
 }
 
 // isIdle reports whether a key has not been used for at least minIdleSeconds.
-func (e *evictor) isIdle(u use, by scheme) bool {
-	return e.lastUse(u, by).until <= e.aging.now-minIdleSeconds
+func (x *Evictor) isIdle(u use, by scheme) bool {
+	return x.lastUse(u, by).until <= x.aging.now-minIdleSeconds
 }

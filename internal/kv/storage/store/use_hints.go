@@ -14,23 +14,22 @@ func appendHint(hints []byte, e entry, u use, by scheme) []byte {
 }
 
 // updateHinted replaces the use of each hinted key that exists with the result of fn.
-func (s *Store) updateHinted(hints []byte, fn func(u use, by scheme, count use) use) {
+func (x *Evictor) updateHinted(hints []byte, fn func(u use, by scheme, count use) use) {
 	for ; len(hints) >= hintBytes; hints = hints[hintBytes:] {
 		hint := binary.LittleEndian.Uint32(hints)
 		tag := hint >> 2 % CursorEnd
-		seg := &s.index.segments[s.index.segmentOf(tag)]
+		seg := &x.keys.index.segments[x.keys.index.segmentOf(tag)]
 		if slot := seg.slotOf(tag); slot >= 0 {
 			u := seg.uses.get(slot)
-			seg.uses.set(slot, fn(u, s.schemeAt(seg.slots[slot], u), use(hint).count()))
-			s.evictor.aging.noteUse()
+			seg.uses.set(slot, fn(u, x.schemeAt(seg.slots[slot], u), use(hint).count()))
+			x.aging.noteUse()
 		}
 	}
 }
 
 // ApplyHints records the uses for which the leader spared keys in an eviction. It does nothing in the store that chose the victims. The
 // caller must hold the write lock.
-func (s *Store) ApplyHints(hints []byte) {
-	x := s.evictor
+func (x *Evictor) ApplyHints(hints []byte) {
 	if x == nil {
 		return
 	}
@@ -38,27 +37,27 @@ func (s *Store) ApplyHints(hints []byte) {
 		x.hasChosen = false
 		return
 	}
-	s.updateHinted(hints, func(u use, by scheme, count use) use {
+	x.updateHinted(hints, func(u use, by scheme, count use) use {
 		return x.raised(u&^onProbation, by, count+1) // outlasts the keys that have only returned
 	})
 }
 
 // TakeRaisedUses returns hints for the keys whose uses reads have raised since they were last taken. It continues at the index segment
 // from, stops after about limit keys, and returns where to continue. The read lock is sufficient.
-func (s *Store) TakeRaisedUses(from, limit int) (hints []byte, next int) {
-	if s.evictor == nil {
+func (x *Evictor) TakeRaisedUses(from, limit int) (hints []byte, next int) {
+	if x == nil {
 		return nil, 0
 	}
-	next = s.index.takeMarked(raisedByRead, from, limit, func(e entry, u use) bool {
-		hints = appendHint(hints, e, u, s.schemeAt(e, u))
+	next = x.keys.index.takeMarked(raisedByRead, from, limit, func(e entry, u use) bool {
+		hints = appendHint(hints, e, u, x.schemeAt(e, u))
 		return true
 	})
 	return hints, next
 }
 
 // RaiseUses applies the hints that TakeRaisedUses returned on another replica. The read lock is sufficient.
-func (s *Store) RaiseUses(hints []byte) {
-	if x := s.evictor; x != nil {
-		s.updateHinted(hints, func(u use, by scheme, count use) use { return x.raised(u, by, max(u.count(), count)) })
+func (x *Evictor) RaiseUses(hints []byte) {
+	if x != nil {
+		x.updateHinted(hints, func(u use, by scheme, count use) use { return x.raised(u, by, max(u.count(), count)) })
 	}
 }

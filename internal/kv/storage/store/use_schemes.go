@@ -39,18 +39,18 @@ type useCodec struct {
 	generations generations
 }
 
-func (e *evictor) codec() (c useCodec) {
-	if e != nil {
-		c = e.useCodec
+func (x *Evictor) codec() (c useCodec) {
+	if x != nil {
+		c = x.useCodec
 	}
 	return c
 }
 
 func (c *useCodec) schemeOf(key []byte) scheme { return schemeOfOrder[c.policies.Of(key).Order] }
 
-// schemeIn returns the scheme of an index slot of s. Reading a record is a cache miss, so it does that only if the policies and the use
+// schemeIn returns the scheme of an index slot of keys. Reading a record is a cache miss, so it does that only if the policies and the use
 // leave a choice.
-func (c *useCodec) schemeIn(s *Store, e entry, u use) scheme {
+func (c *useCodec) schemeIn(keys *table, e entry, u use) scheme {
 	possible := c.schemes
 	if u&policyBits != 0 {
 		possible &= 1<<byRecency | 1<<byFrequency
@@ -61,13 +61,13 @@ func (c *useCodec) schemeIn(s *Store, e entry, u use) scheme {
 	if by, ok := possible.only(); ok {
 		return by
 	}
-	if r := s.ownRecord(e); r != nil {
+	if r := keys.ownRecord(e); r != nil {
 		return c.schemeOf(r.key())
 	}
 	return never
 }
 
-func (s *Store) schemeAt(e entry, u use) scheme { return s.evictor.schemeIn(s, e, u) }
+func (x *Evictor) schemeAt(e entry, u use) scheme { return x.schemeIn(x.keys, e, u) }
 
 // level reduces a use to a number from 0 to maxUses that means the same in every store: keys with a lower one are evicted first.
 func (c *useCodec) level(u use, by scheme) use {
@@ -91,7 +91,7 @@ func (c *useCodec) useAt(level use, by scheme) use {
 
 // convertUses gives the index new use tables for the store's policies, with the content that the previous ones had under old.
 func (s *Store) convertUses(old *useCodec) {
-	now := s.evictor.codec()
+	now := s.Evictor.codec()
 	hasChanged := now.policies != old.policies
 	for n := range s.index.segments {
 		seg := &s.index.segments[n]
@@ -102,10 +102,10 @@ func (s *Store) convertUses(old *useCodec) {
 		seg.uses = newUseTable(len(seg.slots))
 		for i, e := range seg.slots {
 			u := before.get(i)
-			from := old.schemeIn(s, e, u)
+			from := old.schemeIn(&s.table, e, u)
 			to := from
 			if hasChanged {
-				to = now.schemeIn(s, e, 0)
+				to = now.schemeIn(&s.table, e, 0)
 			}
 			switch {
 			case to == byFrequency && from == to:

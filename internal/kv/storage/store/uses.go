@@ -118,19 +118,22 @@ func (x *index) takeMarked(mark use, from, limit int, take func(entry, use) (acc
 }
 
 // TracksUses reports whether any database has an eviction policy, or the store has a volume. The caller must hold the read lock.
-func (s *Store) TracksUses() bool { return s.evictor != nil || s.tier != nil }
+func (s *Store) TracksUses() bool { return s.Evictor != nil || s.tier != nil }
 
-// usesMemory returns the size of the use tables, unless the evictor accounts for them.
-func (s *Store) usesMemory() int64 {
-	if s.tier == nil || s.evictor != nil {
-		return 0
+// usesMemory returns the size of the use tables and of the probation queue.
+func (s *Store) usesMemory() (bytes int64) {
+	if s.TracksUses() {
+		bytes = int64(s.index.slots)
 	}
-	return int64(s.index.slots)
+	if s.Evictor != nil {
+		bytes += s.Evictor.probation.memory()
+	}
+	return bytes
 }
 
 // RecordUse records that a command reads or modifies a key. The read lock is sufficient.
 func (s *Store) RecordUse(key []byte, modifies bool) {
-	x, by, mark := s.evictor, never, use(0)
+	x, by, mark := s.Evictor, never, use(0)
 	if x != nil {
 		switch order := x.policies.Of(key).Order; {
 		case order == eviction.LeastFrequentlyUsed:
@@ -168,10 +171,10 @@ func (s *Store) RecordUse(key []byte, modifies bool) {
 }
 
 // raised returns the use of a key that has just been used. With an LFU policy, it has the given count.
-func (e *evictor) raised(u use, by scheme, count use) use {
+func (x *Evictor) raised(u use, by scheme, count use) use {
 	switch by {
 	case byRecency:
-		return u.with(e.generations.current)
+		return u.with(x.generations.current)
 	case byFrequency:
 		return u.with(u&onProbation | min(count, maxUses))
 	default:
@@ -181,12 +184,13 @@ func (e *evictor) raised(u use, by scheme, count use) use {
 
 // UseCount returns how often a key has been used recently, from 0 to 3. It returns false unless the key exists and has an LFU
 // policy. The caller must hold the read lock.
-func (s *Store) UseCount(key []byte) (count int, ok bool) {
-	n, i, r := s.find(key, wyhash.Sum64(key, s.seed))
-	if r == nil || s.evictor == nil || s.evictor.policies.Of(key).Order != eviction.LeastFrequentlyUsed {
-		return 0, false
+func (x *Evictor) UseCount(key []byte) (count int, ok bool) {
+	if x != nil && x.schemeOf(key) == byFrequency {
+		if n, i, r := x.keys.find(key, wyhash.Sum64(key, x.keys.seed)); r != nil {
+			return int(x.keys.index.segments[n].uses.get(i).count()), true
+		}
 	}
-	return int(s.index.segments[n].uses.get(i).count()), true
+	return 0, false
 }
 
 // lookupCounts is separate from the Store, so that Readers can copy that.

@@ -27,7 +27,7 @@ func EvictArgs(stored eviction.Settings, v *store.Victims) [][]byte {
 // Other entries may be applied between the leader's choice and this command. So it evicts nothing if a client has changed the
 // policies since, and skips each key that has been written or locked.
 func evict(c *command.Context, args [][]byte, r *command.Reply) {
-	c.Store.ApplyHints(args[3])
+	c.Store.Evictor.ApplyHints(args[3])
 	if c.Store.EvictionSettings() != (eviction.Settings{Policy: string(args[1]), Databases: string(args[2])}) {
 		r.Int(0)
 		return

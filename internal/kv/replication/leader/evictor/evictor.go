@@ -83,16 +83,16 @@ func (e *Evictor) Tick(now int64) {
 // observe ages the store's uses, and updates what is known about its evictable keys. It needs the write lock.
 func (e *Evictor) observe(st *store.Store) {
 	if e.sampled != st.Revision() {
-		st.SampleEvictable()
+		st.Evictor.SampleEvictable()
 		e.sampled = st.Revision()
 	}
-	e.isAging = st.AgeUses(e.second, !e.hasCaughtUp)
+	e.isAging = st.Evictor.AgeUses(e.second, !e.hasCaughtUp)
 	e.updateOutlook(st)
 }
 
 func (e *Evictor) updateOutlook(st *store.Store) {
-	if e.usage.Outlook, e.observed = (eviction.Outlook{}), st.EvictableBytes(); e.leader.IsLeading() {
-		e.usage.Outlook = st.EvictionOutlook(e.wall)
+	if e.usage.Outlook, e.observed = (eviction.Outlook{}), st.Evictor.EvictableBytes(); e.leader.IsLeading() {
+		e.usage.Outlook = st.Evictor.Outlook(e.wall)
 	}
 }
 
@@ -101,7 +101,7 @@ func (e *Evictor) refresh() {
 	var current eviction.Policies
 	state, wasEnabled := e.leader.State(), e.usage.Enabled
 	state.View(func(st *store.Store) {
-		e.stored, current, e.usage.Bytes = st.EvictionSettings(), st.EvictionPolicies(), st.EvictableBytes()
+		e.stored, current, e.usage.Bytes = st.EvictionSettings(), st.Evictor.Policies(), st.Evictor.EvictableBytes()
 	})
 	var settings eviction.Settings
 	if config, ok := e.node.EvictionConfig(); ok {
@@ -115,7 +115,7 @@ func (e *Evictor) refresh() {
 			st.SetEvictionPolicies(e.policies)
 			e.sampled = 0
 			e.observe(st)
-			e.usage.Bytes = st.EvictableBytes()
+			e.usage.Bytes = st.Evictor.EvictableBytes()
 		})
 	}
 	if e.usage.Enabled = e.policies != (eviction.Policies{}); e.usage.Enabled || wasEnabled {
@@ -138,27 +138,28 @@ func (e *Evictor) Prepare() {
 	}
 	hasWrites := l.HasQueuedWrites()
 	excess := e.node.Ledger().Excess(l.Clock().Monotonic(), l.Partition(), hasWrites)
-	choose := (*store.Store).ChooseVictims
+	target := store.InMemory
 	if excess <= 0 {
-		excess, choose = e.node.Ledger().ColdExcess(l.Clock().Monotonic(), l.Partition()), (*store.Store).ChooseColdVictims
+		excess, target = e.node.Ledger().ColdExcess(l.Clock().Monotonic(), l.Partition()), store.InValueFiles
 	} else if e.node.Ledger().CannotSpill(l.Partition()) {
-		choose = (*store.Store).ChooseResidentVictims
+		target = store.InResidentValues
 	}
 	switch {
 	case excess <= 0:
 	case hadTurn && hasWrites, l.State().Reclaim(): // deleted collections count as data until they are reclaimed
 		l.Wake()
 	default:
-		e.propose(choose, excess+min(e.usage.Bytes/extraShare, maxExtraBytes))
+		e.propose(target, excess+min(e.usage.Bytes/extraShare, maxExtraBytes))
 	}
 }
 
 // propose chooses keys of about that size, and proposes their eviction.
-func (e *Evictor) propose(choose func(*store.Store, int64, int64, func([]byte) bool) store.Victims, bytes int64) {
+func (e *Evictor) propose(target store.VictimTarget, bytes int64) {
 	var v store.Victims
 	l, now := e.leader, e.leader.NextBatchTime()
 	l.State().Update(func(st *store.Store) {
-		v, e.before = choose(st, now, bytes, func(key []byte) bool { return command.IsLocked(st, key, nil) }), st.EvictedKeys()
+		v = st.Evictor.ChooseVictims(target, now, bytes, func(key []byte) bool { return command.IsLocked(st, key, nil) })
+		e.before = st.EvictedKeys()
 	})
 	if e.passes += v.Passes; len(v.Keys) > 0 {
 		e.passes = 0
