@@ -30,7 +30,7 @@ var tieringMutants = []mutant{
 	},
 	{
 		name: "spill a value that has changed", breaks: "spilling loses no write",
-		file: "internal/kv/storage/store/transfer.go", in: "func (s *Store) replaceResident(",
+		file: "internal/kv/storage/store/transfer.go", in: "func (ti *Tiering) replaceResident(",
 		old: " && bytes.Equal(r.storedValue(), stored)", new: "",
 		killers: []killer{{storeTests, "TestTransfersSkipValuesThatChange"}},
 	},
@@ -79,13 +79,13 @@ var tieringMutants = []mutant{
 	{
 		name: "serve a stream read from an attempt that has missed", breaks: "cold values change no reply",
 		file: "internal/kv/node/blocking/longpoll_streams.go", in: "func (svc *Service) readTail(",
-		old: "ctx.Store.Missed() ||", new: "",
+		old: "ctx.Store.Tiering.Missed() ||", new: "",
 		killers: []killer{{tieringTests, "TestBlockedStreamReadGetsARemovedEntryDespiteColdValues"}},
 	},
 	{
 		name: "serve no stream reads while values are cold", breaks: "cold values change no reply",
 		file: "internal/kv/replication/state/machine.go", in: "func (m *Machine) Apply(",
-		old: "e.OnAppended != nil", new: "e.OnAppended != nil && !st.HasCold()",
+		old: "e.OnAppended != nil", new: "e.OnAppended != nil && !st.Tiering.HasCold()",
 		killers: []killer{{tieringTests, "TestBlockedStreamReadGetsARemovedEntryDespiteColdValues"}},
 	},
 	{

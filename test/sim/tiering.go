@@ -200,7 +200,7 @@ func (w *world) revealDamage(m *machine) {
 			for _, r := range n.Replicas() {
 				r.State().View(func(st *store.Store) {
 					_, ok := m.hashOf(st)
-					intact = intact && ok && st.Failure() == nil
+					intact = intact && ok && st.Tiering.Failure() == nil
 				})
 			}
 		}

@@ -20,7 +20,7 @@ func (a *admission) refuseLargeColdWrites(r *replica.Replica, writes []*replica.
 	}
 	others = writes[:0]
 	r.State().View(func(st *store.Store) {
-		check := coldCheck{a, r.Partition(), st, max(limit/coldPopShare, minColdPopBytes), st.ColdBytes()}
+		check := coldCheck{a, r.Partition(), st, max(limit/coldPopShare, minColdPopBytes), st.Tiering.ColdBytes()}
 		for _, req := range writes {
 			if refusal := check.refusal(req); refusal == "" {
 				others = append(others, req)
@@ -45,7 +45,7 @@ type coldCheck struct {
 
 // refusal returns the error reply for a write, or "". A copy shares its source's files, but needs its own space in a new replica.
 func (c *coldCheck) refusal(req *replica.Request) string {
-	if !c.store.HasColdLeaves() || req.Call.Spec.Step != command.NoStep || req.MayHaveExecuted() {
+	if !c.store.Tiering.HasColdLeaves() || req.Call.Spec.Step != command.NoStep || req.MayHaveExecuted() {
 		return ""
 	}
 	if bytes := req.Call.ColdPopBytes(c.store); bytes > c.popLimit {

@@ -230,7 +230,7 @@ func (p *ContextPool) Read(c *Call, st *store.Store, now int64, partition, parti
 	if c.NeedsOffload = ctx.needsOffload; ctx.needsOffload {
 		c.Out.Reset() // a transaction may have written part of its reply
 	}
-	if ctx.Store = nil; !st.Missed() { // otherwise a command may have been interrupted
+	if ctx.Store = nil; !st.Tiering.Missed() { // otherwise a command may have been interrupted
 		p.pool.Put(ctx)
 	}
 }
@@ -252,7 +252,7 @@ func (c *Call) readLocked(ctx *Context) {
 		ctx.checkLocks, ctx.hitLock = c.respectsLocks() && st.MetadataCount(store.Transactions) > 0, false
 		ctx.CollectReads(c.ReadSet())
 		ctx.inFlightSince = c.InFlightSince
-		if c.runRead(ctx); st.Missed() {
+		if c.runRead(ctx); st.Tiering.Missed() {
 			return
 		}
 		if !ctx.needsOffload && !ctx.hitLock {

@@ -213,7 +213,7 @@ func (c *Call) runRead(ctx *Context) {
 func (c *Call) finishRead(ctx *Context) {
 	r, a := &c.Out, c.Out.allowance
 	size := r.Len()
-	if ctx.needsOffload || ctx.Store.Missed() {
+	if ctx.needsOffload || ctx.Store.Tiering.Missed() {
 		r.skipped = 0
 		return
 	}
@@ -271,7 +271,7 @@ func (c *Context) ExecuteWithin(spec *Spec, args [][]byte, r *Reply) {
 	r.growth, r.start = growIfAllowed, from
 	c.Execute(spec, args, r)
 	r.growth = growAlways
-	if r.skipped == 0 || c.Store.Missed() {
+	if r.skipped == 0 || c.Store.Tiering.Missed() {
 		return
 	}
 	a, size := r.allowance, r.Len()

@@ -14,7 +14,7 @@ const maxColdBytes, leafBytes = 4 << 20, 2 << 10
 // during a step. Replicas differ in what is cold, so the leader decides where the step ends, and logs that as Step.Pause.
 func pace(st *store.Store, args [][]byte) (paced [][]byte, invalidates bool) {
 	var s Step
-	if !st.HasCold() || json.Unmarshal(args[1], &s) != nil || s.Op != Apply {
+	if !st.Tiering.HasCold() || json.Unmarshal(args[1], &s) != nil || s.Op != Apply {
 		return args, false
 	}
 	if s.Pause = pauseOf(st, &s); s.Pause == 0 {
@@ -58,7 +58,7 @@ func coldBytes(st *store.Store, payload []byte) (bytes int) {
 			switch it, found := st.Head(arg); {
 			case it.IsCold():
 				bytes += it.Len()
-			case found && it.Kind != store.String && st.HasColdLeaves():
+			case found && it.Kind != store.String && st.Tiering.HasColdLeaves():
 				leaves = len(args)
 			}
 		}

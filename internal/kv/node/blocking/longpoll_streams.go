@@ -55,13 +55,13 @@ func (svc *Service) readTail(ctx *command.Context, c *command.Call) bool {
 	read := func() { svc.contexts.Read(c, ctx.Store, ctx.Now, ctx.Partition, ctx.Partitions, ctx.Databases) }
 	start := c.Out.Mark()
 	c.Inline = true
-	if l := ctx.Store.Loads(); l != nil {
+	if l := ctx.Store.Tiering.Loads(); l != nil {
 		l.Try(read)
 	} else {
 		read()
 	}
 	c.Inline, c.NeedsOffload, c.Locked, c.WrongPartition = false, false, false, false
-	if ctx.Store.Missed() || streams.IsEmptyTail(c.Out.Buf) {
+	if ctx.Store.Tiering.Missed() || streams.IsEmptyTail(c.Out.Buf) {
 		c.Out.Rewind(start)
 	}
 	return len(c.Out.Buf) > 0

@@ -36,7 +36,7 @@ func TestCacheThatOutrunsTheCleanerRefusesNoWrite(t *testing.T) {
 func TestCacheKeepsItsColdKeysWhileNoFileCanBeDeleted(t *testing.T) {
 	n, _, values := startOnSmallVolume(t, "allkeys-lru")
 	setStrings(t, n, values*3/4, 0)
-	n.Node.ViewStore(func(st *store.Store) { t.Cleanup(st.HoldFiles().Close) }) // as a backup does
+	n.Node.ViewStore(func(st *store.Store) { t.Cleanup(st.Tiering.HoldFiles().Close) }) // as a backup does
 	each(t, n, values*3/4, func(i int) []string { return []string{"SET", key(values + i), value(i, 0)} }, nil)
 	require.Greater(t, status(t, n).Tier.ColdBytes, uint64(values*valueBytes/2))
 }

@@ -64,12 +64,12 @@ type awaitedSnapshot struct {
 }
 
 func usageOf(t target) (u store.TierUsage) {
-	t.state.View(func(st *store.Store) { u = st.TierUsage() })
+	t.state.View(func(st *store.Store) { u = st.Tiering.Usage() })
 	return u
 }
 
 func fileUseOf(t target) (use map[uint32]int64) {
-	t.state.View(func(st *store.Store) { use = st.FileUse() })
+	t.state.View(func(st *store.Store) { use = st.Tiering.FileUse() })
 	return use
 }
 
@@ -146,7 +146,7 @@ func (c *cleaner) countStale(all []target, share int64) {
 			counted += bytes
 		}
 		isStale := isMiscounted(counted, data, share)
-		t.state.Update(func(st *store.Store) { st.SealFile(!isStale) })
+		t.state.Update(func(st *store.Store) { st.Tiering.SealFile(!isStale) })
 		if isStale {
 			c.requestSnapshot(t)
 		}
@@ -207,7 +207,7 @@ func (c *cleaner) copyBatch() {
 		return
 	}
 	t.state.Update(func(st *store.Store) {
-		complete = st.CollectCold(&c.transfer, &c.cursor, func(number uint32) bool { return c.selected[number] })
+		complete = st.Tiering.CollectCold(&c.transfer, &c.cursor, func(number uint32) bool { return c.selected[number] })
 	})
 	if c.transfer.Read() != nil {
 		return // the replica quarantines itself

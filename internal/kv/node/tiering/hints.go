@@ -78,7 +78,7 @@ func (h *hinter) step() (more bool) {
 		return true
 	}
 	t := target{r, r.State()}
-	t.state.Update(func(st *store.Store) { h.current.tags = st.CollectHot(&h.transfer, h.current.tags) })
+	t.state.Update(func(st *store.Store) { h.current.tags = st.Tiering.CollectHot(&h.transfer, h.current.tags) })
 	// After a failed read, the replica quarantines itself.
 	if bytes := h.transfer.Bytes(); bytes > 0 && h.mayRecall(bytes) && h.transfer.Read() == nil {
 		h.install(t)
@@ -109,7 +109,7 @@ func (h *hinter) send() {
 		}
 		p := t.replica.Partition()
 		t.state.View(func(st *store.Store) {
-			tags, cursors[p] = st.TakeHot(tags[:0], h.cursors[p], max(maxHintTags/len(all), minPartitionTags))
+			tags, cursors[p] = st.Tiering.TakeHot(tags[:0], h.cursors[p], max(maxHintTags/len(all), minPartitionTags))
 		})
 		if len(tags) == 0 {
 			continue

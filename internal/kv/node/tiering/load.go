@@ -26,7 +26,7 @@ func (s *Service) Load(st *store.Store, isCold bool, fill func() error) error {
 		m := s.config.Ledger.Spill()
 		return m.Limit > 0 && m.Used > m.Target
 	}
-	st.SetRelief(func(growing *store.Store) {
+	st.Tiering.SetRelief(func(growing *store.Store) {
 		if isCold && s.config.Enabled { // its values would otherwise fill the memory, and then displace the values that other stores use
 			s.spillUnshared(growing, &t)
 		}
@@ -39,7 +39,7 @@ func (s *Service) Load(st *store.Store, isCold bool, fill func() error) error {
 		}
 	})
 	defer func() {
-		st.SetRelief(nil)
+		st.Tiering.SetRelief(nil)
 		for _, release := range holds {
 			release()
 		}
@@ -56,11 +56,11 @@ func (s *Service) spillOthers() (more bool) {
 // spillUnshared spills values of a store that no other goroutine uses. If the volume is full they stay in memory, as without tiering.
 func (s *Service) spillUnshared(st *store.Store, t *store.Transfer) {
 	for i, complete := 0, false; i < reliefSteps && !complete && s.files.Bytes() < s.limit.Load(); i++ {
-		if complete = st.CollectUnused(t, true); t.Write() != nil {
+		if complete = st.Tiering.CollectUnused(t, true); t.Write() != nil {
 			return
 		}
 		s.metrics.spilled.Add(uint64(t.Bytes()))
-		st.Install(t)
+		st.Tiering.Install(t)
 	}
 }
 
@@ -71,7 +71,7 @@ func (s *Service) NewSpillingStore() *store.Store {
 		return st
 	}
 	if s.Attach(st); s.config.Enabled {
-		st.SetRelief(func(growing *store.Store) {
+		st.Tiering.SetRelief(func(growing *store.Store) {
 			var t store.Transfer
 			s.spillUnshared(growing, &t)
 		})
@@ -89,7 +89,7 @@ const besideShare = 8
 func (s *Service) MayLoadBeside(old *state.Store) (may bool) {
 	limit := s.config.Ledger.Usage().Limit
 	old.View(func(st *store.Store) {
-		may = (s.config.Enabled || st.HasCold()) && (limit == 0 || st.TierUsage().KeyBytes <= limit/besideShare)
+		may = (s.config.Enabled || st.Tiering.HasCold()) && (limit == 0 || st.Tiering.Usage().KeyBytes <= limit/besideShare)
 	})
 	return may
 }

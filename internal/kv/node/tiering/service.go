@@ -230,7 +230,7 @@ func isQuarantined(r *replica.Replica) bool { return r.Status().State == cluster
 // install completes the current transfer, and reports the replica's new size.
 func (s *Service) install(t target) {
 	t.state.Update(func(st *store.Store) {
-		if st.Install(&s.transfer); t.replica.State() == t.state {
+		if st.Tiering.Install(&s.transfer); t.replica.State() == t.state {
 			u := st.Usage()
 			s.config.Ledger.Resize(capacity.Replica{Partition: t.replica.Partition(), Data: u.Data, Cold: u.Cold, Live: u.Live}, u.Garbage)
 		}
@@ -238,7 +238,7 @@ func (s *Service) install(t target) {
 }
 
 // Attach implements replica.Tiering.
-func (s *Service) Attach(st *store.Store) { st.UseVolume(s.volume) }
+func (s *Service) Attach(st *store.Store) { st.Tiering.UseVolume(s.volume) }
 
 // MayApply implements replica.Tiering.
 func (s *Service) MayApply(r *replica.Replica) bool {

@@ -50,7 +50,7 @@ func awaitCensus(t *testing.T, n *nodetest.Node, atLeast int64) {
 	fixture.WaitFor(t, "a snapshot to count the copies", func() bool {
 		counted := int64(0)
 		n.Node.ViewStore(func(st *store.Store) {
-			for _, bytes := range st.FileUse() {
+			for _, bytes := range st.Tiering.FileUse() {
 				counted += bytes
 			}
 		})

@@ -126,7 +126,7 @@ func (s *spiller) slowest(all []target) target {
 
 // spill spills one batch of a store, and reports whether its hand has completed a pass.
 func (s *spiller) spill(t target, force bool) (complete bool, err error) {
-	t.state.Update(func(st *store.Store) { complete = st.CollectUnused(&s.transfer, force) })
+	t.state.Update(func(st *store.Store) { complete = st.Tiering.CollectUnused(&s.transfer, force) })
 	if s.transfer.Bytes() == 0 {
 		return complete, nil
 	}
@@ -166,7 +166,7 @@ func (rc *recaller) step() (more bool) {
 	}
 	t, complete := rc.current, false
 	t.state.Update(func(st *store.Store) {
-		complete = st.CollectCold(&rc.transfer, &rc.cursor, func(uint32) bool { return true })
+		complete = st.Tiering.CollectCold(&rc.transfer, &rc.cursor, func(uint32) bool { return true })
 	})
 	if rc.transfer.Read() == nil { // otherwise the replica quarantines itself
 		rc.install(t)

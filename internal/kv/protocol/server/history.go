@@ -100,7 +100,7 @@ func (v historyView) WithStore(ctx context.Context, partition uint32, fn func(*s
 	v.node.mu.Lock()
 	defer v.node.mu.Unlock()
 	state, err := v.node.openState(ctx, v.at)
-	if err == nil && (state.store == nil || state.partition != partition || state.store.Failure() != nil) {
+	if err == nil && (state.store == nil || state.partition != partition || state.store.Tiering.Failure() != nil) {
 		err = v.node.load(ctx, state, partition)
 	}
 	if err != nil {

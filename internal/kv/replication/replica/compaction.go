@@ -79,7 +79,7 @@ func (c *compaction) hasLongLog(settings *cluster.Settings, applied *state.Store
 // snapshotCost returns the size of the state for hasLongLog. A stub takes as long to write as a much larger value, so cold data counts
 // too, up to coldFactor times the size in memory.
 func snapshotCost(applied *state.Store, coldFactor int64) (bytes int64) {
-	applied.View(func(st *store.Store) { bytes = st.Bytes() + min(st.ColdBytes(), coldFactor*st.Bytes()) })
+	applied.View(func(st *store.Store) { bytes = st.Bytes() + min(st.Tiering.ColdBytes(), coldFactor*st.Bytes()) })
 	return bytes
 }
 

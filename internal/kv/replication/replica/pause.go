@@ -187,7 +187,7 @@ func (r *Replica) advancePause() {
 		f.snapshot = r.State().Snapshot()
 	}
 	r.State().View(func(st *store.Store) {
-		f.Keys, f.Bytes = uint64(st.Len()), uint64(st.Bytes()+st.ColdBytes())
+		f.Keys, f.Bytes = uint64(st.Len()), uint64(st.Bytes()+st.Tiering.ColdBytes())
 		f.Revision, f.LayoutChange = st.Revision(), st.LayoutChange()
 	})
 	done := h.done

@@ -143,7 +143,7 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 		hard = &raftpb.HardState{Term: new(h.Term), Vote: new(h.Vote), Commit: new(h.Commit)}
 		fresh = h.Term <= initialTerm && h.Commit <= initialIndex
 	}
-	r.tier.holdForSnapshot(r.applied, st.HoldFiles())
+	r.tier.holdForSnapshot(r.applied, st.Tiering.HoldFiles())
 	r.adopt(st)
 	r.hooks.notify(StateLoaded)
 	if !fresh {

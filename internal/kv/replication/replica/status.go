@@ -19,8 +19,8 @@ func (r *Replica) Status() cluster.ReplicaStatus {
 		s.Received = r.receiver.received.Load()
 	}
 	r.State().View(func(st *store.Store) {
-		s.Keys, s.Bytes, s.Revision = uint64(st.Len()), uint64(st.Bytes()+st.ColdBytes()), st.Revision()
-		s.Cold = uint64(st.ColdBytes())
+		s.Keys, s.Bytes, s.Revision = uint64(st.Len()), uint64(st.Bytes()+st.Tiering.ColdBytes()), st.Revision()
+		s.Cold = uint64(st.Tiering.ColdBytes())
 		s.Evictable = min(uint64(st.Evictor.EvictableBytes()), s.Bytes)
 	})
 	return s

@@ -61,7 +61,7 @@ func (t *tierState) takeBatch(q *queue, applied *state.Store, into []*Request) [
 			if c.Spec.IgnoresValues(c.Args) {
 				return false
 			}
-			if st.HasColdLeaves() {
+			if st.Tiering.HasColdLeaves() {
 				bytes += leafBytes*len(c.Args) + int(c.ColdPopBytes(st))
 			}
 			c.Spec.AnyKey(c.Args, func(key []byte) bool {
@@ -127,10 +127,10 @@ func (r *Replica) hasLostValue() bool {
 
 // adopt makes a loaded store the replica's state.
 func (r *Replica) adopt(st *store.Store) {
-	st.SetRelief(nil)
+	st.Tiering.SetRelief(nil)
 	st.UseSpool(r.files.spool())
 	st.SetSlots(r.shape.Slots, r.shape.storeSplits())
-	r.tier.loads, r.tier.rewrite = nil, st.TierUsage().HasSpilled // the snapshot file holds those values too
+	r.tier.loads, r.tier.rewrite = nil, st.Tiering.Usage().HasSpilled // the snapshot file holds those values too
 	if old := r.store.Swap(state.NewStore(st)); old != nil {
 		old.CloseFiles()
 	}

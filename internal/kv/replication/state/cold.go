@@ -24,7 +24,7 @@ func (s *Store) readCold(c *command.Call, now int64, partition, partitions uint3
 	} else if l != nil {
 		// A deferred read will be repeated, which must not make its values look hot.
 		if _, _, deferred := c.Deferred(); !deferred && !c.Inline && l.SelectHot() {
-			s.Update(func(st *store.Store) { st.RecallHot(l) })
+			s.Update(func(st *store.Store) { st.Tiering.RecallHot(l) })
 		}
 		l.Release()
 	}
@@ -38,11 +38,11 @@ func (s *Store) Peek(f func(*store.Store)) (missedBytes int64) {
 }
 
 // Failure returns the error if the store has lost a cold value.
-func (s *Store) Failure() error { return s.data.Failure() }
+func (s *Store) Failure() error { return s.data.Tiering.Failure() }
 
 // HasCold reports whether any value is in a file.
 func (s *Store) HasCold() (cold bool) {
-	s.View(func(st *store.Store) { cold = st.HasCold() })
+	s.View(func(st *store.Store) { cold = st.Tiering.HasCold() })
 	return cold
 }
 
@@ -54,7 +54,7 @@ func (s *Store) Hashes() (revision, hash, metadataHash uint64, err error) {
 	cold := false
 	read := func(st *store.Store) { revision, hash, metadataHash = st.Revision(), st.Hash(), st.MetadataHash() }
 	s.View(func(st *store.Store) {
-		if cold = st.HasCold(); !cold {
+		if cold = st.Tiering.HasCold(); !cold {
 			read(st)
 		}
 	})
@@ -73,7 +73,7 @@ func (s *Store) Hashes() (revision, hash, metadataHash uint64, err error) {
 func (m *Machine) executeCold(e Entry, o Observer) (n int, missed *store.Loads, err error) {
 	ctx, st := &m.context, m.context.Store
 	args, mayMiss := m.inspect(e.Batch)
-	if !e.MayMiss || !mayMiss && !st.MayReadToExpire(e.Batch.Now) {
+	if !e.MayMiss || !mayMiss && !st.Tiering.MayReadToExpire(e.Batch.Now) {
 		defer store.CatchFailure(&err)
 		n, err = m.execute(&e.Batch, o)
 		return n, nil, err
@@ -93,7 +93,7 @@ func (m *Machine) executeCold(e Entry, o Observer) (n int, missed *store.Loads, 
 	}
 	m.held.deliver()
 	if l.SelectHot() {
-		st.RecallHot(l)
+		st.Tiering.RecallHot(l)
 	}
 	return n, nil, err
 }

@@ -36,15 +36,15 @@ func newColdPartition(t *testing.T) *coldPartition {
 	require.NoError(t, err)
 	p.volume = store.NewVolume(files, 0)
 	p.volume.MinBytes, p.volume.MayRecall = 1, func(int64) bool { return true }
-	p.data.UseVolume(p.volume)
+	p.data.Tiering.UseVolume(p.volume)
 	return p
 }
 
 func (p *coldPartition) spill(t *testing.T) {
 	p.store.Update(func(st *store.Store) {
 		var transfer store.Transfer
-		for complete := false; !complete; st.Install(&transfer) {
-			complete = st.CollectUnused(&transfer, true)
+		for complete := false; !complete; st.Tiering.Install(&transfer) {
+			complete = st.Tiering.CollectUnused(&transfer, true)
 			require.NoError(t, transfer.Write())
 		}
 	})

@@ -72,7 +72,7 @@ func (m *Machine) Apply(s *Store, e Entry, o Observer) (Effects, error) {
 	var missed *store.Loads
 	var err error
 	m.onAppended, ctx.CollectsAppended = e.OnAppended, e.OnAppended != nil
-	if st.HasCold() && !st.IsChildCopy() && m.loads == nil { // a copy, or a primary's batch, takes part in the enclosing attempt
+	if st.Tiering.HasCold() && !st.IsChildCopy() && m.loads == nil { // a copy, or a primary's batch, takes part in the enclosing attempt
 		n, missed, err = m.executeCold(e, o)
 	} else {
 		n, err = m.execute(&e.Batch, o)

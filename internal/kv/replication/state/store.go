@@ -62,7 +62,7 @@ func (s *Store) Read(c *command.Call, now int64, partition, partitions uint32, d
 		c.Out.Reset()
 		return
 	}
-	if s.data.HasCold() {
+	if s.data.Tiering.HasCold() {
 		s.readCold(c, now, partition, partitions, databases)
 		return
 	}
@@ -131,7 +131,7 @@ type Snapshot struct {
 // Snapshot returns a copy-on-write snapshot.
 func (s *Store) Snapshot() (p *Snapshot) {
 	s.Update(func(st *store.Store) {
-		p = &Snapshot{Keys: st.Len(), Bytes: st.Bytes() + st.ColdBytes(), Revision: st.Revision(), resident: st.Usage().Data, of: s}
+		p = &Snapshot{Keys: st.Len(), Bytes: st.Bytes() + st.Tiering.ColdBytes(), Revision: st.Revision(), resident: st.Usage().Data, of: s}
 		p.data = st.Snapshot()
 	})
 	return p

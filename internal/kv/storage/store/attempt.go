@@ -31,16 +31,17 @@ type priorMetadata struct {
 // BeginAttempt starts an attempt at writes with that many arguments; see Loads. The caller must hold the write lock continuously
 // until EndAttempt returns.
 func (s *Store) BeginAttempt(l *Loads, args int) {
-	l.begin(s.tier, args)
+	l.begin(s.Tiering.tier, args)
 	s.beginAttempt(l)
 }
 
 func (s *Store) beginAttempt(l *Loads) {
 	s.Begin()
-	s.loads, s.attempt = l, &attempt{
+	s.attempt = &attempt{
 		undo: s.undo, history: s.history, users: s.users, staged: s.staged.freeze(), incoming: s.mergeCopy,
 		evictedKeys: s.evictedKeys, commands: s.commands, start: s.startRevision,
 	}
+	s.Tiering.loads, s.Tiering.edited = l, &s.attempt.edited
 	if c := s.mergeCopy.store; c != nil {
 		c.beginAttempt(l)
 	}
@@ -48,8 +49,8 @@ func (s *Store) beginAttempt(l *Loads) {
 
 // EndAttempt keeps the changes since BeginAttempt and returns true, unless the attempt has missed. It then undoes them all.
 func (s *Store) EndAttempt() (kept bool) {
-	a, l := s.attempt, s.loads
-	s.attempt, s.loads, l.parent = nil, nil, nil
+	a, l := s.attempt, s.Tiering.loads
+	s.attempt, s.Tiering.loads, s.Tiering.edited, l.parent = nil, nil, nil, nil
 	a.edited.close()
 	s.blocks.endAttempt(a.blocks, !l.missed)
 	if c := a.incoming.store; c != nil && c.EndAttempt() {
@@ -106,10 +107,4 @@ func (s *Store) isRestorable() bool {
 		}
 	}
 	return false
-}
-
-// MayReadToExpire reports whether finding out if a key has expired at now may need a cold leaf, because that depends on the fields
-// of a large hash. The caller must hold the read lock.
-func (s *Store) MayReadToExpire(now int64) bool {
-	return s.nodes.cold > 0 && s.collections[Hash] > 0 && s.expiry.earliest < now
 }

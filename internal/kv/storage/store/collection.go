@@ -249,8 +249,8 @@ func (s *Store) copySubtree(id uint32, height uint8) uint32 {
 		return p.newStub(stub{ref: p.stubs[id].ref, origin: p.stubs[id].origin})
 	case p != nil:
 		p.resolve(id)
-	case s.tier != nil:
-		(*tieredNodes)(s).inUse(id)
+	case s.Tiering.tier != nil:
+		(*tieredNodes)(&s.Tiering).inUse(id)
 	}
 	body := (*treeNodes)(&s.table).Node(id)
 	if !isLeafStub(body) {
@@ -277,8 +277,8 @@ func (s *Store) Tree(key []byte, kind Kind, n int, root tree.Root) tree.Tree {
 	t := tree.Tree{Root: root, Nodes: (*treeNodes)(&s.table), Order: s.order(kind, n)}
 	if s.partial != nil {
 		t.Nodes, t.Order.Seed = partialNodes{(*treeNodes)(&s.table)}, s.partial.seeds[string(key)]
-	} else if s.tier != nil {
-		t.Nodes = (*tieredNodes)(s)
+	} else if s.Tiering.tier != nil {
+		t.Nodes = (*tieredNodes)(&s.Tiering)
 	}
 	return t
 }

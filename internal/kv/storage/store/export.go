@@ -22,8 +22,8 @@ func (s *Store) Export(keys [][]byte) []byte {
 		}
 	}
 	p := &Snapshot{nodes: s.nodes.bodies, seed: s.seed, revision: s.revision, count: len(records)}
-	if s.tier != nil {
-		p.cold = (*tieredNodes)(s)
+	if s.Tiering.tier != nil {
+		p.cold = (*tieredNodes)(&s.Tiering)
 	}
 	var out bytes.Buffer // writes to it cannot fail
 	sum := &checksumWriter{w: &out}

@@ -25,19 +25,19 @@ func TestDetachedExporterPinsNoMemory(t *testing.T) {
 	}
 	want := pieces(s.NewExporter(limit))
 
-	s.tier.MayDetach = func() bool { return false }
+	s.Tiering.tier.MayDetach = func() bool { return false }
 	e := s.NewExporter(limit)
 	require.False(t, e.Detach())
 	require.Equal(t, want, pieces(e))
 
-	s.tier.MayDetach = nil
+	s.Tiering.tier.MayDetach = nil
 	e = s.NewExporter(limit)
 	require.True(t, e.Detach())
 	e.Unpin()
 	s.Clear()
 	require.False(t, s.Usage().Frozen)
 	require.Zero(t, s.Usage().Garbage)
-	s.SealFile(false)
+	s.Tiering.SealFile(false)
 	_, files := writeLocal(t, s) // drops all files from the store
 	files.Close()
 	require.Equal(t, want, pieces(e))

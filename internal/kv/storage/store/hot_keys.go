@@ -5,10 +5,10 @@ package store
 
 // TakeHot appends the tags of keys that have been read since they were last taken, and whose values are in memory. It continues at the
 // index segment from, stops after about limit tags, and returns where to continue. The read lock is sufficient.
-func (s *Store) TakeHot(tags []uint32, from, limit int) (_ []uint32, next int) {
-	next = s.index.takeMarked(unreported, from, limit, func(e entry, _ use) bool {
-		r := s.ownRecord(e)
-		if r == nil || !s.isSpillable(r) {
+func (ti *Tiering) TakeHot(tags []uint32, from, limit int) (_ []uint32, next int) {
+	next = ti.keys.index.takeMarked(unreported, from, limit, func(e entry, _ use) bool {
+		r := ti.keys.ownRecord(e)
+		if r == nil || !ti.isSpillable(r) {
 			return false
 		}
 		tags = append(tags, e.tag())
@@ -19,14 +19,14 @@ func (s *Store) TakeHot(tags []uint32, from, limit int) (_ []uint32, next int) {
 
 // CollectHot marks the keys with the given tags as used, and starts a transfer that recalls the cold ones. It returns the tags that did
 // not fit. The caller must hold the write lock.
-func (s *Store) CollectHot(t *Transfer, tags []uint32) (rest []uint32) {
-	for t.reset(s); len(tags) > 0 && !t.isFull(); tags = tags[1:] {
+func (ti *Tiering) CollectHot(t *Transfer, tags []uint32) (rest []uint32) {
+	for t.reset(ti); len(tags) > 0 && !t.isFull(); tags = tags[1:] {
 		t.work += transferWork / transferItems
 		tag := tags[0] & (1<<tagBits - 1) // it comes from another node
-		seg := &s.index.segments[s.index.segmentOf(tag)]
+		seg := &ti.keys.index.segments[ti.keys.index.segmentOf(tag)]
 		if i := seg.slotOf(tag); i >= 0 {
 			seg.uses.set(i, seg.uses.get(i)|recentlyUsed)
-			if r := s.ownRecord(seg.slots[i]); r != nil && r.isCold() && int64(r.ref().Length) <= s.tier.loadLimit {
+			if r := ti.keys.ownRecord(seg.slots[i]); r != nil && r.isCold() && int64(r.ref().Length) <= ti.tier.loadLimit {
 				t.add(stubID{ref: r.ref(), key: r.key()}, nil)
 			}
 		}

@@ -109,7 +109,7 @@ func (s *Store) AddFragment(fragment []byte, endsPiece bool) error {
 
 // startCopy reads the first piece.
 func (s *Store) startCopy(snapshot io.Reader, changes []byte) error {
-	c, err := loadChildCopy(snapshot, s.mergeCopy.status, s.tier, false)
+	c, err := loadChildCopy(snapshot, s.mergeCopy.status, s.Tiering.tier, false)
 	if err != nil {
 		return err
 	}

@@ -85,16 +85,13 @@ func (l *Loads) begin(t *tier, args int) {
 func (l *Loads) Missed() bool { return l != nil && l.missed }
 
 // Missed reports whether the running attempt has lacked a value.
-func (s *Store) Missed() bool { return s.loads.Missed() }
+func (ti *Tiering) Missed() bool { return ti.loads.Missed() }
 
 // Loads returns the Loads of the running attempt, or nil.
-func (s *Store) Loads() *Loads { return s.loads }
+func (ti *Tiering) Loads() *Loads { return ti.loads }
 
 // Err returns the error if a value could not be read. Further attempts are then useless.
 func (l *Loads) Err() error { return l.err }
-
-// Bytes returns the size of the values that have been fetched or are wanted.
-func (l *Loads) Bytes() int64 { return l.bytes }
 
 // Try runs a part of an attempt. It ends early if placeholders make it panic.
 func (l *Loads) Try(f func()) {
@@ -116,10 +113,10 @@ func (l *Loads) step() {
 }
 
 // load returns the bytes that a stub stands for, or nil after a miss. Outside an attempt it reads the disk.
-func (s *Store) load(p stubID) []byte {
-	l := s.loads
+func (ti *Tiering) load(p stubID) []byte {
+	l := ti.loads
 	if l == nil {
-		return s.tier.mustRead(p.ref, !s.isFrozenCopy && s.tier.relief == nil)
+		return ti.tier.mustRead(p.ref, !ti.isFrozen && ti.tier.relief == nil)
 	}
 	if stored := l.values[p.ref]; stored != nil {
 		return stored
@@ -243,8 +240,14 @@ func (l *Loads) SelectHot() bool {
 }
 
 // RecallHot puts the values that SelectHot has selected back into memory. The caller must hold the write lock.
-func (s *Store) RecallHot(l *Loads) {
+func (ti *Tiering) RecallHot(l *Loads) {
 	for _, p := range l.fetched {
-		s.replaceStub(p, l.values[p.ref], valuefile.Ref{})
+		ti.replaceStub(p, l.values[p.ref], valuefile.Ref{})
 	}
+}
+
+// MayReadToExpire reports whether finding out if a key has expired at now may need a cold leaf, because that depends on the fields
+// of a large hash. The caller must hold the read lock.
+func (ti *Tiering) MayReadToExpire(now int64) bool {
+	return ti.keys.nodes.cold > 0 && ti.keys.collections[Hash] > 0 && ti.keys.expiry.earliest < now
 }

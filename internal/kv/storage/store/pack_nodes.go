@@ -24,7 +24,7 @@ func (s *Store) ShouldPackNodes() bool {
 }
 
 func (s *Store) isWorthPacking(places int) bool {
-	return s.tier != nil && places >= max(minVacantNodes, s.Len()/keysPerVacantNode)
+	return s.Tiering.tier != nil && places >= max(minVacantNodes, s.Len()/keysPerVacantNode)
 }
 
 // finishSplit prunes and packs a store with a large node table at once. A replica that lags or replays its log applies a series of splits

@@ -51,11 +51,11 @@ func TestHalvesOfASplitFreeTheirPartsOfTheNodeTable(t *testing.T) {
 			s.Prune(math.MaxInt)
 			s.Reclaim(math.MaxInt)
 		}
-		bytes, coldBytes := s.Bytes(), s.ColdBytes()
+		bytes, coldBytes := s.Bytes(), s.Tiering.ColdBytes()
 		s.PackNodes()
 		require.Less(t, len(s.nodes.pages), pages*2/3)
 		require.Equal(t, bytes, s.Bytes())
-		require.Equal(t, coldBytes, s.ColdBytes())
+		require.Equal(t, coldBytes, s.Tiering.ColdBytes())
 		require.Equal(t, warmHalves[i].Hash(), s.Hash())
 
 		for _, s := range []*Store{s, warmHalves[i]} {

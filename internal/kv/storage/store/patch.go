@@ -22,7 +22,7 @@ func (s *Store) PatchString(key []byte, length int, patches ...Patch) {
 	_, _, r := s.find(key, wyhash.Sum64(key, s.seed))
 	old := r.item()
 	if old.IsCold() {
-		old = s.coldItem(r)
+		old = s.Tiering.coldItem(r)
 	}
 	length = max(length, len(old.Value))
 	if r.size() <= largeRecord || r.isCold() {

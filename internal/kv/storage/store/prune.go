@@ -97,7 +97,7 @@ func (s *Store) pruneRecord(l location, r record) {
 	if r.kind() != String {
 		s.collections[r.kind()]--
 		before := len(s.garbageTrees)
-		if s.discardTrees(r); s.tier != nil {
+		if s.discardTrees(r); s.Tiering.tier != nil {
 			for _, g := range s.garbageTrees[before:] {
 				s.splitLeftovers.nodes += s.countNodes(g.node, g.height)
 			}

@@ -3,7 +3,7 @@ package store
 import "sync"
 
 // Readers runs attempts at reads. Concurrent reads need different Loads, so each runs on a shallow copy of the store, which later reads
-// reuse until the store changes. The zero value is ready to use, and is safe for concurrent use.
+// reuse until the store changes. Its components still see the original. The zero value is ready to use, and is safe for concurrent use.
 type Readers struct{ pool sync.Pool }
 
 type reader struct {
@@ -29,10 +29,10 @@ func (p *Readers) Try(s *Store, version uint64, l *Loads, args int, read func(*S
 		}
 		l = r.spare
 	}
-	l.begin(s.tier, args)
-	r.view.loads = l
+	l.begin(s.Tiering.tier, args)
+	r.view.Tiering.loads = l
 	l.Try(func() { read(&r.view) })
-	r.view.loads, l.parent = nil, nil
+	r.view.Tiering.loads, l.parent = nil, nil
 	switch {
 	case l != r.spare:
 	case l.missed:
@@ -47,7 +47,7 @@ func (p *Readers) Try(s *Store, version uint64, l *Loads, args int, read func(*S
 // Peek calls f, which must not modify the store, without reading the disk. If f needs cold values, Peek returns at least some of
 // their size, and f may have seen placeholders or ended early. The caller must hold the read lock.
 func (s *Store) Peek(f func(*Store)) (missedBytes int64) {
-	if !s.HasCold() {
+	if !s.Tiering.HasCold() {
 		f(s)
 	} else if l := peekers.Try(s, 0, nil, 0, f); l != nil {
 		return max(l.bytes, 1)

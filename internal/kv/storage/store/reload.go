@@ -144,7 +144,7 @@ func (s *Store) reloadChild(in *snapshotReader) error {
 	}
 	status.FirstSlot, status.EndSlot = uint16(own.End), uint16(own.End+own.Len())
 	child := New(s.seed)
-	child.setTier(s.tier)
+	child.Tiering.setTier(s.Tiering.tier)
 	child.SetSlots(status.Slots(), 0)
 	child.isChildCopy, child.history = true, &history{limit: childHistoryBytes}
 	s.mergeCopy = mergeCopy{status: status, store: child}

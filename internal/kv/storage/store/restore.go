@@ -26,7 +26,7 @@ var ErrNewerFormat = errors.New("use the kvnode version that wrote it, or a newe
 //
 // The new content is built separately, so both are in memory for a while. The caller must hold the write lock.
 func (s *Store) Restore(r io.Reader) error {
-	fresh, err := load(r, s.tier, s.spool)
+	fresh, err := load(r, s.Tiering.tier, s.spool)
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
@@ -75,7 +75,7 @@ func load(src io.Reader, t *tier, blocks *spool.Spool) (_ *Store, err error) {
 func (in *snapshotReader) load() (*Store, error) {
 	fresh := New(in.seed)
 	fresh.revision, fresh.spool = in.revision, in.spool
-	fresh.setTier(in.tier)
+	fresh.Tiering.setTier(in.tier)
 	if err := fresh.loadTombstones(in); err != nil {
 		return nil, err
 	}

@@ -139,8 +139,8 @@ func (s *Store) Snapshot() *Snapshot {
 	for n := range s.arena.chunks {
 		p.chunks[n] = s.arena.chunks[n].data
 	}
-	if p.tier = s.freezeTier(); p.tier != nil {
-		p.cold = &fileSource{frozenNodes: p.nodes, tier: s.tier}
+	if p.tier = s.Tiering.freeze(); p.tier != nil {
+		p.cold = &fileSource{frozenNodes: p.nodes, tier: s.Tiering.tier}
 	}
 	s.index.epoch++
 	s.index.snapshots++

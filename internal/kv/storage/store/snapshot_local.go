@@ -35,11 +35,11 @@ type frozenTier struct {
 	found map[uint32]int64
 }
 
-func (s *Store) freezeTier() *frozenTier {
-	if s.tier == nil {
+func (ti *Tiering) freeze() *frozenTier {
+	if ti.tier == nil {
 		return nil
 	}
-	return &frozenTier{tier: s.tier, files: s.HoldFiles(), hasCold: s.HasCold(), clock: s.tier.clock, before: maps.Clone(s.tier.uses)}
+	return &frozenTier{tier: ti.tier, files: ti.HoldFiles(), hasCold: ti.HasCold(), clock: ti.tier.clock, before: maps.Clone(ti.tier.uses)}
 }
 
 // release ends the view. If WriteLocal has visited all stubs, it also drops the files without any from the store: a stub can since
@@ -119,7 +119,7 @@ func (s *Store) nameStored(encoded []byte) error {
 	if ref.Length == 0 || ref.Length > maxSpillBytes {
 		return fmt.Errorf("cold value of %d bytes: %w", ref.Length, ErrCorrupt)
 	}
-	return s.tier.name(ref)
+	return s.Tiering.tier.name(ref)
 }
 
 // loadLeaves reads the leaves of tree n of a collection into t.

@@ -17,26 +17,25 @@ type editedLeaves struct {
 type editedLeaf struct{ id, bytes uint32 }
 
 // noteEdited records that a cold leaf is about to be changed.
-func (s *Store) noteEdited(id uint32, stub []byte) {
-	if a := s.attempt; a != nil && !s.loads.missed {
+func (ti *Tiering) noteEdited(id uint32, stub []byte) {
+	if e := ti.edited; e != nil && !ti.loads.missed {
 		length := leafRef(stub).Length
-		a.edited.leaves, a.edited.bytes = append(a.edited.leaves, editedLeaf{id, length}), a.edited.bytes+int64(length)
+		e.leaves, e.bytes = append(e.leaves, editedLeaf{id, length}), e.bytes+int64(length)
 	}
 }
 
 // spillEdited spills a batch of leaves if the attempt has brought too many into memory. The caller must not hold an editable leaf. If the
 // volume is full, the leaves stay in memory.
-func (s *Store) spillEdited() {
-	a, v := s.attempt, s.tier.Volume
-	if a == nil || a.edited.bytes <= v.loadLimit || !s.loads.blocking || s.loads.missed {
+func (ti *Tiering) spillEdited() {
+	e, v := ti.edited, ti.tier.Volume
+	if e == nil || e.bytes <= v.loadLimit || !ti.loads.blocking || ti.loads.missed {
 		return
 	}
-	e := &a.edited
 	t := &e.transfer
-	for t.reset(s); len(e.leaves) > 0 && !t.isFull(); e.leaves = e.leaves[1:] {
+	for t.reset(ti); len(e.leaves) > 0 && !t.isFull(); e.leaves = e.leaves[1:] {
 		leaf := e.leaves[0]
 		e.bytes -= int64(leaf.bytes)
-		if body := s.leafAt(leaf.id); len(body) >= max(v.MinBytes, 1) && len(body) <= maxSpillBytes {
+		if body := ti.keys.leafAt(leaf.id); len(body) >= max(v.MinBytes, 1) && len(body) <= maxSpillBytes {
 			t.add(stubID{node: leaf.id}, body)
 		}
 	}
@@ -47,7 +46,7 @@ func (s *Store) spillEdited() {
 		e.writer = v.Files.NewWriter()
 	}
 	if t.writeTo(e.writer) == nil {
-		s.Install(t)
+		ti.Install(t)
 	}
 }
 

@@ -32,7 +32,7 @@ func TestWriteToMoreLeavesThanFitInMemorySpillsThem(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			warm, cold := spilledPair(t)
-			cold.tier.loadLimit, cold.tier.MaySpill = 16<<10, func(int64) bool { return true }
+			cold.Tiering.tier.loadLimit, cold.Tiering.tier.MaySpill = 16<<10, func(int64) bool { return true }
 			before := cold.nodes.allocated
 			for l := new(Loads); ; require.NoError(t, l.Fetch()) {
 				cold.BeginAttempt(l, 0)
@@ -41,7 +41,7 @@ func TestWriteToMoreLeavesThanFitInMemorySpillsThem(t *testing.T) {
 				}
 			}
 			write(warm)
-			require.Less(t, cold.nodes.allocated-before, 3*cold.tier.loadLimit)
+			require.Less(t, cold.nodes.allocated-before, 3*cold.Tiering.tier.loadLimit)
 			_, files := writeLocal(t, cold) // drops the files without stubs
 			defer files.Close()
 			require.Equal(t, warm.Hash(), cold.Hash())

@@ -102,7 +102,7 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	s.index.splitEpoch = s.index.epoch
 	s.compact.victim, s.compact.notBefore = 0, 0
 	t := New(s.seed)
-	t.table, t.tier, t.revision, t.startRevision = s.table.clone(), s.tier.clone(), s.revision, s.revision
+	t.table, t.Tiering.tier, t.revision, t.startRevision = s.table.clone(), s.Tiering.tier.clone(), s.revision, s.revision
 	t.tombstones, t.idempotency, t.blocks = s.tombstones, s.idempotency.clone(), s.blocks.clone()
 	if s.Evictor != nil {
 		t.replaceEvictor(s.Evictor, s.Evictor.policies)
@@ -122,7 +122,7 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 // restrictTo marks all keys outside own as foreign. Chunks from privateEpoch on are not shared with any snapshot or
 // earlier split.
 func (s *Store) restrictTo(own ring.Range, privateEpoch uint32) {
-	before, bytes, cold := s.Len(), s.Bytes(), s.ColdBytes()
+	before, bytes, cold := s.Len(), s.Bytes(), s.Tiering.ColdBytes()
 	for slot := range ring.Slots {
 		if page := s.slots[slot/slotsInPage]; page != nil && !own.Has(uint16(slot)) {
 			s.splitLeftovers.keys += int(page[slot%slotsInPage])
@@ -142,7 +142,7 @@ func (s *Store) restrictTo(own ring.Range, privateEpoch uint32) {
 	share := func(total int64) int64 { return int64(float64(total) * float64(s.Len()) / float64(max(before, 1))) }
 	s.splitLeftovers.bytes = max(0, s.arena.live+s.nodes.used-max(share(bytes), exclusiveBytes))
 	s.splitLeftovers.ownCold = share(cold)
-	if table := s.nodes.bytes() - s.nodes.used; s.tier != nil {
+	if table := s.nodes.bytes() - s.nodes.used; s.Tiering.tier != nil {
 		s.splitLeftovers.tableBytes = table - share(max(table-s.splitLeftovers.tableBytes, 0))
 	}
 	s.arena.groups = groupsOf(own)

@@ -47,26 +47,23 @@ type Store struct {
 	table
 
 	// The components; see the package comment. Other packages must not assign or copy them.
+	Tiering Tiering
 	Evictor *Evictor // nil without an eviction policy, which its exported methods allow
 
-	revision     uint64
-	tombstones   tombstoneSummary
-	idempotency  idempotencyLog
-	users        users
-	metadata     metadata
-	blocks       blockSet
-	spool        *spool.Spool // see UseSpool
-	staged       stagedValues
-	history      *history  // nil if disabled
-	touched      *touched  // nil unless enabled by TrackTouched
-	tier         *tier     // nil unless UseVolume was called
-	loads        *Loads    // the cold values that the running command needs; nil between commands
-	attempt      *attempt  // nil outside BeginAttempt and EndAttempt
-	clockHand    Cursor    // see CollectUnused
-	isFrozenCopy bool      // see Freeze
-	splits       int       // see Split
-	mergeCopy    mergeCopy // see Absorb
-	isChildCopy  bool
+	revision    uint64
+	tombstones  tombstoneSummary
+	idempotency idempotencyLog
+	users       users
+	metadata    metadata
+	blocks      blockSet
+	spool       *spool.Spool // see UseSpool
+	staged      stagedValues
+	history     *history  // nil if disabled
+	touched     *touched  // nil unless enabled by TrackTouched
+	attempt     *attempt  // nil outside BeginAttempt and EndAttempt
+	splits      int       // see Split
+	mergeCopy   mergeCopy // see Absorb
+	isChildCopy bool
 
 	// expiredKeys is the number of keys that have expired since startRevision, the revision at which the content was
 	// loaded into this store.
@@ -85,7 +82,13 @@ type Store struct {
 func New(seed uint64) *Store {
 	s := &Store{lookups: new(lookupCounts)}
 	s.seed, s.index, s.expiry, s.splitLeftovers.own = seed, newIndex(), newExpiry(), ring.AllSlots
+	s.connect()
 	return s
+}
+
+// connect gives each component its view of the store.
+func (s *Store) connect() {
+	s.Tiering.keys, s.Tiering.incoming = &s.table, &s.mergeCopy
 }
 
 // Seed returns the seed of the store's hash function.
@@ -99,7 +102,7 @@ func (s *Store) Get(key []byte) (Item, bool) {
 		return Item{}, false
 	}
 	if r.isCold() {
-		it := s.coldItem(r)
+		it := s.Tiering.coldItem(r)
 		return it, it.Exists()
 	}
 	return r.item(), true
@@ -249,7 +252,7 @@ func (s *Store) Hash() uint64 {
 	}
 	stubs.each(func(l location) bool {
 		r := s.arena.record(l)
-		sum += s.hashItem(r.key(), s.coldItem(r))
+		sum += s.hashItem(r.key(), s.Tiering.coldItem(r))
 		return true
 	})
 	return sum

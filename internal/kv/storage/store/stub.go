@@ -59,8 +59,8 @@ func (s *Store) ValueLen(key []byte) int {
 }
 
 // coldItem returns the item of a cold record with its value. After a miss, the key appears to be absent.
-func (s *Store) coldItem(r record) Item {
-	if stored := s.load(stubID{ref: r.ref(), key: r.key()}); stored != nil {
+func (ti *Tiering) coldItem(r record) Item {
+	if stored := ti.load(stubID{ref: r.ref(), key: r.key()}); stored != nil {
 		return r.withValue(stored)
 	}
 	return Item{}
@@ -86,21 +86,21 @@ func coldLength(body []byte) int64 {
 
 // ownNodes returns the nodes of a store that is not partial.
 func (s *Store) ownNodes() tree.Nodes {
-	if s.tier != nil {
-		return (*tieredNodes)(s)
+	if s.Tiering.tier != nil {
+		return (*tieredNodes)(&s.Tiering)
 	}
 	return (*treeNodes)(&s.table)
 }
 
-// tieredNodes adapts a Store with a volume to the tree.Nodes interface. After a miss, trees have placeholders and may be left
+// tieredNodes adapts a store with a volume to the tree.Nodes interface. After a miss, trees have placeholders and may be left
 // inconsistent, so it also refuses to touch a free node, which a rollback could not restore.
-type tieredNodes Store
+type tieredNodes Tiering
 
 func (t *tieredNodes) Node(id uint32) []byte {
-	body, page := t.inUse(id), t.nodes.pages[id/pageNodes]
+	body, page := t.inUse(id), t.keys.nodes.pages[id/pageNodes]
 	switch {
 	case len(body) == 0:
-		return (*Store)(t).coldLeaf(id, body)
+		return (*Tiering)(t).coldLeaf(id, body)
 	case page.class == leafClass:
 		if word, bit := &page.used[id%pageNodes/32], uint32(1)<<(id%32); atomic.LoadUint32(word)&bit == 0 {
 			atomic.OrUint32(word, bit)
@@ -113,7 +113,7 @@ func (t *tieredNodes) Node(id uint32) []byte {
 
 func (t *tieredNodes) inUse(id uint32) []byte {
 	t.loads.step()
-	body := (*treeNodes)(&t.table).Node(id)
+	body := (*treeNodes)(t.keys).Node(id)
 	if body == nil {
 		panic("store: a tree refers to a free node")
 	}
@@ -122,43 +122,43 @@ func (t *tieredNodes) inUse(id uint32) []byte {
 
 func (t *tieredNodes) Edit(id uint32) []byte {
 	if body := t.inUse(id); len(body) == 0 {
-		(*Store)(t).spillEdited()
-		t.Put(id, (*Store)(t).coldLeaf(id, body))
+		(*Tiering)(t).spillEdited()
+		t.Put(id, (*Tiering)(t).coldLeaf(id, body))
 		return t.Node(id)
 	}
-	return (*treeNodes)(&t.table).Edit(id)
+	return (*treeNodes)(t.keys).Edit(id)
 }
 
 func (t *tieredNodes) Put(id uint32, body []byte) {
 	if stub := t.inUse(id); len(stub) == 0 {
-		(*Store)(t).noteEdited(id, stub)
+		(*Tiering)(t).noteEdited(id, stub)
 		body = slices.Clone(body) // it may belong to the Loads, which the next attempt reads again
 	}
-	(*treeNodes)(&t.table).Put(id, body)
+	(*treeNodes)(t.keys).Put(id, body)
 }
 
 func (t *tieredNodes) New(body []byte, isInner bool) uint32 {
-	return (*treeNodes)(&t.table).New(body, isInner)
+	return (*treeNodes)(t.keys).New(body, isInner)
 }
 
 func (t *tieredNodes) Free(id uint32) {
 	t.inUse(id)
-	(*treeNodes)(&t.table).Free(id)
+	(*treeNodes)(t.keys).Free(id)
 }
 
-func (t *tieredNodes) item(r record) Item { return (*Store)(t).coldItem(r) }
+func (t *tieredNodes) item(r record) Item { return (*Tiering)(t).coldItem(r) }
 
 // coldLeaf returns the body of a cold leaf, or a placeholder after a miss.
-func (s *Store) coldLeaf(id uint32, stub []byte) []byte {
-	ref, l := leafRef(stub), s.loads
+func (ti *Tiering) coldLeaf(id uint32, stub []byte) []byte {
+	ref, l := leafRef(stub), ti.loads
 	isFirst := l != nil && !l.missed
-	if body := s.load(stubID{ref: ref, node: id}); body != nil {
+	if body := ti.load(stubID{ref: ref, node: id}); body != nil {
 		return body
 	}
 	// Placeholders did not reveal everything in the earlier attempts, so the command is probably scanning.
 	if isFirst && l.rounds > 0 && l.parent != nil {
 		for _, other := range tree.Neighbors(l.parent, id, 1<<min(l.rounds-1, 6)) {
-			if body := (*treeNodes)(&s.table).Node(other); isLeafStub(body) {
+			if body := (*treeNodes)(ti.keys).Node(other); isLeafStub(body) {
 				l.want(stubID{ref: leafRef(body), node: other})
 			}
 		}

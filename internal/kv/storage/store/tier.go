@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/valuefile"
 )
 
-// With tiering, a store keeps its cold values, and the cold leaves of its trees, in files. A stub takes their place in memory:
+// Tiering keeps the cold values of a store, and the cold leaves of its trees, in files. A stub takes their place in memory:
 //
 //	stub.go             how stubs are encoded, and how they are read
 //	loads.go            how a command runs without waiting for the disk
@@ -23,6 +23,24 @@ import (
 //	snapshot_filled.go  snapshots that contain all values
 //
 // Where a value is stored is not replicated state. It changes no reply, revision or hash.
+type Tiering struct {
+	keys     *table
+	incoming *mergeCopy // a copy of a child is spilled together with its parent
+	tier     *tier      // nil unless UseVolume was called
+	hand     Cursor     // see CollectUnused
+	isFrozen bool       // see Store.Freeze
+
+	loads  *Loads        // of the running attempt, or nil
+	edited *editedLeaves // of the running attempt at writes, or nil
+}
+
+// child returns the Tiering of the store's copy of a child, or nil.
+func (ti *Tiering) child() *Tiering {
+	if c := ti.incoming.store; c != nil {
+		return &c.Tiering
+	}
+	return nil
+}
 
 // Volume is the part of tiering that the stores of a node share. Its fields must not change once a store uses it.
 type Volume struct {
@@ -74,7 +92,7 @@ func (v *Volume) isRepeated(ref valuefile.Ref) bool {
 // Files keeps value files from being deleted until it is closed.
 type Files = valuefile.Holder
 
-// tier is the tiering state of one store, which the copy of a child shares. The store's lock guards it.
+// tier accounts for the value files of one store. The copy of a child and snapshots share it. The store's lock guards it.
 type tier struct {
 	*Volume
 	// files names every file that a stub may refer to. A file is dropped only after a snapshot has found no stub for it.
@@ -99,14 +117,14 @@ type fileUse struct {
 	addedAt uint64 // tier.clock
 }
 
-// UseVolume lets an empty store keep values in files. The store must then be closed with CloseFiles.
-func (s *Store) UseVolume(v *Volume) {
-	s.setTier(&tier{Volume: v, files: v.Files.NewHolder(), uses: map[uint32]fileUse{}, writer: v.Files.NewWriter()})
+// UseVolume lets an empty store keep values in files. The store must then be closed with Store.CloseFiles.
+func (ti *Tiering) UseVolume(v *Volume) {
+	ti.setTier(&tier{Volume: v, files: v.Files.NewHolder(), uses: map[uint32]fileUse{}, writer: v.Files.NewWriter()})
 }
 
-func (s *Store) setTier(t *tier) {
-	if s.tier = t; t != nil {
-		s.index.trackUses()
+func (ti *Tiering) setTier(t *tier) {
+	if ti.tier = t; t != nil {
+		ti.keys.index.trackUses()
 	}
 }
 
@@ -125,18 +143,18 @@ func (t *tier) clone() *tier {
 // CloseFiles releases the store's files. Its cold values cannot be read afterwards, except through open snapshots. It needs no lock.
 func (s *Store) CloseFiles() {
 	s.blocks.close()
-	if s.tier != nil {
-		s.tier.files.Close()
-		s.tier.writer.Close()
+	if s.Tiering.tier != nil {
+		s.Tiering.tier.files.Close()
+		s.Tiering.tier.writer.Close()
 	}
 }
 
 // HoldFiles returns a holder of all files that the store may refer to, or nil without a volume. The caller must hold the read lock.
-func (s *Store) HoldFiles() *Files {
-	if s.tier == nil {
+func (ti *Tiering) HoldFiles() *Files {
+	if ti.tier == nil {
 		return nil
 	}
-	return s.tier.files.Clone(nil)
+	return ti.tier.files.Clone(nil)
 }
 
 // name records a new stub. It fails if the file is missing or too short.
@@ -161,9 +179,9 @@ func (t *tier) fail(err error) error {
 }
 
 // Failure returns the first error in reading a cold value, or nil. After one, the store has lost data. It needs no lock.
-func (s *Store) Failure() error {
-	if s.tier != nil {
-		if err := s.tier.failure.Load(); err != nil {
+func (ti *Tiering) Failure() error {
+	if ti.tier != nil {
+		if err := ti.tier.failure.Load(); err != nil {
 			return *err
 		}
 	}
@@ -171,19 +189,19 @@ func (s *Store) Failure() error {
 }
 
 // HasCold reports whether any value or leaf is in a file. The caller must hold the read lock.
-func (s *Store) HasCold() bool {
-	return s.tier != nil && (s.arena.coldKeys > 0 || s.nodes.cold > 0 || s.mergeCopy.store != nil && s.mergeCopy.store.HasCold())
+func (ti *Tiering) HasCold() bool {
+	return ti.tier != nil && (ti.keys.arena.coldKeys > 0 || ti.keys.nodes.cold > 0 || ti.child() != nil && ti.child().HasCold())
 }
 
 // HasColdLeaves reports whether any leaf is in a file. The caller must hold the read lock.
-func (s *Store) HasColdLeaves() bool { return s.nodes.cold > 0 }
+func (ti *Tiering) HasColdLeaves() bool { return ti.keys.nodes.cold > 0 }
 
 // ColdBytes returns the size of the data that is in files, which Bytes excludes. The caller must hold the read lock.
-func (s *Store) ColdBytes() int64 {
+func (ti *Tiering) ColdBytes() int64 {
 	// Bytes includes the references that replace the values.
-	bytes := max(s.arena.coldBytes-int64(s.arena.coldKeys)*valuefile.RefBytes, 0) + s.nodes.cold
-	if s.splitLeftovers.remain() {
-		return min(bytes, s.splitLeftovers.ownCold)
+	bytes := max(ti.keys.arena.coldBytes-int64(ti.keys.arena.coldKeys)*valuefile.RefBytes, 0) + ti.keys.nodes.cold
+	if ti.keys.splitLeftovers.remain() {
+		return min(bytes, ti.keys.splitLeftovers.ownCold)
 	}
 	return bytes
 }
@@ -200,26 +218,26 @@ type TierUsage struct {
 	HasSpilled bool
 }
 
-// TierUsage returns what the store keeps in files. The caller must hold the read lock.
-func (s *Store) TierUsage() (u TierUsage) {
-	if s.tier == nil {
+// Usage returns what the store keeps in files. The caller must hold the read lock.
+func (ti *Tiering) Usage() (u TierUsage) {
+	if ti.tier == nil {
 		return u
 	}
-	if c := s.mergeCopy.store; c != nil {
-		u = c.TierUsage()
+	if c := ti.child(); c != nil {
+		u = c.Usage()
 	}
-	u.ColdKeys += s.arena.coldKeys
-	u.ColdBytes += s.ColdBytes() + int64(s.arena.coldKeys)*valuefile.RefBytes
-	u.KeyBytes += s.index.bytes() + s.arena.stubBytes + s.nodes.bytes() - s.nodes.allocated
-	u.Census, u.HasSpilled = s.tier.census, s.tier.hasSpilled
+	u.ColdKeys += ti.keys.arena.coldKeys
+	u.ColdBytes += ti.ColdBytes() + int64(ti.keys.arena.coldKeys)*valuefile.RefBytes
+	u.KeyBytes += ti.keys.index.bytes() + ti.keys.arena.stubBytes + ti.keys.nodes.bytes() - ti.keys.nodes.allocated
+	u.Census, u.HasSpilled = ti.tier.census, ti.tier.hasSpilled
 	return u
 }
 
 // FileUse returns, for each file, an upper bound on the size of the store's values in it. The caller must hold the read lock.
-func (s *Store) FileUse() map[uint32]int64 {
+func (ti *Tiering) FileUse() map[uint32]int64 {
 	bytes := map[uint32]int64{}
-	if s.tier != nil {
-		for number, u := range s.tier.uses {
+	if ti.tier != nil {
+		for number, u := range ti.tier.uses {
 			bytes[number] = u.bytes
 		}
 	}
@@ -231,15 +249,15 @@ const reliefBytes = 512 << 10
 
 // SetRelief sets a function that may spill values while a store is filled from a snapshot. It gets the store that is growing, which
 // may be a temporary one. It must be reset to nil before other goroutines use the store.
-func (s *Store) SetRelief(relief func(*Store)) {
-	if s.tier != nil {
-		s.tier.relief = relief
+func (ti *Tiering) SetRelief(relief func(*Store)) {
+	if ti.tier != nil {
+		ti.tier.relief = relief
 	}
 }
 
 // Relieve records that the store has grown by about that many bytes, and calls the function from SetRelief if that is due.
 func (s *Store) Relieve(bytes int) {
-	if t := s.tier; t != nil && t.relief != nil && s.undo == nil {
+	if t := s.Tiering.tier; t != nil && t.relief != nil && s.undo == nil {
 		if t.grown += bytes; t.grown >= reliefBytes {
 			t.grown = 0
 			t.relief(s)
@@ -257,7 +275,8 @@ func (s *Store) Freeze() (frozen *Store, release func()) {
 func (s *Store) frozenCopy() *Store {
 	c := *s
 	c.table, c.idempotency = s.table.clone(), s.idempotency.clone()
-	c.staged, c.isFrozenCopy = s.staged.freeze(), true
+	c.staged, c.Tiering.isFrozen = s.staged.freeze(), true
+	c.connect()
 	if s.mergeCopy.store != nil {
 		c.mergeCopy.store = s.mergeCopy.store.frozenCopy()
 	}

@@ -34,7 +34,7 @@ func volumeIn(t testing.TB, fs vfs.FS, dir string) *Volume {
 
 func newTiered(v *Volume) *Store {
 	s := New(goldenSeed)
-	s.UseVolume(v)
+	s.Tiering.UseVolume(v)
 	return s
 }
 
@@ -76,7 +76,7 @@ func writeLocal(t testing.TB, s *Store) ([]byte, *Files) {
 func TestSpillingFreesMemoryAndKeepsTheState(t *testing.T) {
 	warm, cold := spilledPair(t)
 	require.Less(t, cold.MemoryBytes(), warm.MemoryBytes()/3)
-	require.InEpsilon(t, warm.Bytes(), cold.Bytes()+cold.ColdBytes(), 0.02)
+	require.InEpsilon(t, warm.Bytes(), cold.Bytes()+cold.Tiering.ColdBytes(), 0.02)
 	require.Equal(t, warm.Hash(), cold.Hash())
 	for _, key := range []string{"key299", "packed", "list"} {
 		a, _ := warm.Head([]byte(key))
@@ -103,7 +103,7 @@ func TestSnapshotsOfColdValues(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, portable, later.Bytes())
 
-	plain, tiered := New(1), newTiered(cold.tier.Volume)
+	plain, tiered := New(1), newTiered(cold.Tiering.tier.Volume)
 	require.ErrorContains(t, plain.Restore(bytes.NewReader(local)), "refers to value files")
 	require.NoError(t, plain.Restore(bytes.NewReader(portable)))
 	require.NoError(t, tiered.Restore(bytes.NewReader(local)))
@@ -123,10 +123,10 @@ func TestSnapshotDuringAMergeIsDetachedWithoutItsValues(t *testing.T) {
 	copyChild(t, s, child, 64<<10, func() {})
 	child.CloseFiles()
 	require.NoError(t, s.SpillAll())
-	require.True(t, s.ChildCopy().HasCold())
+	require.True(t, s.ChildCopy().Tiering.HasCold())
 	want := s.Hash()
 
-	snap, cold := s.Snapshot(), s.ChildCopy().ColdBytes()
+	snap, cold := s.Snapshot(), s.ChildCopy().Tiering.ColdBytes()
 	detached := snap.Detach()
 	require.NotNil(t, detached)
 	defer detached.Close()
@@ -137,10 +137,10 @@ func TestSnapshotDuringAMergeIsDetachedWithoutItsValues(t *testing.T) {
 
 	s.Clear()
 	s.DiscardCopy()
-	s.SealFile(false)
+	s.Tiering.SealFile(false)
 	_, files := writeLocal(t, s) // drops all files from the store
 	files.Close()
-	require.NoError(t, s.tier.Files.Sweep())
+	require.NoError(t, s.Tiering.tier.Files.Sweep())
 	var later bytes.Buffer
 	_, err = detached.WriteTo(&later)
 	require.NoError(t, err)
@@ -151,10 +151,10 @@ func TestSnapshotDuringAMergeIsDetachedWithoutItsValues(t *testing.T) {
 
 func TestFilesAreDroppedOnlyAfterASnapshotWithoutThem(t *testing.T) {
 	_, s := spilledPair(t)
-	files := s.tier.Files
+	files := s.Tiering.tier.Files
 	_, durable := writeLocal(t, s)
 	s.Clear()
-	s.SealFile(false)
+	s.Tiering.SealFile(false)
 	require.NoError(t, files.Sweep())
 	size := files.Bytes()
 	require.NotZero(t, size)
@@ -165,7 +165,7 @@ func TestFilesAreDroppedOnlyAfterASnapshotWithoutThem(t *testing.T) {
 	_, err := open.WriteLocal(io.Discard)
 	require.NoError(t, err)
 	open.Release()
-	s.SealFile(false)
+	s.Tiering.SealFile(false)
 	require.NoError(t, files.Sweep())
 	require.Equal(t, size+100, files.Bytes(), "the snapshot on disk still needs them")
 	durable.Close()
@@ -182,12 +182,12 @@ func TestHandSparesUsedValuesOnce(t *testing.T) {
 	s.RecordUse([]byte("used"), false)
 	var transfer Transfer
 	for _, wantCold := range []int{1, 2} {
-		require.True(t, s.CollectUnused(&transfer, false))
+		require.True(t, s.Tiering.CollectUnused(&transfer, false))
 		require.NoError(t, transfer.Write())
-		s.Install(&transfer)
+		s.Tiering.Install(&transfer)
 		it, _ := s.Head([]byte("used"))
 		require.Equal(t, wantCold == 2, it.IsCold())
-		require.Equal(t, wantCold, s.TierUsage().ColdKeys)
+		require.Equal(t, wantCold, s.Tiering.Usage().ColdKeys)
 	}
 }
 
@@ -224,19 +224,19 @@ func TestTransfersSkipValuesThatChange(t *testing.T) {
 	for round := range 60 {
 		change()
 		if round%3 == 0 {
-			cold.CollectUnused(&transfer, round%2 == 0)
+			cold.Tiering.CollectUnused(&transfer, round%2 == 0)
 		} else {
-			cold.CollectCold(&transfer, &cursor, func(file uint32) bool { return file%4 == uint32(round%4) })
+			cold.Tiering.CollectCold(&transfer, &cursor, func(file uint32) bool { return file%4 == uint32(round%4) })
 			require.NoError(t, transfer.Read())
 		}
 		if change(); round%3 != 2 {
 			require.NoError(t, transfer.Write())
 		}
 		open, hash := cold.Snapshot(), warm.Hash()
-		cold.Install(&transfer)
+		cold.Tiering.Install(&transfer)
 		_, files := writeLocal(t, cold)
 		files.Close()
-		require.NoError(t, cold.tier.Files.Sweep())
+		require.NoError(t, cold.Tiering.tier.Files.Sweep())
 		var b bytes.Buffer
 		_, err := open.WriteTo(&b)
 		require.NoError(t, err)
@@ -251,18 +251,18 @@ func TestTransfersSkipValuesThatChange(t *testing.T) {
 func TestSplitAndMergeShareFiles(t *testing.T) {
 	warm, cold := spilledPair(t)
 	lower, upper := ring.AllSlots.Halves()
-	written, coldBytes := cold.tier.Files.Bytes(), cold.ColdBytes()
+	written, coldBytes := cold.Tiering.tier.Files.Bytes(), cold.Tiering.ColdBytes()
 	warmChild, coldChild := warm.Split(lower, upper, 1), cold.Split(lower, upper, 1)
 	for _, s := range []*Store{cold, coldChild} {
-		require.InEpsilon(t, coldBytes/2, s.ColdBytes(), 0.6)
+		require.InEpsilon(t, coldBytes/2, s.Tiering.ColdBytes(), 0.6)
 		s.Prune(math.MaxInt)
 		s.Reclaim(math.MaxInt)
 		writeLocal(t, s)
 	}
 	require.Equal(t, warm.Hash(), cold.Hash())
 	require.Equal(t, warmChild.Hash(), coldChild.Hash())
-	require.Equal(t, written, cold.tier.Files.Bytes())
-	require.Equal(t, coldBytes, cold.ColdBytes()+coldChild.ColdBytes())
+	require.Equal(t, written, cold.Tiering.tier.Files.Bytes())
+	require.Equal(t, coldBytes, cold.Tiering.ColdBytes()+coldChild.Tiering.ColdBytes())
 
 	for parent, child := range map[*Store]*Store{warm: warmChild, cold: coldChild} {
 		status := CopyStatus{Merge: 1, Child: 1, FirstSlot: uint16(upper.First), EndSlot: uint16(upper.End)}
@@ -288,16 +288,16 @@ func TestSplitAndMergeShareFiles(t *testing.T) {
 		status.Index, status.Frozen, status.Revision = 1, true, child.Revision()
 		require.NoError(t, parent.SetCopyStatus(status))
 	}
-	require.True(t, cold.ChildCopy().HasCold())
+	require.True(t, cold.ChildCopy().Tiering.HasCold())
 	local, _ := writeLocal(t, cold)
-	restarted := newTiered(cold.tier.Volume)
+	restarted := newTiered(cold.Tiering.tier.Volume)
 	require.NoError(t, restarted.Restore(bytes.NewReader(local)))
 	restarted.SetSlots(lower, 1)
 	require.NoError(t, warm.Absorb())
 	for _, s := range []*Store{cold, restarted} {
 		require.NoError(t, s.Absorb())
 		require.Equal(t, warm.Hash(), s.Hash())
-		require.InEpsilon(t, coldBytes, s.ColdBytes(), 0.1)
+		require.InEpsilon(t, coldBytes, s.Tiering.ColdBytes(), 0.1)
 	}
 }
 
@@ -305,7 +305,7 @@ func TestAttemptThatMissesIsUndoneEntirely(t *testing.T) {
 	_, s := spilledPair(t)
 	s.RecordReply(RequestID{1}, Fingerprint{}, []byte("expires"), 5, 1)
 	s.PutMetadata(Scripts, "old", []byte("text"))
-	hash, coldBytes, l := s.Hash(), s.ColdBytes(), new(Loads)
+	hash, coldBytes, l := s.Hash(), s.Tiering.ColdBytes(), new(Loads)
 	s.BeginAttempt(l, 0)
 	s.RecordReply(RequestID{2}, Fingerprint{}, []byte("reply"), 99, 9)
 	s.PutMetadata(Scripts, "old", nil)
@@ -322,7 +322,7 @@ func TestAttemptThatMissesIsUndoneEntirely(t *testing.T) {
 	require.False(t, s.EndAttempt())
 
 	require.Equal(t, hash, s.Hash())
-	require.Equal(t, coldBytes, s.ColdBytes())
+	require.Equal(t, coldBytes, s.Tiering.ColdBytes())
 	for id, want := range map[byte]bool{1: true, 2: false} {
 		_, _, found := s.LookupReply(RequestID{id}, 1)
 		require.Equal(t, want, found)
@@ -332,7 +332,7 @@ func TestAttemptThatMissesIsUndoneEntirely(t *testing.T) {
 func TestLoadingSpillsThroughTheReliefFunction(t *testing.T) {
 	warm, s, peak := New(goldenSeed), newTiered(volumeIn(t, crashfs.New(), "/values")), int64(0)
 	fillMixed(warm, 10, 60_000)
-	s.SetRelief(func(growing *Store) {
+	s.Tiering.SetRelief(func(growing *Store) {
 		peak = max(peak, growing.MemoryBytes())
 		require.NoError(t, growing.SpillAll())
 	})
@@ -340,7 +340,7 @@ func TestLoadingSpillsThroughTheReliefFunction(t *testing.T) {
 	require.Equal(t, warm.Hash(), s.Hash())
 	require.NotZero(t, peak)
 	require.Less(t, peak, warm.MemoryBytes()/4)
-	require.Zero(t, s.tier.BlockingReads.Load())
+	require.Zero(t, s.Tiering.tier.BlockingReads.Load())
 }
 
 func TestLocalSnapshotsOfAllFormatsAreRead(t *testing.T) {
@@ -350,10 +350,10 @@ func TestLocalSnapshotsOfAllFormatsAreRead(t *testing.T) {
 		fillMixed(s, 100, 300)
 		require.NoError(t, s.SpillAll())
 		var transfer Transfer // brings one value back
-		s.CollectCold(&transfer, new(Cursor), func(uint32) bool { return true })
+		s.Tiering.CollectCold(&transfer, new(Cursor), func(uint32) bool { return true })
 		require.NoError(t, transfer.Read())
 		transfer.items = transfer.items[len(transfer.items)-1:]
-		s.Install(&transfer)
+		s.Tiering.Install(&transfer)
 		local, _ := writeLocal(t, s)
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "snapshot"), local, 0o600))
 		return golden.Pack(t, dir)
@@ -363,7 +363,7 @@ func TestLocalSnapshotsOfAllFormatsAreRead(t *testing.T) {
 		require.NoError(t, err)
 		s := newTiered(volumeIn(t, vfs.OS{}, filepath.Join(dir, "values")))
 		require.NoError(t, s.Restore(bytes.NewReader(local)))
-		require.True(t, s.HasColdLeaves())
+		require.True(t, s.Tiering.HasColdLeaves())
 		fillMixed(want, 100, 300)
 		require.Equal(t, want.Hash(), s.Hash())
 	})
@@ -376,7 +376,7 @@ func FuzzRestoreLocal(f *testing.F) {
 	local, _ := writeLocal(f, s)
 	f.Add(local[:len(local)-4])
 	f.Fuzz(func(t *testing.T, content []byte) {
-		restored := newTiered(s.tier.Volume)
+		restored := newTiered(s.Tiering.tier.Volume)
 		defer restored.CloseFiles()
 		if restored.Restore(bytes.NewReader(binary.LittleEndian.AppendUint32(bytes.Clone(content), crc32.Checksum(content, castagnoli)))) == nil {
 			writeLocal(t, restored)
@@ -387,13 +387,13 @@ func FuzzRestoreLocal(f *testing.F) {
 // SpillAll moves every value that can be cold to a file.
 func (s *Store) SpillAll() error {
 	var t Transfer
-	s.clockHand = Cursor{}
+	s.Tiering.hand = Cursor{}
 	for complete := false; !complete; {
-		complete = s.CollectUnused(&t, true)
+		complete = s.Tiering.CollectUnused(&t, true)
 		if err := t.Write(); err != nil {
 			return err
 		}
-		s.Install(&t)
+		s.Tiering.Install(&t)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func (s *Store) touch(kind ChangeKind, key []byte) {
 		return
 	}
 	it, existed := s.Head(key)
-	if it.IsCold() && it.Kind == Stream && s.loads != nil && kind == ChangeSet {
+	if it.IsCold() && it.Kind == Stream && s.Tiering.loads != nil && kind == ChangeSet {
 		it, _ = s.Get(key)
 	}
 	k := Touched{Key: slices.Clone(key), Existed: existed, Expires: it.ExpireAt, Length: it.Len(), Kind: kind}

@@ -24,7 +24,7 @@ type Transfer struct {
 	// Progress is the fraction of the store that the last collection has passed over.
 	Progress float64
 
-	store  *Store // the one that was given, or its copy of a child
+	owner  *Tiering // of the store, or of its copy of a child
 	items  []transferItem
 	data   []byte
 	bytes  int      // of the items
@@ -53,9 +53,9 @@ const (
 // Reset empties the transfer, so that it does not keep its last store in memory.
 func (t *Transfer) Reset() { t.reset(nil) }
 
-func (t *Transfer) reset(s *Store) {
+func (t *Transfer) reset(owner *Tiering) {
 	clear(t.items)
-	if *t = (Transfer{store: s, items: t.items[:0], data: t.data[:0], chunks: t.chunks[:0]}); cap(t.data) > 2*transferBytes {
+	if *t = (Transfer{owner: owner, items: t.items[:0], data: t.data[:0], chunks: t.chunks[:0]}); cap(t.data) > 2*transferBytes {
 		t.data = nil
 	}
 }
@@ -81,43 +81,43 @@ type Cursor struct {
 }
 
 // progress returns the fractions of the chunks and of the pages that have been passed.
-func (c *Cursor) progress(s *Store) (chunks, pages float64) {
-	return float64(c.chunk+1) / float64(len(s.arena.chunks)+1), float64(c.page+1) / float64(len(s.nodes.pages)+1)
+func (c *Cursor) progress(keys *table) (chunks, pages float64) {
+	return float64(c.chunk+1) / float64(len(keys.arena.chunks)+1), float64(c.page+1) / float64(len(keys.nodes.pages)+1)
 }
 
 // walk visits chunks and pages, both at the same pace, until the transfer is full. It reports whether the pass is complete, and then
 // starts the next.
-func (s *Store) walk(t *Transfer, c *Cursor, visitChunk, visitPage func(s *Store, n int)) (complete bool) {
-	parent := s
-	if c.inCopy && s.mergeCopy.store != nil {
-		s = s.mergeCopy.store
+func (ti *Tiering) walk(t *Transfer, c *Cursor, visitChunk, visitPage func(ti *Tiering, n int)) (complete bool) {
+	parent := ti
+	if c.inCopy && ti.child() != nil {
+		ti = ti.child()
 	}
-	t.reset(s)
-	before := min(c.progress(s))
+	t.reset(ti)
+	before := min(c.progress(ti.keys))
 	for !t.isFull() {
-		switch chunks, pages := c.progress(s); {
+		switch chunks, pages := c.progress(ti.keys); {
 		case min(chunks, pages) >= 1:
-			*c = Cursor{inCopy: s == parent && s.mergeCopy.store != nil}
+			*c = Cursor{inCopy: ti == parent && ti.child() != nil}
 			t.Progress = max(1-before, 1.0/(1<<10))
 			return !c.inCopy
 		case chunks <= pages:
-			visitChunk(s, c.chunk)
+			visitChunk(ti, c.chunk)
 			c.chunk, t.work = c.chunk+1, t.work+nodeWork
 		default:
-			if s.nodes.pages[c.page].class == leafClass {
-				visitPage(s, c.page)
+			if ti.keys.nodes.pages[c.page].class == leafClass {
+				visitPage(ti, c.page)
 			}
 			c.page, t.work = c.page+1, t.work+pageNodes*nodeWork
 		}
 	}
-	t.Progress = min(c.progress(s)) - before
+	t.Progress = min(c.progress(ti.keys)) - before
 	return false
 }
 
 // eachRecord calls f for the records of a chunk, live or dead, until the chunk is freed.
-func (s *Store) eachRecord(n int, f func(location, record)) {
-	for offset := 0; offset < len(s.arena.chunks[n].data); {
-		r := record(s.arena.chunks[n].data[offset:])
+func (tb *table) eachRecord(n int, f func(location, record)) {
+	for offset := 0; offset < len(tb.arena.chunks[n].data); {
+		r := record(tb.arena.chunks[n].data[offset:])
 		size := r.size()
 		f(makeLocation(uint32(n), offset), r)
 		offset += size
@@ -125,17 +125,17 @@ func (s *Store) eachRecord(n int, f func(location, record)) {
 }
 
 // slotAt returns the position of a record in the index. seg is nil if the record is dead or foreign.
-func (s *Store) slotAt(l location, r record) (seg *segment, slot int) {
-	n, i, found := s.find(r.key(), wyhash.Sum64(r.key(), s.seed))
-	if found == nil || s.index.segments[n].slots[i].location() != l || s.splitLeftovers.has(r.key()) {
+func (tb *table) slotAt(l location, r record) (seg *segment, slot int) {
+	n, i, found := tb.find(r.key(), wyhash.Sum64(r.key(), tb.seed))
+	if found == nil || tb.index.segments[n].slots[i].location() != l || tb.splitLeftovers.has(r.key()) {
 		return nil, 0
 	}
-	return &s.index.segments[n], i
+	return &tb.index.segments[n], i
 }
 
 // isSpillable reports whether the value of a record may be replaced by a stub.
-func (s *Store) isSpillable(r record) bool {
-	if length := r.valueLen(); r.isCold() || length < max(s.tier.MinBytes, 1) || length > maxSpillBytes {
+func (ti *Tiering) isSpillable(r record) bool {
+	if length := r.valueLen(); r.isCold() || length < max(ti.tier.MinBytes, 1) || length > maxSpillBytes {
 		return false
 	}
 	flags := r.storedValue()[0]
@@ -147,20 +147,20 @@ func (s *Store) isSpillable(r record) bool {
 //
 // The hand takes whole chunks, so spilling leaves no garbage to compact. The number of a freed chunk is reused first, so the newest
 // records are just behind the hand. The caller must hold the write lock.
-func (s *Store) CollectUnused(t *Transfer, force bool) (complete bool) {
-	hand := &s.clockHand
-	return s.walk(t, hand, func(s *Store, n int) {
-		c := &s.arena.chunks[n]
-		if c.live == 0 || c.group == stubGroup || !force && s.index.isFrozen(c.epoch) {
+func (ti *Tiering) CollectUnused(t *Transfer, force bool) (complete bool) {
+	hand := &ti.hand
+	return ti.walk(t, hand, func(ti *Tiering, n int) {
+		c := &ti.keys.arena.chunks[n]
+		if c.live == 0 || c.group == stubGroup || !force && ti.keys.index.isFrozen(c.epoch) {
 			return
 		}
 		before := len(t.items)
 		t.work += len(c.data)
-		s.eachRecord(n, func(l location, r record) {
-			if !s.isSpillable(r) {
+		ti.keys.eachRecord(n, func(l location, r record) {
+			if !ti.isSpillable(r) {
 				return
 			}
-			switch seg, i := s.slotAt(l, r); {
+			switch seg, i := ti.keys.slotAt(l, r); {
 			case seg == nil:
 			case !force && seg.uses.get(i)&recentlyUsed != 0:
 				seg.uses.set(i, seg.uses.get(i)&^recentlyUsed)
@@ -171,12 +171,12 @@ func (s *Store) CollectUnused(t *Transfer, force bool) (complete bool) {
 		if len(t.items) > before {
 			t.chunks = append(t.chunks, uint32(n))
 		}
-	}, func(s *Store, n int) {
-		page := s.nodes.pages[n]
-		for i, body := range s.nodes.bodies[n] {
-			isKept := atomic.LoadUint32(&page.used[i/32])&(1<<(i%32)) != 0 || s.index.isFrozen(page.epochs[i])
+	}, func(ti *Tiering, n int) {
+		page := ti.keys.nodes.pages[n]
+		for i, body := range ti.keys.nodes.bodies[n] {
+			isKept := atomic.LoadUint32(&page.used[i/32])&(1<<(i%32)) != 0 || ti.keys.index.isFrozen(page.epochs[i])
 			switch {
-			case len(body) < max(s.tier.MinBytes, 1) || len(body) > maxSpillBytes || isKept && !force:
+			case len(body) < max(ti.tier.MinBytes, 1) || len(body) > maxSpillBytes || isKept && !force:
 			case t.bytes < transferBytes:
 				t.add(stubID{node: uint32(n*pageNodes + i)}, body)
 			default: // leaves with long elements
@@ -192,29 +192,29 @@ func (s *Store) CollectUnused(t *Transfer, force bool) (complete bool) {
 
 // CollectCold starts a transfer of the next cold values whose file is selected, and reports whether the cursor has completed a pass.
 // A pass can overlook stubs that move meanwhile. The caller must hold the write lock.
-func (s *Store) CollectCold(t *Transfer, c *Cursor, isSelected func(file uint32) bool) (complete bool) {
-	if w := s.tier.writer; w.Current() != 0 && isSelected(w.Current()) {
+func (ti *Tiering) CollectCold(t *Transfer, c *Cursor, isSelected func(file uint32) bool) (complete bool) {
+	if w := ti.tier.writer; w.Current() != 0 && isSelected(w.Current()) {
 		w.Seal()
 	}
 	resumes := false
-	return s.walk(t, c, func(s *Store, n int) {
-		if chunk := &s.arena.chunks[n]; chunk.live == 0 || chunk.group != stubGroup {
+	return ti.walk(t, c, func(ti *Tiering, n int) {
+		if chunk := &ti.keys.arena.chunks[n]; chunk.live == 0 || chunk.group != stubGroup {
 			return
 		}
-		t.work += len(s.arena.chunks[n].data)
-		s.eachRecord(n, func(l location, r record) {
+		t.work += len(ti.keys.arena.chunks[n].data)
+		ti.keys.eachRecord(n, func(l location, r record) {
 			if !isSelected(r.ref().File) {
 				return
 			}
-			if seg, _ := s.slotAt(l, r); seg != nil && t.bytes < transferBytes {
+			if seg, _ := ti.keys.slotAt(l, r); seg != nil && t.bytes < transferBytes {
 				t.add(stubID{ref: r.ref(), key: r.key()}, nil)
 			} else if seg != nil && !resumes { // the stubs of one chunk can stand for gigabytes
 				resumes = true
 				c.chunk--
 			}
 		})
-	}, func(s *Store, n int) {
-		for i, body := range s.nodes.bodies[n] {
+	}, func(ti *Tiering, n int) {
+		for i, body := range ti.keys.nodes.bodies[n] {
 			switch {
 			case !isLeafStub(body) || !isSelected(leafRef(body).File):
 			case t.bytes < transferBytes:
@@ -229,8 +229,8 @@ func (s *Store) CollectCold(t *Transfer, c *Cursor, isSelected func(file uint32)
 
 // SealFile makes the store's next transfer start a new file, so that the current one can be deleted. With ifUnused, it does so only if no
 // stub refers to that file. It must not be called during a transfer. The caller must hold the write lock.
-func (s *Store) SealFile(ifUnused bool) {
-	if w := s.tier.writer; !ifUnused || s.tier.uses[w.Current()].bytes == 0 {
+func (ti *Tiering) SealFile(ifUnused bool) {
+	if w := ti.tier.writer; !ifUnused || ti.tier.uses[w.Current()].bytes == 0 {
 		w.Seal()
 	}
 }
@@ -241,9 +241,9 @@ func (t *Transfer) Read() error {
 	for i := range t.items {
 		refs[i] = t.items[i].ref
 	}
-	found, err := t.store.tier.Files.ReadAll(refs)
+	found, err := t.owner.tier.Files.ReadAll(refs)
 	if err != nil {
-		return t.store.tier.fail(err)
+		return t.owner.tier.fail(err)
 	}
 	for i, stored := range found {
 		x, from := &t.items[i], len(t.data)
@@ -254,7 +254,7 @@ func (t *Transfer) Read() error {
 }
 
 // Write writes the values to stable storage. It needs no lock.
-func (t *Transfer) Write() error { return t.writeTo(t.store.tier.writer) }
+func (t *Transfer) Write() error { return t.writeTo(t.owner.tier.writer) }
 
 func (t *Transfer) writeTo(w *valuefile.Writer) error {
 	if len(t.data) == 0 {
@@ -273,99 +273,99 @@ func (t *Transfer) writeTo(w *valuefile.Writer) error {
 }
 
 // Install completes a transfer. The caller must hold the write lock.
-func (s *Store) Install(t *Transfer) {
-	if t.store != s && t.store != s.mergeCopy.store {
+func (ti *Tiering) Install(t *Transfer) {
+	if t.owner != ti && t.owner != ti.child() {
 		return // the copy of a child has been absorbed or discarded
 	}
-	s = t.store
+	ti = t.owner
 	for i := range t.items {
 		switch x := &t.items[i]; {
 		case x.isGone:
-		case x.written.Length > 0 && s.tier.name(x.written) != nil:
+		case x.written.Length > 0 && ti.tier.name(x.written) != nil:
 			return // the store has been closed
 		case x.ref.Length > 0:
-			s.replaceStub(x.stubID, t.data[x.from:x.to], x.written)
+			ti.replaceStub(x.stubID, t.data[x.from:x.to], x.written)
 		case x.written.Length > 0:
-			s.tier.hasSpilled = true
-			s.replaceResident(x.stubID, t.data[x.from:x.to], x.written)
+			ti.tier.hasSpilled = true
+			ti.replaceResident(x.stubID, t.data[x.from:x.to], x.written)
 		}
 	}
 	for _, n := range t.chunks {
-		if int(n) < len(s.arena.chunks) {
-			s.evacuate(n)
+		if int(n) < len(ti.keys.arena.chunks) {
+			ti.keys.evacuate(n)
 		}
 	}
 }
 
 // evacuate frees a chunk that has lost most of its records, by moving the others.
-func (s *Store) evacuate(n uint32) {
-	c := &s.arena.chunks[n]
-	if c.data == nil || s.arena.isOpen(n) || s.index.isFrozen(c.epoch) || c.liveBytes() > int64(len(c.data))/2 {
+func (tb *table) evacuate(n uint32) {
+	c := &tb.arena.chunks[n]
+	if c.data == nil || tb.arena.isOpen(n) || tb.index.isFrozen(c.epoch) || c.liveBytes() > int64(len(c.data))/2 {
 		return
 	}
-	// The chunk's number is reused as soon as its last record has moved, so iterate over its memory.
-	for data, offset := c.data, 0; offset < len(data) && s.arena.chunks[n].live > 0 && &s.arena.chunks[n].data[0] == &data[0]; {
+	// The chunk'tb number is reused as soon as its last record has moved, so iterate over its memory.
+	for data, offset := c.data, 0; offset < len(data) && tb.arena.chunks[n].live > 0 && &tb.arena.chunks[n].data[0] == &data[0]; {
 		r := record(data[offset:])
-		s.moveIfLive(makeLocation(n, offset), r)
+		tb.moveIfLive(makeLocation(n, offset), r)
 		offset += r.size()
 	}
 }
 
 // leafAt returns the body of a node if it is a leaf. The table may have been replaced since the ID was collected.
-func (s *Store) leafAt(id uint32) []byte {
-	if n := int(id / pageNodes); n < len(s.nodes.pages) && s.nodes.pages[n].class == leafClass {
-		return (*treeNodes)(&s.table).Node(id)
+func (tb *table) leafAt(id uint32) []byte {
+	if n := int(id / pageNodes); n < len(tb.nodes.pages) && tb.nodes.pages[n].class == leafClass {
+		return (*treeNodes)(tb).Node(id)
 	}
 	return nil
 }
 
 // replaceResident replaces a value with a stub if it still has the bytes that were written.
-func (s *Store) replaceResident(p stubID, stored []byte, ref valuefile.Ref) {
+func (ti *Tiering) replaceResident(p stubID, stored []byte, ref valuefile.Ref) {
 	if p.node != 0 {
-		if bytes.Equal(s.leafAt(p.node), stored) {
-			(*treeNodes)(&s.table).Put(p.node, makeLeafStub(ref, tree.LeafLen(stored)))
+		if bytes.Equal(ti.keys.leafAt(p.node), stored) {
+			(*treeNodes)(ti.keys).Put(p.node, makeLeafStub(ref, tree.LeafLen(stored)))
 		}
 		return
 	}
-	if n, i, r := s.find(p.key, wyhash.Sum64(p.key, s.seed)); r != nil && s.isSpillable(r) && bytes.Equal(r.storedValue(), stored) {
+	if n, i, r := ti.keys.find(p.key, wyhash.Sum64(p.key, ti.keys.seed)); r != nil && ti.isSpillable(r) && bytes.Equal(r.storedValue(), stored) {
 		var buf [valuefile.RefBytes]byte
-		s.rewrite(n, i, r, ref.Append(buf[:0]), r.kind()|coldKind)
+		ti.keys.rewrite(n, i, r, ref.Append(buf[:0]), r.kind()|coldKind)
 	}
 }
 
 // replaceStub replaces a stub that still has the given ref with one for moved, or with its value if moved is zero.
-func (s *Store) replaceStub(p stubID, stored []byte, moved valuefile.Ref) {
+func (ti *Tiering) replaceStub(p stubID, stored []byte, moved valuefile.Ref) {
 	if p.node != 0 {
-		switch body := s.leafAt(p.node); {
+		switch body := ti.keys.leafAt(p.node); {
 		case !isLeafStub(body) || leafRef(body) != p.ref:
 		case moved.Length > 0:
-			(*treeNodes)(&s.table).Put(p.node, makeLeafStub(moved, leafCount(body)))
+			(*treeNodes)(ti.keys).Put(p.node, makeLeafStub(moved, leafCount(body)))
 		default:
-			(*treeNodes)(&s.table).Put(p.node, slices.Clone(stored))
+			(*treeNodes)(ti.keys).Put(p.node, slices.Clone(stored))
 		}
 		return
 	}
 	var buf [valuefile.RefBytes]byte
-	switch n, i, r := s.find(p.key, wyhash.Sum64(p.key, s.seed)); {
+	switch n, i, r := ti.keys.find(p.key, wyhash.Sum64(p.key, ti.keys.seed)); {
 	case r == nil || !r.isCold() || r.ref() != p.ref:
 		return
 	case moved.Length > 0:
-		s.rewrite(n, i, r, moved.Append(buf[:0]), r.storedKind())
+		ti.keys.rewrite(n, i, r, moved.Append(buf[:0]), r.storedKind())
 	default:
-		s.rewrite(n, i, r, stored, r.kind())
+		ti.keys.rewrite(n, i, r, stored, r.kind())
 	}
-	s.compactSome(recordSize(len(p.key), valuefile.RefBytes, false))
+	ti.keys.compactSome(recordSize(len(p.key), valuefile.RefBytes, false))
 }
 
 // rewrite replaces the record in slot i of segment n with another form of the same value. That is not a change of the key.
-func (s *Store) rewrite(n uint32, i int, old record, stored []byte, kind Kind) {
-	key, e := old.key(), s.index.segments[n].slots[i]
-	if s.splitLeftovers.has(key) {
+func (tb *table) rewrite(n uint32, i int, old record, stored []byte, kind Kind) {
+	key, e := old.key(), tb.index.segments[n].slots[i]
+	if tb.splitLeftovers.has(key) {
 		return
 	}
-	l, r := s.allocate(recordSize(len(key), len(stored), old.expires()), ring.Slot(key), kind, false)
+	l, r := tb.allocate(recordSize(len(key), len(stored), old.expires()), ring.Slot(key), kind, false)
 	r.put(key, stored, kind, old.expireAt(), old.version())
-	s.arena.addToTally(l, r)
-	s.index.writable(n).slots[i] = makeEntry(e.tag(), l, e.expires())
-	s.release(e.location(), old)
+	tb.arena.addToTally(l, r)
+	tb.index.writable(n).slots[i] = makeEntry(e.tag(), l, e.expires())
+	tb.release(e.location(), old)
 }

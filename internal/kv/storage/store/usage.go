@@ -35,9 +35,9 @@ func (s *Store) Usage() Usage {
 		Compactable: s.compact.victim != 0 || s.hasGarbage(),
 		Divisor:     s.wantedDivisor,
 	}
-	if s.tier != nil {
-		if u.Cold = s.ColdBytes(); s.mergeCopy.store != nil {
-			u.Cold += s.mergeCopy.store.ColdBytes()
+	if s.Tiering.tier != nil {
+		if u.Cold = s.Tiering.ColdBytes(); s.mergeCopy.store != nil {
+			u.Cold += s.mergeCopy.store.Tiering.ColdBytes()
 		}
 	}
 	u.Live = max(0, s.MemoryBytes()-u.Garbage)

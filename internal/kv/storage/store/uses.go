@@ -118,7 +118,7 @@ func (x *index) takeMarked(mark use, from, limit int, take func(entry, use) (acc
 }
 
 // TracksUses reports whether any database has an eviction policy, or the store has a volume. The caller must hold the read lock.
-func (s *Store) TracksUses() bool { return s.Evictor != nil || s.tier != nil }
+func (s *Store) TracksUses() bool { return s.Evictor != nil || s.Tiering.tier != nil }
 
 // usesMemory returns the size of the use tables and of the probation queue.
 func (s *Store) usesMemory() (bytes int64) {
@@ -144,12 +144,12 @@ func (s *Store) RecordUse(key []byte, modifies bool) {
 			x.aging.noteUse() // the TTL may change
 		}
 	}
-	if s.tier != nil {
+	if s.Tiering.tier != nil {
 		if mark = recentlyUsed; !modifies {
 			mark |= unreported
 		}
 	}
-	if by == never && mark == 0 || s.Missed() {
+	if by == never && mark == 0 || s.Tiering.Missed() {
 		return
 	}
 	tag := tagOf(wyhash.Sum64(key, s.seed))

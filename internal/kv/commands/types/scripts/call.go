@@ -114,7 +114,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 // tryCall is call during an attempt that may miss; see store.Loads. It stops the script instead of unwinding the interpreter.
 func (x *execution) tryCall(args [][]byte, r *command.Reply) (steps int64) {
 	from, mark, complete := len(r.Buf), r.Mark(), false
-	x.c.Store.Loads().Try(func() { steps, complete = x.call(args, r), true })
+	x.c.Store.Tiering.Loads().Try(func() { steps, complete = x.call(args, r), true })
 	if !complete {
 		earlier := r.Buf[:min(from, len(r.Buf))]
 		r.Rewind(mark)

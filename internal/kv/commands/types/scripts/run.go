@@ -53,7 +53,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	env := lua.Env{
 		Name: p.function, Keys: make([][]byte, len(keys)), Args: rest, Seed: seed(c, args), Steps: maxSteps, Call: x.call, Allowed: x.allows,
 	}
-	if c.Store.Loads() != nil {
+	if c.Store.Tiering.Loads() != nil {
 		env.Call = x.tryCall
 	}
 	env.Bytes, env.Budget = x.limits.memoryBytes(), r
