@@ -132,7 +132,7 @@ var logMutants = []mutant{
 	},
 	{
 		name: "omit deleted keys from a snapshot", breaks: "WATCH detects a deletion across a restart",
-		file: "internal/kv/storage/store/restore.go", in: "func (s *Store) loadTombstones(",
+		file: "internal/kv/storage/store/restore.go", in: "func (in *snapshotReader) loadTombstones(",
 		old: "s.tombstones[i] = version", new: "_ = version",
 		killers: []killer{{storeTests, "TestSetSinceDetectsDeletedKey"}},
 	},

@@ -32,7 +32,7 @@ var mergeMutants = []mutant{
 	{
 		name: "apply a step of a copy twice", breaks: "a repeated request does not change the copy of a child",
 		file: "internal/kv/commands/command/copy_partition.go", in: "func runCopy(",
-		old: "from == c.Store.CopyStatus()", new: "from.Merge == c.Store.CopyStatus().Merge",
+		old: "from == c.Store.Incoming.Status()", new: "from.Merge == c.Store.Incoming.Status().Merge",
 		killers: []killer{{nodeTests, "TestCopyDoesNotContinueFromAReplacedEntry"}},
 	},
 	{

@@ -19,7 +19,7 @@ var splitMutants = []mutant{
 	{
 		name: "replay with the current partitions", breaks: "an entry has the same effect whatever cluster map the node has",
 		file: "internal/kv/commands/command/context.go", in: "func (c *Context) SetStore(",
-		old: "st.OwnsAllSlots()", new: "partitions <= 1",
+		old: "st.Slots.OwnsAll()", new: "partitions <= 1",
 		killers: []killer{{"./internal/kv/replication/state", "TestWritesDoNotDependOnTheClusterMap"}},
 	},
 	{

@@ -332,7 +332,7 @@ func TestCopyDoesNotContinueFromAReplacedEntry(t *testing.T) {
 	require.Equal(t, to, s.copyStep(0, request))
 	require.Equal(t, to, s.copyStep(0, request), "a duplicate has no effect")
 	s.node.replica(0).State().Update(func(st *store.Store) {
-		require.Equal(t, s.node.replica(1).State().Revision()+1, st.ChildCopy().Revision())
+		require.Equal(t, s.node.replica(1).State().Revision()+1, st.Incoming.Copy().Revision())
 	})
 	s.do("SET", key, "kept")
 	s.do("SET", "{"+key+"}later", "v")

@@ -33,7 +33,7 @@ func TestValuesLargerThanALogEntryMoveBetweenPartitions(t *testing.T) {
 func hasStaged(nodes ...*testNode) (some bool) {
 	for _, s := range nodes {
 		for _, r := range s.node.replicas.All() {
-			r.State().View(func(st *store.Store) { some = some || st.HasStaged() })
+			r.State().View(func(st *store.Store) { some = some || st.Staging.InUse() })
 		}
 	}
 	return some

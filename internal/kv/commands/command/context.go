@@ -143,14 +143,14 @@ func (c *Context) CanAccess(key []byte) bool {
 		c.hitLock = true
 		return false
 	}
-	return c.Partitions <= 1 || c.Store.Owns(key)
+	return c.Partitions <= 1 || c.Store.Slots.Owns(key)
 }
 
 // SetStore makes the context run commands on the store of its partition. partitions comes from the node's cluster map, which may be
 // older or newer than the entry that is applied. Only the store's slots therefore decide whether there are other partitions, and
 // nothing that a command writes may depend on their number. The caller must hold the store's lock.
 func (c *Context) SetStore(st *store.Store, partitions uint32) {
-	c.Store, c.Partitions, c.HasAllSlots = st, partitions, st.OwnsAllSlots()
+	c.Store, c.Partitions, c.HasAllSlots = st, partitions, st.Slots.OwnsAll()
 	c.LayoutChange = st.LayoutChange()
 	c.Databases = c.LayoutChange.Or(c.Databases)
 	if !c.HasAllSlots {

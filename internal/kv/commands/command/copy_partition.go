@@ -67,29 +67,29 @@ func runCopy(c *Context, args [][]byte, r *Reply) {
 		return
 	}
 	// The child's own log may have late steps of an earlier merge.
-	if step := CopyStep(args[1]); step != CopyQuery && from == c.Store.CopyStatus() && !c.Store.IsChildCopy() {
+	if step := CopyStep(args[1]); step != CopyQuery && from == c.Store.Incoming.Status() && !c.Store.IsChildCopy() {
 		err := applyCopyStep(c, step, args[4:])
 		if err == nil {
-			err = c.Store.SetCopyStatus(to)
+			err = c.Store.Incoming.SetStatus(to)
 		}
 		if err != nil {
-			c.Store.DiscardCopy()
+			c.Store.Incoming.Discard()
 			r.Error("ERR cannot copy the partition: " + err.Error())
 			return
 		}
 		c.CopyFrozen = to.Frozen
 	}
-	r.Bulk(c.Store.CopyStatus().Encode())
+	r.Bulk(c.Store.Incoming.Status().Encode())
 }
 
 func applyCopyStep(c *Context, step CopyStep, data [][]byte) error {
-	status := c.Store.CopyStatus()
+	status := c.Store.Incoming.Status()
 	switch {
 	case step == CopyReset:
-		c.Store.DiscardCopy()
+		c.Store.Incoming.Discard()
 		return nil
 	case (step == CopyFragment || step == CopyPiece) && len(data) == 1 && status.Merge != 0 && status.Index == 0:
-		return c.Store.AddFragment(data[0], step == CopyPiece)
+		return c.Store.Incoming.AddFragment(data[0], step == CopyPiece)
 	case step == CopyEntries && status.Index != 0 && c.ReplayChild != nil:
 		return c.ReplayChild(data)
 	}

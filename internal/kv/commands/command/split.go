@@ -76,7 +76,7 @@ func (s *Spec) IsForCommitRecords() bool { return s.Flags&Priority != 0 && s.Sco
 // IsWrongPartition reports whether a split or merge may have changed which of the call's keys are in this partition.
 // The caller must hold the store's read lock.
 func (c *Call) IsWrongPartition(st *store.Store) bool {
-	splits := st.Splits()
+	splits := st.Slots.Splits()
 	if c.ChecksSplits() {
 		return c.Splits != splits
 	}
@@ -88,7 +88,7 @@ func (c *Call) IsWrongPartition(st *store.Store) bool {
 		if ring.IsWholePartitionKey(key) {
 			return ring.SplitsOf(key) != splits
 		}
-		return splits > 0 && !st.Owns(key)
+		return splits > 0 && !st.Slots.Owns(key)
 	})
 }
 

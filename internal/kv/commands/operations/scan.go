@@ -63,7 +63,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ErrSyntax)
 		return
 	}
-	if c.Partitions > 1 && ring.IsSinglePartition(prefix) && !c.Store.Owns(prefix) {
+	if c.Partitions > 1 && ring.IsSinglePartition(prefix) && !c.Store.Slots.Owns(prefix) {
 		pos = store.CursorEnd // all keys are in another partition
 	}
 	found, database := 0, ring.Database(prefix)

@@ -141,7 +141,7 @@ func run(c *command.Context, args [][]byte, r *command.Reply) {
 	p.state.Version = s.Version
 	p.state.save(c.Store)
 	c.TxnProgressed = true // waiting calls try again
-	p.progress.Revision, p.progress.Frozen = c.Store.Revision(), c.Store.Splits() == store.Frozen
+	p.progress.Revision, p.progress.Frozen = c.Store.Revision(), c.Store.Slots.Splits() == store.Frozen
 	r.Bulk(encode(p.progress))
 }
 
@@ -193,7 +193,7 @@ func (p *partition) enter(timeline uint64) bool {
 		return false
 	}
 	p.state.Timeline = timeline
-	p.Store.DiscardCopy() // it refers to positions in the log of the former primary
+	p.Store.Incoming.Discard() // it refers to positions in the log of the former primary
 	return true
 }
 

@@ -33,7 +33,7 @@ func runKeySet(c *command.Context, args [][]byte, r *command.Reply) {
 		}
 	}
 	staging := uint64(0)
-	if c.Store.HasStaged() {
+	if c.Store.Staging.InUse() {
 		staging = 1
 	}
 	r.Bulk(appendNumbers(nil, c.Store.Revision(), uint64(c.Store.Database(0).Keys), staging))

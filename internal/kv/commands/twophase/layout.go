@@ -118,7 +118,7 @@ func runLayout(c *command.Context, args [][]byte, r *command.Reply) {
 	complete, staged := true, []byte(command.LockName(args[1]))
 	c.Store.ChangeLayout(change, sourceTime, func() {
 		for n := uint32(0); n < steps && complete; n++ {
-			complete = runLayoutStep(c.Store, staged, command.DecodeCommands(c.Store.TakeStaged(staged, n)))
+			complete = runLayoutStep(c.Store, staged, command.DecodeCommands(c.Store.Staging.TakeText(staged, n)))
 		}
 	})
 	c.Databases, c.LayoutChange = change.Layout, change

@@ -58,7 +58,7 @@ func runReplay(c *command.Context, args [][]byte, r *command.Reply) {
 	d, staged := decoder{rest: args[2]}, []byte(command.LockName(args[1]))
 	count, discarded := uint32(d.number()), command.Reply{Proto: 2}
 	for n := uint32(0); n < count && !d.failed; n++ {
-		commands := command.DecodeCommands(c.Store.Staged(staged, FirstReplayed+n))
+		commands := command.DecodeCommands(c.Store.Staging.Text(staged, FirstReplayed+n))
 		for _, each := range commands {
 			var spec *command.Spec
 			if len(each) > 1 {

@@ -12,7 +12,7 @@ import (
 // A large value travels to its partition in blocks, between the locks and the commit:
 //
 //	RINGKV.RANGE key version range     reads a block of elements or bytes, or the size of the value; a null array if the key has changed
-//	RINGKV.STAGE part key block        in the program of a LOCK of the key: adds the block to a staged value; see store.Store.Stage
+//	RINGKV.STAGE part key block        in the program of a LOCK of the key: adds the block to a staged value; see store.Staging
 //	RINGKV.UNSTAGE header key events   like RINGKV.STORE: assigns the staged value to the key
 //
 // Unlocking a key discards what is still staged for it. Because each block is a LOCK, it is refused while a backup or a split waits,
@@ -105,7 +105,7 @@ func (s *LockSet) relock(partition uint32, commands []byte, keys ...[]byte) Requ
 func runStage(c *command.Context, args [][]byte, r *command.Reply) {
 	d := decoder{rest: args[1]}
 	part := store.StagedPart{Value: uint32(d.number()), Kind: store.Kind(d.number()), Tree: uint8(d.number())}
-	if d.failed || c.Store.Stage([]byte(command.LockName(args[2])), part, args[3]) != nil {
+	if d.failed || c.Store.Staging.Stage([]byte(command.LockName(args[2])), part, args[3]) != nil {
 		r.Error(command.ErrMalformedTxn)
 		return
 	}
@@ -130,5 +130,5 @@ func runUnstage(c *command.Context, args [][]byte, r *command.Reply) {
 func unstage(st *store.Store, staged []byte, args [][]byte) bool {
 	d := decoder{rest: args[1]}
 	number, kind, expireAt := uint32(d.number()), store.Kind(d.number()), int64(d.number())
-	return !d.failed && st.Unstage(staged, args[2], number, kind, d.rest, expireAt) == nil
+	return !d.failed && st.Staging.Unstage(staged, args[2], number, kind, d.rest, expireAt) == nil
 }

@@ -138,7 +138,7 @@ func unlock(c *command.Context, id []byte, keys [][]byte) {
 	for _, key := range keys {
 		if command.HoldsLock(c.Store, id, key) {
 			c.Store.PutMetadata(store.Transactions, command.LockName(key), nil)
-			c.Store.DropStaged([]byte(command.LockName(key)))
+			c.Store.Staging.Drop([]byte(command.LockName(key)))
 			c.Unlocked = append(c.Unlocked, key)
 		}
 	}

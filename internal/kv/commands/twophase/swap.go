@@ -114,7 +114,7 @@ func runSwapUnstage(c *command.Context, args [][]byte, r *command.Reply) {
 	c.Store.ClearDatabase(second)
 	before, staged := c.Store.Revision(), []byte(command.LockName(args[1]))
 	for n := range steps {
-		if !runSwapStep(c.Store, staged, command.DecodeCommands(c.Store.TakeStaged(staged, n))) {
+		if !runSwapStep(c.Store, staged, command.DecodeCommands(c.Store.Staging.TakeText(staged, n))) {
 			r.Error(command.ErrMalformedTxn)
 			return
 		}

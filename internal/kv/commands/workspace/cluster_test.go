@@ -148,7 +148,7 @@ func (c *cluster) commit(calls ...*command.Call) (replies []string) {
 		require.True(c.t, twophase.IsExecuted(c.step(step)))
 	}
 	for _, p := range c.partitions {
-		require.False(c.t, p.Store.HasStaged())
+		require.False(c.t, p.Store.Staging.InUse())
 	}
 	spec, args := twophase.DeleteRecords(twophase.DropRecord, [][]byte{locks.ID()})
 	c.apply(twophase.Request{Partition: locks.Primary(), Spec: spec, Args: args})

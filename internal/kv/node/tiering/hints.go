@@ -10,7 +10,7 @@ import (
 )
 
 // A hint tells a follower which keys are being read on its leader, so that it has their values in memory if it becomes the leader. It
-// is a partition number followed by tags (see store.Store.TakeHot), each in 4 bytes, little endian. Hints may be lost.
+// is a partition number followed by tags (see store.Tiering.TakeHot), each in 4 bytes, little endian. Hints may be lost.
 const (
 	hintInterval = int64(time.Second)
 	// maxHintTags is about the most tags that a node sends in an interval, and maxQueuedTags the most that it keeps for later.

@@ -1,6 +1,6 @@
 // Package usehints tells followers which keys are being read on their leader, so that a new leader does not evict those first.
 //
-// A notice is a partition number in 4 bytes, little endian, followed by the result of store.Store.TakeRaisedUses. Notices are not in the
+// A notice is a partition number in 4 bytes, little endian, followed by the result of store.Evictor.TakeRaisedUses. Notices are not in the
 // log and may be lost. That only affects the choice of victims, and each eviction repeats the counts of the keys that it spares.
 package usehints
 

@@ -120,7 +120,7 @@ func (b *historicalBackend) run(c *command.Call) {
 		}
 		if prefix := scanPrefix(c); ring.IsSinglePartition(prefix) && router.Partition(ring.Slot(prefix)) != part.Partition {
 			empty := store.New(0) // the database is in another partition, so this one need not be downloaded
-			empty.SetSlots(slotMap.Ranges[part.Partition], 0)
+			empty.Slots.Set(slotMap.Ranges[part.Partition], 0)
 			run(empty)
 		} else if err := past.WithStore(b.ctx, part.Partition, run); err != nil {
 			part.Call.Fail("ERR " + err.Error())

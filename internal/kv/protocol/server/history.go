@@ -188,7 +188,7 @@ func (n *historyNode) load(ctx context.Context, p *historicalState, partition ui
 		release()
 		return backup.ProblemOf(err)
 	}
-	s.SetSlots(p.Manifest.SlotMap().Ranges[partition], 0)
+	s.Slots.Set(p.Manifest.SlotMap().Ranges[partition], 0)
 	p.store, p.partition, p.release, p.usedAt = s, partition, release, time.Now() // loading can take longer than the TTL
 	return nil
 }

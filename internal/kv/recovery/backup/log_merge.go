@@ -65,13 +65,13 @@ func (p *PointInTime) followMerges(ctx context.Context, partition int) (s *store
 
 // restrict removes the keys outside slots from s.
 func restrict(s *store.Store, slots ring.Range, splits int) {
-	for s.Prune(math.MaxInt) {
+	for s.Slots.Prune(math.MaxInt) {
 	}
-	s.SetSlots(ring.AllSlots, 0)
+	s.Slots.Set(ring.AllSlots, 0)
 	s.Split(slots, ring.Range{}, 0)
-	for s.Prune(math.MaxInt) {
+	for s.Slots.Prune(math.MaxInt) {
 	}
-	s.SetSlots(slots, splits)
+	s.Slots.Set(slots, splits)
 }
 
 // cutMerges ends a parent's log before it absorbs a child whose log ends early. The absorbed state would contain the

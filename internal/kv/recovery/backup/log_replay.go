@@ -34,7 +34,7 @@ func (l *recoveryLog) replay(partition int, s *store.Store, plan *replayPlan) (*
 func (l *recoveryLog) replayFrom(
 	s *store.Store, plan *replayPlan, partition uint32, index uint64, slots ring.Range, splits int,
 ) (*lineage, error) {
-	s.SetSlots(slots, splits)
+	s.Slots.Set(slots, splits)
 	r := newReplay(s, partition, max(uint32(len(l.manifest.Partitions)), partition+1), l.manifest.Databases, int64(l.until))
 	r.slots, r.applied, r.end, r.outcomes = slots, index, plan.ends[partition], plan.outcomes
 	if err := l.replayParts(r); err != nil {
@@ -61,7 +61,7 @@ func (l *recoveryLog) replayFrom(
 			return nil, err
 		}
 	}
-	s.SetSlots(slots, splits)
+	s.Slots.Set(slots, splits)
 	return &lineage{store: s, frozen: r.frozen, absorbed: r.absorbed}, nil
 }
 
@@ -69,9 +69,9 @@ func (l *recoveryLog) replayFrom(
 func mergeChild(s, child *store.Store) error {
 	snapshot := snapshotReader(child)
 	defer snapshot.Close()
-	for s.Prune(math.MaxInt) {
+	for s.Slots.Prune(math.MaxInt) {
 	}
-	s.SetSlots(ring.AllSlots, 0)
+	s.Slots.Set(ring.AllSlots, 0)
 	if _, err := store.Distribute(snapshot, func([]byte) *store.Store { return s }, 0); err != nil {
 		return err
 	}

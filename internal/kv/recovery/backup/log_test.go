@@ -101,7 +101,7 @@ func (c *testCluster) backUp(name string) *Manifest {
 		})
 		require.NoError(c.t, err)
 		m.Partitions[i] = Partition{
-			Index: uint64(len(c.batches[i])), Revision: snapshot.Revision(), Keys: uint64(snapshot.Len()), Size: size, CRC: crc,
+			Index: uint64(len(c.batches[i])), Revision: r.store.Revision(), Keys: uint64(r.store.Len()), Size: size, CRC: crc,
 		}
 		snapshot.Release()
 	}

@@ -56,7 +56,7 @@ func loadReplay(
 		if err != nil {
 			return nil, err
 		}
-		s.SetSlots(slotMap.Ranges[number], m.Partitions[number].Splits)
+		s.Slots.Set(slotMap.Ranges[number], m.Partitions[number].Splits)
 		r.add(number, slotMap.Ranges[number], s)
 		done += m.Partitions[number].Bytes
 	}
@@ -135,7 +135,7 @@ func (r *replay) continueWith(log *backup.LogReader) {
 	r.log = log
 	r.forgetPeeked()
 	for _, p := range r.partitions {
-		p.store.DiscardCopy() // it refers to positions in the other log
+		p.store.Incoming.Discard() // it refers to positions in the other log
 	}
 }
 

@@ -199,7 +199,7 @@ func TestWritesDoNotDependOnTheClusterMap(t *testing.T) {
 		hashes := map[uint64]bool{}
 		for _, partitions := range []uint32{1, 2, 16} {
 			p := newPartition()
-			p.data.SetSlots(slots, 0)
+			p.data.Slots.Set(slots, 0)
 			p.machine.SetPartitions(partitions)
 			p.apply(t, entry(t, 1, commands...))
 			require.Equal(t, keys, p.data.Len(), "slots %v, %d partitions: %q", slots, partitions, p.replies)

@@ -10,19 +10,19 @@ import (
 
 // Freeze makes the store of a child partition reject all calls for its keys.
 func (s *Store) Freeze(slots ring.Range) {
-	s.Update(func(st *store.Store) { st.SetSlots(slots, store.Frozen) })
+	s.Update(func(st *store.Store) { st.Slots.Set(slots, store.Frozen) })
 }
 
 // CopyStatus returns the progress of the copy of a child partition.
 func (s *Store) CopyStatus() (status store.CopyStatus) {
-	s.View(func(st *store.Store) { status = st.CopyStatus() })
+	s.View(func(st *store.Store) { status = st.Incoming.Status() })
 	return status
 }
 
 // Absorb adds the content and the slots of a child partition, and returns the status of its copy; see store.Store.Absorb.
 func (s *Store) Absorb() (child store.CopyStatus, err error) {
 	s.Update(func(st *store.Store) {
-		child = st.CopyStatus()
+		child = st.Incoming.Status()
 		err = st.Absorb()
 	})
 	return child, err
@@ -32,8 +32,8 @@ func (s *Store) Absorb() (child store.CopyStatus, err error) {
 // entries do not matter.
 func (m *Machine) replayChild(entries [][]byte) error {
 	ctx := &m.context
-	child := NewStore(ctx.Store.ChildCopy())
-	machine := New(Config{Commands: m.commands, Partition: ctx.Store.CopyStatus().Child, Partitions: ctx.Partitions, Databases: ctx.Databases})
+	child, number := NewStore(ctx.Store.Incoming.Copy()), ctx.Store.Incoming.Status().Child
+	machine := New(Config{Commands: m.commands, Partition: number, Partitions: ctx.Partitions, Databases: ctx.Databases})
 	for _, entry := range entries {
 		var effects Effects
 		batch, err := command.DecodeBatch(entry)

@@ -18,8 +18,8 @@ func (s *Store) Reclaim() (more bool) {
 	}
 	s.Update(func(st *store.Store) {
 		st.Reclaim(reclaimBatch)
-		st.Prune(reclaimBatch)
-		st.PackNodes()
+		st.Slots.Prune(reclaimBatch)
+		st.Tiering.PackNodes()
 		more = isReclaimable(st)
 	})
 	return more
@@ -41,11 +41,11 @@ func (s *Store) FreeDeleted() (freed bool) {
 }
 
 func isReclaimable(st *store.Store) bool {
-	return st.HasGarbageTrees() || !st.IsPruned() || st.ShouldPackNodes()
+	return st.HasGarbageTrees() || !st.Slots.IsPruned() || st.Tiering.ShouldPackNodes()
 }
 
 // IsPruned reports whether the keys that moved in the last split have been removed. Until then, full scans are slower.
 func (s *Store) IsPruned() (pruned bool) {
-	s.View(func(st *store.Store) { pruned = st.IsPruned() })
+	s.View(func(st *store.Store) { pruned = st.Slots.IsPruned() })
 	return pruned
 }

@@ -38,11 +38,11 @@ func (s *Store) BeginAttempt(l *Loads, args int) {
 func (s *Store) beginAttempt(l *Loads) {
 	s.Begin()
 	s.attempt = &attempt{
-		undo: s.undo, history: s.history, users: s.users, staged: s.staged.freeze(), incoming: s.mergeCopy,
+		undo: s.undo, history: s.history, users: s.users, staged: s.Staging.values.freeze(), incoming: s.Incoming.mergeCopy,
 		evictedKeys: s.evictedKeys, commands: s.commands, start: s.startRevision,
 	}
 	s.Tiering.loads, s.Tiering.edited = l, &s.attempt.edited
-	if c := s.mergeCopy.store; c != nil {
+	if c := s.Incoming.store; c != nil {
 		c.beginAttempt(l)
 	}
 }
@@ -65,7 +65,7 @@ func (s *Store) EndAttempt() (kept bool) {
 		s.Rollback()
 	}
 	s.Rollback()
-	s.users, s.staged, s.mergeCopy, s.evictedKeys, s.commands = a.users, a.staged, a.incoming, a.evictedKeys, a.commands
+	s.users, s.Staging.values, s.Incoming.mergeCopy, s.evictedKeys, s.commands = a.users, a.staged, a.incoming, a.evictedKeys, a.commands
 	for _, m := range slices.Backward(a.metadata) {
 		s.metadata.putCopy(m.ns, m.name, m.value)
 	}

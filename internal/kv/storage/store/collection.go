@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/storage/tree"
-	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
 // Collection is the value of a key of any type but string. A small collection is packed into the key's record, and a
@@ -92,18 +91,18 @@ func (c *Collection) decode(b []byte) {
 	c.Packed = b
 }
 
-// discardTrees queues the trees of a record for Reclaim.
+// discardTrees queues the trees of a record for Reclaim. A partial store is short-lived, and finding the nodes would load them.
 func (tb *table) discardTrees(r record) {
-	if tb.partial != nil {
-		return // it is short-lived, and finding the nodes would load them
+	if tb.partial == nil && !r.isCold() {
+		c := r.item().Collection()
+		for _, root := range c.roots() {
+			tb.discardTree(root)
+		}
 	}
-	if r.isCold() {
-		return
-	}
-	c := r.item().Collection()
-	for _, root := range c.roots() {
-		tb.garbageTrees = append(tb.garbageTrees, garbageTree{root.Node, root.Height})
-	}
+}
+
+func (tb *table) discardTree(root tree.Root) {
+	tb.garbageTrees = append(tb.garbageTrees, garbageTree{root.Node, root.Height})
 }
 
 func (c *Collection) append(dst []byte) []byte {
@@ -201,7 +200,7 @@ const maxScratchBytes = 64 << 10
 // SetExpiry changes the expiry time of an existing key and gives the key a new version. The caller must hold the write
 // lock.
 func (s *Store) SetExpiry(key []byte, expireAt int64) {
-	_, _, r := s.find(key, wyhash.Sum64(key, s.seed))
+	_, _, r := s.lookup(key)
 	it := r.item()
 	s.revision++
 	if !it.IsCold() {

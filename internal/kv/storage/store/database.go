@@ -70,7 +70,7 @@ func (s *Store) ClearDatabase(number int) {
 	switch {
 	case keys == 0:
 		return
-	case s.HasStaged(): // Clear would discard their tree nodes
+	case s.Staging.InUse(): // Clear would discard their tree nodes
 	case keys == s.Len():
 		s.Clear()
 		return
@@ -118,7 +118,7 @@ func (s *Store) clearAndRestoreOthers(number int) bool {
 				return false
 			}
 			if it.IsCold() {
-				_, _, r := s.find(key, wyhash.Sum64(key, s.seed))
+				_, _, r := s.lookup(key)
 				it.Kind, it.Value = r.storedKind(), r.storedValue()
 			}
 			it.Value = bytes.Clone(it.Value)

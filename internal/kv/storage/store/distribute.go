@@ -64,29 +64,18 @@ func (in *snapshotReader) distribute(to func(key []byte) (*Store, []byte), shift
 	}
 	return in.eachItem(func(it *storedItem) error {
 		s, name := to(it.key)
-		if s == nil {
-			return in.skipTrees(it)
+		switch {
+		case s == nil && it.HasTrees():
+			return in.skipBlocks(int(it.Value[0] & treesMask))
+		case s == nil:
+			return nil
 		}
 		it.key = name
 		if s.index.count == 0 {
 			s.seed = in.seed
 		}
-		return s.add(in, it, shift)
+		return in.add(s, it, shift)
 	})
-}
-
-// skipTrees skips the tree elements that follow an item.
-func (in *snapshotReader) skipTrees(it *storedItem) error {
-	if !it.HasTrees() {
-		return nil
-	}
-	c := it.Collection()
-	for range c.roots() {
-		if err := in.eachBlock(func(tree.Elements) error { return nil }); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // StartAtRevision sets the revision of a store filled by Distribute. The revision must be above all versions in the

@@ -135,7 +135,7 @@ func TestUsesFollowKeysThroughIndexChanges(t *testing.T) {
 	lower, upper := ring.AllSlots.Halves()
 	child := s.Split(lower, upper, 1)
 	for _, half := range []*Store{s, child} {
-		for half.Prune(1000) {
+		for half.Slots.Prune(1000) {
 		}
 		for i := range 2700 {
 			half.Delete(numberedKey(i))

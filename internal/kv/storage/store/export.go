@@ -5,8 +5,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-
-	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
 // Export encodes the values of the given keys as a small snapshot, for Distribute or Import. Absent keys are skipped,
@@ -14,7 +12,7 @@ import (
 func (s *Store) Export(keys [][]byte) []byte {
 	var records []record
 	for _, key := range keys {
-		if _, _, r := s.find(key, wyhash.Sum64(key, s.seed)); r != nil {
+		if _, _, r := s.lookup(key); r != nil {
 			if s.partial != nil && r.hasTrees() {
 				s.ExactSizeOf(r.key(), r.item()) // loads all nodes
 			}
@@ -51,6 +49,6 @@ func (s *Store) Import(exported []byte) error {
 		s.revision++
 		it.Version = s.revision
 		s.recordItemChange(it.key, it.Item, it.ExpireAt)
-		return s.putItem(in, it, 0)
+		return in.putItem(s, it, 0)
 	})
 }

@@ -10,7 +10,7 @@ import (
 )
 
 // Exporter serializes a point-in-time view of a child partition in pieces, from which its parent builds a copy; see
-// Store.AddFragment. A piece is an unsigned varint, that many bytes of state that is not replicated, and a snapshot:
+// Incoming.AddFragment. A piece is an unsigned varint, that many bytes of state that is not replicated, and a snapshot:
 //
 //   - The first piece has the end of the change history, and a snapshot of everything but the keys.
 //   - The others have a level of use for each of their keys, and a snapshot that ends after those keys. A large collection

@@ -23,12 +23,12 @@ func listChanges(each func(uint64, func(Change) bool) bool, after uint64) (all [
 func mergedWithHistory(t *testing.T) *Store {
 	parent := New(1)
 	parent.KeepHistory(1 << 20)
-	parent.SetSlots(ring.AllSlots, 0)
+	parent.Slots.Set(ring.AllSlots, 0)
 	lower, upper := ring.AllSlots.Halves()
 	child := parent.Split(lower, upper, 1)
 	for i := range 20 {
 		key, owner := fmt.Append(nil, "key", i), parent
-		if child.Owns(key) {
+		if child.Slots.Owns(key) {
 			owner = child
 		}
 		owner.Set(key, key, 0)

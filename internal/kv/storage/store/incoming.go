@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"io"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
-	"github.com/ringkv/ringkv/internal/kv/storage/tree"
 	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
@@ -54,26 +54,34 @@ type mergeCopy struct {
 	store   *Store // nil until the first piece is complete
 }
 
-// CopyStatus returns the progress of the copy of a child. The caller must hold the read lock.
-func (s *Store) CopyStatus() CopyStatus { return s.mergeCopy.status }
-
-// ChildCopy returns the copy of a child, or nil. It has no lock of its own. The caller must hold the write lock.
-func (s *Store) ChildCopy() *Store { return s.mergeCopy.store }
-
-// IsChildCopy reports whether the store was returned by ChildCopy.
+// IsChildCopy reports whether the store was returned by Incoming.Copy.
 func (s *Store) IsChildCopy() bool { return s.isChildCopy }
 
-// DiscardCopy deletes the copy of a child. The caller must hold the write lock.
-func (s *Store) DiscardCopy() {
-	if c := s.mergeCopy.store; c != nil && c.index.snapshots > 0 {
-		s.pinned += c.MemoryBytes()
-	}
-	s.mergeCopy = mergeCopy{}
+// Incoming builds the copy of a child partition from the pieces of an Exporter, until Store.Absorb takes it over.
+type Incoming struct {
+	mergeCopy
+	// The copy has the seed, the value files and the eviction policies of its parent.
+	keys     *table
+	tiering  *Tiering
+	policies func() eviction.Policies
 }
 
-// SetCopyStatus records progress. After an error, the caller must discard the copy. The caller must hold the write lock.
-func (s *Store) SetCopyStatus(status CopyStatus) error {
-	in := &s.mergeCopy
+// Status returns the progress of the copy of a child. The caller must hold the read lock.
+func (in *Incoming) Status() CopyStatus { return in.status }
+
+// Copy returns the copy of a child, or nil. It has no lock of its own. The caller must hold the write lock.
+func (in *Incoming) Copy() *Store { return in.store }
+
+// Discard deletes the copy of a child. The caller must hold the write lock.
+func (in *Incoming) Discard() {
+	if c := in.store; c != nil && c.index.snapshots > 0 {
+		in.keys.pinned += c.MemoryBytes()
+	}
+	in.mergeCopy = mergeCopy{}
+}
+
+// SetStatus records progress. After an error, the caller must discard the copy. The caller must hold the write lock.
+func (in *Incoming) SetStatus(status CopyStatus) error {
 	switch {
 	case (status.Index != 0 || status.Frozen) && (in.store == nil || len(in.pending) > 0):
 		return errors.New("the snapshot is incomplete")
@@ -86,8 +94,7 @@ func (s *Store) SetCopyStatus(status CopyStatus) error {
 
 // AddFragment adds the next fragment of an Exporter's pieces to the copy. After an error, the caller must discard the copy. The
 // caller must hold the write lock.
-func (s *Store) AddFragment(fragment []byte, endsPiece bool) error {
-	in := &s.mergeCopy
+func (in *Incoming) AddFragment(fragment []byte, endsPiece bool) error {
 	if len(in.pending) > 0 || !endsPiece {
 		in.pending = append(in.pending, fragment...)
 		fragment = in.pending
@@ -102,23 +109,23 @@ func (s *Store) AddFragment(fragment []byte, endsPiece bool) error {
 	}
 	local, snapshot := fragment[n:][:length], bytes.NewReader(fragment[n:][length:])
 	if in.store == nil {
-		return s.startCopy(snapshot, local)
+		return in.startCopy(snapshot, local)
 	}
-	return in.store.addKeys(snapshot, local)
+	return addKeys(in.store, snapshot, local)
 }
 
 // startCopy reads the first piece.
-func (s *Store) startCopy(snapshot io.Reader, changes []byte) error {
-	c, err := loadChildCopy(snapshot, s.mergeCopy.status, s.Tiering.tier, false)
+func (in *Incoming) startCopy(snapshot io.Reader, changes []byte) error {
+	c, err := loadChildCopy(snapshot, in.status, in.tiering.tier, false)
 	if err != nil {
 		return err
 	}
 	h, ok := decodeHistory(changes)
-	if !ok || c.seed != s.seed {
+	if !ok || c.seed != in.keys.seed {
 		return fmt.Errorf("malformed changes, or a partition that was not split from this one: %w", ErrCorrupt)
 	}
-	c.history, s.mergeCopy.store = h, c
-	c.SetEvictionPolicies(s.Evictor.Policies())
+	c.history, in.store = h, c
+	c.SetEvictionPolicies(in.policies())
 	return nil
 }
 
@@ -136,12 +143,12 @@ func loadChildCopy(snapshot io.Reader, status CopyStatus, t *tier, allowsStubs b
 		return nil, err
 	}
 	c.isChildCopy = true
-	c.SetSlots(status.Slots(), 0)
+	c.Slots.Set(status.Slots(), 0)
 	return c, nil
 }
 
 // addKeys reads a piece with keys. uses has a level for each.
-func (s *Store) addKeys(snapshot io.Reader, uses []byte) error {
+func addKeys(s *Store, snapshot io.Reader, uses []byte) error {
 	in, err := openSnapshot(snapshot)
 	if err != nil {
 		return err
@@ -156,12 +163,12 @@ func (s *Store) addKeys(snapshot io.Reader, uses []byte) error {
 		}
 		hash := wyhash.Sum64(key, s.seed)
 		switch _, _, r := s.find(key, hash); {
-		case !s.Owns(key):
+		case !s.Slots.Owns(key):
 			err = fmt.Errorf("key of another partition: %w", ErrCorrupt)
 		case r == nil:
-			err = s.putItem(in, it, 0)
+			err = in.putItem(s, it, 0)
 		default:
-			err = s.extendTrees(in, key, r.item(), it.Item)
+			err = in.extendTrees(s, key, r.item(), it.Item)
 		}
 		if err != nil {
 			return err
@@ -176,7 +183,7 @@ func (s *Store) addKeys(snapshot io.Reader, uses []byte) error {
 }
 
 // extendTrees appends the elements that follow more in a snapshot to an existing collection.
-func (s *Store) extendTrees(in *snapshotReader, key []byte, have, more Item) error {
+func (in *snapshotReader) extendTrees(s *Store, key []byte, have, more Item) error {
 	if !have.HasTrees() || have.Kind != more.Kind || have.Value[0] != more.Value[0] {
 		return fmt.Errorf("duplicate key: %w", ErrCorrupt)
 	}
@@ -184,7 +191,7 @@ func (s *Store) extendTrees(in *snapshotReader, key []byte, have, more Item) err
 	c.Packed = bytes.Clone(c.Packed)
 	for i, root := range c.roots() {
 		t := s.Tree(key, have.Kind, i, root)
-		if err := s.fillTree(in, &t, have.Kind, i, 0); err != nil {
+		if err := in.fillTree(s, &t, have.Kind, i, 0); err != nil {
 			return err
 		}
 		c.Trees[i] = t.Root
@@ -281,13 +288,12 @@ func (in *mergeCopy) load(from *snapshotReader) error {
 	return nil
 }
 
-// skipIncoming is like incoming.load, but keeps nothing.
+// skipIncoming is like mergeCopy.load, but keeps nothing.
 func (in *snapshotReader) skipIncoming() error {
-	_, err := in.next(binary.Size(CopyStatus{}))
-	for i := 0; i < 2 && err == nil; i++ {
-		err = in.eachBlock(func(tree.Elements) error { return nil })
+	if _, err := in.next(binary.Size(CopyStatus{})); err != nil {
+		return err
 	}
-	return err
+	return in.skipBlocks(2)
 }
 
 // blockWriter writes bytes as blocks, like the blocks of a tree's elements.

@@ -110,7 +110,7 @@ func (s *Store) ImportMoved(exported []byte) error {
 	if err != nil {
 		return fmt.Errorf("read exported values: %w", err)
 	}
-	return in.eachItem(func(it *storedItem) error { return s.putItem(in, it, 0) })
+	return in.eachItem(func(it *storedItem) error { return in.putItem(s, it, 0) })
 }
 
 // SetMoved calls set, which must set one key, and gives that key a version. It is for the fill function of ChangeLayout.

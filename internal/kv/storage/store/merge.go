@@ -22,15 +22,15 @@ const Frozen = -1
 // extends the store's slots by the child's. The revision jumps past the child's, so that the versions of every key keep increasing.
 // The caller must hold the write lock.
 func (s *Store) Absorb() error {
-	status, child := s.mergeCopy.status, s.mergeCopy.store
+	status, child := s.Incoming.status, s.Incoming.store
 	if !status.Frozen || status.Slots().First != s.splitLeftovers.own.End {
 		return errors.New("there is no complete copy of the adjacent partition")
 	}
-	s.mergeCopy = mergeCopy{}
-	for s.Prune(math.MaxInt) { // the stale copies of the child's keys would become visible again
+	s.Incoming.mergeCopy = mergeCopy{}
+	for s.Slots.Prune(math.MaxInt) { // the stale copies of the child's keys would become visible again
 	}
-	s.SetSlots(ring.Range{First: s.splitLeftovers.own.First, End: status.Slots().End}, s.splits-1)
-	s.adoptCounts(child)
+	s.Slots.Set(ring.Range{First: s.splitLeftovers.own.First, End: status.Slots().End}, s.Slots.splits-1)
+	s.adoptCounts(&child.table)
 	s.adoptKeys(child)
 	for i, version := range child.tombstones {
 		s.tombstones[i] = max(s.tombstones[i], version)
@@ -47,19 +47,19 @@ func (s *Store) Absorb() error {
 	return nil
 }
 
-func (s *Store) adoptCounts(child *Store) {
-	s.expiry.addAll(&child.expiry.expirySum)
+func (tb *table) adoptCounts(child *table) {
+	tb.expiry.addAll(&child.expiry.expirySum)
 	for kind, count := range child.collections {
-		s.collections[kind] += count
+		tb.collections[kind] += count
 	}
 	for number := range child.databases {
 		d := &child.databases[number]
-		s.databases[number].Keys += d.Keys
-		s.databases[number].addAll(&d.expirySum)
+		tb.databases[number].Keys += d.Keys
+		tb.databases[number].addAll(&d.expirySum)
 	}
 	for n, page := range child.slots {
 		for i := 0; page != nil && i < slotsInPage; i++ {
-			s.slots.add(uint16(n*slotsInPage+i), int(page[i]))
+			tb.slots.add(uint16(n*slotsInPage+i), int(page[i]))
 		}
 	}
 }
@@ -102,7 +102,7 @@ func (s *Store) adoptKeys(child *Store) {
 		it, _ := s.Head(key)
 		c := it.Collection()
 		for i, root := range c.roots() {
-			c.Trees[i].Node = s.adoptNode(child, root.Node, root.Height, isShared)
+			c.Trees[i].Node = s.adoptNode(&child.table, root.Node, root.Height, isShared)
 		}
 		s.set(key, c.append(nil), it.Kind, it.ExpireAt, it.Version, true)
 	}
@@ -125,17 +125,17 @@ func (a *arena) adopt(other *arena, epoch uint32) (numbers []uint32) {
 }
 
 // adoptNode takes over a subtree of child, and returns its new ID.
-func (s *Store) adoptNode(child *Store, id uint32, height uint8, isShared bool) uint32 {
-	body := (*treeNodes)(&child.table).Node(id)
+func (tb *table) adoptNode(child *table, id uint32, height uint8, isShared bool) uint32 {
+	body := (*treeNodes)(child).Node(id)
 	if isShared && !isLeafStub(body) {
-		s.pinned += int64(cap(body))
+		tb.pinned += int64(cap(body))
 		body = append(make([]byte, 0, cap(body)), body...)
 	}
 	if height > 0 {
 		children := tree.Children(body)
-		tree.ReplaceChildren(body, func(i int, _ uint32) uint32 { return s.adoptNode(child, children[i], height-1, isShared) })
+		tree.ReplaceChildren(body, func(i int, _ uint32) uint32 { return tb.adoptNode(child, children[i], height-1, isShared) })
 	}
-	return (*treeNodes)(&s.table).New(body, height > 0)
+	return (*treeNodes)(tb).New(body, height > 0)
 }
 
 // mergeIdempotency returns the records of two logs that expire last, in order of expiry. Records from before the split

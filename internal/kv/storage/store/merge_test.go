@@ -18,7 +18,7 @@ import (
 func copyChild(t require.TestingT, parent, child *Store, limit int, between func()) {
 	slots := child.splitLeftovers.own
 	status := CopyStatus{Merge: 1, Child: 1, FirstSlot: uint16(slots.First), EndSlot: uint16(slots.End)}
-	require.NoError(t, parent.SetCopyStatus(status))
+	require.NoError(t, parent.Incoming.SetStatus(status))
 	e := child.NewExporter(limit)
 	defer e.Release()
 	status.Index, status.Frozen, status.Revision = 1, true, child.Revision()
@@ -26,11 +26,11 @@ func copyChild(t require.TestingT, parent, child *Store, limit int, between func
 		var piece []byte
 		for piece, isLast = e.Next(); len(piece) > 0; between() {
 			n := min(len(piece), limit)
-			require.NoError(t, parent.AddFragment(piece[:n], n == len(piece)))
+			require.NoError(t, parent.Incoming.AddFragment(piece[:n], n == len(piece)))
 			piece = piece[n:]
 		}
 	}
-	require.NoError(t, parent.SetCopyStatus(status))
+	require.NoError(t, parent.Incoming.SetStatus(status))
 }
 
 // The parent has not pruned the child's keys, so its stale copies must not reappear.
@@ -49,7 +49,7 @@ func TestMergeUndoesSplit(t *testing.T) {
 	want := map[string]Item{}
 	for i := range keys {
 		switch {
-		case !child.Owns(key(i)):
+		case !child.Slots.Owns(key(i)):
 			want[string(key(i))] = Item{Value: []byte("old"), Version: uint64(i + 1)}
 		case i%2 == 0:
 			deleted = key(i)
@@ -65,17 +65,17 @@ func TestMergeUndoesSplit(t *testing.T) {
 	own, memory := s.Len(), s.Usage().Live
 	copyChild(t, s, child, 1<<10, func() { require.Error(t, s.Absorb(), "the copy is not frozen") })
 	require.Equal(t, own, s.Len())
-	require.Greater(t, s.Usage().Live, memory+s.ChildCopy().Bytes())
+	require.Greater(t, s.Usage().Live, memory+s.Incoming.Copy().Bytes())
 
 	require.NoError(t, s.Absorb())
 	requireInvariants(t, s)
-	require.Zero(t, s.CopyStatus())
+	require.Zero(t, s.Incoming.Status())
 	require.Equal(t, len(want), s.Len())
 	for name, item := range want {
 		got, _ := s.Get([]byte(name))
 		require.Equal(t, item, got, name)
 	}
-	require.Zero(t, s.Splits())
+	require.Zero(t, s.Slots.Splits())
 	require.Equal(t, child.Revision()+1, s.Revision())
 	require.True(t, s.SetSince(deleted, split), "a transaction that watches the key must still abort")
 	require.Equal(t, 2, s.idempotency.count)
@@ -135,7 +135,7 @@ func TestMergedStoreEqualsOneThatNeverSplit(t *testing.T) {
 				n, size := rapid.IntRange(0, 40).Draw(t, "key"), rapid.SampledFrom([]int{0, 5, 700}).Draw(t, "size")
 				key, op := inDatabase(n%3*5, n), rapid.IntRange(0, 4).Draw(t, "op")
 				owner := halves[0]
-				if !owner.Owns(key) {
+				if !owner.Slots.Owns(key) {
 					owner = halves[1]
 				}
 				for _, to := range []*Store{whole, owner} {
@@ -165,7 +165,7 @@ func TestMergedStoreEqualsOneThatNeverSplit(t *testing.T) {
 					require.Equal(t, hash, s.Hash())
 				}
 			})
-			require.Equal(t, child.Hash(), s.ChildCopy().Hash())
+			require.Equal(t, child.Hash(), s.Incoming.Copy().Hash())
 			hash, open := s.Hash(), s.Snapshot()
 			if rapid.Bool().Draw(t, "release") {
 				open.Release()
@@ -196,7 +196,7 @@ func TestMergeKeepsUseCounts(t *testing.T) {
 	child := s.Split(lower, upper, 1)
 	for i := range 100 {
 		for range i % 4 {
-			map[bool]*Store{false: s, true: child}[child.Owns(numberedKey(i))].RecordUse(numberedKey(i), false)
+			map[bool]*Store{false: s, true: child}[child.Slots.Owns(numberedKey(i))].RecordUse(numberedKey(i), false)
 		}
 	}
 	copyChild(t, s, child, 100, func() {})
@@ -221,10 +221,10 @@ func TestDamagedPiecesAreRejected(t *testing.T) {
 	keys, _ := e.Next()
 	status := CopyStatus{Merge: 1, FirstSlot: uint16(upper.First), EndSlot: uint16(upper.End)}
 	add := func(s *Store, pieces ...[]byte) (err error) {
-		s.DiscardCopy()
-		require.NoError(t, s.SetCopyStatus(status))
+		s.Incoming.Discard()
+		require.NoError(t, s.Incoming.SetStatus(status))
 		for i := 0; i < len(pieces) && err == nil; i++ {
-			err = s.AddFragment(pieces[i], true)
+			err = s.Incoming.AddFragment(pieces[i], true)
 		}
 		return err
 	}
@@ -238,5 +238,5 @@ func TestDamagedPiecesAreRejected(t *testing.T) {
 	require.Error(t, add(New(2), first), "another seed")
 	require.NoError(t, add(s, first, keys))
 	status.Index, status.Frozen, status.Revision = 1, true, child.Revision()+1
-	require.ErrorContains(t, s.SetCopyStatus(status), "revision")
+	require.ErrorContains(t, s.Incoming.SetStatus(status), "revision")
 }

@@ -62,7 +62,7 @@ func (s *Store) CopyMetadata(from *Store, namespaces ...Namespace) {
 // MetadataHash returns a hash that is equal for stores with the same metadata, staged values and copy of a child, which change
 // without a new revision. The caller must hold the read lock.
 func (s *Store) MetadataHash() uint64 {
-	return s.metadata.hash() + s.blocks.hash + s.hashStaged() + s.mergeCopy.hash()
+	return s.metadata.hash() + s.blocks.hash + s.Staging.values.hash(s.ownNodes()) + s.Incoming.hash()
 }
 
 // HashNamespaces returns a hash of the entries in the given namespaces. The caller must hold the read lock.

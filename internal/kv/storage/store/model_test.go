@@ -83,7 +83,7 @@ func requireInvariants(t require.TestingT, s *Store) {
 			count++
 			r := s.arena.record(e.location())
 			if r == nil {
-				require.False(t, s.IsPruned())
+				require.False(t, s.Slots.IsPruned())
 				continue
 			}
 			tallies[e.location().chunk()].add(r)

@@ -17,7 +17,7 @@ import (
 func editLists(s *Store, f func(*tree.Tree)) {
 	for i := range 64 {
 		key := fmt.Append(nil, "list", i)
-		if !s.Owns(key) {
+		if !s.Slots.Owns(key) {
 			continue
 		}
 		var c Collection
@@ -41,18 +41,18 @@ func TestHalvesOfASplitFreeTheirPartsOfTheNodeTable(t *testing.T) {
 			require.NoError(t, cold.SpillAll())
 		}
 	}
-	require.False(t, cold.ShouldPackNodes())
+	require.False(t, cold.Tiering.ShouldPackNodes())
 	pages := len(cold.nodes.pages)
 	low, high := ring.AllSlots.Halves()
 	warmHalves, coldHalves := []*Store{warm, warm.Split(low, high, 1)}, []*Store{cold, cold.Split(low, high, 1)}
 	for i, s := range coldHalves {
-		require.False(t, s.ShouldPackNodes(), "before it is pruned")
+		require.False(t, s.Tiering.ShouldPackNodes(), "before it is pruned")
 		for _, s := range []*Store{s, warmHalves[i]} {
-			s.Prune(math.MaxInt)
+			s.Slots.Prune(math.MaxInt)
 			s.Reclaim(math.MaxInt)
 		}
 		bytes, coldBytes := s.Bytes(), s.Tiering.ColdBytes()
-		s.PackNodes()
+		s.Tiering.PackNodes()
 		require.Less(t, len(s.nodes.pages), pages*2/3)
 		require.Equal(t, bytes, s.Bytes())
 		require.Equal(t, coldBytes, s.Tiering.ColdBytes())
@@ -78,7 +78,7 @@ func coldLists(t *testing.T) *Store {
 		}
 	})
 	require.NoError(t, s.SpillAll())
-	s.SetSlots(ring.AllSlots, 0)
+	s.Slots.Set(ring.AllSlots, 0)
 	return s
 }
 
@@ -104,10 +104,10 @@ func TestSizeAfterASplitIsEstimatedUntilTheNodeTableIsPacked(t *testing.T) {
 	before := s.nodes.bytes()
 	low, high := ring.AllSlots.Halves()
 	s.Split(low, high, 1)
-	s.Prune(math.MaxInt)
+	s.Slots.Prune(math.MaxInt)
 	s.Reclaim(math.MaxInt)
 	require.True(t, s.Usage().Estimated)
-	s.PackNodes()
+	s.Tiering.PackNodes()
 	require.False(t, s.Usage().Estimated)
 	require.Less(t, s.nodes.bytes(), before*2/3)
 }
@@ -116,11 +116,11 @@ func TestPackingWaitsNeitherForSnapshotsNorForReclaim(t *testing.T) {
 	s := coldLists(t)
 	low, high := ring.AllSlots.Halves()
 	s.Split(low, high, 1)
-	s.Prune(math.MaxInt)
+	s.Slots.Prune(math.MaxInt)
 	hash, snapshot := s.Hash(), s.Snapshot()
 	defer snapshot.Release()
 	require.True(t, s.HasGarbageTrees())
-	s.PackNodes()
+	s.Tiering.PackNodes()
 	require.False(t, s.HasGarbageTrees())
 	require.Equal(t, hash, s.Hash())
 

@@ -19,7 +19,7 @@ type Patch struct {
 // A long string is changed in place, at a cost that does not depend on its length. It is copied only if a snapshot or the other
 // half of a split still shares it, or if it outgrows its chunk. The caller must hold the write lock.
 func (s *Store) PatchString(key []byte, length int, patches ...Patch) {
-	_, _, r := s.find(key, wyhash.Sum64(key, s.seed))
+	_, _, r := s.lookup(key)
 	old := r.item()
 	if old.IsCold() {
 		old = s.Tiering.coldItem(r)

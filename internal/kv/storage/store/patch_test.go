@@ -28,13 +28,13 @@ func TestPatchStringEqualsSet(t *testing.T) {
 		key, other := []byte{byte('a' + random.IntN(3))}, []byte("c")
 		it, exists := model.Get(key)
 		switch n := random.IntN(40); {
-		case child != nil && !model.Owns(key):
+		case child != nil && !model.Slots.Owns(key):
 		case !exists || n == 0:
 			value, expireAt := bytes.Repeat([]byte{byte(step)}, largeRecord-2000+random.IntN(8000)), int64(random.IntN(2))
 			both(func(s *Store) { s.Set(key, value, expireAt) })
 		case n == 1:
 			both(func(s *Store) { s.Delete(key) })
-		case n == 2 && key[0] != other[0] && model.Owns(other):
+		case n == 2 && key[0] != other[0] && model.Slots.Owns(other):
 			both(func(s *Store) { s.Rename(key, other) })
 		case n == 3 && step%10 == 0:
 			both((*Store).Clear)

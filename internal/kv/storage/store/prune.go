@@ -10,34 +10,34 @@ const (
 )
 
 // IsPruned reports whether Prune has nothing to do. The caller must hold the read lock.
-func (s *Store) IsPruned() bool { return s.splitLeftovers.keys == 0 }
+func (sl *Slots) IsPruned() bool { return sl.keys.splitLeftovers.keys == 0 }
 
-// Prune removes from the index the keys that Split assigned to another store. It does about as much work as reading
+// Prune removes from the index the keys that Store.Split assigned to another store. It does about as much work as reading
 // limit records, and reports whether more remains. The caller must hold the write lock.
-func (s *Store) Prune(limit int) (more bool) {
-	if s.IsPruned() {
+func (sl *Slots) Prune(limit int) (more bool) {
+	if sl.IsPruned() {
 		return false
 	}
-	for work := 0; work/entriesPerRecord < limit && !s.IsPruned(); s.splitLeftovers.next++ {
-		if int(s.splitLeftovers.next) >= len(s.index.segments) {
-			s.splitLeftovers.next = 0 // concurrent writes have moved some keys to segments already pruned
+	for work := 0; work/entriesPerRecord < limit && !sl.IsPruned(); sl.next++ {
+		if int(sl.next) >= len(sl.keys.index.segments) {
+			sl.next = 0 // concurrent writes have moved some keys to segments already pruned
 		}
-		work += s.pruneSegment(s.splitLeftovers.next)
+		work += sl.pruneSegment(sl.next)
 	}
-	s.endPruning()
-	return !s.IsPruned()
+	sl.endPruning()
+	return !sl.IsPruned()
 }
 
 // endPruning releases the resources that only foreign keys needed, once none is left.
-func (s *Store) endPruning() {
-	if !s.IsPruned() {
+func (sl *Slots) endPruning() {
+	if !sl.IsPruned() {
 		return
 	}
-	s.arena.recycleDropped()
-	if s.index.pack() {
-		s.expiry.position = 0
+	sl.keys.arena.recycleDropped()
+	if sl.keys.index.pack() {
+		sl.keys.expiry.position = 0
 	}
-	s.releaseForeignBytes(0)
+	sl.keys.releaseForeignBytes(0)
 }
 
 // releaseForeignBytes accounts for freed bytes that may have belonged to another store.
@@ -49,10 +49,10 @@ func (tb *table) releaseForeignBytes(bytes int) {
 
 // pruneSegment prunes one segment and any that it then merges with. It returns the work done, in entries. It moves the
 // store's own records out of shared chunks, so that those chunks can be freed entirely.
-func (s *Store) pruneSegment(n uint32) (work int) {
+func (sl *Slots) pruneSegment(n uint32) (work int) {
 	var buf [maxSlots]entry
 	for {
-		seg := &s.index.segments[n]
+		seg := &sl.keys.index.segments[n]
 		kept, tag, moved := buf[:0], uint32(0), false
 		work += 1 + seg.count
 		for _, e := range seg.slots {
@@ -60,19 +60,19 @@ func (s *Store) pruneSegment(n uint32) (work int) {
 				continue
 			}
 			tag = e.tag()
-			c := &s.arena.chunks[e.location().chunk()]
+			c := &sl.keys.arena.chunks[e.location().chunk()]
 			if c.data == nil {
 				continue
 			}
-			if !c.isWithin(s.splitLeftovers.own) {
-				r := s.arena.record(e.location())
+			if !c.isWithin(sl.keys.splitLeftovers.own) {
+				r := sl.keys.arena.record(e.location())
 				work += entriesPerRecord + r.size()/bytesPerEntry
-				if s.splitLeftovers.has(r.key()) {
-					s.pruneRecord(e.location(), r)
+				if sl.keys.splitLeftovers.has(r.key()) {
+					sl.pruneRecord(e.location(), r)
 					continue
 				}
-				if c.epoch < s.index.splitEpoch {
-					e, moved = s.move(e, r), true
+				if c.epoch < sl.keys.index.splitEpoch {
+					e, moved = sl.keys.move(e, r), true
 				}
 			}
 			kept = append(kept, e)
@@ -80,29 +80,29 @@ func (s *Store) pruneSegment(n uint32) (work int) {
 		if len(kept) == seg.count && !moved {
 			return work
 		}
-		s.splitLeftovers.keys -= seg.count - len(kept)
-		s.index.refill(n, kept)
-		if !s.index.merge(n, tag) {
+		sl.keys.splitLeftovers.keys -= seg.count - len(kept)
+		sl.keys.index.refill(n, kept)
+		if !sl.keys.index.merge(n, tag) {
 			return work
 		}
-		s.adjustSweepAfterMove(&s.index.segments[n])
+		sl.keys.adjustSweepAfterMove(&sl.keys.index.segments[n])
 	}
 }
 
 // pruneRecord releases a foreign record in a shared chunk.
-func (s *Store) pruneRecord(l location, r record) {
+func (sl *Slots) pruneRecord(l location, r record) {
 	if !ring.HasDatabasePrefix(r.key()) {
-		s.expiry.remove(r.expireAt())
+		sl.keys.expiry.remove(r.expireAt())
 	}
 	if r.kind() != String {
-		s.collections[r.kind()]--
-		before := len(s.garbageTrees)
-		if s.discardTrees(r); s.Tiering.tier != nil {
-			for _, g := range s.garbageTrees[before:] {
-				s.splitLeftovers.nodes += s.countNodes(g.node, g.height)
+		sl.keys.collections[r.kind()]--
+		before := len(sl.keys.garbageTrees)
+		if sl.keys.discardTrees(r); sl.tiering.tier != nil {
+			for _, g := range sl.keys.garbageTrees[before:] {
+				sl.keys.splitLeftovers.nodes += sl.keys.countNodes(g.node, g.height)
 			}
 		}
 	}
-	s.releaseForeignBytes(r.size())
-	s.release(l, r)
+	sl.keys.releaseForeignBytes(r.size())
+	sl.keys.release(l, r)
 }

@@ -75,12 +75,7 @@ func (in *snapshotReader) record(it *storedItem, each func(*Record) error) error
 	if err := each(&r); err != nil {
 		return err
 	}
-	for ; r.trees > 0; r.trees-- {
-		if err := in.eachBlock(func(tree.Elements) error { return nil }); err != nil {
-			return err
-		}
-	}
-	return nil
+	return in.skipBlocks(r.trees)
 }
 
 // Each calls f for every element of a collection, in the store's encoding (see package keyspace), until f returns an

@@ -56,7 +56,7 @@ func DivideSnapshot(snapshot io.Reader, size int, emit func(piece []byte) error)
 	}
 	rest := New(in.seed)
 	rest.revision = in.revision
-	if err := rest.loadTombstones(in); err != nil {
+	if err := in.loadTombstones(rest); err != nil {
 		return err
 	}
 	piece := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64([]byte{reloadClear, reloadStart}, in.seed), in.revision)
@@ -110,18 +110,18 @@ func (s *Store) Reload(piece []byte) error {
 		}
 		switch op[0] {
 		case reloadClear:
-			s.DiscardCopy()
+			s.Incoming.Discard()
 			s.clear(nil)
 		case reloadChild:
-			err = s.reloadChild(in)
+			err = in.reloadChild(s)
 		case reloadStart:
-			err = s.reloadStart(in)
+			err = in.reloadStart(s)
 		case reloadElements:
-			err = s.reloadElements(in)
+			err = in.reloadElements(s)
 		case reloadKey:
-			err = s.reloadKey(in)
+			err = in.reloadKey(s)
 		case reloadRest:
-			return s.reloadRest(in.r)
+			return in.reloadRest(s)
 		default:
 			err = fmt.Errorf("unknown operation %d: %w", op[0], ErrCorrupt)
 		}
@@ -132,7 +132,7 @@ func (s *Store) Reload(piece []byte) error {
 	return nil
 }
 
-func (s *Store) reloadChild(in *snapshotReader) error {
+func (in *snapshotReader) reloadChild(s *Store) error {
 	b, err := in.next(binary.Size(CopyStatus{}))
 	if err != nil {
 		return err
@@ -145,13 +145,13 @@ func (s *Store) reloadChild(in *snapshotReader) error {
 	status.FirstSlot, status.EndSlot = uint16(own.End), uint16(own.End+own.Len())
 	child := New(s.seed)
 	child.Tiering.setTier(s.Tiering.tier)
-	child.SetSlots(status.Slots(), 0)
+	child.Slots.Set(status.Slots(), 0)
 	child.isChildCopy, child.history = true, &history{limit: childHistoryBytes}
-	s.mergeCopy = mergeCopy{status: status, store: child}
+	s.Incoming.mergeCopy = mergeCopy{status: status, store: child}
 	return nil
 }
 
-func (s *Store) reloadStart(in *snapshotReader) error {
+func (in *snapshotReader) reloadStart(s *Store) error {
 	b, err := in.next(16)
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func (s *Store) reloadStart(in *snapshotReader) error {
 	return nil
 }
 
-func (s *Store) reloadElements(in *snapshotReader) error {
+func (in *snapshotReader) reloadElements(s *Store) error {
 	head, err := in.next(6)
 	if err != nil {
 		return err
@@ -171,29 +171,29 @@ func (s *Store) reloadElements(in *snapshotReader) error {
 	if err != nil {
 		return err
 	}
-	return s.Stage(reloadedKey, part, block)
+	return s.Staging.Stage(reloadedKey, part, block)
 }
 
-func (s *Store) reloadKey(in *snapshotReader) error {
+func (in *snapshotReader) reloadKey(s *Store) error {
 	var it storedItem
 	in.revision = s.revision
 	if err := in.item(&it); err != nil {
 		return err
 	}
 	if it.HasTrees() {
-		c, err := s.stagedCollection(reloadedKey, 0, it.Kind, it.Value)
+		c, err := s.Staging.collection(reloadedKey, 0, it.Kind, it.Value)
 		if err != nil {
 			return err
 		}
 		it.Value = c.append(nil)
-		s.staged.remove(reloadedKey, 0, it.Kind)
+		s.Staging.values.remove(reloadedKey, 0, it.Kind)
 	}
 	s.set(it.key, it.Value, it.Kind, it.ExpireAt, it.Version, false)
 	return nil
 }
 
-func (s *Store) reloadRest(snapshot io.Reader) error {
-	rest, err := load(snapshot, nil, nil)
+func (in *snapshotReader) reloadRest(s *Store) error {
+	rest, err := load(in.r, nil, nil)
 	if err != nil {
 		return err
 	}

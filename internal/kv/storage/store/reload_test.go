@@ -12,8 +12,8 @@ import (
 func TestReloadMakesAStoreEqualToASnapshot(t *testing.T) {
 	const pieceBytes = 16 << 10
 	want := mustRestore(t, goldenSnapshot(t))
-	want.DiscardCopy()
-	want.staged = nil
+	want.Incoming.Discard()
+	want.Staging.values = nil
 	for name := range want.AllMetadata(Replication) {
 		want.PutMetadata(Replication, name, nil)
 	}
@@ -53,6 +53,6 @@ func TestEmptyStoreAbsorbsAChildWithoutItsKeys(t *testing.T) {
 	s.Split(lower, upper, 1)
 	require.NoError(t, s.Reload(append(ClearPiece(), ChildPiece(1, 7)...)))
 	require.NoError(t, s.Absorb())
-	require.True(t, s.OwnsAllSlots())
+	require.True(t, s.Slots.OwnsAll())
 	require.Zero(t, s.Len())
 }

@@ -54,9 +54,9 @@ func (s *Store) Restore(r io.Reader) error {
 		s.KeepHistory(s.history.limit)
 	}
 	s.revision, s.tombstones = fresh.revision, fresh.tombstones
-	s.idempotency, s.users, s.metadata, s.staged = fresh.idempotency, fresh.users, fresh.metadata, fresh.staged
+	s.idempotency, s.users, s.metadata, s.Staging.values = fresh.idempotency, fresh.users, fresh.metadata, fresh.Staging.values
 	s.blocks.close()
-	s.mergeCopy, s.blocks = fresh.mergeCopy, fresh.blocks
+	s.Incoming.mergeCopy, s.blocks = fresh.Incoming.mergeCopy, fresh.blocks
 	s.expiredKeys, s.evictedKeys, s.Evictor, s.startRevision = 0, fresh.evictedKeys, nil, fresh.revision
 	return nil
 }
@@ -76,10 +76,10 @@ func (in *snapshotReader) load() (*Store, error) {
 	fresh := New(in.seed)
 	fresh.revision, fresh.spool = in.revision, in.spool
 	fresh.Tiering.setTier(in.tier)
-	if err := fresh.loadTombstones(in); err != nil {
+	if err := in.loadTombstones(fresh); err != nil {
 		return nil, err
 	}
-	if err := in.eachItem(func(it *storedItem) error { return fresh.add(in, it, 0) }); err != nil {
+	if err := in.eachItem(func(it *storedItem) error { return in.add(fresh, it, 0) }); err != nil {
 		return nil, err
 	}
 	if err := in.loadRest(fresh); err != nil {
@@ -109,14 +109,14 @@ func (in *snapshotReader) loadRest(fresh *Store) error {
 	if in.format >= formatWithStaged {
 		err := in.eachStagedBlock(func(key []byte, part StagedPart, block []byte) error {
 			fresh.Relieve(len(block))
-			return fresh.Stage(key, part, block)
+			return fresh.Staging.Stage(key, part, block)
 		})
 		if err != nil {
 			return err
 		}
 	}
 	if in.format >= formatWithCopy {
-		if err := fresh.mergeCopy.load(in); err != nil {
+		if err := fresh.Incoming.load(in); err != nil {
 			return err
 		}
 	}
@@ -201,7 +201,7 @@ func (in *snapshotReader) end() error {
 	return nil
 }
 
-func (s *Store) loadTombstones(in *snapshotReader) error {
+func (in *snapshotReader) loadTombstones(s *Store) error {
 	if in.tombstoneCount == 0 {
 		return nil
 	}
@@ -286,20 +286,20 @@ func (in *snapshotReader) item(it *storedItem) error {
 }
 
 // add inserts a new key from a snapshot, adding shift to the expiry times of the key and its elements.
-func (s *Store) add(in *snapshotReader, it *storedItem, shift int64) error {
+func (in *snapshotReader) add(s *Store, it *storedItem, shift int64) error {
 	if _, exists := s.Head(it.key); exists {
 		return fmt.Errorf("duplicate key: %w", ErrCorrupt)
 	}
-	return s.putItem(in, it, shift)
+	return in.putItem(s, it, shift)
 }
 
 // putItem is like add, but overwrites the key if it exists.
-func (s *Store) putItem(in *snapshotReader, it *storedItem, shift int64) error {
+func (in *snapshotReader) putItem(s *Store, it *storedItem, shift int64) error {
 	expireAt := shifted(it.ExpireAt, shift)
 	s.Relieve(snapshotRecord + len(it.key) + len(it.Value))
 	if it.Kind&coldKind != 0 {
 		s.set(it.key, it.Value, it.Kind, expireAt, it.Version, false)
-		return s.nameStored(it.Value)
+		return s.Tiering.tier.nameStored(it.Value)
 	}
 	if it.Kind == Hash && shift != 0 {
 		shiftHash(it.Value, shift)
@@ -314,9 +314,9 @@ func (s *Store) putItem(in *snapshotReader, it *storedItem, shift int64) error {
 		t := s.Tree(key, it.Kind, i, tree.Root{})
 		var err error
 		if in.format == formatWithStubs {
-			err = s.loadLeaves(in, &t, it.Kind, i)
+			err = in.loadLeaves(s, &t, it.Kind, i)
 		} else {
-			err = s.fillTree(in, &t, it.Kind, i, shift)
+			err = in.fillTree(s, &t, it.Kind, i, shift)
 		}
 		if err != nil {
 			return err
@@ -351,8 +351,16 @@ func (in *snapshotReader) eachBlock(f func(tree.Elements) error) error {
 	}
 }
 
+// skipBlocks skips n sequences of blocks.
+func (in *snapshotReader) skipBlocks(n int) (err error) {
+	for ; n > 0 && err == nil; n-- {
+		err = in.eachBlock(func(tree.Elements) error { return nil })
+	}
+	return err
+}
+
 // fillTree reads the elements of tree n of a collection into t.
-func (s *Store) fillTree(in *snapshotReader, t *tree.Tree, kind Kind, n int, shift int64) error {
+func (in *snapshotReader) fillTree(s *Store, t *tree.Tree, kind Kind, n int, shift int64) error {
 	// Most trees are ordered by hash, so a different seed changes their order.
 	inOrder := shift == 0 && (t.Order.By != tree.ByHash || t.Order.Seed == in.seed)
 	var before, key []byte

@@ -106,7 +106,7 @@ func (s *Store) Rollback() {
 			r := k.record
 			s.set(r.key(), r.storedValue(), r.storedKind(), r.expireAt(), r.version(), true)
 		} else if h := k.header; h != nil {
-			_, _, r := s.find(h.holder, wyhash.Sum64(h.holder, s.seed))
+			_, _, r := s.lookup(h.holder)
 			s.set(k.name, r.storedValue(), r.storedKind(), h.expireAt, h.version, true)
 		} else if k.bytes != nil {
 			s.patchLarge(k.name, k.bytes.length, k.bytes.patches, k.bytes.version)

@@ -76,7 +76,7 @@ func (tb *table) sizeOf(key []byte, it Item, sample int, resident bool) int64 {
 }
 
 func (tb *table) treeBytes(root tree.Root, sample int, resident bool) (size int64) {
-	level, nodes := []uint32{root.Node}, int64(1) // level is a sample of this level'tb nodes; nodes is their total
+	level, nodes := []uint32{root.Node}, int64(1) // level is a sample of this level's nodes; nodes is their total
 	for height := root.Height; ; height-- {
 		var children []uint32
 		bytes := int64(0)

@@ -125,11 +125,11 @@ func (s *Store) Snapshot() *Snapshot {
 		users:            s.users,
 		metadata:         s.metadata.freeze(),
 		blocks:           s.blocks.clone(),
-		staged:           s.staged.freeze(),
+		staged:           s.Staging.values.freeze(),
 		nodes:            s.nodes.freeze(),
 
 		collections: s.collections,
-		incoming:    s.mergeCopy.freeze(),
+		incoming:    s.Incoming.freeze(),
 	}
 	for n := range s.index.segments {
 		if seg := &s.index.segments[n]; seg.count > 0 {
@@ -147,12 +147,6 @@ func (s *Store) Snapshot() *Snapshot {
 	s.compact.victim = 0 // the snapshot now pins that chunk
 	return p
 }
-
-// Len returns the number of keys in the snapshot.
-func (sn *Snapshot) Len() int { return sn.count }
-
-// Revision returns the store's revision at the time of the snapshot.
-func (sn *Snapshot) Revision() uint64 { return sn.revision }
 
 // Release frees the memory that the snapshot pins. The caller must hold the write lock. Calls after the first do
 // nothing.

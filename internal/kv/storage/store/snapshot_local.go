@@ -114,16 +114,16 @@ func (sn *Snapshot) writeLeafBlock(b *bufio.Writer, l tree.Leaf) {
 }
 
 // nameStored checks a reference from a snapshot, and records it.
-func (s *Store) nameStored(encoded []byte) error {
+func (t *tier) nameStored(encoded []byte) error {
 	ref := valuefile.DecodeRef(encoded)
 	if ref.Length == 0 || ref.Length > maxSpillBytes {
 		return fmt.Errorf("cold value of %d bytes: %w", ref.Length, ErrCorrupt)
 	}
-	return s.Tiering.tier.name(ref)
+	return t.name(ref)
 }
 
 // loadLeaves reads the leaves of tree n of a collection into t.
-func (s *Store) loadLeaves(in *snapshotReader, t *tree.Tree, kind Kind, n int) error {
+func (in *snapshotReader) loadLeaves(s *Store, t *tree.Tree, kind Kind, n int) error {
 	builder := tree.Builder{Tree: t}
 	var elements tree.Elements
 	err := in.eachBlock(func(b tree.Elements) error {
@@ -134,7 +134,7 @@ func (s *Store) loadLeaves(in *snapshotReader, t *tree.Tree, kind Kind, n int) e
 		body, count := []byte(b[end:]), 0
 		switch {
 		case b[0] == 1 && len(body) == leafStubBytes:
-			if err := s.nameStored(body); err != nil {
+			if err := s.Tiering.tier.nameStored(body); err != nil {
 				return err
 			}
 			count = leafCount(body)

@@ -18,7 +18,6 @@ type splitLeftovers struct {
 	own   ring.Range // the slots that this store owns
 	keys  int        // number of foreign keys
 	bytes int64      // their estimated size in the chunks and nodes that the store still has
-	next  uint32     // next segment to prune
 	// ownCold is the estimated size of the store's own cold data.
 	ownCold int64
 	// With tiering, tableBytes is their estimated share of the node table and of the leaves' stubs, and nodes counts the nodes of the trees
@@ -33,19 +32,27 @@ func (k *splitLeftovers) remain() bool { return k.keys > 0 || k.bytes > 0 || k.t
 // has reports whether a key is foreign.
 func (k *splitLeftovers) has(key []byte) bool { return k.keys > 0 && !k.own.Has(ring.Slot(key)) }
 
-// SetSlots sets the slot range that the store owns and the number of times it has been split. The caller must hold the
+// Slots knows which hash slots a store owns. After a split, it hides the foreign keys and prunes them (prune.go).
+type Slots struct {
+	keys    *table
+	tiering *Tiering
+	splits  int
+	next    uint32 // next segment to prune
+}
+
+// Set sets the slot range that the store owns and the number of times it has been split. The caller must hold the
 // write lock.
-func (s *Store) SetSlots(own ring.Range, splits int) { s.splitLeftovers.own, s.splits = own, splits }
+func (sl *Slots) Set(own ring.Range, splits int) { sl.keys.splitLeftovers.own, sl.splits = own, splits }
 
 // Owns reports whether a key's slot belongs to the store, whether or not the key exists. The caller must hold the read
 // lock.
-func (s *Store) Owns(key []byte) bool { return s.splitLeftovers.own.Has(ring.Slot(key)) }
+func (sl *Slots) Owns(key []byte) bool { return sl.keys.splitLeftovers.own.Has(ring.Slot(key)) }
 
-// OwnsAllSlots reports whether every key belongs to the store. The caller must hold the read lock.
-func (s *Store) OwnsAllSlots() bool { return s.splitLeftovers.own == ring.AllSlots }
+// OwnsAll reports whether every key belongs to the store. The caller must hold the read lock.
+func (sl *Slots) OwnsAll() bool { return sl.keys.splitLeftovers.own == ring.AllSlots }
 
 // Splits returns the number of times the store has been split. The caller must hold the read lock.
-func (s *Store) Splits() int { return s.splits }
+func (sl *Slots) Splits() int { return sl.splits }
 
 // slotCounts holds the number of keys in each hash slot, excluding keys of single-partition databases. It is paged,
 // because most partitions own only a few adjacent slots.
@@ -113,61 +120,63 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 		t.KeepHistory(s.history.limit)
 		t.SetHistoryLimit(s.HistoryLimit())
 	}
-	s.restrictTo(own, privateEpoch)
-	t.restrictTo(others, privateEpoch)
-	s.splits++
+	s.Slots.restrictTo(own, privateEpoch)
+	t.Slots.restrictTo(others, privateEpoch)
+	s.Slots.splits++
 	return t
 }
 
 // restrictTo marks all keys outside own as foreign. Chunks from privateEpoch on are not shared with any snapshot or
 // earlier split.
-func (s *Store) restrictTo(own ring.Range, privateEpoch uint32) {
-	before, bytes, cold := s.Len(), s.Bytes(), s.Tiering.ColdBytes()
+func (sl *Slots) restrictTo(own ring.Range, privateEpoch uint32) {
+	before, bytes, cold := sl.keys.Len(), sl.keys.Bytes(), sl.tiering.ColdBytes()
 	for slot := range ring.Slots {
-		if page := s.slots[slot/slotsInPage]; page != nil && !own.Has(uint16(slot)) {
-			s.splitLeftovers.keys += int(page[slot%slotsInPage])
+		if page := sl.keys.slots[slot/slotsInPage]; page != nil && !own.Has(uint16(slot)) {
+			sl.keys.splitLeftovers.keys += int(page[slot%slotsInPage])
 			page[slot%slotsInPage] = 0
 		}
 	}
-	for number := range s.databases {
-		if d := &s.databases[number]; !own.Has(ring.Slot(ring.Anchor(number))) {
-			s.splitLeftovers.keys += d.Keys
-			s.expiry.subtract(&d.expirySum)
+	for number := range sl.keys.databases {
+		if d := &sl.keys.databases[number]; !own.Has(ring.Slot(ring.Anchor(number))) {
+			sl.keys.splitLeftovers.keys += d.Keys
+			sl.keys.expiry.subtract(&d.expirySum)
 			*d = DatabaseKeys{}
 		}
 	}
-	s.splitLeftovers.own, s.splitLeftovers.next = own, 0
-	exclusiveBytes := s.keepChunks(own, privateEpoch)
+	sl.keys.splitLeftovers.own, sl.next = own, 0
+	exclusiveBytes := sl.keepChunks(own, privateEpoch)
 	// Assume that the store's share of the shared bytes equals its share of the keys.
-	share := func(total int64) int64 { return int64(float64(total) * float64(s.Len()) / float64(max(before, 1))) }
-	s.splitLeftovers.bytes = max(0, s.arena.live+s.nodes.used-max(share(bytes), exclusiveBytes))
-	s.splitLeftovers.ownCold = share(cold)
-	if table := s.nodes.bytes() - s.nodes.used; s.Tiering.tier != nil {
-		s.splitLeftovers.tableBytes = table - share(max(table-s.splitLeftovers.tableBytes, 0))
+	share := func(total int64) int64 {
+		return int64(float64(total) * float64(sl.keys.Len()) / float64(max(before, 1)))
 	}
-	s.arena.groups = groupsOf(own)
-	s.arena.groups.resize(s.Len(), s.arena.live)
-	s.endPruning()
+	sl.keys.splitLeftovers.bytes = max(0, sl.keys.arena.live+sl.keys.nodes.used-max(share(bytes), exclusiveBytes))
+	sl.keys.splitLeftovers.ownCold = share(cold)
+	if table := sl.keys.nodes.bytes() - sl.keys.nodes.used; sl.tiering.tier != nil {
+		sl.keys.splitLeftovers.tableBytes = table - share(max(table-sl.keys.splitLeftovers.tableBytes, 0))
+	}
+	sl.keys.arena.groups = groupsOf(own)
+	sl.keys.arena.groups.resize(sl.keys.Len(), sl.keys.arena.live)
+	sl.endPruning()
 }
 
 // keepChunks drops the chunks with no records in own, and returns the live bytes of the chunks that have only such
 // records.
-func (s *Store) keepChunks(own ring.Range, privateEpoch uint32) (exclusiveBytes int64) {
-	for n := range s.arena.chunks {
-		switch c := &s.arena.chunks[n]; {
+func (sl *Slots) keepChunks(own ring.Range, privateEpoch uint32) (exclusiveBytes int64) {
+	for n := range sl.keys.arena.chunks {
+		switch c := &sl.keys.arena.chunks[n]; {
 		case c.data == nil:
 		case c.isOutside(own):
 			if c.tally != nil {
-				s.expiry.subtract(&c.tally.times)
+				sl.keys.expiry.subtract(&c.tally.times)
 				for kind, count := range c.tally.collections {
-					s.collections[kind] -= int(count)
+					sl.keys.collections[kind] -= int(count)
 				}
 			}
-			s.arena.drop(uint32(n))
+			sl.keys.arena.drop(uint32(n))
 		case c.isWithin(own):
 			exclusiveBytes += c.liveBytes()
 			if c.epoch >= privateEpoch {
-				c.epoch = s.index.epoch // its records may be modified in place
+				c.epoch = sl.keys.index.epoch // its records may be modified in place
 			}
 		}
 	}

@@ -85,7 +85,7 @@ func TestSplitHalvesAreIndependent(t *testing.T) {
 			n := rapid.IntRange(0, 1).Draw(t, "half")
 			switch rapid.IntRange(0, 9).Draw(t, "step") {
 			case 0:
-				halves[n].Prune(rapid.IntRange(1, 500).Draw(t, "limit"))
+				halves[n].Slots.Prune(rapid.IntRange(1, 500).Draw(t, "limit"))
 			case 1:
 				p := halves[n].Snapshot()
 				var b bytes.Buffer
@@ -112,9 +112,9 @@ func TestSplitHalvesAreIndependent(t *testing.T) {
 		}
 		for n, half := range halves {
 			for range 4*keys + 100 {
-				half.Prune(100)
+				half.Slots.Prune(100)
 			}
-			require.True(t, half.IsPruned())
+			require.True(t, half.Slots.IsPruned())
 			requireInvariants(t, half)
 			requireSame(n)
 			require.Equal(t, want[n].Len(), half.index.count)
@@ -169,7 +169,7 @@ func TestRepeatedSplitBeforePruning(t *testing.T) {
 			for own, h := range halves {
 				switch rnd.IntN(5) {
 				case 0:
-					h.Prune(1 + rnd.IntN(20))
+					h.Slots.Prune(1 + rnd.IntN(20))
 				case 1:
 					if own.Len() > 1000 {
 						lower, upper := own.Halves()
@@ -218,7 +218,7 @@ func TestSplitLargeStoreWithoutCopying(t *testing.T) {
 		}
 		stores = halves
 		for _, s := range stores {
-			for work += step; s.Prune(step); work += step {
+			for work += step; s.Slots.Prune(step); work += step {
 			}
 		}
 	}
@@ -259,7 +259,7 @@ func BenchmarkSplit(b *testing.B) {
 				}
 				b.StartTimer()
 				for _, half := range []*Store{s.Split(lower, upper, 1), s} {
-					for half.Prune(1000) {
+					for half.Slots.Prune(1000) {
 					}
 				}
 			}

@@ -12,9 +12,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
-// A value that is too large for one log entry is staged: it is built block by block in the store's own tree nodes, where no command
-// can see it, and then assigned to its key in constant time. Staged values are replicated state. They exist only while a transaction
+// Staging builds a value that is too large for one log entry block by block in the store's own tree nodes, where no command
+// can see it, and then assigns it to its key in constant time. Staged values are replicated state. They exist only while a transaction
 // has locked their key or a standby reloads the store, so splits and backups never meet them.
+type Staging struct {
+	values stagedValues
+	store  interface {
+		Tree(key []byte, kind Kind, n int, root tree.Root) tree.Tree
+		Set(key, value []byte, expireAt int64)
+		Put(key []byte, kind Kind, c *Collection, expireAt int64)
+		discardTree(tree.Root)
+	}
+}
 
 // StagedPart identifies a staged string, or one tree of a staged collection, among those for a key.
 type StagedPart struct {
@@ -36,25 +45,25 @@ var errStagedValue = errors.New("the staged value is malformed or incomplete")
 
 // Stage adds a block to a part: the next bytes of a string, the next elements of a list, or any elements of a sorted tree. It does not
 // change the revision. The caller must hold the write lock.
-func (s *Store) Stage(key []byte, part StagedPart, block []byte) error {
+func (st *Staging) Stage(key []byte, part StagedPart, block []byte) error {
 	if !part.accepts(block) {
 		return errStagedValue
 	}
-	if s.staged == nil {
-		s.staged = stagedValues{}
+	if st.values == nil {
+		st.values = stagedValues{}
 	}
-	parts := s.staged[string(key)]
+	parts := st.values[string(key)]
 	i := slices.IndexFunc(parts, func(x staged) bool { return x.StagedPart == part })
 	if i < 0 {
 		i, parts = len(parts), append(parts, staged{StagedPart: part})
-		s.staged[string(key)] = parts
+		st.values[string(key)] = parts
 	}
 	x := &parts[i]
 	if part.Kind == String {
 		x.text = append(x.text, block...)
 		return nil
 	}
-	t := s.Tree(key, part.Kind, int(part.Tree), x.root)
+	t := st.store.Tree(key, part.Kind, int(part.Tree), x.root)
 	defer func() { x.root = t.Root }()
 	var element, order []byte
 	for offset := 0; offset < len(block); {
@@ -80,32 +89,32 @@ func (p StagedPart) accepts(block []byte) bool {
 }
 
 // Unstage assigns a value that was staged for the key from to key. header is Outgoing.Header. The caller must hold the write lock.
-func (s *Store) Unstage(from, key []byte, value uint32, kind Kind, header []byte, expireAt int64) error {
+func (st *Staging) Unstage(from, key []byte, value uint32, kind Kind, header []byte, expireAt int64) error {
 	switch {
 	case kind >= NumKinds || expireAt < 0:
 		return errStagedValue
 	case kind == String:
-		text := s.Staged(from, value)
+		text := st.Text(from, value)
 		if length, _ := binary.Uvarint(header); length != uint64(len(text)) || length > maxValueBytes {
 			return errStagedValue
 		}
-		s.Set(key, text, expireAt)
+		st.store.Set(key, text, expireAt)
 	case checkCollection(kind, header) != nil:
 		return errStagedValue
 	default:
-		c, err := s.stagedCollection(from, value, kind, header)
+		c, err := st.collection(from, value, kind, header)
 		if err != nil {
 			return err
 		}
-		s.Put(key, kind, &c, expireAt)
+		st.store.Put(key, kind, &c, expireAt)
 	}
-	s.staged.remove(from, value, kind)
+	st.values.remove(from, value, kind)
 	return nil
 }
 
-// stagedCollection returns the collection that has a well-formed header, and the trees that are staged for a key.
-func (s *Store) stagedCollection(key []byte, value uint32, kind Kind, header []byte) (c Collection, err error) {
-	parts := s.staged[string(key)]
+// collection returns the collection that has a well-formed header, and the trees that are staged for a key.
+func (st *Staging) collection(key []byte, value uint32, kind Kind, header []byte) (c Collection, err error) {
+	parts := st.values[string(key)]
 	c.decode(header)
 	for n, root := range c.roots() {
 		i := slices.IndexFunc(parts, func(x staged) bool { return x.StagedPart == StagedPart{value, kind, uint8(n)} })
@@ -117,9 +126,9 @@ func (s *Store) stagedCollection(key []byte, value uint32, kind Kind, header []b
 	return c, nil
 }
 
-// Staged returns a staged string, or nil if it does not exist. The caller must hold the read lock.
-func (s *Store) Staged(key []byte, value uint32) []byte {
-	for _, x := range s.staged[string(key)] {
+// Text returns a staged string, or nil if it does not exist. The caller must hold the read lock.
+func (st *Staging) Text(key []byte, value uint32) []byte {
+	for _, x := range st.values[string(key)] {
 		if x.StagedPart == (StagedPart{Value: value}) {
 			return x.text
 		}
@@ -127,10 +136,10 @@ func (s *Store) Staged(key []byte, value uint32) []byte {
 	return nil
 }
 
-// TakeStaged is like Staged, and removes the string. The caller must hold the write lock.
-func (s *Store) TakeStaged(key []byte, value uint32) []byte {
-	text := s.Staged(key, value)
-	s.staged.remove(key, value, String)
+// TakeText is like Text, and removes the string. The caller must hold the write lock.
+func (st *Staging) TakeText(key []byte, value uint32) []byte {
+	text := st.Text(key, value)
+	st.values.remove(key, value, String)
 	return text
 }
 
@@ -142,18 +151,18 @@ func (v stagedValues) remove(key []byte, value uint32, kind Kind) {
 	}
 }
 
-// DropStaged discards the values that are staged for a key. The caller must hold the write lock.
-func (s *Store) DropStaged(key []byte) {
-	for _, x := range s.staged[string(key)] {
+// Drop discards the values that are staged for a key. The caller must hold the write lock.
+func (st *Staging) Drop(key []byte) {
+	for _, x := range st.values[string(key)] {
 		if x.root.Node != 0 {
-			s.garbageTrees = append(s.garbageTrees, garbageTree{x.root.Node, x.root.Height})
+			st.store.discardTree(x.root)
 		}
 	}
-	delete(s.staged, string(key))
+	delete(st.values, string(key))
 }
 
-// HasStaged reports whether any value is staged. The caller must hold the read lock.
-func (s *Store) HasStaged() bool { return len(s.staged) > 0 }
+// InUse reports whether any value is staged. The caller must hold the read lock.
+func (st *Staging) InUse() bool { return len(st.values) > 0 }
 
 // memory returns the memory used outside the tree nodes.
 func (v stagedValues) memory() (bytes int64) {
@@ -174,11 +183,11 @@ func (v stagedValues) freeze() stagedValues {
 	return frozen
 }
 
-func (s *Store) hashStaged() (sum uint64) {
-	for key, parts := range s.staged {
+func (v stagedValues) hash(nodes tree.Nodes) (sum uint64) {
+	for key, parts := range v {
 		for _, x := range parts {
 			h := wyhash.Sum64(x.text, wyhash.Sum64(x.appendTo([]byte(key)), 0))
-			t := s.Tree(nil, x.Kind, int(x.Tree), x.root)
+			t := tree.Tree{Root: x.root, Nodes: nodes}
 			t.Each(0, func(element []byte) bool {
 				h = wyhash.Sum64(element, h)
 				return true
@@ -202,20 +211,16 @@ func (v stagedValues) writeTo(w *bufio.Writer, nodes tree.Nodes) {
 		count += len(parts)
 	}
 	writeNumber := func(n int) { w.Write(binary.LittleEndian.AppendUint32(w.AvailableBuffer(), uint32(n))) } // w's errors are sticky
-	writeBlock := func(block tree.Elements) {
-		writeNumber(len(block))
-		w.Write(block)
-	}
 	writeNumber(count)
 	for _, key := range slices.Sorted(maps.Keys(v)) {
 		for _, x := range v[key] {
 			writeNumber(len(key))
 			w.Write(append(x.appendTo(nil), key...))
 			for block := range slices.Chunk(x.text, snapshotBuffered) {
-				writeBlock(block)
+				writeBlock(w, block)
 			}
 			if x.root.Node != 0 {
-				(&tree.Tree{Root: x.root, Nodes: nodes}).EachLeaf(writeBlock)
+				(&tree.Tree{Root: x.root, Nodes: nodes}).EachLeaf(func(block tree.Elements) { writeBlock(w, block) })
 			}
 			writeNumber(0)
 		}

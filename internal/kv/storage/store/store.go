@@ -1,6 +1,7 @@
 package store
 
 import (
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
@@ -47,8 +48,11 @@ type Store struct {
 	table
 
 	// The components; see the package comment. Other packages must not assign or copy them.
-	Tiering Tiering
-	Evictor *Evictor // nil without an eviction policy, which its exported methods allow
+	Tiering  Tiering
+	Staging  Staging
+	Incoming Incoming
+	Slots    Slots
+	Evictor  *Evictor // nil without an eviction policy, which its exported methods allow
 
 	revision    uint64
 	tombstones  tombstoneSummary
@@ -57,12 +61,9 @@ type Store struct {
 	metadata    metadata
 	blocks      blockSet
 	spool       *spool.Spool // see UseSpool
-	staged      stagedValues
-	history     *history  // nil if disabled
-	touched     *touched  // nil unless enabled by TrackTouched
-	attempt     *attempt  // nil outside BeginAttempt and EndAttempt
-	splits      int       // see Split
-	mergeCopy   mergeCopy // see Absorb
+	history     *history     // nil if disabled
+	touched     *touched     // nil unless enabled by TrackTouched
+	attempt     *attempt     // nil outside BeginAttempt and EndAttempt
 	isChildCopy bool
 
 	// expiredKeys is the number of keys that have expired since startRevision, the revision at which the content was
@@ -88,7 +89,10 @@ func New(seed uint64) *Store {
 
 // connect gives each component its view of the store.
 func (s *Store) connect() {
-	s.Tiering.keys, s.Tiering.incoming = &s.table, &s.mergeCopy
+	s.Tiering.keys, s.Tiering.staging, s.Tiering.incoming = &s.table, &s.Staging, &s.Incoming
+	s.Staging.store = s
+	s.Incoming.keys, s.Incoming.tiering, s.Incoming.policies = &s.table, &s.Tiering, func() eviction.Policies { return s.Evictor.Policies() }
+	s.Slots.keys, s.Slots.tiering = &s.table, &s.Tiering
 }
 
 // Seed returns the seed of the store's hash function.
@@ -182,7 +186,7 @@ func (s *Store) amortizeCleanup(written int) {
 
 // Clear removes all keys, but keeps the idempotency records, users and metadata. The caller must hold the write lock.
 func (s *Store) Clear() {
-	if !s.HasStaged() {
+	if !s.Staging.InUse() {
 		s.clear(nil)
 		return
 	}
@@ -211,7 +215,7 @@ func (s *Store) clear(anchor []byte) {
 	}
 	s.arena, s.compact, s.expiry = arena{}, compaction{}, newExpiry()
 	s.nodes, s.garbageTrees, s.collections, s.databases = nodeTable{}, nil, [NumKinds]int{}, databases{}
-	s.slots, s.splitLeftovers, s.staged = slotCounts{}, splitLeftovers{own: s.splitLeftovers.own}, nil
+	s.slots, s.splitLeftovers, s.Staging.values = slotCounts{}, splitLeftovers{own: s.splitLeftovers.own}, nil
 }
 
 // ItemBytes returns the size of a key's record and index entry.
@@ -225,7 +229,7 @@ func (s *Store) MemoryBytes() int64 {
 	return max(0, s.arena.allocated+s.nodes.bytes()-s.splitLeftovers.bytes-s.splitLeftovers.tableBytes) +
 		s.pinned + s.index.copied + s.index.bytes() +
 		int64(cap(s.arena.chunks))*48 + s.idempotency.memory() + s.history.memory() + int64(len(s.users.encoded)) + s.metadata.bytes +
-		s.slots.memory() + s.staged.memory() + s.mergeCopy.memory() + s.usesMemory() + s.blocks.memory
+		s.slots.memory() + s.Staging.values.memory() + s.Incoming.memory() + s.usesMemory() + s.blocks.memory
 }
 
 // Revision returns a counter that is incremented by every Set, every Delete of an existing key, and every Clear. The

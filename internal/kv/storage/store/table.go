@@ -62,6 +62,11 @@ func (tb *table) find(key []byte, hash uint64) (n uint32, i int, r record) {
 	}
 }
 
+// lookup is find for a caller that has no other use for the hash.
+func (tb *table) lookup(key []byte) (n uint32, i int, r record) {
+	return tb.find(key, wyhash.Sum64(key, tb.seed))
+}
+
 // ownRecord returns the record of an entry, or nil if the entry is empty or foreign.
 func (tb *table) ownRecord(e entry) record {
 	if e == 0 {

@@ -25,10 +25,11 @@ import (
 // Where a value is stored is not replicated state. It changes no reply, revision or hash.
 type Tiering struct {
 	keys     *table
-	incoming *mergeCopy // a copy of a child is spilled together with its parent
-	tier     *tier      // nil unless UseVolume was called
-	hand     Cursor     // see CollectUnused
-	isFrozen bool       // see Store.Freeze
+	staging  *Staging  // its trees have no records that PackNodes could update
+	incoming *Incoming // a copy of a child is spilled together with its parent
+	tier     *tier     // nil unless UseVolume was called
+	hand     Cursor    // see CollectUnused
+	isFrozen bool      // see Store.Freeze
 
 	loads  *Loads        // of the running attempt, or nil
 	edited *editedLeaves // of the running attempt at writes, or nil
@@ -275,10 +276,10 @@ func (s *Store) Freeze() (frozen *Store, release func()) {
 func (s *Store) frozenCopy() *Store {
 	c := *s
 	c.table, c.idempotency = s.table.clone(), s.idempotency.clone()
-	c.staged, c.Tiering.isFrozen = s.staged.freeze(), true
+	c.Staging.values, c.Tiering.isFrozen = s.Staging.values.freeze(), true
 	c.connect()
-	if s.mergeCopy.store != nil {
-		c.mergeCopy.store = s.mergeCopy.store.frozenCopy()
+	if s.Incoming.store != nil {
+		c.Incoming.store = s.Incoming.store.frozenCopy()
 	}
 	return &c
 }

@@ -123,10 +123,10 @@ func TestSnapshotDuringAMergeIsDetachedWithoutItsValues(t *testing.T) {
 	copyChild(t, s, child, 64<<10, func() {})
 	child.CloseFiles()
 	require.NoError(t, s.SpillAll())
-	require.True(t, s.ChildCopy().Tiering.HasCold())
+	require.True(t, s.Incoming.Copy().Tiering.HasCold())
 	want := s.Hash()
 
-	snap, cold := s.Snapshot(), s.ChildCopy().Tiering.ColdBytes()
+	snap, cold := s.Snapshot(), s.Incoming.Copy().Tiering.ColdBytes()
 	detached := snap.Detach()
 	require.NotNil(t, detached)
 	defer detached.Close()
@@ -136,7 +136,7 @@ func TestSnapshotDuringAMergeIsDetachedWithoutItsValues(t *testing.T) {
 	require.Less(t, outline, cold)
 
 	s.Clear()
-	s.DiscardCopy()
+	s.Incoming.Discard()
 	s.Tiering.SealFile(false)
 	_, files := writeLocal(t, s) // drops all files from the store
 	files.Close()
@@ -255,7 +255,7 @@ func TestSplitAndMergeShareFiles(t *testing.T) {
 	warmChild, coldChild := warm.Split(lower, upper, 1), cold.Split(lower, upper, 1)
 	for _, s := range []*Store{cold, coldChild} {
 		require.InEpsilon(t, coldBytes/2, s.Tiering.ColdBytes(), 0.6)
-		s.Prune(math.MaxInt)
+		s.Slots.Prune(math.MaxInt)
 		s.Reclaim(math.MaxInt)
 		writeLocal(t, s)
 	}
@@ -266,7 +266,7 @@ func TestSplitAndMergeShareFiles(t *testing.T) {
 
 	for parent, child := range map[*Store]*Store{warm: warmChild, cold: coldChild} {
 		status := CopyStatus{Merge: 1, Child: 1, FirstSlot: uint16(upper.First), EndSlot: uint16(upper.End)}
-		require.NoError(t, parent.SetCopyStatus(status))
+		require.NoError(t, parent.Incoming.SetStatus(status))
 		e := child.NewExporter(16 << 10)
 		for isLast := false; !isLast; {
 			var piece []byte
@@ -278,21 +278,21 @@ func TestSplitAndMergeShareFiles(t *testing.T) {
 				parent.BeginAttempt(l, 0)
 				l.Try(func() {
 					l.missed = true
-					_ = parent.AddFragment(piece, true)
+					_ = parent.Incoming.AddFragment(piece, true)
 				})
 				require.False(t, parent.EndAttempt())
 			}
-			require.NoError(t, parent.AddFragment(piece, true))
+			require.NoError(t, parent.Incoming.AddFragment(piece, true))
 		}
 		e.Release()
 		status.Index, status.Frozen, status.Revision = 1, true, child.Revision()
-		require.NoError(t, parent.SetCopyStatus(status))
+		require.NoError(t, parent.Incoming.SetStatus(status))
 	}
-	require.True(t, cold.ChildCopy().Tiering.HasCold())
+	require.True(t, cold.Incoming.Copy().Tiering.HasCold())
 	local, _ := writeLocal(t, cold)
 	restarted := newTiered(cold.Tiering.tier.Volume)
 	require.NoError(t, restarted.Restore(bytes.NewReader(local)))
-	restarted.SetSlots(lower, 1)
+	restarted.Slots.Set(lower, 1)
 	require.NoError(t, warm.Absorb())
 	for _, s := range []*Store{cold, restarted} {
 		require.NoError(t, s.Absorb())
@@ -311,7 +311,7 @@ func TestAttemptThatMissesIsUndoneEntirely(t *testing.T) {
 	s.PutMetadata(Scripts, "old", nil)
 	s.PutMetadata(Scripts, "new", []byte("text"))
 	s.SetUsers(1, []byte("users"))
-	require.NoError(t, s.Stage([]byte("staged"), StagedPart{Kind: List}, tree.AppendElement(nil, []byte("element"))))
+	require.NoError(t, s.Staging.Stage([]byte("staged"), StagedPart{Kind: List}, tree.AppendElement(nil, []byte("element"))))
 	s.Copy([]byte("list"), []byte("copy"))
 	s.Delete([]byte("set"))
 	s.Delete([]byte("key298"))

@@ -8,7 +8,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/storage/tree"
 	"github.com/ringkv/ringkv/internal/kv/storage/valuefile"
-	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
 // Transfer moves a batch of values between memory and files. The store is locked only to collect them and to install the result,
@@ -126,7 +125,7 @@ func (tb *table) eachRecord(n int, f func(location, record)) {
 
 // slotAt returns the position of a record in the index. seg is nil if the record is dead or foreign.
 func (tb *table) slotAt(l location, r record) (seg *segment, slot int) {
-	n, i, found := tb.find(r.key(), wyhash.Sum64(r.key(), tb.seed))
+	n, i, found := tb.lookup(r.key())
 	if found == nil || tb.index.segments[n].slots[i].location() != l || tb.splitLeftovers.has(r.key()) {
 		return nil, 0
 	}
@@ -303,7 +302,7 @@ func (tb *table) evacuate(n uint32) {
 	if c.data == nil || tb.arena.isOpen(n) || tb.index.isFrozen(c.epoch) || c.liveBytes() > int64(len(c.data))/2 {
 		return
 	}
-	// The chunk'tb number is reused as soon as its last record has moved, so iterate over its memory.
+	// The chunk's number is reused as soon as its last record has moved, so iterate over its memory.
 	for data, offset := c.data, 0; offset < len(data) && tb.arena.chunks[n].live > 0 && &tb.arena.chunks[n].data[0] == &data[0]; {
 		r := record(data[offset:])
 		tb.moveIfLive(makeLocation(n, offset), r)
@@ -327,7 +326,7 @@ func (ti *Tiering) replaceResident(p stubID, stored []byte, ref valuefile.Ref) {
 		}
 		return
 	}
-	if n, i, r := ti.keys.find(p.key, wyhash.Sum64(p.key, ti.keys.seed)); r != nil && ti.isSpillable(r) && bytes.Equal(r.storedValue(), stored) {
+	if n, i, r := ti.keys.lookup(p.key); r != nil && ti.isSpillable(r) && bytes.Equal(r.storedValue(), stored) {
 		var buf [valuefile.RefBytes]byte
 		ti.keys.rewrite(n, i, r, ref.Append(buf[:0]), r.kind()|coldKind)
 	}
@@ -346,7 +345,7 @@ func (ti *Tiering) replaceStub(p stubID, stored []byte, moved valuefile.Ref) {
 		return
 	}
 	var buf [valuefile.RefBytes]byte
-	switch n, i, r := ti.keys.find(p.key, wyhash.Sum64(p.key, ti.keys.seed)); {
+	switch n, i, r := ti.keys.lookup(p.key); {
 	case r == nil || !r.isCold() || r.ref() != p.ref:
 		return
 	case moved.Length > 0:

@@ -27,17 +27,17 @@ type Usage struct {
 // Usage returns the store's memory usage. The caller must hold the read lock.
 func (s *Store) Usage() Usage {
 	u := Usage{
-		Data:        s.Bytes() + 8*int64(s.Len()) + s.metadata.bytes + s.blocks.bytes + s.mergeCopy.data(),
+		Data:        s.Bytes() + 8*int64(s.Len()) + s.metadata.bytes + s.blocks.bytes + s.Incoming.data(),
 		Garbage:     s.arena.used - s.arena.live + s.pinned + s.index.copied,
 		NextShrink:  s.expiry.earliest,
-		Estimated:   s.splitLeftovers.remain() || s.ShouldPackNodes(),
+		Estimated:   s.splitLeftovers.remain() || s.Tiering.ShouldPackNodes(),
 		Frozen:      s.index.snapshots > 0,
 		Compactable: s.compact.victim != 0 || s.hasGarbage(),
 		Divisor:     s.wantedDivisor,
 	}
 	if s.Tiering.tier != nil {
-		if u.Cold = s.Tiering.ColdBytes(); s.mergeCopy.store != nil {
-			u.Cold += s.mergeCopy.store.Tiering.ColdBytes()
+		if u.Cold = s.Tiering.ColdBytes(); s.Incoming.store != nil {
+			u.Cold += s.Incoming.store.Tiering.ColdBytes()
 		}
 	}
 	u.Live = max(0, s.MemoryBytes()-u.Garbage)

@@ -186,7 +186,7 @@ func (x *Evictor) raised(u use, by scheme, count use) use {
 // policy. The caller must hold the read lock.
 func (x *Evictor) UseCount(key []byte) (count int, ok bool) {
 	if x != nil && x.schemeOf(key) == byFrequency {
-		if n, i, r := x.keys.find(key, wyhash.Sum64(key, x.keys.seed)); r != nil {
+		if n, i, r := x.keys.lookup(key); r != nil {
 			return int(x.keys.index.segments[n].uses.get(i).count()), true
 		}
 	}
