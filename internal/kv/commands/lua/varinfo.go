@@ -27,7 +27,7 @@ func luaFrameAt(L *vm.LState, level int) (*vm.LFunction, int) {
 	return fn, int(pc.Int()) - 1
 }
 
-// instruction is a gopher-lua instruction. See opcode.go in that package for the encoding.
+// instruction is a gopher-lua instruction. Its encoding is described in that module's opcode.go.
 type instruction uint32
 
 func (i instruction) op() int { return int(i >> 26) }
