@@ -68,6 +68,16 @@ func TestWritesInFlightAddUp(t *testing.T) {
 	require.Equal(t, Admit, l.Admit(0, Demand{Growth: 29 * mib}, Urgency{}).Outcome)
 }
 
+// A caller reads the clock before it takes the ledger's lock, so a report can be newer than the time of a decision.
+func TestLateReportOfTheFormerLeaderHidesNoWrites(t *testing.T) {
+	l := New("a", 24*mib)
+	l.Update(leading(0, 0), Garbage{})
+	l.Update(leading(1, 0), Garbage{})
+	require.Equal(t, Admit, l.Admit(0, Demand{Partition: 0, Growth: 20 * mib}, Urgency{}).Outcome)
+	l.Receive(2, "b", Report{Name: "b", Replicas: []Replica{leading(0, 0), follower(1, 0)}})
+	require.Equal(t, Wait, l.Check(1, Demand{Partition: 1, Growth: 10 * mib}, Urgency{}).Outcome)
+}
+
 // Five leaders fill one node as fast as they are allowed to, and see each other's reports two rounds late.
 func TestLeadersShareFollowerHeadroom(t *testing.T) {
 	const leaders, limit = 5, 64 * mib

@@ -36,10 +36,10 @@ func (l *Ledger) project(now int64) {
 	l.refreshLocalReplicas()
 	l.self.reportedAt = now
 	leaders := make(map[uint32]leader, len(l.replicas))
-	for _, n := range l.nodes {
+	for _, n := range l.nodes { // of two leaders, this node counts, or else the one that reported last
 		for i := range n.Replicas {
 			r := &n.Replicas[i]
-			if other, ok := leaders[r.Partition]; r.Leader && (!ok || n.reportedAt > other.node.reportedAt) {
+			if other, ok := leaders[r.Partition]; r.Leader && (!ok || other.node != &l.self && n.reportedAt > other.node.reportedAt) {
 				leaders[r.Partition] = leader{r, n}
 			}
 		}
