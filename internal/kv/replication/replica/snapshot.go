@@ -96,7 +96,10 @@ func (r *Replica) offerSnapshot(from cluster.NodeID, in *incomingSnapshot) {
 		}
 	}
 	r.senders.record(h.From, from)
-	if r.HasPendingChildren() || r.unsupported == "" && r.applied < r.rn.BasicStatus().GetCommit() {
+	// A child partition starts from the state at its parent's split entry, which a snapshot would skip. Any committed entry that is
+	// not applied yet may be such a split, unless this version cannot apply it anyway.
+	mayHaveSplit := r.unsupported == "" && r.applied < r.rn.BasicStatus().GetCommit()
+	if r.HasPendingChildren() || mayHaveSplit {
 		r.logger.Info("postponed installing a snapshot: the log is still needed to start a child partition", "index", h.Index)
 		r.receiver.discard(in)
 		return // the leader will send another

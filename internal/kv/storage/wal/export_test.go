@@ -5,6 +5,12 @@ import (
 	"hash/crc32"
 )
 
+// The offset of a segment's first record, and the size of a record's header.
+const RecordsStart, RecordHeader = recordsStart, recordHeader
+
+// RecordBytes returns the space that a record takes in a segment.
+func RecordBytes(payload int) int64 { return recordBytes(payload) }
+
 // SetFormatVersion changes the version in all copies of a segment's header, as if another release had written them.
 func SetFormatVersion(segment []byte, version uint32) {
 	for _, off := range []int{0, markerOffset1, markerOffset2} {

@@ -35,6 +35,8 @@ type crashScenario struct {
 	end func(t *testing.T, s *script, batch []*wal.Write, written func())
 	// knownSynced means that corruption must not be able to hide that the batch was synced.
 	knownSynced bool
+	// idles means that the log is idle for long enough to write a sync marker.
+	idles bool
 	// followed means that every partition has a record after the batch.
 	followed bool
 	// forced requires a batch with a write that forces a sync marker before it is acknowledged. unforced requires a
@@ -52,12 +54,11 @@ var crashScenarios = []crashScenario{
 		require.True(t, s.append(batch...)())
 		written()
 	}},
-	{name: "pledged", knownSynced: true, forced: true, end: func(t *testing.T, s *script, batch []*wal.Write, written func()) {
+	{name: "synced with a forced marker", knownSynced: true, forced: true, end: func(t *testing.T, s *script, batch []*wal.Write, written func()) {
 		require.True(t, s.append(batch...)())
 		written()
 	}},
-	// The log was idle for a moment.
-	{name: "noted", knownSynced: true, end: func(t *testing.T, s *script, batch []*wal.Write, written func()) {
+	{name: "marked as synced while idle", knownSynced: true, idles: true, end: func(t *testing.T, s *script, batch []*wal.Write, written func()) {
 		require.True(t, s.append(batch...)())
 		written()
 		require.Eventually(t, func() bool {
@@ -90,7 +91,7 @@ var crashScenarios = []crashScenario{
 func newCrashImage(t *testing.T, seed uint64, e crashScenario) *crashImage {
 	for ; ; seed++ {
 		s, err := newScript(crashfs.New(), seed, func(o *wal.Options) {
-			if e.name == "noted" {
+			if e.idles {
 				o.SyncMarkerDelay = time.Millisecond
 			}
 		})
@@ -167,14 +168,14 @@ func layout(t *testing.T, fs *crashfs.FS) (segment string, end int64, records ma
 			segment = "/log/" + n
 		}
 	}
-	end = 12288
+	end = wal.RecordsStart
 	records = map[int64]wal.Record{}
 	for item, err := range wal.Dump(fs, "/log") {
 		require.NoError(t, err)
 		require.Nil(t, item.Damage)
 		if fmt.Sprintf("/log/%016x.wal", item.Record.Segment) == segment {
 			records[item.Record.Offset] = item.Record
-			end = item.Record.Offset + int64(48+(len(item.Record.Payload)+7)&^7)
+			end = item.Record.Offset + wal.RecordBytes(len(item.Record.Payload))
 		}
 	}
 	return segment, end, records
@@ -207,7 +208,7 @@ func (img *crashImage) damagedPartitions(t *testing.T, fs *crashfs.FS, from, to 
 	require.NoError(t, err)
 	ps := map[uint32]bool{}
 	for off, r := range img.records {
-		end := off + int64(48+len(r.Payload))
+		end := off + int64(wal.RecordHeader+len(r.Payload))
 		if off < to && end > from && (end > int64(len(after)) || string(before[off:end]) != string(after[off:end])) {
 			ps[r.Partition] = true
 		}

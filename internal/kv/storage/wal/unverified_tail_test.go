@@ -32,7 +32,7 @@ func TestZeroedLastBatchIsDetected(t *testing.T) {
 	require.NoError(t, err)
 	appendAndWait(t, l, &wal.Write{Partition: 1, Replica: 1, Create: []byte("{}"), HardState: &wal.HardState{Term: 3, Vote: 2}})
 	_, end, _ := layout(t, fs.Crash(1, 0))
-	const record, sector = 48, 512
+	const record, sector = wal.RecordHeader, 512
 	for index, size := range []int64{2*sector - end%sector, sector, 3 * sector, 200} {
 		w := oneEntry(3, uint64(index+1))
 		w.Entries[0].Data = make([]byte, size-record)
