@@ -20,7 +20,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-const realFile = "../../kv/rdb/testdata/redis74.rdb"
+const realFile = "../../kv/commands/rdb/testdata/redis74.rdb"
 
 // skipUnsupportedRules returns rules under which realFile has no blockers.
 func skipUnsupportedRules() Rules {

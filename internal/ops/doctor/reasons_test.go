@@ -23,7 +23,7 @@ func TestEveryReasonHasAdvice(t *testing.T) {
 	known := 0
 	for _, file := range []string{
 		"../../controller/kvcluster/conditions.go", "../../controller/condition/condition.go", "../../controller/kvbackup/reconciler.go",
-		"../../kv/coordinator/decision.go", "../../kv/cluster/backup.go",
+		"../../kv/cluster/coordinator/decision.go", "../../kv/cluster/backup.go",
 	} {
 		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
 		require.NoError(t, err)
