@@ -6,7 +6,7 @@ import "slices"
 var mutants = slices.Concat(
 	logMutants, replicaMutants, splitMutants, mergeMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants, usersMutants,
 	accessMutants, layoutMutants, standbyMutants, dnsMutants,
-	operatorMutants, txnMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants,
+	operatorMutants, txnMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants, feedMutants,
 )
 
 // The test packages that detect most mutants.

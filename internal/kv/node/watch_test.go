@@ -52,7 +52,7 @@ func TestAWatchOfAQuietKeySurvivesTheCrashOfABusyLeader(t *testing.T) {
 	leader, followers, poll := startWatchedCluster(t)
 	for _, s := range append(followers, leader) {
 		fixture.WaitFor(t, "a longer history", func() (isLonger bool) {
-			s.node.replica(0).State().View(func(st *store.Store) { isLonger = st.HistoryLimit() > s.node.opts.HistoryBytes })
+			s.node.replica(0).State().View(func(st *store.Store) { isLonger = st.Feed.HistoryLimit() > s.node.opts.HistoryBytes })
 			return isLonger
 		})
 	}

@@ -12,11 +12,10 @@ import (
 // Capture runs a command and returns the keys that it changed and their encoded events, whatever the settings enable.
 func Capture(c *command.Context, spec *command.Spec, args [][]byte, r *command.Reply) (keys [][]byte, events map[string][]byte) {
 	t := &Notifier{context: c, captured: map[string][]byte{}}
-	from := len(r.Buf)
-	c.Store.TrackTouched(true)
+	from, queue := len(r.Buf), c.Store.Feed.Open(nil)
+	defer queue.Close()
 	spec.Run(c, args, r)
-	touched := c.Store.TakeTouched()
-	c.Store.TrackTouched(false)
+	touched := changedKeys(queue.Take())
 	t.emitAll(spec, args, r.Buf[min(from, len(r.Buf)):], touched)
 	for _, k := range touched {
 		keys = append(keys, k.Key)

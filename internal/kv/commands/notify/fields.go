@@ -39,7 +39,7 @@ func hsetexRule(x *execution) {
 		return
 	}
 	key := x.args[1]
-	if !x.exists(key) && !slices.ContainsFunc(x.keys, func(k store.Touched) bool { return k.Existed }) {
+	if !x.exists(key) && !slices.ContainsFunc(x.keys, func(k store.Event) bool { return k.Before.Exists() }) {
 		x.isNew[string(key)] = true // created and deleted at once
 	}
 	x.emitWrite(key, hash, "hset")

@@ -1,6 +1,6 @@
 // Package notify implements Redis keyspace notifications.
 //
-// When a partition's leader executes a write, the store records the keys that it changed. A table (rules.go) maps the
+// When a partition's leader executes a write, the store's feed lists the keys that it changed. A table (rules.go) maps the
 // command to the events that Redis emits for it, in the same order. Each event becomes one or two pub/sub messages of
 // the command (see command.Context). Events are not stored: as in Redis, disconnected subscribers miss them, and they
 // can also be lost during a leader change.
@@ -23,6 +23,7 @@ const Setting = "notify-keyspace-events"
 // Notifier emits the events for the commands of a batch. It serves one replica. The zero value is ready for use.
 type Notifier struct {
 	context  *command.Context // nil if notifications are off
+	events   *store.EventQueue
 	classes  Classes
 	marks    []eventMark
 	captured map[string][]byte // if not nil, receives the events instead of the context; see Capture
@@ -40,17 +41,15 @@ func (nt *Notifier) Begin(c *command.Context) {
 	if nt.classes&(byKey|byEvent) == 0 || nt.classes&^(byKey|byEvent) == 0 {
 		return
 	}
-	nt.context, nt.marks = c, nt.marks[:0]
+	nt.context, nt.events, nt.marks = c, c.Store.Feed.Open(nil), nt.marks[:0]
 	c.Executed = nt.executed
-	c.Store.TrackTouched(true)
 }
 
 // End stops emitting events.
 func (nt *Notifier) End() {
 	if nt.context != nil {
-		nt.context.Executed = nil
-		nt.context.Store.TrackTouched(false)
-		nt.context = nil
+		nt.events.Close()
+		nt.context.Executed, nt.context, nt.events = nil, nil, nil
 	}
 }
 
@@ -60,7 +59,7 @@ type execution struct {
 	spec  *command.Spec
 	args  [][]byte
 	reply []byte
-	keys  []store.Touched // keys that it changed
+	keys  []store.Event   // see changedKeys
 	isNew map[string]bool // created keys whose "new" event is still to be emitted
 }
 
@@ -78,19 +77,32 @@ func (nt *Notifier) executed(spec *command.Spec, args [][]byte, reply []byte) {
 			nt.marks = append(nt.marks, eventMark{from, nt.context.Store.Revision()})
 		}
 	}()
-	nt.emitAll(spec, args, reply, nt.context.Store.TakeTouched())
+	nt.emitAll(spec, args, reply, changedKeys(nt.events.Take()))
+}
+
+// changedKeys merges the events of each key into its first, which gets the kind of its last. It omits the keys that were flushed.
+func changedKeys(events []store.Event) []store.Event {
+	keys, indexOf := events[:0], map[string]int{}
+	for _, e := range events {
+		if i, exists := indexOf[string(e.Key)]; exists && e.Kind.IsOfOneKey() {
+			keys[i].Kind = e.Kind
+		} else if e.Kind.IsOfOneKey() {
+			indexOf[string(e.Key)], keys = len(keys), append(keys, e)
+		}
+	}
+	return keys
 }
 
 // emitAll emits the events of a command that changed the given keys.
-func (nt *Notifier) emitAll(spec *command.Spec, args [][]byte, reply []byte, changed []store.Touched) {
+func (nt *Notifier) emitAll(spec *command.Spec, args [][]byte, reply []byte, changed []store.Event) {
 	x := execution{Notifier: nt, spec: spec, args: args, reply: reply, keys: changed, isNew: map[string]bool{}}
 	for i := range x.keys {
 		k := &x.keys[i]
-		if k.Existed && k.Expires != 0 && nt.context.Now > k.Expires && k.Kind != store.ChangeExpire {
+		if k.Before.Expired(nt.context.Now) && k.Kind != store.ChangeExpire {
 			x.emit(k.Key, expired, "expired") // the command replaced an expired key
-			k.Existed = false
+			k.Before.Version = 0
 		}
-		x.isNew[string(k.Key)] = !k.Existed && x.exists(k.Key)
+		x.isNew[string(k.Key)] = !k.Before.Exists() && x.exists(k.Key)
 	}
 	if rule := rules[spec.FullName]; rule != nil {
 		rule(&x)

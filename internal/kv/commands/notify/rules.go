@@ -109,7 +109,7 @@ func (x *execution) forEachChanged(f func(key []byte)) {
 	for _, k := range x.keys {
 		if x.exists(k.Key) {
 			f(k.Key)
-		} else if k.Existed {
+		} else if k.Before.Exists() {
 			x.emit(k.Key, generic, "del")
 		}
 	}
@@ -177,7 +177,7 @@ func increxRule(x *execution) {
 	}
 	x.forEachChanged(func(key []byte) {
 		x.emitWrite(key, str, event)
-		hadTTL := x.keys[0].Existed && x.keys[0].Expires != 0
+		hadTTL := x.keys[0].Before.Exists() && x.keys[0].Before.ExpireAt != 0
 		if it, _ := x.context.Store.Head(key); setsTTL && !(onlyNew && hadTTL) {
 			x.emit(key, generic, "expire")
 		} else if hadTTL && it.ExpireAt == 0 {
@@ -213,7 +213,7 @@ func msetexRule(x *execution) {
 func setbitRule(x *execution) {
 	for _, k := range x.keys {
 		it, _ := x.context.Store.Head(k.Key)
-		if !k.Existed || it.Len() != k.Length || string(x.reply) != ":"+string(x.args[3])+"\r\n" {
+		if !k.Before.Exists() || it.Len() != k.Before.Len() || string(x.reply) != ":"+string(x.args[3])+"\r\n" {
 			x.emitWrite(k.Key, str, "setbit")
 		}
 	}
@@ -235,7 +235,7 @@ func ttlRule(class Classes, withTTL, withoutTTL string) rule {
 // expiredRule is the rule for the expiry of keys and hash fields.
 func expiredRule(x *execution) {
 	for _, k := range x.keys {
-		if k.Kind == store.ChangeExpire && k.Expires != 0 && k.Expires <= x.context.Now {
+		if k.Kind == store.ChangeExpire && k.Before.ExpireAt != 0 && k.Before.ExpireAt <= x.context.Now {
 			x.emit(k.Key, expired, "expired")
 		} else {
 			x.emitRemoval(k.Key, hash, "hexpired")
@@ -279,7 +279,7 @@ func replaceRule(event string) rule {
 func removeRule(class Classes, event string) rule {
 	return func(x *execution) {
 		for _, k := range x.keys {
-			if k.Existed || x.exists(k.Key) {
+			if k.Before.Exists() || x.exists(k.Key) {
 				x.emitRemoval(k.Key, class, event)
 			}
 		}
@@ -332,8 +332,8 @@ func (x *execution) streams(f func(key []byte, before, now keyspace.Stream)) {
 	for _, k := range x.keys {
 		st := x.context.Store
 		var was store.Item
-		if k.Stream != nil {
-			was = store.Item{Kind: store.Stream, Value: k.Stream, Version: 1}
+		if k.Before.Kind == store.Stream && !k.Before.IsCold() {
+			was = store.Item{Kind: store.Stream, Value: k.Before.Value, Version: 1}
 		}
 		if it, _ := st.Get(k.Key); it.Exists() && it.Kind == store.Stream {
 			f(k.Key, keyspace.OpenStream(st, k.Key, was), keyspace.OpenStream(st, k.Key, it))

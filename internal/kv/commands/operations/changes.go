@@ -135,7 +135,7 @@ func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	var source changeSource = c.Store
+	var source changeSource = &c.Store.Feed
 	newest := c.Store.Revision()
 	if pos != 0 { // this partition is standing in for the requested one
 		child := findAbsorbed(c, args[1])

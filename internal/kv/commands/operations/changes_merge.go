@@ -46,7 +46,7 @@ func HasNoHistory(reply []byte) bool { return string(reply) == "-"+errNoHistory+
 // findAbsorbed returns the merged child that a cursor refers to, or nil.
 func findAbsorbed(c *command.Context, cursor []byte) *store.Absorbed {
 	n, _ := command.ParseCursor(cursor)
-	all := c.Store.Absorbed()
+	all := c.Store.Feed.Absorbed()
 	if i := slices.IndexFunc(all, func(a store.Absorbed) bool { return uint64(a.Partition) == n>>command.CursorBits }); i >= 0 {
 		return &all[i]
 	}
@@ -58,7 +58,7 @@ func changedInChild(st *store.Store, key []byte, after uint64) *store.Absorbed {
 	if it, found := st.Head(key); found && it.Version <= after {
 		return nil
 	}
-	all := st.Absorbed()
+	all := st.Feed.Absorbed()
 	if i := slices.IndexFunc(all, func(a store.Absorbed) bool { return after < a.Final && a.Slots.Has(ring.Slot(key)) }); i >= 0 {
 		return &all[i]
 	}

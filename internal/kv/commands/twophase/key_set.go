@@ -65,7 +65,7 @@ func awaitsFinish(c *command.Context, pattern []byte) bool {
 // tell creations from updates, but the count does.
 func keySetChanged(st *store.Store, pattern []byte, revision uint64, count int) (changed bool) {
 	matchWasSet := false
-	complete := st.Changes(revision, func(c store.Change) bool {
+	complete := st.Feed.Changes(revision, func(c store.Change) bool {
 		switch c.Kind {
 		case store.ChangeSet:
 			matchWasSet = matchWasSet || isListed(pattern, c.Key)

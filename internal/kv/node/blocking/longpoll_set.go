@@ -98,7 +98,7 @@ func (s *pollSet) inOrder(chosen requests) []*replica.Request {
 // held.
 func (s *pollSet) takeAffected(st *store.Store) (taken []*replica.Request) {
 	affected, all := requests{}, false
-	kept := st.Changes(s.checked, func(ch store.Change) bool {
+	kept := st.Feed.Changes(s.checked, func(ch store.Change) bool {
 		if all = ch.Kind == store.ChangeClear || ch.Kind.MovesKeys(); all {
 			return false
 		}

@@ -26,7 +26,7 @@ func resumeRevision(t require.TestingT, req *replica.Request) uint64 {
 
 func TestChangeWakesOnlyAffectedPolls(t *testing.T) {
 	st := store.New(1)
-	st.KeepHistory(1 << 20)
+	st.Feed.KeepHistory(1 << 20)
 	h := newPollSet()
 	key, other := newWatchRequest([]byte("p/a"), nil, 0), newWatchRequest([]byte("p/ab"), nil, 0)
 	prefix, otherPrefix := newWatchRequest(nil, []byte("p/"), 0), newWatchRequest(nil, []byte("q/"), 0)
@@ -68,7 +68,7 @@ func TestLongPollMissesNoChange(t *testing.T) {
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		st := store.New(1)
-		st.KeepHistory(rapid.SampledFrom([]int{1 << 12, 1 << 20}).Draw(t, "history"))
+		st.Feed.KeepHistory(rapid.SampledFrom([]int{1 << 12, 1 << 20}).Draw(t, "history"))
 		h, held := newPollSet(), map[*replica.Request]waiting{}
 		var changes []change // indexed by revision - 1
 		// firstFor returns the first change after a revision that affects a call, or 0.

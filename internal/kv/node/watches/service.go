@@ -99,13 +99,13 @@ func (s *Service) check(r *replica.Replica, limit int) uint64 {
 	answeredAt := s.answeredAt[r.Partition()]
 	var hasLimit, isDue bool
 	r.State().View(func(st *store.Store) {
-		hasLimit = st.HistoryLimit() == limit
-		if isDue = st.HistorySince(answeredAt) > st.HistoryLimit()/2; isDue {
+		hasLimit = st.Feed.HistoryLimit() == limit
+		if isDue = st.Feed.HistorySince(answeredAt) > st.Feed.HistoryLimit()/2; isDue {
 			answeredAt = st.Revision()
 		}
 	})
 	if !hasLimit {
-		s.config.Replicas.Post(r, func() { r.State().Update(func(st *store.Store) { st.SetHistoryLimit(limit) }) })
+		s.config.Replicas.Post(r, func() { r.State().Update(func(st *store.Store) { st.Feed.SetHistoryLimit(limit) }) })
 	}
 	if isDue {
 		s.config.AnswerPolls(r.Partition())

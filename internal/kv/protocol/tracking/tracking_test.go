@@ -42,7 +42,7 @@ func newFakeCluster(seed uint64) *fakeCluster {
 		context: catalogtest.NewContext(), random: rand.New(rand.NewPCG(seed, 0)), changed: make(chan struct{}),
 		values: map[string]int{}, acked: map[string][]ack{},
 	}
-	w.context.Store.KeepHistory(64 << 10)
+	w.context.Store.Feed.KeepHistory(64 << 10)
 	return w
 }
 
@@ -133,7 +133,7 @@ func (f *fakeCluster) write(t *testing.T, key string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.values[key]++
-	f.context.Store.BeginChanges()
+	f.context.Store.Feed.BeginChanges()
 	catalogtest.Run(t, f.context, "SET", key, fmt.Sprint(f.values[key]))
 	f.acked[key] = append(f.acked[key], ack{f.values[key], time.Now()})
 	close(f.changed)

@@ -1,9 +1,6 @@
 package changefeed
 
 import (
-	"bytes"
-	"math"
-
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
@@ -18,28 +15,15 @@ type collector struct {
 	now         cluster.Millis
 	maxElements int
 
-	after    uint64            // the last revision that is collected or unwanted
-	previous map[uint64][]byte // values before the changes of the current command, by revision
-	changes  []Change
+	after   uint64 // the last revision that is unwanted
+	events  *store.EventQueue
+	changes []Change
 }
 
-// start prepares for collecting the changes after a revision.
-func (c *collector) start(after uint64) {
-	s := c.partition.store
-	c.after, c.previous = after, map[uint64][]byte{}
-	s.KeepHistory(math.MaxInt)
-	s.BeforeChange(c.savePrevious)
-}
-
-func (c *collector) savePrevious(kind store.ChangeKind, key []byte) {
-	s := c.partition.store
-	delete(c.previous, s.Revision()) // from a change that was rolled back
-	if kind == store.ChangeClear || s.Revision() <= c.after || !c.filter.matches(kind, key) {
-		return
-	}
-	if it, exists := s.Get(key); exists && it.Kind == store.String && (kind != store.ChangeSet || !it.Expired(int64(c.now))) {
-		c.previous[s.Revision()] = append([]byte{}, it.Value...)
-	}
+// start prepares for collecting the changes after a revision, until stop is called.
+func (c *collector) start(after uint64) (stop func()) {
+	c.after, c.events = after, c.partition.store.Feed.Open(func(key []byte) bool { return c.filter.matches(store.ChangeSet, key) })
+	return c.events.Close
 }
 
 // Call implements state.Observer.
@@ -47,21 +31,21 @@ func (c *collector) Call(int) *command.Call { return nil }
 
 // Executed implements state.Observer. A collection's elements have to be read before the next command changes them again.
 func (c *collector) Executed(int, state.Result) {
-	if c.previous == nil {
+	if c.events == nil {
 		return
 	}
-	s := c.partition.store
-	s.Changes(max(c.after, s.OldestChange()-1), func(change store.Change) bool {
-		if !c.filter.matches(change.Kind, change.Key) || change.LayoutCount() > 0 {
-			return true
+	for _, e := range c.events.Take() {
+		if e.Revision <= c.after || !c.filter.matches(e.Kind, e.Key) {
+			continue
 		}
-		if change.Kind == store.ChangeSet && change.Type != store.String {
-			change.Value, change.Omitted = operations.AllElementsAt(&command.Context{Store: s, Now: int64(c.now)}, &change, c.maxElements)
+		change := Change{Change: e.Change, Partition: c.partition.number, Time: c.now}
+		if e.Kind == store.ChangeSet && e.Type != store.String {
+			ctx := &command.Context{Store: c.partition.store, Now: int64(c.now)}
+			change.Value, change.Omitted = operations.AllElementsAt(ctx, &e.Change, c.maxElements)
 		}
-		change.Key, change.Value = bytes.Clone(change.Key), bytes.Clone(change.Value)
-		c.changes = append(c.changes, Change{change, c.partition.number, c.now, c.previous[change.Revision]})
-		return true
-	})
-	c.after = max(c.after, s.Revision())
-	clear(c.previous)
+		if e.Before.Kind == store.String && (e.Kind != store.ChangeSet || !e.Before.Expired(int64(c.now))) {
+			change.Previous = e.Before.Value
+		}
+		c.changes = append(c.changes, change)
+	}
 }

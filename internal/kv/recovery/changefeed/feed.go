@@ -114,7 +114,7 @@ func (f *Feed) apply(p *partition, batch command.Batch) ([]Change, error) {
 	f.now = cluster.Millis(batch.Now)
 	c := collector{partition: p, filter: &f.filter, now: f.now, maxElements: f.maxElements}
 	if after, follows := f.position.revisions[p.number]; follows && f.now >= f.since {
-		c.start(after)
+		defer c.start(after)()
 	}
 	event, err := f.replay.apply(p, batch, &c)
 	if err != nil {

@@ -143,7 +143,6 @@ func (r *replay) continueWith(log *backup.LogReader) {
 func (r *replay) apply(p *partition, batch command.Batch, o state.Observer) (event reshaping, err error) {
 	p.machine.SetPartitions(r.numbered)
 	effects, err := p.machine.Apply(p.state, state.Entry{Batch: batch}, o)
-	p.store.KeepHistory(0)
 	switch merge := effects.Merge; {
 	case err != nil:
 	case effects.Split != nil:

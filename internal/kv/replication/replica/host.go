@@ -35,7 +35,7 @@ type SnapshotHeader struct {
 	Term      uint64 // of the entry at Index
 	Index     uint64
 	Meta      SnapshotMeta
-	History   []byte // see store.Store.ExportHistory; it is not stored
+	History   []byte // see store.Feed.ExportHistory; it is not stored
 	Cold      bool   // most of the data is in the sender's value files
 }
 

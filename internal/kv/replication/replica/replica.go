@@ -126,7 +126,7 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 			}
 			if o.State != nil {
 				st = o.State
-				st.KeepHistory(o.HistoryBytes)
+				st.Feed.KeepHistory(o.HistoryBytes)
 			} else if s.File != "" {
 				if err := r.files.load(st, s.File, func() {}); err != nil {
 					return nil, fmt.Errorf("partition %d replica %d: %w", r.partition, r.id, err)

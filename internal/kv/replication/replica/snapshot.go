@@ -37,7 +37,9 @@ func (r *Replica) sendSnapshot(to cluster.NodeID, m *raftpb.Message) {
 		Partition: r.partition, From: r.id, To: m.GetTo(),
 		RaftTerm: m.GetTerm(), Term: r.appliedTerm, Index: r.applied, Meta: r.snapshotMeta(),
 	}
-	r.State().View(func(st *store.Store) { h.History, h.Cold = st.ExportHistory(), st.Tiering.ColdBytes() > st.Bytes() })
+	r.State().View(func(st *store.Store) {
+		h.History, h.Cold = st.Feed.ExportHistory(), st.Tiering.ColdBytes() > st.Bytes()
+	})
 	body := r.State().Snapshot().Open()
 	r.logger.Info("sending a snapshot", "to", h.To, "node", to.Short(), "index", h.Index)
 	r.tier.sending++

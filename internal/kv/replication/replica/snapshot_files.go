@@ -36,7 +36,7 @@ func (s *snapshotFiles) spool() *spool.Spool {
 // newStore returns an empty store to load a snapshot into.
 func (s *snapshotFiles) newStore() *store.Store {
 	st := store.New(s.seed)
-	st.KeepHistory(s.historyBytes)
+	st.Feed.KeepHistory(s.historyBytes)
 	st.UseSpool(s.spool())
 	if s.tiering != nil {
 		s.tiering.Attach(st)

@@ -58,7 +58,7 @@ func (sr *snapshotReceiver) receive(h SnapshotHeader, body io.Reader, old *state
 		return nil, err
 	}
 	if in.store != nil {
-		in.store.ImportHistory(h.History)
+		in.store.Feed.ImportHistory(h.History)
 	}
 	return in, nil
 }

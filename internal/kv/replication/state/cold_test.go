@@ -153,7 +153,7 @@ func randomWrite(r *rand.Rand) [][][]byte {
 }
 
 func changesOf(s *store.Store, after uint64) (changes []string) {
-	s.Changes(after, func(c store.Change) bool {
+	s.Feed.Changes(after, func(c store.Change) bool {
 		changes = append(changes, fmt.Sprint(c.Revision, c.Kind, c.Type, string(c.Key), c.ExpireAt, c.First))
 		return true
 	})
@@ -166,7 +166,7 @@ func TestColdValuesChangeNothing(t *testing.T) {
 			t.Parallel()
 			r, warm, cold := rand.New(rand.NewPCG(seed, 0)), newPartition(), newColdPartition(t)
 			for _, st := range []*store.Store{warm.data, cold.data} {
-				st.KeepHistory(1 << 20)
+				st.Feed.KeepHistory(1 << 20)
 				st.PutMetadata(store.Settings, notify.Setting, []byte("KEAn"))
 			}
 			for seq := uint64(1); seq <= 700; seq++ {

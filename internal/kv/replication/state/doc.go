@@ -7,6 +7,8 @@
 // This is the only package that locks a store. A store.Store has no lock of its own: code that shares one wraps it in a
 // Store, which provides reads, snapshots and scoped access.
 //
+// Subscribers receive the committed changes of a Store as one feed, from which they can derive state such as an index.
+//
 // A Machine knows nothing of Raft, and leaves reading cold values to an owner that must not block.
 // Its owner decides which entries to apply, and acts on their
 // effects after the store is unlocked: for example, a leader publishes an entry's messages, while followers and restores

@@ -63,7 +63,7 @@ func (m *Machine) Apply(s *Store, e Entry, o Observer) (Effects, error) {
 
 	s.lock()
 	ctx.SetStore(st, m.partitions)
-	st.BeginChanges()
+	st.Feed.BeginChanges()
 	if e.Notify && st.Access() < store.Following {
 		m.notifier.Begin(ctx)
 	}
@@ -84,7 +84,7 @@ func (m *Machine) Apply(s *Store, e Entry, o Observer) (Effects, error) {
 	if ctx.ResetTo != 0 && e.Time != nil {
 		e.Time.Rewind(ctx.ResetTo)
 	}
-	s.mu.Unlock()
+	s.unlock()
 
 	effects := Effects{
 		Missed:         missed,

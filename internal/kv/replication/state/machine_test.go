@@ -144,7 +144,7 @@ func TestReplicaAndRestoreReachEqualStates(t *testing.T) {
 		{args("SET lease w NX PX 1000"), args("EVAL redis.call('RPUSH',KEYS[1],'x') 1 queue"), args("INCR set")},
 	}
 	replica, restore := newPartition(), newPartition()
-	replica.data.KeepHistory(1 << 10)
+	replica.data.Feed.KeepHistory(1 << 10)
 	var ready []string
 	notifications := 0
 	for i, commands := range log {

@@ -12,12 +12,13 @@ import (
 // Store is a store.Store that several goroutines share. It owns the lock, and gives access to the data only while the
 // lock is held.
 type Store struct {
-	mu       sync.RWMutex
-	data     *store.Store // guarded by mu
-	locker   timedLocker
-	contexts command.ContextPool
-	writes   uint64        // times that the write lock was taken
-	readers  store.Readers // for a store with cold values
+	mu            sync.RWMutex
+	data          *store.Store // guarded by mu
+	locker        timedLocker
+	contexts      command.ContextPool
+	writes        uint64          // times that the write lock was taken
+	subscriptions []*subscription // guarded by mu
+	readers       store.Readers   // for a store with cold values
 }
 
 // NewStore takes ownership of data. While other goroutines use the result, data must not be accessed directly.
@@ -43,7 +44,7 @@ func (s *Store) TryView(f func(*store.Store)) {
 // replicated state.
 func (s *Store) Update(f func(*store.Store)) {
 	s.lock()
-	defer s.mu.Unlock()
+	defer s.unlock()
 	f(s.data)
 }
 
@@ -89,12 +90,6 @@ func (s *Store) Revision() (revision uint64) {
 func (s *Store) Len() (keys int) {
 	s.View(func(st *store.Store) { keys = st.Len() })
 	return keys
-}
-
-// Bytes returns the size of the data in memory.
-func (s *Store) Bytes() (bytes int64) {
-	s.View(func(st *store.Store) { bytes = st.Bytes() })
-	return bytes
 }
 
 // Users returns the encoded user list and its revision; see store.Store.Users. The list is never modified in place.

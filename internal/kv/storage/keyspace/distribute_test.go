@@ -175,7 +175,7 @@ func TestRepartitioningPreservesValues(t *testing.T) {
 			require.Equal(t, want, back.describe(t, key, shift))
 		}
 		for _, st := range to {
-			require.False(t, st.Changes(st.Revision()-1, func(store.Change) bool { return true }), "earlier changes are unavailable")
+			require.False(t, st.Feed.Changes(st.Revision()-1, func(store.Change) bool { return true }), "earlier changes are unavailable")
 			require.True(t, st.SetSince([]byte("not there"), st.Revision()-1))
 			require.False(t, st.SetSince([]byte("not there"), st.Revision()))
 		}

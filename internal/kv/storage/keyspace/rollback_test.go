@@ -61,7 +61,7 @@ func randomMutation(random *rand.Rand, st *store.Store) {
 func TestRollbackRestoresState(t *testing.T) {
 	for seed := range uint64(8) {
 		p := newPair(t, seed)
-		p.a.KeepHistory(1 << 20)
+		p.a.Feed.KeepHistory(1 << 20)
 		for range 20 {
 			same := p.random.Uint64()
 			p.both(func(st *store.Store) any {
@@ -83,7 +83,7 @@ func TestRollbackRestoresState(t *testing.T) {
 				p.b = restored(t, p.a)
 			}
 			p.snapshotOrRestore()
-			require.True(t, p.a.Changes(revision-1, func(store.Change) bool { return true }))
+			require.True(t, p.a.Feed.Changes(revision-1, func(store.Change) bool { return true }))
 		}
 		if p.snapshot != nil {
 			p.snapshot.Release()

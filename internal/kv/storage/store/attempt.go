@@ -10,7 +10,7 @@ import (
 // attempt is what it takes to undo a whole log entry that misses: the undo log, and the state that Rollback does not cover.
 type attempt struct {
 	undo        *undoLog
-	history     *history
+	feed        Feed
 	users       users
 	staged      stagedValues
 	incoming    mergeCopy
@@ -38,7 +38,7 @@ func (s *Store) BeginAttempt(l *Loads, args int) {
 func (s *Store) beginAttempt(l *Loads) {
 	s.Begin()
 	s.attempt = &attempt{
-		undo: s.undo, history: s.history, users: s.users, staged: s.Staging.values.freeze(), incoming: s.Incoming.mergeCopy,
+		undo: s.undo, feed: s.Feed, users: s.users, staged: s.Staging.values.freeze(), incoming: s.Incoming.mergeCopy,
 		evictedKeys: s.evictedKeys, commands: s.commands, start: s.startRevision,
 	}
 	s.Tiering.loads, s.Tiering.edited = l, &s.attempt.edited
@@ -60,7 +60,7 @@ func (s *Store) EndAttempt() (kept bool) {
 		s.Commit()
 		return true
 	}
-	s.history, s.startRevision = a.history, a.start
+	s.Feed, s.startRevision = a.feed, a.start
 	for s.undo != a.undo { // a command that has ended early leaves its log open
 		s.Rollback()
 	}

@@ -204,13 +204,11 @@ func (s *Store) SetExpiry(key []byte, expireAt int64) {
 	it := r.item()
 	s.revision++
 	if !it.IsCold() {
-		s.recordItemChange(key, it, expireAt)
+		s.recordChange(ChangeSet, it.Kind, key, it.Value, expireAt)
 		s.keepingValue(key, key, it, func() { s.set(key, it.Value, it.Kind, expireAt, s.revision, true) })
 		return
 	}
-	if s.announceChange(ChangeSet, key); s.history != nil {
-		s.history.add(ChangeSet|valueOmitted, it.Kind, s.revision, key, nil, expireAt)
-	}
+	s.recordChange(ChangeSet|valueOmitted, it.Kind, key, nil, expireAt)
 	s.set(key, r.storedValue(), r.storedKind(), expireAt, s.revision, true)
 }
 
@@ -221,7 +219,7 @@ func (s *Store) DeleteEmpty(key []byte) { s.deleteKey(key, ChangeDelete, true) }
 func (s *Store) Rename(from, to []byte) {
 	it, _ := s.Get(from)
 	s.revision++
-	s.recordItemChange(to, it, it.ExpireAt)
+	s.recordChange(ChangeSet, it.Kind, to, it.Value, it.ExpireAt)
 	s.set(to, it.Value, it.Kind, it.ExpireAt, s.revision, false)
 	s.keepingValue(from, to, it, func() { s.deleteKey(from, ChangeDelete, true) })
 }
@@ -260,15 +258,6 @@ func (s *Store) copySubtree(id uint32, height uint8) uint32 {
 		tree.ReplaceChildren(body, func(i int, _ uint32) uint32 { return s.copySubtree(children[i], height-1) })
 	}
 	return (*treeNodes)(&s.table).New(body, height > 0)
-}
-
-// recordItemChange records that key is set to an existing item's value.
-func (s *Store) recordItemChange(key []byte, it Item, expireAt int64) {
-	value := it.Value
-	if it.Kind != String {
-		value = nil
-	}
-	s.recordChange(ChangeSet, it.Kind, key, value, expireAt)
 }
 
 // Tree returns a handle for tree n of the collection of the given kind at key.

@@ -48,7 +48,7 @@ func countByDatabase(t *testing.T, layout ring.Layout) {
 
 func TestClearDatabaseKeepsOtherDatabases(t *testing.T) {
 	s := New(1)
-	s.KeepHistory(1 << 20)
+	s.Feed.KeepHistory(1 << 20)
 	for i := range 5000 {
 		s.Set(inDatabase(min(i%5, 1), i), []byte("v"), 0)
 	}
@@ -65,7 +65,7 @@ func TestClearDatabaseKeepsOtherDatabases(t *testing.T) {
 		require.Equal(t, i%5 > 0, exists)
 	}
 	require.True(t, s.SetSince(inDatabase(0, 0), 0), "WATCH must see the cleared key as changed")
-	require.True(t, s.Changes(before, func(c Change) bool {
+	require.True(t, s.Feed.Changes(before, func(c Change) bool {
 		require.Equal(t, Change{Kind: ChangeClear, Revision: before + 1, Key: ring.Anchor(0), Value: []byte{}}, c)
 		return true
 	}))
@@ -75,7 +75,7 @@ func TestClearDatabaseKeepsOtherDatabases(t *testing.T) {
 
 func TestClearLargeDatabaseKeepsRemainingKeys(t *testing.T) {
 	s := New(1)
-	s.KeepHistory(1 << 20)
+	s.Feed.KeepHistory(1 << 20)
 	for i := range 1000 {
 		s.Set(inDatabase(1, i), []byte("v"), 0)
 	}
@@ -98,7 +98,7 @@ func TestClearLargeDatabaseKeepsRemainingKeys(t *testing.T) {
 		require.Equal(t, it, got)
 	}
 	requireInvariants(t, s)
-	require.True(t, s.Changes(before, func(c Change) bool {
+	require.True(t, s.Feed.Changes(before, func(c Change) bool {
 		require.Equal(t, ring.Anchor(1), c.Key)
 		return true
 	}))

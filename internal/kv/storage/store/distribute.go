@@ -89,9 +89,7 @@ func (s *Store) StartAtRevision(revision uint64) {
 		s.tombstones[i] = revision // any absent key may have been set and deleted
 	}
 	s.expiredKeys, s.startRevision = 0, revision
-	if s.history != nil {
-		s.KeepHistory(s.history.limit)
-	}
+	s.restartFeed()
 }
 
 // shifted adds an offset to an expiry time. The time 0, meaning never, is unchanged.

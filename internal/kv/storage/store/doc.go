@@ -16,7 +16,19 @@
 // splits and merges. Each chunk holds records of adjacent hash slots, so that a partition split can hand over whole
 // chunks.
 //
-// With a Volume, cold values are kept in files; see tier.go.
+// # Components
+//
+// The Store itself sets and deletes keys, holds the other replicated state, and runs the operations that involve everything: rollbacks,
+// snapshots, Split and Absorb. Each feature is a component with its own state, and sees only what it needs:
+//
+//	Feed      reports changes, to the history and to event queues
+//	Evictor   records uses and chooses victims
+//	Tiering   keeps cold values in files
+//	Slots     knows the store's slots, and prunes the keys that a split has moved away
+//	Staging   builds values that arrive in several log entries
+//	Incoming  builds the copy of a child partition, from the pieces of an Exporter
+//
+// A Partial is a store that borrows keys from others.
 //
 // A Store has no lock. Package state guards the stores that goroutines share, and each method documents whether it then
 // needs the read or the write lock. The slices that a Store returns are valid only while that lock is held.

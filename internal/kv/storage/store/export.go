@@ -48,7 +48,7 @@ func (s *Store) Import(exported []byte) error {
 	return in.eachItem(func(it *storedItem) error {
 		s.revision++
 		it.Version = s.revision
-		s.recordItemChange(it.key, it.Item, it.ExpireAt)
+		s.recordChange(ChangeSet, it.Kind, it.key, it.Value, it.ExpireAt)
 		return in.putItem(s, it, 0)
 	})
 }

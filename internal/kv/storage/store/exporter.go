@@ -43,7 +43,7 @@ type exportPosition struct {
 // NewExporter returns an Exporter of the store's current content. Its pieces have at most about twice limit bytes, unless a string
 // or a leaf is longer. The caller must hold the write lock.
 func (s *Store) NewExporter(limit int) *Exporter {
-	e := &Exporter{view: s.Snapshot(), codec: s.Evictor.codec(), changes: s.history.encodeEnd(childHistoryBytes), limit: limit}
+	e := &Exporter{view: s.Snapshot(), codec: s.Evictor.codec(), changes: s.Feed.history.encodeEnd(childHistoryBytes), limit: limit}
 	for n := range s.index.segments {
 		if seg := &s.index.segments[n]; seg.count > 0 {
 			e.uses = append(e.uses, seg.uses)

@@ -9,7 +9,7 @@ import (
 func TestDetachedExporterPinsNoMemory(t *testing.T) {
 	const limit = 16 << 10
 	_, s := spilledPair(t)
-	s.KeepHistory(1 << 20)
+	s.Feed.KeepHistory(1 << 20)
 	addMembers(s, []byte("hot"), 0, 5000)
 	s.Set([]byte("key1"), []byte("hot"), 0)
 	pieces := func(e *Exporter) (all [][]byte) {

@@ -24,7 +24,6 @@ type history struct {
 	startsBatch bool   // the next change is the first of a batch
 	next        uint64 // the revision that continues the last chunk
 	absorbed    []Absorbed
-	before      func(ChangeKind, []byte) // see BeforeChange
 }
 
 type historyChunk struct {
@@ -33,40 +32,6 @@ type historyChunk struct {
 }
 
 const historyChunkBytes = 16 << 10
-
-// ChangeKind is the kind of a change.
-type ChangeKind uint8
-
-// The kinds of changes.
-const (
-	ChangeSet      ChangeKind = iota + 1 // a key was set
-	ChangeDelete                         // a key was deleted
-	ChangeExpire                         // a key was deleted because it expired
-	ChangeClear                          // all keys were deleted
-	ChangeSplit                          // some keys moved to a new store, which records their further changes
-	ChangeMerge                          // a child's keys moved into this store; see Absorbed
-	ChangeHandover                       // follows a child's last change: its parent records the further ones
-)
-
-// MovesKeys reports whether the change is a split, merge or handover.
-func (k ChangeKind) MovesKeys() bool { return k >= ChangeSplit }
-
-// Change is one modification of a store.
-type Change struct {
-	Kind ChangeKind
-	// Type is the type of the value. Values of collections are not kept.
-	Type     Kind
-	Revision uint64
-	// Key and Value alias the store's memory. They are read-only and valid only while the lock is held.
-	Key, Value []byte
-	ExpireAt   int64
-	// Omitted is true if the value was not kept, because it is too long or is a collection.
-	Omitted bool
-	// Into is the other partition of a split, merge or handover. After a split, its first change has the next revision.
-	Into uint32
-	// First is true for the first change of a batch; see BeginChanges.
-	First bool
-}
 
 // The first byte of an encoded change holds its kind, the value type and two flags.
 const (
@@ -78,25 +43,25 @@ const (
 
 // KeepHistory discards the current history and keeps up to the given number of bytes of changes from now on; 0 disables
 // the history. The caller must hold the write lock.
-func (s *Store) KeepHistory(bytes int) {
-	s.history = nil
+func (f *Feed) KeepHistory(bytes int) {
+	f.history = nil
 	if bytes > 0 {
-		s.history = &history{limit: bytes}
+		f.history = &history{limit: bytes}
 	}
 }
 
 // HistoryLimit returns the size up to which the history grows. The caller must hold the read lock.
-func (s *Store) HistoryLimit() int {
-	if s.history == nil {
+func (f *Feed) HistoryLimit() int {
+	if f.history == nil {
 		return 0
 	}
-	return s.history.limit + s.history.extra
+	return f.history.limit + f.history.extra
 }
 
 // SetHistoryLimit resizes an enabled history, and keeps the most recent changes. The size of the values that it omits stays the same.
 // The caller must hold the write lock.
-func (s *Store) SetHistoryLimit(bytes int) {
-	h, dropped := s.history, 0
+func (f *Feed) SetHistoryLimit(bytes int) {
+	h, dropped := f.history, 0
 	if h == nil {
 		return
 	}
@@ -107,8 +72,8 @@ func (s *Store) SetHistoryLimit(bytes int) {
 }
 
 // HistorySince returns about how many bytes of the history the changes after a revision take. The caller must hold the read lock.
-func (s *Store) HistorySince(revision uint64) (bytes int) {
-	if h := s.history; h != nil {
+func (f *Feed) HistorySince(revision uint64) (bytes int) {
+	if h := f.history; h != nil {
 		for n := len(h.chunks) - 1; n >= 0 && h.chunks[n].first > revision; n-- {
 			bytes += cap(h.chunks[n].buf)
 		}
@@ -116,21 +81,16 @@ func (s *Store) HistorySince(revision uint64) (bytes int) {
 	return bytes
 }
 
-// BeforeChange makes the store call f for each change to the history, while the key still has its previous value. The store's
-// revision already includes the change; Rollback reuses revisions. f must not modify the store. It stays in effect until the next
-// KeepHistory, which must have enabled the history. The caller must hold the write lock.
-func (s *Store) BeforeChange(f func(kind ChangeKind, key []byte)) { s.history.before = f }
-
 // BeginChanges starts a new batch of related changes. The caller must hold the write lock.
-func (s *Store) BeginChanges() {
-	if s.history != nil {
-		s.history.startsBatch = true
+func (f *Feed) BeginChanges() {
+	if f.history != nil {
+		f.history.startsBatch = true
 	}
 }
 
 // OldestChange returns the revision of the oldest change in the history, or the next revision if the history is empty.
 // The caller must hold the read lock.
-func (s *Store) OldestChange() uint64 { return s.history.oldest(s.revision) }
+func (f *Feed) OldestChange() uint64 { return f.history.oldest(*f.revision) }
 
 func (h *history) oldest(newest uint64) uint64 {
 	if h == nil || len(h.chunks) == 0 {
@@ -141,8 +101,8 @@ func (h *history) oldest(newest uint64) uint64 {
 
 // Changes calls fn for each change after a revision, in order, until fn returns false. It returns false if the first of
 // those changes is no longer in the history. fn must not modify the store. The caller must hold the read lock.
-func (s *Store) Changes(after uint64, fn func(Change) bool) bool {
-	return s.history.each(after, s.revision, fn)
+func (f *Feed) Changes(after uint64, fn func(Change) bool) bool {
+	return f.history.each(after, *f.revision, fn)
 }
 
 func (h *history) each(after, newest uint64, fn func(Change) bool) bool {
@@ -268,22 +228,4 @@ func (h *history) memory() int64 {
 		bytes += h.absorbed[i].changes.memory()
 	}
 	return bytes
-}
-
-// recordChange is called before every change, after the revision has been incremented.
-func (s *Store) recordChange(kind ChangeKind, valueType Kind, key, value []byte, expireAt int64) {
-	s.announceChange(kind, key)
-	if s.history != nil {
-		s.history.add(kind, valueType, s.revision, key, value, expireAt)
-	}
-}
-
-// announceChange lets the observers of the store see a key before it changes.
-func (s *Store) announceChange(kind ChangeKind, key []byte) {
-	if s.history != nil && s.history.before != nil {
-		s.history.before(kind, key)
-	}
-	if s.touched != nil {
-		s.touch(kind, key)
-	}
 }

@@ -51,19 +51,19 @@ func (h *history) encodeEnd(limit int) (changes []byte) {
 
 // Absorbed returns the children that were merged into the store since its oldest change, oldest first. The caller must
 // hold the read lock.
-func (s *Store) Absorbed() []Absorbed {
-	if s.history == nil {
+func (f *Feed) Absorbed() []Absorbed {
+	if f.history == nil {
 		return nil
 	}
-	return s.history.absorbed
+	return f.history.absorbed
 }
 
-// Changes is like Store.Changes for the child's last changes.
+// Changes is like Feed.Changes for the child's last changes.
 func (a *Absorbed) Changes(after uint64, fn func(Change) bool) bool {
 	return a.changes.each(after, a.Final, fn)
 }
 
-// OldestChange is like Store.OldestChange for the child's last changes.
+// OldestChange is like Feed.OldestChange for the child's last changes.
 func (a *Absorbed) OldestChange() uint64 { return a.changes.oldest(a.Final) }
 
 // decodeHistory decodes and validates the result of encodeEnd.

@@ -15,7 +15,7 @@ func TestReplayingChangesReproducesState(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		limit := rapid.SampledFrom([]int{1, historyChunkBytes, 5 * historyChunkBytes}).Draw(t, "limit")
 		s := New(1)
-		s.KeepHistory(limit)
+		s.Feed.KeepHistory(limit)
 		follower, position := map[string]string{}, uint64(0)
 		for range rapid.IntRange(1, 300).Draw(t, "changes") {
 			key := []byte(fmt.Sprint("key-", rapid.IntRange(0, 20).Draw(t, "key")))
@@ -29,12 +29,12 @@ func TestReplayingChangesReproducesState(t *testing.T) {
 			default:
 				s.Set(key, []byte(strings.Repeat("v", rapid.IntRange(0, 300).Draw(t, "length"))), rapid.Int64Range(0, 5).Draw(t, "expire"))
 			}
-			require.LessOrEqual(t, s.history.memory(), int64(limit+2*historyChunkBytes))
+			require.LessOrEqual(t, s.Feed.history.memory(), int64(limit+2*historyChunkBytes))
 			if !rapid.Bool().Draw(t, "follow") {
 				continue
 			}
-			oldest := s.OldestChange()
-			kept := s.Changes(position, func(c Change) bool {
+			oldest := s.Feed.OldestChange()
+			kept := s.Feed.Changes(position, func(c Change) bool {
 				require.Equal(t, position+1, c.Revision)
 				position = c.Revision
 				switch c.Kind {
@@ -80,7 +80,7 @@ func BenchmarkSetWithHistory(b *testing.B) {
 	for _, kept := range []int{0, 256 << 10} {
 		b.Run(fmt.Sprint("kept=", kept), func(b *testing.B) {
 			s := New(1)
-			s.KeepHistory(kept)
+			s.Feed.KeepHistory(kept)
 			keys := make([][]byte, 10_000)
 			for i := range keys {
 				keys[i] = fmt.Appendf(nil, "key-%08d", i)
@@ -98,7 +98,7 @@ func BenchmarkSetWithHistory(b *testing.B) {
 
 func TestHistoryReusesLargeChunks(t *testing.T) {
 	s, key, value := New(1), []byte("key"), make([]byte, 4*historyChunkBytes)
-	s.KeepHistory(5 * len(value))
+	s.Feed.KeepHistory(5 * len(value))
 	write := func() {
 		value[0]++
 		s.Set(key, value, 0)
@@ -108,7 +108,7 @@ func TestHistoryReusesLargeChunks(t *testing.T) {
 	}
 	require.Zero(t, testing.AllocsPerRun(10, write))
 	var got []byte
-	s.Changes(s.OldestChange()-1, func(c Change) bool {
+	s.Feed.Changes(s.Feed.OldestChange()-1, func(c Change) bool {
 		got = append(got, c.Value[0])
 		return true
 	})

@@ -20,8 +20,8 @@ type exportedChanges struct {
 
 // ExportHistory returns the recent changes, for a replica that starts from a snapshot of the store's current content. The caller must
 // hold the read lock.
-func (s *Store) ExportHistory() (b []byte) {
-	if s.history == nil || len(s.history.chunks) == 0 {
+func (f *Feed) ExportHistory() (b []byte) {
+	if f.history == nil || len(f.history.chunks) == 0 {
 		return nil
 	}
 	add := func(head exportedChanges, changes []byte) {
@@ -29,8 +29,8 @@ func (s *Store) ExportHistory() (b []byte) {
 		b, _ = binary.Append(b, binary.LittleEndian, head) // it has a fixed size
 		b = append(b, changes...)
 	}
-	add(exportedChanges{Final: s.revision}, s.history.encodeEnd(exportedHistoryBytes))
-	for _, a := range s.history.absorbed {
+	add(exportedChanges{Final: *f.revision}, f.history.encodeEnd(exportedHistoryBytes))
+	for _, a := range f.history.absorbed {
 		add(exportedChanges{
 			Partition: a.Partition, FirstSlot: uint16(a.Slots.First), EndSlot: uint16(a.Slots.End), Final: a.Final, Resume: a.Resume,
 		}, a.changes.encodeEnd(childHistoryBytes))
@@ -40,9 +40,9 @@ func (s *Store) ExportHistory() (b []byte) {
 
 // ImportHistory replaces the history with the result of ExportHistory, and raises its limit to fit. It does nothing if the input is
 // malformed or belongs to another revision. The caller must hold the write lock.
-func (s *Store) ImportHistory(b []byte) {
+func (f *Feed) ImportHistory(b []byte) {
 	var own *history
-	for s.history != nil && len(b) > 0 {
+	for f.history != nil && len(b) > 0 {
 		var head exportedChanges
 		n, err := binary.Decode(b, binary.LittleEndian, &head)
 		if err != nil || uint64(head.Length) > uint64(len(b)-n) {
@@ -50,7 +50,7 @@ func (s *Store) ImportHistory(b []byte) {
 		}
 		h, ok := decodeHistory(b[n:][:head.Length])
 		switch b = b[n:][head.Length:]; {
-		case !ok, own == nil && head.Final != s.revision:
+		case !ok, own == nil && head.Final != *f.revision:
 			return
 		case own == nil:
 			own = h
@@ -60,7 +60,7 @@ func (s *Store) ImportHistory(b []byte) {
 		}
 	}
 	if own != nil {
-		own.limit, own.extra = s.history.limit, max(0, own.bytes-s.history.limit)
-		s.history = own
+		own.limit, own.extra = f.history.limit, max(0, own.bytes-f.history.limit)
+		f.history = own
 	}
 }

@@ -117,7 +117,7 @@ func TestIdempotencyRecordsKeptUntilExpiredOrEvicted(t *testing.T) {
 // usage.
 func TestIdempotencyRecordsAreNotKeys(t *testing.T) {
 	s := New(1)
-	s.KeepHistory(1 << 16)
+	s.Feed.KeepHistory(1 << 16)
 	s.Set([]byte("k"), []byte("v"), 0)
 	type visible struct {
 		keys     int
@@ -135,7 +135,7 @@ func TestIdempotencyRecordsAreNotKeys(t *testing.T) {
 		require.Equal(t, "k", string(key))
 		return true
 	})
-	require.True(t, s.Changes(before.revision, func(Change) bool {
+	require.True(t, s.Feed.Changes(before.revision, func(Change) bool {
 		t.Error("an idempotency record was reported as a key change")
 		return true
 	}))

@@ -124,7 +124,7 @@ func (in *Incoming) startCopy(snapshot io.Reader, changes []byte) error {
 	if !ok || c.seed != in.keys.seed {
 		return fmt.Errorf("malformed changes, or a partition that was not split from this one: %w", ErrCorrupt)
 	}
-	c.history, in.store = h, c
+	c.Feed.history, in.store = h, c
 	c.SetEvictionPolicies(in.policies())
 	return nil
 }

@@ -76,16 +76,15 @@ func (c *Change) LayoutCount() int {
 // sourceTime raises LayoutTime. The caller must hold the write lock.
 //
 // The keys keep their versions, which come from other partitions, so the revision skips to c.Revision. The history has a marker on each
-// side of the skipped revisions, and nothing in between: the keys have only moved.
+// side of the skipped revisions, and nothing in between: the keys have only moved. The only event is a ChangeReset.
 func (s *Store) ChangeLayout(c ring.LayoutChange, sourceTime int64, fill func()) {
-	h := s.history
+	feed := s.Feed
 	mark := func() {
-		if s.revision++; h != nil {
-			h.add(ChangeClear, String, s.revision, layoutMarker, nil, int64(c.Count))
-		}
+		s.revision++
+		feed.keep(ChangeClear, String, layoutMarker, nil, int64(c.Count))
 	}
 	mark()
-	s.history, s.revision = nil, max(s.revision, c.Revision)
+	s.Feed.history, s.Feed.queues, s.revision = nil, nil, max(s.revision, c.Revision)
 	s.ClearDatabase(0)
 	if s.undo != nil {
 		s.undo.saveTombstones(&s.tombstones)
@@ -94,8 +93,9 @@ func (s *Store) ChangeLayout(c ring.LayoutChange, sourceTime int64, fill func())
 		s.tombstones[i] = s.revision // any absent key may have been set and deleted in another partition
 	}
 	fill()
-	s.history = h
+	s.Feed = feed
 	mark()
+	s.announce(Change{Kind: ChangeReset}, ring.Range{})
 
 	b := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(nil, uint32(c.Count)), c.Revision)
 	if b = append(b, 0); c.Layout == ring.Whole {

@@ -41,9 +41,10 @@ func (s *Store) Absorb() error {
 	}
 	marker := s.revision + 1
 	s.revision = max(marker, child.revision+1)
-	if s.history != nil {
-		s.history.addMerge(marker, Absorbed{status.Child, status.Slots(), child.revision, s.revision, child.history})
+	if s.Feed.history != nil {
+		s.Feed.history.addMerge(marker, Absorbed{status.Child, status.Slots(), child.revision, s.revision, child.Feed.history})
 	}
+	s.announce(Change{Kind: ChangeMerge, Into: status.Child}, status.Slots())
 	return nil
 }
 

@@ -38,7 +38,7 @@ func TestMergeUndoesSplit(t *testing.T) {
 	const keys = 200
 	key := func(i int) []byte { return []byte("key-" + strconv.Itoa(i)) }
 	s := New(1)
-	s.KeepHistory(1 << 20)
+	s.Feed.KeepHistory(1 << 20)
 	for i := range keys {
 		s.Set(key(i), []byte("old"), 0)
 	}
@@ -88,10 +88,10 @@ func TestMergeUndoesSplit(t *testing.T) {
 	s.Rollback()
 	s.Set(deleted, []byte("again"), 0)
 	var revisions []uint64
-	require.True(t, s.Changes(split, func(c Change) bool { revisions = append(revisions, c.Revision); return true }))
+	require.True(t, s.Feed.Changes(split, func(c Change) bool { revisions = append(revisions, c.Revision); return true }))
 	require.Equal(t, []uint64{split + 1, child.Revision() + 2}, revisions, "the history skips the child's revisions")
 	count := uint64(0)
-	require.True(t, s.Absorbed()[0].Changes(split, func(Change) bool { count++; return true }))
+	require.True(t, s.Feed.Absorbed()[0].Changes(split, func(Change) bool { count++; return true }))
 	require.Equal(t, child.Revision()-split, count)
 }
 
@@ -211,7 +211,7 @@ func TestMergeKeepsUseCounts(t *testing.T) {
 func TestDamagedPiecesAreRejected(t *testing.T) {
 	lower, upper := ring.AllSlots.Halves()
 	s := New(1)
-	s.KeepHistory(1 << 20)
+	s.Feed.KeepHistory(1 << 20)
 	child := s.Split(lower, upper, 1)
 	child.Set([]byte("a"), []byte("v"), 0)
 	addMembers(child, []byte("{a}list"), 0, 3)

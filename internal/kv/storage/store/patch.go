@@ -17,7 +17,7 @@ type Patch struct {
 // the store's memory. The key must exist. The effect is that of Set with the resulting value and the key's expiry time.
 //
 // A long string is changed in place, at a cost that does not depend on its length. It is copied only if a snapshot or the other
-// half of a split still shares it, or if it outgrows its chunk. The caller must hold the write lock.
+// half of a split still shares it, if it outgrows its chunk, or if an EventQueue wants it. The caller must hold the write lock.
 func (s *Store) PatchString(key []byte, length int, patches ...Patch) {
 	_, _, r := s.lookup(key)
 	old := r.item()
@@ -25,7 +25,7 @@ func (s *Store) PatchString(key []byte, length int, patches ...Patch) {
 		old = s.Tiering.coldItem(r)
 	}
 	length = max(length, len(old.Value))
-	if r.size() <= largeRecord || r.isCold() {
+	if r.size() <= largeRecord || r.isCold() || slices.ContainsFunc(s.Feed.queues, func(q *EventQueue) bool { return q.wants(key) }) {
 		value := slices.Grow(s.scratch[:0], length)[:length]
 		clear(value[copy(value, old.Value):])
 		applyPatches(value, patches)
@@ -35,14 +35,11 @@ func (s *Store) PatchString(key []byte, length int, patches ...Patch) {
 		return
 	}
 	s.revision++
-	s.announceChange(ChangeSet, key)
+	s.announce(Change{Kind: ChangeSet, Key: key, ExpireAt: old.ExpireAt}, ring.Range{})
 	if s.undo != nil {
 		s.undo.savePatches(key, old, patches)
 	}
-	value := s.patchLarge(key, length, patches, s.revision)
-	if s.history != nil {
-		s.history.add(ChangeSet, String, s.revision, key, value, old.ExpireAt)
-	}
+	s.Feed.keep(ChangeSet, String, key, s.patchLarge(key, length, patches, s.revision), old.ExpireAt)
 }
 
 func applyPatches(value []byte, patches []Patch) {

@@ -16,7 +16,7 @@ func TestPatchStringEqualsSet(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	patched, model := New(1), New(1)
 	both := func(f func(*Store)) { f(patched); f(model) }
-	both(func(s *Store) { s.KeepHistory(1 << 20) })
+	both(func(s *Store) { s.Feed.KeepHistory(1 << 20) })
 	type frozen struct {
 		*Snapshot
 		hash uint64
@@ -68,7 +68,7 @@ func TestPatchStringEqualsSet(t *testing.T) {
 			copy(value[p.Offset:], p.Bytes)
 			model.Set(key, value, it.ExpireAt)
 			patched.PatchString(key, p.Offset+len(p.Bytes), p)
-			patched.Changes(patched.Revision()-1, func(c Change) bool {
+			patched.Feed.Changes(patched.Revision()-1, func(c Change) bool {
 				require.True(t, bytes.Equal(value, c.Value), "the history has the new value")
 				return true
 			})

@@ -146,7 +146,7 @@ func (in *snapshotReader) reloadChild(s *Store) error {
 	child := New(s.seed)
 	child.Tiering.setTier(s.Tiering.tier)
 	child.Slots.Set(status.Slots(), 0)
-	child.isChildCopy, child.history = true, &history{limit: childHistoryBytes}
+	child.isChildCopy, child.Feed.history = true, &history{limit: childHistoryBytes}
 	s.Incoming.mergeCopy = mergeCopy{status: status, store: child}
 	return nil
 }
@@ -188,6 +188,7 @@ func (in *snapshotReader) reloadKey(s *Store) error {
 		it.Value = c.append(nil)
 		s.Staging.values.remove(reloadedKey, 0, it.Kind)
 	}
+	s.announce(Change{Kind: ChangeLoad, Type: it.Kind, Key: it.key, ExpireAt: it.ExpireAt, Omitted: true}, ring.Range{})
 	s.set(it.key, it.Value, it.Kind, it.ExpireAt, it.Version, false)
 	return nil
 }

@@ -50,14 +50,12 @@ func (s *Store) Restore(r io.Reader) error {
 			p.epochs[i] = epoch
 		}
 	}
-	if s.history != nil {
-		s.KeepHistory(s.history.limit)
-	}
 	s.revision, s.tombstones = fresh.revision, fresh.tombstones
 	s.idempotency, s.users, s.metadata, s.Staging.values = fresh.idempotency, fresh.users, fresh.metadata, fresh.Staging.values
 	s.blocks.close()
 	s.Incoming.mergeCopy, s.blocks = fresh.Incoming.mergeCopy, fresh.blocks
 	s.expiredKeys, s.evictedKeys, s.Evictor, s.startRevision = 0, fresh.evictedKeys, nil, fresh.revision
+	s.restartFeed()
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 // not restored, because it is not observable.
 type undoLog struct {
 	revision, expiredKeys uint64
+	events                uint64            // Feed.events at Begin
 	tombstones            *tombstoneSummary // nil until a key is deleted
 	keys                  []priorKey
 	patched               map[string]bool // keys whose current value an entry in keys relies on
@@ -53,6 +54,7 @@ type priorNode struct {
 // Calls may be nested. An outer Rollback also undoes the changes of inner calls that were committed.
 func (s *Store) Begin() {
 	s.undo = &undoLog{revision: s.revision, expiredKeys: s.expiredKeys, garbageTrees: len(s.garbageTrees), outer: s.undo}
+	s.undo.events = s.Feed.events
 }
 
 // Commit keeps the changes made since Begin.
@@ -119,9 +121,7 @@ func (s *Store) Rollback() {
 	}
 	s.tombstones, s.undo = *b.tombstones, b.outer
 	s.revision, s.expiredKeys = b.revision, b.expiredKeys
-	if s.history != nil {
-		s.history.truncateAfter(b.revision)
-	}
+	s.Feed.truncate(b.revision, b.events)
 }
 
 // saveKey saves a key that is about to change. old is its record, or nil if it does not exist.

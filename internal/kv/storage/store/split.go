@@ -97,9 +97,8 @@ func (c *slotCounts) clone() (out slotCounts) {
 func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	s.finishSplit()
 	s.revision++
-	if s.history != nil {
-		s.history.add(ChangeSplit, String, s.revision, nil, nil, int64(into))
-	}
+	s.Feed.keep(ChangeSplit, String, nil, nil, int64(into))
+	s.announce(Change{Kind: ChangeSplit, Into: into}, others)
 	// Chunks older than this epoch may be referenced by snapshots or by the stores of earlier splits.
 	privateEpoch := s.index.splitEpoch
 	if s.index.snapshots > 0 {
@@ -116,9 +115,9 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	}
 	t.expiry.position, t.expiry.sweptEarliest = 0, noExpiry
 	t.metadata.copyFrom(&s.metadata, func(k MetadataKind) bool { return k.Inherited })
-	if s.history != nil {
-		t.KeepHistory(s.history.limit)
-		t.SetHistoryLimit(s.HistoryLimit())
+	if s.Feed.history != nil {
+		t.Feed.KeepHistory(s.Feed.history.limit)
+		t.Feed.SetHistoryLimit(s.Feed.HistoryLimit())
 	}
 	s.Slots.restrictTo(own, privateEpoch)
 	t.Slots.restrictTo(others, privateEpoch)

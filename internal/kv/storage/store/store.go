@@ -48,6 +48,7 @@ type Store struct {
 	table
 
 	// The components; see the package comment. Other packages must not assign or copy them.
+	Feed     Feed
 	Tiering  Tiering
 	Staging  Staging
 	Incoming Incoming
@@ -61,8 +62,6 @@ type Store struct {
 	metadata    metadata
 	blocks      blockSet
 	spool       *spool.Spool // see UseSpool
-	history     *history     // nil if disabled
-	touched     *touched     // nil unless enabled by TrackTouched
 	attempt     *attempt     // nil outside BeginAttempt and EndAttempt
 	isChildCopy bool
 
@@ -90,7 +89,7 @@ func New(seed uint64) *Store {
 // connect gives each component its view of the store.
 func (s *Store) connect() {
 	s.Tiering.keys, s.Tiering.staging, s.Tiering.incoming = &s.table, &s.Staging, &s.Incoming
-	s.Staging.store = s
+	s.Feed.revision, s.Staging.store = &s.revision, s
 	s.Incoming.keys, s.Incoming.tiering, s.Incoming.policies = &s.table, &s.Tiering, func() eviction.Policies { return s.Evictor.Policies() }
 	s.Slots.keys, s.Slots.tiering = &s.table, &s.Tiering
 }
@@ -228,7 +227,7 @@ func ItemBytes(key []byte, it Item) int {
 func (s *Store) MemoryBytes() int64 {
 	return max(0, s.arena.allocated+s.nodes.bytes()-s.splitLeftovers.bytes-s.splitLeftovers.tableBytes) +
 		s.pinned + s.index.copied + s.index.bytes() +
-		int64(cap(s.arena.chunks))*48 + s.idempotency.memory() + s.history.memory() + int64(len(s.users.encoded)) + s.metadata.bytes +
+		int64(cap(s.arena.chunks))*48 + s.idempotency.memory() + s.Feed.history.memory() + int64(len(s.users.encoded)) + s.metadata.bytes +
 		s.slots.memory() + s.Staging.values.memory() + s.Incoming.memory() + s.usesMemory() + s.blocks.memory
 }
 

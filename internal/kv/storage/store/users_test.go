@@ -17,7 +17,7 @@ func requireUsers(t *testing.T, s *Store, revision uint64, document string) {
 // TestUsersAreStateButNotKeys checks that the user list survives Clear and is invisible to key operations.
 func TestUsersAreStateButNotKeys(t *testing.T) {
 	s := New(1)
-	s.KeepHistory(1 << 10)
+	s.Feed.KeepHistory(1 << 10)
 	s.Set([]byte("k"), []byte("v"), 0)
 	requireUsers(t, s, 0, "")
 	before := s.Hash()
@@ -28,7 +28,7 @@ func TestUsersAreStateButNotKeys(t *testing.T) {
 	require.NotEqual(t, before, s.Hash())
 	require.Equal(t, 1, s.Len())
 	require.EqualValues(t, 1, s.Revision())
-	require.True(t, s.Changes(1, func(Change) bool { t.Fatal("a user change was reported as a key change"); return false }))
+	require.True(t, s.Feed.Changes(1, func(Change) bool { t.Fatal("a user change was reported as a key change"); return false }))
 
 	frozen := s.Snapshot()
 	defer frozen.Release()

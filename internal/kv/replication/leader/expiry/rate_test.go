@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica/replicatest"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // TestExpiryKeepsUpWithWrites creates 60,000 keys or fields a second that live for 100 ms. A write is always pending.
@@ -29,6 +30,10 @@ func TestExpiryKeepsUpWithWrites(t *testing.T) {
 	} {
 		t.Run(kind, func(t *testing.T) {
 			s := replicatest.New(t, hooks)
+			stored := func() (bytes int64) {
+				s.Replica.State().View(func(st *store.Store) { bytes = st.Bytes() })
+				return bytes
+			}
 			var first *replica.Request
 			var oneTick int64
 			for tick := range ticks {
@@ -37,12 +42,12 @@ func TestExpiryKeepsUpWithWrites(t *testing.T) {
 				s.Replica.Tick()
 				s.Ack()
 				if tick == 0 {
-					first, oneTick = req, s.Replica.State().Bytes()
+					first, oneTick = req, stored()
 				}
 			}
 			s.RequireOutcome(replica.Done, first)
 			require.Greater(t, oneTick, int64(perTick), "%s", first.Call.Out.Buf)
-			require.Less(t, s.Replica.State().Bytes(), 8*oneTick, "two ticks' worth has not expired yet")
+			require.Less(t, stored(), 8*oneTick, "two ticks' worth has not expired yet")
 		})
 	}
 }

@@ -153,7 +153,7 @@ func (s *Set) serveChanged(since uint64) {
 	var queues []*waitQueue
 	var kept, cleared bool
 	s.leader.State().View(func(st *store.Store) {
-		kept = st.Changes(since, func(ch store.Change) bool {
+		kept = st.Feed.Changes(since, func(ch store.Change) bool {
 			cleared = ch.Kind == store.ChangeClear
 			if q := s.keys[string(ch.Key)]; q != nil && !slices.Contains(queues, q) {
 				queues = append(queues, q)
