@@ -96,12 +96,7 @@ func silent(*execution) {}
 
 // changed reports whether the command changed key.
 func (x *execution) changed(key []byte) bool {
-	for i := range x.keys {
-		if string(x.keys[i].Key) == string(key) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(x.keys, func(k store.Event) bool { return string(k.Key) == string(key) })
 }
 
 // forEachChanged calls f for each changed key that exists, and emits "del" for each key that the command deleted.

@@ -65,12 +65,10 @@ func (p *PointInTime) followMerges(ctx context.Context, partition int) (s *store
 
 // restrict removes the keys outside slots from s.
 func restrict(s *store.Store, slots ring.Range, splits int) {
-	for s.Slots.Prune(math.MaxInt) {
-	}
+	s.Slots.Prune(math.MaxInt)
 	s.Slots.Set(ring.AllSlots, 0)
 	s.Split(slots, ring.Range{}, 0)
-	for s.Slots.Prune(math.MaxInt) {
-	}
+	s.Slots.Prune(math.MaxInt)
 	s.Slots.Set(slots, splits)
 }
 

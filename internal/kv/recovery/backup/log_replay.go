@@ -69,8 +69,7 @@ func (l *recoveryLog) replayFrom(
 func mergeChild(s, child *store.Store) error {
 	snapshot := snapshotReader(child)
 	defer snapshot.Close()
-	for s.Slots.Prune(math.MaxInt) {
-	}
+	s.Slots.Prune(math.MaxInt)
 	s.Slots.Set(ring.AllSlots, 0)
 	if _, err := store.Distribute(snapshot, func([]byte) *store.Store { return s }, 0); err != nil {
 		return err

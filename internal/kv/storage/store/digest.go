@@ -45,12 +45,10 @@ func (in *snapshotReader) digestItem(it *storedItem) (uint64, error) {
 			if !tree.ValidElements(block) {
 				return fmt.Errorf("malformed elements: %w", ErrCorrupt)
 			}
-			for offset := 0; offset < len(block); {
-				var element []byte
-				element, offset = block.At(offset)
+			return eachElement(block, func(element []byte) error {
 				h = wyhash.Sum64(element, h)
-			}
-			return nil
+				return nil
+			})
 		})
 		if err != nil {
 			return 0, err

@@ -138,7 +138,7 @@ func loadChildCopy(snapshot io.Reader, status CopyStatus, t *tier, allowsStubs b
 	if in.tier, in.isNested = t, true; in.format == formatWithCopy {
 		return nil, fmt.Errorf("the copy of a partition contains another: %w", ErrCorrupt)
 	}
-	c, err := in.load()
+	c, err := in.load(firstEpoch)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,9 @@ package store
 // deepest segments. Beyond it (about 80 million keys in one partition), segments grow instead of splitting.
 const maxDepth = tagBits - 8
 
+// firstEpoch is the epoch of a new store.
+const firstEpoch = 1
+
 // index maps keys to entries. See the package comment for its structure.
 type index struct {
 	directory       []uint32 // segment number by the top depth bits of the hash
@@ -25,8 +28,8 @@ type index struct {
 	splitEpoch uint32
 }
 
-func newIndex() index {
-	x := index{directory: []uint32{0}, epoch: 1}
+func newIndex(epoch uint32) index {
+	x := index{directory: []uint32{0}, epoch: epoch}
 	x.segments = []segment{newSegment(minSlots, 0, x.epoch)}
 	x.slots, x.maxSegmentSlots = minSlots, minSlots
 	x.byDepth[0] = 1

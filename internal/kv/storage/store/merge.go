@@ -27,8 +27,7 @@ func (s *Store) Absorb() error {
 		return errors.New("there is no complete copy of the adjacent partition")
 	}
 	s.Incoming.mergeCopy = mergeCopy{}
-	for s.Slots.Prune(math.MaxInt) { // the stale copies of the child's keys would become visible again
-	}
+	s.Slots.Prune(math.MaxInt) // the stale copies of the child's keys would become visible again
 	s.Slots.Set(ring.Range{First: s.splitLeftovers.own.First, End: status.Slots().End}, s.Slots.splits-1)
 	s.adoptCounts(&child.table)
 	s.adoptKeys(child)

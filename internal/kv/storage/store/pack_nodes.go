@@ -31,8 +31,7 @@ func (ti *Tiering) isWorthPacking(places int) bool {
 // without a pause for that, and each child would keep the table of the first parent.
 func (s *Store) finishSplit() {
 	if s.Tiering.isWorthPacking(s.nodes.places()) {
-		for s.Slots.Prune(math.MaxInt) {
-		}
+		s.Slots.Prune(math.MaxInt)
 		s.Tiering.PackNodes()
 	}
 }

@@ -194,7 +194,7 @@ func (in *snapshotReader) reloadKey(s *Store) error {
 }
 
 func (in *snapshotReader) reloadRest(s *Store) error {
-	rest, err := load(in.r, nil, nil)
+	rest, err := load(in.r, nil, nil, firstEpoch)
 	if err != nil {
 		return err
 	}

@@ -56,3 +56,14 @@ func TestEmptyStoreAbsorbsAChildWithoutItsKeys(t *testing.T) {
 	require.True(t, s.Slots.OwnsAll())
 	require.Zero(t, s.Len())
 }
+
+// An entry that starts a reload is undone if an earlier command in it has missed.
+func TestRollbackUndoesTheSeedOfAReload(t *testing.T) {
+	s := New(goldenSeed + 1)
+	fillMixed(s, 100, 10)
+	want := snapshotBytes(t, s)
+	s.Begin()
+	require.NoError(t, DivideSnapshot(bytes.NewReader(snapshotBytes(t, New(goldenSeed))), 1<<20, s.Reload))
+	s.Rollback()
+	require.Equal(t, want, snapshotBytes(t, s))
+}

@@ -26,30 +26,16 @@ var ErrNewerFormat = errors.New("use the kvnode version that wrote it, or a newe
 //
 // The new content is built separately, so both are in memory for a while. The caller must hold the write lock.
 func (s *Store) Restore(r io.Reader) error {
-	fresh, err := load(r, s.Tiering.tier, s.spool)
+	fresh, err := load(r, s.Tiering.tier, s.spool, s.index.epoch) // no open snapshot references the new content
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
 	if s.index.snapshots > 0 {
 		s.pinned += s.arena.allocated + s.nodes.allocated
 	}
-	epoch, shared := s.index.epoch, s.index.snapshots
-	fresh.pinned, fresh.wantedDivisor, fresh.splitLeftovers.own = s.pinned, s.wantedDivisor, s.splitLeftovers.own
+	fresh.index.snapshots, fresh.pinned = s.index.snapshots, s.pinned
+	fresh.wantedDivisor, fresh.splitLeftovers.own = s.wantedDivisor, s.splitLeftovers.own
 	s.table = fresh.table
-	s.index.epoch, s.index.snapshots = epoch, shared
-	// No open snapshot references the new content.
-	for n := range s.index.segments {
-		s.index.segments[n].epoch = epoch
-	}
-	for n := range s.arena.chunks {
-		s.arena.chunks[n].epoch = epoch
-	}
-	for _, p := range s.nodes.pages {
-		p.epoch = epoch
-		for i := range p.epochs {
-			p.epochs[i] = epoch
-		}
-	}
 	s.revision, s.tombstones = fresh.revision, fresh.tombstones
 	s.idempotency, s.users, s.metadata, s.Staging.values = fresh.idempotency, fresh.users, fresh.metadata, fresh.Staging.values
 	s.blocks.close()
@@ -59,20 +45,20 @@ func (s *Store) Restore(r io.Reader) error {
 	return nil
 }
 
-// load builds a store from a snapshot. t and blocks may be nil.
-func load(src io.Reader, t *tier, blocks *spool.Spool) (_ *Store, err error) {
+// load builds a store from a snapshot, with memory of the given epoch. t and blocks may be nil.
+func load(src io.Reader, t *tier, blocks *spool.Spool, epoch uint32) (_ *Store, err error) {
 	defer CatchFailure(&err)
 	in, err := openAnySnapshot(src, t != nil)
 	if err != nil {
 		return nil, err
 	}
 	in.tier, in.spool = t, blocks
-	return in.load()
+	return in.load(epoch)
 }
 
-func (in *snapshotReader) load() (*Store, error) {
+func (in *snapshotReader) load(epoch uint32) (*Store, error) {
 	fresh := New(in.seed)
-	fresh.revision, fresh.spool = in.revision, in.spool
+	fresh.index, fresh.revision, fresh.spool = newIndex(epoch), in.revision, in.spool
 	fresh.Tiering.setTier(in.tier)
 	if err := in.loadTombstones(fresh); err != nil {
 		return nil, err

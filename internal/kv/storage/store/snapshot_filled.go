@@ -230,14 +230,9 @@ func (sn *Snapshot) Detach() *Detached {
 	return sn.detach(sn.writeOutline)
 }
 
-// mayDetach reports whether the store has a volume with space for an outline.
-func (sn *Snapshot) mayDetach() bool {
-	return sn.tier != nil && (sn.tier.MayDetach == nil || sn.tier.MayDetach())
-}
-
-// detach saves the outline that write produces. It returns nil if that fails.
+// detach saves the outline that write produces. It returns nil if that fails, or if the store has no volume with space for it.
 func (sn *Snapshot) detach(write func(outline) error) *Detached {
-	if !sn.mayDetach() {
+	if sn.tier == nil || sn.tier.MayDetach != nil && !sn.tier.MayDetach() {
 		return nil
 	}
 	t := sn.tier.tier

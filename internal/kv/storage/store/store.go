@@ -81,7 +81,7 @@ type Store struct {
 // colliding keys. All replicas of a partition must use the same seed, because it determines the scan order.
 func New(seed uint64) *Store {
 	s := &Store{lookups: new(lookupCounts)}
-	s.seed, s.index, s.expiry, s.splitLeftovers.own = seed, newIndex(), newExpiry(), ring.AllSlots
+	s.seed, s.index, s.expiry, s.splitLeftovers.own = seed, newIndex(firstEpoch), newExpiry(), ring.AllSlots
 	s.connect()
 	return s
 }
@@ -205,10 +205,9 @@ func (s *Store) clear(anchor []byte) {
 	if s.index.snapshots > 0 {
 		s.pinned += s.arena.allocated + s.nodes.allocated + s.index.copied + int64(s.index.slots)*8
 	}
-	epoch, shared := s.index.epoch, s.index.snapshots
-	s.index = newIndex()
-	s.index.epoch, s.index.snapshots = epoch, shared
-	s.index.segments[0].epoch = epoch
+	empty := newIndex(s.index.epoch)
+	empty.snapshots = s.index.snapshots
+	s.index = empty
 	if s.TracksUses() {
 		s.index.trackUses()
 	}

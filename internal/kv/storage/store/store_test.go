@@ -218,14 +218,14 @@ func TestSetAcceptsAliasedValue(t *testing.T) {
 
 func TestHashCollisionsKeepDirectoryBounded(t *testing.T) {
 	// Entries of keys that share all 27 bits of the tag.
-	x := newIndex()
+	x := newIndex(firstEpoch)
 	for i := range 5000 {
 		x.insert(makeEntry(1<<26|5, makeLocation(1, 8*i), false), 0)
 	}
 	require.Equal(t, 5000, x.count)
 	require.LessOrEqual(t, len(x.directory), 1024)
 	// Entries of keys that share the first 15 bits.
-	x = newIndex()
+	x = newIndex(firstEpoch)
 	for i := range 5000 {
 		x.insert(makeEntry(uint32(i), makeLocation(1, 0), false), 0)
 	}
