@@ -22,4 +22,10 @@ var feedMutants = []mutant{
 		old: "s.restartFeed()", new: "",
 		killers: []killer{indexTest},
 	},
+	{
+		name: "hide a gap in the history", breaks: "a watch that has fallen behind the history is told so",
+		file: "internal/kv/storage/store/history.go", in: "func (h *history) each(",
+		old: "oldest(newest) {\n\t\treturn false", new: "oldest(newest) {\n\t\treturn true",
+		killers: []killer{{storeTests, "TestReplayingChangesReproducesState"}},
+	},
 }

@@ -96,14 +96,14 @@ func TestEveryForwardIsResolved(t *testing.T) {
 	}
 	rounds := long.Pick(6, 25)
 	settled := func() bool { return h.pending() == 0 }
-	for range rounds {
+	for round := range rounds {
 		a.waitLinked(b)
 		gate.Lock()
 		require.Eventually(t, settled, waitTimeout, time.Millisecond, "some requests were never resolved")
 		gate.Unlock()
 		pause := time.NewTimer(time.Duration(rng.IntN(20)) * time.Millisecond)
 		<-pause.C // inject faults at random points in a link's lifetime
-		switch rng.IntN(5) {
+		switch round % 5 {
 		case 0:
 			cutA.closeAll()
 		case 1:

@@ -12,6 +12,7 @@ import (
 // TestReplayingChangesReproducesState checks that a watcher receives every change exactly once from any revision still
 // in the history, and is told if the history no longer reaches back far enough.
 func TestReplayingChangesReproducesState(t *testing.T) {
+	fellBehind := 0
 	rapid.Check(t, func(t *rapid.T) {
 		limit := rapid.SampledFrom([]int{1, historyChunkBytes, 5 * historyChunkBytes}).Draw(t, "limit")
 		s := New(1)
@@ -26,6 +27,10 @@ func TestReplayingChangesReproducesState(t *testing.T) {
 				s.Delete(key)
 			case 4:
 				s.Expire(key)
+			case 5: // more than the smaller limits keep
+				for range 3 * historyChunkBytes / 300 {
+					s.Set(key, make([]byte, 300), 0)
+				}
 			default:
 				s.Set(key, []byte(strings.Repeat("v", rapid.IntRange(0, 300).Draw(t, "length"))), rapid.Int64Range(0, 5).Draw(t, "expire"))
 			}
@@ -55,6 +60,7 @@ func TestReplayingChangesReproducesState(t *testing.T) {
 			})
 			require.Equal(t, position+1 >= oldest, kept)
 			if !kept { // resynchronize from a full scan
+				fellBehind++
 				clear(follower)
 				position = s.Revision()
 				s.Scan(0, 1<<20, func(key []byte, it Item) bool {
@@ -74,6 +80,7 @@ func TestReplayingChangesReproducesState(t *testing.T) {
 			}
 		}
 	})
+	require.Positive(t, fellBehind)
 }
 
 func BenchmarkSetWithHistory(b *testing.B) {

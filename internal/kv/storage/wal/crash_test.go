@@ -1,6 +1,7 @@
 package wal_test
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -66,9 +67,13 @@ func TestCrashAtAnyPointKeepsAcknowledgedWrites(t *testing.T) {
 	}
 }
 
-// checkCrash crashes again during recovery, and then recovers twice.
+// checkCrash crashes again at a random point of the recovery, and then recovers twice.
 func checkCrash(t *testing.T, fs *crashfs.FS, h *history, keep float64, stop int) {
-	fs.StopAfter(stop % 7)
+	trial := fs.Kill()
+	if l, _, err := wal.Open(options(trial)); err == nil {
+		require.NoError(t, l.Close())
+	}
+	fs.StopAfter(rand.New(rand.NewPCG(uint64(stop), uint64(keep*10))).IntN(trial.Changes() + 1))
 	if l, _, err := wal.Open(options(fs)); err == nil {
 		_ = l.Close()
 	}
