@@ -41,7 +41,7 @@ var valueBlind = []string{
 	"flushall", "flushdb", "ringkv.flushdb", "ringkv.expire", "ringkv.evict", ResetTimeName,
 }
 
-// IgnoresValues reports whether a write never needs a cold value, apart from store.Store.MayReadToExpire.
+// IgnoresValues reports whether a write never needs a cold value, apart from store.Tiering.MayReadToExpire.
 func (s *Spec) IgnoresValues(args [][]byte) bool {
 	if s.ignoresValues && s.Name == "set" {
 		return !slices.ContainsFunc(args[3:], func(option []byte) bool { return Is(option, "GET") || len(option) > 2 && Is(option[:2], "IF") })

@@ -33,7 +33,7 @@ func (c *Context) recordUses(spec *Spec, args [][]byte) {
 	}
 }
 
-// UseCount is store.Store.UseCount. It returns false in a write, whose result must be the same on all replicas.
+// UseCount is store.Evictor.UseCount. It returns false in a write, whose result must be the same on all replicas.
 func (c *Context) UseCount(key []byte) (count int, ok bool) {
 	if !c.isRead {
 		return 0, false
