@@ -20,6 +20,8 @@ type layouts struct {
 	writtenAt map[string]int64
 	// nextFault is the earliest time at which another fault may hit a change.
 	nextFault int64
+	// faults counts those that did.
+	faults int
 }
 
 // next asks for the other layout after a while, unless the previous change is still outstanding.
@@ -49,6 +51,7 @@ func (l *layouts) inject(f Fault) {
 	}
 	if i := slices.IndexFunc(w.machines, isChangingLayout); i >= 0 && w.now >= l.nextFault {
 		f.Machine, l.nextFault = i, w.now+int64(between(w.random("layout faults"), 0, 3*time.Second))
+		l.faults++
 		w.inject(f)
 		return
 	}

@@ -99,6 +99,7 @@ type Result struct {
 	Lost           int // acknowledged writes legitimately lost in a power loss
 	Checks         int // applied indexes that were compared
 	LayoutChanges  int
+	LayoutFaults   int // faults during a change of layout
 	Snapshots      int // completed snapshots
 	Merges         int // completed partition merges
 	LoginsAccepted int
@@ -215,7 +216,7 @@ func Run(c Config) Result {
 	w.drain()
 	r := Result{
 		Config: c, Failure: failure, Trace: w.trace.Sum64(), Simulated: time.Duration(w.now), Events: w.count, Faults: w.faults, Pauses: w.pauses,
-		TimeError: w.timeError, WatchedAfterGap: w.watchers.checkedAfterGap,
+		TimeError: w.timeError, WatchedAfterGap: w.watchers.checkedAfterGap, LayoutFaults: w.layouts.faults,
 		Operations: len(w.clients.ops), Checks: w.oracle.checks, LoginsAccepted: w.users.accepted, LoginsRejected: w.users.rejected,
 		Snapshots: w.snapshotter.count(), BlockingPops: w.blocking.successfulPops(), Recovery: recovery, Blocked: blocked,
 		ReplyGaps: w.clients.longestReplyGaps(), LayoutChanges: w.layouts.latest().Count, Tiering: tiering,
