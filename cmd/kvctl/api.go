@@ -17,6 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // apiRetryTimeout is how long a request is retried across nodes.
@@ -82,12 +83,8 @@ func (a *apiClient) do(ctx context.Context, method, path string, body []byte) (*
 		}
 		uncertain = uncertain || method != http.MethodGet && (refused && r.Reason == "OUTCOME_UNKNOWN" || !refused && sent)
 		a.resetNode()
-		if ctx.Err() == nil && time.Since(start) < apiRetryTimeout {
-			select {
-			case <-ctx.Done():
-			case <-time.After(retryInterval):
-				continue
-			}
+		if time.Since(start) < apiRetryTimeout && tasks.Sleep(ctx, retryInterval) == nil {
+			continue
 		}
 		if uncertain {
 			return nil, fmt.Errorf("%w (%w)", keytrace.ErrUnknown, err)

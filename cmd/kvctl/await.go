@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 const (
@@ -57,9 +58,6 @@ func (w *waiter) until(ctx context.Context, pending func(*target.Observation) st
 				lastPrinted, printedAt = status, time.Now()
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pollInterval):
-		}
+		_ = tasks.Sleep(ctx, pollInterval) // the next iteration notices a cancellation
 	}
 }

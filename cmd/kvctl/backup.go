@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -255,10 +256,7 @@ func (b *backupRun) await(p *cluster.BackupProgress, what string, done func(*clu
 				return nil, fmt.Errorf("%s: interrupted, probably because the node running it stopped: start it again", what)
 			}
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(pollInterval):
-		}
+		_ = tasks.Sleep(ctx, pollInterval) // the next iteration notices a cancellation
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/changefeed"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // changesPollInterval is how often --follow looks for newly archived entries.
@@ -196,9 +197,6 @@ func (f *changesFlags) run(ctx context.Context, feed *changefeed.Feed, p *change
 		default:
 			p.warn(backup.ProblemOf(err))
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(changesPollInterval):
-		}
+		_ = tasks.Sleep(ctx, changesPollInterval) // the next iteration notices a cancellation
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -147,10 +148,8 @@ func (p *prefixDeleter) run(ctx context.Context, progress func()) error {
 			return fmt.Errorf("%w: run the command again to continue (%w)", keytrace.ErrNoNode, err)
 		}
 		p.disconnect()
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(retryInterval):
+		if err := tasks.Sleep(ctx, retryInterval); err != nil {
+			return err
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -60,10 +61,8 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 			fmt.Fprintln(w, "[Coordinator] "+line)
 			printedKey = key
 		}
-		select {
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, followInterval) != nil {
 			return errStoppedFollowing
-		case <-time.After(followInterval):
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -275,9 +276,6 @@ func (f *importFlags) replicate(cmd *cobra.Command, from string, follower *redis
 			lastReport = time.Now()
 			fmt.Fprintln(out, status())
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(replicationInterval):
-		}
+		_ = tasks.Sleep(ctx, replicationInterval) // the next iteration notices a cancellation
 	}
 }

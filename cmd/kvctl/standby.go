@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -208,12 +209,7 @@ func (r *standbyRun) showWaiting(waiting string) (done func()) {
 	ctx, cancel := context.WithCancel(r.cmd.Context())
 	var polling sync.WaitGroup
 	polling.Go(func() {
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-time.After(2 * time.Second):
-			}
+		for tasks.Sleep(ctx, 2*time.Second) == nil {
 			line := waiting
 			if o, err := r.target.Observe(ctx); err == nil && o.Standby() != nil && o.Standby().Message != "" {
 				line += ": " + o.Standby().Message

@@ -18,6 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -62,10 +63,8 @@ With --keys, show the hottest keys instead. The nodes sample 1 in 64 commands ov
 			return err
 		}
 		for shown := 0; *count == 0 || shown < *count; shown++ {
-			select {
-			case <-cmd.Context().Done():
+			if tasks.Sleep(cmd.Context(), *interval) != nil {
 				return nil
-			case <-time.After(*interval):
 			}
 			o, err := v.sample(cmd.Context())
 			if err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -45,10 +46,8 @@ func topKeys(ctx context.Context, w io.Writer, t target.Target, out *output, int
 		if err != nil || shown == count {
 			return err
 		}
-		select {
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, interval) != nil {
 			return nil
-		case <-time.After(interval):
 		}
 	}
 }

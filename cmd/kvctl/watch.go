@@ -12,6 +12,7 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 func newWatchCommand(s *session) *cobra.Command {
@@ -83,12 +84,7 @@ func watchCluster(ctx context.Context, w io.Writer, t target.Target, form string
 		return err
 	}
 	encoder := json.NewEncoder(escape.JSONWriter(rawOutput(w)))
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-time.After(followInterval):
-		}
+	for tasks.Sleep(ctx, followInterval) == nil {
 		o, err := t.Observe(ctx)
 		if ctx.Err() != nil {
 			return nil
@@ -108,6 +104,7 @@ func watchCluster(ctx context.Context, w io.Writer, t target.Target, form string
 		}
 		before = o
 	}
+	return nil
 }
 
 // timedChange is a line of watch -o json.

@@ -22,6 +22,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 const (
@@ -142,10 +143,8 @@ func (w *keyWatch) run(ctx context.Context) error {
 			w.onRetry(err)
 			reported = true
 		}
-		select {
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, retryInterval) != nil {
 			return nil
-		case <-time.After(retryInterval):
 		}
 	}
 }

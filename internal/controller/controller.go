@@ -22,6 +22,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/secrets"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // The operator's permissions. config/rbac and the chart are generated from these markers.
@@ -111,10 +112,8 @@ func setupWhenCRDExists(ctx context.Context, mgr manager.Manager, name string, c
 		if !logged {
 			ctrl.Log.Info("a CRD is not installed; apply it as described in docs/operate/install.md", "kind", name, "error", err.Error())
 		}
-		select {
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, kubeutil.IdleRequeueInterval) != nil {
 			return nil
-		case <-time.After(kubeutil.IdleRequeueInterval):
 		}
 	}
 }

@@ -1,4 +1,4 @@
-// Package tasks tracks the goroutines of a component that can be stopped while it still serves requests.
+// Package tasks supports goroutines that can be stopped at any time: it tracks those of a component, and lets them sleep.
 package tasks
 
 import "sync"

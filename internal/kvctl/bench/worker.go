@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // worker is one connection or, in cluster mode, one client with a connection to each
@@ -63,7 +64,7 @@ func (w *worker) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		now := time.Since(w.start)
 		if w.due = w.schedule.take(now, w.due[:0]); len(w.due) == 0 {
-			if !sleep(ctx, w.schedule.next-now) {
+			if tasks.Sleep(ctx, w.schedule.next-now) != nil {
 				return
 			}
 			continue
@@ -76,7 +77,7 @@ func (w *worker) run(ctx context.Context) {
 			continue
 		}
 		w.nextAddress()
-		if w.failures++; w.failures%len(w.options.Addresses) == 0 && !sleep(ctx, redialDelay) {
+		if w.failures++; w.failures%len(w.options.Addresses) == 0 && tasks.Sleep(ctx, redialDelay) != nil {
 			return
 		}
 	}
@@ -99,21 +100,6 @@ func (w *worker) claim(due []time.Duration) []time.Duration {
 	return due[:warm+max(min(n, n+int(after)), 0)]
 }
 
-// sleep waits for d and returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	if d <= 0 {
-		return ctx.Err() == nil
-	}
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
-}
-
 // runBatch sends the commands that are due and records the replies. It returns false if a connection failed.
 func (w *worker) runBatch(ctx context.Context) bool {
 	if w.options.Dial != nil {
@@ -121,7 +107,7 @@ func (w *worker) runBatch(ctx context.Context) bool {
 	}
 	w.compose()
 	healthy := w.send(ctx)
-	for start := time.Now(); time.Since(start) < w.options.retryTimeout && w.markForRetry() && sleep(ctx, redialDelay); {
+	for start := time.Now(); time.Since(start) < w.options.retryTimeout && w.markForRetry() && tasks.Sleep(ctx, redialDelay) == nil; {
 		if !healthy {
 			w.nextAddress()
 		}

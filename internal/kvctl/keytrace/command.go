@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // ErrUnknown means that a write may or may not have been executed.
@@ -84,10 +85,8 @@ func (tr *Trace) await(ctx context.Context, done func(*cluster.KeyStatus) bool) 
 		if all || time.Now().After(deadline) {
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, pause) != nil {
 			return
-		case <-time.After(pause):
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // cleanBatch is the number of keys per DEL command.
@@ -38,10 +39,8 @@ func (l *Load) Clean(ctx context.Context) error {
 		}
 		conn = nil
 		attempt++
-		select {
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, 50*time.Millisecond) != nil {
 			return fmt.Errorf("delete the keys with the prefix %s: %w", l.options.Prefix, err)
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 	return nil

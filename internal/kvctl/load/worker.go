@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // worker is one client. It owns the keys whose index modulo the number of workers equals its own.
@@ -232,10 +234,5 @@ func (b *backoff) pause(ctx context.Context, connected bool, book *addressBook) 
 		}
 	}
 	b.next = min(max(2*b.next, time.Millisecond), 50*time.Millisecond)
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(b.next):
-		return true
-	}
+	return tasks.Sleep(ctx, b.next) == nil
 }

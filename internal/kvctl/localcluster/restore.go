@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // Restore selects the backup from which a new cluster is bootstrapped.
@@ -152,10 +153,7 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 		c.mu.Lock()
 		c.pass.err = err
 		c.mu.Unlock()
-		select {
-		case <-ctx.Done():
-		case <-time.After(findRetryInterval):
-		}
+		_ = tasks.Sleep(ctx, findRetryInterval) // the next iteration notices a cancellation
 	}
 }
 

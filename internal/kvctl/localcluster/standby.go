@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // Follow names the primary of a cluster that is a standby, or may become one.
@@ -80,10 +81,7 @@ func (c *Cluster) findPrimary(ctx context.Context, address string, r cluster.Res
 		c.mu.Lock()
 		c.pass.err = err
 		c.mu.Unlock()
-		select {
-		case <-ctx.Done():
-		case <-time.After(findRetryInterval):
-		}
+		_ = tasks.Sleep(ctx, findRetryInterval) // the next iteration notices a cancellation
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // Status is a snapshot of the cluster's state.
@@ -244,10 +245,8 @@ func (c *Cluster) WaitFor(ctx context.Context, condition func(*Status) bool) (St
 		if condition(&s) && ctx.Err() == nil {
 			return s, nil
 		}
-		select {
-		case <-ctx.Done():
-			return s, ctx.Err()
-		case <-time.After(min(max(50*time.Millisecond, 20*time.Since(asked)), time.Second)):
+		if err := tasks.Sleep(ctx, min(max(50*time.Millisecond, 20*time.Since(asked)), time.Second)); err != nil {
+			return s, err
 		}
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // ClaimsKey is the hash that records which run of the import may write the data of each source. Its fields are the names of
@@ -224,7 +225,7 @@ func (c *claim) awaitCutover(ctx context.Context) error {
 		if all.refuse(c.names(), []claimState{cuttingOver}) == nil {
 			return nil
 		}
-		if !sleep(ctx, retryDelay) {
+		if tasks.Sleep(ctx, retryDelay) != nil {
 			return ctx.Err()
 		}
 	}

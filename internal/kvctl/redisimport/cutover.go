@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // pollInterval is how often the replication offset is checked while the last changes are read.
@@ -151,7 +152,7 @@ func (f *Follower) catchUp(ctx context.Context) (changed int, err error) {
 			if id := info["master_replid"]; id == "" || at.ID == id && at.Offset >= until {
 				break
 			}
-			if !sleep(ctx, pollInterval) {
+			if tasks.Sleep(ctx, pollInterval) != nil {
 				return 0, fmt.Errorf("wait for the last changes of %s: %w", s.origin, ctx.Err())
 			}
 		}

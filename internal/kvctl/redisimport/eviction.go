@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -59,7 +60,7 @@ func WatchEvictions(ctx context.Context, to *Destination, allowed bool) *Evictio
 	e.poll(ctx)
 	ctx, e.stop = context.WithCancel(ctx)
 	e.polling.Go(func() {
-		for sleep(ctx, evictionInterval) {
+		for tasks.Sleep(ctx, evictionInterval) == nil {
 			e.poll(ctx)
 		}
 	})
@@ -134,7 +135,7 @@ func (e *Evictions) wording() (operation string, consequence error) {
 func (e *Evictions) Finish(ctx context.Context) error {
 	e.stop()
 	e.polling.Wait()
-	sleep(ctx, evictionDelay)
+	_ = tasks.Sleep(ctx, evictionDelay)
 	if e.poll(ctx); ctx.Err() != nil {
 		return ctx.Err()
 	}

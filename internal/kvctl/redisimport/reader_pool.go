@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // readerPool reads keys from the followed servers. It reconnects as needed and follows Redis Cluster redirects.
@@ -60,7 +61,7 @@ func (rs *readerPool) retry(ctx context.Context, server *Origin, f func(*reader)
 		}
 		if lost.IsZero() {
 			lost = time.Now()
-		} else if time.Since(lost) > reconnectTimeout || !sleep(ctx, time.Second) {
+		} else if time.Since(lost) > reconnectTimeout || tasks.Sleep(ctx, time.Second) != nil {
 			return err
 		}
 	}
@@ -108,7 +109,7 @@ func (rs *readerPool) fetch(
 			}
 			queue = append(queue, request{rs.servers[address], keys, to.ask, q.redirects + 1})
 		}
-		if len(moved) > 0 && q.redirects > 2 && !sleep(ctx, retryDelay) {
+		if len(moved) > 0 && q.redirects > 2 && tasks.Sleep(ctx, retryDelay) != nil {
 			return ctx.Err()
 		}
 	}

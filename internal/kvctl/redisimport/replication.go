@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // Position is a position in a server's replication stream.
@@ -212,7 +213,7 @@ func acknowledge(ctx context.Context, conn *respclient.Conn) {
 func (s *replStream) listen(ctx context.Context, conn *respclient.Conn, counted *countedConn) {
 	err := fmt.Errorf("follow %s: %w", s.origin, s.follow(ctx, conn, counted))
 	for lost := time.Now(); isTransient(err) && time.Since(lost) < reconnectTimeout; {
-		if !sleep(ctx, time.Second) {
+		if tasks.Sleep(ctx, time.Second) != nil {
 			break
 		}
 		if conn, counted, err = s.begin(ctx); err == nil {
@@ -248,16 +249,6 @@ func isTransient(err error) bool {
 func isServerError(err error) bool {
 	_, ok := errors.AsType[respclient.ServerError](err)
 	return ok
-}
-
-// sleep waits for d. It returns false if ctx is canceled first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
 
 func (s *replStream) record(e *effect, at Position) {

@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 const (
@@ -194,12 +195,10 @@ func waitToRetry(ctx context.Context, start time.Time, failed error) error {
 	if time.Since(start) > retryTimeout {
 		return fmt.Errorf("the cluster has not accepted a write for %v: %w", retryTimeout, failed)
 	}
-	select {
-	case <-ctx.Done():
+	if tasks.Sleep(ctx, retryDelay) != nil {
 		return context.Cause(ctx)
-	case <-time.After(retryDelay):
-		return nil
 	}
+	return nil
 }
 
 // isRetryable reports whether err is transient, such as a lost connection or an election. The command may or may not

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 const (
@@ -42,10 +43,8 @@ func ResetTime(ctx context.Context, t Target, progress func(done, total int)) er
 		case time.Now().After(giveUp):
 			return fmt.Errorf("%w; run the command again to continue", trimSentinel(err))
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(resetRetry):
+		if err := tasks.Sleep(ctx, resetRetry); err != nil {
+			return err
 		}
 	}
 }

@@ -3,6 +3,8 @@ package target
 import (
 	"context"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // A coordinator pass that coincides with a leader change or a late status response finds the cluster unsettled,
@@ -22,10 +24,8 @@ func ObserveStable(
 		if err != nil || !isTransient(o) || time.Now().After(deadline) {
 			return o, err
 		}
-		select {
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, stabilizeInterval) != nil {
 			return o, nil
-		case <-time.After(stabilizeInterval):
 		}
 	}
 }

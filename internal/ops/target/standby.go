@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // Standby returns the state of replication, or nil if the cluster has never had or been a standby. It prefers a node that has heard
@@ -56,10 +57,8 @@ func StandbyAction(ctx context.Context, t Target, r cluster.StandbyRequest) (res
 		if err == nil || isBackupAPIError(err) && !errors.Is(err, cluster.ErrNotLeader) || errors.Is(err, ErrUnreachable) {
 			return result, err
 		}
-		select {
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, 200*time.Millisecond) != nil {
 			return nil, errors.Join(ctx.Err(), err)
-		case <-time.After(200 * time.Millisecond):
 		}
 	}
 }
@@ -92,10 +91,7 @@ func promoteBySpec(ctx context.Context, t Target, p Promoter, r cluster.StandbyR
 		if wouldLose && isFresh && !r.AcceptLoss || err == nil && result.Status.Reason == cluster.StandbyNotAccepted {
 			return nil, errors.Join(errors.New(result.Status.Message), withdrawPromotion(ctx, p))
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(200 * time.Millisecond):
-		}
+		_ = tasks.Sleep(ctx, 200*time.Millisecond) // the next iteration notices a cancellation
 	}
 	if r.Action != cluster.ActionSwitchover {
 		return nil, ctx.Err()

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // forwardTimeout is how long a request waits for an active manager.
@@ -32,9 +33,7 @@ func forward[A any](ctx context.Context, mgr *Manager, call func(context.Context
 		if !IsRetryable(err) || time.Now().After(until) {
 			return result, err
 		}
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, 100*time.Millisecond) != nil {
 			return result, err
 		}
 	}

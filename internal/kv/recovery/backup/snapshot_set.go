@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // PartitionSnapshot describes the snapshot of one partition that a node holds for a snapshot set.
@@ -124,10 +125,8 @@ func (s *Snapshotter) Take(ctx context.Context) (*SnapshotSet, error) {
 		}
 		var jitter [1]byte
 		rand.Read(jitter[:]) // never fails, and a simulation can seed it
-		select {
-		case <-time.After(snapshotRetryDelay/2 + snapshotRetryDelay/256*time.Duration(jitter[0])):
-		case <-ctx.Done():
-			return nil, ctx.Err()
+		if err := tasks.Sleep(ctx, snapshotRetryDelay/2+snapshotRetryDelay/256*time.Duration(jitter[0])); err != nil {
+			return nil, err
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // UploadRequest tells a node where to upload the snapshots of a set.
@@ -75,10 +76,8 @@ func (set *SnapshotSet) Upload(ctx context.Context, u UploadRequest, progress fu
 		lastResponse[i] = time.Now()
 	}
 	for pause := minPollInterval; ; pause = min(2*pause, maxPollInterval) {
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := tasks.Sleep(ctx, pause); err != nil {
+			return err
 		}
 		done, stored := uint64(0), 0
 		for i, h := range set.owners {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // answerTimeout is how long a switchover waits for the primary's first answer. While points keep arriving, as through a slow bucket, it
@@ -242,7 +243,7 @@ func (s *session) switchOver(ctx context.Context) error {
 	first, cancel := context.WithTimeout(ctx, maxAnswerTimeout)
 	defer cancel()
 	s.tasks.Go(func() {
-		for wait := answerTimeout; wait > 0 && sleep(first, wait) == nil; {
+		for wait := answerTimeout; wait > 0 && tasks.Sleep(first, wait) == nil; {
 			wait = answerTimeout - time.Since(s.view().advanced)
 		}
 		cancel()
@@ -283,7 +284,7 @@ func (s *session) requestFailover(acceptLoss bool) {
 
 // obeySettings carries out cluster.Settings.Promote, for as long as the session runs.
 func (s *session) obeySettings() {
-	for sleep(s.ctx, tickInterval) == nil {
+	for tasks.Sleep(s.ctx, tickInterval) == nil {
 		want, v := s.host.Map().Settings.Promote, s.view()
 		if !v.loaded || v.record.role() != cluster.Standby || want.Timeline != v.record.Timeline.Number+1 {
 			continue
@@ -300,7 +301,7 @@ func (s *session) obeySettings() {
 		err := s.takeOver(ctx, &request, &cluster.StandbyResult{})
 		if err != nil && ctx.Err() == nil {
 			s.opts.Logger.Warn("the requested promotion was refused; will retry", "action", want.Action, "error", err)
-			_ = sleep(ctx, stuckDelay)
+			_ = tasks.Sleep(ctx, stuckDelay)
 		}
 		cancel()
 	}

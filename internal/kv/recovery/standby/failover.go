@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // A failover first drains the primary's log. What it does about a failure depends on whether the writes behind it can still be had:
@@ -73,7 +74,7 @@ func (s *session) failOver(ctx context.Context) error {
 	if refusal := s.checkSuccession(ctx, isUrgent); refusal != nil {
 		return s.refuseFailover(refusal)
 	}
-	if err := sleep(ctx, time.Until(v.leaseEnded)); err != nil {
+	if err := tasks.Sleep(ctx, time.Until(v.leaseEnded)); err != nil {
 		return err
 	}
 	if damage != "" {
@@ -119,7 +120,7 @@ func (d *drainer) run(ctx context.Context) (damage string, err error) {
 		if remains {
 			d.setProblem(problemf(cluster.StandbyPromoting, "%s; retrying", rest))
 		}
-		_ = sleep(ctx, min(max(lease, retryDelay), time.Second)) // the next round fails if ctx has ended
+		_ = tasks.Sleep(ctx, min(max(lease, retryDelay), time.Second)) // the next round fails if ctx has ended
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // follower moves a standby from one consistent point of the primary to the next, in three rounds:
@@ -53,7 +54,7 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 		atEnd, err = f.source.read(ctx, atEnd)
 		if p, known := errors.AsType[*problem](err); known && p.mayPass() && ctx.Err() == nil {
 			s.setProblem(p)
-			_ = sleep(ctx, retryDelay)
+			_ = tasks.Sleep(ctx, retryDelay)
 			continue
 		}
 		if err != nil {

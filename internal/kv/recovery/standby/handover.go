@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // closeTimeout is how long a primary tries to reach its last point before it accepts writes again.
@@ -61,7 +62,7 @@ func (s *session) handOver(ctx context.Context) error {
 	closing, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
 	last, err := s.lastPoint(closing)
-	for err != nil && sleep(closing, tickInterval) == nil {
+	for err != nil && tasks.Sleep(closing, tickInterval) == nil {
 		if p, again := s.lastPoint(closing); closing.Err() == nil || again == nil {
 			last, err = p, again
 		}

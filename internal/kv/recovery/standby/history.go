@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // A former primary leaves its backup location in a state from which a reader of the archived log can continue with the next timeline:
@@ -36,7 +37,7 @@ func (s *session) recordHistory(t *Timeline) {
 		return putMessage(ctx, b, historyObject(s.clusterID, t.Number), t)
 	}
 	for put() != nil { // the backup manager reports problems with the location
-		if sleep(s.ctx, stuckDelay) != nil {
+		if tasks.Sleep(s.ctx, stuckDelay) != nil {
 			return
 		}
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // Host is the node on which a Manager runs.
@@ -101,22 +102,22 @@ const (
 
 // Run does the manager's work until ctx ends.
 func (mgr *Manager) Run(ctx context.Context) {
-	var tasks sync.WaitGroup
-	defer tasks.Wait()
-	tasks.Go(func() { mgr.seeds.expire(ctx) })
-	tasks.Go(func() {
-		for sleep(ctx, noticeInterval) == nil {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { mgr.seeds.expire(ctx) })
+	running.Go(func() {
+		for tasks.Sleep(ctx, noticeInterval) == nil {
 			if mgr.opts.Host.Map() != nil && mgr.opts.Host.IsInvolved() {
 				mgr.refresh(ctx)
 			}
 		}
 	})
-	for sleep(ctx, tickInterval) == nil {
+	for tasks.Sleep(ctx, tickInterval) == nil {
 		switch s, leads := mgr.session.Load(), mgr.leads(); {
 		case s == nil && leads:
 			s = newSession(ctx, mgr)
 			mgr.session.Store(s)
-			tasks.Go(s.run)
+			running.Go(s.run)
 		case s != nil && !leads:
 			mgr.session.Store(nil)
 			s.stop()
@@ -196,7 +197,7 @@ func (mgr *Manager) forward(ctx context.Context, name string, body []byte) (io.R
 		if until.IsZero() {
 			until = time.Now().Add(forwardTimeout)
 		}
-		if !backup.IsRetryable(err) || time.Now().After(until) || sleep(ctx, tickInterval) != nil {
+		if !backup.IsRetryable(err) || time.Now().After(until) || tasks.Sleep(ctx, tickInterval) != nil {
 			return reply, err
 		}
 	}
@@ -205,16 +206,4 @@ func (mgr *Manager) forward(ctx context.Context, name string, body []byte) (io.R
 // Standby implements cluster.StandbyAdmin.
 func (mgr *Manager) Standby(ctx context.Context, r cluster.StandbyRequest) (*cluster.StandbyResult, error) {
 	return call[cluster.StandbyResult](ctx, peerFunc(mgr.forward), callAct, r)
-}
-
-// sleep waits for d, and returns an error if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }

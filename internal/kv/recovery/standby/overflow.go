@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // maxStepAttempts is how often a large round tries a step. Giving up would waste all that it has staged.
@@ -56,7 +57,8 @@ func (o *overflow) execute(ctx context.Context, target *Point, edit func(*record
 func insist(ctx context.Context, take func() error) error {
 	for attempt := 1; ; attempt++ {
 		err := take()
-		if err == nil || attempt == maxStepAttempts || strings.Contains(err.Error(), standbysteps.ErrOutdated) || sleep(ctx, retryDelay) != nil {
+		isFinal := err == nil || attempt == maxStepAttempts || strings.Contains(err.Error(), standbysteps.ErrOutdated)
+		if isFinal || tasks.Sleep(ctx, retryDelay) != nil {
 			return err
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 const (
@@ -251,7 +252,7 @@ func digestsOf(ctx context.Context, set *backup.SnapshotSet) (map[uint32]uint64,
 
 // ensureBackup returns when the cluster has a backup that was taken after a time, or takes no backups.
 func (s *session) ensureBackup(ctx context.Context, since cluster.Millis, name string) {
-	for ; s.host.Map().Settings.Backups.Location.URL != "" && ctx.Err() == nil; _ = sleep(ctx, time.Second) {
+	for ; s.host.Map().Settings.Backups.Location.URL != "" && ctx.Err() == nil; _ = tasks.Sleep(ctx, time.Second) {
 		status, err := s.opts.Backups.BackupsStatus(ctx)
 		if err != nil || status.ListedAt == 0 || status.Running != nil {
 			continue
@@ -261,6 +262,6 @@ func (s *session) ensureBackup(ctx context.Context, since cluster.Millis, name s
 		}
 		// The backup manager reports failures.
 		_, _ = s.opts.Backups.StartBackup(ctx, cluster.StartBackup{ClusterID: s.clusterID, Name: name})
-		_ = sleep(ctx, 30*time.Second)
+		_ = tasks.Sleep(ctx, 30*time.Second)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // revisionJump is how far the revisions rise in a failover, so that no version of a lost write is used again for another value.
@@ -121,7 +122,7 @@ func (s *session) stayFenced(ctx context.Context) error {
 			s.update(func() { s.fenced = true })
 			s.tasks.Go(func() { s.tellNodes(s.ctx, callRefresh, nil) })
 		}
-		if err := sleep(ctx, tickInterval); err != nil {
+		if err := tasks.Sleep(ctx, tickInterval); err != nil {
 			return err
 		}
 	}

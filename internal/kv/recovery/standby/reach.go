@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // mapPollInterval is how often a standby checks whether its nodes know of a split or merge.
@@ -66,7 +67,7 @@ func (j *journey) apply(ctx context.Context, p uint32, allow standbysteps.Reshap
 		}
 		if progress.More && progress.Next != (standbysteps.Reshape{}) {
 			if attempts++; attempts > 1 { // a replica is moving
-				_ = sleep(ctx, retryDelay)
+				_ = tasks.Sleep(ctx, retryDelay)
 			}
 		}
 		if allow.Merge != 0 && allow.Child == p {
@@ -118,7 +119,7 @@ func (j *journey) reshape(ctx context.Context) error {
 		}
 	}
 	if len(plan) == 0 {
-		return sleep(ctx, mapPollInterval)
+		return tasks.Sleep(ctx, mapPollInterval)
 	}
 	return nil
 }
@@ -154,7 +155,7 @@ func (s *session) plan(target *Point, waiting map[uint32]standbysteps.Reshape, f
 // poll waits until a condition holds.
 func poll(ctx context.Context, condition func() bool) error {
 	for !condition() {
-		if err := sleep(ctx, mapPollInterval); err != nil {
+		if err := tasks.Sleep(ctx, mapPollInterval); err != nil {
 			return err
 		}
 	}

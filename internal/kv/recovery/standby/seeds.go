@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // seedIdleTimeout is how long a primary keeps a snapshot that no new standby reads.
@@ -105,7 +106,7 @@ func (s *seeds) releaseIf(done func(*heldSeed) bool) {
 // expire frees a snapshot when it is idle, and when ctx ends.
 func (s *seeds) expire(ctx context.Context) {
 	for ended := false; !ended; {
-		ended = sleep(ctx, seedIdleTimeout/4) != nil
+		ended = tasks.Sleep(ctx, seedIdleTimeout/4) != nil
 		s.releaseIf(func(h *heldSeed) bool { return ended || time.Since(*h.usedAt.Load()) > seedIdleTimeout })
 	}
 }
