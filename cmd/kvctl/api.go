@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/tasks"
@@ -87,9 +86,9 @@ func (a *apiClient) do(ctx context.Context, method, path string, body []byte) (*
 			continue
 		}
 		if uncertain {
-			return nil, fmt.Errorf("%w (%w)", keytrace.ErrUnknown, err)
+			return nil, fmt.Errorf("%w (%w)", target.ErrOutcomeUnknown, err)
 		}
-		return nil, fmt.Errorf("%w: %w", keytrace.ErrNoNode, err)
+		return nil, fmt.Errorf("%w: %w", target.ErrNoNode, err)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
@@ -285,7 +286,7 @@ func newBackupRemoveCommand(s *session) *cobra.Command {
 		}
 		one := findBackup(b.status, args[0])
 		if one == nil {
-			return fmt.Errorf("backup %s not found; list backups with %sbackup ls --all", printable(args[0]), b.program)
+			return fmt.Errorf("backup %s not found; list backups with %sbackup ls --all", escape.Quoted(args[0]), b.program)
 		}
 		if !*yes {
 			what := fmt.Sprintf("Deleting backup %s, taken %s", one.Name, utc(one.Taken))

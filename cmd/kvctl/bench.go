@@ -16,7 +16,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
-	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -235,7 +234,7 @@ func (s *session) addresses(
 		}
 	}
 	if len(all) == 0 {
-		return nil, nil, fmt.Errorf("%w: no node responds", keytrace.ErrNoNode)
+		return nil, nil, fmt.Errorf("%w: no node responds", target.ErrNoNode)
 	}
 	return all, reach, nil
 }

@@ -80,7 +80,7 @@ func (p *changesPrinter) printText(c *changefeed.Change) error {
 		text = fmt.Sprintf("db%d %s", *database, text)
 	}
 	if c.Previous != nil {
-		text += ", was " + printable(string(c.Previous))
+		text += ", was " + escape.Quoted(string(c.Previous))
 	}
 	_, err = fmt.Fprintln(p.out, time.UnixMilli(int64(c.Time)).Format("2006-01-02 15:04:05.000"), text)
 	return err
@@ -125,7 +125,7 @@ func (p *changesPrinter) caughtUp() {
 func (p *changesPrinter) warn(err error) {
 	if p.endProgress(); err.Error() != p.lastWarning {
 		p.lastWarning = err.Error()
-		fmt.Fprintf(p.errOut, "%s; retrying\n", printable(p.lastWarning))
+		fmt.Fprintf(p.errOut, "%s; retrying\n", escape.Quoted(p.lastWarning))
 	}
 }
 

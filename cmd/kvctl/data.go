@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -36,7 +37,7 @@ type keyResult struct {
 
 func (r *keyResult) fail(err error) {
 	r.Status, r.Error = "failed", err.Error()
-	if errors.Is(err, keytrace.ErrUnknown) {
+	if errors.Is(err, target.ErrOutcomeUnknown) {
 		r.Status = "unknown"
 	}
 }
@@ -178,12 +179,12 @@ Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,
 		tr.PrintFallback(cmd.ErrOrStderr())
 		switch {
 		case result.Status == "missing" && !*raw:
-			fmt.Fprintf(w, "%s -> (nil)\n", printable(args[0]))
+			fmt.Fprintf(w, "%s -> (nil)\n", escape.Quoted(args[0]))
 		case getErr == nil && *raw:
 			_, err := w.Write(value)
 			return err
 		case getErr == nil:
-			fmt.Fprintf(w, "%s -> %s\n", printable(args[0]), displayValue(w, value))
+			fmt.Fprintf(w, "%s -> %s\n", escape.Quoted(args[0]), displayValue(w, value))
 		}
 		return getErr
 	})
@@ -222,7 +223,7 @@ asks for confirmation. If the cluster has backups, "restore-keys" can undo the d
 		case "ok":
 			tr.PrintDel(w)
 		case "missing":
-			fmt.Fprintf(w, "key %s not found\n", printable(args[0]))
+			fmt.Fprintf(w, "key %s not found\n", escape.Quoted(args[0]))
 		}
 		return delErr
 	})

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/tasks"
@@ -145,7 +145,7 @@ func (p *prefixDeleter) run(ctx context.Context, progress func()) error {
 		case !isTransient(err):
 			return err
 		case time.Since(advanced) > 2*apiRetryTimeout:
-			return fmt.Errorf("%w: run the command again to continue (%w)", keytrace.ErrNoNode, err)
+			return fmt.Errorf("%w: run the command again to continue (%w)", target.ErrNoNode, err)
 		}
 		p.disconnect()
 		if err := tasks.Sleep(ctx, retryInterval); err != nil {
@@ -202,7 +202,7 @@ func (p *prefixDeleter) deletePage(ctx context.Context, cursor string) (next str
 	var out []byte
 	if d.DryRun {
 		for _, k := range keys {
-			out = append(append(out, printable(string(k.Text))...), '\n')
+			out = append(append(out, escape.Quoted(string(k.Text))...), '\n')
 		}
 		if _, err := p.list.Write(out); err != nil {
 			return "", permanentError{err}
@@ -227,7 +227,7 @@ func (p *prefixDeleter) deletePage(ctx context.Context, cursor string) (next str
 		if string(deleted.Text) == "1" {
 			d.Keys++
 		} else if refusal := deleted.Err(); refusal != nil && err == nil {
-			err = fmt.Errorf("delete %s: %w", printable(string(k.Text)), refusal)
+			err = fmt.Errorf("delete %s: %w", escape.Quoted(string(k.Text)), refusal)
 		}
 	}
 	return next, err

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
-	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
@@ -28,7 +27,7 @@ var errReported = errors.New("already reported")
 // simplifyCanceled replaces an error caused by Ctrl-C with a plain "stopped", since the interrupted request is of no
 // interest. It keeps errors that mean a write may have been executed.
 func simplifyCanceled(ctx context.Context, err error) error {
-	if ctx.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, keytrace.ErrUnknown) {
+	if ctx.Err() == nil || !errors.Is(err, context.Canceled) || errors.Is(err, target.ErrOutcomeUnknown) {
 		return err
 	}
 	return errors.New("stopped")
@@ -45,9 +44,9 @@ func exitCode(err error) int {
 		return 0
 	case errors.As(err, &usage) || isCobraUsage(err):
 		return exitUsage
-	case errors.Is(err, keytrace.ErrUnknown):
+	case errors.Is(err, target.ErrOutcomeUnknown):
 		return exitUnknown
-	case errors.Is(err, target.ErrUnreachable) || errors.Is(err, keytrace.ErrNoNode) || errors.Is(err, bench.ErrUnreachable):
+	case errors.Is(err, target.ErrUnreachable) || errors.Is(err, target.ErrNoNode) || errors.Is(err, bench.ErrUnreachable):
 		return exitUnreachable
 	}
 	return exitFailed

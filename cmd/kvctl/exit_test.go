@@ -8,16 +8,16 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 func TestSimplifyCanceled(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
-	broken := fmt.Errorf("%w: GET /v1/keys: %w", keytrace.ErrNoNode, context.Canceled)
+	broken := fmt.Errorf("%w: GET /v1/keys: %w", target.ErrNoNode, context.Canceled)
 	require.Equal(t, broken, simplifyCanceled(ctx, broken), "the context was not canceled")
 	stop()
 	require.EqualError(t, simplifyCanceled(ctx, broken), "stopped")
-	unknown := fmt.Errorf("%w (%w)", keytrace.ErrUnknown, context.Canceled)
+	unknown := fmt.Errorf("%w (%w)", target.ErrOutcomeUnknown, context.Canceled)
 	require.Equal(t, unknown, simplifyCanceled(ctx, unknown))
 	refused := errors.New("refused")
 	require.Equal(t, refused, simplifyCanceled(ctx, refused))

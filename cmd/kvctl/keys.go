@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -40,7 +41,7 @@ func (s *session) findKeys(ctx context.Context, t target.Target, database int, p
 			break
 		}
 		for _, k := range reply.Elements[1].Elements {
-			if key := string(k.Text); printable(key) == key && !strings.ContainsAny(key, " \t\"'") {
+			if key := string(k.Text); escape.Quoted(key) == key && !strings.ContainsAny(key, " \t\"'") {
 				keys = append(keys, key)
 			}
 		}
@@ -125,7 +126,7 @@ func abbreviate(value string, limit int) string {
 	if len(value) > limit {
 		return "(" + units.Bytes(uint64(len(value))) + ")"
 	}
-	return printable(value)
+	return escape.Quoted(value)
 }
 
 // maxDisplayBytes is how much of a value is printed to a terminal without --raw.
@@ -135,7 +136,7 @@ const maxDisplayBytes = 4 << 10
 func displayValue(w io.Writer, value []byte) string {
 	if len(value) > maxDisplayBytes && isTerminal(w) {
 		return fmt.Sprintf("%s... (%s in total; use --raw to print everything)",
-			printable(string(value[:maxDisplayBytes])), units.Bytes(uint64(len(value))))
+			escape.Quoted(string(value[:maxDisplayBytes])), units.Bytes(uint64(len(value))))
 	}
-	return printable(string(value))
+	return escape.Quoted(string(value))
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -62,7 +63,7 @@ func listKeys(ctx context.Context, conn *respclient.Conn, pattern string, to io.
 		for _, k := range reply.Elements[1].Elements {
 			if key := string(k.Text); !listed[key] {
 				listed[key] = true
-				out.WriteString(printable(key))
+				out.WriteString(escape.Quoted(key))
 				out.WriteByte('\n')
 			}
 		}

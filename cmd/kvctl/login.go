@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -42,7 +43,8 @@ func (s *session) noteUnusedUser(cmd *cobra.Command, _ []string) {
 	if s.inKubernetes() {
 		access = "your Kubernetes permissions"
 	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "Note: the ACL rules of user %s do not apply to %s, which relies on %s.\n", printable(s.user), name, access)
+	fmt.Fprintf(cmd.ErrOrStderr(), "Note: the ACL rules of user %s do not apply to %s, which relies on %s.\n",
+		escape.Quoted(s.user), name, access)
 }
 
 // explicitLogin returns the credentials from flags and environment variables.

@@ -5,11 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"time"
-	"unicode"
 
-	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -38,7 +35,7 @@ func (s *session) sendRedis(
 	_, isServerError := errors.AsType[respclient.ServerError](err)
 	if err != nil && !isServerError {
 		_ = conn.Close() // the connection is broken
-		return nil, fmt.Errorf("%w (%w)", keytrace.ErrUnknown, err)
+		return nil, fmt.Errorf("%w (%w)", target.ErrOutcomeUnknown, err)
 	}
 	if s.inShell && node == "" && s.redis == nil {
 		s.redis = conn
@@ -81,7 +78,7 @@ func (s *session) connectRedis(ctx context.Context, t target.Target, node string
 			names = append(names, n.Name)
 		}
 	}
-	err := fmt.Errorf("%w: no node responds", keytrace.ErrNoNode)
+	err := fmt.Errorf("%w: no node responds", target.ErrNoNode)
 	for _, name := range names {
 		address, addressErr := t.Address(ctx, name, target.RESP)
 		if addressErr != nil {
@@ -100,17 +97,7 @@ func (s *session) connectRedis(ctx context.Context, t target.Target, node string
 			}
 			return conn, nil
 		}
-		err = fmt.Errorf("%w: %w", keytrace.ErrNoNode, dialErr)
+		err = fmt.Errorf("%w: %w", target.ErrNoNode, dialErr)
 	}
 	return nil, err
-}
-
-// printable returns text unchanged if it is printable, and quoted otherwise.
-func printable(text string) string {
-	for _, r := range text {
-		if r == unicode.ReplacementChar || !unicode.IsPrint(r) {
-			return strconv.Quote(text)
-		}
-	}
-	return text
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -172,9 +173,9 @@ func (r *keyRestorer) list(what string, name dumpfile.Name) {
 	case name.IsLibrary:
 		fmt.Fprintln(r.out, what, name)
 	case name.DB != 0:
-		fmt.Fprintf(r.out, "%s %s (database %d)\n", what, printable(name.Key), name.DB)
+		fmt.Fprintf(r.out, "%s %s (database %d)\n", what, escape.Quoted(name.Key), name.DB)
 	default:
-		fmt.Fprintln(r.out, what, printable(name.Key))
+		fmt.Fprintln(r.out, what, escape.Quoted(name.Key))
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -130,7 +131,7 @@ func (l *lostKeys) printWritten() error {
 // printRedefined names the changes to everything but keys, and dumps the function libraries among them.
 func (l *lostKeys) printRedefined() error {
 	for _, name := range l.fork.Redefined {
-		fmt.Fprintf(l.cmd.ErrOrStderr(), "added, changed or deleted: %s\n", printable(name))
+		fmt.Fprintf(l.cmd.ErrOrStderr(), "added, changed or deleted: %s\n", escape.Quoted(name))
 	}
 	if len(l.fork.Redefined) == 0 {
 		return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 )
 
 // primaryFlags name the HTTP port of the cluster that has taken over.
@@ -80,7 +81,7 @@ func (a *apiClient) checkCluster(ctx context.Context, id string) error {
 		return errors.New("the response is not from a ringkv node: " + advice)
 	}
 	if found.ClusterID != id {
-		return fmt.Errorf("that is cluster %s, but the new primary is cluster %s", printable(found.ClusterID), id)
+		return fmt.Errorf("that is cluster %s, but the new primary is cluster %s", escape.Quoted(found.ClusterID), id)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
@@ -100,7 +101,7 @@ func showHotKeys(w io.Writer, keys []hotRow, unresponsive []string) error {
 	names := []string{"KEY"}
 	for _, k := range keys {
 		t.add(strconv.Itoa(k.Database), units.Count(int64(math.Round(k.Reads))), units.Count(int64(math.Round(k.Writes))))
-		names = append(names, printable(cmp.Or(k.Key, k.KeyBase64)))
+		names = append(names, escape.Quoted(cmp.Or(k.Key, k.KeyBase64)))
 	}
 	if err := t.print(&b, 0); err != nil {
 		return err

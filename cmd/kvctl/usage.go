@@ -15,6 +15,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -181,7 +182,7 @@ func (d *databaseUsage) print(w io.Writer, prefix string) error {
 		if p.Prefix != nil {
 			name = *p.Prefix
 		}
-		label := printable(name)
+		label := escape.Quoted(name)
 		if name == prefix {
 			label = "(no separator)"
 		}

@@ -112,7 +112,7 @@ func newUserListCommand(s *session) *cobra.Command {
 			if !u.Enabled {
 				state = "off"
 			}
-			table.add(printable(u.Name), state, strconv.Itoa(u.Passwords), printable(u.Rules))
+			table.add(escape.Quoted(u.Name), state, strconv.Itoa(u.Passwords), escape.Quoted(u.Rules))
 		}
 		if err := table.print(w, columnsOf(w)); err != nil {
 			return err
@@ -162,7 +162,7 @@ Only the password is written to standard output, so a script can capture it: kvc
 			if exists, err := s.acl(cmd.Context(), t, "ACL", "GETUSER", name); err != nil {
 				return err
 			} else if !exists.Null {
-				return fmt.Errorf("user %s already exists: change its rules with %suser set", printable(name), s.program(cmd))
+				return fmt.Errorf("user %s already exists: change its rules with %suser set", escape.Quoted(name), s.program(cmd))
 			}
 			password := rand.Text()
 			if _, err := s.acl(cmd.Context(), t,
@@ -170,7 +170,7 @@ Only the password is written to standard output, so a script can capture it: kvc
 				return err
 			}
 			warnOfAdminPermissions(cmd.ErrOrStderr(), s.program(cmd), name, rules)
-			printSecret(cmd, "Password for "+printable(name), password)
+			printSecret(cmd, "Password for "+escape.Quoted(name), password)
 			return nil
 		}),
 	}
@@ -209,7 +209,7 @@ func newUserDeleteCommand(s *session) *cobra.Command {
 		RunE: s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 			reply, err := s.acl(cmd.Context(), t, "ACL", "DELUSER", args[0])
 			if err == nil && string(reply.Text) == "0" {
-				err = fmt.Errorf("user %s not found", printable(args[0]))
+				err = fmt.Errorf("user %s not found", escape.Quoted(args[0]))
 			}
 			return err
 		}),
@@ -256,9 +256,9 @@ Secret once the nodes accept the new password, and neither prints nor reads a pa
 			}
 		}
 		s.resolved = nil // the session's own password may have changed
-		what := "New password for " + printable(args[0]) + ", in addition to the old one"
+		what := "New password for " + escape.Quoted(args[0]) + ", in addition to the old one"
 		if len(had) == 0 {
-			what = "First password for " + printable(args[0]) + ", which needed none until now"
+			what = "First password for " + escape.Quoted(args[0]) + ", which needed none until now"
 		}
 		printSecret(cmd, what, password)
 		return nil
@@ -348,7 +348,7 @@ func (s *session) finishRotation(cmd *cobra.Command, t target.Target, name strin
 	sum := sha256.Sum256([]byte(strings.TrimRight(text, "\r\n")))
 	keptHash := hex.EncodeToString(sum[:])
 	if !slices.Contains(had, keptHash) {
-		return fmt.Errorf("standard input does not contain a valid password for %s: nothing was changed", printable(name))
+		return fmt.Errorf("standard input does not contain a valid password for %s: nothing was changed", escape.Quoted(name))
 	}
 	words := []string{"ACL", "SETUSER", name}
 	for _, hash := range had {
@@ -371,7 +371,7 @@ func (s *session) passwordsOf(ctx context.Context, t target.Target, name string)
 		return nil, err
 	}
 	if reply.Null {
-		return nil, fmt.Errorf("user %s not found", printable(name))
+		return nil, fmt.Errorf("user %s not found", escape.Quoted(name))
 	}
 	for i := 0; i+1 < len(reply.Elements); i += 2 {
 		if string(reply.Elements[i].Text) == "passwords" {
@@ -400,7 +400,7 @@ the user and has the user's permissions.`),
 			if _, err := s.acl(cmd.Context(), t, "ACL", "SETUSER", args[0], ">"+token); err != nil {
 				return err
 			}
-			printSecret(cmd, "Token for "+printable(args[0]), token)
+			printSecret(cmd, "Token for "+escape.Quoted(args[0]), token)
 			return nil
 		}),
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -75,8 +76,8 @@ func (s *session) printOldLogins(ctx context.Context, w io.Writer, t target.Targ
 			continue
 		}
 		old := found[user]
-		fmt.Fprintf(w, "%s logged in as %s with an old password, from %s\n",
-			units.Plural(old.clients, "open connection"), printable(user), printable(strings.Join(slices.Sorted(maps.Keys(old.hosts)), ", ")))
+		fmt.Fprintf(w, "%s logged in as %s with an old password, from %s\n", units.Plural(old.clients, "open connection"),
+			escape.Quoted(user), escape.Quoted(strings.Join(slices.Sorted(maps.Keys(old.hosts)), ", ")))
 	}
 	return nil
 }

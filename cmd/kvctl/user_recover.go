@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
@@ -35,7 +36,7 @@ In Kubernetes, the operator restores the default user from spec.access. There, t
 		}
 		name, password := args[0], rand.Text()
 		fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "Giving user %s all permissions and a new password. Its current clients lose access.\n",
-			printable(name))
+			escape.Quoted(name))
 		if !*yes {
 			if err := s.confirm(cmd); err != nil {
 				return err
@@ -45,7 +46,7 @@ In Kubernetes, the operator restores the default user from spec.access. There, t
 			return err
 		}
 		s.resolved = nil // the session's own password may have changed
-		printSecret(cmd, "Password for "+printable(name), password)
+		printSecret(cmd, "Password for "+escape.Quoted(name), password)
 		if name == access.DefaultName {
 			return local.SavePassword(password)
 		}

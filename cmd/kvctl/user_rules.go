@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 )
 
 // disruptiveCommands let a user stop or spy on other users' clients, whatever its key patterns are.
@@ -36,7 +37,7 @@ func warnOfAdminPermissions(w io.Writer, program, name string, rules []string) {
 	}
 	if len(allowed) > 0 {
 		fmt.Fprintf(w, "Warning: %s can run %s, which can disrupt other users. To deny this: %suser set %[1]s -@admin\n",
-			printable(name), strings.Join(allowed, ", "), program)
+			escape.Quoted(name), strings.Join(allowed, ", "), program)
 	}
 }
 

@@ -278,12 +278,12 @@ func describeKeyChange(e *kvv1.Event, reader string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		text += fmt.Sprintf(" %s = %s, version %d", printable(string(e.GetItem().GetKey())), value, e.GetRevision())
+		text += fmt.Sprintf(" %s = %s, version %d", escape.Quoted(string(e.GetItem().GetKey())), value, e.GetRevision())
 		if e.GetItem().GetExpireTime() != nil {
 			text += ", expires " + e.GetItem().GetExpireTime().AsTime().Local().Format("2006-01-02 15:04:05.000")
 		}
 	default:
-		text += " " + printable(string(e.GetItem().GetKey()))
+		text += " " + escape.Quoted(string(e.GetItem().GetKey()))
 	}
 	return text, nil
 }
@@ -323,11 +323,11 @@ func shownValue(e *kvv1.Event, reader string) (string, error) {
 		return "(a " + strings.ReplaceAll(typeName, "_", " ") + ": use " + reader + ")", nil
 	case typeName != "":
 		b, err := json.Marshal(httpapi.ElementsAsJSON(e.GetItem().GetType(), e.GetItem().GetElements()))
-		return printable(string(b)), err
+		return escape.Quoted(string(b)), err
 	case e.GetValueOmitted():
 		return "(too large for a watch: use get)", nil
 	}
-	return printable(string(e.GetItem().GetValue())), nil
+	return escape.Quoted(string(e.GetItem().GetValue())), nil
 }
 
 // typeOf returns the HTTP API's name for the type of item, or "" for a string.

@@ -22,6 +22,16 @@ func Text(s string) string {
 	return replace(s, func(r rune) string { return strings.Trim(strconv.QuoteRuneToASCII(r), "'") })
 }
 
+// Quoted returns text unchanged if it is printable, and quoted otherwise.
+func Quoted(text string) string {
+	for _, r := range text {
+		if r == unicode.ReplacementChar || !unicode.IsPrint(r) {
+			return strconv.Quote(text)
+		}
+	}
+	return text
+}
+
 // JSON returns encoded JSON with \u escapes in place of unsafe characters. It decodes to the same value.
 func JSON(encoded []byte) []byte {
 	return []byte(replace(string(encoded), func(r rune) string {

@@ -13,12 +13,6 @@ import (
 	"github.com/ringkv/ringkv/internal/tasks"
 )
 
-// ErrUnknown means that a write may or may not have been executed.
-var ErrUnknown = errors.New("the outcome is unknown: the write may or may not have been applied; read the key before you retry")
-
-// ErrNoNode means that no node accepted the command, so it was not executed.
-var ErrNoNode = errors.New("no node accepted the command")
-
 // replicationTimeout is how long an acknowledged write waits for the remaining replicas, only to report on them.
 const replicationTimeout = 5 * time.Second
 
@@ -105,22 +99,22 @@ func (tr *Trace) send(ctx context.Context, write bool, words ...string) (*respcl
 		case errors.As(err, &answered):
 			tr.EntryNode = node
 			if answered.Prefix() == "UNKNOWNRESULT" {
-				return nil, fmt.Errorf("%w (%s: %w)", ErrUnknown, node, err)
+				return nil, fmt.Errorf("%w (%s: %w)", target.ErrOutcomeUnknown, node, err)
 			}
 			return nil, fmt.Errorf("%s: %w", node, err)
 		case ctx.Err() != nil && !sent:
 			return nil, ctx.Err()
 		case sent && write:
 			tr.EntryNode = node
-			return nil, fmt.Errorf("%w (%s: %w)", ErrUnknown, node, err)
+			return nil, fmt.Errorf("%w (%s: %w)", target.ErrOutcomeUnknown, node, err)
 		}
 		last = err
 		tr.Down = append(tr.Down, Down{Node: node, Reason: err.Error()})
 	}
 	if last == nil {
-		return nil, fmt.Errorf("%w: no node responds", ErrNoNode)
+		return nil, fmt.Errorf("%w: no node responds", target.ErrNoNode)
 	}
-	return nil, fmt.Errorf("%w: %w", ErrNoNode, last)
+	return nil, fmt.Errorf("%w: %w", target.ErrNoNode, last)
 }
 
 // try sends the command to one node. sent reports whether it may have arrived.

@@ -25,6 +25,12 @@ const (
 // ErrUnreachable means that the cluster is not running or cannot be contacted.
 var ErrUnreachable = errors.New("the cluster cannot be reached")
 
+// ErrOutcomeUnknown means that a write may or may not have been executed.
+var ErrOutcomeUnknown = errors.New("the outcome is unknown: the write may or may not have been applied; read the key before you retry")
+
+// ErrNoNode means that no node accepted the command, so it was not executed.
+var ErrNoNode = errors.New("no node accepted the command")
+
 // ErrRefused means that a request was rejected and nothing was changed.
 var ErrRefused = errors.New("refused")
 
