@@ -9,11 +9,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/tasks"
@@ -37,35 +38,11 @@ type apiClient struct {
 	attempt int
 }
 
-// apiEndpoint is an HTTP port.
-type apiEndpoint struct {
-	url    string
-	client *http.Client
-}
-
 // pooledHTTPClient is like noRedirectClient, but keeps enough idle connections for a restore.
 var pooledHTTPClient = &http.Client{
 	Transport:     &http.Transport{MaxIdleConnsPerHost: maxConcurrentRequests, IdleConnTimeout: time.Minute},
 	CheckRedirect: noRedirectClient.CheckRedirect,
 }
-
-// apiError is an error response from a node.
-type apiError struct {
-	Status  int    `json:"-"`
-	Reason  string `json:"reason"`
-	Message string `json:"message"`
-}
-
-// Error implements error.
-func (e *apiError) Error() string { return e.Message }
-
-// isRetryable reports whether the request may succeed later or on another node.
-func (e *apiError) isRetryable() bool {
-	return e.Reason == "NOT_EXECUTED" && !e.isFromStandby() || e.Reason == "OUTCOME_UNKNOWN" || e.Reason == "" && e.Status >= 500
-}
-
-// isFromStandby reports whether the cluster has refused the request because it is not the primary.
-func (e *apiError) isFromStandby() bool { return strings.Contains(e.Message, command.NotPrimaryText) }
 
 // do sends a request, retrying on other nodes as needed. The caller must close the response body. Writes carry an
 // idempotency key, so they execute once even if several nodes receive them.
@@ -158,4 +135,38 @@ func (a *apiClient) resetNode() {
 	a.mu.Lock()
 	a.address = ""
 	a.mu.Unlock()
+}
+
+// httpAddress returns the HTTP address of a node that is up. Successive attempts start at different nodes.
+func httpAddress(ctx context.Context, t target.Target, attempt int) (string, error) {
+	o, err := t.Observe(ctx)
+	if err != nil {
+		return "", err
+	}
+	nodes := o.NodesForReading()
+	for i := range nodes {
+		address, err := t.Address(ctx, nodes[(i+attempt)%len(nodes)].Name, target.HTTP)
+		if err == nil {
+			return address, nil
+		}
+	}
+	return "", errNoNodeResponds
+}
+
+// noRedirectClient does not follow redirects, so credentials are sent only to the intended node.
+var noRedirectClient = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+
+// scopedPath adds the client's database and point in time to an API path.
+func (a *apiClient) scopedPath(path string) string {
+	if a.database != 0 {
+		separator := "?"
+		if strings.Contains(path, "?") {
+			separator = "&"
+		}
+		path += separator + "db=" + strconv.Itoa(a.database)
+	}
+	if a.at.IsZero() {
+		return path
+	}
+	return "/v1/past/" + url.PathEscape(a.at.UTC().Format(time.RFC3339Nano)) + strings.TrimPrefix(path, "/v1")
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/units"
 )
 
 // omittedConfigNote returns a line that names the users and settings that a dump or export does not carry, or "" if the cluster has none.
@@ -70,11 +69,4 @@ func changedSettings(ctx context.Context, conn *respclient.Conn) (names []string
 		}
 	}
 	return names, nil
-}
-
-func keysAndLibraries(keys, libraries int64) string {
-	if libraries == 0 {
-		return units.Plural(keys, "key")
-	}
-	return units.Plural(keys, "key") + " and " + units.Plural(libraries, "function library")
 }

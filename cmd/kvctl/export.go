@@ -8,13 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
-	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/units"
@@ -63,14 +60,6 @@ If any hash has fields with a TTL, only Redis 7.4 or later can load the file, an
 		return err
 	})
 	return cmd
-}
-
-// exportStats counts the contents of an exported file.
-type exportStats struct {
-	keys, bytes atomic.Int64
-	libraries   atomic.Int64
-	redis8      atomic.Int64 // streams with the state of XADD IDMP or XNACK
-	fieldTTLs   atomic.Int64 // hashes with fields that expire
 }
 
 // export copies a node's RDB stream to a writer, and parses it concurrently to verify that it is complete.
@@ -135,38 +124,4 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), note)
 	return nil
-}
-
-// receiveFile copies the reply to SYNC, converting it if it is for Valkey.
-func receiveFile(conn *respclient.Conn, to io.Writer, valkey bool, reduced func()) error {
-	if !valkey {
-		return redisimport.Receive(conn.Stream(), to)
-	}
-	in, out := io.Pipe()
-	defer in.Close()
-	go func() { out.CloseWithError(redisimport.Receive(conn.Stream(), out)) }()
-	return rdb.ConvertForValkey(to, in, reduced)
-}
-
-func (x *exportStats) read(in io.Reader) error {
-	file, err := rdb.NewFile(in)
-	for err == nil {
-		var e *rdb.Entry
-		if e, err = file.Next(); err == nil && e.Unsupported == rdb.Function {
-			x.libraries.Add(1)
-		} else if err == nil && !e.More {
-			x.keys.Add(1)
-			if e.HasRedis8State() {
-				x.redis8.Add(1)
-			}
-			if e.HasFieldTTLs() {
-				x.fieldTTLs.Add(1)
-			}
-		}
-		x.bytes.Store(file.Offset())
-	}
-	if errors.Is(err, io.EOF) {
-		return nil
-	}
-	return err
 }

@@ -1,17 +1,12 @@
 package main
 
 import (
-	"bufio"
-	"context"
 	"errors"
 	"fmt"
-	"io"
 
 	"github.com/spf13/cobra"
 
-	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
-	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 func newKeysCommand(s *session) *cobra.Command {
@@ -47,29 +42,4 @@ characters are quoted. To print values too, use "dump".`),
 		return err
 	})
 	return cmd
-}
-
-// listKeys prints the keys in the connection's database that match pattern.
-func listKeys(ctx context.Context, conn *respclient.Conn, pattern string, to io.Writer) error {
-	out, listed := bufio.NewWriter(to), map[string]bool{}
-	for cursor := "0"; ; {
-		reply, err := conn.Do(ctx, "SCAN", cursor, "MATCH", pattern, "COUNT", "1000")
-		if err != nil {
-			return errors.Join(err, out.Flush())
-		}
-		if len(reply.Elements) != 2 {
-			return errors.New("the node sent an invalid reply to SCAN")
-		}
-		for _, k := range reply.Elements[1].Elements {
-			if key := string(k.Text); !listed[key] {
-				listed[key] = true
-				out.WriteString(escape.Quoted(key))
-				out.WriteByte('\n')
-			}
-		}
-		cursor = string(reply.Elements[0].Text)
-		if err := out.Flush(); err != nil || cursor == "0" {
-			return err
-		}
-	}
 }

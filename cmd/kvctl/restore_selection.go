@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/spf13/pflag"
-
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 )
 
@@ -14,11 +12,6 @@ import (
 type keySelection struct {
 	keys, prefixes           []string
 	foundKeys, foundPrefixes map[string]bool
-}
-
-func (s *keySelection) register(flags *pflag.FlagSet) {
-	flags.StringArrayVar(&s.keys, "key", nil, "load only this key of a dump FILE; may be repeated")
-	flags.StringArrayVar(&s.prefixes, "prefix", nil, "load only the keys of a dump FILE with this prefix; may be repeated")
 }
 
 func (s *keySelection) matches(name dumpfile.Name) bool {

@@ -54,9 +54,3 @@ func mayBeUnaware(o *target.Observation) bool {
 	return o.Record != nil && o.Record.Map != nil && o.Record.Map.BeganAsStandby() ||
 		slices.ContainsFunc(o.Partitions(), func(p target.Partition) bool { return p.ID == 0 && p.Leader == nil })
 }
-
-// isStandby reports whether the nodes know that the cluster is not the primary.
-func isStandby(ctx context.Context, t target.Target) bool {
-	o, err := t.Observe(ctx)
-	return err == nil && o.Standby().IsConfirmed() && o.Standby().Role != cluster.Primary
-}

@@ -2,16 +2,8 @@ package main
 
 import (
 	"bufio"
-	"fmt"
-	"io"
-	"os"
-	"path/filepath"
-	"sync/atomic"
 
 	"github.com/spf13/cobra"
-
-	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
-	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 func newWALCommand() *cobra.Command {
@@ -58,88 +50,49 @@ entries may not be committed.`),
 	return cmd
 }
 
-// logDirs are a node's log and snapshot directories.
-type logDirs struct{ log, snapshots string }
-
-// findLog locates the log, given a node's directory, its data directory or the log directory itself.
-func findLog(dir string) (logDirs, error) {
-	if info, err := os.Stat(dir); err != nil {
-		return logDirs{}, err
-	} else if !info.IsDir() {
-		return logDirs{}, fmt.Errorf("%s is not a directory", dir)
-	}
-	for _, log := range []string{filepath.Join(dir, "log"), filepath.Join(dir, "data", "log"), dir} {
-		if segments, err := filepath.Glob(filepath.Join(log, "*.wal")); err == nil && len(segments) > 0 {
-			return logDirs{log: log, snapshots: filepath.Join(filepath.Dir(log), "snapshots")}, nil
-		}
-	}
-	return logDirs{}, fmt.Errorf("no write-ahead log found in %s", dir)
-}
-
-// dumpLog prints the contents of the log. It returns errReported if any of it is corrupt.
-func dumpLog(out io.Writer, l logDirs, progress *readProgress, offsets, all bool) error {
-	var damaged bool
-	for item, err := range wal.Dump(vfs.OS{}, l.log) {
-		if err != nil {
-			return err
-		}
-		if item.Damage != nil {
-			damaged = damaged || !item.Torn
-			fmt.Fprintf(out, "# %s\n", describeDamage(&item))
-			continue
-		}
-		r := &item.Record
-		progress.reached(r.Segment)
-		prefix := ""
-		if offsets {
-			prefix = recordPosition(r) + " "
-		}
-		lines, err := commandLines(r)
-		if err != nil {
-			damaged = true
-			fmt.Fprintf(out, "# %s: %v\n", recordPosition(r), err)
-			continue
-		}
-		if lines == nil && all {
-			fmt.Fprintf(out, "# %s\n", describeRecord(r))
-		}
-		for _, line := range lines {
-			fmt.Fprintf(out, "%s%s\n", prefix, line)
-		}
-	}
-	if damaged {
-		return errReported
-	}
-	return nil
-}
-
 // completeDirs completes directory names.
 func completeDirs(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 	return nil, cobra.ShellCompDirectiveFilterDirs
 }
 
-// readProgress tracks how much of a log has been read. One goroutine updates it, and others may call String
-// concurrently.
-type readProgress struct {
-	segments int // total number of segments
-	last     uint64
-	started  atomic.Int64 // segments reached so far
-}
+func newWALVerifyCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "verify DIR",
+		Short: "Check a log and its snapshots for corruption",
+		Long: paragraphs(`
+Check a log and its snapshots for corruption. The command reports each damaged location and the partitions that the node would
+refuse to load as a result. It is read-only. DIR is the data directory of a stopped node.
 
-func newReadProgress(l logDirs) *readProgress {
-	segments, _ := filepath.Glob(filepath.Join(l.log, "*.wal")) // the pattern is valid
-	return &readProgress{segments: len(segments)}
-}
-
-// reached notes that a record was read from segment.
-func (r *readProgress) reached(segment uint64) {
-	if segment != r.last {
-		r.last = segment
-		r.started.Add(1)
+The exit code is 1 if anything is damaged. An incomplete write at the end of the log is normal after a crash and does not count as
+damage.`),
+		ValidArgsFunction: completeDirs,
+		Example:           "  kvctl wal verify ringkv-data/n1",
+		Args:              cobra.ExactArgs(1),
 	}
-}
-
-// String formats the progress for display.
-func (r *readProgress) String() string {
-	return fmt.Sprintf("reading the log: segment %d of %d", max(r.started.Load(), 1), r.segments)
+	out := outputFlag(cmd, "json", "yaml")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if err := out.check(); err != nil {
+			return err
+		}
+		l, err := findLog(args[0])
+		if err != nil {
+			return err
+		}
+		at := newReadProgress(l)
+		done := showProgress(cmd.ErrOrStderr(), at.String)
+		v, err := verifyLog(l, at)
+		done()
+		if err != nil {
+			return err
+		}
+		asData, err := out.writeStructured(cmd.OutOrStdout(), v)
+		if !asData {
+			v.print(cmd.OutOrStdout())
+		}
+		if err == nil && !v.OK {
+			err = errReported
+		}
+		return err
+	}
+	return cmd
 }

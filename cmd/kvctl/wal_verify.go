@@ -8,54 +8,10 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/spf13/cobra"
-
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 	"github.com/ringkv/ringkv/internal/units"
 )
-
-func newWALVerifyCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "verify DIR",
-		Short: "Check a log and its snapshots for corruption",
-		Long: paragraphs(`
-Check a log and its snapshots for corruption. The command reports each damaged location and the partitions that the node would
-refuse to load as a result. It is read-only. DIR is the data directory of a stopped node.
-
-The exit code is 1 if anything is damaged. An incomplete write at the end of the log is normal after a crash and does not count as
-damage.`),
-		ValidArgsFunction: completeDirs,
-		Example:           "  kvctl wal verify ringkv-data/n1",
-		Args:              cobra.ExactArgs(1),
-	}
-	out := outputFlag(cmd, "json", "yaml")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := out.check(); err != nil {
-			return err
-		}
-		l, err := findLog(args[0])
-		if err != nil {
-			return err
-		}
-		at := newReadProgress(l)
-		done := showProgress(cmd.ErrOrStderr(), at.String)
-		v, err := verifyLog(l, at)
-		done()
-		if err != nil {
-			return err
-		}
-		asData, err := out.writeStructured(cmd.OutOrStdout(), v)
-		if !asData {
-			v.print(cmd.OutOrStdout())
-		}
-		if err == nil && !v.OK {
-			err = errReported
-		}
-		return err
-	}
-	return cmd
-}
 
 // verifyResult is the result of verifying a log.
 type verifyResult struct {

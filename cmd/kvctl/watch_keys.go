@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -16,21 +15,10 @@ import (
 	"github.com/spf13/cobra"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/tasks"
-)
-
-const (
-	// watchIdleTimeout is how long a stream may be idle before the watch moves to another node. It equals three
-	// heartbeat intervals.
-	watchIdleTimeout = 15 * time.Second
-	// retryInterval is the delay before trying another node.
-	retryInterval = 200 * time.Millisecond
 )
 
 // keyWatchFlags select the keys to watch and the starting position.
@@ -114,118 +102,6 @@ func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Tar
 		err = errors.New(e.Message())
 	}
 	return err
-}
-
-// keyWatch watches keys through any node that responds. A broken stream resumes where it stopped, so each change is
-// delivered once and the changes to a key stay in order.
-type keyWatch struct {
-	target  target.Target
-	request *kvv1.WatchRequest
-	login   func(context.Context) (respclient.Login, error)
-	print   func(*kvv1.WatchResponse) error
-	onRetry func(error) // called before a retry, at most once between messages
-}
-
-// run watches until a permanent error occurs, or returns nil when ctx is done.
-func (w *keyWatch) run(ctx context.Context) error {
-	reported := false
-	for attempt := 0; ; attempt++ {
-		address, err := httpAddress(ctx, w.target, attempt)
-		if err == nil {
-			err = w.stream(ctx, address, func() { reported = false })
-		}
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case !isRetryable(err), isNotPrimary(err) && isStandby(ctx, w.target):
-			return err
-		case !reported:
-			w.onRetry(err)
-			reported = true
-		}
-		if tasks.Sleep(ctx, retryInterval) != nil {
-			return nil
-		}
-	}
-}
-
-func isNotPrimary(err error) bool { return strings.Contains(err.Error(), command.NotPrimaryText) }
-
-// errNoNodeResponds is retryable, because nodes may recover.
-var errNoNodeResponds = errors.New("no node responds")
-
-// httpAddress returns the HTTP address of a node that is up. Successive attempts start at different nodes.
-func httpAddress(ctx context.Context, t target.Target, attempt int) (string, error) {
-	o, err := t.Observe(ctx)
-	if err != nil {
-		return "", err
-	}
-	nodes := o.NodesForReading()
-	for i := range nodes {
-		address, err := t.Address(ctx, nodes[(i+attempt)%len(nodes)].Name, target.HTTP)
-		if err == nil {
-			return address, nil
-		}
-	}
-	return "", errNoNodeResponds
-}
-
-// stream reads from one node, advancing the request's resume token after each message.
-func (w *keyWatch) stream(ctx context.Context, address string, onMessage func()) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	// Cancel an idle stream. The resulting error is retryable.
-	idleTimer := time.AfterFunc(watchIdleTimeout, cancel)
-	defer idleTimer.Stop()
-	l, err := w.login(ctx)
-	if err != nil {
-		return err
-	}
-	ctx, info := connect.NewClientContext(ctx)
-	if l.IsSet() {
-		info.RequestHeader().Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(l.String()+":"+l.Password)))
-	}
-	stream, err := kvv1connect.NewKVClient(noRedirectClient, "http://"+address).Watch(ctx, w.request)
-	if err != nil {
-		return err
-	}
-	defer stream.Close()
-	for stream.Receive() {
-		idleTimer.Reset(watchIdleTimeout)
-		onMessage()
-		m := stream.Msg()
-		if err := w.print(m); err != nil {
-			return permanentError{err}
-		}
-		w.request.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: m.GetResumeToken()}
-		idleTimer.Reset(watchIdleTimeout) // printing may have blocked
-	}
-	if stream.Err() != nil {
-		return stream.Err()
-	}
-	return errors.New("the node closed the watch")
-}
-
-// noRedirectClient does not follow redirects, so credentials are sent only to the intended node.
-var noRedirectClient = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-
-// permanentError marks an error that retrying on another node cannot fix.
-type permanentError struct{ error }
-
-// isRetryable reports whether a request may succeed later or on another node.
-func isRetryable(err error) bool {
-	if _, final := errors.AsType[permanentError](err); final || errors.Is(err, target.ErrUnreachable) || errors.Is(err, errNoLogin) {
-		return false
-	}
-	if _, refused := errors.AsType[respclient.ServerError](err); refused {
-		return false
-	}
-	switch connect.CodeOf(err) {
-	case connect.CodeInvalidArgument, connect.CodeUnimplemented, connect.CodeOutOfRange, connect.CodeFailedPrecondition, connect.CodeNotFound,
-		connect.CodeUnauthenticated, connect.CodePermissionDenied:
-		return false
-	}
-	return true
 }
 
 // keyChange is a line of watch -o json for keys. The first line has the kind "begin", signals that the watch is

@@ -1,0 +1,265 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
+	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
+)
+
+const (
+	// restoreWorkers is the number of batches in flight. maxConcurrentRequests limits single-key requests, as used for
+	// nodes that do not support batches.
+	restoreWorkers        = 8
+	maxConcurrentRequests = 128
+	// batchElements and batchBytes limit a batch of more than one record.
+	batchElements = 5000
+	batchBytes    = 1 << 20
+)
+
+// dumpRestorer writes a dump to a cluster. Strings and collections go through the HTTP API, where they need only the
+// permissions for their types' commands. Streams and libraries go through the importer's loader.
+type dumpRestorer struct {
+	api *apiClient
+	// database is the destination database, or -1 to use the databases in the file.
+	database  int
+	only      dumpfile.Digests // keys to restore; nil means all
+	selection keySelection
+	partial   bool // the dump may lack its end
+
+	allowEviction bool
+	evictions     *redisimport.Evictions // nil unless the cluster is a cache
+
+	loader          *redisimport.Loader // nil until it is needed
+	inLoader        map[dumpfile.Name]bool
+	keys, libraries atomic.Int64
+	expired         int
+}
+
+// each calls f for every selected record, after setting its destination database. For unverified, see dumpfile.Reader.
+func (r *dumpRestorer) each(ctx context.Context, file io.ReadSeeker, unverified, f func(*dumpfile.Record) error) error {
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	err := dumpfile.Reader{Select: r.selection.matches, Unverified: unverified}.Each(file, func(record *dumpfile.Record) error {
+		if _, wanted := r.only[record.Name]; ctx.Err() != nil || r.only != nil && !wanted {
+			return context.Cause(ctx)
+		}
+		if r.database >= 0 && !record.Name.IsLibrary {
+			if record.Name.DB != 0 {
+				return record.WrapError(errors.New("the file specifies the database of each key: restore it without --db"))
+			}
+			record.Name.DB = r.database
+		}
+		return f(record)
+	})
+	switch {
+	case errors.Is(err, dumpfile.ErrIncompleteKey):
+		return fmt.Errorf("%w. A large key takes several lines: keep all or none of them, or select keys from the original file with "+
+			`--key or --prefix. If you have edited its elements, remove "length" from its lines`, err)
+	case !errors.Is(err, dumpfile.ErrIncomplete):
+		return err
+	case r.partial:
+		return nil
+	}
+	return fmt.Errorf("%w. If you have removed lines on purpose, or accept the loss, pass --partial", err)
+}
+
+func isForLoader(r *dumpfile.Record) bool {
+	return r.Type == dumpfile.Stream || r.Type == dumpfile.Library
+}
+
+func (r *dumpRestorer) check(ctx context.Context, file io.ReadSeeker, warnings io.Writer) (needsLoader bool, _ error) {
+	unverified := func(record *dumpfile.Record) error {
+		doubt := record.WrapError(errors.New(`the key may be incomplete, because its last line is full and has no "length"`))
+		if r.partial {
+			return fmt.Errorf(`%w. Select keys from the original file with --key or --prefix, or add "length":%d to the line if the key ends there`,
+				doubt, len(record.Elements))
+		}
+		_, err := fmt.Fprintf(warnings, "warning: %v. Ignore this unless you have removed lines from the file\n", doubt)
+		return err
+	}
+	err := r.each(ctx, file, unverified, func(record *dumpfile.Record) (err error) {
+		if isForLoader(record) {
+			needsLoader = true
+			_, err = record.Entry()
+		}
+		return err
+	})
+	return needsLoader, cmp.Or(err, r.selection.checkFound())
+}
+
+// write distributes the records to workers by key.
+func (r *dumpRestorer) write(ctx context.Context, file io.ReadSeeker) error {
+	workers, ctx := errgroup.WithContext(ctx)
+	var queues [restoreWorkers]chan *dumpfile.Record
+	for i := range queues {
+		queues[i] = make(chan *dumpfile.Record, 16)
+		workers.Go(func() error { return r.writeBatches(ctx, queues[i]) })
+	}
+	workers.Go(func() error {
+		defer func() {
+			for _, queue := range queues {
+				close(queue)
+			}
+		}()
+		now := time.Now() // a single cutoff, so that no key is partially written
+		return r.each(ctx, file, nil, func(record *dumpfile.Record) error {
+			switch {
+			case record.Expired(now):
+				if !record.Continued {
+					r.expired++
+				}
+				return nil
+			case isForLoader(record):
+				return r.load(record)
+			}
+			hash := fnv.New32a()
+			hash.Write([]byte(record.Name.Key))
+			select {
+			case queues[hash.Sum32()%restoreWorkers] <- record:
+				return nil
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+		})
+	})
+	return workers.Wait()
+}
+
+// writeBatches writes the records from queue in batches. A batch never contains a key twice, because its writes are
+// unordered.
+func (r *dumpRestorer) writeBatches(ctx context.Context, queue <-chan *dumpfile.Record) error {
+	var batch []*dumpfile.Record
+	names, elements, size := map[dumpfile.Name]bool{}, 0, 0
+	for record := range queue {
+		elements, size = elements+len(record.Elements), size+record.Size
+		if names[record.Name] || len(batch) == httpapi.MaxRestoredKeys || elements > batchElements || size > batchBytes {
+			if err := r.writeBatch(ctx, batch); err != nil {
+				return err
+			}
+			batch, elements, size = nil, len(record.Elements), record.Size
+			clear(names)
+		}
+		batch, names[record.Name] = append(batch, record), true
+	}
+	return r.writeBatch(ctx, batch)
+}
+
+func (r *dumpRestorer) writeBatch(ctx context.Context, batch []*dumpfile.Record) error {
+	if len(batch) == 0 || ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	var request httpapi.RestoreJSON
+	keys := int64(0)
+	for _, k := range batch {
+		request.Keys = append(request.Keys, httpapi.RestoredKey{
+			DB: uint32(k.Name.DB), Key: []byte(k.Name.Key), Type: k.Type, Value: k.Value, Elements: k.Elements,
+			Continued: k.Continued, Expires: k.Expires,
+		})
+		if !k.Continued {
+			keys++
+		}
+	}
+	body, err := json.Marshal(request)
+	if err == nil {
+		err = r.api.write(ctx, http.MethodPost, "/v1/restore", body)
+	}
+	if isUnknownRoute(err) {
+		var requests errgroup.Group
+		requests.SetLimit(maxConcurrentRequests / restoreWorkers)
+		for _, record := range batch {
+			requests.Go(func() error { return r.writeToOldNode(ctx, record) })
+		}
+		err = requests.Wait()
+	}
+	if err == nil {
+		r.keys.Add(keys)
+	}
+	return err
+}
+
+// writeToOldNode writes one record in its own request, for nodes that do not support batches.
+func (r *dumpRestorer) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err error) {
+	method, path, body, query := http.MethodPut, "/v1/keys/"+url.PathEscape(k.Name.Key), k.Value, url.Values{}
+	if k.Type != "" {
+		path = elementsPath(k.Name.Key)
+		if body, err = json.Marshal(map[string]any{"type": k.Type, "elements": k.Elements}); err != nil {
+			return err
+		}
+	}
+	if k.Continued {
+		method = http.MethodPost
+	}
+	if k.Name.Key == "" {
+		query.Set("key", "")
+	}
+	if k.Name.DB != 0 {
+		query.Set("db", strconv.Itoa(k.Name.DB))
+	}
+	if !k.Expires.IsZero() {
+		query.Set("ttl", max(time.Until(k.Expires).Truncate(time.Millisecond), time.Millisecond).String())
+	}
+	if err := r.api.write(ctx, method, path+"?"+query.Encode(), body); err != nil {
+		return k.WrapError(err)
+	}
+	return nil
+}
+
+func (r *dumpRestorer) openLoader(ctx context.Context) error {
+	options, err := r.api.session.clusterOptions(ctx)
+	if err == nil {
+		r.loader = &redisimport.Loader{Replace: true}
+		err = r.loader.Open(ctx, options)
+	}
+	if err != nil {
+		return fmt.Errorf("connect to restore streams and function libraries: %w", err)
+	}
+	return nil
+}
+
+// load writes a stream or a library.
+func (r *dumpRestorer) load(record *dumpfile.Record) error {
+	e, err := record.Entry()
+	if err != nil {
+		return err
+	}
+	if r.inLoader[record.Name] { // a dump repeats keys after a node has failed, and the later copy must win
+		err = r.loader.Flush()
+		clear(r.inLoader)
+	}
+	if r.inLoader[record.Name] = true; err == nil {
+		err = r.loader.Import(e)
+	}
+	if err != nil {
+		return record.WrapError(err)
+	}
+	return nil
+}
+
+func (r *dumpRestorer) closeLoader() error {
+	err := r.loader.Close()
+	r.keys.Add(r.loader.Written.Load())
+	r.libraries.Add(int64(len(r.loader.Libraries())))
+	if err != nil {
+		return fmt.Errorf("restore streams: %w", err)
+	}
+	if refused := r.loader.Failed(); refused.Count > 0 {
+		return fmt.Errorf("the cluster rejected %s", &refused)
+	}
+	return nil
+}
