@@ -2,11 +2,14 @@ package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/units"
@@ -18,10 +21,47 @@ func isWrongType(err error) bool {
 	return ok && answer.Prefix() == "WRONGTYPE"
 }
 
-// putCollection calls putElements and returns a short description of the stored value.
-func (s *session) putCollection(ctx context.Context, tr *keytrace.Trace, text string, ttl time.Duration) (string, error) {
-	c, err := (&apiClient{session: s, target: s.open, database: tr.Database}).putElements(ctx, tr.Key, text, ttl)
+// writeCollection writes a whole collection as one JSON object, with one element per line. c is the first page; the
+// others are fetched as needed.
+func writeCollection(ctx context.Context, a *apiclient.Client, w io.Writer, key string, c *apiclient.Collection) error {
+	kind, err := json.Marshal(c.Type)
 	if err != nil {
+		return err
+	}
+	if _, err = fmt.Fprintf(w, `{"type":%s,"elements":[`, kind); err != nil {
+		return err
+	}
+	for before := "\n"; ; {
+		for _, e := range c.Elements {
+			if _, err := fmt.Fprintf(w, "%s%s", before, e); err != nil {
+				return err
+			}
+			before = ",\n"
+		}
+		if c.Page == "" {
+			_, err := io.WriteString(w, "\n]}\n")
+			return err
+		}
+		if c, err = a.ReadPage(ctx, key, c.Page); err != nil {
+			return err
+		}
+	}
+}
+
+// putCollection stores the JSON collection in text, and returns a short description of it.
+func (s *session) putCollection(ctx context.Context, tr *keytrace.Trace, text string, ttl time.Duration) (string, error) {
+	c := new(apiclient.Collection)
+	in := json.NewDecoder(strings.NewReader(text))
+	in.DisallowUnknownFields()
+	if err := in.Decode(c); err != nil {
+		return "", usageError{
+			fmt.Errorf(`the value is not a collection in JSON: %w: expected, for example, {"type":"list","elements":[{"value":"a"}]}`, err),
+		}
+	}
+	if c.Page != "" {
+		return "", usageError{errors.New("the value is a truncated collection: use get --raw to print all elements")}
+	}
+	if err := s.api(tr.Database).PutCollection(ctx, tr.Key, c, ttl); err != nil {
 		return "", err
 	}
 	tr.AwaitWritten(ctx)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/kvctl/keytrace"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -32,7 +33,7 @@ type keyResult struct {
 	Value       string `json:"value,omitempty"`
 	ValueBase64 string `json:"valueBase64,omitempty"` // if the value is not UTF-8
 	// Collection holds up to the first 1,000 elements of a non-string value.
-	Collection *collection `json:"collection,omitempty"`
+	Collection *apiclient.Collection `json:"collection,omitempty"`
 }
 
 func (r *keyResult) fail(err error) {
@@ -141,23 +142,23 @@ Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("at", s.backupNames))
 	out := outputFlag(cmd, "json", "yaml")
 	cmd.RunE = s.withKey(out, false, func(cmd *cobra.Command, tr *keytrace.Trace, args []string) error {
-		a := &apiClient{session: s, target: s.open, database: tr.Database}
+		a := s.api(tr.Database)
 		get := tr.Get
 		if *when != "" {
 			var err error
-			if a.at, err = resolveRestorePoint(cmd.Context(), s.open, *when); err != nil {
+			if a.At, err = resolveRestorePoint(cmd.Context(), s.open, *when); err != nil {
 				return err
 			}
 			get = func(ctx context.Context) ([]byte, bool, error) {
 				defer showProgress(cmd.ErrOrStderr(), func() string { return "reading the backup" })()
-				return a.get(ctx, args[0])
+				return a.Get(ctx, args[0])
 			}
 		}
 		value, found, getErr := get(cmd.Context())
 		result := keyResult{Trace: tr, Status: "ok"}
 		if isWrongType(getErr) {
-			if result.Collection, getErr = a.readPage(cmd.Context(), args[0], ""); getErr == nil && *raw && out.format == "text" {
-				return a.writeCollection(cmd.Context(), cmd.OutOrStdout(), args[0], result.Collection)
+			if result.Collection, getErr = a.ReadPage(cmd.Context(), args[0], ""); getErr == nil && *raw && out.format == "text" {
+				return writeCollection(cmd.Context(), a, cmd.OutOrStdout(), args[0], result.Collection)
 			}
 			if getErr == nil {
 				value, getErr = json.Marshal(result.Collection)

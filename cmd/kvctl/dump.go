@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -36,14 +37,14 @@ the run. If a node fails, the dump continues on another node, and some lines may
 					"the surviving replicas, which keeps their data: %srecover", s.program(cmd))
 			}
 		}
-		d, done := s.newDumper(cmd, t, *prefix, time.Time{}), func() {}
+		d, done := s.newDumper(cmd, *prefix, time.Time{}), func() {}
 		if !isTerminal(cmd.OutOrStdout()) { // on a terminal, the output itself shows progress
 			done = showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(d.lines.Load(), "line") + " printed" })
 		}
 		d.stale = *stale
 		err := d.runWithMarks(cmd.Context(), cmd.OutOrStdout())
 		done()
-		if refusal, refused := errors.AsType[*apiError](err); refused && refusal.isFromStandby() {
+		if refusal, refused := errors.AsType[*apiclient.Error](err); refused && apiclient.IsNotPrimary(refusal) {
 			return errors.New("this cluster is not the primary, so its data may be stale: pass --stale to dump it anyway")
 		}
 		if err != nil {
@@ -60,10 +61,10 @@ the run. If a node fails, the dump continues on another node, and some lines may
 	return cmd
 }
 
-func (s *session) newDumper(cmd *cobra.Command, t target.Target, prefix string, at time.Time) *dumper {
-	return &dumper{
-		api: &apiClient{session: s, target: t, database: s.databaseOf(cmd), at: at}, prefix: prefix, allDatabases: !s.hasDatabase(cmd),
-	}
+func (s *session) newDumper(cmd *cobra.Command, prefix string, at time.Time) *dumper {
+	a := s.api(s.databaseOf(cmd))
+	a.At = at
+	return &dumper{api: a, prefix: prefix, allDatabases: !s.hasDatabase(cmd)}
 }
 
 func keysAndLibraries(keys, libraries int64) string {

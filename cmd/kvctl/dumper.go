@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/units"
@@ -23,7 +24,7 @@ import (
 
 // dumper writes a dump of the present or of an earlier time.
 type dumper struct {
-	api          *apiClient
+	api          *apiclient.Client
 	prefix       string
 	allDatabases bool
 	stale        bool
@@ -56,22 +57,22 @@ func (d *dumper) run(ctx context.Context, to io.Writer) (err error) {
 	if !d.allDatabases {
 		return d.writeKeys(ctx)
 	}
-	for d.api.database = 0; d.api.database < ring.Databases; d.api.database++ {
-		if err := d.writeKeys(ctx); hasOneDatabase(err) {
+	for d.api.Database = 0; d.api.Database < ring.Databases; d.api.Database++ {
+		if err := d.writeKeys(ctx); apiclient.HasOneDatabase(err) {
 			break
-		} else if isDatabaseDenied(err) {
-			d.denied = append(d.denied, d.api.database)
-		} else if err != nil && d.api.database == 0 {
+		} else if apiclient.IsDatabaseDenied(err) {
+			d.denied = append(d.denied, d.api.Database)
+		} else if err != nil && d.api.Database == 0 {
 			return err
 		} else if err != nil {
-			return fmt.Errorf("database %d: %w", d.api.database, err)
+			return fmt.Errorf("database %d: %w", d.api.Database, err)
 		}
 	}
-	if d.api.database = 0; !d.isWholeCluster() {
+	if d.api.Database = 0; !d.isWholeCluster() {
 		return nil
 	}
 	var libraries []httpapi.LibraryJSON
-	libraries, d.librariesErr = d.api.libraries(ctx, d.stale)
+	libraries, d.librariesErr = d.api.Libraries(ctx, d.stale)
 	return writeLibraries(d.out, libraries)
 }
 
@@ -113,16 +114,16 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 		if d.stale {
 			query.Set("consistency", "any")
 		}
-		response, err := d.api.do(ctx, http.MethodGet, "/v1/keys?"+query.Encode(), nil)
+		response, err := d.api.Do(ctx, http.MethodGet, "/v1/keys?"+query.Encode(), nil)
 		if err != nil {
 			return err
 		}
 		next, err := d.copyLines(response.Body)
 		_ = response.Body.Close() // fully read or already failed
 		switch {
-		case errors.Is(err, errTruncatedResponse) && failures < 5 && ctx.Err() == nil:
+		case errors.Is(err, apiclient.ErrTruncated) && failures < 5 && ctx.Err() == nil:
 			failures++
-			d.api.resetNode()
+			d.api.ResetNode()
 			continue
 		case err != nil || next == "":
 			return err
@@ -142,7 +143,7 @@ func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 			return "", out.Flush()
 		}
 		if err != nil {
-			return "", fmt.Errorf("%w: %w", errTruncatedResponse, err)
+			return "", fmt.Errorf("%w: %w", apiclient.ErrTruncated, err)
 		}
 		if bytes.HasPrefix(line, []byte(`{"page":`)) {
 			var last struct{ Page string }
@@ -156,8 +157,8 @@ func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 				continue
 			}
 		}
-		if d.allDatabases && d.api.database != 0 {
-			line = fmt.Appendf(nil, `{"db":%d,%s`, d.api.database, line[1:])
+		if d.allDatabases && d.api.Database != 0 {
+			line = fmt.Appendf(nil, `{"db":%d,%s`, d.api.Database, line[1:])
 		}
 		d.noteStateless(line)
 		d.lines.Add(1)

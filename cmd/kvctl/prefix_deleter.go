@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -43,22 +44,25 @@ func (p *prefixDeleter) run(ctx context.Context, progress func()) error {
 			continue
 		case !isTransient(err):
 			return err
-		case time.Since(advanced) > 2*apiRetryTimeout:
+		case time.Since(advanced) > 2*apiclient.RetryTimeout:
 			return fmt.Errorf("%w: run the command again to continue (%w)", target.ErrNoNode, err)
 		}
 		p.disconnect()
-		if err := tasks.Sleep(ctx, retryInterval); err != nil {
+		if err := tasks.Sleep(ctx, apiclient.RetryInterval); err != nil {
 			return err
 		}
 	}
 }
+
+// permanentError marks an error that another node cannot fix.
+type permanentError struct{ error }
 
 // isTransient reports whether an idempotent Redis command may succeed if it is sent again.
 func isTransient(err error) bool {
 	if refusal, refused := errors.AsType[respclient.ServerError](err); refused {
 		return slices.Contains([]string{"CLUSTERDOWN", "TRYAGAIN", "LOADING", "UNKNOWNRESULT"}, refusal.Prefix())
 	}
-	return isRetryable(err)
+	return !errors.As(err, new(permanentError)) && !errors.Is(err, target.ErrUnreachable)
 }
 
 func (p *prefixDeleter) connect(ctx context.Context) (err error) {

@@ -14,11 +14,11 @@ import (
 
 // watchEvictions starts counting evictions if the cluster is a cache. Other clusters need no access to the Redis port for a restore.
 func (r *dumpRestorer) watchEvictions(ctx context.Context) error {
-	seen, err := r.api.session.observe(ctx)
+	seen, err := r.session.observe(ctx)
 	if err != nil || !slices.ContainsFunc(seen.Nodes, isCache) {
 		return err
 	}
-	to, err := r.api.session.importDestination(ctx)
+	to, err := r.session.importDestination(ctx)
 	switch {
 	case err == nil:
 		r.evictions = redisimport.WatchEvictions(ctx, to, r.allowEviction)

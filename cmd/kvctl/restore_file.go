@@ -15,13 +15,13 @@ import (
 
 // restoreFile returns the RunE of restore FILE.
 func restoreFile(s *session, selection keySelection, partial, allowEviction bool) func(*cobra.Command, target.Target, []string) error {
-	return func(cmd *cobra.Command, t target.Target, args []string) error {
+	return func(cmd *cobra.Command, _ target.Target, args []string) error {
 		file, cleanUp, err := openRereadable(args[0], cmd.InOrStdin())
 		if err != nil {
 			return err
 		}
 		defer cleanUp()
-		r := s.newDumpRestorer(cmd, t)
+		r := s.newDumpRestorer(cmd)
 		r.selection, r.partial, r.allowEviction = selection, partial, allowEviction
 		if err := r.run(cmd, file); err != nil {
 			return err
@@ -64,8 +64,8 @@ func temporaryFile() (_ *os.File, cleanUp func(), _ error) {
 	return file, func() { _, _ = file.Close(), os.Remove(file.Name()) }, err
 }
 
-func (s *session) newDumpRestorer(cmd *cobra.Command, t target.Target) *dumpRestorer {
-	r := &dumpRestorer{api: &apiClient{session: s, target: t}, database: -1, inLoader: map[dumpfile.Name]bool{}}
+func (s *session) newDumpRestorer(cmd *cobra.Command) *dumpRestorer {
+	r := &dumpRestorer{session: s, api: s.api(0), database: -1, inLoader: map[dumpfile.Name]bool{}}
 	if s.hasDatabase(cmd) {
 		r.database = s.databaseOf(cmd)
 	}

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -60,7 +61,7 @@ With --dry-run, it only lists the keys that it would restore.`),
 		if r.at, err = resolveRestorePoint(cmd.Context(), t, r.when); err != nil {
 			return err
 		}
-		return r.run(cmd, t)
+		return r.run(cmd)
 	})
 	return cmd
 }
@@ -77,21 +78,21 @@ type keyRestorer struct {
 	out           io.Writer
 }
 
-func (r *keyRestorer) run(cmd *cobra.Command, t target.Target) error {
+func (r *keyRestorer) run(cmd *cobra.Command) error {
 	// Reading a backup is slow, so it is read once, into a file.
 	dumpFile, cleanUp, err := temporaryFile()
 	if err != nil {
 		return err
 	}
 	defer cleanUp()
-	pastDumper := r.session.newDumper(cmd, t, r.prefix, r.at)
+	pastDumper := r.session.newDumper(cmd, r.prefix, r.at)
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "reading the backup" })
 	past, expired, err := digest(cmd.Context(), pastDumper, dumpFile)
 	if done(); err != nil {
 		return err
 	}
 	done = showProgress(cmd.ErrOrStderr(), func() string { return "comparing with the current data" })
-	current, _, err := digest(cmd.Context(), r.session.newDumper(cmd, t, r.prefix, time.Time{}), io.Discard)
+	current, _, err := digest(cmd.Context(), r.session.newDumper(cmd, r.prefix, time.Time{}), io.Discard)
 	if done(); err != nil {
 		return err
 	}
@@ -108,16 +109,16 @@ func (r *keyRestorer) run(cmd *cobra.Command, t target.Target) error {
 		}
 		fmt.Fprintf(r.out, "since %s, %s deleted and %d changed; %s\n", at, units.Plural(deleted, "key"), changed, outcome)
 	} else {
-		restorer := r.session.newDumpRestorer(cmd, t)
+		restorer := r.session.newDumpRestorer(cmd)
 		restorer.only, restorer.allowEviction = past, r.allowEviction
 		if err := restorer.run(cmd, dumpFile); err != nil {
 			return err
 		}
 		fmt.Fprintf(r.out, "%s restored as of %s: %d had been deleted, %d changed\n", restorer.written(), at, deleted, changed)
 	}
-	deleter := &apiClient{session: r.session, target: t}
+	deleter := r.session.api(0)
 	if r.session.hasDatabase(cmd) { // in that case, the names carry no database
-		deleter.database = r.session.databaseOf(cmd)
+		deleter.Database = r.session.databaseOf(cmd)
 	}
 	err = r.handleExpired(cmd.Context(), deleter, expired)
 	if incomplete := pastDumper.incomplete(); incomplete != nil {
@@ -128,7 +129,7 @@ func (r *keyRestorer) run(cmd *cobra.Command, t target.Target) error {
 
 // handleExpired deals with the keys that exist now, and whose earlier values would have expired. Such a key may have been
 // overwritten by mistake or recreated legitimately, so only the user can decide.
-func (r *keyRestorer) handleExpired(ctx context.Context, a *apiClient, expired map[dumpfile.Name]bool) error {
+func (r *keyRestorer) handleExpired(ctx context.Context, a *apiclient.Client, expired map[dumpfile.Name]bool) error {
 	if len(expired) == 0 || r.onExpired == "keep" {
 		return nil
 	}
@@ -143,7 +144,7 @@ func (r *keyRestorer) handleExpired(ctx context.Context, a *apiClient, expired m
 		return fmt.Errorf("%s not restored, because the earlier value would have expired by now: pass --expired delete or --expired keep", count)
 	}
 	deletes, ctx := errgroup.WithContext(ctx)
-	deletes.SetLimit(maxConcurrentRequests)
+	deletes.SetLimit(apiclient.MaxConcurrentRequests)
 	for _, name := range names {
 		query := url.Values{}
 		if name.Key == "" {
@@ -153,7 +154,7 @@ func (r *keyRestorer) handleExpired(ctx context.Context, a *apiClient, expired m
 			query.Set("db", strconv.Itoa(name.DB))
 		}
 		deletes.Go(func() error {
-			return a.write(ctx, http.MethodDelete, "/v1/keys/"+url.PathEscape(name.Key)+"?"+query.Encode(), nil)
+			return a.Write(ctx, http.MethodDelete, "/v1/keys/"+url.PathEscape(name.Key)+"?"+query.Encode(), nil)
 		})
 	}
 	if err := deletes.Wait(); err != nil {

@@ -17,15 +17,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 )
 
 const (
-	// restoreWorkers is the number of batches in flight. maxConcurrentRequests limits single-key requests, as used for
-	// nodes that do not support batches.
-	restoreWorkers        = 8
-	maxConcurrentRequests = 128
+	// restoreWorkers is the number of batches in flight.
+	restoreWorkers = 8
 	// batchElements and batchBytes limit a batch of more than one record.
 	batchElements = 5000
 	batchBytes    = 1 << 20
@@ -34,7 +33,8 @@ const (
 // dumpRestorer writes a dump to a cluster. Strings and collections go through the HTTP API, where they need only the
 // permissions for their types' commands. Streams and libraries go through the importer's loader.
 type dumpRestorer struct {
-	api *apiClient
+	session *session
+	api     *apiclient.Client
 	// database is the destination database, or -1 to use the databases in the file.
 	database  int
 	only      dumpfile.Digests // keys to restore; nil means all
@@ -177,11 +177,11 @@ func (r *dumpRestorer) writeBatch(ctx context.Context, batch []*dumpfile.Record)
 	}
 	body, err := json.Marshal(request)
 	if err == nil {
-		err = r.api.write(ctx, http.MethodPost, "/v1/restore", body)
+		err = r.api.Write(ctx, http.MethodPost, "/v1/restore", body)
 	}
-	if isUnknownRoute(err) {
+	if apiclient.IsUnknownRoute(err) {
 		var requests errgroup.Group
-		requests.SetLimit(maxConcurrentRequests / restoreWorkers)
+		requests.SetLimit(apiclient.MaxConcurrentRequests / restoreWorkers)
 		for _, record := range batch {
 			requests.Go(func() error { return r.writeToOldNode(ctx, record) })
 		}
@@ -197,7 +197,7 @@ func (r *dumpRestorer) writeBatch(ctx context.Context, batch []*dumpfile.Record)
 func (r *dumpRestorer) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err error) {
 	method, path, body, query := http.MethodPut, "/v1/keys/"+url.PathEscape(k.Name.Key), k.Value, url.Values{}
 	if k.Type != "" {
-		path = elementsPath(k.Name.Key)
+		path = apiclient.ElementsPath(k.Name.Key)
 		if body, err = json.Marshal(map[string]any{"type": k.Type, "elements": k.Elements}); err != nil {
 			return err
 		}
@@ -214,14 +214,14 @@ func (r *dumpRestorer) writeToOldNode(ctx context.Context, k *dumpfile.Record) (
 	if !k.Expires.IsZero() {
 		query.Set("ttl", max(time.Until(k.Expires).Truncate(time.Millisecond), time.Millisecond).String())
 	}
-	if err := r.api.write(ctx, method, path+"?"+query.Encode(), body); err != nil {
+	if err := r.api.Write(ctx, method, path+"?"+query.Encode(), body); err != nil {
 		return k.WrapError(err)
 	}
 	return nil
 }
 
 func (r *dumpRestorer) openLoader(ctx context.Context) error {
-	options, err := r.api.session.clusterOptions(ctx)
+	options, err := r.session.clusterOptions(ctx)
 	if err == nil {
 		r.loader = &redisimport.Loader{Replace: true}
 		err = r.loader.Open(ctx, options)

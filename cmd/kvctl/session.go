@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/ops/target/kube"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -96,6 +97,15 @@ func (s *session) close() {
 	if s.open != nil {
 		_ = s.open.Close() // no buffered writes to lose
 		s.open = nil
+	}
+}
+
+// api returns a client for a database of the cluster, which must be open.
+func (s *session) api(database int) *apiclient.Client {
+	return &apiclient.Client{
+		Target: s.open, Database: database,
+		Login:     func(ctx context.Context) (respclient.Login, error) { return s.login(ctx, s.open) },
+		DialRedis: func(ctx context.Context) (*respclient.Conn, error) { return s.connectRedis(ctx, s.open, "") },
 	}
 }
 

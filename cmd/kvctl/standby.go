@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
@@ -226,12 +227,13 @@ func (r *standbyRun) showWaiting(waiting string) (done func()) {
 
 // awaitDemotion gives a cluster that has just handed over some seconds to learn of the new timeline.
 func (r *standbyRun) awaitDemotion() {
-	for start := time.Now(); r.before.Reason == cluster.StandbySwitchingOver && time.Since(start) < 5*time.Second; time.Sleep(retryInterval) {
+	for start := time.Now(); r.before.Reason == cluster.StandbySwitchingOver && time.Since(start) < 5*time.Second; {
 		fresh := r.askStatus()
 		if fresh == nil {
 			return
 		}
 		r.before = fresh.Status
+		time.Sleep(apiclient.RetryInterval)
 	}
 }
 

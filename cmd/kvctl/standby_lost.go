@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
@@ -46,7 +47,9 @@ func newLostCommand(s *session) *cobra.Command {
 		}
 		l := &lostKeys{session: s, cmd: cmd, target: r.target, fork: r.before.Fork}
 		if primary != nil {
-			if err := (&apiClient{session: s, target: r.target, endpoint: primary}).checkCluster(cmd.Context(), r.before.Peer); err != nil {
+			a := s.api(0)
+			a.Endpoint = primary
+			if err := a.CheckPrimary(cmd.Context(), r.before.Peer); err != nil {
 				return fmt.Errorf("--primary %s: %w", flags.address, err)
 			}
 			l.existing = map[keyName]bool{}
@@ -89,9 +92,9 @@ type lostKeys struct {
 
 // scan dumps those keys for which visit returns true, of the target or else of the cluster at an endpoint. isLater is set for a key
 // that was written after the fork.
-func (l *lostKeys) scan(at *apiEndpoint, to io.Writer, visit func(name keyName, isLater bool) bool) error {
-	d, keep, read := l.session.newDumper(l.cmd, l.target, "", time.Time{}), false, atomic.Int64{}
-	d.api.endpoint, d.stale = at, true
+func (l *lostKeys) scan(at *apiclient.Endpoint, to io.Writer, visit func(name keyName, isLater bool) bool) error {
+	d, keep, read := l.session.newDumper(l.cmd, "", time.Time{}), false, atomic.Int64{}
+	d.api.Endpoint, d.stale = at, true
 	d.keep = func(line []byte) (bool, error) {
 		var item struct {
 			Key       string
@@ -103,7 +106,7 @@ func (l *lostKeys) scan(at *apiEndpoint, to io.Writer, visit func(name keyName, 
 			return keep, err
 		}
 		read.Add(1)
-		name := keyName{d.api.database, cmp.Or(string(item.KeyBase64), item.Key)}
+		name := keyName{d.api.Database, cmp.Or(string(item.KeyBase64), item.Key)}
 		keep = visit(name, l.fork.IsLater(name.database, []byte(name.key), item.Version))
 		return keep, nil
 	}
@@ -136,7 +139,7 @@ func (l *lostKeys) printRedefined() error {
 	if len(l.fork.Redefined) == 0 {
 		return nil
 	}
-	libraries, err := (&apiClient{session: l.session, target: l.target}).libraries(l.cmd.Context(), true)
+	libraries, err := l.session.api(0).Libraries(l.cmd.Context(), true)
 	if err != nil {
 		return fmt.Errorf("list the function libraries: %w", err)
 	}
@@ -146,7 +149,7 @@ func (l *lostKeys) printRedefined() error {
 }
 
 // compareWith names the keys whose deletion the new primary has missed, and those that both clusters have written.
-func (l *lostKeys) compareWith(primary *apiEndpoint) error {
+func (l *lostKeys) compareWith(primary *apiclient.Endpoint) error {
 	return l.scan(primary, io.Discard, func(name keyName, isLater bool) bool {
 		switch isLost, exists := l.existing[name]; {
 		case isLater && isLost:

@@ -5,7 +5,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net/http"
 	"net/url"
 	"os"
 	"strings"
@@ -13,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 )
 
 // primaryFlags name the HTTP port of the cluster that has taken over.
@@ -25,7 +25,7 @@ func (f *primaryFlags) register(flags *pflag.FlagSet) {
 }
 
 // endpoint returns nil without --primary.
-func (f *primaryFlags) endpoint() (*apiEndpoint, error) {
+func (f *primaryFlags) endpoint() (*apiclient.Endpoint, error) {
 	if f.address == "" && f.authority == "" {
 		return nil, nil
 	}
@@ -47,6 +47,5 @@ func (f *primaryFlags) endpoint() (*apiEndpoint, error) {
 			return nil, usageError{errors.New("--primary-ca must be a file with a PEM certificate, and requires an https:// --primary")}
 		}
 	}
-	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config}, CheckRedirect: noRedirectClient.CheckRedirect}
-	return &apiEndpoint{url: strings.TrimSuffix(address, "/"), client: client}, nil
+	return apiclient.NewEndpoint(address, config), nil
 }

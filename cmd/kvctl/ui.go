@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
@@ -31,7 +32,7 @@ replaced, and is reachable only from this machine.`),
 	noBrowser := cmd.Flags().Bool("no-browser", false, "print the URL without opening a browser")
 	port := cmd.Flags().Uint16("port", 0, "Kubernetes: local port (default: any free port)")
 	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
-		address, err := httpAddress(cmd.Context(), t, 0)
+		address, err := apiclient.Address(cmd.Context(), t, 0)
 		if err != nil {
 			return err
 		}
@@ -42,7 +43,7 @@ replaced, and is reachable only from this machine.`),
 				return fmt.Errorf("%w: choose another port with --port", err)
 			}
 			address = listener.Addr().String()
-			wait = func() error { return (&consoleProxy{target: t}).serve(cmd.Context(), listener) }
+			wait = func() error { return s.api(0).Proxy(cmd.Context(), listener) }
 		}
 		url := "http://" + address + "/"
 		if _, err := fmt.Fprintln(cmd.OutOrStdout(), url); err != nil {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
@@ -51,30 +52,33 @@ can miss or overstate a few very large keys.`),
 		}
 		return out.check()
 	}
-	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
-		m := usageMeter{api: &apiClient{session: s, target: t}, progress: newProgressReporter(cmd.ErrOrStderr(), "measuring"), query: url.Values{
+	cmd.RunE = s.withTarget(func(cmd *cobra.Command, _ target.Target, _ []string) error {
+		query := url.Values{
 			"prefix": {*prefix}, "separator": {*separator}, "depth": {strconv.Itoa(*depth)}, "limit": {strconv.Itoa(*top)},
 			"within": {limit.String()},
-		}}
+		}
 		first, last := 0, ring.Databases-1
 		if s.hasDatabase(cmd) {
 			first, last = s.databaseOf(cmd), s.databaseOf(cmd)
 		}
-		report, err := m.measure(cmd.Context(), first, last)
-		m.progress.clear()
+		a, progress := s.api(first), newProgressReporter(cmd.ErrOrStderr(), "measuring")
+		report, err := a.MeasureUsage(cmd.Context(), first, last, query, func(scanned float64) {
+			progress.setStatus(fmt.Sprintf("database %d: %.0f%% measured", a.Database, 100*scanned))
+		})
+		progress.clear()
 		if err != nil {
 			return err
 		}
 		if done, err := out.writeStructured(cmd.OutOrStdout(), report); done {
 			return err
 		}
-		return report.print(cmd.OutOrStdout(), *prefix)
+		return printUsage(cmd.OutOrStdout(), report, *prefix)
 	})
 	return cmd
 }
 
-// print prints a table for each database. prefix is the prefix that all measured keys have.
-func (r *usageReport) print(w io.Writer, prefix string) error {
+// printUsage prints a table for each database. prefix is the prefix that all measured keys have.
+func printUsage(w io.Writer, r *apiclient.UsageReport, prefix string) error {
 	if len(r.Databases) == 0 {
 		fmt.Fprintln(w, "no keys found")
 	}
@@ -82,7 +86,7 @@ func (r *usageReport) print(w io.Writer, prefix string) error {
 		if i > 0 {
 			fmt.Fprintln(w)
 		}
-		if err := r.Databases[i].print(w, prefix); err != nil {
+		if err := printDatabaseUsage(w, &r.Databases[i], prefix); err != nil {
 			return err
 		}
 	}
@@ -92,7 +96,7 @@ func (r *usageReport) print(w io.Writer, prefix string) error {
 	return nil
 }
 
-func (d *databaseUsage) print(w io.Writer, prefix string) error {
+func printDatabaseUsage(w io.Writer, d *apiclient.DatabaseUsage, prefix string) error {
 	fmt.Fprintf(w, "Database %d: %s, %s", d.Database, units.Plural(d.Keys, "key"), units.Bytes(d.Bytes))
 	if d.Scanned < 1 {
 		fmt.Fprintf(w, " (estimated from a sample of %.2g%%; raise --time for exact numbers)", min(100*d.Scanned, 99))

@@ -67,7 +67,7 @@ the output lines). The cluster retains only recent changes: if the watch needs o
 		case err != nil:
 			return err
 		case request != nil:
-			return watchKeys(ctx, cmd, s, t, request, out.format)
+			return watchKeys(ctx, cmd, s.api(s.databaseOf(cmd)), request, out.format)
 		}
 		if isTerminal(cmd.OutOrStdout()) { // otherwise the command appears to hang
 			fmt.Fprintln(cmd.ErrOrStderr(), "watching; press Ctrl-C to stop")

@@ -16,9 +16,8 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
-	"github.com/ringkv/ringkv/internal/ops/target"
-	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 // keyWatchFlags select the keys to watch and the starting position.
@@ -68,12 +67,10 @@ func (f *keyWatchFlags) request(args []string) (*kvv1.WatchRequest, error) {
 }
 
 // watchKeys prints key changes until ctx is done, followed by the token for resuming.
-func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Target, r *kvv1.WatchRequest, format string) error {
+func watchKeys(ctx context.Context, cmd *cobra.Command, a *apiclient.Client, r *kvv1.WatchRequest, format string) error {
 	out, errOut, started := cmd.OutOrStdout(), cmd.ErrOrStderr(), false
 	encoder := json.NewEncoder(escape.JSONWriter(out))
-	w := &keyWatch{target: t, request: r, login: func(ctx context.Context) (respclient.Login, error) { return s.login(ctx, t) }}
-	w.onRetry = func(err error) { fmt.Fprintf(errOut, "connection lost (%v): trying another node\n", err) }
-	w.print = func(m *kvv1.WatchResponse) error {
+	printMessage := func(m *kvv1.WatchResponse) error {
 		now, first := time.Now(), !started
 		started = true
 		switch {
@@ -91,11 +88,11 @@ func watchKeys(ctx context.Context, cmd *cobra.Command, s *session, t target.Tar
 		}
 		return nil
 	}
-	err := w.run(ctx)
+	err := a.Watch(ctx, r, printMessage, func(err error) { fmt.Fprintf(errOut, "connection lost (%v): trying another node\n", err) })
 	if err == nil && !started && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return errors.New("nothing was watched: no node accepted the watch within the time given with --for: check the nodes with kvctl status")
 	}
-	if token := r.GetResumeToken(); format != "json" && (err == nil || isNotPrimary(err)) && started {
+	if token := r.GetResumeToken(); format != "json" && (err == nil || apiclient.IsNotPrimary(err)) && started {
 		fmt.Fprintf(errOut, "to continue from here: --resume %s\n", encodeToken(token))
 	}
 	if e, ok := errors.AsType[*connect.Error](err); ok {

@@ -1,4 +1,4 @@
-package main
+package apiclient
 
 import (
 	"context"
@@ -7,30 +7,37 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 )
 
-// apiEndpoint is an HTTP port.
-type apiEndpoint struct {
+// Endpoint is an HTTP port.
+type Endpoint struct {
 	url    string
 	client *http.Client
+}
+
+// NewEndpoint returns the port with an http:// or https:// URL. config applies to the latter.
+func NewEndpoint(url string, config *tls.Config) *Endpoint {
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: config}, CheckRedirect: noRedirectClient.CheckRedirect}
+	return &Endpoint{url: strings.TrimSuffix(url, "/"), client: client}
 }
 
 // identifyTimeout ends the wait for a port that does not speak HTTP.
 const identifyTimeout = 5 * time.Second
 
-// checkCluster returns an error unless the client reaches the cluster with the given ID.
-func (a *apiClient) checkCluster(ctx context.Context, id string) error {
-	if _, _, err := a.node(ctx); err != nil { // it may ask for a password, which takes longer than the timeout
+// CheckPrimary returns an error unless the endpoint belongs to the new primary, which is the cluster with the given ID.
+func (c *Client) CheckPrimary(ctx context.Context, id string) error {
+	if _, _, err := c.node(ctx); err != nil { // it may ask for a password, which takes longer than the timeout
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
 	defer cancel()
 	const advice = "check that it is the HTTP port of the new primary"
-	response, _, err := a.try(ctx, http.MethodGet, "/v1/cluster", nil, "")
-	switch refusal, refused := errors.AsType[*apiError](err); {
+	response, _, err := c.try(ctx, http.MethodGet, "/v1/cluster", nil, "")
+	switch refusal, refused := errors.AsType[*Error](err); {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return fmt.Errorf("%w: pass its CA certificate with --primary-ca", err)
 	case refused && (refusal.Status == http.StatusUnauthorized || refusal.Status == http.StatusForbidden):

@@ -1,4 +1,4 @@
-package main
+package apiclient
 
 import (
 	"context"
@@ -11,15 +11,15 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// libraries returns the cluster's function libraries.
-func (a *apiClient) libraries(ctx context.Context, stale bool) ([]httpapi.LibraryJSON, error) {
+// Libraries returns the cluster's function libraries. stale allows a node that may be behind to answer.
+func (c *Client) Libraries(ctx context.Context, stale bool) ([]httpapi.LibraryJSON, error) {
 	path := "/v1/functions"
 	if stale {
 		path += "?consistency=any"
 	}
-	response, err := a.do(ctx, http.MethodGet, path, nil)
-	if isUnknownRoute(err) && a.at.IsZero() {
-		return a.librariesOfOldNode(ctx)
+	response, err := c.Do(ctx, http.MethodGet, path, nil)
+	if IsUnknownRoute(err) && c.At.IsZero() {
+		return c.librariesOfOldNode(ctx)
 	}
 	if err != nil {
 		return nil, err
@@ -30,8 +30,8 @@ func (a *apiClient) libraries(ctx context.Context, stale bool) ([]httpapi.Librar
 	return body.Libraries, err
 }
 
-func (a *apiClient) librariesOfOldNode(ctx context.Context) (libraries []httpapi.LibraryJSON, _ error) {
-	conn, err := a.session.connectRedis(ctx, a.target, "")
+func (c *Client) librariesOfOldNode(ctx context.Context) (libraries []httpapi.LibraryJSON, _ error) {
+	conn, err := c.DialRedis(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package main
+package apiclient
 
 import (
 	"context"
@@ -15,8 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
-// TestConsoleProxyFailsOver checks that the proxy sticks to one node until that node stops responding.
-func TestConsoleProxyFailsOver(t *testing.T) {
+// TestProxyFailsOver checks that the proxy sticks to one node until that node stops responding.
+func TestProxyFailsOver(t *testing.T) {
 	seen := targettest.Observe(2, 1, 1)
 	var nodes []*httptest.Server
 	for i := range seen.Nodes {
@@ -30,7 +30,7 @@ func TestConsoleProxyFailsOver(t *testing.T) {
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- (&consoleProxy{target: &targettest.Target{Observation: seen}}).serve(ctx, listener) }()
+	go func() { ended <- (&Client{Target: &targettest.Target{Observation: seen}}).Proxy(ctx, listener) }()
 	browser := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	ask := func() string {
 		response, err := browser.Get("http://" + listener.Addr().String())

@@ -1,0 +1,88 @@
+package apiclient
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// Get reads a string value. For other types, the error is the WRONGTYPE reply that a Redis command would get.
+func (c *Client) Get(ctx context.Context, key string) (value []byte, found bool, err error) {
+	response, err := c.Do(ctx, http.MethodGet, "/v1/keys/"+url.PathEscape(key), nil)
+	refusal, refused := errors.AsType[*Error](err)
+	switch {
+	case refused && refusal.Reason == "KEY_NOT_FOUND":
+		return nil, false, nil
+	case refused && refusal.Reason == "WRONG_TYPE":
+		return nil, false, respclient.ServerError("WRONGTYPE " + refusal.Message)
+	case err != nil:
+		return nil, false, err
+	}
+	defer response.Body.Close()
+	value, err = io.ReadAll(response.Body)
+	return value, err == nil, err
+}
+
+// Collection is the HTTP API representation of a non-string value.
+type Collection struct {
+	Key       string            `json:"key,omitempty"`
+	KeyBase64 string            `json:"keyBase64,omitempty"`
+	Type      string            `json:"type"`
+	Length    uint64            `json:"length,omitempty"`
+	Expires   string            `json:"expires,omitempty"`
+	Version   uint64            `json:"version,omitempty"`
+	ETag      string            `json:"etag,omitempty"`
+	Page      string            `json:"page,omitempty"`
+	Elements  []json.RawMessage `json:"elements"`
+}
+
+// ElementsPath returns the path of a collection.
+func ElementsPath(key string) string { return "/v1/elements/" + url.PathEscape(key) }
+
+// ReadPage reads one page of a key's elements, starting at token.
+func (c *Client) ReadPage(ctx context.Context, key, token string) (*Collection, error) {
+	path := ElementsPath(key)
+	if token != "" {
+		path += "?page=" + url.QueryEscape(token)
+	}
+	response, err := c.Do(ctx, http.MethodGet, path, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	page := new(Collection)
+	if err := json.NewDecoder(response.Body).Decode(page); err != nil {
+		return nil, fmt.Errorf("read the elements: %w", err)
+	}
+	return page, nil
+}
+
+const maxElementsPerRequest = 5000
+
+// PutCollection stores value under key. A large collection is not written atomically: the first request replaces the old value, and
+// later requests append the remaining elements.
+func (c *Client) PutCollection(ctx context.Context, key string, value *Collection, ttl time.Duration) error {
+	method, path := http.MethodPut, ElementsPath(key)
+	if ttl > 0 {
+		path += "?ttl=" + url.QueryEscape(ttl.String())
+	}
+	for rest := value.Elements; method == http.MethodPut || len(rest) > 0; method, path = http.MethodPost, ElementsPath(key) {
+		part := Collection{Type: value.Type, Elements: rest[:min(len(rest), maxElementsPerRequest)]}
+		rest = rest[len(part.Elements):]
+		body, err := json.Marshal(part)
+		if err != nil {
+			return err
+		}
+		if err := c.Write(ctx, method, path, body); err != nil {
+			return err
+		}
+	}
+	return nil
+}
