@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
+	"github.com/ringkv/ringkv/internal/kvctl/dump"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -39,10 +40,10 @@ the run. If a node fails, the dump continues on another node, and some lines may
 		}
 		d, done := s.newDumper(cmd, *prefix, time.Time{}), func() {}
 		if !isTerminal(cmd.OutOrStdout()) { // on a terminal, the output itself shows progress
-			done = showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(d.lines.Load(), "line") + " printed" })
+			done = showProgress(cmd.ErrOrStderr(), func() string { return units.Plural(d.Lines(), "line") + " printed" })
 		}
-		d.stale = *stale
-		err := d.runWithMarks(cmd.Context(), cmd.OutOrStdout())
+		d.Stale = *stale
+		err := d.WriteMarked(cmd.Context(), cmd.OutOrStdout())
 		done()
 		if refusal, refused := errors.AsType[*apiclient.Error](err); refused && apiclient.IsNotPrimary(refusal) {
 			return errors.New("this cluster is not the primary, so its data may be stale: pass --stale to dump it anyway")
@@ -50,21 +51,21 @@ the run. If a node fails, the dump continues on another node, and some lines may
 		if err != nil {
 			return err
 		}
-		if d.isWholeCluster() {
+		if d.IsWholeCluster() {
 			if conn, err := s.connectRedis(cmd.Context(), t, ""); err == nil { // optional: the dump does not need this port
 				fmt.Fprint(cmd.ErrOrStderr(), omittedConfigNote(cmd.Context(), conn))
 				_ = conn.Close() // all replies were read
 			}
 		}
-		return d.incomplete()
+		return d.Incomplete()
 	})
 	return cmd
 }
 
-func (s *session) newDumper(cmd *cobra.Command, prefix string, at time.Time) *dumper {
+func (s *session) newDumper(cmd *cobra.Command, prefix string, at time.Time) *dump.Dumper {
 	a := s.api(s.databaseOf(cmd))
 	a.At = at
-	return &dumper{api: a, prefix: prefix, allDatabases: !s.hasDatabase(cmd)}
+	return &dump.Dumper{API: a, Prefix: prefix, AllDatabases: !s.hasDatabase(cmd)}
 }
 
 func keysAndLibraries(keys, libraries int64) string {

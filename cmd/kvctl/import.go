@@ -186,9 +186,9 @@ func (f *importFlags) watchEvictions(ctx context.Context, to *redisimport.Destin
 // explainEvictions mentions evictions that the command's result does not. They may be the cause of its error.
 func (f *importFlags) explainEvictions(cmd *cobra.Command, err error) error {
 	evicted := f.evictions.Err()
-	switch count := f.evictions.Count(); {
-	case f.allowEviction && count > 0:
-		fmt.Fprintf(cmd.OutOrStdout(), "The cluster evicted %s, as --allow-eviction permits.\n", units.Plural(count, "key"))
+	switch {
+	case f.allowEviction && f.evictions.Count() > 0:
+		printAllowedEvictions(cmd, f.evictions)
 	case err == nil, evicted == nil, errors.Is(err, redisimport.ErrEvicted):
 	case errors.Is(err, errReported):
 		return evicted
@@ -196,6 +196,10 @@ func (f *importFlags) explainEvictions(cmd *cobra.Command, err error) error {
 		return fmt.Errorf("%w. Also, %w", err, evicted)
 	}
 	return err
+}
+
+func printAllowedEvictions(cmd *cobra.Command, e *redisimport.Evictions) {
+	fmt.Fprintf(cmd.OutOrStdout(), "The cluster evicted %s, as --allow-eviction permits.\n", units.Plural(e.Count(), "key"))
 }
 
 func (f *importFlags) open(cmd *cobra.Command, s *session, from string) error {

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kvctl/dump"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -52,8 +53,9 @@ is refused if any of them is missing.`),
 	cmd.MarkFlagsMutuallyExclusive("partial", "from")
 	allowEviction := cmd.Flags().Bool("allow-eviction", false, "succeed even if the cluster evicts keys while it loads a dump FILE")
 	cmd.MarkFlagsMutuallyExclusive("allow-eviction", "from")
-	var selection keySelection
-	selection.register(cmd.Flags())
+	var selection dump.Selection
+	cmd.Flags().StringArrayVar(&selection.Keys, "key", nil, "load only this key of a dump FILE; may be repeated")
+	cmd.Flags().StringArrayVar(&selection.Prefixes, "prefix", nil, "load only the keys of a dump FILE with this prefix; may be repeated")
 	cmd.MarkFlagsMutuallyExclusive("key", "from")
 	cmd.MarkFlagsMutuallyExclusive("prefix", "from")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

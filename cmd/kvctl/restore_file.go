@@ -1,20 +1,22 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
-	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
+	"github.com/ringkv/ringkv/internal/kvctl/dump"
+	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 // restoreFile returns the RunE of restore FILE.
-func restoreFile(s *session, selection keySelection, partial, allowEviction bool) func(*cobra.Command, target.Target, []string) error {
+func restoreFile(s *session, selection dump.Selection, partial, allowEviction bool) func(*cobra.Command, target.Target, []string) error {
 	return func(cmd *cobra.Command, _ target.Target, args []string) error {
 		file, cleanUp, err := openRereadable(args[0], cmd.InOrStdin())
 		if err != nil {
@@ -22,11 +24,11 @@ func restoreFile(s *session, selection keySelection, partial, allowEviction bool
 		}
 		defer cleanUp()
 		r := s.newDumpRestorer(cmd)
-		r.selection, r.partial, r.allowEviction = selection, partial, allowEviction
-		if err := r.run(cmd, file); err != nil {
+		r.Selection, r.Partial = selection, partial
+		if err := s.restoreDump(cmd, r, file, allowEviction); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s restored, %d skipped as expired\n", r.written(), r.expired)
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s restored, %d skipped as expired\n", keysAndLibraries(r.Written()), r.Expired())
 		return err
 	}
 }
@@ -64,52 +66,69 @@ func temporaryFile() (_ *os.File, cleanUp func(), _ error) {
 	return file, func() { _, _ = file.Close(), os.Remove(file.Name()) }, err
 }
 
-func (s *session) newDumpRestorer(cmd *cobra.Command) *dumpRestorer {
-	r := &dumpRestorer{session: s, api: s.api(0), database: -1, inLoader: map[dumpfile.Name]bool{}}
+func (s *session) newDumpRestorer(cmd *cobra.Command) *dump.Restorer {
+	r := &dump.Restorer{API: s.api(0), Database: dump.FileDatabases}
 	if s.hasDatabase(cmd) {
-		r.database = s.databaseOf(cmd)
+		r.Database = s.databaseOf(cmd)
 	}
 	return r
 }
 
-func (r *dumpRestorer) written() string { return keysAndLibraries(r.keys.Load(), r.libraries.Load()) }
-
-// run checks the whole file and then writes it.
-func (r *dumpRestorer) run(cmd *cobra.Command, file io.ReadSeeker) error {
+// restoreDump checks the whole file and then writes it. It fails if restored keys may have been evicted, unless the user accepts that.
+func (s *session) restoreDump(cmd *cobra.Command, r *dump.Restorer, file io.ReadSeeker, allowEviction bool) error {
 	ctx := cmd.Context()
 	var warnings strings.Builder
+	var evictions *redisimport.Evictions
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "checking the dump" })
-	needsLoader, err := r.check(ctx, file, &warnings)
+	err := r.Check(ctx, file, &warnings)
 	if done(); err == nil {
-		err = r.watchEvictions(ctx)
+		evictions, err = s.watchEvictions(ctx, allowEviction)
 	}
-	if r.evictions != nil {
-		defer r.evictions.Close()
+	if evictions != nil {
+		defer evictions.Close()
 	}
-	if err == nil && needsLoader {
-		err = r.openLoader(ctx)
+	if err == nil {
+		err = r.Connect(ctx, s.clusterOptions)
 	}
 	if err != nil {
 		return fmt.Errorf("%w (nothing was written)", err)
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), warnings.String())
-	done = showProgress(cmd.ErrOrStderr(), func() string { return r.written() + " restored" })
-	err = r.write(ctx, file)
-	if r.loader != nil {
-		if closeErr := r.closeLoader(); err == nil {
-			err = closeErr
-		}
-	}
+	done = showProgress(cmd.ErrOrStderr(), func() string { return keysAndLibraries(r.Written()) + " restored" })
+	err = r.Write(ctx, file)
 	switch done(); {
-	case err == nil:
-		return r.checkEvictions(cmd)
-	case ctx.Err() != nil:
-		return fmt.Errorf("interrupted: %s restored so far; run the command again to restore the rest", r.written())
+	case err != nil && ctx.Err() != nil:
+		return fmt.Errorf("interrupted: %s restored so far; run the command again to restore the rest", keysAndLibraries(r.Written()))
+	case err != nil:
+		return fmt.Errorf("%w (%s restored so far)", err, keysAndLibraries(r.Written()))
+	case evictions == nil:
+		return nil
 	}
-	return fmt.Errorf("%w (%s restored so far)", err, r.written())
+	if err = evictions.Finish(ctx); err == nil && evictions.Count() > 0 {
+		printAllowedEvictions(cmd, evictions)
+	}
+	return err
 }
 
-func (s *keySelection) register(flags *pflag.FlagSet) {
-	flags.StringArrayVar(&s.keys, "key", nil, "load only this key of a dump FILE; may be repeated")
-	flags.StringArrayVar(&s.prefixes, "prefix", nil, "load only the keys of a dump FILE with this prefix; may be repeated")
+// watchEvictions starts counting evictions if the cluster is a cache, and otherwise returns nil. Other clusters need no access to the
+// Redis port for a restore.
+func (s *session) watchEvictions(ctx context.Context, allowed bool) (*redisimport.Evictions, error) {
+	seen, err := s.observe(ctx)
+	if err != nil || !slices.ContainsFunc(seen.Nodes, isCache) {
+		return nil, err
+	}
+	to, err := s.importDestination(ctx)
+	switch {
+	case err != nil && allowed:
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("connect to count evictions: %w; pass --allow-eviction to restore without that", err)
+	}
+	evictions := redisimport.WatchEvictions(ctx, to, allowed)
+	evictions.Restoring = true
+	return evictions, nil
+}
+
+func isCache(n target.Node) bool {
+	return n.Status != nil && (n.Status.HasEvictionPolicy || n.Status.MemoryEvictable > 0) // earlier releases report only the latter
 }

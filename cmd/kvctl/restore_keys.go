@@ -1,22 +1,18 @@
 package main
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"net/http"
-	"net/url"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/sync/errgroup"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
+	"github.com/ringkv/ringkv/internal/kvctl/dump"
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -87,41 +83,37 @@ func (r *keyRestorer) run(cmd *cobra.Command) error {
 	defer cleanUp()
 	pastDumper := r.session.newDumper(cmd, r.prefix, r.at)
 	done := showProgress(cmd.ErrOrStderr(), func() string { return "reading the backup" })
-	past, expired, err := digest(cmd.Context(), pastDumper, dumpFile)
+	past, err := pastDumper.Digest(cmd.Context(), dumpFile)
 	if done(); err != nil {
 		return err
 	}
 	done = showProgress(cmd.ErrOrStderr(), func() string { return "comparing with the current data" })
-	current, _, err := digest(cmd.Context(), r.session.newDumper(cmd, r.prefix, time.Time{}), io.Discard)
+	current, err := r.session.newDumper(cmd, r.prefix, time.Time{}).Digest(cmd.Context(), io.Discard)
 	if done(); err != nil {
 		return err
 	}
-	maps.DeleteFunc(expired, func(name dumpfile.Name, _ bool) bool {
-		_, exists := current[name]
-		return !exists
-	})
-	deleted, changed := r.keepDifferent(past, current)
+	diff := dump.Compare(past, current)
 	at := utc(cluster.MillisOf(r.at))
-	if r.dryRun || len(past) == 0 {
+	if r.dryRun || len(diff.Keys) == 0 {
 		outcome := "nothing was restored"
 		if r.dryRun {
 			outcome = "dry run: " + outcome
 		}
-		fmt.Fprintf(r.out, "since %s, %s deleted and %d changed; %s\n", at, units.Plural(deleted, "key"), changed, outcome)
+		for _, name := range slices.SortedFunc(maps.Keys(diff.Keys), byName) {
+			r.list(string(diff.Keys[name]), name)
+		}
+		fmt.Fprintf(r.out, "since %s, %s deleted and %d changed; %s\n", at, units.Plural(diff.Deleted, "key"), diff.Changed, outcome)
 	} else {
 		restorer := r.session.newDumpRestorer(cmd)
-		restorer.only, restorer.allowEviction = past, r.allowEviction
-		if err := restorer.run(cmd, dumpFile); err != nil {
+		restorer.Only = diff
+		if err := r.session.restoreDump(cmd, restorer, dumpFile, r.allowEviction); err != nil {
 			return err
 		}
-		fmt.Fprintf(r.out, "%s restored as of %s: %d had been deleted, %d changed\n", restorer.written(), at, deleted, changed)
+		fmt.Fprintf(r.out, "%s restored as of %s: %d had been deleted, %d changed\n", keysAndLibraries(restorer.Written()), at,
+			diff.Deleted, diff.Changed)
 	}
-	deleter := r.session.api(0)
-	if r.session.hasDatabase(cmd) { // in that case, the names carry no database
-		deleter.Database = r.session.databaseOf(cmd)
-	}
-	err = r.handleExpired(cmd.Context(), deleter, expired)
-	if incomplete := pastDumper.incomplete(); incomplete != nil {
+	err = r.handleExpired(cmd, diff)
+	if incomplete := pastDumper.Incomplete(); incomplete != nil {
 		return errors.Join(fmt.Errorf("some keys were not restored: %w", incomplete), err)
 	}
 	return err
@@ -129,13 +121,13 @@ func (r *keyRestorer) run(cmd *cobra.Command) error {
 
 // handleExpired deals with the keys that exist now, and whose earlier values would have expired. Such a key may have been
 // overwritten by mistake or recreated legitimately, so only the user can decide.
-func (r *keyRestorer) handleExpired(ctx context.Context, a *apiclient.Client, expired map[dumpfile.Name]bool) error {
-	if len(expired) == 0 || r.onExpired == "keep" {
+func (r *keyRestorer) handleExpired(cmd *cobra.Command, diff *dump.Diff) error {
+	if len(diff.Expired) == 0 || r.onExpired == "keep" {
 		return nil
 	}
-	names, count := slices.SortedFunc(maps.Keys(expired), byName), units.Plural(len(expired), "key")
+	count := units.Plural(len(diff.Expired), "key")
 	if r.dryRun || r.onExpired == "" {
-		for _, name := range names {
+		for _, name := range slices.SortedFunc(maps.Keys(diff.Expired), byName) {
 			r.list("expired", name)
 		}
 		if r.dryRun {
@@ -143,25 +135,15 @@ func (r *keyRestorer) handleExpired(ctx context.Context, a *apiclient.Client, ex
 		}
 		return fmt.Errorf("%s not restored, because the earlier value would have expired by now: pass --expired delete or --expired keep", count)
 	}
-	deletes, ctx := errgroup.WithContext(ctx)
-	deletes.SetLimit(apiclient.MaxConcurrentRequests)
-	for _, name := range names {
-		query := url.Values{}
-		if name.Key == "" {
-			query.Set("key", "")
-		}
-		if name.DB != 0 {
-			query.Set("db", strconv.Itoa(name.DB))
-		}
-		deletes.Go(func() error {
-			return a.Write(ctx, http.MethodDelete, "/v1/keys/"+url.PathEscape(name.Key)+"?"+query.Encode(), nil)
-		})
-	}
-	if err := deletes.Wait(); err != nil {
+	if err := diff.DeleteExpired(cmd.Context(), r.session.api(r.session.databaseOf(cmd))); err != nil {
 		return fmt.Errorf("delete the keys whose earlier value has expired: %w", err)
 	}
 	_, err := fmt.Fprintf(r.out, "%s deleted, because the earlier value would have expired by now\n", count)
 	return err
+}
+
+func byName(a, b dumpfile.Name) int {
+	return cmp.Or(cmp.Compare(a.DB, b.DB), cmp.Compare(a.Key, b.Key))
 }
 
 func (r *keyRestorer) list(what string, name dumpfile.Name) {

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"cmp"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -14,8 +12,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
+	"github.com/ringkv/ringkv/internal/kvctl/dump"
+	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
-	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -45,14 +44,14 @@ func newLostCommand(s *session) *cobra.Command {
 			return fmt.Errorf("this cluster's role is %s: run lost on the former primary after a failover, once its role is Superseded",
 				r.before.Role)
 		}
-		l := &lostKeys{session: s, cmd: cmd, target: r.target, fork: r.before.Fork}
+		l := &lostKeys{session: s, cmd: cmd, fork: r.before.Fork}
 		if primary != nil {
 			a := s.api(0)
 			a.Endpoint = primary
 			if err := a.CheckPrimary(cmd.Context(), r.before.Peer); err != nil {
 				return fmt.Errorf("--primary %s: %w", flags.address, err)
 			}
-			l.existing = map[keyName]bool{}
+			l.existing = map[dumpfile.Name]bool{}
 		}
 		if err := l.printWritten(); err != nil {
 			return err
@@ -74,53 +73,36 @@ func newLostCommand(s *session) *cobra.Command {
 	})
 }
 
-type keyName struct {
-	database int
-	key      string
-}
-
 // lostKeys finds the keys that a superseded cluster has changed since the fork.
 type lostKeys struct {
 	session  *session
 	cmd      *cobra.Command
-	target   target.Target
 	fork     *cluster.Fork
-	existing map[keyName]bool // the superseded cluster's keys, and whether each was written after the fork; nil unless needed
+	existing map[dumpfile.Name]bool // this cluster's keys, and whether each was written after the fork; nil unless needed
 
 	written, deleted int
 }
 
 // scan dumps those keys for which visit returns true, of the target or else of the cluster at an endpoint. isLater is set for a key
 // that was written after the fork.
-func (l *lostKeys) scan(at *apiclient.Endpoint, to io.Writer, visit func(name keyName, isLater bool) bool) error {
-	d, keep, read := l.session.newDumper(l.cmd, "", time.Time{}), false, atomic.Int64{}
-	d.api.Endpoint, d.stale = at, true
-	d.keep = func(line []byte) (bool, error) {
-		var item struct {
-			Key       string
-			KeyBase64 []byte
-			Version   uint64
-			Continued bool
-		}
-		if err := json.Unmarshal(line, &item); err != nil || item.Continued { // more elements of the same key
-			return keep, err
-		}
+func (l *lostKeys) scan(at *apiclient.Endpoint, to io.Writer, visit func(name dumpfile.Name, isLater bool) bool) error {
+	d, read := l.session.newDumper(l.cmd, "", time.Time{}), atomic.Int64{}
+	d.API.Endpoint, d.Stale = at, true
+	d.Keep = func(name dumpfile.Name, version uint64) bool {
 		read.Add(1)
-		name := keyName{d.api.Database, cmp.Or(string(item.KeyBase64), item.Key)}
-		keep = visit(name, l.fork.IsLater(name.database, []byte(name.key), item.Version))
-		return keep, nil
+		return visit(name, l.fork.IsLater(name.DB, []byte(name.Key), version))
 	}
 	if to != io.Discard && !isTerminal(to) {
 		defer showProgress(l.cmd.ErrOrStderr(), func() string { return units.Plural(read.Load(), "key") + " examined" })()
 	}
-	if err := d.run(l.cmd.Context(), to); err != nil {
+	if err := d.Write(l.cmd.Context(), to); err != nil {
 		return err
 	}
-	return d.incomplete()
+	return d.Incomplete()
 }
 
 func (l *lostKeys) printWritten() error {
-	return l.scan(nil, l.cmd.OutOrStdout(), func(name keyName, isLater bool) bool {
+	return l.scan(nil, l.cmd.OutOrStdout(), func(name dumpfile.Name, isLater bool) bool {
 		if l.existing != nil {
 			l.existing[name] = isLater
 		}
@@ -143,20 +125,20 @@ func (l *lostKeys) printRedefined() error {
 	if err != nil {
 		return fmt.Errorf("list the function libraries: %w", err)
 	}
-	return writeLibraries(l.cmd.OutOrStdout(), slices.DeleteFunc(libraries, func(library httpapi.LibraryJSON) bool {
+	return dump.WriteLibraries(l.cmd.OutOrStdout(), slices.DeleteFunc(libraries, func(library httpapi.LibraryJSON) bool {
 		return !slices.Contains(l.fork.Redefined, cluster.LibraryPrefix+library.Library)
 	}))
 }
 
 // compareWith names the keys whose deletion the new primary has missed, and those that both clusters have written.
 func (l *lostKeys) compareWith(primary *apiclient.Endpoint) error {
-	return l.scan(primary, io.Discard, func(name keyName, isLater bool) bool {
+	return l.scan(primary, io.Discard, func(name dumpfile.Name, isLater bool) bool {
 		switch isLost, exists := l.existing[name]; {
 		case isLater && isLost:
-			fmt.Fprintf(l.cmd.ErrOrStderr(), "also written on the new primary, in database %d: %q\n", name.database, name.key)
+			fmt.Fprintf(l.cmd.ErrOrStderr(), "also written on the new primary, in database %d: %q\n", name.DB, name.Key)
 		case !isLater && !exists:
 			l.deleted++
-			fmt.Fprintf(l.cmd.ErrOrStderr(), "deleted from database %d: %q\n", name.database, name.key)
+			fmt.Fprintf(l.cmd.ErrOrStderr(), "deleted from database %d: %q\n", name.DB, name.Key)
 		}
 		return false
 	})

@@ -1,4 +1,7 @@
-package main
+// Package dump copies keys between a running cluster and the files of package dumpfile. A Dumper writes a file, a Restorer loads one,
+// and Compare finds the keys that differ between two dumps. A dump is not a snapshot and a restore is not atomic, but both continue
+// when a node fails.
+package dump
 
 import (
 	"bufio"
@@ -22,17 +25,20 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// dumper writes a dump of the present or of an earlier time.
-type dumper struct {
-	api          *apiclient.Client
-	prefix       string
-	allDatabases bool
-	stale        bool
-	// keep, if not nil, selects the lines of keys to print. The dump then has no libraries.
-	keep func(line []byte) (bool, error)
+// Dumper writes one dump.
+type Dumper struct {
+	// API selects the point in time and, unless AllDatabases is set, the database.
+	API          *apiclient.Client
+	AllDatabases bool
+	Prefix       string
+	// Stale allows reads from replicas that may be behind.
+	Stale bool
+	// Keep, if not nil, selects the keys to write. The dump then has no libraries.
+	Keep func(name dumpfile.Name, version uint64) bool
 
-	out   *bufio.Writer
-	lines atomic.Int64
+	out     *bufio.Writer
+	lines   atomic.Int64
+	keeping bool // what Keep returned for the current key
 	// stateless counts the streams dumped without their state, and statelessNames lists the first few.
 	stateless      int
 	statelessNames []string
@@ -40,43 +46,48 @@ type dumper struct {
 	denied         []int // databases that the user may not access
 }
 
-func (d *dumper) isWholeCluster() bool { return d.allDatabases && d.prefix == "" && d.keep == nil }
+// Lines returns the number of lines with keys written so far. It may be called during a dump.
+func (d *Dumper) Lines() int64 { return d.lines.Load() }
 
-// runWithMarks is like run, but lets restore detect that the dump has failed or was truncated.
-func (d *dumper) runWithMarks(ctx context.Context, to io.Writer) error {
+// IsWholeCluster reports whether the dump is of all keys and libraries.
+func (d *Dumper) IsWholeCluster() bool { return d.AllDatabases && d.Prefix == "" && d.Keep == nil }
+
+// WriteMarked is like Write, but lets a Restorer detect that the dump has failed or was truncated.
+func (d *Dumper) WriteMarked(ctx context.Context, to io.Writer) error {
 	buffered := bufio.NewWriter(to)
 	marked := dumpfile.NewWriter(buffered)
-	err := d.run(ctx, marked)
+	err := d.Write(ctx, marked)
 	return cmp.Or(err, marked.End(err == nil), buffered.Flush())
 }
 
-// run writes everything that it can read. Call incomplete afterwards to find out what is missing.
-func (d *dumper) run(ctx context.Context, to io.Writer) (err error) {
+// Write writes everything that it can read. Call Incomplete afterwards to find out what is missing.
+func (d *Dumper) Write(ctx context.Context, to io.Writer) (err error) {
 	d.out = bufio.NewWriter(to)
 	defer func() { err = errors.Join(err, d.out.Flush()) }()
-	if !d.allDatabases {
+	if !d.AllDatabases {
 		return d.writeKeys(ctx)
 	}
-	for d.api.Database = 0; d.api.Database < ring.Databases; d.api.Database++ {
+	for d.API.Database = 0; d.API.Database < ring.Databases; d.API.Database++ {
 		if err := d.writeKeys(ctx); apiclient.HasOneDatabase(err) {
 			break
 		} else if apiclient.IsDatabaseDenied(err) {
-			d.denied = append(d.denied, d.api.Database)
-		} else if err != nil && d.api.Database == 0 {
+			d.denied = append(d.denied, d.API.Database)
+		} else if err != nil && d.API.Database == 0 {
 			return err
 		} else if err != nil {
-			return fmt.Errorf("database %d: %w", d.api.Database, err)
+			return fmt.Errorf("database %d: %w", d.API.Database, err)
 		}
 	}
-	if d.api.Database = 0; !d.isWholeCluster() {
+	if d.API.Database = 0; !d.IsWholeCluster() {
 		return nil
 	}
 	var libraries []httpapi.LibraryJSON
-	libraries, d.librariesErr = d.api.Libraries(ctx, d.stale)
-	return writeLibraries(d.out, libraries)
+	libraries, d.librariesErr = d.API.Libraries(ctx, d.Stale)
+	return WriteLibraries(d.out, libraries)
 }
 
-func writeLibraries(to io.Writer, libraries []httpapi.LibraryJSON) error {
+// WriteLibraries writes function libraries in the format of a dump.
+func WriteLibraries(to io.Writer, libraries []httpapi.LibraryJSON) error {
 	for _, library := range libraries {
 		if err := json.NewEncoder(escape.JSONWriter(to)).Encode(library); err != nil {
 			return err
@@ -85,8 +96,8 @@ func writeLibraries(to io.Writer, libraries []httpapi.LibraryJSON) error {
 	return nil
 }
 
-// incomplete returns an error that names what the dump lacks, or nil.
-func (d *dumper) incomplete() error {
+// Incomplete returns an error that names what the dump lacks, or nil.
+func (d *Dumper) Incomplete() error {
 	var missing []error
 	if len(d.denied) > 0 {
 		missing = append(missing, fmt.Errorf("the user may not access these databases, so they are missing: %s; select one with --db",
@@ -103,18 +114,18 @@ func (d *dumper) incomplete() error {
 	return errors.Join(missing...)
 }
 
-// dumpPageSize is the number of keys per dump request.
-const dumpPageSize = 1000
+// pageSize is the number of keys per dump request.
+const pageSize = 1000
 
 // writeKeys writes a database page by page, so that another node can take over when one fails.
-func (d *dumper) writeKeys(ctx context.Context) error {
+func (d *Dumper) writeKeys(ctx context.Context) error {
 	page := ""
 	for failures := 0; ; {
-		query := url.Values{"values": {"true"}, "prefix": {d.prefix}, "limit": {fmt.Sprint(dumpPageSize)}, "page": {page}}
-		if d.stale {
+		query := url.Values{"values": {"true"}, "prefix": {d.Prefix}, "limit": {fmt.Sprint(pageSize)}, "page": {page}}
+		if d.Stale {
 			query.Set("consistency", "any")
 		}
-		response, err := d.api.Do(ctx, http.MethodGet, "/v1/keys?"+query.Encode(), nil)
+		response, err := d.API.Do(ctx, http.MethodGet, "/v1/keys?"+query.Encode(), nil)
 		if err != nil {
 			return err
 		}
@@ -123,7 +134,7 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 		switch {
 		case errors.Is(err, apiclient.ErrTruncated) && failures < 5 && ctx.Err() == nil:
 			failures++
-			d.api.ResetNode()
+			d.API.ResetNode()
 			continue
 		case err != nil || next == "":
 			return err
@@ -134,7 +145,7 @@ func (d *dumper) writeKeys(ctx context.Context) error {
 
 // copyLines copies complete keys to the output. If the last line holds the next page token, it returns the token
 // instead of copying that line.
-func (d *dumper) copyLines(in io.Reader) (page string, err error) {
+func (d *Dumper) copyLines(in io.Reader) (page string, err error) {
 	out := dumpfile.NewLengthWriter(d.out)
 	defer out.Close()
 	for lines := bufio.NewReaderSize(in, 64<<10); ; {
@@ -150,15 +161,15 @@ func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 			err := json.Unmarshal(line, &last)
 			return last.Page, cmp.Or(err, out.Flush())
 		}
-		if d.keep != nil {
-			if keep, err := d.keep(line); err != nil {
-				return "", err
-			} else if !keep {
-				continue
-			}
+		keep, err := d.keeps(line)
+		if err != nil {
+			return "", err
 		}
-		if d.allDatabases && d.api.Database != 0 {
-			line = fmt.Appendf(nil, `{"db":%d,%s`, d.api.Database, line[1:])
+		if !keep {
+			continue
+		}
+		if d.AllDatabases && d.API.Database != 0 {
+			line = fmt.Appendf(nil, `{"db":%d,%s`, d.API.Database, line[1:])
 		}
 		d.noteStateless(line)
 		d.lines.Add(1)
@@ -168,9 +179,27 @@ func (d *dumper) copyLines(in io.Reader) (page string, err error) {
 	}
 }
 
+// keeps reports whether a line belongs to a key that d.Keep selects.
+func (d *Dumper) keeps(line []byte) (bool, error) {
+	if d.Keep == nil {
+		return true, nil
+	}
+	var item struct {
+		Key       string
+		KeyBase64 []byte
+		Version   uint64
+		Continued bool // more elements of the same key
+	}
+	err := json.Unmarshal(line, &item)
+	if err == nil && !item.Continued {
+		d.keeping = d.Keep(dumpfile.Name{DB: d.API.Database, Key: cmp.Or(string(item.KeyBase64), item.Key)}, item.Version)
+	}
+	return d.keeping, err
+}
+
 // noteStateless counts line if it starts a stream without its state. Quotes inside JSON strings are escaped, so the
 // patterns cannot match user data.
-func (d *dumper) noteStateless(line []byte) {
+func (d *Dumper) noteStateless(line []byte) {
 	has := func(text string) bool { return bytes.Contains(line, []byte(text)) }
 	if !has(`"type":"stream"`) || has(`"stream":{`) || has(`"continued":true`) {
 		return

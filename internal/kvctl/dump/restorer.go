@@ -1,4 +1,4 @@
-package main
+package dump
 
 import (
 	"cmp"
@@ -20,6 +20,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
+	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 )
 
 const (
@@ -30,40 +31,49 @@ const (
 	batchBytes    = 1 << 20
 )
 
-// dumpRestorer writes a dump to a cluster. Strings and collections go through the HTTP API, where they need only the
-// permissions for their types' commands. Streams and libraries go through the importer's loader.
-type dumpRestorer struct {
-	session *session
-	api     *apiclient.Client
-	// database is the destination database, or -1 to use the databases in the file.
-	database  int
-	only      dumpfile.Digests // keys to restore; nil means all
-	selection keySelection
-	partial   bool // the dump may lack its end
+// FileDatabases, as Restorer.Database, restores each key to the database that the file names.
+const FileDatabases = -1
 
-	allowEviction bool
-	evictions     *redisimport.Evictions // nil unless the cluster is a cache
+// Restorer writes one dump to a cluster, in three steps: Check, Connect and Write. Strings and collections go through the HTTP API, where
+// they need only the permissions for their types' commands. Streams and libraries go through the importer's loader.
+type Restorer struct {
+	// API must be a client for database 0.
+	API *apiclient.Client
+	// Database is the destination database, or FileDatabases.
+	Database  int
+	Selection Selection
+	// Only, if not nil, limits the restore to the keys that differ.
+	Only *Diff
+	// Partial accepts a dump that lacks its end.
+	Partial bool
 
-	loader          *redisimport.Loader // nil until it is needed
+	needsLoader     bool
+	loader          *redisimport.Loader // nil unless it is needed
 	inLoader        map[dumpfile.Name]bool
 	keys, libraries atomic.Int64
 	expired         int
 }
 
+// Written returns what has been restored so far. It may be called during Write.
+func (r *Restorer) Written() (keys, libraries int64) { return r.keys.Load(), r.libraries.Load() }
+
+// Expired returns the number of keys that Write has skipped because they have expired.
+func (r *Restorer) Expired() int { return r.expired }
+
 // each calls f for every selected record, after setting its destination database. For unverified, see dumpfile.Reader.
-func (r *dumpRestorer) each(ctx context.Context, file io.ReadSeeker, unverified, f func(*dumpfile.Record) error) error {
+func (r *Restorer) each(ctx context.Context, file io.ReadSeeker, unverified, f func(*dumpfile.Record) error) error {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	err := dumpfile.Reader{Select: r.selection.matches, Unverified: unverified}.Each(file, func(record *dumpfile.Record) error {
-		if _, wanted := r.only[record.Name]; ctx.Err() != nil || r.only != nil && !wanted {
+	err := dumpfile.Reader{Select: r.Selection.matches, Unverified: unverified}.Each(file, func(record *dumpfile.Record) error {
+		if ctx.Err() != nil || r.Only != nil && r.Only.Keys[record.Name] == "" {
 			return context.Cause(ctx)
 		}
-		if r.database >= 0 && !record.Name.IsLibrary {
+		if r.Database != FileDatabases && !record.Name.IsLibrary {
 			if record.Name.DB != 0 {
 				return record.WrapError(errors.New("the file specifies the database of each key: restore it without --db"))
 			}
-			record.Name.DB = r.database
+			record.Name.DB = r.Database
 		}
 		return f(record)
 	})
@@ -73,7 +83,7 @@ func (r *dumpRestorer) each(ctx context.Context, file io.ReadSeeker, unverified,
 			`--key or --prefix. If you have edited its elements, remove "length" from its lines`, err)
 	case !errors.Is(err, dumpfile.ErrIncomplete):
 		return err
-	case r.partial:
+	case r.Partial:
 		return nil
 	}
 	return fmt.Errorf("%w. If you have removed lines on purpose, or accept the loss, pass --partial", err)
@@ -83,10 +93,11 @@ func isForLoader(r *dumpfile.Record) bool {
 	return r.Type == dumpfile.Stream || r.Type == dumpfile.Library
 }
 
-func (r *dumpRestorer) check(ctx context.Context, file io.ReadSeeker, warnings io.Writer) (needsLoader bool, _ error) {
+// Check validates the whole file without contacting the cluster. It writes a line to warnings for each key that may be incomplete.
+func (r *Restorer) Check(ctx context.Context, file io.ReadSeeker, warnings io.Writer) error {
 	unverified := func(record *dumpfile.Record) error {
 		doubt := record.WrapError(errors.New(`the key may be incomplete, because its last line is full and has no "length"`))
-		if r.partial {
+		if r.Partial {
 			return fmt.Errorf(`%w. Select keys from the original file with --key or --prefix, or add "length":%d to the line if the key ends there`,
 				doubt, len(record.Elements))
 		}
@@ -95,16 +106,38 @@ func (r *dumpRestorer) check(ctx context.Context, file io.ReadSeeker, warnings i
 	}
 	err := r.each(ctx, file, unverified, func(record *dumpfile.Record) (err error) {
 		if isForLoader(record) {
-			needsLoader = true
+			r.needsLoader = true
 			_, err = record.Entry()
 		}
 		return err
 	})
-	return needsLoader, cmp.Or(err, r.selection.checkFound())
+	return cmp.Or(err, r.Selection.checkFound())
 }
 
-// write distributes the records to workers by key.
-func (r *dumpRestorer) write(ctx context.Context, file io.ReadSeeker) error {
+// Connect connects to the Redis Cluster port if Check has found streams or libraries. Only then does it call options.
+func (r *Restorer) Connect(ctx context.Context, options func(context.Context) (respcluster.Options, error)) error {
+	if !r.needsLoader {
+		return nil
+	}
+	o, err := options(ctx)
+	if err == nil {
+		r.loader, r.inLoader = &redisimport.Loader{Replace: true}, map[dumpfile.Name]bool{}
+		err = r.loader.Open(ctx, o)
+	}
+	if err != nil {
+		return fmt.Errorf("connect to restore streams and function libraries: %w", err)
+	}
+	return nil
+}
+
+// Write writes the keys, and closes what Connect has opened. If it fails, some keys may be written.
+func (r *Restorer) Write(ctx context.Context, file io.ReadSeeker) error {
+	err := r.distribute(ctx, file)
+	return cmp.Or(err, r.closeLoader())
+}
+
+// distribute passes the records to workers by key.
+func (r *Restorer) distribute(ctx context.Context, file io.ReadSeeker) error {
 	workers, ctx := errgroup.WithContext(ctx)
 	var queues [restoreWorkers]chan *dumpfile.Record
 	for i := range queues {
@@ -143,7 +176,7 @@ func (r *dumpRestorer) write(ctx context.Context, file io.ReadSeeker) error {
 
 // writeBatches writes the records from queue in batches. A batch never contains a key twice, because its writes are
 // unordered.
-func (r *dumpRestorer) writeBatches(ctx context.Context, queue <-chan *dumpfile.Record) error {
+func (r *Restorer) writeBatches(ctx context.Context, queue <-chan *dumpfile.Record) error {
 	var batch []*dumpfile.Record
 	names, elements, size := map[dumpfile.Name]bool{}, 0, 0
 	for record := range queue {
@@ -160,7 +193,7 @@ func (r *dumpRestorer) writeBatches(ctx context.Context, queue <-chan *dumpfile.
 	return r.writeBatch(ctx, batch)
 }
 
-func (r *dumpRestorer) writeBatch(ctx context.Context, batch []*dumpfile.Record) error {
+func (r *Restorer) writeBatch(ctx context.Context, batch []*dumpfile.Record) error {
 	if len(batch) == 0 || ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -177,7 +210,7 @@ func (r *dumpRestorer) writeBatch(ctx context.Context, batch []*dumpfile.Record)
 	}
 	body, err := json.Marshal(request)
 	if err == nil {
-		err = r.api.Write(ctx, http.MethodPost, "/v1/restore", body)
+		err = r.API.Write(ctx, http.MethodPost, "/v1/restore", body)
 	}
 	if apiclient.IsUnknownRoute(err) {
 		var requests errgroup.Group
@@ -194,8 +227,8 @@ func (r *dumpRestorer) writeBatch(ctx context.Context, batch []*dumpfile.Record)
 }
 
 // writeToOldNode writes one record in its own request, for nodes that do not support batches.
-func (r *dumpRestorer) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err error) {
-	method, path, body, query := http.MethodPut, "/v1/keys/"+url.PathEscape(k.Name.Key), k.Value, url.Values{}
+func (r *Restorer) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err error) {
+	method, path, body, query := http.MethodPut, "/v1/keys/"+url.PathEscape(k.Name.Key), k.Value, queryFor(k.Name)
 	if k.Type != "" {
 		path = apiclient.ElementsPath(k.Name.Key)
 		if body, err = json.Marshal(map[string]any{"type": k.Type, "elements": k.Elements}); err != nil {
@@ -205,35 +238,29 @@ func (r *dumpRestorer) writeToOldNode(ctx context.Context, k *dumpfile.Record) (
 	if k.Continued {
 		method = http.MethodPost
 	}
-	if k.Name.Key == "" {
-		query.Set("key", "")
-	}
-	if k.Name.DB != 0 {
-		query.Set("db", strconv.Itoa(k.Name.DB))
-	}
 	if !k.Expires.IsZero() {
 		query.Set("ttl", max(time.Until(k.Expires).Truncate(time.Millisecond), time.Millisecond).String())
 	}
-	if err := r.api.Write(ctx, method, path+"?"+query.Encode(), body); err != nil {
+	if err := r.API.Write(ctx, method, path+"?"+query.Encode(), body); err != nil {
 		return k.WrapError(err)
 	}
 	return nil
 }
 
-func (r *dumpRestorer) openLoader(ctx context.Context) error {
-	options, err := r.session.clusterOptions(ctx)
-	if err == nil {
-		r.loader = &redisimport.Loader{Replace: true}
-		err = r.loader.Open(ctx, options)
+// queryFor returns the parameters that a request for one key needs besides its path.
+func queryFor(name dumpfile.Name) url.Values {
+	query := url.Values{}
+	if name.Key == "" {
+		query.Set("key", "")
 	}
-	if err != nil {
-		return fmt.Errorf("connect to restore streams and function libraries: %w", err)
+	if name.DB != 0 {
+		query.Set("db", strconv.Itoa(name.DB))
 	}
-	return nil
+	return query
 }
 
 // load writes a stream or a library.
-func (r *dumpRestorer) load(record *dumpfile.Record) error {
+func (r *Restorer) load(record *dumpfile.Record) error {
 	e, err := record.Entry()
 	if err != nil {
 		return err
@@ -251,7 +278,10 @@ func (r *dumpRestorer) load(record *dumpfile.Record) error {
 	return nil
 }
 
-func (r *dumpRestorer) closeLoader() error {
+func (r *Restorer) closeLoader() error {
+	if r.loader == nil {
+		return nil
+	}
 	err := r.loader.Close()
 	r.keys.Add(r.loader.Written.Load())
 	r.libraries.Add(int64(len(r.loader.Libraries())))

@@ -1,4 +1,4 @@
-package main
+package dump
 
 import (
 	"errors"
@@ -8,19 +8,19 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 )
 
-// keySelection selects the keys of a dump by name or prefix. The zero value selects everything, including function libraries.
-type keySelection struct {
-	keys, prefixes           []string
+// Selection selects the keys of a dump by name or prefix. The zero value selects everything, including function libraries.
+type Selection struct {
+	Keys, Prefixes           []string
 	foundKeys, foundPrefixes map[string]bool
 }
 
-func (s *keySelection) matches(name dumpfile.Name) bool {
-	if isAll := len(s.keys)+len(s.prefixes) == 0; isAll || name.IsLibrary {
+func (s *Selection) matches(name dumpfile.Name) bool {
+	if isAll := len(s.Keys)+len(s.Prefixes) == 0; isAll || name.IsLibrary {
 		return isAll
 	}
 	if s.foundKeys == nil {
 		s.foundKeys, s.foundPrefixes = map[string]bool{}, map[string]bool{}
-		for _, key := range s.keys {
+		for _, key := range s.Keys {
 			s.foundKeys[key] = false
 		}
 	}
@@ -28,7 +28,7 @@ func (s *keySelection) matches(name dumpfile.Name) bool {
 	if matches {
 		s.foundKeys[name.Key] = true
 	}
-	for _, prefix := range s.prefixes {
+	for _, prefix := range s.Prefixes {
 		if strings.HasPrefix(name.Key, prefix) {
 			s.foundPrefixes[prefix], matches = true, true
 		}
@@ -37,13 +37,13 @@ func (s *keySelection) matches(name dumpfile.Name) bool {
 }
 
 // checkFound returns an error for each name and prefix that has matched no key.
-func (s *keySelection) checkFound() (err error) {
-	for _, key := range s.keys {
+func (s *Selection) checkFound() (err error) {
+	for _, key := range s.Keys {
 		if !s.foundKeys[key] {
 			err = errors.Join(err, fmt.Errorf("--key %q: the file has no such key", key))
 		}
 	}
-	for _, prefix := range s.prefixes {
+	for _, prefix := range s.Prefixes {
 		if !s.foundPrefixes[prefix] {
 			err = errors.Join(err, fmt.Errorf("--prefix %q: no key in the file starts with it", prefix))
 		}
