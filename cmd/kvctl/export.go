@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -12,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kvctl/redisexport"
 	"github.com/ringkv/ringkv/internal/ops/target"
-	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -62,60 +61,40 @@ If any hash has fields with a TTL, only Redis 7.4 or later can load the file, an
 	return cmd
 }
 
-// export copies a node's RDB stream to a writer, and parses it concurrently to verify that it is complete.
+// export writes the file and prints what it contains. name is empty for standard output.
 func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name string, valkey bool) error {
 	conn, err := s.connectRedis(cmd.Context(), t, "")
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	stop := context.AfterFunc(cmd.Context(), func() { _ = conn.Close() })
-	defer stop()
 	all := int64(0) // stays 0 if the user may not run DBSIZE
 	if size, err := conn.Do(cmd.Context(), "DBSIZE"); err == nil {
 		all, _ = strconv.ParseInt(string(size.Text), 10, 64)
 	}
 	note := omittedConfigNote(cmd.Context(), conn)
-	if _, err := conn.Do(cmd.Context(), "REPLCONF", "capa", "eof", "rdb-only", "1"); err != nil {
-		return err
-	}
-	var seen exportStats
+	var seen redisexport.Stats
 	start := time.Now()
 	done := showProgress(cmd.ErrOrStderr(), func() string {
-		keys := seen.keys.Load()
+		keys := seen.Keys.Load()
 		return units.Plural(keys, "key") + ": " + timeLeft(keys, max(all, keys), time.Since(start))
 	})
-	defer done()
-	if err := conn.Write(respclient.AppendCommand(nil, "SYNC")); err != nil {
+	err = redisexport.Export(cmd.Context(), conn, to, valkey, &seen)
+	if done(); err != nil {
 		return err
 	}
-	read, copied := io.Pipe()
-	checked := make(chan error, 1)
-	go func() {
-		err := seen.read(read)
-		_ = read.CloseWithError(err) // never fails
-		checked <- err
-	}()
-	err = receiveFile(conn, io.MultiWriter(to, copied), valkey, func() { seen.redis8.Add(1) })
-	_ = copied.CloseWithError(err) // never fails
-	if checkErr := <-checked; err == nil {
-		err = checkErr
-	}
-	if done(); err != nil {
-		return fmt.Errorf("export keys: %w", err)
-	}
 	if name != "" {
-		contents := keysAndLibraries(seen.keys.Load(), seen.libraries.Load())
-		fmt.Fprintf(cmd.OutOrStdout(), "Wrote %s: %s, %s.\n", name, contents, units.Bytes(uint64(seen.bytes.Load())))
+		contents := keysAndLibraries(seen.Keys.Load(), seen.Libraries.Load())
+		fmt.Fprintf(cmd.OutOrStdout(), "Wrote %s: %s, %s.\n", name, contents, units.Bytes(uint64(seen.Bytes.Load())))
 		fmt.Fprintln(wrapOutput(cmd.OutOrStdout()), `Start the server with "appendonly no": otherwise it ignores the file and overwrites it. `+
 			"To use an append-only file, run CONFIG SET appendonly yes afterwards.")
 	}
-	if n := seen.fieldTTLs.Load(); n > 0 && !valkey {
+	if n := seen.FieldTTLs.Load(); n > 0 && !valkey {
 		fmt.Fprintf(cmd.ErrOrStderr(),
 			"%s hashes have fields with a TTL, so only Redis 7.4 and later can load the file. For Valkey 9, use --valkey.\n",
 			units.Count(n))
 	}
-	if n := seen.redis8.Load(); n > 0 && valkey {
+	if n := seen.Redis8.Load(); n > 0 && valkey {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Not included: the producer IDs and XNACK state of %s, which Valkey does not support. "+
 			"Released entries belong to the consumer with the empty name.\n", units.Plural(n, "stream"))
 	} else if n > 0 {

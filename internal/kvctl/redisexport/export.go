@@ -1,0 +1,81 @@
+// Package redisexport saves a consistent snapshot of a cluster as an RDB file for Redis or Valkey. It asks a node for the snapshot as a
+// replica of Redis would, and parses the file on its way, so that an incomplete one is an error.
+package redisexport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
+	"github.com/ringkv/ringkv/internal/respclient"
+)
+
+// Stats counts the contents of an exported file. It may be read during the export.
+type Stats struct {
+	Keys, Bytes, Libraries atomic.Int64
+	Redis8                 atomic.Int64 // streams with the state of XADD IDMP or XNACK
+	FieldTTLs              atomic.Int64 // hashes with fields that expire
+}
+
+// Export writes the file, in the format of Valkey 9 if valkey is set, and counts its contents in seen. conn is unusable afterwards.
+func Export(ctx context.Context, conn *respclient.Conn, to io.Writer, valkey bool, seen *Stats) error {
+	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	if _, err := conn.Do(ctx, "REPLCONF", "capa", "eof", "rdb-only", "1"); err != nil {
+		return err
+	}
+	if err := conn.Write(respclient.AppendCommand(nil, "SYNC")); err != nil {
+		return err
+	}
+	read, copied := io.Pipe()
+	checked := make(chan error, 1)
+	go func() {
+		err := seen.read(read)
+		_ = read.CloseWithError(err) // never fails
+		checked <- err
+	}()
+	err := receiveFile(conn, io.MultiWriter(to, copied), valkey, func() { seen.Redis8.Add(1) })
+	_ = copied.CloseWithError(err) // never fails
+	if err = cmp.Or(err, <-checked); err != nil {
+		return fmt.Errorf("export keys: %w", err)
+	}
+	return nil
+}
+
+// receiveFile copies the reply to SYNC, converting it if it is for Valkey.
+func receiveFile(conn *respclient.Conn, to io.Writer, valkey bool, reduced func()) error {
+	if !valkey {
+		return redisimport.Receive(conn.Stream(), to)
+	}
+	in, out := io.Pipe()
+	defer in.Close()
+	go func() { out.CloseWithError(redisimport.Receive(conn.Stream(), out)) }()
+	return rdb.ConvertForValkey(to, in, reduced)
+}
+
+func (x *Stats) read(in io.Reader) error {
+	file, err := rdb.NewFile(in)
+	for err == nil {
+		var e *rdb.Entry
+		if e, err = file.Next(); err == nil && e.Unsupported == rdb.Function {
+			x.Libraries.Add(1)
+		} else if err == nil && !e.More {
+			x.Keys.Add(1)
+			if e.HasRedis8State() {
+				x.Redis8.Add(1)
+			}
+			if e.HasFieldTTLs() {
+				x.FieldTTLs.Add(1)
+			}
+		}
+		x.Bytes.Store(file.Offset())
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
