@@ -1,14 +1,18 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kvctl/keyscan"
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -16,9 +20,8 @@ import (
 type prefixDeletion struct {
 	Database int  `json:"db"`
 	DryRun   bool `json:"dryRun,omitempty"`
-	// Keys is the number of keys that were deleted, or that would be.
-	Keys int `json:"keys"`
-	// AtLeast is set if replies may have been lost, so that Keys may be too low.
+	// Keys and AtLeast are those of the keyscan.Deleter.
+	Keys    int    `json:"keys"`
 	AtLeast bool   `json:"atLeast,omitempty"`
 	Error   string `json:"error,omitempty"`
 
@@ -70,19 +73,20 @@ func (d *prefixDeletion) run(cmd *cobra.Command, s *session, t target.Target, ou
 		}
 	}
 	w, summary, verb := cmd.OutOrStdout(), cmd.OutOrStdout(), "deleted"
-	deleter := prefixDeleter{session: s, target: t, deletion: d, list: io.Discard}
+	deleter := keyscan.Deleter{Prefix: d.prefix, Dial: func(ctx context.Context) (*respclient.Conn, error) { return d.connect(ctx, s, t) }}
 	if d.DryRun {
-		summary, verb = cmd.ErrOrStderr(), "would delete"
+		summary, verb, deleter.DryRun = cmd.ErrOrStderr(), "would delete", io.Discard
 	}
 	progressTo := cmd.ErrOrStderr()
 	if d.DryRun && out.format == "text" {
-		if deleter.list = w; isTerminal(w) {
+		if deleter.DryRun = w; isTerminal(w) {
 			progressTo = io.Discard // it would overwrite the list
 		}
 	}
 	progress := newProgressReporter(progressTo, "scanning")
-	err := deleter.run(cmd.Context(), func() { progress.setStatus(verb + " " + units.Plural(d.Keys, "key") + " so far") })
+	err := deleter.Run(cmd.Context(), func() { progress.setStatus(verb + " " + units.Plural(deleter.Keys, "key") + " so far") })
 	progress.clear()
+	d.Keys, d.AtLeast = deleter.Keys, deleter.AtLeast
 	if cmd.Context().Err() != nil {
 		err = errors.New("interrupted: run the command again to continue")
 	}
@@ -102,4 +106,17 @@ func (d *prefixDeletion) run(cmd *cobra.Command, s *session, t target.Target, ou
 		fmt.Fprintln(cmd.ErrOrStderr(), "The prefix is not a pattern: *, ? and [ match only themselves.")
 	}
 	return err
+}
+
+// connect connects to any node, in the database to delete from.
+func (d *prefixDeletion) connect(ctx context.Context, s *session, t target.Target) (*respclient.Conn, error) {
+	conn, err := s.connectRedis(ctx, t, "")
+	if err != nil || d.Database == s.database {
+		return conn, err
+	}
+	if _, err := conn.Do(ctx, "SELECT", strconv.Itoa(d.Database)); err != nil {
+		_ = conn.Close() // no request is pending
+		return nil, err
+	}
+	return conn, nil
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
+	"github.com/ringkv/ringkv/internal/kvctl/keyscan"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -34,18 +35,13 @@ func (s *session) findKeys(ctx context.Context, t target.Target, database int, p
 	}
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	pattern := prefixPattern(prefix)
-	for cursor := "0"; len(keys) < limit; {
-		reply, err := conn.Do(ctx, "SCAN", cursor, "MATCH", pattern, "COUNT", "1000")
-		if err != nil || len(reply.Elements) != 2 {
-			break
-		}
-		for _, k := range reply.Elements[1].Elements {
-			if key := string(k.Text); escape.Quoted(key) == key && !strings.ContainsAny(key, " \t\"'") {
+	for page := range keyscan.Pages(ctx, conn, keyscan.PrefixPattern(prefix)) { // an error only means fewer keys
+		for _, key := range page {
+			if escape.Quoted(key) == key && !strings.ContainsAny(key, " \t\"'") {
 				keys = append(keys, key)
 			}
 		}
-		if cursor = string(reply.Elements[0].Text); cursor == "0" {
+		if len(keys) >= limit {
 			break
 		}
 	}

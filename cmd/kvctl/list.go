@@ -1,12 +1,19 @@
 package main
 
 import (
+	"bufio"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"io"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
+	"github.com/ringkv/ringkv/internal/kvctl/keyscan"
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 func newKeysCommand(s *session) *cobra.Command {
@@ -42,4 +49,21 @@ characters are quoted. To print values too, use "dump".`),
 		return err
 	})
 	return cmd
+}
+
+// listKeys prints the keys in the connection's database that match pattern.
+func listKeys(ctx context.Context, conn *respclient.Conn, pattern string, to io.Writer) error {
+	out, listed := bufio.NewWriter(to), map[string]bool{}
+	for keys, err := range keyscan.Pages(ctx, conn, pattern) {
+		for _, key := range keys {
+			if !listed[key] {
+				listed[key] = true
+				fmt.Fprintln(out, escape.Quoted(key))
+			}
+		}
+		if err = cmp.Or(err, out.Flush()); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package main
+package keyscan
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
@@ -16,25 +15,34 @@ import (
 	"github.com/ringkv/ringkv/internal/tasks"
 )
 
-// prefixDeleter scans for the keys with a prefix and deletes them page by page. A cursor is valid on every node, so another node
+// pageTimeout bounds the scan and deletion of one page.
+const pageTimeout = 10 * time.Second
+
+// Deleter scans for the keys with a prefix and deletes them page by page. A cursor is valid on every node, so another node
 // can take over when one fails.
-type prefixDeleter struct {
-	session  *session
-	target   target.Target
-	deletion *prefixDeletion
-	list     io.Writer // receives the keys of a dry run
+type Deleter struct {
+	// Dial connects to any node that responds, and selects the database.
+	Dial   func(context.Context) (*respclient.Conn, error)
+	Prefix string
+	// DryRun, if not nil, receives the keys instead, one per line.
+	DryRun io.Writer
+
+	// Keys is the number of keys that were deleted so far, or that would be.
+	Keys int
+	// AtLeast is set if replies may have been lost, so that Keys may be too low.
+	AtLeast bool
 
 	conn *respclient.Conn // nil until connected, and after a failure
 }
 
-// run deletes the keys, and calls progress after each page.
-func (p *prefixDeleter) run(ctx context.Context, progress func()) error {
-	defer p.disconnect()
-	if err := p.connect(ctx); err != nil {
+// Run deletes the keys, and calls progress after each page.
+func (d *Deleter) Run(ctx context.Context, progress func()) error {
+	defer d.disconnect()
+	if err := d.connect(ctx); err != nil {
 		return err
 	}
 	for cursor, advanced := "0", time.Now(); ; {
-		next, err := p.deletePage(ctx, cursor)
+		next, err := d.deletePage(ctx, cursor)
 		progress()
 		switch {
 		case err == nil && next == "0":
@@ -47,7 +55,7 @@ func (p *prefixDeleter) run(ctx context.Context, progress func()) error {
 		case time.Since(advanced) > 2*apiclient.RetryTimeout:
 			return fmt.Errorf("%w: run the command again to continue (%w)", target.ErrNoNode, err)
 		}
-		p.disconnect()
+		d.disconnect()
 		if err := tasks.Sleep(ctx, apiclient.RetryInterval); err != nil {
 			return err
 		}
@@ -65,57 +73,48 @@ func isTransient(err error) bool {
 	return !errors.As(err, new(permanentError)) && !errors.Is(err, target.ErrUnreachable)
 }
 
-func (p *prefixDeleter) connect(ctx context.Context) (err error) {
-	if p.conn, err = p.session.connectRedis(ctx, p.target, ""); err != nil {
+func (d *Deleter) connect(ctx context.Context) (err error) {
+	if d.conn, err = d.Dial(ctx); err != nil {
 		return err
 	}
-	if database := p.deletion.Database; database != p.session.database {
-		if _, err := p.conn.Do(ctx, "SELECT", strconv.Itoa(database)); err != nil {
-			return err
-		}
-	}
-	return p.conn.DisableOrdering(ctx)
+	return d.conn.DisableOrdering(ctx)
 }
 
-func (p *prefixDeleter) disconnect() {
-	if p.conn != nil {
-		_ = p.conn.Close() // the connection is being discarded
-		p.conn = nil
+func (d *Deleter) disconnect() {
+	if d.conn != nil {
+		_ = d.conn.Close() // the connection is being discarded
+		d.conn = nil
 	}
 }
 
 // deletePage deletes the keys of one page of SCAN, and returns the next cursor.
-func (p *prefixDeleter) deletePage(ctx context.Context, cursor string) (next string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, redisTimeout)
+func (d *Deleter) deletePage(ctx context.Context, cursor string) (next string, err error) {
+	ctx, cancel := context.WithTimeout(ctx, pageTimeout)
 	defer cancel()
-	if p.conn == nil {
-		if err := p.connect(ctx); err != nil {
+	if d.conn == nil {
+		if err := d.connect(ctx); err != nil {
 			return "", err
 		}
 	}
-	d, conn := p.deletion, p.conn
-	reply, err := conn.Do(ctx, "SCAN", cursor, "MATCH", prefixPattern(d.prefix), "COUNT", "1000")
+	conn := d.conn
+	keys, next, err := readPage(ctx, conn, PrefixPattern(d.Prefix), cursor)
 	if err != nil {
 		return "", err
 	}
-	if len(reply.Elements) != 2 {
-		return "", permanentError{errors.New("the node sent an invalid reply to SCAN")}
-	}
-	next, keys := string(reply.Elements[0].Text), reply.Elements[1].Elements
 	var out []byte
-	if d.DryRun {
-		for _, k := range keys {
-			out = append(append(out, escape.Quoted(string(k.Text))...), '\n')
+	if d.DryRun != nil {
+		for _, key := range keys {
+			out = append(append(out, escape.Quoted(key)...), '\n')
 		}
-		if _, err := p.list.Write(out); err != nil {
+		if _, err := d.DryRun.Write(out); err != nil {
 			return "", permanentError{err}
 		}
 		d.Keys += len(keys)
 		return next, nil
 	}
 	// Each key has its own command, because one DEL for keys of several partitions would be a cross-partition transaction.
-	for _, k := range keys {
-		out = respclient.AppendCommand(out, []byte("DEL"), k.Text)
+	for _, key := range keys {
+		out = respclient.AppendCommand(out, "DEL", key)
 	}
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	defer func() { d.AtLeast = d.AtLeast || err != nil && isTransient(err) }()
@@ -123,14 +122,14 @@ func (p *prefixDeleter) deletePage(ctx context.Context, cursor string) (next str
 		return "", err
 	}
 	var deleted respclient.Reply
-	for _, k := range keys {
+	for _, key := range keys {
 		if err := conn.Read(&deleted); err != nil {
 			return "", err
 		}
 		if string(deleted.Text) == "1" {
 			d.Keys++
 		} else if refusal := deleted.Err(); refusal != nil && err == nil {
-			err = fmt.Errorf("delete %s: %w", escape.Quoted(string(k.Text)), refusal)
+			err = fmt.Errorf("delete %s: %w", escape.Quoted(key), refusal)
 		}
 	}
 	return next, err
