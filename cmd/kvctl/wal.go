@@ -2,8 +2,11 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 
 	"github.com/spf13/cobra"
+
+	"github.com/ringkv/ringkv/internal/kvctl/walinspect"
 )
 
 func newWALCommand() *cobra.Command {
@@ -16,7 +19,7 @@ Inspect a node's write-ahead log.
 DIR is the node's data directory (its --dir) or the log directory inside it. These commands are read-only. If the node is running,
 its newest records may appear incomplete.`),
 	}
-	var offsets, all bool
+	var options walinspect.DumpOptions
 	dump := &cobra.Command{
 		Use:   "dump DIR",
 		Short: "Print the commands in a log",
@@ -29,23 +32,24 @@ entries may not be committed.`),
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			l, err := findLog(args[0])
+			l, err := walinspect.Find(args[0])
 			if err != nil {
 				return err
 			}
-			out, progress := bufio.NewWriter(cmd.OutOrStdout()), newReadProgress(l)
+			out := bufio.NewWriter(cmd.OutOrStdout())
 			if !isTerminal(cmd.OutOrStdout()) { // on a terminal, the output itself shows progress
-				defer showProgress(cmd.ErrOrStderr(), progress.String)()
+				defer showProgress(cmd.ErrOrStderr(), l.Progress)()
 			}
-			err = dumpLog(out, l, progress, offsets, all)
-			if flushed := out.Flush(); err == nil {
-				err = flushed
+			damaged, err := l.Dump(out, options)
+			if err == nil && damaged {
+				err = errReported
 			}
-			return err
+			return cmp.Or(err, out.Flush())
 		},
 	}
-	dump.Flags().BoolVarP(&offsets, "places", "p", false, "prefix each line with its position: segment, offset, partition, term and index")
-	dump.Flags().BoolVarP(&all, "all", "a", false, "also print records without commands")
+	dump.Flags().BoolVarP(&options.Places, "places", "p", false,
+		"prefix each line with its position: segment, offset, partition, term and index")
+	dump.Flags().BoolVarP(&options.All, "all", "a", false, "also print records without commands")
 	cmd.AddCommand(dump, newWALVerifyCommand())
 	return cmd
 }
@@ -74,20 +78,19 @@ damage.`),
 		if err := out.check(); err != nil {
 			return err
 		}
-		l, err := findLog(args[0])
+		l, err := walinspect.Find(args[0])
 		if err != nil {
 			return err
 		}
-		at := newReadProgress(l)
-		done := showProgress(cmd.ErrOrStderr(), at.String)
-		v, err := verifyLog(l, at)
+		done := showProgress(cmd.ErrOrStderr(), l.Progress)
+		v, err := l.Verify()
 		done()
 		if err != nil {
 			return err
 		}
 		asData, err := out.writeStructured(cmd.OutOrStdout(), v)
 		if !asData {
-			v.print(cmd.OutOrStdout())
+			v.Print(cmd.OutOrStdout())
 		}
 		if err == nil && !v.OK {
 			err = errReported

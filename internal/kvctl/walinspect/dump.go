@@ -1,17 +1,58 @@
-package main
+package walinspect
 
 import (
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // entryNormal is the kind of entries that carry commands: raftpb.EntryNormal.
 const entryNormal = 0
+
+// DumpOptions add details to a dump.
+type DumpOptions struct {
+	Places bool // prefix each line with its position in the log
+	All    bool // also describe the records without commands
+}
+
+// Dump prints the commands in the log, one per line, and reports whether any of it is corrupt.
+func (l *Log) Dump(out io.Writer, o DumpOptions) (damaged bool, _ error) {
+	for item, err := range wal.Dump(vfs.OS{}, l.dir) {
+		if err != nil {
+			return damaged, err
+		}
+		if item.Damage != nil {
+			damaged = damaged || !item.Torn
+			fmt.Fprintf(out, "# %s\n", regionOf(item.Damage).describe(item.Torn))
+			continue
+		}
+		r := &item.Record
+		l.reached(r.Segment)
+		prefix := ""
+		if o.Places {
+			prefix = recordPosition(r) + " "
+		}
+		lines, err := commandLines(r)
+		if err != nil {
+			damaged = true
+			fmt.Fprintf(out, "# %s: %v\n", recordPosition(r), err)
+			continue
+		}
+		if lines == nil && o.All {
+			fmt.Fprintf(out, "# %s\n", describeRecord(r))
+		}
+		for _, line := range lines {
+			fmt.Fprintf(out, "%s%s\n", prefix, line)
+		}
+	}
+	return damaged, nil
+}
 
 // commandLines returns one line per change in a record, or nil if the record has no commands.
 func commandLines(r *wal.Record) ([]string, error) {
@@ -105,16 +146,4 @@ func describeRecord(r *wal.Record) string {
 		text += fmt.Sprintf(", term %d, vote %d, commit %d", hard.Term, hard.Vote, hard.Commit)
 	}
 	return text
-}
-
-func describeDamage(item *wal.DumpItem) string {
-	d := item.Damage
-	text := fmt.Sprintf("segment %d offset %d", d.Segment, d.Offset)
-	if d.Bytes > 0 {
-		text += fmt.Sprintf(", %d bytes", d.Bytes)
-	}
-	if item.Torn {
-		return text + ": the end of the log, " + d.Reason
-	}
-	return text + ": damaged, " + d.Reason
 }

@@ -1,10 +1,11 @@
-package main
+package walinspect
 
 import (
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
 	"slices"
 	"syscall"
 
@@ -13,8 +14,8 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// verifyResult is the result of verifying a log.
-type verifyResult struct {
+// Report is the result of verifying a log.
+type Report struct {
 	OK        bool   `json:"ok"`
 	NodeID    string `json:"nodeID"`
 	Segments  int    `json:"segments"`
@@ -25,9 +26,9 @@ type verifyResult struct {
 	Snapshots int    `json:"snapshots"`
 	// Clean is true if the log was closed cleanly.
 	Clean   bool                   `json:"clean"`
-	Torn    *logRegion             `json:"torn,omitempty"` // an incomplete write at the end
-	Damage  []logRegion            `json:"damage,omitempty"`
-	Refused []quarantinedPartition `json:"refused,omitempty"`
+	Torn    *Region                `json:"torn,omitempty"` // an incomplete write at the end
+	Damage  []Region               `json:"damage,omitempty"`
+	Refused []QuarantinedPartition `json:"refused,omitempty"`
 	// Undecodable lists the entries that have a valid checksum but cannot be decoded.
 	Undecodable []string `json:"undecodable,omitempty"`
 	// Unaccounted is the number of lost records whose partition is unknown; see wal.Recovery.
@@ -35,41 +36,55 @@ type verifyResult struct {
 	NodeState   string `json:"nodeState,omitempty"` // why the node's own state may be stale
 }
 
-// logRegion is a byte range in the log.
-type logRegion struct {
+// Region is a byte range in the log.
+type Region struct {
 	Segment uint64 `json:"segment"`
 	Offset  int64  `json:"offset"`
 	Bytes   int64  `json:"bytes,omitempty"` // 0 if unknown
 	Reason  string `json:"reason,omitempty"`
 }
 
-// quarantinedPartition is a partition that the node would not load because it may have lost data.
-type quarantinedPartition struct {
+func regionOf(d *wal.Damage) Region { return Region{d.Segment, d.Offset, d.Bytes, d.Reason} }
+
+// describe formats a region that is damaged or, if torn is set, an incomplete write at the end of the log.
+func (r Region) describe(torn bool) string {
+	text := fmt.Sprintf("segment %d offset %d", r.Segment, r.Offset)
+	if r.Bytes > 0 {
+		text += fmt.Sprintf(", %d bytes", r.Bytes)
+	}
+	if torn {
+		return text + ": the end of the log, " + r.Reason
+	}
+	return text + ": damaged, " + r.Reason
+}
+
+// QuarantinedPartition is a partition that the node would not load because it may have lost data.
+type QuarantinedPartition struct {
 	Partition uint32 `json:"partition"`
 	Segment   uint64 `json:"segment"`
 	Offset    int64  `json:"offset"`
 	Reason    string `json:"reason"`
 }
 
-// verifyLog runs the same recovery as a starting node, without modifying the log, and counts the log's contents.
-func verifyLog(l logDirs, at *readProgress) (*verifyResult, error) {
-	recovery, err := wal.Verify(wal.Options{FS: vfs.OS{}, Dir: l.log, SnapshotDir: l.snapshots})
+// Verify runs the same recovery as a starting node, without modifying the log, and counts the log's contents.
+func (l *Log) Verify() (*Report, error) {
+	recovery, err := wal.Verify(wal.Options{FS: vfs.OS{}, Dir: l.dir, SnapshotDir: filepath.Join(filepath.Dir(l.dir), "snapshots")})
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil, fmt.Errorf("%s is in use: stop the node first", l.log)
+		return nil, fmt.Errorf("%s is in use: stop the node first", l.dir)
 	}
 	if err != nil {
 		return nil, err
 	}
-	v := &verifyResult{
+	v := &Report{
 		NodeID: recovery.NodeID, Clean: recovery.Clean, Unaccounted: recovery.Unaccounted, Replicas: len(recovery.Replicas),
 	}
 	if c := recovery.TornTail; c != nil {
-		v.Torn = &logRegion{c.Segment, c.Offset, c.Bytes, "an incomplete write or its remains"}
+		v.Torn = &Region{c.Segment, c.Offset, c.Bytes, "an incomplete write or its remains"}
 	}
 	for _, d := range recovery.Damage {
-		v.Damage = append(v.Damage, logRegion{d.Segment, d.Offset, d.Bytes, d.Reason})
+		v.Damage = append(v.Damage, regionOf(&d))
 	}
-	if err := v.count(l, at); err != nil {
+	if err := v.count(l); err != nil {
 		return nil, err
 	}
 	for _, r := range recovery.Replicas {
@@ -79,7 +94,7 @@ func verifyLog(l logDirs, at *readProgress) (*verifyResult, error) {
 	}
 	for _, p := range slices.Sorted(maps.Keys(recovery.Quarantined)) {
 		r := recovery.Quarantined[p]
-		v.Refused = append(v.Refused, quarantinedPartition{p, r.Segment, r.Offset, r.Reason})
+		v.Refused = append(v.Refused, QuarantinedPartition{p, r.Segment, r.Offset, r.Reason})
 	}
 	if recovery.MetaStale != nil {
 		v.NodeState = fmt.Sprintf("segment %d offset %d: %s", recovery.MetaStale.Segment, recovery.MetaStale.Offset, recovery.MetaStale.Reason)
@@ -89,9 +104,9 @@ func verifyLog(l logDirs, at *readProgress) (*verifyResult, error) {
 }
 
 // count scans all records and fills in the totals.
-func (v *verifyResult) count(l logDirs, at *readProgress) error {
+func (v *Report) count(l *Log) error {
 	segments := map[uint64]bool{}
-	for item, err := range wal.Dump(vfs.OS{}, l.log) {
+	for item, err := range wal.Dump(vfs.OS{}, l.dir) {
 		switch {
 		case err != nil:
 			return err
@@ -99,7 +114,7 @@ func (v *verifyResult) count(l logDirs, at *readProgress) error {
 			continue // already classified by recovery
 		}
 		r := &item.Record
-		at.reached(r.Segment)
+		l.reached(r.Segment)
 		v.Records++
 		segments[r.Segment] = true
 		if r.Type == wal.TypeEntry {
@@ -115,7 +130,8 @@ func (v *verifyResult) count(l logDirs, at *readProgress) error {
 	return nil
 }
 
-func (v *verifyResult) print(w io.Writer) {
+// Print writes the report as text.
+func (v *Report) Print(w io.Writer) {
 	fmt.Fprintf(w, "node %s: %s, %s, %s with %s, %s, %s\n", v.NodeID, units.Plural(v.Segments, "segment"), units.Plural(v.Records, "record"),
 		units.Plural(v.Entries, "entry"), units.Plural(v.Commands, "command"), units.Plural(v.Replicas, "replica"),
 		units.Plural(v.Snapshots, "snapshot"))
@@ -123,9 +139,7 @@ func (v *verifyResult) print(w io.Writer) {
 		fmt.Fprintf(w, "segment %d offset %d, %d bytes: the end of the log, %s\n", v.Torn.Segment, v.Torn.Offset, v.Torn.Bytes, v.Torn.Reason)
 	}
 	for _, d := range v.Damage {
-		fmt.Fprintln(w, describeDamage(&wal.DumpItem{
-			Damage: &wal.Damage{Segment: d.Segment, Offset: d.Offset, Bytes: d.Bytes, Reason: d.Reason},
-		}))
+		fmt.Fprintln(w, d.describe(false))
 	}
 	for _, text := range v.Undecodable {
 		fmt.Fprintln(w, text)
