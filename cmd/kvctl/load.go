@@ -189,8 +189,8 @@ func describeAccount(a load.Report) string {
 			continue
 		}
 		fmt.Fprintf(&b, "%-13s %d, %d attempts rejected, %d with an unknown outcome; p50 %s, p99 %s, p99.9 %s\n",
-			kind.name, o.Succeeded, o.Refused, o.Unknown, formatLatency(o.Latency.P50), formatLatency(o.Latency.P99), formatLatency(o.Latency.P999))
-		fmt.Fprintf(&b, "longest pause %s, from %s\n", formatLatency(o.Pause.Millis), o.Pause.At.Format("15:04:05.000"))
+			kind.name, o.Succeeded, o.Refused, o.Unknown, o.Latency.P50.Rounded(), o.Latency.P99.Rounded(), o.Latency.P999.Rounded())
+		fmt.Fprintf(&b, "longest pause %s, from %s\n", o.Pause.Millis.Rounded(), o.Pause.At.Format("15:04:05.000"))
 		if o.Pause.Failures != "" {
 			fmt.Fprintf(&b, "  failures: %s\n", o.Pause.Failures)
 		}
@@ -210,17 +210,4 @@ func describeAccount(a load.Report) string {
 		b.WriteString("VERIFICATION FAILED\n")
 	}
 	return b.String()
-}
-
-// formatLatency formats a duration, rounded according to its magnitude.
-func formatLatency(m load.Millis) string {
-	d := m.Duration()
-	switch {
-	case d >= time.Second:
-		return d.Round(10 * time.Millisecond).String()
-	case d >= 10*time.Millisecond:
-		return d.Round(time.Millisecond).String()
-	default:
-		return d.Round(10 * time.Microsecond).String()
-	}
 }

@@ -24,7 +24,7 @@ func printLoadProgress(ctx context.Context, l *load.Load, out io.Writer) {
 		operations := s.Total.Reads.Succeeded + s.Total.Writes.Succeeded
 		fmt.Fprintf(out, "%d of %d keys written, %d operations/s, longest pause %s, %d wrong replies",
 			s.Written, s.Keys, (operations-before)/uint64(interval/time.Second),
-			formatLatency(s.Total.LongestPause().Millis), s.Violations.Total())
+			s.Total.LongestPause().Millis.Rounded(), s.Violations.Total())
 		if operations == before && s.LastError != "" {
 			fmt.Fprintf(out, "; all requests are failing: %s", s.LastError)
 		}

@@ -15,6 +15,19 @@ func MillisOf(d time.Duration) Millis { return Millis(d.Seconds() * 1e3) }
 // Duration converts m to a time.Duration.
 func (m Millis) Duration() time.Duration { return time.Duration(float64(m) * 1e6) }
 
+// Rounded formats m as a duration, rounded according to its magnitude.
+func (m Millis) Rounded() string {
+	d := m.Duration()
+	switch {
+	case d >= time.Second:
+		return d.Round(10 * time.Millisecond).String()
+	case d >= 10*time.Millisecond:
+		return d.Round(time.Millisecond).String()
+	default:
+		return d.Round(10 * time.Microsecond).String()
+	}
+}
+
 // Stats is a snapshot of a Load's statistics.
 type Stats struct {
 	Started time.Time `json:"started"`

@@ -1,11 +1,10 @@
-package main
+package demo
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -19,26 +18,20 @@ import (
 
 // demo is the state of one demo run. Its stages run sequentially.
 type demo struct {
-	flags   *demoFlags
+	Options
 	cluster *localcluster.Cluster
-	target  target.Target // the same cluster, for its stored password
-	out     io.Writer
-	errOut  io.Writer
+	target  target.Target       // the same cluster, for its stored password
 	clear   func()              // erases the progress line
 	load    *load.Load          // set by fill
 	status  localcluster.Status // as of the last stage
-	report  demoReport
-}
-
-func newDemo(f *demoFlags, c *localcluster.Cluster, dirName target.Target, out, errOut io.Writer) *demo {
-	return &demo{flags: f, cluster: c, target: dirName, out: out, errOut: errOut, report: demoReport{start: time.Now()}}
+	report  report
 }
 
 // stage runs one stage with a timeout.
 func (d *demo) stage(ctx context.Context, description string, stage func(context.Context) error) error {
-	d.clear = showProgress(d.errOut, func() string { return description })
+	d.clear = d.ShowProgress(description)
 	defer d.clear()
-	ctx, cancel := context.WithTimeoutCause(ctx, d.flags.stageTimeout, fmt.Errorf("timed out after %s", d.flags.stageTimeout))
+	ctx, cancel := context.WithTimeoutCause(ctx, d.StageTimeout, fmt.Errorf("timed out after %s", d.StageTimeout))
 	defer cancel()
 	err := stage(ctx)
 	if err != nil && ctx.Err() != nil {
@@ -68,7 +61,7 @@ func (d *demo) diagnostics() (errs []error) {
 // logf prints a line prefixed with the elapsed time.
 func (d *demo) logf(format string, args ...any) {
 	d.clear()
-	fmt.Fprintf(d.out, "%5.1fs  %s\n", time.Since(d.report.start).Seconds(), fmt.Sprintf(format, args...))
+	fmt.Fprintf(d.Out, "%5.1fs  %s\n", time.Since(d.report.start).Seconds(), fmt.Sprintf(format, args...))
 }
 
 // wait blocks until a status observed after the call is ready and satisfies condition.
@@ -115,8 +108,8 @@ func (d *demo) fill(ctx context.Context) error {
 	d.load, err = load.New(load.Options{
 		Login:        stored,
 		Addresses:    d.addresses(),
-		Keys:         d.flags.keys,
-		Rate:         d.flags.rate,
+		Keys:         d.Keys,
+		Rate:         d.Rate,
 		ReadFraction: 0.5,
 		FillPipeline: 64,
 	})
@@ -129,7 +122,7 @@ func (d *demo) fill(ctx context.Context) error {
 	}
 	took := time.Since(start)
 	d.logf("%d keys written and acknowledged in %s (%.0f per second)", d.load.Stats().Written, since(start),
-		float64(d.flags.keys)/took.Seconds())
+		float64(d.Keys)/took.Seconds())
 	return nil
 }
 
@@ -141,16 +134,27 @@ func (d *demo) underLoad(name string, stage func() error) (pause string, err err
 		return "", err
 	}
 	stats := d.load.Stats()
-	return formatLatency(stats.Phase(name).LongestPause().Millis), nil
+	return stats.Phase(name).LongestPause().Millis.Rounded(), nil
+}
+
+// rebalance runs a stage that changes the set of nodes, and prints what it has moved.
+func (d *demo) rebalance(phase, outcome string, stage func() error) error {
+	before, start := d.status, time.Now()
+	pause, err := d.underLoad(phase, stage)
+	if err != nil {
+		return err
+	}
+	d.load.SetAddresses(d.addresses())
+	d.logf("%s: %s in %s; longest pause %s", outcome, d.recordMoves(&before), since(start), pause)
+	return nil
 }
 
 func (d *demo) grow(ctx context.Context) error {
-	before, start := d.status, time.Now()
 	var names []string
-	for i := range demoNewNodes {
-		names = append(names, fmt.Sprintf("n%d", demoNodes+i+1))
+	for i := range addedNodes {
+		names = append(names, fmt.Sprintf("n%d", initialNodes+i+1))
 	}
-	pause, err := d.underLoad("while nodes were joining", func() error {
+	return d.rebalance("while nodes were joining", strings.Join(names, " and ")+" added", func() error {
 		for _, name := range names {
 			if err := d.cluster.AddNode(localcluster.NewNode{Name: name}); err != nil {
 				return err
@@ -158,13 +162,6 @@ func (d *demo) grow(ctx context.Context) error {
 		}
 		return d.wait(ctx, noCondition)
 	})
-	if err != nil {
-		return err
-	}
-	d.load.SetAddresses(d.addresses())
-	m := d.recordMoves(&before)
-	d.logf("%s added: %s in %s; longest pause %s", strings.Join(names, " and "), m, since(start), pause)
-	return nil
 }
 
 func (d *demo) kill(ctx context.Context) error {
@@ -193,21 +190,13 @@ func (d *demo) kill(ctx context.Context) error {
 }
 
 func (d *demo) shrink(ctx context.Context) error {
-	before, start := d.status, time.Now()
 	name := d.status.Nodes[0].Name
-	pause, err := d.underLoad("while a node was leaving", func() error {
+	return d.rebalance("while a node was leaving", name+" removed", func() error {
 		if err := d.cluster.RemoveNode(name); err != nil {
 			return err
 		}
 		return d.wait(ctx, func(s *localcluster.Status) bool { return s.Node(name) == nil })
 	})
-	if err != nil {
-		return err
-	}
-	d.load.SetAddresses(d.addresses())
-	m := d.recordMoves(&before)
-	d.logf("%s removed: %s in %s; longest pause %s", name, m, since(start), pause)
-	return nil
 }
 
 func (d *demo) verify(ctx context.Context) error {
@@ -251,28 +240,4 @@ func (d *demo) recordMoves(before *localcluster.Status) moveStats {
 	return m
 }
 
-func since(t time.Time) string { return formatLatency(load.MillisOf(time.Since(t))) }
-
-// String formats the report for display.
-func (r *demoReport) String() string {
-	var b strings.Builder
-	stats, v := r.final.Stats, r.final.Verification
-	var longest load.Pause
-	var when string
-	for _, name := range r.phases {
-		if p := stats.Phase(name).LongestPause(); p.Millis > longest.Millis {
-			longest, when = p, name
-		}
-	}
-	fmt.Fprintf(&b, "\nkeys            %d acknowledged, %d read back\n", v.Acknowledged, v.Read)
-	fmt.Fprintf(&b, "lost            %d\n", v.Lost+v.Wrong)
-	fmt.Fprintf(&b, "replies checked %d reads and %d writes; %d wrong\n",
-		stats.Total.Reads.Succeeded+uint64(v.Read), stats.Total.Writes.Succeeded, stats.Violations.Total()+uint64(v.Lost+v.Wrong))
-	fmt.Fprintf(&b, "moved           %d replicas with %d keys\n", r.moved.partitions, r.moved.keys)
-	fmt.Fprintf(&b, "longest pause   %s, %s\n", formatLatency(longest.Millis), when)
-	fmt.Fprintf(&b, "took            %s\n", since(r.start))
-	for _, sample := range append(stats.Violations.Samples, v.Samples...) {
-		fmt.Fprintf(&b, "  %s\n", sample)
-	}
-	return b.String()
-}
+func since(t time.Time) string { return load.MillisOf(time.Since(t)).Rounded() }
