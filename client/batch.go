@@ -1,9 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
@@ -68,67 +70,68 @@ func (c *Client) batch(ctx context.Context, atomic bool, steps []Operation) ([]R
 	if !reads {
 		request.IdempotencyKey = string(randomKey())
 	}
-	o := outcome{results: make([]Result, len(steps)), decided: make([]bool, len(steps))}
-	_, err := call(ctx, c, key, reads, request, o.attempt)
-	return o.of(err)
+	b := batchProgress{results: make([]Result, len(steps)), final: make([]bool, len(steps))}
+	_, err := call(ctx, c, key, reads, request, b.attempt)
+	return b.finish(err)
 }
 
-// outcome collects the results of a batch across attempts. The batch is retried until every operation has a final
-// result.
-type outcome struct {
+// batchProgress collects the results of a batch across attempts. The whole batch is sent again until every operation has a final
+// result, which its idempotency key makes safe. A final result never changes. Once a node has reported an operation's outcome as
+// unknown, only a final result replaces that, because a later refusal does not rule out that the earlier attempt was executed.
+type batchProgress struct {
 	results []Result
-	decided []bool
-	some    bool // at least one operation has a final result
+	final   []bool
 }
 
-// attempt sends the batch to one node. It fails if any operation still lacks a final result.
+// attempt sends the batch to one node. It fails if any operation still lacks a final result, with ErrOutcomeUnknown if
+// that is the new result of one.
 //
 //nolint:revive // the parameter order matches a method expression such as KVClient.Batch
-func (o *outcome) attempt(node kvv1connect.KVClient, ctx context.Context, request *kvv1.BatchRequest) (*kvv1.BatchResponse, error) {
+func (b *batchProgress) attempt(node kvv1connect.KVClient, ctx context.Context, request *kvv1.BatchRequest) (*kvv1.BatchResponse, error) {
 	response, err := node.Batch(ctx, request)
 	if err != nil {
 		return nil, err
 	}
-	if len(response.GetResults()) != len(o.results) {
-		return nil, fmt.Errorf("%w: the node returned results for %d of %d steps", ErrOutcomeUnknown, len(response.GetResults()), len(o.results))
+	if len(response.GetResults()) != len(b.results) {
+		return nil, fmt.Errorf("%w: the node returned results for %d of %d steps", ErrOutcomeUnknown, len(response.GetResults()), len(b.results))
 	}
-	var open error
+	var retry error
 	for i, r := range response.GetResults() {
-		if o.decided[i] {
-			continue
-		}
-		result, before := resultOf(r), o.results[i].Err
-		switch maybe := errors.Is(before, ErrOutcomeUnknown); {
+		switch result := resultOf(r); {
+		case b.final[i]:
 		case errors.Is(result.Err, ErrOutcomeUnknown):
-			open, o.results[i] = result.Err, result
-		case errors.Is(result.Err, ErrUnavailable) || maybe && errors.Is(result.Err, ErrFull):
-			if !maybe {
-				o.results[i] = result
-			}
-			if open == nil {
-				open = o.results[i].Err
-			}
+			b.results[i], retry = result, result.Err
+		case b.mayHaveExecuted(i) && (errors.Is(result.Err, ErrUnavailable) || errors.Is(result.Err, ErrFull)):
+			retry = cmp.Or(retry, b.results[i].Err)
+		case errors.Is(result.Err, ErrUnavailable):
+			b.results[i], retry = result, cmp.Or(retry, result.Err)
 		default:
-			o.results[i], o.decided[i], o.some = result, true, true
+			b.results[i], b.final[i] = result, true
 		}
 	}
-	return response, open
+	return response, retry
 }
 
-// of returns the batch's results, given the error of its last attempt.
-func (o *outcome) of(err error) ([]Result, error) {
+// mayHaveExecuted reports whether an earlier attempt has left the outcome of an operation unknown.
+func (b *batchProgress) mayHaveExecuted(i int) bool {
+	return errors.Is(b.results[i].Err, ErrOutcomeUnknown)
+}
+
+// finish returns the batch's results, given the error that ended the attempts. That error applies to the whole batch if no result is
+// final, and otherwise to each operation that has neither a final result nor an unknown outcome.
+func (b *batchProgress) finish(err error) ([]Result, error) {
 	if err == nil {
-		return o.results, nil
+		return b.results, nil
 	}
-	if !o.some {
+	if !slices.Contains(b.final, true) {
 		return nil, err
 	}
-	for i := range o.results {
-		if !o.decided[i] && !errors.Is(o.results[i].Err, ErrOutcomeUnknown) {
-			o.results[i] = Result{Err: err}
+	for i := range b.results {
+		if !b.final[i] && !b.mayHaveExecuted(i) {
+			b.results[i] = Result{Err: err}
 		}
 	}
-	return o.results, nil
+	return b.results, nil
 }
 
 func resultOf(r *kvv1.OperationResult) Result {
