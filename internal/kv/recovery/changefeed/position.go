@@ -7,8 +7,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 )
 
-// position records how far the caller has seen the changes of each partition that it follows. After resuming, it is ahead of the
-// replay until that catches up. It follows keys that move as a watch does.
+// position records how far the caller has seen the changes of each partition that it follows. It keeps the invariant of a watch's
+// token: revisions lists exactly the partitions that can hold selected keys at the position.
+//
+// After resuming, the position is ahead of the replay, and already reflects the splits, merges and changes of layout that the replay
+// meets on its way there. So only an entry beyond the position may change which partitions are listed.
 type position struct {
 	replay    *replay
 	filter    Filter
@@ -48,29 +51,35 @@ func (pos *position) follow(p *partition) {
 
 // advance moves the position past an entry of p, which had the given changes.
 func (pos *position) advance(p *partition, changes []Change, event reshaping) {
-	if event.layoutChanged {
+	switch {
+	case event.layoutChanged:
 		pos.followLayout()
-		return
-	}
-	if pos.replay.isAhead(p) { // a watch needs all revisions of a token on the same side of the change
+	case pos.replay.isAhead(p):
+		// A watch needs all revisions of a token on the same side of a change of layout. Until the other partitions have applied
+		// it too, the position moves only past what the caller has received.
 		if len(changes) > 0 {
 			pos.revisions[p.number] = changes[len(changes)-1].Revision
 		}
-		return
+	case pos.isBefore(p, event):
+		pos.follow(p)
+		if event.split != nil {
+			pos.follow(event.split)
+		}
+		if event.absorbed != nil {
+			delete(pos.revisions, event.absorbed.number)
+		}
+	}
+}
+
+// isBefore reports whether the position precedes the entry that p has just applied, and follows keys that the entry can affect.
+func (pos *position) isBefore(p *partition, event reshaping) bool {
+	if event.absorbed != nil {
+		if _, followsChild := pos.revisions[event.absorbed.number]; followsChild {
+			return true // no position after the merge lists the child
+		}
 	}
 	seen, follows := pos.revisions[p.number]
-	isNew := follows && p.store.Revision() > seen
-	if child := event.absorbed; child != nil {
-		_, followsChild := pos.revisions[child.number]
-		isNew = isNew || followsChild
-		delete(pos.revisions, child.number)
-	}
-	if !isNew {
-		return
-	}
-	if pos.follow(p); event.split != nil {
-		pos.follow(event.split)
-	}
+	return follows && seen < p.store.Revision()
 }
 
 // followLayout continues in the partitions of the new layout, unless the position is already there.
