@@ -59,23 +59,35 @@ func (s *session) isReshaping() bool {
 // handOver works in phaseClosing. It fences all partitions and takes the last point, or else reopens them.
 func (s *session) handOver(ctx context.Context) error {
 	r := s.view().record
-	closing, cancel := context.WithTimeout(ctx, closeTimeout)
+	last, err := s.awaitLastPoint(ctx)
+	switch {
+	case err != nil:
+		return s.refuseHandover(ctx, r.Request, "the primary could not stop all partitions at one point: "+err.Error())
+	case s.isReshaping():
+		return s.refuseHandover(ctx, r.Request, refusalReshaping)
+	}
+	last.Successor = r.Standby
+	return s.change(ctx, func(r *record) { r.Phase, r.Point, r.Request = phaseHandedOver, last, "" })
+}
+
+// refuseHandover answers the request for a switchover, and returns to phasePrimary.
+func (s *session) refuseHandover(ctx context.Context, request, refusal string) error {
+	s.update(func() { s.answers = append(s.answers, Answer{Request: request, Refusal: refusal}) })
+	return s.change(ctx, func(r *record) { r.Phase, r.Request = phasePrimary, "" })
+}
+
+// awaitLastPoint repeats lastPoint for up to closeTimeout.
+func (s *session) awaitLastPoint(ctx context.Context) (*Point, error) {
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
-	last, err := s.lastPoint(closing)
-	for err != nil && tasks.Sleep(closing, tickInterval) == nil {
-		if p, again := s.lastPoint(closing); closing.Err() == nil || again == nil {
-			last, err = p, again
+	p, err := s.lastPoint(ctx)
+	for err != nil && tasks.Sleep(ctx, tickInterval) == nil {
+		previous := err
+		if p, err = s.lastPoint(ctx); err != nil && ctx.Err() != nil {
+			return nil, previous // the attempt that was cut off says only that the time is over
 		}
 	}
-	refusal := refusalReshaping
-	if err != nil {
-		refusal = "the primary could not stop all partitions at one point: " + err.Error()
-	} else if !s.isReshaping() {
-		last.Successor = r.Standby
-		return s.change(ctx, func(r *record) { r.Phase, r.Point, r.Request = phaseHandedOver, last, "" })
-	}
-	s.update(func() { s.answers = append(s.answers, Answer{Request: r.Request, Refusal: refusal}) })
-	return s.change(ctx, func(r *record) { r.Phase, r.Request = phasePrimary, "" })
+	return p, err
 }
 
 // lastPoint returns a point after which no partition can change.
