@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/tasks"
@@ -66,12 +67,10 @@ func hotKeys(ctx context.Context, t target.Target) (_ []hotRow, unresponsive []s
 		all.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()
-			admin, release, err := target.AdminOf(ctx, t, o.Nodes[i].Name)
-			if err == nil {
-				defer release()
-				answers[i], err = admin.HotKeys(ctx)
-			}
-			problems[i] = err
+			problems[i] = target.CallNode(ctx, t, o.Nodes[i].Name, func(c *admin.Client) (err error) {
+				answers[i], err = c.HotKeys(ctx)
+				return err
+			})
 		})
 	}
 	all.Wait()

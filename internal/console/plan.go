@@ -114,8 +114,7 @@ func nodeCommands(program string, f *forecast.Forecast) (commands []string) {
 	return commands
 }
 
-// sequentialNames predicts node names without access to the deployment: a new node gets the next number, and the last
-// node is removed first.
+// sequentialNames predicts node names without access to the deployment: a new node gets the next number.
 type sequentialNames struct{ target.Target }
 
 func (sequentialNames) NextName(o *target.Observation) string {
@@ -131,13 +130,4 @@ func (sequentialNames) NextName(o *target.Observation) string {
 		}
 	}
 	return stem + strconv.Itoa(n+1)
-}
-
-func (sequentialNames) NextToRemove(o *target.Observation) string {
-	for i := len(o.Nodes) - 1; i >= 0; i-- {
-		if !o.Nodes[i].Leaving {
-			return o.Nodes[i].Name
-		}
-	}
-	return ""
 }

@@ -189,17 +189,11 @@ func (r *Reconciler) reconcileBackup(ctx context.Context, b *v1alpha1.KVBackup, 
 	return 0, nil
 }
 
-// annotationVerify on a KVBackup requests a full verification of its backup. It is removed once verification starts. If
-// the request is refused, its value is set to the reason.
-const annotationVerify = "ringkv.dev/verify"
-
-const verifyRefused = "refused: "
-
-// verifyIfRequested starts verification of a backup if annotationVerify is set. The result appears in the KVBackup's
+// verifyIfRequested starts verification of a backup if objects.AnnotationVerify is set. The result appears in the KVBackup's
 // status.
 func (r *Reconciler) verifyIfRequested(ctx context.Context, b *v1alpha1.KVBackup, f backupState) (time.Duration, error) {
-	desired := b.Annotations[annotationVerify]
-	if desired == "" || strings.HasPrefix(desired, verifyRefused) {
+	desired := b.Annotations[objects.AnnotationVerify]
+	if desired == "" || strings.HasPrefix(desired, objects.VerifyRefused) {
 		return 0, nil
 	}
 	nodes := r.Nodes.Of(f.kvc)
@@ -212,9 +206,9 @@ func (r *Reconciler) verifyIfRequested(ctx context.Context, b *v1alpha1.KVBackup
 	case errors.Is(err, nodeclient.ErrBusy), errors.Is(err, cluster.ErrConflict):
 		return nodeclient.BackupFastPollInterval, nil // another backup or verification is running
 	case err != nil:
-		b.Annotations[annotationVerify] = verifyRefused + err.Error()
+		b.Annotations[objects.AnnotationVerify] = objects.VerifyRefused + err.Error()
 	default:
-		delete(b.Annotations, annotationVerify)
+		delete(b.Annotations, objects.AnnotationVerify)
 		nodes.InvalidateBackupStatus()
 	}
 	if err := r.Patch(ctx, b, client.MergeFrom(before)); err != nil {

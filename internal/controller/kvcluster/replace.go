@@ -19,9 +19,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
-// annotationReplace, set to "true" on a pod, requests that its volume be replaced with an empty one.
-const annotationReplace = "ringkv.dev/replace-volume"
-
 // annotationReplacedNodes on a KVCluster lists the IDs of the members whose volumes the operator has deleted on purpose, separated by
 // spaces. It keeps a restarted operator from reporting them as lost.
 const annotationReplacedNodes = "ringkv.dev/replaced-nodes"
@@ -37,7 +34,7 @@ func (s *scope) toReplace() *corev1.Pod {
 		pod, claim := s.pods[n], s.claims[n]
 		moves := s.isMarkedForMove(claim) && s.createsWantedClass()
 		switch {
-		case pod.Annotations[annotationReplace] != "true" && !moves || n >= s.wanted():
+		case pod.Annotations[objects.AnnotationReplaceVolume] != "true" && !moves || n >= s.wanted():
 		case moves && claim.Spec.VolumeName == "": // an earlier move could not provision it, and the others wait for this node
 			return pod
 		case pod.DeletionTimestamp != nil, claim != nil && claim.DeletionTimestamp != nil:
@@ -176,7 +173,7 @@ func (s *scope) othersMissing(pod string) string {
 			return "there is no pod " + name
 		case other.DeletionTimestamp != nil:
 			return name + " is stopping"
-		case claim != nil && claim.DeletionTimestamp != nil && other.Annotations[annotationReplace] != "true":
+		case claim != nil && claim.DeletionTimestamp != nil && other.Annotations[objects.AnnotationReplaceVolume] != "true":
 			return "the volume claim of " + name + " is being deleted"
 		}
 	}

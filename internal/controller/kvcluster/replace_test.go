@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/record"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
@@ -94,7 +95,7 @@ func TestDrainedPodGetsItsVolumeFirst(t *testing.T) {
 	s := newScope(&v1alpha1.KVCluster{Spec: v1alpha1.KVClusterSpec{Nodes: 3}}, noon)
 	s.pods = healthyCluster().pods
 	for _, pod := range s.pods {
-		pod.Annotations = map[string]string{annotationReplace: "true"}
+		pod.Annotations = map[string]string{objects.AnnotationReplaceVolume: "true"}
 	}
 	require.Equal(t, "demo-0", s.toReplace().Name)
 	unschedulable(s.pods[2])

@@ -140,3 +140,10 @@ func Backup(c *v1alpha1.KVCluster, backup string) *v1alpha1.KVBackup {
 		Spec: v1alpha1.KVBackupSpec{Cluster: c.Name, Backup: backup},
 	}
 }
+
+// AnnotationVerify on a KVBackup requests a full verification of its backup. The operator removes it once verification starts. If the
+// request is refused, it sets the value to VerifyRefused and the reason.
+const AnnotationVerify = "ringkv.dev/verify"
+
+// VerifyRefused is the prefix of a refusal in AnnotationVerify.
+const VerifyRefused = "refused: "

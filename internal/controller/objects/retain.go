@@ -16,6 +16,10 @@ const AnnotationClusterUID = "ringkv.dev/cluster-uid"
 // AnnotationConfirmRecovery on a KVCluster holds coordinator.Spec.ConfirmedRecovery.
 const AnnotationConfirmRecovery = "ringkv.dev/confirm-recovery"
 
+// AnnotationReplaceVolume set to "true" on a pod requests an empty volume. The operator first waits for proof that all other replicas
+// are in sync. The annotation disappears with the pod.
+const AnnotationReplaceVolume = "ringkv.dev/replace-volume"
+
 // AnnotationDeleteBackup set to "true" on a KVBackup makes its deletion delete the backup even if it is one of the last.
 const AnnotationDeleteBackup = "ringkv.dev/delete-backup"
 

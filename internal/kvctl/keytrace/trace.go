@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -142,11 +143,10 @@ func (tr *Trace) inspect(ctx context.Context) {
 		c := &tr.Replicas[i]
 		all.Go(func() {
 			c.Status, c.Problem = nil, ""
-			admin, free, err := target.AdminOf(ctx, tr.t, c.Node)
-			if err == nil {
-				defer free()
-				c.Status, err = admin.Key(ctx, tr.stored)
-			}
+			err := target.CallNode(ctx, tr.t, c.Node, func(node *admin.Client) (err error) {
+				c.Status, err = node.Key(ctx, tr.stored)
+				return err
+			})
 			if err != nil {
 				c.Problem = target.UnwrapURLError(err).Error()
 			}

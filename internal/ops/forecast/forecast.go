@@ -174,7 +174,7 @@ func plannedNodes(t target.Target, o *target.Observation, w Change) ([]plannedNo
 	if o.Record != nil && o.Record.Map != nil {
 		format = o.Record.Map.BatchFormat
 	}
-	// Add and remove nodes one at a time, so that the target picks the same names as in a real change.
+	// Add nodes one at a time, so that the target picks the same names as in a real change. Scaling in removes the newest nodes.
 	after := &target.Observation{Nodes: slices.Clone(o.Nodes)}
 	add := w.Add
 	if w.Nodes > 0 {
@@ -183,10 +183,8 @@ func plannedNodes(t target.Target, o *target.Observation, w Change) ([]plannedNo
 			after.Nodes = append(after.Nodes, target.Node{Name: name})
 			add = append(add, name)
 		}
-		for n := countRemaining(after); n > w.Nodes; n-- {
-			name := t.NextToRemove(after)
-			after.Node(name).Leaving = true
-			leaving[name] = true
+		for i := len(after.Nodes) - 1; countRemaining(after) > w.Nodes; i-- {
+			after.Nodes[i].Leaving, leaving[after.Nodes[i].Name] = true, true
 		}
 	}
 	for i := range o.Nodes {

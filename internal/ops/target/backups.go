@@ -142,15 +142,13 @@ func (b *nodeBackups) callNode(
 ) (maybeSent bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(b.timeout, backupTimeout))
 	defer cancel()
-	address, err := b.target.Address(ctx, node, Peer)
-	if err != nil {
-		return false, err
-	}
-	client := b.target.NewClient(address)
-	defer client.Close()
-	err = call(ctx, client)
-	dial, ok := errors.AsType[*net.OpError](err)
-	return !ok || dial.Op != "dial", err
+	err = CallNode(ctx, b.target, node, func(c *admin.Client) error {
+		err := call(ctx, c)
+		dial, ok := errors.AsType[*net.OpError](err)
+		maybeSent = !ok || dial.Op != "dial"
+		return err
+	})
+	return maybeSent, err
 }
 
 // isTransportError reports whether err is a connection failure rather than a node's response.

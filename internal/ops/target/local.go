@@ -47,16 +47,10 @@ func (l *Local) connect() (*localcluster.Client, error) {
 // asUnreachable makes localcluster.ErrNotRunning also match ErrUnreachable.
 func asUnreachable(err error) error {
 	if errors.Is(err, localcluster.ErrNotRunning) {
-		return &unreachableError{err}
+		return Unreachable(err)
 	}
 	return err
 }
-
-// unreachableError matches ErrUnreachable but has the message of its cause.
-type unreachableError struct{ cause error }
-
-func (u *unreachableError) Error() string   { return u.cause.Error() }
-func (u *unreachableError) Unwrap() []error { return []error{ErrUnreachable, u.cause} }
 
 // Observe implements Target.
 func (l *Local) Observe(ctx context.Context) (*Observation, error) {
@@ -220,14 +214,4 @@ func (l *Local) NextName(o *Observation) string {
 		}
 	}
 	return "n" + strconv.Itoa(highest+1)
-}
-
-// NextToRemove implements Target. It returns the most recently added node, although any node can be removed.
-func (l *Local) NextToRemove(o *Observation) string {
-	for i := len(o.Nodes) - 1; i >= 0; i-- {
-		if !o.Nodes[i].Leaving {
-			return o.Nodes[i].Name
-		}
-	}
-	return ""
 }

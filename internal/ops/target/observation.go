@@ -186,7 +186,6 @@ func (o *Observation) ReplicationFactor() int {
 type Partition struct {
 	ID    uint32
 	Slots ring.Range
-	Term  uint64
 	// Leader is the node with confirmed leadership, or nil.
 	Leader *Node
 	// Replicas lists the configured replicas in order of ID. It uses the leader's configuration or, without a leader,
@@ -194,8 +193,6 @@ type Partition struct {
 	Replicas []Replica
 	Keys     uint64 // the leader's count, or else the highest reported
 	Bytes    uint64
-	// Reconfiguring is true while a membership change is in progress.
-	Reconfiguring bool
 }
 
 // Replica is one replica of a partition.
@@ -284,12 +281,11 @@ func (o *Observation) partition(id uint32, reports []replicaReport) Partition {
 	}
 	if leader != nil {
 		config = &leader.Config
-		p.Leader, p.Term, p.Keys, p.Bytes = leader.node, leader.Term, leader.Keys, leader.Bytes
+		p.Leader, p.Keys, p.Bytes = leader.node, leader.Keys, leader.Bytes
 	}
 	if config == nil {
 		return p
 	}
-	p.Reconfiguring = config.Joint() || len(config.Learners) > 0
 	for _, list := range [][]cluster.Replica{config.Voters, config.Outgoing, config.Learners} {
 		for _, r := range list {
 			if slices.ContainsFunc(p.Replicas, func(c Replica) bool { return c.ID == r.ID }) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 )
 
 // Hold returns why the cluster keeps away from its backup location and its primary or standby, or nil; see cluster.Hold.
@@ -47,12 +48,10 @@ func RequestTakeover(ctx context.Context, t Target, o *Observation) error {
 		if s := o.Nodes[i].Status; s == nil || s.Origin == nil {
 			continue
 		}
-		address, err := t.Address(ctx, o.Nodes[i].Name, Peer)
-		if err == nil {
-			client := t.NewClient(address)
-			_, err = client.Declare(ctx, cluster.Declaration{ClusterID: o.ClusterID(), TakeOver: true})
-			client.Close()
-		}
+		err := CallNode(ctx, t, o.Nodes[i].Name, func(c *admin.Client) error {
+			_, err := c.Declare(ctx, cluster.Declaration{ClusterID: o.ClusterID(), TakeOver: true})
+			return err
+		})
 		if err != nil {
 			failure = errors.Join(failure, fmt.Errorf("node %s: %w", o.Nodes[i].Name, trimSentinel(err)))
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 )
 
 // recoverTimeout is longer than a node's own timeout for a change of users, whose error says more.
@@ -23,19 +24,14 @@ func (l *Local) RecoverUser(ctx context.Context, name, password string) error {
 	if len(partitions) == 0 || partitions[operations.UsersPartition].Leader == nil {
 		return fmt.Errorf("%w: the partition that stores the users has no leader: start the nodes that are down", ErrUnreachable)
 	}
-	address, err := l.Address(ctx, partitions[operations.UsersPartition].Leader.Name, Peer)
-	if err != nil {
-		return err
-	}
-	client := l.NewClient(address)
-	defer client.Close()
 	ctx, cancel := context.WithTimeout(ctx, recoverTimeout)
 	defer cancel()
-	change := cluster.ChangeUsers{By: "kvctl user recover", Set: access.Recovery(name, password)}
-	if _, err := client.ChangeUsers(ctx, change); err != nil {
-		return trimSentinel(err)
-	}
-	return nil
+	return CallNode(ctx, l, partitions[operations.UsersPartition].Leader.Name, func(c *admin.Client) error {
+		if _, err := c.ChangeUsers(ctx, cluster.ChangeUsers{By: "kvctl user recover", Set: access.Recovery(name, password)}); err != nil {
+			return trimSentinel(err)
+		}
+		return nil
+	})
 }
 
 // RequirePasswordCommand returns a shell command that sets spec.access of the observed KVCluster.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/tasks"
 )
 
@@ -53,11 +54,7 @@ func resetPartition(ctx context.Context, t Target, clusterID string, p Partition
 	if p.Leader == nil {
 		return fmt.Errorf("partition %d has no leader: start the nodes that are down", p.ID)
 	}
-	address, err := t.Address(ctx, p.Leader.Name, Peer)
-	if err != nil {
-		return err
-	}
-	client := t.NewClient(address)
-	defer client.Close()
-	return client.ResetTime(ctx, cluster.ResetTime{ClusterID: clusterID, Partition: p.ID})
+	return CallNode(ctx, t, p.Leader.Name, func(c *admin.Client) error {
+		return c.ResetTime(ctx, cluster.ResetTime{ClusterID: clusterID, Partition: p.ID})
+	})
 }

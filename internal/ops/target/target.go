@@ -25,6 +25,14 @@ const (
 // ErrUnreachable means that the cluster is not running or cannot be contacted.
 var ErrUnreachable = errors.New("the cluster cannot be reached")
 
+// Unreachable returns an error that matches ErrUnreachable but has the message of its cause.
+func Unreachable(cause error) error { return &unreachableError{cause} }
+
+type unreachableError struct{ cause error }
+
+func (u *unreachableError) Error() string   { return u.cause.Error() }
+func (u *unreachableError) Unwrap() []error { return []error{ErrUnreachable, u.cause} }
+
 // ErrOutcomeUnknown means that a write may or may not have been executed.
 var ErrOutcomeUnknown = errors.New("the outcome is unknown: the write may or may not have been applied; read the key before you retry")
 
@@ -64,8 +72,6 @@ type Target interface {
 	Rebalance(ctx context.Context) error
 	// NextName returns the name that the next node would get.
 	NextName(o *Observation) string
-	// NextToRemove returns the node that scaling in by one would remove, or "" if there is none.
-	NextToRemove(o *Observation) string
 	Close() error
 }
 
@@ -80,22 +86,15 @@ type NewNode struct {
 	Address string
 }
 
-// Admin is the read-only part of a node's admin service.
-type Admin interface {
-	cluster.KeyInspector
-	cluster.HotKeyInspector
-	Status(ctx context.Context) (*cluster.NodeStatus, error)
-	UsersStatus(ctx context.Context) (*cluster.UsersStatus, error)
-}
-
-// AdminOf returns a client for a node's admin service and a function that closes it.
-func AdminOf(ctx context.Context, t Target, node string) (Admin, func(), error) {
+// CallNode runs call with a client for a node's admin service.
+func CallNode(ctx context.Context, t Target, node string, call func(*admin.Client) error) error {
 	address, err := t.Address(ctx, node, Peer)
 	if err != nil {
-		return nil, nil, err
+		return err
 	}
 	client := t.NewClient(address)
-	return client, client.Close, nil
+	defer client.Close()
+	return call(client)
 }
 
 // Users returns the access control status from the first node that provides it, or nil if none does.
@@ -106,12 +105,11 @@ func Users(ctx context.Context, t Target, o *Observation) *cluster.UsersStatus {
 		if !o.Nodes[i].Up() {
 			continue
 		}
-		client, release, err := AdminOf(ctx, t, o.Nodes[i].Name)
-		if err != nil {
-			continue
-		}
-		users, err := client.UsersStatus(ctx)
-		release()
+		var users *cluster.UsersStatus
+		err := CallNode(ctx, t, o.Nodes[i].Name, func(c *admin.Client) (err error) {
+			users, err = c.UsersStatus(ctx)
+			return err
+		})
 		if err == nil {
 			return users
 		}

@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
@@ -53,27 +54,37 @@ func (b *backupAdmin) StartBackup(ctx context.Context, r cluster.StartBackup) (*
 	case err != nil:
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
-	defer cancel()
-	for {
+	progress := &cluster.BackupProgress{Name: name}
+	late := fmt.Errorf("the operator has not started the backup yet: KVBackup %s is kept and will run when the operator is available",
+		kvBackup.Name)
+	err = b.await(ctx, late, func(ctx context.Context) (bool, error) {
 		if s, err := b.BackupsStatus(ctx); err == nil {
 			if p := s.Running; p != nil && p.Name == name {
-				return p, nil
+				progress = p
+				return true, nil
 			}
 			if slices.ContainsFunc(s.Backups, func(one cluster.Backup) bool { return one.Name == name && !one.Incomplete }) {
-				return &cluster.BackupProgress{Name: name}, nil
+				return true, nil
 			}
 		}
 		if err := b.failure(ctx, kvBackup); err != nil {
-			return nil, errors.Join(err, client.IgnoreNotFound(b.cluster.client.Delete(ctx, kvBackup))) // or it would run later
+			return false, errors.Join(err, client.IgnoreNotFound(b.cluster.client.Delete(ctx, kvBackup))) // or it would run later
 		}
-		select {
-		case <-ctx.Done():
-			return nil, fmt.Errorf("the operator has not started the backup yet: KVBackup %s is kept and will run when the operator is available",
-				kvBackup.Name)
-		case <-time.After(b.pollInterval):
-		}
+		return false, nil
+	})
+	if err != nil {
+		return nil, err
 	}
+	return progress, nil
+}
+
+// await polls until the operator has acted. It returns late if backupTimeout passes or ctx ends first.
+func (b *backupAdmin) await(ctx context.Context, late error, acted wait.ConditionWithContextFunc) error {
+	err := wait.PollUntilContextTimeout(ctx, b.pollInterval, backupTimeout, true, acted)
+	if err == context.Canceled || err == context.DeadlineExceeded { //nolint:errorlint // an error from acted may wrap these, and says more
+		return late
+	}
+	return err
 }
 
 // failure returns the reason why a backup cannot be created, or nil if it may still succeed.
@@ -101,18 +112,10 @@ func (b *backupAdmin) DeleteBackup(ctx context.Context, r cluster.NamedBackup) e
 	if err := b.cluster.client.Delete(ctx, kvBackup); client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
-	defer cancel()
-	for {
-		if err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(kvBackup), kvBackup); apierrors.IsNotFound(err) {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("the operator has not deleted the backup yet, and will keep trying: see the status of KVBackup %s", kvBackup.Name)
-		case <-time.After(b.pollInterval):
-		}
-	}
+	late := fmt.Errorf("the operator has not deleted the backup yet, and will keep trying: see the status of KVBackup %s", kvBackup.Name)
+	return b.await(ctx, late, func(ctx context.Context) (bool, error) {
+		return apierrors.IsNotFound(b.cluster.client.Get(ctx, client.ObjectKeyFromObject(kvBackup), kvBackup)), nil
+	})
 }
 
 // VerifyBackup implements cluster.BackupAdmin.
@@ -135,33 +138,25 @@ func (b *backupAdmin) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (
 	}
 	start := time.Now()
 	err = b.cluster.mergePatch(ctx, kvBackup, map[string]any{
-		"metadata": map[string]any{"annotations": map[string]string{annotationVerify: "true"}},
+		"metadata": map[string]any{"annotations": map[string]string{objects.AnnotationVerify: "true"}},
 	})
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
-	defer cancel()
-	for {
+	late := fmt.Errorf("the operator has not started verifying backup %s yet, and will do so when it can", name)
+	err = b.await(ctx, late, func(ctx context.Context) (bool, error) {
 		err := b.cluster.client.Get(ctx, client.ObjectKeyFromObject(kvBackup), kvBackup)
-		answer, waits := kvBackup.Annotations[annotationVerify]
-		if why, refused := strings.CutPrefix(answer, "refused: "); refused {
-			return nil, fmt.Errorf("%w: %s", target.ErrRefused, why)
+		answer, waits := kvBackup.Annotations[objects.AnnotationVerify]
+		if why, refused := strings.CutPrefix(answer, objects.VerifyRefused); refused {
+			return false, fmt.Errorf("%w: %s", target.ErrRefused, why)
 		}
-		if err == nil && !waits {
-			return &cluster.BackupProgress{Name: name, Verifying: true, Started: cluster.MillisOf(start)}, nil
-		}
-		select {
-		case <-ctx.Done():
-			return nil, fmt.Errorf("the operator has not started verifying backup %s yet, and will do so when it can", name)
-		case <-time.After(b.pollInterval):
-		}
+		return err == nil && !waits, nil
+	})
+	if err != nil {
+		return nil, err
 	}
+	return &cluster.BackupProgress{Name: name, Verifying: true, Started: cluster.MillisOf(start)}, nil
 }
-
-// annotationVerify on a KVBackup requests verification. The operator removes the annotation when verification starts,
-// or replaces its value with the reason for refusing.
-const annotationVerify = "ringkv.dev/verify"
 
 // findKVBackup returns the KVBackup object for the named backup.
 func (b *backupAdmin) findKVBackup(ctx context.Context, name string) (*v1alpha1.KVBackup, error) {

@@ -46,7 +46,7 @@ func fakeOperator(p *fakePods, refuse string) interceptor.Funcs {
 		},
 		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, patch client.Patch, _ ...client.PatchOption) error {
 			b := o.(*v1alpha1.KVBackup)
-			if data, err := patch.Data(b); err != nil || !strings.Contains(string(data), annotationVerify) {
+			if data, err := patch.Data(b); err != nil || !strings.Contains(string(data), objects.AnnotationVerify) {
 				return c.Patch(ctx, b, patch)
 			}
 			if refuse == "" {

@@ -4,6 +4,7 @@ package kube
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"sync"
 	"time"
@@ -134,14 +135,8 @@ func newCluster(c client.Client, f Forwarder, key types.NamespacedName) *Cluster
 }
 
 func unreachable(format string, args ...any) error {
-	return &unreachableError{fmt.Errorf(format, args...)}
+	return target.Unreachable(fmt.Errorf(format, args...))
 }
-
-// unreachableError matches target.ErrUnreachable but has the message of its cause.
-type unreachableError struct{ cause error }
-
-func (u *unreachableError) Error() string   { return u.cause.Error() }
-func (u *unreachableError) Unwrap() []error { return []error{target.ErrUnreachable, u.cause} }
 
 func (cl *Cluster) String() string {
 	return fmt.Sprintf("KVCluster %s/%s", cl.key.Namespace, cl.key.Name)
@@ -183,12 +178,19 @@ func (cl *Cluster) NextName(o *target.Observation) string {
 	return objects.PodName(cl.key.Name, n)
 }
 
-// NextToRemove implements target.Target. It returns the last desired pod.
-func (cl *Cluster) NextToRemove(o *target.Observation) string {
-	for i := len(o.Nodes) - 1; i >= 0; i-- {
-		if !o.Nodes[i].Leaving {
-			return o.Nodes[i].Name
-		}
+// mergePatch applies a JSON merge patch. It returns ErrRefused if the patch is invalid or forbidden.
+func (cl *Cluster) mergePatch(ctx context.Context, o client.Object, change map[string]any) error {
+	patch, err := json.Marshal(change)
+	if err != nil {
+		return err
 	}
-	return ""
+	return asRefusal(cl.client.Patch(ctx, o, client.RawPatch(types.MergePatchType, patch)))
+}
+
+// asRefusal wraps err in ErrRefused if the API server has found a request invalid or forbidden.
+func asRefusal(err error) error {
+	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) {
+		return fmt.Errorf("%w: %w", target.ErrRefused, err)
+	}
+	return err
 }

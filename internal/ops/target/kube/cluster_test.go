@@ -200,7 +200,6 @@ func TestScalingUpdatesSpec(t *testing.T) {
 	o, err := k.Observe(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "demo-4", k.NextName(o))
-	require.Equal(t, "demo-3", k.NextToRemove(o))
 	require.NoError(t, k.AddNode(t.Context(), target.NewNode{Name: "demo-4"}))
 	nodes, _ := spec()
 	require.EqualValues(t, 5, nodes)

@@ -93,29 +93,21 @@ type forward struct {
 	stop    func()
 }
 
-// portNumber returns the port number that the operator configures for port.
-func portNumber(port target.Port) (int, error) {
-	switch port {
-	case target.RESP:
-		return objects.PortRESP, nil
-	case target.ClusterRESP:
-		return objects.PortCluster, nil
-	case target.HTTP:
-		return objects.PortHTTP, nil
-	case target.Peer:
-		return objects.PortPeer, nil
-	case target.Metrics:
-		return objects.PortMetrics, nil
-	}
-	return 0, fmt.Errorf("the pods of a KVCluster have no %s port", port)
+// portNumbers holds the port numbers that the operator configures.
+var portNumbers = map[target.Port]int{
+	target.RESP:        objects.PortRESP,
+	target.ClusterRESP: objects.PortCluster,
+	target.HTTP:        objects.PortHTTP,
+	target.Peer:        objects.PortPeer,
+	target.Metrics:     objects.PortMetrics,
 }
 
 // Address implements target.Target. The port forward stays open until Close. If the pod goes away, the next call opens
 // a new one.
 func (cl *Cluster) Address(ctx context.Context, node string, port target.Port) (string, error) {
-	number, err := portNumber(port)
-	if err != nil {
-		return "", err
+	number, ok := portNumbers[port]
+	if !ok {
+		return "", fmt.Errorf("the pods of a KVCluster have no %s port", port)
 	}
 	key := podPort{node, number}
 	if f := cl.activeForward(key); f != nil {

@@ -2,7 +2,6 @@ package kube
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,23 +10,19 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 var _ target.Maintainer = (*Cluster)(nil)
 
-// annotationReplaceVolume on a pod requests an empty volume. The operator first waits for proof that all other replicas
-// are in sync. The annotation disappears with the pod.
-const annotationReplaceVolume = "ringkv.dev/replace-volume"
-
 // ReplaceVolume implements target.Maintainer.
 func (cl *Cluster) ReplaceVolume(ctx context.Context, node string) error {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: cl.key.Namespace, Name: node}}
-	annotations := map[string]string{annotationReplaceVolume: "true"}
+	annotations := map[string]string{objects.AnnotationReplaceVolume: "true"}
 	err := cl.mergePatch(ctx, pod, map[string]any{"metadata": map[string]any{"annotations": annotations}})
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("%w: pod %s does not exist right now: try again after Kubernetes has created it", target.ErrRefused, node)
@@ -52,19 +47,6 @@ func (cl *Cluster) SetHoldFormat(ctx context.Context, hold bool) error {
 	err := cl.mergePatch(ctx, kvc, map[string]any{"spec": map[string]any{"holdFormat": hold}})
 	if err == nil && kvc.Spec.HoldFormat != hold {
 		err = fmt.Errorf("%w: the installed KVCluster CRD does not support spec.holdFormat: upgrade the CRD and the operator", target.ErrRefused)
-	}
-	return err
-}
-
-// mergePatch applies a JSON merge patch. It returns ErrRefused if the patch is invalid or forbidden.
-func (cl *Cluster) mergePatch(ctx context.Context, o client.Object, change map[string]any) error {
-	patch, err := json.Marshal(change)
-	if err != nil {
-		return err
-	}
-	err = cl.client.Patch(ctx, o, client.RawPatch(types.MergePatchType, patch))
-	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) {
-		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}
 	return err
 }

@@ -152,13 +152,9 @@ func nodesOf(kvc *v1alpha1.KVCluster, pods []corev1.Pod) []target.Node {
 	for i := range nodes {
 		name := objects.PodName(kvc.Name, i)
 		host := objects.PodHost(kvc.Namespace, kvc.Name, name)
-		nodes[i] = target.Node{
-			Name: name, Zone: zones[name], Leaving: i >= wanted, PolledAt: time.Now(),
-			Addresses: map[target.Port]string{
-				target.RESP: fmt.Sprintf("%s:%d", host, objects.PortRESP), target.Peer: fmt.Sprintf("%s:%d", host, objects.PortPeer),
-				target.HTTP: fmt.Sprintf("%s:%d", host, objects.PortHTTP), target.Metrics: fmt.Sprintf("%s:%d", host, objects.PortMetrics),
-				target.ClusterRESP: fmt.Sprintf("%s:%d", host, objects.PortCluster),
-			},
+		nodes[i] = target.Node{Name: name, Zone: zones[name], Leaving: i >= wanted, PolledAt: time.Now(), Addresses: map[target.Port]string{}}
+		for port, number := range portNumbers {
+			nodes[i].Addresses[port] = fmt.Sprintf("%s:%d", host, number)
 		}
 		describePod(&nodes[i], byOrdinal[i])
 	}

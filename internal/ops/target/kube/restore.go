@@ -101,10 +101,8 @@ func (cl *Cluster) Create(ctx context.Context, manifest any) error {
 			"docs/operate/restore.md#restore-under-the-same-name", target.ErrRefused, cl)
 	case apierrors.IsNotFound(err):
 		return fmt.Errorf("%w: create namespace %s and the credentials Secret in it first: %w", target.ErrRefused, cl.key.Namespace, err)
-	case apierrors.IsInvalid(err), apierrors.IsForbidden(err):
-		return fmt.Errorf("%w: %w", target.ErrRefused, err)
 	}
-	return err
+	return asRefusal(err)
 }
 
 // restoreConflict returns objects.RestoreConflict for the record that a deleted KVCluster has left, or "". If the record cannot be

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -101,8 +100,5 @@ func (cl *Cluster) updateSpec(ctx context.Context, edit func(*v1alpha1.KVCluster
 		}
 		return cl.client.Patch(ctx, kvc, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
 	})
-	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) {
-		return fmt.Errorf("%w: %w", target.ErrRefused, err)
-	}
-	return err
+	return asRefusal(err)
 }

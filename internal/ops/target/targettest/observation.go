@@ -203,11 +203,6 @@ func (t *Target) Rebalance(context.Context) error { return t.record("rebalance")
 // NextName implements target.Target.
 func (t *Target) NextName(o *target.Observation) string { return target.NewLocal("").NextName(o) }
 
-// NextToRemove implements target.Target.
-func (t *Target) NextToRemove(o *target.Observation) string {
-	return target.NewLocal("").NextToRemove(o)
-}
-
 // Close implements target.Target.
 func (t *Target) Close() error { return nil }
 
