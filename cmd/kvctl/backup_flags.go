@@ -107,13 +107,7 @@ func (f *backupFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 // backups returns the backup settings, or nil if no backup flag is set.
 func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, error) {
 	if !flags.Changed("backup") {
-		var orphanErr error
-		flags.Visit(func(given *pflag.Flag) {
-			if strings.HasPrefix(given.Name, "backup-") {
-				orphanErr = fmt.Errorf("--%s requires --backup: specify all backup flags together", given.Name)
-			}
-		})
-		return nil, orphanErr
+		return nil, refuseFlags(flags, "backup-", "--%s requires --backup: specify all backup flags together")
 	}
 	if f.location == noBackups {
 		return &localcluster.Backups{}, nil

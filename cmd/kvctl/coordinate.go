@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"log/slog"
 	"net"
 	"path/filepath"
 	"strings"
@@ -17,15 +16,12 @@ import (
 
 func newCoordinateCommand(s *session) *cobra.Command {
 	var (
-		options localcluster.Options
-		seeds   []string
-		quiet   bool
-		peers   peerFlags
-		backups backupFlags
-		restore restoreFlags
-		follows followFlags
-		out     *enumFlag
+		shared clusterFlags
+		seeds  []string
+		quiet  bool
+		peers  peerFlags
 	)
+	options := &shared.options
 	cmd := &cobra.Command{
 		Use:   "coordinate --seeds NAME=HOST:PORT[,...]",
 		Short: "Run the coordinator for nodes that you start yourself",
@@ -58,41 +54,17 @@ stop the drained node yourself.`),
 			if options.Peers, err = peers.peers(cmd.Flags()); err != nil {
 				return usageError{err}
 			}
-			if options.Backups, err = backups.backups(cmd.Flags()); err != nil {
-				return usageError{err}
+			if err := shared.apply(cmd, s.dir, !quiet); err != nil {
+				return err
 			}
-			if options.Restore, err = restore.restore(cmd.Flags()); err != nil {
-				return usageError{err}
-			}
-			if err := follows.apply(cmd.Flags(), &options); err != nil {
-				return usageError{err}
-			}
-			level := slog.LevelInfo
-			if quiet {
-				level = slog.LevelWarn
-			}
-			options.Dir = s.dir
-			options.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: level}))
-			return runLocal(cmd, options, out.value)
+			return runLocal(cmd, *options, shared.out.value)
 		},
 	}
 	flags := cmd.Flags()
 	flags.StringSliceVar(&seeds, "seeds", nil, "the nodes of a new cluster, each as NAME=HOST:PORT or HOST:PORT (required)")
-	flags.IntVar(&options.ReplicationFactor, "replication-factor", 0,
-		"number of replicas of each partition in a new cluster (default 3, or the number of nodes if lower)")
-	flags.IntVar(&options.Partitions, "partitions", 0, "initial number of partitions in a new cluster, a power of two; they are split as "+
-		"the cluster grows (default: based on the number of nodes)")
-	flags.Var(&options.Databases, "databases", layoutUsage)
-	flags.IntVar(&options.VirtualNodes, "virtual-nodes", 128, "number of virtual nodes per node on the hash ring of a new cluster")
-	flags.Int64Var(&options.CompactionOperations, "compaction-operations", 0,
-		"write a snapshot of a partition after this many operations; 0 means 100000")
 	peers.register(flags)
-	flags.BoolVar(&options.HoldFormat, "hold-format", false, holdFormatUsage)
-	backups.register(flags, false)
-	restore.register(flags, false)
-	follows.register(flags, false)
 	flags.BoolVarP(&quiet, "quiet", "q", false, "log only warnings and errors")
-	out = addressesFlag(cmd)
+	shared.register(cmd, false)
 	cobra.CheckErr(cmd.MarkFlagRequired("seeds"))
 	return cmd
 }

@@ -34,9 +34,6 @@ func (d *databaseValue) String() string { return strconv.Itoa(int(*d)) }
 // Type implements pflag.Value.
 func (d *databaseValue) Type() string { return "number" }
 
-const layoutUsage = "database layout of a new cluster: Spread (database 0 is sharded across all nodes; 1 to 15 use one partition each) " +
-	"or Whole (database 0 also uses one partition, for faster transactions and scripts); change it with kvctl setdatabases"
-
 func newSetDatabasesCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "setdatabases LAYOUT",

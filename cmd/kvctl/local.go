@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
@@ -17,17 +16,14 @@ import (
 
 func newLocalCommand(dir *string) *cobra.Command {
 	var (
-		options localcluster.Options
+		shared  clusterFlags
 		binary  string
 		verbose bool
-		backups backupFlags
-		restore restoreFlags
-		follows followFlags
-		out     *enumFlag
 		tiering bool
 		drill   bool
 		memory  string
 	)
+	options := &shared.options
 	cmd := &cobra.Command{
 		Use:   "local",
 		Short: "Run a cluster on this machine",
@@ -50,12 +46,6 @@ removenode and setreplica.`),
 			if options.Nodes < 1 {
 				return usageError{fmt.Errorf("--nodes %d: must be at least 1", options.Nodes)}
 			}
-			level := slog.LevelWarn
-			if verbose {
-				level = slog.LevelInfo
-			}
-			options.Dir = *dir
-			options.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: level}))
 			var err error
 			if options.NodeFlags, err = withMemoryFlags(options.NodeFlags, memory, tiering); err != nil {
 				return err
@@ -63,31 +53,17 @@ removenode and setreplica.`),
 			if drill {
 				options.NodeFlags = append(options.NodeFlags, "--drill")
 			}
-			if options.Backups, err = backups.backups(cmd.Flags()); err != nil {
-				return usageError{err}
-			}
-			if options.Restore, err = restore.restore(cmd.Flags()); err != nil {
-				return usageError{err}
-			}
-			if err := follows.apply(cmd.Flags(), &options); err != nil {
-				return usageError{err}
+			if err := shared.apply(cmd, *dir, verbose); err != nil {
+				return err
 			}
 			if options.Binary, err = localcluster.FindBinary(binary); err != nil {
 				return err
 			}
-			return runLocal(cmd, options, out.value)
+			return runLocal(cmd, *options, shared.out.value)
 		},
 	}
 	flags := cmd.Flags()
 	flags.IntVar(&options.Nodes, "nodes", 3, "number of nodes in a new cluster")
-	flags.IntVar(&options.ReplicationFactor, "replication-factor", 0,
-		"number of replicas of each partition in a new cluster (default 3, or the number of nodes if lower)")
-	flags.IntVar(&options.Partitions, "partitions", 0, "initial number of partitions in a new cluster, a power of two; they are split as "+
-		"the cluster grows (default: based on the number of nodes)")
-	flags.Var(&options.Databases, "databases", layoutUsage)
-	flags.IntVar(&options.VirtualNodes, "virtual-nodes", 128, "number of virtual nodes per node on the hash ring of a new cluster")
-	flags.Int64Var(&options.CompactionOperations, "compaction-operations", 0,
-		"write a snapshot of a partition after this many operations; 0 means 100000")
 	flags.StringSliceVar(&options.Zones, "zones", nil, "zones for the nodes of a new cluster, assigned round-robin")
 	flags.BoolVar(&options.Secure, "secure", false,
 		"require a password and certificates, which are stored in DIR/secure, where kvctl finds them; cannot be turned off later")
@@ -101,11 +77,7 @@ removenode and setreplica.`),
 	flags.StringArrayVar(&options.NodeFlags, "node-flag", nil,
 		"flag to pass to every kvnode, such as --node-flag=--log-level=debug; can be repeated")
 	flags.BoolVarP(&verbose, "verbose", "v", false, "log the coordinator's actions")
-	flags.BoolVar(&options.HoldFormat, "hold-format", false, holdFormatUsage)
-	backups.register(flags, true)
-	restore.register(flags, true)
-	follows.register(flags, true)
-	out = addressesFlag(cmd)
+	shared.register(cmd, true)
 	return cmd
 }
 

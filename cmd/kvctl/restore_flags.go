@@ -1,9 +1,7 @@
 package main
 
 import (
-	"fmt"
 	"path/filepath"
-	"strings"
 
 	"github.com/spf13/pflag"
 
@@ -41,13 +39,7 @@ func (f *restoreFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 // restore returns the restore settings, or nil if no restore flag is set.
 func (f *restoreFlags) restore(flags *pflag.FlagSet) (_ *localcluster.Restore, err error) {
 	if f.from.URL == "" {
-		var orphanErr error
-		flags.Visit(func(given *pflag.Flag) {
-			if strings.HasPrefix(given.Name, "restore-") {
-				orphanErr = fmt.Errorf("--%s requires --restore, which sets the backup location", given.Name)
-			}
-		})
-		return nil, orphanErr
+		return nil, refuseFlags(flags, "restore-", "--%s requires --restore, which sets the backup location")
 	}
 	r := &localcluster.Restore{RestoreRequest: cluster.RestoreRequest{
 		Location: f.from.BackupLocation, Cluster: f.cluster, IfExists: f.ifExists, Backup: f.backup, At: f.at.millis(), ShiftExpiry: f.shift,

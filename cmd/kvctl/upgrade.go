@@ -8,8 +8,6 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-const holdFormatUsage = `keep the current log format until "kvctl upgrade finalize", so that an upgrade can be rolled back`
-
 func newUpgradeCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "upgrade",
