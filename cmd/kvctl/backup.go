@@ -20,12 +20,12 @@ func newBackupCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup",
 		Short: "Create, list, verify and delete backups",
-		Long: paragraphs(`
+		Long: `
 Create, list, verify and delete backups. Each backup is a consistent snapshot of the whole cluster, taken while the cluster keeps
 serving writes.
 
 The nodes store backups in the location set by "kvctl local --backup" or by spec.backup of the KVCluster. Use "kvctl restore" to
-create a new cluster from a backup.`),
+create a new cluster from a backup.`,
 		Example: `  kvctl backup now --name before-release
   kvctl backup ls
   kvctl backup verify`,
@@ -104,11 +104,11 @@ func newBackupNowCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "now",
 		Short: "Create a backup now",
-		Long: paragraphs(`
+		Long: `
 Create a consistent backup while the cluster keeps serving writes, and wait for it to complete. Ctrl-C stops waiting but does not
 cancel the backup.
 
-The retention policy applies to on-demand backups as it does to scheduled ones.`),
+The retention policy applies to on-demand backups as it does to scheduled ones.`,
 		Example: "  kvctl backup now --name before-release",
 		Args:    cobra.NoArgs,
 	}
@@ -150,11 +150,11 @@ func newBackupVerifyCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify [NAME|latest]",
 		Short: "Verify that a backup can be restored",
-		Long: paragraphs(`
+		Long: `
 Read an entire backup, and the archived log up to the next backup, and check that they can be restored. Without a name, verify
 the newest backup. The exit code is 1 if verification fails.
 
-One node reads the backup, a part at a time, and keeps serving clients.`),
+One node reads the backup, a part at a time, and keeps serving clients.`,
 		Example:           "  kvctl backup verify\n  kvctl backup verify before-release",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: firstArgOnly(s.backupNames),
@@ -312,13 +312,13 @@ func newBackupListCommand(s *session) *cobra.Command {
 		Use:     "ls",
 		Aliases: []string{"list"},
 		Short:   "List backups and their recovery windows",
-		Long: paragraphs(`
+		Long: `
 List the backups in the backup location, newest first.
 
 With log archiving, you can restore to any point in time between a backup's TAKEN and RESTORABLE TO. VERIFIED is when the backup
 last passed verification.
 
-With --from, no cluster is needed: the command reads the location directly and lists the clusters that have backups there.`),
+With --from, no cluster is needed: the command reads the location directly and lists the clusters that have backups there.`,
 		Example: `  kvctl backup ls
   kvctl backup ls --from s3://acme/shop
   kvctl backup ls --from s3://acme/shop --of web/shop`,

@@ -40,7 +40,7 @@ func newBenchCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "bench [HOST:PORT...]",
 		Short: "Measure throughput and latency",
-		Long: paragraphs(`
+		Long: `
 Measure throughput and latency of the cluster, or of any Redis server at HOST:PORT.
 
 By default, each connection sends its next command as soon as it receives a reply (closed loop), which measures peak throughput.
@@ -55,7 +55,7 @@ keys expire an hour later. Before writing to a remote server, it asks for confir
 script.
 
 To reuse the same keys across runs, pass --keep to the first run and --no-fill to the others. The exit code is 1 if any command
-failed.`),
+failed.`,
 		Example: `  kvctl bench --duration 30s --svg bench.svg
   kvctl bench --rate 5000 --arrivals poisson --keys-distribution zipf
   kvctl bench --cluster-mode --connections 100

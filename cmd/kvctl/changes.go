@@ -37,14 +37,14 @@ func newChangesCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "changes [KEY] --from LOCATION",
 		Short: "Print the changes to keys from the archived log",
-		Long: paragraphs(`
+		Long: `
 Print the changes to keys, with their new values and the previous values of strings, as far back as the backups reach.
 
 The command reads only the backup location, which must have an archived log. It loads a backup into memory and executes the log that
 follows, so it needs as much memory as one replica of all the data.
 
 Each change is printed once, and changes to the same key are printed in order. On exit, the command prints a token that you can pass
-to --resume (with -o json, the tokens are in the output lines). It also accepts the tokens of "kvctl watch", and the other way around.`),
+to --resume (with -o json, the tokens are in the output lines). It also accepts the tokens of "kvctl watch", and the other way around.`,
 		Example: `  kvctl changes --from /var/backups/shop --since 14:03 --prefix cart:
   kvctl changes --from s3://acme-backups/shop --since 1h --follow -o json`,
 		Args: cobra.MaximumNArgs(1),

@@ -25,7 +25,7 @@ func newCoordinateCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "coordinate --seeds NAME=HOST:PORT[,...]",
 		Short: "Run the coordinator for nodes that you start yourself",
-		Long: paragraphs(`
+		Long: `
 Run the coordinator for nodes that you start yourself, without Kubernetes: in containers, as systemd services, or on several
 machines.
 
@@ -35,7 +35,7 @@ ignored, unless they give every node a new address, as for a copy of the cluster
 keep serving clients, but no data is rebalanced.
 
 Other kvctl commands find the cluster through the same --dir. addnode takes the peer address of the new node. After removenode,
-stop the drained node yourself.`),
+stop the drained node yourself.`,
 		Example: `  kvctl coordinate --dir /data --seeds n1=n1:7000,n2=n2:7000,n3=n3:7000
   kvctl --dir /data addnode n4 n4:7000
   kvctl coordinate --dir /data --seeds n1=n1:7000 \

@@ -68,7 +68,7 @@ func newPutCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "put KEY [VALUE|-]",
 		Short: "Write a key and show the result on each replica",
-		Long: paragraphs(`
+		Long: `
 Write a key and show the result on each replica.
 
 The value is the second argument, the contents of --file, or standard input if the argument is "-". Files and standard input are
@@ -78,7 +78,7 @@ With --json, the value is a hash, list, set or sorted set in the format that "ge
 a score. It replaces the key's previous value.
 
 The write succeeds once a majority of replicas have it on disk. The command then waits up to five seconds to report on the others.
-VERSION counts the changes in the key's partition, so a write has the same version on every replica.`),
+VERSION counts the changes in the key's partition, so a write has the same version on every replica.`,
 		Example: `  kvctl put apple 123
   kvctl put session:7 token --ttl 30m
   kvctl put photo --file photo.jpg
@@ -128,11 +128,11 @@ func newGetCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "get KEY",
 		Short: "Read a key",
-		Long: paragraphs(`
+		Long: `
 Read a key through the first of its replicas that responds. Any node returns the latest acknowledged value, unless the cluster is
 configured with "reads: Any". The exit code is 1 if the key does not exist.
 
-Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,000 elements unless you pass --raw.`),
+Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,000 elements unless you pass --raw.`,
 		Example:           "  kvctl get apple\n  kvctl get photo --raw >photo.jpg",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: firstArgOnly(s.keyNames),
@@ -196,12 +196,12 @@ func newDelCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "del {KEY | --prefix P}",
 		Short: "Delete a key, or all keys with a prefix",
-		Long: paragraphs(`
+		Long: `
 Delete a key and show the result on each replica. The exit code is 1 if the key did not exist.
 
 With --prefix, delete all keys of one database that start with the prefix and that the user may read. The keys are deleted in
 batches while the cluster keeps serving clients, so keys that are created in the meantime may remain. On a terminal, the command
-asks for confirmation. If the cluster has backups, "restore-keys" can undo the deletion.`),
+asks for confirmation. If the cluster has backups, "restore-keys" can undo the deletion.`,
 		Example:           "  kvctl del apple\n  kvctl del --prefix cart: --dry-run\n  kvctl del --prefix cart: --db 2 --yes",
 		ValidArgsFunction: firstArgOnly(s.keyNames),
 	}

@@ -38,12 +38,12 @@ func newSetDatabasesCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "setdatabases LAYOUT",
 		Short: "Store database 0 in one partition, or spread it over all",
-		Long: paragraphs(`
+		Long: `
 Change the database layout. With Whole, database 0 is stored in a single partition, like databases 1 to 15, so its transactions and
 scripts never span partitions. With Spread, it is sharded across all nodes.
 
 Commands in database 0 wait while its keys move, and the nodes need memory for a second copy of them. In Kubernetes, this command
-sets spec.databases.`),
+sets spec.databases.`,
 		Example:   "  kvctl setdatabases Whole",
 		Args:      cobra.ExactArgs(1),
 		ValidArgs: []string{ring.Spread.String(), ring.Whole.String()},

@@ -14,12 +14,12 @@ func newDemoCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Run a one-minute demo of scaling and failover",
-		Long: paragraphs(`
+		Long: `
 Run a one-minute demo of scaling and failover.
 
 The demo starts three nodes on this machine, in a new directory, and writes keys. Under a load that checks every reply, it then
 adds two nodes, kills one with SIGKILL and removes one. Finally, it verifies every key and prints the result. The exit code is 1
-if any data was lost or any reply was wrong.`),
+if any data was lost or any reply was wrong.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			o.Out, o.Err = cmd.OutOrStdout(), cmd.ErrOrStderr()

@@ -17,14 +17,14 @@ func newDumpCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "dump",
 		Short: "Print keys and their values as JSON lines",
-		Long: paragraphs(`
+		Long: `
 Print keys of all types with their values, one JSON object per line, as input for "restore" or another program.
 
 The dump covers all databases unless --db is given, and includes the consumer groups of streams. Without --db and --prefix, it
 also includes function libraries. Users and CONFIG SET settings are included only in backups.
 
 A dump is not a point-in-time snapshot. It contains every key that exists for the entire run, with a value that the key had during
-the run. If a node fails, the dump continues on another node, and some lines may be repeated.`),
+the run. If a node fails, the dump continues on another node, and some lines may be repeated.`,
 		Example: "  kvctl dump >all.json\n  kvctl dump --prefix session: | wc -l",
 		Args:    cobra.NoArgs,
 	}

@@ -13,7 +13,7 @@ func newEmptyMachineCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "emptymachine MACHINE",
 		Short: "Move the cluster's pods and volumes off a Kubernetes node",
-		Long: paragraphs(`
+		Long: `
 Cordon a machine (a Kubernetes node) and move the cluster's pods and volumes off it. Use this before you repair or remove the
 machine.
 
@@ -24,7 +24,7 @@ from the other nodes. In that case, kubectl drain alone would wait forever.
 If the machine is down, local volumes are replaced in the same way. Other volumes stay attached to it until you confirm that it is
 shut down; the command tells you how.
 
-The machine stays cordoned. Other workloads are not moved: run kubectl drain for those.`),
+The machine stays cordoned. Other workloads are not moved: run kubectl drain for those.`,
 		Example: "  kubectl kv emptymachine worker-2",
 		Args:    cobra.ExactArgs(1),
 	}

@@ -86,7 +86,7 @@ func finalizeCommands(cmd *cobra.Command) {
 }
 
 func finalizeCommand(cmd *cobra.Command) {
-	cmd.Long = reflow(cmd.Long, helpColumns)
+	cmd.Long = reflow(strings.TrimPrefix(cmd.Long, "\n"), helpColumns)
 	if cmd.ValidArgsFunction == nil {
 		cmd.ValidArgsFunction = cobra.NoFileCompletions
 	}

@@ -20,7 +20,7 @@ func newExportCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "export FILE|-",
 		Short: "Export all keys to a dump.rdb for Redis or Valkey",
-		Long: paragraphs(`
+		Long: `
 Export a consistent snapshot of all databases and function libraries to a dump.rdb for Redis or Valkey. The cluster keeps serving
 clients. Users and CONFIG SET settings are included only in backups.
 
@@ -28,7 +28,7 @@ Redis 7.0 or later and Valkey load the file from their data directory at startup
 append-only file, run CONFIG SET appendonly yes afterwards.
 
 If any hash has fields with a TTL, only Redis 7.4 or later can load the file, and the command reports this. In that case, use
---valkey to write a file for Valkey 9 or later.`),
+--valkey to write a file for Valkey 9 or later.`,
 		Example: `  kvctl export dump.rdb
   kvctl export - | gzip >shop.rdb.gz`,
 		Args: cobra.ExactArgs(1),

@@ -62,7 +62,7 @@ func newImportCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "import FILE|DIR|-|redis://HOST:PORT",
 		Short: "Import data from Redis or Valkey",
-		Long: paragraphs(`
+		Long: `
 Import keys and function libraries from Redis or Valkey. The source can be a dump.rdb, an append-only file or its directory, or a
 text file with one command per line. Files may be compressed with gzip, zstd or bzip2.
 
@@ -76,7 +76,7 @@ numbers.
 
 Existing keys in the cluster are not overwritten. If they differ from the source, the command lists them and fails, unless you
 pass --replace or --keep-existing. If the command is interrupted, run it again. Add --replace if --follow was interrupted during its
-first copy.`),
+first copy.`,
 		Example: `  kvctl import dump.rdb --dry-run
   kvctl import dump.rdb --db 1=shop: --skip-types module
   kvctl import /var/lib/redis/appendonlydir

@@ -20,12 +20,12 @@ func newKeysCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "keys [PATTERN]",
 		Short: "List keys, one per line",
-		Long: paragraphs(`
+		Long: `
 List keys, one per line, in no particular order. In PATTERN, * matches any characters and ? matches one, as in the Redis KEYS
 command. Listing does not block other clients.
 
 Every key that exists for the entire run is listed once, unless partitions split or merge meanwhile. Keys with unprintable
-characters are quoted. To print values too, use "dump".`),
+characters are quoted. To print values too, use "dump".`,
 		Example:           "  kvctl keys 'cart:*'\n  kvctl keys | wc -l",
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: firstArgOnly(s.prefixNames),

@@ -36,7 +36,7 @@ func newLoadCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "load --addresses HOST:PORT[,HOST:PORT...]",
 		Short: "Generate load and check every reply",
-		Long: paragraphs(`
+		Long: `
 Generate load on a cluster and check every reply.
 
 The command writes every key once, then reads and writes until --duration has passed or you press Ctrl-C. It then verifies every
@@ -46,7 +46,7 @@ was wrong, or if a key was lost or could not be read.
 Before writing to a remote cluster, it asks for confirmation unless you pass --yes or run it from a script.
 
 With --control-port, another process can monitor and control the load over HTTP: GET /ready, GET /stats, POST /phase?name=NAME,
-POST /verify.`),
+POST /verify.`,
 		Example: `  kvctl load --addresses 127.0.0.1:7000,127.0.0.1:7010 --duration 30s
   kvctl load --addresses demo:6379 --rate 500 --json --control-port 8080`,
 		Args: cobra.NoArgs,

@@ -27,7 +27,7 @@ func newLocalCommand(dir *string) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "local",
 		Short: "Run a cluster on this machine",
-		Long: paragraphs(`
+		Long: `
 Run a cluster on this machine, in the foreground, until you press Ctrl-C or send SIGTERM.
 
 The command starts kvnode processes, restarts them if they exit, and runs the coordinator. When all nodes are ready, it prints
@@ -37,7 +37,7 @@ checks (+2), HTTP (+3) and Redis Cluster clients (+4).
 
 All state is stored in --dir: each node's data in <node>/data and its log in <node>/node.log. Running the command again on the
 same directory restarts the same cluster, with the same data, nodes and replication factor. To change those, use kvctl addnode,
-removenode and setreplica.`),
+removenode and setreplica.`,
 		Example: `  kvctl local --nodes 3 --dir /tmp/kv
   kvctl local --nodes 5 --replication-factor 3 --port 9000
   kvctl --dir /tmp/kv addnode n4`,

@@ -76,12 +76,12 @@ func newReplaceVolumeCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "replacevolume NODE",
 		Short: "Replace a node's volume and rebuild it from other replicas",
-		Long: paragraphs(`
+		Long: `
 Give a node a new, empty volume and rebuild its data from the other nodes. Use this when a volume is corrupt, reports I/O errors,
 or is on a machine that is being removed.
 
 The operator deletes the old volume only after confirming that all other replicas of every partition are in sync. If another
-replica is missing, the command fails and changes nothing.`),
+replica is missing, the command fails and changes nothing.`,
 		Example:           "  kubectl kv replacevolume demo-1",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: firstArgOnly(s.nodeNames),
@@ -212,9 +212,9 @@ func newStopCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "stop",
 		Short: "Stop all nodes and keep the data",
-		Long: paragraphs(`
+		Long: `
 Stop all nodes by setting spec.stopped. The volumes and the cluster record are kept. Clients cannot connect until you run kubectl
-kv start.`),
+kv start.`,
 		Args: cobra.NoArgs,
 	}
 	return s.maintenanceCommand(cmd, "stop its kvctl local or kvctl coordinate with Ctrl-C, which keeps the data",

@@ -23,14 +23,14 @@ func newAddNodeCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "addnode [NAME [PORT|HOST:PORT]]",
 		Short: "Add a node and rebalance data onto it",
-		Long: paragraphs(`
+		Long: `
 Add a node and rebalance data onto it.
 
 In a local cluster, this starts a new process. A node named n4 uses the ports of the fourth node (see kvctl local), or five ports
 starting at PORT. With kvctl coordinate, start the node yourself and pass its peer address as HOST:PORT. Adding a node that is
 being removed cancels the removal.
 
-In Kubernetes, this increases spec.nodes by one. NAME defaults to the name of the next pod.`),
+In Kubernetes, this increases spec.nodes by one. NAME defaults to the name of the next pod.`,
 		Example: "  kvctl addnode n4\n  kvctl addnode n5 5005",
 		Args:    cobra.MaximumNArgs(2),
 	}
@@ -76,11 +76,11 @@ func newRemoveNodeCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "removenode NAME",
 		Short: "Move a node's data to other nodes, then remove the node",
-		Long: paragraphs(`
+		Long: `
 Move a node's data to the other nodes, then remove the node.
 
 In a local cluster, the process is stopped and its directory is deleted after the coordinator confirms that all its data is on
-other nodes. In Kubernetes, this decreases spec.nodes by one. A StatefulSet removes its last pod first, so NAME must be that pod.`),
+other nodes. In Kubernetes, this decreases spec.nodes by one. A StatefulSet removes its last pod first, so NAME must be that pod.`,
 		Example:           "  kvctl removenode n4",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: firstArgOnly(s.nodeNames),
@@ -95,12 +95,12 @@ func newSetReplicaCommand(s *session) *cobra.Command {
 		Use:     "setreplica N",
 		Aliases: []string{"setcopies"},
 		Short:   "Change the replication factor (alias: setcopies)",
-		Long: paragraphs(`
+		Long: `
 Change the replication factor: the number of replicas of each partition. Each replica is on a different node, so N replicas take N
 times the space, and the partition stays available while a majority of its replicas are up.
 
 This does not change the number of nodes. For that, use kvctl addnode and removenode, or kubectl scale. In Kubernetes, this
-command sets spec.replicationFactor.`),
+command sets spec.replicationFactor.`,
 		Example: "  kvctl setreplica 3",
 		Args:    cobra.ExactArgs(1),
 	}

@@ -28,7 +28,7 @@ func newPKIInitCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "init DIR",
 		Short: "Create a CA and a certificate for each role",
-		Long: paragraphs(`
+		Long: `
 Create a certificate authority (CA) and certificates for nodes, the coordinator and viewers.
 
 The command writes ca.crt and ca.key to DIR, along with a certificate and key for each role: node, operator (the coordinator) and
@@ -36,7 +36,7 @@ viewer (read-only access to node status). Copy ca.crt and the two files for its 
 who has it can issue certificates.
 
 Run the command again to issue new certificates from the existing CA, then replace the files on each machine. No restart is
-needed.`),
+needed.`,
 		Example: `  kvctl pki init pki --name demo.shop
   kvnode --peer-cert-file pki/node.crt --peer-key-file pki/node.key \
     --peer-ca-file pki/ca.crt --peer-name demo.shop`,

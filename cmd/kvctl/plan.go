@@ -21,12 +21,12 @@ func newPlanCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "plan",
 		Short: "Preview the data moves that a change would cause",
-		Long: paragraphs(`
+		Long: `
 Preview a change without applying it: how many replicas and bytes would move, what each node would store afterwards, and whether
 the change would be refused. Without flags, show the moves that are currently pending.
 
 The plan is the one that the coordinator would make for the current state of the cluster. The exit code is 1 if the change would
-be refused.`),
+be refused.`,
 		Example: "  kvctl plan --nodes 6\n  kvctl plan --replication-factor 2\n  kvctl plan --remove n2",
 		Args:    cobra.NoArgs,
 	}

@@ -20,7 +20,7 @@ func newRecoverCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Continue from the surviving replicas after a majority is lost",
-		Long: paragraphs(`
+		Long: `
 Make a cluster available again after a majority of the replicas of some partitions is lost for good. Each of those partitions
 continues from its most advanced surviving replica, and the other replicas are rebuilt from that.
 
@@ -28,7 +28,7 @@ Acknowledged writes that the survivors lack are lost. The command shows what it 
 --accept-loss.
 
 The cluster never again uses the volumes of the nodes that are down at that moment. If you can bring back enough of those nodes,
-do that instead: it loses nothing.`),
+do that instead: it loses nothing.`,
 		Example: "  kvctl recover --dry-run\n  kvctl recover --accept-loss",
 		Args:    cobra.NoArgs,
 	}

@@ -21,13 +21,13 @@ func newResetTimeCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "resettime",
 		Short: "Repair a cluster whose log is dated in the future",
-		Long: paragraphs(`
+		Long: `
 Take the time of the log back to the present, after a clock was ahead. Until then, keys do not expire. Correct the clocks first.
 
 A key whose TTL is shorter than the correction keeps that TTL, which counts down again. Other keys keep their expiry time. Each
 partition pauses while it visits its keys.
 
-A cluster with backups then takes one, and deletes those that are dated in the future. It is safe to repeat the command.`),
+A cluster with backups then takes one, and deletes those that are dated in the future. It is safe to repeat the command.`,
 		Example: "  kvctl resettime",
 		Args:    cobra.NoArgs,
 	}

@@ -21,7 +21,7 @@ func newRestoreCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore --from LOCATION --to NAME | FILE|-",
 		Short: "Create a cluster from a backup, or load keys from a dump",
-		Long: paragraphs(`
+		Long: `
 Create a new cluster, of any size, from a backup. The original cluster does not have to exist and is never modified. Without
 --backup or --time, it restores the newest backup and replays the archived log to its end, including any accidental deletion. The
 new cluster serves clients once all data is restored.
@@ -36,7 +36,7 @@ are not changed. Streams are restored with their consumer groups, and function l
 and expired keys are skipped. If the command fails, some keys may already be written: run it again.
 
 To load only some keys, use --key and --prefix, which apply to all databases in the file. A large collection takes several lines, and
-is refused if any of them is missing.`),
+is refused if any of them is missing.`,
 		Example: `  kubectl kv -n shop restore --from s3://acme/shop --secret shop-s3 --to shop
   kubectl kv -n shop restore --from s3://acme --like a --to b --time 14:03
   kvctl restore all.json

@@ -23,7 +23,7 @@ func newRestoreKeysCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore-keys --prefix P --at TIME",
 		Short: "Restore keys to an earlier point in time",
-		Long: paragraphs(`
+		Long: `
 Restore the keys with a given prefix to an earlier point in time, from the cluster's own backups. Keys deleted since then are
 recreated, modified keys are reverted, and keys created later are kept. The cluster keeps serving clients.
 
@@ -33,7 +33,7 @@ The command covers all databases unless --db is given, and includes the consumer
 A key whose earlier value would have expired by now cannot be restored. If such a key exists now, the command lists it and fails
 after restoring the others. Pass --expired delete or --expired keep to decide.
 
-With --dry-run, it only lists the keys that it would restore.`),
+With --dry-run, it only lists the keys that it would restore.`,
 		Example: `  kvctl restore-keys --prefix cart: --at 14:03 --dry-run
   kvctl restore-keys --prefix cart: --at 14:03`,
 		Args: cobra.NoArgs,

@@ -15,9 +15,9 @@ func newRingCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ring",
 		Short: "Draw the hash ring, with leaders and key distribution",
-		Long: paragraphs(`
+		Long: `
 Draw the hash ring on the terminal or as an SVG image. It shows each node's virtual nodes, each partition's leader and replicas,
-and the distribution of keys.`),
+and the distribution of keys.`,
 		Example: "  kvctl ring\n  kvctl ring --svg ring.svg",
 		Args:    cobra.NoArgs,
 	}

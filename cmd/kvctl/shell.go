@@ -28,7 +28,7 @@ func newShellCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "shell",
 		Short: "Open an interactive shell with history and completion",
-		Long: paragraphs(`
+		Long: `
 Open an interactive shell with history and completion.
 
 Type kvctl commands without the leading "kvctl"; "help" lists them. Anything else is sent to the cluster as a Redis command, so
@@ -39,7 +39,7 @@ history, Ctrl-C stops the running command, and "exit" or Ctrl-D leaves the shell
 the history.
 
 Quote arguments that contain spaces. Double quotes support escapes such as \n and \x00. When reading from a pipe or a file, the
-shell runs one command per line and exits with 1 if any of them failed.`),
+shell runs one command per line and exits with 1 if any of them failed.`,
 		Example: `  kvctl shell
   printf 'put apple 123\nget apple\n' | kvctl shell`,
 		Args: cobra.NoArgs,

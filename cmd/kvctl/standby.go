@@ -23,11 +23,11 @@ func newStandbyCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "standby",
 		Short: "Inspect a standby cluster, or make it the primary",
-		Long: paragraphs(`
+		Long: `
 			A standby is a second cluster that follows the primary, and can take over from it. Run these commands on the standby,
 			except for "lost" and "follow".
 
-			If the primary is lost, use "failover". If it is running, use "switchover", which loses nothing.`),
+			If the primary is lost, use "failover". If it is running, use "switchover", which loses nothing.`,
 	}
 	cmd.AddCommand(newStandbyStatusCommand(s), newStandbyWaitCommand(s), newStandbyVerifyCommand(s), newSwitchoverCommand(s),
 		newFailoverCommand(s), newLostCommand(s), newStandbyFollowCommand(s))
@@ -300,9 +300,9 @@ func newStandbyVerifyCommand(s *session) *cobra.Command {
 func newStandbyFollowCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "follow ADDRESS", Short: "Set the address of the cluster that this one follows as a standby",
-		Long: paragraphs(`
+		Long: `
 			Set the HTTP port from which this cluster streams the log while it is a standby. That never changes its role. Run it on the
-			primary before a switchover, unless both clusters archive their logs in the same backup location.`),
+			primary before a switchover, unless both clusters archive their logs in the same backup location.`,
 		Example: "  kvctl --dir east standby follow http://127.0.0.1:7103", Args: cobra.ExactArgs(1),
 	}
 	out := outputFlag(cmd, "json", "yaml")
@@ -330,11 +330,11 @@ func newStandbyFollowCommand(s *session) *cobra.Command {
 func newSwitchoverCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "switchover", Short: "Exchange the roles of the standby and its running primary",
-		Long: paragraphs(`
+		Long: `
 			Make this standby the primary, and the primary its standby. No write is lost. Both clusters refuse writes for a moment, and
 			clients must then connect to this one.
 
-			If the primary does not respond, nothing is changed.`),
+			If the primary does not respond, nothing is changed.`,
 	}
 	cmd.Flags().BoolP("yes", "y", false, "accepted for symmetry with failover; a switchover needs no confirmation")
 	return s.withStandby(cmd, 2*time.Minute, func(r *standbyRun) error {
@@ -362,14 +362,14 @@ func newSwitchoverCommand(s *session) *cobra.Command {
 func newFailoverCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "failover", Short: "Promote the standby after the primary is lost",
-		Long: paragraphs(`
+		Long: `
 			Make this standby the primary without asking the current one. It first reads what it can still get of the primary's log.
 			Later writes are lost; "kvctl standby lost" lists them if the former primary returns.
 
 			If the standby cannot read the backup location, or cannot apply the log, the failover stops and the cluster remains a standby.
 			Resolve that, or pass --accept-loss.
 
-			The former primary refuses writes once it learns of the failover. It cannot become a standby without being created again.`),
+			The former primary refuses writes once it learns of the failover. It cannot become a standby without being created again.`,
 	}
 	dryRun := cmd.Flags().Bool("dry-run", false, "show what would be lost, and change nothing")
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")

@@ -21,13 +21,13 @@ import (
 func newLostCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "lost", Short: "On a former primary, print the keys that a failover has lost",
-		Long: paragraphs(`
+		Long: `
 			Print the keys that this cluster wrote after the point at which its standby took over, with their values here, in the format of
 			"dump". Review them, and load those that you want into the new primary with "restore --key". The output includes the function
 			libraries that were loaded after that point. Changed users and settings and deleted libraries are named on standard error.
 
 			A deleted key leaves no trace here. With --primary, the command also lists on standard error the keys that were deleted here
-			and that the new primary still has unchanged, and the printed keys that the new primary has also written.`),
+			and that the new primary still has unchanged, and the printed keys that the new primary has also written.`,
 		Example: "  kvctl --dir east standby lost --primary 127.0.0.1:7103 >lost.json\n  kvctl --dir west restore lost.json --key jobs",
 	}
 	var flags primaryFlags

@@ -19,13 +19,13 @@ func newStatusCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "status",
 		Short: "Show an overview of the cluster",
-		Long: paragraphs(`
+		Long: `
 Show an overview of the cluster: node health, leaders, key distribution, replication lag and rebalancing progress.
 
 LEADERS and REPLICAS count partitions. LOG is the size of the node's write-ahead log, FREE is its free disk space, and LAG is the
 number of log entries by which its slowest replica is behind.
 
-With -o json or -o yaml, the output is the same as that of show.`),
+With -o json or -o yaml, the output is the same as that of show.`,
 		Args: cobra.NoArgs,
 	}
 	out := outputFlag(cmd, "json", "yaml")

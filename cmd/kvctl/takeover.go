@@ -14,13 +14,13 @@ func newTakeoverCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "takeover",
 		Short: "Make a cluster on copied volumes replace its original",
-		Long: paragraphs(`
+		Long: `
 A cluster that starts on a copy of another's volumes holds back: it writes nothing to the backup location, and has no contact with a
 primary or standby. It takes over by itself if the original is gone. Use this command if it does not, because it has seen the original
 running, or because the original's directory or KVCluster still exists.
 
 Stop the original first. The command waits until that has been silent for 45 seconds, and fails if it is running. Backups then continue
-from this cluster's data. To promote a standby, use "kvctl standby failover" instead.`),
+from this cluster's data. To promote a standby, use "kvctl standby failover" instead.`,
 		Example: "  kvctl takeover --yes",
 		Args:    cobra.NoArgs,
 	}

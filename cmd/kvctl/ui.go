@@ -21,11 +21,11 @@ func newUICommand(s *session) *cobra.Command {
 		Use:     "ui",
 		Aliases: []string{"console"},
 		Short:   "Open the web console in your browser",
-		Long: paragraphs(`
+		Long: `
 Open the cluster's web console in your browser and print its URL.
 
 In Kubernetes, the command forwards a local port to the nodes until you press Ctrl-C. The URL stays the same when pods are
-replaced, and is reachable only from this machine.`),
+replaced, and is reachable only from this machine.`,
 		Example: "  kvctl ui\n  kubectl kv -n shop ui --no-browser --port 8080",
 		Args:    cobra.NoArgs,
 	}

@@ -22,12 +22,12 @@ func newUsageCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "usage",
 		Short: "Show memory usage by database and key prefix",
-		Long: paragraphs(`
+		Long: `
 Show memory usage by database and key prefix. Sizes come from MEMORY USAGE, for one replica. The command covers all databases
 unless --db is given, and counts only the keys on which the user may run SCAN and MEMORY USAGE.
 
 A database that cannot be measured within --time is estimated from the keys measured so far, which are a uniform sample. An estimate
-can miss or overstate a few very large keys.`),
+can miss or overstate a few very large keys.`,
 		Example: "  kvctl usage\n  kvctl usage --db 0 --prefix cart: --depth 2\n  kvctl usage --time 10m -o json",
 		Args:    cobra.NoArgs,
 	}

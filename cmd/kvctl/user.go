@@ -28,14 +28,14 @@ func newUserCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "user",
 		Short: "Manage users and their permissions",
-		Long: paragraphs(`
+		Long: `
 Manage users and their permissions. Changes are applied on all nodes before the command returns.
 
 Rules use the syntax of Redis ACL SETUSER: ~cart:* allows keys with the prefix cart:, %R~price:* allows read-only access, and
 +@read and -flushall allow and deny commands. Quote the rules, and put -- before a rule that starts with a dash, such as
 -flushall.
 
-Setting the first password of the default user enables authentication: from then on, all clients must log in.`),
+Setting the first password of the default user enables authentication: from then on, all clients must log in.`,
 		Example: `  kvctl user add shop '~cart:*' +@read +@write +@connection -@dangerous
   kvctl user list`,
 	}
@@ -181,9 +181,9 @@ func newUserSetCommand(s *session) *cobra.Command {
 		Use:               "set NAME RULE...",
 		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Change a user's rules",
-		Long: paragraphs(`
+		Long: `
 Change a user's rules. Each rule is added to the existing ones. "resetkeys" clears the key patterns, "-@all" revokes all commands,
-and "off" disables the user.`),
+and "off" disables the user.`,
 		Example: `  kvctl user set shop '~stock:*'
   kvctl user set shop off`,
 		Args: cobra.MinimumNArgs(2),
@@ -221,7 +221,7 @@ func newUserRotateCommand(s *session) *cobra.Command {
 		Use:               "rotate NAME",
 		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Rotate a user's password",
-		Long: paragraphs(`
+		Long: `
 Add a new password for a user and print it. The old password stays valid, so applications can switch one at a time.
 
 "kvctl user list" shows which clients are still connected with an old password. When all have switched, run this command with
@@ -229,7 +229,7 @@ Add a new password for a user and print it. The old password stays valid, so app
 closed; use "kvctl user kick" for that.
 
 In Kubernetes, the passwords of the default user and of KVUsers are stored in Secrets. For these users, the command updates the
-Secret once the nodes accept the new password, and neither prints nor reads a password.`),
+Secret once the nodes accept the new password, and neither prints nor reads a password.`,
 		Example: `  kvctl user rotate shop >password
   kvctl user rotate shop --finish <password`,
 		Args: cobra.ExactArgs(1),
@@ -388,9 +388,9 @@ func newUserTokenCommand(s *session) *cobra.Command {
 		Use:               "token NAME",
 		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Create a token for HTTP and gRPC clients",
-		Long: paragraphs(`
+		Long: `
 Create and print a token for clients that send "Authorization: Bearer TOKEN". The token is an additional password that identifies
-the user and has the user's permissions.`),
+the user and has the user's permissions.`,
 		Args: cobra.ExactArgs(1),
 		RunE: s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 			if _, err := s.passwordsOf(cmd.Context(), t, args[0]); err != nil {

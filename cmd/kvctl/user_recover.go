@@ -16,14 +16,14 @@ func newUserRecoverCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "recover NAME",
 		Short: "Regain access after a lockout or a lost password",
-		Long: paragraphs(`
+		Long: `
 Give a user all permissions and a new password, and print the password. This needs access to the cluster's directory instead of a
 login.
 
 If the user exists, its rules and passwords are replaced and its connections are closed. To leave applications undisturbed, choose a
 new name.
 
-In Kubernetes, the operator restores the default user from spec.access. There, this command only prints the next step.`),
+In Kubernetes, the operator restores the default user from spec.access. There, this command only prints the next step.`,
 		Example: `  kvctl user recover default >password
   kvctl user recover admin >password`,
 		Args: cobra.ExactArgs(1),

@@ -13,22 +13,22 @@ func newWALCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "wal",
 		Short: "Inspect a node's write-ahead log",
-		Long: paragraphs(`
+		Long: `
 Inspect a node's write-ahead log.
 
 DIR is the node's data directory (its --dir) or the log directory inside it. These commands are read-only. If the node is running,
-its newest records may appear incomplete.`),
+its newest records may appear incomplete.`,
 	}
 	var options walinspect.DumpOptions
 	dump := &cobra.Command{
 		Use:   "dump DIR",
 		Short: "Print the commands in a log",
-		Long: paragraphs(`
+		Long: `
 Print the commands in a log, one per line and in log order, as PUT key value and DEL key. Other commands are printed by name. Keys
 and values with special characters are quoted.
 
 Lines that start with # describe the log itself. Older changes are in the snapshot files and no longer in the log. The last
-entries may not be committed.`),
+entries may not be committed.`,
 		ValidArgsFunction: completeDirs,
 		Args:              cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -63,12 +63,12 @@ func newWALVerifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify DIR",
 		Short: "Check a log and its snapshots for corruption",
-		Long: paragraphs(`
+		Long: `
 Check a log and its snapshots for corruption. The command reports each damaged location and the partitions that the node would
 refuse to load as a result. It is read-only. DIR is the data directory of a stopped node.
 
 The exit code is 1 if anything is damaged. An incomplete write at the end of the log is normal after a crash and does not count as
-damage.`),
+damage.`,
 		ValidArgsFunction: completeDirs,
 		Example:           "  kvctl wal verify ringkv-data/n1",
 		Args:              cobra.ExactArgs(1),

@@ -19,7 +19,7 @@ func newWatchCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "watch [KEY]",
 		Short: "Watch changes to the cluster or to keys",
-		Long: paragraphs(`
+		Long: `
 Print changes as they happen, until Ctrl-C.
 
 Without KEY or --prefix, watch the cluster: nodes joining, leaving, failing and recovering, replicas being added and removed,
@@ -27,7 +27,7 @@ leader changes, and anything that blocks rebalancing.
 
 With KEY or --prefix, watch keys. Each change is printed once, and changes to the same key are printed in order, even when nodes
 fail. On exit, the command prints a token that you can pass to --resume to continue without a gap (with -o json, the tokens are in
-the output lines). The cluster retains only recent changes: if the watch needs older ones, it fails with an error.`),
+the output lines). The cluster retains only recent changes: if the watch needs older ones, it fails with an error.`,
 		Example: `  kvctl watch
   kvctl watch --for 1m -o json
   kvctl watch apple --after-version 7

@@ -79,22 +79,3 @@ func wrapLines(text string, columns int) string {
 	}
 	return out.String()
 }
-
-// paragraphs joins the lines of each paragraph of a help text, so that they can be wrapped to the terminal's width.
-// Indented lines are kept.
-func paragraphs(text string) string {
-	var b strings.Builder
-	inParagraph := false
-	for line := range strings.SplitSeq(strings.TrimPrefix(text, "\n"), "\n") {
-		isProse := line != "" && line[0] != ' ' && line[0] != '\t'
-		switch {
-		case inParagraph && isProse:
-			b.WriteByte(' ')
-		case b.Len() > 0:
-			b.WriteByte('\n')
-		}
-		b.WriteString(line)
-		inParagraph = isProse
-	}
-	return b.String()
-}
