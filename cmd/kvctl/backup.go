@@ -294,7 +294,7 @@ func newBackupRemoveCommand(s *session) *cobra.Command {
 				what += " (the newest backup)"
 			}
 			fmt.Fprintln(wrapOutput(cmd.ErrOrStderr()), what+".")
-			if err := s.confirm(cmd); err != nil {
+			if err := s.confirm(cmd, false); err != nil {
 				return err
 			}
 		}

@@ -51,10 +51,7 @@ func (f *benchFlags) announce(cmd *cobra.Command, s *session) error {
 		fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "Writing %s (%s) to %s.\nThey have the prefix %q and %s.\n", units.Plural(o.Keys, "key"),
 			units.Bytes(uint64(o.Keys)*uint64(o.MinValueBytes+o.MaxValueBytes)/2), f.title, o.Prefix, end)
 	}
-	if f.isLocal || f.yes {
-		return nil
-	}
-	return s.confirm(cmd)
+	return s.confirm(cmd, f.yes || f.isLocal)
 }
 
 // fill writes all keys once.

@@ -13,9 +13,12 @@ import (
 // errDeclined means that the user did not confirm.
 var errDeclined = errors.New("canceled, nothing was changed")
 
-// confirm asks the user whether to proceed. Without a terminal, it proceeds without asking. In the interactive shell,
-// it fails and asks for --yes.
-func (s *session) confirm(cmd *cobra.Command) error {
+// confirm asks the user whether to proceed. With --yes or without a terminal, it proceeds without asking. In the
+// interactive shell, it fails and asks for --yes.
+func (s *session) confirm(cmd *cobra.Command, yes bool) error {
+	if yes {
+		return nil
+	}
 	if s.interactive {
 		return usageError{errors.New("nothing was changed: pass --yes to confirm")}
 	}

@@ -68,7 +68,7 @@ func (d *prefixDeletion) run(cmd *cobra.Command, s *session, t target.Target, ou
 	which := fmt.Sprintf("with the prefix %q in database %d", d.prefix, d.Database)
 	if !d.DryRun && !d.yes {
 		fmt.Fprintf(cmd.ErrOrStderr(), "This deletes all keys %s.\n", which)
-		if err := s.confirm(cmd); err != nil {
+		if err := s.confirm(cmd, false); err != nil {
 			return err
 		}
 	}

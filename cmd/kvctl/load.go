@@ -94,10 +94,8 @@ func (f *loadFlags) run(cmd *cobra.Command, s *session) (err error) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "writing %s with the prefix %q to %s\n",
 			units.Plural(f.options.Keys, "key"), prefix, strings.Join(f.options.Addresses, ", "))
 	}
-	if !f.yes && !allLoopback(f.options.Addresses) {
-		if err := s.confirm(cmd); err != nil {
-			return err
-		}
+	if err := s.confirm(cmd, f.yes || allLoopback(f.options.Addresses)); err != nil {
+		return err
 	}
 	// Background goroutines stop when the load does.
 	ctx, cancel := context.WithCancel(cmd.Context())

@@ -58,10 +58,9 @@ do that instead: it loses nothing.`,
 			return fmt.Errorf("%w, nothing was changed%s", target.ErrRefused, operatorStatus(o))
 		case o.Stale != "":
 			return fmt.Errorf("%w, nothing was changed: %w", target.ErrRefused, staleError(o))
-		case !*yes:
-			if err := s.confirm(cmd); err != nil {
-				return err
-			}
+		}
+		if err := s.confirm(cmd, *yes); err != nil {
+			return err
 		}
 		return r.run(cmd.Context())
 	})

@@ -47,10 +47,8 @@ A cluster with backups then takes one, and deletes those that are dated in the f
 		if !describeTimeReset(w, o) {
 			return nil
 		}
-		if !*yes {
-			if err := s.confirm(cmd); err != nil {
-				return err
-			}
+		if err := s.confirm(cmd, *yes); err != nil {
+			return err
 		}
 		if err := resetPartitions(cmd, t); err != nil {
 			return err

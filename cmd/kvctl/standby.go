@@ -403,7 +403,7 @@ func newFailoverCommand(s *session) *cobra.Command {
 			if in, ok := r.cmd.InOrStdin().(*os.File); !ok || !isTerminal(in) || !isTerminal(r.cmd.ErrOrStderr()) {
 				return usageError{errors.New("nothing was changed: a failover cannot be undone, so pass --yes to confirm")}
 			}
-			if err := s.confirm(r.cmd); err != nil {
+			if err := s.confirm(r.cmd, false); err != nil {
 				return err
 			}
 		}

@@ -40,10 +40,8 @@ from this cluster's data. To promote a standby, use "kvctl standby failover" ins
 		}
 		fmt.Fprintf(out, "%s will replace its original. The original's later writes remain only in earlier backups, and a standby that has "+
 			"them must be created again.\n", t)
-		if !*yes {
-			if err := s.confirm(cmd); err != nil {
-				return err
-			}
+		if err := s.confirm(cmd, *yes); err != nil {
+			return err
 		}
 		stopProgress := showProgress(cmd.ErrOrStderr(), func() string { return "contacting " + t.String() })
 		err = target.RequestTakeover(cmd.Context(), t, o)

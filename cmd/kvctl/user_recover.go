@@ -37,10 +37,8 @@ In Kubernetes, the operator restores the default user from spec.access. There, t
 		name, password := args[0], rand.Text()
 		fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "Giving user %s all permissions and a new password. Its current clients lose access.\n",
 			escape.Quoted(name))
-		if !*yes {
-			if err := s.confirm(cmd); err != nil {
-				return err
-			}
+		if err := s.confirm(cmd, *yes); err != nil {
+			return err
 		}
 		if err := local.RecoverUser(cmd.Context(), name, password); err != nil {
 			return err
