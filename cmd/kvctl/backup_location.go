@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
-	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -89,19 +87,14 @@ func (f *locationFlags) read(cmd *cobra.Command) (l listedLocation, err error) {
 	if err != nil {
 		return l, err
 	}
-	if l.Clusters, err = f.clustersIn(cmd.Context(), location); len(l.Clusters) == 1 {
+	all, err := backup.Sources(cmd.Context(), location, "")
+	if err != nil {
+		return l, err
+	}
+	if l.Clusters, err = f.selectClusters(all); len(l.Clusters) == 1 {
 		l.Backups, err = backup.List(cmd.Context(), location, l.Clusters[0].ClusterID)
 	}
 	return l, err
-}
-
-// clustersIn returns the clusters in a location that --of selects.
-func (f *locationFlags) clustersIn(ctx context.Context, location bucket.Bucket) ([]cluster.BackupSource, error) {
-	clusters, err := backup.Sources(ctx, location, "")
-	if err != nil {
-		return nil, err
-	}
-	return f.selectClusters(clusters)
 }
 
 // selectClusters returns the clusters that --of selects.

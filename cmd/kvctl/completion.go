@@ -34,6 +34,12 @@ func firstArgOnly(complete cobra.CompletionFunc) cobra.CompletionFunc {
 	}
 }
 
+// completeFiles and completeDirs leave the completion of paths to the shell.
+var (
+	completeFiles = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveDefault)
+	completeDirs  = cobra.FixedCompletions(nil, cobra.ShellCompDirectiveFilterDirs)
+)
+
 // nodeNames completes the names of nodes.
 func (s *session) nodeNames(cmd *cobra.Command, _ []string, _ string) (names []string, _ cobra.ShellCompDirective) {
 	s.queryForCompletion(cmd, func(ctx context.Context) error {

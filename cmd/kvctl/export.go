@@ -31,10 +31,8 @@ If any hash has fields with a TTL, only Redis 7.4 or later can load the file, an
 --valkey to write a file for Valkey 9 or later.`,
 		Example: `  kvctl export dump.rdb
   kvctl export - | gzip >shop.rdb.gz`,
-		Args: cobra.ExactArgs(1),
-		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return nil, cobra.ShellCompDirectiveDefault
-		},
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: completeFiles,
 	}
 	valkey := cmd.Flags().Bool("valkey", false, "write the Valkey 9 format, which Redis and earlier Valkey versions cannot load")
 	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {

@@ -83,12 +83,10 @@ first copy.`,
   kvctl import redis://old:6379 --follow
   kvctl import redis://old:6379 --cutover
   ssh old 'gzip -c /var/lib/redis/dump.rdb' | kvctl import -`,
-		Args: cobra.ExactArgs(1),
-		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return nil, cobra.ShellCompDirectiveDefault
-		},
-		PreRunE: func(*cobra.Command, []string) error { return f.parse() },
-		RunE:    func(cmd *cobra.Command, args []string) error { return f.run(cmd, s, args[0]) },
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: completeFiles,
+		PreRunE:           func(*cobra.Command, []string) error { return f.parse() },
+		RunE:              func(cmd *cobra.Command, args []string) error { return f.run(cmd, s, args[0]) },
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.dryRun, "dry-run", false, "only report what the source contains and what is unsupported")
@@ -305,7 +303,7 @@ func printImportFindings(out io.Writer, source redisimport.Source, f *redisimpor
 	_ = t.print(out, columnsOf(out)) // later writes would fail too
 	fmt.Fprintf(out, "%s, %s, can be imported", units.Plural(f.Importable, "key"), units.Bytes(uint64(f.Bytes)))
 	if f.Libraries > 0 {
-		fmt.Fprintf(out, ", and %s", countLibraries(f.Libraries))
+		fmt.Fprintf(out, ", and %s", units.Plural(f.Libraries, "function library"))
 	}
 	if f.Expired > 0 {
 		fmt.Fprintf(out, "; %s already expired", units.Count(f.Expired))
@@ -325,19 +323,12 @@ func printImportFindings(out io.Writer, source redisimport.Source, f *redisimpor
 	}
 }
 
-func countLibraries(n int64) string {
-	if n == 1 {
-		return "1 function library"
-	}
-	return units.Count(n) + " function libraries"
-}
-
 func printLoadResult(out io.Writer, l *redisimport.Loader, took time.Duration) {
 	written, kept, refused := l.Written.Load(), l.Kept.Load(), l.Failed()
 	fmt.Fprintf(out, "%s written in %s (%s per second).\n", units.Plural(written, "key"), units.Duration(took),
 		units.Count(int64(float64(written+kept)/max(took.Seconds(), 0.001))))
 	if n := len(l.Libraries()); n > 0 {
-		fmt.Fprintf(out, "%s loaded.\n", countLibraries(int64(n)))
+		fmt.Fprintf(out, "%s loaded.\n", units.Plural(n, "function library"))
 	}
 	switch names := l.KeptKeys(); {
 	case l.KeepExisting && names.Count > 0:

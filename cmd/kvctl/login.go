@@ -168,15 +168,21 @@ func (s *session) dialer(t target.Target, database int) keytrace.Dial {
 		if err != nil {
 			return nil, err
 		}
-		if err = s.authenticate(ctx, t, conn); err == nil {
-			err = selectDatabase(ctx, conn, database)
-		}
-		if err != nil {
-			_ = conn.Close() // no request is pending
-			return nil, err
-		}
-		return conn, nil
+		return s.prepare(ctx, t, conn, database)
 	}
+}
+
+// prepare logs in on a new connection and selects a database. If that fails, it closes the connection.
+func (s *session) prepare(ctx context.Context, t target.Target, conn *respclient.Conn, database int) (*respclient.Conn, error) {
+	err := s.authenticate(ctx, t, conn)
+	if err == nil {
+		err = selectDatabase(ctx, conn, database)
+	}
+	if err != nil {
+		_ = conn.Close() // no request is pending
+		return nil, err
+	}
+	return conn, nil
 }
 
 // loginAt resolves the credentials using the first reachable address. If none is reachable yet, it returns the explicit

@@ -87,15 +87,7 @@ func (s *session) connectRedis(ctx context.Context, t target.Target, node string
 		}
 		conn, dialErr := respclient.Dial(ctx, address)
 		if dialErr == nil {
-			err := s.authenticate(ctx, t, conn)
-			if err == nil {
-				err = selectDatabase(ctx, conn, s.database)
-			}
-			if err != nil {
-				_ = conn.Close() // no request is pending
-				return nil, err
-			}
-			return conn, nil
+			return s.prepare(ctx, t, conn, s.database)
 		}
 		err = fmt.Errorf("%w: %w", target.ErrNoNode, dialErr)
 	}

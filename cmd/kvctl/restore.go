@@ -42,10 +42,8 @@ is refused if any of them is missing.`,
   kvctl restore all.json
   kvctl restore all.json --key jobs --prefix cart:
   kvctl --dir old dump | kvctl --dir new restore -`,
-		Args: cobra.MaximumNArgs(1),
-		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-			return nil, cobra.ShellCompDirectiveDefault
-		},
+		Args:              cobra.MaximumNArgs(1),
+		ValidArgsFunction: completeFiles,
 	}
 	f := new(clusterRestore)
 	f.register(cmd)

@@ -73,12 +73,8 @@ func printNodes(out io.Writer, s *target.Summary, wide bool) error {
 }
 
 func printStats(out io.Writer, s *target.Summary) error {
-	var up int
 	var replicas, bytes, log uint64
 	for _, n := range s.Nodes {
-		if n.Up {
-			up++
-		}
 		replicas += n.Keys
 		bytes += n.Bytes
 		log += n.LogBytes
@@ -87,7 +83,7 @@ func printStats(out io.Writer, s *target.Summary) error {
 	t := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	row := func(name, format string, args ...any) { fmt.Fprintf(t, name+"\t"+format+"\n", args...) }
 	row("cluster", "%s", s.ClusterID)
-	row("nodes", "%d, %d up", len(s.Nodes), up)
+	row("nodes", "%d, %d up", len(s.Nodes), nodesUp(s))
 	row("partitions", "%d", s.Partitions)
 	if s.Databases == ring.Whole {
 		row("databases", "Whole (one partition each)")

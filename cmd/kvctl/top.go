@@ -44,19 +44,15 @@ With --keys, show the hottest keys instead. The nodes sample 1 in 64 commands ov
 		if *interval <= 0 || *count < 0 {
 			return usageError{fmt.Errorf("--interval %s --count %d: both must be positive", *interval, *count)}
 		}
+		if *count == 0 && !isTerminal(cmd.OutOrStdout()) {
+			*count = 1
+		}
 		if *keys {
-			if *count == 0 && !isTerminal(cmd.OutOrStdout()) {
-				*count = 1
-			}
 			return topKeys(cmd.Context(), cmd.OutOrStdout(), t, out, *interval, *count)
 		}
 		stored, err := s.configuredLogin(cmd.Context(), t)
 		if err != nil {
 			return err
-		}
-		live := canDraw(cmd.OutOrStdout())
-		if *count == 0 && !isTerminal(cmd.OutOrStdout()) {
-			*count = 1
 		}
 		v := &topView{target: t, login: stored, samples: map[string]*nodemetrics.Sample{}}
 		if _, err := v.sample(cmd.Context()); err != nil { // baseline for the first rates
@@ -73,13 +69,11 @@ With --keys, show the hottest keys instead. The nodes sample 1 in 64 commands ov
 				}
 				return err
 			}
-			if done, err := out.writeStructured(cmd.OutOrStdout(), v.rows(o)); err != nil || done {
-				if err != nil {
-					return err
-				}
-				continue
+			done, err := out.writeStructured(cmd.OutOrStdout(), v.rows(o))
+			if !done {
+				err = v.show(cmd.OutOrStdout(), o)
 			}
-			if err := v.show(cmd.OutOrStdout(), o, live); err != nil {
+			if err != nil {
 				return err
 			}
 		}
@@ -162,7 +156,7 @@ func (v *topView) rows(o *target.Observation) []topRow {
 	return rows
 }
 
-func (v *topView) show(w io.Writer, o *target.Observation, live bool) error {
+func (v *topView) show(w io.Writer, o *target.Observation) error {
 	var b strings.Builder
 	s := o.Summarize()
 	fmt.Fprintf(&b, "%s  %s  %s, %s\n", s.Cluster, o.At.Format(time.TimeOnly), units.Plural(s.Keys, "key"), units.Bytes(s.Bytes))
@@ -190,15 +184,15 @@ func (v *topView) show(w io.Writer, o *target.Observation, live bool) error {
 	if err := t.print(&b, columnsOf(w)); err != nil {
 		return err
 	}
-	return redraw(w, b.String(), live)
+	return redraw(w, b.String())
 }
 
-// redraw writes a screen of output. If live is true, it overwrites the previous screen.
-func redraw(w io.Writer, screen string, live bool) error {
+// redraw writes a screen of output. On a capable terminal, it overwrites the previous screen.
+func redraw(w io.Writer, screen string) error {
 	if columns := columnsOf(w); columns > 0 {
 		screen = wrapLines(screen, columns)
 	}
-	if live { // move the cursor home and erase leftovers of the previous screen
+	if canDraw(w) { // move the cursor home and erase leftovers of the previous screen
 		screen = "\x1b[H" + strings.ReplaceAll(screen, "\n", "\x1b[K\n") + "\x1b[J"
 	}
 	_, err := io.WriteString(w, screen)

@@ -120,5 +120,5 @@ func showHotKeys(w io.Writer, keys []hotRow, unresponsive []string) error {
 	if len(unresponsive) > 0 {
 		fmt.Fprintf(&screen, "clients of %s are not included: no response, or an older version\n", strings.Join(unresponsive, ", "))
 	}
-	return redraw(w, screen.String(), canDraw(w))
+	return redraw(w, screen.String())
 }

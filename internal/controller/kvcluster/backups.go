@@ -91,7 +91,7 @@ func (s *scope) podsHaveBackupMounts() bool {
 func (s *scope) imageWithoutBackups() string {
 	for _, name := range s.podNames() {
 		if n, ok := s.nodeStatuses[name]; ok && n.BackupFormat == 0 {
-			return s.podNamed(name).Spec.Containers[0].Image
+			return podNamed(s.pods, name).Spec.Containers[0].Image
 		}
 	}
 	return ""
@@ -226,9 +226,8 @@ func (s *scope) reportEarlierBackups(conditions *[]metav1.Condition, now metav1.
 	}
 	c := condition.True(reasonEarlierBackupsFound, "%s. To restore that data: kubectl kv restore --from %s --from-cluster ID --to NAME. "+
 		"If it is not needed, annotate this KVCluster with %s=true", condition.Truncate(warning, 700), s.kvc.Spec.Backup.URL,
-		objects.AnnotationIgnoreEarlierBackups).WithType(v1alpha1.ConditionEarlierBackups)
-	c.ObservedGeneration, c.LastTransitionTime = s.kvc.Generation, now
-	meta.SetStatusCondition(conditions, c)
+		objects.AnnotationIgnoreEarlierBackups)
+	s.setNotice(conditions, v1alpha1.ConditionEarlierBackups, &c, now)
 }
 
 // restorabilityDetails returns a suffix for the BackedUp message. It omits values that change as the archived log

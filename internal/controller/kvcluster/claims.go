@@ -67,10 +67,7 @@ func (r *Reconciler) annotateClaim(ctx context.Context, claim *corev1.Persistent
 	if proof == nil {
 		delete(claim.Annotations, annotationLeft)
 	} else {
-		if claim.Annotations == nil {
-			claim.Annotations = map[string]string{}
-		}
-		claim.Annotations[annotationLeft] = *proof
+		metav1.SetMetaDataAnnotation(&claim.ObjectMeta, annotationLeft, *proof)
 	}
 	return r.Patch(ctx, claim, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
 }

@@ -24,7 +24,7 @@ func (in conditionInput) unreachableReadyPods() string {
 		if m.State == "" || m.State == cluster.MemberLost || m.Up { // the pod of a lost member runs its successor
 			continue
 		}
-		if pod := in.podOf(m.Name); pod != nil && podReady(pod) && pod.DeletionTimestamp == nil {
+		if pod := podNamed(in.pods, m.Name); pod != nil && podReady(pod) && pod.DeletionTimestamp == nil {
 			names = append(names, m.Name+": "+m.Problem)
 		}
 	}
@@ -45,7 +45,7 @@ func (in conditionInput) missingReplicas() string {
 		if m.State != cluster.MemberActive && m.State != cluster.MemberLeaving {
 			continue
 		}
-		pod := in.podOf(m.Name)
+		pod := podNamed(in.pods, m.Name)
 		switch {
 		case pod == nil:
 			why[m.Name] = "has no pod"
@@ -86,15 +86,6 @@ func describeBrokenLinks(result *coordinator.Result, except string) string {
 		return ""
 	}
 	return fmt.Sprintf("these nodes cannot reach each other on port %d: %s", objects.PortPeer, joinLimited(pairs))
-}
-
-func (in conditionInput) podOf(slot string) *corev1.Pod {
-	for _, pod := range in.pods {
-		if pod.Name == slot {
-			return pod
-		}
-	}
-	return nil
 }
 
 func (in conditionInput) anyUp() bool {
@@ -213,7 +204,7 @@ const (
 // true, the operator itself may be partitioned, and ready pods are excluded.
 func (in conditionInput) down(cutOff bool) (out []string) {
 	for _, m := range in.result.Members {
-		pod := in.podOf(m.Name)
+		pod := podNamed(in.pods, m.Name)
 		switch {
 		case m.State == cluster.MemberLost || m.Up || pod == nil || cutOff && podReady(pod):
 		case in.maintenance.now.Sub(m.Since) < electionGrace || in.maintenance.now.Sub(pod.CreationTimestamp.Time) < podGrace:

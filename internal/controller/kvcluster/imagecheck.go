@@ -190,7 +190,7 @@ func (r *Reconciler) deleteImageCheck(ctx context.Context, s *scope, check *imag
 // image could not be checked.
 func (s *scope) describeOutdatedNode(format int) string {
 	for _, name := range s.podNames() {
-		image := podImage(&s.podNamed(name).Spec)
+		image := podImage(&podNamed(s.pods, name).Spec)
 		n, ok := s.nodeStatuses[name]
 		if ok && max(n.BatchFormat, formats.Base) < format && s.statefulSet != nil && image == templateImage(s.statefulSet) {
 			return fmt.Sprintf("image %s on %s cannot read log format %d, which this cluster writes: set spec.image to a newer image", image, name,

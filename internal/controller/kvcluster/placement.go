@@ -49,7 +49,7 @@ func (r *Reconciler) checkPlacement(ctx context.Context, s *scope) error {
 	for _, machine := range slices.Sorted(maps.Keys(s.result.Health.Colocated)) {
 		var pods []string
 		for _, name := range s.podNames() {
-			if s.podNamed(name).Spec.NodeName == machine {
+			if podNamed(s.pods, name).Spec.NodeName == machine {
 				pods = append(pods, name)
 			}
 		}

@@ -66,7 +66,8 @@ func (r *Reconciler) decideRestore(
 	for _, name := range s.podNames() {
 		if node, ok := s.nodeStatuses[name]; ok && !supportsRequest(node, desired) {
 			return nil, &coordinator.Blocked{Reason: reasonImageTooOld, Message: fmt.Sprintf(
-				"image %s ignores spec.restore.cluster and ifNoBackup: set spec.image to a newer image", s.podNamed(name).Spec.Containers[0].Image)}
+				"image %s ignores spec.restore.cluster and ifNoBackup: set spec.image to a newer image",
+				podNamed(s.pods, name).Spec.Containers[0].Image)}
 		}
 	}
 	if last := runner.backupSearch; last == nil || last.request != desired ||

@@ -129,8 +129,8 @@ func (s *scope) refuse(reason, message string) {
 }
 
 // podNamed returns the cluster's pod with the given name, or nil.
-func (s *scope) podNamed(name string) *corev1.Pod {
-	for _, pod := range s.pods {
+func podNamed(pods map[int]*corev1.Pod, name string) *corev1.Pod {
+	for _, pod := range pods {
 		if pod.Name == name {
 			return pod
 		}

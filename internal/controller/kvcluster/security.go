@@ -135,7 +135,7 @@ func (r *Reconciler) reportOldImage(s *scope, live *objects.Security) {
 func (s *scope) oldImageProblem() string {
 	image := templateImage(s.statefulSet)
 	for _, name := range s.podNames() {
-		pod := s.podNamed(name)
+		pod := podNamed(s.pods, name)
 		if !objects.IsPodCurrent(s.statefulSet, pod) {
 			continue
 		}

@@ -59,14 +59,14 @@ func scatter(x uint64) uint64 {
 // zipf draws zero-based ranks, rank r with a probability proportional to 1/(r+1)^theta (J. Gray et al., "Quickly
 // Generating Billion-Record Synthetic Databases", SIGMOD 1994, section 3.2). It is immutable.
 type zipf struct {
-	n                 uint64
-	theta, alpha, eta float64
-	zetaN, half       float64
+	n           uint64
+	alpha, eta  float64
+	zetaN, half float64
 }
 
 // newZipf takes O(n) time.
 func newZipf(n uint64, theta float64) *zipf {
-	z := &zipf{n: n, theta: theta, alpha: 1 / (1 - theta), half: math.Pow(0.5, theta)}
+	z := &zipf{n: n, alpha: 1 / (1 - theta), half: math.Pow(0.5, theta)}
 	for i := uint64(1); i <= n; i++ {
 		z.zetaN += 1 / math.Pow(float64(i), theta)
 	}

@@ -191,16 +191,15 @@ func (c *Cluster) Close() error {
 // spec converts a desired state to a coordinator spec.
 func (c *Cluster) spec(w *desiredState) coordinator.Spec {
 	s := coordinator.Spec{
-		ReplicationFactor:  w.ReplicationFactor,
-		Partitions:         w.Partitions,
-		Databases:          w.Databases,
-		ChangeDatabases:    w.ChangeDatabases,
-		VirtualNodes:       w.VirtualNodes,
-		Settings:           cluster.DefaultSettings(),
-		MaxConcurrentMoves: c.options.MaxConcurrentMoves,
-		Restore:            c.restore,
-		HoldFormat:         w.HoldFormat,
-		ConfirmedRecovery:  w.ConfirmedRecovery,
+		ReplicationFactor: w.ReplicationFactor,
+		Partitions:        w.Partitions,
+		Databases:         w.Databases,
+		ChangeDatabases:   w.ChangeDatabases,
+		VirtualNodes:      w.VirtualNodes,
+		Settings:          cluster.DefaultSettings(),
+		Restore:           c.restore,
+		HoldFormat:        w.HoldFormat,
+		ConfirmedRecovery: w.ConfirmedRecovery,
 	}
 	s.Settings.RequirePeerTLS = c.options.Peers != nil && !c.options.Peers.Optional
 	if n := c.options.CompactionOperations; n != 0 {

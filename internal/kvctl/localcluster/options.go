@@ -54,8 +54,6 @@ type Options struct {
 	NoRestart bool
 	// RestartDelay is the delay before an exited node is restarted; 0 means 1 s.
 	RestartDelay time.Duration
-	// MaxConcurrentMoves is handed to the coordinator; 0 means its default.
-	MaxConcurrentMoves int
 	// CompactionOperations is the number of operations between snapshots of a partition; 0 means the nodes' default. It
 	// applies while the Cluster runs, even to an existing cluster.
 	CompactionOperations int64

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
 // desiredState is the cluster configuration that the user requested. It is stored in cluster.json, whose format the
@@ -268,14 +269,5 @@ func replaceFile(name string, content []byte, mode fs.FileMode) error {
 	if err := os.Rename(temporary, name); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(name))
-}
-
-func syncDir(dir string) error {
-	d, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer d.Close()
-	return d.Sync()
+	return vfs.OS{}.SyncDir(filepath.Dir(name))
 }

@@ -33,18 +33,11 @@ func (v *View) SVG() string {
 	v.drawPoints(d)
 	v.drawPartitions(d)
 	d.text(center, center-26, 26, "middle", "#1b2733", units.Count(v.Keys)+" keys")
-	d.text(center, center+4, 15, "middle", "#5b6875", fmt.Sprintf("%s, %s", units.Bytes(v.Bytes), formatReplicas(v.ReplicationFactor)))
+	d.text(center, center+4, 15, "middle", "#5b6875", units.Bytes(v.Bytes)+", "+units.Plural(v.ReplicationFactor, "replica"))
 	d.text(center, center+28, 15, "middle", "#5b6875", units.Plural(len(v.Partitions), "partition"))
 	v.drawTable(d)
 	d.printf("</svg>\n")
 	return d.String()
-}
-
-func formatReplicas(n int) string {
-	if n == 1 {
-		return "1 replica"
-	}
-	return fmt.Sprintf("%d replicas", n)
 }
 
 // drawing accumulates SVG text.

@@ -18,7 +18,7 @@ func (v *View) Terminal(w io.Writer, color bool) error {
 		fmt.Fprintln(w, line)
 	}
 	fmt.Fprintf(w, "\n%s: %s, %s each; the ring shows their leaders\n\n",
-		v.Title, units.Plural(len(v.Partitions), "partition"), formatReplicas(v.ReplicationFactor))
+		v.Title, units.Plural(len(v.Partitions), "partition"), units.Plural(v.ReplicationFactor, "replica"))
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "\tNODE\tSTATE\tVNODES\tOWNS\tLEADERS\tREPLICAS\tKEYS\tSPREAD")
 	most := uint64(1)
