@@ -377,13 +377,9 @@ func Delete(ctx context.Context, b bucket.Bucket, clusterID, name string) error 
 			return err
 		}
 	}
-	var names []string
-	err := b.List(ctx, dirName, func(o bucket.Object) error {
-		names = append(names, o.Name)
-		return nil
-	})
+	names, err := listNames(ctx, b, dirName)
 	if err != nil {
 		return err
 	}
-	return compactor{b, clusterID}.deleteAll(ctx, names)
+	return deleteAll(ctx, b, names)
 }

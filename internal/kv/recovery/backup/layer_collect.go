@@ -67,7 +67,7 @@ func CollectLayers(ctx context.Context, b bucket.Bucket, clusterID string) error
 	if err != nil {
 		return err
 	}
-	return compactor{b, clusterID}.deleteAll(ctx, slices.Collect(maps.Keys(unused)))
+	return deleteAll(ctx, b, slices.Collect(maps.Keys(unused)))
 }
 
 // removeNeeded lists the backups, and removes the objects that they need from layers.

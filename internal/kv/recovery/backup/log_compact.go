@@ -13,8 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
@@ -57,7 +55,7 @@ func (c compactor) remove(ctx context.Context, hours []string) error {
 		if err != nil {
 			return err
 		}
-		if err := c.deleteAll(ctx, slices.Collect(maps.Keys(objects))); err != nil {
+		if err := deleteAll(ctx, c.bucket, slices.Collect(maps.Keys(objects))); err != nil {
 			return err
 		}
 	}
@@ -151,38 +149,23 @@ func (c compactor) mergeGroup(ctx context.Context, names []string) error {
 	if err := putLog(ctx, c.bucket, to, logIndex{LogOrigin: origin, Parts: merged}, entries); err != nil {
 		return err
 	}
-	return c.deleteAll(ctx, slices.DeleteFunc(names, func(name string) bool { return name == to }))
-}
-
-// deleteAll deletes objects concurrently.
-func (c compactor) deleteAll(ctx context.Context, names []string) error {
-	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(maxConcurrentDownloads)
-	for _, name := range names {
-		work.Go(func() error { return c.bucket.Delete(ctx, name) })
-	}
-	return work.Wait()
+	return deleteAll(ctx, c.bucket, slices.DeleteFunc(names, func(name string) bool { return name == to }))
 }
 
 // readAll returns the parts of the named objects in unspecified order, and their origin: the highest version and the last name.
 func (c compactor) readAll(ctx context.Context, names []string) (parts []compressedPart, origin LogOrigin, err error) {
 	var mu sync.Mutex
-	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(maxConcurrentDownloads)
-	for _, name := range names {
-		work.Go(func() error {
-			of, by, err := c.readParts(ctx, name)
-			mu.Lock()
-			defer mu.Unlock()
-			parts, origin.Version = append(parts, of...), max(origin.Version, by.Version)
-			origin.Rollback = max(origin.Rollback, by.Rollback)
-			if name == names[len(names)-1] {
-				origin.Identity = by.Identity
-			}
-			return err
-		})
-	}
-	err = work.Wait()
+	err = inParallel(ctx, maxConcurrentDownloads, names, func(ctx context.Context, _ int, name string) error {
+		of, by, err := c.readParts(ctx, name)
+		mu.Lock()
+		defer mu.Unlock()
+		parts, origin.Version = append(parts, of...), max(origin.Version, by.Version)
+		origin.Rollback = max(origin.Rollback, by.Rollback)
+		if name == names[len(names)-1] {
+			origin.Identity = by.Identity
+		}
+		return err
+	})
 	return parts, origin, err
 }
 

@@ -8,8 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
@@ -155,19 +153,4 @@ func (h *hourDir) bytesAfter(first string) (size int64) {
 		}
 	}
 	return size
-}
-
-// concurrently calls do for each item, at most maxConcurrentReads at a time, and stops at the first error.
-func concurrently[T any](ctx context.Context, items []T, do func(ctx context.Context, i int, item T) error) error {
-	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(maxConcurrentReads)
-	for i, item := range items {
-		work.Go(func() error {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			return do(ctx, i, item)
-		})
-	}
-	return work.Wait()
 }

@@ -8,8 +8,6 @@ import (
 	"math"
 	"slices"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
@@ -165,15 +163,11 @@ func (r *LogReader) queue(partition uint32) *logQueue {
 
 func (r *LogReader) download(ctx context.Context, objects []bucket.Object) ([]downloadedObject, error) {
 	downloaded := make([]downloadedObject, len(objects))
-	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(maxConcurrentDownloads)
-	for i, o := range objects {
-		work.Go(func() (err error) {
-			downloaded[i], err = downloadObject(ctx, r.listing.bucket, o.Name)
-			return err
-		})
-	}
-	return downloaded, work.Wait()
+	err := inParallel(ctx, maxConcurrentDownloads, objects, func(ctx context.Context, i int, o bucket.Object) (err error) {
+		downloaded[i], err = downloadObject(ctx, r.listing.bucket, o.Name)
+		return err
+	})
+	return downloaded, err
 }
 
 // Peek returns the next entry of a partition, or false if Read has to be called first.

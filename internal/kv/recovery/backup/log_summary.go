@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -70,11 +69,7 @@ func (s *summary) save(ctx context.Context, b bucket.Bucket, clusterID string) e
 	for _, partition := range slices.Sorted(maps.Keys(s.coverage.splitAt)) {
 		stored.Children = append(stored.Children, SplitChild{partition, s.coverage.splitAt[partition]})
 	}
-	content, err := json.Marshal(stored)
-	if err != nil {
-		return err
-	}
-	return b.Put(ctx, summaryName(clusterID), bytes.NewReader(content))
+	return PutJSON(ctx, b, summaryName(clusterID), stored)
 }
 
 // add includes the next hour, which has been read completely.

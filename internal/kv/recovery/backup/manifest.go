@@ -29,7 +29,6 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"regexp"
 	"slices"
 
@@ -216,18 +215,4 @@ func parseManifest(content []byte, clusterID, name string) (*Manifest, error) {
 		return nil, damaged(name, "its manifest cannot be read: %v", err)
 	}
 	return m, nil
-}
-
-// readObject returns the content of a small object.
-func readObject(ctx context.Context, b bucket.Bucket, name string) ([]byte, error) {
-	r, err := b.Get(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	defer r.Close()
-	content, err := io.ReadAll(io.LimitReader(r, maxManifestSize))
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", name, err)
-	}
-	return content, nil
 }

@@ -1,9 +1,7 @@
 package backup
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
@@ -29,20 +27,12 @@ type startMarker struct {
 
 // markComplete records that a manifest has been saved.
 func markComplete(ctx context.Context, b bucket.Bucket, m *Manifest) error {
-	content, err := json.Marshal(startMarker{
+	return PutJSON(ctx, b, backupDir(m.ClusterID, m.Name)+startMarkerFile, startMarker{
 		Name: m.Name, At: m.Taken, Attempts: maxAttempts, Identity: m.Identity, RestoredFrom: m.RestoredFrom, Taken: m.Taken,
 	})
-	if err != nil {
-		return err
-	}
-	return b.Put(ctx, backupDir(m.ClusterID, m.Name)+startMarkerFile, bytes.NewReader(content))
 }
 
 // loadMarker returns the marker of a backup, or the zero value if it is corrupt.
-func loadMarker(ctx context.Context, b bucket.Bucket, clusterID, name string) (marker startMarker, err error) {
-	content, err := readObject(ctx, b, backupDir(clusterID, name)+startMarkerFile)
-	if err == nil && json.Unmarshal(content, &marker) != nil {
-		marker = startMarker{}
-	}
-	return marker, err
+func loadMarker(ctx context.Context, b bucket.Bucket, clusterID, name string) (startMarker, error) {
+	return readRecord[startMarker](ctx, b, backupDir(clusterID, name)+startMarkerFile)
 }

@@ -233,16 +233,12 @@ func (am *activeManager) commit(ctx context.Context, location bucket.Bucket, m *
 
 // removeOtherAttempts deletes the snapshots of all attempts except the manifest's.
 func removeOtherAttempts(ctx context.Context, location bucket.Bucket, m *Manifest) error {
-	var others []string
 	dirName := backupDir(m.ClusterID, m.Name)
-	err := location.List(ctx, dirName, func(object bucket.Object) error {
-		if of, _, isState := strings.Cut(object.Name[len(dirName):], "/"); isState && of != m.Attempt {
-			others = append(others, object.Name)
+	names, err := listNames(ctx, location, dirName)
+	for _, name := range names {
+		if attempt, _, isState := strings.Cut(name[len(dirName):], "/"); isState && attempt != m.Attempt {
+			err = errors.Join(err, location.Delete(ctx, name))
 		}
-		return nil
-	})
-	for _, name := range others {
-		err = errors.Join(err, location.Delete(ctx, name))
 	}
 	return err
 }
@@ -260,19 +256,15 @@ func (am *activeManager) cleanUpFailed(location bucket.Bucket, name string, note
 // can restart or complete the same backup, and then it deletes nothing. Every manager writes its marker before it uploads, so
 // objects that were listed while the marker was still ours do not belong to a later attempt.
 func deleteFailed(ctx context.Context, b bucket.Bucket, clusterID, name string, marker []byte) error {
-	var names []string
 	dir := backupDir(clusterID, name)
-	err := b.List(ctx, dir, func(o bucket.Object) error {
-		names = append(names, o.Name)
-		return nil
-	})
+	names, err := listNames(ctx, b, dir)
 	if err != nil || slices.Contains(names, dir+manifestFile) || !slices.Contains(names, dir+startMarkerFile) {
 		return err
 	}
 	if current, err := readObject(ctx, b, dir+startMarkerFile); err != nil || !bytes.Equal(current, marker) {
 		return err
 	}
-	return compactor{b, clusterID}.deleteAll(ctx, names)
+	return deleteAll(ctx, b, names)
 }
 
 // restartInterrupted restarts the backup that the previous manager left unfinished, if any.

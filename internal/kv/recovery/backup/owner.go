@@ -1,9 +1,7 @@
 package backup
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -27,21 +25,14 @@ func ownerName(clusterID string) string { return clusterID + "/owner.json" }
 
 // PutOwner writes the owner record of a cluster.
 func PutOwner(ctx context.Context, b bucket.Bucket, clusterID string, o Owner) error {
-	content, err := json.Marshal(o)
-	if err != nil {
-		return err
-	}
-	return b.Put(ctx, ownerName(clusterID), bytes.NewReader(content))
+	return PutJSON(ctx, b, ownerName(clusterID), o)
 }
 
 // LoadOwner returns the owner record of a cluster, or the zero value if it is missing or corrupt.
-func LoadOwner(ctx context.Context, b bucket.Bucket, clusterID string) (o Owner, _ error) {
-	content, err := readObject(ctx, b, ownerName(clusterID))
+func LoadOwner(ctx context.Context, b bucket.Bucket, clusterID string) (Owner, error) {
+	o, err := readRecord[Owner](ctx, b, ownerName(clusterID))
 	if errors.Is(err, bucket.ErrNotFound) {
 		return Owner{}, nil
-	}
-	if err == nil && json.Unmarshal(content, &o) != nil {
-		o = Owner{}
 	}
 	return o, err
 }

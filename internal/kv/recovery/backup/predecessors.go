@@ -86,7 +86,6 @@ func (r *replacement) expire(ctx context.Context, b bucket.Bucket, ids []string,
 // deleteWithData deletes backups of a stopped cluster, with their log and layers. oldestKept is 0 if no backup remains. The backups go
 // last, because a cluster without any would not be found again after an interruption.
 func deleteWithData(ctx context.Context, b bucket.Bucket, clusterID string, names []string, oldestKept cluster.Millis) error {
-	c := compactor{b, clusterID}
 	hours, err := b.ListDirs(ctx, logDir(clusterID))
 	if err != nil {
 		return err
@@ -94,7 +93,7 @@ func deleteWithData(ctx context.Context, b bucket.Bucket, clusterID string, name
 	if oldestKept != 0 {
 		hours = slices.DeleteFunc(hours, func(hour string) bool { return hour >= firstHour(oldestKept) })
 	}
-	if err := c.remove(ctx, hours); err != nil {
+	if err := (compactor{b, clusterID}).remove(ctx, hours); err != nil {
 		return err
 	}
 	if oldestKept == 0 {
@@ -107,7 +106,7 @@ func deleteWithData(ctx context.Context, b bucket.Bucket, clusterID string, name
 			return nil
 		})
 		if err == nil {
-			err = c.deleteAll(ctx, rest)
+			err = deleteAll(ctx, b, rest)
 		}
 		if err != nil {
 			return err

@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -28,30 +27,17 @@ type Promotion struct {
 
 // LastPromotion returns how a standby last took over from a cluster, or the zero value if that is not known.
 func LastPromotion(ctx context.Context, b bucket.Bucket, clusterID string) Promotion {
-	s, _ := loadPromotion(ctx, b, clusterID+TimelineObject) // the backups are usable without it
+	s, _ := readRecord[Promotion](ctx, b, clusterID+TimelineObject) // the backups are usable without it
 	return s
-}
-
-// loadPromotion returns the zero value for a corrupt object.
-func loadPromotion(ctx context.Context, b bucket.Bucket, name string) (s Promotion, _ error) {
-	content, err := readObject(ctx, b, name)
-	if err != nil || json.Unmarshal(content, &s) == nil {
-		return s, err
-	}
-	return Promotion{}, nil
 }
 
 // promotionsOf is like LastPromotion, but also reads the numbered copies that the former primary stores. Its successor may have no
 // access to the location.
 func promotionsOf(ctx context.Context, b bucket.Bucket, clusterID string) ([]Promotion, error) {
-	var names []string
-	err := b.List(ctx, clusterID+strings.TrimSuffix(TimelineObject, ".json"), func(o bucket.Object) error {
-		names = append(names, o.Name)
-		return nil
-	})
+	names, err := listNames(ctx, b, clusterID+strings.TrimSuffix(TimelineObject, ".json"))
 	all := make([]Promotion, len(names))
 	for i := 0; i < len(names) && err == nil; i++ {
-		all[i], err = loadPromotion(ctx, b, names[i])
+		all[i], err = readRecord[Promotion](ctx, b, names[i])
 	}
 	return all, err
 }

@@ -11,8 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
@@ -122,14 +120,11 @@ func (l *recoveryLog) canStopBefore(next string) bool {
 }
 
 func (l *recoveryLog) readObjects(ctx context.Context, names []string) error {
-	work, ctx := errgroup.WithContext(ctx)
-	work.SetLimit(maxConcurrentDownloads)
-	for _, name := range names {
-		number := uint32(len(l.objects))
-		l.objects = append(l.objects, name)
-		work.Go(func() error { return l.readObject(ctx, name, number) })
-	}
-	return work.Wait()
+	first := len(l.objects)
+	l.objects = append(l.objects, names...)
+	return inParallel(ctx, maxConcurrentDownloads, names, func(ctx context.Context, i int, name string) error {
+		return l.readObject(ctx, name, uint32(first+i))
+	})
 }
 
 // allPartitions returns the backup's partitions, and the ones that splits created before the recovery point.

@@ -1,9 +1,7 @@
 package backup
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"io"
 	"time"
@@ -99,9 +97,5 @@ func findCorruptLayer(ctx context.Context, b bucket.Bucket, m *Manifest, partiti
 
 func saveVerification(ctx context.Context, b bucket.Bucket, m *Manifest, result verificationRecord) error {
 	result.At = cluster.MillisOf(time.Now())
-	content, err := json.Marshal(result)
-	if err != nil {
-		return err
-	}
-	return b.Put(ctx, backupDir(m.ClusterID, m.Name)+verifiedFile, bytes.NewReader(content))
+	return PutJSON(ctx, b, backupDir(m.ClusterID, m.Name)+verifiedFile, result)
 }

@@ -156,7 +156,7 @@ func findBackup(ctx context.Context, access Access, r *cluster.RestoreRequest) (
 			report.Request = Request{ID: backups[i].Name, Kind: requestBackup}
 		}
 	}
-	if err := putMessage(ctx, b, id+reportObject, report); err != nil {
+	if err := backup.PutJSON(ctx, b, id+reportObject, report); err != nil {
 		return nil, fmt.Errorf("a standby must be able to write to %s: %w", b, err)
 	}
 	return m, waiting

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -34,7 +35,7 @@ func (s *session) recordHistory(t *Timeline) {
 		}
 		ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 		defer cancel()
-		return putMessage(ctx, b, historyObject(s.clusterID, t.Number), t)
+		return backup.PutJSON(ctx, b, historyObject(s.clusterID, t.Number), t)
 	}
 	for put() != nil { // the backup manager reports problems with the location
 		if tasks.Sleep(s.ctx, stuckDelay) != nil {

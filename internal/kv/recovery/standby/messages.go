@@ -1,7 +1,6 @@
 package standby
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -116,14 +115,6 @@ type Notice struct {
 	KeepLog bool `json:"keepLog,omitempty"`
 	// Copying is Report.Copying of a standby that keeps reporting.
 	Copying bool `json:"copying,omitempty"`
-}
-
-func putMessage(ctx context.Context, b bucket.Bucket, name string, message any) error {
-	content, err := json.Marshal(message)
-	if err != nil {
-		return err
-	}
-	return b.Put(ctx, name, bytes.NewReader(content))
 }
 
 // getMessage returns nil if there is no such object.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
@@ -255,7 +256,7 @@ func (s *sender) announce(t *Timeline) {
 		s.tasks.Go(func() {
 			ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 			defer cancel()
-			if !s.confirmClaim(ctx, b, t) || putMessage(ctx, b, t.Previous+timelineObject, t) != nil {
+			if !s.confirmClaim(ctx, b, t) || backup.PutJSON(ctx, b, t.Previous+timelineObject, t) != nil {
 				s.timeline.CompareAndSwap(t.Number, 0)
 			}
 		})
@@ -319,5 +320,5 @@ func putReport(ctx context.Context, b bucket.Bucket, r *Report, rival string) er
 			return nil
 		}
 	}
-	return putMessage(ctx, b, r.To+reportObject, r)
+	return backup.PutJSON(ctx, b, r.To+reportObject, r)
 }
