@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	hdr "github.com/HdrHistogram/hdrhistogram-go"
-
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -180,12 +178,9 @@ func (r *run) watch(done <-chan struct{}) {
 }
 
 func (r *run) collect(from, to time.Duration) {
-	var both [kinds]*hdr.Histogram
-	for k := range kinds {
-		both[k] = newHistogram()
-	}
+	both := newHistograms()
 	for _, rec := range r.recorders {
-		rec.tick(&both)
+		rec.tick(both)
 	}
 	s := Second{At: to.Seconds(), Reads: uint64(both[Read].TotalCount()), Writes: uint64(both[Write].TotalCount())}
 	// A very short final interval would give a misleading rate.
@@ -202,12 +197,9 @@ func (r *run) collect(from, to time.Duration) {
 }
 
 func (r *run) result() *Result {
-	t := &totals{failed: map[string]uint64{}, sample: map[string]string{}}
-	for k := range kinds {
-		t.histograms[k] = newHistogram()
-	}
+	t := newTotals()
 	for _, rec := range r.recorders {
-		rec.add(t)
+		rec.add(&t)
 	}
 	elapsed := max((r.elapsed - r.options.Warmup).Seconds(), 1e-9)
 	out := &Result{

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/ringkv/ringkv/internal/kvctl/svg"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -20,34 +21,33 @@ const (
 	rateColor             = "#9aa5b1"
 )
 
-// canvas is a drawing surface. Colors are #rrggbb.
+// canvas is a drawing surface: an svg.Drawing or a raster. Colors are #rrggbb.
 type canvas interface {
-	// rect fills a rectangle. The tooltip is shown if the output format supports it.
-	rect(x, y, width, height float64, color string, opacity float64, tooltip string)
-	// line draws a vertical or horizontal line, one unit wide.
-	line(x1, y1, x2, y2 float64, color string)
-	// curve draws a polyline, two units wide.
-	curve(spots []point2D, color string)
-	// text draws text with its baseline at y, aligned to x by anchor.
-	text(x, y float64, size int, anchor anchor, color, text string)
+	// Rect fills a rectangle. The tooltip is shown if the output format supports it.
+	Rect(x, y, width, height float64, color string, opacity float64, tooltip string)
+	// Line draws a vertical or horizontal line, one unit wide.
+	Line(x1, y1, x2, y2 float64, color string)
+	// Curve draws a polyline, two units wide.
+	Curve(spots []svg.Point, color string)
+	// Text draws text with its baseline at y, aligned to x by anchor.
+	Text(x, y float64, size int, anchor, color, text string)
 }
 
-type point2D struct{ x, y float64 }
+// The horizontal alignments of text, as in SVG's text-anchor.
+const start, middle, end = "start", "middle", "end"
 
-// anchor is the horizontal alignment of text, as in SVG's text-anchor.
-type anchor string
-
-const (
-	start  anchor = "start"
-	middle anchor = "middle"
-	end    anchor = "end"
-)
+// SVG plots the result as an SVG image.
+func (r *Result) SVG(title string) string {
+	drawing := svg.New(plotWidth, plotHeight)
+	r.draw(drawing, title)
+	return drawing.String()
+}
 
 // draw draws the latency at each percentile, and throughput and latency over time.
 func (r *Result) draw(c canvas, title string) {
-	c.rect(0, 0, plotWidth, plotHeight, "#ffffff", 1, "")
-	c.text(panelLeft, 36, 20, start, "#1b2733", title)
-	c.text(panelLeft, 58, 13, start, "#5b6875", r.describe())
+	c.Rect(0, 0, plotWidth, plotHeight, "#ffffff", 1, "")
+	c.Text(panelLeft, 36, 20, start, svg.Ink, title)
+	c.Text(panelLeft, 58, 13, start, svg.Faint, r.describe())
 	r.drawPercentiles(c)
 	r.drawTimeline(c)
 }
@@ -103,8 +103,8 @@ func latencyScale(top float64, values []float64) scale {
 // drawAxis draws a line for each power of ten.
 func (s scale) drawAxis(c canvas) {
 	for v := s.low; v <= s.high*1.001; v *= 10 {
-		c.line(panelLeft, s.y(v), panelLeft+panelWidth, s.y(v), "#e4e8ec")
-		c.text(panelLeft-8, s.y(v)+4, 12, end, "#5b6875", ms(v))
+		c.Line(panelLeft, s.y(v), panelLeft+panelWidth, s.y(v), svg.Grid)
+		c.Text(panelLeft-8, s.y(v)+4, 12, end, svg.Faint, ms(v))
 	}
 }
 
@@ -125,33 +125,33 @@ func (r *Result) drawPercentiles(c canvas) {
 	}
 	nines := max(math.Ceil(math.Log10(float64(most))), 3)
 	s := latencyScale(topPanel, values)
-	c.text(panelLeft, topPanel-14, 15, start, "#1b2733", "latency by percentile")
+	c.Text(panelLeft, topPanel-14, 15, start, svg.Ink, "latency by percentile")
 	s.drawAxis(c)
 	for n := 0.0; n < nines; n++ {
 		percent := 100 - math.Pow(10, 2-n)
 		x := percentileX(percent, nines)
-		c.line(x, topPanel, x, topPanel+panelHeight, "#eef1f4")
-		c.text(x, topPanel+panelHeight+18, 12, middle, "#5b6875", fmt.Sprintf("%.*f%%", int(max(n-2, 0)), percent))
+		c.Line(x, topPanel, x, topPanel+panelHeight, "#eef1f4")
+		c.Text(x, topPanel+panelHeight+18, 12, middle, svg.Faint, fmt.Sprintf("%.*f%%", int(max(n-2, 0)), percent))
 	}
 	for i, k := range r.kinds() {
-		var spots []point2D
+		var spots []svg.Point
 		for _, point := range k.result.Percentiles {
-			spots = append(spots, point2D{percentileX(point.Percent, nines), s.y(point.Millis)})
+			spots = append(spots, svg.Point{X: percentileX(point.Percent, nines), Y: s.y(point.Millis)})
 		}
 		color := readColor
 		if k.name == "writes" {
 			color = writeColor
 		}
-		c.curve(spots, color)
+		c.Curve(spots, color)
 		l := k.result.Latency
-		c.text(panelLeft+panelWidth, topPanel-34+float64(17*i), 13, end, color,
+		c.Text(panelLeft+panelWidth, topPanel-34+float64(17*i), 13, end, color,
 			fmt.Sprintf("%s: p50 %s, p99 %s, p99.9 %s, max %s", k.name, ms(l.P50), ms(l.P99), ms(l.P999), ms(l.Max)))
 	}
 }
 
 func (r *Result) drawTimeline(c canvas) {
-	c.text(panelLeft, bottomPanel-14, 15, start, "#1b2733", "over time")
-	c.text(panelLeft+panelWidth, bottomPanel-14, 13, end, "#5b6875", "bars: operations per second; dark line: p99; light line: p50")
+	c.Text(panelLeft, bottomPanel-14, 15, start, svg.Ink, "over time")
+	c.Text(panelLeft+panelWidth, bottomPanel-14, 13, end, svg.Faint, "bars: operations per second; dark line: p99; light line: p50")
 	var values []float64
 	most := 1.0
 	for _, second := range r.Timeline {
@@ -163,22 +163,22 @@ func (r *Result) drawTimeline(c canvas) {
 	}
 	s, rate := latencyScale(bottomPanel, values), scale{top: bottomPanel, high: most * 1.1}
 	step := float64(panelWidth) / float64(len(r.Timeline))
-	var p50, p99 []point2D
+	var p50, p99 []svg.Point
 	for i, second := range r.Timeline {
 		x, y := panelLeft+step*float64(i), rate.y(second.PerSecond)
-		c.rect(x+step*0.05, y, step*0.9, bottomPanel+panelHeight-y, rateColor, 0.35, units.Count(int64(second.PerSecond))+"/s")
+		c.Rect(x+step*0.05, y, step*0.9, bottomPanel+panelHeight-y, rateColor, 0.35, units.Count(int64(second.PerSecond))+"/s")
 		if second.Latency.P50 > 0 {
-			p50 = append(p50, point2D{x + step/2, s.y(second.Latency.P50)})
-			p99 = append(p99, point2D{x + step/2, s.y(second.Latency.P99)})
+			p50 = append(p50, svg.Point{X: x + step/2, Y: s.y(second.Latency.P50)})
+			p99 = append(p99, svg.Point{X: x + step/2, Y: s.y(second.Latency.P99)})
 		}
 	}
 	s.drawAxis(c)
-	c.curve(p50, "#8fb8e8")
-	c.curve(p99, "#1f4e8c")
+	c.Curve(p50, "#8fb8e8")
+	c.Curve(p99, "#1f4e8c")
 	every := max(len(r.Timeline)/10, 1)
 	for i := 0; i < len(r.Timeline); i += every {
-		c.text(panelLeft+step*(float64(i)+0.5), bottomPanel+panelHeight+18, 12, middle, "#5b6875",
+		c.Text(panelLeft+step*(float64(i)+0.5), bottomPanel+panelHeight+18, 12, middle, svg.Faint,
 			fmt.Sprintf("%.0fs", r.Timeline[i].At-r.Options.Warmup.Seconds()))
 	}
-	c.text(panelLeft+panelWidth, bottomPanel+panelHeight+38, 12, end, "#5b6875", fmt.Sprintf("peak: %s/s", units.Count(int64(most))))
+	c.Text(panelLeft+panelWidth, bottomPanel+panelHeight+38, 12, end, svg.Faint, fmt.Sprintf("peak: %s/s", units.Count(int64(most))))
 }

@@ -14,6 +14,8 @@ import (
 	"golang.org/x/image/font/opentype"
 	"golang.org/x/image/math/fixed"
 	"golang.org/x/image/vector"
+
+	"github.com/ringkv/ringkv/internal/kvctl/svg"
 )
 
 // pixelsPerUnit is the number of PNG pixels per canvas unit.
@@ -58,53 +60,62 @@ func paint(hex string, opacity float64) *image.Uniform {
 
 func pixel(v float64) int { return int(math.Round(v * pixelsPerUnit)) }
 
-func (r *raster) rect(x, y, width, height float64, color string, opacity float64, _ string) {
+func inPixels(p svg.Point) svg.Point {
+	return svg.Point{X: p.X * pixelsPerUnit, Y: p.Y * pixelsPerUnit}
+}
+
+func offset(p svg.Point, dx, dy float64) svg.Point { return svg.Point{X: p.X + dx, Y: p.Y + dy} }
+
+// Rect implements canvas.
+func (r *raster) Rect(x, y, width, height float64, color string, opacity float64, _ string) {
 	area := image.Rect(pixel(x), pixel(y), pixel(x+width), pixel(y+height))
 	draw.Draw(r.image, area, paint(color, opacity), image.Point{}, draw.Over)
 }
 
-func (r *raster) line(x1, y1, x2, y2 float64, color string) {
-	r.rect(min(x1, x2)-0.5, min(y1, y2)-0.5, math.Abs(x2-x1)+1, math.Abs(y2-y1)+1, color, 1, "")
+// Line implements canvas.
+func (r *raster) Line(x1, y1, x2, y2 float64, color string) {
+	r.Rect(min(x1, x2)-0.5, min(y1, y2)-0.5, math.Abs(x2-x1)+1, math.Abs(y2-y1)+1, color, 1, "")
 }
 
-// curve fills a rectangle for each segment and an octagon at each point. All have the same winding order, so that
+// Curve fills a rectangle for each segment and an octagon at each point. All have the same winding order, so that
 // overlaps are filled too.
-func (r *raster) curve(spots []point2D, color string) {
+func (r *raster) Curve(spots []svg.Point, color string) {
 	const half = pixelsPerUnit // half the line width
 	shape := vector.NewRasterizer(r.image.Rect.Dx(), r.image.Rect.Dy())
-	fill := func(corners ...point2D) {
+	fill := func(corners ...svg.Point) {
 		for i, p := range corners {
 			if i == 0 {
-				shape.MoveTo(float32(p.x), float32(p.y))
+				shape.MoveTo(float32(p.X), float32(p.Y))
 				continue
 			}
-			shape.LineTo(float32(p.x), float32(p.y))
+			shape.LineTo(float32(p.X), float32(p.Y))
 		}
 		shape.ClosePath()
 	}
 	for i, p := range spots {
-		at := point2D{p.x * pixelsPerUnit, p.y * pixelsPerUnit}
-		var corners []point2D
+		at := inPixels(p)
+		var corners []svg.Point
 		for k := range 8 {
 			sin, cos := math.Sincos(float64(k) * math.Pi / 4)
-			corners = append(corners, point2D{at.x + half*cos, at.y + half*sin})
+			corners = append(corners, offset(at, half*cos, half*sin))
 		}
 		fill(corners...)
 		if i == 0 {
 			continue
 		}
-		from := point2D{spots[i-1].x * pixelsPerUnit, spots[i-1].y * pixelsPerUnit}
-		length := math.Hypot(at.x-from.x, at.y-from.y)
+		from := inPixels(spots[i-1])
+		length := math.Hypot(at.X-from.X, at.Y-from.Y)
 		if length == 0 {
 			continue
 		}
-		dx, dy := half*(at.x-from.x)/length, half*(at.y-from.y)/length
-		fill(point2D{from.x + dy, from.y - dx}, point2D{at.x + dy, at.y - dx}, point2D{at.x - dy, at.y + dx}, point2D{from.x - dy, from.y + dx})
+		dx, dy := half*(at.X-from.X)/length, half*(at.Y-from.Y)/length
+		fill(offset(from, dy, -dx), offset(at, dy, -dx), offset(at, -dy, dx), offset(from, -dy, dx))
 	}
 	shape.Draw(r.image, r.image.Rect, paint(color, 1), image.Point{})
 }
 
-func (r *raster) text(x, y float64, size int, anchor anchor, color, text string) {
+// Text implements canvas.
+func (r *raster) Text(x, y float64, size int, anchor, color, text string) {
 	d := font.Drawer{Dst: r.image, Src: paint(color, 1), Face: r.face(size)}
 	d.Dot = fixed.P(pixel(x), pixel(y))
 	switch length := d.MeasureString(text); anchor {

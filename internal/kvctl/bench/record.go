@@ -19,27 +19,40 @@ const (
 	kinds
 )
 
-// newHistogram returns a histogram from a microsecond to a minute with three significant digits.
-func newHistogram() *hdr.Histogram { return hdr.New(1, time.Minute.Microseconds(), 3) }
+// histograms has a latency histogram, in microseconds, for each kind of command.
+type histograms [kinds]*hdr.Histogram
+
+// newHistograms returns histograms from a microsecond to a minute with three significant digits.
+func newHistograms() (h histograms) {
+	for k := range kinds {
+		h[k] = hdr.New(1, time.Minute.Microseconds(), 3)
+	}
+	return h
+}
+
+// totals are the results of some or all of the connections.
+type totals struct {
+	histograms histograms
+	missed     uint64            // reads of nonexistent keys
+	moved      uint64            // redirects followed
+	failed     map[string]uint64 // by error prefix
+	sample     map[string]string // an example of each
+}
+
+func newTotals() totals {
+	return totals{histograms: newHistograms(), failed: map[string]uint64{}, sample: map[string]string{}}
+}
 
 // recorder collects the results of a subset of the connections.
 type recorder struct {
 	mu     sync.Mutex
-	total  [kinds]*hdr.Histogram // microseconds; guarded by mu
-	second [kinds]*hdr.Histogram // since the last tick; guarded by mu
-	missed uint64                // reads of nonexistent keys; guarded by mu
-	moved  uint64                // redirects followed; guarded by mu
-	failed map[string]uint64     // by error prefix; guarded by mu
-	sample map[string]string     // an example of each; guarded by mu
-	from   time.Duration         // commands due before this time are warm-up
+	totals               // guarded by mu
+	second histograms    // since the last tick; guarded by mu
+	from   time.Duration // commands due before this time are warm-up
 }
 
 func newRecorder(warmup time.Duration) *recorder {
-	r := &recorder{failed: map[string]uint64{}, sample: map[string]string{}, from: warmup}
-	for k := range kinds {
-		r.total[k], r.second[k] = newHistogram(), newHistogram()
-	}
-	return r
+	return &recorder{totals: newTotals(), second: newHistograms(), from: warmup}
 }
 
 // outcome is the result of one command.
@@ -81,14 +94,14 @@ func (r *recorder) record(outcomes []outcome) {
 			r.missed++
 		}
 		// Clamp the latency to the histogram's range.
-		micros := min(max((o.end-o.due).Microseconds(), 1), r.total[o.kind].HighestTrackableValue())
-		_ = r.total[o.kind].RecordValue(micros) // in range
+		micros := min(max((o.end-o.due).Microseconds(), 1), r.histograms[o.kind].HighestTrackableValue())
+		_ = r.histograms[o.kind].RecordValue(micros) // in range
 		_ = r.second[o.kind].RecordValue(micros)
 	}
 }
 
 // tick merges the samples since the last tick into into and resets them.
-func (r *recorder) tick(into *[kinds]*hdr.Histogram) {
+func (r *recorder) tick(into histograms) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for k := range kinds {
@@ -102,7 +115,7 @@ func (r *recorder) add(to *totals) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for k := range kinds {
-		to.histograms[k].Merge(r.total[k])
+		to.histograms[k].Merge(r.histograms[k])
 	}
 	to.missed += r.missed
 	to.moved += r.moved
@@ -110,13 +123,4 @@ func (r *recorder) add(to *totals) {
 		to.failed[word] += n
 		to.sample[word] = r.sample[word]
 	}
-}
-
-// totals are the results of all connections.
-type totals struct {
-	histograms [kinds]*hdr.Histogram
-	missed     uint64
-	moved      uint64
-	failed     map[string]uint64
-	sample     map[string]string
 }
