@@ -1,6 +1,7 @@
 package load
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -62,20 +63,14 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Prefix == "" {
 		o.Prefix = fmt.Sprintf("load-%08x:", rand.Uint32())
 	}
-	orDefault(&o.Keys, 1000)
-	orDefault(&o.Workers, 8)
-	orDefault(&o.ValueBytes, 64)
-	orDefault(&o.Pipeline, 1)
-	orDefault(&o.FillPipeline, 32)
-	if o.Timeout == 0 {
-		o.Timeout = 3 * time.Second
-	}
-	if o.Seed == 0 {
-		o.Seed = rand.Uint64()
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Keys = cmp.Or(o.Keys, 1000)
+	o.Workers = cmp.Or(o.Workers, 8)
+	o.ValueBytes = cmp.Or(o.ValueBytes, 64)
+	o.Pipeline = cmp.Or(o.Pipeline, 1)
+	o.FillPipeline = cmp.Or(o.FillPipeline, 32)
+	o.Timeout = cmp.Or(o.Timeout, 3*time.Second)
+	o.Seed = cmp.Or(o.Seed, rand.Uint64())
+	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	switch {
 	case o.Keys < 0 || o.Workers < 0 || o.Pipeline < 0 || o.FillPipeline < 0:
 		return o, errors.New("keys, workers and pipeline must be positive")
@@ -92,12 +87,6 @@ func (o Options) withDefaults() (Options, error) {
 	}
 	o.ValueBytes = max(o.ValueBytes, len(keyName(o.Prefix, o.Keys-1))+minValueBytes)
 	return o, nil
-}
-
-func orDefault(n *int, value int) {
-	if *n == 0 {
-		*n = value
-	}
 }
 
 func checkAddress(address string) error {

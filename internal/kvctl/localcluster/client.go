@@ -72,17 +72,17 @@ func (c *Client) RemoveNode(ctx context.Context, name string) error {
 
 // SetReplicationFactor calls Cluster.SetReplicationFactor.
 func (c *Client) SetReplicationFactor(ctx context.Context, n int) error {
-	return c.do(ctx, http.MethodPost, "/replication-factor", replicationFactor{n}, nil)
+	return c.do(ctx, http.MethodPost, "/replication-factor", setting[int]{n}, nil)
 }
 
 // SetDatabases calls Cluster.SetDatabases.
 func (c *Client) SetDatabases(ctx context.Context, layout ring.Layout) error {
-	return c.do(ctx, http.MethodPost, "/databases", databaseLayout{layout}, nil)
+	return c.do(ctx, http.MethodPost, "/databases", setting[ring.Layout]{layout}, nil)
 }
 
 // SetHoldFormat calls Cluster.SetHoldFormat.
 func (c *Client) SetHoldFormat(ctx context.Context, hold bool) error {
-	return c.do(ctx, http.MethodPost, "/hold-format", holdFormat{hold}, nil)
+	return c.do(ctx, http.MethodPost, "/hold-format", setting[bool]{hold}, nil)
 }
 
 // SetFollowAddress calls Cluster.SetFollowAddress.

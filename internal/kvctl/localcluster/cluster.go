@@ -138,18 +138,14 @@ func (c *Cluster) open() error {
 		changed = true
 		c.log.Warn("all nodes have new addresses: using those in --seeds")
 	}
+	if c.options.HoldFormat && !w.HoldFormat {
+		w.HoldFormat, changed = true, true
+	}
 	if err == nil && changed && c.persisted {
 		err = w.save(c.options.Dir)
 	}
 	if err != nil {
 		return err
-	}
-	if c.options.HoldFormat && !w.HoldFormat {
-		if w.HoldFormat = true; c.persisted {
-			if err := w.save(c.options.Dir); err != nil {
-				return err
-			}
-		}
 	}
 	if c.desired = w; c.options.Backups != nil {
 		w.Backups = c.options.Backups

@@ -11,8 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"time"
-
-	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // controlFile advertises the control port, through which other processes of the same user inspect and change a running
@@ -42,16 +40,9 @@ type controlInfo struct {
 	Peers   *Peers `json:"peers,omitempty"` // the coordinator's credentials for the nodes
 }
 
-type replicationFactor struct {
-	Value int `json:"value"`
-}
-
-type databaseLayout struct {
-	Value ring.Layout `json:"value"`
-}
-
-type holdFormat struct {
-	Value bool `json:"value"`
+// setting is the body of a request that sets one value.
+type setting[T any] struct {
+	Value T `json:"value"`
 }
 
 type followAddress struct {
@@ -122,11 +113,9 @@ func (c *Cluster) controlHandler() http.Handler {
 	mux.HandleFunc("POST /nodes/{name}/leave", changeHandler(func(r *http.Request, _ struct{}) error {
 		return c.RemoveNode(r.PathValue("name"))
 	}))
-	mux.HandleFunc("POST /replication-factor", changeHandler(func(_ *http.Request, f replicationFactor) error {
-		return c.SetReplicationFactor(f.Value)
-	}))
-	mux.HandleFunc("POST /databases", changeHandler(func(_ *http.Request, l databaseLayout) error { return c.SetDatabases(l.Value) }))
-	mux.HandleFunc("POST /hold-format", changeHandler(func(_ *http.Request, h holdFormat) error { return c.SetHoldFormat(h.Value) }))
+	mux.HandleFunc("POST /replication-factor", settingHandler(c.SetReplicationFactor))
+	mux.HandleFunc("POST /databases", settingHandler(c.SetDatabases))
+	mux.HandleFunc("POST /hold-format", settingHandler(c.SetHoldFormat))
 	mux.HandleFunc("POST /follow", changeHandler(func(_ *http.Request, f followAddress) error { return c.SetFollowAddress(f.Address) }))
 	mux.HandleFunc("POST /recover", changeHandler(func(_ *http.Request, r confirmedRecovery) error { return c.ConfirmRecovery(r.ID) }))
 	mux.HandleFunc("POST /rebalance", changeHandler(func(*http.Request, struct{}) error {
@@ -150,6 +139,10 @@ func changeHandler[T any](apply func(*http.Request, T) error) http.HandlerFunc {
 		}
 		writeJSON(w, http.StatusOK, struct{}{})
 	}
+}
+
+func settingHandler[T any](set func(T) error) http.HandlerFunc {
+	return changeHandler(func(_ *http.Request, s setting[T]) error { return set(s.Value) })
 }
 
 func writeJSON(w http.ResponseWriter, status int, value any) {
