@@ -54,6 +54,14 @@ func Find[T client.Object](ctx context.Context, r client.Reader, into T, namespa
 	return into, nil
 }
 
+// Delete deletes this instance of an object, and not a later one with its name. An object that is already gone is not an error.
+func Delete(ctx context.Context, c client.Writer, kind string, o client.Object) error {
+	if err := c.Delete(ctx, o, client.Preconditions{UID: new(o.GetUID())}); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("delete %s %s: %w", kind, o.GetName(), err)
+	}
+	return nil
+}
+
 // PreventPruning adds any annotation of objects.NoPrune that an object lacks.
 func PreventPruning(ctx context.Context, c client.Writer, o client.Object) error {
 	next, annotations := o.DeepCopyObject().(client.Object), objects.NoPrune()

@@ -3,13 +3,12 @@ package kvcluster
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
@@ -27,10 +26,7 @@ func (r *Reconciler) applyBudget(ctx context.Context, s *scope) error {
 		if s.budget == nil {
 			return nil
 		}
-		if err := r.Delete(ctx, s.budget, client.Preconditions{UID: &s.budget.UID}); client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("delete PodDisruptionBudget %s: %w", s.budget.Name, err)
-		}
-		return nil
+		return kubeutil.Delete(ctx, r, "PodDisruptionBudget", s.budget)
 	}
 	if closed {
 		budget = objects.ClosedDisruptionBudget(s.kvc, s.mayEvictUnready())

@@ -25,10 +25,7 @@ func (r *Reconciler) reconcileDepartedClaims(ctx context.Context, s *scope) erro
 	if s.result == nil {
 		return nil // the state of the nodes is unknown
 	}
-	members := map[int]bool{}
-	for _, n := range memberOrdinals(s.kvc.Name, s.result.Members) {
-		members[n] = true
-	}
+	members := memberOrdinals(s.kvc.Name, s.result.Members)
 	for ordinal, claim := range s.claims {
 		if claim.DeletionTimestamp != nil {
 			continue
@@ -36,7 +33,7 @@ func (r *Reconciler) reconcileDepartedClaims(ctx context.Context, s *scope) erro
 		state := claimState{
 			ordinal: ordinal, replicas: s.replicas, live: s.liveReplicas(),
 			marked: claim.Annotations[annotationLeft] != "", podGone: s.pods[ordinal] == nil,
-			member: members[ordinal], policy: s.kvc.Spec.Storage.WhenScaled,
+			member: slices.Contains(members, ordinal), policy: s.kvc.Spec.Storage.WhenScaled,
 		}
 		for i := range s.departures {
 			if s.departures[i].ordinal == ordinal {

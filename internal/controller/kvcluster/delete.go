@@ -6,9 +6,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
@@ -72,8 +70,8 @@ func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 			continue
 		}
 		// A change of the storage class has orphaned the pod, so it is not garbage collected.
-		if err := r.Delete(ctx, pod, client.Preconditions{UID: &pod.UID}); client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("delete pod %s: %w", pod.Name, err)
+		if err := kubeutil.Delete(ctx, r, "pod", pod); err != nil {
+			return err
 		}
 	}
 	if controllerutil.ContainsFinalizer(s.kvc, metav1.FinalizerDeleteDependents) {
@@ -112,10 +110,7 @@ func (r *Reconciler) observeDeletion(ctx context.Context, s *scope) error {
 }
 
 // unlessForeign returns o, or nil if it only has the name of one of the cluster's objects. The cache holds no such objects.
-func unlessForeign[P interface {
-	*T
-	client.Object
-}, T any](s *scope, o P) P {
+func unlessForeign[T any, P objectPointer[T]](s *scope, o P) P {
 	if o == nil || !metav1.IsControlledBy(o, s.kvc) && !kubeutil.HasLabels(o, objects.Labels(s.kvc)) {
 		return nil
 	}
@@ -142,15 +137,15 @@ func (r *Reconciler) deleteData(ctx context.Context, s *scope, record *corev1.Co
 		if claim.DeletionTimestamp != nil {
 			continue
 		}
-		if err := r.Delete(ctx, claim, client.Preconditions{UID: &claim.UID}); client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("delete volume claim %s: %w", claim.Name, err)
+		if err := kubeutil.Delete(ctx, r, "volume claim", claim); err != nil {
+			return err
 		}
 	}
 	if record == nil {
 		return nil
 	}
-	if err := r.Delete(ctx, record, client.Preconditions{UID: &record.UID}); client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("delete ConfigMap %s: %w", record.Name, err)
+	if err := kubeutil.Delete(ctx, r, "ConfigMap", record); err != nil {
+		return err
 	}
 	r.event(s, corev1.EventTypeNormal, "DataDeleted", "Delete", "deleted %d volumes and the cluster record", len(s.claims))
 	return nil
@@ -182,17 +177,12 @@ func (r *Reconciler) keepRecord(ctx context.Context, s *scope, record *corev1.Co
 
 // record returns the cluster's record ConfigMap, or nil if it is missing or has another owner.
 func (r *Reconciler) record(ctx context.Context, s *scope) (*corev1.ConfigMap, error) {
-	var cm corev1.ConfigMap
-	err := r.Reader.Get(ctx, types.NamespacedName{Namespace: s.kvc.Namespace, Name: objects.RecordName(s.kvc.Name)}, &cm)
-	if apierrors.IsNotFound(err) {
+	cm, err := kubeutil.Find(ctx, r.Reader, &corev1.ConfigMap{}, s.kvc.Namespace, objects.RecordName(s.kvc.Name))
+	if cm == nil {
+		return nil, err
+	}
+	if ref := metav1.GetControllerOf(cm); ref != nil && ref.UID != s.kvc.UID || ref == nil && !kubeutil.HasLabels(cm, objects.Labels(s.kvc)) {
 		return nil, nil
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read ConfigMap %s: %w", objects.RecordName(s.kvc.Name), err)
-	}
-	if ref := metav1.GetControllerOf(&cm); ref != nil && ref.UID != s.kvc.UID ||
-		ref == nil && !kubeutil.HasLabels(&cm, objects.Labels(s.kvc)) {
-		return nil, nil
-	}
-	return &cm, nil
+	return cm, nil
 }

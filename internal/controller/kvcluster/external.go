@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
@@ -67,9 +68,7 @@ func (r *Reconciler) applyExternalServices(ctx context.Context, s *scope) error 
 		if live.DeletionTimestamp != nil || !unused && !otherClass {
 			continue
 		}
-		if err := r.Delete(ctx, live, client.Preconditions{UID: &live.UID}); client.IgnoreNotFound(err) != nil {
-			failures = append(failures, fmt.Errorf("delete Service %s: %w", live.Name, err))
-		}
+		failures = append(failures, kubeutil.Delete(ctx, r, "Service", live))
 		r.applier.forget(live.UID)
 	}
 	for ordinal := range count {

@@ -1,6 +1,7 @@
 package kvcluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -36,10 +37,7 @@ func (r *Reconciler) explainMissingPods(ctx context.Context, s *scope) error {
 		runner.podFailure.at = now
 		runner.podFailure.text, err = r.podCreateFailure(ctx, s, missing)
 	}
-	why := runner.podFailure.text
-	if why == "" {
-		why = "no event gives a reason, see kubectl describe statefulset " + objects.StatefulSetName(s.kvc.Name)
-	}
+	why := cmp.Or(runner.podFailure.text, "no event gives a reason, see kubectl describe statefulset "+objects.StatefulSetName(s.kvc.Name))
 	s.refuse(reasonPodsRefused, fmt.Sprintf("Kubernetes has not created %s: %s", joinLimited(missing), why))
 	return err
 }

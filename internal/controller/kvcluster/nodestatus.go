@@ -2,6 +2,7 @@ package kvcluster
 
 import (
 	"context"
+	"maps"
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -17,11 +18,7 @@ type nodeStatusCache struct {
 func (c *nodeStatusCache) all() map[string]cluster.NodeStatus {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	out := make(map[string]cluster.NodeStatus, len(c.nodes))
-	for pod, n := range c.nodes {
-		out[pod] = n
-	}
-	return out
+	return maps.Clone(c.nodes)
 }
 
 // wrap returns an Admin that caches the status responses of the pod's node.

@@ -97,12 +97,12 @@ func (r *Reconciler) observePods(ctx context.Context, reader client.Reader, s *s
 			owned = append(owned, pod)
 		}
 	}
-	s.pods = podsByOrdinal(s.kvc.Name, owned)
+	s.pods = byOrdinal(owned, s.kvc.Name, objects.Ordinal)
 	var claims corev1.PersistentVolumeClaimList
 	if err := reader.List(ctx, &claims, client.InNamespace(s.kvc.Namespace), mine); err != nil {
 		return fmt.Errorf("list volume claims: %w", err)
 	}
-	s.claims = claimsByOrdinal(s.kvc.Name, claims.Items)
+	s.claims = byOrdinal(claims.Items, s.kvc.Name, objects.ClaimOrdinal)
 	s.maintenance.losingVolume = nil
 	for n, claim := range s.claims {
 		if pod := s.pods[n]; pod != nil && claim.DeletionTimestamp != nil {

@@ -208,14 +208,7 @@ func (r *Reconciler) signer(ctx context.Context, s *scope, issuer string, name p
 		}
 		return readSigner(found, name, now)
 	}
-	fresh := func() (*corev1.Secret, error) {
-		authority, err := pki.NewAuthority("ringkv "+name.String(), now)
-		if err != nil {
-			return nil, err
-		}
-		cert, key, err := authority.PEM()
-		return objects.Secret(s.kvc, corev1.SecretTypeTLS, map[string][]byte{corev1.TLSCertKey: cert, corev1.TLSPrivateKeyKey: key}), err
-	}
+	fresh := func() (*corev1.Secret, error) { return secrets.NewAuthority(s.kvc, "ringkv "+name.String(), now) }
 	secret, _, err := r.Secrets.Ensure(ctx, s.kvc, objects.AuthorityName(s.kvc.Name), fresh)
 	if err != nil {
 		return nil, suggestOwnSecret(err, reasonCertificateUnusable, "spec.peerTLS.secretName and operatorSecretName")

@@ -15,6 +15,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
@@ -100,8 +101,8 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 	r.recordReplaced(ctx, s)
 	ordinal, _ := objects.Ordinal(s.kvc.Name, pod.Name)
 	if claim := s.claims[ordinal]; claim != nil && claim.DeletionTimestamp == nil {
-		if err := r.Delete(ctx, claim, client.Preconditions{UID: &claim.UID}); client.IgnoreNotFound(err) != nil {
-			return fmt.Errorf("delete volume claim %s: %w", claim.Name, err)
+		if err := kubeutil.Delete(ctx, r, "volume claim", claim); err != nil {
+			return err
 		}
 	}
 	s.maintenance.replacing = pod.Name + " is stopping and will restart with an empty volume"

@@ -153,23 +153,13 @@ func onlySidecarsFail(pod *corev1.Pod) bool {
 	return !podReady(pod) && nodeReady && !othersReady
 }
 
-// byOrdinal indexes pods or claims by ordinal, skipping those whose names have none.
-func byOrdinal[T any](items []T, name func(*T) string, ordinal func(string) (int, bool)) map[int]*T {
-	out := map[int]*T{}
+// byOrdinal indexes the pods or claims of a cluster by ordinal, skipping those whose names have none.
+func byOrdinal[T any, P objectPointer[T]](items []T, cluster string, ordinal func(cluster, name string) (int, bool)) map[int]P {
+	out := map[int]P{}
 	for i := range items {
-		if n, ok := ordinal(name(&items[i])); ok {
+		if n, ok := ordinal(cluster, P(&items[i]).GetName()); ok {
 			out[n] = &items[i]
 		}
 	}
 	return out
-}
-
-func podsByOrdinal(cluster string, pods []corev1.Pod) map[int]*corev1.Pod {
-	return byOrdinal(pods, func(p *corev1.Pod) string { return p.Name },
-		func(name string) (int, bool) { return objects.Ordinal(cluster, name) })
-}
-
-func claimsByOrdinal(cluster string, claims []corev1.PersistentVolumeClaim) map[int]*corev1.PersistentVolumeClaim {
-	return byOrdinal(claims, func(c *corev1.PersistentVolumeClaim) string { return c.Name },
-		func(name string) (int, bool) { return objects.ClaimOrdinal(cluster, name) })
 }

@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
@@ -101,8 +102,8 @@ func (r *Reconciler) discardEmptyVolumes(ctx context.Context, s *scope) (discard
 		}
 	}
 	for _, claim := range s.claims {
-		if err := r.Delete(ctx, claim, client.Preconditions{UID: &claim.UID}); client.IgnoreNotFound(err) != nil {
-			return false, fmt.Errorf("delete volume claim %s: %w", claim.Name, err)
+		if err := kubeutil.Delete(ctx, r, "volume claim", claim); err != nil {
+			return false, err
 		}
 	}
 	return true, nil

@@ -127,9 +127,7 @@ func (s *runnerSet) getOrStart(kvc *v1alpha1.KVCluster) *coordinatorRunner {
 
 // status returns the record of a KVCluster's last status write, or a throwaway value if it has no runner.
 func (s *runnerSet) status(key types.NamespacedName) *writtenStatus {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if runner := s.byName[key]; runner != nil {
+	if runner := s.get(key); runner != nil {
 		return &runner.status
 	}
 	return &writtenStatus{}

@@ -1,6 +1,7 @@
 package kvcluster
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -102,10 +103,7 @@ func (r *Reconciler) peerTLSStatus(s *scope) v1alpha1.PeerTLSStatus {
 	}
 	out := v1alpha1.PeerTLSStatus{Default: r.defaultPeerTLS(s), Mode: s.peerTLSMode()}
 	if out.Mode != v1alpha1.PeerTLSDisabled {
-		out.Expires = s.oldStatus.PeerTLS.Expires
-		if s.peerExpires != nil {
-			out.Expires = s.peerExpires
-		}
+		out.Expires = cmp.Or(s.peerExpires, s.oldStatus.PeerTLS.Expires)
 	}
 	return out
 }

@@ -3,7 +3,6 @@ package kvcluster
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -50,17 +49,11 @@ func (r *Reconciler) applyObjects(ctx context.Context, s *scope) error {
 	apply(orNil(s.account), objects.ServiceAccount(c))
 	apply(orNil(s.headless), objects.HeadlessService(c))
 	apply(orNil(s.service), objects.ClientService(s.withPortsServed(), s.service))
-	remove := func(live client.Object, kind string) {
-		uid := live.GetUID()
-		if err := r.Delete(ctx, live, client.Preconditions{UID: &uid}); client.IgnoreNotFound(err) != nil {
-			failures = append(failures, fmt.Errorf("delete %s %s: %w", kind, live.GetName(), err))
-		}
-	}
 	failures = append(failures, r.applyBudget(ctx, s))
 	if policy := objects.NetworkPolicy(c, r.Namespace); policy != nil {
 		apply(orNil(s.policy), policy)
 	} else if s.policy != nil {
-		remove(s.policy, "NetworkPolicy")
+		failures = append(failures, kubeutil.Delete(ctx, r, "NetworkPolicy", s.policy))
 	}
 	return errors.Join(append(failures, r.applyStatefulSet(ctx, s))...)
 }
@@ -121,11 +114,14 @@ func (r *Reconciler) reportWriteError(s *scope, err error) bool {
 	return true
 }
 
-// orNil converts p to a client.Object, returning a nil interface for a nil pointer.
-func orNil[P interface {
+// objectPointer is a pointer to the Kubernetes object T.
+type objectPointer[T any] interface {
 	*T
 	client.Object
-}, T any](p P) client.Object {
+}
+
+// orNil converts p to a client.Object, returning a nil interface for a nil pointer.
+func orNil[T any, P objectPointer[T]](p P) client.Object {
 	if p == nil {
 		return nil
 	}

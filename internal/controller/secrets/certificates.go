@@ -55,15 +55,20 @@ func (ca *clientCA) renew(cert, key []byte, subject pki.Subject) (nextCert, next
 	return ca.IssueTo(subject, certificateLifetime, ca.now)
 }
 
+// NewAuthority returns a Secret of kvc with a new CA.
+func NewAuthority(kvc *v1alpha1.KVCluster, commonName string, now time.Time) (*corev1.Secret, error) {
+	authority, err := pki.NewAuthority(commonName, now)
+	if err != nil {
+		return nil, err
+	}
+	cert, key, err := authority.PEM()
+	return objects.Secret(kvc, corev1.SecretTypeTLS, map[string][]byte{corev1.TLSCertKey: cert, corev1.TLSPrivateKeyKey: key}), err
+}
+
 // EnsureServerCertificate creates or renews the Secret of spec.tls, with a certificate for hosts. It returns when the CA expires.
 func (s *Store) EnsureServerCertificate(ctx context.Context, kvc *v1alpha1.KVCluster, hosts []string) (caExpires time.Time, err error) {
 	secret, _, err := s.Ensure(ctx, kvc, objects.ClientAuthorityName(kvc.Name), func() (*corev1.Secret, error) {
-		authority, err := pki.NewAuthority("ringkv clients "+kvc.Name, s.clock())
-		if err != nil {
-			return nil, err
-		}
-		cert, key, err := authority.PEM()
-		return objects.Secret(kvc, corev1.SecretTypeTLS, map[string][]byte{corev1.TLSCertKey: cert, corev1.TLSPrivateKeyKey: key}), err
+		return NewAuthority(kvc, "ringkv clients "+kvc.Name, s.clock())
 	})
 	if err != nil {
 		return time.Time{}, err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"sync"
 	"time"
 
@@ -58,11 +59,7 @@ func NewStore(c client.Client, reader client.Reader, mayWrite bool, clock func()
 func (s *Store) Get(ctx context.Context, key types.NamespacedName) (*corev1.Secret, error) {
 	now := s.clock()
 	s.mu.Lock()
-	for k, v := range s.cache {
-		if now.Sub(v.readAt) >= CacheTTL {
-			delete(s.cache, k)
-		}
-	}
+	maps.DeleteFunc(s.cache, func(_ types.NamespacedName, c cachedSecret) bool { return now.Sub(c.readAt) >= CacheTTL })
 	found, ok := s.cache[key]
 	s.mu.Unlock()
 	if ok {
