@@ -206,7 +206,7 @@ linters:
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/pubsub, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/role, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/tiering, desc: *services}
-            - {pkg: github.com/ringkv/ringkv/internal/kv/node/txn, desc: *services}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/txn$, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/usehints, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/users, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/walltime, desc: *services}

@@ -69,10 +69,20 @@ var txnMutants = []mutant{
 		killers: []killer{{nodeTests, "TestAReadOnlyScriptSeesOneInstant"}},
 	},
 	{
-		name: "assume that a lost commit has failed", breaks: "a cross-partition script takes effect once",
-		file: "internal/kv/node/txn/group.go", in: "func (g *commitGroup) commit(",
-		old: "isErrorKind(reply, command.UnknownResult)", new: "false",
+		name: "assume that a lost commit has failed", breaks: "a cross-partition call takes effect once",
+		file: "internal/kv/node/txn/driver.go", in: "func (d *driver) commit(",
+		old: "d.resolve(commit.Partition, decision)", new: "twophase.Result{Status: twophase.Aborted}",
 		killers: []killer{{nodeTests, "TestAScriptRunsOnce"}},
+	},
+	{
+		name: "release the locks of an undecided transaction", breaks: "a transaction that may have committed takes effect in all partitions",
+		file: "internal/kv/node/txn/driver.go", in: "func (d *driver) commit(", old: " || decision.Status == twophase.Unknown", new: "",
+		killers: []killer{{nodeTests, "TestLocksOutlastACommitWhoseOutcomeStaysUnknown"}},
+	},
+	{
+		name: "gather in a current cluster", breaks: "only clusters without workspaces copy whole values",
+		file: "internal/kv/node/strategy/strategy.go", in: "func Choose(", old: "f.Combines && !hasWorkspaces", new: "f.Combines",
+		killers: []killer{{"./internal/kv/node/strategy", "TestRules"}},
 	},
 	{
 		name: "wait for an older transaction", breaks: "transactions that lock keys in any order do not deadlock",
@@ -133,7 +143,8 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "hold locks without reporting progress", breaks: "calls that wait for a long cross-partition script do not time out",
-		file: "internal/kv/node/txn/group_deadline.go", in: "func (g *commitGroup) round(", old: "g.progress.watching(send)", new: "send",
+		file: "internal/kv/node/txn/group_deadline.go", in: "func (g *commitGroup) round(", old: "from.onResult = g.progress.onResult",
+		new:     "",
 		killers: []killer{{nodeTests, "TestAScriptThatHoldsLocks"}},
 	},
 	{

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"runtime/debug"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -47,6 +48,7 @@ type process struct {
 
 	loops     []*loop
 	tasks     []*task
+	onKill    map[*func()]bool
 	work      func() time.Duration // performs the log's pending I/O
 	pending   bool                 // the log has asked for a call to work
 	workID    int                  // invalidates previously scheduled calls to work
@@ -184,6 +186,11 @@ func (p *process) finish(fs *crashfs.FS) {
 	p.m.fs, p.m.process = fs, nil
 	for _, t := range p.tasks {
 		t.abandon()
+	}
+	for fn := range p.onKill {
+		var ended sync.WaitGroup
+		ended.Go(*fn)
+		ended.Wait()
 	}
 	p.w.network.disconnect(p)
 	p.stopManagers()
@@ -384,6 +391,15 @@ type task struct {
 func (p *process) Background(fn func()) {
 	d := between(p.w.random("schedule "+p.m.name), 10*time.Microsecond, 5*time.Millisecond)
 	p.w.after(d*time.Duration(max(1, p.m.diskSlowdown)), p, func() { p.startTask(fn) })
+}
+
+// OnKill serves service.Runtime.OnKill.
+func (p *process) OnKill(fn func()) (cancel func()) {
+	if p.onKill == nil {
+		p.onKill = map[*func()]bool{}
+	}
+	p.onKill[&fn] = true
+	return func() { delete(p.onKill, &fn) }
 }
 
 // Sleep implements node.Driver. It must be called from a task.

@@ -170,12 +170,9 @@ func TestNoRecoveryPointIsInsideAFlush(t *testing.T) {
 	var last cluster.Millis
 	for _, flush := range []string{"FLUSHALL", "ringkv.flushdb"} {
 		require.Equal(t, "+OK\r\n", s.do("MSET", "a", "1", "b", "1", "c", "1", "d", "1")) // one in each partition
-		plan, _ := twophase.NewPlan(&s.node.router.View().Keys, s.newCall("MSET", "d", "2", "a", "2"), 1, 1, nil)
-		locked, id := plan.Participants[0], []byte(flush[:8])
-		step := func(spec *command.Spec, args [][]byte) {
-			require.Equal(t, "*0\r\n", s.submitTo(locked.Partition, command.NewCall(spec, args, 2)))
-		}
-		step(plan.Lock(locked, &command.Lock{ID: id, Coordinator: string(s.node.id)}))
+		lock := command.Lock{ID: []byte(flush[:8]), Coordinator: string(s.node.id)}
+		plan := twophase.NewPlan(s.node.router.Keys(), s.newCall("MSET", "d", "2", "a", "2"), lock)
+		require.Equal(t, "*0\r\n", s.step(plan.Lock(plan.Participants[0], false)))
 		c := s.newCall(flush)
 		s.node.Submit([]*command.Call{c})
 		require.Eventually(t, func() bool { // the flush has reached the first partition
@@ -183,7 +180,7 @@ func TestNoRecoveryPointIsInsideAFlush(t *testing.T) {
 			return first.HasLocks() || first.Len() == 0
 		}, testTimeout, time.Millisecond)
 		keysAt[instant()] = 4
-		step(plan.Release(locked, id))
+		require.Equal(t, "*0\r\n", s.step(plan.Locks.Release()[0]))
 		require.Equal(t, "+OK\r\n", string(c.Wait()))
 		last = instant()
 		keysAt[last] = 0

@@ -374,7 +374,7 @@ func TestClientThatDisconnectsDuringItsTurnTakesNothing(t *testing.T) {
 	s.advance(time.Millisecond)
 	next := s.startBlocked("BLPOP", key, "0")
 	holder, held := s.requestLock(locked, 20) // the client tries this key first
-	require.True(t, twophase.IsExecuted(held.Wait()))
+	require.Equal(t, twophase.OK, twophase.Decode(held.Wait()).Status)
 	script := s.newCall("EVAL", "return redis.call('RPUSH', KEYS[1], 'x')", "1", key)
 	push := pushAndAwaitApplied(t, s, 0, script, key)
 	leaving.Client.Disconnect()

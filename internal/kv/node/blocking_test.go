@@ -152,7 +152,7 @@ func TestForwardedPopIsAnsweredAfterItsDeadline(t *testing.T) {
 	}
 	require.Equal(t, ":1\r\n", s.do("RPUSH", key, "job"))
 	holder, held := s.requestLock(key, 20)
-	require.True(t, twophase.IsExecuted(held.Wait()))
+	require.Equal(t, twophase.OK, twophase.Decode(held.Wait()).Status)
 	pop, now := s.newCall("BRPOP", key, "1"), s.node.clock.Monotonic()
 	deadline := now + (10 * time.Millisecond).Nanoseconds()
 	s.node.router.Route(&replica.Request{Call: pop, Partition: 1, Deadline: deadline, Wait: &replica.Wait{ID: 1, Until: now}})

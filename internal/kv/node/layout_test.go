@@ -255,7 +255,8 @@ func TestPartitionsThatMissedALayoutChangeAreRepaired(t *testing.T) {
 	// Partitions 2 and 3 release their locks instead of applying the change.
 	s.changeLayoutWithout(ring.Whole, func(req *replica.Request) bool {
 		if args := req.Call.Args; req.Call.Spec.Step == command.StepFinish && s.node.router.View().Keys.Partition(ring.Slot(args[4])) >= 2 {
-			req.Call.Spec, req.Call.Args = twophase.Release(args[1], args[4:])
+			release := twophase.Release(req.Partition, args[1], args[4:])
+			req.Call.Spec, req.Call.Args = release.Spec, release.Args
 		}
 		return false
 	})

@@ -19,7 +19,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -368,15 +367,12 @@ func TestFrozenChildResolvesTransactions(t *testing.T) {
 	t.Parallel()
 	s := startLatestCluster(t, 1, 1, 1)[0]
 	split(t, 0, s)
-	a, b, id := keyIn(s, 0), keyIn(s, 1), []byte("12345678")
-	plan, problem := twophase.NewPlan(s.node.router.Keys(), s.newCall("MSET", a, "1", b, "1"), 0, 0, nil)
-	require.Empty(t, problem)
-	spec, args := plan.Lock(plan.Participants[0], &command.Lock{ID: id, Coordinator: "gone"})
-	require.Equal(t, "*0\r\n", s.submitTo(0, command.NewCall(spec, args, 2)))
+	a, b := keyIn(s, 0), keyIn(s, 1)
+	plan := s.newPlan(s.newCall("MSET", a, "1", b, "1"), "gone")
+	require.Equal(t, "*0\r\n", s.step(plan.Lock(plan.Participants[0], false)))
 	merge(t, 1, s)
-	plan.PlanWrites()
-	spec, args = plan.Commit(id)
-	require.Equal(t, "-"+command.ErrTxnsPaused+"\r\n", s.submitTo(1, command.NewCall(spec, args, 2)))
+	commit, _ := plan.Commit(false)
+	require.Equal(t, "-"+command.ErrTxnsPaused+"\r\n", s.step(commit))
 	require.Equal(t, ":0\r\n", s.do("EXISTS", a, b))
 }
 

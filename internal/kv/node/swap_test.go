@@ -75,7 +75,7 @@ func TestStreamedSwapDBCarriesEveryKeyAndBlocksOnlyItsDatabases(t *testing.T) {
 		held <- req
 		return true
 	})(&config)
-	require.True(t, txn.New(config).StartSwap(swap, s.node.clock.Monotonic()+testTimeout.Nanoseconds()))
+	txn.New(config).Start(swap, s.node.clock.Monotonic()+testTimeout.Nanoseconds())
 	block, write := <-held, s.newCall("APPEND", inDatabase(5, "small:2"), "+")
 	s.node.Submit([]*command.Call{write})
 	require.Equal(t, "+OK\r\n", s.do("MSET", inDatabase(6, "k"), "other", inDatabase(9, "k"), "other"))
@@ -250,22 +250,20 @@ func TestSwapDBResolvesAfterCoordinatorFailure(t *testing.T) {
 		for database := range 2 {
 			require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(database, "a"), fmt.Sprint(database)))
 		}
-		c, id := nodes[2].newCall("ringkv.swapdb", "0", "1"), []byte("12345678")
+		c := nodes[2].newCall("ringkv.swapdb", "0", "1")
 		router := &nodes[2].node.router.View().Keys
 		require.Equal(t, uint32(routing.MultiPartition), router.Route(nil, c)[0].Partition)
-		plan, problem := twophase.NewPlan(router, c, 0, 0, nil)
-		require.Empty(t, problem)
+		plan := nodes[2].newPlan(c, nodes[2].node.ID())
 		require.Len(t, plan.Participants, 8)
 		for _, at := range plan.Participants {
-			spec, args := plan.Lock(at, &command.Lock{ID: id, Coordinator: string(nodes[2].node.ID())})
-			require.True(t, plan.HandleLockReply(at, []byte(nodes[2].submitTo(at.Partition, command.NewCall(spec, args, 2)))))
+			require.True(t, plan.SetReads(at, twophase.Decode([]byte(nodes[2].step(plan.Lock(at, false))))))
 		}
-		require.Len(t, plan.PlanWrites(), 8)
+		writers, _ := plan.PlanWrites()
+		require.Len(t, writers, 8)
 		values := []string{"0", "1"}
 		if decided {
-			spec, args := plan.Commit(id)
-			require.True(t, plan.HandleFinishReply(plan.Primary(),
-				[]byte(nodes[2].submitTo(plan.Primary().Partition, command.NewCall(spec, args, 2)))))
+			commit, _ := plan.Commit(false)
+			require.Regexp(t, `^\*\d`, nodes[2].step(commit))
 			values = []string{"1", "0"}
 		}
 		nodes[2].stop()

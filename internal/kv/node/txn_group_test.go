@@ -135,8 +135,7 @@ func TestAScriptRunsOnceWhateverHappensToItsCommit(t *testing.T) {
 			return true
 		},
 		func(req *replica.Request) bool { // recovery is faster
-			spec, args := twophase.Resolve(req.Call.Args[1])
-			s.submitTo(req.Partition, command.NewCall(spec, args, 2))
+			s.step(twophase.Resolve(req.Partition, req.Call.StepID()))
 			return false
 		},
 	} {
@@ -177,12 +176,12 @@ func TestOlderTransactionsWin(t *testing.T) {
 	t.Parallel()
 	s, key := startClusterWithStoppedClock(t, 2, 2)[0], keyOf(1, 2)
 	holder, held := s.requestLock(key, 20)
-	require.True(t, twophase.IsExecuted(held.Wait()))
+	require.Equal(t, twophase.OK, twophase.Decode(held.Wait()).Status)
 	_, older := s.requestLock(key, 10)
 	_, younger := s.requestLock(key, 30)
 	require.Equal(t, "-"+command.ErrLocked+"\r\n", fixture.Reply(t, younger))
 	s.route(holder.Release()[0]).Wait()
-	require.True(t, twophase.IsExecuted(older.Wait()))
+	require.Equal(t, twophase.OK, twophase.Decode(older.Wait()).Status)
 }
 
 func TestAFetchWaitsOnlyForEarlierHoldersOfItsGate(t *testing.T) {
@@ -204,7 +203,7 @@ func TestAFetchWaitsOnlyForEarlierHoldersOfItsGate(t *testing.T) {
 	}
 	s.do("SET", key, "old")
 	first := holding("first id", "gate")
-	require.True(t, twophase.IsExecuted(s.route(first.Lock(1, keys, twophase.NewCheck(0), false)).Wait()))
+	require.Equal(t, twophase.OK, twophase.Decode(s.route(first.Lock(1, keys, twophase.NewCheck(0), false)).Wait()).Status)
 	successor := fetch(holding("next id.", "gate"))
 	require.Equal(t, "old", value(fetch(first)))
 	require.Equal(t, "old", value(fetch(holding("other id", "another gate"))))
@@ -276,7 +275,7 @@ func TestTimeoutsNameContention(t *testing.T) {
 			t.Parallel()
 			nodes := startClusterWithStoppedClock(t, 2, 2)
 			_, held := nodes[leader].requestLock(key, 20)
-			require.True(t, twophase.IsExecuted(held.Wait()))
+			require.Equal(t, twophase.OK, twophase.Decode(held.Wait()).Status)
 			c := test.start(nodes[test.client])
 			nodes[test.client].awaitParked(key)
 			nodes[test.late].advance(2 * time.Second) // a jump may count as a short stall; recovery starts after three seconds

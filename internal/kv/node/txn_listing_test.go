@@ -52,7 +52,7 @@ func TestListingsLockOnlyIfAMatchingKeyIsCreatedOrDeleted(t *testing.T) {
 			return false
 		})
 		c := s.newAtomic(test.listing)
-		txns.StartListing(c, s.node.clock.Monotonic()+testTimeout.Nanoseconds())
+		txns.Start(c, s.node.clock.Monotonic()+testTimeout.Nanoseconds())
 		require.Equal(t, test.reply, flattenReply(fixture.Reply(t, c)), "%+v", test)
 		require.Equal(t, test.locks, txns.Stats().Calls.Load() > 0, "%+v", test)
 	}
@@ -92,7 +92,7 @@ func TestAListingTakesNoLocksDuringATransfer(t *testing.T) {
 		return false
 	})
 	c := s.newAtomic("KEYS *")
-	txns.StartListing(c, s.node.clock.Monotonic()+testTimeout.Nanoseconds())
+	txns.Start(c, s.node.clock.Monotonic()+testTimeout.Nanoseconds())
 	fixture.WaitFor(t, "several attempts", func() bool { return asked.Load() > 10 || locks.Load() > 0 })
 	require.Zero(t, locks.Load())
 	s.node.router.Route(block)

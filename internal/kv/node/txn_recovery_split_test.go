@@ -25,7 +25,7 @@ func TestRecoveryUnlocksPartitionsThatHaveSplit(t *testing.T) {
 		c := command.NewCall(r.Spec, r.Args, 2)
 		s.node.router.Route(&replica.Request{Call: c, Partition: p, Deadline: s.node.clock.Monotonic() + testTimeout.Nanoseconds()})
 		reply := c.Wait()
-		require.True(t, twophase.IsExecuted(reply), "%q", reply)
+		require.Equal(t, twophase.OK, twophase.Decode(reply).Status, "%q", reply)
 	}
 	require.Eventually(t, func() bool { return lockCount(nodes) == 0 }, testTimeout, time.Millisecond)
 	require.Equal(t, "+OK\r\n", s.do("MSET", keyOf(0, 2), "v", keyOf(1, 2), "v"))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -192,22 +193,24 @@ func TestLocksOfFailedCoordinatorAreReleased(t *testing.T) {
 	nodes := startLatestCluster(t, 3, 8, 3)
 	require.Equal(t, "+OK\r\n", nodes[0].do("MSET", "a", "1", "b", "1"))
 	c := nodes[2].newCall("MSET", "a", "2", "b", "2")
-	plan, problem := twophase.NewPlan(&nodes[2].node.router.View().Keys, c, 0, 0, nil)
-	require.Empty(t, problem)
-	at := plan.Participants[0]
-	spec, args := plan.Lock(at, &command.Lock{ID: []byte("12345678"), Coordinator: string(nodes[2].node.ID())})
-	require.Equal(t, "*0\r\n", nodes[2].submitTo(at.Partition, command.NewCall(spec, args, 2)))
+	plan := nodes[2].newPlan(c, nodes[2].node.ID())
+	require.Equal(t, "*0\r\n", nodes[2].step(plan.Lock(plan.Participants[0], false)))
 	require.Positive(t, lockCount(nodes))
 	nodes[2].stop()
 	require.Equal(t, "+OK\r\n", nodes[0].do("MSET", "a", "3", "b", "3"), "the write waits until the locks are released")
 	require.Equal(t, "*2 $1 3 $1 3", flattenReply(nodes[1].do("MGET", "a", "b")))
 	require.Eventually(t, func() bool { return lockCount(nodes[:2]) == 0 }, testTimeout, service.RetryAfter)
 
-	plan.PlanWrites()
-	spec, args = plan.Commit([]byte("12345678"))
-	require.Equal(t, "-"+command.ErrAborted+"\r\n", nodes[0].submitTo(plan.Primary().Partition, command.NewCall(spec, args, 2)),
-		"a commit after the abort is rejected")
+	commit, _ := plan.Commit(false)
+	require.Equal(t, "-"+command.ErrAborted+"\r\n", nodes[0].step(commit), "a commit after the abort is rejected")
 }
+
+// newPlan returns the plan of a transaction whose steps the test sends itself.
+func (s *testNode) newPlan(c *command.Call, coordinator cluster.NodeID) *twophase.Plan {
+	return twophase.NewPlan(s.node.router.Keys(), c, command.Lock{ID: []byte("12345678"), Coordinator: string(coordinator)})
+}
+
+func (s *testNode) step(r twophase.Request) string { return string(s.route(r).Wait()) }
 
 // submitTo executes a call on the given partition.
 func (s *testNode) submitTo(partition uint32, c *command.Call) string {

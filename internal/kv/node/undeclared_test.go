@@ -10,7 +10,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 )
 
 func scriptArgs(name, text string, keys ...string) []string {
@@ -43,14 +42,10 @@ func lockKey(t *testing.T, s *testNode, key string) (finish func()) {
 	for router.Partition(router.Slot([]byte(other))) <= router.Partition(router.Slot([]byte(key))) {
 		other += "x"
 	}
-	plan, problem := twophase.NewPlan(&router, s.newCall("MSET", key, "100", other, "100"), 1, 1, nil)
-	require.Empty(t, problem)
-	at, id := plan.Participants[0], []byte("12345678")
-	step := func(spec *command.Spec, args [][]byte) {
-		require.Regexp(t, `^\*\d`, s.submitTo(at.Partition, command.NewCall(spec, args, 2)))
-	}
-	step(plan.Lock(at, &command.Lock{ID: id, Coordinator: string(s.node.id)}))
-	return func() { step(plan.Finish(at, id)) }
+	plan := s.newPlan(s.newCall("MSET", key, "100", other, "100"), s.node.id)
+	at := plan.Participants[0]
+	require.Regexp(t, `^\*\d`, s.step(plan.Lock(at, false)))
+	return func() { require.Regexp(t, `^\*\d`, s.step(plan.Finish(at))) }
 }
 
 // Each command is submitted while a transaction that will set the key to 100 holds its lock, and must take effect after it.

@@ -67,10 +67,6 @@ type Call struct {
 	Sequential, Rerouted bool
 	// Atomic makes a command with Spec.IsAtomicOnRequest run as a transaction if its keys span partitions.
 	Atomic bool
-	// WithoutLocks makes a cross-partition call fail with ErrLocked if it would have to take locks (a read) or wait for them (a write).
-	WithoutLocks bool
-	// AvoidsWaiters makes a write with WithoutLocks also fail with ErrLocked if a client is blocked on one of its keys.
-	AvoidsWaiters bool
 	// Admitted marks a write whose client has been blocked. It was accepted then, so it is served even if memory has run out since.
 	// It also marks a transaction whose scripts have been told that the node is full.
 	Admitted bool
@@ -214,7 +210,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Inline, c.NeedsOffload, c.Locked, c.Splits, c.Merges, c.WrongPartition = false, false, false, 0, 0, false
 	c.ReadAny, c.Cluster, c.Listener, c.Client, c.Deadline, c.OnComplete = false, false, ListenerInternal, nil, time.Time{}, nil
 	c.Observer, c.OnRoute, c.NoTouch, c.OnStandby, c.Layout = nil, nil, false, false, LayoutState{}
-	c.Sequential, c.Rerouted, c.Atomic, c.WithoutLocks, c.AvoidsWaiters = false, false, false, false, false
+	c.Sequential, c.Rerouted, c.Atomic = false, false, false
 	c.Ordered, c.ReadAt, c.FirstTried, c.Loads, c.WasCold = false, Position{}, 0, nil, false
 	c.Admitted, c.Micros = false, 0
 	c.Out = Reply{Buf: c.Out.Buf[:0], Proto: proto}

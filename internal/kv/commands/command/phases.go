@@ -1,6 +1,6 @@
 package command
 
-// Phases describes how to execute a cross-partition command without gathering its values.
+// Phases describes how to execute a cross-partition command without a workspace.
 type Phases struct {
 	// Reads lists the read-only commands of the first phase. They see a consistent snapshot of all keys.
 	Reads [][][]byte

@@ -99,7 +99,7 @@ type BlockingHooks struct {
 }
 
 // CrossPartitionHooks describes how a command runs if its keys are in several partitions. With the zero value, Scope alone decides:
-// the call is split by partition, or runs on a gathered copy of its keys.
+// the call is split by partition, or runs in a workspace.
 type CrossPartitionHooks struct {
 	// KeysInterdependent, if set, reports whether the keys of a call with Scope Keys depend on each other, in which case the call
 	// is routed as if its scope were Key.
@@ -114,7 +114,7 @@ type CrossPartitionHooks struct {
 	// other occurrences of a repeated key, those with a result must come first.
 	AlwaysFinds func(arg []byte) bool
 	// MayAccessUndeclared is set if the command may access undeclared keys. If one is in another partition, the command has no
-	// effect and replies ErrNonLocalKey, and the caller can retry it on gathered keys.
+	// effect and replies ErrNonLocalKey, and the caller can retry it in a workspace.
 	MayAccessUndeclared bool
 	// AccessesUndeclared, if set along with MayAccessUndeclared, reports whether the arguments of a call indicate such an access.
 	AccessesUndeclared func(s *Spec, args [][]byte) bool
@@ -125,7 +125,7 @@ type CrossPartitionHooks struct {
 	// NodeCoordinated marks a program whose commands use undeclared keys in any partition. No single partition can execute it,
 	// so a node coordinates it.
 	NodeCoordinated bool
-	// Phases, if set, describes how to execute a cross-partition call without gathering its values.
+	// Phases, if set, describes how to execute a cross-partition call without a workspace.
 	Phases func(args [][]byte) *Phases
 	// Step is the role of an internal command in a cross-partition transaction.
 	Step Step

@@ -1,7 +1,7 @@
 package command
 
 // Workspace supplies keys to the temporary store in which a coordinator runs a cross-partition call, and observes the commands that
-// run there. Packages workspace and twophase implement it.
+// run there. Packages workspace and legacygather implement it.
 type Workspace interface {
 	// Prepare is called before a script inspects the keys of a command that it is about to run.
 	Prepare(spec *Spec, args [][]byte)

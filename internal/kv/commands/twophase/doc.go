@@ -1,6 +1,6 @@
 // Package twophase defines the two-phase commit protocol: its steps, which are commands that participants apply from their logs
-// (steps.go), its commit records, and the Plan that tells a coordinator which steps to send. It performs no I/O. The coordinator
-// is in package node/txn, and the lock that every other command must respect is command.Lock.
+// (steps.go), its commit records, the Plan that tells a coordinator which steps to send, and the Result that it gets back. It performs no
+// I/O. The coordinator is in package node/txn, and the lock that every other command must respect is command.Lock.
 //
 // A call whose keys span several partitions runs as a two-phase commit and is atomic and strictly serializable. The
 // client's node is the coordinator. The partitions are the participants; the last is the primary and the others are
@@ -13,7 +13,7 @@
 //	FINISH   at each secondary: executes its commands and unlocks the keys
 //	FORGET   at the primary, some time later: deletes the commit record
 //
-// A call that depends on values in other partitions, such as RENAME, locks all participants, and LOCK returns the
+// A call that depends on values in other partitions, such as LMOVE, locks all participants, and LOCK returns the
 // values it needs. COMMIT then replaces DECIDE. If only one participant has writes, its FINISH suffices. A call that
 // depends on the time also locks all participants and uses COMMIT; see plan_time.go.
 //

@@ -208,7 +208,7 @@ func runCount(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// CheckWatched returns the requests that check watched keys. HasChanged interprets their replies.
+// CheckWatched returns the requests that check watched keys. Their results are OK or Changed.
 func CheckWatched(r *routing.Router, watched []command.Watched) (requests []Request) {
 	groups, keys := map[uint32][]command.Watched{}, map[uint32][][]byte{}
 	for _, w := range watched {

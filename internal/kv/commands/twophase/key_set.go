@@ -16,7 +16,7 @@ import (
 // is about to change it.
 var keySetSpec = fetchingSpec("ringkv.keyset", 4, command.KeySpec{Begin: 1}, runKeySet)
 
-// KeySet returns the request for a token, which checks the earlier one unless that is nil. Its reply is a bulk string or ChangedReply.
+// KeySet returns the request for a token, which checks the earlier one unless that is nil. Its result is a bulk string, or Changed.
 func KeySet(r *routing.Router, partition uint32, pattern, token []byte) Request {
 	return request(partition, keySetSpec, nil, r.PartitionLockKey(partition), pattern, token)
 }

@@ -10,9 +10,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
-// LockSet builds the steps of a transaction that locks keys as it discovers them. It performs no I/O.
+// LockSet holds the locks that a transaction has requested, and builds the steps of one that locks keys as it discovers them. It performs
+// no I/O.
 //
-// The first participant to be locked becomes the primary. Every step for a participant starts with the first key locked there,
+// The first participant passed to Lock becomes the primary. Every step for a participant starts with the first key locked there,
 // which identifies the participant to FINISH and to point-in-time recovery.
 type LockSet struct {
 	lock command.Lock
@@ -24,10 +25,18 @@ type LockSet struct {
 
 // NewLockSet returns the empty lock set of a transaction; see command.Lock for the arguments.
 func NewLockSet(id []byte, age uint64, coordinator string) *LockSet {
-	return &LockSet{
-		lock: command.Lock{ID: id, Age: age, Coordinator: coordinator}, keys: map[uint32][][]byte{}, has: map[string]struct{}{},
-	}
+	return &LockSet{lock: command.Lock{ID: id, Age: age, Coordinator: coordinator}, has: map[string]struct{}{}}
 }
+
+func (s *LockSet) setKeys(partition uint32, keys [][]byte) {
+	if s.keys == nil {
+		s.keys = map[uint32][][]byte{}
+	}
+	s.keys[partition] = keys
+}
+
+// Disown makes Release leave the locks alone, because the transaction may have committed. Only FINISH or recovery may then end them.
+func (s *LockSet) Disown() { s.keys = nil }
 
 // RestrictTo makes locks on whole partitions cover only the given databases, which may be all. Only such locks can be requested again,
 // as Stage does.
@@ -44,9 +53,6 @@ func (s *LockSet) Has(key []byte) bool {
 
 // ID returns the transaction's ID.
 func (s *LockSet) ID() []byte { return s.lock.ID }
-
-// Primary returns the partition that stores the commit record.
-func (s *LockSet) Primary() uint32 { return s.lock.Primary }
 
 // Lock returns the request that locks more keys of a partition and then runs check. Pass its reply to CheckReply. If it fails, the
 // transaction must not commit, and it must not be sent again. alone promises that the transaction holds no locks and sends no other
@@ -65,7 +71,8 @@ func (s *LockSet) Lock(partition uint32, keys [][]byte, check *Check, alone bool
 	for _, key := range keys {
 		s.has[string(key)] = struct{}{}
 	}
-	s.keys[partition], s.lock.WaitDie = append(held, keys...), !alone
+	s.setKeys(partition, append(held, keys...))
+	s.lock.WaitDie = !alone
 	program := command.EncodeProgram(nil, AppendCommand(nil, check.Request(partition).Args))
 	return request(partition, stepSpecs[command.StepLock][0], slices.Concat(held[:min(1, len(held))], keys),
 		s.lock.ID, s.lock.Info(), program)
@@ -99,20 +106,18 @@ func CheckReply(reply []byte) []byte {
 // Commit returns the request that commits the transaction at the primary, and those that finish it at the secondaries. commands
 // holds each partition's writes, encoded by AppendCommand.
 func (s *LockSet) Commit(commands map[uint32][]byte) (commit Request, finishes []Request) {
-	var secondaries []byte
 	for _, partition := range s.partitions() {
-		if partition != s.Primary() {
-			finish := s.step(command.StepFinish, partition, nil, commands[partition])
-			finishes, secondaries = append(finishes, finish), command.AppendCommand(secondaries, finish.Args)
+		if partition != s.lock.Primary {
+			finishes = append(finishes, s.step(command.StepFinish, partition, nil, commands[partition]))
 		}
 	}
-	return s.step(command.StepCommit, s.Primary(), secondaries, commands[s.Primary()]), finishes
+	return s.step(command.StepCommit, s.lock.Primary, encodeRequests(finishes), commands[s.lock.Primary]), finishes
 }
 
 // Release returns the requests that unlock all keys without writing.
 func (s *LockSet) Release() (releases []Request) {
 	for _, partition := range s.partitions() {
-		releases = append(releases, s.step(command.StepFinish, partition, nil, nil))
+		releases = append(releases, Release(partition, s.lock.ID, s.keys[partition]))
 	}
 	return releases
 }
@@ -120,9 +125,7 @@ func (s *LockSet) Release() (releases []Request) {
 // ReleaseEarlier returns the request that replaces one of Release which a partition has rejected. That happens if its last Lock named a
 // key that a split had moved. ok is false if there was no earlier Lock.
 func (s *LockSet) ReleaseEarlier(partition uint32) (r Request, ok bool) {
-	r.Partition = partition
-	r.Spec, r.Args = Release(s.lock.ID, s.earlier[partition])
-	return r, len(s.earlier[partition]) > 0
+	return Release(partition, s.lock.ID, s.earlier[partition]), len(s.earlier[partition]) > 0
 }
 
 func (s *LockSet) partitions() []uint32 { return slices.Sorted(maps.Keys(s.keys)) }

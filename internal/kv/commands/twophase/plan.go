@@ -6,147 +6,117 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
-	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// Plan describes how to execute a call whose keys span several partitions. It performs no I/O: the
-// coordinating node sends the commands and passes the replies back. There are four kinds of plan:
+// Plan builds the steps of a call whose commands for each partition are known in advance. It performs no I/O: the coordinator sends
+// the requests and passes the results back. The commands run in their own partitions, in one of three ways:
 //
-//   - If every command can be split by partition, like SET and MSET in a transaction, each partition
-//     executes its share.
-//   - If, in addition, no command writes, they are executed under the locks and there is no write phase.
-//     In both cases, a command on all keys of a partition locks the whole partition.
-//   - A command with Spec.Phases, like LMOVE, runs as a read phase followed by a write phase.
-//   - Otherwise the values are gathered on the coordinator, the commands run there, and the modified keys
-//     are written back.
+//   - If every command divides by partition, like SET and MSET, each participant executes its share when the transaction commits.
+//   - If, in addition, no command writes, they run under the locks, or without locks as a ValidatedRead.
+//   - A command with Spec.Phases, like LMOVE, reads under the locks, and the coordinator derives the writes from the replies.
 type Plan struct {
+	Shape
+	Router       *routing.Router
 	Participants []*Participant // in ascending partition order
-	router       *routing.Router
-	call         *command.Call
-	now          int64
-	random       uint64
+	// Locks has the locks that have been requested.
+	Locks LockSet
+	gathering
 
-	reads       *routing.Fanout // commands executed under the locks
-	phases      *command.Phases
-	gather      bool
-	splitsCheck bool            // a command with ChecksAllKeys or MergeFound is split
-	writes      *routing.Fanout // commands that modify data
-	time        *commonTime     // see UseCommonTime
-	reply       *command.Reply  // if nil, the reply is merged from the commands' replies
-	// NeedsLocks is set if the call covers whole partitions, so validating key versions (ReadVersions, ValidatedRead)
-	// cannot replace locking.
-	NeedsLocks bool
-	// NoWait makes DECIDE fail instead of waiting for a lock. It needs formats.Workspaces.
-	NoWait bool
-	// SkipMemoryCheck stops the participants from rejecting steps for lack of memory, because the coordinator checks
-	// Growth instead.
-	SkipMemoryCheck bool
-	// LoadScripts, if set, loads the known scripts into the gathered store so that they can run there.
-	LoadScripts func(*store.Store)
-	// Missing lists the undeclared keys that a script accessed. If there are any, the attempt had no effect and the
-	// call must be planned again with them.
-	Missing [][]byte
-	// Unlisted holds the key patterns that a command enumerated but whose keys were not gathered. As with Missing, the
-	// call must be planned again, with the patterns in Listed and their keys included.
-	Unlisted [][]byte
-	// Listed holds the patterns whose keys are included in the plan.
-	Listed map[string]struct{}
-	// Micros is the time of the first script that runs on gathered keys; see command.Context.Micros.
-	Micros int64
-	// ServerQueries, if set, lets scripts call commands that describe the server. Pending queries, like Missing keys,
-	// require another attempt.
-	ServerQueries *command.ServerQueries
-	// Messages holds the messages published by commands that ran on the gathered keys.
-	Messages []command.Message
-	// Lookups holds the keyspace hits and misses of those commands.
-	Lookups command.Lookups
+	call   *command.Call
+	reads  *routing.Fanout // commands executed under the locks; nil if the primary needs no lock
+	phases *command.Phases
+	writes *routing.Fanout // commands that modify data
+	time   *commonTime     // see UseCommonTime
+	reply  *command.Reply  // if nil, the reply is merged from the commands' replies
+}
+
+// Shape describes how the commands of a call relate to the partitions.
+type Shape struct {
+	// Combines is set if a command needs the values of several partitions together, as RENAME and scripts do. The plan then has no steps.
+	Combines bool
+	// Correlates is set if a command divides by partition, but not perfectly: it could fail in one partition and take effect in another,
+	// or each partition could fill its whole reply.
+	Correlates bool
+	// LocksPartitions is set if the call covers whole partitions, so the versions of its keys cannot validate a read.
+	LocksPartitions bool
 }
 
 // Participant is a partition that holds some of a transaction's keys.
 type Participant struct {
 	Partition uint32
-	keys      [][]byte // distinct, with the watched keys first
+	Keys      [][]byte // distinct, with the watched keys first
 	seen      map[string]struct{}
 	watched   []command.Watched
-	grown     int64 // bytes that gathered keys have gained
 }
 
-// NewPlan builds the plan for a cross-partition call, or returns an error reply. now, in milliseconds since the Unix
-// epoch, and random supply the commands' clock and random seed. undeclared lists the undeclared keys that a script is
-// known to need, and is nil if it needs none.
-func NewPlan(r *routing.Router, c *command.Call, now int64, random uint64, undeclared [][]byte) (p *Plan, errMsg string) {
-	// Copy the call, because the client may reuse it before cleanup has finished.
-	p = &Plan{router: r, call: command.NewCall(c.Spec, c.Args, c.Out.Proto), now: now, random: random}
-	p.call.ChargeTo(c.Allowance())
-	p.call.Admitted = c.Admitted
+// NewPlan builds the plan for a cross-partition call, or returns nil if the call is malformed. lock identifies the transaction.
+func NewPlan(r *routing.Router, c *command.Call, lock command.Lock) *Plan {
 	watched, commands, ok := c.Commands()
 	if !ok {
-		return nil, command.ErrMalformedTxn
+		return nil
 	}
+	// Copy the call, because the client may reuse it before cleanup has finished.
+	p := &Plan{Router: r, call: command.NewCall(c.Spec, c.Args, c.Out.Proto), Locks: LockSet{lock: lock}}
+	p.call.ChargeTo(c.Allowance())
+	p.call.Admitted = c.Admitted
 	for _, w := range watched {
-		participant := p.participant(r.Partition(r.Slot(w.Key)))
-		participant.watched = append(participant.watched, w)
-		participant.addKey(w.Key)
+		at := p.owner(w.Key)
+		at.watched = append(at.watched, w)
+		at.addKey(w.Key)
 	}
-	for _, key := range undeclared {
-		p.participant(r.Partition(r.Slot(key))).addKey(key)
-	}
-	all, splittable := routing.NewFanout(r), undeclared == nil
-	swaps := c.Spec.NodeCoordinated && len(commands) == 1 && commands[0].Spec.IsSwap()
-	locksPartitions := p.lockInBulk(c)
+	all, divides := routing.NewFanout(r), !c.Spec.MayAccessUndeclared
 	for _, each := range commands {
-		if !locksPartitions {
-			p.addKeys(each)
-		}
-		if !all.Add(each.Spec, each.Args, each.Out.Proto) || needsGathering(each) {
-			splittable = false
-		}
+		divides = divides && !seesOtherPartitions(each) && all.Add(each.Spec, each.Args, each.Out.Proto)
 		if each.Spec.ChecksAllKeys || each.Spec.Merge == command.MergeFound {
 			_, one := r.OnePartition(each.Spec, each.Args)
-			p.splitsCheck = p.splitsCheck || !one
+			p.Correlates = p.Correlates || !one
+		}
+	}
+	swaps := c.Spec.NodeCoordinated && len(commands) == 1 && commands[0].Spec.IsSwap()
+	if p.Combines = !divides && !swaps && c.Spec.Phases == nil; p.Combines {
+		return p
+	}
+	if !p.lockInBulk(c) {
+		for _, each := range commands {
+			p.addKeys(each)
 		}
 	}
 	if c.Spec.NodeCoordinated || c.Spec.Scope == command.Partitions && c.Spec.Phases == nil {
-		if locksPartitions, errMsg = p.addPartitionLocks(commands, splittable || swaps); errMsg != "" {
-			return nil, errMsg
-		}
+		p.lockAffected(commands)
 	}
-	if splittable && p.lockUndeclared(commands) {
-		locksPartitions = true
-	}
-	if splittable && p.lockForKeyless(all) {
-		locksPartitions = true
-	}
-	p.NeedsLocks = locksPartitions
 	switch {
-	case splittable && c.Spec.IsWrite():
-		if p.writes = all; locksPartitions || c.AvoidsWaiters {
+	case divides:
+		p.lockUndeclared(commands, all)
+		if !c.Spec.IsWrite() {
+			p.reads = all
+		} else if p.writes = all; p.LocksPartitions || lock.AvoidsWaiters {
 			p.reads = routing.NewFanout(r) // the primary needs a lock too
 		}
-	case splittable:
-		p.reads = all
 	case swaps:
 		args := commands[0].Args
 		p.phases = commands[0].Spec.Phases(r.WithPartitionLockKeys(args, r.AffectedPartitions(commands[0].Spec, args)))
-		p.reads = p.splitCommands(p.phases.Reads)
-	case c.Spec.Phases != nil:
-		p.phases = c.Spec.Phases(c.Args)
-		p.reads = p.splitCommands(p.phases.Reads)
 	default:
-		p.gather = true
-		p.reads = routing.NewFanout(r)
-		for _, participant := range p.Participants {
-			p.reads.Add(packSpec, append([][]byte{[]byte(packSpec.Name)}, participant.keys...), 2)
-		}
+		p.phases = c.Spec.Phases(c.Args)
 	}
-	return p, ""
+	if p.phases != nil {
+		p.reads = p.splitCommands(p.phases.Reads)
+	}
+	return p
+}
+
+// seesOtherPartitions reports whether a command uses keys that it does not name, wherever they are. KEYS counts as one because it is slow.
+func seesOtherPartitions(c *command.Call) bool {
+	return c.Spec.Name == "keys" || c.Spec.AccessesUndeclared != nil && c.Spec.AccessesUndeclared(c.Spec, c.Args)
 }
 
 func (p *Plan) addKeys(c *command.Call) {
 	for _, k := range c.Spec.KeyArgs(c.Args) {
-		key := c.Args[k.Index]
-		p.participant(p.router.Partition(p.router.Slot(key))).addKey(key)
+		p.owner(c.Args[k.Index]).addKey(c.Args[k.Index])
 	}
+}
+
+func (p *Plan) owner(key []byte) *Participant {
+	return p.participant(p.Router.Partition(p.Router.Slot(key)))
 }
 
 func (p *Plan) participant(partition uint32) *Participant {
@@ -161,13 +131,13 @@ func (p *Plan) participant(partition uint32) *Participant {
 func (p *Participant) addKey(key []byte) {
 	if _, found := p.seen[string(key)]; !found {
 		p.seen[string(key)] = struct{}{}
-		p.keys = append(p.keys, bytes.Clone(key))
+		p.Keys = append(p.Keys, bytes.Clone(key))
 	}
 }
 
 // splitCommands splits commands by partition. It panics if one cannot be split.
 func (p *Plan) splitCommands(commands [][][]byte) *routing.Fanout {
-	s := routing.NewFanout(p.router)
+	s := routing.NewFanout(p.Router)
 	for _, args := range commands {
 		if spec := p.call.Spec.Table().Executable(args); spec == nil || !s.Add(spec, args, p.call.Out.Proto) {
 			panic("command: the steps of " + p.call.Spec.FullName + " cannot be split by partition")
@@ -176,193 +146,121 @@ func (p *Plan) splitCommands(commands [][][]byte) *routing.Fanout {
 	return s
 }
 
-// IsIncomplete reports whether the attempt had no effect because of Missing keys, Unlisted patterns or pending server
-// queries.
-func (p *Plan) IsIncomplete() bool {
-	return len(p.Missing)+len(p.Unlisted) > 0 || p.ServerQueries.HasPending()
+func (p *Plan) primary() *Participant { return p.Participants[len(p.Participants)-1] }
+
+// ToLock returns the participants that need a LOCK. The primary, which is the last, needs none unless the plan reads under its locks.
+func (p *Plan) ToLock() []*Participant {
+	if p.reads == nil {
+		return p.Participants[:len(p.Participants)-1]
+	}
+	return p.Participants
 }
 
-// RunsLocally reports whether PlanWrites executes the commands itself, on copies of their keys.
-func (p *Plan) RunsLocally() bool { return p.gather }
-
-// SkipsPrimaryLock reports whether the primary can commit without being locked first, because the plan has no read phase.
-func (p *Plan) SkipsPrimaryLock() bool { return p.reads == nil }
-
-// Primary returns the participant that stores the commit record, which is the last one.
-func (p *Plan) Primary() *Participant { return p.Participants[len(p.Participants)-1] }
-
-// Lock returns the command that locks a participant's keys.
-func (p *Plan) Lock(participant *Participant, l *command.Lock) (*command.Spec, [][]byte) {
-	l.Primary = p.Primary().Partition
-	return p.step(command.StepLock, participant, l.ID, l.Info(), participant.watched, p.reads)
+// Lock returns the request that locks a participant's keys, and adds them to Locks. Pass its result to SetReads. It must not be sent
+// twice, because the duplicate could arrive after the transaction has ended.
+func (p *Plan) Lock(at *Participant, noWait bool) Request {
+	l := &p.Locks
+	l.lock.Primary, l.lock.NoWait = p.primary().Partition, noWait
+	l.setKeys(at.Partition, at.Keys)
+	return p.step(stepSpecs[command.StepLock], at, l.lock.Info(), at.watched, p.reads)
 }
 
-// ReadVersions returns the command that reads the versions of a participant's keys. Pass its reply to ValidatedRead.
-func (p *Plan) ReadVersions(participant *Participant) (*command.Spec, [][]byte) {
-	return command.WatchCommand(participant.keys)
+// ReadVersions returns the request that reads the versions of a participant's keys. Pass its result to ValidatedRead.
+func (p *Plan) ReadVersions(at *Participant) Request {
+	spec, args := command.WatchCommand(at.Keys)
+	return Request{at.Partition, spec, args}
 }
 
-// ValidatedRead returns the command that runs a participant's share of a read-only call, provided that none of its keys has
-// changed since ReadVersions. If that holds for every participant, all keys had these values between the last
-// ReadVersions and the first ValidatedRead, so no locks are needed. Pass the command's reply to HandleLockReply. ok is
-// false if versionsReply is an error.
-func (p *Plan) ValidatedRead(participant *Participant, versionsReply []byte) (spec *command.Spec, args [][]byte, ok bool) {
-	tokens, ok := command.Tokens(versionsReply, len(participant.keys))
+// ValidatedRead returns the request that runs a participant's share of a read-only call, provided that none of its keys has changed
+// since ReadVersions. If that holds for every participant, all keys had these values between the last ReadVersions and the first
+// ValidatedRead, so no locks are needed. Pass its result to SetReads. ok is false if ReadVersions has failed.
+func (p *Plan) ValidatedRead(at *Participant, versions Result) (r Request, ok bool) {
+	tokens, ok := command.Tokens(versions.Reply, len(at.Keys))
 	if !ok {
-		return nil, nil, false
+		return r, false
 	}
-	watched := slices.Clone(participant.watched) // these are the first keys, and their tokens are older
+	watched := slices.Clone(at.watched) // these are the first keys, and their tokens are older
 	for i := len(watched); i < len(tokens); i++ {
-		watched = append(watched, command.Watched{Key: participant.keys[i], Token: tokens[i]})
+		watched = append(watched, command.Watched{Key: at.Keys[i], Token: tokens[i]})
 	}
-	spec, args = p.readCommand(participant, watched)
-	return spec, args, true
+	return p.read(at, watched), true
 }
 
-// UnvalidatedRead is like ValidatedRead but ignores concurrent changes. It is used to discover which keys a script needs.
-func (p *Plan) UnvalidatedRead(participant *Participant) (*command.Spec, [][]byte) {
-	return p.readCommand(participant, nil)
+func (p *Plan) read(at *Participant, watched []command.Watched) Request {
+	spec, args := command.ViewCommand(command.EncodeProgram(watched, p.reads.Commands(at.Partition)), at.Keys)
+	return Request{at.Partition, spec, args}
 }
 
-func (p *Plan) readCommand(participant *Participant, watched []command.Watched) (*command.Spec, [][]byte) {
-	return command.ViewCommand(command.EncodeProgram(watched, p.reads.Commands(participant.Partition)), participant.keys)
-}
-
-// step returns the command for one step of the transaction at a participant.
-func (p *Plan) step(
-	step command.Step, participant *Participant, id, info []byte, watched []command.Watched, s *routing.Fanout,
-) (*command.Spec, [][]byte) {
-	specs := stepSpecs[step]
-	if step == command.StepDecide && p.NoWait {
-		specs = tryDecideSpecs
-	}
+// step returns the request for a step at a participant. specs has its command without and with DenyOOM.
+func (p *Plan) step(specs [2]*command.Spec, at *Participant, info []byte, watched []command.Watched, program *routing.Fanout) Request {
 	spec := specs[0]
 	if p.call.NeedsCapacity() && !p.SkipMemoryCheck && specs[1] != nil {
 		spec = specs[1]
 	}
-	commands := s.Commands(participant.Partition)
-	return spec, append([][]byte{[]byte(spec.Name), id, info, command.EncodeProgram(watched, commands)}, participant.keys...)
+	return request(at.Partition, spec, at.Keys, p.Locks.ID(), info, command.EncodeProgram(watched, program.Commands(at.Partition)))
 }
 
-// HandleLockReply records the reply to a Lock command and reports whether the lock was granted.
-func (p *Plan) HandleLockReply(participant *Participant, reply []byte) bool {
-	return IsExecuted(reply) && p.reads.SetReplies(participant.Partition, reply)
+// SetReads records the result of Lock or of a read, and reports whether it is a success.
+func (p *Plan) SetReads(at *Participant, r Result) bool {
+	return r.Status == OK && p.reads.SetReplies(at.Partition, r.Reply)
 }
 
-// IsExecuted reports whether reply is the result of an executed program.
-func IsExecuted(reply []byte) bool {
-	n, _, ok := command.ReplyHeader(reply, '*')
-	return ok && n >= 0
-}
-
-// ChangedReply is a step's reply if a watched key has changed or the lock is no longer held.
-const ChangedReply = "*-1\r\n"
-
-// HasChanged reports whether reply is ChangedReply.
-func HasChanged(reply []byte) bool { return string(reply) == ChangedReply }
-
-// PlanWrites computes the write phase once all required locks are held. It returns the participants that have writes.
-func (p *Plan) PlanWrites() []*Participant {
+// PlanWrites computes the writes once all reads have their results, and returns the participants that have any. ok is false only if the
+// function passed to Gather has given up.
+func (p *Plan) PlanWrites() (writers []*Participant, ok bool) {
 	switch {
-	case p.writes != nil:
-	case p.gather:
-		p.runGathered()
+	case p.Combines:
+		if p.writes, p.reply = p.execute(p.reads.Replies()); p.writes == nil {
+			return nil, false
+		}
 	case p.phases != nil:
 		r := &command.Reply{Proto: p.call.Out.Proto}
 		p.writes = p.splitCommands(p.phases.Writes(p.reads.Replies(), r))
 		if len(r.Buf) > 0 {
-			if p.reply = r; p.call.Spec.NodeCoordinated {
-				p.reply = &command.Reply{Proto: r.Proto}
-				p.reply.Array(1)
-				p.reply.Buf = append(p.reply.Buf, r.Buf...)
-			}
+			p.reply = p.call.JoinReplies([][]byte{r.Buf})
 		}
-	default:
-		p.writes = routing.NewFanout(p.router)
-		p.reply = p.replyOf(p.reads)
+	case p.writes == nil:
+		p.writes, p.reply = routing.NewFanout(p.Router), p.call.JoinReplies(p.reads.Replies())
 	}
-	return slices.DeleteFunc(slices.Clone(p.Participants), func(at *Participant) bool { return len(p.writes.Calls(at.Partition)) == 0 })
+	return slices.DeleteFunc(slices.Clone(p.Participants), func(at *Participant) bool { return len(p.writes.Calls(at.Partition)) == 0 }), true
 }
 
-// Commit returns the command that commits the transaction at the primary. It includes the commands for the other
-// participants.
-func (p *Plan) Commit(id []byte) (*command.Spec, [][]byte) {
-	var secondaries []byte
-	for _, participant := range p.Participants[:len(p.Participants)-1] {
-		_, args := p.Finish(participant, id)
-		secondaries = command.AppendCommand(secondaries, args)
+// NeedsCommitRecord reports whether the writers must commit through the primary. If not, there is only one, and its Finish is enough.
+// With a common time it is not, so that the primary can resolve an unknown outcome.
+func (p *Plan) NeedsCommitRecord(writers []*Participant) bool {
+	return len(writers) > 1 || p.reads == nil || p.time != nil
+}
+
+// Commit returns the request that commits the transaction at the primary, and those that finish it at the other participants, in order.
+// With noWait, which needs formats.Workspaces, a primary that is not locked yet fails instead of waiting for another transaction.
+func (p *Plan) Commit(noWait bool) (commit Request, finishes []Request) {
+	for _, at := range p.Participants[:len(p.Participants)-1] {
+		finishes = append(finishes, p.Finish(at))
 	}
-	last := p.Primary()
-	if p.SkipsPrimaryLock() {
-		return p.step(command.StepDecide, last, id, secondaries, last.watched, p.writes)
+	specs, watched := stepSpecs[command.StepDecide], p.primary().watched
+	if p.reads != nil {
+		specs, watched = stepSpecs[command.StepCommit], nil
+	} else if noWait {
+		specs = tryDecideSpecs
 	}
-	return p.step(command.StepCommit, last, id, secondaries, nil, p.writes)
+	return p.step(specs, p.primary(), encodeRequests(finishes), watched, p.writes), finishes
 }
 
-// Finish returns the command that applies a participant's writes and unlocks its keys.
-func (p *Plan) Finish(participant *Participant, id []byte) (*command.Spec, [][]byte) {
-	return p.step(command.StepFinish, participant, id, nil, nil, p.writes)
+// Finish returns the request that applies a participant's writes and unlocks its keys.
+func (p *Plan) Finish(at *Participant) Request {
+	return p.step(stepSpecs[command.StepFinish], at, nil, nil, p.writes)
 }
 
-// Release returns the command that unlocks a participant's keys without writing.
-func (p *Plan) Release(participant *Participant, id []byte) (*command.Spec, [][]byte) {
-	return p.step(command.StepFinish, participant, id, nil, nil, nil)
-}
-
-// Resolve returns the command that asks the primary for a transaction's outcome, aborting it if it has not committed.
-func Resolve(id []byte) (*command.Spec, [][]byte) {
-	return resolveSpec, [][]byte{[]byte(resolveSpec.Name), id}
-}
-
-// IsAborted reports whether the reply to Resolve says that the transaction has aborted.
-func IsAborted(reply []byte) bool { return command.IsInteger(reply, 0) }
-
-// IsCommittedWithoutReply reports whether the reply to Resolve says that the transaction has committed, but that the commit record
-// does not have the primary's reply.
-func IsCommittedWithoutReply(reply []byte) bool { return command.IsInteger(reply, 1) }
-
-// DeleteRecords returns the command that deletes or compacts commit records. mode is DropRecord or KeepStatus.
-func DeleteRecords(mode []byte, ids [][]byte) (*command.Spec, [][]byte) {
-	return deleteRecordsSpec, append([][]byte{[]byte(deleteRecordsSpec.Name), mode}, ids...)
-}
-
-// Release returns the command that unlocks the keys of an aborted transaction.
-func Release(id []byte, keys [][]byte) (*command.Spec, [][]byte) {
-	spec := stepSpecs[command.StepFinish][0]
-	return spec, append([][]byte{[]byte(spec.Name), id, nil, command.EncodeProgram(nil, nil)}, keys...)
-}
-
-// HandleFinishReply records a participant's reply to its writes and reports whether they were executed.
-func (p *Plan) HandleFinishReply(participant *Participant, reply []byte) bool {
-	return IsExecuted(reply) && p.writes.SetReplies(participant.Partition, reply)
-}
-
-// NeedsReply reports whether the client's reply depends on this participant's reply, rather than only on its success.
-func (p *Plan) NeedsReply(participant *Participant) bool {
-	return p.reply == nil && p.writes.NeedsReplies(participant.Partition)
+// SetWrites records the result of a participant's step in a committed transaction. It returns false if the client's reply depends on
+// one that has been lost, as it is if recovery has finished the participant first.
+func (p *Plan) SetWrites(at *Participant, r Result) bool {
+	return r.Status == OK && p.writes.SetReplies(at.Partition, r.Reply) || p.reply != nil || !p.writes.NeedsReplies(at.Partition)
 }
 
 // Reply returns the reply to the client.
-func (p *Plan) Reply() []byte {
+func (p *Plan) Reply() *command.Reply {
 	if p.reply == nil {
-		p.reply = p.replyOf(p.writes)
+		p.reply = p.call.JoinReplies(p.writes.Replies())
 	}
-	return p.reply.Buf
+	return p.reply
 }
-
-// Denials returns what the scripts that ran on the coordinating node were denied.
-func (p *Plan) Denials() command.Denials {
-	if p.reply == nil {
-		return nil
-	}
-	return p.reply.Denials
-}
-
-func (p *Plan) replyOf(s *routing.Fanout) *command.Reply { return p.call.JoinReplies(s.Replies()) }
-
-// Gathers reports whether the commands run on the coordinating node, on copies of keys that are known in advance.
-func (p *Plan) Gathers() bool { return p.gather }
-
-// PrefersWorkspace reports whether the call should run in a workspace instead: the plan would copy whole values, a command could
-// fail in one partition and take effect in another, or each partition could fill the reply of a stream read.
-func (p *Plan) PrefersWorkspace() bool { return p.gather || p.splitsCheck }

@@ -1,8 +1,6 @@
 package twophase
 
 import (
-	"bytes"
-
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -15,8 +13,8 @@ func (p *Plan) Growth(participant *Participant, st *store.Store) (sum int64) {
 	switch {
 	case len(calls) == 0:
 		return 0
-	case p.gather:
-		return max(0, participant.grown)
+	case p.Combines:
+		return max(0, p.Grown[participant.Partition])
 	}
 	moved := int64(0) // includes values from other participants
 	for _, c := range calls {
@@ -28,23 +26,12 @@ func (p *Plan) Growth(participant *Participant, st *store.Store) (sum int64) {
 	return sum + max(0, moved-int64(command.CommandSize(p.call.Args)))
 }
 
-// measure adds the size of each participant's gathered keys to its growth, or subtracts it if sign is -1.
-func (p *Plan) measure(gathered *store.Store, sign int64) {
-	for _, participant := range p.Participants {
-		for _, key := range participant.keys {
-			if it, ok := gathered.Get(key); ok {
-				participant.grown += sign * gathered.ExactSizeOf(key, it)
-			}
-		}
-	}
-}
-
 // LacksMemory reports whether a reply that PlanWrites needs was omitted because it exceeds a node's memory budget. It
 // is called once all participants are locked.
 func (p *Plan) LacksMemory() bool {
 	for _, at := range p.Participants {
 		for _, c := range p.reads.Calls(at.Partition) {
-			if bytes.HasPrefix(c.Out.Buf, []byte("-OOM ")) {
+			if Decode(c.Out.Buf).Status == NoMemory {
 				return true
 			}
 		}

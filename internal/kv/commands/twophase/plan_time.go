@@ -24,7 +24,7 @@ func (p *Plan) UseCommonTime() {
 	if p.writes == nil || len(p.Participants) == 1 || !slices.ContainsFunc(p.Participants, p.dependsOnTime) {
 		return
 	}
-	p.reads, p.time = routing.NewFanout(p.router), new(commonTime)
+	p.reads, p.time = routing.NewFanout(p.Router), new(commonTime)
 	expireTime := p.call.Spec.Table().Lookup([]byte("pexpiretime"))
 	for _, at := range p.Participants {
 		check := NewCheck(0).Request(at.Partition)
@@ -45,12 +45,12 @@ func (p *Plan) dependsOnTime(at *Participant) bool {
 	})
 }
 
-// HasCommonTime reports whether UseCommonTime has had an effect.
-func (p *Plan) HasCommonTime() bool { return p.time != nil }
-
-// SetCommonTime fixes the time of the writes once all locks are held. It returns false if a watched key has expired by then, and the
-// transaction must abort.
+// SetCommonTime fixes the time of the writes once all locks are held, if they need one. It returns false if a watched key has
+// expired by then, and the transaction must abort.
 func (p *Plan) SetCommonTime() (unchanged bool) {
+	if p.time == nil {
+		return true
+	}
 	now := int64(0)
 	for _, c := range p.time.clocks {
 		_, lockedAt, ok := NewCheck(0).Changed(c.Out.Buf)

@@ -81,8 +81,8 @@ func (s *LockSet) Stage(partition uint32, key []byte, part store.StagedPart, blo
 	return s.relock(partition, AppendCommand(nil, [][]byte{[]byte(stageSpec.Name), encoded, key, block}), key)
 }
 
-// IsStaged reports whether the reply to Stage is a success.
-func IsStaged(reply []byte) bool { return string(CheckReply(reply)) == "+OK\r\n" }
+// IsStaged reports whether the result of Stage is a success.
+func IsStaged(r Result) bool { return string(CheckReply(r.Reply)) == "+OK\r\n" }
 
 // Renew returns requests for the participants that get none of the others. They do nothing, but fail if a participant waits for the
 // transaction to end.

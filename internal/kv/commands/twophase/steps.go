@@ -72,6 +72,32 @@ var Commands = []*command.Spec{
 	keySetSpec,
 }
 
+// Resolve returns the request that asks the primary for a transaction's outcome, and aborts it if it has not committed.
+func Resolve(primary uint32, id []byte) Request { return request(primary, resolveSpec, nil, id) }
+
+// Release returns the request that unlocks keys without writing.
+func Release(partition uint32, id []byte, keys [][]byte) Request {
+	return request(partition, stepSpecs[command.StepFinish][0], keys, id, nil, command.EncodeProgram(nil, nil))
+}
+
+// DeleteRecords returns the request that deletes or compacts commit records. mode is DropRecord or KeepStatus.
+func DeleteRecords(primary uint32, mode []byte, ids [][]byte) Request {
+	return request(primary, deleteRecordsSpec, ids, mode)
+}
+
+// encodeRequests returns CommitRecord.Secondaries.
+func encodeRequests(finishes []Request) (encoded []byte) {
+	for _, r := range finishes {
+		encoded = command.AppendCommand(encoded, r.Args)
+	}
+	return encoded
+}
+
+// Commits reports whether a command is a step that executes the writes of a transaction.
+func Commits(spec *command.Spec) bool {
+	return spec.Step == command.StepDecide || spec.Step == command.StepCommit || spec.Step == command.StepFinish
+}
+
 // CanFinish reports whether this version can execute the commands that a step commits on behalf of the other participants. It is
 // true for a command that commits nothing.
 func CanFinish(spec *command.Spec, args [][]byte) bool {

@@ -36,18 +36,14 @@ func (tp *twoPartitions) plan(line string) *twophase.Plan {
 	parts := tp.router.Route(nil, call)
 	require.Len(tp.t, parts, 1)
 	require.EqualValues(tp.t, routing.MultiPartition, parts[0].Partition, line)
-	p, errMsg := twophase.NewPlan(&tp.router, call, 1, 1, nil)
-	require.Empty(tp.t, errMsg)
-	return p
+	return twophase.NewPlan(&tp.router, call, command.Lock{ID: id})
 }
 
-// step executes a command of a transaction in a partition.
-func (tp *twoPartitions) step(partition uint32) func(*command.Spec, [][]byte) string {
-	return func(_ *command.Spec, args [][]byte) string {
-		var r command.Reply
-		require.NoError(tp.t, catalog.Commands.Apply(tp.at[partition], args, &r))
-		return string(r.Buf)
-	}
+// step executes a request in its partition.
+func (tp *twoPartitions) step(r twophase.Request) twophase.Result {
+	c := command.NewCall(r.Spec, r.Args, 2)
+	require.NoError(tp.t, catalog.Commands.Apply(tp.at[r.Partition], r.Args, &c.Out))
+	return twophase.ResultOf(c)
 }
 
 func (tp *twoPartitions) get(key string) string {
@@ -59,61 +55,51 @@ var id = []byte("12345678")
 func TestTwoPhaseStepsApplyOnce(t *testing.T) {
 	s := newTwoPartitions(t)
 	p := s.plan("MSET a 1 b 2")
-	first := p.Participants[0]
-	require.True(t, p.HandleLockReply(first, []byte(s.step(0)(p.Lock(first, &command.Lock{ID: id})))))
+	first, primary := p.Participants[0], p.Participants[1]
+	require.True(t, p.SetReads(first, s.step(p.Lock(first, false))))
 	require.Equal(t, "$-1", s.get("a"))
-	p.PlanWrites()
-	require.True(t, p.HandleFinishReply(p.Primary(), []byte(s.step(1)(p.Commit(id)))))
+	commit, finishes := p.Commit(false)
+	decision := s.step(commit)
+	require.Equal(t, "*1\r\n+OK\r\n", string(decision.Reply))
+	require.True(t, p.SetWrites(primary, decision))
 	require.Equal(t, "$1 2", s.get("b"))
-	require.Equal(t, "*1\r\n+OK\r\n", s.step(0)(p.Finish(first, id)))
+	require.Equal(t, "*1\r\n+OK\r\n", string(s.step(finishes[0]).Reply))
 	require.Equal(t, "$1 1", s.get("a"))
-	require.Equal(t, "+OK\r\n", string(p.Reply()))
+	require.Equal(t, "+OK\r\n", string(p.Reply().Buf))
 
 	catalogtest.Run(t, s.at[0], "SET", "a", "later")
-	require.Equal(t, "*-1\r\n", s.step(0)(p.Finish(first, id)))
+	require.Equal(t, twophase.Changed, s.step(finishes[0]).Status)
 	require.Equal(t, "$5 later", s.get("a"))
-	require.Equal(t, "*1\r\n+OK\r\n", s.step(1)(twophase.Resolve(id)), "the primary keeps the commit record")
-	s.step(1)(twophase.DeleteRecords(twophase.KeepStatus, [][]byte{id}))
-	require.Equal(t, ":1\r\n", s.step(1)(twophase.Resolve(id)))
+	require.Equal(t, decision, s.step(twophase.Resolve(1, id)), "the primary keeps the commit record")
+	s.step(twophase.DeleteRecords(1, twophase.KeepStatus, [][]byte{id}))
+	require.Equal(t, twophase.Result{Status: twophase.OK}, s.step(twophase.Resolve(1, id)))
 }
 
 func TestStepsOfAbortedTransactionHaveNoEffect(t *testing.T) {
 	s := newTwoPartitions(t)
 	p := s.plan("MSET a 1 b 2")
-	first := p.Participants[0]
-	s.step(0)(p.Lock(first, &command.Lock{ID: id}))
-	require.Equal(t, ":0\r\n", s.step(1)(twophase.Resolve(id)))
-	p.PlanWrites()
-	require.Equal(t, "-"+command.ErrAborted+"\r\n", s.step(1)(p.Commit(id)))
-	require.Equal(t, "*0\r\n", s.step(0)(p.Release(first, id)))
+	s.step(p.Lock(p.Participants[0], false))
+	require.Equal(t, twophase.Aborted, s.step(twophase.Resolve(1, id)).Status)
+	commit, _ := p.Commit(false)
+	require.Equal(t, twophase.Aborted, s.step(commit).Status)
+	require.Equal(t, "*0\r\n", string(s.step(p.Locks.Release()[0]).Reply))
 	require.Equal(t, []string{"$-1", "$-1"}, []string{s.get("a"), s.get("b")})
 	require.Zero(t, s.at[0].Store.Revision()+s.at[1].Store.Revision())
 }
 
-func TestPlanGathersValues(t *testing.T) {
-	s := newTwoPartitions(t)
-	catalogtest.Run(t, s.at[0], "RPUSH", "a", "x", "y")
-	catalogtest.Run(t, s.at[0], "SET", "aa", "z", "PX", "100000")
-	p := s.plan("SORT a ALPHA DESC STORE b")
-	for _, at := range p.Participants {
-		require.True(t, p.HandleLockReply(at, []byte(s.step(at.Partition)(p.Lock(at, &command.Lock{ID: id})))))
+func TestRepliesDecodeToTheirStatus(t *testing.T) {
+	for reply, want := range map[string]twophase.Status{
+		"": twophase.Interrupted, "*0": twophase.OK, ":0": twophase.OK, "$-1": twophase.OK, "*-1": twophase.Changed,
+		"-" + command.ErrLocked: twophase.Locked, "-" + command.ErrLockTimeout: twophase.Contended,
+		"-" + command.ErrTxnsPaused: twophase.Paused, "-" + command.ErrAborted: twophase.Aborted,
+		"-UNKNOWNRESULT": twophase.Unknown, "-CLUSTERDOWN no leader": twophase.Unavailable,
+		"-OOM full": twophase.NoMemory, "-DISKFULL full": twophase.NoDisk, "-OOMPH": twophase.Refused, "-ERR LOCKED": twophase.Refused,
+	} {
+		if reply != "" {
+			reply += "\r\n"
+		}
+		require.Equal(t, want, twophase.Decode([]byte(reply)).Status, "%q", reply)
 	}
-	writers := p.PlanWrites()
-	require.Equal(t, []*twophase.Participant{p.Primary()}, writers, "the unchanged source needs no write")
-	s.step(1)(p.Finish(writers[0], id))
-	require.Equal(t, ":2\r\n", string(p.Reply()))
-	require.Equal(t, "*2 $1 y $1 x", catalogtest.Run(t, s.at[1], "LRANGE", "b", "0", "-1"))
-	s.step(0)(p.Release(p.Participants[0], id))
-
-	p = s.plan("RENAME aa bb")
-	for _, at := range p.Participants {
-		require.True(t, p.HandleLockReply(at, []byte(s.step(at.Partition)(p.Lock(at, &command.Lock{ID: id})))))
-	}
-	require.Len(t, p.PlanWrites(), 2)
-	s.step(1)(p.Commit(id))
-	s.step(0)(p.Finish(p.Participants[0], id))
-	require.Equal(t, []string{"$-1", "$1 z"}, []string{s.get("aa"), s.get("bb")})
-	require.NotEqual(t, ":-1", catalogtest.Run(t, s.at[1], "PTTL", "bb"), "the TTL moves with the key")
 }
 
 // The reply to FINISH is lost if recovery has finished the participant first.
@@ -125,13 +111,11 @@ func TestOnlySplitCommandsSurviveALostReply(t *testing.T) {
 			tx.Add(c.Spec, c.Args, 2)
 		}
 		spec, args := tx.Command(nil)
-		p, errMsg := twophase.NewPlan(&tp.router, command.NewCall(spec, args, 2), 1, 1, nil)
-		require.Empty(t, errMsg)
-		p.PlanWrites()
-		require.Equal(t, needed, p.NeedsReply(p.Participants[0]), line)
+		p := twophase.NewPlan(&tp.router, command.NewCall(spec, args, 2), command.Lock{ID: id})
+		require.Equal(t, !needed, p.SetWrites(p.Participants[0], twophase.Result{Status: twophase.Changed}), line)
 		if !needed {
-			require.True(t, p.HandleFinishReply(p.Primary(), []byte("*2\r\n+OK\r\n:1\r\n")))
-			require.Equal(t, "*2\r\n+OK\r\n:1\r\n", string(p.Reply()))
+			require.True(t, p.SetWrites(p.Participants[1], twophase.Decode([]byte("*2\r\n+OK\r\n:1\r\n"))))
+			require.Equal(t, "*2\r\n+OK\r\n:1\r\n", string(p.Reply().Buf))
 		}
 	}
 }

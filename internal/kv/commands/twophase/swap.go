@@ -139,3 +139,21 @@ func runSwapStep(st *store.Store, staged []byte, step [][][]byte) bool {
 	}
 	return len(step[0]) == 2 && st.Import(step[0][1]) == nil
 }
+
+// SwapCall is a SWAPDB of two different databases, with the keys that its transaction watches.
+type SwapCall struct {
+	*command.Call
+	First, Second int
+	Watched       []command.Watched
+}
+
+// ParseSwap returns the SWAPDB that a call is or consists of. It returns false for any other call.
+func ParseSwap(c *command.Call) (s SwapCall, ok bool) {
+	watched, commands, _ := c.Commands()
+	if len(commands) != 1 || !commands[0].Spec.IsSwap() {
+		return s, false
+	}
+	first, valid := command.DatabaseArg(commands[0].Args[1], "", new(command.Reply))
+	second, alsoValid := command.DatabaseArg(commands[0].Args[2], "", new(command.Reply))
+	return SwapCall{commands[0], first, second, watched}, valid && alsoValid && first != second
+}

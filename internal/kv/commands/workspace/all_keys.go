@@ -56,12 +56,12 @@ func (x *execution) LoadMatching(spec *command.Spec, pattern []byte) bool {
 		x.stop(errProbed)
 	}
 	x.all.patterns[string(pattern)] = true
-	reply := x.Cluster.Keys(pattern)
-	names, ok := command.ListedKeys(pattern, reply)
+	r := x.Cluster.Keys(pattern)
+	names, ok := command.ListedKeys(pattern, r.Reply)
 	if !ok {
-		x.stop(&Failure{Reply: reply})
+		x.fail(r)
 	}
-	x.all.nameBytes += listingCopies * int64(len(reply))
+	x.all.nameBytes += listingCopies * int64(len(r.Reply))
 	x.addNames(names)
 	return true
 }
@@ -150,10 +150,10 @@ func (x *execution) fetchCount(database int) int64 {
 	for _, p := range x.Router.AllPartitions() {
 		requests = append(requests, twophase.Count(x.Router, p, database))
 	}
-	for _, reply := range x.Cluster.Read(requests) {
-		count, _, ok := command.ReplyHeader(reply, ':')
+	for _, r := range x.Cluster.Read(requests...) {
+		count, _, ok := command.ReplyHeader(r.Reply, ':')
 		if !ok {
-			x.stop(&Failure{Reply: reply})
+			x.fail(r)
 		}
 		total += count
 	}

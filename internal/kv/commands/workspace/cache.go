@@ -23,16 +23,16 @@ const (
 
 // Cluster is a workspace's access to the partitions. Its methods may block.
 type Cluster interface {
-	// Read sends requests in parallel and returns their replies.
-	Read([]twophase.Request) [][]byte
+	// Read sends requests in parallel and returns their results.
+	Read(...twophase.Request) []twophase.Result
 	// Keys returns the reply to KEYS pattern.
-	Keys(pattern []byte) []byte
+	Keys(pattern []byte) twophase.Result
 	// Scan returns the reply to a client's SCAN.
-	Scan(args [][]byte) []byte
+	Scan(args [][]byte) twophase.Result
 	// Reserve raises the memory reserved for the workspace to the given total, and reports whether that was possible.
 	Reserve(Memory) bool
-	// CopyScripts copies the cluster's scripts and functions into a store, or returns an error reply.
-	CopyScripts(*store.Store) (failure []byte)
+	// CopyScripts copies the cluster's scripts and functions into a store, or returns a *Failure.
+	CopyScripts(*store.Store) error
 	// CopySettings copies the cluster's settings into a store.
 	CopySettings(*store.Store)
 }
@@ -133,12 +133,12 @@ func (x *execution) fetch(keys [][]byte, limit int) {
 		for i, p := range partitions {
 			requests[i] = twophase.Fetch(p, groups[p], limit)
 		}
-		for i, reply := range x.Cluster.Read(requests) {
-			records, ok := twophase.ParseRecords(reply)
+		for i, r := range x.Cluster.Read(requests...) {
+			records, ok := twophase.ParseRecords(r.Reply)
 			if asked := groups[partitions[i]]; ok && len(records) <= len(asked) {
 				x.receive(asked, records)
 			} else {
-				x.stop(&Failure{Reply: reply})
+				x.fail(r)
 			}
 		}
 		x.reserve(0)
@@ -180,9 +180,9 @@ func (x *execution) fetchNodes(key []byte, refs []store.NodeRef) [][]byte {
 		x.stop(errProbed)
 	}
 	version := x.Cache.records[string(key)].Version
-	reply := x.Cluster.Read([]twophase.Request{twophase.FetchNodes(x.partitionOf(key), key, version, refs)})[0]
-	bodies, ok := twophase.ParseNodes(reply)
-	x.requireCurrent(key, reply, ok && len(bodies) <= len(refs))
+	r := x.Cluster.Read(twophase.FetchNodes(x.partitionOf(key), key, version, refs))[0]
+	bodies, ok := twophase.ParseNodes(r.Reply)
+	x.requireCurrent(key, r, ok && len(bodies) <= len(refs))
 	if !isScan {
 		x.Cache.putNode(key, refs[0], bodies[0])
 	}
@@ -190,13 +190,13 @@ func (x *execution) fetchNodes(key []byte, refs []store.NodeRef) [][]byte {
 }
 
 // requireCurrent stops the execution unless the request for a part of a key has succeeded.
-func (x *execution) requireCurrent(key, reply []byte, parsed bool) {
+func (x *execution) requireCurrent(key []byte, r twophase.Result, parsed bool) {
 	switch {
-	case twophase.HasChanged(reply):
+	case r.Status == twophase.Changed:
 		x.Cache.Drop(key)
 		x.stop(ErrStale)
 	case !parsed:
-		x.stop(&Failure{Reply: reply})
+		x.fail(r)
 	}
 }
 

@@ -72,20 +72,22 @@ func (c *cluster) apply(r twophase.Request) []byte {
 	return reply.Buf
 }
 
-func (c *cluster) Read(requests []twophase.Request) (replies [][]byte) {
+func (c *cluster) Read(requests ...twophase.Request) (results []twophase.Result) {
 	c.rounds++
 	for _, r := range requests {
-		replies = append(replies, c.apply(r))
-		c.fetched += len(replies[len(replies)-1])
+		results = append(results, twophase.Decode(c.apply(r)))
+		c.fetched += len(results[len(results)-1].Reply)
 	}
 	c.afterRead()
-	return replies
+	return results
 }
 
-func (c *cluster) Keys([]byte) []byte            { return []byte("*0\r\n") }
-func (c *cluster) Scan([][]byte) []byte          { return []byte("*2\r\n$1\r\n0\r\n*0\r\n") }
-func (*cluster) CopyScripts(*store.Store) []byte { return nil }
-func (*cluster) CopySettings(*store.Store)       {}
+func (c *cluster) Keys([]byte) twophase.Result { return twophase.Decode([]byte("*0\r\n")) }
+func (c *cluster) Scan([][]byte) twophase.Result {
+	return twophase.Decode([]byte("*2\r\n$1\r\n0\r\n*0\r\n"))
+}
+func (*cluster) CopyScripts(*store.Store) error { return nil }
+func (*cluster) CopySettings(*store.Store)      {}
 
 func (c *cluster) Reserve(m workspace.Memory) bool {
 	c.reservations++
@@ -145,13 +147,12 @@ func (c *cluster) commit(calls ...*command.Call) (replies []string) {
 	}
 	commit, finishes := locks.Commit(r.Writes)
 	for _, step := range append([]twophase.Request{commit}, finishes...) {
-		require.True(c.t, twophase.IsExecuted(c.step(step)))
+		require.Equal(c.t, twophase.OK, twophase.Decode(c.step(step)).Status)
 	}
 	for _, p := range c.partitions {
 		require.False(c.t, p.Store.Staging.InUse())
 	}
-	spec, args := twophase.DeleteRecords(twophase.DropRecord, [][]byte{locks.ID()})
-	c.apply(twophase.Request{Partition: locks.Primary(), Spec: spec, Args: args})
+	c.apply(twophase.DeleteRecords(commit.Partition, twophase.DropRecord, [][]byte{locks.ID()}))
 	return replies
 }
 
@@ -160,11 +161,11 @@ type stager struct {
 	locks *twophase.LockSet
 }
 
-func (s stager) Read(r twophase.Request) []byte { return s.apply(r) }
+func (s stager) Read(r twophase.Request) twophase.Result { return twophase.Decode(s.apply(r)) }
 
 func (s stager) Stage(blocks ...workspace.Block) error {
 	for _, b := range blocks {
-		require.True(s.t, twophase.IsStaged(s.step(s.locks.Stage(b.Partition, b.Key, b.Part, b.Data))))
+		require.True(s.t, twophase.IsStaged(twophase.Decode(s.step(s.locks.Stage(b.Partition, b.Key, b.Part, b.Data)))))
 		s.afterBlock(b.Partition)
 	}
 	return nil

@@ -165,12 +165,12 @@ func (x *execution) hasChanged(watched []command.Watched) bool {
 			return true
 		}
 	}
-	for _, reply := range x.Cluster.Read(twophase.CheckWatched(x.Router, watched)) {
-		if twophase.HasChanged(reply) {
+	for _, r := range x.Cluster.Read(twophase.CheckWatched(x.Router, watched)...) {
+		if r.Status == twophase.Changed {
 			return true
 		}
-		if !twophase.IsExecuted(reply) {
-			x.stop(&Failure{Reply: reply})
+		if r.HasFailed() {
+			x.fail(r)
 		}
 	}
 	return false

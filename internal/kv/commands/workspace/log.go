@@ -109,7 +109,7 @@ func isDatabaseWrapper(spec *command.Spec) bool {
 // isSupported reports whether a command depends only on keys and scripts, and writes only the keys that it names.
 func isSupported(spec *command.Spec, args [][]byte) bool {
 	if spec.Flags&command.Internal != 0 {
-		return isMove(spec, args) || !spec.IsWrite() && (isDatabaseWrapper(spec) || spec.Group == scriptingGroup)
+		return isMove(spec, args) || !spec.IsWrite() && (spec.HasKeys() || spec.Group == scriptingGroup)
 	}
 	return !spec.IsWrite() || spec.HasKeys()
 }

@@ -117,9 +117,9 @@ func (x *execution) fetchRange(s *stringSource, from, to int) (window []byte) {
 	}
 	for x.reserve(2 * int64(to-from)); from < to; {
 		piece := store.Piece{Owner: s.owner, Rank: uint32(from), Count: uint32(to - from)}
-		reply := x.Cluster.Read([]twophase.Request{twophase.FetchRange(x.partitionOf(s.owner), record.Version, piece, to-from)})[0]
-		block, _, ok := twophase.ParseRange(store.String, reply)
-		x.requireCurrent(s.owner, reply, ok)
+		r := x.Cluster.Read(twophase.FetchRange(x.partitionOf(s.owner), record.Version, piece, to-from))[0]
+		block, _, ok := twophase.ParseRange(store.String, r.Reply)
+		x.requireCurrent(s.owner, r, ok)
 		window, from = append(window, block...), from+len(block)
 	}
 	return window

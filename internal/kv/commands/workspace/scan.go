@@ -24,14 +24,14 @@ func (x *execution) scanPartitions(args [][]byte, r *command.Reply) {
 		args = slices.Clone(args)
 		args[1] = strconv.AppendUint(nil, command.StampCursor(from, x.Router.SlotMap.Merges()), 10)
 	}
-	reply := x.Cluster.Scan(args)
-	page, _ := command.Elements(reply)
+	scanned := x.Cluster.Scan(args)
+	page, _ := command.Elements(scanned.Reply)
 	switch {
-	case bytes.HasPrefix(reply, []byte("-ERR ")):
-		r.Raw(reply)
+	case bytes.HasPrefix(scanned.Reply, []byte("-ERR ")):
+		r.Raw(scanned.Reply)
 		return
 	case len(page) != 2:
-		x.stop(&Failure{Reply: reply})
+		x.fail(scanned)
 	}
 	names, _ := command.ListedKeys(nil, page[1])
 	x.fetch(names, shortString)

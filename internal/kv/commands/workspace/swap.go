@@ -21,8 +21,8 @@ type Block struct {
 
 // Stager sends the requests of a Transfer or a Swap.
 type Stager interface {
-	// Read returns the reply to a request.
-	Read(twophase.Request) []byte
+	// Read returns the result of a request.
+	Read(twophase.Request) twophase.Result
 	// Stage stages blocks, which are for different partitions. It does not retain them.
 	Stage(...Block) error
 }
@@ -79,10 +79,10 @@ func (s *Swap) step(partition uint32, step []byte) Block {
 }
 
 func (s *Swap) stagePage(partition uint32, cursor uint64) (next uint64, err error) {
-	reply := s.Stager.Read(twophase.FetchSwapPage(partition, s.Router.PartitionLockKey(partition), s.First, s.Second, cursor, s.BlockBytes))
-	page, ok := twophase.ParseSwapPage(reply)
+	r := s.Stager.Read(twophase.FetchSwapPage(partition, s.Router.PartitionLockKey(partition), s.First, s.Second, cursor, s.BlockBytes))
+	page, ok := twophase.ParseSwapPage(r.Reply)
 	if !ok {
-		return 0, &Failure{Reply: reply}
+		return 0, &Failure{r}
 	}
 	var keys [][]byte
 	renamed := store.New(0)
@@ -90,7 +90,7 @@ func (s *Swap) stagePage(partition uint32, cursor uint64) (next uint64, err erro
 		keys = append(keys, s.swapped(key))
 		return renamed, keys[len(keys)-1]
 	}, 0); err != nil {
-		return 0, &Failure{Reply: []byte("-ERR " + err.Error() + "\r\n")}
+		return 0, &Failure{twophase.Refusal("ERR " + err.Error())}
 	}
 	renamed.StartAtRevision(store.PartialRevision)
 	partitions, groups := ByPartition(s.Router, keys)
@@ -113,10 +113,10 @@ func (s *Swap) stageLarge(partition uint32, key []byte) error {
 	if !slices.Contains(s.Partitions, destination) {
 		return nil
 	}
-	reply := s.Stager.Read(twophase.Fetch(partition, [][]byte{key}, s.BlockBytes))
-	records, ok := twophase.ParseRecords(reply)
+	r := s.Stager.Read(twophase.Fetch(partition, [][]byte{key}, s.BlockBytes))
+	records, ok := twophase.ParseRecords(r.Reply)
 	if !ok || !records[0].Exists() {
-		return &Failure{Reply: reply} // only if the lock is gone
+		return &Failure{r} // only if the lock is gone
 	}
 	source := &records[0]
 	t := &Transfer{

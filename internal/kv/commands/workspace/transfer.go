@@ -40,10 +40,10 @@ func (t *Transfer) Send(s Stager) error {
 			if p.Owner == nil {
 				block = p.AppendTo(block)
 			} else {
-				reply := s.Read(twophase.FetchRange(t.sourcePartition, t.sourceVersion, p, t.blockBytes-len(block)))
-				elements, n, ok := twophase.ParseRange(t.value.Kind, reply)
+				r := s.Read(twophase.FetchRange(t.sourcePartition, t.sourceVersion, p, t.blockBytes-len(block)))
+				elements, n, ok := twophase.ParseRange(t.value.Kind, r.Reply)
 				if !ok || n > p.Count {
-					return &Failure{Reply: reply}
+					return &Failure{r}
 				}
 				block, p.Rank, p.Count = append(block, elements...), p.Rank+n, p.Count-n
 			}
@@ -112,9 +112,9 @@ func (x *execution) measure(t *Transfer) (size, unit int64) {
 	}
 	source := x.Cache.records[string(owner)]
 	t.sourcePartition, t.sourceVersion = x.partitionOf(owner), source.Version
-	reply := x.Cluster.Read([]twophase.Request{twophase.FetchSize(t.sourcePartition, owner, source.Version)})[0]
-	total, _, ok := command.ReplyHeader(reply, ':')
-	x.requireCurrent(owner, reply, ok)
+	r := x.Cluster.Read(twophase.FetchSize(t.sourcePartition, owner, source.Version))[0]
+	total, _, ok := command.ReplyHeader(r.Reply, ':')
+	x.requireCurrent(owner, r, ok)
 	trees := source.Collection().Trees
 	average := float64(total) / (float64(trees[0].Count) + float64(trees[1].Count))
 	return size + int64(average*float64(remote)), max(unit, int64(average))
@@ -132,7 +132,7 @@ func (x *execution) reorder(key []byte) {
 	}
 	x.reserve(2 * x.store.ExactSizeOf(key, it))
 	if err := x.store.Import(x.store.Export([][]byte{key})); err != nil {
-		x.fail("ERR " + err.Error())
+		x.fail(twophase.Refusal("ERR " + err.Error()))
 	}
 	x.misordered[string(key)] = false
 }

@@ -29,8 +29,8 @@ var (
 	ErrServerQuery = errors.New("a script has queried the server")
 )
 
-// Failure is an error reply that ends a call. It may be a partition's reply to a fetch.
-type Failure struct{ Reply []byte }
+// Failure is a result that ends an execution, such as a partition's refusal of a fetch.
+type Failure struct{ twophase.Result }
 
 func (f *Failure) Error() string { return string(f.Reply) }
 
@@ -75,6 +75,14 @@ type Result struct {
 	// until then.
 	Transfers []Sender
 	Staged    map[uint32]int64
+}
+
+// Bytes returns the size of Writes.
+func (r *Result) Bytes() (total int) {
+	for _, commands := range r.Writes {
+		total += len(commands)
+	}
+	return total
 }
 
 // Sender is data that must be staged in its partition.
@@ -182,11 +190,7 @@ func (x *execution) stop(err error) {
 	runtime.Goexit()
 }
 
-func (x *execution) fail(message string) {
-	var r command.Reply
-	r.Error(message)
-	x.stop(&Failure{Reply: r.Buf})
-}
+func (x *execution) fail(r twophase.Result) { x.stop(&Failure{r}) }
 
 func (x *execution) runCalls() {
 	x.Cluster.CopySettings(x.store.Store)
@@ -194,11 +198,11 @@ func (x *execution) runCalls() {
 	for _, call := range x.Calls {
 		watched, commands, ok := call.Commands()
 		if !ok {
-			x.fail(command.ErrMalformedTxn)
+			x.fail(twophase.Refusal(command.ErrMalformedTxn))
 		}
 		if !hasScripts && slices.ContainsFunc(commands, func(c *command.Call) bool { return c.Spec.Group == scriptingGroup }) {
-			if failure := x.Cluster.CopyScripts(x.store.Store); failure != nil {
-				x.stop(&Failure{Reply: failure})
+			if err := x.Cluster.CopyScripts(x.store.Store); err != nil {
+				x.stop(err)
 			}
 			hasScripts = true
 		}
@@ -226,7 +230,7 @@ func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
 	c.CollectReads(o.Reads)
 	call.Allowance().Restart()
 	call.Allowance().WillCopy()
-	reply := twophase.RunCall(c, call.Call, commands)
+	reply := RunCall(c, call.Call, commands)
 	o.Reply, o.Denials = reply.Buf, reply.Denials
 	o.Lookups, c.Lookups = c.Lookups, command.Lookups{}
 	if o.Messages = c.Messages; c.ServerQueries.HasPending() {
@@ -272,4 +276,26 @@ func distinct(keys [][]byte) [][]byte {
 		seen[string(key)] = true
 		return repeated
 	})
+}
+
+// RunCall executes the commands of a call in a temporary store, and returns the call's reply.
+func RunCall(c *command.Context, call *command.Call, commands []*command.Call) *command.Reply {
+	var shared command.Call // all commands use one reply, so that the size limit applies to their total
+	shared.ChargeTo(call.Allowance())
+	out, ends := &shared.Out, make([]int, len(commands))
+	for i, each := range commands {
+		if pattern, ok := each.Spec.KeyPattern(each.Args); ok {
+			c.HasKeysMatching(each.Spec, pattern)
+		}
+		out.Proto = each.Out.Proto
+		c.ExecuteWithin(each.Spec, each.Args, out)
+		ends[i] = len(out.Buf)
+	}
+	replies, from := make([][]byte, len(commands)), 0
+	for i, end := range ends {
+		replies[i], from = out.Buf[from:end:end], end
+	}
+	joined := call.JoinReplies(replies)
+	joined.Denials = out.Denials
+	return joined
 }

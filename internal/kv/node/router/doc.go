@@ -1,8 +1,8 @@
 // Package router takes a client's call to the leader of each partition that it touches, and brings back the reply.
 //
-//	Submit ── keys in several partitions? ──> one part per partition, merged at the end
-//	   │              └── must be atomic? ──> Transactions (package txn)
-//	   ├───── may block? ──> Blocking (package blocking)
+//	Submit ── strategy.Choose ── must be atomic across partitions ──> Transactions (package txn)
+//	   │              └───────── may block ──> Blocking (package blocking)
+//	   │ one part per partition, merged at the end
 //	 Route ── local leader ──> replica ──> OnReplicaOutcome
 //	   ├───── remote leader ──> forward ──> OnReply
 //	   │              └───────> cluster client: MOVED (see redirect)
@@ -18,8 +18,10 @@
 // # The path of a SET
 //
 //	resp                       reads commands and submits them in batches
-//	Router.Submit              splits a call into one part per partition
-//	 batch.add                 collects writes for partitions that this node leads
+//	Router.Submit
+//	 Router.start              chooses strategy.Direct
+//	  Router.startParts        finds the key's partition
+//	   batch.add               collects writes for partitions that this node leads
 //	 batch.send
 //	  writeOrder.admit         queues a write if earlier ones await a leader
 //	  Router.propose           rejects a write that follows a rejected one

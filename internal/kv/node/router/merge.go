@@ -66,6 +66,17 @@ func (r *Router) endIfMerged(v *View, req *replica.Request) bool {
 	return true
 }
 
+// wrapForMerges returns the call to start in place of c, in a cluster whose partitions may merge.
+func (r *Router) wrapForMerges(v *View, c *command.Call, deadline int64) *command.Call {
+	switch {
+	case spansPartitions(c.Spec):
+		return r.wrapRestartable(v, c, deadline)
+	case c.Spec.NodeCoordinated && !c.Cluster:
+		return r.wrapScansInTransaction(v, c)
+	}
+	return c
+}
+
 // wrapRestartable returns the call to route in place of one that spans partitions. c starts over if partitions merge
 // before it completes.
 func (r *Router) wrapRestartable(v *View, c *command.Call, deadline int64) *command.Call {

@@ -37,13 +37,17 @@ func (p *pipeline) merge(v *View) bool {
 		t.Add(spec, args, c.Out.Proto)
 	}
 	spec, args := t.Command(nil)
+	if spec.NeededFormat(args) > v.Map.Format() { // each call gets its own verdict
+		p.unmerged = n
+		return false
+	}
 	first, merged := p.calls[0], command.NewCall(spec, args, 2)
-	merged.Client, merged.NoTouch, merged.WithoutLocks = first.Client, first.NoTouch, true
+	merged.Client, merged.NoTouch = first.Client, first.NoTouch
 	merged.OnStandby = !slices.ContainsFunc(p.calls[:n], func(c *command.Call) bool { return !c.OnStandby })
-	merged.AvoidsWaiters = n <= maxAvoidingWaiters && mayPrecedeWaiters(p.calls[:n])
 	merged.ChargeTo(first.Allowance())
 	merged.OnComplete = func(merged *command.Call) { p.onMerged(n, merged) }
-	r.startAlone(v, merged, r.deadlineOf(merged, r.rt.Clock.Monotonic()))
+	avoidsWaiters := n <= maxAvoidingWaiters && mayPrecedeWaiters(p.calls[:n])
+	r.services.Transactions.StartPipeline(merged, r.deadlineOf(merged, r.rt.Clock.Monotonic()), avoidsWaiters)
 	return true
 }
 

@@ -33,12 +33,10 @@ type Blocking interface {
 type Transactions interface {
 	// Start starts a transaction.
 	Start(c *command.Call, deadline int64)
+	// StartPipeline starts the merged calls of a pipeline. They fail with command.ErrLocked if they should run in stages after all.
+	StartPipeline(c *command.Call, deadline int64, avoidsWaiters bool)
 	// WrapUndeclared returns the call to route in place of one that may access keys that it does not declare.
 	WrapUndeclared(c *command.Call, deadline int64) *command.Call
-	// StartListing starts an atomic KEYS or DBSIZE.
-	StartListing(c *command.Call, deadline int64)
-	// StartSwap starts a SWAPDB, or a transaction that consists of one. It returns false for any other call.
-	StartSwap(c *command.Call, deadline int64) bool
 }
 
 // PubSub orders replies after the messages that their commands have published.

@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/node/strategy"
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/replication/transport"
@@ -116,7 +117,7 @@ func (r *Router) startAlone(v *View, c *command.Call, deadline int64) {
 	b.send()
 }
 
-// start sends a call, or each of its parts, to its partition, or adds it to the batch.
+// start starts a call with the strategy that fits it.
 func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 	if format := c.Spec.NeededFormat(c.Args); format > v.Map.Format() {
 		c.Fail(fmt.Sprintf("ERR %s is unavailable until every node runs a version that supports it (it needs log format %d, and the "+
@@ -124,49 +125,35 @@ func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 			c.Spec.Unavailable(c.Args, v.Map.Format()), format, v.Map.Format()))
 		return
 	}
-	if c.Spec.MayBlock(c.Args) {
+	c.Atomic = r.isAtomic(v, c)
+	var facts strategy.Facts
+	facts.Describe(c, &v.Keys, v.Map.Format())
+	how := strategy.Choose(&facts)
+	if v.Keys.SlotMap != nil && how != strategy.Listing {
+		c = r.wrapForMerges(v, c, deadline)
+	}
+	switch how {
+	case strategy.Direct:
+		if c.Spec == scanSpec && v.Keys.Partitions > 1 {
+			c = r.wrapScan(c, deadline)
+		}
+		r.startParts(v, b, c, deadline)
+	case strategy.Tentative:
+		r.startParts(v, b, r.services.Transactions.WrapUndeclared(c, deadline), deadline)
+	case strategy.LedPartitions:
+		r.startOnLedPartitions(v, c, deadline)
+	case strategy.Block:
 		b.send() // earlier writes go first
 		r.services.Blocking.Start(c)
-		return
+	default:
+		b.send()
+		r.services.Transactions.Start(c, deadline)
 	}
-	if c.Atomic && c.Spec.IsListing() && len(v.Keys.AllPartitions()) > 1 && r.honorsAtomic(v, c) && !r.isStandby() {
-		r.services.Transactions.StartListing(c, deadline)
-		return
-	}
-	if v.Keys.SlotMap != nil && spansPartitions(c.Spec) {
-		c = r.wrapRestartable(v, c, deadline)
-	}
-	if c.Cluster && (c.Spec.Scope == command.Partitions || c.Spec.Scope == command.OnePartition) {
-		r.startOnLedPartitions(v, c, deadline)
-		return
-	}
-	if c.Spec.NodeCoordinated {
-		b.send() // earlier writes go first
-		if v.Keys.SlotMap != nil && !c.Cluster {
-			c = r.wrapScansInTransaction(v, c)
-		}
-		if v.Map.Format() < formats.Workspaces || !r.services.Transactions.StartSwap(c, deadline) {
-			r.services.Transactions.Start(c, deadline)
-		}
-		return
-	}
-	switch {
-	case c.Cluster:
-	case c.Spec.MayAccessUndeclared && v.Keys.CrossPartition:
-		c = r.services.Transactions.WrapUndeclared(c, deadline)
-	case c.Spec == scanSpec && v.Keys.Partitions > 1:
-		c = r.wrapScan(c, deadline)
-	case c.Spec.IsSwap() && v.Map.Format() >= formats.Workspaces:
-		b.send() // earlier writes go first
-		if r.services.Transactions.StartSwap(c, deadline) {
-			return
-		}
-	}
-	if c.OnStandby && !c.Spec.IsWrite() && r.isStandby() { // a standby shows one consistent point, whatever the client has asked for
-		c.Atomic = c.Spec.IsAtomicOnRequest(c.Args)
-	} else {
-		c.Atomic = c.Atomic && r.honorsAtomic(v, c)
-	}
+}
+
+// startParts sends a call, or each of its parts, to its partition, or adds it to the batch. A call that turns out to need several
+// partitions at one instant becomes a transaction.
+func (r *Router) startParts(v *View, b *batch, c *command.Call, deadline int64) {
 	var buf [4]routing.Part
 	parts := v.Keys.Route(buf[:0], c)
 	r.retryPartsAlone(c, parts)
@@ -192,9 +179,13 @@ func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 	}
 }
 
-// honorsAtomic reports whether the cluster's settings and format allow command.Call.Atomic. Reads from followers are never atomic.
-func (r *Router) honorsAtomic(v *View, c *command.Call) bool {
-	return !r.orderByPartition.Load() && v.Map.Format() >= formats.Workspaces &&
+// isAtomic returns command.Call.Atomic as far as the cluster's settings and format allow it. Reads from followers are never atomic. A
+// standby shows one consistent point whatever the client has asked for, but cannot lock keys for a listing.
+func (r *Router) isAtomic(v *View, c *command.Call) bool {
+	if c.OnStandby && !c.Spec.IsWrite() && r.isStandby() {
+		return !c.Spec.IsListing() && c.Spec.IsAtomicOnRequest(c.Args)
+	}
+	return c.Atomic && !r.orderByPartition.Load() && v.Map.Format() >= formats.Workspaces &&
 		(c.Spec.IsWrite() || v.Map.Settings.Reads != cluster.ReadsAny)
 }
 

@@ -83,6 +83,15 @@ func (r *Runtime) Sleep(ctx context.Context, d time.Duration) error {
 	return ctx.Err()
 }
 
+// OnKill has fn called if a simulation kills the node before cancel is. The goroutines of a killed node would otherwise keep the whole
+// simulation in memory. fn may call runtime.Goexit.
+func (r *Runtime) OnKill(fn func()) (cancel func()) {
+	if killer, ok := r.scheduler.(interface{ OnKill(func()) func() }); ok {
+		return killer.OnKill(fn)
+	}
+	return func() {}
+}
+
 // Stopping returns a channel that is closed when the node begins to stop.
 func (r *Runtime) Stopping() <-chan struct{} { return r.stopping }
 

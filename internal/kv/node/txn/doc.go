@@ -1,46 +1,44 @@
-// Package txn coordinates cross-partition transactions: calls whose keys span several partitions and must take effect
-// atomically. The node that the client is connected to is the coordinator. It keeps no durable state. Package twophase defines
-// the protocol and argues its correctness, and docs/inside/transactions.md has the design.
+// Package txn coordinates cross-partition transactions: calls whose keys span several partitions and must take effect atomically. The
+// node that the client is connected to is the coordinator. It keeps no durable state. Package twophase defines the protocol and argues
+// its correctness, and docs/inside/transactions.md has the design.
 //
-// # The path of a transaction
+// A call makes attempts until it is answered (coordinator.go). Before each, strategy.Choose decides how it runs. An attempt that cannot
+// finish has no effect, and adds what it has learned to the facts of the next choice. The strategies differ in how they get their locks.
+// They all commit through a driver (driver.go), and wait for memory through it (memory.go).
 //
-// MSET a 1 b 2, with a and b in different partitions:
+// # The path of an MSET
 //
-//	Service.Start                  called by the router (coordinator.go)
-//	 txn.begin                     starts an attempt (coordinator_plan.go)
-//	  twophase.NewPlan             finds the participants, and splits the commands among them
-//	 txn.lock                      sends LOCK to the secondaries (coordinator_commit.go)
-//	  lockqueue.Queue.Admit        at each leader: holds back writes to locked keys
-//	  twophase.runLock             at each replica: stores the locks
-//	 txn.execute                   computes the writes, if they depend on what LOCK read
-//	 txn.withCapacity              checks that all parts fit (capacity.go)
-//	 txn.commitPrimary             sends DECIDE
-//	  twophase.runCommit           executes the primary's part and stores the commit record: the commit point
-//	 txn.commitSecondaries         sends FINISH
-//	  twophase.runFinish           executes a secondary's part and unlocks its keys
-//	 txn.succeed                   replies to the client
-//	Service.Tick                   deletes the commit record later (recovery.go)
+//	Service.Start                    called by the router
+//	 txn.attempt                     chooses strategy.Analyze, and then strategy.Plan
+//	  txn.analyze                    finds the participants and their commands, in twophase.NewPlan (plan.go)
+//	  txn.runPlan
+//	   txn.lock                      sends LOCK to all participants but the primary
+//	    lockqueue.Queue.Admit        at each leader: holds back writes to locked keys
+//	    twophase.runLock             at each replica: stores the locks
+//	   driver.reserveGrowth          waits until all parts fit
+//	   driver.commit                 sends DECIDE to the primary, and then FINISH to the others
+//	    twophase.runCommit           executes the primary's part and stores the commit record: the commit point
+//	    twophase.runFinish           executes another participant's part and unlocks its keys
+//	   txn.succeed                   replies to the client
+//	Service.Tick                     deletes the commit record later (recovery.go)
 //
-// Most other writes lock the primary too, and send COMMIT, so that all participants can use one time; see twophase.Plan.UseCommonTime.
-// Read-only calls first try without locks (read.go). Commands such as MGET and DEL have further rules (multikey.go).
+// If a key is locked, the attempt learns strategy.Conflict, and the next one takes the path of a script.
 //
-// A script, a command that combines values such as RENAME, and a call that has met a lock take another path:
+// # The path of a script
 //
-//	Service.join                   queues the call behind others with the same keys (lane.go)
-//	 commitGroup.run               takes all calls that wait in the lane (group.go)
-//	  workspace.Transaction.Execute  runs them on this node, and fetches the parts of keys that they use (group_fetch.go)
-//	  commitGroup.lock             sends LOCK for those keys; if one has changed, the group executes again
-//	   lockqueue.Queue.waitOrDie   at each leader: lets older transactions win
-//	  commitGroup.commitIfFits     checks that all parts fit (group_memory.go)
-//	  commitGroup.transfer         stages large values and writes in their partitions (group_transfer.go)
-//	  commitGroup.commit           sends COMMIT and FINISH, with the commands that ran against each partition
-//	  txn.complete                 replies to each client
+//	Service.WrapUndeclared           lets the partition of the declared keys try first; it rolls back if the script needs another
+//	Service.Start
+//	 txn.attempt                     chooses strategy.Workspace
+//	  Service.join                   queues the call behind others with the same keys (lane.go)
+//	commitGroup.attempt              takes all calls that wait in the lane (group.go)
+//	 workspace.Transaction.Execute   runs them on this node, and fetches the parts of keys that they use (group_fetch.go)
+//	 commitGroup.lock                sends LOCK for those keys; if one has changed, the group executes again
+//	  lockqueue.Queue.waitOrDie      at each leader: lets older transactions win
+//	 driver.reserveGrowth            waits until all parts fit
+//	 commitGroup.transfer            stages large values and writes in their partitions (group_transfer.go)
+//	 driver.commit                   sends COMMIT and FINISH, with the commands that ran against each partition
+//	 txn.complete                    replies to each client
 //
-// Until all nodes support that, such calls follow the first path with whole copies of their keys (undeclared.go).
-//
-// A call that also flushes a database or lists keys locks all partitions first (group_exclusive.go).
-//
-// A SWAPDB without other commands runs as a group without a workspace (swap.go). So do KEYS and DBSIZE if they need locks (listing.go).
-//
-// If a coordinator fails, the leaders of the participants complete or abort its transactions (recovery.go).
+// The other strategies are in read.go, listing.go, swap.go, group_exclusive.go and legacy_gather.go. If a coordinator fails, the leaders
+// of the participants complete or abort its transactions (recovery.go).
 package txn

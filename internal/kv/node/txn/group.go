@@ -2,7 +2,6 @@ package txn
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"slices"
 	"time"
@@ -12,8 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
-	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
+	"github.com/ringkv/ringkv/internal/kv/node/strategy"
 )
 
 // gatedGroups is the number of groups that lock a lane's gate first after a conflict.
@@ -30,44 +29,38 @@ const gatedGroups = 64
 // Each round that finds a change leaves more keys locked, and locked keys do not change, so a script that derives its keys from
 // others finishes. A group that yields keeps its age, so it eventually is the oldest and yields to none; see command.Lock.WaitDie.
 type commitGroup struct {
-	svc  *Service
+	driver
 	lane *lane
-	task *task
 
 	members  []*member    // not answered yet, in order of execution
 	finished [][]*laneKey // of each member that has left
 	limit    int          // of len(members)
 
 	router *routing.Router // fixed while locks are held
-	locks  *twophase.LockSet
-	gate   [][]byte // keys of one partition, to be locked before anything else
+	gate   [][]byte        // keys of one partition, to be locked before anything else
 	cache  workspace.Cache
 	now    int64 // the time of the next execution; no earlier than any lock's time
 
-	optimisticReads, retries int
-	yielded                  bool   // it waits at the gate because another transaction had one of its keys
-	lastError                []byte // why the last attempt timed out, if a partition gave a reason
+	reads     int             // attempts without locks
+	yielded   bool            // it waits at the gate because another transaction had one of its keys
+	lastError twophase.Result // why the last attempt timed out, if a partition gave a reason
 
-	memory    budget.Account
-	overdraws bool          // it holds the node's overdraft
-	waited    time.Duration // in awaitMemory
+	memory       budget.Account
+	waited       time.Duration // in pauseWhile
+	neededPermit int64         // what the last execution needed when it stopped for lack of a permit, or 0
 
 	watchdog       *stall.Watchdog
 	computingSince int64 // monotonic
 	progress       progress
-
-	reserved *reservedKeys // by the latest commit
-
-	permit       permit
-	neededPermit int64 // what the last execution needed when it stopped for lack of a permit, or 0
 }
 
 func newGroup(s *Service, l *lane, t *task) *commitGroup {
-	g := &commitGroup{svc: s, lane: l, task: t, members: s.lanes.take(l, maxGroup), limit: maxGroup, progress: progress{svc: s}}
+	g := &commitGroup{lane: l, members: s.lanes.take(l, maxGroup), limit: maxGroup, progress: progress{svc: s}}
+	g.svc, g.task, g.clients = s, t, g
 	g.memory.Init(s.budget, budget.Replies)
 	for _, m := range g.members {
-		if m.txn.isContendedRead() {
-			g.optimisticReads = maxOptimisticReads
+		if m.txn.facts.IsContended() {
+			g.reads = strategy.MaxReads
 		}
 	}
 	return g
@@ -86,19 +79,17 @@ func (g *commitGroup) runWith(attempt func()) [][]*laneKey {
 	for g.dropExpired(); len(g.members) > 0; g.dropExpired() {
 		attempt()
 	}
+	g.progress.end()
 	g.release()
 	g.memory.Close()
-	g.svc.commits.release(&g.permit)
-	if g.overdraws {
-		g.svc.overdraft.release()
-	}
+	g.releaseMemory()
 	return g.finished
 }
 
 func (g *commitGroup) attempt() {
 	withoutLocks := g.svc.isStandby() && g.requester().onStandby
 	if withoutLocks {
-		g.gate, g.optimisticReads = nil, 0
+		g.gate, g.reads = nil, 0
 	} else if g.isExclusive() {
 		g.attemptExclusively()
 		return
@@ -127,8 +118,8 @@ func (g *commitGroup) attempt() {
 		return
 	}
 	g.announceReads(r)
-	if len(r.Writes) == 0 && g.locks.IsEmpty() && g.optimisticReads < maxOptimisticReads {
-		if g.optimisticReads++; g.validate(r.Keys) {
+	if len(r.Writes) == 0 && g.locks.IsEmpty() && g.reads < strategy.MaxReads {
+		if g.reads++; g.validate(r.Keys) {
 			g.succeed(r)
 		}
 	} else if _, unchanged := g.lock(r.Keys); unchanged {
@@ -186,32 +177,34 @@ func (g *commitGroup) handleStop(i int, err error) {
 	switch {
 	case errors.Is(err, workspace.ErrServerQuery):
 		g.restart() // the answer may have to read locked keys
-		g.task.await(func(done func()) {
-			g.svc.rt.AfterFunc(0, func() {
-				m.Queries.Answer(m.txn.call.Client)
-				done()
-			})
+		g.task.aside(func(done func()) {
+			m.Queries.Answer(m.txn.call.Client)
+			done()
 		})
 	case errors.Is(err, workspace.ErrNotExclusive):
-		m.exclusive = true
+		g.learn(i, strategy.UsesAllKeys)
 	case errors.Is(err, workspace.ErrNoMemory):
 		g.makeRoom(i)
-	case errors.As(err, &failure) && isTransient(failure.Reply):
-		g.backOff(failure.Reply)
-	case failure != nil:
-		g.remove(i).txn.answer(failure.Reply)
+	case !errors.As(err, &failure):
+		g.learn(i, strategy.Unsupported)
+	case failure.IsFinal():
+		g.remove(i).txn.reject(failure.Result)
 	default:
-		g.runAsPlan(i)
+		g.retry(failure.Result)
 	}
 }
 
-// runAsPlan takes member i out of the group, and runs it without a workspace.
-func (g *commitGroup) runAsPlan(i int) {
+// learn adds to the facts of member i, and reports whether it still belongs in a workspace. If not, it continues on its own.
+func (g *commitGroup) learn(i int, l strategy.Lesson) (stays bool) {
+	t := g.members[i].txn
+	if t.strategy = t.learn(l); t.strategy == strategy.Workspace || t.strategy == strategy.Exclusive {
+		return true
+	}
 	g.restart() // it needs the same keys
-	t := g.remove(i).txn
-	t.deadline.Join(nil)
-	t.planOnly, t.lockInOrder = true, true
-	t.begin()
+	g.remove(i)
+	t.due.Join(nil)
+	runInline(g.svc.rt, t.run)
+	return false
 }
 
 // announceReads tells client-side caching which keys the scripts have read. The keys are validated afterwards, so no change can fall
@@ -245,10 +238,10 @@ func (g *commitGroup) validate(keys [][]byte) (unchanged bool) {
 		requests[i] = checks[i].Request(p)
 	}
 	unchanged = true
-	for i, reply := range g.round(g.send, g.deadline(), requests...) {
-		same, ok := g.handleCheck(checks[i], reply)
+	for i, r := range g.step(requests...) {
+		same, ok := g.handleCheck(checks[i], r.Reply)
 		if !ok {
-			g.fail(reply)
+			g.fail(r)
 			return false
 		}
 		unchanged = unchanged && same
@@ -275,18 +268,18 @@ func (g *commitGroup) lock(keys [][]byte) (granted, unchanged bool) {
 		requests[i] = g.locks.Lock(p, groups[p], checks[i], alone)
 	}
 	unchanged = true
-	replies := g.round(g.send, g.deadline(), requests...)
-	for i, reply := range replies {
-		same, ok := g.handleCheck(checks[i], twophase.CheckReply(reply))
+	results := g.step(requests...)
+	for i, r := range results {
+		same, ok := g.handleCheck(checks[i], twophase.CheckReply(r.Reply))
 		switch {
-		case isErrorKind(reply, command.ErrLocked):
-			g.yield(partitions, groups, replies)
+		case r.Status == twophase.Locked:
+			g.yield(partitions, groups, results)
 			return false, false
-		case !ok && yielded && isTransient(reply) && !g.svc.canRetry(g.deadline()):
-			g.fail([]byte("-" + command.ErrLockTimeout + "\r\n")) // a busy leader may report that too late
+		case !ok && yielded && !r.IsFinal() && !g.svc.canRetry(g.deadline()):
+			g.fail(twophase.Refusal(command.ErrLockTimeout)) // a busy leader may report that too late
 			return false, false
 		case !ok:
-			g.fail(reply)
+			g.fail(r)
 			return false, false
 		}
 		unchanged = unchanged && same
@@ -296,11 +289,11 @@ func (g *commitGroup) lock(keys [][]byte) (granted, unchanged bool) {
 }
 
 // yield releases all locks after other transactions had some of the requested keys. The next attempt waits for those of one partition.
-func (g *commitGroup) yield(partitions []uint32, keys map[uint32][][]byte, replies [][]byte) {
+func (g *commitGroup) yield(partitions []uint32, keys map[uint32][][]byte, results []twophase.Result) {
 	g.svc.countRetry(RetryLocked)
 	var refused [][]byte
 	for i, p := range partitions {
-		if isErrorKind(replies[i], command.ErrLocked) {
+		if results[i].Status == twophase.Locked {
 			refused = append(refused, keys[p]...)
 		}
 	}
@@ -321,64 +314,27 @@ func (g *commitGroup) handleCheck(check *twophase.Check, reply []byte) (unchange
 	return len(changed) == 0, ok
 }
 
-// commit commits the writes of an execution whose keys are all locked and unchanged. Even without writes it asks the primary, which
+// commitResult commits the writes of an execution whose keys are all locked and unchanged. Even without writes it asks the primary, which
 // knows whether recovery has taken a lock away.
-func (g *commitGroup) commit(r *workspace.Result) {
+func (g *commitGroup) commitResult(r *workspace.Result) {
 	commit, finishes := g.locks.Commit(r.Writes)
-	g.reserved = new(reservedKeys)
 	r.Writes, r.Transfers = nil, nil // the steps have copies; see workspace.Memory
 	if g.memory.Reserved() > growthWhenFull {
 		g.cache = workspace.Cache{}
 		defer func() { g.svc.recordsFreedAt.Store(g.svc.rt.Clock.Monotonic() + recordLifetime.Nanoseconds()) }()
 	}
-	reply := g.round(g.send, g.latestDeadline(), commit)[0]
-	if isErrorKind(reply, command.UnknownResult) {
-		if reply = g.resolve(reply); reply == nil {
-			g.locks = g.newLockSet() // the locks must stay until recovery has found the outcome
-			return
-		}
+	if decision, _ := g.commit(commit, finishes); decision.Status == twophase.OK {
+		g.succeed(r)
+	} else {
+		g.fail(decision)
 	}
-	if !twophase.IsExecuted(reply) {
-		g.fail(reply)
-		return
-	}
-	committed := g.locks
-	g.locks = g.newLockSet()
-	// The replies are already known. Waiting for the secondaries lets the client see its writes with commands that ignore locks,
-	// such as SCAN.
-	replies := g.round(g.sendIdempotent, g.finishDeadline(), finishes...)
-	if !slices.ContainsFunc(replies, func(reply []byte) bool { return !twophase.IsExecuted(reply) && !twophase.HasChanged(reply) }) {
-		g.svc.recovery.queueCleanup(committed.Primary(), twophase.DropRecord, committed.ID())
-	}
-	g.succeed(r)
-}
-
-// resolve asks the primary whether a commit with an unknown outcome took effect, and returns a reply that stands for the commit's.
-// If the outcome stays unknown, it answers the members and returns nil.
-func (g *commitGroup) resolve(unknown []byte) []byte {
-	deadline := g.latestDeadline()
-	if !g.svc.canRetry(deadline) {
-		g.answerAll(unknown)
-		deadline = g.svc.cleanupDeadline()
-	}
-	spec, args := twophase.Resolve(g.locks.ID())
-	reply := g.task.sendAll(g.sendIdempotent, deadline, twophase.Request{Partition: g.locks.Primary(), Spec: spec, Args: args})[0]
-	switch {
-	case twophase.IsAborted(reply):
-		return []byte("-" + command.ErrAborted + "\r\n")
-	case twophase.IsCommittedWithoutReply(reply), twophase.IsExecuted(reply):
-		return []byte("*0\r\n")
-	}
-	g.answerAll(unknown)
-	return nil
 }
 
 func (g *commitGroup) succeed(r *workspace.Result) {
 	members, outcomes := g.members, r.Outcomes
-	g.svc.afterServed(g.reserved, g.latestDeadline(), func() { // the lane continues, because the blocked clients may need it
+	g.afterServed(func() {
 		for i, m := range members {
-			g.svc.countLookups(outcomes[i].Lookups)
-			m.txn.complete(outcomes[i].Reply, outcomes[i].Messages, outcomes[i].Denials)
+			m.txn.complete(outcomes[i])
 		}
 	})
 	for _, m := range g.members {
@@ -387,76 +343,46 @@ func (g *commitGroup) succeed(r *workspace.Result) {
 	g.members = nil
 }
 
-// isTransient reports whether a step that changed nothing may succeed in a new transaction.
-func isTransient(reply []byte) bool {
-	return len(reply) == 0 || reply[0] != '-' || slices.ContainsFunc(
-		[]string{command.ErrTxnsPaused, command.ErrAborted, command.UnknownResult, command.ClusterDown},
-		func(kind string) bool { return isErrorKind(reply, kind) })
-}
-
-// fail handles the reply of a failed step, after which the transaction cannot commit.
-func (g *commitGroup) fail(reply []byte) {
-	if isTransient(reply) {
-		g.backOff(reply)
+// fail handles the result of a failed step, after which the transaction cannot commit.
+func (g *commitGroup) fail(r twophase.Result) {
+	if !r.IsFinal() {
+		g.retry(r)
 		return
 	}
 	g.restart()
 	if len(g.members) > 1 {
 		g.shrink(1) // find the call that is at fault
 	} else {
-		g.answerAll(reply)
+		g.reject(r)
 	}
 }
 
-func (g *commitGroup) backOff(why []byte) {
+// retry starts over after a pause, for the members that have time left.
+func (g *commitGroup) retry(why twophase.Result) {
 	g.restart()
 	switch {
-	case bytes.Contains(g.lastError, []byte(command.ErrLockTimeout)): // later attempts had too little time to tell more
-	case isErrorKind(why, command.ClusterDown):
+	case g.lastError.Status == twophase.Contended: // later attempts had too little time to tell more
+	case why.Status == twophase.Contended, why.Status == twophase.Unavailable:
 		g.lastError = why
-	case isErrorKind(why, command.UnknownResult):
-		g.lastError = []byte("-" + command.ClusterDown + " a partition did not respond in time: the command was not executed\r\n")
+	case why.Status == twophase.Unknown:
+		g.lastError = twophase.Refusal(command.ClusterDown + " a partition did not respond in time: the command was not executed")
 	}
 	g.gate = nil // the partition may have split
 	if g.dropExpired(); len(g.members) > 0 {
-		g.task.sleep(min(service.RetryAfter, time.Millisecond<<min(g.retries, 10)))
-		g.retries++
-		g.svc.countRetry(RetryInterrupted)
+		g.backOff()
 		g.router = g.svc.router.Keys()
 	}
 }
 
 // restart releases all locks and begins a new transaction.
 func (g *commitGroup) restart() {
+	g.progress.end()
 	g.release()
-	g.router, g.locks = g.svc.router.Keys(), g.newLockSet()
-}
-
-func (g *commitGroup) newLockSet() *twophase.LockSet {
 	age := uint64(0)
 	if len(g.members) > 0 && !g.isExclusive() { // like a plan, an exclusive group locks the partitions in order
 		age = g.members[0].age
 	}
-	return twophase.NewLockSet(binary.LittleEndian.AppendUint64(nil, g.svc.peers.NextID()), age, digestOf(g.svc.rt.ID))
-}
-
-// release unlocks all keys asynchronously. The transaction must not have committed.
-func (g *commitGroup) release() {
-	g.progress.end()
-	s, locks := g.svc, g.locks
-	if locks == nil {
-		return
-	}
-	for _, r := range locks.Release() {
-		s.sendIdempotent(requester{}, r.Partition, r.Spec, r.Args, s.cleanupDeadline(), func(reply []byte) {
-			if !isErrorKind(reply, command.ErrTxnsPaused) {
-				return
-			}
-			if r, ok := locks.ReleaseEarlier(r.Partition); ok {
-				s.sendIdempotent(requester{}, r.Partition, r.Spec, r.Args, s.cleanupDeadline(), func([]byte) {})
-			}
-		})
-	}
+	g.router, g.locks = g.svc.router.Keys(), twophase.NewLockSet(g.svc.newID(), age, digestOf(g.svc.rt.ID))
 }
 
 // shrink returns all but the first n members to the lane.
@@ -473,9 +399,9 @@ func (g *commitGroup) remove(i int) *member {
 	return m
 }
 
-func (g *commitGroup) answerAll(reply []byte) {
+func (g *commitGroup) reject(r twophase.Result) {
 	for len(g.members) > 0 {
-		g.remove(0).txn.answer(bytes.Clone(reply))
+		g.remove(0).txn.reject(r)
 	}
 }
 
@@ -483,10 +409,10 @@ func (g *commitGroup) answerAll(reply []byte) {
 func (g *commitGroup) dropExpired() {
 	for i := 0; i < len(g.members); {
 		switch m := g.members[i]; {
-		case g.svc.canRetry(m.txn.deadline.At()) && (g.retries == 0 || !m.txn.call.Client.IsDisconnected()):
+		case g.svc.canRetry(m.txn.due.At()) && (g.retries == 0 || !m.txn.call.Client.IsDisconnected()):
 			i++
-		case g.lastError != nil:
-			g.remove(i).txn.answer(bytes.Clone(g.lastError))
+		case g.lastError.Reply != nil:
+			g.remove(i).txn.reject(g.lastError)
 		default:
 			g.remove(i).txn.refuse(command.ErrLockTimeout)
 		}
@@ -507,24 +433,14 @@ func (g *commitGroup) declaredKeys() (keys [][]byte) {
 }
 
 // requester has no allowance, because the group reserves its own memory.
-func (g *commitGroup) requester() (b requester) {
-	b.onStandby, b.hasReplies = true, true
-	b.reserved = g.reserved
+func (g *commitGroup) requester() *requester {
+	from := &requester{onStandby: true, hasReplies: true}
 	for _, m := range g.members {
-		b.onStandby = b.onStandby && m.txn.call.OnStandby
-		b.layoutChanges = m.txn.call.Layout.Changes // only a group of one locks whole partitions
+		from.onStandby = from.onStandby && m.txn.call.OnStandby
+		from.layoutChanges = m.txn.call.Layout.Changes // only a group of one locks whole partitions
 		if o := m.txn.observer(); o != nil {
-			b.observers = append(b.observers, o)
+			from.observers = append(from.observers, o)
 		}
 	}
-	return b
-}
-
-// send and sendIdempotent are stepSenders.
-func (g *commitGroup) send(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
-	g.svc.send(g.requester(), partition, spec, args, deadline, then)
-}
-
-func (g *commitGroup) sendIdempotent(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
-	g.svc.sendIdempotent(g.requester(), partition, spec, args, deadline, then)
+	return from
 }

@@ -13,40 +13,37 @@ import (
 // maxRoundCredit is how much of one round trip is credited. A longer one has probably waited for a leader.
 const maxRoundCredit = 500 * time.Millisecond
 
-// round sends requests in parallel and returns their replies.
-func (g *commitGroup) round(send stepSender, deadline int64, requests ...twophase.Request) [][]byte {
+func (g *commitGroup) round(from *requester, deadline int64, requests ...twophase.Request) []twophase.Result {
 	startedAt := g.svc.rt.Clock.Monotonic()
-	replies := g.task.sendAll(g.progress.watching(send), deadline, requests...)
-	g.creditRound(startedAt, replies...)
-	return replies
+	from.onResult = g.progress.onResult
+	results := g.exchange(from, deadline, requests...)
+	g.creditRound(startedAt, results...)
+	return results
+}
+
+// query is like step for requests that neither count as progress nor extend the deadlines.
+func (g *commitGroup) query(requests ...twophase.Request) []twophase.Result {
+	return g.exchange(g.requester(), g.deadline(), requests...)
 }
 
 // creditRound extends the deadlines by the duration of a round trip, unless it has failed.
-func (g *commitGroup) creditRound(startedAt int64, replies ...[]byte) {
-	if !slices.ContainsFunc(replies, hasFailed) {
+func (g *commitGroup) creditRound(startedAt int64, results ...twophase.Result) {
+	if !slices.ContainsFunc(results, twophase.Result.HasFailed) {
 		g.lane.credit.Add(min(g.svc.since(startedAt), maxRoundCredit))
 	}
 }
 
-// deadline returns the earliest deadline of a member.
 func (g *commitGroup) deadline() int64 {
-	earliest := g.members[0].txn.deadline.At()
+	earliest := g.members[0].txn.due.At()
 	for _, m := range g.members[1:] {
-		earliest = min(earliest, m.txn.deadline.At())
+		earliest = min(earliest, m.txn.due.At())
 	}
 	return earliest
 }
 
 func (g *commitGroup) latestDeadline() (latest int64) {
 	for _, m := range g.members {
-		latest = max(latest, m.txn.deadline.At())
+		latest = max(latest, m.txn.due.At())
 	}
 	return latest
-}
-
-func (g *commitGroup) finishDeadline() int64 {
-	if deadline := g.latestDeadline(); g.svc.canRetry(deadline) {
-		return deadline
-	}
-	return g.svc.cleanupDeadline()
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // isExclusive reports whether the group's first call needs all partitions to itself; see workspace.Transaction.Exclusive.
-func (g *commitGroup) isExclusive() bool { return len(g.members) > 0 && g.members[0].exclusive }
+func (g *commitGroup) isExclusive() bool { return len(g.members) > 0 && g.members[0].isExclusive() }
 
 // attemptExclusively locks all partitions before it executes the first call, so no key has to be checked. As in one partition, all
 // other calls wait for it.
@@ -23,7 +23,7 @@ func (g *commitGroup) attemptExclusively() {
 	}
 	switch r := g.execute(); {
 	case errors.Is(r.Err, workspace.ErrStale): // a leader has changed
-		g.backOff(nil)
+		g.retry(twophase.Result{})
 	case r.Err != nil:
 		g.handleStop(0, r.Err)
 	case g.passesFullNodes(r) && g.fitsReplicas(r):
@@ -36,16 +36,20 @@ func (g *commitGroup) attemptExclusively() {
 func (g *commitGroup) lockPartitions(partitions []uint32) bool {
 	for _, p := range partitions {
 		check := twophase.NewCheck(0)
-		lock := g.locks.Lock(p, [][]byte{g.router.PartitionLockKey(p)}, check, true)
-		reply := g.round(g.send, g.deadline(), lock)[0]
-		switch _, ok := g.handleCheck(check, twophase.CheckReply(reply)); {
-		case isErrorKind(reply, command.ErrLocked):
-			g.backOff(nil)
-			return false
-		case !ok:
-			g.fail(reply)
+		r := g.step(g.locks.Lock(p, [][]byte{g.router.PartitionLockKey(p)}, check, true))[0]
+		if _, ok := g.handleCheck(check, twophase.CheckReply(r.Reply)); !ok {
+			g.failLock(r)
 			return false
 		}
 	}
 	return true
+}
+
+// failLock is like fail for a request that cannot yield to another transaction. It meets one if recovery has taken a lock away.
+func (g *commitGroup) failLock(r twophase.Result) {
+	if r.Status == twophase.Locked {
+		g.retry(r)
+	} else {
+		g.fail(r)
+	}
 }

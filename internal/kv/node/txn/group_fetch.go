@@ -12,29 +12,29 @@ import (
 var _ workspace.Cluster = (*commitGroup)(nil)
 
 // Read implements workspace.Cluster.
-func (g *commitGroup) Read(requests []twophase.Request) (replies [][]byte) {
+func (g *commitGroup) Read(requests ...twophase.Request) (results []twophase.Result) {
 	for i, r := range requests {
 		requests[i] = g.locks.AfterPredecessors(r)
 	}
-	g.duringExecution(func() { replies = g.round(g.send, g.deadline(), requests...) })
-	return replies
+	g.duringExecution(func() { results = g.step(requests...) })
+	return results
 }
 
 // Keys implements workspace.Cluster.
-func (g *commitGroup) Keys(pattern []byte) []byte {
+func (g *commitGroup) Keys(pattern []byte) twophase.Result {
 	if ring.IsSinglePartition(pattern) && !g.locks.IsEmpty() { // KEYS would wait for the group's own locks
-		return g.Read([]twophase.Request{twophase.List(g.router, pattern)})[0]
+		return g.Read(twophase.List(g.router, pattern))[0]
 	}
 	return g.submit(catalog.Commands.ListKeys(pattern))
 }
 
 // Scan implements workspace.Cluster.
-func (g *commitGroup) Scan(args [][]byte) []byte {
+func (g *commitGroup) Scan(args [][]byte) twophase.Result {
 	return g.submit(command.NewCall(catalog.Commands.Lookup(args[0]), args, 2))
 }
 
-// submit runs a listing as a client would, and returns its reply.
-func (g *commitGroup) submit(list *command.Call) []byte {
+// submit runs a listing as a client would, and returns its result.
+func (g *commitGroup) submit(list *command.Call) (r twophase.Result) {
 	list.OnStandby = g.requester().onStandby
 	g.duringExecution(func() {
 		startedAt := g.svc.rt.Clock.Monotonic()
@@ -42,10 +42,11 @@ func (g *commitGroup) submit(list *command.Call) []byte {
 			list.OnComplete = func(*command.Call) { done() }
 			g.svc.router.Submit([]*command.Call{list})
 		})
-		g.creditRound(startedAt, list.Out.Buf)
-		g.progress.onReply(list.Out.Buf)
+		r = twophase.ResultOf(list)
+		g.creditRound(startedAt, r)
+		g.progress.onResult(list.Spec, r)
 	})
-	return list.Out.Buf
+	return r
 }
 
 // duringExecution waits for other nodes in the middle of an execution. That must not be reported as a stall of this node.
@@ -67,7 +68,7 @@ func (g *commitGroup) endComputation() {
 
 // CopyScripts implements workspace.Cluster. Every leader has all acknowledged scripts and libraries, but a follower may be behind or
 // still empty. A node that leads no partition therefore asks the leader of partition 0.
-func (g *commitGroup) CopyScripts(to *store.Store) (failure []byte) {
+func (g *commitGroup) CopyScripts(to *store.Store) error {
 	s := g.svc
 	for _, r := range s.replicas.All() {
 		if _, leading := r.Leadership(); leading && !r.IsFrozen() {
@@ -77,10 +78,10 @@ func (g *commitGroup) CopyScripts(to *store.Store) (failure []byte) {
 		}
 	}
 	known := s.fetchedScripts.Load()
-	reply := g.Read([]twophase.Request{known.Refresh(g.router)})[0]
-	current := known.Updated(reply)
+	r := g.Read(known.Refresh(g.router))[0]
+	current := known.Updated(r.Reply)
 	if current == nil {
-		return reply
+		return &workspace.Failure{Result: r}
 	}
 	s.fetchedScripts.Store(current)
 	current.CopyTo(to)

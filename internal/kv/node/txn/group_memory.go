@@ -6,9 +6,10 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
-	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
+	"github.com/ringkv/ringkv/internal/kv/node/strategy"
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
@@ -36,7 +37,7 @@ func (g *commitGroup) Reserve(m workspace.Memory) bool {
 	}
 	more := bytes - g.memory.Reserved()
 	switch {
-	case !g.svc.commits.tryExtend(&g.permit, m.Replicated):
+	case !g.svc.memory.tryExtend(&g.held.grant, m.Replicated):
 		g.neededPermit = m.Replicated
 		return false
 	case m.Growth > growthWhenFull && g.addsData() && !g.awaitCapacity(m.Data):
@@ -46,7 +47,7 @@ func (g *commitGroup) Reserve(m workspace.Memory) bool {
 	case bytes <= smallWorkspace:
 	case g.leavesRoomForOverdraft(more) && g.memory.TryOverdraw(more):
 		return true
-	case !g.overdraws || m.Data > maxOverdraft || m.Data+g.members[0].Allowance().Reserved() > g.svc.budget.OverdraftLimit():
+	case !g.held.overdraft || m.Data > maxOverdraft || m.Data+g.members[0].Allowance().Reserved() > g.svc.budget.OverdraftLimit():
 		return false
 	default:
 		g.awaitOthers(more)
@@ -72,103 +73,83 @@ func (g *commitGroup) addsData() bool {
 
 // awaitCapacity reports whether the whole budget could hold bytes. Garbage, expired keys and recent commit records do not
 // cause a refusal.
-func (g *commitGroup) awaitCapacity(bytes int64) bool {
+func (g *commitGroup) awaitCapacity(bytes int64) (fits bool) {
 	s := g.svc
-	for bytes > s.budget.Capacity()+s.ledger.Usage().Garbage/4*3 {
-		now := s.rt.Clock.Monotonic()
-		if now >= s.recordsFreedAt.Load() && !s.ledger.IsShrinking(now, g.now) || !g.awaitMemory() {
-			return false
-		}
-	}
-	return true
+	g.pauseWhile(func(now int64) bool {
+		fits = bytes <= s.budget.Capacity()+s.ledger.Usage().Garbage/4*3
+		return !fits && (now < s.recordsFreedAt.Load() || s.ledger.IsShrinking(now, g.now))
+	})
+	return fits
 }
 
 // awaitOthers delays a large overdraft while other clients hold much of the budget.
 func (g *commitGroup) awaitOthers(more int64) {
-	for b, own := g.svc.budget, g.memory.Reserved(); own+more > growthWhenFull; {
-		if more <= b.Available() || b.Used()-own <= b.Capacity()/8 || !g.awaitMemory() {
-			return
-		}
-	}
+	b, own := g.svc.budget, g.memory.Reserved()
+	g.pauseWhile(func(int64) bool {
+		return own+more > growthWhenFull && more > b.Available() && b.Used()-own > b.Capacity()/8
+	})
 }
 
-// awaitMemory pauses an execution briefly. It returns false once the group has waited for maxMemoryWait, because it may hold locks.
-func (g *commitGroup) awaitMemory() bool {
-	if g.waited >= maxMemoryWait {
-		return false
+// pauseWhile pauses an execution. A group does so for at most maxMemoryWait in total, because it may hold locks.
+func (g *commitGroup) pauseWhile(isShort func(now int64) bool) {
+	if !isShort(g.svc.rt.Clock.Monotonic()) {
+		return
 	}
-	g.waited += capacityRetry
-	g.lane.credit.Add(capacityRetry)
-	g.duringExecution(func() { g.task.sleep(capacityRetry) })
-	return true
+	g.duringExecution(func() {
+		g.admit(new(capacity.Delay), func(now int64, _ capacity.Urgency) (v capacity.Verdict) {
+			if isShort(now) && g.waited < maxMemoryWait {
+				v.Outcome, g.waited = capacity.Wait, g.waited+capacityRetry
+				g.lane.credit.Add(capacityRetry)
+			}
+			return v
+		})
+	})
 }
 
-// makeRoom handles an execution that ran out of memory in member i. It tries fewer calls, then a plan, a permit or the overdraft.
+// makeRoom handles an execution that ran out of memory in member i. It tries fewer calls, then another strategy, and then it waits.
 func (g *commitGroup) makeRoom(i int) {
 	g.restart()
 	g.cache = workspace.Cache{}
 	g.memory.ReleaseAll()
 	needed := g.neededPermit
 	g.neededPermit = 0
-	switch m := g.members[0]; {
+	switch {
 	case len(g.members) > 1:
 		g.shrink(max(i, 1))
-	case m.Atomic, m.Spec.ChecksAllKeys, m.txn.isContendedRead(): // a plan copies nothing
-		g.runAsPlan(0)
-	case needed > 0:
-		if !g.awaitPermit(2 * needed) { // the call had not finished
-			g.svc.budget.CountRefusal()
-			g.remove(0).txn.refuse(errNoTurn)
+	case needed > 0 && g.learn(0, strategy.NoPermit):
+		waited, granted := g.queueFor(claim{bytes: 2 * needed}) // the call had not finished
+		if g.lane.credit.Add(waited); !granted {
+			g.refuseMemory(errNoTurn)
 		}
-	case m.txn.planSuffices:
-		g.runAsPlan(0)
-	case g.overdraws || !g.awaitOverdraft(m):
-		g.svc.budget.CountRefusal()
-		g.remove(0).txn.refuse(errNoWorkspace)
+	case needed > 0 || !g.learn(0, strategy.NoWorkspace): // it has left
+	case g.held.overdraft:
+		g.refuseMemory(errNoWorkspace)
+	default:
+		waited, granted := g.queueFor(claim{overdraft: true})
+		if g.members[0].txn.due.Extend(waited); !granted && !g.svc.rt.IsStopping() {
+			g.refuseMemory(errNoWorkspace)
+		}
 	}
 }
 
-// awaitPermit waits for a permit that covers bytes. The time does not count towards the deadlines of the lane's calls.
-func (g *commitGroup) awaitPermit(bytes int64) (granted bool) {
-	since := g.svc.rt.Clock.Monotonic()
-	g.task.await(func(done func()) {
-		g.svc.commits.await(&g.permit, bytes, func(ok bool) {
-			granted = ok
-			done()
-		})
-	})
-	g.lane.credit.Add(g.svc.since(since))
-	return granted
+func (g *commitGroup) refuseMemory(message string) {
+	g.svc.budget.CountRefusal()
+	g.remove(0).txn.refuse(message)
 }
 
-// awaitOverdraft waits for the node's overdraft, and reports whether that took no longer than a client waits for memory.
-func (g *commitGroup) awaitOverdraft(m *member) bool {
-	since := g.svc.rt.Clock.Monotonic()
-	g.svc.commits.release(&g.permit)
-	g.task.await(g.svc.overdraft.acquire)
-	waited := g.svc.since(since)
-	g.overdraws = true
-	m.txn.deadline.Extend(waited)
-	return waited <= budget.MaxWait
-}
-
-// commitIfFits commits an execution once all participants have capacity for its writes; see txn.withCapacity.
+// commitIfFits commits an execution once all participants have capacity for its writes.
 func (g *commitGroup) commitIfFits(r *workspace.Result) {
 	demands := g.demands(r)
 	byBlock := g.svc.ledger.AllSpill() && deferStagedTrees(demands, r)
-	switch v := g.reserveCapacity(demands); v.Outcome {
-	case capacity.Admit:
-		if len(demands) > 0 {
-			defer g.svc.ledger.ReleaseTxn(demands)
-		}
-		if g.transfer(r, demands, byBlock) {
-			g.creditWrites(r)
-			g.commit(r)
-		}
-	case capacity.Refuse:
+	defer g.releaseGrowth()
+	switch v := g.reserveGrowth(demands, new(capacity.Delay)); {
+	case v.Outcome == capacity.Refuse:
 		g.refuseGrowth(g.svc.refusal(v))
-	default:
-		g.backOff(nil)
+	case v.Outcome == capacity.Wait:
+		g.retry(twophase.Result{})
+	case g.transfer(r, byBlock):
+		g.creditWrites(r)
+		g.commitResult(r)
 	}
 }
 
@@ -183,29 +164,9 @@ func deferStagedTrees(demands []capacity.Demand, r *workspace.Result) (deferred 
 	return deferred
 }
 
-// reserveCapacity waits until the ledger admits or refuses the demands, or time runs out, and returns the last verdict.
-func (g *commitGroup) reserveCapacity(demands []capacity.Demand) capacity.Verdict {
-	s := g.svc
-	var delay capacity.Delay
-	for len(demands) > 0 {
-		now := s.rt.Clock.Monotonic()
-		delay.Begin(now, s.rt.Time.WallMillis(), g.deadline())
-		v := s.ledger.ReserveTxn(now, demands, delay.Urgency(now))
-		if v.Outcome == capacity.Admit || v.Outcome == capacity.Refuse || !s.canRetry(g.deadline()) {
-			return v
-		}
-		g.task.sleep(capacityRetry)
-	}
-	return capacity.Verdict{Outcome: capacity.Admit}
-}
-
 // creditWrites gives a large commit as much extra time as a large command gets. The calls that wait in the lane get it too.
 func (g *commitGroup) creditWrites(r *workspace.Result) {
-	bytes := 0
-	for _, commands := range r.Writes {
-		bytes += len(commands)
-	}
-	if bytes > smallWorkspace {
+	if bytes := r.Bytes(); bytes > smallWorkspace {
 		g.lane.credit.Add(peer.TransferTime(bytes))
 	}
 }
@@ -231,21 +192,15 @@ func (g *commitGroup) demands(r *workspace.Result) (demands []capacity.Demand) {
 // fitsReplicas reports whether all replicas could hold the commit of an execution, and fails it otherwise. Reserve has checked only
 // this node's budget, and other nodes may have less.
 func (g *commitGroup) fitsReplicas(r *workspace.Result) bool {
-	if !g.permit.turn || !g.addsData() {
+	if !g.addsData() {
 		return true
 	}
-	bytes := int64(0)
-	for _, commands := range r.Writes {
-		bytes += int64(len(commands))
+	v := g.checkCommit(func() []uint32 { return slices.Collect(maps.Keys(r.Writes)) }, int64(r.Bytes()), new(capacity.Delay))
+	if v.Outcome == capacity.Refuse {
+		g.svc.budget.CountRefusal()
 	}
-	for delay := new(capacity.Delay); ; g.task.sleep(capacityRetry) {
-		switch v := g.svc.checkCommit(slices.Collect(maps.Keys(r.Writes)), bytes, delay, g.deadline()); v.Outcome {
-		case capacity.Admit:
-			return true
-		case capacity.Refuse:
-			g.svc.budget.CountRefusal()
-			g.fail([]byte("-" + g.svc.refusal(v) + "\r\n"))
-			return false
-		}
+	if v.Outcome != capacity.Admit {
+		g.fail(g.svc.resultOf(v))
 	}
+	return v.Outcome == capacity.Admit
 }

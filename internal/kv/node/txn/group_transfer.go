@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
@@ -21,7 +20,6 @@ const renewEvery = 50 * time.Millisecond
 // leaves its locks alone. Both end within stall.Max of the last block that got through.
 type stager struct {
 	group              *commitGroup
-	reserved           []capacity.Demand // shrinks as the partitions receive the data
 	renewedAt          int64
 	watchdog, previous *stall.Watchdog // they overlap, because a new one is silent at first
 	replaceWatchdogAt  int64
@@ -29,8 +27,8 @@ type stager struct {
 
 // transfer stages the values of an execution whose keys are locked, and reports whether that succeeded. With byBlock, each block needs
 // admission.
-func (g *commitGroup) transfer(r *workspace.Result, reserved []capacity.Demand, byBlock bool) bool {
-	return len(r.Transfers) == 0 || g.stage(reserved, func(s *stager) (err error) {
+func (g *commitGroup) transfer(r *workspace.Result, byBlock bool) bool {
+	return len(r.Transfers) == 0 || g.stage(func(s *stager) (err error) {
 		var to workspace.Stager = s
 		if byBlock {
 			to = &admittingStager{stager: s, addsData: true}
@@ -43,27 +41,21 @@ func (g *commitGroup) transfer(r *workspace.Result, reserved []capacity.Demand, 
 }
 
 // stage calls send with a stager. If that fails, the group starts over or is answered, and stage returns false.
-func (g *commitGroup) stage(reserved []capacity.Demand, send func(*stager) error) bool {
-	s := &stager{group: g, reserved: reserved, renewedAt: g.svc.rt.Clock.Monotonic()}
+func (g *commitGroup) stage(send func(*stager) error) bool {
+	s := &stager{group: g, renewedAt: g.svc.rt.Clock.Monotonic()}
 	s.reportProgress()
 	err := send(s)
 	if s.watchdog.Stop(); s.previous != nil {
 		s.previous.Stop()
 	}
-	switch failure := (*workspace.Failure)(nil); {
-	case !errors.As(err, &failure):
-		return true
-	case isErrorKind(failure.Reply, command.ErrLocked): // recovery has taken a lock away
-		g.backOff(nil)
-	default:
-		g.fail(failure.Reply)
+	var failure *workspace.Failure
+	if errors.As(err, &failure) {
+		g.failLock(failure.Result)
 	}
-	return false
+	return failure == nil
 }
 
-func (s *stager) Read(r twophase.Request) []byte {
-	return s.group.task.sendAll(s.group.send, s.group.deadline(), r)[0]
-}
+func (s *stager) Read(r twophase.Request) twophase.Result { return s.group.query(r)[0] }
 
 func (s *stager) Stage(blocks ...workspace.Block) error {
 	g := s.group
@@ -74,15 +66,15 @@ func (s *stager) Stage(blocks ...workspace.Block) error {
 	if now := g.svc.rt.Clock.Monotonic(); now-s.renewedAt >= renewEvery.Nanoseconds() {
 		s.renewedAt, requests = now, append(requests, g.locks.Renew(requests)...)
 	}
-	for i, reply := range g.task.sendAll(g.send, g.deadline(), requests...) {
-		if !twophase.IsExecuted(reply) || i < len(blocks) && !twophase.IsStaged(reply) {
-			return &workspace.Failure{Reply: reply}
+	for i, r := range g.query(requests...) {
+		if r.Status != twophase.OK || i < len(blocks) && !twophase.IsStaged(r) {
+			return &workspace.Failure{Result: r}
 		}
 	}
-	for _, b := range blocks {
-		if i := slices.IndexFunc(s.reserved, func(d capacity.Demand) bool { return d.Partition == b.Partition }); i >= 0 {
-			arrived := min(s.reserved[i].Growth, int64(len(b.Data)))
-			s.reserved[i].Growth -= arrived
+	for _, b := range blocks { // the partitions now count what has arrived
+		if i := slices.IndexFunc(g.held.growth, func(d capacity.Demand) bool { return d.Partition == b.Partition }); i >= 0 {
+			arrived := min(g.held.growth[i].Growth, int64(len(b.Data)))
+			g.held.growth[i].Growth -= arrived
 			g.svc.ledger.ReleaseTxn([]capacity.Demand{{Partition: b.Partition, Growth: arrived}})
 		}
 	}

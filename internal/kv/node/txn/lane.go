@@ -5,8 +5,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
+	"github.com/ringkv/ringkv/internal/kv/node/strategy"
 )
 
 // Calls that share a key cannot commit concurrently, so they queue in the same lane. The lane takes all waiting calls as a group,
@@ -21,6 +23,10 @@ const (
 	// laneLinger is how long an idle lane keeps its keys after contention, because the same clients are about to call again.
 	laneLinger = 100 * time.Millisecond
 )
+
+// contendedReads is the lane key of the reads that need locks. Locks are exclusive, so many readers of a hot key would time out if each
+// took its own.
+var contendedReads = []byte("\x00contended reads")
 
 // lanes assigns calls to lanes. The zero value is ready for use.
 type lanes struct {
@@ -57,49 +63,51 @@ type member struct {
 	age      uint64 // see command.Lock.Age
 	laneKeys []*laneKey
 	whenFull bool // the script runs as it would on a full node
-	// exclusive is set once the call has turned out to need locks on all partitions.
-	exclusive bool
 }
+
+func (m *member) isExclusive() bool { return m.txn.strategy == strategy.Exclusive }
 
 func (m *member) commitsAlone() bool {
 	o := m.txn.observer()
-	return m.exclusive || o != nil && o.NeedsOwnRevisions()
+	return m.isExclusive() || o != nil && o.NeedsOwnRevisions()
 }
 
-// join queues a call in the lane that has one of its keys. If there is none, it creates one if create is set, and otherwise returns
-// false.
-func (s *Service) join(t *txn, create bool) bool {
-	if create { // the group may wait for these
-		t.endOverdraft()
-		s.commits.release(&t.permit)
-	} else if t.overdraws || t.permit != (permit{}) {
-		return false
-	}
-	var keys [][]byte
-	t.call.Spec.AnyKey(t.call.Args, func(key []byte) bool {
+// laneKeysOf returns the keys that decide the lane of a call.
+func laneKeysOf(c *command.Call) (keys [][]byte) {
+	c.Spec.AnyKey(c.Args, func(key []byte) bool {
 		keys = append(keys, key)
 		return len(keys) == maxLaneKeys
 	})
 	if len(keys) == 0 {
-		keys = [][]byte{nil} // scripts that declare no keys share a lane
+		return [][]byte{nil} // scripts that declare no keys share a lane
 	}
-	all := &s.lanes
+	return keys
+}
+
+// has reports whether a lane has one of a call's keys.
+func (ls *lanes) has(c *command.Call) bool {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	return len(ls.byKey) > 0 && ls.find(laneKeysOf(c)) != nil
+}
+
+// join queues a call in the lane that has one of its keys, or else in a new one.
+func (s *Service) join(t *txn) {
+	t.plan = nil
+	s.memory.release(&t.held.grant) // the group may wait for it
+	all, keys := &s.lanes, laneKeysOf(t.call)
 	all.mu.Lock()
-	l, claims := all.find(keys), t.call.Spec.IsWrite() // reads without locks do not conflict with each other
-	if l == nil && t.isContendedRead() {
+	l, claims := all.find(keys), t.facts.Writes // reads without locks do not conflict with each other
+	if l == nil && t.facts.IsContended() {
 		keys, claims = [][]byte{contendedReads}, true
 		l = all.find(keys)
-	}
-	if l == nil && !create {
-		all.mu.Unlock()
-		return false
 	}
 	if l == nil {
 		l = new(lane)
 	}
 	all.lastAge = max(all.lastAge+1, uint64(s.rt.Time.WallMillis())*1000)
 	m := &member{Call: workspace.Call{Call: t.call, Seed: s.peers.NextID()}, txn: t, age: all.lastAge}
-	t.deadline.Join(&l.credit)
+	t.due.Join(&l.credit)
 	if claims {
 		m.laneKeys = all.claim(l, keys)
 	}
@@ -109,13 +117,12 @@ func (s *Service) join(t *txn, create bool) bool {
 	if !wasRunning {
 		spawn(s.rt, func(t *task) { s.runLane(l, t) })
 	}
-	return true
 }
 
 // ownLane returns a lane that has only one call.
 func ownLane(t *txn) *lane {
 	l := &lane{queue: []*member{{Call: workspace.Call{Call: t.call}, txn: t}}}
-	t.deadline.Join(&l.credit)
+	t.due.Join(&l.credit)
 	return l
 }
 

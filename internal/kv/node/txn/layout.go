@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"strings"
@@ -27,8 +26,6 @@ const (
 	layoutRevisionGap = 1 << 32
 	// keyOverhead estimates the memory of a key beyond store.Store.SizeOf: its index entry, and the prefix of a database.
 	keyOverhead = 24
-
-	noRoomPrefix = "OOM "
 )
 
 // LayoutChanger changes the layout of database 0, one attempt at a time. It keeps no durable state: the change is one transaction,
@@ -71,20 +68,20 @@ func (l *LayoutChanger) Start(to ring.Layout, after int) {
 			return
 		}
 		x.move(x.router.AllPartitions(), after)
-	}, func(reply []byte) { l.end(to, began, reply) })
+	}, func(r twophase.Result) { l.end(to, began, r) })
 }
 
-func (l *LayoutChanger) end(to ring.Layout, began int64, reply []byte) {
+func (l *LayoutChanger) end(to ring.Layout, began int64, r twophase.Result) {
 	now := l.svc.rt.Clock.Monotonic()
-	took, problem := time.Duration(now-began), strings.TrimSpace(string(reply[1:]))
+	took, problem := time.Duration(now-began), strings.TrimSpace(string(r.Reply[1:]))
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.attempt.Running, l.attempt.Refusal = false, ""
 	l.retryAt = now + max(minLayoutBackoff, layoutBackoffFactor*(took-l.svc.rt.CallTimeout)).Nanoseconds()
-	switch {
-	case reply[0] != '-':
+	switch r.Status {
+	case twophase.OK:
 		l.svc.rt.Logger.Info("changed the layout of database 0", "databases", to, "took", took.Round(time.Millisecond))
-	case bytes.HasPrefix(reply, []byte("-"+noRoomPrefix)), bytes.HasPrefix(reply, []byte("-DISKFULL ")):
+	case twophase.NoMemory, twophase.NoDisk:
 		_, l.attempt.Refusal, _ = strings.Cut(problem, " ")
 		l.retryAt = now + max(minLayoutBackoff, layoutBackoffFactor*took).Nanoseconds()
 	default:
@@ -99,11 +96,11 @@ type layoutTxn struct {
 	change ring.LayoutChange // its Revision is 0 until a partition has applied it
 }
 
-// runLayoutTxn calls attempt, in a task of its own, until the transaction is answered. It then calls done with the reply.
-func (s *Service) runLayoutTxn(change ring.LayoutChange, attempt func(*layoutTxn), done func(reply []byte)) {
+// runLayoutTxn calls attempt, in a task of its own, until the transaction is answered. It then calls done with the result.
+func (s *Service) runLayoutTxn(change ring.LayoutChange, attempt func(*layoutTxn), done func(twophase.Result)) {
 	spec, args := twophase.ChangeLayout(nil, change, 0, 0)
 	t := s.newTxn(command.NewCall(spec, args, 2), s.rt.Clock.Monotonic()+s.rt.CallTimeout.Nanoseconds())
-	t.call.OnComplete = func(c *command.Call) { done(c.Out.Buf) }
+	t.call.OnComplete = func(c *command.Call) { done(twophase.ResultOf(c)) }
 	spawn(s.rt, func(task *task) {
 		x := &layoutTxn{newGroup(s, ownLane(t), task), t, change}
 		x.memory.Force(swapMemory)
@@ -164,10 +161,10 @@ func (x *layoutTxn) move(partitions []uint32, after int) {
 
 // measure returns the size of a page of database 0. If that fails, the group starts over or is answered.
 func (x *layoutTxn) measure(partition uint32, cursor uint64) (twophase.LayoutSize, bool) {
-	reply := x.task.sendAll(x.send, x.deadline(), twophase.FetchLayoutSize(partition, x.router.PartitionLockKey(partition), cursor))[0]
-	size, ok := twophase.ParseLayoutSize(reply)
+	r := x.query(twophase.FetchLayoutSize(partition, x.router.PartitionLockKey(partition), cursor))[0]
+	size, ok := twophase.ParseLayoutSize(r.Reply)
 	if !ok {
-		x.fail(reply)
+		x.fail(r)
 	}
 	return size, ok
 }
@@ -193,16 +190,16 @@ func (x *layoutTxn) fits() bool {
 	for i, p := range partitions {
 		demands[i] = capacity.Demand{Partition: p, Growth: total / int64(len(partitions))}
 		if free := max(0, s.ledger.Headroom(s.rt.Clock.Monotonic(), p)); demands[i].Growth > free {
-			x.answerAll(fmt.Appendf(nil, "-%sthe nodes of partition %d need %s of free memory for database 0, and one has only %s\r\n",
-				noRoomPrefix, p, units.Bytes(uint64(demands[i].Growth)), units.Bytes(uint64(free))))
+			x.reject(twophase.Refusal(fmt.Sprintf("OOM the nodes of partition %d need %s of free memory for database 0, and one has only %s",
+				p, units.Bytes(uint64(demands[i].Growth)), units.Bytes(uint64(free)))))
 			return false
 		}
 	}
-	switch v := x.reserveCapacity(demands); v.Outcome {
+	switch v := x.reserve(demands, new(capacity.Delay)); v.Outcome {
 	case capacity.Admit:
 		s.ledger.ReleaseTxn(demands) // each block reserves its own
 	case capacity.Refuse:
-		x.answerAll([]byte("-" + s.refusal(v) + "\r\n"))
+		x.reject(s.resultOf(v))
 		return false
 	}
 	x.txn.renewDeadline()

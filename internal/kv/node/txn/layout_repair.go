@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -35,11 +36,12 @@ func (r *LayoutRepairer) Check(latest ring.LayoutChange) {
 		if outdated, after = x.findOutdated(); len(outdated) > 0 {
 			x.move(outdated, after)
 		}
-	}, func(reply []byte) {
+	}, func(result twophase.Result) {
 		switch {
 		case len(outdated) == 0:
-		case reply[0] == '-':
-			s.rt.Logger.Info("could not complete a change of layout yet", "partitions", outdated, "error", string(bytes.TrimSpace(reply[1:])))
+		case result.HasFailed():
+			s.rt.Logger.Info("could not complete a change of layout yet", "partitions", outdated,
+				"error", string(bytes.TrimSpace(result.Reply[1:])))
 		default:
 			s.rt.Logger.Warn("completed a change of layout that partitions had missed: keys that had been moved to them may be lost",
 				"partitions", outdated, "databases", latest.Layout)
@@ -75,7 +77,7 @@ func (x *layoutTxn) findOutdated() (partitions []uint32, changes int) {
 		}
 	}
 	if len(partitions) == 0 {
-		x.answerAll([]byte("+OK\r\n"))
+		x.remove(0).txn.answer([]byte("+OK\r\n"))
 	}
 	return partitions, changes
 }

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"bytes"
 	"sync/atomic"
 	"time"
 
@@ -20,48 +19,43 @@ const (
 	maxListingRest    = time.Second
 )
 
-// StartListing runs a KEYS or DBSIZE atomically. deadline is monotonic.
-func (s *Service) StartListing(c *command.Call, deadline int64) {
-	t := s.newTxn(c, deadline)
-	spawn(s.rt, func(task *task) {
-		if reply := t.listWithoutLocks(task); reply != nil {
-			t.answer(reply)
-		} else {
-			s.listWithLocks(t, task)
-		}
-	})
-}
-
-// listWithoutLocks returns the call's reply, or nil if that may not be a snapshot.
-func (t *txn) listWithoutLocks(task *task) (reply []byte) {
+// list carries out strategy.Listing.
+func (t *txn) list(task *task) {
+	t.task = task
 	router := t.svc.router.Keys()
 	pattern, _ := t.call.Spec.KeyPattern(t.call.Args)
 	partitions := router.AllPartitions()
 	tokens := make([][]byte, len(partitions))
-	renewTokens := func() (ok bool) {
+	// renewTokens returns the first result that is not OK, if there is one.
+	renewTokens := func() twophase.Result {
 		requests := make([]twophase.Request, len(partitions))
 		for i, p := range partitions {
 			requests[i] = twophase.KeySet(router, p, pattern, tokens[i])
 		}
-		for i, answer := range task.sendAll(t.sendStep, t.deadline.At(), requests...) {
-			if tokens[i], ok = command.Text(answer); !ok {
-				if reply = nil; isError(answer) && !isErrorKind(answer, command.ErrTxnsPaused) {
-					reply = answer
-				}
-				return false
+		for i, r := range t.step(requests...) {
+			if tokens[i], _ = command.Text(r.Reply); r.Status != twophase.OK {
+				return r
 			}
 		}
-		return true
+		return twophase.Result{Status: twophase.OK}
 	}
-	if renewTokens() {
-		if reply = listEach(task, t)[0].Reply; !isError(reply) {
-			renewTokens()
+	r := renewTokens()
+	if r.Status == twophase.OK {
+		listed := twophase.Decode(listEach(task, t)[0].Reply)
+		if !listed.HasFailed() {
+			r = renewTokens()
+		}
+		if r.Status == twophase.OK {
+			t.answer(listed.Reply)
+			return
 		}
 	}
-	return reply
+	if r.Status == twophase.Changed || r.Status == twophase.Paused { // the reply may not be a snapshot
+		t.svc.listWithLocks(t, task)
+	} else {
+		t.answer(r.Reply)
+	}
 }
-
-func isError(reply []byte) bool { return bytes.HasPrefix(reply, []byte("-")) }
 
 // listEach runs calls in each partition separately, which ignores locks. The time does not count towards their deadlines.
 func listEach(task *task, txns ...*txn) []workspace.Outcome {
@@ -70,7 +64,7 @@ func listEach(task *task, txns ...*txn) []workspace.Outcome {
 	left.Store(int32(len(txns)))
 	task.await(func(done func()) {
 		for i, t := range txns {
-			t.allowance().Restart()
+			t.call.Allowance().Restart()
 			part := t.call.NewPart(t.call.Args)
 			part.Client, part.OnRoute = t.call.Client, t.call.OnRoute
 			part.OnComplete = func(*command.Call) {
@@ -79,7 +73,7 @@ func listEach(task *task, txns ...*txn) []workspace.Outcome {
 					done()
 				}
 			}
-			t.svc.router.Start(part, t.deadline.At())
+			t.svc.router.Start(part, t.due.At())
 		}
 	})
 	return outcomes
@@ -88,9 +82,9 @@ func listEach(task *task, txns ...*txn) []workspace.Outcome {
 // listWithLocks queues a listing. Unless another task serves the queue, this one does so until it is empty.
 func (s *Service) listWithLocks(t *txn, task *task) {
 	s.stats.Calls.Add(1)
-	t.allowance().Restart()
+	t.call.Allowance().Restart()
 	l := &s.listings
-	t.deadline.Join(&l.credit)
+	t.due.Join(&l.credit)
 	if !s.lanes.enqueue(l, &member{Call: workspace.Call{Call: t.call}, txn: t}) {
 		return
 	}
@@ -110,9 +104,9 @@ func (g *commitGroup) canLockPromptly() bool {
 	for _, p := range g.router.AllPartitions() {
 		requests = append(requests, twophase.KeySet(g.router, p, nil, nil))
 	}
-	for _, reply := range g.task.sendAll(g.send, g.deadline(), requests...) {
-		if isError(reply) || twophase.IsStaging(reply) {
-			g.fail(reply)
+	for _, r := range g.query(requests...) {
+		if r.HasFailed() || twophase.IsStaging(r.Reply) {
+			g.fail(r)
 			return false
 		}
 	}
@@ -128,5 +122,5 @@ func (g *commitGroup) attemptListing() {
 	for i, m := range g.members {
 		txns[i] = m.txn
 	}
-	g.commit(&workspace.Result{Outcomes: listEach(g.task, txns...)})
+	g.commitResult(&workspace.Result{Outcomes: listEach(g.task, txns...)})
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 )
 
 const (
@@ -24,28 +25,17 @@ type progress struct {
 
 func (p *progress) end() { p.reportedAt.Store(0) }
 
-// onReply reports the time since the last report if a request has succeeded. It is safe for concurrent use.
-func (p *progress) onReply(reply []byte) {
-	last := p.reportedAt.Load()
-	if last == 0 || hasFailed(reply) {
+// onResult reports the time since the last report if a request has succeeded, from the first lock that is granted. It is safe for
+// concurrent use.
+func (p *progress) onResult(spec *command.Spec, r twophase.Result) {
+	if r.HasFailed() {
 		return
 	}
-	if d := p.svc.since(last); d >= reportEvery && p.reportedAt.CompareAndSwap(last, last+d.Nanoseconds()) {
+	if spec.Step == command.StepLock {
+		p.reportedAt.CompareAndSwap(0, p.svc.rt.Clock.Monotonic()+shortHold.Nanoseconds())
+	}
+	last := p.reportedAt.Load()
+	if d := p.svc.since(last); last != 0 && d >= reportEvery && p.reportedAt.CompareAndSwap(last, last+d.Nanoseconds()) {
 		p.svc.stalls.Report(d)
 	}
 }
-
-// watching returns a stepSender whose replies count as progress, from the first lock that is granted.
-func (p *progress) watching(send stepSender) stepSender {
-	return func(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
-		send(partition, spec, args, deadline, func(reply []byte) {
-			if spec.Step == command.StepLock && !hasFailed(reply) {
-				p.reportedAt.CompareAndSwap(0, p.svc.rt.Clock.Monotonic()+shortHold.Nanoseconds())
-			}
-			p.onReply(reply)
-			then(reply)
-		})
-	}
-}
-
-func hasFailed(reply []byte) bool { return len(reply) == 0 || reply[0] == '-' }

@@ -1,75 +1,65 @@
 package txn
 
 import (
+	"time"
+
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/node/strategy"
 )
 
-// maxOptimisticReads limits the lock-free attempts of a read-only transaction, which concurrent writes could otherwise
-// starve.
-const maxOptimisticReads = 3
-
-// readOptimistic reads all keys twice without locks. If none has changed in between, the values form a consistent
-// snapshot.
-func (t *txn) readOptimistic() {
-	participants, startedAt := t.plan.Participants, t.svc.rt.Clock.Monotonic()
-	t.fanOut(participants, t.deadline.At(), t.sendStep, t.plan.ReadVersions, func(asked [][]byte) {
-		reads, next := make([]twophase.Request, len(participants)), 0
-		for i, at := range participants {
-			var ok bool
-			if reads[i].Spec, reads[i].Args, ok = t.plan.ValidatedRead(at, asked[i]); !ok {
-				t.fail(asked[i])
-				return
-			}
+// read reads all keys twice without locks. If none has changed in between, the values form a consistent snapshot.
+func (t *txn) read() (again bool) {
+	plan, startedAt := t.plan, t.svc.rt.Clock.Monotonic()
+	t.facts.Reads++
+	requests := make([]twophase.Request, len(plan.Participants))
+	for i, at := range plan.Participants {
+		requests[i] = plan.ReadVersions(at)
+	}
+	reads := make([]twophase.Request, len(requests))
+	for i, versions := range t.step(requests...) {
+		var ok bool
+		if reads[i], ok = plan.ValidatedRead(plan.Participants[i], versions); !ok {
+			return t.abort(versions)
 		}
-		startedAt = t.creditRound(startedAt)
-		t.allowance().Restart() // a deferred call has reserved memory only for its values
-		t.fanOut(participants, t.deadline.At(), t.sendRead, func(*twophase.Participant) (*command.Spec, [][]byte) {
-			next++
-			return reads[next-1].Spec, reads[next-1].Args
-		}, func(replies [][]byte) {
-			t.creditRound(startedAt)
-			t.onValidated(replies)
-		})
-	})
-}
-
-// sendRead is a stepSender for the commands that the client sent.
-func (t *txn) sendRead(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte)) {
+	}
+	startedAt = t.creditRound(startedAt)
+	t.call.Allowance().Restart() // a deferred call has reserved memory only for its values
 	from := t.requester()
 	from.isRead, from.noTouch = true, t.call.NoTouch
-	t.svc.send(from, partition, spec, args, deadline, then)
-}
-
-// isLongStreamRead reports whether the call is an XREAD whose partitions have returned more than its reply can hold, and more than there is
-// memory for. Each of them fills a whole reply, whereas a workspace reads only the entries that the client gets.
-func (t *txn) isLongStreamRead() bool {
-	size, _, deferred := t.call.Deferred()
-	return deferred && size > command.MaxStreamReadBytes && t.call.Spec.Merge == command.MergeFound && t.plan.NoWait
-}
-
-func (t *txn) onValidated(replies [][]byte) {
-	if t.isLongStreamRead() {
-		t.plan = nil // it holds the replies
-		t.allowance().Restart()
-		t.svc.join(t, true)
-		return
+	results := t.exchange(from, t.due.At(), reads...)
+	if t.creditRound(startedAt); t.hasLongReply() && t.learn(strategy.LongReply) == strategy.Workspace {
+		return true
 	}
-	for i, at := range t.plan.Participants {
+	for i, r := range results {
 		switch {
-		case t.plan.HandleLockReply(at, replies[i]):
-		case twophase.HasChanged(replies[i]):
+		case r.Status == twophase.Changed:
 			t.svc.countRetry(RetryChanged)
-			t.begin()
-			return
-		default:
-			t.fail(replies[i])
-			return
+			return true
+		case !plan.SetReads(plan.Participants[i], r):
+			return t.abort(r)
 		}
 	}
-	t.compute(func([]*twophase.Participant) {
-		if !t.retryIfIncomplete() {
-			t.succeed()
-		}
-	})
+	if _, ok := plan.PlanWrites(); !ok {
+		return true
+	}
+	t.succeed()
+	return false
+}
+
+// hasLongReply reports whether the call is an XREAD whose partitions have returned more than its reply can hold, and more than there is
+// memory for. Each of them fills a whole reply, whereas a workspace reads only the entries that the client gets.
+func (t *txn) hasLongReply() bool {
+	size, _, deferred := t.call.Deferred()
+	return deferred && size > command.MaxStreamReadBytes && t.call.Spec.Merge == command.MergeFound
+}
+
+// creditRound gives a read such as MGET, which could run in one round, the time of the round that has just ended. It returns the
+// monotonic time.
+func (t *txn) creditRound(startedAt int64) int64 {
+	now := t.svc.rt.Clock.Monotonic()
+	if t.facts.Atomic {
+		t.due.Extend(time.Duration(now - startedAt))
+	}
+	return now
 }

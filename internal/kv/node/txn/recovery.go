@@ -1,11 +1,11 @@
 package txn
 
 import (
+	"cmp"
 	"hash/fnv"
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -65,7 +65,7 @@ func (r *recovery) queueCleanup(partition uint32, how []byte, ids ...[]byte) {
 
 // Tick implements service.Service. It sends the queued cleanups and resolves abandoned transactions.
 func (s *Service) Tick(now int64) {
-	s.flushRecordCleanups(now, func() {})
+	s.flushRecordCleanups(func() {})
 	if now < s.recovery.nextScan {
 		return
 	}
@@ -82,7 +82,7 @@ func (s *Service) Tick(now int64) {
 			}
 			if active-since >= s.abandonTimeout(x.node).Nanoseconds() {
 				since = active // retry after another timeout if this fails
-				x.resolve(s, now+cleanupTimeout.Nanoseconds())
+				x.resolve(s)
 			}
 			seen[x.pendingTxnKey] = since
 			locks += len(x.lockedKeys)
@@ -92,29 +92,18 @@ func (s *Service) Tick(now int64) {
 }
 
 // flushRecordCleanups sends the queued cleanups, and calls then when they have ended. If one fails, a later pass finds the record.
-func (s *Service) flushRecordCleanups(now int64, then func()) {
+func (s *Service) flushRecordCleanups(then func()) {
 	s.recovery.mu.Lock()
 	forgets := s.recovery.cleanups
 	s.recovery.cleanups = nil
 	s.recovery.mu.Unlock()
-	if len(forgets) == 0 {
-		then()
-		return
-	}
-	var ended atomic.Int64
+	var requests []twophase.Request
 	for _, k := range slices.SortedFunc(maps.Keys(forgets), func(a, b cleanupKey) int {
-		if a.partition != b.partition {
-			return int(a.partition) - int(b.partition)
-		}
-		return len(a.mode) - len(b.mode)
+		return cmp.Or(cmp.Compare(a.partition, b.partition), cmp.Compare(a.mode, b.mode))
 	}) {
-		spec, args := twophase.DeleteRecords([]byte(k.mode), forgets[k])
-		s.sendIdempotent(requester{}, k.partition, spec, args, now+cleanupTimeout.Nanoseconds(), func([]byte) {
-			if ended.Add(1) == int64(len(forgets)) {
-				then()
-			}
-		})
+		requests = append(requests, twophase.DeleteRecords(k.partition, []byte(k.mode), forgets[k]))
 	}
+	s.sendAll(&requester{repeats: true}, requests, s.cleanupDeadline(), func([]twophase.Result) { then() })
 }
 
 // abandonTimeout returns how long a transaction is left to its coordinator; see command.Lock.Coordinator. It is "" if unknown.
@@ -183,7 +172,7 @@ func pendingTxnsIn(st *store.Store, partition uint32, old int64) (all []*pending
 }
 
 // resolve completes or aborts an abandoned transaction.
-func (x *pendingTxn) resolve(s *Service, deadline int64) {
+func (x *pendingTxn) resolve(s *Service) {
 	id := []byte(x.id)
 	// A participant that has been unavailable since the commit would abort its part without the record.
 	mayBeNeeded := x.decision.Status == twophase.TxnCommitted && len(x.decision.SecondaryCommands()) > 0
@@ -191,31 +180,26 @@ func (x *pendingTxn) resolve(s *Service, deadline int64) {
 	case x.isExpired && !mayBeNeeded:
 		s.recovery.queueCleanup(x.partition, twophase.DropRecord, id)
 	case x.lockedKeys == nil:
-		x.rollForward(s, deadline)
+		x.rollForward(s)
 	default:
 		for i, key := range x.lockedKeys {
 			if ring.IsWholePartitionKey(key) { // the name of the lock lacks the number of splits, which a request must have
 				x.lockedKeys[i] = s.router.Keys().PartitionLockKey(x.partition)
 			}
 		}
-		spec, args := twophase.Resolve(id)
-		s.sendIdempotent(requester{}, x.primary, spec, args, deadline, func(reply []byte) {
-			if twophase.IsAborted(reply) { // if it has committed, the primary's leader rolls it forward
-				spec, args := twophase.Release(id, x.lockedKeys)
-				s.sendIdempotent(requester{}, x.partition, spec, args, deadline, func([]byte) {})
+		s.cleanUp(twophase.Resolve(x.primary, id), func(r twophase.Result) {
+			if r.Status == twophase.Aborted { // if it has committed, the primary's leader rolls it forward
+				s.cleanUp(twophase.Release(x.partition, id, x.lockedKeys), ignore)
 			}
 		})
 	}
 }
 
-// rollForward applies a committed transaction to the remaining participants.
-func (x *pendingTxn) rollForward(s *Service, deadline int64) {
-	orders := x.decision.SecondaryCommands()
-	var mu sync.Mutex
-	open := len(orders)
-	for _, args := range orders {
-		spec := catalog.Commands.Executable(args)
-		router := s.router.Keys()
+// rollForward applies a committed transaction to the remaining participants. If that fails, a later pass tries again.
+func (x *pendingTxn) rollForward(s *Service) {
+	var finishes []twophase.Request
+	for _, args := range x.decision.SecondaryCommands() {
+		spec, router := catalog.Commands.Executable(args), s.router.Keys()
 		slot, hasKey := uint16(0), false
 		if spec != nil {
 			slot, hasKey = router.KeySlot(&command.Call{Spec: spec, Args: args})
@@ -224,17 +208,13 @@ func (x *pendingTxn) rollForward(s *Service, deadline int64) {
 			s.rt.Logger.Error("this version cannot complete a cross-partition transaction", "partition", x.partition)
 			return
 		}
-		s.sendIdempotent(requester{}, router.Partition(slot), spec, args, deadline, func(reply []byte) {
-			mu.Lock()
-			defer mu.Unlock()
-			// A participant splits or merges only after it has finished. Until the record is old, this node's routing may be outdated instead.
-			hasMoved := x.isExpired && isErrorKind(reply, command.ErrTxnsPaused)
-			if !hasMoved && (len(reply) == 0 || reply[0] == '-') {
-				return // retried by a later pass
-			}
-			if open--; open == 0 {
-				s.recovery.queueCleanup(x.partition, twophase.KeepStatus, []byte(x.id))
-			}
-		})
+		finishes = append(finishes, twophase.Request{Partition: router.Partition(slot), Spec: spec, Args: args})
 	}
+	// A participant splits or merges only after it has finished. Until the record is old, this node's routing may be outdated instead.
+	isPending := func(r twophase.Result) bool { return r.HasFailed() && (!x.isExpired || r.Status != twophase.Paused) }
+	s.sendAll(&requester{repeats: true}, finishes, s.cleanupDeadline(), func(results []twophase.Result) {
+		if len(results) > 0 && !slices.ContainsFunc(results, isPending) {
+			s.recovery.queueCleanup(x.partition, twophase.KeepStatus, []byte(x.id))
+		}
+	})
 }

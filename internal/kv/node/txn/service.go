@@ -1,7 +1,7 @@
 package txn
 
 import (
-	"bytes"
+	"encoding/binary"
 	"sync/atomic"
 	"time"
 
@@ -85,12 +85,11 @@ type Service struct {
 	blockBytes int
 	isStandby  func() bool
 
-	lanes     lanes
-	listings  lane // that wait for locks; see listWithLocks
-	recovery  recovery
-	overdraft overdraft
-	commits   commitQueue
-	stats     Stats
+	lanes    lanes
+	listings lane // that wait for locks; see listWithLocks
+	recovery recovery
+	memory   memoryQueue
+	stats    Stats
 	// recordsFreedAt is the monotonic time by which the commit record of the last large workspace is expected to be deleted.
 	recordsFreedAt atomic.Int64
 	hits, misses   atomic.Uint64 // see TakeLookups
@@ -105,7 +104,7 @@ func New(c Config) *Service {
 		budget: c.Budget, ledger: c.Ledger, refusal: c.Refusal, announce: c.Announce, viewStore: c.ViewStore, blockBytes: c.BlockBytes,
 		isStandby: c.IsStandby,
 	}
-	s.commits.svc = s
+	s.memory.svc = s
 	return s
 }
 
@@ -115,65 +114,6 @@ func (s *Service) TakeLookups() (hits, misses uint64) { return s.hits.Swap(0), s
 func (s *Service) countLookups(l command.Lookups) {
 	s.hits.Add(uint64(l.Hits))
 	s.misses.Add(uint64(l.Misses))
-}
-
-// stepSender executes a command on a partition and calls then with the reply.
-type stepSender func(partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func(reply []byte))
-
-// requester identifies the clients that a step is sent for. The zero value is for steps that no client waits for.
-type requester struct {
-	allowance *command.Allowance    // is charged for the reply
-	observers []command.TxnObserver // learn the revisions of a step that commits
-	isRead    bool                  // the step is the client's read, so they learn its revision too
-	noTouch   bool                  // see command.Call.NoTouch
-	onStandby bool                  // see command.Call.OnStandby
-	// layoutChanges is the call's command.LayoutState.Changes. A lock on a whole partition is granted only in that layout.
-	layoutChanges int
-	reserved      *reservedKeys // collects the keys that the step has reserved for blocked clients
-	denials       *stepDenials
-	hasReplies    bool // it has run the commands itself, and ignores their replies in a commit
-}
-
-// send executes a command on a partition and calls then with the reply.
-func (s *Service) send(from requester, partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
-	c := command.NewCall(spec, args, 2)
-	c.ChargeTo(from.allowance)
-	c.NoTouch, c.OnStandby = from.noTouch, from.onStandby
-	c.Layout.Changes = from.layoutChanges
-	var seen *command.RevisionRecorder
-	commits := spec.Step == command.StepDecide || spec.Step == command.StepCommit || spec.Step == command.StepFinish
-	if commits && from.hasReplies {
-		c.Out.MarkUnread()
-	}
-	if len(from.observers) > 0 && (commits || from.isRead) {
-		seen = new(command.RevisionRecorder)
-		c.Observer = seen
-	}
-	c.OnComplete = func(c *command.Call) {
-		if commits {
-			from.reserved.add(partition, c.TakeReservedKey())
-		}
-		if seen != nil && twophase.IsExecuted(c.Out.Buf) {
-			for _, o := range from.observers { // the keys have not changed since the transaction read them
-				o.Executed(partition, command.Revisions{Before: seen.Before, Seen: seen.Before, After: seen.After})
-			}
-		}
-		from.denials.add(c.Out.Denials)
-		then(c.Out.Buf)
-	}
-	s.router.Route(&replica.Request{Call: c, Partition: partition, Deadline: deadline})
-}
-
-// sendIdempotent is like send for an idempotent command: it retries until the outcome is known or the deadline passes.
-func (s *Service) sendIdempotent(from requester, partition uint32, spec *command.Spec, args [][]byte, deadline int64, then func([]byte)) {
-	extended := s.stalls.Deadline(partition, deadline)
-	s.send(from, partition, spec, args, deadline, func(reply []byte) {
-		if !isErrorKind(reply, command.UnknownResult) || !s.canRetry(extended.At()) {
-			then(reply)
-			return
-		}
-		s.rt.AfterFunc(service.RetryAfter, func() { s.sendIdempotent(from, partition, spec, args, extended.At(), then) })
-	})
 }
 
 // canRetry reports whether there is time for another attempt before the deadline.
@@ -190,16 +130,10 @@ func (s *Service) cleanupDeadline() int64 {
 	return s.rt.Clock.Monotonic() + cleanupTimeout.Nanoseconds()
 }
 
-// shareScripts makes this node's scripts, function libraries and settings available in a temporary store.
-func (s *Service) shareScripts(to *store.Store) {
-	s.viewStore(func(from *store.Store) {
-		to.CopyMetadata(from, store.Scripts, store.EvalScripts, store.Libraries, store.Settings)
-	})
-}
+// newID returns the ID for a transaction.
+func (s *Service) newID() []byte { return binary.LittleEndian.AppendUint64(nil, s.peers.NextID()) }
 
-// isErrorKind reports whether reply is an error whose code is the first word of message.
-func isErrorKind(reply []byte, message string) bool {
-	kind, _, _ := bytes.Cut([]byte(message), []byte(" "))
-	rest, found := bytes.CutPrefix(reply, append([]byte("-"), kind...))
-	return found && len(rest) > 0 && (rest[0] == ' ' || rest[0] == '\r')
+// scriptTime returns the time, in Unix microseconds, of a script that runs on this node at nowMs.
+func (s *Service) scriptTime(nowMs int64) int64 {
+	return command.MicrosAt(nowMs, replica.WallMicros(s.rt.Time))
 }

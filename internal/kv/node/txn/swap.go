@@ -18,43 +18,17 @@ const (
 	swapShareWhenFull = 12
 )
 
-// StartSwap streams the databases of a SWAPDB, or of a transaction that consists of one. It returns false for any other call.
+// swap streams the databases of a SWAPDB, as a group of its own. Like a plan, it has no age, and locks the partitions in order.
 //
 // A partition must not execute the SWAPDB itself. Whether that succeeds, and the versions that the keys get, depend on how a replica has
 // arranged them in memory.
-func (s *Service) StartSwap(c *command.Call, deadline int64) bool {
-	request, ok := parseSwap(c)
-	if ok {
-		t := s.newTxn(c, deadline)
-		spawn(s.rt, func(task *task) { s.streamSwap(t, task, request) })
-	}
-	return ok
-}
-
-// swapRequest is a SWAPDB of two different databases, with the keys that its transaction watches.
-type swapRequest struct {
-	*command.Call
-	first, second int
-	watched       []command.Watched
-}
-
-func parseSwap(c *command.Call) (r swapRequest, ok bool) {
-	watched, commands, _ := c.Commands()
-	if len(commands) != 1 || !commands[0].Spec.IsSwap() {
-		return r, false
-	}
-	first, valid := command.DatabaseArg(commands[0].Args[1], "", new(command.Reply))
-	second, alsoValid := command.DatabaseArg(commands[0].Args[2], "", new(command.Reply))
-	return swapRequest{commands[0], first, second, watched}, valid && alsoValid && first != second
-}
-
-// streamSwap runs a SWAPDB as a group of its own. Like a plan, it has no age, and locks the partitions in order.
-func (s *Service) streamSwap(t *txn, task *task, request swapRequest) {
-	s.stats.Calls.Add(1)
+func (t *txn) swap(task *task) {
+	s := t.svc
+	request, _ := twophase.ParseSwap(t.call)
 	g := newGroup(s, ownLane(t), task)
 	g.memory.Force(swapMemory)
 	g.runWith(func() {
-		first, second := request.first, request.second
+		first, second := request.First, request.Second
 		swap := workspace.Swap{
 			Router: g.router, First: first, Second: second, Partitions: g.router.AffectedPartitions(request.Spec, request.Args),
 			BlockBytes: cmp.Or(s.blockBytes, workspace.DefaultBlockBytes),
@@ -62,7 +36,7 @@ func (s *Service) streamSwap(t *txn, task *task, request swapRequest) {
 				return twophase.SwapUnstage(g.router.PartitionLockKey(partition), first, second, steps)
 			},
 		}
-		if g.lockDatabases(&swap, request.watched...) && g.checkWatched(request.watched) {
+		if g.lockDatabases(&swap, request.Watched...) && g.checkWatched(request.Watched) {
 			g.stageSwap(&swap)
 		}
 	})
@@ -81,15 +55,12 @@ func (g *commitGroup) lockDatabases(swap *workspace.Swap, watched ...command.Wat
 
 // checkWatched reports whether locked keys are unchanged since WATCH. If not, the group starts over or is answered.
 func (g *commitGroup) checkWatched(watched []command.Watched) bool {
-	for _, reply := range g.round(g.send, g.deadline(), twophase.CheckWatched(g.router, watched)...) {
-		switch {
-		case twophase.HasChanged(reply):
-			null := command.Reply{Proto: g.members[0].Out.Proto}
-			null.NullArray()
-			g.answerAll(null.Buf)
+	for _, r := range g.step(twophase.CheckWatched(g.router, watched)...) {
+		if r.Status == twophase.Changed {
+			g.remove(0).txn.answerChanged()
 			return false
-		case !twophase.IsExecuted(reply):
-			g.fail(reply)
+		} else if r.HasFailed() {
+			g.fail(r)
 			return false
 		}
 	}
@@ -100,12 +71,12 @@ func (g *commitGroup) checkWatched(watched []command.Watched) bool {
 func (g *commitGroup) stageSwap(swap *workspace.Swap) {
 	reply := g.members[0].JoinReplies([][]byte{[]byte("+OK\r\n")})
 	r := &workspace.Result{Outcomes: []workspace.Outcome{{Reply: reply.Buf}}}
-	if g.stage(nil, func(to *stager) (err error) {
+	if g.stage(func(to *stager) (err error) {
 		swap.Stager = &admittingStager{stager: to}
 		r.Writes, err = swap.Stage()
 		return err
 	}) {
-		g.commit(r)
+		g.commitResult(r)
 	}
 }
 
@@ -132,13 +103,12 @@ func (s *admittingStager) Stage(blocks ...workspace.Block) error {
 	if !s.addsData && slices.ContainsFunc(demands, s.fitsBudget) {
 		return s.stager.Stage(blocks...)
 	}
-	switch v := s.group.reserveCapacity(demands); v.Outcome {
-	case capacity.Admit:
-		defer s.group.svc.ledger.ReleaseTxn(demands)
-		return s.stager.Stage(blocks...)
-	case capacity.Refuse:
+	g := s.group
+	v := g.reserve(demands, new(capacity.Delay))
+	if v.Outcome != capacity.Admit {
 		v.Evicting = v.Evicting && s.addsData // locked databases evict nothing, and retries would empty them between the attempts
-		return &workspace.Failure{Reply: []byte("-" + s.group.svc.refusal(v) + "\r\n")}
+		return &workspace.Failure{Result: g.svc.resultOf(v)}
 	}
-	return &workspace.Failure{}
+	defer g.svc.ledger.ReleaseTxn(demands)
+	return s.stager.Stage(blocks...)
 }

@@ -1,77 +1,90 @@
 package txn
 
 import (
-	"sync/atomic"
+	"iter"
+	"runtime"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/node/stall"
 )
 
-// task is a goroutine that can wait for callbacks. A script must be able to wait for a key in the middle of a command, which a
-// chain of callbacks cannot do. In a simulation, the task runs only while the simulator's goroutine waits for it, so the order of
-// events stays deterministic.
+// task is a sequence of steps that can wait for callbacks. It is either a goroutine or a coroutine.
 type task struct {
 	rt *service.Runtime
-	// In a simulation, the task sends on yield what it wants the simulator to start, or nil when it ends, and waits for resume.
-	yield  chan func()
-	resume chan struct{}
+	// A coroutine passes to yield what it waits for, and resume continues it. Both are nil for a goroutine.
+	yield  func(start func()) bool
+	resume func()
 }
 
-// spawn starts a task. It does not wait for body.
+// runInline runs a task until it first waits. It continues on the goroutine that ends each wait, so a round trip costs no more than a
+// callback. The task must not compute for long without offload, because that goroutine serves a connection or a shard.
+func runInline(rt *service.Runtime, body func(*task)) {
+	t := &task{rt: rt}
+	next, stop := t.pull(body)
+	forget := func() {}
+	t.resume = func() {
+		forget()
+		if start, waits := next(); waits {
+			forget = rt.OnKill(stop)
+			start()
+		}
+	}
+	t.resume()
+}
+
+// spawn starts a task that may compute for long. In a simulation, it runs as events of its own, which keeps their order deterministic.
 func spawn(rt *service.Runtime, body func(*task)) {
 	t := &task{rt: rt}
 	if !rt.IsSimulated() {
 		go body(t)
 		return
 	}
-	t.yield, t.resume = make(chan func()), make(chan struct{})
-	go func() {
-		<-t.resume
-		body(t)
-		t.yield <- nil
-	}()
-	rt.AfterFunc(0, t.step)
-}
-
-// step lets a simulated task run until it waits or ends.
-func (t *task) step() {
-	t.resume <- struct{}{}
-	if start := <-t.yield; start != nil {
-		start()
+	next, _ := t.pull(body)
+	t.resume = func() {
+		rt.AfterFunc(0, func() {
+			if start, waits := next(); waits {
+				start()
+			}
+		})
 	}
+	t.resume()
 }
 
-// await calls start, and waits until done is called.
+// pull makes t a coroutine. next runs it until it waits or ends.
+func (t *task) pull(body func(*task)) (next func() (start func(), waits bool), stop func()) {
+	return iter.Pull(func(yield func(func()) bool) {
+		t.yield = yield
+		body(t)
+	})
+}
+
+// await calls start, and waits until done is called, from any goroutine.
 func (t *task) await(start func(done func())) {
 	if t.yield == nil {
 		finished := make(chan struct{})
 		start(func() { close(finished) })
 		<-finished
-		return
+	} else if !t.yield(func() { start(t.resume) }) {
+		runtime.Goexit() // the node has been killed
 	}
-	t.yield <- func() { start(func() { t.rt.AfterFunc(0, t.step) }) }
-	<-t.resume
+}
+
+// aside is like await for a start that may block.
+func (t *task) aside(start func(done func())) {
+	t.await(func(done func()) { t.rt.AfterFunc(0, func() { start(done) }) })
 }
 
 func (t *task) sleep(d time.Duration) { t.await(func(done func()) { t.rt.AfterFunc(d, done) }) }
 
-// sendAll sends requests in parallel and returns their replies.
-func (t *task) sendAll(send stepSender, deadline int64, requests ...twophase.Request) [][]byte {
-	replies := make([][]byte, len(requests))
-	if len(requests) == 0 {
-		return replies
+// offload continues an inline task on a new goroutine. Until it next waits, it counts as a long command.
+func (t *task) offload(stalls *stall.Tracker) {
+	if !t.rt.IsSimulated() { // simulated time does not advance meanwhile
+		t.await(func(done func()) {
+			go func() {
+				defer stalls.Watch(nil).Stop()
+				done()
+			}()
+		})
 	}
-	var left atomic.Int32
-	left.Store(int32(len(requests)))
-	t.await(func(done func()) {
-		for i, r := range requests {
-			send(r.Partition, r.Spec, r.Args, deadline, func(reply []byte) {
-				if replies[i] = reply; left.Add(-1) == 0 {
-					done()
-				}
-			})
-		}
-	})
-	return replies
 }

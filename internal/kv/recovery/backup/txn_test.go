@@ -130,7 +130,7 @@ func (t *transfer) release(i int) {
 }
 
 func (t *transfer) abort() {
-	_, args := twophase.Resolve(t.id)
+	args := twophase.Resolve(0, t.id).Args
 	t.log(partitionOf(t.keys[t.last()]), args)
 }
 

@@ -1,13 +1,15 @@
 package txn
 
 import (
+	"maps"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 )
 
-// A full node treats a call in a workspace as it would in one partition. A command that may add data is refused, whatever it would add.
+// A full node treats a transaction as it would in one partition. A command that may add data is refused, whatever it would add.
 // A script runs, and gets the error from its first write if that is such a command, so it can still delete.
 
 func (m *member) needsRoom() bool { return m.NeedsCapacity() && !m.whenFull }
@@ -70,4 +72,44 @@ func (g *commitGroup) refuseGrowth(message string) {
 
 func (m *member) runWhenFull(refusal string) {
 	m.Call.Call, m.whenFull = m.NewPart(m.Spec.ArgsWhenFull(m.Args, refusal)), true
+}
+
+// declaredPartitions returns the partitions of a call's declared keys.
+func (s *Service) declaredPartitions(c *command.Call) []uint32 {
+	keys, found := s.router.Keys(), map[uint32]bool{}
+	c.Spec.AnyKey(c.Args, func(key []byte) bool {
+		found[keys.Partition(keys.Slot(key))] = true
+		return false
+	})
+	return slices.Sorted(maps.Keys(found))
+}
+
+// Refusal returns the error reply for a call that would add data to a full partition, or "".
+func (s *Service) Refusal(c *command.Call) string {
+	if !c.NeedsCapacity() {
+		return ""
+	}
+	if v := s.checkFull(s.declaredPartitions(c)); v.Outcome == capacity.Refuse {
+		return s.refusal(v)
+	}
+	return ""
+}
+
+// checkFull returns the worst refusal that a small write to one of the partitions would get, or else the zero Verdict.
+func (s *Service) checkFull(partitions []uint32) (worst capacity.Verdict) {
+	now, urgency := s.rt.Clock.Monotonic(), capacity.Urgency{Since: s.rt.Time.WallMillis()}
+	for _, p := range partitions {
+		if v := s.ledger.Check(now, capacity.Demand{Partition: p}, urgency); v.Outcome == capacity.Refuse && !worst.IsFarOverLimit() {
+			worst = v
+		}
+	}
+	return worst
+}
+
+// fullTransaction is Refusal for a transaction that can run on a full node, because only its scripts may add data.
+func (s *Service) fullTransaction(c *command.Call) string {
+	if !c.NeedsCapacity() || c.Spec.Program == nil || !c.Spec.RunsWhenFull(c.Args) {
+		return ""
+	}
+	return s.Refusal(c)
 }
