@@ -30,7 +30,7 @@ type gathering struct {
 // participant's reply to execute, which returns commands made by Put, or nil to give up.
 func (p *Plan) Gather(keys [][]byte, execute func(packed [][]byte) (writes *routing.Fanout, reply *command.Reply)) {
 	for _, key := range keys {
-		p.owner(key).addKey(key)
+		p.addKey(p.owner(key), key)
 	}
 	p.reads, p.execute = routing.NewFanout(p.Router), execute
 	for _, at := range p.Participants {

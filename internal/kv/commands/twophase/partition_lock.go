@@ -10,7 +10,7 @@ import (
 const MaxLockedKeys = 10_000
 
 func (p *Plan) lockPartition(partition uint32) {
-	p.participant(partition).addKey(p.Router.PartitionLockKey(partition))
+	p.addKey(p.participant(partition), p.Router.PartitionLockKey(partition))
 	p.LocksPartitions = true
 }
 
@@ -40,7 +40,7 @@ func (p *Plan) lockAffected(commands []*command.Call) {
 		}
 	}
 	if len(p.Participants) == 0 { // a plan needs at least one participant
-		p.owner(nil).addKey(nil)
+		p.addKey(p.owner(nil), nil)
 	}
 }
 

@@ -23,7 +23,8 @@ type Plan struct {
 	gathering
 
 	call   *command.Call
-	reads  *routing.Fanout // commands executed under the locks; nil if the primary needs no lock
+	seen   map[string]struct{} // the keys of all participants
+	reads  *routing.Fanout     // commands executed under the locks; nil if the primary needs no lock
 	phases *command.Phases
 	writes *routing.Fanout // commands that modify data
 	time   *commonTime     // see UseCommonTime
@@ -45,7 +46,6 @@ type Shape struct {
 type Participant struct {
 	Partition uint32
 	Keys      [][]byte // distinct, with the watched keys first
-	seen      map[string]struct{}
 	watched   []command.Watched
 }
 
@@ -55,14 +55,13 @@ func NewPlan(r *routing.Router, c *command.Call, lock command.Lock) *Plan {
 	if !ok {
 		return nil
 	}
+	p := &Plan{Router: r, Locks: LockSet{lock: lock}, seen: map[string]struct{}{}}
 	// Copy the call, because the client may reuse it before cleanup has finished.
-	p := &Plan{Router: r, call: command.NewCall(c.Spec, c.Args, c.Out.Proto), Locks: LockSet{lock: lock}}
-	p.call.ChargeTo(c.Allowance())
-	p.call.Admitted = c.Admitted
+	p.call = &command.Call{Spec: c.Spec, Args: c.Args, Admitted: c.Admitted, Out: command.Reply{Proto: c.Out.Proto}}
 	for _, w := range watched {
 		at := p.owner(w.Key)
 		at.watched = append(at.watched, w)
-		at.addKey(w.Key)
+		p.addKey(at, w.Key)
 	}
 	all, divides := routing.NewFanout(r), !c.Spec.MayAccessUndeclared
 	for _, each := range commands {
@@ -78,7 +77,10 @@ func NewPlan(r *routing.Router, c *command.Call, lock command.Lock) *Plan {
 	}
 	if !p.lockInBulk(c) {
 		for _, each := range commands {
-			p.addKeys(each)
+			each.Spec.AnyKey(each.Args, func(key []byte) bool {
+				p.addKey(p.owner(key), key)
+				return false
+			})
 		}
 	}
 	if c.Spec.NodeCoordinated || c.Spec.Scope == command.Partitions && c.Spec.Phases == nil {
@@ -109,12 +111,6 @@ func seesOtherPartitions(c *command.Call) bool {
 	return c.Spec.Name == "keys" || c.Spec.AccessesUndeclared != nil && c.Spec.AccessesUndeclared(c.Spec, c.Args)
 }
 
-func (p *Plan) addKeys(c *command.Call) {
-	for _, k := range c.Spec.KeyArgs(c.Args) {
-		p.owner(c.Args[k.Index]).addKey(c.Args[k.Index])
-	}
-}
-
 func (p *Plan) owner(key []byte) *Participant {
 	return p.participant(p.Router.Partition(p.Router.Slot(key)))
 }
@@ -122,16 +118,15 @@ func (p *Plan) owner(key []byte) *Participant {
 func (p *Plan) participant(partition uint32) *Participant {
 	i, found := slices.BinarySearchFunc(p.Participants, partition, func(p *Participant, n uint32) int { return int(p.Partition) - int(n) })
 	if !found {
-		p.Participants = slices.Insert(p.Participants, i, &Participant{Partition: partition, seen: map[string]struct{}{}})
+		p.Participants = slices.Insert(p.Participants, i, &Participant{Partition: partition})
 	}
 	return p.Participants[i]
 }
 
 // addKey adds a copy of key, because locks may have to be released after the client has disconnected.
-func (p *Participant) addKey(key []byte) {
+func (p *Plan) addKey(at *Participant, key []byte) {
 	if _, found := p.seen[string(key)]; !found {
-		p.seen[string(key)] = struct{}{}
-		p.Keys = append(p.Keys, bytes.Clone(key))
+		p.seen[string(key)], at.Keys = struct{}{}, append(at.Keys, bytes.Clone(key))
 	}
 }
 

@@ -16,10 +16,9 @@ func (t *txn) read() (again bool) {
 	for i, at := range plan.Participants {
 		requests[i] = plan.ReadVersions(at)
 	}
-	reads := make([]twophase.Request, len(requests))
 	for i, versions := range t.step(requests...) {
 		var ok bool
-		if reads[i], ok = plan.ValidatedRead(plan.Participants[i], versions); !ok {
+		if requests[i], ok = plan.ValidatedRead(plan.Participants[i], versions); !ok {
 			return t.abort(versions)
 		}
 	}
@@ -27,7 +26,7 @@ func (t *txn) read() (again bool) {
 	t.call.Allowance().Restart() // a deferred call has reserved memory only for its values
 	from := t.requester()
 	from.isRead, from.noTouch = true, t.call.NoTouch
-	results := t.exchange(from, t.due.At(), reads...)
+	results := t.exchange(from, t.due.At(), requests...)
 	if t.creditRound(startedAt); t.hasLongReply() && t.learn(strategy.LongReply) == strategy.Workspace {
 		return true
 	}

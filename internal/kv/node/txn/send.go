@@ -27,7 +27,7 @@ type requester struct {
 
 // send sends a request to the leader of its partition, and calls then with the result.
 func (s *Service) send(from *requester, r twophase.Request, deadline int64, then func(twophase.Result)) {
-	c, commits := command.NewCall(r.Spec, r.Args, 2), twophase.Commits(r.Spec)
+	c, commits := &command.Call{Spec: r.Spec, Args: r.Args, Out: command.Reply{Proto: 2}}, twophase.Commits(r.Spec)
 	c.ChargeTo(from.allowance)
 	c.NoTouch, c.OnStandby, c.Layout.Changes = from.noTouch, from.onStandby, from.layoutChanges
 	if commits && from.hasReplies {

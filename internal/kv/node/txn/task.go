@@ -13,21 +13,20 @@ import (
 type task struct {
 	rt *service.Runtime
 	// A coroutine passes to yield what it waits for, and resume continues it. Both are nil for a goroutine.
-	yield  func(start func()) bool
+	yield  func(start func(done func())) bool
 	resume func()
 }
 
 // runInline runs a task until it first waits. It continues on the goroutine that ends each wait, so a round trip costs no more than a
 // callback. The task must not compute for long without offload, because that goroutine serves a connection or a shard.
 func runInline(rt *service.Runtime, body func(*task)) {
-	t := &task{rt: rt}
+	t, forget := &task{rt: rt}, func() {}
 	next, stop := t.pull(body)
-	forget := func() {}
 	t.resume = func() {
 		forget()
 		if start, waits := next(); waits {
 			forget = rt.OnKill(stop)
-			start()
+			start(t.resume)
 		}
 	}
 	t.resume()
@@ -44,7 +43,7 @@ func spawn(rt *service.Runtime, body func(*task)) {
 	t.resume = func() {
 		rt.AfterFunc(0, func() {
 			if start, waits := next(); waits {
-				start()
+				start(t.resume)
 			}
 		})
 	}
@@ -52,11 +51,20 @@ func spawn(rt *service.Runtime, body func(*task)) {
 }
 
 // pull makes t a coroutine. next runs it until it waits or ends.
-func (t *task) pull(body func(*task)) (next func() (start func(), waits bool), stop func()) {
-	return iter.Pull(func(yield func(func()) bool) {
+func (t *task) pull(body func(*task)) (next func() (start func(done func()), waits bool), stop func()) {
+	return iter.Pull(func(yield func(func(func())) bool) {
 		t.yield = yield
+		growStack()
 		body(t)
 	})
+}
+
+// growStack grows a new stack once, while it is cheap to copy. Growing it on demand takes 6% of the time of a local MGET.
+//
+//go:noinline
+func growStack() {
+	var frame [5 << 10]byte
+	runtime.KeepAlive(&frame)
 }
 
 // await calls start, and waits until done is called, from any goroutine.
@@ -65,7 +73,7 @@ func (t *task) await(start func(done func())) {
 		finished := make(chan struct{})
 		start(func() { close(finished) })
 		<-finished
-	} else if !t.yield(func() { start(t.resume) }) {
+	} else if !t.yield(start) {
 		runtime.Goexit() // the node has been killed
 	}
 }
