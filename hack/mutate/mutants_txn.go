@@ -143,7 +143,7 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "hold locks without reporting progress", breaks: "calls that wait for a long cross-partition script do not time out",
-		file: "internal/kv/node/txn/group_deadline.go", in: "func (g *commitGroup) round(", old: "from.onResult = g.progress.onResult",
+		file: "internal/kv/node/txn/group_deadline.go", in: "func (g *commitGroup) round(", old: "from.onResult = g.reportProgress",
 		new:     "",
 		killers: []killer{{nodeTests, "TestAScriptThatHoldsLocks"}},
 	},

@@ -181,7 +181,9 @@ func (t *txn) latestDeadline() int64 {
 
 // complete publishes the messages of commands that ran on this node, and then replies.
 func (t *txn) complete(o workspace.Outcome) {
-	if t.svc.countLookups(o.Lookups); !t.answered {
+	t.svc.hits.Add(uint64(o.Lookups.Hits))
+	t.svc.misses.Add(uint64(o.Lookups.Misses))
+	if !t.answered {
 		t.call.Out.Denials = o.Denials
 	}
 	if len(o.Messages) == 0 {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -50,12 +51,12 @@ type commitGroup struct {
 	neededPermit int64         // what the last execution needed when it stopped for lack of a permit, or 0
 
 	watchdog       *stall.Watchdog
-	computingSince int64 // monotonic
-	progress       progress
+	computingSince int64        // monotonic
+	reportedAt     atomic.Int64 // monotonic; 0 while the group holds no locks; see reportProgress
 }
 
 func newGroup(s *Service, l *lane, t *task) *commitGroup {
-	g := &commitGroup{lane: l, members: s.lanes.take(l, maxGroup), limit: maxGroup, progress: progress{svc: s}}
+	g := &commitGroup{lane: l, members: s.lanes.take(l, maxGroup), limit: maxGroup}
 	g.svc, g.task, g.clients = s, t, g
 	g.memory.Init(s.budget, budget.Replies)
 	for _, m := range g.members {
@@ -66,10 +67,8 @@ func newGroup(s *Service, l *lane, t *task) *commitGroup {
 	return g
 }
 
-// run answers the group's calls, or puts some back into the lane. It returns the keys of those that have left the lane.
-func (g *commitGroup) run() [][]*laneKey { return g.runWith(g.attempt) }
-
-func (g *commitGroup) runWith(attempt func()) [][]*laneKey {
+// run makes attempts until the group's calls are answered or back in the lane. It returns the keys of those that have left the lane.
+func (g *commitGroup) run(attempt func()) [][]*laneKey {
 	g.restart()
 	if g.lane.gated > 0 {
 		g.lane.gated--
@@ -79,7 +78,6 @@ func (g *commitGroup) runWith(attempt func()) [][]*laneKey {
 	for g.dropExpired(); len(g.members) > 0; g.dropExpired() {
 		attempt()
 	}
-	g.progress.end()
 	g.release()
 	g.memory.Close()
 	g.releaseMemory()
@@ -376,7 +374,7 @@ func (g *commitGroup) retry(why twophase.Result) {
 
 // restart releases all locks and begins a new transaction.
 func (g *commitGroup) restart() {
-	g.progress.end()
+	g.reportedAt.Store(0)
 	g.release()
 	age := uint64(0)
 	if len(g.members) > 0 && !g.isExclusive() { // like a plan, an exclusive group locks the partitions in order

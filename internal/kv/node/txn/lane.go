@@ -202,7 +202,8 @@ func (ls *lanes) putBack(l *lane, members []*member) {
 func (s *Service) runLane(l *lane, t *task) {
 	all := &s.lanes
 	for running := true; running; {
-		finished := newGroup(s, l, t).run()
+		g := newGroup(s, l, t)
+		finished := g.run(g.attempt)
 		contended := len(finished) > 1 || l.gated > 0
 
 		all.mu.Lock()

@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"sync"
@@ -104,7 +103,7 @@ func (s *Service) runLayoutTxn(change ring.LayoutChange, attempt func(*layoutTxn
 	spawn(s.rt, func(task *task) {
 		x := &layoutTxn{newGroup(s, ownLane(t), task), t, change}
 		x.memory.Force(swapMemory)
-		x.runWith(func() {
+		x.run(func() {
 			t.call.Layout.Changes = 0 // any partition can be measured
 			attempt(x)
 		})
@@ -116,9 +115,7 @@ func (x *layoutTxn) move(partitions []uint32, after int) {
 	x.txn.call.Layout.Changes = after
 	change, target := x.change, *x.router
 	target.Databases = change.Layout
-	swap := workspace.Swap{
-		Router: &target, Partitions: partitions, BlockBytes: cmp.Or(x.svc.blockBytes, workspace.DefaultBlockBytes), KeepsVersions: true,
-	}
+	swap := workspace.Swap{Router: &target, Partitions: partitions, BlockBytes: x.svc.blockBytes, KeepsVersions: true}
 	if !x.lockDatabases(&swap) {
 		return
 	}

@@ -90,7 +90,7 @@ func (s *Service) listWithLocks(t *txn, task *task) {
 	}
 	for !s.lanes.stopIfEmpty(l) {
 		g, startedAt := newGroup(s, l, task), s.rt.Clock.Monotonic()
-		g.runWith(g.attemptListing)
+		g.run(g.attemptListing)
 		rest := min(listingRestFactor*s.since(startedAt), maxListingRest)
 		task.sleep(rest)
 		l.credit.Add(rest)

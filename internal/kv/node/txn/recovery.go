@@ -13,7 +13,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
-	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -75,7 +74,10 @@ func (s *Service) Tick(now int64) {
 		if _, leading := r.Leadership(); !leading {
 			continue
 		}
-		for _, x := range pendingTxns(r, s.rt.Time.WallMillis()-commitRecordTTL.Milliseconds()) {
+		var pending []*pendingTxn
+		old := s.rt.Time.WallMillis() - commitRecordTTL.Milliseconds()
+		r.State().View(func(st *store.Store) { pending = pendingTxnsIn(st, r.Partition(), old) })
+		for _, x := range pending {
 			since, known := s.recovery.seen[x.pendingTxnKey]
 			if !known {
 				since = active
@@ -137,13 +139,7 @@ type pendingTxn struct {
 	isExpired  bool // the commit record has outlived commitRecordTTL
 }
 
-// pendingTxns returns the locks and commit records in a replica. Records written before old, in Unix milliseconds, are
-// marked as expired.
-func pendingTxns(r *replica.Replica, old int64) (all []*pendingTxn) {
-	r.State().View(func(st *store.Store) { all = pendingTxnsIn(st, r.Partition(), old) })
-	return all
-}
-
+// pendingTxnsIn returns the locks and commit records of a partition. Records written before old, in Unix milliseconds, are expired.
 func pendingTxnsIn(st *store.Store, partition uint32, old int64) (all []*pendingTxn) {
 	if st.MetadataCount(store.Transactions) == 0 && st.MetadataCount(store.CommitRecords) == 0 {
 		return nil

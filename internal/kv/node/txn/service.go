@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"cmp"
 	"encoding/binary"
 	"sync/atomic"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
@@ -101,8 +103,8 @@ type Service struct {
 func New(c Config) *Service {
 	s := &Service{
 		rt: c.Runtime, router: c.Router, peers: c.Peers, publisher: c.Publisher, replicas: c.Replicas, stalls: c.Stalls,
-		budget: c.Budget, ledger: c.Ledger, refusal: c.Refusal, announce: c.Announce, viewStore: c.ViewStore, blockBytes: c.BlockBytes,
-		isStandby: c.IsStandby,
+		budget: c.Budget, ledger: c.Ledger, refusal: c.Refusal, announce: c.Announce, viewStore: c.ViewStore,
+		blockBytes: cmp.Or(c.BlockBytes, workspace.DefaultBlockBytes), isStandby: c.IsStandby,
 	}
 	s.memory.svc = s
 	return s
@@ -110,11 +112,6 @@ func New(c Config) *Service {
 
 // TakeLookups returns and resets the keyspace hits and misses of the commands that ran on this node, on copies of their keys.
 func (s *Service) TakeLookups() (hits, misses uint64) { return s.hits.Swap(0), s.misses.Swap(0) }
-
-func (s *Service) countLookups(l command.Lookups) {
-	s.hits.Add(uint64(l.Hits))
-	s.misses.Add(uint64(l.Misses))
-}
 
 // canRetry reports whether there is time for another attempt before the deadline.
 func (s *Service) canRetry(deadline int64) bool {

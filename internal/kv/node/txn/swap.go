@@ -1,7 +1,6 @@
 package txn
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -27,11 +26,11 @@ func (t *txn) swap(task *task) {
 	request, _ := twophase.ParseSwap(t.call)
 	g := newGroup(s, ownLane(t), task)
 	g.memory.Force(swapMemory)
-	g.runWith(func() {
+	g.run(func() {
 		first, second := request.First, request.Second
 		swap := workspace.Swap{
 			Router: g.router, First: first, Second: second, Partitions: g.router.AffectedPartitions(request.Spec, request.Args),
-			BlockBytes: cmp.Or(s.blockBytes, workspace.DefaultBlockBytes),
+			BlockBytes: s.blockBytes,
 			Commit: func(partition, steps uint32) [][]byte {
 				return twophase.SwapUnstage(g.router.PartitionLockKey(partition), first, second, steps)
 			},

@@ -20,15 +20,8 @@ type task struct {
 // runInline runs a task until it first waits. It continues on the goroutine that ends each wait, so a round trip costs no more than a
 // callback. The task must not compute for long without offload, because that goroutine serves a connection or a shard.
 func runInline(rt *service.Runtime, body func(*task)) {
-	t, forget := &task{rt: rt}, func() {}
-	next, stop := t.pull(body)
-	t.resume = func() {
-		forget()
-		if start, waits := next(); waits {
-			forget = rt.OnKill(stop)
-			start(t.resume)
-		}
-	}
+	t := &task{rt: rt}
+	t.resume = t.pull(body, rt.OnKill)
 	t.resume()
 }
 
@@ -39,24 +32,26 @@ func spawn(rt *service.Runtime, body func(*task)) {
 		go body(t)
 		return
 	}
-	next, _ := t.pull(body)
-	t.resume = func() {
-		rt.AfterFunc(0, func() {
-			if start, waits := next(); waits {
-				start(t.resume)
-			}
-		})
-	}
+	step := t.pull(body, func(func()) func() { return func() {} }) // a workspace, which waits on its own goroutine, cannot be ended
+	t.resume = func() { rt.AfterFunc(0, step) }
 	t.resume()
 }
 
-// pull makes t a coroutine. next runs it until it waits or ends.
-func (t *task) pull(body func(*task)) (next func() (start func(done func()), waits bool), stop func()) {
-	return iter.Pull(func(yield func(func(func())) bool) {
+// pull makes t a coroutine, and returns the function that runs it until it waits or ends. onKill can end it while it waits.
+func (t *task) pull(body func(*task), onKill func(stop func()) (cancel func())) (step func()) {
+	next, stop := iter.Pull(func(yield func(func(func())) bool) {
 		t.yield = yield
 		growStack()
 		body(t)
 	})
+	cancel := func() {}
+	return func() {
+		cancel()
+		if start, waits := next(); waits {
+			cancel = onKill(stop)
+			start(t.resume)
+		}
+	}
 }
 
 // growStack grows a new stack once, while it is cheap to copy. Growing it on demand takes 6% of the time of a local MGET.
