@@ -70,15 +70,16 @@ func (c *Client) batch(ctx context.Context, atomic bool, steps []Operation) ([]R
 	if !reads {
 		request.IdempotencyKey = string(randomKey())
 	}
-	b := batchProgress{results: make([]Result, len(steps)), final: make([]bool, len(steps))}
+	b := batchProgress{reads: reads, results: make([]Result, len(steps)), final: make([]bool, len(steps))}
 	_, err := call(ctx, c, key, reads, request, b.attempt)
 	return b.finish(err)
 }
 
 // batchProgress collects the results of a batch across attempts. The whole batch is sent again until every operation has a final
-// result, which its idempotency key makes safe. A final result never changes. Once a node has reported an operation's outcome as
+// result, which its idempotency key makes safe. A final result never changes. Once an attempt has left an operation's outcome
 // unknown, only a final result replaces that, because a later refusal does not rule out that the earlier attempt was executed.
 type batchProgress struct {
+	reads   bool // the batch has no writes
 	results []Result
 	final   []bool
 }
@@ -89,11 +90,12 @@ type batchProgress struct {
 //nolint:revive // the parameter order matches a method expression such as KVClient.Batch
 func (b *batchProgress) attempt(node kvv1connect.KVClient, ctx context.Context, request *kvv1.BatchRequest) (*kvv1.BatchResponse, error) {
 	response, err := node.Batch(ctx, request)
-	if err != nil {
-		return nil, err
+	if err == nil && len(response.GetResults()) != len(b.results) {
+		err = fmt.Errorf("%w: the node returned results for %d of %d steps", ErrOutcomeUnknown, len(response.GetResults()), len(b.results))
 	}
-	if len(response.GetResults()) != len(b.results) {
-		return nil, fmt.Errorf("%w: the node returned results for %d of %d steps", ErrOutcomeUnknown, len(response.GetResults()), len(b.results))
+	if err != nil {
+		b.fail(translate(err, b.reads))
+		return nil, err
 	}
 	var retry error
 	for i, r := range response.GetResults() {
@@ -110,6 +112,15 @@ func (b *batchProgress) attempt(node kvv1connect.KVClient, ctx context.Context, 
 		}
 	}
 	return response, retry
+}
+
+// fail records an attempt that returned no results.
+func (b *batchProgress) fail(err error) {
+	for i, final := range b.final {
+		if !final && errors.Is(err, ErrOutcomeUnknown) {
+			b.results[i] = Result{Err: err}
+		}
+	}
 }
 
 // mayHaveExecuted reports whether an earlier attempt has left the outcome of an operation unknown.

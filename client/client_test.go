@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -165,6 +166,30 @@ func TestWriteWithLostResponseExecutesOnce(t *testing.T) {
 	deleted, err := c.Delete(ctx, "k")
 	require.NoError(t, err)
 	require.True(t, deleted, "the first attempt deleted it")
+}
+
+// The first attempt fills the node and loses its response, so the node refuses the retries of a write that it has executed.
+func TestBatchThatMayHaveExecutedIsNotReportedAsRefused(t *testing.T) {
+	t.Parallel()
+	ctx, cancel := context.WithCancel(testContext(t))
+	defer cancel()
+	var lost, attempts atomic.Int64
+	lost.Store(1)
+	n := nodetest.Start(t, nodetest.Options{Partitions: 8, Configure: func(n *nodetest.Node) {
+		n.Options.MemoryLimit = 4 << 20
+		n.WrapAPI = func(api http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if strings.HasSuffix(r.URL.Path, "/Batch") && attempts.Add(1) == 3 {
+					cancel()
+				}
+				dropResponses(&lost)(api).ServeHTTP(w, r)
+			})
+		}
+	}})[0]
+	results, err := connectTo(t, n).Batch(ctx, client.GetOp("a"), client.PutOp("b", make([]byte, 5<<20))) // in two partitions
+	require.NoError(t, err)
+	require.Equal(t, ":1\r\n", n.Do("EXISTS", "b"))
+	require.ErrorIs(t, results[1].Err, client.ErrOutcomeUnknown)
 }
 
 // Steps in a leaderless partition are retried until it has a leader. The other steps must not execute again.
