@@ -12,7 +12,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/ops/target"
-	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 // databaseValue is a flag value for a database number.
@@ -89,15 +88,6 @@ func (s *session) databaseOf(cmd *cobra.Command) int {
 // hasDatabase reports whether a database was chosen, with --db or with SELECT in the shell.
 func (s *session) hasDatabase(cmd *cobra.Command) bool {
 	return cmd.Flags().Changed("db") || s.database != 0
-}
-
-// selectDatabase selects a database on a new connection.
-func selectDatabase(ctx context.Context, conn *respclient.Conn, database int) error {
-	if database == 0 {
-		return nil
-	}
-	_, err := conn.Do(ctx, "SELECT", strconv.Itoa(database))
-	return err
 }
 
 // trackSelect records the effect of a successful SELECT or RESET in the shell, so that other commands and later

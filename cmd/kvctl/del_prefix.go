@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -73,7 +72,9 @@ func (d *prefixDeletion) run(cmd *cobra.Command, s *session, t target.Target, ou
 		}
 	}
 	w, summary, verb := cmd.OutOrStdout(), cmd.OutOrStdout(), "deleted"
-	deleter := keyscan.Deleter{Prefix: d.prefix, Dial: func(ctx context.Context) (*respclient.Conn, error) { return d.connect(ctx, s, t) }}
+	deleter := keyscan.Deleter{Prefix: d.prefix, Dial: func(ctx context.Context) (*respclient.Conn, error) {
+		return s.connectToDatabase(ctx, t, "", d.Database)
+	}}
 	if d.DryRun {
 		summary, verb, deleter.DryRun = cmd.ErrOrStderr(), "would delete", io.Discard
 	}
@@ -106,17 +107,4 @@ func (d *prefixDeletion) run(cmd *cobra.Command, s *session, t target.Target, ou
 		fmt.Fprintln(cmd.ErrOrStderr(), "The prefix is not a pattern: *, ? and [ match only themselves.")
 	}
 	return err
-}
-
-// connect connects to any node, in the database to delete from.
-func (d *prefixDeletion) connect(ctx context.Context, s *session, t target.Target) (*respclient.Conn, error) {
-	conn, err := s.connectRedis(ctx, t, "")
-	if err != nil || d.Database == s.database {
-		return conn, err
-	}
-	if _, err := conn.Do(ctx, "SELECT", strconv.Itoa(d.Database)); err != nil {
-		_ = conn.Close() // no request is pending
-		return nil, err
-	}
-	return conn, nil
 }

@@ -25,14 +25,11 @@ const scanTimeout = 300 * time.Millisecond
 // findKeys returns up to limit sorted keys with the given prefix. It scans for at most scanTimeout and skips keys that
 // would need quoting.
 func (s *session) findKeys(ctx context.Context, t target.Target, database int, prefix string, limit int) (keys []string) {
-	conn, err := s.connectRedis(ctx, t, "")
+	conn, err := s.connectToDatabase(ctx, t, "", database)
 	if err != nil {
 		return nil
 	}
 	defer conn.Close()
-	if selectDatabase(ctx, conn, database) != nil {
-		return nil
-	}
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
 	for page := range keyscan.Pages(ctx, conn, keyscan.PrefixPattern(prefix)) { // an error only means fewer keys

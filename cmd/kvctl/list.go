@@ -31,7 +31,7 @@ characters are quoted. To print values too, use "dump".`,
 		ValidArgsFunction: firstArgOnly(s.prefixNames),
 	}
 	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
-		conn, err := s.connectRedis(cmd.Context(), t, "")
+		conn, err := s.connectToDatabase(cmd.Context(), t, "", s.databaseOf(cmd))
 		if err != nil {
 			return err
 		}
@@ -40,9 +40,7 @@ characters are quoted. To print values too, use "dump".`,
 		if len(args) > 0 {
 			pattern = args[0]
 		}
-		if _, err = conn.Do(cmd.Context(), "SELECT", fmt.Sprint(s.databaseOf(cmd))); err == nil {
-			err = listKeys(cmd.Context(), conn, pattern, cmd.OutOrStdout())
-		}
+		err = listKeys(cmd.Context(), conn, pattern, cmd.OutOrStdout())
 		if cmd.Context().Err() != nil {
 			return errors.New("interrupted: the list may be incomplete")
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -175,8 +176,8 @@ func (s *session) dialer(t target.Target, database int) keytrace.Dial {
 // prepare logs in on a new connection and selects a database. If that fails, it closes the connection.
 func (s *session) prepare(ctx context.Context, t target.Target, conn *respclient.Conn, database int) (*respclient.Conn, error) {
 	err := s.authenticate(ctx, t, conn)
-	if err == nil {
-		err = selectDatabase(ctx, conn, database)
+	if err == nil && database != 0 { // a user need not be allowed to run SELECT
+		_, err = conn.Do(ctx, "SELECT", strconv.Itoa(database))
 	}
 	if err != nil {
 		_ = conn.Close() // no request is pending

@@ -67,6 +67,10 @@ func (s *session) takeRedis(node string) *respclient.Conn {
 }
 
 func (s *session) connectRedis(ctx context.Context, t target.Target, node string) (*respclient.Conn, error) {
+	return s.connectToDatabase(ctx, t, node, s.database)
+}
+
+func (s *session) connectToDatabase(ctx context.Context, t target.Target, node string, database int) (*respclient.Conn, error) {
 	names := []string{node}
 	if node == "" {
 		o, err := t.Observe(ctx)
@@ -87,7 +91,7 @@ func (s *session) connectRedis(ctx context.Context, t target.Target, node string
 		}
 		conn, dialErr := respclient.Dial(ctx, address)
 		if dialErr == nil {
-			return s.prepare(ctx, t, conn, s.database)
+			return s.prepare(ctx, t, conn, database)
 		}
 		err = fmt.Errorf("%w: %w", target.ErrNoNode, dialErr)
 	}

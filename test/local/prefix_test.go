@@ -3,6 +3,8 @@ package local
 import (
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -40,4 +42,9 @@ func TestUsageAndDeletionByPrefix(t *testing.T) {
 	require.Contains(t, c.mustKvctl("del", "--prefix", "cart:", "--db", "2"), "deleted 1 key with")
 	require.Equal(t, "job:1\n", c.mustKvctl("keys", "--db", "2"))
 	require.ElementsMatch(t, []string{"cart", `"\x1b[2J:1"`}, strings.Fields(c.mustKvctl("keys")))
+
+	conn.do([]string{"ACL", "SETUSER", "lister", "on", ">secret", "~*", "+scan"})
+	password := filepath.Join(t.TempDir(), "password")
+	require.NoError(t, os.WriteFile(password, []byte("secret"), 0o600))
+	require.Equal(t, "cart\n", c.mustKvctl("keys", "car*", "--user", "lister", "--password-file", password), "it needs no SELECT")
 }
