@@ -48,7 +48,7 @@ func Find[T client.Object](ctx context.Context, r client.Reader, into T, namespa
 		return none, nil
 	}
 	if err != nil {
-		kind := strings.TrimPrefix(fmt.Sprintf("%T", into), "*v1.")
+		_, kind, _ := strings.Cut(fmt.Sprintf("%T", into), ".")
 		return none, fmt.Errorf("read %s %s: %w", kind, name, err)
 	}
 	return into, nil
