@@ -32,13 +32,13 @@ func (s *session) findKeys(ctx context.Context, t target.Target, database int, p
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, scanTimeout)
 	defer cancel()
-	for page := range keyscan.Pages(ctx, conn, keyscan.PrefixPattern(prefix)) { // an error only means fewer keys
+	for page, err := range keyscan.Pages(ctx, conn, keyscan.PrefixPattern(prefix)) {
 		for _, key := range page {
 			if escape.Quoted(key) == key && !strings.ContainsAny(key, " \t\"'") {
 				keys = append(keys, key)
 			}
 		}
-		if len(keys) >= limit {
+		if err != nil || len(keys) >= limit { // an error only means fewer keys
 			break
 		}
 	}

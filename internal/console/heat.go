@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/ringview"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 const (
@@ -142,11 +143,9 @@ func runAligned(ctx context.Context, length time.Duration, f func(now time.Time)
 	f(time.Now())
 	for {
 		now := time.Now()
-		select {
-		case <-time.After(now.Truncate(length).Add(length).Sub(now)):
-			f(time.Now())
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, now.Truncate(length).Add(length).Sub(now)) != nil {
 			return
 		}
+		f(time.Now())
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 const (
@@ -171,10 +172,8 @@ func (s singleNodeCluster) coordinate(ctx context.Context, n *node.Node, name st
 			}
 			blocked = append(blocked, b.Message)
 		}
-		select {
-		case <-time.After(result.RequeueAfter):
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %s", ctx.Err(), strings.Join(blocked, "; "))
+		if err := tasks.Sleep(ctx, result.RequeueAfter); err != nil {
+			return fmt.Errorf("%w: %s", err, strings.Join(blocked, "; "))
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // Log replay reports progress after firstProgressDelay, and then every progressInterval.
@@ -35,9 +36,7 @@ func retryWhileLocked[T any](ctx context.Context, lockTimeout time.Duration, ope
 		if !errors.Is(err, syscall.EWOULDBLOCK) {
 			return opened, err
 		}
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, 50*time.Millisecond) != nil {
 			return opened, err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // acceptGracePeriod returns how long to keep accepting clients after leadership has been transferred. Kubernetes
@@ -62,10 +63,7 @@ func stopGracefully(n *node.Node, redis *resp.Server, api *http.Server, logger *
 	if err := n.Drain(ctx); err != nil {
 		logger.Warn("stopping before leadership of all partitions was transferred", "error", err)
 	}
-	select {
-	case <-time.After(acceptGrace):
-	case <-ctx.Done():
-	}
+	_ = tasks.Sleep(ctx, acceptGrace) // the shutdown reports an expired context
 	if err := errors.Join(redis.Shutdown(ctx), api.Shutdown(ctx)); err != nil {
 		logger.Warn("client connections were closed forcibly", "error", err)
 	}

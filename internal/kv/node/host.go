@@ -14,6 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 var _ replica.Host = (*shard)(nil)
@@ -38,10 +39,7 @@ func (s *shard) SendSnapshot(to cluster.NodeID, h replica.SnapshotHeader, body i
 		}
 		if errors.Is(err, transport.ErrBusy) {
 			// Other snapshots are being sent. Back off, because each attempt takes a new snapshot of the store.
-			select {
-			case <-time.After(busyPause + rand.N(busyPause)):
-			case <-ctx.Done():
-			}
+			_ = tasks.Sleep(ctx, busyPause+rand.N(busyPause)) // err is the better reason
 		}
 		done(err)
 	})

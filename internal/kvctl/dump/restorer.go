@@ -31,7 +31,7 @@ const (
 	batchBytes    = 1 << 20
 )
 
-// FileDatabases, as Restorer.Database, restores each key to the database that the file names.
+// FileDatabases is the Restorer.Database that restores each key to the database that the file names.
 const FileDatabases = -1
 
 // Restorer writes one dump to a cluster, in three steps: Check, Connect and Write. Strings and collections go through the HTTP API, where

@@ -30,21 +30,6 @@ func (h *heap) cacheSpace() int64 {
 	return max(h.runtimeLimit-h.runtimeLimit/runtimeShare-processBytes, 0)
 }
 
-// Ceiling returns how much memory the replicas may take for a moment, or 0 without a limit. In a small container, that is less than the
-// limit.
-func (l *Ledger) Ceiling() int64 {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	h := &l.heap
-	switch {
-	case h.Limit == 0:
-		return 0
-	case h.runtimeLimit == 0:
-		return h.Limit + h.Limit/heapSlackShare + heapSlackBytes
-	}
-	return max(h.cacheSpace(), h.Limit/2)
-}
-
 // cacheMargin returns how much earlier than usual the node must start to evict.
 func (h *heap) cacheMargin() int64 {
 	if h.runtimeLimit == 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/node/topology"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 const (
@@ -196,12 +197,10 @@ func (w *watch) pollAndDeliver(ctx context.Context, r *operations.ChangesRequest
 			a.err = notExecuted(command.NotPrimaryText + ", and serves no watches: watch the primary cluster")
 		} else if a.err != nil && (a.err.Code() == connect.CodeUnavailable || a.err.Code() == connect.CodeResourceExhausted) {
 			a.release()
-			select {
-			case <-time.After(minHeartbeat):
-				continue
-			case <-ctx.Done():
+			if tasks.Sleep(ctx, minHeartbeat) != nil {
 				return 0, false
 			}
+			continue
 		}
 		select {
 		case w.results <- a:

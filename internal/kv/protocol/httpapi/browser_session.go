@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // Sessions authenticates browser users: they log in once with a name and password, and are then identified by a cookie.
@@ -93,10 +94,8 @@ func (s *Sessions) logIn(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if client.user == nil { // an open cluster ignores a wrong password, but the login form should report it
-		select {
-		case <-time.After(s.service.audit.LoginFailed(s.service.access.Users(), given.User, client.auditSource())):
-		case <-r.Context().Done():
-		}
+		delay := s.service.audit.LoginFailed(s.service.access.Users(), given.User, client.auditSource())
+		_ = tasks.Sleep(r.Context(), delay) // a client that has left reads no reply
 		writeJSON(w, http.StatusUnauthorized, errorOf(wrongPass()))
 		return
 	}

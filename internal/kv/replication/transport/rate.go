@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // minSnapshotRate is the lowest rate limit, in bytes per second. A slower stream would time out at the receiver.
@@ -45,12 +47,8 @@ func (l *rateLimit) wait(ctx context.Context, n int) error {
 		if delay == 0 {
 			return ctx.Err()
 		}
-		timer := time.NewTimer(delay)
-		select {
-		case <-ctx.Done():
-			timer.Stop()
-			return ctx.Err()
-		case <-timer.C:
+		if err := tasks.Sleep(ctx, delay); err != nil {
+			return err
 		}
 	}
 }

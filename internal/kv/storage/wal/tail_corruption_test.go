@@ -54,11 +54,11 @@ var crashScenarios = []crashScenario{
 		require.True(t, s.append(batch...)())
 		written()
 	}},
-	{name: "synced with a forced marker", knownSynced: true, forced: true, end: func(t *testing.T, s *script, batch []*wal.Write, written func()) {
+	{name: "marked at once", knownSynced: true, forced: true, end: func(t *testing.T, s *script, batch []*wal.Write, written func()) {
 		require.True(t, s.append(batch...)())
 		written()
 	}},
-	{name: "marked as synced while idle", knownSynced: true, idles: true, end: func(t *testing.T, s *script, batch []*wal.Write, written func()) {
+	{name: "marked while idle", knownSynced: true, idles: true, end: func(t *testing.T, s *script, batch []*wal.Write, written func()) {
 		require.True(t, s.append(batch...)())
 		written()
 		require.Eventually(t, func() bool {
