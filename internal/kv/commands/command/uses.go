@@ -12,10 +12,14 @@ var inspections = []string{
 // that record their own uses, or do maintenance.
 var apiCommands = []string{"ringkv.read", "ringkv.write", "ringkv.writeonce", "ringkv.elements.get", "ringkv.elements.change"}
 
+// FetchStep is the name of the step that reads keys for a workspace. It counts as their use, because the commands that read them there
+// never reach their partitions.
+const FetchStep = "ringkv.fetch"
+
 // deriveUses sets usesKeys, countsLookups and ignoresValues.
 func (s *Spec) deriveUses() {
 	direct := s.HasKeys() && s.Group != "scripting" && (s.Flags&Internal == 0 || slices.Contains(apiCommands, s.Name))
-	s.usesKeys = direct && !slices.Contains(inspections, s.FullName)
+	s.usesKeys = direct && !slices.Contains(inspections, s.FullName) || s.Name == FetchStep
 	s.countsLookups = direct && s.hasLookups()
 	s.ignoresValues = slices.Contains(valueBlind, s.FullName)
 }

@@ -41,7 +41,7 @@ var (
 )
 
 func newFetchSpec() *command.Spec {
-	spec := fetchingSpec("ringkv.fetch", -4, command.KeySpec{Begin: 3, Last: -1}, runFetch)
+	spec := fetchingSpec(command.FetchStep, -4, command.KeySpec{Begin: 3, Last: -1}, runFetch)
 	spec.WaitsFor = isPredecessor
 	return spec
 }

@@ -432,9 +432,9 @@ func (g *commitGroup) declaredKeys() (keys [][]byte) {
 
 // requester has no allowance, because the group reserves its own memory.
 func (g *commitGroup) requester() *requester {
-	from := &requester{onStandby: true, hasReplies: true}
+	from := &requester{onStandby: true, noTouch: true, hasReplies: true}
 	for _, m := range g.members {
-		from.onStandby = from.onStandby && m.txn.call.OnStandby
+		from.onStandby, from.noTouch = from.onStandby && m.txn.call.OnStandby, from.noTouch && m.txn.call.NoTouch
 		from.layoutChanges = m.txn.call.Layout.Changes // only a group of one locks whole partitions
 		if o := m.txn.observer(); o != nil {
 			from.observers = append(from.observers, o)

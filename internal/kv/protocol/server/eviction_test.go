@@ -252,6 +252,31 @@ func TestOnlyUsesRaiseTheFrequency(t *testing.T) {
 	}
 }
 
+func TestCallsAcrossPartitionsUseTheirKeys(t *testing.T) {
+	t.Parallel()
+	n := startCache(t, "allkeys-lfu", 0)[0]
+	for name, read := range map[string]func(a, b string) []string{
+		"SUNION": func(a, b string) []string { return []string{"SUNION", a, b} },
+		"STORE":  func(a, b string) []string { return []string{"SUNIONSTORE", "{c}union", a, b} },
+		"declared": func(a, b string) []string {
+			return []string{"EVAL_RO", "return redis.call('SCARD', KEYS[1]) + redis.call('SCARD', KEYS[2])", "2", a, b}
+		},
+		"undeclared": func(a, b string) []string {
+			return []string{"EVAL", "return redis.call('SCARD', ARGV[1]) + redis.call('SCARD', ARGV[2])", "0", a, b}
+		},
+	} {
+		a, b := "{a}"+name, "{b}"+name
+		c := dial(t, n, "SADD "+a+" 1", "SADD "+b+" 2")
+		if name == "SUNION" || name == "declared" {
+			dial(t, n, "CLIENT NO-TOUCH ON").do(read(a, b)...)
+		}
+		require.Zero(t, c.number("OBJECT", "FREQ", a)+c.number("OBJECT", "FREQ", b), name)
+		require.NotContains(t, c.do(read(a, b)...), "ERR", name)
+		require.Positive(t, c.number("OBJECT", "FREQ", a), name)
+		require.Positive(t, c.number("OBJECT", "FREQ", b), name)
+	}
+}
+
 func TestPopularKeysSurviveAFailoverBeforeTheFirstEviction(t *testing.T) {
 	t.Parallel()
 	nodes := nodetest.Start(t, nodetest.Options{Nodes: 3, Partitions: 1, Configure: func(n *nodetest.Node) {
