@@ -19,7 +19,7 @@ import (
 type prefixDeletion struct {
 	Database int  `json:"db"`
 	DryRun   bool `json:"dryRun,omitempty"`
-	// Keys and AtLeast are those of the keyscan.Deleter.
+	// Keys and AtLeast are copied from the keyscan.Deleter.
 	Keys    int    `json:"keys"`
 	AtLeast bool   `json:"atLeast,omitempty"`
 	Error   string `json:"error,omitempty"`
