@@ -121,9 +121,7 @@ func clientUnblock(c *conn, args [][]byte, r *command.Reply) {
 	if !ok {
 		return
 	}
-	c.server.mu.Lock()
-	o := c.server.conns[uint64(id)]
-	c.server.mu.Unlock()
+	o := c.server.openConn(uint64(id))
 	if o == nil {
 		r.Int(0)
 		return

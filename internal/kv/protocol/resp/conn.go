@@ -125,6 +125,7 @@ type conn struct {
 
 	// Shared with the monitor goroutine and with other connections' CLIENT commands.
 	lastActive     atomic.Int64 // Unix nanoseconds
+	closed         atomic.Bool  // set before the client can notice
 	awaitingInput  atomic.Bool
 	isMonitor      atomic.Bool  // the client has sent MONITOR
 	writingSince   atomic.Int64 // Unix nanoseconds of the last progress; 0 unless the socket is full
@@ -328,7 +329,7 @@ func (c *conn) discardInput() need {
 		if c.socket.CloseWrite() != nil {
 			return needClose
 		}
-		c.linger = time.AfterFunc(lingerTime, func() { c.socket.Close() })
+		c.linger = time.AfterFunc(lingerTime, func() { c.close() })
 	}
 	c.linger.Reset(lingerTime)
 	if c.discardLeft -= c.parser.discard(); c.discardLeft <= 0 {

@@ -59,7 +59,7 @@ func (d *goroutineDriver) wasInterrupted(err error) bool {
 
 // run serves the connection until it ends.
 func (d *goroutineDriver) run(c *conn) {
-	defer d.socket.Close()
+	defer c.close()
 	for next := needInput; next != needClose; {
 		switch {
 		case next != needInput:

@@ -144,7 +144,7 @@ func clientList(c *conn, args [][]byte, r *command.Reply) {
 	}
 	var b strings.Builder
 	now := time.Now()
-	for _, o := range c.server.connections() {
+	for _, o := range c.server.openConns() {
 		if wanted(o) {
 			b.WriteString(o.describe(now))
 			b.WriteByte('\n')
@@ -288,19 +288,22 @@ func clientKill(c *conn, args [][]byte, r *command.Reply) {
 	})))
 }
 
-// kill closes the matching connections. It closes c itself only after its replies are sent.
+// kill closes the matching connections and returns how many of them were open. It closes c itself only after its replies
+// are sent.
 func (c *conn) kill(match func(*conn) bool) (killed int) {
 	for _, o := range c.server.connections() {
 		if !match(o) {
 			continue
 		}
-		killed++
 		if o == c {
 			c.closing = true
-		} else {
-			o.socket.Close()
-			o.client.Disconnect() // before the reply, so that a blocked client takes nothing afterwards
+			killed++
+			continue
 		}
+		if o.close() {
+			killed++
+		}
+		o.client.Disconnect() // before the reply, so that a blocked client takes nothing afterwards
 	}
 	return killed
 }

@@ -27,10 +27,7 @@ func (c *conn) parseTracking(args [][]byte) (o trackingOptions, errMsg string) {
 			if !ok {
 				return o, command.ErrNotInteger
 			}
-			c.server.mu.Lock()
-			exists := c.server.conns[uint64(id)] != nil
-			c.server.mu.Unlock()
-			if !exists {
+			if c.server.openConn(uint64(id)) == nil {
 				return o, "ERR The client ID you want redirect to does not exist"
 			}
 			o.redirect = uint64(id)

@@ -86,7 +86,7 @@ func (s *Server) serverInfo(c *conn) InfoSection {
 func (s *Server) clientsInfo() InfoSection {
 	var in, out int64
 	blocked := s.pause.waiters.Load()
-	all, subscribed := s.connections(), 0
+	all, subscribed := s.openConns(), 0
 	for _, c := range all {
 		if c.isSubscribed() {
 			subscribed++

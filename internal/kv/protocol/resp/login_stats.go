@@ -16,7 +16,7 @@ type Login struct {
 // Logins returns a Login for each user with clients.
 func (s *Server) Logins() []Login {
 	at, out := map[string]int{}, []Login{}
-	for _, c := range s.connections() {
+	for _, c := range s.openConns() {
 		name := c.userName()
 		i, known := at[name]
 		if !known {

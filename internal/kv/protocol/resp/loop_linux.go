@@ -379,6 +379,7 @@ func (l *loop) register(c *conn, p *polledSocket) bool {
 
 // closeConn closes a connection. Its in-flight calls complete later, and their replies are discarded.
 func (l *loop) closeConn(c *conn, p *polledSocket) {
+	c.closed.Store(true)
 	p.need = needClose
 	l.conns[p.slot] = nil
 	l.free = append(l.free, p.slot)

@@ -70,7 +70,7 @@ func (s *Server) closeStalled(now time.Time) {
 			s.options.Logger.Warn("closing a stalled client: other clients need its memory", "client", c.id, "address", c.remote)
 			s.stats.outputLimit.Add(1)
 			b.CountRefusal()
-			go c.socket.Close() // closing a TLS connection may block
+			go c.close() // closing a TLS connection may block
 		}
 	}
 }

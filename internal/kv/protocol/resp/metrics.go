@@ -67,7 +67,7 @@ func (collector) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (c collector) Collect(out chan<- prometheus.Metric) {
 	s := c.server
-	connected, blocked := s.connections(), s.pause.waiters.Load()
+	connected, blocked := s.openConns(), s.pause.waiters.Load()
 	for _, c := range connected {
 		if c.client.IsBlocked() {
 			blocked++

@@ -146,7 +146,7 @@ func (c *conn) disconnect(reason string) {
 	if c.pushes.shutdown() {
 		c.server.stats.outputLimit.Add(1)
 		c.server.options.Logger.Warn(reason, "client", c.id, "address", c.remote, "bytes", c.pushes.pendingBytes.Load())
-		go c.socket.Close() // closing a TLS connection may block
+		go c.close() // closing a TLS connection may block
 	}
 }
 

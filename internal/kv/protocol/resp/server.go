@@ -7,10 +7,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"maps"
 	"net"
 	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -271,21 +269,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	for _, c := range s.connections() {
-		c.socket.Close()
+		c.close()
 	}
 	return fmt.Errorf("close client connections: %w", ctx.Err())
-}
-
-// connections returns all connections in the order of their IDs.
-func (s *Server) connections() []*conn {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.SortedFunc(maps.Values(s.conns), func(a, b *conn) int {
-		if a.id < b.id {
-			return -1
-		}
-		return 1
-	})
 }
 
 // monitorInterval is how often clients are checked for timeouts.
@@ -314,12 +300,12 @@ func (s *Server) monitor(watcher *sentinel.Watcher) {
 		for _, c := range s.connections() {
 			if since := c.writingSince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > s.options.WriteTimeout {
 				s.options.Logger.Info("closing a client that is not reading its replies", "client", c.id, "address", c.remote)
-				c.socket.Close()
+				c.close()
 			} else if since := c.unauthenticatedSince.Load(); since != 0 && now.Sub(time.Unix(0, since)) > loginTimeout {
-				c.socket.Close()
+				c.close()
 			} else if idle > 0 && c.awaitingInput.Load() && !c.isSubscribed() && !c.isMonitor.Load() &&
 				now.Sub(time.Unix(0, c.lastActive.Load())) > idle {
-				c.socket.Close()
+				c.close()
 			}
 		}
 	}

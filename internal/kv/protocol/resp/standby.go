@@ -13,7 +13,7 @@ func (s *Server) DisconnectWriters() {
 		allowsStale := c.attrs.readAny
 		c.mu.Unlock()
 		if !allowsStale {
-			c.socket.Close()
+			c.close()
 		}
 	}
 }

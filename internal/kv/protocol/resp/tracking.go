@@ -167,9 +167,7 @@ const invalidationChannel = "__redis__:invalidate"
 func (t *trackingState) invalidate(keys []string) {
 	to, s := t.conn, t.conn.server
 	if t.redirect != 0 {
-		s.mu.Lock()
-		to = s.conns[t.redirect]
-		s.mu.Unlock()
+		to = s.openConn(t.redirect)
 	}
 	if to == nil {
 		t.redirectBroken.Store(true)

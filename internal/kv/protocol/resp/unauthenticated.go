@@ -24,7 +24,7 @@ func (s *Server) limitUnauthenticated(newest *conn) {
 		oldest := s.awaitingLogin[0]
 		s.awaitingLogin = s.awaitingLogin[1:]
 		if oldest.unauthenticatedSince.Load() != 0 {
-			oldest.socket.Close()
+			oldest.close()
 			return
 		}
 	}
@@ -54,12 +54,12 @@ func (s *Server) usersChanged(now *access.Users) {
 	for _, c := range s.connections() {
 		c.flushBroadcastCache()
 		if login := c.login.Load(); login != nil && now.Current(login) == nil && !c.changingUsers.Load() {
-			c.socket.Close()
+			c.close()
 		} else if user := c.currentUser(); c.isMonitor.Load() && (user == nil || !mayMonitor(user)) {
-			c.socket.Close()
+			c.close()
 		} else if c.isSubscribed() {
 			if user == nil || !s.subscriptions.mayKeep(c, user) {
-				c.socket.Close()
+				c.close()
 			}
 		} else {
 			c.unblockIfForbidden()
