@@ -26,7 +26,7 @@ func (s *Server) openConns() []*conn {
 	return slices.DeleteFunc(s.connections(), func(c *conn) bool { return c.closed.Load() })
 }
 
-// openConn returns the connection with the given ID, or nil if there is none or it is closed.
+// openConn returns the open connection with the given ID, or nil.
 func (s *Server) openConn(id uint64) *conn {
 	s.mu.Lock()
 	defer s.mu.Unlock()
