@@ -9,11 +9,7 @@ import (
 )
 
 // No participant can refuse its part of a transaction that has committed, so the coordinator makes sure beforehand that everything fits.
-// What it can only observe, such as the free memory of the replicas, it waits for in admit. What this node's transactions take turns on,
-// it waits for in queueFor, without locks.
-
-// capacityRetry is the interval at which a transaction that waits for memory or disk space checks again.
-const capacityRetry = 10 * time.Millisecond
+// Whatever it lacks, it waits for in queueFor.
 
 // holdings is what a transaction has reserved.
 type holdings struct {
@@ -22,18 +18,7 @@ type holdings struct {
 	logged int64             // in the ledger, on the volumes
 }
 
-// admit asks until the verdict is not to wait, or time has run out. The ledger turns a wait into a verdict once the delay is overdue.
-func (d *driver) admit(delay *capacity.Delay, ask func(now int64, u capacity.Urgency) capacity.Verdict) capacity.Verdict {
-	for s := d.svc; ; d.task.sleep(capacityRetry) {
-		now, deadline := s.rt.Clock.Monotonic(), d.clients.deadline()
-		delay.Begin(now, s.rt.Time.WallMillis(), deadline)
-		if v := ask(now, delay.Urgency(now)); v.Outcome != capacity.Wait || !s.canRetry(deadline) {
-			return v
-		}
-	}
-}
-
-// queueFor gives up the transaction's permit, and waits for a new one or for the overdraft. It returns how long that took.
+// queueFor waits in the node's memoryQueue, and returns how long that took.
 func (d *driver) queueFor(c claim) (waited time.Duration, granted bool) {
 	since := d.svc.rt.Clock.Monotonic()
 	d.task.await(func(done func()) {
@@ -43,6 +28,21 @@ func (d *driver) queueFor(c claim) (waited time.Duration, granted bool) {
 		})
 	})
 	return d.svc.since(since), granted
+}
+
+// admit asks until the verdict is not to wait, or time has run out. The ledger turns a wait into a verdict once the delay is overdue.
+// ask must not block.
+func (d *driver) admit(delay *capacity.Delay, ask func(now int64, u capacity.Urgency) capacity.Verdict) (v capacity.Verdict) {
+	isDecided := func(now int64) bool {
+		deadline := d.clients.deadline()
+		delay.Begin(now, d.svc.rt.Time.WallMillis(), deadline)
+		v = ask(now, delay.Urgency(now))
+		return v.Outcome != capacity.Wait || !d.svc.canRetry(deadline)
+	}
+	if !isDecided(d.svc.rt.Clock.Monotonic()) {
+		d.queueFor(claim{isDecided: isDecided})
+	}
+	return v
 }
 
 // reserve reserves what writes add to their partitions. If they are admitted, the caller must release them in the ledger.

@@ -3,21 +3,26 @@ package txn
 import (
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 )
 
-// The transactions of a node queue for two things:
+// The transactions of a node queue for three things:
 //
+//   - Room that the node can only observe, such as the free memory of the replicas. A transaction may hold locks and a permit meanwhile,
+//     because room comes from eviction and garbage collection, not from other waiters.
 //   - A large commit takes memory on all replicas of its participants, so it needs a permit: a part of this node's share, or else the
 //     cluster's turn (see capacity.Ledger.RequestTurn).
 //   - A call may have to copy keys that do not fit into the memory budget. Refusing it would keep clients from deleting data on a full
 //     node, where the budget is smallest. So one transaction at a time has the overdraft, which lets it exceed the budget.
 //
-// A transaction waits without locks and without a workspace. It may keep the overdraft while it waits, but never a permit, so the waits
-// form no cycle.
+// For the last two, a transaction waits without locks and without a workspace. It may keep the overdraft, but never a permit, so the
+// waits form no cycle.
 
 const (
+	// capacityRetry is the interval at which the queue polls.
+	capacityRetry = 10 * time.Millisecond
 	// smallCommit is the memory that a commit may take without a permit.
 	smallCommit = 256 << 10
 
@@ -32,8 +37,10 @@ type grant struct {
 	overdraft bool
 }
 
-// claim is a request for the overdraft, or else for a permit that covers bytes.
+// claim is a request for room, for the overdraft, or else for a permit that covers bytes.
 type claim struct {
+	// isDecided polls for room, and keeps its own deadline. It is called with the queue locked, so it must not block.
+	isDecided func(now int64) bool
 	overdraft bool
 	bytes     int64
 }
@@ -67,9 +74,12 @@ func (q *memoryQueue) tryExtend(g *grant, bytes int64) bool {
 	return true
 }
 
-// await releases the permit in g, and calls then once g covers the claim, or when it has waited as long as a client waits for memory.
+// await calls then once the claim is decided. Any claim but one for room releases the permit in g, and waits for g to cover it for as
+// long as a client waits for memory.
 func (q *memoryQueue) await(g *grant, c claim, then func(granted bool)) {
-	q.releasePermit(g)
+	if c.isDecided == nil {
+		q.releasePermit(g)
+	}
 	q.update(func() {
 		q.waiting = append(q.waiting, memoryWaiter{c, g, q.svc.rt.Clock.Monotonic() + budget.MaxWait.Nanoseconds(), then})
 	})
@@ -104,14 +114,18 @@ func (q *memoryQueue) update(change func()) {
 	s := q.svc
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	wasIdle := !q.turnTaken && len(q.waiting) == 0
+	wasIdle, wasPolling := !q.turnTaken && len(q.waiting) == 0, q.polling
 	if change(); wasIdle && len(q.waiting) == 0 {
 		return
 	}
-	now, wantsTurn := s.rt.Clock.Monotonic(), false
+	now, isPoll, wantsTurn := s.rt.Clock.Monotonic(), wasPolling && !q.polling, false
 	q.waiting = slices.DeleteFunc(q.waiting, func(w memoryWaiter) bool {
-		granted := q.serve(w, now)
-		if !granted && now < w.until && !s.rt.IsStopping() {
+		granted := q.serve(w, now, isPoll)
+		switch {
+		case granted:
+		case w.isDecided != nil:
+			return false
+		case now < w.until && !s.rt.IsStopping():
 			wantsTurn = wantsTurn || !w.overdraft
 			return false
 		}
@@ -129,8 +143,10 @@ func (q *memoryQueue) update(change func()) {
 }
 
 // serve grants a claim if it can.
-func (q *memoryQueue) serve(w memoryWaiter, now int64) bool {
+func (q *memoryQueue) serve(w memoryWaiter, now int64, isPoll bool) bool {
 	switch {
+	case w.isDecided != nil:
+		return isPoll && w.isDecided(now)
 	case w.overdraft:
 		w.grant.overdraft, q.overdraftTaken = !q.overdraftTaken, true
 		return w.grant.overdraft

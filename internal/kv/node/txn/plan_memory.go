@@ -20,9 +20,9 @@ func (t *txn) reserveLog() bool {
 	if size <= capacity.SmallWrite || !t.facts.Writes {
 		return true
 	}
-	partitions := s.declaredPartitions(t.call)
+	partitions, payloads := s.declaredPartitions(t.call), t.payloads()
 	v := t.admit(new(capacity.Delay), func(now int64, u capacity.Urgency) capacity.Verdict {
-		if v := s.ledger.CheckFit(now, t.payloads(), u); v.Outcome != capacity.Admit {
+		if v := s.ledger.CheckFit(now, payloads, u); v.Outcome != capacity.Admit {
 			return v
 		}
 		return s.ledger.ReserveTxnLog(now, partitions, size, u)
