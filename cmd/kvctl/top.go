@@ -106,7 +106,7 @@ func (v *topView) sample(ctx context.Context) (*target.Observation, error) {
 		}
 		all.Go(func() {
 			if address, err := v.target.Address(ctx, o.Nodes[i].Name, target.Metrics); err == nil {
-				now[i], _ = nodemetrics.ReadAs(ctx, address, v.login) // on error, the node is shown without rates
+				now[i], _ = nodemetrics.Read(ctx, address, v.login) // on error, the node is shown without rates
 			}
 		})
 	}

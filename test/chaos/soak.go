@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
+	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 // usage is the total resource usage of the nodes that last the whole run, sampled while the cluster is healthy and
@@ -57,7 +58,7 @@ func (c *chaos) measure(ctx context.Context) (usage, error) {
 		if m.number > nodes {
 			continue
 		}
-		s, err := nodemetrics.Read(ctx, m.addrs.Metrics)
+		s, err := nodemetrics.Read(ctx, m.addrs.Metrics, respclient.Login{})
 		if err != nil {
 			return u, err
 		}

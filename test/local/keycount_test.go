@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
+	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 // numberAfter returns the number that follows prefix in text, or -1.
@@ -55,7 +56,7 @@ func (c *cluster) keyCounts() map[string]int {
 			response.Body.Close()
 			all["HTTP at "+n.Name] = numberAfter(string(body), `"keys":`)
 		}
-		if sample, err := nodemetrics.Read(c.t.Context(), n.Metrics); err == nil {
+		if sample, err := nodemetrics.Read(c.t.Context(), n.Metrics, respclient.Login{}); err == nil {
 			all["metrics"] += int(sample.Sum("ringkv_leader_keys"))
 		}
 	}

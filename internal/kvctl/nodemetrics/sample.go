@@ -29,13 +29,8 @@ const maxBytes = 8 << 20
 // client does not follow redirects, so that requests go only to the node itself.
 var client = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 
-// Read scrapes a node's metrics port (host:port).
-func Read(ctx context.Context, address string) (*Sample, error) {
-	return ReadAs(ctx, address, respclient.Login{})
-}
-
-// ReadAs is like Read for nodes that require authentication.
-func ReadAs(ctx context.Context, address string, l respclient.Login) (*Sample, error) {
+// Read scrapes a node's metrics port (host:port), with a login if it is set.
+func Read(ctx context.Context, address string, l respclient.Login) (*Sample, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 // metrics returns the subset of a node's metrics that this package reads.
@@ -78,13 +80,13 @@ func TestParseRejectsInvalidInput(t *testing.T) {
 	require.Error(t, err)
 	server := httptest.NewServer(promhttp.Handler())
 	defer server.Close()
-	_, err = Read(t.Context(), strings.TrimPrefix(server.URL, "http://"))
+	_, err = Read(t.Context(), strings.TrimPrefix(server.URL, "http://"), respclient.Login{})
 	require.NoError(t, err)
 	redirect := httptest.NewServer(http.RedirectHandler(server.URL, http.StatusFound))
 	defer redirect.Close()
-	_, err = Read(t.Context(), strings.TrimPrefix(redirect.URL, "http://"))
+	_, err = Read(t.Context(), strings.TrimPrefix(redirect.URL, "http://"), respclient.Login{})
 	require.ErrorContains(t, err, "302", "redirects are not followed")
 	server.Close()
-	_, err = Read(t.Context(), strings.TrimPrefix(server.URL, "http://"))
+	_, err = Read(t.Context(), strings.TrimPrefix(server.URL, "http://"), respclient.Login{})
 	require.Error(t, err)
 }

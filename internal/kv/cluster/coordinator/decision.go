@@ -263,7 +263,6 @@ type MemberStatus struct {
 	Leaders  int
 	Keys     uint64
 	Bytes    uint64 // size of keys and values
-	DiskFree uint64
 	Draining bool
 	Problems []string // as the node reports them
 }

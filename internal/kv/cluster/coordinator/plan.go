@@ -222,7 +222,7 @@ func (p *planner) memberStatus(slot string, member *cluster.Member, led map[clus
 		return s
 	}
 	s.Node, s.Up, s.Since = n.status.Node, true, answer.UpSince
-	s.Version, s.Epoch, s.DiskFree = n.status.Version, n.status.Epoch, n.status.DiskFree
+	s.Version, s.Epoch = n.status.Version, n.status.Epoch
 	s.Draining, s.Problems = n.status.Draining, n.status.Problems
 	s.Replicas, s.Leaders = len(n.status.Replicas), led[n.status.Node]
 	for _, r := range n.status.Replicas {

@@ -42,8 +42,7 @@ type StepResult struct {
 
 // Progress is the progress of the current rebalance.
 type Progress struct {
-	Active     bool      // moves remain
-	Started    time.Time // zero when not active
+	Active     bool // moves remain
 	MovesTotal int
 	MovesDone  int
 	BytesTotal uint64 // size of keys and values
@@ -86,7 +85,7 @@ func progress(saved *Rebalance, r Remaining, left int, unavailable bool, now tim
 		totals.MovesTotal, totals.BytesTotal = total, max(totals.BytesTotal, r.Bytes)
 	}
 	bytesTotal := max(totals.BytesTotal, r.Bytes) // data can grow during the rebalance
-	p.Active, p.Started = true, totals.Started
+	p.Active = true
 	p.MovesTotal, p.MovesDone = totals.MovesTotal, totals.MovesTotal-r.Moves
 	p.BytesTotal, p.BytesDone = bytesTotal, bytesTotal-r.Bytes+r.Copied
 	done := float64(p.MovesDone)

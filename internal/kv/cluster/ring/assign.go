@@ -1,5 +1,7 @@
 package ring
 
+import "slices"
+
 // DefaultLoadBound is how far a node may exceed its fair share of the replicas: 15%.
 const DefaultLoadBound = 0.15
 
@@ -71,7 +73,7 @@ func Moves(previous, next [][]string) int {
 	moves := 0
 	for p := range next {
 		for _, node := range next[p] {
-			if p >= len(previous) || !contains(previous[p], node) {
+			if p >= len(previous) || !slices.Contains(previous[p], node) {
 				moves++
 			}
 		}
@@ -97,13 +99,4 @@ func toFront(list []string, name string) {
 			return
 		}
 	}
-}
-
-func contains(list []string, name string) bool {
-	for _, s := range list {
-		if s == name {
-			return true
-		}
-	}
-	return false
 }

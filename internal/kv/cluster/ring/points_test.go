@@ -20,6 +20,6 @@ func TestKeyBelongsToNextVirtualNodeClockwise(t *testing.T) {
 				}
 			}
 		}
-		require.Equal(t, owner, r.Node([]byte(key)), key)
+		require.Equal(t, owner, firstFor(r, []byte(key)), key)
 	}
 }

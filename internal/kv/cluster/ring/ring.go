@@ -111,63 +111,30 @@ func (r *Ring) indexZones() {
 	}
 }
 
-// Members returns the members, sorted by ID. The caller must not modify the slice.
-func (r *Ring) Members() []Member { return r.members }
-
-// Node returns the first node on the ring for key, ignoring load, or "" if the ring is empty. All keys of a slot map to
-// the same node.
-func (r *Ring) Node(key []byte) string {
-	if len(r.members) == 0 {
-		return ""
-	}
-	points := r.sorted()
-	return r.members[points[after(points, slotPoint(Slot(key)))].member].ID
-}
-
-// Nodes returns the first n distinct nodes for key, or all nodes if the ring has fewer. Zones take priority: no zone
-// gets a second node before every zone has one.
-func (r *Ring) Nodes(key []byte, n int) []string {
-	return r.names(r.order(slotPoint(Slot(key)), n))
-}
-
-// Preference returns all nodes in a partition's order of preference, spread across zones as in Nodes. partitions must
-// be a power of two from 1 to Slots.
+// Preference returns all nodes in a partition's order of preference. Zones take priority: no zone gets a second node before every zone
+// has one. partitions must be a power of two from 1 to Slots.
 func (r *Ring) Preference(partition, partitions int) []string {
 	return r.PreferenceAt(uint16(partition * (Slots / partitions)))
 }
 
 // PreferenceAt is like Preference for the partition with the given first slot.
 func (r *Ring) PreferenceAt(first uint16) []string {
-	return r.names(r.order(slotPoint(first), len(r.members)))
+	return r.names(r.order(slotPoint(first)))
 }
 
-// order returns the first n members clockwise from position, spread across zones.
-func (r *Ring) order(position uint64, n int) []int {
-	n = min(n, len(r.members))
-	if n <= 0 {
+// order returns the members clockwise from position, spread across zones: the ith member of every zone precedes the (i+1)th of any.
+func (r *Ring) order(position uint64) (out []int) {
+	if len(r.members) == 0 {
 		return nil
 	}
-	queues := make([][]int, r.zones) // by zone: its members in clockwise order
-	rank := make([]int, len(r.members))
-	met := 0
+	met, placeInZone := make([]int, r.zones), make([]int, len(r.members))
 	r.walk(position, func(member int) bool {
-		rank[member] = met
-		met++
-		queues[r.zone[member]] = append(queues[r.zone[member]], member)
+		met[r.zone[member]]++
+		placeInZone[member], out = met[r.zone[member]], append(out, member)
 		return true
 	})
-	// Round-robin across zones: the ith member of every zone precedes the (i+1)th of any.
-	out := make([]int, 0, n)
-	for round := 0; len(out) < n; round++ {
-		start := len(out)
-		for _, queue := range queues {
-			if round < len(queue) {
-				out = append(out, queue[round])
-			}
-		}
-		slices.SortFunc(out[start:], func(a, b int) int { return cmp.Compare(rank[a], rank[b]) })
-	}
-	return out[:n]
+	slices.SortStableFunc(out, func(a, b int) int { return cmp.Compare(placeInZone[a], placeInZone[b]) })
+	return out
 }
 
 // walk calls fn with each member once, clockwise from position, until fn

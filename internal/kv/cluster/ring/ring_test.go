@@ -21,14 +21,17 @@ func members(n int, zones ...string) []Member {
 	return out
 }
 
-func TestNodesSpreadsZonesFirst(t *testing.T) {
+// firstFor returns the node that the slot of a key prefers.
+func firstFor(r *Ring, key []byte) string { return r.PreferenceAt(Slot(key))[0] }
+
+func TestPreferenceSpreadsZonesFirst(t *testing.T) {
 	r := New(members(9, "a", "b", "c"), 128)
 	zoneOf := map[string]string{}
-	for _, m := range r.Members() {
+	for _, m := range r.members {
 		zoneOf[m.ID] = m.Zone
 	}
 	for i := range 1000 {
-		nodes := r.Nodes(fmt.Appendf(nil, "key%d", i), 9)
+		nodes := r.PreferenceAt(Slot(fmt.Appendf(nil, "key%d", i)))
 		require.Len(t, nodes, 9)
 		seen := map[string]bool{}
 		for i, n := range nodes {
@@ -41,21 +44,12 @@ func TestNodesSpreadsZonesFirst(t *testing.T) {
 	}
 }
 
-func TestNodeIsTheFirstOfNodes(t *testing.T) {
-	r := New(members(7, "a", "b"), 128)
-	for i := range 1000 {
-		key := fmt.Appendf(nil, "key%d", i)
-		require.Equal(t, r.Node(key), r.Nodes(key, 1)[0])
-		require.Equal(t, r.Nodes(key, 7)[:3], r.Nodes(key, 3))
-	}
-}
-
 func TestKeysMoveOnlyToNewMember(t *testing.T) {
 	before, after := New(members(5), 128), New(members(6), 128)
 	moved := 0
 	for i := range 10_000 {
 		key := fmt.Appendf(nil, "key%d", i)
-		if was, is := before.Node(key), after.Node(key); was != is {
+		if was, is := firstFor(before, key), firstFor(after, key); was != is {
 			require.Equal(t, "n5", is)
 			moved++
 		}
@@ -78,8 +72,6 @@ func TestRingDoesNotDependOnTheOrderOfMembers(t *testing.T) {
 
 func TestEmptyRingHasNoNodes(t *testing.T) {
 	r := New(nil, 128)
-	require.Empty(t, r.Node([]byte("k")))
-	require.Empty(t, r.Nodes([]byte("k"), 3))
 	require.Empty(t, r.Preference(0, 64))
 }
 
@@ -87,7 +79,7 @@ func TestWeightScalesTheShareOfTheRing(t *testing.T) {
 	r := New([]Member{{ID: "small"}, {ID: "big", Weight: 3}}, 256)
 	count := map[string]int{}
 	for i := range 20_000 {
-		count[r.Node(fmt.Appendf(nil, "key%d", i))]++
+		count[firstFor(r, fmt.Appendf(nil, "key%d", i))]++
 	}
 	require.InDelta(t, 15_000, count["big"], 2000)
 }

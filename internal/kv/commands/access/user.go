@@ -53,9 +53,6 @@ func newUser(name string) *User { return &User{name: name, selectors: []selector
 // Name returns the user's name.
 func (u *User) Name() string { return u.name }
 
-// Owner returns the resource that manages the user, such as "KVUser shop/checkout", or "".
-func (u *User) Owner() string { return u.owner }
-
 // Enabled reports whether the user may log in.
 func (u *User) Enabled() bool { return u.enabled }
 

@@ -47,7 +47,6 @@ type Child struct {
 	Partition uint32
 	ID        uint64
 	State     *store.Store
-	Slots     ring.Range
 	// Parent is the partition that it was split from.
 	Parent uint32
 	Create *wal.Write // first write of its log
@@ -105,7 +104,7 @@ func (r *Replica) split(s *command.SplitRequest, leader, index uint64) {
 	}
 	r.pendingChildren[s.Into] = struct{}{}
 	r.host.StartChild(&Child{
-		Partition: s.Into, ID: r.id, State: half, Slots: upper, Parent: r.partition, Create: w,
+		Partition: s.Into, ID: r.id, State: half, Parent: r.partition, Create: w,
 		leader: leader, noVotesUntil: r.voter.noVotesUntil,
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net"
 	"os"
-	"sync/atomic"
 	"time"
 )
 
@@ -12,8 +11,7 @@ import (
 // between frames.
 type idleTimeoutReader struct {
 	conn    net.Conn
-	timeout time.Duration  // 0: the caller manages the deadline
-	count   *atomic.Uint64 // bytes read; may be nil
+	timeout time.Duration // 0: the caller manages the deadline
 }
 
 // Read implements io.Reader.
@@ -28,9 +26,6 @@ func (r *idleTimeoutReader) Read(b []byte) (int, error) {
 	n, err := r.readWithin(r.timeout-grace, b)
 	if n == 0 && errors.Is(err, os.ErrDeadlineExceeded) {
 		n, err = r.readWithin(grace, b)
-	}
-	if r.count != nil {
-		r.count.Add(uint64(n))
 	}
 	return n, err
 }

@@ -183,7 +183,7 @@ func (s *inStream) sendHeartbeats(ended <-chan struct{}) {
 
 // receive handles frames until reading or decoding fails.
 func (s *inStream) receive(r *bufio.Reader) error {
-	live := io.Reader(&idleTimeoutReader{conn: s.conn, timeout: s.p.t.config.Timing.IdleTimeout, count: &s.p.counters.bytesReceived})
+	live := io.Reader(&idleTimeoutReader{conn: s.conn, timeout: s.p.t.config.Timing.IdleTimeout})
 	if n := r.Buffered(); n > 0 { // bytes that arrived with the handshake
 		early, err := r.Peek(n)
 		if err != nil {
@@ -200,16 +200,12 @@ func (s *inStream) receive(r *bufio.Reader) error {
 	}
 }
 
-// receiveFrame reads a frame, counts it and delivers it.
+// receiveFrame reads a frame and delivers it.
 func (s *inStream) receiveFrame(frames *frameReader, d *raftDecoder) error {
 	config := &s.p.t.config
 	f, err := frames.nextHeader()
 	if err != nil {
 		return err
-	}
-	if f.typ != frameHeartbeat {
-		s.p.counters.framesReceived.Add(1)
-		s.p.counters.recordsReceived[f.typ].Add(uint64(f.count))
 	}
 	switch reply, err := frames.longReply(f, config.LongReply); {
 	case err != nil:

@@ -18,13 +18,11 @@ type Stats struct {
 	Refused uint64
 	// Duplicates lists the processes that are being rejected because they are not the peers that they claim to be.
 	Duplicates []Duplicate
-	// UnknownPeer counts the Raft messages for nodes not listed in SetPeers.
-	UnknownPeer uint64
 
 	SnapshotsSent, SnapshotsReceived            uint64 // completed
 	SnapshotsSendFailed, SnapshotsReceiveFailed uint64
 	SnapshotBytesSent, SnapshotBytesReceived    uint64
-	SnapshotsSending, SnapshotsReceiving        int
+	SnapshotsSending                            int
 	SnapshotReceiveTime                         time.Duration // summed over all received snapshots
 }
 
@@ -41,24 +39,22 @@ type PeerStats struct {
 	// DialError is why the last attempt to connect failed. It is nil while the outbound connection is up.
 	DialError error
 
-	BytesSent, BytesReceived       uint64
-	FramesSent, FramesReceived     uint64 // excluding heartbeats
-	MessagesSent, MessagesReceived uint64 // Raft messages
-	MessagesDropped                uint64 // because of a full queue or no connection
-	ForwardsSent, ForwardsReceived uint64
-	ForwardsRefused                uint64 // requests rejected by SendForward
-	RepliesSent, RepliesReceived   uint64
-	RepliesDropped                 uint64 // because of a full queue or no connection
-	Malformed                      uint64 // inbound streams closed after a protocol error
-	QueuedBytes                    int    // waiting or being written
+	BytesSent       uint64
+	FramesSent      uint64 // excluding heartbeats
+	MessagesSent    uint64 // Raft messages
+	MessagesDropped uint64 // because of a full queue or no connection
+	ForwardsSent    uint64
+	ForwardsRefused uint64 // requests rejected by SendForward
+	RepliesDropped  uint64 // because of a full queue or no connection
+	Malformed       uint64 // inbound streams closed after a protocol error
+	QueuedBytes     int    // waiting or being written
 }
 
 // peerCounters are updated without a lock.
 type peerCounters struct {
 	connects, dialFailures, broken atomic.Uint64
-	bytesSent, bytesReceived       atomic.Uint64
-	framesSent, framesReceived     atomic.Uint64
-	recordsSent, recordsReceived   [frameTypes]atomic.Uint64
+	bytesSent, framesSent          atomic.Uint64
+	recordsSent                    [frameTypes]atomic.Uint64
 	messagesDropped                atomic.Uint64
 	forwardsRefused                atomic.Uint64
 	repliesDropped                 atomic.Uint64
@@ -77,7 +73,6 @@ func (t *Transport) Stats() Stats {
 		Peers:                  map[cluster.NodeID]PeerStats{},
 		Refused:                t.refused.Load(),
 		Duplicates:             t.duplicates.lasting(t.proofDelay()),
-		UnknownPeer:            t.unknownPeer.Load(),
 		SnapshotsSent:          t.snapshots.sent.Load(),
 		SnapshotsReceived:      t.snapshots.received.Load(),
 		SnapshotsSendFailed:    t.snapshots.sendFailed.Load(),
@@ -85,7 +80,6 @@ func (t *Transport) Stats() Stats {
 		SnapshotBytesSent:      t.snapshots.bytesSent.Load(),
 		SnapshotBytesReceived:  t.snapshots.bytesReceived.Load(),
 		SnapshotsSending:       len(t.sending),
-		SnapshotsReceiving:     len(t.receiving),
 		SnapshotReceiveTime:    time.Duration(t.snapshots.receiveNanos.Load()),
 	}
 	t.mu.RLock()
@@ -101,23 +95,17 @@ func (t *Transport) Stats() Stats {
 func (p *peer) stats() PeerStats {
 	c := &p.counters
 	s := PeerStats{
-		Connects:         c.connects.Load(),
-		DialFailures:     c.dialFailures.Load(),
-		Broken:           c.broken.Load(),
-		BytesSent:        c.bytesSent.Load(),
-		BytesReceived:    c.bytesReceived.Load(),
-		FramesSent:       c.framesSent.Load(),
-		FramesReceived:   c.framesReceived.Load(),
-		MessagesSent:     c.recordsSent[frameRaft].Load(),
-		MessagesReceived: c.recordsReceived[frameRaft].Load(),
-		MessagesDropped:  c.messagesDropped.Load(),
-		ForwardsSent:     c.recordsSent[frameRequests].Load(),
-		ForwardsReceived: c.recordsReceived[frameRequests].Load(),
-		ForwardsRefused:  c.forwardsRefused.Load(),
-		RepliesSent:      c.recordsSent[frameReplies].Load(),
-		RepliesReceived:  c.recordsReceived[frameReplies].Load(),
-		RepliesDropped:   c.repliesDropped.Load(),
-		Malformed:        c.malformed.Load(),
+		Connects:        c.connects.Load(),
+		DialFailures:    c.dialFailures.Load(),
+		Broken:          c.broken.Load(),
+		BytesSent:       c.bytesSent.Load(),
+		FramesSent:      c.framesSent.Load(),
+		MessagesSent:    c.recordsSent[frameRaft].Load(),
+		MessagesDropped: c.messagesDropped.Load(),
+		ForwardsSent:    c.recordsSent[frameRequests].Load(),
+		ForwardsRefused: c.forwardsRefused.Load(),
+		RepliesDropped:  c.repliesDropped.Load(),
+		Malformed:       c.malformed.Load(),
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

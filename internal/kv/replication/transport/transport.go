@@ -26,10 +26,9 @@ type Transport struct {
 	peers   map[cluster.NodeID]*peer // guarded by mu; listed in SetPeers or connected to this node
 	streams int                      // connections from peers; guarded by mu
 
-	attempts    atomic.Uint64 // connection attempts to any peer; see headerAttempt
-	refused     atomic.Uint64
-	unknownPeer atomic.Uint64
-	logLimiter  logLimiter // for rejected inbound connections
+	attempts   atomic.Uint64 // connection attempts to any peer; see headerAttempt
+	refused    atomic.Uint64
+	logLimiter logLimiter // for rejected inbound connections
 
 	duplicates  duplicates
 	isDuplicate atomic.Bool // a peer has found another process that runs as this node, and none has accepted this one since
@@ -129,9 +128,7 @@ func (t *Transport) beginTask() bool {
 func (t *Transport) Send(to cluster.NodeID, msgs []Message) {
 	if p := t.peer(to); p != nil {
 		p.sendRaft(msgs)
-		return
 	}
-	t.unknownPeer.Add(uint64(len(msgs)))
 }
 
 // Linked reports whether both connections with a peer are up, so that requests can be forwarded to it.

@@ -135,9 +135,6 @@ func (d *Dir) lookup(number uint32) *file {
 // Bytes returns the size of all files.
 func (d *Dir) Bytes() int64 { return d.bytes.Load() }
 
-// FileBytes returns Options.FileBytes.
-func (d *Dir) FileBytes() int64 { return d.opts.FileBytes }
-
 // Size returns the size of a file, or 0 if no Holder names it.
 func (d *Dir) Size(number uint32) int64 {
 	if f := d.lookup(number); f != nil {

@@ -4,8 +4,6 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
-
-	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
 // Log is an open write-ahead log. Its methods are safe for concurrent use, but the writes of one partition must be
@@ -186,6 +184,3 @@ func (l *Log) Close() error {
 
 // SnapshotDir returns the directory of the snapshot files.
 func (l *Log) SnapshotDir() string { return l.opts.SnapshotDir }
-
-// FS returns the file system that the log is on.
-func (l *Log) FS() vfs.FS { return l.opts.FS }

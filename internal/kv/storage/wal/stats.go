@@ -1,7 +1,6 @@
 package wal
 
 import (
-	"math/bits"
 	"sync/atomic"
 	"time"
 )
@@ -14,21 +13,16 @@ type Stats struct {
 	Sync    Latency
 }
 
-// Latency is a histogram of durations.
+// Latency summarizes durations.
 type Latency struct {
 	Count uint64
 	Sum   time.Duration
 	Max   time.Duration
-	// Buckets is an exponential histogram. Bucket i counts durations below 2^i microseconds that no earlier bucket
-	// counts. The last bucket is unbounded.
-	Buckets [latencyBuckets]uint64
 }
-
-const latencyBuckets = 24 // the last begins at 4 s
 
 // Stats returns the counters. They are read individually, so they are not a consistent snapshot.
 func (l *Log) Stats() Stats {
-	s := Stats{
+	return Stats{
 		Writes:  l.stats.writes.Load(),
 		Batches: l.stats.batches.Load(),
 		Bytes:   l.stats.bytes.Load(),
@@ -38,17 +32,12 @@ func (l *Log) Stats() Stats {
 			Max:   time.Duration(l.stats.syncMax.Load()),
 		},
 	}
-	for i := range s.Sync.Buckets {
-		s.Sync.Buckets[i] = l.stats.syncBuckets[i].Load()
-	}
-	return s
 }
 
 // stats holds the counters. Only the writer updates them.
 type stats struct {
 	writes, batches, bytes    atomic.Uint64
 	syncs, syncNanos, syncMax atomic.Uint64
-	syncBuckets               [latencyBuckets]atomic.Uint64
 }
 
 func (s *stats) synced(d time.Duration) {
@@ -58,5 +47,4 @@ func (s *stats) synced(d time.Duration) {
 	if n > s.syncMax.Load() {
 		s.syncMax.Store(n)
 	}
-	s.syncBuckets[min(bits.Len64(n/1000), latencyBuckets-1)].Add(1)
 }

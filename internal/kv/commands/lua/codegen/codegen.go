@@ -54,7 +54,7 @@ func Compile(statements []ast.Stmt, chunk string, runtime *Runtime) (main *vm.Fu
 			err = invalid
 		}
 	}()
-	f := newFunction(&unit{chunk: chunk, runtime: runtime, variables: map[string]*variable{}, line: 1}, nil)
+	f := newFunction(&unit{chunk: chunk, runtime: runtime, variables: map[string]*variable{}, line: 1})
 	f.proto.IsVarArg = vm.VarArgIsVarArg
 	f.enter()
 	f.statements(statements)
@@ -77,7 +77,6 @@ func (u *unit) fail(format string, args ...any) {
 type function struct {
 	*unit
 	assembler
-	parent   *function
 	block    *block
 	locals   []*variable // in scope, by register
 	upvalues map[*variable]int
@@ -85,8 +84,8 @@ type function struct {
 	labels   map[string]*namedLabel
 }
 
-func newFunction(u *unit, parent *function) *function {
-	return &function{unit: u, parent: parent, assembler: assembler{source: u, proto: &vm.FunctionProto{SourceName: u.chunk}}}
+func newFunction(u *unit) *function {
+	return &function{unit: u, assembler: assembler{source: u, proto: &vm.FunctionProto{SourceName: u.chunk}}}
 }
 
 // finish ends the function's outermost block.
@@ -100,7 +99,7 @@ func (f *function) finish() *vm.FunctionProto {
 
 // closure compiles a function expression into the next register. A method has the implicit parameter self.
 func (f *function) closure(e *ast.FunctionExpr, isMethod bool) value {
-	inner := newFunction(f.unit, f)
+	inner := newFunction(f.unit)
 	inner.proto.LineDefined, inner.proto.LastLineDefined = e.Line(), e.LastLine()
 	inner.enter()
 	parameters := e.ParList.Names
