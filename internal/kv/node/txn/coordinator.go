@@ -75,7 +75,7 @@ func (t *txn) start() {
 		s.stats.Calls.Add(1)
 	}
 	t.isLarge = command.CommandSize(c.Args) >= largeCall
-	runInline(s.rt, func(task *task) {
+	s.idle.runInline(s.rt, func(task *task) {
 		t.task = task
 		t.offloadIfLarge()
 		t.facts.Describe(c, s.router.Keys(), s.router.Map().Format())

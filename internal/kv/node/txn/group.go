@@ -201,7 +201,7 @@ func (g *commitGroup) learn(i int, l strategy.Lesson) (stays bool) {
 	g.restart() // it needs the same keys
 	g.remove(i)
 	t.due.Join(nil)
-	runInline(g.svc.rt, t.run)
+	g.svc.idle.runInline(g.svc.rt, t.run)
 	return false
 }
 

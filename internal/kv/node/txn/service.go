@@ -91,6 +91,7 @@ type Service struct {
 	listings lane // that wait for locks; see listWithLocks
 	recovery recovery
 	memory   memoryQueue
+	idle     idleTasks
 	stats    Stats
 	// recordsFreedAt is the monotonic time by which the commit record of the last large workspace is expected to be deleted.
 	recordsFreedAt atomic.Int64
@@ -104,11 +105,14 @@ func New(c Config) *Service {
 	s := &Service{
 		rt: c.Runtime, router: c.Router, peers: c.Peers, publisher: c.Publisher, replicas: c.Replicas, stalls: c.Stalls,
 		budget: c.Budget, ledger: c.Ledger, refusal: c.Refusal, announce: c.Announce, viewStore: c.ViewStore,
-		blockBytes: cmp.Or(c.BlockBytes, workspace.DefaultBlockBytes), isStandby: c.IsStandby,
+		blockBytes: cmp.Or(c.BlockBytes, workspace.DefaultBlockBytes), isStandby: c.IsStandby, idle: make(idleTasks, maxIdleTasks),
 	}
 	s.memory.svc = s
 	return s
 }
+
+// Close implements service.Service.
+func (s *Service) Close() { s.idle.endAll() }
 
 // TakeLookups returns and resets the keyspace hits and misses of the commands that ran on this node, on copies of their keys.
 func (s *Service) TakeLookups() (hits, misses uint64) { return s.hits.Swap(0), s.misses.Swap(0) }

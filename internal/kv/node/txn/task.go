@@ -15,14 +15,56 @@ type task struct {
 	// A coroutine passes to yield what it waits for, and resume continues it. Both are nil for a goroutine.
 	yield  func(start func(done func())) bool
 	resume func()
+	next   func(*task) // what an idle coroutine runs when it is resumed; nil ends it
 }
+
+// idleTasks holds coroutines for reuse. Creating one and growing its stack would take a tenth of the time of a local MGET.
+type idleTasks chan *task
+
+const maxIdleTasks = 128
 
 // runInline runs a task until it first waits. It continues on the goroutine that ends each wait, so a round trip costs no more than a
 // callback. The task must not compute for long without offload, because that goroutine serves a connection or a shard.
-func runInline(rt *service.Runtime, body func(*task)) {
-	t := &task{rt: rt}
-	t.resume = t.pull(body, rt.OnKill)
+func (idle idleTasks) runInline(rt *service.Runtime, body func(*task)) {
+	var t *task
+	select {
+	case t = <-idle:
+	default:
+		t = &task{rt: rt}
+		t.resume = t.pull(idle.serve, rt.OnKill)
+	}
+	t.next = body
 	t.resume()
+}
+
+// serve is the body of a reusable coroutine.
+func (idle idleTasks) serve(t *task) {
+	rest := func(resume func()) {
+		select {
+		case idle <- t:
+			if t.rt.IsStopping() {
+				idle.endAll()
+			}
+		default:
+			resume()
+		}
+	}
+	for t.next != nil {
+		t.next(t)
+		t.next = nil
+		t.await(rest)
+	}
+}
+
+func (idle idleTasks) endAll() {
+	for {
+		select {
+		case t := <-idle:
+			t.resume()
+		default:
+			return
+		}
+	}
 }
 
 // spawn starts a task that may compute for long. In a simulation, it runs as events of its own, which keeps their order deterministic.
@@ -41,7 +83,6 @@ func spawn(rt *service.Runtime, body func(*task)) {
 func (t *task) pull(body func(*task), onKill func(stop func()) (cancel func())) (step func()) {
 	next, stop := iter.Pull(func(yield func(func(func())) bool) {
 		t.yield = yield
-		growStack()
 		body(t)
 	})
 	cancel := func() {}
@@ -52,14 +93,6 @@ func (t *task) pull(body func(*task), onKill func(stop func()) (cancel func())) 
 			start(t.resume)
 		}
 	}
-}
-
-// growStack grows a new stack once, while it is cheap to copy. Growing it on demand takes 6% of the time of a local MGET.
-//
-//go:noinline
-func growStack() {
-	var frame [5 << 10]byte
-	runtime.KeepAlive(&frame)
 }
 
 // await calls start, and waits until done is called, from any goroutine.
