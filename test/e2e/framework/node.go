@@ -83,16 +83,21 @@ func (kc *Cluster) MustView(ctx context.Context) *View {
 	return v
 }
 
-// Placement returns the placement from a view in which every partition has a leader. It retries because nodes are
-// queried sequentially, so a partition may appear leaderless during a leadership transfer.
+// Placement returns the placement from a view in which every partition has a leader.
 func (kc *Cluster) Placement(ctx context.Context) []string {
 	ginkgo.GinkgoHelper()
-	var v *View
+	return kc.viewWithLeaders(ctx).Placement()
+}
+
+// viewWithLeaders retries because nodes are queried sequentially, so a partition may appear leaderless during a leadership transfer. Even a
+// converged cluster makes those.
+func (kc *Cluster) viewWithLeaders(ctx context.Context) (v *View) {
+	ginkgo.GinkgoHelper()
 	Within(ctx, AllNodesRespond, func(g gomega.Gomega) {
 		v = kc.MustView(ctx)
 		g.Expect(v.Groups()).To(gomega.HaveLen(v.Partitions()), "partitions with a leader")
 	})
-	return v.Placement()
+	return v
 }
 
 // ExpectEqualReplicas waits until all replicas of each partition are at the same revision, and asserts that their

@@ -19,13 +19,12 @@ func (kc *Cluster) ExpectTopology(ctx context.Context) {
 	c := kc.MustGet(ctx)
 	zones, err := kc.zones(ctx)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	v := kc.MustView(ctx)
+	v := kc.viewWithLeaders(ctx)
 	factor := int(c.Spec.ReplicationFactor)
 	gomega.Expect(v.Statuses).To(gomega.HaveLen(int(c.Spec.DesiredNodes())), "nodes")
 
 	groups, partitions := v.Groups(), v.Partitions()
 	gomega.Expect(partitions).To(gomega.BeNumerically(">=", int(c.Spec.Partitions)), "partitions")
-	gomega.Expect(groups).To(gomega.HaveLen(partitions), "partitions with a leader")
 	for p, g := range groups {
 		gomega.Expect(g.Config.Voters).To(gomega.HaveLen(factor), "voters of partition %d", p)
 		gomega.Expect(g.Config.Learners).To(gomega.BeEmpty(), "learners of partition %d", p)
