@@ -17,6 +17,7 @@ func TestEveryMetricIsInTheManual(t *testing.T) {
 		{"internal/kv/node/metrics.go", `desc\("([a-z_]+)"`, "ringkv_"},
 		{"internal/kv/node/metrics_budget.go", `desc\("([a-z_]+)"`, "ringkv_"},
 		{"internal/kv/node/metrics_txn.go", `desc\("([a-z_]+)"`, "ringkv_"},
+		{"internal/kv/node/metrics_work.go", `desc\("([a-z_]+)"`, "ringkv_"},
 		{"internal/kv/node/metrics_copies.go", `desc\("([a-z_]+)"`, "ringkv_"},
 		{"internal/kv/node/tiering/metrics.go", `(?:NewDesc\(|Name: )"(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/node/walltime/status.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},

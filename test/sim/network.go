@@ -20,10 +20,11 @@ import (
 // network carries frames between processes. A connection behaves like TCP: frames arrive in order or the connection
 // breaks. Raft messages may also be dropped, duplicated and reordered, which Raft tolerates.
 type network struct {
-	w            *world
-	blockedUntil map[[2]string]int64 // by sender and receiver: when the link is restored
-	dropRate     float64             // probability that a Raft frame is dropped
-	reorderRate  float64             // probability that a Raft frame is duplicated or delayed
+	w                      *world
+	blockedUntil           map[[2]string]int64 // by sender and receiver: when the link is restored
+	dropRate               float64             // probability that a Raft frame is dropped
+	reorderRate            float64             // probability that a Raft frame is duplicated or delayed
+	requests, raftMessages int                 // that nodes have sent
 }
 
 const (
@@ -254,6 +255,7 @@ func (t *simTransport) open(to cluster.NodeID) *stream {
 
 // Send implements node.Transport.
 func (t *simTransport) Send(to cluster.NodeID, msgs []transport.Message) {
+	t.p.w.network.raftMessages += len(msgs)
 	for i := range msgs {
 		switch msgs[i].Raft.GetType() {
 		case raftpb.MsgHeartbeat, raftpb.MsgApp:
@@ -275,6 +277,7 @@ func (t *simTransport) SendForward(to cluster.NodeID, req *transport.ForwardRequ
 	}
 	f, err := transport.EncodeForward(req)
 	if err == nil {
+		t.p.w.network.requests++
 		s.send(f, false)
 	}
 	return err

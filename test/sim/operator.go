@@ -269,8 +269,9 @@ func (w *world) spec() coordinator.Spec {
 		ReplicationFactor: w.replicas, Partitions: w.config.Partitions, VirtualNodes: 32,
 		Settings: cluster.DefaultSettings(), Restore: w.backup.restoreSpec(), Databases: w.layouts.wanted, ChangeDatabases: true,
 	}
-	s.Settings.CompactionOperations = 300
-	s.Settings.CompactionBytes = w.config.Segment
+	if !w.compactsRarely {
+		s.Settings.CompactionOperations, s.Settings.CompactionBytes = 300, w.config.Segment
+	}
 	if w.config.Cache {
 		s.Settings.Eviction.Policy = "volatile-lfu"
 	}

@@ -36,6 +36,8 @@ type world struct {
 	tiering     TieringResult
 	merges      mergeDriver
 	calls       []*openCall
+	// compactsRarely keeps the default intervals between snapshots.
+	compactsRarely bool
 	// membersChanged, if not nil, runs once when a membership change has been applied.
 	membersChanged func()
 }

@@ -51,6 +51,9 @@ const busyPause = 300 * time.Millisecond
 // Write implements replica.Host.
 func (s *shard) Write(w *wal.Write) { s.writes = append(s.writes, w) }
 
+// Proposed implements replica.Host.
+func (s *shard) Proposed() { s.entries.Add(1) }
+
 // Post implements replica.Host.
 func (s *shard) Post(r *replica.Replica, fn func()) { s.post(event{r: r, fn: fn}) }
 

@@ -120,6 +120,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	c.n.tiering.Collect(ch)
 	c.n.time.Collect(ch)
 	c.collectTransactions(ch)
+	c.collectWork(ch)
 	collectStandby(c.n.role.Status(), ch)
 	usage := c.n.log.Usage()
 	gauge(descLog, float64(usage.Log))

@@ -78,7 +78,7 @@ func (s *shard) canDelayHeartbeatResp(o *outbox) bool {
 func (s *shard) sendDue() {
 	s.out = slices.DeleteFunc(s.out, func(o *outbox) bool {
 		if o.isDue || o.hasHeartbeatResp && !s.canDelayHeartbeatResp(o) {
-			s.node.transport.Send(o.to, o.messages)
+			s.transmit(o.to, o.messages)
 			clear(o.messages)
 			*o = outbox{to: o.to, messages: o.messages[:0], lastActiveTick: o.lastActiveTick}
 		}
@@ -88,6 +88,11 @@ func (s *shard) sendDue() {
 		}
 		return len(o.messages) == 0 && s.ticks-o.lastActiveTick > idleTicks // the node may have left
 	})
+}
+
+func (s *shard) transmit(to cluster.NodeID, messages []transport.Message) {
+	s.messages.Add(uint64(len(messages)))
+	s.node.transport.Send(to, messages)
 }
 
 // flushDeferred marks deferred entries as due if they have waited for deferDelay.

@@ -3,6 +3,7 @@ package node
 import (
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -24,6 +25,8 @@ type shard struct {
 	wakeUp func()
 	// heartbeats are repeated while the goroutine is stalled; see package stall.
 	heartbeats heartbeats
+	// entries and messages count the log entries that the replicas have proposed, and the Raft messages that they have sent.
+	entries, messages atomic.Uint64
 
 	// Owned by the goroutine.
 
@@ -156,7 +159,7 @@ func (s *shard) run() {
 func (s *shard) repeatHeartbeats(stalledSince int64) {
 	t := s.node.timing
 	for to, messages := range s.heartbeats.since(stalledSince - int64(t.ElectionTicks)*t.Tick.Nanoseconds()) {
-		s.node.transport.Send(to, messages)
+		s.transmit(to, messages)
 	}
 }
 

@@ -48,8 +48,8 @@ type Options struct {
 	Port int
 	// Binary is the path of kvnode. Required unless Seeds is set.
 	Binary string
-	// NodeFlags are appended to the command line of every kvnode.
-	NodeFlags []string
+	// NodeFlags are appended to the command line of every kvnode, and NodeEnvironment to its environment.
+	NodeFlags, NodeEnvironment []string
 	// NoRestart disables restarting nodes that exit.
 	NoRestart bool
 	// RestartDelay is the delay before an exited node is restarted; 0 means 1 s.

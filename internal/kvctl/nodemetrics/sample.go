@@ -59,6 +59,15 @@ func Parse(r io.Reader, at time.Time) (*Sample, error) {
 	return &Sample{At: at, families: families}, nil
 }
 
+// NewSample returns the sample for metrics that were gathered in this process.
+func NewSample(families []*dto.MetricFamily, at time.Time) *Sample {
+	s := &Sample{At: at, families: map[string]*dto.MetricFamily{}}
+	for _, f := range families {
+		s.families[f.GetName()] = f
+	}
+	return s
+}
+
 // Sum adds up a counter or gauge over its labels.
 func (s *Sample) Sum(name string) (v float64) {
 	for _, m := range s.families[name].GetMetric() {

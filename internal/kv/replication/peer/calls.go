@@ -57,7 +57,7 @@ func (m *Mux) Call(c Call, req *transport.ForwardRequest) error {
 	c.ID = req.ID
 	m.calls.sending.RLock()
 	m.calls.put(m.calls.active, c)
-	err := m.transport.SendForward(c.To, req)
+	err := m.Send(c.To, req)
 	m.calls.sending.RUnlock()
 	if err != nil && !m.Cancel(c.ID) {
 		return nil // already reported as lost

@@ -52,6 +52,7 @@ type Mux struct {
 
 	peers  atomic.Pointer[[]cluster.NodeID]
 	lastID atomic.Uint64
+	sent   atomic.Uint64
 	calls  table
 }
 
@@ -101,8 +102,15 @@ func (m *Mux) NewRequest(timeout time.Duration, args [][]byte) *transport.Forwar
 
 // Send sends a request whose reply is of no interest.
 func (m *Mux) Send(to cluster.NodeID, req *transport.ForwardRequest) error {
-	return m.transport.SendForward(to, req)
+	err := m.transport.SendForward(to, req)
+	if err == nil {
+		m.sent.Add(1)
+	}
+	return err
 }
+
+// Sent returns the number of requests sent.
+func (m *Mux) Sent() uint64 { return m.sent.Load() }
 
 // Notify sends a notice to a peer.
 func (m *Mux) Notify(to cluster.NodeID, n Notice, body []byte) { m.Reply(to, uint64(n), body) }

@@ -261,6 +261,7 @@ func (hs *harness) Changed(*Replica) {}
 // LongPolls implements Host.
 func (hs *harness) LongPolls() LongPolls { return nil }
 
+func (hs *harness) Proposed()                {}
 func (hs *harness) StartChild(*Child)        {}
 func (hs *harness) SnapshotStored(*Replica)  { hs.snapshotsStored++ }
 func (hs *harness) Lost(cluster.NodeID) bool { return false }

@@ -133,12 +133,17 @@ func (r *Replica) proposeOrReturn(calls []*Request) {
 }
 
 // replicate appends payload to the group's log; every write goes through it. It does not retain payload.
-func (r *Replica) replicate(payload []byte) error {
+func (r *Replica) replicate(payload []byte) (err error) {
 	if r.fastPath == nil && r.canUseFastPath() {
 		r.fastPath = newFastPath(r)
 	}
 	if r.fastPath != nil {
-		return r.fastPath.append(payload)
+		err = r.fastPath.append(payload)
+	} else {
+		err = r.rn.Propose(payload)
 	}
-	return r.rn.Propose(payload)
+	if err == nil {
+		r.host.Proposed()
+	}
+	return err
 }

@@ -58,6 +58,7 @@ func (rr *recoveringReplica) Send(_ cluster.NodeID, _ uint32, m Message) {
 	}
 }
 
+func (rr *recoveringReplica) Proposed()                  {}
 func (rr *recoveringReplica) StartChild(*Child)          {}
 func (rr *recoveringReplica) SnapshotStored(*Replica)    {}
 func (rr *recoveringReplica) Lost(n cluster.NodeID) bool { return rr.lost[n] }

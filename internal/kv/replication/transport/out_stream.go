@@ -107,8 +107,7 @@ func (s *outStream) writeFrames(buffers net.Buffers, frames []*frame) (net.Buffe
 		buffers = s.pack(buffers)
 	}
 	rest := buffers // it is consumed
-	n, err := writeBuffers(s.conn, &rest)
-	s.p.counters.bytesSent.Add(uint64(n))
+	_, err := writeBuffers(s.conn, &rest)
 	clear(buffers)
 	return buffers, err
 }

@@ -26,7 +26,7 @@ type Stats struct {
 	SnapshotReceiveTime                         time.Duration // summed over all received snapshots
 }
 
-// PeerStats are the counters of one peer. Bytes include frame headers.
+// PeerStats are the counters of one peer.
 type PeerStats struct {
 	// Connected is set if the outbound connection is up. Linked is set if the inbound one is too, so that requests can
 	// be forwarded.
@@ -37,13 +37,10 @@ type PeerStats struct {
 	// attempts that failed, Broken the connections that broke.
 	Connects, DialFailures, Broken uint64
 	// DialError is why the last attempt to connect failed. It is nil while the outbound connection is up.
-	DialError error
-
-	BytesSent       uint64
+	DialError       error
 	FramesSent      uint64 // excluding heartbeats
 	MessagesSent    uint64 // Raft messages
 	MessagesDropped uint64 // because of a full queue or no connection
-	ForwardsSent    uint64
 	ForwardsRefused uint64 // requests rejected by SendForward
 	RepliesDropped  uint64 // because of a full queue or no connection
 	Malformed       uint64 // inbound streams closed after a protocol error
@@ -53,7 +50,7 @@ type PeerStats struct {
 // peerCounters are updated without a lock.
 type peerCounters struct {
 	connects, dialFailures, broken atomic.Uint64
-	bytesSent, framesSent          atomic.Uint64
+	framesSent                     atomic.Uint64
 	recordsSent                    [frameTypes]atomic.Uint64
 	messagesDropped                atomic.Uint64
 	forwardsRefused                atomic.Uint64
@@ -98,11 +95,9 @@ func (p *peer) stats() PeerStats {
 		Connects:        c.connects.Load(),
 		DialFailures:    c.dialFailures.Load(),
 		Broken:          c.broken.Load(),
-		BytesSent:       c.bytesSent.Load(),
 		FramesSent:      c.framesSent.Load(),
 		MessagesSent:    c.recordsSent[frameRaft].Load(),
 		MessagesDropped: c.messagesDropped.Load(),
-		ForwardsSent:    c.recordsSent[frameRequests].Load(),
 		ForwardsRefused: c.forwardsRefused.Load(),
 		RepliesDropped:  c.repliesDropped.Load(),
 		Malformed:       c.malformed.Load(),

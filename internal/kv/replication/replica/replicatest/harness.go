@@ -230,6 +230,7 @@ func (host) LeadershipChanged(*replica.Replica)               {}
 func (host) LongPolls() replica.LongPolls                     { return nil }
 func (host) Changed(*replica.Replica)                         {}
 func (host) StartChild(*replica.Child)                        {}
+func (host) Proposed()                                        {}
 func (host) SnapshotStored(*replica.Replica)                  {}
 func (host) Lost(cluster.NodeID) bool                         { return false }
 func (h host) Format() int                                    { return h.Harness.Format }
