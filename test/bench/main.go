@@ -117,6 +117,7 @@ var groups = []group{
 	{name: "rf3", measure: measureThreeNodes},
 	{name: layouts, measure: measureLayouts},
 	{name: spanning, measure: measureSpanning},
+	{name: scalingGroup, measure: measureScaling, optional: true},
 	{name: scaledBack, measure: measureScaledBack},
 	{name: types, measure: measureTypes},
 	{name: applications, measure: measureApplications},

@@ -3,9 +3,7 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // process is a child process.
@@ -109,22 +109,11 @@ func bytesRead(pid int) (n int64, err error) {
 	return n, err
 }
 
-// ticksPerSecond is USER_HZ, which is 100 wherever Linux runs today.
-const ticksPerSecond = 100
-
 // cpuTime returns the total CPU time of a process.
 func cpuTime(pid int) (time.Duration, error) {
-	b, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
-	if err != nil {
-		return 0, err
+	var t unix.Timespec
+	if err := unix.ClockGettime(int32(^pid<<3|2), &t); err != nil { // the clock that clock_getcpuclockid(3) returns
+		return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
 	}
-	// The parenthesized command name may contain any character, so count fields from its end.
-	fields := bytes.Fields(b[bytes.LastIndexByte(b, ')')+1:])
-	const user, system = 11, 12 // fields 14 and 15 in proc(5); index 0 is field 3
-	if len(fields) <= system {
-		return 0, fmt.Errorf("process %d: unexpected /proc/PID/stat", pid)
-	}
-	u, err1 := strconv.ParseInt(string(fields[user]), 10, 64)
-	s, err2 := strconv.ParseInt(string(fields[system]), 10, 64)
-	return time.Duration(u+s) * time.Second / ticksPerSecond, errors.Join(err1, err2)
+	return time.Duration(t.Nano()), nil
 }

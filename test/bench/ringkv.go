@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,7 @@ func (r *run) startCluster(ctx context.Context, dirName string, o localcluster.O
 	if o.Dir, err = r.emptyDir(dirName); err != nil {
 		return nil, err
 	}
-	if o.Port = r.port; o.Port == 0 {
+	if o.Port = cmp.Or(o.Port, r.port); o.Port == 0 {
 		if o.Port, err = localcluster.FreePort(max(o.Nodes, scaledNodes)); err != nil {
 			return nil, err
 		}

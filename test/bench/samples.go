@@ -30,12 +30,17 @@ func newSampleSet(group string) *sampleSet {
 	return &sampleSet{group: group, subject: ringkv, start: time.Now(), values: map[string]map[string][]float64{}}
 }
 
-// record stores and prints one round's value.
-func (s *sampleSet) record(system, work, unit string, value float64) {
+// add stores one round's value.
+func (s *sampleSet) add(system, work string, value float64) {
 	if s.values[system] == nil {
 		s.values[system] = map[string][]float64{}
 	}
 	s.values[system][work] = append(s.values[system][work], value)
+}
+
+// record stores and prints one round's value.
+func (s *sampleSet) record(system, work, unit string, value float64) {
+	s.add(system, work, value)
 	fmt.Printf("%5.0fs  %-28s %-52s %s\n", time.Since(s.start).Seconds(), system, work, formatQuantity(value, unit))
 }
 

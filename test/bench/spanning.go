@@ -3,12 +3,10 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"context"
 	_ "embed"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -163,27 +162,11 @@ func (s *spanningRun) queueProgress(ctx context.Context, prefix string) (calls, 
 	if calls, err = strconv.ParseFloat(string(id.Text), 64); err != nil {
 		return 0, 0, err
 	}
-	logged, err = readMetric(ctx, s.cluster.nodes()[0].Metrics, "ringkv_log_written_bytes_total")
-	return calls, logged, err
-}
-
-// readMetric returns the value of a metric without labels.
-func readMetric(ctx context.Context, address, name string) (float64, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
+	sample, err := nodemetrics.Read(ctx, s.cluster.nodes()[0].Metrics, respclient.Login{})
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return 0, err
-	}
-	defer response.Body.Close()
-	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
-		if value, found := strings.CutPrefix(lines.Text(), name+" "); found {
-			return strconv.ParseFloat(value, 64)
-		}
-	}
-	return 0, fmt.Errorf("%s does not report %s", address, name)
+	return calls, sample.Sum("ringkv_log_written_bytes_total"), nil
 }
 
 func (s *spanningRun) bullMQ(ctx context.Context, system string, database, round int) error {
