@@ -113,6 +113,9 @@ fuzz: ## Fuzz every target for TIME, such as TIME=1m; failing inputs are saved i
 mutate: ## Apply each named mutant and check that a test fails; RUN=regexp selects mutants
 	go run ./hack/mutate -run '$(RUN)'
 
+models: ## Check the protocol models in test/models in all their states (needs spin)
+	hack/check-models
+
 chaos: ## Inject faults into real processes for TIME: kills, network partitions, power loss (Linux; best as root)
 	hack/go-test ./test/chaos -count=1 -timeout 0 -run Promises -budget '$(TIME)' $(CHAOS_ARGS)
 

@@ -27,7 +27,7 @@ jobs:
         command:
           - .ci/run
           - make qualify PHASES='release measured quarantined'
-          - make qualify PHASES='platforms sim chaos limits'
+          - make qualify PHASES='platforms models sim chaos limits'
           - make qualify PHASES='compat gitops demo'
           - make test-race
     steps:
