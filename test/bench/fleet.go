@@ -29,7 +29,7 @@ type fleet struct {
 type usage struct {
 	busiest time.Duration // CPU time per command of the busiest process, beyond what it uses when idle
 	counts  scaling.Counts
-	failed  int64 // commands with an error reply, including those of the warm-up
+	failed  int64 // commands with an error reply, also during the warm-up
 	failure error // one of them
 }
 

@@ -86,7 +86,8 @@ func routingClient(confirmed bool) dialClient {
 	bySeed := map[string]*respcluster.Routes{}
 	return func(ctx context.Context, address string, c scaling.Client) (_ scalingClient, err error) {
 		if bySeed[address] == nil {
-			if bySeed[address], err = respcluster.NewRoutes(ctx, respcluster.Options{Addresses: []string{address}, Timeout: startTimeout}); err != nil {
+			bySeed[address], err = respcluster.NewRoutes(ctx, respcluster.Options{Addresses: []string{address}, Timeout: startTimeout})
+			if err != nil {
 				return nil, err
 			}
 		}

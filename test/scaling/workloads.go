@@ -86,7 +86,7 @@ func write(name string, count, among int) func(Client) []string {
 	}
 }
 
-// queueScript adds a job. Like those of BullMQ, it computes the name of the job's key.
+// queueScript adds a job. Like BullMQ's scripts, it computes the name of the job's key.
 const queueScript = `local id = redis.call('INCR', KEYS[1]) redis.call('LPUSH', KEYS[2], id) ` +
 	`redis.call('HSET', ARGV[1] .. id, 'a', 'b') return id`
 

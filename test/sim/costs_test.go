@@ -26,8 +26,8 @@ var costNodes = flag.Int("nodes", 0, "print the work per command of a cluster wi
 // workLimit is the most that a command may cost.
 type workLimit struct{ entries, requests float64 }
 
-// workLimits is indexed by number of nodes and workload. Each limit is about a fifth above what the simulation counts, so that other changes
-// of timing do not reach it. Lower them when a change saves work.
+// workLimits is indexed by number of nodes and workload. Each limit is about a fifth above what the simulation counts, so that other
+// changes of timing do not reach it. Lower them when a change saves work.
 var workLimits = map[int]map[string]workLimit{
 	3: {
 		"SET": {0.13, 0.8}, "Pipelined SET": {0.02, 0.8}, "Pipelined SET of popular keys": {0.02, 0.8},
@@ -72,7 +72,7 @@ func TestWorkPerCommand(t *testing.T) {
 	}
 }
 
-// meteredRounds is the number of round trips of each client. They all make as many, or those of the leaders would dominate.
+// meteredRounds is the number of round trips of each client. They all make as many, or the leaders' clients would dominate.
 const meteredRounds = 4
 
 // meter runs closed loops on a cluster without faults.

@@ -50,7 +50,7 @@ type Host interface {
 	SendSnapshot(to cluster.NodeID, h SnapshotHeader, body io.ReadCloser, done func(error))
 	// Write appends to the log at the end of the round.
 	Write(w *wal.Write)
-	// Proposed is called for each entry that the replica appends as the leader, other than those of Raft itself.
+	// Proposed is called for each entry that the replica appends as the leader, except Raft's own entries.
 	Proposed()
 	// Post runs fn on the owner in a later round; any goroutine may call it.
 	Post(r *Replica, fn func())
