@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/txn"
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
@@ -196,6 +197,16 @@ func TestLargeCommitsWaitForTheirTurn(t *testing.T) {
 	t.Parallel()
 	nodes := startWithLimits(t, 32*mib, 32*mib)
 	s, other := nodes[0], nodes[1].node.admission.ledger
+	for _, n := range nodes {
+		require.Eventually(t, func() bool {
+			const commit = capacity.CommitCopies * mib
+			fits := n.node.admission.ledger.ReserveCommit(n.node.clock.Monotonic(), commit)
+			if fits {
+				n.node.admission.ledger.ReleaseCommit(commit)
+			}
+			return !fits
+		}, time.Minute, time.Millisecond, "the node's share halves when its peer has reported")
+	}
 	hasTurn := func() bool { return other.RequestTurn(nodes[1].node.clock.Monotonic()) }
 	for i, args := range largeWrites(mib) {
 		require.Eventually(t, hasTurn, time.Minute, time.Millisecond, "the previous commit has passed the turn on")
