@@ -111,7 +111,8 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 		Capacity: s.Free + s.Own, Snapshots: s.Snapshots, Log: s.Needed, Retained: s.Retained,
 		Segment: s.Segment, Ballast: s.Ballast, Full: v.log.Full(), Values: values, ValueReserve: valueReserve,
 	}
-	plan, slack := v.planner.Plan(now, files, round.Bytes()), files.SnapshotSpace()-next
+	plan := v.planner.Plan(now, files, round.Bytes())
+	slack := plan.SnapshotSpace - next
 	v.ledger.SetDisk(plan.Disk)
 	v.spare.Store(plan.LogHeadroom - s.Retained)
 	v.end.Store(s.Written + plan.LogHeadroom - s.Retained)

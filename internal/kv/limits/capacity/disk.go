@@ -58,13 +58,11 @@ type Plan struct {
 	Disk
 	// LogHeadroom is how much the log may grow before it takes space that a snapshot needs. It can be negative.
 	LogHeadroom int64
+	// SnapshotSpace is the space for a new snapshot if the log keeps only its needed segments and the next one.
+	SnapshotSpace int64
 	// Trim is set if the log should delete its retained segments.
 	Trim bool
 }
-
-// SnapshotSpace returns the space available for a new snapshot if the log keeps only its needed segments and the next
-// one.
-func (f Files) SnapshotSpace() int64 { return f.Capacity - f.Snapshots - f.Log - f.Segment }
 
 // DataSpace is Disk.DataLimit for this measurement alone, plus ValueReserve.
 func (f Files) DataSpace() int64 {
@@ -99,7 +97,7 @@ func (v *Volume) Plan(now int64, f Files, round int64) Plan {
 	if d.Tight = f.Full || headroom < f.Log; d.Tight && !f.Full {
 		d.LogHeadroom = max(headroom, 0)
 	}
-	return Plan{Disk: d, LogHeadroom: headroom, Trim: headroom-f.Retained < f.Segment}
+	return Plan{Disk: d, LogHeadroom: headroom, SnapshotSpace: capacity - f.Snapshots - f.Log - f.Segment, Trim: headroom-f.Retained < f.Segment}
 }
 
 // coarse keeps ten significant bits, so that small changes of a shared volume cause no report.

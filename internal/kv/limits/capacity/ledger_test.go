@@ -144,6 +144,16 @@ func TestPinnedGarbageThrottlesWrites(t *testing.T) {
 	require.Equal(t, Admit, outcome(l, 10*second, 0))
 }
 
+// A node whose snapshot does not fit lifts the limit of its log, and a follower that is catching up would then fill the volume.
+func TestSnapshotStillFitsWhileItsPredecessorIsBeingFreed(t *testing.T) {
+	var v Volume
+	f := Files{Capacity: 24 << 20, Snapshots: 6 << 20, Log: 7 << 20, Segment: 1 << 20}
+	require.EqualValues(t, 10<<20, v.Plan(capacityWindow, f, 6<<20).SnapshotSpace)
+	f.Capacity -= 6 << 20
+	require.EqualValues(t, 10<<20, v.Plan(capacityWindow*3/2, f, 6<<20).SnapshotSpace)
+	require.EqualValues(t, 4<<20, v.Plan(capacityWindow*2, f, 6<<20).SnapshotSpace, "other files have taken the space")
+}
+
 func TestVolumeOfThreeTimesDataSuffices(t *testing.T) {
 	const volume = 957 * mib // what ext4 leaves of 1 GiB
 	var v Volume
