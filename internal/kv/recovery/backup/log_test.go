@@ -225,6 +225,34 @@ func testGapIsLogged(t *testing.T) {
 	require.Equal(t, 1, warnings(), "it is logged once")
 }
 
+func TestPartitionWhoseLogEndsEarlyCausesABackup(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h := newTestCluster(t, openDirBucket(t, t.TempDir()))
+		time.Sleep(time.Until(h.now))
+		h.backUp("first")
+		h.write(20)
+		m := &cluster.Map{ClusterID: clusterA, Partitions: 2}
+		m.Settings.Backups = cluster.Backups{Location: cluster.BackupLocation{URL: "s3://b"}, LogSeconds: 10}
+		mgr := newTestManager(h.location, m)
+		defer mgr.deactivate()
+		needsBaseAfter := func(wait time.Duration, archived ...int) bool {
+			h.now = h.now.Add(wait)
+			time.Sleep(time.Until(h.now))
+			for _, p := range archived {
+				h.archive(fmt.Sprint("n", p), p, 1, 0)
+			}
+			am := mgr.syncActive()
+			require.NoError(t, am.refresh(t.Context()))
+			am.mu.Lock()
+			defer am.mu.Unlock()
+			return am.needsBase
+		}
+		require.False(t, needsBaseAfter(minBaseInterval, 0, 1))
+		require.False(t, needsBaseAfter(maxLogLag, 0))
+		require.True(t, needsBaseAfter(time.Minute, 0))
+	})
+}
+
 func TestRestoreDoesNotCrossLogGap(t *testing.T) {
 	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
 	h.backUp("first")

@@ -187,9 +187,17 @@ func (am *activeManager) refresh(ctx context.Context) error {
 	recent := newest >= 0 && am.lastRefresh.Sub(timeOf(backups[newest].Taken)) < minBaseInterval
 	confirmed := newest >= 0 && all[newest].verification.Log.Damage != "" // once for each verification, so it need not wait
 	rolledBack := newest >= 0 && backups[newest].Taken <= am.rollback && am.lastRefresh.After(timeOf(am.rollback))
-	am.needsBase = am.settings.LogSeconds > 0 && (!recent || confirmed || rolledBack) && am.catalog.NeedsBase(backups)
+	am.needsBase = am.settings.LogSeconds > 0 && (!recent || confirmed || rolledBack) && (am.catalog.NeedsBase(backups) || am.logEndsEarly())
 	am.nextRefresh = time.Now().Add(refreshInterval)
 	return nil
+}
+
+// logEndsEarly reports whether the log of some partition ends long before that of others. That leaves no gap if the partition was merged
+// while its last entries could not be archived. The caller holds mu.
+func (am *activeManager) logEndsEarly() bool {
+	newest, usualLag := newestIntact(am.backups), maxLogLag+2*time.Duration(am.settings.LogSeconds)*time.Second
+	return newest >= 0 && !isFuture(am.latestLog, am.lastRefresh) &&
+		timeOf(am.latestLog).Sub(timeOf(am.backups[newest].RestorableTo)) > usualLag
 }
 
 // reportGap logs a gap in the archived log once. The nodes log a rollback. The caller holds mu.
