@@ -54,7 +54,7 @@ func openNode(ctx context.Context, o node.Options, lockTimeout time.Duration, lo
 		n, err := retryWhileLocked(ctx, lockTimeout, func() (*node.Node, error) { return node.Open(o) })
 		opened <- outcome{n, err}
 	}()
-	total := dirSize(o.Dir)
+	total := bytesToRead(o.Dir)
 	for progress := time.After(firstProgressDelay); ; progress = time.After(progressInterval) {
 		select {
 		case x := <-opened:
@@ -82,12 +82,14 @@ func humanBytes(n uint64) string {
 	return strconv.FormatFloat(f, 'f', 2, 64) + units[:1]
 }
 
-// dirSize returns the total size of the files under dir.
-func dirSize(dir string) (size uint64) {
+// bytesToRead returns the total size of the files under dir. Snapshots count twice, because they are verified before they are loaded.
+func bytesToRead(dir string) (size uint64) {
 	_ = filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err == nil && entry.Type().IsRegular() {
 			if info, err := entry.Info(); err == nil {
-				size += uint64(info.Size())
+				if size += uint64(info.Size()); filepath.Ext(info.Name()) == ".snap" {
+					size += uint64(info.Size())
+				}
 			}
 		}
 		return nil // skip files that are unreadable or were just deleted

@@ -56,7 +56,7 @@ func (sn *Snapshots) UploadSnapshots(_ context.Context, u backup.UploadRequest) 
 	}
 	c.upload.started = true
 	sn.rt.Background(func() {
-		workers, put := maxConcurrentUploads, putSnapshot(&u, location)
+		workers, put := min(maxConcurrentUploads, len(c.all())), putSnapshot(&u, location)
 		if u.Layers != nil {
 			workers, put = 1, putLayer(&u, location) // a layer has two objects, which are uploaded together
 			for _, s := range c.all() {
