@@ -60,9 +60,8 @@ type KVClusterSpec struct {
 	ReplicationFactor int32 `json:"replicationFactor,omitempty"`
 
 	// Minimum number of partitions, a power of two. A partition is the unit of replication and
-	// rebalancing. If unset, the cluster starts with as many as its nodes need, and splits them
-	// automatically as nodes, data or load grow. Partitions merge again when they are no longer
-	// needed, but never to fewer than the cluster was created with.
+	// rebalancing. If unset, the cluster has as few as its nodes, data and load need, which is
+	// fastest.
 	// +kubebuilder:validation:Enum=1;2;4;8;16;32;64;128;256;512;1024
 	// +optional
 	Partitions int32 `json:"partitions,omitempty"`
@@ -77,7 +76,7 @@ type KVClusterSpec struct {
 	// +optional
 	Databases DatabaseLayout `json:"databases,omitempty"`
 
-	// Number of points per node on the hash ring. More points distribute the partitions more evenly.
+	// Number of points per node on the hash ring. The ring chooses among equally good nodes.
 	// Changing it starts a rebalance immediately.
 	// +kubebuilder:default=128
 	// +kubebuilder:validation:Minimum=1
@@ -431,27 +430,6 @@ const (
 	QuorumLossWait            QuorumLossPolicy = "Wait"
 	QuorumLossPromoteSurvivor QuorumLossPolicy = "PromoteSurvivor"
 )
-
-// RebalanceSpec limits data movement between nodes. Changes take effect immediately.
-type RebalanceSpec struct {
-	// Maximum number of partitions that move at the same time.
-	// +kubebuilder:default=4
-	// +kubebuilder:validation:Minimum=1
-	// +kubebuilder:validation:Maximum=256
-	// +optional
-	MaxConcurrentMoves int32 `json:"maxConcurrentMoves,omitempty"`
-
-	// Maximum rate at which each node sends data to move partitions, such as 50Mi. Unlimited if 0 or
-	// unset.
-	// +kubebuilder:validation:XValidation:rule="quantity(string(self)).compareTo(quantity('1Ki')) >= 0 || quantity(string(self)).compareTo(quantity('0')) == 0",message="rebalance.bytesPerSecond must be 0 (no limit) or at least 1Ki: a number without a unit means bytes (write 50Mi, not 50)"
-	// +optional
-	BytesPerSecond *resource.Quantity `json:"bytesPerSecond,omitempty"`
-
-	// If true, no new moves start for rebalancing or for removing nodes. Moves in progress finish, and
-	// lost replicas are still replaced.
-	// +optional
-	Paused bool `json:"paused,omitempty"`
-}
 
 // PlacementSpec holds the scheduling constraints for the pods. Its fields match those of a pod
 // spec. Changes trigger a rolling restart.

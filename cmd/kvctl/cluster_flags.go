@@ -28,8 +28,8 @@ func (f *clusterFlags) register(cmd *cobra.Command, ownNodes bool) {
 	flags, o := cmd.Flags(), &f.options
 	flags.IntVar(&o.ReplicationFactor, "replication-factor", 0,
 		"number of replicas of each partition in a new cluster (default 3, or the number of nodes if lower)")
-	flags.IntVar(&o.Partitions, "partitions", 0, "initial number of partitions in a new cluster, a power of two; they are split as "+
-		"the cluster grows (default: based on the number of nodes)")
+	flags.IntVar(&o.Partitions, "partitions", 0,
+		"minimum number of partitions in a new cluster, a power of two (default: as few as the nodes need)")
 	flags.Var(&o.Databases, "databases", layoutUsage)
 	flags.IntVar(&o.VirtualNodes, "virtual-nodes", 128, "number of virtual nodes per node on the hash ring of a new cluster")
 	flags.Int64Var(&o.CompactionOperations, "compaction-operations", 0,

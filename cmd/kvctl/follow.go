@@ -75,7 +75,8 @@ func activityLine(o *target.Observation, elapsed time.Duration) (key, line strin
 	case len(o.Blocked) > 0:
 		line = "waiting: " + o.Blocked[0]
 	case p.MovesDone < p.MovesTotal:
-		return fmt.Sprintf("tenth %d", 10*p.MovesDone/p.MovesTotal), progressLine(o.Summarize())
+		s := o.Summarize()
+		return fmt.Sprint("tenth ", int(10*shareDone(s))), progressLine(s)
 	case merges != "":
 		return fmt.Sprintf("%d partitions, %d", len(o.Partitions()), elapsed/mergeReportInterval), units.Duration(elapsed) + ": " + merges
 	case len(o.Notes) > 0:
@@ -92,7 +93,7 @@ func mergeLine(o *target.Observation) string {
 	m, partitions := o.Record.Map, o.Partitions()
 	merging, bytes := 0, uint64(0)
 	for _, p := range partitions {
-		if i := int(p.ID) - m.Partitions; i >= 0 && i < len(m.Splits) && m.Splits[i].Merge != 0 {
+		if m.MergeOf(p.ID).Number != 0 {
 			merging, bytes = merging+1, bytes+p.Bytes
 		}
 	}

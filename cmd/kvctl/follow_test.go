@@ -42,3 +42,13 @@ func TestMergesAreReportedWhileTheyLast(t *testing.T) {
 	later, _ := activityLine(o, time.Second+mergeReportInterval)
 	require.NotEqual(t, key, later)
 }
+
+func TestFollowingALargeMoveReportsEachTenth(t *testing.T) {
+	o, keys := targettest.Observe(3, 1, 3), map[string]bool{}
+	for done := range uint64(100) {
+		o.Progress = target.Progress{MovesTotal: 1, BytesDone: done, BytesTotal: 100}
+		key, _ := activityLine(o, time.Second)
+		keys[key] = true
+	}
+	require.Len(t, keys, 10)
+}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -138,14 +139,37 @@ func newRebalanceCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rebalance",
 		Short: "Trigger a rebalance check and show its progress",
-		Long: `Check now whether any data needs to move, and show the progress of the moves.
+		Long: `Check now whether any data needs to move, and show the progress of the moves. The coordinator rebalances automatically, so
+without --goal this command is mainly a way to watch it.
 
-The coordinator rebalances automatically, so this command is mainly a way to watch it.`,
-		Args: cobra.NoArgs,
+The goal stays in effect. With LeastMovement, the default, scaling moves as little data as it can. With FewestPartitions, each replica
+set gets one range of slots, and the partitions in it merge. That is the fastest layout, but reaching it can move most of the data, now
+and at each later change of size. It overrides a minimum number of partitions, and gives replica sets to a cluster from before 0.5.0.
+The cluster keeps serving clients. In Kubernetes, --goal sets spec.rebalance.goal.`,
+		Example: "  kvctl plan --goal FewestPartitions\n  kvctl rebalance --goal FewestPartitions",
+		Args:    cobra.NoArgs,
 	}
+	goal := goalFlag(cmd)
 	return s.changeCommand(cmd, func(cmd *cobra.Command, t target.Target, _ []string) (string, error) {
+		if wanted := goal(); wanted != nil {
+			return fmt.Sprintf("[Coordinator] Starting rebalance for %s...", wanted), t.SetGoal(cmd.Context(), *wanted)
+		}
 		return "[Coordinator] Starting rebalance...", t.Rebalance(cmd.Context())
 	})
+}
+
+// goalFlag adds --goal to a command. The returned function gives its value, or nil if it is not set.
+func goalFlag(cmd *cobra.Command) func() *coordinator.Goal {
+	goal, names := new(coordinator.Goal), []string{coordinator.LeastMovement.String(), coordinator.FewestPartitions.String()}
+	cmd.Flags().Var(goal, "goal", "what to optimize from now on: "+strings.Join(names, " or "))
+	cmd.Flags().Lookup("goal").DefValue = ""
+	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("goal", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp)))
+	return func() *coordinator.Goal {
+		if !cmd.Flags().Changed("goal") {
+			return nil
+		}
+		return goal
+	}
 }
 
 // changeCommand sets up cmd to request a change and follow its progress. request returns the message to print once the

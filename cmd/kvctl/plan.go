@@ -27,7 +27,7 @@ the change would be refused. Without flags, show the moves that are currently pe
 
 The plan is the one that the coordinator would make for the current state of the cluster. The exit code is 1 if the change would
 be refused.`,
-		Example: "  kvctl plan --nodes 6\n  kvctl plan --replication-factor 2\n  kvctl plan --remove n2",
+		Example: "  kvctl plan --nodes 6\n  kvctl plan --replication-factor 2\n  kvctl plan --remove n2\n  kvctl plan --goal FewestPartitions",
 		Args:    cobra.NoArgs,
 	}
 	flags := cmd.Flags()
@@ -37,6 +37,7 @@ be refused.`,
 	flags.IntVar(&change.ReplicationFactor, "replication-factor", 0, "number of replicas of each partition; 0 keeps the current number")
 	flags.StringSliceVar(&change.Zones, "zones", nil,
 		"zones of the new nodes, assigned round-robin (default: in Kubernetes, the zone with the fewest nodes; otherwise none)")
+	goal := goalFlag(cmd)
 	cmd.MarkFlagsMutuallyExclusive("nodes", "add")
 	cmd.MarkFlagsMutuallyExclusive("nodes", "remove")
 	cobra.CheckErr(cmd.RegisterFlagCompletionFunc("remove", s.nodeNames))
@@ -48,6 +49,7 @@ be refused.`,
 		if change.Nodes < 0 || change.ReplicationFactor < 0 {
 			return usageError{errors.New("--nodes and --replication-factor must be at least 1")}
 		}
+		change.Goal = goal()
 		t, err := s.target(cmd.Context())
 		if err != nil {
 			return err
@@ -98,9 +100,13 @@ func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
 		why = " (" + strings.Join(causes, ", ") + ")"
 	}
 	fmt.Fprintf(w, "moves     %s, %s%s\n", units.Plural(f.Moves, "replica"), units.Bytes(f.Bytes), why)
-	if f.PartitionsAfter != f.PartitionsBefore {
-		fmt.Fprintf(w, "splits    %s instead of %d: %s\n", units.Plural(f.PartitionsAfter, "partition"), f.PartitionsBefore,
+	if len(f.SplitFor) > 0 {
+		fmt.Fprintf(w, "splits    %s instead of %d: %s\n", units.Plural(f.PartitionsAfter+f.Merged, "partition"), f.PartitionsBefore,
 			strings.Join(f.SplitFor, ", and "))
+	}
+	if f.Merged > 0 {
+		fmt.Fprintf(w, "merges    %s instead of %d, which copies %s again\n", units.Plural(f.PartitionsAfter, "partition"),
+			f.PartitionsAfter+f.Merged, units.Bytes(f.MergedBytes))
 	}
 	if f.Dropped > 0 {
 		fmt.Fprintf(w, "removes   %s, each after enough other replicas are in sync\n", units.Plural(f.Dropped, "replica"))

@@ -184,12 +184,18 @@ func partitionsHave(partitions int) string {
 	return units.Plural(partitions, "partition") + " have"
 }
 
-// progressLine formats rebalance progress as a bar followed by totals.
-func progressLine(s *target.Summary) string {
+// shareDone returns how much of a rebalance is done, from 0 to 1.
+func shareDone(s *target.Summary) float64 {
 	done := float64(s.MovesDone) / float64(max(s.MovesTotal, 1))
 	if s.BytesTotal > 0 && s.MovesDone < s.MovesTotal { // a single move can take minutes
 		done = max(done, min(0.99, float64(s.BytesDone)/float64(s.BytesTotal)))
 	}
+	return done
+}
+
+// progressLine formats rebalance progress as a bar followed by totals.
+func progressLine(s *target.Summary) string {
+	done := shareDone(s)
 	text := fmt.Sprintf("%s %3.0f%%  %d of %d replicas", bar(done, 10), 100*done, s.MovesDone, s.MovesTotal)
 	if s.BytesTotal > 0 {
 		text += fmt.Sprintf(", %s of %s", units.Bytes(s.BytesDone), units.Bytes(s.BytesTotal))

@@ -8,7 +8,7 @@ var splitMutants = []mutant{
 	{
 		name: "execute in the parent after a split", breaks: "a command is executed in the partition that has its keys",
 		file: "internal/kv/commands/command/split.go", in: "func (c *Call) IsWrongPartition(",
-		old: "return c.Splits != splits", new: "return false",
+		old: "return c.Extent != extent", new: "return false",
 		killers: splitKillers,
 	},
 	{

@@ -113,7 +113,7 @@ func TestRecord(t *testing.T) {
 	}{
 		"when it is corrupt":         {func(cm *corev1.ConfigMap) { cm.Data["record.json"] = `{"clusterID":` }, "is damaged"},
 		"when it is empty":           {func(cm *corev1.ConfigMap) { cm.Data = nil }, `has format ""`},
-		"when it has a newer format": {func(cm *corev1.ConfigMap) { cm.Data["format"] = "4" }, `has format "4"`},
+		"when it has a newer format": {func(cm *corev1.ConfigMap) { cm.Data["format"] = "5" }, `has format "5"`},
 		"when it belongs to another cluster": {func(cm *corev1.ConfigMap) { cm.Data["record.json"] = `{"clusterID":"c2"}` },
 			`the record of cluster "c2"`},
 		"when an earlier KVCluster owns it": {func(cm *corev1.ConfigMap) { cm.OwnerReferences = ownedBy("earlier") },

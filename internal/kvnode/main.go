@@ -151,7 +151,8 @@ func run(ctx context.Context, f *flags) error {
 	metrics := f.server(health)
 	go func() { serve("metrics", metrics.Serve(listeners.metrics)) }()
 	options := node.Options{
-		FS: vfs.OS{IsCPUBusy: func() bool { return needsSingleCPUForPeers(running.Load()) }}, Dir: f.dir, Name: f.name, Zone: f.zone,
+		CPUTime: cpuTime,
+		FS:      vfs.OS{IsCPUBusy: func() bool { return needsSingleCPUForPeers(running.Load()) }}, Dir: f.dir, Name: f.name, Zone: f.zone,
 		PeerAddress: f.advertised(listeners.peer), RESPAddress: f.advertised(listeners.resp),
 		ClusterAddress: f.announced(listeners.cluster), HTTPAddress: f.advertised(listeners.http),
 		ClusterTLSAddress: f.advertised(listeners.clusterTLS), OutsideAddress: f.announcedOutside(listeners.outside),

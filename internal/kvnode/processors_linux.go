@@ -99,6 +99,12 @@ func readProcessCPU() (processCPU, error) {
 	return processCPU{at: time.Now(), used: time.Duration(own.Utime.Nano() + own.Stime.Nano()).Seconds()}, err
 }
 
+// cpuTime returns the CPU time that the process has used.
+func cpuTime() time.Duration {
+	own, _ := readProcessCPU() // it fails only for invalid arguments
+	return time.Duration(own.used * float64(time.Second))
+}
+
 // machineCPU is the cumulative idle time of all CPUs, in seconds, at a point in time. The zero value has no sample yet.
 type machineCPU struct {
 	at          time.Time

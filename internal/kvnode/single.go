@@ -148,7 +148,7 @@ func (s singleNodeCluster) coordinate(ctx context.Context, n *node.Node, name st
 	}
 	spec := coordinator.Spec{
 		MemberSlots:       []coordinator.MemberSlot{{Name: name, Wanted: true}},
-		ReplicationFactor: 1, Partitions: coordinator.EvenPartitions(1, 1), Databases: databases, VirtualNodes: coordinator.DefaultVirtualNodes,
+		ReplicationFactor: 1, Partitions: 1, Databases: databases, VirtualNodes: coordinator.DefaultVirtualNodes,
 		Settings: cluster.DefaultSettings(),
 	}
 	if m := record.Map; m != nil {

@@ -139,7 +139,7 @@ func (s *ringkvServer) grow(ctx context.Context, reached func(string, time.Durat
 			return err
 		}
 	}
-	even := coordinator.EvenPartitions(scaledNodes, 3)
+	even := coordinator.PartitionsFor(scaledNodes, 3)
 	if _, err := s.WaitFor(ctx, func(st *localcluster.Status) bool { return partitionCount(st) >= even }); err != nil {
 		return err
 	}

@@ -13,11 +13,12 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/test/clients"
 )
 
-// The initial shape of the cluster. The last node joins once the load is running, which causes all partitions to split.
+// The initial shape of the cluster. The last node joins once the load is running, which causes partitions to split and move.
 const (
 	nodes      = 5
 	replicas   = 3
@@ -242,12 +243,12 @@ func (c *chaos) unhealthyReason(ctx context.Context, since time.Time) string {
 	c.mu.Lock()
 	c.mostPartitions = max(c.mostPartitions, len(hosted))
 	c.mu.Unlock()
-	expected := partitions
-	for _, l := range leaders {
-		expected += l.Splits
+	record, err := coordinator.NewFileStore(filepath.Join(filepath.Dir(c.coordinator.logFile), "coordinator.json")).Load(ctx)
+	if err != nil {
+		return err.Error()
 	}
-	if len(hosted) != expected {
-		return fmt.Sprintf("the nodes have %d partitions, but the splits that the leaders report make %d", len(hosted), expected)
+	if expected := record.Map.SlotMap().Partitions(); len(hosted) != expected {
+		return fmt.Sprintf("the nodes have %d partitions, but the cluster map has %d", len(hosted), expected)
 	}
 	for p := range hosted {
 		l := leaders[p]

@@ -20,6 +20,7 @@ import (
 type dedicatedCluster struct {
 	*redis.Client
 	address, dir, program string
+	port                  int // the first
 	local                 *localcluster.Cluster
 }
 
@@ -34,9 +35,11 @@ func startDedicatedCluster(t *testing.T, change ...func(*localcluster.Options)) 
 	for _, f := range change {
 		f(&o)
 	}
-	var err error
-	o.Port, err = localcluster.FreePort(o.Nodes)
-	require.NoError(t, err)
+	if o.Port == 0 {
+		port, err := localcluster.FreePort(o.Nodes)
+		require.NoError(t, err)
+		o.Port = port
+	}
 	local, err := localcluster.Open(o)
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(context.Background())
@@ -51,7 +54,7 @@ func startDedicatedCluster(t *testing.T, change ...func(*localcluster.Options)) 
 	defer cancel()
 	status, err := local.WaitFor(starting, (*localcluster.Status).Ready)
 	require.NoError(t, err)
-	c := &dedicatedCluster{address: status.Nodes[0].RESP, dir: o.Dir, program: program, local: local}
+	c := &dedicatedCluster{address: status.Nodes[0].RESP, dir: o.Dir, program: program, port: o.Port, local: local}
 	c.Client = redis.NewClient(&redis.Options{Addr: c.address, Protocol: 2, ReadTimeout: waitTimeout})
 	t.Cleanup(func() { _ = c.Close() })
 	return c

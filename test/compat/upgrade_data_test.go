@@ -20,13 +20,14 @@ import (
 	"github.com/ringkv/ringkv/test/seeds"
 )
 
-// runLocal runs the release's own "kvctl local" with three nodes. kill ends it with SIGKILL, which on Linux also kills the nodes.
-func (r release) runLocal(t *testing.T, flags ...string) (c *dedicatedCluster, kill func()) {
+// runLocal runs the release's own "kvctl local". kill ends it with SIGKILL, which on Linux also kills the nodes.
+func (r release) runLocal(t *testing.T, nodes int, flags ...string) (c *dedicatedCluster, kill func()) {
 	kvctl, kvnode := r.build(t, "kvctl"), r.build(t, "kvnode")
-	port, err := localcluster.FreePort(3)
+	port, err := localcluster.FreePort(nodes)
 	require.NoError(t, err)
-	c = &dedicatedCluster{address: fmt.Sprint("127.0.0.1:", port), dir: filepath.Join(t.TempDir(), "cluster"), program: kvctl}
-	cmd := exec.Command(kvctl, append([]string{"local", "--dir", c.dir, "--kvnode", kvnode, "--port", strconv.Itoa(port)}, flags...)...)
+	c = &dedicatedCluster{address: fmt.Sprint("127.0.0.1:", port), dir: filepath.Join(t.TempDir(), "cluster"), program: kvctl, port: port}
+	cmd := exec.Command(kvctl, "local", "--dir", c.dir, "--kvnode", kvnode, "--port", strconv.Itoa(port), "--nodes", strconv.Itoa(nodes))
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Stderr = t.Output()
 	out, err := cmd.StdoutPipe()
 	require.NoError(t, err)
@@ -34,7 +35,7 @@ func (r release) runLocal(t *testing.T, flags ...string) (c *dedicatedCluster, k
 	c.Client = redis.NewClient(&redis.Options{Addr: c.address, Protocol: 2, ReadTimeout: waitTimeout})
 	kill = sync.OnceFunc(func() {
 		_, _, _ = c.Close(), cmd.Process.Kill(), cmd.Wait()
-		for node := range 3 {
+		for node := range nodes {
 			require.Eventually(t, func() bool {
 				listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+10*node))
 				return err == nil && listener.Close() == nil
@@ -69,7 +70,7 @@ func TestDataOfReleasesOpensComplete(t *testing.T) {
 	t.Parallel()
 	eachRelease(t, func(t *testing.T, r release) {
 		random, location := seeds.Rand(t), cluster.BackupLocation{URL: "file://" + t.TempDir()}
-		old, kill := r.runLocal(t, "--partitions=16", "--compaction-operations=400", "--backup="+location.URL, "--backup-log=1s")
+		old, kill := r.runLocal(t, 3, "--partitions=16", "--compaction-operations=400", "--backup="+location.URL, "--backup-log=1s")
 		old.kvctl(t, "backup", "now", "--name", "empty")
 		state := func(t *testing.T, c *dedicatedCluster) map[string]string {
 			require.Eventually(t, func() bool { return c.Ping(t.Context()).Err() == nil }, waitTimeout, 10*time.Millisecond)

@@ -59,7 +59,7 @@ func queueSpecs() {
 			cluster.MustScale(ctx, nodes)
 			cluster.WaitRebalanced(ctx, framework.Rebalanced)
 			if nodes == 5 {
-				Expect(cluster.MustView(ctx).Partitions()).To(BeNumerically(">=", partitions), "partitions")
+				Expect(cluster.MustView(ctx).Partitions()).To(BeNumerically(">", 1), "partitions")
 			}
 			expectProgress()
 		}

@@ -74,7 +74,7 @@ func scaleSpecs() {
 	}, SpecTimeout(8*time.Minute))
 }
 
-// keptPartitions is the number of partitions that five to eight nodes need.
+// keptPartitions is enough partitions for a scale event to take several rounds of moves.
 const keptPartitions = 32
 
 // keepPartitions sets spec.partitions, so that no merge changes the topology while this or a later scenario checks it.

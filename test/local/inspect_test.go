@@ -77,8 +77,8 @@ func TestPlanRingAndBenchWorkOnARunningCluster(t *testing.T) {
 	}
 	require.NoError(t, json.Unmarshal([]byte(c.mustKvctl("plan", "--nodes", "5", "-o", "json")), &forecast))
 	require.Len(t, forecast.Nodes, 5)
-	require.Equal(t, 32, forecast.PartitionsAfter)
-	require.InDelta(t, 2*3*32/5, forecast.Moves, 8)
+	require.Equal(t, 16, forecast.PartitionsAfter)
+	require.InDelta(t, 2*3*16/5, forecast.Moves, 4)
 	out, code := c.exitCode("", "plan", "--nodes", "2")
 	require.Equal(t, 1, code)
 	require.Contains(t, out, "refused: TooFewNodes")

@@ -118,11 +118,11 @@ func TestClusterGrowsAndShrinksUnderLoad(t *testing.T) {
 	l.Phase("setreplica")
 	c.mustKvctl("setreplica", "2")
 	s = c.awaitReady()
-	replicas := 0
+	replicas, partitions := 0, 0
 	for _, n := range s.Nodes {
-		replicas += n.Replicas
+		replicas, partitions = replicas+n.Replicas, partitions+n.Leaders
 	}
-	require.Equal(t, 2*16, replicas, "four nodes have 16 partitions")
+	require.Equal(t, 2*partitions, replicas)
 
 	l.Phase("removenode")
 	gone := *s.Node("n1")

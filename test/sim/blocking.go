@@ -253,7 +253,7 @@ func (b *blockingLoad) length(key string) int {
 	}
 	call := command.NewCall(catalog.Commands.Lookup([]byte(name)), [][]byte{[]byte(name), b.w.layouts.stored(key)}, 2)
 	b.w.machines[i].process.replicaOf(partition).State().View(func(st *store.Store) {
-		call.Splits = st.Slots.Splits()
+		call.Extent = st.Slots.Extent()
 		new(command.ContextPool).Read(call, st, 0, partition, uint32(b.w.config.Partitions), ring.Spread)
 	})
 	n, err := strconv.Atoi(strings.Trim(string(call.Out.Buf), ":\r\n"))

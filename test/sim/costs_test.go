@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
 	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -35,10 +34,9 @@ var workLimits = map[int]map[string]workLimit{
 		"MSET": {0.14, 0.8}, "MSET of popular keys": {0.14, 0.8}, "Job queues": {0.17, 0.8}, "Mixed load": {0.1, 0.8},
 	},
 	9: {
-		"SET": {1, 1}, "Pipelined SET": {0.6, 1.9}, "Pipelined SET of popular keys": {1.7, 2.8},
-		"GET": {0.01, 1}, "Pipelined GET": {0.01, 1.9}, "MGET": {0.01, 20},
-		"MSET": {7.5, 20}, "Job queues": {2.1, 3}, "Mixed load": {2.5, 9},
-		// "MSET of popular keys" has no limit yet: half of its calls time out, and the others take hundreds of entries each.
+		"SET": {0.18, 1}, "Pipelined SET": {0.03, 0.4}, "Pipelined SET of popular keys": {0.13, 1.2},
+		"GET": {0.01, 1}, "Pipelined GET": {0.01, 0.4}, "MGET": {0.01, 6.3},
+		"MSET": {0.4, 5.5}, "MSET of popular keys": {4, 11}, "Job queues": {0.55, 1.5}, "Mixed load": {0.25, 3},
 	},
 }
 
@@ -85,7 +83,7 @@ type meter struct {
 }
 
 func startMeter(t *testing.T, nodes int) *meter {
-	c := Config{Seed: 1, Machines: nodes, Replicas: 3, Partitions: coordinator.InitialPartitions(nodes, 3, false), Segment: 64 * largeSegment}
+	c := Config{Seed: 1, Machines: nodes, Replicas: 3, Partitions: 1, Sets: true, Segment: 64 * largeSegment}
 	e := newEngine(&c)
 	t.Cleanup(e.seedCryptoRand())
 	m := &meter{t: t, w: newWorld(c, e, "")}
@@ -142,7 +140,7 @@ func (m *meter) requireExactMetrics() {
 	require.EqualValues(m.t, m.w.network.raftMessages, reported.Messages)
 
 	const fromRaft = 4 // at most, in each partition: the initial entry, and one for each election
-	logged, partitions := 0.0, float64(m.w.config.Partitions)
+	logged, partitions := 0.0, float64(m.w.slotMap().Partitions())
 	for _, machine := range m.w.machines {
 		for _, s := range m.w.leaderships(machine.process) {
 			logged += float64(s.LastIndex)

@@ -31,6 +31,9 @@ func (w *world) lastKey() string {
 
 // spansPartitions reports whether keys belong to more than one partition, and always will.
 func (w *world) spansPartitions(keys ...string) bool {
+	if w.config.Sets {
+		return false
+	}
 	seen := map[uint32]bool{}
 	for _, key := range keys {
 		if w.config.Merges {

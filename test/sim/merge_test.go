@@ -9,12 +9,23 @@ import (
 )
 
 // TestPartitionsMergeUnderFaults runs new seeds in which partitions repeatedly split and merge under load and faults.
-func TestPartitionsMergeUnderFaults(t *testing.T) {
+func TestPartitionsMergeUnderFaults(t *testing.T) { runMerges(t, mergeConfig) }
+
+// TestReplicaSetsChangeUnderFaults is like TestPartitionsMergeUnderFaults, with splits at any slot and merges of any neighbors.
+func TestReplicaSetsChangeUnderFaults(t *testing.T) {
+	runMerges(t, func(seed uint64) Config {
+		c := mergeConfig(seed)
+		c.Sets, c.Machines = true, max(c.Machines, c.Replicas+2)
+		return c
+	})
+}
+
+func runMerges(t *testing.T, configOf func(seed uint64) Config) {
 	first := firstSeed()
 	runs, merges, start := 0, 0, time.Now()
 	var faults [mergeAbsorbed]int
 	for ; runs == 0 || *seed == 0 && time.Since(start) < *budget/3; runs++ {
-		c := mergeConfig(first + uint64(runs))
+		c := configOf(first + uint64(runs))
 		if *seed != 0 {
 			c.Log = t.Output()
 		}

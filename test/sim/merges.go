@@ -2,6 +2,8 @@ package sim
 
 import (
 	"fmt"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
@@ -22,50 +24,67 @@ type mergeDriver struct {
 	nextFault int64
 }
 
-// wantsMerges reports whether the cluster should now return to its initial partitions. The answer changes when the goal is reached,
+// wantsMerges reports whether the cluster should now return to its fewest partitions. The answer changes when the goal is reached,
 // and also at random, so that splits and merges overlap. It stays true once the faults have ended.
 func (w *world) wantsMerges() bool {
 	if !w.config.Merges {
 		return false
 	}
-	d, goal := &w.merges, 4*w.config.Partitions
+	d, have := &w.merges, w.slotMap().Partitions()
+	isReached := have == 4*w.config.Partitions || w.config.Sets && have > 4*w.config.Partitions
 	if d.shrinking {
-		goal = w.config.Partitions
+		isReached = have == w.fewestPartitions()
 	}
-	if w.slotMap().Partitions() == goal || w.now >= d.turnAt {
+	if isReached || w.now >= d.turnAt {
 		d.shrinking, d.turnAt = !d.shrinking, w.now+int64(between(w.random("merge turns"), time.Second, mergePeriod))
 	}
 	return d.shrinking || w.now >= int64(w.config.Duration)
 }
 
+// fewestPartitions returns the number of partitions at which merges end.
+func (w *world) fewestPartitions() int {
+	if m := w.store.record.Map; m != nil && m.Placement != nil {
+		return len(m.Placement)
+	}
+	return w.config.Partitions
+}
+
 // limits returns the coordinators' limits.
 func (w *world) limits() coordinator.Limits {
-	l := coordinator.Limits{DisableSplits: !w.config.Splits} // some checks take their order from a single log
+	l := coordinator.Limits{DisableSets: !w.config.Sets}
+	l.DisableSplits = !w.config.Splits && !w.config.Sets // some checks take their order from a single log
 	if l.MergeDelay = time.Hour; w.config.Merges {
 		l.MergeDelay, l.IgnoreNodeCount = 200*time.Millisecond, true
 	}
 	return l
 }
 
-// unmergedReason returns why the cluster has not returned to its initial partitions, or "" if it has or need not.
+// unmergedReason returns why the cluster has not returned to its fewest partitions, or "" if it has or need not.
 func (w *world) unmergedReason() string {
-	if d := w.slotMap(); w.config.Merges && !w.config.Beyond && len(d.Ranges)-d.Merges() != w.config.Partitions {
+	if d := w.slotMap(); w.config.Merges && !w.config.Beyond && len(d.Ranges)-d.Merges() != w.fewestPartitions() {
 		return fmt.Sprintf("there are still %d partitions", len(d.Ranges)-d.Merges())
 	}
 	return ""
 }
 
-// splitOrigin is the position of the entry that created a partition, encoded like operation.index.
-type splitOrigin struct {
-	parent uint32
-	index  uint64
+// logPosition is a position in the log of a partition. The index is encoded like operation.index.
+type logPosition struct {
+	partition uint32
+	index     uint64
 }
 
-// recordReshape records a split. For a merge, it first checks the child's last entries, because models execute entries in the
+// handover is an entry with which a partition gets the keys of another: the split that creates it, or a merge.
+type handover struct {
+	index uint64
+	from  logPosition
+	depth int // the result of oracle.handoversBefore after it, or 0 if that is not known yet
+}
+
+// recordReshape records a split or merge. For a merge, it first checks the child's last entries, because models execute entries in the
 // order in which they are recorded.
 func (o *oracle) recordReshape(partition uint32, index uint64, batch command.Batch) {
 	if child, ok := batch.SplitChild(); ok {
-		o.origins[child] = splitOrigin{partition, index << 20}
+		o.addHandover(child, &handover{from: logPosition{partition, index << 20}})
 	}
 	m := batch.MergeStep()
 	if m != nil {
@@ -74,6 +93,7 @@ func (o *oracle) recordReshape(partition uint32, index uint64, batch command.Bat
 	if m == nil || m.Step != command.MergeAbsorb {
 		return
 	}
+	o.addHandover(partition, &handover{index: index << 20, from: logPosition{m.Child, math.MaxUint64}})
 	for _, machine := range o.w.machines {
 		if machine.running() == nil {
 			continue
@@ -84,28 +104,51 @@ func (o *oracle) recordReshape(partition uint32, index uint64, batch command.Bat
 	}
 }
 
-// loggedAfter reports whether a is known to follow b, which has the same key. A child's log belongs right after its split
-// entry: the parent's log has no entry for the key between the split and the merge.
+func (o *oracle) addHandover(partition uint32, h *handover) {
+	if !slices.ContainsFunc(o.handovers[partition], func(known *handover) bool { return known.index == h.index }) {
+		o.handovers[partition] = append(o.handovers[partition], h)
+	}
+}
+
+// handoversBefore returns the length of the longest chain of handovers that leads to a position, which grows whenever a key changes its
+// partition. It returns false if the oracle has missed a handover.
+func (o *oracle) handoversBefore(at logPosition) (depth int, known bool) {
+	slots, expected := o.w.slotMap(), 0
+	if int(at.partition) >= len(o.w.store.record.Map.Initial) {
+		expected = 1
+	}
+	if len(o.handovers[at.partition]) < expected+slots.MergeCounts[at.partition] {
+		return 0, false
+	}
+	for _, h := range o.handovers[at.partition] {
+		if h.index > at.index {
+			continue
+		}
+		if h.depth == 0 {
+			before, known := o.handoversBefore(h.from)
+			if !known {
+				return 0, false
+			}
+			h.depth = before + 1
+		}
+		depth = max(depth, h.depth)
+	}
+	return depth, true
+}
+
+// loggedAfter reports whether a is known to follow b, which has the same key.
 func (w *world) loggedAfter(a, b *operation) bool {
-	if a.layoutChanges != b.layoutChanges {
+	switch {
+	case a.layoutChanges != b.layoutChanges:
 		return a.layoutChanges > b.layoutChanges
+	case a.partition == b.partition:
+		return a.index > b.index
+	case !w.config.Merges && !w.config.Sets: // a child has a higher number
+		return a.partition > b.partition
 	}
-	if !w.config.Merges { // a child has a higher number
-		return a.partition > b.partition || a.partition == b.partition && a.index > b.index
-	}
-	x, y := splitOrigin{a.partition, a.index}, splitOrigin{b.partition, b.index}
-	for x.parent != y.parent {
-		var known bool
-		if x.parent > y.parent {
-			x, known = w.oracle.origins[x.parent]
-		} else {
-			y, known = w.oracle.origins[y.parent]
-		}
-		if !known {
-			return false
-		}
-	}
-	return x.index > y.index
+	x, knowsA := w.oracle.handoversBefore(logPosition{a.partition, a.index})
+	y, knowsB := w.oracle.handoversBefore(logPosition{b.partition, b.index})
+	return knowsA && knowsB && x > y
 }
 
 // mergeStage is the progress of a merge. The steps are milliseconds apart, so faults at random times would rarely hit them.
@@ -152,8 +195,8 @@ func (w *world) findMergeAt(stage mergeStage, target int) (machine int, pending 
 	if m == nil {
 		return -1, false
 	}
-	for i, s := range m.Splits {
-		if s.Merge == 0 || s.Merged {
+	for _, s := range m.Merges() {
+		if s.Done {
 			continue
 		}
 		pending = true
@@ -162,17 +205,17 @@ func (w *world) findMergeAt(stage mergeStage, target int) (machine int, pending 
 			if x.running() == nil {
 				continue
 			}
-			child, parent := x.process.replicaOf(uint32(m.Partitions+i)), x.process.replicaOf(s.Parent)
+			child, parent := x.process.replicaOf(s.Child), x.process.replicaOf(s.Into)
 			var copied store.CopyStatus
 			if parent != nil && (stage == mergeCopying || stage == mergeCopied || stage == mergeReady) {
 				copied = parent.State().CopyStatus()
 			}
 			switch {
-			case copied.Merge == s.Merge && (stage == mergeCopying && copied.Fragments > 0 && copied.Index == 0 ||
+			case copied.Merge == s.Number && (stage == mergeCopying && copied.Fragments > 0 && copied.Index == 0 ||
 				stage == mergeCopied && copied.Index > 0 && !copied.Frozen || stage == mergeReady && copied.Frozen),
-				stage == mergeStarted && isLeader(child) && !child.IsFrozen() && x.process.hasMap(s.Merge),
+				stage == mergeStarted && isLeader(child) && !child.IsFrozen() && x.process.hasMap(s.Number),
 				stage == mergeFrozen && child != nil && child.IsFrozen(),
-				stage == mergeAbsorbed && parent != nil && parent.Status().Merge == s.Merge:
+				stage == mergeAbsorbed && parent != nil && parent.Status().Merge == s.Number:
 				reached = n
 			}
 			if target == 1 && isLeader(parent) || target == 2 && isLeader(child) {

@@ -275,7 +275,10 @@ func (w *world) spec() coordinator.Spec {
 	if w.config.Cache {
 		s.Settings.Eviction.Policy = "volatile-lfu"
 	}
-	if w.config.Splits && !w.wantsMerges() {
+	switch wantsMerges := w.config.Splits && w.wantsMerges(); {
+	case wantsMerges && w.config.Sets && w.store.record.Initialized:
+		s.Goal = coordinator.FewestPartitions
+	case w.config.Splits && !wantsMerges:
 		s.MinPartitions = 4 * w.config.Partitions
 	}
 	if w.config.Interval {

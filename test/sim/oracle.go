@@ -30,7 +30,7 @@ type oracle struct {
 	configIndexes   map[uint32]uint64             // index of the newest configuration seen
 	states          map[stateKey]uint64           // state hash by revision
 	times           map[uint32]int64              // timestamp of the newest applied batch, in Unix milliseconds
-	origins         map[uint32]splitOrigin        // by child partition
+	handovers       map[uint32][]*handover        // by the partition that gets the keys
 	seen            map[*replica.Replica]*replicaCursor
 	txns            txnTracker
 	powerLoss       powerLoss
@@ -79,7 +79,7 @@ func newOracle(w *world) *oracle {
 		w: w, sawAllEntries: true, leaders: map[termKey]uint64{}, replicaNodes: map[replicaKey]cluster.NodeID{},
 		removed: map[nodePartitionKey]uint64{},
 		logs:    map[uint32]map[uint64]entry{}, last: map[uint32]uint64{}, configIndexes: map[uint32]uint64{}, states: map[stateKey]uint64{},
-		times: map[uint32]int64{}, seen: map[*replica.Replica]*replicaCursor{}, origins: map[uint32]splitOrigin{},
+		times: map[uint32]int64{}, seen: map[*replica.Replica]*replicaCursor{}, handovers: map[uint32][]*handover{},
 		txns: txnTracker{locked: map[string]bool{}, ended: map[string]bool{}, staged: map[string][]byte{}},
 	}
 }

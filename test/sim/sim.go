@@ -49,6 +49,9 @@ type Config struct {
 	Splits bool `json:",omitempty"`
 	// Merges, with Splits, alternates between that many partitions and the initial number.
 	Merges bool `json:",omitempty"`
+	// Sets lets the cluster use replica sets, whose partitions split at any slot. With Merges, it alternates between many partitions and the
+	// fewest, so that they merge in any order.
+	Sets bool `json:",omitempty"`
 	// Layouts keeps changing the layout of database 0.
 	Layouts bool `json:",omitempty"`
 	// Cache gives the nodes memory limits, and fills a database that has an eviction policy.
@@ -236,7 +239,7 @@ func Run(c Config) Result {
 // partitionOf returns the partition of key according to the coordinator's map.
 func (w *world) partitionOf(key string) uint32 {
 	slot := ring.Slot(w.layouts.stored(key))
-	if m := w.store.record.Map; m != nil && len(m.Splits) > 0 {
+	if m := w.store.record.Map; m != nil && !m.History.IsEmpty() {
 		for p, slots := range m.Ranges() {
 			if slots.Has(slot) {
 				return uint32(p)
@@ -251,7 +254,7 @@ func (w *world) slotMap() *ring.SlotMap {
 	if m := w.store.record.Map; m != nil {
 		return m.SlotMap()
 	}
-	return ring.NewSlotMap(w.config.Partitions, nil)
+	return ring.NewSlotMap(w.config.Partitions, ring.History{})
 }
 
 // recoveryTimeout is how long the cluster may take to recover after the last fault is injected. It allows for long

@@ -90,11 +90,11 @@ func (s *snapshotter) try() {
 			nodes = append(nodes, backup.Peer{Member: snapshotMember{s, m.name}, Name: m.name})
 		}
 		return s.w.config.Partitions, nodes
-	}, Splits: func() []ring.Split {
+	}, History: func() ring.History {
 		if m := s.w.store.record.Map; m != nil {
-			return m.Splits
+			return m.History
 		}
-		return nil
+		return ring.History{}
 	}}
 	go func() {
 		cut, err := cutter.TryTake(context.Background())

@@ -953,9 +953,8 @@ spec:
               partitions:
                 description: |-
                   Minimum number of partitions, a power of two. A partition is the unit of replication and
-                  rebalancing. If unset, the cluster starts with as many as its nodes need, and splits them
-                  automatically as nodes, data or load grow. Partitions merge again when they are no longer
-                  needed, but never to fewer than the cluster was created with.
+                  rebalancing. If unset, the cluster has as few as its nodes, data and load need, which is
+                  fastest.
                 enum:
                 - 1
                 - 2
@@ -4963,6 +4962,16 @@ spec:
                         not 50)'
                       rule: quantity(string(self)).compareTo(quantity('1Ki')) >= 0
                         || quantity(string(self)).compareTo(quantity('0')) == 0
+                  goal:
+                    description: |-
+                      What the cluster optimizes when it places data on nodes.
+                      LeastMovement (the default): scaling moves as little data as it can.
+                      FewestPartitions: each replica set has one range of slots, which can move most of the data.
+                      It overrides spec.partitions, and gives replica sets to a cluster from before 0.5.0.
+                    enum:
+                    - LeastMovement
+                    - FewestPartitions
+                    type: string
                   maxConcurrentMoves:
                     default: 4
                     description: Maximum number of partitions that move at the same
@@ -5489,7 +5498,7 @@ spec:
               virtualNodes:
                 default: 128
                 description: |-
-                  Number of points per node on the hash ring. More points distribute the partitions more evenly.
+                  Number of points per node on the hash ring. The ring chooses among equally good nodes.
                   Changing it starts a rebalance immediately.
                 format: int32
                 maximum: 1024

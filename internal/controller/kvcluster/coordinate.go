@@ -195,6 +195,7 @@ func coordinatorSpec(kvc *v1alpha1.KVCluster, slots []coordinator.MemberSlot) co
 		MemberSlots:        slots,
 		ReplicationFactor:  int(cmp.Or(spec.ReplicationFactor, coordinator.DefaultReplicationFactor)),
 		Partitions:         int(spec.Partitions),
+		Goal:               objects.GoalOf(spec.Rebalance.Goal),
 		Databases:          layoutOf(spec.Databases),
 		VirtualNodes:       int(cmp.Or(spec.VirtualNodes, coordinator.DefaultVirtualNodes)),
 		Settings:           settings,

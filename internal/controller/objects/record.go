@@ -21,7 +21,8 @@ import (
 //	format   key                        used
 //	1        record.json                if the record fits
 //	2        record.json.gz, in Base64  otherwise
-//	3        either                     if partitions have merged; see coordinator.Record.HasMerges
+//	3        either                     if partitions have merged; see coordinator.Record.Generation
+//	4        either                     with several replica sets, or partitions that only those need
 //
 // A version rejects later formats by their number.
 const (
@@ -31,6 +32,7 @@ const (
 	formatTwo    = "2"
 	packedKey    = "record.json.gz"
 	formatThree  = "3"
+	formatFour   = "4"
 
 	// maxUncompressedSize leaves some of a ConfigMap's 1,048,576 bytes for other writers.
 	maxUncompressedSize = 1_000_000
@@ -44,10 +46,8 @@ func RecordData(r *coordinator.Record) (map[string]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode the record: %w", err)
 	}
-	plainFormat, packedFormat := formatOne, formatTwo
-	if r.HasMerges() {
-		plainFormat, packedFormat = formatThree, formatThree
-	}
+	formats := [][2]string{{formatOne, formatTwo}, {formatThree, formatThree}, {formatFour, formatFour}}[r.Generation()]
+	plainFormat, packedFormat := formats[0], formats[1]
 	if len(plain) <= maxUncompressedSize {
 		return map[string]string{recordFormat: plainFormat, recordKey: string(plain)}, nil
 	}
@@ -64,14 +64,14 @@ func RecordData(r *coordinator.Record) (map[string]string, error) {
 func ReadRecord(cm *corev1.ConfigMap) (*coordinator.Record, error) {
 	plain := []byte(cm.Data[recordKey])
 	switch format := cm.Data[recordFormat]; {
-	case format == formatOne, format == formatThree && len(plain) > 0:
-	case format == formatTwo, format == formatThree:
+	case format == formatOne, (format == formatThree || format == formatFour) && len(plain) > 0:
+	case format == formatTwo, format == formatThree, format == formatFour:
 		var err error
 		if plain, err = unpack(cm.Data[packedKey]); err != nil {
 			return nil, fmt.Errorf("ConfigMap %s is damaged: %w", cm.Name, err)
 		}
 	default:
-		return nil, fmt.Errorf("ConfigMap %s has format %q; this version supports formats %s to %s", cm.Name, format, formatOne, formatThree)
+		return nil, fmt.Errorf("ConfigMap %s has format %q; this version supports formats %s to %s", cm.Name, format, formatOne, formatFour)
 	}
 	r := &coordinator.Record{}
 	if err := json.Unmarshal(plain, r); err != nil {

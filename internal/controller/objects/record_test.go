@@ -64,7 +64,8 @@ func TestLargestRecordFitsInConfigMap(t *testing.T) {
 }
 
 func TestEarlierVersionsRejectARecordWithMerges(t *testing.T) {
-	want := &coordinator.Record{Map: &cluster.Map{Partitions: 1, Splits: []ring.Split{{Done: true, Merge: 7, Merged: true}}}}
+	history := ring.History{Splits: []ring.Split{{Done: true, Merge: 7, Merged: true}}}
+	want := &coordinator.Record{Map: &cluster.Map{Partitions: 1, History: history}}
 	data, err := RecordData(want)
 	require.NoError(t, err)
 	require.Equal(t, "3", data["format"])

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
 const (
@@ -121,4 +122,12 @@ func withoutState(s *spec) *spec {
 		out.MinReadySeconds = nil // as in the backups of releases before 0.5.0
 	}
 	return &out
+}
+
+// GoalOf converts spec.rebalance.goal.
+func GoalOf(goal v1alpha1.RebalanceGoal) coordinator.Goal {
+	if goal == v1alpha1.GoalFewestPartitions {
+		return coordinator.FewestPartitions
+	}
+	return coordinator.LeastMovement
 }

@@ -150,9 +150,8 @@ type Map struct {
 	Revision uint64 `json:"revision"`
 	// Partitions is the initial number of partitions, a power of two. Count also includes those created by splits.
 	Partitions int `json:"partitions"`
-	// Splits lists the splits that create the additional partitions, by partition number. Entries are never removed,
-	// even after a merge.
-	Splits []ring.Split `json:"splits,omitempty"`
+	// History has the splits that create the additional partitions, and the merges.
+	ring.History
 	// Databases is the initial database layout, which log entries assume until the first change. See Layout.
 	Databases ring.Layout `json:"databases,omitempty"`
 	// LayoutChange is the latest change of the layout that a node has reported. The partitions are the source of truth.
@@ -175,9 +174,11 @@ type Map struct {
 	// never take part in the cluster again, and entries are never removed.
 	Recovery  Recovery `json:"recovery,omitzero"`
 	Abandoned []NodeID `json:"abandoned,omitempty"`
+	// Placement is where the coordinator wants the replicas to be. It is nil in a cluster that does not use replica sets.
+	Placement ring.Placement `json:"placement,omitempty"`
 	// Initial is the initial configuration of each original partition, indexed by partition. It is written once, when
-	// the cluster is created, and prevents two coordinators from bootstrapping a partition differently. For a cluster that began
-	// as a standby, it also has the children of the primary's splits, and is empty for those that had no slots.
+	// the cluster is created, and prevents two coordinators from bootstrapping a partition differently. It also has the children
+	// of the splits in the first map, and is empty for the partitions that had no slots.
 	Initial [][]Replica `json:"initial"`
 }
 
@@ -188,7 +189,24 @@ func (m *Map) Format() int { return max(m.BatchFormat, formats.Base) }
 func (m *Map) Count() int { return m.Partitions + len(m.Splits) }
 
 // SlotMap returns the assignment of slots to partitions.
-func (m *Map) SlotMap() *ring.SlotMap { return ring.NewSlotMap(m.Partitions, m.Splits) }
+func (m *Map) SlotMap() *ring.SlotMap { return ring.NewSlotMap(m.Partitions, m.History) }
+
+// MergeOf returns the merge of a partition into the one before it.
+func (m *Map) MergeOf(child uint32) ring.Merge { return m.History.MergeOf(m.Partitions, child) }
+
+// Merges returns the merges that have started, oldest first.
+func (m *Map) Merges() []ring.Merge { return m.History.Merges(m.Partitions) }
+
+// SetMerge records the start or the end of a merge. A merge without a number is removed.
+func (m *Map) SetMerge(merge ring.Merge) { m.History.SetMerge(m.Partitions, merge) }
+
+// AddSplit appends a split that is not done, and returns the child.
+func (m *Map) AddSplit(parent uint32, at int) uint32 {
+	return m.History.AddSplit(m.Partitions, parent, at)
+}
+
+// IsTree is described at ring.History.
+func (m *Map) IsTree() bool { return m.History.IsTree(m.Partitions) }
 
 // Ranges returns the slots of each partition.
 func (m *Map) Ranges() []ring.Range { return m.SlotMap().Ranges }
@@ -210,7 +228,7 @@ func (m *Map) Clone() *Map {
 	}
 	c := *m
 	c.Members = append([]Member(nil), m.Members...)
-	c.Splits = append([]ring.Split(nil), m.Splits...)
+	c.History, c.Placement = m.History.Clone(), m.Placement.Clone()
 	c.Abandoned, c.Recovery.Pending = slices.Clone(m.Abandoned), slices.Clone(m.Recovery.Pending)
 	if m.Restore != nil {
 		restore := *m.Restore

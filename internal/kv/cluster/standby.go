@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/url"
@@ -40,8 +41,8 @@ type StandbyStart struct {
 	// Lineage is the primary's Map.Lineage.
 	Lineage string `json:"lineage"`
 	// The other fields are as in Map.
-	Partitions   int               `json:"partitions"`
-	Splits       []ring.Split      `json:"splits,omitempty"`
+	Partitions int `json:"partitions"`
+	ring.History
 	Databases    ring.Layout       `json:"databases,omitempty"`
 	LayoutChange ring.LayoutChange `json:"layoutChange,omitzero"`
 }
@@ -154,11 +155,13 @@ func (s *StandbyStatus) HasLag() bool {
 	return s.Role != Superseded && (s.Point != 0 || s.Reason == StandbySilent)
 }
 
-// Reshape is the split of a child from its parent or, if Merge is set, the merge with that number which undoes it.
+// Reshape is the split of a child from a parent or, if Merge is set, the merge with that number in which the parent absorbs the child.
 type Reshape struct {
 	Parent uint32 `json:"parent"`
 	Child  uint32 `json:"child"`
-	Merge  uint64 `json:"merge,omitempty"`
+	// At is the first slot of a split's child. 0 means the middle of the parent.
+	At    int    `json:"at,omitempty"`
+	Merge uint64 `json:"merge,omitempty"`
 }
 
 // Fork describes the last consistent point that a superseded cluster shares with its successor.
@@ -250,31 +253,60 @@ type StandbyAdmin interface {
 // as a primary. The revision rises to the number of each merge, so that the cluster's own merges get higher numbers.
 func (m *Map) Adopt(reshapes []Reshape) {
 	for _, r := range reshapes {
-		i := int(r.Child) - m.Partitions
 		switch {
-		case m.HasAdopted(r) || i < 0 || i > len(m.Splits) || r.Parent >= r.Child:
-		case r.Merge != 0 && i < len(m.Splits) && m.Splits[i].Done && !m.Splits[i].Merged:
-			m.Splits[i].Merge, m.Splits[i].Depth = r.Merge, m.SlotMap().SplitCounts[r.Parent]-1
-			m.Revision = max(m.Revision, r.Merge)
-			// A split that this cluster had planned for the child could never finish, and nodes forget no split. The parent inherits it.
-			for j := range m.Splits {
-				if s := &m.Splits[j]; !s.Done && !s.Merged && s.Parent == r.Child {
-					s.Parent = r.Parent
-				}
-			}
-		case r.Merge == 0 && (i == len(m.Splits) || !m.Splits[i].Done):
-			for j := range m.Splits {
-				if s := &m.Splits[j]; !s.Merged && (s.Parent == r.Parent || m.Partitions+j == int(r.Parent)) {
-					s.Merge, s.Depth = 0, 0
-				}
-			}
-			m.Splits = slices.Replace(m.Splits, i, min(i+1, len(m.Splits)), ring.Split{Parent: r.Parent})
+		case m.HasAdopted(r) || int(r.Parent) >= m.Count() || int(r.Child) > m.Count():
+		case r.Merge != 0:
+			m.adoptMerge(r)
+		default:
+			m.adoptSplit(r)
+		}
+	}
+}
+
+func (m *Map) adoptMerge(r Reshape) {
+	slots := m.SlotMap()
+	if int(r.Child) == m.Count() || !slots.Exists(r.Child) || slots.Ranges[r.Parent].End != slots.First(r.Child) {
+		return
+	}
+	m.cancelMerges(r.Parent, r.Child)
+	m.SetMerge(ring.Merge{Child: r.Child, Into: r.Parent, Number: r.Merge})
+	m.Revision = max(m.Revision, r.Merge)
+	// A split that this cluster had planned for the child could never finish, and nodes forget no split. The parent inherits it.
+	both := ring.Range{First: slots.First(r.Parent), End: slots.Ranges[r.Child].End}
+	for i, s := range m.Splits {
+		if !s.Done && !s.Merged && s.Parent == r.Child {
+			m.Splits[i] = ring.Split{Parent: r.Parent, At: both.Middle()}
+		}
+	}
+}
+
+func (m *Map) adoptSplit(r Reshape) {
+	i, parent := int(r.Child)-m.Partitions, m.Ranges()[r.Parent]
+	if i < 0 || r.Parent >= r.Child || r.At < 0 || r.At >= ring.Slots || i < len(m.Splits) && m.Splits[i].Done {
+		return
+	}
+	m.cancelMerges(r.Parent)
+	later := slices.Clone(m.Splits[min(i+1, len(m.Splits)):])
+	m.Splits = m.Splits[:i]
+	m.AddSplit(r.Parent, cmp.Or(r.At, parent.Middle()))
+	m.Splits = append(m.Splits, later...)
+}
+
+// cancelMerges removes the pending merges that involve any of the partitions.
+func (m *Map) cancelMerges(partitions ...uint32) {
+	for _, merge := range m.Merges() {
+		if !merge.Done && (slices.Contains(partitions, merge.Child) || slices.Contains(partitions, merge.Into)) {
+			m.SetMerge(ring.Merge{Child: merge.Child})
 		}
 	}
 }
 
 // HasAdopted reports whether the map has a split or merge.
 func (m *Map) HasAdopted(r Reshape) bool {
+	if r.Merge != 0 {
+		merge := m.MergeOf(r.Child)
+		return merge.Number == r.Merge && merge.Into == r.Parent
+	}
 	i := int(r.Child) - m.Partitions
-	return i >= 0 && i < len(m.Splits) && m.Splits[i].Parent == r.Parent && (r.Merge == 0 || m.Splits[i].Merge == r.Merge)
+	return i >= 0 && i < len(m.Splits) && m.Splits[i].Parent == r.Parent && (r.At == 0 || m.Splits[i].At == 0 || m.Splits[i].At == r.At)
 }

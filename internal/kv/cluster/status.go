@@ -71,6 +71,9 @@ type NodeStatus struct {
 	// Load is the number of keys per second that this node's clients access in each of the HeatRanges slot ranges,
 	// averaged over a few minutes. It is omitted under low load.
 	Load []uint32 `json:"load,omitempty"`
+	// Shards is the number of goroutines that run replicas, and IdleCPUs how many of its CPUs the node has not used in the last few minutes.
+	Shards   int `json:"shards,omitempty"`
+	IdleCPUs int `json:"idleCPUs,omitempty"`
 	// MultiSlot describes the recent commands of this node's clients. It is nil if there were none.
 	MultiSlot *MultiSlotTraffic `json:"multiSlot,omitempty"`
 	// LayoutChange is the latest change of the database layout that the node knows of, and LayoutAttempt its own latest attempt at one.
@@ -162,11 +165,13 @@ type ReplicaStatus struct {
 	// Newest is the time of the last applied entry, or 0 if unknown.
 	Newest Millis `json:"newest,omitempty"`
 
-	// Splits is the number of times that the partition has been split, not counting merged splits.
-	Splits int `json:"splits,omitempty"`
-	// Merge is the number of the last merge in which the partition absorbed a child; see ring.Split.Merge.
+	// ShardPercent is the part of the last few minutes in which the replica's shard was busy.
+	ShardPercent int `json:"shardPercent,omitempty"`
+	// Extent tells which slots the replica has.
+	Extent ring.Extent `json:"splits,omitempty"`
+	// Merge is the number of the last merge in which the partition absorbed a child; see ring.Merge.
 	Merge uint64 `json:"merge,omitempty"`
-	// Declined is the number of the last merge into its parent that the partition has declined.
+	// Declined is the number of the last merge in which the partition has declined to be absorbed.
 	Declined uint64 `json:"declined,omitempty"`
 	// Config is the configuration that this replica has applied.
 	Config Config `json:"config"`
@@ -242,15 +247,15 @@ type TransferLeader struct {
 	To        uint64 `json:"to"` // replica ID
 }
 
-// SplitPartition asks the leader of a partition to move the upper half of its slots to a new partition, which starts on
-// the same nodes with the same replica IDs. It fails with ErrConflict during a membership change. It is idempotent,
-// because Splits gives the expected number of earlier splits.
+// SplitPartition asks the leader of a partition to move some of its slots to a new partition, which starts on the same nodes with the
+// same replica IDs. It fails with ErrConflict during a membership change, or if the partition has another extent. It is idempotent.
 type SplitPartition struct {
 	ClusterID string `json:"clusterID"`
 	Partition uint32 `json:"partition"`
-	// Into is the number of the new partition.
-	Into   uint32 `json:"into"`
-	Splits int    `json:"splits,omitempty"`
+	// Into is the number of the new partition, and At its first slot. 0 means the middle.
+	Into   uint32      `json:"into"`
+	At     int         `json:"at,omitempty"`
+	Extent ring.Extent `json:"splits,omitempty"`
 }
 
 // RemoveReplica asks a node to delete a replica and leave a tombstone, so that a late message cannot recreate it. The

@@ -54,9 +54,12 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	s.Clock = n.time.Status()
 	s.Problems = append(s.Problems, walltime.Problems(s.Clock)...)
 	s.Origin, s.Problems = n.origin.Status(), append(s.Problems, n.duplicateProblems()...)
+	load := n.cpuLoad.Load(n.clock.Monotonic())
+	s.Shards, s.IdleCPUs = len(load.ShardPercent), load.IdleCPUs
 	var outdated []cluster.ReplicaStatus
 	for _, r := range n.replicas.All() {
 		rs := r.Status()
+		rs.ShardPercent = load.ShardPercent[n.replicas.table.of(rs.Partition)]
 		s.Replicas = append(s.Replicas, rs)
 		switch {
 		case rs.State == cluster.ReplicaQuarantined:
@@ -181,7 +184,7 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 		s.remove(r)
 	})
 	if retainedForChild {
-		return fmt.Errorf("partition %d: a partition split from it still needs its log: %w", req.Partition, cluster.ErrConflict)
+		return fmt.Errorf("partition %d: a partition split from it has yet to write its first snapshot: %w", req.Partition, cluster.ErrConflict)
 	}
 	if err := n.writeAndWait(&wal.Write{Partition: req.Partition, Replica: req.ID, Tombstone: req.ID + 1}); err != nil {
 		return err

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path"
-	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -27,17 +26,15 @@ func checkMap(m *cluster.Map) error {
 	case !m.Databases.IsKnown():
 		return fmt.Errorf("the cluster map has database layout %q, which this version does not support: run the same version as the "+
 			"other nodes: %w", m.Databases, cluster.ErrInvalid)
-	case len(m.Initial) != p && (!m.BeganAsStandby() || len(m.Initial) < p || len(m.Initial) > m.Count()):
+	case len(m.Initial) < p || len(m.Initial) > m.Count():
 		return fmt.Errorf("the cluster map has %d initial configurations for %d partitions: %w", len(m.Initial), p, cluster.ErrInvalid)
 	}
-	for p, initial := range m.Initial {
-		if err := checkInitial(initial); err != nil && (p < m.Partitions || len(initial) > 0) {
-			return fmt.Errorf("the initial configuration of partition %d: %w: %w", p, err, cluster.ErrInvalid)
-		}
+	if err := m.History.Validate(m.Partitions); err != nil {
+		return fmt.Errorf("%w: %w", err, cluster.ErrInvalid)
 	}
-	for i, s := range m.Splits {
-		if int(s.Parent) >= m.Partitions+i || m.Count() > ring.Slots {
-			return fmt.Errorf("partition %d of %d cannot be split from partition %d: %w", m.Partitions+i, m.Count(), s.Parent, cluster.ErrInvalid)
+	for p, initial := range m.Initial {
+		if err := checkInitial(initial); err != nil && (len(initial) > 0 || p < m.Partitions && !m.MergeOf(uint32(p)).Done) {
+			return fmt.Errorf("the initial configuration of partition %d: %w: %w", p, err, cluster.ErrInvalid)
 		}
 	}
 	return nil
@@ -162,14 +159,16 @@ func mergeMonotonicFields(have, m *cluster.Map) *cluster.Map {
 	if len(m.Abandoned) < len(have.Abandoned) {
 		next.Abandoned = have.Abandoned
 	}
-	next.Splits = slices.Clone(m.Splits)
+	next.History = m.History.Clone()
 	for i, s := range have.Splits {
 		if i == len(next.Splits) {
 			next.Splits = append(next.Splits, s)
 		}
 		next.Splits[i].Done = next.Splits[i].Done || s.Done
-		if s.Merged {
-			next.Splits[i] = s
+	}
+	for _, merge := range have.Merges() {
+		if merge.Done && !next.MergeOf(merge.Child).Done {
+			next.SetMerge(merge)
 		}
 	}
 	next.Databases, next.LayoutChange = have.Databases, have.LayoutChange.Latest(m.LayoutChange)
@@ -183,12 +182,16 @@ func mergeMonotonicFields(have, m *cluster.Map) *cluster.Map {
 // crash in between leaves nothing half-started. It is idempotent.
 func (n *Node) join(m *cluster.Map) error {
 	var writes []*wal.Write
+	first := &cluster.Map{Partitions: m.Partitions} // without the splits and merges since the first map
+	for _, s := range m.Splits[:len(m.Initial)-m.Partitions] {
+		first.Splits = append(first.Splits, ring.Split{Parent: s.Parent, At: s.At, Done: true})
+	}
 	for p, initial := range m.Initial {
 		for _, rep := range initial {
 			if rep.Node != n.id || n.replicas.hasEverHosted(uint32(p)) {
 				continue
 			}
-			w, err := replica.Create(uint32(p), rep.ID, initial)
+			w, err := replica.CreateWithState(uint32(p), rep.ID, initial, &replica.InitialState{Shape: replica.InitialShape(first, uint32(p))})
 			if err != nil {
 				return err
 			}

@@ -21,7 +21,7 @@ func (n *Node) Raft(from cluster.NodeID, msgs []transport.Message) {
 	}
 	byShard := make([][]event, len(n.replicas.shards))
 	for i := range msgs {
-		s := int(msgs[i].Partition) % len(n.replicas.shards)
+		s := n.replicas.table.of(msgs[i].Partition)
 		byShard[s] = append(byShard[s], event{from: from, msg: &msgs[i]})
 	}
 	for s, es := range byShard {

@@ -31,8 +31,8 @@ func startMerge(t testing.TB, child uint32, nodes ...*testNode) *cluster.Map {
 	v := nodes[0].node.router.View()
 	m := v.Map.Clone()
 	m.Revision++
-	s := &m.Splits[int(child)-m.Partitions]
-	s.Done, s.Merge, s.Depth = true, m.Revision, v.SlotMap.SplitCounts[s.Parent]-1
+	m.Splits[int(child)-m.Partitions].Done = true
+	m.SetMerge(ring.Merge{Child: child, Into: v.SlotMap.Absorber(child), Number: m.Revision})
 	publish(t, m, nodes...)
 	return m
 }
@@ -467,7 +467,7 @@ func TestChildIsAbsorbedOnce(t *testing.T) {
 	s.copyStep(0, &command.CopyRequest{Step: command.CopyEntries, From: status, To: to})
 	require.Eventually(t, func() bool { return parent.State().CopyStatus().Merge == 0 }, testTimeout, time.Millisecond)
 	require.Equal(t, "+OK\r\n", s.do("SET", keyIn(s, 0), "v"))
-	require.Equal(t, 1, parent.Status().Splits)
+	require.EqualValues(t, 1, parent.Status().Extent)
 }
 
 // Partitions 2 and 3 are in the backup and merge afterwards, 1 has merged before it, and 4 exists only in between. The backup
@@ -505,14 +505,14 @@ func TestPointInTimeRecoveryAcrossMerges(t *testing.T) {
 	copySnapshot(t, s, 2, 3, s.node.router.Map().Revision+1)
 	snapshotter := backup.Snapshotter{
 		Cluster: func() (int, []backup.Peer) { return 1, []backup.Peer{{Member: s.node.Backups(), Name: s.name}} },
-		Splits:  func() []ring.Split { return s.node.router.Map().Splits },
+		History: func() ring.History { return s.node.router.Map().History },
 	}
 	set, err := snapshotter.Take(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, []int{0, 2, 3}, set.Existing())
 	manifest := &backup.Manifest{
 		Format: backup.Format, Name: "first", ClusterID: m.ClusterID, Attempt: "a", Taken: set.Taken, Partitions: set.Partitions,
-		Splits: set.Splits,
+		History: set.History,
 	}
 	for _, p := range set.Existing() {
 		state, err := set.Open(t.Context(), p)

@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
+	"github.com/ringkv/ringkv/internal/kv/node/cpuload"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
 	"github.com/ringkv/ringkv/internal/kv/node/keystats"
 	"github.com/ringkv/ringkv/internal/kv/node/origin"
@@ -110,6 +111,8 @@ type Options struct {
 	// Shards is the number of shards. The default is one per two CPUs, which leaves the rest for connections, the log
 	// and peers.
 	Shards int
+	// CPUTime returns the CPU time that the process has used. Without it, partitions are not split for their load.
+	CPUTime func() time.Duration
 	// TransferBlockBytes is the size of the blocks in which a transaction sends a larger value to another partition. The default is
 	// 256 KiB.
 	TransferBlockBytes int
@@ -160,6 +163,7 @@ type Node struct {
 	origin        *origin.Service
 	stalls        *stall.Tracker
 	keyStats      *keystats.Stats
+	cpuLoad       *cpuload.Meter
 	primary       *primary.Service
 	discovery     *discovery.Service
 	peers         *peerSet

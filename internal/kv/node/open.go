@@ -148,8 +148,8 @@ func (n *Node) open(random *rand.Rand) error {
 	} else {
 		n.transport = transport.New(peers)
 	}
-	for range n.opts.Shards {
-		n.replicas.shards = append(n.replicas.shards, newShard(n))
+	for i := range n.opts.Shards {
+		n.replicas.shards = append(n.replicas.shards, newShard(n, i))
 	}
 	n.wire(random, m)
 	if m != nil {
@@ -255,18 +255,20 @@ func (n *Node) finishJoin(m *cluster.Map) error {
 
 func (n *Node) replicaOptions(p uint32, id uint64) replica.Options {
 	settings, partitions, slots, databases := cluster.DefaultSettings(), uint32(0), ring.Range{}, ring.Spread
+	window := sendWindow(n.opts.MemoryLimit, 1)
 	if v := n.router.View(); v != nil {
+		window = sendWindow(n.opts.MemoryLimit, uint32(v.SlotMap.Partitions()))
 		settings, partitions, databases = v.Map.Settings, uint32(v.Map.Count()), v.Map.Databases
 		if int(p) < v.Map.Partitions {
-			slots = ring.NewSlotMap(v.Map.Partitions, nil).Ranges[p]
+			slots = v.SlotMap.RangeAt(p, 0)
 		}
 	}
 	return replica.Options{
 		Partition: p, Partitions: partitions, Slots: slots, Databases: databases, ID: id, Node: n.id,
-		Host: n.replicas.shardOf(p), Clock: n.clock, Time: n.time, Log: n.log.Group(p), FS: n.fs,
+		Host: n.replicas.assignShard(p), Clock: n.clock, Time: n.time, Log: n.log.Group(p), FS: n.fs,
 		SnapshotDir: path.Join(n.dir, snapshotDir), Seed: n.seed(p), Logger: n.logger, Timing: n.timing, Settings: settings,
 		HistoryBytes: n.opts.HistoryBytes, Gate: n.admission, ReplayOrder: n.replayOrder, Commands: catalog.Commands,
-		SendWindow: sendWindow(n.opts.MemoryLimit, partitions), Tiering: n.replicaTiering(),
+		SendWindow: window, Tiering: n.replicaTiering(),
 		Hooks: func(l *replica.Leader) replica.Hooks { return leader.Hooks(l).With(evictor.New(l, n.eviction)) },
 	}
 }
@@ -281,8 +283,11 @@ func sendWindow(memoryLimit uint64, partitions uint32) uint64 {
 }
 
 // seed returns the key of a partition's hash function. It is the same on every replica and unknown to clients, so they
-// cannot construct colliding keys.
+// cannot construct colliding keys. The children in the first map share that of partition 0, which makes their merges faster.
 func (n *Node) seed(p uint32) uint64 {
+	if m := n.router.Map(); m != nil && int(p) >= m.Partitions {
+		p = 0
+	}
 	h := fnv.New64a()
 	fmt.Fprintf(h, "%s/%d", n.membership.Load().ClusterID, p)
 	return h.Sum64()

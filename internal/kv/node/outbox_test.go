@@ -38,7 +38,7 @@ func (s *sink) Send(_ cluster.NodeID, messages []transport.Message) { s.sent += 
 
 func newSender() *sender {
 	s := &sender{}
-	s.shard = newShard(&Node{timing: replica.DefaultTiming(), transport: &s.sink, clock: &s.time, rt: service.NewRuntime(&s.time)})
+	s.shard = newShard(&Node{timing: replica.DefaultTiming(), transport: &s.sink, clock: &s.time, rt: service.NewRuntime(&s.time)}, 0)
 	return s
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // After all its partitions have split, a shard must not reclaim their memory in one step. With ten million keys, that
@@ -26,7 +27,7 @@ func TestMemoryIsReclaimedIncrementally(t *testing.T) {
 	shard.do(func() {
 		for _, r := range shard.inOrder {
 			first := int(r.Partition()) * ring.Slots / partitions
-			r.State().Split(ring.Range{First: first, End: first + ring.Slots/partitions}, partitions)
+			r.State().Split(ring.Range{First: first, End: first + ring.Slots/partitions}, &command.SplitRequest{Into: partitions})
 		}
 		turns := 0
 		for left := true; left; turns++ {

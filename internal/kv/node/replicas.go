@@ -13,6 +13,7 @@ import (
 // replicaSet holds the replicas on this node and the shards that run them. It implements service.Replicas.
 type replicaSet struct {
 	shards []*shard
+	table  shardTable
 
 	mu              sync.RWMutex
 	byPartition     map[uint32]*replica.Replica // guarded by mu
@@ -28,7 +29,15 @@ func newReplicaSet() *replicaSet {
 	}
 }
 
-func (rs *replicaSet) shardOf(p uint32) *shard { return rs.shards[int(p)%len(rs.shards)] }
+func (rs *replicaSet) shardOf(p uint32) *shard { return rs.shards[rs.table.of(p)] }
+
+// assignShard returns the shard for a new replica of p.
+func (rs *replicaSet) assignShard(p uint32) *shard {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	rs.table.assign(p, len(rs.shards), func(other uint32) bool { return rs.byPartition[other] == nil && rs.tombstones[other] > 0 })
+	return rs.shardOf(p)
+}
 
 // add registers a replica and assigns it to its shard.
 func (rs *replicaSet) add(r *replica.Replica) {

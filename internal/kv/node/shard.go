@@ -16,7 +16,8 @@ import (
 // the replicas, flushes each replica that was touched, and then hands the resulting log writes to the log and the
 // messages to the transport in batches. Under load, rounds and their batches grow.
 type shard struct {
-	node *Node
+	node  *Node
+	index int
 
 	mu    sync.Mutex
 	inbox []event       // guarded by mu
@@ -59,8 +60,8 @@ type event struct {
 	msg  *transport.Message
 }
 
-func newShard(n *Node) *shard {
-	return &shard{node: n, wake: make(chan struct{}, 1), stalled: map[uint32]int64{}}
+func newShard(n *Node, index int) *shard {
+	return &shard{node: n, index: index, wake: make(chan struct{}, 1), stalled: map[uint32]int64{}}
 }
 
 // post queues events; any goroutine may call it.
@@ -148,10 +149,12 @@ func (s *shard) run() {
 		case <-timer.C:
 			timer.Reset(tick) // no tick is due yet if the node's clock is slower than the timer
 		}
+		start := s.node.clock.Monotonic()
 		if s.round() {
 			timer.Reset(tick)
 			watchdog.Reset()
 		}
+		s.node.cpuLoad.AddBusy(s.index, s.node.clock.Monotonic()-start)
 	}
 }
 

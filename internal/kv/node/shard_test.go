@@ -11,7 +11,7 @@ import (
 )
 
 func TestShardHandlesEventBeforeReplicaIsAdded(t *testing.T) {
-	s := newShard(&Node{stalls: new(stall.Tracker), timing: replica.DefaultTiming()})
+	s := newShard(&Node{stalls: new(stall.Tracker), timing: replica.DefaultTiming()}, 0)
 	r := replica.NewQuarantined(replica.Options{Partition: 7, ID: 1, Logger: slog.New(slog.DiscardHandler)}, "a test")
 	s.handle(&event{r: r})
 	s.flush()

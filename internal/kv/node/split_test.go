@@ -35,7 +35,7 @@ func split(t testing.TB, parent uint32, nodes ...*testNode) {
 	m.Revision++
 	m.Splits = append(m.Splits, ring.Split{Parent: parent})
 	publish(t, m, nodes...)
-	times := 0
+	var times ring.Extent
 	for _, s := range m.Splits[:len(m.Splits)-1] {
 		if s.Parent == parent && !s.Merged {
 			times++
@@ -44,7 +44,7 @@ func split(t testing.TB, parent uint32, nodes ...*testNode) {
 	require.Eventually(t, func() bool {
 		l := leaderOf(t, parent, nodes...)
 		err := l.node.SplitPartition(context.Background(), cluster.SplitPartition{
-			ClusterID: m.ClusterID, Partition: parent, Into: into, Splits: times,
+			ClusterID: m.ClusterID, Partition: parent, Into: into, Extent: times,
 		})
 		if errors.Is(err, cluster.ErrInvalid) {
 			t.Fatal(err)

@@ -2,11 +2,13 @@ package node
 
 import (
 	"math/rand/v2"
+	"runtime"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
+	"github.com/ringkv/ringkv/internal/kv/node/cpuload"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
 	"github.com/ringkv/ringkv/internal/kv/node/keystats"
 	"github.com/ringkv/ringkv/internal/kv/node/merges"
@@ -31,7 +33,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	n.peers = &peerSet{rt: n.rt, transport: n.transport, mux: n.mux, departed: map[cluster.NodeID]departedPeer{}}
 	n.mux.HandleNotice(peer.CapacityReport, n.admission.receive)
 	n.stalls = stall.NewTracker(n.rt, n.mux, n.notifyMembers)
-	n.keyStats = keystats.New()
+	n.keyStats, n.cpuLoad = keystats.New(), cpuload.New(n.opts.Shards, runtime.GOMAXPROCS(0), n.opts.CPUTime)
 	n.router = router.New(router.Config{
 		Runtime: n.rt, Mux: n.mux, Replicas: n.replicas, Budget: n.budget, Stalls: n.stalls, KeyStats: n.keyStats,
 		Self: n.opts.endpoint(n.id), Announce: n.transport.SendLeaderships, IsStandby: n.IsStandby,
@@ -90,6 +92,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 		n.time,
 		service.Periodic(n.availability.sample),
 		n.keyStats,
+		n.cpuLoad,
 		n.role,
 		service.Periodic(n.learnLayout),
 		n.router,

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
@@ -66,6 +67,17 @@ func (c *Cluster) RemoveNode(name string) error {
 // the change is complete.
 func (c *Cluster) SetReplicationFactor(n int) error {
 	return c.change(func(w *desiredState) error { return w.setReplicationFactor(n) })
+}
+
+// SetGoal changes what the placement optimizes. It returns immediately. FewestPartitions also removes the minimum number of partitions,
+// which is the initial number in a cluster from before 0.5.0.
+func (c *Cluster) SetGoal(goal coordinator.Goal) error {
+	return c.change(func(w *desiredState) error {
+		if w.Goal = goal; goal == coordinator.FewestPartitions {
+			w.Partitions = 1
+		}
+		return w.check()
+	})
 }
 
 // SetDatabases changes the database layout. It returns immediately; Status reports when the change is complete.

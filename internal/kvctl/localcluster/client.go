@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
@@ -73,6 +74,11 @@ func (c *Client) RemoveNode(ctx context.Context, name string) error {
 // SetReplicationFactor calls Cluster.SetReplicationFactor.
 func (c *Client) SetReplicationFactor(ctx context.Context, n int) error {
 	return c.do(ctx, http.MethodPost, "/replication-factor", setting[int]{n}, nil)
+}
+
+// SetGoal calls Cluster.SetGoal.
+func (c *Client) SetGoal(ctx context.Context, goal coordinator.Goal) error {
+	return c.do(ctx, http.MethodPost, "/goal", setting[coordinator.Goal]{goal}, nil)
 }
 
 // SetDatabases calls Cluster.SetDatabases.

@@ -189,6 +189,7 @@ func (c *Cluster) spec(w *desiredState) coordinator.Spec {
 	s := coordinator.Spec{
 		ReplicationFactor: w.ReplicationFactor,
 		Partitions:        w.Partitions,
+		Goal:              w.Goal,
 		Databases:         w.Databases,
 		ChangeDatabases:   w.ChangeDatabases,
 		VirtualNodes:      w.VirtualNodes,

@@ -20,6 +20,7 @@ import (
 //	POST /nodes               {"name": "n4", "zone": "", "port": 0, "address": ""}
 //	POST /nodes/NAME/leave
 //	POST /replication-factor  {"value": 2}
+//	POST /goal                {"value": "FewestPartitions"}
 //	POST /databases           {"value": "Whole"}
 //	POST /hold-format         {"value": true}
 //	POST /follow              {"address": "http://127.0.0.1:7103"}
@@ -114,6 +115,7 @@ func (c *Cluster) controlHandler() http.Handler {
 		return c.RemoveNode(r.PathValue("name"))
 	}))
 	mux.HandleFunc("POST /replication-factor", settingHandler(c.SetReplicationFactor))
+	mux.HandleFunc("POST /goal", settingHandler(c.SetGoal))
 	mux.HandleFunc("POST /databases", settingHandler(c.SetDatabases))
 	mux.HandleFunc("POST /hold-format", settingHandler(c.SetHoldFormat))
 	mux.HandleFunc("POST /follow", changeHandler(func(_ *http.Request, f followAddress) error { return c.SetFollowAddress(f.Address) }))

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
@@ -18,7 +17,7 @@ import (
 type Options struct {
 	Nodes             int         // n1, n2, ...; 0 means 3
 	ReplicationFactor int         // 0 means 3, or Nodes if that is less
-	Partitions        int         // a power of two; 0 means coordinator.InitialPartitions
+	Partitions        int         // the minimum, a power of two; 0 means 1
 	Databases         ring.Layout // which databases are single-partition
 	VirtualNodes      int         // 0 means 128
 	Zones             []string    // assigned to nodes round-robin; may be empty
@@ -83,7 +82,7 @@ func (o Options) withDefaults() (Options, error) {
 		o.ReplicationFactor = min(3, o.Nodes)
 	}
 	if o.Partitions == 0 {
-		o.Partitions = coordinator.InitialPartitions(o.Nodes, o.ReplicationFactor, o.Restore != nil)
+		o.Partitions = 1
 	}
 	if o.VirtualNodes == 0 {
 		o.VirtualNodes = 128

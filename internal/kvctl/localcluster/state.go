@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
@@ -17,9 +18,10 @@ import (
 // desiredState is the cluster configuration that the user requested. It is stored in cluster.json, whose format the
 // field tags define.
 type desiredState struct {
-	Format     int         `json:"format"`
-	Partitions int         `json:"partitions"` // the initial number
-	Databases  ring.Layout `json:"databases,omitempty"`
+	Format     int              `json:"format"`
+	Partitions int              `json:"partitions"` // the minimum
+	Goal       coordinator.Goal `json:"goal,omitempty"`
+	Databases  ring.Layout      `json:"databases,omitempty"`
 	// ChangeDatabases is set once the user has asked for a layout. Until then, an adopted cluster keeps its own.
 	ChangeDatabases   bool     `json:"changeDatabases,omitempty"`
 	VirtualNodes      int      `json:"virtualNodes"`
@@ -197,6 +199,8 @@ func (d *desiredState) check() error {
 		return fmt.Errorf("unsupported format %d: this kvctl supports format %d", d.Format, stateFormat)
 	case d.Partitions < 1 || d.Partitions > 1<<14 || d.Partitions&(d.Partitions-1) != 0:
 		return fmt.Errorf("%d partitions: must be a power of two, up to 16384", d.Partitions)
+	case !d.Goal.IsKnown():
+		return fmt.Errorf("goal %q: not supported by this kvctl", d.Goal)
 	case !d.Databases.IsKnown():
 		return fmt.Errorf("databases %q: not supported by this kvctl", d.Databases)
 	case d.VirtualNodes < 1 || d.VirtualNodes > 1<<16:

@@ -18,11 +18,12 @@ import (
 
 // Status is a snapshot of the cluster's state.
 type Status struct {
-	ClusterID         string `json:"clusterID"` // empty before the first map
-	ReplicationFactor int    `json:"replicationFactor"`
-	Partitions        int    `json:"partitions"` // the requested minimum; splits can add more
-	VirtualNodes      int    `json:"virtualNodes"`
-	HoldFormat        bool   `json:"holdFormat,omitempty"`
+	ClusterID         string           `json:"clusterID"` // empty before the first map
+	ReplicationFactor int              `json:"replicationFactor"`
+	Partitions        int              `json:"partitions"` // the requested minimum; splits can add more
+	Goal              coordinator.Goal `json:"goal,omitempty"`
+	VirtualNodes      int              `json:"virtualNodes"`
+	HoldFormat        bool             `json:"holdFormat,omitempty"`
 	// Available means that every partition has a leader, and that every running
 	// node knows it.
 	Available bool `json:"available"`
@@ -121,7 +122,7 @@ func (c *Cluster) Status(ctx context.Context) Status {
 	all.Wait()
 
 	s := Status{ReplicationFactor: w.ReplicationFactor, Partitions: w.Partitions, VirtualNodes: w.VirtualNodes, Nodes: nodes}
-	s.HoldFormat = w.HoldFormat
+	s.HoldFormat, s.Goal = w.HoldFormat, w.Goal
 	s.describe(last.result)
 	// The cluster is settled only if the last pass used the current desired state and no member is still leaving.
 	s.Settled = last.result != nil && last.result.Converged && last.changes == changes && w.activeMembers() == len(w.Members)

@@ -383,7 +383,7 @@ func TestCommandsThatTheNextNodeWouldSlowDownAreNoted(t *testing.T) {
 	findings := examine(1)
 	require.Len(t, findings, 1)
 	require.False(t, findings[0].Problem)
-	require.Regexp(t, `with 16 partitions, 30% of recent commands would span partitions, and 5% .*"queues:"`, findings[0].What)
+	require.Regexp(t, `with 4 partitions, 30% of recent commands would span partitions, and 5% .*"queues:"`, findings[0].What)
 	require.Regexp(t, `hash tag.* plan --nodes 4$`, findings[0].Advice)
 }
 

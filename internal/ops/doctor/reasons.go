@@ -49,6 +49,7 @@ var advice = map[string]string{
 	"InvalidSpec":         "fix the field named in the message: KUBECTL edit OBJECT",
 	"PartitionsFixed":     "run the newest image on all nodes, or revert spec.partitions: KUBECTL edit OBJECT",
 	"DatabasesUnchanged":  "resolve the cause in the message, or keep the current layout with PROGRAM setdatabases",
+	"GoalUnsupported":     "upgrade all nodes and PROGRAM upgrade finalize, or PROGRAM rebalance --goal LeastMovement",
 	"StorageRefused":      "set spec.storage to a value that the message allows: KUBECTL edit OBJECT",
 	"CertificateUnusable": "fix the Secret named in the message; it is reloaded every few seconds",
 	"CertificateExpires":  "renew the certificate or CA named in the message",

@@ -16,7 +16,7 @@ func (ch *checker) checkTraffic() {
 		}
 	}
 	nodes := len(statuses) + 1
-	if f := coordinator.ForecastTraffic(statuses, len(ch.partitions), coordinator.EvenPartitions(nodes, ch.o.ReplicationFactor())); f != nil {
+	if f := coordinator.ForecastTraffic(statuses, len(ch.partitions), coordinator.PartitionsFor(nodes, ch.o.ReplicationFactor())); f != nil {
 		ch.note(fmt.Sprintf("before you scale out, %s; preview the change with PROGRAM plan --nodes %d", coordinator.TrafficRemedy, nodes),
 			"another node would split the cluster's partitions: %s", f)
 	}

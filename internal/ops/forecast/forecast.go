@@ -17,9 +17,10 @@ import (
 
 // Change is a proposed change to the desired state. The zero value changes nothing.
 type Change struct {
-	Nodes             int      // desired node count; 0 means unchanged
-	Add, Remove       []string // node names; exclusive with Nodes
-	ReplicationFactor int      // 0 means unchanged
+	Nodes             int               // desired node count; 0 means unchanged
+	Add, Remove       []string          // node names; exclusive with Nodes
+	ReplicationFactor int               // 0 means unchanged
+	Goal              *coordinator.Goal // nil means unchanged
 	// Zones are assigned to the new nodes in turn. If it is empty, a new pod is expected in the zone with the fewest nodes,
 	// where its default topology spread constraint puts it, and a new local node has no zone.
 	Zones []string
@@ -40,6 +41,9 @@ type Forecast struct {
 	PartitionsBefore int      `json:"partitionsBefore"`
 	PartitionsAfter  int      `json:"partitionsAfter"`
 	SplitFor         []string `json:"splitFor,omitempty"`
+	// Merged is the number of partitions that would be merged into others after the moves, and MergedBytes their size, which is copied again.
+	Merged      int    `json:"merged,omitempty"`
+	MergedBytes uint64 `json:"mergedBytes,omitempty"`
 	// Dropped is the number of surplus replicas that would be deleted at the end.
 	Dropped int `json:"dropped"`
 	// Refused lists the reasons why the change would be rejected. If it is not empty, there is no plan to report.
@@ -140,6 +144,10 @@ var errNoRecord = errors.New("it does not exist")
 func desiredSpec(o *target.Observation, w Change) coordinator.Spec {
 	s := coordinator.Spec{
 		ReplicationFactor: o.Desired.ReplicationFactor, Partitions: o.Desired.Partitions, VirtualNodes: o.Desired.VirtualNodes,
+		Goal: o.Desired.Goal, HoldFormat: o.Desired.HoldFormat,
+	}
+	if w.Goal != nil {
+		s.Goal = *w.Goal
 	}
 	if w.ReplicationFactor > 0 {
 		s.ReplicationFactor = w.ReplicationFactor
@@ -244,7 +252,7 @@ func assemble(o *target.Observation, planned []plannedNode, s coordinator.Spec, 
 	f := &Forecast{
 		NodesBefore: countRemaining(o), ReplicasBefore: o.ReplicationFactor(), ReplicasAfter: s.ReplicationFactor,
 		Moves: p.Decision.Remaining.Moves, Bytes: p.Decision.Remaining.Bytes, ByCause: map[string]int{},
-		PartitionsAfter: len(p.Partitions), SplitFor: p.SplitFor,
+		SplitFor: p.SplitFor,
 	}
 	for cause, n := range p.Decision.Remaining.ByCause {
 		f.ByCause[string(cause)] = n
@@ -282,6 +290,11 @@ func (f *Forecast) add(p *coordinator.PartitionPlacement, index map[string]int) 
 	if !p.New {
 		f.PartitionsBefore++
 	}
+	remains := 1
+	if p.IsMerged {
+		remains, f.Merged, f.MergedBytes = 0, f.Merged+1, f.MergedBytes+p.Bytes
+	}
+	f.PartitionsAfter += remains
 	for _, id := range p.Before {
 		if !slices.Contains(p.After, id) {
 			f.Dropped++
@@ -300,7 +313,7 @@ func (f *Forecast) add(p *coordinator.PartitionPlacement, index map[string]int) 
 			continue
 		}
 		n := &f.Nodes[i]
-		n.ReplicasAfter, n.KeysAfter, n.BytesAfter = n.ReplicasAfter+1, n.KeysAfter+p.Keys, n.BytesAfter+p.Bytes
+		n.ReplicasAfter, n.KeysAfter, n.BytesAfter = n.ReplicasAfter+remains, n.KeysAfter+p.Keys, n.BytesAfter+p.Bytes
 		if !slices.Contains(p.Before, id) {
 			n.Incoming += p.Bytes
 			f.Moved = append(f.Moved, Move{Partition: int(p.Partition), To: n.Name, Keys: p.Keys, Bytes: p.Bytes})

@@ -15,7 +15,7 @@ const (
 	NodeChanged     ChangeKind = "node"    // a node was added or removed, or changed state
 	ReplicaAdded    ChangeKind = "copied"  // a node became a voter of a partition
 	ReplicaRemoved  ChangeKind = "removed" // a node is no longer a voter of a partition
-	PartitionSplit  ChangeKind = "split"   // a partition gave half of its slots to a new one
+	PartitionSplit  ChangeKind = "split"   // a partition gave some of its slots to a new one
 	PartitionMerged ChangeKind = "merged"  // a partition gave its slots back
 	LeaderChanged   ChangeKind = "leader"
 	ClusterState    ChangeKind = "cluster" // the cluster became blocked, unblocked, ready or unready

@@ -70,6 +70,7 @@ func (l *Local) observeOnce(ctx context.Context) (*Observation, error) {
 		Name: l.String(), At: time.Now(),
 		Desired: DesiredState{
 			ReplicationFactor: s.ReplicationFactor, Partitions: s.Partitions, VirtualNodes: s.VirtualNodes, HoldFormat: s.HoldFormat,
+			Goal: s.Goal,
 		},
 		Available: s.Available, Settled: s.Settled, Notes: s.Notes, Blocked: s.Blocked, Merges: s.Merges,
 		Progress: Progress{MovesDone: s.MovesDone, MovesTotal: s.MovesTotal, BytesDone: s.BytesDone, BytesTotal: s.BytesTotal,
@@ -173,6 +174,11 @@ func (l *Local) RemoveNode(ctx context.Context, name string) error {
 // SetReplicationFactor implements Target.
 func (l *Local) SetReplicationFactor(ctx context.Context, n int) error {
 	return l.withClient(func(c *localcluster.Client) error { return c.SetReplicationFactor(ctx, n) })
+}
+
+// SetGoal implements Target.
+func (l *Local) SetGoal(ctx context.Context, goal coordinator.Goal) error {
+	return l.withClient(func(c *localcluster.Client) error { return c.SetGoal(ctx, goal) })
 }
 
 // SetDatabases implements Target.

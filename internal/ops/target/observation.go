@@ -58,7 +58,8 @@ type DesiredState struct {
 	Nodes             int
 	NodesMultipleOf   int // a new number of nodes is rounded up to a multiple of this, unless it is 0
 	ReplicationFactor int
-	Partitions        int
+	Partitions        int // the minimum
+	Goal              coordinator.Goal
 	VirtualNodes      int
 	HoldFormat        bool // the log format is not raised after an upgrade
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -66,6 +67,8 @@ type Target interface {
 	SetReplicationFactor(ctx context.Context, n int) error
 	// SetDatabases changes the database layout.
 	SetDatabases(ctx context.Context, layout ring.Layout) error
+	// SetGoal changes what the placement optimizes.
+	SetGoal(ctx context.Context, goal coordinator.Goal) error
 	// SetHoldFormat keeps the log format from being raised after an upgrade, or allows it again.
 	SetHoldFormat(ctx context.Context, hold bool) error
 	// Rebalance asks the coordinator to reconcile now.

@@ -2,11 +2,12 @@ package framework
 
 import (
 	"context"
-	"math"
 
 	"github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
@@ -38,14 +39,30 @@ func (kc *Cluster) ExpectTopology(ctx context.Context) {
 		gomega.Expect(replicas).To(gomega.HaveLen(v.VoterCount(p.Name)), "replicas on %s must match the Raft configurations", p.Name)
 	}
 	gomega.Expect(held).To(gomega.Equal(partitions*factor), "replicas on all nodes")
-	v.expectBalance(partitions*factor, zones)
+	v.expectBalance(kc.slotsByPod(ctx, v), zones)
 }
 
-// loadBound is the fraction by which a node's replica count may exceed the average.
+// loadBound is the fraction by which a node's slots may exceed the average.
 const loadBound = 0.15
 
+// slotsByPod returns the number of slots of which each pod's node is a voter.
+func (kc *Cluster) slotsByPod(ctx context.Context, v *View) map[string]int {
+	var cm corev1.ConfigMap
+	key := client.ObjectKey{Namespace: Namespace, Name: objects.RecordName(kc.Name)}
+	gomega.Expect(kc.env.Client.Get(ctx, key, &cm)).To(gomega.Succeed())
+	record, err := objects.ReadRecord(&cm)
+	gomega.Expect(err).NotTo(gomega.HaveOccurred())
+	slotMap, held := record.Map.SlotMap(), map[string]int{}
+	for p, g := range v.Groups() {
+		for _, voter := range g.Config.Voters {
+			held[v.PodOf(voter.Node)] += slotMap.RangeAt(p, g.Extent).Len()
+		}
+	}
+	return held
+}
+
 // expectBalance checks loadBound across all nodes if the zones are of equal size, and per zone otherwise.
-func (v *View) expectBalance(replicas int, zones map[string]string) {
+func (v *View) expectBalance(slots map[string]int, zones map[string]string) {
 	perZone := map[string][]string{}
 	for _, p := range v.Pods {
 		perZone[zones[p.Name]] = append(perZone[zones[p.Name]], p.Name)
@@ -61,17 +78,14 @@ func (v *View) expectBalance(replicas int, zones map[string]string) {
 		}
 	}
 	for zone, pods := range perZone {
-		total := replicas
-		if !even {
-			total = 0
-			for _, p := range pods {
-				total += v.VoterCount(p)
-			}
+		total := 0
+		for _, p := range pods {
+			total += slots[p]
 		}
 		average := float64(total) / float64(len(pods))
-		limit := int(math.Max(math.Ceil(average), math.Floor((1+loadBound)*average)))
+		limit := (1 + loadBound) * average
 		for _, p := range pods {
-			gomega.Expect(v.VoterCount(p)).To(gomega.BeNumerically("<=", limit), "replicas on %s (zone %q, average %.1f)", p, zone, average)
+			gomega.Expect(slots[p]).To(gomega.BeNumerically("<=", limit), "slots on %s (zone %q, average %.0f)", p, zone, average)
 		}
 	}
 }

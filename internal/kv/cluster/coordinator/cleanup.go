@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -36,6 +37,16 @@ func (p *planner) planCleanups() {
 			})
 		}
 	}
+}
+
+// refusedRemovals says why nodes have kept replicas that they were asked to delete. After a large split, that can last for minutes.
+func refusedRemovals(done []StepResult) (notes []string) {
+	for _, s := range done {
+		if s.Step.Remove != nil && errors.Is(s.Err, cluster.ErrConflict) {
+			notes = append(notes, fmt.Sprintf("%s cannot delete an old replica yet: %v", s.Step.MemberSlot, s.Err))
+		}
+	}
+	return notes
 }
 
 // isPendingLearner reports whether r is an empty replica that the next step will add to its group.

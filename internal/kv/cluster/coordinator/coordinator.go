@@ -225,6 +225,7 @@ func (c *Coordinator) Tick(ctx context.Context) (Result, error) {
 		return result, err
 	}
 	result.Done = c.execute(ctx, in, d.Steps)
+	result.Notes = append(result.Notes, refusedRemovals(result.Done)...)
 	result.RequeueAfter = c.requeueAfter(d)
 	c.needsTick(d) // update the fingerprint, so the next heartbeat does not signal the same state
 	c.log(result)

@@ -69,10 +69,11 @@ type Limits struct {
 	LargePartition uint64
 	// DisableSplits prevents all splits, regardless of size.
 	DisableSplits bool
-	// MergeDelay is how long a split must have been unnecessary before it is undone.
+	// MergeDelay is how long a partition must have been unnecessary before it is merged.
 	MergeDelay time.Duration
-	// IgnoreNodeCount makes the number of partitions independent of the number of nodes, for simulations.
-	IgnoreNodeCount bool
+	// DisableSets makes new clusters do without replica sets, like those of earlier releases. IgnoreNodeCount then makes the number of
+	// partitions independent of the number of nodes. Both are for simulations.
+	DisableSets, IgnoreNodeCount bool
 }
 
 // Default values for Limits.
@@ -83,8 +84,8 @@ const (
 	DefaultTransferCooldown   = 30 * time.Second
 	DefaultMaxTransfers       = 8
 	DefaultMergeDelay         = 30 * time.Second
-	// DefaultLargePartition is small enough to send as a snapshot within seconds.
-	DefaultLargePartition = 1 << 30
+	// DefaultLargePartition is the size above which a partition splits. One replica of that size is rebuilt in a minute or two.
+	DefaultLargePartition = 5 << 30
 )
 
 func (l Limits) withDefaults() Limits {
@@ -164,6 +165,7 @@ const (
 	ReasonRestoring          Reason = "Restoring"          // a backup is being restored; failures use a cluster.BackupReason
 	ReasonCopiesDiffer       Reason = "CopiesDiffer"       // restored replicas of a partition differ
 	ReasonDatabasesUnchanged Reason = "DatabasesUnchanged" // the database layout cannot be changed
+	ReasonGoalUnsupported    Reason = "GoalUnsupported"    // the cluster cannot get replica sets yet
 	ReasonRecordUnreadable   Reason = "RecordUnreadable"   // the store failed (only from Tick)
 )
 

@@ -10,8 +10,8 @@
 //     the last map, and restarting it causes no unnecessary moves.
 //   - Plans are not stored. Plan is a pure function of the nodes' current status,
 //     so a coordinator can crash between any two steps and its successor simply
-//     plans again. The only durable state is the Record: the map, and whether the
-//     cluster has been initialized.
+//     plans again. The only durable state is the Record: the map, with the
+//     placement that the steps work towards, and whether the cluster has been initialized.
 //   - Only fresh, positive evidence counts. If a node does not respond, responds
 //     late, has the wrong identity or reports an inconsistent status, its state is
 //     unknown. It is never assumed to be empty, and nothing is removed because a

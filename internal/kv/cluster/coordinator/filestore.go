@@ -30,11 +30,8 @@ type fileRecord struct {
 	Record  *Record `json:"record"`
 }
 
-// The formats of the file; see Record.HasMerges.
-const (
-	formatWithoutMerges = 1
-	fileFormat          = 2
-)
+// The format of the file is firstFormat plus Record.Generation.
+const firstFormat, fileFormat = 1, 3
 
 // Load implements Store.
 func (s *FileStore) Load(context.Context) (*Record, error) {
@@ -55,7 +52,7 @@ func (s *FileStore) load() (*Record, error) {
 	if err := json.Unmarshal(b, &f); err != nil {
 		return nil, fmt.Errorf("the coordinator's record %s is damaged: %w", s.path, err)
 	}
-	if f.Format < formatWithoutMerges || f.Format > fileFormat || f.Record == nil {
+	if f.Format < firstFormat || f.Format > fileFormat || f.Record == nil {
 		return nil, fmt.Errorf("the coordinator's record %s has format %d, but this binary supports %d: use the version that wrote it, "+
 			"or a newer one", s.path, f.Format, fileFormat)
 	}
@@ -78,11 +75,7 @@ func (s *FileStore) Save(_ context.Context, r *Record) error {
 	if err != nil {
 		return fmt.Errorf("save the coordinator's record: version %q: %w", r.Version, err)
 	}
-	format := formatWithoutMerges
-	if r.HasMerges() {
-		format = fileFormat
-	}
-	b, err := json.MarshalIndent(fileRecord{Format: format, Version: version + 1, Record: r}, "", "  ")
+	b, err := json.MarshalIndent(fileRecord{Format: firstFormat + r.Generation(), Version: version + 1, Record: r}, "", "  ")
 	if err != nil {
 		return fmt.Errorf("save the coordinator's record: %w", err)
 	}

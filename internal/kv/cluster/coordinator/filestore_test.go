@@ -48,7 +48,7 @@ func TestFileStoreRejectsCorruptRecord(t *testing.T) {
 		"empty":          "",
 		"cut off":        `{"format":1,"version":3,"rec`,
 		"no record":      `{"format":1,"version":3}`,
-		"newer format":   `{"format":3,"version":3,"record":{"initialized":true}}`,
+		"newer format":   `{"format":4,"version":3,"record":{"initialized":true}}`,
 		"something else": `[]`,
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -9,14 +9,15 @@ import (
 
 // group is the observed state of one partition's Raft group.
 type group struct {
-	v           *view
-	partition   uint32
-	slots       ring.Range
-	parent      *group          // the group this one was split from; nil for an initial partition
-	splitIndex  int             // number of earlier splits of the parent that are not merged
-	splitSlots  ring.Range      // the parent's slots before the split
-	mergeBefore uint64          // number of the parent's last merge before the split, or 0
-	reports     []replicaReport // replicas on nodes with a valid probe, sorted by member slot
+	v         *view
+	partition uint32
+	slots     ring.Range
+	extent    ring.Extent
+	parent    *group // the group this one was split from; nil for an initial partition
+	// isNextSplit is set for the child of a pending split that can be its parent's next.
+	isNextSplit   bool
+	before, after *group          // the existing groups with the adjacent slots, or nil
+	reports       []replicaReport // replicas on nodes with a valid probe, sorted by member slot
 	// leader is the confirmed leader: a quorum has responded to it within an election timeout, and no replica claims
 	// leadership in a later term. It is nil if unknown.
 	leader *replicaReport

@@ -31,7 +31,8 @@ func (p *planner) createCluster() {
 	if first := p.initialMap(); p.supportsDatabaseLayout(first) && p.canRestore(first) {
 		p.NextMap = first
 		p.event("ClusterCreated", "cluster %s: %s, %s, replication factor %d",
-			first.ClusterID, units.Plural(len(first.Members), "node"), units.Plural(first.Partitions, "partition"), first.ReplicationFactor)
+			first.ClusterID, units.Plural(len(first.Members), "node"), units.Plural(first.SlotMap().Partitions(), "partition"),
+			first.ReplicationFactor)
 	}
 }
 
@@ -64,17 +65,7 @@ func (p *planner) initialMap() *cluster.Map {
 	if m.FirstFormat = m.BatchFormat; m.Restore != nil {
 		m.FirstFormat = m.Restore.FirstFormat
 	}
-	switch {
-	case p.spec.Partitions > 0:
-		m.Partitions = p.spec.Partitions
-	case p.supportsSplits(m):
-		m.Partitions = InitialPartitions(len(m.Members), m.ReplicationFactor, m.Restore != nil)
-	default:
-		m.Partitions = legacyPartitionCount
-	}
-	if m.BeganAsStandby() {
-		startAsStandby(m)
-	}
+	p.divideSlots(m)
 	assignInitial(m)
 	return m
 }

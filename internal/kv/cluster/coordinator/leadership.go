@@ -47,7 +47,7 @@ func (p *planner) planLeaders() {
 			holders[i] = append(holders[i], string(r.Node))
 		}
 	}
-	wanted := ring.Leaders(holders, current, nil)
+	wanted := chooseLeaders(holders, current, p.usesSets() && p.spec.requestedPartitions() == 1)
 	transfers := 0
 	for i, g := range p.groups {
 		last, moved := p.in.Hints.Transferred[g.partition]
@@ -58,12 +58,34 @@ func (p *planner) planLeaders() {
 		if p.partitionStep(g.partition, Step{
 			MemberSlot: g.leader.node.slot.Name,
 			Leader:     &cluster.TransferLeader{ClusterID: p.m.ClusterID, Partition: g.partition, To: to.ID},
-			Note:       fmt.Sprintf("balancing leadership: %s leads fewer partitions than %s", p.displayName(to.Node), g.leader.node.slot.Name),
+			Note:       fmt.Sprintf("balancing leadership: %s takes over from %s", p.displayName(to.Node), g.leader.node.slot.Name),
 			Balance:    true,
 		}) {
 			transfers++
 		}
 	}
+}
+
+// chooseLeaders returns a leader for each partition, balanced across the nodes. With bySet, the partitions of a replica set count as one
+// and share their leader, so that the commands that other nodes forward to them share socket writes.
+func chooseLeaders(holders [][]string, current []string, bySet bool) []string {
+	if !bySet {
+		return ring.Leaders(holders, current, nil)
+	}
+	var sets [][]string
+	var setLeaders []string
+	index := map[string]int{}
+	for i, nodes := range holders {
+		if _, known := index[ring.SetName(nodes)]; !known {
+			index[ring.SetName(nodes)], sets, setLeaders = len(sets), append(sets, nodes), append(setLeaders, current[i])
+		}
+	}
+	setLeaders = ring.Leaders(sets, setLeaders, nil)
+	leaders := make([]string, len(holders))
+	for i, nodes := range holders {
+		leaders[i] = setLeaders[index[ring.SetName(nodes)]]
+	}
+	return leaders
 }
 
 // isStable reports whether the cluster is healthy and idle, and all members have been up for LeaderBalanceDelay.

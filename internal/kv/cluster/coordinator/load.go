@@ -1,66 +1,65 @@
 package coordinator
 
 import (
+	"slices"
+
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 const (
-	// hotLoadFactor is the multiple of the average load at which a partition is hot.
-	hotLoadFactor = 3
-	// minHotRate is the minimum load, in key accesses per second, of a hot partition.
-	minHotRate = 10_000
-	// busyLeaderRate is the load, in key accesses per second, that should be spread over several leaders.
-	busyLeaderRate = 50_000
-	// slotsPerBucket is the granularity, in hash slots, at which nodes measure load.
+	// saturatedPercent is the load of a shard at which its partition is worth splitting. Two partitions merge if their shards together have
+	// less than relaxedPercent.
+	saturatedPercent, relaxedPercent = 80, 50
+	// minIdleCPUs is what a second busy shard needs, with the work that it causes elsewhere in the node.
+	minIdleCPUs = 2
+	// slotsPerBucket is the granularity, in hash slots, at which nodes count key accesses.
 	slotsPerBucket = ring.Slots / cluster.HeatRanges
 )
 
-// load holds cluster-wide key accesses per second for each bucket of hash slots.
-type load [cluster.HeatRanges]float64
+// needsSecondShard reports whether a split would let the group do more. Its leader's shard must be the limit, the node must have CPUs for
+// another, the accesses must not be mostly for one key, and few commands may start to span partitions.
+func (g *group) needsSecondShard() bool {
+	if g.leader == nil || g.leader.ShardPercent < saturatedPercent {
+		return false
+	}
+	s := g.leader.node.status
+	all, most := g.v.accessRates(g.slots)
+	parts := ring.Slots / g.slots.Len()
+	return len(s.Replicas) < s.Shards && s.IdleCPUs >= minIdleCPUs && most < all*3/4 && ForecastTraffic(g.v.statuses(), parts, 2*parts) == nil
+}
 
-func (v *view) load() *load {
-	l := new(load)
+// needTwoShards reports whether one shard would be too little for two groups that have one each.
+func needTwoShards(a, b *group) bool {
+	percent := func(g *group) (highest int) {
+		for _, r := range g.reports {
+			if s := r.node.status; len(s.Replicas) <= s.Shards {
+				highest = max(highest, r.ShardPercent)
+			}
+		}
+		return highest
+	}
+	return percent(a) > 0 && percent(b) > 0 && percent(a)+percent(b) >= relaxedPercent
+}
+
+// accessRates returns the key accesses per second in some slots, and those in their busiest bucket, which no split can divide.
+func (v *view) accessRates(slots ring.Range) (all, most float64) {
+	var buckets [cluster.HeatRanges]float64
 	for _, n := range v.nodes {
-		if len(n.status.Load) != len(l) {
-			continue // the load is negligible, or this version does not report it
-		}
-		for i, rate := range n.status.Load {
-			l[i] += float64(rate)
+		for i, rate := range n.status.Load[:min(len(n.status.Load), len(buckets))] {
+			shared := slots.Overlap(ring.Range{First: i * slotsPerBucket, End: (i + 1) * slotsPerBucket})
+			buckets[i] += float64(rate) * float64(shared) / slotsPerBucket
 		}
 	}
-	return l
-}
-
-// of returns the total load on slots and the load of the busiest bucket, which no split can divide.
-func (l *load) of(slots ring.Range) (all, most float64) {
-	for i, rate := range l {
-		first := i * slotsPerBucket
-		if shared := min(slots.End, first+slotsPerBucket) - max(slots.First, first); shared > 0 {
-			rate *= float64(shared) / slotsPerBucket
-			all, most = all+rate, max(most, rate)
-		}
+	for _, rate := range buckets {
+		all += rate
 	}
-	return all, most
+	return all, slices.Max(buckets[:])
 }
 
-// isHot reports whether g has far more load than average and splitting would divide it.
-func (l *load) isHot(g *group) bool {
-	return l.exceedsAndDivisible(g, l.hotRate(len(g.v.groups)))
-}
-
-// hotRate returns the load at which one of that many partitions is hot.
-func (l *load) hotRate(partitions int) float64 {
-	everything, _ := l.of(ring.AllSlots)
-	return max(minHotRate, hotLoadFactor*everything/float64(partitions))
-}
-
-// isBusy reports whether g has so much load that its halves should have different leaders.
-func (l *load) isBusy(g *group) bool { return l.exceedsAndDivisible(g, busyLeaderRate) }
-
-// exceedsAndDivisible reports whether the load on g reaches limit and splitting would divide it. Splitting does not
-// help if most of the load is on a single key.
-func (l *load) exceedsAndDivisible(g *group, limit float64) bool {
-	all, most := l.of(g.slots)
-	return g.slots.Len() > slotsPerBucket && all >= limit && most < all*3/4
+func (v *view) statuses() (all []*cluster.NodeStatus) {
+	for _, n := range v.nodes {
+		all = append(all, n.status)
+	}
+	return all
 }

@@ -33,6 +33,7 @@ func (p *planner) nextMap() *cluster.Map {
 	p.applySpec(next)
 	p.dropMembers(next)
 	p.updateFormat(next)
+	p.updatePlacement(next)
 	p.updateSplits(next)
 	p.updateMerges(next)
 	p.updateLayout(next)
@@ -45,8 +46,8 @@ func (p *planner) nextMap() *cluster.Map {
 		next.Epoch++
 	} else if slices.Equal(p.m.Members, next.Members) && p.m.Settings == next.Settings &&
 		p.m.ReplicationFactor == next.ReplicationFactor && p.m.VirtualNodes == next.VirtualNodes &&
-		p.m.BatchFormat == next.BatchFormat && p.m.HasUsers == next.HasUsers && slices.Equal(p.m.Splits, next.Splits) &&
-		restoreFinished(p.m) == restoreFinished(next) && p.m.LayoutChange == next.LayoutChange &&
+		p.m.BatchFormat == next.BatchFormat && p.m.HasUsers == next.HasUsers && p.m.History.Equal(&next.History) &&
+		p.m.Placement.Equal(next.Placement) && restoreFinished(p.m) == restoreFinished(next) && p.m.LayoutChange == next.LayoutChange &&
 		p.m.Recovery.ID == next.Recovery.ID && len(p.m.Recovery.Pending) == len(next.Recovery.Pending) {
 		return nil
 	}

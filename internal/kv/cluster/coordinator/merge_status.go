@@ -5,8 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
-	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -15,16 +13,27 @@ const slowMerge = 5 * time.Minute
 
 // mergeStatus explains why the cluster has more partitions than its nodes need, or returns "" if it does not. The text changes only
 // when the reason does.
-func (p *planner) mergeStatus(l *load) string {
-	needed := EvenPartitions(len(p.active), p.spec.ReplicationFactor)
-	if len(p.groups) <= needed || len(p.active) == 0 {
+func (p *planner) mergeStatus() string {
+	if len(p.active) == 0 || len(p.groups) == 1 {
+		return ""
+	}
+	sets, _ := p.m.Placement.Sets()
+	needed := len(sets)
+	switch {
+	case p.usesSets():
+	case p.supportsSets(p.m):
+		needed = PartitionsFor(len(p.active), p.spec.ReplicationFactor)
+	default:
+		needed = LegacyPartitionsFor(len(p.active), p.spec.ReplicationFactor)
+	}
+	if len(p.groups) <= needed {
 		return ""
 	}
 	why := p.pendingMergeStatus()
 	if why == "" && p.isStandby() {
 		why = "a standby has the partitions of its primary"
 	} else if why == "" {
-		why = p.noMergeReason(needed, l)
+		why = p.noMergeReason(needed)
 	}
 	if why == "" {
 		return ""
@@ -38,9 +47,10 @@ func (p *planner) pendingMergeStatus() (status string) {
 		if !slices.Contains(p.Merging, g.partition) {
 			continue
 		}
-		merge := fmt.Sprintf("the merge of partition %d into %d", g.partition, g.parent.partition)
+		parent := p.all[g.merge().Into]
+		merge := fmt.Sprintf("the merge of partition %d into %d", g.partition, parent.partition)
 		switch since, known := p.in.Hints.MergingSince[g.partition]; {
-		case g.leader == nil || g.parent.leader == nil:
+		case g.leader == nil || parent.leader == nil:
 			return merge + " waits until both have a leader"
 		case known && p.in.Now.Sub(since) >= slowMerge:
 			return fmt.Sprintf("%s has taken over %.0f minutes; see the log of %s", merge, slowMerge.Minutes(), g.leader.node.slot.Name)
@@ -50,40 +60,37 @@ func (p *planner) pendingMergeStatus() (status string) {
 	return status
 }
 
-// noMergeReason explains why no merge starts. Of the partitions whose split could be undone next, it describes one that is closest to it.
-func (p *planner) noMergeReason(needed int, l *load) string {
+// goalRemedy tells how to get the fewest partitions.
+const goalRemedy = "preview it with kvctl plan --goal FewestPartitions, and apply it with kvctl rebalance --goal or spec.rebalance.goal"
+
+// noMergeReason explains why no merge starts. Of the partitions that could be merged next, it describes one that is closest to it.
+func (p *planner) noMergeReason(needed int) string {
 	var surplus []*group
-	var kept, floor string
-	wanted, _ := p.wantedPartitions()
+	kept := ""
 	for _, g := range p.groups {
-		switch {
-		case g.parent == nil || !g.isLastSplit() || g.splitSlots.Len() > ring.Slots/needed:
-		case p.isSurplus(g, l):
+		switch why := p.keptReason(g); {
+		case !g.isNextMerge() || why == neededByNodes:
+		case why == "":
 			surplus = append(surplus, g)
-		case g.splitSlots.Len() > ring.Slots/wanted:
-			floor = fmt.Sprintf("at least %d are requested (spec.partitions)", wanted)
-		case p.bytesIn(g.splitSlots) > p.limits.LargePartition/2:
-			kept = fmt.Sprintf("partitions %d and %d hold more than %s together", g.parent.partition, g.partition,
-				units.Bytes(p.limits.LargePartition/2))
 		default:
-			kept = tooBusy(g)
+			kept = why
 		}
 	}
 	switch {
 	case len(surplus) > 0:
-		return p.mergeDelayReason(surplus, l)
+		return p.mergeDelayReason(surplus)
+	case !p.usesSets() && p.supportsSets(p.m):
+		return "the cluster was created before 0.5.0, and changing that moves data; " + goalRemedy
 	case kept != "":
 		return kept
-	case floor != "":
-		return floor
-	case p.m.Partitions > needed:
-		return fmt.Sprintf("a cluster keeps the %d that it was created with", p.m.Partitions)
+	case len(p.m.Placement) > 2*needed:
+		return "scaling has scattered the slots, and gathering them moves data; " + goalRemedy
 	}
 	return ""
 }
 
 // mergeDelayReason explains why children that are no longer needed have not been merged.
-func (p *planner) mergeDelayReason(surplus []*group, l *load) string {
+func (p *planner) mergeDelayReason(surplus []*group) string {
 	if why := p.mergesBlockedReason(p.m); why != "" {
 		return "merges wait because " + why
 	}
@@ -92,8 +99,6 @@ func (p *planner) mergeDelayReason(surplus []*group, l *load) string {
 		switch full := (copyBytes{}).lackingRoom(g); {
 		case full != nil:
 			why = fmt.Sprintf("%s lacks the capacity for a copy of partition %d, which a merge needs", full.slot.Name, g.partition)
-		case p.wouldBeHot(g, l):
-			why = tooBusy(g)
 		case g.leader != nil && g.leader.Declined != 0:
 			return fmt.Sprintf("a merge of partition %d was postponed, and will be repeated; see the log of %s",
 				g.partition, g.leader.node.slot.Name)
@@ -104,17 +109,13 @@ func (p *planner) mergeDelayReason(surplus []*group, l *load) string {
 	return why
 }
 
-func tooBusy(g *group) string {
-	return fmt.Sprintf("partitions %d and %d have too much load for one", g.parent.partition, g.partition)
-}
-
-// oldFormatReason explains why the cluster's log format does not allow merges, or returns "" if it does.
-func (p *planner) oldFormatReason() string {
+// oldFormatReason explains why the cluster's log format is below the given one, or returns "" if it is not.
+func (p *planner) oldFormatReason(format int) string {
 	switch {
-	case p.m.Format() >= formats.Merges:
+	case p.m.Format() >= format:
 		return ""
 	case p.spec.HoldFormat:
 		return "the log format is held until the upgrade is finalized"
 	}
-	return "some nodes run a version that cannot merge partitions"
+	return "some nodes run a version that cannot merge such partitions"
 }

@@ -6,57 +6,61 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/units"
 )
 
-// A merge undoes a split that is no longer needed:
+// In a merge, a partition (the parent) absorbs the next one (the child):
 //
-//	the split has been surplus for MergeDelay    the map gives the split a merge number, and is published
+//	the child has been surplus for MergeDelay    the map gives it a merge number, and is published
 //	the child's leader has that map              the nodes copy and freeze the child, and the parent absorbs it
-//	the parent reports the merge                 the map marks the split as merged
+//	the parent reports the merge                 the map marks the child as merged
 //	all nodes have that map                      the child's replicas are deleted
 //
-// If the child cannot be copied, it declines, the number is removed from the map, and the delay starts again. Splits are undone in
-// reverse order, so partitions never merge beyond the ones that the cluster was created with.
+// If the child cannot be copied, it declines, the number is removed from the map, and the delay starts again.
 
-// maxMergedSplits is the length of the map's list of splits at which merges stop. Partition numbers are not reused, so the
-// remaining ones are kept for growth.
-const maxMergedSplits = 4096
+const (
+	// maxMergedSplits is the length of the map's list of splits at which merges stop. Partition numbers are not reused, so the
+	// remaining ones are kept for growth.
+	maxMergedSplits = 4096
+	// maxAbsorbedKeys bounds the pause in which a parent adds the keys of a child to its index.
+	maxAbsorbedKeys = 3_000_000
+	// smallMerge is the size up to which a partition absorbs another although it is surplus itself, so that the data is copied twice.
+	smallMerge = 32 << 20
+)
 
 // updateMerges records the results of merges in next, and starts new ones.
 func (p *planner) updateMerges(next *cluster.Map) {
 	pending, copies := 0, copyBytes{}
-	for _, g := range p.groups {
-		if g.parent == nil {
-			continue
-		}
-		s := &next.Splits[int(g.partition)-next.Partitions]
-		switch {
-		case s.Merge == 0:
-		case g.parent.anyReport(func(r replicaReport) bool { return r.Merge == s.Merge }):
-			s.Merged = true
-			p.event("PartitionMerged", "partition %d was merged into partition %d", g.partition, s.Parent)
-		case g.anyReport(func(r replicaReport) bool { return r.Declined == s.Merge }):
-			s.Merge, s.Depth = 0, 0
+	for _, merge := range p.m.Merges() {
+		switch parent, child := p.all[merge.Into], p.all[merge.Child]; {
+		case merge.Done:
+		case parent.anyReport(func(r replicaReport) bool { return r.Merge == merge.Number }):
+			merge.Done = true
+			next.SetMerge(merge)
+			p.event("PartitionMerged", "partition %d was merged into partition %d", merge.Child, merge.Into)
+		case child.anyReport(func(r replicaReport) bool { return r.Declined == merge.Number }):
+			next.SetMerge(ring.Merge{Child: merge.Child})
 		default:
 			pending++
-			copies.add(g)
+			copies.add(parent, child)
 		}
 	}
 	if p.isStandby() {
 		p.adoptReshapes(next)
 		return
 	}
-	if !slices.Equal(next.Splits, p.m.Splits) || p.mergesBlockedReason(next) != "" || p.isChangingLayout() {
+	if !next.History.Equal(&p.m.History) || !next.Placement.Equal(p.m.Placement) || p.mergesBlockedReason(next) != "" || p.isChangingLayout() {
 		return
 	}
-	load := p.load()
-	for _, g := range p.groups {
-		if pending < p.spec.MaxConcurrentMoves && p.isReadyToMerge(g, load) && copies.lackingRoom(g) == nil {
-			s := &next.Splits[int(g.partition)-next.Partitions]
-			s.Merge, s.Depth = p.m.Revision+1, g.splitIndex
+	changing := changingSlots(p.m)
+	for _, g := range p.inOrder[1:] {
+		if pending < p.spec.MaxConcurrentMoves && p.isReadyToMerge(g, changing) && copies.lackingRoom(g) == nil {
+			next.SetMerge(ring.Merge{Child: g.partition, Into: g.before.partition, Number: p.m.Revision + 1})
+			changing[g.partition], changing[g.before.partition] = true, true
 			pending++
-			copies.add(g)
+			copies.add(g.before, g)
 		}
 	}
 }
@@ -64,8 +68,8 @@ func (p *planner) updateMerges(next *cluster.Map) {
 // copyBytes holds the size of the copies of children that each node is building.
 type copyBytes map[*node]uint64
 
-func (c copyBytes) add(child *group) {
-	for _, r := range child.parent.reports {
+func (c copyBytes) add(parent, child *group) {
+	for _, r := range parent.reports {
 		c[r.node] += child.memoryOn(r.node)
 	}
 }
@@ -73,7 +77,7 @@ func (c copyBytes) add(child *group) {
 // lackingRoom returns a node of the parent that has no room for a copy of child, or nil. The copy gets twice the size of its data,
 // for its index and for what the child's snapshot pins, and must not make the node evict keys or refuse writes.
 func (c copyBytes) lackingRoom(child *group) *node {
-	for _, r := range child.parent.reports {
+	for _, r := range child.before.reports {
 		s, needed := r.node.status, 2*(c[r.node]+child.memoryOn(r.node))
 		used := s.MemoryUsed
 		if s.HasTiering() {
@@ -91,20 +95,14 @@ func (c copyBytes) lackingRoom(child *group) *node {
 // mergesBlockedReason returns "" if the cluster is complete, healthy and at rest, and otherwise the reason. Every node must also know
 // of all earlier merges, because a parent announces only its last one.
 func (p *planner) mergesBlockedReason(next *cluster.Map) string {
-	wanted := 0
-	for _, slot := range p.spec.MemberSlots {
-		if slot.Wanted {
-			wanted++
-		}
-	}
-	switch why := cmp.Or(p.oldFormatReason(), p.splitsDelayedReason()); {
+	switch why := cmp.Or(p.oldFormatReason(formats.Merges), p.splitsDelayedReason()); {
 	case len(p.m.Splits) >= maxMergedSplits:
 		return fmt.Sprintf("the cluster has split %d times, and keeps the remaining partition numbers for growth", maxMergedSplits)
 	case why != "":
 		return why
 	case p.spec.Paused:
 		return "rebalancing is paused"
-	case len(p.active) < wanted || len(next.Members) != len(p.active):
+	case len(p.active) < p.spec.wanted() || len(next.Members) != len(p.active):
 		return "nodes are joining or leaving"
 	case p.anyMemberHasOldMap() || p.reconfiguringCount() > 0 || !restoreFinished(p.m):
 		return "another change is in progress"
@@ -112,26 +110,44 @@ func (p *planner) mergesBlockedReason(next *cluster.Map) string {
 	return ""
 }
 
-// isReadyToMerge reports whether a child can be merged into its parent now.
-func (p *planner) isReadyToMerge(g *group, l *load) bool {
+// isReadyToMerge reports whether a child can be merged into the partition before it now.
+func (p *planner) isReadyToMerge(g *group, changing map[uint32]bool) bool {
 	since, surplus := p.in.Hints.SurplusSince[g.partition]
-	if !surplus || p.in.Now.Sub(since) < p.limits.MergeDelay || !p.isSurplus(g, l) {
+	if !(p.mergesAtOnce(g) || surplus && p.in.Now.Sub(since) >= p.limits.MergeDelay) || p.keptReason(g) != "" {
 		return false
 	}
-	return g.isLastSplit() && !p.wouldBeHot(g, l) &&
-		!isChangingSlots(p.m, g.partition) && !isChangingSlots(p.m, g.parent.partition) && g.isStable() && g.parent.isStable()
+	return p.hasTurnToMerge(g) && !slices.ContainsFunc([]*group{g.before, g}, func(each *group) bool {
+		return changing[each.partition] || !each.isStable() || !each.isPlaced()
+	})
 }
 
-// isLastSplit reports whether neither a child nor its parent has split since they were separated.
-func (g *group) isLastSplit() bool {
-	lower, upper := g.splitSlots.Halves()
-	return g.parent.slots == lower && g.slots == upper
+// mergesAtOnce reports whether the user waits for the merge of a surplus child, so that there is no delay.
+func (p *planner) mergesAtOnce(g *group) bool {
+	return p.spec.Goal == FewestPartitions && p.usesSets() && !p.spec.Paused && len(p.m.Splits) < maxMergedSplits &&
+		g.leader != nil && g.leader.Declined == 0
 }
 
-// wouldBeHot reports whether a child and its parent would be close to splitting again because of their load.
-func (p *planner) wouldBeHot(g *group, l *load) bool {
-	both, _ := l.of(g.splitSlots)
-	return both >= l.hotRate(len(p.groups))*3/4
+// hasTurnToMerge reports whether a surplus child need not wait for the merge of the partition before it.
+func (p *planner) hasTurnToMerge(g *group) bool {
+	return g.isNextMerge() && (!p.usesSets() || p.keptReason(g.before) != "" || g.before.bytes()+g.bytes() <= smallMerge)
+}
+
+// mergeRange returns the slots that are one partition once g is merged, or false if it never is.
+func (g *group) mergeRange() (ring.Range, bool) {
+	switch {
+	case g.before == nil:
+		return ring.Range{}, false
+	case !g.v.usesSets():
+		return g.legacyMergeRange()
+	}
+	both := ring.Range{First: g.before.slots.First, End: g.slots.End}
+	return both, len(g.v.m.Placement.Within(both)) == 1
+}
+
+// isNextMerge reports whether no other merge has to precede that of g.
+func (g *group) isNextMerge() bool {
+	slots, ok := g.mergeRange()
+	return ok && slots == ring.Range{First: g.before.slots.First, End: g.slots.End}
 }
 
 // bytesIn returns the weight of the partitions that start in a range of slots.
@@ -144,36 +160,54 @@ func (p *planner) bytesIn(slots ring.Range) (bytes uint64) {
 	return bytes
 }
 
-// isSurplus reports whether the slots that g's split divided could be one partition again. The limits are well below
-// those at which that partition would split.
-func (p *planner) isSurplus(g *group, l *load) bool {
-	even, _ := p.wantedPartitions()
-	if g.parent == nil || g.splitSlots.Len() > ring.Slots/even {
-		return false
+// neededByNodes is the keptReason of a partition that the placement of the replicas needs.
+const neededByNodes = "the nodes need it"
+
+// keptReason returns why g remains a partition, or "" if it is surplus. The limits are well below those at which the result would split.
+func (p *planner) keptReason(g *group) string {
+	slots, ok := g.mergeRange()
+	equal, _ := p.equalPartitions()
+	unit, limit := ring.Slots/equal, p.limits.LargePartition/2
+	if !p.usesSets() {
+		limit = min(limit, legacyMergeLimit)
 	}
-	rate, _ := l.of(g.splitSlots)
-	mayBeBusy := g.splitSlots.Len() > ring.Slots/sharedPartitions(len(p.active))
-	return p.bytesIn(g.splitSlots) <= p.limits.LargePartition/2 && rate < l.hotRate(even)/2 && !(mayBeBusy && rate >= busyLeaderRate/2)
+	switch isUneven := slots.First/unit != (slots.End-1)/unit; {
+	case !ok || isUneven && equal > p.spec.requestedPartitions():
+		return neededByNodes
+	case isUneven:
+		return fmt.Sprintf("at least %d are requested (spec.partitions)", equal)
+	case p.bytesIn(slots) > limit:
+		return fmt.Sprintf("partitions %d and %d hold more than %s together", g.before.partition, g.partition, units.Bytes(limit))
+	case g.leader != nil && g.leader.Keys > maxAbsorbedKeys:
+		return fmt.Sprintf("partition %d has more than %s keys, so a merge would pause it for too long",
+			g.partition, units.Count(maxAbsorbedKeys))
+	case needTwoShards(g.before, g):
+		return fmt.Sprintf("partitions %d and %d have too much load for one", g.before.partition, g.partition)
+	}
+	return ""
 }
 
 // planMerges reports the merges that are pending or may follow, and deletes the replicas of merged partitions.
 func (p *planner) planMerges() {
-	load := p.load()
+	changing := changingSlots(p.m)
 	for _, g := range p.groups {
-		switch {
-		case g.parent != nil && p.splitOf(g).Merge != 0:
+		switch merge := g.merge(); {
+		case merge.Number != 0:
 			p.Remaining.Merges++
 			p.Merging = append(p.Merging, g.partition)
-			p.note("partition %d is being merged into partition %d", g.partition, g.parent.partition)
-		case !p.isStandby() && p.isSurplus(g, load):
+			p.note("partition %d is being merged into partition %d", g.partition, merge.Into)
+		case !p.isStandby() && p.keptReason(g) == "":
 			p.Surplus = append(p.Surplus, g.partition)
-			if full := (copyBytes{}).lackingRoom(g); full != nil && p.isReadyToMerge(g, load) {
+			switch full := (copyBytes{}).lackingRoom(g); {
+			case full == nil && p.mergesAtOnce(g) && p.hasTurnToMerge(g):
+				p.Remaining.Merges++
+			case full != nil && p.isReadyToMerge(g, changing):
 				p.note("partition %d is not merged into partition %d, because %s lacks the capacity for a copy of it",
-					g.partition, g.parent.partition, full.slot.Name)
+					g.partition, g.before.partition, full.slot.Name)
 			}
 		}
 	}
-	p.Merges = p.mergeStatus(load)
+	p.Merges = p.mergeStatus()
 	for _, g := range p.merged {
 		if len(g.reports) > 0 {
 			p.Remaining.Merges++
@@ -187,7 +221,7 @@ func (p *planner) planMerges() {
 			}
 			p.step(Step{
 				MemberSlot: r.node.slot.Name, Remove: &cluster.RemoveReplica{ClusterID: p.m.ClusterID, Partition: g.partition, ID: r.ID},
-				Note: fmt.Sprintf("the partition was merged into partition %d", g.parent.partition), Proof: proof,
+				Note: fmt.Sprintf("the partition was merged into partition %d", g.merge().Into), Proof: proof,
 			})
 		}
 	}
@@ -197,12 +231,12 @@ func (p *planner) planMerges() {
 // replica of the parent has applied it, so its entry is committed.
 func mergedProof(p *planner, g *group, r replicaReport) []Check {
 	last := g // the owner has absorbed it, and with it g
-	for slices.Contains(p.merged, last.parent) {
-		last = last.parent
+	for p.recorded.IsMerged(p.recorded.Absorber(last.partition)) {
+		last = p.all[p.recorded.Absorber(last.partition)]
 	}
-	owner := last.parent
+	owner := p.all[p.recorded.Absorber(last.partition)]
 	isBehind := func(r replicaReport) bool {
-		return owner.config != nil && findReplica(owner.config.Voters, r.ID) != nil && r.Merge < p.splitOf(last).Merge
+		return owner.config != nil && findReplica(owner.config.Voters, r.ID) != nil && r.Merge < last.merge().Number
 	}
 	// A standby keeps following while a node is down, and needs the memory. The parent's log has all that a voter needs to catch up.
 	isSound := owner.leader != nil && (owner.isHealthy() || p.isStandby() && owner.available)
@@ -211,13 +245,4 @@ func mergedProof(p *planner, g *group, r replicaReport) []Check {
 		{"OwnerSound", isSound, fmt.Sprintf("every voter of partition %d must be in sync", owner.partition)},
 		{"Absorbed", !owner.anyReport(isBehind), fmt.Sprintf("every voter of partition %d must have applied the merge", owner.partition)},
 	}
-}
-
-// splitOf returns the split that created a child.
-func (v *view) splitOf(child *group) ring.Split {
-	return v.m.Splits[int(child.partition)-v.m.Partitions]
-}
-
-func (g *group) anyReport(match func(replicaReport) bool) bool {
-	return slices.ContainsFunc(g.reports, match)
 }

@@ -1,13 +1,11 @@
 package coordinator_test
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator/coordtest"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
@@ -77,16 +75,13 @@ func TestWhatPreventsMerges(t *testing.T) {
 	}{
 		"an older version":        {formats.Merges - 1, 16, "some nodes run a version that cannot merge", func(*harness) {}},
 		"a held format":           {formats.Merges - 1, 16, "the log format is held", func(w *harness) { w.spec.HoldFormat = true }},
-		"not the size of a child": {formats.Merges, 1, "", func(w *harness) { w.c.SetBytes(1, coordinator.DefaultLargePartition/2) }},
+		"not the size of a child": {formats.Merges, 1, "", func(w *harness) { w.c.SetBytes(1, 256<<20) }},
 		"no room for a copy": {formats.Merges, 2, "lacks the capacity for a copy of partition 1", func(w *harness) {
 			w.c.SetBytes(1, 100<<20)
 			w.c.SetCapacity("n0", 1<<40, 1<<40, 300<<20)
 		}},
 		"a large parent": {formats.Merges, 5, "hold more than 512", func(w *harness) {
-			w.c.SetBytes(0, coordinator.DefaultLargePartition*3/4)
-		}},
-		"load": {formats.Merges, 4, "too much load", func(w *harness) { // 60,000 accesses a second would split a single partition
-			w.c.SetLoad("n0", slices.Repeat([]uint32{60_000 / cluster.HeatRanges}, cluster.HeatRanges))
+			w.c.SetBytes(0, 768<<20)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

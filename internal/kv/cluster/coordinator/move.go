@@ -84,10 +84,10 @@ func (p *planner) planMoves() {
 
 // startMoves starts new moves and returns the resulting number of active moves.
 func (p *planner) startMoves(active int, unknown []uint32) int {
-	held := map[string]bool{}
+	held, waiting := map[string]bool{}, p.waitingMoves()
 	for _, cause := range []Cause{CauseRepair, CauseReplication, CauseScaleIn, CauseBalance} {
-		for _, mv := range p.moves {
-			if mv == nil || mv.cause != cause || len(mv.missing) == 0 || mv.started || p.busy[mv.partition] || mv.leader == nil {
+		for _, mv := range waiting {
+			if mv.cause != cause || p.busy[mv.partition] || mv.leader == nil {
 				continue
 			}
 			urgent := cause == CauseRepair || cause == CauseReplication
@@ -98,7 +98,7 @@ func (p *planner) startMoves(active int, unknown []uint32) int {
 					p.block(ReasonPaused, "rebalancing is paused: %d replicas are waiting to move",
 						p.Remaining.ByCause[CauseScaleIn]+p.Remaining.ByCause[CauseBalance])
 				}
-			case p.splitting && cause == CauseBalance:
+			case p.splitting && cause == CauseBalance, !urgent && mv.awaitsSplit():
 				if !held["splitting"] {
 					held["splitting"] = true
 					p.note("rebalancing starts after the partitions are split")
@@ -167,6 +167,12 @@ func (mv *move) copiedBytes() (n uint64) {
 	return n
 }
 
+// awaitsSplit reports whether the partition is about to be split into parts that need different nodes.
+func (mv *move) awaitsSplit() bool {
+	isBroken := func(r cluster.Replica) bool { return mv.brokenReason(r) != "" }
+	return mv.straddles() && mv.p.canSplit() && !slices.ContainsFunc(mv.config.Voters, isBroken)
+}
+
 // stalled reports whether the move's learner is on an unresponsive node. A stalled move does not hold up other moves.
 func (mv *move) stalled() bool {
 	return len(mv.config.Learners) > 0 && !slices.ContainsFunc(mv.config.Learners, func(r cluster.Replica) bool {
@@ -199,7 +205,7 @@ func (mv *move) advance() {
 		}
 		return
 	}
-	if len(mv.extra) > 0 {
+	if len(mv.extra) > 0 && !mv.awaitsSplit() {
 		mv.removeExtra()
 	}
 }

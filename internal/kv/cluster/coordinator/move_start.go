@@ -1,12 +1,41 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/units"
 )
+
+// waitingMoves returns the moves that need a new replica. With replica sets, neighboring partitions go to the same nodes, which would
+// receive all their data before they give any away. So the nodes that are furthest below their final share come first.
+func (p *planner) waitingMoves() (waiting []*move) {
+	excess := map[cluster.NodeID]int{} // slots
+	for _, mv := range p.moves {
+		if mv == nil {
+			continue
+		}
+		for _, r := range slices.Concat(mv.config.Voters, mv.config.Learners) {
+			excess[r.Node] += mv.slots.Len()
+		}
+		for _, id := range mv.want {
+			excess[id] -= mv.slots.Len()
+		}
+		if len(mv.missing) > 0 && !mv.started {
+			waiting = append(waiting, mv)
+		}
+	}
+	if p.usesSets() {
+		byExcess := func(a, b cluster.NodeID) int { return cmp.Compare(excess[a], excess[b]) }
+		for _, mv := range waiting {
+			slices.SortStableFunc(mv.missing, byExcess)
+		}
+		slices.SortStableFunc(waiting, func(a, b *move) int { return byExcess(a.missing[0], b.missing[0]) })
+	}
+	return waiting
+}
 
 // tryStart plans the first step of the move, which creates an empty replica on the target node. It returns false if the
 // move cannot start now.
@@ -53,12 +82,19 @@ func (mv *move) tryStart() bool {
 
 // target picks the node for the next missing replica, preferring one that can accept it now.
 func (mv *move) target() cluster.NodeID {
-	for _, id := range mv.missing {
-		if n := mv.p.nodes[id]; n != nil && !n.status.Draining && !mv.p.isBeingReplaced(id) {
-			return id
+	best := mv.missing[0]
+	for _, id := range slices.Backward(mv.missing) {
+		if n := mv.p.nodes[id]; n != nil && !n.status.Draining && !mv.p.isBeingReplaced(id) && !mv.isWorseTarget(n, mv.p.nodes[best]) {
+			best = id
 		}
 	}
-	return mv.missing[0]
+	return best
+}
+
+// isWorseTarget reports whether a lacks the capacity for the replica and b, which may be nil, has it.
+func (mv *move) isWorseTarget(a, b *node) bool {
+	fits := func(n *node) bool { return n != nil && capacityProblem(n.status, mv.bytes(), mv.evictable(n)) == "" }
+	return !fits(a) && fits(b) && !b.status.Draining && !mv.p.isBeingReplaced(b.status.Node)
 }
 
 // removeBrokenVoter removes a broken voter whose replacement goes on the same node, since a node holds at most one

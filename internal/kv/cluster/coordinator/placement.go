@@ -7,10 +7,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
-// placement returns, for each group, the nodes that hold or are receiving a replica, leader first. It is the Previous
-// input of ring.Assign. Replicas still being created are included so that replanning does not redirect them. So are
-// broken replicas: if the ring keeps them in place, they are rebuilt on the same node.
-func (v *view) placement() [][]string {
+// holders returns, for each group, the nodes that hold or are receiving a replica, leader first. Replicas still being created are included
+// so that replanning does not redirect them. So are broken replicas: if the ring keeps them in place, they are rebuilt on the same node.
+func (v *view) holders() [][]string {
 	out := make([][]string, len(v.groups))
 	for p, g := range v.groups {
 		if g.config == nil {
@@ -43,12 +42,28 @@ func (v *view) placement() [][]string {
 	return out
 }
 
+// holdings returns the holders of the groups, in slot order.
+func (v *view) holdings() ring.Placement { return v.inSlotOrder(v.holders()) }
+
+// inSlotOrder returns an arc for each group. nodes is parallel to v.groups.
+func (v *view) inSlotOrder(nodes [][]string) (arcs ring.Placement) {
+	for i, g := range v.groups {
+		arcs = append(arcs, ring.Arc{Slots: g.slots, Nodes: nodes[i]})
+	}
+	slices.SortFunc(arcs, func(a, b ring.Arc) int { return a.Slots.First - b.Slots.First })
+	return arcs
+}
+
 // assignment returns the desired replica locations of each group.
 func (v *view) assignment() ring.Assignment {
-	return ring.Assign(ring.AssignInput{
-		Previous: v.placement(), Members: ringMembers(v.active), VirtualNodes: v.m.VirtualNodes,
-		Ranges: v.ranges(), ReplicationFactor: v.m.ReplicationFactor,
-	})
+	if !v.usesSets() {
+		return v.legacyAssignment(v.active, v.m.VirtualNodes, v.m.ReplicationFactor)
+	}
+	out := v.holders()
+	for i, g := range v.groups {
+		out[i] = v.replicaSetOf(g, out[i])
+	}
+	return out
 }
 
 // zoneSpread returns the number of pairs of nodes that are in different zones. It is comparable only between sets of

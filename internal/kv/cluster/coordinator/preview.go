@@ -24,7 +24,9 @@ type PartitionPlacement struct {
 	Partition uint32
 	Slots     ring.Range
 	// New is true if a split would create the partition. Before is then its parent's placement.
-	New           bool
+	New bool
+	// IsMerged is true if the partition would then be merged into the one before it.
+	IsMerged      bool
 	Before, After []string // node IDs
 	Keys, Bytes   uint64   // per replica
 }
@@ -40,7 +42,7 @@ func Preview(in Input) (Forecast, error) {
 	in.Record = in.Record.Clone()
 	in.Spec.MaxConcurrentMoves = ring.Slots // do not limit the splits per pass
 	var splitFor []string
-	for range 20 {
+	for range 40 {
 		in.Observation = simulateMapApplied(in.Observation, in.Record.Map)
 		d := Plan(in)
 		if d.NextMap == nil {
@@ -61,15 +63,28 @@ func Preview(in Input) (Forecast, error) {
 func forecast(in Input, d Decision, exist int) Forecast {
 	f := Forecast{Decision: d}
 	v := newView(in)
-	before, after := v.placement(), v.assignment()
+	before, after, merged := v.holders(), v.assignment(), (&planner{view: v}).predictMerges()
 	for i, g := range v.groups {
 		p := PartitionPlacement{Partition: g.partition, Slots: g.slots, New: i >= exist, Before: before[i], After: after[i], Bytes: g.bytes()}
+		p.IsMerged = merged[g]
 		for _, r := range g.reports {
 			p.Keys = max(p.Keys, r.Keys)
 		}
 		f.Partitions = append(f.Partitions, p)
 	}
 	return f
+}
+
+// predictMerges returns the groups that would be merged: each surplus one joins the one before it, until that is full.
+func (p *planner) predictMerges() map[*group]bool {
+	merged, size := map[*group]bool{}, uint64(0)
+	for _, g := range p.inOrder {
+		size += g.weight()
+		if merged[g] = !p.isStandby() && p.keptReason(g) == "" && size <= p.limits.LargePartition/2; !merged[g] {
+			size = g.weight()
+		}
+	}
+	return merged
 }
 
 // simulateMapApplied returns the observation as it would be after all responding members applied m and its splits. It
@@ -87,10 +102,11 @@ func simulateMapApplied(o Observation, m *cluster.Map) Observation {
 	}
 	for i := range m.Splits {
 		if s := &m.Splits[i]; !s.Done {
+			before, child := m.SlotMap(), uint32(m.Partitions+i)
 			s.Done = true
 			for _, answer := range out {
 				if answer.Status != nil {
-					simulateSplit(answer.Status, s.Parent, uint32(m.Partitions+i))
+					simulateSplit(answer.Status, s.Parent, child, before.Ranges[s.Parent], before.First(child))
 				}
 			}
 		}
@@ -98,18 +114,21 @@ func simulateMapApplied(o Observation, m *cluster.Map) Observation {
 	return out
 }
 
-// simulateSplit splits the node's replica of parent, creating a replica of into.
-func simulateSplit(s *cluster.NodeStatus, parent, into uint32) {
+// simulateSplit splits the node's replica of parent, which has the given slots, creating a replica of into.
+func simulateSplit(s *cluster.NodeStatus, parent, into uint32, slots ring.Range, at int) {
 	of := func(partition uint32) int {
 		return slices.IndexFunc(s.Replicas, func(r cluster.ReplicaStatus) bool { return r.Partition == partition })
 	}
 	i := of(parent)
-	if i < 0 || of(into) >= 0 {
+	if i < 0 || of(into) >= 0 || !slots.CanCut(at) {
 		return
 	}
 	upper, lower := s.Replicas[i], &s.Replicas[i]
-	upper.Partition, upper.Splits = into, 0
-	upper.Keys, upper.Bytes = upper.Keys/2, upper.Bytes/2
-	lower.Keys, lower.Bytes, lower.Splits = lower.Keys-upper.Keys, lower.Bytes-upper.Bytes, lower.Splits+1
+	kept, moved := slots.Cut(at)
+	part := func(all uint64) uint64 { return all * uint64(moved.Len()) / uint64(slots.Len()) }
+	upper.Partition, upper.Extent, upper.Merge, upper.ShardPercent = into, ring.ChildExtent(moved), 0, 0
+	upper.Keys, upper.Bytes, upper.Cold = part(upper.Keys), part(upper.Bytes), part(upper.Cold)
+	lower.Keys, lower.Bytes, lower.Cold = lower.Keys-upper.Keys, lower.Bytes-upper.Bytes, lower.Cold-upper.Cold
+	lower.Extent, lower.ShardPercent = lower.Extent.Resized(slots, kept), 0
 	s.Replicas = append(s.Replicas, upper)
 }

@@ -11,14 +11,15 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator/coordtest"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/test/long"
 	"github.com/ringkv/ringkv/test/seeds"
 )
 
 // TestRandomChangesConverge randomly changes the cluster's size, zones and replication factor while the coordinator
-// crashes between arbitrary steps. It checks invariants I3, I4, I5 and I7; coordtest validates every call. A quarter of
-// the sequences allow splits. Half also drop and delay calls, stop nodes and damage volumes.
+// crashes between arbitrary steps. It checks invariants I3, I4, I5 and I7; coordtest validates every call. Half of
+// the sequences use replica sets, and a quarter of the others allow splits. Half also drop and delay calls, stop nodes and damage volumes.
 func TestRandomChangesConverge(t *testing.T) {
 	sequences := long.Pick(40, 1000)
 	base := seeds.Pick(t)
@@ -50,11 +51,12 @@ func TestRandomChangesConverge(t *testing.T) {
 const maxPassesPerChange = 2000
 
 type sequence struct {
-	rnd     *rand.Rand
-	w       *harness
-	zones   []string
-	faulty  bool // drop and delay calls, and stop nodes temporarily
-	history []string
+	rnd      *rand.Rand
+	w        *harness
+	zones    []string
+	faulty   bool // drop and delay calls, and stop nodes temporarily
+	usesSets bool
+	history  []string
 
 	passes, changes, counted, broken int
 }
@@ -69,6 +71,9 @@ func (s *sequence) run(t *testing.T) {
 	s.w = newHarness(t, coordinator.Spec{Partitions: 4 << s.rnd.IntN(3), VirtualNodes: 16, MaxConcurrentMoves: 1 + s.rnd.IntN(6)})
 	if s.rnd.IntN(4) == 0 {
 		s.w.c.Format, s.w.c.EntriesPerStep = canSplit, 10_000 // splits create more replicas to move
+	}
+	if s.usesSets = s.rnd.IntN(2) == 0; s.usesSets {
+		s.w.c.Format, s.w.c.EntriesPerStep, s.w.spec.Partitions = formats.Ranges, 10_000, 1<<s.rnd.IntN(4)
 	}
 	s.w.logf = func(format string, args ...any) { s.history = append(s.history, fmt.Sprintf(format, args...)) }
 	if s.faulty {
@@ -97,6 +102,9 @@ func (s *sequence) change() {
 		rf = n + 1
 	}
 	s.w.spec.Paused = s.rnd.IntN(10) == 0
+	if s.w.spec.Goal = coordinator.LeastMovement; s.usesSets && s.rnd.IntN(3) == 0 {
+		s.w.spec.Goal = coordinator.FewestPartitions
+	}
 	s.w.logf("= %d nodes %v, replication factor %d, paused %v", n, names(all[:n]), rf, s.w.spec.Paused)
 	s.w.setSpec(rf, all[:n]...)
 }
@@ -151,12 +159,12 @@ func (s *sequence) breakOne() {
 		return
 	}
 	s.w.logf("> %s has bit rot", slot)
-	for p := range s.w.spec.Partitions {
+	for _, p := range s.w.savedMap().SlotMap().InOrder() {
 		if s.rnd.IntN(2) == 0 {
 			if s.broken%3 == 2 {
-				s.w.c.DamageIdentity(slot, uint32(p))
+				s.w.c.DamageIdentity(slot, p)
 			} else {
-				s.w.c.Damage(slot, uint32(p))
+				s.w.c.Damage(slot, p)
 			}
 			s.broken++
 		}
@@ -177,14 +185,17 @@ func (s *sequence) possible() bool {
 func (s *sequence) runToCompletion() {
 	settled := s.w.last.Converged
 	before := s.w.c.Placement(s.w.last.ClusterID)
-	made := s.w.c.Created()
+	made, holdings := s.w.c.Created(), s.w.c.Holdings(s.w.last.ClusterID)
 	for range maxPassesPerChange {
 		if r := s.pass(); r.Converged && len(r.Removable) == 0 {
 			break
 		}
 	}
 	s.w.requireConverged()
-	if !settled || len(before) != s.w.last.Health.Partitions {
+	if settled && s.usesSets {
+		s.requireNoDetours(holdings, s.w.c.Created()-made)
+	}
+	if !settled || s.usesSets || len(before) != s.w.last.Health.Partitions {
 		return // no baseline: the cluster had not converged, or partitions were split
 	}
 	s.counted++
@@ -200,6 +211,21 @@ func (s *sequence) runToCompletion() {
 	}))
 	replicas := s.w.c.Created() - made
 	require.LessOrEqual(s.w.t, replicas, least+least/20, "I5: too many replicas created; the minimum is %d", least)
+}
+
+// requireNoDetours checks that replicas were created only where the slots are now, and were not before. Package ring tests that this is
+// little.
+func (s *sequence) requireNoDetours(before ring.Placement, created int) {
+	after, slots, needed := s.w.c.Holdings(s.w.last.ClusterID), s.w.savedMap().SlotMap(), 0
+	cuts := map[int]bool{}
+	for p := range slots.Ranges {
+		cuts[slots.First(uint32(p))] = true
+	}
+	for slot := range cuts {
+		needed += before.MovesTo(ring.Placement{{Slots: ring.Range{First: slot, End: slot + 1}, Nodes: after.NodesAt(slot)}})
+	}
+	s.counted++
+	require.LessOrEqual(s.w.t, created, needed, "I5: too many replicas created")
 }
 
 func (s *sequence) pass() coordinator.Result {
@@ -226,6 +252,10 @@ func (s *sequence) heal() {
 // requireIdle checks invariant I9: once the cluster has converged and leadership is balanced, the coordinator takes no
 // steps and writes nothing.
 func (s *sequence) requireIdle() {
+	if s.usesSets {
+		s.w.idle(coordinator.DefaultMergeDelay)
+		require.NotContains(s.w.t, s.w.last.Merges, "merge")
+	}
 	for range 25 {
 		require.True(s.w.t, s.w.pass().Converged)
 	}
@@ -236,6 +266,9 @@ func (s *sequence) requireIdle() {
 		require.Zero(s.w.t, r.RequeueAfter)
 	}
 	require.Equal(s.w.t, saves, s.w.store.Saves())
+	if s.usesSets { // a node can lead only what its sets have
+		return
+	}
 	least, most := 1<<30, 0
 	for _, slot := range s.w.wantedSlots() {
 		led := s.w.last.Health.Leaders[slot]

@@ -11,7 +11,8 @@ const repeatInterval = 5 * time.Second
 // recentSteps has the time at which each recent step was last done. A node may accept a step that it cannot carry out yet, and every
 // pass then repeats it.
 type recentSteps struct {
-	doneAt map[string]time.Time
+	doneAt   map[string]time.Time
+	prunedAt time.Time
 }
 
 // add records a step, and reports whether it is a repetition.
@@ -19,8 +20,11 @@ func (r *recentSteps) add(s Step, now time.Time) (isRepeated bool) {
 	if r.doneAt == nil {
 		r.doneAt = map[string]time.Time{}
 	}
-	maps.DeleteFunc(r.doneAt, func(_ string, at time.Time) bool { return now.Sub(at) > repeatInterval })
-	_, isRepeated = r.doneAt[s.String()]
+	if now.Sub(r.prunedAt) > repeatInterval {
+		maps.DeleteFunc(r.doneAt, func(_ string, at time.Time) bool { return now.Sub(at) > repeatInterval })
+		r.prunedAt = now
+	}
+	last, isKnown := r.doneAt[s.String()]
 	r.doneAt[s.String()] = now
-	return isRepeated
+	return isKnown && now.Sub(last) <= repeatInterval
 }

@@ -2,11 +2,9 @@ package coordinator
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // Record is the coordinator's durable state.
@@ -42,10 +40,19 @@ func (r *Record) Clone() *Record {
 	return &c
 }
 
-// HasMerges reports whether the map lists a merge. Stores then use a format that releases before 0.4.0 reject, because those would
-// take merged partitions for lost ones, and drop the merges when they save the record.
-func (r *Record) HasMerges() bool {
-	return r.Map != nil && slices.ContainsFunc(r.Map.Splits, func(s ring.Split) bool { return s.Merge != 0 })
+// Generation returns the kind of history that a release must understand to use the record: 0 for splits, 1 for merges (0.4.0), and 2 for
+// replica sets and any splits and merges (0.5.0). Stores choose their format by it, because an older release would take merged partitions
+// for lost ones, and drop what it does not know when it saves the record.
+func (r *Record) Generation() int {
+	switch m := r.Map; {
+	case m == nil:
+		return 0
+	case len(m.Placement) > 1 || !m.IsTree():
+		return 2
+	case len(m.Merges()) > 0:
+		return 1
+	}
+	return 0
 }
 
 // Store persists the record: in a file for local clusters, in a ConfigMap on Kubernetes.

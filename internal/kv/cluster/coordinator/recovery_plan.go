@@ -128,7 +128,9 @@ func lastTerm(r replicaReport) uint64 { return cmp.Or(r.LastTerm, r.Term) }
 // hasCurrentSlots reports whether r has applied the partition's splits and merges. Otherwise some slots would have two owners or none.
 func (g *group) hasCurrentSlots(r replicaReport) bool {
 	return !slices.ContainsFunc(g.v.groups, func(child *group) bool { return child.parent == g && !child.isSplitOffIn(r.ReplicaStatus) }) &&
-		!slices.ContainsFunc(g.v.merged, func(child *group) bool { return child.parent == g && r.Merge < g.v.splitOf(child).Merge })
+		!slices.ContainsFunc(g.v.merged, func(child *group) bool {
+			return child.merge().Into == g.partition && r.Merge < child.merge().Number
+		})
 }
 
 // connectedTo returns a responding member that has a connection with the given one, or nil.

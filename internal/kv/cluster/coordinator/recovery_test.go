@@ -162,7 +162,7 @@ func TestRecoveryIsRefused(t *testing.T) {
 	h.c.LoseVolume("n1")
 	h.c.Step()
 	in := h.input()
-	in.Observation["n2"].Status.Replicas[2].Splits = 0
+	in.Observation["n2"].Status.Replicas[2].Extent = 0
 	_, err = coordinator.PlanRecovery(in)
 	require.ErrorContains(t, err, "usable replica of partition 2", "it would serve the slots of its child too")
 }

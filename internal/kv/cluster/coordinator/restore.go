@@ -5,6 +5,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -43,16 +44,16 @@ func (p *planner) canRestore(m *cluster.Map) bool {
 	if m.Restore == nil {
 		return true
 	}
-	replicas := map[cluster.NodeID]uint64{}
-	for _, initial := range m.Initial {
+	slots, ranges := map[cluster.NodeID]uint64{}, m.Ranges()
+	for partition, initial := range m.Initial {
 		for _, r := range initial {
-			replicas[r.Node]++
+			slots[r.Node] += uint64(ranges[partition].Len())
 		}
 	}
 	can := true
 	for _, member := range m.Members {
 		n := p.nodes[member.ID]
-		part := func(all uint64) uint64 { return all * replicas[member.ID] / uint64(m.SlotMap().Partitions()) }
+		part := func(all uint64) uint64 { return all * slots[member.ID] / ring.Slots }
 		share := part(restoredBytes(m.Restore))
 		limit := m.Restore.MemoryLimit(part(m.Restore.Keys), part(m.Restore.Bytes), n.status.HasTiering(), restoreMargin)
 		exempt := share - min(limit*9/10, share) // capacityProblem applies the same margin to what remains
@@ -86,13 +87,11 @@ func capacityAdvice(m *cluster.Map, like *cluster.NodeStatus) string {
 	} else if disk := like.DiskFree / 2; like.DiskTotal > 0 && (capacity == 0 || disk < capacity) {
 		capacity = disk
 	}
-	partitions := uint64(m.SlotMap().Partitions())
-	replicas := capacity * partitions / restoredBytes(m.Restore) // replicas that fit on one node
-	if replicas == 0 {
+	slots := capacity * ring.Slots / restoredBytes(m.Restore) // that fit on one node
+	if slots == 0 {
 		return "give the nodes more capacity"
 	}
-	return fmt.Sprintf("use %d nodes of this size, or give the nodes more capacity",
-		(partitions*uint64(m.ReplicationFactor)+replicas-1)/replicas)
+	return fmt.Sprintf("use %d nodes of this size, or give the nodes more capacity", (ring.Slots*uint64(m.ReplicationFactor)+slots-1)/slots)
 }
 
 // isLoading reports whether n is restoring the initial map's backup.

@@ -55,9 +55,9 @@ const (
 type Spec struct {
 	MemberSlots       []MemberSlot
 	ReplicationFactor int
-	// Partitions is the minimum number of partitions, a power of two from 1 to ring.Slots. A new cluster starts with
-	// this many; 0 means InitialPartitions.
+	// Partitions is the minimum number of partitions, a power of two from 1 to ring.Slots, or 0.
 	Partitions int
+	Goal       Goal
 	// MinPartitions, for tests, forces at least this many partitions (a power of two), regardless of cluster size and
 	// of whether the nodes report support for splits.
 	MinPartitions int
@@ -106,6 +106,8 @@ func (s Spec) Validate() error {
 		return fmt.Errorf("the number of partitions is %d; it must be a power of two from 1 to %d", s.Partitions, ring.Slots)
 	case !s.Databases.IsKnown():
 		return fmt.Errorf("database layout %q is not supported by this version", s.Databases)
+	case !s.Goal.IsKnown():
+		return fmt.Errorf("goal %q is not supported by this version", s.Goal)
 	case s.VirtualNodes < 1:
 		return fmt.Errorf("the number of virtual nodes is %d; it must be at least 1", s.VirtualNodes)
 	}
@@ -120,6 +122,14 @@ func (s Spec) Validate() error {
 		seen[slot.Name] = true
 	}
 	return nil
+}
+
+// requestedPartitions returns the minimum number of partitions.
+func (s Spec) requestedPartitions() int {
+	if s.Goal == FewestPartitions {
+		return max(s.MinPartitions, 1)
+	}
+	return max(s.Partitions, s.MinPartitions, 1)
 }
 
 func (s Spec) wanted() (n int) {

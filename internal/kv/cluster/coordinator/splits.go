@@ -13,50 +13,17 @@ import (
 
 // A split has three stages:
 //
-//	too many slots, too much data or load     the split is added to the map, which is published
-//	all nodes have that map                   SplitPartition: the leader splits off half of its slots
-//	the child partition has a leader          the map marks the split as done
+//	splitCandidates finds a reason    the split is added to the map, which is published
+//	all nodes have that map           SplitPartition: the leader splits off the upper slots
+//	the child partition has a leader  the map marks the split as done
 //
 // The child starts on the same nodes as its parent and then moves like any other partition. Until the parent has split,
-// the child exists only in the map. merges.go undoes splits.
+// the child exists only in the map.
 
-// minLeadersPerNode is how many partitions each node should lead when work is spread over nodes. With fewer, a
-// difference of one partition unbalances the load. With more, fewer writes are batched into each log entry.
-const minLeadersPerNode = 4
-
-// EvenPartitions returns the number of partitions, a power of two, that spreads load evenly over the nodes. If each
-// node holds every key, a write costs all of them about the same, and a single partition is cheapest.
-func EvenPartitions(nodes, copies int) int {
-	if nodes <= copies {
-		return 1
-	}
-	return sharedPartitions(nodes)
-}
-
-// InitialPartitions returns the default number of partitions for a new cluster. A restored cluster always gets several,
-// so that they load in parallel.
-func InitialPartitions(nodes, copies int, isRestored bool) int {
-	if isRestored {
-		return sharedPartitions(nodes)
-	}
-	return EvenPartitions(nodes, copies)
-}
-
-// legacyPartitionCount is the default number of partitions for versions that cannot split.
-const legacyPartitionCount = 64
-
-// sharedPartitions returns the number of partitions needed to spread leader-only work, such as reads, over the nodes.
-func sharedPartitions(nodes int) int {
-	partitions := 1
-	for partitions < minLeadersPerNode*nodes && partitions < ring.Slots {
-		partitions *= 2
-	}
-	return partitions
-}
-
-// splitCandidate is a partition that should be split.
+// splitCandidate is a partition that should be split at a slot.
 type splitCandidate struct {
 	*group
+	at  int
 	why string
 }
 
@@ -64,39 +31,53 @@ type splitCandidate struct {
 func (p *planner) updateSplits(next *cluster.Map) {
 	pending := 0
 	for i := range next.Splits {
-		s := &next.Splits[i]
-		s.Done = s.Done || slices.ContainsFunc(p.groups, func(g *group) bool {
-			return int(g.partition) == next.Partitions+i && g.leader != nil
-		})
-		if !s.Done {
+		s, g := &next.Splits[i], p.all[next.Partitions+i]
+		if s.Done = s.Done || g.leader != nil; !s.Done {
 			pending++
 		}
 	}
-	if p.isStandby() || p.splitsDisabledReason(next) != "" || p.splitsDelayedReason() != "" {
+	if p.isStandby() {
 		return
 	}
-	budget := p.spec.MaxConcurrentMoves - pending - p.reconfiguringCount()
+	p.repairPendingSplit(next)
+	if p.splitsDisabledReason(next) != "" || p.splitsDelayedReason() != "" || !next.Placement.Equal(p.m.Placement) {
+		return
+	}
+	budget, changing := p.spec.MaxConcurrentMoves-pending-p.reconfiguringCount(), changingSlots(next)
 	var reasons []string
 	from, into := map[string][]uint32{}, map[string][]uint32{}
 	for _, w := range p.splitCandidates() {
 		if budget <= 0 {
 			break
 		}
-		if !w.isStable() || isChangingSlots(next, w.partition) {
+		if !w.isStable() || changing[w.partition] {
 			continue
 		}
 		budget--
 		if from[w.why] == nil {
 			reasons = append(reasons, w.why)
 		}
-		from[w.why], into[w.why] = append(from[w.why], w.partition), append(into[w.why], uint32(next.Count()))
-		next.Splits = append(next.Splits, ring.Split{Parent: w.partition})
+		from[w.why], into[w.why] = append(from[w.why], w.partition), append(into[w.why], next.AddSplit(w.partition, w.at))
 	}
 	if p.SplitFor = reasons; len(reasons) > 0 {
 		p.warnOfTraffic(next)
 	}
 	for _, why := range reasons {
-		p.event("PartitionSplit", "splitting half of %s into %s: %s", formatPartitions(from[why]), formatPartitions(into[why]), why)
+		p.event("PartitionSplit", "splitting %s off %s: %s", formatPartitions(into[why]), formatPartitions(from[why]), why)
+	}
+}
+
+// repairPendingSplit gives the first pending split other slots if its parent lacks them. That happens when a cluster has planned it, and
+// then followed other splits as a standby. Nodes forget no split.
+func (p *planner) repairPendingSplit(next *cluster.Map) {
+	i := slices.IndexFunc(p.m.Splits, func(s ring.Split) bool { return !s.Done && !s.Merged })
+	if i < 0 {
+		return
+	}
+	g, parent := p.all[p.m.Partitions+i], slices.MaxFunc(p.groups, func(a, b *group) int { return cmp.Compare(a.slots.Len(), b.slots.Len()) })
+	isMerging := slices.ContainsFunc(p.m.Merges(), ring.Merge.IsPending)
+	if !g.isNextSplit && len(g.reports) == 0 && !isMerging && parent.partition < g.partition {
+		next.Splits[i] = ring.Split{Parent: parent.partition, At: parent.slots.Middle()}
 	}
 }
 
@@ -127,6 +108,11 @@ func (p *planner) splitsDelayedReason() string {
 	return p.absentMemberReason()
 }
 
+// canSplit reports whether nothing prevents new splits.
+func (p *planner) canSplit() bool {
+	return !p.isStandby() && p.splitsDisabledReason(p.m) == "" && p.splitsDelayedReason() == ""
+}
+
 func (p *planner) supportsSplits(m *cluster.Map) bool {
 	return !p.limits.DisableSplits && (m.Format() >= formats.Splits || p.spec.MinPartitions > 0)
 }
@@ -135,7 +121,7 @@ func (p *planner) supportsSplits(m *cluster.Map) bool {
 func (p *planner) absentMemberReason() string {
 	for _, member := range p.m.Members {
 		switch n := p.nodes[member.ID]; {
-		case member.State == cluster.MemberLost:
+		case member.State == cluster.MemberLost, n == nil && member.State == cluster.MemberLeaving && !p.holdsReplica(member.ID):
 		case n == nil:
 			return member.Name + " is not responding"
 		case n.status.Draining:
@@ -145,30 +131,40 @@ func (p *planner) absentMemberReason() string {
 	return ""
 }
 
-// wantedPartitions returns the least number of equal partitions that the cluster should have, and the reason.
-func (p *planner) wantedPartitions() (count int, why string) {
-	even := EvenPartitions(len(p.active), p.spec.ReplicationFactor)
-	if asked := max(p.spec.Partitions, p.spec.MinPartitions); asked > even || p.limits.IgnoreNodeCount {
-		return max(asked, 1), fmt.Sprintf("at least %d partitions are requested", asked)
+func (p *planner) holdsReplica(id cluster.NodeID) bool {
+	return slices.ContainsFunc(p.groups, func(g *group) bool { return g.config == nil || onNode(g.config.Voters, id) != nil })
+}
+
+// equalPartitions returns the least number of equal partitions that the cluster should have, and the reason.
+func (p *planner) equalPartitions() (count int, why string) {
+	asked, even := p.spec.requestedPartitions(), LegacyPartitionsFor(len(p.active), p.spec.ReplicationFactor)
+	if p.usesSets() || asked > even || p.limits.IgnoreNodeCount {
+		return asked, fmt.Sprintf("at least %d partitions are requested", asked)
 	}
 	return even, fmt.Sprintf("%d nodes need %d partitions for an even load", len(p.active), even)
 }
 
 // splitCandidates returns the partitions that should be split, in decreasing order of slot count and then data size.
 func (p *planner) splitCandidates() (candidates []splitCandidate) {
-	even, why := p.wantedPartitions()
-	shared, load := sharedPartitions(len(p.active)), p.load()
+	equal, why := p.equalPartitions()
+	unit := ring.Slots / equal
 	for _, g := range p.groups {
-		switch {
+		c := splitCandidate{group: g, at: g.slots.Middle()}
+		switch arcs := p.m.Placement.Within(g.slots); {
 		case g.slots.Len() <= 1:
-		case g.slots.Len() > ring.Slots/even:
-			candidates = append(candidates, splitCandidate{g, why})
-		case g.weight() > p.limits.LargePartition && p.splitWouldDivideData(g):
-			candidates = append(candidates, splitCandidate{g, fmt.Sprintf("they hold more than %s of data", units.Bytes(p.limits.LargePartition))})
-		case g.slots.Len() > ring.Slots/shared && load.isBusy(g):
-			candidates = append(candidates, splitCandidate{g, fmt.Sprintf("their keys are accessed more than %d times per second", busyLeaderRate)})
-		case load.isHot(g):
-			candidates = append(candidates, splitCandidate{g, fmt.Sprintf("their load is more than %d times the average", hotLoadFactor)})
+		case len(arcs) > 1:
+			c.at, c.why = arcs[len(arcs)/2].Slots.First, "their slots belong to several replica sets"
+		case g.slots.Len() > unit && p.usesSets():
+			c.at, c.why = max(c.at/unit, g.slots.First/unit+1)*unit, why
+		case g.slots.Len() > unit:
+			c.why = why
+		case g.weight() > p.limits.LargePartition && g.splitWouldDivideData():
+			c.why = fmt.Sprintf("they hold more than %s of data", units.Bytes(p.limits.LargePartition))
+		case g.needsSecondShard():
+			c.why = "they keep one CPU busy while others are idle"
+		}
+		if c.why != "" {
+			candidates = append(candidates, c)
 		}
 	}
 	slices.SortStableFunc(candidates, func(a, b splitCandidate) int {
@@ -177,16 +173,12 @@ func (p *planner) splitCandidates() (candidates []splitCandidate) {
 	return candidates
 }
 
-// splitWouldDivideData reports whether another split is likely to divide the data, judging by the previous split. It
-// would not if most of the data is in one slot.
-func (p *planner) splitWouldDivideData(g *group) bool {
-	twin := g.parent
-	for _, other := range p.groups {
-		if other.parent == g {
-			twin = other
-		}
-	}
-	return twin == nil || twin.bytes()*uint64(g.slots.Len())*8 >= g.bytes()*uint64(twin.slots.Len())
+// splitWouldDivideData reports whether a split is likely to divide the data. It would not if most of it is in one slot, which shows when
+// the neighbors have far less per slot.
+func (g *group) splitWouldDivideData() bool {
+	return !slices.ContainsFunc([]*group{g.before, g.after}, func(other *group) bool {
+		return other != nil && other.bytes()*uint64(g.slots.Len())*8 < g.bytes()*uint64(other.slots.Len())
+	})
 }
 
 // reconfiguringCount returns the number of partitions with a membership change in progress.
@@ -199,26 +191,16 @@ func (p *planner) reconfiguringCount() (n int) {
 	return n
 }
 
-// isChangingSlots reports whether the partition is the parent or child of an unfinished split or merge.
-func isChangingSlots(m *cluster.Map, partition uint32) bool {
-	for i, s := range m.Splits {
-		if (!s.Done || s.Merge != 0 && !s.Merged) && (s.Parent == partition || m.Partitions+i == int(partition)) {
-			return true
-		}
-	}
-	return false
-}
-
-// isStable reports whether the group is fully replicated and no replica is being added or removed.
+// isStable reports whether the group has enough replicas, all are in sync, and none is being added or removed.
 func (g *group) isStable() bool {
-	return g.fullyReplicated(g.v.targetReplicas()) && len(g.config.Learners) == 0 &&
+	return g.config != nil && g.fullyReplicated(max(g.v.targetReplicas(), len(g.config.Voters))) && len(g.config.Learners) == 0 &&
 		!slices.ContainsFunc(g.reports, func(r replicaReport) bool {
 			return r.State == cluster.ReplicaEmpty
 		})
 }
 
-// planSplits sends split requests to the leaders of the parent partitions. Balancing moves wait for the splits, because
-// smaller partitions balance with less data movement.
+// planSplits sends split requests to the leaders of the parent partitions. Balancing moves wait for the splits, so that
+// only the slots move that have to.
 func (p *planner) planSplits() {
 	if p.isStandby() {
 		p.splitting = len(p.pendingSplits) > 0
@@ -228,6 +210,8 @@ func (p *planner) planSplits() {
 	for _, g := range p.pendingSplits {
 		switch {
 		case g.splitApplied(): // the child is about to elect a leader
+		case !g.isNextSplit:
+			continue
 		case absent != "":
 			p.note("the split of partition %d is delayed: %s", g.parent.partition, absent)
 			continue
@@ -237,8 +221,10 @@ func (p *planner) planSplits() {
 		case !behind:
 			p.partitionStep(g.parent.partition, Step{
 				MemberSlot: g.parent.leader.node.slot.Name,
-				Split:      &cluster.SplitPartition{ClusterID: p.m.ClusterID, Partition: g.parent.partition, Into: g.partition, Splits: g.splitIndex},
-				Note:       fmt.Sprintf("slots %d to %d become a new partition", g.slots.First, g.slots.End-1),
+				Split: &cluster.SplitPartition{
+					ClusterID: p.m.ClusterID, Partition: g.parent.partition, Into: g.partition, At: g.slots.First, Extent: g.parent.extent,
+				},
+				Note: fmt.Sprintf("slots %d to %d become a new partition", g.slots.First, g.slots.End-1),
 			})
 		}
 		p.splitting = true
@@ -269,78 +255,4 @@ func (p *planner) anyMemberHasOldMap() bool {
 		n := p.nodes[member.ID]
 		return n != nil && n.status.Revision < p.m.Revision
 	})
-}
-
-// resolveSplits separates existing partitions from the children of pending splits, and assigns each its slot range.
-func (v *view) resolveSplits(all []*group) {
-	v.groups = all[:v.m.Partitions:v.m.Partitions]
-	splits, times, lastMerge := slices.Clone(v.m.Splits), map[uint32]int{}, map[uint32]uint64{}
-	for p, slots := range ring.NewSlotMap(v.m.Partitions, nil).Ranges {
-		all[p].slots = slots
-	}
-	for i := range splits {
-		s, g := &splits[i], all[v.m.Partitions+i]
-		if g.parent = all[s.Parent]; s.Merged {
-			// It was merged before any later split of the parent that is not merged itself.
-			v.merged, lastMerge[s.Parent] = append(v.merged, g), max(lastMerge[s.Parent], s.Merge)
-			continue
-		}
-		g.splitIndex, g.mergeBefore, g.splitSlots = times[s.Parent], lastMerge[s.Parent], g.parent.slots
-		g.parent.slots, g.slots = g.splitSlots.Halves()
-		times[s.Parent]++
-		s.Done = s.Done || g.splitApplied() && !g.awaitsFirstLeader()
-		if s.Done {
-			v.groups = append(v.groups, g)
-		} else {
-			v.pendingSplits = append(v.pendingSplits, g)
-		}
-	}
-	exist := *v.m
-	exist.Splits = splits
-	for p, slots := range exist.Ranges() {
-		all[p].slots = slots
-	}
-	for _, g := range v.pendingSplits {
-		_, g.slots = g.parent.slots.Halves()
-	}
-}
-
-// splitApplied reports whether any node has applied the split that creates g.
-func (g *group) splitApplied() bool {
-	return len(g.reports) > 0 || g.parent.anyReport(func(r replicaReport) bool { return g.isSplitOffIn(r.ReplicaStatus) })
-}
-
-// isSplitOffIn reports whether a replica of the parent has applied the split that creates g.
-func (g *group) isSplitOffIn(parent *cluster.ReplicaStatus) bool {
-	return parent.Merge > g.mergeBefore || parent.Merge == g.mergeBefore && parent.Splits > g.splitIndex
-}
-
-// awaitsFirstLeader reports whether g runs on a majority of its parent's nodes but has no leader yet. This normally
-// lasts milliseconds.
-func (g *group) awaitsFirstLeader() bool {
-	running := 0
-	for _, r := range g.reports {
-		if r.State == cluster.ReplicaRunning {
-			running++
-		}
-	}
-	return !g.available && g.parent.leader != nil && running > len(g.parent.leader.Config.Voters)/2
-}
-
-// splitPendingOn reports whether n's replica of the parent has yet to apply the split that creates its replica of g.
-func (g *group) splitPendingOn(n *node) bool {
-	if g.parent == nil {
-		return false
-	}
-	r := g.parent.replicaOn(n)
-	return r != nil && r.State == cluster.ReplicaRunning && !g.isSplitOffIn(r)
-}
-
-// ranges returns the slots of the groups.
-func (v *view) ranges() []ring.Range {
-	out := make([]ring.Range, len(v.groups))
-	for i, g := range v.groups {
-		out[i] = g.slots
-	}
-	return out
 }

@@ -1,41 +1,17 @@
 package coordinator_test
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // canSplit is the first format that supports splits.
 const canSplit = 4
-
-func TestStoryGrowsFromThreeToNine(t *testing.T) {
-	s := newStory(t, coordinator.Spec{Partitions: coordinator.EvenPartitions(3, 3), VirtualNodes: 32, MaxConcurrentMoves: 16})
-	s.c.Format = canSplit
-	s.section("three nodes in three zones")
-	s.setSpec(3, makeSlots(3, "a", "b", "c")...)
-	s.converge()
-	s.section("scale to nine nodes (map distribution is omitted)")
-	s.setSpec(3, makeSlots(9, "a", "b", "c")...)
-	for s.last.Health.Partitions < 64 || s.last.Progress.Splits > 0 {
-		s.pass()
-	}
-	s.summarize()
-	s.section("copies move (left out)")
-	logf := s.logf
-	s.logf = nil
-	s.runUntilConverged(500)
-	s.logf = logf
-	s.summarize()
-	s.section("some calm time later")
-	s.balanceLeaders()
-	s.lines = slices.DeleteFunc(s.lines, func(line string) bool { return strings.Contains(line, "apply map revision") })
-}
 
 func TestSplitsSurviveCoordinatorCrashes(t *testing.T) {
 	for crash := range 60 {
@@ -102,7 +78,7 @@ func TestThreeNodesGrowToThreeHundred(t *testing.T) {
 		w.setSpec(2, makeSlots(nodes, "a", "b", "c")...)
 		w.runUntilConverged(1000)
 		w.requireConverged()
-		require.Equal(t, coordinator.EvenPartitions(nodes, 2), w.last.Health.Partitions)
+		require.Equal(t, coordinator.LegacyPartitionsFor(nodes, 2), w.last.Health.Partitions)
 		share := 2 * float64(w.last.Health.Partitions) / float64(nodes)
 		for _, m := range w.last.Members {
 			require.InEpsilon(t, share, m.Replicas, 0.15, m.Name)
@@ -116,66 +92,16 @@ func TestLargePartitionsSplitUnlessDataIsInOneSlot(t *testing.T) {
 	w.c.Format = canSplit
 	w.setSpec(3, makeSlots(3)...)
 	w.runUntilConverged(20)
-	w.c.Write(1, 3<<30)
+	w.c.Write(1, 3*coordinator.DefaultLargePartition)
 	w.runUntilConverged(100)
-	require.Equal(t, 64, w.last.Health.Partitions, "partitions are split down to 768 MiB each")
+	require.Equal(t, 64, w.last.Health.Partitions, "partitions are halved twice")
 
 	for range 20 { // all of partition 5's data is in one slot
-		w.c.SetBytes(5, 3<<30)
+		w.c.SetBytes(5, 3*coordinator.DefaultLargePartition)
 		w.c.SetBytes(64, 0)
 		w.pass()
 	}
 	require.Equal(t, 65, w.last.Health.Partitions, "a partition with all data in one slot is split only once")
-}
-
-func TestHotPartitionsSplitUnlessOneKeyIsHot(t *testing.T) {
-	w := newHarness(t, coordinator.Spec{Partitions: 16, VirtualNodes: 32})
-	w.c.Format = canSplit
-	w.setSpec(3, makeSlots(3)...)
-	w.runUntilConverged(20)
-	const inPartition = cluster.HeatRanges / 16
-	use := func(firstBucket, buckets int, rate uint32) { // other buckets get a baseline load
-		for i := range 3 {
-			load := make([]uint32, cluster.HeatRanges)
-			for at := range load {
-				if load[at] = 40; at >= firstBucket && at < firstBucket+buckets {
-					load[at] = rate / uint32(3*buckets)
-				}
-			}
-			w.c.SetLoad(makeSlots(3)[i].Name, load)
-		}
-	}
-	use(5*inPartition, 1, 200_000)
-	w.runUntilConverged(20)
-	require.Equal(t, 16, w.last.Health.Partitions, "splitting does not help a single hot key")
-	use(5*inPartition, inPartition, 9000)
-	w.runUntilConverged(20)
-	require.Equal(t, 16, w.last.Health.Partitions, "the load is too low to justify a split")
-
-	use(5*inPartition, inPartition, 100_000)
-	r := w.pass()
-	require.Contains(t, r.Progress.Splitting+strings.Join(r.Notes, "\n"), "their load is more than 3 times the average")
-	w.runUntilConverged(100)
-	require.Equal(t, 16+7, w.last.Health.Partitions, "the hot partition is split into eight")
-}
-
-// TestBusyPartitionIsSplit starts with one partition, the default for three nodes with three replicas.
-func TestBusyPartitionIsSplit(t *testing.T) {
-	w := newHarness(t, coordinator.Spec{Partitions: coordinator.EvenPartitions(3, 3), VirtualNodes: 32})
-	w.c.Format = canSplit
-	w.setSpec(3, makeSlots(3)...)
-	for _, step := range []struct {
-		rate       uint32 // key accesses per second on each node
-		partitions int
-	}{{15_000, 1}, {20_000, 2}, {40_000, 4}, {10_000, 4}, {10_000_000, 16}} {
-		load := slices.Repeat([]uint32{step.rate / cluster.HeatRanges}, cluster.HeatRanges)
-		for _, slot := range w.spec.MemberSlots {
-			w.c.SetLoad(slot.Name, load)
-		}
-		w.runUntilConverged(100)
-		w.requireConverged()
-		require.Equal(t, step.partitions, w.last.Health.Partitions, "%d keys per second", 3*step.rate)
-	}
 }
 
 func TestSplitPreconditions(t *testing.T) {
@@ -216,6 +142,7 @@ func TestSplitPreconditions(t *testing.T) {
 func TestInitialPartitionCount(t *testing.T) {
 	for _, c := range []struct{ nodes, copies, format, partitions int }{
 		{3, 3, canSplit, 1}, {1, 1, canSplit, 1}, {3, 2, canSplit, 16}, {9, 3, canSplit, 64}, {3, 3, canSplit - 1, 64},
+		{3, 3, formats.Ranges, 1}, {3, 2, formats.Ranges, 3}, {9, 3, formats.Ranges, 3},
 	} {
 		w := newHarness(t, coordinator.Spec{VirtualNodes: 32})
 		w.c.Format = c.format
@@ -224,5 +151,4 @@ func TestInitialPartitionCount(t *testing.T) {
 		w.requireConverged()
 		require.Equal(t, c.partitions, w.last.Health.Partitions, "%+v", c)
 	}
-	require.Equal(t, 16, coordinator.InitialPartitions(3, 3, true), "a restore uses several partitions to load in parallel")
 }

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // A standby places its own replicas, but has the partitions and the layout of its primary. The coordinator of a cluster that is not
@@ -41,28 +40,8 @@ func (p *planner) adoptReshapes(next *cluster.Map) {
 // startAsStandby gives the initial map of a standby the partitions of the primary's snapshot.
 func startAsStandby(m *cluster.Map) {
 	start := m.Restore.Standby
-	m.Partitions, m.Splits, m.Databases, m.LayoutChange = start.Partitions, slices.Clone(start.Splits), start.Databases, start.LayoutChange
-	for _, s := range m.Splits {
-		m.Revision = max(m.Revision, s.Merge) // see cluster.Map.Adopt
-	}
-}
-
-// assignInitial chooses the initial replicas of the partitions that have slots.
-func assignInitial(m *cluster.Map) {
-	in := ring.AssignInput{
-		Members: ringMembers(m.Members), VirtualNodes: m.VirtualNodes, Partitions: m.Partitions, ReplicationFactor: m.ReplicationFactor,
-	}
-	slots := m.SlotMap()
-	existing := slices.Sorted(slices.Values(slots.InOrder()))
-	if len(m.Splits) > 0 {
-		for _, partition := range existing {
-			in.Ranges = append(in.Ranges, slots.Ranges[partition])
-		}
-	}
-	m.Initial = make([][]cluster.Replica, m.Count())
-	for n, nodes := range ring.Assign(in) {
-		for i, id := range nodes {
-			m.Initial[existing[n]] = append(m.Initial[existing[n]], cluster.Replica{ID: uint64(i + 1), Node: cluster.NodeID(id)})
-		}
+	m.Partitions, m.History, m.Databases, m.LayoutChange = start.Partitions, start.History.Clone(), start.Databases, start.LayoutChange
+	for _, merge := range m.Merges() {
+		m.Revision = max(m.Revision, merge.Number) // see cluster.Map.Adopt
 	}
 }

@@ -12,7 +12,7 @@ import (
 func TestStandbyAnnouncesNoMergesOfItsOwn(t *testing.T) {
 	p := newStandbyPlanner(&cluster.NodeStatus{}, cluster.Restore{})
 	p.groups, p.active = []*group{{}, {}}, p.m.Members
-	require.Equal(t, "2 partitions where 1 would do for 1 node: a standby has the partitions of its primary", p.mergeStatus(nil))
+	require.Equal(t, "2 partitions where 1 would do for 1 node: a standby has the partitions of its primary", p.mergeStatus())
 }
 
 func TestStandbyMayBeAsFullAsItsPrimary(t *testing.T) {

@@ -83,7 +83,7 @@ func (s Step) String() string {
 	case s.Layout != nil:
 		return fmt.Sprintf("%s: change the database layout to %s", s.MemberSlot, s.Layout.Databases)
 	case s.Split != nil:
-		return fmt.Sprintf("%s: partition %d: split half of its slots into partition %d", s.MemberSlot, s.Split.Partition, s.Split.Into)
+		return fmt.Sprintf("%s: partition %d: split into partition %d", s.MemberSlot, s.Split.Partition, s.Split.Into)
 	case s.Addresses != nil:
 		return fmt.Sprintf("%s: dial %s by IP address", s.MemberSlot, units.Plural(len(s.Addresses.Peers), "peer"))
 	}

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -90,22 +91,15 @@ func (p *planner) checkChange(next *cluster.Map, w topologyChange) *Blocked {
 // checkCapacity checks that each node has capacity for the data that w would move to it, and returns the first failure
 // or nil. An unresponsive node fails the check.
 func (p *planner) checkCapacity(w topologyChange, next *cluster.Map) *Blocked {
-	previous := p.placement()
-	after := ring.Assign(ring.AssignInput{
-		Previous: previous, Members: ringMembers(w.staying), VirtualNodes: next.VirtualNodes,
-		Ranges: p.ranges(), ReplicationFactor: w.replicationFactor,
-	})
-	incoming, evictable := map[cluster.NodeID]uint64{}, map[cluster.NodeID]uint64{}
-	for i, nodes := range after {
-		for _, id := range nodes {
-			if !slices.Contains(previous[i], id) {
-				incoming[cluster.NodeID(id)] += p.groups[i].bytes()
-				evictable[cluster.NodeID(id)] += p.groups[i].evictable(p.nodes[cluster.NodeID(id)])
-			}
-		}
+	var after ring.Placement
+	if p.usesSets() {
+		after = p.arrange(next, w.staying, w.replicationFactor)
+	} else {
+		after = p.inSlotOrder(p.legacyAssignment(w.staying, next.VirtualNodes, w.replicationFactor))
 	}
+	holders := p.holders()
 	for _, member := range w.staying {
-		bytes := incoming[member.ID]
+		bytes, evictable := p.growthOf(member.ID, holders, after)
 		if bytes == 0 {
 			continue
 		}
@@ -114,12 +108,31 @@ func (p *planner) checkCapacity(w topologyChange, next *cluster.Map) *Blocked {
 			return &Blocked{ReasonNodeUnknown, fmt.Sprintf("%s would receive %s of data but has not reported its free capacity; waiting "+
 				"for it to respond", member.Name, units.Bytes(bytes))}
 		}
-		if problem := capacityProblem(n.status, bytes, evictable[member.ID]); problem != "" {
+		if problem := capacityProblem(n.status, bytes, evictable); problem != "" {
 			return &Blocked{ReasonNotEnoughRoom, fmt.Sprintf("%s would receive %s of data: %s; keep more nodes, lower the replication "+
 				"factor, or give the nodes more capacity", member.Name, units.Bytes(bytes), problem)}
 		}
 	}
 	return nil
+}
+
+// growthOf estimates how much more data a node holds with a placement than it does now, and how much of that can be evicted.
+func (p *planner) growthOf(id cluster.NodeID, holders [][]string, after ring.Placement) (bytes, evictable uint64) {
+	var all, part float64
+	for i, g := range p.groups {
+		change := 0.0
+		if slices.Contains(holders[i], string(id)) {
+			change = -1
+		}
+		for _, arc := range after.Within(g.slots) {
+			if slices.Contains(arc.Nodes, string(id)) {
+				change += float64(arc.Slots.Overlap(g.slots)) / float64(g.slots.Len())
+			}
+		}
+		all, part = all+change*float64(g.bytes()), part+change*float64(g.evictable(p.nodes[id]))
+	}
+	all = max(math.Round(all), 0)
+	return uint64(all), uint64(min(max(math.Round(part), 0), all))
 }
 
 // capacityProblem returns why a node cannot store the given additional bytes of keys and values, or "". The disk needs

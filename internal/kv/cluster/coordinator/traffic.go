@@ -102,13 +102,9 @@ func percent(share float64) string {
 
 // warnOfTraffic emits an event if the splits that begin now more than double the share of commands that span partitions.
 func (p *planner) warnOfTraffic(next *cluster.Map) {
-	var nodes []*cluster.NodeStatus
-	for _, n := range p.nodes {
-		nodes = append(nodes, n.status)
-	}
-	merged := p.m.SlotMap().Merges()
-	after := max(next.Count()-merged, EvenPartitions(len(p.active), p.spec.ReplicationFactor), p.spec.Partitions, p.spec.MinPartitions)
-	if f := ForecastTraffic(nodes, p.m.Count()-merged, after); f != nil && f.After+f.Undeclared > 2*f.Before {
+	equal, _ := p.equalPartitions()
+	after := max(next.Count()-len(p.merged), equal, len(p.m.Placement))
+	if f := ForecastTraffic(p.statuses(), p.m.Count()-len(p.merged), after); f != nil && f.After+f.Undeclared > 2*f.Before {
 		p.event(EventCrossPartitionTraffic, "%s: %s", f, TrafficRemedy)
 	}
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func TestAScaleOutWarnsOnceOfCommandsThatWillSpanPartitions(t *testing.T) {
-	w := newHarness(t, coordinator.Spec{Partitions: coordinator.EvenPartitions(3, 3), VirtualNodes: 32})
+	w := newHarness(t, coordinator.Spec{Partitions: 1, VirtualNodes: 32})
 	w.c.Format = canSplit
 	var warnings []string
 	w.logf = func(format string, args ...any) {

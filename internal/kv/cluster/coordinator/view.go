@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // view is an indexed form of an Input: the probes that are valid, and the state of each group according to them.
@@ -19,9 +20,12 @@ type view struct {
 	nodes         map[cluster.NodeID]*node // valid probes only
 	byName        map[string]*node         // valid probes only, by member slot
 	rejected      map[string]rejection     // by member slot: why its probe is not valid
-	groups        []*group                 // existing partitions, in order; empty without a map
+	recorded      *ring.SlotMap            // of m
+	all           []*group                 // by partition number
+	groups        []*group                 // existing partitions, by number; empty without a map
+	inOrder       []*group                 // the same, in slot order
 	pendingSplits []*group                 // child partitions of unfinished splits
-	merged        []*group                 // partitions that were merged into their parents
+	merged        []*group                 // partitions that were merged into others
 	active        []cluster.Member         // members that the ring assigns replicas to
 	member        map[cluster.NodeID]*cluster.Member
 }
@@ -80,7 +84,7 @@ func (v *view) groupReports() {
 	for _, g := range groups {
 		g.resolveLeaderAndConfig()
 	}
-	v.resolveSplits(groups)
+	v.resolveHistory(groups)
 }
 
 func (v *view) initialized() bool { return v.in.Record != nil && v.in.Record.Initialized }

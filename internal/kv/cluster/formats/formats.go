@@ -128,4 +128,6 @@ const (
 	Recovery = 7
 	// StandbyCopies lets a standby take a new copy, execute entries before all are staged, and split while a node is down.
 	StandbyCopies = 7
+	// Ranges lets a partition split at any slot, and absorb the next partition wherever that came from.
+	Ranges = 7
 )

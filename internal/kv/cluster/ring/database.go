@@ -114,16 +114,25 @@ func databaseSlot(database int) uint16 { return uint16(database % Databases * (S
 // wholePartitionTag takes the place of the database number in a WholePartitionKey.
 const wholePartitionTag = 0xff
 
-// WholePartitionKey returns the pseudo-key that represents all keys of the partition that owns slot, after the given
-// number of splits of that partition.
-func WholePartitionKey(slot uint16, splits int) []byte {
-	return append([]byte(databasePrefix), wholePartitionTag, byte(slot>>8), byte(slot), byte(splits))
+// WholePartitionKey returns the pseudo-key that represents all keys of the partition that owns slot, while it has the given extent.
+func WholePartitionKey(slot uint16, e Extent) []byte {
+	key := append([]byte(databasePrefix), wholePartitionTag, byte(slot>>8), byte(slot), byte(e))
+	if !e.IsHalving() {
+		key = append(key, byte(e>>8), byte(e>>16))
+	}
+	return key
 }
 
-// SplitsOf returns the number of splits encoded in a WholePartitionKey.
-func SplitsOf(name []byte) int { return int(name[len(databasePrefix)+3]) }
+// ExtentOf returns the extent in a WholePartitionKey.
+func ExtentOf(name []byte) (e Extent) {
+	for i, b := range name[len(databasePrefix)+3:] {
+		e |= Extent(b) << (8 * i)
+	}
+	return e
+}
 
 // IsWholePartitionKey reports whether name was returned by WholePartitionKey.
 func IsWholePartitionKey(name []byte) bool {
-	return len(name) == len(databasePrefix)+4 && name[len(databasePrefix)] == wholePartitionTag && HasDatabasePrefix(name)
+	n := len(name) - len(databasePrefix)
+	return (n == 4 || n == 6) && name[len(databasePrefix)] == wholePartitionTag && HasDatabasePrefix(name)
 }

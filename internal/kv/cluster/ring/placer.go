@@ -43,11 +43,7 @@ func newPlacer(r *Ring, in AssignInput) *placer {
 		distances: make([][]uint64, n), added: make([]int, n), removed: make([]int, n),
 	}
 	pl.initPoints(ranges)
-	nodes := make([]int, r.zones)
-	for _, z := range r.zone {
-		nodes[z]++
-	}
-	pl.low, pl.high = zoneLimits(nodes, pl.rf)
+	pl.low, pl.high = zoneLimits(r.zoneSizes(), pl.rf)
 	pl.share = shares(r, pl.low, pl.high, partitions, pl.rf)
 	loadBound := in.LoadBound
 	if loadBound == 0 {

@@ -1,24 +1,21 @@
 // Package ring computes which nodes should hold which keys. It is pure: it has no clock, I/O or state, and its results
 // do not depend on the order of the members.
 //
-//	key --CRC16--> slot (16384) --slot range--> partition (P) --ring--> nodes
+//	key --CRC16--> slot (16384) --slot range--> partition --placement--> nodes
 //
-// Every node has many points (virtual nodes) on a 64-bit consistent hash ring. Walking clockwise from a partition's
-// point gives that partition's order of preference. Assign turns the preferences into a placement that is balanced,
-// spread across zones, and moves as little data as possible:
+// History and SlotMap tell which slots each partition has. Arrange places the slots on replica sets: few groups of nodes, disjoint if
+// possible, so that a cluster needs few partitions.
 //
-//   - Zones take priority. A partition's replicas are spread across zones as
-//     evenly as the number of nodes in each zone allows.
-//   - Load is bounded. No node holds more than (1 + LoadBound) times its share
-//     of the replicas, rounded to an integer, or less than its share rounded
-//     down. (This is consistent hashing with bounded loads: Mirrokni, Thorup,
-//     Zadimoghaddam, 2016. We add the lower bound, so that a new node gets its
-//     share.)
-//   - Within these constraints replicas stay where they are. A replica that must
-//     move goes to the first suitable node in its partition's order of preference.
+//   - Zones take priority. The nodes of a set are spread across zones as evenly as the number of nodes in each zone allows. When that
+//     conflicts with an even load, a node's share is its part of what its zone must hold.
+//   - Load is bounded in both directions, so that a new node gets its share.
+//   - Within these constraints, data stays where it is.
 //
-// When zones have different numbers of nodes, an even zone spread and an even load conflict. The spread wins, and a
-// node's share is then its part of the replicas that its zone must hold.
+// Every node has many points (virtual nodes) on a 64-bit consistent hash ring. Walking clockwise from a slot's point gives its order of
+// preference, which decides wherever those rules leave a choice. (This is consistent hashing with bounded loads: Mirrokni, Thorup,
+// Zadimoghaddam, 2016.)
+//
+// Assign follows the same rules for each partition on its own. It serves the clusters that do not use replica sets.
 package ring
 
 import (
@@ -109,6 +106,15 @@ func (r *Ring) indexZones() {
 	for i, m := range r.members {
 		r.zone[i], _ = slices.BinarySearch(names, m.Zone)
 	}
+}
+
+// zoneSizes returns the number of members in each zone.
+func (r *Ring) zoneSizes() []int {
+	sizes := make([]int, r.zones)
+	for _, z := range r.zone {
+		sizes[z]++
+	}
+	return sizes
 }
 
 // Preference returns all nodes in a partition's order of preference. Zones take priority: no zone gets a second node before every zone

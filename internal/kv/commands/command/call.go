@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -52,11 +53,11 @@ type Call struct {
 	InFlightSince, FirstTried int64
 	// Micros is the time of the scripts of a read, in Unix microseconds; see Context.Micros.
 	Micros int64
-	// Splits is the partition's split count as known to the router. WrongPartition reports that a read was not executed
-	// because that count is out of date; see split.go.
-	Splits         int
+	// Extent is the partition's extent, as known to the router. WrongPartition reports that a read was not executed
+	// because it is out of date; see split.go.
+	Extent         ring.Extent
 	WrongPartition bool
-	// Merges is the partition's merge count as known to the router. It reveals a split and a merge that leave Splits unchanged.
+	// Merges is the partition's merge count as known to the router. It reveals a split and a merge that leave Extent unchanged.
 	Merges int
 	// Ordered marks a call that is part of a pipeline. An ordered write must not overtake its client's earlier writes
 	// to the same partition, and an ordered read reports the state it saw in ReadAt.
@@ -207,7 +208,7 @@ func NewCall(spec *Spec, args [][]byte, proto uint8) *Call {
 // Reset prepares the call for reuse and keeps its buffers. The previous call must be complete and its reply consumed.
 func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Spec, c.Args = spec, args
-	c.Inline, c.NeedsOffload, c.Locked, c.Splits, c.Merges, c.WrongPartition = false, false, false, 0, 0, false
+	c.Inline, c.NeedsOffload, c.Locked, c.Extent, c.Merges, c.WrongPartition = false, false, false, 0, 0, false
 	c.ReadAny, c.Cluster, c.Listener, c.Client, c.Deadline, c.OnComplete = false, false, ListenerInternal, nil, time.Time{}, nil
 	c.Observer, c.OnRoute, c.NoTouch, c.OnStandby, c.Layout = nil, nil, false, false, LayoutState{}
 	c.Sequential, c.Rerouted, c.Atomic = false, false, false
@@ -226,7 +227,7 @@ func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 
 // Repeat prepares a complete call to be submitted again. Its reply is dropped.
 func (c *Call) Repeat() {
-	c.Inline, c.NeedsOffload, c.Locked, c.Splits, c.Merges, c.WrongPartition = false, false, false, 0, 0, false
+	c.Inline, c.NeedsOffload, c.Locked, c.Extent, c.Merges, c.WrongPartition = false, false, false, 0, 0, false
 	c.Out, c.ReadAt, c.FirstTried, c.Rerouted, c.Loads = Reply{Proto: c.Out.Proto}, Position{}, 0, false, nil
 	c.state.Store(pending)
 }

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
@@ -8,28 +9,55 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// A partition hands half of its slots to a child partition through an entry in its log; see replica/split.go. A router
-// may not know of the split yet, so each call carries the split count known to its router, and a replica executes the
-// call only if the count matches. Internal commands are checked by their keys instead, unless they are for all partitions.
+// A partition hands some of its slots to a child partition through an entry in its log; see replica/split.go. A router
+// may not know of the split yet, so each call carries the extent known to its router, and a replica executes the
+// call only if that is its own. Internal commands are checked by their keys instead, unless they are for all partitions.
 
 // SplitRequest holds the arguments of RINGKV.SPLIT.
 type SplitRequest struct {
-	Into   uint32 // the child partition
-	Splits int    // the parent's split count before this split
+	Into   uint32      // the child partition
+	Extent ring.Extent // of the parent, before the split
+	At     int         // the child's first slot; 0 means the middle. Any other needs formats.Ranges
+}
+
+// Cut returns the slots of the parent and of the child.
+func (s *SplitRequest) Cut(parent ring.Range) (lower, upper ring.Range) {
+	return parent.Cut(cmp.Or(s.At, parent.Middle()))
+}
+
+// Format returns the format that the entry needs.
+func (s *SplitRequest) Format() int {
+	if s.At != 0 || !s.Extent.IsHalving() {
+		return formats.Ranges
+	}
+	return formats.Splits
 }
 
 var splitSpec = &Spec{
-	Name: "ringkv.split", Arity: 3, Format: formats.Splits, Flags: Write | Internal, Scope: OnePartition,
+	Name: splitName, Arity: -3, Format: formats.Splits, Flags: Write | Internal, Scope: OnePartition,
 	Run: func(c *Context, args [][]byte, r *Reply) {
-		into, err := strconv.ParseUint(string(args[1]), 10, 32)
-		splits, err2 := strconv.Atoi(string(args[2]))
-		if err != nil || err2 != nil {
+		if c.Split = parseSplit(args); c.Split == nil {
 			r.Error(ErrNotInteger)
 			return
 		}
-		c.Split = &SplitRequest{Into: uint32(into), Splits: splits}
 		r.OK()
 	},
+}
+
+const splitName = "ringkv.split"
+
+func parseSplit(args [][]byte) *SplitRequest {
+	if len(args) < 3 || len(args) > 4 || string(args[0]) != splitName {
+		return nil
+	}
+	var numbers [3]uint64
+	for i, arg := range args[1:] {
+		var err error
+		if numbers[i], err = strconv.ParseUint(string(arg), 10, 31); err != nil {
+			return nil
+		}
+	}
+	return &SplitRequest{Into: uint32(numbers[0]), Extent: ring.Extent(numbers[1]), At: int(numbers[2])}
 }
 
 // SplitCommands lists the internal commands that split and merge partitions.
@@ -37,24 +65,32 @@ var SplitCommands = []*Spec{splitSpec, mergeSpec, copySpecs[0], copySpecs[1]}
 
 // Split returns the command that splits a partition.
 func Split(s SplitRequest) [][]byte {
-	return [][]byte{[]byte(splitSpec.Name), strconv.AppendUint(nil, uint64(s.Into), 10), strconv.AppendInt(nil, int64(s.Splits), 10)}
+	args := [][]byte{[]byte(splitName), strconv.AppendUint(nil, uint64(s.Into), 10), strconv.AppendInt(nil, int64(s.Extent), 10)}
+	if s.At != 0 {
+		args = append(args, strconv.AppendInt(nil, int64(s.At), 10))
+	}
+	return args
 }
 
 // maxSplitBatch is an upper bound on the size of a batch that splits a partition. Such a batch contains no other
 // command.
 const maxSplitBatch = 100
 
+// SplitRequest returns the split that the batch holds, or nil.
+func (b Batch) SplitRequest() *SplitRequest {
+	if len(b.rest) > maxSplitBatch {
+		return nil
+	}
+	args, _ := b.Next(nil)
+	return parseSplit(args)
+}
+
 // SplitChild returns the child partition that the batch creates, or false if the batch is not a split.
 func (b Batch) SplitChild() (partition uint32, ok bool) {
-	if len(b.rest) > maxSplitBatch {
-		return 0, false
+	if s := b.SplitRequest(); s != nil {
+		return s.Into, true
 	}
-	args, ok := b.Next(nil)
-	if !ok || string(args[0]) != splitSpec.Name || len(args) != splitSpec.Arity {
-		return 0, false
-	}
-	into, err := strconv.ParseUint(string(args[1]), 10, 32)
-	return uint32(into), err == nil
+	return 0, false
 }
 
 // ChecksSplits reports whether the call is rejected after any split of its partition, even if its keys have not moved. That
@@ -76,29 +112,18 @@ func (s *Spec) IsForCommitRecords() bool { return s.Flags&Priority != 0 && s.Sco
 // IsWrongPartition reports whether a split or merge may have changed which of the call's keys are in this partition.
 // The caller must hold the store's read lock.
 func (c *Call) IsWrongPartition(st *store.Store) bool {
-	splits := st.Slots.Splits()
+	extent := st.Slots.Extent()
 	if c.ChecksSplits() {
-		return c.Splits != splits
+		return c.Extent != extent
 	}
-	if splits == store.Frozen {
+	if extent == store.Frozen {
 		// Commit records must stay accessible: the parent cannot absorb the partition while a lock waits for one.
 		return !c.Spec.IsForCommitRecords()
 	}
 	return c.Spec.AnyKey(c.Args, func(key []byte) bool {
 		if ring.IsWholePartitionKey(key) {
-			return ring.SplitsOf(key) != splits
+			return ring.ExtentOf(key) != extent
 		}
-		return splits > 0 && !st.Slots.Owns(key)
+		return st.Slots.Range().Len() > 0 && !st.Slots.Owns(key)
 	})
-}
-
-// SplitRequest returns the split that the batch holds, or nil.
-func (b Batch) SplitRequest() *SplitRequest {
-	into, ok := b.SplitChild()
-	if !ok {
-		return nil
-	}
-	args, _ := b.Next(nil)
-	splits, _ := strconv.Atoi(string(args[2]))
-	return &SplitRequest{Into: into, Splits: splits}
 }

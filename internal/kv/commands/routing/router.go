@@ -23,16 +23,8 @@ type Router struct {
 	// Slot returns a key's slot, and Partition the partition of a slot.
 	Slot      func(key []byte) uint16
 	Partition func(slot uint16) uint32
-	// SlotMap maps partitions to slot ranges. It is nil if no partition has ever split.
+	// SlotMap maps partitions to slot ranges. It is nil if no partition has ever split or merged.
 	SlotMap *ring.SlotMap
-}
-
-// splitsOf returns the split count of a partition.
-func (r *Router) splitsOf(partition uint32) int {
-	if r.SlotMap == nil {
-		return 0
-	}
-	return r.SlotMap.SplitCounts[partition]
 }
 
 // exists reports whether a partition owns any slots.
@@ -42,21 +34,20 @@ func (r *Router) exists(partition uint32) bool {
 
 // PartitionLockKey returns the pseudo-key that locks a whole partition.
 func (r *Router) PartitionLockKey(partition uint32) []byte {
-	first := int(partition) * (ring.Slots / int(r.Partitions))
-	if r.SlotMap != nil {
-		first = r.SlotMap.Ranges[partition].First
+	if r.SlotMap == nil {
+		return ring.WholePartitionKey(uint16(int(partition)*(ring.Slots/int(r.Partitions))), 0)
 	}
-	return ring.WholePartitionKey(uint16(first), r.splitsOf(partition))
+	return ring.WholePartitionKey(uint16(r.SlotMap.First(partition)), r.SlotMap.Extents[partition])
 }
 
-// StampSplits sets Call.Splits and Call.Merges in each part to the counts that the router knows for its partition.
+// StampSplits sets Call.Extent and Call.Merges in each part to what the router knows of its partition.
 func (r *Router) StampSplits(parts []Part) {
 	if r.SlotMap == nil {
 		return
 	}
 	for _, p := range parts {
 		if p.Partition != MultiPartition {
-			p.Call.Splits, p.Call.Merges = r.SlotMap.SplitCounts[p.Partition], r.SlotMap.MergeCounts[p.Partition]
+			p.Call.Extent, p.Call.Merges = r.SlotMap.Extents[p.Partition], r.SlotMap.MergeCounts[p.Partition]
 		}
 	}
 }

@@ -78,7 +78,7 @@ func (p *partition) release(s *Step, drop func(name string) bool) {
 func (p *partition) discard(s *Step) { p.release(s, func(string) bool { return true }) }
 
 func (p *partition) apply(s *Step) (refusal string) {
-	if p.Store.Slots.Splits() == store.Frozen {
+	if p.Store.Slots.Extent() == store.Frozen {
 		return ""
 	}
 	own, executed := stagedOf(p.Partition), 0
@@ -151,7 +151,7 @@ func (p *partition) applyEntry(s *Step, index uint64, payload []byte) (done bool
 func (p *partition) reshape(s *Step, index uint64, batch command.Batch) (done bool) {
 	split, next := batch.SplitRequest(), ReshapeOf(batch)
 	switch {
-	case split != nil && p.Store.Slots.Splits() > split.Splits:
+	case split != nil && p.Store.Slots.Extent() != split.Extent:
 		return true
 	case next != s.Allow:
 		p.progress.Next = next

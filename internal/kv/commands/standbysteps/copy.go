@@ -2,6 +2,7 @@ package standbysteps
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -37,17 +38,17 @@ func emptyBatch(now int64, format int) []byte {
 	return batch
 }
 
-// SplitEntry returns the entry that splits a child off a partition which has depth other children.
-func SplitEntry(child uint32, depth int) []byte {
-	return command.AppendCommand(emptyBatch(0, formats.Merges), command.Split(command.SplitRequest{Into: child, Splits: depth}))
+// SplitEntry returns the entry that splits a partition.
+func SplitEntry(s command.SplitRequest) []byte {
+	return command.AppendCommand(emptyBatch(0, max(formats.Merges, s.Format())), command.Split(s))
 }
 
 // FreezeEntry returns the last entry of a child that is merged.
 func FreezeEntry(merge Reshape) []byte { return mergeEntry(command.MergeFreeze, merge) }
 
 // AbsorbEntries returns the entries with which an empty parent takes over the slots of a child.
-func AbsorbEntries(merge Reshape) [][]byte {
-	return [][]byte{PieceEntry(store.ChildPiece(merge.Child, merge.Merge)), mergeEntry(command.MergeAbsorb, merge)}
+func AbsorbEntries(merge Reshape, slots ring.Range) [][]byte {
+	return [][]byte{PieceEntry(store.ChildPiece(merge.Child, slots, merge.Merge)), mergeEntry(command.MergeAbsorb, merge)}
 }
 
 func mergeEntry(step command.MergeStep, r Reshape) []byte {

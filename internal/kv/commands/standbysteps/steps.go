@@ -141,7 +141,7 @@ func run(c *command.Context, args [][]byte, r *command.Reply) {
 	p.state.Version = s.Version
 	p.state.save(c.Store)
 	c.TxnProgressed = true // waiting calls try again
-	p.progress.Revision, p.progress.Frozen = c.Store.Revision(), c.Store.Slots.Splits() == store.Frozen
+	p.progress.Revision, p.progress.Frozen = c.Store.Revision(), c.Store.Slots.Extent() == store.Frozen
 	r.Bulk(encode(p.progress))
 }
 

@@ -77,7 +77,7 @@ func (l *Ledger) projectNode(now int64, n *node, leaders map[uint32]leader) {
 			p.inFlight += l.txnReserved[r.Partition]
 		}
 		if lead, ok := leaders[r.Partition]; ok && r.Member {
-			if r.Splits == lead.Splits { // otherwise only one of them still includes the other half
+			if r.Extent == lead.Extent { // otherwise only one of them has applied a split or merge
 				n.follow(&r, lead.Replica)
 				r.Estimated, r.Eviction = r.Estimated || lead.Estimated, lead.Eviction
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // Report describes a node's capacity to its peers.
@@ -45,8 +46,8 @@ type Replica struct {
 	Reserved int64
 	// Due is the earliest time, in milliseconds since the Unix epoch, at which the replica may shrink without a write.
 	Due int64
-	// Splits is how often the replica has been split. The sizes of two replicas are comparable only if it is the same.
-	Splits int
+	// Extent tells which slots the replica has. The sizes of two replicas are comparable only if it is the same.
+	Extent ring.Extent
 	// Estimated is set shortly after a split, while Data and Live may be too high.
 	Estimated bool
 	// Eviction is set by Ledger.SetEviction, and ignored by Ledger.Update.
@@ -78,8 +79,8 @@ const (
 	outlookTag  = 10
 )
 
-// The flags of a replica are Member, Leader and Estimated, from the lowest bit up, and then Splits.
-const estimatedBit, splitsShift = 1 << 2, 3
+// The flags of a replica are Member, Leader and Estimated, from the lowest bit up, and then Extent.
+const estimatedBit, extentShift = 1 << 2, 3
 
 // maxReportedSize bounds the sizes in a report, so that sums cannot overflow.
 const maxReportedSize = 1 << 50
@@ -94,7 +95,7 @@ func (r *Report) Encode() []byte {
 	}
 	put(r.MemoryLimit, flags(r.Disk.Known, r.Disk.Tight), r.Disk.DataLimit, r.Disk.LogHeadroom, int64(len(r.Replicas)))
 	for _, p := range r.Replicas {
-		bits := flags(p.Member, p.Leader) | int64(p.Splits)<<splitsShift
+		bits := flags(p.Member, p.Leader) | int64(p.Extent)<<extentShift
 		if p.Estimated {
 			bits |= estimatedBit
 		}
@@ -189,7 +190,7 @@ func Decode(b []byte) (r Report, ok bool) {
 		partition, bits := uint32(next()), next()
 		r.Replicas = append(r.Replicas, Replica{
 			Partition: partition, Member: bits&1 != 0, Leader: bits&2 != 0, Data: size(), Live: size(), Reserved: size(), Due: next(),
-			Splits: int(bits >> splitsShift), Estimated: bits&estimatedBit != 0,
+			Extent: ring.Extent(bits >> extentShift), Estimated: bits&estimatedBit != 0,
 		})
 	}
 	has := func(tag int64) (found bool) {

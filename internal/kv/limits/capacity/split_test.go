@@ -15,7 +15,7 @@ func TestSplitCausesNoRefusal(t *testing.T) {
 	}
 	l.Update(leading(0, 60*mib), Garbage{})
 	lower, upper := follower(0, 30*mib), follower(1, 30*mib)
-	lower.Splits = 1
+	lower.Extent = 1
 	receive(lower, upper)
 	require.Equal(t, Admit, outcome(l, 0, 0), "the leader's size still includes the upper half")
 

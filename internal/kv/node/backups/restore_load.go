@@ -45,21 +45,6 @@ func (r *restoreJob) openSource() (source, error) {
 	return backup.BeginRestore(r.ctx, location, r.m, config.Dir)
 }
 
-// shapeOf returns the shape that a partition has in the first map of a standby, and nil for other clusters.
-func shapeOf(m *cluster.Map, p uint32) *replica.Shape {
-	if !m.BeganAsStandby() {
-		return nil
-	}
-	slots := m.SlotMap()
-	shape := &replica.Shape{Slots: slots.Ranges[p], Splits: slots.SplitCounts[p]}
-	for i, s := range m.Splits {
-		if s.Parent == p && s.Done {
-			shape.Last, shape.Merge = uint32(m.Partitions+i), max(shape.Merge, s.Merge)
-		}
-	}
-	return shape
-}
-
 // load restores the replicas that are still missing.
 func (r *restoreJob) load() error {
 	s := r.restorer
@@ -180,7 +165,7 @@ func (rs *Restorer) writeInitialSnapshot(
 	defer store.CatchFailure(&err)
 	initial, memory := m.Initial[p], rs.measure(m, st)
 	id := replicaOn(initial, rs.rt.ID).ID
-	b := &replica.InitialState{Newest: int64(newest), Hash: fmt.Sprintf("%016x", st.Hash()), Shape: shapeOf(m, p)}
+	b := &replica.InitialState{Newest: int64(newest), Hash: fmt.Sprintf("%016x", st.Hash()), Shape: replica.InitialShape(m, p)}
 	// The timestamp keeps file names unique across attempts.
 	b.File = fmt.Sprintf("p%05d-r%d-restored-%d.snap", p, id, rs.rt.Clock.WallMillis())
 	f, err := wal.CreateSnapshotFile(rs.config.FS, rs.config.Log.SnapshotDir(), b.File)

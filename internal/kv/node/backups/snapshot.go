@@ -237,7 +237,7 @@ func (set *snapshotSet) partitions(tiered bool) []backup.PartitionSnapshot {
 		f := s.frozen
 		out = append(out, backup.PartitionSnapshot{Number: f.Partition, Tiered: tiered, Partition: backup.Partition{
 			Index: f.Index, Term: f.Term, Newest: cluster.Millis(f.Newest), Revision: f.Revision, Keys: f.Keys, Bytes: f.Bytes,
-			Splits: f.Splits, Merge: f.Merge, LayoutChange: f.LayoutChange,
+			Extent: f.Extent, Merge: f.Merge, LayoutChange: f.LayoutChange,
 		}})
 	}
 	return out

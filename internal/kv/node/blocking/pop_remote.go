@@ -128,7 +128,7 @@ func (svc *Service) handleWait(from cluster.NodeID, req *transport.ForwardReques
 		Call: command.NewCall(spec, args, req.Proto), Partition: req.Partition,
 		Deadline: addSaturating(w.Until, svc.rt.CallTimeout), Wait: w,
 	}
-	c.Call.Splits = req.Splits
+	c.Call.Extent = req.Extent
 	svc.router.ExecuteFor(from, req.ID, c)
 	return true
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
@@ -32,8 +33,8 @@ type sender struct {
 	config   *Config
 	window   *window
 	child    *replica.Replica
-	parent   uint32
-	isActive atomic.Bool // an attempt has started; any goroutine may read it
+	parent   atomic.Uint32 // of the attempt; any goroutine may read it
+	isActive atomic.Bool   // an attempt has started; any goroutine may read it
 	// awaitedUntil is the monotonic time until which calls should wait for the merge; any goroutine may read it.
 	awaitedUntil atomic.Int64
 	inFlight     bool
@@ -68,7 +69,7 @@ type export struct {
 }
 
 // advance asks for the status of the copy, unless a request is in flight. number is the merge in the cluster map, or 0.
-func (s *sender) advance(number uint64) {
+func (s *sender) advance(number uint64, slots *ring.SlotMap) {
 	source, ok := s.child.MergeSource()
 	if !ok || number <= source.Declined {
 		number = 0
@@ -83,6 +84,7 @@ func (s *sender) advance(number uint64) {
 	if number == 0 {
 		return
 	}
+	s.parent.Store(slots.Absorber(s.child.Partition()))
 	if s.changedAt == 0 {
 		s.keepCallsWaiting(s.status)
 	}
@@ -121,7 +123,7 @@ func (s *sender) extendDeadline() {
 func (s *sender) refuse(why string) {
 	if s.refusal == "" {
 		s.refusal = why
-		s.config.Runtime.Logger.Warn("a merge is postponed", "partition", s.child.Partition(), "into", s.parent, "reason", why)
+		s.config.Runtime.Logger.Warn("a merge is postponed", "partition", s.child.Partition(), "into", s.parent.Load(), "reason", why)
 	}
 }
 
@@ -131,7 +133,7 @@ func (s *sender) send(request *command.CopyRequest, source replica.MergeSource) 
 	if mayRefuse && s.export != nil {
 		s.window.add(s.config.Runtime.Clock.Monotonic(), command.CommandSize(request.Data))
 	}
-	s.config.send(s.parent, request, mayRefuse, func(reply []byte) {
+	s.config.send(s.parent.Load(), request, mayRefuse, func(reply []byte) {
 		s.config.Replicas.Post(s.child, func() { s.onReply(reply) })
 	})
 }

@@ -63,7 +63,7 @@ func (s *Service) Tick(int64) {
 	m, now := s.config.Router.Map(), s.config.Runtime.Clock.Monotonic()
 	elapsed := time.Duration(now - s.lastTick)
 	s.lastTick = now
-	if m == nil || len(m.Splits) == 0 {
+	if m == nil || m.History.IsEmpty() {
 		return
 	}
 	all := s.config.Replicas.All()
@@ -82,7 +82,7 @@ func (s *Service) delayedPartitions(all []*replica.Replica, now int64) (partitio
 	defer s.mu.Unlock()
 	for _, r := range all {
 		if x := s.senders[r]; x != nil && x.delaysCalls(now) {
-			partitions = append(partitions, r.Partition(), x.parent)
+			partitions = append(partitions, r.Partition(), x.parent.Load())
 		} else if r.IsPausedForReshape() {
 			partitions = append(partitions, r.Partition())
 		}
@@ -99,20 +99,20 @@ func (s *Service) LeaderChanged(partition uint32, leading bool) {
 
 // advanceChild starts, continues or stops copying a child to its parent.
 func (s *Service) advanceChild(m *cluster.Map, r *replica.Replica) {
-	var split ring.Split
-	if i := int(r.Partition()) - m.Partitions; i >= 0 && i < len(m.Splits) && !s.config.Router.SlotMap().IsMerged(r.Partition()) {
-		split = m.Splits[i]
-		split.Merge = cmp.Or(r.FrozenFor(), split.Merge) // the map may be older than the merge
+	var number uint64
+	slots := s.config.Router.SlotMap()
+	if int(r.Partition()) < len(slots.Ranges) && !slots.IsMerged(r.Partition()) {
+		number = cmp.Or(r.FrozenFor(), m.MergeOf(r.Partition()).Number) // the map may be older than the merge
 	}
 	s.mu.Lock()
 	x := s.senders[r]
-	if x == nil && split.Merge != 0 {
-		x = &sender{config: &s.config, window: &s.window, child: r, parent: split.Parent}
+	if x == nil && number != 0 {
+		x = &sender{config: &s.config, window: &s.window, child: r}
 		s.senders[r] = x
 	}
 	s.mu.Unlock()
-	if x != nil && (split.Merge != 0 || x.isActive.Load()) {
-		s.config.Replicas.Post(r, func() { x.advance(split.Merge) })
+	if x != nil && (number != 0 || x.isActive.Load()) {
+		s.config.Replicas.Post(r, func() { x.advance(number, slots) })
 	}
 }
 
@@ -122,10 +122,10 @@ func (s *Service) advanceParent(m *cluster.Map, r *replica.Replica) {
 		return
 	}
 	child := r.State().CopyStatus()
-	i := int(child.Child) - m.Partitions
-	switch {
+	switch listed := m.MergeOf(child.Child); {
 	case child.Merge == 0:
-	case child.Merge <= m.Revision && i >= 0 && i < len(m.Splits) && (m.Splits[i].Merge != child.Merge || m.Splits[i].Merged):
+	case child.Merge <= m.Revision && int(child.Child) < m.Count() &&
+		(listed.Number != child.Merge || listed.Done || listed.Into != r.Partition()):
 		s.config.send(r.Partition(), &command.CopyRequest{Step: command.CopyReset, From: child, To: store.CopyStatus{}}, false, func([]byte) {})
 	case child.Frozen:
 		s.config.Replicas.Post(r, r.Absorb)

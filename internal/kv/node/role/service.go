@@ -119,7 +119,7 @@ func (s *Service) SetMap(m *cluster.Map) {
 	writable, closed, unseen := false, false, len(all)
 	for _, r := range all {
 		r.State().TryView(func(st *store.Store) {
-			if unseen--; st.MetadataCount(store.Replication) > 0 && st.Slots.Splits() != store.Frozen {
+			if unseen--; st.MetadataCount(store.Replication) > 0 && st.Slots.Extent() != store.Frozen {
 				writable, closed = writable || st.Access() == store.Writable, closed || st.Access() != store.Writable
 			}
 		})

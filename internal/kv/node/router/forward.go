@@ -53,7 +53,7 @@ func (r *Router) forward(leads *cluster.Leadership, req *replica.Request) {
 	id, to, format := r.mux.NextID(), leads.Leader.Node, r.view.Load().Map.Format()
 	request := transport.ForwardRequest{
 		ID: id, Partition: req.Partition, Write: req.IsWrite(), ReadAny: req.Call.ReadAny || req.Call.OnStandby, First: own.first,
-		Proto: req.Call.Out.Proto, Splits: req.Call.Splits, NoTouch: req.Call.NoTouch && format >= formats.Eviction,
+		Proto: req.Call.Out.Proto, Extent: req.Call.Extent, NoTouch: req.Call.NoTouch && format >= formats.Eviction,
 		Revisions: (req.Call.Observer != nil || req.Call.Ordered && !req.IsWrite()) && format >= formats.Revisions,
 		Ordered:   req.Call.Ordered && req.IsWrite() && format >= formats.OrderedPipelines,
 		TimeoutMs: uint32(min(left.Milliseconds(), math.MaxUint32)), Args: args, LayoutChanges: uint32(req.Call.Layout.Changes),
@@ -91,7 +91,7 @@ func (r *Router) handleForwarded(from cluster.NodeID, req *transport.ForwardRequ
 		r.replyToRemote(origin, nil, replica.NotExecuted)
 		return
 	}
-	a := &remoteCall{origin: origin, call: command.Call{Spec: spec, Args: req.Args, Splits: req.Splits, Ordered: req.Ordered}}
+	a := &remoteCall{origin: origin, call: command.Call{Spec: spec, Args: req.Args, Extent: req.Extent, Ordered: req.Ordered}}
 	a.call.Out.Buf, a.call.Out.Proto, a.call.NoTouch = a.reply[:0], req.Proto, req.NoTouch
 	a.call.Layout.Changes, a.call.OnStandby = int(req.LayoutChanges), req.ReadAny
 	chargeForwarded(r.budget, a, req.ReplyLimit)

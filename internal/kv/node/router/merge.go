@@ -25,7 +25,7 @@ func (r *Router) SlotMap() *ring.SlotMap {
 
 // fenceNewMerges joins the write queue of each child merged since the last view to its parent's, and returns the parents.
 func (r *Router) fenceNewMerges(last, next *View) (parents []uint32) {
-	for child := uint32(next.Map.Partitions); int(child) < next.Map.Count(); child++ {
+	for child := range uint32(next.Map.Count()) {
 		if next.SlotMap.IsMerged(child) && !last.SlotMap.IsMerged(child) {
 			parent := next.SlotMap.CurrentOwner(child)
 			r.writeOrder.fenceMerge(parent, child)
@@ -46,7 +46,7 @@ func spansPartitions(spec *command.Spec) bool {
 // endIfMerged handles a call that cannot follow its keys after a merge, and reports whether it has finished the call.
 func (r *Router) endIfMerged(v *View, req *replica.Request) bool {
 	spec, gone := req.Call.Spec, v.SlotMap.IsMerged(req.Partition)
-	if !gone && (v.SlotMap.Merges() == 0 || !spansPartitions(spec) || req.Call.Splits <= v.SlotMap.SplitCounts[req.Partition]) {
+	if !gone && (v.SlotMap.Merges() == 0 || !spansPartitions(spec) || v.hasOnlySplit(req)) {
 		return false
 	}
 	switch {
@@ -64,6 +64,12 @@ func (r *Router) endIfMerged(v *View, req *replica.Request) bool {
 		r.fail(req, command.ErrMerged)
 	}
 	return true
+}
+
+// hasOnlySplit reports whether some partitions still have exactly the slots for which a call was routed.
+func (v *View) hasOnlySplit(req *replica.Request) bool {
+	_, exact := v.SlotMap.Successors(req.Partition, req.Call.Extent)
+	return exact
 }
 
 // wrapForMerges returns the call to start in place of c, in a cluster whose partitions may merge.

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
@@ -113,7 +112,8 @@ func TestStaleReadOfStandbyWaitsForLeader(t *testing.T) {
 	for isStandby, asked := range map[bool]int{false: 1, true: 0} {
 		r, replicas, read := newDrivenRouter(&recordingDriver{}), &countingReplicas{}, newRead()
 		r.replicas, r.isStandby = replicas, func() bool { return isStandby }
-		r.view.Store(&View{Map: &cluster.Map{Partitions: 1}, SlotMap: ring.NewSlotMap(1, nil), Leaders: newLeaders("self", 1, zeroClock)})
+		m := &cluster.Map{Partitions: 1}
+		r.view.Store(&View{Map: m, SlotMap: m.SlotMap(), Leaders: newLeaders("self", 1, zeroClock)})
 		read.Call.ReadAny, read.Deadline = true, time.Minute.Nanoseconds()
 		r.Route(read)
 		require.Equal(t, asked, replicas.asked, "standby: %t", isStandby)

@@ -18,13 +18,18 @@ import (
 // slotMapOf returns the assignment of slots to partitions as known to this node. A child partition exists once the map
 // marks its split as done or the routing table has heard of it.
 func slotMapOf(m *cluster.Map, t *Leaders) *ring.SlotMap {
-	splits := make([]ring.Split, len(m.Splits))
-	for i, s := range m.Splits {
-		child := t.at(uint32(m.Partitions + i))
-		s.Done, s.Merged = s.Done || child.leadership.Load() != nil, s.Merged || child.merged.Load()
-		splits[i] = s
+	history := m.History.Clone()
+	for i := range history.Splits {
+		s := &history.Splits[i]
+		s.Done = s.Done || t.at(uint32(m.Partitions+i)).leadership.Load() != nil
 	}
-	return ring.NewSlotMap(m.Partitions, splits)
+	var merged []uint32
+	for p := range uint32(m.Count()) {
+		if t.at(p).merged.Load() {
+			merged = append(merged, p)
+		}
+	}
+	return ring.NewSlotMap(m.Partitions, history, merged...)
 }
 
 // refreshSlotMap updates the view with newly discovered splits and merges.
@@ -32,7 +37,7 @@ func (r *Router) refreshSlotMap() {
 	r.viewMu.Lock()
 	defer r.viewMu.Unlock()
 	last := r.view.Load()
-	if last == nil || len(last.Map.Splits) == 0 {
+	if last == nil {
 		return
 	}
 	r.replaceView(last, r.newView(last.Map, last))
@@ -96,7 +101,7 @@ func (r *Router) fenceNewSplits(last, next *View) (parents []uint32) {
 // UpdateLeader applies a leadership update, which may also reveal a split or merge. local is true if it comes from a
 // local replica.
 func (r *Router) UpdateLeader(v *View, updates cluster.Leadership, local bool) {
-	if child := int(updates.Merged); child >= v.Map.Partitions && child < v.Map.Count() && !v.Leaders.at(updates.Merged).merged.Swap(true) {
+	if child := int(updates.Merged); child > 0 && child < v.Map.Count() && !v.Leaders.at(updates.Merged).merged.Swap(true) {
 		r.refreshSlotMap()
 	}
 	if !v.Leaders.update(updates, local) {
@@ -120,7 +125,7 @@ func (v *View) isStaleRoute(req *replica.Request) bool {
 		return false
 	case v.SlotMap.IsMerged(req.Partition):
 		return true
-	case req.Call.Splits == v.SlotMap.SplitCounts[req.Partition]:
+	case req.Call.Extent == v.SlotMap.Extents[req.Partition]:
 		// If a split and a merge have canceled out, an earlier call of the pipeline may have been routed again between them.
 		return req.Call.Sequential && req.Call.Merges != v.SlotMap.MergeCounts[req.Partition]
 	case req.Call.ChecksSplits(), req.Call.Sequential: // it must not overtake an earlier call that is routed again
@@ -157,7 +162,7 @@ func (r *Router) rerouteAfterSplit(v *View, req *replica.Request, from retrySour
 	}
 	if spec := req.Call.Spec; spec.Scope == command.Partitions {
 		// A command that is atomic across partitions needs a transaction, now that its only partition has split.
-		wasAlone := v.Map.Partitions == 1 && req.Partition == 0 && req.Call.Splits == 0
+		wasAlone := v.Map.Partitions == 1 && req.Partition == 0 && req.Call.Extent == 0
 		if spec.Phases != nil || spec.Flags&command.Atomic != 0 && wasAlone {
 			if req.MayHaveExecuted() {
 				r.failUnknown(req)
@@ -166,7 +171,8 @@ func (r *Router) rerouteAfterSplit(v *View, req *replica.Request, from retrySour
 			}
 			return true
 		}
-		parts := v.Keys.RouteTo(nil, req.Call, v.SlotMap.Successors(req.Partition, req.Call.Splits))
+		successors, _ := v.SlotMap.Successors(req.Partition, req.Call.Extent) // see endIfMerged
+		parts := v.Keys.RouteTo(nil, req.Call, successors)
 		routing.Gather(req.Call, parts)
 		for _, p := range parts {
 			p.Call.Client = req.Call.Client

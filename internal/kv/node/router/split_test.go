@@ -53,7 +53,7 @@ func rejectAfterSplit(t *testing.T, writes ...*replica.Request) (*Router, *stepp
 	for _, req := range writes {
 		require.True(t, admits(&r.writeOrder, req, "leader", notRetried))
 	}
-	r.SetMap(&cluster.Map{Partitions: 1, Splits: []ring.Split{{Parent: 0, Done: true}}})
+	r.SetMap(&cluster.Map{Partitions: 1, History: ring.History{Splits: []ring.Split{{Parent: 0, Done: true}}}})
 	driver.step()
 	for _, req := range writes {
 		r.Reject(req)
@@ -91,7 +91,7 @@ func TestReroutedWriteFailsAfterEarlierOneTimesOut(t *testing.T) {
 
 // undoSplit merges the child of rejectAfterSplit, which restores the split count that the rejected writes were routed with.
 func undoSplit(r *Router) {
-	r.SetMap(&cluster.Map{Partitions: 1, Splits: []ring.Split{{Parent: 0, Done: true, Merged: true}}})
+	r.SetMap(&cluster.Map{Partitions: 1, History: ring.History{Splits: []ring.Split{{Parent: 0, Done: true, Merged: true}}}})
 }
 
 // requireOnlyQueued checks that no write but want is on its way to a leader.

@@ -121,7 +121,7 @@ func (r *Router) SlotHealth() topology.SlotHealth {
 		return topology.SlotHealth{}
 	}
 	missing, since := v.Leaders.Leaderless()
-	missing = min(ring.Slots, missing*(ring.Slots/v.Map.Partitions)) // overestimates for split partitions
+	missing = min(ring.Slots, missing*ring.Slots/v.SlotMap.Partitions()) // as if they were equal
 	if since < r.rt.CallTimeout {
 		return topology.SlotHealth{OK: ring.Slots - missing, Suspected: missing}
 	}

@@ -41,7 +41,7 @@ func (r *Router) newView(m *cluster.Map, last *View) *View {
 	}
 	r.setLayout(v, m.LayoutChange)
 	v.SlotMap = slotMapOf(m, v.Leaders)
-	if len(m.Splits) > 0 {
+	if len(m.Splits) > 0 || v.SlotMap.Merges() > 0 {
 		owners := ring.Owners(v.SlotMap.Ranges)
 		v.Keys.SlotMap = v.SlotMap
 		v.Keys.Partition = func(slot uint16) uint32 { return uint32(owners[slot]) }

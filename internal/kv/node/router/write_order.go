@@ -91,7 +91,7 @@ func (w *writeOrder) fenceSplit(parent, child uint32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.queue(max(parent, child))
-	if p := &w.queues[parent]; p.inFlight > 0 || len(p.calls) > 0 || p.retrying > 0 {
+	if p := w.queue(parent); p.inFlight > 0 || len(p.calls) > 0 || p.retrying > 0 {
 		p.fence()
 	}
 	if l, _ := w.queueFor(parent, notRetried); l.splitFenced {
@@ -104,7 +104,7 @@ func (w *writeOrder) fenceSplit(parent, child uint32) {
 func (w *writeOrder) fenceMerge(parent, child uint32) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.queue(child) // the child has the higher number
+	w.queue(max(parent, child))
 	p, c := w.queue(parent), &w.queues[child]
 	p.calls, p.inFlight, p.retrying = append(p.calls, c.calls...), p.inFlight+c.inFlight, p.retrying+c.retrying
 	*c = writeQueue{mergedPlusOne: parent + 1}

@@ -42,7 +42,7 @@ func (pl *Placement) Databases() int {
 // Slot returns the slot of a key.
 func (pl *Placement) Slot(key []byte) uint16 { return ring.Slot(key) }
 
-// Preferred returns each partition's preferred nodes on the ring, best first, up to the replication factor.
+// Preferred returns each partition's replica set or, in a cluster without those, its preferred nodes on the ring, best first.
 func (pl *Placement) Preferred() [][]string {
 	var members []ring.Member
 	for _, m := range pl.Map.Members {
@@ -52,12 +52,12 @@ func (pl *Placement) Preferred() [][]string {
 	}
 	r := ring.New(members, pl.Map.VirtualNodes)
 	out := make([][]string, pl.Map.Count())
-	for p := range pl.Map.Partitions {
-		order := r.Preference(p, pl.Map.Partitions)
-		out[p] = order[:min(pl.Map.ReplicationFactor, len(order))]
-	}
-	for i, s := range pl.Map.Splits {
-		out[pl.Map.Partitions+i] = out[s.Parent]
+	for p := range out {
+		first := pl.SlotMap.First(uint32(p))
+		if out[p] = pl.Map.Placement.NodesAt(first); out[p] == nil {
+			order := r.PreferenceAt(uint16(first))
+			out[p] = order[:min(pl.Map.ReplicationFactor, len(order))]
+		}
 	}
 	return out
 }

@@ -179,7 +179,7 @@ func (x *pendingTxn) resolve(s *Service) {
 		x.rollForward(s)
 	default:
 		for i, key := range x.lockedKeys {
-			if ring.IsWholePartitionKey(key) { // the name of the lock lacks the number of splits, which a request must have
+			if ring.IsWholePartitionKey(key) { // the name of the lock lacks the extent, which a request must have
 				x.lockedKeys[i] = s.router.Keys().PartitionLockKey(x.partition)
 			}
 		}

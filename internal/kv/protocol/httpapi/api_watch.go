@@ -44,7 +44,7 @@ type watch struct {
 	slotMap   *ring.SlotMap                 // the partition layout that position refers to
 	stops     map[uint32]context.CancelFunc // by partition; each stops a polling goroutine
 	responded map[uint32]bool               // partitions that have responded since the last heartbeat
-	suspended map[uint32]bool               // parents that wait for the end of a merged child
+	suspended map[uint32]uint32             // by parent: the merged child for whose end it waits
 	heartbeat time.Duration
 	results   chan pollResult
 	memory    watchMemory
@@ -113,7 +113,7 @@ func (s *service) newWatch(r *kvv1.WatchRequest) (*watch, *connect.Error) {
 	}
 	w := &watch{
 		service: s, request: r, heartbeat: defaultHeartbeat, results: make(chan pollResult),
-		stops: map[uint32]context.CancelFunc{}, responded: map[uint32]bool{}, suspended: map[uint32]bool{},
+		stops: map[uint32]context.CancelFunc{}, responded: map[uint32]bool{}, suspended: map[uint32]uint32{},
 		drained: map[uint32]bool{},
 	}
 	if r.Heartbeat != nil {
@@ -307,7 +307,7 @@ func (w *watch) initPosition(ctx context.Context) *connect.Error {
 // wasSplit reports whether a watched partition has split or merged between the watch's layout and now.
 func (w *watch) wasSplit(now *ring.SlotMap) bool {
 	for p := range w.position.revisions {
-		if now.SplitCounts[p] != w.slotMap.SplitCounts[p] || now.Merges() != w.slotMap.Merges() {
+		if now.Extents[p] != w.slotMap.Extents[p] || now.Merges() != w.slotMap.Merges() {
 			return true
 		}
 	}
@@ -319,7 +319,7 @@ func (w *watch) followSplit(ctx context.Context, parent uint32, split *store.Cha
 	if w.isSinglePartition() {
 		// This node routed the poll, so it already knows about the split.
 		t, ok := w.service.backend.Placement()
-		if !ok || !t.SlotMap.InitialRange(split.Into).Has(ring.Slot(w.target)) {
+		if !ok || int(ring.Slot(w.target)) < t.SlotMap.First(split.Into) {
 			return
 		}
 		w.drop(parent)
@@ -332,11 +332,12 @@ func (w *watch) followSplit(ctx context.Context, parent uint32, split *store.Cha
 func (w *watch) followHandover(ctx context.Context, child uint32, handover *store.Change) {
 	w.drop(child)
 	parent := handover.Into
-	if revision, followed := w.position.revisions[parent]; !followed {
-		w.start(ctx, parent, operations.ResumeRevision(handover))
-	} else if w.suspended[parent] {
+	switch {
+	case w.suspended[parent] == child:
 		delete(w.suspended, parent)
-		w.start(ctx, parent, revision)
+		w.start(ctx, parent, w.position.revisions[parent])
+	case w.isSinglePartition(): // otherwise the watch follows the parent, or has yet to meet the split that creates it
+		w.start(ctx, parent, operations.ResumeRevision(handover))
 	}
 }
 
@@ -439,10 +440,10 @@ func (w *watch) followMove(ctx context.Context, partition uint32, c *store.Chang
 		w.followHandover(ctx, partition, c)
 	case followsOther:
 		w.stops[partition]()
-		w.suspended[partition], w.position.revisions[partition] = true, c.Revision-1
+		w.suspended[partition], w.position.revisions[partition] = c.Into, c.Revision-1
 	}
 	_, followed := w.position.revisions[partition]
-	return followed && !w.suspended[partition]
+	return followed && w.suspended[partition] == 0
 }
 
 // EventOf converts a change in a partition to its form in the API.

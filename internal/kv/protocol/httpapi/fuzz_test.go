@@ -39,7 +39,7 @@ func (b *singleStoreBackend) Layout() ring.Layout { return ring.Spread }
 
 func (b *singleStoreBackend) Placement() (*topology.Placement, bool) {
 	return &topology.Placement{
-		SlotMap: ring.NewSlotMap(1, nil),
+		SlotMap: ring.NewSlotMap(1, ring.History{}),
 		Map:     &cluster.Map{ClusterID: "fuzz", Partitions: 1, ReplicationFactor: 1, VirtualNodes: 1},
 		Leaders: make([]cluster.Leadership, 1),
 	}, true

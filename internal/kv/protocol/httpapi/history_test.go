@@ -32,7 +32,7 @@ func (h *fakeHistory) At(_ context.Context, at cluster.Millis) (httpapi.Historic
 	return h, nil
 }
 
-func (h *fakeHistory) SlotMap() *ring.SlotMap { return ring.NewSlotMap(len(h.parts), nil) }
+func (h *fakeHistory) SlotMap() *ring.SlotMap { return ring.NewSlotMap(len(h.parts), ring.History{}) }
 
 func (h *fakeHistory) Layout() ring.Layout { return h.layout }
 

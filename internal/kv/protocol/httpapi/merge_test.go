@@ -86,21 +86,34 @@ func TestUsageCountsEachKeyOnceAfterMerge(t *testing.T) {
 // Watches that are open during the merges, and ones that resume afterwards from before them, get every change in order.
 func TestWatchContinuesAcrossMerges(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, 3, 1, 2)
+	t.Run("that undo splits", func(t *testing.T) {
+		t.Parallel()
+		nodes := startCluster(t, 3, 1, 2)
+		split(t, nodes, 0)
+		watchAcross(t, nodes,
+			func() { split(t, nodes, 0) }, func() { merge(t, nodes, 2) }, func() { merge(t, nodes, 1) }, func() { split(t, nodes, 0) })
+	})
+	t.Run("of any neighbors", func(t *testing.T) {
+		t.Parallel()
+		nodes := startCluster(t, 3, 2, 3)
+		splitAt := func(slot int) func() { return func() { nodetest.SplitAt(t, slot, membersOf(nodes)...) } }
+		watchAcross(t, nodes, splitAt(3000), splitAt(13000), func() { merge(t, nodes, 1) }, splitAt(6000), func() { merge(t, nodes, 3) })
+	})
+}
+
+// watchAcross writes all keys at the start and after each change.
+func watchAcross(t *testing.T, nodes []*testNode, changes ...func()) {
 	const keys = 8
 	key := func(i int) string { return fmt.Sprint("key-", i) }
 	targets := []*kvv1.WatchRequest{watchPrefix("key-")}
 	for i := range keys {
 		targets = append(targets, watchKey(key(i)))
 	}
-	split(t, nodes, 0)
 	var watchers []*watcher
 	for i, target := range targets {
 		watchers = append(watchers, nodes[i%3].watch(target))
 	}
-	changes := []func(){
-		func() {}, func() { split(t, nodes, 0) }, func() { merge(t, nodes, 2) }, func() { merge(t, nodes, 1) }, func() { split(t, nodes, 0) },
-	}
+	changes = append([]func(){func() {}}, changes...)
 	for round, change := range changes {
 		change()
 		for i := range keys {

@@ -68,7 +68,7 @@ func (f *fakeCluster) SlotMap() *ring.SlotMap {
 	return onePartitionSlotMap
 }
 
-var onePartitionSlotMap, twoPartitionSlotMap = ring.NewSlotMap(1, nil), ring.NewSlotMap(2, nil)
+var onePartitionSlotMap, twoPartitionSlotMap = ring.NewSlotMap(1, ring.History{}), ring.NewSlotMap(2, ring.History{})
 
 // unchanged returns the revisions of a read.
 func unchanged(revision uint64) command.Revisions {

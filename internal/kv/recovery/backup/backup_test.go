@@ -314,7 +314,7 @@ func TestBackupsOfEarlierBuilds(t *testing.T) {
 		dir := t.TempDir()
 		b := openDirBucket(t, dir)
 		m := save(t, b, clusterA, "golden", day, 50)
-		m.Format, m.Splits, m.Partitions[0].Splits = Format, []ring.Split{{Done: true}}, 1 // into partition 1
+		m.Format, m.Splits, m.Partitions[0].Extent = Format, []ring.Split{{Done: true}}, 1 // into partition 1
 		require.NoError(t, b.Delete(t.Context(), backupDir(clusterA, "golden")+manifestFile))
 		require.NoError(t, m.Save(t.Context(), b))
 		return golden.Pack(t, dir)

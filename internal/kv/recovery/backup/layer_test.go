@@ -70,7 +70,7 @@ func (l *layered) upload(u *UploadRequest) *Manifest {
 	require.NoError(l.t, err)
 	l.taken = l.taken.Add(time.Hour)
 	m := &Manifest{Name: u.Backup, ClusterID: clusterA, Attempt: u.Attempt, Taken: at(l.taken), BatchFormat: 6, Partitions: []Partition{p}}
-	m.Format = formatFor(m.Splits, m.Partitions)
+	m.Format = formatFor(m.History, m.Partitions)
 	return m
 }
 

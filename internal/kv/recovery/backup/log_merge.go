@@ -3,26 +3,24 @@ package backup
 import (
 	"context"
 	"math"
-	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// A recovered state has the partitions of its backup, whatever split or merged afterwards. A parent's log contains the
-// keys of each child that it absorbed, so once both partitions of a merge are replayed past it, the parent's replay
-// provides the keys of both.
+// A recovered state has the partitions of its backup, whatever split or merged afterwards. A partition of the backup and those that were
+// split from it form a lineage, which has adjacent slots. A merge can extend it at the cost of the next lineage, and the log of the
+// absorbing partition contains the keys that it got. So of all lineages that have had a slot, the first has its latest keys.
 
 // frozenThrough is the time up to which the log of a frozen partition is complete, since its keys never change again.
 const frozenThrough = math.MaxInt64 / 2
 
-// lineage is the replayed state of a partition of the backup, with the keys of the partitions that it has absorbed.
+// lineage is the replayed state of a partition of the backup, with the keys of the partitions that were split from it or absorbed by these.
 type lineage struct {
 	store *store.Store
-	// frozen is set if the replay reached the partition's freeze entry. absorbed lists the children that it took over.
-	frozen   bool
-	absorbed []uint32
+	end   int  // of its slots
+	ended bool // the partition of the backup is frozen, so an earlier lineage may have absorbed it
 }
 
 // merge applies a step of a merge in the same way as a replica.
@@ -39,37 +37,44 @@ func (r *replay) merge(m *command.MergeRequest) error {
 	return nil
 }
 
-// followMerges returns the state that has the keys of a partition at the recovery point: its own, or that of the ancestor
-// which has absorbed it by then. It also reports whether that state has keys of other partitions.
-func (p *PointInTime) followMerges(ctx context.Context, partition int) (s *store.Store, hasOthers bool, err error) {
-	own, err := p.recoverLineage(ctx, partition)
+// followMerges returns the keys that the slots of a partition of the backup have at the recovery point.
+func (p *PointInTime) followMerges(ctx context.Context, partition int) (*store.Store, error) {
+	slots := p.Manifest.SlotMap()
+	wanted, extent := slots.Ranges[partition], p.Manifest.Partitions[partition].Extent
+	last, err := p.recoverLineage(ctx, partition)
 	if err != nil {
-		return nil, false, err
+		return nil, err
 	}
-	s, hasOthers = own.store, len(own.absorbed) > 0
-	for child, d := uint32(partition), p.Manifest.SlotMap(); own.frozen; {
-		parent, ok := d.Parent(child)
-		if !ok {
-			break
+	s, hasOthers := last.store, last.end > wanted.End
+	for first := wanted.First; last.ended && first > 0; {
+		before := slots.Owner(first - 1)
+		if last, err = p.recoverLineage(ctx, int(before)); err != nil {
+			return nil, err
 		}
-		if own, err = p.recoverLineage(ctx, int(parent)); err != nil {
-			return nil, false, err
+		if first = slots.First(before); last.end <= wanted.First {
+			continue
 		}
-		if !slices.Contains(own.absorbed, child) {
-			break
+		if last.end < wanted.End {
+			restrict(s, ring.Range{First: last.end, End: wanted.End})
+			if err := addKeys(last.store, s); err != nil {
+				return nil, err
+			}
 		}
-		s, hasOthers, child = own.store, true, parent
+		s, hasOthers = last.store, true
 	}
-	return s, hasOthers, nil
+	if hasOthers {
+		restrict(s, wanted)
+	}
+	s.Slots.Set(wanted, extent)
+	return s, nil
 }
 
 // restrict removes the keys outside slots from s.
-func restrict(s *store.Store, slots ring.Range, splits int) {
+func restrict(s *store.Store, slots ring.Range) {
 	s.Slots.Prune(math.MaxInt)
 	s.Slots.Set(ring.AllSlots, 0)
 	s.Split(slots, ring.Range{}, 0)
 	s.Slots.Prune(math.MaxInt)
-	s.Slots.Set(slots, splits)
 }
 
 // cutMerges ends a parent's log before it absorbs a child whose log ends early. The absorbed state would contain the

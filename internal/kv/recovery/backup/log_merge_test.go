@@ -46,7 +46,7 @@ func TestArchivesOfAllBuildsWithAMerge(t *testing.T) {
 		h := newTestCluster(t, openDirBucket(t, dir))
 		h.backUp("first")
 		childLog := [][][]byte{set(high, "1"), command.MergeRequest{Step: command.MergeFreeze, Number: 1, Child: 2}.Args()}
-		lower, upper := ring.NewSlotMap(2, nil).Ranges[1].Halves()
+		lower, upper := ring.NewSlotMap(2, ring.History{}).Ranges[1].Halves()
 		child := newLiveReplay(1).store.Split(lower, upper, 2)
 		parentLog := append([][][]byte{command.Split(command.SplitRequest{Into: 2})},
 			mergeEntries(t, child, upper, child.Revision()+1, childLog...)...)
@@ -87,7 +87,7 @@ func TestMergeDoesNotRestoreHalfATransaction(t *testing.T) {
 	childLog := [][][]byte{
 		step("ringkv.lock", make([]byte, 5), high, false), finish, command.MergeRequest{Step: command.MergeFreeze, Number: 1, Child: 2}.Args(),
 	}
-	lower, upper := ring.NewSlotMap(2, nil).Ranges[1].Halves()
+	lower, upper := ring.NewSlotMap(2, ring.History{}).Ranges[1].Halves()
 	child := newLiveReplay(1).store.Split(lower, upper, 2)
 	merge := mergeEntries(t, child, upper, child.Revision()+1, childLog...)
 	h.archiveEntries(0, 1, 8, step("ringkv.decide", command.AppendCommand(nil, finish), other, true))

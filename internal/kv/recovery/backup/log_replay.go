@@ -27,14 +27,30 @@ type replayPlan struct {
 
 // replay brings a partition's state forward to the recovery point, including the keys that splits have moved since the backup.
 func (l *recoveryLog) replay(partition int, s *store.Store, plan *replayPlan) (*lineage, error) {
-	p := &l.manifest.Partitions[partition]
-	return l.replayFrom(s, plan, uint32(partition), p.Index, l.slotMap.Ranges[partition], p.Splits)
+	p, slots := &l.manifest.Partitions[partition], l.slotMap.Ranges[partition]
+	s.Slots.Set(slots, p.Extent)
+	all, err := l.replayFrom(s, plan, uint32(partition), p.Index, slots)
+	if err != nil {
+		return nil, err
+	}
+	result := &lineage{store: s, end: slots.End, ended: all[0].frozen}
+	var absorbed []uint32
+	for _, r := range all {
+		result.end, absorbed = max(result.end, r.slots.End), append(absorbed, r.absorbed...)
+	}
+	for _, r := range all[1:] {
+		if slices.Contains(absorbed, r.partition) {
+			continue // it was replayed only for its children, and for the outcomes of its transactions
+		}
+		if err := addKeys(s, r.store); err != nil {
+			return nil, err
+		}
+	}
+	return result, nil
 }
 
-func (l *recoveryLog) replayFrom(
-	s *store.Store, plan *replayPlan, partition uint32, index uint64, slots ring.Range, splits int,
-) (*lineage, error) {
-	s.Slots.Set(slots, splits)
+// replayFrom returns the finished replays of a partition, and of all that were split from it.
+func (l *recoveryLog) replayFrom(s *store.Store, plan *replayPlan, partition uint32, index uint64, slots ring.Range) ([]*replay, error) {
 	r := newReplay(s, partition, max(uint32(len(l.manifest.Partitions)), partition+1), l.manifest.Databases, int64(l.until))
 	r.slots, r.applied, r.end, r.outcomes = slots, index, plan.ends[partition], plan.outcomes
 	if err := l.replayParts(r); err != nil {
@@ -43,30 +59,24 @@ func (l *recoveryLog) replayFrom(
 	if err := r.finish(plan.finishes[partition]); err != nil {
 		return nil, err
 	}
+	all := []*replay{r}
 	for _, child := range r.children {
 		if _, through, _ := l.coverage.contiguousFrom(child.partition, initialIndex, child.at); through < l.until {
 			return nil, damaged(l.manifest.Name, "its archived log does not reach %s: partition %d, which was split from partition "+
 				"%d, is missing",
 				formatTime(l.until), child.partition, partition)
 		}
-		if _, err := l.replayFrom(child.store, plan, child.partition, initialIndex, child.slots, 0); err != nil {
+		more, err := l.replayFrom(child.store, plan, child.partition, initialIndex, child.slots)
+		if err != nil {
 			return nil, err
 		}
+		all = append(all, more...)
 	}
-	for _, child := range r.children {
-		if slices.Contains(r.absorbed, child.partition) {
-			continue // it was replayed only for the outcomes of its transactions
-		}
-		if err := mergeChild(s, child.store); err != nil {
-			return nil, err
-		}
-	}
-	s.Slots.Set(slots, splits)
-	return &lineage{store: s, frozen: r.frozen, absorbed: r.absorbed}, nil
+	return all, nil
 }
 
-// mergeChild copies the keys of a split-off child back into its parent's store.
-func mergeChild(s, child *store.Store) error {
+// addKeys copies the keys of a store with other slots into s.
+func addKeys(s, child *store.Store) error {
 	snapshot := snapshotReader(child)
 	defer snapshot.Close()
 	s.Slots.Prune(math.MaxInt)
@@ -143,8 +153,8 @@ type replay struct {
 	endedAt  cluster.Millis  // the time of the entry after the recovery point, which has the index applied; 0 at end
 	slots    ring.Range      // the partition's current slots
 	children []splitChild
-	frozen   bool // see lineage
-	absorbed []uint32
+	frozen   bool     // the replay has reached the freeze entry
+	absorbed []uint32 // the partitions that it has taken over
 }
 
 // newReplay returns a replay into s that ends at the time until, in Unix milliseconds.
@@ -163,7 +173,7 @@ type splitChild struct {
 
 // split applies a partition split in the same way as a replica.
 func (r *replay) split(s *command.SplitRequest, at int64) {
-	child, lower, upper := r.state.Split(r.slots, s.Into)
+	child, lower, upper := r.state.Split(r.slots, s)
 	r.children = append(r.children, splitChild{s.Into, cluster.Millis(at), upper, child})
 	r.slots = lower
 	r.partitions = max(r.partitions, s.Into+1)

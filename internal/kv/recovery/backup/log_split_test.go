@@ -47,7 +47,7 @@ func TestRestoreIncludesPartitionSplitAfterBackup(t *testing.T) {
 
 // keysIn returns a key for each half of the slots of the second of two partitions.
 func keysIn() (low, high string) {
-	lower, upper := ring.NewSlotMap(2, nil).Ranges[1].Halves()
+	lower, upper := ring.NewSlotMap(2, ring.History{}).Ranges[1].Halves()
 	keyIn := func(slots ring.Range) string {
 		for i := 0; ; i++ {
 			if key := fmt.Sprint("key-", i); slots.Has(ring.Slot([]byte(key))) {

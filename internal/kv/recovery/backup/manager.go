@@ -97,12 +97,12 @@ func NewManager(o Options) *Manager {
 	}
 	mgr := &Manager{opts: o, wake: make(chan struct{}, 1), remotes: map[cluster.NodeID]remoteConn{}}
 	mgr.snapshotter.Cluster, mgr.snapshotter.Now = mgr.members, o.Now
-	mgr.snapshotter.Splits = func() []ring.Split {
+	mgr.snapshotter.History = func() ring.History {
 		m, _ := mgr.opts.Host.Cluster()
 		if m == nil {
-			return nil
+			return ring.History{}
 		}
-		return m.Splits
+		return m.History
 	}
 	return mgr
 }

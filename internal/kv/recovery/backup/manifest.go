@@ -38,17 +38,19 @@ import (
 )
 
 // Format is the newest supported backup format. Later formats are rejected with an explicit error. A backup uses the
-// oldest format that can describe it: 2 adds splits, 3 merges, and 4 layers.
-const Format = 4
+// oldest format that can describe it: 2 adds splits, 3 merges, 4 layers, and 5 the splits and merges of formats.Ranges.
+const Format = 5
 
-// formatFor returns the format of a backup with the given splits and partitions.
-func formatFor(splits []ring.Split, partitions []Partition) int {
+// formatFor returns the format of a backup with the given history and partitions.
+func formatFor(h ring.History, partitions []Partition) int {
 	switch {
+	case !h.IsTree(len(partitions) - len(h.Splits)):
+		return 5
 	case hasLayers(partitions):
 		return 4
-	case slices.ContainsFunc(splits, func(s ring.Split) bool { return s.Merged }):
+	case slices.ContainsFunc(h.Splits, func(s ring.Split) bool { return s.Merged }):
 		return 3
-	case len(splits) > 0:
+	case len(h.Splits) > 0:
 		return 2
 	}
 	return 1
@@ -88,13 +90,13 @@ type Manifest struct {
 	Databases ring.Layout `json:"databases,omitempty"`
 	// Partitions is indexed by partition number. A merged partition has a zero entry and no snapshot.
 	Partitions []Partition `json:"partitions"`
-	// Splits lists the splits that created the last len(Splits) partitions.
-	Splits []ring.Split `json:"splits,omitempty"`
+	// History has the splits that created the last len(Splits) partitions, and the merges.
+	ring.History
 }
 
 // SlotMap returns the assignment of slots to partitions at the time of the backup.
 func (m *Manifest) SlotMap() *ring.SlotMap {
-	return ring.NewSlotMap(len(m.Partitions)-len(m.Splits), m.Splits)
+	return ring.NewSlotMap(len(m.Partitions)-len(m.Splits), m.History)
 }
 
 // Partition describes the snapshot of one partition.
@@ -107,8 +109,8 @@ type Partition struct {
 	Revision uint64 `json:"revision"`
 	Keys     uint64 `json:"keys"`
 	Bytes    uint64 `json:"bytes"` // of keys and values
-	// Splits is the number of times the partition had been split.
-	Splits int `json:"splits,omitempty"`
+	// Extent tells which slots the partition had.
+	Extent ring.Extent `json:"splits,omitempty"`
 	// Merge is the number of the last merge in which it had absorbed a child.
 	Merge uint64 `json:"merge,omitempty"`
 	// LayoutChange is the latest change of the database layout, which is the same in all partitions.
@@ -208,7 +210,7 @@ func parseManifest(content []byte, clusterID, name string) (*Manifest, error) {
 	m := &Manifest{}
 	err := json.Unmarshal(content, m)
 	n := len(m.Partitions) - len(m.Splits)
-	if err == nil && (m.Format < 1 || m.Attempt == "" || m.Name != name || m.ClusterID != clusterID || n <= 0 || n&(n-1) != 0) {
+	if err == nil && (m.Format < 1 || m.Attempt == "" || m.Name != name || m.ClusterID != clusterID || m.Validate(n) != nil) {
 		err = errors.New("it is inconsistent or does not match its path")
 	}
 	if err != nil {

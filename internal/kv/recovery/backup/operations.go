@@ -162,7 +162,7 @@ func (am *activeManager) runBackup(ctx context.Context, location bucket.Bucket, 
 	defer set.Close()
 	m := &Manifest{
 		Name: name, ClusterID: am.clusterID, Attempt: set.Name, Version: am.manager.opts.Version,
-		Taken: set.Taken, Partitions: set.Partitions, Splits: set.Splits,
+		Taken: set.Taken, Partitions: set.Partitions, History: set.History,
 	}
 	keys, total := uint64(0), uint64(0)
 	for _, p := range m.Partitions {
@@ -183,7 +183,7 @@ func (am *activeManager) runBackup(ctx context.Context, location bucket.Bucket, 
 	if err := requireLayers(ctx, location, m); err != nil {
 		return err
 	}
-	m.Format = formatFor(m.Splits, m.Partitions)
+	m.Format = formatFor(m.History, m.Partitions)
 	// The current map's format is at least the format of any entry written before the snapshots.
 	now, _ := am.manager.opts.Host.Cluster()
 	m.BatchFormat, m.Databases = now.Format(), m.Partitions[0].LayoutChange.Or(now.Databases)

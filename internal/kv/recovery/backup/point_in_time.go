@@ -78,11 +78,7 @@ func (p *PointInTime) Store(ctx context.Context, partition int) (*store.Store, e
 	if p.until <= p.Manifest.Taken {
 		return loadPartition(ctx, p.bucket, p.Manifest, partition, p.newStore())
 	}
-	s, hasOthers, err := p.followMerges(ctx, partition)
-	if err == nil && hasOthers {
-		restrict(s, p.Manifest.SlotMap().Ranges[partition], p.Manifest.Partitions[partition].Splits)
-	}
-	return s, err
+	return p.followMerges(ctx, partition)
 }
 
 // recoverLineage replays a partition of the backup up to the recovery point.

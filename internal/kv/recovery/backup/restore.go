@@ -22,10 +22,9 @@ import (
 //
 // A Restorer must be closed. It is not safe for concurrent use.
 type Restorer struct {
-	source     *PointInTime
-	manifest   *Manifest
-	restore    cluster.Restore
-	partitions int // of the new cluster
+	source   *PointInTime
+	manifest *Manifest
+	restore  cluster.Restore
 	// slots is the new cluster's slot assignment, and old is the backup's.
 	slots, old *ring.SlotMap
 	databases  ring.Layout
@@ -58,10 +57,9 @@ func BeginRestore(ctx context.Context, location bucket.Bucket, first *cluster.Ma
 			m.BatchFormat, formats.Latest))
 	}
 	r := &Restorer{
-		source: OpenRestorePoint(location, m, first.Restore, dir), manifest: m, restore: *first.Restore, partitions: first.Partitions,
-		databases: first.Databases,
+		source: OpenRestorePoint(location, m, first.Restore, dir), manifest: m, restore: *first.Restore, databases: first.Databases,
 	}
-	r.slots, r.old = ring.NewSlotMap(first.Partitions, nil), m.SlotMap()
+	r.slots, r.old = first.SlotMap(), m.SlotMap()
 	for _, p := range m.Partitions {
 		r.revision = max(r.revision, p.Revision)
 	}
@@ -74,11 +72,7 @@ func BeginRestore(ctx context.Context, location bucket.Bucket, first *cluster.Ma
 // ReadLog downloads the archived log for the given new partitions, which must be sorted. It does nothing unless the
 // recovery point is after the backup. It may change the Groups.
 func (r *Restorer) ReadLog(ctx context.Context, partitions []uint32) error {
-	var old []int
-	for _, group := range r.Groups(partitions) {
-		old = append(old, r.sources(group[0])...)
-	}
-	if err := r.source.Fetch(ctx, old); err != nil {
+	if err := r.source.Fetch(ctx, r.sources(partitions...)); err != nil {
 		return suggestFallback(ctx, r.source.bucket, r.manifest, r.restore.Until, err)
 	}
 	if r.source.log == nil || !r.source.log.changesLayout || r.mayMoveKeys() {
@@ -107,27 +101,29 @@ func (r *Restorer) layoutChanged() bool { return r.databases != r.manifest.Datab
 // mayMoveKeys reports whether any partition of the backup may hold keys of database 0 for any new partition.
 func (r *Restorer) mayMoveKeys() bool { return r.layoutChanged() || r.logChangesLayout }
 
-// sources returns the partitions of the backup that hold the keys of a new partition.
-func (r *Restorer) sources(partition uint32) (old []int) {
-	slots := r.slots.Ranges[partition]
+// sources returns the partitions of the backup that hold the keys of some new partitions, in slot order.
+func (r *Restorer) sources(partitions ...uint32) (old []int) {
 	for _, p := range r.old.InOrder() {
-		if r.mayMoveKeys() || r.old.Ranges[p].First < slots.End && slots.First < r.old.Ranges[p].End {
+		if slices.ContainsFunc(partitions, func(q uint32) bool { return r.mayMoveKeys() || r.old.Ranges[p].Overlap(r.slots.Ranges[q]) > 0 }) {
 			old = append(old, int(p))
 		}
 	}
 	return old
 }
 
-// Groups divides the sorted new partitions into groups with the same source partitions. Each group is loaded together,
+// Groups divides the sorted new partitions into groups without common source partitions. Each group is loaded together,
 // so that nothing is read twice.
 func (r *Restorer) Groups(partitions []uint32) (groups [][]uint32) {
 	last := -1
-	for _, p := range partitions {
-		first := r.sources(p)[0]
-		if first != last {
+	for _, p := range r.slots.InOrder() {
+		if _, wanted := slices.BinarySearch(partitions, p); !wanted {
+			continue
+		}
+		sources := r.sources(p)
+		if !slices.Contains(sources, last) {
 			groups = append(groups, nil)
 		}
-		last = first
+		last = sources[len(sources)-1]
 		groups[len(groups)-1] = append(groups[len(groups)-1], p)
 	}
 	return groups
@@ -138,11 +134,11 @@ func (r *Restorer) Size(partition uint32) (keys, bytes uint64) {
 	slots := uint64(r.slots.Ranges[partition].Len())
 	for _, old := range r.sources(partition) {
 		p, had := &r.manifest.Partitions[old], uint64(r.old.Ranges[old].Len())
-		share, of := min(slots, had), had
+		share, of := uint64(r.old.Ranges[old].Overlap(r.slots.Ranges[partition])), had
 		switch {
 		case r.layoutChanged() && !r.databases.IsSinglePartition(0):
 			share, of = slots, ring.Slots
-		case r.layoutChanged() && partition != ring.Partition(r.databases.DefaultDatabaseSlot(0), r.partitions):
+		case r.layoutChanged() && !r.slots.Ranges[partition].Has(r.databases.DefaultDatabaseSlot(0)):
 			share = 0 // negligible compared with the partition that holds database 0
 		case r.layoutChanged():
 			share = had
@@ -154,7 +150,7 @@ func (r *Restorer) Size(partition uint32) (keys, bytes uint64) {
 
 // ReadBytes estimates how many bytes Load reads for a group.
 func (r *Restorer) ReadBytes(group []uint32) (bytes uint64) {
-	for _, p := range r.sources(group[0]) {
+	for _, p := range r.sources(group...) {
 		bytes += r.manifest.Partitions[p].Bytes
 	}
 	return bytes
@@ -176,7 +172,7 @@ func (r *Restorer) Load(ctx context.Context, group []uint32, read func(bytes int
 	for i := range stores {
 		stores[i] = r.source.newStore()
 	}
-	for _, old := range r.sources(group[0]) {
+	for _, old := range r.sources(group...) {
 		if err := r.loadOne(ctx, old, group, stores, read); err != nil {
 			return nil, suggestFallback(ctx, r.source.bucket, r.manifest, r.restore.Until, err)
 		}
@@ -197,6 +193,12 @@ func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores 
 	defer state.Close()
 	keys, wrongPartition := uint64(0), false
 	var keyBuf []byte
+	bySlot := make([]*store.Store, ring.Slots)
+	for i, p := range group {
+		for slot := r.slots.Ranges[p].First; slot < r.slots.Ranges[p].End; slot++ {
+			bySlot[slot] = stores[i]
+		}
+	}
 	to := func(key []byte) (*store.Store, []byte) {
 		slot := ring.Slot(key)
 		keys++
@@ -205,10 +207,7 @@ func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores 
 			keyBuf = r.databases.AppendStoredKey(keyBuf[:0], database, name)
 			key, slot = keyBuf, ring.Slot(keyBuf)
 		}
-		if i, here := slices.BinarySearch(group, ring.Partition(slot, r.partitions)); here {
-			return stores[i], key
-		}
-		return nil, nil
+		return bySlot[slot], key
 	}
 	metadata, err := store.DistributeAs(&progressReader{r: state, onRead: read}, to, r.restore.ShiftExpiry)
 	switch written := r.manifest.Partitions[old].Keys; {

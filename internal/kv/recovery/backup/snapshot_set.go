@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -69,8 +70,8 @@ type Peer struct {
 type Snapshotter struct {
 	// Cluster returns the number of partitions and the nodes that may lead some.
 	Cluster func() (partitions int, nodes []Peer)
-	// Splits returns the splits in the cluster map. A nil function means no splits.
-	Splits func() []ring.Split
+	// History returns the splits and merges in the cluster map. A nil function means none.
+	History func() ring.History
 	// Now dates the snapshot sets. A nil function means time.Now.
 	Now func() time.Time
 	// Sequential makes calls to nodes one at a time, for simulations.
@@ -88,7 +89,7 @@ type SnapshotSet struct {
 	// Partitions is indexed by partition number. Size and CRC are unset until Upload. The last len(Splits) partitions
 	// were created by Splits.
 	Partitions []Partition
-	Splits     []ring.Split
+	ring.History
 
 	isTiered bool // see PartitionSnapshot.Tiered
 	owners   []snapshotOwner
@@ -143,9 +144,7 @@ func (s *Snapshotter) TryTake(ctx context.Context) (*SnapshotSet, error) {
 		return nil, err
 	}
 	set := &SnapshotSet{Name: string(s.Purpose) + newName(), owners: leaders}
-	if s.Splits != nil {
-		set.Splits = slices.Clone(s.Splits())
-	}
+	set.History = s.history()
 	set.Partitions = make([]Partition, partitions+len(set.Splits))
 	snapshots, err := s.pauseAndSnapshot(ctx, set)
 	if err == nil {
@@ -160,6 +159,14 @@ func (s *Snapshotter) TryTake(ctx context.Context) (*SnapshotSet, error) {
 		return nil, err
 	}
 	return set, nil
+}
+
+func (s *Snapshotter) history() ring.History {
+	if s.History == nil {
+		return ring.History{}
+	}
+	h := s.History()
+	return h.Clone()
 }
 
 // newName returns 16 random hexadecimal digits.
@@ -181,6 +188,12 @@ func (s *Snapshotter) leaders(ctx context.Context, partitions int, nodes []Peer)
 		if len(led[i]) > 0 {
 			leaders = append(leaders, snapshotOwner{Peer: n})
 		}
+	}
+	for _, merge := range s.history().InitialMerges { // it may have a leader or none
+		for i := range led {
+			led[i] = slices.DeleteFunc(slices.Clone(led[i]), func(p uint32) bool { return p == merge.Child })
+		}
+		led = append(led, []uint32{merge.Child})
 	}
 	if err := checkOneLeaderEach(partitions, led); err != nil {
 		return nil, errors.Join(append([]error{err}, withNodeNames(nodes, errs)...)...)
@@ -245,21 +258,24 @@ func (set *SnapshotSet) record(snapshots [][]PartitionSnapshot) error {
 		}
 		set.owners[i].partitions = lists[i]
 	}
-	if err := set.resolveSplits(); err != nil {
-		return err
-	}
+	set.resolveHistory()
+	slots := set.slotMap()
 	var merged []uint32 // they must have no snapshot
-	for i, s := range set.Splits {
-		if s.Merged {
-			merged = append(merged, uint32(len(set.Partitions)-len(set.Splits)+i))
+	for p := range uint32(len(set.Partitions)) {
+		if slots.IsMerged(p) {
+			merged = append(merged, p)
 		}
 	}
-	return checkOneLeaderEach(len(set.Partitions), append(lists, merged))
+	return cmp.Or(checkOneLeaderEach(len(set.Partitions), append(lists, merged)), set.checkHistory())
 }
+
+func (set *SnapshotSet) initial() int { return len(set.Partitions) - len(set.Splits) }
+
+func (set *SnapshotSet) slotMap() *ring.SlotMap { return ring.NewSlotMap(set.initial(), set.History) }
 
 // Existing returns the numbers of the partitions that have a snapshot, which are all but the merged ones.
 func (set *SnapshotSet) Existing() (partitions []int) {
-	slotMap := ring.NewSlotMap(len(set.Partitions)-len(set.Splits), set.Splits)
+	slotMap := set.slotMap()
 	for p := range set.Partitions {
 		if !slotMap.IsMerged(uint32(p)) {
 			partitions = append(partitions, p)
@@ -268,33 +284,46 @@ func (set *SnapshotSet) Existing() (partitions []int) {
 	return partitions
 }
 
-// resolveSplits marks the splits and merges that the parent partitions have applied, and drops trailing splits that are still
-// pending, since their children have no data yet.
-func (set *SnapshotSet) resolveSplits() error {
-	first, times, last := len(set.Partitions)-len(set.Splits), map[uint32]int{}, 0
-	lastMerge := map[uint32]uint64{}
+// resolveHistory marks the splits and merges that the partitions have applied, which the map may not know yet. It drops trailing splits
+// that are still pending, since their children have no data.
+func (set *SnapshotSet) resolveHistory() {
+	initial, slots, last := set.initial(), set.slotMap(), 0
+	for _, merge := range set.Merges(initial) {
+		if !merge.Done && set.Partitions[merge.Into].Merge == merge.Number {
+			merge.Done = true
+			set.SetMerge(initial, merge)
+		}
+	}
 	for i := range set.Splits {
-		s := &set.Splits[i]
-		// The map may not know yet that a merge is complete.
-		if s.Merged = s.Merged || s.Merge != 0 && set.Partitions[s.Parent].Merge == s.Merge; !s.Merged {
-			times[s.Parent]++
-			s.Done = set.Partitions[s.Parent].Splits >= times[s.Parent]
-		} else {
-			lastMerge[s.Parent] = max(lastMerge[s.Parent], s.Merge)
+		s, at := &set.Splits[i], slots.First(uint32(initial+i))
+		parent := slots.RangeAt(s.Parent, set.Partitions[s.Parent].Extent)
+		if !s.Done && (s.Merged || slots.Exists(uint32(initial+i)) || slots.Ranges[s.Parent].CanCut(at) && parent.End <= at) {
+			s.Done = true
+			slots = set.slotMap() // the child may have split as well
 		}
 		if s.Done {
 			last = i + 1
 		}
 	}
-	for p := range set.Partitions {
-		if set.Partitions[p].Splits > times[uint32(p)] {
-			return fmt.Errorf("partition %d was just split", p)
-		}
-		if set.Partitions[p].Merge > lastMerge[uint32(p)] {
-			return fmt.Errorf("partition %d has just absorbed another", p)
+	set.Splits, set.Partitions = set.Splits[:last], set.Partitions[:initial+last]
+}
+
+// checkHistory returns an error if a partition has applied a split or merge that the history lacks.
+func (set *SnapshotSet) checkHistory() error {
+	slots, lastMerge := set.slotMap(), map[uint32]uint64{}
+	for _, merge := range set.Merges(set.initial()) {
+		if merge.Done {
+			lastMerge[merge.Into] = merge.Number
 		}
 	}
-	set.Splits, set.Partitions = set.Splits[:last], set.Partitions[:first+last]
+	for _, p := range slots.InOrder() {
+		if set.Partitions[p].Merge > lastMerge[p] {
+			return fmt.Errorf("partition %d has just absorbed another", p)
+		}
+		if set.Partitions[p].Extent != slots.Extents[p] {
+			return fmt.Errorf("partition %d was just split", p)
+		}
+	}
 	return nil
 }
 

@@ -34,8 +34,9 @@ func (mgr *Manager) Snapshotter(p Purpose) *Snapshotter {
 // Manifest describes the set as a backup of the cluster with the map m would.
 func (set *SnapshotSet) Manifest(m *cluster.Map) *Manifest {
 	return &Manifest{
-		Format: formatFor(set.Splits, nil), Name: set.Name, ClusterID: m.ClusterID, Lineage: m.Lineage(), Attempt: set.Name, Taken: set.Taken,
-		BatchFormat: m.Format(), Databases: set.Partitions[0].LayoutChange.Or(m.Databases), Partitions: set.Partitions, Splits: set.Splits,
+		Format: formatFor(set.History, set.Partitions), Name: set.Name, ClusterID: m.ClusterID, Lineage: m.Lineage(), Attempt: set.Name,
+		Taken:       set.Taken,
+		BatchFormat: m.Format(), Databases: set.Partitions[0].LayoutChange.Or(m.Databases), Partitions: set.Partitions, History: set.History,
 		FirstFormat: m.FirstFormat,
 	}
 }

@@ -56,7 +56,7 @@ func loadReplay(
 		if err != nil {
 			return nil, err
 		}
-		s.Slots.Set(slotMap.Ranges[number], m.Partitions[number].Splits)
+		s.Slots.Set(slotMap.Ranges[number], m.Partitions[number].Extent)
 		r.add(number, slotMap.Ranges[number], s)
 		done += m.Partitions[number].Bytes
 	}
@@ -146,7 +146,7 @@ func (r *replay) apply(p *partition, batch command.Batch, o state.Observer) (eve
 	switch merge := effects.Merge; {
 	case err != nil:
 	case effects.Split != nil:
-		child, lower, upper := p.state.Split(p.slots, effects.Split.Into)
+		child, lower, upper := p.state.Split(p.slots, effects.Split)
 		p.slots, event.split = lower, r.add(effects.Split.Into, upper, child)
 	case merge != nil && merge.Step == command.MergeFreeze:
 		p.frozen = true

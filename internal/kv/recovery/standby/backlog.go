@@ -111,7 +111,7 @@ func (b *backlog) next(current *Point, maxBytes int) (target *Point) {
 		if !p.isAfter(cmp.Or(target, current)) || !b.reaches(current, p) || target != nil && b.bytesUpTo(p) > maxBytes {
 			break
 		}
-		if target = p; len(p.Answers) > 0 || p.Successor != "" || !slices.Equal(p.Splits, current.Splits) {
+		if target = p; len(p.Answers) > 0 || p.Successor != "" || !p.History.Equal(&current.History) {
 			break
 		}
 	}

@@ -80,7 +80,7 @@ func (f *copyFinder) check(m *backup.Manifest) error {
 		return problemOfFormat(m.BatchFormat, format)
 	case p.initial() != r.Point.initial() || !p.isAfter(cmp.Or(r.Ahead, r.Point)) && (r.Copy == nil || p.ID != r.Point.ID):
 		return fmt.Errorf("the snapshot %s is older than this standby's data", m.Name)
-	case slices.ContainsFunc(m.Splits, func(s ring.Split) bool { return s.Merge != 0 && !s.Merged }):
+	case slices.ContainsFunc(p.Merges(p.initial()), ring.Merge.IsPending):
 		return fmt.Errorf("the primary was merging partitions when it took the snapshot %s", m.Name)
 	}
 	return nil

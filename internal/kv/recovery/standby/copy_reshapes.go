@@ -1,6 +1,10 @@
 package standby
 
-import "github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
+import (
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
+)
 
 // reshapeHistory has the splits and merges between two points, for a standby that lacks the log in between.
 type reshapeHistory struct {
@@ -9,55 +13,53 @@ type reshapeHistory struct {
 	// first has the entry at which each existing partition first has to stop.
 	first map[uint32]standbysteps.Reshape
 
-	current, target *Point
-	children        map[uint32][]uint32 // those that each partition has so far, oldest first
+	current *Point
+	ranges  map[uint32]ring.Range // after the entries so far
+	extents map[uint32]ring.Extent
 }
 
-// reshapesBetween derives the history from the splits of the points. A merge undoes its parent's last split, so the depth of a split
-// shows which merges came before it.
+// reshapesBetween derives the entries from the histories of the points.
 func reshapesBetween(current, target *Point) *reshapeHistory {
 	h := &reshapeHistory{
 		entries: map[uint32][][]byte{}, first: map[uint32]standbysteps.Reshape{},
-		current: current, target: target, children: map[uint32][]uint32{},
+		current: current, ranges: map[uint32]ring.Range{}, extents: map[uint32]ring.Extent{},
 	}
-	for _, p := range current.slotMap().InOrder() {
-		h.entries[p] = [][]byte{standbysteps.ClearEntry()}
+	before, after := current.slotMap(), target.slotMap()
+	for _, p := range before.InOrder() {
+		h.entries[p], h.ranges[p], h.extents[p] = [][]byte{standbysteps.ClearEntry()}, before.Ranges[p], before.Extents[p]
 	}
-	for i, s := range target.Splits {
-		child := uint32(target.initial() + i)
+	for _, e := range target.Events(target.initial()) {
 		switch {
-		case current.has(child):
-		case current.isMerged(child) || !target.has(child) && !s.Merged:
-			continue
-		default:
-			if s.Merged {
-				h.mergeDownTo(s.Parent, s.Depth)
-			} else {
-				h.mergeDownTo(s.Parent, 0)
-			}
-			h.add(s.Parent, standbysteps.Reshape{Child: child}, standbysteps.SplitEntry(child, len(h.children[s.Parent])))
-		}
-		h.children[s.Parent] = append(h.children[s.Parent], child)
-	}
-	for p := range uint32(len(target.Partitions)) {
-		if h.mergeDownTo(p, 0); target.isMerged(p) && !current.isMerged(p) {
-			h.add(p, h.mergeOf(p), standbysteps.FreezeEntry(h.mergeOf(p)))
+		case current.isMerged(e.Child):
+		case e.Merge != 0:
+			h.merge(e)
+		case !current.has(e.Child):
+			h.split(e, after.First(e.Child))
 		}
 	}
 	return h
 }
 
-// mergeDownTo absorbs the last children of a partition that the target lacks, while it has more than depth.
-func (h *reshapeHistory) mergeDownTo(parent uint32, depth int) {
-	for last := len(h.children[parent]) - 1; last >= depth && h.target.isMerged(h.children[parent][last]); last-- {
-		merge := h.mergeOf(h.children[parent][last])
-		h.add(parent, merge, standbysteps.AbsorbEntries(merge)...)
-		h.children[parent] = h.children[parent][:last]
+func (h *reshapeHistory) split(e ring.Event, at int) {
+	request := command.SplitRequest{Into: e.Child, Extent: h.extents[e.Lower]}
+	if at != h.ranges[e.Lower].Middle() {
+		request.At = at
 	}
+	h.add(e.Lower, standbysteps.Reshape{Child: e.Child}, standbysteps.SplitEntry(request))
+	lower, upper := request.Cut(h.ranges[e.Lower])
+	h.resize(e.Lower, lower)
+	h.ranges[e.Child], h.extents[e.Child] = upper, ring.ChildExtent(upper)
 }
 
-func (h *reshapeHistory) mergeOf(child uint32) standbysteps.Reshape {
-	return standbysteps.Reshape{Child: child, Merge: h.target.Splits[int(child)-h.target.initial()].Merge}
+func (h *reshapeHistory) merge(e ring.Event) {
+	merge := standbysteps.Reshape{Child: e.Child, Merge: e.Merge}
+	h.add(e.Child, merge, standbysteps.FreezeEntry(merge))
+	h.add(e.Lower, merge, standbysteps.AbsorbEntries(merge, h.ranges[e.Child])...)
+	h.resize(e.Lower, ring.Range{First: h.ranges[e.Lower].First, End: h.ranges[e.Child].End})
+}
+
+func (h *reshapeHistory) resize(p uint32, slots ring.Range) {
+	h.ranges[p], h.extents[p] = slots, h.extents[p].Resized(h.ranges[p], slots)
 }
 
 func (h *reshapeHistory) add(p uint32, r standbysteps.Reshape, entries ...[]byte) {

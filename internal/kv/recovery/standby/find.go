@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
@@ -82,13 +83,11 @@ func found(m *backup.Manifest, r *cluster.RestoreRequest) (*cluster.FoundBackup,
 	}
 	start := &cluster.StandbyStart{
 		Address: r.Address, Lineage: cmp.Or(m.Lineage, m.ClusterID), Partitions: len(m.Partitions) - len(m.Splits),
-		Splits: slices.Clone(m.Splits), Databases: m.Databases, LayoutChange: m.Partitions[0].LayoutChange,
+		History: m.History.Clone(), Databases: m.Databases, LayoutChange: m.Partitions[0].LayoutChange,
 	}
-	for i := range start.Splits {
-		if s := &start.Splits[i]; s.Merged {
-			s.Done = true
-		} else {
-			s.Merge, s.Depth = 0, 0 // the standby adopts the merge when it meets it in the log
+	for _, merge := range start.Merges(start.Partitions) {
+		if !merge.Done {
+			start.SetMerge(start.Partitions, ring.Merge{Child: merge.Child}) // the standby adopts the merge when it meets it in the log
 		}
 	}
 	b := cluster.Backup{Name: m.Name, ClusterID: m.ClusterID, Identity: m.Identity, Taken: m.Taken, Partitions: m.SlotMap().Partitions()}

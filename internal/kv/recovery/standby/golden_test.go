@@ -36,7 +36,8 @@ type messages struct {
 func sampleMessages(t *testing.T) []byte {
 	at, reshape := Position{Index: 1, Term: 2, Revision: 3, Newest: 4}, standbysteps.Reshape{Child: 1, Merge: 2}
 	point := &Point{
-		ID: "p", Timeline: 1, Time: 2, Partitions: []Position{at, at}, Splits: []ring.Split{{Done: true}}, Databases: ring.Whole, Bytes: 3,
+		ID: "p", Timeline: 1, Time: 2, Partitions: []Position{at, at}, History: ring.History{Splits: []ring.Split{{Done: true}}},
+		Databases: ring.Whole, Bytes: 3,
 		MaxLossSeconds: 4, LogSeconds: 5, Successor: "west", Standby: "west", HasFollow: true,
 		Answers: []Answer{{Request: "r", Refusal: "no", Verifying: true, Digests: map[uint32]uint64{1: 2}}},
 	}

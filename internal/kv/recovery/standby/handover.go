@@ -53,7 +53,9 @@ func (s *session) probeStandby(ctx context.Context, standby string) (refusal str
 const refusalReshaping = "the primary is splitting or merging partitions: try again when that has finished"
 
 func (s *session) isReshaping() bool {
-	return slices.ContainsFunc(s.host.Map().Splits, func(split ring.Split) bool { return !split.Merged && (!split.Done || split.Merge != 0) })
+	m := s.host.Map()
+	return slices.ContainsFunc(m.Merges(), ring.Merge.IsPending) ||
+		slices.ContainsFunc(m.Splits, func(split ring.Split) bool { return !split.Done && !split.Merged })
 }
 
 // handOver works in phaseClosing. It fences all partitions and takes the last point, or else reopens them.

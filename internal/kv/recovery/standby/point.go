@@ -17,10 +17,10 @@ type Point struct {
 	Timeline uint64         `json:"timeline"`
 	Time     cluster.Millis `json:"time"`
 	// Partitions is indexed by partition number. The last len(Splits) were created by splits.
-	Partitions []Position   `json:"partitions"`
-	Splits     []ring.Split `json:"splits,omitempty"`
-	Databases  ring.Layout  `json:"databases,omitempty"`
-	Bytes      uint64       `json:"bytes,omitempty"` // of all keys and values
+	Partitions []Position `json:"partitions"`
+	ring.History
+	Databases ring.Layout `json:"databases,omitempty"`
+	Bytes     uint64      `json:"bytes,omitempty"` // of all keys and values
 	// MaxLossSeconds is set if the primary stops accepting writes that long after the last point that the standby has confirmed.
 	MaxLossSeconds int `json:"maxLossSeconds,omitempty"`
 	// LogSeconds is the interval at which the primary archives its log.
@@ -85,7 +85,7 @@ func (t *Timeline) isReopened() bool { return t.Fork != nil && t.Fork.Successor 
 
 // pointOf returns the point that a snapshot is at.
 func pointOf(m *backup.Manifest, timeline uint64) *Point {
-	p := &Point{ID: m.Attempt, Timeline: timeline, Time: m.Taken, Splits: m.Splits, Databases: m.Databases}
+	p := &Point{ID: m.Attempt, Timeline: timeline, Time: m.Taken, History: m.History, Databases: m.Databases}
 	for _, partition := range m.Partitions {
 		p.Partitions = append(p.Partitions, Position{Index: partition.Index, Term: partition.Term, Revision: partition.Revision})
 		p.Bytes += partition.Bytes
@@ -95,34 +95,20 @@ func pointOf(m *backup.Manifest, timeline uint64) *Point {
 }
 
 // isValid reports whether a point from another cluster is well-formed.
-func (p *Point) isValid() bool {
-	if p == nil {
-		return false
-	}
-	initial := p.initial()
-	for i, s := range p.Splits {
-		if int(s.Parent) >= initial+i {
-			return false
-		}
-	}
-	return initial > 0 && initial&(initial-1) == 0 && len(p.Partitions) <= ring.Slots
-}
+func (p *Point) isValid() bool { return p != nil && p.Validate(p.initial()) == nil }
 
 // initial returns the number of partitions that do not come from splits.
 func (p *Point) initial() int { return len(p.Partitions) - len(p.Splits) }
 
-func (p *Point) slotMap() *ring.SlotMap { return ring.NewSlotMap(p.initial(), p.Splits) }
+func (p *Point) slotMap() *ring.SlotMap { return ring.NewSlotMap(p.initial(), p.History) }
 
 // has reports whether a partition has slots at the point.
 func (p *Point) has(partition uint32) bool {
 	return int(partition) < len(p.Partitions) && p.Partitions[partition].Index != 0
 }
 
-// isMerged reports whether a partition was merged into its parent before the point.
-func (p *Point) isMerged(partition uint32) bool {
-	i := int(partition) - p.initial()
-	return i >= 0 && i < len(p.Splits) && p.Splits[i].Merged
-}
+// isMerged reports whether a partition was merged into another before the point.
+func (p *Point) isMerged(partition uint32) bool { return p.MergeOf(p.initial(), partition).Done }
 
 // carrier returns the partition that stages the entries of a partition on the way to p: itself or, if it does not exist at the
 // current point, an ancestor.
@@ -148,7 +134,7 @@ func (p *Point) isAfter(earlier *Point) bool {
 
 // Manifest describes the point as a backup of the given cluster would, for reading the log that follows it.
 func (p *Point) Manifest(clusterID string) *backup.Manifest {
-	m := &backup.Manifest{ClusterID: clusterID, Name: p.ID, Taken: p.Time, Splits: p.Splits}
+	m := &backup.Manifest{ClusterID: clusterID, Name: p.ID, Taken: p.Time, History: p.History}
 	for _, at := range p.Partitions {
 		m.Partitions = append(m.Partitions, backup.Partition{Index: at.Index, Term: at.Term, Newest: at.Newest})
 	}

@@ -3,6 +3,7 @@ package standby
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -127,19 +128,20 @@ func (j *journey) reshape(ctx context.Context) error {
 // plan returns the splits and merges that the cluster map must have next, given the entries at which partitions wait. Partitions are
 // numbered in the order of their splits, so the map needs those in order, including any that the primary has yet to perform.
 func (s *session) plan(target *Point, waiting map[uint32]standbysteps.Reshape, frozen map[uint32]bool) (plan []cluster.Reshape) {
-	m, slots, inOrder, needed := s.host.Map(), s.host.SlotMap(), true, 0
+	for _, p := range slices.Sorted(maps.Keys(waiting)) {
+		if next := waiting[p]; next.Merge != 0 && next.Child != p && (frozen[next.Child] || waiting[next.Child] == next) {
+			plan = append(plan, cluster.Reshape{Parent: p, Child: next.Child, Merge: next.Merge})
+		}
+	}
+	m, slots, primary, inOrder, needed := s.host.Map(), s.host.SlotMap(), target.slotMap(), true, len(plan)
 	for i, split := range target.Splits {
-		r := cluster.Reshape{Parent: split.Parent, Child: uint32(target.initial() + i)}
+		child := uint32(target.initial() + i)
+		r := cluster.Reshape{Parent: split.Parent, Child: child, At: primary.First(child)}
 		next, adopted := waiting[r.Parent], m.HasAdopted(r)
 		isPending := !target.has(r.Child) && !split.Merged && next == standbysteps.Reshape{} && int(r.Parent) < len(slots.Ranges) &&
 			slots.Exists(r.Parent)
 		switch {
-		case next.Child == r.Child && next.Merge != 0:
-			if r.Merge = next.Merge; frozen[r.Child] || waiting[r.Child] == next {
-				plan = append(plan, r)
-				needed = len(plan)
-			}
-		case next.Child == r.Child && (adopted || inOrder):
+		case next == standbysteps.Reshape{Child: child} && (adopted || inOrder):
 			plan = append(plan, r)
 			needed = len(plan)
 		case adopted:

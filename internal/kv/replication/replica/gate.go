@@ -131,7 +131,7 @@ func (r *Replica) reportUsage() {
 	size := capacity.Replica{
 		Partition: r.partition, Data: u.Data, Cold: u.Cold, Live: u.Live, Leader: r.isServing(),
 		Member: r.state == cluster.ReplicaRunning || r.state == cluster.ReplicaEmpty,
-		Splits: r.shape.Splits, Estimated: u.Estimated,
+		Extent: r.shape.Extent, Estimated: u.Estimated,
 	}
 	open := m.reserved[:0]
 	for _, x := range m.reserved {

@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
-// InitialState describes the data of a partition that does not start empty. The data is in a snapshot file that is
+// InitialState describes the slots and the data with which a partition starts. Any data is in a snapshot file that is
 // identical on the nodes of all initial replicas.
 type InitialState struct {
 	File string // File, Size and CRC are as in wal.SnapshotRef
@@ -17,7 +17,7 @@ type InitialState struct {
 	Newest int64
 	// Hash is the hash of the store.
 	Hash string
-	// Shape is set for a partition of a standby, which continues a partition of its primary.
+	// Shape is the result of InitialShape.
 	Shape *Shape
 }
 
@@ -29,7 +29,7 @@ type createRecord struct {
 	SplitFrom *Origin `json:"splitFrom,omitempty"`
 }
 
-// CreateWithState is like Create, for a replica that starts with data.
+// CreateWithState is like Create, for a replica that starts with data or with a shape.
 func CreateWithState(partition uint32, id uint64, voters []cluster.Replica, b *InitialState) (*wal.Write, error) {
 	w, err := Create(partition, id, voters)
 	if err != nil {

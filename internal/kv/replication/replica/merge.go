@@ -15,7 +15,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
-// A merge undoes a split. The child's leader (package node/merges) writes a copy of the child into the parent's log:
+// In a merge, a partition (the parent) absorbs the one with the next slots (the child), wherever that was split from. The child's leader
+// (package node/merges) writes a copy of the child into the parent's log:
 //
 //	parent's log   copy      a snapshot of the child, and then the child's later entries, while the child keeps serving
 //	child's log    freeze    the child rejects all calls for its keys, permanently
@@ -46,13 +47,13 @@ type MergeSource struct {
 	Frozen, Declined uint64
 }
 
-// MergeSource returns the replica's position. It returns false unless the replica is the leader, is ready to serve and has no
-// children. Only the owner calls it.
+// MergeSource returns the replica's position. It returns false unless the replica is the leader and is ready to serve.
+// Only the owner calls it.
 func (r *Replica) MergeSource() (MergeSource, bool) {
 	return MergeSource{
 		State: r.State(), Slots: r.shape.Slots, Index: r.applied, Term: r.appliedTerm, Newest: r.time.latest.Load(),
 		Frozen: r.shape.Frozen, Declined: r.shape.Declined,
-	}, r.running() && r.isServing() && r.shape.Splits == 0 && (r.isWritable() || r.shape.Frozen != 0 && !r.isFollowing())
+	}, r.running() && r.isServing() && (r.isWritable() || r.shape.Frozen != 0 && !r.isFollowing())
 }
 
 // errLogChanged means that a copy cannot continue from its last entry.
@@ -82,7 +83,7 @@ func (r *Replica) Freeze(number uint64) { r.decideMerge(command.MergeFreeze, num
 func (r *Replica) Decline(number uint64) { r.decideMerge(command.MergeDecline, number) }
 
 func (r *Replica) decideMerge(step command.MergeStep, number uint64) {
-	if r.shape.Splits == 0 && number > r.shape.Declined && r.mayStartMerge() && r.isWritable() {
+	if number > r.shape.Declined && r.mayStartMerge() && r.isWritable() {
 		r.pauseForReshape(formats.Merges, true, command.MergeRequest{Step: step, Number: number, Child: r.partition}.Args)
 	}
 }
@@ -116,18 +117,17 @@ func (r *Replica) mayStartMerge() bool {
 	return r.running() && r.isServing() && r.shape.Frozen == 0 && !r.writesPaused() && !r.isFollowing()
 }
 
-// canAbsorb reports whether a copy is frozen, is new, and comes from the child of the partition's last split.
+// canAbsorb reports whether a copy is frozen, is new, and has the next slots.
 func (s *Shape) canAbsorb(child store.CopyStatus) bool {
-	lower, upper := ring.Range{First: s.Slots.First, End: child.Slots().End}.Halves()
-	return child.Frozen && child.Merge > s.Merge && s.Splits > 0 && lower == s.Slots && upper == child.Slots()
+	return child.Frozen && child.Merge > s.Merge && child.Slots().First == s.Slots.End
 }
 
-// storeSplits returns the split count of the partition's store.
-func (s *Shape) storeSplits() int {
+// storeExtent returns the extent of the partition's store.
+func (s *Shape) storeExtent() ring.Extent {
 	if s.Frozen != 0 {
 		return store.Frozen
 	}
-	return s.Splits
+	return s.Extent
 }
 
 // applyMerge applies a step of a merge. The result is the same on all replicas.
@@ -144,8 +144,8 @@ func (r *Replica) applyMerge(m *command.MergeRequest, index uint64) error {
 		if err != nil {
 			return fmt.Errorf("merge partition %d: %w", m.Child, err)
 		}
-		s := &r.shape
-		s.Slots.End, s.Splits, s.Merge, s.Merged = child.Slots().End, s.Splits-1, m.Number, m.Child
+		r.shape.resize(ring.Range{First: r.shape.Slots.First, End: child.Slots().End})
+		r.shape.Merge, r.shape.Merged = m.Number, m.Child
 		r.reportUsage()
 		r.logger.Info("partition merged", "index", index, "from", m.Child)
 	}

@@ -51,9 +51,9 @@ type Frozen struct {
 	Index, Term uint64 // of the last included entry
 	Newest      int64  // time of the last included batch, in Unix milliseconds
 	Revision    uint64
-	Keys, Bytes uint64 // as in ReplicaStatus
-	Splits      int    // as in ReplicaStatus
-	Merge       uint64 // as in ReplicaStatus
+	Keys, Bytes uint64      // as in ReplicaStatus
+	Extent      ring.Extent // as in ReplicaStatus
+	Merge       uint64      // as in ReplicaStatus
 	// LayoutChange is the latest change of the database layout in the snapshot.
 	LayoutChange ring.LayoutChange
 	snapshot     *state.Snapshot
@@ -182,7 +182,7 @@ func (r *Replica) advancePause() {
 	if r.applied != r.log.LastIndex() || r.proposals.unsynced > 0 || r.State().HasLocks() {
 		return
 	}
-	f := &Frozen{Partition: r.partition, Index: r.applied, Term: r.appliedTerm, Newest: r.time.latest.Load(), Splits: r.shape.Splits}
+	f := &Frozen{Partition: r.partition, Index: r.applied, Term: r.appliedTerm, Newest: r.time.latest.Load(), Extent: r.shape.Extent}
 	if f.Merge = r.shape.Merge; !h.noData {
 		f.snapshot = r.State().Snapshot()
 	}

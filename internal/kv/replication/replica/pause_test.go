@@ -162,7 +162,7 @@ func TestSplitWaitsForPruning(t *testing.T) {
 	require.NoError(t, s.r.Split(&cluster.SplitPartition{Into: 1}))
 	s.sync()
 	s.sync()
-	again := &cluster.SplitPartition{Into: 2, Splits: 1}
+	again := &cluster.SplitPartition{Into: 2, Extent: 1}
 	require.ErrorIs(t, s.r.Split(again), cluster.ErrConflict)
 	require.ErrorContains(t, s.r.Split(again), "still removing the keys")
 	for s.r.Reclaim() {

@@ -7,15 +7,14 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
-// A split is a log entry that moves the upper half of a partition's slots to a child partition. Each replica that
-// applies it creates a local child replica with the same ID and half of the state (store.Split). Both halves are
+// A split is a log entry that moves a partition's slots from a given one on to a child partition. Each replica that
+// applies it creates a local child replica with the same ID and that part of the state (store.Split). Both parts are
 // available immediately, on the same nodes, and data is copied only when it is later modified.
 //
 //   - The leader proposes the entry when no transaction holds locks, and proposes nothing else until it is
@@ -31,15 +30,41 @@ import (
 
 // Shape describes a partition's slots and its history of splits and merges.
 type Shape struct {
-	Slots  ring.Range `json:"slots"`
-	Splits int        `json:"splits,omitempty"` // number of splits that are not merged
-	Last   uint32     `json:"last,omitempty"`   // latest child, so that none is created twice
+	Slots  ring.Range  `json:"slots"`
+	Extent ring.Extent `json:"splits,omitempty"`
+	Last   uint32      `json:"last,omitempty"` // latest child, so that none is created twice
 	// Merge and Declined are as in cluster.ReplicaStatus. Merged is the child that was absorbed last, and Frozen the merge
 	// for which this partition has stopped serving.
 	Merge    uint64 `json:"merge,omitempty"`
 	Merged   uint32 `json:"merged,omitempty"`
 	Frozen   uint64 `json:"frozen,omitempty"`
 	Declined uint64 `json:"declined,omitempty"`
+}
+
+// InitialShape returns the shape that a partition has in the first map of a cluster, or nil if the map has no splits or merges.
+func InitialShape(m *cluster.Map, partition uint32) *Shape {
+	if m.History.IsEmpty() {
+		return nil
+	}
+	slots := m.SlotMap()
+	s := &Shape{Slots: slots.Ranges[partition], Extent: slots.Extents[partition]}
+	for _, e := range m.Events(m.Partitions) {
+		switch {
+		case e.Lower != partition:
+		case e.Merge != 0:
+			s.Merge = e.Merge
+		default:
+			s.Last = e.Child
+		}
+	}
+	return s
+}
+
+func (s *Shape) resize(slots ring.Range) { s.Slots, s.Extent = slots, s.Extent.Resized(s.Slots, slots) }
+
+func (s *Shape) canSplit(request *command.SplitRequest) bool {
+	_, upper := request.Cut(s.Slots)
+	return s.Slots.CanCut(upper.First)
 }
 
 // Child describes the local replica of a partition created by a split.
@@ -55,19 +80,24 @@ type Child struct {
 	noVotesUntil int64  // inherited, since the parent may have granted a lease before a restart
 }
 
-// Split starts moving half of the slots to a new partition. It returns cluster.ErrNotLeader, ErrConflict or ErrInvalid.
+// Split starts moving slots to a new partition. It returns cluster.ErrNotLeader, ErrConflict or ErrInvalid.
 func (r *Replica) Split(req *cluster.SplitPartition) error {
+	split := command.SplitRequest{Into: req.Into, Extent: req.Extent}
+	if req.At != r.shape.Slots.Middle() {
+		split.At = req.At
+	}
 	switch {
 	case !r.leading || !r.running() || r.IsTransferringLeadership():
 		return fmt.Errorf("partition %d: %w", r.partition, cluster.ErrNotLeader)
 	case r.appliedTerm != r.raftTerm:
 		return fmt.Errorf("partition %d: the leader was just elected: %w", r.partition, cluster.ErrConflict)
-	case req.Splits < r.shape.Splits, req.Into <= r.shape.Last:
+	case req.Into <= r.shape.Last:
 		return nil
-	case req.Splits > r.shape.Splits:
-		return fmt.Errorf("partition %d was split %d times, not %d: %w", r.partition, r.shape.Splits, req.Splits, cluster.ErrConflict)
-	case r.shape.Slots.Len() < 2:
-		return fmt.Errorf("partition %d has only one slot and cannot be split: %w", r.partition, cluster.ErrInvalid)
+	case req.Extent != r.shape.Extent:
+		return fmt.Errorf("partition %d has other slots than expected: %w", r.partition, cluster.ErrConflict)
+	case !r.shape.canSplit(&split):
+		return fmt.Errorf("partition %d has slots %d to %d, and cannot be split there: %w", r.partition, r.shape.Slots.First,
+			r.shape.Slots.End-1, cluster.ErrInvalid)
 	case !r.hasStableConfig():
 		return fmt.Errorf("partition %d: a membership change is in progress: %w", r.partition, cluster.ErrConflict)
 	case r.writesPaused() || !r.isWritable():
@@ -75,24 +105,24 @@ func (r *Replica) Split(req *cluster.SplitPartition) error {
 	case !r.State().IsPruned():
 		return fmt.Errorf("partition %d: still removing the keys that moved in the previous split: %w", r.partition, cluster.ErrConflict)
 	}
-	args := command.Split(command.SplitRequest{Into: req.Into, Splits: req.Splits})
-	r.pauseForReshape(formats.Splits, false, func() [][]byte { return args })
+	r.pauseForReshape(split.Format(), false, func() [][]byte { return command.Split(split) })
 	return nil
 }
 
 // split applies a split entry. The result is the same on all replicas.
 func (r *Replica) split(s *command.SplitRequest, leader, index uint64) {
 	defer r.endReshape()
-	if s.Splits != r.shape.Splits || s.Into <= r.shape.Last || r.config.Joint() || len(r.config.Learners) > 0 || r.shape.Slots.Len() < 2 {
-		r.logger.Warn("skipped a split because the partition has changed", "into", s.Into, "splits", r.shape.Splits)
+	if s.Extent != r.shape.Extent || s.Into <= r.shape.Last || r.config.Joint() || len(r.config.Learners) > 0 || !r.shape.canSplit(s) {
+		r.logger.Warn("skipped a split because the partition has changed", "into", s.Into)
 		return
 	}
-	half, lower, upper := r.State().Split(r.shape.Slots, s.Into)
-	r.shape.Slots, r.shape.Splits, r.shape.Last = lower, r.shape.Splits+1, s.Into
+	child, lower, upper := r.State().Split(r.shape.Slots, s)
+	r.shape.resize(lower)
+	r.shape.Last = s.Into
 	r.SetPartitions(max(r.partitionCount.Load(), s.Into+1))
 	r.logger.Info("partition split", "index", index, "into", s.Into, "slots", fmt.Sprintf("%d-%d", upper.First, upper.End-1))
 	r.statusStale = true
-	r.reportUsage() // before the new replica is counted, or its half would count twice
+	r.reportUsage() // before the new replica is counted, or its data would count twice
 	if !contains(r.config.Voters, r.id) {
 		return
 	}
@@ -104,7 +134,7 @@ func (r *Replica) split(s *command.SplitRequest, leader, index uint64) {
 	}
 	r.pendingChildren[s.Into] = struct{}{}
 	r.host.StartChild(&Child{
-		Partition: s.Into, ID: r.id, State: half, Parent: r.partition, Create: w,
+		Partition: s.Into, ID: r.id, State: child, Parent: r.partition, Create: w,
 		leader: leader, noVotesUntil: r.voter.noVotesUntil,
 	})
 }
@@ -153,7 +183,7 @@ func (r *Replica) rejectMisrouted(batch []*Request) []*Request {
 }
 
 // rejectQueuedMisrouted rejects the misrouted writes that are queued behind a rejected one. Otherwise the next split or merge could
-// restore their split count, and they would overtake it. It loops for the same reason as rejectQueuedWrites.
+// restore their extent, and they would overtake it. It loops for the same reason as rejectQueuedWrites.
 func (r *Replica) rejectQueuedMisrouted() {
 	for {
 		var misrouted []*Request
@@ -182,7 +212,7 @@ func (r *Replica) returnMisrouted(req *Request) {
 
 // createChild returns the log write that creates a child partition's replica.
 func createChild(partition uint32, id uint64, config cluster.Config, slots ring.Range, newest int64, from Origin) (*wal.Write, error) {
-	meta, err := json.Marshal(SnapshotMeta{Config: config, Newest: newest, Shape: &Shape{Slots: slots}})
+	meta, err := json.Marshal(SnapshotMeta{Config: config, Newest: newest, Shape: &Shape{Slots: slots, Extent: ring.ChildExtent(slots)}})
 	if err != nil {
 		return nil, err
 	}

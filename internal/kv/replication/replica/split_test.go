@@ -15,7 +15,7 @@ func TestSplitDoesNotReviveTheSuccessorOfAMisroutedWrite(t *testing.T) {
 	s.lead()
 	pause := s.pauseWrites("fill the queue")
 	first, second := s.submit("SET", "b", strings.Repeat("v", maxBatchBytes)), s.submit("SET", "b", "v")
-	first.Call.Splits, second.Call.Splits = 1, 1
+	first.Call.Extent, second.Call.Extent = 1, 1
 	pause.frozen.Release()
 	s.r.ResumeWrites("fill the queue", func(error) {})
 	s.r.proposeQueued() // the first write fills the batch
@@ -26,7 +26,7 @@ func TestSplitDoesNotReviveTheSuccessorOfAMisroutedWrite(t *testing.T) {
 		s.sync()
 		s.ack(2)
 	}
-	require.Equal(t, 1, s.r.shape.Splits)
+	require.EqualValues(t, 1, s.r.shape.Extent)
 	s.requireOutcome(NotExecuted, second)
 }
 

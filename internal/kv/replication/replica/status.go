@@ -49,7 +49,7 @@ func (r *Replica) publish() {
 		Config:         r.reported,
 		UnverifiedTail: r.TailUnverified(),
 		Unsupported:    r.unsupported,
-		Splits:         r.shape.Splits,
+		Extent:         r.shape.Extent,
 		Merge:          r.shape.Merge,
 		Declined:       r.shape.Declined,
 	}

@@ -129,7 +129,7 @@ func (r *Replica) hasLostValue() bool {
 func (r *Replica) adopt(st *store.Store) {
 	st.Tiering.SetRelief(nil)
 	st.UseSpool(r.files.spool())
-	st.Slots.Set(r.shape.Slots, r.shape.storeSplits())
+	st.Slots.Set(r.shape.Slots, r.shape.storeExtent())
 	r.tier.loads, r.tier.rewrite = nil, st.Tiering.Usage().HasSpilled // the snapshot file holds those values too
 	if old := r.store.Swap(state.NewStore(st)); old != nil {
 		old.CloseFiles()

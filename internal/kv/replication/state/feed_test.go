@@ -209,7 +209,7 @@ func (f *feedTest) swap(p *indexedPartition) {
 		return
 	}
 	var names [][]byte
-	renamed, lock := store.New(0), ring.WholePartitionKey(0, p.data.Slots.Splits())
+	renamed, lock := store.New(0), ring.WholePartitionKey(0, p.data.Slots.Extent())
 	_, err := store.DistributeAs(bytes.NewReader(f.snapshot(p)), func(key []byte) (*store.Store, []byte) {
 		database, name := ring.ParseStoredKey(key)
 		if database != 1 && database != 2 {
@@ -264,7 +264,7 @@ func (f *feedTest) reshape(*indexedPartition) {
 	parent := f.partitions[0]
 	parent.saved = nil
 	if len(f.partitions) == 1 {
-		data, _, _ := parent.store.Split(ring.AllSlots, 1)
+		data, _, _ := parent.store.Split(ring.AllSlots, &command.SplitRequest{Into: 1})
 		machine := state.New(state.Config{Commands: catalog.Commands, Partition: 1, Partitions: 2})
 		f.add(&coldPartition{partition: &partition{machine: machine, store: state.NewStore(data), data: data}})
 		return

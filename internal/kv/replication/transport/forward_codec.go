@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // A forwarded command is one record. Fields in brackets are present only if their flag is set.
@@ -15,7 +16,7 @@ import (
 //
 //	flags  bit 0 write, bit 1 any replica may respond, bit 2 no earlier write to the partition is in flight,
 //	       bit 3 the reply must include revisions, bit 4 term, bit 5 again and ageMs, bit 6 limit, bit 7 pipelined write
-//	proto  bits 0-1 the RESP version of the reply, bit 2 layout, bit 3 no touch, bits 4-7 the partition's splits that the sender knows of
+//	proto  bits 0-1 the RESP version of the reply, bit 2 layout, bit 3 no touch, bits 4-7 the partition's extent for the sender, or 15
 //	layout the changes of the database layout that the sender knows of
 //	count  at least 1
 //
@@ -45,7 +46,9 @@ const (
 
 	protoLayout  = 1 << 2 // the number of layout changes follows the limit
 	protoNoTouch = 1 << 3 // in the byte of the protocol version
-	protoBits    = 4      // a partition is split at most 14 times
+	protoBits    = 4      // the other bits hold the extent, or longExtent
+	// longExtent means that the extent follows the number of layout changes.
+	longExtent = ring.MaxHalvings + 1
 
 	minRequestRecord = 13
 	minReplyRecord   = 11
@@ -93,7 +96,7 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 	if r.ReplyLimit != 0 {
 		flags |= flagLimit
 	}
-	proto := r.Proto | uint8(r.Splits)<<protoBits
+	proto := r.Proto | uint8(min(r.Extent, longExtent))<<protoBits
 	if r.NoTouch {
 		proto |= protoNoTouch
 	}
@@ -113,6 +116,9 @@ func appendRequest(dst []byte, r *ForwardRequest) []byte {
 	}
 	if r.LayoutChanges != 0 {
 		dst = binary.AppendUvarint(dst, uint64(r.LayoutChanges))
+	}
+	if r.Extent >= longExtent {
+		dst = binary.AppendUvarint(dst, uint64(r.Extent))
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(r.Args)))
 	for _, a := range r.Args {
@@ -138,7 +144,7 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 		r.Write, r.ReadAny, r.First, r.Revisions = flags&flagWrite != 0, flags&flagReadAny != 0, flags&flagFirst != 0, flags&flagRevisions != 0
 		r.Ordered = flags&flagOrdered != 0
 		proto := c.u8()
-		r.Proto, r.NoTouch, r.Splits = proto&(protoLayout-1), proto&protoNoTouch != 0, int(proto>>protoBits)
+		r.Proto, r.NoTouch, r.Extent = proto&(protoLayout-1), proto&protoNoTouch != 0, ring.Extent(proto>>protoBits)
 		r.TimeoutMs = c.uvarint32()
 		if flags&flagTerm != 0 {
 			r.Term = c.uvarint()
@@ -151,6 +157,9 @@ func decodeRequests(payload []byte, count int) ([]ForwardRequest, error) {
 		}
 		if proto&protoLayout != 0 {
 			r.LayoutChanges = c.uvarint32()
+		}
+		if r.Extent == longExtent {
+			r.Extent = ring.Extent(c.uvarint32())
 		}
 		n := c.uvarint()
 		if c.bad || r.Ordered && !r.Write || n == 0 || n > uint64(len(c.b)) || n > uint64(left) {

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 func TestRequestRoundTrip(t *testing.T) {
@@ -17,9 +18,10 @@ func TestRequestRoundTrip(t *testing.T) {
 			Revisions: rapid.Bool().Draw(t, "revisions"),
 			First:     rapid.Bool().Draw(t, "first"), Proto: rapid.ByteRange(0, 3).Draw(t, "proto"),
 			NoTouch: rapid.Bool().Draw(t, "noTouch"), LayoutChanges: rapid.Uint32().Draw(t, "layoutChanges"),
-			Splits: rapid.IntRange(0, 14).Draw(t, "splits"), TimeoutMs: rapid.Uint32().Draw(t, "timeout"),
-			Args: rapid.SliceOfN(rapid.SliceOfN(rapid.Byte(), 0, 200), 1, 20).Draw(t, "args"),
-			Term: rapid.Uint64().Draw(t, "term"), RetryOf: rapid.Uint64().Draw(t, "again"),
+			Extent:    ring.Extent(rapid.OneOf(rapid.IntRange(0, 16), rapid.IntRange(0, 1<<19)).Draw(t, "extent")),
+			TimeoutMs: rapid.Uint32().Draw(t, "timeout"),
+			Args:      rapid.SliceOfN(rapid.SliceOfN(rapid.Byte(), 0, 200), 1, 20).Draw(t, "args"),
+			Term:      rapid.Uint64().Draw(t, "term"), RetryOf: rapid.Uint64().Draw(t, "again"),
 		}
 		if r.RetryOf != 0 {
 			r.AgeMs = rapid.Uint64().Draw(t, "age")

@@ -127,3 +127,12 @@ func TestDenialsOfAllGenerations(t *testing.T) {
 		require.Equal(t, []ForwardReply{want}, got)
 	})
 }
+
+func TestLongExtentsOfAllGenerations(t *testing.T) {
+	want := ForwardRequest{ID: 1, Partition: 2, Proto: 2, Extent: 5462<<4 | 14, LayoutChanges: 1, Args: [][]byte{[]byte("GET"), []byte("k")}}
+	golden.Read(t, "extent", func(*testing.T) []byte { return appendRequest(nil, &want) }, func(t *testing.T, content []byte) {
+		got, err := decodeRequests(content, 1)
+		require.NoError(t, err)
+		require.Equal(t, []ForwardRequest{want}, got)
+	})
+}

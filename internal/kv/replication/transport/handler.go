@@ -8,6 +8,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // Errors returned by the send methods; compare with errors.Is.
@@ -71,12 +72,12 @@ type ForwardRequest struct {
 	NoTouch   bool // see command.Call
 	// LayoutChanges is command.LayoutState.Changes.
 	LayoutChanges uint32
-	First         bool   // the sender has no earlier write to the partition in flight
-	Revisions     bool   // include revisions in the reply; requires batch format 4
-	Ordered       bool   // a write that must not overtake the sender's earlier ones; requires batch format 5
-	Proto         uint8  // RESP version of the reply
-	Splits        int    // number of splits of the partition known to the sender; at most 14
-	TimeoutMs     uint32 // how long the sender will wait
+	First         bool        // the sender has no earlier write to the partition in flight
+	Revisions     bool        // include revisions in the reply; requires batch format 4
+	Ordered       bool        // a write that must not overtake the sender's earlier ones; requires batch format 5
+	Proto         uint8       // RESP version of the reply
+	Extent        ring.Extent // of the partition, as known to the sender
+	TimeoutMs     uint32      // how long the sender will wait
 	// ReplyLimit, if not 0, is the largest reply that the sender has memory for, and allows ForwardDeferred. It
 	// requires batch format 5.
 	ReplyLimit uint32

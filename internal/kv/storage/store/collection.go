@@ -16,7 +16,8 @@ import (
 //	+-------+--------+----------------------+--------+
 //	    1       8       4     4      1, for each tree
 //
-// The two lowest bits of flags are the number of trees. The highest bit is set if expiry is present.
+// The two lowest bits of flags are the number of trees. The highest bit is set if expiry is present. A height can be followed by
+// a seed; see own_seed.go.
 type Collection struct {
 	// TypeFlags holds five bits whose meaning is defined by the value type.
 	TypeFlags uint8
@@ -86,7 +87,10 @@ func (c *Collection) decode(b []byte) {
 	}
 	for i := range int(flags & treesMask) {
 		c.Trees[i] = tree.Root{Node: binary.LittleEndian.Uint32(b), Count: binary.LittleEndian.Uint32(b[4:]), Height: b[8]}
-		b = b[rootBytes:]
+		if b = b[rootBytes:]; c.Trees[i].Height&ownSeedFlag != 0 {
+			c.Trees[i].Height &^= ownSeedFlag
+			c.Trees[i].Seed, b = tree.OwnSeed{Value: binary.LittleEndian.Uint64(b), IsSet: true}, b[ownSeedBytes:]
+		}
 	}
 	c.Packed = b
 }
@@ -117,7 +121,7 @@ func (c *Collection) append(dst []byte) []byte {
 	for _, r := range c.roots() {
 		dst = binary.LittleEndian.AppendUint32(dst, r.Node)
 		dst = binary.LittleEndian.AppendUint32(dst, r.Count)
-		dst = append(dst, r.Height)
+		dst = appendWithSeed(dst, r.Height, r.Seed)
 	}
 	return append(dst, c.Packed...)
 }
@@ -130,9 +134,14 @@ func checkCollection(kind Kind, b []byte) error {
 	case !slices.Contains(layouts[kind].treeCounts, b[0]&treesMask):
 		return errors.New("collection has the wrong number of trees")
 	}
-	head := 1 + int(b[0]&treesMask)*rootBytes
+	head := 1
 	if b[0]&expiryPresentFlag != 0 {
 		head += 8
+	}
+	for range b[0] & treesMask {
+		if head += rootBytes; head <= len(b) && b[head-1]&ownSeedFlag != 0 {
+			head += ownSeedBytes
+		}
 	}
 	if len(b) < head || !validElements(kind, 0, b[head:]) || kind == Stream && len(b) == head {
 		return errors.New("collection has malformed elements")
@@ -268,5 +277,6 @@ func (s *Store) Tree(key []byte, kind Kind, n int, root tree.Root) tree.Tree {
 	} else if s.Tiering.tier != nil {
 		t.Nodes = (*tieredNodes)(&s.Tiering)
 	}
+	t.Order.Seed = root.Seed.Or(t.Order.Seed)
 	return t
 }

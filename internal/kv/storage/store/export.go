@@ -45,6 +45,7 @@ func (s *Store) Import(exported []byte) error {
 	if err != nil {
 		return fmt.Errorf("read exported values: %w", err)
 	}
+	in.dropsSeeds = true
 	return in.eachItem(func(it *storedItem) error {
 		s.revision++
 		it.Version = s.revision

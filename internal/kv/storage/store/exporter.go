@@ -196,7 +196,7 @@ func (e *Exporter) writeLeaves(view *Snapshot, b *bufio.Writer, r record) (compl
 			leaves, e.next.ranks[i] = append(leaves, l.ID), e.next.ranks[i]+l.Count
 			return size < e.limit/2
 		})
-		c.Trees[i] = tree.Root{Node: 1, Count: e.next.ranks[i] - from}
+		c.Trees[i] = tree.Root{Node: 1, Count: e.next.ranks[i] - from, Seed: root.Seed}
 		trees, complete = append(trees, leaves), complete && e.next.ranks[i] == root.Count
 	}
 	it.Value = c.append(nil)

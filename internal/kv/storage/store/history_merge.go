@@ -11,7 +11,7 @@ import (
 const (
 	// childHistoryBytes bounds the recent changes that a child passes to its parent, for watchers that are behind.
 	childHistoryBytes = 512 << 10
-	// maxAbsorbed bounds the children whose changes a history keeps. It is the most children that a partition can have.
+	// maxAbsorbed bounds the children whose changes a history keeps.
 	maxAbsorbed = 14
 )
 

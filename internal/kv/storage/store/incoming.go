@@ -16,7 +16,7 @@ import (
 // CopyStatus is the progress of the copy that a parent builds of a child partition before it absorbs the child. The zero value
 // means that there is no copy. It is stored in logs and snapshots, so its fields must not change.
 type CopyStatus struct {
-	Merge              uint64 // see ring.Split.Merge
+	Merge              uint64 // see ring.Merge
 	Child              uint32
 	FirstSlot, EndSlot uint16
 	// ID identifies the child's snapshot from which the copy starts, and Fragments counts the parts of it that have arrived.
@@ -60,7 +60,7 @@ func (s *Store) IsChildCopy() bool { return s.isChildCopy }
 // Incoming builds the copy of a child partition from the pieces of an Exporter, until Store.Absorb takes it over.
 type Incoming struct {
 	mergeCopy
-	// The copy has the seed, the value files and the eviction policies of its parent.
+	// The copy has the value files and the eviction policies of its parent.
 	keys     *table
 	tiering  *Tiering
 	policies func() eviction.Policies
@@ -121,8 +121,8 @@ func (in *Incoming) startCopy(snapshot io.Reader, changes []byte) error {
 		return err
 	}
 	h, ok := decodeHistory(changes)
-	if !ok || c.seed != in.keys.seed {
-		return fmt.Errorf("malformed changes, or a partition that was not split from this one: %w", ErrCorrupt)
+	if !ok {
+		return fmt.Errorf("malformed changes: %w", ErrCorrupt)
 	}
 	c.Feed.history, in.store = h, c
 	c.SetEvictionPolicies(in.policies())
@@ -191,7 +191,7 @@ func (in *snapshotReader) extendTrees(s *Store, key []byte, have, more Item) err
 	c.Packed = bytes.Clone(c.Packed)
 	for i, root := range c.roots() {
 		t := s.Tree(key, have.Kind, i, root)
-		if err := in.fillTree(s, &t, have.Kind, i, 0); err != nil {
+		if err := in.fillTree(s, &t, have.Kind, i, root.Seed, 0); err != nil {
 			return err
 		}
 		c.Trees[i] = t.Root

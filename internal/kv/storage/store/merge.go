@@ -9,14 +9,15 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/storage/tree"
+	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
-// A merge undoes a split. The parent first builds a copy of the child in a separate store (incoming.go). It then takes over that
-// store's chunks and tree nodes, so only the index entries are inserted one by one.
+// In a merge, a partition (the parent) absorbs the next one (the child). The parent first builds a copy of the child in a separate store
+// (incoming.go). It then takes over that store's chunks and tree nodes, so only the index entries are inserted one by one.
 
-// Frozen is the split count of a store whose content is moving to its parent. No router has it, so every call for the
+// Frozen is the extent of a store whose content is moving to its parent. No router has it, so every call for the
 // store's keys is rejected.
-const Frozen = -1
+const Frozen ring.Extent = -1
 
 // Absorb adds the keys of the frozen copy of a child with their versions, its idempotency records and its commit records, and
 // extends the store's slots by the child's. The revision jumps past the child's, so that the versions of every key keep increasing.
@@ -28,10 +29,15 @@ func (s *Store) Absorb() error {
 	}
 	s.Incoming.mergeCopy = mergeCopy{}
 	s.Slots.Prune(math.MaxInt) // the stale copies of the child's keys would become visible again
-	s.Slots.Set(ring.Range{First: s.splitLeftovers.own.First, End: status.Slots().End}, s.Slots.splits-1)
+	both := ring.Range{First: s.splitLeftovers.own.First, End: status.Slots().End}
+	s.Slots.Set(both, s.Slots.extent.Resized(s.splitLeftovers.own, both))
 	s.adoptCounts(&child.table)
 	s.adoptKeys(child)
+	latest := slices.Max(child.tombstones[:])
 	for i, version := range child.tombstones {
+		if child.seed != s.seed { // its keys are in other buckets
+			version = latest
+		}
 		s.tombstones[i] = max(s.tombstones[i], version)
 	}
 	s.idempotency = mergeIdempotency(&s.idempotency, &child.idempotency)
@@ -86,7 +92,11 @@ func (s *Store) adoptKeys(child *Store) {
 				level = max(level, 1)
 			}
 			u = ours.useAt(level, ours.schemeIn(&child.table, e, 0))
-			seg := s.index.insert(makeEntry(e.tag(), makeLocation(numbers[l.chunk()], l.offset()), e.expires()), u)
+			tag := e.tag()
+			if child.seed != s.seed {
+				tag = tagOf(wyhash.Sum64(child.arena.record(l).key(), s.seed))
+			}
+			seg := s.index.insert(makeEntry(tag, makeLocation(numbers[l.chunk()], l.offset()), e.expires()), u)
 			s.adjustSweepAfterMove(seg)
 			if e.expires() {
 				s.lowerExpiryBounds(seg, from.earliest)
@@ -103,6 +113,7 @@ func (s *Store) adoptKeys(child *Store) {
 		c := it.Collection()
 		for i, root := range c.roots() {
 			c.Trees[i].Node = s.adoptNode(&child.table, root.Node, root.Height, isShared)
+			s.keepOrder(&c.Trees[i], it.Kind, i, child.seed)
 		}
 		s.set(key, c.append(nil), it.Kind, it.ExpireAt, it.Version, true)
 	}

@@ -75,7 +75,7 @@ func TestMergeUndoesSplit(t *testing.T) {
 		got, _ := s.Get([]byte(name))
 		require.Equal(t, item, got, name)
 	}
-	require.Zero(t, s.Slots.Splits())
+	require.Zero(t, s.Slots.Extent())
 	require.Equal(t, child.Revision()+1, s.Revision())
 	require.True(t, s.SetSince(deleted, split), "a transaction that watches the key must still abort")
 	require.Equal(t, 2, s.idempotency.count)
@@ -235,7 +235,6 @@ func TestDamagedPiecesAreRejected(t *testing.T) {
 		require.Error(t, add(s, first, keys[:n]))
 	}
 	require.Error(t, add(s, first, keys, keys))
-	require.Error(t, add(New(2), first), "another seed")
 	require.NoError(t, add(s, first, keys))
 	status.Index, status.Frozen, status.Revision = 1, true, child.Revision()+1
 	require.ErrorContains(t, s.Incoming.SetStatus(status), "revision")

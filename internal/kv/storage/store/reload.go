@@ -18,11 +18,12 @@ import (
 const (
 	// reloadClear removes all keys, and the copy of a child.
 	reloadClear = 'c'
-	// reloadChild adds a complete, empty copy of a child for Absorb. A CopyStatus follows, without slots.
+	// reloadChild adds a complete, empty copy of a child for Absorb. A CopyStatus follows.
 	reloadChild = 'm'
 	// reloadStart sets the seed and the revision of an empty store. They follow, with 8 bytes each.
 	reloadStart = 's'
-	// reloadElements stages elements for the next key. The kind and the tree follow, with 1 byte each, and a block with its length.
+	// reloadElements stages elements for the next key. The kind and the tree follow, with 1 byte each, then any seed of
+	// its own, and a block with its length.
 	reloadElements = 'e'
 	// reloadKey adds a key. Its record follows as in a snapshot, without the elements of its trees.
 	reloadKey = 'k'
@@ -39,9 +40,10 @@ var ErrNotAtRest = errors.New("the snapshot was taken during a merge")
 // ClearPiece returns the piece that empties a store.
 func ClearPiece() []byte { return []byte{reloadClear} }
 
-// ChildPiece returns the piece that lets an empty store absorb its last child, without the child's keys.
-func ChildPiece(child uint32, merge uint64) []byte {
-	return append([]byte{reloadChild}, CopyStatus{Merge: merge, Child: child, Index: 1, Frozen: true}.Encode()...)
+// ChildPiece returns the piece that lets an empty store absorb a child, without the child's keys.
+func ChildPiece(child uint32, slots ring.Range, merge uint64) []byte {
+	status := CopyStatus{Merge: merge, Child: child, FirstSlot: uint16(slots.First), EndSlot: uint16(slots.End), Index: 1, Frozen: true}
+	return append([]byte{reloadChild}, status.Encode()...)
 }
 
 // DivideSnapshot calls emit with the pieces that make a store equal to a snapshot. They have about size bytes, unless a value is longer,
@@ -89,9 +91,10 @@ func (in *snapshotReader) divideItem(it *storedItem, add func(parts ...[]byte) e
 		return add(head, it.key, it.Value)
 	}
 	record, c := bytes.Join([][]byte{head, it.key, it.Value}, nil), it.Collection() // reading the trees overwrites the item
-	for n := range c.roots() {
+	for n, root := range c.roots() {
+		part := appendWithSeed([]byte{reloadElements, byte(it.Kind)}, uint8(n), root.Seed)
 		err := in.eachBlock(func(b tree.Elements) error {
-			return add(binary.LittleEndian.AppendUint32([]byte{reloadElements, byte(it.Kind), byte(n)}, uint32(len(b))), b)
+			return add(part, binary.LittleEndian.AppendUint32(nil, uint32(len(b))), b)
 		})
 		if err != nil {
 			return err
@@ -137,12 +140,10 @@ func (in *snapshotReader) reloadChild(s *Store) error {
 	if err != nil {
 		return err
 	}
-	status, _ := DecodeCopyStatus(b)
-	own := s.splitLeftovers.own
-	if own.End+own.Len() > ring.Slots {
-		return fmt.Errorf("the partition has no child: %w", ErrCorrupt)
+	status, ok := DecodeCopyStatus(b)
+	if !ok || status.Slots().First != s.splitLeftovers.own.End {
+		return fmt.Errorf("the child is not adjacent: %w", ErrCorrupt)
 	}
-	status.FirstSlot, status.EndSlot = uint16(own.End), uint16(own.End+own.Len())
 	child := New(s.seed)
 	child.Tiering.setTier(s.Tiering.tier)
 	child.Slots.Set(status.Slots(), 0)
@@ -162,12 +163,18 @@ func (in *snapshotReader) reloadStart(s *Store) error {
 }
 
 func (in *snapshotReader) reloadElements(s *Store) error {
-	head, err := in.next(6)
+	head, err := in.next(2)
 	if err != nil {
 		return err
 	}
-	part := StagedPart{Kind: Kind(head[0]), Tree: head[1]}
-	block, err := in.next(int(binary.LittleEndian.Uint32(head[2:])))
+	part := StagedPart{Kind: Kind(head[0])}
+	if part.Tree, part.seed, err = in.readWithSeed(head[1]); err != nil {
+		return err
+	}
+	if head, err = in.next(4); err != nil {
+		return err
+	}
+	block, err := in.next(int(binary.LittleEndian.Uint32(head)))
 	if err != nil {
 		return err
 	}

@@ -51,7 +51,7 @@ func TestEmptyStoreAbsorbsAChildWithoutItsKeys(t *testing.T) {
 	fillMixed(s, 100, 10)
 	lower, upper := ring.AllSlots.Halves()
 	s.Split(lower, upper, 1)
-	require.NoError(t, s.Reload(append(ClearPiece(), ChildPiece(1, 7)...)))
+	require.NoError(t, s.Reload(append(ClearPiece(), ChildPiece(1, upper, 7)...)))
 	require.NoError(t, s.Absorb())
 	require.True(t, s.Slots.OwnsAll())
 	require.Zero(t, s.Len())

@@ -114,6 +114,7 @@ type snapshotReader struct {
 	seed, revision, count  uint64
 	tier                   *tier        // for the store that load builds; may be nil
 	spool                  *spool.Spool // likewise
+	dropsSeeds             bool         // the trees get the seed of their new store
 	isNested               bool         // it is the copy of a child in another snapshot
 }
 
@@ -295,12 +296,15 @@ func (in *snapshotReader) putItem(s *Store, it *storedItem, shift int64) error {
 	key := bytes.Clone(it.key)
 	c := Item{Value: bytes.Clone(it.Value)}.Collection()
 	for i, root := range c.roots() {
-		t := s.Tree(key, it.Kind, i, tree.Root{})
+		t := s.Tree(key, it.Kind, i, tree.Root{Seed: root.Seed})
+		if in.dropsSeeds {
+			t = s.Tree(key, it.Kind, i, tree.Root{})
+		}
 		var err error
 		if in.format == formatWithStubs {
 			err = in.loadLeaves(s, &t, it.Kind, i)
 		} else {
-			err = in.fillTree(s, &t, it.Kind, i, shift)
+			err = in.fillTree(s, &t, it.Kind, i, root.Seed, shift)
 		}
 		if err != nil {
 			return err
@@ -343,10 +347,10 @@ func (in *snapshotReader) skipBlocks(n int) (err error) {
 	return err
 }
 
-// fillTree reads the elements of tree n of a collection into t.
-func (in *snapshotReader) fillTree(s *Store, t *tree.Tree, kind Kind, n int, shift int64) error {
+// fillTree reads the elements of tree n of a collection into t. seed is from their root in the snapshot.
+func (in *snapshotReader) fillTree(s *Store, t *tree.Tree, kind Kind, n int, seed tree.OwnSeed, shift int64) error {
 	// Most trees are ordered by hash, so a different seed changes their order.
-	inOrder := shift == 0 && (t.Order.By != tree.ByHash || t.Order.Seed == in.seed)
+	inOrder := shift == 0 && (t.Order.By != tree.ByHash || t.Order.Seed == seed.Or(in.seed))
 	var before, key []byte
 	return in.eachBlock(func(b tree.Elements) error {
 		if !validElements(kind, n, b) {

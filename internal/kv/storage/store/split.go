@@ -36,13 +36,15 @@ func (k *splitLeftovers) has(key []byte) bool { return k.keys > 0 && !k.own.Has(
 type Slots struct {
 	keys    *table
 	tiering *Tiering
-	splits  int
+	extent  ring.Extent
 	next    uint32 // next segment to prune
 }
 
-// Set sets the slot range that the store owns and the number of times it has been split. The caller must hold the
-// write lock.
-func (sl *Slots) Set(own ring.Range, splits int) { sl.keys.splitLeftovers.own, sl.splits = own, splits }
+// Set sets the slot range that the store owns, and its extent. The caller must hold the write lock.
+func (sl *Slots) Set(own ring.Range, e ring.Extent) { sl.keys.splitLeftovers.own, sl.extent = own, e }
+
+// Range returns the slots that the store owns, or none if they were never set. The caller must hold the read lock.
+func (sl *Slots) Range() ring.Range { return sl.keys.splitLeftovers.own }
 
 // Owns reports whether a key's slot belongs to the store, whether or not the key exists. The caller must hold the read
 // lock.
@@ -51,8 +53,8 @@ func (sl *Slots) Owns(key []byte) bool { return sl.keys.splitLeftovers.own.Has(r
 // OwnsAll reports whether every key belongs to the store. The caller must hold the read lock.
 func (sl *Slots) OwnsAll() bool { return sl.keys.splitLeftovers.own == ring.AllSlots }
 
-// Splits returns the number of times the store has been split. The caller must hold the read lock.
-func (sl *Slots) Splits() int { return sl.splits }
+// Extent returns the extent of the store's slots, or Frozen. The caller must hold the read lock.
+func (sl *Slots) Extent() ring.Extent { return sl.extent }
 
 // slotCounts holds the number of keys in each hash slot, excluding keys of single-partition databases. It is paged,
 // because most partitions own only a few adjacent slots.
@@ -119,9 +121,9 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 		t.Feed.KeepHistory(s.Feed.history.limit)
 		t.Feed.SetHistoryLimit(s.Feed.HistoryLimit())
 	}
+	s.Slots.extent, t.Slots.extent = s.Slots.extent.Resized(ring.Range{First: own.First, End: others.End}, own), ring.ChildExtent(others)
 	s.Slots.restrictTo(own, privateEpoch)
 	t.Slots.restrictTo(others, privateEpoch)
-	s.Slots.splits++
 	return t
 }
 

@@ -30,6 +30,7 @@ type StagedPart struct {
 	Value uint32 // a transaction may assign several values to a key
 	Kind  Kind
 	Tree  uint8
+	seed  tree.OwnSeed // only in a reload
 }
 
 type staged struct {
@@ -55,7 +56,7 @@ func (st *Staging) Stage(key []byte, part StagedPart, block []byte) error {
 	parts := st.values[string(key)]
 	i := slices.IndexFunc(parts, func(x staged) bool { return x.StagedPart == part })
 	if i < 0 {
-		i, parts = len(parts), append(parts, staged{StagedPart: part})
+		i, parts = len(parts), append(parts, staged{StagedPart: part, root: tree.Root{Seed: part.seed}})
 		st.values[string(key)] = parts
 	}
 	x := &parts[i]
@@ -117,7 +118,7 @@ func (st *Staging) collection(key []byte, value uint32, kind Kind, header []byte
 	parts := st.values[string(key)]
 	c.decode(header)
 	for n, root := range c.roots() {
-		i := slices.IndexFunc(parts, func(x staged) bool { return x.StagedPart == StagedPart{value, kind, uint8(n)} })
+		i := slices.IndexFunc(parts, func(x staged) bool { return x.Value == value && x.Kind == kind && int(x.Tree) == n })
 		if i < 0 || parts[i].root.Count != root.Count || root.Count == 0 {
 			return c, errStagedValue
 		}
@@ -201,7 +202,7 @@ func (v stagedValues) hash(nodes tree.Nodes) (sum uint64) {
 const stagedHeader = 10
 
 func (p StagedPart) appendTo(b []byte) []byte {
-	return append(binary.LittleEndian.AppendUint32(b, p.Value), byte(p.Kind), p.Tree)
+	return appendWithSeed(append(binary.LittleEndian.AppendUint32(b, p.Value), byte(p.Kind)), p.Tree, p.seed)
 }
 
 // writeTo writes the staged section of a snapshot (see snapshot.go).
@@ -237,7 +238,10 @@ func (in *snapshotReader) eachStagedBlock(f func(key []byte, part StagedPart, bl
 		if head, err = in.next(stagedHeader); err != nil {
 			return err
 		}
-		length, part := binary.LittleEndian.Uint32(head), StagedPart{binary.LittleEndian.Uint32(head[4:]), Kind(head[8]), head[9]}
+		length, part := binary.LittleEndian.Uint32(head), StagedPart{Value: binary.LittleEndian.Uint32(head[4:]), Kind: Kind(head[8])}
+		if part.Tree, part.seed, err = in.readWithSeed(head[9]); err != nil {
+			return err
+		}
 		if length > maxKeyBytes {
 			return fmt.Errorf("staged value with a key length of %d: %w", length, ErrCorrupt)
 		}

@@ -88,7 +88,7 @@ func (b *Builder) addParent(height int) {
 func (b *Builder) Finish() {
 	for height := 0; height < len(b.levels); height++ {
 		if level := b.levels[height]; height == len(b.levels)-1 && len(level) == 1 {
-			b.Tree.Root = Root{Node: level[0].id, Count: level[0].count, Height: uint8(height)}
+			b.Tree.Root = Root{Node: level[0].id, Count: level[0].count, Height: uint8(height), Seed: b.Tree.Seed}
 			return
 		}
 		b.addParent(height)

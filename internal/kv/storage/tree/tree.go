@@ -15,6 +15,21 @@ type Root struct {
 	Node   uint32
 	Count  uint32 // number of elements
 	Height uint8  // levels of inner nodes
+	Seed   OwnSeed
+}
+
+// OwnSeed is the Order.Seed of a tree that does not use its owner's. The tree only preserves it.
+type OwnSeed struct {
+	Value uint64
+	IsSet bool
+}
+
+// Or returns the seed if it is set, and otherwise the owner's.
+func (s OwnSeed) Or(owners uint64) uint64 {
+	if s.IsSet {
+		return s.Value
+	}
+	return owners
 }
 
 // Tree is a handle for operating on a tree.
@@ -187,7 +202,7 @@ func (t *Tree) EachBack(rank uint32, f func(element []byte) bool) {
 // The element must not alias the tree.
 func (t *Tree) Insert(p *Cursor, element []byte) {
 	if t.Node == 0 {
-		t.Root = Root{Node: t.Nodes.New(singleElementLeaf(element), false), Count: 1}
+		t.Root = Root{Node: t.Nodes.New(singleElementLeaf(element), false), Count: 1, Seed: t.Seed}
 		return
 	}
 	t.Count++
@@ -214,7 +229,7 @@ func (t *Tree) removeFromLeaf(p *Cursor, n int) {
 	t.Count -= uint32(n)
 	if t.Count == 0 {
 		t.free(t.Node, t.Height)
-		t.Root = Root{}
+		t.Root = Root{Seed: t.Seed}
 		return
 	}
 	t.adjustCounts(p, -n)

@@ -92,7 +92,8 @@ func observationFromStatus(kvc *v1alpha1.KVCluster) *target.Observation {
 		Stopped: kvc.Spec.Stopped, Paused: kvc.Spec.Paused, Merges: s.Rebalance.Merges,
 		Desired: target.DesiredState{
 			Nodes: nodes, NodesMultipleOf: int(kvc.Spec.NodesMultipleOf), ReplicationFactor: replicas,
-			Partitions:   cmp.Or(int(kvc.Spec.Partitions), coordinator.EvenPartitions(nodes, replicas)),
+			Partitions:   max(int(kvc.Spec.Partitions), 1),
+			Goal:         objects.GoalOf(kvc.Spec.Rebalance.Goal),
 			VirtualNodes: int(cmp.Or(kvc.Spec.VirtualNodes, coordinator.DefaultVirtualNodes)),
 			HoldFormat:   kvc.Spec.HoldFormat,
 		},

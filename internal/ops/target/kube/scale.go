@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
@@ -75,6 +76,14 @@ func (cl *Cluster) SetDatabases(ctx context.Context, layout ring.Layout) error {
 			return errors.New(c.Message)
 		}
 		kvc.Spec.Databases = wanted
+		return nil
+	})
+}
+
+// SetGoal implements target.Target.
+func (cl *Cluster) SetGoal(ctx context.Context, goal coordinator.Goal) error {
+	return cl.updateSpec(ctx, func(kvc *v1alpha1.KVCluster) error {
+		kvc.Spec.Rebalance.Goal = v1alpha1.RebalanceGoal(goal.String())
 		return nil
 	})
 }

@@ -187,6 +187,11 @@ func (t *Target) SetReplicationFactor(_ context.Context, n int) error {
 	return t.record("copies %d", n)
 }
 
+// SetGoal implements target.Target.
+func (t *Target) SetGoal(_ context.Context, goal coordinator.Goal) error {
+	return t.record("goal %s", goal)
+}
+
 // SetDatabases implements target.Target.
 func (t *Target) SetDatabases(_ context.Context, layout ring.Layout) error {
 	return t.record("databases %s", layout)
@@ -217,7 +222,7 @@ func Split(o *target.Observation, parent uint32) {
 		}
 		made := *r
 		made.Partition, made.Keys, made.Bytes = uint32(m.Count()-1), r.Keys/2, r.Bytes/2
-		r.Keys, r.Bytes, r.Splits = r.Keys-made.Keys, r.Bytes-made.Bytes, r.Splits+1
+		r.Keys, r.Bytes, r.Extent = r.Keys-made.Keys, r.Bytes-made.Bytes, r.Extent+1
 		o.Nodes[i].Status.Replicas = append(o.Nodes[i].Status.Replicas, made)
 	}
 }

@@ -74,7 +74,7 @@ type node struct {
 	format     int    // highest format that the node can read
 	users      uint64 // revision of the applied user list
 	restore    restore
-	keyLoad    []uint32
+	load       Load
 	multiSlot  *cluster.MultiSlotTraffic
 
 	unreachable  []cluster.UnreachablePeer
@@ -264,11 +264,17 @@ func (c *Cluster) SetBytes(partition uint32, bytes uint64) {
 	}
 }
 
-// SetLoad sets the key access rates that a node reports.
-func (c *Cluster) SetLoad(slot string, load []uint32) {
+// Load is what a node reports about its load; see cluster.NodeStatus.
+type Load struct {
+	Keys                           []uint32
+	Shards, ShardPercent, IdleCPUs int
+}
+
+// SetLoad sets the load that a node reports.
+func (c *Cluster) SetLoad(slot string, load Load) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[slot].keyLoad = load
+	c.nodes[slot].load = load
 }
 
 // SetMultiSlotTraffic sets the commands with keys in several slots that a node reports.

@@ -21,10 +21,9 @@ type group struct {
 	bytes     uint64
 	splits    []committedSplit // committed splits, in order
 	splitting *split           // proposed but not yet committed
-	// merges counts the absorbed children. merge and declined are as in cluster.ReplicaStatus.
-	merges          int
-	merge, declined uint64
-	retired         bool // merged into its parent
+	shapes    []shape          // oldest first
+	declined  uint64           // as in cluster.ReplicaStatus
+	retired   bool             // merged into another
 }
 
 // replica is a simulated replica. It stays in its group's list after its volume is gone.
@@ -64,6 +63,8 @@ func (c *Cluster) initialGroup(m *cluster.Map, partition uint32) *group {
 	g := &group{c: c, key: key, last: 1, committed: 1, history: []cluster.Config{{
 		Index: 1, Voters: voters, NextReplicaID: uint64(len(voters) + 1),
 	}}}
+	slots := m.SlotMap()
+	g.shapes = []shape{{slots: slots.Ranges[partition], extent: slots.Extents[partition]}}
 	c.groups[key] = g
 	return g
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // Placement returns the member slots of each partition's voters, leader first.
@@ -31,6 +32,20 @@ func (c *Cluster) Placement(clusterID string) [][]string {
 		out = append(out, slots)
 	}
 	return out
+}
+
+// Holdings returns the member slots of the voters of each partition that has slots, sorted, in slot order.
+func (c *Cluster) Holdings(clusterID string) (arcs ring.Placement) {
+	voters := c.Placement(clusterID)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i, g := range slices.DeleteFunc(c.sortedGroups(), func(g *group) bool { return g.key.clusterID != clusterID }) {
+		if !g.retired {
+			arcs = append(arcs, ring.Arc{Slots: g.slots(), Nodes: slices.Sorted(slices.Values(voters[i]))})
+		}
+	}
+	slices.SortFunc(arcs, func(a, b ring.Arc) int { return a.Slots.First - b.Slots.First })
+	return arcs
 }
 
 // ConvergenceProblems returns nil if the cluster is idle, consists only of the given member slots, and has the given

@@ -127,7 +127,7 @@ func (c *Cluster) checkNodeRemoval(n *node) {
 	if n.m == nil {
 		return
 	}
-	for _, g := range c.sortedGroups() {
+	for _, g := range slices.DeleteFunc(c.sortedGroups(), func(g *group) bool { return g.retired }) {
 		for _, list := range [][]cluster.Replica{g.config().Voters, g.config().Outgoing, g.config().Learners} {
 			if g.key.clusterID == n.m.ClusterID && onNode(list, n.id) != nil {
 				c.violate("%s was removed while it is a member of partition %d", n.name, g.key.partition)

@@ -5,11 +5,13 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
-// split is a log entry that moves half of a group's hash slots to a new group.
+// split is a log entry that moves some of a group's hash slots to a new group.
 type split struct {
 	into  uint32
+	at    int
 	index uint64
 }
 
@@ -22,9 +24,9 @@ func (a *admin) SplitPartition(ctx context.Context, q cluster.SplitPartition) er
 		}
 		c := g.config()
 		switch {
-		case q.Splits < g.depth() || g.splitting != nil && g.splitting.into == q.Into:
+		case n.c.groups[groupKey{q.ClusterID, q.Into}] != nil || g.splitting != nil && g.splitting.into == q.Into:
 			return nil // already done or in progress
-		case q.Splits > g.depth() || int(q.Into) >= n.m.Count():
+		case q.Extent != g.shapes[len(g.shapes)-1].extent || !g.slots().CanCut(q.At) || int(q.Into) >= n.m.Count():
 			return cluster.ErrInvalid
 		case g.splitting != nil || g.pending() || c.Joint() || len(c.Learners) > 0:
 			return cluster.ErrConflict
@@ -32,7 +34,7 @@ func (a *admin) SplitPartition(ctx context.Context, q cluster.SplitPartition) er
 		n.c.checkSplit(g, q.Into)
 		g.last++
 		g.leader.match = g.last
-		g.splitting = &split{q.Into, g.last}
+		g.splitting = &split{q.Into, q.At, g.last}
 		return nil
 	})
 }
@@ -57,9 +59,11 @@ type committedSplit struct {
 func (g *group) split() {
 	c := clone(*g.config())
 	c.Index = 1
+	lower, upper := g.slots().Cut(g.splitting.at)
 	child := &group{
 		c: g.c, key: groupKey{g.key.clusterID, g.splitting.into}, last: 1, committed: 1, term: g.term,
-		history: []cluster.Config{c}, bytes: g.bytes / 2,
+		history: []cluster.Config{c}, bytes: g.bytes * uint64(upper.Len()) / uint64(g.slots().Len()),
+		shapes: []shape{{slots: upper, extent: ring.ChildExtent(upper)}},
 	}
 	if g.c.groups[child.key] != nil {
 		g.c.violate("partition %d was created twice", child.key.partition)
@@ -67,6 +71,7 @@ func (g *group) split() {
 	g.c.groups[child.key] = child
 	g.bytes -= child.bytes
 	g.splits = append(g.splits, committedSplit{g.splitting.index, child, c.Voters})
+	g.resize(lower, g.splitting.index, g.shapes[len(g.shapes)-1].merge)
 	g.splitting = nil
 	for _, r := range g.replicas {
 		if r.alive() && isMember(g.config(), r) {
@@ -86,4 +91,28 @@ func (r *replica) applySplits() {
 			r.node.put(&replica{g: b.child, id: r.id, node: r.node, state: cluster.ReplicaRunning, match: 1, term: r.term})
 		}
 	}
+}
+
+// shape is the state of a group's slots from a log index on.
+type shape struct {
+	index  uint64
+	slots  ring.Range
+	extent ring.Extent
+	merge  uint64 // the last in which it has absorbed another group
+}
+
+func (g *group) slots() ring.Range { return g.shapes[len(g.shapes)-1].slots }
+
+func (g *group) resize(slots ring.Range, index, merge uint64) {
+	last := g.shapes[len(g.shapes)-1]
+	g.shapes = append(g.shapes, shape{index, slots, last.extent.Resized(last.slots, slots), merge})
+}
+
+// shape returns the shape of the group as far as the replica has its log.
+func (r *replica) shape() shape {
+	i := len(r.g.shapes) - 1
+	for i > 0 && r.g.shapes[i].index > r.match {
+		i--
+	}
+	return r.g.shapes[i]
 }

@@ -12,15 +12,16 @@ func (n *node) status() *cluster.NodeStatus {
 		Node: n.id, Name: n.name, Version: "simulated", Started: cluster.MillisOf(n.started), Zone: n.zone,
 		PeerAddress: n.name + ":7000", RESPAddress: n.name + ":6379", ClusterAddress: n.name + ":6380", HTTPAddress: n.name + ":8080",
 		DiskTotal: n.diskTotal, DiskFree: n.diskFree, MemoryLimit: n.memory, Draining: n.draining, BatchFormat: n.format, UsersRevision: n.users,
-		Load: n.keyLoad, Replicas: []cluster.ReplicaStatus{}, BackupFormat: n.restore.format, Restore: n.restoreProgress(),
+		Load: n.load.Keys, Replicas: []cluster.ReplicaStatus{}, BackupFormat: n.restore.format, Restore: n.restoreProgress(),
 		LayoutChange: n.layout, LayoutAttempt: n.layoutAttempt,
-		MultiSlot: n.multiSlot, Unreachable: n.unreachable,
+		Shards: n.load.Shards, IdleCPUs: n.load.IdleCPUs, MultiSlot: n.multiSlot, Unreachable: n.unreachable,
 	}
 	if n.m != nil {
 		s.ClusterID, s.Epoch, s.Revision = n.m.ClusterID, n.m.Epoch, n.m.Revision
 	}
 	for _, r := range n.replicas {
 		status := r.status()
+		status.ShardPercent = n.load.ShardPercent
 		s.MemoryUsed += status.Bytes
 		s.Replicas = append(s.Replicas, status)
 	}
@@ -42,7 +43,7 @@ func (r *replica) status() cluster.ReplicaStatus {
 	case cluster.ReplicaEmpty:
 		return s
 	}
-	s.Splits, s.Merge, s.Declined = r.splits-g.merges, g.merge, g.declined
+	s.Extent, s.Merge, s.Declined = r.shape().extent, r.shape().merge, g.declined
 	s.Config = clone(g.history[r.conf])
 	if g.last > 0 {
 		s.Bytes = g.bytes * min(r.match, g.last) / g.last

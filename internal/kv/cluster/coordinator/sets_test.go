@@ -1,0 +1,243 @@
+package coordinator_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator/coordtest"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+)
+
+// clusterWithSets returns a converged cluster with three replicas.
+func clusterWithSets(t *testing.T, nodes int) *harness {
+	w := newHarness(t, coordinator.Spec{VirtualNodes: 32})
+	w.c.Format = formats.Ranges
+	w.scale(nodes)
+	return w
+}
+
+func (h *harness) scale(nodes int) {
+	h.t.Helper()
+	h.setSpec(3, makeSlots(nodes)...)
+	h.runUntilConverged(1000)
+	h.requireConverged()
+}
+
+// requireShares checks that the simulated nodes hold equal parts of the slots, within a fraction.
+func (h *harness) requireShares(within float64) {
+	h.t.Helper()
+	held := h.c.Holdings(h.last.ClusterID).Held()
+	for _, slot := range h.wantedSlots() {
+		require.InEpsilon(h.t, ring.Slots*h.spec.ReplicationFactor/len(h.wantedSlots()), held[slot], within, slot)
+	}
+}
+
+func TestStoryGrowsFromThreeToNine(t *testing.T) {
+	s := newStory(t, coordinator.Spec{VirtualNodes: 32})
+	s.c.Format = formats.Ranges
+	s.section("three nodes in three zones")
+	s.setSpec(3, makeSlots(3, "a", "b", "c")...)
+	s.converge()
+	s.section("scale to nine nodes (map distribution is omitted)")
+	s.setSpec(3, makeSlots(9, "a", "b", "c")...)
+	s.converge()
+	s.section("some calm time later")
+	s.balanceLeaders()
+	s.lines = slices.DeleteFunc(s.lines, func(line string) bool { return strings.Contains(line, "apply map revision") })
+}
+
+// Invariant I18.
+func TestEveryNodeTakesItsShare(t *testing.T) {
+	w := clusterWithSets(t, 3)
+	for _, step := range []struct{ nodes, partitions int }{{6, 2}, {9, 3}, {3, 1}, {4, 4}, {3, 1}, {5, 4}, {3, 1}, {30, 10}} {
+		w.scale(step.nodes)
+		w.requireShares(0.01)
+		w.idle(coordinator.DefaultMergeDelay)
+		require.Equal(t, step.partitions, w.last.Health.Partitions, "%d nodes", step.nodes)
+		require.Empty(t, w.last.Merges)
+	}
+}
+
+func TestNewClusterStartsWithItsPlacement(t *testing.T) {
+	for nodes := 3; nodes <= 14; nodes++ {
+		w := clusterWithSets(t, nodes)
+		require.Equal(t, coordinator.PartitionsFor(nodes, 3), w.last.Health.Partitions)
+		require.Zero(t, w.c.Created())
+		w.requireShares(0.01)
+	}
+}
+
+// oldCluster returns nine nodes that were created with 64 partitions by 0.4.0, and have been upgraded.
+func oldCluster(t *testing.T, hold bool) *harness {
+	w := newHarness(t, coordinator.Spec{Partitions: 64, VirtualNodes: 32})
+	w.c.Format, w.c.EntriesPerStep = formats.Merges, 10_000
+	w.scale(9)
+	w.c.Write(1, 8<<20)
+	w.spec.HoldFormat, w.c.Format = hold, formats.Ranges
+	w.co.SetSpec(w.spec)
+	for _, slot := range w.spec.MemberSlots {
+		w.c.SetVersion(slot.Name, formats.Ranges, 0)
+	}
+	w.idle(2 * coordinator.DefaultMergeDelay)
+	return w
+}
+
+func TestOldClusterGetsSetsOnlyOnRequest(t *testing.T) {
+	w := oldCluster(t, false)
+	require.Zero(t, w.c.Created(), "an upgrade moves no data")
+	require.Equal(t, 64, w.last.Health.Partitions)
+	require.Contains(t, w.last.Merges, "64 partitions where 3 would do for 9 nodes: the cluster was created before 0.5.0")
+
+	w.spec.Goal = coordinator.FewestPartitions
+	w.co.SetSpec(w.spec)
+	for passes := 0; !w.pass().Converged; passes++ {
+		require.Less(t, passes, 2000)
+		for node, slots := range w.c.Holdings(w.last.ClusterID).Held() {
+			require.Less(t, slots, ring.Slots/3*13/10, "%s receives much before it gives any away", node)
+		}
+	}
+	w.requireConverged()
+	w.requireShares(0.01)
+	require.Equal(t, 3, w.last.Health.Partitions, "it converges only after the merges")
+	require.Empty(t, w.last.Merges)
+
+	w.spec.Goal, w.spec.Partitions = coordinator.LeastMovement, 0
+	w.scale(18)
+	require.Equal(t, 6, w.last.Health.Partitions, "it keeps using sets")
+}
+
+func TestGoalWaitsForTheFormat(t *testing.T) {
+	w := oldCluster(t, true)
+	w.spec.Goal = coordinator.FewestPartitions
+	w.co.SetSpec(w.spec)
+	require.Equal(t, []coordinator.Blocked{{
+		Reason:  coordinator.ReasonGoalUnsupported,
+		Message: "the goal FewestPartitions is not possible yet: the log format is held until the upgrade is finalized",
+	}}, w.pass().Blocked)
+	w.wait(5 * time.Second)
+	require.Zero(t, w.c.Created())
+}
+
+func TestUpgradedClusterWithOnePartitionGrowsInSets(t *testing.T) {
+	w := newHarness(t, coordinator.Spec{VirtualNodes: 32})
+	w.c.Format = formats.Merges
+	w.scale(3)
+	for _, slot := range w.spec.MemberSlots {
+		w.c.SetVersion(slot.Name, formats.Ranges, 0)
+	}
+	w.c.Format = formats.Ranges
+	w.idle(0)
+	w.scale(9)
+	require.Equal(t, 3, w.last.Health.Partitions)
+}
+
+func TestNewNodesWaitForEachOther(t *testing.T) {
+	w := clusterWithSets(t, 3)
+	w.setSpec(3, makeSlots(9)...)
+	w.c.Stop("n8")
+	w.wait(time.Minute)
+	require.Equal(t, 1, w.last.Health.Partitions)
+	w.wait(2 * time.Minute)
+	require.Len(t, w.c.Holdings(w.last.ClusterID).Held(), 8, "a node that does not start must not keep the others empty")
+}
+
+func (h *harness) wait(d time.Duration) {
+	for range d / coordtest.StepTime {
+		h.pass()
+	}
+}
+
+func TestNewVolumeTakesThePlaceOfTheLostOne(t *testing.T) {
+	w := clusterWithSets(t, 7)
+	before := w.c.Holdings(w.last.ClusterID)
+	w.c.LoseVolume("n4")
+	w.scale(7)
+	require.Equal(t, before, w.c.Holdings(w.last.ClusterID))
+}
+
+// No partition can split while a member with replicas is down, so its partitions are first repaired as they are.
+func TestNodeThatIsDownCanBeRemoved(t *testing.T) {
+	w := clusterWithSets(t, 9)
+	w.c.Stop("n8")
+	w.setSpec(3, makeSlots(8)...)
+	w.wait(time.Minute)
+	w.requireShares(0.01)
+}
+
+// People add nodes when the others are full. Some of those must receive slots before they have given any away.
+func TestFullNodesMakeRoomBeforeTheyReceive(t *testing.T) {
+	for nodes := 3; nodes < 9; nodes++ {
+		w := clusterWithSets(t, nodes)
+		for partition, slots := range w.savedMap().Ranges() {
+			w.c.SetBytes(uint32(partition), uint64(slots.Len())<<10)
+		}
+		limit := uint64(ring.Slots<<10) * 3 / uint64(nodes) * 101 / 100
+		w.setSpec(3, makeSlots(nodes+1)...)
+		for _, slot := range w.wantedSlots() {
+			w.c.SetCapacity(slot, 1<<40, 1<<40, limit)
+		}
+		w.wait(time.Minute)
+		w.requireShares(0.01)
+	}
+}
+
+func TestPartitionsOfASetShareALeader(t *testing.T) {
+	w := clusterWithSets(t, 6)
+	w.c.Write(1, coordinator.DefaultLargePartition+1)
+	w.runUntilConverged(100)
+	w.wait(10 * time.Second)
+	require.Equal(t, 4, w.last.Health.Partitions)
+	require.Len(t, w.last.Health.Leaders, 2)
+}
+
+func TestWhatKeepsThePartitionsOfASetApart(t *testing.T) {
+	for reason, prepare := range map[string]func(w *harness){
+		"hold more than 2.5 GiB together": func(w *harness) { w.c.SetBytes(0, coordinator.DefaultLargePartition*3/4) },
+		"would pause it for too long":     func(w *harness) { w.c.SetBytes(1, 1<<30) },
+		"too much load for one":           func(w *harness) { w.setLoad(coordtest.Load{Shards: 2, ShardPercent: 30}) },
+		"at least 2 are requested":        func(w *harness) { w.spec.Partitions = 2 },
+	} {
+		w := clusterWithSets(t, 6)
+		prepare(w)
+		w.scale(3)
+		w.idle(coordinator.DefaultMergeDelay)
+		require.Equal(t, 2, w.last.Health.Partitions, reason)
+		require.Contains(t, w.last.Merges, reason)
+	}
+}
+
+func (h *harness) setLoad(l coordtest.Load) {
+	for _, slot := range h.spec.MemberSlots {
+		h.c.SetLoad(slot.Name, l)
+	}
+}
+
+func TestPartitionSplitsOnlyIfThatRelievesItsShard(t *testing.T) {
+	even := slices.Repeat([]uint32{100_000}, cluster.HeatRanges)
+	oneKey := slices.Concat([]uint32{10_000_000}, slices.Repeat([]uint32{10}, cluster.HeatRanges-1))
+	for name, c := range map[string]struct {
+		load       coordtest.Load
+		spanning   uint64
+		partitions int
+	}{
+		"saturated":              {coordtest.Load{Keys: even, Shards: 2, ShardPercent: 90, IdleCPUs: 2}, 0, 2},
+		"many accesses":          {coordtest.Load{Keys: even, Shards: 2, ShardPercent: 70, IdleCPUs: 2}, 0, 1},
+		"no other shard":         {coordtest.Load{Keys: even, Shards: 1, ShardPercent: 90, IdleCPUs: 2}, 0, 1},
+		"no idle CPUs":           {coordtest.Load{Keys: even, Shards: 2, ShardPercent: 90, IdleCPUs: 1}, 0, 1},
+		"one key":                {coordtest.Load{Keys: oneKey, Shards: 2, ShardPercent: 90, IdleCPUs: 2}, 0, 1},
+		"commands for many keys": {coordtest.Load{Keys: even, Shards: 2, ShardPercent: 90, IdleCPUs: 2}, 500, 1},
+	} {
+		w := clusterWithSets(t, 3)
+		w.setLoad(c.load)
+		w.c.SetMultiSlotTraffic("n0", &cluster.MultiSlotTraffic{Commands: 10_000, Spanning: []uint64{c.spanning}})
+		w.idle(2 * coordinator.DefaultMergeDelay)
+		require.Equal(t, c.partitions, w.last.Health.Partitions, name)
+	}
+}
