@@ -97,7 +97,8 @@ func (v *Volume) Plan(now int64, f Files, round int64) Plan {
 	if d.Tight = f.Full || headroom < f.Log; d.Tight && !f.Full {
 		d.LogHeadroom = max(headroom, 0)
 	}
-	return Plan{Disk: d, LogHeadroom: headroom, SnapshotSpace: capacity - f.Snapshots - f.Log - f.Segment, Trim: headroom-f.Retained < f.Segment}
+	snapshotSpace := capacity - f.Snapshots - f.Log - f.Segment
+	return Plan{Disk: d, LogHeadroom: headroom, SnapshotSpace: snapshotSpace, Trim: headroom-f.Retained < f.Segment}
 }
 
 // coarse keeps ten significant bits, so that small changes of a shared volume cause no report.

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
-	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // Report describes a node's capacity to its peers.
@@ -47,7 +46,7 @@ type Replica struct {
 	// Due is the earliest time, in milliseconds since the Unix epoch, at which the replica may shrink without a write.
 	Due int64
 	// Extent tells which slots the replica has. The sizes of two replicas are comparable only if it is the same.
-	Extent ring.Extent
+	Extent int
 	// Estimated is set shortly after a split, while Data and Live may be too high.
 	Estimated bool
 	// Eviction is set by Ledger.SetEviction, and ignored by Ledger.Update.
@@ -190,7 +189,7 @@ func Decode(b []byte) (r Report, ok bool) {
 		partition, bits := uint32(next()), next()
 		r.Replicas = append(r.Replicas, Replica{
 			Partition: partition, Member: bits&1 != 0, Leader: bits&2 != 0, Data: size(), Live: size(), Reserved: size(), Due: next(),
-			Extent: ring.Extent(bits >> extentShift), Estimated: bits&estimatedBit != 0,
+			Extent: int(bits >> extentShift), Estimated: bits&estimatedBit != 0,
 		})
 	}
 	has := func(tag int64) (found bool) {

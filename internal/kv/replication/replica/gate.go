@@ -131,7 +131,7 @@ func (r *Replica) reportUsage() {
 	size := capacity.Replica{
 		Partition: r.partition, Data: u.Data, Cold: u.Cold, Live: u.Live, Leader: r.isServing(),
 		Member: r.state == cluster.ReplicaRunning || r.state == cluster.ReplicaEmpty,
-		Extent: r.shape.Extent, Estimated: u.Estimated,
+		Extent: int(r.shape.Extent), Estimated: u.Estimated,
 	}
 	open := m.reserved[:0]
 	for _, x := range m.reserved {
