@@ -4,8 +4,8 @@ import "slices"
 
 // mutants lists all mutants in table order.
 var mutants = slices.Concat(
-	logMutants, replicaMutants, splitMutants, mergeMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants, usersMutants,
-	accessMutants, layoutMutants, standbyMutants, dnsMutants,
+	logMutants, replicaMutants, splitMutants, mergeMutants, setMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants,
+	usersMutants, accessMutants, layoutMutants, standbyMutants, dnsMutants,
 	operatorMutants, txnMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants, feedMutants,
 )
 

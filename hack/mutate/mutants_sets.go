@@ -1,0 +1,29 @@
+package main
+
+// setMutants break replica sets, and the merges of any neighbors that they need.
+var setMutants = []mutant{
+	{
+		name: "form sets during an upgrade", breaks: "an upgrade moves no data",
+		file: "internal/kv/cluster/coordinator/sets.go", in: "func (p *planner) updatePlacement(",
+		old: " || !isAsked && len(p.groups)+len(p.pendingSplits) > 1", new: "",
+		killers: []killer{{coordinatorTests, "TestOldClusterGetsSetsOnlyOnRequest"}},
+	},
+	{
+		name: "fill one set at a time", breaks: "nodes that exchange slots stay close to their share",
+		file: "internal/kv/cluster/coordinator/move_start.go", in: "func (p *planner) waitingMoves(",
+		old: "cmp.Compare(excess[a], excess[b])", new: "cmp.Compare(0*excess[a], 0*excess[b])",
+		killers: []killer{{coordinatorTests, "TestOldClusterGetsSetsOnlyOnRequest"}},
+	},
+	{
+		name: "keep the tags of another seed", breaks: "the keys of an absorbed partition can be found",
+		file: "internal/kv/storage/store/merge.go", in: "func (s *Store) adoptKeys(",
+		old: "if child.seed != s.seed {", new: "if child.seed == s.seed {",
+		killers: []killer{{storeTests, "TestAbsorbedTreesKeepTheirOrder"}},
+	},
+	{
+		name: "resolve splits against the old slots", breaks: "a backup can follow splits that the map has not confirmed",
+		file: "internal/kv/recovery/backup/snapshot_set.go", in: "func (set *SnapshotSet) resolveHistory(",
+		old: "slots = set.slotMap() //", new: "//",
+		killers: []killer{{nodeTests, "TestPointInTimeRecoveryAcrossMerges"}},
+	},
+}
