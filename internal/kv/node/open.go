@@ -283,7 +283,7 @@ func sendWindow(memoryLimit uint64, partitions uint32) uint64 {
 }
 
 // seed returns the key of a partition's hash function. It is the same on every replica and unknown to clients, so they
-// cannot construct colliding keys. The children in the first map share that of partition 0, which makes their merges faster.
+// cannot construct colliding keys. The children in the first map share partition 0's key, which makes their merges faster.
 func (n *Node) seed(p uint32) uint64 {
 	if m := n.router.Map(); m != nil && int(p) >= m.Partitions {
 		p = 0

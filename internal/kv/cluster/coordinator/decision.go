@@ -71,7 +71,7 @@ type Limits struct {
 	DisableSplits bool
 	// MergeDelay is how long a partition must have been unnecessary before it is merged.
 	MergeDelay time.Duration
-	// DisableSets makes new clusters do without replica sets, like those of earlier releases. IgnoreNodeCount then makes the number of
+	// DisableSets makes new clusters do without replica sets, as in earlier releases. IgnoreNodeCount then makes the number of
 	// partitions independent of the number of nodes. Both are for simulations.
 	DisableSets, IgnoreNodeCount bool
 }

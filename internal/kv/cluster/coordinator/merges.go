@@ -144,7 +144,7 @@ func (g *group) mergeRange() (ring.Range, bool) {
 	return both, len(g.v.m.Placement.Within(both)) == 1
 }
 
-// isNextMerge reports whether no other merge has to precede that of g.
+// isNextMerge reports whether no other merge has to precede the merge of g.
 func (g *group) isNextMerge() bool {
 	slots, ok := g.mergeRange()
 	return ok && slots == ring.Range{First: g.before.slots.First, End: g.slots.End}

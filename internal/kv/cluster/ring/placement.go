@@ -12,8 +12,8 @@ type Arc struct {
 	Nodes []string `json:"nodes"`
 }
 
-// Placement divides all slots into arcs, in slot order. In the results of Arrange, the nodes of an arc are sorted, and differ from those of
-// its neighbors.
+// Placement divides all slots into arcs, in slot order. In the results of Arrange, the nodes of an arc are sorted, and neighboring arcs
+// have different nodes.
 type Placement []Arc
 
 // Clone returns a deep copy.

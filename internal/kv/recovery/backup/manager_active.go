@@ -192,7 +192,7 @@ func (am *activeManager) refresh(ctx context.Context) error {
 	return nil
 }
 
-// logEndsEarly reports whether the log of some partition ends long before that of others. That leaves no gap if the partition was merged
+// logEndsEarly reports whether the log of some partition ends long before the other logs. That leaves no gap if the partition was merged
 // while its last entries could not be archived. The caller holds mu.
 func (am *activeManager) logEndsEarly() bool {
 	newest, usualLag := newestIntact(am.backups), maxLogLag+2*time.Duration(am.settings.LogSeconds)*time.Second
