@@ -5,8 +5,8 @@ import "slices"
 // mutants lists all mutants in table order.
 var mutants = slices.Concat(
 	logMutants, replicaMutants, splitMutants, mergeMutants, setMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants,
-	usersMutants, accessMutants, layoutMutants, standbyMutants, dnsMutants,
-	operatorMutants, txnMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants, feedMutants,
+	usersMutants, accessMutants, layoutMutants, standbyMutants, dnsMutants, operatorMutants,
+	txnMutants, readMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants, feedMutants,
 )
 
 // The test packages that detect most mutants.

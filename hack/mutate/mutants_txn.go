@@ -4,7 +4,7 @@ const workspaceTests = "./internal/kv/commands/workspace"
 
 var (
 	txnIsolation = killer{simTests, "TestCrossPartitionTransactionsAreAtomic"}
-	stepTests    = killer{"./internal/kv/commands/twophase", "TestTwoPhaseStepsApplyOnce|TestStepsOfAbortedTransactionHaveNoEffect"}
+	stepTests    = killer{twophaseTests, "TestTwoPhaseStepsApplyOnce|TestStepsOfAbortedTransactionHaveNoEffect"}
 )
 
 // txnMutants break cross-partition transactions.

@@ -35,8 +35,8 @@ var workLimits = map[int]map[string]workLimit{
 	},
 	9: {
 		"SET": {0.18, 1}, "Pipelined SET": {0.03, 0.4}, "Pipelined SET of popular keys": {0.13, 1.2},
-		"GET": {0.01, 1}, "Pipelined GET": {0.01, 0.4}, "MGET": {0.01, 6.3},
-		"MSET": {0.4, 5.5}, "MSET of popular keys": {4, 11}, "Job queues": {0.55, 1.5}, "Mixed load": {0.25, 3},
+		"GET": {0.01, 1}, "Pipelined GET": {0.01, 0.03}, "MGET": {0.01, 0.41},
+		"MSET": {0.4, 5.5}, "MSET of popular keys": {4, 11}, "Job queues": {0.55, 1.5}, "Mixed load": {0.25, 2.2},
 	},
 }
 

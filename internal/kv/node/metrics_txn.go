@@ -10,6 +10,7 @@ var (
 	descMultiSlot  = desc("multi_slot_commands_total", "Commands with keys in several hash slots, estimated from a sample under load.")
 	descTxns       = desc("cross_partition_transactions_total", "Commands, transactions and scripts that this node ran across partitions.")
 	descTxnRetries = desc("cross_partition_retries_total", "Repeated attempts of cross-partition transactions, by reason.", "reason")
+	descConfirmed  = desc("cross_partition_read_confirmations_total", "Reads across partitions that needed a second round.")
 	descLockWaits  = desc("lock_waits_total", "Writes that waited for a transaction's lock in the partitions that this node leads.")
 	descLockTime   = desc("lock_wait_seconds_total", "Time from the start of those waits until the writes completed.")
 )
@@ -24,6 +25,7 @@ func (c collector) collectTransactions(ch chan<- prometheus.Metric) {
 	for why := range txn.RetryReasons {
 		counter(descTxnRetries, float64(stats.Retries[why].Load()), why.String())
 	}
+	counter(descConfirmed, float64(stats.Confirmations.Load()))
 	waits, waited := c.n.router.LockWaits()
 	counter(descLockWaits, float64(waits))
 	counter(descLockTime, waited.Seconds())

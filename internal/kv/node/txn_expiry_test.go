@@ -90,7 +90,7 @@ func TestAReadOnlyTransactionOnHotKeysUsesOneTime(t *testing.T) {
 		s.do("SET", key, "v", "PXAT", fmt.Sprint(between+1000))
 	}
 	hot := intercepting(changing(s, func(*replica.Request) bool { return false }))
-	c := s.coordinate(hot, multi([]string{"PTTL", x}, []string{"PTTL", y}, []string{"EXISTS", "a"})...)
+	c := s.coordinate(hot, multi([]string{"PTTL", x}, []string{"PTTL", y}, []string{"EXISTS", "a", "b"})...)
 	reply := strings.Fields(fixture.Reply(t, c))
 	require.Len(t, reply, 4)
 	require.Equal(t, reply[1], reply[2])

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -113,22 +114,40 @@ func TestMultiKeyCommandsAreSplitIfTheClusterSaysSo(t *testing.T) {
 	require.Eventually(t, func() bool { return isSplit(s) }, testTimeout, service.RetryAfter)
 }
 
-// changing returns an interceptor that appends to key a before each attempt to read without locks, and passes other requests to next.
+// readsValues reports whether a request belongs to a read without locks, and is not the first round of strategy.ReadTwice.
+func readsValues(req *replica.Request) bool {
+	return req.Call.Spec.Name == "ringkv.since" || req.Call.Spec.Name == "ringkv.view"
+}
+
+// changing returns an interceptor that writes a and b before each attempt to read without locks, and passes other requests to next.
 func changing(s *testNode, next func(*replica.Request) bool) func(*replica.Request) bool {
 	return func(req *replica.Request) bool {
-		if req.Call.Spec.Name != "ringkv.view" {
+		if !readsValues(req) {
 			return next(req)
 		}
-		write := s.newCall("APPEND", "a", "x")
+		write := s.newCall(multi([]string{"APPEND", "a", "x"}, []string{"SETRANGE", "b", "0", "v"})...)
 		write.OnComplete = func(*command.Call) { go s.node.router.Route(req) }
 		s.node.Submit([]*command.Call{write})
 		return true
 	}
 }
 
+// inReadFormats runs a test on a node with strategy.ReadTwice, and on one with strategy.Read.
+func inReadFormats(t *testing.T, test func(*testing.T, *testNode)) {
+	for _, format := range []int{formats.StampedReads - 1, formats.Latest} {
+		t.Run(strconv.Itoa(format), func(t *testing.T) {
+			t.Parallel()
+			test(t, startClusterIn(t, format, 1, 4, 1)[0])
+		})
+	}
+}
+
 func TestReadsOfHotKeysShareTheirLocks(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	inReadFormats(t, testReadsOfHotKeys)
+}
+
+func testReadsOfHotKeys(t *testing.T, s *testNode) {
 	const readers, attempts = 20, 3
 	var txns *txn.Service
 	var commits atomic.Int32
@@ -148,7 +167,7 @@ func TestReadsOfHotKeysShareTheirLocks(t *testing.T) {
 		calls = append(calls, s.startOn(txns, s.newAtomic("MGET a b")))
 	}
 	for _, c := range calls {
-		require.Regexp(t, `^\*2 \$\d+ x+ \$-1$`, flattenReply(fixture.Reply(t, c)))
+		require.Regexp(t, `^\*2 \$\d+ x+ \$1 v$`, flattenReply(fixture.Reply(t, c)))
 	}
 	require.Positive(t, commits.Load())
 	require.Less(t, commits.Load(), int32(readers/2))
@@ -174,7 +193,10 @@ func TestReadOfHotKeysNeedsNoMemoryForAWorkspace(t *testing.T) {
 // Client-side caching invalidates a value immediately unless it knows the revision that was read.
 func TestAtomicReadsReportTheirRevision(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	inReadFormats(t, testReadsReportTheirRevision)
+}
+
+func testReadsReportTheirRevision(t *testing.T, s *testNode) {
 	s.do("MSET", "a", "1", "b", "1")
 	c, seen := s.newAtomic("MGET a b"), new(revisionCounter)
 	c.Observer, c.NoTouch = seen, true

@@ -158,11 +158,14 @@ func TestARetriedTransactionDoesNotSeeExpiredKeys(t *testing.T) {
 // A partition that has just split rejects the steps of a transaction that was planned earlier.
 func TestCrossPartitionReadsRetryWhenAPartitionRefusesThem(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	inReadFormats(t, testRefusedRead)
+}
+
+func testRefusedRead(t *testing.T, s *testNode) {
 	s.do("MSET", "a", "1", "b", "2")
 	var refused atomic.Bool
 	c := s.coordinate(intercepting(func(req *replica.Request) bool {
-		if req.Call.Spec.Name != "ringkv.view" || refused.Swap(true) {
+		if !readsValues(req) || refused.Swap(true) {
 			return false
 		}
 		req.Call.Fail(command.ErrTxnsPaused)

@@ -130,4 +130,6 @@ const (
 	StandbyCopies = 7
 	// Ranges lets a partition split at any slot, and absorb the next partition wherever that came from.
 	Ranges = 7
+	// StampedReads lets a read across partitions take one round, and share its requests with others.
+	StampedReads = 7
 )

@@ -70,7 +70,8 @@ func (t *Table) Executable(args [][]byte) *Spec {
 // canRun reports whether this version can execute all commands of a program.
 func (t *Table) canRun(program *Spec, args [][]byte) bool {
 	commands, ok := program.Program(args)
-	for args = nil; ok; {
+	var buf [16][]byte
+	for args = buf[:0]; ok; {
 		var more bool
 		if args, more = commands.Next(args); !more {
 			return true

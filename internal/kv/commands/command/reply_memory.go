@@ -288,9 +288,13 @@ func (c *Context) ExecuteWithin(spec *Spec, args [][]byte, r *Reply) {
 // ExecuteCapped is like Execute for a read whose reply may have at most limit bytes. If the reply is longer, it adds
 // nothing and returns false.
 func (c *Context) ExecuteCapped(spec *Spec, args [][]byte, r *Reply, limit int) bool {
+	return r.capped(limit, func() { c.Execute(spec, args, r) })
+}
+
+func (r *Reply) capped(limit int, add func()) bool {
 	before, from := r.metering, len(r.Buf)
 	r.growth, r.start, r.limit = growIfAllowed, from, limit
-	c.Execute(spec, args, r)
+	add()
 	fits := r.skipped == 0 && len(r.Buf) <= limit // the buffer may have had room for more
 	if r.growth, r.limit, r.skipped = before.growth, before.limit, 0; !fits {
 		r.Buf = r.Buf[:from]
@@ -309,8 +313,4 @@ func (r *Reply) drop(from int, message string) {
 const MaxStreamReadBytes = 32 << 20
 
 // GrowForCopy makes room for a copy of other replies, which has already been charged to them; see Allowance.WillCopy.
-func (r *Reply) GrowForCopy(size int) {
-	if size > maxUnchargedReply {
-		r.Buf = slices.Grow(r.Buf, size+headRoom)
-	}
-}
+func (r *Reply) GrowForCopy(size int) { r.Buf = slices.Grow(r.Buf, size+headRoom) }

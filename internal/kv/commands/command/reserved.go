@@ -47,13 +47,13 @@ func AwaitServedArgs(key []byte) (*Spec, [][]byte) {
 var awaitServedSpec = &Spec{
 	Name: "ringkv.served", Arity: 2, Format: formats.Workspaces, Flags: ReadOnly | Internal | Nestable, Scope: Key, KeySpecs: OneKey(KeyRO),
 	Run:                 func(_ *Context, _ [][]byte, r *Reply) { r.OK() },
-	CrossPartitionHooks: CrossPartitionHooks{Step: StepFetch},
+	CrossPartitionHooks: CrossPartitionHooks{Step: StepFetch, AwaitsReservations: true},
 }
 
-// RespectsReservations reports whether a read waits for reserved keys. The reads of a transaction do not, because it may be the one
-// for which the key is reserved.
+// RespectsReservations reports whether a read waits for reserved keys. The reads of a transaction that may write do not, because it
+// may be the one for which the key is reserved.
 func (c *Call) RespectsReservations() bool {
-	return !c.ReadAny && (c.Spec.Flags&Nestable == 0 || c.Spec == awaitServedSpec)
+	return !c.ReadAny && (c.Spec.Flags&Nestable == 0 || c.Spec.AwaitsReservations)
 }
 
 // The replies to a watch (see AwaitKeyArgs) whose key has data.

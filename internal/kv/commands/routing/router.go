@@ -2,7 +2,6 @@ package routing
 
 import (
 	"math"
-	"slices"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -235,14 +234,16 @@ func (r *Router) commonPartition(c *command.Call) (p uint32, ok bool) {
 // passed to every part.
 func (r *Router) splitKeys(dst []Part, c *command.Call) []Part {
 	first, last, step := c.Spec.KeyRange(c.Args)
-	partIndex := map[uint32]int{}
+	partIndex, count := map[uint32]int{}, (last-first)/step+1
+	expected := min(count, 2+count/int(max(r.Partitions, 1))*2) // keys in a part
 	for n, i := 0, first; i <= last; n, i = n+1, i+step {
 		p := r.Partition(r.Slot(c.Args[i]))
 		k, ok := partIndex[p]
 		if !ok {
 			k = len(dst)
 			partIndex[p] = k
-			dst = append(dst, Part{Partition: p, Call: c.NewPart(slices.Clone(c.Args[:first]))})
+			args := append(make([][]byte, 0, first+expected*step), c.Args[:first]...)
+			dst = append(dst, Part{Partition: p, Call: c.NewPart(args), keys: make([]int, 0, expected)})
 		}
 		part := &dst[k]
 		part.Call.Args = append(part.Call.Args, c.Args[i:i+step]...)

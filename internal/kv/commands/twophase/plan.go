@@ -12,7 +12,7 @@ import (
 // the requests and passes the results back. The commands run in their own partitions, in one of three ways:
 //
 //   - If every command divides by partition, like SET and MSET, each participant executes its share when the transaction commits.
-//   - If, in addition, no command writes, they run under the locks, or without locks as a ValidatedRead.
+//   - If, in addition, no command writes, they run under the locks, or without locks as a Snapshot.
 //   - A command with Spec.Phases, like LMOVE, reads under the locks, and the coordinator derives the writes from the replies.
 type Plan struct {
 	Shape
@@ -23,8 +23,8 @@ type Plan struct {
 	gathering
 
 	call   *command.Call
-	seen   map[string]struct{} // the keys of all participants
-	reads  *routing.Fanout     // commands executed under the locks; nil if the primary needs no lock
+	spare  []byte          // for copies of keys
+	reads  *routing.Fanout // commands executed under the locks; nil if the primary needs no lock
 	phases *command.Phases
 	writes *routing.Fanout // commands that modify data
 	time   *commonTime     // see UseCommonTime
@@ -47,6 +47,30 @@ type Participant struct {
 	Partition uint32
 	Keys      [][]byte // distinct, with the watched keys first
 	watched   []command.Watched
+	set       map[string]struct{} // of Keys, once there are more than fewKeys
+}
+
+// fewKeys is the number of keys up to which a search is faster than a set.
+const fewKeys = 8
+
+func (at *Participant) has(key []byte) bool {
+	if at.set == nil {
+		return slices.ContainsFunc(at.Keys, func(other []byte) bool { return bytes.Equal(other, key) })
+	}
+	_, found := at.set[string(key)]
+	return found
+}
+
+func (at *Participant) add(key []byte) {
+	if at.Keys = append(at.Keys, key); len(at.Keys) <= fewKeys {
+		return
+	}
+	if at.set == nil {
+		at.set = map[string]struct{}{}
+	}
+	for _, key := range at.Keys[len(at.set):] {
+		at.set[string(key)] = struct{}{}
+	}
 }
 
 // NewPlan builds the plan for a cross-partition call, or returns nil if the call is malformed. lock identifies the transaction.
@@ -55,7 +79,7 @@ func NewPlan(r *routing.Router, c *command.Call, lock command.Lock) *Plan {
 	if !ok {
 		return nil
 	}
-	p := &Plan{Router: r, Locks: LockSet{lock: lock}, seen: map[string]struct{}{}}
+	p := &Plan{Router: r, Locks: LockSet{lock: lock}}
 	// Copy the call, because the client may reuse it before cleanup has finished.
 	p.call = &command.Call{Spec: c.Spec, Args: c.Args, Admitted: c.Admitted, Out: command.Reply{Proto: c.Out.Proto}}
 	for _, w := range watched {
@@ -118,16 +142,22 @@ func (p *Plan) owner(key []byte) *Participant {
 func (p *Plan) participant(partition uint32) *Participant {
 	i, found := slices.BinarySearchFunc(p.Participants, partition, func(p *Participant, n uint32) int { return int(p.Partition) - int(n) })
 	if !found {
-		p.Participants = slices.Insert(p.Participants, i, &Participant{Partition: partition})
+		p.Participants = slices.Insert(p.Participants, i, &Participant{Partition: partition, Keys: make([][]byte, 0, fewKeys)})
 	}
 	return p.Participants[i]
 }
 
 // addKey adds a copy of key, because locks may have to be released after the client has disconnected.
 func (p *Plan) addKey(at *Participant, key []byte) {
-	if _, found := p.seen[string(key)]; !found {
-		p.seen[string(key)], at.Keys = struct{}{}, append(at.Keys, bytes.Clone(key))
+	if at.has(key) {
+		return
 	}
+	if len(p.spare) < len(key) {
+		p.spare = make([]byte, max(len(key), 256))
+	}
+	n := copy(p.spare, key)
+	at.add(p.spare[:n:n])
+	p.spare = p.spare[n:]
 }
 
 // splitCommands splits commands by partition. It panics if one cannot be split.
@@ -158,32 +188,6 @@ func (p *Plan) Lock(at *Participant, noWait bool) Request {
 	l.lock.Primary, l.lock.NoWait = p.primary().Partition, noWait
 	l.setKeys(at.Partition, at.Keys)
 	return p.step(stepSpecs[command.StepLock], at, l.lock.Info(), at.watched, p.reads)
-}
-
-// ReadVersions returns the request that reads the versions of a participant's keys. Pass its result to ValidatedRead.
-func (p *Plan) ReadVersions(at *Participant) Request {
-	spec, args := command.WatchCommand(at.Keys)
-	return Request{at.Partition, spec, args}
-}
-
-// ValidatedRead returns the request that runs a participant's share of a read-only call, provided that none of its keys has changed
-// since ReadVersions. If that holds for every participant, all keys had these values between the last ReadVersions and the first
-// ValidatedRead, so no locks are needed. Pass its result to SetReads. ok is false if ReadVersions has failed.
-func (p *Plan) ValidatedRead(at *Participant, versions Result) (r Request, ok bool) {
-	tokens, ok := command.Tokens(versions.Reply, len(at.Keys))
-	if !ok {
-		return r, false
-	}
-	watched := slices.Clone(at.watched) // these are the first keys, and their tokens are older
-	for i := len(watched); i < len(tokens); i++ {
-		watched = append(watched, command.Watched{Key: at.Keys[i], Token: tokens[i]})
-	}
-	return p.read(at, watched), true
-}
-
-func (p *Plan) read(at *Participant, watched []command.Watched) Request {
-	spec, args := command.ViewCommand(command.EncodeProgram(watched, p.reads.Commands(at.Partition)), at.Keys)
-	return Request{at.Partition, spec, args}
 }
 
 // step returns the request for a step at a participant. specs has its command without and with DenyOOM.

@@ -69,7 +69,7 @@ var Commands = []*command.Spec{
 	resolveSpec, deleteRecordsSpec, packSpec, putSpec,
 	tryDecideSpecs[0], tryDecideSpecs[1], fetchSpec, nodesSpec, unchangedSpec, checkSpec, clockSpec, storeSpec, replaySpec,
 	rangeSpec, stageSpec, unstageSpec, swapPageSpec, swapUnstageSpec, layoutSizeSpec, layoutSpec, listSpec, countSpec, sourcesSpec,
-	keySetSpec,
+	keySetSpec, sinceSpec, readBatchSpec,
 }
 
 // Resolve returns the request that asks the primary for a transaction's outcome, and aborts it if it has not committed.

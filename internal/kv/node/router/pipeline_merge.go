@@ -10,12 +10,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 )
 
-// Calls that take effect at the same instant are also in order. A transaction takes three rounds for writes and two for reads,
+// Calls that take effect at the same instant are also in order. A transaction takes three rounds for writes and one for reads,
 // however many partitions it spans, so it replaces the stages of a pipeline that would take more. If it meets another
 // transaction, the calls run in stages after all: they do not need to be atomic, and must not fail because of contention.
 const (
 	minMergedWriteStages = 4
-	minMergedReadStages  = 3 // that need another node
+	minMergedReadStages  = 2 // that need another node
 	maxMergedBytes       = 1 << 20
 	// maxAvoidingWaiters is the length up to which a pipeline runs in stages for the sake of blocked clients.
 	maxAvoidingWaiters = 32

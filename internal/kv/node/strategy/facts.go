@@ -40,7 +40,7 @@ type Facts struct {
 	twophase.Shape
 	LaneIsBusy bool // other calls on this node wait in a lane for one of its keys
 
-	// Reads counts the attempts of strategy Read, and Learned has what all attempts have found.
+	// Reads counts the attempts without locks, and Learned has what all attempts have found.
 	Reads   int
 	Learned Lesson
 }

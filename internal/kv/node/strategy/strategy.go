@@ -23,7 +23,8 @@ const (
 	Listing     Strategy = iota + Tentative + 1 // list the keys of each partition, and confirm that none has come or gone
 	Swap                                        // lock two databases, and stream them to their new partitions
 	Analyze                                     // build a twophase.Plan, and choose again with its Shape
-	Read                                        // read all keys twice, without locks
+	Read                                        // read without locks, and check that no key has changed since the leaders' last replies
+	ReadTwice                                   // like Read, before formats.StampedReads: read the versions first
 	Plan                                        // lock all participants at once, and commit; never wait for a lock
 	WaitingPlan                                 // like Plan, but wait where that cannot deadlock
 	OrderedPlan                                 // lock the participants in order, waiting for each, and commit
@@ -75,7 +76,7 @@ func Choose(f *Facts) Strategy {
 	case mayJoin && (f.Writes || !f.Atomic) && (f.Correlates || meetsOthers): // an MGET need not wait behind writes
 		return f.workspace()
 	case !f.Writes && !f.LocksPartitions && !f.IsContended():
-		return Read
+		return f.read()
 	case f.Pipeline && (!f.Writes || f.LocksPartitions || f.Correlates || f.Knows(Conflict)):
 		return Stages
 	case f.Knows(Conflict) || f.outgrewWorkspace():
@@ -84,6 +85,13 @@ func Choose(f *Facts) Strategy {
 		return Plan
 	}
 	return WaitingPlan
+}
+
+func (f *Facts) read() Strategy {
+	if f.Format < formats.StampedReads {
+		return ReadTwice
+	}
+	return Read
 }
 
 func (f *Facts) workspace() Strategy {

@@ -93,6 +93,7 @@ func TestChoose(t *testing.T) {
 		"reads in MULTI behind others":   {given{get, divides, busyLane}, Workspace},
 		"old reads of hot keys":          {given{get, old, divides, contended}, WaitingPlan},
 		"MGET":                           {given{mget, divides, busyLane}, Read},
+		"MGET in format 6":               {given{mget, format(formats.StampedReads - 1), divides}, ReadTwice},
 		"MGET of hot keys":               {given{mget, divides, contended}, Workspace},
 		"MGET of large hot keys":         {given{mget, divides, contended, learned(NoWorkspace)}, OrderedPlan},
 		"MGET of many keys":              {given{mget, locksAll}, WaitingPlan},
@@ -143,19 +144,20 @@ func TestRules(t *testing.T) {
 
 func brokenRule(f *Facts, s Strategy) string {
 	hasWorkspaces, inWorkspace := f.Format >= formats.Workspaces, s == Workspace || s == Exclusive
-	isPlan := s == Read || s == Plan || s == WaitingPlan || s == OrderedPlan
+	isRead := s == Read || s == ReadTwice
+	isPlan := isRead || s == Plan || s == WaitingPlan || s == OrderedPlan
 	switch {
 	case s <= Tentative:
 		return "a transaction must not return to the router unchanged"
 	case s == Gather && hasWorkspaces:
 		return "a cluster with workspaces must never gather"
-	case !hasWorkspaces && (inWorkspace || s == Plan && !f.Pipeline):
+	case !hasWorkspaces && (inWorkspace || s == Plan && !f.Pipeline), s == Read && f.Format < formats.StampedReads:
 		return "older nodes do not know the steps"
 	case s == Analyze && f.Analyzed:
 		return "an analysis must lead to a decision"
 	case isPlan && (!f.Analyzed || f.Combines):
 		return "there is no plan to run"
-	case s == Read && (f.Writes || f.LocksPartitions || f.IsContended()):
+	case isRead && (f.Writes || f.LocksPartitions || f.IsContended()):
 		return "the versions of keys cannot validate the call"
 	case inWorkspace && f.Knows(Unsupported):
 		return "the workspace would stop again"

@@ -109,7 +109,13 @@ func (t *txn) attempt() (again bool) {
 		t.strategy = strategy.Choose(f)
 	}
 	switch t.strategy {
-	case strategy.Read, strategy.Plan, strategy.WaitingPlan, strategy.OrderedPlan:
+	case strategy.Read:
+		f.Reads++
+		return t.read()
+	case strategy.ReadTwice:
+		f.Reads++
+		return t.readTwice()
+	case strategy.Plan, strategy.WaitingPlan, strategy.OrderedPlan:
 		return t.runPlan()
 	case strategy.Gather:
 		return t.gather()

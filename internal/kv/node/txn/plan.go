@@ -40,11 +40,8 @@ func (t *txn) analyze() (again, ok bool) {
 	return false, true
 }
 
-// runPlan reads without locks, or else locks the participants and commits.
+// runPlan locks the participants and commits.
 func (t *txn) runPlan() (again bool) {
-	if t.strategy == strategy.Read {
-		return t.read()
-	}
 	if again, ok := t.obtainPermit(); !ok {
 		return again
 	}

@@ -1,64 +1,107 @@
 package txn
 
 import (
-	"time"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/node/strategy"
 )
 
-// read reads all keys twice without locks. If none has changed in between, the values form a consistent snapshot.
+// read carries out strategy.Read. It takes one round, and another if a key has changed recently; twophase.Snapshot explains why.
 func (t *txn) read() (again bool) {
-	plan, startedAt := t.plan, t.svc.rt.Clock.Monotonic()
-	t.facts.Reads++
+	plan, from := t.plan, t.requester()
+	from.noTouch = t.call.NoTouch
 	requests := make([]twophase.Request, len(plan.Participants))
 	for i, at := range plan.Participants {
-		requests[i] = plan.ReadVersions(at)
+		requests[i] = plan.ReadSince(at, t.svc.stamps.latest(at.Partition))
 	}
-	for i, versions := range t.step(requests...) {
-		var ok bool
-		if requests[i], ok = plan.ValidatedRead(plan.Participants[i], versions); !ok {
-			return t.abort(versions)
-		}
-	}
-	startedAt = t.creditRound(startedAt)
-	t.call.Allowance().Restart() // a deferred call has reserved memory only for its values
-	from := t.requester()
-	from.isRead, from.noTouch = true, t.call.NoTouch
-	results := t.exchange(from, t.due.At(), requests...)
-	if t.creditRound(startedAt); t.hasLongReply() && t.learn(strategy.LongReply) == strategy.Workspace {
+	results := t.readRound(from, requests)
+	if t.outgrewRead() {
 		return true
 	}
-	for i, r := range results {
-		switch {
-		case r.Status == twophase.Changed:
-			t.svc.countRetry(RetryChanged)
-			return true
-		case !plan.SetReads(plan.Participants[i], r):
-			return t.abort(r)
+	snapshots := make([]twophase.Snapshot, len(results))
+	for i, at := range plan.Participants {
+		var ok bool
+		if snapshots[i], ok = t.parseSnapshot(at.Partition, results[i]); !ok || !plan.SetReads(at, snapshots[i].Replies) {
+			return t.abort(results[i])
 		}
 	}
-	if _, ok := plan.PlanWrites(); !ok {
+	if again, ok := t.confirm(from, snapshots); !ok {
+		return again
+	}
+	for _, o := range from.observers {
+		for i, at := range plan.Participants {
+			revision := snapshots[i].Stamp.Revision
+			o.Executed(at.Partition, command.Revisions{Before: revision, Seen: revision, After: revision})
+		}
+	}
+	return t.finishRead()
+}
+
+// confirm runs the second round, if the participants' snapshots need one. If ok is false, the attempt has ended.
+func (t *txn) confirm(from *requester, snapshots []twophase.Snapshot) (again, ok bool) {
+	hasChanged := func(s twophase.Snapshot) bool { return s.HasChanged }
+	first := slices.IndexFunc(snapshots, hasChanged)
+	if first < 0 {
+		return false, true
+	}
+	isOnly := !slices.ContainsFunc(snapshots[first+1:], hasChanged)
+	var requests []twophase.Request
+	for i, at := range t.plan.Participants {
+		if i != first || !isOnly {
+			requests = append(requests, t.plan.Confirm(at, snapshots[i].Stamp))
+		}
+	}
+	t.svc.stats.Confirmations.Add(1)
+	for i, r := range t.readRound(from, requests) {
+		switch s, ok := t.parseSnapshot(requests[i].Partition, r); {
+		case !ok:
+			return t.abort(r), false
+		case s.HasChanged:
+			again = true
+		}
+	}
+	if again {
+		t.svc.countRetry(RetryChanged)
+	}
+	return again, !again
+}
+
+// parseSnapshot is like twophase.ParseSnapshot, and keeps the stamp for later reads.
+func (t *txn) parseSnapshot(partition uint32, r twophase.Result) (s twophase.Snapshot, ok bool) {
+	if s, ok = twophase.ParseSnapshot(r); ok {
+		t.svc.stamps.learn(partition, s.Stamp)
+	}
+	return s, ok
+}
+
+// readRound sends requests that take no locks.
+func (t *txn) readRound(from *requester, requests []twophase.Request) []twophase.Result {
+	defer t.creditRound(t.svc.rt.Clock.Monotonic())
+	return t.round(from, t.due.At(), requests...)
+}
+
+// creditRound gives a read such as MGET, which would take one round without atomicity, the time of the round that has just ended.
+func (t *txn) creditRound(startedAt int64) {
+	if t.facts.Atomic {
+		t.due.Extend(t.svc.since(startedAt))
+	}
+}
+
+// outgrewRead reports whether the call is an XREAD whose partitions have returned more than its reply can hold, and more than there is
+// memory for. Each of them fills a whole reply, whereas a workspace reads only the entries that the client gets.
+func (t *txn) outgrewRead() bool {
+	size, _, deferred := t.call.Deferred()
+	isLong := deferred && size > command.MaxStreamReadBytes && t.call.Spec.Merge == command.MergeFound
+	return isLong && t.learn(strategy.LongReply) == strategy.Workspace
+}
+
+// finishRead replies once the plan has the results of all participants.
+func (t *txn) finishRead() (again bool) {
+	if _, ok := t.plan.PlanWrites(); !ok {
 		return true
 	}
 	t.succeed()
 	return false
-}
-
-// hasLongReply reports whether the call is an XREAD whose partitions have returned more than its reply can hold, and more than there is
-// memory for. Each of them fills a whole reply, whereas a workspace reads only the entries that the client gets.
-func (t *txn) hasLongReply() bool {
-	size, _, deferred := t.call.Deferred()
-	return deferred && size > command.MaxStreamReadBytes && t.call.Spec.Merge == command.MergeFound
-}
-
-// creditRound gives a read such as MGET, which could run in one round, the time of the round that has just ended. It returns the
-// monotonic time.
-func (t *txn) creditRound(startedAt int64) int64 {
-	now := t.svc.rt.Clock.Monotonic()
-	if t.facts.Atomic {
-		t.due.Extend(time.Duration(now - startedAt))
-	}
-	return now
 }

@@ -62,8 +62,8 @@ func (r *recovery) queueCleanup(partition uint32, how []byte, ids ...[]byte) {
 	r.cleanups[k] = append(r.cleanups[k], ids...)
 }
 
-// Tick implements service.Service. It sends the queued cleanups and resolves abandoned transactions.
-func (s *Service) Tick(now int64) {
+// recoverAbandoned sends the queued cleanups and resolves abandoned transactions.
+func (s *Service) recoverAbandoned(now int64) {
 	s.flushRecordCleanups(func() {})
 	if now < s.recovery.nextScan {
 		return

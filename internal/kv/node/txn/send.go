@@ -53,7 +53,11 @@ func (s *Service) send(from *requester, r twophase.Request, deadline int64, then
 		}
 		then(result)
 	}
-	s.router.Route(&replica.Request{Call: c, Partition: r.Partition, Deadline: deadline})
+	if twophase.FitsReadBatch(r.Spec, r.Args) && s.router.Leader(r.Partition) != s.rt.ID {
+		s.readBatches.add(r.Partition, c, due)
+	} else {
+		s.router.Route(&replica.Request{Call: c, Partition: r.Partition, Deadline: deadline})
+	}
 }
 
 // sendAll sends requests in parallel, and calls then with their results.

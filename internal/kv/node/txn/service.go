@@ -27,6 +27,8 @@ type Router interface {
 	Start(c *command.Call, deadline int64)
 	// Route sends a request to the leader of its partition.
 	Route(*replica.Request)
+	// Leader returns the node that leads a partition, as far as this one knows.
+	Leader(partition uint32) cluster.NodeID
 	// Keys returns the current mapping of keys to partitions.
 	Keys() *routing.Router
 	// Map returns the current cluster map.
@@ -87,12 +89,14 @@ type Service struct {
 	blockBytes int
 	isStandby  func() bool
 
-	lanes    lanes
-	listings lane // that wait for locks; see listWithLocks
-	recovery recovery
-	memory   memoryQueue
-	idle     idleTasks
-	stats    Stats
+	lanes       lanes
+	listings    lane // that wait for locks; see listWithLocks
+	stamps      stamps
+	readBatches readBatches
+	recovery    recovery
+	memory      memoryQueue
+	idle        idleTasks
+	stats       Stats
 	// recordsFreedAt is the monotonic time by which the commit record of the last large workspace is expected to be deleted.
 	recordsFreedAt atomic.Int64
 	hits, misses   atomic.Uint64 // see TakeLookups
@@ -108,7 +112,14 @@ func New(c Config) *Service {
 		blockBytes: cmp.Or(c.BlockBytes, workspace.DefaultBlockBytes), isStandby: c.IsStandby, idle: make(idleTasks, maxIdleTasks),
 	}
 	s.memory.svc = s
+	s.readBatches.svc, s.readBatches.queues = s, map[readRoute]*readQueue{}
 	return s
+}
+
+// Tick implements service.Service.
+func (s *Service) Tick(now int64) {
+	s.readBatches.sendOverdue(now)
+	s.recoverAbandoned(now)
 }
 
 // Close implements service.Service.

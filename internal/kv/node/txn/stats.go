@@ -17,8 +17,10 @@ func (r RetryReason) String() string { return [...]string{"locked", "changed", "
 
 // Stats counts the transactions that a node has coordinated.
 type Stats struct {
-	Calls   atomic.Uint64 // a group counts as its members
-	Retries [RetryReasons]atomic.Uint64
+	Calls atomic.Uint64 // a group counts as its members
+	// Confirmations counts the reads that needed a second round.
+	Confirmations atomic.Uint64
+	Retries       [RetryReasons]atomic.Uint64
 }
 
 // Stats returns the service's counters.

@@ -22,6 +22,7 @@
 // snapshots, Split and Absorb. Each feature is a component with its own state, and sees only what it needs:
 //
 //	Feed      reports changes, to the history and to event queues
+//	Stamps    tells a reader whether a key has changed since an earlier read
 //	Evictor   records uses and chooses victims
 //	Tiering   keeps cold values in files
 //	Slots     knows the store's slots, and prunes the keys that a split has moved away

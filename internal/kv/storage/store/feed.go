@@ -150,6 +150,7 @@ func (s *Store) restartFeed() {
 	if h := s.Feed.history; h != nil {
 		s.Feed.KeepHistory(h.limit)
 	}
+	s.Stamps.reset()
 	s.announce(Change{Kind: ChangeReset}, ring.Range{})
 }
 

@@ -95,6 +95,7 @@ func (s *Store) ChangeLayout(c ring.LayoutChange, sourceTime int64, fill func())
 	fill()
 	s.Feed = feed
 	mark()
+	s.Stamps.reset()
 	s.announce(Change{Kind: ChangeReset}, ring.Range{})
 
 	b := binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint32(nil, uint32(c.Count)), c.Revision)

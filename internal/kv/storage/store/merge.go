@@ -49,6 +49,7 @@ func (s *Store) Absorb() error {
 	if s.Feed.history != nil {
 		s.Feed.history.addMerge(marker, Absorbed{status.Child, status.Slots(), child.revision, s.revision, child.Feed.history})
 	}
+	s.Stamps.reset()
 	s.announce(Change{Kind: ChangeMerge, Into: status.Child}, status.Slots())
 	return nil
 }

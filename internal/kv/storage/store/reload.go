@@ -195,6 +195,7 @@ func (in *snapshotReader) reloadKey(s *Store) error {
 		it.Value = c.append(nil)
 		s.Staging.values.remove(reloadedKey, 0, it.Kind)
 	}
+	s.Stamps.reset()
 	s.announce(Change{Kind: ChangeLoad, Type: it.Kind, Key: it.key, ExpireAt: it.ExpireAt, Omitted: true}, ring.Range{})
 	s.set(it.key, it.Value, it.Kind, it.ExpireAt, it.Version, false)
 	return nil

@@ -49,6 +49,7 @@ type Store struct {
 
 	// The components; see the package comment. Other packages must not assign or copy them.
 	Feed     Feed
+	Stamps   Stamps
 	Tiering  Tiering
 	Staging  Staging
 	Incoming Incoming
@@ -80,7 +81,7 @@ type Store struct {
 // New returns an empty store. The seed keys the hash function, so that clients who do not know it cannot craft
 // colliding keys. All replicas of a partition must use the same seed, because it determines the scan order.
 func New(seed uint64) *Store {
-	s := &Store{lookups: new(lookupCounts)}
+	s := &Store{Stamps: newStamps(), lookups: new(lookupCounts)}
 	s.seed, s.index, s.expiry, s.splitLeftovers.own = seed, newIndex(firstEpoch), newExpiry(), ring.AllSlots
 	s.connect()
 	return s
@@ -90,6 +91,7 @@ func New(seed uint64) *Store {
 func (s *Store) connect() {
 	s.Tiering.keys, s.Tiering.staging, s.Tiering.incoming = &s.table, &s.Staging, &s.Incoming
 	s.Feed.revision, s.Staging.store = &s.revision, s
+	s.Stamps.keys, s.Stamps.revision = &s.table, &s.revision
 	s.Incoming.keys, s.Incoming.tiering, s.Incoming.policies = &s.table, &s.Tiering, func() eviction.Policies { return s.Evictor.Policies() }
 	s.Slots.keys, s.Slots.tiering = &s.table, &s.Tiering
 }
@@ -152,6 +154,7 @@ func (s *Store) remove(n uint32, i int, r record, hash uint64, moved bool) {
 		s.undo.saveKey(r.key(), r)
 	}
 	s.tombstones.add(hash, r.version())
+	s.Stamps.recordRemoval(hash)
 	s.expiry.remove(r.expireAt())
 	if key := r.key(); ring.HasDatabasePrefix(key) {
 		s.databases.recordDelete(key, r.expireAt())
@@ -200,6 +203,7 @@ func (s *Store) clear(anchor []byte) {
 		s.undo.saveTable(s)
 	}
 	s.tombstoneAllKeys()
+	s.Stamps.reset()
 	s.revision++
 	s.recordChange(ChangeClear, String, anchor, nil, 0)
 	if s.index.snapshots > 0 {
