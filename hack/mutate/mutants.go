@@ -6,7 +6,7 @@ import "slices"
 var mutants = slices.Concat(
 	logMutants, replicaMutants, splitMutants, mergeMutants, setMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants,
 	usersMutants, accessMutants, layoutMutants, standbyMutants, dnsMutants, operatorMutants,
-	txnMutants, readMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants, feedMutants,
+	txnMutants, readMutants, epochMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants, feedMutants,
 )
 
 // The test packages that detect most mutants.

@@ -53,8 +53,8 @@ var txnMutants = []mutant{
 	{
 		name: "swap databases without locking", breaks: "no client sees a partial SWAPDB",
 		file: "internal/kv/commands/command/partition_lock.go", in: "func lockOn(",
-		old:     "return st.Metadata(store.Transactions, partitionLockName)",
-		new:     "return nil",
+		old:     "encoded := st.Metadata(store.Transactions, partitionLockName)",
+		new:     "var encoded []byte",
 		killers: []killer{{nodeTests, "TestSwapDBIsAtomic"}},
 	},
 	{

@@ -59,6 +59,7 @@ var Workloads = []Workload{
 	{"MGET", 1, read("MGET", keysPerCommand, StoredKeys)},
 	{"MSET", 1, write("MSET", keysPerCommand, manyKeys)},
 	{"MSET of popular keys", 1, write("MSET", keysPerCommand, popularKeys)},
+	{"MSET of two keys", 1, write("MSET", 2, manyKeys)},
 	{"Job queues", 1, enqueue},
 	{"Mixed load", 1, mixed},
 }

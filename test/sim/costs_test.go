@@ -34,9 +34,9 @@ var workLimits = map[int]map[string]workLimit{
 		"MSET": {0.14, 0.8}, "MSET of popular keys": {0.14, 0.8}, "Job queues": {0.17, 0.8}, "Mixed load": {0.1, 0.8},
 	},
 	9: {
-		"SET": {0.18, 1}, "Pipelined SET": {0.03, 0.4}, "Pipelined SET of popular keys": {0.13, 1.2},
-		"GET": {0.01, 1}, "Pipelined GET": {0.01, 0.03}, "MGET": {0.01, 0.41},
-		"MSET": {0.4, 5.5}, "MSET of popular keys": {4, 11}, "Job queues": {0.55, 1.5}, "Mixed load": {0.25, 2.2},
+		"SET": {0.18, 1}, "Pipelined SET": {0.01, 0.035}, "Pipelined SET of popular keys": {0.015, 0.025},
+		"GET": {0.01, 1}, "Pipelined GET": {0.01, 0.03}, "MGET": {0.01, 0.5},
+		"MSET": {0.16, 0.5}, "MSET of popular keys": {0.18, 0.5}, "Job queues": {0.55, 1.5}, "Mixed load": {0.2, 1.6},
 	},
 }
 
@@ -57,8 +57,9 @@ func TestWorkPerCommand(t *testing.T) {
 					continue
 				}
 				work := m.measure(workload)
-				t.Logf("%-30s %6.3f entries %7.3f peer requests %7.3f Raft messages %6.3f syncs, %d refused",
-					workload.Name, work.Entries, work.Requests, work.Messages, work.Syncs, m.refused)
+				t.Logf("%-30s %6.3f entries %7.3f peer requests %7.3f Raft messages %6.3f syncs, %d refused; "+
+					"busiest nodes: %.3f frames, %.0f bytes",
+					workload.Name, work.Entries, work.Requests, work.Messages, work.Syncs, m.refused, m.mostFrames, m.mostBytes)
 				if hasLimit {
 					assert.Zero(t, m.refused, workload.Name)
 					assert.LessOrEqual(t, work.Entries, limit.entries, "log entries of %s", workload.Name)
@@ -80,6 +81,8 @@ type meter struct {
 	servers []*resp.Server
 
 	busy, refused int // clients and commands
+	// The most that any node has sent to its peers and received from them, per command of the last workload.
+	mostFrames, mostBytes float64
 }
 
 func startMeter(t *testing.T, nodes int) *meter {
@@ -111,14 +114,22 @@ func (m *meter) measure(workload scaling.Workload) scaling.Counts {
 	var work scaling.Counts
 	m.count(&work, -1)
 	clients := len(m.servers) * scaling.ConnectionsPerNode
-	m.busy, m.refused = clients, 0
+	m.busy, m.refused, m.mostFrames, m.mostBytes = clients, 0, 0, 0
+	for _, machine := range m.w.machines {
+		machine.traffic = traffic{}
+	}
 	for i := range clients {
 		m.startClient(workload, scaling.Client{Node: i % len(m.servers), Random: m.w.clientRandom(i)})
 	}
 	m.runUntil(func() bool { return m.busy == 0 })
 	m.count(&work, 1)
+	commands := float64(clients*meteredRounds*workload.Pipeline - m.refused)
+	for _, machine := range m.w.machines {
+		m.mostFrames = max(m.mostFrames, float64(machine.traffic.frames)/commands)
+		m.mostBytes = max(m.mostBytes, float64(machine.traffic.bytes)/commands)
+	}
 	m.w.runUntil(m.w.now + int64(300*time.Millisecond)) // commit records are deleted
-	return work.Per(float64(clients*meteredRounds*workload.Pipeline - m.refused))
+	return work.Per(commands)
 }
 
 // count adds a multiple of the counters of all nodes.

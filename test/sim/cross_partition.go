@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -144,11 +145,15 @@ func (t *txnTracker) execute(partition uint32, args [][]byte) (marks []string, e
 		setLocked(true)
 		t.staged[participant] = append(t.staged[participant], stagedCommands(args)...)
 		return nil, false
+	case "ringkv.epoch.lock", "ringkv.epoch.lockmore":
+		setLocked(true) // no command uses the keys that it does not get
 	case "ringkv.settle":
 		t.ended[id] = true
 	case "ringkv.decide", "ringkv.decidemore", "ringkv.trydecide", "ringkv.trydecidemore", "ringkv.commit", "ringkv.commitmore":
 		effect, t.ended[id] = !t.ended[id], true
-	case "ringkv.finish":
+	case "ringkv.epoch.commit":
+		effect, t.ended[id] = !t.ended[id] && !t.hasSettledSubmission(args), true
+	case "ringkv.finish", "ringkv.epoch.finish":
 		effect = setLocked(false)
 	}
 	if !effect {
@@ -163,6 +168,18 @@ func (t *txnTracker) execute(partition uint32, args [][]byte) (marks []string, e
 		marks = append(marks, string(m[1]))
 	}
 	return marks, true
+}
+
+// hasSettledSubmission reports whether a node has given up a submission that the commit of an epoch has a receipt for.
+func (t *txnTracker) hasSettledSubmission(commit [][]byte) bool {
+	program, _ := catalog.Commands.Lookup(commit[0]).Program(commit)
+	receipts, _ := program.Next(nil)
+	for pair := range slices.Chunk(receipts[2:], 2) {
+		if t.ended[string(pair[0])] {
+			return true
+		}
+	}
+	return false
 }
 
 // stagedCommands returns the block of commands that a LOCK stages, if any.

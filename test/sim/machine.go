@@ -36,6 +36,7 @@ type machine struct {
 	killAtStop   bool    // when its disk stops, only the process dies
 	tiering      machineTiering
 	ids          []cluster.NodeID // every node that has run here, oldest first
+	traffic      traffic
 }
 
 // process is one run of a node, from start to exit. It implements node.Driver.

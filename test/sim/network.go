@@ -195,6 +195,11 @@ func (n *network) disconnect(p *process) {
 	}
 }
 
+// traffic counts what a machine has sent and received.
+type traffic struct{ frames, bytes int }
+
+func (t *traffic) add(frame []byte) { t.frames, t.bytes = t.frames+1, t.bytes+len(frame) }
+
 // send queues a frame for delivery. Raft frames may be dropped, duplicated or reordered.
 func (s *stream) send(frame []byte, raft bool) {
 	n := s.from.w.network
@@ -240,6 +245,8 @@ func (s *stream) deliver(frame []byte) {
 		return
 	}
 	n.w.trace.Write(frame)
+	s.from.m.traffic.add(frame)
+	s.to.m.traffic.add(frame)
 	if err := transport.Deliver(s.to.transport.config.Handler, s.from.transport.config.Self, frame); err != nil {
 		n.w.fail("a frame from %s to %s cannot be read: %v", s.from.m.name, s.to.m.name, err)
 	}

@@ -214,8 +214,10 @@ func goldenVolume(t *testing.T) []byte {
 	moved := s.moveInTransaction()
 	s.evict("many-7")
 	merge(t, 5, s)
+	require.Equal(t, "*2\r\n:1\r\n:2\r\n", s.exec(nil, "INCR {a}epoch", "INCRBY {c}epoch 2")) // since generation 24
 	reads := slices.Concat(goldenReads, goldenTypedReads, goldenLaterReads, goldenWorkspacesReads, goldenFormat5Reads, goldenRedis8Reads)
 	reads = append(reads, []string{"GET", moved}, []string{"STRLEN", "{a}replayed"}, []string{"GET", "{b}replayed"})
+	reads = append(reads, []string{"MGET", "{a}epoch", "{c}epoch"})
 	for i := range 400 {
 		reads = append(reads, []string{"GET", fmt.Sprintf("many-%d", i)})
 	}

@@ -322,16 +322,19 @@ func TestTrackingLearnsExactlyTheChangesOfATransaction(t *testing.T) {
 func TestClientsBlockedOnSeveralPartitionsAreServedAsInOne(t *testing.T) {
 	t.Parallel()
 	s := startClusterWithStoppedClock(t, 1, 4)[0]
-	pop := s.startBlocked("BLPOP", "b", "a", "0") // the partition of a is the primary, and commits first
-	var finishing atomic.Bool
-	s.coordinate(intercepting(func(req *replica.Request) bool {
-		if req.Call.Spec.Step != command.StepFinish || finishing.Swap(true) {
-			return false
-		}
-		time.AfterFunc(service.RetryAfter, func() { s.node.router.Route(req) })
-		return true
-	}), multi([]string{"RPUSH", "b", "high"}, []string{"RPUSH", "a", "low"})...)
-	require.Equal(t, popped("b", "high"), string(pop.Wait()))
+	for first, second := range map[string]string{"a": "b", "b": "a"} { // one of them is in the primary, which commits first
+		pop := s.startBlocked("BLPOP", first, second, "0")
+		var finishing atomic.Bool
+		s.coordinate(intercepting(func(req *replica.Request) bool {
+			if req.Call.Spec.Step != command.StepFinish || finishing.Swap(true) {
+				return false
+			}
+			time.AfterFunc(service.RetryAfter, func() { s.node.router.Route(req) })
+			return true
+		}), multi([]string{"RPUSH", first, "high"}, []string{"RPUSH", second, "low"})...).Wait()
+		require.Equal(t, popped(first, "high"), string(pop.Wait()))
+		s.do("DEL", second)
+	}
 
 	for _, stream := range []string{"c", "d"} {
 		s.do("XGROUP", "CREATE", stream, "g", "0", "MKSTREAM")

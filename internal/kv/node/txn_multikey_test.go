@@ -164,7 +164,9 @@ func testReadsOfHotKeys(t *testing.T, s *testNode) {
 	}))
 	var calls []*command.Call
 	for range readers {
-		calls = append(calls, s.startOn(txns, s.newAtomic("MGET a b")))
+		c := s.newAtomic("MGET a b")
+		c.NoTouch = true // it cannot join an epoch
+		calls = append(calls, s.startOn(txns, c))
 	}
 	for _, c := range calls {
 		require.Regexp(t, `^\*2 \$\d+ x+ \$1 v$`, flattenReply(fixture.Reply(t, c)))

@@ -143,9 +143,7 @@ func TestLockedKeyDelaysOnlyItsOwnReads(t *testing.T) {
 	s := startClusterWithStoppedClock(t, 1, 4)[0]
 	r := newDistantCoordinator(s)
 	r.read("MGET a b")
-	writer := newDistantCoordinator(s)
-	writer.start("MSET {a}locked 1 {b}locked 1")
-	writer.deliver(<-writer.inFlight) // its lock on the first partition
+	lockKey(t, s, "{b}locked")
 	r.start("MGET a b")
 	blocked, free := r.start("MGET a {b}locked"), r.start("MGET a b")
 	for range 4 {

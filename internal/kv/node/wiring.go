@@ -75,6 +75,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	})
 	n.discovery = discovery.New(n.mux, n.clock.Monotonic)
 	n.txns = txn.New(n.txnConfig())
+	n.mux.Handle(txn.SubmitRequest, n.txns.HandleSubmission)
 	n.layoutChanger, n.layoutRepair = txn.NewLayoutChanger(n.txns), txn.NewLayoutRepairer(n.txns)
 	n.blocking = blocking.New(blocking.Config{
 		Runtime: n.rt, Mux: n.mux, Router: n.router, Transactions: n.txns, Replicas: n.replicas, Budget: n.budget,

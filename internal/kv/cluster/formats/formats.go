@@ -132,4 +132,6 @@ const (
 	Ranges = 7
 	// StampedReads lets a read across partitions take one round, and share its requests with others.
 	StampedReads = 7
+	// Epochs lets the calls of many nodes share a transaction.
+	Epochs = 7
 )

@@ -296,9 +296,14 @@ func (c *Call) overdraws() bool { return c.Spec.Step == StepLock && hasLockFlag(
 // Adopt completes the call with the reply to another call that was made on its behalf. The reply is charged even if that
 // overdraws the budget. It may keep the slice.
 func (c *Call) Adopt(reply []byte) {
-	if a := c.Out.allowance; a != nil && len(reply) > maxUnchargedReply {
-		a.reserve(int64(len(reply)), true)
-	}
+	c.Out.allowance.Force(len(reply))
 	c.Out.Take(reply)
 	c.Finish()
+}
+
+// Force charges a reply that exists already, even if that overdraws the budget. a may be nil.
+func (a *Allowance) Force(bytes int) {
+	if a != nil && bytes > maxUnchargedReply {
+		a.reserve(int64(bytes), true)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
@@ -54,7 +55,7 @@ func (s *Spec) LoggedFormat(args [][]byte, allowed int) int {
 		}
 		needed = max(needed, option)
 	}
-	if s.Program != nil {
+	if s.Program != nil && needed < formats.Latest {
 		s.forEachCommand(args, func(s *Spec, args [][]byte) { needed = max(needed, s.LoggedFormat(args, allowed)) })
 	}
 	return needed
@@ -159,7 +160,7 @@ func (b *Batch) Next(args [][]byte) ([][]byte, bool) {
 	}
 	argc, size := binary.Uvarint(b.rest)
 	rest := b.rest[size:]
-	for ; argc > 0; argc-- {
+	for args = slices.Grow(args, int(argc)); argc > 0; argc-- {
 		length, size := binary.Uvarint(rest)
 		end := size + int(length)
 		args = append(args, rest[size:end:end])

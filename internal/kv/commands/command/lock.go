@@ -67,6 +67,8 @@ type Lock struct {
 	NoWait bool
 	// AvoidsWaiters makes the request fail if a client is blocked on one of the keys.
 	AvoidsWaiters bool
+	// ReportsSizes makes the lock of an epoch report the sizes of the values.
+	ReportsSizes bool
 	// Overdraws allows the replies to the lock's program to exceed the memory budget. Releases before 0.3.0 have no budget
 	// and ignore the flag.
 	Overdraws   bool
@@ -95,6 +97,7 @@ const (
 	lockHasDatabases
 	lockHasGate
 	lockAvoidsWaiters
+	lockReportsSizes
 )
 
 // Info encodes the lock without its ID, as the second argument of a lock request.
@@ -105,6 +108,9 @@ func (l *Lock) Info() []byte {
 	}
 	if l.AvoidsWaiters {
 		flags |= lockAvoidsWaiters
+	}
+	if l.ReportsSizes {
+		flags |= lockReportsSizes
 	}
 	if l.Overdraws {
 		flags |= lockOverdraws
@@ -142,7 +148,7 @@ func ParseLock(encoded []byte) (l Lock, ok bool) {
 	l = Lock{
 		ID: encoded[:8], Primary: binary.LittleEndian.Uint32(encoded[8:]),
 		NoWait: flags&lockNoWait != 0, Overdraws: flags&lockOverdraws != 0, WaitDie: flags&lockWaitDie != 0,
-		AvoidsWaiters: flags&lockAvoidsWaiters != 0,
+		AvoidsWaiters: flags&lockAvoidsWaiters != 0, ReportsSizes: flags&lockReportsSizes != 0,
 	}
 	if flags&lockHasAge != 0 && len(rest) >= 8 {
 		l.Age, rest = binary.LittleEndian.Uint64(rest), rest[8:]
@@ -181,7 +187,7 @@ func hasLockFlag(args [][]byte, flag byte) bool { return len(args[2]) > 4 && arg
 
 // HoldsLock reports whether transaction id holds the lock on key.
 func HoldsLock(st *store.Store, id, key []byte) bool {
-	encoded := st.Metadata(store.Transactions, LockName(key))
+	encoded := lockNamedAfter(st, key)
 	return encoded != nil && bytes.HasPrefix(encoded, id)
 }
 

@@ -21,13 +21,22 @@ func LockName(key []byte) string {
 
 // lockOn returns the encoded lock on key or on the whole partition, or nil if there is neither.
 func lockOn(st *store.Store, key []byte) []byte {
-	if encoded := st.Metadata(store.Transactions, LockName(key)); encoded != nil {
+	if encoded := lockNamedAfter(st, key); encoded != nil {
 		return encoded
 	}
-	if l, _ := ParseLock(st.Metadata(store.Transactions, partitionLockName)); l.Databases != 0 && l.Databases>>ring.Database(key)&1 == 0 {
+	encoded := st.Metadata(store.Transactions, partitionLockName)
+	if l, _ := ParseLock(encoded); l.Databases != 0 && l.Databases>>ring.Database(key)&1 == 0 {
 		return nil
 	}
-	return st.Metadata(store.Transactions, partitionLockName)
+	return encoded
+}
+
+// lockNamedAfter returns the encoded lock whose name is LockName(key), or nil. It does not allocate.
+func lockNamedAfter(st *store.Store, key []byte) []byte {
+	if ring.IsWholePartitionKey(key) {
+		return st.Metadata(store.Transactions, partitionLockName)
+	}
+	return st.Metadata(store.Transactions, string(key))
 }
 
 // LocksPartition reports whether a command locks its whole partition.

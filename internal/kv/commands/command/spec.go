@@ -131,6 +131,8 @@ type CrossPartitionHooks struct {
 	Step Step
 	// NoWait makes a step fail with ErrLocked instead of waiting for a lock.
 	NoWait bool
+	// LocksFreeKeys marks a lock request that leaves out the keys of other transactions, where any other would fail.
+	LocksFreeKeys bool
 	// AwaitsReservations makes a read with the flag Nestable wait for reserved keys, as a client's read does.
 	AwaitsReservations bool
 	// WaitsFor, if set, reports whether a fetch waits for a lock on one of its keys.

@@ -3,6 +3,7 @@ package command
 import (
 	"encoding/binary"
 	"iter"
+	"slices"
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
@@ -71,9 +72,12 @@ func (s *Spec) FitsTransaction() bool { return s.Scope == Key || s.Scope == Keys
 
 // AppendToProgram appends the encoding of a command in a program. proto is the protocol version of its reply.
 func AppendToProgram(commands []byte, args [][]byte, proto uint8) []byte {
-	commands = binary.AppendUvarint(commands, uint64(len(args)+1))
+	commands = binary.AppendUvarint(slices.Grow(commands, CommandSize(args)), uint64(len(args)+1))
 	return appendArgs(append(commands, 1, proto), args)
 }
+
+// Grow makes room for commands whose CommandSize adds up to size.
+func (t *Transaction) Grow(size int) { t.commands = slices.Grow(t.commands, size) }
 
 // Add appends a command, copying its arguments. proto is the protocol version of its reply. The arity must have been
 // checked.
@@ -302,10 +306,10 @@ var watchSpec = &Spec{
 	},
 }
 
-// Commands decomposes a call into its watched keys and individual commands.
+// Commands decomposes a call into its watched keys and individual commands. They can be completed only with Call.OnComplete.
 func (c *Call) Commands() (watched []Watched, commands []*Call, ok bool) {
 	if !c.Spec.isExec() {
-		return nil, []*Call{NewCall(c.Spec, c.Args, c.Out.Proto)}, true
+		return nil, []*Call{{Spec: c.Spec, Args: c.Args, Out: Reply{Proto: c.Out.Proto}}}, true
 	}
 	program, ok := ParseProgram(c.Args)
 	if !ok {
@@ -314,17 +318,16 @@ func (c *Call) Commands() (watched []Watched, commands []*Call, ok bool) {
 	for i, token := range program.eachToken() {
 		watched = append(watched, Watched{Key: program.watched[i], Token: token})
 	}
-	for b := program.commands; ; {
-		args, more := b.Next(nil)
-		if !more {
-			return watched, commands, true
-		}
-		spec := c.Spec.table.Executable(args[1:])
-		if spec == nil {
+	calls, commands := make([]Call, program.count), make([]*Call, program.count)
+	for i := range calls {
+		args, _ := program.commands.Next(nil)
+		each := &calls[i]
+		if each.Spec = c.Spec.table.Executable(args[1:]); each.Spec == nil {
 			return nil, nil, false
 		}
-		commands = append(commands, NewCall(spec, args[1:], args[0][0]))
+		each.Args, each.Out.Proto, commands[i] = args[1:], args[0][0], each
 	}
+	return watched, commands, true
 }
 
 // JoinReplies returns the reply to a call, given the replies to its Commands.

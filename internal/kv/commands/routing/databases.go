@@ -26,7 +26,7 @@ func (r *Router) AffectedPartitions(spec *command.Spec, args [][]byte) (partitio
 // AllPartitions returns all existing partitions.
 func (r *Router) AllPartitions() (partitions []uint32) {
 	for p := range r.Partitions {
-		if r.exists(p) {
+		if r.Exists(p) {
 			partitions = append(partitions, p)
 		}
 	}

@@ -31,7 +31,12 @@ func NewFanout(r *Router) *Fanout { return &Fanout{router: r} }
 // Add appends a command. It returns false if the command cannot be split because its keys are interdependent and in
 // different partitions.
 func (f *Fanout) Add(spec *command.Spec, args [][]byte, proto uint8) bool {
-	call := command.NewCall(spec, args, proto)
+	return f.AddCall(&command.Call{Spec: spec, Args: args, Out: command.Reply{Proto: proto}})
+}
+
+// AddCall is like Add. It uses the call for the command's reply, and never completes it.
+func (f *Fanout) AddCall(call *command.Call) bool {
+	spec, args, proto := call.Spec, call.Args, call.Out.Proto
 	partition, one := f.router.OnePartition(spec, args)
 	parts := []Part{{Partition: partition, Call: call}}
 	if all := f.router.AffectedPartitions(spec, args); len(all) > 0 {
@@ -128,10 +133,19 @@ func (p *partitionProgram) setReplies(reply []byte) bool {
 	if !ok || len(elements) != len(p.calls) {
 		return false
 	}
+	p.setElements(elements)
+	return true
+}
+
+// SetElements is like SetReplies for the replies to the first commands of a program.
+func (f *Fanout) SetElements(partition uint32, elements [][]byte) {
+	f.of(partition).setElements(elements)
+}
+
+func (p *partitionProgram) setElements(elements [][]byte) {
 	for i, e := range elements {
 		p.calls[i].Out.Buf = e[:len(e):len(e)]
 	}
-	return true
 }
 
 // NeedsReplies reports whether Replies depends on the reply to a partition's program. It does unless the program has only parts of

@@ -26,8 +26,8 @@ type Router struct {
 	SlotMap *ring.SlotMap
 }
 
-// exists reports whether a partition owns any slots.
-func (r *Router) exists(partition uint32) bool {
+// Exists reports whether a partition owns any slots.
+func (r *Router) Exists(partition uint32) bool {
 	return r.SlotMap == nil || r.SlotMap.Exists(partition)
 }
 
@@ -128,7 +128,7 @@ func (r *Router) route(dst []Part, c *command.Call) []Part {
 			return append(dst, Part{Partition: MultiPartition, Call: c})
 		}
 		for p := range r.Partitions {
-			if r.exists(p) {
+			if r.Exists(p) {
 				dst = append(dst, Part{Partition: p, Call: c.NewPart(c.Args)})
 			}
 		}

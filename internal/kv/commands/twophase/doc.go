@@ -18,7 +18,7 @@
 // depends on the time also locks all participants and uses COMMIT; see plan_time.go.
 //
 // A call that runs in a workspace (see package workspace) uses the same steps, but a LockSet builds them: it may send LOCK to a
-// participant several times, and its primary is the first participant that it locks.
+// participant several times, and its primary is the first participant that it locks. An Epoch uses them for many calls at once.
 //
 // # Correctness
 //

@@ -2,6 +2,7 @@ package twophase
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"hash/crc32"
 	"maps"
@@ -21,6 +22,7 @@ type LockSet struct {
 	has  map[string]struct{}
 	// earlier has the keys that a partition had before its last request. It is nil until a partition gets a second one.
 	earlier map[uint32][][]byte
+	finish  *command.Spec // if not nil, it replaces RINGKV.FINISH
 }
 
 // NewLockSet returns the empty lock set of a transaction; see command.Lock for the arguments.
@@ -117,7 +119,8 @@ func (s *LockSet) Commit(commands map[uint32][]byte) (commit Request, finishes [
 // Release returns the requests that unlock all keys without writing.
 func (s *LockSet) Release() (releases []Request) {
 	for _, partition := range s.partitions() {
-		releases = append(releases, Release(partition, s.lock.ID, s.keys[partition]))
+		finish := cmp.Or(s.finish, stepSpecs[command.StepFinish][0])
+		releases = append(releases, request(partition, finish, s.keys[partition], s.lock.ID, nil, emptyProgram))
 	}
 	return releases
 }

@@ -40,6 +40,9 @@ type Shape struct {
 	Correlates bool
 	// LocksPartitions is set if the call covers whole partitions, so the versions of its keys cannot validate a read.
 	LocksPartitions bool
+	// Divides is set if the call is nothing but commands on keys in several partitions, which depend neither on each other, nor on watched
+	// keys or blocked clients. It can then be a SharedCall.
+	Divides bool
 }
 
 // Participant is a partition that holds some of a transaction's keys.
@@ -89,7 +92,7 @@ func NewPlan(r *routing.Router, c *command.Call, lock command.Lock) *Plan {
 	}
 	all, divides := routing.NewFanout(r), !c.Spec.MayAccessUndeclared
 	for _, each := range commands {
-		divides = divides && !seesOtherPartitions(each) && all.Add(each.Spec, each.Args, each.Out.Proto)
+		divides = divides && !seesOtherPartitions(each) && all.AddCall(each)
 		if each.Spec.ChecksAllKeys || each.Spec.Merge == command.MergeFound {
 			_, one := r.OnePartition(each.Spec, each.Args)
 			p.Correlates = p.Correlates || !one
@@ -118,6 +121,8 @@ func NewPlan(r *routing.Router, c *command.Call, lock command.Lock) *Plan {
 		} else if p.writes = all; p.LocksPartitions || lock.AvoidsWaiters {
 			p.reads = routing.NewFanout(r) // the primary needs a lock too
 		}
+		isPlain := len(watched) == 0 && !lock.AvoidsWaiters && !c.Spec.NodeCoordinated
+		p.Divides = isPlain && !p.LocksPartitions && !p.Correlates && len(p.Participants) > 1
 	case swaps:
 		args := commands[0].Args
 		p.phases = commands[0].Spec.Phases(r.WithPartitionLockKeys(args, r.AffectedPartitions(commands[0].Spec, args)))

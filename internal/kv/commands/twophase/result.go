@@ -24,13 +24,14 @@ const (
 	Unavailable // the partition has no leader
 	NoMemory
 	NoDisk
+	Large   // see ErrLargeValues
 	Refused // with any other error
 )
 
 // errorStatuses has the status for each error code.
 var errorStatuses = map[string]Status{
 	code(command.ErrLocked): Locked, code(command.ErrTxnsPaused): Paused, code(command.ErrAborted): Aborted,
-	command.UnknownResult: Unknown, command.ClusterDown: Unavailable, "OOM": NoMemory, "DISKFULL": NoDisk,
+	command.UnknownResult: Unknown, command.ClusterDown: Unavailable, "OOM": NoMemory, "DISKFULL": NoDisk, code(ErrLargeValues): Large,
 }
 
 func code(message string) string { return message[:strings.IndexAny(message+" ", " \r")] }

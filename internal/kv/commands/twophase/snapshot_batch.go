@@ -1,7 +1,6 @@
 package twophase
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
@@ -49,7 +48,7 @@ func (b *ReadBatch) Add(args [][]byte) {
 	}
 	b.parts = appendNumbers(b.parts, uint64(len(args)-3))
 	for _, field := range args[1:3] {
-		b.parts = append(binary.AppendUvarint(b.parts, uint64(len(field))), field...)
+		b.parts = appendString(b.parts, field)
 	}
 	b.args = append(b.args, args[3:]...)
 }
@@ -64,6 +63,9 @@ func (b *ReadBatch) Request(partition uint32) Request {
 	b.args[0], b.args[1] = []byte(readBatchSpec.Name), b.parts
 	return Request{partition, readBatchSpec, b.args}
 }
+
+// Ping returns a request that does nothing but wait for the leader of a partition.
+func Ping(partition uint32) Request { return request(partition, readBatchSpec, nil, nil) }
 
 // Split returns the reply to each request, or nil for one that must be sent alone. If the batch has failed, that holds for all.
 func (b *ReadBatch) Split(reply []byte) [][]byte {

@@ -69,7 +69,7 @@ var Commands = []*command.Spec{
 	resolveSpec, deleteRecordsSpec, packSpec, putSpec,
 	tryDecideSpecs[0], tryDecideSpecs[1], fetchSpec, nodesSpec, unchangedSpec, checkSpec, clockSpec, storeSpec, replaySpec,
 	rangeSpec, stageSpec, unstageSpec, swapPageSpec, swapUnstageSpec, layoutSizeSpec, layoutSpec, listSpec, countSpec, sourcesSpec,
-	keySetSpec, sinceSpec, readBatchSpec,
+	keySetSpec, sinceSpec, readBatchSpec, epochLockSpecs[0], epochLockSpecs[1], epochCommitSpec, epochFinishSpec, receiptsSpec,
 }
 
 // Resolve returns the request that asks the primary for a transaction's outcome, and aborts it if it has not committed.
@@ -80,13 +80,18 @@ func Release(partition uint32, id []byte, keys [][]byte) Request {
 	return request(partition, stepSpecs[command.StepFinish][0], keys, id, nil, command.EncodeProgram(nil, nil))
 }
 
-// DeleteRecords returns the request that deletes or compacts commit records. mode is DropRecord or KeepStatus.
+// DeleteRecords returns the request that deletes or compacts commit records. mode is DropRecord, KeepStatus or KeepReply.
 func DeleteRecords(primary uint32, mode []byte, ids [][]byte) Request {
 	return request(primary, deleteRecordsSpec, ids, mode)
 }
 
 // encodeRequests returns CommitRecord.Secondaries.
 func encodeRequests(finishes []Request) (encoded []byte) {
+	size := 0
+	for _, r := range finishes {
+		size += command.CommandSize(r.Args)
+	}
+	encoded = slices.Grow(encoded, size)
 	for _, r := range finishes {
 		encoded = command.AppendCommand(encoded, r.Args)
 	}
@@ -148,7 +153,7 @@ func runLock(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	for _, key := range keys {
-		c.Store.PutMetadata(store.Transactions, command.LockName(key), encoded)
+		c.Store.KeepMetadata(store.Transactions, command.LockName(key), encoded)
 	}
 	r.AllowOverdraft(lock.Overdraws)
 	// The reads under key locks are not the client's, as for LMOVE, or repeat an optimistic attempt.
@@ -161,10 +166,12 @@ func runLock(c *command.Context, args [][]byte, r *command.Reply) {
 
 // unlock releases the locks that transaction id holds on keys.
 func unlock(c *command.Context, id []byte, keys [][]byte) {
+	c.Unlocked = slices.Grow(c.Unlocked, len(keys))
 	for _, key := range keys {
 		if command.HoldsLock(c.Store, id, key) {
-			c.Store.PutMetadata(store.Transactions, command.LockName(key), nil)
-			c.Store.Staging.Drop([]byte(command.LockName(key)))
+			if c.Store.PutMetadata(store.Transactions, command.LockName(key), nil); c.Store.Staging.InUse() {
+				c.Store.Staging.Drop([]byte(command.LockName(key)))
+			}
 			c.Unlocked = append(c.Unlocked, key)
 		}
 	}
@@ -192,7 +199,7 @@ func runCommit(c *command.Context, args [][]byte, r *command.Reply) {
 	if !r.IsComplete() {
 		d.Reply = nil // replicas may have omitted different parts of a long reply
 	}
-	c.Store.PutMetadata(store.CommitRecords, string(id), d.encode())
+	c.Store.KeepMetadata(store.CommitRecords, string(id), d.encode())
 }
 
 func runFinish(c *command.Context, args [][]byte, r *command.Reply) {
@@ -232,6 +239,9 @@ func runDeleteRecords(c *command.Context, args [][]byte, r *command.Reply) {
 		d, found := ParseCommitRecord(c.Store.Metadata(store.CommitRecords, string(id)))
 		switch {
 		case !found:
+		case string(args[1]) == string(KeepReply):
+			d = CommitRecord{Status: TxnFinished, Time: d.Time, Reply: d.Reply}
+			c.Store.PutMetadata(store.CommitRecords, string(id), d.encode())
 		case string(args[1]) == string(KeepStatus):
 			d = CommitRecord{Status: TxnFinished, Time: d.Time}
 			c.Store.PutMetadata(store.CommitRecords, string(id), d.encode())
@@ -243,8 +253,9 @@ func runDeleteRecords(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // The modes of RINGKV.FORGET. DropRecord deletes a commit record. KeepStatus keeps only the fact that the transaction
-// committed, for a coordinator that may still ask.
+// committed, for a coordinator that may still ask. KeepReply keeps the reply too, and needs formats.Epochs.
 var (
 	DropRecord = []byte("drop")
 	KeepStatus = []byte("keep")
+	KeepReply  = []byte("keepreply")
 )

@@ -22,6 +22,9 @@ const (
 	errLayoutChanging = command.ClusterDown + " the layout of database 0 is changing: the command was not executed"
 )
 
+// Layout returns the latest change that the node knows. It must have joined a cluster.
+func (r *Router) Layout() ring.LayoutChange { return r.view.Load().Layout }
+
 // LearnLayout updates the view if change is later than the one that it has.
 func (r *Router) LearnLayout(change ring.LayoutChange) {
 	if v := r.view.Load(); v == nil || change.Count <= v.Layout.Count {

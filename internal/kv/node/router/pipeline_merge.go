@@ -24,11 +24,12 @@ const (
 // merge starts the first calls as one transaction, and reports whether that was worthwhile.
 func (p *pipeline) merge(v *View) bool {
 	r := p.router
-	n := p.mergeLength(v)
+	n, size := p.mergeLength(v)
 	if n == 0 {
 		return false
 	}
 	var t command.Transaction
+	t.Grow(size)
 	for _, c := range p.calls[:n] {
 		spec, args := c.Spec, c.Args
 		if spec.IsLoggedRead() {
@@ -65,18 +66,20 @@ func isAwaitable(s *command.Spec) bool {
 	return s.Group == "list" || s.Group == "sorted-set" || s.Group == "stream"
 }
 
-// mergeLength returns the number of calls to merge, or 0.
-func (p *pipeline) mergeLength(v *View) (n int) {
+// mergeLength returns the number of calls to merge, or 0, and their size.
+func (p *pipeline) mergeLength(v *View) (n, size int) {
 	r, writes := p.router, p.calls[0].Spec.IsWrite()
 	if !r.isSequential(p.calls[0]) || v.Map.Format() < formats.Workspaces || !writes && v.Map.Settings.Reads == cluster.ReadsAny {
-		return 0
+		return 0, 0
 	}
-	stages, size, last := 0, 0, uint32(routing.MultiPartition)
+	stages, last := 0, uint32(routing.MultiPartition)
 	for ; n < len(p.calls) && canMerge(p.calls[n]); n++ {
 		c := p.calls[n]
-		if size += command.CommandSize(c.Args); size > maxMergedBytes {
+		more := command.CommandSize(c.Args)
+		if size+more > maxMergedBytes {
 			break
 		}
+		size += more
 		partition, one := v.Keys.OnePartition(c.Spec, c.Args)
 		if !one || partition != last && (writes || v.Leaders.Leader(partition) != r.rt.ID) {
 			stages++
@@ -85,9 +88,9 @@ func (p *pipeline) mergeLength(v *View) (n int) {
 	}
 	if writes && stages < minMergedWriteStages || stages < minMergedReadStages {
 		p.unmerged = n
-		return 0
+		return 0, 0
 	}
-	return n
+	return n, size
 }
 
 // canMerge reports whether a call behaves the same in a transaction. One with an observer needs the revisions of its own execution.

@@ -3,6 +3,7 @@ package strategy
 import (
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -35,9 +36,10 @@ type Facts struct {
 	// Opaque is set if no analysis can tell what the call does; see IsOpaque.
 	Opaque bool
 
-	// Analyzed is set if Shape and LaneIsBusy are known. They hold for one attempt, because partitions split and merge.
+	// Analyzed is set if Shape, CanShare and LaneIsBusy are known. They hold for one attempt, because partitions split and merge.
 	Analyzed bool
 	twophase.Shape
+	CanShare   bool // it fits into an epoch
 	LaneIsBusy bool // other calls on this node wait in a lane for one of its keys
 
 	// Reads counts the attempts without locks, and Learned has what all attempts have found.
@@ -51,6 +53,7 @@ type Lesson uint16
 // The lessons.
 const (
 	Conflict    Lesson = 1 << iota // it would have had to wait for another transaction
+	Unshared                       // an epoch cannot run it
 	LongReply                      // the partitions of an XREAD have returned more than fits in memory
 	UsesAllKeys                    // the workspace has reached a flush or a listing
 	Unsupported                    // the workspace has reached a command that it cannot run
@@ -63,6 +66,9 @@ const (
 
 // Knows reports whether any of the lessons has been learned.
 func (f *Facts) Knows(l Lesson) bool { return f.Learned&l != 0 }
+
+// Shares reports whether an epoch can run the call.
+func (f *Facts) Shares() bool { return f.CanShare && f.Format >= formats.Epochs && !f.Knows(Unshared) }
 
 // IsContended reports whether the call is a read whose keys keep changing.
 func (f *Facts) IsContended() bool { return f.Reads >= MaxReads }

@@ -25,6 +25,7 @@ const (
 	Analyze                                     // build a twophase.Plan, and choose again with its Shape
 	Read                                        // read without locks, and check that no key has changed since the leaders' last replies
 	ReadTwice                                   // like Read, before formats.StampedReads: read the versions first
+	Epoch                                       // share a transaction with the calls of all nodes
 	Plan                                        // lock all participants at once, and commit; never wait for a lock
 	WaitingPlan                                 // like Plan, but wait where that cannot deadlock
 	OrderedPlan                                 // lock the participants in order, waiting for each, and commit
@@ -60,8 +61,8 @@ func Choose(f *Facts) Strategy {
 		return Analyze
 	}
 
-	// A plan is cheaper than a workspace, because it fetches nothing. Under contention a workspace wins, because calls share its commit.
-	// Without one, a pipeline is better off in stages than waiting.
+	// A plan is cheaper than a workspace, because it fetches nothing. Under contention, calls must share a commit: in an epoch if they
+	// can, and otherwise in a workspace. Without either, a pipeline is better off in stages than waiting.
 	mayJoin := hasWorkspaces && !f.Pipeline && !f.LocksPartitions && !f.outgrewWorkspace()
 	meetsOthers := f.Knows(Conflict) || f.LaneIsBusy
 	switch {
@@ -71,6 +72,8 @@ func Choose(f *Facts) Strategy {
 		return Stages
 	case f.Combines && f.Knows(Unsupported):
 		return Refuse
+	case f.Shares() && (f.IsContended() || f.Writes && !(mayJoin && f.LaneIsBusy)):
+		return Epoch
 	case f.Combines, mayJoin && (f.IsContended() || f.Knows(LongReply)):
 		return f.workspace()
 	case mayJoin && (f.Writes || !f.Atomic) && (f.Correlates || meetsOthers): // an MGET need not wait behind writes

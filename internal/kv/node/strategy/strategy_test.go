@@ -39,10 +39,11 @@ var (
 	busyLane  fact = func(f *Facts) { f.LaneIsBusy = true }
 	contended fact = func(f *Facts) { f.Reads = MaxReads }
 
-	divides    = shape(twophase.Shape{})
-	combines   = shape(twophase.Shape{Combines: true})
-	correlates = shape(twophase.Shape{Correlates: true})
-	locksAll   = shape(twophase.Shape{LocksPartitions: true})
+	divides         = shape(twophase.Shape{})
+	shares     fact = func(f *Facts) { f.Spans, f.Analyzed, f.CanShare = true, true, true }
+	combines        = shape(twophase.Shape{Combines: true})
+	correlates      = shape(twophase.Shape{Correlates: true})
+	locksAll        = shape(twophase.Shape{LocksPartitions: true})
 )
 
 func TestChoose(t *testing.T) {
@@ -94,6 +95,14 @@ func TestChoose(t *testing.T) {
 		"old reads of hot keys":          {given{get, old, divides, contended}, WaitingPlan},
 		"MGET":                           {given{mget, divides, busyLane}, Read},
 		"MGET in format 6":               {given{mget, format(formats.StampedReads - 1), divides}, ReadTwice},
+		"MSET in an epoch":               {given{set, shares}, Epoch},
+		"MSET in format 6":               {given{set, shares, format(formats.Epochs - 1)}, Plan},
+		"MSET on the keys of scripts":    {given{set, shares, busyLane}, Workspace},
+		"MULTI that reads large values":  {given{set, shares, learned(Unshared)}, Plan},
+		"pipeline in an epoch":           {given{set, pipeline, shares, busyLane}, Epoch},
+		"pipeline on locked keys":        {given{set, pipeline, shares, learned(Unshared | Conflict)}, Stages},
+		"MGET of few keys":               {given{mget, shares}, Read},
+		"MGET of few hot keys":           {given{mget, shares, contended}, Epoch},
 		"MGET of hot keys":               {given{mget, divides, contended}, Workspace},
 		"MGET of large hot keys":         {given{mget, divides, contended, learned(NoWorkspace)}, OrderedPlan},
 		"MGET of many keys":              {given{mget, locksAll}, WaitingPlan},
@@ -127,13 +136,13 @@ func TestRules(t *testing.T) {
 	f := Facts{Spans: true}
 	flags := []*bool{
 		&f.Writes, &f.Grows, &f.Atomic, &f.ChecksAllKeys, &f.Pipeline, &f.Opaque, &f.Analyzed, &f.Combines, &f.Correlates,
-		&f.LocksPartitions, &f.LaneIsBusy,
+		&f.LocksPartitions, &f.LaneIsBusy, &f.CanShare,
 	}
-	for bits := range 1 << (len(flags) + 2) {
+	for bits := range 1 << (len(flags) + 3) {
 		for i, flag := range flags {
-			*flag = bits>>(i+2)&1 != 0
+			*flag = bits>>(i+3)&1 != 0
 		}
-		f.Format, f.Reads = formats.Workspaces-bits&1, MaxReads*(bits>>1&1)
+		f.Format, f.Reads = formats.Latest-bits&3, MaxReads*(bits>>2&1)
 		for f.Learned = 0; f.Learned < 2*NoDisk; f.Learned++ {
 			if broken := brokenRule(&f, Choose(&f)); broken != "" {
 				t.Fatalf("%s: strategy %d for %+v", broken, Choose(&f), f)
@@ -151,7 +160,7 @@ func brokenRule(f *Facts, s Strategy) string {
 		return "a transaction must not return to the router unchanged"
 	case s == Gather && hasWorkspaces:
 		return "a cluster with workspaces must never gather"
-	case !hasWorkspaces && (inWorkspace || s == Plan && !f.Pipeline), s == Read && f.Format < formats.StampedReads:
+	case !hasWorkspaces && (inWorkspace || s == Plan && !f.Pipeline), (s == Read || s == Epoch) && f.Format < formats.Epochs:
 		return "older nodes do not know the steps"
 	case s == Analyze && f.Analyzed:
 		return "an analysis must lead to a decision"
@@ -159,6 +168,8 @@ func brokenRule(f *Facts, s Strategy) string {
 		return "there is no plan to run"
 	case isRead && (f.Writes || f.LocksPartitions || f.IsContended()):
 		return "the versions of keys cannot validate the call"
+	case s == Epoch && (!f.Analyzed || !f.CanShare || f.Knows(Unshared)):
+		return "an epoch cannot run the call"
 	case inWorkspace && f.Knows(Unsupported):
 		return "the workspace would stop again"
 	case s == Separately && !f.Atomic:

@@ -30,6 +30,7 @@ type txn struct {
 	plan          *twophase.Plan // of the current attempt
 	avoidsWaiters bool           // see command.Lock
 	delay         capacity.Delay // of all waits for the plan's commit
+	conflicts     int            // that have kept it out of an epoch
 	gathering     *legacygather.Call
 }
 
@@ -98,7 +99,7 @@ func (t *txn) attempt() (again bool) {
 	s, f := t.svc, &t.facts
 	t.releaseGrowth()
 	t.plan, t.denials = nil, nil
-	f.Format, f.Analyzed, f.Shape = s.router.Map().Format(), false, twophase.Shape{}
+	f.Format, f.Analyzed, f.Shape, f.CanShare = s.router.Map().Format(), false, twophase.Shape{}, false
 	if t.call.OnStandby && s.isStandby() { // it grants no locks
 		f.Reads = 0
 	}
@@ -115,6 +116,8 @@ func (t *txn) attempt() (again bool) {
 	case strategy.ReadTwice:
 		f.Reads++
 		return t.readTwice()
+	case strategy.Epoch:
+		return t.share()
 	case strategy.Plan, strategy.WaitingPlan, strategy.OrderedPlan:
 		return t.runPlan()
 	case strategy.Gather:
@@ -167,7 +170,7 @@ func (t *txn) requester() *requester {
 func (t *txn) round(from *requester, deadline int64, requests ...twophase.Request) []twophase.Result {
 	if isBulk := !t.answered && t.facts.Atomic && t.facts.LocksPartitions; isBulk || t.isLarge {
 		sentAt := t.svc.rt.Clock.Monotonic()
-		from.onResult = func(_ *command.Spec, r twophase.Result) {
+		from.onResult = func(_ twophase.Request, r twophase.Result) {
 			if took := t.svc.since(sentAt); r.Status == twophase.OK && (isBulk || took >= shortHold) {
 				t.svc.stalls.Report(took)
 			}

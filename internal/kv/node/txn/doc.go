@@ -1,6 +1,6 @@
 // Package txn coordinates cross-partition transactions: calls whose keys span several partitions and must take effect atomically. The
-// node that the client is connected to is the coordinator. It keeps no durable state. Package twophase defines the protocol and argues
-// its correctness, and docs/inside/transactions.md has the design.
+// coordinator is the node that the client is connected to, or a sequencer that all nodes share. It keeps no durable state. Package twophase
+// defines the protocol and argues its correctness, and docs/inside/transactions.md has the design.
 //
 // A call makes attempts until it is answered (coordinator.go). Before each, strategy.Choose decides how it runs. An attempt that cannot
 // finish has no effect, and adds what it has learned to the facts of the next choice. The strategies differ in how they get their locks.
@@ -9,20 +9,22 @@
 // # The path of an MSET
 //
 //	Service.Start                    called by the router
-//	 txn.attempt                     chooses strategy.Analyze, and then strategy.Plan
+//	 txn.attempt                     chooses strategy.Analyze, and then strategy.Epoch
 //	  txn.analyze                    finds the participants and their commands, in twophase.NewPlan (plan.go)
-//	  txn.runPlan
-//	   txn.lock                      sends LOCK to all participants but the primary
-//	    lockqueue.Queue.Admit        at each leader: holds back writes to locked keys
-//	    twophase.runLock             at each replica: stores the locks
-//	   driver.reserveGrowth          waits until all parts fit
-//	   driver.commit                 sends DECIDE to the primary, and then FINISH to the others
-//	    twophase.runCommit           executes the primary's part and stores the commit record: the commit point
-//	    twophase.runFinish           executes another participant's part and unlocks its keys
-//	   txn.succeed                   replies to the client
+//	  txn.share                      queues the call in the node's outbox (shared.go, outbox.go)
+//	   submitted.send                sends it to the sequencer, with others that have arrived (submitted.go)
+//	sequencer.add                    on that node: forms an epoch from the calls of all nodes (sequencer.go)
+//	 epoch.lock                      sends LOCK to all participants (epoch.go)
+//	  twophase.runEpochLock          at each replica: locks the keys that are free
+//	 twophase.Epoch.Decide           chooses the calls that have all their keys
+//	 driver.commit                   sends COMMIT to the primary, and then FINISH to the others
+//	  twophase.runEpochCommit        executes the primary's part and stores the commit record: the commit point
+//	  twophase.runEpochFinish        executes another participant's part and unlocks its keys
+//	submitted.onReceipt              on the first node: resumes txn.share, which replies to the client
 //	Service.Tick                     deletes the commit record later (recovery.go)
 //
-// If a key is locked, the attempt learns strategy.Conflict, and the next one takes the path of a script.
+// A call that cannot share an epoch takes the same steps from its own node, in txn.runPlan. If a key is locked, it learns
+// strategy.Conflict, and takes the path of a script.
 //
 // # The path of a script
 //

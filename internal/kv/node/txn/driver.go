@@ -12,7 +12,7 @@ import (
 // cleanupTimeout is how long a node tries to clean up after a transaction. After that, the partition leaders do it; see recovery.
 const cleanupTimeout = 2 * time.Second
 
-// clients is the calls that a transaction runs for: a txn's single call, or all calls in a commitGroup.
+// clients is the calls that a transaction runs for: a txn's single call, or all calls in a commitGroup or an epoch.
 type clients interface {
 	requester() *requester
 	// round is like driver.exchange, but counts as progress of the calls.

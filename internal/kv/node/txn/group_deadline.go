@@ -58,11 +58,11 @@ func (g *commitGroup) latestDeadline() (latest int64) {
 // reportProgress makes a group count as a long command (see package stall) from its first lock, for as long as its requests succeed. Calls
 // on its keys then wait as they would in one partition, and recovery leaves its locks alone. A watchdog would also count the wait for a
 // partition that is down. It is safe for concurrent use.
-func (g *commitGroup) reportProgress(spec *command.Spec, r twophase.Result) {
+func (g *commitGroup) reportProgress(step twophase.Request, r twophase.Result) {
 	if r.HasFailed() {
 		return
 	}
-	if spec.Step == command.StepLock {
+	if step.Spec.Step == command.StepLock {
 		g.reportedAt.CompareAndSwap(0, g.svc.rt.Clock.Monotonic()+shortHold.Nanoseconds())
 	}
 	last := g.reportedAt.Load()

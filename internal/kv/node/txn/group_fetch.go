@@ -44,7 +44,7 @@ func (g *commitGroup) submit(list *command.Call) (r twophase.Result) {
 		})
 		r = twophase.ResultOf(list)
 		g.creditRound(startedAt, r)
-		g.reportProgress(list.Spec, r)
+		g.reportProgress(twophase.Request{Spec: list.Spec}, r)
 	})
 	return r
 }

@@ -97,7 +97,8 @@ func (s *Service) join(t *txn) {
 	s.memory.release(&t.held.grant) // the group may wait for it
 	all, keys := &s.lanes, laneKeysOf(t.call)
 	all.mu.Lock()
-	l, claims := all.find(keys), t.facts.Writes // reads without locks do not conflict with each other
+	// Reads without locks do not conflict with each other. A call that could share an epoch must not draw others of its kind into the lane.
+	l, claims := all.find(keys), t.facts.Writes && !t.facts.Shares()
 	if l == nil && t.facts.IsContended() {
 		keys, claims = [][]byte{contendedReads}, true
 		l = all.find(keys)

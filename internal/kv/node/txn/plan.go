@@ -37,6 +37,7 @@ func (t *txn) analyze() (again, ok bool) {
 	}
 	// A call that has waited for memory would lose it in a lane.
 	f.Analyzed, f.Shape, f.LaneIsBusy = true, t.plan.Shape, t.held.grant == grant{} && s.lanes.has(c)
+	f.CanShare = t.canShare()
 	return false, true
 }
 

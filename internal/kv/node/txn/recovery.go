@@ -80,9 +80,11 @@ func (s *Service) recoverAbandoned(now int64) {
 		for _, x := range pending {
 			since, known := s.recovery.seen[x.pendingTxnKey]
 			if !known {
-				since = active
+				if since = active; x.decision.IsEpoch() { // many calls wait for its keys, and its sequencer loses no reply to recovery
+					since -= (abandonedTxnTimeout - disconnectedTxnTimeout).Nanoseconds()
+				}
 			}
-			if active-since >= s.abandonTimeout(x.node).Nanoseconds() {
+			if active-since >= s.abandonTimeout(x).Nanoseconds() {
 				since = active // retry after another timeout if this fails
 				x.resolve(s)
 			}
@@ -108,21 +110,22 @@ func (s *Service) flushRecordCleanups(then func()) {
 	s.sendAll(&requester{repeats: true}, requests, s.cleanupDeadline(), func([]twophase.Result) { then() })
 }
 
-// abandonTimeout returns how long a transaction is left to its coordinator; see command.Lock.Coordinator. It is "" if unknown.
-func (s *Service) abandonTimeout(node string) time.Duration {
-	id := cluster.NodeID(node)
+// abandonTimeout returns how long a transaction is left to its coordinator.
+func (s *Service) abandonTimeout(x *pendingTxn) time.Duration {
+	id, isDeposed := cluster.NodeID(x.node), false
 	for _, m := range s.router.Map().Members {
-		if digestOf(m.ID) == node {
-			id = m.ID
+		if digestOf(m.ID) == x.node {
+			// Only an epoch has a digest and no age. An election shows sooner than a silent connection that its sequencer has failed.
+			id, isDeposed = m.ID, x.age == 0 && s.router.Leader(x.primary) != m.ID
 		}
 	}
-	if id != "" && id != s.rt.ID && !s.peers.Linked(id) {
+	if isDeposed || id != "" && id != s.rt.ID && !s.peers.Linked(id) {
 		return disconnectedTxnTimeout
 	}
 	return abandonedTxnTimeout
 }
 
-// digestOf returns what stands for a node's ID in the locks of a workspace. The ID would be a third of each log entry.
+// digestOf returns what stands for a node's ID in the locks of a workspace or an epoch. The ID would be a third of each log entry.
 func digestOf(id cluster.NodeID) string {
 	digest := fnv.New64a()
 	_, _ = digest.Write([]byte(id))
@@ -132,7 +135,8 @@ func digestOf(id cluster.NodeID) string {
 // pendingTxn is a transaction's locks or commit record in one partition, possibly abandoned.
 type pendingTxn struct {
 	pendingTxnKey
-	node       string   // the coordinator; "" if unknown
+	node       string   // as command.Lock.Coordinator; "" if unknown
+	age        uint64   // as in command.Lock
 	lockedKeys [][]byte // nil for a commit record
 	primary    uint32
 	decision   twophase.CommitRecord
@@ -152,7 +156,8 @@ func pendingTxnsIn(st *store.Store, partition uint32, old int64) (all []*pending
 		}
 		x := locks[string(l.ID)]
 		if x == nil {
-			x = &pendingTxn{pendingTxnKey: pendingTxnKey{partition, store.Transactions, string(l.ID)}, node: l.Coordinator, primary: l.Primary}
+			name := pendingTxnKey{partition, store.Transactions, string(l.ID)}
+			x = &pendingTxn{pendingTxnKey: name, node: l.Coordinator, age: l.Age, primary: l.Primary}
 			locks[x.id] = x
 			all = append(all, x)
 		}
@@ -206,11 +211,15 @@ func (x *pendingTxn) rollForward(s *Service) {
 		}
 		finishes = append(finishes, twophase.Request{Partition: router.Partition(slot), Spec: spec, Args: args})
 	}
+	keep := twophase.KeepStatus
+	if x.decision.IsEpoch() {
+		keep = twophase.KeepReply
+	}
 	// A participant splits or merges only after it has finished. Until the record is old, this node's routing may be outdated instead.
 	isPending := func(r twophase.Result) bool { return r.HasFailed() && (!x.isExpired || r.Status != twophase.Paused) }
 	s.sendAll(&requester{repeats: true}, finishes, s.cleanupDeadline(), func(results []twophase.Result) {
 		if len(results) > 0 && !slices.ContainsFunc(results, isPending) {
-			s.recovery.queueCleanup(x.partition, twophase.KeepStatus, []byte(x.id))
+			s.recovery.queueCleanup(x.partition, keep, []byte(x.id))
 		}
 	})
 }

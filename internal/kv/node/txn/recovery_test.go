@@ -27,7 +27,18 @@ func TestLocksNameTheirCoordinatorByIDOrDigest(t *testing.T) {
 		if connected {
 			want = abandonedTxnTimeout
 		}
-		require.Equal(t, want, s.abandonTimeout(string(id)), id)
-		require.Equal(t, want, s.abandonTimeout(digestOf(id)), id)
+		require.Equal(t, want, s.abandonTimeout(&pendingTxn{node: string(id)}), id)
+		require.Equal(t, want, s.abandonTimeout(&pendingTxn{node: digestOf(id), age: 1}), id)
 	}
+}
+
+func (threeNodes) Leader(partition uint32) cluster.NodeID {
+	return []cluster.NodeID{"up", "self"}[partition]
+}
+
+func TestEpochIsAbandonedSoonOnceItsSequencerHasLostItsPartition(t *testing.T) {
+	s := New(Config{Runtime: &service.Runtime{ID: "self"}, Router: threeNodes{}, Peers: threeNodes{}})
+	require.Equal(t, abandonedTxnTimeout, s.abandonTimeout(&pendingTxn{node: digestOf("up"), primary: 0}))
+	require.Equal(t, disconnectedTxnTimeout, s.abandonTimeout(&pendingTxn{node: digestOf("up"), primary: 1}))
+	require.Equal(t, abandonedTxnTimeout, s.abandonTimeout(&pendingTxn{node: "up", primary: 1}), "a plan")
 }

@@ -22,7 +22,7 @@ type requester struct {
 	// repeats sends the request again until its outcome is known or the deadline passes. The request must be idempotent.
 	repeats bool
 	// onResult, if set, sees each result as it arrives.
-	onResult func(*command.Spec, twophase.Result)
+	onResult func(twophase.Request, twophase.Result)
 }
 
 // send sends a request to the leader of its partition, and calls then with the result.
@@ -49,7 +49,7 @@ func (s *Service) send(from *requester, r twophase.Request, deadline int64, then
 			}
 		}
 		if from.onResult != nil {
-			from.onResult(r.Spec, result)
+			from.onResult(r, result)
 		}
 		then(result)
 	}

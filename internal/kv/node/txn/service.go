@@ -2,11 +2,12 @@ package txn
 
 import (
 	"cmp"
-	"encoding/binary"
+	"math"
 	"sync/atomic"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -15,7 +16,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -31,6 +34,8 @@ type Router interface {
 	Leader(partition uint32) cluster.NodeID
 	// Keys returns the current mapping of keys to partitions.
 	Keys() *routing.Router
+	// Layout returns the latest change of the database layout that the node knows.
+	Layout() ring.LayoutChange
 	// Map returns the current cluster map.
 	Map() *cluster.Map
 }
@@ -40,6 +45,10 @@ type Peers interface {
 	// NextID returns a number that is unique in the cluster with high probability.
 	NextID() uint64
 	Linked(cluster.NodeID) bool
+	// The other methods are like those in peer.Mux.
+	Call(peer.Call, *transport.ForwardRequest) error
+	Cancel(id uint64) bool
+	SendReply(cluster.NodeID, *transport.ForwardReply)
 }
 
 // Publisher delivers the messages that scripts publish.
@@ -91,6 +100,8 @@ type Service struct {
 
 	lanes       lanes
 	listings    lane // that wait for locks; see listWithLocks
+	outbox      outbox
+	sequencer   sequencer
 	stamps      stamps
 	readBatches readBatches
 	recovery    recovery
@@ -111,7 +122,7 @@ func New(c Config) *Service {
 		budget: c.Budget, ledger: c.Ledger, refusal: c.Refusal, announce: c.Announce, viewStore: c.ViewStore,
 		blockBytes: cmp.Or(c.BlockBytes, workspace.DefaultBlockBytes), isStandby: c.IsStandby, idle: make(idleTasks, maxIdleTasks),
 	}
-	s.memory.svc = s
+	s.memory.svc, s.outbox.svc, s.sequencer.svc = s, s, s
 	s.readBatches.svc, s.readBatches.queues = s, map[readRoute]*readQueue{}
 	return s
 }
@@ -119,11 +130,16 @@ func New(c Config) *Service {
 // Tick implements service.Service.
 func (s *Service) Tick(now int64) {
 	s.readBatches.sendOverdue(now)
+	s.outbox.expire(now)
+	s.sequencer.update(func() {})
 	s.recoverAbandoned(now)
 }
 
 // Close implements service.Service.
-func (s *Service) Close() { s.idle.endAll() }
+func (s *Service) Close() {
+	s.outbox.expire(math.MaxInt64)
+	s.idle.endAll()
+}
 
 // TakeLookups returns and resets the keyspace hits and misses of the commands that ran on this node, on copies of their keys.
 func (s *Service) TakeLookups() (hits, misses uint64) { return s.hits.Swap(0), s.misses.Swap(0) }
@@ -143,7 +159,7 @@ func (s *Service) cleanupDeadline() int64 {
 }
 
 // newID returns the ID for a transaction.
-func (s *Service) newID() []byte { return binary.LittleEndian.AppendUint64(nil, s.peers.NextID()) }
+func (s *Service) newID() []byte { return recordID(s.peers.NextID()) }
 
 // scriptTime returns the time, in Unix microseconds, of a script that runs on this node at nowMs.
 func (s *Service) scriptTime(nowMs int64) int64 {

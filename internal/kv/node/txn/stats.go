@@ -20,7 +20,9 @@ type Stats struct {
 	Calls atomic.Uint64 // a group counts as its members
 	// Confirmations counts the reads that needed a second round.
 	Confirmations atomic.Uint64
-	Retries       [RetryReasons]atomic.Uint64
+	// Epochs counts those that the node has run as a sequencer, and EpochCalls their calls.
+	Epochs, EpochCalls atomic.Uint64
+	Retries            [RetryReasons]atomic.Uint64
 }
 
 // Stats returns the service's counters.

@@ -100,7 +100,7 @@ func eachStep(p LogPart, compressed io.Reader, visit func(s step, batch []byte, 
 
 // parse fills in what a command contributes to a transaction, and reports whether it is a step.
 func (s *step) parse(args [][]byte) bool {
-	if len(args) < 5 || len(args[1]) != 8 {
+	if len(args) < 4 || len(args[1]) != 8 { // the primary of an epoch need not have keys
 		return false
 	}
 	spec := catalog.Commands.Lookup(args[0])

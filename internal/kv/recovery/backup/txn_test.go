@@ -344,3 +344,36 @@ func TestTheSpoolKeepsEveryStep(t *testing.T) {
 	}))
 	require.Equal(t, transactions, complete)
 }
+
+// The primary of this epoch has none of its keys. One participant's clock is ahead, and the other's is behind.
+func TestEpochIsRestoredEntirelyOrNotAtAll(t *testing.T) {
+	b := newBank(t)
+	b.skew[1], b.skew[3] = 3, -3
+	from, to := accountIn(1), accountIn(3)
+	var shares []twophase.Share
+	for key, amount := range map[string]int{from: -5, to: 5} {
+		commands := twophase.AppendCommand(nil, words(fmt.Sprint("INCRBY ", key, " ", amount)))
+		shares = append(shares, twophase.Share{Partition: partitionOf(key), Count: 1, Commands: commands, Keys: words(key)})
+	}
+	e, began := twophase.NewEpoch(command.Lock{ID: []byte("an epoch")}), b.now
+	e.Add([]byte("its call"), []twophase.SharedCall{{Shares: shares}}, func(*twophase.SharedCall) []byte { return nil })
+	for _, r := range e.Lock() {
+		b.log(r.Partition, r.Args)
+		require.True(t, e.SetVotes(r.Partition, twophase.Decode([]byte("$2\r\n\x01\x01\r\n"))))
+	}
+	require.True(t, e.Decide(func(int) bool { return false }))
+	commit, finishes := e.Commit()
+	for _, r := range append([]twophase.Request{commit}, finishes...) {
+		b.log(r.Partition, r.Args)
+	}
+	b.now += 10
+	b.archive(b.now)
+	for until := began; until < began+10; until++ {
+		want := map[string]int{}
+		if until >= began+4 { // the time of the first lock
+			want = map[string]int{from: -5, to: 5}
+		}
+		balances, _ := b.balances(until)
+		require.Equal(t, want, balances, "after %d ms", until-began)
+	}
+}

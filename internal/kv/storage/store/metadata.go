@@ -87,13 +87,23 @@ func (s *Store) AllMetadata(ns Namespace) iter.Seq2[string, []byte] {
 // PutMetadata sets an entry to a copy of value, which must not exceed MaxMetadataBytes. A nil value deletes the entry.
 // The caller must hold the write lock.
 func (s *Store) PutMetadata(ns Namespace, name string, value []byte) {
+	s.prepareMetadata(ns, name, value)
+	s.metadata.putCopy(ns, name, value)
+}
+
+// KeepMetadata is like PutMetadata, but keeps value itself, which must never change.
+func (s *Store) KeepMetadata(ns Namespace, name string, value []byte) {
+	s.prepareMetadata(ns, name, value)
+	s.metadata.put(ns, name, value)
+}
+
+func (s *Store) prepareMetadata(ns Namespace, name string, value []byte) {
 	if len(value) > MaxMetadataBytes {
 		panic("store: metadata entry is too long")
 	}
 	if a := s.attempt; a != nil {
 		a.metadata = append(a.metadata, priorMetadata{metadataKey{ns, name}, s.Metadata(ns, name)})
 	}
-	s.metadata.putCopy(ns, name, value)
 }
 
 func (md *metadata) put(ns Namespace, name string, value []byte) {

@@ -6,6 +6,7 @@
 //   - A pipelined write is parked if an earlier write from its source is, so a connection's writes stay in order.
 //   - Nothing is proposed after an entry that may lock keys until it is applied and its locks are known.
 //   - A transaction that may hold other locks waits only for younger ones, and not for parked writes (wait_die.go).
+//   - An epoch takes the keys that are free, and lets parked writes go first only if they could starve (yield.go).
 //   - All parked writes are retried after every transaction step.
 //
 // The same queue holds the writes that wait for keys reserved for blocked clients (reserved.go), so that a pipeline keeps its order.
@@ -34,6 +35,7 @@ type Queue struct {
 	sources      map[replica.Source]struct{} // their sources
 	since        int64                       // their earliest ParkedAt
 	allKeys      bool                        // a parked write may touch any key
+	isYielding   bool                        // the lock of an epoch is parked
 	lockInFlight bool                        // an entry that may lock keys is not applied yet
 }
 
@@ -70,7 +72,9 @@ func (q *Queue) Applied(e replica.Applied) {
 
 // Tick implements replica.Hook.
 func (q *Queue) Tick(now int64) {
-	q.leader.ExpireLockWaits(&q.writes, now)
+	if q.leader.ExpireLockWaits(&q.writes, now); q.isYielding {
+		q.requeue()
+	}
 }
 
 // Notify implements replica.Hook.
@@ -148,7 +152,7 @@ func (q *Queue) parkConflicting(st *store.Store, batch []*replica.Request) []*re
 	passed := batch[:0]
 	var pendingLocks map[string]*replica.Request // keys that this batch locks
 	locksAll := false                            // this batch locks all keys
-	for _, req := range batch {
+	for i, req := range batch {
 		switch q.decide(st, req, pendingLocks, locksAll) {
 		case proceed:
 			if q.delay(req) {
@@ -156,7 +160,9 @@ func (q *Queue) parkConflicting(st *store.Store, batch []*replica.Request) []*re
 			}
 			passed = append(passed, req)
 			if isLock(req) {
-				pendingLocks, q.lockInFlight = withKeys(pendingLocks, req), true
+				if q.lockInFlight = true; slices.ContainsFunc(batch[i+1:], mayConflict) {
+					pendingLocks = withKeys(pendingLocks, req)
+				}
 				locksAll = command.LocksPartition(req.Call.Spec, req.Call.Args)
 			}
 		case fail:
@@ -179,6 +185,9 @@ const (
 )
 
 func (q *Queue) decide(st *store.Store, req *replica.Request, pendingLocks map[string]*replica.Request, locksAll bool) verdict {
+	if req.Call.Spec.LocksFreeKeys && req.Call.FailsOnConflict() {
+		return q.yieldOrProceed(st, req)
+	}
 	if isLock(req) {
 		if lock, _ := command.RequestedLock(req.Call.Args); lock.WaitDie && locksAll {
 			return fail
@@ -200,16 +209,14 @@ func (q *Queue) decide(st *store.Store, req *replica.Request, pendingLocks map[s
 // conflictsWithLock reports whether a write must wait. pendingLocks are the keys locked earlier in the same batch.
 func (q *Queue) conflictsWithLock(st *store.Store, req *replica.Request, pendingLocks map[string]*replica.Request) bool {
 	call := req.Call
+	if !mayConflict(req) {
+		return false
+	}
 	var own []byte
-	switch call.Spec.Step {
-	case command.StepFinish, command.StepResolve, command.StepCommit:
-		return false // it holds the locks or needs none
-	case command.StepLock, command.StepDecide:
+	if call.Spec.Step != command.NoStep {
 		own = call.StepID()
-	case command.NoStep:
-		if _, behind := q.sources[req.Source()]; behind && call.Ordered {
-			return true
-		}
+	} else if _, behind := q.sources[req.Source()]; behind && call.Ordered {
+		return true
 	}
 	if touchesAnyKey(call) {
 		return hasLocks(st) || len(pendingLocks) > 0 || q.hasLockWaits()
@@ -243,10 +250,16 @@ func (q *Queue) requeue() {
 	if len(q.writes) > 0 {
 		q.leader.Requeue(q.writes)
 	}
-	q.writes, q.delayed, q.keys, q.sources, q.allKeys = nil, nil, nil, nil, false
+	q.writes, q.delayed, q.keys, q.sources, q.allKeys, q.isYielding = nil, nil, nil, nil, false, false
 }
 
 func hasLocks(st *store.Store) bool { return st.MetadataCount(store.Transactions) > 0 }
+
+// mayConflict reports whether a write could meet a lock. The other steps hold their locks, or need none.
+func mayConflict(req *replica.Request) bool {
+	step := req.Call.Spec.Step
+	return step == command.NoStep || step == command.StepLock || step == command.StepDecide
+}
 
 func isLock(req *replica.Request) bool { return req.Call.Spec.Step == command.StepLock }
 
