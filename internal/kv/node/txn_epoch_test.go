@@ -266,7 +266,7 @@ func (r *remoteSequencer) connect(s *testNode, intercept func(*replica.Request) 
 	}
 }
 
-// The sequencer stops before one of its steps. It has either failed, or is only cut off and goes on later.
+// The sequencer stops before one of its steps. It has either failed, or is only cut off and resumes later.
 func TestCallIsExecutedOnceWheneverItsSequencerIsLost(t *testing.T) {
 	t.Parallel()
 	s := startClusterWithStoppedClock(t, 1, 4)[0]
@@ -280,7 +280,7 @@ func TestCallIsExecutedOnceWheneverItsSequencerIsLost(t *testing.T) {
 		"finishes":    {isStep(command.StepFinish), 2},
 		"last finish": {func(req *replica.Request) bool { return isStep(command.StepFinish)(req) && req.Partition == 3 }, 1},
 	} {
-		for _, goesOn := range []bool{false, true} {
+		for _, resumes := range []bool{false, true} {
 			config, held := s.node.txnConfig(), holdSteps(s, stop.at)
 			remote := &remoteSequencer{Router: config.Router, Mux: s.node.mux}
 			config.Router, config.Peers = remote, remote
@@ -289,14 +289,14 @@ func TestCallIsExecutedOnceWheneverItsSequencerIsLost(t *testing.T) {
 			c := s.startOn(origin, s.newMulti("INCR a", "INCR b", "INCR c"))
 			held.await(t, stop.requests)
 
-			if remote.connect(s, passAll); goesOn {
+			if remote.connect(s, passAll); resumes {
 				fixture.WaitFor(t, "the node to ask the primary", func() bool {
 					return origin.Stats().Retries[txn.RetryInterrupted].Load() > 0 || strings.Contains(name, "finish")
 				})
 				held.release()
 			}
 			count++
-			require.Equal(t, fmt.Sprintf("*3 :%d :%[1]d :%[1]d", count), s.passTime(t, origin, c), "%s, goes on: %v", name, goesOn)
+			require.Equal(t, fmt.Sprintf("*3 :%d :%[1]d :%[1]d", count), s.passTime(t, origin, c), "%s, resumes: %v", name, resumes)
 		}
 	}
 	require.Equal(t, fmt.Sprintf("*3 $1 %d $1 %[1]d $1 %[1]d", count), s.doAtomic("MGET a b c"))

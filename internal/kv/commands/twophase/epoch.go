@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
-// ErrLargeValues is the refusal of a call that must run alone, because its replies could crowd out those of the others.
+// ErrLargeValues is the refusal of a call that must run alone, because its replies would take too much memory.
 const ErrLargeValues = "LARGE the call reads too much to share a transaction"
 
 // The most that the values which one call reads, and those which all calls of an epoch read, may add up to.

@@ -120,8 +120,8 @@ func (o *outbox) take(now int64, ended *endings) *submitted {
 	return s
 }
 
-// chooseSequencer returns the first partition that has a leader within reach, and that leader, which is "" if there is none. So the
-// partition's elections replace a sequencer that has failed.
+// chooseSequencer returns the first partition that has a leader within reach, and that leader, or "" without one. So the partition's
+// elections replace a sequencer that has failed.
 func (o *outbox) chooseSequencer() (primary uint32, leader cluster.NodeID) {
 	s := o.svc
 	keys := s.router.Keys()

@@ -17,8 +17,8 @@ import (
 //	+---------+----------+---------+
 //	     4          4         1
 //
-// The request's ID identifies the submission. Its timeout is the time that the youngest call has left, and earliest is that of the oldest,
-// in milliseconds. The reply is a twophase.Receipt.
+// The request's ID identifies the submission. Its timeout is the time that the youngest call has left, and earliest is the time that the
+// oldest has left, in milliseconds. The reply is a twophase.Receipt.
 const SubmitRequest = "RINGKV.SUBMIT"
 
 const submitHeaderBytes = 9
