@@ -20,21 +20,25 @@ func (t *txn) read() (again bool) {
 	if t.outgrewRead() {
 		return true
 	}
-	snapshots := make([]twophase.Snapshot, len(results))
+	snapshots, failed := make([]twophase.Snapshot, len(results)), -1
 	for i, at := range plan.Participants {
-		var ok bool
-		if snapshots[i], ok = t.parseSnapshot(at.Partition, results[i]); !ok || !plan.SetReads(at, snapshots[i].Replies) {
-			return t.abort(results[i])
+		s, ok := t.parseSnapshot(at.Partition, results[i])
+		if !ok || !plan.SetReads(at, s.Replies) {
+			if failed < 0 {
+				failed = i
+			}
+			continue
 		}
+		snapshots[i] = s
+		for _, o := range from.observers { // even if a watched key aborts the call, or the client's cache would count as outdated
+			o.Executed(at.Partition, command.Revisions{Before: s.Stamp.Revision, Seen: s.Stamp.Revision, After: s.Stamp.Revision})
+		}
+	}
+	if failed >= 0 {
+		return t.abort(results[failed])
 	}
 	if again, ok := t.confirm(from, snapshots); !ok {
 		return again
-	}
-	for _, o := range from.observers {
-		for i, at := range plan.Participants {
-			revision := snapshots[i].Stamp.Revision
-			o.Executed(at.Partition, command.Revisions{Before: revision, Seen: revision, After: revision})
-		}
 	}
 	return t.finishRead()
 }
