@@ -2,6 +2,7 @@ package main
 
 var (
 	concurrentGrowthTest = killer{nodeTests, "TestConcurrentLargeWritesShareTheFreeMemory"}
+	logLimitTest         = killer{nodeTests, "TestLogLimitLeavesSpaceForTheSnapshot"}
 	evictTest            = killer{"./internal/kv/commands/types/keys", "TestEvictSkipsWhatChangedSinceTheChoice"}
 )
 
@@ -72,6 +73,18 @@ var capacityMutants = []mutant{
 		file: "internal/kv/node/volume.go", in: "func (v *volume) reserve(",
 		old: " || !v.fits(bytes)", new: "",
 		killers: []killer{{nodeTests, "TestFollowerRejectsAnEntryThatItsVolumeCannotHold"}},
+	},
+	{
+		name: "let the log take half of its headroom", breaks: "the log leaves space for the next snapshot",
+		file: "internal/kv/node/volume.go", in: "func (v *volume) check(",
+		old: "LogHeadroom/entrySpaceFactor", new: "LogHeadroom/2",
+		killers: []killer{logLimitTest},
+	},
+	{
+		name: "overlook the growth of spools", breaks: "a standby leaves space for the next snapshot",
+		file: "internal/kv/node/volume.go", in: "func (v *volume) sideFiles(",
+		old: " + v.spools.Bytes()", new: "",
+		killers: []killer{logLimitTest},
 	},
 	{
 		name: "evict nothing for a waiting transaction", breaks: "a full cache accepts writes that span partitions",

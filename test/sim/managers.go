@@ -88,7 +88,7 @@ func (h standbyHost) MayStage(bytes int64) bool {
 }
 
 // NewSpool implements standby.Host. The spool needs no file, whose operations would not be events.
-func (standbyHost) NewSpool() *spool.Spool { return spool.New(nil, "", math.MaxInt) }
+func (standbyHost) NewSpool() *spool.Spool { return spool.In(nil, "").New(math.MaxInt) }
 
 // Definitions implements standby.Host.
 func (h standbyHost) Definitions() (map[string]string, error) {

@@ -24,6 +24,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replication/leader/evictor"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/replication/transport"
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
@@ -120,7 +121,7 @@ func (n *Node) open(random *rand.Rand) error {
 		return fmt.Errorf("open the log: %w", err)
 	}
 	n.log = log
-	n.volume.open(n.clock.Monotonic(), log, n.admission.ledger, options.SegmentBytes)
+	n.volume.open(n.clock.Monotonic(), log, n.admission.ledger, spool.In(n.fs, options.SnapshotDir), options.SegmentBytes)
 	if err := n.openTiering(options.SegmentBytes); err != nil {
 		return err
 	}
@@ -268,7 +269,7 @@ func (n *Node) replicaOptions(p uint32, id uint64) replica.Options {
 		Host: n.replicas.assignShard(p), Clock: n.clock, Time: n.time, Log: n.log.Group(p), FS: n.fs,
 		SnapshotDir: path.Join(n.dir, snapshotDir), Seed: n.seed(p), Logger: n.logger, Timing: n.timing, Settings: settings,
 		HistoryBytes: n.opts.HistoryBytes, Gate: n.admission, ReplayOrder: n.replayOrder, Commands: catalog.Commands,
-		SendWindow: window, Tiering: n.replicaTiering(),
+		SendWindow: window, Tiering: n.replicaTiering(), Spools: n.volume.spools,
 		Hooks: func(l *replica.Leader) replica.Hooks { return leader.Hooks(l).With(evictor.New(l, n.eviction)) },
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
@@ -25,10 +26,15 @@ func segmentBytes(fs vfs.FS, dir string) int64 {
 	return min(max(int64(u.Total/segmentShare)&^(minSegmentBytes-1), minSegmentBytes), maxSegmentBytes)
 }
 
+// entrySpaceFactor bounds the space that an entry takes, as a multiple of its size. It counts twice in the log, because a write that does
+// not fit into a segment leaves the rest of it unused, once in the next snapshot, and once in a standby's spool.
+const entrySpaceFactor = 4
+
 // volume watches the node's disk. It tells the ledger what fits, limits the log, and picks the snapshots that free space.
 type volume struct {
 	log     *wal.Log
 	ledger  *capacity.Ledger
+	spools  *spool.Dir
 	planner capacity.Volume
 	limit   capacity.LogLimit
 	// reserved is the size of the entries that followers have accepted and not yet given to the log, and proposed that of the
@@ -39,14 +45,14 @@ type volume struct {
 	// entry did not fit since the last check.
 	end             atomic.Int64
 	largeEntryWaits atomic.Bool
-	// values returns capacity.Files.Values and ValueReserve. It is nil without tiering. spare is the last capacity.Plan.LogHeadroom.
+	// values returns the size of the value files and their reserve. It is nil without tiering. spare is the last capacity.Plan.LogHeadroom.
 	values func() (size, reserve int64)
 	spare  atomic.Int64
 }
 
 // open starts watching the log's volume. Until the first check, the log may grow by one segment.
-func (v *volume) open(now int64, log *wal.Log, ledger *capacity.Ledger, segment int64) {
-	v.log, v.ledger, v.segment = log, ledger, segment
+func (v *volume) open(now int64, log *wal.Log, ledger *capacity.Ledger, spools *spool.Dir, segment int64) {
+	v.log, v.ledger, v.spools, v.segment = log, ledger, spools, segment
 	v.limit.Update(now, capacity.LogState{Segment: segment, Fits: true})
 }
 
@@ -86,11 +92,9 @@ func (v *volume) reserve(bytes int64) bool {
 
 // check measures the volume. If space is tight it returns the partitions whose next snapshot frees some, best first.
 func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint32) {
-	var values, valueReserve int64
-	if v.values != nil { // first, because it is better to underestimate the capacity while they grow
-		values, valueReserve = v.values()
-	}
+	before, valueReserve := v.sideFiles()
 	s, err := v.log.Space()
+	after, _ := v.sideFiles()
 	if err != nil || s.Total == 0 {
 		v.spare.Store(math.MaxInt64)
 		// The log reports the error and detects a full volume by itself.
@@ -109,7 +113,8 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 	}
 	files := capacity.Files{
 		Capacity: s.Free + s.Own, Snapshots: s.Snapshots, Log: s.Needed, Retained: s.Retained,
-		Segment: s.Segment, Ballast: s.Ballast, Full: v.log.Full(), Values: values, ValueReserve: valueReserve,
+		Segment: s.Segment, Ballast: s.Ballast, Full: v.log.Full(), ValueReserve: valueReserve,
+		Side: min(before, after), // it is better to underestimate the capacity while they change
 	}
 	plan := v.planner.Plan(now, files, round.Bytes())
 	slack := plan.SnapshotSpace - next
@@ -119,7 +124,7 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 	largeEntryWaits := v.largeEntryWaits.Swap(false)
 	v.log.SetTrimming(plan.Trim || largeEntryWaits)
 	v.log.LendReserve(holds && slack > 0 && slack < s.Ballast+s.Segment)
-	headroom := min(plan.LogHeadroom/2, plan.LogHeadroom-s.Retained) // half, because an entry may also enlarge a snapshot
+	headroom := min(plan.LogHeadroom/entrySpaceFactor, plan.LogHeadroom-s.Retained)
 	v.limit.Update(now, capacity.LogState{
 		Written: s.Written, Appended: v.log.Appended(), Headroom: headroom, Segment: s.Segment,
 		Truncatable: holds, Fits: slack > 0, Snapshotting: snapshotting,
@@ -144,6 +149,14 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 		compact = append(compact, shrunk)
 	}
 	return true, compact
+}
+
+// sideFiles returns capacity.Files.Side and ValueReserve.
+func (v *volume) sideFiles() (size, valueReserve int64) {
+	if v.values != nil {
+		size, valueReserve = v.values()
+	}
+	return size + v.spools.Bytes(), valueReserve
 }
 
 // spaceForData returns how much of the volume is left for snapshots and for further value files, given what the log needs.

@@ -15,7 +15,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
+	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // startWithSmallVolume starts three nodes, of which the last has a volume of 24 MiB.
@@ -107,6 +109,43 @@ func TestLastSegmentIsReservedForSmallDeletes(t *testing.T) {
 	require.Eventually(t, s.node.log.Full, testTimeout, time.Millisecond)
 	require.Regexp(t, "^-DISKFULL .* smaller batches", s.do("HDEL", "h", strings.Repeat("f", 2*capacity.SmallWrite)))
 	require.Equal(t, ":1\r\n", s.do("DEL", "k"))
+}
+
+// The fastest standby reaches the log limit after every measurement, and stages each entry.
+func TestLogLimitLeavesSpaceForTheSnapshot(t *testing.T) {
+	t.Parallel()
+	for name, size := range map[string]int64{"many entries per segment": 16 << 10, "two": mib / 3, "one": mib / 2} {
+		t.Run(name, func(t *testing.T) {
+			fs, ledger := crashfs.New(), capacity.New("n1", 0)
+			fs.SetSize(96 * mib)
+			log, _, err := wal.Open(wal.Options{
+				FS: fs, Dir: "/log", SnapshotDir: "/snapshots", NodeID: "n1", SegmentBytes: mib, ReserveBytes: mib + minSegmentBytes,
+			})
+			require.NoError(t, err)
+			defer log.Close()
+			log.Append(&wal.Write{Replica: 1, Create: []byte("{}")})
+			var v volume
+			v.open(0, log, ledger, spool.In(fs, "/snapshots"), mib)
+
+			staged, data, written := v.spools.NewGreedy(0), int64(0), make(chan struct{})
+			for v.check(0, false); !v.logLimitReached(); v.check(0, false) {
+				for !v.logLimitReached() {
+					data += size
+					entry := wal.Entry{Term: 1, Index: uint64(data / size), Data: make([]byte, size)}
+					log.Append(&wal.Write{Replica: 1, Entries: []wal.Entry{entry}, Done: func() { written <- struct{}{} }})
+					<-written
+					_, err := staged.Put(entry.Data)
+					require.NoError(t, err)
+					ledger.Update(capacity.Replica{Member: true, Data: data}, capacity.Garbage{})
+
+					s, err := log.Space()
+					require.NoError(t, err)
+					require.Greater(t, s.Total-s.Needed-s.Segment-v.spools.Bytes(), data, "the snapshot must fit beside the next segment")
+				}
+			}
+			require.Greater(t, data, int64(20*mib), "the limit must let the log use the volume")
+		})
+	}
 }
 
 func TestFollowerRejectsAnEntryThatItsVolumeCannotHold(t *testing.T) {

@@ -90,7 +90,7 @@ func (w *LengthWriter) hold(text []byte) (_ spool.Blob, err error) {
 		if w.dir, err = os.MkdirTemp("", "ringkv-dump-"); err != nil {
 			return spool.Blob{}, err
 		}
-		w.spool = spool.New(vfs.OS{}, w.dir, fullLineBytes)
+		w.spool = spool.In(vfs.OS{}, w.dir).New(fullLineBytes)
 	}
 	return w.spool.Put(text)
 }

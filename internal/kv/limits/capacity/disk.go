@@ -34,10 +34,10 @@ type Disk struct {
 
 // Files is a measurement of a volume, in bytes.
 type Files struct {
-	// Capacity is the free space plus all files of the node, except for Values.
+	// Capacity is the free space plus all files of the node, except for Side.
 	Capacity int64
-	// Values is the size of the value files, and ValueReserve the space that their cleaner needs.
-	Values, ValueReserve int64
+	// Side is the size of the value files and the spools. ValueReserve is the space that the cleaner of the value files needs.
+	Side, ValueReserve int64
 	// Snapshots is the size of the current snapshots. Log is the size of the segments needed until a replica writes a
 	// new snapshot, and Retained is the size of the segments that could be deleted now.
 	Snapshots, Log, Retained int64
@@ -89,8 +89,8 @@ func (v *Volume) Plan(now int64, f Files, round int64) Plan {
 	if now-v.since >= capacityWindow/2 {
 		v.highest, v.next, v.since = v.next, 0, now
 	}
-	v.highest, v.next = max(v.highest, f.Capacity+f.Values), max(v.next, f.Capacity+f.Values)
-	capacity := v.highest - f.Values // the value files may have grown since
+	v.highest, v.next = max(v.highest, f.Capacity+f.Side), max(v.next, f.Capacity+f.Side)
+	capacity := v.highest - f.Side // those files may have grown since
 	usable := capacity - f.ValueReserve - f.Ballast - spareSegments*f.Segment
 	d := Disk{Known: true, DataLimit: coarse(usable - minLogSegments*f.Segment - capacity/minLogShare)}
 	headroom := usable - f.Snapshots - round - f.Log

@@ -54,7 +54,7 @@ func TestReportCarriesTiering(t *testing.T) {
 func TestGrowingValueFilesReduceTheSpaceOfTheLogAtOnce(t *testing.T) {
 	var v Volume
 	before := v.Plan(0, Files{Capacity: 1000 << 20, Segment: 1 << 20}, 0)
-	after := v.Plan(1, Files{Capacity: 400 << 20, Values: 600 << 20, Segment: 1 << 20}, 0)
+	after := v.Plan(1, Files{Capacity: 400 << 20, Side: 600 << 20, Segment: 1 << 20}, 0)
 	require.EqualValues(t, 600<<20, before.LogHeadroom-after.LogHeadroom)
 }
 

@@ -4,7 +4,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/spool"
-	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
 const (
@@ -19,8 +18,7 @@ const (
 type room struct {
 	ledger *capacity.Ledger
 	clock  replica.Clock
-	fs     vfs.FS
-	dir    string
+	spools *spool.Dir
 }
 
 // Fits implements standby.Host.
@@ -47,5 +45,5 @@ func (r room) NewSpool() *spool.Spool {
 	if limit := r.ledger.Usage().Limit; limit > 0 {
 		memory = min(max(limit/spoolShare, minSpoolBytes), maxSpoolBytes)
 	}
-	return spool.New(r.fs, r.dir, int(memory))
+	return r.spools.New(int(memory))
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
-	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
@@ -46,8 +46,7 @@ type Config struct {
 	Log      *wal.Log
 	Ledger   *capacity.Ledger
 	Stalls   *stall.Tracker
-	FS       vfs.FS
-	Dir      string // the data directory
+	Spools   *spool.Dir
 	// SlotMap returns the partitions that the router knows of.
 	SlotMap func() *ring.SlotMap
 	// StartArchiveRound and FlushArchive are as in standby.Host.
@@ -81,7 +80,7 @@ var _ standby.Host = (*Service)(nil)
 // New returns the service of a node.
 func New(c Config) *Service {
 	s := &Service{
-		c: c, shipper: &shipper{rt: c.Runtime, replicas: c.Replicas, log: c.Log}, room: room{c.Ledger, c.Runtime.Clock, c.FS, c.Dir},
+		c: c, shipper: &shipper{rt: c.Runtime, replicas: c.Replicas, log: c.Log}, room: room{c.Ledger, c.Runtime.Clock, c.Spools},
 	}
 	s.permit.start(c.Runtime.Clock, c.Restarted)
 	s.expect(true) // until the replicas or the manager show that there is no standby

@@ -225,7 +225,7 @@ func TestLogReaderKeepsPartsBeyondAGapOnTheVolume(t *testing.T) {
 	h, fs := newTestCluster(t, openDirBucket(t, t.TempDir())), &countingFS{}
 	h.writeAndArchive(5)
 	f := h.follow(h.backUp("first"))
-	f.UseSpool(spool.New(fs, t.TempDir(), 2))
+	f.UseSpool(spool.In(fs, t.TempDir()).New(2))
 	h.write(5)
 	for range 5 {
 		h.writeAndArchive(5)

@@ -14,7 +14,7 @@ import (
 
 func TestEntryQueueReturnsExactlyTheEntriesUpToAnIndex(t *testing.T) {
 	t.Parallel()
-	random, q := rand.New(rand.NewPCG(1, 2)), entryQueue{spool: spool.New(vfs.OS{}, t.TempDir(), standbysteps.BlockBytes)}
+	random, q := rand.New(rand.NewPCG(1, 2)), entryQueue{spool: spool.In(vfs.OS{}, t.TempDir()).New(standbysteps.BlockBytes)}
 	defer q.spool.Close()
 	var queued []block
 	last, through := uint64(0), uint64(0)

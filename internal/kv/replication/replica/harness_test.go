@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
@@ -75,7 +76,7 @@ func (hs *harness) start(found *wal.Replica) {
 	hs.r, err = New(Options{
 		Partitions: 1, ID: 1, Node: "a", Host: hs, Clock: hs.clock, Log: hs.log.Group(0), FS: hs.fs, SnapshotDir: "/log/snapshots",
 		Logger: slog.New(slog.DiscardHandler), Timing: DefaultTiming(), Settings: cluster.DefaultSettings(), Commands: catalog.Commands,
-		ReplayOrder: hs.replayOrder, SendWindow: hs.sendWindow,
+		ReplayOrder: hs.replayOrder, SendWindow: hs.sendWindow, Spools: spool.In(hs.fs, "/log/snapshots"),
 	}, found)
 	require.NoError(hs.t, err)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
@@ -160,6 +161,8 @@ type Options struct {
 	FS   vfs.FS
 	// SnapshotDir is where snapshot files go.
 	SnapshotDir string
+	// Spools is where the entries that a standby has staged go.
+	Spools *spool.Dir
 	// Seed seeds the store's hash function. It is the same on all replicas of a partition.
 	Seed   uint64
 	Logger *slog.Logger

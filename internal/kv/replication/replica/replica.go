@@ -234,7 +234,10 @@ func newReplica(o Options) *Replica {
 		pendingChildren: map[uint32]struct{}{},
 	}
 	m := &r.member
-	r.files = snapshotFiles{member: m, fs: o.FS, dir: o.SnapshotDir, seed: o.Seed, historyBytes: o.HistoryBytes, tiering: o.Tiering}
+	r.files = snapshotFiles{
+		member: m, fs: o.FS, dir: o.SnapshotDir, seed: o.Seed, historyBytes: o.HistoryBytes, tiering: o.Tiering,
+		staged: o.Spools.NewGreedy(stagedMemory),
+	}
 	r.receiver = snapshotReceiver{files: &r.files, gate: o.Gate, offered: map[uint64]*incomingSnapshot{}}
 	r.proposals = proposals{member: m, pending: map[uint64]*proposal{}}
 	r.reads = reads{member: m}

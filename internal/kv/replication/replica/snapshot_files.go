@@ -19,25 +19,19 @@ type snapshotFiles struct {
 	dir          string
 	seed         uint64 // see Options.Seed
 	historyBytes int
-	tiering      Tiering                     // may be nil
-	staged       atomic.Pointer[spool.Spool] // see spool
-	named        atomic.Uint64               // counts the calls of uniqueNumber
+	tiering      Tiering       // may be nil
+	staged       *spool.Spool  // for the entries that a standby stages
+	named        atomic.Uint64 // counts the calls of uniqueNumber
 }
 
 // stagedMemory is how much of the entries that a standby has staged a replica keeps in memory.
 const stagedMemory = 128 << 10
 
-// spool returns the spool for the entries that a standby stages.
-func (s *snapshotFiles) spool() *spool.Spool {
-	s.staged.CompareAndSwap(nil, spool.NewGreedy(s.fs, s.dir, stagedMemory))
-	return s.staged.Load()
-}
-
 // newStore returns an empty store to load a snapshot into.
 func (s *snapshotFiles) newStore() *store.Store {
 	st := store.New(s.seed)
 	st.Feed.KeepHistory(s.historyBytes)
-	st.UseSpool(s.spool())
+	st.UseSpool(s.staged)
 	if s.tiering != nil {
 		s.tiering.Attach(st)
 	}

@@ -128,7 +128,7 @@ func (r *Replica) hasLostValue() bool {
 // adopt makes a loaded store the replica's state.
 func (r *Replica) adopt(st *store.Store) {
 	st.Tiering.SetRelief(nil)
-	st.UseSpool(r.files.spool())
+	st.UseSpool(r.files.staged)
 	st.Slots.Set(r.shape.Slots, r.shape.storeExtent())
 	r.tier.loads, r.tier.rewrite = nil, st.Tiering.Usage().HasSpilled // the snapshot file holds those values too
 	if old := r.store.Swap(state.NewStore(st)); old != nil {

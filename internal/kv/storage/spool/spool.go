@@ -19,29 +19,36 @@ const pageBytes = 32 << 10
 // ErrNoSpace means that the volume cannot take more of a spool's data.
 var ErrNoSpace = errors.New("the volume has too little free space")
 
+// Dir is where spools keep their files. It is safe for concurrent use.
+type Dir struct {
+	fs    vfs.FS
+	path  string
+	bytes atomic.Int64
+}
+
+// In returns the Dir for an existing directory.
+func In(fs vfs.FS, path string) *Dir { return &Dir{fs: fs, path: path} }
+
+// Bytes returns the size of the spools' files. They have no names, so a listing does not show them.
+func (d *Dir) Bytes() int64 { return d.bytes.Load() }
+
+// New returns a spool that keeps up to memory bytes in memory. Its file takes at most a third of the space that is free.
+func (d *Dir) New(memory int) *Spool { return &Spool{dir: d, memory: memory} }
+
+// NewGreedy is like New, but the file may take all free space. It is for data that the caller has already found room for.
+func (d *Dir) NewGreedy(memory int) *Spool { return &Spool{dir: d, memory: memory, isGreedy: true} }
+
 // Spool holds blobs until they are released. It is safe for concurrent use. A nil Spool keeps all blobs in memory.
 type Spool struct {
-	fs       vfs.FS
-	dir      string
+	dir      *Dir
 	memory   int
-	isGreedy bool // see NewGreedy
+	isGreedy bool // see Dir.NewGreedy
 
 	mu       sync.Mutex
 	resident int      // bytes of the blobs in memory
 	file     vfs.File // unlinked; nil while it would be empty
 	size     int64    // of the file
 	free     []int64  // offsets of its unused pages
-}
-
-// New returns a spool that keeps up to memory bytes in memory. Its file is in dir, and takes at most a third of the space that is free
-// there.
-func New(fs vfs.FS, dir string, memory int) *Spool {
-	return &Spool{fs: fs, dir: dir, memory: memory}
-}
-
-// NewGreedy is like New, but the file may take all free space. It is for data that the caller has already found room for.
-func NewGreedy(fs vfs.FS, dir string, memory int) *Spool {
-	return &Spool{fs: fs, dir: dir, memory: memory, isGreedy: true}
 }
 
 // Memory returns how many bytes the spool keeps in memory at most.
@@ -103,11 +110,12 @@ func (s *Spool) allocate() (int64, error) {
 		}
 	}
 	s.size += pageBytes
+	s.dir.bytes.Add(pageBytes)
 	return s.size - pageBytes, nil
 }
 
 func (s *Spool) exceedsShare() bool {
-	u, err := s.fs.Usage(s.dir)
+	u, err := s.dir.fs.Usage(s.dir.path)
 	return err == nil && u.Total > 0 && uint64(s.size+pageBytes) > u.Free/2
 }
 
@@ -115,12 +123,12 @@ func (s *Spool) exceedsShare() bool {
 var files atomic.Uint64
 
 func (s *Spool) create() error {
-	name := path.Join(s.dir, fmt.Sprintf("spool-%d.tmp", files.Add(1)))
-	file, err := s.fs.Create(name)
+	name := path.Join(s.dir.path, fmt.Sprintf("spool-%d.tmp", files.Add(1)))
+	file, err := s.dir.fs.Create(name)
 	if err != nil {
 		return err
 	}
-	if err := s.fs.Remove(name); err != nil {
+	if err := s.dir.fs.Remove(name); err != nil {
 		return errors.Join(err, file.Close())
 	}
 	s.file = file
@@ -135,6 +143,7 @@ func (s *Spool) release(b *Blob) {
 }
 
 func (s *Spool) closeFile() {
+	s.dir.bytes.Add(-s.size) // first, so that the space never counts as both taken and free
 	if s.file != nil {
 		_ = s.file.Close() // its content is no longer needed
 	}

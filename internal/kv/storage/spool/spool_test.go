@@ -13,7 +13,7 @@ import (
 func TestBlobsKeepTheirDataWhileSpaceIsReused(t *testing.T) {
 	const memory, blobs, maxSize = 3 * pageBytes, 20, 4 * pageBytes
 	dir, source := t.TempDir(), rand.NewChaCha8([32]byte{})
-	s, random := New(vfs.OS{}, dir, memory), rand.New(source)
+	s, random := In(vfs.OS{}, dir).New(memory), rand.New(source)
 	defer s.Close()
 	var stored [blobs]Blob
 	var want [blobs]string
@@ -34,6 +34,7 @@ func TestBlobsKeepTheirDataWhileSpaceIsReused(t *testing.T) {
 		require.LessOrEqual(t, s.size, int64(blobs*maxSize))
 	}
 	require.NotNil(t, s.file)
+	require.Equal(t, s.size, s.dir.Bytes())
 	names, err := os.ReadDir(dir)
 	require.NoError(t, err)
 	require.Empty(t, names, "a crash leaves nothing behind")
@@ -43,6 +44,7 @@ func TestBlobsKeepTheirDataWhileSpaceIsReused(t *testing.T) {
 	}
 	require.Zero(t, s.resident)
 	require.Nil(t, s.file)
+	require.Zero(t, s.dir.Bytes())
 }
 
 // smallVolume has a fixed amount of free space.
@@ -56,7 +58,7 @@ func (v smallVolume) Usage(string) (vfs.Usage, error) {
 }
 
 func TestSpoolLeavesSpaceOnTheVolume(t *testing.T) {
-	s := New(smallVolume{free: 8 * pageBytes}, t.TempDir(), 0)
+	s := In(smallVolume{free: 8 * pageBytes}, t.TempDir()).New(0)
 	defer s.Close()
 	first, err := s.Put([]byte("kept"))
 	require.NoError(t, err)

@@ -38,7 +38,7 @@ func (f scratchFile) Close() error {
 
 func newSpooling(fs vfs.FS) *Store {
 	s := New(goldenSeed)
-	s.UseSpool(spool.NewGreedy(fs, "/", 0))
+	s.UseSpool(spool.In(fs, "/").NewGreedy(0))
 	return s
 }
 
@@ -85,7 +85,7 @@ func TestBlocksTakeNoMemoryAndAreFreedByTheirLastHolder(t *testing.T) {
 
 func TestAttemptThatMissesKeepsTheBlocks(t *testing.T) {
 	_, s := spilledPair(t)
-	s.UseSpool(spool.NewGreedy(crashfs.New(), "/", 0))
+	s.UseSpool(spool.In(crashfs.New(), "/").NewGreedy(0))
 	s.PutBlock(BlockPrefix+"a", largeBlock)
 	hash, l := s.MetadataHash(), new(Loads)
 	s.BeginAttempt(l, 1)
@@ -99,7 +99,7 @@ func TestAttemptThatMissesKeepsTheBlocks(t *testing.T) {
 
 func TestBlockStaysInMemoryWithoutAFile(t *testing.T) {
 	s := New(goldenSeed)
-	s.UseSpool(spool.NewGreedy(crashfs.New(), "/missing", 0))
+	s.UseSpool(spool.In(crashfs.New(), "/missing").NewGreedy(0))
 	s.PutBlock(BlockPrefix+"a", largeBlock)
 	requireBlock(t, s, "a")
 	require.Greater(t, s.Usage().Live, int64(len(largeBlock)))

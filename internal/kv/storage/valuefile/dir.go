@@ -164,18 +164,16 @@ func (d *Dir) Sweep() (err error) {
 	unused := d.unused
 	d.unused = nil
 	d.mu.Unlock()
-	freed := int64(0)
 	for _, f := range unused {
-		_ = f.Close() // its content is no longer needed
+		d.bytes.Add(-f.size.Load()) // first, so that the space never counts as both taken and free
+		_ = f.Close()               // its content is no longer needed
 		if failed := d.opts.FS.Remove(d.name(f.number)); !errors.Is(failed, os.ErrNotExist) {
 			err = errors.Join(err, failed)
 		}
-		freed += f.size.Load()
 	}
 	if len(unused) > 0 {
 		err = errors.Join(err, d.opts.FS.SyncDir(d.opts.Dir))
 	}
-	d.bytes.Add(-freed)
 	return err
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
@@ -86,6 +87,7 @@ func start(t *testing.T, hooks func(*replica.Leader) replica.Hooks, voters []clu
 	h.work()
 	h.Replica, err = replica.New(replica.Options{
 		Partitions: 1, ID: 1, Node: "a", Host: host{h}, Clock: h.Clock, Log: h.log.Group(0), FS: fs, SnapshotDir: "/log/snapshots",
+		Spools: spool.In(fs, "/log/snapshots"),
 		Logger: logger, Timing: replica.DefaultTiming(), Settings: cluster.DefaultSettings(), Commands: catalog.Commands,
 		Hooks: func(l *replica.Leader) replica.Hooks {
 			h.Leader = l

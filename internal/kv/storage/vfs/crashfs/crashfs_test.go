@@ -147,6 +147,16 @@ func TestShortWriteOnFullVolume(t *testing.T) {
 	put(t, f, "no room", 0) // overwriting needs no free space
 }
 
+func TestRemovedFileTakesSpaceUntilItIsClosed(t *testing.T) {
+	fs := crashfs.New()
+	fs.SetSize(10)
+	removed, other := create(t, fs, "/a", "12345678"), create(t, fs, "/b", "")
+	require.NoError(t, fs.Remove("/a"))
+	require.ErrorIs(t, other.Preallocate(3), syscall.ENOSPC)
+	require.NoError(t, removed.Close())
+	require.NoError(t, other.Preallocate(10))
+}
+
 func TestOperationsFailAfterStop(t *testing.T) {
 	fs := crashfs.New()
 	f := create(t, fs, "/a", "x")

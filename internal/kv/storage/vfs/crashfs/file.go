@@ -22,8 +22,9 @@ type page = *[pageSize]byte
 
 // inode holds a file's current content and its content at the last sync.
 type inode struct {
-	size  int64
-	pages []page
+	size    int64
+	pages   []page
+	handles int // that are open
 
 	syncedSize  int64
 	syncedPages []page
@@ -55,9 +56,14 @@ func (f *file) checkOpen(op string) error {
 func (f *file) Close() error {
 	f.fs.mu.Lock()
 	defer f.fs.mu.Unlock()
-	err := f.checkOpen("close")
+	if err := f.checkOpen("close"); err != nil {
+		return err
+	}
 	f.closed = true
-	return err
+	if f.node.handles--; f.node.handles == 0 {
+		delete(f.fs.unlinked, f.node)
+	}
+	return nil
 }
 
 // Size implements vfs.File.

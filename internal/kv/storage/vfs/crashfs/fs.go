@@ -26,6 +26,8 @@ type FS struct {
 	mu    sync.Mutex // guards everything below, and all inodes
 	dirs  map[string]*directory
 	locks map[string]bool
+	// unlinked holds the files that have lost their name, and take space until they are closed.
+	unlinked map[*inode]bool
 
 	rules   []*rule
 	counts  [opCount]int
@@ -39,10 +41,11 @@ var _ vfs.FS = (*FS)(nil)
 // New returns an empty file system with a root directory and a capacity of one terabyte.
 func New() *FS {
 	return &FS{
-		dirs:   map[string]*directory{"/": newDirectory(), ".": newDirectory()},
-		locks:  map[string]bool{},
-		stopAt: -1,
-		total:  1 << 40,
+		dirs:     map[string]*directory{"/": newDirectory(), ".": newDirectory()},
+		locks:    map[string]bool{},
+		unlinked: map[*inode]bool{},
+		stopAt:   -1,
+		total:    1 << 40,
 	}
 }
 
@@ -58,7 +61,8 @@ func (fs *FS) Create(name string) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &inode{}
+	n := &inode{handles: 1}
+	fs.unlink(d.current[base])
 	d.change(change{set: base, node: n})
 	return &file{fs: fs, node: n, name: name}, nil
 }
@@ -80,7 +84,15 @@ func (fs *FS) open(op Op, name string, readOnly bool) (vfs.File, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.handles++
 	return &file{fs: fs, node: n, name: name, readOnly: readOnly}, nil
+}
+
+// unlink notes that a file is about to lose its name. n may be nil.
+func (fs *FS) unlink(n *inode) {
+	if n != nil && n.handles > 0 {
+		fs.unlinked[n] = true
+	}
 }
 
 // Remove implements vfs.FS. An open file stays readable through its handles.
@@ -105,6 +117,7 @@ func (fs *FS) Remove(name string) error {
 	if err != nil {
 		return err
 	}
+	fs.unlink(d.current[base])
 	d.change(change{unset: base})
 	return nil
 }
@@ -129,6 +142,7 @@ func (fs *FS) Rename(oldname, newname string) error {
 	if err != nil {
 		return err
 	}
+	fs.unlink(to.current[newbase])
 	if from == to {
 		from.change(change{set: newbase, unset: oldbase, node: n})
 		return nil
@@ -231,7 +245,7 @@ func (fs *FS) Usage(string) (vfs.Usage, error) {
 	return vfs.Usage{Total: uint64(fs.total), Free: uint64(max(0, fs.total-fs.used()))}, nil
 }
 
-// SetSize sets the volume's capacity in bytes. Files that were removed but are still open do not count toward it.
+// SetSize sets the volume's capacity in bytes. As on Linux, a removed file counts toward it until it is closed.
 func (fs *FS) SetSize(total int64) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -241,6 +255,9 @@ func (fs *FS) SetSize(total int64) {
 // used returns the total size of all files.
 func (fs *FS) used() int64 {
 	var sum int64
+	for n := range fs.unlinked {
+		sum += n.size
+	}
 	for _, d := range fs.dirs {
 		for _, n := range d.current {
 			sum += n.size
