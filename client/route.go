@@ -33,8 +33,9 @@ type route struct {
 	whole atomic.Bool
 
 	mu         sync.Mutex
-	members    []string // addresses of all nodes; guarded by mu
-	leaders    []leader // sorted by slot; guarded by mu
+	members    []string    // addresses of all nodes; guarded by mu
+	leaders    []leader    // sorted by slot; guarded by mu
+	groups     ring.Layout // has the key group rules; guarded by mu
 	asked      time.Time
 	stale      bool // a call has failed since the last refresh
 	refreshing bool
@@ -56,7 +57,7 @@ func (rt *route) candidates(key string) []string {
 	defer rt.mu.Unlock()
 	var out []string
 	if len(rt.leaders) > 0 && key != "" {
-		i, _ := slices.BinarySearchFunc(rt.leaders, uint32(ring.Slot([]byte(key))), func(l leader, slot uint32) int {
+		i, _ := slices.BinarySearchFunc(rt.leaders, uint32(ring.Slot(rt.groups.Convert([]byte(key)))), func(l leader, slot uint32) int {
 			return cmp.Compare(l.last, slot)
 		})
 		if i < len(rt.leaders) && rt.leaders[i].address != "" {
@@ -104,6 +105,7 @@ func (rt *route) learn(r *kvv1.ClusterResponse) {
 		return
 	}
 	rt.whole.Store(r.GetWholeDatabases())
+	rt.groups, _ = ring.Grouped(r.GetKeyGroups()...) // without the rules, nodes forward the calls
 	addresses := map[string]string{}
 	rt.members = rt.members[:0:0]
 	for _, m := range r.GetMembers() {

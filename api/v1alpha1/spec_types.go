@@ -76,6 +76,18 @@ type KVClusterSpec struct {
 	// +optional
 	Databases DatabaseLayout `json:"databases,omitempty"`
 
+	// Rules that keep related keys of database 0 in one partition, such as "bull:*:". The start of a
+	// key that a rule matches acts as its hash tag, and * matches one segment. When the rules change,
+	// commands on the affected keys wait while those move. They have no effect with databases: Whole.
+	// +kubebuilder:validation:MaxItems=64
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=128
+	// +kubebuilder:validation:items:XValidation:rule=`!self.contains('**') && !self.contains('{') && !self.contains('}')`,message="a key group rule cannot contain ** or braces: give the start that related keys share, such as bull:*:"
+	// +kubebuilder:validation:items:Pattern=`^[^\x00-\x1f\x7f-\x9f]*$`
+	// +listType=set
+	// +optional
+	KeyGroups []string `json:"keyGroups,omitempty"`
+
 	// Number of points per node on the hash ring. The ring chooses among equally good nodes.
 	// Changing it starts a rebalance immediately.
 	// +kubebuilder:default=128

@@ -51,6 +51,11 @@ type KVClusterStatus struct {
 	// +optional
 	Databases DatabaseLayout `json:"databases,omitempty"`
 
+	// Key group rules that are in effect.
+	// +listType=set
+	// +optional
+	KeyGroups []string `json:"keyGroups,omitempty"`
+
 	// Current target image of the nodes. During an upgrade, some pods still run the previous image.
 	// +optional
 	Image string `json:"image,omitempty"`

@@ -31,6 +31,9 @@ func (f *clusterFlags) register(cmd *cobra.Command, ownNodes bool) {
 	flags.IntVar(&o.Partitions, "partitions", 0,
 		"minimum number of partitions in a new cluster, a power of two (default: as few as the nodes need)")
 	flags.Var(&o.Databases, "databases", layoutUsage)
+	flags.StringArrayVar(&o.KeyGroups, "key-group", nil,
+		"`rule` that keeps related keys of a new cluster in one partition, such as 'bull:*:'; repeat it for several, and change them "+
+			"with kvctl setkeygroups")
 	flags.IntVar(&o.VirtualNodes, "virtual-nodes", 128, "number of virtual nodes per node on the hash ring of a new cluster")
 	flags.Int64Var(&o.CompactionOperations, "compaction-operations", 0,
 		"write a snapshot of a partition after this many operations; 0 means 100000")
@@ -49,6 +52,9 @@ func (f *clusterFlags) apply(cmd *cobra.Command, dir string, verbose bool) (err 
 		level = slog.LevelInfo
 	}
 	o.Dir, o.Logger = dir, slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: level}))
+	if o.KeyGroups, err = keyGroupRules(o.Databases, o.KeyGroups); err != nil {
+		return usageError{err}
+	}
 	if o.Backups, err = f.backups.backups(cmd.Flags()); err != nil {
 		return usageError{err}
 	}

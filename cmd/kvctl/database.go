@@ -52,18 +52,29 @@ sets spec.databases.`,
 		if err := layout.Set(args[0]); err != nil {
 			return "", usageError{fmt.Errorf("%q is not a database layout: %w", args[0], err)}
 		}
-		switch _, current, err := observeRole(cmd, t); {
-		case err != nil:
+		if _, err := layoutOfPrimary(cmd, t); err != nil {
 			return "", err
-		case !current.Status.IsConfirmed():
-			return "", errRoleUnknown
-		case current.Status.Role == cluster.Superseded:
-			return "", errors.New("nothing was changed: another cluster has taken over from this one, so run the command there")
-		case current.Status.Role != cluster.Primary:
-			return "", errors.New("nothing was changed: a standby has the database layout of its primary, so run the command there")
 		}
 		return fmt.Sprintf("Changing the database layout to %s...", layout), t.SetDatabases(cmd.Context(), layout)
 	})
+}
+
+// layoutOfPrimary returns the current layout, or an error if the cluster cannot change it because it is not a primary.
+func layoutOfPrimary(cmd *cobra.Command, t target.Target) (ring.Layout, error) {
+	switch o, current, err := observeRole(cmd, t); {
+	case err != nil:
+		return "", err
+	case !current.Status.IsConfirmed():
+		return "", errRoleUnknown
+	case current.Status.Role == cluster.Superseded:
+		return "", errors.New("nothing was changed: another cluster has taken over from this one, so run the command there")
+	case current.Status.Role != cluster.Primary:
+		return "", errors.New("nothing was changed: a standby has the database layout of its primary, so run the command there")
+	case o.Record.Map == nil:
+		return ring.Spread, nil
+	default:
+		return o.Record.Map.Layout(), nil
+	}
 }
 
 // databaseFlag adds --db to the commands. In the shell, it defaults to the selected database.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
@@ -168,4 +169,8 @@ func warnIgnoredFlags(cmd *cobra.Command, c *localcluster.Cluster) {
 				f.Value, n)
 		}
 	})
+	if rules, _ := cmd.Flags().GetStringArray("key-group"); len(rules) > 0 &&
+		!slices.Equal(slices.Compact(slices.Sorted(slices.Values(rules))), shape.KeyGroups) {
+		fmt.Fprintln(cmd.ErrOrStderr(), "--key-group is ignored: it applies only to a new cluster. Change the rules with kvctl setkeygroups")
+	}
 }

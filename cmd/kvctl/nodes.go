@@ -15,7 +15,7 @@ import (
 // newChangeCommands returns the commands that change a cluster's desired state.
 func newChangeCommands(s *session) []*cobra.Command {
 	return []*cobra.Command{
-		newAddNodeCommand(s), newRemoveNodeCommand(s), newSetReplicaCommand(s), newSetDatabasesCommand(s),
+		newAddNodeCommand(s), newRemoveNodeCommand(s), newSetReplicaCommand(s), newSetDatabasesCommand(s), newSetKeyGroupsCommand(s),
 		newRebalanceCommand(s),
 	}
 }

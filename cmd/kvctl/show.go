@@ -88,6 +88,9 @@ func printStats(out io.Writer, s *target.Summary) error {
 	if s.Databases == ring.Whole {
 		row("databases", "Whole (one partition each)")
 	}
+	if len(s.KeyGroups) > 0 {
+		row("key groups", "%s", quoteAll(s.KeyGroups))
+	}
 	row("replication factor", "%d", s.ReplicationFactor)
 	row("available", "%t", s.Available)
 	row("settled", "%t", s.Settled)

@@ -12,12 +12,14 @@ import (
 	"io/fs"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/ops/doctor"
 )
 
 // Node is the console's view of the local node.
@@ -165,13 +167,18 @@ func writeJSON(w http.ResponseWriter, body any) {
 	_ = json.NewEncoder(w).Encode(body) // fails only if the client disconnected
 }
 
+// hidesKeys reports whether a request's user lacks the permission to see hot keys.
+func (c *Console) hidesKeys(r *http.Request) bool {
+	return !c.options.Allowed(r.Context(), "slowlog", "get")
+}
+
 // watch streams the cluster's state as one server-sent event per second. The first event has the full history; later
 // ones have only new history and changed partitions.
 func (c *Console) watch(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	control := http.NewResponseController(w)
-	since, partitions := int64(0), []Partition(nil)
+	since, partitions, hideKeys := int64(0), []Partition(nil), c.hidesKeys(r)
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	// End the stream periodically, so that the browser reconnects and its permissions are checked again.
@@ -181,6 +188,7 @@ func (c *Console) watch(w http.ResponseWriter, r *http.Request) {
 		if n := len(overview.History); n > 0 {
 			since = overview.History[n-1].At
 		}
+		overview.Findings = slices.DeleteFunc(overview.Findings, func(f doctor.Finding) bool { return f.NamesKeys && hideKeys })
 		partitions = overview.omitUnchanged(partitions)
 		b, err := json.Marshal(overview)
 		if err != nil {

@@ -51,8 +51,7 @@ func (c *Console) plan(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	o := c.collector.current(r.Context()).observation
-	hideKeys := !c.options.Allowed(r.Context(), "slowlog", "get") // the right that hot keys need
-	f, err := forecast.Compute(sequentialNames{}, o, forecast.Change{Nodes: nodes, ReplicationFactor: copies, HideKeys: hideKeys})
+	f, err := forecast.Compute(sequentialNames{}, o, forecast.Change{Nodes: nodes, ReplicationFactor: copies, HideKeys: c.hidesKeys(r)})
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusConflict)
 		return

@@ -2,14 +2,17 @@ package controller
 
 import (
 	"context"
+	"strings"
 	"sync/atomic"
 	"testing"
 
 	. "github.com/onsi/gomega"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator/coordtest"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 func (e *testEnv) setDatabases(ctx context.Context, layout v1alpha1.DatabaseLayout) {
@@ -52,6 +55,23 @@ func TestChangingDatabases(t *testing.T) {
 		b.kube.data.RefuseLayout("")
 		b.Expect(b.waitConverged(ctx).Status.Databases).To(Equal(whole))
 		b.Expect(b.events.allReasons()).To(ContainElement("DatabasesChanged"))
+	})
+
+	t.Run("follows the key groups", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.KeyGroups })
+		b.create(ctx, `{nodes: 1, replicationFactor: 1, keyGroups: ["rq:", "bull:*:"]}`)
+		c := b.waitConverged(ctx)
+		b.Expect(c.Status.KeyGroups).To(Equal([]string{"bull:*:", "rq:"}))
+		for _, rule := range []string{"", "a**", "{a}", "a\n", "a\u0085", strings.Repeat("a", ring.MaxKeyGroupLength+1)} {
+			invalid := c.DeepCopy()
+			invalid.Spec.KeyGroups = []string{rule}
+			b.Expect(api.Patch(ctx, invalid, client.MergeFrom(c))).To(MatchError(ContainSubstring("spec.keyGroups[0]")), rule)
+		}
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.KeyGroups = nil })
+		c = b.waitConverged(ctx)
+		b.Expect(c.Status.KeyGroups).To(BeEmpty())
+		b.Expect(c.Status.Databases).To(Equal(spread))
 	})
 
 	t.Run("takes an edit to an explicit value", func(t *testing.T) {

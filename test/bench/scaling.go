@@ -77,7 +77,7 @@ func (s *scalingRun) measureClusters(ctx context.Context, system string, cluster
 	var all fleet
 	var clusterPorts []string
 	for i := range clusters {
-		c, err := s.startSingleThreaded(ctx, fmt.Sprint("scaling-", i), localcluster.Options{Nodes: nodes})
+		c, err := s.startSingleThreaded(ctx, fmt.Sprint("scaling-", i), localcluster.Options{Nodes: nodes, KeyGroups: scaling.KeyGroups(nodes)})
 		if err != nil {
 			return err
 		}

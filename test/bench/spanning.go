@@ -15,6 +15,7 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -30,6 +31,7 @@ const (
 	msetWork      = "MSET of 10 keys, 20 connections"
 	orderedWork   = "Ordered pipelines of 16 SETs, 20 connections"
 	bullMQWork    = "BullMQ jobs, 4 producers"
+	groupedWork   = "BullMQ jobs with a key group"
 
 	oneTag      = "one hash tag"
 	shortQueue  = "a thousand elements"
@@ -53,7 +55,9 @@ type spanningRun struct {
 
 // measureSpanning compares workloads whose keys span partitions with the same workloads in one partition. Any error reply fails it.
 func measureSpanning(ctx context.Context, r *run) error {
-	cluster, err := r.startRingkv(ctx, 3, 3, 16)
+	cluster, err := r.startCluster(ctx, "ringkv", localcluster.Options{
+		Nodes: 3, ReplicationFactor: 3, Partitions: 16, KeyGroups: []string{"bull:grouped*:"},
+	})
 	if err != nil {
 		return err
 	}
@@ -74,6 +78,7 @@ func measureSpanning(ctx context.Context, r *run) error {
 	s.samples.addRow(r.results, comparison{Work: longQueueWork, Unit: "/s", Peer: shortQueue}, queueWork)
 	s.samples.addRow(r.results, comparison{Work: queueLogWork, Unit: "B", Peer: oneTag}, queueLogWork)
 	s.samples.addRow(r.results, comparison{Work: bullMQWork, Unit: "/s", Peer: databaseOne}, bullMQWork)
+	s.samples.addRow(r.results, comparison{Work: groupedWork, Unit: "/s", Peer: databaseOne}, bullMQWork)
 	s.samples.addRow(r.results, comparison{Work: msetWork, Unit: "/s", Peer: oneTag}, msetWork)
 	s.samples.addRow(r.results, comparison{Work: orderedWork, Unit: "/s", Peer: noOrder}, orderedWork)
 	return nil
@@ -100,8 +105,9 @@ func (s *spanningRun) parts(ctx context.Context, round int) []func() error {
 		return parts
 	}
 	return append(parts,
-		func() error { return s.bullMQ(ctx, databaseOne, 1, round) },
-		func() error { return s.bullMQ(ctx, ringkv, 0, round) })
+		func() error { return s.bullMQ(ctx, databaseOne, bullMQWork, "jobs", 1, round) },
+		func() error { return s.bullMQ(ctx, ringkv, bullMQWork, "jobs", 0, round) },
+		func() error { return s.bullMQ(ctx, ringkv, groupedWork, "grouped", 0, round) })
 }
 
 func (s *spanningRun) load(ctx context.Context, pipeline int, command ...string) (*bench.Result, error) {
@@ -169,19 +175,19 @@ func (s *spanningRun) queueProgress(ctx context.Context, prefix string) (calls, 
 	return calls, sample.Sum("ringkv_log_written_bytes_total"), nil
 }
 
-func (s *spanningRun) bullMQ(ctx context.Context, system string, database, round int) error {
+func (s *spanningRun) bullMQ(ctx context.Context, system, work, queue string, database, round int) error {
 	url := fmt.Sprintf("redis://%s/%d", s.cluster.addresses()[round%len(s.cluster.addresses())], database)
 	cmd := exec.CommandContext(ctx, "node", "--input-type=module", "--eval", bullMQProgram,
-		url, fmt.Sprint("jobs", round), strconv.FormatInt(s.time.Milliseconds(), 10))
+		url, fmt.Sprint(queue, round), strconv.FormatInt(s.time.Milliseconds(), 10))
 	var stderr bytes.Buffer
 	cmd.Dir, cmd.Stderr = s.npm, &stderr
 	out, err := cmd.Output()
 	if err != nil {
-		return fmt.Errorf("%s, %s: %w: %s", system, bullMQWork, err, &stderr)
+		return fmt.Errorf("%s, %s: %w: %s", system, work, err, &stderr)
 	}
 	rate, err := strconv.ParseFloat(strings.TrimSpace(string(out)), 64)
 	if err == nil {
-		s.samples.record(system, bullMQWork, "/s", rate)
+		s.samples.record(system, work, "/s", rate)
 	}
 	return err
 }

@@ -5,12 +5,16 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
+	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/redistest"
 )
 
@@ -176,6 +180,29 @@ func TestJobQueuesRunOn16Partitions(t *testing.T) {
 	c := startApplications(t, startPartitioned(t, 16).address, inDatabase0(queues))
 	c.runRounds(singleRound)
 	c.closeAndCheck(t)
+}
+
+// With the rules in the manual, no command of these job queues spans partitions.
+func TestJobQueuesStayInOnePartitionWithTheirRules(t *testing.T) {
+	needLong(t)
+	manual, err := os.ReadFile("../../docs/use/key-groups.md")
+	require.NoError(t, err)
+	var queues []application
+	var rules []string
+	for _, a := range applications {
+		if row := regexp.MustCompile(`(?m)^\| ` + a.name + " \\| `([^`]+)` \\|").FindSubmatch(manual); row != nil {
+			queues, rules = append(queues, a), append(rules, string(row[1]))
+		}
+	}
+	require.Len(t, queues, 3)
+	cluster := startDedicatedCluster(t, func(o *localcluster.Options) { o.Partitions, o.KeyGroups = 16, rules })
+	c := startApplications(t, cluster.address, inDatabase0(queues))
+	c.runRounds(singleRound)
+	c.closeAndCheck(t)
+	metrics, err := nodemetrics.Read(t.Context(), cluster.local.Status(t.Context()).Nodes[0].Metrics, respclient.Login{})
+	require.NoError(t, err)
+	require.Zero(t, metrics.Sum("ringkv_multi_slot_commands_total"))
+	require.Zero(t, metrics.Sum("ringkv_cross_partition_transactions_total"))
 }
 
 func TestApplicationsRunOnOnePartition(t *testing.T) {

@@ -19,13 +19,17 @@ var (
 	comparedNodes  = flag.Int("nodes", 1, "nodes of the clusters that are compared with Redis in contexts and conversations")
 )
 
-// eachLayout runs a parallel subtest with one partition and with 16. The default is one node, because a leader change may lose events.
+// eachLayout runs a parallel subtest with one partition and with 16, where some keys are in key groups. The default is one node,
+// because a leader change may lose events.
 func eachLayout(t *testing.T, test func(t *testing.T, address string)) {
 	for _, partitions := range []int{1, 16} {
 		t.Run(fmt.Sprint("partitions=", partitions), func(t *testing.T) {
 			t.Parallel()
 			cluster := startDedicatedCluster(t, func(o *localcluster.Options) {
 				o.Nodes, o.Partitions, o.Binary = *comparedNodes, partitions, cmp.Or(*comparedBinary, o.Binary)
+				if partitions > 1 && *comparedBinary == "" {
+					o.KeyGroups = []string{"*:1", "side1"} // each such key is a group, with a stored name of its own and the usual slot
+				}
 			})
 			defer reportCrashes(t, cluster.dir)
 			test(t, cluster.address)

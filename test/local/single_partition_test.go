@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -87,6 +89,30 @@ func TestSetDatabasesChangesTheLayoutAndFlagsDoNot(t *testing.T) {
 	restart("--databases", "Whole")
 	require.NotContains(t, c.mustKvctl("stats"), "Whole")
 	require.Contains(t, c.mustKvctl("get", "a"), "a -> 1")
+}
+
+func TestSetKeyGroupsAppliesWhatPlanProposes(t *testing.T) {
+	t.Parallel()
+	c := start(t, "--key-group", "cart:*", "--nodes", "1", "--partitions", "4")
+	require.Regexp(t, `key groups +"cart:\*"\n`, c.mustKvctl("stats"))
+	r := redis.NewClient(&redis.Options{Addr: c.addresses()[0]})
+	defer r.Close()
+	const command = "setkeygroups 'cart:*' 'bull:*:'"
+	require.Eventually(t, func() bool {
+		for i := range 200 {
+			assert.NoError(t, r.MSet(t.Context(), "bull:mail:id", i, fmt.Sprint("bull:mail:", i), i).Err())
+		}
+		return strings.Contains(strings.Join(strings.Fields(c.mustKvctl("plan")), " "), command)
+	}, time.Minute, time.Millisecond)
+	require.Contains(t, strings.Join(strings.Fields(c.mustKvctl("doctor")), " "), command)
+
+	c.mustKvctl("setkeygroups", "cart:*", "bull:*:")
+	require.Regexp(t, `key groups +"bull:\*:", "cart:\*"\n`, c.mustKvctl("stats"))
+	require.NotContains(t, c.mustKvctl("plan"), "setkeygroups", "the earlier traffic needs no further rule")
+	c.mustKvctl("setkeygroups", strings.Repeat("é", 128), strings.Repeat("a b", 40)) // longer than the texts in a node's status
+	c.mustKvctl("setkeygroups", "--none")
+	require.NotContains(t, c.mustKvctl("stats"), "key groups")
+	require.EqualValues(t, 201, r.DBSize(t.Context()).Val())
 }
 
 // clusterAddress returns a node's address for Redis Cluster clients.

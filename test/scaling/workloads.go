@@ -91,6 +91,14 @@ func write(name string, count, among int) func(Client) []string {
 const queueScript = `local id = redis.call('INCR', KEYS[1]) redis.call('LPUSH', KEYS[2], id) ` +
 	`redis.call('HSET', ARGV[1] .. id, 'a', 'b') return id`
 
+// KeyGroups returns the rules that kvctl plan proposes for the workloads on a cluster of the given size.
+func KeyGroups(nodes int) []string {
+	if nodes <= 3 {
+		return nil
+	}
+	return []string{"queue:*:"}
+}
+
 // enqueue gives the clients of each node a queue of their own.
 func enqueue(c Client) []string {
 	prefix := "queue:" + strconv.Itoa(c.Node) + ":"

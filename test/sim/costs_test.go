@@ -17,6 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 	"github.com/ringkv/ringkv/test/scaling"
 )
 
@@ -90,7 +91,7 @@ func startMeter(t *testing.T, nodes int) *meter {
 	e := newEngine(&c)
 	t.Cleanup(e.seedCryptoRand())
 	m := &meter{t: t, w: newWorld(c, e, "")}
-	m.w.compactsRarely = true
+	m.w.compactsRarely, m.w.layouts.wanted = true, fixture.Grouped(scaling.KeyGroups(nodes)...)
 	m.w.startMachines()
 	o := m.w.startOperator("operator")
 	t.Cleanup(m.w.drain)

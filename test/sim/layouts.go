@@ -8,9 +8,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
-// layouts changes the layout of database 0 back and forth while the clients run; see Config.Layouts.
+// layouts keeps changing the layout of database 0 while the clients run; see Config.Layouts.
 type layouts struct {
 	w      *world
 	wanted ring.Layout
@@ -24,14 +25,21 @@ type layouts struct {
 	faults int
 }
 
-// next asks for the other layout after a while, unless the previous change is still outstanding.
+// allLayouts has rules that group a few of the clients' keys, and rules that group most. A shared list keeps its slot, because the oracle
+// looks for a BLMOVE in one partition.
+var allLayouts = []ring.Layout{
+	ring.Spread, ring.Whole, fixture.Grouped("*1", "*3"), fixture.Grouped("*i", "o", "k", "c", "b", "a", "*3", "*:", "queue0"),
+}
+
+// next asks for another layout after a while, unless the previous change is still outstanding.
 func (l *layouts) next() {
 	l.w.after(between(l.w.random("layouts"), 100*time.Millisecond, 2*time.Second), nil, func() {
 		if l.w.now > int64(l.w.config.Duration) {
 			return
 		}
 		if m := l.w.store.record.Map; m != nil && m.Layout() == l.wanted {
-			l.wanted = l.wanted.Other()
+			others := slices.DeleteFunc(slices.Clone(allLayouts), func(other ring.Layout) bool { return other == l.wanted })
+			l.wanted = others[l.w.random("layouts").IntN(len(others))]
 			l.w.logf("database 0 is to be %s", l.wanted)
 		}
 		l.next()
@@ -83,7 +91,7 @@ func (l *layouts) stored(key string) []byte { return l.latest().Layout.Convert([
 // recordCommit counts a change of layout in a step that took effect.
 func (l *layouts) recordCommit(partition uint32, step [][]byte) {
 	program, _ := catalog.Commands.Lookup(step[0]).Program(step)
-	if first, _ := program.Next(nil); len(first) > 1 && string(first[1]) == "ringkv.layout" {
+	if first, _ := program.Next(nil); len(first) > 1 && slices.Contains([]string{"ringkv.layout", "ringkv.regroup"}, string(first[1])) {
 		l.applied[partition]++
 	}
 }

@@ -267,7 +267,8 @@ func (s operatorStore) Save(_ context.Context, r *coordinator.Record) error {
 func (w *world) spec() coordinator.Spec {
 	s := coordinator.Spec{
 		ReplicationFactor: w.replicas, Partitions: w.config.Partitions, VirtualNodes: 32,
-		Settings: cluster.DefaultSettings(), Restore: w.backup.restoreSpec(), Databases: w.layouts.wanted, ChangeDatabases: true,
+		Settings: cluster.DefaultSettings(), Restore: w.backup.restoreSpec(),
+		Databases: w.layouts.wanted.WithoutKeyGroups(), ChangeDatabases: true, KeyGroups: w.layouts.wanted.KeyGroups(), ChangeKeyGroups: true,
 	}
 	if !w.compactsRarely {
 		s.Settings.CompactionOperations, s.Settings.CompactionBytes = 300, w.config.Segment

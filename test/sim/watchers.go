@@ -75,7 +75,8 @@ func (ws *watchers) next(watcher int, partition uint32, after uint64, layout rin
 		size = 1 << 20 // let every watcher catch up at the end
 	}
 	spec, args := operations.ChangesArgs(&operations.ChangesRequest{
-		Partition: partition, After: after, Wait: between(random, 0, 3*time.Second), Bytes: size, Prefix: layout.Convert(nil),
+		Partition: partition, After: after, Wait: between(random, 0, 3*time.Second), Bytes: size,
+		Prefix: layout.WithoutKeyGroups().Convert(nil),
 	})
 	ws.requests++
 	ws.w.clients.request(p, spec, args, func() { later(after) }, func(reply string) {

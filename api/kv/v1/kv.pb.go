@@ -2951,8 +2951,10 @@ type ClusterResponse struct {
 	// Whether database 0 is a single-partition database, like all others. If false, it is spread across all
 	// partitions.
 	WholeDatabases bool `protobuf:"varint,10,opt,name=whole_databases,json=wholeDatabases,proto3" json:"whole_databases,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The key group rules of database 0. The start of a key that a rule matches acts as its hash tag.
+	KeyGroups     []string `protobuf:"bytes,11,rep,name=key_groups,json=keyGroups,proto3" json:"key_groups,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ClusterResponse) Reset() {
@@ -3053,6 +3055,13 @@ func (x *ClusterResponse) GetWholeDatabases() bool {
 		return x.WholeDatabases
 	}
 	return false
+}
+
+func (x *ClusterResponse) GetKeyGroups() []string {
+	if x != nil {
+		return x.KeyGroups
+	}
+	return nil
 }
 
 // Member is a node of the cluster.
@@ -3524,7 +3533,7 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\vKIND_EXPIRE\x10\x03\x12\x0e\n" +
 	"\n" +
 	"KIND_CLEAR\x10\x04\"\x10\n" +
-	"\x0eClusterRequest\"\xf8\x02\n" +
+	"\x0eClusterRequest\"\x97\x03\n" +
 	"\x0fClusterResponse\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12\x14\n" +
@@ -3539,7 +3548,9 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\anode_id\x18\b \x01(\tR\x06nodeId\x12\x1c\n" +
 	"\tdatabases\x18\t \x01(\rR\tdatabases\x12'\n" +
 	"\x0fwhole_databases\x18\n" +
-	" \x01(\bR\x0ewholeDatabases\"\xc5\x01\n" +
+	" \x01(\bR\x0ewholeDatabases\x12\x1d\n" +
+	"\n" +
+	"key_groups\x18\v \x03(\tR\tkeyGroups\"\xc5\x01\n" +
 	"\x06Member\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x14\n" +

@@ -266,6 +266,12 @@ components:
           type:
           - string
           - integer
+        keyGroups:
+          description: The key group rules of database 0. The start of a key that
+            a rule matches acts as its hash tag.
+          items:
+            type: string
+          type: array
         mapRevision:
           description: The version of the cluster map. Every new epoch also has a
             new map revision.

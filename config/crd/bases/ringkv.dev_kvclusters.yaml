@@ -619,6 +619,23 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              keyGroups:
+                description: |-
+                  Rules that keep related keys of database 0 in one partition, such as "bull:*:". The start of a
+                  key that a rule matches acts as its hash tag, and * matches one segment. When the rules change,
+                  commands on the affected keys wait while those move. They have no effect with databases: Whole.
+                items:
+                  maxLength: 128
+                  minLength: 1
+                  pattern: ^[^\x00-\x1f\x7f-\x9f]*$
+                  type: string
+                  x-kubernetes-validations:
+                  - message: 'a key group rule cannot contain ** or braces: give the
+                      start that related keys share, such as bull:*:'
+                    rule: '!self.contains(''**'') && !self.contains(''{'') && !self.contains(''}'')'
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: set
               maxLoss:
                 description: Maximum replication lag of the standby. Above it, the
                   primary rejects writes, which limits data loss in a failover.
@@ -5672,6 +5689,12 @@ spec:
                 description: Current target image of the nodes. During an upgrade,
                   some pods still run the previous image.
                 type: string
+              keyGroups:
+                description: Key group rules that are in effect.
+                items:
+                  type: string
+                type: array
+                x-kubernetes-list-type: set
               logFormat:
                 description: Log format that the nodes write. An image must be able
                   to read it. See spec.holdFormat.

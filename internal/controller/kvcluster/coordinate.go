@@ -197,6 +197,8 @@ func coordinatorSpec(kvc *v1alpha1.KVCluster, slots []coordinator.MemberSlot) co
 		Partitions:         int(spec.Partitions),
 		Goal:               objects.GoalOf(spec.Rebalance.Goal),
 		Databases:          layoutOf(spec.Databases),
+		KeyGroups:          spec.KeyGroups,
+		ChangeKeyGroups:    true,
 		VirtualNodes:       int(cmp.Or(spec.VirtualNodes, coordinator.DefaultVirtualNodes)),
 		Settings:           settings,
 		MaxConcurrentMoves: int(spec.Rebalance.MaxConcurrentMoves),

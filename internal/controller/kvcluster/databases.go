@@ -22,7 +22,7 @@ func (s *scope) followsDatabases() bool {
 // observeLayout notes the layout in a cluster map, which may be nil.
 func (s *scope) observeLayout(m *cluster.Map) {
 	if m != nil {
-		s.layout = v1alpha1.DatabaseLayout(m.Layout().String())
+		s.layout, s.keyGroups = v1alpha1.DatabaseLayout(m.Layout().WithoutKeyGroups().String()), m.Layout().KeyGroups()
 	}
 }
 

@@ -53,7 +53,8 @@ type scope struct {
 	// mapRequiresTLS is true if the cluster map makes nodes reject peers without a certificate.
 	mapRequiresTLS bool
 	// layout is the database layout in the cluster map, or "" if there is no map or it was not read.
-	layout v1alpha1.DatabaseLayout
+	layout    v1alpha1.DatabaseLayout
+	keyGroups []string // of that layout
 	// mapRestore is the initial restore recorded in the map, or nil. restoring is its progress while it runs.
 	mapRestore *cluster.Restore
 	restoring  *restoreProgress

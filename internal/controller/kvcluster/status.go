@@ -101,6 +101,7 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	if s.layout != "" {
 		var ignored *condition.Value
 		next.Databases, ignored = s.databasesStatus()
+		next.KeyGroups = s.keyGroups
 		s.setNotice(&next.Conditions, v1alpha1.ConditionDatabasesIgnored, ignored, now)
 	}
 	if p := s.result; p != nil {

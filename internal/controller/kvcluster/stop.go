@@ -75,7 +75,7 @@ func (s *scope) members() (n int) {
 // freezeSpec returns a spec that starts no new changes in a cluster that is about to stop. Moves in flight finish and
 // lost replicas are rebuilt; all other changes wait for the next start.
 func freezeSpec(spec coordinator.Spec, m *cluster.Map) coordinator.Spec {
-	spec.Paused, spec.OnQuorumLoss, spec.ChangeDatabases = true, coordinator.QuorumLossWait, false
+	spec.Paused, spec.OnQuorumLoss, spec.ChangeDatabases, spec.ChangeKeyGroups = true, coordinator.QuorumLossWait, false, false
 	if m == nil {
 		return spec
 	}

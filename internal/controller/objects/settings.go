@@ -37,6 +37,7 @@ var restorable = map[string]func(to, from *spec){
 	"replicationFactor": func(to, from *spec) { to.ReplicationFactor = from.ReplicationFactor },
 	"partitions":        func(to, from *spec) { to.Partitions = from.Partitions },
 	"databases":         func(to, from *spec) { to.Databases = from.Databases },
+	"keyGroups":         func(to, from *spec) { to.KeyGroups = from.KeyGroups },
 	"virtualNodes":      func(to, from *spec) { to.VirtualNodes = from.VirtualNodes },
 	"reads":             func(to, from *spec) { to.Reads = from.Reads },
 	"sync":              func(to, from *spec) { to.Sync = from.Sync },

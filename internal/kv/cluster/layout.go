@@ -1,6 +1,9 @@
 package cluster
 
-import "github.com/ringkv/ringkv/internal/kv/cluster/ring"
+import (
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+)
 
 // ChangeLayout asks a node to move database 0 to another layout, in one transaction. It is idempotent, because After gives the
 // expected number of earlier changes. NodeStatus reports the result.
@@ -14,9 +17,17 @@ type ChangeLayout struct {
 type LayoutAttempt struct {
 	After   int  `json:"after,omitempty"` // as in the request
 	Running bool `json:"running,omitempty"`
-	// Refusal says why database 0 did not fit, or is empty.
+	// Refusal says why the keys that move did not fit, or is empty.
 	Refusal string `json:"refusal,omitempty"`
 }
 
 // Layout returns the current layout, as far as the coordinator knows.
 func (m *Map) Layout() ring.Layout { return m.LayoutChange.Or(m.Databases) }
+
+// FormatForChange returns the batch format that a change of layout needs.
+func FormatForChange(from, to ring.Layout) int {
+	if from.HasKeyGroups() || to.HasKeyGroups() {
+		return formats.KeyGroups
+	}
+	return formats.LayoutChanges
+}

@@ -14,6 +14,24 @@ type MultiSlotTraffic struct {
 	Undeclared uint64 `json:"undeclared,omitempty"`
 	// Prefixes lists the most frequent key prefixes in both kinds of commands.
 	Prefixes []PrefixCount `json:"prefixes,omitempty"`
+	// Rules lists the key group rules that would keep the most such commands in one slot.
+	Rules []RuleTraffic `json:"rules,omitempty"`
+}
+
+// RuleTraffic counts the commands for which a key group rule is the narrowest that keeps their keys together.
+type RuleTraffic struct {
+	Rule     string `json:"rule"`
+	Commands uint64 `json:"commands"`
+	// Largest is the group with the most keys, or nil if the node could not estimate it.
+	Largest *GroupSize `json:"largest,omitempty"`
+}
+
+// GroupSize is the estimated size of a key group. It is zero if the group is too small for a sample to show it.
+type GroupSize struct {
+	Keys  uint64 `json:"keys"`
+	Bytes uint64 `json:"bytes"`
+	// Share is its share of the keys in database 0 that are in no group yet, from 0 to 1.
+	Share float64 `json:"share"`
 }
 
 // PrefixCount is the number of commands that used a key with a prefix.

@@ -29,7 +29,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 		MemoryEvictable: uint64(n.admission.ledger.Usage().Evictable), Tier: n.tiering.Status(),
 		HasEvictionPolicy: n.admission.ledger.HasEvictionPolicy(),
 		Draining:          n.draining.Load(), BatchFormat: formats.Latest, UsersRevision: n.Users().Revision(),
-		RequiresLogin: n.opts.RequireLogin, Load: n.keyStats.CurrentLoad(n.clock.Monotonic()), MultiSlot: n.keyStats.MultiSlotTraffic(),
+		RequiresLogin: n.opts.RequireLogin, Load: n.keyStats.CurrentLoad(n.clock.Monotonic()), MultiSlot: n.multiSlotTraffic(),
 	}
 	if v := n.router.View(); v != nil {
 		s.Epoch, s.Revision, s.LayoutChange, s.LayoutAttempt = v.Map.Epoch, v.Map.Revision, v.Layout, n.layoutChanger.Attempt()

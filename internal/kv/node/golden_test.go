@@ -26,6 +26,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/golden"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 // goldenReplies is the file in a golden volume's archive that holds the expected replies.
@@ -215,9 +216,13 @@ func goldenVolume(t *testing.T) []byte {
 	s.evict("many-7")
 	merge(t, 5, s)
 	require.Equal(t, "*2\r\n:1\r\n:2\r\n", s.exec(nil, "INCR {a}epoch", "INCRBY {c}epoch 2")) // since generation 24
+	s.do("SETRANGE", "long:1:a", "9000", "end")
+	s.changeLayout(fixture.Grouped("many-1", "long:*:")) // since generation 25
+	s.changeLayout(fixture.Grouped("many-2", "long:*"))
+	s.do(latestScript("return redis.call('APPEND', 'long:1:a', '!')")...)
 	reads := slices.Concat(goldenReads, goldenTypedReads, goldenLaterReads, goldenWorkspacesReads, goldenFormat5Reads, goldenRedis8Reads)
 	reads = append(reads, []string{"GET", moved}, []string{"STRLEN", "{a}replayed"}, []string{"GET", "{b}replayed"})
-	reads = append(reads, []string{"MGET", "{a}epoch", "{c}epoch"})
+	reads = append(reads, []string{"MGET", "{a}epoch", "{c}epoch"}, []string{"GETRANGE", "long:1:a", "8999", "-1"})
 	for i := range 400 {
 		reads = append(reads, []string{"GET", fmt.Sprintf("many-%d", i)})
 	}

@@ -1,16 +1,18 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// Layout returns which databases are single-partition. Before the node has joined a cluster, it returns Spread.
+// Layout returns the layout of the databases. Before the node has joined a cluster, it returns Spread.
 func (n *Node) Layout() ring.Layout {
 	if v := n.router.View(); v != nil {
 		return v.Keys.Databases
@@ -23,17 +25,18 @@ func (n *Node) ChangeLayout(_ context.Context, req cluster.ChangeLayout) error {
 	if err := n.router.CheckClusterID(req.ClusterID); err != nil {
 		return err
 	}
-	switch v := n.router.View(); {
+	v := n.router.View()
+	switch {
 	case !req.Databases.IsKnown():
 		return fmt.Errorf("this version does not support the database layout %q: %w", req.Databases, cluster.ErrInvalid)
-	case v.Map.Format() < formats.LayoutChanges || v.Restoring:
+	case v.Map.Format() < cluster.FormatForChange(v.Keys.Databases, req.Databases) || v.Restoring:
 		return fmt.Errorf("the layout cannot change until all nodes support that and any restore has finished: %w", cluster.ErrConflict)
 	case v.Layout.Count > req.After:
 		return nil
 	case v.Layout.Count < req.After || v.Keys.Databases == req.Databases:
 		return fmt.Errorf("the layout is %s after %d changes: %w", v.Keys.Databases, v.Layout.Count, cluster.ErrConflict)
 	}
-	n.layoutChanger.Start(req.Databases, req.After)
+	n.layoutChanger.Start(v.Keys.Databases, req.Databases, req.After)
 	return nil
 }
 
@@ -47,4 +50,19 @@ func (n *Node) learnLayout(int64) {
 	if v := n.router.View(); v != nil && !n.IsStandby() {
 		n.layoutRepair.Check(v.Layout)
 	}
+}
+
+// multiSlotTraffic returns the commands whose keys are in several slots, with the groups that rules for them would form.
+func (n *Node) multiSlotTraffic() *cluster.MultiSlotTraffic {
+	t := n.keyStats.MultiSlotTraffic()
+	if t == nil || len(t.Rules) == 0 {
+		return t
+	}
+	n.groupSizes.Estimate(t.Rules, n.clock.Monotonic(), func(sample func(*store.Store)) {
+		if all := n.replicas.All(); len(all) > 0 {
+			largest := slices.MaxFunc(all, func(a, b *replica.Replica) int { return cmp.Compare(a.State().Len(), b.State().Len()) })
+			largest.State().TryView(sample)
+		}
+	})
+	return t
 }

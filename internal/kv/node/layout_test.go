@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -21,6 +22,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 // changeLayout changes the layout of database 0, and waits until all partitions of the node have applied that.
@@ -51,18 +53,24 @@ func (r *cutRouter) Route(req *replica.Request) {
 	r.Router.Route(req)
 }
 
+// movesSomeKeys moves keys of failLayoutChange to the other partition.
+var movesSomeKeys = fixture.Grouped("la", "k", "once")
+
 // The node that runs a change fails after each of its requests in turn. It restarts, and rebuilds its state from the log.
 func TestLayoutChangeSurvivesAFailureAtEachStep(t *testing.T) {
 	t.Parallel()
 	var cases sync.WaitGroup
-	for _, to := range []ring.Layout{ring.Whole, ring.Spread} {
+	for _, change := range [][2]ring.Layout{{ring.Spread, ring.Whole}, {ring.Whole, ring.Spread}, {ring.Spread, movesSomeKeys}} {
+		from, to := change[0], change[1]
 		// Most of the time goes by waiting for recovery, so all cases run at once.
 		cases.Go(func() {
 			total := 0
-			t.Run(fmt.Sprint(to, " complete"), func(t *testing.T) { total = failLayoutChange(t, to, math.MaxInt32) })
+			t.Run(fmt.Sprint(to, " complete"), func(t *testing.T) { total = failLayoutChange(t, from, to, math.MaxInt32) })
 			for steps := range total {
 				if long.Enabled() || steps == total/2 || steps >= total-2 { // the last two requests are the commit and its finish
-					cases.Go(func() { t.Run(fmt.Sprint(to, " after ", steps), func(t *testing.T) { failLayoutChange(t, to, steps) }) })
+					cases.Go(func() {
+						t.Run(fmt.Sprint(to, " after ", steps), func(t *testing.T) { failLayoutChange(t, from, to, steps) })
+					})
 				}
 			}
 		})
@@ -71,7 +79,7 @@ func TestLayoutChangeSurvivesAFailureAtEachStep(t *testing.T) {
 }
 
 // failLayoutChange stops a change after the given number of requests, and returns how many it has sent.
-func failLayoutChange(t *testing.T, to ring.Layout, steps int) (sent int) {
+func failLayoutChange(t *testing.T, from, to ring.Layout, steps int) (sent int) {
 	s, clock := startShiftedNode(t, 2)
 	defer func() { s.stop() }()
 	keys := []string{keyOf(0, 2), keyOf(1, 2), "large"}
@@ -79,12 +87,17 @@ func failLayoutChange(t *testing.T, to ring.Layout, steps int) (sent int) {
 	for i, key := range keys {
 		s.do("SET", key, values[i])
 	}
-	once := []operations.Op{{Kind: operations.OpIncrement, Key: []byte("{" + keys[1] + "}once"), Delta: 1}}
+	partitionIn := func(l ring.Layout, key string) uint32 { return ring.Partition(ring.Slot(l.Convert([]byte(key))), 2) }
+	counter := "once"
+	for partitionIn(from, counter) == partitionIn(to, counter) {
+		counter += "x"
+	}
+	once := []operations.Op{{Kind: operations.OpIncrement, Key: []byte(counter), Delta: 1}}
 	increment := func() string {
 		return s.call(operations.WriteArgs(once, false, operations.NewIdempotency("id", once, false)))
 	}
-	if to == ring.Spread {
-		s.changeLayout(ring.Whole)
+	if from != ring.Spread {
+		s.changeLayout(from)
 	}
 	first := increment()
 
@@ -93,7 +106,7 @@ func failLayoutChange(t *testing.T, to ring.Layout, steps int) (sent int) {
 	router.left.Store(int32(steps))
 	config.Router = router
 	changer := txn.NewLayoutChanger(txn.New(config))
-	changer.Start(to, s.node.router.View().Layout.Count)
+	changer.Start(from, to, s.node.router.View().Layout.Count)
 	require.Eventually(t, func() bool { return !changer.Attempt().Running }, testTimeout, time.Millisecond)
 	sent = steps - int(router.left.Load())
 	s.stop()
@@ -101,12 +114,12 @@ func failLayoutChange(t *testing.T, to ring.Layout, steps int) (sent int) {
 	waitReady(t, s)
 	clock.awaitRecovery(t, func() bool { return lockCount([]*testNode{s}) == 0 })
 
-	at, want := fmt.Sprintf("after %d requests", steps), to.Other()
+	at, want := fmt.Sprintf("after %d requests", steps), from
 	if router.committed.Load() {
 		want = to
 	}
 	for i, key := range keys {
-		require.Equal(t, bulk(values[i]), s.do("GET", string(to.Other().Convert([]byte(key)))), at)
+		require.Equal(t, bulk(values[i]), s.do("GET", string(from.Convert([]byte(key)))), at)
 	}
 	require.Equal(t, first, increment(), at)
 	require.Equal(t, ":4\r\n", s.do("DBSIZE"), at)
@@ -163,7 +176,7 @@ func (s *testNode) changeLayoutWithout(to ring.Layout, drop func(*replica.Reques
 		return dropped
 	})(&config)
 	changer := txn.NewLayoutChanger(txn.New(config))
-	changer.Start(to, s.node.router.View().Layout.Count)
+	changer.Start(s.node.Layout(), to, s.node.router.View().Layout.Count)
 	require.Eventually(s.t, func() bool { return !changer.Attempt().Running }, testTimeout, time.Millisecond)
 }
 
@@ -175,7 +188,7 @@ func TestExpiredKeysStayExpiredInTheNewLayout(t *testing.T) {
 			s.changeLayout(ring.Whole)
 		}
 		key, unrelated := keyOf(1, 4), inDatabase(1, "k")
-		stored := to.Other().Convert([]byte(key))
+		stored := s.node.Layout().Convert([]byte(key))
 		for db := 2; s.node.router.View().Keys.Partition(ring.Slot([]byte(unrelated))) < 2; db++ {
 			unrelated = inDatabase(db, "k")
 		}
@@ -271,4 +284,42 @@ func TestPartitionsThatMissedALayoutChangeAreRepaired(t *testing.T) {
 	s.node.router.LearnLayout(ring.LayoutChange{Count: 3, Layout: ring.Whole, Revision: 1 << 40})
 	require.Equal(t, bulk(large), s.do("GET", "{"+keyOf(3, 4)+"}large"))
 	require.Equal(t, ":7\r\n", s.do("DBSIZE"))
+}
+
+// The change is held up before its commit.
+func TestRegroupingLocksOnlyTheKeysThatMove(t *testing.T) {
+	t.Parallel()
+	s, _ := startShiftedNode(t, 4)
+	to := fixture.Grouped("moves:")
+	s.do("MSET", "moves:1", "1", "stays", "1")
+	var ofNewLayout, ofOldLayout *command.Call
+	s.changeLayoutWithout(to, func(req *replica.Request) bool {
+		if req.Call.Spec.Step == command.StepCommit {
+			ofOldLayout = s.newCall("INCR", "moves:1")
+			ofNewLayout = s.newCall("INCR", string(to.Convert([]byte("moves:2"))))
+			s.node.Submit([]*command.Call{ofOldLayout})
+			s.node.router.Start(ofNewLayout, req.Deadline)
+			assert.Equal(t, ":2\r\n", s.do("INCR", "stays"))
+			assert.Equal(t, "+OK\r\n", s.do("MSET", keyOf(0, 4), "", keyOf(3, 4), ""))
+			assert.False(t, ofOldLayout.IsComplete() || ofNewLayout.IsComplete())
+		}
+		return false
+	})
+	for call, want := range map[*command.Call]string{ofOldLayout: ":2\r\n", ofNewLayout: ":1\r\n"} {
+		call.Wait()
+		require.Equal(t, want, string(call.Out.Buf))
+	}
+}
+
+func TestPartitionsThatMissedARegroupingAreRepaired(t *testing.T) {
+	t.Parallel()
+	s, _ := startShiftedNode(t, 4)
+	for p := range uint32(4) {
+		s.do("MSET", keyOf(p, 4), "stays", "moves:"+strconv.Itoa(int(p)), "moves")
+	}
+	change := ring.NewLayoutChange(1, ring.Spread, fixture.Grouped("moves:"))
+	change.Revision = 1 << 40
+	s.node.router.LearnLayout(change)
+	require.Equal(t, "*2 $5 stays $5 moves", flattenReply(s.do("MGET", keyOf(3, 4), "moves:2")))
+	require.Equal(t, ":8\r\n", s.do("DBSIZE"))
 }

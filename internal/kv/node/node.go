@@ -163,6 +163,7 @@ type Node struct {
 	origin        *origin.Service
 	stalls        *stall.Tracker
 	keyStats      *keystats.Stats
+	groupSizes    keystats.GroupSizes
 	cpuLoad       *cpuload.Meter
 	primary       *primary.Service
 	discovery     *discovery.Service

@@ -88,6 +88,14 @@ func (c *Cluster) SetDatabases(layout ring.Layout) error {
 	})
 }
 
+// SetKeyGroups replaces the key group rules. It returns immediately; Status reports when the change is complete.
+func (c *Cluster) SetKeyGroups(rules []string) error {
+	return c.change(func(w *desiredState) error {
+		w.KeyGroups, w.ChangeKeyGroups = rules, true
+		return w.check()
+	})
+}
+
 // SetHoldFormat keeps the log format from being raised after an upgrade, or allows it again.
 func (c *Cluster) SetHoldFormat(hold bool) error {
 	return c.change(func(w *desiredState) error {

@@ -86,6 +86,11 @@ func (c *Client) SetDatabases(ctx context.Context, layout ring.Layout) error {
 	return c.do(ctx, http.MethodPost, "/databases", setting[ring.Layout]{layout}, nil)
 }
 
+// SetKeyGroups calls Cluster.SetKeyGroups.
+func (c *Client) SetKeyGroups(ctx context.Context, rules []string) error {
+	return c.do(ctx, http.MethodPost, "/key-groups", setting[[]string]{rules}, nil)
+}
+
 // SetHoldFormat calls Cluster.SetHoldFormat.
 func (c *Client) SetHoldFormat(ctx context.Context, hold bool) error {
 	return c.do(ctx, http.MethodPost, "/hold-format", setting[bool]{hold}, nil)

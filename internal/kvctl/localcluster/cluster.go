@@ -192,6 +192,8 @@ func (c *Cluster) spec(w *desiredState) coordinator.Spec {
 		Goal:              w.Goal,
 		Databases:         w.Databases,
 		ChangeDatabases:   w.ChangeDatabases,
+		KeyGroups:         w.KeyGroups,
+		ChangeKeyGroups:   w.ChangeKeyGroups,
 		VirtualNodes:      w.VirtualNodes,
 		Settings:          cluster.DefaultSettings(),
 		Restore:           c.restore,

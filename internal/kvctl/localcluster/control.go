@@ -22,6 +22,7 @@ import (
 //	POST /replication-factor  {"value": 2}
 //	POST /goal                {"value": "FewestPartitions"}
 //	POST /databases           {"value": "Whole"}
+//	POST /key-groups          {"value": ["bull:*:"]}
 //	POST /hold-format         {"value": true}
 //	POST /follow              {"address": "http://127.0.0.1:7103"}
 //	POST /recover             {"id": "5d41402abc4b2a76"}
@@ -117,6 +118,7 @@ func (c *Cluster) controlHandler() http.Handler {
 	mux.HandleFunc("POST /replication-factor", settingHandler(c.SetReplicationFactor))
 	mux.HandleFunc("POST /goal", settingHandler(c.SetGoal))
 	mux.HandleFunc("POST /databases", settingHandler(c.SetDatabases))
+	mux.HandleFunc("POST /key-groups", settingHandler(c.SetKeyGroups))
 	mux.HandleFunc("POST /hold-format", settingHandler(c.SetHoldFormat))
 	mux.HandleFunc("POST /follow", changeHandler(func(_ *http.Request, f followAddress) error { return c.SetFollowAddress(f.Address) }))
 	mux.HandleFunc("POST /recover", changeHandler(func(_ *http.Request, r confirmedRecovery) error { return c.ConfirmRecovery(r.ID) }))

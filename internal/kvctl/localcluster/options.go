@@ -19,6 +19,7 @@ type Options struct {
 	ReplicationFactor int         // 0 means 3, or Nodes if that is less
 	Partitions        int         // the minimum, a power of two; 0 means 1
 	Databases         ring.Layout // which databases are single-partition
+	KeyGroups         []string    // see ring.Grouped
 	VirtualNodes      int         // 0 means 128
 	Zones             []string    // assigned to nodes round-robin; may be empty
 	// Seeds are external nodes, which the Cluster coordinates but neither starts nor stops. If any are given, Binary,
@@ -110,6 +111,8 @@ func (o Options) newState() (*desiredState, error) {
 		Format:            stateFormat,
 		Partitions:        o.Partitions,
 		Databases:         o.Databases,
+		KeyGroups:         o.KeyGroups,
+		ChangeKeyGroups:   len(o.KeyGroups) > 0,
 		VirtualNodes:      o.VirtualNodes,
 		ReplicationFactor: o.ReplicationFactor,
 		External:          len(o.Seeds) > 0,
@@ -164,11 +167,13 @@ func FindBinary(named string) (string, error) {
 type Shape struct {
 	Nodes, ReplicationFactor, Partitions, VirtualNodes int
 	Databases                                          ring.Layout
+	KeyGroups                                          []string
 }
 
 // Shape returns the cluster's desired configuration.
 func (c *Cluster) Shape() Shape {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return Shape{c.desired.activeMembers(), c.desired.ReplicationFactor, c.desired.Partitions, c.desired.VirtualNodes, c.desired.Databases}
+	d := c.desired
+	return Shape{d.activeMembers(), d.ReplicationFactor, d.Partitions, d.VirtualNodes, d.Databases, d.KeyGroups}
 }

@@ -23,7 +23,10 @@ type desiredState struct {
 	Goal       coordinator.Goal `json:"goal,omitempty"`
 	Databases  ring.Layout      `json:"databases,omitempty"`
 	// ChangeDatabases is set once the user has asked for a layout. Until then, an adopted cluster keeps its own.
-	ChangeDatabases   bool     `json:"changeDatabases,omitempty"`
+	ChangeDatabases bool `json:"changeDatabases,omitempty"`
+	// KeyGroups and ChangeKeyGroups are the same for the key group rules.
+	KeyGroups         []string `json:"keyGroups,omitempty"`
+	ChangeKeyGroups   bool     `json:"changeKeyGroups,omitempty"`
 	VirtualNodes      int      `json:"virtualNodes"`
 	ReplicationFactor int      `json:"replicationFactor"`
 	Members           []member `json:"seats"` // in the order in which they were added
@@ -194,6 +197,9 @@ func (d *desiredState) remove(name string) {
 
 // check validates a state built from flags or read from a file.
 func (d *desiredState) check() error {
+	if _, err := ring.Grouped(d.KeyGroups...); err != nil {
+		return err
+	}
 	switch {
 	case d.Format != stateFormat:
 		return fmt.Errorf("unsupported format %d: this kvctl supports format %d", d.Format, stateFormat)

@@ -16,6 +16,8 @@ type Finding struct {
 	Problem bool   `json:"problem"`
 	What    string `json:"what"`
 	Advice  string `json:"advice,omitempty"` // empty if no action is needed
+	// NamesKeys is set if the texts have parts of key names.
+	NamesKeys bool `json:"-"`
 }
 
 // checker collects the findings for one observation.

@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
-// checkTraffic reports commands that would start to span partitions with the next node.
+// checkTraffic reports commands that would start to span partitions with the next node, and key groups that would prevent that.
 func (ch *checker) checkTraffic() {
 	var statuses []*cluster.NodeStatus
 	for i := range ch.o.Nodes {
@@ -16,8 +16,17 @@ func (ch *checker) checkTraffic() {
 		}
 	}
 	nodes := len(statuses) + 1
-	if f := coordinator.ForecastTraffic(statuses, len(ch.partitions), coordinator.PartitionsFor(nodes, ch.o.ReplicationFactor())); f != nil {
+	f := coordinator.ForecastTraffic(statuses, len(ch.partitions), coordinator.PartitionsFor(nodes, ch.o.ReplicationFactor()))
+	if f != nil {
 		ch.note(fmt.Sprintf("before you scale out, %s; preview the change with PROGRAM plan --nodes %d", coordinator.TrafficRemedy, nodes),
 			"another node would split the cluster's partitions: %s", f)
+		ch.findings[len(ch.findings)-1].NamesKeys = len(f.Prefixes) > 0
+	}
+	if f == nil && len(ch.partitions) <= 1 {
+		return
+	}
+	for _, p := range coordinator.ProposeKeyGroups(statuses, ch.o.KeyGroups()...) {
+		ch.note("PROGRAM setkeygroups "+coordinator.KeyGroupArguments(ch.o.KeyGroups(), p), "%s", p)
+		ch.findings[len(ch.findings)-1].NamesKeys = true
 	}
 }

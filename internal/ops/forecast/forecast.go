@@ -53,6 +53,8 @@ type Forecast struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Traffic is set if noticeably more commands would span partitions. Warnings describes it too.
 	Traffic *coordinator.TrafficForecast `json:"traffic,omitempty"`
+	// KeyGroups proposes rules for the commands that span partitions afterwards. Warnings describes them too.
+	KeyGroups []coordinator.KeyGroupProposal `json:"keyGroups,omitempty"`
 	// Moved lists the replicas that would be created, assuming that no leader changes in the meantime.
 	Moved []Move `json:"moved,omitempty"`
 	// Placements has an entry for every partition, for visualization.
@@ -129,13 +131,23 @@ func (f *Forecast) addTraffic(o *target.Observation, hideKeys bool) {
 	for i := range o.Nodes {
 		statuses[i] = o.Nodes[i].Status
 	}
-	if f.Traffic = coordinator.ForecastTraffic(statuses, f.PartitionsBefore, f.PartitionsAfter); f.Traffic == nil {
+	if f.Traffic = coordinator.ForecastTraffic(statuses, f.PartitionsBefore, f.PartitionsAfter); f.Traffic != nil {
+		if hideKeys {
+			f.Traffic.Prefixes = nil
+		}
+		f.Warnings = append(f.Warnings, f.Traffic.String()+": "+coordinator.TrafficRemedy)
+	}
+	if hideKeys || f.PartitionsAfter <= 1 {
 		return
 	}
-	if hideKeys {
-		f.Traffic.Prefixes = nil
+	f.KeyGroups = coordinator.ProposeKeyGroups(statuses, o.KeyGroups()...)
+	for i, p := range f.KeyGroups {
+		warning := p.String()
+		if i == len(f.KeyGroups)-1 {
+			warning += ". Apply with: kvctl setkeygroups " + coordinator.KeyGroupArguments(o.KeyGroups(), f.KeyGroups...)
+		}
+		f.Warnings = append(f.Warnings, warning)
 	}
-	f.Warnings = append(f.Warnings, f.Traffic.String()+": "+coordinator.TrafficRemedy)
 }
 
 var errNoRecord = errors.New("it does not exist")

@@ -186,6 +186,11 @@ func (l *Local) SetDatabases(ctx context.Context, layout ring.Layout) error {
 	return l.withClient(func(c *localcluster.Client) error { return c.SetDatabases(ctx, layout) })
 }
 
+// SetKeyGroups implements Target.
+func (l *Local) SetKeyGroups(ctx context.Context, rules []string) error {
+	return l.withClient(func(c *localcluster.Client) error { return c.SetKeyGroups(ctx, rules) })
+}
+
 // SetFollowAddress implements Follower.
 func (l *Local) SetFollowAddress(ctx context.Context, address string) error {
 	return l.withClient(func(c *localcluster.Client) error { return c.SetFollowAddress(ctx, address) })

@@ -19,6 +19,7 @@ type Summary struct {
 	DesiredReplicationFactor int         `json:"copiesWanted"`      // desired replication factor
 	Partitions               int         `json:"partitions"`
 	Databases                ring.Layout `json:"databases,omitempty"` // Whole: one partition each; else database 0 is sharded
+	KeyGroups                []string    `json:"keyGroups,omitempty"`
 	VirtualNodes             int         `json:"virtualNodes"`
 	Epoch                    uint64      `json:"epoch"`
 	Available                bool        `json:"available"`
@@ -96,7 +97,7 @@ func (o *Observation) Summarize() *Summary {
 		Backups: o.Backups, Standby: o.Standby(), Restore: o.RestoreProgress(),
 	}
 	if o.Record != nil && o.Record.Map != nil {
-		s.Epoch, s.Databases = o.Record.Map.Epoch, o.Record.Map.Layout()
+		s.Epoch, s.Databases, s.KeyGroups = o.Record.Map.Epoch, o.Record.Map.Layout().WithoutKeyGroups(), o.KeyGroups()
 	}
 	for i := range o.Nodes {
 		s.Nodes = append(s.Nodes, summarizeNode(&o.Nodes[i]))
@@ -187,4 +188,12 @@ func (n *Node) Problem() string {
 		return n.Status.Problems[0]
 	}
 	return ""
+}
+
+// KeyGroups returns the key group rules that are in effect.
+func (o *Observation) KeyGroups() []string {
+	if o.Record == nil || o.Record.Map == nil {
+		return nil
+	}
+	return o.Record.Map.Layout().KeyGroups()
 }

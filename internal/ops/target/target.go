@@ -67,6 +67,8 @@ type Target interface {
 	SetReplicationFactor(ctx context.Context, n int) error
 	// SetDatabases changes the database layout.
 	SetDatabases(ctx context.Context, layout ring.Layout) error
+	// SetKeyGroups replaces the key group rules.
+	SetKeyGroups(ctx context.Context, rules []string) error
 	// SetGoal changes what the placement optimizes.
 	SetGoal(ctx context.Context, goal coordinator.Goal) error
 	// SetHoldFormat keeps the log format from being raised after an upgrade, or allows it again.

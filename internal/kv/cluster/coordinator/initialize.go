@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -52,7 +53,7 @@ func (p *planner) allWantedRespond() bool {
 func (p *planner) initialMap() *cluster.Map {
 	m := &cluster.Map{
 		ClusterID: p.in.NewClusterID, Epoch: 1, Revision: 1,
-		Databases: p.spec.Databases, VirtualNodes: p.spec.VirtualNodes,
+		VirtualNodes:      p.spec.VirtualNodes,
 		ReplicationFactor: p.spec.ReplicationFactor, Settings: p.settings(), Restore: p.initialRestore(),
 	}
 	for _, n := range p.sortedNodes() {
@@ -62,6 +63,9 @@ func (p *planner) initialMap() *cluster.Map {
 	}
 	sortMembers(m)
 	m.BatchFormat = p.commonFormat(m)
+	if m.Databases = p.spec.initialLayout(); m.BatchFormat < formats.KeyGroups {
+		m.Databases = m.Databases.WithoutKeyGroups() // planLayout adds them after an upgrade
+	}
 	if m.FirstFormat = m.BatchFormat; m.Restore != nil {
 		m.FirstFormat = m.Restore.FirstFormat
 	}

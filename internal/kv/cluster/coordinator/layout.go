@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
@@ -12,6 +11,27 @@ import (
 //
 //	the spec has another layout than the map     ChangeLayout: a node runs the transaction
 //	a node reports a change that the map lacks   the map records it
+
+// initialLayout returns the layout of a new cluster. The spec must be valid.
+func (s *Spec) initialLayout() ring.Layout {
+	if s.Databases == ring.Whole {
+		return ring.Whole
+	}
+	grouped, _ := ring.Grouped(s.KeyGroups...)
+	return grouped
+}
+
+// wantedLayout returns the layout that the spec asks of an existing cluster.
+func (s *Spec) wantedLayout(current ring.Layout) ring.Layout {
+	wanted := Spec{Databases: current.WithoutKeyGroups(), KeyGroups: current.KeyGroups()}
+	if s.ChangeDatabases {
+		wanted.Databases = s.Databases
+	}
+	if s.ChangeKeyGroups {
+		wanted.KeyGroups = s.KeyGroups
+	}
+	return wanted.initialLayout()
+}
 
 // updateLayout records in next the latest change that a node reports.
 func (p *planner) updateLayout(next *cluster.Map) {
@@ -32,19 +52,19 @@ func describeLayout(l ring.Layout) string {
 
 // planLayout asks the leader of partition 0 to change the layout, if the spec has another one.
 func (p *planner) planLayout() {
-	to, after := p.spec.Databases, p.m.LayoutChange.Count
-	if !p.spec.ChangeDatabases || to == p.m.Layout() || p.isStandby() {
+	to, after := p.spec.wantedLayout(p.m.Layout()), p.m.LayoutChange.Count
+	if to == p.m.Layout() || p.isStandby() {
 		return
 	}
 	p.Remaining.Layout = fmt.Sprintf("changing the database layout from %s to %s", p.m.Layout(), to)
-	if p.m.Format() < formats.LayoutChanges {
+	if p.m.Format() < cluster.FormatForChange(p.m.Layout(), to) {
 		p.block(ReasonDatabasesUnchanged, "the database layout stays %s until all nodes run a version that can change it and the log "+
 			"format is no longer held", p.m.Layout())
 		return
 	}
 	if p.m.Settings.Sync == cluster.SyncInterval { // one partition could lose the keys that the others have already deleted
 		p.block(ReasonDatabasesUnchanged, "the database layout stays %s, because with sync: Interval a power loss during the change could "+
-			"lose all of database 0. Set sync to Always until the change is complete", p.m.Layout())
+			"lose all keys that move. Set sync to Always until the change is complete", p.m.Layout())
 		return
 	}
 	first := p.groups[0].leader

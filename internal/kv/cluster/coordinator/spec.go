@@ -64,6 +64,9 @@ type Spec struct {
 	// Databases specifies which databases are single-partition. It applies to an existing cluster only with ChangeDatabases.
 	Databases       ring.Layout
 	ChangeDatabases bool
+	// KeyGroups holds the rules for a spread database 0; see ring.Grouped. They apply to an existing cluster only with ChangeKeyGroups.
+	KeyGroups       []string
+	ChangeKeyGroups bool
 	VirtualNodes    int
 	Settings        cluster.Settings
 	// MaxConcurrentMoves limits the moves in progress; 0 means DefaultMaxConcurrentMoves.
@@ -99,6 +102,9 @@ func (s Spec) withDefaults() Spec {
 
 // Validate checks the spec for errors that do not depend on the cluster's state.
 func (s Spec) Validate() error {
+	if _, err := ring.Grouped(s.KeyGroups...); err != nil {
+		return err
+	}
 	switch {
 	case s.ReplicationFactor < 1:
 		return fmt.Errorf("the replication factor is %d; it must be at least 1", s.ReplicationFactor)

@@ -21,8 +21,9 @@ const (
 )
 
 // TrafficRemedy tells how to keep commands within one partition.
-const TrafficRemedy = "give keys that are used together the same {hash tag}, keep them in a single-partition database " +
-	"(SELECT 1), or store database 0 in a single partition (spec.databases: Whole, or kvctl setdatabases Whole); " +
+const TrafficRemedy = "add a key group rule for keys that are used together (spec.keyGroups, or kvctl setkeygroups), " +
+	"give them the same {hash tag}, keep them in a single-partition database (SELECT 1), " +
+	"or store database 0 in a single partition (spec.databases: Whole, or kvctl setdatabases Whole); " +
 	"for pipelines whose order does not matter, use CLIENT NO-ORDER ON"
 
 // TrafficForecast predicts how more partitions would affect the recent commands of a cluster's clients. Shares are from 0 to 1.

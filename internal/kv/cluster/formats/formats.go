@@ -134,4 +134,6 @@ const (
 	StampedReads = 7
 	// Epochs lets the calls of many nodes share a transaction.
 	Epochs = 7
+	// KeyGroups adds layouts with key group rules, and the change of layout that moves only the keys that they affect.
+	KeyGroups = 7
 )

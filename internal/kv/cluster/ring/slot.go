@@ -1,6 +1,9 @@
 package ring
 
-import "bytes"
+import (
+	"bytes"
+	"encoding/binary"
+)
 
 // Slots is the number of slots that keys hash to, as in Redis Cluster.
 const Slots = 16384
@@ -9,16 +12,18 @@ const Slots = 16384
 // tag is the text between the first '{' and the next '}'; an empty tag is ignored. See
 // https://redis.io/docs/latest/operate/oss_and_stack/reference/cluster-spec/#hash-tags
 //
-// All keys of a single-partition database (see Layout.AppendStoredKey) map to one slot.
+// All keys of a single-partition database map to one slot, and so do all keys of a key group; see Layout.AppendStoredKey.
 func Slot(key []byte) uint16 {
 	if HasDatabasePrefix(key) {
-		if IsWholePartitionKey(key) {
-			return uint16(key[len(databasePrefix)+1])<<8 | uint16(key[len(databasePrefix)+2])
+		if IsGrouped(key) || IsWholePartitionKey(key) {
+			return binary.BigEndian.Uint16(key[len(databasePrefix)+1:]) % Slots
 		}
 		return databaseSlot(int(key[len(databasePrefix)]))
 	}
-	return crc16(tag(key)) & (Slots - 1)
+	return slotOfTag(tag(key))
 }
+
+func slotOfTag(tag []byte) uint16 { return crc16(tag) % Slots }
 
 // ClientSlot returns the slot that a Redis Cluster client computes for a stored key. In database 0 that is the slot of
 // the unprefixed name, regardless of where the key is stored.

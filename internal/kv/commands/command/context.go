@@ -245,7 +245,7 @@ func (c *Call) readLocked(ctx *Context) {
 		return
 	}
 	if c.Locked = st.MetadataCount(store.Transactions) > 0 && c.blockedByLock(st, partition); !c.Locked {
-		if c.IsWrongLayout(ctx.LayoutChange) {
+		if c.IsWrongLayout(ctx.LayoutChange, ctx.Databases) {
 			c.Out.LayoutError(ctx.LayoutChange)
 			return
 		}

@@ -14,7 +14,7 @@ import (
 // QualifyKeys rewrites the keys in args, in place, to their stored names in the given database. The new names are appended to
 // buf, which is returned. A non-empty errMsg is the error reply.
 func (s *Spec) QualifyKeys(layout ring.Layout, database int, args [][]byte, buf []byte) (_ []byte, errMsg string) {
-	if !layout.IsSinglePartition(database) && s.OtherDatabase == nil && !anyMarked(args) {
+	if layout == ring.Spread && database == 0 && s.OtherDatabase == nil && !anyMarked(args) {
 		return buf, ""
 	}
 	n := 0
@@ -30,9 +30,9 @@ func (s *Spec) QualifyKeys(layout ring.Layout, database int, args [][]byte, buf 
 					in = other
 				}
 			}
-			if layout.IsSinglePartition(in) {
-				from := len(buf)
-				buf = layout.AppendStoredKey(buf, in, args[j])
+			from := len(buf)
+			if buf = layout.AppendPrefix(buf, in, args[j]); len(buf) > from {
+				buf = append(buf, args[j]...)
 				args[j] = buf[from:len(buf):len(buf)]
 			}
 		}

@@ -41,7 +41,11 @@ const layoutErrorPrefix = "-LAYOUT\n"
 
 // LayoutError adds the rejection by a partition whose latest change of layout is the given one.
 func (r *Reply) LayoutError(c ring.LayoutChange) {
-	r.Buf = fmt.Appendf(r.Buf, "%s%d %s %d\r\n", layoutErrorPrefix, c.Count, c.Layout, c.Revision)
+	r.Buf = fmt.Appendf(r.Buf, "%s%d %s %d", layoutErrorPrefix, c.Count, c.Layout.WithoutKeyGroups(), c.Revision)
+	if c.HasKeyGroups() {
+		r.Buf = fmt.Appendf(r.Buf, " %q %q", string(c.Layout), string(c.Previous))
+	}
+	r.Buf = append(r.Buf, "\r\n"...)
 }
 
 // IsLayoutError reports whether a reply comes from Reply.LayoutError.
@@ -54,13 +58,18 @@ func ParseLayoutError(reply []byte) (c ring.LayoutChange, ok bool) {
 	if !IsLayoutError(reply) {
 		return c, false
 	}
-	var name string
-	_, err := fmt.Sscanf(string(reply[len(layoutErrorPrefix):]), "%d %s %d", &c.Count, &name, &c.Revision)
-	return c, err == nil && c.Layout.Set(name) == nil
+	var name, layout, previous string
+	n, _ := fmt.Sscanf(string(reply[len(layoutErrorPrefix):]), "%d %s %d %q %q", &c.Count, &name, &c.Revision, &layout, &previous)
+	if n == 5 {
+		c.Layout, c.Previous = ring.Layout(layout), ring.Layout(previous)
+		return c, c.Layout.IsKnown() && c.Previous.IsKnown()
+	}
+	return c, n == 3 && c.Layout.Set(name) == nil
 }
 
-// IsWrongLayout reports whether a partition whose latest change is the given one must reject the call.
-func (c *Call) IsWrongLayout(change ring.LayoutChange) bool {
+// IsWrongLayout reports whether a partition whose latest change is the given one must reject the call. initial is the layout
+// with which the cluster was created.
+func (c *Call) IsWrongLayout(change ring.LayoutChange, initial ring.Layout) bool {
 	known := c.Layout.Changes
 	if known == 0 && change.Count == 0 {
 		return false
@@ -70,12 +79,12 @@ func (c *Call) IsWrongLayout(change ring.LayoutChange) bool {
 		return false
 	case known != change.Count && c.needsLayout():
 		return true
-	case known > change.Count:
+	case known > change.Count+1: // the names of its keys may fit by chance
 		return s.AnyKey(c.Args, func(key []byte) bool { return ring.Database(key) == 0 })
 	case known < change.Count && c.Ordered && s.IsWrite(): // it must not overtake an earlier write that was rejected
 		return true
 	}
-	return c.Spec.AnyKey(c.Args, change.Layout.IsForeign)
+	return c.Spec.AnyKey(c.Args, change.Or(initial).IsForeign)
 }
 
 // needsLayout reports whether the call's effect depends on the layout in a way that its keys do not show.
@@ -90,7 +99,7 @@ func (c *Call) needsLayout() bool {
 	return s.Scope == Slot || s.Flags&(DatabaseWide|Internal) == DatabaseWide
 }
 
-// ConvertTo rewrites a client's call, made for either layout, for the given one. It does not modify the old arguments.
+// ConvertTo rewrites a client's call, made for any layout, for the given one. It does not modify the old arguments.
 func (c *Call) ConvertTo(layout ring.Layout) {
 	spec, args := c.Spec.Convert(c.Args, layout, c.Cluster)
 	if spec != c.Spec {

@@ -55,11 +55,13 @@ func (t *Table) ListKeys(pattern []byte) *Call {
 }
 
 // ListedKeys returns the stored names of the keys in the reply to ListKeys, or false if the reply is an error.
-func ListedKeys(pattern, reply []byte) (keys [][]byte, ok bool) {
+func ListedKeys(layout ring.Layout, pattern, reply []byte) (keys [][]byte, ok bool) {
 	keys, ok = Elements(reply)
 	for i := range keys {
 		name, _ := Text(keys[i])
-		keys[i] = slices.Concat(ring.Prefix(pattern), name)
+		if keys[i] = slices.Concat(ring.Prefix(pattern), name); layout.HasKeyGroups() {
+			keys[i] = layout.Convert(keys[i])
+		}
 	}
 	return keys, ok
 }

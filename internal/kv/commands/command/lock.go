@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -60,6 +61,8 @@ func (c *Call) StepHasCommands() bool { return len(c.Args) > firstStepKey && len
 //	| id | primary | flags | age | databases | gate | coordinator |   little endian; age, databases and gate only if a flag says so
 //	+----+---------+-------+-----+-----------+------+-------------+
 //	   8      4        1      8        2        4        rest
+//
+// For a regrouping, databases is 0, and is followed by the two layouts, each with a zero byte after it.
 type Lock struct {
 	ID      []byte
 	Primary uint32 // the partition that stores the commit record
@@ -81,6 +84,8 @@ type Lock struct {
 	WaitDie bool
 	// Databases, unless it is 0, restricts the lock on a whole partition to the databases whose bits are set.
 	Databases uint16
+	// Regrouping, unless it is zero, restricts a lock on database 0 further, to the keys that it moves.
+	Regrouping ring.Regrouping
 	// Gate, unless it is 0, is the digest of a key that the transaction had locked before it requested this lock. Another transaction
 	// that holds that key thus knows that this one has ended.
 	Gate uint32
@@ -130,7 +135,9 @@ func (l *Lock) Info() []byte {
 	} else {
 		info = binary.LittleEndian.AppendUint64(append(info, flags|lockHasAge), l.Age)
 	}
-	if l.Databases != 0 {
+	if r := l.Regrouping; !r.IsZero() {
+		info = append(info, "\x00\x00"+r.From+"\x00"+r.To+"\x00"...)
+	} else if l.Databases != 0 {
 		info = binary.LittleEndian.AppendUint16(info, l.Databases)
 	}
 	if l.Gate != 0 {
@@ -154,13 +161,26 @@ func ParseLock(encoded []byte) (l Lock, ok bool) {
 		l.Age, rest = binary.LittleEndian.Uint64(rest), rest[8:]
 	}
 	if flags&lockHasDatabases != 0 && len(rest) >= 2 {
-		l.Databases, rest = binary.LittleEndian.Uint16(rest), rest[2:]
+		if l.Databases, rest = binary.LittleEndian.Uint16(rest), rest[2:]; l.Databases == 0 {
+			var from, to []byte
+			from, rest, _ = bytes.Cut(rest, []byte{0})
+			to, rest, _ = bytes.Cut(rest, []byte{0})
+			l.Databases, l.Regrouping = 1, ring.Regrouping{From: ring.Layout(from), To: ring.Layout(to)}
+		}
 	}
 	if flags&lockHasGate != 0 && len(rest) >= 4 {
 		l.Gate, rest = binary.LittleEndian.Uint32(rest), rest[4:]
 	}
 	l.Coordinator = string(rest)
 	return l, true
+}
+
+// covers reports whether a lock on a whole partition applies to a key.
+func (l *Lock) covers(key []byte) bool {
+	if !l.Regrouping.IsZero() {
+		return l.Regrouping.Moves(key)
+	}
+	return l.Databases == 0 || l.Databases>>ring.Database(key)&1 != 0
 }
 
 // RequestedLock decodes the lock in the arguments of a LOCK. It returns false if they are malformed.

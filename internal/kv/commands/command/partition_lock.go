@@ -25,7 +25,7 @@ func lockOn(st *store.Store, key []byte) []byte {
 		return encoded
 	}
 	encoded := st.Metadata(store.Transactions, partitionLockName)
-	if l, _ := ParseLock(encoded); l.Databases != 0 && l.Databases>>ring.Database(key)&1 == 0 {
+	if l, _ := ParseLock(encoded); !l.covers(key) {
 		return nil
 	}
 	return encoded
@@ -37,6 +37,11 @@ func lockNamedAfter(st *store.Store, key []byte) []byte {
 		return st.Metadata(store.Transactions, partitionLockName)
 	}
 	return st.Metadata(store.Transactions, string(key))
+}
+
+// IsPartitionLocked reports whether a transaction has a lock on the whole partition, even a restricted one.
+func IsPartitionLocked(st *store.Store) bool {
+	return st.Metadata(store.Transactions, partitionLockName) != nil
 }
 
 // LocksPartition reports whether a command locks its whole partition.

@@ -40,7 +40,7 @@ func blocksRead(st *store.Store, partition uint32, key []byte) bool {
 	if decidedElsewhere(lockOn(st, key)) {
 		return true
 	}
-	if database, name := ring.ParseStoredKey(key); ring.HasDatabasePrefix(key) && len(name) == 0 {
+	if database, name := ring.ParseStoredKey(key); ring.IsSinglePartition(key) && len(name) == 0 {
 		for locked, encoded := range st.AllMetadata(store.Transactions) {
 			if ring.Database([]byte(locked)) == database && decidedElsewhere(encoded) {
 				return true

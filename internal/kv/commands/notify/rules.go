@@ -41,7 +41,8 @@ var rules = map[string]rule{
 	"ringkv.unstage": capturedRule,
 	"ringkv.replay":  silent, // its commands emit their own events
 	"ringkv.swapdb":  silent, "ringkv.swapdb.fill": silent, "ringkv.swapdb.unstage": silent, "ringkv.layout": silent,
-	"ringkv.run": func(x *execution) { x.rollback() }, // a script; its commands emit their own events
+	"ringkv.regroup": silent,
+	"ringkv.run":     func(x *execution) { x.rollback() }, // a script; its commands emit their own events
 
 	"lpush": writeRule(list, "lpush"), "lpushx": writeRule(list, "lpush"),
 	"rpush": writeRule(list, "rpush"), "rpushx": writeRule(list, "rpush"),

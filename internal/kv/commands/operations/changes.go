@@ -147,11 +147,11 @@ func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	layout := c.LayoutChange
 	followsLayout := after != FromNow && string(args[4]) != filterNames && ring.Database(args[5]) == 0
-	hasMoved := followsLayout && layout.Count > 0 && layout.Layout.IsForeign(args[5])
+	hasMoved := followsLayout && layout.Count > 0 && isForEarlierLayout(args, after, layout)
 	if after == FromNow {
 		after = newest
 	}
-	if after > newest && followsLayout && command.IsLocked(c.Store, args[5], nil) {
+	if after > newest && followsLayout && command.IsPartitionLocked(c.Store) {
 		r.Error(command.ClusterDown + " the partition has not applied the change of layout yet")
 		return
 	}
@@ -159,7 +159,7 @@ func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(errAhead + strconv.FormatUint(newest, 10))
 		return
 	}
-	wanted := bytes.HasPrefix
+	wanted := hasPrefix
 	if string(args[4]) == filterKey {
 		wanted = bytes.Equal
 	}
@@ -231,6 +231,15 @@ func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
 	var digits [20]byte
 	r.Bulk(strconv.AppendUint(digits[:0], until, 10))
 	r.Raw(changes.Buf)
+}
+
+// isForEarlierLayout reports whether a watch has yet to follow the latest change of layout. After a regrouping, its filter may not show that.
+func isForEarlierLayout(args [][]byte, after uint64, change ring.LayoutChange) bool {
+	layout := change.Layout
+	if string(args[4]) == filterPrefix {
+		layout = layout.WithoutKeyGroups()
+	}
+	return layout.IsForeign(args[5]) || change.HasKeyGroups() && after < change.Revision
 }
 
 // ElementsAt returns a collection's elements after a change, encoded for DecodeElements. They are omitted if there are

@@ -20,11 +20,14 @@ func ScanArgs(cursor uint64, prefix []byte, count, valueBytes int) (*command.Spe
 
 // scanForLayout implements command.LayoutHooks.ForLayout.
 func scanForLayout(s *command.Spec, args [][]byte, layout ring.Layout) (*command.Spec, [][]byte) {
-	if !layout.IsForeign(args[2]) {
+	if layout = layout.WithoutKeyGroups(); !layout.IsForeign(args[2]) {
 		return s, args
 	}
 	return s, [][]byte{args[0], args[1], layout.Convert(args[2]), args[3], args[4]}
 }
+
+// hasPrefix reports whether a stored key begins with a stored prefix, which never names a key group.
+func hasPrefix(key, prefix []byte) bool { return bytes.HasPrefix(ring.WithoutGroup(key), prefix) }
 
 // ReadArgs returns the command that reads keys.
 func ReadArgs(keys ...[]byte) (*command.Spec, [][]byte) {
@@ -69,7 +72,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	found, database := 0, ring.Database(prefix)
 	items := command.Reply{Buf: c.Scratch()}
 	next := c.Store.Scan(pos, int(min(count, math.MaxInt32)), func(key []byte, it store.Item) bool {
-		if it.Expired(c.Now) || !bytes.HasPrefix(key, prefix) || ring.Database(key) != database {
+		if it.Expired(c.Now) || !hasPrefix(key, prefix) || ring.Database(key) != database {
 			return true
 		}
 		found++

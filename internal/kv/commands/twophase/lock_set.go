@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -43,6 +44,9 @@ func (s *LockSet) Disown() { s.keys = nil }
 // RestrictTo makes locks on whole partitions cover only the given databases, which may be all. Only such locks can be requested again,
 // as Stage does.
 func (s *LockSet) RestrictTo(databases command.DatabaseSet) { s.lock.Databases = uint16(databases) }
+
+// RestrictToMoved makes a lock on database 0 cover only the keys that a regrouping moves, unless that is zero.
+func (s *LockSet) RestrictToMoved(r ring.Regrouping) { s.lock.Regrouping = r }
 
 // IsEmpty reports whether no lock has been requested.
 func (s *LockSet) IsEmpty() bool { return len(s.keys) == 0 }

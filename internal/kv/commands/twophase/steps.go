@@ -68,8 +68,9 @@ var Commands = []*command.Spec{
 	stepSpecs[command.StepCommit][0], stepSpecs[command.StepCommit][1], stepSpecs[command.StepFinish][0],
 	resolveSpec, deleteRecordsSpec, packSpec, putSpec,
 	tryDecideSpecs[0], tryDecideSpecs[1], fetchSpec, nodesSpec, unchangedSpec, checkSpec, clockSpec, storeSpec, replaySpec,
-	rangeSpec, stageSpec, unstageSpec, swapPageSpec, swapUnstageSpec, layoutSizeSpec, layoutSpec, listSpec, countSpec, sourcesSpec,
-	keySetSpec, sinceSpec, readBatchSpec, epochLockSpecs[0], epochLockSpecs[1], epochCommitSpec, epochFinishSpec, receiptsSpec,
+	rangeSpec, stageSpec, unstageSpec, swapPageSpec, swapUnstageSpec, layoutSizeSpec, layoutSpec, regroupSpec, listSpec, countSpec,
+	sourcesSpec, keySetSpec, sinceSpec, readBatchSpec, epochLockSpecs[0], epochLockSpecs[1], epochCommitSpec, epochFinishSpec,
+	receiptsSpec,
 }
 
 // Resolve returns the request that asks the primary for a transaction's outcome, and aborts it if it has not committed.

@@ -38,14 +38,37 @@ type SwapPage struct {
 	Large    [][]byte
 }
 
+// SwapKeys selects the keys of two databases, which may be the same.
+type SwapKeys struct {
+	First, Second int
+	// Regrouping, unless it is zero, selects only the keys that it moves.
+	Regrouping ring.Regrouping
+}
+
+func (k *SwapKeys) has(key []byte) bool {
+	if !k.Regrouping.IsZero() {
+		return k.Regrouping.To.IsForeign(key)
+	}
+	in := ring.Database(key)
+	return in == k.First || in == k.Second
+}
+
 // FetchSwapPage returns the request for a page of about limit bytes. Pass its reply to ParseSwapPage.
-func FetchSwapPage(partition uint32, partitionKey []byte, first, second int, cursor uint64, limit int) Request {
-	return request(partition, swapPageSpec, nil, partitionKey, appendNumbers(nil, uint64(first), uint64(second), cursor, uint64(limit)))
+func FetchSwapPage(partition uint32, partitionKey []byte, keys SwapKeys, cursor uint64, limit int) Request {
+	encoded := appendNumbers(nil, uint64(keys.First), uint64(keys.Second), cursor, uint64(limit))
+	if r := keys.Regrouping; !r.IsZero() {
+		encoded = appendLayouts(encoded, r.From, r.To)
+	}
+	return request(partition, swapPageSpec, nil, partitionKey, encoded)
 }
 
 func runSwapPage(c *command.Context, args [][]byte, r *command.Reply) {
 	d := decoder{rest: args[2]}
 	first, second, cursor, limit := int(d.number()), int(d.number()), d.number(), int64(min(d.number(), maxFetchReply))
+	keys := SwapKeys{First: first, Second: second}
+	if d.more() {
+		keys.Regrouping = ring.Regrouping{From: d.layout(), To: d.layout()}
+	}
 	if d.failed || cursor >= store.CursorEnd || !isDatabase(first) || !isDatabase(second) {
 		r.Error(command.ErrMalformedTxn)
 		return
@@ -59,7 +82,7 @@ func runSwapPage(c *command.Context, args [][]byte, r *command.Reply) {
 	more := c.Store.Database(first).Keys+c.Store.Database(second).Keys > 0
 	for scans := 0; more && size < limit && scans < maxPageScans; scans++ {
 		cursor = c.Store.Scan(cursor, 1, func(key []byte, it store.Item) bool {
-			if in := ring.Database(key); in != first && in != second || it.Expired(c.Now) && first != second {
+			if !keys.has(key) || it.Expired(c.Now) && first != second {
 				return true
 			}
 			// A page cannot end within a segment, so it takes only small values once it is full.

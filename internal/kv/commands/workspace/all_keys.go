@@ -57,7 +57,7 @@ func (x *execution) LoadMatching(spec *command.Spec, pattern []byte) bool {
 	}
 	x.all.patterns[string(pattern)] = true
 	r := x.Cluster.Keys(pattern)
-	names, ok := command.ListedKeys(pattern, r.Reply)
+	names, ok := command.ListedKeys(x.Router.Databases, pattern, r.Reply)
 	if !ok {
 		x.fail(r)
 	}

@@ -27,7 +27,7 @@ func (x *execution) runSwap(spec *command.Spec, args [][]byte, r *command.Reply)
 		x.stop(errProbed)
 	}
 	sources := x.useDatabases(spec, first, second)
-	swap, destinations := Swap{Router: x.Router, First: first, Second: second}, make([][]byte, len(sources))
+	swap, destinations := Swap{Router: x.Router, SwapKeys: twophase.SwapKeys{First: first, Second: second}}, make([][]byte, len(sources))
 	for i, key := range sources {
 		destinations[i] = swap.swapped(key)
 	}
@@ -46,7 +46,7 @@ func (x *execution) runSwap(spec *command.Spec, args [][]byte, r *command.Reply)
 // useDatabases uses all keys of the databases, deletes the expired ones from the store, and returns the others.
 func (x *execution) useDatabases(spec *command.Spec, databases ...int) [][]byte {
 	for _, database := range databases {
-		x.LoadMatching(spec, x.Router.Databases.AppendStoredKey(nil, database, []byte("*")))
+		x.LoadMatching(spec, x.Router.Databases.WithoutKeyGroups().AppendStoredKey(nil, database, []byte("*")))
 	}
 	keys := slices.DeleteFunc(x.keysInStore(), func(key []byte) bool { return !slices.Contains(databases, ring.Database(key)) })
 	x.useInPages(keys, movedValues)

@@ -33,7 +33,7 @@ func (x *execution) scanPartitions(args [][]byte, r *command.Reply) {
 	case len(page) != 2:
 		x.fail(scanned)
 	}
-	names, _ := command.ListedKeys(nil, page[1])
+	names, _ := command.ListedKeys(x.Router.Databases, nil, page[1])
 	x.fetch(names, shortString)
 	if x.use(names, noValues); from == 0 {
 		names = distinct(append(names, x.createdKeys()...))
@@ -48,7 +48,7 @@ func (x *execution) scanPartitions(args [][]byte, r *command.Reply) {
 	r.Bulk(cursor)
 	r.Array(len(names))
 	for _, key := range names {
-		r.Bulk(key)
+		r.Key(key)
 	}
 }
 
@@ -56,7 +56,7 @@ func (x *execution) scanPartitions(args [][]byte, r *command.Reply) {
 func (x *execution) createdKeys() (keys [][]byte) {
 	for _, key := range x.keys {
 		it, exists := x.store.Get(key)
-		if r := x.Cache.records[string(key)]; exists && !ring.HasDatabasePrefix(key) && (!r.Exists() || r.Kind != it.Kind || r.Expired(x.Now)) {
+		if r := x.Cache.records[string(key)]; exists && !ring.IsSinglePartition(key) && (!r.Exists() || r.Kind != it.Kind || r.Expired(x.Now)) {
 			keys = append(keys, key)
 		}
 	}
@@ -72,7 +72,7 @@ func (x *execution) isScanned(key []byte, options [][]byte) bool {
 	hasName, hasType := true, true
 	for option := range slices.Chunk(options, 2) {
 		if command.Is(option[0], "MATCH") {
-			hasName = string(option[1]) == "*" || command.GlobMatch(option[1], key)
+			hasName = string(option[1]) == "*" || command.GlobMatch(option[1], ring.WithoutGroup(key))
 		} else if command.Is(option[0], "TYPE") {
 			hasType = bytes.EqualFold(command.CString(option[1]), []byte(valuetype.Of(it.Kind).Name))
 		}

@@ -29,9 +29,9 @@ type Stager interface {
 
 // Swap exchanges the keys of two databases, a page at a time. The databases must be locked in all their partitions.
 type Swap struct {
-	Router        *routing.Router
-	Stager        Stager
-	First, Second int
+	twophase.SwapKeys
+	Router *routing.Router
+	Stager Stager
 	// Partitions are the partitions that take part. Keys that belong in any other are dropped.
 	Partitions []uint32
 	BlockBytes int
@@ -79,15 +79,17 @@ func (s *Swap) step(partition uint32, step []byte) Block {
 }
 
 func (s *Swap) stagePage(partition uint32, cursor uint64) (next uint64, err error) {
-	r := s.Stager.Read(twophase.FetchSwapPage(partition, s.Router.PartitionLockKey(partition), s.First, s.Second, cursor, s.BlockBytes))
+	r := s.Stager.Read(twophase.FetchSwapPage(partition, s.Router.PartitionLockKey(partition), s.SwapKeys, cursor, s.BlockBytes))
 	page, ok := twophase.ParseSwapPage(r.Reply)
 	if !ok {
 		return 0, &Failure{r}
 	}
-	var keys [][]byte
+	var keys, moved [][]byte
 	renamed := store.New(0)
 	if _, err := store.DistributeAs(bytes.NewReader(page.Exported), func(key []byte) (*store.Store, []byte) {
-		keys = append(keys, s.swapped(key))
+		if keys = append(keys, s.swapped(key)); !s.Regrouping.IsZero() {
+			moved = append(moved, bytes.Clone(key))
+		}
 		return renamed, keys[len(keys)-1]
 	}, 0); err != nil {
 		return 0, &Failure{twophase.Refusal("ERR " + err.Error())}
@@ -101,6 +103,9 @@ func (s *Swap) stagePage(partition uint32, cursor uint64) (next uint64, err erro
 		}
 	}
 	err = s.Stager.Stage(blocks...)
+	if moved = append(moved, page.Large...); err == nil && !s.Regrouping.IsZero() && len(moved) > 0 {
+		err = s.Stager.Stage(s.step(partition, twophase.RemoveStep(moved)))
+	}
 	for i := 0; i < len(page.Large) && err == nil; i++ {
 		err = s.stageLarge(partition, page.Large[i])
 	}

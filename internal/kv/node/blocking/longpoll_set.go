@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -103,8 +104,9 @@ func (s *pollSet) takeAffected(st *store.Store) (taken []*replica.Request) {
 			return false
 		}
 		maps.Copy(affected, s.keys[string(ch.Key)])
+		key := ring.WithoutGroup(ch.Key)
 		for prefix, calls := range s.prefixes {
-			if len(prefix) <= len(ch.Key) && string(ch.Key[:len(prefix)]) == prefix {
+			if len(prefix) <= len(key) && string(key[:len(prefix)]) == prefix {
 				maps.Copy(affected, calls)
 			}
 		}

@@ -2,6 +2,7 @@ package blocking
 
 import (
 	"bytes"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,7 +26,6 @@ type blockingRead struct {
 	mu       sync.Mutex
 	finished bool // the client has its reply
 	pending  int  // polls in flight
-	partial  bool // each of them covers only some of the keys
 	woken    bool // one of them has found entries
 }
 
@@ -102,57 +102,62 @@ func (b *blockingRead) isFinished() bool {
 	return b.finished
 }
 
-// follow long-polls the leaders for new entries: with one request if all keys share a partition, otherwise with one per
-// key.
+// follow long-polls the leaders for new entries of all keys.
 func (b *blockingRead) follow() {
+	all := make([]int, len(b.read.Keys()))
+	for i := range all {
+		all[i] = i
+	}
+	b.poll(all, 0)
+}
+
+// poll polls the keys with the given indexes: with one request if they share a partition, otherwise with one per key. The requests replace
+// the given number of others.
+func (b *blockingRead) poll(indexes []int, replaced int) {
 	left := time.Duration(b.until - b.service.rt.Clock.Monotonic())
 	if left <= 0 {
 		b.finish(nil)
 		return
 	}
-	v := b.service.router.View()
-	var groups [][]int
-	partition, samePartition := uint32(0), true
-	for i, key := range b.read.Keys() {
-		p := v.Keys.Partition(v.Keys.Slot(v.Keys.Databases.Convert(key)))
-		samePartition = samePartition && (i == 0 || p == partition)
-		partition, groups = p, append(groups, []int{i})
-	}
-	if samePartition {
-		for _, q := range groups[1:] {
-			groups[0] = append(groups[0], q...)
-		}
-		groups = groups[:1]
+	v, keys := b.service.router.View(), b.read.Keys()
+	partitionOf := func(i int) uint32 { return v.Keys.Partition(v.Keys.Slot(v.Keys.Databases.Convert(keys[i]))) }
+	groups := [][]int{indexes}
+	if slices.ContainsFunc(indexes, func(i int) bool { return partitionOf(i) != partitionOf(indexes[0]) }) {
+		groups = slices.Collect(slices.Chunk(indexes, 1))
 	}
 	b.mu.Lock()
-	b.pending, b.partial = len(groups), len(groups) > 1
+	b.pending += len(groups) - replaced
 	b.mu.Unlock()
-	for _, keys := range groups {
-		spec, args := b.read.TailCommand(left, keys)
+	for _, group := range groups {
+		spec, args := b.read.TailCommand(left, group)
 		spec, args = spec.Convert(args, v.Keys.Databases, false)
-		b.send(spec, args, b.onReply)
+		b.send(spec, args, func(r *command.Reply) { b.onReply(group, r) })
 	}
 }
 
-// onReply handles the reply to a poll. If all polls come back empty, it starts new ones.
-func (b *blockingRead) onReply(r *command.Reply) {
-	if !streams.IsEmptyTail(r.Buf) && !command.IsLayoutError(r.Buf) {
-		b.onEntries(r.Buf)
-		return
-	}
-	b.mu.Lock()
-	b.pending--
-	again := b.pending == 0 && !b.finished
-	b.mu.Unlock()
-	if again {
-		b.follow()
+// onReply handles the reply to the poll of some keys. If all polls come back empty, it starts new ones.
+func (b *blockingRead) onReply(indexes []int, r *command.Reply) {
+	switch {
+	case b.isFinished():
+	case command.IsLayoutError(r.Buf): // the other keys may have stayed, and their polls then continue
+		b.poll(indexes, 1)
+	case !streams.IsEmptyTail(r.Buf):
+		b.onEntries(r.Buf, len(indexes) < len(b.read.Keys()))
+	default:
+		b.mu.Lock()
+		b.pending--
+		again := b.pending == 0
+		b.mu.Unlock()
+		if again {
+			b.follow()
+		}
 	}
 }
 
-// onEntries handles a poll's entries or error.
-func (b *blockingRead) onEntries(polled []byte) {
+// onEntries handles a poll's entries or error. partial is set if it covers only some of the keys.
+func (b *blockingRead) onEntries(polled []byte, partial bool) {
 	b.mu.Lock()
-	partial, first := b.partial, !b.woken
+	first := !b.woken
 	b.woken = true
 	b.mu.Unlock()
 	switch {

@@ -118,13 +118,18 @@ func (s *Stats) RecordAfter(previous, c *command.Call, now int64) {
 	if differing != 0 && !c.Cluster {
 		s.multiSlot.total += uint64(weight)
 	}
+	var partner *command.Call
 	if previous != nil && seen > 0 {
+		own := differing
 		previous.Spec.AnyKey(previous.Args, func(key []byte) bool {
 			differing |= ring.Slot(key) ^ first
 			return true
 		})
+		if own == 0 && differing != 0 && !c.Spec.MayAccessUndeclared {
+			partner = previous
+		}
 	}
-	s.multiSlot.record(c, differing, uint64(weight))
+	s.multiSlot.record(partner, c, differing, uint64(weight))
 }
 
 // rotate starts a new window if the current one has ended.

@@ -29,11 +29,12 @@ type multiSlot struct {
 type multiSlotWindow struct {
 	calls, undeclared uint64
 	spanning          [slotBits]uint64
-	prefixes          *prefixes.Counter // nil until it is needed
+	prefixes, rules   *prefixes.Counter // nil until they are needed
 }
 
-// record counts a call that represents weight calls. differing has the bits in which the slots of its keys differ.
-func (m *multiSlot) record(c *command.Call, differing uint16, weight uint64) {
+// record counts a call that represents weight calls. differing has the bits in which the slots of its keys differ. previous is
+// set if that is only because of the call before it in a pipeline.
+func (m *multiSlot) record(previous, c *command.Call, differing uint16, weight uint64) {
 	w := &m.current
 	switch w.calls += weight; {
 	case c.Cluster: // it fails with CROSSSLOT on any number of partitions
@@ -46,7 +47,14 @@ func (m *multiSlot) record(c *command.Call, differing uint16, weight uint64) {
 		return
 	}
 	if w.prefixes == nil {
-		w.prefixes = prefixes.NewCounter(maxTrackedPrefixes)
+		w.prefixes, w.rules = prefixes.NewCounter(maxTrackedPrefixes), prefixes.NewCounter(maxTrackedPrefixes)
+	}
+	calls := []*command.Call{c}
+	if previous != nil {
+		calls = append(calls, previous)
+	}
+	if rule := ruleFor(calls...); rule != "" {
+		w.rules.Add([]byte(rule), weight, weight)
 	}
 	var buf [maxPrefixesPerCall][]byte
 	seen, keys := buf[:0], 0
@@ -63,7 +71,7 @@ func (m *multiSlot) record(c *command.Call, differing uint16, weight uint64) {
 }
 
 // isPlaced reports whether the application has chosen a key's slot. The keys that a script derives from it then share that slot.
-func isPlaced(key []byte) bool { return ring.IsSinglePartition(key) || ring.HasTag(key) }
+func isPlaced(key []byte) bool { return ring.HasDatabasePrefix(key) || ring.HasTag(key) }
 
 func (m *multiSlot) rotate() { m.previous, m.current = m.current, multiSlotWindow{} }
 
@@ -71,16 +79,16 @@ func (m *multiSlot) rotate() { m.previous, m.current = m.current, multiSlotWindo
 func (s *Stats) MultiSlotTraffic() *cluster.MultiSlotTraffic {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	t, top := &cluster.MultiSlotTraffic{Spanning: make([]uint64, slotBits)}, prefixes.NewCounter(maxReportedPrefixes)
+	t := &cluster.MultiSlotTraffic{Spanning: make([]uint64, slotBits)}
+	top, topRules := prefixes.NewCounter(maxReportedPrefixes), prefixes.NewCounter(maxReportedPrefixes)
 	for _, w := range []*multiSlotWindow{&s.multiSlot.previous, &s.multiSlot.current} {
 		t.Commands, t.Undeclared = t.Commands+w.calls, t.Undeclared+w.undeclared
 		for i, n := range w.spanning {
 			t.Spanning[i] += n
 		}
 		if w.prefixes != nil {
-			for _, e := range w.prefixes.Top(maxReportedPrefixes) {
-				top.Add([]byte(e.Prefix), e.Count, e.Weight)
-			}
+			addTop(top, w.prefixes)
+			addTop(topRules, w.rules)
 		}
 	}
 	if t.Commands == 0 {
@@ -92,7 +100,16 @@ func (s *Stats) MultiSlotTraffic() *cluster.MultiSlotTraffic {
 	for _, e := range top.Top(maxReportedPrefixes) {
 		t.Prefixes = append(t.Prefixes, cluster.PrefixCount{Prefix: []byte(e.Prefix), Commands: e.Count})
 	}
+	for _, e := range topRules.Top(maxReportedPrefixes) {
+		t.Rules = append(t.Rules, cluster.RuleTraffic{Rule: e.Prefix, Commands: e.Count})
+	}
 	return t
+}
+
+func addTop(to, from *prefixes.Counter) {
+	for _, e := range from.Top(maxReportedPrefixes) {
+		to.Add([]byte(e.Prefix), e.Count, e.Weight)
+	}
 }
 
 // MultiSlotCommands returns the estimated number of commands with keys in several slots since the node started.

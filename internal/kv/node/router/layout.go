@@ -50,7 +50,7 @@ func (r *Router) isLayoutSettling(v *View) bool {
 	return v.Layout.Count > 0 && r.rt.Clock.Monotonic() < v.layoutSettlesAt
 }
 
-// Adapt prepares a new call, made for either layout, to run in the current one, and to be retried if that changes. A long poll is
+// Adapt prepares a new call, made for any layout, to run in the current one, and to be retried if that changes. A long poll is
 // neither converted nor retried, because its partitions depend on the layout: its owner gets the layout error.
 func (r *Router) Adapt(c *command.Call) { r.adapt(r.view.Load(), c) }
 
@@ -59,6 +59,26 @@ func (r *Router) adapt(v *View, c *command.Call) {
 	if v.Layout.Count > 0 && c.Spec.LongPoll == nil {
 		c.ConvertTo(v.Keys.Databases)
 	}
+	forwardGrouped(v, c)
+}
+
+// forwardGrouped makes a cluster client's call an ordinary one if it has a key in a key group. The client cannot compute that key's slot,
+// so a redirect would mislead it, and keys that share a slot by its reckoning may be in several partitions.
+func forwardGrouped(v *View, c *command.Call) {
+	if c.Cluster && v.Keys.Databases.HasKeyGroups() && c.Spec.AnyKey(c.Args, ring.IsGrouped) &&
+		(hasOneSlot(c, ring.ClientSlot) || hasOneSlot(c, ring.Slot)) {
+		c.Cluster, c.Atomic = false, c.Spec.IsAtomicOnRequest(c.Args)
+	}
+}
+
+func hasOneSlot(c *command.Call, slotOf func([]byte) uint16) bool {
+	first := -1
+	return !c.Spec.AnyKey(c.Args, func(key []byte) bool {
+		if first < 0 {
+			first = int(slotOf(key))
+		}
+		return int(slotOf(key)) != first
+	})
 }
 
 // retryWrongLayout implements command.LayoutState.OnRejected. The rejected writes of a client start again one at a time, in order.
@@ -98,6 +118,7 @@ func (r *Router) restartInLayout(c *command.Call) {
 	v := r.view.Load()
 	c.Layout.Changes = v.Layout.Count
 	c.ConvertTo(v.Keys.Databases)
+	forwardGrouped(v, c)
 	r.startAlone(v, c, r.deadlineOf(c, r.rt.Clock.Monotonic()))
 }
 

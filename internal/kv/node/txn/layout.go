@@ -2,6 +2,8 @@ package txn
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -23,7 +25,7 @@ const (
 	layoutBackoffFactor = 20
 	// layoutRevisionGap exceeds the number of writes that the other databases of a partition can get during a change.
 	layoutRevisionGap = 1 << 32
-	// keyOverhead estimates the memory of a key beyond store.Store.SizeOf: its index entry, and the prefix of a database.
+	// keyOverhead estimates the memory of a key beyond store.Store.SizeOf: its index entry, and the prefix of a database or key group.
 	keyOverhead = 24
 )
 
@@ -34,7 +36,8 @@ type LayoutChanger struct {
 
 	mu      sync.Mutex
 	attempt cluster.LayoutAttempt
-	retryAt int64 // monotonic
+	to      ring.Layout // the goal of the attempt
+	retryAt int64       // monotonic
 }
 
 // NewLayoutChanger returns a LayoutChanger that runs its transactions in s.
@@ -48,25 +51,25 @@ func (l *LayoutChanger) Attempt() cluster.LayoutAttempt {
 }
 
 // Start begins the change that follows the given number of changes. It does nothing while an attempt runs, or shortly after one.
-func (l *LayoutChanger) Start(to ring.Layout, after int) {
+func (l *LayoutChanger) Start(from, to ring.Layout, after int) {
 	s := l.svc
 	began := s.rt.Clock.Monotonic()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.attempt.After != after {
-		l.attempt.Refusal, l.retryAt = "", 0
-	}
-	if l.attempt.Running || began < l.retryAt {
+	if l.attempt.Running || began < l.retryAt && l.attempt.After == after && l.to == to {
 		return
 	}
-	l.attempt.After, l.attempt.Running = after, true
-	change, fits := ring.LayoutChange{Count: after + 1, Layout: to}, false
+	if l.attempt.After != after || l.to != to {
+		l.attempt.Refusal = ""
+	}
+	l.attempt.After, l.attempt.Running, l.to = after, true, to
+	change, fits := ring.NewLayoutChange(after+1, from, to), false
 	s.runLayoutTxn(change, func(x *layoutTxn) {
 		if !fits {
 			fits = x.fits()
 			return
 		}
-		x.move(x.router.AllPartitions(), after)
+		x.move(x.router.AllPartitions(), from, after)
 	}, func(r twophase.Result) { l.end(to, began, r) })
 }
 
@@ -88,7 +91,7 @@ func (l *LayoutChanger) end(to ring.Layout, began int64, r twophase.Result) {
 	}
 }
 
-// layoutTxn is a transaction that moves the keys of database 0 like a streamed SWAPDB, and records the new layout in the same commit.
+// layoutTxn is a transaction that moves keys of database 0 like a streamed SWAPDB, and records the new layout in the same commit.
 type layoutTxn struct {
 	*commitGroup
 	txn    *txn
@@ -97,7 +100,7 @@ type layoutTxn struct {
 
 // runLayoutTxn calls attempt, in a task of its own, until the transaction is answered. It then calls done with the result.
 func (s *Service) runLayoutTxn(change ring.LayoutChange, attempt func(*layoutTxn), done func(twophase.Result)) {
-	spec, args := twophase.ChangeLayout(nil, change, 0, 0)
+	spec, args := twophase.ChangeLayout(nil, change, false, 0, 0)
 	t := s.newTxn(command.NewCall(spec, args, 2), s.rt.Clock.Monotonic()+s.rt.CallTimeout.Nanoseconds())
 	t.call.OnComplete = func(c *command.Call) { done(twophase.ResultOf(c)) }
 	spawn(s.rt, func(task *task) {
@@ -110,18 +113,20 @@ func (s *Service) runLayoutTxn(change ring.LayoutChange, attempt func(*layoutTxn
 	})
 }
 
-// move makes the change in the given partitions. Those that have not had exactly the given number of changes refuse their locks.
-func (x *layoutTxn) move(partitions []uint32, after int) {
+// move makes the change in the given partitions, which have the layout from. Those that have not had exactly the given number of changes
+// refuse their locks.
+func (x *layoutTxn) move(partitions []uint32, from ring.Layout, after int) {
 	x.txn.call.Layout.Changes = after
 	change, target := x.change, *x.router
 	target.Databases = change.Layout
 	swap := workspace.Swap{Router: &target, Partitions: partitions, BlockBytes: x.svc.blockBytes, KeepsVersions: true}
-	if !x.lockDatabases(&swap) {
+	if swap.Regrouping = ring.RegroupingOf(from, change.Layout); !x.lockDatabases(&swap) {
 		return
 	}
 	// The idempotency records and the time of the old partitions follow the keys, so that a retry finds its result, and a key that has
 	// expired does not reappear in a partition whose clock is behind.
-	home, toWhole := target.Partition(ring.Whole.DefaultDatabaseSlot(0)), change.Layout.IsSinglePartition(0)
+	home := target.Partition(ring.Whole.DefaultDatabaseSlot(0))
+	holdsKeys := func(p uint32, l ring.Layout) bool { return l != ring.Whole || p == home }
 	replies, sourceTime := store.New(0), int64(0)
 	for _, p := range partitions {
 		size, ok := x.measure(p, store.CursorEnd)
@@ -131,7 +136,7 @@ func (x *layoutTxn) move(partitions []uint32, after int) {
 		if x.change.Revision == 0 {
 			change.Revision = max(change.Revision, size.Revision+layoutRevisionGap)
 		}
-		if toWhole || p == home {
+		if holdsKeys(p, from) {
 			replies.ImportReplies(size.Replies)
 			sourceTime = max(sourceTime, size.Now)
 		}
@@ -140,17 +145,17 @@ func (x *layoutTxn) move(partitions []uint32, after int) {
 		step := twophase.RepliesStep(records)
 		swap.Extra = map[uint32][]byte{}
 		for _, p := range partitions {
-			if toWhole == (p == home) {
+			if holdsKeys(p, change.Layout) {
 				swap.Extra[p] = step
 			}
 		}
 	}
 	swap.Commit = func(p, steps uint32) [][]byte {
 		notBefore := sourceTime
-		if toWhole && p != home {
+		if !holdsKeys(p, change.Layout) {
 			notBefore = 0 // it gets no keys, and the keys in its other databases must not expire early
 		}
-		_, args := twophase.ChangeLayout(target.PartitionLockKey(p), change, notBefore, steps)
+		_, args := twophase.ChangeLayout(target.PartitionLockKey(p), change, !swap.Regrouping.IsZero(), notBefore, steps)
 		return args
 	}
 	x.stageSwap(&swap)
@@ -158,7 +163,7 @@ func (x *layoutTxn) move(partitions []uint32, after int) {
 
 // measure returns the size of a page of database 0. If that fails, the group starts over or is answered.
 func (x *layoutTxn) measure(partition uint32, cursor uint64) (twophase.LayoutSize, bool) {
-	r := x.query(twophase.FetchLayoutSize(partition, x.router.PartitionLockKey(partition), cursor))[0]
+	r := x.query(twophase.FetchLayoutSize(partition, x.router.PartitionLockKey(partition), x.change, cursor))[0]
 	size, ok := twophase.ParseLayoutSize(r.Reply)
 	if !ok {
 		x.fail(r)
@@ -166,28 +171,48 @@ func (x *layoutTxn) measure(partition uint32, cursor uint64) (twophase.LayoutSiz
 	return size, ok
 }
 
-// fits reports whether a second copy of database 0 fits where the layout puts it. It takes no locks, so a change that cannot
-// succeed pauses no client and evicts no key.
-func (x *layoutTxn) fits() bool {
-	s, to, partitions, total := x.svc, x.change.Layout, x.router.AllPartitions(), int64(0)
+// growth returns the memory that each partition needs for a second copy of the keys that move to it. If that fails, the group starts over or
+// is answered.
+func (x *layoutTxn) growth() (bytes map[uint32]int64, ok bool) {
+	memory := func(keys, bytes int64) int64 { return bytes + bytes/16 + keys*keyOverhead }
+	partitions, ungrouped := x.router.AllPartitions(), int64(0)
+	bytes = map[uint32]int64{}
 	for _, p := range partitions {
 		for cursor, more := uint64(0), true; more; more = cursor != 0 {
 			size, ok := x.measure(p, cursor)
 			if !ok {
-				return false
+				return nil, false
 			}
-			cursor, total = size.Next, total+size.Bytes+size.Bytes/16+size.Keys*keyOverhead
+			cursor, ungrouped = size.Next, ungrouped+memory(size.Keys, size.Bytes)
+			for _, g := range size.Groups {
+				bytes[x.router.Partition(g.Slot)] += memory(g.Keys, g.Bytes)
+				ungrouped -= memory(g.Keys, g.Bytes)
+			}
 			x.txn.renewDeadline()
 		}
 	}
-	if to.IsSinglePartition(0) {
+	if to := x.change.Layout; to.IsSinglePartition(0) {
 		partitions = []uint32{x.router.Partition(to.DefaultDatabaseSlot(0))}
 	}
-	demands := make([]capacity.Demand, len(partitions))
-	for i, p := range partitions {
-		demands[i] = capacity.Demand{Partition: p, Growth: total / int64(len(partitions))}
+	for _, p := range partitions {
+		bytes[p] += ungrouped / int64(len(partitions))
+	}
+	return bytes, true
+}
+
+// fits reports whether a second copy of the keys that move fits where the layout puts them. It takes no locks, so a change that cannot
+// succeed pauses no client and evicts no key.
+func (x *layoutTxn) fits() bool {
+	growth, ok := x.growth()
+	if !ok {
+		return false
+	}
+	s, demands := x.svc, make([]capacity.Demand, len(growth))
+	for i, p := range slices.Sorted(maps.Keys(growth)) {
+		demands[i] = capacity.Demand{Partition: p, Growth: growth[p]}
 		if free := max(0, s.ledger.Headroom(s.rt.Clock.Monotonic(), p)); demands[i].Growth > free {
-			x.reject(twophase.Refusal(fmt.Sprintf("OOM the nodes of partition %d need %s of free memory for database 0, and one has only %s",
+			x.reject(twophase.Refusal(fmt.Sprintf(
+				"OOM the nodes of partition %d need %s of free memory for the keys that move, and one has only %s",
 				p, units.Bytes(uint64(demands[i].Growth)), units.Bytes(uint64(free)))))
 			return false
 		}

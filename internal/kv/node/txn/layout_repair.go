@@ -32,9 +32,9 @@ func (r *LayoutRepairer) Check(latest ring.LayoutChange) {
 	}
 	var outdated []uint32
 	s.runLayoutTxn(latest, func(x *layoutTxn) {
-		var after int
-		if outdated, after = x.findOutdated(); len(outdated) > 0 {
-			x.move(outdated, after)
+		var oldest twophase.LayoutSize
+		if outdated, oldest = x.findOutdated(); len(outdated) > 0 {
+			x.move(outdated, x.layoutOf(oldest), oldest.Changes)
 		}
 	}, func(result twophase.Result) {
 		switch {
@@ -62,22 +62,30 @@ func (r *LayoutRepairer) leadsOutdated(latest ring.LayoutChange) (found bool) {
 	return found
 }
 
-// findOutdated returns the partitions that have had the fewest changes, and that number, if they lack the transaction's change.
+// layoutOf returns the layout of an outdated partition. Only a change with key groups asks for it, and may leave keys in place.
+func (x *layoutTxn) layoutOf(outdated twophase.LayoutSize) ring.Layout {
+	if x.change.HasKeyGroups() {
+		return outdated.Layout
+	}
+	return x.change.From()
+}
+
+// findOutdated returns the partitions that have had the fewest changes, and the state of one, if they lack the transaction's change.
 // Otherwise the transaction is answered or starts over.
-func (x *layoutTxn) findOutdated() (partitions []uint32, changes int) {
-	changes = x.change.Count - 1
+func (x *layoutTxn) findOutdated() (partitions []uint32, oldest twophase.LayoutSize) {
+	oldest.Changes = x.change.Count
 	for _, p := range x.router.AllPartitions() {
 		switch size, ok := x.measure(p, store.CursorEnd); {
 		case !ok:
-			return nil, 0
-		case size.Changes < changes:
-			partitions, changes = []uint32{p}, size.Changes
-		case size.Changes == changes:
+			return nil, size
+		case size.Changes < oldest.Changes:
+			partitions, oldest = []uint32{p}, size
+		case size.Changes == oldest.Changes && len(partitions) > 0:
 			partitions = append(partitions, p)
 		}
 	}
 	if len(partitions) == 0 {
 		x.remove(0).txn.answer([]byte("+OK\r\n"))
 	}
-	return partitions, changes
+	return partitions, oldest
 }

@@ -29,8 +29,8 @@ func (t *txn) swap(task *task) {
 	g.run(func() {
 		first, second := request.First, request.Second
 		swap := workspace.Swap{
-			Router: g.router, First: first, Second: second, Partitions: g.router.AffectedPartitions(request.Spec, request.Args),
-			BlockBytes: s.blockBytes,
+			SwapKeys: twophase.SwapKeys{First: first, Second: second},
+			Router:   g.router, Partitions: g.router.AffectedPartitions(request.Spec, request.Args), BlockBytes: s.blockBytes,
 			Commit: func(partition, steps uint32) [][]byte {
 				return twophase.SwapUnstage(g.router.PartitionLockKey(partition), first, second, steps)
 			},
@@ -49,6 +49,7 @@ func (g *commitGroup) lockDatabases(swap *workspace.Swap, watched ...command.Wat
 	}
 	slices.Sort(partitions)
 	g.locks.RestrictTo(databases)
+	g.locks.RestrictToMoved(swap.Regrouping)
 	return g.lockPartitions(slices.Compact(partitions))
 }
 

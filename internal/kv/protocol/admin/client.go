@@ -20,6 +20,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
@@ -279,7 +280,7 @@ const (
 )
 
 // sanitize truncates the strings of a response to limit and makes them printable. Fields tagged `display:"long"` use
-// the limit maxMessage. Fields tagged `display:"-"` are machine-readable data and are left unchanged.
+// the limit maxMessage. Fields tagged `display:"-"` and valid layouts are machine-readable data, and are left unchanged.
 func sanitize(v reflect.Value, limit int) {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -299,7 +300,9 @@ func sanitize(v reflect.Value, limit int) {
 			sanitize(v.Index(i), limit)
 		}
 	case reflect.String:
-		v.SetString(sanitizeText(v.String(), limit))
+		if v.Type() != reflect.TypeFor[ring.Layout]() || !ring.Layout(v.String()).IsKnown() {
+			v.SetString(sanitizeText(v.String(), limit))
+		}
 	}
 }
 

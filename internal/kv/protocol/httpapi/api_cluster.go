@@ -20,6 +20,7 @@ func (s *service) Cluster(ctx context.Context, _ *kvv1.ClusterRequest) (*kvv1.Cl
 		ClusterId: m.ClusterID, Epoch: m.Epoch, MapRevision: m.Revision, NodeId: string(s.backend.ID()),
 		ReplicationFactor: uint32(m.ReplicationFactor), VirtualNodes: uint32(m.VirtualNodes),
 		Databases: uint32(t.Databases()), WholeDatabases: t.LayoutChange.Or(m.Databases).IsSinglePartition(0),
+		KeyGroups: t.LayoutChange.Or(m.Databases).KeyGroups(),
 	}
 	for _, member := range m.Members {
 		out.Members = append(out.Members, &kvv1.Member{

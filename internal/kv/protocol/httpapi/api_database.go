@@ -14,11 +14,11 @@ import (
 // Clients name a key relative to its database. Internally, this package uses the storage key, which encodes the
 // database and determines the partition. Permissions and responses use the client's name for the key; see userKey.
 
-// storageKey returns the storage key for a key, or key prefix, in the given database.
+// storageKey returns the storage key for a key in the given database.
 func (s *service) storageKey(database uint32, key []byte) ([]byte, *connect.Error) {
 	if database == 0 {
-		if s.backend.Layout().IsSinglePartition(0) {
-			key = ring.Whole.AppendStoredKey(nil, 0, key)
+		if layout := s.backend.Layout(); layout != ring.Spread {
+			key = layout.AppendStoredKey(nil, 0, key)
 		}
 		return key, nil
 	}
@@ -33,6 +33,12 @@ func (s *service) storageKey(database uint32, key []byte) ([]byte, *connect.Erro
 		return nil, invalid("databases above 0 are unavailable until every node runs a version that supports them")
 	}
 	return ring.Whole.AppendStoredKey(nil, int(database), key), nil
+}
+
+// storagePrefix is like storageKey for a key prefix, whose keys may be in any key group.
+func (s *service) storagePrefix(database uint32, prefix []byte) ([]byte, *connect.Error) {
+	stored, err := s.storageKey(database, prefix)
+	return ring.WithoutGroup(stored), err
 }
 
 func noDatabase(number string) *connect.Error {

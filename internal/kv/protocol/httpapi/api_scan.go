@@ -74,7 +74,7 @@ func (s *service) scan(ctx context.Context, r scanRequest, mode scanMode, o scan
 	if _, err := s.keyFilterFor(ctx, r.GetDatabase(), mode != keysOnly); err != nil {
 		return err
 	}
-	prefix, err := s.storageKey(r.GetDatabase(), r.GetPrefix())
+	prefix, err := s.storagePrefix(r.GetDatabase(), r.GetPrefix())
 	if err != nil {
 		return err
 	}

@@ -159,14 +159,23 @@ func (w *watch) locate(t *topology.Placement) {
 
 // isSinglePartition reports whether all watched keys are in one partition.
 func (w *watch) isSinglePartition() bool {
+	return w.isForKey() || ring.IsSinglePartition(w.target)
+}
+
+func (w *watch) isForKey() bool {
 	_, isKey := w.request.GetTarget().(*kvv1.WatchRequest_Key)
-	return isKey || ring.IsSinglePartition(w.target)
+	return isKey
 }
 
 // setTarget sets the watched key or prefix.
 func (w *watch) setTarget(target []byte) (err *connect.Error) {
-	if err = checkKey(target); err == nil {
+	if err = checkKey(target); err != nil {
+		return err
+	}
+	if w.isForKey() {
 		w.target, err = w.service.storageKey(w.request.GetDatabase(), target)
+	} else {
+		w.target, err = w.service.storagePrefix(w.request.GetDatabase(), target)
 	}
 	return err
 }
@@ -174,7 +183,7 @@ func (w *watch) setTarget(target []byte) (err *connect.Error) {
 // follow polls a partition for changes until ctx is done.
 func (w *watch) follow(ctx context.Context, partition uint32, after uint64) {
 	request := operations.ChangesRequest{Partition: partition, After: after, Prefix: w.target, Bytes: watchBytes}
-	if _, ok := w.request.GetTarget().(*kvv1.WatchRequest_Key); ok {
+	if w.isForKey() {
 		request.Key = append([]byte{}, w.target...)
 	}
 	for {

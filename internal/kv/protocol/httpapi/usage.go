@@ -59,7 +59,7 @@ func (s *service) newUsageScan(ctx context.Context, q *usageQuery) (*usageScan, 
 	if err != nil {
 		return nil, err
 	}
-	prefix, err := s.storageKey(q.database, q.prefix)
+	prefix, err := s.storagePrefix(q.database, q.prefix)
 	if err != nil {
 		return nil, err
 	}

@@ -21,7 +21,14 @@ func (w *watch) chooseLayout(t *topology.Placement) {
 	}
 	layout := t.LayoutChange.Layout
 	if revision, ok := w.startRevision(); ok && revision < t.LayoutChange.Revision {
-		layout = layout.Other()
+		layout = t.LayoutChange.From()
+	}
+	w.convertTarget(layout)
+}
+
+func (w *watch) convertTarget(layout ring.Layout) {
+	if !w.isForKey() {
+		layout = layout.WithoutKeyGroups()
 	}
 	w.target = layout.Convert(w.target)
 }
@@ -51,7 +58,7 @@ func (w *watch) followLayout(ctx context.Context, partition uint32, change ring.
 	clear(w.drained)
 	clear(w.responded)
 	clear(w.suspended)
-	w.target = change.Layout.Convert(w.target)
+	w.convertTarget(change.Layout)
 	w.locate(t)
 	for range len(w.position.revisions) - len(before) {
 		w.memory.addPartition()

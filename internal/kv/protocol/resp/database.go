@@ -78,7 +78,7 @@ func (c *conn) translate(spec *command.Spec, args [][]byte) (*command.Spec, [][]
 	names, errMsg := spec.QualifyKeys(layout, database, args, c.keyBuf)
 	c.keyBuf = names
 	if errMsg != "" && c.port.cluster && c.server.options.Backend.Format() >= formats.Databases {
-		return spec, args // kvctl import uses stored key names
+		return spec.Convert(args, layout, true) // kvctl import uses the stored key names of the other databases
 	}
 	if errMsg != "" {
 		c.rejection.Error(errMsg)
@@ -174,7 +174,7 @@ func (c *conn) translateSwap(layout ring.Layout, args [][]byte) (*command.Spec, 
 			return nil, args
 		}
 	}
-	swap := swapSpecs[layout]
+	swap := swapSpecs[layout.WithoutKeyGroups()]
 	args[0] = []byte(swap.Name)
 	return swap, args
 }

@@ -33,10 +33,14 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/long"
 	"github.com/ringkv/ringkv/test/nodetest"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
-// bothWays is a change of layout in each direction.
-var bothWays = []ring.Layout{ring.Whole, ring.Spread}
+// The first rules affect some of the keys in these tests, and the second nearly all.
+var someGrouped, mostGrouped = fixture.Grouped("multi:", "job:*", "pipe", "str", "w:", "b", "y", "k1"), fixture.Grouped("*", "*1", "w:*r")
+
+// everyWay has a change from each kind of layout to each, if it starts at Spread.
+var everyWay = []ring.Layout{ring.Whole, ring.Spread, someGrouped, mostGrouped, ring.Whole, someGrouped, ring.Spread}
 
 // startForLayouts starts three nodes with four partitions, which stream values of more than 1 KiB.
 func startForLayouts(t *testing.T) []*nodetest.Node {
@@ -146,7 +150,7 @@ func TestLayoutChangesUnderLoadWithoutErrors(t *testing.T) {
 			require.Eventually(t, func() bool { return rounds[i].Load() >= until || ctx.Err() != nil }, nodetest.Timeout, time.Millisecond)
 		}
 	}
-	for _, to := range slices.Repeat(bothWays, 2) {
+	for _, to := range everyWay {
 		awaitRounds()
 		nodes[0].ChangeLayout(to)
 	}
@@ -173,7 +177,7 @@ func TestLayoutChangeKeepsValuesVersionsAndOtherDatabases(t *testing.T) {
 		}
 	}
 	want := contents()
-	for _, to := range bothWays {
+	for _, to := range everyWay {
 		unchanged, changed := dial(t, nodes[2], "WATCH "+strings.Join(keys, " "), "MULTI", "STRLEN small"), dial(t, nodes[2], "WATCH small")
 		nodes[0].ChangeLayout(to)
 		require.Equal(t, want, contents())
@@ -220,7 +224,7 @@ func TestWaitingClientsFollowALayoutChange(t *testing.T) {
 	defer cancel()
 	key := pull(web.Watch(ctx, "w:first", api.AfterVersion(version-1)))
 	token := key().Token
-	for round, to := range bothWays {
+	for round, to := range everyWay {
 		var blocked []client
 		for _, line := range []string{"BLPOP one 0", "BLPOP a b 0", "BLMOVE from to LEFT LEFT 0", "XREAD BLOCK 0 STREAMS x y $ $"} {
 			b := dial(t, nodes[2])
@@ -259,16 +263,16 @@ func TestScansStartOverAfterALayoutChange(t *testing.T) {
 	defer r.Close()
 	web := kvv1connect.NewKVClient(http.DefaultClient, "http://"+nodes[2].Options.HTTPAddress)
 	const count = 1500 // several pages in one partition
-	require.NoError(t, r.Eval(t.Context(), "for i = 1, ARGV[1] do redis.call('SET', '{' .. i % 7 .. '}' .. i, i) end return 1", nil, count).
-		Err())
-	for _, to := range bothWays {
+	require.NoError(t, r.Eval(t.Context(), "for i = 1, ARGV[1] do redis.call('SET', 'job:' .. i % 7 .. ':' .. i, i) end return 1", nil,
+		count).Err())
+	for _, to := range everyWay {
 		bySCAN, byAPI := map[string]bool{}, map[string]bool{}
 		keys := r.Scan(t.Context(), 0, "", 100).Iterator()
 		for len(bySCAN) < count/2 && keys.Next(t.Context()) {
 			bySCAN[keys.Val()] = true
 		}
 		page := func(token []byte) []byte {
-			stream, err := web.Scan(t.Context(), &kvv1.ScanRequest{Limit: count / 3, PageToken: token})
+			stream, err := web.Scan(t.Context(), &kvv1.ScanRequest{Prefix: []byte("job:"), Limit: count / 3, PageToken: token})
 			require.NoError(t, err)
 			for stream.Receive() {
 				for _, item := range stream.Msg().GetItems() {
@@ -317,7 +321,7 @@ func TestLayoutChangeIsRefusedWithoutRoomOrFormat(t *testing.T) {
 		status, _ = n.Node.Status(t.Context())
 		return !status.LayoutAttempt.Running
 	}, nodetest.Timeout, time.Millisecond)
-	require.Contains(t, status.LayoutAttempt.Refusal, "of free memory for database 0")
+	require.Contains(t, status.LayoutAttempt.Refusal, "of free memory for the keys that move")
 	require.Zero(t, status.LayoutChange)
 	require.Equal(t, 9*64, c.number("DBSIZE"), "nothing is evicted")
 
@@ -327,7 +331,7 @@ func TestLayoutChangeIsRefusedWithoutRoomOrFormat(t *testing.T) {
 	require.ErrorIs(t, old.Node.ChangeLayout(t.Context(), request), cluster.ErrConflict)
 }
 
-// The first backup is older than both changes, and the second is between them.
+// The first backup is older than all changes, and the others are between them.
 func TestBackupsSpanLayoutChanges(t *testing.T) {
 	t.Parallel()
 	location := cluster.BackupLocation{URL: "file://" + filepath.ToSlash(t.TempDir())}
@@ -370,15 +374,19 @@ func TestBackupsSpanLayoutChanges(t *testing.T) {
 	whileWhole := write()
 	backUp("whole")
 	n.ChangeLayout(ring.Spread)
+	n.ChangeLayout(someGrouped)
 	afterChanges := write()
+	backUp("grouped")
+	n.ChangeLayout(mostGrouped)
+	regrouped := write()
 	require.NoError(t, n.Node.ArchiveNow(t.Context()))
-	await("spread", afterChanges)
+	await("spread", regrouped)
 
 	past := func(at cluster.Millis, key string) string {
 		return httpGet(t, n, "/v1/past/"+time.UnixMilli(int64(at)).UTC().Format(time.RFC3339Nano)+"/keys/"+key)
 	}
-	for value, at := range map[string]cluster.Millis{"2": beforeChanges, "3": whileWhole, "4": afterChanges} {
-		require.Equal(t, value, past(at, "k7"))
+	for value, at := range map[string]cluster.Millis{"2": beforeChanges, "3": whileWhole, "4": afterChanges, "5": regrouped} {
+		require.Equal(t, value, past(at, "k17"))
 	}
 	// Recovery points between the steps of a change, which begins at once.
 	for at := beforeChanges; at <= min(changed, beforeChanges+200); at += long.Pick[cluster.Millis](25, 1) {
@@ -395,6 +403,7 @@ func TestBackupsSpanLayoutChanges(t *testing.T) {
 	}{
 		{"spread", beforeChanges, ring.Spread, 2}, {"spread", whileWhole, ring.Spread, 3}, {"spread", afterChanges, ring.Whole, 4},
 		{"whole", 0, ring.Spread, 3}, {"whole", 0, ring.Whole, 3}, {"whole", afterChanges, ring.Whole, 4},
+		{"grouped", 0, someGrouped, 4}, {"grouped", 0, ring.Spread, 4}, {"grouped", regrouped, someGrouped, 5}, {"whole", 0, mostGrouped, 3},
 	} {
 		restore := func(t *testing.T) {
 			restored := nodetest.NewNode(t, "restored")

@@ -81,10 +81,10 @@ func TestSinceChoosesAnEarlierBackup(t *testing.T) {
 func TestTokensResumeAcrossSplitsMergesAndLayouts(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 1)
-	filters := []changefeed.Filter{{Name: []byte("{")}}
+	filters := []changefeed.Filter{{Name: []byte("key")}}
 	var keys []string
 	for p := range uint32(4) {
-		keys = append(keys, "{"+nodetest.KeyOf(p, 4)+"}")
+		keys = append(keys, nodetest.KeyOf(p, 4))
 		filters = append(filters, changefeed.Filter{Name: []byte(keys[p]), Exact: true})
 	}
 	split := func(parent uint32) func() { return func() { nodetest.Split(t, parent, c.nodes...) } }
@@ -92,6 +92,7 @@ func TestTokensResumeAcrossSplitsMergesAndLayouts(t *testing.T) {
 	layout := func(to ring.Layout) func() { return func() { c.changeLayout(to) } }
 	rounds := []func(){
 		func() {}, split(0), split(1), c.backUp, layout(ring.Whole), merge(2), c.backUp, layout(ring.Spread), merge(1), split(0), c.backUp,
+		layout(fixture.Grouped("k")), layout(fixture.Grouped("key")), c.backUp,
 	}
 	watchTokens := make([][][]byte, len(rounds))
 	feeds := make([]*changefeed.Feed, len(filters))

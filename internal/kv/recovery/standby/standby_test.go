@@ -195,6 +195,11 @@ func followReshapes(t *testing.T, location cluster.BackupLocation) {
 	}
 	resize(east, 1)
 	resize(east, 2)
+	east.change(func(spec *coordinator.Spec) { spec.KeyGroups, spec.ChangeKeyGroups = []string{"*1", "*2"}, true })
+	fixture.WaitFor(t, "the key groups", func() bool { return east.nodes[0].Node.Layout().HasKeyGroups() })
+	if direct {
+		west.requireIdentical()
+	}
 	east.change(func(spec *coordinator.Spec) { spec.Databases, spec.ChangeDatabases = ring.Whole, true })
 	fixture.WaitFor(t, "the layout", func() bool { return east.nodes[0].Node.Layout() == ring.Whole })
 	if !direct {

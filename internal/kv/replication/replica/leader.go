@@ -24,6 +24,9 @@ func (l *Leader) Partitions() uint32 {
 // State returns the applied state.
 func (l *Leader) State() *state.Store { return l.r.State() }
 
+// InitialLayout returns the database layout with which the cluster was created.
+func (l *Leader) InitialLayout() ring.Layout { return l.r.databases }
+
 // Pressure returns the memory pressure that the Gate last reported.
 func (l *Leader) Pressure() capacity.Pressure { return l.r.limits.pressure }
 

@@ -6,16 +6,20 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
+	"unsafe"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // layoutSetting is the entry in Settings that holds the latest change of the cluster's database layout:
 //
-//	+-------+----------+--------+------+
-//	| count | revision | layout | time |   little endian; the layout is 1 for ring.Whole
-//	+-------+----------+--------+------+
-//	    4        8         1       8
+//	+-------+----------+--------+------+------------+
+//	| count | revision | layout | time | key groups |   little endian; the layout is 1 for ring.Whole
+//	+-------+----------+--------+------+------------+
+//	    4        8         1       8        rest
+//
+// If either layout has key groups, the rest is the new one, a zero byte and the previous one. Otherwise it is empty.
 const (
 	layoutSetting      = "ringkv-layout"
 	layoutSettingBytes = 21
@@ -24,11 +28,15 @@ const (
 // LayoutChange returns the latest change of the database layout. The caller must hold the read lock.
 func (s *Store) LayoutChange() (c ring.LayoutChange) {
 	b := s.Metadata(Settings, layoutSetting)
-	if len(b) != layoutSettingBytes {
+	if len(b) < layoutSettingBytes {
 		return c
 	}
 	c.Count, c.Revision = int(binary.LittleEndian.Uint32(b)), binary.LittleEndian.Uint64(b[4:])
-	if b[12] == 1 {
+	if rest := b[layoutSettingBytes:]; len(rest) > 0 {
+		// Every read gets here, so this must not allocate. Metadata values are replaced, and never modified.
+		layout, previous, _ := strings.Cut(unsafe.String(&rest[0], len(rest)), "\x00")
+		c.Layout, c.Previous = ring.Layout(layout), ring.Layout(previous)
+	} else if b[12] == 1 {
 		c.Layout = ring.Whole
 	}
 	return c
@@ -38,7 +46,7 @@ func (s *Store) LayoutChange() (c ring.LayoutChange) {
 // The partition must not use an earlier time, or keys that had expired there would reappear. The caller must hold the read lock.
 func (s *Store) LayoutTime() int64 {
 	b := s.Metadata(Settings, layoutSetting)
-	if len(b) != layoutSettingBytes {
+	if len(b) < layoutSettingBytes {
 		return 0
 	}
 	return int64(binary.LittleEndian.Uint64(b[13:]))
@@ -72,12 +80,12 @@ func (c *Change) LayoutCount() int {
 	return int(c.ExpireAt)
 }
 
-// ChangeLayout removes the keys of database 0, calls fill to insert those that belong here in the new layout, and records the change.
+// ChangeLayout calls move, which deletes the keys that get other names and inserts those that now belong here, and records the change.
 // sourceTime raises LayoutTime. The caller must hold the write lock.
 //
 // The keys keep their versions, which come from other partitions, so the revision skips to c.Revision. The history has a marker on each
 // side of the skipped revisions, and nothing in between: the keys have only moved. The only event is a ChangeReset.
-func (s *Store) ChangeLayout(c ring.LayoutChange, sourceTime int64, fill func()) {
+func (s *Store) ChangeLayout(c ring.LayoutChange, sourceTime int64, move func()) {
 	feed := s.Feed
 	mark := func() {
 		s.revision++
@@ -85,14 +93,13 @@ func (s *Store) ChangeLayout(c ring.LayoutChange, sourceTime int64, fill func())
 	}
 	mark()
 	s.Feed.history, s.Feed.queues, s.revision = nil, nil, max(s.revision, c.Revision)
-	s.ClearDatabase(0)
+	move()
 	if s.undo != nil {
 		s.undo.saveTombstones(&s.tombstones)
 	}
 	for i := range s.tombstones {
 		s.tombstones[i] = s.revision // any absent key may have been set and deleted in another partition
 	}
-	fill()
 	s.Feed = feed
 	mark()
 	s.Stamps.reset()
@@ -102,10 +109,14 @@ func (s *Store) ChangeLayout(c ring.LayoutChange, sourceTime int64, fill func())
 	if b = append(b, 0); c.Layout == ring.Whole {
 		b[12] = 1
 	}
-	s.PutMetadata(Settings, layoutSetting, binary.LittleEndian.AppendUint64(b, uint64(max(sourceTime, s.LayoutTime()))))
+	b = binary.LittleEndian.AppendUint64(b, uint64(max(sourceTime, s.LayoutTime())))
+	if c.HasKeyGroups() {
+		b = append(b, c.Layout+"\x00"+c.Previous...)
+	}
+	s.PutMetadata(Settings, layoutSetting, b)
 }
 
-// ImportMoved is like Import, but the keys keep their versions. It is for the fill function of ChangeLayout.
+// ImportMoved is like Import, but the keys keep their versions. It is for the move function of ChangeLayout.
 func (s *Store) ImportMoved(exported []byte) error {
 	in, err := openSnapshot(bytes.NewReader(exported))
 	if err != nil {
@@ -114,7 +125,7 @@ func (s *Store) ImportMoved(exported []byte) error {
 	return in.eachItem(func(it *storedItem) error { return in.putItem(s, it, 0) })
 }
 
-// SetMoved calls set, which must set one key, and gives that key a version. It is for the fill function of ChangeLayout.
+// SetMoved calls set, which must set one key, and gives that key a version. It is for the move function of ChangeLayout.
 func (s *Store) SetMoved(version uint64, set func()) {
 	revision := s.revision
 	s.revision = version - 1

@@ -91,7 +91,7 @@ func (sl *Slots) pruneSegment(n uint32) (work int) {
 
 // pruneRecord releases a foreign record in a shared chunk.
 func (sl *Slots) pruneRecord(l location, r record) {
-	if !ring.HasDatabasePrefix(r.key()) {
+	if !ring.IsSinglePartition(r.key()) {
 		sl.keys.expiry.remove(r.expireAt())
 	}
 	if r.kind() != String {

@@ -87,7 +87,7 @@ type tally struct {
 func (r record) isTallied() bool { return r.expires() || r.storedKind() != String }
 
 func (t *tally) add(r record) {
-	if !ring.HasDatabasePrefix(r.key()) {
+	if !ring.IsSinglePartition(r.key()) {
 		t.times.add(r.expireAt())
 	}
 	if r.kind() != String {
@@ -96,7 +96,7 @@ func (t *tally) add(r record) {
 }
 
 func (t *tally) remove(r record) {
-	if !ring.HasDatabasePrefix(r.key()) {
+	if !ring.IsSinglePartition(r.key()) {
 		t.times.remove(r.expireAt())
 	}
 	if r.kind() != String {

@@ -156,7 +156,7 @@ func (s *Store) remove(n uint32, i int, r record, hash uint64, moved bool) {
 	s.tombstones.add(hash, r.version())
 	s.Stamps.recordRemoval(hash)
 	s.expiry.remove(r.expireAt())
-	if key := r.key(); ring.HasDatabasePrefix(key) {
+	if key := r.key(); ring.IsSinglePartition(key) {
 		s.databases.recordDelete(key, r.expireAt())
 	} else {
 		s.slots.add(ring.Slot(key), -1)
@@ -310,7 +310,7 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		s.expiry.remove(old.expireAt())
 	}
 	s.expiry.add(expireAt)
-	if ring.HasDatabasePrefix(key) {
+	if ring.IsSinglePartition(key) {
 		s.databases.recordSet(key, old, expireAt)
 	}
 	if kind != String || old != nil && old.kind() != String {
@@ -338,7 +338,7 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 	due := r.nextExpiry()
 	e := makeEntry(tagOf(hash), l, due != 0)
 	if old == nil {
-		if !ring.HasDatabasePrefix(key) {
+		if !ring.IsSinglePartition(key) {
 			s.slots.add(slot, 1)
 		}
 		seg := s.index.insert(e, s.Evictor.useOfNewKey(key, hash, expireAt, s.isRestorable()))

@@ -80,6 +80,14 @@ func (cl *Cluster) SetDatabases(ctx context.Context, layout ring.Layout) error {
 	})
 }
 
+// SetKeyGroups implements target.Target.
+func (cl *Cluster) SetKeyGroups(ctx context.Context, rules []string) error {
+	return cl.updateSpec(ctx, func(kvc *v1alpha1.KVCluster) error {
+		kvc.Spec.KeyGroups = rules
+		return nil
+	})
+}
+
 // SetGoal implements target.Target.
 func (cl *Cluster) SetGoal(ctx context.Context, goal coordinator.Goal) error {
 	return cl.updateSpec(ctx, func(kvc *v1alpha1.KVCluster) error {

@@ -197,6 +197,11 @@ func (t *Target) SetDatabases(_ context.Context, layout ring.Layout) error {
 	return t.record("databases %s", layout)
 }
 
+// SetKeyGroups implements target.Target.
+func (t *Target) SetKeyGroups(_ context.Context, rules []string) error {
+	return t.record("key groups %q", rules)
+}
+
 // SetHoldFormat implements target.Target.
 func (t *Target) SetHoldFormat(_ context.Context, hold bool) error {
 	return t.record("hold format %t", hold)

@@ -45,13 +45,16 @@ func GetKeysInSlot(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Buf = append(r.Buf, keys.Buf...)
 }
 
-// eachInSlot calls fn for each key of database 0 in a slot, until fn returns false. It scans the entire partition,
-// which is acceptable for debugging commands.
+// eachInSlot calls fn for each key of database 0 in a slot, until fn returns false. A key group counts towards the slot that stores it.
+// It scans the entire partition, which is acceptable for debugging commands.
 func eachInSlot(c *command.Context, slot uint16, fn func(key []byte) bool) {
 	stopped := false
 	each := func(key []byte, it store.Item) bool {
 		database, name := ring.ParseStoredKey(key)
-		stopped = !it.Expired(c.Now) && database == 0 && ring.Slot(name) == slot && !fn(name)
+		if !ring.IsGrouped(key) {
+			key = name
+		}
+		stopped = !it.Expired(c.Now) && database == 0 && ring.Slot(key) == slot && !fn(name)
 		return !stopped
 	}
 	for next := c.Store.Scan(0, 1000, each); next != 0 && !stopped; {

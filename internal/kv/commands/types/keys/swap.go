@@ -34,7 +34,7 @@ func newSwapSpec(layout ring.Layout) *command.Spec {
 
 // swapForLayout implements command.LayoutHooks.ForLayout.
 func swapForLayout(s *command.Spec, args [][]byte, layout ring.Layout) (*command.Spec, [][]byte) {
-	if s.Name == swapNames[layout] {
+	if layout = layout.WithoutKeyGroups(); s.Name == swapNames[layout] {
 		return s, args
 	}
 	args = [][]byte{[]byte(swapNames[layout]), args[1], args[2]}

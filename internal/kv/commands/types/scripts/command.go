@@ -103,13 +103,14 @@ func forLayout(run *command.Spec, args [][]byte, layout ring.Layout) (*command.S
 		return run, args
 	}
 	keys, rest := args[fixedArgs:fixedArgs+n], args[fixedArgs+n:]
-	if n == 0 && !layout.IsSinglePartition(0) || n > 0 && !layout.IsForeign(keys[0]) {
+	if n == 0 && !layout.IsSinglePartition(0) || n > 0 && !slices.ContainsFunc(keys, layout.IsForeign) {
 		return run, args
 	}
 	out := slices.Clone(args[:fixedArgs])
 	if layout.IsSinglePartition(0) {
 		out = append(out, ring.Anchor(0))
-	} else {
+	}
+	if n > 0 && ring.IsSinglePartition(keys[0]) {
 		keys = keys[1:]
 	}
 	for _, key := range keys {
@@ -159,7 +160,7 @@ func MayRead(run *command.Spec, args [][]byte) bool {
 
 // mayCrossPartitions reports whether a script may need undeclared keys from other partitions.
 func mayCrossPartitions(run *command.Spec, args [][]byte) bool {
-	if rest := args[fixedArgs:]; len(rest) > 0 && ring.HasDatabasePrefix(rest[0]) {
+	if rest := args[fixedArgs:]; len(rest) > 0 && ring.IsSinglePartition(rest[0]) {
 		p, err := programs.script(dialectOf(args), args[textAt])
 		return err == nil && (leavesDatabase(run.Table(), p) || reachesOtherDatabases(p)) // the database is entirely in this partition
 	}
@@ -218,7 +219,7 @@ func clientArgs(args [][]byte) [][]byte {
 	}
 	rest := args[fixedArgs:]
 	out := append(make([][]byte, 0, 3+len(rest)), name, first, args[countAt])
-	if len(rest) > 0 && ring.HasDatabasePrefix(rest[0]) {
+	if len(rest) > 0 && ring.IsSinglePartition(rest[0]) {
 		n, _ := command.ParseInt(args[countAt])
 		out[2], rest = strconv.AppendInt(nil, n-1, 10), rest[1:]
 	}

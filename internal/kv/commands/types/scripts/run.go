@@ -42,7 +42,7 @@ func execute(c *command.Context, args [][]byte, r *command.Reply) {
 	x := &execution{c: c, dialect: dialectOf(args), permissions: cachedPermissions(args[permissionsAt])}
 	x.micros = c.ScriptTime(string(args[0]) == runName)
 	x.limits, x.oomError = decodeLimits(args[oomErrorAt])
-	if len(keys) > 0 && ring.HasDatabasePrefix(keys[0]) {
+	if len(keys) > 0 && ring.IsSinglePartition(keys[0]) {
 		x.database, keys = ring.Database(keys[0]), keys[1:]
 	}
 	onlyReads := strings.HasSuffix(asked, "_ro")

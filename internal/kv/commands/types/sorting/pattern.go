@@ -52,7 +52,9 @@ func (p *pattern) lookup(c *command.Context, element []byte) (value []byte, foun
 		return nil, false
 	}
 	key := append(append(append(append(c.Scratch(), p.dbPrefix...), p.key[:p.star]...), element...), p.key[p.star+1:]...)
-	c.KeepScratch(key)
+	if c.KeepScratch(key); c.Databases.HasKeyGroups() {
+		key = c.Databases.Convert(key)
+	}
 	c.CanAccess(key) // records the key as needed in a cross-partition run
 	it := c.Item(key)
 	c.CountLookup(it.Exists())

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -146,7 +147,7 @@ func (x *execution) addMissing() (again bool) {
 			list.OnComplete = func(*command.Call) { done() }
 			x.by.Submit(list)
 		})
-		names, ok := command.ListedKeys(pattern, list.Out.Buf)
+		names, ok := command.ListedKeys(ring.Spread, pattern, list.Out.Buf)
 		switch {
 		case !ok:
 			x.by.Reject(twophase.ResultOf(list))

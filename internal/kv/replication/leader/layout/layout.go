@@ -1,7 +1,7 @@
 // Package layout keeps writes that were made for another layout of database 0 out of the log; see command.Call.IsWrongLayout.
 //
-// The layout changes only under a lock on database 0. A write that the lock queue has let pass therefore runs in the layout that
-// the leader has applied.
+// The layout changes only under a lock on the keys that move. For a write that the lock queue has let pass, the layout that the leader
+// has applied therefore still holds.
 package layout
 
 import (
@@ -34,7 +34,7 @@ func (g *Guard) Admit(batch []*replica.Request) []*replica.Request {
 func (g *Guard) Reject(req *replica.Request) bool { return g.reject(req, g.latest()) }
 
 func (g *Guard) reject(req *replica.Request, change ring.LayoutChange) bool {
-	wrong := req.Call.IsWrongLayout(change)
+	wrong := req.Call.IsWrongLayout(change, g.leader.InitialLayout())
 	if wrong {
 		req.Call.Out.Reset()
 		req.Call.Out.LayoutError(change)

@@ -1,0 +1,75 @@
+package keystats
+
+import (
+	"sync"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+const (
+	// sampledKeys is about how many keys an estimate visits, which takes a millisecond or two.
+	sampledKeys = 4096
+	// minSampleHits is how often a partial sample must have met a group to tell its size.
+	minSampleHits = 4
+	sizeMaxAge    = int64(30 * time.Second)
+)
+
+// GroupSizes estimates the largest group that a rule would form. Keys that no rule places are spread evenly, so the start of any
+// partition is a uniform sample of them. The zero value is ready for use, and it is safe for concurrent use.
+type GroupSizes struct {
+	mu        sync.Mutex
+	byRule    map[string]cluster.GroupSize
+	expiresAt int64 // monotonic
+}
+
+// Estimate sets the sizes of the rules. view calls its argument with the store of a local partition, unless none is available.
+func (g *GroupSizes) Estimate(rules []cluster.RuleTraffic, now int64, view func(func(*store.Store))) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.byRule == nil || now >= g.expiresAt {
+		g.byRule, g.expiresAt = map[string]cluster.GroupSize{}, now+sizeMaxAge
+	}
+	for i, r := range rules {
+		if _, known := g.byRule[r.Rule]; !known {
+			view(func(st *store.Store) { g.byRule[r.Rule] = largestGroup(st, r.Rule) })
+		}
+		if size, known := g.byRule[r.Rule]; known {
+			rules[i].Largest = &size
+		}
+	}
+}
+
+type sampledGroup struct{ keys, bytes, largestKey int64 }
+
+func largestGroup(st *store.Store, rule string) cluster.GroupSize {
+	layout, _ := ring.Grouped(rule)
+	groups, all := map[string]sampledGroup{}, int64(0)
+	var top sampledGroup
+	next := st.Scan(0, sampledKeys, func(key []byte, it store.Item) bool {
+		if ring.HasDatabasePrefix(key) {
+			return true
+		}
+		all++
+		if name := layout.Group(key); name != nil {
+			g, size := groups[string(name)], st.SizeOf(key, it)
+			g = sampledGroup{g.keys + 1, g.bytes + size, max(g.largestKey, size)}
+			if groups[string(name)] = g; g.keys > top.keys {
+				top = g
+			}
+		}
+		return true
+	})
+	scale := float64(ring.Slots) / float64(st.Slots.Range().Len())
+	if next != 0 {
+		scale *= store.CursorEnd / float64(next)
+	}
+	if top.keys == 0 || scale > 1 && top.keys < minSampleHits {
+		return cluster.GroupSize{}
+	}
+	// One large key, such as the list of a queue, does not stand for others.
+	bytes := float64(top.bytes-top.largestKey)*scale + float64(top.largestKey)
+	return cluster.GroupSize{Keys: uint64(float64(top.keys) * scale), Bytes: uint64(bytes), Share: float64(top.keys) / float64(all)}
+}
