@@ -17,6 +17,30 @@ var layoutMutants = []mutant{
 		killers: []killer{{layoutTests, "TestWaitingClientsFollowALayoutChange"}},
 	},
 	{
+		name: "lock only the old names of regrouped keys", breaks: "a write that knows of a regrouping waits for it in order",
+		file: "internal/kv/cluster/ring/layout_change.go", in: "func (r Regrouping) Moves(",
+		old: "r.From.IsForeign(stored) || ", new: "",
+		killers: []killer{{"./internal/kv/node", "TestRegroupingLocksOnlyTheKeysThatMove"}},
+	},
+	{
+		name: "keep the old names of regrouped keys", breaks: "a regrouping leaves no second copy of a key",
+		file: "internal/kv/commands/twophase/layout.go", in: "func runLayoutStep(",
+		old: "st.Delete(d.bytes())", new: "d.bytes()",
+		killers: []killer{{layoutTests, "TestAProposedRuleKeepsAQueueInOnePartition"}},
+	},
+	{
+		name: "let a prefix watch pass a regrouping", breaks: "a watch delivers the changes of a regrouped key in order",
+		file: "internal/kv/commands/operations/changes.go", in: "func isForEarlierLayout(",
+		old: "change.HasKeyGroups() && ", new: "false && ",
+		killers: []killer{{layoutTests, "TestPrefixWatchKeepsTheOrderOfRegroupedKeys"}},
+	},
+	{
+		name: "start calls beside a script that may leave its partition", breaks: "pipelined scripts take effect in order",
+		file: "internal/kv/node/router/pipeline.go", in: "func (r *Router) stageLength(",
+		old: "; i >= 0", new: "; false",
+		killers: []killer{{layoutTests, "TestPipelinedScriptsShareAnEntryAndKeepTheirOrder"}},
+	},
+	{
 		name: "move keys without their partition's time", breaks: "an expired key stays expired after a change of the database layout",
 		file: "internal/kv/node/txn/layout.go", in: "func (x *layoutTxn) move(",
 		old: "max(sourceTime, size.Now)", new: "min(sourceTime, size.Now)",

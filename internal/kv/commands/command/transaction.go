@@ -37,6 +37,8 @@ type Transaction struct {
 	inconclusive    bool
 	// OneSlot is set if all keys are in one slot, as they are for cluster clients.
 	OneSlot bool
+	// Tentative makes the transaction tentative, whatever its scripts may do. All commands must fit a transaction.
+	Tentative bool
 	// Format is the batch format that the cluster allows, if it is known.
 	Format int
 }
@@ -84,7 +86,7 @@ func (t *Transaction) Grow(size int) { t.commands = slices.Grow(t.commands, size
 func (t *Transaction) Add(spec *Spec, args [][]byte, proto uint8) {
 	t.flags |= spec.Flags
 	t.nodeCoordinated = t.nodeCoordinated || !spec.FitsTransaction() ||
-		!t.OneSlot && spec.AccessesUndeclared != nil && spec.AccessesUndeclared(spec, args)
+		!t.OneSlot && !t.Tentative && spec.AccessesUndeclared != nil && spec.AccessesUndeclared(spec, args)
 	t.inconclusive = t.inconclusive || t.Format >= formats.TentativeTransactions && !t.OneSlot && spec.IsInconclusive(args)
 	t.specs = append(t.specs, spec)
 	t.commands = AppendToProgram(t.commands, args, proto)
@@ -140,7 +142,7 @@ func (t *Transaction) Command(watched []Watched) (*Spec, [][]byte) {
 	case t.flags&(Write|MayWrite) != 0:
 		spec = execWriting
 	}
-	if t.inconclusive && !t.nodeCoordinated {
+	if (t.inconclusive || t.Tentative) && !t.nodeCoordinated {
 		spec = tentativeSpecs[spec]
 	}
 	args := make([][]byte, 2, 2+len(watched)+len(t.keys))
@@ -362,4 +364,23 @@ func WatchCommand(keys [][]byte) (*Spec, [][]byte) {
 // ViewCommand returns the command that runs a read-only program, which may contain internal commands.
 func ViewCommand(program []byte, keys [][]byte) (*Spec, [][]byte) {
 	return viewSpec, append([][]byte{[]byte(viewSpec.Name), program}, keys...)
+}
+
+// rewriteCommands returns the arguments of a transaction in which rewrite has replaced those of each command.
+func (s *Spec) rewriteCommands(args [][]byte, rewrite func(*Spec, [][]byte) [][]byte) [][]byte {
+	p, ok := ParseProgram(args)
+	if !ok {
+		return args // it fails when it is executed
+	}
+	watched := args[1][:len(args[1])-len(p.commands.rest)]
+	program := append([]byte(nil), watched...)
+	for each, more := p.commands.Next(nil); more; each, more = p.commands.Next(each) {
+		if len(each) > 1 {
+			if spec := s.table.Executable(each[1:]); spec != nil {
+				each = append(each[:1], rewrite(spec, each[1:])...)
+			}
+		}
+		program = AppendCommand(program, each)
+	}
+	return append([][]byte{args[0], program}, args[2:]...)
 }

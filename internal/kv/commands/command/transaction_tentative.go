@@ -1,6 +1,9 @@
 package command
 
-import "github.com/ringkv/ringkv/internal/kv/cluster/formats"
+import (
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
 
 // A script in a single-partition database rarely leaves it, so its transaction goes to that partition unless the script's text shows
 // that it does. If the text is inconclusive, the transaction is tentative: the partition rolls it back as a whole if a script needs
@@ -15,7 +18,24 @@ func tentativeSpec(of *Spec) *Spec {
 	s := execSpec(of.Name+".try", of.Flags)
 	s.Format, s.MayAccessUndeclared = formats.TentativeTransactions, true
 	s.Run = func(c *Context, args [][]byte, r *Reply) { runTentatively(c, s.IsWrite(), args, r) }
+	s.Shorten = s.shortenCommands
 	return s
+}
+
+// shortenCommands implements Spec.Shorten for a transaction. If one command may remove data, it shortens none.
+func (s *Spec) shortenCommands(st *store.Store, args [][]byte) (short [][]byte, invalidates bool) {
+	short = s.rewriteCommands(args, func(nested *Spec, args [][]byte) [][]byte {
+		if nested.Shorten == nil {
+			return args
+		}
+		args, removes := nested.Shorten(st, args)
+		invalidates = invalidates || removes
+		return args
+	})
+	if invalidates || len(short[1]) == len(args[1]) {
+		return args, invalidates
+	}
+	return short, false
 }
 
 // IsInconclusive reports whether a call may need other partitions although its arguments do not show that.

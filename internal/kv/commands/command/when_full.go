@@ -16,19 +16,10 @@ func (s *Spec) ArgsWhenFull(args [][]byte, refusal string) [][]byte {
 	if !s.isExec() {
 		return s.WhenFull(args, refusal)
 	}
-	p, ok := ParseProgram(args)
-	if !ok {
-		return args // it fails when it is executed
-	}
-	watched := args[1][:len(args[1])-len(p.commands.rest)]
-	program := append([]byte(nil), watched...)
-	for each, more := p.commands.Next(nil); more; each, more = p.commands.Next(each) {
-		if len(each) > 1 {
-			if spec := s.table.Executable(each[1:]); spec != nil && spec.WhenFull != nil {
-				each = append(each[:1], spec.WhenFull(each[1:], refusal)...)
-			}
+	return s.rewriteCommands(args, func(nested *Spec, args [][]byte) [][]byte {
+		if nested.WhenFull == nil {
+			return args
 		}
-		program = AppendCommand(program, each)
-	}
-	return append([][]byte{args[0], program}, args[2:]...)
+		return nested.WhenFull(args, refusal)
+	})
 }

@@ -125,7 +125,7 @@ func (s *Stats) RecordAfter(previous, c *command.Call, now int64) {
 			differing |= ring.Slot(key) ^ first
 			return true
 		})
-		if own == 0 && differing != 0 && !c.Spec.MayAccessUndeclared {
+		if own == 0 && differing != 0 {
 			partner = previous
 		}
 	}

@@ -2,6 +2,7 @@ package router
 
 import (
 	"bytes"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -14,6 +15,7 @@ import (
 //   - Calls with command.Call.Sequential share a stage only if their keys are all in the same partition. If that would take many
 //     stages, the calls run as one transaction instead (pipeline_merge.go).
 //   - Other calls share a stage unless a cross-partition transaction has a key in common with another call.
+//   - A script that computes key names is a stage by itself, unless it is merged with others (pipeline_scripts.go).
 
 // errEarlierFailed is the reply to a sequential call that follows one with an unknown outcome or an unavailable partition.
 const errEarlierFailed = command.ClusterDown + " an earlier command of the pipeline timed out: the command was not executed"
@@ -39,7 +41,7 @@ func (p *pipeline) advance() {
 		}
 		return
 	}
-	if len(p.calls) == 0 || p.unmerged <= 0 && p.merge(v) {
+	if len(p.calls) == 0 || p.unmerged <= 0 && (p.mergeScripts(v) || p.merge(v)) {
 		return
 	}
 	stage := p.calls[:r.stageLength(v, p.calls)]
@@ -77,6 +79,12 @@ func (r *Router) isSequential(c *command.Call) bool {
 
 // stageLength returns how many of a client's calls can start together.
 func (r *Router) stageLength(v *View, calls []*command.Call) int {
+	if len(calls) == 1 {
+		return 1
+	}
+	if i := slices.IndexFunc(calls, mayLeavePartition); i >= 0 {
+		calls = calls[:max(i, 1)]
+	}
 	switch {
 	case len(calls) == 1 || v.Keys.Partitions == 1:
 		return len(calls)

@@ -23,12 +23,21 @@ const (
 
 // merge starts the first calls as one transaction, and reports whether that was worthwhile.
 func (p *pipeline) merge(v *View) bool {
-	r := p.router
 	n, size := p.mergeLength(v)
 	if n == 0 {
 		return false
 	}
-	var t command.Transaction
+	merged, ok := p.newMerged(v, command.Transaction{}, n, size)
+	if r := p.router; ok {
+		avoidsWaiters := n <= maxAvoidingWaiters && mayPrecedeWaiters(p.calls[:n])
+		r.services.Transactions.StartPipeline(merged, r.deadlineOf(merged, r.rt.Clock.Monotonic()), avoidsWaiters)
+	}
+	return ok
+}
+
+// newMerged adds the first n calls, which have the given size, to t, and returns the call that runs it in their place. It returns false if
+// the cluster's format does not allow that.
+func (p *pipeline) newMerged(v *View, t command.Transaction, n, size int) (merged *command.Call, ok bool) {
 	t.Grow(size)
 	for _, c := range p.calls[:n] {
 		spec, args := c.Spec, c.Args
@@ -40,16 +49,14 @@ func (p *pipeline) merge(v *View) bool {
 	spec, args := t.Command(nil)
 	if spec.NeededFormat(args) > v.Map.Format() { // each call gets its own verdict
 		p.unmerged = n
-		return false
+		return nil, false
 	}
 	first, merged := p.calls[0], command.NewCall(spec, args, 2)
 	merged.Client, merged.NoTouch = first.Client, first.NoTouch
 	merged.OnStandby = !slices.ContainsFunc(p.calls[:n], func(c *command.Call) bool { return !c.OnStandby })
 	merged.ChargeTo(first.Allowance())
 	merged.OnComplete = func(merged *command.Call) { p.onMerged(n, merged) }
-	avoidsWaiters := n <= maxAvoidingWaiters && mayPrecedeWaiters(p.calls[:n])
-	r.services.Transactions.StartPipeline(merged, r.deadlineOf(merged, r.rt.Clock.Monotonic()), avoidsWaiters)
-	return true
+	return merged, true
 }
 
 // mayPrecedeWaiters reports whether a call could notice that the clients which an earlier call wakes are served after the transaction,
@@ -118,7 +125,7 @@ func (p *pipeline) onMerged(n int, merged *command.Call) {
 		p.advance()
 		return
 	}
-	p.calls = p.calls[n:]
+	p.calls, calls[0].Out.Denials = p.calls[n:], merged.Out.Denials
 	for i, c := range calls {
 		c.Out.Take(replies[i])
 		c.Finish()

@@ -46,7 +46,7 @@ func (r *Router) Submit(calls []*command.Call) {
 		n := 0
 		for ; n < len(calls) && calls[n].Client == calls[0].Client; n++ {
 			r.adapt(v, calls[n])
-			if n > 0 && r.isSequential(calls[n]) {
+			if n > 0 && r.isSequential(calls[n]) && !mayLeavePartition(calls[n]) {
 				r.keyStats.RecordAfter(calls[n-1], calls[n], b.now)
 			} else {
 				r.keyStats.Record(calls[n], b.now)

@@ -11,8 +11,8 @@ type Backend interface {
 	// call is completed later, exactly once, on any goroutine.
 	//
 	// The calls may come from several connections. The calls of one connection are either all writes or all reads. Its
-	// writes to one partition must execute in order, and its Ordered reads must report Call.ReadAt. A connection
-	// submits again only after all of its earlier calls have completed.
+	// writes to one partition must execute in order, even scripts that then need other partitions, and its Ordered reads
+	// must report Call.ReadAt. A connection submits again only after all of its earlier calls have completed.
 	Submit(calls []*command.Call)
 	// Info returns sections for INFO. A section that the server also has is merged with the server's, whose fields come
 	// first.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 )
 
 // The commands of one connection take effect in order. On the cluster port, and after CLIENT NO-ORDER ON, that holds only within each
@@ -12,6 +13,7 @@ import (
 //
 //   - A group has either reads or writes, and starts when the previous group is complete.
 //   - The backend executes the writes of a group in order, and orders calls for different partitions if they are Sequential.
+//   - A command that may touch any key is a group by itself. Only scripts can share one, because the backend orders those.
 //   - A single-key read that follows a write joins the group as a write: it is executed at its position in the log.
 //   - Reads run concurrently and almost always in order. Each reports the revision that it saw. If one saw an older state
 //     than an earlier read of the same partition, it and the reads after it are executed again.
@@ -28,7 +30,8 @@ var mayRunAhead = map[string]bool{
 // ordering is the part of a group that keeps its commands in order.
 type ordering struct {
 	writes      bool // the group's calls go through the log
-	barrier     bool // the group's only command may touch any key
+	barrier     bool // a command of the group may touch any key
+	onlyScripts bool // all commands of the group are scripts that write
 	loggedReads int  // logged reads since the last write
 	// published is set if the group contains a PUBLISH. publishesToSelf is set if the client is subscribed and runs a
 	// script that may publish.
@@ -59,13 +62,21 @@ func (c *conn) asLoggedRead(spec *command.Spec, args [][]byte) (*command.Spec, [
 // conflicts reports whether a command must wait for the current group to complete.
 func (c *conn) conflicts(spec *command.Spec, args [][]byte) bool {
 	g := &c.group
-	return len(g.remote) > 0 && (g.barrier || g.writes != spec.IsWrite() || c.isBarrier(spec, args) || c.isReplyBudgetFull())
+	if len(g.remote) == 0 {
+		return false
+	}
+	mayJoin := g.onlyScripts && isWritingScript(spec) || !g.barrier && g.writes == spec.IsWrite() && !c.isBarrier(spec, args)
+	return !mayJoin || c.isReplyBudgetFull()
 }
+
+func isWritingScript(spec *command.Spec) bool { return spec.IsWrite() && scripts.IsScriptCall(spec) }
 
 // order adds the group's newest call to its ordering.
 func (c *conn) order(call *command.Call) {
 	g := &c.group
-	g.writes, g.barrier = call.Spec.IsWrite(), c.isBarrier(call.Spec, call.Args)
+	isFirst := len(g.remote) == 1
+	g.writes, g.barrier = call.Spec.IsWrite(), !isFirst && g.barrier || c.isBarrier(call.Spec, call.Args)
+	g.onlyScripts = (isFirst || g.onlyScripts) && isWritingScript(call.Spec)
 	if g.writes && c.server.returnsValues[call.Spec.ID] {
 		g.values++
 	}

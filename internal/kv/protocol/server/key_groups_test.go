@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
@@ -169,4 +171,37 @@ func TestRegroupingNeedsRoomOnlyForTheKeysThatMove(t *testing.T) {
 		m.BatchFormat, request.ClusterID = formats.KeyGroups-1, m.ClusterID
 	}})[0]
 	require.ErrorIs(t, old.Node.ChangeLayout(t.Context(), request), cluster.ErrConflict)
+}
+
+func TestPipelinedScriptsShareAnEntryAndKeepTheirOrder(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, nodetest.Options{Partitions: 4, EditMap: func(m *cluster.Map) { m.Databases = queueGroups }})[0]
+	c, home := dial(t, n), ring.Partition(ring.Slot([]byte("{bull:q:}")), 4)
+	script := "redis.call('INCR', ARGV[1]) return redis.call('INCR', KEYS[1])"
+	count := 0
+	pipeline := func(undeclared ...string) {
+		var request []byte
+		digest := strings.Trim(c.do("SCRIPT", "LOAD", script), `"`)
+		for _, key := range undeclared {
+			request = respclient.AppendCommand(request, "EVALSHA", digest, "1", "bull:q:count", key)
+		}
+		require.NoError(t, c.Write(request))
+		for range undeclared {
+			count++
+			require.Equal(t, fmt.Sprint("(integer) ", count), c.next())
+		}
+	}
+	logged := func() uint64 {
+		status, err := n.Node.Status(t.Context())
+		require.NoError(t, err)
+		return status.Replicas[home].AppliedIndex
+	}
+	pipeline("bull:q:1")
+	entries := logged()
+	pipeline(slices.Repeat([]string{"bull:q:1"}, 30)...)
+	require.Less(t, logged()-entries, uint64(10))
+
+	elsewhere := nodetest.KeyOf((home+1)%4, 4)
+	pipeline("bull:q:1", elsewhere, "bull:q:1", elsewhere, "bull:q:1")
+	require.Equal(t, "1) \"34\"\n2) \"2\"", c.do("MGET", "bull:q:1", elsewhere))
 }

@@ -103,7 +103,7 @@ func keysOfRun(flags command.KeyFlags) []command.KeySpec {
 // other scripts.
 func shorten(st *store.Store, args [][]byte) (short [][]byte, invalidates bool) {
 	switch {
-	case len(args[textAt]) == 0:
+	case len(args[textAt]) == 0, len(args[nameAt]) == 0: // without a name, it is not stored
 		return args, false
 	case findScript(st, string(args[nameAt])) == nil:
 		return args, true
