@@ -299,6 +299,10 @@ func TestRegroupingLocksOnlyTheKeysThatMove(t *testing.T) {
 			ofNewLayout = s.newCall("INCR", string(to.Convert([]byte("moves:2"))))
 			s.node.Submit([]*command.Call{ofOldLayout})
 			s.node.router.Start(ofNewLayout, req.Deadline)
+			for p := range uint32(4) { // they wait, but hold back nothing
+				s.node.Submit([]*command.Call{s.newCall("ringkv.run", "eval/6", "", "", "", "redis.call('INCR', KEYS[1] .. 'x')", "1",
+					"{"+keyOf(p, 4)+"}")})
+			}
 			assert.Equal(t, ":2\r\n", s.do("INCR", "stays"))
 			assert.Equal(t, "+OK\r\n", s.do("MSET", keyOf(0, 4), "", keyOf(3, 4), ""))
 			assert.False(t, ofOldLayout.IsComplete() || ofNewLayout.IsComplete())

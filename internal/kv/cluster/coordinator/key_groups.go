@@ -11,8 +11,9 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// maxGroupShare is the share of the keys above which a rule without * is not proposed. It would undo the spreading.
-const maxGroupShare = 0.5
+// A rule is proposed instead of longer ones if at least minOwnShare of the commands that it covers need it. One without * undoes the
+// spreading of a whole prefix, so it needs minOwnShareOfPrefix, and may group at most maxShareOfPrefix of the keys.
+const minOwnShare, minOwnShareOfPrefix, maxShareOfPrefix = 0.05, 0.5, 0.5
 
 // KeyGroupProposal is a key group rule that would keep recent commands within one partition.
 type KeyGroupProposal struct {
@@ -40,10 +41,10 @@ func ProposeKeyGroups(nodes []*cluster.NodeStatus, current ...string) (proposals
 			}
 		}
 		first, _, _ := strings.Cut(rule, ":")
-		share := float64(covered) / float64(all)
+		share, own := float64(covered)/float64(all), float64(r.Commands)/float64(covered)
 		switch {
-		case served[first], covered < minSpanningCommands, share < minSpanningShare, r.Commands < covered/20:
-		case r.Largest == nil, r.Largest.Share > maxGroupShare && !strings.Contains(rule, "*"):
+		case served[first], covered < minSpanningCommands, share < minSpanningShare, own < minOwnShare, r.Largest == nil:
+		case !strings.Contains(rule, "*") && (own < minOwnShareOfPrefix || r.Largest.Share > maxShareOfPrefix):
 		default:
 			served[first] = true
 			proposals = append(proposals, KeyGroupProposal{Rule: rule, Share: share, Largest: *r.Largest})

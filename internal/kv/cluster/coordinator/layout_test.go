@@ -115,8 +115,8 @@ func TestProposedKeyGroups(t *testing.T) {
 	}
 	proposals := coordinator.ProposeKeyGroups([]*cluster.NodeStatus{
 		nil, {},
-		status(rule("bull:*:", 1000, small), rule("bull:*:*", 3000, small), rule("bull:", 10, small), rule("rare:*", 150, small)),
-		status(rule("bull:*:", 1000, half), rule("user:", 2000, half), rule("user:*", 6000, small), rule("rq:", 400, small)),
+		status(rule("bull:*:", 1000, small), rule("bull:*:*", 3000, small), rule("bull:", 2000, small), rule("rare:*", 150, small)),
+		status(rule("bull:*:", 1000, half), rule("user:", 7000, half), rule("user:*", 6000, small), rule("rq:", 400, small)),
 	})
 	require.Equal(t, []coordinator.KeyGroupProposal{
 		{Rule: "user:*", Share: 0.3}, {Rule: "bull:*:", Share: 0.25, Largest: *half}, {Rule: "rq:", Share: 0.02},

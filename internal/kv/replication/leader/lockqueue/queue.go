@@ -34,7 +34,7 @@ type Queue struct {
 	keys         map[string]*replica.Request // keys of the others, or nil
 	sources      map[replica.Source]struct{} // their sources
 	since        int64                       // their earliest ParkedAt
-	allKeys      bool                        // a parked write may touch any key
+	allKeys      bool                        // a parked write may touch any key, and holds back all later ones
 	isYielding   bool                        // the lock of an epoch is parked
 	lockInFlight bool                        // an entry that may lock keys is not applied yet
 }
@@ -168,7 +168,7 @@ func (q *Queue) parkConflicting(st *store.Store, batch []*replica.Request) []*re
 		case fail:
 			q.leader.Fail(req, command.ErrLocked)
 		case wait:
-			q.park(req)
+			q.park(st, req)
 		}
 	}
 	clear(batch[len(passed):])
@@ -228,7 +228,7 @@ func (q *Queue) conflictsWithLock(st *store.Store, req *replica.Request, pending
 	})
 }
 
-func (q *Queue) park(req *replica.Request) {
+func (q *Queue) park(st *store.Store, req *replica.Request) {
 	if req.ParkedAt == 0 {
 		req.ParkedAt = q.leader.Now()
 	}
@@ -236,7 +236,8 @@ func (q *Queue) park(req *replica.Request) {
 		q.since = req.ParkedAt
 	}
 	q.writes, q.keys = append(q.writes, req), withKeys(q.keys, req)
-	q.allKeys = q.allKeys || touchesAnyKey(req.Call)
+	// A lock on the partition may be held for long, and leave most keys free. The write is the first to be retried when it ends.
+	q.allKeys = q.allKeys || touchesAnyKey(req.Call) && !command.IsPartitionLocked(st)
 	if req.Call.Spec.Step == command.NoStep {
 		if q.sources == nil {
 			q.sources = map[replica.Source]struct{}{}
