@@ -22,11 +22,12 @@ const (
 	endMark   = "<!-- end: written by make bench-peers -->"
 )
 
-// The page for users and its chart, relative to the manual's directory, and the full report, relative to the run's.
+// The page for users and its charts, relative to the manual's directory, and the full report, relative to the run's.
 const (
-	pageFile   = "performance.md"
-	chartFile  = "performance/ratios.svg"
-	reportFile = "report.md"
+	pageFile         = "performance.md"
+	chartFile        = "performance/ratios.svg"
+	scalingChartFile = "performance/scaling.svg"
+	reportFile       = "report.md"
 )
 
 // topic is the table of one group.
@@ -71,11 +72,11 @@ var topics = []topic{
 	{group: large, title: "Collections with ten million elements"},
 }
 
-// published returns the results that belong in the manual.
+// published returns the results that belong in the manual, in a table or in the scaling chart.
 func (r *results) published() *results {
 	out := &results{Machine: r.Machine}
 	for _, c := range r.Comparisons {
-		if slices.ContainsFunc(topics, func(t topic) bool {
+		if c.Group == scalingSizes || slices.ContainsFunc(topics, func(t topic) bool {
 			return t.group == c.Group && t.published && (t.except == "" || !strings.Contains(c.Work, t.except))
 		}) {
 			out.Comparisons = append(out.Comparisons, c)
@@ -84,7 +85,7 @@ func (r *results) published() *results {
 	return out
 }
 
-// writePage replaces the generated part of the page for users, and its chart.
+// writePage replaces the generated part of the page for users, and its charts.
 func (r *results) writePage(docs string) error {
 	name := filepath.Join(docs, pageFile)
 	old, err := os.ReadFile(name)
@@ -97,9 +98,15 @@ func (r *results) writePage(docs string) error {
 	}
 	var b bytes.Buffer
 	b.Write(old[:begin])
-	fmt.Fprintf(&b, "%s\n\n![Throughput of ringkv relative to other stores](%s)\n%s\n", beginMark, chartFile, r.markdown())
+	tables := &results{Machine: r.Machine}
+	tables.Comparisons = slices.DeleteFunc(slices.Clone(r.Comparisons), func(c comparison) bool { return c.Group == scalingSizes })
+	fmt.Fprintf(&b, "%s\n\n![Estimated throughput by number of nodes](%s)\n\n![Throughput of ringkv relative to other stores](%s)\n%s\n",
+		beginMark, scalingChartFile, chartFile, tables.markdown())
 	b.Write(old[end:])
-	return errors.Join(os.WriteFile(name, b.Bytes(), 0o644), os.WriteFile(filepath.Join(docs, chartFile), []byte(r.ratioChart()), 0o644))
+	return errors.Join(
+		os.WriteFile(name, b.Bytes(), 0o644),
+		os.WriteFile(filepath.Join(docs, chartFile), []byte(r.ratioChart()), 0o644),
+		os.WriteFile(filepath.Join(docs, scalingChartFile), []byte(r.scalingChart()), 0o644))
 }
 
 // writeReport writes all tables and the growth charts into dir.
