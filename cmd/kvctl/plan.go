@@ -22,8 +22,8 @@ func newPlanCommand(s *session) *cobra.Command {
 		Use:   "plan",
 		Short: "Preview the data moves that a change would cause",
 		Long: `
-Preview a change without applying it: how many replicas and bytes would move, what each node would store afterwards, and whether
-the change would be refused. Without flags, show the moves that are currently pending.
+Preview a change without applying it: how many replicas and bytes would move, what each node would store afterwards, how the
+throughput would change, and whether the change would be refused. Without flags, show the moves that are currently pending.
 
 The plan is the one that the coordinator would make for the current state of the cluster. The exit code is 1 if the change would
 be refused.`,
@@ -134,6 +134,9 @@ func printForecast(w io.Writer, f *forecast.Forecast, wide bool) error {
 	}
 	if err := t.print(w, columnsOf(w)); err != nil {
 		return err
+	}
+	if f.Throughput != nil {
+		fmt.Fprintf(w, "\nthroughput: %s\n", f.Throughput.Summary)
 	}
 	for _, warning := range f.Warnings {
 		fmt.Fprintf(w, "\nwarning: %s\n", warning)

@@ -42,7 +42,7 @@ func (s *scalingRun) measureLatency(ctx context.Context, nodes int) error {
 		defer relay.Close()
 	}
 	c, err := s.startSingleThreaded(ctx, "scaling-latency",
-		localcluster.Options{Nodes: nodes, Port: port, NodeFlags: []string{"--advertise-host", delayedHost}})
+		localcluster.Options{Nodes: nodes, Port: port, KeyGroups: scaling.KeyGroups(nodes), NodeFlags: []string{"--advertise-host", delayedHost}})
 	if err != nil {
 		return err
 	}

@@ -59,6 +59,7 @@ function show(into, plan) {
   const split = plan.partitionsAfter !== plan.partitionsBefore
     && h("p", {}, `${plural(plan.partitionsBefore, "partition")} would be split into ${count(plan.partitionsAfter)}: ${plan.splitFor?.join(", ")}.`);
   into.replaceChildren(h("section", { class: "card" }, h("h2", {}, summary(plan)), split || "",
+    plan.throughput ? h("p", {}, `Throughput: ${plan.throughput.summary}.`) : "",
     ...(plan.warnings ?? []).map((warning) => h("p", { class: "problem" }, `Warning: ${warning}.`)),
     ...(plan.commands.length ? [h("ol", { class: "commands" }, ...plan.commands.map((c) => h("li", {}, h("code", {}, c), " ", copyButton(c))))] : []),
     h("div", { class: "rings" }, ring("Current", plan, (p) => p.before, plan.nodesBefore), ring("Planned", plan, (p) => p.after, plan.nodesAfter)),

@@ -132,6 +132,7 @@
  * @property {number} dropped
  * @property {string[]} [refused]
  * @property {string[]} [warnings]
+ * @property {{summary: string}} [throughput]
  * @property {PlannedNode[]} nodes
  * @property {{from: number, to: number, before: number[], after: number[]}[]} partitions
  * @property {string[]} commands

@@ -53,6 +53,8 @@ type Forecast struct {
 	Warnings []string `json:"warnings,omitempty"`
 	// Traffic is set if noticeably more commands would span partitions. Warnings describes it too.
 	Traffic *coordinator.TrafficForecast `json:"traffic,omitempty"`
+	// Throughput is set if the number of nodes or partitions changes, and the replication factor does not.
+	Throughput *Throughput `json:"throughput,omitempty"`
 	// KeyGroups proposes rules for the commands that span partitions afterwards. Warnings describes them too.
 	KeyGroups []coordinator.KeyGroupProposal `json:"keyGroups,omitempty"`
 	// Moved lists the replicas that would be created, assuming that no leader changes in the meantime.
@@ -122,6 +124,7 @@ func Compute(t target.Target, o *target.Observation, w Change) (*Forecast, error
 		return nil, err
 	}
 	f := assemble(o, planned, in.Spec, &preview)
+	f.addThroughput()
 	f.addTraffic(o, w.HideKeys)
 	return f, nil
 }

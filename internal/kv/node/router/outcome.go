@@ -15,6 +15,9 @@ import (
 // leaderWaitTimeout bounds the wait for a leader announcement, which may be lost.
 const leaderWaitTimeout = 500 * time.Millisecond
 
+// One in backlogSampling writes is checked for a backlog, since that reads the clock.
+const backlogSampling = 8
+
 // stoppingReply is the error for calls that were not executed before the node stopped.
 const stoppingReply = command.ClusterDown + " this node is stopping: the command was not executed"
 
@@ -67,6 +70,9 @@ func (r *Router) handleOutcome(req *replica.Request, o replica.Outcome) {
 		return
 	}
 	if _, ok := req.Origin.(localWrite); ok {
+		if o == replica.Done && req.Sequence%backlogSampling == 0 {
+			r.checkForBacklog(req)
+		}
 		if o == replica.NotExecuted {
 			// If another node rejected it, the next local write is marked as first, which clears this record.
 			r.rejections.record(r.rt.ID, req.Partition)
@@ -102,6 +108,15 @@ func (r *Router) handleOutcome(req *replica.Request, o replica.Outcome) {
 		r.failUnknown(req)
 	case replica.NotExecuted:
 		r.retryOrFail(r.view.Load(), req)
+	}
+}
+
+// checkForBacklog reports an executed write to the stall tracker, unless it has waited for a lock or data, or has a timeout of its own.
+func (r *Router) checkForBacklog(req *replica.Request) {
+	c := req.Call
+	if c.Client != nil && c.Spec.Step == command.NoStep && c.Deadline.IsZero() && req.Wait == nil && req.ParkedAt == 0 && !c.Out.IsError() {
+		r.extendDeadline(req)
+		r.stalls.Succeeded(req.Partition, req.Deadline)
 	}
 }
 

@@ -12,7 +12,7 @@ const AnyPartition = math.MaxUint32
 // Deadline is the time at which a call gives up waiting for a partition that does not respond. The time that the call spends on work,
 // or behind other work that makes progress, does not count. That time has three sources:
 //
-//   - The Tracker, for long commands on any node, and for the splits and merges of the call's partition.
+//   - The Tracker, for long commands on any node, and for the splits, merges and backlogs of the call's partition.
 //   - A Credit, for the work of the calls that share a queue with it.
 //   - Extend, for its own work.
 //

@@ -12,5 +12,5 @@
 // Both stop after Max, so a shard that hangs for good loses its leaderships and fails the liveness probe.
 //
 // A split or merge delays calls without stalling a shard. That time extends the deadlines of the calls for its partitions; see
-// Tracker.ReportPause. Deadline describes all reasons for which a call gets more time.
+// Tracker.ReportPause. So does a backlog; see Tracker.Succeeded. Deadline describes all reasons for which a call gets more time.
 package stall

@@ -21,13 +21,14 @@ const (
 	maxReport = 500 * time.Millisecond
 )
 
-// Tracker accounts for the time that nodes of the cluster spend in long commands, splits and merges. It is safe for concurrent use.
+// Tracker accounts for the time that nodes of the cluster spend in long commands, splits, merges and backlogs. It is safe for concurrent use.
 type Tracker struct {
 	clock replica.Clock
 	// interval is the time between reports; 0 disables them, as in simulations.
-	interval time.Duration
-	mux      *peer.Mux
-	notify   func(peer.Notice, []byte)
+	interval    time.Duration
+	callTimeout time.Duration
+	mux         *peer.Mux
+	notify      func(peer.Notice, []byte)
 
 	commands counter
 	pauses   atomic.Pointer[map[uint32]*counter] // by partition, and for AnyPartition; the map is never modified
@@ -54,7 +55,7 @@ func (c *counter) add(clock replica.Clock, d time.Duration) time.Duration {
 // NewTracker returns a Tracker that receives the reports of peers from mux, and sends its own with notifyAll. The body of a
 // report is the duration in milliseconds, followed by the partitions if it is a pause.
 func NewTracker(rt *service.Runtime, mux *peer.Mux, notifyAll func(peer.Notice, []byte)) *Tracker {
-	s := &Tracker{clock: rt.Clock, mux: mux, notify: notifyAll}
+	s := &Tracker{clock: rt.Clock, callTimeout: rt.CallTimeout, mux: mux, notify: notifyAll}
 	if !rt.IsSimulated() {
 		s.interval = time.Duration(rt.Timing.HeartbeatTicks) * rt.Timing.Tick
 	}

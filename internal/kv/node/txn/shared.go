@@ -41,6 +41,7 @@ func (t *txn) share() (again bool) {
 	if c.outcome.Status != twophase.OK {
 		return t.leaveEpoch(c.outcome.Result)
 	}
+	s.stalls.Succeeded(plan.Participants[0].Partition, t.due.At())
 	plan.SetShared(c.outcome.Replies)
 	if !t.facts.Writes {
 		plan.PlanWrites()
