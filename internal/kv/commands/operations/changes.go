@@ -233,7 +233,7 @@ func runChanges(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Raw(changes.Buf)
 }
 
-// isForEarlierLayout reports whether a watch has yet to follow the latest change of layout. After a regrouping, its filter may not show that.
+// isForEarlierLayout reports whether a watch has yet to follow the latest change of layout. A regrouping may not affect its filter.
 func isForEarlierLayout(args [][]byte, after uint64, change ring.LayoutChange) bool {
 	layout := change.Layout
 	if string(args[4]) == filterPrefix {

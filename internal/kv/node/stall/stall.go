@@ -21,7 +21,7 @@ const (
 	maxReport = 500 * time.Millisecond
 )
 
-// Tracker accounts for the time that nodes of the cluster spend in long commands, splits, merges and backlogs. It is safe for concurrent use.
+// Tracker accounts for the time that the nodes spend in long commands, splits, merges and backlogs. It is safe for concurrent use.
 type Tracker struct {
 	clock replica.Clock
 	// interval is the time between reports; 0 disables them, as in simulations.

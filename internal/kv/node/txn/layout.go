@@ -171,8 +171,8 @@ func (x *layoutTxn) measure(partition uint32, cursor uint64) (twophase.LayoutSiz
 	return size, ok
 }
 
-// growth returns the memory that each partition needs for a second copy of the keys that move to it. If that fails, the group starts over or
-// is answered.
+// growth returns the memory that each partition needs for a second copy of the keys that move to it. If that fails, the group starts over
+// or is answered.
 func (x *layoutTxn) growth() (bytes map[uint32]int64, ok bool) {
 	memory := func(keys, bytes int64) int64 { return bytes + bytes/16 + keys*keyOverhead }
 	partitions, ungrouped := x.router.AllPartitions(), int64(0)
