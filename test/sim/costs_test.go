@@ -37,7 +37,7 @@ var workLimits = map[int]map[string]workLimit{
 	9: {
 		"SET": {0.18, 1}, "Pipelined SET": {0.01, 0.035}, "Pipelined SET of popular keys": {0.015, 0.025},
 		"GET": {0.01, 1}, "Pipelined GET": {0.01, 0.03}, "MGET": {0.01, 0.5},
-		"MSET": {0.16, 0.5}, "MSET of popular keys": {0.18, 0.5}, "Job queues": {0.55, 1.5}, "Mixed load": {0.2, 1.6},
+		"MSET": {0.16, 0.5}, "MSET of popular keys": {0.18, 0.5}, "Job queues": {0.13, 0.95}, "Mixed load": {0.2, 1.6},
 	},
 }
 

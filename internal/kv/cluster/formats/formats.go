@@ -136,4 +136,6 @@ const (
 	Epochs = 7
 	// KeyGroups adds layouts with key group rules, and the change of layout that moves only the keys that they affect.
 	KeyGroups = 7
+	// MergedScripts lets a tentative transaction hold pipelined scripts, which unlike those of a MULTI are stored.
+	MergedScripts = 7
 )

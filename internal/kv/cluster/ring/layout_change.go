@@ -54,7 +54,7 @@ func (c LayoutChange) Latest(other LayoutChange) LayoutChange {
 	return c
 }
 
-// Regrouping is a change of only the key group rules, which leaves most keys of database 0 where they are. The zero value is none.
+// Regrouping is a change of only the key group rules, which leaves most keys of database 0 where they are. The zero value moves none.
 type Regrouping struct{ From, To Layout }
 
 // RegroupingOf returns the regrouping from one layout to another, or none if either is Whole.

@@ -366,7 +366,7 @@ func ViewCommand(program []byte, keys [][]byte) (*Spec, [][]byte) {
 	return viewSpec, append([][]byte{[]byte(viewSpec.Name), program}, keys...)
 }
 
-// rewriteCommands returns the arguments of a transaction in which rewrite has replaced those of each command.
+// rewriteCommands returns a transaction's arguments, with each of its commands replaced by rewrite.
 func (s *Spec) rewriteCommands(args [][]byte, rewrite func(*Spec, [][]byte) [][]byte) [][]byte {
 	p, ok := ParseProgram(args)
 	if !ok {

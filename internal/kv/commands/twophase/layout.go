@@ -30,7 +30,7 @@ func layoutCommitSpec(name string, format int) *command.Spec {
 	}
 }
 
-// LayoutSize describes those of a page of a partition's keys that have other names in a new layout.
+// LayoutSize describes the keys in one page of a partition that have other names in a new layout.
 type LayoutSize struct {
 	// Next is the cursor of the next page, or 0 after the last.
 	Next        uint64
@@ -47,7 +47,7 @@ type LayoutSize struct {
 
 	// Layout is the partition's current layout.
 	Layout ring.Layout
-	// Groups divides those of the Keys and Bytes that belong to key groups by their new slots.
+	// Groups has the part of Keys and Bytes that is in key groups, by new slot.
 	Groups []GroupSize
 }
 
