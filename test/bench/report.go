@@ -85,6 +85,12 @@ func (r *results) published() *results {
 	return out
 }
 
+// pageTables returns the tables of the page for users, which has only a chart of the sizes.
+func (r *results) pageTables() string {
+	rows := slices.DeleteFunc(slices.Clone(r.Comparisons), func(c comparison) bool { return c.Group == scalingSizes })
+	return (&results{Machine: r.Machine, Comparisons: rows}).markdown()
+}
+
 // writePage replaces the generated part of the page for users, and its charts.
 func (r *results) writePage(docs string) error {
 	name := filepath.Join(docs, pageFile)
@@ -98,10 +104,8 @@ func (r *results) writePage(docs string) error {
 	}
 	var b bytes.Buffer
 	b.Write(old[:begin])
-	tables := &results{Machine: r.Machine}
-	tables.Comparisons = slices.DeleteFunc(slices.Clone(r.Comparisons), func(c comparison) bool { return c.Group == scalingSizes })
 	fmt.Fprintf(&b, "%s\n\n![Estimated throughput by number of nodes](%s)\n\n![Throughput of ringkv relative to other stores](%s)\n%s\n",
-		beginMark, scalingChartFile, chartFile, tables.markdown())
+		beginMark, scalingChartFile, chartFile, r.pageTables())
 	b.Write(old[end:])
 	return errors.Join(
 		os.WriteFile(name, b.Bytes(), 0o644),

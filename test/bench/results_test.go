@@ -95,7 +95,8 @@ func TestManualMatchesStoredResults(t *testing.T) {
 	const docs = "../../docs"
 	r, err := loadResults(docs)
 	require.NoError(t, err)
-	require.Contains(t, readText(t, filepath.Join(docs, pageFile)), r.markdown(), "run: go run ./test/bench -render")
+	require.Contains(t, readText(t, filepath.Join(docs, pageFile)), r.pageTables(), "run: go run ./test/bench -render")
+	require.Equal(t, r.scalingChart(), readText(t, filepath.Join(docs, scalingChartFile)))
 }
 
 func TestPublishReplacesOnlyGeneratedText(t *testing.T) {

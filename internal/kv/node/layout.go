@@ -55,14 +55,9 @@ func (n *Node) learnLayout(int64) {
 // multiSlotTraffic returns the commands whose keys are in several slots, with the groups that rules for them would form.
 func (n *Node) multiSlotTraffic() *cluster.MultiSlotTraffic {
 	t := n.keyStats.MultiSlotTraffic()
-	if t == nil || len(t.Rules) == 0 {
-		return t
+	if all := n.replicas.All(); t != nil && len(t.Rules) > 0 && len(all) > 0 {
+		largest := slices.MaxFunc(all, func(a, b *replica.Replica) int { return cmp.Compare(a.State().Len(), b.State().Len()) })
+		largest.State().TryView(func(st *store.Store) { n.groupSizes.Estimate(t.Rules, st, n.clock.Monotonic()) })
 	}
-	n.groupSizes.Estimate(t.Rules, n.clock.Monotonic(), func(sample func(*store.Store)) {
-		if all := n.replicas.All(); len(all) > 0 {
-			largest := slices.MaxFunc(all, func(a, b *replica.Replica) int { return cmp.Compare(a.State().Len(), b.State().Len()) })
-			largest.State().TryView(sample)
-		}
-	})
 	return t
 }

@@ -48,7 +48,7 @@ var advice = map[string]string{
 	"NotEnoughRoom":       "run more nodes: PROGRAM addnode; or give the nodes larger volumes or more memory",
 	"InvalidSpec":         "fix the field named in the message: KUBECTL edit OBJECT",
 	"PartitionsFixed":     "run the newest image on all nodes, or revert spec.partitions: KUBECTL edit OBJECT",
-	"DatabasesUnchanged":  "resolve the cause in the message, or keep the current layout with PROGRAM setdatabases or setkeygroups",
+	"DatabasesUnchanged":  "resolve the cause in the message, or set the databases and key groups back to what PROGRAM stats shows",
 	"GoalUnsupported":     "upgrade all nodes and PROGRAM upgrade finalize, or PROGRAM rebalance --goal LeastMovement",
 	"StorageRefused":      "set spec.storage to a value that the message allows: KUBECTL edit OBJECT",
 	"CertificateUnusable": "fix the Secret named in the message; it is reloaded every few seconds",

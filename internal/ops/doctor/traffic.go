@@ -25,8 +25,9 @@ func (ch *checker) checkTraffic() {
 	if f == nil && len(ch.partitions) <= 1 {
 		return
 	}
-	for _, p := range coordinator.ProposeKeyGroups(statuses, ch.o.KeyGroups()...) {
-		ch.note("PROGRAM setkeygroups "+coordinator.KeyGroupArguments(ch.o.KeyGroups(), p), "%s", p)
+	proposals := coordinator.ProposeKeyGroups(statuses, ch.o.KeyGroups()...)
+	for _, p := range proposals { // the command replaces all rules
+		ch.note("PROGRAM setkeygroups "+coordinator.KeyGroupArguments(ch.o.KeyGroups(), proposals...), "%s", p)
 		ch.findings[len(ch.findings)-1].NamesKeys = true
 	}
 }

@@ -77,7 +77,7 @@ func sumRuleTraffic(nodes []*cluster.NodeStatus) (all uint64, byRule map[string]
 func (p KeyGroupProposal) String() string {
 	size := "all its groups would be small"
 	if l := p.Largest; l.Keys > 0 {
-		size = fmt.Sprintf("its largest group would have about %s and %s, which is %s of the keys that are spread now",
+		size = fmt.Sprintf("its largest group would have about %s and %s, which is %s of the keys outside any group",
 			units.Plural(int(l.Keys), "key"), units.Bytes(l.Bytes), percent(l.Share))
 	}
 	return fmt.Sprintf("the key group rule %q would keep %s of recent commands within one partition; %s", p.Rule, percent(p.Share), size)

@@ -122,6 +122,6 @@ func TestProposedKeyGroups(t *testing.T) {
 		{Rule: "user:*", Share: 0.3}, {Rule: "bull:*:", Share: 0.25, Largest: *half}, {Rule: "rq:", Share: 0.02},
 	}, proposals)
 	require.Equal(t, `the key group rule "bull:*:" would keep 25% of recent commands within one partition; its largest group would have `+
-		`about 5,000 keys and 3.0 MiB, which is 60% of the keys that are spread now`, proposals[1].String())
+		`about 5,000 keys and 3.0 MiB, which is 60% of the keys outside any group`, proposals[1].String())
 	require.Equal(t, `'it'\''s:' 'user:*'`, coordinator.KeyGroupArguments([]string{"it's:"}, proposals[0]))
 }

@@ -20,7 +20,7 @@ func Slot(key []byte) uint16 {
 		}
 		return databaseSlot(int(key[len(databasePrefix)]))
 	}
-	return slotOfTag(tag(key))
+	return slotOfTag(Tag(key))
 }
 
 func slotOfTag(tag []byte) uint16 { return crc16(tag) % Slots }
@@ -41,9 +41,10 @@ func Partition(slot uint16, partitions int) uint32 {
 }
 
 // HasTag reports whether a key has a hash tag.
-func HasTag(key []byte) bool { return len(tag(key)) < len(key) }
+func HasTag(key []byte) bool { return len(Tag(key)) < len(key) }
 
-func tag(key []byte) []byte {
+// Tag returns the hash tag of a key, or the whole key if it has none.
+func Tag(key []byte) []byte {
 	open := bytes.IndexByte(key, '{')
 	if open < 0 {
 		return key

@@ -14,7 +14,8 @@ const (
 	sampledKeys = 4096
 	// minSampleHits is how often a partial sample must have met a group to tell its size.
 	minSampleHits = 4
-	sizeMaxAge    = int64(30 * time.Second)
+	// sizeMaxAge is how long an estimate is kept, unless the number of keys changes by a tenth.
+	sizeMaxAge = int64(30 * time.Second)
 )
 
 // GroupSizes estimates the largest group that a rule would form. Keys that no rule places are spread evenly, so the start of any
@@ -22,23 +23,24 @@ const (
 type GroupSizes struct {
 	mu        sync.Mutex
 	byRule    map[string]cluster.GroupSize
+	keys      int   // in the store when byRule was emptied
 	expiresAt int64 // monotonic
 }
 
-// Estimate sets the sizes of the rules. view calls its argument with the store of a local partition, unless none is available.
-func (g *GroupSizes) Estimate(rules []cluster.RuleTraffic, now int64, view func(func(*store.Store))) {
+// Estimate sets the sizes of the rules from the store of a local partition. The caller must hold its read lock.
+func (g *GroupSizes) Estimate(rules []cluster.RuleTraffic, st *store.Store, now int64) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.byRule == nil || now >= g.expiresAt {
-		g.byRule, g.expiresAt = map[string]cluster.GroupSize{}, now+sizeMaxAge
+	if keys := st.Len(); g.byRule == nil || now >= g.expiresAt || max(keys-g.keys, g.keys-keys) > g.keys/10 {
+		g.byRule, g.keys, g.expiresAt = map[string]cluster.GroupSize{}, keys, now+sizeMaxAge
 	}
 	for i, r := range rules {
-		if _, known := g.byRule[r.Rule]; !known {
-			view(func(st *store.Store) { g.byRule[r.Rule] = largestGroup(st, r.Rule) })
+		size, known := g.byRule[r.Rule]
+		if !known {
+			size = largestGroup(st, r.Rule)
+			g.byRule[r.Rule] = size
 		}
-		if size, known := g.byRule[r.Rule]; known {
-			rules[i].Largest = &size
-		}
+		rules[i].Largest = &size
 	}
 }
 

@@ -51,6 +51,9 @@ func TestPipelinesLeadToRules(t *testing.T) {
 func TestGroupSizesComeFromASampleOfOnePartition(t *testing.T) {
 	st, own := store.New(1), ring.Range{End: ring.Slots / 2}
 	st.Slots.Set(own, 0)
+	rules := []cluster.RuleTraffic{{Rule: "bull:*:"}, {Rule: "user:*:"}}
+	var sizes GroupSizes
+	sizes.Estimate(rules, st, 0) // which must not outlast the filling
 	for i := range 40_000 {
 		for _, key := range []string{fmt.Sprintf("bull:%d:%d", min(i%10, 3), i), fmt.Sprintf("user:%d:cart", i)} {
 			if own.Has(ring.Slot([]byte(key))) {
@@ -58,11 +61,7 @@ func TestGroupSizesComeFromASampleOfOnePartition(t *testing.T) {
 			}
 		}
 	}
-	rules := []cluster.RuleTraffic{{Rule: "bull:*:"}, {Rule: "user:*:"}}
-	var sizes GroupSizes
-	sizes.Estimate(rules, 0, func(func(*store.Store)) {})
-	require.Nil(t, rules[0].Largest, "no store was available")
-	sizes.Estimate(rules, 0, func(sample func(*store.Store)) { sample(st) })
+	sizes.Estimate(rules, st, 0)
 	require.InEpsilon(t, 28_000, rules[0].Largest.Keys, 0.1)
 	require.InEpsilon(t, 29_000_000, rules[0].Largest.Bytes, 0.1)
 	require.InEpsilon(t, 0.35, rules[0].Largest.Share, 0.1)

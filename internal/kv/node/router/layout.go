@@ -63,10 +63,17 @@ func (r *Router) adapt(v *View, c *command.Call) {
 }
 
 // forwardGrouped makes a cluster client's call an ordinary one if it has a key in a key group. The client cannot compute that key's slot,
-// so a redirect would mislead it, and keys that share a slot by its reckoning may be in several partitions.
+// so a redirect would mislead it, and keys that share a slot by its reckoning may be in several partitions. That includes the
+// undeclared key k of a script that declares {k}x.
 func forwardGrouped(v *View, c *command.Call) {
-	if c.Cluster && v.Keys.Databases.HasKeyGroups() && c.Spec.AnyKey(c.Args, ring.IsGrouped) &&
-		(hasOneSlot(c, ring.ClientSlot) || hasOneSlot(c, ring.Slot)) {
+	layout := v.Keys.Databases
+	if !c.Cluster || !layout.HasKeyGroups() {
+		return
+	}
+	meetsGroup := func(key []byte) bool {
+		return ring.IsGrouped(key) || c.Spec.MayAccessUndeclared && layout.Group(ring.Tag(key)) != nil
+	}
+	if c.Spec.AnyKey(c.Args, meetsGroup) && (hasOneSlot(c, ring.ClientSlot) || hasOneSlot(c, ring.Slot)) {
 		c.Cluster, c.Atomic = false, c.Spec.IsAtomicOnRequest(c.Args)
 	}
 }

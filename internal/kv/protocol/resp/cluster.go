@@ -46,7 +46,7 @@ const (
 // the redirect when a command is queued, not only at EXEC.
 func (c *conn) replyIfMoved(spec *command.Spec, args [][]byte, r *command.Reply) bool {
 	first, last, _ := spec.KeyRange(args)
-	if first > last {
+	if first > last || ring.IsGrouped(args[last]) { // any node forwards such a key
 		return false
 	}
 	message := c.server.options.Cluster.Moved(ring.ClientSlot(args[last]), c.port.audience)

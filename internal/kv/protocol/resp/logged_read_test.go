@@ -39,7 +39,7 @@ func TestReadsAreBatchedWithPrecedingWrites(t *testing.T) {
 	require.Contains(t, infoOf(t, c, "stats"), "keyspace_hits:100\r\nkeyspace_misses:100\r\n")
 }
 
-// Such a script may share keys with any earlier or later command, so it runs in a group of its own.
+// Such a script may share keys with any earlier or later command, so it shares a group only with scripts, which the backend orders.
 func TestScriptsWithUndeclaredKeysAreBarriers(t *testing.T) {
 	for name, c := range map[string]struct {
 		script string
@@ -53,8 +53,8 @@ func TestScriptsWithUndeclaredKeysAreBarriers(t *testing.T) {
 			_, address := startServer(t, b, Options{})
 			client := dial(t, address)
 			eval := string(appendCommand(nil, []string{"EVAL", c.script, "1", "list"}))
-			client.send(eval + eval + eval)
-			client.expect(":1\r\n:2\r\n:3\r\n")
+			client.send("INCR n\r\n" + eval + eval + eval + "INCR n\r\n")
+			client.expect(":1\r\n:1\r\n:2\r\n:3\r\n:2\r\n")
 			require.Equal(t, c.rounds, b.n.Load())
 		})
 	}

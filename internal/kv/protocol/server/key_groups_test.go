@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -69,7 +70,8 @@ func TestClusterClientsUseStandardSlotsForGroupedKeys(t *testing.T) {
 	var scanned []string
 	require.NoError(t, r.ForEachMaster(ctx, func(ctx context.Context, master *redis.Client) error {
 		for _, key := range keys {
-			if err := master.Get(ctx, key).Err(); err != nil {
+			_, err := master.TxPipelined(ctx, func(p redis.Pipeliner) error { return p.Get(ctx, key).Err() })
+			if err = errors.Join(err, master.Get(ctx, key).Err()); err != nil {
 				return fmt.Errorf("no node may redirect %s: %w", key, err)
 			}
 		}
@@ -99,6 +101,11 @@ func TestClusterClientsUseStandardSlotsForGroupedKeys(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []any{"b", "c"}, replies[1].(*redis.SliceCmd).Val())
 	require.ErrorContains(t, r.MGet(ctx, keys[0], keys[1]).Err(), "CROSSSLOT")
+	for i, key := range keys[2:10] {
+		value, err := r.Eval(ctx, "return redis.call('GET', ARGV[1])", []string{"{" + key + "}:lock"}, key).Int()
+		require.NoError(t, err, "the undeclared key has the standard slot of the declared one")
+		require.Equal(t, 2+i, value)
+	}
 
 	forged := string(fixture.Grouped("b").Convert([]byte(keys[1])))
 	require.NoError(t, r.Set(ctx, forged, "once", 0).Err())
