@@ -11,6 +11,12 @@ const (
 // nodeMutants break a node's routing, peer transport and command handling.
 var nodeMutants = []mutant{
 	{
+		name: "time out in a backlog", breaks: "overload causes no unknown outcomes",
+		file: "internal/kv/node/router/outcome.go", in: "func (r *Router) checkForBacklog(",
+		old: "c.Client != nil", new: "false",
+		killers: []killer{{"./internal/kv/protocol/server", "TestOverloadDelaysWritesInsteadOfFailingThem"}},
+	},
+	{
 		name: "sync after an hour", breaks: "with sync: Interval, a power loss loses at most one second",
 		file: "internal/kv/node/open.go", in: "func syncOf(",
 		old: "wal.Interval(time.Second)", new: "wal.Interval(time.Hour)",

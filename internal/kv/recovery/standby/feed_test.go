@@ -114,7 +114,7 @@ func (s *site) saveBackup(b bucket.Bucket, name string) {
 	defer set.Close()
 	m := set.Manifest(s.nodes[0].Node.Role().Map())
 	m.Name = name
-	for i := range m.Partitions {
+	for _, i := range set.Existing() {
 		r, err := set.Open(ctx, i)
 		require.NoError(s.t, err)
 		p := &m.Partitions[i]
