@@ -171,7 +171,7 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "ignore the hash tag", breaks: "keys with the same hash tag share a slot, as in Redis Cluster",
-		file: "internal/kv/cluster/ring/slot.go", in: "func tag(",
+		file: "internal/kv/cluster/ring/slot.go", in: "func Tag(",
 		old: "if length <= 0 {", new: "if length <= 0 || true {",
 		killers: []killer{{ringTests, "."}},
 	},

@@ -136,6 +136,6 @@ const (
 	Epochs = 7
 	// KeyGroups adds layouts with key group rules, and the change of layout that moves only the keys that they affect.
 	KeyGroups = 7
-	// MergedScripts lets a tentative transaction hold pipelined scripts, which unlike those of a MULTI are stored.
+	// MergedScripts lets a tentative transaction hold pipelined scripts. Unlike the scripts of a MULTI, they are stored.
 	MergedScripts = 7
 )
