@@ -158,8 +158,13 @@ type ReplicaStatus struct {
 	Bytes        uint64 `json:"bytes"`               // of keys and values
 	Evictable    uint64 `json:"evictable,omitempty"` // the part of Bytes that may be evicted
 	Cold         uint64 `json:"cold,omitempty"`      // the part of Bytes that is in value files
-	// Received is the size of the snapshot that an empty replica has received so far.
+	// Received is how much of a snapshot has arrived, while that is in progress or the replica is empty.
 	Received uint64 `json:"received,omitempty"`
+	// Loading is set while a received snapshot is read into memory, and Loaded is how much of it has been read.
+	Loading bool   `json:"loading,omitempty"`
+	Loaded  uint64 `json:"loaded,omitempty"`
+	// Unapplied is the number of committed entries that are left to apply after a start or a snapshot, unless they are few.
+	Unapplied uint64 `json:"unapplied,omitempty"`
 	// Revision is incremented by every applied write.
 	Revision uint64 `json:"revision,omitempty"`
 	// Newest is the time of the last applied entry, or 0 if unknown.
@@ -185,6 +190,11 @@ type ReplicaStatus struct {
 	// Progress is the leader's view of all replicas. It is reported only by a leader that has heard from a quorum
 	// within an election timeout; a status without it proves nothing about the group.
 	Progress []Progress `json:"progress,omitempty"`
+}
+
+// IsCatchingUp reports whether the replica could not serve yet, even if its log is complete.
+func (s *ReplicaStatus) IsCatchingUp() bool {
+	return s.State == ReplicaEmpty || s.Loading || s.Unapplied > 0
 }
 
 // Config is the membership of one Raft group.

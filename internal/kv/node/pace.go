@@ -31,7 +31,7 @@ func (p *pacer) pause() {
 }
 
 // Pace implements replica.Host.
-func (s *shard) Pace(ratio int) (pause func()) { return s.node.newPacer(ratio) }
+func (s *shard) Pace() (pause func()) { return s.node.newPacer(1) }
 
 // newPacer returns a function that sleeps for the given multiple of the time worked since its last pause. In a
 // simulation it does nothing.

@@ -204,7 +204,7 @@ type Replica struct {
 	Responding        bool // its node responded and has the replica
 	Lost              bool // its node's volume is known to be gone
 	QuarantineReason  string
-	ReceivingSnapshot bool
+	ReceivingSnapshot bool // or loading it
 	// Lag is the number of log entries by which the replica trails the leader, or -1 if unknown.
 	Lag int64
 }
@@ -307,9 +307,11 @@ func (o *Observation) newReplica(r cluster.Replica, reports []replicaReport, lea
 		member := m.Member(r.Node)
 		c.Lost = member == nil || member.State == cluster.MemberLost
 	}
+	unapplied := uint64(0)
 	for _, own := range reports {
 		if own.ID == r.ID && own.node.Status.Node == r.Node {
-			c.Responding = true
+			c.Responding, c.ReceivingSnapshot = true, own.Loading
+			unapplied = own.Unapplied
 			if own.State == cluster.ReplicaQuarantined {
 				c.QuarantineReason = cmp.Or(own.Reason, "it is damaged")
 			}
@@ -320,8 +322,8 @@ func (o *Observation) newReplica(r cluster.Replica, reports []replicaReport, lea
 	}
 	for _, p := range leader.Progress {
 		if p.ID == r.ID {
-			c.ReceivingSnapshot = p.Snapshot
-			c.Lag = int64(leader.LastIndex - min(p.Match, leader.LastIndex))
+			c.ReceivingSnapshot = c.ReceivingSnapshot || p.Snapshot
+			c.Lag = int64(max(leader.LastIndex-min(p.Match, leader.LastIndex), unapplied))
 		}
 	}
 	return c

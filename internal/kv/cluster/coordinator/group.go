@@ -139,8 +139,11 @@ func (g *group) weight() uint64 {
 	return max(g.leader.Bytes-min(g.leader.Cold, g.leader.Bytes), g.leader.Bytes/coldWeight)
 }
 
-// inSync reports whether the leader sees the replica as active and caught up.
+// inSync reports whether the leader sees the replica as active and caught up, and the replica does not contradict that.
 func (g *group) inSync(id uint64) bool {
+	if own := g.report(id); own != nil && own.IsCatchingUp() {
+		return false
+	}
 	p, ok := g.progress[id]
 	return ok && p.Active && !p.Snapshot && g.isCaughtUp(p.Match)
 }
@@ -213,7 +216,7 @@ func (g *group) unhealthyVoters() (memberSlots []string) {
 		n := g.v.nodes[r.Node]
 		if n != nil && g.brokenReason(r) == "" {
 			own := g.replicaOn(n)
-			if g.leader == nil || g.inSync(r.ID) || own != nil && g.isCaughtUp(own.LastIndex) {
+			if g.leader == nil || g.inSync(r.ID) || own != nil && !own.IsCatchingUp() && g.isCaughtUp(own.LastIndex) {
 				continue
 			}
 		}

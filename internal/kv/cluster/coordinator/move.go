@@ -161,7 +161,11 @@ func (p *planner) newMove(g *group, want []cluster.NodeID) *move {
 func (mv *move) copiedBytes() (n uint64) {
 	for _, r := range mv.reports {
 		if findReplica(mv.config.Learners, r.ID) != nil && slices.Contains(mv.missing, r.node.status.Node) {
-			n += min(max(r.Received, r.Bytes), mv.bytes())
+			if r.Loading {
+				n += mv.bytes()
+			} else {
+				n += min(max(r.Received, r.Bytes), mv.bytes())
+			}
 		}
 	}
 	return n
@@ -234,6 +238,8 @@ func (mv *move) reconcileLearners() {
 	slot, state := mv.p.displayName(mv.config.Learners[0].Node), "is catching up"
 	if mv.stalled() {
 		state = "is not responding and has not caught up"
+	} else if progress := mv.catchUpProgress(mv.config.Learners[0].ID); progress != "" {
+		state += ": " + progress
 	}
 	mv.p.wait("partition %d: %s %s", mv.partition, slot, state)
 }

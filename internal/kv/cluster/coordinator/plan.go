@@ -57,6 +57,7 @@ func (p *planner) reconcile() {
 	}
 	p.publish()
 	p.planSplits()
+	p.noteCatchUps()
 	p.planMoves()
 	p.planCleanups()
 	p.planMerges()

@@ -2,8 +2,10 @@ package replica
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
@@ -18,6 +20,27 @@ type compaction struct {
 	running    bool
 	wanted     bool   // the host needs the log's space
 	retryAt    uint64 // the tick at which a first snapshot that failed is wanted again, or 0
+	// isAbandoned makes the running compaction stop writing.
+	isAbandoned atomic.Bool
+}
+
+// errAbandoned ends a compaction whose snapshot is no longer needed.
+var errAbandoned = errors.New("the snapshot is no longer needed")
+
+// abandon stops a running compaction, which would keep a replaced or deleted state in memory.
+func (c *compaction) abandon() { c.isAbandoned.Store(true) }
+
+type abandonableWriter struct {
+	w           io.Writer
+	isAbandoned *atomic.Bool
+}
+
+// Write implements io.Writer.
+func (a abandonableWriter) Write(b []byte) (int, error) {
+	if a.isAbandoned.Load() {
+		return 0, errAbandoned
+	}
+	return a.w.Write(b)
 }
 
 // Compact requests a snapshot, because this partition prevents old log segments from being deleted.
@@ -83,10 +106,6 @@ func snapshotCost(applied *state.Store, coldFactor int64) (bytes int64) {
 	return bytes
 }
 
-// firstSnapshotPauseFactor is the Host.Pace factor for a replica's first snapshot. After a split every child partition
-// writes one in turn, and only the truncation of the parents' logs waits for them.
-const firstSnapshotPauseFactor = 6
-
 // maybeCompact writes a snapshot file in the background when enough has been applied, so that the log can be truncated.
 // Writes continue meanwhile.
 func (r *Replica) maybeCompact() {
@@ -117,15 +136,14 @@ func (r *Replica) maybeCompact() {
 	if r.tier.rewrite = false; r.tier.Tiering != nil { // the log may reference a file with the same index
 		name = fmt.Sprintf("p%05d-r%d-%d-%d.snap", r.partition, r.id, ref.Index, r.files.uniqueNumber())
 	}
-	pauseFactor := 1
-	if !r.HasSnapshotFile() {
-		pauseFactor = firstSnapshotPauseFactor
-	}
+	c.isAbandoned.Store(false)
 	r.host.Background(func() {
 		defer r.host.EndCompaction()
 		defer snap.Release()
-		pause := r.host.Pace(pauseFactor)
-		files, err := r.files.writeLocal(ref, name, func(w io.Writer) (*store.Files, error) { return snap.WriteLocal(pacedWriter{w, pause}) })
+		pause := r.host.Pace()
+		files, err := r.files.writeLocal(ref, name, func(w io.Writer) (*store.Files, error) {
+			return snap.WriteLocal(abandonableWriter{pacedWriter{w, pause}, &c.isAbandoned})
+		})
 		r.host.Post(r, func() { r.compacted(ref, files, err) })
 	})
 }
@@ -135,7 +153,7 @@ func (r *Replica) compacted(ref *wal.SnapshotRef, files *store.Files, err error)
 	if err != nil || !r.running() {
 		files.Close()
 		r.compact.running = false
-		if err != nil {
+		if err != nil && !errors.Is(err, errAbandoned) {
 			r.logger.Error("log compaction failed; will retry", "error", err)
 			// The host requests the first snapshot after a split only once, and cannot delete the parent's replica without it.
 			r.compact.retryAt = r.ticks + uint64(r.timing.ElectionTicks)

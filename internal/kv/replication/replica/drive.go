@@ -38,6 +38,8 @@ func (r *Replica) Tick() {
 		}
 	}
 	r.collectGarbage()
+	r.tickCatchUp()
+	r.continueReload()
 	r.maybeCompact()
 	r.flushCommitIndex()
 	r.flushCommitNotices()
@@ -203,7 +205,9 @@ func (r *Replica) Flush() {
 	}
 	for before := r.compact.bytes; r.hasReady(); {
 		if r.compact.bytes-before >= maxApplyBytes {
-			r.host.Wake(r)
+			if r.host.Wake(r); r.statusStale {
+				r.publish()
+			}
 			return
 		}
 		r.handleReady(r.rn.Ready())

@@ -96,15 +96,7 @@ type slowHost struct {
 func (h *slowHost) Background(fn func()) { h.tasks = append(h.tasks, fn) }
 
 func TestLowMemorySnapshotDropsOldStateFirst(t *testing.T) {
-	s, leader := newHarness(t), newHarness(t)
-	old := appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "old"))
-	s.step(2, old)
-	s.sync()
-	leader.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "old"), batch(2, 2, 1000, "SET", "k", "new")))
-	leader.sync()
-	host := &slowHost{harness: s}
-	s.r.host = host
-	setGate(s.r, &tightGate{})
+	s, host, leader := behindLeader(t)
 	s.receive(leader)
 	require.Zero(t, s.r.State().Len(), "the old state is gone before the new one is loaded")
 

@@ -245,7 +245,7 @@ func (hs *harness) BeginCompaction() bool { return hs.compacting == 0 }
 func (hs *harness) EndCompaction() { hs.compactionsEnded++ }
 
 // Pace implements Host.
-func (hs *harness) Pace(int) (rest func()) { return func() {} }
+func (hs *harness) Pace() (rest func()) { return func() {} }
 
 // Finish implements Host.
 func (hs *harness) Finish(req *Request, o Outcome) { hs.finished[req] = o }

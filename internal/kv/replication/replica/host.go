@@ -65,9 +65,8 @@ type Host interface {
 	// EndCompaction allows the next compaction to start; any goroutine may call it.
 	EndCompaction()
 	// Pace returns a function that background work calls between small steps to yield to client requests. The function
-	// sleeps for the given multiple of the time spent working. Any goroutine may call Pace, but only one may use the
-	// result.
-	Pace(ratio int) (pause func())
+	// sleeps as long as it has worked. Any goroutine may call Pace, but only one may use the result.
+	Pace() (pause func())
 	// Finish reports the outcome of a submitted request.
 	Finish(req *Request, o Outcome)
 	// LeadershipChanged is called when the leader, the term or the

@@ -79,6 +79,9 @@ type Replica struct {
 	observer  applyObserver // a field, so that applying an entry does not allocate it
 	reads     reads
 	compact   compaction
+	reload    *reload // nil unless a snapshot waits to be loaded
+	// catchUpUntil is the last tick at which a backlog is reported; see catch_up.go.
+	catchUpUntil uint64
 	// halted is set while ForceSoleVoter persists its configuration.
 	halted   bool
 	pause    *writePause // nil unless writes are paused; see pause.go
@@ -159,6 +162,7 @@ func New(o Options, recovered *wal.Replica) (*Replica, error) {
 		r.electInitialLeader(o.Child)
 	}
 	r.setState()
+	r.beginCatchUp()
 	r.publish()
 	r.reportUsage()
 	r.beginReplay(o.ReplayOrder)
@@ -305,6 +309,7 @@ func (r *Replica) Close() {
 	r.lease.revoke()
 	r.leading = false
 	r.rn = nil
+	r.compact.abandon()
 	r.updateReplay()
 	r.stopLeading()
 	for _, seq := range slices.Sorted(maps.Keys(r.proposals.pending)) {

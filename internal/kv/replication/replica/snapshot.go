@@ -131,10 +131,13 @@ func (r *Replica) install(in *incomingSnapshot) {
 	if h.Meta.Shape != nil {
 		r.shape = *h.Meta.Shape
 	}
+	r.compact.abandon()
+	r.beginCatchUp()
 	if in.store == nil {
 		in.store = r.files.newStore()
 		r.limits.loading.Store(true)
-		defer r.loadInstalled(in.ref.File)
+		r.reload = &reload{file: in.ref.File, old: r.State()}
+		defer r.continueReload()
 	}
 	r.adopt(in.store)
 	r.tier.holdForSnapshot(h.Index, in.files)

@@ -22,6 +22,9 @@ type snapshotFiles struct {
 	tiering      Tiering       // may be nil
 	staged       *spool.Spool  // for the entries that a standby stages
 	named        atomic.Uint64 // counts the calls of uniqueNumber
+	// loads counts the calls of load in progress, and loaded the bytes that the latest one has read.
+	loads  atomic.Int32
+	loaded atomic.Uint64
 }
 
 // stagedMemory is how much of the entries that a standby has staged a replica keeps in memory.
@@ -72,7 +75,10 @@ func (s *snapshotFiles) load(st *store.Store, name string, pause func()) error {
 		return fmt.Errorf("open snapshot %s: %w", name, err)
 	}
 	defer f.Close()
-	fill := func() error { return st.Restore(pacedReader{f, pause}) }
+	s.loaded.Store(0)
+	s.loads.Add(1)
+	defer s.loads.Add(-1)
+	fill := func() error { return st.Restore(countingReader{pacedReader{f, pause}, &s.loaded}) }
 	if s.tiering != nil {
 		err = s.tiering.Load(st, false, fill)
 	} else {

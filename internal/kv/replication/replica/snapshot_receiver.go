@@ -20,7 +20,8 @@ import (
 type snapshotReceiver struct {
 	files *snapshotFiles
 	gate  Gate // nil: no limits
-	// received counts the bytes of the latest stream.
+	// streams counts the calls of receive in progress, and received the bytes of the latest one.
+	streams  atomic.Int32
 	received atomic.Uint64
 	// offered holds the snapshots that were passed to raft in this round, by index. It belongs to the owner.
 	offered map[uint64]*incomingSnapshot
@@ -46,6 +47,9 @@ func (sr *snapshotReceiver) receive(h SnapshotHeader, body io.Reader, old *state
 		ref:    &wal.SnapshotRef{Term: h.Term, Index: h.Index, Received: true, Meta: meta},
 	}
 	sr.received.Store(0)
+	sr.files.loaded.Store(0)
+	sr.streams.Add(1)
+	defer sr.streams.Add(-1)
 	body = countingReader{body, &sr.received}
 	// The log may reference an earlier file with the same index, which must survive if this one is discarded.
 	name := fmt.Sprintf("p%05d-r%d-%d-received-%d.snap", sr.files.partition, sr.files.id, h.Index, sr.files.uniqueNumber())

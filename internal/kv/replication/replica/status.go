@@ -15,8 +15,11 @@ func (r *Replica) Status() cluster.ReplicaStatus {
 	r.published.Lock()
 	s := r.published.status
 	r.published.Unlock()
-	if s.State == cluster.ReplicaEmpty {
+	if s.State == cluster.ReplicaEmpty || r.receiver.streams.Load() > 0 {
 		s.Received = r.receiver.received.Load()
+	}
+	if s.Loading = r.isLoading() || r.files.loads.Load() > 0; s.Loading {
+		s.Loaded = r.files.loaded.Load()
 	}
 	r.State().View(func(st *store.Store) {
 		s.Keys, s.Bytes, s.Revision = uint64(st.Len()), uint64(st.Bytes()+st.Tiering.ColdBytes()), st.Revision()
@@ -59,6 +62,7 @@ func (r *Replica) publish() {
 		s.Term, s.CommitIndex, s.Leader = b.GetTerm(), max(b.GetCommit(), r.applied), r.raftLeader
 		s.FirstIndex, s.LastIndex = r.log.FirstIndex(), r.log.LastIndex()
 		s.LastTerm, _ = r.log.Term(s.LastIndex) // 0 for an empty log
+		s.Unapplied = r.unappliedEntries()
 		s.Newest = cluster.Millis(r.time.latest.Load())
 		if r.isServing() {
 			s.Progress = r.progress()

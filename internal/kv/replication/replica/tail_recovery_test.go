@@ -87,7 +87,7 @@ func (rr *recoveringReplica) BeginCompaction() bool { return false }
 func (rr *recoveringReplica) EndCompaction() {}
 
 // Pace implements Host.
-func (rr *recoveringReplica) Pace(int) (rest func()) { return func() {} }
+func (rr *recoveringReplica) Pace() (rest func()) { return func() {} }
 
 // Finish implements Host.
 func (rr *recoveringReplica) Finish(*Request, Outcome) {}

@@ -160,11 +160,11 @@ const catchUpTicks = 1200
 // KeepLogForMerge tells the leader whether its partition is being copied to its parent. Only the owner calls it.
 func (r *Replica) KeepLogForMerge(keep bool) { r.tier.merging = keep }
 
-// keepsLogForFollower reports whether a snapshot should wait because a follower, or the copy for a merge, is being filled. With cold
-// values that can take so long that the log would be truncated meanwhile, and the transfer would have to start again.
+// keepsLogForFollower reports whether a snapshot should wait because a follower, or the copy for a merge, is being filled. With much
+// data that can take so long that the log would be truncated meanwhile, and the transfer would have to start again.
 func (r *Replica) keepsLogForFollower() bool {
 	t := &r.tier
-	if !r.leading || !t.merging && t.sending == 0 && (t.sentAt == 0 || r.ticks-t.sentAt > catchUpTicks) || !r.State().HasCold() {
+	if !r.leading || !t.merging && t.sending == 0 && (t.sentAt == 0 || r.ticks-t.sentAt > catchUpTicks) {
 		return false
 	}
 	const caughtUp = 64 // entries

@@ -104,6 +104,12 @@ func (s *Store) HasLocks() (locked bool) {
 	return locked
 }
 
+// IsPinned reports whether a snapshot keeps the store's data in memory.
+func (s *Store) IsPinned() (pinned bool) {
+	s.View(func(st *store.Store) { pinned = st.HasSnapshots() })
+	return pinned
+}
+
 // Snapshot is a point-in-time view of a Store. It pins memory until Release.
 type Snapshot struct {
 	// Keys, Bytes and Revision describe the store at the time of the snapshot.

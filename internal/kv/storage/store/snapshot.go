@@ -148,6 +148,9 @@ func (s *Store) Snapshot() *Snapshot {
 	return p
 }
 
+// HasSnapshots reports whether a snapshot has yet to be released.
+func (s *Store) HasSnapshots() bool { return s.index.snapshots > 0 }
+
 // Release frees the memory that the snapshot pins. The caller must hold the write lock. Calls after the first do
 // nothing.
 func (sn *Snapshot) Release() {

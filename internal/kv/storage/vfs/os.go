@@ -35,6 +35,12 @@ func (o OS) OpenReadWrite(name string) (File, error) { return o.openFile(name, o
 // Remove implements FS.
 func (OS) Remove(name string) error { return os.Remove(name) }
 
+// Shrink implements FS.
+func (OS) Shrink(name string, bytes int64) bool {
+	var s unix.Stat_t
+	return unix.Lstat(name, &s) == nil && s.Nlink == 1 && s.Size > bytes && os.Truncate(name, s.Size-bytes) == nil
+}
+
 // Rename implements FS.
 func (OS) Rename(oldname, newname string) error { return os.Rename(oldname, newname) }
 

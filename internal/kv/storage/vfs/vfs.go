@@ -34,6 +34,9 @@ type FS interface {
 	OpenReadWrite(name string) (File, error)
 	// Remove deletes a file or an empty directory.
 	Remove(name string) error
+	// Shrink cuts that many bytes off the end of a file that is about to be removed, and reports whether it did. It does nothing if
+	// the file is no longer than that, has another name, or can be removed quickly anyway.
+	Shrink(name string, bytes int64) bool
 	// Rename moves a file, replacing the target atomically.
 	Rename(oldname, newname string) error
 	// MkdirAll creates a directory and any missing parents.

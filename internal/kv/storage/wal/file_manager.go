@@ -41,8 +41,10 @@ type fileManager struct {
 	hasBallast   bool        // the ballast file exists
 	usage        atomic.Pointer[vfs.Usage]
 	backlog      backlog
-	deleteFailed bool // a deletion failed, so no more segments are deleted
-	fileSeq      int  // number of files prepared; keeps their temporary names unique
+	pace         deletionPace
+	removing     []string // snapshot files that were taken from obsolete
+	deleteFailed bool     // a deletion failed, so no more segments are deleted
+	fileSeq      int      // number of files prepared; keeps their temporary names unique
 	filling      *preparedFile
 	// spare is the path of an obsolete file with arbitrary content, or "". It is recycled as the next segment, because
 	// deleting a file stalls concurrent syncs, by about 25 ms for 64 MiB.
@@ -178,10 +180,13 @@ func (m *fileManager) run() {
 	defer ticker.Stop()
 	for {
 		var retry <-chan time.Time
-		if !m.runOnce() {
+		switch {
+		case !m.runOnce():
 			retry = time.After(fullRetry)
-		} else if m.fillDue() {
+		case m.fillDue():
 			m.wakeUp()
+		case m.pace.isWaiting:
+			retry = time.After(m.pace.next.Sub(m.opts.Clock()))
 		}
 		select {
 		case <-m.kick:
@@ -198,6 +203,7 @@ func (m *fileManager) run() {
 // but there is no space for it.
 func (m *fileManager) runOnce() bool {
 	m.syncSealed()
+	m.pace.isWaiting = false
 	m.removeObsoleteSnapshots()
 	m.removeSegments()
 	m.checkSpace()
@@ -345,17 +351,21 @@ func (m *fileManager) dropSpare() bool {
 	return true
 }
 
-// removeObsoleteSnapshots deletes the queued snapshot files. The deletions need not be durable, because Open deletes
+// removeObsoleteSnapshots deletes the queued snapshot files, piece by piece. The deletions need not be durable, because Open deletes
 // unreferenced files.
 func (m *fileManager) removeObsoleteSnapshots() {
 	m.mu.Lock()
-	files := m.obsolete
-	m.obsolete = nil
+	m.removing, m.obsolete = append(m.removing, m.obsolete...), nil
 	m.mu.Unlock()
-	for _, f := range files {
-		if err := m.opts.FS.Remove(path.Join(m.opts.SnapshotDir, f)); err != nil {
-			m.opts.Logger.Warn("failed to delete a superseded snapshot", "file", f, "error", err)
+	for len(m.removing) > 0 && m.mayDelete() {
+		start, name := m.opts.Clock(), path.Join(m.opts.SnapshotDir, m.removing[0])
+		if !m.opts.FS.Shrink(name, deletionPiece) {
+			if err := m.opts.FS.Remove(name); err != nil {
+				m.opts.Logger.Warn("failed to delete a superseded snapshot", "file", m.removing[0], "error", err)
+			}
+			m.removing = m.removing[1:]
 		}
+		m.restAfter(start)
 	}
 }
 
@@ -389,6 +399,11 @@ func (m *fileManager) removeSegments() {
 			retained = unneeded
 			return
 		}
+		if !m.mayDelete() {
+			retained = min(m.backlog.bytes.Load(), unneeded)
+			return
+		}
+		start := m.opts.Clock()
 		unneeded, freed = unneeded-s.size(), freed+s.size()
 		for _, g := range m.allGroups() {
 			g.release(uint32(s.number))
@@ -399,5 +414,6 @@ func (m *fileManager) removeSegments() {
 			m.opts.Logger.Error("failed to delete a segment; segment deletion is disabled until the node restarts",
 				"segment", s.number, "error", err)
 		}
+		m.restAfter(start)
 	}
 }

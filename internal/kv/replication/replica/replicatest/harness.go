@@ -225,7 +225,7 @@ func (h host) Finish(req *replica.Request, o replica.Outcome) { h.Finished[req] 
 func (host) Background(fn func())                             { fn() }
 func (host) BeginCompaction() bool                            { return true }
 func (host) EndCompaction()                                   {}
-func (host) Pace(int) (rest func())                           { return func() {} }
+func (host) Pace() (rest func())                              { return func() {} }
 func (host) Wake(*replica.Replica)                            {}
 func (host) Publish([]command.Message)                        {}
 func (host) LeadershipChanged(*replica.Replica)               {}

@@ -122,6 +122,9 @@ func (fs *FS) Remove(name string) error {
 	return nil
 }
 
+// Shrink implements vfs.FS. It does nothing, because Remove takes no time.
+func (*FS) Shrink(string, int64) bool { return false }
+
 // Rename implements vfs.FS, for files.
 func (fs *FS) Rename(oldname, newname string) error {
 	fs.mu.Lock()
