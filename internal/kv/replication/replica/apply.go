@@ -123,7 +123,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 			return err
 		}
 	}
-	r.finishAll(calls, Done)
+	r.finishApplied(calls)
 	applied := Applied{Effects: effects, Unattended: len(calls) < effects.Commands || slices.Contains(calls, nil)}
 	for _, h := range r.hooks.All {
 		h.Applied(applied)

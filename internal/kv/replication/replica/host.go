@@ -67,7 +67,7 @@ type Host interface {
 	// Pace returns a function that background work calls between small steps to yield to client requests. The function
 	// sleeps as long as it has worked. Any goroutine may call Pace, but only one may use the result.
 	Pace() (pause func())
-	// Finish reports the outcome of a submitted request.
+	// Finish reports the outcome of a submitted request. For an executed write that has an Origin, any goroutine may call it.
 	Finish(req *Request, o Outcome)
 	// LeadershipChanged is called when the leader, the term or the
 	// configuration that this replica knows has changed.

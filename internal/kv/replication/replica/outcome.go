@@ -27,6 +27,33 @@ func (r *Replica) finishAll(calls []*Request, o Outcome) {
 	}
 }
 
+// minBackgroundReplies is the number of calls in an entry from which another goroutine replies to them.
+const minBackgroundReplies = 32
+
+// finishApplied finishes the calls of an applied entry. A large entry shows that the owner is busy, so the replies to plain writes
+// are left to another goroutine. Like replies from another node, they can then be overtaken by the outcomes of later calls.
+func (r *Replica) finishApplied(calls []*Request) {
+	if len(calls) < minBackgroundReplies {
+		r.finishAll(calls, Done)
+		return
+	}
+	plain := make([]*Request, 0, len(calls))
+	for _, req := range calls {
+		switch {
+		case req == nil:
+		case req.Origin == nil || req.Wait != nil || req.Reserves || isTxnStep(req):
+			r.finish(req, Done)
+		default:
+			plain = append(plain, req)
+		}
+	}
+	r.host.Background(func() {
+		for _, req := range plain {
+			r.host.Finish(req, Done)
+		}
+	})
+}
+
 // rejectQueued finishes all queued requests with NotExecuted.
 func (r *Replica) rejectQueued() {
 	r.rejectQueuedWrites()
