@@ -67,7 +67,7 @@ func (r *Router) forward(leads *cluster.Leadership, req *replica.Request) {
 	if format >= formats.ReplyLimits {
 		request.ReplyLimit = uint32(req.Call.ForwardLimit())
 	}
-	err := r.mux.Call(peer.Call{To: to, Caller: r, State: req, Deadline: &req.Deadline, Partition: req.Partition}, &request)
+	err := r.mux.Call(peer.Call{To: to, Caller: r, State: req, Deadline: &req.BaseDeadline}, &request)
 	if err == nil {
 		return
 	}

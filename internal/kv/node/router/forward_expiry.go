@@ -11,7 +11,7 @@ import (
 // leader. Detecting a broken connection to a failed node can take longer than the deadline.
 func (r *Router) expireForwards(now int64) {
 	v := r.view.Load()
-	r.mux.Abandon(r, func(call peer.Call) bool {
+	r.mux.Sweep(r, func(call peer.Call) bool {
 		req := call.State.(*replica.Request)
 		if r.isOverdue(req, now) {
 			return true
@@ -30,7 +30,7 @@ func (r *Router) isOverdue(req *replica.Request, now int64) bool {
 	if req.IsBlockingPop() {
 		now -= (r.rt.CallTimeout + replica.ConfirmTimeout).Nanoseconds()
 	}
-	return req.Deadline <= now
+	return req.ExtendedDeadline(r.stalls.Elapsed(req.Partition)) <= now
 }
 
 // blockedCheckInterval is how often calls that are blocked on other nodes are checked if no leader has changed.

@@ -7,10 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
-	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 )
 
 type manualClock struct{ now time.Duration }
@@ -18,16 +16,8 @@ type manualClock struct{ now time.Duration }
 func (c *manualClock) Monotonic() int64  { return c.now.Nanoseconds() }
 func (c *manualClock) WallMillis() int64 { return c.now.Milliseconds() }
 
-// silentPeer is a transport and a caller that drop everything.
-type silentPeer struct {
-	peer.Transport
-	peer.Caller
-}
-
-func (silentPeer) SendForward(cluster.NodeID, *transport.ForwardRequest) error { return nil }
-
 func TestADeadlineFollowsLongCommandsItsPartitionAndItsCredit(t *testing.T) {
-	clock, rt, mux := new(manualClock), service.NewRuntime(nil), peer.NewMux(silentPeer{}, 0)
+	clock, rt, mux := new(manualClock), service.NewRuntime(nil), peer.NewMux(nil, 0)
 	rt.Clock = clock
 	stalls := NewTracker(rt, mux, nil)
 	report := func(body string) {
@@ -36,17 +26,12 @@ func TestADeadlineFollowsLongCommandsItsPartitionAndItsCredit(t *testing.T) {
 	}
 	report("400 1") // before the calls
 	merging, unrelated, spanning := stalls.Deadline(1, 0), stalls.Deadline(2, 0), stalls.Deadline(AnyPartition, 0)
-	forwarded := [3]int64{}
-	for p := range uint32(3) {
-		require.NoError(t, mux.Call(peer.Call{Partition: p, Deadline: &forwarded[p]}, &transport.ForwardRequest{ID: uint64(p)}))
-	}
 	report("100 0 1")
 	stalls.onReport("other peer", []byte("100 1")) // the same time
 	report("20")
 	report("300 x")
 	const ms = int64(time.Millisecond)
 	require.Equal(t, []int64{120 * ms, 20 * ms, 120 * ms}, []int64{merging.At(), unrelated.At(), spanning.At()})
-	require.Equal(t, [3]int64{120 * ms, 120 * ms, 20 * ms}, forwarded)
 
 	var credit Credit
 	credit.Add(time.Second)

@@ -27,7 +27,6 @@ type Tracker struct {
 	// interval is the time between reports; 0 disables them, as in simulations.
 	interval    time.Duration
 	callTimeout time.Duration
-	mux         *peer.Mux
 	notify      func(peer.Notice, []byte)
 
 	commands counter
@@ -41,21 +40,20 @@ type counter struct {
 	total atomic.Int64
 }
 
-// add accounts for a period that lasted for d until now, and returns the part of it that is new.
-func (c *counter) add(clock replica.Clock, d time.Duration) time.Duration {
+// add accounts for a period that lasted for d until now.
+func (c *counter) add(clock replica.Clock, d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := clock.Monotonic()
 	d = min(d, maxReport, time.Duration(now-c.last))
 	c.last = now
 	c.total.Add(d.Nanoseconds())
-	return d
 }
 
 // NewTracker returns a Tracker that receives the reports of peers from mux, and sends its own with notifyAll. The body of a
 // report is the duration in milliseconds, followed by the partitions if it is a pause.
 func NewTracker(rt *service.Runtime, mux *peer.Mux, notifyAll func(peer.Notice, []byte)) *Tracker {
-	s := &Tracker{clock: rt.Clock, callTimeout: rt.CallTimeout, mux: mux, notify: notifyAll}
+	s := &Tracker{clock: rt.Clock, callTimeout: rt.CallTimeout, notify: notifyAll}
 	if !rt.IsSimulated() {
 		s.interval = time.Duration(rt.Timing.HeartbeatTicks) * rt.Timing.Tick
 	}
@@ -102,12 +100,12 @@ func (t *Tracker) report(d time.Duration, paused []uint32) {
 // add accounts for a stall, or for a pause of the given partitions, that lasted for d until now.
 func (t *Tracker) add(d time.Duration, paused []uint32) {
 	if len(paused) == 0 {
-		t.mux.ExtendDeadlines(t.commands.add(t.clock, d), func(uint32) bool { return true })
+		t.commands.add(t.clock, d)
 		return
 	}
 	t.pausesOf(AnyPartition).add(t.clock, d)
 	for _, p := range paused {
-		t.mux.ExtendDeadlines(t.pausesOf(p).add(t.clock, d), func(partition uint32) bool { return partition == p })
+		t.pausesOf(p).add(t.clock, d)
 	}
 }
 

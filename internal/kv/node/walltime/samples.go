@@ -44,7 +44,7 @@ type sample struct {
 
 // poll ends the requests that have timed out, and sends those that are due.
 func (s *sampler) poll(now int64) {
-	s.mux.Abandon(s, func(c peer.Call) bool { return now-c.State.(question).askedAt > replyTimeout.Nanoseconds() })
+	s.mux.Sweep(s, func(c peer.Call) bool { return now-c.State.(question).askedAt > replyTimeout.Nanoseconds() })
 	peers := s.mux.Peers()
 	var due []peer.Call
 	s.mu.Lock()

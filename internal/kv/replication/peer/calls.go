@@ -33,11 +33,9 @@ type Call struct {
 	Caller Caller
 	// State is for the caller's use.
 	State any
-	// Deadline, if not nil, points to the call's deadline in monotonic nanoseconds. While the call is pending, only the
-	// Mux may change it, and only the function passed to Abandon may read it.
+	// Deadline, if not nil, points to the nanoseconds to which the Mux adds the time for a long reply. While the call is pending,
+	// only the Mux may change it, and only the function passed to Abandon or Sweep may read it.
 	Deadline *int64
-	// Partition is the one that the request is for; see ExtendDeadlines.
-	Partition uint32
 }
 
 // table holds the pending calls by request ID.
@@ -93,6 +91,17 @@ func (m *Mux) Abandon(caller Caller, match func(Call) bool) {
 	m.lose(m.calls.takeAll(m.calls.active, func(c Call) bool { return c.Caller == caller && match(c) }))
 }
 
+// sweepSample is the number of calls that Sweep checks before it decides whether to check all.
+const sweepSample = 4096
+
+// Sweep is like Abandon, for a caller that repeats it often. An overloaded node would spend most of its time on those scans, so if very
+// many calls are pending, Sweep does nothing unless a random sample of them has a match.
+func (m *Mux) Sweep(caller Caller, match func(Call) bool) {
+	if m.calls.mayMatch(func(c Call) bool { return c.Caller == caller && match(c) }) {
+		m.Abandon(caller, match)
+	}
+}
+
 // AbandonBlocked is like Abandon for the calls that are blocked.
 func (m *Mux) AbandonBlocked(caller Caller, match func(Call) bool) {
 	m.lose(m.calls.takeAll(m.calls.blocked, func(c Call) bool { return c.Caller == caller && match(c) }))
@@ -114,19 +123,6 @@ func (m *Mux) lose(calls []Call) {
 	}
 	for _, c := range calls {
 		c.Caller.OnLost(c)
-	}
-}
-
-// ExtendDeadlines adds d to the deadlines of the pending calls whose partition is delayed.
-func (m *Mux) ExtendDeadlines(d time.Duration, isDelayed func(partition uint32) bool) {
-	m.calls.mu.Lock()
-	defer m.calls.mu.Unlock()
-	for _, calls := range []map[uint64]Call{m.calls.active, m.calls.blocked} {
-		for _, c := range calls {
-			if isDelayed(c.Partition) {
-				c.extend(d)
-			}
-		}
 	}
 }
 
@@ -173,6 +169,25 @@ func (t *table) take(id uint64) (Call, bool) {
 		delete(t.blocked, id)
 	}
 	return c, ok
+}
+
+// mayMatch reports whether there are few active calls, or a sample of them has a match.
+func (t *table) mayMatch(match func(Call) bool) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.active) <= sweepSample {
+		return true
+	}
+	left := sweepSample
+	for _, c := range t.active { // starts at a random place
+		if match(c) {
+			return true
+		}
+		if left--; left == 0 {
+			break
+		}
+	}
+	return false
 }
 
 // takeAll removes the calls that match, and returns them in the order in which they were sent.

@@ -89,15 +89,17 @@ func TestInterimRepliesAndNoticesKeepTheirEncoding(t *testing.T) {
 	}, w.replies)
 
 	r, deadline := &recorder{mux: m}, int64(0)
-	m.HandleNotice(StallReport, func(cluster.NodeID, []byte) { m.ExtendDeadlines(time.Second, everyPartition) })
+	reports := 0
+	m.HandleNotice(StallReport, func(cluster.NodeID, []byte) { reports++ })
 	require.NoError(t, r.call("b", &deadline))
 	for range 2 { // the second time, the call has ended
 		for i := range w.replies {
 			m.DispatchReply("b", &w.replies[i])
 		}
 		require.Equal(t, []string{"blocked 1 7", "reply 1 done"}, r.events)
-		require.Equal(t, 3*time.Second, time.Duration(deadline))
+		require.Equal(t, 2*time.Second, time.Duration(deadline))
 	}
+	require.Equal(t, 2, reports)
 }
 
 func TestTheLongReplyToAnEndedCallIsSkipped(t *testing.T) {
@@ -167,9 +169,6 @@ func TestCallIsNotLostWhileItsRequestIsBeingSent(t *testing.T) {
 func TestExtendedDeadlineDoesNotOverflow(t *testing.T) {
 	m, deadline := NewMux(&wire{}, 0), int64(math.MaxInt64)
 	require.NoError(t, (&recorder{mux: m}).call("a", &deadline))
-	m.ExtendDeadlines(time.Second, everyPartition)
 	m.DispatchReply("a", &transport.ForwardReply{ID: 1 ^ sizeBit, Reply: []byte("4194304")})
 	require.EqualValues(t, math.MaxInt64, deadline)
 }
-
-func everyPartition(uint32) bool { return true }

@@ -75,8 +75,27 @@ func ExtendDeadlines(requests []*Request, by int64) {
 	}
 }
 
-// TakeExpired removes and returns the calls whose deadline has passed.
+// expirySample is about the number of calls that mayHaveExpired checks.
+const expirySample = 4096
+
+// mayHaveExpired reports whether a sample of the calls has one whose deadline has passed. The sample depends on the time.
+func mayHaveExpired(calls []*Request, now int64) bool {
+	const scatter = 0x9e3779b97f4a7c15 // so that regular ticks do not repeat a sample
+	stride := len(calls)/expirySample + 1
+	for i := int(uint64(now) * scatter >> 32 % uint64(stride)); i < len(calls); i += stride {
+		if calls[i].Deadline <= now {
+			return true
+		}
+	}
+	return false
+}
+
+// TakeExpired removes and returns the calls whose deadline has passed. If there are very many, it may leave a few for a later call,
+// because an overloaded replica cannot afford to scan them all in every tick.
 func TakeExpired(calls *[]*Request, now int64) []*Request {
+	if !mayHaveExpired(*calls, now) {
+		return nil
+	}
 	var expired []*Request
 	kept := (*calls)[:0]
 	for _, req := range *calls {
