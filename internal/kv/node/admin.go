@@ -189,10 +189,7 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 	if err := n.writeAndWait(&wal.Write{Partition: req.Partition, Replica: req.ID, Tombstone: req.ID + 1}); err != nil {
 		return err
 	}
-	n.replicas.mu.Lock()
-	delete(n.replicas.byPartition, req.Partition)
-	n.replicas.tombstones[req.Partition] = req.ID + 1
-	n.replicas.mu.Unlock()
+	n.replicas.remove(req.Partition, req.ID)
 	n.releaseParentLog(req.Partition)
 	n.admission.ledger.Remove(req.Partition)
 	r.ReleaseFiles()

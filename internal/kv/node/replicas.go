@@ -1,8 +1,10 @@
 package node
 
 import (
+	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
@@ -19,6 +21,8 @@ type replicaSet struct {
 	byPartition     map[uint32]*replica.Replica // guarded by mu
 	tombstones      map[uint32]uint64           // smallest allowed replica ID; guarded by mu
 	pendingChildren map[uint32]*wal.Replica     // see awaitsParent; guarded by mu
+	// lookup is a copy of byPartition, so that commands find their replica without a lock.
+	lookup atomic.Pointer[map[uint32]*replica.Replica]
 }
 
 var _ service.Replicas = (*replicaSet)(nil)
@@ -43,9 +47,19 @@ func (rs *replicaSet) assignShard(p uint32) *shard {
 func (rs *replicaSet) add(r *replica.Replica) {
 	rs.mu.Lock()
 	rs.byPartition[r.Partition()] = r
+	rs.lookup.Store(new(maps.Clone(rs.byPartition)))
 	rs.mu.Unlock()
 	s := rs.shardOf(r.Partition())
 	s.post(event{r: r, fn: func() { s.add(r) }})
+}
+
+// remove unregisters the replica of p, and refuses its ID from now on.
+func (rs *replicaSet) remove(p uint32, id uint64) {
+	rs.mu.Lock()
+	defer rs.mu.Unlock()
+	delete(rs.byPartition, p)
+	rs.lookup.Store(new(maps.Clone(rs.byPartition)))
+	rs.tombstones[p] = id + 1
 }
 
 // hasEverHosted reports whether this node has, or has ever had, a replica of p.
@@ -65,9 +79,10 @@ func (rs *replicaSet) neverHad(p uint32, id uint64) bool {
 
 // Get implements service.Replicas.
 func (rs *replicaSet) Get(p uint32) *replica.Replica {
-	rs.mu.RLock()
-	defer rs.mu.RUnlock()
-	return rs.byPartition[p]
+	if all := rs.lookup.Load(); all != nil {
+		return (*all)[p]
+	}
+	return nil
 }
 
 // All implements service.Replicas.

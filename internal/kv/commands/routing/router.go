@@ -31,6 +31,11 @@ func (r *Router) Exists(partition uint32) bool {
 	return r.SlotMap == nil || r.SlotMap.Exists(partition)
 }
 
+// isUndivided reports whether partition 0 has all keys, so that their slots need not be computed.
+func (r *Router) isUndivided() bool {
+	return r.Partitions == 1 || r.SlotMap != nil && r.SlotMap.Ranges[0] == ring.AllSlots
+}
+
 // PartitionLockKey returns the pseudo-key that locks a whole partition.
 func (r *Router) PartitionLockKey(partition uint32) []byte {
 	if r.SlotMap == nil {
@@ -78,6 +83,9 @@ func (r *Router) route(dst []Part, c *command.Call) []Part {
 	}
 	switch scope {
 	case command.Key:
+		if r.isUndivided() && !c.Cluster {
+			return append(dst, Part{Call: c})
+		}
 		slot, ok := r.commonSlot(c)
 		if ok {
 			return append(dst, Part{Partition: r.Partition(slot), Call: c})
@@ -219,6 +227,9 @@ func (r *Router) commonSlot(c *command.Call) (slot uint16, ok bool) {
 }
 
 func (r *Router) commonPartition(c *command.Call) (p uint32, ok bool) {
+	if r.isUndivided() {
+		return 0, true
+	}
 	first, last, step := c.Spec.KeyRange(c.Args)
 	for i := first; i <= last; i += step {
 		q := r.Partition(r.Slot(c.Args[i]))
