@@ -32,6 +32,8 @@ type settings struct {
 	cacheMiB int
 	// tieringMiB is the memory limit in the tiering group.
 	tieringMiB int
+	// partitionMiB is the size of the data in the big-partition group.
+	partitionMiB int
 	// collection limits the large group to one type; empty means all.
 	collection string
 
@@ -67,6 +69,7 @@ func main() {
 	flag.IntVar(&s.scaleKeys, "scale-keys", 1_000_000, "number of keys in the splits and scale groups")
 	flag.IntVar(&s.cacheMiB, "cache-mib", 64, "memory limit in the cache and eviction groups, in MiB; the traces scale with it")
 	flag.IntVar(&s.tieringMiB, "tiering-mib", 128, "memory limit in the tiering group, in MiB; the data is ten times as large")
+	flag.IntVar(&s.partitionMiB, "partition-mib", 4096, "size of the data in the big-partition group, in MiB; needs five times as much memory")
 	flag.StringVar(&s.collection, "collection", "", "limit the large group to one type: hash, list, set or 'sorted set'")
 	flag.StringVar(&s.kvnode, "kvnode", "bin/kvnode", "path of kvnode")
 	flag.StringVar(&s.otherKvnode, "beside", "", "path of a second kvnode to compare with in the costs group")
@@ -138,6 +141,7 @@ var groups = []group{
 	{name: "idle", measure: measureIdle},
 	{name: splits, measure: measureSplits, optional: true},
 	{name: scale, measure: measureScale, optional: true},
+	{name: bigPartition, measure: measureBigPartition, optional: true},
 	{name: "growth", measure: measureGrowth, optional: true},
 	{name: large, measure: measureLarge, optional: true},
 }
@@ -191,7 +195,7 @@ func (s *settings) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.rounds < 1 || s.time <= 0 || s.kills < 1 || s.restartKeys < 1 || s.maxKeys < 1 || min(s.scaleKeys, s.cacheMiB, s.tieringMiB) < 1 {
+	if s.time <= 0 || min(s.rounds, s.kills, s.restartKeys, s.maxKeys, s.scaleKeys, s.cacheMiB, s.tieringMiB, s.partitionMiB) < 1 {
 		return errors.New("rounds, time, kills, keys and memory limits must be positive")
 	}
 	if s.collection != "" && !slices.ContainsFunc(largeKinds, func(k largeKind) bool { return k.name == s.collection }) {

@@ -57,6 +57,7 @@ var topics = []topic{
 	{group: tieringGroup, title: "Data larger than memory", published: true},
 	{group: splits, title: "Splitting one partition into sixteen", published: true},
 	{group: scale, title: "Scaling from three nodes to nine", published: true},
+	{group: bigPartition, title: "One partition of 4 GiB", published: true},
 	{group: "backups", title: "Backup and restore", published: true},
 	{group: standbyGroup, title: "A standby cluster", published: true},
 	{group: "memory", title: "Memory per key", published: true},

@@ -27,8 +27,21 @@ func (r *run) startRingkv(ctx context.Context, nodes, replicas, partitions int) 
 	return r.startCluster(ctx, "ringkv", localcluster.Options{Nodes: nodes, ReplicationFactor: replicas, Partitions: partitions})
 }
 
-// startCluster starts a new cluster in the named directory, which it empties first.
+// startCluster starts a new cluster in the named directory, which it empties first, and waits until it is ready.
 func (r *run) startCluster(ctx context.Context, dirName string, o localcluster.Options) (*ringkvServer, error) {
+	s, err := r.launchCluster(dirName, o)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.awaitReady(ctx); err != nil {
+		s.stop()
+		return nil, err
+	}
+	return s, nil
+}
+
+// launchCluster is like startCluster, but does not wait.
+func (r *run) launchCluster(dirName string, o localcluster.Options) (*ringkvServer, error) {
 	var err error
 	if o.Dir, err = r.emptyDir(dirName); err != nil {
 		return nil, err
@@ -38,16 +51,9 @@ func (r *run) startCluster(ctx context.Context, dirName string, o localcluster.O
 			return nil, err
 		}
 	}
-	o.Binary, o.RestartDelay, o.NodeFlags = r.kvnode, 500*time.Millisecond, append(o.NodeFlags, "--log-level=warn")
+	o.Binary, o.RestartDelay, o.NodeFlags = r.kvnode, 500*time.Millisecond, append([]string{"--log-level=warn"}, o.NodeFlags...)
 	s := &ringkvServer{options: o}
-	if err := s.start(); err != nil {
-		return nil, err
-	}
-	if err := s.awaitReady(ctx); err != nil {
-		s.stop()
-		return nil, err
-	}
-	return s, nil
+	return s, s.start()
 }
 
 // start runs the cluster in its directory, creating the cluster if necessary.

@@ -35,7 +35,7 @@ var (
 
 // queueSpecs creates its own KVCluster.
 func queueSpecs() {
-	It("serves a job queue with a 100 MB backlog while it scales from 3 to 5 nodes and back", Label("scale", "queue"), func(ctx SpecContext) {
+	It("serves a job queue with a 100 MB backlog through scaling and a new key group", Label("scale", "queue"), func(ctx SpecContext) {
 		cluster := fixture.Replace(ctx, "queue", 0, func(s *v1alpha1.KVClusterSpec) { s.Service.Type = corev1.ServiceTypeNodePort })
 		// The clients do not retry, so they connect to pods that are not removed.
 		pods := cluster.ExposeNodePorts(ctx, 2).Addresses(2)[1:]
@@ -55,20 +55,39 @@ func queueSpecs() {
 				g.Expect(q.popped.Load()).To(BeNumerically(">", before+20), "finished jobs")
 			})
 		}
-		for _, nodes := range []int{5, 3} {
-			cluster.MustScale(ctx, nodes)
-			cluster.WaitRebalanced(ctx, framework.Rebalanced)
-			if nodes == 5 {
-				Expect(cluster.MustView(ctx).Partitions()).To(BeNumerically(">", 1), "partitions")
-			}
-			expectProgress()
-		}
+		cluster.MustScale(ctx, 6)
+		cluster.WaitRebalanced(ctx, framework.Rebalanced)
+		Expect(cluster.MustView(ctx).Partitions()).To(Equal(2), "partitions, one for each replica set")
+		expectProgress()
+		groupQueueKeys(ctx, cluster)
+		expectProgress()
+		cluster.MustScale(ctx, 3)
+		cluster.WaitRebalanced(ctx, framework.Rebalanced)
+		expectProgress()
 		framework.Within(ctx, framework.Merged, func(g Gomega) { g.Expect(cluster.MustView(ctx).Partitions()).To(Equal(1), "partitions") })
 		expectProgress()
 		Expect(stop()).To(Succeed())
 		q.expectBacklog(ctx)
 		AddReportEntry("jobs", q.popped.Load())
 	}, SpecTimeout(12*time.Minute))
+}
+
+// groupQueueKeys adds a key group rule, and checks that it brings the queue into one partition.
+func groupQueueKeys(ctx context.Context, cluster *framework.Cluster) {
+	GinkgoHelper()
+	partitionsWithKeys := func() (n int) {
+		for _, leader := range cluster.MustView(ctx).Groups() {
+			n += int(min(leader.Keys, 1))
+		}
+		return n
+	}
+	framework.Within(ctx, framework.Rebalanced, func(g Gomega) { g.Expect(partitionsWithKeys()).To(Equal(2), "partitions with keys") })
+	rules := []string{"queue:"}
+	framework.Step("set spec.keyGroups")
+	Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.KeyGroups = rules })).To(Succeed())
+	cluster.WaitRebalanced(ctx, framework.Rebalanced)
+	Expect(cluster.MustGet(ctx).Status.KeyGroups).To(Equal(rules))
+	Expect(partitionsWithKeys()).To(Equal(1), "partitions with keys")
 }
 
 // jobQueue pushes a numbered job for each that it pops, so the backlog stays the same, and checks that they come out in order.
