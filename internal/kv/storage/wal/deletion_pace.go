@@ -2,8 +2,8 @@ package wal
 
 import "time"
 
-// Freeing a gigabyte can take a second, especially on a volume that discards blocks, and the log's syncs wait meanwhile. So the file manager
-// deletes a segment or a piece of a snapshot at a time, and leaves the disk to the writer in between.
+// Freeing a gigabyte can take a second, especially on a volume that discards blocks, and the log's syncs wait meanwhile. So the file
+// manager deletes a segment or a piece of a snapshot at a time, and leaves the disk to the writer in between.
 const (
 	deletionPiece = 8 << 20
 	// After a deletion, the next waits restFactor times as long as it took, but at most maxRest.
