@@ -334,4 +334,16 @@ var firstStates sync.Map`,
 		old: "req.Forwarding.Term != ps.raftTerm", new: "false",
 		killers: []killer{{"./internal/kv/replication/leader/dedup", "TestRetriedWriteExecutesOnce"}},
 	},
+	{
+		name: "load a snapshot beside a pinned state", breaks: "a replica without spare memory never holds two states",
+		file: "internal/kv/replication/replica/reload.go", in: "func (r *Replica) continueReload(",
+		old: " || r.reload.old.IsPinned()", new: "",
+		killers: []killer{{replicaTests, "TestSnapshotIsNotLoadedBesideAPinnedState"}},
+	},
+	{
+		name: "promote a replica that is still loading", breaks: "a move gives up the old replica only when the new one can serve",
+		file: "internal/kv/cluster/coordinator/group.go", in: "func (g *group) inSync(",
+		old: "own != nil && ", new: "false && ",
+		killers: []killer{{coordinatorTests, "TestLearnerIsPromotedOnlyWhenItCanServe"}},
+	},
 }

@@ -18,7 +18,10 @@ func (r *Replica) beginCatchUp() {
 
 // unappliedEntries returns the backlog of a replica that is catching up, or 0.
 func (r *Replica) unappliedEntries() uint64 {
-	committed := max(r.hard.newest.Commit, r.replay.leaderCommit)
+	committed := r.hard.newest.Commit
+	if !r.leading { // a replica that was forced to lead may lack entries that an earlier leader had committed
+		committed = max(committed, r.replay.leaderCommit)
+	}
 	if r.ticks > r.catchUpUntil || r.unsupported != "" || committed <= r.applied+caughtUpEntries {
 		return 0
 	}

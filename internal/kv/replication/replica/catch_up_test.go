@@ -92,3 +92,14 @@ func TestOnlyTheBacklogAfterAStartIsReported(t *testing.T) {
 	fallBehind()
 	require.False(t, s.isCatchingUp())
 }
+
+func TestLeaderDoesNotWaitForEntriesThatWereLostWithAMajority(t *testing.T) {
+	s := newHarness(t)
+	ahead := appendMsg(5, initialIndex, initialTerm, nil)
+	ahead.Commit = new(uint64(10 * caughtUpEntries))
+	s.step(2, ahead)
+	s.sync()
+	require.True(t, s.isCatchingUp())
+	s.lead()
+	require.False(t, s.isCatchingUp())
+}
