@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
@@ -140,28 +142,45 @@ func (b *bigCluster) measureEvents(ctx context.Context) error {
 // signal sends a signal to the victim.
 func (b *bigCluster) signal(s syscall.Signal) error { return syscall.Kill(b.victim.PID, s) }
 
-// leaveBehind suspends the victim, and overwrites a few large values until the other nodes have truncated their logs.
+// leaveBehind suspends the victim, and overwrites a few large values until the leader no longer has the entries that it lacks.
 func (b *bigCluster) leaveBehind(ctx context.Context) error {
 	b.victim = *b.Status(ctx).Node(b.victim.Name)
-	if err := b.signal(syscall.SIGSTOP); err != nil {
+	left, err := onlyReplica(ctx, b.victim)
+	if err == nil {
+		err = b.signal(syscall.SIGSTOP)
+	}
+	if err != nil {
 		return err
 	}
 	o := loadOptions(b.clients, 4)
 	o.Prefix, o.Keys, o.MinValueBytes, o.MaxValueBytes, o.Pipeline = "large:", 16, 16<<10, 16<<10, 16
 	o.Duration, o.Timeout = 5*time.Second, time.Minute
 	time.Sleep(2 * time.Second) // for the election, if it was the leader
-	// The first truncation can come from a snapshot that had already started.
-	for before, truncations := uint64(0), 0; truncations < 2; {
-		if err := checkLoad(b.run.runLoad(ctx, b, o, false)); err != nil {
+	for {
+		loadErr := checkLoad(b.run.runLoad(ctx, b, o, false))
+		leader, err := onlyReplica(ctx, b.busiest())
+		if err := errors.Join(loadErr, err); err != nil {
 			return errors.Join(err, b.signal(syscall.SIGCONT))
 		}
-		size := b.busiest().LogBytes
-		if fmt.Printf("  the leader's log has %d MiB\n", size>>20); size < before {
-			truncations++
+		if leader.FirstIndex > left.LastIndex+coordinator.DefaultCatchUpLag {
+			return nil
 		}
-		before = size
+		fmt.Printf("  the leader's log has %d entries\n", leader.LastIndex-leader.FirstIndex)
 	}
-	return nil
+}
+
+// onlyReplica returns the status of a node's replica.
+func onlyReplica(ctx context.Context, n localcluster.Node) (*cluster.ReplicaStatus, error) {
+	client := admin.NewClient(n.Peer)
+	defer client.Close()
+	status, err := client.Status(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(status.Replicas) != 1 {
+		return nil, fmt.Errorf("%s has %d replicas", n.Name, len(status.Replicas))
+	}
+	return &status.Replicas[0], nil
 }
 
 // keepFiles holds the victim's files open. Otherwise deleting its directory would stall the disk, which real nodes do not share.
