@@ -34,7 +34,7 @@ func (g *group) catchUpProgress(id uint64) string {
 	return ""
 }
 
-// noteCatchUps reports the progress of voters. That of learners is reported with their moves.
+// noteCatchUps reports the progress of voters. A learner is reported with its move.
 func (p *planner) noteCatchUps() {
 	for _, g := range p.groups {
 		if g.config == nil {
