@@ -265,7 +265,7 @@ func (r *Replica) updateLeadership() {
 	case wasLeading && !r.leading:
 		r.stopLeading()
 	case r.leading && !wasLeading:
-		r.electedAt, r.leaderSince = r.ticks, r.clock.Monotonic()
+		r.electedAt, r.leaderSince, r.lastTransferee = r.ticks, r.clock.Monotonic(), 0
 		r.hooks.notify(Elected)
 	}
 	if wasLeading != r.leading || newTerm {

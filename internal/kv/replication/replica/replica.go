@@ -60,6 +60,7 @@ type Replica struct {
 
 	electedAt         uint64   // ticks
 	leaderSince       int64    // monotonic; before any other node knew of it
+	lastTransferee    uint64   // of TransferToBestVoter in this term, or 0
 	heartbeatsAligned bool     // with the host's other leaders, so that they share frames
 	answered          []uint64 // voters that answered a heartbeat in this round
 	voter             voter

@@ -27,20 +27,25 @@ func (r *Replica) IsTransferringLeadership() bool {
 }
 
 // TransferToBestVoter starts a leadership transfer to the most up-to-date active voter. It reports whether such a voter
-// exists or may exist: a newly elected leader has not heard from its followers yet.
+// exists or may exist: a newly elected leader has not heard from its followers yet. After a failed transfer it prefers another voter,
+// because one that has the whole log may still be unable to campaign.
 func (r *Replica) TransferToBestVoter() bool {
 	if !r.leading || !r.running() {
 		return false
 	}
 	best, match := uint64(0), uint64(0)
 	for _, p := range r.progress() {
-		if p.ID != r.id && p.Active && contains(r.config.Voters, p.ID) && p.Match >= match {
+		if p.ID == r.id || !p.Active || !contains(r.config.Voters, p.ID) {
+			continue
+		}
+		if best == 0 || best == r.lastTransferee || p.ID != r.lastTransferee && p.Match >= match {
 			best, match = p.ID, p.Match
 		}
 	}
 	if best == 0 {
 		return len(r.config.Voters) > 1 && r.ticks-r.electedAt < uint64(r.timing.ElectionTicks)
 	}
+	r.lastTransferee = best
 	r.rn.TransferLeader(best)
 	return true
 }
