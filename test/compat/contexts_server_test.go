@@ -204,7 +204,7 @@ func (s *contextServer) exchange(client *rawClient, call redisdiff.Call, o *outc
 		o.delayed = s.admin.clientCount("blocked_clients") > 0
 	}
 	if s.form.blocks {
-		s.admin.do("RPUSH", gateKey, "open")
+		s.admin.do("RPUSH", gateKey, "open", "kept") // a key that comes and goes can abort a WATCH on a missing key with a similar hash
 	} else if o.delayed {
 		s.admin.do("CLIENT", "UNPAUSE")
 	}

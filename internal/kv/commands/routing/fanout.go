@@ -11,6 +11,8 @@ type Fanout struct {
 	router   *Router
 	programs []*partitionProgram // in ascending partition order
 	commands []fanoutCommand
+	// HasMalformed is set if a command could not be split because an argument is missing. The partition of its first key rejects it.
+	HasMalformed bool
 }
 
 // partitionProgram holds the commands for one partition and the calls that receive their replies.
@@ -52,8 +54,10 @@ func (f *Fanout) AddCall(call *command.Call) bool {
 		if spec.Scope != command.Keys || spec.KeysInterdependent != nil && spec.KeysInterdependent(args) {
 			return false
 		}
-		if _, last, step := spec.KeyRange(args); last+step <= len(args) { // otherwise the receiving partition rejects it
+		if _, last, step := spec.KeyRange(args); last+step <= len(args) {
 			parts = f.router.splitKeys(nil, call)
+		} else {
+			f.HasMalformed = true
 		}
 	}
 	for _, p := range parts {

@@ -121,7 +121,7 @@ func NewPlan(r *routing.Router, c *command.Call, lock command.Lock) *Plan {
 		} else if p.writes = all; p.LocksPartitions || lock.AvoidsWaiters {
 			p.reads = routing.NewFanout(r) // the primary needs a lock too
 		}
-		isPlain := len(watched) == 0 && !lock.AvoidsWaiters && !c.Spec.NodeCoordinated
+		isPlain := len(watched) == 0 && !lock.AvoidsWaiters && !c.Spec.NodeCoordinated && !all.HasMalformed
 		p.Divides = isPlain && !p.LocksPartitions && !p.Correlates && len(p.Participants) > 1
 	case swaps:
 		args := commands[0].Args
