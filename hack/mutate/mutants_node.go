@@ -17,6 +17,12 @@ var nodeMutants = []mutant{
 		killers: []killer{{"./internal/kv/protocol/server", "TestOverloadDelaysWritesInsteadOfFailingThem"}},
 	},
 	{
+		name: "let every pipeline fill its window", breaks: "overload causes no unknown outcomes",
+		file: "internal/kv/protocol/resp/fair_share.go", in: "func (f *fairShare) enter(",
+		old: "len(g.remote) > 1", new: "false",
+		killers: []killer{{"./internal/kv/protocol/resp", "TestPipelinesShareALimitedNumberOfCommandsInFlight"}},
+	},
+	{
 		name: "sync after an hour", breaks: "with sync: Interval, a power loss loses at most one second",
 		file: "internal/kv/node/open.go", in: "func syncOf(",
 		old: "wal.Interval(time.Second)", new: "wal.Interval(time.Hour)",

@@ -30,6 +30,8 @@ const (
 type commandGroup struct {
 	size                 int             // number of conn.calls in use
 	remote               []*command.Call // calls for the backend
+	arguments            int             // of those calls
+	hasShare             bool            // see fairShare
 	step                 step            // set if the only remote call is a step
 	sealed               bool            // later commands must wait for this group
 	flushPushes          bool            // subscription confirmations or invalidations of the client's own writes must precede later replies
@@ -61,7 +63,7 @@ func (g *commandGroup) maxOutput() int {
 	return maxRetainedOutput
 }
 
-// fillGroup parses commands until the buffer is exhausted, the window is full, or a command must start a new group. It
+// fillGroup parses commands until the buffer is exhausted, the window or the share is full, or a command must start a new group. It
 // returns false if there is nothing to execute.
 func (c *conn) fillGroup() bool {
 	g := &c.group
@@ -82,7 +84,7 @@ func (c *conn) fillGroup() bool {
 			c.admit(spec, args)
 		}
 	}
-	for g.size < c.window && !c.closing && g.err == nil && g.step.spec == nil && !g.sealed && (c.replyDelay == 0 || g.size == 0) {
+	for share := c.server.pipelines.arguments(); g.arguments < share && c.mayExtendGroup(); {
 		from := len(c.slab)
 		slab, ok, err := c.parser.command(c.slab)
 		c.slab = slab
@@ -120,6 +122,12 @@ func (c *conn) fillGroup() bool {
 		c.admit(logged, loggedArgs)
 	}
 	return g.size > 0
+}
+
+// mayExtendGroup reports whether another command may join the group.
+func (c *conn) mayExtendGroup() bool {
+	g := &c.group
+	return g.size < c.window && !c.closing && g.err == nil && g.step.spec == nil && !g.sealed && (c.replyDelay == 0 || g.size == 0)
 }
 
 // resolve looks up and authorizes a command. On failure it sets c.rejection and returns nil.
@@ -168,7 +176,7 @@ func (c *conn) admit(spec *command.Spec, args [][]byte) {
 	call := c.resetCall(g.size, spec, args)
 	g.size++
 	c.attachClient(call)
-	g.remote = append(g.remote, call)
+	g.remote, g.arguments = append(g.remote, call), g.arguments+len(args)
 	c.order(call)
 }
 
@@ -260,6 +268,7 @@ func (c *conn) execute() bool {
 		c.lastCommand.Store(shown)
 	}
 	c.chargeReplies()
+	c.server.pipelines.enter(g)
 	c.submit(g.remote)
 	return true
 }

@@ -30,6 +30,7 @@ func (c *conn) initBudget() {
 
 // releaseBudget releases the memory of a closed connection.
 func (c *conn) releaseBudget() {
+	c.server.pipelines.leave(&c.group)
 	c.backpressure.account.Close()
 	c.server.keptReplies.Add(-c.backpressure.kept)
 	c.requests.input.Close()
@@ -41,6 +42,7 @@ func (c *conn) releaseBudget() {
 
 // releaseGroup releases the memory of a finished group.
 func (c *conn) releaseGroup() {
+	c.server.pipelines.leave(&c.group)
 	c.releaseReplies()
 	if c.multi == nil {
 		c.requests.queue.ReleaseAll()

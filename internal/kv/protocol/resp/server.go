@@ -22,17 +22,18 @@ import (
 
 // Server serves Redis clients on any number of listeners.
 type Server struct {
-	options  Options
-	stats    stats
-	slowlog  slowlog
-	latency  latencyMonitor
-	pause    pause
-	handlers []handler // by spec ID; nil for commands that the backend executes
-	started  time.Time
-	runID    string
-	topology topologyCache
-	audit    *access.Audit
-	tracker  *tracking.Tracker // nil if CLIENT TRACKING is unsupported
+	options   Options
+	stats     stats
+	slowlog   slowlog
+	latency   latencyMonitor
+	pause     pause
+	pipelines fairShare
+	handlers  []handler // by spec ID; nil for commands that the backend executes
+	started   time.Time
+	runID     string
+	topology  topologyCache
+	audit     *access.Audit
+	tracker   *tracking.Tracker // nil if CLIENT TRACKING is unsupported
 	// subscriptions holds the pub/sub subscriptions.
 	subscriptions subscriptions
 	monitors      monitors
