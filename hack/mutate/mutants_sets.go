@@ -15,6 +15,18 @@ var setMutants = []mutant{
 		killers: []killer{{coordinatorTests, "TestOldClusterGetsSetsOnlyOnRequest"}},
 	},
 	{
+		name: "receive before giving away", breaks: "adding nodes to a full cache evicts no keys",
+		file: "internal/kv/cluster/coordinator/move.go", in: "func (p *planner) startMoves(",
+		old: "(active > 0 || mv != mayEvict)", new: "mv != mayEvict && false",
+		killers: []killer{{coordinatorTests, "TestScalingAFullCacheEvictsOnlyWhatDoesNotFit"}},
+	},
+	{
+		name: "add replicas before splitting", breaks: "a higher replication factor needs only the final capacity",
+		file: "internal/kv/cluster/coordinator/splits.go", in: "func (g *group) maySplit(",
+		old: "g.isStableWith(0)", new: "g.isStable()",
+		killers: []killer{{coordinatorTests, "TestHigherReplicationFactorNeedsOnlyTheFinalCapacity"}},
+	},
+	{
 		name: "keep the tags of another seed", breaks: "the keys of an absorbed partition can be found",
 		file: "internal/kv/storage/store/merge.go", in: "func (s *Store) adoptKeys(",
 		old: "if child.seed != s.seed {", new: "if child.seed == s.seed {",

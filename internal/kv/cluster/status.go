@@ -158,6 +158,8 @@ type ReplicaStatus struct {
 	Bytes        uint64 `json:"bytes"`               // of keys and values
 	Evictable    uint64 `json:"evictable,omitempty"` // the part of Bytes that may be evicted
 	Cold         uint64 `json:"cold,omitempty"`      // the part of Bytes that is in value files
+	// DatabaseKeys is the part of Keys in each database other than 0. Versions up to 0.4.0 omit it.
+	DatabaseKeys [ring.Databases]uint64 `json:"databaseKeys,omitzero"`
 	// Received is how much of a snapshot has arrived, while that is in progress or the replica is empty.
 	Received uint64 `json:"received,omitempty"`
 	// Loading is set while a received snapshot is read into memory, and Loaded is how much of it has been read.

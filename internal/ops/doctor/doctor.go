@@ -53,6 +53,7 @@ func Examine(o *target.Observation, program string) []Finding {
 		(*checker).checkVersions, (*checker).checkAccess, (*checker).checkCertificates, (*checker).checkBackups,
 		(*checker).checkStandby, (*checker).checkOrigin,
 		(*checker).checkMachines, (*checker).checkFormat, (*checker).checkTraffic, (*checker).checkMerges,
+		(*checker).checkStandbyBalance,
 	} {
 		check(e)
 	}

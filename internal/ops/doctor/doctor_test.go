@@ -395,3 +395,14 @@ func TestPartitionsThatHaveNotMergedAreNoted(t *testing.T) {
 	require.False(t, findings[0].Problem)
 	require.Contains(t, findings[0].What, o.Merges)
 }
+
+func TestStandbyThatCannotBeBalanced(t *testing.T) {
+	examine := func(partitions int, isWritable bool) []Finding {
+		o := targettest.Observe(4, partitions, 3)
+		o.Nodes[0].Status.Standby = &cluster.StandbyStatus{Writable: isWritable}
+		return Examine(o, "kvctl")
+	}
+	require.Empty(t, examine(16, false))
+	require.Empty(t, examine(2, true))
+	require.Contains(t, examine(2, false)[0].What, "a node holds 100% of the slots where 75% would be even")
+}

@@ -1,5 +1,12 @@
 package doctor
 
+import (
+	"maps"
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+)
+
 // checkStandby reports why the replication to a standby is not in its steady state.
 func (ch *checker) checkStandby() {
 	const advice = "see ringkv's docs/operate/standby.md#troubleshooting"
@@ -9,5 +16,23 @@ func (ch *checker) checkStandby() {
 		ch.note("", "standby replication: %s", s.Message)
 	default:
 		ch.problem(advice, "standby replication: %s: %s", s.Reason, s.Message)
+	}
+}
+
+// checkStandbyBalance reports a standby whose nodes cannot share the primary's partitions evenly.
+func (ch *checker) checkStandbyBalance() {
+	if s := ch.o.Standby(); s == nil || s.Writable || !ch.o.Settled {
+		return
+	}
+	slots, all := map[string]int{"": 0}, 0
+	for _, p := range ch.partitions {
+		for _, r := range p.Replicas {
+			slots[r.Node], all = slots[r.Node]+p.Slots.Len(), all+p.Slots.Len()
+		}
+	}
+	if most, even := slices.Max(slices.Collect(maps.Values(slots))), all/len(ch.o.Nodes); most > even+even/5 {
+		ch.note("give the standby as many nodes as the primary, or set spec.partitions on the primary",
+			"a node holds %d%% of the slots where %d%% would be even, because a standby has the partitions of its primary",
+			100*most/ring.Slots, 100*even/ring.Slots)
 	}
 }

@@ -44,6 +44,8 @@ type Forecast struct {
 	// Merged is the number of partitions that would be merged into others after the moves, and MergedBytes their size, which is copied again.
 	Merged      int    `json:"merged,omitempty"`
 	MergedBytes uint64 `json:"mergedBytes,omitempty"`
+	// EvictedKeys estimates how many keys a full cache would evict. The figures of the nodes after the change do not include them.
+	EvictedKeys uint64 `json:"evictedKeys,omitempty"`
 	// Dropped is the number of surplus replicas that would be deleted at the end.
 	Dropped int `json:"dropped"`
 	// Refused lists the reasons why the change would be rejected. If it is not empty, there is no plan to report.
@@ -99,10 +101,16 @@ type Placement struct {
 	Before, After []int
 }
 
+// maxNodes is the limit of a KVCluster.
+const maxNodes = 500
+
 // Compute predicts the effect of w on the cluster t in the state o.
 func Compute(t target.Target, o *target.Observation, w Change) (*Forecast, error) {
 	if step := o.Desired.NodesMultipleOf; step > 1 {
 		w.Nodes = (w.Nodes + step - 1) / step * step
+	}
+	if max(w.Nodes, len(o.Nodes)+len(w.Add)) > maxNodes {
+		return nil, fmt.Errorf("a cluster can have at most %d nodes", maxNodes)
 	}
 	planned, err := plannedNodes(t, o, w)
 	if err != nil {
@@ -124,8 +132,22 @@ func Compute(t target.Target, o *target.Observation, w Change) (*Forecast, error
 		return nil, err
 	}
 	f := assemble(o, planned, in.Spec, &preview)
-	f.addThroughput()
-	f.addTraffic(o, w.HideKeys)
+	var keys, undivided uint64
+	for _, p := range preview.Partitions {
+		keys, undivided, f.EvictedKeys = keys+p.Keys, undivided+p.UndividedKeys, f.EvictedKeys+p.EvictedKeys
+	}
+	if f.EvictedKeys > keys/50 {
+		f.Warnings = append(f.Warnings, fmt.Sprintf("the cache would evict about %d%% of its keys to make room", 100*f.EvictedKeys/keys))
+	}
+	if undivided <= keys/2 {
+		f.addThroughput()
+	} else if f.NodesAfter > f.NodesBefore {
+		f.Warnings = append(f.Warnings, fmt.Sprintf("%d%% of the keys are in single-partition databases, which get neither more memory nor "+
+			"more throughput from more nodes", 100*undivided/keys))
+	}
+	if !o.Record.Map.Databases.IsSinglePartition(0) {
+		f.addTraffic(o, w.HideKeys)
+	}
 	return f, nil
 }
 
@@ -328,7 +350,8 @@ func (f *Forecast) add(p *coordinator.PartitionPlacement, index map[string]int) 
 			continue
 		}
 		n := &f.Nodes[i]
-		n.ReplicasAfter, n.KeysAfter, n.BytesAfter = n.ReplicasAfter+remains, n.KeysAfter+p.Keys, n.BytesAfter+p.Bytes
+		n.ReplicasAfter += remains
+		n.KeysAfter, n.BytesAfter = n.KeysAfter+p.Keys-p.EvictedKeys, n.BytesAfter+p.Bytes-p.EvictedBytes
 		if !slices.Contains(p.Before, id) {
 			n.Incoming += p.Bytes
 			f.Moved = append(f.Moved, Move{Partition: int(p.Partition), To: n.Name, Keys: p.Keys, Bytes: p.Bytes})

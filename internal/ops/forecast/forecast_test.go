@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
@@ -115,7 +117,7 @@ func TestForecastReportsRejections(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, f.Refused[0], "NotEnoughRoom")
 
-	for _, w := range []Change{{Add: []string{"n2"}}, {Remove: []string{"n9"}}} {
+	for _, w := range []Change{{Add: []string{"n2"}}, {Remove: []string{"n9"}}, {Nodes: 100_000}} {
 		_, err = Compute(&targettest.Target{Observation: o}, o, w)
 		require.Error(t, err)
 	}
@@ -170,4 +172,43 @@ func TestScaleOutWarnsOfCommandsThatWouldSpanPartitions(t *testing.T) {
 	hidden := warnings(Change{Nodes: 4, HideKeys: true})
 	require.Contains(t, hidden, "25%")
 	require.NotContains(t, hidden, "queues:")
+}
+
+func TestForecastOfAFullCacheFitsItsMemory(t *testing.T) {
+	o := targettest.Observe(4, 64, 3)
+	for i := range o.Nodes {
+		s := o.Nodes[i].Status
+		s.MemoryUsed = uint64(len(s.Replicas)) * partitionBytes
+		s.MemoryEvictable, s.MemoryLimit = s.MemoryUsed, 49*partitionBytes
+		for r := range s.Replicas {
+			s.Replicas[r].Evictable = partitionBytes
+		}
+	}
+	f, err := Compute(&targettest.Target{Observation: o}, o, Change{Nodes: 3})
+	require.NoError(t, err)
+	require.InEpsilon(t, 48*partitionBytes, f.Nodes[0].BytesAfter, 0.01)
+	require.Equal(t, []string{"the cache would evict about 24% of its keys to make room"}, f.Warnings)
+}
+
+func TestSinglePartitionDatabasesAreNotDivided(t *testing.T) {
+	for name, fill := range map[string]func(*cluster.Map, *cluster.ReplicaStatus){
+		"database 0":  func(m *cluster.Map, _ *cluster.ReplicaStatus) { m.Databases = ring.Whole },
+		"database 15": func(_ *cluster.Map, r *cluster.ReplicaStatus) { r.DatabaseKeys[15] = r.Keys },
+	} {
+		o := targettest.Observe(3, 1, 3)
+		o.Record.Map.BatchFormat = formats.Ranges
+		for i := range o.Nodes {
+			o.Nodes[i].Status.BatchFormat = formats.Ranges
+			fill(o.Record.Map, &o.Nodes[i].Status.Replicas[0])
+		}
+		f, err := Compute(&targettest.Target{Observation: o}, o, Change{Nodes: 9})
+		require.NoError(t, err)
+		var keys []uint64
+		for _, n := range f.Nodes {
+			keys = append(keys, n.KeysAfter)
+		}
+		require.ElementsMatch(t, []uint64{101, 101, 101, 0, 0, 0, 0, 0, 0}, keys, name)
+		require.Nil(t, f.Throughput, name)
+		require.Contains(t, strings.Join(f.Warnings, "\n"), "100% of the keys are in single-partition databases", name)
+	}
 }

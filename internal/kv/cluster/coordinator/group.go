@@ -103,7 +103,15 @@ func (g *group) evictable(on *node) uint64 {
 	if on != nil && on.status.HasTiering() {
 		return g.bytes() - g.memoryOn(on)
 	}
-	if g.leader == nil || on == nil || g.leader.Bytes > on.status.MemoryLimit {
+	if on == nil || g.bytes() > on.status.MemoryLimit {
+		return 0
+	}
+	return g.evictableBytes()
+}
+
+// evictableBytes returns how much of the partition an eviction policy covers.
+func (g *group) evictableBytes() uint64 {
+	if g.leader == nil {
 		return 0
 	}
 	return min(g.leader.Evictable, g.leader.Bytes)

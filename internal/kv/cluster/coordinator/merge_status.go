@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -96,9 +97,12 @@ func (p *planner) mergeDelayReason(surplus []*group) string {
 	}
 	why := ""
 	for _, g := range surplus {
-		switch full := (copyBytes{}).lackingRoom(g); {
+		switch full := (copyBytes{}).lackingRoom(g, p.mergesMayEvict()); {
+		case full != nil && (copyBytes{}).lackingRoom(g, true) == nil:
+			why = fmt.Sprintf("%s would evict keys for a copy of partition %d, which a merge needs; %s", full.slot.Name, g.partition, goalRemedy)
 		case full != nil:
-			why = fmt.Sprintf("%s lacks the capacity for a copy of partition %d, which a merge needs", full.slot.Name, g.partition)
+			why = cmp.Or(why, fmt.Sprintf("%s lacks the capacity for a copy of partition %d, which a merge needs; enlarge the nodes for a while",
+				full.slot.Name, g.partition))
 		case g.leader != nil && g.leader.Declined != 0:
 			return fmt.Sprintf("a merge of partition %d was postponed, and will be repeated; see the log of %s",
 				g.partition, g.leader.node.slot.Name)

@@ -28,6 +28,8 @@ const (
 	maxAbsorbedKeys = 3_000_000
 	// smallMerge is the size up to which a partition absorbs another although it is surplus itself, so that the data is copied twice.
 	smallMerge = 32 << 20
+	// mergeCopies is the room that a merge needs, as a multiple of the child's size: for the copy, its index, and what the snapshot pins.
+	mergeCopies = 2
 )
 
 // updateMerges records the results of merges in next, and starts new ones.
@@ -56,7 +58,7 @@ func (p *planner) updateMerges(next *cluster.Map) {
 	}
 	changing := changingSlots(p.m)
 	for _, g := range p.inOrder[1:] {
-		if pending < p.spec.MaxConcurrentMoves && p.isReadyToMerge(g, changing) && copies.lackingRoom(g) == nil {
+		if pending < p.spec.MaxConcurrentMoves && p.isReadyToMerge(g, changing) && copies.lackingRoom(g, p.mergesMayEvict()) == nil {
 			next.SetMerge(ring.Merge{Child: g.partition, Into: g.before.partition, Number: p.m.Revision + 1})
 			changing[g.partition], changing[g.before.partition] = true, true
 			pending++
@@ -74,23 +76,32 @@ func (c copyBytes) add(parent, child *group) {
 	}
 }
 
-// lackingRoom returns a node of the parent that has no room for a copy of child, or nil. The copy gets twice the size of its data,
-// for its index and for what the child's snapshot pins, and must not make the node evict keys or refuse writes.
-func (c copyBytes) lackingRoom(child *group) *node {
+// lackingRoom returns a node of the parent that has no room for a copy of child, or nil.
+func (c copyBytes) lackingRoom(child *group, mayEvict bool) *node {
 	for _, r := range child.before.reports {
-		s, needed := r.node.status, 2*(c[r.node]+child.memoryOn(r.node))
-		used := s.MemoryUsed
-		if s.HasTiering() {
-			used = s.MemoryRetained()
-		}
-		if s.HasTiering() && s.Tier.FileBytes+2*child.bytes() > s.Tier.FileLimit ||
-			s.MemoryLimit > 0 && used+needed > s.MemoryLimit-s.MemoryLimit/16 ||
+		s, needed := r.node.status, mergeCopies*(c[r.node]+child.memoryOn(r.node))
+		if !hasMemoryToMerge(s, needed, mayEvict) || s.HasTiering() && s.Tier.FileBytes+mergeCopies*child.bytes() > s.Tier.FileLimit ||
 			s.DiskDataLimit > 0 && s.DiskData+needed > s.DiskDataLimit {
 			return r.node
 		}
 	}
 	return nil
 }
+
+// hasMemoryToMerge reports whether a node can spare the given memory without refusing writes, and unless mayEvict is set, without
+// evicting keys. A cache gives up at most a third of its keys, because evicting those that the child's snapshot pins frees nothing.
+func hasMemoryToMerge(s *cluster.NodeStatus, needed uint64, mayEvict bool) bool {
+	used := s.MemoryUsed
+	if s.HasTiering() || mayEvict && needed <= s.MemoryLimit/2 {
+		used = s.MemoryRetained()
+	}
+	return s.MemoryLimit == 0 || used+needed <= mergeCeiling(s.MemoryLimit)
+}
+
+func mergeCeiling(memoryLimit uint64) uint64 { return memoryLimit - memoryLimit/16 }
+
+// mergesMayEvict reports whether the user has asked for merges, and so accepts that a cache makes room for them.
+func (p *planner) mergesMayEvict() bool { return p.spec.Goal == FewestPartitions }
 
 // mergesBlockedReason returns "" if the cluster is complete, healthy and at rest, and otherwise the reason. Every node must also know
 // of all earlier merges, because a parent announces only its last one.
@@ -198,7 +209,7 @@ func (p *planner) planMerges() {
 			p.note("partition %d is being merged into partition %d", g.partition, merge.Into)
 		case !p.isStandby() && p.keptReason(g) == "":
 			p.Surplus = append(p.Surplus, g.partition)
-			switch full := (copyBytes{}).lackingRoom(g); {
+			switch full := (copyBytes{}).lackingRoom(g, p.mergesMayEvict()); {
 			case full == nil && p.mergesAtOnce(g) && p.hasTurnToMerge(g):
 				p.Remaining.Merges++
 			case full != nil && p.isReadyToMerge(g, changing):

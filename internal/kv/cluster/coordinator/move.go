@@ -73,6 +73,13 @@ func (p *planner) planMoves() {
 		mv.advance()
 	}
 	p.Remaining.Active = p.startMoves(active, unknown)
+	for _, message := range p.awaitingRoom {
+		if p.Remaining.Active == 0 {
+			p.block(ReasonNotEnoughRoom, "%s", message)
+		} else {
+			p.note("%s; it waits for other replicas to leave the node", message)
+		}
+	}
 	if len(p.waits) > 0 && p.Remaining.Active == 0 && len(p.busy) == 0 {
 		message := p.waits[0]
 		if more := len(p.waits) - 1; more > 0 {
@@ -84,7 +91,9 @@ func (p *planner) planMoves() {
 
 // startMoves starts new moves and returns the resulting number of active moves.
 func (p *planner) startMoves(active int, unknown []uint32) int {
+	p.incoming = p.incomingBytes()
 	held, waiting := map[string]bool{}, p.waitingMoves()
+	mayEvict := p.nextEvictingMove(waiting)
 	for _, cause := range []Cause{CauseRepair, CauseReplication, CauseScaleIn, CauseBalance} {
 		for _, mv := range waiting {
 			if mv.cause != cause || p.busy[mv.partition] || mv.leader == nil {
@@ -98,7 +107,7 @@ func (p *planner) startMoves(active int, unknown []uint32) int {
 					p.block(ReasonPaused, "rebalancing is paused: %d replicas are waiting to move",
 						p.Remaining.ByCause[CauseScaleIn]+p.Remaining.ByCause[CauseBalance])
 				}
-			case p.splitting && cause == CauseBalance, !urgent && mv.awaitsSplit():
+			case p.splitting && cause == CauseBalance, cause != CauseRepair && mv.awaitsSplit():
 				if !held["splitting"] {
 					held["splitting"] = true
 					p.note("rebalancing starts after the partitions are split")
@@ -110,6 +119,9 @@ func (p *planner) startMoves(active int, unknown []uint32) int {
 				}
 			case active >= p.spec.MaxConcurrentMoves:
 				return active
+			case !urgent && mv.evicts() && (active > 0 || mv != mayEvict):
+				p.wait("partition %d: the new replica on %s would evict keys, so other replicas move first",
+					mv.partition, p.displayName(mv.target()))
 			case mv.tryStart():
 				active++
 			}

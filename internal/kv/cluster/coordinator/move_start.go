@@ -70,9 +70,15 @@ func (mv *move) tryStart() bool {
 		return false // the old replica must be deleted first; see planCleanups
 	}
 	if problem := capacityProblem(n.status, mv.bytes(), mv.evictable(n)); problem != "" {
-		mv.p.block(ReasonNotEnoughRoom, "partition %d (%s) needs a replica on %s: %s", mv.partition, units.Bytes(mv.bytes()), name, problem)
+		message := fmt.Sprintf("partition %d (%s) needs a replica on %s: %s", mv.partition, units.Bytes(mv.bytes()), name, problem)
+		if slices.ContainsFunc(mv.p.moves, func(other *move) bool { return other != nil && onNode(other.extra, target) != nil }) {
+			mv.p.awaitingRoom = append(mv.p.awaitingRoom, message)
+		} else {
+			mv.p.block(ReasonNotEnoughRoom, "%s", message)
+		}
 		return false
 	}
+	mv.p.incoming[target] += mv.bytes()
 	return mv.p.partitionStep(mv.partition, Step{
 		MemberSlot: name,
 		Create:     &cluster.CreateReplica{ClusterID: mv.p.m.ClusterID, Partition: mv.partition, ID: mv.nextID()},
@@ -91,10 +97,9 @@ func (mv *move) target() cluster.NodeID {
 	return best
 }
 
-// isWorseTarget reports whether a lacks the capacity for the replica and b, which may be nil, has it.
+// isWorseTarget reports whether b, which may be nil, has more room for the replica than a.
 func (mv *move) isWorseTarget(a, b *node) bool {
-	fits := func(n *node) bool { return n != nil && capacityProblem(n.status, mv.bytes(), mv.evictable(n)) == "" }
-	return !fits(a) && fits(b) && !b.status.Draining && !mv.p.isBeingReplaced(b.status.Node)
+	return mv.pressure(a) > mv.pressure(b) && !b.status.Draining && !mv.p.isBeingReplaced(b.status.Node)
 }
 
 // removeBrokenVoter removes a broken voter whose replacement goes on the same node, since a node holds at most one

@@ -42,10 +42,13 @@ const maxNotes = 40
 type planner struct {
 	*view
 	Decision
-	busy         map[uint32]bool        // partitions that have a step in this pass
-	moves        []*move                // parallel to groups; nil where the configuration is unknown
-	leaderCounts map[cluster.NodeID]int // lazily filled by leaderCount
-	waits        []string               // reasons why moves are delayed
+	busy         map[uint32]bool           // partitions that have a step in this pass
+	moves        []*move                   // parallel to groups; nil where the configuration is unknown
+	leaderCounts map[cluster.NodeID]int    // lazily filled by leaderCount
+	incoming     map[cluster.NodeID]uint64 // see incomingBytes
+	waits        []string                  // reasons why moves are delayed
+	// awaitingRoom describes the moves whose targets lack the capacity, but have replicas to give away.
+	awaitingRoom []string
 	// splitting is true if splits are imminent, which delays balancing moves.
 	splitting bool
 }

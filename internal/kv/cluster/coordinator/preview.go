@@ -29,6 +29,10 @@ type PartitionPlacement struct {
 	IsMerged      bool
 	Before, After []string // node IDs
 	Keys, Bytes   uint64   // per replica
+	// UndividedKeys is the part of Keys in single-partition databases.
+	UndividedKeys uint64
+	// EvictedKeys and EvictedBytes estimate the part of those that a cache evicts to make room.
+	EvictedKeys, EvictedBytes uint64
 }
 
 // Preview predicts the outcome of the input by running Plan repeatedly, assuming that maps and splits take effect
@@ -63,12 +67,17 @@ func Preview(in Input) (Forecast, error) {
 func forecast(in Input, d Decision, exist int) Forecast {
 	f := Forecast{Decision: d}
 	v := newView(in)
-	before, after, merged := v.holders(), v.assignment(), (&planner{view: v}).predictMerges()
+	before, after := v.holders(), v.assignment()
+	memory := newMemoryForecast(v, after)
+	merged := (&planner{view: v}).predictMerges(memory, after)
 	for i, g := range v.groups {
 		p := PartitionPlacement{Partition: g.partition, Slots: g.slots, New: i >= exist, Before: before[i], After: after[i], Bytes: g.bytes()}
 		p.IsMerged = merged[g]
 		for _, r := range g.reports {
-			p.Keys = max(p.Keys, r.Keys)
+			p.Keys, p.UndividedKeys = max(p.Keys, r.Keys), max(p.UndividedKeys, undividedKeys(r.ReplicaStatus, v.m.Databases, g.slots))
+		}
+		if p.EvictedBytes = memory.evictedBytes(g); p.EvictedBytes > 0 {
+			p.EvictedKeys = uint64(float64(p.Keys) * float64(p.EvictedBytes) / float64(p.Bytes))
 		}
 		f.Partitions = append(f.Partitions, p)
 	}
@@ -76,11 +85,12 @@ func forecast(in Input, d Decision, exist int) Forecast {
 }
 
 // predictMerges returns the groups that would be merged: each surplus one joins the one before it, until that is full.
-func (p *planner) predictMerges() map[*group]bool {
+func (p *planner) predictMerges(memory *memoryForecast, assignment [][]string) map[*group]bool {
 	merged, size := map[*group]bool{}, uint64(0)
 	for _, g := range p.inOrder {
 		size += g.weight()
-		if merged[g] = !p.isStandby() && p.keptReason(g) == "" && size <= p.limits.LargePartition/2; !merged[g] {
+		isSurplus := !p.isStandby() && p.keptReason(g) == "" && size <= p.limits.LargePartition/2
+		if merged[g] = isSurplus && memory.merge(g, assignment[slices.Index(p.groups, g)], p.mergesMayEvict()); !merged[g] {
 			size = g.weight()
 		}
 	}
@@ -106,7 +116,7 @@ func simulateMapApplied(o Observation, m *cluster.Map) Observation {
 			s.Done = true
 			for _, answer := range out {
 				if answer.Status != nil {
-					simulateSplit(answer.Status, s.Parent, child, before.Ranges[s.Parent], before.First(child))
+					simulateSplit(answer.Status, m.Databases, s.Parent, child, before.Ranges[s.Parent], before.First(child))
 				}
 			}
 		}
@@ -115,7 +125,7 @@ func simulateMapApplied(o Observation, m *cluster.Map) Observation {
 }
 
 // simulateSplit splits the node's replica of parent, which has the given slots, creating a replica of into.
-func simulateSplit(s *cluster.NodeStatus, parent, into uint32, slots ring.Range, at int) {
+func simulateSplit(s *cluster.NodeStatus, layout ring.Layout, parent, into uint32, slots ring.Range, at int) {
 	of := func(partition uint32) int {
 		return slices.IndexFunc(s.Replicas, func(r cluster.ReplicaStatus) bool { return r.Partition == partition })
 	}
@@ -125,10 +135,37 @@ func simulateSplit(s *cluster.NodeStatus, parent, into uint32, slots ring.Range,
 	}
 	upper, lower := s.Replicas[i], &s.Replicas[i]
 	kept, moved := slots.Cut(at)
-	part := func(all uint64) uint64 { return all * uint64(moved.Len()) / uint64(slots.Len()) }
+	share := float64(moved.Len()) / float64(slots.Len())
+	if undivided := undividedKeys(lower, layout, slots); undivided > 0 {
+		share = (share*float64(lower.Keys-undivided) + float64(undividedKeys(lower, layout, moved))) / float64(lower.Keys)
+	}
+	part := func(all uint64) uint64 { return uint64(share * float64(all)) }
+	for number := range lower.DatabaseKeys {
+		if moved.Has(ring.Slot(ring.Anchor(number))) {
+			lower.DatabaseKeys[number] = 0
+		} else {
+			upper.DatabaseKeys[number] = 0
+		}
+	}
 	upper.Partition, upper.Extent, upper.Merge, upper.ShardPercent = into, ring.ChildExtent(moved), 0, 0
-	upper.Keys, upper.Bytes, upper.Cold = part(upper.Keys), part(upper.Bytes), part(upper.Cold)
+	upper.Keys, upper.Bytes, upper.Cold, upper.Evictable = part(upper.Keys), part(upper.Bytes), part(upper.Cold), part(upper.Evictable)
+	lower.Evictable -= upper.Evictable
 	lower.Keys, lower.Bytes, lower.Cold = lower.Keys-upper.Keys, lower.Bytes-upper.Bytes, lower.Cold-upper.Cold
 	lower.Extent, lower.ShardPercent = lower.Extent.Resized(slots, kept), 0
 	s.Replicas = append(s.Replicas, upper)
+}
+
+// undividedKeys returns how many keys of a replica are in single-partition databases whose slots are in a range.
+func undividedKeys(r *cluster.ReplicaStatus, layout ring.Layout, slots ring.Range) (undivided uint64) {
+	keys := r.DatabaseKeys
+	keys[0] = r.Keys
+	for _, n := range keys[1:] {
+		keys[0] -= min(n, keys[0])
+	}
+	for number, n := range keys {
+		if layout.IsSinglePartition(number) && slots.Has(ring.Slot(ring.Anchor(number))) {
+			undivided += n
+		}
+	}
+	return min(undivided, r.Keys)
 }

@@ -173,17 +173,48 @@ func TestNodeThatIsDownCanBeRemoved(t *testing.T) {
 
 // People add nodes when the others are full. Some of those must receive slots before they have given any away.
 func TestFullNodesMakeRoomBeforeTheyReceive(t *testing.T) {
-	for nodes := 3; nodes < 9; nodes++ {
+	for i := range 12 {
+		nodes, added := 3+i/2, 1+i%2
 		w := clusterWithSets(t, nodes)
 		for partition, slots := range w.savedMap().Ranges() {
 			w.c.SetBytes(uint32(partition), uint64(slots.Len())<<10)
 		}
 		limit := uint64(ring.Slots<<10) * 3 / uint64(nodes) * 101 / 100
-		w.setSpec(3, makeSlots(nodes+1)...)
+		w.setSpec(3, makeSlots(nodes+added)...)
 		for _, slot := range w.wantedSlots() {
 			w.c.SetCapacity(slot, 1<<40, 1<<40, limit)
 		}
+		preview, err := coordinator.Preview(w.input())
+		require.NoError(t, err)
+		require.Empty(t, preview.Decision.Blocked)
 		w.wait(time.Minute)
+		w.requireShares(0.01)
+	}
+}
+
+func TestHigherReplicationFactorNeedsOnlyTheFinalCapacity(t *testing.T) {
+	for _, c := range []struct{ nodes, replicas int }{{6, 4}, {6, 5}, {9, 5}} {
+		w := clusterWithSets(t, 6)
+		for partition, slots := range w.savedMap().Ranges() {
+			w.c.SetBytes(uint32(partition), uint64(slots.Len())<<10)
+		}
+		share := uint64(ring.Slots << 10 * c.replicas / c.nodes)
+		w.setSpec(c.replicas, makeSlots(c.nodes)...)
+		for _, slot := range w.wantedSlots() {
+			w.c.SetCapacity(slot, 1<<40, 1<<40, share*115/100)
+		}
+		preview, err := coordinator.Preview(w.input())
+		require.NoError(t, err)
+		held := map[string]uint64{}
+		for _, p := range preview.Partitions {
+			for _, id := range p.After {
+				held[id] += p.Bytes
+			}
+		}
+		for _, bytes := range held {
+			require.InEpsilon(t, share, bytes, 0.02, c)
+		}
+		w.runUntilConverged(1000)
 		w.requireShares(0.01)
 	}
 }

@@ -50,7 +50,7 @@ func (p *planner) updateSplits(next *cluster.Map) {
 		if budget <= 0 {
 			break
 		}
-		if !w.isStable() || changing[w.partition] {
+		if !w.maySplit() || changing[w.partition] {
 			continue
 		}
 		budget--
@@ -192,11 +192,20 @@ func (p *planner) reconfiguringCount() (n int) {
 }
 
 // isStable reports whether the group has enough replicas, all are in sync, and none is being added or removed.
-func (g *group) isStable() bool {
-	return g.config != nil && g.fullyReplicated(max(g.v.targetReplicas(), len(g.config.Voters))) && len(g.config.Learners) == 0 &&
-		!slices.ContainsFunc(g.reports, func(r replicaReport) bool {
-			return r.State == cluster.ReplicaEmpty
-		})
+func (g *group) isStable() bool { return g.isStableWith(g.v.targetReplicas()) }
+
+// maySplit is like isStable. But after the replication factor has been raised, a partition of several replica sets is split first, because
+// a node that got all of it might need far more memory than in the end.
+func (g *group) maySplit() bool {
+	if g.straddles() && !g.anyReport(func(r replicaReport) bool { return r.State == cluster.ReplicaQuarantined }) {
+		return g.isStableWith(0)
+	}
+	return g.isStable()
+}
+
+func (g *group) isStableWith(replicas int) bool {
+	return g.config != nil && g.fullyReplicated(max(replicas, len(g.config.Voters))) && len(g.config.Learners) == 0 &&
+		!g.anyReport(func(r replicaReport) bool { return r.State == cluster.ReplicaEmpty })
 }
 
 // planSplits sends split requests to the leaders of the parent partitions. Balancing moves wait for the splits, so that
@@ -215,7 +224,7 @@ func (p *planner) planSplits() {
 		case absent != "":
 			p.note("the split of partition %d is delayed: %s", g.parent.partition, absent)
 			continue
-		case !g.parent.isStable():
+		case !g.parent.maySplit():
 			p.note("partition %d will be split when all its replicas are healthy and none is moving", g.parent.partition)
 			continue
 		case !behind:

@@ -25,6 +25,9 @@ func (r *Replica) Status() cluster.ReplicaStatus {
 		s.Keys, s.Bytes, s.Revision = uint64(st.Len()), uint64(st.Bytes()+st.Tiering.ColdBytes()), st.Revision()
 		s.Cold = uint64(st.Tiering.ColdBytes())
 		s.Evictable = min(uint64(st.Evictor.EvictableBytes()), s.Bytes)
+		for number := 1; number < len(s.DatabaseKeys); number++ {
+			s.DatabaseKeys[number] = uint64(st.Database(number).Keys)
+		}
 	})
 	return s
 }

@@ -38,6 +38,8 @@ type Cluster struct {
 	Format int
 	// DeclinesMerges makes children decline to merge.
 	DeclinesMerges bool
+	// IsCache makes all data evictable, so that a full node evicts in each Step.
+	IsCache bool
 	// Faults, if not nil, injects faults into calls. Set it before use.
 	Faults Faults
 
@@ -317,6 +319,7 @@ func (c *Cluster) step() {
 	}
 	for _, slot := range slices.Sorted(maps.Keys(c.nodes)) {
 		c.nodes[slot].stepRestore()
+		c.nodes[slot].evict()
 	}
 	for _, g := range c.sortedGroups() {
 		g.step()

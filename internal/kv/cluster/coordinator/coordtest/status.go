@@ -22,11 +22,26 @@ func (n *node) status() *cluster.NodeStatus {
 	for _, r := range n.replicas {
 		status := r.status()
 		status.ShardPercent = n.load.ShardPercent
-		s.MemoryUsed += status.Bytes
+		if n.c.IsCache {
+			status.Evictable = status.Bytes
+		}
+		s.MemoryUsed, s.MemoryEvictable = s.MemoryUsed+status.Bytes, s.MemoryEvictable+status.Evictable
 		s.Replicas = append(s.Replicas, status)
 	}
 	slices.SortFunc(s.Replicas, func(a, b cluster.ReplicaStatus) int { return cmp.Compare(a.Partition, b.Partition) })
 	return s
+}
+
+// evict shrinks all partitions of a full cache by the same factor.
+func (n *node) evict() {
+	if !n.c.IsCache {
+		return
+	}
+	if used, room := n.status().MemoryUsed, n.memory/100*98; used > room {
+		for _, r := range n.replicas {
+			r.g.bytes = uint64(float64(r.g.bytes) * float64(room) / float64(used))
+		}
+	}
 }
 
 func (r *replica) status() cluster.ReplicaStatus {
