@@ -6,6 +6,12 @@ var splitKillers = []killer{{nodeTests, "TestSplitUnderLoad"}, {simTests, "TestP
 // splitMutants break partition splits.
 var splitMutants = []mutant{
 	{
+		name: "queue steps behind other writes", breaks: "a split does not make transactions wait for the writes that wait for them",
+		file: "internal/kv/node/router/submit.go", in: "func (v *View) keepsOrder(",
+		old: "v.Map.Format() < formats.Epochs", new: "true",
+		killers: []killer{{nodeTests, "TestStepsOvertakeQueuedWrites"}},
+	},
+	{
 		name: "execute in the parent after a split", breaks: "a command is executed in the partition that has its keys",
 		file: "internal/kv/commands/command/split.go", in: "func (c *Call) IsWrongPartition(",
 		old: "return c.Extent != extent", new: "return false",

@@ -184,6 +184,26 @@ func TestOlderTransactionsWin(t *testing.T) {
 	require.Equal(t, twophase.OK, twophase.Decode(older.Wait()).Status)
 }
 
+// After a split or a rejection, a node's writes wait for those in flight, which may be waiting for a transaction of that node.
+func TestStepsOvertakeQueuedWrites(t *testing.T) {
+	t.Parallel()
+	key := keyOf(1, 2)
+	for _, s := range startClusterWithStoppedClock(t, 2, 2) { // one of them leads the partition
+		holder, held := s.requestLock(key, 20)
+		require.Equal(t, twophase.OK, twophase.Decode(held.Wait()).Status)
+		parked, queued := s.newCall("SET", key, "1"), s.newCall("SET", key, "2")
+		s.node.Submit([]*command.Call{parked})
+		s.awaitParked(key)
+		s.node.router.Reject(&replica.Request{Call: queued, Partition: 1, Deadline: s.node.clock.Monotonic() + testTimeout.Nanoseconds()})
+
+		more := s.route(holder.Lock(1, [][]byte{[]byte("{" + key + "}other")}, twophase.NewCheck(0), false))
+		require.Equal(t, twophase.OK, twophase.Decode([]byte(fixture.Reply(t, more))).Status)
+		s.route(holder.Release()[0]).Wait()
+		require.Equal(t, "+OK\r\n+OK\r\n", fixture.Reply(t, parked)+fixture.Reply(t, queued))
+		require.Equal(t, bulk("2"), s.do("GET", key))
+	}
+}
+
 func TestAFetchWaitsOnlyForEarlierHoldersOfItsGate(t *testing.T) {
 	t.Parallel()
 	s, key := startClusterWithStoppedClock(t, 1, 2)[0], keyOf(1, 2)

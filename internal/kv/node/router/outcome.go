@@ -58,7 +58,7 @@ func (r *Router) handleOutcome(req *replica.Request, o replica.Outcome) {
 			r.sendBlockedNotice(*origin, req)
 			return
 		}
-		if req.IsWrite() && req.Wait == nil && !isPriority(req) && o == replica.NotExecuted {
+		if req.IsWrite() && req.Wait == nil && !isPriority(req) && !req.Call.Spec.IsTxnRequest() && o == replica.NotExecuted {
 			r.rejections.record(origin.from, req.Partition)
 		}
 		if o == replica.NotExecuted && req.PollUntil != 0 && operations.IsWatch(req.Call) {
@@ -156,6 +156,9 @@ func (r *Router) retryOrFail(v *View, req *replica.Request) {
 		r.fail(req, stoppingReply)
 	case isPriority(req) && !giveUp:
 		r.rt.AfterFunc(service.RetryAfter, func() { r.send(req, notRetried) }) // priority commands bypass the queue
+	case req.Call.Spec.IsTxnRequest() && !giveUp: // the queue may wait for a write that waits for the transaction
+		req.Waited = true
+		r.afterDelay(r.retryDelayOf(v, req), func() { r.send(req, notRetried) })
 	case left:
 		r.fail(req, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader, and the client has disconnected: the command "+
 			"was not executed", req.Partition))
@@ -196,8 +199,11 @@ func (r *Router) retryDelayOf(v *View, req *replica.Request) retryDelay {
 
 // scheduleRetry retries a queue after the delay of one of its calls. While a split is fenced, that call can be for a child partition.
 func (r *Router) scheduleRetry(queue uint32, d retryDelay) {
-	var once sync.Once
-	again := func() { once.Do(func() { r.retryQueued(queue) }) }
+	r.afterDelay(d, func() { r.retryQueued(queue) })
+}
+
+func (r *Router) afterDelay(d retryDelay, then func()) {
+	again := sync.OnceFunc(then)
 	forget := d.leaders.onChange(d.partition, again)
 	r.rt.AfterFunc(d.timeout, func() { forget(); again() })
 	if d.leaders.Leader(d.partition) != d.known { // learned just before onChange

@@ -8,7 +8,8 @@ import (
 )
 
 // rejections tracks the nodes, including this one, whose write to a partition was rejected here. To preserve order, the
-// writes pipelined behind it are rejected too, until one arrives that was sent with no other write in flight.
+// writes pipelined behind it are rejected too, until one arrives that was sent with no other write in flight. The steps of
+// transactions are independent of other writes; see View.keepsOrder.
 type rejections struct {
 	mu   sync.Mutex
 	from map[rejectionKey]bool
@@ -43,7 +44,12 @@ func (r *rejections) admit(self cluster.NodeID, writes []*replica.Request, submi
 		if first {
 			delete(r.from, k)
 		}
-		if r.from[k] || !submit(req) {
+		switch {
+		case req.Call.Spec.IsTxnRequest():
+			if !submit(req) {
+				refused = append(refused, req)
+			}
+		case r.from[k] || !submit(req):
 			r.from[k] = true
 			refused = append(refused, req)
 		}

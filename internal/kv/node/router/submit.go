@@ -26,6 +26,12 @@ const maxCommandBytes = transport.MaxRecordBytes - 1<<20
 // isPriority reports whether a write bypasses the queued writes.
 func isPriority(req *replica.Request) bool { return req.Call.Spec.Flags&command.Priority != 0 }
 
+// keepsOrder reports whether a call that is neither blocking nor a priority command passes through writeOrder. The steps of a transaction
+// do not, because an earlier write may be waiting for its locks. Nodes before formats.Epochs expect them in order.
+func (v *View) keepsOrder(req *replica.Request) bool {
+	return req.IsWrite() && (!req.Call.Spec.IsTxnRequest() || v.Map.Format() < formats.Epochs)
+}
+
 // Submit starts the calls and does not wait for them. The calls of a client must be adjacent; pipeline.go describes their order.
 func (r *Router) Submit(calls []*command.Call) {
 	v := r.view.Load()
@@ -255,7 +261,8 @@ func (r *Router) send(req *replica.Request, from retrySource) {
 			return
 		}
 	}
-	if req.IsWrite() && r.writeOrder.enqueueIfBlocked(req, from) {
+	keepsOrder := v.keepsOrder(req)
+	if keepsOrder && r.writeOrder.enqueueIfBlocked(req, from) {
 		return
 	}
 	leads := v.Leaders.Leadership(req.Partition)
@@ -270,7 +277,7 @@ func (r *Router) send(req *replica.Request, from retrySource) {
 		r.waitForSuccessor(v, req)
 	case leader != r.rt.ID && req.Call.Cluster && !req.Waited:
 		r.redirect(v, leads, req)
-	case req.IsWrite() && len(r.admit(v, []*replica.Request{req}, leader, from)) == 0:
+	case keepsOrder && len(r.admit(v, []*replica.Request{req}, leader, from)) == 0:
 		// Queued behind earlier writes.
 	case leader == r.rt.ID:
 		req.LastNode = leader

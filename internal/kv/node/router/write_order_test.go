@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
@@ -92,7 +93,7 @@ func TestWritesAfterRejectedWriteAreRejected(t *testing.T) {
 	r := rejections{from: map[rejectionKey]bool{}}
 	submitted := 0
 	admit := func(from cluster.NodeID, first bool) bool {
-		req := &replica.Request{Partition: 1, Origin: &remoteOrigin{from: from, first: first}}
+		req := &replica.Request{Call: catalogtest.Call(t, "SET k v"), Partition: 1, Origin: &remoteOrigin{from: from, first: first}}
 		return len(r.admit("self", []*replica.Request{req}, func(*replica.Request) bool { submitted++; return true })) == 0
 	}
 	require.True(t, admit("a", false))
