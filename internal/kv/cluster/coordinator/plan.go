@@ -120,9 +120,12 @@ func (p *planner) reportRejectedProbes() {
 		if !rejected {
 			continue
 		}
-		if d.reason != ReasonNodeUnknown && d.reason != ReasonVolumeAbandoned { // see planAbandoned
+		switch {
+		case d.reason != ReasonNodeUnknown && d.reason != ReasonVolumeAbandoned: // see planAbandoned
 			p.block(d.reason, "%s", d.message)
-		} else {
+		case d.reason == ReasonNodeUnknown && !slot.Wanted:
+			p.note("%s; it is removed only after it has responded, so start it, with an empty volume if its own is lost", d.message)
+		default:
 			p.note("%s", d.message)
 		}
 	}

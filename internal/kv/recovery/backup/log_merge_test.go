@@ -13,15 +13,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/golden"
 )
 
-// mergeEntries returns the entries with which partition 1 copies and absorbs partition 2, given the child's state at the split and
+// mergeEntries returns the entries with which a partition copies and absorbs the child with a number, given the child's first state and
 // its later commands.
-func mergeEntries(t *testing.T, child *store.Store, slots ring.Range, revision uint64, commands ...[][]byte) (entries [][][]byte) {
+func mergeEntries(t *testing.T, number uint32, child *store.Store, slots ring.Range, commands ...[][]byte) (entries [][][]byte) {
 	var status store.CopyStatus
 	add := func(step command.CopyStep, to store.CopyStatus, data ...[]byte) {
 		_, args := (&command.CopyRequest{Step: step, From: status, To: to, Data: data}).Command(false)
 		entries, status = append(entries, args), to
 	}
-	add(command.CopyReset, store.CopyStatus{Merge: 1, Child: 2, FirstSlot: uint16(slots.First), EndSlot: uint16(slots.End)})
+	add(command.CopyReset, store.CopyStatus{Merge: 1, Child: number, FirstSlot: uint16(slots.First), EndSlot: uint16(slots.End)})
 	pieces := child.NewExporter(1 << 20)
 	defer pieces.Release()
 	piece, isLast := pieces.Next()
@@ -34,9 +34,9 @@ func mergeEntries(t *testing.T, child *store.Store, slots ring.Range, revision u
 		batches = append(batches, command.AppendCommand(command.AppendBatchHeader(nil, 1, 1, second(1).UnixMilli()), args))
 		command.SetFormat(batches[len(batches)-1], formats.Latest)
 	}
-	to.Frozen, to.Revision = true, revision
+	to.Frozen, to.Revision = true, child.Revision()+1
 	add(command.CopyEntries, to, batches...)
-	return append(entries, command.MergeRequest{Step: command.MergeAbsorb, Number: 1, Child: 2}.Args())
+	return append(entries, command.MergeRequest{Step: command.MergeAbsorb, Number: 1, Child: number}.Args())
 }
 
 func TestArchivesOfAllBuildsWithAMerge(t *testing.T) {
@@ -49,7 +49,7 @@ func TestArchivesOfAllBuildsWithAMerge(t *testing.T) {
 		lower, upper := ring.NewSlotMap(2, ring.History{}).Ranges[1].Halves()
 		child := newLiveReplay(1).store.Split(lower, upper, 2)
 		parentLog := append([][][]byte{command.Split(command.SplitRequest{Into: 2})},
-			mergeEntries(t, child, upper, child.Revision()+1, childLog...)...)
+			mergeEntries(t, 2, child, upper, childLog...)...)
 		h.archiveEntries(0, 1, 1)
 		h.archiveEntries(1, 1, 1, append(parentLog, set(low, "2"), [][]byte{[]byte("INCR"), []byte(high)})...)
 		h.archiveEntries(2, 2, 2, childLog...)
@@ -89,7 +89,7 @@ func TestMergeDoesNotRestoreHalfATransaction(t *testing.T) {
 	}
 	lower, upper := ring.NewSlotMap(2, ring.History{}).Ranges[1].Halves()
 	child := newLiveReplay(1).store.Split(lower, upper, 2)
-	merge := mergeEntries(t, child, upper, child.Revision()+1, childLog...)
+	merge := mergeEntries(t, 2, child, upper, childLog...)
 	h.archiveEntries(0, 1, 8, step("ringkv.decide", command.AppendCommand(nil, finish), other, true))
 	h.archiveEntries(1, 1, 1, append([][][]byte{command.Split(command.SplitRequest{Into: 2})}, merge...)...)
 	h.archiveEntries(2, 2, 2, childLog...)
@@ -102,5 +102,32 @@ func TestMergeDoesNotRestoreHalfATransaction(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, want, s.Len(), "partition %d after %d seconds", p, target)
 		}
+	}
+}
+
+// With many merges, replaying the absorbing partition for each absorbed one would take quadratic time.
+func TestAbsorbingPartitionIsReplayedOnce(t *testing.T) {
+	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
+	h.backUp("first")
+	_, high := keysIn()
+	childLog := [][][]byte{set(high, "1"), command.MergeRequest{Step: command.MergeFreeze, Number: 1, Child: 1}.Args()}
+	merge := mergeEntries(t, 1, newLiveReplay(1).store, ring.NewSlotMap(2, ring.History{}).Ranges[1], childLog...)
+	h.archiveEntries(0, 1, 1, append(merge, set("b", "0"), [][]byte{[]byte("INCR"), []byte(high)})...)
+	h.archiveEntries(1, 1, 1, childLog...)
+
+	for _, order := range [][]int{{0, 1}, {1, 0}} {
+		past, err := At(t.Context(), h.location, at(second(9)), t.TempDir(), clusterA)
+		require.NoError(t, err)
+		replays := 0
+		past.SetNewStore(func() *store.Store { replays++; return store.New(0) })
+		for _, p := range order {
+			s, err := past.Store(t.Context(), p)
+			require.NoError(t, err)
+			it, _ := s.Get([]byte([]string{"b", high}[p]))
+			require.Equal(t, []string{"0", "2"}[p], string(it.Value), order)
+			require.Equal(t, 1, s.Len(), order)
+		}
+		require.Equal(t, []int{1, 3}[order[0]], replays, order)
+		require.NoError(t, past.Close())
 	}
 }

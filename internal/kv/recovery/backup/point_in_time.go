@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -22,6 +23,7 @@ type PointInTime struct {
 	dir         string
 	log         *recoveryLog        // nil unless Fetch was called
 	resolved    *resolution         // shared by all partitions; computed on first use
+	absorbed    absorbedKeys        // of the last call of Store
 	storeSource func() *store.Store // see SetNewStore
 }
 
@@ -73,7 +75,8 @@ func (p *PointInTime) Fetch(ctx context.Context, partitions []int) error {
 	return err
 }
 
-// Store returns the state of a partition. Transactions are atomic across the stores of all partitions.
+// Store returns the state of a partition. Transactions are atomic across the stores of all partitions. After merges, it is fastest in
+// slot order.
 func (p *PointInTime) Store(ctx context.Context, partition int) (*store.Store, error) {
 	if p.until <= p.Manifest.Taken {
 		return loadPartition(ctx, p.bucket, p.Manifest, partition, p.newStore())
@@ -197,6 +200,7 @@ func snapshotReader(s *store.Store) io.ReadCloser {
 
 // Close deletes the downloaded log.
 func (p *PointInTime) Close() error {
+	p.absorbed.take(ring.Range{})
 	if p.log == nil {
 		return nil
 	}
