@@ -21,6 +21,9 @@ type Throughput struct {
 	Summary string `json:"summary"`
 }
 
+// measuredNodes is the largest cluster of the scaling benchmark.
+const measuredNodes = 9
+
 // shape is what the throughput of a cluster depends on.
 type shape struct {
 	// sets is the inverse of the largest share of the slots that a node holds: 2 for six nodes with three replicas.
@@ -67,6 +70,9 @@ func (f *Forecast) addThroughput() {
 	t := &Throughput{OneSlot: math.Round(10*one/oneBefore) / 10, ManySlots: math.Round(10*many/manyBefore) / 10}
 	t.Summary = fmt.Sprintf("about %.1f times as much for commands on one key or key group, and %.1f times for pipelines and other "+
 		"multi-key commands", t.OneSlot, t.ManySlots)
+	if max(f.NodesBefore, f.NodesAfter) > measuredNodes {
+		t.Summary += fmt.Sprintf(", extrapolated from %d nodes", measuredNodes)
+	}
 	if rest := f.NodesAfter % f.ReplicasAfter; rest > 0 && f.NodesAfter != f.NodesBefore {
 		t.BetterNodes = f.NodesAfter - rest + f.ReplicasAfter
 		t.Summary += fmt.Sprintf("; multiples of %d nodes need the fewest partitions, so consider %d", f.ReplicasAfter, t.BetterNodes)

@@ -85,6 +85,9 @@ func (p *PointInTime) joinLineages(ctx context.Context, partition int) (all *lin
 	}
 	for first, last := wanted.First, all; last.ended && first > 0; {
 		before := slots.Owner(first - 1)
+		if err := p.fetchUpTo(ctx, int(before)); err != nil {
+			return nil, false, err
+		}
 		if last, err = p.recoverLineage(ctx, int(before)); err != nil {
 			return nil, false, err
 		}

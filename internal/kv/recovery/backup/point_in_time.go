@@ -75,6 +75,27 @@ func (p *PointInTime) Fetch(ctx context.Context, partitions []int) error {
 	return err
 }
 
+// fetchUpTo adds a partition to the downloaded log if it is missing, together with all that have earlier slots.
+func (p *PointInTime) fetchUpTo(ctx context.Context, partition int) error {
+	var partitions []int
+	if p.log != nil {
+		if partitions = slices.Clone(p.log.partitions); slices.Contains(partitions, partition) {
+			return nil
+		}
+		err := p.log.Close()
+		if p.log = nil; err != nil {
+			return err
+		}
+	}
+	ranges := p.Manifest.SlotMap().Ranges
+	for other, slots := range ranges {
+		if slots.Len() > 0 && slots.First <= ranges[partition].First && !slices.Contains(partitions, other) {
+			partitions = append(partitions, other)
+		}
+	}
+	return p.Fetch(ctx, partitions)
+}
+
 // Store returns the state of a partition. Transactions are atomic across the stores of all partitions. After merges, it is fastest in
 // slot order.
 func (p *PointInTime) Store(ctx context.Context, partition int) (*store.Store, error) {
