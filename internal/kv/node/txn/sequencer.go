@@ -37,6 +37,7 @@ type submission struct {
 	after       []*submission // the earlier ones that have one of its keys
 	epoch       *epoch        // nil while it is queued
 	isStalled   bool          // it is queued for a partition that does not respond
+	isBlocked   bool          // it is queued until an epoch with one of its keys has ended
 	isWithdrawn bool          // it has been answered, and must not commit
 	isDone      bool
 }
@@ -137,7 +138,8 @@ func (q *sequencer) next(now int64) *epoch {
 	e := &epoch{stalledPartitions: q.stalledPartitions(now), isLocking: true}
 	for _, s := range q.queue {
 		s.isStalled = e.stalledPartitions != nil && !slices.ContainsFunc(s.calls, e.avoidsStalls)
-		if e.bytes < maxEpochBytes && !s.isStalled && (e.bytes == 0 || s.epochKind == e.epochKind) && !s.mustWait(e, now) {
+		s.isBlocked = !s.isStalled && s.mustWait(e, now)
+		if e.bytes < maxEpochBytes && !s.isStalled && !s.isBlocked && (e.bytes == 0 || s.epochKind == e.epochKind) {
 			s.epoch, e.epochKind, e.submissions, e.bytes = e, s.epochKind, append(e.submissions, s), e.bytes+s.bytes
 		}
 	}
@@ -167,11 +169,15 @@ func (q *sequencer) isBusy(now int64) bool {
 	return false
 }
 
-// mustWait reports whether an earlier submission with one of its keys keeps it out of a new epoch.
+// mustWait reports whether a running epoch keeps it out of a new one, directly or through an earlier submission. It overtakes one that is
+// merely of another kind, or else calls of alternating kinds on the same keys would each need an epoch.
 func (s *submission) mustWait(e *epoch, now int64) bool {
 	s.after = slices.DeleteFunc(s.after, func(earlier *submission) bool { return earlier.isDone })
 	return slices.ContainsFunc(s.after, func(earlier *submission) bool {
-		return earlier.epoch != e && !earlier.isStalled && (earlier.epoch == nil || !earlier.epoch.isStalled(now))
+		if earlier.epoch == nil {
+			return earlier.isBlocked
+		}
+		return earlier.epoch != e && !earlier.epoch.isStalled(now)
 	})
 }
 
