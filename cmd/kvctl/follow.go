@@ -55,8 +55,8 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 		if key != currentKey {
 			currentKey, since = key, time.Now()
 		}
-		// Delay notes briefly, so that a node that is just starting is not reported as unresponsive.
-		transient := len(o.Notes) > 0 && line == o.Notes[0] && time.Since(since) < printInterval
+		// Delay notes and obstacles briefly, so that a node that is starting or a change of leader is not reported as a fault.
+		transient := (len(o.Blocked) > 0 || len(o.Notes) > 0 && line == o.Notes[0]) && time.Since(since) < printInterval
 		if line != "" && key != printedKey && !transient {
 			fmt.Fprintln(w, "[Coordinator] "+line)
 			printedKey = key
