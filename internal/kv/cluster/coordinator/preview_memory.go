@@ -12,7 +12,7 @@ const fullCachePercent = 98
 // memoryForecast estimates the memory use of the nodes once all replicas have moved, and what a cache evicts to fit. It assumes that every
 // node is like the one with the smallest limit, because new nodes have not reported theirs. It ignores nodes with tiering.
 type memoryForecast struct {
-	limit    uint64  // 0 if there is none
+	limit    uint64  // 0 for no limit
 	overhead float64 // memory for each byte of keys and values
 	held     map[string][]*group
 	evicted  map[*group]float64 // share of the evictable bytes

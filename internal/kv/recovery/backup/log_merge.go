@@ -40,7 +40,7 @@ func (r *replay) merge(m *command.MergeRequest) error {
 // absorbedKeys holds the keys that a lineage has beyond the partition that was recovered from it. They are kept for the next partition,
 // which would otherwise replay all lineages back to that one again.
 type absorbedKeys struct {
-	store *store.Store // nil if there are none
+	store *store.Store // may be nil
 	slots ring.Range
 }
 
