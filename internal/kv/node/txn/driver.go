@@ -83,7 +83,7 @@ func (d *driver) commit(commit twophase.Request, finishes []twophase.Request) (d
 	from.repeats = true
 	finished = d.clients.round(from, d.closingDeadline(), finishes...)
 	if !slices.ContainsFunc(finished, twophase.Result.HasFailed) { // Changed means that recovery has finished the participant
-		d.svc.recovery.queueCleanup(commit.Partition, twophase.DropRecord, d.locks.ID())
+		d.svc.dropRecord(commit, d.locks.ID())
 	}
 	return decision, finished
 }

@@ -54,9 +54,7 @@ func (e *epoch) run(t *task) {
 		e.commitCalls()
 	}
 	e.release()
-	if s.sequencer.end(e) {
-		s.flushRecordCleanups(func() {})
-	}
+	s.sequencer.end(e)
 	e.afterServed(e.reply)
 }
 

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -27,6 +28,9 @@ const (
 	// A scan visits every lock, so the next one waits for scanPausePerLock for each, up to maxScanPause.
 	scanPausePerLock = 20 * time.Microsecond
 	maxScanPause     = 2 * time.Second
+	// The commit records that await their deletion may take a queuedRecordsShare-th of the memory limit, within these bounds.
+	queuedRecordsShare                 = 64
+	minQueuedRecords, maxQueuedRecords = 64 << 10, 1 << 20
 )
 
 // recovery is the state for deleting commit records and resolving abandoned cross-partition transactions. Each
@@ -34,6 +38,8 @@ const (
 type recovery struct {
 	seen     map[pendingTxnKey]int64 // monotonic time first seen; owned by housekeeping
 	nextScan int64                   // monotonic; owned by housekeeping
+
+	queuedBytes atomic.Int64 // see dropRecord
 
 	mu       sync.Mutex
 	cleanups map[cleanupKey][][]byte // transaction IDs; guarded by mu
@@ -60,6 +66,19 @@ func (r *recovery) queueCleanup(partition uint32, how []byte, ids ...[]byte) {
 	}
 	k := cleanupKey{partition, string(how)}
 	r.cleanups[k] = append(r.cleanups[k], ids...)
+}
+
+// dropRecord queues the deletion of a finished transaction's commit record, which has the data of the other participants. If the queued
+// records would take much memory, or displace much of a cache, it does not wait for the next tick.
+func (s *Service) dropRecord(commit twophase.Request, id []byte) {
+	s.recovery.queueCleanup(commit.Partition, twophase.DropRecord, id)
+	bytes := s.recovery.queuedBytes.Add(int64(command.CommandSize(commit.Args)))
+	if bytes < minQueuedRecords {
+		return
+	}
+	if limit := s.ledger.Usage().Limit; bytes > maxQueuedRecords || limit > 0 && bytes > limit/queuedRecordsShare {
+		s.flushRecordCleanups(func() {})
+	}
 }
 
 // recoverAbandoned sends the queued cleanups and resolves abandoned transactions.
@@ -97,6 +116,7 @@ func (s *Service) recoverAbandoned(now int64) {
 
 // flushRecordCleanups sends the queued cleanups, and calls then when they have ended. If one fails, a later pass finds the record.
 func (s *Service) flushRecordCleanups(then func()) {
+	s.recovery.queuedBytes.Store(0)
 	s.recovery.mu.Lock()
 	forgets := s.recovery.cleanups
 	s.recovery.cleanups = nil

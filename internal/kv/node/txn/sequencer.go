@@ -55,7 +55,6 @@ type sequencer struct {
 	queuedBytes int
 	running     []*epoch
 	users       keyUsers
-	recordBytes int // of the commit records that await their deletion
 }
 
 // HandleSubmission is the peer.Handler for SubmitRequest.
@@ -197,16 +196,12 @@ func (q *sequencer) endLocking(e *epoch) {
 	q.update(func() { e.isLocking = false })
 }
 
-// end lets the submissions proceed that wait for the keys of an epoch. It reports whether the commit records should be deleted now.
-func (q *sequencer) end(e *epoch) (hasManyRecords bool) {
+// end lets the submissions proceed that wait for the keys of an epoch.
+func (q *sequencer) end(e *epoch) {
 	q.update(func() {
 		q.running = slices.DeleteFunc(q.running, func(other *epoch) bool { return other == e })
 		for _, s := range e.submissions {
 			q.users.remove(s)
 		}
-		if q.recordBytes += e.bytes; q.recordBytes > 4*maxEpochBytes {
-			q.recordBytes, hasManyRecords = 0, true
-		}
 	})
-	return hasManyRecords
 }
