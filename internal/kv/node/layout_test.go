@@ -224,7 +224,7 @@ func TestLayoutChangeReachesPartitionsThatWereDownForDays(t *testing.T) {
 		s.do("SET", keyOf(p, 4), "v")
 	}
 	s.changeLayoutWithout(ring.Spread, func(req *replica.Request) bool { return req.Call.Spec.Step == command.StepFinish })
-	clock.shift.Store(48 * time.Hour.Milliseconds())
+	clock.skip.Add(int64(48 * time.Hour))
 	clock.awaitRecovery(t, func() bool { return lockCount([]*testNode{s}) == 0 })
 	for p := range uint32(4) {
 		require.Equal(t, bulk("v"), s.do("GET", keyOf(p, 4)), p)
@@ -244,7 +244,7 @@ func TestOldCommitRecordsExpireAfterASplit(t *testing.T) {
 		return req.Call.Spec.Step == command.StepFinish
 	})
 	split(t, 1, s)
-	clock.shift.Store(48 * time.Hour.Milliseconds())
+	clock.skip.Add(int64(48 * time.Hour))
 	clock.awaitRecovery(t, func() (gone bool) {
 		s.node.replica(0).State().View(func(st *store.Store) {
 			gone = true
