@@ -46,8 +46,14 @@ var standbyMutants = []mutant{
 	{
 		name: "read a lagging replica of a standby", breaks: "a standby never shows an earlier point",
 		file: "internal/kv/node/router/submit.go", in: "func (r *Router) send(",
-		old: " && !r.isStandby()", new: "",
+		old: " && !r.mayBeStandby()", new: "",
 		killers: []killer{{"./internal/kv/node/router", "TestStaleReadOfStandbyWaitsForLeader"}},
+	},
+	{
+		name: "read as a primary while stepping down", breaks: "a cluster that refuses a read as stale shows no part of a transaction",
+		file: "internal/kv/node/role/service.go", in: "func (s *Service) MayBeStandby(",
+		old: "s.isClosing.Load() || ", new: "",
+		killers: []killer{{standbyTests, "TestPrimaryReadsAtomicallyBeforeItRefusesAnything"}},
 	},
 	{
 		name: "take a point in the middle of a transaction", breaks: "a consistent point has all or none of a transaction",

@@ -38,6 +38,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 		Runtime: n.rt, Mux: n.mux, Replicas: n.replicas, Budget: n.budget, Stalls: n.stalls, KeyStats: n.keyStats,
 		Self: n.opts.endpoint(n.id), Announce: n.transport.SendLeaderships, IsStandby: n.IsStandby,
 		Setting: n.Setting, IsChecking: func() bool { return n.role.IsChecking() },
+		MayBeStandby: func() bool { return n.role.MayBeStandby() },
 		RefuseEarly: func(partition uint32, c *command.Call) bool {
 			return n.role.Refuses(partition, c) || n.log.Full() && n.admission.refuseEarly(partition, c)
 		},
@@ -129,7 +130,7 @@ func (n *Node) txnConfig() txn.Config {
 	return txn.Config{
 		Runtime: n.rt, Router: n.router, Peers: n.mux, Publisher: n.pubsub, Replicas: n.replicas, Stalls: n.stalls,
 		Budget: n.budget, Ledger: n.admission.ledger, Refusal: n.admission.message, ViewStore: n.ViewStore,
-		Announce: n.admission.announce, BlockBytes: n.opts.TransferBlockBytes, IsStandby: n.IsStandby,
+		Announce: n.admission.announce, BlockBytes: n.opts.TransferBlockBytes, MayBeStandby: func() bool { return n.role.MayBeStandby() },
 	}
 }
 

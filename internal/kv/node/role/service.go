@@ -65,6 +65,7 @@ type Service struct {
 	permit permit
 
 	isStandby atomic.Bool
+	isClosing atomic.Bool // the manager is fencing the partitions for a switchover
 	involved  atomic.Bool
 	busyUntil atomic.Int64 // monotonic
 	stalled   int64        // Stalls.InCommands at the last Tick, which owns it
@@ -146,6 +147,10 @@ const statusLifetime = 3 * time.Second
 // IsStandby reports whether the cluster is not the primary, as far as this node knows.
 func (s *Service) IsStandby() bool { return s.isStandby.Load() }
 
+// MayBeStandby is like IsStandby, but is also true while a switchover is stopping the writes. A partition may then already say that the
+// cluster is not the primary.
+func (s *Service) MayBeStandby() bool { return s.isClosing.Load() || s.IsStandby() }
+
 // OnDemoted registers a function that is called when the cluster has stopped being the primary. It must not block.
 func (s *Service) OnDemoted(f func()) {
 	s.mu.Lock()
@@ -168,6 +173,7 @@ func (s *Service) Learn(ask func() (*standby.Notice, error)) {
 	before, now := s.status, notice.Status
 	s.status, s.askedAt = now, asked.monotonic
 	s.isStandby.Store(now != nil && now.Role != cluster.Primary)
+	s.isClosing.Store(now != nil && now.Reason == cluster.StandbySwitchingOver)
 	s.permit.grant(asked, notice)
 	if s.expect(notice.KeepLog); notice.Copying {
 		s.renew()

@@ -111,7 +111,7 @@ func (c *countingReplicas) Get(uint32) *replica.Replica {
 func TestStaleReadOfStandbyWaitsForLeader(t *testing.T) {
 	for isStandby, asked := range map[bool]int{false: 1, true: 0} {
 		r, replicas, read := newDrivenRouter(&recordingDriver{}), &countingReplicas{}, newRead()
-		r.replicas, r.isStandby = replicas, func() bool { return isStandby }
+		r.replicas, r.mayBeStandby = replicas, func() bool { return isStandby }
 		m := &cluster.Map{Partitions: 1}
 		r.view.Store(&View{Map: m, SlotMap: m.SlotMap(), Leaders: newLeaders("self", 1, zeroClock)})
 		read.Call.ReadAny, read.Deadline = true, time.Minute.Nanoseconds()

@@ -89,6 +89,8 @@ type Config struct {
 	RefuseEarly func(partition uint32, c *command.Call) bool
 	// IsStandby reports whether the cluster is not the primary, as far as this node knows. The partitions have the last word.
 	IsStandby func() bool
+	// MayBeStandby also includes the start of a switchover. Stale reads must then show one point, as on a standby.
+	MayBeStandby func() bool
 	// IsChecking reports whether RefuseEarly may refuse reads too.
 	IsChecking func() bool
 	// Setting returns the value of a cluster setting, or "".
@@ -99,19 +101,20 @@ type Config struct {
 // use.
 type Router struct {
 	service.Base
-	rt          *service.Runtime
-	mux         *peer.Mux
-	replicas    service.Replicas
-	budget      *budget.Budget
-	stalls      *stall.Tracker
-	keyStats    *keystats.Stats
-	self        topology.Endpoint
-	announce    func(cluster.NodeID, []cluster.Leadership)
-	refuseEarly func(uint32, *command.Call) bool
-	setting     func(string) string
-	isStandby   func() bool
-	isChecking  func() bool
-	services    Services
+	rt           *service.Runtime
+	mux          *peer.Mux
+	replicas     service.Replicas
+	budget       *budget.Budget
+	stalls       *stall.Tracker
+	keyStats     *keystats.Stats
+	self         topology.Endpoint
+	announce     func(cluster.NodeID, []cluster.Leadership)
+	refuseEarly  func(uint32, *command.Call) bool
+	setting      func(string) string
+	isStandby    func() bool
+	mayBeStandby func() bool
+	isChecking   func() bool
+	services     Services
 
 	viewMu   sync.Mutex // held while view is replaced
 	view     atomic.Pointer[View]
@@ -139,7 +142,8 @@ func New(c Config) *Router {
 	r := &Router{
 		rt: c.Runtime, mux: c.Mux, replicas: c.Replicas, budget: c.Budget, stalls: c.Stalls, keyStats: c.KeyStats, self: c.Self,
 		announce: c.Announce, refuseEarly: c.RefuseEarly, setting: c.Setting, isStandby: c.IsStandby, isChecking: c.IsChecking,
-		rejections: rejections{from: map[rejectionKey]bool{}},
+		mayBeStandby: c.MayBeStandby,
+		rejections:   rejections{from: map[rejectionKey]bool{}},
 	}
 	r.onWrongLayout = r.retryWrongLayout
 	c.Mux.HandleCommands(r.handleForwarded)

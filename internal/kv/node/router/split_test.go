@@ -48,7 +48,7 @@ func newPipelinedSet(key string) *replica.Request {
 func rejectAfterSplit(t *testing.T, writes ...*replica.Request) (*Router, *steppedDriver) {
 	driver := &steppedDriver{}
 	r := newDrivenRouter(driver)
-	r.rt.ID, r.isStandby, r.rejections.from = "self", func() bool { return false }, map[rejectionKey]bool{}
+	r.rt.ID, r.mayBeStandby, r.rejections.from = "self", func() bool { return false }, map[rejectionKey]bool{}
 	r.SetMap(&cluster.Map{Partitions: 1})
 	for _, req := range writes {
 		require.True(t, admits(&r.writeOrder, req, "leader", notRetried))

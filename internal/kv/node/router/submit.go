@@ -188,7 +188,7 @@ func (r *Router) startParts(v *View, b *batch, c *command.Call, deadline int64) 
 // isAtomic returns command.Call.Atomic as far as the cluster's settings and format allow it. Reads from followers are never atomic. A
 // standby shows one consistent point whatever the client has asked for, but cannot lock keys for a listing.
 func (r *Router) isAtomic(v *View, c *command.Call) bool {
-	if c.OnStandby && !c.Spec.IsWrite() && r.isStandby() {
+	if c.OnStandby && !c.Spec.IsWrite() && r.mayBeStandby() {
 		return !c.Spec.IsListing() && c.Spec.IsAtomicOnRequest(c.Args)
 	}
 	return c.Atomic && !r.orderByPartition.Load() && v.Map.Format() >= formats.Workspaces &&
@@ -255,7 +255,7 @@ func (r *Router) send(req *replica.Request, from retrySource) {
 		return
 	}
 	// On a standby, a replica that lags may not know yet that its cluster has stopped being the primary.
-	if !req.IsWrite() && (req.Call.ReadAny || v.Map.Settings.Reads == cluster.ReadsAny) && !r.isStandby() &&
+	if !req.IsWrite() && (req.Call.ReadAny || v.Map.Settings.Reads == cluster.ReadsAny) && !r.mayBeStandby() &&
 		req.Call.Spec.Wait == nil && req.Call.Observer == nil && req.Call.Spec.Flags&command.Nestable == 0 {
 		if local := r.replicas.Get(req.Partition); local != nil && r.readAny(local, req) {
 			return

@@ -100,7 +100,7 @@ func (t *txn) attempt() (again bool) {
 	t.releaseGrowth()
 	t.plan, t.denials = nil, nil
 	f.Format, f.Analyzed, f.Shape, f.CanShare = s.router.Map().Format(), false, twophase.Shape{}, false
-	if t.call.OnStandby && s.isStandby() { // it grants no locks
+	if t.call.OnStandby && s.mayBeStandby() { // it grants no locks
 		f.Reads = 0
 	}
 	if t.strategy = strategy.Choose(f); t.strategy == strategy.Analyze {

@@ -85,7 +85,7 @@ func (g *commitGroup) run(attempt func()) [][]*laneKey {
 }
 
 func (g *commitGroup) attempt() {
-	withoutLocks := g.svc.isStandby() && g.requester().onStandby
+	withoutLocks := g.svc.mayBeStandby() && g.requester().onStandby
 	if withoutLocks {
 		g.gate, g.reads = nil, 0
 	} else if g.isExclusive() {

@@ -74,8 +74,8 @@ type Config struct {
 	Announce func(now int64)
 	// ViewStore calls a function with a local store, to read the metadata that all partitions share.
 	ViewStore func(func(*store.Store))
-	// IsStandby reports whether the cluster is not the primary. It then grants no locks, so reads repeat without them.
-	IsStandby func() bool
+	// MayBeStandby reports whether the cluster is not the primary, or is stepping down. It then grants no locks, so reads repeat without them.
+	MayBeStandby func() bool
 	// BlockBytes is workspace.Transaction.BlockBytes.
 	BlockBytes int
 }
@@ -84,19 +84,19 @@ type Config struct {
 // that the node leads. It is safe for concurrent use.
 type Service struct {
 	service.Base
-	rt         *service.Runtime
-	router     Router
-	peers      Peers
-	publisher  Publisher
-	replicas   service.Replicas
-	stalls     *stall.Tracker
-	budget     *budget.Budget
-	ledger     *capacity.Ledger
-	refusal    func(capacity.Verdict) string
-	announce   func(now int64)
-	viewStore  func(func(*store.Store))
-	blockBytes int
-	isStandby  func() bool
+	rt           *service.Runtime
+	router       Router
+	peers        Peers
+	publisher    Publisher
+	replicas     service.Replicas
+	stalls       *stall.Tracker
+	budget       *budget.Budget
+	ledger       *capacity.Ledger
+	refusal      func(capacity.Verdict) string
+	announce     func(now int64)
+	viewStore    func(func(*store.Store))
+	blockBytes   int
+	mayBeStandby func() bool
 
 	lanes       lanes
 	listings    lane // that wait for locks; see listWithLocks
@@ -120,7 +120,7 @@ func New(c Config) *Service {
 	s := &Service{
 		rt: c.Runtime, router: c.Router, peers: c.Peers, publisher: c.Publisher, replicas: c.Replicas, stalls: c.Stalls,
 		budget: c.Budget, ledger: c.Ledger, refusal: c.Refusal, announce: c.Announce, viewStore: c.ViewStore,
-		blockBytes: cmp.Or(c.BlockBytes, workspace.DefaultBlockBytes), isStandby: c.IsStandby, idle: make(idleTasks, maxIdleTasks),
+		blockBytes: cmp.Or(c.BlockBytes, workspace.DefaultBlockBytes), mayBeStandby: c.MayBeStandby, idle: make(idleTasks, maxIdleTasks),
 	}
 	s.memory.svc, s.outbox.svc, s.sequencer.svc = s, s, s
 	s.readBatches.svc, s.readBatches.queues = s, map[readRoute]*readQueue{}

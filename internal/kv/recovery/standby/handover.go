@@ -61,6 +61,7 @@ func (s *session) isReshaping() bool {
 // handOver works in phaseClosing. It fences all partitions and takes the last point, or else reopens them.
 func (s *session) handOver(ctx context.Context) error {
 	r := s.view().record
+	s.tellNodes(ctx, callRefresh, nil) // from the first refusal on, their stale reads must show one point
 	last, err := s.awaitLastPoint(ctx)
 	switch {
 	case err != nil:

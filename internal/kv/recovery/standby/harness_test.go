@@ -143,7 +143,10 @@ func (s *site) setFollow(f cluster.Follow) {
 }
 
 // pauseAt waits until replication is about to take a step whose description starts with prefix, and holds it there.
-func (s *site) pauseAt(prefix string) (resume func()) {
+func (s *site) pauseAt(prefix string) (resume func()) { return s.pauseAfter(func() {}, prefix) }
+
+// pauseAfter is like pauseAt, for a step that start causes.
+func (s *site) pauseAfter(start func(), prefix string) (resume func()) {
 	var reached atomic.Bool
 	paused, resume := context.WithCancel(s.t.Context())
 	s.crashAt.Store(new(func(step string) error {
@@ -153,6 +156,7 @@ func (s *site) pauseAt(prefix string) (resume func()) {
 		}
 		return nil
 	}))
+	start()
 	fixture.WaitFor(s.t, "the step "+prefix, reached.Load)
 	return resume
 }

@@ -73,7 +73,23 @@ func TestStandbyReadsAtomicallyWithoutBeingAsked(t *testing.T) {
 	t.Parallel()
 	east, west := directPair(t, 1, 8)
 	startBank(t, east)
-	audit := []string{"MGET", "jobs:count"}
+	west.requireAtomicStaleReads(5)
+}
+
+func TestPrimaryReadsAtomicallyBeforeItRefusesAnything(t *testing.T) {
+	t.Parallel()
+	east, west := directPair(t, 3, 8)
+	startBank(t, east).awaitProgress(t)
+	var switchover sync.WaitGroup
+	defer switchover.Wait()
+	defer east.pauseAfter(func() { switchover.Go(func() { west.act(cluster.ActionSwitchover, 2) }) }, "fence")()
+	east.awaitReason(cluster.StandbySwitchingOver)
+	east.requireAtomicStaleReads(30)
+}
+
+// requireAtomicStaleReads reads all accounts of a bank without asking for atomicity, until it has seen that many states.
+func (s *site) requireAtomicStaleReads(states int) {
+	t, audit := s.t, []string{"MGET", "jobs:count"}
 	for i := range accounts {
 		audit = append(audit, account(i))
 	}
@@ -82,7 +98,7 @@ func TestStandbyReadsAtomicallyWithoutBeingAsked(t *testing.T) {
 		for range 100 {
 			c := fixture.NewCall(t, audit...)
 			c.ReadAny = true
-			west.nodes[0].Node.Submit([]*command.Call{c})
+			s.nodes[0].Node.Submit([]*command.Call{c})
 			if values, ok := integers(string(c.Wait())); ok {
 				sum := 0
 				for _, v := range values[1:] {
@@ -92,7 +108,7 @@ func TestStandbyReadsAtomicallyWithoutBeingAsked(t *testing.T) {
 				points[values[0]] = true
 			}
 		}
-		return len(points) > 4
+		return len(points) >= states
 	})
 }
 
