@@ -40,8 +40,8 @@ func newChangesCommand(s *session) *cobra.Command {
 		Long: `
 Print the changes to keys, with their new values and the previous values of strings, as far back as the backups reach.
 
-The command reads only the backup location, which must have an archived log. It loads a backup into memory and executes the log that
-follows, so it needs as much memory as one replica of all the data.
+The command reads only the backup location, which must have an archived log. It loads a backup and executes the log that follows,
+so it needs memory for all keys, and space for their values in the temporary directory ($TMPDIR).
 
 Each change is printed once, and changes to the same key are printed in order. On exit, the command prints a token that you can pass
 to --resume (with -o json, the tokens are in the output lines). It also accepts the tokens of "kvctl watch", and the other way around.`,
@@ -72,10 +72,15 @@ to --resume (with -o json, the tokens are in the output lines). It also accepts 
 		p := newChangesPrinter(cmd, out.format, f.allDatabases)
 		defer p.progress.clear()
 		o.OnLoad = func(done, total uint64) { p.progress.update("loading the backup", done, total) }
+		o.OnSpillError = func(err error) {
+			p.endProgress()
+			cmd.PrintErrf("warning: keeping the values in memory: %v; set TMPDIR to a directory with more space\n", err)
+		}
 		feed, err := f.open(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
+		defer feed.Close()
 		err = f.run(cmd.Context(), feed, p)
 		if errors.Is(err, changefeed.ErrOtherKeys) {
 			return err

@@ -136,18 +136,18 @@ func (s *scope) updateRestoreProgress(runner *coordinatorRunner, m *cluster.Map,
 		return
 	}
 	out := &restoreProgress{backup: m.Restore.Backup}
-	var done, total uint64
+	var all cluster.RestoreProgress
 	for _, name := range s.podNames() {
 		p := s.nodeStatuses[name].Restore
 		if p == nil {
 			continue
 		}
-		done, total = done+p.Done, total+p.Total
+		all.AddBytes(p)
 		if p.Finished {
 			out.nodes++
 		}
 	}
-	if total > 0 {
+	if done, total := all.Done, all.Total; total > 0 {
 		out.percent = min(99, int(100*done/total))
 		if done > 0 && since > 0 {
 			out.left = time.Duration(float64(since) / float64(done) * float64(total-min(done, total))).Round(time.Second)

@@ -252,6 +252,16 @@ type RestoreProgress struct {
 	Replicas []RestoredReplica `json:"copies,omitempty"`
 }
 
+// AddBytes adds the bytes of another node. Nodes that do not know their total count only while none does.
+func (p *RestoreProgress) AddBytes(node *RestoreProgress) {
+	switch {
+	case (p.Total == 0) == (node.Total == 0):
+		p.Done, p.Total = p.Done+node.Done, p.Total+node.Total
+	case p.Total == 0:
+		p.Done, p.Total = node.Done, node.Total
+	}
+}
+
 // RestoredReplica identifies the initial state of a restored replica. All replicas of a partition have the same hash.
 type RestoredReplica struct {
 	Partition uint32 `json:"partition"`

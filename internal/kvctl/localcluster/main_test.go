@@ -93,7 +93,7 @@ func (fakeBackups) FindBackup(_ context.Context, r cluster.RestoreRequest) (*clu
 		return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no backup " + r.Backup}
 	}
 	backup := cluster.Backup{Taken: cluster.MillisOf(time.Date(2026, 12, 20, 3, 0, 0, 0, time.UTC))}
-	return &cluster.FoundBackup{Restore: cluster.Restore{Location: r.Location, Backup: "c0/nightly"}, Backup: backup}, nil
+	return &cluster.FoundBackup{Restore: cluster.Restore{Location: r.Location, Backup: "c0/nightly", Until: r.At}, Backup: backup}, nil
 }
 
 type fakeHealth struct{}

@@ -31,6 +31,10 @@ func (c *Cluster) checkRestore(w *desiredState) error {
 		return nil
 	case c.persisted && wanted.IfExists: // applies only if no cluster exists yet
 		return nil
+	case c.persisted && w.Restore != nil && w.Restore.At != 0 && w.Restore.At != wanted.At:
+		return fmt.Errorf("%s already contains a cluster, which was to be restored to %s. To start it, or to resume that restore, omit the "+
+			"--restore flags. To restore again, choose another directory with --dir, and note that a relative --restore-time now means a later time",
+			c.options.Dir, time.UnixMilli(int64(w.Restore.At)).UTC().Format(time.RFC3339Nano))
 	case c.persisted:
 		return fmt.Errorf("%s already contains a cluster, and a restore creates a new one: choose another directory with --dir", c.options.Dir)
 	}
@@ -127,21 +131,7 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 		case isAmbiguous(err):
 			return fmt.Errorf("restore failed, and no cluster was created: %w: add --restore-cluster", err)
 		case err == nil:
-			c.log.Info("restoring", "backup", found.Restore.Backup, "taken", time.UnixMilli(int64(found.Backup.Taken)).UTC(), "keys",
-				found.Backup.Keys,
-				"restorePoint", time.UnixMilli(int64(max(found.Backup.Taken, found.Restore.Until))).UTC())
-			if found.Replaces != "" {
-				c.log.Warn("the selected cluster has been recovered before, so its latest successor is restored",
-					"selected", found.Replaces, "successor", found.Backup.ClusterID)
-			}
-			if found.Restore.Until == 0 {
-				c.log.Warn("restoring a backup without any later writes",
-					"backup", found.Restore.Backup, "restorePoint", time.UnixMilli(int64(found.Backup.Taken)).UTC())
-			} else if wanted.At == 0 {
-				c.log.Warn("restoring the newest backup and the archived log after it, including any deletions; "+
-					"use --restore-backup or --restore-time for an earlier state",
-					"backup", found.Restore.Backup, "restorePoint", time.UnixMilli(int64(found.Restore.Until)).UTC())
-			}
+			c.reportRestorePoint(wanted, found)
 			c.restore = &found.Restore
 			return nil
 		case !isTransient(err):
@@ -154,6 +144,26 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 		c.pass.err = err
 		c.mu.Unlock()
 		_ = tasks.Sleep(ctx, findRetryInterval) // the next iteration notices a cancellation
+	}
+}
+
+// reportRestorePoint logs what is going to be restored. The default log level shows only the warnings.
+func (c *Cluster) reportRestorePoint(wanted cluster.RestoreRequest, found *cluster.FoundBackup) {
+	point := time.UnixMilli(int64(max(found.Backup.Taken, found.Restore.Until))).UTC()
+	log := c.log.With("backup", found.Restore.Backup, "restorePoint", point)
+	log.Info("restoring", "taken", time.UnixMilli(int64(found.Backup.Taken)).UTC(), "keys", found.Backup.Keys)
+	if found.Replaces != "" {
+		c.log.Warn("the selected cluster has been recovered before, so its latest successor is restored",
+			"selected", found.Replaces, "successor", found.Backup.ClusterID)
+	}
+	switch {
+	case found.Restore.Until == 0:
+		log.Warn("restoring a backup without any later writes")
+	case wanted.At == 0:
+		log.Warn("restoring the newest backup and the archived log after it, including any deletions; " +
+			"use --restore-backup or --restore-time for an earlier state")
+	default:
+		log.Warn("restoring to a point in time, without any later writes")
 	}
 }
 
@@ -184,7 +194,7 @@ func Restoring(nodes []*cluster.NodeStatus) *cluster.RestoreProgress {
 		if n == nil || n.Restore == nil {
 			continue
 		}
-		all.Done, all.Total = all.Done+n.Restore.Done, all.Total+n.Restore.Total
+		all.AddBytes(n.Restore)
 		all.Finished = all.Finished && n.Restore.Finished
 		if all.Problem == nil {
 			all.Problem = n.Restore.Problem

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -33,15 +34,41 @@ func TestNewClusterRestoresBackup(t *testing.T) {
 	require.ErrorContains(t, err, dir+" already contains a cluster")
 }
 
-func TestRestoreWithoutALogReportsItsBackupAndTime(t *testing.T) {
-	out, err := os.Create(filepath.Join(t.TempDir(), "output"))
-	require.NoError(t, err)
-	defer out.Close()
-	logger := slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelWarn})) // the default of kvctl local
-	run(t, Options{Dir: t.TempDir(), Restore: restoreOf("nightly"), Logger: logger}).stop()
-	printed, err := os.ReadFile(out.Name())
-	require.NoError(t, err)
-	require.Contains(t, string(printed), "backup=c0/nightly restorePoint=2026-12-20T03:00:00.000Z")
+func restoreAt(hour int) *Restore {
+	r := restoreOf("nightly")
+	r.At = cluster.MillisOf(time.Date(2026, 12, 20, hour, 0, 0, 0, time.UTC))
+	return r
+}
+
+func TestRestoreReportsItsBackupAndTime(t *testing.T) {
+	for point, restore := range map[string]*Restore{"03:00": restoreOf("nightly"), "04:00": restoreAt(4)} {
+		out, err := os.Create(filepath.Join(t.TempDir(), "output"))
+		require.NoError(t, err)
+		logger := slog.New(slog.NewTextHandler(out, &slog.HandlerOptions{Level: slog.LevelWarn})) // the default of kvctl local
+		run(t, Options{Dir: t.TempDir(), Restore: restore, Logger: logger}).stop()
+		require.NoError(t, out.Close())
+		printed, err := os.ReadFile(out.Name())
+		require.NoError(t, err)
+		require.Contains(t, string(printed), "backup=c0/nightly restorePoint=2026-12-20T"+point+":00.000Z")
+	}
+}
+
+func TestRestoreToAnotherTimeSaysHowToResumeTheFirst(t *testing.T) {
+	dir := t.TempDir()
+	r := run(t, Options{Dir: dir, Restore: restoreAt(4)})
+	require.NoError(t, r.Cluster.persistState())
+	r.stop()
+	_, err := Open(Options{Dir: dir, Port: r.options.Port, Restore: restoreAt(5)})
+	require.ErrorContains(t, err, "2026-12-20T04:00:00Z")
+	require.ErrorContains(t, err, "omit the --restore flags")
+}
+
+func TestDownloadsDoNotCountTowardTheTotalsOfOtherNodes(t *testing.T) {
+	downloading := &cluster.NodeStatus{Restore: &cluster.RestoreProgress{Done: 90}}
+	loading := &cluster.NodeStatus{Restore: &cluster.RestoreProgress{Done: 5, Total: 100}}
+	require.Equal(t, &cluster.RestoreProgress{Done: 180}, Restoring([]*cluster.NodeStatus{downloading, downloading}))
+	require.Equal(t, &cluster.RestoreProgress{Done: 10, Total: 200},
+		Restoring([]*cluster.NodeStatus{downloading, loading, downloading, loading}))
 }
 
 func TestAClusterStartsEmptyIfItsBackupIsOptional(t *testing.T) {

@@ -101,7 +101,7 @@ func (p *planner) isLoading(n *node) bool {
 
 // reportRestore reports the progress of the nodes that have not confirmed the initial map.
 func (p *planner) reportRestore(waiting []string) {
-	var done, total uint64
+	var all cluster.RestoreProgress
 	var silent []string
 	for _, slot := range waiting {
 		n := p.byName[slot]
@@ -110,7 +110,7 @@ func (p *planner) reportRestore(waiting []string) {
 			continue
 		}
 		r := n.status.Restore
-		done, total = done+r.Done, total+r.Total
+		all.AddBytes(r)
 		if r.Problem != nil {
 			p.block(Reason(r.Problem.Reason), "%s cannot restore: %s", slot, r.Problem.Message)
 		}
@@ -118,9 +118,13 @@ func (p *planner) reportRestore(waiting []string) {
 	if len(silent) > 0 {
 		p.block(ReasonWaitingForNodes, "distributing the initial cluster map; waiting for %s", formatList(silent))
 	}
-	if total > 0 {
+	if all.Total > 0 || all.Done > 0 {
+		percent := uint64(0)
+		if all.Total > 0 {
+			percent = min(99, 100*all.Done/all.Total)
+		}
 		p.block(ReasonRestoring, "restoring backup %s: %d%% done; the nodes accept requests once the restore is complete",
-			p.m.Restore.Backup, min(99, 100*done/total))
+			p.m.Restore.Backup, percent)
 	}
 }
 

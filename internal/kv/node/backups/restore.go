@@ -223,6 +223,8 @@ func (rs *Restorer) Describe(m *cluster.Map) string {
 		return "restoring a backup: " + p.Problem.Message
 	case p.Finished:
 		return "restoring a backup: this node has finished and is waiting for the others"
+	case p.Total == 0 && p.Done > 0:
+		return fmt.Sprintf("restoring a backup: %d MB of its log downloaded", p.Done>>20)
 	}
 	return fmt.Sprintf("restoring a backup: %d of %d MB", p.Done>>20, p.Total>>20)
 }

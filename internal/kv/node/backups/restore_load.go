@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"path"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -24,7 +25,7 @@ type initialReplica struct {
 // source provides the initial states of the partitions; see backup.Restorer.
 type source interface {
 	SetNewStore(func() *store.Store)
-	ReadLog(ctx context.Context, partitions []uint32) error
+	ReadLog(ctx context.Context, partitions []uint32, read func(bytes int) error) error
 	Groups(partitions []uint32) [][]uint32
 	Size(partition uint32) (keys, bytes uint64)
 	ReadBytes(group []uint32) uint64
@@ -67,11 +68,11 @@ func (r *restoreJob) load() error {
 	if err := cmp.Or(r.checkCapacity(from, mine), r.checkNothingIsEvicted(len(mine))); err != nil {
 		return err
 	}
-	r.initProgress(from, mine)
-	if err := from.ReadLog(r.ctx, missing); err != nil {
+	r.initProgress(from, nil) // the total depends on the log
+	if err := from.ReadLog(r.ctx, missing, r.progressUpTo(math.MaxUint64)); err != nil {
 		return err
 	}
-	r.initProgress(from, mine) // the log may show that more partitions have to be read
+	r.initProgress(from, mine)
 	for _, run := range from.Groups(missing) {
 		if err := r.loadRun(from, run); err != nil {
 			return err
@@ -128,18 +129,22 @@ func (r *restoreJob) initProgress(from source, mine []uint32) {
 	}
 }
 
+// progressUpTo returns a function that adds to the completed bytes, up to a limit.
+func (r *restoreJob) progressUpTo(limit uint64) func(bytes int) error {
+	return func(bytes int) error {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.progress.Done = min(r.progress.Done+uint64(bytes), limit)
+		return r.ctx.Err()
+	}
+}
+
 // loadRun restores partitions that come from the same part of the backup.
 func (r *restoreJob) loadRun(from source, run []uint32) error {
 	r.mu.Lock()
 	before, size := r.progress.Done, from.ReadBytes(run)
 	r.mu.Unlock()
-	stores, err := from.Load(r.ctx, run, func(bytes int) error {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		// The stored size differs slightly from the size in memory, so cap the progress.
-		r.progress.Done = min(r.progress.Done+uint64(bytes), before+size)
-		return r.ctx.Err()
-	})
+	stores, err := from.Load(r.ctx, run, r.progressUpTo(before+size)) // size is an estimate
 	if err != nil {
 		return err
 	}

@@ -177,6 +177,8 @@ func endWithHandover(t *testing.T, b *memBucket, newest int) {
 	}
 }
 
+func ignoreProgress(int) error { return nil }
+
 // restoreCounters runs a whole restore, and returns the value of the counters.
 func restoreCounters(t *testing.T, b bucket.Bucket, req cluster.RestoreRequest) (value int, err error) {
 	found, _, err := Find(t.Context(), b, req)
@@ -187,10 +189,10 @@ func restoreCounters(t *testing.T, b bucket.Bucket, req cluster.RestoreRequest) 
 	r, err := BeginRestore(t.Context(), b, &cluster.Map{ClusterID: "new", Partitions: 1, Restore: &found.Restore}, t.TempDir())
 	require.NoError(t, err)
 	defer r.Close()
-	if err := r.ReadLog(t.Context(), allOf(1)); err != nil {
+	if err := r.ReadLog(t.Context(), allOf(1), ignoreProgress); err != nil {
 		return 0, err
 	}
-	stores, err := r.Load(t.Context(), allOf(1), func(int) error { return nil })
+	stores, err := r.Load(t.Context(), allOf(1), ignoreProgress)
 	if err != nil {
 		return 0, err
 	}

@@ -91,8 +91,8 @@ func (l *layered) load(name string) *Manifest {
 }
 
 func (l *layered) requireRestores(name string, hash uint64) {
-	s, err := LoadPartition(l.t.Context(), l.bucket, l.load(name), 0)
-	require.NoError(l.t, err)
+	s := store.New(0)
+	require.NoError(l.t, LoadPartition(l.t.Context(), l.bucket, l.load(name), 0, s, ignoreProgress))
 	require.Equal(l.t, hash, s.Hash())
 }
 

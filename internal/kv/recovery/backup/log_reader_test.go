@@ -24,8 +24,8 @@ type follower struct {
 func (c *testCluster) follow(m *Manifest) *follower {
 	f := &follower{LogReader: NewLogReader(c.location, m), t: c.t}
 	for i := range f.replays {
-		s, err := LoadPartition(c.t.Context(), c.location, m, i)
-		require.NoError(c.t, err)
+		s := store.New(0)
+		require.NoError(c.t, LoadPartition(c.t.Context(), c.location, m, i, s, ignoreProgress))
 		f.replays[i] = newReplay(s, uint32(i), 2, "", 1<<62)
 	}
 	return f

@@ -104,7 +104,7 @@ func (l *recoveryLog) replayParts(r *replay) error {
 			return l.gapError(partition)
 		}
 		if p.Size > 0 && r.last > r.applied {
-			if err := r.applyPart(l.file.section(p.offset, p.Size)); err != nil {
+			if err := cmp.Or(r.applyPart(l.file.section(p.offset, p.Size)), l.onRead(int(p.Size))); err != nil {
 				return fmt.Errorf("partition %d: %w", partition, err)
 			}
 		}

@@ -25,6 +25,8 @@ type PointInTime struct {
 	resolved    *resolution         // shared by all partitions; computed on first use
 	absorbed    absorbedKeys        // of the last call of Store
 	storeSource func() *store.Store // see SetNewStore
+	// onRead, if not nil, observes the reads of snapshots, and of the compressed log as it is downloaded and replayed.
+	onRead func(bytes int) error
 }
 
 // OpenPointInTime opens the backup m, recovered up to until. The archived log is downloaded to a file in dir, which may
@@ -100,7 +102,7 @@ func (p *PointInTime) fetchUpTo(ctx context.Context, partition int) error {
 // slot order.
 func (p *PointInTime) Store(ctx context.Context, partition int) (*store.Store, error) {
 	if p.until <= p.Manifest.Taken {
-		return loadPartition(ctx, p.bucket, p.Manifest, partition, p.newStore())
+		return p.load(ctx, partition)
 	}
 	return p.followMerges(ctx, partition)
 }
@@ -147,7 +149,7 @@ func (p *PointInTime) logFor(ctx context.Context, partition int) (t *recoveryLog
 }
 
 func (p *PointInTime) replay(ctx context.Context, t *recoveryLog, partition int, plan *replayPlan) (*lineage, error) {
-	s, err := loadPartition(ctx, p.bucket, p.Manifest, partition, p.newStore())
+	s, err := p.load(ctx, partition)
 	if err != nil {
 		return nil, err
 	}
@@ -158,9 +160,20 @@ func (p *PointInTime) replay(ctx context.Context, t *recoveryLog, partition int,
 	return l, nil
 }
 
-// LoadPartition loads a partition's snapshot from a backup.
-func LoadPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int) (*store.Store, error) {
-	return loadPartition(ctx, b, m, partition, store.New(0))
+func (p *PointInTime) load(ctx context.Context, partition int) (*store.Store, error) {
+	s := p.newStore()
+	if err := LoadPartition(ctx, p.bucket, p.Manifest, partition, s, p.noteRead); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// noteRead calls the current onRead.
+func (p *PointInTime) noteRead(bytes int) error {
+	if p.onRead == nil {
+		return nil
+	}
+	return p.onRead(bytes)
 }
 
 func (p *PointInTime) newStore() *store.Store {
@@ -170,16 +183,14 @@ func (p *PointInTime) newStore() *store.Store {
 	return p.storeSource()
 }
 
-func loadPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int, s *store.Store) (*store.Store, error) {
+// LoadPartition loads a partition's snapshot from a backup into s. onRead is as in Restorer.Load.
+func LoadPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int, s *store.Store, onRead func(bytes int) error) error {
 	r, err := OpenSnapshot(ctx, b, m, partition)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer r.Close()
-	if err := s.Restore(r); err != nil {
-		return nil, classifyReadError(m, partition, err)
-	}
-	return s, nil
+	return classifyReadError(m, partition, s.Restore(WithProgress(r, onRead)))
 }
 
 // classifyReadError converts an error caused by corruption or a newer format to a *cluster.BackupProblem. Other errors

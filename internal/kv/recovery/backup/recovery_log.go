@@ -29,8 +29,9 @@ type recoveryLog struct {
 	ends       map[uint32]uint64 // see cluster.Restore
 	partitions []int             // wanted backup partitions, sorted; later children are always wanted
 	file       *scratchFile
-	objects    []string      // names of the objects read
-	decoders   chan struct{} // has an element for each object that is being decompressed
+	objects    []string              // names of the objects read
+	decoders   chan struct{}         // has an element for each object that is being decompressed
+	onRead     func(bytes int) error // gets the size of each part that is downloaded or replayed
 
 	mu       sync.Mutex               // guards the fields below during fetch
 	parts    map[uint32][]spooledPart // of all partitions; the file has only the wanted partitions' entries
@@ -67,7 +68,7 @@ func fetchRecoveryLog(ctx context.Context, of *PointInTime, partitions []int) (*
 	t := &recoveryLog{
 		bucket: own, manifest: m, slotMap: m.SlotMap(), until: of.until, ends: of.ends, partitions: slices.Sorted(slices.Values(partitions)),
 		file: file, parts: map[uint32][]spooledPart{}, coverage: newCoverage(), steps: stepSpool{file: file},
-		decoders: make(chan struct{}, maxDecoders),
+		decoders: make(chan struct{}, maxDecoders), onRead: of.noteRead,
 	}
 	t.coverage.requireEnds(t.ends)
 	if err = t.fetch(ctx); err == nil {
@@ -208,6 +209,9 @@ func (l *recoveryLog) readObject(ctx context.Context, name string, number uint32
 		// Parts without entries count even after the end of a truncated object, as in hourDir.addParts.
 		if err := l.addPart(part, &partReader{r: r, left: p.Size}, number); err != nil && !errors.Is(err, io.EOF) {
 			return fmt.Errorf("read %s: %w", name, err)
+		}
+		if err := l.onRead(int(max(p.Size, 0))); err != nil {
+			return err
 		}
 	}
 	return nil

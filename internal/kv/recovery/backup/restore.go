@@ -70,8 +70,9 @@ func BeginRestore(ctx context.Context, location bucket.Bucket, first *cluster.Ma
 }
 
 // ReadLog downloads the archived log for the given new partitions, which must be sorted. It does nothing unless the
-// recovery point is after the backup. It may change the Groups.
-func (r *Restorer) ReadLog(ctx context.Context, partitions []uint32) error {
+// recovery point is after the backup. It may change the Groups and their ReadBytes. read is as in Load, but is called concurrently.
+func (r *Restorer) ReadLog(ctx context.Context, partitions []uint32, read func(bytes int) error) error {
+	r.source.onRead = read
 	if err := r.source.Fetch(ctx, r.sources(partitions...)); err != nil {
 		return suggestFallback(ctx, r.source.bucket, r.manifest, r.restore.Until, err)
 	}
@@ -82,7 +83,7 @@ func (r *Restorer) ReadLog(ctx context.Context, partitions []uint32) error {
 	if r.source.log, r.logChangesLayout = nil, true; err != nil {
 		return err
 	}
-	return r.ReadLog(ctx, partitions) // now of all partitions
+	return r.ReadLog(ctx, partitions, read) // now of all partitions
 }
 
 // SetNewStore sets the function that creates the stores to restore into, and those in which the archived log is replayed. It may be nil.
@@ -152,6 +153,9 @@ func (r *Restorer) Size(partition uint32) (keys, bytes uint64) {
 func (r *Restorer) ReadBytes(group []uint32) (bytes uint64) {
 	for _, p := range r.sources(group...) {
 		bytes += r.manifest.Partitions[p].Bytes
+		if log := r.source.log; log != nil && slices.Contains(log.partitions, p) {
+			bytes += uint64(log.file.end.Load()) / uint64(len(log.partitions))
+		}
 	}
 	return bytes
 }
@@ -168,12 +172,15 @@ func (r *Restorer) Newest(partition uint32) (at cluster.Millis) {
 // Load builds the stores of a group, in the group's order. It periodically calls read with the number of bytes read
 // since the last call, and aborts if read returns an error.
 func (r *Restorer) Load(ctx context.Context, group []uint32, read func(bytes int) error) ([]*store.Store, error) {
+	if r.source.onRead = read; r.hasLog() { // the data is read twice: for the replay, and from its result
+		r.source.onRead = func(bytes int) error { return read(bytes / 2) }
+	}
 	stores := make([]*store.Store, len(group))
 	for i := range stores {
 		stores[i] = r.source.newStore()
 	}
 	for _, old := range r.sources(group...) {
-		if err := r.loadOne(ctx, old, group, stores, read); err != nil {
+		if err := r.loadOne(ctx, old, group, stores); err != nil {
 			return nil, suggestFallback(ctx, r.source.bucket, r.manifest, r.restore.Until, err)
 		}
 	}
@@ -185,7 +192,7 @@ func (r *Restorer) Load(ctx context.Context, group []uint32, read func(bytes int
 }
 
 // loadOne distributes the keys of one backup partition among the stores of a group.
-func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores []*store.Store, read func(int) error) error {
+func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores []*store.Store) error {
 	state, err := r.source.Open(ctx, old)
 	if err != nil {
 		return err
@@ -209,7 +216,7 @@ func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores 
 		}
 		return bySlot[slot], key
 	}
-	metadata, err := store.DistributeAs(&progressReader{r: state, onRead: read}, to, r.restore.ShiftExpiry)
+	metadata, err := store.DistributeAs(&progressReader{r: state, onRead: r.source.noteRead}, to, r.restore.ShiftExpiry)
 	switch written := r.manifest.Partitions[old].Keys; {
 	case err != nil:
 		return classifyReadError(r.manifest, old, err)

@@ -1,6 +1,6 @@
 // Package changefeed derives the changes to a cluster's keys from its backups and archived log, without contacting the cluster.
 //
-// The log holds commands, not their effects, so a Feed loads a backup into memory and executes the later entries with the same state
+// The log holds commands, not their effects, so a Feed loads a backup and executes the later entries with the same state
 // machine as a replica. Execution is deterministic: the changes have the revisions that they had in the cluster, which is why a feed
 // and a watch can resume from each other's tokens.
 package changefeed
@@ -32,6 +32,10 @@ type Options struct {
 	MaxElements int
 	// OnLoad, if not nil, reports the progress of loading the backup, in bytes.
 	OnLoad func(done, total uint64)
+	// SpillBytes is the amount of values in memory at which they are moved to temporary files. It defaults to 64 MiB.
+	SpillBytes int64
+	// OnSpillError, if not nil, is called once if that fails. The values then stay in memory.
+	OnSpillError func(error)
 }
 
 // Change is a change to a key. For a collection, Value holds the elements as operations.AllElementsAt encodes them.
@@ -48,7 +52,7 @@ type Change struct {
 var ErrOtherKeys = errors.New("the resume token belongs to another key, prefix or database")
 
 // Feed returns each change once. The changes to one key are in order, and all changes are roughly in the order of their
-// timestamps. It is not safe for concurrent use.
+// timestamps. It must be closed. It is not safe for concurrent use.
 type Feed struct {
 	timeline timeline
 	replay   *replay
@@ -70,8 +74,15 @@ func Open(ctx context.Context, b bucket.Bucket, o Options) (*Feed, error) {
 	}
 	o.ClusterID = cmp.Or(m.Lineage, m.ClusterID) // tokens stay valid across a switchover
 	f.position = newPosition(f.replay, o)
-	return f, f.position.verify()
+	if err := f.position.verify(); err != nil {
+		f.Close()
+		return nil, err
+	}
+	return f, nil
 }
+
+// Close deletes the temporary files.
+func (f *Feed) Close() { f.replay.spiller.close() }
 
 // Next executes one log entry or downloads more of the log, and returns the selected changes, if any. It returns io.EOF at the
 // current end of the archive, and can then be called again for what is archived later. The same goes for errors of the bucket,

@@ -88,6 +88,7 @@ func (c *testCluster) open(o changefeed.Options) *changefeed.Feed {
 	o.ClusterID = c.id
 	f, err := changefeed.Open(c.t.Context(), c.location, o)
 	require.NoError(c.t, err)
+	c.t.Cleanup(f.Close)
 	return f
 }
 

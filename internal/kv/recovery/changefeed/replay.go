@@ -17,6 +17,7 @@ import (
 // replay executes the logs of all partitions side by side, and follows their splits, merges and changes of layout.
 type replay struct {
 	log        *backup.LogReader
+	spiller    *spiller
 	layout     ring.LayoutChange // the last one that all partitions have applied; Layout is valid even if there was none
 	partitions []*partition
 	numbered   uint32 // one more than the highest partition number so far
@@ -38,27 +39,33 @@ type reshaping struct {
 	layoutChanged   bool // in the last partition
 }
 
-func loadReplay(
-	ctx context.Context, b bucket.Bucket, m *backup.Manifest, log *backup.LogReader, onLoad func(done, total uint64),
-) (*replay, error) {
-	r := &replay{log: log, layout: m.Partitions[0].LayoutChange, numbered: uint32(len(m.Partitions))}
+// loadReplay returns a replay that starts at a backup. Its spiller must be closed.
+func loadReplay(ctx context.Context, b bucket.Bucket, m *backup.Manifest, o *Options) (*replay, error) {
+	spiller, err := newSpiller(o)
+	if err != nil {
+		return nil, err
+	}
+	r := &replay{log: backup.NewLogReader(b, m), spiller: spiller, layout: m.Partitions[0].LayoutChange, numbered: uint32(len(m.Partitions))}
 	r.layout.Layout = m.Databases
 	var done, total uint64
 	for _, p := range m.Partitions {
 		total += p.Bytes
 	}
+	onRead := func(bytes int) error {
+		if done += uint64(bytes); o.OnLoad != nil {
+			o.OnLoad(min(done, total), total)
+		}
+		return ctx.Err()
+	}
 	slotMap := m.SlotMap()
 	for _, number := range slotMap.InOrder() {
-		if onLoad != nil {
-			onLoad(done, total)
-		}
-		s, err := backup.LoadPartition(ctx, b, m, int(number))
+		s, err := spiller.load(func(s *store.Store) error { return backup.LoadPartition(ctx, b, m, int(number), s, onRead) })
 		if err != nil {
+			spiller.close()
 			return nil, err
 		}
 		s.Slots.Set(slotMap.Ranges[number], m.Partitions[number].Extent)
 		r.add(number, slotMap.Ranges[number], s)
-		done += m.Partitions[number].Bytes
 	}
 	return r, nil
 }
@@ -68,6 +75,7 @@ func (r *replay) add(number uint32, slots ring.Range, s *store.Store) *partition
 	machine := state.New(state.Config{Commands: catalog.Commands, Partition: number, Databases: r.layout.Layout})
 	p := &partition{number: number, slots: slots, machine: machine, state: state.NewStore(s), store: s}
 	r.partitions = append(r.partitions, p)
+	r.spiller.add(s)
 	return p
 }
 
@@ -153,6 +161,9 @@ func (r *replay) apply(p *partition, batch command.Batch, o state.Observer) (eve
 	case merge != nil && merge.Step == command.MergeAbsorb:
 		event.absorbed, err = r.absorb(p, merge.Child)
 	}
+	if failure := p.store.Tiering.Failure(); failure != nil {
+		return event, &cluster.BackupProblem{Reason: cluster.BackupFailed, Message: "cannot read a temporary file: " + failure.Error()}
+	}
 	if err != nil {
 		return event, r.log.EntryError(p.number, err)
 	}
@@ -161,6 +172,7 @@ func (r *replay) apply(p *partition, batch command.Batch, o state.Observer) (eve
 	}
 	for p.state.Reclaim() {
 	}
+	r.spiller.run()
 	p.peeked = nil
 	r.log.Consume(p.number)
 	return event, nil
@@ -173,6 +185,8 @@ func (r *replay) absorb(parent *partition, number uint32) (child *partition, err
 	}
 	parent.slots.End, child = status.Slots().End, r.find(number)
 	r.partitions = slices.DeleteFunc(r.partitions, func(p *partition) bool { return p == child })
-	r.log.Forget(number)
+	if r.log.Forget(number); child != nil {
+		r.spiller.remove(child.store)
+	}
 	return child, nil
 }

@@ -97,17 +97,17 @@ func (f *Feed) loadBackup(ctx context.Context, b bucket.Bucket, o *Options) (*ba
 		if o.Resume != nil && !precedes(m, o.Resume.Revisions) {
 			continue
 		}
-		r, err := loadReplay(ctx, b, m, backup.NewLogReader(b, m), o.OnLoad)
+		r, err := loadReplay(ctx, b, m, o)
 		if err != nil {
 			return nil, err
 		}
 		number, own, err := standby.TimelineOf(r.find(0).store)
-		if err != nil {
-			return nil, err
-		}
-		if own {
+		if err == nil && own {
 			f.replay, f.now, f.timeline = r, m.Taken, timeline{bucket: b, clusterID: m.ClusterID, number: number}
 			return m, nil
+		}
+		if r.spiller.close(); err != nil {
+			return nil, err
 		}
 		replaced = m
 	}

@@ -51,7 +51,7 @@ func (s *Seed) SetNewStore(f func() *store.Store) {
 }
 
 // ReadLog does nothing: the standby follows the log once it runs.
-func (s *Seed) ReadLog(context.Context, []uint32) error { return nil }
+func (s *Seed) ReadLog(context.Context, []uint32, func(int) error) error { return nil }
 
 // Groups returns one group for each partition.
 func (s *Seed) Groups(partitions []uint32) [][]uint32 {

@@ -76,8 +76,8 @@ type EventQueue struct {
 	events      []Event
 }
 
-// Open returns a queue of the events from now on. They have copies of the old and new strings of the keys that wantsValues selects,
-// unless those are cold. It may be nil. The caller must hold the write lock.
+// Open returns a queue of the events from now on. They have copies of the old and new strings of the keys that wantsValues selects, for
+// which a write may have to read the disk. It may be nil. The caller must hold the write lock.
 func (f *Feed) Open(wantsValues func(key []byte) bool) *EventQueue {
 	f.queues = append(f.queues, &EventQueue{feed: f, wantsValues: wantsValues})
 	return f.queues[len(f.queues)-1]
@@ -127,6 +127,9 @@ func (s *Store) announce(c Change, slots ring.Range) {
 		if c.Kind.IsOfOneKey() {
 			e.Before = s.itemBefore(e.Kind, e.Key, wanted)
 		}
+		if wanted && c.Omitted && c.Type == String { // a cold string gets a new expiry time
+			e.Value, e.Omitted = e.Before.Value, false
+		}
 		q.events = append(q.events, e)
 	}
 }
@@ -134,7 +137,7 @@ func (s *Store) announce(c Change, slots ring.Range) {
 // itemBefore returns Event.Before.
 func (s *Store) itemBefore(kind ChangeKind, key []byte, wantsString bool) Item {
 	it, _ := s.Head(key)
-	if it.IsCold() && it.Kind == Stream && s.Tiering.loads != nil && kind == ChangeSet {
+	if it.IsCold() && (it.Kind == String && wantsString || it.Kind == Stream && s.Tiering.loads != nil && kind == ChangeSet) {
 		it, _ = s.Get(key)
 	}
 	if it.Kind == Stream || it.Kind == String && wantsString {
