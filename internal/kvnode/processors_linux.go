@@ -20,19 +20,33 @@ const (
 	cpuSampleInterval = 250 * time.Millisecond
 	lowCPUUsage       = 0.25 // fraction of one CPU
 	quietSamples      = 8    // consecutive low samples after which a load has ended rather than paused
+	saturation        = 0.9  // fraction of the current CPUs from which the node could use more
+	// probeSamples is the number of consecutive saturated samples after which a node tries more CPUs although none is idle. A CPU request
+	// is a weight, so only trying shows whether the node may take them from other processes.
+	probeSamples = 8
 )
 
 // targetProcs returns the desired GOMAXPROCS, given its current and maximum values. used and idle are the CPUs that the
-// process used and that were idle on the machine since the last sample.
-func targetProcs(current, maxProcs int, used, idle float64) int {
+// process used and that were idle on the machine since the last sample. saturated counts the consecutive saturated samples so far.
+func targetProcs(current, maxProcs int, used, idle float64, saturated int) int {
 	switch {
 	case used < lowCPUUsage:
 		return maxProcs
-	case used > float64(current)-0.05: // saturated: add the idle CPUs
+	case saturated >= probeSamples:
+		return min(2*current, maxProcs)
+	case saturated > 0:
 		return min(current+int(math.Round(idle)), maxProcs)
 	default: // using one CPU fewer also reduces the CPU time needed
 		return max(min(int(math.Ceil(used-0.2)), current), 1)
 	}
+}
+
+// countSaturated adds a sample to the number of consecutive saturated ones.
+func countSaturated(before, procs int, used float64) int {
+	if used > saturation*float64(procs) {
+		return before + 1
+	}
+	return 0
 }
 
 // fitProcessors adjusts GOMAXPROCS to the number of CPUs that the node saturates, until ctx ends. It does nothing if
@@ -46,7 +60,7 @@ func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func()
 	defer ticker.Stop()
 	var last processCPU
 	var machine machineCPU
-	quiet := 0
+	quiet, saturated := 0, 0
 	for maxProcs := runtime.GOMAXPROCS(0); ; {
 		t, err := readProcessCPU()
 		now := runtime.GOMAXPROCS(0)
@@ -68,8 +82,9 @@ func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func()
 			runtime.SetDefaultGOMAXPROCS()
 			return
 		}
+		saturated = countSaturated(saturated, now, used)
 		if !last.at.IsZero() && (quiet == 0 || quiet >= quietSamples) {
-			switch want := targetProcs(now, maxProcs, used, idle); want {
+			switch want := targetProcs(now, maxProcs, used, idle, saturated); want {
 			case now:
 			case maxProcs:
 				runtime.SetDefaultGOMAXPROCS() // follows the container's limit

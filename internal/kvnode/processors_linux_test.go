@@ -20,14 +20,28 @@ func TestTargetProcs(t *testing.T) {
 		"two CPUs are needed":                     {now: 2, most: 2, used: 1.5, idle: 0.1, want: 2},
 		"one CPU is saturated, the other is idle": {now: 1, most: 2, used: 0.98, idle: 0.9, want: 2},
 		"one CPU is saturated, other processes use the rest": {now: 1, most: 2, used: 0.98, idle: 0.3, want: 1},
-		"busy on one CPU":           {now: 1, most: 2, used: 0.8, idle: 0.9, want: 1},
-		"large machine, heavy load": {now: 2, most: 16, used: 1.99, idle: 13, want: 15},
-		"capped at the limit":       {now: 3, most: 4, used: 3, idle: 60, want: 4},
-		"large machine, light load": {now: 16, most: 16, used: 5.1, idle: 10, want: 5},
+		"busy on one CPU":                {now: 1, most: 2, used: 0.8, idle: 0.9, want: 1},
+		"large machine, heavy load":      {now: 2, most: 16, used: 1.99, idle: 13, want: 15},
+		"many CPUs are almost saturated": {now: 8, most: 16, used: 7.6, idle: 8, want: 16},
+		"capped at the limit":            {now: 3, most: 4, used: 3, idle: 60, want: 4},
+		"large machine, light load":      {now: 16, most: 16, used: 5.1, idle: 10, want: 5},
 	} {
 		t.Run(name, func(t *testing.T) {
-			require.Equal(t, c.want, targetProcs(c.now, c.most, c.used, c.idle))
+			require.Equal(t, c.want, targetProcs(c.now, c.most, c.used, c.idle, countSaturated(0, c.now, c.used)))
 		})
+	}
+}
+
+func TestNodeRegainsItsShareOfABusyMachine(t *testing.T) {
+	for _, share := range []float64{1, 3, 8} {
+		procs, saturated, samples := 1, 0, map[int]int{}
+		for range 100 {
+			used := 0.97 * min(float64(procs), share)
+			saturated = countSaturated(saturated, procs, used)
+			procs = targetProcs(procs, 32, used, 0, saturated)
+			samples[procs]++
+		}
+		require.Greater(t, samples[int(share)], 75, "samples by GOMAXPROCS: %v", samples)
 	}
 }
 
