@@ -216,7 +216,7 @@ func run(ctx context.Context, f *flags) error {
 	traced, endTraces := f.traced(api.Handler, logger)
 	measured := calls.Measure(traced)
 	console := f.newConsole(n, &options, redis, calls, backups, listeners.resp.Addr().(*net.TCPAddr).Port, audit, measured, mux)
-	api.Handler = httpapi.GuardBrowsers(console.Handler(measured), f.advertiseHost)
+	api.Handler = httpapi.GuardBrowsers(httpapi.WithWritable(console.Handler(measured), n.Writable), f.advertiseHost)
 	go console.Run(ctx)
 	peer := f.server(peers)
 	health.serve(f.monitoringHandler(n, audit, metricsHandler(n, redis, calls, backups, listeners.certificate, secure)))

@@ -35,6 +35,8 @@ const securedPorts = `
 +7 rediss           NOAUTH WRONGPASS NOPERM OK   -   -   -   -
 +3 PUT  /v1/keys/apple 401    401       403    200  -   -   -   -
 +8 PUTS /v1/keys/apple 401    401       403    200  -   -   -   -
++3 GET  /writable   200    200       200    200  -   -   -   -
++8 GETS /writable   200    200       200    200  -   -   -   -
 +1 GET /peer/stream 400    400       400    400  403 101 403 403
 +1 GET /admin/status 400   400       400    400  403 403 200 200
 +1 GET /admin/users 400    400       400    400  403 403 403 200

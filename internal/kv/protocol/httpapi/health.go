@@ -47,3 +47,19 @@ func NewHealthHandler(h Health, metrics http.Handler) http.Handler {
 	}
 	return mux
 }
+
+// WithWritable adds /writable to a client port, where load balancers can reach it. They have no credentials, so it gives no reason.
+func WithWritable(next http.Handler, writable func() (ok bool, reason string)) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/writable" || r.Method != http.MethodGet && r.Method != http.MethodHead {
+			next.ServeHTTP(w, r)
+			return
+		}
+		w.Header().Set("Cache-Control", "no-store")
+		if ok, _ := writable(); !ok {
+			http.Error(w, "this node does not accept writes", http.StatusServiceUnavailable)
+			return
+		}
+		fmt.Fprintln(w, "ok")
+	})
+}
