@@ -145,7 +145,20 @@ func (in conditionInput) findings() []condition.Finding {
 	if problems := in.problems(); len(problems) > 0 {
 		add(reasonNodeProblems, joinLimited(problems))
 	}
-	return sortBySeverity(found)
+	if found = sortBySeverity(found); len(in.pendingClaims()) > 0 {
+		return causeFirst(found, reasonStorageRefused, reasonNodesDown)
+	}
+	return found
+}
+
+// causeFirst moves the finding with the reason cause in front of the one with the reason effect, if there are both.
+func causeFirst(findings []condition.Finding, cause, effect string) []condition.Finding {
+	from := slices.IndexFunc(findings, func(f condition.Finding) bool { return f.Reason == cause })
+	to := slices.IndexFunc(findings, func(f condition.Finding) bool { return f.Reason == effect })
+	if to < 0 || from < to {
+		return findings
+	}
+	return slices.Concat(findings[:to], findings[from:from+1], findings[to:from], findings[from+1:])
 }
 
 // obstacles returns the problems that keep the operator from converging on the spec, most severe first.

@@ -52,6 +52,10 @@ func TestReadiness(t *testing.T) {
 		"a warning": {with(healthyCluster(), func(s *conditionInput) {
 			s.warnings = []condition.Finding{{Reason: reasonCertificateExpires}}
 		}), stallGrace, "Ready Complete"},
+		"a misspelled StorageClass": {with(healthyCluster().withNodeDown(1), func(s *conditionInput) {
+			s.pods[1], s.claims = newTestPod("demo-1", crashing), map[int]*corev1.PersistentVolumeClaim{1: {}}
+			s.refusals = []condition.Finding{{Reason: reasonStorageRefused, Message: "StorageClass nope does not exist"}}
+		}), 0, "Reconciling StorageRefused StorageClass nope does not exist. Besides: NodesDown"},
 		"a recent crash":     {oomKilled, stallGrace - 1, "Reconciling NodesDown"},
 		"a persistent crash": {oomKilled, stallGrace, "Stalled NodesDown .*OOMKilled"},
 		"lost data":          {healthyCluster().blocked(coordinator.ReasonDataLost, "partition 3"), 0, "Stalled DataLost partition 3"},
