@@ -492,6 +492,14 @@ type ServiceSpec struct {
 	// +optional
 	NodePorts map[string]int32 `json:"nodePorts,omitempty"`
 
+	// The appProtocol of the port named http, on both Services. That port serves HTTP/1.1 and gRPC.
+	// Istio passes both with `tcp`, and gateways need `kubernetes.io/h2c` for gRPC. By default it is
+	// unset, because some gateways reject a value that they do not know.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^([a-z0-9]+([-.][a-z0-9]+)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$`
+	// +optional
+	HTTPAppProtocol string `json:"httpAppProtocol,omitempty"`
+
 	// Annotations for the Service.
 	// +kubebuilder:validation:MaxProperties=64
 	// +optional

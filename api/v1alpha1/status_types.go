@@ -257,6 +257,11 @@ const (
 	ConditionUpgradePending = "UpgradePending"
 	// ConditionZonesUneven is present while a zone with fewer nodes limits the cluster's capacity.
 	ConditionZonesUneven = "ZonesUneven"
+	// ConditionDependsOnZone is present while partitions would lose their quorum if one zone failed.
+	ConditionDependsOnZone = "DependsOnZone"
+	// ConditionUnprotected is present while a load balancer admits any address, and clients need
+	// neither a password nor a certificate.
+	ConditionUnprotected = "Unprotected"
 	// ConditionDatabasesIgnored is present while spec.databases has no effect, because it has never
 	// matched the layout of the existing data.
 	ConditionDatabasesIgnored = "DatabasesIgnored"

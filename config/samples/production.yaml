@@ -31,10 +31,12 @@ spec:
     topologySpreadConstraints:
       - maxSkew: 1
         topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
+        whenUnsatisfiable: DoNotSchedule # pods wait until three zones have room; with fewer, remove placement
+        minDomains: 3
         labelSelector:
           matchLabels:
             app.kubernetes.io/instance: orders
+            app.kubernetes.io/component: node
   service:
     type: ClusterIP
   podLabels:

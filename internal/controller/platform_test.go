@@ -120,6 +120,8 @@ func TestExternalAccess(t *testing.T) {
 	})
 	b.Eventually(services).Should(ConsistOf("demo", "demo-nodes", "demo-0-ext"))
 	b.Expect(b.waitCondition(ctx, v1alpha1.ConditionProgressing, "True ExposingNodes")).To(ContainSubstring("demo-0-ext"))
+	b.Expect(b.waitCondition(ctx, v1alpha1.ConditionUnprotected, "True OpenLoadBalancer")).To(ContainSubstring("spec.externalAccess"))
+	b.Eventually(b.events.allWarnings).Should(ContainElement(HavePrefix("OpenLoadBalancer")))
 	balancer := read(ctx, b, "demo-0-ext", &corev1.Service{})
 	balancer.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{Hostname: "lb.example.com"}}
 	b.Expect(api.Status().Update(ctx, balancer)).To(Succeed())
@@ -129,6 +131,25 @@ func TestExternalAccess(t *testing.T) {
 
 	b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.ExternalAccess = nil })
 	b.Eventually(services).Should(ConsistOf("demo", "demo-nodes"))
+	b.Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionUnprotected)).To(Equal("missing"))
+}
+
+func TestHTTPPortHasTheRequestedAppProtocol(t *testing.T) {
+	ctx, b := newTestEnv(t)
+	b.create(ctx, `{nodes: 1, replicationFactor: 1, service: {httpAppProtocol: kubernetes.io/h2c}}`)
+	b.waitConverged(ctx)
+	for _, name := range []string{"demo", "demo-nodes"} {
+		b.Expect(read(ctx, b, name, &corev1.Service{}).Spec.Ports).To(ContainElement(
+			And(HaveField("Name", "http"), HaveField("AppProtocol", HaveValue(Equal("kubernetes.io/h2c"))))))
+	}
+}
+
+func TestQuorumThatDependsOnAZoneIsReported(t *testing.T) {
+	ctx, b := newTestEnv(t)
+	b.create(ctx, `{nodes: 4, replicationFactor: 4}`)
+	b.Expect(b.waitCondition(ctx, v1alpha1.ConditionDependsOnZone, "True QuorumInOneZone")).To(ContainSubstring("zone zone-a failed"))
+	b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.ReplicationFactor = 3 })
+	b.Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionDependsOnZone)).To(Equal("missing"))
 }
 
 func TestStorageClassChange(t *testing.T) {

@@ -5268,6 +5268,14 @@ spec:
                     maxLength: 253
                     pattern: ^[A-Za-z0-9.-]*\$\(POD_NAME\)[A-Za-z0-9.-]*:[1-9][0-9]{0,4}$
                     type: string
+                  httpAppProtocol:
+                    description: |-
+                      The appProtocol of the port named http, on both Services. That port serves HTTP/1.1 and gRPC.
+                      Istio passes both with `tcp`, and gateways need `kubernetes.io/h2c` for gRPC. By default it is
+                      unset, because some gateways reject a value that they do not know.
+                    maxLength: 63
+                    pattern: ^([a-z0-9]+([-.][a-z0-9]+)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?$
+                    type: string
                   labels:
                     additionalProperties:
                       type: string

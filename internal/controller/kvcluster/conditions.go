@@ -41,6 +41,8 @@ const (
 	reasonImageUnusable          = "ImageUnusable"
 	reasonFormatHeld             = "FormatHeld"
 	reasonUnevenNodeCounts       = "UnevenNodeCounts"
+	reasonQuorumInOneZone        = "QuorumInOneZone"
+	reasonOpenLoadBalancer       = "OpenLoadBalancer"
 	reasonReplicasColocated      = "ReplicasColocated"
 	reasonWritesRejected         = "WritesRejected"
 	reasonKeysFillMemory         = "KeysFillMemory"

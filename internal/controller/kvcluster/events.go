@@ -29,7 +29,7 @@ func (r *Reconciler) recordTransitions(s *scope, before, after []metav1.Conditio
 	good := map[string]metav1.ConditionStatus{
 		v1alpha1.ConditionAvailable: metav1.ConditionTrue, v1alpha1.ConditionRebalanced: metav1.ConditionTrue,
 		v1alpha1.ConditionDegraded: metav1.ConditionFalse, v1alpha1.ConditionBackedUp: metav1.ConditionTrue,
-		v1alpha1.ConditionEarlierBackups: metav1.ConditionFalse,
+		v1alpha1.ConditionEarlierBackups: metav1.ConditionFalse, v1alpha1.ConditionUnprotected: metav1.ConditionFalse,
 	}
 	for _, c := range after {
 		wanted, reported := good[c.Type]

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -61,17 +62,34 @@ func (r *Reconciler) checkPlacement(ctx context.Context, s *scope) error {
 	return nil
 }
 
-// zonesUneven returns the ZonesUneven condition, or nil if it does not apply.
-func (s *scope) zonesUneven() *condition.Value {
-	var zones []string
+// memberZones returns the zone of each member. While the cluster scales, they say nothing about the result, so it returns nil.
+func (s *scope) memberZones() (zones []string) {
 	for _, m := range s.result.Members {
 		if m.State == cluster.MemberActive {
 			zones = append(zones, m.Zone)
 		}
 	}
-	uneven := coordinator.UnevenZones(zones, s.result.ReplicationFactor)
-	if uneven == "" || len(zones) != s.wanted() { // while scaling, the members say nothing about the result
+	if len(zones) != s.wanted() {
+		return nil
+	}
+	return zones
+}
+
+// zonesUneven returns the ZonesUneven condition, or nil if it does not apply.
+func (s *scope) zonesUneven() *condition.Value {
+	uneven := coordinator.UnevenZones(s.memberZones(), s.result.ReplicationFactor)
+	if uneven == "" {
 		return nil
 	}
 	return ptr.To(condition.True(reasonUnevenNodeCounts, "%s", uneven))
+}
+
+// dependsOnZone returns the DependsOnZone condition, or nil if it does not apply.
+func (s *scope) dependsOnZone() *condition.Value {
+	critical := coordinator.CriticalZones(s.memberZones(), s.result.ReplicationFactor)
+	if len(critical) == 0 {
+		return nil
+	}
+	return ptr.To(condition.True(reasonQuorumInOneZone, "partitions would lose their quorum if zone %s failed: spread the nodes across "+
+		"more zones, as ringkv's docs/operate/size.md#zones describes", strings.Join(critical, " or ")))
 }

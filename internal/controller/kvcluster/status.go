@@ -97,6 +97,7 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	if s.passwords.known {
 		s.setNotice(&next.Conditions, v1alpha1.ConditionPasswordsDiffer, s.passwordsDiffer(), now)
 	}
+	s.setNotice(&next.Conditions, v1alpha1.ConditionUnprotected, unprotected(&s.kvc.Spec, next.Access.Mode), now)
 	next.LogFormat = int32(s.logFormat())
 	if s.layout != "" {
 		var ignored *condition.Value
@@ -107,6 +108,7 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	if p := s.result; p != nil {
 		s.setNotice(&next.Conditions, v1alpha1.ConditionUpgradePending, s.upgradePending(), now)
 		s.setNotice(&next.Conditions, v1alpha1.ConditionZonesUneven, s.zonesUneven(), now)
+		s.setNotice(&next.Conditions, v1alpha1.ConditionDependsOnZone, s.dependsOnZone(), now)
 		next.ClusterID = cmp.Or(p.ClusterID, next.ClusterID)
 		next.Epoch = int64(p.Epoch)
 		next.ReplicationFactor = cmp.Or(int32(p.ReplicationFactor), s.kvc.Spec.ReplicationFactor)

@@ -75,11 +75,11 @@ func ClientService(c *v1alpha1.KVCluster, live *corev1.Service) *corev1ac.Servic
 
 // clientPorts returns the Service ports for clients.
 func clientPorts(c *v1alpha1.KVCluster) []*corev1ac.ServicePortApplyConfiguration {
-	ports := []*corev1ac.ServicePortApplyConfiguration{
-		servicePort("resp", PortRESP),
-		servicePort("http", PortHTTP),
-		servicePort("resp-cluster", PortCluster),
+	http := servicePort("http", PortHTTP)
+	if protocol := c.Spec.Service.HTTPAppProtocol; protocol != "" {
+		http.WithAppProtocol(protocol)
 	}
+	ports := []*corev1ac.ServicePortApplyConfiguration{servicePort("resp", PortRESP), http, servicePort("resp-cluster", PortCluster)}
 	if c.Spec.TLS != nil {
 		ports = append(ports,
 			servicePort("resp-tls", PortRESPTLS), servicePort("cluster-tls", PortClusterTLS), servicePort("https", PortHTTPS))

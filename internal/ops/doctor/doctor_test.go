@@ -261,6 +261,11 @@ func TestExamineFindings(t *testing.T) {
 			want: []string{"the zones have different numbers of nodes (3 in a, 1 in b)", "all replicas are in one zone for ",
 				"would be unavailable if zone a failed"},
 		},
+		"all nodes in one zone": {
+			healthy: true,
+			inject:  func(o *target.Observation) { o.Nodes[0].Zone, o.Nodes[1].Zone, o.Nodes[2].Zone = "a", "a", "a" },
+			want:    []string{"all nodes are in zone a"},
+		},
 		"two replicas on one machine": {
 			healthy: true,
 			inject: func(o *target.Observation) {

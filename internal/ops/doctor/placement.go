@@ -11,6 +11,8 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
+const zonesAdvice = "run nodes in at least three zones: see ringkv's docs/operate/size.md#zones"
+
 // checkZones reports zones of different sizes, and partitions that would not survive the loss of one zone.
 func (ch *checker) checkZones() {
 	var zones []string
@@ -22,17 +24,20 @@ func (ch *checker) checkZones() {
 	if uneven := coordinator.UnevenZones(zones, ch.o.ReplicationFactor()); uneven != "" {
 		ch.note("preview the change with PROGRAM plan --nodes N", "%s", uneven)
 	}
+	all, majority := ch.concentrated((*target.Node).EffectiveZone)
 	if !slices.ContainsFunc(zones, func(zone string) bool { return zone != zones[0] }) {
+		if len(zones) > 0 && len(all[zones[0]]) > 0 {
+			ch.note(zonesAdvice, "all nodes are in zone %s, so the cluster would be unavailable if that zone failed", zones[0])
+		}
 		return
 	}
-	all, majority := ch.concentrated((*target.Node).EffectiveZone)
 	if ids := slices.Concat(slices.Collect(maps.Values(all))...); len(ids) > 0 {
 		ch.note("the coordinator spreads replicas across zones automatically where the nodes allow it",
 			"all replicas are in one zone for %s: %s", units.Plural(len(ids), "partition"), joinPartitions(ids))
 	}
 	for _, zone := range slices.Sorted(maps.Keys(majority)) {
 		if n := len(majority[zone]); n > len(all[zone]) {
-			ch.note("run nodes in at least three zones", "%s would be unavailable if zone %s failed", units.Plural(n, "partition"), zone)
+			ch.note(zonesAdvice, "%s would be unavailable if zone %s failed", units.Plural(n, "partition"), zone)
 		}
 	}
 }

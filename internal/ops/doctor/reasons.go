@@ -110,6 +110,8 @@ var advice = map[string]string{
 	"Deleting":             "",
 	"FormatHeld":           "PROGRAM upgrade finalize",
 	"UnevenNodeCounts":     "use a multiple of the number of zones for spec.nodes: KUBECTL edit OBJECT",
+	"QuorumInOneZone":      zonesAdvice,
+	"OpenLoadBalancer":     "set spec.access: KUBECTL edit OBJECT",
 	"Stopped":              "PROGRAM start",
 }
 

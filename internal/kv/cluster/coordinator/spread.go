@@ -11,11 +11,7 @@ import (
 // UnevenZones explains why nodes in the given zones, one entry per node, cannot hold equal shares of the data. It returns ""
 // if they can. The replicas of a partition are spread evenly across zones, however few nodes a zone has.
 func UnevenZones(zones []string, replicationFactor int) string {
-	size := map[string]int{}
-	for _, zone := range zones {
-		size[zone]++
-	}
-	nodes := len(zones)
+	size, nodes := zoneSizes(zones), len(zones)
 	if len(size) < 2 || nodes <= replicationFactor {
 		return ""
 	}
@@ -34,6 +30,33 @@ func UnevenZones(zones []string, replicationFactor int) string {
 	even := len(size) * slices.Max(slices.Collect(maps.Values(size)))
 	return fmt.Sprintf("the zones have different numbers of nodes (%s), so the smallest zone fills up first and limits the capacity "+
 		"of the cluster. Use a multiple of %d nodes, such as %d, with the same number in each zone", strings.Join(sizes, ", "), len(size), even)
+}
+
+// CriticalZones returns the named zones that get several replicas of a partition, and so many that the others are no quorum. zones is as
+// in UnevenZones.
+func CriticalZones(zones []string, replicationFactor int) (critical []string) {
+	size, most := zoneSizes(zones), 0
+	for placed := 0; placed < min(replicationFactor, len(zones)); most++ {
+		for _, nodes := range size {
+			if nodes > most {
+				placed++
+			}
+		}
+	}
+	for _, zone := range slices.Sorted(maps.Keys(size)) {
+		if replicas := min(size[zone], most); zone != "" && replicas > 1 && 2*replicas >= replicationFactor {
+			critical = append(critical, zone)
+		}
+	}
+	return critical
+}
+
+func zoneSizes(zones []string) map[string]int {
+	size := map[string]int{}
+	for _, zone := range zones {
+		size[zone]++
+	}
+	return size
 }
 
 // majorityMachine returns the machine that runs several of the group's voters, and so many that the others are no quorum. It

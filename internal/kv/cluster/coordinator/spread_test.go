@@ -25,3 +25,17 @@ func TestUnevenZones(t *testing.T) {
 		require.Contains(t, got, c.want)
 	}
 }
+
+func TestCriticalZones(t *testing.T) {
+	for _, c := range []struct {
+		zones    string // one letter per node
+		replicas int
+		want     string
+	}{
+		{"abc", 3, ""}, {"aaaabc", 3, ""}, {"aabbc", 5, ""}, {"aaa", 1, ""},
+		{"aaa", 3, "a"}, {"aab", 3, "a"}, {"aabb", 3, "ab"}, {"aaabc", 5, "a"}, {"aabc", 4, "a"},
+	} {
+		require.Equal(t, c.want, strings.Join(coordinator.CriticalZones(strings.Split(c.zones, ""), c.replicas), ""), "%+v", c)
+	}
+	require.Empty(t, coordinator.CriticalZones(make([]string, 3), 3), "the machines have no zone label")
+}
