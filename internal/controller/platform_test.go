@@ -329,3 +329,13 @@ func TestPlatformSchema(t *testing.T) {
 		b.Expect(api.Create(ctx, b.parseCluster("demo", spec))).To(MatchError(ContainSubstring(message)), spec)
 	}
 }
+
+func TestMissingStorageClassIsReportedBeforeItsPods(t *testing.T) {
+	ctx, b := newTestEnv(t)
+	b.kube.set(func(k *fakeKube) { k.unschedulable["demo-0"] = true })
+	b.create(ctx, `{nodes: 1, replicationFactor: 1, storage: {storageClassName: nope}}`)
+	b.Eventually(b.pods).WithArguments(ctx).Should(HaveLen(1))
+	b.advanceClock(ctx, podGrace)
+	b.Eventually(func() string { return b.waitCondition(ctx, v1alpha1.ConditionReady, "False StorageRefused") }).
+		Should(MatchRegexp("StorageClass nope does not exist.*Besides: NodesDown"))
+}

@@ -115,6 +115,7 @@ func (r *Reconciler) growVolumes(ctx context.Context, s *scope) error {
 			}
 		}
 		if why := provisioningProblem(claim, classes[name], r.Clock()); why != "" {
+			s.classMissing = s.classMissing || name != "" && classes[name] == nil
 			problems[why] = append(problems[why], claim.Name)
 			continue
 		}

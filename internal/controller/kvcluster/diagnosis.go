@@ -179,20 +179,16 @@ func (in conditionInput) notReady() (out []string) {
 
 // afterPendingClaims prefixes a message with the volume claims that pods are waiting for, if there are any.
 func (in conditionInput) afterPendingClaims(message string) string {
-	if pending := in.pendingClaims(); len(pending) > 0 {
-		return joinLimited(pending) + "; " + message
-	}
-	return message
-}
-
-// pendingClaims describes the unbound claims that pods are waiting for.
-func (in conditionInput) pendingClaims() (pending []string) {
+	var pending []string
 	for _, n := range slices.Sorted(maps.Keys(in.pods)) {
 		if claim := in.claims[n]; claim != nil && claim.DeletionTimestamp == nil && claim.Spec.VolumeName == "" && !podReady(in.pods[n]) {
 			pending = append(pending, fmt.Sprintf("volume claim %s with %s is Pending", claim.Name, className(claim)))
 		}
 	}
-	return pending
+	if len(pending) == 0 {
+		return message
+	}
+	return joinLimited(pending) + "; " + message
 }
 
 // Grace periods before a pod is reported as a problem.

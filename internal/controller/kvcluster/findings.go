@@ -145,7 +145,7 @@ func (in conditionInput) findings() []condition.Finding {
 	if problems := in.problems(); len(problems) > 0 {
 		add(reasonNodeProblems, joinLimited(problems))
 	}
-	if found = sortBySeverity(found); len(in.pendingClaims()) > 0 {
+	if found = sortBySeverity(found); in.classMissing { // a claim that is merely unbound may be waiting for the scheduler
 		return causeFirst(found, reasonStorageRefused, reasonNodesDown)
 	}
 	return found

@@ -53,7 +53,7 @@ func TestReadiness(t *testing.T) {
 			s.warnings = []condition.Finding{{Reason: reasonCertificateExpires}}
 		}), stallGrace, "Ready Complete"},
 		"a misspelled StorageClass": {with(healthyCluster().withNodeDown(1), func(s *conditionInput) {
-			s.pods[1], s.claims = newTestPod("demo-1", crashing), map[int]*corev1.PersistentVolumeClaim{1: {}}
+			s.pods[1], s.classMissing = newTestPod("demo-1", crashing), true
 			s.refusals = []condition.Finding{{Reason: reasonStorageRefused, Message: "StorageClass nope does not exist"}}
 		}), 0, "Reconciling StorageRefused StorageClass nope does not exist. Besides: NodesDown"},
 		"a recent crash":     {oomKilled, stallGrace - 1, "Reconciling NodesDown"},

@@ -93,8 +93,9 @@ type scope struct {
 	// client can log in until they have.
 	securityPending, locked bool
 
-	maintenance maintenanceState
-	growing     []string // descriptions of volume expansions in progress
+	maintenance  maintenanceState
+	growing      []string // descriptions of volume expansions in progress
+	classMissing bool     // a claim waits for a StorageClass that does not exist
 
 	refusals     []condition.Finding
 	requeueAfter time.Duration

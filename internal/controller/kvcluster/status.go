@@ -150,7 +150,7 @@ func (s *scope) situation() conditionInput {
 		checkingImage: s.checkingImage, applying: s.applying(), memoryFull: memoryFull, nothingToEvict: nothingToEvict, tiering: tiering,
 		generation: s.kvc.Generation, deleting: !s.kvc.DeletionTimestamp.IsZero(),
 		wanted: s.wanted(), replicas: s.replicas, refusals: s.refusals, warnings: s.warnings, locked: s.locked, pods: s.pods,
-		claims: s.claims, maintenance: s.maintenance, growing: s.growing, paused: s.kvc.Spec.Rebalance.Paused,
+		claims: s.claims, maintenance: s.maintenance, growing: s.growing, classMissing: s.classMissing, paused: s.kvc.Spec.Rebalance.Paused,
 		reconciliationPaused: s.kvc.Spec.Paused, unexposed: s.external.pending, ignoredFields: s.ignoredFields(),
 		result: s.result, coordinatorErr: s.coordinatorErr,
 		backups: s.backups, restoring: s.restoring, isStandby: s.isStandby(), routing: s.routing, warmUp: s.warmUp,
