@@ -66,6 +66,8 @@ type pass struct {
 	changes uint64              // version of the desired state that it used
 	result  *coordinator.Result // nil before the first pass
 	err     error
+	// lacksPassword means that the nodes of a secured cluster may still accept any client, or none.
+	lacksPassword bool
 }
 
 const lockFile = "lock"
@@ -341,8 +343,9 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 	if err != nil {
 		c.log.Error("coordinator pass failed", "error", err)
 	}
+	lacksPassword := !c.setPassword(passCtx, &result)
 	c.mu.Lock()
-	c.pass = pass{changes: changes, result: &result, err: err}
+	c.pass = pass{changes: changes, result: &result, err: err, lacksPassword: lacksPassword}
 	c.mu.Unlock()
 	c.reporter.report(&result)
 	if err != nil {
@@ -353,7 +356,7 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 			c.log.Error("cannot remove a drained node", "node", r.MemberSlot, "error", err)
 		}
 	}
-	if !c.setPassword(passCtx, &result) {
+	if lacksPassword {
 		return 100 * time.Millisecond
 	}
 	return result.RequeueAfter

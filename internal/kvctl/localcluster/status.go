@@ -125,7 +125,8 @@ func (c *Cluster) Status(ctx context.Context) Status {
 	s.HoldFormat, s.Goal = w.HoldFormat, w.Goal
 	s.describe(last.result)
 	// The cluster is settled only if the last pass used the current desired state and no member is still leaving.
-	s.Settled = last.result != nil && last.result.Converged && last.changes == changes && w.activeMembers() == len(w.Members)
+	s.Settled = last.result != nil && last.result.Converged && last.changes == changes && w.activeMembers() == len(w.Members) &&
+		!last.lacksPassword
 	s.Available = s.Available && !slices.ContainsFunc(answers, func(a nodeReport) bool { return !a.ready })
 	if last.err != nil {
 		s.Blocked = append(s.Blocked, last.err.Error())
