@@ -47,7 +47,7 @@ runs_binaries := test\/binaries|localtest
 lazy_gc        = $(if $(filter 0,$(RINGKV_MEASURE)),GOGC=400)
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages stores stores-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -134,15 +134,23 @@ compat: compat-packages console-packages ## Run the tests with redis-cli and cli
 compat-long: compat-packages ## Compare one partition with 16: random commands, events, applications and the test suite of Redis 7.0 (Debian)
 	RINGKV_LONG=1 hack/go-test ./test/compat -count=1 -timeout 150m -run 'Partition|AllCommands|LeadersDie|EveryContext|Conversations' -kill-leaders
 
+# npm_install installs the packages that directory $(1) pins into directory $(2), unless they are there.
+npm_install = mkdir -p $(2) && cmp -s $(1)/package-lock.json $(2)/package-lock.json || { cp $(1)/package*.json $(2)/ && \
+  npm ci --prefix $(2) --prefer-offline --no-audit --no-fund --ignore-scripts || { rm -f $(2)/package-lock.json; exit 1; }; }
+
 compat-packages:
-	@mkdir -p build/compat && cmp -s test/compat/js/package-lock.json build/compat/package-lock.json || { \
-	  cp test/compat/js/package*.json build/compat/ && \
-	  npm ci --prefix build/compat --prefer-offline --no-audit --no-fund --ignore-scripts || { rm -f build/compat/package-lock.json; exit 1; }; }
+	@$(call npm_install,test/compat/js,build/compat)
 
 console-packages: # the type checker for the console's JavaScript
-	@mkdir -p build/console && cmp -s internal/console/package-lock.json build/console/package-lock.json || { \
-	  cp internal/console/package*.json build/console/ && \
-	  npm ci --prefix build/console --prefer-offline --no-audit --no-fund --ignore-scripts || { rm -f build/console/package-lock.json; exit 1; }; }
+	@$(call npm_install,internal/console,build/console)
+
+stores-packages:
+	@$(call npm_install,test/stores,build/stores)
+
+stores: stores-packages ## Test every kind of backup location, with emulators of Google Cloud Storage and Azure Blob Storage (needs npm)
+	@gcs=$$(hack/tool fake-gcs-server) && \
+	export RINGKV_FAKE_GCS_SERVER="$$gcs" RINGKV_AZURITE='$(CURDIR)/build/stores/node_modules/.bin/azurite-blob' RINGKV_LONG=1 && \
+	hack/go-test ./internal/kv/recovery/bucket -count=1 -parallel 1 && hack/go-test ./test/local -count=1 -run ObjectStores
 
 gitops: ## Check config/gitops with the argocd and flux programs (needs micromamba)
 	@argocd=$$(hack/conda argocd-cli=3.4.3) && flux=$$(hack/conda flux=2.8.8) && assets=$$(hack/envtest) && \

@@ -13,7 +13,7 @@ updates:
     groups:
       tools: {patterns: ["*"]}
   - package-ecosystem: npm
-    directories: [/internal/console, /test/compat/js]
+    directories: [/internal/console, /test/compat/js, /test/stores]
     schedule: {interval: monthly}
     groups:
       npm: {patterns: ["*"]}

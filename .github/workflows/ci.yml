@@ -28,7 +28,7 @@ jobs:
           - .ci/run
           - make qualify PHASES='release measured quarantined'
           - make qualify PHASES='platforms models sim chaos limits'
-          - make qualify PHASES='compat gitops demo'
+          - make qualify PHASES='compat stores gitops demo'
           - make test-race
     steps:
       - uses: actions/checkout@v4

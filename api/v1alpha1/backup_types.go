@@ -6,33 +6,36 @@ import (
 
 // BackupPlace is a backup location.
 //
-// +kubebuilder:validation:XValidation:rule="self.url.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')",message="url must be s3://BUCKET or s3://BUCKET/PREFIX, or file:///PATH for a directory on the volume named by volumeClaimName"
+// +kubebuilder:validation:XValidation:rule="self.url.matches('^((s3://[a-z0-9][-a-z0-9.]{1,61}|gs://[a-z0-9][-a-z0-9._]{1,220}|azblob://[a-z0-9][-a-z0-9]{1,61})[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')",message="url must be s3://BUCKET, gs://BUCKET or azblob://CONTAINER, with an optional /PREFIX, or file:///PATH for a directory on the volume named by volumeClaimName"
 // +kubebuilder:validation:XValidation:rule="self.url.startsWith('file:') == has(self.volumeClaimName)",message="a file:// url and volumeClaimName must be set together: the directory is on that volume, which all pods mount"
-// +kubebuilder:validation:XValidation:rule="!self.url.startsWith('file:') || (!has(self.endpoint) && !has(self.region) && !has(self.secretName))",message="endpoint, region and secretName require an s3:// url"
+// +kubebuilder:validation:XValidation:rule="!self.url.startsWith('file:') || (!has(self.endpoint) && !has(self.region) && !has(self.secretName))",message="endpoint, region and secretName do not apply to a file:// url"
 type BackupPlace struct {
-	// Backup location: s3://BUCKET or s3://BUCKET/PREFIX for Amazon S3 and compatible object stores,
-	// or file:///PATH for a directory on the volume named by volumeClaimName. Several clusters can
-	// share a location.
+	// Backup location: s3://BUCKET for Amazon S3 and compatible object stores, gs://BUCKET for Google
+	// Cloud Storage or azblob://CONTAINER for Azure Blob Storage, each with an optional /PREFIX, or
+	// file:///PATH for a directory on the volume named by volumeClaimName. Several clusters can share a
+	// location.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
 	// +required
 	URL string `json:"url"`
 
-	// Endpoint of the object store, such as https://s3.example.com. Defaults to Amazon S3.
+	// Endpoint of the object store, such as https://s3.example.com or
+	// https://ACCOUNT.blob.core.windows.net. Omit it for Amazon S3 and Google Cloud Storage.
 	// +kubebuilder:validation:MaxLength=512
 	// +kubebuilder:validation:XValidation:rule="self.matches('^https?://[^/?# ]+/?$')",message="endpoint must be a URL such as https://s3.example.com, without the bucket"
 	// +optional
 	Endpoint string `json:"endpoint,omitempty"`
 
-	// Region of the bucket. Set it only if automatic detection fails.
+	// Region of an S3 bucket. Set it only if automatic detection fails.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Region string `json:"region,omitempty"`
 
-	// Name of a Secret in the KVCluster's namespace with the keys AWS_ACCESS_KEY_ID and
-	// AWS_SECRET_ACCESS_KEY. The nodes reload updated credentials within two minutes, without a
-	// restart. Changing the name triggers a rolling restart. If unset, the pods use their workload
-	// identity; see serviceAccountAnnotations.
+	// Name of a Secret in the KVCluster's namespace with the credentials: the keys AWS_ACCESS_KEY_ID
+	// and AWS_SECRET_ACCESS_KEY for S3, a service account's key.json for Google, or AZURE_STORAGE_KEY
+	// for Azure. The nodes reload updated credentials within two minutes, without a restart. Changing
+	// the name triggers a rolling restart. If unset, the pods use their workload identity; see
+	// serviceAccountAnnotations.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
@@ -118,8 +121,8 @@ type BackupLogSpec struct {
 
 // BackupEncryptionSpec configures server-side encryption in the object store.
 type BackupEncryptionSpec struct {
-	// KMS key to encrypt backups with, such as alias/backups. If unset, the bucket's default
-	// encryption applies.
+	// KMS key to encrypt backups with, such as alias/backups, or on Azure an encryption scope. If
+	// unset, the bucket's default encryption applies.
 	// +kubebuilder:validation:MaxLength=2048
 	// +optional
 	KMSKey string `json:"kmsKey,omitempty"`

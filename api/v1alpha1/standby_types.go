@@ -11,11 +11,11 @@ type FollowSpec struct {
 	// URL is the primary's spec.backup.url. The primary must set spec.backup.log.
 	//
 	// +kubebuilder:validation:MaxLength=1024
-	// +kubebuilder:validation:XValidation:rule="self.matches('^s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?$')",message="url must be s3://BUCKET or s3://BUCKET/PREFIX"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}|gs://[a-z0-9][-a-z0-9._]{1,220}|azblob://[a-z0-9][-a-z0-9]{1,61})[a-z0-9](/[^?#]*)?$')",message="url must be s3://BUCKET, gs://BUCKET or azblob://CONTAINER, with an optional /PREFIX"
 	// +optional
 	URL string `json:"url,omitempty"`
 
-	// Endpoint is the address of an S3-compatible store other than AWS.
+	// Endpoint is the primary's spec.backup.endpoint.
 	//
 	// +kubebuilder:validation:MaxLength=512
 	// +kubebuilder:validation:XValidation:rule="self.matches('^https?://[^/?# ]+/?$')",message="endpoint must be a URL such as https://s3.example.com, without the bucket"

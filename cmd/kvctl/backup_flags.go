@@ -12,11 +12,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 const locationFormsHelp = "s3://BUCKET/PREFIX (add ?endpoint=https://HOST for stores other than AWS, " +
-	"and region=NAME if it is not detected) " +
+	"and region=NAME if it is not detected), gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX (with the storage account's endpoint) " +
 	"or a directory such as file:///var/backups"
 
 // locationValue is a flag value for a backup location.
@@ -34,7 +35,7 @@ func (v *locationValue) Set(text string) error {
 	}
 	u, err := url.Parse(text)
 	switch {
-	case err != nil, u.Fragment != "", !slices.Contains([]string{"s3", "file"}, u.Scheme), u.Scheme == "s3" && u.Host == "":
+	case err != nil, u.Fragment != "", u.Scheme != "file" && (!bucket.IsService(u.Scheme) || u.Host == ""):
 		return errors.New("expected " + locationFormsHelp)
 	case u.User != nil:
 		return errors.New("credentials in a URL are visible to other users: remove them from the URL")
@@ -99,8 +100,7 @@ func (f *backupFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 	f.verify = enumFlag{"Never", []string{"Never", string(cluster.VerifyDaily), string(cluster.VerifyWeekly), string(cluster.VerifyMonthly)}}
 	flags.Var(&f.verify, "backup-verify", "how often to verify the newest backup: "+strings.Join(f.verify.allowed, ", "))
 	if ownNodes {
-		flags.StringVar(&f.credentials, "backup-credentials", "", "directory with the object store credentials, "+
-			"in the files accessKeyID and secretAccessKey (default: the standard AWS credential chain)")
+		flags.StringVar(&f.credentials, "backup-credentials", "", credentialsHelp)
 	}
 }
 

@@ -15,6 +15,8 @@ func TestParseBackupLocation(t *testing.T) {
 	require.NoError(t, err)
 	for text, want := range map[string]cluster.BackupLocation{
 		"s3://acme/shop":         {URL: "s3://acme/shop"},
+		"gs://acme/shop":         {URL: "gs://acme/shop"},
+		"azblob://backups":       {URL: "azblob://backups"},
 		"file:///var/backups":    {URL: "file:///var/backups"},
 		"/var/backups/":          {URL: "file:///var/backups"},
 		"b c":                    {URL: "file://" + filepath.Dir(here) + "/b%20c"},
@@ -30,7 +32,7 @@ func TestParseBackupLocation(t *testing.T) {
 	}
 	for text, wantText := range map[string]string{
 		"":                       "expected s3://BUCKET",
-		"gs://acme":              "expected s3://BUCKET",
+		"ftp://acme":             "expected s3://BUCKET",
 		"s3:///shop":             "expected s3://BUCKET",
 		"s3://key:secret@acme":   "credentials",
 		"file://var/backups":     "file:///var/backups",
@@ -50,7 +52,7 @@ func TestBackupFlagValidation(t *testing.T) {
 		{args: nil},
 		{args: []string{"--backup-verify", "Weekly"}, wrong: "--backup-verify requires --backup"},
 		{args: []string{"--backup", "none"}, want: &cluster.Backups{}},
-		{args: []string{"--backup", "gs://x"}, wrong: `--backup "gs://x": expected`},
+		{args: []string{"--backup", "ftp://x"}, wrong: `--backup "ftp://x": expected`},
 		{args: []string{"--backup", "/b", "--backup-log", "0.5"}, wrong: "whole seconds"},
 		{args: []string{"--backup", "/b", "--backup-schedule", "0 0 3 * * *"}, wrong: "6 fields instead of five"},
 		{args: []string{"--backup", "/b", "--backup-log", "10", "--backup-verify", "Weekly", "--backup-keep-days", "7"}, want: &cluster.Backups{

@@ -16,8 +16,8 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-const credentialsHelp = "directory with the files accessKeyID, secretAccessKey and, if needed, ca.crt " +
-	"(default: the standard AWS credential chain)"
+const credentialsHelp = "directory with the object store's credentials: the files accessKeyID and secretAccessKey, key.json or " +
+	"AZURE_STORAGE_KEY, and ca.crt if needed (default: the vendor's credential chain)"
 
 // locationFlags make "backup ls" read a location directly, without a cluster.
 type locationFlags struct {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket/buckettest"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/test/stepapp"
 )
@@ -36,6 +37,22 @@ func TestArchiveSurvivesMoveAndShutdown(t *testing.T) {
 
 	restored := start(t, "--nodes", "1", "--restore", backups)
 	require.EqualValues(t, 40, restored.redis(fmt.Sprintf("127.0.0.1:%d", restored.port)).DBSize(t.Context()).Val())
+}
+
+func TestBackupAndLogAreRestoredFromObjectStores(t *testing.T) {
+	t.Parallel()
+	buckettest.ForEachService(t, func(t *testing.T, newStore buckettest.Service) {
+		store := newStore(t).Options
+		location := store.URL + "/shop?endpoint=" + store.Endpoint
+		c := start(t, "--nodes", "1", "--backup", location, "--backup-log", "1s", "--backup-credentials", store.Credentials)
+		c.mustKvctl("put", "early", "in the backup")
+		require.Eventually(t, func() bool { _, err := c.kvctl("backup", "now"); return err == nil }, waitTimeout, 50*time.Millisecond)
+		c.mustKvctl("put", "late", "in the log")
+		c.stop()
+
+		restored := start(t, "--nodes", "1", "--restore", location, "--restore-credentials", store.Credentials)
+		require.Regexp(t, `(?s)in the backup.*in the log`, restored.mustKvctl("redis", "MGET", "early", "late"))
+	})
 }
 
 // A search does not read the snapshots, so the node is the first to find this damage.

@@ -81,12 +81,16 @@ func TestLostReportsWhatFailoverLeftBehind(t *testing.T) {
 	require.Contains(t, west.mustKvctl("get", "kept"), "1", "the password is now in the user list")
 }
 
-func TestStandbyAndChangesWorkThroughS3(t *testing.T) {
+func TestStandbyAndChangesWorkThroughObjectStores(t *testing.T) {
 	t.Parallel()
 	if !long.Enabled() {
-		t.Skip("slow: a primary looks for its first standby in S3 every 10 s")
+		t.Skip("slow: a primary looks for its first standby in an object store every 10 s")
 	}
-	store := buckettest.New(t).Options
+	buckettest.ForEachService(t, testStandbyAndChanges)
+}
+
+func testStandbyAndChanges(t *testing.T, newStore buckettest.Service) {
+	store := newStore(t).Options
 	location := store.URL + "/shop?endpoint=" + store.Endpoint
 	east := start(t, "--nodes", "1", "--backup", location, "--backup-log", "1s", "--backup-credentials", store.Credentials)
 	west := start(t, "--nodes", "1", "--follow", location, "--follow-credentials", store.Credentials)

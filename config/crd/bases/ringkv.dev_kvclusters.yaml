@@ -174,14 +174,15 @@ spec:
                     properties:
                       kmsKey:
                         description: |-
-                          KMS key to encrypt backups with, such as alias/backups. If unset, the bucket's default
-                          encryption applies.
+                          KMS key to encrypt backups with, such as alias/backups, or on Azure an encryption scope. If
+                          unset, the bucket's default encryption applies.
                         maxLength: 2048
                         type: string
                     type: object
                   endpoint:
-                    description: Endpoint of the object store, such as https://s3.example.com.
-                      Defaults to Amazon S3.
+                    description: |-
+                      Endpoint of the object store, such as https://s3.example.com or
+                      https://ACCOUNT.blob.core.windows.net. Omit it for Amazon S3 and Google Cloud Storage.
                     maxLength: 512
                     type: string
                     x-kubernetes-validations:
@@ -234,8 +235,8 @@ spec:
                             <= duration('1h')
                     type: object
                   region:
-                    description: Region of the bucket. Set it only if automatic detection
-                      fails.
+                    description: Region of an S3 bucket. Set it only if automatic
+                      detection fails.
                     maxLength: 64
                     type: string
                   schedule:
@@ -260,18 +261,20 @@ spec:
                         '(0?[1-9]|1[0-2]|[A-Za-z]{3})', '([0-6]|[A-Za-z]{3})'][i])))
                   secretName:
                     description: |-
-                      Name of a Secret in the KVCluster's namespace with the keys AWS_ACCESS_KEY_ID and
-                      AWS_SECRET_ACCESS_KEY. The nodes reload updated credentials within two minutes, without a
-                      restart. Changing the name triggers a rolling restart. If unset, the pods use their workload
-                      identity; see serviceAccountAnnotations.
+                      Name of a Secret in the KVCluster's namespace with the credentials: the keys AWS_ACCESS_KEY_ID
+                      and AWS_SECRET_ACCESS_KEY for S3, a service account's key.json for Google, or AZURE_STORAGE_KEY
+                      for Azure. The nodes reload updated credentials within two minutes, without a restart. Changing
+                      the name triggers a rolling restart. If unset, the pods use their workload identity; see
+                      serviceAccountAnnotations.
                     maxLength: 253
                     minLength: 1
                     type: string
                   url:
                     description: |-
-                      Backup location: s3://BUCKET or s3://BUCKET/PREFIX for Amazon S3 and compatible object stores,
-                      or file:///PATH for a directory on the volume named by volumeClaimName. Several clusters can
-                      share a location.
+                      Backup location: s3://BUCKET for Amazon S3 and compatible object stores, gs://BUCKET for Google
+                      Cloud Storage or azblob://CONTAINER for Azure Blob Storage, each with an optional /PREFIX, or
+                      file:///PATH for a directory on the volume named by volumeClaimName. Several clusters can share a
+                      location.
                     maxLength: 1024
                     minLength: 1
                     type: string
@@ -297,13 +300,15 @@ spec:
                 - url
                 type: object
                 x-kubernetes-validations:
-                - message: url must be s3://BUCKET or s3://BUCKET/PREFIX, or file:///PATH
-                    for a directory on the volume named by volumeClaimName
-                  rule: self.url.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')
+                - message: url must be s3://BUCKET, gs://BUCKET or azblob://CONTAINER,
+                    with an optional /PREFIX, or file:///PATH for a directory on the
+                    volume named by volumeClaimName
+                  rule: self.url.matches('^((s3://[a-z0-9][-a-z0-9.]{1,61}|gs://[a-z0-9][-a-z0-9._]{1,220}|azblob://[a-z0-9][-a-z0-9]{1,61})[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')
                 - message: 'a file:// url and volumeClaimName must be set together:
                     the directory is on that volume, which all pods mount'
                   rule: self.url.startsWith('file:') == has(self.volumeClaimName)
-                - message: endpoint, region and secretName require an s3:// url
+                - message: endpoint, region and secretName do not apply to a file://
+                    url
                   rule: '!self.url.startsWith(''file:'') || (!has(self.endpoint) &&
                     !has(self.region) && !has(self.secretName))'
               compaction:
@@ -538,8 +543,7 @@ spec:
                     maxLength: 320
                     type: string
                   endpoint:
-                    description: Endpoint is the address of an S3-compatible store
-                      other than AWS.
+                    description: Endpoint is the primary's spec.backup.endpoint.
                     maxLength: 512
                     type: string
                     x-kubernetes-validations:
@@ -566,8 +570,9 @@ spec:
                     maxLength: 1024
                     type: string
                     x-kubernetes-validations:
-                    - message: url must be s3://BUCKET or s3://BUCKET/PREFIX
-                      rule: self.matches('^s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?$')
+                    - message: url must be s3://BUCKET, gs://BUCKET or azblob://CONTAINER,
+                        with an optional /PREFIX
+                      rule: self.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}|gs://[a-z0-9][-a-z0-9._]{1,220}|azblob://[a-z0-9][-a-z0-9]{1,61})[a-z0-9](/[^?#]*)?$')
                 type: object
                 x-kubernetes-validations:
                 - message: set url to the primary's backup location, address to its
@@ -5110,8 +5115,9 @@ spec:
                     maxLength: 128
                     type: string
                   endpoint:
-                    description: Endpoint of the object store, such as https://s3.example.com.
-                      Defaults to Amazon S3.
+                    description: |-
+                      Endpoint of the object store, such as https://s3.example.com or
+                      https://ACCOUNT.blob.core.windows.net. Omit it for Amazon S3 and Google Cloud Storage.
                     maxLength: 512
                     type: string
                     x-kubernetes-validations:
@@ -5140,16 +5146,17 @@ spec:
                     - StartEmpty
                     type: string
                   region:
-                    description: Region of the bucket. Set it only if automatic detection
-                      fails.
+                    description: Region of an S3 bucket. Set it only if automatic
+                      detection fails.
                     maxLength: 64
                     type: string
                   secretName:
                     description: |-
-                      Name of a Secret in the KVCluster's namespace with the keys AWS_ACCESS_KEY_ID and
-                      AWS_SECRET_ACCESS_KEY. The nodes reload updated credentials within two minutes, without a
-                      restart. Changing the name triggers a rolling restart. If unset, the pods use their workload
-                      identity; see serviceAccountAnnotations.
+                      Name of a Secret in the KVCluster's namespace with the credentials: the keys AWS_ACCESS_KEY_ID
+                      and AWS_SECRET_ACCESS_KEY for S3, a service account's key.json for Google, or AZURE_STORAGE_KEY
+                      for Azure. The nodes reload updated credentials within two minutes, without a restart. Changing
+                      the name triggers a rolling restart. If unset, the pods use their workload identity; see
+                      serviceAccountAnnotations.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -5161,9 +5168,10 @@ spec:
                     type: string
                   url:
                     description: |-
-                      Backup location: s3://BUCKET or s3://BUCKET/PREFIX for Amazon S3 and compatible object stores,
-                      or file:///PATH for a directory on the volume named by volumeClaimName. Several clusters can
-                      share a location.
+                      Backup location: s3://BUCKET for Amazon S3 and compatible object stores, gs://BUCKET for Google
+                      Cloud Storage or azblob://CONTAINER for Azure Blob Storage, each with an optional /PREFIX, or
+                      file:///PATH for a directory on the volume named by volumeClaimName. Several clusters can share a
+                      location.
                     maxLength: 1024
                     minLength: 1
                     type: string
@@ -5184,13 +5192,15 @@ spec:
                     or remove backup and time'
                   rule: '!has(self.ifNoBackup) || self.ifNoBackup != ''StartEmpty''
                     || (!has(self.backup) && !has(self.time))'
-                - message: url must be s3://BUCKET or s3://BUCKET/PREFIX, or file:///PATH
-                    for a directory on the volume named by volumeClaimName
-                  rule: self.url.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')
+                - message: url must be s3://BUCKET, gs://BUCKET or azblob://CONTAINER,
+                    with an optional /PREFIX, or file:///PATH for a directory on the
+                    volume named by volumeClaimName
+                  rule: self.url.matches('^((s3://[a-z0-9][-a-z0-9.]{1,61}|gs://[a-z0-9][-a-z0-9._]{1,220}|azblob://[a-z0-9][-a-z0-9]{1,61})[a-z0-9](/[^?#]*)?|file:///[^?#]*)$')
                 - message: 'a file:// url and volumeClaimName must be set together:
                     the directory is on that volume, which all pods mount'
                   rule: self.url.startsWith('file:') == has(self.volumeClaimName)
-                - message: endpoint, region and secretName require an s3:// url
+                - message: endpoint, region and secretName do not apply to a file://
+                    url
                   rule: '!self.url.startsWith(''file:'') || (!has(self.endpoint) &&
                     !has(self.region) && !has(self.secretName))'
               secretMetadata:

@@ -134,7 +134,8 @@ func (r *Reconciler) desiredBackupMounts(ctx context.Context, s *scope) (objects
 
 func noBucketSecret(name string) condition.Finding {
 	return condition.Findingf(condition.ReasonCredentialsUnusable,
-		"Secret %s not found: create it with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY", name)
+		"Secret %s not found: create it with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for S3, key.json for Google, or "+
+			"AZURE_STORAGE_KEY for Azure", name)
 }
 
 // backupSettings converts spec.backup. It returns a finding for an invalid schedule, which the schema cannot fully

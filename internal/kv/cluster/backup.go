@@ -4,9 +4,9 @@ import "context"
 
 // BackupLocation is the location in which backups are stored.
 type BackupLocation struct {
-	// URL is s3://BUCKET, s3://BUCKET/PREFIX, or file:///DIR for a directory shared by all nodes.
+	// URL is s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, azblob://CONTAINER/PREFIX, or file:///DIR for a directory shared by all nodes.
 	URL string `json:"url,omitempty" display:"long"`
-	// Endpoint is the https:// address of an S3-compatible store, or empty for AWS.
+	// Endpoint is the https:// address of the object store, or empty for the vendor's default.
 	Endpoint string `json:"endpoint,omitempty" display:"long"`
 	Region   string `json:"region,omitempty"`
 	// KMSKey is the server-side encryption key, or empty for the bucket's default.

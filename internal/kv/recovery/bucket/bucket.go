@@ -1,5 +1,5 @@
-// Package bucket provides object storage outside the cluster, backed by an S3-compatible service or a directory. Object
-// names are slash-separated paths with no leading slash.
+// Package bucket provides object storage outside the cluster, backed by an S3-compatible service, Google Cloud Storage, Azure Blob
+// Storage or a directory. Object names are slash-separated paths with no leading slash.
 package bucket
 
 import (

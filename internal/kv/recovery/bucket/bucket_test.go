@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -21,14 +22,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket/buckettest"
 )
 
-// forEachBackend runs a test against a directory, an S3 bucket, and a prefix in an S3 bucket.
+// forEachBackend runs a test against a directory and, for each service, a bucket and a prefix in a bucket.
 func forEachBackend(t *testing.T, test func(t *testing.T, b bucket.Bucket)) {
 	t.Run("folder", func(t *testing.T) { test(t, openDir(t, t.TempDir())) })
-	t.Run("S3", func(t *testing.T) { test(t, buckettest.New(t).Open(t)) })
-	t.Run("S3 prefix", func(t *testing.T) {
-		s := buckettest.New(t)
-		s.Options.URL += "/of/shop/"
-		test(t, s.Open(t))
+	buckettest.ForEachService(t, func(t *testing.T, start buckettest.Service) {
+		t.Run("bucket", func(t *testing.T) { test(t, start(t).Open(t)) })
+		t.Run("prefix", func(t *testing.T) {
+			s := start(t)
+			s.Options.URL += "/of/shop/"
+			test(t, s.Open(t))
+		})
 	})
 }
 
@@ -40,11 +43,15 @@ func openDir(t *testing.T, dir string) bucket.Bucket {
 
 func TestPutGetRoundTrip(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, b bucket.Bucket) {
-		for _, size := range []int{0, 1, 4 << 20, 21<<20 + 5} {
+		for _, size := range []int{0, 1, 4 << 20, 16 << 20, 21<<20 + 5} {
 			want := bytes.Repeat([]byte("0123456789abcde"), size/15+1)[:size]
 			require.NoError(t, b.Put(t.Context(), "a/object", iotest.OneByteReader(bytes.NewReader(want[:min(size, 10)]))))
 			require.NoError(t, b.Put(t.Context(), "a/object", bytes.NewReader(want)))
 			require.True(t, bytes.Equal(want, content(t, b, "a/object")), size)
+			var listed bucket.Object
+			require.NoError(t, b.List(t.Context(), "a/", func(o bucket.Object) error { listed = o; return nil }))
+			require.EqualValues(t, size, listed.Size)
+			require.WithinDuration(t, time.Now(), listed.Modified, time.Hour)
 		}
 	})
 }
@@ -115,7 +122,7 @@ func TestCreateIsRetriedAfterAConflict(t *testing.T) {
 
 func TestObjectsAreListedByName(t *testing.T) {
 	forEachBackend(t, func(t *testing.T, b bucket.Bucket) {
-		all := []string{"a b/c&d=?%20", "a-b/x", "a/b/1", "a/b/10", "a/b/2", "a/b-2", "ä/'<ü>'", "z"}
+		all := []string{"a b/c&d=?%20+:#", "a-b/x", "a/b/1", "a/b/10", "a/b/2", "a/b-2", "ä/'<ü>'", "z"}
 		for _, name := range all {
 			require.NoError(t, b.Put(t.Context(), name, strings.NewReader(name)))
 		}
@@ -141,15 +148,6 @@ func TestObjectsAreListedByName(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, dirNames)
 	})
-}
-
-func TestListPaginates(t *testing.T) {
-	b := buckettest.New(t).Open(t)
-	const count = 1002 // more than one page
-	for i := range count {
-		require.NoError(t, b.Put(t.Context(), fmt.Sprintf("%04d", i), strings.NewReader("")))
-	}
-	require.Len(t, names(t, b, ""), count)
 }
 
 func TestInvalidObjectNamesAreRejected(t *testing.T) {
@@ -190,24 +188,6 @@ func TestMissingRootIsNotCreated(t *testing.T) {
 	require.ErrorIs(t, err, bucket.ErrNoBucket)
 	require.EqualError(t, err, "the backup directory "+dir+" does not exist")
 	require.NoDirExists(t, dir)
-}
-
-func TestInterruptedDownloadResumes(t *testing.T) {
-	s := buckettest.New(t)
-	b := s.Open(t)
-	want := bytes.Repeat([]byte("content"), 1<<18)
-	require.NoError(t, b.Put(t.Context(), "a", bytes.NewReader(want)))
-	requests := 0
-	s.Intercept = func(w http.ResponseWriter, r *http.Request) bool {
-		if r.Method == http.MethodGet && requests < 2 {
-			requests++
-			s.ServeTruncated(w, r, 300_000)
-			return true
-		}
-		return false
-	}
-	require.True(t, bytes.Equal(want, content(t, b, "a")))
-	require.Equal(t, 2, requests)
 }
 
 // Every method must return an error that identifies the cause, so that the log is actionable.
@@ -306,19 +286,22 @@ func TestCreateWithoutConditionalWrites(t *testing.T) {
 
 func TestInvalidOptionsSuggestFix(t *testing.T) {
 	for url, words := range map[string]string{
-		"":                                  "use s3://BUCKET",
-		"/backups":                          "use file:///backups",
-		"file://backups/shop":               "use file:///backups/shop",
-		"file:///":                          "a dedicated directory",
-		"https://acme.s3.amazonaws.com":     "use s3://BUCKET",
-		"s3://":                             "use s3://BUCKET",
-		"s3://UPPER":                        "use s3://BUCKET",
-		"s3://acme?region=eu-west-1":        "their own options",
-		"s3://acme/../shop":                 "must not contain double slashes or dot segments",
-		"s3://AKIA:hush@acme":               "remove it",
-		"s3://AKIA:hu%sh@acme":              "use s3://BUCKET",
-		"file:///backups\x7f":               "use s3://BUCKET",
-		"s3://acme-backups.of.shop/a//b/c/": "must not contain double slashes",
+		"":                                    "use s3://BUCKET",
+		"/backups":                            "use file:///backups",
+		"file://backups/shop":                 "use file:///backups/shop",
+		"file:///":                            "a dedicated directory",
+		"https://acme.s3.amazonaws.com":       "use s3://BUCKET",
+		"s3://":                               "use s3://BUCKET",
+		"gs://UPPER":                          "use gs://BUCKET",
+		"gcs://acme":                          "gs://BUCKET",
+		"azblob://acme.blob.core.windows.net": "use azblob://CONTAINER",
+		"s3://UPPER":                          "use s3://BUCKET",
+		"s3://acme?region=eu-west-1":          "their own options",
+		"s3://acme/../shop":                   "must not contain double slashes or dot segments",
+		"s3://AKIA:hush@acme":                 "remove it",
+		"s3://AKIA:hu%sh@acme":                "use s3://BUCKET",
+		"file:///backups\x7f":                 "use s3://BUCKET",
+		"s3://acme-backups.of.shop/a//b/c/":   "must not contain double slashes",
 	} {
 		_, err := bucket.Open(bucket.Options{URL: url, Credentials: t.TempDir()})
 		require.ErrorContains(t, err, words, url)
@@ -333,6 +316,13 @@ func TestInvalidOptionsSuggestFix(t *testing.T) {
 	}
 	_, err := bucket.Open(bucket.Options{URL: "file:///a", KMSKey: "alias/shop"})
 	require.ErrorContains(t, err, "remove them")
+	_, err = bucket.Open(bucket.Options{URL: "gs://acme", Region: "europe-west1"})
+	require.ErrorContains(t, err, "takes no region")
+	for _, endpoint := range []string{"acme", "https://acme.blob.core.windows.net/backups", "https://acme.blob.core.windows.net?sig=hush"} {
+		_, err = bucket.Open(bucket.Options{URL: "azblob://backups", Endpoint: endpoint})
+		require.ErrorContains(t, err, "https://ACCOUNT.blob.core.windows.net")
+		require.NotContains(t, err.Error(), "hush")
+	}
 	_, err = bucket.Open(bucket.Options{URL: "s3://acme", Endpoint: "http://s3.example", KMSKey: "alias/shop", Credentials: t.TempDir()})
 	require.ErrorContains(t, err, "https://")
 }

@@ -27,8 +27,14 @@ var allFaults = retrytest.Faults(2500 * time.Millisecond)
 
 // injectEverywhere runs a scenario once for each fault in each of its requests. The runs mostly wait, so they are concurrent.
 func injectEverywhere(t *testing.T, faults map[string]retrytest.Fault, scenario func(context.Context, bucket.Bucket) error) {
+	buckettest.ForEachService(t, func(t *testing.T, start buckettest.Service) { injectInto(t, start, faults, scenario) })
+}
+
+func injectInto(t *testing.T, start buckettest.Service, faults map[string]retrytest.Fault,
+	scenario func(context.Context, bucket.Bucket) error,
+) {
 	run := func(at int32, fault retrytest.Fault) (requests int32, err error) {
-		s, count := buckettest.New(t), atomic.Int32{}
+		s, count := start(t), atomic.Int32{}
 		s.Intercept = func(w http.ResponseWriter, r *http.Request) bool {
 			isFaulty := count.Add(1) == at
 			if isFaulty {

@@ -21,15 +21,14 @@ func credentialsOf(dirName string) *credentials.Credentials {
 	return credentials.New(environment)
 }
 
-// secretDir is a directory with one file per key, as in a mounted Secret. It is read on every request, which takes
-// microseconds and makes rotated keys take effect immediately.
+// secretDir provides the credentials in a secret.
 type secretDir struct {
 	name string
 	// environment is used if the directory has only a CA certificate.
 	environment *credentials.Credentials
 }
 
-// Accepted file names, normalized to lower case without '-', '_', '.' or a leading "aws".
+// Accepted file names, as readSecret normalizes them.
 var (
 	accessKeyFileNames = []string{"accesskeyid", "accesskey", "rootuser"}
 	secretKeyFileNames = []string{"secretaccesskey", "secretkey", "accesssecretkey", "rootpassword"}
@@ -37,17 +36,17 @@ var (
 )
 
 func (d secretDir) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
-	files, err := d.read()
+	files, err := readSecret(d.name, "aws")
 	if err != nil {
-		return credentials.Value{}, fmt.Errorf("%w: %w", ErrAccessDenied, err)
+		return credentials.Value{}, err
 	}
-	if _, hasCA := files["cacrt"]; hasCA && len(files) == 1 {
+	if files.hasOnly(caName) {
 		return d.environment.GetWithContext(c)
 	}
 	v := credentials.Value{
-		AccessKeyID:     first(files, accessKeyFileNames),
-		SecretAccessKey: first(files, secretKeyFileNames),
-		SessionToken:    first(files, tokenFileNames),
+		AccessKeyID:     files.first(accessKeyFileNames...),
+		SecretAccessKey: files.first(secretKeyFileNames...),
+		SessionToken:    files.first(tokenFileNames...),
 		SignerType:      credentials.SignatureV4,
 	}
 	if v.AccessKeyID == "" || v.SecretAccessKey == "" {
@@ -63,37 +62,6 @@ func (d secretDir) Retrieve() (credentials.Value, error) { return d.RetrieveWith
 
 // IsExpired implements credentials.Provider.
 func (d secretDir) IsExpired() bool { return true }
-
-func (d secretDir) read() (map[string]string, error) {
-	dir := d.name
-	// The kubelet updates all files atomically by swapping this symlink. Resolve it once to read a consistent set.
-	if data, err := filepath.EvalSymlinks(filepath.Join(dir, "..data")); err == nil {
-		dir = data
-	}
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	files := map[string]string{}
-	for _, e := range entries {
-		name := strings.TrimPrefix(strings.ToLower(strings.NewReplacer("-", "", "_", "", ".", "").Replace(e.Name())), "aws")
-		content, err := os.ReadFile(filepath.Join(dir, e.Name()))
-		if err != nil {
-			continue // a directory, or deleted concurrently
-		}
-		files[name] = strings.TrimSpace(string(content))
-	}
-	return files, nil
-}
-
-func first(files map[string]string, names []string) string {
-	for _, name := range names {
-		if files[name] != "" {
-			return files[name]
-		}
-	}
-	return ""
-}
 
 // defaultProvider selects a credential source in the same order as the AWS tools.
 func defaultProvider() credentials.Provider {

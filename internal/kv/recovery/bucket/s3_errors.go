@@ -30,23 +30,17 @@ var errorsByCode = map[string]error{
 	"XMinioStorageFull":              ErrFull,
 }
 
-// wrapError maps an S3 error to one of the package's errors.
-func (s *s3) wrapError(name string, err error) error {
-	if err == nil {
-		return nil
-	}
+func (s *s3) translate(err error) error {
 	r := minio.ToErrorResponse(err)
 	switch kind := kindOf(r); {
 	case kind == nil:
-		return fmt.Errorf("%s: %w", s, err)
-	case errors.Is(kind, ErrNotFound):
-		return fmt.Errorf("%s: %w: %s", s, kind, name)
+		return err
 	case errors.Is(kind, ErrAccessDenied):
-		return fmt.Errorf("%s: %w: %s, %s", s, kind, quote(r), s.describeCredentials())
+		return fmt.Errorf("%w: %s, %s", kind, quote(r), s.describeCredentials())
 	case errors.Is(kind, ErrWrongRegion) && r.Region != "":
-		return fmt.Errorf("%s: %w, the bucket is in %s: %s", s, kind, r.Region, quote(r))
+		return fmt.Errorf("%w, the bucket is in %s: %s", kind, r.Region, quote(r))
 	default:
-		return fmt.Errorf("%s: %w: %s", s, kind, quote(r))
+		return fmt.Errorf("%w: %s", kind, quote(r))
 	}
 }
 

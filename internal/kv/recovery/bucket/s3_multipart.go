@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
-	"fmt"
 	"io"
 	"time"
 
@@ -14,18 +13,15 @@ import (
 )
 
 const (
-	// partSize is the size of the parts of a large object, one of which is in memory at a time.
-	partSize = 16 << 20
-	maxParts = 10_000
 	// abortTimeout bounds the cleanup after a failed upload.
 	abortTimeout = 10 * time.Second
 	// uploadHeader is metadata that identifies the upload that has written an object.
 	uploadHeader = "X-Amz-Meta-Ringkv-Upload"
 )
 
-// putMultipart uploads an object of unknown length. The library's PutObject refuses to do that on Google Cloud Storage.
-func (s *s3) putMultipart(ctx context.Context, name string, body io.Reader) (err error) {
-	key, token, options := s.prefix+name, rand.Text(), s.options()
+// putParts uploads an object of unknown length. The library's PutObject refuses to do that on Google Cloud Storage.
+func (s *s3) putParts(ctx context.Context, key string, body io.Reader) (err error) {
+	token, options := rand.Text(), s.options()
 	options.UserMetadata = map[string]string{uploadHeader: token}
 	upload, err := request(ctx, s, s.policies.usual, func(ctx context.Context, c *minio.Core) (string, error) {
 		return c.NewMultipartUpload(ctx, s.bucket, key, options)
@@ -44,25 +40,16 @@ func (s *s3) putMultipart(ctx context.Context, name string, body io.Reader) (err
 		}
 	}()
 	var parts []minio.CompletePart
-	for buffer := make([]byte, partSize); ; {
-		n, err := io.ReadFull(body, buffer)
-		if err == io.EOF { //nolint:errorlint // a wrapped EOF is the source's failure
-			break
-		}
-		if err != nil && err != io.ErrUnexpectedEOF { //nolint:errorlint // likewise
-			return err
-		}
-		if len(parts) == maxParts {
-			return fmt.Errorf("%s is larger than %d GiB", name, maxParts*partSize>>30)
-		}
-		options := minio.PutObjectPartOptions{Md5Base64: checksum(buffer[:n])}
+	err = forEachPart(body, func(data []byte) error {
+		options := minio.PutObjectPartOptions{Md5Base64: checksum(data)}
 		part, err := request(ctx, s, s.policies.part, func(ctx context.Context, c *minio.Core) (minio.ObjectPart, error) {
-			return c.PutObjectPart(ctx, s.bucket, key, upload, len(parts)+1, retry.Track(ctx, bytes.NewReader(buffer[:n])), int64(n), options)
+			return c.PutObjectPart(ctx, s.bucket, key, upload, len(parts)+1, retry.Track(ctx, bytes.NewReader(data)), int64(len(data)), options)
 		})
-		if err != nil {
-			return err
-		}
 		parts = append(parts, minio.CompletePart{PartNumber: len(parts) + 1, ETag: part.ETag})
+		return err
+	})
+	if err != nil {
+		return err
 	}
 	return s.complete(ctx, key, upload, token, parts)
 }

@@ -20,10 +20,7 @@ func newS3Policies(closeIdleConnections func()) s3Policies {
 	return s3Policies{
 		usual: &retry.Policy{IsTemporary: isTemporary, OnSilence: closeIdleConnections},
 		// With a KMS key, each upload of a part has another ETag, and only the last one is valid.
-		part: &retry.Policy{
-			IsTemporary: isTemporary, OnSilence: closeIdleConnections, Exclusive: true,
-			HedgeDelay: 2 * retry.DefaultHedgeDelay, Timeout: 3 * time.Minute,
-		},
+		part: partPolicy(isTemporary, closeIdleConnections),
 		// A store may need minutes to assemble the parts, and may reject another attempt in any way meanwhile.
 		complete: &retry.Policy{
 			IsTemporary: func(err error) bool { return kindOf(minio.ToErrorResponse(err)) == nil }, OnSilence: closeIdleConnections,

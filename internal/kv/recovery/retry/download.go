@@ -18,6 +18,14 @@ type Source interface {
 	Open(ctx context.Context, offset int64, version string) (body io.ReadCloser, newVersion string, err error)
 }
 
+// SourceFunc is a function that implements Source.
+type SourceFunc func(ctx context.Context, offset int64, version string) (io.ReadCloser, string, error)
+
+// Open implements Source.
+func (f SourceFunc) Open(ctx context.Context, offset int64, version string) (io.ReadCloser, string, error) {
+	return f(ctx, offset, version)
+}
+
 // Open starts a download that continues with another request when its response breaks or stalls. The time between two reads is not
 // limited. The result is not safe for concurrent use.
 func Open(ctx context.Context, p *Policy, source Source) (io.ReadCloser, error) {

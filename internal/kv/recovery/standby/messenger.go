@@ -53,10 +53,10 @@ func (v *shared) isStalled() bool {
 }
 
 func (v *shared) mailboxInterval(settings cluster.Backups) time.Duration {
-	switch {
+	switch scheme, _, _ := strings.Cut(settings.Location.URL, ":"); {
 	case v.record.LogsPoints:
 		return pollInterval
-	case !v.record.exists() && strings.HasPrefix(settings.Location.URL, "s3:"):
+	case !v.record.exists() && bucket.IsService(scheme):
 		return billedPollInterval
 	}
 	return idlePollInterval

@@ -1,4 +1,5 @@
-// Package buckettest provides an in-process S3-compatible server for tests. It verifies request signatures.
+// Package buckettest provides object stores for tests: an in-process S3-compatible server, which verifies request signatures, and the
+// emulators of other services.
 package buckettest
 
 import (
@@ -28,7 +29,7 @@ const (
 	SecretAccessKey = "the secret of the tests"
 )
 
-// Server is an S3 server with one initially empty bucket named "backups".
+// Server is an object store with one initially empty bucket.
 type Server struct {
 	// Options addresses the bucket, with a directory of valid credentials.
 	Options bucket.Options
@@ -38,7 +39,7 @@ type Server struct {
 	handler, unsigned http.Handler
 }
 
-// New starts a server that is stopped when the test ends.
+// New starts an S3 server with a bucket named "backups". It is stopped when the test ends.
 func New(t testing.TB) *Server {
 	store := &backend{Backend: s3mem.New()}
 	require.NoError(t, store.CreateBucket(t.Context(), "backups"))

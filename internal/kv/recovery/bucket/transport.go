@@ -29,13 +29,13 @@ func newTransport() *http.Transport {
 	}
 }
 
-// withCustomCA returns a transport that also trusts AWS_CA_BUNDLE, and ca.crt in the directory of credentials, if they exist.
-func withCustomCA(base *http.Transport, credentials string) http.RoundTripper {
+// withCustomCA returns a transport that also trusts ca.crt in the directory of credentials, and the file bundle, if they exist.
+func withCustomCA(base *http.Transport, credentials, bundle string) http.RoundTripper {
 	var files []string
 	if credentials != "" {
 		files = append(files, filepath.Join(credentials, "ca.crt"))
 	}
-	if bundle := os.Getenv("AWS_CA_BUNDLE"); bundle != "" {
+	if bundle != "" {
 		files = append(files, bundle)
 	}
 	if len(files) == 0 {

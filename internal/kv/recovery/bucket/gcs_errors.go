@@ -1,0 +1,52 @@
+package bucket
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+)
+
+// gcsError is a response with an error status.
+type gcsError struct {
+	status  int
+	message string
+	kind    error // one of the package's errors, or nil
+}
+
+func (e gcsError) Error() string { return fmt.Sprintf("status %d %.500q", e.status, e.message) }
+
+// readGCSError returns the error in a response. notFound is gcsRequest.notFound.
+func readGCSError(response *http.Response, notFound error) error {
+	body, err := io.ReadAll(io.LimitReader(response.Body, 64<<10))
+	if err != nil {
+		return err
+	}
+	var parsed struct{ Error struct{ Message string } }
+	_ = json.Unmarshal(body, &parsed) // the errors of a download are plain text
+	e := gcsError{status: response.StatusCode, message: cmp.Or(parsed.Error.Message, strings.TrimSpace(string(body)))}
+	switch e.status {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		e.kind = ErrAccessDenied
+	case http.StatusNotFound:
+		if e.kind = notFound; strings.HasPrefix(e.message, "The specified bucket does not exist") { // there is no code for this
+			e.kind = ErrNoBucket
+		}
+	}
+	return e
+}
+
+func gcsStatus(err error) int {
+	e, _ := errors.AsType[gcsError](err)
+	return e.status
+}
+
+func (*gcs) translate(err error) error {
+	if e, _ := errors.AsType[gcsError](err); e.kind != nil {
+		return fmt.Errorf("%w: %w", e.kind, err)
+	}
+	return err
+}

@@ -1,0 +1,67 @@
+package bucket_test
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+)
+
+func TestGoogleKeyIsReloaded(t *testing.T) {
+	c := newCloud(t)
+	b := c.open(t, "gs")
+	c.write(t, "any-name", c.googleKey(t))
+	require.Equal(t, "Bearer 1", c.authorization(t, b))
+	c.write(t, "any-name", "\xff\xfe"+strings.Join(strings.Split(c.googleKey(t)+"\r\n", ""), "\x00")+"\x00") // UTF-16
+	require.Equal(t, "Bearer 2", c.authorization(t, b))
+}
+
+func TestGoogleErrorsAreClassified(t *testing.T) {
+	c := newCloud(t)
+	for _, test := range []struct {
+		status      int
+		body, words string
+		want        error
+	}{
+		{404, "No such object: backups/a", "no such object: a", bucket.ErrNotFound},
+		{404, "The specified bucket does not exist.", "gs://backups at https://", bucket.ErrNoBucket},
+		{403, `{"error":{"code":403,"message":"no storage.objects.get access"}}`, `"no storage.objects.get access"`, bucket.ErrAccessDenied},
+	} {
+		c.answer(test.status, test.body)
+		_, err := c.open(t, "gs").Get(t.Context(), "a")
+		require.ErrorIs(t, err, test.want)
+		require.ErrorContains(t, err, test.words)
+	}
+}
+
+func TestGoogleGetsAPartAgainThatItHasNotStoredInFull(t *testing.T) {
+	c := newCloud(t)
+	ranges := make(chan string, 100)
+	c.store = func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		if r.Method == http.MethodPost {
+			assert.Equal(t, "shop", r.URL.Query().Get("kmsKeyName"))
+			w.Header().Set("Location", c.url+"?upload_id=1")
+			return
+		}
+		ranges <- r.Header.Get("Content-Range")
+		w.Header().Set("Range", fmt.Sprintf("bytes=0-%d", min(len(ranges), 2)*8<<20-1))
+		_, _ = io.WriteString(w, `{"name":"a"}`)
+	}
+	require.NoError(t, c.open(t, "gs").Put(t.Context(), "a", bytes.NewReader(make([]byte, 16<<20))))
+	require.Len(t, ranges, 3)
+	require.Equal(t, []string{"bytes 0-16777215/*", "bytes 0-16777215/*", "bytes */16777216"}, []string{<-ranges, <-ranges, <-ranges})
+}
+
+func TestFolderFromTheConsoleIsNoObject(t *testing.T) {
+	c := newCloud(t)
+	c.answer(http.StatusOK, `{"items":[{"name":"shop/","size":"0"},{"name":"shop/a","size":"1"}]}`)
+	require.Equal(t, []string{"shop/a"}, names(t, c.open(t, "gs"), ""))
+}
