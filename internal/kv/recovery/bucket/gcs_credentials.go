@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -61,14 +62,19 @@ func serviceAccountKey(dir string) (string, error) {
 	if err != nil || files.hasOnly(caName) {
 		return "", err
 	}
+	cause := ""
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		var key struct{ Type google.CredentialsType }
-		if json.Unmarshal([]byte(files[name]), &key) == nil && key.Type == google.ServiceAccount {
+		err := json.Unmarshal([]byte(files[name]), &key)
+		if err == nil && key.Type == google.ServiceAccount {
 			return files[name], nil
 		}
+		if err != nil && strings.HasSuffix(name, "json") {
+			cause = fmt.Sprintf(", but its JSON file is invalid (%v)", err)
+		}
 	}
-	return "", fmt.Errorf("%w: %s (the Secret, if it is mounted there) needs the JSON key of a Google service account, such as key.json",
-		ErrAccessDenied, dir)
+	return "", fmt.Errorf("%w: %s (the Secret, if it is mounted there) needs the JSON key of a Google service account, such as key.json%s",
+		ErrAccessDenied, dir, cause)
 }
 
 // issue requests a token with a key or, if that is "", with the Application Default Credentials.

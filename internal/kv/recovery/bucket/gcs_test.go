@@ -23,6 +23,12 @@ func TestGoogleKeyIsReloaded(t *testing.T) {
 	require.Equal(t, "Bearer 2", c.authorization(t, b))
 }
 
+func TestTruncatedGoogleKeyIsReported(t *testing.T) {
+	c := newCloud(t)
+	c.write(t, "key.json", `{"type":"service_account",`)
+	require.ErrorContains(t, c.open(t, "gs").Delete(t.Context(), "a"), "its JSON file is invalid (unexpected end")
+}
+
 func TestGoogleErrorsAreClassified(t *testing.T) {
 	c := newCloud(t)
 	for _, test := range []struct {
@@ -60,7 +66,7 @@ func TestGoogleGetsAPartAgainThatItHasNotStoredInFull(t *testing.T) {
 	require.Equal(t, []string{"bytes 0-16777215/*", "bytes 0-16777215/*", "bytes */16777216"}, []string{<-ranges, <-ranges, <-ranges})
 }
 
-func TestFolderFromTheConsoleIsNoObject(t *testing.T) {
+func TestDirectoryPlaceholderIsNotListed(t *testing.T) {
 	c := newCloud(t)
 	c.answer(http.StatusOK, `{"items":[{"name":"shop/","size":"0"},{"name":"shop/a","size":"1"}]}`)
 	require.Equal(t, []string{"shop/a"}, names(t, c.open(t, "gs"), ""))

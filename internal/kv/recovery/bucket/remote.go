@@ -190,7 +190,7 @@ func (d download) Read(p []byte) (int, error) {
 func (r *remote) List(ctx context.Context, prefix string, each func(Object) error) error {
 	return r.list(ctx, listQuery{prefix: r.prefix + prefix}, func(o Object) error {
 		if strings.HasSuffix(o.Name, "/") {
-			return nil // a folder that was created in the vendor's console
+			return nil // the placeholder of a directory that was created in the vendor's console
 		}
 		o.Name = strings.TrimPrefix(o.Name, r.prefix)
 		return each(o)
