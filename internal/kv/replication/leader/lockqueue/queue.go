@@ -7,7 +7,7 @@
 //   - Nothing is proposed after an entry that may lock keys until it is applied and its locks are known.
 //   - A transaction that may hold other locks waits only for younger ones, and not for parked writes (wait_die.go).
 //   - An epoch takes the keys that are free, and lets parked writes go first only if they could starve (yield.go).
-//   - All parked writes are retried after every transaction step.
+//   - All parked writes are retried after every transaction step, and after a lock that has not reached the log.
 //
 // The same queue holds the writes that wait for keys reserved for blocked clients (reserved.go), so that a pipeline keeps its order.
 //
@@ -74,6 +74,8 @@ func (q *Queue) Applied(e replica.Applied) {
 func (q *Queue) Tick(now int64) {
 	if q.leader.ExpireLockWaits(&q.writes, now); q.isYielding {
 		q.requeue()
+	} else if len(q.writes) > 0 {
+		q.settleLock()
 	}
 }
 
@@ -89,10 +91,19 @@ func (q *Queue) Notify(e replica.Event) {
 
 // LockInFlight implements replica.Locks.
 func (q *Queue) LockInFlight() bool {
-	if q.lockInFlight && q.leader.IsLogApplied() {
-		q.lockInFlight = false
-	}
+	q.settleLock()
 	return q.lockInFlight
+}
+
+// settleLock notices that no lock is in flight any more. Applying it has requeued the parked writes, unless a later hook has rejected it.
+func (q *Queue) settleLock() {
+	if !q.lockInFlight || !q.leader.IsLogApplied() {
+		return
+	}
+	if q.lockInFlight = false; len(q.writes) > 0 {
+		q.requeue()
+		q.leader.Wake()
+	}
 }
 
 // Drain implements replica.Locks.

@@ -1,0 +1,43 @@
+package leader
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica/replicatest"
+)
+
+// The lock never reaches the log, so no step of its transaction follows that would release the write.
+func TestWriteBehindARejectedLockProceeds(t *testing.T) {
+	for name, next := range map[string]func(*testing.T, *replicatest.Harness){
+		"busy": func(_ *testing.T, h *replicatest.Harness) { h.Round() },
+		"idle": func(t *testing.T, h *replicatest.Harness) {
+			h.Replica.Tick()
+			require.True(t, h.Leader.HasQueuedWrites())
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := replicatest.New(t, Hooks)
+			h.Format = formats.LayoutChanges
+			write := h.Request("SET", "k", "v")
+			step := twophase.NewLockSet([]byte("0123456789abcdef"), 0, "").
+				Lock(0, [][]byte{ring.WholePartitionKey(0, 0)}, twophase.NewCheck(0), true)
+			lock := &replica.Request{Call: command.NewCall(step.Spec, step.Args, 2), Deadline: write.Deadline}
+			lock.Call.Layout.Changes = 1
+			h.Replica.Submit(lock)
+			h.SubmitRequest(write)
+			require.True(t, command.IsLayoutError(lock.Call.Out.Buf), "%q", lock.Call.Out.Buf)
+
+			next(t, h)
+			h.Ack()
+			h.RequireOutcome(replica.Done, write)
+			require.Equal(t, "+OK\r\n", string(write.Call.Out.Buf))
+		})
+	}
+}
