@@ -16,9 +16,15 @@ import (
 
 // evict reports whether a drain could evict a pod now. It changes nothing.
 func (e *testEnv) evict(ctx context.Context, ordinal int) error {
+	// While the budget's status is outdated, the API server does not decide, and makes the client retry after 10 seconds.
+	e.Eventually(func(g Gomega) {
+		var budgets policyv1.PodDisruptionBudgetList
+		g.Expect(api.List(ctx, &budgets, client.InNamespace(e.ns))).To(Succeed())
+		for _, b := range budgets.Items {
+			g.Expect(b.Status.ObservedGeneration).To(Equal(b.Generation))
+		}
+	}).Should(Succeed())
 	options := &metav1.DeleteOptions{DryRun: []string{metav1.DryRunAll}}
-	ctx, cancel := context.WithTimeout(ctx, 8*time.Second) // the client waits and retries while the budget's status is outdated
-	defer cancel()
 	return api.SubResource("eviction").Create(ctx, e.pod(ctx, ordinal), &policyv1.Eviction{DeleteOptions: options})
 }
 
