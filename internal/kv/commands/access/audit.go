@@ -28,6 +28,7 @@ type Audit struct {
 	plaintextLogins uint64 // logins without TLS
 	nextID          int64
 	entries         []Entry // newest first
+	maxEntries      int
 }
 
 // Login holds the labels by which logins are counted.
@@ -65,10 +66,10 @@ const (
 	// password, as in redis://password@host.
 	unknownUser = "(unknown)"
 
-	maxEntries   = 128
-	maxShown     = 64 // maximum length of a client-supplied name in an entry
-	groupEntries = 10 // number of recent entries searched for a duplicate
-	groupTime    = time.Minute
+	defaultEntries = 128
+	maxShown       = 64 // maximum length of a client-supplied name in an entry
+	groupEntries   = 10 // number of recent entries searched for a duplicate
+	groupTime      = time.Minute
 )
 
 // NewAudit returns an empty Audit that writes to logger.
@@ -76,7 +77,7 @@ func NewAudit(logger *slog.Logger) *Audit {
 	return &Audit{
 		logger: logger.With("audit", true), logLimiter: rate.NewLimiter(linesPerSecond, linesPerSecond),
 		throttle: loginThrottle{hash: newSecretHash()},
-		logins:   map[Login]uint64{}, denied: map[Reason]uint64{},
+		logins:   map[Login]uint64{}, denied: map[Reason]uint64{}, maxEntries: defaultEntries,
 	}
 }
 
@@ -183,7 +184,7 @@ func (a *Audit) record(d *Denied, from Source) {
 	e.Client = from.Client()
 	e.ID = a.nextID
 	a.nextID++
-	a.entries = slices.Insert(a.entries[:min(len(a.entries), maxEntries-1)], 0, e)
+	a.entries = slices.Insert(a.entries, 0, e)[:min(len(a.entries)+1, a.maxEntries)]
 }
 
 func truncate(text string) string {
@@ -198,6 +199,20 @@ func (a *Audit) Entries() []Entry {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return slices.Clone(a.entries)
+}
+
+// MaxEntries returns the number of entries that ACL LOG keeps.
+func (a *Audit) MaxEntries() int {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.maxEntries
+}
+
+// SetMaxEntries changes that number, and drops the oldest entries beyond it.
+func (a *Audit) SetMaxEntries(n int) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.maxEntries, a.entries = n, a.entries[:min(len(a.entries), n)]
 }
 
 // Reset clears the entries of ACL LOG.

@@ -47,7 +47,7 @@ func TestAuditAggregatesDenials(t *testing.T) {
 	refuse("key195")
 	refuse("key199")
 	entries := a.Entries()
-	require.Len(t, entries, maxEntries)
+	require.Len(t, entries, defaultEntries)
 	objects := func(e []Entry) (out []string) {
 		for _, e := range e {
 			out = append(out, fmt.Sprint(e.ID, e.Object, e.Count))

@@ -8,6 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/settings"
 )
 
 // Evicter is a Backend whose eviction settings do not all come from clients.
@@ -87,9 +88,9 @@ func (s *Server) changeEviction(name, value, current string) (do func(), shared 
 		}
 		value, stored, fixed = overrides.String(), cmp.Or(overrides.String(), eviction.NoOverrides), s.evictionConfig().Fixed.Databases
 	default:
-		limit, ok := parseBytes(value)
+		limit, ok := settings.ParseBytes(value)
 		if !ok {
-			return nil, nil, "argument must be a memory value"
+			return nil, nil, settings.ErrNotSize.Error()
 		}
 		own := int64(0)
 		if e, ok := s.options.Backend.(Evicter); ok {

@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/notify"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/settings"
 )
 
 // parameter is a setting that can be changed at run time. A change applies to this node only and lasts until it exits.
@@ -25,6 +26,10 @@ type parameter struct {
 }
 
 var parameters = []parameter{
+	{"acllog-max-len",
+		func(s *Server) int64 { return int64(s.audit.MaxEntries()) },
+		func(s *Server, n int64) { s.audit.SetMaxEntries(int(n)) },
+		0, maxACLLogLength},
 	{"latency-monitor-threshold", // milliseconds; 0: off
 		func(s *Server) int64 { return s.latency.threshold.Load() / int64(time.Millisecond) },
 		func(s *Server, n int64) { s.latency.threshold.Store(n * int64(time.Millisecond)) },
@@ -65,47 +70,17 @@ var parameters = []parameter{
 		0, math.MaxInt32},
 }
 
-const notAnInteger = "argument couldn't be parsed into an integer"
+// maxACLLogLength bounds the memory of ACL LOG, which clients can fill without logging in.
+const maxACLLogLength = 10_000
 
 // maxSlowlogLength bounds the memory of the slow log, at about 5 KiB an entry.
 const maxSlowlogLength = 100_000
-
-// settings returns all settings, sorted by name: those that clients and benchmarks query, and the backend's. The
-// backend's values take precedence.
-func (s *Server) settings(database int) []Setting {
-	all := []Setting{
-		{"appendonly", "yes"},
-		{"client-output-buffer-limit", s.outputLimits.Load().String()},
-		{"client-query-buffer-limit", strconv.Itoa(s.options.MaxRequestBytes)},
-		{"daemonize", "no"},
-		{"databases", strconv.Itoa(s.databases())},
-		{eviction.PolicySetting, ""},
-		{eviction.DatabasesSetting, ""},
-		{notify.Setting, ""},
-		{"proto-max-bulk-len", strconv.Itoa(s.options.MaxBulkBytes)},
-		{"replicaof", ""},
-		{"requirepass", ""},
-		{"save", ""},
-		{"slaveof", ""},
-	}
-	for _, c := range choices {
-		all = append(all, Setting{c.name, c.current(s)})
-	}
-	for _, p := range parameters {
-		all = append(all, Setting{p.name, strconv.FormatInt(p.get(s), 10)})
-	}
-	all = append(all, s.packingSettings()...)
-	all = append(s.options.Backend.Settings(), all...)
-	s.showEviction(all, database, s.options.Backend.Setting)
-	slices.SortStableFunc(all, func(a, b Setting) int { return strings.Compare(a.Name, b.Name) })
-	return slices.CompactFunc(all, func(a, b Setting) bool { return a.Name == b.Name })
-}
 
 // CONFIG GET pattern [pattern ...]
 func configGet(c *conn, args [][]byte, r *command.Reply) {
 	var found []Setting
 	database := c.currentDatabase()
-	for _, s := range c.server.settings(database) {
+	for _, s := range c.settings() {
 		for _, pattern := range args[2:] {
 			if command.GlobMatch(bytes.ToLower(pattern), []byte(s.Name)) {
 				found = append(found, s)
@@ -140,7 +115,7 @@ func configSet(c *conn, args [][]byte, r *command.Reply) {
 	}
 	s := c.server
 	current := map[string]string{}
-	for _, o := range s.settings(c.currentDatabase()) {
+	for _, o := range c.settings() {
 		current[o.Name] = o.Value
 	}
 	seen := map[string]bool{}
@@ -213,10 +188,9 @@ func (s *Server) setShared(name, value string, r *command.Reply) bool {
 func (s *Server) prepareChange(name, value, current string) (do func(), shared *Setting, errMsg string) {
 	i := slices.IndexFunc(parameters, func(p parameter) bool { return p.name == name })
 	if i < 0 {
-		if do, shared, errMsg, known := s.changePacking(name, value); known {
-			return do, shared, errMsg
-		}
 		switch {
+		case isPackingSetting(name):
+			return changePacking(settings.Lookup(name), value)
 		case name == "client-output-buffer-limit":
 			do, errMsg = s.changeOutputLimits(value)
 			return do, nil, errMsg
@@ -229,15 +203,14 @@ func (s *Server) prepareChange(name, value, current string) (do func(), shared *
 			return choiceNamed(name).change(value)
 		case isEvictionSetting(name):
 			return s.changeEviction(name, value, current)
-		case value == current:
-			return func() {}, nil, ""
 		}
-		return nil, nil, "can't set immutable config"
+		do, errMsg = s.changeUnapplied(settings.Lookup(name), value, current)
+		return do, nil, errMsg
 	}
 	p := parameters[i]
 	n, err := strconv.ParseInt(value, 10, 64)
 	if err != nil {
-		return nil, nil, notAnInteger
+		return nil, nil, settings.ErrNotInteger.Error()
 	}
 	if n < p.minValue || n > p.maxValue {
 		return nil, nil, fmt.Sprintf("argument must be between %d and %d inclusive", p.minValue, p.maxValue)
@@ -246,4 +219,25 @@ func (s *Server) prepareChange(name, value, current string) (do func(), shared *
 		return nil, nil, fmt.Sprintf("The operating system is not able to handle the specified number of clients, try with %d", limit)
 	}
 	return func() { p.set(s, n) }, nil, ""
+}
+
+// changeUnapplied is prepareChange for a setting that is ignored or fixed. o is nil if only the backend has the setting.
+func (s *Server) changeUnapplied(o *settings.Setting, value, current string) (do func(), errMsg string) {
+	const immutable = "can't set immutable config"
+	if value == current {
+		return func() {}, ""
+	}
+	if o == nil || o.Reason == "" {
+		return nil, immutable
+	}
+	value, err := o.Syntax.Parse(value)
+	switch {
+	case o.Treatment == settings.Fixed && (err != nil || value != current):
+		return nil, immutable + ": " + o.Reason
+	case err != nil:
+		return nil, err.Error()
+	case o.Treatment == settings.Fixed || o.Secret:
+		return func() {}, ""
+	}
+	return func() { s.ignoredValues.Store(o.Name, value) }, ""
 }

@@ -2,9 +2,9 @@ package resp
 
 import (
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/settings"
 )
 
 // outputLimit limits a client's pending output. It may never exceed hard bytes, and may exceed soft bytes for at most
@@ -50,43 +50,14 @@ func (l *outputLimits) String() string {
 // changeOutputLimits parses value and returns a function that applies it, or an error message. Classes that value omits
 // are unchanged.
 func (s *Server) changeOutputLimits(value string) (do func(), errMsg string) {
-	words := strings.Fields(value)
-	if len(words) == 0 || len(words)%4 != 0 {
-		return nil, "Wrong number of arguments in buffer limit configuration."
+	changes, err := settings.ParseOutputLimits(value)
+	if err != nil {
+		return nil, err.Error()
 	}
 	limits := *s.outputLimits.Load()
-	classes := map[string]*outputLimit{
-		"normal": &limits.replies, "slave": &limits.replica, "replica": &limits.replica, "pubsub": &limits.pushes,
-	}
-	for ; len(words) > 0; words = words[4:] {
-		class := classes[strings.ToLower(words[0])]
-		if class == nil {
-			return nil, "Invalid client class specified in buffer limit configuration."
-		}
-		hard, ok1 := parseBytes(words[1])
-		soft, ok2 := parseBytes(words[2])
-		seconds, err := strconv.ParseInt(words[3], 10, 32)
-		if !ok1 || !ok2 || err != nil || seconds < 0 {
-			return nil, "Error in hard, soft or soft_seconds setting in buffer limit configuration."
-		}
-		*class = outputLimit{hard: hard, soft: soft, softDuration: time.Duration(seconds) * time.Second}
+	classes := map[string]*outputLimit{"normal": &limits.replies, "slave": &limits.replica, "pubsub": &limits.pushes}
+	for _, l := range changes {
+		*classes[l.Class] = outputLimit{hard: l.Hard, soft: l.Soft, softDuration: time.Duration(l.SoftSeconds) * time.Second}
 	}
 	return func() { s.outputLimits.Store(&limits) }, ""
-}
-
-// parseBytes parses a size in Redis configuration syntax, such as 32mb.
-func parseBytes(text string) (int64, bool) {
-	text = strings.ToLower(text)
-	unit := int64(1)
-	for _, u := range []struct {
-		name  string
-		bytes int64
-	}{{"kb", 1 << 10}, {"mb", 1 << 20}, {"gb", 1 << 30}, {"k", 1000}, {"m", 1000_000}, {"g", 1000_000_000}, {"b", 1}} {
-		if digits, ok := strings.CutSuffix(text, u.name); ok {
-			text, unit = digits, u.bytes
-			break
-		}
-	}
-	n, err := strconv.ParseInt(text, 10, 64)
-	return n * unit, err == nil && n >= 0 && n <= (1<<62)/unit
 }

@@ -43,7 +43,7 @@ type Server struct {
 	maxConnections atomic.Int64
 	idleTimeout    atomic.Int64 // nanoseconds
 	outputLimits   atomic.Pointer[outputLimits]
-	noopValues     sync.Map // values set for noopSettings, by name
+	ignoredValues  sync.Map // values of ignored settings by name, for clients that read them back
 
 	nextID          atomic.Uint64
 	unauthenticated atomic.Int64 // number of clients that must log in

@@ -216,7 +216,8 @@ func TestConnectionCommands(t *testing.T) {
 		"$26\r\nmaxmemory-policy-databases\r\n$0\r\n\r\n$7\r\ntimeout\r\n$1\r\n0\r\n")
 	c.do("CONFIG SET timeout 100 maxclients 50", "+OK\r\n")
 	c.do("CONFIG GET timeout", "%1\r\n$7\r\ntimeout\r\n$3\r\n100\r\n")
-	c.do("CONFIG SET save x", "-ERR CONFIG SET failed (possibly related to argument 'save') - can't set immutable config\r\n")
+	c.do("CONFIG SET save x", "-ERR CONFIG SET failed (possibly related to argument 'save') - can't set immutable config: "+
+		"nodes persist every write and keep no RDB file. Schedule backups with spec.backup, or write an RDB file with kvctl export\r\n")
 	c.do("CONFIG SET foo x", "-ERR Unknown option or number of arguments for CONFIG SET - 'foo'\r\n")
 	c.do("COMMAND GETKEYS MSET a 1 b 2", "*2\r\n$1\r\na\r\n$1\r\nb\r\n")
 	c.do("COMMAND GETKEYS PING", "-ERR The command has no key arguments\r\n")

@@ -1,14 +1,13 @@
 package resp
 
 import (
-	"cmp"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/notify"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/settings"
 )
 
 // Shared settings are stored in every partition. This node's replicas may lag behind a CONFIG SET that has been acknowledged,
@@ -18,14 +17,13 @@ import (
 const settingsReadTimeout = time.Second
 
 func isShared(o Setting) bool {
-	_, packing := operations.EncodingDefaults[canonicalName(o.Name)]
-	return packing || o.Name == notify.Setting || choiceNamed(o.Name) != nil || isEvictionSetting(o.Name)
+	return isPackingSetting(o.Name) || o.Name == notify.Setting || choiceNamed(o.Name) != nil || isEvictionSetting(o.Name)
 }
 
 // canReadShared reports whether some of the settings are shared, and the cluster has the command that reads them.
-func (s *Server) canReadShared(settings []Setting) bool {
+func (s *Server) canReadShared(found []Setting) bool {
 	spec, _ := operations.GetSettings()
-	return slices.ContainsFunc(settings, isShared) && s.options.Backend.Format() >= spec.Format
+	return slices.ContainsFunc(found, isShared) && s.options.Backend.Format() >= spec.Format
 }
 
 // canShare reports whether the cluster has the command that sets shared settings.
@@ -35,7 +33,7 @@ func (s *Server) canShare() bool {
 }
 
 // readShared replaces the values of the shared settings with a leader's. It blocks.
-func (s *Server) readShared(settings []Setting, database int) {
+func (s *Server) readShared(found []Setting, database int) {
 	spec, args := operations.GetSettings()
 	call := command.NewCall(spec, args, 2)
 	call.Deadline = time.Now().Add(settingsReadTimeout)
@@ -45,16 +43,16 @@ func (s *Server) readShared(settings []Setting, database int) {
 	if !ok {
 		return
 	}
-	s.showEviction(settings, database, func(name string) string { return stored[name] })
-	for i, o := range settings {
-		name := canonicalName(o.Name)
-		if defaultValue, packing := operations.EncodingDefaults[name]; packing {
-			settings[i].Value = cmp.Or(stored[name], strconv.Itoa(defaultValue))
+	s.showEviction(found, database, func(name string) string { return stored[name] })
+	for i, o := range found {
+		name := settings.Canonical(o.Name)
+		if isPackingSetting(name) {
+			found[i].Value = packingValue(name, stored[name])
 		} else if c := choiceNamed(name); c != nil {
-			settings[i].Value = c.value(s, stored[name])
+			found[i].Value = c.value(s, stored[name])
 		} else if name == notify.Setting {
 			events, _ := notify.Parse(stored[name]) // CONFIG SET has validated it
-			settings[i].Value = events.String()
+			found[i].Value = events.String()
 		}
 	}
 }
