@@ -7,6 +7,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
 func TestOwnerOfTheDirectoryRecoversFromALockout(t *testing.T) {
@@ -50,5 +52,28 @@ func TestOwnerOfTheDirectoryRecoversFromALockout(t *testing.T) {
 	requireLockout()
 	c.mustKvctl("user", "recover", "default")
 	require.Contains(t, c.mustKvctl("get", "apple"), "123", "kvctl finds the new password")
+	c.stop()
+}
+
+func TestInterruptedSecuringContinuesAtTheNextStart(t *testing.T) {
+	t.Parallel()
+	c := start(t, "--nodes", "1")
+	require.Eventually(t, func() bool {
+		_, err := c.kvctl("user", "set", "shop", "on")
+		return err == nil
+	}, waitTimeout, 50*time.Millisecond)
+	c.stop()
+
+	// This writes the password file, and ends before a node runs.
+	interrupted, err := localcluster.Open(localcluster.Options{Dir: c.dir, Binary: "kvnode", Port: c.port, Secure: true})
+	require.NoError(t, err)
+	require.NoError(t, interrupted.Close())
+	c.start()
+	require.ErrorContains(t, c.redis(c.nodes[0].RESP).Ping(t.Context()).Err(), "NOAUTH")
+
+	c.mustKvctl("user", "set", "default", "nopass")
+	c.stop()
+	c.start()
+	require.NoError(t, c.redis(c.nodes[0].RESP).Ping(t.Context()).Err(), "a cluster that its owner has opened stays open")
 	c.stop()
 }

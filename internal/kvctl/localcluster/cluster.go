@@ -46,7 +46,6 @@ type Cluster struct {
 	identity    *pki.Watched // the coordinator's certificate, or nil
 	requiresTLS atomic.Bool  // the record requires TLS between peers
 	password    string       // empty unless the cluster is secured
-	newPassword bool         // this run has generated the password
 	passwordSet bool         // the nodes have the password; used only by coordinate
 
 	clientsMu sync.Mutex

@@ -26,6 +26,9 @@ const (
 	passwordFile = "password"
 	// A standby has the users of its primary. Until it is promoted, its nodes accept its own password from extraPasswordFile.
 	extraPasswordFile = "extra-password"
+	// pendingFile exists from before the password is generated until the nodes have it. It distinguishes an interrupted start from a
+	// cluster that its owner has opened again.
+	pendingFile = "password-pending"
 )
 
 // Peers holds the credentials with which the Cluster authenticates to nodes as their coordinator.
@@ -59,20 +62,30 @@ func (c *Cluster) secure() error {
 		return err
 	}
 	if !closed {
-		password = []byte(rand.Text() + "\n")
-		if err := replaceFile(filepath.Join(dir, passwordFile), password, 0o600); err != nil {
+		if password, err = c.createPassword(dir); err != nil {
 			return err
 		}
 	}
-	if !closed && c.desired.Follow != nil && c.desired.Follow.IsSet() {
-		if err := replaceFile(filepath.Join(dir, extraPasswordFile), password, 0o600); err != nil {
-			return err
-		}
-	}
-	c.password, c.newPassword = strings.TrimSpace(string(password)), !closed
+	c.password = strings.TrimSpace(string(password))
 	c.options.Peers = &Peers{Files: pki.FilesIn(dir, pki.RoleOperator), Name: name, Strict: true}
 	return nil
 }
+
+// createPassword writes passwordFile last, so that a start that finds it also finds what remains to be done.
+func (c *Cluster) createPassword(dir string) (password []byte, err error) {
+	password = []byte(rand.Text() + "\n")
+	if c.desired.Follow != nil && c.desired.Follow.IsSet() {
+		err = replaceFile(filepath.Join(dir, extraPasswordFile), password, 0o600)
+	} else {
+		err = replaceFile(c.pendingMarker(), nil, 0o600)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return password, replaceFile(filepath.Join(dir, passwordFile), password, 0o600)
+}
+
+func (c *Cluster) pendingMarker() string { return filepath.Join(c.options.Dir, secureDir, pendingFile) }
 
 // nodeSecurity returns the additional kvnode flags for a secured cluster.
 func (c *Cluster) nodeSecurity() []string {
@@ -120,6 +133,9 @@ func (c *Cluster) setPassword(ctx context.Context, r *coordinator.Result) bool {
 			Set: []cluster.SetUser{{Name: "default", Rules: []string{"on", "resetpass", ">" + c.password}, KeepInherited: true}},
 		})
 	}
+	if err == nil && exists(c.pendingMarker()) {
+		err = os.Remove(c.pendingMarker())
+	}
 	if err != nil {
 		c.log.Warn("the cluster rejects clients until its password is set", "error", err)
 	}
@@ -147,7 +163,7 @@ func (c *Cluster) addPasswordOnceWritable(ctx context.Context, node *admin.Clien
 // needsPassword reports whether the default user should get the directory's password. It should in a new cluster, in an open one that
 // has just been secured, and after a restore, which leaves that user with its old passwords or none.
 func (c *Cluster) needsPassword(u *cluster.UsersStatus) bool {
-	if u.Revision == 0 || u.Mode == cluster.AccessOpen && c.newPassword {
+	if u.Revision == 0 || u.Mode == cluster.AccessOpen && exists(c.pendingMarker()) {
 		return true
 	}
 	return u.Mode == cluster.AccessRequired && slices.ContainsFunc(u.Users, func(d cluster.UserStatus) bool {
