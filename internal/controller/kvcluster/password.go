@@ -34,17 +34,19 @@ func (r *Reconciler) newAccessSecret(ctx context.Context, s *scope) (*corev1.Sec
 	if retained != nil && record == nil && s.coordinatorErr != "" {
 		return nil, fmt.Errorf("cannot tell whether Secret %s belongs to this cluster: %s", retained.Name, s.coordinatorErr)
 	}
-	password, previous := rand.Text(), []byte(nil)
+	password, kept := rand.Text(), map[string][]byte(nil)
 	if retained != nil && record != nil && metav1.IsControlledBy(retained, record) &&
 		string(retained.Data[writerKey]) != string(s.kvc.UID) && len(retained.Data[objects.PasswordKey]) > 0 {
-		password, previous = string(bytes.TrimRight(retained.Data[objects.PasswordKey], "\r\n")), retained.Data[objects.PreviousPasswordKey]
+		password, kept = string(bytes.TrimRight(retained.Data[objects.PasswordKey], "\r\n")), retained.Data
 	}
 	data, err := r.Secrets.Credentials(ctx, secrets.AsServed(s.kvc, s.servedTLS()), access.DefaultName, password)
 	if err != nil {
 		return nil, err
 	}
-	if len(previous) > 0 {
-		data[objects.PreviousPasswordKey] = previous
+	for _, k := range []string{objects.PreviousPasswordKey, objects.PasswordHashesKey} {
+		if len(kept[k]) > 0 {
+			data[k] = kept[k]
+		}
 	}
 	return objects.Secret(s.kvc, corev1.SecretTypeOpaque, data), nil
 }
@@ -64,7 +66,7 @@ func (r *Reconciler) retainPassword(ctx context.Context, s *scope, record *corev
 	key, data := retainedPasswordKey(s), map[string][]byte{writerKey: []byte(s.kvc.UID)}
 	var retained *corev1.Secret
 	if secrets.BelongsTo(source, s.kvc) {
-		for _, k := range []string{objects.PasswordKey, objects.PreviousPasswordKey} {
+		for _, k := range []string{objects.PasswordKey, objects.PreviousPasswordKey, objects.PasswordHashesKey} {
 			if v := source.Data[k]; len(v) > 0 {
 				data[k] = v
 			}

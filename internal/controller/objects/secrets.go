@@ -12,11 +12,12 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 )
 
-// The keys of a Secret with a password. The operator reads the first two; the others are for
+// The keys of a Secret with a password. The operator reads the first three; the others are for
 // applications.
 const (
 	PasswordKey         = "password"
 	PreviousPasswordKey = "previousPassword"
+	PasswordHashesKey   = "passwordHashes" // SHA-256 hashes of further passwords, imported from Redis
 	usernameKey         = "username"
 	hostKey             = "host"
 	portKey             = "port"

@@ -25,6 +25,14 @@ const minPasswordLength = 16
 // PasswordRules converts the passwords of a Secret to ACL rules, newest last as nodes expect (see access.User.IsOutdated). A
 // trailing newline, which echo adds unnoticed, is stripped and reported in trailingNewline.
 func PasswordRules(secret *corev1.Secret) (rules []string, trailingNewline bool, err error) {
+	for hash := range strings.FieldsSeq(string(secret.Data[objects.PasswordHashesKey])) {
+		sum, err := hex.DecodeString(strings.TrimPrefix(hash, "#"))
+		if err != nil || len(sum) != sha256.Size {
+			return nil, false, condition.Findingf(condition.ReasonCredentialsUnusable,
+				"%s in Secret %s must contain only SHA-256 hashes of 64 hexadecimal digits, separated by spaces", objects.PasswordHashesKey, secret.Name)
+		}
+		rules = append(rules, "#"+hex.EncodeToString(sum))
+	}
 	for _, key := range []string{objects.PreviousPasswordKey, objects.PasswordKey} {
 		content := string(secret.Data[key])
 		password := strings.TrimRight(content, "\r\n")

@@ -26,7 +26,10 @@ func TestPasswordRules(t *testing.T) {
 			"password in Secret demo-access has 6 characters: it must have at least 16"},
 		"previous too short": {map[string]string{"password": long, "previousPassword": "x"}, 0, false,
 			"previousPassword in Secret demo-access has 1 characters"},
-		"letters count, not bytes": {map[string]string{"password": "äöüäöü"}, 0, false, "has 6 characters"},
+		"imported hashes": {map[string]string{"password": long, "passwordHashes": strings.Repeat("a", 64) + "\n#" + strings.Repeat("B", 64)},
+			3, false, ""},
+		"a password among the hashes": {map[string]string{"password": long, "passwordHashes": "geheim"}, 0, false, "only SHA-256 hashes"},
+		"letters count, not bytes":    {map[string]string{"password": "äöüäöü"}, 0, false, "has 6 characters"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Name: "demo-access"}, Data: map[string][]byte{}}

@@ -26,7 +26,7 @@ func mayComplete(secret *corev1.Secret, kvc *v1alpha1.KVCluster, user string) bo
 		return false
 	}
 	for key := range secret.Data {
-		if key != objects.PasswordKey && key != objects.PreviousPasswordKey {
+		if key != objects.PasswordKey && key != objects.PreviousPasswordKey && key != objects.PasswordHashesKey {
 			return secret.Annotations[annotationCompletedFor] == completedFor(kvc, user)
 		}
 	}

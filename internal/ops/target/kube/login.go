@@ -127,7 +127,7 @@ func (cl *Cluster) finishRotation(ctx context.Context, secret *corev1.Secret) er
 	if err != nil {
 		return err
 	}
-	change := map[string]any{"data": map[string]any{previousKey: nil}}
+	change := map[string]any{"data": map[string]any{previousKey: nil, objects.PasswordHashesKey: nil}}
 	if s := cmp.Or(kvc.Status.Standby, &v1alpha1.StandbyStatus{Role: string(cluster.Primary)}); s.Role == string(cluster.Primary) {
 		revoke := map[string]string{objects.AnnotationRevokeInherited: objects.TimelineID(kvc.Status.ClusterID, s.Timeline)}
 		change["metadata"] = map[string]any{"annotations": revoke}

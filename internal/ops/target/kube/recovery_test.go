@@ -30,7 +30,7 @@ func TestRequestsAreRecordedInAnnotations(t *testing.T) {
 	observed := targettest.Observe(1, 1, 1)
 	kvc, record := demo(observed)
 	kvc.Spec.Access = new(v1alpha1.AccessSpec)
-	k, c, _ := open(t, observed, "demo", kvc, record, secretWith("demo-access", map[string]string{"password": "own"}))
+	k, c, _ := open(t, observed, "demo", kvc, record, secretWith("demo-access", map[string]string{"password": "own", "passwordHashes": "5d"}))
 	for _, id := range []string{"5d41", ""} {
 		require.NoError(t, k.ConfirmRecovery(t.Context(), id))
 		stored, err := k.get(t.Context())
@@ -43,4 +43,5 @@ func TestRequestsAreRecordedInAnnotations(t *testing.T) {
 	var secret corev1.Secret
 	require.NoError(t, c.Get(t.Context(), client.ObjectKey{Namespace: "shop", Name: "demo-access"}, &secret))
 	require.Equal(t, kvc.Status.ClusterID+"-1", secret.Annotations[objects.AnnotationRevokeInherited])
+	require.Equal(t, map[string][]byte{"password": []byte("own")}, secret.Data, "imported passwords are revoked too")
 }
