@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
@@ -32,6 +33,7 @@ type importFlags struct {
 	replace   bool
 	keep      bool
 	dryRun    bool
+	config    bool
 
 	allowEviction bool
 	evictions     *redisimport.Evictions // set before the first write
@@ -61,7 +63,7 @@ func newImportCommand(s *session) *cobra.Command {
 	f := new(importFlags)
 	cmd := &cobra.Command{
 		Use:   "import FILE|DIR|-|redis://HOST:PORT",
-		Short: "Import data from Redis or Valkey",
+		Short: "Import data or configuration from Redis or Valkey",
 		Long: `
 Import keys and function libraries from Redis or Valkey. The source can be a dump.rdb, an append-only file or its directory, or a
 text file with one command per line. Files may be compressed with gzip, zstd or bzip2.
@@ -76,12 +78,16 @@ numbers.
 
 Existing keys in the cluster are not overwritten. If they differ from the source, the command lists them and fails, unless you
 pass --replace or --keep-existing. If the command is interrupted, run it again. Add --replace if --follow was interrupted during its
-first copy.`,
+first copy.
+
+With --config, the source is a redis.conf or a running server, and nothing is changed. The command prints the equivalent KVCluster,
+named by --cluster and --namespace, with its KVUsers and their Secrets. Comments say why each other setting is left out.`,
 		Example: `  kvctl import dump.rdb --dry-run
   kvctl import dump.rdb --db 1=shop: --skip-types module
   kvctl import /var/lib/redis/appendonlydir
   kvctl import redis://old:6379 --follow
   kvctl import redis://old:6379 --cutover
+  kvctl import --config redis.conf --cluster shop >shop.yaml
   ssh old 'gzip -c /var/lib/redis/dump.rdb' | kvctl import -`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeFiles,
@@ -112,10 +118,13 @@ first copy.`,
 		"with --follow or --cutover: delete keys and function libraries that only the cluster has")
 	flags.BoolVar(&f.scan, "scan", false, "from a server that does not allow replication: read key by key, which is not a consistent snapshot")
 	flags.BoolVar(&f.onlyNode, "only-node", false, "from a Redis Cluster: import only this node's slots")
-	flags.StringVar(&f.tlsFiles.CA, "cacert", "", "file with the CA certificates to trust for rediss://HOST:PORT")
-	flags.StringVar(&f.tlsFiles.Cert, "cert", "", "file with the client certificate for rediss://HOST:PORT")
-	flags.StringVar(&f.tlsFiles.Key, "key", "", "file with the private key of --cert")
-	cmd.MarkFlagsRequiredTogether("cert", "key")
+	flags.BoolVar(&f.config, "config", false, "print the KVCluster and KVUsers that match a redis.conf or a server, and import no data")
+	flags.VisitAll(func(other *pflag.Flag) {
+		if other.Name != "config" && other.Name != "dry-run" {
+			cmd.MarkFlagsMutuallyExclusive("config", other.Name)
+		}
+	})
+	addSourceTLSFlags(cmd, &f.tlsFiles)
 	cmd.MarkFlagsMutuallyExclusive("keep-extra", "delete-extra")
 	cmd.MarkFlagsMutuallyExclusive("scan", "follow")
 	cmd.MarkFlagsMutuallyExclusive("scan", "cutover")
@@ -123,6 +132,14 @@ first copy.`,
 		cmd.MarkFlagsMutuallyExclusive("keep-existing", other)
 	}
 	return cmd
+}
+
+func addSourceTLSFlags(cmd *cobra.Command, files *redisimport.TLSFiles) {
+	flags := cmd.Flags()
+	flags.StringVar(&files.CA, "cacert", "", "file with the CA certificates to trust for rediss://HOST:PORT")
+	flags.StringVar(&files.Cert, "cert", "", "file with the client certificate for rediss://HOST:PORT")
+	flags.StringVar(&files.Key, "key", "", "file with the private key of --cert")
+	cmd.MarkFlagsRequiredTogether("cert", "key")
 }
 
 // parse validates the flags and builds f.rules.
@@ -155,6 +172,9 @@ func (f *importFlags) parse() error {
 }
 
 func (f *importFlags) run(cmd *cobra.Command, s *session, from string) error {
+	if f.config {
+		return printEquivalentCluster(cmd, s, from, f.tlsFiles)
+	}
 	err := f.open(cmd, s, from)
 	if f.evictions != nil {
 		defer f.evictions.Close()

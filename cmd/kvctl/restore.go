@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kvctl/dump"
+	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -204,12 +205,7 @@ func (r *clusterRestore) localCommand() string {
 	if r.shift {
 		words = append(words, "--restore-shift-expiry")
 	}
-	for i, word := range words {
-		if strings.ContainsAny(word, " ?&'\"$") {
-			words[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-	}
-	return strings.Join(words, " ")
+	return escape.ShellWords(words...)
 }
 
 // permanentRestoreFailures are the reasons that waiting cannot resolve. The cluster must be recreated with different

@@ -40,7 +40,8 @@ Setting the first password of the default user enables authentication: from then
   kvctl user list`,
 	}
 	cmd.AddCommand(newUserListCommand(s), takeCategoryRules(newUserAddCommand(s)), takeCategoryRules(newUserSetCommand(s)),
-		newUserDeleteCommand(s), newUserRotateCommand(s), newUserTokenCommand(s), newUserKickCommand(s), newUserRecoverCommand(s))
+		newUserDeleteCommand(s), newUserRotateCommand(s), newUserTokenCommand(s), newUserKickCommand(s), newUserRecoverCommand(s),
+		newUserImportCommand(s))
 	return cmd
 }
 

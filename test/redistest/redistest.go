@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -91,5 +92,5 @@ func responds(address string) bool {
 		return false
 	}
 	reply, _ := bufio.NewReader(conn).ReadString('\n')
-	return reply == "+PONG\r\n"
+	return reply == "+PONG\r\n" || strings.HasPrefix(reply, "-NOAUTH")
 }

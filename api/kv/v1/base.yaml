@@ -425,6 +425,26 @@ paths:
                         setIn: {type: string, description: "The ID of the cluster in which the owner last set the user."}
                         rules: {type: string, description: "The ACL rules, in the format of ACL LIST."}
         default: {$ref: "#/components/responses/failure"}
+    post:
+      tags: [plain]
+      operationId: replaceUsers
+      description: "Creates or replaces several users in one atomic change. Other users are kept. Requires permission to run ACL SETUSER."
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                users:
+                  type: object
+                  additionalProperties: {type: array, items: {type: string}}
+                  description: "The complete rules of each user, as in an ACL file."
+                  example: {shop: ["on", ">password", "~cart:*", "+@read"]}
+                force: {type: boolean, description: "Allows a change after which no user can manage users, or clients no longer need a password."}
+      responses:
+        "204": {description: "All nodes have applied the change."}
+        default: {$ref: "#/components/responses/failure"}
   /v1/users/{name}:
     parameters:
       - {name: name, in: path, required: true, schema: {type: string}}

@@ -3465,6 +3465,41 @@ paths:
           $ref: '#/components/responses/failure'
       tags:
       - plain
+    post:
+      description: Creates or replaces several users in one atomic change. Other users
+        are kept. Requires permission to run ACL SETUSER.
+      operationId: replaceUsers
+      requestBody:
+        content:
+          application/json:
+            schema:
+              properties:
+                force:
+                  description: Allows a change after which no user can manage users,
+                    or clients no longer need a password.
+                  type: boolean
+                users:
+                  additionalProperties:
+                    items:
+                      type: string
+                    type: array
+                  description: The complete rules of each user, as in an ACL file.
+                  example:
+                    shop:
+                    - "on"
+                    - '>password'
+                    - ~cart:*
+                    - +@read
+                  type: object
+              type: object
+        required: true
+      responses:
+        "204":
+          description: All nodes have applied the change.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
   /v1/users/{name}:
     delete:
       description: Deletes a user and closes its connections. Requires permission

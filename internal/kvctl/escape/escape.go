@@ -32,6 +32,20 @@ func Quoted(text string) string {
 	return text
 }
 
+// ShellWords joins words into a command line, and quotes those that a shell would change.
+func ShellWords(words ...string) string {
+	isSpecial := func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("%+,-./:=@_", r)
+	}
+	quoted := make([]string, len(words))
+	for i, word := range words {
+		if quoted[i] = word; word == "" || strings.ContainsFunc(word, isSpecial) {
+			quoted[i] = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
+		}
+	}
+	return strings.Join(quoted, " ")
+}
+
 // JSON returns encoded JSON with \u escapes in place of unsafe characters. It decodes to the same value.
 func JSON(encoded []byte) []byte {
 	return []byte(replace(string(encoded), func(r rune) string {

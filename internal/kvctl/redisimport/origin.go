@@ -133,6 +133,12 @@ func (c *countedConn) Read(b []byte) (int, error) {
 	return n, err
 }
 
+// Dial returns an authenticated connection to the server.
+func (o *Origin) Dial(ctx context.Context) (*respclient.Conn, error) {
+	conn, _, err := o.connect(ctx)
+	return conn, err
+}
+
 // connect dials the server and authenticates.
 func (o *Origin) connect(ctx context.Context) (*respclient.Conn, *countedConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, connectTimeout)

@@ -7,13 +7,10 @@ import (
 	"fmt"
 	"io"
 
-	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kvctl/textfile"
 )
 
 // textFile is a file with one command per line, in one of two formats:
@@ -130,29 +127,14 @@ func cutWord(line []byte) (word, rest []byte) {
 	return line, nil
 }
 
-// eachLine calls f for the lines that are neither blank nor comments. It accepts a byte order mark, also of UTF-16, and any
-// kind of line ending. Errors name the line. It reports whether the last line lacks its line ending.
-func eachLine(raw io.Reader, f func(line []byte) error) (unterminated bool, _ error) {
-	in := bufio.NewReaderSize(transform.NewReader(raw, unicode.BOMOverride(encoding.Nop.NewDecoder())), 64<<10)
-	end := byte('\n')
-	if head, _ := in.Peek(in.Size()); bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(head, '\r') >= 0 {
-		end = '\r'
-	}
-	for n := 1; ; n++ {
-		line, readErr := in.ReadBytes(end)
-		if readErr != nil && !errors.Is(readErr, io.EOF) {
-			return false, readErr
+// eachLine is textfile.EachLine with errors that name the line.
+func eachLine(in io.Reader, f func(line []byte) error) (unterminated bool, _ error) {
+	return textfile.EachLine(in, func(n int, line []byte) error {
+		if err := f(line); err != nil {
+			return fmt.Errorf("line %d: %w", n, err)
 		}
-		line = bytes.TrimSuffix(bytes.TrimSuffix(line, []byte("\n")), []byte("\r"))
-		if text := bytes.TrimSpace(line); len(text) > 0 && text[0] != '#' {
-			if err := f(line); err != nil {
-				return false, fmt.Errorf("line %d: %w", n, err)
-			}
-		}
-		if readErr != nil {
-			return len(line) > 0, nil
-		}
-	}
+		return nil
+	})
 }
 
 // firstLine returns the start of the first line that eachLine would deliver, or nil. It consumes nothing.

@@ -27,7 +27,7 @@ func (u *User) inherit(passwords []hash) {
 		return
 	}
 	missing := slices.DeleteFunc(slices.Clone(passwords), func(h hash) bool { return slices.Contains(u.passwords, h) })
-	missing = missing[max(0, len(missing)+len(u.passwords)-maxPasswords):]
+	missing = missing[max(0, len(missing)+len(u.passwords)-MaxPasswords):]
 	u.passwords, u.inherited = append(missing, u.passwords...), len(missing)
 }
 

@@ -60,7 +60,7 @@ func TestInheritedPasswordsStayValidUntilRevoked(t *testing.T) {
 	require.Zero(t, same.Users[0].InheritedPasswords)
 
 	var many []string
-	for i := range maxPasswords - 1 {
+	for i := range MaxPasswords - 1 {
 		many = append(many, fmt.Sprint("token", i))
 	}
 	full := stored(Open().Apply(ownedChange("e", true, append(many, "east")...)))

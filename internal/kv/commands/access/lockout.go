@@ -12,7 +12,7 @@ var aclSetUser = catalog.Commands.Lookup([]byte("acl")).Subcommand([]byte("setus
 // Lockout returns what the user list makes impossible for every new client, or "". A node that is still waiting for its first list is
 // not locked out.
 func (u *Users) Lockout() cluster.Lockout {
-	if u.revision == 0 || u.anonymous != nil && u.anonymous.mayChangeUsers() {
+	if u.revision == 0 || u.anonymous != nil && u.anonymous.MayChangeUsers() {
 		return ""
 	}
 	lockout := cluster.NoLogin
@@ -20,12 +20,25 @@ func (u *Users) Lockout() cluster.Lockout {
 		if !u.canLogIn(user) {
 			continue
 		}
-		if user.mayChangeUsers() {
+		if user.MayChangeUsers() {
 			return ""
 		}
 		lockout = cluster.NoAdministrator
 	}
 	return lockout
+}
+
+// Hazard describes how a change would lock out the administrators or open the cluster, and how to avoid that. It returns "" if the change
+// does neither, or is invalid.
+func (u *Users) Hazard(c cluster.ChangeUsers) string {
+	switch next, err := u.Apply(c); {
+	case err != nil:
+	case next.Lockout() != "":
+		return "no user could manage users afterwards: add an administrator first"
+	case u.anonymous == nil && next.anonymous != nil:
+		return "clients would no longer need a password: leave out the default user"
+	}
+	return ""
 }
 
 // canLogIn reports whether Login accepts any password for a user.
@@ -34,7 +47,8 @@ func (u *Users) canLogIn(user *User) bool {
 		(user.noPassword || len(user.passwords) > 0 || user.name == DefaultName && u.extraPassword != nil && u.extraPassword() != "")
 }
 
-func (u *User) mayChangeUsers() bool {
+// MayChangeUsers reports whether the user may run ACL SETUSER, and can thus give itself any permission.
+func (u *User) MayChangeUsers() bool {
 	return slices.ContainsFunc(u.selectors, func(s selector) bool { return s.has(aclSetUser.ID) })
 }
 

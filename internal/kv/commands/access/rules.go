@@ -87,8 +87,8 @@ func (u *User) applyRules(rules []string, fromDocument bool) error {
 		count += 1 + len(s.patterns) + len(s.channels) + len(s.commands)
 	}
 	switch {
-	case len(u.passwords) > maxPasswords:
-		return invalidf("a user can have at most %d passwords: remove old ones with < or !", maxPasswords)
+	case len(u.passwords) > MaxPasswords:
+		return invalidf("a user can have at most %d passwords: remove old ones with < or !", MaxPasswords)
 	case count > maxRules:
 		return invalidf("a user can have at most %d rules: use patterns and categories", maxRules)
 	}

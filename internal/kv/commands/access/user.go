@@ -12,7 +12,7 @@ import (
 // Limits on the user list. A typical user has one password, or two during rotation, and a few rules.
 const (
 	maxUsers     = 1000
-	maxPasswords = 16
+	MaxPasswords = 16
 	maxRules     = 256
 	maxName      = 128
 )
@@ -111,7 +111,12 @@ func (u *User) rules(hashes bool) []string {
 			out = append(out, "#"+p)
 		}
 	}
-	out = append(out, u.selectors[0].rules()...)
+	return append(out, u.Permissions()...)
+}
+
+// Permissions returns the user's rules for commands, keys, channels and databases.
+func (u *User) Permissions() []string {
+	out := u.selectors[0].rules()
 	for i := range u.selectors[1:] {
 		out = append(out, "("+strings.Join(u.selectors[i+1].rules(), " ")+")")
 	}

@@ -106,7 +106,7 @@ func (u *Users) WithExtraPassword(password func() string) *Users {
 // working.
 func (u *Users) Login(name, password string) (*User, bool) {
 	user := u.byName[name]
-	var hashes [maxPasswords]hash // unused slots stay zero, which is not the hash of any known input
+	var hashes [MaxPasswords]hash // unused slots stay zero, which is not the hash of any known input
 	if user != nil {
 		copy(hashes[:], user.passwords)
 	}

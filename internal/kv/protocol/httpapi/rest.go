@@ -40,6 +40,7 @@ import (
 //	GET    /v1/size
 //	GET    /v1/cluster
 //	GET    /v1/users              lists the users
+//	POST   /v1/users              creates or replaces several users at once
 //	POST   /v1/users/{name}       creates or updates a user
 //	DELETE /v1/users/{name}
 //	GET    /v1/backups            lists the backups

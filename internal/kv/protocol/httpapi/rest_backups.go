@@ -48,7 +48,7 @@ func (h *restHandler) startBackup(w http.ResponseWriter, r *http.Request) {
 		Name string `json:"name"`
 	}
 	if r.ContentLength != 0 {
-		err = readAdminBody(r, &request, `{"name": "before-upgrade"}, or an empty body`)
+		err = readAdminBody(r, maxAdminBody, &request, `{"name": "before-upgrade"}, or an empty body`)
 	}
 	placement, ok := h.service.backend.Placement()
 	if err == nil && !ok {

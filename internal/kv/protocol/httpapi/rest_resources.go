@@ -31,7 +31,7 @@ var resources = map[string]resource{
 	usageResource:              {http.MethodGet: {(*restHandler).usage, usageParameters}},
 	functionsResource:          {http.MethodGet: {(*restHandler).functions, []string{"consistency"}}},
 	restoreResource:            {http.MethodPost: {(*restHandler).restore, nil}},
-	usersResource:              {http.MethodGet: {(*restHandler).users, nil}},
+	usersResource:              {http.MethodGet: {(*restHandler).users, nil}, http.MethodPost: {(*restHandler).replaceUsers, nil}},
 	usersResource + nameInPath: {http.MethodPost: {(*restHandler).changeUser, nil}, http.MethodDelete: {(*restHandler).deleteUser, nil}},
 	backupsResource:            {http.MethodGet: {(*restHandler).backups, nil}, http.MethodPost: {(*restHandler).startBackup, nil}},
 }

@@ -6,7 +6,9 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"connectrpc.com/connect"
@@ -24,6 +26,8 @@ const (
 	// changeUsersTimeout bounds a change of users. It is long enough to outlast an election.
 	changeUsersTimeout = 15 * time.Second
 	maxAdminBody       = 64 << 10
+	// maxUserListBody has room for the largest user list that a cluster can store.
+	maxUserListBody = 4 << 20
 )
 
 // userChange is the request body for creating or updating a user.
@@ -38,6 +42,14 @@ type userChange struct {
 type changedUser struct {
 	Name     string `json:"name"`
 	Password string `json:"password,omitempty"`
+}
+
+// UserList is the request body for creating or replacing several users in one atomic change.
+type UserList struct {
+	// Users has the complete rules of each user, as in an ACL file.
+	Users map[string][]string `json:"users"`
+	// Force allows a change that access.Users.Hazard warns of.
+	Force bool `json:"force,omitempty"`
 }
 
 func (h *restHandler) users(w http.ResponseWriter, r *http.Request) {
@@ -64,7 +76,7 @@ func (h *restHandler) changeUser(w http.ResponseWriter, r *http.Request) {
 	}
 	var change userChange
 	if err == nil {
-		err = readAdminBody(r, &change, `{"rules": ["~cart:*", "+@read"], "newPassword": true}`)
+		err = readAdminBody(r, maxAdminBody, &change, `{"rules": ["~cart:*", "+@read"], "newPassword": true}`)
 	}
 	if err != nil {
 		writeError(w, err)
@@ -90,6 +102,32 @@ func (h *restHandler) changeUser(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Cache-Control", "no-store")
 	writeJSON(w, status, response)
+}
+
+// replaceUsers creates or replaces all the users of a UserList, or none.
+func (h *restHandler) replaceUsers(w http.ResponseWriter, r *http.Request) {
+	var list UserList
+	err := h.service.authorizeCommand(r.Context(), anyDatabase, "acl", "setuser", "any")
+	if err == nil {
+		err = readAdminBody(r, maxUserListBody, &list, `{"users": {"shop": ["on", ">password", "~cart:*", "+@read"]}}`)
+	}
+	var change cluster.ChangeUsers
+	for _, name := range slices.Sorted(maps.Keys(list.Users)) {
+		change.Set = append(change.Set, cluster.SetUser{Name: name, Rules: append([]string{"reset"}, list.Users[name]...)})
+	}
+	if provider := h.service.access; err == nil && provider != nil && !list.Force {
+		if hazard := provider.Users().Hazard(change); hazard != "" {
+			err = apiError(connect.CodeFailedPrecondition, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID}, "%s, or force the change", hazard)
+		}
+	}
+	if err == nil {
+		err = h.changeUsers(r.Context(), change)
+	}
+	if err != nil {
+		writeError(w, err)
+		return
+	}
+	w.WriteHeader(http.StatusNoContent)
 }
 
 func (h *restHandler) deleteUser(w http.ResponseWriter, r *http.Request) {
@@ -135,8 +173,8 @@ func (h *restHandler) changeUsers(ctx context.Context, change cluster.ChangeUser
 }
 
 // readAdminBody decodes a JSON object from the body. example is a valid body to show in errors.
-func readAdminBody(r *http.Request, into any, example string) *connect.Error {
-	in := json.NewDecoder(admin.SkipBOM(http.MaxBytesReader(nil, r.Body, maxAdminBody)))
+func readAdminBody(r *http.Request, maxBytes int64, into any, example string) *connect.Error {
+	in := json.NewDecoder(admin.SkipBOM(http.MaxBytesReader(nil, r.Body, maxBytes)))
 	in.DisallowUnknownFields()
 	err := in.Decode(into)
 	if err == nil && in.More() {

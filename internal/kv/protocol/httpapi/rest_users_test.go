@@ -47,6 +47,7 @@ func TestRESTUserManagement(t *testing.T) {
 		response, _ := s.http(method, path, "{}")
 		require.Equal(t, http.StatusUnauthorized, response.StatusCode, method)
 	}
+	require.Equal(t, http.StatusForbidden, status("POST", "/v1/users", first.Password))
 	_, err := k.ChangeUsers(t.Context(), cluster.ChangeUsers{Set: []cluster.SetUser{{Name: "declared", Owner: "KVUser web/declared"}}})
 	require.NoError(t, err)
 	for _, c := range []struct {
@@ -61,6 +62,10 @@ func TestRESTUserManagement(t *testing.T) {
 		{"POST", shop, ``, "", 400, "it is empty"},
 		{"POST", "/v1/users/a%20b", `{}`, "", 400, "spaces"},
 		{"POST", "/v1/users/declared", `{"rules": ["off"]}`, "", 412, "managed by KVUser web/declared"},
+		{"POST", "/v1/users", `{"users": {"admin": ["off"], "declared": []}, "force": true}`, "", 412, "managed by KVUser web/declared"},
+		{"POST", "/v1/users", `{"users": {"admin": ["off"], "shop": ["+nothing"]}, "force": true}`, "", 400, "+nothing"},
+		{"POST", "/v1/users", `{"users": {"admin": [], "default": []}}`, "", 412, "add an administrator first"},
+		{"POST", "/v1/users", `{"users": {"default": ["on", "nopass"]}}`, "", 412, "no longer need a password"},
 		{"DELETE", "/v1/users/default", ``, "", 400, "cannot be removed"},
 		{"PUT", shop, ``, "", 405, "DELETE, POST"},
 	} {
