@@ -220,8 +220,10 @@ func printAllowedEvictions(cmd *cobra.Command, e *redisimport.Evictions) {
 	fmt.Fprintf(cmd.OutOrStdout(), "The cluster evicted %s, as --allow-eviction permits.\n", units.Plural(e.Count(), "key"))
 }
 
+func isServerURL(source string) bool { return strings.Contains(source, "://") }
+
 func (f *importFlags) open(cmd *cobra.Command, s *session, from string) error {
-	if strings.Contains(from, "://") {
+	if isServerURL(from) {
 		return f.runServer(cmd, s, from)
 	}
 	if f.follow || f.cutOver || f.scan || f.onlyNode {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -54,7 +53,7 @@ func readRedisConfig(cmd *cobra.Command, from string, files redisimport.TLSFiles
 	if withSettings {
 		readFile, readServer = redisconf.ReadFile, redisconf.ReadServer
 	}
-	if !strings.Contains(from, "://") {
+	if !isServerURL(from) {
 		return readFile(from, cmd.InOrStdin())
 	}
 	origin, err := redisimport.ParseOrigin(from, files)

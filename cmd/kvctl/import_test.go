@@ -35,6 +35,8 @@ func TestImportValidatesSourceBeforeConnecting(t *testing.T) {
 		{[]string{"redis://127.0.0.1:1"}, exitFailed, "connection refused"},
 		{[]string{dump}, exitFailed, "load a dump with kvctl restore"},
 		{[]string{empty}, exitFailed, "not a Redis or Valkey file"},
+		{[]string{"../../internal/kvctl/redismanifest/testdata/redis.conf"}, exitFailed, "add --config"},
+		{[]string{"--config", empty, "--cluster", "My_Shop"}, exitUsage, "lower-case letters"},
 		{[]string{dir}, exitFailed, "specify the directory of one append-only file"},
 		{[]string{redisDumpFile, "--db", "3=", "--skip-types", "stream,function"}, exitUnreachable, "no cluster is running in"},
 	} {

@@ -54,7 +54,7 @@ All users are applied in one atomic step. If a line is invalid, the command name
 }
 
 func (f *userImportFlags) run(cmd *cobra.Command, s *session, from string, names []string) error {
-	config, err := readRedisConfig(cmd, from, f.tlsFiles, f.config)
+	config, err := readRedisConfig(cmd, from, f.tlsFiles, f.config && !isServerURL(from))
 	if err != nil {
 		return fmt.Errorf("%w. Nothing was changed", err)
 	}

@@ -22,13 +22,15 @@ func TestConfigurationAndUsersComeFromARunningServer(t *testing.T) {
 	c := startDedicatedCluster(t)
 	eachServer(t, func(t *testing.T, kind serverKind) {
 		s := kind.start(t)
-		sendLines(t, s.Client, "CONFIG SET maxmemory 3gb masterauth hunter2", "ACL SETUSER shop on >hunter2 ~cart:* +get",
+		sendLines(t, s.Client, "CONFIG SET maxmemory 3gb masterauth hunter2 notify-keyspace-events EA",
+			"ACL SETUSER shop on >hunter2 ~cart:* +get",
 			"ACL SETUSER Old_Admin on >hunter2 >"+kind.name+" ~* +@all")
 		url := "redis://Old_Admin:hunter2@" + s.address
 		out := c.kvctl(t, "import", "--config", url, "--cluster", "demo")
 		require.Contains(t, out, "memory: 4Gi")
 		require.Contains(t, out, "name: shop spec: cluster: demo rules: ~cart:* resetchannels -@all +get")
 		require.Contains(t, out, "user import --config -- redis://USER:PASSWORD@"+s.address+" Old_Admin")
+		require.Contains(t, out, "event class n")
 		require.NotContains(t, out, "hunter2")
 		require.NotContains(t, out, "is left out", "every setting of the server is known")
 

@@ -29,7 +29,8 @@ func PasswordRules(secret *corev1.Secret) (rules []string, trailingNewline bool,
 		sum, err := hex.DecodeString(strings.TrimPrefix(hash, "#"))
 		if err != nil || len(sum) != sha256.Size {
 			return nil, false, condition.Findingf(condition.ReasonCredentialsUnusable,
-				"%s in Secret %s must contain only SHA-256 hashes of 64 hexadecimal digits, separated by spaces", objects.PasswordHashesKey, secret.Name)
+				"%s in Secret %s must contain only SHA-256 hashes of 64 hexadecimal digits, separated by spaces",
+				objects.PasswordHashesKey, secret.Name)
 		}
 		rules = append(rules, "#"+hex.EncodeToString(sum))
 	}

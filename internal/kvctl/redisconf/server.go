@@ -31,6 +31,9 @@ func ReadServer(ctx context.Context, conn *respclient.Conn, address string) (*Co
 			c.set(s, value)
 		}
 	}
+	if events := c.Value("notify-keyspace-events"); strings.Contains(events, "A") && !strings.Contains(events, "n") {
+		c.warnf("Redis does not report the keyspace event class n together with A. Add it if applications subscribe to new keys.")
+	}
 	users, err := listUsers(ctx, conn, address)
 	if _, hasACLs := values["acllog-max-len"]; err != nil && (hasACLs || !strings.Contains(err.Error(), "unknown command")) {
 		return nil, err // only servers before Redis 6 have no users

@@ -78,7 +78,7 @@ func (t *fileTree) asInRedis(name string) string {
 	return filepath.Join(t.dir, name)
 }
 
-// find returns the files that Redis would read. If there are none, the files may have been copied from the server, so it looks for
+// find returns the files that Redis would read. If they are missing, they may have been copied from the server, so it looks for
 // ever shorter ends of the path next to the main file.
 func (t *fileTree) find(name string) []string {
 	found := matches("", t.asInRedis(name))

@@ -72,7 +72,7 @@ func Open(path string, in io.Reader) (Source, error) {
 }
 
 var errNoFormat = errors.New("not a Redis or Valkey file: expected a dump.rdb, an append-only file or its directory, " +
-	"or one command per line")
+	"or one command per line. For a redis.conf, add --config; for an ACL file, use kvctl user import")
 
 const logWriter = "Redis or Valkey, as an append-only file"
 

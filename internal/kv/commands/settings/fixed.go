@@ -111,7 +111,7 @@ var fixed = slices.Concat(
 		setting("proto-max-bulk-len", size, "536870912"),
 		setting("client-query-buffer-limit", size, "1073741824"),
 	),
-	group(Fixed, "all streams start with the same limits. Use XCFGSET to change those of one stream",
+	group(Fixed, "all streams start with the same limits. Use XCFGSET to change them for one stream",
 		setting("stream-idmp-duration", integer, "100"),
 		setting("stream-idmp-maxsize", integer, "100"),
 	),

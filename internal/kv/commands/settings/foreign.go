@@ -7,7 +7,7 @@ import (
 )
 
 // LookupAny is like Lookup, but also knows what only the configuration of another server can contain: directives, hidden and removed
-// settings, and those of modules and of Valkey.
+// settings, and the settings of modules and of Valkey.
 func LookupAny(name string) *Setting {
 	if s := cmp.Or(Lookup(name), Lookup(valkeyAliases[name]), foreign[name]); s != nil {
 		return s
