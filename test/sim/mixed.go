@@ -214,6 +214,9 @@ func (backend) Info() []resp.InfoSection { return nil }
 // Settings implements resp.Backend.
 func (backend) Settings() []resp.Setting { return nil }
 
+// PeekSetting implements resp.Backend.
+func (backend) PeekSetting(string) string { return "" }
+
 // IsReadOnlyFunction implements resp.Backend.
 func (backend) IsReadOnlyFunction(string) bool { return false }
 

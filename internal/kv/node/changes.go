@@ -55,10 +55,16 @@ func (n *Node) Setting(name string) (value string) {
 	return value
 }
 
-// ViewStore calls f with the store of a local replica, preferably a leader, to read metadata that all partitions share.
-// It does nothing if the node has no replicas.
+// ViewStore calls f with the store of SharedState. It does nothing if the node has no replicas.
 func (n *Node) ViewStore(f func(st *store.Store)) {
-	var found *state.Store
+	if found := n.SharedState(); found != nil {
+		found.View(f)
+	}
+}
+
+// SharedState returns the state of a local replica, preferably a leader, to read metadata that all partitions share. It returns nil if
+// the node has no replicas.
+func (n *Node) SharedState() (found *state.Store) {
 	for _, r := range n.replicas.All() {
 		if r.IsFrozen() && found != nil {
 			continue // it receives no more changes
@@ -68,7 +74,5 @@ func (n *Node) ViewStore(f func(st *store.Store)) {
 			break
 		}
 	}
-	if found != nil {
-		found.View(f)
-	}
+	return found
 }

@@ -120,7 +120,7 @@ const (
 
 // Format 7.
 const (
-	// ClientDefaults changes the defaults of cluster-keyspace-events and sentinel-replica-role, in clusters that begin with it.
+	// ClientDefaults changes the defaults of settings such as cluster-keyspace-events, in clusters that begin with it.
 	ClientDefaults = 7
 	// TimeReset adds the command that takes a partition's time back from the future.
 	TimeReset = 7

@@ -15,7 +15,7 @@ var (
 const (
 	notStoredNote = "Messages are not stored, as in Redis: clients that are disconnected or not yet subscribed miss them."
 	anyNodeNote   = "Every node delivers all messages to its clients, so a subscription survives a change of the slot's leader with no " +
-		"notification and no missed messages."
+		"notification and no missed messages. A node that is removed sends sunsubscribe when it stops."
 	allNodesNote = "Covers all nodes. On the cluster port it covers only the connected node, because cluster clients query every node and " +
 		"combine the results."
 	pubsubFlags = command.PubSub | command.Loading | command.Stale

@@ -513,7 +513,7 @@ var serverCommands = []*command.Spec{
 		Flags: command.Admin | command.NoScript | command.NoAsyncLoading | command.NoMulti,
 		Docs: command.Docs{
 			Since:   "1.0.0",
-			Summary: "Sends all keys as an RDB file. Used by redis-cli --rdb.",
+			Summary: "Sends all keys as an RDB file. Used by redis-cli for --rdb, --functions-rdb and --cluster backup.",
 			Difference: "Sends a consistent snapshot and closes the connection. No replication stream follows, and Redis replicas are rejected. " +
 				"Requires read permission on all keys (%R~*).",
 		},
@@ -534,7 +534,7 @@ var serverCommands = []*command.Spec{
 		Docs: command.Docs{
 			Since:      "3.0.0",
 			Summary:    "Declares the capabilities of a SYNC client.",
-			Difference: "Accepts only capa and rdb-only. Options sent by Redis replicas are rejected.",
+			Difference: "Accepts only capa, rdb-only and rdb-filter-only functions. Options sent by Redis replicas are rejected.",
 		},
 	},
 	{

@@ -49,7 +49,7 @@ func (r *Router) buildTopology(v *View, t *topology.Topology) (cacheable bool) {
 			if assigned.Port != 0 {
 				endpoint.At[command.ListenerExternal] = assigned
 			}
-			t.Self = len(t.Nodes)
+			t.Self, t.IsLeaving = len(t.Nodes), m.State == cluster.MemberLeaving
 		}
 		endpoint.Zone = cmp.Or(m.Zone, endpoint.Zone) // the operator reads the zone from the Kubernetes node
 		if ok && m.State != cluster.MemberLost {
@@ -58,7 +58,7 @@ func (r *Router) buildTopology(v *View, t *topology.Topology) (cacheable bool) {
 		}
 	}
 	if t.Self < 0 { // removed from the map, but serving until it exits
-		t.Self = len(t.Nodes)
+		t.Self, t.IsLeaving = len(t.Nodes), true
 		t.Nodes = append(t.Nodes, r.self)
 	}
 	for _, p := range v.SlotMap.InOrder() {

@@ -4,6 +4,7 @@ package topology
 
 import (
 	"net"
+	"sort"
 	"strconv"
 	"time"
 
@@ -26,6 +27,14 @@ type Topology struct {
 	// Ranges is sorted by slot and has no gaps, and adjacent ranges have different leaders. It is empty until the node
 	// joins a cluster.
 	Ranges []SlotRange
+	// IsLeaving is set if this node is being removed from the cluster, or has been.
+	IsLeaving bool
+}
+
+// Serves reports whether this node is listed for a slot.
+func (t *Topology) Serves(slot uint16) bool {
+	i := sort.Search(len(t.Ranges), func(i int) bool { return t.Ranges[i].Last >= slot })
+	return i < len(t.Ranges) && t.Ranges[i].Leader == t.Self
 }
 
 // Endpoint holds a node's client-facing addresses.

@@ -23,6 +23,8 @@ type Backend interface {
 	IsReadOnlyFunction(function string) bool
 	// Setting returns the value of a cluster-wide setting, or "" if no client has changed it.
 	Setting(name string) string
+	// PeekSetting is like Setting, but returns "" instead of waiting for a running command.
+	PeekSetting(name string) string
 	// Format returns the highest batch format that all nodes support; see package formats.
 	Format() int
 	// Layout reports which databases are stored in a single partition.

@@ -23,8 +23,10 @@ var (
 	clusterEvents = &choice{"cluster-keyspace-events", "local", "all", formats.ClientDefaults}
 	// sentinelRole selects what ROLE tells a client that Sentinel has sent to a replica.
 	sentinelRole = &choice{"sentinel-replica-role", "slave", "master", formats.ClientDefaults}
+	// shardUnsubscribe selects whether a node that is removed sends sunsubscribe. Some clients subscribe again only without it.
+	shardUnsubscribe = &choice{"cluster-shard-unsubscribe", "yes", "no", formats.ClientDefaults}
 
-	choices = []*choice{pipelineOrder, clusterEvents, sentinelRole}
+	choices = []*choice{pipelineOrder, clusterEvents, sentinelRole, shardUnsubscribe}
 )
 
 // choiceNamed returns nil if a setting is not a choice.
@@ -50,6 +52,24 @@ func (c *choice) value(s *Server, stored string) string {
 func (c *choice) current(s *Server) string { return c.value(s, s.options.Backend.Setting(c.name)) }
 
 func (c *choice) isUsual(s *Server) bool { return c.current(s) == c.usual }
+
+// lastKnown is like current, but never waits, and still works when the node has given up its replicas.
+func (c *choice) lastKnown(s *Server) string {
+	stored := s.options.Backend.PeekSetting(c.name)
+	if stored != "" {
+		s.knownChoices.Store(c, stored)
+	} else if known, ok := s.knownChoices.Load(c); ok {
+		stored = known.(string)
+	}
+	return c.value(s, stored)
+}
+
+// refreshChoices keeps the results of lastKnown recent.
+func (s *Server) refreshChoices() {
+	for _, c := range choices {
+		c.lastKnown(s)
+	}
+}
 
 // change is like Server.prepareChange.
 func (c *choice) change(value string) (do func(), shared *Setting, errMsg string) {

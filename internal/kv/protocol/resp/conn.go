@@ -261,6 +261,8 @@ func (c *conn) endRound() need {
 		return needWritable
 	case c.rdbTransfer != nil:
 		return c.continueRDBTransfer()
+	case ending && c.endShardSubscriptions():
+		return c.flushThen(needClose)
 	case ending:
 		return needClose
 	case c.ahead.refusal != nil:

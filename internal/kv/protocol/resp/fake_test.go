@@ -97,6 +97,14 @@ func (f *fakeBackend) Setting(name string) string {
 	return string(f.store.Metadata(store.Settings, name))
 }
 
+func (f *fakeBackend) PeekSetting(name string) string {
+	if !f.storeMu.TryRLock() {
+		return ""
+	}
+	defer f.storeMu.RUnlock()
+	return string(f.store.Metadata(store.Settings, name))
+}
+
 // hideSockets makes startServer wrap its connections so that, like TLS connections, they bypass the event loops.
 var hideSockets bool
 

@@ -24,6 +24,7 @@ func topologyHandler(name string, encode topologyEncoder) handler {
 			r.Error(command.ErrNoCluster)
 			return
 		}
+		c.replConf.shown = t
 		c.server.topology.appendReply(t, name, c.port.topologyView, r, encode)
 	}
 }

@@ -56,11 +56,24 @@ func unsubscribe(kind subscriptionKind) handler {
 	}
 }
 
+// endShardSubscriptions tells a cluster client to subscribe elsewhere if this node is stopping for good, and reports whether it did.
+// Redis does so when a slot moves. Here the subscriptions work until the node stops, and a client that ignores the notification, such as
+// go-redis, would miss all messages from then until its connection closes.
+func (c *conn) endShardSubscriptions() bool {
+	s := c.server
+	if !c.port.cluster || c.closing || c.counts[kindShard].Load() == 0 || !s.options.Cluster.Topology().IsLeaving ||
+		shardUnsubscribe.lastKnown(s) != shardUnsubscribe.usual {
+		return false
+	}
+	s.subscriptions.unsubscribe(c, kindShard, nil, c.subscriptionNotifier(kindShard, unsubscribeWords[kindShard], nil))
+	return true
+}
+
 // subscriptionNotifier returns a function that confirms the start or end of a subscription. The confirmation is queued
 // as a push message rather than a reply, so that it is ordered correctly relative to published messages. Inside EXEC it
-// is part of the reply.
+// is part of the reply. r is nil if the client has not asked for the change.
 func (c *conn) subscriptionNotifier(kind subscriptionKind, word string, r *command.Reply) func(name []byte) {
-	inReply := c.isInExec(r)
+	inReply := r != nil && c.isInExec(r)
 	c.group.sealed, c.group.flushPushes, c.group.changesSubscriptions = true, true, true
 	return func(name []byte) {
 		m := command.Reply{Buf: []byte(">3\r\n"), Proto: c.proto}

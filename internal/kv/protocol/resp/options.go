@@ -52,7 +52,7 @@ type Options struct {
 	// WriteTimeout is how long a client may leave its replies unread before it is disconnected; default one minute.
 	WriteTimeout time.Duration
 	// WriteRDB writes a consistent snapshot of the cluster as an RDB file. If nil, SYNC is rejected.
-	WriteRDB func(ctx context.Context, w io.Writer) error
+	WriteRDB func(ctx context.Context, w io.Writer, only RDBFilter) error
 	// EnableDebug allows the DEBUG command.
 	EnableDebug bool
 }

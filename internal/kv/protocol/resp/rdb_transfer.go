@@ -6,9 +6,11 @@ import (
 	"encoding/hex"
 	"sync"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/node/topology"
 )
 
 // A client such as redis-cli --rdb downloads all keys as an RDB file:
@@ -16,6 +18,9 @@ import (
 //	REPLCONF capa eof        the client accepts an end marker, as the length is not known in advance
 //	REPLCONF rdb-only 1
 //	SYNC                     $EOF:mark, the file, the mark; then the connection is closed
+//
+// redis-cli --cluster backup understands the end marker without saying so. It sends only CLUSTER NODES and later SYNC to each node,
+// and expects that node's keys. It gets the slots that it was shown, so that no key is missing if a leader changes in between.
 //
 // A goroutine produces the file in chunks. It owns the current chunk while conn.inFlight is nonzero. Otherwise the
 // connection owns the chunk and sends it.
@@ -27,6 +32,18 @@ const (
 	eofMarkLength = 40
 )
 
+// RDBFilter selects the keys of an RDB file, which always has the function libraries. The zero value selects all keys.
+type RDBFilter struct {
+	NoKeys bool
+	// Slots, if not nil, selects the slots that this node serves in that topology.
+	Slots *topology.Topology
+}
+
+// Has reports whether a stored key is selected.
+func (f RDBFilter) Has(key []byte) bool {
+	return !f.NoKeys && (f.Slots == nil || f.Slots.Serves(ring.ClientSlot(key)))
+}
+
 // rdbTransfer is an RDB file being sent to a client.
 type rdbTransfer struct {
 	conn     *conn
@@ -34,6 +51,7 @@ type rdbTransfer struct {
 	ctx      context.Context
 	stop     context.CancelFunc
 	mark     string
+	filter   RDBFilter
 
 	chunk []byte // nil once handed to the socket
 	done  bool   // no more chunks follow
@@ -41,10 +59,12 @@ type rdbTransfer struct {
 	buf []byte // the next chunk; owned by the goroutine
 }
 
-// replConf holds the options that a client has set with REPLCONF.
+// replConf holds what a client has done to prepare for SYNC.
 type replConf struct {
 	supportsEOFMark bool
 	replica         bool // the client wants to replicate continuously
+	functionsOnly   bool
+	shown           *topology.Topology // the last one that the client has asked for, or nil
 }
 
 // REPLCONF option value [option value ...]
@@ -53,6 +73,8 @@ func replConfig(c *conn, args [][]byte, r *command.Reply) {
 		switch {
 		case is(args[i], "CAPA"):
 			c.replConf.supportsEOFMark = c.replConf.supportsEOFMark || is(args[i+1], "EOF")
+		case is(args[i], "RDB-FILTER-ONLY") && is(args[i+1], "FUNCTIONS"):
+			c.replConf.functionsOnly = true
 		case !is(args[i], "RDB-ONLY"):
 			c.replConf.replica = true
 			r.Error("ERR " + msgNoReplication)
@@ -73,11 +95,15 @@ func syncRDB(c *conn, _ [][]byte, r *command.Reply) {
 		r.Error("NOPERM No permissions to read all keys, which 'sync' requires")
 		return
 	}
+	filter := RDBFilter{NoKeys: c.replConf.functionsOnly}
+	if !c.replConf.supportsEOFMark {
+		filter.Slots = c.replConf.shown
+	}
 	switch {
 	case s.options.WriteRDB == nil || c.replConf.replica:
 		r.Error("ERR " + msgNoReplication)
 		return
-	case !c.replConf.supportsEOFMark:
+	case !c.replConf.supportsEOFMark && filter.Slots == nil:
 		r.Error("ERR SYNC requires a client that sends REPLCONF capa eof, such as redis-cli --rdb")
 		return
 	case !s.sendingRDB.CompareAndSwap(false, true):
@@ -86,7 +112,7 @@ func syncRDB(c *conn, _ [][]byte, r *command.Reply) {
 	}
 	mark := make([]byte, eofMarkLength/2)
 	rand.Read(mark) // never fails (crypto/rand, Go 1.24 and later)
-	f := &rdbTransfer{conn: c, consumed: make(chan struct{}, 1), mark: hex.EncodeToString(mark)}
+	f := &rdbTransfer{conn: c, consumed: make(chan struct{}, 1), mark: hex.EncodeToString(mark), filter: filter}
 	f.ctx, f.stop = context.WithCancel(context.Background())
 	c.rdbTransfer, c.closing = f, true
 	go f.run()
@@ -121,7 +147,7 @@ func (t *rdbTransfer) run() {
 	if t.wait() != nil {
 		return
 	}
-	err := s.options.WriteRDB(t.ctx, t)
+	err := s.options.WriteRDB(t.ctx, t, t.filter)
 	if err == nil {
 		_, err = t.Write([]byte(t.mark))
 	}

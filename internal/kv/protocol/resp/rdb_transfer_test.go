@@ -10,13 +10,16 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/node/topology"
 )
 
 func TestSyncSendsCompleteRDBFile(t *testing.T) {
 	file := bytes.Repeat([]byte("0123456789abcdef"), 200_000)
 	var fail error
 	ended := make(chan struct{}, 10)
-	_, address := startServer(t, newFakeBackend(), Options{WriteRDB: func(ctx context.Context, w io.Writer) error {
+	_, address := startServer(t, newFakeBackend(), Options{WriteRDB: func(ctx context.Context, w io.Writer, _ RDBFilter) error {
 		defer func() { ended <- struct{}{} }()
 		if fail != nil {
 			return fail
@@ -73,5 +76,33 @@ func TestSyncSendsCompleteRDBFile(t *testing.T) {
 		line, err := replica.in.ReadString('\n')
 		require.NoError(t, err)
 		require.True(t, strings.HasPrefix(line, want), line)
+	}
+}
+
+func TestClusterBackupHasTheSlotsThatTheClientWasShown(t *testing.T) {
+	cluster, filters := threeNodes(), make(chan RDBFilter, 1)
+	s, _ := startServer(t, newFakeBackend(), Options{Cluster: cluster, WriteRDB: func(_ context.Context, _ io.Writer, f RDBFilter) error {
+		filters <- f
+		return nil
+	}})
+	address, withoutSlots := serveCluster(t, s, command.ListenerInternal, nil), cluster.Topology()
+	withHalf := *withoutSlots
+	withHalf.Ranges = []topology.SlotRange{{First: 0, Last: 3300, Leader: 2}, {First: 3301, Last: 16383, Leader: 0}} // b is in slot 3300
+	for request, want := range map[string][]bool{
+		"SYNC":                      {false, true},
+		"REPLCONF capa eof\r\nSYNC": {true, true},
+		"REPLCONF capa eof rdb-filter-only functions\r\nSYNC": {false, false},
+	} {
+		cluster.topology.Store(&withHalf)
+		c := dial(t, address)
+		c.send("CLUSTER NODES\r\n")
+		_, err := readReply(c.in, false)
+		require.NoError(t, err)
+		cluster.topology.Store(withoutSlots)
+		c.send(request + "\r\n")
+		_, err = io.ReadAll(c.in)
+		require.NoError(t, err, request)
+		f := <-filters
+		require.Equal(t, want, []bool{f.Has([]byte("a")), f.Has([]byte("b"))}, request)
 	}
 }

@@ -38,6 +38,7 @@ type Server struct {
 	subscriptions subscriptions
 	monitors      monitors
 	scripts       *scripts.SourceCache
+	knownChoices  sync.Map // stored values by *choice; see lastKnown
 
 	// Settings that CONFIG SET can change.
 	maxConnections atomic.Int64
@@ -295,6 +296,7 @@ func (s *Server) monitor(watcher *sentinel.Watcher) {
 		}
 		now := time.Now()
 		s.stats.sample(now)
+		s.refreshChoices()
 		s.pruneAwaitingLogin()
 		s.closeStalled(now)
 		idle := time.Duration(s.idleTimeout.Load())

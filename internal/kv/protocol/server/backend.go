@@ -123,6 +123,14 @@ func (b backend) Settings() []resp.Setting {
 	}
 }
 
+// PeekSetting implements resp.Backend.
+func (b backend) PeekSetting(name string) (value string) {
+	if shared := b.SharedState(); shared != nil {
+		shared.TryView(func(st *store.Store) { value = string(st.Metadata(store.Settings, name)) })
+	}
+	return value
+}
+
 // IsReadOnlyFunction implements resp.Backend.
 func (b backend) IsReadOnlyFunction(function string) (onlyReads bool) {
 	b.ViewStore(func(st *store.Store) { onlyReads = scripts.IsReadOnlyFunction(st, function) })

@@ -16,8 +16,8 @@ import (
 
 // rdbWriter returns a function that writes a consistent snapshot of the cluster's keys and function libraries as an RDB
 // file.
-func rdbWriter(k *backup.Manager) func(ctx context.Context, w io.Writer) error {
-	return func(ctx context.Context, w io.Writer) error {
+func rdbWriter(k *backup.Manager) func(ctx context.Context, w io.Writer, only resp.RDBFilter) error {
+	return func(ctx context.Context, w io.Writer, only resp.RDBFilter) error {
 		snapshot, err := k.Snapshot(ctx)
 		if err != nil {
 			return err
@@ -26,7 +26,7 @@ func rdbWriter(k *backup.Manager) func(ctx context.Context, w io.Writer) error {
 		file := rdb.NewWriter(w, "redis-ver", resp.RedisVersion, "redis-bits", "64",
 			"ctime", strconv.FormatInt(int64(snapshot.Taken)/1000, 10), "ringkv-ver", version.OfProgram())
 		for _, n := range snapshot.Existing() {
-			if err := addPartition(ctx, snapshot, n, file); err != nil {
+			if err := addPartition(ctx, snapshot, n, file, only); err != nil {
 				return fmt.Errorf("partition %d: %w", n, err)
 			}
 		}
@@ -34,13 +34,21 @@ func rdbWriter(k *backup.Manager) func(ctx context.Context, w io.Writer) error {
 	}
 }
 
-func addPartition(ctx context.Context, snapshot *backup.SnapshotSet, n int, file *rdb.Writer) error {
+func addPartition(ctx context.Context, snapshot *backup.SnapshotSet, n int, file *rdb.Writer, only resp.RDBFilter) error {
+	if only.NoKeys && n > 0 {
+		return nil
+	}
 	state, err := snapshot.Open(ctx, n)
 	if err != nil {
 		return err
 	}
 	defer state.Close()
-	metadata, err := store.ReadRecords(state, file.Add)
+	metadata, err := store.ReadRecords(state, func(r *store.Record) error {
+		if !only.Has(r.Key) {
+			return nil
+		}
+		return file.Add(r)
+	})
 	if err != nil || n > 0 { // libraries are changed in partition 0 and copied to the others
 		return err
 	}
