@@ -178,7 +178,7 @@ func (s *session) runRedisLine(ctx context.Context, root *cobra.Command, words [
 		return err
 	}
 	answer, isServerError := errors.AsType[respclient.ServerError](err)
-	if isServerError && strings.HasPrefix(string(answer), "ERR unknown command") {
+	if isServerError && strings.HasPrefix(string(answer), "ERR unknown command") && !strings.Contains(string(answer), "does not support") {
 		root.SuggestionsMinimumDistance = 2
 		if similar := root.SuggestionsFor(words[0]); len(similar) > 0 {
 			return fmt.Errorf("unknown command %q: did you mean %s?", words[0], strings.Join(similar, " or "))

@@ -24,9 +24,10 @@ func main() {
 	for _, d := range redisdiff.Intended {
 		write("| " + d.Commands + " | " + d.Text + " |")
 	}
-	write("", "## Not supported", "", "| Commands | Why |", "|---|---|")
-	for _, m := range unsupported {
-		writeUnsupported(write, m)
+	write("", "## Not supported", "", "| Commands | Missing feature | Alternative |", "|---|---|---|")
+	for _, f := range command.MissingFeatures {
+		names := strings.NewReplacer(" ", ", ", "|", " ").Replace(strings.ToUpper(f.Commands))
+		write("| " + names + " | " + strings.ToUpper(f.Name[:1]) + f.Name[1:] + " | " + f.Instead + " |")
 	}
 	if err := out.Flush(); err != nil {
 		fmt.Fprintln(os.Stderr, "commands: write the page:", err)
@@ -81,16 +82,3 @@ func row(name string, s *command.Spec) []string {
 
 // escapeCell escapes text for a Markdown table cell.
 func escapeCell(text string) string { return strings.ReplaceAll(text, "|", `\|`) }
-
-// writeUnsupported writes a row with those of m's commands that are not in the command table.
-func writeUnsupported(write func(...string), m struct{ commands, why string }) {
-	var names []string
-	for _, name := range strings.Fields(m.commands) {
-		if catalog.Commands.Lookup([]byte(name)) == nil {
-			names = append(names, name)
-		}
-	}
-	if len(names) > 0 {
-		write(fmt.Sprintf("| %s | %s |", strings.Join(names, " "), m.why))
-	}
-}

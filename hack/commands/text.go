@@ -16,12 +16,3 @@ These rules apply to all commands:
 - An argument or value can be up to 64 MiB. See [Limits](limits.md).
 
 This page is generated from the server's command table. The test suite compares replies to random commands with a real Redis server.`
-
-// unsupported lists the commands that are absent from the command table, with the reason.
-var unsupported = []struct{ commands, why string }{
-	{"RESTORE-ASKING", "Only Redis Cluster sends it, to migrate slots. ringkv rebalances automatically. Use RESTORE to copy a key."},
-	{"JSON.* FT.* TS.* BF.* CF.* CMS.* TOPK.* TDIGEST.*", "ringkv has no modules. Store JSON in a string or hash, and edit it in a script " +
-		"with cjson. Use a sorted set for an index or a time series, and SETBIT or BITFIELD for a Bloom filter."},
-	{"VADD VSIM ARSET ARGET", "ringkv has no vector sets or arrays, nor any of their other commands. Use a hash or a list for an array."},
-	{"LOLWUT", "It only prints artwork. Use INFO server for the version."},
-}

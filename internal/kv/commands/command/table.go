@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -105,7 +106,9 @@ func (t *Table) Resolve(args [][]byte, r *Reply) *Spec {
 	if len(spec.Subcommands) > 0 && len(args) > 1 {
 		sub := spec.Subcommand(args[1])
 		if sub == nil {
-			r.Error("ERR unknown subcommand '" + clip(args[1], 128) + "'. Try " + strings.ToUpper(spec.Name) + " HELP.")
+			name := clip(args[1], 128)
+			advice := cmp.Or(explainMissing(spec.Name+"|"+name), ". Try "+strings.ToUpper(spec.Name)+" HELP.")
+			r.Error("ERR unknown subcommand '" + name + "'" + advice)
 			return nil
 		}
 		spec = sub
@@ -118,8 +121,8 @@ func (t *Table) Resolve(args [][]byte, r *Reply) *Spec {
 }
 
 func unknownCommand(args [][]byte, r *Reply) {
-	if message := moduleError(clip(args[0], 128)); message != "" {
-		r.Error(message)
+	if advice := explainMissing(clip(args[0], 128)); advice != "" {
+		r.Error("ERR unknown command '" + clip(args[0], 128) + "'" + advice)
 		return
 	}
 	var b strings.Builder

@@ -13,7 +13,8 @@ const (
 	msgNoShutdown    = "SHUTDOWN is not allowed: stop a node with kubectl, or send SIGTERM to its process"
 	msgNoReplication = "replication to Redis is not supported: nodes replicate only within their cluster. To export the data, use " +
 		"redis-cli --rdb FILE"
-	msgNoModules = "modules are not supported"
+	msgNoModules = "modules are not supported: use Lua scripts or functions"
+	msgUseImport = "The cluster manages its own replicas. To follow a Redis server, use kvctl import --follow"
 )
 
 // MODULE LIST

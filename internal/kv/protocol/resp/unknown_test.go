@@ -1,49 +1,45 @@
 package resp
 
 import (
-	"context"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
-	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/test/redistest"
 )
 
-// Every Redis command that is missing from the command table gets the unknown command error and is mentioned in
-// docs/use/commands.md.
-func TestUnsupportedCommandsAreUnknownAndDocumented(t *testing.T) {
-	theirs := redis.NewClient(&redis.Options{Addr: startRedis(t)})
+func TestEveryRedisCommandIsKnownOrRefusedWithAnAlternative(t *testing.T) {
+	reference := redistest.StartWith(t, redistest.Options{Program: redistest.Release(t, "redis-server", "8.8.0")})
+	theirs := redis.NewClient(&redis.Options{Addr: reference})
 	defer theirs.Close()
-	names, err := theirs.CommandList(context.Background(), nil).Result()
+	names, err := theirs.CommandList(t.Context(), nil).Result()
 	require.NoError(t, err)
-	require.Greater(t, len(names), 200)
+	require.Greater(t, len(names), 400)
 	page, err := os.ReadFile("../../../../docs/use/commands.md")
 	require.NoError(t, err)
-	documented := map[string]bool{}
-	for _, word := range strings.Fields(string(page)) {
-		documented[word] = true
-	}
+	documented := strings.ReplaceAll(string(page), ",", " ")
 
-	_, address := startServer(t, newFakeBackend(), Options{})
-	for _, protocol := range []string{"2", "3"} {
-		c := dial(t, address)
-		c.send("HELLO " + protocol + "\r\n")
-		_, err := readReply(c.in, false)
-		require.NoError(t, err)
-		missing := 0
-		for _, name := range names {
-			name, _, isSub := strings.Cut(name, "|")
-			require.True(t, documented[strings.ToUpper(name)], "docs/use/commands.md does not mention %s", name)
-			if isSub || catalog.Commands.Lookup([]byte(name)) != nil {
-				continue
+	plain, clustered := startBoth(t, newFakeBackend(), threeNodes())
+	for protocol, address := range map[string]string{"2": plain, "3": clustered} {
+		c, refused := dial(t, address), 0
+		c.roundTrip("HELLO " + protocol)
+		for _, fullName := range names {
+			name, sub, isSub := strings.Cut(strings.ToUpper(fullName), "|")
+			spec, unknown := catalog.Commands.Lookup([]byte(name)), "command '"+name
+			if spec != nil && isSub {
+				spec, unknown, name = spec.Subcommand([]byte(sub)), "subcommand '"+sub, name+" "+sub
 			}
-			missing++
-			c.do(name+" key 1 a", "-ERR unknown command '"+name+"', with args beginning with: 'key' '1' 'a' \r\n")
-			c.do(strings.ToUpper(name), "-ERR unknown command '"+strings.ToUpper(name)+"', with args beginning with: \r\n")
+			require.True(t, strings.Contains(documented, " "+name+" "), "docs/use/commands.md does not mention %s", name)
+			if spec == nil {
+				refused++
+				require.Regexp(t, "^-ERR unknown "+unknown+`': ringkv does not support .+\. .+; see `, c.roundTrip(name+" key 1 a"))
+			}
 		}
-		require.Positive(t, missing)
+		require.Positive(t, refused)
 		c.do("PING", "+PONG\r\n")
 	}
 }

@@ -1,0 +1,63 @@
+package command
+
+import (
+	"slices"
+	"strings"
+)
+
+// MissingFeature is a feature of Redis whose commands are not in the table.
+type MissingFeature struct {
+	// Commands holds the full names in lower case, separated by spaces. All commands of a module are written as in json.*.
+	Commands string
+	Name     string
+	Instead  string
+}
+
+// MissingFeatures covers every command of Redis 8.8 that ringkv lacks.
+var MissingFeatures = []MissingFeature{
+	{"json.*", "JSON documents", "Store JSON in a string or hash, and edit it in a script with cjson"},
+	{"ft.*", "search indexes", "Use a sorted set as an index"},
+	{"ts.*", "time series", "Use a sorted set or a stream"},
+	{"bf.* cf.*", "Bloom filters and Cuckoo filters", "Use a set, or SETBIT and BITFIELD"},
+	{"cms.* topk.* tdigest.*", "Count-min, Top-K and t-digest sketches", "Use a sorted set"},
+	{"module|loadex module|unload", "modules", "Use Lua scripts or functions"},
+	{"vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim", "vector sets", "Use a vector database"},
+	{"arcount ardel ardelrange arget argetrange argrep arinfo arinsert arlastitems arlen armget armset arnext arop arring arscan arseek arset",
+		"the array type", "Use a hash or a list"},
+	{"hotkeys", "tracking hot keys on request", "Use kvctl top --keys"},
+	{"cluster|slot-stats", "statistics for each slot", "Use kvctl top --keys for hot keys, and CLUSTER COUNTKEYSINSLOT for sizes"},
+	{"cluster|migration cluster|syncslots trimslots restore-asking", "moving slots by hand",
+		"Add or remove nodes, and the cluster rebalances itself"},
+	{"lolwut", "printing artwork", "Use INFO server for the version"},
+}
+
+// missingFeature returns the feature that a full, lower-case command name belongs to, or the zero value.
+func missingFeature(name string) MissingFeature {
+	if prefix, rest, _ := strings.Cut(name, "."); rest != "" {
+		name = prefix + ".*"
+	}
+	for _, f := range MissingFeatures {
+		if strings.Contains(f.Commands, name) && slices.Contains(strings.Fields(f.Commands), name) {
+			return f
+		}
+	}
+	return MissingFeature{}
+}
+
+// ModuleOf returns what the module of a lower-case command name such as json.get provides, or "" for other names.
+func ModuleOf(name string) string {
+	if !strings.Contains(name, ".") {
+		return ""
+	}
+	return missingFeature(name).Name
+}
+
+// explainMissing returns the end of the error for a command of a missing feature, or "" for other names. The error must start like
+// that for any unknown command, by which client libraries detect that a feature is missing.
+func explainMissing(fullName string) string {
+	f := missingFeature(strings.ToLower(fullName))
+	if f.Name == "" {
+		return ""
+	}
+	return ": ringkv does not support " + f.Name + ". " + f.Instead + "; see ringkv's docs/use/commands.md#not-supported"
+}
