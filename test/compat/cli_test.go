@@ -63,7 +63,7 @@ func (c *redisCLI) scenario(t *testing.T, prefix string) {
 	for i := range 100 {
 		require.NoError(t, c.set(fmt.Sprintf("%sscan:%d", prefix, i), "v"))
 	}
-	require.Contains(t, c.must(t, "info", "server"), "redis_version:7.2")
+	require.Contains(t, c.must(t, "info", "server"), "redis_version:8.8")
 }
 
 func (c *redisCLI) must(t *testing.T, args ...string) string {

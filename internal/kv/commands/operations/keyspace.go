@@ -12,6 +12,8 @@ type PartitionKeys struct {
 	// Keys is the number of keys, and Expiring the number with a TTL. Expired keys are counted until they are deleted.
 	// MeanTTL is the mean remaining TTL in milliseconds.
 	Keys, Expiring, MeanTTL int64
+	// ExpiringHashes is the number of hashes with fields that have a TTL. Leaders before 0.5.0 report 0.
+	ExpiringHashes int64
 	// Expired is the number of expired keys deleted from all databases since revision Since, at which the leader's
 	// replica was created. It is reported with database 0.
 	Expired, Since int64
@@ -23,6 +25,8 @@ const (
 	// databaseShift is the bit offset of the database in the first integer, above the partition. Versions without
 	// databases see it as another partition, so their totals are still correct.
 	databaseShift = 24
+	// hashesShift is the bit offset of ExpiringHashes in the first integer. Earlier versions ignore these bits.
+	hashesShift = 32
 )
 
 // CountKeys returns the command that counts the keys of all partitions.
@@ -38,8 +42,8 @@ func countKeys(c *command.Context, _ [][]byte, r *command.Reply) {
 			continue
 		}
 		expiring, mean := keys.Expiring()
-		fields = append(fields, int64(c.Partition)|int64(database)<<databaseShift, int64(keys.Keys), int64(expiring), max(mean-c.Now, 0),
-			int64(ended), int64(since))
+		first := int64(c.Partition) | int64(database)<<databaseShift | int64(keys.ExpiringHashes())<<hashesShift
+		fields = append(fields, first, int64(keys.Keys), int64(expiring), max(mean-c.Now, 0), int64(ended), int64(since))
 		ended = 0
 	}
 	r.Array(len(fields))
@@ -57,8 +61,8 @@ func ParseKeyspace(reply []byte) ([]PartitionKeys, bool) {
 	out := make([]PartitionKeys, 0, len(n)/partitionKeysFields)
 	for ; len(n) > 0; n = n[partitionKeysFields:] {
 		out = append(out, PartitionKeys{
-			Partition: uint32(n[0]) & (1<<databaseShift - 1), Database: int(n[0] >> databaseShift), Keys: n[1], Expiring: n[2], MeanTTL: n[3],
-			Expired: n[4], Since: n[5],
+			Partition: uint32(n[0]) & (1<<databaseShift - 1), Database: int(uint32(n[0]) >> databaseShift), ExpiringHashes: n[0] >> hashesShift,
+			Keys: n[1], Expiring: n[2], MeanTTL: n[3], Expired: n[4], Since: n[5],
 		})
 	}
 	return out, true

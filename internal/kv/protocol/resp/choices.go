@@ -25,8 +25,10 @@ var (
 	sentinelRole = &choice{"sentinel-replica-role", "slave", "master", formats.ClientDefaults}
 	// shardUnsubscribe selects whether a node that is removed sends sunsubscribe. Some clients subscribe again only without it.
 	shardUnsubscribe = &choice{"cluster-shard-unsubscribe", "yes", "no", formats.ClientDefaults}
+	// reportedVersion selects the version in INFO and HELLO, by which clients choose their commands.
+	reportedVersion = &choice{"redis-version", "8.8.0", RedisVersion, formats.ClientDefaults}
 
-	choices = []*choice{pipelineOrder, clusterEvents, sentinelRole, shardUnsubscribe}
+	choices = []*choice{pipelineOrder, clusterEvents, sentinelRole, shardUnsubscribe, reportedVersion}
 )
 
 // choiceNamed returns nil if a setting is not a choice.

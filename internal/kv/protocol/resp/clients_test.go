@@ -59,7 +59,7 @@ func TestGoRedis(t *testing.T) {
 
 			info, err := c.Info(ctx).Result()
 			require.NoError(t, err)
-			require.Contains(t, info, "redis_version:7.2.0\r\n")
+			require.Contains(t, info, "redis_version:8.8.0\r\n")
 			commands, err := c.Command(ctx).Result()
 			require.NoError(t, err)
 			require.Equal(t, int8(1), commands["get"].FirstKeyPos)

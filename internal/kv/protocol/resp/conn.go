@@ -128,6 +128,7 @@ type conn struct {
 	closed         atomic.Bool  // set before the client can notice
 	awaitingInput  atomic.Bool
 	isMonitor      atomic.Bool  // the client has sent MONITOR
+	isWatching     atomic.Bool  // watched is not empty
 	writingSince   atomic.Int64 // Unix nanoseconds of the last progress; 0 unless the socket is full
 	lastCommand    atomic.Pointer[command.Spec]
 	sharedTracking atomic.Pointer[trackingState] // copy of tracking

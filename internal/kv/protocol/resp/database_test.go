@@ -49,7 +49,7 @@ func TestEachDatabaseHasItsOwnKeys(t *testing.T) {
 		"RESET", "+RESET",
 		"DBSIZE", ":0",
 	)
-	require.Contains(t, keyspaceOf(t, c), "db1:keys=2,expires=0,avg_ttl=0\r\ndb2:keys=2,")
+	require.Contains(t, keyspaceOf(t, c), "db1:keys=2,expires=0,avg_ttl=0,subexpiry=0\r\ndb2:keys=2,")
 	c.do("FLUSHALL", "+OK\r\n")
 	require.NotContains(t, keyspaceOf(t, c), "db1")
 }

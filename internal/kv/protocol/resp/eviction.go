@@ -170,6 +170,7 @@ func resetStats(c *conn, _ [][]byte, r *command.Reply) {
 	reset := func(r *command.Reply) {
 		c.server.collectLookups(true)
 		c.server.stats.reset()
+		c.server.slowlog.resetTotals()
 		if e, ok := c.server.options.Backend.(Evicter); ok {
 			c.server.stats.evictedBase.Store(e.EvictedKeys())
 		}

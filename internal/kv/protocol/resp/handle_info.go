@@ -73,7 +73,7 @@ func info(c *conn, args [][]byte, r *command.Reply) {
 	// Inside EXEC, only the key counts are read later. The next command may reset the statistics.
 	c.replyAfterExec(r, func(r *command.Reply) {
 		keys.refresh(c.server.options.Backend, c.port)
-		keys.updateInfo(sections)
+		keys.updateInfo(sections, reportedVersion.lastKnown(c.server))
 		r.Verbatim(formatInfo(request, sections))
 	})
 }
@@ -111,9 +111,9 @@ func (c *conn) infoSections(request infoRequest, keys *keyspace) []InfoSection {
 		policy := InfoField{"maxmemory_policy", s.policyOf(request.database, s.options.Backend.Setting)}
 		all = append(s.options.Backend.Info(), InfoSection{"Memory", []InfoField{policy}})
 	}
-	db, expired, age := keys.infoFields()
+	db, expired, age := keys.infoFields(reportedVersion.lastKnown(s))
 	all = slices.Concat([]InfoSection{
-		s.serverInfo(c), s.clientsInfo(), s.statsInfo(expired), c.replicationInfo(), cpuInfo(), {Name: "Modules"},
+		s.serverInfo(c), s.clientsInfo(), s.statsInfo(expired), s.slowlog.info(), c.replicationInfo(), cpuInfo(), {Name: "Modules"},
 		s.commandInfo(), s.errorInfo(), s.latencyInfo(), c.clusterInfo(), {"Keyspace", db},
 		{"Ringkv", []InfoField{numberField(keyspaceAgeField, age)}},
 	}, all, []InfoSection{s.memoryInfo(all), {"Stats", []InfoField{numberField("evicted_keys", s.evictedKeys())}}}, placeholderSections)

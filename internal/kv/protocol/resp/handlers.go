@@ -367,7 +367,7 @@ func hello(c *conn, args [][]byte, r *command.Reply) {
 	r.BulkString("server")
 	r.BulkString("redis")
 	r.BulkString("version")
-	r.BulkString(RedisVersion)
+	r.BulkString(reportedVersion.lastKnown(c.server))
 	r.BulkString("proto")
 	r.Int(int64(o.version))
 	r.BulkString("id")

@@ -57,7 +57,7 @@ func (s *Server) serverInfo(c *conn) InfoSection {
 		port = p
 	}
 	return InfoSection{"Server", []InfoField{
-		{"redis_version", RedisVersion},
+		{"redis_version", reportedVersion.lastKnown(s)},
 		{"redis_git_sha1", "00000000"},
 		{"redis_build_id", s.options.Version},
 		{"redis_mode", c.mode()},
@@ -86,8 +86,11 @@ func (s *Server) serverInfo(c *conn) InfoSection {
 func (s *Server) clientsInfo() InfoSection {
 	var in, out int64
 	blocked := s.pause.waiters.Load()
-	all, subscribed := s.openConns(), 0
+	all, subscribed, watching := s.openConns(), 0, 0
 	for _, c := range all {
+		if c.isWatching.Load() {
+			watching++
+		}
 		if c.isSubscribed() {
 			subscribed++
 		}
@@ -112,6 +115,7 @@ func (s *Server) clientsInfo() InfoSection {
 		numberField("total_blocking_keys_on_nokey", always),
 		numberField("tracking_clients", s.trackingCounts().Clients),
 		numberField("pubsub_clients", subscribed),
+		numberField("watching_clients", watching),
 	}}
 }
 

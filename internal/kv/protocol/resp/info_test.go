@@ -48,10 +48,10 @@ func TestInfoShowsRequestedSections(t *testing.T) {
 	c.do("CONFIG GET", "-ERR wrong number of arguments for 'config|get' command\r\n")
 	all := infoOf(t, c, "everything")
 	for _, want := range []string{
-		"# Server\r\nredis_version:7.2.0\r\n", "redis_mode:standalone\r\nringkv_version:1.2.3\r\n",
+		"# Server\r\nredis_version:8.8.0\r\n", "redis_mode:standalone\r\nringkv_version:1.2.3\r\n",
 		"\r\n\r\n# Clients\r\nconnected_clients:1\r\n",
 		"total_commands_processed:2\r\n", "expired_keys:0\r\n",
-		"# Memory\r\nused_memory:1\r\n", "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n", "keyspace_age_seconds:0\r\n",
+		"# Memory\r\nused_memory:1\r\n", "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0,subexpiry=0\r\n", "keyspace_age_seconds:0\r\n",
 		"errorstat_ERR:count=3\r\n",
 		"cmdstat_set:calls=1,usec=", "rejected_calls=1,failed_calls=0\r\n", "rejected_calls=0,failed_calls=1\r\n",
 		"cmdstat_config|get:calls=0,usec=0,usec_per_call=0.00,rejected_calls=1,failed_calls=0\r\n",
@@ -164,13 +164,13 @@ func TestInfoCountsKeysThatExpireAndHaveExpired(t *testing.T) {
 	c.do("SET a 1 PX 1000", "+OK\r\n")
 	c.do("SET b 1 PX 3000", "+OK\r\n")
 	c.do("SET c 1", "+OK\r\n")
-	require.Equal(t, "db0:keys=3,expires=2,avg_ttl=2000", keyspaceOf(t, c))
+	require.Equal(t, "db0:keys=3,expires=2,avg_ttl=2000,subexpiry=0", keyspaceOf(t, c))
 	now += 2000
 	expire := func() {
 		f.run(command.NewCall(catalog.Commands.Lookup([]byte("ringkv.expire")), [][]byte{[]byte("ringkv.expire"), []byte("a"), []byte("b")}, 2))
 	}
 	expire()
-	require.Equal(t, "db0:keys=2,expires=1,avg_ttl=1000", keyspaceOf(t, c))
+	require.Equal(t, "db0:keys=2,expires=1,avg_ttl=1000,subexpiry=0", keyspaceOf(t, c))
 	require.Contains(t, infoOf(t, c, "stats"), "expired_keys:1\r\n")
 	c.do("CONFIG RESETSTAT", "+OK\r\n")
 	now += 2000
@@ -178,7 +178,7 @@ func TestInfoCountsKeysThatExpireAndHaveExpired(t *testing.T) {
 	require.Contains(t, infoOf(t, c, "stats"), "expired_keys:1\r\n")
 	c.do("MULTI", "+OK\r\n")
 	c.do("INFO keyspace", "+QUEUED\r\n")
-	require.Contains(t, c.roundTrip("EXEC"), "db0:keys=1,expires=0,avg_ttl=0")
+	require.Contains(t, c.roundTrip("EXEC"), "db0:keys=1,expires=0,avg_ttl=0,subexpiry=0")
 }
 
 func TestInfoInATransactionCountsItsWrites(t *testing.T) {
@@ -191,7 +191,7 @@ func TestInfoInATransactionCountsItsWrites(t *testing.T) {
 	replies, ok := command.Elements([]byte(c.roundTrip("EXEC")))
 	require.True(t, ok)
 	require.Len(t, replies, 5)
-	require.Equal(t, "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0\r\n", string(command.BulkText(replies[1])))
+	require.Equal(t, "# Keyspace\r\ndb0:keys=1,expires=0,avg_ttl=0,subexpiry=0\r\n", string(command.BulkText(replies[1])))
 	require.Contains(t, string(replies[2]), "total_connections_received:1\r\n", "the reset comes later")
 	require.Regexp(t, `keyspace_age_seconds:\d`, string(replies[2]))
 	require.Equal(t, "$1\r\n1\r\n", string(replies[4]))
@@ -249,7 +249,7 @@ func TestInfoShowsCachedCountsWithoutLeaders(t *testing.T) {
 	all.Wait()
 	require.Equal(t, int32(1), peak.Load())
 	before := keyspaceOf(t, c)
-	require.Regexp(t, `^db0:keys=1,expires=1,avg_ttl=9\d+$`, before)
+	require.Regexp(t, `^db0:keys=1,expires=1,avg_ttl=9\d+,subexpiry=0$`, before)
 	down.Store(true)
 	c.do("SET b 1", "+OK\r\n")
 	require.Equal(t, before, keyspaceOf(t, c))
@@ -266,4 +266,16 @@ func goroutinesIn(function string) int {
 			return strings.Count(string(stacks[:n]), function+"(")
 		}
 	}
+}
+
+func TestInfoCountsWatchingClientsAndSlowCommands(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
+	c := dial(t, address)
+	c.do("CONFIG SET slowlog-log-slower-than 0", "+OK\r\n")
+	c.do("WATCH a b", "+OK\r\n")
+	require.Regexp(t, `(?s)watching_clients:1\r.*slowlog_commands_count:[1-9]`, infoOf(t, c, ""))
+	for _, line := range []string{"UNWATCH", "CONFIG SET slowlog-log-slower-than -1", "CONFIG RESETSTAT"} {
+		c.do(line, "+OK\r\n")
+	}
+	require.Regexp(t, `(?s)watching_clients:0\r.*slowlog_commands_count:0\r`, infoOf(t, c, ""))
 }

@@ -33,7 +33,7 @@ type keyCounts struct {
 	expired   int64
 }
 
-type databaseCounts struct{ keys, expiring, meanTTL int64 }
+type databaseCounts struct{ keys, expiring, meanTTL, expiringHashes int64 }
 
 const (
 	// keyspaceTimeout is how long INFO waits for the leaders; most elections are shorter. After that INFO shows the
@@ -96,6 +96,7 @@ func (k *keyspace) update(partitions []operations.PartitionKeys) {
 		counts := &sum.databases[database]
 		counts.keys += p.Keys
 		counts.expiring += p.Expiring
+		counts.expiringHashes += p.ExpiringHashes
 		ttlSum[database] += float64(p.MeanTTL) * float64(p.Expiring)
 		if database > 0 {
 			continue
@@ -142,22 +143,26 @@ func (k *keyspace) reset() {
 
 // infoFields returns the fields of INFO's Keyspace section, the number of expired keys, and the age of both in seconds.
 // The age is -1 if there is no result yet.
-func (k *keyspace) infoFields() (fields []InfoField, expired, age int64) {
+func (k *keyspace) infoFields(version string) (fields []InfoField, expired, age int64) {
 	c := k.counts.Load()
 	if c == nil {
 		return nil, 0, -1
 	}
 	for i, d := range c.databases {
 		if d.keys > 0 {
-			fields = append(fields, InfoField{fmt.Sprintf("db%d", i), fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", d.keys, d.expiring, d.meanTTL)})
+			line := fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", d.keys, d.expiring, d.meanTTL)
+			if version != RedisVersion { // a parser written for that version may expect exactly three numbers
+				line += fmt.Sprintf(",subexpiry=%d", d.expiringHashes)
+			}
+			fields = append(fields, InfoField{fmt.Sprintf("db%d", i), line})
 		}
 	}
 	return fields, max(c.expired-k.expiredBase.Load(), 0), int64(time.Since(c.at).Seconds())
 }
 
 // updateInfo replaces the key counts and their age in the sections of an INFO reply.
-func (k *keyspace) updateInfo(sections []InfoSection) {
-	fields, _, age := k.infoFields()
+func (k *keyspace) updateInfo(sections []InfoSection, version string) {
+	fields, _, age := k.infoFields(version)
 	for i, s := range sections {
 		if s.Name == "Keyspace" {
 			sections[i].Fields = fields

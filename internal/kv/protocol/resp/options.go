@@ -88,5 +88,5 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// RedisVersion is the version of Redis whose behaviour clients may expect.
+// RedisVersion is the version of Redis that RDB files name, and that clusters from before 0.5.0 report by default.
 const RedisVersion = "7.2.0"

@@ -125,6 +125,9 @@ func (c *conn) reserveWatch(keys [][]byte) error {
 
 // unwatchAll forgets the watched keys and releases their memory.
 func (c *conn) unwatchAll() {
+	if c.watched != nil {
+		c.isWatching.Store(false)
+	}
 	if c.watched = nil; c.requests.watchBytes > 0 {
 		c.requests.watchBytes = 0
 		c.requests.watched.ReleaseAll()

@@ -201,7 +201,7 @@ func TestConnectionCommands(t *testing.T) {
 	c.do("HELLO x", "-ERR Protocol version is not an integer or out of range\r\n")
 	c.do("HELLO 3 FOO", "-ERR Syntax error in HELLO option 'FOO'\r\n")
 	c.do("CLIENT GETNAME", "$-1\r\n")
-	c.do("HELLO 3 AUTH default x SETNAME me", "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n7.2.0\r\n"+
+	c.do("HELLO 3 AUTH default x SETNAME me", "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n8.8.0\r\n"+
 		"$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*0\r\n")
 	c.do("GET missing", "_\r\n")
 	c.do("CLIENT GETNAME", "$2\r\nme\r\n")

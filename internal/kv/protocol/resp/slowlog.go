@@ -29,6 +29,13 @@ type slowlog struct {
 	length  int         // maximum number of entries; guarded by mu
 	nextID  int64       // guarded by mu
 	entries []slowEntry // oldest first; guarded by mu
+	totals  slowTotals  // guarded by mu
+}
+
+// slowTotals covers the slow commands since the statistics were reset.
+type slowTotals struct {
+	count        int64
+	sum, longest time.Duration
 }
 
 type slowEntry struct {
@@ -59,6 +66,7 @@ func (s *slowlog) add(c *conn, args [][]byte, elapsed time.Duration) {
 	defer s.mu.Unlock()
 	e.id = s.nextID
 	s.nextID++
+	s.totals = slowTotals{s.totals.count + 1, s.totals.sum + elapsed, max(s.totals.longest, elapsed)}
 	s.entries = append(s.entries, e)
 	s.trim()
 }
@@ -81,6 +89,22 @@ func (s *slowlog) maxLength() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.length
+}
+
+func (s *slowlog) resetTotals() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.totals = slowTotals{}
+}
+
+func (s *slowlog) info() InfoSection {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return InfoSection{"Stats", []InfoField{
+		numberField("slowlog_commands_count", s.totals.count),
+		{"slowlog_commands_time_ms_max", fmt.Sprintf("%.2f", s.totals.longest.Seconds()*1000)},
+		{"slowlog_commands_time_ms_sum", fmt.Sprintf("%.2f", s.totals.sum.Seconds()*1000)},
+	}}
 }
 
 func slowArgs(args [][]byte) []string {

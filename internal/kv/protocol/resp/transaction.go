@@ -278,6 +278,7 @@ func (c *conn) watch(w command.Watched) {
 		}
 	}
 	c.watched = append(c.watched, w)
+	c.isWatching.Store(true)
 }
 
 func (c *conn) beginExec() {

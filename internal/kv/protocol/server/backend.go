@@ -67,6 +67,7 @@ func (b backend) Info() []resp.InfoSection {
 			{Name: "aof_last_bgrewrite_status", Value: "ok"},
 			// The process exits if the log cannot be written.
 			{Name: "aof_last_write_status", Value: "ok"},
+			{Name: "aof_current_size", Value: count(s.LogBytes)},
 			{Name: "log_bytes", Value: count(s.LogBytes)},
 			{Name: "disk_free_bytes", Value: count(s.DiskFree)},
 		}},

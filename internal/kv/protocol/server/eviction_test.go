@@ -66,7 +66,7 @@ func (c client) number(words ...string) int {
 }
 
 func (c client) info(field string) string {
-	return regexp.MustCompile(field + `:([\w-]+)`).FindStringSubmatch(c.do("INFO"))[1]
+	return regexp.MustCompile(field + `:([\w.,=-]+)`).FindStringSubmatch(c.do("INFO"))[1]
 }
 
 // fill writes values with pipelines, and returns the first error or "".

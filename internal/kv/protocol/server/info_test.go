@@ -5,7 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/test/nodetest"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 func TestInfoCountsFunctions(t *testing.T) {
@@ -14,4 +16,19 @@ func TestInfoCountsFunctions(t *testing.T) {
 	c.do("FUNCTION", "LOAD", "#!lua name=lib\nredis.register_function('f', function() end) redis.register_function('g', function() end)")
 	require.Equal(t, "1", c.info("number_of_libraries"))
 	require.Equal(t, "2", c.info("number_of_functions"))
+}
+
+func TestUpgradedClusterKeepsItsVersionUntilItIsSet(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, nodetest.Options{Partitions: 4, EditMap: func(m *cluster.Map) { m.FirstFormat = 0 }})[0]
+	c := dial(t, n, "HSETEX a EX 99 FIELDS 2 f v g v", "HSETEX b EX 99 FIELDS 1 f v", "HSET c f v", "COPY a a DB 3")
+	require.Equal(t, "7.2.0", c.info("redis_version"))
+	require.Equal(t, "keys=3,expires=0,avg_ttl=0", c.info("db0"))
+
+	require.Equal(t, "OK", c.do("CONFIG", "SET", "redis-version", "8.8.0"))
+	fixture.WaitFor(t, "the new version", func() bool { return c.info("redis_version") == "8.8.0" })
+	require.Equal(t, "keys=3,expires=0,avg_ttl=0,subexpiry=2", c.info("db0"))
+	c.do("HPERSIST", "a", "FIELDS", "2", "f", "g")
+	require.Equal(t, "keys=3,expires=0,avg_ttl=0,subexpiry=1", c.info("db0"))
+	require.Equal(t, "keys=1,expires=0,avg_ttl=0,subexpiry=1", c.info("db3"))
 }

@@ -70,7 +70,7 @@ func New(n *node.Node, o Options) *Server {
 		// A server of its own shares no users, subscriptions or client limit with the one that serves data.
 		s.Sentinel = resp.New(resp.Options{
 			SentinelOnly: true, Sentinel: r.Sentinel, Backend: r.Backend, Budget: r.Budget, Logger: r.Logger, Version: r.Version,
-			MaxConnections: r.MaxConnections,
+			MaxConnections: r.MaxConnections, FirstFormat: r.FirstFormat,
 		})
 	}
 

@@ -21,6 +21,9 @@ type DatabaseKeys struct {
 // Expiring returns the number of keys with an expiry time and the mean of those times, in Unix milliseconds.
 func (d *DatabaseKeys) Expiring() (keys int, mean int64) { return d.count, d.mean() }
 
+// ExpiringHashes returns the number of hashes that have fields with an expiry time.
+func (d *DatabaseKeys) ExpiringHashes() int { return d.hashes }
+
 // Database returns the key counts of a database. The caller must hold the read lock.
 func (tb *table) Database(number int) DatabaseKeys {
 	if number > 0 {

@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -102,4 +103,42 @@ func TestClearLargeDatabaseKeepsRemainingKeys(t *testing.T) {
 		require.Equal(t, ring.Anchor(1), c.Key)
 		return true
 	}))
+}
+
+func TestExpiringHashesAreCountedThroughChangesAndSplits(t *testing.T) {
+	s, random := New(1), rand.New(rand.NewPCG(1, 2))
+	for range 30_000 {
+		switch key := inDatabase(random.IntN(2), random.IntN(5000)); random.IntN(5) {
+		case 0:
+			s.Delete(key)
+		case 1:
+			s.Set(key, []byte("v"), 0)
+		case 2: // as long as the next, so that they overwrite each other in place
+			s.Put(key, Hash, &Collection{Packed: make([]byte, 508)}, 0)
+		default:
+			s.Put(key, Hash, &Collection{Packed: make([]byte, 500), NextExpiry: 5000}, 0)
+		}
+	}
+	check := func(s *Store) {
+		var want [2]int
+		for database := range want {
+			for i := range 5000 {
+				key := inDatabase(database, i)
+				if it, ok := s.Get(key); ok && it.Kind == Hash && it.NextExpiry() != 0 {
+					want[database]++
+				}
+			}
+			counts := s.Database(database)
+			require.Equal(t, want[database], counts.ExpiringHashes(), "database %d", database)
+		}
+		require.Positive(t, want[0])
+	}
+	check(s)
+	upper := s.Split(ring.Range{End: ring.Slots / 2}, ring.Range{First: ring.Slots / 2, End: ring.Slots}, 1)
+	for _, half := range []*Store{s, upper} {
+		for !half.Slots.IsPruned() {
+			half.Slots.Prune(1000)
+		}
+		check(half)
+	}
 }

@@ -1,6 +1,10 @@
 package store
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+)
 
 // expiry finds expired keys without a separate index. Each segment has a lower bound on its expiry times, and each
 // entry has a bit that says whether its record has one. A segment is scanned once its bound has passed, which makes the
@@ -20,6 +24,8 @@ type expiry struct {
 type expirySum struct {
 	count     int
 	high, low uint64
+	// hashes counts the hashes with expiring fields among the same keys. The times of fields are not part of the sum.
+	hashes int
 }
 
 func (x *expirySum) add(at int64) {
@@ -35,6 +41,7 @@ func (x *expirySum) add(at int64) {
 func (x *expirySum) addAll(o *expirySum) {
 	var carry uint64
 	x.count += o.count
+	x.hashes += o.hashes
 	x.low, carry = bits.Add64(x.low, o.low, 0)
 	x.high += o.high + carry
 }
@@ -48,6 +55,7 @@ func (x *expirySum) remove(at int64) {
 func (x *expirySum) subtract(o *expirySum) {
 	var borrow uint64
 	x.count -= o.count
+	x.hashes -= o.hashes
 	x.low, borrow = bits.Sub64(x.low, o.low, 0)
 	x.high -= o.high + borrow
 }
@@ -58,6 +66,28 @@ func (x *expirySum) mean() int64 {
 	}
 	q, _ := bits.Div64(x.high, x.low, uint64(x.count)) // the mean of values below 2^63 is also below 2^63
 	return int64(q)
+}
+
+// expiringHashes returns what a stored value contributes to expirySum.hashes. A hash with expiring fields is never cold.
+func expiringHashes(storedKind Kind, value []byte) int {
+	if storedKind == Hash && value[0]&expiryPresentFlag != 0 {
+		return 1
+	}
+	return 0
+}
+
+func (r record) expiringHashes() int {
+	if r == nil {
+		return 0
+	}
+	return expiringHashes(r.storedKind(), r[r.keyStart()+r.keyLen():])
+}
+
+// addExpiringHashes changes the counts that include a key.
+func (tb *table) addExpiringHashes(key []byte, n int) {
+	if tb.expiry.hashes += n; n != 0 && ring.IsSinglePartition(key) {
+		tb.databases.of(key).hashes += n
+	}
 }
 
 // ExpiredKeys returns the number of keys deleted by expiry since this store was created or restored, and the store's

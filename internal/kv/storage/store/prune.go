@@ -93,6 +93,7 @@ func (sl *Slots) pruneSegment(n uint32) (work int) {
 func (sl *Slots) pruneRecord(l location, r record) {
 	if !ring.IsSinglePartition(r.key()) {
 		sl.keys.expiry.remove(r.expireAt())
+		sl.keys.expiry.hashes -= r.expiringHashes()
 	}
 	if r.kind() != String {
 		sl.keys.collections[r.kind()]--

@@ -89,6 +89,7 @@ func (r record) isTallied() bool { return r.expires() || r.storedKind() != Strin
 func (t *tally) add(r record) {
 	if !ring.IsSinglePartition(r.key()) {
 		t.times.add(r.expireAt())
+		t.times.hashes += r.expiringHashes()
 	}
 	if r.kind() != String {
 		t.collections[r.kind()]++
@@ -98,6 +99,7 @@ func (t *tally) add(r record) {
 func (t *tally) remove(r record) {
 	if !ring.IsSinglePartition(r.key()) {
 		t.times.remove(r.expireAt())
+		t.times.hashes -= r.expiringHashes()
 	}
 	if r.kind() != String {
 		t.collections[r.kind()]--

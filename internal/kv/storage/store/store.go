@@ -163,6 +163,7 @@ func (s *Store) remove(n uint32, i int, r record, hash uint64, moved bool) {
 	}
 	if r.kind() != String {
 		s.collections[r.kind()]--
+		s.addExpiringHashes(r.key(), -r.expiringHashes())
 		if !moved {
 			s.discardTrees(r)
 		}
@@ -314,6 +315,7 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 		s.databases.recordSet(key, old, expireAt)
 	}
 	if kind != String || old != nil && old.kind() != String {
+		s.addExpiringHashes(key, expiringHashes(kind, value)-old.expiringHashes())
 		s.updateCollectionCounts(old, kind&^coldKind, keepTrees)
 	}
 
@@ -357,7 +359,7 @@ func (s *Store) set(key, value []byte, kind Kind, expireAt int64, version uint64
 
 // overwrite writes a record over one of the same key and size.
 func (s *Store) overwrite(l location, r record, key, value []byte, kind Kind, expireAt int64, version uint64) {
-	sameTally := r.kind() == kind && r.expireAt() == expireAt
+	sameTally := r.kind() == kind && r.expireAt() == expireAt && (kind != Hash || r.expiringHashes() == expiringHashes(kind, value))
 	if !sameTally {
 		s.arena.removeFromTally(l, r)
 	}
