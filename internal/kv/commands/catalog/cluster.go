@@ -132,6 +132,11 @@ var clusterQueries = []*command.Spec{
 		},
 	},
 	{
+		Name: "saveconfig", Arity: 2,
+		Flags: command.Admin | command.Stale | command.NoAsyncLoading | command.ClusterOnly,
+		Docs:  command.Docs{Since: "3.0.0", Summary: "Returns OK: the node saves each change of the cluster by itself."},
+	},
+	{
 		Name: "help", Arity: 2,
 		Flags: command.Loading | command.Stale | command.ClusterOnly,
 		Docs:  command.Docs{Since: "5.0.0", Summary: "Describes each subcommand."},
@@ -153,7 +158,6 @@ var clusterChanges = []*command.Spec{
 	clusterChange("meet", "ip port [cluster-bus-port]", -4, "3.0.0", "Adds a node to the cluster."),
 	clusterChange("replicate", "node-id", 3, "3.0.0", "Makes the node a replica of a master."),
 	clusterChange("reset", "[HARD | SOFT]", -2, "3.0.0", "Resets the node's cluster membership."),
-	clusterChange("saveconfig", "", 2, "3.0.0", "Saves the node's cluster configuration."),
 	clusterChange("set-config-epoch", "config-epoch", 3, "3.0.0", "Sets the configuration epoch of a new node."),
 	clusterChange("setslot", "slot <IMPORTING node-id | MIGRATING node-id | NODE node-id | STABLE>", -4, "3.0.0",
 		"Moves a hash slot to another node."),

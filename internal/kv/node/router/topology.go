@@ -2,6 +2,7 @@ package router
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -22,8 +23,9 @@ func (r *Router) Topology() *topology.Topology {
 	if v == nil {
 		return &topology.Topology{Nodes: []topology.Endpoint{r.self}}
 	}
+	linkChanged := func(e topology.Endpoint) bool { return e.IsDown != r.isDown(e.ID) }
 	changes := v.Leaders.changes.Load()
-	if t := r.topology.Load(); t != nil && t.view == v && t.changes == changes {
+	if t := r.topology.Load(); t != nil && t.view == v && t.changes == changes && !slices.ContainsFunc(t.Nodes, linkChanged) {
 		return &t.Topology
 	}
 	t := &builtTopology{view: v, changes: changes}
@@ -33,13 +35,15 @@ func (r *Router) Topology() *topology.Topology {
 	return &t.Topology
 }
 
-// buildTopology fills in t and reports whether it stays valid until the map or a leader changes. It does not if another
+func (r *Router) isDown(id cluster.NodeID) bool { return id != r.rt.ID && !r.mux.Linked(id) }
+
+// buildTopology fills in t and reports whether it stays valid until the map, a leader or a link changes. It does not if another
 // node stands in for an unreachable leader.
 func (r *Router) buildTopology(v *View, t *topology.Topology) (cacheable bool) {
 	cacheable = true
 	t.Epoch = v.Map.Revision
 	t.Self = -1
-	indexes := map[cluster.NodeID]int{}
+	indexes := map[cluster.NodeID]int{} // of the reachable nodes
 	for i := range v.Map.Members {
 		m := &v.Map.Members[i]
 		endpoint, ok := endpointOf(m)
@@ -53,7 +57,9 @@ func (r *Router) buildTopology(v *View, t *topology.Topology) (cacheable bool) {
 		}
 		endpoint.Zone = cmp.Or(m.Zone, endpoint.Zone) // the operator reads the zone from the Kubernetes node
 		if ok && m.State != cluster.MemberLost {
-			indexes[m.ID] = len(t.Nodes)
+			if endpoint.IsDown = r.isDown(m.ID); !endpoint.IsDown {
+				indexes[m.ID] = len(t.Nodes)
+			}
 			t.Nodes = append(t.Nodes, endpoint)
 		}
 	}
@@ -65,7 +71,7 @@ func (r *Router) buildTopology(v *View, t *topology.Topology) (cacheable bool) {
 		slots := v.SlotMap.Ranges[p]
 		first, last := uint16(slots.First), uint16(slots.End-1)
 		serving := v.Keys.Partition(v.Keys.Databases.DefaultDatabaseSlot(first))
-		leader, isFirst := r.advertisedLeader(v, serving, indexes, t.Self)
+		leader, isFirst := v.advertisedLeader(serving, indexes, t.Self)
 		cacheable = cacheable && isFirst
 		if l := v.Leaders.at(p).history.last.Load(); l != nil {
 			t.Epoch += l.Term
@@ -81,7 +87,7 @@ func (r *Router) buildTopology(v *View, t *topology.Topology) (cacheable bool) {
 
 // advertisedLeader returns the index of the node that clients should use for a partition: the last known leader, else a
 // reachable replica, else this node. isFirst reports whether it is the first choice.
-func (r *Router) advertisedLeader(v *View, p uint32, indexes map[cluster.NodeID]int, self int) (index int, isFirst bool) {
+func (v *View) advertisedLeader(p uint32, indexes map[cluster.NodeID]int, self int) (index int, isFirst bool) {
 	var candidates []cluster.Replica
 	if int(p) < len(v.Map.Initial) {
 		candidates = v.Map.Initial[p]
@@ -91,8 +97,7 @@ func (r *Router) advertisedLeader(v *View, p uint32, indexes map[cluster.NodeID]
 	}
 	isFirst = true
 	for _, c := range candidates {
-		index, ok := indexes[c.Node]
-		if ok && (index == self || r.mux.Linked(c.Node)) {
+		if index, ok := indexes[c.Node]; ok {
 			return index, isFirst
 		}
 		isFirst = false

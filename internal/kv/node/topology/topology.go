@@ -42,6 +42,8 @@ type Endpoint struct {
 	ID       cluster.NodeID
 	Zone     string // may be empty
 	PeerPort int
+	// IsDown is set if this node has no connection to that one, which then has no slots.
+	IsDown bool
 	// At is indexed by listener. The internal address is always set; others may be zero.
 	At [command.NumListeners]Address
 }

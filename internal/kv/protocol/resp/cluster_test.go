@@ -237,7 +237,7 @@ func TestClusterChangesAreRejectedWithHint(t *testing.T) {
 	c := dial(t, address)
 	for _, line := range []string{
 		"MEET h 1", "FORGET " + firstID, "ADDSLOTS 1", "ADDSLOTSRANGE 1 2", "DELSLOTS 1", "DELSLOTSRANGE 1 2", "SETSLOT 1 NODE " + firstID,
-		"FAILOVER", "FAILOVER FORCE", "RESET HARD", "REPLICATE " + firstID, "FLUSHSLOTS", "BUMPEPOCH", "SAVECONFIG", "SET-CONFIG-EPOCH 1",
+		"FAILOVER", "FAILOVER FORCE", "RESET HARD", "REPLICATE " + firstID, "FLUSHSLOTS", "BUMPEPOCH", "SET-CONFIG-EPOCH 1",
 	} {
 		c.send("CLUSTER " + line + "\r\n")
 		reply, err := readReply(c.in, false)

@@ -62,8 +62,11 @@ func clusterShards(t *topology.Topology, v topologyView, r *command.Reply) {
 		}
 		r.BulkString("nodes")
 		r.Array(1)
-		host, ports := n.For(v.audience).Host, portsOf(n, v)
-		fields := [][2]string{{"id", string(n.ID)}, {"endpoint", host}, {"ip", host}, {"role", "master"}, {"health", "online"}}
+		host, ports, health := n.For(v.audience).Host, portsOf(n, v), "online"
+		if n.IsDown {
+			health = "fail"
+		}
+		fields := [][2]string{{"id", string(n.ID)}, {"endpoint", host}, {"ip", host}, {"role", "master"}, {"health", health}}
 		if n.Zone != "" {
 			fields = append(fields, [2]string{"availability-zone", n.Zone}) // as in Valkey
 		}
@@ -103,12 +106,14 @@ func clusterNodes(t *topology.Topology, v topologyView, r *command.Reply) {
 	var b strings.Builder
 	for i := range t.Nodes {
 		n := &t.Nodes[i]
-		flags := "master"
+		flags, link := "master", "connected"
 		if i == t.Self {
 			flags = "myself,master"
+		} else if n.IsDown {
+			flags, link = "master,fail", "disconnected"
 		}
 		address := n.For(v.audience)
-		fmt.Fprintf(&b, "%s %s:%d@%d %s - 0 0 %d connected", n.ID, address.Host, address.Port, n.PeerPort, flags, t.Epoch)
+		fmt.Fprintf(&b, "%s %s:%d@%d %s - 0 0 %d %s", n.ID, address.Host, address.Port, n.PeerPort, flags, t.Epoch, link)
 		for _, s := range slotsOf(t, i) {
 			b.WriteString(" " + strconv.Itoa(int(s.First)))
 			if s.Last != s.First {

@@ -202,7 +202,7 @@ var handlers = map[string]handler{
 	"cluster|meet":                  rejectClusterChange,
 	"cluster|replicate":             rejectClusterChange,
 	"cluster|reset":                 rejectClusterChange,
-	"cluster|saveconfig":            rejectClusterChange,
+	"cluster|saveconfig":            acknowledge,
 	"cluster|set-config-epoch":      rejectClusterChange,
 	"cluster|setslot":               rejectClusterChange,
 }
