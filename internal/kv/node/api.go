@@ -49,6 +49,9 @@ func (n *Node) HotKeys(context.Context) ([]cluster.HotKey, error) {
 	return n.keyStats.Hottest(n.clock.Monotonic()), nil
 }
 
+// KeyFrequency is keystats.Stats.Frequency.
+func (n *Node) KeyFrequency(key []byte) int { return n.keyStats.Frequency(key, n.clock.Monotonic()) }
+
 // SlotHeat returns the accesses by this node's clients per slot range, since the node started.
 func (n *Node) SlotHeat() cluster.SlotHeat { return n.keyStats.SlotHeat() }
 

@@ -16,10 +16,13 @@ var apiCommands = []string{"ringkv.read", "ringkv.write", "ringkv.writeonce", "r
 // never reach their partitions.
 const FetchStep = "ringkv.fetch"
 
+// IsInspection reports whether the command does not count as a use of its keys.
+func (s *Spec) IsInspection() bool { return !s.usesKeys && slices.Contains(inspections, s.FullName) }
+
 // deriveUses sets usesKeys, countsLookups and ignoresValues.
 func (s *Spec) deriveUses() {
 	direct := s.HasKeys() && s.Group != "scripting" && (s.Flags&Internal == 0 || slices.Contains(apiCommands, s.Name))
-	s.usesKeys = direct && !slices.Contains(inspections, s.FullName) || s.Name == FetchStep
+	s.usesKeys = direct && !s.IsInspection() || s.Name == FetchStep
 	s.countsLookups = direct && s.hasLookups()
 	s.ignoresValues = slices.Contains(valueBlind, s.FullName)
 }

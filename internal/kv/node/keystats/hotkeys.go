@@ -44,6 +44,7 @@ type Stats struct {
 	slots        cluster.SlotHeat // guarded by mu
 	load         load             // guarded by mu
 	multiSlot    multiSlot        // guarded by mu
+	frequent     frequentKeys     // guarded by mu
 }
 
 // New returns an empty Stats.
@@ -111,6 +112,9 @@ func (s *Stats) RecordAfter(previous, c *command.Call, now int64) {
 		}
 		if known || len(s.current) < maxTrackedKeys {
 			s.current[string(key)] = u
+		}
+		if !c.NoTouch && !c.Spec.IsInspection() {
+			s.frequent.add(key, uint32(weight), now)
 		}
 		seen++
 		return seen == maxKeysPerCall

@@ -1,6 +1,7 @@
 package keystats
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -91,4 +92,24 @@ func TestLoadIsAveragedOverWindow(t *testing.T) {
 	pass(0)
 	pass(0)
 	require.Nil(t, h.CurrentLoad(now), "negligible load is not reported")
+}
+
+func TestFrequencySurvivesAScanAndFades(t *testing.T) {
+	h, now := &Stats{rate: 1}, int64(time.Hour)
+	use := func(times int, name, key string) {
+		c := &command.Call{Spec: catalog.Commands.Lookup([]byte(name)), Args: [][]byte{[]byte(name), []byte(key)}}
+		for range times {
+			h.Record(c, now)
+		}
+	}
+	use(1000, "GET", "hot")
+	use(1000, "TTL", "inspected")
+	for i := range 20_000 {
+		use(2, "GET", strconv.Itoa(i))
+	}
+	require.Equal(t, 19, h.Frequency([]byte("hot"), now))
+	require.Zero(t, h.Frequency([]byte("inspected"), now))
+	require.Zero(t, h.Frequency([]byte("19999"), now))
+	require.Equal(t, 12, h.Frequency([]byte("hot"), now+2*frequencyHalfLife))
+	require.Zero(t, h.Frequency([]byte("hot"), now+100*frequencyHalfLife))
 }

@@ -310,7 +310,9 @@ func (c *conn) collect() need {
 			g.step.done(&call.Out)
 			g.step.done = nil
 		}
-		restoreOriginalCommand(call)
+		if restoreOriginalCommand(call); call.Spec == objectFreqSpec {
+			c.server.raiseFrequency(call)
+		}
 		reply := c.standaloneReply(call.Out.Buf)
 		if call.Out.Proto == noReply {
 			reply = nil

@@ -45,6 +45,8 @@ type Options struct {
 	Budget *budget.Budget
 	// DataHeadroom returns how many more bytes of data the fullest node can hold. If nil, there is no limit.
 	DataHeadroom func() int64
+	// KeyFrequency returns a lower bound for OBJECT FREQ of a stored key. It may be nil.
+	KeyFrequency func(key []byte) int
 	// StallTimeout is how long a client may hold memory without reading or sending while others wait for it; default 10 s.
 	StallTimeout time.Duration
 	// IdleTimeout is how long a client without subscriptions may be idle; 0 means no limit.

@@ -251,11 +251,12 @@ var Commands = []*command.Spec{
 				KeySpecs: command.KeyAt(2, command.KeyRO),
 				Run:      objectFreq,
 				Docs: command.Docs{
-					Syntax:     "key",
-					Since:      "4.0.0",
-					Summary:    "Returns a key's access frequency, if its database has an LFU eviction policy.",
-					Difference: "The count ranges from 0 to 3, and is not available in scripts and transactions that write.",
-					Tips:       nondeterministic,
+					Syntax:  "key",
+					Since:   "4.0.0",
+					Summary: "Returns a key's access frequency, if its database has an LFU eviction policy.",
+					Difference: "The count exceeds 3 only for keys that this node's clients use often, and only outside scripts and transactions. " +
+						"It is not available in scripts and transactions that write.",
+					Tips: nondeterministic,
 				},
 			},
 			{
