@@ -129,7 +129,7 @@ var serverCommands = []*command.Spec{
 					Summary: "Changes settings at run time.",
 					Tips:    []string{"request_policy:all_nodes", "response_policy:all_succeeded"},
 					Difference: "requirepass sets the default user's password for the whole cluster and applies to all connections. maxclients, " +
-						"timeout, client-output-buffer-limit, tracking-table-max-keys, slowlog-log-slower-than, slowlog-max-len and " +
+						"timeout, client-output-buffer-limit, tracking-table-max-keys, slowlog-log-slower-than, slowlog-max-len, acllog-max-len and " +
 						"latency-monitor-threshold apply to this node until it restarts. notify-keyspace-events, stream-node-max-entries and the " +
 						"thresholds that OBJECT ENCODING uses apply to all nodes. Settings for features that ringkv lacks, such as " +
 						"stop-writes-on-bgsave-error, are accepted and ignored. Any other setting accepts only its current value.",
