@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"math/bits"
 	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
 )
 
 // Victims are chosen by a hand that passes over the index in hash order:
@@ -53,6 +55,8 @@ type choice struct {
 	pool      []pooledKey
 	// idleSearch is the number of slots that the hand may still pass before it must find an idle key.
 	idleSearch int
+	// outlookSearch is the number of slots that the hand may still pass before it accepts a first victim that exceeds the outlook.
+	outlookSearch int
 }
 
 // pooledKey is a key with an LRU or LRM policy.
@@ -79,6 +83,8 @@ type evictionGroup struct {
 	seen int
 	best entry
 	rank uint64
+	// passedOver is the number of groups since the last victim.
+	passedOver int
 }
 
 // ChooseVictims chooses keys of about the given total size, but deletes nothing. The work per call is bounded, so it may choose
@@ -93,6 +99,7 @@ func (x *Evictor) ChooseVictims(target VictimTarget, now, bytes int64, isLocked 
 	if x.probation.failed = nil; lfuKeys > 0 {
 		c.idleSearch = idleSearchSlots
 	}
+	c.outlookSearch = min(lap, surveyKeys*sampleSlotsPerKey) + 1
 	// The hand needs four passes to find a key if all are in use.
 	for visits := min(maxVisits, 6*x.keys.index.slots+c.idleSearch); visits > 0 && !c.isComplete(); visits-- {
 		if x.probation.len() > queued && !c.sparesQueue() {
@@ -159,6 +166,7 @@ func (c *choice) visitHand() {
 	c.handSlot++
 	isSearching := c.idleSearch > 0
 	c.idleSearch--
+	c.outlookSearch--
 	e, u := seg.slots[slot], seg.uses.get(slot)
 	if e == 0 || c.onlyVolatile && !e.expires() {
 		return
@@ -204,9 +212,9 @@ func (c *choice) drainPool() {
 	needsMore := func() bool { return taken*poolShare < eligible && !c.isComplete() }
 	for ; ranks != 0 && needsMore(); ranks &= ranks - 1 {
 		rank, oldest := bits.TrailingZeros32(ranks), buffer[:0]
-		if len(c.Keys) > 0 && c.target != InResidentValues && c.exceedsOutlook(rank) {
+		if c.exceedsOutlook(c.generations.list[rank].outlook(c.aging.now)) {
 			if taken == 0 {
-				c.wanted = 0 // other partitions may have better victims now
+				c.endEarly()
 			}
 			break
 		}
@@ -228,27 +236,54 @@ func (c *choice) drainPool() {
 	c.pool = c.pool[:0]
 }
 
+// exceedsOutlook reports whether to pass over keys because Outlook has announced clearly better victims. With an outlook like
+// theirs, the partition might have been spared.
+func (c *choice) exceedsOutlook(keys eviction.Outlook) bool {
+	isBinding := c.survey.isValid && c.target != InResidentValues && (len(c.Keys) > 0 || c.outlookSearch > 0)
+	return isBinding && c.survey.outlook(c.now, c.aging.now).Precedes(keys)
+}
+
+// endEarly completes a choice that has any victims, because other partitions may have better ones now.
+func (c *choice) endEarly() {
+	if len(c.Keys) > 0 {
+		c.wanted = 0
+	}
+}
+
 // consider takes a key that has not been used, or adds it to its policy's group.
 func (c *choice) consider(e entry, by scheme) {
 	switch r := c.candidate(e); {
 	case r == nil:
 	case by == byChance:
-		c.addToGroup(&c.groups[0], randomGroup, e, c.random.Uint64())
+		if g := &c.groups[0]; g.add(randomGroup, e, c.random.Uint64()) {
+			c.take(g.best)
+		}
 	case by == byExpiry && r.expireAt() >= c.now:
-		c.addToGroup(&c.groups[1], expiryGroup, e, uint64(r.expireAt()))
+		if g := &c.groups[1]; g.add(expiryGroup, e, uint64(r.expireAt())) {
+			c.takeExpiring(g)
+		}
 	default:
 		c.take(e)
 	}
 }
 
-func (c *choice) addToGroup(g *evictionGroup, size int, e entry, rank uint64) {
+// takeExpiring takes the key of a group that expires first, unless its TTL exceeds the outlook.
+func (c *choice) takeExpiring(g *evictionGroup) {
+	if !c.exceedsOutlook(expiryOutlook(int64(g.rank), c.now)) {
+		g.passedOver = 0
+		c.take(g.best)
+	} else if g.passedOver++; g.passedOver*expiryGroup >= poolKeys {
+		c.endEarly()
+	}
+}
+
+// add reports whether the candidate completes a group of the given size.
+func (g *evictionGroup) add(size int, e entry, rank uint64) (isComplete bool) {
 	if g.seen == 0 || rank < g.rank {
 		g.best, g.rank = e, rank
 	}
-	if g.seen++; g.seen == size {
-		g.seen = 0
-		c.take(g.best)
-	}
+	g.seen = (g.seen + 1) % size
+	return g.seen == 0
 }
 
 // candidate returns the record of an entry, or nil if it may not be taken.

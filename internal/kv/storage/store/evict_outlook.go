@@ -11,6 +11,8 @@ const (
 	surveyKeys, surveyShare = 64, 16
 	// sampleSlotsPerKey bounds the slots that sampleUses visits, as a multiple of the sample's size.
 	sampleSlotsPerKey = 32
+	// With an LFU policy, keys count as idle for these times, so that a partition of unread keys precedes one of popular keys.
+	popularIdleSeconds, unreadIdleSeconds = 1, 2
 )
 
 // survey describes the next victims in absolute times, so it stays valid while the store is not used.
@@ -19,6 +21,9 @@ type survey struct {
 	keys     int // in the store
 	lastUse  period
 	expireAt int64 // 0 unless all keys are evicted by their TTL
+	// With an LFU policy, isPopular means that even the next victims are in use, and isUnread that most keys have never been used.
+	// Partitions with the same workload do not differ that much.
+	isPopular, isUnread bool
 }
 
 // Outlook describes the keys that ChooseVictims would take next. now is in Unix milliseconds. The caller must hold the write lock.
@@ -30,10 +35,25 @@ func (x *Evictor) Outlook(now int64) (o eviction.Outlook) {
 	if !v.isValid || max(x.keys.Len()-v.keys, v.keys-x.keys.Len()) > v.keys/4 {
 		*v = x.takeSurvey()
 	}
+	return v.outlook(now, x.aging.now)
+}
+
+// outlook takes the time in Unix milliseconds, and in seconds of the monotonic clock.
+func (v *survey) outlook(wall, second int64) eviction.Outlook {
 	if v.expireAt != 0 {
-		return eviction.Outlook{TTL: max(v.expireAt-now, 0)/1000 + 1}
+		return expiryOutlook(v.expireAt, wall)
 	}
-	return v.lastUse.outlook(x.aging.now)
+	o := v.lastUse.outlook(second)
+	if v.isPopular {
+		o.MaxIdle = popularIdleSeconds
+	} else if v.isUnread {
+		o.MinIdle = max(o.MinIdle, unreadIdleSeconds)
+	}
+	return o
+}
+
+func expiryOutlook(expireAt, now int64) eviction.Outlook {
+	return eviction.Outlook{TTL: max(expireAt-now, 0)/1000 + 1}
 }
 
 // outlook describes keys that were last used in the period.
@@ -47,15 +67,15 @@ func (p period) outlook(now int64) (o eviction.Outlook) {
 	return o
 }
 
-// exceedsOutlook reports whether the keys of a generation are clearly more recent than Outlook has announced.
-func (x *Evictor) exceedsOutlook(rank int) bool {
-	now := x.aging.now
-	return x.survey.isValid && x.survey.lastUse.outlook(now).Precedes(x.generations.list[rank].outlook(now))
-}
-
 func (x *Evictor) takeSurvey() survey {
 	from, until, expiries := make([]int64, 0, surveyKeys), make([]int64, 0, surveyKeys), make([]int64, 0, surveyKeys)
+	var inUse, unread int
 	x.sampleUses(surveyKeys, func(e entry, u use, by scheme) {
+		if by == byFrequency && u.count() > 0 && !u.isIdle() {
+			inUse++
+		} else if by == byFrequency && u.count() == 0 && u&onProbation != 0 {
+			unread++
+		}
 		p := x.lastUse(u, by)
 		if from, until = append(from, p.from), append(until, p.until); by == byExpiry {
 			if r := x.keys.ownRecord(e); r != nil {
@@ -74,6 +94,9 @@ func (x *Evictor) takeSurvey() survey {
 		v.expireAt = early(expiries)
 	default:
 		v.lastUse = period{early(from), early(until)}
+		if !x.schemes.has(byRecency) { // otherwise, other partitions report exact idle times
+			v.isPopular, v.isUnread = len(from)-inUse <= len(from)/surveyShare, 2*unread > len(from)
+		}
 	}
 	return v
 }

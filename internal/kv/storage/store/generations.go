@@ -109,9 +109,10 @@ func (g *generations) merge(keys []int) {
 }
 
 // mergeCost returns the size of generation i with the next. A long pause between them counts extra, because the new keys would look old.
+// That includes keys which the sample has missed.
 func (g *generations) mergeCost(keys []int, i int) int {
 	cost, ended, began := keys[i]+keys[i+1], g.list[i].until, g.list[i+1].from
-	if keys[i] > 0 && keys[i+1] > 0 && began > ended && began-ended > g.list[g.len-1].from-began {
+	if keys[i] > 0 && began > ended && began-ended > g.list[g.len-1].from-began {
 		cost += censusKeys / poolShare
 	}
 	return cost
