@@ -32,3 +32,16 @@ func TestSizesOfAllKeysSumToStoreSize(t *testing.T) {
 		require.InEpsilon(t, st.Bytes(), sum, test.within+1e-9, "%d elements", test.elements)
 	}
 }
+
+func TestSortedSetsFollowTheSizingPage(t *testing.T) {
+	const members = 1000
+	for _, length := range []int{36, 300, 3000} {
+		st := store.New(1)
+		z := OpenSortedSet(st, []byte("jobs"), store.Item{})
+		for i := range members {
+			z.Put(fmt.Appendf(nil, "%0*d", length, i), float64(i))
+		}
+		z.Save()
+		require.InEpsilon(t, members*(2*length+20), st.Bytes(), 0.05, "members of %d bytes", length)
+	}
+}
