@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
-// The Redis version reported to scripts, whose behavior they can expect.
+// The Redis version reported to scripts, whose behavior they can expect. A script can store it, so another value needs a new batch format.
 const (
 	redisVersion       = "7.2.0"
 	redisVersionNumber = 7<<16 | 2<<8

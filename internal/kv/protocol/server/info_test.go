@@ -18,6 +18,14 @@ func TestInfoCountsFunctions(t *testing.T) {
 	require.Equal(t, "2", c.info("number_of_functions"))
 }
 
+// Replicas of earlier releases, and replays of their logs, must compute the same result.
+func TestScriptsSeeAFixedVersion(t *testing.T) {
+	t.Parallel()
+	c := dial(t, nodetest.Start(t, nodetest.Options{})[0], "CONFIG SET redis-version 8.8.0")
+	require.Contains(t, c.do("EVAL", "return redis.REDIS_VERSION", "0"), "7.2.0")
+	require.Equal(t, 0x070200, c.number("EVAL", "return redis.REDIS_VERSION_NUM", "0"))
+}
+
 func TestUpgradedClusterKeepsItsVersionUntilItIsSet(t *testing.T) {
 	t.Parallel()
 	n := nodetest.Start(t, nodetest.Options{Partitions: 4, EditMap: func(m *cluster.Map) { m.FirstFormat = 0 }})[0]
