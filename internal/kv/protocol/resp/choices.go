@@ -50,27 +50,41 @@ func (c *choice) value(s *Server, stored string) string {
 	return c.usual
 }
 
-// current returns the value according to the node's own replicas.
-func (c *choice) current(s *Server) string { return c.value(s, s.options.Backend.Setting(c.name)) }
+// current returns the value according to the node's own replicas, or the last one that the node has seen if it has none.
+func (c *choice) current(s *Server) string { return c.resolve(s, s.options.Backend.Setting(c.name)) }
 
 func (c *choice) isUsual(s *Server) bool { return c.current(s) == c.usual }
 
-// lastKnown is like current, but never waits, and still works when the node has given up its replicas.
+// lastKnown is like current, but never waits.
 func (c *choice) lastKnown(s *Server) string {
-	stored := s.options.Backend.PeekSetting(c.name)
-	if stored != "" {
-		s.knownChoices.Store(c, stored)
-	} else if known, ok := s.knownChoices.Load(c); ok {
+	return c.resolve(s, s.options.Backend.PeekSetting(c.name))
+}
+
+// resolve is like value, but remembers the stored value, and uses it later in place of an empty one.
+func (c *choice) resolve(s *Server, stored string) string {
+	if known, ok := s.knownChoices.Load(c); ok && stored == "" {
 		stored = known.(string)
+	} else if stored != "" && known != stored {
+		s.knownChoices.Store(c, stored)
 	}
 	return c.value(s, stored)
 }
 
-// refreshChoices keeps the results of lastKnown recent.
+// refreshChoices keeps the remembered values recent. A node without replicas asks a leader, in the background.
 func (s *Server) refreshChoices() {
 	for _, c := range choices {
 		c.lastKnown(s)
 	}
+	if s.options.HasReplicas == nil || s.options.HasReplicas() || !s.canListShared() || s.isFetchingChoices.Swap(true) {
+		return
+	}
+	s.running.Go(func() {
+		defer s.isFetchingChoices.Store(false)
+		stored, _ := s.fetchShared() // after a failure, the values stay as they are
+		for _, c := range choices {
+			c.resolve(s, stored[c.name])
+		}
+	})
 }
 
 // change is like Server.prepareChange.

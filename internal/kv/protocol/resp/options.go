@@ -24,6 +24,8 @@ type Options struct {
 	PubSub PubSub
 	// FirstFormat returns cluster.Map.FirstFormat, which selects the defaults of some settings. nil means the latest format.
 	FirstFormat func() int
+	// HasReplicas reports whether the node has a replica, from which Backend.Setting reads. nil means that it has.
+	HasReplicas func() bool
 	// Sentinel answers SENTINEL commands. If nil, they are rejected.
 	Sentinel *sentinel.Sentinel
 	// SentinelOnly makes the server look like a Sentinel without a password. It serves no data and accepts any credentials.

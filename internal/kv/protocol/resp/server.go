@@ -38,7 +38,9 @@ type Server struct {
 	subscriptions subscriptions
 	monitors      monitors
 	scripts       *scripts.SourceCache
-	knownChoices  sync.Map // stored values by *choice; see lastKnown
+	knownChoices  sync.Map // stored values by *choice; see choice.resolve
+
+	isFetchingChoices atomic.Bool
 
 	// Settings that CONFIG SET can change.
 	maxConnections atomic.Int64

@@ -22,8 +22,12 @@ func isShared(o Setting) bool {
 
 // canReadShared reports whether some of the settings are shared, and the cluster has the command that reads them.
 func (s *Server) canReadShared(found []Setting) bool {
+	return slices.ContainsFunc(found, isShared) && s.canListShared()
+}
+
+func (s *Server) canListShared() bool {
 	spec, _ := operations.GetSettings()
-	return slices.ContainsFunc(found, isShared) && s.options.Backend.Format() >= spec.Format
+	return s.options.Backend.Format() >= spec.Format
 }
 
 // canShare reports whether the cluster has the command that sets shared settings.
@@ -32,14 +36,19 @@ func (s *Server) canShare() bool {
 	return s.options.Backend.Format() >= spec.Format
 }
 
-// readShared replaces the values of the shared settings with a leader's. It blocks.
-func (s *Server) readShared(found []Setting, database int) {
+// fetchShared returns the settings that a leader has stored. It blocks.
+func (s *Server) fetchShared() (stored map[string]string, ok bool) {
 	spec, args := operations.GetSettings()
 	call := command.NewCall(spec, args, 2)
 	call.Deadline = time.Now().Add(settingsReadTimeout)
 	call.Observer = new(command.RevisionRecorder) // with a witness, only the leader answers
 	s.options.Backend.Submit([]*command.Call{call})
-	stored, ok := operations.DecodeSettings(call.Wait())
+	return operations.DecodeSettings(call.Wait())
+}
+
+// readShared replaces the values of the shared settings with a leader's. It blocks.
+func (s *Server) readShared(found []Setting, database int) {
+	stored, ok := s.fetchShared()
 	if !ok {
 		return
 	}

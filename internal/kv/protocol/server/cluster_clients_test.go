@@ -107,3 +107,13 @@ func TestUpgradedClusterReportsNoReplicaRole(t *testing.T) {
 	require.NoError(t, first.ConfigSet(ctx, "sentinel-replica-role", "slave").Err())
 	fixture.WaitFor(t, "a replica", hasReplica)
 }
+
+func TestNodeWithoutReplicasFollowsSharedSettings(t *testing.T) {
+	t.Parallel()
+	nodes := nodetest.Start(t, nodetest.Options{Nodes: 3, Partitions: 2, Replicas: 1})
+	require.Nil(t, nodes[2].Node.SharedState())
+	dial(t, nodes[0], "CONFIG SET notify-keyspace-events E$ cluster-keyspace-events all", "CONFIG SET redis-version 7.2.0")
+	empty := dial(t, nodes[2])
+	fixture.WaitFor(t, "the stored version", func() bool { return empty.info("redis_version") == "7.2.0" })
+	require.Equal(t, 4, deliveries(t, nodes[1:], func(n *nodetest.Node) string { return n.Options.ClusterAddress }))
+}

@@ -65,13 +65,14 @@ func New(n *node.Node, o Options) *Server {
 	r.Sentinel = sentinel.New(sentinel.Config{Group: n.SentinelGroup, Map: n.Map, Discovery: n.Discovery(), Names: o.SentinelMasters})
 	r.KeyFrequency = n.KeyFrequency
 	r.FirstFormat = func() int { return cmp.Or(n.Map(), new(cluster.Map)).FirstFormat }
+	r.HasReplicas = func() bool { return n.SharedState() != nil }
 	s.RESP = resp.New(r)
 	s.disconnectWhenDemoted(n)
 	if o.Node.SentinelAddress != "" {
 		// A server of its own shares no users, subscriptions or client limit with the one that serves data.
 		s.Sentinel = resp.New(resp.Options{
 			SentinelOnly: true, Sentinel: r.Sentinel, Backend: r.Backend, Budget: r.Budget, Logger: r.Logger, Version: r.Version,
-			MaxConnections: r.MaxConnections, FirstFormat: r.FirstFormat,
+			MaxConnections: r.MaxConnections, FirstFormat: r.FirstFormat, HasReplicas: r.HasReplicas,
 		})
 	}
 
