@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kvctl/redisexport"
+	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -86,6 +87,10 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		fmt.Fprintf(cmd.OutOrStdout(), "Wrote %s: %s, %s.\n", name, contents, units.Bytes(uint64(seen.Bytes.Load())))
 		fmt.Fprintln(wrapOutput(cmd.OutOrStdout()), `Start the server with "appendonly no": otherwise it ignores the file and overwrites it. `+
 			"To use an append-only file, run CONFIG SET appendonly yes afterwards.")
+	}
+	if n := seen.ImportKeys.Load(); n > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "The file includes %s named %s*, in which an earlier import recorded its progress.\n",
+			units.Plural(n, "key"), redisimport.KeyPrefix)
 	}
 	if n := seen.FieldTTLs.Load(); n > 0 && !valkey {
 		fmt.Fprintf(cmd.ErrOrStderr(),

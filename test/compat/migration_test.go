@@ -208,6 +208,17 @@ func TestMigrationAfterARehearsalWhileTheApplicationWrites(t *testing.T) {
 	app.requireDataIn(t, c, nil)
 }
 
+func TestExportExplainsTheKeysThatACutoverLeaves(t *testing.T) {
+	t.Parallel()
+	c, s := startDedicatedCluster(t), redis88.start(t)
+	sendLines(t, s.Client, "SET k v")
+	c.kvctl(t, "import", s.url(), "--cutover")
+	require.EqualValues(t, 4, c.DBSize(t.Context()).Val())
+	out := c.kvctl(t, "export", filepath.Join(t.TempDir(), "dump.rdb"))
+	require.Contains(t, out, "4 keys")
+	require.Contains(t, out, "includes 3 keys named ringkv.import:*")
+}
+
 // This follows "Export to Redis or Valkey".
 func TestExportSurvivesTheSwitchToAnAOF(t *testing.T) {
 	t.Parallel()

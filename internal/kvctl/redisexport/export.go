@@ -3,6 +3,7 @@
 package redisexport
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -20,6 +21,7 @@ type Stats struct {
 	Keys, Bytes, Libraries atomic.Int64
 	Redis8                 atomic.Int64 // streams with the state of XADD IDMP or XNACK
 	FieldTTLs              atomic.Int64 // hashes with fields that expire
+	ImportKeys             atomic.Int64 // keys in which an import has recorded its state
 }
 
 // Export writes the file, in the format of Valkey 9 if valkey is set, and counts its contents in seen. conn is unusable afterwards.
@@ -65,6 +67,9 @@ func (x *Stats) read(in io.Reader) error {
 			x.Libraries.Add(1)
 		} else if err == nil && !e.More {
 			x.Keys.Add(1)
+			if e.DB == 0 && bytes.HasPrefix(e.Key, []byte(redisimport.KeyPrefix)) {
+				x.ImportKeys.Add(1)
+			}
 			if e.HasRedis8State() {
 				x.Redis8.Add(1)
 			}

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// checkpointPrefix, followed by a server's address or replication ID, is the key of its checkpoint.
-	checkpointPrefix = "ringkv.import:"
+	// KeyPrefix begins the import's own keys in database 0. With a server's address or replication ID, it is the key of its checkpoint.
+	KeyPrefix = "ringkv.import:"
 	// checkpointTTL is how long a checkpoint is kept.
 	checkpointTTL = 7 * 24 * time.Hour
 )

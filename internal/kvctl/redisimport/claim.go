@@ -25,7 +25,7 @@ import (
 //
 // Any run can take over at any time. The previous run wrote only keys that changed after its last checkpoint, and the next one
 // copies all of those again.
-const ClaimsKey = checkpointPrefix + "sources"
+const ClaimsKey = KeyPrefix + "sources"
 
 var (
 	// ErrCutoverStarted means that a cutover has taken over from this run. Follower.AwaitCutover returns its outcome.

@@ -70,7 +70,7 @@ func (m *migration) cutOver(t *testing.T) {
 func (s *server) delayNextWrite(name string) (arrived chan struct{}, release func()) {
 	arrived, released := make(chan struct{}), make(chan struct{})
 	hold := func(transaction [][][]byte) {
-		if commandName(transaction[0]) == name && !strings.HasPrefix(string(transaction[0][1]), checkpointPrefix) {
+		if commandName(transaction[0]) == name && !strings.HasPrefix(string(transaction[0][1]), KeyPrefix) {
 			s.beforeExec.Store(nil)
 			close(arrived)
 			<-released

@@ -222,7 +222,7 @@ func (f *Follower) claimHistory(ctx context.Context, s *followedServer, at Posit
 func (f *Follower) restoreCheckpoint(ctx context.Context, s *followedServer, names []string) error {
 	var used checkpoint
 	for _, name := range names {
-		key := checkpointPrefix + name
+		key := KeyPrefix + name
 		replies, err := f.claim.link.read(ctx, 0, makeArgs("GET", key))
 		if err != nil {
 			return err
@@ -236,7 +236,7 @@ func (f *Follower) restoreCheckpoint(ctx context.Context, s *followedServer, nam
 		}
 		if flags := c.missingFlags(s.rules); len(flags) > 0 {
 			return fmt.Errorf("the import from %s was started with %s: run the command with the same flags, "+
-				"or delete the keys %s* and add --replace to start over", s.origin, strings.Join(flags, ", "), checkpointPrefix)
+				"or delete the keys %s* and add --replace to start over", s.origin, strings.Join(flags, ", "), KeyPrefix)
 		}
 		used = c
 	}
@@ -434,7 +434,7 @@ func (f *Follower) save(ctx context.Context, s *followedServer, at Position) err
 		return err
 	}
 	var commands [][][]byte
-	for _, key := range []string{checkpointPrefix + s.origin.address, checkpointPrefix + at.ID} {
+	for _, key := range []string{KeyPrefix + s.origin.address, KeyPrefix + at.ID} {
 		commands = append(commands, makeArgs("SET", key, text, "EX", formatInt(int64(checkpointTTL/time.Second))))
 		if !slices.Contains(s.keys, key) {
 			s.keys = append(s.keys, key)

@@ -106,7 +106,7 @@ func TestFollowSurvivesDisconnectsAndRestarts(t *testing.T) {
 	require.NoError(t, l.Open(t.Context(), again.options()))
 	require.NoError(t, l.Load(Scan(t.Context(), origin)))
 	require.NoError(t, l.Close())
-	for _, key := range strings.Fields(s.do("KEYS " + checkpointPrefix + "*")) {
+	for _, key := range strings.Fields(s.do("KEYS " + KeyPrefix + "*")) {
 		s.do("DEL " + key)
 	}
 	require.EventuallyWithT(t, func(c *assert.CollectT) { // keys may expire between the two reads

@@ -106,7 +106,7 @@ func (r *Reconciliation) absentAtSource(ctx context.Context, db int, keys []resp
 	rules, absent, questions := &r.follower.Loader.Rules, map[string]bool{}, map[location][][]byte{}
 	for i := range keys {
 		key := keys[i].Text
-		if db == 0 && bytes.HasPrefix(key, []byte(checkpointPrefix)) || isTempKey(ring.Spread.AppendStoredKey(nil, db, key)) {
+		if db == 0 && bytes.HasPrefix(key, []byte(KeyPrefix)) || isTempKey(ring.Spread.AppendStoredKey(nil, db, key)) {
 			continue
 		}
 		for _, from := range rules.sourcesOf(db, key) {

@@ -78,7 +78,7 @@ func (r *Rules) classify(e *rdb.Entry, now time.Time) verdict {
 
 // isBookkeeping reports whether a key would be imported under a name that the import itself uses.
 func (r *Rules) isBookkeeping(e *rdb.Entry) bool {
-	return bytes.HasPrefix(e.Key, []byte(checkpointPrefix)) && r.mapsToDB0(e.DB) && r.Prefixes[e.DB] == ""
+	return bytes.HasPrefix(e.Key, []byte(KeyPrefix)) && r.mapsToDB0(e.DB) && r.Prefixes[e.DB] == ""
 }
 
 // isBlocker reports whether a key cannot be imported and the rules do not skip it.
