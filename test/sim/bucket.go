@@ -47,6 +47,7 @@ func (p *process) openBucket(cluster.BackupLocation) (bucket.Bucket, error) {
 // callBucket performs one request.
 func callBucket[T any](ctx context.Context, p *process, name string, do func(objectStore) (T, error)) (none T, _ error) {
 	s := p.w.site
+	s.bucketRequests = append(s.bucketRequests, name)
 	if !s.bridge.isYielding() && !isTask() { // the simulation is waiting for this goroutine, so no time can pass
 		if s.bucket.unreachableUntil > s.now {
 			return none, errBucket

@@ -79,6 +79,8 @@ type site struct {
 	restore *cluster.Restore // how the cluster was created, if as a standby
 	phase   string           // in the last record that it has stored
 	bucket  bucketFaults
+	// bucketRequests describes the cluster's requests to the bucket.
+	bucketRequests []string
 	// cutUntil is when packets to the other cluster pass again.
 	cutUntil int64
 }
@@ -113,12 +115,12 @@ func (s *site) configure(spec *coordinator.Spec) {
 	}
 	spec.Settings.Backups = cmp.Or(s.pair.backups, spec.Settings.Backups)
 	if s.pair.config.Standby.MaxLoss {
-		spec.Settings.MaxLossSeconds = int(cluster.MinMaxLoss.Seconds())
+		spec.Settings.MaxLossSeconds = int(cluster.MinMaxLoss.Seconds()) + s.pair.backups.LogSeconds
 	}
 }
 
-// runPair is Run for two clusters.
-func runPair(c Config, e *engine) Result {
+// newPair starts the machines of two clusters.
+func newPair(c Config, e *engine) *pair {
 	p := &pair{engine: e, config: c, objects: objectStore{}, result: StandbyResult{StepCrashes: map[string]int{}}}
 	e.bridge = &bridge{e: e}
 	e.bridge.tick()
@@ -131,6 +133,12 @@ func runPair(c Config, e *engine) Result {
 		s.startMachines()
 		s.oracle.watch()
 	}
+	return p
+}
+
+// runPair is Run for two clusters.
+func runPair(c Config, e *engine) Result {
+	p := newPair(c, e)
 	p.sites[0].startOperator("operator")
 	p.load.start()
 	if c.Tiering {

@@ -258,7 +258,7 @@ func (a *Archiver) shipLog(ctx context.Context, m *cluster.Map) error {
 	if err := a.beginRound(ctx, m); err != nil { // first, because the new leader's objects would hide a gap from refreshShipped
 		return err
 	}
-	if a.rt.Clock.Monotonic()-a.lastRefresh >= refreshInterval.Nanoseconds() {
+	if a.isRefreshDue() {
 		if err := a.refreshShipped(ctx, m.ClusterID); err != nil {
 			return err
 		}
@@ -361,6 +361,15 @@ func (a *Archiver) open(location cluster.BackupLocation) error {
 	a.location, a.bucket, a.shipped, a.lastRefresh = location, b, map[uint32]backup.LogPart{}, 0
 	a.unchecked, a.rollback = nil, 0
 	return nil
+}
+
+// isRefreshDue reports whether it is time for refreshShipped. The nodes of a standby have nothing to archive.
+func (a *Archiver) isRefreshDue() bool {
+	if a.rt.Clock.Monotonic()-a.lastRefresh < refreshInterval.Nanoseconds() {
+		return false
+	}
+	own, _ := a.replicaPositions()
+	return len(own) > 0
 }
 
 // refreshShipped reads the archived position of each partition, and allows the local log to discard entries up to it.

@@ -16,6 +16,8 @@ const (
 	// few minutes, and so misses the objects of a node whose clock is wrong.
 	fullListingInterval = 30 * time.Second
 	recentMinutes       = 3
+	// rareListingInterval replaces fullListingInterval while the reader knows where to expect new objects.
+	rareListingInterval = 5 * time.Minute
 )
 
 // logListing finds the objects of a growing archive that have not been read yet, oldest first.
@@ -23,12 +25,14 @@ type logListing struct {
 	bucket    bucket.Bucket
 	clusterID string
 
-	newest   cluster.Millis // the latest time in the name of an object that was read
-	floor    cluster.Millis // see LogReader.SkipBefore
-	read     map[string]bool
-	unread   []bucket.Object
-	complete bool      // unread reaches the end of the archive, as of the last listing
-	listedAt time.Time // of the last full listing
+	newest    cluster.Millis // the latest time in the name of an object that was read
+	floor     cluster.Millis // see LogReader.SkipBefore
+	expected  cluster.Millis // see LogReader.ExpectAfter
+	lastBytes int64          // see LogReader.LastReadBytes
+	read      map[string]bool
+	unread    []bucket.Object
+	complete  bool      // unread reaches the end of the archive, as of the last listing
+	listedAt  time.Time // of the last full listing
 }
 
 // next returns the next objects to read, up to a number and approximate total size, or none at the end of the archive.
@@ -47,7 +51,9 @@ func (l *logListing) next(ctx context.Context, count int, bytes int64) ([]bucket
 
 // markRead records that the result of next was read, and reports whether that was the end of the archive.
 func (l *logListing) markRead(objects []bucket.Object) (atEnd bool) {
+	l.lastBytes = 0
 	for _, o := range objects {
+		l.lastBytes += o.Size
 		l.read[o.Name], l.newest = true, max(l.newest, timeInName(o.Name))
 	}
 	l.unread = l.unread[len(objects):]
@@ -62,11 +68,15 @@ func (l *logListing) progress() cluster.Millis { return min(l.newest, cluster.Mi
 func (l *logListing) invalidate() { l.unread, l.complete = nil, false }
 
 func (l *logListing) list(ctx context.Context) error {
-	now := time.Now()
-	if l.complete && now.Sub(l.listedAt) < fullListingInterval {
+	now, interval := time.Now(), fullListingInterval
+	since := now.Add(-(recentMinutes - 1) * time.Minute)
+	if expected := timeOf(l.expected); expected.After(since) && expected.Before(now) {
+		since, interval = expected, rareListingInterval
+	}
+	if l.expected = 0; l.complete && now.Sub(l.listedAt) < interval {
 		var prefixes []string
-		for ago := recentMinutes - 1; ago >= 0; ago-- {
-			prefixes = append(prefixes, now.Add(-time.Duration(ago)*time.Minute).UTC().Format(minuteLayout))
+		for minute := since.Truncate(time.Minute); !minute.After(now); minute = minute.Add(time.Minute) {
+			prefixes = append(prefixes, minute.UTC().Format(minuteLayout))
 		}
 		return l.listPrefixes(ctx, prefixes...)
 	}

@@ -74,6 +74,13 @@ func (r *LogReader) SkipBefore(t cluster.Millis) {
 	r.listing.floor, r.listing.newest = t, max(r.listing.newest, t)
 }
 
+// ExpectAfter lets the next Read at the end of the archive look only for objects that were archived after a recent time, which takes fewer
+// requests. It may then miss others, which a later Read finds.
+func (r *LogReader) ExpectAfter(t cluster.Millis) { r.listing.expected = t }
+
+// LastReadBytes returns the stored size of the objects of the last successful Read.
+func (r *LogReader) LastReadBytes() int64 { return r.listing.lastBytes }
+
 // End returns the entry at which the contiguous log of a partition ends.
 func (r *LogReader) End(partition uint32) EntryID {
 	q := r.queue(partition)

@@ -14,7 +14,7 @@
 //	copy.go                   gives it a new copy of the primary if it cannot use the log
 //	promotion.go              changes the role
 //	succession.go             keeps a second standby from taking over too
-//	messenger.go              exchanges reports and timelines with the other cluster, directly or through the bucket
+//	messenger.go, mailbox.go  exchanges reports and timelines with the other cluster, directly or through the bucket
 //	actions.go                serves wait, verify, switchover and failover
 //	find.go, seed.go          create a standby
 package standby

@@ -15,11 +15,8 @@ import (
 )
 
 const (
-	// A primary reads its mailbox in the bucket every pollInterval while it has a standby, and otherwise every idlePollInterval. If it
-	// has never had one and each request to the bucket costs money, it does so every billedPollInterval.
-	pollInterval, idlePollInterval, billedPollInterval = 500 * time.Millisecond, 2 * time.Second, 10 * time.Second
 	// A standby reports every directReportInterval, or through the bucket every bucketReportInterval. With maxLoss, the primary's
-	// lease depends on the reports, so it uses the bucket every leaseReportInterval.
+	// lease depends on the reports, so it confirms each new point there, but at most every leaseReportInterval.
 	directReportInterval, bucketReportInterval, leaseReportInterval = 500 * time.Millisecond, 5 * time.Second, time.Second
 	// unacceptedReportInterval applies while the primary has another standby. It is longer, so that the two cannot write in step.
 	unacceptedReportInterval = bucketReportInterval * 3 / 2
@@ -30,68 +27,6 @@ const (
 	// forgetAfter is how long a primary keeps logging points for a standby that does not report.
 	forgetAfter = 24 * time.Hour
 )
-
-// receiveFromBucket polls the cluster's mailbox for as long as the session runs. A standby needs the archived log, so without
-// archiving it has no mailbox.
-func (s *session) receiveFromBucket() {
-	var own lazyBucket
-	for s.ctx.Err() == nil {
-		v := s.view()
-		if v.loaded && (v.record.role() == cluster.Primary || v.record.Phase == phaseHandedOver || v.isStalled()) {
-			_ = s.readMailbox(s.ctx, &own) // the backup manager reports problems with the location
-		}
-		after := s.view()
-		s.pause(s.ctx, after.mailboxInterval(s.host.Map().Settings.Backups), func() bool {
-			return s.loaded != v.loaded || s.record.LogsPoints != after.record.LogsPoints
-		})
-	}
-}
-
-// isStalled reports whether a standby gets no points. Its primary may then have reopened after an interrupted switchover.
-func (v *shared) isStalled() bool {
-	return v.record.Phase == phaseStandby && time.Since(v.advanced) > silenceTimeout
-}
-
-func (v *shared) mailboxInterval(settings cluster.Backups) time.Duration {
-	switch scheme, _, _ := strings.Cut(settings.Location.URL, ":"); {
-	case v.record.LogsPoints:
-		return pollInterval
-	case !v.record.exists() && bucket.IsService(scheme):
-		return billedPollInterval
-	}
-	return idlePollInterval
-}
-
-func (s *session) readMailbox(ctx context.Context, own *lazyBucket) error {
-	settings := s.host.Map().Settings.Backups
-	if settings.LogSeconds == 0 {
-		return nil
-	}
-	b, err := own.open(s.opts.Access.OpenBackups, settings.Location)
-	if b == nil {
-		return err
-	}
-	ctx, cancel := retry.WithIdleTimeout(ctx, bucketTimeout)
-	defer cancel()
-	report, reportErr := getMessage[Report](ctx, b, s.clusterID+reportObject)
-	if v := s.view(); report == nil && reportErr == nil && !v.record.exists() {
-		return nil // a standby reports before it is created, so there can be no successor
-	}
-	timeline, err := getMessage[Timeline](ctx, b, s.clusterID+timelineObject)
-	if err != nil {
-		return err
-	}
-	if timeline != nil {
-		_ = s.receiveTimeline(timeline) // a malformed one has no effect
-	}
-	if report != nil && time.Since(timeOf(report.Sent)) < forgetAfter {
-		s.receiveReport(report, false)
-	}
-	if !s.view().checked {
-		s.update(func() { s.checked = true })
-	}
-	return reportErr
-}
 
 func (s *session) receiveTimeline(t *Timeline) error {
 	if t.Previous != s.clusterID || t.Primary == s.clusterID || !t.Fork.isValid() || !t.Start.isValid() {
@@ -123,6 +58,9 @@ func (s *session) receiveReport(r *Report, direct bool) {
 		}
 		if !direct && s.direct && time.Since(s.heard) < bucketReportInterval {
 			return // an older one
+		}
+		if r.Request.ID != "" {
+			s.asked = time.Now()
 		}
 		first := s.heard.IsZero()
 		s.checked = s.checked || direct && r.From != "" && r.From == s.record.Standby // the standby has not taken over
@@ -291,7 +229,7 @@ func (s *sender) sendReport(v *shared) {
 	if p := v.record.Point; p != nil && v.record.Phase == phaseStandby {
 		if rival = v.record.rival(s.clusterID); rival != "" {
 			interval = unacceptedReportInterval
-		} else if p.MaxLossSeconds > 0 {
+		} else if p.MaxLossSeconds > 0 && report.Point != s.stored.Point {
 			interval = leaseReportInterval
 		}
 	}

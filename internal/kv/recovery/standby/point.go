@@ -153,3 +153,11 @@ func (p *Point) fork() *cluster.Fork {
 func timeOf(t cluster.Millis) time.Time { return time.UnixMilli(int64(t)) }
 
 func formatTime(t cluster.Millis) string { return timeOf(t).UTC().Format("2006-01-02T15:04:05.000Z") }
+
+// revisions returns the sum of the partitions' revisions, which grows with each write.
+func (p *Point) revisions() (sum uint64) {
+	for _, position := range p.Partitions {
+		sum += position.Revision
+	}
+	return sum
+}

@@ -177,7 +177,13 @@ func (s *session) publish(ctx context.Context, p *Point) error {
 	if _, err := s.step(ctx, standbysteps.Step{Op: standbysteps.Point}, content); err != nil {
 		return err
 	}
-	s.update(func() { s.latestPoint = p.ID })
+	revisions, isReshaping := p.revisions(), s.isReshaping()
+	s.update(func() {
+		if revisions != s.revisions || isReshaping {
+			s.changes++
+		}
+		s.latestPoint, s.revisions = p.ID, revisions
+	})
 	if len(p.Answers) > 0 || p.Successor != "" { // the standby is waiting for it
 		s.tasks.Go(func() { s.tellNodes(s.ctx, callArchive, nil) })
 	}

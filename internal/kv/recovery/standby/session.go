@@ -55,12 +55,15 @@ type shared struct {
 	// On a primary.
 	mailed       Report    // the last one read from the bucket
 	standbyHeard time.Time // when record.Standby was accepted, or last reported
+	asked        time.Time // when a report last had a request
 	latestPoint  string
-	issued       map[string]issuedPoint
-	leaseUntil   time.Time
-	answers      []Answer // for the next point
-	handled      string   // the ID of the last request
-	releasedSeed string   // see releaseSeed
+	// changes counts the points that followed a write, or were taken during a split or merge. revisions is Point.revisions of the latest.
+	changes, revisions uint64
+	issued             map[string]issuedPoint
+	leaseUntil         time.Time
+	answers            []Answer // for the next point
+	handled            string   // the ID of the last request
+	releasedSeed       string   // see releaseSeed
 
 	// On a standby.
 	linkUp        bool

@@ -16,8 +16,6 @@ import (
 )
 
 const (
-	// A standby at the end of the archive lists it every listInterval, or every urgentListInterval while it waits for an answer.
-	listInterval, urgentListInterval = time.Second, 100 * time.Millisecond
 	// usualSkew is how far before its point a standby looks for log objects. After lateTimeout without progress, it also allows for
 	// nodes with wrong clocks.
 	usualSkew, lateTimeout = 30 * time.Second, 20 * time.Second
@@ -41,6 +39,7 @@ type source struct {
 	seen         string // see LogRequest.Seen
 	avoidUntil   time.Time
 	progressedAt time.Time
+	uploads      uploads
 }
 
 func newSource(s *session) (*source, error) {
@@ -56,7 +55,7 @@ func newSource(s *session) (*source, error) {
 	src.log = backup.NewLogReader(src.archive, r.Point.Manifest(r.Timeline.Primary))
 	src.spool = s.host.NewSpool()
 	src.log.UseSpool(src.spool)
-	src.reached(r.Point)
+	src.skipBefore(r.Point)
 	return src, nil
 }
 
@@ -98,6 +97,11 @@ const recreate = "delete this standby, including its volumes and cluster record,
 // reached tells the source of the standby's new point.
 func (s *source) reached(p *Point) {
 	s.progressedAt = time.Now()
+	s.uploads.point, s.uploads.reachedAt = p, s.progressedAt
+	s.skipBefore(p)
+}
+
+func (s *source) skipBefore(p *Point) {
 	s.log.SkipBefore(p.Time - cluster.Millis(usualSkew.Milliseconds()))
 }
 
@@ -114,11 +118,8 @@ func (s *source) read(ctx context.Context, wait bool) (atEnd bool, err error) {
 		}
 	}
 	if !direct {
-		if interval := listInterval; wait {
-			if v.question != nil {
-				interval = urgentListInterval
-			}
-			s.pause(ctx, interval, func() bool { return s.question != v.question || s.linkUp && !v.linkUp })
+		if wait {
+			s.awaitUpload(ctx, &v)
 		}
 		atEnd, err = s.readArchive(ctx, readTimeout)
 	}
@@ -131,6 +132,21 @@ func (s *source) read(ctx context.Context, wait bool) (atEnd bool, err error) {
 	return atEnd, nil
 }
 
+// awaitUpload waits until the archive is likely to have more of the log.
+func (s *source) awaitUpload(ctx context.Context, v *shared) {
+	wait := s.uploads.untilNext()
+	switch {
+	case v.question != nil:
+		wait = urgentListInterval
+	case v.linkUp: // it is about to read directly again
+		wait = listInterval
+	}
+	s.pause(ctx, wait, func() bool { return s.question != v.question || s.linkUp && !v.linkUp })
+	if v.question == nil && s.uploads.areOnTime() {
+		s.log.ExpectAfter(s.uploads.point.Time)
+	}
+}
+
 func (s *source) readArchive(ctx context.Context, timeout time.Duration) (atEnd bool, err error) {
 	ctx, cancel := retry.WithIdleTimeout(ctx, timeout)
 	defer cancel()
@@ -139,6 +155,9 @@ func (s *source) readArchive(ctx context.Context, timeout time.Duration) (atEnd 
 	}
 	if atEnd, err = s.log.Read(ctx); err == nil && s.log.CheckGaps(false) != nil {
 		err = problemf(cluster.StandbyTooFarBehind, "the primary's archived log lacks entries that this standby needs").needsCopy(atOnce)
+	}
+	if s.log.LastReadBytes() >= burstBytes {
+		s.uploads.burstAt = time.Now()
 	}
 	return atEnd, err
 }

@@ -165,6 +165,14 @@ func describeRetention(status *cluster.StandbyStatus) string {
 		units.Bytes(uint64(status.RetentionBytes)))
 }
 
+// pointTimeout returns how long a standby may go without a new point.
+func (v *shared) pointTimeout() time.Duration {
+	if v.direct {
+		return silenceTimeout
+	}
+	return silenceTimeout + time.Duration(v.record.Point.LogSeconds)*time.Second
+}
+
 func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *problem {
 	r := &v.record
 	status.Point, status.LagSeconds = r.pointTime(), secondsBetween(r.pointTime(), time.Now())
@@ -180,10 +188,7 @@ func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *pro
 		status.PeerRole = "" // the timeline is already this cluster's
 		return problemf(cluster.StandbyPromoting, "%s", cmp.Or(v.problem, &problem{message: becomingPrimary}).message)
 	}
-	timeout := silenceTimeout
-	if !v.direct {
-		timeout += time.Duration(r.Point.LogSeconds) * time.Second
-	}
+	timeout := v.pointTimeout()
 	switch {
 	case r.Phase == phaseHandedOver:
 		status.PeerRole, status.Transport = "", ""
