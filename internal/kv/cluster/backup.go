@@ -221,6 +221,9 @@ type Restore struct {
 	OwnUsers bool `json:"ownUsers,omitempty"`
 	// Standby is set if the cluster begins as a standby. It is never modified.
 	Standby *StandbyStart `json:"standby,omitempty"`
+	// Tentative makes the nodes load their data without joining the cluster, so that a standby can still start over from another
+	// snapshot. Versions up to 0.4.0 ignore it.
+	Tentative bool `json:"tentative,omitempty"`
 	// Finished is set once all nodes have restored their data and are serving.
 	Finished bool `json:"finished,omitempty"`
 }
@@ -248,6 +251,10 @@ type RestoreProgress struct {
 	Total     uint64         `json:"total"`               // 0: not known yet
 	Finished  bool           `json:"finished,omitempty"`  // all data is on the node's volume
 	Problem   *BackupProblem `json:"problem,omitempty"`   // the node keeps retrying
+	// Loaded is set while the node has its data, and waits for a map without Restore.Tentative.
+	Loaded bool `json:"loaded,omitempty"`
+	// Replacement is another snapshot to start from, if that of a tentative restore is lost.
+	Replacement *Restore `json:"replacement,omitempty"`
 	// Replicas lists the node's restored replicas once it has finished.
 	Replicas []RestoredReplica `json:"copies,omitempty"`
 }

@@ -50,6 +50,9 @@ type StandbyStart struct {
 // BeganAsStandby reports whether the cluster was created as the standby of another.
 func (m *Map) BeganAsStandby() bool { return m.Restore != nil && m.Restore.Standby != nil }
 
+// IsTentative reports whether nodes must not join the cluster yet; see Restore.Tentative.
+func (m *Map) IsTentative() bool { return m.Restore != nil && m.Restore.Tentative }
+
 // Lineage returns the ID that a cluster shares with its standby: the first primary's.
 func (m *Map) Lineage() string {
 	if m.BeganAsStandby() {

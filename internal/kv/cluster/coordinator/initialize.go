@@ -29,7 +29,7 @@ func (p *planner) createCluster() {
 	if !p.allWantedRespond() {
 		return
 	}
-	if first := p.initialMap(); p.supportsDatabaseLayout(first) && p.canRestore(first) {
+	if first := p.initialMap(p.spec.Restore); p.supportsDatabaseLayout(first) && p.canRestore(first) {
 		p.NextMap = first
 		p.event("ClusterCreated", "cluster %s: %s, %s, replication factor %d",
 			first.ClusterID, units.Plural(len(first.Members), "node"), units.Plural(first.SlotMap().Partitions(), "partition"),
@@ -50,11 +50,11 @@ func (p *planner) allWantedRespond() bool {
 	return len(missing) == 0
 }
 
-func (p *planner) initialMap() *cluster.Map {
+func (p *planner) initialMap(from *cluster.Restore) *cluster.Map {
 	m := &cluster.Map{
 		ClusterID: p.in.NewClusterID, Epoch: 1, Revision: 1,
 		VirtualNodes:      p.spec.VirtualNodes,
-		ReplicationFactor: p.spec.ReplicationFactor, Settings: p.settings(), Restore: p.initialRestore(),
+		ReplicationFactor: p.spec.ReplicationFactor, Settings: p.settings(), Restore: p.initialRestore(from),
 	}
 	for _, n := range p.sortedNodes() {
 		if n.slot.Wanted {
@@ -77,14 +77,14 @@ func (p *planner) initialMap() *cluster.Map {
 // confirmInitialMap publishes the initial map until all members have it.
 func (p *planner) confirmInitialMap() {
 	waiting, confirmed, replaced := p.confirmations()
-	if confirmed == 0 && len(waiting) == 0 && len(replaced) > 0 && p.allWantedRespond() && p.spec.wanted() >= p.spec.ReplicationFactor {
-		// No node has applied the map, and one of its members is gone. Start over with a new cluster ID, so that the
-		// old map is harmless wherever it arrives.
-		if first := p.initialMap(); p.supportsDatabaseLayout(first) && p.canRestore(first) {
-			p.NextMap = first
-			p.event("ClusterCreated", "cluster %s replaces %s, which never started", first.ClusterID, p.m.ClusterID)
-		}
+	switch isAbandoned := confirmed == 0 && len(waiting) == 0 && len(replaced) > 0; {
+	case isAbandoned && p.canStartOver(): // no node has applied the map, and one of its members is gone
+		p.startOver(p.m.Restore, "which never started")
 		return
+	case !isAbandoned && p.m.IsTentative():
+		if p.decideTentativeRestore(waiting); p.NextMap != nil {
+			return
+		}
 	}
 	p.publish()
 	if len(waiting) > 0 && p.m.Restore != nil {
@@ -99,6 +99,19 @@ func (p *planner) confirmInitialMap() {
 		p.MarkInitialized = true
 		p.Steps = nil
 		p.event("ClusterInitialized", "all nodes have confirmed the initial cluster map")
+	}
+}
+
+func (p *planner) canStartOver() bool {
+	return p.allWantedRespond() && p.spec.wanted() >= p.spec.ReplicationFactor
+}
+
+// startOver replaces an initial map that no node has applied. The cluster gets a new ID, so that the old map is harmless wherever it
+// arrives.
+func (p *planner) startOver(from *cluster.Restore, why string) {
+	if first := p.initialMap(from); p.supportsDatabaseLayout(first) && p.canRestore(first) {
+		p.NextMap = first
+		p.event("ClusterCreated", "cluster %s replaces %s, %s", first.ClusterID, p.m.ClusterID, why)
 	}
 }
 

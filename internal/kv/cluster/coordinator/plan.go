@@ -105,7 +105,7 @@ func (v *view) targetReplicas() int { return min(v.m.ReplicationFactor, len(v.ac
 func (p *planner) publish() {
 	for _, n := range p.sortedNodes() {
 		switch {
-		case n.status.Revision >= p.m.Revision || n.member == nil && n.status.ClusterID == "" || p.isLoading(n):
+		case n.status.Revision >= p.m.Revision || n.member == nil && n.status.ClusterID == "" || p.isLoading(n) && !p.mayJoin(n):
 		case n.status.BackupFormat == 0 && !restoreFinished(p.m):
 			p.blockOldBuild(n) // it would ignore the backup and start empty
 		default:

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -17,21 +18,20 @@ import (
 //
 // The initial map's Restore carries over to any map that replaces it, so neither a spec change nor a lost node can make
 // the cluster start empty.
+//
+// The primary can lose the snapshot from which a standby starts. So the first map of a standby is tentative: no node joins until
+// all have loaded their data, and until then the cluster can start over.
 
 // restoreMargin leaves a tenth of a node's memory limit free, because the sizes of the partitions are not known yet.
 const restoreMargin = 9
 
 // initialRestore returns the Restore field for the initial map.
-func (p *planner) initialRestore() *cluster.Restore {
-	from := p.spec.Restore
-	if p.m != nil {
-		from = p.m.Restore
-	}
+func (p *planner) initialRestore(from *cluster.Restore) *cluster.Restore {
 	if from == nil {
 		return nil
 	}
 	r := *from
-	r.Finished = false
+	r.Finished, r.Tentative = false, r.Standby != nil
 	for _, n := range p.nodes {
 		r.OwnUsers = r.OwnUsers || n.slot.Wanted && n.status.RequiresLogin
 	}
@@ -97,6 +97,34 @@ func capacityAdvice(m *cluster.Map, like *cluster.NodeStatus) string {
 // isLoading reports whether n is restoring the initial map's backup.
 func (p *planner) isLoading(n *node) bool {
 	return n.status.Revision == 0 && n.status.Restore != nil && n.status.Restore.ClusterID == p.m.ClusterID
+}
+
+// mayJoin reports whether n has loaded a restore that is no longer tentative.
+func (p *planner) mayJoin(n *node) bool {
+	return p.isLoading(n) && n.status.Restore.Loaded && !p.m.IsTentative()
+}
+
+// decideTentativeRestore lets the nodes join once all have their data, or starts over if they cannot get it. waiting has the member slots
+// that have not joined.
+func (p *planner) decideTentativeRestore(waiting []string) {
+	var replacement *cluster.Restore
+	loading, loaded := 0, 0
+	for _, slot := range waiting {
+		if n := p.byName[slot]; n != nil && p.isLoading(n) {
+			loading, replacement = loading+1, cmp.Or(replacement, n.status.Restore.Replacement)
+			if n.status.Restore.Loaded {
+				loaded++
+			}
+		}
+	}
+	switch {
+	case loaded == len(waiting):
+		p.NextMap = p.m.Clone()
+		p.NextMap.Revision++
+		p.NextMap.Restore.Tentative = false
+	case replacement != nil && loading == len(p.m.Members) && p.canStartOver():
+		p.startOver(replacement, "whose snapshot of the primary was lost")
+	}
 }
 
 // reportRestore reports the progress of the nodes that have not confirmed the initial map.

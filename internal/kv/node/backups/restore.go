@@ -75,9 +75,12 @@ func (rs *Restorer) Expect() { rs.expected.Store(true) }
 // IsPending reports whether a node that has not joined a cluster is restoring a backup or expects to.
 func (rs *Restorer) IsPending() bool { return rs.job.Load() != nil || rs.expected.Load() }
 
-// IsNeeded reports whether a node that joins with m must first restore replicas.
+// IsNeeded reports whether a node that joins with m must first restore replicas, or wait for the other nodes to do so.
 func (rs *Restorer) IsNeeded(m *cluster.Map) bool {
-	return m.Restore != nil &&
+	if m.Restore == nil {
+		return false
+	}
+	return m.IsTentative() || rs.job.Load() != nil ||
 		slices.ContainsFunc(m.Initial, func(initial []cluster.Replica) bool { return replicaOn(initial, rs.rt.ID) != nil })
 }
 
@@ -114,6 +117,7 @@ func (rs *Restorer) Begin(m *cluster.Map) error {
 	}
 	if before := rs.job.Load(); before != nil {
 		if before.m.ClusterID == m.ClusterID {
+			before.joinIfLoaded(m)
 			return nil
 		}
 		before.supersede()
@@ -125,6 +129,19 @@ func (rs *Restorer) Begin(m *cluster.Map) error {
 	rs.rt.Logger.Info("restoring a backup", "backup", m.Restore.Backup, "place", m.Restore.Location.URL, "cluster", m.ClusterID)
 	rs.rt.Background(r.attempt)
 	return nil
+}
+
+// joinIfLoaded continues a tentative restore that waits for the final map.
+func (r *restoreJob) joinIfLoaded(m *cluster.Map) {
+	r.mu.Lock()
+	due := r.progress.Loaded && !m.IsTentative()
+	if due { // no attempt is running
+		r.m, r.result.Map, r.progress.Loaded = m, m, false
+	}
+	r.mu.Unlock()
+	if due {
+		r.restorer.rt.Background(r.attempt)
+	}
 }
 
 // Tick implements service.Service. It restarts a failed restore when its retry is due.
@@ -147,23 +164,23 @@ func (rs *Restorer) Tick(now int64) {
 // attempt continues the restore until it completes or fails.
 func (r *restoreJob) attempt() {
 	s := r.restorer
-	err := r.load()
-	if err == nil {
-		if r.result == nil {
-			r.result = r.collect()
-		}
-		err = s.config.Join(r.ctx, r.result)
+	var replacement *cluster.Restore
+	err := r.loadAndJoin()
+	if err != nil && r.m.IsTentative() && r.ctx.Err() == nil {
+		replacement, err = standby.ReplaceSeed(r.ctx, s.config.Standby, r.m.Restore, err)
 	}
 	now := s.rt.Clock.Monotonic()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	switch {
-	case err == nil:
+	switch r.progress.Replacement = replacement; {
+	case err == nil && !r.m.IsTentative():
 		r.cancel()
 		s.job.Store(nil)
 		s.rt.Logger.Info("restored this node's part of the backup; waiting for the other nodes", "backup", r.m.Restore.Backup)
 	case r.replaced:
 		r.removeSnapshots()
+	case err == nil:
+		r.progress.Loaded = true
 	case r.ctx.Err() == nil: // otherwise the node is stopping
 		problem := backup.ProblemOf(err)
 		s.rt.Logger.Error("failed to restore the backup; will retry", "reason", problem.Reason, "error", problem.Message)
@@ -172,13 +189,26 @@ func (r *restoreJob) attempt() {
 	}
 }
 
+func (r *restoreJob) loadAndJoin() error {
+	if r.result == nil {
+		if err := r.load(); err != nil {
+			return err
+		}
+		r.result = r.collect()
+	}
+	if r.m.IsTentative() {
+		return nil
+	}
+	return r.restorer.config.Join(r.ctx, r.result)
+}
+
 // supersede cancels the restore of a cluster that never started.
 func (r *restoreJob) supersede() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.replaced = true
 	r.cancel()
-	if r.retryAt != 0 {
+	if r.retryAt != 0 || r.progress.Loaded {
 		r.removeSnapshots()
 	} // otherwise the running attempt cleans up
 }
@@ -221,7 +251,7 @@ func (rs *Restorer) Describe(m *cluster.Map) string {
 		return "the backup has just been restored"
 	case p.Problem != nil:
 		return "restoring a backup: " + p.Problem.Message
-	case p.Finished:
+	case p.Finished || p.Loaded:
 		return "restoring a backup: this node has finished and is waiting for the others"
 	case p.Total == 0 && p.Done > 0:
 		return fmt.Sprintf("restoring a backup: %d MB of its log downloaded", p.Done>>20)

@@ -37,8 +37,8 @@ func (f *copyFinder) find(ctx context.Context) (*Seed, error) {
 	if l == nil {
 		return nil, cmp.Or[error](err, problemf(cluster.StandbyNotConfigured, notConfigured))
 	}
-	if m, err = call[backup.Manifest](ctx, l, callSnapshot, seedRequest{}); err != nil {
-		return nil, fmt.Errorf("cannot get a snapshot from the primary: %w", err)
+	if m, err = askForSnapshot(ctx, l); err != nil {
+		return nil, err
 	}
 	f.held = m.Name
 	if err := f.check(m); err != nil {

@@ -51,14 +51,21 @@ func Find(ctx context.Context, access Access, r cluster.RestoreRequest) (*cluste
 	if r.Address != "" {
 		ctx, cancel := context.WithTimeout(ctx, readTimeout)
 		defer cancel()
-		if m, err = call[backup.Manifest](ctx, l, callSnapshot, seedRequest{}); err != nil {
-			err = notYet("cannot get a snapshot from the primary: %v", err)
-		}
+		m, err = askForSnapshot(ctx, l)
 	}
 	if err != nil {
 		return nil, backup.ProblemOf(err)
 	}
 	return found(m, &r)
+}
+
+// askForSnapshot returns the snapshot that the primary holds, which it takes if it has none.
+func askForSnapshot(ctx context.Context, l *link) (*backup.Manifest, error) {
+	m, err := call[backup.Manifest](ctx, l, callSnapshot, seedRequest{})
+	if err != nil {
+		return nil, notYet("cannot get a snapshot from the primary: %v", err)
+	}
+	return m, nil
 }
 
 // checkVacancy returns an error if the primary says that it has a standby.

@@ -30,9 +30,7 @@ func OpenSeed(ctx context.Context, access Access, first *cluster.Map) (s *Seed, 
 	s = &Seed{newStore: func() *store.Store { return store.New(0) }}
 	clusterID, name, _ := strings.Cut(first.Restore.Backup, "/")
 	if address := first.Restore.Standby.Address; address != "" {
-		if s.link = newLink(address, access); access.Transport != nil {
-			s.link.policy = nil // simulated time cannot pass while a restore waits for another goroutine
-		}
+		s.link = newSeedLink(address, access)
 		s.manifest, err = call[backup.Manifest](ctx, s.link, callSnapshot, seedRequest{Name: name})
 		return s, err
 	}
@@ -41,6 +39,14 @@ func OpenSeed(ctx context.Context, access Access, first *cluster.Map) (s *Seed, 
 	}
 	s.manifest, err = backup.Load(ctx, s.archive, clusterID, name)
 	return s, err
+}
+
+func newSeedLink(address string, access Access) *link {
+	l := newLink(address, access)
+	if access.Transport != nil {
+		l.policy = nil // simulated time cannot pass while a restore waits for another goroutine
+	}
+	return l
 }
 
 // SetNewStore sets the function that creates the stores to load into. It may be nil.

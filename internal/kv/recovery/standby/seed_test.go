@@ -1,16 +1,23 @@
 package standby_test
 
 import (
+	"bytes"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
+	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
@@ -47,6 +54,68 @@ func TestCreationSurvivesAnElectionOnThePrimary(t *testing.T) {
 		require.NoError(t, seed.Close())
 		return err != nil
 	})
+}
+
+// The primary restarts when some nodes of the standby have their data, and the last does not.
+func TestCreationStartsOverIfThePrimaryLosesTheSnapshot(t *testing.T) {
+	t.Parallel()
+	for name, restartsManager := range map[string]bool{"all of it": true, "one node's part": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			east, west := newSite(t, 2, cluster.BackupLocation{}), newSite(t, 3, cluster.BackupLocation{})
+			east.spec.ReplicationFactor, west.spec.ReplicationFactor = 1, 1
+			east.createPrimary(2).write("MSET", "a", "1", "b", "2")
+			role, restarted := east.nodes[0].Node.Role(), east.nodes[0]
+			manager := role.Map().Initial[0][0].Node
+			require.NotEqual(t, manager, role.Map().Initial[1][0].Node)
+			if (manager == role.ID()) != restartsManager {
+				restarted = east.nodes[1]
+			}
+			restart := sync.OnceFunc(func() {
+				assert.Eventually(t, func() bool { return west.nodesWithData() == 2 }, nodetest.Timeout, 10*time.Millisecond)
+				restarted.Stop()
+				restarted.Start()
+			})
+			in := &injector{t: t, always: true, seen: map[string]bool{}, fault: func(w http.ResponseWriter, r *http.Request, next http.Handler) {
+				body, _ := io.ReadAll(r.Body) // the primary rejects an incomplete one
+				if r.Body = io.NopCloser(bytes.NewReader(body)); bytes.Contains(body, []byte(`"partition":1`)) {
+					restart()
+				}
+				next.ServeHTTP(w, r)
+			}}
+			west.createStandby(in.linkTo(east)).requireIdentical()
+			require.NotEqual(t, west.spec.Restore.Backup, west.nodes[0].Node.Role().Map().Restore.Backup)
+			require.Equal(t, nodetest.Bulk("2"), west.read("GET", "b"))
+		})
+	}
+}
+
+// nodesWithData counts the nodes of a new cluster that have nothing more to load.
+func (s *site) nodesWithData() (count int) {
+	for _, n := range s.nodes {
+		status, err := n.Node.Status(s.t.Context())
+		if err == nil && status.Restore != nil && (status.Restore.Loaded || status.Restore.Finished) {
+			count++
+		}
+	}
+	return count
+}
+
+func TestCreationStartsOverIfItsBackupIsDeleted(t *testing.T) {
+	t.Parallel()
+	location := newBucket(t)
+	east, west := newSite(t, 1, location).createPrimary(1), newSite(t, 1, location)
+	east.write("SET", "a", "1")
+	_, name, _ := strings.Cut(west.find(cluster.Follow{Location: location}).spec.Restore.Backup, "/")
+	b, err := openBucket(location)
+	require.NoError(t, err)
+	require.NoError(t, backup.Delete(t.Context(), b, east.id(), name))
+	fixture.WaitFor(t, "another backup", func() bool {
+		_, err := east.nodes[0].Server.Backups.StartBackup(t.Context(), cluster.StartBackup{ClusterID: east.id(), Name: "second"})
+		return err == nil
+	})
+	west.create().requireIdentical()
+	require.Equal(t, nodetest.Bulk("1"), west.read("GET", "a"))
 }
 
 func TestNameOfThePrimarySelectsItsReplacement(t *testing.T) {

@@ -2,11 +2,13 @@ package standby
 
 import (
 	"context"
+	"errors"
 	"io"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/tasks"
 )
@@ -76,6 +78,10 @@ func (s *seeds) open(ctx context.Context, body []byte) (io.ReadCloser, error) {
 		return nil, err
 	}
 	snapshot, err := held.set.Open(ctx, int(r.Partition))
+	if errors.Is(err, cluster.ErrNotFound) || backup.IsRetryable(err) && ctx.Err() == nil { // that node has dropped its part, or has stopped
+		s.releaseIf(func(h *heldSeed) bool { return h == held })
+		return nil, errSeedGone()
+	}
 	if err != nil {
 		return nil, err
 	}
