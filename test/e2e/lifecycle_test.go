@@ -179,10 +179,10 @@ func (l *lifecycle) switchOver(ctx context.Context) {
 	standby := l.applyCopy(ctx, "west", func(s *v1alpha1.KVClusterSpec) {
 		s.Follow = &v1alpha1.FollowSpec{URL: l.location.URL, Endpoint: l.location.Endpoint, SecretName: l.location.SecretName}
 	})
-	expectRole(ctx, framework.Namespace, standby.Name, "Standby", 1)
+	expectRole(ctx, framework.Namespace, standby.Name, "Standby", 1, "Following")
 	runMaintenance(ctx, standby, "standby", "switchover")
 	l.shop.use(l.connect(ctx, standby, 0))
-	expectRole(ctx, framework.Namespace, l.primary.Name, "Standby", 2)
+	expectRole(ctx, framework.Namespace, l.primary.Name, "Standby", 2, "Following")
 	expectOnlyKills(ctx, l.primary, nil)
 	l.primary = standby
 }

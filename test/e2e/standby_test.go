@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -10,6 +11,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
@@ -19,7 +21,7 @@ import (
 
 // standbySpecs tests a primary and its standby in two namespaces, which share only a bucket.
 func standbySpecs() {
-	It("switches over to a standby in another namespace", Label("standby"), func(ctx SpecContext) {
+	It("switches over to a standby in another namespace, and fails over", Label("standby"), func(ctx SpecContext) {
 		const east, west, name = framework.Namespace, framework.Namespace + "-west", "shop"
 		Expect(env.SupportImage).NotTo(BeEmpty(), "RINGKV_SUPPORT_IMAGE is not set: `make e2e` builds it")
 		fixture.Clear(ctx)
@@ -49,19 +51,40 @@ func standbySpecs() {
 		}()
 		primary.WaitAvailable(ctx, framework.FirstAvailable)
 		Expect(kvctl(east, "put", "apple", "from-east")).Error().NotTo(HaveOccurred())
-		expectRole(ctx, west, name, "Standby", 1)
+		expectRole(ctx, west, name, "Standby", 1, "Following")
 		Expect(kvctl(west, "standby", "verify", "--timeout", "30s")).To(ContainSubstring("identical"))
 
 		framework.Step("kubectl kv standby switchover")
 		Expect(kvctl(west, "standby", "switchover", "--timeout", "40s")).To(ContainSubstring("now the primary"))
-		expectRole(ctx, west, name, "Primary", 2)
-		expectRole(ctx, east, name, "Standby", 2)
+		expectRole(ctx, west, name, "Primary", 2, "Following")
+		expectRole(ctx, east, name, "Standby", 2, "Following")
 		framework.Within(ctx, framework.WriteAccepted, func(g Gomega) { // the operator has yet to apply the new primary's own password
 			g.Expect(kvctl(west, "get", "apple", "--raw")).To(ContainSubstring("from-east"))
 			g.Expect(kvctl(west, "put", "pear", "from-west")).Error().NotTo(HaveOccurred())
 		})
 		Expect(kvctl(east, "standby", "verify", "--timeout", "30s")).To(ContainSubstring("identical"))
-	}, SpecTimeout(4*time.Minute))
+
+		framework.Step("stop the new primary, and fail over with spec.promote")
+		setStopped := func(stopped bool) {
+			Expect(env.Client.Patch(ctx, standby, client.RawPatch(types.MergePatchType, fmt.Appendf(nil, `{"spec":{"stopped":%t}}`, stopped)))).
+				To(Succeed())
+		}
+		setStopped(true)
+		framework.Within(ctx, framework.Deleted, func(g Gomega) {
+			g.Expect(apierrors.IsNotFound(env.Client.Get(ctx, client.ObjectKey{Namespace: west, Name: name + "-0"}, &corev1.Pod{}))).To(BeTrue())
+		})
+		Expect(primary.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
+			s.Promote = &v1alpha1.PromoteSpec{Timeline: 3, Mode: v1alpha1.PromoteFailover}
+		})).To(Succeed())
+		expectRole(ctx, east, name, "Primary", 3, "NoStandby")
+		Expect(kvctl(east, "get", "pear", "--raw")).To(ContainSubstring("from-west"))
+		Expect(kvctl(east, "put", "plum", "after-failover")).Error().NotTo(HaveOccurred())
+
+		framework.Step("the former primary returns, and refuses writes")
+		setStopped(false)
+		expectRole(ctx, west, name, "Superseded", 3, "Superseded")
+		Expect(kvctl(west, "put", "plum", "lost")).Error().To(MatchError(ContainSubstring("primary")))
+	}, SpecTimeout(6*time.Minute))
 }
 
 // createNamespace creates a namespace with a copy of a Secret.
@@ -74,13 +97,14 @@ func createNamespace(ctx context.Context, namespace, secretName string) {
 	Expect(env.Client.Create(ctx, &secret)).To(Succeed())
 }
 
-// expectRole waits until a KVCluster of one node and its pod show a role, and the standby follows.
-func expectRole(ctx context.Context, namespace, name, role string, timeline int64) {
+// expectRole waits until a KVCluster of one node and its pod show a role, and the condition Following has a reason.
+func expectRole(ctx context.Context, namespace, name, role string, timeline int64, reason string) {
 	GinkgoHelper()
 	framework.Within(ctx, framework.ConfigApplied, func(g Gomega) {
 		var c v1alpha1.KVCluster
 		g.Expect(env.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, &c)).To(Succeed())
-		g.Expect(meta.IsStatusConditionTrue(c.Status.Conditions, v1alpha1.ConditionFollowing)).To(BeTrue(), "%v", c.Status.Conditions)
+		g.Expect(meta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionFollowing)).To(HaveValue(HaveField("Reason", reason)))
+		g.Expect(meta.IsStatusConditionTrue(c.Status.Conditions, v1alpha1.ConditionFollowing)).To(Equal(reason == "Following"))
 		g.Expect(c.Status.Standby).To(And(HaveField("Role", role), HaveField("Timeline", timeline)))
 		var pod corev1.Pod
 		g.Expect(env.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name + "-0"}, &pod)).To(Succeed())

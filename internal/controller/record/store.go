@@ -117,7 +117,8 @@ func (s *Store) read(ctx context.Context) (*coordinator.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	if s.clusterID != "" && r.ClusterID != s.clusterID {
+	mayHaveStartedOver := r.Map != nil && !r.Initialized && !s.orphan // the status gets the new ID after the record
+	if s.clusterID != "" && r.ClusterID != s.clusterID && !mayHaveStartedOver {
 		return nil, fmt.Errorf("ConfigMap %s is the record of cluster %q, but this is cluster %s: restore the correct ConfigMap", s.key.Name,
 			r.ClusterID, s.clusterID)
 	}
