@@ -29,8 +29,6 @@ const (
 	shipmentShare, minShipmentBytes = 32, 2 << 20
 	// idleMarkerInterval is how often a node of an idle cluster records in the archive that nothing was written.
 	idleMarkerInterval = time.Minute
-	// refreshInterval is how often a node checks what other nodes have shipped.
-	refreshInterval = time.Minute
 	// shipTimeout bounds one round.
 	shipTimeout = 5 * time.Minute
 )
@@ -81,6 +79,7 @@ type Archiver struct {
 	peersActive    bool                      // other nodes have shipped entries recently; releases before 0.4.0 send no notices
 	peersVersion   uint64                    // activity.version when the last object was written
 	peersWereQuiet bool                      // it was the same for the object before
+	refresh        *refresh                  // nil unless one is running, or has not been applied
 	lastRefresh    int64                     // monotonic time of the last refreshShipped; 0 if never
 	lastWrite      int64                     // monotonic time at which the last object was written
 	applied        uint64                    // sum of the local applied indexes at that time
@@ -359,37 +358,7 @@ func (a *Archiver) open(location cluster.BackupLocation) error {
 		return err
 	}
 	a.location, a.bucket, a.shipped, a.lastRefresh = location, b, map[uint32]backup.LogPart{}, 0
-	a.unchecked, a.rollback = nil, 0
-	return nil
-}
-
-// isRefreshDue reports whether it is time for refreshShipped. The nodes of a standby have nothing to archive.
-func (a *Archiver) isRefreshDue() bool {
-	if a.rt.Clock.Monotonic()-a.lastRefresh < refreshInterval.Nanoseconds() {
-		return false
-	}
-	own, _ := a.replicaPositions()
-	return len(own) > 0
-}
-
-// refreshShipped reads the archived position of each partition, and allows the local log to discard entries up to it.
-func (a *Archiver) refreshShipped(ctx context.Context, clusterID string) error {
-	if err := a.refreshRollback(ctx, clusterID); err != nil {
-		return err
-	}
-	shipped, err := backup.LastArchived(ctx, a.bucket, clusterID, a.rollback, time.UnixMilli(a.rt.Time.WallMillis()))
-	if err != nil {
-		return err
-	}
-	a.peersActive = false
-	for partition, p := range shipped {
-		a.peersActive = a.peersActive || p.Size > 0
-		if known := a.shipped[partition]; p.Term > known.Term || p.Term == known.Term && p.Last > known.Last {
-			a.shipped[partition] = p
-			a.log.Group(partition).MarkArchived(p.Last)
-		}
-	}
-	a.lastRefresh = a.rt.Clock.Monotonic()
+	a.unchecked, a.refresh, a.rollback = nil, nil, 0
 	return nil
 }
 
