@@ -46,7 +46,7 @@ type progressReporter struct {
 }
 
 func newProgressReporter(w io.Writer, line string) *progressReporter {
-	t := &progressReporter{w: w, lastPrinted: line, printedAt: time.Now()}
+	t := &progressReporter{w: w, printedAt: time.Now()}
 	t.line.Store(line)
 	t.clear = showProgress(w, func() string { return t.line.Load().(string) })
 	return t

@@ -366,14 +366,14 @@ func newFailoverCommand(s *session) *cobra.Command {
 			Make this standby the primary without asking the current one. It first reads what it can still get of the primary's log.
 			Later writes are lost; "kvctl standby lost" lists them if the former primary returns.
 
-			If the standby cannot read the backup location, or cannot apply the log, the failover stops and the cluster remains a standby.
+			If the standby cannot use the backup location, or cannot apply the log, the failover stops and the cluster remains a standby.
 			Resolve that, or pass --accept-loss.
 
 			The former primary refuses writes once it learns of the failover. It cannot become a standby without being created again.`,
 	}
 	dryRun := cmd.Flags().Bool("dry-run", false, "show what would be lost, and change nothing")
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
-	acceptLoss := cmd.Flags().Bool("accept-loss", false, "go ahead even if the standby cannot read or apply the rest of the primary's log")
+	acceptLoss := cmd.Flags().Bool("accept-loss", false, "go ahead even if the standby cannot use the bucket or apply the rest of the log")
 	return s.withStandby(cmd, 10*time.Minute, func(r *standbyRun) error {
 		r.acceptLoss = *acceptLoss
 		before := &cluster.StandbyResult{Status: r.before}
@@ -428,6 +428,8 @@ func failoverWarning(s *cluster.StandbyStatus) string {
 	case cluster.StandbyTooFarBehind, cluster.StandbyCopying:
 		return fmt.Sprintf("this standby cannot get the later writes (%s). A restore may have newer data: compare the consistent point "+
 			"with the time in kvctl backup ls --from.", s.Message)
+	case cluster.StandbyBucketUnusable:
+		return fmt.Sprintf("a failover now may need --accept-loss, because %s.", s.Message)
 	case cluster.StandbySwitchingOver:
 		return "this cluster has handed over, so the other one may already be the primary. Continue only if that cluster is down: " +
 			"otherwise both accept writes until they reach each other, even with maxLoss."
@@ -450,8 +452,8 @@ func (r *standbyRun) printFailover(result *cluster.StandbyResult) error {
 		summary += "\nIt could not read all that the former primary has archived: " + result.LogDamage + "."
 	}
 	if !fenced {
-		summary += "\nThe former primary has not confirmed that it has stopped. If it is running, it accepts writes until it reaches the " +
-			"backup location or this cluster reaches it."
+		summary += "\nThe former primary has not confirmed that it has stopped. If it is running, it accepts writes until both clusters " +
+			"can use its backup location, or this one reaches it."
 	}
 	return report.print(r.cmd.OutOrStdout(), r.out, summary)
 }

@@ -64,6 +64,8 @@ func pendingFormat(o *target.Observation) string {
 			return fmt.Sprintf("waiting for %s: %v", n.Name, n.Err)
 		case n.Status.Revision < m.Revision:
 			return "waiting for " + n.Name + " to receive the cluster map"
+		case n.Status.WaitsForStandbyUpgrade(m.Format()):
+			return "waiting for the standby, which could not follow a newer log format: upgrade it, and finalize its upgrade"
 		case n.Status.BatchFormat <= m.Format():
 			newest = true
 		}

@@ -183,6 +183,11 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 		{"one node is cut off", "RingkvStandbyBehind", `load 1m
   ringkv_standby_lag_seconds{namespace="web", pod="shop-0"} 600x90
   ringkv_standby_lag_seconds{namespace="web", pod="shop-1"} 1x90`, 20 * time.Minute, ""},
+		{"the bucket refuses a standby", "RingkvStandbyProblem", `load 1m
+  ringkv_standby_problem{namespace="web", pod="shop-0", reason="BucketUnusable"} 1x90`, 5 * time.Minute,
+			"KVCluster web/shop reports BucketUnusable for standby replication: check both clusters"},
+		{"one node is cut off", "RingkvStandbyProblem", `load 1m
+  ringkv_standby_problem{namespace="web", pod="shop-0", reason="PartitionUnavailable"} 1x90`, 5 * time.Minute, ""},
 		{"ten days", "RingkvBackupNotVerified", `load 5m
   ringkv_backup_last_verified_timestamp_seconds{namespace="web", pod="shop-0"} 3600x3000`, 241 * time.Hour,
 			"No backup of KVCluster web/shop has been verified for 10d 0h 0m 0s: verify the latest backup"},

@@ -33,6 +33,9 @@ type bucketFaults struct {
 	unreachableUntil, slowUntil int64
 	// Until failingUntil, half of the requests fail, before or after they take effect.
 	failingUntil int64
+	// latency is added to every request, and those that start with one of the denied verbs fail.
+	latency time.Duration
+	denied  []string
 }
 
 var errBucket = errors.New("the bucket is unavailable")
@@ -48,6 +51,9 @@ func (p *process) openBucket(cluster.BackupLocation) (bucket.Bucket, error) {
 func callBucket[T any](ctx context.Context, p *process, name string, do func(objectStore) (T, error)) (none T, _ error) {
 	s := p.w.site
 	s.bucketRequests = append(s.bucketRequests, name)
+	if slices.Contains(s.bucket.denied, strings.Fields(name)[0]) {
+		do = func(objectStore) (T, error) { return none, bucket.ErrAccessDenied }
+	}
 	if !s.bridge.isYielding() && !isTask() { // the simulation is waiting for this goroutine, so no time can pass
 		if s.bucket.unreachableUntil > s.now {
 			return none, errBucket
@@ -59,7 +65,7 @@ func callBucket[T any](ctx context.Context, p *process, name string, do func(obj
 		if s.bucket.slowUntil > s.now {
 			longest = 2 * time.Second
 		}
-		s.after(between(random, time.Millisecond, longest), nil, func() {
+		s.after(s.bucket.latency+between(random, time.Millisecond, longest), nil, func() {
 			if s.bucket.unreachableUntil > s.now {
 				s.after(between(random, 0, 4*time.Second), nil, func() { reply(none, errBucket) })
 				return

@@ -14,9 +14,10 @@ import (
 )
 
 // startIdlePair returns a primary without clients, whose standby follows through the bucket at the default interval.
-func startIdlePair(t *testing.T, machines, partitions int, maxLoss bool) *archivingCluster {
+func startIdlePair(t *testing.T, machines, partitions int, standby Standby) *archivingCluster {
 	c := Config{Seed: 1, Machines: machines, Partitions: partitions, Replicas: machines}
-	c.Standby = &Standby{Machines: machines, Replicas: machines, Bucket: true, MaxLoss: maxLoss}
+	standby.Machines, standby.Replicas, standby.Bucket = machines, machines, true
+	c.Standby = &standby
 	e := newEngine(&c)
 	t.Cleanup(e.seedCryptoRand())
 	p := newPair(c, e)
@@ -25,7 +26,7 @@ func startIdlePair(t *testing.T, machines, partitions int, maxLoss bool) *archiv
 	p.sites[0].startOperator("operator")
 	p.createStandby(p.sites[1])
 	east := &archivingCluster{site: p.sites[0], t: t, acknowledged: map[string][]int64{}}
-	east.wait(time.Minute)
+	east.wait(90 * time.Second)
 	return east
 }
 
@@ -49,7 +50,7 @@ func TestIdleStandbyMakesFewRequestsAndKeepsItsLag(t *testing.T) {
 	for _, c := range long.Pick(cases[:1], cases) {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {
-				east, minutes := startIdlePair(t, 3, c.partitions, c.maxLoss), long.Pick(2, 10)
+				east, minutes := startIdlePair(t, 3, c.partitions, Standby{MaxLoss: c.maxLoss}), long.Pick(2, 10)
 				east.bucketRequests, east.other().bucketRequests = nil, nil
 				lag := east.watchStandby(time.Duration(minutes) * time.Minute)
 				requests, kinds := slices.Concat(east.bucketRequests, east.other().bucketRequests), map[string]int{}
@@ -67,7 +68,7 @@ func TestIdleStandbyMakesFewRequestsAndKeepsItsLag(t *testing.T) {
 // Each write that a former primary accepts is lost, so it must not wait for its next idle poll.
 func TestIdlePrimaryLooksForASuccessorAfterAWrite(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
-		east := startIdlePair(t, 1, 1, false)
+		east := startIdlePair(t, 1, 1, Standby{})
 		looked := func() bool {
 			return slices.ContainsFunc(east.bucketRequests, func(r string) bool { return strings.HasSuffix(r, "/timeline.json") })
 		}

@@ -169,6 +169,14 @@ groups:
           summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} reports a standby that is {{ $value | humanizeDuration }} behind: check both clusters"
           description: "Run: kubectl kv standby status --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook: docs/operate/runbook.md#ringkvstandbybehind
+      - alert: RingkvStandbyProblem
+        expr: max by (namespace, kvcluster, reason) (label_replace(ringkv_standby_problem{reason!~"PartitionUnavailable|Copying"}, "kvcluster", "$1", "pod", "(.+)-[0-9]+"))
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} reports {{ $labels.reason }} for standby replication: check both clusters"
+          description: "Run: kubectl kv standby status --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
+          runbook: docs/operate/runbook.md#ringkvstandbyproblem
       - alert: RingkvBackupNotVerified
         expr: time() - (max by (namespace, kvcluster) (label_replace(ringkv_backup_last_verified_timestamp_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0) > 9 * 86400
         for: 5m

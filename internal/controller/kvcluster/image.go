@@ -89,13 +89,24 @@ func (s *scope) logFormat() int {
 // upgradePending returns the UpgradePending condition, or nil if it does not apply.
 func (s *scope) upgradePending() *condition.Value {
 	format := s.logFormat()
-	if !s.kvc.Spec.HoldFormat || format == 0 || len(s.pods) == 0 {
+	if format == 0 || len(s.pods) == 0 {
 		return nil
 	}
+	waitsForStandby := false
 	for _, pod := range s.pods {
-		if s.nodeStatuses[pod.Name].BatchFormat <= format {
+		node := s.nodeStatuses[pod.Name]
+		if node.BatchFormat <= format {
 			return nil
 		}
+		waitsForStandby = waitsForStandby || node.WaitsForStandbyUpgrade(format)
+	}
+	switch {
+	case s.kvc.Spec.HoldFormat:
+	case waitsForStandby:
+		return ptr.To(condition.True(reasonFormatHeld, "the cluster still writes log format %d, because its standby could not follow a "+
+			"newer one: upgrade the standby, and finalize its upgrade", format))
+	default:
+		return nil
 	}
 	return ptr.To(condition.True(reasonFormatHeld, "all nodes support a newer log format than %d, and commands that need it are "+
 		"rejected. When you no longer need to roll back, finalize the upgrade: set spec.holdFormat to false", format))

@@ -49,6 +49,7 @@ type BackupReason string
 const (
 	BackupBucketNotFound       BackupReason = "BucketNotFound"
 	BackupBucketUnreachable    BackupReason = "BucketUnreachable"
+	BackupPrimaryUnreachable   BackupReason = "PrimaryUnreachable"
 	BackupBucketFull           BackupReason = "BucketFull"
 	BackupCredentialsRefused   BackupReason = "CredentialsRefused"
 	BackupNotFound             BackupReason = "BackupNotFound"       // there is no such backup, or none at all

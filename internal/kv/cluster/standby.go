@@ -41,7 +41,8 @@ type StandbyStart struct {
 	// Lineage is the primary's Map.Lineage.
 	Lineage string `json:"lineage"`
 	// The other fields are as in Map.
-	Partitions int `json:"partitions"`
+	Partitions  int `json:"partitions"`
+	BatchFormat int `json:"batchFormat,omitempty"`
 	ring.History
 	Databases    ring.Layout       `json:"databases,omitempty"`
 	LayoutChange ring.LayoutChange `json:"layoutChange,omitzero"`
@@ -84,6 +85,7 @@ const (
 	StandbyPrimaryUnreachable StandbyReason = "PrimaryUnreachable"
 	StandbyPrimarySilent      StandbyReason = "PrimarySilent"
 	StandbyPrimaryTooNew      StandbyReason = "PrimaryTooNew"
+	StandbyBucketUnusable     StandbyReason = "BucketUnusable"
 	StandbyTooFarBehind       StandbyReason = "TooFarBehind"
 	StandbyDiverged           StandbyReason = "Diverged"
 	StandbyNotEnoughRoom      StandbyReason = "NotEnoughRoom"

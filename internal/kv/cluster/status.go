@@ -56,6 +56,8 @@ type NodeStatus struct {
 	Draining bool `json:"draining,omitempty"`
 	// BatchFormat is the highest batch and snapshot format that this version can read; 0 means 1.
 	BatchFormat int `json:"batchFormat,omitempty"`
+	// FormatLimit, if set, is the highest format that the cluster's standby is known to follow.
+	FormatLimit int `json:"formatLimit,omitempty"`
 	// PeerTLS is the state of TLS on the peer port.
 	PeerTLS PeerTLSStatus `json:"peerTLS,omitzero"`
 	// UsersRevision is the revision of the users applied on the node, or 0 if there never were any.
@@ -137,6 +139,11 @@ const (
 	RoleCandidate Role = "Candidate"
 	RoleLearner   Role = "Learner"
 )
+
+// WaitsForStandbyUpgrade reports whether the standby keeps the node from using a newer log format than the given one.
+func (s *NodeStatus) WaitsForStandbyUpgrade(format int) bool {
+	return s.Standby.IsConfirmed() && s.FormatLimit == format && s.BatchFormat > format
+}
 
 // ReplicaStatus is one replica as its node sees it.
 type ReplicaStatus struct {

@@ -36,7 +36,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	}
 	n.addRestoreStatus(s)
 	s.Lockout = n.Users().Lockout()
-	s.Standby, s.Unreachable = n.role.Status(), n.peers.unreachable()
+	s.Standby, s.FormatLimit, s.Unreachable = n.role.Status(), n.role.FormatLimit(), n.peers.unreachable()
 	if n.opts.PeerTLS != nil {
 		s.PeerTLS = n.opts.PeerTLS()
 	}

@@ -210,9 +210,10 @@ func inSyncVoters(leader *cluster.ReplicaStatus) (copies int, slowest uint64) {
 }
 
 var (
-	descRole       = desc("standby_role", "Always 1, labeled with the cluster's role; reported only if it has or is a standby.", "role")
-	descTimeline   = desc("standby_timeline", "Number of the timeline, which every switchover and failover increments.")
-	descStandbyLag = desc("standby_lag_seconds", "Age of the standby's consistent point, as this cluster knows it.")
+	descRole           = desc("standby_role", "Always 1, labeled with the cluster's role; reported only if it has or is a standby.", "role")
+	descTimeline       = desc("standby_timeline", "Number of the timeline, which every switchover and failover increments.")
+	descStandbyLag     = desc("standby_lag_seconds", "Age of the standby's consistent point, as this cluster knows it.")
+	descStandbyProblem = desc("standby_problem", "Always 1, labeled with the reason; reported while replication has a problem.", "reason")
 )
 
 func collectStandby(s *cluster.StandbyStatus, ch chan<- prometheus.Metric) {
@@ -221,6 +222,9 @@ func collectStandby(s *cluster.StandbyStatus, ch chan<- prometheus.Metric) {
 	}
 	ch <- prometheus.MustNewConstMetric(descRole, prometheus.GaugeValue, 1, string(s.Role))
 	ch <- prometheus.MustNewConstMetric(descTimeline, prometheus.GaugeValue, float64(s.Timeline))
+	if s.Reason != "" && !s.Reason.IsTransient() {
+		ch <- prometheus.MustNewConstMetric(descStandbyProblem, prometheus.GaugeValue, 1, string(s.Reason))
+	}
 	if s.HasLag() {
 		ch <- prometheus.MustNewConstMetric(descStandbyLag, prometheus.GaugeValue, s.LagSeconds)
 	}

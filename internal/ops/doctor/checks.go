@@ -374,11 +374,16 @@ func (ch *checker) checkVersions() {
 
 // checkFormat reports an upgrade that is waiting to be finalized.
 func (ch *checker) checkFormat() {
-	if !ch.o.Desired.HoldFormat || ch.o.Record == nil || ch.o.Record.Map == nil {
+	if ch.o.Record == nil || ch.o.Record.Map == nil {
 		return
 	}
 	format := ch.o.Record.Map.Format()
-	if !slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Status == nil || n.Status.BatchFormat <= format }) {
+	switch {
+	case slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Status == nil || n.Status.BatchFormat <= format }):
+	case slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Status.WaitsForStandbyUpgrade(format) }):
+		ch.note("upgrade the standby, and finalize its upgrade",
+			"the cluster still writes log format %d, because its standby could not follow a newer one", format)
+	case ch.o.Desired.HoldFormat:
 		ch.note("when you no longer need to roll back: PROGRAM upgrade finalize",
 			"the upgrade is not finalized: the cluster still writes log format %d, and rejects commands that need a newer one", format)
 	}

@@ -70,6 +70,7 @@ var advice = map[string]string{
 
 	// Backup problems. The cluster keeps serving clients.
 	"BucketNotFound":       "create the bucket, or correct its URL: KUBECTL edit OBJECT",
+	"PrimaryUnreachable":   "make the primary reachable from the nodes; they retry automatically",
 	"BucketUnreachable":    "make the object store reachable from the nodes; they retry automatically",
 	"BucketFull":           "free up space in the backup location, or keep fewer backups: KUBECTL edit OBJECT",
 	"CredentialsRefused":   "correct the credentials named in the message; they are reloaded automatically",

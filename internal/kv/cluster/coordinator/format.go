@@ -12,6 +12,7 @@ import (
 //	all members respond and all support a newer format       the map's format is raised
 //	a member does not respond, or lacks the newer format     the format is unchanged
 //	Spec.HoldFormat is set                                   the format is unchanged
+//	the cluster's standby has an older format                the format is raised only as far as that
 //	a node does not support the map's format                 the node may not join
 //
 // The format is never lowered, because data may already be stored in it. See docs/inside/log-format.md.
@@ -19,13 +20,34 @@ import (
 // updateFormat raises the map's format if possible. It also records that users exist, so that a node that joins later
 // does not accept unauthenticated clients before it has received the user list.
 func (p *planner) updateFormat(next *cluster.Map) {
-	if format := p.commonFormat(next); format > next.Format() && !p.spec.HoldFormat {
+	if format := p.limitFormat(next, p.commonFormat(next)); format > next.Format() && !p.spec.HoldFormat {
 		next.BatchFormat = format
 		p.event("FormatRaised", "all nodes now support log format %d and may write it: older versions can no longer join", format)
 	}
 	for _, n := range p.nodes {
 		next.HasUsers = next.HasUsers || n.status.UsersRevision > 0
 	}
+}
+
+// limitFormat lowers a format to what the cluster's standby can follow. Nodes cannot learn that without a quorum, so a recovery
+// ignores it.
+func (p *planner) limitFormat(m *cluster.Map, format int) int {
+	for _, n := range p.nodes {
+		if n.status.FormatLimit > 0 && n.member != nil && len(m.Recovery.Pending) == 0 {
+			format = min(format, n.status.FormatLimit)
+		}
+	}
+	return format
+}
+
+// initialFormat returns the format of a new cluster. A standby that holds its format begins with its primary's, so that the
+// primary can follow it after a switchover.
+func (p *planner) initialFormat(first *cluster.Map) int {
+	format := p.commonFormat(first)
+	if p.spec.HoldFormat && first.BeganAsStandby() {
+		return min(format, max(first.Restore.Standby.BatchFormat, formats.Standby))
+	}
+	return format
 }
 
 // commonFormat returns the highest format that all members of m can read. It returns 0 if a member does not respond or

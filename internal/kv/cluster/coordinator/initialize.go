@@ -62,7 +62,7 @@ func (p *planner) initialMap(from *cluster.Restore) *cluster.Map {
 		}
 	}
 	sortMembers(m)
-	m.BatchFormat = p.commonFormat(m)
+	m.BatchFormat = p.initialFormat(m)
 	if m.Databases = p.spec.initialLayout(); m.BatchFormat < formats.KeyGroups {
 		m.Databases = m.Databases.WithoutKeyGroups() // planLayout adds them after an upgrade
 	}

@@ -121,5 +121,5 @@ func (p *planner) oldFormatReason(format int) string {
 	case p.spec.HoldFormat:
 		return "the log format is held until the upgrade is finalized"
 	}
-	return "some nodes run a version that cannot merge such partitions"
+	return "some nodes run a version that cannot merge such partitions, here or in the standby"
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -64,11 +65,12 @@ type Service struct {
 	room
 	permit permit
 
-	isStandby atomic.Bool
-	isClosing atomic.Bool // the manager is fencing the partitions for a switchover
-	involved  atomic.Bool
-	busyUntil atomic.Int64 // monotonic
-	stalled   int64        // Stalls.InCommands at the last Tick, which owns it
+	isStandby   atomic.Bool
+	isClosing   atomic.Bool // the manager is fencing the partitions for a switchover
+	involved    atomic.Bool
+	busyUntil   atomic.Int64        // monotonic
+	formatLimit atomic.Pointer[int] // nil until the first notice
+	stalled     int64               // Stalls.InCommands at the last Tick, which owns it
 
 	mu        sync.Mutex
 	status    *cluster.StandbyStatus // the last one from the manager; this and the following fields are guarded by mu
@@ -175,6 +177,9 @@ func (s *Service) Learn(ask func() (*standby.Notice, error)) {
 	s.isStandby.Store(now != nil && now.Role != cluster.Primary)
 	s.isClosing.Store(now != nil && now.Reason == cluster.StandbySwitchingOver)
 	s.permit.grant(asked, notice)
+	if s.formatLimit.Store(&notice.FormatLimit); now != nil {
+		s.involved.Store(true)
+	}
 	if s.expect(notice.KeepLog); notice.Copying {
 		s.renew()
 	}
@@ -184,6 +189,22 @@ func (s *Service) Learn(ask func() (*standby.Notice, error)) {
 	if before != nil && before.Role == cluster.Primary && s.IsStandby() && s.onDemoted != nil {
 		s.onDemoted()
 	}
+}
+
+// NeedsNotices implements standby.Host.
+func (s *Service) NeedsNotices() bool { return s.IsInvolved() || s.FormatLimit() > 0 }
+
+// FormatLimit returns cluster.NodeStatus.FormatLimit. A node that has just been upgraded assumes an old standby until it knows better,
+// because its replicas may still be loading.
+func (s *Service) FormatLimit() int {
+	m, limit := s.Map(), s.formatLimit.Load()
+	switch {
+	case m == nil || m.Format() < formats.Standby || m.Format() >= formats.Latest:
+		return 0
+	case limit == nil:
+		return m.Format()
+	}
+	return *limit
 }
 
 // Status returns the state of replication, or nil if the cluster has never had or been a standby.
@@ -307,7 +328,7 @@ func (s *Service) SlotMap() *ring.SlotMap { return s.c.SlotMap() }
 // Leader implements standby.Host.
 func (s *Service) Leader(partition uint32) cluster.NodeID { return s.c.Router.Leader(partition) }
 
-// IsInvolved implements standby.Host.
+// IsInvolved reports whether the cluster may have or be a standby.
 func (s *Service) IsInvolved() bool { return s.involved.Load() }
 
 // IsBusy implements standby.Host.

@@ -70,6 +70,7 @@ func (s *session) checkFollowing() error {
 		return refusef("this cluster is the primary: run the command on its standby")
 	case v.record.Phase != phaseStandby && v.record.Phase != phaseDemoting || v.failover,
 		status.Reason == cluster.StandbyDiverged,
+		status.Reason == cluster.StandbyBucketUnusable && !v.linkUp,
 		status.Reason == cluster.StandbyTooFarBehind && v.record.Point.Successor == "" && !s.mayCopy(&v.record):
 		return refusef("%s", status.Message)
 	}
@@ -261,6 +262,10 @@ func (s *session) switchOver(ctx context.Context) error {
 	if s.maxLoss() > 0 && s.isStranded(q.point) {
 		return refusef("with maxLoss, this cluster accepts writes only while the other follows it, but the primary does not know where this "+
 			"cluster is. Nothing was changed; first %s", tellAddress)
+	}
+	if why := s.describeOlderFormat(q.point); s.maxLoss() > 0 && why != "" {
+		return refusef("with maxLoss, this cluster accepts writes only while the other follows it, but the primary %s. Or remove maxLoss "+
+			"here. Nothing was changed", why)
 	}
 	s.update(func() { s.switchoverUntil = q.point.Time + cluster.Millis(requestLifetime.Milliseconds()) })
 	if q, err = s.ask(ctx, Request{Kind: requestSwitchover, After: q.point.ID}); q.answer != nil {

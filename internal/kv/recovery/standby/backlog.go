@@ -9,7 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
@@ -91,11 +90,6 @@ func (b *backlog) add(partition uint32, index uint64, payload []byte) error {
 		return err
 	}
 	return q.push(index, payload)
-}
-
-func problemOfFormat(primarys, own int) *problem {
-	return problemf(cluster.StandbyPrimaryTooNew, "the primary writes log format %d, and this cluster uses %d: upgrade the standby",
-		primarys, own)
 }
 
 // skipTo drops the points before one that the partitions are already on their way to.

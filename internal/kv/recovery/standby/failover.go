@@ -19,6 +19,7 @@ import (
 //	the archived log is corrupt or has a gap         it goes ahead, and reports the damage
 //	the bucket, or a primary that responds, fails    it retries, and is then refused unless the loss is accepted
 //	the standby cannot apply the log                 the same
+//	a running primary cannot be told                 it is refused unless the loss is accepted, because both would accept writes
 //	the standby is left between points               it is refused
 
 const (
@@ -44,6 +45,8 @@ type drainError struct {
 
 func (e *drainError) Error() string { return e.cause }
 
+const acceptLossFlags = "'kvctl standby failover --accept-loss' or spec.promote.acceptLoss"
+
 var errBetweenPoints = problemf(cluster.StandbyFailoverRefused, "this standby has no consistent point to take over from, because it had "+
 	"no disk space to keep one while it catches up: wait for it if the primary is running, and otherwise restore a backup")
 
@@ -65,13 +68,19 @@ func (s *session) failOver(ctx context.Context) error {
 		return nil // the primary has handed over after all
 	case remains && !v.acceptLoss && v.record.Diverged == "":
 		return s.refuseFailover(problemf(cluster.StandbyFailoverRefused, "the failover was stopped, because it would lose writes after %s "+
-			"that may still exist: %.500s. Resolve that and fail over again, or give those writes up with "+
-			"'kvctl standby failover --accept-loss' or spec.promote.acceptLoss", formatTime(v.record.Point.Time), rest))
+			"that may still exist: %.500s. Resolve that and fail over again, or give those writes up with %s",
+			formatTime(v.record.Point.Time), rest, acceptLossFlags))
 	case remains:
 		damage = rest.cause
 	}
 	isUrgent := remains && rest.mayPass // the bucket has had its time
-	if refusal := s.checkSuccession(ctx, isUrgent); refusal != nil {
+	refusal, claimErr := s.checkSuccession(ctx, isUrgent)
+	if refusal == nil && claimErr != nil && !v.acceptLoss && d.needsBucketToFence(&v) {
+		refusal = problemf(cluster.StandbyFailoverRefused, "the failover was stopped, because the primary was running a moment ago and would "+
+			"keep accepting writes: this standby cannot write to its backup location: %.400s. Resolve that or stop the primary, and fail over "+
+			"again, or give those writes up with %s", backup.ProblemOf(claimErr).Message, acceptLossFlags)
+	}
+	if refusal != nil {
 		return s.refuseFailover(refusal)
 	}
 	if err := tasks.Sleep(ctx, time.Until(v.leaseEnded)); err != nil {
@@ -81,6 +90,13 @@ func (s *session) failOver(ctx context.Context) error {
 		s.opts.Logger.Warn("failing over without the rest of the primary's log", "error", damage)
 	}
 	return s.beginPromotion(ctx, Timeline{Previous: v.record.Timeline.Primary, Failover: true, LogDamage: damage}, isUrgent)
+}
+
+// needsBucketToFence reports whether the primary may be running, and only its mailbox can stop it.
+func (d *drainer) needsBucketToFence(v *shared) bool {
+	f, _ := d.follows()
+	isReachable := f.Address != "" && !d.primaryIsDown
+	return v.leaseEnded.IsZero() && !isReachable && time.Since(v.recorded) <= v.record.Point.archiveTimeout()
 }
 
 // run returns the result of the last round. A primary that is still running accepts writes until its lease ends, so that round begins

@@ -90,7 +90,7 @@ func found(m *backup.Manifest, r *cluster.RestoreRequest) (*cluster.FoundBackup,
 	}
 	start := &cluster.StandbyStart{
 		Address: r.Address, Lineage: cmp.Or(m.Lineage, m.ClusterID), Partitions: len(m.Partitions) - len(m.Splits),
-		History: m.History.Clone(), Databases: m.Databases, LayoutChange: m.Partitions[0].LayoutChange,
+		History: m.History.Clone(), Databases: m.Databases, LayoutChange: m.Partitions[0].LayoutChange, BatchFormat: m.BatchFormat,
 	}
 	for _, merge := range start.Merges(start.Partitions) {
 		if !merge.Done {

@@ -32,7 +32,7 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 	switch r := s.view().record; {
 	case r.Point.Successor == s.clusterID && r.Diverged == "":
 		isUrgent := s.view().question != nil && !failover // the primary has just handed over, and clients are waiting
-		if refusal := s.checkSuccession(ctx, isUrgent); refusal != nil && failover {
+		if refusal, _ := s.checkSuccession(ctx, isUrgent); refusal != nil && failover {
 			return s.refuseFailover(refusal)
 		} else if refusal != nil {
 			return refusal
@@ -41,7 +41,7 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 	case failover:
 		return s.failOver(ctx)
 	case r.Diverged != "":
-		return problemf(cluster.StandbyDiverged, "%s: %s", r.Diverged, recreate)
+		return problemf(cluster.StandbyDiverged, "%s: %s", r.Diverged, recreateDiverged)
 	case r.Copy != nil || s.view().copyDue:
 		return s.takeCopy(ctx)
 	}

@@ -37,7 +37,7 @@ func sampleMessages(t *testing.T) []byte {
 	at, reshape := Position{Index: 1, Term: 2, Revision: 3, Newest: 4}, standbysteps.Reshape{Child: 1, Merge: 2}
 	point := &Point{
 		ID: "p", Timeline: 1, Time: 2, Partitions: []Position{at, at}, History: ring.History{Splits: []ring.Split{{Done: true}}},
-		Databases: ring.Whole, Bytes: 3,
+		Databases: ring.Whole, Bytes: 3, Format: 7,
 		MaxLossSeconds: 4, LogSeconds: 5, Successor: "west", Standby: "west", HasFollow: true,
 		Answers: []Answer{{Request: "r", Refusal: "no", Verifying: true, Digests: map[uint32]uint64{1: 2}}},
 	}
@@ -52,7 +52,7 @@ func sampleMessages(t *testing.T) []byte {
 		},
 		Report: Report{
 			From: "west", To: "east", Sent: 1, Role: cluster.Standby, Timeline: 2, Point: "p", PointTime: 3, Seed: "s",
-			Request: Request{ID: "r", Kind: requestSwitchover, After: "p", Probe: true}, Problem: "why", Copying: true,
+			Request: Request{ID: "r", Kind: requestSwitchover, After: "p", Probe: true}, Problem: "why", Copying: true, Format: 7,
 		},
 		LogRequest: LogRequest{
 			From: "west", To: "east", Timeline: 1, After: map[uint32]Position{1: at}, Confirmed: map[uint32]uint64{1: 2}, Seen: "p",
@@ -61,7 +61,7 @@ func sampleMessages(t *testing.T) []byte {
 		Claim:    claim{Primary: "west"},
 		LogReply: LogReply{Sizes: []int{1}, More: true, Missing: []uint32{1}, Diverged: []uint32{2}, Latest: "p", Rival: "north"},
 		Seed:     seedRequest{Name: "s", Partition: 1},
-		Notice:   Notice{Checked: true, Lease: 1, Copying: true},
+		Notice:   Notice{Checked: true, Lease: 1, Copying: true, FormatLimit: 6},
 		Step: standbysteps.Step{
 			Op: standbysteps.Apply, Partition: 1, Version: 2, Timeline: 3, Index: 4, Revision: 5, Owner: 6, Hold: true, Allow: reshape, Pause: 7,
 		},

@@ -3,6 +3,7 @@ package standby
 import (
 	"context"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -62,7 +63,7 @@ func (v *shared) mayHaveUrgentMail(polled *shared) bool {
 	case v.direct && time.Since(v.heard) < 2*directReportInterval: // a failover ends the reports
 		return false
 	}
-	return v.changes != polled.changes || time.Since(v.asked) < requestLifetime
+	return v.changes != polled.changes || v.pace.isHurried() || time.Since(v.asked) < requestLifetime
 }
 
 // isStalled reports whether a standby gets no points. Its primary may then have reopened after an interrupted switchover.
@@ -81,12 +82,17 @@ func (s *session) readMailbox(ctx context.Context, own *lazyBucket) error {
 	}
 	ctx, cancel := retry.WithIdleTimeout(ctx, bucketTimeout)
 	defer cancel()
-	report, reportErr := getMessage[Report](ctx, b, s.clusterID+reportObject)
-	if v := s.view(); report == nil && reportErr == nil && !v.record.exists() {
-		return nil // a standby reports before it is created, so there can be no successor
+	var report *Report
+	var reportErr error
+	var reading sync.WaitGroup
+	reading.Go(func() { report, reportErr = getMessage[Report](ctx, b, s.clusterID+reportObject) })
+	if v := s.view(); !v.record.exists() {
+		if reading.Wait(); report == nil && reportErr == nil {
+			return nil // a standby reports before it is created, so there can be no successor
+		}
 	}
 	timeline, err := getMessage[Timeline](ctx, b, s.clusterID+timelineObject)
-	if err != nil {
+	if reading.Wait(); err != nil {
 		return err
 	}
 	if timeline != nil {

@@ -31,8 +31,8 @@ type Host interface {
 	Leader(partition uint32) cluster.NodeID
 	// Execute runs a call on a partition, and returns the reply.
 	Execute(ctx context.Context, partition uint32, c *command.Call) ([]byte, error)
-	// IsInvolved reports whether the cluster may have or be a standby.
-	IsInvolved() bool
+	// NeedsNotices reports whether the cluster may have or be a standby.
+	NeedsNotices() bool
 	// IsBusy reports whether a long command or transaction is running in the cluster.
 	IsBusy() bool
 	// Fits reports whether the nodes have memory for that many more bytes of data.
@@ -107,7 +107,7 @@ func (mgr *Manager) Run(ctx context.Context) {
 	running.Go(func() { mgr.seeds.expire(ctx) })
 	running.Go(func() {
 		for tasks.Sleep(ctx, noticeInterval) == nil {
-			if mgr.opts.Host.Map() != nil && mgr.opts.Host.IsInvolved() {
+			if mgr.opts.Host.Map() != nil && mgr.opts.Host.NeedsNotices() {
 				mgr.refresh(ctx)
 			}
 		}

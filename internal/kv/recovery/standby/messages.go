@@ -20,10 +20,12 @@ import (
 //
 // CLUSTERID/standby/successor-N.json names the standby that has claimed timeline N from that cluster; see succession.go.
 // CLUSTERID/standby/timeline-N.json is that cluster's own copy of timeline N, which has replaced it; see history.go.
+// CLUSTERID/standby/check.json has no meaning; see bucket_check.go.
 //
 // Everything that a primary has to tell its standby is in the points in its log. The JSON tags are part of the stored format.
 const (
 	reportObject   = "/standby/report.json"
+	checkObject    = "/standby/check.json"
 	timelineObject = backup.TimelineObject
 	// maxMessageBytes is far more than a timeline of 16,384 partitions needs.
 	maxMessageBytes = 8 << 20
@@ -37,6 +39,8 @@ type Report struct {
 	Sent     cluster.Millis      `json:"sent"`
 	Role     cluster.ClusterRole `json:"role"`
 	Timeline uint64              `json:"timeline,omitempty"`
+	// Format is the sender's log format, or 0 for formats.Standby.
+	Format int `json:"format,omitempty"`
 	// Point is the ID of the standby's consistent point, and PointTime its time.
 	Point     string         `json:"point,omitempty"`
 	PointTime cluster.Millis `json:"pointTime,omitempty"`
@@ -111,6 +115,8 @@ type Notice struct {
 	Checked bool `json:"checked,omitempty"`
 	// Lease is how much longer cluster.Settings.MaxLossSeconds allows writes.
 	Lease time.Duration `json:"lease,omitempty"`
+	// FormatLimit is as in cluster.NodeStatus.
+	FormatLimit int `json:"formatLimit,omitempty"`
 	// KeepLog is set if a standby may be about to read the log directly.
 	KeepLog bool `json:"keepLog,omitempty"`
 	// Copying is Report.Copying of a standby that keeps reporting.

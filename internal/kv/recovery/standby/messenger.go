@@ -106,7 +106,7 @@ func (s *session) serveTimeline(ctx context.Context, t *Timeline) (*Report, erro
 func (s *session) ownReport(v *shared) *Report {
 	r := &Report{
 		From: s.clusterID, To: v.record.Timeline.Primary, Sent: cluster.MillisOf(time.Now()), Role: v.record.role(),
-		Timeline: v.record.Timeline.Number,
+		Timeline: v.record.Timeline.Number, Format: s.host.Map().Format(),
 	}
 	if p := v.record.Point; p != nil {
 		r.Point, r.PointTime = p.ID, v.record.pointTime()
@@ -189,12 +189,18 @@ func (s *sender) run() {
 
 // announce tells the former primary of its successor in both ways at once, because either may hang.
 func (s *sender) announce(t *Timeline) {
-	b, l, _ := s.open(s.session)
-	if b != nil && s.timeline.Swap(t.Number) != t.Number {
+	b, l, err := s.open(s.session)
+	if b == nil {
+		s.noteBucket(err)
+	} else if s.timeline.Swap(t.Number) != t.Number {
 		s.tasks.Go(func() {
 			ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 			defer cancel()
-			if !s.confirmClaim(ctx, b, t) || backup.PutJSON(ctx, b, t.Previous+timelineObject, t) != nil {
+			holds, err := s.confirmClaim(ctx, b, t)
+			if holds {
+				err = backup.PutJSON(ctx, b, t.Previous+timelineObject, t)
+			}
+			if s.noteBucket(err); !holds || err != nil {
 				s.timeline.CompareAndSwap(t.Number, 0)
 			}
 		})
@@ -208,7 +214,7 @@ func (s *sender) announce(t *Timeline) {
 	}
 }
 
-// sendReport reports directly if it can, and otherwise through the bucket. Failures show in the follower, which uses the same ways.
+// sendReport reports directly if it can, and otherwise through the bucket. The follower reports a failure of the link.
 func (s *sender) sendReport(v *shared) {
 	b, l, _ := s.open(s.session)
 	report, up := s.ownReport(v), false
@@ -240,11 +246,9 @@ func (s *sender) sendReport(v *shared) {
 	} else if b != nil && (changed || time.Since(s.storedAt) >= interval) {
 		ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 		defer cancel()
-		if err := putReport(ctx, b, report, rival); err == nil {
+		err := putReport(ctx, b, report, rival)
+		if s.noteBucket(err); err == nil {
 			s.stored, s.storedAt = *report, time.Now()
-		} else if s.storedAt.IsZero() && s.ctx.Err() == nil {
-			s.storedAt = time.Now()
-			s.opts.Logger.Warn("failed to write a report for the primary to its backup location; will retry", "error", err)
 		}
 	}
 }

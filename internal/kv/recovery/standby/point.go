@@ -21,6 +21,8 @@ type Point struct {
 	ring.History
 	Databases ring.Layout `json:"databases,omitempty"`
 	Bytes     uint64      `json:"bytes,omitempty"` // of all keys and values
+	// Format is the primary's log format, or 0 for formats.Standby.
+	Format int `json:"format,omitempty"`
 	// MaxLossSeconds is set if the primary stops accepting writes that long after the last point that the standby has confirmed.
 	MaxLossSeconds int `json:"maxLossSeconds,omitempty"`
 	// LogSeconds is the interval at which the primary archives its log.
@@ -85,7 +87,7 @@ func (t *Timeline) isReopened() bool { return t.Fork != nil && t.Fork.Successor 
 
 // pointOf returns the point that a snapshot is at.
 func pointOf(m *backup.Manifest, timeline uint64) *Point {
-	p := &Point{ID: m.Attempt, Timeline: timeline, Time: m.Taken, History: m.History, Databases: m.Databases}
+	p := &Point{ID: m.Attempt, Timeline: timeline, Time: m.Taken, History: m.History, Databases: m.Databases, Format: m.BatchFormat}
 	for _, partition := range m.Partitions {
 		p.Partitions = append(p.Partitions, Position{Index: partition.Index, Term: partition.Term, Revision: partition.Revision})
 		p.Bytes += partition.Bytes
@@ -96,6 +98,11 @@ func pointOf(m *backup.Manifest, timeline uint64) *Point {
 
 // isValid reports whether a point from another cluster is well-formed.
 func (p *Point) isValid() bool { return p != nil && p.Validate(p.initial()) == nil }
+
+// archiveTimeout returns how long a running primary may take to archive the next point.
+func (p *Point) archiveTimeout() time.Duration {
+	return silenceTimeout + time.Duration(p.LogSeconds)*time.Second
+}
 
 // initial returns the number of partitions that do not come from splits.
 func (p *Point) initial() int { return len(p.Partitions) - len(p.Splits) }

@@ -170,6 +170,14 @@ func (s *session) logPoint(ctx context.Context, answers ...Answer) (paused time.
 
 // publish writes a point to the log of partition 0.
 func (s *session) publish(ctx context.Context, p *Point) error {
+	isDue := len(p.Answers) > 0 || p.Successor != "" // the standby is waiting for it
+	if p.MaxLossSeconds > 0 && !s.view().direct {
+		s.update(func() {
+			seconds, isUrgent := s.pace.next(p.LogSeconds, s.leaseUntil)
+			p, isDue = new(*p), isDue || isUrgent
+			p.LogSeconds = seconds
+		})
+	}
 	content, err := json.Marshal(p)
 	if err != nil {
 		return err
@@ -184,7 +192,7 @@ func (s *session) publish(ctx context.Context, p *Point) error {
 		}
 		s.latestPoint, s.revisions = p.ID, revisions
 	})
-	if len(p.Answers) > 0 || p.Successor != "" { // the standby is waiting for it
+	if isDue {
 		s.tasks.Go(func() { s.tellNodes(s.ctx, callArchive, nil) })
 	}
 	return nil

@@ -22,6 +22,8 @@ func ReplaceSeed(ctx context.Context, access Access, lost *cluster.Restore, caus
 		l := newSeedLink(request.Address, access)
 		defer l.close()
 		m, err = askForSnapshot(ctx, l)
+	case request.Address != "" && reason == cluster.BackupBucketUnreachable:
+		return nil, &cluster.BackupProblem{Reason: cluster.BackupPrimaryUnreachable, Message: backup.ProblemOf(cause).Message}
 	case request.Address == "" && (reason == cluster.BackupNotFound || reason == cluster.BackupDamaged):
 		m, err = findBackup(ctx, access, &request)
 	default:

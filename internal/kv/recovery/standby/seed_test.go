@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -150,4 +151,27 @@ func TestCreationNamesTheDamageToABackup(t *testing.T) {
 	require.NoError(t, err)
 	_, err = seed.Load(t.Context(), []uint32{0}, func(int) error { return nil })
 	require.ErrorContains(t, err, "is missing. Take a new backup of the primary")
+}
+
+// A standby repeats a slow request without canceling it.
+func TestConcurrentRequestsGetTheSameSnapshot(t *testing.T) {
+	t.Parallel()
+	east, names := newSite(t, 1, cluster.BackupLocation{}).createPrimary(1), [8]string{}
+	var requests sync.WaitGroup
+	for i := range names {
+		requests.Go(func() {
+			found, err := standby.Find(t.Context(), standby.Access{}, cluster.RestoreRequest{Address: east.direct().Address})
+			if assert.NoError(t, err) {
+				names[i] = found.Restore.Backup
+			}
+		})
+	}
+	requests.Wait()
+	require.Len(t, slices.Compact(names[:]), 1)
+}
+
+func TestBrokenStreamIsNotBlamedOnABucket(t *testing.T) {
+	restore := &cluster.Restore{Standby: &cluster.StandbyStart{Address: "http://east.invalid"}}
+	_, err := standby.ReplaceSeed(t.Context(), standby.Access{}, restore, os.ErrDeadlineExceeded)
+	require.Equal(t, cluster.BackupPrimaryUnreachable, backup.ProblemOf(err).Reason)
 }

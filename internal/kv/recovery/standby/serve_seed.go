@@ -66,9 +66,13 @@ func (s *session) takeSeed(ctx context.Context) (*backup.Manifest, error) {
 	}
 	manifest := set.Manifest(s.host.Map())
 	_ = s.collect(ctx, nil, confirmed(pointOf(manifest, 0)), nil, nil) // the nodes must retain the log that follows the snapshot
-	if s.ctx.Err() != nil || !s.seeds.hold(set, manifest) {
+	if s.ctx.Err() != nil {
 		s.tasks.Go(set.Close)
-		return nil, refusef("another standby is being created: try again")
+		return nil, errNoManager
+	}
+	if !s.seeds.hold(set, manifest) {
+		s.tasks.Go(set.Close)
+		return s.seeds.manifest(ctx, &seedRequest{}) // a slow request is sent twice
 	}
 	return manifest, nil
 }

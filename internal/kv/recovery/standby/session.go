@@ -47,6 +47,8 @@ type shared struct {
 	checked   bool // see Notice.Checked
 	direct    bool // the last exchange used the HTTP port
 
+	bucketFailure bucketFailure
+
 	// fenced is set once this session has fenced all partitions in the current phase.
 	fenced bool
 	// redefined is cluster.Fork.Redefined, on a superseded cluster.
@@ -61,6 +63,7 @@ type shared struct {
 	changes, revisions uint64
 	issued             map[string]issuedPoint
 	leaseUntil         time.Time
+	pace               pace
 	answers            []Answer // for the next point
 	handled            string   // the ID of the last request
 	releasedSeed       string   // see releaseSeed
@@ -151,6 +154,7 @@ func (s *session) run() {
 	s.tasks.Go(s.receiveFromBucket)
 	s.tasks.Go((&sender{session: s}).run)
 	s.tasks.Go(s.obeySettings)
+	s.tasks.Go(s.checkSpareBucket)
 	var delays backoff
 	for s.ctx.Err() == nil {
 		err := s.resume()

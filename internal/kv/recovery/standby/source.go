@@ -84,7 +84,7 @@ func unreachable(err error) *problem {
 	case cluster.BackupTooNew:
 		return problemf(cluster.StandbyPrimaryTooNew, "%s", p.Message)
 	case cluster.BackupNotCovered:
-		return problemf(cluster.StandbyDiverged, "%v: %s", err, recreate)
+		return problemf(cluster.StandbyDiverged, "%v: %s", err, recreateDiverged)
 	case cluster.BackupBucketUnreachable:
 		return problemf(cluster.StandbyPrimaryUnreachable, "cannot read the primary's log: %v", err)
 	default:
@@ -92,7 +92,10 @@ func unreachable(err error) *problem {
 	}
 }
 
-const recreate = "delete this standby, including its volumes and cluster record, and create it again"
+const (
+	recreate         = "delete this standby, including its volumes and cluster record, and create it again"
+	recreateDiverged = "save the writes that only this standby has with 'kvctl dump --stale'; then " + recreate
+)
 
 // reached tells the source of the standby's new point.
 func (s *source) reached(p *Point) {
@@ -138,6 +141,8 @@ func (s *source) awaitUpload(ctx context.Context, v *shared) {
 	switch {
 	case v.question != nil:
 		wait = urgentListInterval
+	case s.uploads.point == nil && s.maxLoss() > 0 && time.Since(s.progressedAt) < probeTimeout: // a new primary waits for its lease
+		wait = urgentListInterval
 	case v.linkUp: // it is about to read directly again
 		wait = listInterval
 	}
@@ -150,7 +155,7 @@ func (s *source) awaitUpload(ctx context.Context, v *shared) {
 func (s *source) readArchive(ctx context.Context, timeout time.Duration) (atEnd bool, err error) {
 	ctx, cancel := retry.WithIdleTimeout(ctx, timeout)
 	defer cancel()
-	if time.Since(s.progressedAt) > lateTimeout {
+	if s.uploads.listedAt = time.Now(); time.Since(s.progressedAt) > lateTimeout {
 		s.log.SkipBefore(0)
 	}
 	if atEnd, err = s.log.Read(ctx); err == nil && s.log.CheckGaps(false) != nil {
@@ -195,7 +200,7 @@ func (s *source) readDirect(ctx context.Context, wait bool, timeout time.Duratio
 		return false, problemOfRival(reply.Rival)
 	case len(reply.Diverged) > 0:
 		return false, problemf(cluster.StandbyDiverged, "the primary has lost writes in partition %d that this standby has read, after a "+
-			"power failure with sync: Interval, a rollback or the loss of its quorum: %s", reply.Diverged[0], recreate)
+			"power failure with sync: Interval, a rollback or the loss of its quorum: %s", reply.Diverged[0], recreateDiverged)
 	case len(reply.Missing) > 0:
 		return false, problemf(cluster.StandbyTooFarBehind, "the primary's nodes no longer have entries of partition %d that this standby "+
 			"needs", reply.Missing[0]).needsCopy(atOnce)

@@ -27,7 +27,7 @@ const (
 func (s *session) notice(ctx context.Context, _ *struct{}) (*Notice, error) {
 	v, maxLoss := s.view(), s.maxLoss()
 	looked := v.checked || !v.record.exists() || v.record.role() != cluster.Primary || time.Since(s.started) > checkTimeout
-	n := &Notice{Checked: looked && !v.isFencing(), KeepLog: v.expectsDirectReader()}
+	n := &Notice{Checked: looked && !v.isFencing(), KeepLog: v.expectsDirectReader(), FormatLimit: s.formatLimit(&v)}
 	n.Copying = v.report.Copying && time.Since(v.heard) < replaceAfter
 	if v.record.exists() {
 		n.Status = s.status(&v)
@@ -137,24 +137,47 @@ func (s *session) describePrimary(v *shared, status *cluster.StandbyStatus) *pro
 		}
 		status.LagSeconds += secondsBetween(status.LastHeard, time.Now().Add(-2*next)) // once a report is overdue
 	}
+	if r.Standby != "" && silent {
+		status.LagSeconds = secondsBetween(cmp.Or(status.Point, cluster.MillisOf(s.started)), time.Now())
+	}
+	p, hasNoLease := s.problemOfPredecessor(v), status.MaxLossSeconds > 0 && time.Now().After(v.leaseUntil)
 	switch {
 	case r.Phase == phaseClosing:
 		return problemf(cluster.StandbySwitchingOver, "writes are refused while the standby takes over")
-	case r.Standby != "" && v.awaitsPredecessor() && r.Timeline.Fork != nil && s.isStranded(r.Timeline.Fork):
-		return problemf(cluster.StandbyNotFollowing, "the former primary %s does not know where this cluster is: %s", r.Standby, tellAddress)
+	case p != nil:
 	case r.Standby != "" && silent:
-		status.LagSeconds = secondsBetween(cmp.Or(status.Point, cluster.MillisOf(s.started)), time.Now())
-		return problemf(cluster.StandbySilent, "the standby %s has stopped reporting: check that it is running and can reach this cluster or "+
-			"its backup location%s", r.Standby, describeRetention(status))
+		p = problemf(cluster.StandbySilent, "the standby %s has stopped reporting: check that it is running and can reach this cluster or "+
+			"write to its backup location%s", r.Standby, describeRetention(status))
 	case status.MaxLossSeconds > 0 && r.Timeline.Start != nil && v.awaitsPredecessor() && !r.Timeline.Failover:
 		return problemf(cluster.StandbyStarting, "with maxLoss, writes are refused until the former primary %s follows", r.Standby)
-	case status.MaxLossSeconds > 0 && !v.leaseUntil.IsZero() && time.Now().After(v.leaseUntil):
-		return problemf(cluster.StandbySilent, "writes are refused, because the standby %s has not confirmed the last %d s: check the "+
-			"standby, and remove maxLoss only if it has not been promoted", r.Standby, status.MaxLossSeconds)
-	case v.problem == nil && v.report.From == r.Standby && v.report.Problem != "":
-		return problemf(cluster.StandbyNotFollowing, "the standby %s reports %.600s", r.Standby, v.report.Problem)
+	case v.problem != nil:
+		p = v.problem
+	case v.report.From == r.Standby && v.report.Problem != "":
+		p = problemf(cluster.StandbyNotFollowing, "the standby %s reports %.600s", r.Standby, v.report.Problem)
+	case hasNoLease && !v.leaseUntil.IsZero():
+		p = problemf(cluster.StandbySilent, "the standby %s has not confirmed the last %d s: check its load, and the latency of the network "+
+			"or bucket between the clusters", r.Standby, status.MaxLossSeconds)
 	}
-	return v.problem
+	if p != nil && hasNoLease {
+		return p.followedBy("Meanwhile, writes are refused; remove maxLoss only if the standby has not been promoted")
+	}
+	return p
+}
+
+// problemOfPredecessor returns why the former primary does not follow this cluster, or does not know of it, or nil.
+func (s *session) problemOfPredecessor(v *shared) *problem {
+	r, fork := &v.record, v.record.Timeline.Fork
+	switch {
+	case fork == nil || !v.awaitsPredecessor() || r.Standby != "" && r.Standby != r.Timeline.Previous:
+	case !r.Announced && v.bucketFailure.lasting:
+		return v.problemOfBucket()
+	case r.Standby == "":
+	case s.isStranded(fork):
+		return problemf(cluster.StandbyNotFollowing, "the former primary %s does not know where this cluster is: %s", r.Standby, tellAddress)
+	case s.describeOlderFormat(fork) != "":
+		return problemf(cluster.StandbyNotFollowing, "the former primary %s %s", r.Standby, s.describeOlderFormat(fork))
+	}
+	return nil
 }
 
 func describeRetention(status *cluster.StandbyStatus) string {
@@ -170,7 +193,7 @@ func (v *shared) pointTimeout() time.Duration {
 	if v.direct {
 		return silenceTimeout
 	}
-	return silenceTimeout + time.Duration(v.record.Point.LogSeconds)*time.Second
+	return v.record.Point.archiveTimeout()
 }
 
 func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *problem {
@@ -207,6 +230,8 @@ func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *pro
 		return v.problem
 	case v.failover:
 		return problemf(cluster.StandbyPromoting, "reading the rest of the primary's log")
+	case time.Since(timeOf(status.LastHeard)) <= timeout && v.bucketFailure.lasting:
+		return v.problemOfBucket()
 	case time.Since(timeOf(status.LastHeard)) <= timeout:
 		return nil
 	case v.caughtUp.Sub(timeOf(status.LastHeard)) <= timeout: // the primary may have sent points that the standby has not got to

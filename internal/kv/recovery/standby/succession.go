@@ -93,11 +93,12 @@ func (s *session) refuseFailover(why *problem) error {
 	return errInterrupted
 }
 
-// checkSuccession returns why the standby must not begin the next timeline, or nil.
-func (s *session) checkSuccession(ctx context.Context, isUrgent bool) *problem {
+// checkSuccession returns why the standby must not begin the next timeline, or nil. claimErr is set if the bucket has not
+// taken its claim.
+func (s *session) checkSuccession(ctx context.Context, isUrgent bool) (refusal *problem, claimErr error) {
 	r := s.view().record
 	if rival := r.rival(s.clusterID); rival != "" {
-		return problemOfRival(rival)
+		return problemOfRival(rival), nil
 	}
 	var cancel context.CancelFunc
 	accepted := r.Point.Standby == s.clusterID
@@ -110,17 +111,17 @@ func (s *session) checkSuccession(ctx context.Context, isUrgent bool) *problem {
 	f, open := s.follows()
 	winner, name := "", claimObject(r.Timeline.Primary, r.Timeline.Number+1)
 	if b, _ := new(lazyBucket).open(open, f.Location); b != nil {
-		winner = s.claim(ctx, b, name)
+		winner, claimErr = s.claim(ctx, b, name)
 	}
 	switch {
 	case winner != "" && winner != s.clusterID:
-		return problemf(cluster.StandbyNotAccepted, "cluster %s has already taken over from the primary: make this cluster a standby of that "+
-			"one. Only if that cluster no longer exists, delete %s from the primary's backup location and try again", winner, name)
+		refusal = problemf(cluster.StandbyNotAccepted, "cluster %s has already taken over from the primary: make this cluster a standby of "+
+			"that one. Only if that cluster no longer exists, delete %s from the primary's backup location and try again", winner, name)
 	case winner == "" && !accepted:
-		return problemf(cluster.StandbyNotAccepted, "the primary has not accepted this standby yet, and may have another: restore access to "+
-			"the primary or its backup location, or copy the data into a new cluster with 'kvctl dump --stale'")
+		refusal = problemf(cluster.StandbyNotAccepted, "the primary has not accepted this standby yet, and may have another: restore access "+
+			"to the primary or its backup location, or copy the data into a new cluster with 'kvctl dump --stale'")
 	}
-	return nil
+	return refusal, claimErr
 }
 
 // claim is the content of a claimObject.
@@ -132,37 +133,38 @@ func claimObject(previous string, timeline uint64) string {
 	return fmt.Sprintf("%s/standby/successor-%d.json", previous, timeline)
 }
 
-// claim creates a claimObject, and returns the ID of the cluster that was first. It returns "" if the bucket fails.
-func (s *session) claim(ctx context.Context, b bucket.Bucket, name string) (winner string) {
+// claim creates a claimObject, and returns the ID of the cluster that was first.
+func (s *session) claim(ctx context.Context, b bucket.Bucket, name string) (winner string, _ error) {
 	content, err := json.Marshal(claim{s.clusterID})
 	if err == nil {
 		err = b.Create(ctx, name, content)
 	}
 	if err == nil {
-		return s.clusterID
+		return s.clusterID, nil
 	}
 	if !errors.Is(err, bucket.ErrExists) {
-		return ""
+		return "", err
 	}
-	if first, _ := getMessage[claim](ctx, b, name); first != nil {
-		return first.Primary
+	first, readErr := getMessage[claim](ctx, b, name)
+	if first == nil {
+		return "", cmp.Or(readErr, err)
 	}
-	return ""
+	return first.Primary, nil
 }
 
 // confirmClaim repeats the claim of a promotion, which may have gone ahead without the bucket, and reports whether it holds. If another
 // standby was first, this cluster gives way to it.
-func (s *session) confirmClaim(ctx context.Context, b bucket.Bucket, t *Timeline) bool {
+func (s *session) confirmClaim(ctx context.Context, b bucket.Bucket, t *Timeline) (holds bool, _ error) {
 	if t.isReopened() {
-		return true
+		return true, nil
 	}
-	winner := s.claim(ctx, b, claimObject(t.Previous, t.Number))
+	winner, err := s.claim(ctx, b, claimObject(t.Previous, t.Number))
 	if winner != "" && winner != s.clusterID {
 		first := *t
 		first.Primary, first.Failover, first.claimedFirst = winner, true, true
 		s.noteSuccessor(&first)
 	}
-	return winner == s.clusterID
+	return winner == s.clusterID, err
 }
 
 // claimGrace is how long a claim alone counts as a takeover. The new primary announces its timeline well before then, and a standby

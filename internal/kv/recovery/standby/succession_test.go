@@ -173,7 +173,7 @@ func TestPromotionWithoutBucketGivesWayToEarlierClaim(t *testing.T) {
 	b, err := openBucket(location)
 	require.NoError(t, err)
 	require.NoError(t, b.Create(t.Context(), east.id()+"/standby/successor-2.json", []byte(`{"primary":"north"}`)))
-	west.act(cluster.ActionFailover, 2)
+	west.acceptLoss()
 	reachable.Store(true)
 	status := west.awaitStatus("the fence", func(s *cluster.StandbyStatus) bool { return s.Role == cluster.Superseded })
 	require.Equal(t, "north", status.Peer)

@@ -18,6 +18,7 @@ const (
 type uploads struct {
 	point     *Point // nil until the standby has advanced
 	reachedAt time.Time
+	listedAt  time.Time // when the last listing began
 	burstAt   time.Time
 }
 
@@ -37,5 +38,5 @@ func (u *uploads) untilNext() time.Duration {
 	if maxLoss := time.Duration(u.point.MaxLossSeconds) * time.Second; maxLoss > 0 {
 		wait = min(wait, (maxLoss-u.interval())/2) // the primary's lease must not depend on them
 	}
-	return min(max(wait, listInterval), maxListInterval)
+	return min(max(wait, listInterval-time.Since(u.listedAt)), maxListInterval)
 }
