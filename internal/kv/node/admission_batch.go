@@ -73,7 +73,13 @@ func (a *admission) countWaits(result *replica.Admission) {
 // needsCapacity reports whether a write can be rejected for lack of memory or disk space. Deletes cannot, and neither
 // can a write that an earlier leader may have executed.
 func needsCapacity(req *replica.Request) bool {
-	return req.Call.NeedsCapacity() && (!req.MayHaveExecuted() || req.Delay.Deferrals > 0)
+	return req.Call.NeedsCapacity() && (!req.MayHaveExecuted() || req.Delay.Deferrals > 0 || isGrowingRetry(req))
+}
+
+// isGrowingRetry reports whether a resent write has not been executed, and may add more than its own size. The sender's memory budget
+// bounds what other retries add.
+func isGrowingRetry(req *replica.Request) bool {
+	return req.Forwarding.IsCleared() && req.Wait == nil && req.Call.Spec.Step == command.NoStep && req.Call.Spec.MayGrow()
 }
 
 func storesArguments(req *replica.Request) bool {

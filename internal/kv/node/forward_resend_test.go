@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
 // Writes in flight to a failed leader are resent to its successor and applied exactly once.
@@ -41,4 +43,25 @@ func TestForwardedWritesApplyOnceAcrossFailover(t *testing.T) {
 		}
 		require.Equal(t, fmt.Sprintf("*%d\r\n%s", writes/2, all.String()), s.do("LRANGE", "of "+s.name, "0", "-1"))
 	}
+}
+
+func TestResentWritesKeepToTheMemoryLimit(t *testing.T) {
+	t.Parallel()
+	const limit = 24 * mib
+	nodes := startLimited(t, 3, 1, limit)
+	s := waitForLeader(t, nodes, 0)
+	lost, _ := s.node.replica(0).Leadership()
+	successor := nodes[(slices.Index(nodes, s)+1)%3]
+	makeLeader(t, nodes, successor, 0)
+	require.Equal(t, "+OK\r\n", s.do("SET", "k", "v"))
+	deadline := s.node.clock.Monotonic() + testTimeout.Nanoseconds()
+	var replies []string
+	for id := range uint64(4) {
+		req := &replica.Request{Call: s.newCall("SETRANGE", fmt.Sprint(id), fmt.Sprint(10*mib), "x"), Deadline: deadline}
+		req.MarkForwarded(lost.Term, id+1, s.node.clock)
+		s.node.router.OnLost(peer.Call{To: "another", State: req})
+		replies = append(replies, string(req.Call.Wait()[:4]))
+	}
+	require.Equal(t, []string{":104", ":104", "-OOM", "-OOM"}, replies)
+	requireWithinLimit(t, nodes, 0)
 }

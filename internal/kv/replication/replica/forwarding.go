@@ -17,6 +17,8 @@ type Forwarding struct {
 	Age int64
 	// LostAt is the monotonic time at which the sender noticed that the leader of LostTerm had failed.
 	LostAt int64
+	// ClearedTerm is the term in which a leader on this node has found that no earlier attempt was executed, or 0.
+	ClearedTerm uint64
 
 	since, sinceWall int64 // time of the first attempt, in nanoseconds on the sender's clocks
 }
@@ -49,6 +51,9 @@ func ageOf(monotonic, wall int64) int64 {
 
 // MarkLost records that the outcome of the last attempt is unknown.
 func (f *Forwarding) MarkLost(now int64) { f.LostTerm, f.LostAt = f.Term, now }
+
+// IsCleared reports whether the leader that has a resent write knows that no earlier attempt was executed. f may be nil.
+func (f *Forwarding) IsCleared() bool { return f != nil && f.ClearedTerm > f.LostTerm }
 
 // MayHaveExecuted reports whether an earlier attempt of the request may have been executed.
 func (r *Request) MayHaveExecuted() bool {

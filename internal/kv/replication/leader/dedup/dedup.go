@@ -48,10 +48,11 @@ func (f *Filter) Deduplicate(batch []*replica.Request) []*replica.Request {
 				req.Call.Observer.Executed(l.Partition(), command.Revisions{Before: cached.before, Seen: cached.before, After: cached.after})
 			}
 			l.Finish(req, replica.Done)
-		case found || f.cache.completeSince() > l.ElectedAt()-s.Age:
+		case found || !s.IsCleared() && f.cache.completeSince() > l.ElectedAt()-s.Age:
 			l.Fail(req, fmt.Sprintf(command.UnknownResult+" the leader of partition %d failed, and the new leader has no record of "+
 				"the result: the command may or may not have been executed", l.Partition()))
 		default:
+			s.ClearedTerm = s.Term // the write may wait for capacity for longer than the cache reaches back
 			return false
 		}
 		return true

@@ -46,6 +46,10 @@ func TestRetriedWriteExecutesOnce(t *testing.T) {
 	late := forward(replica.Forwarding{ID: 4, Term: first})
 	s.RequireOutcome(replica.NotExecuted, late)
 	requireReply(":3", replica.Forwarding{ID: 4, Term: next})
+
+	old := age + time.Hour.Nanoseconds()
+	requireReply(":4", replica.Forwarding{ID: 5, Term: next, LostTerm: first, Age: old, ClearedTerm: next})
+	requireReply("-"+command.UnknownResult, replica.Forwarding{ID: 6, Term: next, LostTerm: first, Age: old, ClearedTerm: first})
 }
 
 func TestReplyCacheIsBounded(t *testing.T) {
