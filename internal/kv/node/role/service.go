@@ -150,8 +150,10 @@ const statusLifetime = 3 * time.Second
 func (s *Service) IsStandby() bool { return s.isStandby.Load() }
 
 // MayBeStandby is like IsStandby, but is also true while a switchover is stopping the writes. A partition may then already say that the
-// cluster is not the primary.
-func (s *Service) MayBeStandby() bool { return s.isClosing.Load() || s.IsStandby() }
+// cluster is not the primary. It is true after a restart as well, because the local replicas may have missed a switchover.
+func (s *Service) MayBeStandby() bool {
+	return s.isClosing.Load() || s.DelaysReadiness() || s.IsStandby()
+}
 
 // OnDemoted registers a function that is called when the cluster has stopped being the primary. It must not block.
 func (s *Service) OnDemoted(f func()) {
