@@ -83,6 +83,6 @@ func TestScriptsCallServerCommands(t *testing.T) {
 
 	cluster := redis.NewClusterClient(&redis.ClusterOptions{Addrs: clustered.addresses()})
 	defer cluster.Close()
-	require.ErrorContains(t, cluster.Eval(ctx, script, []string{key}, key).Err(), "use the standard port")
-	require.Zero(t, cluster.Exists(ctx, key).Val())
+	require.NoError(t, cluster.Eval(ctx, script, []string{key}, key).Err())
+	require.Equal(t, "1", cluster.GetDel(ctx, key).Val())
 }

@@ -24,6 +24,8 @@ type Call struct {
 	// Cluster marks a call from a Redis Cluster client. All keys must be in one slot, a node that does not lead the
 	// slot replies with a redirect, and a call without keys applies to the partitions that the node leads.
 	Cluster bool
+	// NodeScope is set for a cluster client's call that may need more than one slot.
+	NodeScope *NodeScope
 	// Listener selects the addresses used in redirects to a cluster client.
 	Listener Listener
 	// Client is the client waiting for the reply, or nil if the caller never disconnects early.
@@ -209,6 +211,7 @@ func NewCall(spec *Spec, args [][]byte, proto uint8) *Call {
 func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Spec, c.Args = spec, args
 	c.Inline, c.NeedsOffload, c.Locked, c.Extent, c.Merges, c.WrongPartition = false, false, false, 0, 0, false
+	c.NodeScope = nil
 	c.ReadAny, c.Cluster, c.Listener, c.Client, c.Deadline, c.OnComplete = false, false, ListenerInternal, nil, time.Time{}, nil
 	c.Observer, c.OnRoute, c.NoTouch, c.OnStandby, c.Layout = nil, nil, false, false, LayoutState{}
 	c.Sequential, c.Rerouted, c.Atomic = false, false, false
@@ -312,7 +315,7 @@ var closed = func() chan struct{} {
 func (c *Call) NewPart(args [][]byte) *Call {
 	p := NewCall(c.Spec, args, c.Out.Proto)
 	p.ReadAny, p.NoTouch, p.Deadline, p.Observer, p.Ordered = c.ReadAny, c.NoTouch, c.Deadline, c.Observer, c.Ordered
-	p.Layout.Changes, p.OnStandby = c.Layout.Changes, c.OnStandby
+	p.Layout.Changes, p.OnStandby, p.NodeScope = c.Layout.Changes, c.OnStandby, c.NodeScope
 	p.ChargeTo(c.Allowance())
 	return p
 }

@@ -60,6 +60,8 @@ type Context struct {
 	Equivalents [][][]byte
 	// ServerQueries, if set, lets scripts call commands that describe the server.
 	ServerQueries *ServerQueries
+	// HasNodeScope is set while a workspace runs a call with a NodeScope.
+	HasNodeScope bool
 
 	// CountsLookups is set if commands add to Lookups, which only one replica may do. The context's owner clears Lookups.
 	CountsLookups bool

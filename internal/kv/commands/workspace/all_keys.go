@@ -32,6 +32,7 @@ type allKeys struct {
 	nameBytes int64
 	misses    int
 	flushed   uint16 // a bit for each database
+	covered   []bool // by partition; see coversPartition
 }
 
 func (a *allKeys) isFlushed(key []byte) bool { return a.flushed>>ring.Database(key)&1 != 0 }
@@ -62,7 +63,7 @@ func (x *execution) LoadMatching(spec *command.Spec, pattern []byte) bool {
 		x.fail(r)
 	}
 	x.all.nameBytes += listingCopies * int64(len(r.Reply))
-	x.addNames(names)
+	x.addNames(x.onlyCovered(names))
 	return true
 }
 
@@ -128,7 +129,7 @@ func (x *execution) countKeys(database int) int64 {
 	}
 	count := x.fetchCount(database)
 	for name := range x.used {
-		if r, key := x.Cache.records[name], []byte(name); r != nil && ring.Database(key) == database {
+		if r, key := x.Cache.records[name], []byte(name); r != nil && ring.Database(key) == database && x.covers(key) {
 			switch exists := x.isInStore(key); {
 			case exists && !r.Exists():
 				count++
@@ -147,8 +148,11 @@ func (x *execution) fetchCount(database int) int64 {
 		return total
 	}
 	var requests []twophase.Request
-	for _, p := range x.Router.AllPartitions() {
+	for _, p := range x.coveredPartitions() {
 		requests = append(requests, twophase.Count(x.Router, p, database))
+	}
+	if len(requests) == 0 {
+		return 0
 	}
 	for _, r := range x.Cluster.Read(requests...) {
 		count, _, ok := command.ReplyHeader(r.Reply, ':')
@@ -184,11 +188,12 @@ func (x *execution) runBroadcast(spec *command.Spec, args [][]byte, r *command.R
 	if c.Store = x.store.Store; bytes.HasPrefix(r.Buf[min(from, len(r.Buf)):], []byte("-")) {
 		return
 	}
-	partitions := x.Router.AllPartitions()
+	partitions := x.coveredPartitions()
 	switch {
 	case spec.Name == "flushall":
 		x.flush(1<<ring.Databases - 1)
 	case !isFlush(spec):
+		partitions = x.Router.AllPartitions()
 	case c.Database == 0:
 		x.flush(1)
 		args = [][]byte{[]byte("ringkv.flushdb")}
@@ -205,7 +210,7 @@ func (x *execution) runBroadcast(spec *command.Spec, args [][]byte, r *command.R
 // flush deletes keys one by one, because undoing Store.Clear would lose the keys that are adopted after it.
 func (x *execution) flush(databases uint16) {
 	x.all.flushed |= databases
-	for _, key := range x.keysInStore() {
+	for _, key := range x.onlyCovered(x.keysInStore()) {
 		if databases>>ring.Database(key)&1 != 0 {
 			x.store.Delete(key)
 		}

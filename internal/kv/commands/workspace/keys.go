@@ -107,7 +107,7 @@ func (x *execution) useFor(spec *command.Spec, keys [][]byte, needed need) {
 		if r := x.Cache.records[string(key)]; r != nil {
 			it := r.Item
 			switch {
-			case x.all.isFlushed(key):
+			case x.all.isFlushed(key) && x.covers(key):
 				it = store.Item{}
 			case r.IsOmitted():
 				it.Value = x.newPlaceholder(&stringVersion{stringSource: &stringSource{owner: key}, length: r.Length})

@@ -34,9 +34,10 @@ func (x *execution) scanPartitions(args [][]byte, r *command.Reply) {
 		x.fail(scanned)
 	}
 	names, _ := command.ListedKeys(x.Router.Databases, nil, page[1])
+	names = x.onlyCovered(names)
 	x.fetch(names, shortString)
 	if x.use(names, noValues); from == 0 {
-		names = distinct(append(names, x.createdKeys()...))
+		names = distinct(append(names, x.onlyCovered(x.createdKeys())...))
 	}
 	names = slices.DeleteFunc(names, func(key []byte) bool { return !x.isScanned(key, args[2:]) })
 

@@ -227,6 +227,7 @@ func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
 	if call.ReadSet() != nil {
 		o.Reads = new(command.ReadSet)
 	}
+	c.HasNodeScope = call.NodeScope != nil
 	c.CollectReads(o.Reads)
 	call.Allowance().Restart()
 	call.Allowance().WillCopy()

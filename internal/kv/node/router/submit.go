@@ -134,6 +134,10 @@ func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 	c.Atomic = r.isAtomic(v, c)
 	var facts strategy.Facts
 	facts.Describe(c, &v.Keys, v.Map.Format())
+	if facts.Spans && c.Cluster && !hasOneSlot(c, v.Keys.Slot) {
+		c.Fail(command.ErrCrossSlot)
+		return
+	}
 	how := strategy.Choose(&facts)
 	if v.Keys.SlotMap != nil && how != strategy.Listing {
 		c = r.wrapForMerges(v, c, deadline)

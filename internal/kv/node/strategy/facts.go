@@ -22,6 +22,7 @@ type Facts struct {
 	Grows            bool // it may add data
 	Blocks           bool
 	Cluster          bool // it is from a Redis Cluster client
+	Scoped           bool // it has a command.NodeScope, which only a workspace observes
 	Atomic           bool // it is a transaction only on request, like MGET and DEL
 	VisitsPartitions bool // it addresses partitions rather than keys
 	Lists            bool // it is KEYS or DBSIZE
@@ -81,6 +82,9 @@ func (f *Facts) Describe(c *command.Call, keys *routing.Router, format int) {
 	f.VisitsPartitions, f.Lists = s.Scope == command.Partitions || s.Scope == command.OnePartition, s.IsListing()
 	f.Discovers, f.ChecksAllKeys = s.MayAccessUndeclared, s.ChecksAllKeys
 	f.Spans = s.NodeCoordinated || f.Lists && f.Atomic && len(keys.AllPartitions()) > 1
+	if f.Scoped = c.NodeScope != nil; f.Scoped && c.NodeScope.NeedsWorkspace {
+		f.Spans = true
+	}
 	if s.NodeCoordinated || s.IsSwap() {
 		_, f.Swaps = twophase.ParseSwap(c)
 	}
@@ -89,7 +93,7 @@ func (f *Facts) Describe(c *command.Call, keys *routing.Router, format int) {
 // IsOpaque reports whether a plan cannot know enough about a call in advance: which keys its scripts use, whether what they add fits,
 // or what a SWAPDB leaves for the other commands.
 func IsOpaque(c *command.Call) bool {
-	if c.Spec.MayAccessUndeclared || c.Spec.IsDeferrable(c.Args) {
+	if c.NodeScope != nil || c.Spec.MayAccessUndeclared || c.Spec.IsDeferrable(c.Args) {
 		return true
 	}
 	if !c.Spec.NodeCoordinated {

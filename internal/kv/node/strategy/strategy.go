@@ -47,7 +47,7 @@ func Choose(f *Facts) Strategy {
 		return LedPartitions
 	case f.Swaps && hasWorkspaces:
 		return Swap
-	case !f.Spans && f.Discovers && !f.Cluster && f.Format >= formats.Transactions:
+	case !f.Spans && f.Discovers && (!f.Cluster || f.Scoped) && f.Format >= formats.Transactions:
 		return Tentative
 	case !f.Spans:
 		return Direct
@@ -57,6 +57,8 @@ func Choose(f *Facts) Strategy {
 		return Separately
 	case f.Opaque && hasWorkspaces && !f.Knows(Unsupported):
 		return f.workspace()
+	case f.Scoped:
+		return Refuse
 	case !f.Analyzed:
 		return Analyze
 	}

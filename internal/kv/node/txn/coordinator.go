@@ -49,7 +49,7 @@ func (s *Service) StartPipeline(c *command.Call, deadline int64, avoidsWaiters b
 // declared keys. If it needs other keys, that has no effect, and it starts again as a transaction.
 func (s *Service) WrapUndeclared(c *command.Call, deadline int64) *command.Call {
 	first := c.NewPart(c.Args)
-	first.Client, first.Sequential = c.Client, c.Sequential
+	first.Client, first.Sequential, first.Cluster, first.Listener = c.Client, c.Sequential, c.Cluster, c.Listener
 	first.Rerouted = c.Rerouted // otherwise another split would queue it behind c, which waits for it
 	due := s.stalls.Deadline(stall.AnyPartition, deadline)
 	first.OnComplete = func(first *command.Call) {

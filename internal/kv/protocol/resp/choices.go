@@ -21,6 +21,8 @@ var (
 	pipelineOrder = &choice{command.PipelineOrderSetting, command.OrderByConnection, command.OrderByPartition, 0}
 	// clusterEvents selects whether the cluster port delivers only the keyspace notifications of the partitions that the node leads.
 	clusterEvents = &choice{"cluster-keyspace-events", "local", "all", formats.ClientDefaults}
+	// clusterScripts selects whether a script without keys on the cluster port covers only the partitions that the node leads.
+	clusterScripts = &choice{"cluster-script-scope", "local", "all", formats.ClientDefaults}
 	// sentinelRole selects what ROLE tells a client that Sentinel has sent to a replica.
 	sentinelRole = &choice{"sentinel-replica-role", "slave", "master", formats.ClientDefaults}
 	// shardUnsubscribe selects whether a node that is removed sends sunsubscribe. Some clients subscribe again only without it.
@@ -28,7 +30,7 @@ var (
 	// reportedVersion selects the version in INFO and HELLO, by which clients choose their commands.
 	reportedVersion = &choice{"redis-version", "8.8.0", RedisVersion, formats.ClientDefaults}
 
-	choices = []*choice{pipelineOrder, clusterEvents, sentinelRole, shardUnsubscribe, reportedVersion}
+	choices = []*choice{pipelineOrder, clusterEvents, clusterScripts, sentinelRole, shardUnsubscribe, reportedVersion}
 )
 
 // choiceNamed returns nil if a setting is not a choice.

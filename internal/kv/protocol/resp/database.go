@@ -68,7 +68,7 @@ func (c *conn) translate(spec *command.Spec, args [][]byte) (*command.Spec, [][]
 		return c.translateSwap(layout, args)
 	case spec.Scope == command.Connection && spec != watchSpec:
 		layout, database = ring.Spread, 0 // handlers use the client's key names
-	case layout.IsSinglePartition(database) && !c.port.cluster && spec.Flags&command.DatabaseWide != 0 &&
+	case layout.IsSinglePartition(database) && (!c.port.cluster || c.multi != nil) && spec.Flags&command.DatabaseWide != 0 &&
 		(c.unrestricted || c.multi != nil || !slices.Contains(keyListingCommands, spec)):
 		return command.InDatabase(database, spec, args)
 	case spec == flushSpec && c.server.databases() > 1:

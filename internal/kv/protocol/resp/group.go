@@ -267,6 +267,9 @@ func (c *conn) execute() bool {
 		}
 		c.lastCommand.Store(shown)
 	}
+	if call := g.remote[len(g.remote)-1]; last.MayAccessUndeclared {
+		c.setNodeScope(call, c.reachOf(last, call.Args))
+	}
 	c.chargeReplies()
 	c.server.pipelines.enter(g)
 	c.submit(g.remote)

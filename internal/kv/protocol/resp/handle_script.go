@@ -47,14 +47,9 @@ func (c *conn) translateScript(spec *command.Spec, args [][]byte, layout ring.La
 	return spec, args
 }
 
-// isKeylessScriptCommand reports whether call is a scripting command without keys. Any node serves those for the whole
-// cluster, even for cluster clients.
+// isKeylessScriptCommand reports whether call is a scripting command without keys. Any node serves those without a redirect.
 func isKeylessScriptCommand(call *command.Call) bool {
-	if call.Spec.Group != scriptingGroup {
-		return false
-	}
-	first, last, _ := call.Spec.KeyRange(call.Args)
-	return first > last
+	return call.Spec.Group == scriptingGroup && !namesKeys(call.Spec, call.Args)
 }
 
 // SCRIPT DEBUG <YES | SYNC | NO>

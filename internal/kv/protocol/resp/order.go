@@ -66,7 +66,7 @@ func (c *conn) conflicts(spec *command.Spec, args [][]byte) bool {
 		return false
 	}
 	mayJoin := g.onlyScripts && isWritingScript(spec) || !g.barrier && g.writes == spec.IsWrite() && !c.isBarrier(spec, args)
-	return !mayJoin || c.isReplyBudgetFull()
+	return !mayJoin || c.isReplyBudgetFull() || c.runsAlone(spec, args)
 }
 
 func isWritingScript(spec *command.Spec) bool { return spec.IsWrite() && scripts.IsScriptCall(spec) }
@@ -76,6 +76,7 @@ func (c *conn) order(call *command.Call) {
 	g := &c.group
 	isFirst := len(g.remote) == 1
 	g.writes, g.barrier = call.Spec.IsWrite(), !isFirst && g.barrier || c.isBarrier(call.Spec, call.Args)
+	g.sealed = g.sealed || isFirst && c.runsAlone(call.Spec, call.Args)
 	g.onlyScripts = (isFirst || g.onlyScripts) && isWritingScript(call.Spec)
 	if g.writes && c.server.returnsValues[call.Spec.ID] {
 		g.values++

@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 )
 
 // transaction holds the commands queued since MULTI. The keyed commands are combined into one backend command.
@@ -17,6 +18,7 @@ import (
 type transaction struct {
 	queue []queuedCommand
 	keyed command.Transaction
+	reach scripts.Reach // of its commands; see conn.reachOf
 	bytes int
 	// overhead is the memory that the commands use beyond their bytes. overBudget is set if they were dropped for lack
 	// of memory.
@@ -94,8 +96,10 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 		t.aborted = true
 		return
 	}
-	if !c.canQueue(spec) {
-		r.Error("ERR Command not allowed inside a transaction: '" + spec.FullName + "' does not operate on specific keys")
+	reach := c.reachOf(spec, args)
+	if c.port.cluster && spec.Scope != command.Connection && !spec.FitsTransaction() && reach == scripts.OnlyKeys {
+		asked, _ := command.ClientCommand(spec, args)
+		r.Error("ERR Command not allowed inside a transaction: '" + asked.FullName + "' does not operate on specific keys")
 		t.aborted = true
 		return
 	}
@@ -138,18 +142,13 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 	} else {
 		c.publishBefore(spec, args)
 		t.keyed.Add(spec, args, t.proto)
+		t.reach = max(t.reach, reach)
 		t.listsKeys = t.listsKeys || !entry.spec.HasKeys() && slices.Contains(keyListingCommands, entry.spec)
 	}
 	t.queue, t.pausedAsWrite = append(t.queue, entry), t.pausedAsWrite || c.isPausedAsWrite(spec)
 	c.queued.Store(int32(len(t.queue)))
 	c.queuedBytes.Store(int64(t.bytes))
 	r.Simple("QUEUED")
-}
-
-// canQueue reports whether a command is allowed in a transaction. Commands on all keys are not allowed on the cluster
-// port.
-func (c *conn) canQueue(spec *command.Spec) bool {
-	return spec.Scope == command.Connection || spec.FitsTransaction() || !c.port.cluster
 }
 
 // MULTI
@@ -282,6 +281,7 @@ func (c *conn) watch(w command.Watched) {
 }
 
 func (c *conn) beginExec() {
+	c.multi.keyed.Tentative = c.multi.reach != scripts.OnlyKeys
 	spec, args := c.multi.keyed.Command(c.watched)
 	proto := c.proto
 	t := c.endTransaction()
@@ -301,6 +301,7 @@ func (c *conn) beginExec() {
 			}
 		}
 	}, forbidden: func() bool { return c.deniesTransaction(t) }})
+	c.setNodeScope(c.group.remote[0], t.reach)
 }
 
 // buildExecReply builds the EXEC reply from the replies to the keyed commands.

@@ -124,9 +124,9 @@ func TestTransactionAllowsKeyspaceCommands(t *testing.T) {
 	c.do("EXEC", "*5\r\n+OK\r\n+OK\r\n:1\r\n+OK\r\n:0\r\n")
 }
 
-func TestClusterTransactionRejectsKeyspaceCommands(t *testing.T) {
+func TestClusterTransactionRejectsScanAndReplyModes(t *testing.T) {
 	_, address := startBoth(t, newFakeBackend(), threeNodes())
-	for _, line := range []string{"DBSIZE", "FLUSHALL", "SCAN 0", "RANDOMKEY", "CLIENT REPLY OFF"} {
+	for _, line := range []string{"SCAN 0", "CLIENT REPLY OFF"} {
 		c := dial(t, address)
 		c.do("MULTI", "+OK\r\n")
 		c.send(line + "\r\n")

@@ -68,6 +68,8 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 	case errMsg != "":
 	case x.rejectsAsWrite(spec):
 		errMsg = errReadOnly
+	case x.leavesNodeScope(spec, args):
+		errMsg = clusterModeError(spec)
 	case x.isServerQuery(spec):
 		x.queryServer(spec, args, r)
 		return 0
