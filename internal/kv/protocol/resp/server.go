@@ -299,6 +299,7 @@ func (s *Server) monitor(watcher *sentinel.Watcher) {
 		now := time.Now()
 		s.stats.sample(now)
 		s.refreshChoices()
+		s.refreshMovedEvents()
 		s.pruneAwaitingLogin()
 		s.closeStalled(now)
 		idle := time.Duration(s.idleTimeout.Load())

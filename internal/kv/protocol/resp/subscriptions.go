@@ -48,6 +48,7 @@ type subscriptions struct {
 	topics [numSubscriptionKinds]map[string]*topic // guarded by mu
 	bytes  int64                                   // guarded by mu
 
+	moved     movedEvents
 	delivered atomic.Uint64 // messages delivered, counted once per client
 }
 
@@ -114,6 +115,9 @@ func (s *subscriptions) add(c *conn, kind subscriptionKind, name string) {
 	}
 	c.positions[kind][name] = len(t.clients)
 	t.clients = append(t.clients, c)
+	if needsClaim(c, kind, name) {
+		s.moved.add(claimKeyOf(c, name), c.server.options.Cluster.Topology())
+	}
 	c.counts[kind].Add(1)
 	s.charge(c, subscriptionSize(len(name)))
 }
@@ -165,6 +169,9 @@ func (s *subscriptions) remove(c *conn, kind subscriptionKind, name string) {
 		delete(s.topics[kind], name)
 	}
 	delete(c.positions[kind], name)
+	if needsClaim(c, kind, name) {
+		s.moved.remove(claimKeyOf(c, name))
+	}
 	c.counts[kind].Add(-1)
 	s.charge(c, -subscriptionSize(len(name)))
 }
@@ -227,7 +234,8 @@ func (t *topic) deliver(m command.Message, push []byte) (clients int) {
 	// A cluster client subscribes on every node, so it would get the notification from each.
 	isLocalOnly := sync.OnceValue(func() bool { return clusterEvents.isUsual(t.clients[0].server) })
 	for _, c := range t.clients {
-		if m.IsNotification && m.IsRemote && c.port.cluster && isLocalOnly() {
+		if m.IsNotification && m.IsRemote && c.port.cluster && isLocalOnly() &&
+			(database != 0 || !c.server.subscriptions.moved.delivers(c, t.name, key)) {
 			continue
 		}
 		if !namesKey || c.maySeeKey(database, key) {

@@ -1,0 +1,177 @@
+package resp
+
+import (
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/node/topology"
+)
+
+// movedEvents keeps keyspace notifications flowing to cluster clients after a leader change. It is safe for concurrent use.
+//
+// A cluster client subscribes on the masters that it knows, and expects each event once, from the key's master. Few clients subscribe
+// again when a slot moves. A subscription therefore claims the slots that its node served when it began, or all slots if there were
+// none, as after a restart. If the client has no equal subscription on a slot's leader, the claiming node with the lowest ID delivers
+// the slot's events. Only its address shows that connections to several nodes belong to one client.
+type movedEvents struct {
+	mu           sync.RWMutex
+	claims       map[claimKey]*claim // guarded by mu, as are their fields
+	self         cluster.NodeID      // guarded by mu; set by refresh
+	isRefreshing atomic.Bool
+}
+
+// claimKey identifies a client's subscription on all nodes.
+type claimKey struct{ host, topic string }
+
+type claim struct {
+	connections int
+	slots       slotSet
+	delivers    slotSet // the slots of other nodes whose events this one delivers
+}
+
+const (
+	// claimsQuery is the subscriber query CLAIMS host topic [host topic ...]. The answer is an array of the node's ID and a slotSet for each
+	// subscription, which is empty if the node does not have it.
+	claimsQuery    = "claims"
+	claimsPerQuery = 1024
+)
+
+func claimKeyOf(c *conn, topic string) claimKey {
+	if c.port.audience == command.ListenerExternal { // each node may see another address of the client
+		return claimKey{topic: topic}
+	}
+	host, _, _ := net.SplitHostPort(c.remote)
+	return claimKey{host, topic}
+}
+
+// needsClaim reports whether a subscription is a cluster client's, and may match keyspace notifications.
+func needsClaim(c *conn, kind subscriptionKind, topic string) bool {
+	const prefix = "__key"
+	if !c.port.cluster || kind == kindShard {
+		return false
+	}
+	wildcard := strings.IndexAny(topic, `*?[\`)
+	return strings.HasPrefix(topic, prefix) || kind == kindPattern && wildcard >= 0 && strings.HasPrefix(prefix, topic[:wildcard])
+}
+
+func (e *movedEvents) add(key claimKey, t *topology.Topology) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.claims == nil {
+		e.claims = map[claimKey]*claim{}
+	}
+	if e.claims[key] == nil {
+		e.claims[key] = new(claim)
+	}
+	c, slots := e.claims[key], slotSet(slotsOf(t, t.Self))
+	if len(slots) == 0 {
+		slots = slotSet{{Last: ring.Slots - 1}}
+	}
+	c.connections, c.slots = c.connections+1, append(c.slots.without(slots), slots...)
+}
+
+func (e *movedEvents) remove(key claimKey) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.claims[key].connections--; e.claims[key].connections == 0 {
+		delete(e.claims, key)
+	}
+}
+
+// delivers reports whether a subscription gets another node's event for a key of database 0.
+func (e *movedEvents) delivers(c *conn, topic, key []byte) bool {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	claim := e.claims[claimKeyOf(c, string(topic))]
+	return claim != nil && len(claim.delivers) > 0 && claim.delivers.has(ring.Slot(c.server.options.Backend.Layout().Convert(key)))
+}
+
+// refreshMovedEvents updates in the background which events of other nodes this one delivers.
+func (s *Server) refreshMovedEvents() {
+	e := &s.subscriptions.moved
+	if s.options.Cluster == nil || s.options.PubSub == nil || e.isRefreshing.Swap(true) {
+		return
+	}
+	s.running.Go(func() {
+		defer e.isRefreshing.Store(false)
+		e.refresh(s.options.Cluster, s.options.PubSub)
+	})
+}
+
+func (e *movedEvents) refresh(view Cluster, peers PubSub) {
+	for keys := range slices.Chunk(e.movedClaims(view.Topology()), claimsPerQuery) {
+		query := [][]byte{[]byte(claimsQuery)}
+		for _, key := range keys {
+			query = append(query, []byte(key.host), []byte(key.topic))
+		}
+		answers := map[cluster.NodeID][][]byte{}
+		for _, answer := range peers.QuerySubscribers(query) {
+			if elements, _ := command.Elements(answer); len(elements) == 1+len(keys) {
+				answers[cluster.NodeID(command.BulkText(elements[0]))] = elements[1:]
+			}
+		}
+		e.update(view.Topology(), keys, answers)
+	}
+}
+
+// movedClaims returns the subscriptions that claim slots of other nodes.
+func (e *movedEvents) movedClaims(t *topology.Topology) (keys []claimKey) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.self = t.Nodes[t.Self].ID
+	own := slotsOf(t, t.Self)
+	for key, c := range e.claims {
+		if len(c.slots.without(own)) > 0 {
+			keys = append(keys, key)
+		} else {
+			c.delivers = nil
+		}
+	}
+	return keys
+}
+
+func (e *movedEvents) update(t *topology.Topology, keys []claimKey, answers map[cluster.NodeID][][]byte) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for i, key := range keys {
+		c := e.claims[key]
+		if c == nil {
+			continue
+		}
+		slots := c.slots
+		for n := range t.Nodes {
+			id, led := t.Nodes[n].ID, slotSet(slotsOf(t, n))
+			if answers[id] == nil {
+				slots = slots.without(led.without(c.delivers)) // nothing changes for its slots
+			} else if theirs := decodeSlotSet(command.BulkText(answers[id][i])); len(theirs) > 0 {
+				if slots = slots.without(led); id < e.self {
+					slots = slots.without(theirs)
+				}
+			}
+		}
+		c.delivers = slots
+	}
+}
+
+// answer returns the answer to a claimsQuery.
+func (e *movedEvents) answer(args [][]byte) []byte {
+	e.mu.RLock()
+	defer e.mu.RUnlock()
+	r := command.Reply{Proto: 2}
+	r.Array(1 + len(args)/2)
+	r.BulkString(string(e.self))
+	for ; len(args) >= 2; args = args[2:] {
+		var slots slotSet
+		if c := e.claims[claimKey{string(args[0]), string(args[1])}]; c != nil {
+			slots = c.slots
+		}
+		r.BulkString(string(slots.encode()))
+	}
+	return r.Buf
+}
