@@ -45,6 +45,11 @@ type TLSFiles struct {
 // defaults to $REDISCLI_AUTH. A single word before the @ is the user if that variable is set, and otherwise the password.
 func ParseOrigin(text string, files TLSFiles) (*Origin, error) {
 	u, err := url.Parse(text)
+	_, rest, _ := strings.Cut(text, "://")
+	if login := rest[:max(strings.LastIndex(rest, "@"), 0)]; login != "" && (err != nil || strings.ContainsAny(login, "/?#")) {
+		return nil, errors.New("expected redis://USER:PASSWORD@HOST:PORT: percent-encode special characters in the password, such as %2F " +
+			"for /, %23 for #, %3F for ? and %25 for %, or pass it in REDISCLI_AUTH")
+	}
 	if err != nil || u.Hostname() == "" || !slices.Contains([]string{"redis", "rediss", "valkey", "valkeys"}, u.Scheme) {
 		return nil, errors.New("expected redis://HOST:PORT, or rediss:// for TLS, with USER:PASSWORD@ before the host if needed")
 	}
