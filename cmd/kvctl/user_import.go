@@ -62,6 +62,10 @@ func (f *userImportFlags) run(cmd *cobra.Command, s *session, from string, names
 	for _, warning := range config.Warnings {
 		fmt.Fprintln(notes, escape.Text(warning))
 	}
+	if denials := config.Denials(); len(denials) > 0 {
+		fmt.Fprintf(notes, "In place of rename-command, the imported users get the rules %s. Other users keep these commands, and "+
+			"administrators keep ACL.\n", strings.Join(denials, " "))
+	}
 	users, err := f.selectUsers(config, names)
 	if err != nil {
 		return err
@@ -91,7 +95,7 @@ func (f *userImportFlags) selectUsers(config *redisconf.Config, names []string) 
 	users := map[string][]string{}
 	for _, u := range config.Users {
 		if (len(names) == 0 || slices.Contains(names, u.Name())) && !slices.Contains(f.skip, u.Name()) {
-			users[u.Name()] = u.Rules()
+			users[u.Name()] = config.WithDenials(u, u.Rules())
 		}
 	}
 	if len(users) == 0 {

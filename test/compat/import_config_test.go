@@ -68,3 +68,23 @@ func TestACLFileIsAppliedCompletelyOrNotAtAll(t *testing.T) {
 	require.ErrorContains(t, c.logIn(t, "shop", "pw").Get(ctx, "cart:1").Err(), "NOPERM")
 	require.NoError(t, c.logIn(t, "other", "pw").Ping(ctx).Err())
 }
+
+func TestImportedUsersAreDeniedRenamedCommands(t *testing.T) {
+	t.Parallel()
+	ctx, c, file := t.Context(), startDedicatedCluster(t), filepath.Join(t.TempDir(), "redis.conf")
+	require.NoError(t, os.WriteFile(file, []byte(`
+		rename-command FLUSHALL ""
+		rename-command ACL hunter2
+		rename-command JSON.DEL ""
+		user admin on >pw ~* +@all
+		user app on >pw (~* +@all -@admin)`), 0o600))
+	c.kvctl(t, "user", "import", "--config", file)
+	for _, user := range []string{"admin", "app"} {
+		client := c.logIn(t, user, "pw")
+		require.ErrorContains(t, client.FlushAll(ctx).Err(), "NOPERM")
+		require.NoError(t, client.FlushDB(ctx).Err())
+		require.Equal(t, user == "admin", client.Do(ctx, "ACL", "WHOAMI").Err() == nil)
+	}
+	s := redis70.start(t, "--rename-command", "CONFIG", "")
+	require.Contains(t, c.kvctlFails(t, "import", "--config", "redis://"+s.Options().Addr), "has no CONFIG command")
+}

@@ -20,8 +20,8 @@ func ReadFile(path string, stdin io.Reader) (*Config, error) {
 		return ReadACLFile(path, stdin)
 	}
 	p := new(parser)
-	if err := p.files.readMain(path, stdin, p.configLine); err != nil {
-		return nil, err
+	if err := p.files.readMain(path, stdin, p.configLine); err != nil || len(p.unknown) > 0 {
+		return nil, errors.Join(append(p.unknown, err)...)
 	}
 	if name := p.config.Value("aclfile"); name != "" {
 		if len(p.users) > 0 {
@@ -50,6 +50,8 @@ type parser struct {
 	// users are interpreted last, because they depend on acl-pubsub-default.
 	users   []userLine
 	aclFile line
+	// unknown has an error for each unknown setting, so that one run names them all.
+	unknown []error
 }
 
 func (p *parser) finish() (*Config, error) {
@@ -85,13 +87,29 @@ func (p *parser) configLine(l line) error {
 			return errors.New(`rename-command takes a command and its new name, or ""`)
 		}
 		args = args[:1] // the new name is a secret
+	case "rename-commands": // ElastiCache lists all pairs in one setting
+		var commands []string
+		for pair := range slices.Chunk(strings.Fields(strings.Join(args, " ")), 2) {
+			commands = append(commands, pair[0])
+		}
+		name, args = "rename-command", []string{strings.Join(commands, " ")}
 	case "loadmodule":
 		args = args[:min(len(args), 1)] // the module's arguments may be secrets
 	case "aclfile":
 		p.aclFile = l
 	}
-	return p.setting(name, args)
+	err := p.setting(name, args)
+	if errors.Is(err, errUnknownSetting) && len(p.unknown) < maxUnknown {
+		p.unknown = append(p.unknown, l.wrap(err))
+		return nil
+	}
+	return err
 }
+
+var errUnknownSetting = errors.New("unknown setting")
+
+// maxUnknown ends the reading of something that is not a configuration.
+const maxUnknown = 50
 
 func (p *parser) setting(name string, args []string) error {
 	for i, r := range name {
@@ -102,7 +120,7 @@ func (p *parser) setting(name string, args []string) error {
 	s := settings.LookupAny(name)
 	switch {
 	case s == nil:
-		return fmt.Errorf("unknown setting %.64q: correct or remove the line", name)
+		return fmt.Errorf("%w %.64q: correct or remove the line", errUnknownSetting, name)
 	case len(args) == 0 && name != "save", len(args) > 1 && !s.Syntax.IsList:
 		return argumentsError(name, args)
 	}

@@ -109,3 +109,16 @@ func TestACLFileMayHaveFormsThatRedisRejects(t *testing.T) {
 		require.Equal(t, rulesOf(want), rulesOf(got), text)
 	}
 }
+
+func TestAllUnknownSettingsAreNamedAtOnce(t *testing.T) {
+	_, err := ReadFile("-", strings.NewReader("first 1\nhz 1\nsecond 2\nmaxmemory x"))
+	require.Regexp(t, `(?s):1: unknown setting "first".*:3: unknown setting "second".*:4: invalid maxmemory`, err)
+}
+
+func TestSettingsOfForksAndHostedServicesAreKnown(t *testing.T) {
+	c, err := ReadFile("-", strings.NewReader(
+		"reserved-memory-percent 25\nclose-on-replica-write yes\nserver-threads 4\nrename-commands 'flushall blocked keys hunter2'"))
+	require.NoError(t, err)
+	require.Len(t, c.Entries, 4)
+	require.Equal(t, []string{"-flushall", "-keys"}, c.Denials())
+}

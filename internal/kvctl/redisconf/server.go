@@ -14,6 +14,10 @@ import (
 // ReadServer reads the settings and users of a running server.
 func ReadServer(ctx context.Context, conn *respclient.Conn, address string) (*Config, error) {
 	reply, err := conn.Do(ctx, "CONFIG", "GET", "*")
+	if err != nil && strings.Contains(err.Error(), "unknown command") {
+		return nil, fmt.Errorf("%s has no CONFIG command. If it is a Sentinel, pass its primary. Otherwise pass the redis.conf, "+
+			"or a file with a line NAME VALUE for each parameter of a hosted service", address)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: CONFIG GET failed: %w. Log in as a user with +config|get and +acl|list, or pass the redis.conf", address, err)
 	}

@@ -69,8 +69,9 @@ func (m *Manifest) translateUsers() {
 			continue
 		}
 		m.addSecret(objects.UserSecretName(u.Name()), u)
+		rules := strings.Join(m.config.WithDenials(u, u.Permissions()), " ")
 		m.users = append(m.users, &v1alpha1.KVUser{
-			TypeMeta: kind("KVUser"), ObjectMeta: m.named(u.Name()), Spec: v1alpha1.KVUserSpec{Cluster: m.options.Name, Rules: permissions(u)},
+			TypeMeta: kind("KVUser"), ObjectMeta: m.named(u.Name()), Spec: v1alpha1.KVUserSpec{Cluster: m.options.Name, Rules: rules},
 		})
 	}
 	if len(others) > 0 {
@@ -81,11 +82,9 @@ func (m *Manifest) translateUsers() {
 
 // checkRenamedCommands adds a task if the source hides commands from its users.
 func (m *Manifest) checkRenamedCommands() {
-	for _, e := range m.config.Entries {
-		if e.Name == "rename-command" {
-			m.task("Commands cannot be renamed or disabled. To deny them, give each application a KVUser whose rules end with:",
-				"-"+strings.ReplaceAll(strings.ToLower(e.Value), " ", " -"))
-		}
+	if denials := m.config.Denials(); len(denials) > 0 {
+		m.task("Commands cannot be renamed or disabled. The imported users are denied them, except the default user. "+
+			"Give its clients a KVUser whose rules end with:", strings.Join(denials, " "))
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 )
 
 // LookupAny is like Lookup, but also knows what only the configuration of another server can contain: directives, hidden and removed
-// settings, and the settings of modules and of Valkey.
+// settings, and the settings of modules, forks and hosted services.
 func LookupAny(name string) *Setting {
 	if s := cmp.Or(Lookup(name), Lookup(valkeyAliases[name]), foreign[name]); s != nil {
 		return s
@@ -29,6 +29,7 @@ var valkeyAliases = map[string]string{
 }
 
 var foreign = index(slices.Concat(
+	vendorSettings,
 	group(Fixed, noModules, setting("loadmodule", words, "")),
 	group(Fixed, "commands keep their names and stay available. Give each application a user whose rules deny them, such as -flushall",
 		setting("rename-command", words, "")),
