@@ -538,7 +538,7 @@ var serverCommands = []*command.Spec{
 		},
 	},
 	{
-		Name: "move", Arity: 3, Group: "generic",
+		Name: "move", Arity: 3, Group: "generic", Category: command.CategoryKeyspace | command.CategoryWrite,
 		Flags:    command.Fast,
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyAccess | command.KeyUpdate),
 		Docs: command.Docs{

@@ -22,9 +22,9 @@ const (
 	CategoryPubSub
 	CategoryScripting
 	CategoryStream
+	CategoryWrite // also follows from the flag Write
 
 	categoryRead
-	categoryWrite
 	categoryFast
 	categorySlow
 )
@@ -34,7 +34,7 @@ var categoryNames = []struct {
 	category Category
 	name     string
 }{
-	{CategoryKeyspace, "@keyspace"}, {categoryRead, "@read"}, {categoryWrite, "@write"},
+	{CategoryKeyspace, "@keyspace"}, {categoryRead, "@read"}, {CategoryWrite, "@write"},
 	{CategorySet, "@set"}, {CategorySortedSet, "@sortedset"}, {CategoryList, "@list"}, {CategoryHash, "@hash"},
 	{CategoryString, "@string"}, {CategoryBitmap, "@bitmap"}, {CategoryHyperLogLog, "@hyperloglog"}, {CategoryGeo, "@geo"},
 	{CategoryStream, "@stream"}, {CategoryPubSub, "@pubsub"},
@@ -73,7 +73,7 @@ func (s *Spec) Categories() []string {
 		flag     Flags
 		category Category
 	}{
-		{Write, categoryWrite}, {ReadOnly, categoryRead}, {Admin, CategoryAdmin | CategoryDangerous}, {Fast, categoryFast},
+		{Write, CategoryWrite}, {ReadOnly, categoryRead}, {Admin, CategoryAdmin | CategoryDangerous}, {Fast, categoryFast},
 	} {
 		if s.Flags&f.flag != 0 {
 			c |= f.category

@@ -2,6 +2,7 @@ package resp
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -94,7 +95,7 @@ var infoDiffers = map[string]string{
 	"migrate":                 "is an admin command, not a write",
 	"pfcount":                 "writes nothing: the estimate is not cached",
 	"monitor":                 "is refused in transactions",
-	"move":                    "writes nothing: there is one database",
+	"move":                    "has no write flag: it is translated into an internal write",
 	"cluster|countkeysinslot": "reads the leader's keys",
 	"cluster|getkeysinslot":   "reads the leader's keys",
 	"cluster|bumpepoch":       "is refused",
@@ -112,6 +113,23 @@ const (
 // TestCommandTableMatchesRedis compares the command table with COMMAND INFO from Redis.
 func TestCommandTableMatchesRedis(t *testing.T) {
 	compareCommandTable(t, startRedis(t), func(s *command.Spec) bool { return infoDiffers[s.FullName] == "" })
+}
+
+// Categories decide what ACL rules allow, so they are also compared for the commands that differ in other ways.
+func TestCategoriesMatchRedis(t *testing.T) {
+	c := redis.NewClient(&redis.Options{Addr: startRedis(t), Protocol: 2})
+	defer c.Close()
+	var different []string
+	for id := range catalog.Commands.NumSpecs() {
+		s := catalog.Commands.ByID(id)
+		info, err := c.Do(t.Context(), "COMMAND", "INFO", s.FullName).Slice()
+		require.NoError(t, err)
+		if theirs, ok := info[0].([]any); ok && !slices.Equal(words(s.Categories()), theirs[6].([]any)) {
+			different = append(different, s.FullName)
+		}
+	}
+	intended := []string{"wait", "pubsub|help", "migrate", "cluster|countkeysinslot", "cluster|getkeysinslot"}
+	require.ElementsMatch(t, intended, different, "see infoDiffers")
 }
 
 func compareCommandTable(t *testing.T, address string, selected func(*command.Spec) bool) {
