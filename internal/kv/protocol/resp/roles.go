@@ -50,11 +50,12 @@ func (c *conn) connectedReplicas() []topology.Address {
 }
 
 func (c *conn) replicationInfo() InfoSection {
-	s, role, replicas := c.server, "master", c.connectedReplicas()
+	s, fields, replicas := c.server, []InfoField{{"role", "master"}}, c.connectedReplicas()
 	if s.isStandby() {
-		role = "slave"
+		link := s.linkState()
+		fields = []InfoField{{"role", "slave"}, {"master_host", ""}, {"master_port", "0"}, {"master_link_status", link}} // see replicaOf
 	}
-	fields := []InfoField{{"role", role}, numberField("connected_slaves", len(replicas))}
+	fields = append(fields, numberField("connected_slaves", len(replicas)))
 	for i, a := range replicas {
 		fields = append(fields, InfoField{"slave" + strconv.Itoa(i), fmt.Sprintf("ip=%s,port=%d,state=online,offset=0,lag=0", a.Host, a.Port)})
 	}

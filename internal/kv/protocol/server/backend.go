@@ -158,3 +158,9 @@ func (b backend) OwnMemoryLimit() int64 { return b.Eviction().OwnMemoryLimit() }
 
 // RefreshMemoryLimit implements resp.Evicter.
 func (b backend) RefreshMemoryLimit() { b.Eviction().RefreshMemoryLimit() }
+
+// IsFollowing reports whether the cluster is a standby that is receiving the primary's log.
+func (b backend) IsFollowing() bool {
+	s := b.Role().Status()
+	return s != nil && s.Role == cluster.Standby && (s.Reason == "" || s.Reason.IsTransient() && s.Reason != cluster.StandbyStarting)
+}
