@@ -16,7 +16,7 @@ import (
 
 // oldLogins summarizes a user's connections that authenticated with a password other than the newest.
 type oldLogins struct {
-	clients int
+	clients map[string]bool // by ID and address, because every node lists the named clients
 	hosts   map[string]bool
 }
 
@@ -58,9 +58,9 @@ func noteOldLogin(found map[string]oldLogins, line string) {
 	}
 	old := found[about["user"]]
 	if old.hosts == nil {
-		old.hosts = map[string]bool{}
+		old.clients, old.hosts = map[string]bool{}, map[string]bool{}
 	}
-	old.clients++
+	old.clients[about["id"]+" "+about["addr"]] = true
 	old.hosts[host] = true
 	found[about["user"]] = old
 }
@@ -76,7 +76,7 @@ func (s *session) printOldLogins(ctx context.Context, w io.Writer, t target.Targ
 			continue
 		}
 		old := found[user]
-		fmt.Fprintf(w, "%s logged in as %s with an old password, from %s\n", units.Plural(old.clients, "open connection"),
+		fmt.Fprintf(w, "%s logged in as %s with an old password, from %s\n", units.Plural(len(old.clients), "open connection"),
 			escape.Quoted(user), escape.Quoted(strings.Join(slices.Sorted(maps.Keys(old.hosts)), ", ")))
 	}
 	return nil

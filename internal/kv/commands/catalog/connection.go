@@ -125,7 +125,8 @@ var connectionCommands = []*command.Spec{
 					Since:  "2.4.0", Complexity: "O(N) for N connections",
 					Summary: "Returns one line per connection, with its address, name, age, last command and memory usage.",
 					Tips:    []string{"nondeterministic_output"},
-					Difference: "Lists only this node's clients. Arguments and replies have no separate buffers, so argv-mem and oll are 0. obl is the " +
+					Difference: "Lists this node's clients and, on the standard port, the named clients of other nodes. " +
+						"Arguments and replies have no separate buffers, so argv-mem and oll are 0. obl is the " +
 						"pending output, omem the messages queued behind it, and qbuf the received part of an incomplete command.",
 				},
 			},

@@ -27,10 +27,12 @@ var (
 	sentinelRole = &choice{"sentinel-replica-role", "slave", "master", formats.ClientDefaults}
 	// shardUnsubscribe selects whether a node that is removed sends sunsubscribe. Some clients subscribe again only without it.
 	shardUnsubscribe = &choice{"cluster-shard-unsubscribe", "yes", "no", formats.ClientDefaults}
+	// listedClients selects whether CLIENT LIST includes the named clients of other nodes.
+	listedClients = &choice{"client-list-scope", "named", "local", formats.ClientDefaults}
 	// reportedVersion selects the version in INFO and HELLO, by which clients choose their commands.
 	reportedVersion = &choice{"redis-version", "8.8.0", RedisVersion, formats.ClientDefaults}
 
-	choices = []*choice{pipelineOrder, clusterEvents, clusterScripts, sentinelRole, shardUnsubscribe, reportedVersion}
+	choices = []*choice{pipelineOrder, clusterEvents, clusterScripts, sentinelRole, shardUnsubscribe, listedClients, reportedVersion}
 )
 
 // choiceNamed returns nil if a setting is not a choice.

@@ -118,13 +118,24 @@ func clientInfo(c *conn, _ [][]byte, r *command.Reply) { r.Verbatim(c.describe(t
 
 // CLIENT LIST [TYPE normal | master | replica | pubsub] [ID id [id ...]]
 func clientList(c *conn, args [][]byte, r *command.Reply) {
+	switch wanted := clientListFilter(args, r); {
+	case wanted == nil:
+	case c.seesSharedClients():
+		c.replyWithSharedClients(args, c.server.describeClients(wanted), r)
+	default:
+		r.Verbatim(string(c.server.describeClients(wanted)))
+	}
+}
+
+// clientListFilter parses the arguments of CLIENT LIST. On failure it writes an error reply and returns nil.
+func clientListFilter(args [][]byte, r *command.Reply) func(*conn) bool {
 	wanted := func(*conn) bool { return true }
 	switch {
 	case len(args) == 2:
 	case len(args) == 4 && is(args[2], "TYPE"):
 		ofType, ok := clientType(args[3], r)
 		if !ok {
-			return
+			return nil
 		}
 		wanted = ofType
 	case len(args) > 3 && is(args[2], "ID"):
@@ -133,24 +144,26 @@ func clientList(c *conn, args [][]byte, r *command.Reply) {
 			id, err := strconv.ParseUint(string(a), 10, 63)
 			if err != nil || id == 0 {
 				r.Error("ERR Invalid client ID")
-				return
+				return nil
 			}
 			ids[id] = true
 		}
 		wanted = func(o *conn) bool { return ids[o.id] }
 	default:
 		syntaxError(r)
-		return
+		return nil
 	}
-	var b strings.Builder
+	return wanted
+}
+
+func (s *Server) describeClients(wanted func(*conn) bool) (lines []byte) {
 	now := time.Now()
-	for _, o := range c.server.openConns() {
+	for _, o := range s.openConns() {
 		if wanted(o) {
-			b.WriteString(o.describe(now))
-			b.WriteByte('\n')
+			lines = append(append(lines, o.describe(now)...), '\n')
 		}
 	}
-	r.Verbatim(b.String())
+	return lines
 }
 
 // clientType returns a predicate that matches connections of the named type. The master and replica types match
@@ -223,7 +236,13 @@ func (c *conn) describe(now time.Time) string {
 func clientKill(c *conn, args [][]byte, r *command.Reply) {
 	if len(args) == 3 { // the old form
 		if c.kill(func(o *conn) bool { return o.remote == string(args[2]) }) == 0 {
-			r.Error("ERR No such client")
+			c.killElsewhere(args[2], r, func(r *command.Reply, killed int) {
+				if killed == 0 {
+					r.Error("ERR No such client")
+				} else {
+					r.OK()
+				}
+			})
 			return
 		}
 		r.OK()
@@ -278,14 +297,19 @@ func clientKill(c *conn, args [][]byte, r *command.Reply) {
 			return
 		}
 	}
-	r.Int(int64(c.kill(func(o *conn) bool {
+	killed := c.kill(func(o *conn) bool {
 		for _, f := range filters {
 			if !f(o) {
 				return false
 			}
 		}
 		return o != c || !skipMe
-	})))
+	})
+	if killed == 0 && len(filters) == 1 && (is(args[2], "ID") || is(args[2], "ADDR")) {
+		c.killElsewhere(args[3], r, func(r *command.Reply, killed int) { r.Int(int64(killed)) })
+		return
+	}
+	r.Int(int64(killed))
 }
 
 // kill closes the matching connections and returns how many of them were open. It closes c itself only after its replies

@@ -203,8 +203,6 @@ func (s *subscriptions) Query(query [][]byte) []byte {
 			r.Int(int64(s.receivers(kind, name)))
 		}
 		return r.Buf
-	case claimsQuery:
-		return s.moved.answer(query[1:])
 	case "numpat":
 		kind = kindPattern
 	case "channels":

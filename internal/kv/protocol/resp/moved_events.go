@@ -35,12 +35,7 @@ type claim struct {
 	delivers    slotSet // the slots of other nodes whose events this one delivers
 }
 
-const (
-	// claimsQuery is the subscriber query CLAIMS host topic [host topic ...]. The answer is an array of the node's ID and a slotSet for each
-	// subscription, which is empty if the node does not have it.
-	claimsQuery    = "claims"
-	claimsPerQuery = 1024
-)
+const claimsPerQuery = 1024
 
 func claimKeyOf(c *conn, topic string) claimKey {
 	if c.port.audience == command.ListenerExternal { // each node may see another address of the client

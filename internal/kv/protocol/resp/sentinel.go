@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -121,4 +122,26 @@ func (s *Server) publishSentinelEvents(w *sentinel.Watcher) {
 			})
 		}
 	}
+}
+
+// sharedMasterNames is what a node has last sent in a mastersQuery.
+type sharedMasterNames struct {
+	names  []string
+	sentAt time.Time
+}
+
+// masterNamesInterval is how often the names are repeated, for the nodes that have started since.
+const masterNamesInterval = 5 * time.Second
+
+func (m *sharedMasterNames) refresh(s *Server) {
+	names := s.options.Sentinel.NamesForPeers()
+	if s.options.PubSub == nil || names == nil || slices.Equal(names, m.names) && time.Since(m.sentAt) < masterNamesInterval {
+		return
+	}
+	m.names, m.sentAt = names, time.Now()
+	query := [][]byte{[]byte(mastersQuery)}
+	for _, name := range names {
+		query = append(query, []byte(name))
+	}
+	s.running.Go(func() { s.options.PubSub.QuerySubscribers(query) })
 }

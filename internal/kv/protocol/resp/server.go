@@ -110,7 +110,7 @@ func New(o Options) *Server {
 	s.outputLimits.Store(&outputLimits{replies: outputLimit{hard: int64(s.options.MaxOutputBytes)}, pushes: defaultPushLimit})
 	if s.options.PubSub != nil {
 		s.nextID.Store(firstClientID())
-		s.options.PubSub.SetSubscribers(&s.subscriptions)
+		s.options.PubSub.SetSubscribers(peerQueries{&s.subscriptions, s})
 	}
 	return s
 }
@@ -287,9 +287,11 @@ func (s *Server) monitor(watcher *sentinel.Watcher) {
 	defer s.running.Done()
 	tick := time.NewTicker(monitorInterval)
 	defer tick.Stop()
+	var shared sharedMasterNames
 	for {
 		if watcher != nil {
 			s.publishSentinelEvents(watcher)
+			shared.refresh(s)
 		}
 		select {
 		case <-s.stop:

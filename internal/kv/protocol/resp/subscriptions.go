@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"bytes"
 	"cmp"
 	"slices"
 	"strconv"
@@ -206,7 +207,7 @@ func (s *subscriptions) Deliver(m command.Message) (clients int) {
 	return clients
 }
 
-// deliverIf sends a message to those of its subscribers that match, and only if toPatterns is set, to pattern subscribers.
+// deliverIf sends a message to those of its subscribers that match. Unless toPatterns is set, a pattern must begin like the channel.
 func (s *subscriptions) deliverIf(channel, text []byte, toPatterns bool, match func(*conn) bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -221,7 +222,7 @@ func (s *subscriptions) deliverIf(channel, text []byte, toPatterns bool, match f
 		send(t, []byte(messageWords[kindChannel]), channel, text)
 	}
 	for _, t := range s.topics[kindPattern] {
-		if toPatterns && command.GlobMatchWithin(t.name, channel, maxPatternSteps) {
+		if (toPatterns || bytes.HasPrefix(t.name, channel[:1])) && command.GlobMatchWithin(t.name, channel, maxPatternSteps) {
 			send(t, []byte(messageWords[kindPattern]), t.name, channel, text)
 		}
 	}

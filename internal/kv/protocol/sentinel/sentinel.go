@@ -91,6 +91,7 @@ type Sentinel struct {
 	discovery  HostSet
 	configured []string
 	used       atomic.Bool
+	usedOnPeer atomic.Bool
 
 	mu      sync.Mutex
 	learned []string // least recently requested first; guarded by mu
@@ -105,8 +106,28 @@ func New(c Config) *Sentinel {
 	return &Sentinel{group: c.Group, clusterMap: c.Map, discovery: c.Discovery, configured: names}
 }
 
-// IsUsed reports whether any client has asked for a master.
-func (s *Sentinel) IsUsed() bool { return s.used.Load() }
+// IsUsed reports whether any client has asked any node for a master.
+func (s *Sentinel) IsUsed() bool { return s.used.Load() || s.usedOnPeer.Load() }
+
+// NamesForPeers returns the sorted Names if a client has asked this node for a master. It may listen for the events on other nodes.
+func (s *Sentinel) NamesForPeers() []string {
+	if !s.used.Load() {
+		return nil
+	}
+	return slices.Sorted(slices.Values(s.Names()))
+}
+
+// AddPeerNames adds another node's NamesForPeers. They never displace a name that this node has been asked for.
+func (s *Sentinel) AddPeerNames(names []string) {
+	s.usedOnPeer.Store(true)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range names {
+		if len(s.learned) < maxLearnedNames && !slices.Contains(s.learned, name) && !slices.Contains(s.configured, name) {
+			s.learned = slices.Insert(s.learned, 0, name)
+		}
+	}
+}
 
 // Names returns the configured master names and those that clients have recently asked for.
 func (s *Sentinel) Names() []string {

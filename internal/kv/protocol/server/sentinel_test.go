@@ -57,14 +57,17 @@ func TestSwitchIsPublishedWhenTheMasterStops(t *testing.T) {
 	})
 	unasked := nodes[slices.IndexFunc(nodes, func(n *nodetest.Node) bool { return n != master && n != next })]
 	application := connect(t, redis.Options{Addr: unasked.Options.RESPAddress})
-	everything := subscribed(t, application.PSubscribe(ctx, "*"))
 	names := map[*redis.PubSub]string{subscribed(t, application.Subscribe(ctx, "+switch-master")): "mymaster"}
+	names[subscribed(t, application.PSubscribe(ctx, "*"))] = "shop"
 	for _, address := range []string{next.Options.RESPAddress, next.Options.SentinelAddress} {
 		c := connect(t, redis.Options{Addr: address})
 		require.Equal(t, master.Options.RESPAddress, masterOf(ctx, c))
 		names[subscribed(t, c.Subscribe(ctx, "+switch-master"))] = "shop"
 		names[subscribed(t, c.PSubscribe(ctx, "+sw*"))] = "shop"
 	}
+	fixture.WaitFor(t, "the name to reach all nodes", func() bool {
+		return strings.Contains(connect(t, redis.Options{Addr: unasked.Options.SentinelAddress}).Do(ctx, "ROLE").String(), "shop")
+	})
 
 	master.Stop()
 	for listener, name := range names {
@@ -80,11 +83,25 @@ func TestSwitchIsPublishedWhenTheMasterStops(t *testing.T) {
 			text = m.Payload
 		}
 	}
-	require.NoError(t, application.Publish(ctx, "news", "last").Err())
+	require.Contains(t, []string{next.Options.RESPAddress, unasked.Options.RESPAddress}, masterOf(ctx, application))
+}
+
+func TestWithoutSentinelClientsOnlyPatternsForEventsGetThem(t *testing.T) {
+	t.Parallel()
+	ctx, nodes := t.Context(), startCluster(t)
+	fixture.WaitFor(t, "all nodes", func() bool {
+		g := nodes[0].Node.SentinelGroup()
+		return g.Primary != nil && len(g.Servers) == len(nodes)
+	})
+	c := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
+	everything, events := subscribed(t, c.PSubscribe(ctx, "*")), subscribed(t, c.PSubscribe(ctx, "+*"))
+	nodes[2].Stop()
+	_, err := events.ReceiveTimeout(ctx, nodetest.Timeout)
+	require.NoError(t, err)
+	require.NoError(t, c.Publish(ctx, "news", "last").Err())
 	m, err := everything.ReceiveMessage(ctx)
 	require.NoError(t, err)
-	require.Equal(t, "news", m.Channel, "an application that does not use Sentinel gets no events")
-	require.Contains(t, []string{next.Options.RESPAddress, unasked.Options.RESPAddress}, masterOf(ctx, application))
+	require.Equal(t, "news", m.Channel)
 }
 
 func TestNodesAreMastersUntilTheClientAsksForReplicas(t *testing.T) {

@@ -1,0 +1,56 @@
+package resp
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+)
+
+// isSharedClient reports whether CLIENT LIST shows a connection on the other nodes too. Job queues find their workers by their names.
+func isSharedClient(c *conn) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.attrs.name != "" && !c.port.cluster
+}
+
+// seesSharedClients is false for a cluster client, which asks every node itself.
+func (c *conn) seesSharedClients() bool {
+	return !c.port.cluster && c.server.options.PubSub != nil && listedClients.lastKnown(c.server) == listedClients.usual
+}
+
+// replyWithSharedClients completes a CLIENT LIST, given the lines of this node.
+func (c *conn) replyWithSharedClients(args [][]byte, own []byte, r *command.Reply) {
+	answer := func(r *command.Reply) {
+		others := c.server.options.PubSub.QuerySubscribers(append([][]byte{[]byte(clientsQuery)}, args...))
+		r.Verbatim(string(own) + string(slices.Concat(others...)))
+	}
+	if !c.replyAsync(r, answer) {
+		c.replyAfterExec(r, answer)
+	}
+}
+
+func (s *Server) listSharedClients(args [][]byte) []byte {
+	wanted := clientListFilter(args, new(command.Reply))
+	return s.describeClients(func(c *conn) bool { return wanted != nil && wanted(c) && isSharedClient(c) })
+}
+
+// killElsewhere continues a CLIENT KILL whose ID or address is not on this node, and calls reply with the number of closed clients.
+func (c *conn) killElsewhere(client []byte, r *command.Reply, reply func(r *command.Reply, killed int)) {
+	later := c.seesSharedClients() && c.replyAsync(r, func(r *command.Reply) {
+		reply(r, len(c.server.options.PubSub.QuerySubscribers([][]byte{[]byte(killQuery), client})))
+	})
+	if !later {
+		reply(r, 0)
+	}
+}
+
+func (s *Server) killSharedClient(client string) []byte {
+	for _, c := range s.openConns() {
+		if (c.remote == client || strconv.FormatUint(c.id, 10) == client) && isSharedClient(c) {
+			c.close()
+			return []byte(client)
+		}
+	}
+	return nil
+}
