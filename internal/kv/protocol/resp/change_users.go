@@ -19,8 +19,12 @@ const msgUsersImmutable = "users cannot be changed: this server has only the def
 
 // ACL SETUSER username [rule ...]
 func aclSetUser(c *conn, args [][]byte, r *command.Reply) {
-	c.changeUsers(cluster.ChangeUsers{Set: []cluster.SetUser{{Name: string(args[2]), Rules: toStrings(args[3:])}}}, r,
-		func(r *command.Reply) { r.OK() })
+	user := cluster.SetUser{Name: string(args[2]), Rules: toStrings(args[3:])}
+	if s := c.server; c.port.cluster {
+		s.removedPasswords.observe(s.users)
+		user.Rules = s.removedPasswords.repeatable(user.Name, user.Rules)
+	}
+	c.changeUsers(cluster.ChangeUsers{Set: []cluster.SetUser{user}}, r, func(r *command.Reply) { r.OK() })
 }
 
 // ACL DELUSER username [username ...]

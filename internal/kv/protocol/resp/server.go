@@ -41,6 +41,7 @@ type Server struct {
 	knownChoices  sync.Map // stored values by *choice; see choice.resolve
 
 	isFetchingChoices atomic.Bool
+	removedPasswords  removedPasswords
 
 	// Settings that CONFIG SET can change.
 	maxConnections atomic.Int64
@@ -96,6 +97,7 @@ func New(o Options) *Server {
 	}
 	if s.options.Access != nil {
 		s.options.Access.OnUsers(s.usersChanged)
+		s.removedPasswords.observe(s.users)
 	}
 	s.stats.init()
 	s.slowlog.init()

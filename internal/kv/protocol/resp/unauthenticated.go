@@ -51,6 +51,7 @@ func (s *Server) pruneAwaitingLogin() {
 // MONITOR. A client blocked on a key that is now forbidden gets an error. For other clients the new permissions apply
 // from their next command.
 func (s *Server) usersChanged(now *access.Users) {
+	s.removedPasswords.observe(s.users)
 	for _, c := range s.connections() {
 		c.flushBroadcastCache()
 		if login := c.login.Load(); login != nil && now.Current(login) == nil && !c.changingUsers.Load() {

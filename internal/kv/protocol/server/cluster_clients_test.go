@@ -117,3 +117,23 @@ func TestNodeWithoutReplicasFollowsSharedSettings(t *testing.T) {
 	fixture.WaitFor(t, "the stored version", func() bool { return empty.info("redis_version") == "7.2.0" })
 	require.Equal(t, 4, deliveries(t, nodes[1:], func(n *nodetest.Node) string { return n.Options.ClusterAddress }))
 }
+
+func TestClusterClientsRemoveAPasswordOnEveryNode(t *testing.T) {
+	t.Parallel()
+	ctx, nodes := t.Context(), startCluster(t)
+	plain := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
+	require.NoError(t, plain.ACLSetUser(ctx, "app", "on", ">a", ">b", ">c").Err())
+	results := make(chan error, len(nodes))
+	for _, n := range nodes {
+		require.NoError(t, clusterPortOf(t, n).ACLSetUser(ctx, "app", "<a").Err())
+		require.ErrorContains(t, clusterPortOf(t, n).ACLSetUser(ctx, "app", "<mistyped").Err(), "no such password")
+	}
+	for _, n := range nodes {
+		go func() { results <- clusterPortOf(t, n).ACLSetUser(ctx, "app", "<b").Err() }()
+	}
+	for range nodes {
+		require.NoError(t, <-results)
+	}
+	require.ErrorContains(t, plain.ACLSetUser(ctx, "app", "<b").Err(), "no such password")
+	require.Len(t, nodes[0].Node.Users().User("app").Passwords(), 1)
+}
