@@ -15,6 +15,8 @@ type observer struct {
 	timeout time.Duration
 	// sequential polls one slot at a time.
 	sequential bool
+	// timedOut has the error of each member slot whose last probe has timed out.
+	timedOut sync.Map
 
 	mu    sync.Mutex
 	known map[string]liveness // by member slot
@@ -41,8 +43,11 @@ func (o *observer) observe(ctx context.Context, memberSlots []MemberSlot) Observ
 	var wg sync.WaitGroup
 	for i, slot := range memberSlots {
 		wg.Go(func() {
-			answers[i].At = o.clock() // before the call, so the status is at least this recent
-			answers[i].Status, answers[i].Err = o.dial(slot).Status(ctx)
+			if last, isSilent := o.timedOut.Load(slot.Name); isSilent && !o.sequential {
+				answers[i] = o.probeSilent(ctx, slot, last.(error))
+			} else {
+				answers[i] = o.probe(ctx, slot)
+			}
 		})
 		if o.sequential {
 			wg.Wait()
@@ -56,6 +61,33 @@ func (o *observer) observe(ctx context.Context, memberSlots []MemberSlot) Observ
 		out[slot.Name] = o.trackLiveness(slot.Name, answers[i])
 	}
 	return out
+}
+
+func (o *observer) probe(ctx context.Context, slot MemberSlot) Probe {
+	p, start := Probe{At: o.clock()}, time.Now() // before the call, so the status is at least this recent
+	if p.Status, p.Err = o.dial(slot).Status(ctx); p.Err != nil && time.Since(start) > o.timeout/4 { // connecting has a shorter timeout
+		o.timedOut.Store(slot.Name, p.Err)
+	} else {
+		o.timedOut.Delete(slot.Name)
+	}
+	return p
+}
+
+// probeSilent waits only briefly for a node whose last probe has timed out, because it would otherwise delay every pass. The call
+// still has the whole timeout, and if the node responds within that, the next pass waits for it again.
+func (o *observer) probeSilent(ctx context.Context, slot MemberSlot, last error) Probe {
+	at, answer := o.clock(), make(chan Probe, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), o.timeout)
+		defer cancel()
+		answer <- o.probe(ctx, slot)
+	}()
+	select {
+	case p := <-answer:
+		return p
+	case <-time.After(o.timeout / 10):
+		return Probe{At: at, Err: last}
+	}
 }
 
 // trackLiveness updates the slot's history and sets UpSince or DownSince. The caller must hold mu.
