@@ -114,3 +114,29 @@ func TestSlowBucketKeepsTheLease(t *testing.T) {
 		})
 	}
 }
+
+func TestBucketThatHangsDoesNotStopTheStream(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		east := startIdlePair(t, 1, 1, Standby{Direct: true, MaxLoss: true})
+		west := east.other()
+		west.bucket.latency = time.Hour
+		for _, cut := range []time.Duration{3 * time.Second, 12 * time.Second} {
+			west.cutUntil = west.now + int64(cut)
+			require.Zero(t, east.outage(cut+8*time.Second))
+			require.Less(t, west.status().LagSeconds, 2.0)
+		}
+	})
+}
+
+func TestStandbyReportsThatItHasFallenBackOnTheBucket(t *testing.T) {
+	inBubble(t, func(t *testing.T) {
+		east := startIdlePair(t, 1, 1, Standby{Direct: true})
+		west := east.other()
+		west.cutUntil = west.now + int64(45*time.Second)
+		east.wait(44 * time.Second)
+		require.Equal(t, cluster.StandbyNotStreaming, west.status().Reason)
+		require.Contains(t, east.status().Message, "http://east.invalid does not respond")
+		east.wait(6 * time.Second)
+		east.watchStandby(time.Second)
+	})
+}

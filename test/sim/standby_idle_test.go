@@ -26,7 +26,9 @@ func startIdlePair(t *testing.T, machines, partitions int, standby Standby) *arc
 	p.sites[0].startOperator("operator")
 	p.createStandby(p.sites[1])
 	east := &archivingCluster{site: p.sites[0], t: t, acknowledged: map[string][]int64{}}
-	east.wait(90 * time.Second)
+	if east.wait(30 * time.Second); standby.MaxLoss && !standby.Direct {
+		east.wait(time.Minute) // it archives more often at first
+	}
 	return east
 }
 

@@ -86,6 +86,8 @@ const (
 	StandbyPrimarySilent      StandbyReason = "PrimarySilent"
 	StandbyPrimaryTooNew      StandbyReason = "PrimaryTooNew"
 	StandbyBucketUnusable     StandbyReason = "BucketUnusable"
+	StandbyNotStreaming       StandbyReason = "NotStreaming"
+	StandbyDrill              StandbyReason = "Drill"
 	StandbyTooFarBehind       StandbyReason = "TooFarBehind"
 	StandbyDiverged           StandbyReason = "Diverged"
 	StandbyNotEnoughRoom      StandbyReason = "NotEnoughRoom"
@@ -104,7 +106,7 @@ const (
 
 // IsTransient reports whether the reason is part of normal operation.
 func (r StandbyReason) IsTransient() bool {
-	return r == StandbyStarting || r == StandbyReshaping || r == StandbySwitchingOver || r == StandbyPromoting
+	return r == StandbyStarting || r == StandbyReshaping || r == StandbySwitchingOver || r == StandbyPromoting || r == StandbyDrill
 }
 
 // StandbyStatus describes the replication between a primary and its standby, as one of them sees it.

@@ -1,13 +1,11 @@
 package standby
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
@@ -15,44 +13,6 @@ import (
 
 // bucketCheckInterval is how often a standby that streams directly checks that it could fall back on the bucket.
 const bucketCheckInterval = 30 * time.Second
-
-// bucketFailure describes a series of failed attempts to use the other cluster's backup location. It is zero after a success.
-type bucketFailure struct {
-	cause   string
-	since   time.Time
-	lasting bool // it is more than a lost request
-}
-
-// noteBucket records the result of sending a message through the bucket, or of checking it.
-func (s *session) noteBucket(err error) {
-	var next bucketFailure
-	before := s.view().bucketFailure
-	if err != nil && s.ctx.Err() == nil {
-		next.cause, next.since = backup.ProblemOf(err).Message, cmp.Or(before.since, time.Now())
-		next.lasting = time.Since(next.since) >= probeTimeout
-	}
-	if next.lasting && !before.lasting {
-		s.opts.Logger.Warn("cannot use the other cluster's backup location; will retry", "error", next.cause)
-	}
-	if next != before {
-		s.update(func() { s.bucketFailure = next })
-	}
-}
-
-// problemOfBucket describes a lasting bucketFailure and its consequence.
-func (v *shared) problemOfBucket() *problem {
-	effect := "this standby cannot write to the primary's backup location, so the primary gets no reports and cannot be told of a promotion"
-	switch {
-	case v.record.role() == cluster.Primary:
-		effect = "the former primary has not been told of this promotion, and may still accept writes. If it no longer exists, remove " +
-			"spec.follow. Otherwise, restore access to its backup location"
-	case v.linkUp:
-		effect = "this standby streams directly, but cannot use the primary's backup location, which a failover needs"
-	case v.record.Point.MaxLossSeconds > 0:
-		effect += ". With maxLoss, it refuses writes meanwhile"
-	}
-	return problemf(cluster.StandbyBucketUnusable, "%s: %.400s", effect, v.bucketFailure.cause)
-}
 
 // checkSpareBucket checks the bucket while the standby has no other use for it, for as long as the session runs.
 func (s *session) checkSpareBucket() {

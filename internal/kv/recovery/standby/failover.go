@@ -94,6 +94,9 @@ func (s *session) failOver(ctx context.Context) error {
 
 // needsBucketToFence reports whether the primary may be running, and only its mailbox can stop it.
 func (d *drainer) needsBucketToFence(v *shared) bool {
+	if hold := d.heldBackFor(); hold == cluster.BackupDrill || hold == cluster.BackupCopy {
+		return false // it is not meant to stop
+	}
 	f, _ := d.follows()
 	isReachable := f.Address != "" && !d.primaryIsDown
 	return v.leaseEnded.IsZero() && !isReachable && time.Since(v.recorded) <= v.record.Point.archiveTimeout()
@@ -188,7 +191,7 @@ func (d *drainer) primaryResponds(ctx context.Context, src *source) bool {
 		return false
 	}
 	timeout := probeTimeout
-	if v.failedReports > 1 && src.archive != nil {
+	if v.linkFailure.attempts > 1 && src.archive != nil {
 		timeout = urgentTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

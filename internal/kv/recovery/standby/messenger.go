@@ -56,7 +56,7 @@ func (s *session) receiveReport(r *Report, direct bool) {
 		if !s.heeds(&s.shared, r, isNew) || r.From == s.report.From && r.Sent <= s.report.Sent && !direct {
 			return
 		}
-		if !direct && s.direct && time.Since(s.heard) < bucketReportInterval {
+		if !direct && s.direct && time.Since(s.heard) < bucketReportInterval && (!isNew || r.From != s.report.From) {
 			return // an older one
 		}
 		if r.Request.ID != "" {
@@ -165,12 +165,22 @@ type sender struct {
 	route
 	stored   Report // the last one in the bucket
 	storedAt time.Time
+	mailing  chan *Report  // nil unless a report is on its way to the bucket; it receives nil if that fails
 	timeline atomic.Uint64 // the last one that is in the bucket, or on its way there
 }
 
 func (s *sender) run() {
 	defer s.close()
 	for s.ctx.Err() == nil {
+		select {
+		case stored := <-s.mailing:
+			if s.mailing = nil; stored != nil {
+				s.stored = *stored
+			} else {
+				s.storedAt = time.Time{}
+			}
+		default:
+		}
 		v, interval := s.view(), announceInterval
 		switch r := &v.record; {
 		case !v.loaded:
@@ -214,23 +224,19 @@ func (s *sender) announce(t *Timeline) {
 	}
 }
 
-// sendReport reports directly if it can, and otherwise through the bucket. The follower reports a failure of the link.
+// sendReport reports directly if it can, and otherwise through the bucket.
 func (s *sender) sendReport(v *shared) {
 	b, l, _ := s.open(s.session)
-	report, up := s.ownReport(v), false
+	report, err := s.ownReport(v), error(nil)
 	if l != nil {
 		ctx, cancel := context.WithTimeout(s.ctx, dialTimeout)
-		_, err := call[struct{}](ctx, l, callReport, report)
+		if _, err = call[struct{}](ctx, l, callReport, report); err != nil && ctx.Err() != nil {
+			err = fmt.Errorf("%s does not respond", l.address)
+		}
 		cancel()
-		up = err == nil
 	}
-	if up != v.linkUp || l != nil && !up {
-		s.update(func() {
-			if s.linkUp, s.failedReports = up, s.failedReports+1; up {
-				s.failedReports = 0
-			}
-		})
-	}
+	up := l != nil && err == nil
+	s.noteLink(up, err)
 	interval, rival := bucketReportInterval, ""
 	if p := v.record.Point; p != nil && v.record.Phase == phaseStandby {
 		if rival = v.record.rival(s.clusterID); rival != "" {
@@ -243,14 +249,24 @@ func (s *sender) sendReport(v *shared) {
 		(report.Problem == "") != (s.stored.Problem == "")
 	if up {
 		s.stored = *report
-	} else if b != nil && (changed || time.Since(s.storedAt) >= interval) {
+	} else if b != nil && s.mailing == nil && (changed || time.Since(s.storedAt) >= interval) {
+		s.mail(b, report, rival)
+	}
+}
+
+// mail writes a report in the background, so that a bucket that hangs does not delay those to the HTTP port.
+func (s *sender) mail(b bucket.Bucket, report *Report, rival string) {
+	result := make(chan *Report, 1)
+	s.mailing, s.storedAt = result, time.Now()
+	s.tasks.Go(func() {
+		defer close(result)
 		ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 		defer cancel()
 		err := putReport(ctx, b, report, rival)
 		if s.noteBucket(err); err == nil {
-			s.stored, s.storedAt = *report, time.Now()
+			result <- report
 		}
-	}
+	})
 }
 
 // putReport writes a report to the primary's mailbox, unless that would replace a recent one from rival, the accepted standby. The

@@ -47,7 +47,7 @@ type shared struct {
 	checked   bool // see Notice.Checked
 	direct    bool // the last exchange used the HTTP port
 
-	bucketFailure bucketFailure
+	bucketFailure, linkFailure transportFailure
 
 	// fenced is set once this session has fenced all partitions in the current phase.
 	fenced bool
@@ -69,13 +69,12 @@ type shared struct {
 	releasedSeed       string   // see releaseSeed
 
 	// On a standby.
-	linkUp        bool
-	failedReports int // to the HTTP port, since the last that succeeded
-	question      *question
-	arranging     arrangement
-	advanced      time.Time // when it last reached a point, or as a primary logged one
-	caughtUp      time.Time // when it last had applied all of the log that was available
-	recorded      time.Time // when the record got its point
+	linkUp    bool
+	question  *question
+	arranging arrangement
+	advanced  time.Time // when it last reached a point, or as a primary logged one
+	caughtUp  time.Time // when it last had applied all of the log that was available
+	recorded  time.Time // when the record got its point
 	// stuckSince is when a problem began that a new copy would resolve, and copyDue is set once it is time for one.
 	stuckSince time.Time
 	copyDue    bool
@@ -274,6 +273,7 @@ func (s *session) write(ctx context.Context, r record) error {
 		}
 		if s.record, s.loaded = r, true; r.Phase != before.record.Phase {
 			s.problem, s.failover = nil, s.failover && r.role() == cluster.Standby
+			s.linkFailure = transportFailure{}
 			s.fenced, s.switchoverUntil, s.copyDue, s.stuckSince = false, 0, false, time.Time{}
 		}
 	})

@@ -124,7 +124,7 @@ func (s *source) read(ctx context.Context, wait bool) (atEnd bool, err error) {
 		if wait {
 			s.awaitUpload(ctx, &v)
 		}
-		atEnd, err = s.readArchive(ctx, readTimeout)
+		atEnd, err = s.fallBack(ctx, v.linkUp)
 	}
 	if err != nil {
 		return false, unreachable(err)
@@ -133,6 +133,31 @@ func (s *source) read(ctx context.Context, wait bool) (atEnd bool, err error) {
 		s.update(func() { s.direct = direct })
 	}
 	return atEnd, nil
+}
+
+// fallBack reads the archive, but does not let a bucket that hangs keep the standby from streaming again.
+func (s *source) fallBack(ctx context.Context, linkWasUp bool) (atEnd bool, err error) {
+	if linkWasUp {
+		return s.readArchive(ctx, probeTimeout)
+	}
+	reading, cancel := s.untilLink(ctx, true)
+	defer cancel()
+	if atEnd, err = s.readArchive(reading, readTimeout); err != nil && reading.Err() != nil {
+		s.avoidUntil = time.Time{}
+		return false, ctx.Err()
+	}
+	return atEnd, err
+}
+
+// untilLink returns a context that ends when the link to the primary is up, or down.
+func (s *source) untilLink(ctx context.Context, up bool) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	s.tasks.Go(func() {
+		if s.await(ctx, func() bool { return s.linkUp == up }) == nil {
+			cancel()
+		}
+	})
+	return ctx, cancel
 }
 
 // awaitUpload waits until the archive is likely to have more of the log.
@@ -172,11 +197,8 @@ func (s *source) readDirect(ctx context.Context, wait bool, timeout time.Duratio
 	defer cancel()
 	v := s.view()
 	if v.linkUp && !v.failover { // the reports notice a dead link sooner than a long transfer may take
-		s.tasks.Go(func() {
-			if s.await(ctx, func() bool { return !s.linkUp }) == nil {
-				cancel()
-			}
-		})
+		ctx, cancel = s.untilLink(ctx, false)
+		defer cancel()
 	}
 	point := v.record.Point
 	request := LogRequest{
@@ -193,7 +215,9 @@ func (s *source) readDirect(ctx context.Context, wait bool, timeout time.Duratio
 	if err == nil && reply.Rival != v.record.Rival {
 		err = s.change(ctx, func(r *record) { r.Rival = reply.Rival })
 	}
-	switch {
+	switch cause := s.view().linkFailure.cause; {
+	case errors.Is(err, context.Canceled) && cause != "":
+		return false, errors.New(cause)
 	case err != nil:
 		return false, err
 	case reply.Rival != "":

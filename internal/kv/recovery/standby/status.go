@@ -92,6 +92,10 @@ func (s *session) status(v *shared) *cluster.StandbyStatus {
 		p = problemf(cluster.StandbySuperseded, "cluster %s took over by a failover, with the writes up to %s: save the later ones with "+
 			"'kvctl standby lost', then %s as a standby", r.Timeline.Primary, formatTime(fork.Time), cluster.StartOver)
 	}
+	needsLease := status.Writable && status.MaxLossSeconds > 0
+	if p.isLackOfContact() && !needsLease && s.heldBackFor() == cluster.BackupDrill {
+		p = problemf(cluster.StandbyDrill, "a drill does not contact the other cluster")
+	}
 	if p != nil {
 		status.Reason, status.Message = p.reason, p.message
 	}
@@ -230,8 +234,11 @@ func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *pro
 		return v.problem
 	case v.failover:
 		return problemf(cluster.StandbyPromoting, "reading the rest of the primary's log")
-	case time.Since(timeOf(status.LastHeard)) <= timeout && v.bucketFailure.lasting:
+	case v.bucketFailure.lasting:
 		return v.problemOfBucket()
+	case time.Since(timeOf(status.LastHeard)) <= timeout && v.linkFailure.lasting:
+		return problemf(cluster.StandbyNotStreaming, "this standby follows through the bucket, with more lag, because it cannot use the "+
+			"primary's address: %.400s", v.linkFailure.cause)
 	case time.Since(timeOf(status.LastHeard)) <= timeout:
 		return nil
 	case v.caughtUp.Sub(timeOf(status.LastHeard)) <= timeout: // the primary may have sent points that the standby has not got to
