@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/spf13/cobra"
@@ -20,7 +19,9 @@ primary or standby. It takes over by itself if the original is gone. Use this co
 running, or because the original's directory or KVCluster still exists.
 
 Stop the original first. The command waits until that has been silent for 45 seconds, and fails if it is running. Backups then continue
-from this cluster's data. To promote a standby, use "kvctl standby failover" instead.`,
+from this cluster's data. To promote a standby, use "kvctl standby failover" instead.
+
+A copy of a standby that has been promoted replaces the primary too, so the command also fails if the primary is running.`,
 		Example: "  kvctl takeover --yes",
 		Args:    cobra.NoArgs,
 	}
@@ -38,8 +39,16 @@ from this cluster's data. To promote a standby, use "kvctl standby failover" ins
 		case hold.Reason == cluster.BackupDrill:
 			return fmt.Errorf("%w: %s is a drill: first start it without --drill, or remove spec.drill", target.ErrRefused, t)
 		}
-		fmt.Fprintf(out, "%s will replace its original. The original's later writes remain only in earlier backups, and a standby that has "+
-			"them must be created again.\n", t)
+		other := "its original"
+		if o.Hold().Reason == cluster.BackupReplaced {
+			other = "the copy that has taken over from it"
+		}
+		fmt.Fprintf(out, "%s will replace %s. That cluster's later writes remain only in earlier backups, and a standby that has "+
+			"them must be created again.\n", t, other)
+		if role := o.Standby(); role.IsConfirmed() && role.Role == cluster.Primary && role.Timeline > 1 && role.PeerRole == "" {
+			fmt.Fprintf(out, "If it was copied from a standby and then promoted, it also replaces the primary %s, which must be stopped too, "+
+				"and will never accept writes again.\n", role.Peer)
+		}
 		if err := s.confirm(cmd, *yes); err != nil {
 			return err
 		}
@@ -52,9 +61,9 @@ from this cluster's data. To promote a standby, use "kvctl standby failover" ins
 		if o, err = w.until(cmd.Context(), pendingTakeover); err != nil {
 			return err
 		}
-		if o.Hold() != nil {
-			return errors.New("nothing was changed, because the original is still running or the nodes have restarted: stop the original, " +
-				"and try again")
+		if hold := o.Hold(); hold != nil {
+			return fmt.Errorf("nothing was changed, because a cluster that this one would replace is still running, or the nodes have "+
+				"restarted: %s", hold.Message)
 		}
 		fmt.Fprintf(out, "%s has taken over\n", t)
 		return nil

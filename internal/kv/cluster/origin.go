@@ -7,6 +7,7 @@ const (
 	BackupCheckingOriginal BackupReason = "CheckingOriginal" // the volumes may be a copy
 	BackupCopy             BackupReason = "CopyOfVolumes"    // they are, and the original is not known to be gone
 	BackupDrill            BackupReason = "Drill"            // the cluster was started for a drill
+	BackupReplaced         BackupReason = "Replaced"         // a copy has taken over from this cluster
 )
 
 // OriginStatus says whether a node acts for its cluster towards the backup location and the other cluster of a standby pair. A copy of
@@ -38,7 +39,7 @@ type OriginAdmin interface {
 
 // IsHold reports whether the reason is one for which a node holds back.
 func (r BackupReason) IsHold() bool {
-	return r == BackupCheckingOriginal || r == BackupCopy || r == BackupDrill
+	return r == BackupCheckingOriginal || r == BackupCopy || r == BackupDrill || r == BackupReplaced
 }
 
 // Hold returns the most specific hold of a cluster's nodes, or nil if no node holds back. A status may be nil.

@@ -40,10 +40,13 @@ func (n *Node) Ready() (bool, string) {
 		missing, v.Leaders.Active())
 }
 
-// Writable is like Ready, but also requires that the cluster is the primary and accepts writes.
+// Writable is like Ready, but also requires that the cluster is the primary, has not been replaced by a copy, and accepts writes.
 func (n *Node) Writable() (bool, string) {
 	if ready, reason := n.Ready(); !ready {
 		return false, reason
+	}
+	if n.origin.IsReplaced() {
+		return false, "a copy of this cluster has taken over"
 	}
 	return n.role.IsWritable()
 }

@@ -16,6 +16,12 @@ type claim struct {
 	Replaces []string `json:"replaces,omitempty"`
 }
 
+// claimNotice is the body of peer.OriginClaim. The sender acts under the claim, unless ReplacedIn is set as in stored.
+type claimNotice struct {
+	claim
+	ReplacedIn string `json:"replacedIn,omitempty"`
+}
+
 // maxReplaced bounds claim.Replaces. Older IDs matter only in a location that the cluster has not used since.
 const maxReplaced = 16
 
@@ -24,7 +30,13 @@ func firstClaim() claim { return claim{Number: 1, ID: "first"} }
 
 // successor returns a new claim that replaces the given IDs.
 func (c claim) successor(replaces []string) claim {
-	return claim{Number: max(c.Number, 1) + 1, ID: rand.Text(), Replaces: replaces[max(len(replaces)-maxReplaced, 0):]}
+	var ids []string
+	for i, id := range replaces {
+		if !slices.Contains(replaces[i+1:], id) {
+			ids = append(ids, id)
+		}
+	}
+	return claim{Number: max(c.Number, 1) + 1, ID: rand.Text(), Replaces: ids[max(len(ids)-maxReplaced, 0):]}
 }
 
 // covers reports whether the claim allows writes to a location whose owner record has an ID, which is "" if there is no record.

@@ -15,9 +15,10 @@
 //	the owner record changes                        it is a copy, and stays one until an administrator asks for a takeover
 //	the original's directory or KVCluster exists    it waits
 //	a location cannot be read                       it waits
+//	it was promoted, and the primary is running     it waits
 //	no change for silenceTimeout                    the leader of partition 0 makes a new claim, which the other nodes adopt
 //	no location has anything of this cluster        the same, at once; that claim replaces no other
 //
-// An original that returns after a takeover finds another claim in the record, and is then treated as the copy. Durations are measured
-// on the monotonic clock of the node that watches.
+// An original that returns after a takeover finds its claim among those that the record replaces, and tells its peers. It holds back until
+// an administrator asks for a takeover. Durations are measured on the monotonic clock of the node that watches.
 package origin

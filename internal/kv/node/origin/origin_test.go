@@ -60,11 +60,11 @@ func TestCopyReplacesAnOriginalThatIsGone(t *testing.T) {
 	replacement.requireActs()
 	replacement.start().requireActs()
 
-	original.start().requireHolds(cluster.BackupCheckingOriginal, "another copy of this cluster has written")
+	original.start().requireHolds(cluster.BackupReplaced, "has taken over")
 	w.run(renewInterval + 2*pollInterval)
 	replacement.stop()
 	w.run(longTime)
-	original.requireHolds(cluster.BackupCopy, "n1+:7000")
+	original.requireHolds(cluster.BackupReplaced, "has taken over")
 	replacement.start().requireActs()
 }
 
@@ -286,5 +286,5 @@ func TestStoredFormatsAreRead(t *testing.T) {
 	n.file = []byte(`{"place":{"host":"n1","interfaces":["n1"],"boot":"n1","mounts":"host","dir":"/data","inode":"1","address":"n1:7000"},
 		"site":"uid","claim":{"number":2,"id":"new","replaces":["old"]},"copy":"why","wasPrimary":true}`)
 	n.start()
-	require.Equal(t, stored{n.place, "uid", claim{2, "new", []string{"old"}}, "why", true}, n.view().stored)
+	require.Equal(t, stored{n.place, "uid", claim{2, "new", []string{"old"}}, "why", true, "", ""}, n.view().stored)
 }

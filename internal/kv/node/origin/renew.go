@@ -66,7 +66,10 @@ func (s *Service) renew(ctx context.Context, clusterID string, at situation) boo
 		s.makeClaim(st.Claim, st.Claim.successor(append(slices.Clone(st.Claim.Replaces), st.Claim.ID)))
 		return false
 	}
-	owner := backup.Owner{Claim: st.Claim.ID, Node: s.c.Place.Address, Renewed: cluster.Millis(s.c.Runtime.Clock.WallMillis())}
+	owner := backup.Owner{
+		Claim: st.Claim.ID, Replaces: st.Claim.Replaces, Site: st.Site,
+		Node: s.c.Place.Address, Renewed: cluster.Millis(s.c.Runtime.Clock.WallMillis()),
+	}
 	for _, l := range readable {
 		err := s.use(ctx, l, func(ctx context.Context, b bucket.Bucket) error { return backup.PutOwner(ctx, b, clusterID, owner) })
 		failure = errors.Join(failure, err)
@@ -98,6 +101,7 @@ func (s *Service) check(ctx context.Context, b bucket.Bucket, l cluster.BackupLo
 	defer s.mu.Unlock()
 	if !s.state.Claim.covers(owner.Claim) {
 		s.state.rival, s.isChanged = l.URL, true
+		s.state.noteOwner(l.URL, owner)
 	}
 	if hold := s.state.hold(); hold != nil {
 		return hold

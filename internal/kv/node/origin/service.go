@@ -51,6 +51,7 @@ type Role interface {
 	HasChecked() bool
 	IsStandby() bool
 	IsInvolved() bool
+	Status() *cluster.StandbyStatus
 }
 
 // Storage is a JSON document on the volume.
@@ -109,6 +110,7 @@ type Service struct {
 type situation struct {
 	own, follow cluster.BackupLocation
 	address     string // of the primary
+	primary     string // ID of the cluster that a takeover would stop
 	isLeader    bool   // of partition 0
 	knowsRole   bool
 }
@@ -145,7 +147,7 @@ func (s *Service) load() {
 	}
 	isMove := st.here.isNextTo(st.Place)
 	if st.Site == "" && (st.here.isSame(st.Place) || isMove && !s.c.HasVolume(st.Place.Dir)) {
-		st.hasMoved = isMove
+		st.hasMoved, st.mayBeCopy = isMove, !st.here.isSame(st.Place) || s.c.ListedAddress == ""
 		st.arrive()
 	}
 }
@@ -184,20 +186,24 @@ func (s *Service) update(change func(*standing) bool) {
 	}
 }
 
-// receive handles peer.OriginClaim, which has a claim in JSON, or is empty to ask for one.
+// receive handles peer.OriginClaim, which has a claimNotice in JSON, or is empty to ask for one.
 func (s *Service) receive(from cluster.NodeID, body []byte) {
-	var c claim
-	if len(body) == 0 {
+	var n claimNotice
+	switch {
+	case len(body) == 0:
 		s.sendClaim(from)
-	} else if json.Unmarshal(body, &c) == nil && c.Number > 0 {
-		s.update(func(st *standing) bool { return st.adopt(c) })
+	case json.Unmarshal(body, &n) != nil:
+	case n.ReplacedIn != "":
+		s.update(func(st *standing) bool { return st.markReplaced(n.claim, n.ReplacedIn) })
+	case n.Number > 0:
+		s.update(func(st *standing) bool { return st.adopt(n.claim) })
 	}
 }
 
 func (s *Service) sendClaim(to ...cluster.NodeID) {
 	st := s.view()
-	body, err := json.Marshal(st.Claim)
-	if err != nil || !st.isOwner() {
+	body, err := json.Marshal(claimNotice{st.Claim, st.ReplacedIn})
+	if err != nil || !st.isOwner() && !st.isReplaced() {
 		return
 	}
 	for _, id := range to {
@@ -253,6 +259,7 @@ func (s *Service) observe(settings cluster.Settings, st *standing, leader cluste
 	if role.IsStandby() || st.holdsBack() && !st.WasPrimary {
 		at.follow, at.address = follow.Location, follow.Address
 	}
+	s.observePromotion(st, &at)
 	return at
 }
 
@@ -268,6 +275,7 @@ func (s *Service) round(clusterID string, at situation, renews bool) {
 	switch {
 	case st.isDrill():
 	case st.holdsBack():
+		s.sendClaim(s.c.Peers.Peers()...) // a peer that writes nothing would not notice a replacement
 		s.lookForOriginal(ctx, clusterID, at)
 	case renews && s.renew(ctx, clusterID, at):
 		delay = renewInterval
@@ -310,7 +318,7 @@ func (s *Service) IsWhereItWas() bool { return s.isWhereItWas }
 func (s *Service) Status() *cluster.OriginStatus {
 	st, m := s.view(), s.c.Router.Map()
 	status := &cluster.OriginStatus{Declared: st.declared}
-	if st.isDrill() || m != nil && (m.Settings.Backups.Location.URL != "" || s.c.Role().IsInvolved()) {
+	if st.isDrill() || st.isReplaced() || m != nil && (m.Settings.Backups.Location.URL != "" || s.c.Role().IsInvolved()) {
 		status.Hold = st.hold()
 	}
 	return status

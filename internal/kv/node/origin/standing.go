@@ -19,6 +19,10 @@ type stored struct {
 	// WasPrimary is set if the cluster was known to be the primary, despite a setting to follow another, when the node last acted for it.
 	// Otherwise the original may be a standby, which shows at its primary even after the copy has been promoted.
 	WasPrimary bool `json:"wasPrimary,omitempty"`
+	// Primary is the ID of the cluster that this one has followed as a standby. It is cleared once the node acts for a primary.
+	Primary string `json:"primary,omitempty"`
+	// ReplacedIn, if not empty, is the location which has shown that a copy has taken over from this cluster. Copy is then set too.
+	ReplacedIn string `json:"replacedIn,omitempty"`
 }
 
 // standing is what a node knows about its right to act for the cluster. Its methods do no I/O.
@@ -31,10 +35,14 @@ type standing struct {
 	isHome bool
 	// hasMoved is set until a new claim distinguishes the volume from the copies that were made at its former place.
 	hasMoved bool
+	// mayBeCopy is set until the next claim if being at home proves nothing: the volume is new, or was moved and not just renamed.
+	mayBeCopy bool
 	// rival is the location whose owner record the claim does not cover, or "".
 	rival string
 	// obstacle is why the last look for the original could not lead to a takeover, or "".
 	obstacle string
+	// runningPrimary is the ID of the running cluster that a takeover would stop, or "".
+	runningPrimary string
 }
 
 func (s *standing) isDrill() bool { return s.hasFlag || s.declared.Drill }
@@ -55,14 +63,15 @@ func (s *standing) own(c claim) {
 		s.Site = "" // it names the original
 	}
 	s.arrive()
-	s.Claim, s.Copy = c, ""
-	s.hasMoved, s.rival, s.obstacle, s.declared.TakeOver = false, "", "", false
+	s.Claim, s.Copy, s.ReplacedIn = c, "", ""
+	s.hasMoved, s.mayBeCopy, s.declared.TakeOver = false, false, false
+	s.rival, s.obstacle, s.runningPrimary = "", "", ""
 }
 
 // adopt applies the claim of a peer that acts for the cluster, and reports whether that changes anything.
 func (s *standing) adopt(c claim) bool {
 	order := c.compare(s.Claim)
-	if s.isDrill() || order < 0 || order == 0 && (s.rival != "" || !s.holdsBack()) {
+	if s.isDrill() || order < 0 || order == 0 && (s.rival != "" || s.ReplacedIn != "" || !s.holdsBack()) {
 		return false
 	}
 	s.own(c)
@@ -106,6 +115,12 @@ func (s *standing) hold() *cluster.BackupProblem {
 	case s.declared.TakeOver:
 		return problem(cluster.BackupCheckingOriginal, "this cluster takes over once the original has been silent for %.0f seconds",
 			takeOverTimeout.Seconds())
+	case s.isReplaced():
+		return problem(cluster.BackupReplaced, "a copy has taken over from this cluster in %s. This cluster may have older data, and fails "+
+			"/writable; %s. Only if the copy is gone for good, run 'kvctl takeover' here", s.ReplacedIn, effect)
+	case s.runningPrimary != "":
+		return problem(cluster.BackupCopy, "this cluster is a promoted copy of a standby: %s. It cannot take over, because that would stop "+
+			"the primary %s, which is running. To replace only the standby, use a copy that has not been promoted", effect, s.runningPrimary)
 	case s.Copy != "":
 		return problem(cluster.BackupCopy, "this cluster is a copy (%s): %s. %s", s.Copy, effect, remedy)
 	case s.obstacle != "":

@@ -18,9 +18,13 @@ type sign struct {
 	trace string // only without an owner record
 }
 
+func (s sign) equals(t sign) bool {
+	return s.trace == t.trace && s.owner.Claim == t.owner.Claim && s.owner.Node == t.owner.Node && s.owner.Renewed == t.owner.Renewed
+}
+
 // watch is what a node has seen of the original since it began to hold back. Times are monotonic.
 type watch struct {
-	signs map[string]sign // by the URL of the location
+	signs map[string]sign // by the URL of the location and the cluster ID
 	// silentSince is the time of the last change of a sign, or of the first look at it.
 	silentSince int64
 	// hasArchived is set once the log of an original without an owner record has grown. That is no proof, because during an upgrade it
@@ -29,50 +33,74 @@ type watch struct {
 	// reportsSince is the time since which the primary has been hearing from a standby with this cluster's ID, if isReporting.
 	reportsSince int64
 	isReporting  bool
+	// runningPrimary is situation.primary if that cluster has given a recent sign of life.
+	runningPrimary string
 }
 
 // sighting is the result of one look for the original.
 type sighting struct {
-	running string   // proof that the original is running, or ""
-	failure error    // a location or the primary did not respond
-	claims  []string // in the owner records
-	isBlank bool     // no location has anything of this cluster, and it has no primary to ask
+	running    string   // proof that the original is running, or ""
+	failure    error    // a location or the primary did not respond
+	claims     []string // that a takeover replaces
+	isBlank    bool     // no location has anything of this cluster, and it has no primary to ask
+	hasPrimary bool     // situation.primary is running
 }
 
 // look reads the signs of the original.
 func (s *Service) look(ctx context.Context, clusterID string, at situation) sighting {
-	w, seen := &s.watch, sighting{isBlank: at.address == ""}
+	w, seen, hasOwner := &s.watch, sighting{isBlank: at.address == ""}, false
 	if w.signs == nil {
 		w.signs, w.silentSince = map[string]sign{}, s.now()
 	}
 	for _, l := range s.locations(at) {
-		var now sign
-		err := s.use(ctx, l, func(ctx context.Context, b bucket.Bucket) (err error) {
-			if now.owner, err = backup.LoadOwner(ctx, b, clusterID); err == nil && now.owner.Claim == "" {
-				now.trace, err = backup.LatestTrace(ctx, b, clusterID)
-			}
-			return err
-		})
+		now, hasChanged, err := s.readSign(ctx, l, clusterID)
 		if err != nil {
-			seen.failure, seen.isBlank = fmt.Errorf("%s cannot be read (%w)", l.URL, err), false
+			seen.failure, seen.isBlank = err, false
 			continue
 		}
-		before, isKnown := w.signs[l.URL]
-		if w.signs[l.URL] = now; !isKnown || now != before {
-			w.silentSince, w.hasArchived = s.now(), w.hasArchived || isKnown && now.trace != ""
-		}
-		if now.owner.Claim != "" {
-			if seen.claims = append(seen.claims, now.owner.Claim); isKnown && now.owner != before.owner {
+		switch {
+		case now.owner.Claim != "":
+			hasOwner, seen.claims = true, slices.Concat(seen.claims, now.owner.Replaces, []string{now.owner.Claim})
+			if hasChanged {
 				seen.running = fmt.Sprintf("node %.200s of the original has written to %s", now.owner.Node, l.URL)
 			}
+			s.mu.Lock()
+			s.state.noteOwner(l.URL, now.owner)
+			s.mu.Unlock()
+		case now.trace != "": // the original would make the first claim after its upgrade
+			w.hasArchived, seen.claims = w.hasArchived || hasChanged, append(seen.claims, firstClaim().ID)
 		}
 		// A standby of a release up to 0.4.0 leaves nothing under its own ID, and so does one that has just been created.
-		seen.isBlank = seen.isBlank && now == sign{} && at.follow.URL == ""
+		seen.isBlank = seen.isBlank && now.equals(sign{}) && at.follow.URL == ""
 	}
-	if at.address != "" && len(seen.claims) == 0 {
+	if at.address != "" && !hasOwner {
 		s.askPrimary(ctx, clusterID, at.address, &seen)
 	}
+	if at.primary != "" {
+		s.lookForPrimary(ctx, at, &seen)
+	} else {
+		w.runningPrimary = ""
+	}
 	return seen
+}
+
+// readSign returns what a location shows of a cluster, and whether an earlier look has shown something else.
+func (s *Service) readSign(ctx context.Context, l location, clusterID string) (now sign, hasChanged bool, err error) {
+	err = s.use(ctx, l, func(ctx context.Context, b bucket.Bucket) (err error) {
+		if now.owner, err = backup.LoadOwner(ctx, b, clusterID); err == nil && now.owner.Claim == "" {
+			now.trace, err = backup.LatestTrace(ctx, b, clusterID)
+		}
+		return err
+	})
+	if err != nil {
+		return sign{}, false, fmt.Errorf("%s cannot be read (%w)", l.URL, err)
+	}
+	w, key := &s.watch, l.URL+"/"+clusterID
+	before, isKnown := w.signs[key]
+	if w.signs[key] = now; !isKnown || !now.equals(before) {
+		w.silentSince, hasChanged = s.now(), isKnown
+	}
+	return now, hasChanged, nil
 }
 
 // askPrimary looks for the original of a standby that has no backup location. The primary remembers a report for a while, which may be
@@ -110,8 +138,8 @@ func (s *Service) lookForOriginal(ctx context.Context, clusterID string, at situ
 	}
 	s.mu.Lock()
 	if s.state.holdsBack() {
-		s.state.Copy, s.state.obstacle = cmp.Or(seen.running, s.state.Copy), obstacle
-		s.state.declared.TakeOver = s.state.declared.TakeOver && seen.running == ""
+		s.state.Copy, s.state.obstacle, s.state.runningPrimary = cmp.Or(seen.running, s.state.Copy), obstacle, s.watch.runningPrimary
+		s.state.declared.TakeOver = s.state.declared.TakeOver && seen.running == "" && !seen.hasPrimary
 	}
 	st = s.state
 	s.mu.Unlock()
@@ -121,7 +149,7 @@ func (s *Service) lookForOriginal(ctx context.Context, clusterID string, at situ
 	}
 	isUnopposed := st.Copy == "" && obstacle == ""
 	switch {
-	case seen.isBlank && (isUnopposed || !s.c.Role().IsInvolved()):
+	case seen.isBlank && !st.isReplaced() && (isUnopposed || !s.c.Role().IsInvolved()):
 		s.makeClaim(st.Claim, st.Claim.successor(nil))
 	case isUnopposed && silence >= silenceTimeout, st.declared.TakeOver && silence >= takeOverTimeout:
 		s.c.Runtime.Logger.Warn("this cluster takes over from its original", "silence", silence.Round(time.Second),

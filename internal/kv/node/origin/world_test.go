@@ -21,7 +21,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
-const clusterID = "0123456789abcdef"
+const clusterID, primaryID = "0123456789abcdef", "fedcba9876543210"
 
 // world runs the services of a cluster and its copies on one goroutine, in simulated time.
 type world struct {
@@ -31,7 +31,8 @@ type world struct {
 	sites    []*site
 	dirs     map[string]bool // the volumes that exist, by host and path
 	// isCutOff makes the backup location and the primary fail.
-	isCutOff bool
+	isCutOff      bool
+	isPrimaryDown bool
 }
 
 // site is the original or a copy. Its first running node leads partition 0.
@@ -97,10 +98,16 @@ func (w *world) open(l cluster.BackupLocation) (bucket.Bucket, error) {
 	return backup.OpenLocation(l, "")
 }
 
+func (w *world) put(name, content string) {
+	b, err := w.open(w.location)
+	require.NoError(w.t, err)
+	require.NoError(w.t, b.Put(w.t.Context(), name, strings.NewReader(content)))
+}
+
 // RoundTrip is a primary that hears from every running standby that does not hold back.
 func (w *world) RoundTrip(*http.Request) (*http.Response, error) {
-	reply := &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader("{}"))}
-	if w.isCutOff {
+	reply := &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"cluster":"` + primaryID + `"}`))}
+	if w.isCutOff || w.isPrimaryDown {
 		reply.StatusCode = http.StatusForbidden
 	}
 	for _, s := range w.sites {
@@ -116,6 +123,13 @@ func (s *site) IsStandby() bool  { return s.isStandby }
 func (s *site) IsInvolved() bool { return s.settings.Follow.IsSet() }
 func (s *site) Map() *cluster.Map {
 	return &cluster.Map{ClusterID: clusterID, Settings: s.settings}
+}
+
+func (s *site) Status() *cluster.StandbyStatus {
+	if s.isStandby {
+		return &cluster.StandbyStatus{Role: cluster.Standby, Timeline: 1, Peer: primaryID}
+	}
+	return &cluster.StandbyStatus{Role: cluster.Primary, Timeline: 2, Peer: primaryID}
 }
 
 func (s *site) Leader(uint32) cluster.NodeID {

@@ -15,6 +15,10 @@ import (
 type Owner struct {
 	// Claim identifies the copy that may write under the cluster's ID.
 	Claim string `json:"claim"`
+	// Replaces lists the claims from which that copy has taken over.
+	Replaces []string `json:"replaces,omitempty"`
+	// Site is its cluster.Declaration.Site, if it has one.
+	Site string `json:"site,omitempty"`
 	// Node is the peer address of the node that has written the object.
 	Node string `json:"node"`
 	// Renewed only makes each version differ from the last. Readers do not compare it with their clocks.

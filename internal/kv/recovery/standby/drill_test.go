@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 	"github.com/ringkv/ringkv/test/nodetest"
@@ -95,4 +96,22 @@ func TestFailoverOnACopyOfAStandbyLeavesThePrimaryAlone(t *testing.T) {
 			west.act(cluster.ActionSwitchover, 2)
 		})
 	}
+}
+
+func TestOnlyAReplacedOriginalIsNotWritable(t *testing.T) {
+	t.Parallel()
+	location := newBucket(t)
+	east := newSite(t, 1, location).createPrimary(1)
+	id := east.id()
+	recovered, _ := east.startCopy()
+	east.stop()
+	b, err := openBucket(location)
+	require.NoError(t, err)
+	require.NoError(t, backup.PutOwner(t.Context(), b, id, backup.Owner{Claim: "second", Replaces: []string{"first"}}))
+	east.start()
+	fixture.WaitFor(t, "only the copy to be writable", func() bool {
+		_, reason := east.nodes[0].Node.Writable()
+		isWritable, _ := recovered.nodes[0].Node.Writable()
+		return isWritable && reason == "a copy of this cluster has taken over"
+	})
 }
