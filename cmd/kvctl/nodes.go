@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
@@ -25,7 +26,7 @@ func newAddNodeCommand(s *session) *cobra.Command {
 		Use:   "addnode [NAME [PORT|HOST:PORT]]",
 		Short: "Add a node and rebalance data onto it",
 		Long: `
-Add a node and rebalance data onto it.
+Add a node and rebalance data onto it. If the cluster has a standby, enlarge that first.
 
 In a local cluster, this starts a new process. A node named n4 uses the ports of the fourth node (see kvctl local), or five ports
 starting at PORT. With kvctl coordinate, start the node yourself and pass its peer address as HOST:PORT. Adding a node that is
@@ -42,8 +43,23 @@ In Kubernetes, this increases spec.nodes by one. NAME defaults to the name of th
 			return "", err
 		}
 		node.Zone = *zone
+		warnAboutStandby(cmd, t, func(size *cluster.Size) { size.Nodes++ })
 		return fmt.Sprintf("Rebalancing after adding node %s...", node.Name), t.AddNode(cmd.Context(), node)
 	})
+}
+
+// warnAboutStandby prints a warning if a change may leave a standby smaller than its primary.
+func warnAboutStandby(cmd *cobra.Command, t target.Target, change func(*cluster.Size)) {
+	o, err := t.Observe(cmd.Context())
+	if err != nil {
+		return // the change reports a cluster that cannot be reached
+	}
+	before := cluster.Size{Nodes: o.Desired.Nodes, ReplicationFactor: o.Desired.ReplicationFactor}
+	after := before
+	change(&after)
+	if warning := o.Standby().CapacityWarning(before, after); warning != "" {
+		fmt.Fprintln(wrapOutput(cmd.ErrOrStderr()), "warning:", warning)
+	}
 }
 
 // newNode parses the arguments of addnode.
@@ -87,6 +103,7 @@ other nodes. In Kubernetes, this decreases spec.nodes by one. A StatefulSet remo
 		ValidArgsFunction: firstArgOnly(s.nodeNames),
 	}
 	return s.changeCommand(cmd, func(cmd *cobra.Command, t target.Target, args []string) (string, error) {
+		warnAboutStandby(cmd, t, func(size *cluster.Size) { size.Nodes-- })
 		return fmt.Sprintf("Rebalancing before removing node %s...", args[0]), t.RemoveNode(cmd.Context(), args[0])
 	})
 }
@@ -117,6 +134,7 @@ command sets spec.replicationFactor.`,
 			}
 			fmt.Fprint(wrapOutput(cmd.OutOrStdout()), describeReplicationCost(o.Summarize(), n, s.inKubernetes()))
 		}
+		warnAboutStandby(cmd, t, func(size *cluster.Size) { size.ReplicationFactor = n })
 		return fmt.Sprintf("Rebalancing to %s per partition...", units.Plural(n, "replica")), t.SetReplicationFactor(cmd.Context(), n)
 	})
 }

@@ -58,3 +58,12 @@ func TestStandbyIsCreatedAndPromoted(t *testing.T) {
 	e.reconcileOnce(ctx)
 	e.Expect(e.pod(ctx, 0).Labels).To(HaveKeyWithValue(objects.LabelRole, "Primary"))
 }
+
+func TestScalingOutAPrimaryWarnsAboutItsStandby(t *testing.T) {
+	ctx, e := newTestEnv(t)
+	e.create(ctx, `{nodes: 1, replicationFactor: 1}`)
+	e.waitConverged(ctx)
+	e.reportStandby(ctx, cluster.StandbyStatus{Role: cluster.Primary, Timeline: 1, Peer: "first", Point: 1, Writable: true})
+	e.scale(ctx, 2)
+	e.Eventually(e.events.allWarnings).Should(ContainElement(HavePrefix("CheckStandbyCapacity: enlarge the standby first")))
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -109,6 +110,17 @@ func reportSuperseded(_ context.Context, s *scope) error {
 
 // isStandby reports whether the cluster is known not to be the primary.
 func (s *scope) isStandby() bool { return s.role() != "" && s.role() != cluster.Primary }
+
+// warnAboutStandby emits an event if the new number of pods may leave a standby smaller than its primary.
+func (r *Reconciler) warnAboutStandby(s *scope) {
+	if s.statefulSet == nil || s.liveReplicas() == 0 || s.replicas == 0 { // starting and stopping are not scaling
+		return
+	}
+	size := func(pods int) cluster.Size { return cluster.Size{Nodes: pods, ReplicationFactor: 1} } // only the ratio matters
+	if warning := s.standby().CapacityWarning(size(s.liveReplicas()), size(s.replicas)); warning != "" {
+		r.event(s, corev1.EventTypeWarning, "CheckStandbyCapacity", "Scale", "%s", warning)
+	}
+}
 
 // labelRole sets objects.LabelRole on the pods. It is not in the pod template, because a change of role must restart nothing.
 func (r *Reconciler) labelRole(ctx context.Context, s *scope) error {

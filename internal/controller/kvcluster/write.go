@@ -96,6 +96,7 @@ func (r *Reconciler) applyStatefulSet(ctx context.Context, s *scope) error {
 	} else if live := s.liveReplicas(); s.statefulSet != nil && s.replicas > live {
 		r.event(s, corev1.EventTypeNormal, "PodsAdded", "ScaleOut", "scaling the StatefulSet from %d to %d pods", live, s.replicas)
 	}
+	r.warnAboutStandby(s)
 	return nil
 }
 

@@ -132,6 +132,11 @@ func Compute(t target.Target, o *target.Observation, w Change) (*Forecast, error
 		return nil, err
 	}
 	f := assemble(o, planned, in.Spec, &preview)
+	before := cluster.Size{Nodes: f.NodesBefore, ReplicationFactor: o.Desired.ReplicationFactor}
+	after := cluster.Size{Nodes: f.NodesAfter, ReplicationFactor: in.Spec.ReplicationFactor}
+	if warning := o.Standby().CapacityWarning(before, after); warning != "" {
+		f.Warnings = append(f.Warnings, warning)
+	}
 	var keys, undivided uint64
 	for _, p := range preview.Partitions {
 		keys, undivided, f.EvictedKeys = keys+p.Keys, undivided+p.UndividedKeys, f.EvictedKeys+p.EvictedKeys
