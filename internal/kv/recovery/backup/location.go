@@ -39,7 +39,7 @@ func ProblemOf(err error) *cluster.BackupProblem {
 		return problem(cluster.BackupCredentialsRefused, ": use credentials with list, read, write and delete permissions on the "+
 			"backup location")
 	case errors.Is(err, bucket.ErrFull):
-		return problem(cluster.BackupBucketFull, ": free some space, or keep fewer backups")
+		return problem(cluster.BackupBucketFull, ": free some space, raise the quota, or keep fewer backups")
 	case errors.Is(err, bucket.ErrWrongRegion):
 		return problem(cluster.BackupBucketNotFound, ": set the bucket's region, or omit it so that it is detected")
 	case errors.As(err, new(*tls.CertificateVerificationError)):

@@ -35,6 +35,8 @@ func (*azure) translate(err error) error {
 		return ErrNotFound
 	case r.StatusCode == http.StatusNotFound, bloberror.HasCode(err, bloberror.ContainerBeingDeleted):
 		return fmt.Errorf("%w: %w", ErrNoBucket, answer)
+	case r.StatusCode == http.StatusInsufficientStorage:
+		return fmt.Errorf("%w: %w", ErrFull, answer)
 	case r.StatusCode == http.StatusUnauthorized, r.StatusCode == http.StatusForbidden:
 		return fmt.Errorf("%w: %w", ErrAccessDenied, answer)
 	}

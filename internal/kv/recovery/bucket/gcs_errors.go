@@ -15,6 +15,8 @@ type gcsError struct {
 	status  int
 	message string
 	kind    error // one of the package's errors, or nil
+	// isThrottled is set for a status 403 that means the same as 429.
+	isThrottled bool
 }
 
 func (e gcsError) Error() string { return fmt.Sprintf("status %d %.500q", e.status, e.message) }
@@ -25,12 +27,29 @@ func readGCSError(response *http.Response, notFound error) error {
 	if err != nil {
 		return err
 	}
-	var parsed struct{ Error struct{ Message string } }
+	var parsed struct {
+		Error struct {
+			Message string
+			Errors  []struct{ Reason string }
+		}
+	}
 	_ = json.Unmarshal(body, &parsed) // the errors of a download are plain text
 	e := gcsError{status: response.StatusCode, message: cmp.Or(parsed.Error.Message, strings.TrimSpace(string(body)))}
 	switch e.status {
 	case http.StatusUnauthorized, http.StatusForbidden:
 		e.kind = ErrAccessDenied
+		for _, detail := range parsed.Error.Errors {
+			switch detail.Reason { // other credentials would not help with these
+			case "quotaExceeded":
+				e.kind = ErrFull
+			case "rateLimitExceeded", "userRateLimitExceeded":
+				e.kind, e.isThrottled = nil, true
+			case "dailyLimitExceeded", "retentionPolicyNotMet", "objectUnderActiveHold":
+				e.kind = nil
+			}
+		}
+	case http.StatusInsufficientStorage:
+		e.kind = ErrFull
 	case http.StatusNotFound:
 		if e.kind = notFound; strings.HasPrefix(e.message, "The specified bucket does not exist") { // there is no code for this
 			e.kind = ErrNoBucket
@@ -41,6 +60,9 @@ func readGCSError(response *http.Response, notFound error) error {
 
 func gcsStatus(err error) int {
 	e, _ := errors.AsType[gcsError](err)
+	if e.isThrottled {
+		return http.StatusTooManyRequests
+	}
 	return e.status
 }
 

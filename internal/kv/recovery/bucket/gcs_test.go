@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -39,11 +40,34 @@ func TestGoogleErrorsAreClassified(t *testing.T) {
 		{404, "No such object: backups/a", "no such object: a", bucket.ErrNotFound},
 		{404, "The specified bucket does not exist.", "gs://backups at https://", bucket.ErrNoBucket},
 		{403, `{"error":{"code":403,"message":"no storage.objects.get access"}}`, `"no storage.objects.get access"`, bucket.ErrAccessDenied},
+		{403, `{"error":{"message":"over quota","errors":[{"reason":"quotaExceeded"}]}}`, "over quota", bucket.ErrFull},
 	} {
 		c.answer(test.status, test.body)
 		_, err := c.open(t, "gs").Get(t.Context(), "a")
 		require.ErrorIs(t, err, test.want)
 		require.ErrorContains(t, err, test.words)
+	}
+}
+
+func TestGoogleForbidsForOtherReasonsThanCredentials(t *testing.T) {
+	c := newCloud(t)
+	c.answer(http.StatusForbidden, `{"error":{"message":"retained","errors":[{"reason":"retentionPolicyNotMet"}]}}`)
+	err := c.open(t, "gs").Delete(t.Context(), "a")
+	require.ErrorContains(t, err, "retained")
+	require.NotErrorIs(t, err, bucket.ErrAccessDenied)
+
+	var once sync.Once
+	c.store = func(w http.ResponseWriter, _ *http.Request) {
+		once.Do(func() { http.Error(w, `{"error":{"errors":[{"reason":"rateLimitExceeded"}]}}`, http.StatusForbidden) })
+	}
+	require.NoError(t, c.open(t, "gs").Delete(t.Context(), "a"))
+}
+
+func TestInsufficientStorageMeansFull(t *testing.T) {
+	c := newCloud(t)
+	c.answer(http.StatusInsufficientStorage, "")
+	for _, scheme := range []string{"gs", "azblob"} {
+		require.ErrorIs(t, c.open(t, scheme).Delete(t.Context(), "a"), bucket.ErrFull, scheme)
 	}
 }
 
