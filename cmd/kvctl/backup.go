@@ -284,6 +284,9 @@ func newBackupRemoveCommand(s *session) *cobra.Command {
 		if err := b.refuseIfHeldBack(); err != nil {
 			return err
 		}
+		if err := target.CheckListed(b.status); err != nil {
+			return err
+		}
 		one := findBackup(b.status, args[0])
 		if one == nil {
 			return fmt.Errorf("backup %s not found; list backups with %sbackup ls --all", escape.Quoted(args[0]), b.program)
@@ -397,9 +400,7 @@ func printBackupSummary(w io.Writer, b *backupRun) error {
 		fmt.Fprintln(w, r.Name+" is "+what+p.text(r.Done, r.Total, now))
 	}
 	line := target.DescribeRestorable(s, now)
-	if s.ListedAt == 0 && len(s.Backups) == 0 {
-		line = "the backup location has not been read yet"
-	} else if target.NewestBackup(s) == nil && s.Running == nil {
+	if target.CheckListed(s) == nil && target.NewestBackup(s) == nil && s.Running == nil {
 		line += ": create one with " + b.program + "backup now"
 	}
 	if s.Next != 0 {

@@ -22,6 +22,9 @@ func resolveRestorePoint(ctx context.Context, t target.Target, typed string) (ti
 	if err != nil {
 		return time.Time{}, err
 	}
+	if err := target.CheckListed(s); err != nil {
+		return time.Time{}, fmt.Errorf("--at %q is not a time, and %w", typed, err)
+	}
 	one := findBackup(s, typed)
 	if typed == latest {
 		one = target.NewestBackup(s)

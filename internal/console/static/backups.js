@@ -55,7 +55,8 @@ function outlook(all, make) {
   const { schedule, keepDays, keepAtLeast, logSeconds } = all.settings ?? {}, now = command(all.program, "backup", "now");
   const running = all.running;
   return [
-    h("h2", {}, newest ? `Latest restorable time: ${moment(Math.max(newest.taken, newest.restorableTo ?? 0))}` : "No backups yet"),
+    h("h2", {}, newest ? `Latest restorable time: ${moment(Math.max(newest.taken, newest.restorableTo ?? 0))}`
+      : all.looked ? "No backups yet" : "The backup location has not been read yet"),
     all.problem && h("p", { class: "problem" }, all.problem.message),
     running && h("p", {}, `${running.verifying ? "Verifying" : "Creating"} ${running.name}: ${running.total ? percent(running.done / running.total) : bytes(running.done)}`),
     h("p", { class: "facts" }, [`Location: ${place}`, schedule ? `Schedule: ${schedule} (UTC)` : "Schedule: none", all.next && `Next backup: ${moment(all.next)}`,

@@ -105,6 +105,7 @@
 /**
  * @typedef {object} Backups
  * @property {{place?: {url?: string}, schedule?: string, keepDays?: number, keepAtLeast?: number, logSeconds?: number}} [settings]
+ * @property {number} [looked] when the location was last read
  * @property {Backup[]} [backups]
  * @property {{name: string, verifying?: boolean, started: number, done: number, total: number}} [running]
  * @property {number} [next]

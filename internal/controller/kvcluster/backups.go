@@ -192,6 +192,8 @@ func (in conditionInput) backedUp() condition.Value {
 		return condition.False(string(p.Reason), "this cluster takes no backups: see the condition %s", v1alpha1.ConditionHoldsBack)
 	case p != nil && last != nil:
 		return condition.False(string(p.Reason), "%s. The newest complete backup was taken at %s", p.Message, formatTime(last.Taken))
+	case p != nil && b.status.ListedAt == 0:
+		return condition.False(string(p.Reason), "%s. The nodes have not read %s yet", p.Message, b.location.URL)
 	case p != nil:
 		return condition.False(string(p.Reason), "%s. There is no complete backup", p.Message)
 	case b.status.ListedAt == 0:

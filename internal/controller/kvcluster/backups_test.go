@@ -40,6 +40,9 @@ func TestBackedUpCondition(t *testing.T) {
 		"the bucket is unreachable": {withStatus(func(s *cluster.BackupsStatus) {
 			s.Problem = &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable, Message: "s3 does not answer"}
 		}), "False BucketUnreachable", "s3 does not answer. The newest complete backup was taken at 2026-01-01"},
+		"the bucket has been unreachable since a restart": {withStatus(func(s *cluster.BackupsStatus) {
+			s.ListedAt, s.Backups, s.Problem = 0, nil, &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable}
+		}), "False BucketUnreachable", "have not read s3://acme yet"},
 		"it is damaged": {withStatus(func(s *cluster.BackupsStatus) { s.Backups[0].Damage = "an object is gone" }),
 			"False BackupDamaged", "an object is gone"},
 		"the location was not read yet": {withStatus(func(s *cluster.BackupsStatus) { s.ListedAt = 0 }), "Unknown NotObserved", ""},

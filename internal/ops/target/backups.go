@@ -182,9 +182,25 @@ func NewestBackup(s *cluster.BackupsStatus) *cluster.Backup {
 	return nil
 }
 
+var errNotListed = errors.New("the backup location has not been read yet")
+
+// CheckListed returns an error if the cluster does not know which backups its location has, as after a restart during an outage.
+func CheckListed(s *cluster.BackupsStatus) error {
+	switch {
+	case s.ListedAt != 0 || len(s.Backups) > 0 || s.Settings.Location.URL == "":
+		return nil
+	case s.Problem != nil:
+		return fmt.Errorf("%w: %w", errNotListed, s.Problem)
+	}
+	return errNotListed
+}
+
 // DescribeRestorable summarizes the latest restore point and the last verification in one line: "restorable up to
 // 14:02:51, verified on Sunday".
 func DescribeRestorable(s *cluster.BackupsStatus, now time.Time) string {
+	if CheckListed(s) != nil {
+		return errNotListed.Error()
+	}
 	b := NewestBackup(s)
 	if b == nil {
 		return "no backups yet"

@@ -126,6 +126,9 @@ func (b *backupAdmin) VerifyBackup(ctx context.Context, r cluster.NamedBackup) (
 		if err != nil {
 			return nil, err
 		}
+		if err := target.CheckListed(s); err != nil {
+			return nil, err
+		}
 		newest := target.NewestBackup(s)
 		if newest == nil {
 			return nil, &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: "there is no complete backup yet"}
