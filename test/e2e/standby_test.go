@@ -83,7 +83,9 @@ func standbySpecs() {
 		framework.Step("the former primary returns, and refuses writes")
 		setStopped(false)
 		expectRole(ctx, west, name, "Superseded", 3, "Superseded")
-		Expect(kvctl(west, "put", "plum", "lost")).Error().To(MatchError(ContainSubstring("primary")))
+		refusal, err := kvctl(west, "put", "plum", "lost")
+		Expect(err).To(HaveOccurred())
+		Expect(refusal).To(ContainSubstring("READONLY"))
 	}, SpecTimeout(6*time.Minute))
 }
 
