@@ -159,6 +159,11 @@ func (a *admission) ReserveLog(bytes int64) bool { return a.volume.reserve(bytes
 // ReleaseLog implements replica.Gate.
 func (a *admission) ReleaseLog(bytes int64) { a.volume.reserved.Add(-bytes) }
 
+// SnapshotFailed implements replica.Gate.
+func (a *admission) SnapshotFailed(partition uint32, written int64, err error) {
+	a.volume.snapshotFailed(partition, written, err)
+}
+
 // Fits implements replica.Gate.
 func (a *admission) Fits(bytes int64) bool {
 	u := a.ledger.Usage()

@@ -255,6 +255,11 @@ func (s *testNode) setDespiteSnapshots(key, value string) {
 // its own volume.
 func TestSmallFollowerCatchesUpFromLongLog(t *testing.T) {
 	t.Parallel()
+	catchUpSmallFollower(t, func(*testNode) {})
+}
+
+// catchUpSmallFollower restarts a follower that has missed more entries than its volume holds, and requires it to catch up.
+func catchUpSmallFollower(t *testing.T, beforeRestart func(small *testNode)) {
 	var nodes []*testNode
 	for i := range 3 {
 		s := newTestNode(t, fmt.Sprintf("/n%d", i+1))
@@ -282,6 +287,7 @@ func TestSmallFollowerCatchesUpFromLongLog(t *testing.T) {
 		s.setDespiteSnapshots("0", value)
 	}
 
+	beforeRestart(small)
 	small.start()
 	nodes[1].stopAndWaitForPeers(s) // now every write needs the small node
 	require.Eventually(t, func() bool { return s.do("SET", "0", "caught up") == "+OK\r\n" }, testTimeout, 10*time.Millisecond)

@@ -48,6 +48,20 @@ type volume struct {
 	// values returns the size of the value files and their reserve. It is nil without tiering. spare is the last capacity.Plan.LogHeadroom.
 	values func() (size, reserve int64)
 	spare  atomic.Int64
+	// failure is set if the snapshot that frees the oldest segment has failed since the last check.
+	failure atomic.Pointer[snapshotFailure]
+}
+
+// snapshotFailure describes an attempt to write a snapshot.
+type snapshotFailure struct {
+	written    int64
+	outOfSpace bool
+}
+
+// needsDeletes reports whether the snapshot is too large for the volume. It can be somewhat larger than its estimate, but if it
+// fails far below that, its size is not the cause.
+func (f *snapshotFailure) needsDeletes(estimate int64) bool {
+	return f.outOfSpace && f.written > estimate/2
 }
 
 // open starts watching the log's volume. Until the first check, the log may grow by one segment.
@@ -90,6 +104,13 @@ func (v *volume) reserve(bytes int64) bool {
 	return true
 }
 
+// snapshotFailed records a failed attempt for the next check. Any goroutine may call it.
+func (v *volume) snapshotFailed(partition uint32, written int64, err error) {
+	if oldest, _, holds := v.log.OldestPin(); holds && partition == oldest {
+		v.failure.Store(&snapshotFailure{written: written, outOfSpace: vfs.IsOutOfSpace(err)})
+	}
+}
+
 // check measures the volume. If space is tight it returns the partitions whose next snapshot frees some, best first.
 func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint32) {
 	before, valueReserve := v.sideFiles()
@@ -125,9 +146,12 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 	v.log.SetTrimming(plan.Trim || largeEntryWaits)
 	v.log.LendReserve(holds && slack > 0 && slack < s.Ballast+s.Segment)
 	headroom := min(plan.LogHeadroom/entrySpaceFactor, plan.LogHeadroom-s.Retained)
+	failure := v.failure.Swap(nil)
 	v.limit.Update(now, capacity.LogState{
 		Written: s.Written, Appended: v.log.Appended(), Headroom: headroom, Segment: s.Segment,
-		Truncatable: holds, Fits: slack > 0, Snapshotting: snapshotting,
+		Truncatable: holds, Snapshotting: snapshotting,
+		Fits:    slack > 0 || s.SnapshotUnsynced, // until the sync, slack counts both the snapshot and the log that it replaces
+		Delayed: s.SnapshotUnsynced || failure != nil && !failure.needsDeletes(next),
 	})
 	if !plan.Tight && !largeEntryWaits && !v.logLimitReached() {
 		return false, nil

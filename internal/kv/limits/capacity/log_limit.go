@@ -7,6 +7,9 @@ import (
 
 // If the limit is reached and no snapshot is written for logStall, the log gets another 1/stallShare of a segment. The
 // snapshot may depend on further entries: a new leader, for example, commits earlier entries only by appending one.
+//
+// A snapshot that is delayed by the disk needs no entries, and these grants would eventually take its space. They then serve only
+// deletes, and stop when the log has used one of the spare segments.
 const (
 	logStall   = int64(time.Second)
 	stallShare = 4
@@ -35,6 +38,9 @@ type LogState struct {
 	// Truncatable is set if a snapshot would free a segment, Fits if the volume has space for that snapshot, and
 	// Snapshotting while the node writes one.
 	Truncatable, Fits, Snapshotting bool
+	// Delayed is set if the snapshot waits only for the disk: it is not durable yet, or it has failed since the last update for
+	// a reason that deletes cannot remove.
+	Delayed bool
 }
 
 // Reached reports whether appends must wait for a snapshot.
@@ -55,7 +61,7 @@ func (l *LogLimit) Update(now int64, s LogState) {
 		l.end.Store(nil)
 		l.progressAt = now
 		return
-	case s.Snapshotting, s.Appended < max(end, l.granted):
+	case s.Snapshotting, s.Delayed && s.Headroom <= -s.Segment, s.Appended < max(end, l.granted):
 		l.progressAt = now
 	case now-l.progressAt >= logStall:
 		l.progressAt, l.granted = now, s.Appended+s.Segment/stallShare

@@ -33,14 +33,17 @@ func (c *compaction) abandon() { c.isAbandoned.Store(true) }
 type abandonableWriter struct {
 	w           io.Writer
 	isAbandoned *atomic.Bool
+	written     int64
 }
 
 // Write implements io.Writer.
-func (a abandonableWriter) Write(b []byte) (int, error) {
+func (a *abandonableWriter) Write(b []byte) (int, error) {
 	if a.isAbandoned.Load() {
 		return 0, errAbandoned
 	}
-	return a.w.Write(b)
+	n, err := a.w.Write(b)
+	a.written += int64(n)
+	return n, err
 }
 
 // Compact requests a snapshot, because this partition prevents old log segments from being deleted.
@@ -140,10 +143,14 @@ func (r *Replica) maybeCompact() {
 	r.host.Background(func() {
 		defer r.host.EndCompaction()
 		defer snap.Release()
-		pause := r.host.Pace()
+		pause, out := r.host.Pace(), &abandonableWriter{isAbandoned: &c.isAbandoned}
 		files, err := r.files.writeLocal(ref, name, func(w io.Writer) (*store.Files, error) {
-			return snap.WriteLocal(abandonableWriter{pacedWriter{w, pause}, &c.isAbandoned})
+			out.w = pacedWriter{w, pause}
+			return snap.WriteLocal(out)
 		})
+		if err != nil && !errors.Is(err, errAbandoned) && r.limits.gate != nil {
+			r.limits.gate.SnapshotFailed(r.partition, out.written, err)
+		}
 		r.host.Post(r, func() { r.compacted(ref, files, err) })
 	})
 }

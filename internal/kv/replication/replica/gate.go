@@ -24,6 +24,8 @@ type Gate interface {
 	// ReserveLog reserves log space for entries from the leader until ReleaseLog, and reports whether there was enough.
 	ReserveLog(bytes int64) bool
 	ReleaseLog(bytes int64)
+	// SnapshotFailed reports that a compaction failed after it had written that many bytes. It is safe to call from any goroutine.
+	SnapshotFailed(partition uint32, written int64, err error)
 	// Fits reports whether the node has memory for that much additional data. It is safe to call from any goroutine.
 	Fits(bytes int64) bool
 }

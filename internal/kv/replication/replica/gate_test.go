@@ -18,6 +18,7 @@ type tightGate struct{ pinned, logFull bool }
 
 func (*tightGate) Admit(_ *Replica, writes []*Request) Admission { return Admission{Admitted: writes} }
 func (g *tightGate) MayApply(*Replica) bool                      { return !g.pinned }
+func (g *tightGate) SnapshotFailed(uint32, int64, error)         {}
 func (g *tightGate) ReleaseLog(int64)                            {}
 func (g *tightGate) ReserveLog(int64) bool                       { return !g.logFull }
 func (*tightGate) Fits(int64) bool                               { return false }

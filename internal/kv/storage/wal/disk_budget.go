@@ -13,6 +13,8 @@ type Space struct {
 	Own int64
 	// Snapshots is the size of the current snapshots.
 	Snapshots int64
+	// SnapshotUnsynced is set if the log has yet to sync the record of one of them. Needed then still includes the segments that it frees.
+	SnapshotUnsynced bool
 	// Needed is the size of the segments that cannot be deleted until a replica takes a snapshot. Retained is the size
 	// of the others.
 	Needed, Retained int64
@@ -34,9 +36,8 @@ func (l *Log) Space() (Space, error) {
 	s := Space{Free: int64(u.Free), Total: int64(u.Total), Segment: l.opts.SegmentBytes, Ballast: l.opts.ReserveBytes}
 	s.Written = l.written.Load()
 	for _, g := range l.allGroups() {
-		if ref := g.Snapshot(); ref != nil {
-			s.Snapshots += ref.Size
-		}
+		size, unsynced := g.snapshotSpace() // before OldestPin, so that Needed reflects every snapshot that counts as synced
+		s.Snapshots, s.SnapshotUnsynced = s.Snapshots+size, s.SnapshotUnsynced || unsynced
 	}
 	all := l.segments.bytes()
 	if _, needed, ok := l.OldestPin(); ok {
@@ -56,6 +57,16 @@ func (l *Log) Space() (Space, error) {
 		s.Free = max(s.Free, int64(u.Free))
 	}
 	return s, nil
+}
+
+// snapshotSpace returns the size of the newest snapshot, and whether its record has yet to be synced.
+func (g *Group) snapshotSpace() (size int64, unsynced bool) {
+	g.mu.RLock()
+	defer g.mu.RUnlock()
+	if g.snapshot == nil {
+		return 0, false
+	}
+	return g.snapshot.Size, g.snapshot.Index > g.durableIndex
 }
 
 // sizeOfFiles returns the total size of the files in dir that include selects. A file that has just been deleted counts
