@@ -254,7 +254,7 @@ type RestoreProgress struct {
 	Problem   *BackupProblem `json:"problem,omitempty"`   // the node keeps retrying
 	// Loaded is set while the node has its data, and waits for a map without Restore.Tentative.
 	Loaded bool `json:"loaded,omitempty"`
-	// Replacement is another snapshot to start from, if that of a tentative restore is lost.
+	// Replacement is another snapshot to start from, if a tentative restore has lost its own.
 	Replacement *Restore `json:"replacement,omitempty"`
 	// Replicas lists the node's restored replicas once it has finished.
 	Replicas []RestoredReplica `json:"copies,omitempty"`

@@ -2,7 +2,7 @@ package settings
 
 import "slices"
 
-// vendorSettings are the settings that hosted services and forks have added to those of Redis.
+// vendorSettings are the settings that hosted services and forks have added to Redis.
 var vendorSettings = slices.Concat(
 	group(Ignored, "it configures ElastiCache or MemoryDB. A node reserves memory and buffers, and fails over, by itself", allOpaque(`
 		client-output-buffer-limit-replica-hard-limit client-output-buffer-limit-replica-soft-limit

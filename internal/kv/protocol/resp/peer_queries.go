@@ -1,6 +1,6 @@
 package resp
 
-// The queries that nodes send each other with PubSub.QuerySubscribers, besides those of PUBSUB. Versions up to 0.4.0 do not answer them.
+// The queries that nodes send each other with PubSub.QuerySubscribers, besides PUBSUB itself. Versions up to 0.4.0 do not answer them.
 const (
 	// claimsQuery is CLAIMS host topic [host topic ...]; see movedEvents. The answer is an array of the node's ID and a slotSet for each
 	// subscription, which is empty if the node does not have it.

@@ -207,7 +207,7 @@ func (s *subscriptions) Deliver(m command.Message) (clients int) {
 	return clients
 }
 
-// deliverIf sends a message to those of its subscribers that match. Unless toPatterns is set, a pattern must begin like the channel.
+// deliverIf sends a message to the subscribers that match. Unless toPatterns is set, a pattern must begin like the channel.
 func (s *subscriptions) deliverIf(channel, text []byte, toPatterns bool, match func(*conn) bool) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
