@@ -147,7 +147,7 @@ func TestRecoveryBehindTheArchiveBeginsANewHistory(t *testing.T) {
 	require.NoError(t, err)
 	fixture.WaitFor(t, "the cluster to claim the location", func() bool { // a survivor that has missed that waits for a takeover
 		owner, err := backup.LoadOwner(t.Context(), b, statusOf(survivor).ClusterID)
-		return err == nil && owner != backup.Owner{}
+		return err == nil && owner.Claim != ""
 	})
 	const writes = 20 // far more entries than the survivor has
 	c.recoverAfter(func(n *nodetest.Node) {
