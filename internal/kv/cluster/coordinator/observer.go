@@ -64,7 +64,8 @@ func (o *observer) observe(ctx context.Context, memberSlots []MemberSlot) Observ
 }
 
 func (o *observer) probe(ctx context.Context, slot MemberSlot) Probe {
-	p, start := Probe{At: o.clock()}, time.Now()                                                     // before the call, so the status is at least this recent
+	p := Probe{At: o.clock()} // before the call, so the status is at least this recent
+	start := time.Now()
 	if p.Status, p.Err = o.dial(slot).Status(ctx); p.Err != nil && time.Since(start) > o.timeout/4 { // the dial can time out first
 		o.timedOut.Store(slot.Name, p.Err)
 	} else {
