@@ -46,6 +46,9 @@ func (r *Router) buildTopology(v *View, t *topology.Topology) (cacheable bool) {
 	indexes := map[cluster.NodeID]int{} // of the reachable nodes
 	for i := range v.Map.Members {
 		m := &v.Map.Members[i]
+		if m.State == cluster.MemberLost {
+			continue
+		}
 		endpoint, ok := endpointOf(m)
 		if m.ID == r.rt.ID {
 			assigned := endpoint.At[command.ListenerExternal] // only the operator may know it
@@ -56,14 +59,14 @@ func (r *Router) buildTopology(v *View, t *topology.Topology) (cacheable bool) {
 			t.Self, t.IsLeaving = len(t.Nodes), m.State == cluster.MemberLeaving
 		}
 		endpoint.Zone = cmp.Or(m.Zone, endpoint.Zone) // the operator reads the zone from the Kubernetes node
-		if ok && m.State != cluster.MemberLost {
+		if ok {
 			if endpoint.IsDown = r.isDown(m.ID); !endpoint.IsDown {
 				indexes[m.ID] = len(t.Nodes)
 			}
 			t.Nodes = append(t.Nodes, endpoint)
 		}
 	}
-	if t.Self < 0 { // removed from the map, but serving until it exits
+	if t.Self < 0 { // lost or removed from the map, but serving until it exits
 		t.Self, t.IsLeaving = len(t.Nodes), true
 		t.Nodes = append(t.Nodes, r.self)
 	}

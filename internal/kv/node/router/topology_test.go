@@ -82,6 +82,19 @@ func TestLeaderWithoutEndpointIsNotAdvertised(t *testing.T) {
 	require.Equal(t, got.Self, got.Ranges[0].Leader, "the node advertises itself and forwards requests")
 }
 
+func TestLostNodeFindsItselfInTheTopology(t *testing.T) {
+	for _, name := range []string{"a", "b", "c"} {
+		r := newStubRouter(1)
+		m := r.View().Map.Clone()
+		r.rt.ID, r.self.ID = longID(name), longID(name)
+		m.Member(r.rt.ID).State = cluster.MemberLost
+		r.SetMap(m)
+		got := r.Topology()
+		RequireFullCoverage(t, got)
+		require.Equal(t, r.rt.ID, got.Nodes[got.Self].ID)
+	}
+}
+
 func TestTopologyAddressesMatchAudience(t *testing.T) {
 	r := newStubRouter(1)
 	r.self, _ = topology.NewEndpoint(r.rt.ID, "a:7000", "a:6380", "a:6390", "a.example.com:1")
