@@ -19,6 +19,9 @@ import (
 // gatedGroups is the number of groups that lock a lane's gate first after a conflict.
 const gatedGroups = 64
 
+// maxClockLead is how far a participant's time may be ahead of this node's, in milliseconds, before a group executes again at that time.
+const maxClockLead = 100
+
 // commitGroup runs calls of one lane in a workspace, and commits them as one transaction:
 //
 //	  +----------------- a key has changed: keep the locks -----------------+
@@ -308,8 +311,10 @@ func (g *commitGroup) handleCheck(check *twophase.Check, reply []byte) (unchange
 	if g.cache.Drop(changed...); len(changed) > 0 && g.lane.gated == 0 {
 		g.moveGate(changed)
 	}
+	// An execution at a time long before the participant's would write keys that have already expired.
+	isBackdated := now > max(g.now, g.svc.rt.Time.WallMillis())+maxClockLead
 	g.now = max(g.now, now)
-	return len(changed) == 0, ok
+	return len(changed) == 0 && !isBackdated, ok
 }
 
 // commitResult commits the writes of an execution whose keys are all locked and unchanged. Even without writes it asks the primary, which

@@ -138,6 +138,23 @@ func TestNodeThatStartsWithAWrongClockUsesTheTimeOfTheOthers(t *testing.T) {
 	}
 }
 
+func TestScriptsAcrossPartitionsUseTheTimeOfALogInTheFuture(t *testing.T) {
+	t.Parallel()
+	n := start(t, nodetest.Options{Nodes: 1, Partitions: 2})[0]
+	lock, other := nodetest.KeyOf(0, 2), nodetest.KeyOf(1, 2)
+	restartWithSkew(t, time.Hour, n)
+	require.Equal(t, "+OK\r\n", n.Do("SET", other, "1"))
+	require.Equal(t, ":0\r\n", n.Do("DEL", lock))
+	restartWithSkew(t, 0, n)
+	const acquire = "redis.call('SET', KEYS[2], 1, 'EX', 600) return redis.call('SET', KEYS[1], 1, 'NX', 'EX', 600)"
+	require.Equal(t, "+OK\r\n", n.Do("EVAL", acquire, "2", lock, other))
+	require.Equal(t, "$-1\r\n", n.Do("EVAL", acquire, "2", lock, other), "the lock is held")
+	resetTime(t, 2, n)
+	for _, key := range []string{lock, other} {
+		require.InDelta(t, 570, integer(t, n.Do("TTL", key)), 30)
+	}
+}
+
 func TestResetLetsKeysExpireAgain(t *testing.T) {
 	t.Parallel()
 	tiered := func(n *nodetest.Node) { n.Options.Tiering, n.Options.MemoryLimit = n.Options.Name != "n3", 256<<20 }
