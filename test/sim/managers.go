@@ -38,7 +38,7 @@ func (p *process) startManagers(o *node.Options) {
 		Dial: func(_ string, to *cluster.Member) backup.Remote { return backupClient{c: peerClient{p, to}} },
 	})
 	m.standby = standby.NewManager(standby.Options{
-		Host: standbyHost{p.node.Role(), p}, Access: o.StandbyAccess(), Backups: m.backups, Logger: o.Logger,
+		Host: standbyHost{p.node.Role(), p}, Access: o.StandbyAccess(), Backups: m.backups, Now: time.Now, Logger: o.Logger,
 		Dial: func(_ *cluster.Map, to *cluster.Member) standby.Peer { return peerClient{p, to} },
 	})
 	p.managers = m

@@ -37,6 +37,8 @@ const (
 	// Discard drops the staged entries, and lets reads continue, except with Hold. Index, if set, ends a copy: the partition is at
 	// that entry of the primary's log.
 	Discard Op = "discard"
+	// Rewind takes the partition's time back to that of the step's entry. It changes no key, and needs formats.TimeReset.
+	Rewind Op = "rewind"
 	// Fence makes the partition refuse clients.
 	Fence Op = "fence"
 	// Follow makes a fenced partition follow Timeline, whose log continues after Index.
@@ -171,6 +173,8 @@ func (p *partition) take(s *Step, data []byte) (refusal string) {
 	case s.Op == Discard && following:
 		p.discard(s)
 		p.state.Index = cmp.Or(s.Index, p.state.Index)
+	case s.Op == Rewind && following:
+		p.ResetTo = p.Now
 	case s.Op == Fence:
 		p.discard(s)
 		st.SetAccess(store.Fenced)

@@ -336,6 +336,14 @@ func (s *Service) IsInvolved() bool { return s.involved.Load() }
 // IsBusy implements standby.Host.
 func (s *Service) IsBusy() bool { return s.c.Runtime.Clock.Monotonic() < s.busyUntil.Load() }
 
+// LogTime implements standby.Host.
+func (s *Service) LogTime() cluster.Millis {
+	if r := s.c.Replicas.Get(0); r != nil {
+		return cluster.Millis(r.Time())
+	}
+	return 0
+}
+
 // Backlog implements standby.Host. The log also gives up its backlog for the space that snapshots need.
 func (s *Service) Backlog() wal.Backlog {
 	b := s.c.Log.Backlog()

@@ -94,6 +94,9 @@ func (c *Clock) WallMillis() int64 {
 	return wall / 1e6
 }
 
+// Now returns the node's time, without a monotonic reading.
+func (c *Clock) Now() time.Time { return time.UnixMilli(c.WallMillis()) }
+
 // Both implements replica.DualClock.
 func (c *Clock) Both() (monotonic, wall int64) {
 	monotonic, wall = replica.ReadBoth(c.system)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net/http"
 	"sync"
-	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node"
@@ -20,7 +19,7 @@ func newBackupManager(n *node.Node, o *Options) *backup.Manager {
 		Host: n.Backups(), OpenRestore: o.Node.OpenRestore, Logger: o.Logger, Version: o.Node.Version,
 		OpenBackups: n.Origin().Guard(o.Node.OpenBackups), Hold: n.Origin().Hold,
 		IsStandby: n.IsStandby, KnowsRole: n.Role().HasChecked, LogDelay: n.Archiver().Delay,
-		Now: func() time.Time { return time.UnixMilli(n.Time().WallMillis()) },
+		Now: n.Time().Now,
 		CheckPrimary: func(ctx context.Context, location bucket.Bucket) error {
 			status := n.Role().Status()
 			if status == nil { // the cluster has never had a standby

@@ -12,7 +12,7 @@ import (
 
 func newStandbyManager(n *node.Node, backups *backup.Manager, o *Options) *standby.Manager {
 	return standby.NewManager(standby.Options{
-		Host: n.Role(), Access: n.Origin().Access(), Backups: backups, Logger: o.Logger, BeforeWrite: o.BeforeStandbyWrite,
+		Host: n.Role(), Access: n.Origin().Access(), Backups: backups, Now: n.Time().Now, Logger: o.Logger, BeforeWrite: o.BeforeStandbyWrite,
 		Dial: func(m *cluster.Map, member *cluster.Member) standby.Peer {
 			return backups.Remote(m, member).(admin.Peer)
 		},

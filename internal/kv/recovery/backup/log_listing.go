@@ -13,9 +13,11 @@ import (
 
 const (
 	// fullListingInterval is how often a reader at the end of the archive lists whole hours. In between it lists only the last
-	// few minutes, and so misses the objects of a node whose clock is wrong.
+	// few minutes and those around its last read, and so misses the objects of a node whose clock has just gone wrong.
 	fullListingInterval = 30 * time.Second
 	recentMinutes       = 3
+	// lastReadMargin is how far from its last read a reader expects the next objects.
+	lastReadMargin = 30 * time.Second
 	// rareListingInterval replaces fullListingInterval while the reader knows where to expect new objects.
 	rareListingInterval = 5 * time.Minute
 )
@@ -26,6 +28,7 @@ type logListing struct {
 	clusterID string
 
 	newest    cluster.Millis // the latest time in the name of an object that was read
+	last      cluster.Millis // the time in the name of the object that was read last
 	floor     cluster.Millis // see LogReader.SkipBefore
 	expected  cluster.Millis // see LogReader.ExpectAfter
 	lastBytes int64          // see LogReader.LastReadBytes
@@ -53,8 +56,8 @@ func (l *logListing) next(ctx context.Context, count int, bytes int64) ([]bucket
 func (l *logListing) markRead(objects []bucket.Object) (atEnd bool) {
 	l.lastBytes = 0
 	for _, o := range objects {
-		l.lastBytes += o.Size
-		l.read[o.Name], l.newest = true, max(l.newest, timeInName(o.Name))
+		l.last, l.lastBytes = timeInName(o.Name), l.lastBytes+o.Size
+		l.read[o.Name], l.newest = true, max(l.newest, l.last)
 	}
 	l.unread = l.unread[len(objects):]
 	return l.complete && len(l.unread) == 0
@@ -74,11 +77,11 @@ func (l *logListing) list(ctx context.Context) error {
 		since, interval = expected, rareListingInterval
 	}
 	if l.expected = 0; l.complete && now.Sub(l.listedAt) < interval {
-		var prefixes []string
-		for minute := since.Truncate(time.Minute); !minute.After(now); minute = minute.Add(time.Minute) {
-			prefixes = append(prefixes, minute.UTC().Format(minuteLayout))
+		prefixes := minutesBetween(since, now)
+		if last := timeOf(l.last); l.last != 0 && (last.Before(since) || last.After(now)) { // the writers' clocks may differ from this one
+			prefixes = append(prefixes, minutesBetween(last.Add(-lastReadMargin), last.Add(lastReadMargin))...)
 		}
-		return l.listPrefixes(ctx, prefixes...)
+		return l.listPrefixes(ctx, slices.Compact(slices.Sorted(slices.Values(prefixes)))...)
 	}
 	hours, err := hoursSince(ctx, l.bucket, l.clusterID, l.progress())
 	if err != nil {
@@ -93,6 +96,14 @@ func (l *logListing) list(ctx context.Context) error {
 	}
 	l.complete, l.listedAt = len(hours) == 0, now
 	return nil
+}
+
+// minutesBetween returns the prefixes of the objects that are archived in a period.
+func minutesBetween(from, to time.Time) (prefixes []string) {
+	for minute := from.Truncate(time.Minute); !minute.After(to); minute = minute.Add(time.Minute) {
+		prefixes = append(prefixes, minute.UTC().Format(minuteLayout))
+	}
+	return prefixes
 }
 
 // listPrefixes sets l.unread to the unread objects with the given prefixes.

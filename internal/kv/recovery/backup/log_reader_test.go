@@ -120,6 +120,22 @@ func TestLogReaderContinuesAfterObjectFromTheFuture(t *testing.T) {
 	f.requireEqual(h)
 }
 
+func TestLogReaderFindsNewObjectsAtOnceWhateverItsClock(t *testing.T) {
+	for _, skew := range []time.Duration{-time.Hour, time.Hour} {
+		h := newTestCluster(t, openDirBucket(t, t.TempDir()))
+		h.now = time.Now().Add(skew)
+		f := h.follow(h.backUp("first"))
+		h.writeAndArchive(5)
+		f.requireEqual(h)
+		for range 8 { // past the end of a minute
+			h.writeAndArchive(10)
+			_, err := f.Read(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, uint64(len(h.batches[0])), f.End(0).Index, "the writer's clock is off by %s", skew)
+		}
+	}
+}
+
 func TestLogReaderContinuesInMergedObjects(t *testing.T) {
 	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
 	m := h.backUp("first")

@@ -52,3 +52,29 @@ func testResetOfTheTime(t *testing.T, missesIt bool) {
 	fixture.WaitFor(t, "the lock to expire", func() bool { return west.do("EXISTS", "lock") == ":0\r\n" })
 	require.Equal(t, ":1\r\n", west.do("EXISTS", "session"))
 }
+
+// A single node cannot tell that its clock is wrong.
+func TestWrongClockOfAStandbyDoesNoLastingHarm(t *testing.T) {
+	t.Parallel()
+	const partitions, year = 4, 365 * 24 * time.Hour
+	location, clock := newBucket(t), new(nodetest.Clock)
+	east := newSite(t, 1, location).createPrimary(partitions)
+	sessions := []string{"EXISTS"}
+	for p := range uint32(partitions) {
+		sessions = append(sessions, nodetest.KeyOf(p, partitions))
+		require.Equal(t, "+OK\r\n", east.do("SET", sessions[p+1], "1", "EX", "600"))
+	}
+	west := newSite(t, 1, cluster.BackupLocation{}, func(n *nodetest.Node) { n.Options.Clock = clock })
+	west.createStandby(cluster.Follow{Location: location}).act(cluster.ActionWait, 0)
+	for _, skew := range []time.Duration{-year, year, 0} {
+		west.stop()
+		clock.SetSkew(skew)
+		west.start()
+		west.act(cluster.ActionWait, 0) // the primary answers only if it takes the standby's report
+	}
+	east.stop()
+	west.act(cluster.ActionFailover, 2)
+	require.Equal(t, ":4\r\n", west.do(sessions...))
+	require.Equal(t, "+OK\r\n", west.do("SET", "lock", "1", "PX", "20"))
+	fixture.WaitFor(t, "the lock to expire", func() bool { return west.do("EXISTS", "lock") == ":0\r\n" })
+}

@@ -117,7 +117,7 @@ func findBackup(ctx context.Context, access Access, r *cluster.RestoreRequest) (
 		return nil, err
 	}
 	last, _ := getMessage[Report](ctx, b, id+reportObject) // the following calls report a failure of the bucket
-	if last != nil && last.From != "" && last.Role == cluster.Standby && last.Sent >= since && time.Since(timeOf(last.Sent)) < replaceAfter {
+	if last != nil && last.From != "" && last.Role == cluster.Standby && last.Sent >= since && last.isRecent(time.Now()) {
 		return nil, errOccupied(last.From)
 	}
 	catalog := backup.NewCatalog(b, id)

@@ -29,6 +29,9 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 	if err := s.alignToPoint(ctx); err != nil {
 		return err
 	}
+	if err := s.rewindTime(ctx); err != nil {
+		return err
+	}
 	switch r := s.view().record; {
 	case r.Point.Successor == s.clusterID && r.Diverged == "":
 		isUrgent := s.view().question != nil && !failover // the primary has just handed over, and clients are waiting
@@ -51,6 +54,9 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 	}
 	defer f.source.close()
 	for atEnd := false; ctx.Err() == nil; {
+		if err := s.rewindTime(ctx); err != nil {
+			return err
+		}
 		atEnd, err = f.source.read(ctx, atEnd)
 		if p, known := errors.AsType[*problem](err); known && p.mayPass() && ctx.Err() == nil {
 			s.setProblem(p)

@@ -164,6 +164,24 @@ func TestEntriesOfAllFormatsAreApplied(t *testing.T) {
 	})
 }
 
+func TestRewindsOfAllFormatsAreApplied(t *testing.T) {
+	write := func(*testing.T) []byte { return batchOf(standbysteps.Step{Op: standbysteps.Rewind}.Call(nil).Args) }
+	golden.Read(t, "rewind", write, func(t *testing.T, content []byte) {
+		batch, err := command.DecodeBatch(content)
+		require.NoError(t, err)
+		for _, isFollowing := range []bool{true, false} {
+			st := store.New(1)
+			if isFollowing {
+				standbysteps.Initialize(st, 0, 0, nil)
+			}
+			machine := state.New(state.Config{Commands: catalog.Commands, Partitions: 1})
+			effects, err := machine.Apply(state.NewStore(st), state.Entry{Batch: batch}, new(replies))
+			require.NoError(t, err)
+			require.Equal(t, isFollowing, effects.TimeReset)
+		}
+	})
+}
+
 func TestRepeatedApplyExecutesEachEntryOnce(t *testing.T) {
 	var block []byte
 	for index := range uint64(3) {

@@ -98,7 +98,7 @@ func (s *session) readMailbox(ctx context.Context, own *lazyBucket) error {
 	if timeline != nil {
 		_ = s.receiveTimeline(timeline) // a malformed one has no effect
 	}
-	if report != nil && time.Since(timeOf(report.Sent)) < forgetAfter {
+	if report != nil {
 		s.receiveReport(report, false)
 	}
 	if !s.view().checked {

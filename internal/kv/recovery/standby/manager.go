@@ -33,6 +33,8 @@ type Host interface {
 	Execute(ctx context.Context, partition uint32, c *command.Call) ([]byte, error)
 	// NeedsNotices reports whether the cluster may have or be a standby.
 	NeedsNotices() bool
+	// LogTime returns the time of the latest entry in the node's replica of partition 0.
+	LogTime() cluster.Millis
 	// IsBusy reports whether a long command or transaction is running in the cluster.
 	IsBusy() bool
 	// Fits reports whether the nodes have memory for that many more bytes of data.
@@ -70,7 +72,9 @@ type Options struct {
 	Access  Access
 	Backups *backup.Manager
 	// Dial returns a client for another node of the cluster.
-	Dial   func(m *cluster.Map, member *cluster.Member) Peer
+	Dial func(m *cluster.Map, member *cluster.Member) Peer
+	// Now returns the node's time.
+	Now    func() time.Time
 	Logger *slog.Logger
 	// BeforeWrite, if not nil, is called before a session takes a step that has the given description. Tests use it to inject faults.
 	BeforeWrite func(description string) error

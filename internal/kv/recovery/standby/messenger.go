@@ -47,13 +47,18 @@ func (s *session) noteSuccessor(t *Timeline) {
 func (s *session) receiveReport(r *Report, direct bool) {
 	s.update(func() {
 		isNew := direct || *r != s.mailed
+		// Only a report that was in the mailbox from the start has to be judged by its date, which a wrong clock can falsify.
+		isFresh := direct || isNew && s.mailed != Report{}
 		if !direct {
 			s.mailed = *r
+		}
+		if !isFresh && time.Since(s.instantOf(r.Sent)) >= forgetAfter {
+			return
 		}
 		if isNew && r.From == s.record.Standby {
 			s.standbyHeard = time.Now()
 		}
-		if !s.heeds(&s.shared, r, isNew) || r.From == s.report.From && r.Sent <= s.report.Sent && !direct {
+		if !s.heeds(&s.shared, r, isNew) || !isFresh && r.From == s.report.From && r.Sent <= s.report.Sent {
 			return
 		}
 		if !direct && s.direct && time.Since(s.heard) < bucketReportInterval && (!isNew || r.From != s.report.From) {
@@ -64,8 +69,8 @@ func (s *session) receiveReport(r *Report, direct bool) {
 		}
 		first := s.heard.IsZero()
 		s.checked = s.checked || direct && r.From != "" && r.From == s.record.Standby // the standby has not taken over
-		if s.report, s.heard, s.direct = *r, time.Now(), direct; first && !direct {
-			s.heard = timeOf(min(r.Sent, cluster.MillisOf(s.heard)))
+		if s.report, s.heard, s.direct = *r, time.Now(), direct; first && !isFresh {
+			s.heard = s.instantOf(r.Sent)
 		}
 		if p, known := s.issued[r.Point]; known && r.From == s.record.Standby && p.leaseUntil.After(s.leaseUntil) {
 			s.leaseUntil = p.leaseUntil
@@ -105,7 +110,7 @@ func (s *session) serveTimeline(ctx context.Context, t *Timeline) (*Report, erro
 
 func (s *session) ownReport(v *shared) *Report {
 	r := &Report{
-		From: s.clusterID, To: v.record.Timeline.Primary, Sent: cluster.MillisOf(time.Now()), Role: v.record.role(),
+		From: s.clusterID, To: v.record.Timeline.Primary, Sent: s.now(), Role: v.record.role(),
 		Timeline: v.record.Timeline.Number, Format: s.host.Map().Format(),
 	}
 	if p := v.record.Point; p != nil {
@@ -262,7 +267,7 @@ func (s *sender) mail(b bucket.Bucket, report *Report, rival string) {
 		defer close(result)
 		ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 		defer cancel()
-		err := putReport(ctx, b, report, rival)
+		err := s.putReport(ctx, b, report, rival)
 		if s.noteBucket(err); err == nil {
 			result <- report
 		}
@@ -271,10 +276,10 @@ func (s *sender) mail(b bucket.Bucket, report *Report, rival string) {
 
 // putReport writes a report to the primary's mailbox, unless that would replace a recent one from rival, the accepted standby. The
 // mailbox holds only one report, so the primary would miss that standby's requests and the renewals of its lease.
-func putReport(ctx context.Context, b bucket.Bucket, r *Report, rival string) error {
+func (s *session) putReport(ctx context.Context, b bucket.Bucket, r *Report, rival string) error {
 	if rival != "" {
 		last, _ := getMessage[Report](ctx, b, r.To+reportObject) // an unreadable one is replaced
-		if last != nil && last.From == rival && time.Since(timeOf(last.Sent)) < replaceAfter {
+		if last != nil && last.From == rival && last.isRecent(s.opts.Now()) {
 			return nil
 		}
 	}

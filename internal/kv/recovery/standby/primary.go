@@ -208,8 +208,8 @@ func (s *session) answer(ctx context.Context, v *shared) (closing bool, err erro
 			a.Refusal = s.probeStandby(ctx, v.record.Standby)
 		}
 	case requestBackup:
-		since := cluster.MillisOf(time.Now())
-		s.tasks.Go(func() { s.ensureBackup(s.ctx, since, seedBackupPrefix+time.Now().UTC().Format("20060102-150405")) })
+		since := s.now()
+		s.tasks.Go(func() { s.ensureBackup(s.ctx, since, seedBackupPrefix+timeOf(since).UTC().Format("20060102-150405")) })
 	case requestVerify:
 		return false, s.answerVerify(ctx, a)
 	case requestSwitchover:

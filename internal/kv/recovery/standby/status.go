@@ -119,9 +119,7 @@ func (v *shared) transport() string {
 	return "Bucket"
 }
 
-func secondsBetween(from cluster.Millis, to time.Time) float64 {
-	return float64(max(cluster.MillisOf(to)-from, 0)) / 1000
-}
+func secondsBetween(from, to cluster.Millis) float64 { return float64(max(to-from, 0)) / 1000 }
 
 func (s *session) describePrimary(v *shared, status *cluster.StandbyStatus) *problem {
 	r, silent := &v.record, time.Since(cmp.Or(v.heard, s.started)) > replaceAfter
@@ -133,16 +131,16 @@ func (s *session) describePrimary(v *shared, status *cluster.StandbyStatus) *pro
 		status.PeerRole = cluster.Superseded
 	}
 	if r.Standby != "" && v.report.From == r.Standby {
-		status.PeerRole, status.LastHeard, status.Transport = v.report.Role, cluster.MillisOf(v.heard), v.transport()
-		status.Point, status.LagSeconds = v.report.PointTime, secondsBetween(v.report.PointTime, timeOf(v.report.Sent))
+		status.PeerRole, status.LastHeard, status.Transport = v.report.Role, s.dateOf(v.heard), v.transport()
+		status.Point, status.LagSeconds = v.report.PointTime, secondsBetween(v.report.PointTime, v.report.Sent)
 		next := bucketReportInterval
 		if v.direct {
 			next = directReportInterval
 		}
-		status.LagSeconds += secondsBetween(status.LastHeard, time.Now().Add(-2*next)) // once a report is overdue
+		status.LagSeconds += max(time.Since(v.heard)-2*next, 0).Round(time.Millisecond).Seconds() // once a report is overdue
 	}
 	if r.Standby != "" && silent {
-		status.LagSeconds = secondsBetween(cmp.Or(status.Point, cluster.MillisOf(s.started)), time.Now())
+		status.LagSeconds = secondsBetween(cmp.Or(status.Point, s.dateOf(s.started)), s.now())
 	}
 	p, hasNoLease := s.problemOfPredecessor(v), status.MaxLossSeconds > 0 && time.Now().After(v.leaseUntil)
 	switch {
@@ -202,14 +200,15 @@ func (v *shared) pointTimeout() time.Duration {
 
 func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *problem {
 	r := &v.record
-	status.Point, status.LagSeconds = r.pointTime(), secondsBetween(r.pointTime(), time.Now())
+	status.Point, status.LagSeconds = r.pointTime(), secondsBetween(r.pointTime(), s.now())
 	status.MaxLossSeconds, status.Transport, status.PeerRole = r.Point.MaxLossSeconds, v.transport(), cluster.Primary
 	status.SwitchoverSent = v.isSwitchoverPending() || time.Since(s.started) < requestLifetime // an earlier session may have sent it
 	if f, _ := s.follows(); f.Address != "" && f.Location.URL == "" {
 		status.Transport = "Direct"
 	}
+	heard := s.instantOf(r.Point.Time)
 	if status.LastHeard = r.Point.Time; !v.advanced.IsZero() {
-		status.LastHeard = cluster.MillisOf(v.advanced)
+		heard, status.LastHeard = v.advanced, s.dateOf(v.advanced)
 	}
 	if r.Phase == phasePromoting {
 		status.PeerRole = "" // the timeline is already this cluster's
@@ -236,12 +235,12 @@ func (s *session) describeStandby(v *shared, status *cluster.StandbyStatus) *pro
 		return problemf(cluster.StandbyPromoting, "reading the rest of the primary's log")
 	case v.bucketFailure.lasting:
 		return v.problemOfBucket()
-	case time.Since(timeOf(status.LastHeard)) <= timeout && v.linkFailure.lasting:
+	case time.Since(heard) <= timeout && v.linkFailure.lasting:
 		return problemf(cluster.StandbyNotStreaming, "this standby follows through the bucket, with more lag, because it cannot use the "+
 			"primary's address: %.400s", v.linkFailure.cause)
-	case time.Since(timeOf(status.LastHeard)) <= timeout:
+	case time.Since(heard) <= timeout:
 		return nil
-	case v.caughtUp.Sub(timeOf(status.LastHeard)) <= timeout: // the primary may have sent points that the standby has not got to
+	case v.caughtUp.Sub(heard) <= timeout: // the primary may have sent points that the standby has not got to
 		return problemf(cluster.StandbyStarting, "catching up with the primary's log after %s", formatTime(r.Point.Time))
 	case time.Since(s.started) <= timeout:
 		return problemf(cluster.StandbyStarting, "waiting for the next consistent point of the primary")
