@@ -56,6 +56,9 @@ func (l *recoveryLog) replayFrom(s *store.Store, plan *replayPlan, partition uin
 	if err := l.replayParts(r); err != nil {
 		return nil, err
 	}
+	if err := l.checkBackdated(r); err != nil {
+		return nil, err
+	}
 	if err := r.finish(plan.finishes[partition]); err != nil {
 		return nil, err
 	}
@@ -145,6 +148,7 @@ type replay struct {
 
 	batch    []byte
 	applied  uint64
+	replayed replayedEntry
 	last     uint64 // later entries are skipped
 	until    int64
 	end      uint64          // if not 0, the log ends before this entry
@@ -191,11 +195,10 @@ func (r *replay) applyPart(compressed io.Reader) error {
 			r.ended = true
 			return false, nil
 		}
-		r.batch = batch
+		r.batch, r.applied = batch, index
 		if err := r.apply(); err != nil {
 			return false, fmt.Errorf("entry %d of the archived log: %w", index, err)
 		}
-		r.applied = index
 		return !r.ended, nil
 	})
 }
@@ -236,6 +239,7 @@ func (r *replay) apply() error {
 		r.ended, r.endedAt = true, cluster.Millis(batch.Now)
 		return nil
 	}
+	r.replayed = r.replayed.next(r.applied, &batch)
 	before := r.store.Bytes()
 	effects, err := r.machine.Apply(r.state, state.Entry{Batch: batch}, r)
 	if err != nil {
