@@ -266,6 +266,7 @@ func TestNewestIntactBackupNeverExpires(t *testing.T) {
 		"the last backup is kept":   {14, 0, []cluster.Backup{backup("a", 30), backup("b", 40)}, []string{"b"}},
 		"at least three":            {14, 3, []cluster.Backup{backup("a", 1), backup("b", 30), backup("c", 40), backup("d", 50)}, []string{"d"}},
 		"damaged ones do not count": {14, 1, []cluster.Backup{backup("a", 1, damaged), backup("b", 30), backup("c", 40)}, []string{"c"}},
+		"future ones do not count":  {14, 1, []cluster.Backup{backup("a", -365), backup("b", 30), backup("c", 40)}, []string{"c"}},
 		"incomplete backups are deleted after a day": {
 			14, 1, []cluster.Backup{backup("a", 0, incomplete), backup("b", 1, incomplete), backup("c", 2)}, []string{"b"},
 		},

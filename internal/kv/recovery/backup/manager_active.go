@@ -74,6 +74,8 @@ type activeManager struct {
 	retryAt         time.Time              // no operation starts automatically before this time
 	backoff         time.Duration          // the delay that produced retryAt
 
+	retention retentionClock
+
 	layersAreCollected   atomic.Bool // see collectLayers
 	expiringPredecessors atomic.Bool // see maybeExpirePredecessors
 
@@ -303,25 +305,6 @@ func (am *activeManager) startDueOperation(ctx context.Context) {
 		_, _ = am.startBackup(ctx, startMarker{}) // failures are reported in the status
 	case verify >= 0:
 		_, _ = am.startVerifying(ctx, b)
-	}
-}
-
-// removeExpired deletes expired backups.
-func (am *activeManager) removeExpired(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
-	defer cancel()
-	am.mu.Lock()
-	expired := Expired(am.backups, am.settings, am.now())
-	if am.running != nil {
-		expired = slices.DeleteFunc(expired, func(b cluster.Backup) bool { return b.Name == am.running.Name })
-	}
-	am.mu.Unlock()
-	for _, b := range expired {
-		if err := am.delete(ctx, b.Name); err != nil {
-			am.manager.opts.Logger.Warn("failed to delete an old backup; will retry", "name", b.Name, "error", err)
-			return
-		}
-		am.manager.opts.Logger.Info("old backup deleted", "name", b.Name, "taken", timeOf(b.Taken).UTC(), "incomplete", b.Incomplete)
 	}
 }
 

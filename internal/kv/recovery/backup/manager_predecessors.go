@@ -47,7 +47,11 @@ func (am *activeManager) expirePredecessors(location bucket.Bucket, r *replaceme
 	if err != nil {
 		return err
 	}
-	deleted, err := r.expire(am.ctx, location, r.expiring(others, am.now()), am.now())
+	now, err := am.retentionTime(am.ctx)
+	if err != nil {
+		return err
+	}
+	deleted, err := r.expire(am.ctx, location, r.expiring(others, now), now)
 	if deleted > 0 {
 		am.manager.opts.Logger.Info("old backups of replaced clusters deleted", "count", deleted)
 	}

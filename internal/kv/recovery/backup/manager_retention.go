@@ -1,0 +1,48 @@
+package backup
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// removeExpired deletes expired backups.
+func (am *activeManager) removeExpired(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
+	defer cancel()
+	if len(am.expiredAt(am.now())) == 0 {
+		return
+	}
+	now, err := am.retentionTime(ctx)
+	if err != nil {
+		am.manager.opts.Logger.Warn("failed to read the time of the backup location; will retry", "error", err)
+		return
+	}
+	for _, b := range am.expiredAt(now) {
+		if err := am.delete(ctx, b.Name); err != nil {
+			am.manager.opts.Logger.Warn("failed to delete an old backup; will retry", "name", b.Name, "error", err)
+			return
+		}
+		am.manager.opts.Logger.Info("old backup deleted", "name", b.Name, "taken", timeOf(b.Taken).UTC(), "incomplete", b.Incomplete)
+	}
+}
+
+// expiredAt returns the backups that may be deleted at a time.
+func (am *activeManager) expiredAt(now time.Time) []cluster.Backup {
+	am.mu.Lock()
+	defer am.mu.Unlock()
+	return slices.DeleteFunc(Expired(am.backups, am.settings, now), func(b cluster.Backup) bool {
+		return am.running != nil && b.Name == am.running.Name
+	})
+}
+
+// retentionTime returns the time by which backups expire.
+func (am *activeManager) retentionTime(ctx context.Context) (time.Time, error) {
+	location, err := am.open()
+	if err != nil {
+		return time.Time{}, err
+	}
+	return am.retention.now(ctx, location, am.clusterID, am.now())
+}

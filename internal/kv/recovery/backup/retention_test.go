@@ -1,0 +1,49 @@
+package backup
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+)
+
+func TestBackupsExpireOnlyIfTheLocationsClockAgrees(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		dir := t.TempDir()
+		b := openDirBucket(t, dir)
+		for _, name := range []string{"older", "newer"} {
+			time.Sleep(time.Hour)
+			save(t, b, clusterA, name, time.Now(), 1)
+		}
+		putOwnerAt(t, b, dir, time.Now())
+		m := &cluster.Map{ClusterID: clusterA}
+		m.Settings.Backups = cluster.Backups{Location: cluster.BackupLocation{URL: "s3://b"}, KeepDays: 7, KeepAtLeast: 1}
+		mgr := newTestManager(b, m)
+		mgr.opts.Now = func() time.Time { return time.Now().AddDate(1, 0, 0) }
+		active := mgr.syncActive()
+		defer active.cancel()
+		remaining := func() int {
+			active.tick(t.Context())
+			active.tasks.Wait()
+			return len(active.status().Backups)
+		}
+
+		require.Equal(t, 2, remaining())
+		time.Sleep(6 * 24 * time.Hour)
+		require.Equal(t, 2, remaining())
+		time.Sleep(24 * time.Hour)
+		require.Equal(t, 1, remaining(), "even if the owner record can no longer be written")
+	})
+}
+
+// putOwnerAt writes the owner record with a modification time, because the file system does not use the test's clock.
+func putOwnerAt(t *testing.T, b bucket.Bucket, dir string, modified time.Time) {
+	require.NoError(t, PutOwner(t.Context(), b, clusterA, Owner{Claim: "c"}))
+	require.NoError(t, os.Chtimes(filepath.Join(dir, ownerName(clusterA)), modified, modified))
+}
