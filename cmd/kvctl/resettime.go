@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,11 +12,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// maxClockBehind is how far a node's clock may be behind this machine's in a reset.
-const maxClockBehind = time.Minute
+// correctionTimeout is how long the nodes may take to accept corrected clocks.
+const correctionTimeout = 90 * time.Second
 
 func newResetTimeCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
@@ -33,7 +35,7 @@ A cluster with backups then takes one, and deletes those that are dated in the f
 	}
 	yes := cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, _ []string) error {
-		o, err := t.Observe(cmd.Context())
+		o, err := awaitCorrectedClocks(cmd, t)
 		if err != nil {
 			return err
 		}
@@ -62,6 +64,29 @@ A cluster with backups then takes one, and deletes those that are dated in the f
 	return cmd
 }
 
+// awaitCorrectedClocks observes the cluster once no node ignores a clock that has just been corrected.
+func awaitCorrectedClocks(cmd *cobra.Command, t target.Target) (*target.Observation, error) {
+	for giveUp, isFirst := time.Now().Add(correctionTimeout), true; ; isFirst = false {
+		o, err := t.Observe(cmd.Context())
+		if err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(o.Nodes, func(n target.Node) bool { return n.Status != nil && n.Status.Clock.IgnoresBetterClock(o.At) })
+		switch {
+		case i < 0:
+			return o, nil
+		case time.Now().After(giveUp):
+			return nil, fmt.Errorf("%w: node %s still uses the time of the other nodes, and not that of its own clock and this machine's: set "+
+				"the clocks that are wrong first", target.ErrRefused, o.Nodes[i].Name)
+		case isFirst:
+			fmt.Fprintf(cmd.ErrOrStderr(), "Waiting up to a minute for node %s to accept its corrected clock.\n", o.Nodes[i].Name)
+		}
+		if err := tasks.Sleep(cmd.Context(), time.Second); err != nil {
+			return nil, err
+		}
+	}
+}
+
 // checkTimeReset returns an error if the cluster cannot be reset, or if its clocks seem to be the problem.
 func checkTimeReset(o *target.Observation) error {
 	if role := o.Standby(); role != nil && role.Role != cluster.Primary {
@@ -72,12 +97,16 @@ func checkTimeReset(o *target.Observation) error {
 		case n.Status == nil:
 		case n.Status.BatchFormat < formats.TimeReset:
 			return fmt.Errorf("%w: node %s is too old for this command: upgrade the nodes first", target.ErrRefused, n.Name)
-		case o.At.Sub(time.UnixMilli(int64(n.Status.Clock.Now))) > maxClockBehind:
+		case n.Status.Clock.Lead(o.At) < -cluster.MaxOutsideSkew, n.Status.Clock.Lead(o.At) > cluster.MaxOutsideSkew && !isLogAhead(o):
 			return fmt.Errorf("%w: node %s has the time %s, but this machine has %s: set the clock that is wrong first",
 				target.ErrRefused, n.Name, utc(n.Status.Clock.Now), utc(cluster.MillisOf(o.At)))
 		}
 	}
 	return nil
+}
+
+func isLogAhead(o *target.Observation) bool {
+	return slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return n.Status != nil && n.Status.Clock.LogAhead() > 0 })
 }
 
 // describeTimeReset says what a reset would do, and reports whether it is needed.
@@ -94,8 +123,6 @@ func describeTimeReset(w io.Writer, o *target.Observation) (isNeeded bool) {
 			"keep their TTL, and others their expiry time.\n", utc(worst.LogTime), units.Duration(worst.LogAhead()), utc(worst.Now))
 	case hasBackups(o) && o.Backups.Problem != nil && o.Backups.Problem.Reason == cluster.BackupInFuture:
 		fmt.Fprintln(w, "The backup location has data that is dated in the future.")
-	case o.Standby() != nil:
-		fmt.Fprintln(w, "The log is not dated in the future. Resetting it changes no key, but corrects the time of the standby.")
 	default:
 		fmt.Fprintln(w, "Nothing is dated in the future.")
 		return false
@@ -103,7 +130,7 @@ func describeTimeReset(w io.Writer, o *target.Observation) (isNeeded bool) {
 	if hasBackups(o) {
 		var future []string
 		for _, b := range o.Backups.Backups {
-			if b.Taken > o.Backups.ListedAt+cluster.Millis(maxClockBehind.Milliseconds()) {
+			if b.Taken > o.Backups.ListedAt+cluster.Millis(cluster.MaxOutsideSkew.Milliseconds()) {
 				future = append(future, b.Name)
 			}
 		}

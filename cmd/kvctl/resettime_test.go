@@ -31,10 +31,24 @@ func (l *electingLeader) ResetTime(_ context.Context, r cluster.ResetTime) error
 	return nil
 }
 
+// changingTarget shows another observation first, if that is set.
+type changingTarget struct {
+	*targettest.Target
+	first *target.Observation
+}
+
+func (c *changingTarget) Observe(ctx context.Context) (*target.Observation, error) {
+	if first := c.first; first != nil {
+		c.first = nil
+		return first, nil
+	}
+	return c.Target.Observe(ctx)
+}
+
 func TestResetTime(t *testing.T) {
 	const hour = cluster.Millis(time.Hour / time.Millisecond)
 	for name, test := range map[string]struct {
-		edit          func(*cluster.NodeStatus)
+		edit, earlier func(*cluster.NodeStatus)
 		says, refusal string
 		resets        []uint32
 	}{
@@ -42,6 +56,15 @@ func TestResetTime(t *testing.T) {
 		"a healthy cluster":   {edit: func(s *cluster.NodeStatus) { s.Clock.LogTime = 0 }, says: "Nothing is dated in the future"},
 		"a clock behind":      {edit: func(s *cluster.NodeStatus) { s.Clock.Now -= hour }, refusal: "set the clock that is wrong"},
 		"an old node":         {edit: func(s *cluster.NodeStatus) { s.BatchFormat-- }, refusal: "upgrade the nodes"},
+		"a clock that is still ahead": {
+			edit: func(s *cluster.NodeStatus) { s.Clock = cluster.ClockStatus{Now: s.Clock.LogTime} }, refusal: "set the clock that is wrong",
+		},
+		"a clock that has just been corrected": {
+			earlier: func(s *cluster.NodeStatus) {
+				s.Clock = cluster.ClockStatus{Now: s.Clock.LogTime, SkewMillis: -int64(hour), IsIgnored: true}
+			},
+			edit: func(*cluster.NodeStatus) {}, says: "1h0m0s in the future", resets: []uint32{0, 1},
+		},
 		"a standby": {
 			edit: func(s *cluster.NodeStatus) { s.Standby = &cluster.StandbyStatus{Role: cluster.Standby, Timeline: 1} }, refusal: "not the primary",
 		},
@@ -57,7 +80,14 @@ func TestResetTime(t *testing.T) {
 			node.Status.BatchFormat, node.Status.Clock = formats.TimeReset, cluster.ClockStatus{Now: now, LogTime: now + hour}
 			test.edit(node.Status)
 
-			out, err := runOn(t, fake, "resettime --yes")
+			changing := &changingTarget{Target: fake}
+			if test.earlier != nil {
+				changing.first = targettest.Observe(1, 2, 1)
+				*changing.first.Nodes[0].Status = *node.Status
+				test.earlier(changing.first.Nodes[0].Status)
+			}
+
+			out, err := runOn(t, changing, "resettime --yes")
 
 			if test.refusal != "" {
 				require.ErrorContains(t, err, test.refusal)

@@ -160,6 +160,12 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
   ringkv_clock_skew_seconds{namespace="web", pod="shop-0"} -3600x90
   ringkv_clock_skew_seconds{namespace="web", pod="shop-1"} 0x90`, 10 * time.Minute,
 			"The clock of web/shop-0 is off by 1h 0m 0s: check NTP on its machine"},
+		{"a single node is a day ahead", "RingkvClockWrong", `load 1m
+  ringkv_clock_skew_seconds{namespace="web", pod="shop-0"} 0x90
+  ringkv_time_seconds{namespace="web", pod="shop-0"} 86400+60x90`, 10 * time.Minute,
+			"The clock of web/shop-0 is off by 1d 0h 0m 0s: check NTP on its machine"},
+		{"a slow scrape", "RingkvClockWrong", `load 1m
+  ringkv_time_seconds{namespace="web", pod="shop-0"} 10+60x90`, 10 * time.Minute, ""},
 		{"a step that is accepted", "RingkvClockWrong", `load 1m
   ringkv_clock_skew_seconds{namespace="web", pod="shop-0"} 30 30 0x90`, 6 * time.Minute, ""},
 		{"the log is an hour ahead", "RingkvExpiryStopped", `load 1m

@@ -130,7 +130,10 @@ groups:
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook: docs/operate/runbook.md#ringkvlognotarchived
       - alert: RingkvClockWrong
-        expr: max by (namespace, kvcluster, pod) (label_replace(abs(ringkv_clock_skew_seconds), "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0
+        expr: |
+          max by (namespace, kvcluster, pod) (label_replace(
+            abs(ringkv_clock_skew_seconds) > 0 or abs(ringkv_time_seconds - timestamp(ringkv_time_seconds)) > 60,
+            "kvcluster", "$1", "pod", "(.+)-[0-9]+"))
         for: 5m
         labels: {severity: warning}
         annotations:

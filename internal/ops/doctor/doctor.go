@@ -51,7 +51,7 @@ func Examine(o *target.Observation, program string) []Finding {
 		(*checker).checkReplication, (*checker).checkCorruption, (*checker).checkCapacity, (*checker).checkClusterMaps,
 		(*checker).checkRestarts, (*checker).checkLag, (*checker).checkZones, (*checker).checkReplicationFactor,
 		(*checker).checkVersions, (*checker).checkAccess, (*checker).checkCertificates, (*checker).checkBackups,
-		(*checker).checkStandby, (*checker).checkOrigin,
+		(*checker).checkTime, (*checker).checkStandby, (*checker).checkOrigin,
 		(*checker).checkMachines, (*checker).checkFormat, (*checker).checkTraffic, (*checker).checkMerges,
 		(*checker).checkStandbyBalance,
 	} {

@@ -22,6 +22,16 @@ func TestALargeSharedDiskWithEnoughSpaceIsHealthy(t *testing.T) {
 	require.Empty(t, Examine(o, "kvctl"))
 }
 
+func TestWrongClockOfASingleNodeIsAProblem(t *testing.T) {
+	o := targettest.Observe(1, 1, 1)
+	o.Nodes[0].Status.Clock.Now = cluster.MillisOf(o.At.Add(-30 * time.Second))
+	require.True(t, Healthy(Examine(o, "kvctl")))
+	o.Nodes[0].Status.Clock.Now = cluster.MillisOf(o.At.Add(-time.Hour))
+	findings := Examine(o, "kvctl")
+	require.False(t, Healthy(findings))
+	require.Contains(t, findings[0].What, "but this machine has")
+}
+
 func TestExamineFindings(t *testing.T) {
 	for name, test := range map[string]struct {
 		inject  func(o *target.Observation)
@@ -32,6 +42,14 @@ func TestExamineFindings(t *testing.T) {
 			inject: func(o *target.Observation) { targettest.SetDown(o, "n2"); targettest.ElectLeaders(o) },
 			want: []string{"node n2 is down: dial tcp n2:7000: connect: connection refused",
 				"fewer than 3 healthy replicas for 16 partitions: 0, 1, 2, 3, 4 and 11 more"},
+		},
+		"all nodes disagree with this machine's clock": {
+			inject: func(o *target.Observation) {
+				for _, n := range o.Nodes {
+					n.Status.Clock.Now = cluster.MillisOf(o.At.Add(time.Hour))
+				}
+			},
+			healthy: true, want: []string{"node n1 has the time"},
 		},
 		"two followers cannot reach each other": {
 			inject: func(o *target.Observation) {

@@ -49,6 +49,7 @@ func Problems(s cluster.ClockStatus) (problems []string) {
 }
 
 var (
+	descTime = prometheus.NewDesc("ringkv_time_seconds", "The time that the node uses, in seconds since the Unix epoch.", nil, nil)
 	descSkew = prometheus.NewDesc("ringkv_clock_skew_seconds",
 		"How far the system clock is ahead of the other nodes, or has just stepped; 0 while the clocks agree.", nil, nil)
 	descLogAhead = prometheus.NewDesc("ringkv_log_time_ahead_seconds",
@@ -58,6 +59,7 @@ var (
 // Collect sends the metrics.
 func (c *Clock) Collect(ch chan<- prometheus.Metric) {
 	s := c.Status()
+	ch <- prometheus.MustNewConstMetric(descTime, prometheus.GaugeValue, float64(s.Now)/1000)
 	ch <- prometheus.MustNewConstMetric(descSkew, prometheus.GaugeValue, float64(s.SkewMillis)/1000)
 	ch <- prometheus.MustNewConstMetric(descLogAhead, prometheus.GaugeValue, s.LogAhead().Seconds())
 }
