@@ -5,7 +5,7 @@ import "slices"
 // mutants lists all mutants in table order.
 var mutants = slices.Concat(
 	logMutants, replicaMutants, splitMutants, mergeMutants, setMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants,
-	usersMutants, accessMutants, layoutMutants, standbyMutants, dnsMutants, operatorMutants,
+	usersMutants, accessMutants, layoutMutants, standbyMutants, dnsMutants, clockMutants, operatorMutants,
 	txnMutants, readMutants, epochMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants, feedMutants,
 )
 
