@@ -76,8 +76,8 @@ func awaitCorrectedClocks(cmd *cobra.Command, t target.Target) (*target.Observat
 		case i < 0:
 			return o, nil
 		case time.Now().After(giveUp):
-			return nil, fmt.Errorf("%w: node %s still uses the time of the other nodes, and not that of its own clock and this machine's: set "+
-				"the clocks that are wrong first", target.ErrRefused, o.Nodes[i].Name)
+			return nil, fmt.Errorf("%w: the clock of node %s agrees with this machine's, but the other nodes outvote it: set the "+
+				"clocks that are wrong first", target.ErrRefused, o.Nodes[i].Name)
 		case isFirst:
 			fmt.Fprintf(cmd.ErrOrStderr(), "Waiting up to a minute for node %s to accept its corrected clock.\n", o.Nodes[i].Name)
 		}

@@ -8,7 +8,7 @@ import (
 // MaxLogAhead is how far a partition's time may be ahead of a node's before it counts as wrong. Clocks that agree differ by less.
 const MaxLogAhead = 5 * time.Second
 
-// MaxOutsideSkew is how far the time of a cluster may differ from that of a machine outside it, before one of them counts as wrong.
+// MaxOutsideSkew is how far the time of a cluster may differ from the clock of a machine outside it, before one of them counts as wrong.
 const MaxOutsideSkew = time.Minute
 
 // ClockStatus is a node's report about its time. Versions up to 0.4.0 omit it.

@@ -37,7 +37,7 @@ const (
 	// Discard drops the staged entries, and lets reads continue, except with Hold. Index, if set, ends a copy: the partition is at
 	// that entry of the primary's log.
 	Discard Op = "discard"
-	// Rewind takes the partition's time back to that of the step's entry. It changes no key, and needs formats.TimeReset.
+	// Rewind takes the partition's time back to the timestamp of the step's entry. It changes no key, and needs formats.TimeReset.
 	Rewind Op = "rewind"
 	// Fence makes the partition refuse clients.
 	Fence Op = "fence"
