@@ -72,13 +72,14 @@ func (l *logListing) invalidate() { l.unread, l.complete = nil, false }
 
 func (l *logListing) list(ctx context.Context) error {
 	now, interval := time.Now(), fullListingInterval
-	since := now.Add(-(recentMinutes - 1) * time.Minute)
+	since, last := now.Add(-(recentMinutes-1)*time.Minute), timeOf(l.last)
+	clocksMayDiffer := l.last != 0 && (last.Before(since) || last.Sub(now) > cluster.MaxLogAhead)
 	if expected := timeOf(l.expected); expected.After(since) && expected.Before(now) {
 		since, interval = expected, rareListingInterval
 	}
 	if l.expected = 0; l.complete && now.Sub(l.listedAt) < interval {
 		prefixes := minutesBetween(since, now)
-		if last := timeOf(l.last); l.last != 0 && (last.Before(since) || last.After(now)) { // the writers' clocks may differ from this one
+		if clocksMayDiffer {
 			prefixes = append(prefixes, minutesBetween(last.Add(-lastReadMargin), last.Add(lastReadMargin))...)
 		}
 		return l.listPrefixes(ctx, slices.Compact(slices.Sorted(slices.Values(prefixes)))...)
