@@ -11,15 +11,19 @@ import (
 // and keys must not contain duplicates. The caller must hold the read lock.
 func (s *Store) Export(keys [][]byte) []byte {
 	var records []record
+	var collections [NumKinds]int
 	for _, key := range keys {
 		if _, _, r := s.lookup(key); r != nil {
 			if s.partial != nil && r.hasTrees() {
 				s.ExactSizeOf(r.key(), r.item()) // loads all nodes
 			}
 			records = append(records, r)
+			if r.kind() != String {
+				collections[r.kind()]++
+			}
 		}
 	}
-	p := &Snapshot{nodes: s.nodes.bodies, seed: s.seed, revision: s.revision, count: len(records)}
+	p := &Snapshot{nodes: s.nodes.bodies, seed: s.seed, revision: s.revision, count: len(records), collections: collections}
 	if s.Tiering.tier != nil {
 		p.cold = (*tieredNodes)(&s.Tiering)
 	}

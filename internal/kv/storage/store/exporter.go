@@ -155,7 +155,7 @@ func (e *Exporter) outlinePiece(to outline) (isLast bool, err error) {
 	if err := cmp.Or(b.Flush(), literal.err); err != nil {
 		return false, err
 	}
-	head := Snapshot{seed: view.seed, revision: view.revision, count: len(uses)}
+	head := Snapshot{seed: view.seed, revision: view.revision, count: len(uses), collections: view.collections}
 	return r == nil, endPiece(to, uses, head.head(snapshotFormat, nil), r == nil)
 }
 

@@ -33,10 +33,12 @@ type historyChunk struct {
 
 const historyChunkBytes = 16 << 10
 
-// The first byte of an encoded change holds its kind, the value type and two flags.
+// The first byte of an encoded change holds its kind, the value type and two flags. A type from typeInValue on is stored as the value,
+// which only strings use otherwise.
 const (
 	valueOmitted = 0x80
 	typeShift    = 4
+	typeInValue  = 7
 	changeFirst  = 1 << 3
 	changeMask   = changeFirst - 1
 )
@@ -143,6 +145,9 @@ func nextChange(b []byte) (c Change, rest []byte) {
 	c.ExpireAt = int64(next())
 	c.Key, b = b[:keyLen:keyLen], b[keyLen:]
 	c.Value, b = b[:valueLen:valueLen], b[valueLen:]
+	if c.Type == typeInValue && valueLen == 1 {
+		c.Type, c.Value = Kind(c.Value[0]), c.Value[:0:0]
+	}
 	if c.Kind.MovesKeys() {
 		c.Into, c.ExpireAt = uint32(c.ExpireAt), 0
 	}
@@ -151,13 +156,16 @@ func nextChange(b []byte) (c Change, rest []byte) {
 
 // add appends the change with the given revision.
 func (h *history) add(kind ChangeKind, valueType Kind, revision uint64, key, value []byte, expireAt int64) {
-	flags := byte(kind) | byte(valueType)<<typeShift
+	flags := byte(kind) | byte(min(valueType, typeInValue))<<typeShift
 	if h.startsBatch {
 		flags |= changeFirst
 		h.startsBatch = false
 	}
 	if len(value) > h.limit/4 || valueType != String {
 		flags, value = flags|valueOmitted, nil
+	}
+	if valueType >= typeInValue {
+		value = []byte{byte(valueType)}
 	}
 	size := 1 + 3*binary.MaxVarintLen64 + len(key) + len(value)
 	last := len(h.chunks) - 1

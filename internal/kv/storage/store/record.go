@@ -9,18 +9,14 @@ import "encoding/binary"
 //	|E keyLen| valLen |    version     |  expireAt (E)  | key | value | pad to 8
 //	+--------+--------+----------------+----------------+-----+-------+
 //
-// Numbers are little endian. E, the top bit of keyLen, is set if expireAt is present. The top four bits of version are
-// the kind; see also stub.go.
+// Numbers are little endian. E, the top bit of keyLen, is set if expireAt is present. keyLen and version also hold the
+// kind; see kind.go.
 const (
-	kindShift   = 60
-	versionMask = 1<<kindShift - 1
-
 	recordHeader = 16
 	expireBytes  = 8
 	expireFlag   = 1 << 31
 
-	// maxKeyBytes and maxValueBytes are the largest lengths that the header can encode.
-	maxKeyBytes   = expireFlag - 1
+	// maxValueBytes is the largest length that the header can encode.
 	maxValueBytes = 1<<32 - 1
 )
 
@@ -39,7 +35,7 @@ type record []byte
 func (r record) expires() bool { return r[3]&0x80 != 0 }
 
 func (r record) keyLen() int {
-	return int(binary.LittleEndian.Uint32(r) &^ expireFlag)
+	return int(binary.LittleEndian.Uint32(r) & maxKeyBytes)
 }
 
 func (r record) valueLen() int { return int(binary.LittleEndian.Uint32(r[4:])) }
@@ -100,14 +96,14 @@ func (r record) setLengthAndVersion(valueLen int, version uint64) {
 
 // put writes a whole record. The value may alias any record, including r.
 func (r record) put(key, value []byte, kind Kind, expireAt int64, version uint64) {
-	keyLen := uint32(len(key))
-	if expireAt != 0 {
+	keyLen, kindBits := kind.bits()
+	if keyLen |= uint32(len(key)); expireAt != 0 {
 		keyLen |= expireFlag
 		binary.LittleEndian.PutUint64(r[recordHeader:], uint64(expireAt))
 	}
 	binary.LittleEndian.PutUint32(r, keyLen)
 	binary.LittleEndian.PutUint32(r[4:], uint32(len(value)))
-	binary.LittleEndian.PutUint64(r[8:], version|uint64(kind)<<kindShift)
+	binary.LittleEndian.PutUint64(r[8:], version|kindBits)
 	n := r.keyStart()
 	n += copy(r[n:], key)
 	copy(r[n:], value)

@@ -130,7 +130,8 @@ func openAnySnapshot(src io.Reader, allowsStubs bool) (*snapshotReader, error) {
 	if string(head[:8]) != snapshotMagic {
 		return nil, fmt.Errorf("missing %s signature: %w", snapshotMagic, ErrCorrupt)
 	}
-	in.format, in.tombstoneCount = binary.LittleEndian.Uint32(head[8:]), binary.LittleEndian.Uint32(head[12:])
+	in.format, in.tombstoneCount = uint32(binary.LittleEndian.Uint16(head[8:])), binary.LittleEndian.Uint32(head[12:])
+	kinds := originalKinds + binary.LittleEndian.Uint32(head[8:])>>addedKindsShift
 	in.seed, in.revision = binary.LittleEndian.Uint64(head[16:]), binary.LittleEndian.Uint64(head[24:])
 	in.count = binary.LittleEndian.Uint64(head[32:])
 	switch {
@@ -138,6 +139,8 @@ func openAnySnapshot(src io.Reader, allowsStubs bool) (*snapshotReader, error) {
 		return nil, fmt.Errorf("invalid format %d: %w", in.format, ErrCorrupt)
 	case in.format > latestFormat:
 		return nil, fmt.Errorf("format %d, but this version supports up to %d: %w", in.format, latestFormat, ErrNewerFormat)
+	case kinds > NumKinds:
+		return nil, fmt.Errorf("it has values of type %d, which this version does not know: %w", kinds-1, ErrNewerFormat)
 	case in.format == formatWithStubs && !allowsStubs:
 		return nil, fmt.Errorf("it refers to value files, which are missing: %w", ErrCorrupt)
 	case in.revision > versionMask:
@@ -237,7 +240,7 @@ func (in *snapshotReader) item(it *storedItem) error {
 	version, expireAt := binary.LittleEndian.Uint64(h[8:]), binary.LittleEndian.Uint64(h[16:])
 	kind := String
 	if in.format > formatStringsOnly {
-		kind, version = Kind(version>>kindShift), version&versionMask
+		kind, keyLen, version = kindOf(h[3], h[15]), keyLen&^keyKindMask, version&versionMask
 	}
 	isStub := in.format == formatWithStubs && kind&coldKind != 0 && valueLen == valuefile.RefBytes
 	if isStub {
@@ -361,7 +364,7 @@ func (in *snapshotReader) fillTree(s *Store, t *tree.Tree, kind Kind, n int, see
 		for offset := 0; offset < len(b); {
 			var element []byte
 			element, offset = b.At(offset)
-			if kind == List {
+			if t.Order.By == tree.ByPosition {
 				t.Append(element)
 				continue
 			}

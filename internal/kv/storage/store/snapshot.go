@@ -40,7 +40,10 @@ import (
 // 1, and the other numbers are 8. tombstones is the number of buckets in the tombstone summary, or 0 if no key has been
 // deleted yet.
 //
-// The top four bits of a version are the kind of the value. A collection's value is encoded as in its record (see
+// The upper half of format is the number of kinds after the original ones that a reader must know. A new kind therefore needs no new
+// format, and older versions refuse only the snapshots that have keys of that kind.
+//
+// keyLen and version also hold the kind of the value (see kind.go). A collection's value is encoded as in its record (see
 // Collection), but without meaningful node IDs. The elements of each of its trees follow in blocks:
 //
 //	+--------+----------+-----+---+
@@ -70,6 +73,7 @@ const (
 	formatStringsOnly        = 4
 	formatWithoutUsers       = 3
 	formatWithoutIdempotency = 2
+	addedKindsShift          = 16
 	snapshotHeader           = 40
 	snapshotRecord           = 24
 	usersHeader              = 12
@@ -252,7 +256,7 @@ func (sn *Snapshot) ownRecord(e entry) record {
 func (sn *Snapshot) head(format uint32, buckets []uint64) []byte {
 	head := make([]byte, 0, snapshotHeader+8*len(buckets))
 	head = append(head, snapshotMagic...)
-	head = binary.LittleEndian.AppendUint32(head, format)
+	head = binary.LittleEndian.AppendUint32(head, format|sn.addedKinds()<<addedKindsShift)
 	head = binary.LittleEndian.AppendUint32(head, uint32(len(buckets)))
 	head = binary.LittleEndian.AppendUint64(head, sn.seed)
 	head = binary.LittleEndian.AppendUint64(head, sn.revision)
@@ -261,6 +265,22 @@ func (sn *Snapshot) head(format uint32, buckets []uint64) []byte {
 		head = binary.LittleEndian.AppendUint64(head, version)
 	}
 	return head
+}
+
+// addedKinds returns the upper half of the format.
+func (sn *Snapshot) addedKinds() uint32 {
+	kinds := originalKinds
+	for kind, keys := range sn.collections {
+		if keys > 0 {
+			kinds = max(kinds, kind+1)
+		}
+	}
+	for _, parts := range sn.staged {
+		for _, x := range parts {
+			kinds = max(kinds, int(x.Kind)+1)
+		}
+	}
+	return uint32(kinds - originalKinds)
 }
 
 // format returns the oldest format that can represent the snapshot.
@@ -288,9 +308,10 @@ func (sn *Snapshot) format() uint32 {
 }
 
 func appendItemHeader(dst, key []byte, it Item) []byte {
-	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(key)))
+	keyBits, versionBits := it.Kind.bits()
+	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(key))|keyBits)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(it.Value)))
-	dst = binary.LittleEndian.AppendUint64(dst, it.Version|uint64(it.Kind)<<kindShift)
+	dst = binary.LittleEndian.AppendUint64(dst, it.Version|versionBits)
 	return binary.LittleEndian.AppendUint64(dst, uint64(it.ExpireAt))
 }
 

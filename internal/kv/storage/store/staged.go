@@ -68,7 +68,7 @@ func (st *Staging) Stage(key []byte, part StagedPart, block []byte) error {
 	defer func() { x.root = t.Root }()
 	var element, order []byte
 	for offset := 0; offset < len(block); {
-		if element, offset = tree.Elements(block).At(offset); part.Kind == List || t.Count == 0 {
+		if element, offset = tree.Elements(block).At(offset); t.Order.By == tree.ByPosition || t.Count == 0 {
 			t.Append(element)
 			continue
 		}

@@ -7,22 +7,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
-// Kind is the type of a value. The numbers are stored in snapshots and must not change.
-type Kind uint8
-
-// The value types.
-const (
-	String Kind = iota
-	Hash
-	List
-	Set
-	SortedSet
-	Stream
-
-	// NumKinds is the number of value types.
-	NumKinds = iota
-)
-
 // Item is the value and attributes of a key.
 type Item struct {
 	Kind       Kind

@@ -16,15 +16,12 @@ import (
 //
 // The body of a cold leaf is an empty slice whose capacity holds a valuefile.Ref and the number of elements. Inner nodes never become
 // cold.
-const (
-	coldKind      Kind = 8
-	leafStubBytes      = valuefile.RefBytes + 2
-)
+const leafStubBytes = valuefile.RefBytes + 2
 
 func (r record) isCold() bool { return r.storedKind()&coldKind != 0 }
 
 // storedKind and storedValue return the kind and the value as the record has them, in the form that Store.set accepts.
-func (r record) storedKind() Kind { return Kind(r[15] >> 4) }
+func (r record) storedKind() Kind { return kindOf(r[3], r[15]) }
 
 func (r record) storedValue() []byte {
 	from := r.keyStart() + r.keyLen()
