@@ -1,0 +1,98 @@
+package document
+
+import (
+	"fmt"
+	"strings"
+)
+
+// maxNesting limits the nesting of filters and parentheses.
+const maxNesting = 64
+
+// comparisons lists each operator before those that it starts with.
+var comparisons = [...]operator{equal, notEqual, lessOrEqual, greaterOrEqual, less, greater, matchesPattern}
+
+// nestedCondition parses what follows a question mark or an opening parenthesis.
+func (p *pathParser) nestedCondition() *condition {
+	if p.nesting == maxNesting {
+		p.fail(fmt.Sprintf("filters and parentheses are nested more than %d levels deep", maxNesting))
+		return nil
+	}
+	p.nesting++
+	defer func() { p.nesting-- }()
+	p.skipSpace()
+	return p.joined(or, func() *condition { return p.joined(and, p.term) })
+}
+
+// joined parses one or more terms with an operator between them.
+func (p *pathParser) joined(op operator, term func() *condition) *condition {
+	terms := []*condition{term()}
+	for p.takeSpaced(string(op)) {
+		terms = append(terms, term())
+	}
+	if len(terms) == 1 {
+		return terms[0]
+	}
+	return &condition{op: op, terms: terms}
+}
+
+func (p *pathParser) term() *condition {
+	if p.takeSpaced(string(not)) {
+		return &condition{op: not, terms: []*condition{p.positiveTerm()}}
+	}
+	return p.positiveTerm()
+}
+
+func (p *pathParser) positiveTerm() *condition {
+	if p.take("(") {
+		c := p.nestedCondition()
+		if !p.takeSpaced(")") {
+			p.fail("expected an operator or ')'")
+		}
+		return c
+	}
+	c := &condition{op: exists, left: p.operand()}
+	for _, op := range comparisons {
+		if p.takeSpaced(string(op)) {
+			start := p.i
+			if c.op, c.right = op, p.operand(); op == matchesPattern && c.right.constant != nil && p.err == nil {
+				p.checkPattern(c.right.constant[0], start)
+			}
+			return c
+		}
+	}
+	if c.left.constant != nil {
+		p.fail("expected one of == != < <= > >= =~")
+	}
+	return c
+}
+
+func (p *pathParser) checkPattern(pattern Value, start int) {
+	if pattern.Type() != String {
+		return // it matches nothing
+	}
+	if _, ok := compilePattern(pattern.Content()); !ok {
+		p.i = start
+		p.fail(fmt.Sprintf("expected a regular expression in the syntax of RE2, of at most %d bytes", maxPatternBytes))
+	}
+}
+
+func (p *pathParser) operand() *operand {
+	switch {
+	case p.take("@"):
+		return &operand{segments: p.segments(nil)}
+	case p.take("$"):
+		return &operand{segments: p.segments(nil), isAbsolute: true}
+	case isQuote(p.peek()):
+		return &operand{constant: []Value{Small(AppendQuoted(nil, p.quoted())).Root()}}
+	}
+	start := p.i
+	for isDigit(p.peek()) || strings.IndexByte("+-.Eaeflnrstu", p.peek()) >= 0 {
+		p.i++
+	}
+	l, err := Parse(append([]byte(nil), p.src[start:p.i]...), nil)
+	if err != nil {
+		p.i = start
+		p.fail("expected a path that starts with @ or $, a string in quotes, a number, true, false or null")
+	}
+	return &operand{constant: []Value{l.Value()}}
+}

@@ -1,0 +1,147 @@
+package document
+
+import "slices"
+
+// The work of a search is bounded in steps, which are the same on every replica. A step is a byte of the document that a selector passes
+// over or that a filter compares, whether or not the directory spares reading it.
+const (
+	// A search may take baseSteps, and pass over the document maxPasses times.
+	baseSteps = 256 << 20
+	maxPasses = 128
+	// visitSteps is charged for each use of a selector or a condition, and for each entry that a selector visits.
+	visitSteps = 32
+)
+
+// Search evaluates paths on one document, with one limit for all their work. Each match counts with its size, so the limit also bounds
+// the work of a caller that reads them all.
+type Search struct {
+	text     *Text
+	steps    int64 // remaining
+	err      error
+	absolute map[*operand][]Value // the matches of paths in filters that start at the root
+	patterns patternCache
+}
+
+// NewSearch starts a search of a document.
+func NewSearch(t *Text) *Search { return &Search{text: t, steps: baseSteps + maxPasses*int64(t.Len())} }
+
+// Find returns the matches of a path in the order of RFC 9535. A union can match a value more than once.
+func (s *Search) Find(p Path) ([]Value, error) {
+	matches := s.collect(nil, s.text.Root(), p.segments)
+	if s.err != nil {
+		return nil, s.err
+	}
+	return matches, nil
+}
+
+func (s *Search) collect(matches []Value, from Value, segments []segment) []Value {
+	s.walk(from, segments, func(v Value) bool {
+		if len(matches) == MaxMatches {
+			s.err = ErrTooManyMatches
+			return false
+		}
+		v = v.measured()
+		matches = append(matches, v)
+		return s.charge(v.Size())
+	})
+	return matches
+}
+
+// charge accounts for a visit and for further steps. Like the methods below, it returns false if the search must stop.
+func (s *Search) charge(steps int) bool {
+	if s.steps -= visitSteps + int64(steps); s.steps < 0 && s.err == nil {
+		s.err = ErrTooMuchWork
+	}
+	return s.err == nil
+}
+
+// walk calls emit for each match of the segments in v, until it returns false.
+func (s *Search) walk(v Value, segments []segment, emit func(Value) bool) bool {
+	if len(segments) == 0 {
+		return emit(v)
+	}
+	if !v.isContainer() {
+		return true
+	}
+	next := func(selected Value) bool { return s.walk(selected, segments[1:], emit) }
+	for i := range segments[0].selectors {
+		if !s.charge(0) || !s.apply(&segments[0].selectors[i], v, next) {
+			return false
+		}
+	}
+	return !segments[0].descends || s.eachEntry(v, func(e Value) bool { return s.walk(e, segments, emit) })
+}
+
+func (s *Search) eachEntry(container Value, f func(Value) bool) bool {
+	for e := range container.Entries() {
+		if !s.charge(e.end-e.head) || !f(e) {
+			return false
+		}
+	}
+	return true
+}
+
+// apply calls emit for each entry of a container that a selector chooses.
+func (s *Search) apply(sel *selector, container Value, emit func(Value) bool) bool {
+	switch isArray := container.firstByte() == '['; {
+	case sel.kind == byWildcard:
+		return s.eachEntry(container, emit)
+	case sel.kind == byFilter:
+		return s.eachEntry(container, func(e Value) bool {
+			isTrue := s.test(sel.filter, e)
+			return s.err == nil && (!isTrue || emit(e))
+		})
+	case sel.kind == byName && !isArray:
+		m, ok := container.member(sel.label)
+		return s.charge(m.start-container.start) && (!ok || emit(m))
+	case sel.kind == byIndex && isArray:
+		return s.applyIndex(sel.index, container, emit)
+	case sel.kind == bySlice && isArray:
+		return s.applySlice(sel.slice, container, emit)
+	}
+	return true
+}
+
+func (s *Search) applyIndex(i int, array Value, emit func(Value) bool) bool {
+	if i < 0 {
+		if i += array.Len(); !s.charge(array.Size()) || i < 0 {
+			return s.err == nil
+		}
+	}
+	e, ok := array.Element(i)
+	return s.charge(e.start-array.start) && (!ok || emit(e))
+}
+
+func (s *Search) applySlice(sl *slice, array Value, emit func(Value) bool) bool {
+	lowest, count := sl.bounds(array.Len())
+	if !s.charge(array.Size()) || count == 0 {
+		return s.err == nil
+	}
+	var backward []Value
+	i := 0
+	for e := range array.ElementsFrom(lowest) {
+		isSelected := i%sl.step == 0
+		switch i++; {
+		case !s.charge(0):
+			return false
+		case !isSelected:
+			continue
+		case sl.step > 0 && !emit(e):
+			return false
+		case sl.step < 0 && len(backward) == MaxMatches:
+			s.err = ErrTooManyMatches
+			return false
+		case sl.step < 0:
+			backward = append(backward, e)
+		}
+		if count--; count == 0 {
+			break
+		}
+	}
+	for _, e := range slices.Backward(backward) {
+		if !emit(e) {
+			return false
+		}
+	}
+	return true
+}
