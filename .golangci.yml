@@ -109,6 +109,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/commands
             - github.com/ringkv/ringkv/internal/kv/limits/budget
+            - github.com/ringkv/ringkv/internal/kv/storage/document
             - github.com/ringkv/ringkv/internal/kv/storage/keyspace
             - github.com/ringkv/ringkv/internal/kv/storage/store
           deny:

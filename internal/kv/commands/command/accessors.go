@@ -107,6 +107,12 @@ func (c *Context) SortedSet(key []byte, r *Reply) (s keyspace.SortedSet, ok bool
 	return s, ok
 }
 
+// Document opens the JSON document stored at key.
+func (c *Context) Document(key []byte, r *Reply) (d keyspace.Document, ok bool) {
+	it, ok := c.item(key, store.Document, r)
+	return keyspace.OpenDocument(c.Store, key, it), ok
+}
+
 // Stream opens the stream stored at key. The caller must save it after modifying it.
 func (c *Context) Stream(key []byte, r *Reply) (s keyspace.Stream, ok bool) {
 	it, ok := c.item(key, store.Stream, r)

@@ -59,6 +59,7 @@ var groupCategories = map[string]Category{
 	"transactions": CategoryTransaction,
 	"pubsub":       CategoryPubSub,
 	"scripting":    CategoryScripting,
+	"json":         0,
 	"server":       0, // derived from the flags
 	"cluster":      0,
 }

@@ -56,7 +56,8 @@ type Context struct {
 	// Workspace is set if the store is a temporary one that holds copies of keys from several partitions.
 	Workspace Workspace
 	// Equivalents is set by a write in a Workspace whose parts would do more in their partitions than it has done, as for a truncated
-	// XREADGROUP. It holds single-key commands with the same effect. The workspace clears it.
+	// XREADGROUP, or whose results are much larger than its arguments. It holds single-key commands with the same effect. The workspace
+	// clears it.
 	Equivalents [][][]byte
 	// ServerQueries, if set, lets scripts call commands that describe the server.
 	ServerQueries *ServerQueries

@@ -75,6 +75,9 @@ func (w *Writer) Add(r *store.Record) error {
 	if r.Kind == store.Stream {
 		return w.addStream(r, name, b)
 	}
+	if r.Kind == store.Document {
+		return w.addDocument(r, name, b)
+	}
 	// The key goes between the type byte and the rest of the value's header.
 	from := len(b)
 	if r.NextExpiry != 0 {
@@ -100,6 +103,16 @@ func (w *Writer) Add(r *store.Record) error {
 		w.write(b)
 		return w.sum.err
 	})
+}
+
+// addDocument writes a JSON document. b holds the records that precede its type.
+func (w *Writer) addDocument(r *store.Record, name, b []byte) error {
+	var text []byte
+	if err := r.Each(func(piece []byte) error { text = append(text, piece...); return nil }); err != nil {
+		return err
+	}
+	w.write(appendDocumentValue(AppendString(append(b, typeModule), name), [][]byte{text}))
+	return w.sum.err
 }
 
 // addStream writes a stream. b holds the records that precede its type.

@@ -8,8 +8,10 @@
 package valuetype
 
 import (
+	"slices"
 	"strings"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -21,6 +23,7 @@ var table = [store.NumKinds]*Type{
 	store.Set:       &setType,
 	store.SortedSet: &sortedSetType,
 	store.Stream:    &streamType,
+	store.Document:  &documentType,
 }
 
 // Type is the descriptor of a value type. Its functions require the lock of the context's store.
@@ -62,8 +65,13 @@ type Commands struct {
 	Length, Read, Put, Delete, Increment []string
 }
 
-// All returns the types in the order of their kinds. The caller must not modify them.
-func All() []*Type { return table[:] }
+// All returns the types that a cluster of this version can have, in the order of their kinds. The caller must not modify them.
+func All() []*Type { return available }
+
+var available = slices.DeleteFunc(slices.Clone(table[:]), func(t *Type) bool { return !t.IsAvailable() })
+
+// IsAvailable reports whether this version has the batch format of the type.
+func (t *Type) IsAvailable() bool { return t.Format <= formats.Latest }
 
 // Collections returns the types that have elements.
 func Collections() (types []*Type) {
@@ -85,7 +93,7 @@ func Of(kind store.Kind) *Type {
 
 // ByJSONName returns the type with the given JSONName, or nil.
 func ByJSONName(name string) *Type {
-	for _, t := range table {
+	for _, t := range available {
 		if t.JSONName == name {
 			return t
 		}

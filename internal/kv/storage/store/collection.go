@@ -24,7 +24,7 @@ type Collection struct {
 	// NextExpiry is the earliest expiry time of any element, in Unix milliseconds, or 0 if none expires.
 	NextExpiry int64
 	// Trees hold the elements: one tree for most kinds, and two for sorted sets. If there are no trees, Packed holds
-	// the elements. The first element of a stream is always in Packed.
+	// the elements. The first element of a stream or a document is always in Packed.
 	Trees  [2]tree.Root
 	Packed tree.Elements
 
@@ -143,7 +143,7 @@ func checkCollection(kind Kind, b []byte) error {
 			head += ownSeedBytes
 		}
 	}
-	if len(b) < head || !validElements(kind, 0, b[head:]) || kind == Stream && len(b) == head {
+	if len(b) < head || !validElements(kind, 0, b[head:]) || layouts[kind].hasHead && len(b) == head {
 		return errors.New("collection has malformed elements")
 	}
 	return nil

@@ -11,6 +11,7 @@ const (
 	Set
 	SortedSet
 	Stream
+	Document
 
 	// NumKinds is the number of value types.
 	NumKinds = iota

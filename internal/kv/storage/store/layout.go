@@ -15,6 +15,8 @@ import (
 //	sorted set  the score, in an order-preserving 8-byte encoding; the member
 //	stream      bytes that sort lexicographically, see package keyspace; the first
 //	            element, which holds the number of entries, stays in the record
+//	document    a piece of JSON text, see package document; the record holds the
+//	            whole text of a small document, or the directory of the pieces
 //
 // Trees of hashes and sets are ordered by the hash of the field or member, so that scans are unaffected by concurrent
 // changes. A sorted set has two trees: one by score and one by member hash. A hash with expiring fields has a second
@@ -25,10 +27,12 @@ import (
 // layout describes how the store holds a type of value. Sizes, copies, snapshots and splits follow from it, and package
 // valuetype describes the type to the rest of the system.
 type layout struct {
-	// snapshotFormat is the first snapshot format that has the type.
+	// snapshotFormat is the first snapshot format that can have the type. See also Snapshot.addedKinds.
 	snapshotFormat uint32
 	// treeCounts lists the numbers of trees that a value may have.
 	treeCounts []uint8
+	// hasHead is set if the record always holds an element, even beside trees.
+	hasHead bool
 	// orders holds the sort order of each tree, without its seed.
 	orders [2]tree.Order
 	// isValid, if set, reports whether untrusted bytes are a well-formed element of tree n.
@@ -50,9 +54,12 @@ var layouts = [NumKinds]layout{
 	},
 	Stream: {
 		snapshotFormat: snapshotFormat, treeCounts: []uint8{0, 1}, orders: [2]tree.Order{{By: tree.ByBytes}},
-		isValid: func(_ int, e []byte) bool { return len(e) > 0 },
+		hasHead: true, isValid: isNotEmpty,
 	},
+	Document: {snapshotFormat: formatWithoutMetadata, treeCounts: []uint8{0, 1}, hasHead: true, isValid: isNotEmpty},
 }
+
+func isNotEmpty(_ int, e []byte) bool { return len(e) > 0 }
 
 func isHashElement(n int, e []byte) bool {
 	if n == 1 {

@@ -1,0 +1,44 @@
+package rdb
+
+// Redis and Valkey store a JSON document as a module value that consists of one string, its text:
+//
+//	+------------+----+--------------+------+-----------+
+//	| typeModule | ID | moduleString | text | moduleEnd |
+//	+------------+----+--------------+------+-----------+
+//
+// The ID is encoded like a length; see moduleName.
+const (
+	// DocumentModule is the name of the module type, which TYPE also returns.
+	DocumentModule  = "ReJSON-RL"
+	documentID      = 0x45e25238df912c00 | documentVersion
+	documentVersion = 3
+
+	moduleEnd, moduleString = 0, 5
+)
+
+// AppendDocument appends the type and value of a document whose text is the concatenation of parts.
+func AppendDocument(dst []byte, parts [][]byte) []byte {
+	return appendDocumentValue(append(dst, typeModule), parts)
+}
+
+func appendDocumentValue(dst []byte, parts [][]byte) []byte {
+	size := 0
+	for _, part := range parts {
+		size += len(part)
+	}
+	dst = appendLength(append(appendLength(dst, documentID), moduleString), size)
+	for _, part := range parts {
+		dst = append(dst, part...)
+	}
+	return append(dst, moduleEnd)
+}
+
+// ReadDocument returns the text in the payload of a document, which need not be valid JSON. It returns false for any other payload.
+func ReadDocument(payload []byte) (text []byte, ok bool) {
+	r := reader{rest: payload, budget: maxDecompressedBytes}
+	if r.byte() != typeModule || r.number() != documentID || r.number() != moduleString {
+		return nil, false
+	}
+	text = r.string(make([]byte, 0, maxIntDigits))
+	return text, r.number() == moduleEnd && !r.bad
+}

@@ -1,0 +1,68 @@
+package documents
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/document"
+)
+
+// JSON.DEL key [path], JSON.FORGET key [path]
+func del(c *command.Context, args [][]byte, r *command.Reply) {
+	if !hasAtMost(3, args, r) {
+		return
+	}
+	t, ok := find(c, args[1], optionalPath(args, 2), r)
+	if !ok {
+		return
+	}
+	matches := document.Outermost(t.matches)
+	if len(matches) == 0 {
+		r.Int(0)
+		return
+	}
+	if t.path.IsRoot() {
+		c.Store.Delete(args[1])
+		r.Int(1)
+		return
+	}
+	var edit document.Edit
+	for _, v := range matches {
+		edit.Remove(v, v)
+	}
+	u, err := edit.Finish(t.text)
+	switch {
+	case !succeeded(err, r):
+		return
+	case u.IsEmptyContainer():
+		c.Store.Delete(args[1])
+	default:
+		t.Apply(u)
+	}
+	r.Int(int64(len(matches)))
+}
+
+var zero = document.Literal{Text: []byte("0")}
+
+// JSON.CLEAR key [path]
+func clearValues(c *command.Context, args [][]byte, r *command.Reply) {
+	if !hasAtMost(3, args, r) {
+		return
+	}
+	t, ok := findExisting(c, args[1], optionalPath(args, 2), r)
+	if !ok {
+		return
+	}
+	var edit document.Edit
+	cleared := 0
+	for _, v := range document.Outermost(t.matches) {
+		switch kind := v.Type(); {
+		case kind.IsNumber() && v.Number().Float != 0:
+			edit.Replace(v, zero)
+		case (kind == document.Array || kind == document.Object) && !v.IsEmpty():
+			edit.Clear(v)
+		default:
+			continue
+		}
+		cleared++
+	}
+	t.commit(&edit, r, func() { replyLength(r, cleared) })
+}

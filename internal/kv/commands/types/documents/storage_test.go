@@ -1,0 +1,198 @@
+package documents_test
+
+import (
+	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/valuefile"
+	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
+	"github.com/ringkv/ringkv/test/long"
+	"github.com/ringkv/ringkv/test/seeds"
+)
+
+var key = []byte("k")
+
+// randomCommand returns a command for the key that holds an inventory. Its size moves between small and large.
+func randomCommand(random *rand.Rand) string {
+	i, j := random.IntN(300), random.IntN(600)
+	commands := []string{
+		"JSON.SET k $ " + inventory(j),
+		fmt.Sprintf("JSON.SET k $.items[%d].name %s", i, inventory(i/10)),
+		fmt.Sprintf("JSON.GET k $.items[%d:%d] $.last", i, j),
+		fmt.Sprintf("JSON.DEL k $.items[%d:%d]", i, j),
+		fmt.Sprintf("JSON.NUMINCRBY k $.items[?(@.id>%d)].count 1000", j),
+		fmt.Sprintf(`JSON.MERGE k $.items[%d,%d] {"tags":null,"note":"%s"}`, i, j, strings.Repeat("x", 10*j)),
+		fmt.Sprintf("JSON.ARRINSERT k $.items %d %s", i/10, inventory(j/2)),
+		fmt.Sprintf("JSON.ARRPOP k $.items %d", i),
+		fmt.Sprintf("JSON.ARRTRIM k $.items %d %d", i/10, j),
+		fmt.Sprintf("JSON.MSET k $.items[%d].sold true k $.last %d", i, j),
+		"JSON.GET k",
+	}
+	return commands[random.IntN(len(commands))]
+}
+
+func contextOf(st *store.Store) *command.Context {
+	c := catalogtest.NewContext()
+	c.Store = st
+	return c
+}
+
+func snapshotOf(t *testing.T, st *store.Store) []byte {
+	var b bytes.Buffer
+	snapshot := st.Snapshot()
+	defer snapshot.Release()
+	_, err := snapshot.WriteTo(&b)
+	require.NoError(t, err)
+	return b.Bytes()
+}
+
+func spillAll(t *testing.T, st *store.Store) {
+	var transfer store.Transfer
+	for complete := false; !complete; {
+		complete = st.Tiering.CollectUnused(&transfer, true)
+		require.NoError(t, transfer.Write())
+		st.Tiering.Install(&transfer)
+	}
+	require.True(t, st.Len() == 0 || st.Tiering.HasCold())
+}
+
+// Each function runs a command on a replica that keeps its data in a different way, and returns the reply.
+var replicas = map[string]func(t *testing.T, st *store.Store) func(line string) string{
+	"restored from a snapshot": func(t *testing.T, st *store.Store) func(string) string {
+		return func(line string) string {
+			require.NoError(t, st.Restore(bytes.NewReader(snapshotOf(t, st))))
+			return run(contextOf(st), line, 2)
+		}
+	},
+	"reloaded as on a standby": func(t *testing.T, st *store.Store) func(string) string {
+		return func(line string) string {
+			require.NoError(t, store.DivideSnapshot(bytes.NewReader(snapshotOf(t, st)), 8<<10, st.Reload))
+			return run(contextOf(st), line, 2)
+		}
+	},
+	"rolled back beside a snapshot": func(t *testing.T, st *store.Store) func(string) string {
+		return func(line string) string {
+			before, snapshot := snapshotOf(t, st), st.Snapshot()
+			defer snapshot.Release()
+			st.Begin()
+			run(contextOf(st), line, 2)
+			st.Rollback()
+			reply := run(contextOf(st), line, 2)
+			var later bytes.Buffer
+			_, err := snapshot.WriteTo(&later)
+			require.NoError(t, err)
+			require.True(t, bytes.Equal(before, later.Bytes()), "the command has changed the snapshot")
+			return reply
+		}
+	},
+	"cold": func(t *testing.T, st *store.Store) func(string) string {
+		files, found, err := valuefile.Open(valuefile.Options{FS: crashfs.New(), Dir: "/values", FileBytes: 1 << 20})
+		require.NoError(t, err)
+		t.Cleanup(func() {
+			files.Close()
+			found.Close()
+		})
+		st.Tiering.UseVolume(store.NewVolume(files, 0))
+		return func(line string) (reply string) {
+			spillAll(t, st)
+			var loads store.Loads
+			defer loads.Release()
+			for {
+				st.BeginAttempt(&loads, 4)
+				if loads.Try(func() { reply = run(contextOf(st), line, 2) }); st.EndAttempt() {
+					return reply
+				}
+				require.NoError(t, loads.Fetch())
+			}
+		}
+	},
+	"borrowed by a transaction": func(t *testing.T, st *store.Store) func(string) string {
+		return func(line string) string {
+			it, _ := st.Get(key)
+			partial := store.NewPartial(func(_ []byte, refs []store.NodeRef) [][]byte {
+				body, ok := st.NodeAt(it, refs[0])
+				require.True(t, ok)
+				return [][]byte{body}
+			})
+			partial.Adopt(key, it, st.Seed())
+			reply, text := run(contextOf(partial.Store), line, 2), run(contextOf(partial.Store), "JSON.GET k", 2)
+			run(contextOf(st), line, 2)
+			require.Equal(t, run(contextOf(st), "JSON.GET k", 2), text)
+			return reply
+		}
+	},
+}
+
+func TestReplicasAgreeHoweverTheyKeepADocument(t *testing.T) {
+	for name, open := range replicas {
+		t.Run(name, func(t *testing.T) {
+			random, plain, other := seeds.Rand(t), catalogtest.NewContext(), store.New(1)
+			runOnOther := open(t, other)
+			for line, n := "JSON.SET k $ "+inventory(400), 0; n < long.Pick(200, 5000); line, n = randomCommand(random), n+1 {
+				require.Equal(t, run(plain, line, 2), runOnOther(line), "%.100s", line)
+				require.Equal(t, plain.Store.Hash(), other.Hash(), "%.100s", line)
+			}
+			run(plain, "JSON.DEL k", 2)
+			for plain.Store.Reclaim(100) {
+			}
+			require.Zero(t, plain.Store.Bytes(), "every piece is freed")
+		})
+	}
+}
+
+func TestOnlySnapshotsWithDocumentsNeedANewerVersion(t *testing.T) {
+	c := catalogtest.NewContext()
+	addedKinds := func() []byte { return []byte{snapshotOf(t, c.Store)[10], c.Store.Export([][]byte{key})[10]} }
+	run(c, "JSON.SET k $ 1", 2)
+	require.Equal(t, []byte{1, 1}, addedKinds())
+	run(c, "SET k v", 2)
+	require.Equal(t, []byte{0, 0}, addedKinds())
+}
+
+func TestDocumentsTakeLittleMoreMemoryThanTheirText(t *testing.T) {
+	for _, test := range []struct{ keys, items int }{{16_000, 13}, {16, 13_000}} {
+		c, text := catalogtest.NewContext(), inventory(test.items)
+		for i := range test.keys {
+			run(c, fmt.Sprint("JSON.SET key:", i, " $ ", text), 2)
+		}
+		require.Less(t, float64(c.Store.MemoryBytes())/float64(test.keys*len(text)), 1.15, "%d bytes each", len(text))
+	}
+}
+
+// modulePayload is the DUMP payload of {"a":[1,"é"]} in the encoding of ReJSON-RL, without the version and the checksum.
+const modulePayload = "\x07\x81\x45\xe2\x52\x38\xdf\x91\x2c\x03\x05\x0e" + `{"a":[1,"é"]}` + "\x00"
+
+func TestPayloads(t *testing.T) {
+	c, descriptor := catalogtest.NewContext(), valuetype.Of(store.Document)
+	require.True(t, descriptor.Restore(c, key, []byte(modulePayload), c.Now+5000))
+	require.Equal(t, []string{`{"a":[1,"é"]}`, ":5"}, []string{run(c, "JSON.GET k", 2), run(c, "TTL k", 2)})
+	require.Equal(t, modulePayload, string(descriptor.AppendRDB(nil, c, key, c.Item(key), command.MaxReplyBytes)))
+
+	for _, damaged := range []string{
+		modulePayload[:20], strings.Replace(modulePayload, "[1,", "[1;", 1), strings.Replace(modulePayload, "\x2c\x03", "\x2c\x02", 1),
+	} {
+		require.False(t, descriptor.Restore(c, key, []byte(damaged), 0))
+	}
+
+	large := inventory(2000)
+	run(c, "JSON.SET k $ "+large, 2)
+	payload := descriptor.AppendRDB(nil, c, key, c.Item(key), command.MaxReplyBytes)
+	require.True(t, descriptor.Restore(c, key, payload, 0))
+	require.Equal(t, []string{large, ":-1"}, []string{run(c, "JSON.GET k", 2), run(c, "TTL k", 2)})
+
+	var file bytes.Buffer
+	w := rdb.NewWriter(&file)
+	require.NoError(t, store.EachRecord(bytes.NewReader(snapshotOf(t, c.Store)), w.Add))
+	require.NoError(t, w.Close())
+	require.True(t, bytes.Contains(file.Bytes(), append([]byte("\x07\x01k"), payload[1:]...)), "a file has the key before the same value")
+}
