@@ -57,7 +57,7 @@ func (d directory) append(s summary) directory {
 	return binary.LittleEndian.AppendUint16(d, uint16(s.commas))
 }
 
-// appendMoved appends the entries from first up to end of another directory, whose pieces then follow those of d.
+// appendMoved appends the entries from first up to end of another directory, and moves their offsets to the end of d.
 func (d directory) appendMoved(other directory, first, end int) directory {
 	from, shift := len(d), uint32(d.start(d.len())-other.start(first))
 	d = append(d, other[first*entryBytes:end*entryBytes]...)

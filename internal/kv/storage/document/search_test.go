@@ -241,7 +241,9 @@ func TestSearchBoundsItsWork(t *testing.T) {
 	} {
 		path, err := ParsePath([]byte(test.path))
 		require.NoError(t, err)
-		_, err = NewSearch(store(test.text).text()).Find(path)
+		s := NewSearch(store(test.text).text())
+		s.steps -= long.Pick[int64](baseSteps*15/16, 0)
+		_, err = s.Find(path)
 		require.ErrorIs(t, err, test.want, "%.100s", test.path)
 	}
 }

@@ -163,7 +163,7 @@ func (v Value) Element(i int) (element Value, ok bool) {
 	return Value{text: v.text, head: offset, start: offset, depth: v.depth + 1}, passed == i && !isCloser(v.text.at(offset))
 }
 
-// member returns the value of the member of an Object with a label. It returns false if there is none, along with the place of the
+// member returns the value of the member of an Object with a label. Without such a member, it returns false and the place of the
 // closing brace.
 func (v Value) member(label []byte) (member Value, ok bool) {
 	offset, ok := v.text.findMember(v.inside(), label)

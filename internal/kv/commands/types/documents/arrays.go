@@ -35,7 +35,7 @@ func fromStart(index, n int) int {
 	return index
 }
 
-// nearest returns the index of the element that is nearest to the given one, or 0 if there is none.
+// nearest returns the index of the element that is nearest to the given one, or 0 for an empty array.
 func nearest(index, n int) int { return max(min(fromStart(index, n), n-1), 0) }
 
 func element(array document.Value, i int) document.Value {

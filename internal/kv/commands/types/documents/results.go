@@ -53,7 +53,7 @@ type change[T any] struct {
 	reply func(r *command.Reply, result T)
 }
 
-// run makes the change. With a JSONPath, the reply is like that of a read. With a legacy path, it is the last result.
+// run makes the change. With a JSONPath, the reply is an array, as for a read. With a legacy path, it is the last result.
 func (ch change[T]) run(t *target, r *command.Reply) {
 	var edit document.Edit
 	if results, ok := ch.collect(t, &edit, r); ok {
