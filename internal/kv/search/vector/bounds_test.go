@@ -37,7 +37,8 @@ func checkBounds(t *testing.T, space Space, vectors [][]float64) {
 		for i, v := range vectors {
 			if distance := q.Distance(v); !(lower[i] <= distance && distance <= upper[i]) {
 				shown := min(len(v), 8)
-				t.Fatalf("%v: %v is not in [%v, %v] for vectors that start with %v and %v", space, distance, lower[i], upper[i], query[:shown], v[:shown])
+				t.Fatalf("%v: %v is not in [%v, %v] for vectors that start with %v and %v",
+					space, distance, lower[i], upper[i], query[:shown], v[:shown])
 			}
 		}
 	}

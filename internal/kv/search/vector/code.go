@@ -14,9 +14,9 @@ const (
 	headerSize = 16
 	// stackDimensions is the size up to which AppendCode needs no memory from the heap.
 	stackDimensions = 4096
-	// angleSlack, in radians, covers the rounding in rotate: at most 13 float32 operations in a row, each with a relative error of 2^-24.
+	// angleSlack, in radians, covers the rounding in rotate: at most 15 float32 operations in a row, each with a relative error of 2^-24.
 	// It also covers the rounding of the angle itself.
-	angleSlack = 2e-6
+	angleSlack = 3e-6
 )
 
 // header relates levels to their original vector.

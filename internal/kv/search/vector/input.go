@@ -65,8 +65,11 @@ func (e Element) decode(dst []float64, blob []byte) int {
 		}
 	case Float16:
 		for i := range dst {
-			half := float16.Frombits(binary.LittleEndian.Uint16(blob[2*i : 2*i+2 : len(blob)]))
-			if dst[i] = float64(half.Float32()); !half.IsFinite() {
+			bits := binary.LittleEndian.Uint16(blob[2*i : 2*i+2 : len(blob)])
+			if exponent := bits >> 10 & 0x1f; exponent != 0 && exponent != 0x1f {
+				// A normal number needs only a new exponent bias, which is several times faster than the general conversion.
+				dst[i] = math.Float64frombits(uint64(bits>>15)<<63 | (uint64(bits&0x7fff)<<42 + (1023-15)<<52))
+			} else if dst[i] = float64(float16.Frombits(bits).Float32()); exponent == 0x1f {
 				return i
 			}
 		}
@@ -97,7 +100,8 @@ func (e Element) format() (fractionBits, minExponent int, largest float64) {
 // powerOfTwo requires an exponent from -1022 to 1023.
 func powerOfTwo(exponent int) float64 { return math.Float64frombits(uint64(exponent+1023) << 52) }
 
-func finite(x float64) bool { return x-x == 0 } //nolint:staticcheck // the difference is NaN for NaN and the infinities
+// finite relies on the difference being NaN for NaN and the infinities.
+func finite(x float64) bool { return x-x == 0 }
 
 func notFinite(index int, x float64) error {
 	return fmt.Errorf("vector element %d is %g, expected a finite number", index, x)

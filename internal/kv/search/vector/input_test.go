@@ -36,6 +36,16 @@ func TestDecodeReadsLittleEndianElementsIntoTheBuffer(t *testing.T) {
 	}
 }
 
+func TestDecodeConvertsEveryFiniteFloat16(t *testing.T) {
+	for bits := range 1 << 16 {
+		half := float16.Frombits(uint16(bits))
+		got, err := Space{Dimensions: 1, Element: Float16}.Decode(nil, []byte{byte(bits), byte(bits >> 8)})
+		if (err == nil) != half.IsFinite() || err == nil && got[0] != float64(half.Float32()) {
+			t.Fatalf("%#04x: got %v, %v, want %v", bits, got, err, half)
+		}
+	}
+}
+
 func TestDecodeSaysWhatIsWrong(t *testing.T) {
 	for _, c := range []struct {
 		element    Element

@@ -27,7 +27,7 @@ func TestDistancesHaveTheirDefinedValues(t *testing.T) {
 		{Float16, Cosine, v{3, 4}, v{4, 3}, float64(float32(0.04))},
 		{Float64, Cosine, v{3, 4}, v{4, 3}, 0.040000000000000036},
 		{Float64, Cosine, v{0.1, 0.2, 0.7}, v{0.1, 0.2, 0.7}, 0},
-		{Float64, Cosine, v{0.1, 0.2, 0.3}, v{0.7, 1.4, 2.1}, 0},
+		{Float64, Cosine, v{0.1, 0.5}, v{0.3, 1.5}, 0}, // the computed cosine exceeds 1
 		{Float32, Cosine, v{0, 0}, v{4, 3}, 1},
 		{Float32, Cosine, v{0, 0}, v{0, 0}, 1},
 		{Float32, L2, v{0x1p100}, v{0}, math.Inf(1)},
