@@ -1,0 +1,237 @@
+package aggregate
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+)
+
+// reducer is a REDUCE with resolved names.
+type reducer struct {
+	function *reducerFunction
+	slot     int
+	by       ordering
+}
+
+type reducerFunction struct {
+	name          string
+	takesProperty bool
+	takesOrder    bool
+	start         func(*reducer) accumulator
+}
+
+// accumulator is the state of one reducer in one group. Its result must not depend on the order of add and merge.
+// Both copy what they keep, and return the number of bytes by which the accumulator has grown.
+type accumulator interface {
+	add(r *record) (grown int64)
+	merge(d *decoder) (grown int64)
+	appendTo(dst []byte) []byte
+	result() Value
+}
+
+var reducerFunctions = []reducerFunction{
+	{"COUNT", false, false, func(*reducer) accumulator { return new(counter) }},
+	{"COUNT_DISTINCT", true, false, func(r *reducer) accumulator { return &distinct{slot: r.slot} }},
+	{"SUM", true, false, func(r *reducer) accumulator { return &summer{slot: r.slot} }},
+	{"MIN", true, false, func(r *reducer) accumulator { return &extreme{slot: r.slot, sign: -1, best: math.Inf(-1)} }},
+	{"MAX", true, false, func(r *reducer) accumulator { return &extreme{slot: r.slot, sign: 1, best: math.Inf(-1)} }},
+	{"AVG", true, false, func(r *reducer) accumulator { return &summer{slot: r.slot, averages: true} }},
+	{"TOLIST", true, false, func(r *reducer) accumulator { return &distinct{slot: r.slot, lists: true} }},
+	{"FIRST_VALUE", true, true, func(r *reducer) accumulator { return &firstValue{reducer: r} }},
+}
+
+func findReducer(name string) (*reducerFunction, error) {
+	var names []string
+	for i, f := range reducerFunctions {
+		if strings.EqualFold(name, f.name) {
+			return &reducerFunctions[i], nil
+		}
+		names = append(names, f.name)
+	}
+	return nil, fmt.Errorf("reducer %.64q is not supported; the reducers are %s", name, strings.Join(names, ", "))
+}
+
+// usage returns the error for wrong arguments.
+func (f *reducerFunction) usage() error {
+	switch {
+	case f.takesOrder:
+		return fmt.Errorf("%s takes a property, optionally followed by BY property [ASC | DESC]", f.name)
+	case f.takesProperty:
+		return fmt.Errorf("%s takes one property", f.name)
+	default:
+		return fmt.Errorf("%s takes no arguments", f.name)
+	}
+}
+
+// counter is COUNT.
+type counter struct{ rows int64 }
+
+func (c *counter) add(*record) int64 {
+	c.rows++
+	return 0
+}
+
+func (c *counter) merge(d *decoder) int64 {
+	c.rows = d.addTo(c.rows)
+	return 0
+}
+
+func (c *counter) appendTo(dst []byte) []byte { return binary.AppendUvarint(dst, uint64(c.rows)) }
+
+func (c *counter) result() Value { return Number(float64(c.rows)) }
+
+// summer is SUM and AVG. It skips values that are not numeric. Without any, both are NaN, as in Redis 8.
+type summer struct {
+	slot     int
+	averages bool
+	count    int64
+	sum      exactSum
+}
+
+func (s *summer) add(r *record) int64 {
+	x, ok := r.values[s.slot].Float()
+	if !ok {
+		return 0
+	}
+	before := s.sum.size()
+	s.count++
+	s.sum.add(x)
+	return s.sum.size() - before
+}
+
+func (s *summer) merge(d *decoder) int64 {
+	before := s.sum.size()
+	s.count = d.addTo(s.count)
+	s.sum.merge(d)
+	return s.sum.size() - before
+}
+
+func (s *summer) appendTo(dst []byte) []byte {
+	return s.sum.appendTo(binary.AppendUvarint(dst, uint64(s.count)))
+}
+
+func (s *summer) result() Value {
+	switch {
+	case s.count == 0:
+		return Number(math.NaN())
+	case s.averages:
+		return Number(s.sum.round() / float64(s.count))
+	default:
+		return Number(s.sum.round())
+	}
+}
+
+// extreme is MAX, and with a sign of -1 it is MIN. It skips NaN and values that are not numeric.
+type extreme struct {
+	slot int
+	sign float64
+	best float64 // multiplied by sign
+}
+
+func (e *extreme) add(r *record) int64 {
+	if x, ok := r.values[e.slot].Float(); ok && x*e.sign > e.best {
+		e.best = x * e.sign
+	}
+	return 0
+}
+
+func (e *extreme) merge(d *decoder) int64 {
+	e.best = max(e.best, d.float())
+	return 0
+}
+
+func (e *extreme) appendTo(dst []byte) []byte { return appendFloat(dst, e.best) }
+
+func (e *extreme) result() Value { return Number(e.best * e.sign) }
+
+// distinct is COUNT_DISTINCT and TOLIST. It skips missing values and nulls. TOLIST takes the elements of a list, so lists never nest.
+type distinct struct {
+	slot    int
+	lists   bool
+	encoded map[string]struct{}
+}
+
+func (s *distinct) add(r *record) int64 { return s.insert(r.values[s.slot]) }
+
+func (s *distinct) insert(v Value) (grown int64) {
+	if s.lists && v.Kind() == KindList {
+		for _, element := range v.List() {
+			grown += s.insert(element)
+		}
+		return grown
+	}
+	var buffer [64]byte
+	key := appendValue(buffer[:0], v)
+	if _, found := s.encoded[string(key)]; found || !v.Exists() {
+		return 0
+	}
+	if s.encoded == nil {
+		s.encoded, grown = map[string]struct{}{}, 3*entrySize // a map allocates several entries at once
+	}
+	s.encoded[string(key)] = struct{}{}
+	return grown + int64(entrySize+len(key))
+}
+
+func (s *distinct) merge(d *decoder) (grown int64) {
+	for range d.items {
+		grown += s.insert(d.value())
+	}
+	return grown
+}
+
+func (s *distinct) appendTo(dst []byte) []byte {
+	dst = appendCount(dst, len(s.encoded))
+	for key := range s.encoded {
+		dst = append(dst, key...)
+	}
+	return dst
+}
+
+func (s *distinct) result() Value {
+	if !s.lists {
+		return Number(float64(len(s.encoded)))
+	}
+	elements := make([]Value, 0, len(s.encoded))
+	for key := range s.encoded {
+		d := decoder{rest: key}
+		elements = append(elements, d.scalar())
+	}
+	slices.SortFunc(elements, ascending)
+	return List(elements)
+}
+
+// firstValue is FIRST_VALUE. It takes the first row even if that lacks the property, so that several of them describe the same row.
+type firstValue struct {
+	reducer *reducer
+	first   record // its values are the property and the value of BY; it has none before the first row
+}
+
+func (f *firstValue) add(r *record) int64 {
+	values := [2]Value{r.values[f.reducer.slot]}
+	if by := f.reducer.by; len(by) > 0 {
+		values[1] = r.values[by[0].slot]
+	}
+	return f.offer(&record{rank: r.rank, key: r.key, values: values[:]})
+}
+
+func (f *firstValue) offer(r *record) int64 {
+	order := ordering{{slot: 1, descending: len(f.reducer.by) > 0 && f.reducer.by[0].descending}}
+	if f.first.values != nil && order.compare(r, &f.first) >= 0 {
+		return 0
+	}
+	before := f.first.size()
+	f.first = r.clone()
+	return f.first.size() - before
+}
+
+func (f *firstValue) merge(d *decoder) int64 {
+	r := record{values: make([]Value, 2)}
+	d.record(&r)
+	return f.offer(&r)
+}
+
+func (f *firstValue) appendTo(dst []byte) []byte { return appendRecord(dst, &f.first) }
+
+func (f *firstValue) result() Value { return orNull(f.first.values[0]) }
