@@ -1,0 +1,95 @@
+package execute
+
+import (
+	"github.com/ringkv/ringkv/internal/kv/search/aggregate"
+	"github.com/ringkv/ringkv/internal/kv/search/query"
+	"github.com/ringkv/ringkv/internal/kv/search/record"
+	"github.com/ringkv/ringkv/internal/kv/search/wire"
+)
+
+// Row is a result of an aggregation.
+type Row = []aggregate.Field
+
+// pipeline passes rows to the first stage of an aggregation.
+type pipeline struct {
+	*aggregate.Partial
+	request *query.Request
+	input   aggregate.Row
+}
+
+func newPipeline(r *query.Request) *pipeline {
+	return &pipeline{Partial: r.Plan.NewPartial(), request: r}
+}
+
+func (p *pipeline) add(rows []row) error {
+	in := &p.input
+	for i := range rows {
+		in.Key, in.Rank, in.Values, in.All = rows[i].Key, -rows[i].Score, in.Values[:0], in.All[:0]
+		if p.request.Nearest != nil {
+			in.Rank = rows[i].Distance
+		}
+		r := wire.NewReader(rows[i].content)
+		for range p.request.Outputs {
+			switch v := readValue(r); v.Kind {
+			case record.Number:
+				in.Values = append(in.Values, aggregate.Number(v.Number))
+			case record.String:
+				in.Values = append(in.Values, aggregate.String(v.Text))
+			default:
+				in.Values = append(in.Values, aggregate.Value{})
+			}
+		}
+		for r.More() {
+			in.All = append(in.All, aggregate.Field{Name: string(r.Bytes()), Value: aggregate.String(r.Bytes())})
+		}
+		if !r.IsDone() {
+			return errMalformed
+		}
+		if err := p.Add(in); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// aggregate returns what the first stage makes of the partition's matches.
+func (r *run) aggregate() ([]byte, error) {
+	p, scratch := newPipeline(r.Request), wire.Writer{}
+	err := inBatches(r.matches.All(), func(batch []row) error {
+		scratch.Buf = scratch.Buf[:0]
+		if err := r.fill(batch, &scratch); err != nil {
+			return err
+		}
+		if err := p.add(batch); err != nil {
+			return err
+		}
+		return r.reserve(2*p.Size() + int64(len(scratch.Buf))) // with its encoding
+	})
+	if err != nil {
+		return nil, err
+	}
+	return p.AppendTo(nil), nil
+}
+
+func (j *Job) mergeAggregation(parts [][]byte, maxBytes int64) (*Result, error) {
+	p := newPipeline(j.Request)
+	if j.Request.Nearest != nil { // only now is it known which rows the pipeline gets
+		rows, _, err := j.readRows(parts)
+		if err == nil {
+			err = p.add(rows)
+		}
+		if parts = nil; err != nil {
+			return nil, err
+		}
+	}
+	for _, part := range parts {
+		if err := p.Merge(part); err != nil {
+			return nil, err
+		}
+		if p.Size() > maxBytes {
+			return nil, aggregate.ErrTooLarge
+		}
+	}
+	result, err := p.Finish(maxBytes)
+	return &Result{Total: int(result.Total), Rows: result.Rows}, err
+}

@@ -1,0 +1,175 @@
+package execute
+
+import (
+	"iter"
+	"slices"
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/search/index"
+	"github.com/ringkv/ringkv/internal/kv/search/query"
+	"github.com/ringkv/ringkv/internal/kv/search/record"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/search/wire"
+)
+
+// run is a search or an aggregation in one partition.
+type run struct {
+	*Job
+	*query.Request
+	view    *index.View
+	reserve Reserve
+	matches *index.Matches
+	numbers []float64 // for index.Measure
+}
+
+func (r *run) match(encodedStatistics []byte) (err error) {
+	if r.matches, err = r.view.Match(r.Query); err != nil || !r.NeedsScores() {
+		return err
+	}
+	var statistics *index.Statistics
+	switch {
+	case len(encodedStatistics) > 0:
+		statistics, err = r.decodeStatistics(encodedStatistics)
+	case r.Request.NeedsStatistics():
+		statistics, err = r.matches.Statistics()
+	}
+	if err != nil {
+		return err
+	}
+	return r.matches.Score(statistics)
+}
+
+// row is a match on its way to the result.
+type row struct {
+	index.Hit
+	// order is the sort value, if hasOrder is set.
+	order    []byte
+	hasOrder bool
+	// content has a value for each of Request.Outputs, and then the names and values of Request.OutputsAll.
+	content []byte
+}
+
+// batchRows is the number of rows that are loaded before their memory is accounted for.
+const batchRows = 32
+
+// inBatches calls f with the rows of some hits at a time. It reuses the slice.
+func inBatches(hits iter.Seq[index.Hit], f func([]row) error) error {
+	batch := make([]row, 0, batchRows)
+	for h := range hits {
+		if batch = append(batch, row{Hit: h}); len(batch) == batchRows {
+			if err := f(batch); err != nil {
+				return err
+			}
+			batch = batch[:0]
+		}
+	}
+	return f(batch)
+}
+
+func keysOf(rows []row) [][]byte {
+	keys := make([][]byte, len(rows))
+	for i := range rows {
+		keys[i] = rows[i].Key
+	}
+	return keys
+}
+
+// isKnown reports whether an output needs no record. A search returns numbers as they are spelled, which the index does not keep.
+func (r *run) isKnown(o query.Output) bool {
+	if f := o.Selector.Field; f != nil && !o.IsKey && !o.IsScore {
+		return r.Kind == Aggregate && (f.Type == schema.Numeric || f.Sortable && f.KeepsCase && r.Definition.IsOfHashes())
+	}
+	return o.IsKey || o.IsScore || r.isNearest(o.Distance)
+}
+
+func (r *run) isNearest(d *query.Distance) bool { return r.Nearest != nil && d == r.Nearest.Distance }
+
+// fill sets the content of rows. It appends that to w.
+func (r *run) fill(rows []row, w *wire.Writer) error {
+	write := func(i int, rec *record.Record) error {
+		from := len(w.Buf)
+		for n := range r.Outputs {
+			v, err := r.value(&r.Outputs[n], &rows[i], rec)
+			if err != nil {
+				return err
+			}
+			writeValue(w, v)
+		}
+		if r.OutputsAll {
+			rec.Each(func(name, value []byte) {
+				w.Bytes(name)
+				w.Bytes(value)
+			})
+		}
+		rows[i].content = w.Buf[from:]
+		return nil
+	}
+	if r.OutputsAll || slices.ContainsFunc(r.Outputs, func(o query.Output) bool { return !r.isKnown(o) }) {
+		return r.view.Load(keysOf(rows), write)
+	}
+	for i := range rows {
+		if err := write(i, nil); err != nil {
+			return err
+		}
+	}
+	return r.view.Interrupt()
+}
+
+// value returns an output of a row. rec may be nil if the output is known.
+func (r *run) value(o *query.Output, of *row, rec *record.Record) (record.Value, error) {
+	switch f := o.Selector.Field; {
+	case o.IsKey:
+		_, name := ring.ParseStoredKey(of.Key)
+		return record.Value{Kind: record.String, Text: name}, nil
+	case o.IsScore:
+		return record.Value{Kind: record.Number, Number: of.Score}, nil
+	case o.Distance != nil:
+		if distance, ok := r.distance(o.Distance, of, rec); ok {
+			return record.Value{Kind: record.Number, Number: distance}, nil
+		}
+	case !r.isKnown(*o):
+		return rec.Get(&o.Selector)
+	default:
+		if term, ok := of.SortValue(f); ok && f.Type == schema.Numeric {
+			return record.Value{Kind: record.Number, Number: index.DecodeNumber(term)}, nil
+		} else if ok {
+			return record.Value{Kind: record.String, Text: term}, nil
+		}
+	}
+	return record.Value{}, nil
+}
+
+func (r *run) distance(d *query.Distance, of *row, rec *record.Record) (float64, bool) {
+	if r.isNearest(d) {
+		return of.Distance, true
+	}
+	return index.Measure(rec, d, &r.numbers)
+}
+
+func writeValue(w *wire.Writer, v record.Value) {
+	if w.Int(int(v.Kind)); v.Kind != record.Missing {
+		w.Bytes(v.Text)
+	}
+	if v.Kind == record.Number {
+		w.Float(v.Number)
+	}
+}
+
+func readValue(r *wire.Reader) (v record.Value) {
+	if v.Kind = record.Kind(r.Int()); v.Kind != record.Missing {
+		v.Text = r.Bytes()
+	}
+	if v.Kind == record.Number {
+		v.Number = r.Float()
+	}
+	return v
+}
+
+// textOf returns a value as a search returns it. A computed number has the digits that Redis gives it.
+func textOf(v record.Value) []byte {
+	if v.Kind == record.Number && len(v.Text) == 0 {
+		return strconv.AppendFloat(nil, v.Number, 'g', 12, 64)
+	}
+	return v.Text
+}

@@ -1,0 +1,227 @@
+package index
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"math"
+
+	"github.com/ringkv/ringkv/internal/kv/search/arguments"
+	"github.com/ringkv/ringkv/internal/kv/search/record"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/search/text"
+	"github.com/ringkv/ringkv/internal/kv/search/wire"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// An entry is all that an index knows of a key: pairs of a column and a term, in the encoding of package wire. The terms of a field are:
+//
+//	TAG       each tag
+//	TEXT      each word but the stop words, with valueBoundary between the strings of an array
+//	NUMERIC   each number, as AppendNumber encodes it
+//	GEO       the latitude and the longitude of each point, likewise
+//	VECTOR    the code of each vector; see package vector
+
+// These columns precede those of the fields.
+const (
+	expiryColumn      = iota // the key's expiry time
+	fieldExpiryColumn        // the earliest expiry time of a hash's fields
+	failureColumn            // why the value cannot be indexed; the entry then has no fields
+	markColumn               // the fields that are missing or empty; see appendMark
+	firstFieldColumn
+)
+
+func fieldColumn(f *schema.Field) int { return firstFieldColumn + 2*f.Number }
+
+// sortColumn returns the column whose first term gives the order of a document. That is the whole value for a sortable string.
+func sortColumn(f *schema.Field) int {
+	if f.Type == schema.Numeric {
+		return fieldColumn(f)
+	}
+	return fieldColumn(f) + 1
+}
+
+// textColumns returns an element for each column of an index, which is true for those with words.
+func textColumns(d *schema.Definition) []bool {
+	isText := make([]bool, firstFieldColumn+2*len(d.Fields))
+	for _, f := range d.Fields {
+		isText[fieldColumn(f)] = f.Type == schema.Text
+	}
+	return isText
+}
+
+// HasSortValue reports whether the index holds what Hit.SortValue returns for a field.
+func HasSortValue(f *schema.Field) bool { return f.Type == schema.Numeric || f.Sortable }
+
+// valueBoundary keeps a phrase from spanning two strings. No word is empty.
+var valueBoundary = []byte{}
+
+// The marks.
+const (
+	markMissing = 'm'
+	markEmpty   = 'e'
+)
+
+func appendMark(dst []byte, mark byte, f *schema.Field) []byte {
+	return binary.BigEndian.AppendUint16(append(dst, mark), uint16(f.Number))
+}
+
+const numberBytes = 8
+
+// AppendNumber appends bytes that are in the same order as the numbers. n must not be NaN.
+func AppendNumber(dst []byte, n float64) []byte {
+	if n < 0 {
+		return binary.BigEndian.AppendUint64(dst, ^math.Float64bits(n))
+	}
+	return binary.BigEndian.AppendUint64(dst, math.Float64bits(n)|1<<63) // which also turns -0 into 0
+}
+
+// DecodeNumber reads the result of AppendNumber.
+func DecodeNumber(term []byte) float64 {
+	bits := binary.BigEndian.Uint64(term)
+	if bits>>63 == 0 {
+		return math.Float64frombits(^bits)
+	}
+	return math.Float64frombits(bits &^ (1 << 63))
+}
+
+// extractor makes the entries of an index. It is not safe for concurrent use.
+type extractor struct {
+	definition *schema.Definition
+
+	// These are reused, so that most entries allocate nothing.
+	record  record.Record
+	entry   wire.Writer
+	term    []byte
+	values  []record.Value
+	numbers []float64
+}
+
+// maxKeptEntry is the capacity up to which an extractor reuses its buffers.
+const maxKeptEntry = 64 << 10
+
+// extract returns the entry of a key, without the hash fields that have expired at now. It is valid until the next call.
+func (e *extractor) extract(st *store.Store, key []byte, it store.Item, now int64) []byte {
+	if cap(e.entry.Buf) > maxKeptEntry {
+		*e = extractor{definition: e.definition}
+	}
+	e.entry.Buf = e.entry.Buf[:0]
+	if it.ExpireAt != 0 {
+		e.addNumber(expiryColumn, float64(it.ExpireAt))
+	}
+	if it.Kind == store.Hash && it.NextExpiry() != 0 {
+		e.addNumber(fieldExpiryColumn, float64(it.NextExpiry()))
+	}
+	withoutFields := len(e.entry.Buf)
+	e.record.Open(st, key, it, now)
+	for _, f := range e.definition.Fields {
+		if err := e.addField(f); err != nil {
+			e.entry.Buf = e.entry.Buf[:withoutFields]
+			e.add(failureColumn, fmt.Appendf(nil, "field %s: %v", arguments.Shown(f.Name), err))
+			break
+		}
+	}
+	e.record = record.Record{} // it and the values would keep parts of the store in memory
+	clear(e.values[:cap(e.values)])
+	return e.entry.Buf
+}
+
+func (e *extractor) add(column int, term []byte) {
+	e.entry.Int(column)
+	e.entry.Bytes(term)
+}
+
+// addBuilt adds a term that was appended to e.term[:0].
+func (e *extractor) addBuilt(column int, term []byte) {
+	e.term = term
+	e.add(column, term)
+}
+
+func (e *extractor) addNumber(column int, n float64) { e.addBuilt(column, AppendNumber(e.term[:0], n)) }
+
+func (e *extractor) addMark(mark byte, f *schema.Field) {
+	e.addBuilt(markColumn, appendMark(e.term[:0], mark, f))
+}
+
+func (e *extractor) addField(f *schema.Field) (err error) {
+	count := 0
+	if f.Type == schema.Vector {
+		err = e.record.EachVector(f, &e.numbers, func(v []float64) {
+			if count++; !f.NoIndex {
+				e.addBuilt(fieldColumn(f), f.Space.AppendCode(e.term[:0], v))
+			}
+		})
+	} else if e.values, err = e.record.AppendValues(e.values[:0], f); err == nil {
+		count, err = len(e.values), e.addValues(f)
+	}
+	if count == 0 && f.IndexMissing {
+		e.addMark(markMissing, f)
+	}
+	return err
+}
+
+func (e *extractor) addValues(f *schema.Field) error {
+	if f.Sortable && f.Type != schema.Numeric && len(e.values) > 0 {
+		e.addBuilt(sortColumn(f), AppendSortText(e.term[:0], f, e.values[0].Text))
+	}
+	for i, v := range e.values {
+		switch {
+		case f.Type == schema.Numeric:
+			e.addNumber(fieldColumn(f), v.Number)
+		case f.NoIndex:
+		case f.Type == schema.Geo:
+			p, err := record.ParsePoint(v.Text)
+			if err != nil {
+				return err
+			}
+			e.addBuilt(fieldColumn(f), AppendNumber(AppendNumber(e.term[:0], p.Latitude), p.Longitude))
+		case f.Type == schema.Tag:
+			e.addTags(f, v.Text)
+		default:
+			if i > 0 {
+				e.add(fieldColumn(f), valueBoundary)
+			}
+			e.addWords(f, v.Text)
+		}
+	}
+	return nil
+}
+
+// AppendSortText appends the form in which a string of a field is sorted.
+func AppendSortText(dst []byte, f *schema.Field, value []byte) []byte {
+	if f.KeepsCase {
+		return append(dst, value...)
+	}
+	return text.AppendLower(dst, value)
+}
+
+func (e *extractor) addTags(f *schema.Field, value []byte) {
+	for more := true; more; {
+		tag := value
+		if more = f.Separator != 0; more {
+			tag, value, more = bytes.Cut(value, []byte{f.Separator})
+		}
+		switch tag = bytes.TrimFunc(tag, isBlank); {
+		case len(tag) == 0 && f.IndexEmpty:
+			e.addMark(markEmpty, f)
+		case len(tag) == 0:
+		case f.CaseSensitive:
+			e.add(fieldColumn(f), tag)
+		default:
+			e.addBuilt(fieldColumn(f), text.AppendLower(e.term[:0], tag))
+		}
+	}
+}
+
+func isBlank(c rune) bool { return c == ' ' || '\t' <= c && c <= '\r' }
+
+func (e *extractor) addWords(f *schema.Field, value []byte) {
+	if len(value) == 0 && f.IndexEmpty {
+		e.addMark(markEmpty, f)
+	}
+	for word := range text.Words(value) {
+		if !e.definition.StopWords[string(word)] {
+			e.add(fieldColumn(f), word)
+		}
+	}
+}

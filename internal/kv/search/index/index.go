@@ -1,0 +1,158 @@
+package index
+
+import (
+	"sync"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// Source is a store that goroutines share. state.Store implements it.
+type Source interface {
+	// Update calls f under the write lock.
+	Update(f func(*store.Store))
+	// Fetch calls f under the read lock, and again as long as f misses cold values of about that many keys.
+	Fetch(keys int, f func(*store.Store)) error
+	// View calls f under the read lock.
+	View(f func(*store.Store))
+}
+
+// Memory is the size of an index in bytes. Garbage is the share of deleted documents, which merges free.
+type Memory struct{ Live, Garbage int64 }
+
+// Config holds what an Index depends on.
+type Config struct {
+	Definition *schema.Definition
+	Source     Source
+	// OnResize receives every change of the index's size. OnWork reports that Step has something to do. Neither may block.
+	OnResize func(growth Memory)
+	OnWork   func()
+}
+
+// Index is one index of one store. It is safe for concurrent use.
+type Index struct {
+	config Config
+
+	mu        sync.Mutex // guards the fields below; it is taken after the store's lock
+	entries   *entries   // replaced when the index is emptied
+	extractor extractor
+	// pending holds the keys that have no entry yet, because making it would have held the store's lock for too long.
+	pending  map[string]bool
+	scan     scan
+	reported Memory
+	isClosed bool
+}
+
+// scan is the progress of adding the keys that no event has announced.
+type scan struct {
+	isDone bool
+	cursor uint64
+}
+
+// New returns an empty index. It must get all later events of the store through Apply, and has the earlier keys once Step has added them.
+func New(c Config) *Index {
+	x := &Index{config: c, extractor: extractor{definition: c.Definition}}
+	x.clear()
+	return x
+}
+
+func (x *Index) clear() {
+	x.entries, x.pending = &entries{isText: textColumns(x.config.Definition)}, map[string]bool{}
+}
+
+// Apply is a state.Subscriber.
+func (x *Index) Apply(st *store.Store, events []store.Event) {
+	d, isLocked := x.config.Definition, false
+	for i := range events {
+		e := &events[i]
+		isOfOneKey := e.Kind.IsOfOneKey() || e.Kind == store.ChangeLoad
+		if isOfOneKey && !d.Covers(e.Key) {
+			continue
+		}
+		if !isLocked {
+			x.mu.Lock()
+			isLocked = true
+		}
+		switch {
+		case isOfOneKey:
+			it, _ := st.Head(e.Key)
+			x.refresh(st, e.Key, it)
+		case e.Kind == store.ChangeClear && (len(e.Key) == 0 || ring.Database(e.Key) == d.Database):
+			x.clear()
+		case e.Kind == store.ChangeMerge:
+			x.scan = scan{}
+		case e.Kind == store.ChangeSplit, e.Kind == store.ChangeReset:
+			x.clear()
+			x.scan = scan{}
+		}
+	}
+	if isLocked {
+		x.unlock()
+	}
+}
+
+// refresh updates the entry of a key. it is the result of Store.Head. Expiry is left to the queries, so the index never depends on a clock.
+func (x *Index) refresh(st *store.Store, key []byte, it store.Item) {
+	if len(x.pending) > 0 {
+		delete(x.pending, string(key))
+	}
+	var entry []byte
+	switch {
+	case !it.Exists() || it.Kind != x.config.Definition.Kind:
+		x.entries.remove(key)
+	case it.IsCold(), it.HasTrees() && st.Peek(func(st *store.Store) { entry = x.extractor.extract(st, key, it, 0) }) > 0:
+		x.postpone(key)
+	case it.HasTrees():
+		x.entries.put(key, entry)
+	default:
+		x.entries.put(key, x.extractor.extract(st, key, it, 0))
+	}
+}
+
+// postpone leaves a key to a later step.
+func (x *Index) postpone(key []byte) {
+	x.entries.remove(key)
+	x.pending[string(key)] = true
+}
+
+// unlock reports the changes since the index was locked.
+func (x *Index) unlock() {
+	now := x.entries.memory()
+	if now != x.reported {
+		x.config.OnResize(Memory{now.Live - x.reported.Live, now.Garbage - x.reported.Garbage})
+		x.reported = now
+	}
+	hasWork := x.isScanning() || len(x.pending) > 0 || chooseMerge(x.entries.members) != nil
+	if x.mu.Unlock(); hasWork {
+		x.config.OnWork()
+	}
+}
+
+func (x *Index) isScanning() bool { return !x.scan.isDone && !x.isClosed }
+
+// Memory returns the size of the index.
+func (x *Index) Memory() Memory {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.reported
+}
+
+// Progress returns the share of the store's keys that the index has seen. It is 1 only if Read can serve queries.
+func (x *Index) Progress() float64 {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if x.scan.isDone {
+		return 1
+	}
+	return float64(x.scan.cursor) / store.CursorEnd
+}
+
+// Close frees the index, which must get no more events. Step then does nothing, and Read returns ErrNotBuilt.
+func (x *Index) Close() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.clear()
+	x.config.OnResize(Memory{-x.reported.Live, -x.reported.Garbage})
+	x.scan, x.reported, x.isClosed = scan{}, Memory{}, true
+}

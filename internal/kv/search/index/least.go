@@ -1,0 +1,45 @@
+package index
+
+import "slices"
+
+// Least keeps the N least of the items that it is given. It holds at most twice that many.
+type Least[T any] struct {
+	N       int
+	Compare func(a, b T) int
+
+	items  []T
+	isFull bool // the first N items are sorted
+}
+
+// Add offers an item.
+func (l *Least[T]) Add(item T) {
+	if last, isFull := l.Last(); l.N == 0 || isFull && l.Compare(item, last) >= 0 {
+		return
+	}
+	if l.items = append(l.items, item); len(l.items)/2 >= l.N || !l.isFull && len(l.items) == l.N {
+		l.items, l.isFull = l.sorted(), true
+	}
+}
+
+// Last returns an item that N others precede or equal, or false if there is none yet.
+func (l *Least[T]) Last() (last T, ok bool) {
+	if !l.isFull {
+		return last, false
+	}
+	return l.items[l.N-1], true
+}
+
+func (l *Least[T]) sorted() []T {
+	slices.SortFunc(l.items, l.Compare)
+	return l.items[:min(len(l.items), l.N)]
+}
+
+// Take returns the items in order, and starts over.
+func (l *Least[T]) Take() []T {
+	items := l.sorted()
+	l.items, l.isFull = nil, false
+	return items
+}
+
+// Len returns the number of items that are held.
+func (l *Least[T]) Len() int { return len(l.items) }

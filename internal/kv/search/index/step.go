@@ -1,0 +1,95 @@
+package index
+
+import "github.com/ringkv/ringkv/internal/kv/storage/store"
+
+const (
+	// A step of the scan delays the store's writes, so it ends after that many keys, or bytes of values that it has indexed.
+	scanKeys, scanBytes = 256, 256 << 10
+	// fetchKeys is the number of pending keys that are read together.
+	fetchKeys = 32
+)
+
+// Step does a part of the index's background work, and calls Config.OnWork if more is left. It may read the disk. With mayScan false, it
+// adds no keys that the index has not seen yet. Only one goroutine may call it at a time.
+func (x *Index) Step(mayScan bool) error {
+	x.mergeSome()
+	isSettled, err := x.addPending()
+	if isSettled && mayScan {
+		x.config.Source.View(x.scanSome)
+	}
+	return err
+}
+
+func (x *Index) mergeSome() {
+	x.mu.Lock()
+	es, g := x.entries, merge{}
+	inputs := chooseMerge(es.members)
+	for _, m := range inputs {
+		g.inputs = append(g.inputs, m.share())
+	}
+	if x.mu.Unlock(); inputs == nil {
+		return
+	}
+	result := newMember(g.run(es.isText))
+	x.mu.Lock()
+	defer x.unlock()
+	g.catchUp(result, inputs)
+	es.replace(inputs, result) // which has no effect if the index has been emptied meanwhile
+}
+
+// addPending indexes some of the pending keys, and reports whether it has tried all.
+func (x *Index) addPending() (isSettled bool, err error) {
+	x.mu.Lock()
+	keys := make([]string, 0, min(len(x.pending), fetchKeys))
+	for key := range x.pending {
+		if keys = append(keys, key); len(keys) == fetchKeys {
+			break
+		}
+	}
+	isSettled = len(keys) == len(x.pending)
+	if x.mu.Unlock(); len(keys) == 0 {
+		return true, nil
+	}
+	return isSettled, x.config.Source.Fetch(len(keys), func(st *store.Store) {
+		x.mu.Lock()
+		defer x.unlock()
+		for _, name := range keys {
+			if !x.pending[name] {
+				continue
+			}
+			// After a miss, the other keys are still read, so that one fetch serves them all.
+			key := []byte(name)
+			if it, exists := st.Get(key); exists {
+				if entry := x.extractor.extract(st, key, it, 0); !st.Tiering.Missed() {
+					x.entries.put(key, entry)
+				}
+			}
+			if !st.Tiering.Missed() {
+				delete(x.pending, name)
+			}
+		}
+	})
+}
+
+func (x *Index) scanSome(st *store.Store) {
+	x.mu.Lock()
+	defer x.unlock()
+	d := x.config.Definition
+	if x.isScanning() && st.Database(d.Database).Keys == 0 {
+		x.scan.isDone = true
+	}
+	for keys, bytes := 0, 0; x.isScanning() && keys < scanKeys && bytes < scanBytes; keys++ {
+		x.scan.cursor = st.Scan(x.scan.cursor, 1, func(key []byte, it store.Item) bool {
+			switch keys++; {
+			case it.Kind != d.Kind || !d.Covers(key):
+			case bytes >= scanBytes: // the scan cannot resume within a segment of the store
+				x.postpone(key)
+			default:
+				x.refresh(st, key, it)
+				bytes += max(it.Len(), len(x.extractor.entry.Buf))
+			}
+			return true
+		})
+		x.scan.isDone = x.scan.cursor == 0
+	}
+}

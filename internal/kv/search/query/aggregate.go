@@ -1,0 +1,92 @@
+package query
+
+import (
+	"math"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/search/aggregate"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+)
+
+// Cursor has the options of WITHCURSOR.
+type Cursor struct {
+	Count   int
+	MaxIdle time.Duration
+}
+
+// The defaults of a cursor. The idle time is also the longest.
+const (
+	defaultCursorCount = 1000
+	MaxCursorIdle      = 5 * time.Minute
+)
+
+const scoreProperty = "__score"
+
+// ParseAggregate parses the arguments of FT.AGGREGATE that follow the name of the index. The result does not alias them.
+func ParseAggregate(d *schema.Definition, args [][]byte) (*Request, error) {
+	p := newRequestParser(d, args)
+	steps := aggregate.NewParser(aggregate.Config{
+		IsField: func(name string) bool { return d.Field(name) != nil },
+		Parameter: func(name string) ([]byte, bool) {
+			value, exists := p.options.Params[name]
+			return value, exists
+		},
+	})
+	for p.More() {
+		switch n, err := steps.Step(p.Rest()); {
+		case err != nil:
+			return nil, err
+		case n > 0:
+			p.Skip(n)
+		case p.Accept("ADDSCORES"):
+			p.request.WithScores = true
+		case p.Accept("WITHCURSOR"):
+			p.parseCursor()
+		default:
+			p.parseCommonOption(p.Keyword())
+		}
+	}
+	if err := p.parseQuery(); err != nil {
+		return nil, err
+	}
+	if err := p.finishPlan(steps); err != nil {
+		return nil, err
+	}
+	request := p.request
+	return &request, nil
+}
+
+func (p *requestParser) parseCursor() {
+	c := &Cursor{Count: defaultCursorCount, MaxIdle: MaxCursorIdle}
+	for p.request.Cursor = c; ; {
+		switch {
+		case p.Accept("COUNT"):
+			c.Count = p.Int(1, math.MaxInt32)
+		case p.Accept("MAXIDLE"):
+			c.MaxIdle = min(time.Duration(p.Int(1, math.MaxInt32))*time.Millisecond, MaxCursorIdle)
+		default:
+			return
+		}
+	}
+}
+
+func (p *requestParser) finishPlan(steps *aggregate.Parser) (err error) {
+	r := &p.request
+	var computed []string
+	if r.WithScores {
+		computed = append(computed, scoreProperty)
+	}
+	for _, d := range r.Distances {
+		computed = append(computed, d.Name)
+	}
+	if r.Plan, err = steps.Finish(computed); err != nil {
+		return err
+	}
+	for _, input := range r.Plan.Inputs() {
+		o := p.output(input.Name)
+		o.IsScore = r.WithScores && input.Name == scoreProperty
+		r.Outputs = append(r.Outputs, o)
+	}
+	r.OutputsAll = r.Plan.LoadsAll()
+	return p.Err()
+}

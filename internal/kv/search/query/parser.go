@@ -1,0 +1,264 @@
+package query
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/search/text"
+)
+
+// The limits of a query.
+const (
+	MaxDepth   = 256
+	MaxClauses = 100_000 // words, tags and other conditions
+	maxEdits   = 3
+)
+
+// Options holds what a command says about its query.
+type Options struct {
+	// Dialect is 1 or 2.
+	Dialect int
+	Params  map[string][]byte
+	// Verbatim turns off stemming.
+	Verbatim, NoStopWords bool
+	// Fields, unless it is nil, restricts words to these text fields.
+	Fields []*schema.Field
+	// Proximity applies to every intersection that has none of its own.
+	Proximity *Proximity
+}
+
+// parser is a recursive descent parser for this grammar. Its methods return nil for a clause that has only stop words.
+//
+//	query    =  clauses [ "=>" "[" KNN ... "]" [ attributes ] ]
+//	clauses  =  unary+ { "|" unary+ }           in dialect 2
+//	         =  ( unary { "|" unary } )+        in dialect 1, where consecutive words also count as one primary
+//	unary    =  ( "-" | "~" ) unary  |  primary [ attributes ]
+//	primary  =  "(" clauses ")"  |  "@" field ...  |  "*"  |  ismissing(@field)  |  '"' word* '"'  |  word
+type parser struct {
+	scanner
+	Options
+	definition     *schema.Definition
+	query          Query
+	scope          []*schema.Field // of the next word
+	depth, clauses int
+}
+
+// Parse parses a query on an index. The result aliases neither the text nor the parameters.
+func Parse(d *schema.Definition, src []byte, o Options) (*Query, error) {
+	p := &parser{scanner: scanner{src: src, params: o.Params}, Options: o, definition: d}
+	p.scope = p.searchable(d.Fields)
+	if p.query.Root = p.parseClauses(); p.query.Root == nil {
+		p.query.Root = &Or{}
+	}
+	if p.accept("=>") {
+		p.parseNearest()
+	}
+	if p.skipSpace(); !p.atEnd() {
+		p.syntaxError("expected the end of the query")
+	}
+	if p.err != nil {
+		return nil, p.err
+	}
+	return &p.query, nil
+}
+
+// searchable returns those of the fields in which words are looked up.
+func (p *parser) searchable(fields []*schema.Field) []*schema.Field {
+	return slices.DeleteFunc(slices.Clone(fields), func(f *schema.Field) bool {
+		return f.Type != schema.Text || f.NoIndex || p.Fields != nil && !slices.Contains(p.Fields, f)
+	})
+}
+
+func (p *parser) parseClauses() Node {
+	if p.Dialect == 1 {
+		return p.parseIntersection(func() Node { return p.parseUnion(p.parseUnary) })
+	}
+	return p.parseUnion(func() Node { return p.parseIntersection(p.parseUnary) })
+}
+
+func (p *parser) parseUnion(parseChild func() Node) Node {
+	children := appendNode(nil, parseChild())
+	for p.accept("|") {
+		if !p.seesClause() {
+			p.syntaxError("expected a clause after |")
+		}
+		children = appendNode(children, parseChild())
+	}
+	return combine(children, &Or{Children: children})
+}
+
+func (p *parser) parseIntersection(parseChild func() Node) Node {
+	var children []Node
+	for p.seesClause() {
+		children = appendNode(children, parseChild())
+	}
+	return combine(children, &And{Children: children, Proximity: p.Proximity})
+}
+
+func appendNode(nodes []Node, n Node) []Node {
+	if n == nil {
+		return nodes
+	}
+	return append(nodes, n)
+}
+
+// combine returns parent, unless it has fewer than two children.
+func combine(children []Node, parent Node) Node {
+	switch len(children) {
+	case 0:
+		return nil
+	case 1:
+		return children[0]
+	}
+	return parent
+}
+
+// seesClause skips the punctuation that has no meaning, and reports whether a clause is next.
+func (p *parser) seesClause() bool {
+	for ; !p.atEnd(); p.at++ {
+		switch c := p.peek(0); {
+		case c == '-' && isDigit(p.peek(1)): // as in covid-19, which is stored as two words
+		case strings.IndexByte(")|", c) >= 0, c == '=' && p.peek(1) == '>':
+			return false
+		case !text.IsSeparator(c), strings.IndexByte(`(-~@*%"{}[]`, c) >= 0, p.seesParameter():
+			return true
+		}
+	}
+	return false
+}
+
+func (p *parser) parseUnary() Node {
+	if p.depth++; p.depth > MaxDepth {
+		p.failf("the query is nested more than %d levels deep: remove some parentheses", MaxDepth)
+	}
+	defer func() { p.depth-- }()
+	switch {
+	case !p.seesClause():
+		p.syntaxError("expected a clause")
+	case p.accept("-"):
+		if child := p.parseUnary(); child != nil {
+			return &Not{Child: child}
+		}
+	case p.accept("~"):
+		if child := p.parseUnary(); child != nil {
+			return &Optional{Child: child}
+		}
+	default:
+		n := p.parsePrimary()
+		for p.acceptAttributes() {
+			n = p.parseAttributes(n)
+		}
+		return n
+	}
+	return nil
+}
+
+// countClause enforces MaxClauses.
+func (p *parser) countClause() {
+	if p.clauses++; p.clauses > MaxClauses {
+		p.failf("the query has more than %d words, tags and conditions: divide it into several", MaxClauses)
+	}
+}
+
+func (p *parser) parsePrimary() Node {
+	p.countClause()
+	switch {
+	case p.accept("("):
+		n := p.parseClauses()
+		p.expect(")")
+		return n
+	case p.sees("@"):
+		return p.parseFieldClause()
+	case p.accept("ismissing("):
+		return p.parseMissing()
+	case p.accept(`"`):
+		return p.parsePhrase()
+	case p.sees("w'"):
+		p.failf("w'...' patterns are not supported: put * at the start or the end of a word")
+		return nil
+	case !p.seesWord() && p.accept("*"):
+		return &And{}
+	case !p.seesWord():
+		p.syntaxError("tags and ranges must follow a field, as in @color:{red} and @price:[1 10]")
+		return nil
+	}
+	words := appendNode(nil, p.parseWord())
+	for p.Dialect == 1 && p.seesClause() && p.seesWord() && !p.sees("ismissing(") {
+		p.countClause()
+		words = appendNode(words, p.parseWord())
+	}
+	return combine(words, &And{Children: words, Proximity: p.Proximity})
+}
+
+func (p *parser) seesWord() bool {
+	c := p.peek(0)
+	return !text.IsSeparator(c) || c == '%' || p.seesParameter() || c == '*' && (!text.IsSeparator(p.peek(1)) || p.peek(1) == '$')
+}
+
+// parseWord parses word, word*, *word, *word* and %word%.
+func (p *parser) parseWord() Node {
+	w := &Word{}
+	for p.acceptAdjacent('%') {
+		w.Edits++
+	}
+	if w.AnyStart = w.Edits == 0 && p.acceptAdjacent('*'); p.seesParameter() {
+		w.Text = text.AppendUnescaped(nil, p.parameter())
+	} else if w.Text = p.word(); len(w.Text) == 0 {
+		p.syntaxError("expected a word")
+	}
+	w.Text, w.AnyEnd = text.AppendLower(nil, w.Text), w.Edits == 0 && p.acceptAdjacent('*')
+	for range w.Edits {
+		if !p.acceptAdjacent('%') || w.Edits > maxEdits {
+			p.syntaxError("a fuzzy word has one to three % on each side")
+		}
+	}
+	if w.Edits > 0 || w.AnyStart || w.AnyEnd {
+		return p.addWord(w)
+	}
+	if p.isStopWord(w.Text) {
+		return nil
+	}
+	if !p.Verbatim {
+		w.Stem = text.Stem(string(w.Text))
+	}
+	return p.addWord(w)
+}
+
+func (p *parser) isStopWord(word []byte) bool {
+	return !p.NoStopWords && p.definition.StopWords[string(word)]
+}
+
+func (p *parser) addWord(w *Word) Node {
+	w.Fields, w.Number = p.scope, len(p.query.Words)
+	p.query.Words = append(p.query.Words, w)
+	return w
+}
+
+// parsePhrase parses what follows an opening quote.
+func (p *parser) parsePhrase() Node {
+	phrase := p.until(`"`)
+	if p.expect(`"`); len(phrase) == 0 {
+		var fields []Node
+		for _, f := range p.scope {
+			if f.IndexEmpty || len(p.scope) == 1 {
+				fields = append(fields, p.emptyValue(f))
+			}
+		}
+		return &Or{Children: fields}
+	}
+	var words []Node
+	for word := range text.Words(phrase) {
+		if p.countClause(); p.err == nil && !p.isStopWord(word) {
+			words = append(words, p.addWord(&Word{Pattern: Pattern{Text: slices.Clone(word)}}))
+		}
+	}
+	return combine(words, &And{Children: words, Proximity: &Proximity{InOrder: true}})
+}
+
+func (p *parser) emptyValue(f *schema.Field) Node {
+	if !f.IndexEmpty {
+		p.failf("Use `INDEXEMPTY` in field creation in order to index and query for empty strings")
+	}
+	return &Empty{Field: f}
+}

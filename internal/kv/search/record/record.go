@@ -1,0 +1,136 @@
+// Package record reads the fields of a hash or a JSON document, in the same way for an index and for the results of a search.
+package record
+
+import (
+	"fmt"
+
+	"github.com/ringkv/ringkv/internal/kv/search/arguments"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/storage/document"
+	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// Record is the value of a key. It and the texts that it returns alias the store.
+type Record struct {
+	hash keyspace.Hash
+	text *document.Text // nil for a hash
+}
+
+// Open makes r the value of a key that holds a hash or a document. Hash fields that have expired at now, in Unix milliseconds, are missing.
+func (r *Record) Open(st *store.Store, key []byte, it store.Item, now int64) {
+	if it.Kind == store.Hash {
+		r.hash, r.text = keyspace.OpenHash(st, key, it, now), nil
+		return
+	}
+	d := keyspace.OpenDocument(st, key, it)
+	r.text = d.Text()
+}
+
+// Kind tells what a Value holds.
+type Kind uint8
+
+// The kinds of values.
+const (
+	Missing Kind = iota
+	String
+	Number
+)
+
+// Value is the content of a field. A Number may have its stored spelling in Text.
+type Value struct {
+	Kind   Kind
+	Text   []byte
+	Number float64
+}
+
+// AppendValues appends what the record has for a field that is not a vector. A path may match several values, and an array stands for its
+// elements. The error says why a value does not fit the field's type.
+func (r *Record) AppendValues(dst []Value, f *schema.Field) ([]Value, error) {
+	if r.text == nil {
+		v := r.hashField(f.Identifier, f.Type == schema.Numeric)
+		if v.Kind == String && f.Type == schema.Numeric {
+			return dst, fmt.Errorf("'%s' is not a number", arguments.Shown(v.Text))
+		}
+		if v.Kind != Missing {
+			dst = append(dst, v)
+		}
+		return dst, nil
+	}
+	matches, err := document.NewSearch(r.text).Find(f.Path)
+	add := func(v document.Value) {
+		switch t := v.Type(); {
+		case t == document.Null:
+		case t.IsNumber() && f.Type == schema.Numeric:
+			dst = append(dst, Value{Kind: Number, Number: v.Number().Float})
+		case t == document.String && f.Type != schema.Numeric:
+			dst = append(dst, Value{Kind: String, Text: v.Content()})
+		case t == document.Boolean && f.Type == schema.Tag:
+			dst = append(dst, Value{Kind: String, Text: v.AppendTo(nil)})
+		default:
+			err = fmt.Errorf("a %s field cannot hold a JSON %s", f.Type, t)
+		}
+	}
+	for _, match := range matches {
+		if match.Type() != document.Array {
+			add(match)
+			continue
+		}
+		for element := range match.Entries() {
+			add(element)
+		}
+	}
+	return dst, err
+}
+
+// EachVector calls visit with what the record has for a vector field. It decodes into *buf, and keeps that for the next call.
+func (r *Record) EachVector(f *schema.Field, buf *[]float64, visit func([]float64)) (err error) {
+	if r.text == nil {
+		if blob := r.hashField(f.Identifier, false); blob.Kind != Missing {
+			if *buf, err = f.Space.Decode(*buf, blob.Text); err == nil {
+				visit(*buf)
+			}
+		}
+		return err
+	}
+	matches, err := document.NewSearch(r.text).Find(f.Path)
+	for _, match := range matches {
+		if match.Type() == document.Null {
+			continue
+		}
+		if *buf, err = appendNumbers((*buf)[:0], match); err == nil {
+			err = f.Space.Round(*buf)
+		}
+		if err != nil {
+			return err
+		}
+		visit(*buf)
+	}
+	return err
+}
+
+func appendNumbers(dst []float64, array document.Value) ([]float64, error) {
+	if array.Type() != document.Array {
+		return dst, fmt.Errorf("a vector must be an array of numbers, not a JSON %s", array.Type())
+	}
+	for element := range array.Entries() {
+		if !element.Type().IsNumber() {
+			return dst, fmt.Errorf("a vector cannot hold a JSON %s", element.Type())
+		}
+		dst = append(dst, element.Number().Float)
+	}
+	return dst, nil
+}
+
+func (r *Record) hashField(name string, isNumeric bool) Value {
+	f, exists := r.hash.Get([]byte(name))
+	if !exists {
+		return Value{}
+	}
+	if isNumeric {
+		if n, ok := arguments.ParseNumber(f.Value); ok {
+			return Value{Kind: Number, Text: f.Value, Number: n}
+		}
+	}
+	return Value{Kind: String, Text: f.Value}
+}

@@ -1,0 +1,81 @@
+package record
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/search/arguments"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/storage/document"
+	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+// Selector names a part of a record that a search returns.
+type Selector struct {
+	// Field is set if the part is in the schema.
+	Field *schema.Field
+
+	identifier string
+	path       *document.Path // nil if no document has the part
+}
+
+// Select returns the selector for the name of a field in the schema, or else for a hash field or a JSON path.
+func Select(d *schema.Definition, name string) (Selector, error) {
+	if f := d.Field(name); f != nil {
+		return Selector{Field: f, identifier: f.Identifier, path: &f.Path}, nil
+	}
+	if d.Kind == store.Hash || !strings.HasPrefix(name, "$") {
+		return Selector{identifier: name}, nil
+	}
+	path, err := document.ParsePath([]byte(name))
+	if err != nil {
+		return Selector{}, fmt.Errorf("'%s' is not a JSON path: %w", arguments.Shown(name), err)
+	}
+	return Selector{path: &path}, nil
+}
+
+// Get returns a part of the record. Of a path, that is its first match: a string without its quotes, a boolean as 1 or 0, and an
+// array or object as JSON. A null is missing.
+func (r *Record) Get(s *Selector) (Value, error) {
+	if r.text == nil {
+		return r.hashField(s.identifier, s.Field != nil && s.Field.Type == schema.Numeric), nil
+	}
+	if s.path == nil {
+		return Value{}, nil
+	}
+	matches, err := document.NewSearch(r.text).Find(*s.path)
+	if len(matches) == 0 {
+		return Value{}, err
+	}
+	switch v := matches[0]; v.Type() {
+	case document.Null:
+		return Value{}, nil
+	case document.String:
+		return Value{Kind: String, Text: v.Content()}, nil
+	case document.Integer, document.Float:
+		return Value{Kind: Number, Text: v.AppendTo(nil), Number: v.Number().Float}, nil
+	case document.Boolean:
+		if v.Bool() {
+			return Value{Kind: Number, Text: []byte("1"), Number: 1}, nil
+		}
+		return Value{Kind: Number, Text: []byte("0")}, nil
+	default:
+		return Value{Kind: String, Text: v.AppendTo(nil)}, nil
+	}
+}
+
+// Each calls visit for every field of a hash. A document is one field, which is named $.
+func (r *Record) Each(visit func(name, value []byte)) {
+	if r.text != nil {
+		visit([]byte("$"), r.text.Root().AppendTo(nil))
+		return
+	}
+	r.hash.Each(func(f keyspace.Field) bool {
+		visit(f.Name, f.Value)
+		return true
+	})
+}
+
+// IsEmpty reports whether the record is a hash whose fields have all expired.
+func (r *Record) IsEmpty() bool { return r.text == nil && r.hash.Len() == 0 }
