@@ -29,6 +29,8 @@ const (
 	MaxProperties = 1024
 	// MaxGroupsPerRow is the number of groups that one row can join, if it is grouped by lists.
 	MaxGroupsPerRow = 10_000
+	// MaxBytesPerRow is what such a row can add to those groups in total.
+	MaxBytesPerRow = 64 << 20
 )
 
 // ErrTooLarge is returned by Partial.Finish if the rows exceed the memory that it may use.

@@ -12,7 +12,8 @@ const (
 	accumulatorSize = 96
 )
 
-var errGroupsPerRow = fmt.Errorf("the lists that GROUPBY names put one row into more than %d groups", MaxGroupsPerRow)
+var errGroupsPerRow = fmt.Errorf("GROUPBY may copy a row with lists into at most %d groups and %d MiB",
+	MaxGroupsPerRow, MaxBytesPerRow>>20)
 
 // grouper collects rows in groups.
 type grouper struct {
@@ -34,6 +35,9 @@ func (g *grouper) add(r *record) error {
 			return errGroupsPerRow
 		}
 	}
+	if combinations > 1 && int64(combinations)*g.cost(r) > MaxBytesPerRow {
+		return errGroupsPerRow
+	}
 	for combination := range combinations {
 		g.key = g.key[:0]
 		for _, slot := range g.keys {
@@ -49,6 +53,26 @@ func (g *grouper) add(r *record) error {
 		}
 	}
 	return nil
+}
+
+// cost estimates the bytes that r adds to a new group. The actual growth cannot serve as a limit, because it depends on earlier rows.
+func (g *grouper) cost(r *record) (bytes int64) {
+	for _, slot := range g.keys {
+		bytes += r.values[slot].Size() / int64(max(1, len(r.values[slot].List())))
+	}
+	for _, reducer := range g.reducers {
+		bytes += accumulatorSize
+		if reducer.function.takesProperty {
+			bytes += r.values[reducer.slot].Size()
+		}
+		if reducer.function.takesOrder {
+			bytes += int64(len(r.key))
+		}
+		for _, by := range reducer.by {
+			bytes += r.values[by.slot].Size()
+		}
+	}
+	return bytes
 }
 
 // appendKey makes missing values, nulls and empty lists the same key.

@@ -58,6 +58,10 @@ func (o ordering) compare(a, b *record) int {
 			return order
 		}
 	}
+	return comparePositions(a, b)
+}
+
+func comparePositions(a, b *record) int {
 	if order := cmp.Compare(a.rank, b.rank); order != 0 {
 		return order
 	}

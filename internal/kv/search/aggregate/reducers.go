@@ -209,27 +209,30 @@ type firstValue struct {
 }
 
 func (f *firstValue) add(r *record) int64 {
-	values := [2]Value{r.values[f.reducer.slot]}
-	if by := f.reducer.by; len(by) > 0 {
-		values[1] = r.values[by[0].slot]
+	var by Value
+	if len(f.reducer.by) > 0 {
+		by = r.values[f.reducer.by[0].slot]
 	}
-	return f.offer(&record{rank: r.rank, key: r.key, values: values[:]})
+	return f.offer(r, r.values[f.reducer.slot], by)
 }
 
-func (f *firstValue) offer(r *record) int64 {
-	order := ordering{{slot: 1, descending: len(f.reducer.by) > 0 && f.reducer.by[0].descending}}
-	if f.first.values != nil && order.compare(r, &f.first) >= 0 {
-		return 0
+// offer keeps the value if its row comes first. It reads only the position of r.
+func (f *firstValue) offer(r *record, value, by Value) int64 {
+	if f.first.values != nil {
+		descending := len(f.reducer.by) > 0 && f.reducer.by[0].descending
+		if order := compareValues(by, f.first.values[1], descending); order > 0 || order == 0 && comparePositions(r, &f.first) >= 0 {
+			return 0
+		}
 	}
 	before := f.first.size()
-	f.first = r.clone()
+	f.first = record{rank: r.rank, key: strings.Clone(r.key), values: []Value{value.Clone(), by.Clone()}}
 	return f.first.size() - before
 }
 
 func (f *firstValue) merge(d *decoder) int64 {
 	r := record{values: make([]Value, 2)}
 	d.record(&r)
-	return f.offer(&r)
+	return f.offer(&r, r.values[0], r.values[1])
 }
 
 func (f *firstValue) appendTo(dst []byte) []byte { return appendRecord(dst, &f.first) }

@@ -134,8 +134,8 @@ func numeric(f func(float64) float64) body {
 
 // checkKind returns an error unless args[i] is of the given kind.
 func checkKind(args []Value, i int, kind Kind) error {
-	if args[i].kind != kind {
-		return fmt.Errorf("argument %d must be %s, not %s", i+1, Value{kind: kind}.describe(), args[i].describe())
+	if args[i].Kind() != kind {
+		return fmt.Errorf("argument %d must be %s, not %s", i+1, kind.describe(), args[i].Kind().describe())
 	}
 	return nil
 }

@@ -125,7 +125,7 @@ func ordering(token string, holds func(order int) bool) operator {
 		}
 		order, ok := compareOperands(a, b)
 		if !ok {
-			return Value{}, fmt.Errorf("%s cannot compare %s with %s", token, a.describe(), b.describe())
+			return Value{}, fmt.Errorf("%s cannot compare %s with %s", token, a.Kind().describe(), b.Kind().describe())
 		}
 		return boolean(holds(order)), nil
 	})
@@ -133,7 +133,7 @@ func ordering(token string, holds func(order int) bool) operator {
 
 // compareOperands compares two strings or two lists as such, and anything else as numbers.
 func compareOperands(a, b Value) (order int, ok bool) {
-	if a.kind == b.kind {
+	if a.Kind() == b.Kind() {
 		return Compare(a, b), true
 	}
 	x, y, ok := floats(a, b)

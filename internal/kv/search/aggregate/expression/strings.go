@@ -22,7 +22,7 @@ func onStrings(b body) body {
 // changeCase returns a function of one string, which yields null for anything else.
 func changeCase(change func(string) string) body {
 	return func(e *Evaluator, args []Value) (Value, error) {
-		if args[0].kind != KindString {
+		if args[0].Kind() != KindString {
 			return Null(), nil
 		}
 		text := args[0].text

@@ -22,17 +22,26 @@ const (
 )
 
 // Value is a property of a row, or the result of an expression. The zero Value is missing.
+//
+// It has four words, because the compiler keeps no larger struct in registers.
 type Value struct {
 	text   string
 	number float64
-	list   *[]Value // a pointer, because lists are rare and values are copied often
-	kind   Kind
+	shape  *shape // nil if missing
 }
+
+// shape is the kind of a value, and the elements of a list.
+type shape struct {
+	kind Kind
+	list []Value
+}
+
+var nullShape, numberShape, stringShape = shape{kind: KindNull}, shape{kind: KindNumber}, shape{kind: KindString}
 
 const valueSize = int64(unsafe.Sizeof(Value{}))
 
 // Null returns the null value.
-func Null() Value { return Value{kind: KindNull} }
+func Null() Value { return Value{shape: &nullShape} }
 
 // Number returns a number. There is only one zero and one NaN, so that equal numbers have equal bits.
 func Number(x float64) Value {
@@ -42,19 +51,19 @@ func Number(x float64) Value {
 	case math.IsNaN(x):
 		x = math.NaN()
 	}
-	return Value{kind: KindNumber, number: x}
+	return Value{shape: &numberShape, number: x}
 }
 
 // String returns a string. It does not copy bytes, so they must not change while the value is in use. See Value.Clone.
 func String[T string | []byte](text T) Value {
 	if b, ok := any(text).([]byte); ok {
-		return Value{kind: KindString, text: unsafe.String(unsafe.SliceData(b), len(b))}
+		return Value{shape: &stringShape, text: unsafe.String(unsafe.SliceData(b), len(b))}
 	}
-	return Value{kind: KindString, text: string(text)}
+	return Value{shape: &stringShape, text: string(text)}
 }
 
 // List returns a list, without copying the elements. They must not be lists themselves.
-func List(elements []Value) Value { return Value{kind: KindList, list: &elements} }
+func List(elements []Value) Value { return Value{shape: &shape{KindList, elements}} }
 
 func boolean(b bool) Value {
 	if b {
@@ -64,17 +73,22 @@ func boolean(b bool) Value {
 }
 
 // Kind returns the type of v.
-func (v Value) Kind() Kind { return v.kind }
+func (v Value) Kind() Kind {
+	if v.shape == nil {
+		return KindMissing
+	}
+	return v.shape.kind
+}
 
 // Exists reports whether v is neither missing nor null.
-func (v Value) Exists() bool { return v.kind > KindNull }
+func (v Value) Exists() bool { return v.Kind() > KindNull }
 
 // List returns the elements of a list, and nil for other kinds.
 func (v Value) List() []Value {
-	if v.list == nil {
+	if v.shape == nil {
 		return nil
 	}
-	return *v.list
+	return v.shape.list
 }
 
 // Text returns the contents of a string, and "" for other kinds.
@@ -82,7 +96,7 @@ func (v Value) Text() string { return v.text }
 
 // Float returns a number, or the number that a string spells. As in Redis, the empty string is 0.
 func (v Value) Float() (x float64, ok bool) {
-	if v.kind == KindNumber {
+	if v.shape == &numberShape {
 		return v.number, true
 	}
 	return v.parseFloat()
@@ -90,7 +104,7 @@ func (v Value) Float() (x float64, ok bool) {
 
 func (v Value) parseFloat() (float64, bool) {
 	if v.text == "" {
-		return 0, v.kind == KindString
+		return 0, v.Kind() == KindString
 	}
 	x, err := strconv.ParseFloat(v.text, 64)
 	return x, err == nil
@@ -103,7 +117,7 @@ func (v Value) IsTrue() bool { return v.number != 0 || v.text != "" || len(v.Lis
 // The elements of a list are separated by commas. Missing and null values append nothing.
 func (v Value) AppendText(dst []byte) []byte {
 	switch x := v.number; {
-	case v.kind == KindList:
+	case v.Kind() == KindList:
 		for i, element := range v.List() {
 			if i > 0 {
 				dst = append(dst, ',')
@@ -111,7 +125,7 @@ func (v Value) AppendText(dst []byte) []byte {
 			dst = element.AppendText(dst)
 		}
 		return dst
-	case v.kind != KindNumber:
+	case v.Kind() != KindNumber:
 		return append(dst, v.text...)
 	case math.IsNaN(x):
 		return append(dst, "nan"...)
@@ -128,7 +142,7 @@ func (v Value) AppendText(dst []byte) []byte {
 
 // Clone returns a value that shares no memory with v.
 func (v Value) Clone() Value {
-	if v.kind == KindList {
+	if v.Kind() == KindList {
 		elements := make([]Value, len(v.List()))
 		for i, element := range v.List() {
 			elements[i] = element.Clone()
@@ -152,18 +166,18 @@ func (v Value) Size() int64 {
 // Unlike the comparison operators it converts nothing, because 9 < "10" < "8" < 9 would be a cycle.
 func Compare(a, b Value) int {
 	switch {
-	case a.kind != b.kind:
-		return cmp.Compare(a.kind, b.kind)
-	case a.kind == KindNumber:
+	case a.Kind() != b.Kind():
+		return cmp.Compare(a.Kind(), b.Kind())
+	case a.Kind() == KindNumber:
 		return cmp.Compare(a.number, b.number)
-	case a.kind == KindList:
+	case a.Kind() == KindList:
 		return slices.CompareFunc(a.List(), b.List(), Compare)
 	default:
 		return strings.Compare(a.text, b.text)
 	}
 }
 
-// describe names the kind of v in an error. Errors never quote a row's values, so that they do not depend on which row fails first.
-func (v Value) describe() string {
-	return [...]string{"a missing value", "null", "a number", "a string", "a list"}[v.kind]
+// describe names a kind in an error. Errors never quote a row's values, so that they do not depend on which row fails first.
+func (k Kind) describe() string {
+	return [...]string{"a missing value", "null", "a number", "a string", "a list"}[k]
 }
