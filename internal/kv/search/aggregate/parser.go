@@ -10,8 +10,6 @@ import (
 type Config struct {
 	// IsField reports whether the schema has an attribute. Steps can use attributes without LOAD.
 	IsField func(name string) bool
-	// IsSortable has no effect, because steps can use every attribute.
-	IsSortable func(name string) bool
 	// Computed lists the properties that the query yields for each document, such as __score. Parser.Finish takes more.
 	Computed []string
 	// Parameter returns the value of a $name in an expression. Only Parser.Finish calls it, so PARAMS may follow the steps.
