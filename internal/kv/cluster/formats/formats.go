@@ -138,8 +138,6 @@ const (
 	KeyGroups = 7
 	// MergedScripts lets a tentative transaction hold pipelined scripts. Unlike the scripts of a MULTI, they are stored.
 	MergedScripts = 7
+	// Documents adds JSON documents, in scripts too.
+	Documents = 7
 )
-
-// Documents adds JSON documents. No cluster can use them yet: clients take JSON.SET as proof that a server has search indexes too, so
-// both must arrive in the same format.
-const Documents = Latest + 1

@@ -10,7 +10,7 @@ import (
 func TestACLListOfNewerServersIsAccepted(t *testing.T) {
 	for _, line := range []string{
 		"on sanitize-payload resetchannels alldbs -@all +get (resetchannels alldbs -@all +set)",
-		"on ~* +@all -@array -@json -delex -json.set -client|import-source -commandlog|reset",
+		"on ~* +@all -@array -@json -delex -json.set -json.numpowby -ft.explain -ts.add -client|import-source -commandlog|reset",
 		"on ~* -@all +xackdel +vadd +arset",
 	} {
 		require.NoError(t, newUser("u").applyRules(strings.Fields(line), false), line)

@@ -22,6 +22,8 @@ const (
 	CategoryPubSub
 	CategoryScripting
 	CategoryStream
+	CategoryJSON
+	CategorySearch
 	CategoryWrite // also follows from the flag Write
 
 	categoryRead
@@ -41,6 +43,7 @@ var categoryNames = []struct {
 	{CategoryAdmin, "@admin"}, {categoryFast, "@fast"}, {categorySlow, "@slow"},
 	{CategoryBlocking, "@blocking"}, {CategoryDangerous, "@dangerous"}, {CategoryConnection, "@connection"},
 	{CategoryTransaction, "@transaction"}, {CategoryScripting, "@scripting"},
+	{CategoryJSON, "@json"}, {CategorySearch, "@search"},
 }
 
 // groupCategories maps every command group to the default category of its commands.
@@ -59,7 +62,8 @@ var groupCategories = map[string]Category{
 	"transactions": CategoryTransaction,
 	"pubsub":       CategoryPubSub,
 	"scripting":    CategoryScripting,
-	"json":         0,
+	"json":         CategoryJSON,
+	"search":       CategorySearch,
 	"server":       0, // derived from the flags
 	"cluster":      0,
 }

@@ -7,7 +7,7 @@ import (
 
 // MissingFeature is a feature of Redis whose commands are not in the table.
 type MissingFeature struct {
-	// Commands holds the full names in lower case, separated by spaces. All commands of a module are written as in json.*.
+	// Commands holds the full names in lower case, separated by spaces. All commands of a module are written as in ts.*.
 	Commands string
 	Name     string
 	Instead  string
@@ -15,7 +15,6 @@ type MissingFeature struct {
 
 // MissingFeatures covers every command of Redis 8.8 that ringkv lacks.
 var MissingFeatures = []MissingFeature{
-	{"json.*", "JSON documents", "Store JSON in a string or hash, and edit it in a script with cjson"},
 	{"ft.*", "search indexes", "Use a sorted set as an index"},
 	{"ts.*", "time series", "Use a sorted set or a stream"},
 	{"bf.* cf.*", "Bloom filters and Cuckoo filters", "Use a set, or SETBIT and BITFIELD"},
@@ -44,7 +43,7 @@ func missingFeature(name string) MissingFeature {
 	return MissingFeature{}
 }
 
-// ModuleOf returns what the module of a lower-case command name such as json.get provides, or "" for other names.
+// ModuleOf returns what the module of a lower-case command name such as ts.add provides, or "" unless that module is missing.
 func ModuleOf(name string) string {
 	if !strings.Contains(name, ".") {
 		return ""

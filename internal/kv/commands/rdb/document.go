@@ -35,8 +35,21 @@ func appendDocumentValue(dst []byte, parts [][]byte) []byte {
 
 // ReadDocument returns the text in the payload of a document, which need not be valid JSON. It returns false for any other payload.
 func ReadDocument(payload []byte) (text []byte, ok bool) {
-	r := reader{rest: payload, budget: maxDecompressedBytes}
-	if r.byte() != typeModule || r.number() != documentID || r.number() != moduleString {
+	if len(payload) == 0 || payload[0] != typeModule {
+		return nil, false
+	}
+	return readDocumentValue(payload[1:])
+}
+
+// isDocument reports whether a value of an RDB type starts like a document.
+func isDocument(id byte, value []byte) bool {
+	r := reader{rest: value}
+	return id == typeModule && r.number() == documentID && !r.bad
+}
+
+func readDocumentValue(value []byte) (text []byte, ok bool) {
+	r := reader{rest: value, budget: maxDecompressedBytes}
+	if r.number() != documentID || r.number() != moduleString {
 		return nil, false
 	}
 	text = r.string(make([]byte, 0, maxIntDigits))

@@ -8,10 +8,8 @@
 package valuetype
 
 import (
-	"slices"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -65,13 +63,8 @@ type Commands struct {
 	Length, Read, Put, Delete, Increment []string
 }
 
-// All returns the types that a cluster of this version can have, in the order of their kinds. The caller must not modify them.
-func All() []*Type { return available }
-
-var available = slices.DeleteFunc(slices.Clone(table[:]), func(t *Type) bool { return !t.IsAvailable() })
-
-// IsAvailable reports whether this version has the batch format of the type.
-func (t *Type) IsAvailable() bool { return t.Format <= formats.Latest }
+// All returns all types, in the order of their kinds. The caller must not modify them.
+func All() []*Type { return table[:] }
 
 // Collections returns the types that have elements.
 func Collections() (types []*Type) {
@@ -93,7 +86,7 @@ func Of(kind store.Kind) *Type {
 
 // ByJSONName returns the type with the given JSONName, or nil.
 func ByJSONName(name string) *Type {
-	for _, t := range available {
+	for _, t := range table {
 		if t.JSONName == name {
 			return t
 		}

@@ -79,6 +79,8 @@ var handlers = map[string]handler{
 	"module|load": rejectWith(msgNoModules),
 	"module|help": help,
 
+	"json.debug|help": help,
+
 	"function|load":    functionChange,
 	"function|delete":  functionChange,
 	"function|flush":   functionChange,

@@ -10,18 +10,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
 )
 
-var table = command.NewTable(documents.Commands)
-
-// callOf resolves a JSON command, or one from the catalog.
 func callOf(args [][]byte, proto uint8) *command.Call {
-	call, from := command.NewCall(nil, args, proto), catalog.Commands
-	if table.Lookup(args[0]) != nil {
-		from = table
-	}
-	call.Spec = from.Resolve(args, &call.Out)
+	call := command.NewCall(nil, args, proto)
+	call.Spec = catalog.Commands.Resolve(args, &call.Out)
 	return call
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
@@ -183,6 +184,11 @@ func TestPayloads(t *testing.T) {
 	} {
 		require.False(t, descriptor.Restore(c, key, []byte(damaged), 0))
 	}
+
+	restore := callOf([][]byte{[]byte("RESTORE"), []byte("copy"), []byte("0"), rdb.End([]byte(modulePayload), 0)}, 2)
+	require.Equal(t, formats.Documents, restore.Spec.NeededFormat(restore.Args))
+	restore.Run(c)
+	require.Equal(t, []string{"+ReJSON-RL", run(c, "DUMP k", 2)}, []string{run(c, "TYPE copy", 2), run(c, "DUMP copy", 2)})
 
 	large := inventory(2000)
 	run(c, "JSON.SET k $ "+large, 2)

@@ -3,8 +3,7 @@
 // Most commands take a key and a path. With a JSONPath, the reply is an array with a result for each match. With a legacy path, it is a
 // single result, and a path without a match is an error. A write changes all its matches or none.
 //
-// The behavior follows the documentation of Redis 8 and what its clients expect. Package catalog does not list the commands yet; see
-// formats.Documents.
+// The behavior follows the documentation of Redis 8 and what its clients expect.
 package documents
 
 import (
