@@ -59,6 +59,8 @@ type Context struct {
 	// XREADGROUP, or whose results are much larger than its arguments. It holds single-key commands with the same effect. The workspace
 	// clears it.
 	Equivalents [][][]byte
+	// EquivalentsGrowth, if set, has the bytes that each of them has added, which can be more than its size.
+	EquivalentsGrowth []int64
 	// ServerQueries, if set, lets scripts call commands that describe the server.
 	ServerQueries *ServerQueries
 	// HasNodeScope is set while a workspace runs a call with a NodeScope.
@@ -108,6 +110,10 @@ type Context struct {
 	hasRead bool // see recordRead
 	readAt  uint64
 	reads   *ReadSet // see CollectReads
+
+	// PathSteps counts the work of the paths that commands have evaluated in JSON documents, in the steps of package document. It is
+	// the same on every replica. A script clears it before each command.
+	PathSteps int64
 
 	grown  int64         // see Grown
 	growth growthAccount // see LimitGrowth

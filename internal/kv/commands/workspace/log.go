@@ -155,14 +155,14 @@ func (x *execution) written() int64 { return x.store.Written() + x.stringGrowth 
 // any, and otherwise the resulting values.
 func (x *execution) runAcrossPartitions(spec *command.Spec, args [][]byte, r *command.Reply) {
 	writes := x.phaseWrites(spec, args)
-	x.context.Equivalents = nil
+	x.context.Equivalents, x.context.EquivalentsGrowth = nil, nil
 	x.store.CopyLazily(true)
 	changed, events := notify.Capture(x.context, spec, args, r)
 	x.store.CopyLazily(false)
 	switch {
 	case len(changed) == 0:
 	case x.context.Equivalents != nil:
-		x.record(x.context.Equivalents)
+		x.recordEquivalents(x.context.Equivalents, x.context.EquivalentsGrowth)
 	case writes != nil:
 		x.record(writes)
 	case spec.Scope == command.Keys && (spec.KeysInterdependent == nil || !spec.KeysInterdependent(args)):
@@ -206,6 +206,16 @@ func perKey(spec *command.Spec, args, changed [][]byte) (commands [][][]byte) {
 		}
 	}
 	return commands
+}
+
+// recordEquivalents records single-key commands. growth may be nil.
+func (x *execution) recordEquivalents(commands [][][]byte, growth []int64) {
+	for i := range commands {
+		x.record(commands[i : i+1])
+		if last := &x.log.entries[len(x.log.entries)-1]; growth != nil && growth[i] > last.growth {
+			x.log.growth, last.growth = x.log.growth+growth[i]-last.growth, growth[i]
+		}
+	}
 }
 
 // record splits commands by partition and records the parts.

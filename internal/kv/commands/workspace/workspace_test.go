@@ -267,3 +267,12 @@ func TestScriptReservesItsWorkingMemory(t *testing.T) {
 	c.memory = 4 << 20
 	require.ErrorIs(t, c.execute(new(workspace.Cache), script).Err, workspace.ErrNoMemory)
 }
+
+func TestAWildcardAcrossPartitionsCountsEveryMatch(t *testing.T) {
+	c := newCluster(t, 4)
+	c.direct(c.call("JSON.SET a $ [" + strings.Repeat("0,", 999) + "0]"))
+	call := c.call(`JSON.MSET b $ 1 a $[*] "` + strings.Repeat("x", 998) + `"`)
+	require.InEpsilon(t, 1_000_000, c.execute(new(workspace.Cache), call).Growth[0], 0.1)
+	require.Equal(t, "+OK", c.commit(call)[0])
+	require.Equal(t, "*1 :998", c.direct(c.call("JSON.STRLEN a $[-1]")))
+}

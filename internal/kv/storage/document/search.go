@@ -23,7 +23,12 @@ type Search struct {
 }
 
 // NewSearch starts a search of a document.
-func NewSearch(t *Text) *Search { return &Search{text: t, steps: baseSteps + maxPasses*int64(t.Len())} }
+func NewSearch(t *Text) *Search { return &Search{text: t, steps: allowedSteps(t)} }
+
+func allowedSteps(t *Text) int64 { return baseSteps + maxPasses*int64(t.Len()) }
+
+// Steps returns the work that the search has done so far.
+func (s *Search) Steps() int64 { return allowedSteps(s.text) - s.steps }
 
 // Find returns the matches of a path in the order of RFC 9535. A union can match a value more than once.
 func (s *Search) Find(p Path) ([]Value, error) {

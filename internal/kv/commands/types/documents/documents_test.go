@@ -284,3 +284,8 @@ func TestSyntaxNamesTheKeys(t *testing.T) {
 		}
 	}
 }
+
+func TestGrowthCoversMatchesThatTheSameCommandCreates(t *testing.T) {
+	call := callOf(catalogtest.Args("JSON.MSET k $ ["+strings.Repeat("0,", 999)+`0] k $[*] "`+strings.Repeat("x", 998)+`"`), 2)
+	require.InDelta(t, 1_000_000, call.Growth(catalogtest.NewContext().Store), 2000)
+}

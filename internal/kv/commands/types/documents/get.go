@@ -38,7 +38,7 @@ func get(c *command.Context, args [][]byte, r *command.Reply) {
 	case !q.format.IsCompact() && c.ShouldOffload(math.MaxInt):
 	default:
 		if text := d.Text(); !shouldOffload(c, text, 1, q.paths...) {
-			if missing := q.reply(text, r); missing != nil {
+			if missing := q.reply(c, text, r); missing != nil {
 				r.Error(errNoPath(missing))
 			}
 		}
@@ -82,7 +82,7 @@ func mGet(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	r.Array(len(keys))
 	for _, text := range texts {
-		if text == nil || q.reply(text, r) != nil {
+		if text == nil || q.reply(c, text, r) != nil {
 			r.Null()
 		}
 	}
@@ -137,14 +137,14 @@ func (q *query) parsePaths(r *command.Reply) (ok bool) {
 }
 
 // reply writes JSON text or an error. If a legacy path has no match, it instead returns that path.
-func (q *query) reply(text *document.Text, r *command.Reply) (missing []byte) {
+func (q *query) reply(c *command.Context, text *document.Text, r *command.Reply) (missing []byte) {
 	var json jsonParts
 	search, seen := document.NewSearch(text), map[string]bool{}
 	for i, path := range q.paths {
 		if len(q.paths) > 1 && !json.beginMember(q.spellings[i], seen) {
 			continue
 		}
-		matches, err := search.Find(path)
+		matches, err := findCounting(c, search, path)
 		switch {
 		case !succeeded(err, r):
 			return nil

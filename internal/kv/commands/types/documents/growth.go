@@ -17,19 +17,22 @@ func lengthWithArguments(st *store.Store, args [][]byte) (key []byte, length int
 	if len(args) < 4 { // JSON.STRAPPEND without a path
 		return args[1], 0
 	}
-	return lengthAfter(st, args, growth(st, args[1], args[2], command.CommandSize(args[3:])))
+	return lengthAfter(st, args, new(estimator).growth(st, args[1], args[2], command.CommandSize(args[3:])))
 }
 
 // lengthWithNumbers is for a write that replaces each match with a number.
 func lengthWithNumbers(st *store.Store, args [][]byte) (key []byte, length int64) {
-	return lengthAfter(st, args, growth(st, args[1], args[2], maxNumberBytes))
+	return lengthAfter(st, args, new(estimator).growth(st, args[1], args[2], maxNumberBytes))
 }
 
 // lengthWithTriples attributes the growth of all keys of JSON.MSET to the first.
 func lengthWithTriples(st *store.Store, args [][]byte) (key []byte, length int64) {
 	var sum int64
+	e := estimator{added: map[string]int64{}}
 	for i := 1; i+2 < len(args); i += 3 {
-		sum += growth(st, args[i], args[i+1], len(args[i+2]))
+		growth := e.growth(st, args[i], args[i+1], len(args[i+2]))
+		sum += growth
+		e.added[string(args[i])] += growth + int64(len(args[i+2]))
 	}
 	return lengthAfter(st, args, sum)
 }
@@ -42,17 +45,28 @@ func lengthAfter(st *store.Store, args [][]byte, growth int64) (key []byte, leng
 	return args[1], command.ValueLength(st, args[1]) + int64(command.CommandSize(args)) + growth
 }
 
+// estimator estimates the growth of the paths of one command.
+type estimator struct {
+	added map[string]int64 // by key: the bytes that earlier paths add, in which a later one can find matches
+	steps int64
+}
+
 // growth returns what a write adds beyond its arguments, if it adds that many bytes to each match.
-func growth(st *store.Store, key, spelling []byte, each int) int64 {
+func (e *estimator) growth(st *store.Store, key, spelling []byte, each int) int64 {
 	path, err := document.ParsePath(spelling)
 	if err != nil || path.IsSingular() {
 		return 0
 	}
-	it, _ := st.Get(key)
-	if !it.Exists() || it.Kind != store.Document {
-		return 0
+	if e.steps > maxCommandSteps {
+		return document.MaxBytes
 	}
-	d := keyspace.OpenDocument(st, key, it)
-	matches, _ := document.NewSearch(d.Text()).Find(path) // a write that fails adds nothing
-	return min(int64(max(len(matches)-1, 0))*int64(each), document.MaxBytes)
+	const minMatchBytes = len("0,")
+	count := e.added[string(key)] / int64(minMatchBytes)
+	if it, _ := st.Get(key); it.Exists() && it.Kind == store.Document {
+		d := keyspace.OpenDocument(st, key, it)
+		search := document.NewSearch(d.Text())
+		matches, _ := search.Find(path) // a write that fails adds nothing
+		count, e.steps = count+int64(len(matches)), e.steps+search.Steps()
+	}
+	return min(max(count-1, 0)*int64(each), document.MaxBytes)
 }

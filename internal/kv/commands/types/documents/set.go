@@ -60,8 +60,10 @@ func mSet(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ArityError("json.mset"))
 		return
 	}
+	var growth []int64
 	c.Store.Begin()
 	for i := 1; i < len(args); i += 3 {
+		before := lengthInWorkspace(c, args[i])
 		if outcome := (assignment{}).run(c, args[i], args[i+1], args[i+2], r); outcome != assigned {
 			if outcome == skipped {
 				r.Error(errNoPath(args[i+1]) + ", and cannot be created: no key was changed")
@@ -69,14 +71,29 @@ func mSet(c *command.Context, args [][]byte, r *command.Reply) {
 			c.Store.Rollback()
 			return
 		}
+		if c.Workspace != nil {
+			growth = append(growth, lengthInWorkspace(c, args[i])-before)
+		}
 	}
 	c.Store.Commit()
 	if c.Workspace != nil { // otherwise it would log the whole documents
 		for triple := range slices.Chunk(args[1:], 3) {
 			c.Equivalents = append(c.Equivalents, append([][]byte{args[0]}, triple...))
 		}
+		c.EquivalentsGrowth = growth
 	}
 	r.OK()
+}
+
+// lengthInWorkspace returns the length of a document's text. It is 0 for any other key, and outside a workspace.
+func lengthInWorkspace(c *command.Context, key []byte) int64 {
+	if c.Workspace == nil {
+		return 0
+	}
+	if d, ok := c.Document(key, new(command.Reply)); ok && d.Exists() {
+		return int64(d.Text().Len())
+	}
+	return 0
 }
 
 type outcome uint8
@@ -113,7 +130,7 @@ func (a assignment) run(c *command.Context, key, path, json []byte, r *command.R
 		t.Apply(document.New(value.Text))
 		return assigned
 	}
-	return addMember(t, value, r)
+	return addMember(c, t, value, r)
 }
 
 func (a assignment) replaceDocument(c *command.Context, key []byte, value document.Literal, r *command.Reply) outcome {
@@ -146,13 +163,13 @@ func (a assignment) replaceMatches(t *target, value document.Literal, r *command
 }
 
 // addMember creates the value at a path without matches.
-func addMember(t *target, value document.Literal, r *command.Reply) outcome {
+func addMember(c *command.Context, t *target, value document.Literal, r *command.Reply) outcome {
 	if !t.path.IsSingular() {
 		r.Error(errDynamicPath)
 		return refused
 	}
 	path, isMember := t.path.Parent()
-	parents, err := document.NewSearch(t.text).Find(path)
+	parents, err := findCounting(c, document.NewSearch(t.text), path)
 	switch {
 	case !succeeded(err, r):
 		return refused

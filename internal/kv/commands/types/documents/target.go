@@ -65,8 +65,22 @@ func find(c *command.Context, key, path []byte, r *command.Reply) (t *target, ok
 	if t.text = t.Text(); shouldOffload(c, t.text, 1, t.path) {
 		return nil, false
 	}
-	t.matches, err = document.NewSearch(t.text).Find(t.path)
+	t.matches, err = findCounting(c, document.NewSearch(t.text), t.path)
 	return t, succeeded(err, r)
+}
+
+// maxCommandSteps is more work than any script can pay for. A command with many paths need not finish once it has done that much.
+const maxCommandSteps = 512 << 20
+
+// findCounting is Search.Find, and adds its work to Context.PathSteps.
+func findCounting(c *command.Context, search *document.Search, path document.Path) ([]document.Value, error) {
+	if c.InScript && c.PathSteps > maxCommandSteps {
+		return nil, document.ErrTooMuchWork
+	}
+	before := search.Steps()
+	matches, err := search.Find(path)
+	c.PathSteps += search.Steps() - before
+	return matches, err
 }
 
 // findExisting is like find, but a missing key is an error.

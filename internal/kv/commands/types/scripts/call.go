@@ -92,7 +92,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 	}
 	if errMsg != "" {
 		r.Error(x.c.ErrorText(errMsg))
-		return 0
+		return x.refusalCost(spec)
 	}
 	cost := x.estimate(spec, args)
 	if spec.IsWrite() && !x.wrote {
@@ -100,6 +100,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 		x.c.Store.Begin()
 	}
 	from := len(r.Buf)
+	x.c.PathSteps = 0
 	x.execute(spec, args, r)
 	if x.permissions != nil && x.listsKeys(spec) && spec.Name != "dbsize" {
 		x.permissions.filter(x.database, spec, r, from)

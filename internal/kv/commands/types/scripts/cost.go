@@ -14,6 +14,8 @@ const (
 	readSteps       = 20
 	writeSteps      = 40
 	elementsPerStep = 8
+	// pathStepsPerStep converts command.Context.PathSteps.
+	pathStepsPerStep = 32
 )
 
 // reach says which elements of its keys a command visits.
@@ -75,10 +77,20 @@ func (x *execution) actualCost(e estimate, spec *command.Spec, args [][]byte) in
 		e.steps = min(e.steps, scanCount(args)/elementsPerStep)
 	case everyElement, namedElements:
 	}
+	e.steps += x.c.PathSteps / pathStepsPerStep
 	if spec.IsWrite() {
 		return writeSteps + e.steps
 	}
 	return readSteps + e.steps
+}
+
+// refusalCost returns the cost of a command that has not run. If a write to a document adds too much, the estimate has evaluated its
+// paths, and their work is not known.
+func (x *execution) refusalCost(spec *command.Spec) int64 {
+	if spec != nil && spec.Group == "json" && spec.Length != nil && (x.grown > maxGrowth || x.outOfMemory) {
+		return maxSteps / 4
+	}
+	return 0
 }
 
 func (x *execution) stepsForAllElements(spec *command.Spec, args [][]byte) (steps int64) {

@@ -30,3 +30,24 @@ func TestCommandsCostWhatTheyVisitExceptInOldLogEntries(t *testing.T) {
 		require.Contains(t, repeated(formats.ProportionalSteps, call), "Script stopped after", call)
 	}
 }
+
+func TestScriptsKnowDocumentsExceptInOldLogEntries(t *testing.T) {
+	const script = `redis.call('json.set', 'k', '$', '{"a":1}') return redis.call('json.numincrby', 'k', '$.a', 2)`
+	c := catalogtest.NewContext()
+	require.Contains(t, evalInFormat(c, formats.Documents-1, "", script), "Unknown Redis command")
+	require.Equal(t, "$3\r\n[3]", evalInFormat(c, formats.Documents, "", script))
+	require.Contains(t, evalInFormat(c, formats.Documents-1, "", "return redis.call('restore', 'c', 0, redis.call('dump', 'k'))"), "Bad data")
+}
+
+func TestScriptsPayForTheirPaths(t *testing.T) {
+	// Each match counts with its size, so this path does much work in little time.
+	const fill = `redis.call('json.set', 'k', '$', '["' .. string.rep('x', 8000) .. '"]')
+		local path = '$[0' .. string.rep(',0', 1000) .. ']' `
+	for script, want := range map[string]string{
+		`for i = 1, 30 do redis.call('json.type', 'k', path) end return 1`:                                            ":1",
+		`for i = 1, 100 do redis.call('json.type', 'k', path) end return 1`:                                           "Script stopped after",
+		`for i = 1, 100 do redis.pcall('json.arrappend', 'k', path, '"' .. string.rep('x', 1e5) .. '"') end return 1`: "Script stopped after",
+	} {
+		require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.Documents, "", fill+script), want, script)
+	}
+}

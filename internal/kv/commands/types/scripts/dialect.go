@@ -17,6 +17,9 @@ const standardSuffix = "/5"
 // redis8Suffix takes the place of standardSuffix in a call whose script may also use the commands of formats.Redis8.
 const redis8Suffix = "/6"
 
+// documentsSuffix does the same for the commands of formats.Documents.
+const documentsSuffix = "/7"
+
 // dialectFor returns the dialect of new commands in a cluster that allows this batch format.
 func dialectFor(format int) lua.Dialect {
 	if format >= formats.StandardLua {
@@ -29,6 +32,8 @@ func dialectFor(format int) lua.Dialect {
 func withFormatSuffix(name string, format int) []byte {
 	suffix := ""
 	switch {
+	case format >= formats.Documents:
+		suffix = documentsSuffix
 	case format >= formats.Redis8:
 		suffix = redis8Suffix
 	case format >= formats.StandardLua:
@@ -40,6 +45,9 @@ func withFormatSuffix(name string, format int) []byte {
 // clientCommand returns the name of the client's command and the batch format of its suffix, given the arguments of RINGKV.RUN
 // or RINGKV.LIBRARY.
 func clientCommand(args [][]byte) (name []byte, callFormat int) {
+	if name, marked := bytes.CutSuffix(args[commandAt], []byte(documentsSuffix)); marked {
+		return name, formats.Documents
+	}
 	if name, marked := bytes.CutSuffix(args[commandAt], []byte(redis8Suffix)); marked {
 		return name, formats.Redis8
 	}
