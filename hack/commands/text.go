@@ -3,7 +3,8 @@ package main
 const introduction = `# Commands
 
 This page lists the Redis commands that ringkv supports. Replies are identical to Redis 7.2, or to the later version that introduced a
-command or option, unless the last column notes a difference. "Since" is the Redis or Valkey version that introduced the command.
+command or option, unless the last column notes a difference. "Since" is the Redis or Valkey version that introduced the command; for a
+module's command, it is the version of that module.
 
 These rules apply to all commands:
 

@@ -37,6 +37,7 @@ const (
 // Difference is a way in which the outcome of some commands may differ from Redis.
 type Difference struct {
 	// Commands are separated by commas. A command includes its subcommands, and HELP is that subcommand of any command.
+	// JSON.* stands for all commands of that module.
 	Commands string
 	// Text describes the difference.
 	Text string
@@ -51,7 +52,9 @@ type Difference struct {
 
 func (d *Difference) covers(words []string) bool {
 	for name := range strings.SplitSeq(d.Commands, ", ") {
-		if d.Commands == anyCommand || strings.EqualFold(name, words[0]) ||
+		module, isModule := strings.CutSuffix(name, "*")
+		if d.Commands == anyCommand || isModule && strings.HasPrefix(strings.ToUpper(words[0]), module) ||
+			strings.EqualFold(name, words[0]) ||
 			len(words) > 1 && (strings.EqualFold(name, words[0]+" "+words[1]) || name == "HELP" && words[1] == name) {
 			return d.words == "" || regexp.MustCompile(d.words).MatchString(strings.Join(words, " "))
 		}

@@ -12,9 +12,10 @@ var Intended = []Difference{
 		Commands: "DELIFEQ, SCRIPT SHOW, CLIENT CAPA, CLIENT NO-ORDER, SENTINEL, READONLY, READWRITE, CLUSTER KEYSLOT",
 		Text:     "A standalone Redis server rejects these commands.", oursOnly: true,
 	},
+	{Commands: "JSON.*", Text: "The comparison uses a server without modules. See [JSON](json.md#differences-from-redis).", oursOnly: true},
 	{
 		Commands: "MODULE LOAD, SCRIPT DEBUG, DEBUG, PFSELFTEST, MONITOR",
-		Text:     "There are no modules and no Lua debugger, and the other debugging aids are ringkv's own.", oursOnly: true,
+		Text:     "Modules cannot be loaded, there is no Lua debugger, and the other debugging aids are ringkv's own.", oursOnly: true,
 	},
 	{
 		Commands: "HELLO, INFO, COMMAND, MEMORY, LATENCY, SLOWLOG, MODULE LIST, CLIENT INFO, CLIENT LIST, ACL CAT, FUNCTION DUMP, HELP",

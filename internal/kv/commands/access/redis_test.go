@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 )
 
 func TestACLListOfNewerServersIsAccepted(t *testing.T) {
@@ -20,4 +22,18 @@ func TestACLListOfNewerServersIsAccepted(t *testing.T) {
 		require.NoError(t, newUser("u").applyRules(strings.Fields(rule), false), rule)
 	}
 	require.Contains(t, rulesOf("+nosuch.command"), problemUnknown)
+}
+
+func TestCategoriesOfBuiltInModules(t *testing.T) {
+	for rules, allowed := range map[string]string{"+@json": "json.set", "+@read": "json.get", "+@connection -@dangerous": "module|list"} {
+		u := newUser("u")
+		require.NoError(t, u.applyRules(strings.Fields(rules), false))
+		name, sub, isSub := strings.Cut(allowed, "|")
+		spec := catalog.Commands.Lookup([]byte(name))
+		if isSub {
+			spec = spec.Subcommand([]byte(sub))
+		}
+		u.selectors[0].resolve()
+		require.True(t, u.selectors[0].has(spec.ID), rules)
+	}
 }

@@ -66,7 +66,7 @@ var serverCommands = []*command.Spec{
 				Docs: command.Docs{
 					Syntax: "[FILTERBY <MODULE module-name | ACLCAT category | PATTERN pattern>]",
 					Since:  "7.0.0", Complexity: "O(N) for N commands",
-					Summary: "Lists command names, optionally filtered by category or pattern.",
+					Summary: "Lists command names, optionally filtered by module, category or pattern.",
 					Tips:    []string{"nondeterministic_output_order"},
 				},
 			},
@@ -384,12 +384,15 @@ var serverCommands = []*command.Spec{
 	},
 	{
 		Name: "module", Arity: -2, Group: "server",
-		Docs: command.Docs{Since: "4.0.0", Summary: "In Redis, manages modules. ringkv has none."},
+		Docs: command.Docs{Since: "4.0.0", Summary: "In Redis, manages modules. ringkv cannot load any."},
 		Subcommands: []*command.Spec{
 			{
 				Name: "list", Arity: 2,
-				Flags: command.Admin | command.NoScript,
-				Docs:  command.Docs{Since: "4.0.0", Summary: "Returns an empty list.", Tips: []string{"nondeterministic_output_order"}},
+				Flags: command.NoScript, Category: command.CategoryConnection,
+				Docs: command.Docs{
+					Since: "4.0.0", Summary: "Lists the Redis modules whose commands are built in.", Tips: []string{"nondeterministic_output_order"},
+					Difference: "It is in @connection instead of @admin and @dangerous, because client libraries call it.",
+				},
 			},
 			{
 				Name: "load", Arity: -3,
@@ -398,7 +401,7 @@ var serverCommands = []*command.Spec{
 					Syntax:     "path [arg [arg ...]]",
 					Since:      "4.0.0",
 					Summary:    "In Redis, loads a module.",
-					Difference: "Always fails: modules are not supported.",
+					Difference: "Always fails: ringkv cannot load modules.",
 				},
 			},
 			{

@@ -112,7 +112,7 @@ func (s *Spec) findKeys(a *Argument, position int) int {
 			first, last = k.Begin+1, -1
 		}
 		if !k.IsUnpositioned() && a.Type == StringArgument && position >= first && (position-first)%k.Step == 0 &&
-			(position <= last || k.Last < 0 || k.ByCount) {
+			(position <= last || k.Last == -1 || k.Last < 0 && a.Multiple || k.ByCount) {
 			a.Type, a.KeySpec = KeyArgument, i
 		}
 	}

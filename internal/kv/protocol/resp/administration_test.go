@@ -54,7 +54,7 @@ func TestAdminCommandsMatchRedis(t *testing.T) {
 		"CONFIG GET hash-max-ziplist-value", "CONFIG GET list-max-listpack-size", "CONFIG SET nosuch 1", "CONFIG SET timeout",
 		"CONFIG SET timeout 1 timeout 2", "CONFIG SET timeout 0",
 		"CONFIG GET notify-keyspace-events", "CONFIG GET latency-monitor-threshold", "CONFIG NOPE", "CONFIG RESETSTAT",
-		"DEBUG SLEEP 0", "DEBUG", "MODULE LIST", "ROLE", "SELECT 100", "AUTH x", "HELLO 4", "HELLO x", "HELLO 2 FOO", "RESET",
+		"DEBUG SLEEP 0", "DEBUG", "MODULE LIST x", "ROLE", "SELECT 100", "AUTH x", "HELLO 4", "HELLO x", "HELLO 2 FOO", "RESET",
 		"COMMAND GETKEYS GET a", "COMMAND GETKEYS MSET a 1 b 2", "COMMAND GETKEYSANDFLAGS MSET a 1 b 2", "COMMAND GETKEYSANDFLAGS GET a",
 		"COMMAND GETKEYS NOPE x", "COMMAND GETKEYS GET a b c", "COMMAND INFO nosuch", "COMMAND INFO get", "PFSELFTEST", "COMMAND INFO pfselftest",
 		"COMMAND INFO mget", "COMMAND INFO del", "COMMAND INFO watch", "COMMAND INFO multi", "COMMAND INFO exec",

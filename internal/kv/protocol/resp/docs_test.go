@@ -82,7 +82,7 @@ func TestCommandDocsMatchRedis(t *testing.T) {
 	defer theirs.Close()
 	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
-		if s.Flags&command.Internal != 0 || infoDiffers[s.FullName] == unknownTo70 {
+		if s.Flags&command.Internal != 0 || infoDiffers[s.FullName] == unknownTo70 || isModuleCommand(s) {
 			continue
 		}
 		compare := require.Equal

@@ -95,19 +95,20 @@ func aclDryRun(c *conn, args [][]byte, r *command.Reply) {
 func aclSaved(_ *conn, _ [][]byte, r *command.Reply) { r.OK() }
 
 // ACL CAT [category]
-func aclCat(_ *conn, args [][]byte, r *command.Reply) {
+func aclCat(c *conn, args [][]byte, r *command.Reply) {
 	names := map[string][]string{}
 	var all []string
 	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
-		if s.Flags&command.Internal != 0 {
+		if !c.server.advertises(s) {
 			continue
 		}
-		for _, c := range s.Categories() {
-			if names[c[1:]] == nil {
-				all = append(all, c[1:])
+		for _, category := range s.Categories() {
+			name := category[1:]
+			if names[name] == nil {
+				all = append(all, name)
 			}
-			names[c[1:]] = append(names[c[1:]], s.FullName)
+			names[name] = append(names[name], s.FullName)
 		}
 	}
 	slices.Sort(all)

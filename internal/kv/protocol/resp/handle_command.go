@@ -22,8 +22,8 @@ func lookupCommand(name []byte) *command.Spec {
 }
 
 // COMMAND
-func commandInfoAll(_ *conn, _ [][]byte, r *command.Reply) {
-	all := catalog.Commands.All()
+func commandInfoAll(c *conn, _ [][]byte, r *command.Reply) {
+	all := c.server.advertisedCommands()
 	r.Array(len(all))
 	for _, s := range all {
 		describeCommand(s, r)
@@ -38,7 +38,7 @@ func commandInfo(c *conn, args [][]byte, r *command.Reply) {
 	}
 	r.Array(len(args) - 2)
 	for _, name := range args[2:] {
-		if s := lookupCommand(name); s != nil {
+		if s := lookupCommand(name); c.server.advertises(s) {
 			describeCommand(s, r)
 		} else {
 			r.Null()
@@ -163,7 +163,7 @@ func appendKeySearch(step, kind string, fields []intField, r *command.Reply) {
 }
 
 // COMMAND LIST [FILTERBY PATTERN pattern | ACLCAT category | MODULE name]
-func commandList(_ *conn, args [][]byte, r *command.Reply) {
+func commandList(c *conn, args [][]byte, r *command.Reply) {
 	keep := func(*command.Spec) bool { return true }
 	switch {
 	case len(args) == 2:
@@ -180,14 +180,14 @@ func commandList(_ *conn, args [][]byte, r *command.Reply) {
 			return false
 		}
 	case len(args) == 5 && is(args[2], "FILTERBY") && is(args[3], "MODULE"):
-		keep = func(*command.Spec) bool { return false }
+		keep = func(s *command.Spec) bool { return isInModule(s, args[4]) }
 	default:
 		syntaxError(r)
 		return
 	}
 	var names []string
 	for id := range catalog.Commands.NumSpecs() {
-		if s := catalog.Commands.ByID(id); s.Flags&command.Internal == 0 && keep(s) {
+		if s := catalog.Commands.ByID(id); c.server.advertises(s) && keep(s) {
 			names = append(names, s.FullName)
 		}
 	}

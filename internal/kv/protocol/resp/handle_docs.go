@@ -8,12 +8,12 @@ import (
 )
 
 // COMMAND DOCS [command-name ...]
-func commandDocs(_ *conn, args [][]byte, r *command.Reply) {
-	specs := catalog.Commands.All()
+func commandDocs(c *conn, args [][]byte, r *command.Reply) {
+	specs := c.server.advertisedCommands()
 	if len(args) > 2 {
 		specs = nil
 		for _, name := range args[2:] {
-			if s := lookupCommand(name); s != nil {
+			if s := lookupCommand(name); c.server.advertises(s) {
 				specs = append(specs, s)
 			}
 		}

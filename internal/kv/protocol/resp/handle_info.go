@@ -113,7 +113,7 @@ func (c *conn) infoSections(request infoRequest, keys *keyspace) []InfoSection {
 	}
 	db, expired, age := keys.infoFields(reportedVersion.lastKnown(s))
 	all = slices.Concat([]InfoSection{
-		s.serverInfo(c), s.clientsInfo(), s.statsInfo(expired), s.slowlog.info(), c.replicationInfo(), cpuInfo(), {Name: "Modules"},
+		s.serverInfo(c), s.clientsInfo(), s.statsInfo(expired), s.slowlog.info(), c.replicationInfo(), cpuInfo(), s.modulesInfo(),
 		s.commandInfo(), s.errorInfo(), s.latencyInfo(), c.clusterInfo(), {"Keyspace", db},
 		{"Ringkv", []InfoField{numberField(keyspaceAgeField, age)}},
 	}, all, []InfoSection{s.memoryInfo(all), {"Stats", []InfoField{numberField("evicted_keys", s.evictedKeys())}}}, placeholderSections)
@@ -126,7 +126,7 @@ func (c *conn) infoSections(request infoRequest, keys *keyspace) []InfoSection {
 			i = len(out) - 1
 		}
 		for _, f := range part.Fields {
-			if !slices.ContainsFunc(out[i].Fields, func(o InfoField) bool { return o.Name == f.Name }) {
+			if f.Name == moduleField || !slices.ContainsFunc(out[i].Fields, func(o InfoField) bool { return o.Name == f.Name }) {
 				out[i].Fields = append(out[i].Fields, f)
 			}
 		}

@@ -13,9 +13,6 @@ const (
 	msgNoShutdown    = "SHUTDOWN is not allowed: stop a node with kubectl, or send SIGTERM to its process"
 	msgNoReplication = "replication to Redis is not supported: nodes replicate only within their cluster. To export the data, use " +
 		"redis-cli --rdb FILE"
-	msgNoModules = "modules are not supported: use Lua scripts or functions"
+	msgNoModules = "loading modules is not supported: use Lua scripts or functions"
 	msgUseImport = "The cluster manages its own replicas. To follow a Redis server, use kvctl import --follow"
 )
-
-// MODULE LIST
-func moduleList(_ *conn, _ [][]byte, r *command.Reply) { r.Array(0) }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
-	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/protocol/sentinel"
 )
@@ -141,7 +140,7 @@ var handlers = map[string]handler{
 	"client|help":     help,
 
 	"command":                 commandInfoAll,
-	"command|count":           func(_ *conn, _ [][]byte, r *command.Reply) { r.Int(int64(len(catalog.Commands.All()))) },
+	"command|count":           func(c *conn, _ [][]byte, r *command.Reply) { r.Int(int64(len(c.server.advertisedCommands()))) },
 	"command|info":            commandInfo,
 	"command|list":            commandList,
 	"command|docs":            commandDocs,
@@ -379,7 +378,7 @@ func hello(c *conn, args [][]byte, r *command.Reply) {
 	r.BulkString("role")
 	r.BulkString(c.role())
 	r.BulkString("modules")
-	r.Array(0)
+	moduleList(c, nil, r)
 	if zone != "" {
 		r.BulkString("availability_zone")
 		r.BulkString(zone)

@@ -63,7 +63,9 @@ func TestInfoShowsRequestedSections(t *testing.T) {
 	byDefault := infoOf(t, c, "")
 	require.Contains(t, byDefault, "# Errorstats")
 	require.NotContains(t, byDefault, "# Commandstats")
-	require.Equal(t, "$23\r\n# Modules\r\n\r\n# Cluster\r\ncluster_enabled:0\r\n\r\n"[4:], infoOf(t, c, "cluster modules")[4:])
+	const details = ",api=1,filters=0,usedby=[],using=[],options=[]\r\n"
+	require.Equal(t, "\r\n# Modules\r\nmodule:name=ReJSON,ver=20800"+details+"module:name=search,ver=21000"+details+
+		"\r\n# Cluster\r\ncluster_enabled:0\r\n\r\n", infoOf(t, c, "cluster modules")[4:])
 	require.Equal(t, "$0\r\n\r\n", infoOf(t, c, "nosuch"))
 	c.do("CONFIG RESETSTAT", "+OK\r\n")
 	require.NotContains(t, infoOf(t, c, "everything"), "cmdstat_set")

@@ -85,6 +85,7 @@ var infoDiffers = map[string]string{
 	"ssubscribe":              notKeys,
 	"sunsubscribe":            notKeys,
 	"spublish":                notKeys,
+	"module|list":             "is not an admin command",
 	"pubsub|help":             "is in the category of its command",
 	"acl|setuser":             "is not queued: it waits for a majority",
 	"acl|deluser":             "is not queued: it waits for a majority",
@@ -110,9 +111,12 @@ const (
 	notKeys     = "has channels, which only COMMAND INFO treats as keys"
 )
 
+// isModuleCommand reports whether Redis has a command only if it has loaded a module.
+func isModuleCommand(s *command.Spec) bool { return moduleOf(s).name != "" }
+
 // TestCommandTableMatchesRedis compares the command table with COMMAND INFO from Redis.
 func TestCommandTableMatchesRedis(t *testing.T) {
-	compareCommandTable(t, startRedis(t), func(s *command.Spec) bool { return infoDiffers[s.FullName] == "" })
+	compareCommandTable(t, startRedis(t), func(s *command.Spec) bool { return infoDiffers[s.FullName] == "" && !isModuleCommand(s) })
 }
 
 // Categories decide what ACL rules allow, so they are also compared for the commands that differ in other ways.
@@ -128,7 +132,7 @@ func TestCategoriesMatchRedis(t *testing.T) {
 			different = append(different, s.FullName)
 		}
 	}
-	intended := []string{"wait", "pubsub|help", "migrate", "cluster|countkeysinslot", "cluster|getkeysinslot"}
+	intended := []string{"wait", "pubsub|help", "migrate", "module|list", "cluster|countkeysinslot", "cluster|getkeysinslot"}
 	require.ElementsMatch(t, intended, different, "see infoDiffers")
 }
 

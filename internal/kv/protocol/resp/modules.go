@@ -1,0 +1,81 @@
+package resp
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+)
+
+// module is a Redis module whose commands are built into ringkv. Client libraries look for its name and version before they use them.
+type module struct {
+	name    string
+	version int
+	group   string // of its commands
+	format  int
+}
+
+var builtInModules = []module{{"ReJSON", 20800, "json", formats.Documents}, {"search", 21000, "search", formats.Documents}}
+
+// modules returns the modules that all nodes of the cluster have.
+func (s *Server) modules() []module {
+	format := s.options.Backend.Format()
+	return slices.DeleteFunc(slices.Clone(builtInModules), func(m module) bool { return m.format > format })
+}
+
+// moduleOf returns the module that a command belongs to, or the zero value.
+func moduleOf(spec *command.Spec) module {
+	for _, m := range builtInModules {
+		if m.group == spec.Group {
+			return m
+		}
+	}
+	return module{}
+}
+
+// advertises reports whether COMMAND and ACL CAT show a command, which may be nil. Some libraries detect a module by its commands.
+func (s *Server) advertises(spec *command.Spec) bool {
+	return spec != nil && spec.Flags&command.Internal == 0 && moduleOf(spec).format <= s.options.Backend.Format()
+}
+
+// advertisedCommands returns the commands that COMMAND shows, without subcommands.
+func (s *Server) advertisedCommands() []*command.Spec {
+	return slices.DeleteFunc(slices.Clone(catalog.Commands.All()), func(spec *command.Spec) bool { return !s.advertises(spec) })
+}
+
+// isInModule reports whether a command belongs to the module with that name.
+func isInModule(spec *command.Spec, name []byte) bool {
+	return len(name) > 0 && strings.EqualFold(moduleOf(spec).name, string(name))
+}
+
+// MODULE LIST
+func moduleList(c *conn, _ [][]byte, r *command.Reply) {
+	modules := c.server.modules()
+	r.Array(len(modules))
+	for _, m := range modules {
+		r.Map(4)
+		r.BulkString("name")
+		r.BulkString(m.name)
+		r.BulkString("ver")
+		r.Int(int64(m.version))
+		r.BulkString("path")
+		r.BulkString("")
+		r.BulkString("args")
+		r.Array(0)
+	}
+}
+
+// moduleField is the only field that INFO repeats.
+const moduleField = "module"
+
+func (s *Server) modulesInfo() InfoSection {
+	section := InfoSection{Name: "Modules"}
+	for _, m := range s.modules() {
+		value := fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.name, m.version)
+		section.Fields = append(section.Fields, InfoField{moduleField, value})
+	}
+	return section
+}
