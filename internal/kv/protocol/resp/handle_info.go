@@ -14,7 +14,7 @@ var infoOrder = []string{
 }
 
 // notByDefault lists the sections that INFO shows only on request.
-var notByDefault = []string{"commandstats", "latencystats", "modules"}
+var notByDefault = []string{"commandstats", "latencystats"}
 
 // needKeyspace lists the sections that require key counts from the leaders.
 var needKeyspace = []string{"Stats", "Keyspace", "Ringkv"}

@@ -24,6 +24,7 @@ func TestModulesAreAdvertisedOnceAllNodesHaveThem(t *testing.T) {
 		{[]string{"MODULE", "LIST"}, "ReJSON\r\n$3\r\nver\r\n:20800"},
 		{[]string{"HELLO", "2"}, "search\r\n$3\r\nver\r\n:21000"},
 		{[]string{"INFO", "modules"}, "\r\nmodule:name=search,ver=21000,"},
+		{[]string{"INFO"}, "\r\nmodule:name=ReJSON,ver=20800,"},
 		{[]string{"COMMAND"}, "json.set"},
 		{[]string{"COMMAND", "INFO", "json.set"}, "+@json"},
 		{[]string{"COMMAND", "DOCS"}, "json.set"},
