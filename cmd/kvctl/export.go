@@ -97,6 +97,9 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 			"%s hashes have fields with a TTL, so only Redis 7.4 and later can load the file. For Valkey 9, use --valkey.\n",
 			units.Count(n))
 	}
+	if n := seen.Documents.Load(); n > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "The file has %s, so only a server with a JSON module can load it.\n", units.Plural(n, "JSON document"))
+	}
 	if n := seen.Redis8.Load(); n > 0 && valkey {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Not included: the producer IDs and XNACK state of %s, which Valkey does not support. "+
 			"Released entries belong to the consumer with the empty name.\n", units.Plural(n, "stream"))

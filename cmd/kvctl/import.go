@@ -51,7 +51,7 @@ type importFlags struct {
 // typesToSkip lists the type names that redisimport.TypeOf returns.
 var typesToSkip = func() (names []string) {
 	for _, t := range valuetype.All() {
-		names = append(names, t.Name)
+		names = append(names, redisimport.TypeName(t.Kind))
 	}
 	return append(names, "module", "array", "function", "script", "expiring-set", "path-hash", redisimport.IDMP)
 }()
@@ -102,7 +102,7 @@ named by --cluster and --namespace, with its KVUsers and their Secrets. Comments
 	flags.StringArrayVar(&f.prefixes, "db", nil, "import a database into database 0 with a key prefix, such as 1=shop: (or 1= for no prefix)")
 	flags.IntSliceVar(&f.skipDBs, "skip-db", nil, "skip these databases")
 	flags.StringSliceVar(&f.skipTypes, "skip-types", nil,
-		"skip these types: string, hash, list, set, zset, stream, module, array, function; or idmp for the producer IDs of streams")
+		"skip these types: string, hash, list, set, zset, stream, json, module, array, function; or idmp for the producer IDs of streams")
 	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "skip keys that contain a string larger than 64 MiB")
 	flags.BoolVar(&f.follow, "follow", false, "from a server: keep replicating changes after the snapshot")
 	flags.BoolVar(&f.cutOver, "cutover", false,
@@ -255,7 +255,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	if err != nil {
 		return err
 	}
-	if err := s.checkMultipleDatabases(cmd.Context(), found); err != nil {
+	if err := s.checkSupport(cmd.Context(), found); err != nil {
 		return err
 	}
 	loader := &redisimport.Loader{Rules: f.rules, Replace: f.replace, KeepExisting: f.keep}
@@ -284,6 +284,18 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.
 		return nil, errors.New("nothing was written, because some data cannot be imported")
 	}
 	return found, nil
+}
+
+// checkSupport returns an error if the source needs a feature that not all nodes of the cluster have.
+func (s *session) checkSupport(ctx context.Context, found *redisimport.Findings) error {
+	if found.UsesDocuments { // a user who may not ask finds out with the first document
+		reply, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"COMMAND", "INFO", "json.set"})
+		if err == nil && len(reply.Elements) == 1 && reply.Elements[0].Null {
+			return errors.New("the source has JSON documents, which the cluster does not support yet. Upgrade all nodes, " +
+				"or skip the documents with --skip-types json")
+		}
+	}
+	return s.checkMultipleDatabases(ctx, found)
 }
 
 // checkMultipleDatabases returns an error if the source uses databases other than 0 and the cluster does not support

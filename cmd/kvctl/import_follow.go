@@ -209,7 +209,7 @@ func (f *importFlags) loadSnapshot(
 	if err != nil {
 		return err
 	}
-	if err := s.checkMultipleDatabases(cmd.Context(), found); err != nil {
+	if err := s.checkSupport(cmd.Context(), found); err != nil {
 		return err
 	}
 	return f.load(cmd, loader, source, found)
@@ -257,9 +257,14 @@ func (f *importFlags) replicate(cmd *cobra.Command, from string, follower *redis
 	}
 	done := showProgress(cmd.ErrOrStderr(), status)
 	defer done()
+	var skipped []string
 	for round, lastReport := 0, time.Now(); ; round++ {
 		roundStart.Store(time.Now().UnixNano())
 		lag, keys, err := follower.Copy(ctx)
+		if names := follower.SkippedCommands(); len(names) > len(skipped) {
+			skipped = names
+			fmt.Fprintf(out, "Skipped as requested, so their effect is not copied: %s.\n", strings.Join(names, ", "))
+		}
 		switch {
 		case ctx.Err() != nil:
 			return errors.New("interrupted: run the command again to resume")

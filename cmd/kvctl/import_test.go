@@ -17,7 +17,7 @@ func TestImportValidatesSourceBeforeConnecting(t *testing.T) {
 	dump := filepath.Join(dir, "dump")
 	require.NoError(t, os.WriteFile(dump, []byte(`{"key":"a","value":"1"}`), 0o600))
 	module, damaged := filepath.Join(dir, "module"), filepath.Join(dir, "damaged")
-	require.NoError(t, os.WriteFile(module, []byte("SET a 1\nJSON.SET doc . 1\n"), 0o600))
+	require.NoError(t, os.WriteFile(module, []byte("SET a 1\nTS.ADD series 1 1\n"), 0o600))
 	require.NoError(t, os.WriteFile(damaged, []byte("REDIS0004\x0b\x01k\x03bad\xff"), 0o600))
 	for _, test := range []struct {
 		args []string

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -21,6 +22,7 @@ type Stats struct {
 	Keys, Bytes, Libraries atomic.Int64
 	Redis8                 atomic.Int64 // streams with the state of XADD IDMP or XNACK
 	FieldTTLs              atomic.Int64 // hashes with fields that expire
+	Documents              atomic.Int64 // JSON documents
 	ImportKeys             atomic.Int64 // keys in which an import has recorded its state
 }
 
@@ -72,6 +74,9 @@ func (x *Stats) read(in io.Reader) error {
 			}
 			if e.HasRedis8State() {
 				x.Redis8.Add(1)
+			}
+			if e.Kind == store.Document {
+				x.Documents.Add(1)
 			}
 			if e.HasFieldTTLs() {
 				x.FieldTTLs.Add(1)

@@ -31,7 +31,9 @@ type aofSource struct {
 func (s *aofSource) Producer() string { return s.writer }
 
 // Warnings implements Source.
-func (s *aofSource) Warnings() []string { return slices.Concat(s.warnings, s.modules.warnings()) }
+func (s *aofSource) Warnings() []string {
+	return slices.Concat(s.warnings, s.modules.warnings(), s.result.warnings())
+}
 
 // Close implements Source.
 func (s *aofSource) Close() error { return nil }

@@ -37,7 +37,7 @@ func TestAOFReplay(t *testing.T) {
 	commands := append([]byte("#TS:1700000000\r\n"), encodeAOF(
 		"SELECT 0", "SET gone x PXAT 1000", "SET b 5 PXAT 5000000000000", "INCR b",
 		"MULTI", "DECRBY base 10", "INCRBY other 10", "EXEC", "RENAME list list2", "LMOVE list2 elsewhere LEFT RIGHT",
-		"SELECT 1", "SET x one", "MOVE x 0", "SET y two", "COPY y z DB 0", "SELECT 0", "JSON.SET doc . 1", "XADD events 1-1 f v", "DEL events",
+		"SELECT 1", "SET x one", "MOVE x 0", "SET y two", "COPY y z DB 0", "SELECT 0", "TS.ADD doc 1 1", "XADD events 1-1 f v", "DEL events",
 		"SET events 1",
 		"MULTI", "SET base lost")...)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "incr.aof"), append(commands, "*3\r\n$3\r\nSET\r\n$1"...), 0o600))
@@ -120,7 +120,7 @@ func TestAOFReplayFailureReportsAffectedKeys(t *testing.T) {
 		"VADD v VALUES 1 1 e; PEXPIREAT v 5000000000000":             `unsupported type module in 1 key: "v"`,
 		"SET a 1; MODULE.CHANGE a":                                   `affects 1 key: "a"`,
 		"FUNCTION LOAD nonsense":                                     "--skip-types function",
-		"BITOP NOSUCH a b; SET a 1; JSON.SET j . 1; UNLINK j":        "",
+		"BITOP NOSUCH a b; SET a 1; TS.ADD j 1 1; UNLINK j":          "",
 		"SELECT 9; BITOP NOSUCH a b; SELECT 1; XTRIM s a b; FLUSHDB": "",
 	} {
 		_, blockers := importContent(t, encodeAOF(strings.Split(log, ";")...), Rules{SkipDatabases: map[int]bool{9: true}})

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -18,6 +19,8 @@ import (
 type Findings struct {
 	// UsesOtherDatabases is set if any key is imported into a database other than 0.
 	UsesOtherDatabases bool
+	// UsesDocuments is set if any JSON document is imported.
+	UsesDocuments bool
 	// Types counts keys by type, including keys that cannot be imported.
 	Types map[string]int64
 	// Importable is the number of keys to import, and Bytes is the approximate size of their values.
@@ -101,6 +104,7 @@ func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 			names.add(r, e)
 		}
 		f.UsesOtherDatabases = f.UsesOtherDatabases || v == importable && !r.mapsToDB0(e.DB)
+		f.UsesDocuments = f.UsesDocuments || v == importable && e.Kind == store.Document
 		return ctx.Err()
 	})
 	if err == nil {
@@ -128,7 +132,20 @@ func isDecodable(e *rdb.Entry) bool {
 		_, ok := rdb.DecodeStream(e.Type, e.Value)
 		return ok
 	}
+	if e.Kind == store.Document {
+		return documentText(e) != nil
+	}
 	return rdb.ReadValue(e.Type, e.Value, func(rdb.Element) {})
+}
+
+// documentText returns a document as the cluster would store it, or nil if it is not valid JSON.
+func documentText(e *rdb.Entry) (text []byte) {
+	rdb.ReadValue(e.Type, e.Value, func(x rdb.Element) {
+		if l, err := document.Parse(x.Name, nil); err == nil {
+			text = l.Text
+		}
+	})
+	return text
 }
 
 // count counts a key when its last part is seen, since any part may turn out to be too long or corrupt.

@@ -142,7 +142,7 @@ func (c *comparison) check(e *rdb.Entry, exact bool) error {
 	name := c.rules.appendName(nil, e)
 	want := expectation{expireAt: e.ExpireAt, exact: exact}
 	commands := []string{"PEXPIRETIME"}
-	if length, size := measure(e); size > maxComparedSize && e.Kind != store.String && !e.HasFieldTTLs() {
+	if length, size := measure(e); size > maxComparedSize && valuetype.Of(e.Kind).IsCollection() && !e.HasFieldTTLs() {
 		reply, err := c.writer.Do(name, makeArgs(valuetype.Of(e.Kind).Commands.Length[0], name))
 		if err != nil {
 			return fmt.Errorf("compare key %s: %w", Describe(e), err)

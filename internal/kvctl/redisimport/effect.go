@@ -25,6 +25,8 @@ type effect struct {
 	libraries  bool
 	// unknown is set if ringkv does not have the command, and so cannot tell its keys.
 	unknown bool
+	// index is set if the command changes a search index; see isIndexCommand.
+	index bool
 }
 
 // noOpCommands are commands that change no data. TRIMSLOTS drops keys that have already moved to another node of a Redis Cluster.
@@ -63,6 +65,8 @@ func effectOf(args [][]byte, db *int) (e effect) {
 		return effect{databases: []int{int(parseInt(args[1])), int(parseInt(args[2]))}}
 	case name == "FUNCTION":
 		return effect{libraries: true}
+	case isIndexCommand(args):
+		return effect{index: true}
 	}
 	spec := catalog.Commands.Resolve(args, new(command.Reply))
 	if spec == nil || !spec.HasKeys() {
@@ -124,6 +128,22 @@ var (
 	vectorSetCommands = wordSet("VADD VREM VSETATTR")
 	arrayCommands     = wordSet("ARSET ARMSET ARINSERT ARRING ARDEL ARDELRANGE ARSEEK")
 )
+
+// searchKeyCommands are the commands of the search module that change keys.
+var searchKeyCommands = wordSet("FT.ADD FT.SAFEADD FT.DEL FT.SUGADD FT.SUGDEL")
+
+// isIndexCommand reports whether a command belongs to the search module and changes no key. Its first argument names an index, even if
+// the server declares it as a key.
+func isIndexCommand(args [][]byte) bool {
+	name := strings.TrimPrefix(commandName(args), "_")
+	return strings.HasPrefix(name, "FT.") && !searchKeyCommands[name] && !deletesIndexedKeys(args)
+}
+
+// deletesIndexedKeys reports whether a command deletes the keys of a search index, which it does not name.
+func deletesIndexedKeys(args [][]byte) bool {
+	name, options := strings.TrimPrefix(commandName(args), "_"), args[min(2, len(args)):]
+	return name == "FT.DROPINDEX" && hasWord(options, "DD") || name == "FT.DROP" && !hasWord(options, "KEEPDOCS")
+}
 
 // foreignType returns the type that a command writes, if it is one that ringkv does not have.
 func foreignType(name string) string {

@@ -31,6 +31,10 @@ func (h *valueHash) add(e *rdb.Entry) {
 		h.sum += streamFingerprint(e)
 		return
 	}
+	if e.Kind == store.Document {
+		h.sum += hashOf([]byte("json"), documentText(e))
+		return
+	}
 	rdb.ReadValue(e.Type, e.Value, func(x rdb.Element) {
 		if x.ExpireAt != 0 && x.ExpireAt < h.horizon {
 			return

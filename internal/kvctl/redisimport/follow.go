@@ -455,6 +455,17 @@ func (f *Follower) Servers() (addresses []string) {
 	return addresses
 }
 
+// SkippedCommands returns the sorted names of the replicated commands, such as FT.CREATE, that the rules have skipped so far.
+func (f *Follower) SkippedCommands() (names []string) {
+	for _, s := range f.servers {
+		s.mu.Lock()
+		names = append(names, s.skipped...)
+		s.mu.Unlock()
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // AwaitCutover waits for the outcome of the cutover that has caused ErrCutoverStarted. It returns ErrCutOver if that cutover
 // succeeds. If it fails, AwaitCutover returns nil, and a new Follower can resume.
 func (f *Follower) AwaitCutover(ctx context.Context) error { return f.claim.awaitCutover(ctx) }

@@ -155,6 +155,8 @@ func (l *Loader) Import(e *rdb.Entry) error {
 		return l.abandon(e)
 	case e.Kind == store.String:
 		return l.importString(e)
+	case e.Kind == store.Document:
+		return l.importDocument(e)
 	case e.Kind == store.Stream:
 		s, ok := rdb.DecodeStream(e.Type, e.Value)
 		if !ok {
@@ -195,6 +197,15 @@ func (l *Loader) importString(e *rdb.Entry) (err error) {
 	})
 	if !valid {
 		l.recordFailure(Describe(e), corruptReason)
+	}
+	return err
+}
+
+// importDocument writes a document with one RESTORE, whatever its size.
+func (l *Loader) importDocument(e *rdb.Entry) error {
+	err := l.writer.Write(l.name, func(dst []byte) []byte { return l.appendRestore(dst, e) })
+	if err == nil && len(e.Value) > maxRestoreSize {
+		err = l.writer.Flush() // bounds the number of large values in memory
 	}
 	return err
 }

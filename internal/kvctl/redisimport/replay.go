@@ -12,7 +12,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
-	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -36,6 +35,8 @@ type replay struct {
 	failed map[string]int
 	// failedFunctions counts the same for FUNCTION.
 	failedFunctions map[string]int
+	// indexCommands holds the names of the search commands that were left out.
+	indexCommands moduleData
 }
 
 // unknownValue says why a key's value is not known. One of the fields is set.
@@ -50,6 +51,7 @@ func newReplay(live bool) *replay {
 	return &replay{
 		now: time.Now(), live: live, stores: map[int]*scratchDB{}, functions: newScratchDB(),
 		unknown: map[keyRef]unknownValue{}, failed: map[string]int{}, failedFunctions: map[string]int{},
+		indexCommands: moduleData{},
 	}
 }
 
@@ -76,6 +78,11 @@ func describeFailure(args [][]byte, err error) string {
 		reason = strings.TrimPrefix(err.Error(), "ERR ")
 	}
 	return strings.ToValidUTF8(strings.Map(printable, fmt.Sprintf("%.40s (%.200s)", commandName(args), reason)), "?")
+}
+
+// printableName returns the name of a command for messages.
+func printableName(args [][]byte) string {
+	return strings.Map(printable, fmt.Sprintf("%.40s", commandName(args)))
 }
 
 func printable(r rune) rune {
@@ -149,6 +156,10 @@ func (rp *replay) run(args [][]byte) (err error) {
 		return rp.applyDatabaseCommand(name, args)
 	case name == "FUNCTION":
 		return rp.function(args)
+	case isIndexCommand(args):
+		rp.indexCommands[printableName(args)] = true
+	case deletesIndexedKeys(args):
+		return rp.fail(args, errors.New("it deletes the keys of a search index"))
 	case isTransfer:
 		return rp.transfer(t, args)
 	default:
@@ -291,7 +302,8 @@ func overwrites(spec *command.Spec, args [][]byte, k command.KeyArg) bool {
 
 // propagateUnknown marks the keys written by a command that depends on an unknown value.
 func (rp *replay) propagateUnknown(spec *command.Spec, args [][]byte, written []keyRef, cause unknownValue) {
-	if cause.foreign != "" && spec.Group != "generic" { // only generic commands preserve a key's type
+	// Generic commands preserve a key's type, and so do JSON commands on a document in an old encoding.
+	if cause.foreign != "" && spec.Group != "generic" && (spec.Group != "json" || len(written) > 1) {
 		cause = unknownValue{failure: describeFailure(args, fmt.Errorf("it uses a key of type %s", cause.foreign))}
 	}
 	for _, at := range written {
@@ -328,7 +340,7 @@ func (rp *replay) blockers(r *Rules) []string {
 	for _, at := range slices.SortedFunc(maps.Keys(rp.unknown), compareKeyRefs) {
 		failure := rp.unknown[at].failure
 		item, exists := rp.database(at.db).Store.Get([]byte(at.key))
-		if failure == "" || r.SkipDatabases[at.db] || exists && r.SkipTypes[valuetype.Of(item.Kind).Name] {
+		if failure == "" || r.SkipDatabases[at.db] || exists && r.SkipTypes[TypeName(item.Kind)] {
 			continue
 		}
 		sampleIn(keys, failure).add(func() string { return describe(at.db, []byte(at.key)) })
@@ -345,7 +357,15 @@ func (rp *replay) blockers(r *Rules) []string {
 			all = append(all, failure+" cannot be replayed. Skip functions with --skip-types function")
 		}
 	}
-	return all
+	return append(all, rp.indexCommands.blockers(r)...)
+}
+
+// warnings describes what the replay has left out. rp may be nil.
+func (rp *replay) warnings() []string {
+	if rp == nil {
+		return nil
+	}
+	return rp.indexCommands.warnings()
 }
 
 func compareKeyRefs(a, b keyRef) int {

@@ -50,7 +50,7 @@ type errKeyless string
 // Error implements error.
 func (e errKeyless) Error() string {
 	if foreignType(string(e)) != "" {
-		return fmt.Sprintf("%q was run on the source, and ringkv does not support modules: skip their data with --skip-types module", string(e))
+		return fmt.Sprintf("%q was run on the source, and its module's data cannot be imported: skip it with --skip-types module", string(e))
 	}
 	return fmt.Sprintf("%q was run on the source, and its effect is unknown: start the import over", string(e))
 }
@@ -79,7 +79,8 @@ type replStream struct {
 	conn         *countedConn // the latest connection that was followed
 	disconnected bool
 	peers        peers
-	err          error // why the stream ended
+	skipped      []string // the names of the commands that skip has seen
+	err          error    // why the stream ended
 }
 
 // changes is the set of keys and libraries that changed during some period.
@@ -182,16 +183,31 @@ func (s *replStream) follow(ctx context.Context, conn *respclient.Conn, counted 
 		if e.allDatabases || slices.ContainsFunc(e.databases, func(db int) bool { return !s.rules.SkipDatabases[db] }) {
 			return errFlushed(commandName(args))
 		}
-		if e.unknown {
+		if e.unknown && !deletesIndexedKeys(args) {
 			if e.written, err = finder.keys(ctx, args, db); err != nil {
 				return err
 			}
-			if name := commandName(args); len(e.written) == 0 && !s.rules.SkipTypes[foreignType(name)] {
-				return errKeyless(name)
+		}
+		if (e.unknown || e.index) && len(e.written) == 0 {
+			if err := s.skip(args); err != nil {
+				return err
 			}
 		}
 		s.record(&e, Position{s.at.ID, before + counted.read.Load() - int64(in.Buffered()), db})
 	}
+}
+
+// skip notes a command whose effect cannot be copied, or returns an error if the rules do not allow that.
+func (s *replStream) skip(args [][]byte) error {
+	if name := commandName(args); !s.rules.SkipTypes[foreignType(name)] {
+		return errKeyless(name)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if name := printableName(args); !slices.Contains(s.skipped, name) {
+		s.skipped = append(s.skipped, name)
+	}
+	return nil
 }
 
 // acknowledge keeps the connection alive. It always reports offset 0, so that WAIT does not count kvctl as a replica

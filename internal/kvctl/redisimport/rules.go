@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -32,8 +33,19 @@ func TypeOf(e *rdb.Entry) string {
 	if e.Unsupported != "" {
 		return e.Unsupported
 	}
-	return valuetype.Of(e.Kind).Name
+	return TypeName(e.Kind)
 }
+
+// TypeName returns the name of a type in SkipTypes.
+func TypeName(kind store.Kind) string {
+	if kind == store.Document { // TYPE returns the name of a module type
+		return valuetype.Of(kind).JSONName
+	}
+	return valuetype.Of(kind).Name
+}
+
+// maxDocumentBytes leaves room for the rest of a RESTORE payload.
+const maxDocumentBytes = MaxBytes - 32
 
 // verdict classifies a key for import.
 type verdict int
@@ -54,7 +66,7 @@ const IDMP = "idmp"
 
 func (r *Rules) classify(e *rdb.Entry, now time.Time) verdict {
 	_, known := r.Prefixes[e.DB]
-	long := e.MaxStringLen > MaxBytes || len(e.Key) > MaxBytes
+	long := e.MaxStringLen > MaxBytes || len(e.Key) > MaxBytes || e.Kind == store.Document && e.MaxStringLen > maxDocumentBytes
 	switch {
 	case r.isBookkeeping(e):
 		return bookkeeping

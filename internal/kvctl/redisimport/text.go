@@ -39,10 +39,12 @@ func (t *textFile) Producer() string {
 // Warnings implements Source.
 func (t *textFile) Warnings() []string {
 	if t.unterminated {
-		return []string{"The last line has no line break. If a program wrote the file, check that it was copied completely."}
+		return append(t.result.warnings(), "The last line has no line break. If a program wrote the file, check that it was copied completely.")
 	}
-	return nil
+	return t.result.warnings()
 }
+
+func (t *textFile) blockers(r *Rules) []string { return t.result.indexCommands.blockers(r) }
 
 // Close implements Source.
 func (t *textFile) Close() error { return nil }

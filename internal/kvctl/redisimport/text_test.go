@@ -38,7 +38,7 @@ func TestTextErrorsReportLineNumber(t *testing.T) {
 		"SET a 1\nSELECT one\n":           "line 2: SELECT (invalid database number)",
 		"MULTI\nSET a 1\n":                "MULTI without EXEC",
 		"PUT a 1\nPUT b\n":                "line 2: expected PUT KEY VALUE or DEL KEY",
-		"SET a 1\nJSON.SET j . 1\n":       "--skip-types module",
+		"SET a 1\nTS.ADD j 1 1\n":         "--skip-types module",
 		"name,age\nAnn,3\n":               "not a Redis or Valkey file",
 		"# only a comment\n":              "not a Redis or Valkey file",
 	} {

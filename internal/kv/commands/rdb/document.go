@@ -1,5 +1,7 @@
 package rdb
 
+import "github.com/ringkv/ringkv/internal/kv/storage/store"
+
 // Redis and Valkey store a JSON document as a module value that consists of one string, its text:
 //
 //	+------------+----+--------------+------+-----------+
@@ -54,4 +56,23 @@ func readDocumentValue(value []byte) (text []byte, ok bool) {
 	}
 	text = r.string(make([]byte, 0, maxIntDigits))
 	return text, r.number() == moduleEnd && !r.bad
+}
+
+// readModuleValue reads a document, or skips a value of any other module type.
+func (f *File) readModuleValue() (*Entry, error) {
+	f.retainFrom = f.at()
+	if id := f.number(); id != documentID {
+		f.retainFrom, f.entry.ModuleName = -1, moduleName(id)
+		return f.readUnsupported(typeModule)
+	}
+	f.entry.Kind, f.entry.MaxStringLen = store.Document, f.skipDocument()
+	return f.endValue(nil)
+}
+
+// skipDocument skips what follows the ID of a document, and returns the length of its text.
+func (r *reader) skipDocument() (length uint64) {
+	isString := r.number() == moduleString
+	length = r.skipString()
+	r.bad = r.number() != moduleEnd || !isString || r.bad
+	return length
 }

@@ -264,6 +264,9 @@ func (f *File) readKey(id byte) (*Entry, error) {
 	e.Type = id
 	f.key = append(f.key[:0], f.string(make([]byte, 0, maxIntDigits))...)
 	e.Key = f.key
+	if id == typeModule {
+		return f.readModuleValue()
+	}
 	known := false
 	if f.layout, known = layoutOf(id, f.valkey); !known {
 		return f.readUnsupported(id)
@@ -373,6 +376,12 @@ func (e *Entry) SetPayload(payload []byte) {
 	if e.Type, e.Value = id, body[1:]; preRelease {
 		e.Value = append([]byte(absoluteTimes), e.Value...)
 	}
+	if isDocument(id, e.Value) {
+		rest := reader{rest: e.Value}
+		rest.number()
+		e.Kind, e.MaxStringLen = store.Document, rest.skipDocument()
+		return
+	}
 	f, known := layoutOf(id, valkey)
 	if e.Kind = f.kind; !known {
 		e.Unsupported, e.Value = unsupportedName(id, valkey), nil
@@ -399,7 +408,7 @@ func (e *Entry) SetPayload(payload []byte) {
 // IsEmpty reports whether the entry is a collection without elements. Old servers wrote such keys, and newer ones skip them.
 func (e *Entry) IsEmpty() bool {
 	const maxEmptyBytes = 64
-	if e.Unsupported != "" || e.Kind == store.String || e.Kind == store.Stream || len(e.Value) > maxEmptyBytes {
+	if e.Unsupported != "" || e.Kind == store.String || e.Kind == store.Stream || e.Kind == store.Document || len(e.Value) > maxEmptyBytes {
 		return false
 	}
 	valid, found := readElements(layouts[e.Type], e.Type, e.Value, func(Element) {})

@@ -81,7 +81,6 @@ func (f *File) readUnsupported(id byte) (*Entry, error) {
 	case id == typeArray && !f.valkey:
 		f.skipArray()
 	case id == typeModule:
-		e.ModuleName = moduleName(f.length(f.byte()))
 		f.skipModuleValue()
 	case id == typeSetTTL && f.valkey:
 		for n := f.length(f.byte()); n > 0 && !f.bad; n-- {

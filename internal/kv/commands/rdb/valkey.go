@@ -55,7 +55,7 @@ func (w *Writer) addForValkey(f *File, e *Entry, first bool) error {
 	if first {
 		w.write(AppendString(append(w.beginKey(e.DB, e.ExpireAt), id), e.Key))
 	}
-	if f.layout.hasCount && e.Kind != store.Stream {
+	if f.layout.hasCount && e.Kind != store.Stream && e.Kind != store.Document {
 		if inPart := r.number(); first {
 			w.write(appendNumber(w.b, inPart+f.remaining))
 		}
