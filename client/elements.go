@@ -16,7 +16,7 @@ import (
 type Type = kvv1.Type
 
 // The data types. [Client.Get] and [Client.Put] work on strings. The element methods, such as [Client.GetElements],
-// work on the other types.
+// work on collections.
 const (
 	String = kvv1.Type_TYPE_STRING
 	// Hash maps fields to values.
@@ -29,6 +29,8 @@ const (
 	SortedSet = kvv1.Type_TYPE_SORTED_SET
 	// Stream holds entries, each with an ID and fields. Use Redis commands to write streams.
 	Stream = kvv1.Type_TYPE_STREAM
+	// JSON is a JSON document, whose text [Client.Get] returns. Use Redis commands to write documents: [Client.Put] stores a string.
+	JSON = kvv1.Type_TYPE_JSON
 )
 
 // Element is one element of a [Hash], [List], [Set], [SortedSet] or [Stream].

@@ -132,7 +132,8 @@ func newGetCommand(s *session) *cobra.Command {
 Read a key through the first of its replicas that responds. Any node returns the latest acknowledged value, unless the cluster is
 configured with "reads: Any". The exit code is 1 if the key does not exist.
 
-Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,000 elements unless you pass --raw.`,
+Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,000 elements unless you pass --raw. A JSON document
+is printed as its text.`,
 		Example:           "  kvctl get apple\n  kvctl get photo --raw >photo.jpg",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: firstArgOnly(s.keyNames),
@@ -156,6 +157,11 @@ Hashes, lists, sets and sorted sets are printed as JSON, limited to the first 1,
 		}
 		value, found, getErr := get(cmd.Context())
 		result := keyResult{Trace: tr, Status: "ok"}
+		if isWrongType(getErr) && *when == "" { // it may be a JSON document
+			if text, exists, err := tr.GetDocument(cmd.Context()); err == nil {
+				value, found, getErr = text, exists, nil
+			}
+		}
 		if isWrongType(getErr) {
 			if result.Collection, getErr = a.ReadPage(cmd.Context(), args[0], ""); getErr == nil && *raw && out.format == "text" {
 				return writeCollection(cmd.Context(), a, cmd.OutOrStdout(), args[0], result.Collection)

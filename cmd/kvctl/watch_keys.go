@@ -192,9 +192,11 @@ func keyChangeOf(at time.Time, e *kvv1.Event) keyChange {
 func shownValue(e *kvv1.Event, reader string) (string, error) {
 	typeName := typeOf(e.GetItem())
 	switch {
+	case typeName == "json" && e.GetValueOmitted():
+		return "(a JSON document: use " + reader + ")", nil
 	case typeName != "" && e.GetValueOmitted():
 		return "(a " + strings.ReplaceAll(typeName, "_", " ") + ": use " + reader + ")", nil
-	case typeName != "":
+	case !httpapi.HasValue(e.GetItem().GetType()):
 		b, err := json.Marshal(httpapi.ElementsAsJSON(e.GetItem().GetType(), e.GetItem().GetElements()))
 		return escape.Quoted(string(b)), err
 	case e.GetValueOmitted():

@@ -26,7 +26,7 @@ import (
 // typeSamples has the commands that create and read a value of each type, by the name that TYPE returns. KEY stands for the key.
 // The add command runs once per element, with # replaced by the element's number.
 var typeSamples = map[string]struct {
-	add          string
+	create, add  string
 	finish, read []string
 }{
 	"string": {add: "APPEND KEY text-#", read: []string{"GET KEY"}},
@@ -37,6 +37,11 @@ var typeSamples = map[string]struct {
 	"list": {add: "LPUSH KEY element-#", read: []string{"LRANGE KEY 0 -1"}},
 	"set":  {add: "SADD KEY member-#", read: []string{"SORT_RO KEY ALPHA"}},
 	"zset": {add: "ZADD KEY #.5 member-#", read: []string{"ZRANGE KEY 0 -1 WITHSCORES"}},
+	"ReJSON-RL": {
+		create: `JSON.SET KEY $ {"z":1.50,"list":[]}`,
+		add:    `JSON.ARRAPPEND KEY $.list {"number":#,"text":"é\n\"` + strings.Repeat("x", 80) + `"}`,
+		finish: []string{"JSON.NUMINCRBY KEY $..number 1"}, read: []string{"JSON.GET KEY"},
+	},
 	"stream": {
 		add: "XADD KEY 900000000000#-1 field value-#", // in the future, so that producer IDs do not expire
 		finish: []string{
@@ -116,6 +121,10 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 		require.Equal(t, values, s.values(t))
 	})
 	t.Run("HTTP API", func(t *testing.T) { s.checkHTTP(t, c) })
+	t.Run("kvctl get", func(t *testing.T) {
+		require.Equal(t, values["JSON.GET {b}ReJSON-RL"], c.mustKvctl("get", "--raw", "{b}ReJSON-RL"))
+		require.Equal(t, values["JSON.GET {b}ReJSON-RL"], c.mustKvctl("get", "--raw", "{b}ReJSON-RL", "--at", "all"))
+	})
 	t.Run("console", func(t *testing.T) {
 		filter, detail := httpGet(t, c, console.Path+"data.js"), httpGet(t, c, console.Path+"keydetail.js")
 		for _, vt := range valuetype.All() {
@@ -205,7 +214,7 @@ func TestTheLogCarriesEverything(t *testing.T) {
 				require.Equal(t, k.JSONName, last[key].Type, key)
 				require.EqualValues(t, elements[key], len(last[key].Elements), key)
 			} else {
-				require.Equal(t, values["GET "+key], last[key].Value)
+				require.Equal(t, values[strings.Join(withKey(typeSamples[k.Name].read[0], key), " ")], last[key].Value)
 			}
 		}
 	})
@@ -269,6 +278,9 @@ func (s *samples) create(t *testing.T) (aof []byte) {
 	}
 	for key, k := range s.keys {
 		sample := typeSamples[k.Name]
+		if sample.create != "" {
+			write(withKey(sample.create, key))
+		}
 		for i := range k.elements {
 			write(withKey(strings.ReplaceAll(sample.add, "#", strconv.Itoa(i+1)), key))
 		}
@@ -322,7 +334,7 @@ func (s *samples) checkHTTP(t *testing.T, c *cluster) {
 		require.Equal(t, "TYPE_"+strings.ToUpper(k.JSONName), kvv1.Type(k.Kind).String(), "the protobuf enum")
 		require.Contains(t, httpGet(t, c, "/v1/keys?type="+k.JSONName), `"key":"`+key+`"`)
 		if !k.IsCollection() {
-			require.Equal(t, s.do(t, "GET", key), httpGet(t, c, "/v1/keys/"+key))
+			require.Equal(t, s.do(t, withKey(typeSamples[k.Name].read[0], key)...), httpGet(t, c, "/v1/keys/"+key))
 			continue
 		}
 		body := httpGet(t, c, "/v1/elements/"+key+"?limit=1000")

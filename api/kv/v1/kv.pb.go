@@ -91,6 +91,8 @@ const (
 	// Entries ordered by ID, each with its own fields. This API can read streams; use Redis commands to write
 	// them.
 	Type_TYPE_STREAM Type = 5
+	// A JSON document, whose text is the value. This API can read documents; use Redis commands to write them.
+	Type_TYPE_JSON Type = 6
 )
 
 // Enum value maps for Type.
@@ -102,6 +104,7 @@ var (
 		3: "TYPE_SET",
 		4: "TYPE_SORTED_SET",
 		5: "TYPE_STREAM",
+		6: "TYPE_JSON",
 	}
 	Type_value = map[string]int32{
 		"TYPE_STRING":     0,
@@ -110,6 +113,7 @@ var (
 		"TYPE_SET":        3,
 		"TYPE_SORTED_SET": 4,
 		"TYPE_STREAM":     5,
+		"TYPE_JSON":       6,
 	}
 )
 
@@ -308,7 +312,7 @@ func (Event_Kind) EnumDescriptor() ([]byte, []int) {
 type KeyValue struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Key   []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
-	// The value of a string. Other types use elements.
+	// The value of a string, or the text of a JSON document. Other types use elements.
 	Value []byte `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`
 	// The version of the value: the revision of the key's partition when the key was written.
 	Version uint64 `protobuf:"varint,3,opt,name=version,proto3" json:"version,omitempty"`
@@ -3574,14 +3578,15 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\tpartition\x18\x05 \x01(\rR\tpartition*G\n" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x1b\n" +
-	"\x17CONSISTENCY_ANY_REPLICA\x10\x01*i\n" +
+	"\x17CONSISTENCY_ANY_REPLICA\x10\x01*x\n" +
 	"\x04Type\x12\x0f\n" +
 	"\vTYPE_STRING\x10\x00\x12\r\n" +
 	"\tTYPE_HASH\x10\x01\x12\r\n" +
 	"\tTYPE_LIST\x10\x02\x12\f\n" +
 	"\bTYPE_SET\x10\x03\x12\x13\n" +
 	"\x0fTYPE_SORTED_SET\x10\x04\x12\x0f\n" +
-	"\vTYPE_STREAM\x10\x05*\x81\x03\n" +
+	"\vTYPE_STREAM\x10\x05\x12\r\n" +
+	"\tTYPE_JSON\x10\x06*\x81\x03\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x18\n" +

@@ -712,7 +712,8 @@ components:
           $ref: '#/components/schemas/kv.v1.Type'
         value:
           contentEncoding: base64
-          description: The value of a string. Other types use elements.
+          description: The value of a string, or the text of a JSON document. Other
+            types use elements.
           type: string
         version:
           description: 'The version of the value: the revision of the key''s partition
@@ -1048,6 +1049,7 @@ components:
         - TYPE_SET: An unordered collection of unique members.
         - TYPE_SORTED_SET: Unique members ordered by score.
         - TYPE_STREAM: Entries ordered by ID, each with its own fields. This API can read streams; use Redis commands to write them.
+        - TYPE_JSON: A JSON document, whose text is the value. This API can read documents; use Redis commands to write them.
       enum:
       - TYPE_STRING
       - TYPE_HASH
@@ -1055,6 +1057,7 @@ components:
       - TYPE_SET
       - TYPE_SORTED_SET
       - TYPE_STREAM
+      - TYPE_JSON
       type: string
     kv.v1.WatchRequest:
       properties:
@@ -1330,8 +1333,8 @@ paths:
       - kv.v1.KV
   /kv.v1.KV/Get:
     post:
-      description: Get returns the value of a key. It fails with NotFound if the key
-        does not exist.
+      description: Get returns a string or a JSON document. It fails with NotFound
+        if the key does not exist.
       operationId: KV_Get
       requestBody:
         content:

@@ -53,7 +53,7 @@ function at(kind, key, parameters = {}) {
  */
 export async function showKey(into, database, name, type, host) {
   const key = keyOf(database, name), state = h("p", { class: "hint", role: "status" }, "Loading…");
-  const [expected, other] = type === "string" ? [showString, showElements] : [showElements, showString];
+  const [expected, other] = type === "string" || type === "json" ? [showString, showElements] : [showElements, showString];
   into.replaceChildren(state);
   try {
     await expected(into, key, state, host).catch((error) => {
@@ -113,8 +113,9 @@ async function showString(into, key, state, host) {
   const stop = new AbortController();
   const answer = await ask(at("keys", key), { signal: stop.signal });
   const etag = answer.headers.get("ETag") ?? "", expires = answer.headers.get("Ringkv-Expires"), size = Number(answer.headers.get("Content-Length"));
-  const facts = ["string", bytes(size), `version ${etag.replaceAll('"', "")}`, expiry(expires)];
-  host.loaded("string", expires);
+  const type = answer.headers.get("Content-Type") === "application/json" ? "json" : "string";
+  const facts = [type, bytes(size), `version ${etag.replaceAll('"', "")}`, expiry(expires)];
+  host.loaded(type, expires);
   if (size > mostShown) {
     stop.abort();
     state.textContent = `The value is too large to display (${bytes(size)}).`;
@@ -124,6 +125,13 @@ async function showString(into, key, state, host) {
   }
   const value = new Uint8Array(await answer.arrayBuffer());
   state.textContent = host.notice;
+  if (type === "json") { // saving the text would replace the document with a string
+    const text = h("textarea", { "aria-label": "Value", rows: 14, readonly: true });
+    text.value = views(value)[0].write(value);
+    into.replaceChildren(...head(key, facts, etag, state, host), text,
+      h("p", { class: "hint" }, "Use JSON.SET to change the document."), expiryForm(key, state, host), state);
+    return;
+  }
   into.replaceChildren(...head(key, facts, etag, state, host), editor(value, Boolean(expires), async (changed, ttl) => attempt(state, host, async () => {
     await ask(at("keys", key, { ttl }), { method: "PUT", headers: { "If-Match": etag }, body: /** @type {BodyInit} */ (changed) });
     host.reload("Saved.");

@@ -60,7 +60,7 @@ func (w *LengthWriter) WriteLine(text []byte) error {
 			return err
 		}
 	}
-	if !has(`"type":"`) {
+	if !has(`"type":"`) || has(`"type":"json"`) {
 		_, err := w.to.Write(text)
 		return err
 	}

@@ -93,3 +93,16 @@ func TestMalformedFilesAreRejected(t *testing.T) {
 		require.ErrorContains(t, err, c[1], c[0])
 	}
 }
+
+func TestDocumentsMustBeValidJSON(t *testing.T) {
+	_, err := describe(`{"key":"d","type":"json","value":"{\"a\": 1}"}`)
+	require.NoError(t, err)
+	for line, want := range map[string]string{
+		`{"key":"d","type":"json","value":"{a:1}"}`:           "invalid JSON at offset 1",
+		`{"key":"d","type":"json"}`:                           "it has no value",
+		`{"key":"d","type":"json","value":"1","elements":[]}`: `no "elements"`,
+	} {
+		_, err := describe(line)
+		require.ErrorContains(t, err, want)
+	}
+}

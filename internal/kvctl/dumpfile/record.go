@@ -14,6 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 )
@@ -23,6 +24,9 @@ const (
 	Stream  = "stream"
 	Library = "library"
 )
+
+// Document is the type of a JSON document.
+const Document = "json"
 
 // Name identifies a key or a function library.
 type Name struct {
@@ -50,7 +54,7 @@ type Record struct {
 	Line, Size int
 	// Type is empty for a string.
 	Type string
-	// Value is a string's value or a library's code.
+	// Value is a string's value, a document's text or a library's code.
 	Value     []byte
 	Elements  []httpapi.ElementJSON
 	Continued bool
@@ -121,7 +125,7 @@ func parse(number int, text []byte) (*Record, error) {
 		return nil, fmt.Errorf("line %d indicates more pages: this dump is incomplete because it was created with a limit", number)
 	case l.Key == nil && l.KeyBase64 == nil:
 		return nil, notARecord(number, errors.New("it has no key"))
-	case r.Type == "" && l.Value == nil && l.ValueBase64 == nil:
+	case (r.Type == "" || r.Type == Document) && l.Value == nil && l.ValueBase64 == nil:
 		return nil, notARecord(number, errors.New("it has no value: list keys with values=true"))
 	}
 	r.Name, r.Value = Name{DB: l.DB, Key: string(bytesOf(l.Key, l.KeyBase64))}, bytesOf(l.Value, l.ValueBase64)
@@ -139,8 +143,8 @@ func (l *line) check(r *Record) (err error) {
 	t := valuetype.ByJSONName(r.Type)
 	isCollection := t != nil && t.IsCollection()
 	switch {
-	case r.Type != "" && !isCollection:
-		return fmt.Errorf("type is %q: use %s", l.Type, valuetype.JSONNames(valuetype.Collections()))
+	case r.Type != "" && t == nil:
+		return fmt.Errorf("type is %q: use %s", l.Type, valuetype.JSONNames(valuetype.All()[1:])) // a string needs none
 	case l.DB < 0 || l.DB >= ring.Databases:
 		return fmt.Errorf(`"db" is %d: use 0 to %d`, l.DB, ring.Databases-1)
 	case len(r.Name.Key) > httpapi.MaxValueBytes || ring.HasDatabasePrefix([]byte(r.Name.Key)):
@@ -149,6 +153,11 @@ func (l *line) check(r *Record) (err error) {
 		return fmt.Errorf("the value is larger than %d bytes", httpapi.MaxValueBytes)
 	case isCollection && len(r.Value) > 0:
 		return fmt.Errorf(`a %s has "elements", not a "value"`, r.Type)
+	case r.Type == Document && (l.Continued || l.Elements != nil):
+		return errors.New(`a JSON document has one "value", and no "elements"`)
+	case r.Type == Document:
+		text, invalid := document.Parse(r.Value, nil)
+		r.Value, err = text.Text, cmp.Or(exactlyOne("value", l.Value, l.ValueBase64), invalid)
 	case !isCollection && l.Continued:
 		return errors.New("a string cannot be continued")
 	case !isCollection:

@@ -18,7 +18,16 @@ const replicationTimeout = 5 * time.Second
 
 // Get reads the key from the first node in ring order that responds. found is false if the key does not exist.
 func (tr *Trace) Get(ctx context.Context) (value []byte, found bool, err error) {
-	reply, err := tr.send(ctx, false, "GET", tr.Key)
+	return tr.read(ctx, "GET")
+}
+
+// GetDocument is like Get for a JSON document.
+func (tr *Trace) GetDocument(ctx context.Context) (text []byte, found bool, err error) {
+	return tr.read(ctx, "JSON.GET")
+}
+
+func (tr *Trace) read(ctx context.Context, name string) (value []byte, found bool, err error) {
+	reply, err := tr.send(ctx, false, name, tr.Key)
 	if err != nil {
 		return nil, false, err
 	}

@@ -67,7 +67,7 @@ const (
 
 // KVClient is a client for the kv.v1.KV service.
 type KVClient interface {
-	// Get returns the value of a key. It fails with NotFound if the key does not exist.
+	// Get returns a string or a JSON document. It fails with NotFound if the key does not exist.
 	Get(context.Context, *v1.GetRequest) (*v1.GetResponse, error)
 	// Put sets the value of a key. It fails with FailedPrecondition if its condition is not met.
 	Put(context.Context, *v1.PutRequest) (*v1.PutResponse, error)
@@ -345,7 +345,7 @@ func (c *kVClient) Cluster(ctx context.Context, req *v1.ClusterRequest) (*v1.Clu
 
 // KVHandler is an implementation of the kv.v1.KV service.
 type KVHandler interface {
-	// Get returns the value of a key. It fails with NotFound if the key does not exist.
+	// Get returns a string or a JSON document. It fails with NotFound if the key does not exist.
 	Get(context.Context, *v1.GetRequest) (*v1.GetResponse, error)
 	// Put sets the value of a key. It fails with FailedPrecondition if its condition is not met.
 	Put(context.Context, *v1.PutRequest) (*v1.PutResponse, error)

@@ -21,7 +21,7 @@ const (
 	expired                     // x
 	evicted                     // e
 	stream                      // t
-	module                      // d: there are no modules
+	module                      // d: JSON documents
 	created                     // n: new keys
 	byKey                       // K: publish on the key's channel
 	byEvent                     // E: publish on the event's channel

@@ -163,3 +163,23 @@ func TestSettingFormatMatchesRedis(t *testing.T) {
 	_, ok := notify.Parse("KEy")
 	require.False(t, ok)
 }
+
+func TestDocumentsEmitModuleEvents(t *testing.T) {
+	c := catalogtest.NewContext()
+	c.Table = catalog.Commands
+	c.Store.PutMetadata(store.Settings, notify.Setting, []byte("Kdg"))
+	var notifier notify.Notifier
+	notifier.Begin(c)
+	for _, line := range []string{
+		"JSON.SET k $ [1,2]", "JSON.NUMINCRBY k $[0] 1", "JSON.MSET other $ 1 k $[ 1", "JSON.DEL k $[5]", "JSON.FORGET k $[0]", "JSON.DEL k",
+	} {
+		args := catalogtest.Args(line)
+		c.Execute(catalog.Commands.Lookup(args[0]), args, new(command.Reply))
+	}
+	notifier.End()
+	var events []string
+	for _, m := range c.Messages {
+		events = append(events, string(m.Text))
+	}
+	require.Equal(t, []string{"json.set", "json.numincrby", "json.del", "json.del", "del"}, events)
+}

@@ -88,6 +88,8 @@ var rules = map[string]rule{
 	"xdelex": xdelexRule, "xackdel": xdelexRule,
 	"xreadgroup": groupReadRule, "xclaim": groupReadRule, "xautoclaim": groupReadRule,
 
+	"json.del": removeRule(module, "json.del"), "json.forget": removeRule(module, "json.del"),
+
 	// Writes from the HTTP and gRPC APIs.
 	"ringkv.write": setRule, "ringkv.writeonce": setRule, "ringkv.delete": setRule, "ringkv.deleteonce": setRule,
 	"ringkv.elements.change": elementsRule, "ringkv.elements.delete": elementsRule,

@@ -243,7 +243,7 @@ func isForEarlierLayout(args [][]byte, after uint64, change ring.LayoutChange) b
 }
 
 // ElementsAt returns a collection's elements after a change, encoded for DecodeElements. They are omitted if there are
-// too many, or if the key has changed again, because the store keeps no old versions of collections.
+// too many, or if the key has changed again, because the store keeps no old versions of collections. For a document, it returns the text.
 func ElementsAt(c *command.Context, ch *store.Change) (value []byte, omitted bool) {
 	it := c.Item(ch.Key)
 	if it.Version != ch.Revision {
@@ -259,6 +259,9 @@ func AllElementsAt(c *command.Context, ch *store.Change, limit int) (value []byt
 	it := c.Item(ch.Key)
 	if it.Version != ch.Revision {
 		return nil, true
+	}
+	if it.Kind == store.Document {
+		return bytes.Clone(documentText(c, ch.Key, it)), false
 	}
 	elements := valuetype.Of(it.Kind).Open(c, ch.Key, it)
 	if elements.Len() > limit {

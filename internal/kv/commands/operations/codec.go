@@ -178,7 +178,7 @@ type OpResult struct {
 	// or 0.
 	Version uint64
 	// Value, ItemVersion and ExpireAt describe the value that a Get read, the value that an Increment produced, or the
-	// previous value if it was requested. For a collection, Value is encoded for DecodeElements.
+	// previous value if it was requested. For a collection, Value is encoded for DecodeElements, and for a document it is the text.
 	Value       []byte
 	ItemVersion uint64
 	ExpireAt    int64

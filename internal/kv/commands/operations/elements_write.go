@@ -143,7 +143,7 @@ func (o *ElementsOp) execute(c *command.Context, key []byte, elements []Element,
 	switch {
 	case o.Replace:
 		it = store.Item{}
-	case it.Kind != o.Type && it.Exists() && !(isAny && it.Kind != store.String), isAny && it.Exists() && it.Kind == store.String:
+	case it.Exists() && (it.Kind != o.Type && !isAny || !valuetype.Of(it.Kind).IsCollection()):
 		return wrongType(it.Kind, it.Version)
 	case it.Exists():
 		result.Type = it.Kind

@@ -93,8 +93,8 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 	r.Raw(items.Buf)
 }
 
-// scanResult returns the result for one key. It includes the string value or all elements if they fit in limit bytes, and
-// reports whether they did.
+// scanResult returns the result for one key. It includes the string, the document or all elements if they fit in limit
+// bytes, and reports whether they did.
 func scanResult(c *command.Context, key []byte, it store.Item, limit int64) (result OpResult, complete bool) {
 	result = OpResult{Found: true, Type: it.Kind, Version: it.Version, ItemVersion: it.Version, ExpireAt: it.ExpireAt}
 	if it.IsCold() && int64(it.Len()) <= limit {
@@ -109,6 +109,10 @@ func scanResult(c *command.Context, key []byte, it store.Item, limit int64) (res
 	}
 	if elements := it.Collection(); elements.IsLarge() {
 		return result, false
+	}
+	if it.Kind == store.Document {
+		result.Value = documentText(c, key, it)
+		return result, true
 	}
 	all := ElementsQuery{Count: PageElements}
 	result.Value = all.read(valuetype.Of(it.Kind).Open(c, key, it), it.Kind, nil)

@@ -11,7 +11,7 @@ import (
 // Commands lists the commands of this package. They are not available to Redis clients.
 var Commands = []*command.Spec{
 	readSpec, writeSpec, deleteSpec, writeOnceSpec, deleteOnceSpec, scanSpec, changesSpec, keyspaceSpec, getUsersSpec, setUsersSpec,
-	getElementsSpec, changeElementsSpec, deleteElementsSpec, setSettingSpec, getSettingsSpec,
+	getElementsSpec, changeElementsSpec, deleteElementsSpec, setSettingSpec, getSettingsSpec, readDocumentSpec,
 }
 
 var (
@@ -20,6 +20,12 @@ var (
 		Name: "ringkv.read", Arity: -2,
 		Flags: command.ReadOnly | command.Internal, Scope: command.Keys, KeySpecs: command.AllKeys(1, command.KeyRO), Merge: command.MergeByKey,
 		Run: read,
+	}
+	// RINGKV.READ.DOCUMENT key
+	readDocumentSpec = &command.Spec{
+		Name: "ringkv.read.document", Arity: 2, Format: formats.Documents,
+		Flags: command.ReadOnly | command.Internal, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRO),
+		Run: readDocument,
 	}
 	// RINGKV.WRITE mode key operation value [key operation value ...]
 	writeSpec = newWriteSpec(command.Spec{Name: "ringkv.write", Flags: command.DenyOOM, Run: write}, 2)

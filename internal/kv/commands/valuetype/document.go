@@ -13,6 +13,7 @@ var documentType = Type{
 	Kind: store.Document, Name: rdb.DocumentModule, JSONName: "json", Format: formats.Documents, EventClass: 'd', WriteEvent: "json.set",
 	Encoding:  func(*command.Context, []byte, store.Item) string { return "raw" },
 	AppendRDB: appendDocument, Restore: restoreDocument,
+	Commands: Commands{Read: []string{"json.get"}},
 }
 
 func appendDocument(dst []byte, c *command.Context, key []byte, it store.Item, _ int) []byte {

@@ -43,7 +43,7 @@ type Type struct {
 	// expiry. If the payload is malformed, Restore changes nothing and returns false.
 	Restore func(c *command.Context, key, payload []byte, expireAt int64) bool
 
-	// The remaining fields are zero for a type without elements.
+	// The remaining fields are zero for a type without elements, except for Commands.Read of documents.
 
 	// Parts lists the parts of an Element that the type uses.
 	Parts Parts

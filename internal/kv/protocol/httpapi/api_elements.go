@@ -305,6 +305,9 @@ func elementsOf(elements []operations.Element) []*kvv1.Element {
 
 // typeName returns the name of a type for error messages.
 func typeName(kind store.Kind) string {
+	if kind == store.Document {
+		return "JSON document"
+	}
 	return strings.ReplaceAll(valuetype.Of(kind).JSONName, "_", " ")
 }
 

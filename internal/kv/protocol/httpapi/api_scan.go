@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -54,7 +55,7 @@ type scanMode int
 const (
 	keysOnly    scanMode = iota
 	stringsOnly          // the scan fails on a key of another type
-	allValues            // strings and the elements of collections
+	allValues            // strings, documents and the elements of collections
 )
 
 // valueBytes returns the limit on inline values per fetch.
@@ -149,10 +150,10 @@ func (s *service) itemsOf(ctx context.Context, keys []operations.ScannedKey, mod
 		}
 	}
 	for _, k := range omitted {
-		if k.kind == store.String {
-			err = s.sendValue(ctx, k.key, consistency, send)
-		} else {
+		if valuetype.Of(k.kind).IsCollection() {
 			err = s.sendElements(ctx, k, consistency, send)
+		} else {
+			err = s.sendValue(ctx, k, consistency, send)
 		}
 		if err != nil {
 			return nil, err
@@ -179,7 +180,7 @@ func inlineItems(keys []operations.ScannedKey, mode scanMode) (items []*kvv1.Key
 			return nil, nil, wrongType("the key %q holds a %s: set with_elements to dump it (an older client may need an upgrade), or choose "+
 				"a prefix that excludes it",
 				item.Key, typeName(k.Item.Type))
-		case k.Item.Type != store.String && k.HasValue:
+		case valuetype.Of(k.Item.Type).IsCollection() && k.HasValue:
 			found, err := operations.DecodeElements(&k.Item)
 			if err != nil {
 				return nil, nil, malformedResponse(err)
@@ -195,19 +196,22 @@ func inlineItems(keys []operations.ScannedKey, mode scanMode) (items []*kvv1.Key
 	return items, omitted, nil
 }
 
-// sendValue fetches a string and sends it.
+// sendValue fetches a string or a document and sends it.
 func (s *service) sendValue(
-	ctx context.Context, key []byte, consistency kvv1.Consistency, send func([]*kvv1.KeyValue) error,
+	ctx context.Context, k omittedValue, consistency kvv1.Consistency, send func([]*kvv1.KeyValue) error,
 ) *connect.Error {
-	spec, args := operations.ReadArgs(key)
-	item, err := s.readPage(ctx, spec, args, consistency).item(key)
+	spec, args := operations.ReadArgs(k.key)
+	if k.kind == store.Document {
+		spec, args = operations.ReadDocumentArgs(k.key)
+	}
+	item, err := s.readPage(ctx, spec, args, consistency).item(k.key)
 	if err != nil && (err.Code() == connect.CodeNotFound || detailOf(err).GetReason() == kvv1.Reason_REASON_WRONG_TYPE) {
 		return nil // deleted or recreated since the scan saw it
 	}
 	if err != nil {
 		return err
 	}
-	return s.sendIfPermitted(ctx, key, item, send)
+	return s.sendIfPermitted(ctx, k.key, item, send)
 }
 
 // sendIfPermitted sends the item of a storage key in its own message if the caller's current permissions allow it.

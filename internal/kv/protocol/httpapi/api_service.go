@@ -17,6 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // Request limits.
@@ -63,7 +64,17 @@ func (s *service) Get(ctx context.Context, r *kvv1.GetRequest) (*kvv1.GetRespons
 	}
 	defer memoryOf(ctx).limitResponse()
 	spec, args := operations.ReadArgs(key)
-	item, err := s.read(ctx, spec, args, r.GetConsistency()).item(key)
+	results, err := s.read(ctx, spec, args, r.GetConsistency()).results(1)
+	if err != nil {
+		return nil, err
+	}
+	item, err := foundItem(key, &results[0])
+	if results[0].Type == store.Document { // older nodes do not have the second command
+		if err = s.authorizeElements(ctx, actionRead, store.Document, key); err == nil {
+			spec, args = operations.ReadDocumentArgs(key)
+			item, err = s.read(ctx, spec, args, r.GetConsistency()).item(key)
+		}
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -82,13 +93,18 @@ func (p pendingCall) item(key []byte) (*kvv1.KeyValue, *connect.Error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := resultError(&results[0], 0); err != nil {
+	return foundItem(key, &results[0])
+}
+
+// foundItem converts the result of reading a key.
+func foundItem(key []byte, result *operations.OpResult) (*kvv1.KeyValue, *connect.Error) {
+	if err := resultError(result, 0); err != nil {
 		return nil, err
 	}
-	if !results[0].Found {
+	if !result.Found {
 		return nil, noSuchKey()
 	}
-	return itemOf(key, &results[0]), nil
+	return itemOf(key, result), nil
 }
 
 // Put implements the KV service.

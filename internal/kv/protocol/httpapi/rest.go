@@ -188,6 +188,9 @@ func (h *restHandler) get(w http.ResponseWriter, r *http.Request, key []byte) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
+	if item.Type == kvv1.Type_TYPE_JSON {
+		w.Header().Set("Content-Type", "application/json")
+	}
 	w.Header().Set("Content-Length", strconv.Itoa(len(item.Value)))
 	_, _ = w.Write(item.Value) // fails only if the client has disconnected
 }

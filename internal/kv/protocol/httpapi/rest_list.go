@@ -74,7 +74,7 @@ func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
 		for _, item := range items {
 			var err error
 			switch line := (listLine{itemJSON: newItemJSON(item, false)}); {
-			case values && item.Type == kvv1.Type_TYPE_STRING:
+			case values && HasValue(item.Type):
 				err = out.encodeWithValue(&line, &line.itemJSON, item.Value)
 			case values && item.Type == kvv1.Type_TYPE_STREAM && !item.Continued:
 				err = h.listStream(r.Context(), out, line, item.Key, req.Consistency)
@@ -140,6 +140,9 @@ func newItemJSON(item *kvv1.KeyValue, value bool) itemJSON {
 	}
 	return l
 }
+
+// HasValue reports whether the contents of a type are in KeyValue.Value, and not in its elements.
+func HasValue(t kvv1.Type) bool { return t == kvv1.Type_TYPE_STRING || t == kvv1.Type_TYPE_JSON }
 
 // textOrBase64 returns b as a string if it is valid UTF-8, and otherwise as bytes, which JSON encodes as base64.
 func textOrBase64(b []byte) (*string, []byte) {

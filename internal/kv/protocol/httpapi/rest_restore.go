@@ -13,6 +13,9 @@ import (
 	"connectrpc.com/connect"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
+	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -26,7 +29,7 @@ type RestoreJSON struct {
 	Keys []RestoredKey `json:"keys"`
 }
 
-// RestoredKey is a string or collection to write.
+// RestoredKey is a string, JSON document or collection to write.
 type RestoredKey struct {
 	DB       uint32        `json:"db,omitempty"`
 	Key      []byte        `json:"keyBase64"`
@@ -103,6 +106,9 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 		_, err = s.submit(ctx, spec, args, 0).wait()
 		return err
 	}
+	if k.Type == valuetype.Of(store.Document).JSONName {
+		return s.restoreDocument(ctx, k, key)
+	}
 	put, err := putRequest(k.Type, k.Elements)
 	if err == nil && expires {
 		err = s.authorizeCommand(ctx, k.DB, "expire", string(k.Key), "1")
@@ -122,5 +128,30 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 		spec, args := redisCommand("pexpireat", string(key), at)
 		_, err = s.submit(ctx, spec, args, 0).wait()
 	}
+	return err
+}
+
+// restoreDocument replaces a storage key of any type with a document. Unlike JSON.SET, RESTORE does that in one step.
+func (s *service) restoreDocument(ctx context.Context, k *RestoredKey, key []byte) *connect.Error {
+	if len(k.Elements) > 0 || k.Continued {
+		return invalid("a JSON document must have a value and no elements")
+	}
+	name, expireAt := string(k.Key), int64(0)
+	needed := [][]string{{"json.set", name, "$", "0"}, {"del", name}}
+	if !k.Expires.IsZero() {
+		needed, expireAt = append(needed, []string{"expire", name, "1"}), max(k.Expires.UnixMilli(), 1)
+	}
+	for _, words := range needed {
+		if err := s.authorizeCommand(ctx, k.DB, words...); err != nil {
+			return err
+		}
+	}
+	value, parseErr := document.Parse(k.Value, nil)
+	if parseErr != nil {
+		return invalid("%v", parseErr)
+	}
+	spec, args := redisCommand("restore", string(key), strconv.FormatInt(expireAt, 10))
+	args = append(args, rdb.End(rdb.AppendDocument(nil, [][]byte{value.Text}), 0), []byte("REPLACE"), []byte("ABSTTL"))
+	_, err := s.submit(ctx, spec, args, 0).wait()
 	return err
 }

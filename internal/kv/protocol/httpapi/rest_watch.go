@@ -99,7 +99,7 @@ func writeChanges(out lineWriter, m *kvv1.WatchResponse) error {
 			line.Resume = resume
 		}
 		var err error
-		if e.Item != nil && e.Item.Type == kvv1.Type_TYPE_STRING && e.Kind == kvv1.Event_KIND_PUT && !e.ValueOmitted {
+		if e.Item != nil && HasValue(e.Item.Type) && e.Kind == kvv1.Event_KIND_PUT && !e.ValueOmitted {
 			err = out.encodeWithValue(&line, &line.itemJSON, e.Item.Value)
 		} else {
 			err = out.encode(&line)

@@ -38,7 +38,8 @@ type Options struct {
 	OnSpillError func(error)
 }
 
-// Change is a change to a key. For a collection, Value holds the elements as operations.AllElementsAt encodes them.
+// Change is a change to a key. For a collection, Value holds the elements as operations.AllElementsAt encodes them, and
+// for a document its text.
 type Change struct {
 	store.Change
 	Partition uint32
