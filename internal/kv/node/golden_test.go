@@ -129,6 +129,24 @@ var goldenRedis8Reads = [][]string{
 	{"MGET", "{x}bounded", "{x}digest", "{x}scripted", "{x}limited"},
 }
 
+// goldenDocuments creates a small and a large document, or edits them if they exist. It is in the log since generation 28.
+var goldenDocuments = [][]string{
+	{"JSON.SET", "{a}document", "$", `{"n": 1.50, "s": "\u00e9", "t": true, "l": []}`, "NX"},
+	{"JSON.SET", "{b}document", "$", `{"l":[` + strings.Repeat(`{"n":1,"s":"some text","l":[0]},`, 1000) + `null]}`, "NX"},
+	{"JSON.NUMMULTBY", "{a}document", "$.n", "1.1"}, {"JSON.NUMINCRBY", "{b}document", "$.l[100:900:7].n", "2"},
+	{"JSON.STRAPPEND", "{b}document", `$.l[?(@.n>2 && @.s=~"^some")].s`, `"!"`}, {"JSON.TOGGLE", "{a}document", "t"},
+	{"JSON.ARRINSERT", "{b}document", "$.l", "500", `"inserted"`}, {"JSON.ARRPOP", "{b}document", "$.l", "3"},
+	{"JSON.ARRTRIM", "{b}document", "$.l", "10", "-2"}, {"JSON.DEL", "{b}document", "$.l[200:300]"},
+	{"JSON.CLEAR", "{b}document", "$.l[50].l"}, {"JSON.MERGE", "{a}document", "$", `{"s":null,"o":{"a":[1]}}`},
+	{"JSON.MSET", "{a}document", "$..a", "2", "{b}document", "$.l[0,1].n", "0"}, {"COPY", "{b}document", "{a}pieces", "REPLACE"},
+	{"ringkv.run", "eval/7", "", "", "", "return redis.call('JSON.ARRAPPEND', KEYS[1], '$.l', 7)", "1", "{a}document"},
+	{"ringkv.run", "eval/6", "", "", "", "return redis.call('SET', KEYS[1], redis.pcall('JSON.GET', KEYS[1]).err)", "1", "{a}unknown"},
+}
+
+var goldenDocumentsReads = [][]string{
+	{"JSON.MGET", "{a}document", "{b}document", "{a}pieces", "."}, {"JSON.GET", "{b}document", "$.l[400]"}, {"GET", "{a}unknown"},
+}
+
 var goldenFormat5Reads = [][]string{{"MGET", "{x}legacy", "{x}standard"}}
 
 // goldenWorkspaces spans partitions. Since generation 10 the log has these commands instead of their results.
@@ -193,7 +211,7 @@ func goldenVolume(t *testing.T) []byte {
 			files, err := filepath.Glob(filepath.Join(s.dir, snapshotDir, "*.snap"))
 			return err == nil && len(files) == 4+2*round
 		}, testTimeout, 20*time.Millisecond)
-		for _, w := range slices.Concat(goldenWrites, goldenTyped, goldenLater, goldenWorkspaces, goldenFormat5, goldenRedis8) {
+		for _, w := range slices.Concat(goldenWrites, goldenTyped, goldenLater, goldenWorkspaces, goldenFormat5, goldenRedis8, goldenDocuments) {
 			require.NotContains(t, s.doGolden(w), "-ERR", w)
 		}
 		once := []operations.Op{{Kind: operations.OpIncrement, Key: []byte("{e}once"), Delta: 1}}
@@ -220,9 +238,13 @@ func goldenVolume(t *testing.T) []byte {
 	s.changeLayout(fixture.Grouped("many-1", "long:*:")) // since generation 25
 	s.changeLayout(fixture.Grouped("many-2", "long:*"))
 	s.do(latestScript("return redis.call('APPEND', 'long:1:a', '!')")...)
+	for _, w := range goldenDocuments { // after the last snapshot
+		require.NotContains(t, s.do(w...), "-ERR", w)
+	}
 	reads := slices.Concat(goldenReads, goldenTypedReads, goldenLaterReads, goldenWorkspacesReads, goldenFormat5Reads, goldenRedis8Reads)
 	reads = append(reads, []string{"GET", moved}, []string{"STRLEN", "{a}replayed"}, []string{"GET", "{b}replayed"})
 	reads = append(reads, []string{"MGET", "{a}epoch", "{c}epoch"}, []string{"GETRANGE", "long:1:a", "8999", "-1"})
+	reads = append(reads, goldenDocumentsReads...)
 	for i := range 400 {
 		reads = append(reads, []string{"GET", fmt.Sprintf("many-%d", i)})
 	}

@@ -16,6 +16,7 @@ var sampleLines = []string{
 	`{"key":"l","type":"list","elements":[{"value":"2"}],"continued":true}` + "\n",
 	`{"key":"s","type":"stream","version":3,"stream":{"groups":[{"name":"g","lastDeliveredId":"0-0",` +
 		`"consumers":[{"name":"c","active":"2026-01-01T00:00:00Z"},{"name":"d","neverActive":true}]}]}}` + "\n",
+	`{"key":"d","type":"json","value":"{\"a\":1.50}","version":4}` + "\n",
 	`{"library":"l","code":"#!lua name=l\n"}` + "\n",
 }
 

@@ -35,6 +35,7 @@ type testCluster struct {
 	hashes   [2]map[cluster.Millis]uint64
 	uploaded []string // what the next log object refers to
 	rollback cluster.Millis
+	writes   []string // if set, they replace the usual commands
 }
 
 // newLiveReplay returns an empty partition of a testCluster.
@@ -79,6 +80,9 @@ func (c *testCluster) randomWrite() [][]byte {
 		"SET string" + key + " " + strings.Repeat("x", c.random.IntN(200)), "INCR number" + key, "DEL string" + key,
 		"PEXPIREAT number" + key + " " + fmt.Sprint(c.now.UnixMilli()+100_000), "SADD set" + key + " a b c d e", "SPOP set" + key,
 		"RPUSH list" + key + " 1 2 3", "LPOP list" + key, "HSET hash" + key + " f v", "ZADD sorted" + key + " 1 a 2 b",
+	}
+	if c.writes != nil {
+		writes = c.writes
 	}
 	var args [][]byte
 	for word := range strings.FieldsSeq(writes[c.random.IntN(len(writes))]) {
@@ -406,14 +410,25 @@ func TestLastArchivedGivesResumePoint(t *testing.T) {
 	require.Empty(t, archived)
 }
 
+// documentWrites creates a small and a large JSON document, and edits them.
+var documentWrites = []string{
+	`JSON.SET small $ {"n":1.50,"l":[]} NX`, "JSON.SET large $ [" + strings.Repeat(`{"n":1,"s":"text"},`, 1500) + "0] NX",
+	"JSON.ARRAPPEND small $.l 1", "JSON.NUMINCRBY large $[::9].n 7", "JSON.DEL large $[100:120]",
+}
+
 func TestArchivesOfEarlierBuilds(t *testing.T) {
 	const expected = "expected.json" // the hash of each partition at the end
 	golden.Read(t, "archive", func(t *testing.T) []byte {
 		dir := t.TempDir()
 		h := newTestCluster(t, openDirBucket(t, dir))
-		h.write(10)
+		h.write(5)
+		h.writes = documentWrites[:2] // since generation 28
+		h.write(5)
 		h.backUp("first")
-		h.write(30)
+		h.writes = documentWrites
+		h.write(15)
+		h.writes = nil
+		h.write(15)
 		h.archive("n1", 0, 5, 0)
 		h.archive("n2", 1, 11, 0)
 		hashes, err := json.Marshal([]uint64{h.hashAt(0, at(h.now)), h.hashAt(1, at(h.now))})
