@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
+	"github.com/ringkv/ringkv/internal/kv/node/indexes"
 	"github.com/ringkv/ringkv/internal/kv/node/role"
 	"github.com/ringkv/ringkv/internal/kv/node/topology"
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
@@ -43,6 +44,9 @@ func (n *Node) Map() *cluster.Map { return n.router.Map() }
 
 // Discovery returns the client hosts that have just asked for Sentinel's list of replicas.
 func (n *Node) Discovery() *discovery.Service { return n.discovery }
+
+// Indexes returns the service that keeps and searches indexes.
+func (n *Node) Indexes() *indexes.Service { return n.indexes }
 
 // HotKeys implements cluster.HotKeyInspector.
 func (n *Node) HotKeys(context.Context) ([]cluster.HotKey, error) {

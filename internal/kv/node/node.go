@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
 	"github.com/ringkv/ringkv/internal/kv/node/cpuload"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
+	"github.com/ringkv/ringkv/internal/kv/node/indexes"
 	"github.com/ringkv/ringkv/internal/kv/node/keystats"
 	"github.com/ringkv/ringkv/internal/kv/node/origin"
 	"github.com/ringkv/ringkv/internal/kv/node/primary"
@@ -167,6 +168,7 @@ type Node struct {
 	cpuLoad       *cpuload.Meter
 	primary       *primary.Service
 	discovery     *discovery.Service
+	indexes       *indexes.Service
 	peers         *peerSet
 	fence         *fence
 	announcer     *announcer

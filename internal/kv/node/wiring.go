@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
 	"github.com/ringkv/ringkv/internal/kv/node/cpuload"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
+	"github.com/ringkv/ringkv/internal/kv/node/indexes"
 	"github.com/ringkv/ringkv/internal/kv/node/keystats"
 	"github.com/ringkv/ringkv/internal/kv/node/merges"
 	"github.com/ringkv/ringkv/internal/kv/node/primary"
@@ -86,6 +87,9 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 		Runtime: n.rt, Mux: n.mux, Replicas: n.replicas, Ledger: n.admission.ledger, HistoryBytes: n.opts.HistoryBytes,
 		NotifyAll: n.notifyMembers, AnswerPolls: n.blocking.ReportProgress,
 	})
+	n.indexes = indexes.New(indexes.Config{
+		Runtime: n.rt, Mux: n.mux, Router: n.router, Replicas: n.replicas, Budget: n.budget, Memory: n.admission.ledger, NewPacer: n.newPacer,
+	})
 	n.router.Attach(router.Services{
 		Blocking: n.blocking, Transactions: n.txns, PubSub: n.pubsub, Users: n.users, Restorer: n.restorer, Watches: histories,
 	})
@@ -118,6 +122,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 		n.announcer,
 		n.primary,
 		n.discovery,
+		n.indexes,
 		usehints.New(n.rt, n.mux, n.replicas, func() bool { return n.admission.ledger.Usage().Evictable > 0 }),
 	}
 	if n.tiering != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/types/geo"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/hashes"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/hyperloglog"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/indexes"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/keys"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/lists"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
@@ -27,10 +28,10 @@ import (
 // Commands is the table of all commands in this version.
 var Commands = command.NewTable(
 	strings.Commands, hashes.Commands, lists.Commands, sets.Commands, sortedsets.Commands, sorting.Commands, waiting.Commands, keys.Commands,
-	hyperloglog.Commands, geo.Commands, documents.Commands, streams.Commands, scripts.Commands,
+	hyperloglog.Commands, geo.Commands, documents.Commands, indexes.Commands, streams.Commands, scripts.Commands,
 	connectionCommands, transactionCommands, pubsubCommands, serverCommands, clusterCommands, sentinelCommands, foreignCommands,
 	command.TransactionCommands, command.DatabaseCommands, twophase.Commands, command.SplitCommands, command.BlockingCommands,
-	operations.Commands, scripts.Internal, keys.SwapCommands, standbysteps.Commands, command.RecoveryCommands,
+	operations.Commands, scripts.Internal, keys.SwapCommands, standbysteps.Commands, command.RecoveryCommands, indexes.Internal,
 )
 
 // connectionFlags holds the flags of commands that need neither data nor a password.

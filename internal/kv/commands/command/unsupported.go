@@ -15,7 +15,13 @@ type MissingFeature struct {
 
 // MissingFeatures covers every command of Redis 8.8 that ringkv lacks.
 var MissingFeatures = []MissingFeature{
-	{"ft.*", "search indexes", "Use a sorted set as an index"},
+	{"ft.hybrid", "FT.HYBRID", "Combine a text query with a KNN clause in FT.AGGREGATE"},
+	{"ft.profile ft.explain ft.explaincli", "explaining queries", "Use SLOWLOG to find slow ones"},
+	{"ft.sugadd ft.sugdel ft.sugget ft.suglen", "suggestions", "Search for a prefix, as in hel*"},
+	{"ft.spellcheck ft.dictadd ft.dictdel ft.dictdump", "spelling correction", "Search for similar words, as in %helo%"},
+	{"ft.synupdate ft.syndump", "synonyms", "Search for alternatives, as in (car | auto)"},
+	{"ft.add ft.del ft.drop ft.get ft.mget", "the commands of RediSearch 1", "Use HSET, DEL, HGETALL and FT.DROPINDEX"},
+	{"ft.config|set", "changing the settings of searches", "Pass TIMEOUT or DIALECT with each query"},
 	{"ts.*", "time series", "Use a sorted set or a stream"},
 	{"bf.* cf.*", "Bloom filters and Cuckoo filters", "Use a set, or SETBIT and BITFIELD"},
 	{"cms.* topk.* tdigest.*", "Count-min, Top-K and t-digest sketches", "Use a sorted set"},
@@ -32,7 +38,7 @@ var MissingFeatures = []MissingFeature{
 
 // missingFeature returns the feature that a full, lower-case command name belongs to, or the zero value.
 func missingFeature(name string) MissingFeature {
-	if prefix, rest, _ := strings.Cut(name, "."); rest != "" {
+	if prefix, rest, _ := strings.Cut(name, "."); rest != "" && prefix != "ft" { // only some of its commands are missing
 		name = prefix + ".*"
 	}
 	for _, f := range MissingFeatures {

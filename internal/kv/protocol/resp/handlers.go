@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/protocol/ft"
 	"github.com/ringkv/ringkv/internal/kv/protocol/sentinel"
 )
 
@@ -165,6 +166,21 @@ var handlers = map[string]handler{
 	"memory|purge":        memoryPurge,
 
 	"pfselftest": pfSelfTest,
+
+	"ft.create":      searchHandler(ft.Create),
+	"ft.alter":       searchHandler(ft.Alter),
+	"ft.dropindex":   searchHandler(ft.DropIndex),
+	"ft.aliasadd":    searchHandler(ft.AliasAdd),
+	"ft.aliasupdate": searchHandler(ft.AliasUpdate),
+	"ft.aliasdel":    searchHandler(ft.AliasDel),
+	"ft.search":      searchHandler(ft.Search),
+	"ft.aggregate":   searchHandler(ft.Aggregate),
+	"ft.cursor|read": searchHandler(ft.CursorRead),
+	"ft.cursor|del":  searchHandler(ft.CursorDel),
+	"ft.info":        searchHandler(ft.Info),
+	"ft.tagvals":     searchHandler(ft.TagVals),
+	"ft._list":       searchHandler(ft.List),
+	"ft.config|get":  searchHandler(ft.ConfigGet),
 
 	"info":    info,
 	"migrate": migrate,

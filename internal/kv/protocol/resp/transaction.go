@@ -33,6 +33,8 @@ type transaction struct {
 	abortReason   string
 	listsKeys     bool // it has one of the keyListingCommands
 	pausedAsWrite bool // by CLIENT PAUSE WRITE
+	// searches is set if a command reads an index, and writes if one may write. A transaction cannot have both.
+	searches, writes bool
 	// user is the user against which the commands were authorized.
 	user *access.User
 	// unsent are the indexes in queue of the PUBLISH commands since the last script that may publish. hidden are the indexes in keyed
@@ -93,6 +95,11 @@ func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 	t := c.multi
 	if spec.Flags&command.NoMulti != 0 {
 		r.Error("ERR Command not allowed inside a transaction")
+		t.aborted = true
+		return
+	}
+	if t.searches, t.writes = t.searches || readsIndex(spec), t.writes || spec.IsWrite(); t.searches && t.writes {
+		r.Error(errSearchWithWrites)
 		t.aborted = true
 		return
 	}

@@ -63,7 +63,7 @@ func New(n *node.Node, o Options) *Server {
 	r.Audit, r.Logger, r.Version = o.Audit, o.Logger, o.Node.Version
 	r.WriteRDB, r.Budget, r.DataHeadroom = rdbWriter(s.Backups), n.Budget(), n.DataHeadroom
 	r.Sentinel = sentinel.New(sentinel.Config{Group: n.SentinelGroup, Map: n.Map, Discovery: n.Discovery(), Names: o.SentinelMasters})
-	r.KeyFrequency = n.KeyFrequency
+	r.KeyFrequency, r.Indexes = n.KeyFrequency, n.Indexes()
 	r.FirstFormat = func() int { return cmp.Or(n.Map(), new(cluster.Map)).FirstFormat }
 	r.HasReplicas = func() bool { return n.SharedState() != nil }
 	s.RESP = resp.New(r)

@@ -129,7 +129,8 @@ func (r *Replica) reportUsage() {
 	}
 	var u store.Usage
 	r.State().View(func(st *store.Store) { u, m.hasDeleted = st.Usage(), st.HasGarbageTrees() })
-	m.live = u.Live
+	derived := &r.State().Derived
+	m.live, u.Live, u.Garbage = u.Live, u.Live+derived.Live.Load(), u.Garbage+derived.Garbage.Load()
 	size := capacity.Replica{
 		Partition: r.partition, Data: u.Data, Cold: u.Cold, Live: u.Live, Leader: r.isServing(),
 		Member: r.state == cluster.ReplicaRunning || r.state == cluster.ReplicaEmpty,

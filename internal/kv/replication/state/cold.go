@@ -37,6 +37,28 @@ func (s *Store) Peek(f func(*store.Store)) (missedBytes int64) {
 	return s.data.Peek(f)
 }
 
+// Fetch is like View for a function that reads about that many keys. It waits for their cold values without the lock, and calls f again
+// until f has not missed any; see store.Loads. The values stay cold.
+func (s *Store) Fetch(keys int, f func(*store.Store)) error {
+	var l *store.Loads
+	for {
+		s.View(func(st *store.Store) {
+			if l != nil || st.Tiering.HasCold() {
+				l = s.readers.Try(st, s.writes+1, l, keys, f)
+			} else {
+				f(st)
+			}
+		})
+		if !l.Missed() {
+			l.Release()
+			return nil
+		}
+		if err := l.Fetch(); err != nil {
+			return err
+		}
+	}
+}
+
 // Failure returns the error if the store has lost a cold value.
 func (s *Store) Failure() error { return s.data.Tiering.Failure() }
 

@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -13,6 +14,10 @@ import (
 // st has the result of all the events, so the subscriber reads the current values of their keys. It runs under the write lock, and must
 // not block or modify the store. Reading a cold value would block; see store.Store.Peek.
 type Subscriber func(st *store.Store, events []store.Event)
+
+// DerivedMemory counts the bytes that subscribers use, as in store.Usage. They count toward the node's memory limit, but never toward
+// anything that decides how an entry applies.
+type DerivedMemory struct{ Live, Garbage atomic.Int64 }
 
 type subscription struct {
 	Subscriber

@@ -19,6 +19,9 @@ type Store struct {
 	writes        uint64          // times that the write lock was taken
 	subscriptions []*subscription // guarded by mu
 	readers       store.Readers   // for a store with cold values
+
+	// Derived is the memory of the state that subscribers keep.
+	Derived DerivedMemory
 }
 
 // NewStore takes ownership of data. While other goroutines use the result, data must not be accessed directly.

@@ -7,9 +7,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/search/wire"
 )
 
-// Row is a result of an aggregation.
-type Row = []aggregate.Field
-
 // pipeline passes rows to the first stage of an aggregation.
 type pipeline struct {
 	*aggregate.Partial
@@ -91,5 +88,5 @@ func (j *Job) mergeAggregation(parts [][]byte, maxBytes int64) (*Result, error) 
 		}
 	}
 	result, err := p.Finish(maxBytes)
-	return &Result{Total: int(result.Total), Rows: result.Rows}, err
+	return &Result{Total: int(result.Total), Rows: encodeRows(result.Rows)}, err
 }

@@ -46,8 +46,8 @@ type Index struct {
 
 // scan is the progress of adding the keys that no event has announced.
 type scan struct {
-	isDone bool
-	cursor uint64
+	hasBegun, isDone bool // before it has begun, events do not matter
+	cursor           uint64
 }
 
 // New returns an empty index. It must get all later events of the store through Apply, and has the earlier keys once Step has added them.
@@ -75,13 +75,14 @@ func (x *Index) Apply(st *store.Store, events []store.Event) {
 			isLocked = true
 		}
 		switch {
+		case !x.scan.hasBegun:
 		case isOfOneKey:
 			it, _ := st.Head(e.Key)
 			x.refresh(st, e.Key, it)
 		case e.Kind == store.ChangeClear && (len(e.Key) == 0 || ring.Database(e.Key) == d.Database):
 			x.clear()
 		case e.Kind == store.ChangeMerge:
-			x.scan = scan{}
+			x.scan = scan{hasBegun: true}
 		case e.Kind == store.ChangeSplit, e.Kind == store.ChangeReset:
 			x.clear()
 			x.scan = scan{}
@@ -148,11 +149,18 @@ func (x *Index) Progress() float64 {
 	return float64(x.scan.cursor) / store.CursorEnd
 }
 
-// Close frees the index, which must get no more events. Step then does nothing, and Read returns ErrNotBuilt.
+// Suspend frees the index. It ignores events until a Step starts to build it again.
+func (x *Index) Suspend() {
+	x.mu.Lock()
+	defer x.unlock()
+	x.clear()
+	x.scan = scan{}
+}
+
+// Close frees the index for good.
 func (x *Index) Close() {
 	x.mu.Lock()
-	defer x.mu.Unlock()
+	defer x.unlock()
 	x.clear()
-	x.config.OnResize(Memory{-x.reported.Live, -x.reported.Garbage})
-	x.scan, x.reported, x.isClosed = scan{}, Memory{}, true
+	x.scan, x.isClosed = scan{}, true
 }

@@ -75,7 +75,7 @@ func (x *Index) scanSome(st *store.Store) {
 	x.mu.Lock()
 	defer x.unlock()
 	d := x.config.Definition
-	if x.isScanning() && st.Database(d.Database).Keys == 0 {
+	if x.scan.hasBegun = !x.isClosed; x.isScanning() && st.Database(d.Database).Keys == 0 {
 		x.scan.isDone = true
 	}
 	for keys, bytes := 0, 0; x.isScanning() && keys < scanKeys && bytes < scanBytes; keys++ {

@@ -12,8 +12,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// ErrNotBuilt means that the index does not have all keys yet.
-var ErrNotBuilt = errors.New("the index is being built")
+// The errors of an index that cannot serve queries.
+var (
+	ErrNotBuilt = errors.New("the index is being built")
+	ErrClosed   = errors.New("the index is closed")
+)
 
 // errChanged ends a query that needs a value which has changed since its view was taken.
 var errChanged = errors.New("a document has changed during the query")
@@ -22,7 +25,7 @@ var errChanged = errors.New("a document has changed during the query")
 type Reading struct {
 	// Now is the time at which expiry is checked, in Unix milliseconds.
 	Now int64
-	// Layout is the cluster's initial layout of databases.
+	// Layout is the store's layout of databases.
 	Layout ring.Layout
 	// Admit is called with the store at the instant of the view. Interrupt is called between the parts of a query, each of which takes
 	// about a millisecond, or one pass over a segment. An error from either ends the query.
@@ -83,10 +86,13 @@ func (x *Index) capture(v *View, st *store.Store) error {
 	}
 	x.mu.Lock()
 	defer x.unlock()
+	if x.isClosed {
+		return ErrClosed
+	}
 	if !x.scan.isDone {
 		return ErrNotBuilt
 	}
-	v.stamp, v.slots, v.Layout = st.Stamps.Now(), st.Slots.Range(), st.LayoutChange().Or(v.Layout)
+	v.stamp, v.slots = st.Stamps.Now(), st.Slots.Range()
 	x.entries.seal()
 	parts := make([]part, len(x.entries.members))
 	for i, m := range x.entries.members {

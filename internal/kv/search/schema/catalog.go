@@ -91,11 +91,6 @@ func (c Catalog) Indexes() (all []*Definition) {
 	return all
 }
 
-// Aliases returns the sorted aliases of an index.
-func (c Catalog) Aliases(d *Definition) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.aliases)), func(alias string) bool { return c.aliases[alias] != d.Name })
-}
-
 // Lookup returns the index with a name or an alias, or nil.
 func (c Catalog) Lookup(name string) *Definition {
 	if target, isAlias := c.aliases[name]; isAlias {

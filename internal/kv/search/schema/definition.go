@@ -65,6 +65,8 @@ type Field struct {
 	// NoIndex is set if no query matches the field.
 	NoIndex                  bool
 	IndexMissing, IndexEmpty bool
+	// WithSuffixTrie is only reported back, because every field can be searched by suffix.
+	WithSuffixTrie bool
 
 	// Separator divides the value of a Tag, unless it is 0.
 	Separator     byte
@@ -74,16 +76,18 @@ type Field struct {
 	Weight float64
 	NoStem bool
 
-	// Space describes a Vector. Algorithm and Tuning are only reported back, because every search is exact.
+	// Space describes a Vector. Algorithm and the tuning are only reported back, because every search is exact.
 	Space     vector.Space
 	Algorithm string
-	Tuning    []Setting
+	tuning    map[string]float64
 }
 
-// Setting is a tuning option of a vector field.
-type Setting struct {
-	Name  string
-	Value float64
+// Setting returns a tuning option of a vector field, or its default in Redis.
+func (f *Field) Setting(name string, byDefault int) int {
+	if value, isSet := f.tuning[name]; isSet {
+		return int(value)
+	}
+	return byDefault
 }
 
 // Field returns the field with a name, or nil.

@@ -177,7 +177,8 @@ func (f *Field) parseOption(r *arguments.Reader) bool {
 		f.IndexMissing = true
 	case isString && r.Accept("INDEXEMPTY"):
 		f.IndexEmpty = true
-	case isString && r.Accept("WITHSUFFIXTRIE"): // every field can be searched by suffix
+	case isString && r.Accept("WITHSUFFIXTRIE"):
+		f.WithSuffixTrie = true
 	case f.Type == Tag && r.Accept("CASESENSITIVE"):
 		f.CaseSensitive = true
 	case f.Type == Tag && r.Accept("SEPARATOR"):
@@ -207,7 +208,7 @@ func (f *Field) parseVector(outer *arguments.Reader) {
 	}
 	r := arguments.NewReader(outer.List())
 	var hasElement, hasMetric bool
-	for r.More() {
+	for f.tuning = map[string]float64{}; r.More(); {
 		switch option := r.Keyword(); {
 		case option == "DIM":
 			f.Space.Dimensions = r.Int(1, vector.MaxDimensions)
@@ -222,7 +223,7 @@ func (f *Field) parseVector(outer *arguments.Reader) {
 				r.Refuse("the distance metric "+name, "use L2, IP or COSINE")
 			}
 		case slices.Contains(vectorTuning, option):
-			f.Tuning = append(f.Tuning, Setting{option, r.Float(0, 1<<53)})
+			f.tuning[option] = r.Float(0, 1<<53)
 		default:
 			r.Failf("Bad arguments for algorithm %s: %s", f.Algorithm, option)
 		}

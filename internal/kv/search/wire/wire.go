@@ -1,7 +1,9 @@
 // Package wire encodes the definitions, requests and results of searches as sequences of values without names or types:
 //
 //	integer   unsigned varint
-//	float     the 8 bytes of a float64, little endian
+//	boolean   the integer 0 or 1
+//	uint64    8 bytes, little endian
+//	float     the bits of a float64, as a uint64
 //	bytes     length as an integer, then the bytes
 //	list      count as an integer, then that many bytes values
 package wire
@@ -17,9 +19,21 @@ type Writer struct{ Buf []byte }
 // Int appends an integer that is not negative.
 func (w *Writer) Int(n int) { w.Buf = binary.AppendUvarint(w.Buf, uint64(n)) }
 
+// Bool appends a boolean.
+func (w *Writer) Bool(b bool) {
+	if b {
+		w.Int(1)
+	} else {
+		w.Int(0)
+	}
+}
+
+// Uint64 appends a uint64.
+func (w *Writer) Uint64(n uint64) { w.Buf = binary.LittleEndian.AppendUint64(w.Buf, n) }
+
 // Float appends a float.
 func (w *Writer) Float(f float64) {
-	w.Buf = binary.LittleEndian.AppendUint64(w.Buf, math.Float64bits(f))
+	w.Uint64(math.Float64bits(f))
 }
 
 // Bytes appends a byte string.
@@ -80,16 +94,22 @@ func (r *Reader) Count() int {
 	return n
 }
 
-// Float reads a float.
-func (r *Reader) Float() float64 {
+// Bool reads a boolean.
+func (r *Reader) Bool() bool { return r.Int() != 0 }
+
+// Uint64 reads a uint64.
+func (r *Reader) Uint64() uint64 {
 	if len(r.rest) < 8 {
 		r.fail()
 		return 0
 	}
-	f := math.Float64frombits(binary.LittleEndian.Uint64(r.rest))
+	n := binary.LittleEndian.Uint64(r.rest)
 	r.rest = r.rest[8:]
-	return f
+	return n
 }
+
+// Float reads a float.
+func (r *Reader) Float() float64 { return math.Float64frombits(r.Uint64()) }
 
 // Bytes reads a byte string.
 func (r *Reader) Bytes() []byte {

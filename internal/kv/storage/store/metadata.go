@@ -24,7 +24,8 @@ const (
 	Settings                           // cluster settings changed by clients, by name
 	EvalScripts                        // most recently evaluated scripts, by digest
 	Replication                        // the partition's part in the replication to a standby cluster; see package standbysteps
-	lastNamespace = Replication
+	Indexes                            // the definitions of search indexes, by database; see command.IndexCatalog
+	lastNamespace = Indexes
 )
 
 const (
@@ -103,6 +104,9 @@ func (s *Store) prepareMetadata(ns Namespace, name string, value []byte) {
 	}
 	if a := s.attempt; a != nil {
 		a.metadata = append(a.metadata, priorMetadata{metadataKey{ns, name}, s.Metadata(ns, name)})
+	}
+	if s.undo != nil && ns == Indexes {
+		s.undo.metadata = append(s.undo.metadata, priorMetadata{metadataKey{ns, name}, s.Metadata(ns, name)})
 	}
 }
 

@@ -1,5 +1,7 @@
 package store
 
+import "bytes"
+
 // MetadataKind describes one kind of replicated state other than keys, and where it goes when data moves. Snapshots contain
 // every kind.
 type MetadataKind struct {
@@ -13,6 +15,8 @@ type MetadataKind struct {
 	Restored bool
 	// Exported is set if dumps and RDB files contain it, and so restore-keys and imports carry it too.
 	Exported bool
+	// Versioned is set if each entry starts with its version, and partitions may lag. Where their entries meet, the greater one wins.
+	Versioned bool
 
 	count func(*Store) int // for a kind without a Namespace
 }
@@ -23,6 +27,7 @@ var MetadataKinds = []MetadataKind{
 	{Name: "users", Restored: true, count: func(s *Store) int { return int(min(s.users.revision, 1)) }}, // one list, in partition 0
 	{Name: "settings", Namespace: Settings, Inherited: true, Restored: true},
 	{Name: "function libraries", Namespace: Libraries, Inherited: true, Restored: true, Exported: true},
+	{Name: "search indexes", Namespace: Indexes, Inherited: true, Restored: true, Versioned: true},
 	{Name: "loaded scripts", Namespace: Scripts, Inherited: true, Restored: true},
 	{Name: "evaluated scripts", Namespace: EvalScripts, Inherited: true}, // a cache
 	// Idempotency records cannot be attributed to keys, so they cannot be distributed over other partitions.
@@ -41,14 +46,17 @@ func (k *MetadataKind) Count(s *Store) int {
 	return s.MetadataCount(k.Namespace)
 }
 
-// copyFrom copies the namespaces of the selected kinds, except those that already have entries.
+// copyFrom copies the namespaces of the selected kinds, except those that already have entries. Of a Versioned kind, it copies the newer
+// entries.
 func (md *metadata) copyFrom(from *metadata, selected func(MetadataKind) bool) {
 	for _, k := range MetadataKinds {
-		if !selected(k) || len(md.namespaces[k.Namespace]) > 0 {
+		if !selected(k) || len(md.namespaces[k.Namespace]) > 0 && !k.Versioned {
 			continue
 		}
 		for name, value := range from.namespaces[k.Namespace] {
-			md.put(k.Namespace, name, value)
+			if own, exists := md.namespaces[k.Namespace][name]; !exists || bytes.Compare(value, own) > 0 {
+				md.put(k.Namespace, name, value)
+			}
 		}
 	}
 }

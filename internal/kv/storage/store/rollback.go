@@ -21,6 +21,7 @@ type undoLog struct {
 	freed                 []uint32            // nodes freed since Begin; their IDs are not reused before Commit
 	garbageTrees          int                 // length of Store.garbageTrees at Begin
 	cleared               *table              // what Clear has replaced, if it was called
+	metadata              []priorMetadata     // only of Indexes, which a flush changes together with the keys
 	outer                 *undoLog            // of the enclosing Begin, if any
 }
 
@@ -49,7 +50,7 @@ type priorNode struct {
 }
 
 // Begin starts recording undo information, until Commit or Rollback. The caller must hold the write lock continuously
-// from Begin until one of them returns. Metadata, users and idempotency records are not rolled back.
+// from Begin until one of them returns. Users, idempotency records and metadata other than Indexes are not rolled back.
 //
 // Calls may be nested. An outer Rollback also undoes the changes of inner calls that were committed.
 func (s *Store) Begin() {
@@ -85,7 +86,7 @@ func (l *undoLog) absorb(inner *undoLog) {
 	if inner.cleared != nil {
 		l.freed = nil
 	}
-	l.freed = append(l.freed, inner.freed...)
+	l.freed, l.metadata = append(l.freed, inner.freed...), append(l.metadata, inner.metadata...)
 }
 
 // Rollback restores the keys and the revision to their state at Begin.
@@ -118,6 +119,9 @@ func (s *Store) Rollback() {
 				s.remove(n, i, r, hash, true)
 			}
 		}
+	}
+	for _, m := range slices.Backward(b.metadata) {
+		s.metadata.put(m.ns, m.name, m.value)
 	}
 	s.tombstones, s.undo = *b.tombstones, b.outer
 	s.revision, s.expiredKeys = b.revision, b.expiredKeys

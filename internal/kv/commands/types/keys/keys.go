@@ -44,11 +44,19 @@ func dbSize(c *command.Context, _ [][]byte, r *command.Reply) {
 }
 
 // FLUSHALL [ASYNC | SYNC]
-func flushAll(c *command.Context, args [][]byte, r *command.Reply) { flush(args, r, c.Store.Clear) }
+func flushAll(c *command.Context, args [][]byte, r *command.Reply) {
+	flush(args, r, func() {
+		c.Store.Clear()
+		c.DropIndexes(command.AllDatabases)
+	})
+}
 
 // FLUSHDB [ASYNC | SYNC]
 func flushDatabase(c *command.Context, args [][]byte, r *command.Reply) {
-	flush(args, r, func() { c.Store.ClearDatabase(c.Database) })
+	flush(args, r, func() {
+		c.Store.ClearDatabase(c.Database)
+		c.DropIndexes(command.DatabaseSet(0).With(c.Database))
+	})
 }
 
 func flush(args [][]byte, r *command.Reply, empty func()) {

@@ -1,0 +1,209 @@
+package indexes
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+	ftcommands "github.com/ringkv/ringkv/internal/kv/commands/types/indexes"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
+	"github.com/ringkv/ringkv/internal/kv/replication/transport"
+	"github.com/ringkv/ringkv/internal/kv/search/execute"
+	"github.com/ringkv/ringkv/internal/kv/search/index"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
+
+const (
+	// turnLength is how long a query runs before it lets those run that wait for a CPU.
+	turnLength = 2 * time.Millisecond
+	// maxBuildPoll is the longest interval at which a query checks whether its index has been built.
+	maxBuildPoll = 20 * time.Millisecond
+)
+
+// server runs jobs in the partitions that this node leads.
+type server struct {
+	config *Config
+	local  *localIndexes
+	// turns has an element for each query that is running. Without that bound, many queries would starve the replicas and event loops.
+	// It is nil in a simulation.
+	turns chan struct{}
+}
+
+func newServer(c *Config, local *localIndexes) *server {
+	s := &server{config: c, local: local}
+	if !c.Runtime.IsSimulated() {
+		s.turns = make(chan struct{}, runtime.GOMAXPROCS(0))
+	}
+	return s
+}
+
+// handle is the peer.Handler of searchRequest.
+func (s *server) handle(from cluster.NodeID, req *transport.ForwardRequest) bool {
+	q, ok := decodeRequest(req.Args)
+	if !ok || len(q.partitions) == 0 {
+		return false
+	}
+	deadline := s.config.Runtime.Clock.Monotonic() + (time.Duration(req.TimeoutMs) * time.Millisecond).Nanoseconds()
+	s.config.Runtime.Background(func() {
+		t := newTask(s.config, budget.Forwarded, deadline, nil)
+		defer t.end()
+		var parts [][]byte
+		job, err := s.parse(q)
+		if err == nil {
+			parts, err = s.serve(t, q, job)
+		}
+		if err == nil {
+			err = t.reserve(t.held) // for the outcome
+		}
+		s.config.reply(from, req.ID, parts, err)
+	})
+	return true
+}
+
+func (s *server) parse(q *request) (job *execute.Job, err error) {
+	var d *schema.Definition
+	if r := s.config.Replicas.Get(q.partitions[0].partition); r != nil {
+		if x := s.local.find(r.State(), q.definition); x != nil {
+			d = x.definition
+		}
+	}
+	if d == nil {
+		if d, err = schema.Decode(q.definition); err != nil {
+			return nil, err
+		}
+	}
+	if job, err = execute.NewJob(q.kind, d, q.args); err == nil && q.wantsStatistics && !job.NeedsStatistics() {
+		err = errors.New("the query has no statistics")
+	}
+	return job, err
+}
+
+// target is a partition that has passed its probe.
+type target struct {
+	share
+	ftcommands.ProbeResult
+	index *localIndex
+}
+
+// serve returns the part of each of the request's partitions.
+func (s *server) serve(t *task, q *request, job *execute.Job) (parts [][]byte, err error) {
+	targets, err := s.probe(q, job.Definition)
+	for i := 0; i < len(targets) && err == nil; i++ {
+		var part []byte
+		if part, err = s.runWhenBuilt(t, q, job, &targets[i]); err == nil {
+			parts, err = append(parts, part), t.hold(int64(cap(part)))
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return parts, nil
+}
+
+// probe probes the partitions at once, and has their indexes built if they are missing.
+func (s *server) probe(q *request, d *schema.Definition) ([]target, error) {
+	probes := make([]probe, len(q.partitions))
+	for i, share := range q.partitions {
+		probes[i].Probe = ftcommands.Probe{Partition: share.partition, Database: d.Database, Prefixes: d.Prefixes, Tag: q.tag}
+		probes[i].onStandby = q.onStandby
+		probes[i].start(s.config)
+	}
+	targets := make([]target, len(probes))
+	for i, share := range q.partitions {
+		result, err := probes[i].await(s.config)
+		r := s.config.Replicas.Get(share.partition)
+		switch {
+		case err != nil:
+			return nil, err
+		case !result.IsCurrent && !q.isConfirmed:
+			return nil, errStaleCatalog
+		case r == nil:
+			return nil, errRetry
+		}
+		if targets[i] = (target{share, result, s.local.want(r.State(), d)}); targets[i].index == nil {
+			return nil, errRetry
+		}
+	}
+	return targets, nil
+}
+
+// runWhenBuilt waits for a partition's index, and returns its part.
+func (s *server) runWhenBuilt(t *task, q *request, job *execute.Job, to *target) ([]byte, error) {
+	x, rt := to.index, s.config.Runtime
+	x.build.waiters.Add(1)
+	defer x.build.waiters.Add(-1)
+	began, probedAt := rt.Clock.Monotonic(), to.Now
+	for wait := time.Millisecond / 4; ; wait = min(2*wait, maxBuildPoll) {
+		part, err := s.run(t, q, job, to)
+		switch {
+		case errors.Is(err, index.ErrClosed):
+			return nil, errRetry
+		case !errors.Is(err, index.ErrNotBuilt):
+			return part, err
+		}
+		if err = x.failure(rt.Name); err == nil {
+			err = s.config.sleep(wait)
+		}
+		if err == nil {
+			err = t.check()
+		}
+		if errors.Is(err, errTimeout) {
+			err = fmt.Errorf("%w while the index was being built, which is %.0f%% done on node %s: try again", errTimeout, 100*x.Progress(), rt.Name)
+		}
+		if err != nil {
+			return nil, err
+		}
+		now := rt.Clock.Monotonic()
+		x.wantedAt.Store(now)
+		to.Now = probedAt + time.Duration(now-began).Milliseconds() // keys have gone on expiring
+	}
+}
+
+func (s *server) run(t *task, q *request, job *execute.Job, to *target) (part []byte, err error) {
+	turnEnds := s.beginTurn()
+	defer s.endTurn()
+	reading := index.Reading{
+		Now: to.Now, Layout: q.layout,
+		Admit: func(st *store.Store) error {
+			isAsProbed := st.Stamps.Now().Store == to.Store && st.Access() != store.Advancing
+			if !isAsProbed || st.Slots.Range() != to.slots || st.LayoutChange().Count != q.layoutChanges {
+				return errRetry
+			}
+			return nil
+		},
+		Interrupt: func() error {
+			if s.config.Runtime.Clock.Monotonic() < turnEnds {
+				return nil
+			}
+			s.endTurn()
+			turnEnds = s.beginTurn()
+			return t.check()
+		},
+	}
+	err = to.index.Read(reading, func(v *index.View) (err error) {
+		if q.wantsStatistics {
+			part, err = job.Statistics(v)
+		} else {
+			part, err = job.Run(v, q.statistics, t.reserve)
+		}
+		return err
+	})
+	return part, err
+}
+
+// beginTurn waits for a CPU, and returns when the turn ends.
+func (s *server) beginTurn() (ends int64) {
+	if s.turns != nil {
+		s.turns <- struct{}{}
+	}
+	return s.config.Runtime.Clock.Monotonic() + turnLength.Nanoseconds()
+}
+
+func (s *server) endTurn() {
+	if s.turns != nil {
+		<-s.turns
+	}
+}

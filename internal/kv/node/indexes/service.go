@@ -1,0 +1,158 @@
+// Package indexes keeps the search indexes of a node's replicas, and runs commands on the indexes of the whole cluster.
+//
+// Only definitions are replicated; see command.IndexCatalog. Every replica derives its own indexes from them, so a follower is ready when
+// it becomes the leader.
+//
+// # The path of a search
+//
+//	Service.Run                 parses the command with the catalog that this node saw last
+//	 round.run                  sends one request to the leader of each of the database's partitions
+//	  server.serve              on each of those nodes:
+//	   Probe                    a linearizable read, which also waits for transactions that may have committed elsewhere
+//	   Index.Read               takes a view of the same store, which must have exactly the slots that the request names
+//	    Job.Run                 evaluates the query without a lock
+//	 Job.Merge
+//
+// The slots in the requests cover the database exactly once, and each view has every write that was acknowledged before the search
+// began. So the result has every such document, once. If a leader, a partition or the catalog has changed, the search starts over.
+//
+// The exported methods of Service block, and in a simulation must be called from Runtime.Background.
+package indexes
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
+	"github.com/ringkv/ringkv/internal/kv/node/router"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/replication/peer"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+)
+
+// Router routes calls.
+type Router interface {
+	Submit(calls []*command.Call)
+	// View returns nil before the node has joined a cluster.
+	View() *router.View
+}
+
+// Config holds the dependencies of a Service.
+type Config struct {
+	Runtime  *service.Runtime
+	Mux      *peer.Mux
+	Router   Router
+	Replicas service.Replicas
+	Budget   *budget.Budget
+	Memory   interface{ Usage() capacity.Usage }
+	// NewPacer returns a function that sleeps for a multiple of the time worked.
+	NewPacer func(ratio int) (pause func())
+}
+
+// Service is safe for concurrent use.
+type Service struct {
+	service.Base
+	config   *Config
+	catalogs *catalogs
+	local    *localIndexes
+	server   *server
+	peers    *peerCalls
+	cursors  *cursors
+}
+
+// New returns a Service, and registers its requests with the Mux.
+func New(c Config) *Service {
+	s := &Service{config: &c, catalogs: &catalogs{config: &c}, peers: &peerCalls{config: &c}}
+	s.local = newLocalIndexes(&c)
+	s.server = newServer(&c, s.local)
+	s.cursors = &cursors{config: &c, peers: s.peers, open: map[uint64]*cursor{}}
+	c.Mux.Handle(searchRequest, s.server.handle)
+	c.Mux.Handle(cursorRequest, s.cursors.handle)
+	return s
+}
+
+// Tick implements service.Service.
+func (s *Service) Tick(now int64) {
+	s.local.tick()
+	s.catalogs.copyFromHomes(now)
+	s.peers.sweep(now)
+	s.cursors.expire(now)
+}
+
+// Caller is the source of a command.
+type Caller struct {
+	Database int
+	// User owns the cursors that the command opens.
+	User string
+	// OnStandby allows a cluster that is not the primary to answer.
+	OnStandby bool
+	// Client, if it is set, ends the command by disconnecting.
+	Client *command.Client
+	// Authorize returns an error unless the caller may use an index.
+	Authorize func(*schema.Definition) error
+}
+
+// ErrNoIndex means that the caller's database has no index or alias of the given name.
+var ErrNoIndex = errors.New("no such index")
+
+// errRetry ends an attempt that has met a change of the cluster.
+var errRetry = errors.New(command.ClusterDown + " the partitions or their leaders kept changing: try again")
+
+var errStopping = errors.New(command.ClusterDown + " this node is stopping: try another one")
+
+// retry calls attempt until it returns anything but errRetry, for as long as a command waits for a leader.
+func (c *Config) retry(attempt func() error) error {
+	var giveUpAt int64
+	for n := 0; ; n++ {
+		err := attempt()
+		now := c.Runtime.Clock.Monotonic()
+		if n == 0 {
+			giveUpAt = now + c.Runtime.CallTimeout.Nanoseconds()
+		}
+		if !errors.Is(err, errRetry) || now > giveUpAt {
+			return err
+		}
+		if err := c.sleep(min(time.Duration(n)*time.Millisecond, service.RetryAfter)); err != nil {
+			return err
+		}
+	}
+}
+
+func (c *Config) sleep(d time.Duration) error {
+	if _ = c.Runtime.Sleep(context.Background(), d); c.Runtime.IsStopping() { // the context never ends
+		return errStopping
+	}
+	return nil
+}
+
+// await waits for a call, and returns its reply or its error.
+func (c *Config) await(call *command.Call) ([]byte, error) {
+	for c.Runtime.IsSimulated() && !call.IsComplete() { // a simulation has no other way to wait
+		if err := c.sleep(time.Millisecond); err != nil {
+			return nil, err
+		}
+	}
+	reply := call.Wait()
+	if call.Out.IsError() {
+		return nil, errors.New(strings.TrimSpace(string(reply[1:])))
+	}
+	return reply, nil
+}
+
+// call submits a call and waits for it.
+func (c *Config) call(call *command.Call) ([]byte, error) {
+	c.Router.Submit([]*command.Call{call})
+	return c.await(call)
+}
+
+// view returns the router's view, or an error before the node has joined a cluster.
+func (c *Config) view() (*router.View, error) {
+	if v := c.Router.View(); v != nil {
+		return v, nil
+	}
+	return nil, errors.New(command.ErrNoCluster)
+}

@@ -1,0 +1,68 @@
+package resp
+
+import (
+	"errors"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	ftcommands "github.com/ringkv/ringkv/internal/kv/commands/types/indexes"
+	"github.com/ringkv/ringkv/internal/kv/node/indexes"
+	"github.com/ringkv/ringkv/internal/kv/protocol/ft"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+)
+
+const errSearchWithWrites = "ERR a transaction cannot both search and write: search first, and WATCH the keys that the writes depend on"
+
+// readsIndex reports whether a command is a query. In a transaction, it runs after the other commands.
+func readsIndex(spec *command.Spec) bool {
+	return spec.Group == ftcommands.Group && spec.Flags&command.ReadOnly != 0
+}
+
+// searchHandler returns the handler of an FT command.
+func searchHandler(handle ft.Handler) handler {
+	return func(c *conn, args [][]byte, r *command.Reply) {
+		spec := catalog.Commands.Resolve(args, r)
+		if errMsg := c.server.searchUnavailable(spec); errMsg != "" {
+			r.Error(errMsg)
+			return
+		}
+		session, source := c.searchSession(spec, args), c.auditSource()
+		answer := func(r *command.Reply) {
+			err := handle(session, args, r)
+			if denied := (*access.Denied)(nil); errors.As(err, &denied) {
+				c.server.audit.Denied(denied, source)
+			}
+			if err != nil {
+				r.Error(ft.ErrorReply(err))
+			}
+		}
+		if !c.replyAsync(r, answer) {
+			c.replyAfterExec(r, answer)
+		}
+	}
+}
+
+// searchUnavailable returns the error reply if the server cannot run an FT command, or "".
+func (s *Server) searchUnavailable(spec *command.Spec) string {
+	switch format := s.options.Backend.Format(); {
+	case format == 0:
+		return command.ErrNoCluster
+	case format < spec.Format || s.options.Indexes == nil:
+		return "ERR '" + spec.FullName + "' is unavailable until every node runs a version that supports it"
+	}
+	return ""
+}
+
+// searchSession returns the connection's present state, for a command that runs on another goroutine.
+func (c *conn) searchSession(spec *command.Spec, args [][]byte) *ft.Session {
+	user, database, o := c.user, c.currentDatabase(), &c.server.options
+	authorize := func(deletes bool) func(*schema.Definition) error {
+		return func(d *schema.Definition) error { return user.CheckPrefixes(database, spec, args, d.Prefixes, deletes) }
+	}
+	return &ft.Session{
+		Caller:  indexes.Caller{Database: database, User: user.Name(), OnStandby: c.readAny, Client: &c.client, Authorize: authorize(false)},
+		Service: o.Indexes, AuthorizeDeletion: authorize(true),
+		IsFull: spec.Flags&command.DenyOOM != 0 && o.DataHeadroom != nil && o.DataHeadroom() <= 0,
+	}
+}
