@@ -28,6 +28,10 @@ type Config struct {
 	// OnResize receives every change of the index's size. OnWork reports that Step has something to do. Neither may block.
 	OnResize func(growth Memory)
 	OnWork   func()
+	// OnSplit, if it is set, receives what the index of a child partition can start from. It must not block either.
+	OnSplit func(child uint32, inherited *Inheritance)
+	// Inherited is what the parent's OnSplit has received for this store's partition, or nil.
+	Inherited *Inheritance
 }
 
 // Index is one index of one store. It is safe for concurrent use.
@@ -48,12 +52,18 @@ type Index struct {
 type scan struct {
 	hasBegun, isDone bool // before it has begun, events do not matter
 	cursor           uint64
+	// slots, unless it is empty, restricts the scan to the keys that a merge has added.
+	slots ring.Range
+	// inherited is set after a split. The entries are then pruned first, and the scan skips the keys that have not changed.
+	inherited *inheritedState
 }
 
 // New returns an empty index. It must get all later events of the store through Apply, and has the earlier keys once Step has added them.
 func New(c Config) *Index {
 	x := &Index{config: c, extractor: extractor{definition: c.Definition}}
-	x.clear()
+	if x.clear(); c.Inherited != nil {
+		x.inherit(c.Inherited)
+	}
 	return x
 }
 
@@ -81,9 +91,12 @@ func (x *Index) Apply(st *store.Store, events []store.Event) {
 			x.refresh(st, e.Key, it)
 		case e.Kind == store.ChangeClear && (len(e.Key) == 0 || ring.Database(e.Key) == d.Database):
 			x.clear()
-		case e.Kind == store.ChangeMerge:
-			x.scan = scan{hasBegun: true}
-		case e.Kind == store.ChangeSplit, e.Kind == store.ChangeReset:
+			x.scan.inherited, x.scan.isDone = nil, true // no key is left to find
+		case e.Kind == store.ChangeMerge && x.scan.isDone:
+			x.scan = scan{hasBegun: true, slots: e.Slots}
+		case e.Kind == store.ChangeSplit && x.scan.isDone:
+			x.split(st, e)
+		case e.Kind != store.ChangeClear:
 			x.clear()
 			x.scan = scan{}
 		}
@@ -120,6 +133,9 @@ func (x *Index) postpone(key []byte) {
 // unlock reports the changes since the index was locked.
 func (x *Index) unlock() {
 	now := x.entries.memory()
+	if h := x.scan.inherited; h.isPruning() { // the other half of the split counts the same segments
+		now = Memory{Live: int64(float64(now.Live) * h.share)}
+	}
 	if now != x.reported {
 		x.config.OnResize(Memory{now.Live - x.reported.Live, now.Garbage - x.reported.Garbage})
 		x.reported = now

@@ -1,6 +1,9 @@
 package index
 
-import "github.com/ringkv/ringkv/internal/kv/storage/store"
+import (
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+)
 
 const (
 	// A step of the scan delays the store's writes, so it ends after that many keys, or bytes of values that it has indexed.
@@ -12,6 +15,9 @@ const (
 // Step does a part of the index's background work, and calls Config.OnWork if more is left. It may read the disk. With mayScan false, it
 // adds no keys that the index has not seen yet. Only one goroutine may call it at a time.
 func (x *Index) Step(mayScan bool) error {
+	if x.pruneSome() {
+		return nil
+	}
 	x.mergeSome()
 	isSettled, err := x.addPending()
 	if isSettled && mayScan {
@@ -23,7 +29,10 @@ func (x *Index) Step(mayScan bool) error {
 func (x *Index) mergeSome() {
 	x.mu.Lock()
 	es, g := x.entries, merge{}
-	inputs := chooseMerge(es.members)
+	var inputs []*member
+	if !x.scan.inherited.isPruning() {
+		inputs = chooseMerge(es.members)
+	}
 	for _, m := range inputs {
 		g.inputs = append(g.inputs, m.share())
 	}
@@ -33,8 +42,10 @@ func (x *Index) mergeSome() {
 	result := newMember(g.run(es.isText))
 	x.mu.Lock()
 	defer x.unlock()
-	g.catchUp(result, inputs)
-	es.replace(inputs, result) // which has no effect if the index has been emptied meanwhile
+	if es == x.entries && !x.scan.inherited.isPruning() { // otherwise the index has been emptied or split meanwhile
+		g.catchUp(result, inputs)
+		es.replace(inputs, result)
+	}
 }
 
 // addPending indexes some of the pending keys, and reports whether it has tried all.
@@ -71,17 +82,25 @@ func (x *Index) addPending() (isSettled bool, err error) {
 	})
 }
 
+// skips reports whether the index is known to have a key already.
+func (s *scan) skips(st *store.Store, key []byte) bool {
+	return s.slots.Len() > 0 && !s.slots.Has(ring.Slot(key)) || s.inherited != nil && !s.inherited.hasChanged(st, key)
+}
+
 func (x *Index) scanSome(st *store.Store) {
 	x.mu.Lock()
 	defer x.unlock()
 	d := x.config.Definition
+	if x.scan.inherited.isPruning() { // a split has come first
+		return
+	}
 	if x.scan.hasBegun = !x.isClosed; x.isScanning() && st.Database(d.Database).Keys == 0 {
 		x.scan.isDone = true
 	}
 	for keys, bytes := 0, 0; x.isScanning() && keys < scanKeys && bytes < scanBytes; keys++ {
 		x.scan.cursor = st.Scan(x.scan.cursor, 1, func(key []byte, it store.Item) bool {
 			switch keys++; {
-			case it.Kind != d.Kind || !d.Covers(key):
+			case it.Kind != d.Kind || !d.Covers(key) || x.scan.skips(st, key):
 			case bytes >= scanBytes: // the scan cannot resume within a segment of the store
 				x.postpone(key)
 			default:
