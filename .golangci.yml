@@ -100,6 +100,18 @@ linters:
           deny:
             - pkg: github.com/ringkv/ringkv/internal/kv/
               desc: storage knows no commands and no other nodes
+        search:
+          list-mode: lax
+          files:
+            - "**/internal/kv/search/**"
+            - "!$test"
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/cluster/ring
+            - github.com/ringkv/ringkv/internal/kv/search
+            - github.com/ringkv/ringkv/internal/kv/storage
+          deny:
+            - pkg: github.com/ringkv/ringkv/internal/kv/
+              desc: an index knows one store, and no commands or other nodes
         commands:
           list-mode: lax
           files:
@@ -109,6 +121,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/cluster
             - github.com/ringkv/ringkv/internal/kv/commands
             - github.com/ringkv/ringkv/internal/kv/limits/budget
+            - github.com/ringkv/ringkv/internal/kv/search/wire # and nothing else of search, since no index may decide how an entry applies
             - github.com/ringkv/ringkv/internal/kv/storage/document
             - github.com/ringkv/ringkv/internal/kv/storage/keyspace
             - github.com/ringkv/ringkv/internal/kv/storage/store

@@ -174,6 +174,9 @@ type ReplicaStatus struct {
 	Loaded  uint64 `json:"loaded,omitempty"`
 	// Unapplied is the number of committed entries that are left to apply after a start or a snapshot, unless they are few.
 	Unapplied uint64 `json:"unapplied,omitempty"`
+	// Indexing is set while the replica builds its search indexes after a start, a snapshot or a split.
+	Indexing       bool `json:"indexing,omitempty"`
+	IndexedPercent int  `json:"indexedPercent,omitempty"`
 	// Revision is incremented by every applied write.
 	Revision uint64 `json:"revision,omitempty"`
 	// Newest is the time of the last applied entry, or 0 if unknown.
@@ -203,7 +206,7 @@ type ReplicaStatus struct {
 
 // IsCatchingUp reports whether the replica could not serve yet, even if its log is complete.
 func (s *ReplicaStatus) IsCatchingUp() bool {
-	return s.State == ReplicaEmpty || s.Loading || s.Unapplied > 0
+	return s.State == ReplicaEmpty || s.Loading || s.Unapplied > 0 || s.Indexing
 }
 
 // Config is the membership of one Raft group.

@@ -60,6 +60,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	for _, r := range n.replicas.All() {
 		rs := r.Status()
 		rs.ShardPercent = load.ShardPercent[n.replicas.table.of(rs.Partition)]
+		n.indexes.AddStatus(&rs, r.State())
 		s.Replicas = append(s.Replicas, rs)
 		switch {
 		case rs.State == cluster.ReplicaQuarantined:

@@ -17,7 +17,8 @@ func (g *group) report(id uint64) *cluster.ReplicaStatus {
 	return nil
 }
 
-// catchUpProgress says how far a replica has come that is receiving a snapshot, loading it or applying its log. Otherwise it returns "".
+// catchUpProgress says how far a replica has come that is receiving a snapshot, loading it, applying its log or building its
+// indexes. Otherwise it returns "".
 func (g *group) catchUpProgress(id uint64) string {
 	of := func(done uint64) string {
 		return fmt.Sprintf("%s of about %s", units.Bytes(done), units.Bytes(max(done, g.bytes())))
@@ -30,6 +31,8 @@ func (g *group) catchUpProgress(id uint64) string {
 		return "received " + of(r.Received)
 	case r.Unapplied > 0:
 		return units.Count(r.Unapplied) + " log entries left"
+	case r.Indexing:
+		return fmt.Sprintf("%d%% of its search indexes built", r.IndexedPercent)
 	}
 	return ""
 }

@@ -30,8 +30,9 @@ func TestRebuildOfOnePartitionShowsProgress(t *testing.T) {
 
 // catchUpStates are what a replica with a complete log can report while it cannot serve, by the progress that they show.
 var catchUpStates = map[string]func(*cluster.ReplicaStatus){
-	"loaded 1.0 GiB of about": func(r *cluster.ReplicaStatus) { r.Loading, r.Loaded = true, 1<<30 },
-	"50,000 log entries left": func(r *cluster.ReplicaStatus) { r.Unapplied = 50_000 },
+	"loaded 1.0 GiB of about":   func(r *cluster.ReplicaStatus) { r.Loading, r.Loaded = true, 1<<30 },
+	"50,000 log entries left":   func(r *cluster.ReplicaStatus) { r.Unapplied = 50_000 },
+	"40% of its search indexes": func(r *cluster.ReplicaStatus) { r.Indexing, r.IndexedPercent = true, 40 },
 }
 
 func TestLearnerIsPromotedOnlyWhenItCanServe(t *testing.T) {

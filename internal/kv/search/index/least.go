@@ -16,6 +16,9 @@ func (l *Least[T]) Add(item T) {
 	if last, isFull := l.Last(); l.N == 0 || isFull && l.Compare(item, last) >= 0 {
 		return
 	}
+	if l.items == nil {
+		l.items = make([]T, 0, min(l.N, 10)*2) // which suits the default page of a search
+	}
 	if l.items = append(l.items, item); len(l.items)/2 >= l.N || !l.isFull && len(l.items) == l.N {
 		l.items, l.isFull = l.sorted(), true
 	}
@@ -34,10 +37,10 @@ func (l *Least[T]) sorted() []T {
 	return l.items[:min(len(l.items), l.N)]
 }
 
-// Take returns the items in order, and starts over.
+// Take returns the items in order, and starts over. They are valid until the next Add.
 func (l *Least[T]) Take() []T {
 	items := l.sorted()
-	l.items, l.isFull = nil, false
+	l.items, l.isFull = items[:0], false
 	return items
 }
 
