@@ -15,7 +15,7 @@ func NewNeighbors(word string, edits int) *Neighbors {
 	return &Neighbors{word: runes, edits: edits, row: make([]int, len(runes)+1)}
 }
 
-// Contains reports whether other is near the word.
+// Contains reports whether other is near the word. It compares only prefixes of similar lengths, so its time is linear (Ukkonen, 1985).
 func (n *Neighbors) Contains(other []byte) bool {
 	if surplus := utf8.RuneCount(other) - len(n.word); max(surplus, -surplus) > n.edits {
 		return false
@@ -23,12 +23,15 @@ func (n *Neighbors) Contains(other []byte) bool {
 	for i := range n.row {
 		n.row[i] = i
 	}
+	read := 0
 	for _, c := range string(other) {
-		diagonal := n.row[0]
-		n.row[0]++
-		least := n.row[0]
-		for i, own := range n.word {
-			if own != c {
+		read++
+		first, end := max(read-n.edits-1, 0), min(read+n.edits, len(n.word))
+		diagonal := n.row[first]
+		n.row[first] = read // exact for the empty prefix, and otherwise more than the edits
+		least := read
+		for i := first; i < end; i++ {
+			if n.word[i] != c {
 				diagonal++
 			}
 			diagonal, n.row[i+1] = n.row[i+1], min(diagonal, n.row[i]+1, n.row[i+1]+1)
