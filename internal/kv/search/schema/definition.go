@@ -29,6 +29,7 @@ type Definition struct {
 	OwnStopWords []string
 	Fields       []*Field
 
+	byName  map[string]*Field
 	encoded string
 }
 
@@ -91,12 +92,7 @@ func (f *Field) Setting(name string, byDefault int) int {
 }
 
 // Field returns the field with a name, or nil.
-func (d *Definition) Field(name string) *Field {
-	if i := slices.IndexFunc(d.Fields, func(f *Field) bool { return f.Name == name }); i >= 0 {
-		return d.Fields[i]
-	}
-	return nil
-}
+func (d *Definition) Field(name string) *Field { return d.byName[name] }
 
 // Covers reports whether a stored key is in the index's database, and has one of its prefixes.
 func (d *Definition) Covers(stored []byte) bool {

@@ -160,7 +160,10 @@ func (d *Definition) parseField(r *arguments.Reader) {
 	for f.parseOption(r) {
 	}
 	f.KeepsCase = f.KeepsCase || !f.Sortable || f.CaseSensitive || d.Kind == store.Document
-	d.Fields = append(d.Fields, f)
+	if d.byName == nil {
+		d.byName = map[string]*Field{}
+	}
+	d.Fields, d.byName[f.Name] = append(d.Fields, f), f
 }
 
 // parseOption consumes an option of the field, and reports whether there was one.
