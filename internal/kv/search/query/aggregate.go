@@ -52,8 +52,7 @@ func ParseAggregate(d *schema.Definition, args [][]byte) (*Request, error) {
 	if err := p.finishPlan(steps); err != nil {
 		return nil, err
 	}
-	request := p.request
-	return &request, nil
+	return p.finish()
 }
 
 func (p *requestParser) parseCursor() {
@@ -88,5 +87,5 @@ func (p *requestParser) finishPlan(steps *aggregate.Parser) (err error) {
 		r.Outputs = append(r.Outputs, o)
 	}
 	r.OutputsAll = r.Plan.LoadsAll()
-	return p.Err()
+	return nil
 }

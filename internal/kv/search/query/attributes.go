@@ -74,6 +74,9 @@ func slopLimit(slop int) int {
 
 // setProximity changes the proximity of n if that is an intersection. Other clauses have no words to keep together.
 func setProximity(n Node, change func(*Proximity)) {
+	if weighted, ok := n.(*Weighted); ok {
+		setProximity(weighted.Child, change)
+	}
 	and, ok := n.(*And)
 	if !ok {
 		return

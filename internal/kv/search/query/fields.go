@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/search/arguments"
@@ -17,7 +18,8 @@ import (
 // parseFieldName parses the name that follows an @. After an error, it returns a placeholder.
 func (p *parser) parseFieldName() *schema.Field {
 	p.skipSpace()
-	from, name := p.at, text.AppendUnescaped(nil, p.until(spaces+":|=!<>)]"))
+	from := p.at
+	name := text.AppendUnescaped(nil, p.until(spaces+":|=!<>)]"))
 	f := p.definition.Field(string(name))
 	if f == nil {
 		p.failf("Unknown field at offset %d near %s", max(from-1, 0), arguments.Shown(name))
@@ -36,8 +38,11 @@ func (p *parser) parseFieldClause() Node {
 	p.expect("@")
 	fields := []*schema.Field{p.parseFieldName()}
 	for p.accept("|") {
+		p.countClause()
 		p.accept("@")
-		fields = append(fields, p.parseFieldName())
+		if f := p.parseFieldName(); !slices.Contains(fields, f) {
+			fields = append(fields, f)
+		}
 	}
 	f := fields[0]
 	var n Node
@@ -61,6 +66,9 @@ func (p *parser) parseFieldClause() Node {
 func (p *parser) parseWordsIn(fields []*schema.Field) Node {
 	for _, f := range fields {
 		p.requireType(f, schema.Text)
+	}
+	if p.err != nil {
+		return nil
 	}
 	defer func(outer []*schema.Field) { p.scope = outer }(p.scope)
 	if p.scope = p.searchable(fields); p.Dialect == 1 {

@@ -12,7 +12,12 @@ import (
 const (
 	MaxDepth   = 256
 	MaxClauses = 100_000 // words, tags and other conditions
-	maxEdits   = 3
+	// MaxVectors limits the KNN and VECTOR_RANGE clauses, each of which has its own copy of a vector.
+	MaxVectors = 64
+	// MaxParameterBytes limits the values of parameters, which count each time that they are used.
+	MaxParameterBytes = 16 << 20
+
+	maxEdits = 3
 )
 
 // Options holds what a command says about its query.
@@ -34,19 +39,27 @@ type Options struct {
 //	clauses  =  unary+ { "|" unary+ }           in dialect 2
 //	         =  ( unary { "|" unary } )+        in dialect 1, where consecutive words also count as one primary
 //	unary    =  ( "-" | "~" ) unary  |  primary [ attributes ]
-//	primary  =  "(" clauses ")"  |  "@" field ...  |  "*"  |  ismissing(@field)  |  '"' word* '"'  |  word
+//	primary  =  "(" clauses ")"  |  "@" field ...  |  "*"  |  ismissing(@field)  |  quote word* quote  |  word
 type parser struct {
 	scanner
 	Options
-	definition     *schema.Definition
-	query          Query
-	scope          []*schema.Field // of the next word
-	depth, clauses int
+	definition *schema.Definition
+	query      Query
+	scope      []*schema.Field // of the next word
+	isIncluded []bool          // for each field, whether Options.Fields allows it; nil if that is nil
+
+	depth, clauses, vectors int
 }
 
 // Parse parses a query on an index. The result aliases neither the text nor the parameters.
 func Parse(d *schema.Definition, src []byte, o Options) (*Query, error) {
 	p := &parser{scanner: scanner{src: src, params: o.Params}, Options: o, definition: d}
+	if o.Fields != nil {
+		p.isIncluded = make([]bool, len(d.Fields))
+		for _, f := range o.Fields {
+			p.isIncluded[f.Number] = true
+		}
+	}
 	p.scope = p.searchable(d.Fields)
 	if p.query.Root = p.parseClauses(); p.query.Root == nil {
 		p.query.Root = &Or{}
@@ -66,7 +79,7 @@ func Parse(d *schema.Definition, src []byte, o Options) (*Query, error) {
 // searchable returns those of the fields in which words are looked up.
 func (p *parser) searchable(fields []*schema.Field) []*schema.Field {
 	return slices.DeleteFunc(slices.Clone(fields), func(f *schema.Field) bool {
-		return f.Type != schema.Text || f.NoIndex || p.Fields != nil && !slices.Contains(p.Fields, f)
+		return f.Type != schema.Text || f.NoIndex || p.isIncluded != nil && !p.isIncluded[f.Number]
 	})
 }
 
@@ -121,11 +134,22 @@ func (p *parser) seesClause() bool {
 		case c == '-' && isDigit(p.peek(1)): // as in covid-19, which is stored as two words
 		case strings.IndexByte(")|", c) >= 0, c == '=' && p.peek(1) == '>':
 			return false
-		case !text.IsSeparator(c), strings.IndexByte(`(-~@*%"{}[]`, c) >= 0, p.seesParameter():
+		case !text.IsSeparator(c), strings.IndexByte(`(-~@*%"{}[]`, c) >= 0, p.seesParameter(), p.seesSingleQuotes():
 			return true
 		}
 	}
 	return false
+}
+
+// seesSingleQuotes tells a phrase in single quotes, which dialect 2 allows, from an apostrophe.
+func (p *parser) seesSingleQuotes() bool {
+	if p.Dialect == 1 || p.peek(0) != '\'' || p.at > 0 && !text.IsSeparator(p.src[p.at-1]) {
+		return false
+	}
+	ahead := p.scanner
+	ahead.at++
+	ahead.until("'")
+	return !ahead.atEnd() && text.IsSeparator(ahead.peek(1))
 }
 
 func (p *parser) parseUnary() Node {
@@ -146,8 +170,8 @@ func (p *parser) parseUnary() Node {
 		}
 	default:
 		n := p.parsePrimary()
-		for p.acceptAttributes() {
-			n = p.parseAttributes(n)
+		if p.acceptAttributes() {
+			return p.parseAttributes(n)
 		}
 		return n
 	}
@@ -172,7 +196,7 @@ func (p *parser) parsePrimary() Node {
 		return p.parseFieldClause()
 	case p.accept("ismissing("):
 		return p.parseMissing()
-	case p.accept(`"`):
+	case p.sees(`"`), p.seesSingleQuotes():
 		return p.parsePhrase()
 	case p.sees("w'"):
 		p.failf("w'...' patterns are not supported: put * at the start or the end of a word")
@@ -216,6 +240,9 @@ func (p *parser) parseWord() Node {
 	if w.Edits > 0 || w.AnyStart || w.AnyEnd {
 		return p.addWord(w)
 	}
+	if len(w.Text) == 0 { // from a parameter
+		return p.emptyText()
+	}
 	if p.isStopWord(w.Text) {
 		return nil
 	}
@@ -235,25 +262,36 @@ func (p *parser) addWord(w *Word) Node {
 	return w
 }
 
-// parsePhrase parses what follows an opening quote.
+// parsePhrase parses words in quotes.
 func (p *parser) parsePhrase() Node {
-	phrase := p.until(`"`)
-	if p.expect(`"`); len(phrase) == 0 {
-		var fields []Node
-		for _, f := range p.scope {
-			if f.IndexEmpty || len(p.scope) == 1 {
-				fields = append(fields, p.emptyValue(f))
-			}
-		}
-		return &Or{Children: fields}
+	quote := string(p.peek(0))
+	p.at++
+	phrase := p.until(quote)
+	if p.expect(quote); len(phrase) == 0 {
+		return p.emptyText()
 	}
 	var words []Node
 	for word := range text.Words(phrase) {
-		if p.countClause(); p.err == nil && !p.isStopWord(word) {
+		if p.countClause(); p.err != nil {
+			break
+		}
+		if !p.isStopWord(word) {
 			words = append(words, p.addWord(&Word{Pattern: Pattern{Text: slices.Clone(word)}}))
 		}
 	}
 	return combine(words, &And{Children: words, Proximity: &Proximity{InOrder: true}})
+}
+
+// emptyText returns the condition that a field in the scope has the empty string.
+func (p *parser) emptyText() Node {
+	var fields []Node
+	for _, f := range p.scope {
+		if f.IndexEmpty || len(p.scope) == 1 {
+			p.countClause()
+			fields = append(fields, p.emptyValue(f))
+		}
+	}
+	return &Or{Children: fields}
 }
 
 func (p *parser) emptyValue(f *schema.Field) Node {

@@ -58,6 +58,8 @@ type requestParser struct {
 	request    Request
 	text       []byte
 	options    Options
+	// otherScorer names the scorer if that is not BM25.
+	otherScorer string
 }
 
 func newRequestParser(d *schema.Definition, args [][]byte) *requestParser {
@@ -82,8 +84,8 @@ func (p *requestParser) parseCommonOption(option string) {
 		}
 		p.request.Timeout = min(p.request.Timeout, MaxTimeout)
 	case "SCORER":
-		if !p.Accept("BM25STD") && !p.Accept("BM25") {
-			p.Refuse("SCORER "+arguments.Shown(p.Bytes()), "use BM25STD")
+		if p.otherScorer = ""; !p.Accept("BM25STD") && !p.Accept("BM25") {
+			p.otherScorer = "SCORER " + arguments.Shown(p.Bytes())
 		}
 	case "LANGUAGE":
 		schema.ParseLanguage(p.Reader)
@@ -119,6 +121,18 @@ func (p *requestParser) parseQuery() (err error) {
 	}
 	p.request.Query, err = Parse(p.definition, p.text, p.options)
 	return err
+}
+
+// finish returns the request. A scorer is refused only if it would matter, because redis-py names TFIDF in every aggregation.
+func (p *requestParser) finish() (*Request, error) {
+	if p.otherScorer != "" && p.request.NeedsScores() {
+		p.Refuse(p.otherScorer, "use BM25STD")
+	}
+	if p.Err() != nil {
+		return nil, p.Err()
+	}
+	request := p.request
+	return &request, nil
 }
 
 // output returns the output for the name of a distance, a field or a part of the record.

@@ -15,6 +15,8 @@ type scanner struct {
 	at     int
 	params map[string][]byte
 	err    error
+
+	parameterBytes int
 }
 
 func (s *scanner) failf(format string, a ...any) {
@@ -115,6 +117,10 @@ func (s *scanner) parameter() []byte {
 	if !exists {
 		s.failf("No such parameter `%s`: give its value with PARAMS", arguments.Shown(name))
 	}
+	if s.parameterBytes += len(value); s.parameterBytes > MaxParameterBytes {
+		s.failf("the query uses more than %d MiB of parameters: divide it into several", MaxParameterBytes>>20)
+		return nil
+	}
 	return value
 }
 
@@ -135,7 +141,8 @@ func (s *scanner) number() float64 {
 	if s.sees("-$") || s.sees("+$") {
 		s.at++
 	}
-	from, value := s.at, s.value()
+	from := s.at
+	value := s.value()
 	n, ok := arguments.ParseNumber(value)
 	if !ok && s.err == nil {
 		s.at = from

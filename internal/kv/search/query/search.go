@@ -29,7 +29,8 @@ type Sort struct {
 type searchParser struct {
 	*requestParser
 	filters    []Node
-	returned   [][]byte // nil without RETURN
+	hasReturn  bool
+	returned   [][]byte
 	sortBy     string
 	proximity  Proximity
 	descending bool
@@ -49,11 +50,8 @@ func ParseSearch(d *schema.Definition, args [][]byte) (*Request, error) {
 		p.request.Root = &And{Children: append(p.filters, p.request.Root)}
 	}
 	p.resolveSort()
-	if p.resolveOutputs(); p.Err() != nil {
-		return nil, p.Err()
-	}
-	request := p.request
-	return &request, nil
+	p.resolveOutputs()
+	return p.finish()
 }
 
 func (p *searchParser) parseOption(option string) {
@@ -71,7 +69,7 @@ func (p *searchParser) parseOption(option string) {
 	case "LIMIT":
 		p.request.Offset, p.request.Limit = p.Int(0, MaxResults), p.Int(0, MaxResults)
 	case "RETURN":
-		if p.returned = append([][]byte{}, append(p.returned, p.List()...)...); len(p.returned) > maxReturn {
+		if p.hasReturn, p.returned = true, append(p.returned, p.List()...); len(p.returned) > maxReturn {
 			p.Failf("RETURN takes at most %d arguments: leave it out to get all fields", maxReturn)
 		}
 	case "SORTBY":
@@ -86,7 +84,9 @@ func (p *searchParser) parseOption(option string) {
 		p.filters = append(p.filters, keys)
 	case "INFIELDS":
 		for _, name := range p.List() {
-			p.options.Fields = append(p.options.Fields, p.field(name, schema.Text))
+			if f := p.field(name, schema.Text); p.Err() == nil && !slices.Contains(p.options.Fields, f) {
+				p.options.Fields = append(p.options.Fields, f)
+			}
 		}
 	case "FILTER":
 		f := p.field(p.Bytes(), schema.Numeric)
@@ -151,9 +151,9 @@ func (p *searchParser) resolveSort() {
 func (p *searchParser) resolveOutputs() {
 	r := &p.request
 	switch {
-	case r.NoContent || p.returned != nil && len(p.returned) == 0:
+	case r.NoContent || p.hasReturn && len(p.returned) == 0:
 		r.NoContent = true
-	case p.returned == nil:
+	case !p.hasReturn:
 		for _, d := range r.Distances {
 			r.Outputs = append(r.Outputs, p.output(d.Name))
 		}

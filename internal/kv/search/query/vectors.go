@@ -32,6 +32,9 @@ func (p *parser) parseNearest() {
 
 // parseVector parses the parameter that holds the vector of a query.
 func (p *parser) parseVector(f *schema.Field) *Distance {
+	if p.vectors++; p.vectors > MaxVectors {
+		p.failf("the query has more than %d vectors: divide it into several", MaxVectors)
+	}
 	p.requireType(f, schema.Vector)
 	d, blob := &Distance{Field: f}, p.parameter()
 	if p.err != nil {
