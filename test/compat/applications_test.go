@@ -2,6 +2,7 @@ package compat
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -141,13 +142,11 @@ func (g *applicationGroup) runRounds(stop <-chan struct{}) {
 // closeAndCheck closes the applications and reports each result as a subtest.
 func (g *applicationGroup) closeAndCheck(t *testing.T) {
 	t.Logf("%d rounds", g.rounds)
-	for _, a := range applications {
-		if w := g.workers[a.name]; w != nil {
-			t.Run(a.name, func(t *testing.T) {
-				w.close()
-				require.NoError(t, g.failed[a.name])
-			})
-		}
+	for _, name := range slices.Sorted(maps.Keys(g.workers)) {
+		t.Run(name, func(t *testing.T) {
+			g.workers[name].close()
+			require.NoError(t, g.failed[name])
+		})
 	}
 }
 
