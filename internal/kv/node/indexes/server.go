@@ -166,7 +166,7 @@ func (s *server) run(t *task, q *request, job *execute.Job, to *target) (part []
 	turnEnds := s.beginTurn()
 	defer s.endTurn()
 	reading := index.Reading{
-		Now: to.Now, Layout: q.layout,
+		Now: to.Now, Layout: q.layout, Reserve: t.reserve,
 		Admit: func(st *store.Store) error {
 			isAsProbed := st.Stamps.Now().Store == to.Store && st.Access() != store.Advancing
 			if !isAsProbed || st.Slots.Range() != to.slots || st.LayoutChange().Count != q.layoutChanges {
@@ -187,7 +187,7 @@ func (s *server) run(t *task, q *request, job *execute.Job, to *target) (part []
 		if q.wantsStatistics {
 			part, err = job.Statistics(v)
 		} else {
-			part, err = job.Run(v, q.statistics, t.reserve)
+			part, err = job.Run(v, q.statistics)
 		}
 		return err
 	})

@@ -42,7 +42,7 @@ func (t *task) check() error {
 	return nil
 }
 
-// reserve is the execute.Reserve of the part that is being made.
+// reserve is the index.Reading.Reserve of the part that is being made.
 func (t *task) reserve(bytes int64) error {
 	if bytes += t.held; bytes <= reserveStep {
 		return nil

@@ -60,7 +60,7 @@ func (r *run) aggregate() ([]byte, error) {
 		if err := p.add(batch); err != nil {
 			return err
 		}
-		return r.reserve(2*p.Size() + int64(len(scratch.Buf))) // with its encoding
+		return r.view.Hold(2*int(p.Size()) + len(scratch.Buf)) // with its encoding
 	})
 	if err != nil {
 		return nil, err

@@ -31,7 +31,7 @@ type cluster struct {
 	now        int64
 	// onInterrupt, if it is set, runs between the parts of a query.
 	onInterrupt func() error
-	reserve     execute.Reserve
+	reserve     func(bytes int64) error
 }
 
 type partition struct {
@@ -155,7 +155,7 @@ func (c *cluster) run(job *execute.Job) (*execute.Result, error) {
 			return nil, err
 		}
 	}
-	parts, err := c.collect(func(v *index.View) ([]byte, error) { return job.Run(v, statistics, c.reserve) })
+	parts, err := c.collect(func(v *index.View) ([]byte, error) { return job.Run(v, statistics) })
 	if err != nil {
 		return nil, err
 	}
@@ -163,7 +163,7 @@ func (c *cluster) run(job *execute.Job) (*execute.Result, error) {
 }
 
 func (c *cluster) collect(run func(*index.View) ([]byte, error)) ([][]byte, error) {
-	reading := index.Reading{Now: c.now, Admit: func(*store.Store) error { return nil }, Interrupt: c.onInterrupt}
+	reading := index.Reading{Now: c.now, Admit: func(*store.Store) error { return nil }, Interrupt: c.onInterrupt, Reserve: c.reserve}
 	if reading.Interrupt == nil {
 		reading.Interrupt = func() error { return nil }
 	}

@@ -18,7 +18,6 @@ type run struct {
 	*Job
 	*query.Request
 	view    *index.View
-	reserve Reserve
 	matches *index.Matches
 	numbers []float64 // for index.Measure
 }

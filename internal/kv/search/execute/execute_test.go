@@ -189,10 +189,47 @@ func TestErrorEndsAJobWithoutAPartialResult(t *testing.T) {
 	}
 }
 
+func TestLongQueryOnManyFieldsIsInterruptedAndAccountedFor(t *testing.T) {
+	definition, words := "i SCHEMA", make([]string, 2000)
+	for i := range 50 {
+		definition += fmt.Sprintf(" a AS f%d TEXT", i)
+	}
+	for i := range words {
+		words[i] = "w" + strconv.Itoa(i)
+	}
+	c, errStop := newCluster(t, definition), errors.New("stop")
+	c.write("hset", "k", "a", strings.Join(words, " "))
+	c.settle()
+	job, reserved := c.job(execute.Search, strings.Join(words, "|")), int64(0)
+	c.reserve = func(bytes int64) error {
+		reserved = max(reserved, bytes)
+		return nil
+	}
+	c.onInterrupt = func() error { return errStop }
+	_, err := c.run(job)
+	require.ErrorIs(t, err, errStop)
+	require.Less(t, reserved, int64(1<<20), "it has looked up most words first")
+
+	c.onInterrupt = nil
+	_, err = c.run(job)
+	require.NoError(t, err)
+	require.Greater(t, reserved, int64(50*len(words)*64))
+}
+
+func TestSlopSpansFieldsButAPhraseDoesNot(t *testing.T) {
+	c := newCluster(t, "i SCHEMA title TEXT middle TEXT body TEXT")
+	c.write("hset", "near", "title", "old king", "body", "henry rides")
+	c.write("hset", "far", "title", "king", "middle", "one two", "body", "henry")
+	c.settle()
+	require.Equal(t, []string{"0"}, c.search(`"king henry"`, "NOCONTENT"))
+	require.Equal(t, []string{"1", "near"}, c.search("henry king", "NOCONTENT", "SLOP", "1"))
+	require.Equal(t, []string{"2", "far", "near"}, c.search("king henry", "NOCONTENT", "SLOP", "2", "INORDER"))
+}
+
 func TestMergeRefusesTruncatedParts(t *testing.T) {
 	c := numbered(t, 1)
 	for _, job := range []*execute.Job{c.job(execute.Search, "*"), c.job(execute.Aggregate, "*", "LOAD", "1", "n"), c.job(execute.Summarize)} {
-		parts, err := c.collect(func(v *index.View) ([]byte, error) { return job.Run(v, nil, c.reserve) })
+		parts, err := c.collect(func(v *index.View) ([]byte, error) { return job.Run(v, nil) })
 		require.NoError(t, err)
 		for n := 2; n < len(parts[0]); n++ {
 			_, err := job.Merge([][]byte{parts[0][:n]}, 1<<20)

@@ -58,9 +58,6 @@ func NewJob(kind Kind, d *schema.Definition, args [][]byte) (j *Job, err error) 
 	return j, err
 }
 
-// Reserve is told how many bytes a job holds, whenever that has grown. An error ends the job.
-type Reserve func(bytes int64) error
-
 // Result is the result of a job. It aliases the parts that were merged.
 type Result struct {
 	// Total is the number of matches, or of the rows of an aggregation before its LIMIT.
@@ -122,7 +119,7 @@ func (j *Job) decodeStatistics(encoded []byte) (*index.Statistics, error) {
 
 // Run returns a partition's encoded part of the result. statistics is the result of MergeStatistics. It is empty if the job needs none, or
 // the partition is the only one.
-func (j *Job) Run(v *index.View, statistics []byte, reserve Reserve) ([]byte, error) {
+func (j *Job) Run(v *index.View, statistics []byte) ([]byte, error) {
 	w := wire.Writer{}
 	switch j.Kind {
 	case Summarize:
@@ -136,13 +133,13 @@ func (j *Job) Run(v *index.View, statistics []byte, reserve Reserve) ([]byte, er
 	case ListTags:
 		for tag := range v.Tags(j.tagField) {
 			w.Bytes(tag)
-			if err := reserve(int64(cap(w.Buf))); err != nil {
+			if err := v.Hold(cap(w.Buf)); err != nil {
 				return nil, err
 			}
 		}
 		return w.Buf, nil
 	}
-	r := &run{Job: j, Request: j.Request, view: v, reserve: reserve}
+	r := &run{Job: j, Request: j.Request, view: v}
 	if err := r.match(statistics); err != nil {
 		return nil, err
 	}

@@ -136,24 +136,30 @@ func (s *naiveSearch) isClose(d *naiveDocument, n *query.And) bool {
 	if n.Proximity == nil || len(children) < 2 {
 		return true
 	}
-	return slices.ContainsFunc(s.definition.Fields, func(f *schema.Field) bool {
-		words := s.places(d, f, 100)
-		var try func(chosen []int) bool
-		try = func(chosen []int) bool {
-			if len(chosen) == len(children) {
-				return slices.Max(chosen)-slices.Min(chosen)+1-len(chosen) <= n.Proximity.Slop
-			}
-			for place, word := range words {
-				isInOrder := !n.Proximity.InOrder || len(chosen) == 0 || place > chosen[len(chosen)-1]
-				if isInOrder && slices.ContainsFunc(children[len(chosen)], func(w *query.Word) bool { return isWord(w, f, word) }) &&
-					try(append(slices.Clip(chosen), place)) {
-					return true
-				}
-			}
-			return false
+	var words []string
+	var fields []*schema.Field // of each word
+	for _, f := range s.definition.Fields {
+		if f.Type == schema.Text {
+			own := s.places(d, f, 100)
+			words, fields = append(words, own...), append(fields, slices.Repeat([]*schema.Field{f}, len(own))...)
 		}
-		return try(nil)
-	})
+	}
+	var try func(chosen []int) bool
+	try = func(chosen []int) bool {
+		if len(chosen) == len(children) {
+			first, last := slices.Min(chosen), slices.Max(chosen)
+			return last-first+1-len(chosen) <= n.Proximity.Slop && (n.Proximity.Slop > 0 || fields[first] == fields[last])
+		}
+		for place, word := range words {
+			isInOrder := !n.Proximity.InOrder || len(chosen) == 0 || place > chosen[len(chosen)-1]
+			if isInOrder && slices.ContainsFunc(children[len(chosen)], func(w *query.Word) bool { return isWord(w, fields[place], word) }) &&
+				try(append(slices.Clip(chosen), place)) {
+				return true
+			}
+		}
+		return false
+	}
+	return try(nil)
 }
 
 func (s *naiveSearch) length(d *naiveDocument) (length float64) {

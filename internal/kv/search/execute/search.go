@@ -40,7 +40,7 @@ func (r *run) search() ([]byte, error) {
 		if err := r.fill(batch, &scratch); err != nil {
 			return nil, err
 		}
-		if err := r.reserve(int64(len(rows)*rowOverhead + len(part.Buf) + 2*len(scratch.Buf))); err != nil {
+		if err := r.view.Hold(len(rows)*rowOverhead + len(part.Buf) + 2*len(scratch.Buf)); err != nil {
 			return nil, err
 		}
 		part.Buf = slices.Grow(part.Buf, len(scratch.Buf)+len(batch)*rowOverhead/2)
@@ -89,7 +89,7 @@ func (r *run) selectRows() (rows []row, total int, err error) {
 			best.Add(batch[i])
 			largest = max(largest, len(batch[i].order))
 		}
-		return r.reserve(int64(best.Len() * (rowOverhead + largest)))
+		return r.view.Hold(best.Len() * (rowOverhead + largest))
 	})
 	return best.Take(), total, err
 }

@@ -19,6 +19,9 @@ type matcher struct {
 	part  *part
 	words []*wordFilter // as in Query.Words
 	err   error
+
+	work    int // since the last call of goesOn
+	clauses int // that have been prepared
 }
 
 // goesOn reports whether the query should continue.
@@ -29,8 +32,34 @@ func (m *matcher) goesOn() bool {
 	return m.err == nil
 }
 
+// maxWork is the number of small steps, such as comparisons, between two calls of Reading.Interrupt.
+const maxWork = 1 << 14
+
+// spend is like goesOn after that many small steps, but asks only now and then.
+func (m *matcher) spend(steps int) bool {
+	if m.work += steps; m.work < maxWork {
+		return m.err == nil
+	}
+	m.work = 0
+	return m.goesOn()
+}
+
+// The approximate cost of looking up terms in a column.
+const lookupSteps, filterBytes = 64, 96
+
+// account records a lookup that has found that many spans of terms. A long query on many fields can take more memory than its results.
+func (m *matcher) account(spans int) {
+	if spans > 0 && m.err == nil {
+		m.err = m.view.grow(filterBytes + 8*spans)
+	}
+	m.spend(lookupSteps + spans)
+}
+
 // prepare looks up the terms of a node.
 func (m *matcher) prepare(node query.Node) filter {
+	if m.account(1); m.err != nil {
+		return nothing
+	}
 	switch n := node.(type) {
 	case *query.And:
 		f := &andFilter{children: m.prepareAll(n.Children), least: unknown}
@@ -38,7 +67,7 @@ func (m *matcher) prepare(node query.Node) filter {
 			f.least = min(f.least, child.estimate())
 		}
 		if n.Proximity != nil && f.least > 0 {
-			f.proximity = newProximity(*n.Proximity, f.children)
+			f.proximity = m.newProximity(*n.Proximity, f.children)
 		}
 		return f
 	case *query.Or:
@@ -75,7 +104,7 @@ func (m *matcher) prepareAll(nodes []query.Node) []filter {
 	filters := make([]filter, len(nodes))
 	for i, n := range nodes {
 		filters[i] = m.prepare(n)
-		if len(nodes) > maxUninterrupted {
+		if m.clauses++; m.clauses > maxUninterrupted {
 			filters[i] = interruptible{filters[i], m}
 		}
 	}
@@ -123,7 +152,11 @@ func (m *matcher) prepareTags(n *query.Tags) filter {
 	c := m.column(n.Field)
 	var terms []span
 	for _, p := range n.Patterns {
-		terms = append(terms, m.withPattern(c, p)...)
+		found := m.withPattern(c, p)
+		if m.account(len(found)); m.err != nil {
+			return nothing
+		}
+		terms = append(terms, found...)
 	}
 	return newTermFilter(c, unite(terms))
 }
@@ -159,7 +192,11 @@ func (m *matcher) prepareWord(n *query.Word) *wordFilter {
 				terms[i].first = max(terms[i].first, 1)
 			}
 		}
-		if found := newTermFilter(c, unite(terms)); found.postings > 0 {
+		found := newTermFilter(c, unite(terms))
+		if m.account(len(found.terms)); m.err != nil {
+			break
+		}
+		if found.postings > 0 {
 			f.fields, children = append(f.fields, wordField{found, field}), append(children, found)
 		}
 	}

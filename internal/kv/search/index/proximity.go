@@ -10,86 +10,92 @@ import (
 const boundaryGap = 100
 
 // proximity tests the places of the words in an intersection. A child with several words is at the places of any of them.
+//
+// As in Redis, the places of each text field follow those of the one before. Unlike there, a phrase does not span fields.
 type proximity struct {
 	query.Proximity
-	fields []proximityField // those in which every child has a word
-	places [][]int          // for each child, in the document and field that are being tested
+	matcher *matcher
+	fields  []proximityField // in the order of the schema
+	places  [][]int          // for each child, in the document that is being tested
 }
 
 type proximityField struct {
 	column   *column
-	terms    []spans // for each child
+	children []childTerms // those that have a word in the field
 	boundary span
 }
 
+type childTerms struct {
+	child int
+	terms spans
+}
+
 // newProximity returns nil if fewer than two children have words.
-func newProximity(limits query.Proximity, children []filter) *proximity {
-	var columns []*column
-	var terms []map[*column][]span
+func (m *matcher) newProximity(limits query.Proximity, children []filter) *proximity {
+	p, byColumn := &proximity{Proximity: limits, matcher: m}, map[*column][]childTerms{}
 	for _, child := range children {
 		own, hasWords := map[*column][]span{}, false
 		eachWord(child, func(w *wordFilter) {
 			hasWords = true
 			for _, f := range w.fields {
 				own[f.column] = append(own[f.column], f.terms...)
-				if !slices.Contains(columns, f.column) {
-					columns = append(columns, f.column)
-				}
 			}
 		})
-		if hasWords {
-			terms = append(terms, own)
+		for c, terms := range own {
+			byColumn[c] = append(byColumn[c], childTerms{len(p.places), unite(terms)})
+			m.account(len(terms))
+		}
+		if hasWords && m.err == nil {
+			p.places = append(p.places, nil)
 		}
 	}
-	if len(terms) < 2 {
+	if len(p.places) < 2 || m.err != nil {
 		return nil
 	}
-	p := &proximity{Proximity: limits, places: make([][]int, len(terms))}
-	for _, c := range columns {
-		f := proximityField{column: c, boundary: c.terms.find(valueBoundary)}
-		for _, own := range terms {
-			if len(own[c]) > 0 {
-				f.terms = append(f.terms, unite(own[c]))
-			}
-		}
-		if len(f.terms) == len(terms) {
-			p.fields = append(p.fields, f)
-		}
+	for _, f := range textFields(m.view.definition) {
+		c := m.column(f)
+		p.fields = append(p.fields, proximityField{c, byColumn[c], c.terms.find(valueBoundary)})
 	}
 	return p
 }
 
-// holds reports whether any field of a document has the words close enough together.
+// holds reports whether a document has the words close enough together.
 func (p *proximity) holds(doc uint32) bool {
-	return slices.ContainsFunc(p.fields, func(f proximityField) bool {
-		if !p.findPlaces(f, doc) {
-			return false
-		}
-		if p.InOrder {
-			return p.isCloseInOrder()
-		}
-		return p.isClose()
-	})
+	if !p.findPlaces(doc) {
+		return false
+	}
+	if p.InOrder {
+		return p.isCloseInOrder()
+	}
+	return p.isClose()
 }
 
 // findPlaces sets places, and reports whether every child has one.
-func (p *proximity) findPlaces(f proximityField, doc uint32) bool {
-	for child, terms := range f.terms {
-		places, place := p.places[child][:0], 0
+func (p *proximity) findPlaces(doc uint32) bool {
+	for child := range p.places {
+		p.places[child] = p.places[child][:0]
+	}
+	place := 0
+	for _, f := range p.fields {
 		for own := f.column.valuesOf(doc); own.first < own.end; own.first++ {
 			term := f.column.values.at(own.first)
-			if terms.contains(term) {
-				places = append(places, place)
+			for _, c := range f.children {
+				if c.terms.contains(term) {
+					p.places[c.child] = append(p.places[c.child], place)
+				}
 			}
 			if place++; term < f.boundary.end {
 				place += boundaryGap - 1
 			}
+			if !p.matcher.spend(len(f.children) + 1) {
+				return false
+			}
 		}
-		if p.places[child] = places; len(places) == 0 {
-			return false
+		if p.Slop == 0 {
+			place += len(p.places) // children may share a place, so one would not be enough
 		}
 	}
-	return true
+	return !slices.ContainsFunc(p.places, func(places []int) bool { return len(places) == 0 })
 }
 
 func (p *proximity) isWithinSlop(first, last int) bool { return last-first+1-len(p.places) <= p.Slop }
@@ -106,6 +112,9 @@ func (p *proximity) isCloseInOrder() bool {
 		}
 		if p.isWithinSlop(first, last) {
 			return true
+		}
+		if !p.matcher.spend(len(p.places)) {
+			break
 		}
 	}
 	return false
@@ -124,7 +133,7 @@ func (p *proximity) isClose() bool {
 		if p.isWithinSlop(p.places[behind][next[behind]], last) {
 			return true
 		}
-		if next[behind]++; next[behind] == len(p.places[behind]) {
+		if next[behind]++; next[behind] == len(p.places[behind]) || !p.matcher.spend(len(p.places)) {
 			return false
 		}
 	}

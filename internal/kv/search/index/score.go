@@ -80,7 +80,11 @@ func textFields(d *schema.Definition) []*schema.Field {
 func (ms *Matches) Score(s *Statistics) error {
 	d := ms.view.definition
 	for _, p := range ms.parts {
-		p.scores = make([]float64, p.docs.GetCardinality())
+		count := int(p.docs.GetCardinality())
+		if err := ms.view.grow(8 * count); err != nil {
+			return err
+		}
+		p.scores = make([]float64, count)
 		if len(p.scores) > 0 && len(p.words) > 0 {
 			newScorer(p, s).add(p.root, p.docs, 1)
 		}
@@ -163,7 +167,7 @@ func (s *scorer) addIfMatching(f filter, docs *roaring.Bitmap, weight float64) {
 func (s *scorer) addWord(w *wordFilter, docs *roaring.Bitmap, weight float64) {
 	for _, f := range w.fields {
 		for _, terms := range f.terms {
-			for term := terms.first; term < terms.end && f.field.Weight > 0; term++ {
+			for term := terms.first; term < terms.end && f.field.Weight > 0 && s.spend(lookupSteps); term++ {
 				s.count(f.column, f.column.postingsOf(only(term)), f.field.Weight)
 			}
 		}

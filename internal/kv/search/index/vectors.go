@@ -163,6 +163,7 @@ func (ms *Matches) mayBeNearest(d *query.Distance, n int) ([]Hit, error) {
 		term  uint32
 		lower float64
 	}
+	const candidateBytes = 96 // with its hit
 	var candidates []candidate
 	uppers, limit := Least[float64]{N: n, Compare: cmp.Compare[float64]}, math.Inf(1)
 	for _, p := range ms.parts {
@@ -178,6 +179,9 @@ func (ms *Matches) mayBeNearest(d *query.Distance, n int) ([]Hit, error) {
 				limit = last
 			}
 		})
+		if p.err == nil {
+			p.err = ms.view.Hold(len(candidates) * candidateBytes)
+		}
 		if p.err != nil {
 			return nil, p.err
 		}

@@ -31,6 +31,8 @@ type Reading struct {
 	// about a millisecond, or one pass over a segment. An error from either ends the query.
 	Admit     func(*store.Store) error
 	Interrupt func() error
+	// Reserve is told how many bytes the query holds, whenever that has grown. An error ends the query too.
+	Reserve func(bytes int64) error
 }
 
 // View is an index and its store at one instant, without the expired keys and fields. It is not safe for concurrent use.
@@ -44,7 +46,18 @@ type View struct {
 	frozen *store.Store // nil if values come from source, which must still be at stamp for their keys
 	stamp  store.Stamp
 	slots  ring.Range
+
+	used int64 // bytes of filters, scores and candidates
 }
+
+// grow accounts for memory that is used until the query ends.
+func (v *View) grow(bytes int) error {
+	v.used += int64(bytes)
+	return v.Reserve(v.used)
+}
+
+// Hold tells Reading.Reserve that the caller holds that many bytes of results.
+func (v *View) Hold(bytes int) error { return v.Reserve(v.used + int64(bytes)) }
 
 // part is a segment of a view.
 type part struct {

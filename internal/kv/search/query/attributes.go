@@ -89,7 +89,7 @@ func setProximity(n Node, change func(*Proximity)) {
 	and.Proximity = x.orNil()
 }
 
-// orNil returns nil if x allows words in any order and at any distance, which includes different fields.
+// orNil returns nil if x allows words in any order and at any distance.
 func (x Proximity) orNil() *Proximity {
 	if x == (Proximity{Slop: anySlop}) {
 		return nil

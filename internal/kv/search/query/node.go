@@ -35,7 +35,7 @@ type And struct {
 	Proximity *Proximity
 }
 
-// Proximity requires words to be in one field, with at most Slop other words among them.
+// Proximity requires words to have at most Slop other words among them. If that is 0, they must also be in one field.
 type Proximity struct {
 	Slop    int
 	InOrder bool
