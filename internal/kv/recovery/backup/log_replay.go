@@ -78,8 +78,9 @@ func (l *recoveryLog) replayFrom(s *store.Store, plan *replayPlan, partition uin
 	return all, nil
 }
 
-// addKeys copies the keys of a store with other slots into s.
+// addKeys copies the keys of a store with other slots into s, and the index catalogs that go with those slots.
 func addKeys(s, child *store.Store) error {
+	addCatalogs(s, child)
 	snapshot := snapshotReader(child)
 	defer snapshot.Close()
 	s.Slots.Prune(math.MaxInt)

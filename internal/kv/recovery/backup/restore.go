@@ -179,12 +179,14 @@ func (r *Restorer) Load(ctx context.Context, group []uint32, read func(bytes int
 	for i := range stores {
 		stores[i] = r.source.newStore()
 	}
+	var catalogs IndexCatalogs
 	for _, old := range r.sources(group...) {
-		if err := r.loadOne(ctx, old, group, stores); err != nil {
+		if err := r.loadOne(ctx, old, group, stores, &catalogs); err != nil {
 			return nil, suggestFallback(ctx, r.source.bucket, r.manifest, r.restore.Until, err)
 		}
 	}
-	for _, s := range stores {
+	for i, s := range stores {
+		catalogs.saveTo(s, r.slots.Ranges[group[i]])
 		s.ForgetLayoutChange()
 		s.StartAtRevision(r.revision)
 	}
@@ -192,7 +194,7 @@ func (r *Restorer) Load(ctx context.Context, group []uint32, read func(bytes int
 }
 
 // loadOne distributes the keys of one backup partition among the stores of a group.
-func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores []*store.Store) error {
+func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores []*store.Store, catalogs *IndexCatalogs) error {
 	state, err := r.source.Open(ctx, old)
 	if err != nil {
 		return err
@@ -227,6 +229,7 @@ func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores 
 	for _, s := range stores {
 		metadata.CopySharedTo(s)
 	}
+	catalogs.Add(metadata, r.old.Ranges[old])
 	revision, encoded := metadata.Users()
 	if old > 0 || group[0] > 0 || revision == 0 {
 		return nil

@@ -259,7 +259,7 @@ func (set *SnapshotSet) record(snapshots [][]PartitionSnapshot) error {
 		set.owners[i].partitions = lists[i]
 	}
 	set.resolveHistory()
-	slots := set.slotMap()
+	slots := set.SlotMap()
 	var merged []uint32 // they must have no snapshot
 	for p := range uint32(len(set.Partitions)) {
 		if slots.IsMerged(p) {
@@ -271,11 +271,12 @@ func (set *SnapshotSet) record(snapshots [][]PartitionSnapshot) error {
 
 func (set *SnapshotSet) initial() int { return len(set.Partitions) - len(set.Splits) }
 
-func (set *SnapshotSet) slotMap() *ring.SlotMap { return ring.NewSlotMap(set.initial(), set.History) }
+// SlotMap returns the slots of the partitions.
+func (set *SnapshotSet) SlotMap() *ring.SlotMap { return ring.NewSlotMap(set.initial(), set.History) }
 
 // Existing returns the numbers of the partitions that have a snapshot, which are all but the merged ones.
 func (set *SnapshotSet) Existing() (partitions []int) {
-	slotMap := set.slotMap()
+	slotMap := set.SlotMap()
 	for p := range set.Partitions {
 		if !slotMap.IsMerged(uint32(p)) {
 			partitions = append(partitions, p)
@@ -287,7 +288,7 @@ func (set *SnapshotSet) Existing() (partitions []int) {
 // resolveHistory marks the splits and merges that the partitions have applied, which the map may not know yet. It drops trailing splits
 // that are still pending, since their children have no data.
 func (set *SnapshotSet) resolveHistory() {
-	initial, slots, last := set.initial(), set.slotMap(), 0
+	initial, slots, last := set.initial(), set.SlotMap(), 0
 	for _, merge := range set.Merges(initial) {
 		if !merge.Done && set.Partitions[merge.Into].Merge == merge.Number {
 			merge.Done = true
@@ -299,7 +300,7 @@ func (set *SnapshotSet) resolveHistory() {
 		parent := slots.RangeAt(s.Parent, set.Partitions[s.Parent].Extent)
 		if !s.Done && (s.Merged || slots.Exists(uint32(initial+i)) || slots.Ranges[s.Parent].CanCut(at) && parent.End <= at) {
 			s.Done = true
-			slots = set.slotMap() // the child may have split as well
+			slots = set.SlotMap() // the child may have split as well
 		}
 		if s.Done {
 			last = i + 1
@@ -310,7 +311,7 @@ func (set *SnapshotSet) resolveHistory() {
 
 // checkHistory returns an error if a partition has applied a split or merge that the history lacks.
 func (set *SnapshotSet) checkHistory() error {
-	slots, lastMerge := set.slotMap(), map[uint32]uint64{}
+	slots, lastMerge := set.SlotMap(), map[uint32]uint64{}
 	for _, merge := range set.Merges(set.initial()) {
 		if merge.Done {
 			lastMerge[merge.Into] = merge.Number
