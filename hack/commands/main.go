@@ -42,9 +42,9 @@ random results and additional invalidations. [Differences from Redis](redis.md) 
 // groups lists the COMMAND DOCS groups in page order.
 var groups = []struct{ name, title string }{
 	{"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hash", "Hashes"}, {"list", "Lists"}, {"set", "Sets"}, {"sorted-set", "Sorted sets"},
-	{"stream", "Streams"}, {"geo", "Geospatial"}, {"hyperloglog", "HyperLogLog"}, {"json", "JSON"}, {"generic", "Keys"},
-	{"transactions", "Transactions"}, {"pubsub", "Pub/sub"}, {"connection", "Connection"}, {"server", "Server"}, {"scripting", "Scripts"},
-	{"cluster", "Cluster"},
+	{"stream", "Streams"}, {"geo", "Geospatial"}, {"hyperloglog", "HyperLogLog"}, {"json", "JSON"}, {"search", "Search"},
+	{"generic", "Keys"}, {"transactions", "Transactions"}, {"pubsub", "Pub/sub"}, {"connection", "Connection"}, {"server", "Server"},
+	{"scripting", "Scripts"}, {"cluster", "Cluster"},
 }
 
 func writeGroup(write func(...string), g struct{ name, title string }) {

@@ -206,7 +206,8 @@ func TestModuleCommandsNameWhatIsMissing(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
 	p := pair{t: t}
 	for name, feature := range map[string]string{
-		"CMS.INCRBY": "Count-min", "ft._list": "search", "BF.ADD": "Bloom", "TS.ADD": "time series", "VADD": "vector", "arget": "the array",
+		"CMS.INCRBY": "Count-min", "ft.sugadd": "suggestions", "BF.ADD": "Bloom", "TS.ADD": "time series", "VADD": "vector",
+		"arget": "the array",
 	} {
 		require.Regexp(t, "^-ERR unknown command '"+name+"': ringkv does not support "+feature+".*commands.md#not-supported\r\n$",
 			p.ask(dial(t, address), name, "key"))

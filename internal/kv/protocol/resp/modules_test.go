@@ -32,6 +32,12 @@ func TestModulesAreAdvertisedOnceAllNodesHaveThem(t *testing.T) {
 		{[]string{"COMMAND", "LIST"}, "json.set"},
 		{[]string{"COMMAND", "LIST", "FILTERBY", "MODULE", "rejson"}, "json.set"},
 		{[]string{"ACL", "CAT"}, "json"},
+		{[]string{"COMMAND"}, "ft.create"},
+		{[]string{"COMMAND", "INFO", "ft.search"}, "+@search"},
+		{[]string{"COMMAND", "DOCS"}, "ft.cursor|read"},
+		{[]string{"COMMAND", "LIST"}, "ft."},
+		{[]string{"COMMAND", "LIST", "FILTERBY", "MODULE", "search"}, "ft._list"},
+		{[]string{"ACL", "CAT"}, "search"},
 	} {
 		require.Contains(t, p.ask(dial(t, upgraded), test.args...), test.want, test.args)
 		require.NotContains(t, p.ask(dial(t, upgrading), test.args...), test.want, test.args)
