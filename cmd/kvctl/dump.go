@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -20,8 +22,8 @@ func newDumpCommand(s *session) *cobra.Command {
 		Long: `
 Print keys of all types with their values, one JSON object per line, as input for "restore" or another program.
 
-The dump covers all databases unless --db is given, and includes the consumer groups of streams. Without --db and --prefix, it
-also includes function libraries. Users and CONFIG SET settings are included only in backups.
+The dump covers all databases unless --db is given, and includes the consumer groups of streams. Without --prefix, it also
+includes search indexes and, unless --db is given, function libraries. Users and CONFIG SET settings are included only in backups.
 
 A dump is not a point-in-time snapshot. It contains every key that exists for the entire run, with a value that the key had during
 the run. If a node fails, the dump continues on another node, and some lines may be repeated.`,
@@ -68,9 +70,25 @@ func (s *session) newDumper(cmd *cobra.Command, prefix string, at time.Time) *du
 	return &dump.Dumper{API: a, Prefix: prefix, AllDatabases: !s.hasDatabase(cmd)}
 }
 
-func keysAndLibraries(keys, libraries int64) string {
-	if libraries == 0 {
-		return units.Plural(keys, "key")
+// countContents formats what a dump or an export has.
+func countContents(keys, libraries, indexes int64) string {
+	parts := []string{units.Plural(keys, "key")}
+	if libraries > 0 {
+		parts = append(parts, units.Plural(libraries, "function library"))
 	}
-	return units.Plural(keys, "key") + " and " + units.Plural(libraries, "function library")
+	if indexes > 0 {
+		parts = append(parts, countIndexes(int(indexes)))
+	}
+	if len(parts) > 2 {
+		parts[0] += ", " + parts[1]
+		parts = slices.Delete(parts, 1, 2)
+	}
+	return strings.Join(parts, " and ")
+}
+
+func countIndexes(n int) string {
+	if n == 1 {
+		return "1 search index"
+	}
+	return units.Count(int64(n)) + " search indexes"
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kvctl/redisexport"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -24,6 +25,8 @@ func newExportCommand(s *session) *cobra.Command {
 		Long: `
 Export a consistent snapshot of all databases and function libraries to a dump.rdb for Redis or Valkey. The cluster keeps serving
 clients. Users and CONFIG SET settings are included only in backups.
+
+Redis and Valkey do not load search indexes from the file. The command prints the FT.CREATE commands that recreate them.
 
 Redis 7.0 or later and Valkey load the file from their data directory at startup, but only with "appendonly no". To use an
 append-only file, run CONFIG SET appendonly yes afterwards.
@@ -83,7 +86,7 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		return err
 	}
 	if name != "" {
-		contents := keysAndLibraries(seen.Keys.Load(), seen.Libraries.Load())
+		contents := countContents(seen.Keys.Load(), seen.Libraries.Load(), 0)
 		fmt.Fprintf(cmd.OutOrStdout(), "Wrote %s: %s, %s.\n", name, contents, units.Bytes(uint64(seen.Bytes.Load())))
 		fmt.Fprintln(wrapOutput(cmd.OutOrStdout()), `Start the server with "appendonly no": otherwise it ignores the file and overwrites it. `+
 			"To use an append-only file, run CONFIG SET appendonly yes afterwards.")
@@ -107,6 +110,9 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		fmt.Fprintf(cmd.ErrOrStderr(), "Only Redis 8.8 and later can load the file, because of XADD IDMP or XNACK in %s. "+
 			"For Valkey 9, use --valkey.\n", units.Plural(n, "stream"))
 	}
-	fmt.Fprint(cmd.ErrOrStderr(), note)
+	if fmt.Fprint(cmd.ErrOrStderr(), note); len(seen.Indexes) > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Not included for Redis and Valkey: %s. After loading the file, run these commands with redis-cli:\n%s",
+			countIndexes(len(seen.Indexes)), schema.Script(seen.Indexes...))
+	}
 	return nil
 }

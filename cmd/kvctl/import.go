@@ -53,7 +53,7 @@ var typesToSkip = func() (names []string) {
 	for _, t := range valuetype.All() {
 		names = append(names, redisimport.TypeName(t.Kind))
 	}
-	return append(names, "module", "array", "function", "script", "expiring-set", "path-hash", redisimport.IDMP)
+	return append(names, "module", "array", "function", "script", "expiring-set", "path-hash", redisimport.Indexes, redisimport.IDMP)
 }()
 
 // unknownType matches what redisimport.TypeOf returns for the types of newer servers.
@@ -65,8 +65,8 @@ func newImportCommand(s *session) *cobra.Command {
 		Use:   "import FILE|DIR|-|redis://HOST:PORT",
 		Short: "Import data or configuration from Redis or Valkey",
 		Long: `
-Import keys and function libraries from Redis or Valkey. The source can be a dump.rdb, an append-only file or its directory, or a
-text file with one command per line. Files may be compressed with gzip, zstd or bzip2.
+Import keys, function libraries and search indexes from Redis or Valkey. The source can be a dump.rdb, an append-only file or its
+directory, or a text file with one command per line. Files may be compressed with gzip, zstd or bzip2.
 
 If the source is a running server (redis://HOST:PORT), the command copies a snapshot. For a Redis Cluster node, it copies all
 primaries. With --follow, it then replicates changes until the cutover. With --cutover, it takes over from --follow, catches up,
@@ -102,7 +102,7 @@ named by --cluster and --namespace, with its KVUsers and their Secrets. Comments
 	flags.StringArrayVar(&f.prefixes, "db", nil, "import a database into database 0 with a key prefix, such as 1=shop: (or 1= for no prefix)")
 	flags.IntSliceVar(&f.skipDBs, "skip-db", nil, "skip these databases")
 	flags.StringSliceVar(&f.skipTypes, "skip-types", nil,
-		"skip these types: string, hash, list, set, zset, stream, json, module, array, function; or idmp for the producer IDs of streams")
+		"skip these types: string, hash, list, set, zset, stream, json, module, array, function, index; or idmp for the producer IDs of streams")
 	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "skip keys that contain a string larger than 64 MiB")
 	flags.BoolVar(&f.follow, "follow", false, "from a server: keep replicating changes after the snapshot")
 	flags.BoolVar(&f.cutOver, "cutover", false,
@@ -245,7 +245,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	if err != nil {
 		return err
 	}
-	if f.dryRun || found.Importable+found.Libraries == 0 {
+	if f.dryRun || found.Importable+found.Libraries == 0 && len(found.Indexes) == 0 {
 		if found.Unreadable.Count > 0 {
 			return errReported
 		}
@@ -255,7 +255,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	if err != nil {
 		return err
 	}
-	if err := s.checkSupport(cmd.Context(), found); err != nil {
+	if err := s.checkSupport(cmd.Context(), to, found); err != nil {
 		return err
 	}
 	loader := &redisimport.Loader{Rules: f.rules, Replace: f.replace, KeepExisting: f.keep}
@@ -263,7 +263,7 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	if err := loader.Open(cmd.Context(), to.Options); err != nil {
 		return err
 	}
-	return cmp.Or(f.load(cmd, loader, source, found), loader.Close(), f.evictions.Finish(cmd.Context()))
+	return cmp.Or(f.load(cmd, to, loader, source, found), loader.Close(), f.evictions.Finish(cmd.Context()))
 }
 
 // check prints the contents of a source. It returns an error if any of them cannot be imported.
@@ -287,7 +287,12 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.
 }
 
 // checkSupport returns an error if the source needs a feature that not all nodes of the cluster have.
-func (s *session) checkSupport(ctx context.Context, found *redisimport.Findings) error {
+func (s *session) checkSupport(ctx context.Context, to *redisimport.Destination, found *redisimport.Findings) error {
+	if len(found.Indexes) > 0 {
+		if err := redisimport.CheckIndexSupport(ctx, to); err != nil {
+			return fmt.Errorf("import %s: %w, or skip all indexes with --skip-types %s", found.Indexes[0], err, redisimport.Indexes)
+		}
+	}
 	if found.UsesDocuments { // a user who may not ask finds out with the first document
 		reply, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"COMMAND", "INFO", "json.set"})
 		if err == nil && len(reply.Elements) == 1 && reply.Elements[0].Null {
@@ -314,10 +319,15 @@ func (s *session) checkMultipleDatabases(ctx context.Context, found *redisimport
 }
 
 // load writes the source to the cluster and prints the result.
-func (f *importFlags) load(cmd *cobra.Command, loader *redisimport.Loader, source redisimport.Source, found *redisimport.Findings) error {
+func (f *importFlags) load(
+	cmd *cobra.Command, to *redisimport.Destination, loader *redisimport.Loader, source redisimport.Source, found *redisimport.Findings,
+) error {
 	start := time.Now()
 	done := showProgress(cmd.ErrOrStderr(), countProgress(loader, found.Importable))
 	err := loader.Load(source)
+	if err == nil {
+		err = loader.LoadIndexes(cmd.Context(), to, found.Indexes)
+	}
 	done()
 	printLoadResult(wrapOutput(cmd.OutOrStdout()), loader, time.Since(start))
 	if err == nil && (loader.Failed().Count > 0 || loader.KeptKeys().Count > 0 && !loader.KeepExisting) {
@@ -339,6 +349,9 @@ func printImportFindings(out io.Writer, source redisimport.Source, f *redisimpor
 	if f.Libraries > 0 {
 		fmt.Fprintf(out, ", and %s", units.Plural(f.Libraries, "function library"))
 	}
+	if len(f.Indexes) > 0 {
+		fmt.Fprintf(out, ", and %s", countIndexes(len(f.Indexes)))
+	}
 	if f.Expired > 0 {
 		fmt.Fprintf(out, "; %s already expired", units.Count(f.Expired))
 	}
@@ -346,7 +359,7 @@ func printImportFindings(out io.Writer, source redisimport.Source, f *redisimpor
 		fmt.Fprintf(out, "; %s skipped as requested", units.Count(f.Skipped))
 	}
 	fmt.Fprintln(out, ".")
-	for _, warning := range source.Warnings() {
+	for _, warning := range slices.Concat(source.Warnings(), f.IndexWarnings) {
 		fmt.Fprintln(out, warning)
 	}
 	if f.Empty.Count > 0 {
@@ -363,6 +376,9 @@ func printLoadResult(out io.Writer, l *redisimport.Loader, took time.Duration) {
 		units.Count(int64(float64(written+kept)/max(took.Seconds(), 0.001))))
 	if n := len(l.Libraries()); n > 0 {
 		fmt.Fprintf(out, "%s loaded.\n", units.Plural(n, "function library"))
+	}
+	if n := l.Indexes(); n > 0 {
+		fmt.Fprintf(out, "%s created.\n", countIndexes(n))
 	}
 	switch names := l.KeptKeys(); {
 	case l.KeepExisting && names.Count > 0:

@@ -209,10 +209,14 @@ func (f *importFlags) loadSnapshot(
 	if err != nil {
 		return err
 	}
-	if err := s.checkSupport(cmd.Context(), found); err != nil {
+	to, err := s.importDestination(cmd.Context())
+	if err != nil {
 		return err
 	}
-	return f.load(cmd, loader, source, found)
+	if err := s.checkSupport(cmd.Context(), to, found); err != nil {
+		return err
+	}
+	return f.load(cmd, to, loader, source, found)
 }
 
 // checkOverwrite returns an error if the cluster has keys that a full sync could overwrite, unless --replace is set.

@@ -33,8 +33,8 @@ only if it has the original's namespace and name, or with --make-backups.
 
 With FILE, load keys into an existing cluster from the output of "dump" or of "GET /v1/keys?values=true" in the HTTP API. The file
 may also be a single JSON array, and is validated in full before anything is written. Keys in the file are overwritten; other keys
-are not changed. Streams are restored with their consumer groups, and function libraries are replaced. Expiry times are preserved,
-and expired keys are skipped. If the command fails, some keys may already be written: run it again.
+are not changed. Streams are restored with their consumer groups, and function libraries and search indexes are replaced. Expiry
+times are preserved, and expired keys are skipped. If the command fails, some keys may already be written: run it again.
 
 To load only some keys, use --key and --prefix, which apply to all databases in the file. A large collection takes several lines, and
 is refused if any of them is missing.`,

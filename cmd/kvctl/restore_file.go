@@ -28,7 +28,7 @@ func restoreFile(s *session, selection dump.Selection, partial, allowEviction bo
 		if err := s.restoreDump(cmd, r, file, allowEviction); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s restored, %d skipped as expired\n", keysAndLibraries(r.Written()), r.Expired())
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s restored, %d skipped as expired\n", countContents(r.Written()), r.Expired())
 		return err
 	}
 }
@@ -88,19 +88,19 @@ func (s *session) restoreDump(cmd *cobra.Command, r *dump.Restorer, file io.Read
 		defer evictions.Close()
 	}
 	if err == nil {
-		err = r.Connect(ctx, s.clusterOptions)
+		err = r.Connect(ctx, s.importDestination)
 	}
 	if err != nil {
 		return fmt.Errorf("%w (nothing was written)", err)
 	}
 	fmt.Fprint(cmd.ErrOrStderr(), warnings.String())
-	done = showProgress(cmd.ErrOrStderr(), func() string { return keysAndLibraries(r.Written()) + " restored" })
+	done = showProgress(cmd.ErrOrStderr(), func() string { return countContents(r.Written()) + " restored" })
 	err = r.Write(ctx, file)
 	switch done(); {
 	case err != nil && ctx.Err() != nil:
-		return fmt.Errorf("interrupted: %s restored so far; run the command again to restore the rest", keysAndLibraries(r.Written()))
+		return fmt.Errorf("interrupted: %s restored so far; run the command again to restore the rest", countContents(r.Written()))
 	case err != nil:
-		return fmt.Errorf("%w (%s restored so far)", err, keysAndLibraries(r.Written()))
+		return fmt.Errorf("%w (%s restored so far)", err, countContents(r.Written()))
 	case evictions == nil:
 		return nil
 	}

@@ -27,8 +27,8 @@ func newRestoreKeysCommand(s *session) *cobra.Command {
 Restore the keys with a given prefix to an earlier point in time, from the cluster's own backups. Keys deleted since then are
 recreated, modified keys are reverted, and keys created later are kept. The cluster keeps serving clients.
 
-The command covers all databases unless --db is given, and includes the consumer groups of streams. With --prefix "" and without
---db, it also restores function libraries.
+The command covers all databases unless --db is given, and includes the consumer groups of streams. With --prefix "", it also
+restores search indexes and, unless --db is given, function libraries.
 
 A key whose earlier value would have expired by now cannot be restored. If such a key exists now, the command lists it and fails
 after restoring the others. Pass --expired delete or --expired keep to decide.
@@ -109,7 +109,7 @@ func (r *keyRestorer) run(cmd *cobra.Command) error {
 		if err := r.session.restoreDump(cmd, restorer, dumpFile, r.allowEviction); err != nil {
 			return err
 		}
-		fmt.Fprintf(r.out, "%s restored as of %s: %d had been deleted, %d changed\n", keysAndLibraries(restorer.Written()), at,
+		fmt.Fprintf(r.out, "%s restored as of %s: %d had been deleted, %d changed\n", countContents(restorer.Written()), at,
 			diff.Deleted, diff.Changed)
 	}
 	err = r.handleExpired(cmd, diff)
@@ -148,7 +148,7 @@ func byName(a, b dumpfile.Name) int {
 
 func (r *keyRestorer) list(what string, name dumpfile.Name) {
 	switch {
-	case name.IsLibrary:
+	case name.IsLibrary, name.IsIndex:
 		fmt.Fprintln(r.out, what, name)
 	case name.DB != 0:
 		fmt.Fprintf(r.out, "%s %s (database %d)\n", what, escape.Quoted(name.Key), name.DB)

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/dump"
@@ -24,7 +25,8 @@ func newLostCommand(s *session) *cobra.Command {
 		Long: `
 			Print the keys that this cluster wrote after the point at which its standby took over, with their values here, in the format of
 			"dump". Review them, and load those that you want into the new primary with "restore --key". The output includes the function
-			libraries that were loaded after that point. Changed users and settings and deleted libraries are named on standard error.
+			libraries and search indexes that changed after that point. Changed users and settings, and deleted libraries and indexes, are named
+			on standard error.
 
 			A deleted key leaves no trace here. With --primary, the command also lists on standard error the keys that were deleted here
 			and that the new primary still has unchanged, and the printed keys that the new primary has also written.`,
@@ -113,13 +115,16 @@ func (l *lostKeys) printWritten() error {
 	})
 }
 
-// printRedefined names the changes to everything but keys, and dumps the function libraries among them.
+// printRedefined names the changes to everything but keys, and dumps the search indexes and function libraries among them.
 func (l *lostKeys) printRedefined() error {
 	for _, name := range l.fork.Redefined {
 		fmt.Fprintf(l.cmd.ErrOrStderr(), "added, changed or deleted: %s\n", escape.Quoted(name))
 	}
 	if len(l.fork.Redefined) == 0 {
 		return nil
+	}
+	if err := l.printIndexes(); err != nil {
+		return err
 	}
 	libraries, err := l.session.api(0).Libraries(l.cmd.Context(), true)
 	if err != nil {
@@ -128,6 +133,24 @@ func (l *lostKeys) printRedefined() error {
 	return dump.WriteLibraries(l.cmd.OutOrStdout(), slices.DeleteFunc(libraries, func(library httpapi.LibraryJSON) bool {
 		return !slices.Contains(l.fork.Redefined, cluster.LibraryPrefix+library.Library)
 	}))
+}
+
+func (l *lostKeys) printIndexes() error {
+	for database := range ring.Databases {
+		indexes, err := l.session.api(database).Indexes(l.cmd.Context(), true)
+		if err != nil {
+			return fmt.Errorf("list the search indexes of database %d: %w", database, err)
+		}
+		for _, index := range indexes {
+			if !slices.Contains(l.fork.Redefined, index.String()) {
+				continue
+			}
+			if err := dumpfile.WriteIndex(l.cmd.OutOrStdout(), index); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // compareWith names the keys whose deletion the new primary has missed, and those that both clusters have written.

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -59,6 +60,15 @@ const (
 	sampleDigest  = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db" // of the script "return 1"
 )
 
+// indexSamples creates an index of the hashes with an alias, and one of a document in database 3.
+var indexSamples = []string{
+	"FT.CREATE hashes PREFIX 2 {a} {b} STOPWORDS 1 x SCHEMA field-2 AS two TAG SEPARATOR ; field-200 AS last TEXT NOSTEM INDEXMISSING",
+	"FT.ALIASADD alias hashes",
+	"SELECT 3", `JSON.SET item $ {"n":7}`, "FT.CREATE documents ON JSON SCHEMA $.n AS n NUMERIC SORTABLE", "SELECT 0",
+}
+
+const indexKind = "search indexes"
+
 // metadataSamples has the commands that create, read and remove an entry of each kind in store.MetadataKinds.
 var metadataSamples = map[string]struct {
 	create       []string
@@ -67,6 +77,7 @@ var metadataSamples = map[string]struct {
 	"users":              {[]string{"ACL", "SETUSER", "ann", "on", ">secret", "~a*", "+get"}, "ACL GETUSER ann", "ACL DELUSER ann"},
 	"function libraries": {[]string{"FUNCTION", "LOAD", sampleLibrary}, "FUNCTION LIST WITHCODE", "FUNCTION FLUSH"},
 	"loaded scripts":     {[]string{"SCRIPT", "LOAD", "return 1"}, "SCRIPT EXISTS " + sampleDigest, "SCRIPT FLUSH"},
+	indexKind:            {nil, "FT._LIST", "FLUSHALL"}, // see indexSamples
 	"settings": {
 		[]string{"CONFIG", "SET", "set-max-intset-entries", "7"}, "CONFIG GET set-max-intset-entries", "CONFIG SET set-max-intset-entries 512",
 	},
@@ -94,7 +105,8 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 		return filepath.Join(dir, name)
 	}
 	dump, _, _ := strings.Cut(c.mustKvctl("dump"), "Not included: ")
-	c.mustKvctl("export", filepath.Join(dir, "dump.rdb")) // uses SYNC
+	require.Contains(t, c.mustKvctl("export", filepath.Join(dir, "dump.rdb")), // uses SYNC
+		"2 search indexes. After loading the file, run these commands with redis-cli:\n"+strings.Join(indexSamples[:3], "\n")+"\nFT.CREATE")
 	restored := start(t, "--nodes", "1", "--replication-factor", "1", "--partitions", "2", "--restore", backups)
 
 	t.Run("backup and restore", func(t *testing.T) {
@@ -124,6 +136,10 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 	t.Run("kvctl get", func(t *testing.T) {
 		require.Equal(t, values["JSON.GET {b}ReJSON-RL"], c.mustKvctl("get", "--raw", "{b}ReJSON-RL"))
 		require.Equal(t, values["JSON.GET {b}ReJSON-RL"], c.mustKvctl("get", "--raw", "{b}ReJSON-RL", "--at", "all"))
+	})
+	t.Run("dump of one database", func(t *testing.T) {
+		require.Contains(t, c.mustKvctl("restore", "--db", "4", file("3.json", c.mustKvctl("dump", "--db", "3"))), "1 key and 1 search index")
+		require.Contains(t, c.mustKvctl("dump", "--db", "4"), `{"index":"documents","definition":["ON","JSON",`)
 	})
 	t.Run("console", func(t *testing.T) {
 		filter, detail := httpGet(t, c, console.Path+"data.js"), httpGet(t, c, console.Path+"keydetail.js")
@@ -164,6 +180,10 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 			require.Equal(t, none, s.metadata(t))
 			out, err := c.kvctl(args...)
 			require.NoError(t, err, out)
+			if name == "import from a server" {
+				require.Contains(t, out, "cannot list the aliases")
+				s.do(t, "FT.ALIASADD", "alias", "hashes")
+			}
 			require.Equal(t, values, s.values(t))
 			require.Equal(t, metadata, s.metadata(t))
 		})
@@ -289,7 +309,11 @@ func (s *samples) create(t *testing.T) (aof []byte) {
 		}
 	}
 	for _, k := range store.MetadataKinds {
-		if m, ok := metadataSamples[k.Name]; k.Exported {
+		if m, ok := metadataSamples[k.Name]; k.Name == indexKind {
+			for _, command := range indexSamples {
+				write(strings.Fields(command))
+			}
+		} else if k.Exported {
 			write(m.create)
 		} else if ok {
 			s.do(t, m.create...)
@@ -297,7 +321,33 @@ func (s *samples) create(t *testing.T) (aof []byte) {
 	}
 	_, err := pipeline.Exec(t.Context())
 	require.NoError(t, err)
+	require.Equal(t, "{a}hash {b}hash, {a}hash, item", s.search(t))
 	return aof
+}
+
+// search returns the keys that the indexes find, or their errors.
+func (s *samples) search(t *testing.T) string {
+	pipeline := s.client.Pipeline()
+	find := func(index, query string) *redis.FTSearchCmd {
+		return pipeline.FTSearchWithArgs(t.Context(), index, query, &redis.FTSearchOptions{NoContent: true, DialectVersion: 2})
+	}
+	searches := []*redis.FTSearchCmd{find("hashes", `@two:{value\-2}`), find("alias", "ismissing(@last)")}
+	pipeline.Do(t.Context(), "SELECT", 3)
+	searches = append(searches, find("documents", "@n:[7 7]"))
+	pipeline.Do(t.Context(), "SELECT", 0)
+	_, _ = pipeline.Exec(t.Context()) // each search has its own error
+	var results []string
+	for _, search := range searches {
+		var found []string
+		for _, document := range search.Val().Docs {
+			found = append(found, document.ID)
+		}
+		if slices.Sort(found); search.Err() != nil {
+			found = []string{search.Err().Error()}
+		}
+		results = append(results, strings.Join(found, " "))
+	}
+	return strings.Join(results, ", ")
 }
 
 // read returns the reply to a command, or its error, as text.
@@ -324,6 +374,7 @@ func (s *samples) metadata(t *testing.T) map[string]string {
 	for name, m := range metadataSamples {
 		replies[name] = s.read(t, strings.Fields(m.read))
 	}
+	replies[indexKind] += s.search(t)
 	return replies
 }
 

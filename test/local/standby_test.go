@@ -42,6 +42,7 @@ func TestLostReportsWhatFailoverLeftBehind(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(login, "password"), password, 0o600))
 	east.awaitOutput("OK", "redis", "MSET", "kept", "1", "deleted", "1")
 	east.mustKvctl(library("early")...)
+	east.mustKvctl("redis", "FT.CREATE", "early", "SCHEMA", "f", "TAG")
 	east.requireFailure("write https://127.0.0.1:7003 or", "local", "--follow", "127.0.0.1:7003")
 	west := start(t, "--nodes", "1", "--secure", "--follow", east.httpAddress(), "--follow-login", login)
 	west.mustKvctl("standby", "wait")
@@ -52,13 +53,14 @@ func TestLostReportsWhatFailoverLeftBehind(t *testing.T) {
 	west.requireFailure("pass --stale", "dump")
 	west.requireFailure("layout of its primary", "setdatabases", "Whole")
 	west.requireFailure("serves no watches", "watch", "kept", "--for", "1m")
-	require.Regexp(t, `(?s)"kept".*"library":"early"`, west.mustKvctl("dump", "--stale"))
+	require.Regexp(t, `(?s)"kept".*"index":"early".*"library":"early"`, west.mustKvctl("dump", "--stale"))
 
 	west.mustKvctl("standby", "follow", west.httpAddress()) // it loses its primary
 	west.awaitOutput("PrimaryUnreachable", "standby", "status")
 	east.mustKvctl("redis", "MSET", "added", "1", "both", "1")
 	east.mustKvctl("redis", "DEL", "deleted")
 	east.mustKvctl(library("late")...)
+	east.mustKvctl("redis", "FT.CREATE", "recent", "SCHEMA", "f", "TAG")
 	east.mustKvctl("user", "add", "newcomer")
 	west.mustKvctl("standby", "failover", "--yes")
 	west.mustKvctl("standby", "follow", east.httpAddress())
@@ -68,7 +70,9 @@ func TestLostReportsWhatFailoverLeftBehind(t *testing.T) {
 	east.requireFailure("but the new primary is", "standby", "lost", "--primary", east.httpAddress())
 	east.requireFailure("check that it is the HTTP port", "standby", "lost", "--primary", "https://"+west.status().Nodes[0].HTTP)
 	lost := east.mustKvctl("standby", "lost", "--primary", west.httpAddress())
-	for _, text := range []string{`"key":"added"`, `"library":"late"`, "user newcomer", `deleted from database 0: "deleted"`} {
+	for _, text := range []string{
+		`"key":"added"`, `"library":"late"`, `"index":"recent"`, "user newcomer", `deleted from database 0: "deleted"`,
+	} {
 		require.Contains(t, lost, text)
 	}
 	require.Contains(t, lost, `also written on the new primary, in database 0: "both"`)

@@ -294,6 +294,37 @@ paths:
   /v1/past/{time}/functions:
     parameters: [*time]
     get: {<<: *listFunctions, operationId: listPastFunctions, description: "Returns the function libraries at an earlier point in time."}
+  /v1/indexes:
+    get: &listIndexes
+      tags: [plain]
+      operationId: listIndexes
+      description: Returns the definitions of a database's search indexes whose keys the user may read.
+      parameters:
+        - *database
+        - {name: consistency, in: query, schema: {enum: [any]}, description: "Allows any replica to serve the read, so the result may be stale."}
+      responses:
+        "200":
+          description: The indexes.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  indexes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        index: {type: string}
+                        indexBase64: {type: string}
+                        definition: {type: array, items: {type: string}, description: "The arguments that follow the name in FT.CREATE."}
+                        definitionBase64: {type: array, items: {type: string}}
+                        aliases: {type: array, items: {type: string}}
+                        aliasesBase64: {type: array, items: {type: string}}
+        default: {$ref: "#/components/responses/failure"}
+  /v1/past/{time}/indexes:
+    parameters: [*time]
+    get: {<<: *listIndexes, operationId: listPastIndexes, description: "Returns the definitions of search indexes at an earlier point in time."}
   /v1/restore:
     post:
       tags: [plain]

@@ -2236,6 +2236,64 @@ paths:
           $ref: '#/components/responses/failure'
       tags:
       - plain
+  /v1/indexes:
+    get:
+      description: Returns the definitions of a database's search indexes whose keys
+        the user may read.
+      operationId: listIndexes
+      parameters:
+      - description: The database number.
+        in: query
+        name: db
+        schema:
+          default: 0
+          maximum: 15
+          minimum: 0
+          type: integer
+      - description: Allows any replica to serve the read, so the result may be stale.
+        in: query
+        name: consistency
+        schema:
+          enum:
+          - any
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  indexes:
+                    items:
+                      properties:
+                        aliases:
+                          items:
+                            type: string
+                          type: array
+                        aliasesBase64:
+                          items:
+                            type: string
+                          type: array
+                        definition:
+                          description: The arguments that follow the name in FT.CREATE.
+                          items:
+                            type: string
+                          type: array
+                        definitionBase64:
+                          items:
+                            type: string
+                          type: array
+                        index:
+                          type: string
+                        indexBase64:
+                          type: string
+                      type: object
+                    type: array
+                type: object
+          description: The indexes.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
   /v1/keys:
     get:
       description: Streams keys in no particular order, one JSON object per line.
@@ -2999,6 +3057,72 @@ paths:
                     type: array
                 type: object
           description: The libraries.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+    parameters:
+    - description: The point in time to read, which the cluster's backups must cover.
+      in: path
+      name: time
+      required: true
+      schema:
+        format: date-time
+        type: string
+  /v1/past/{time}/indexes:
+    get:
+      description: Returns the definitions of search indexes at an earlier point in
+        time.
+      operationId: listPastIndexes
+      parameters:
+      - description: The database number.
+        in: query
+        name: db
+        schema:
+          default: 0
+          maximum: 15
+          minimum: 0
+          type: integer
+      - description: Allows any replica to serve the read, so the result may be stale.
+        in: query
+        name: consistency
+        schema:
+          enum:
+          - any
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  indexes:
+                    items:
+                      properties:
+                        aliases:
+                          items:
+                            type: string
+                          type: array
+                        aliasesBase64:
+                          items:
+                            type: string
+                          type: array
+                        definition:
+                          description: The arguments that follow the name in FT.CREATE.
+                          items:
+                            type: string
+                          type: array
+                        definitionBase64:
+                          items:
+                            type: string
+                          type: array
+                        index:
+                          type: string
+                        indexBase64:
+                          type: string
+                      type: object
+                    type: array
+                type: object
+          description: The indexes.
         default:
           $ref: '#/components/responses/failure'
       tags:

@@ -56,7 +56,7 @@ const (
 	Changed Change = "changed"
 )
 
-// Diff lists the keys and libraries of an earlier dump that differ in a later one.
+// Diff lists the keys, libraries and indexes of an earlier dump that differ in a later one.
 type Diff struct {
 	Keys map[dumpfile.Name]Change
 	// Deleted and Changed count the entries of Keys.

@@ -33,17 +33,17 @@ type Dumper struct {
 	Prefix       string
 	// Stale allows reads from replicas that may be behind.
 	Stale bool
-	// Keep, if not nil, selects the keys to write. The dump then has no libraries.
+	// Keep, if not nil, selects the keys to write. The dump then has no libraries or search indexes.
 	Keep func(name dumpfile.Name, version uint64) bool
 
 	out     *bufio.Writer
 	lines   atomic.Int64
 	keeping bool // what Keep returned for the current key
 	// stateless counts the streams dumped without their state, and statelessNames lists the first few.
-	stateless      int
-	statelessNames []string
-	librariesErr   error
-	denied         []int // databases that the user may not access
+	stateless                int
+	statelessNames           []string
+	librariesErr, indexesErr error
+	denied                   []int // databases that the user may not access
 }
 
 // Lines returns the number of lines with keys written so far. It may be called during a dump.
@@ -65,10 +65,10 @@ func (d *Dumper) Write(ctx context.Context, to io.Writer) (err error) {
 	d.out = bufio.NewWriter(to)
 	defer func() { err = errors.Join(err, d.out.Flush()) }()
 	if !d.AllDatabases {
-		return d.writeKeys(ctx)
+		return d.writeDatabase(ctx)
 	}
 	for d.API.Database = 0; d.API.Database < ring.Databases; d.API.Database++ {
-		if err := d.writeKeys(ctx); apiclient.HasOneDatabase(err) {
+		if err := d.writeDatabase(ctx); apiclient.HasOneDatabase(err) {
 			break
 		} else if apiclient.IsDatabaseDenied(err) {
 			d.denied = append(d.denied, d.API.Database)
@@ -84,6 +84,26 @@ func (d *Dumper) Write(ctx context.Context, to io.Writer) (err error) {
 	var libraries []httpapi.LibraryJSON
 	libraries, d.librariesErr = d.API.Libraries(ctx, d.Stale)
 	return WriteLibraries(d.out, libraries)
+}
+
+// writeDatabase writes the keys of the selected database and, if those are all of them, its search indexes.
+func (d *Dumper) writeDatabase(ctx context.Context) error {
+	if err := d.writeKeys(ctx); err != nil || d.Prefix != "" || d.Keep != nil {
+		return err
+	}
+	indexes, err := d.API.Indexes(ctx, d.Stale)
+	if err != nil {
+		d.indexesErr = errors.Join(d.indexesErr, fmt.Errorf("the search indexes of database %d are missing: %w", d.API.Database, err))
+	}
+	for _, index := range indexes {
+		if !d.AllDatabases {
+			index.Database = 0
+		}
+		if err := dumpfile.WriteIndex(d.out, index); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // WriteLibraries writes function libraries in the format of a dump.
@@ -111,7 +131,7 @@ func (d *Dumper) Incomplete() error {
 	if d.librariesErr != nil {
 		missing = append(missing, fmt.Errorf("the function libraries are missing: %w", d.librariesErr))
 	}
-	return errors.Join(missing...)
+	return errors.Join(append(missing, d.indexesErr)...)
 }
 
 // pageSize is the number of keys per dump request.

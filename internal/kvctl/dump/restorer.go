@@ -17,10 +17,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
-	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 )
 
 const (
@@ -35,7 +35,7 @@ const (
 const FileDatabases = -1
 
 // Restorer writes one dump to a cluster, in three steps: Check, Connect and Write. Strings and collections go through the HTTP API, where
-// they need only the permissions for their types' commands. Streams and libraries go through the importer's loader.
+// they need only the permissions for their types' commands. Streams, libraries and search indexes go through the importer.
 type Restorer struct {
 	// API must be a client for database 0.
 	API *apiclient.Client
@@ -47,15 +47,19 @@ type Restorer struct {
 	// Partial accepts a dump that lacks its end.
 	Partial bool
 
-	needsLoader     bool
-	loader          *redisimport.Loader // nil unless it is needed
-	inLoader        map[dumpfile.Name]bool
-	keys, libraries atomic.Int64
-	expired         int
+	needsLoader                     bool
+	loader                          *redisimport.Loader // nil unless it is needed
+	inLoader                        map[dumpfile.Name]bool
+	indexes                         []schema.Declaration     // found by Check
+	destination                     *redisimport.Destination // nil unless it is needed
+	keys, libraries, createdIndexes atomic.Int64
+	expired                         int
 }
 
 // Written returns what has been restored so far. It may be called during Write.
-func (r *Restorer) Written() (keys, libraries int64) { return r.keys.Load(), r.libraries.Load() }
+func (r *Restorer) Written() (keys, libraries, indexes int64) {
+	return r.keys.Load(), r.libraries.Load(), r.createdIndexes.Load()
+}
 
 // Expired returns the number of keys that Write has skipped because they have expired.
 func (r *Restorer) Expired() int { return r.expired }
@@ -73,7 +77,7 @@ func (r *Restorer) each(ctx context.Context, file io.ReadSeeker, unverified, f f
 			if record.Name.DB != 0 {
 				return record.WrapError(errors.New("the file specifies the database of each key: restore it without --db"))
 			}
-			record.Name.DB = r.Database
+			record.Name.DB, record.Index.Database = r.Database, r.Database
 		}
 		return f(record)
 	})
@@ -105,7 +109,9 @@ func (r *Restorer) Check(ctx context.Context, file io.ReadSeeker, warnings io.Wr
 		return err
 	}
 	err := r.each(ctx, file, unverified, func(record *dumpfile.Record) (err error) {
-		if isForLoader(record) {
+		if record.Type == dumpfile.Index {
+			r.indexes = append(r.indexes, record.Index)
+		} else if isForLoader(record) {
 			r.needsLoader = true
 			_, err = record.Entry()
 		}
@@ -114,26 +120,39 @@ func (r *Restorer) Check(ctx context.Context, file io.ReadSeeker, warnings io.Wr
 	return cmp.Or(err, r.Selection.checkFound())
 }
 
-// Connect connects to the Redis Cluster port if Check has found streams or libraries. Only then does it call options.
-func (r *Restorer) Connect(ctx context.Context, options func(context.Context) (respcluster.Options, error)) error {
-	if !r.needsLoader {
+// Connect connects to the Redis ports if Check has found streams, libraries or search indexes. Only then does it call destination.
+func (r *Restorer) Connect(ctx context.Context, destination func(context.Context) (*redisimport.Destination, error)) (err error) {
+	if !r.needsLoader && len(r.indexes) == 0 {
 		return nil
 	}
-	o, err := options(ctx)
-	if err == nil {
+	if r.destination, err = destination(ctx); err == nil && len(r.indexes) > 0 {
+		if err := redisimport.CheckIndexSupport(ctx, r.destination); err != nil {
+			return fmt.Errorf(`restore %s: %w, or restore only the keys with --prefix ""`, r.indexes[0], err)
+		}
+	}
+	if err == nil && r.needsLoader {
 		r.loader, r.inLoader = &redisimport.Loader{Replace: true}, map[dumpfile.Name]bool{}
-		err = r.loader.Open(ctx, o)
+		err = r.loader.Open(ctx, r.destination.Options)
 	}
 	if err != nil {
-		return fmt.Errorf("connect to restore streams and function libraries: %w", err)
+		return fmt.Errorf("connect to restore streams, function libraries and search indexes: %w", err)
 	}
 	return nil
 }
 
-// Write writes the keys, and closes what Connect has opened. If it fails, some keys may be written.
+// Write writes the keys and then the search indexes, and closes what Connect has opened. If it fails, some keys may be written.
 func (r *Restorer) Write(ctx context.Context, file io.ReadSeeker) error {
 	err := r.distribute(ctx, file)
-	return cmp.Or(err, r.closeLoader())
+	if err = cmp.Or(err, r.closeLoader()); err != nil {
+		return err
+	}
+	for _, index := range r.indexes {
+		if err := redisimport.PutIndex(ctx, r.destination, index); err != nil {
+			return fmt.Errorf("restore %s: %w", index, err)
+		}
+		r.createdIndexes.Add(1)
+	}
+	return nil
 }
 
 // distribute passes the records to workers by key.
@@ -157,6 +176,8 @@ func (r *Restorer) distribute(ctx context.Context, file io.ReadSeeker) error {
 				if !record.Continued {
 					r.expired++
 				}
+				return nil
+			case record.Type == dumpfile.Index:
 				return nil
 			case isForLoader(record):
 				return r.load(record)

@@ -8,14 +8,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/dumpfile"
 )
 
-// Selection selects the keys of a dump by name or prefix. The zero value selects everything, including function libraries.
+// Selection selects the keys of a dump by name or prefix. The zero value selects everything, including libraries and indexes.
 type Selection struct {
 	Keys, Prefixes           []string
 	foundKeys, foundPrefixes map[string]bool
 }
 
 func (s *Selection) matches(name dumpfile.Name) bool {
-	if isAll := len(s.Keys)+len(s.Prefixes) == 0; isAll || name.IsLibrary {
+	if isAll := len(s.Keys)+len(s.Prefixes) == 0; isAll || name.IsLibrary || name.IsIndex {
 		return isAll
 	}
 	if s.foundKeys == nil {

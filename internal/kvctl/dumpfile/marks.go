@@ -64,7 +64,7 @@ func (w *Writer) release(isLast bool) error {
 func markOf(r *Record, text []byte) string {
 	body := text[:len(text)-1]
 	mark := body[len(bytes.TrimRight(body, " ")):]
-	if len(mark) == 0 || !r.versioned && !r.Continued && r.Type != Library {
+	if len(mark) == 0 || !r.versioned && !r.Continued && r.Type != Library && r.Type != Index {
 		return ""
 	}
 	var compact bytes.Buffer

@@ -15,7 +15,7 @@ var ErrEmpty = errors.New("the file is empty: check that the dump succeeded")
 
 // Reader holds the options for reading a file. Each may be nil.
 type Reader struct {
-	// Select chooses the keys and libraries to read. The others may be incomplete.
+	// Select chooses the keys, libraries and indexes to read. The others may be incomplete.
 	Select func(Name) bool
 	// Unverified is called with the last line of a key that may lack further lines: the line is full, and has no length.
 	Unverified func(*Record) error
@@ -162,7 +162,7 @@ func (j *joiner) add(r *Record) error {
 	switch {
 	case r.Type == Stream && r.Continued:
 		return r.WrapError(errors.New("it continues a stream, but does not follow that stream's first line"))
-	case r.Type == "" || r.Type == Document || r.Type == Library:
+	case r.Type == "" || r.Type == Document || r.Type == Library || r.Type == Index:
 		return j.emit(r)
 	case r.Type == Stream || len(r.Elements) == 0 && !r.Continued:
 		j.pending = r

@@ -106,3 +106,16 @@ func TestDocumentsMustBeValidJSON(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func TestIndexesAreCheckedAsDefinitions(t *testing.T) {
+	for line, want := range map[string]string{
+		`{"index":"i"}`: "Fields arguments are missing",
+		`{"index":"i","definition":["SCHEMA","f","SHAPE"]}`:             "line 1, search index i: Invalid field type",
+		`{"db":16,"index":"i","definition":["SCHEMA","f","TAG"]}`:       `"db" is 16`,
+		`{"key":"k","index":"i","definition":["SCHEMA","f","TAG"]}`:     "either a key, a library or an index",
+		`{"index":"i","alias":["a"],"definition":["SCHEMA","f","TAG"]}`: `unknown field "alias"`,
+	} {
+		_, err := describe(line)
+		require.ErrorContains(t, err, want, line)
+	}
+}

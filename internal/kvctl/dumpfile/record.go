@@ -14,6 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
@@ -23,16 +24,17 @@ import (
 const (
 	Stream  = "stream"
 	Library = "library"
+	Index   = "index"
 )
 
 // Document is the type of a JSON document.
 const Document = "json"
 
-// Name identifies a key or a function library.
+// Name identifies a key, a function library or a search index.
 type Name struct {
-	IsLibrary bool
-	DB        int
-	Key       string
+	IsLibrary, IsIndex bool
+	DB                 int
+	Key                string
 }
 
 // String formats the name for messages.
@@ -41,13 +43,15 @@ func (n Name) String() string {
 	switch {
 	case n.IsLibrary:
 		return "function library " + key
+	case n.IsIndex:
+		return schema.Declaration{Database: n.DB, Name: n.Key}.String()
 	case n.DB != 0:
 		return fmt.Sprintf("key %s of database %d", key, n.DB)
 	}
 	return "key " + key
 }
 
-// Record is a key, a part of a collection, or a function library.
+// Record is a key, a part of a collection, a function library or a search index.
 type Record struct {
 	Name Name
 	// Line is the line on which the record starts. Size is its approximate length in bytes.
@@ -61,6 +65,8 @@ type Record struct {
 	Expires   time.Time
 	// State is nil for a stream that was dumped without it.
 	State *httpapi.StreamJSON
+	// Index is set for a search index.
+	Index schema.Declaration
 
 	versioned bool
 	length    int // 0 if the line has none; see lengths.go
@@ -77,6 +83,7 @@ func (r *Record) Expired(now time.Time) bool { return !r.Expires.IsZero() && !r.
 // line is the JSON form of a record.
 type line struct {
 	httpapi.LibraryJSON
+	httpapi.IndexJSON
 	DB          int                 `json:"db"`
 	Key         *string             `json:"key"`
 	KeyBase64   []byte              `json:"keyBase64"`
@@ -106,6 +113,12 @@ func parse(number int, text []byte) (*Record, error) {
 	}
 	r := &Record{Line: number, Size: len(text), Continued: l.Continued, State: l.Stream, versioned: l.Version != nil}
 	r.length = lengthOf(&l, text)
+	if l.Index != nil || l.IndexBase64 != nil {
+		if err := l.readIndex(r); err != nil {
+			return nil, r.WrapError(err)
+		}
+		return r, nil
+	}
 	if l.Library != "" {
 		r.Name, r.Type = Name{IsLibrary: true, Key: l.Library}, Library
 		if err := exactlyOne("code", l.Code, l.CodeBase64); err != nil {
@@ -145,8 +158,8 @@ func (l *line) check(r *Record) (err error) {
 	switch {
 	case r.Type != "" && t == nil:
 		return fmt.Errorf("type is %q: use %s", l.Type, valuetype.JSONNames(valuetype.All()[1:])) // a string needs none
-	case l.DB < 0 || l.DB >= ring.Databases:
-		return fmt.Errorf(`"db" is %d: use 0 to %d`, l.DB, ring.Databases-1)
+	case l.checkDatabase() != nil:
+		return l.checkDatabase()
 	case len(r.Name.Key) > httpapi.MaxValueBytes || ring.HasDatabasePrefix([]byte(r.Name.Key)):
 		return fmt.Errorf("the key is reserved or longer than %d bytes: copy it with export and import", httpapi.MaxValueBytes)
 	case len(r.Value) > httpapi.MaxValueBytes:
@@ -166,6 +179,13 @@ func (l *line) check(r *Record) (err error) {
 	var timeErr error
 	r.Expires, timeErr = parseExpiry(l.Expires)
 	return cmp.Or(exactlyOne("key", l.Key, l.KeyBase64), err, timeErr)
+}
+
+func (l *line) checkDatabase() error {
+	if l.DB < 0 || l.DB >= ring.Databases {
+		return fmt.Errorf(`"db" is %d: use 0 to %d`, l.DB, ring.Databases-1)
+	}
+	return nil
 }
 
 func parseExpiry(text string) (time.Time, error) {
@@ -262,7 +282,7 @@ func plainError(err error) error {
 	return fmt.Errorf("%q cannot be a JSON %s", mismatch.Field, mismatch.Value)
 }
 
-// Digests maps keys and libraries to a hash of their contents.
+// Digests maps keys, libraries and indexes to a hash of their contents.
 type Digests map[Name]Digest
 
 // Digest is a hash of a key's contents that does not depend on how they are split into records.
@@ -276,6 +296,9 @@ func (ds Digests) Add(r *Record) {
 	d := ds[r.Name]
 	if !r.Continued {
 		d = Digest{sum: hashOf(r.Type, r.Expires.UnixMilli(), r.Value)}
+	}
+	if r.Type == Index {
+		d.sum += hashOf(schema.Script(r.Index))
 	}
 	for i := range r.Elements {
 		position := 0

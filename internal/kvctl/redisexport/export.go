@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -24,6 +25,9 @@ type Stats struct {
 	FieldTTLs              atomic.Int64 // hashes with fields that expire
 	Documents              atomic.Int64 // JSON documents
 	ImportKeys             atomic.Int64 // keys in which an import has recorded its state
+
+	// Indexes lists the search indexes, which Redis and Valkey do not load from the file. It is set when Export returns.
+	Indexes []schema.Declaration
 }
 
 // Export writes the file, in the format of Valkey 9 if valkey is set, and counts its contents in seen. conn is unusable afterwards.
@@ -84,8 +88,8 @@ func (x *Stats) read(in io.Reader) error {
 		}
 		x.Bytes.Store(file.Offset())
 	}
-	if errors.Is(err, io.EOF) {
-		return nil
+	if errors.Is(err, io.EOF) && file != nil {
+		x.Indexes, err = redisimport.ParseIndexes(file.AuxFields()[rdb.IndexesField])
 	}
 	return err
 }

@@ -21,6 +21,7 @@ type aofSource struct {
 	writer     string
 	warnings   []string
 	modules    moduleData
+	script     string  // rdb.IndexesField of the snapshot
 	result     *replay // nil until the commands are replayed
 	touched    map[keyRef]bool
 	torn       bool // the last command is incomplete
@@ -65,6 +66,8 @@ func (s *aofSource) blockers(r *Rules) []string {
 	return slices.Concat(s.result.blockers(r), s.modules.blockers(r))
 }
 
+func (s *aofSource) indexes() indexSet { return s.result.indexes }
+
 // replay loads the keys that the commands touch, and executes the commands on them.
 func (s *aofSource) replay() error {
 	s.touched = map[keyRef]bool{}
@@ -83,6 +86,9 @@ func (s *aofSource) replay() error {
 		return err
 	}
 	done := newReplay(false)
+	if err := done.indexes.addScript(s.script); err != nil {
+		return err
+	}
 	err = s.walk(func(e *rdb.Entry) error {
 		if s.isTouched(e) {
 			done.add(e)
@@ -155,7 +161,7 @@ func (s *aofSource) walkPart(path string, entry func(*rdb.Entry) error, command 
 		if err := eachEntry(snapshot, entry); err != nil {
 			return err
 		}
-		s.writer, s.modules = writerOf(snapshot), snapshot.ModuleData()
+		s.writer, s.modules, s.script = writerOf(snapshot), snapshot.ModuleData(), snapshot.AuxFields()[rdb.IndexesField]
 		in = bufio.NewReaderSize(io.MultiReader(bytes.NewReader(bytes.Clone(snapshot.Rest())), in), 256<<10)
 	}
 	if command == nil {

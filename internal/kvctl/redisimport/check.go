@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/units"
@@ -29,6 +30,9 @@ type Findings struct {
 	Skipped, Expired int64
 	// Libraries is the number of function libraries to import.
 	Libraries int64
+	// Indexes lists the search indexes to create, and IndexWarnings describes what is left out of them.
+	Indexes       []schema.Declaration
+	IndexWarnings []string
 	// Empty lists collections without elements, which Redis also skips.
 	Empty Sample
 	// Unreadable lists corrupt keys. The other keys can still be imported.
@@ -109,8 +113,26 @@ func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 	})
 	if err == nil {
 		f.other = slices.Concat(f.other, names.blockers(), blockersOf(s, r))
+		f.checkIndexes(indexesOf(s), r)
 	}
 	return f, err
+}
+
+// checkIndexes parses the definitions of search indexes as the cluster would.
+func (f *Findings) checkIndexes(s indexSet, r *Rules) {
+	var refused []string
+	f.Indexes, refused = s.resolve(r)
+	for _, index := range refused {
+		if r.SkipTypes["module"] {
+			f.IndexWarnings = append(f.IndexWarnings, "Skipped as requested: "+index+".")
+		} else {
+			f.other = append(f.other, index+". Skip with --skip-types module")
+		}
+	}
+	if s.lacksAliases && len(f.Indexes) > 0 {
+		f.IndexWarnings = append(f.IndexWarnings, "The source cannot list the aliases of search indexes. If you use any, run FT.ALIASADD again.")
+	}
+	f.UsesOtherDatabases = f.UsesOtherDatabases || slices.ContainsFunc(f.Indexes, func(d schema.Declaration) bool { return d.Database > 0 })
 }
 
 // checkLibrary compiles a function library as the cluster would.

@@ -29,6 +29,8 @@ type checkpoint struct {
 	Reach Position `json:"reach,omitzero"`
 	// Peers are the Sentinels and replicas that the server has had.
 	Peers peers `json:"peers,omitzero"`
+	// Indexes names the imported search indexes.
+	Indexes []indexName `json:"indexes,omitempty"`
 }
 
 // isAfter reports whether c is later than other in the same history.

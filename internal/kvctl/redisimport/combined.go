@@ -72,6 +72,13 @@ func (c combined) blockers(r *Rules) []string {
 	return c.collect(func(s Source) []string { return blockersOf(s, r) })
 }
 
+func (c combined) indexes() (all indexSet) {
+	for _, s := range c {
+		all.add(indexesOf(s))
+	}
+	return all
+}
+
 // collect returns the messages of all sources, without repetitions.
 func (c combined) collect(messages func(Source) []string) (all []string) {
 	for _, s := range c {

@@ -51,10 +51,12 @@ func TestReplicatedJSONCommandsNameTheirKeys(t *testing.T) {
 }
 
 func TestLoggedIndexCommandsAreReported(t *testing.T) {
-	lines, skip := []string{"HSET k f 1", "FT.CREATE k SCHEMA f TAG"}, Rules{SkipTypes: map[string]bool{"module": true}}
+	lines := []string{"HSET k f 1", "FT.CREATE k FILTER @f>0 SCHEMA f TAG", "FT.ALTER unknown SCHEMA ADD g TAG"}
+	skip := Rules{SkipTypes: map[string]bool{"module": true}}
 	for _, content := range [][]byte{encodeAOF(lines...), []byte(strings.Join(lines, "\n"))} {
 		_, problem := importContent(t, content, Rules{})
-		require.Contains(t, problem, "search indexes: FT.CREATE. Skip with --skip-types module")
+		require.Contains(t, problem, "search indexes: FT.ALTER. Skip with --skip-types module")
+		require.Regexp(t, "search index k .*FILTER.*Skip with --skip-types module", problem)
 		s, problem := importContent(t, content, skip)
 		require.Empty(t, problem)
 		require.Equal(t, "$1 1", s.do("HGET k f"), "a key with the name of an index")

@@ -73,7 +73,12 @@ func receiveFile(ctx context.Context, o *Origin, conn *respclient.Conn, received
 		}
 		return nil, fmt.Errorf("receive keys from %s: %w", o, err)
 	}
-	return &tempFileSource{&snapshot{path: file.Name()}, file.Name()}, nil
+	indexes, err := o.indexes(ctx)
+	if err != nil {
+		_ = os.Remove(file.Name()) // the earlier error takes precedence
+		return nil, fmt.Errorf("read the search indexes of %s: %w", o, err)
+	}
+	return &tempFileSource{&snapshot{path: file.Name(), live: indexes}, file.Name()}, nil
 }
 
 // streamDatabase returns the database that is selected in the replication stream after a received snapshot. A primary starts

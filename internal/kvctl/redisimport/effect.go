@@ -141,7 +141,7 @@ func isIndexCommand(args [][]byte) bool {
 
 // deletesIndexedKeys reports whether a command deletes the keys of a search index, which it does not name.
 func deletesIndexedKeys(args [][]byte) bool {
-	name, options := strings.TrimPrefix(commandName(args), "_"), args[min(2, len(args)):]
+	name, options := indexCommandName(args), args[min(2, len(args)):]
 	return name == "FT.DROPINDEX" && hasWord(options, "DD") || name == "FT.DROP" && !hasWord(options, "KEEPDOCS")
 }
 

@@ -42,6 +42,8 @@ type Follower struct {
 	switched bool
 	// groupStreams has the streams with consumer groups during a cutover.
 	groupStreams map[keyRef]groupStream
+	// skippedIndexes describes the search indexes that the rules have skipped since the snapshot.
+	skippedIndexes []string
 	// surveys counts the surveys, the last of which ended at surveyedAt.
 	surveys    int
 	surveyedAt time.Time
@@ -142,6 +144,13 @@ func (f *Follower) takeOver(ctx context.Context, t *topology, options FollowOpti
 		if err := f.restoreCheckpoint(ctx, s, names); err != nil {
 			return err
 		}
+		if !s.rules.SkipTypes[Indexes] {
+			indexes, err := server.indexes(ctx)
+			if err != nil {
+				return fmt.Errorf("read the search indexes of %s: %w", server, err)
+			}
+			s.copiesIndexes = indexes.isListed
+		}
 		s.replicas = info.replicas()
 		s.noteReplicas(info)
 		for _, monitor := range server.monitors {
@@ -241,6 +250,9 @@ func (f *Follower) restoreCheckpoint(ctx context.Context, s *followedServer, nam
 		used = c
 	}
 	s.at, s.reach, s.peers = used.Position, used.Reach, used.Peers
+	if used.Indexes != nil { // all servers store the same list
+		f.Loader.indexes = used.Indexes
+	}
 	for _, name := range used.Libraries {
 		f.Loader.libraries[name] = true
 	}
@@ -280,7 +292,7 @@ func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, er
 	}
 	var oldest time.Time
 	ended := f.survey(ctx)
-	libraries := false
+	libraries, indexes := false, indexChanges{}
 	positions := make([]Position, len(f.servers))
 	for i, s := range f.servers {
 		c, at, streamErr := s.drain()
@@ -295,10 +307,17 @@ func (f *Follower) Copy(ctx context.Context) (lag time.Duration, changed int, er
 		}
 		positions[i], ended = at, cmp.Or(ended, s.addAdvice(streamErr))
 		changed, libraries = changed+len(c.keys), libraries || c.libraries
+		indexes = indexChanges{indexes.redefined || c.indexes.redefined, append(indexes.aliases, c.indexes.aliases...)}
 	}
 	if libraries {
 		changed++
 		if err := f.copyLibraries(ctx, false); err != nil {
+			return 0, 0, err
+		}
+	}
+	if !indexes.isEmpty() {
+		changed++
+		if err := f.copyIndexes(ctx, indexes.aliases); err != nil {
 			return 0, 0, err
 		}
 	}
@@ -429,7 +448,7 @@ func (f *Follower) save(ctx context.Context, s *followedServer, at Position) err
 	if err := f.claimHistory(ctx, s, at); err != nil {
 		return err
 	}
-	text, err := (&checkpoint{at, s.rules, f.Loader.Libraries(), s.reach, s.knownPeers()}).encode()
+	text, err := (&checkpoint{at, s.rules, f.Loader.Libraries(), s.reach, s.knownPeers(), f.Loader.indexes}).encode()
 	if err != nil {
 		return err
 	}
@@ -455,8 +474,9 @@ func (f *Follower) Servers() (addresses []string) {
 	return addresses
 }
 
-// SkippedCommands returns the sorted names of the replicated commands, such as FT.CREATE, that the rules have skipped so far.
+// SkippedCommands returns the sorted names of the replicated commands and search indexes that the rules have skipped so far.
 func (f *Follower) SkippedCommands() (names []string) {
+	names = slices.Clone(f.skippedIndexes)
 	for _, s := range f.servers {
 		s.mu.Lock()
 		names = append(names, s.skipped...)

@@ -38,6 +38,7 @@ type Loader struct {
 	large     *largeKey // the key being written in parts, or nil
 	dropping  bool      // the remaining parts of the current key are ignored
 	libraries map[string]bool
+	indexes   []indexName
 	name      []byte
 }
 

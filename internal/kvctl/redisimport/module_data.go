@@ -8,8 +8,11 @@ import (
 )
 
 // moduleData is the state that modules keep outside of keys, such as the index definitions of RediSearch; see rdb.File.ModuleData.
-// It is never imported.
+// It is never parsed.
 type moduleData map[string]bool
+
+// indexModuleTypes has the names under which Redis and Valkey Search store the definitions of indexes.
+var indexModuleTypes = wordSet("ft_index0 Vk-Search")
 
 func (m moduleData) names(significant bool) string {
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(m)), func(name string) bool { return m[name] != significant })
@@ -17,6 +20,10 @@ func (m moduleData) names(significant bool) string {
 }
 
 func (m moduleData) blockers(r *Rules) []string {
+	if r.SkipTypes[Indexes] {
+		m = maps.Clone(m)
+		maps.DeleteFunc(m, func(name string, _ bool) bool { return indexModuleTypes[name] || strings.Contains(name, "FT.") })
+	}
 	if names := m.names(true); names != "" && !r.SkipTypes["module"] {
 		return []string{fmt.Sprintf("module data outside of keys, such as search indexes: %s. Skip with --skip-types module", names)}
 	}

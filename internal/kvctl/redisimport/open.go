@@ -205,6 +205,8 @@ func (s *tempFileSource) Close() error { return errors.Join(s.Source.Close(), os
 
 func (s *tempFileSource) blockers(r *Rules) []string { return blockersOf(s.Source, r) }
 
+func (s *tempFileSource) indexes() indexSet { return indexesOf(s.Source) }
+
 func openInput(in io.Reader) (Source, error) {
 	file, err := os.CreateTemp("", "ringkv-import-")
 	if err != nil {

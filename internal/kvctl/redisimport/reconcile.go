@@ -58,7 +58,10 @@ func (r *Reconciliation) Run(ctx context.Context, f *Follower) (err error) {
 	if err := r.checkLibraries(ctx); err != nil {
 		return fmt.Errorf("compare the function libraries: %w", err)
 	}
-	return nil
+	if err := f.copyIndexes(ctx, nil); err != nil { // a trial on the cluster may have dropped some
+		return err
+	}
+	return f.flush()
 }
 
 // keepUp copies the source's changes if that is due.

@@ -35,6 +35,7 @@ type replay struct {
 	failed map[string]int
 	// failedFunctions counts the same for FUNCTION.
 	failedFunctions map[string]int
+	indexes         indexSet
 	// indexCommands holds the names of the search commands that were left out.
 	indexCommands moduleData
 }
@@ -157,7 +158,9 @@ func (rp *replay) run(args [][]byte) (err error) {
 	case name == "FUNCTION":
 		return rp.function(args)
 	case isIndexCommand(args):
-		rp.indexCommands[printableName(args)] = true
+		if !rp.indexes.apply(rp.db, args) {
+			rp.indexCommands[printableName(args)] = true
+		}
 	case deletesIndexedKeys(args):
 		return rp.fail(args, errors.New("it deletes the keys of a search index"))
 	case isTransfer:
@@ -193,8 +196,10 @@ func (rp *replay) applyDatabaseCommand(name string, args [][]byte) error {
 	case name == "FLUSHALL":
 		clear(rp.stores)
 		clear(rp.unknown)
+		rp.indexes = indexSet{}
 	case name == "FLUSHDB":
 		delete(rp.stores, rp.db)
+		rp.indexes.all = slices.DeleteFunc(rp.indexes.all, func(x sourceIndex) bool { return x.Database == rp.db })
 		maps.DeleteFunc(rp.unknown, func(at keyRef, _ unknownValue) bool { return at.db == rp.db })
 	case name == "SELECT" && len(args) == 2 && len(numbers) == 1:
 		rp.db = numbers[0]

@@ -72,6 +72,8 @@ var defaultSilenceLimits = silenceLimits{lag: 12 * time.Second, reconnect: time.
 type replStream struct {
 	origin *Origin
 	rules  *Rules
+	// copiesIndexes is set if the server can list its search indexes, and the rules do not skip them.
+	copiesIndexes bool
 
 	mu           sync.Mutex
 	at           Position     // all changes before it are recorded
@@ -83,10 +85,11 @@ type replStream struct {
 	err          error    // why the stream ended
 }
 
-// changes is the set of keys and libraries that changed during some period.
+// changes is the set of keys, libraries and search indexes that changed during some period.
 type changes struct {
 	keys      map[keyRef]struct{}
 	libraries bool
+	indexes   indexChanges
 	since     time.Time // of the first change, or zero
 }
 
@@ -188,7 +191,7 @@ func (s *replStream) follow(ctx context.Context, conn *respclient.Conn, counted 
 				return err
 			}
 		}
-		if (e.unknown || e.index) && len(e.written) == 0 {
+		if isCopied := s.noteIndexCommand(args, db); (e.unknown || e.index && !isCopied) && len(e.written) == 0 {
 			if err := s.skip(args); err != nil {
 				return err
 			}
@@ -199,7 +202,7 @@ func (s *replStream) follow(ctx context.Context, conn *respclient.Conn, counted 
 
 // skip notes a command whose effect cannot be copied, or returns an error if the rules do not allow that.
 func (s *replStream) skip(args [][]byte) error {
-	if name := commandName(args); !s.rules.SkipTypes[foreignType(name)] {
+	if name := commandName(args); !s.rules.SkipTypes[foreignType(name)] && (!s.rules.SkipTypes[Indexes] || !isIndexCommand(args)) {
 		return errKeyless(name)
 	}
 	s.mu.Lock()
@@ -279,7 +282,7 @@ func (s *replStream) record(e *effect, at Position) {
 		c.keys[k] = struct{}{}
 	}
 	c.libraries = c.libraries || e.libraries
-	if c.since.IsZero() && (c.libraries || len(c.keys) > 0) {
+	if c.since.IsZero() && (c.libraries || !c.indexes.isEmpty() || len(c.keys) > 0) {
 		c.since = time.Now()
 	}
 }

@@ -16,6 +16,7 @@ type scanSource struct {
 	origin *Origin
 	// librariesErr is the error from reading the function libraries, if any.
 	librariesErr error
+	listed       indexSet
 }
 
 // Scan returns a Source that scans a server's keys. It is for servers that do not allow replication.
@@ -40,6 +41,8 @@ func (s *scanSource) blockers(r *Rules) []string {
 	return []string{fmt.Sprintf("function libraries cannot be read (%v). %s", s.librariesErr, advice)}
 }
 
+func (s *scanSource) indexes() indexSet { return s.listed }
+
 // Each implements Source.
 func (s *scanSource) Each(f func(*rdb.Entry) error) error {
 	before, err := s.origin.stableTopology(s.ctx)
@@ -48,7 +51,7 @@ func (s *scanSource) Each(f func(*rdb.Entry) error) error {
 	}
 	s.done.Store(0)
 	s.total.Store(0)
-	s.librariesErr = nil
+	s.librariesErr, s.listed = nil, indexSet{}
 	f = withoutRepeatedLibraries(f)
 	for _, server := range before.servers {
 		if err := s.eachOf(server, f); err != nil {
@@ -76,6 +79,11 @@ func (s *scanSource) eachOf(server *Origin, f func(*rdb.Entry) error) error {
 	if err := r.each(s.ctx, &s.progress, f); err != nil {
 		return err
 	}
+	indexes, err := server.indexes(s.ctx)
+	if err != nil {
+		return fmt.Errorf("read the search indexes: %w", err)
+	}
+	s.listed.add(indexes)
 	info, err := server.info(s.ctx)
 	if err != nil {
 		return err

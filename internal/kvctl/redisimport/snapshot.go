@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
@@ -17,6 +18,8 @@ type snapshot struct {
 	path    string
 	writer  string
 	modules moduleData
+	// noted has the indexes in a file that ringkv has written. live has the indexes of the server that has just sent the file.
+	noted, live indexSet
 }
 
 // Producer implements Source.
@@ -26,6 +29,13 @@ func (s *snapshot) Producer() string { return s.writer }
 func (s *snapshot) Warnings() []string { return s.modules.warnings() }
 
 func (s *snapshot) blockers(r *Rules) []string { return s.modules.blockers(r) }
+
+func (s *snapshot) indexes() indexSet {
+	if s.live.isListed {
+		return s.live
+	}
+	return s.noted
+}
 
 // Close implements Source.
 func (s *snapshot) Close() error { return nil }
@@ -44,7 +54,13 @@ func (s *snapshot) Each(f func(*rdb.Entry) error) error {
 	file, err := rdb.NewFile(decompressed)
 	if err == nil {
 		err = eachEntry(file, f)
-		s.writer, s.modules = writerOf(file), file.ModuleData()
+		s.writer, s.modules, s.noted = writerOf(file), file.ModuleData(), indexSet{}
+	}
+	if s.live.isListed {
+		maps.DeleteFunc(s.modules, func(name string, _ bool) bool { return indexModuleTypes[name] })
+	}
+	if err == nil {
+		err = s.noted.addScript(file.AuxFields()[rdb.IndexesField])
 	}
 	if err == nil {
 		err = checkEnd(file, decompressed)

@@ -46,6 +46,8 @@ func (t *textFile) Warnings() []string {
 
 func (t *textFile) blockers(r *Rules) []string { return t.result.indexCommands.blockers(r) }
 
+func (t *textFile) indexes() indexSet { return t.result.indexes }
+
 // Close implements Source.
 func (t *textFile) Close() error { return nil }
 

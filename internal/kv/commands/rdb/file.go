@@ -124,6 +124,10 @@ func (f *File) Version() string {
 	return "REDIS " + strconv.Itoa(f.version)
 }
 
+// IndexesField is the auxiliary field with the commands that create a cluster's search indexes; see schema.Script.
+// Redis and Valkey ignore it.
+const IndexesField = "ringkv-indexes"
+
 // AuxFields returns the auxiliary fields read so far, such as redis-ver.
 func (f *File) AuxFields() map[string]string { return f.aux }
 
@@ -253,7 +257,7 @@ func (f *File) end() error {
 func (f *File) readAux() {
 	name := string(f.string(make([]byte, maxIntDigits)))
 	value := f.string(make([]byte, maxIntDigits))
-	if len(name) <= maxAuxLen && len(value) <= maxAuxLen {
+	if len(name) <= maxAuxLen && len(value) <= maxAuxLen || name == IndexesField {
 		f.aux[name] = string(value)
 	}
 }

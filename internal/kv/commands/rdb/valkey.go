@@ -28,6 +28,7 @@ func ConvertForValkey(to io.Writer, from io.Reader, reduced func()) error {
 		e, err := f.Next()
 		switch {
 		case errors.Is(err, io.EOF):
+			w.AddIndexes(f.aux[IndexesField])
 			return w.Close()
 		case err != nil:
 			return err

@@ -50,6 +50,13 @@ func (w *Writer) AddLibrary(code []byte) error {
 	return w.sum.err
 }
 
+// AddIndexes writes IndexesField, unless script is empty.
+func (w *Writer) AddIndexes(script string) {
+	if script != "" {
+		w.write(AppendString(AppendString(append(w.b, opAux), []byte(IndexesField)), []byte(script)))
+	}
+}
+
 // beginKey returns the database and expiration records that precede a key's type.
 func (w *Writer) beginKey(db int, expireAt int64) []byte {
 	b := w.b

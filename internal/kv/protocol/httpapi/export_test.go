@@ -18,6 +18,7 @@ import (
 const (
 	ElementsPath        = elementsPath
 	ExpireHeader        = expireHeader
+	IndexesResource     = indexesResource
 	FunctionsResource   = functionsResource
 	HistoryPath         = historyPath
 	KeysPath            = keysPath

@@ -52,9 +52,9 @@ func (h *restHandler) serveHistory(w http.ResponseWriter, r *http.Request) {
 	case errors.Join(err, timeErr, pathErr) != nil:
 		writeError(w, invalid("%s must be followed by a timestamp such as 2026-12-21T14:03:00Z, and then keys or elements", historyPath))
 		return
-	case path != keysPath && path != functionsResource &&
+	case path != keysPath && path != functionsResource && path != indexesResource &&
 		!strings.HasPrefix(path, keysPath+"/") && !strings.HasPrefix(path, elementsPath+"/"):
-		writeError(w, invalid("historical reads support only keys, elements and functions"))
+		writeError(w, invalid("historical reads support only keys, elements, functions and indexes"))
 		return
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		methodNotAllowed(w, r, "GET, HEAD")

@@ -82,7 +82,7 @@ func TestHistoricalReadsUseCurrentPermissions(t *testing.T) {
 		{"GET", instant + "/elements/app:1", "all", 412, "string"},
 		{"GET", "2026-12-21T14:04:00Z/keys/app:1", "all", 400, "that moment is not covered"},
 		{"GET", "yesterday/keys/app:1", "all", 400, "followed by a timestamp"},
-		{"GET", instant + "/watch", "all", 400, "only keys, elements and functions"},
+		{"GET", instant + "/watch", "all", 400, "only keys, elements, functions and indexes"},
 		{"PUT", instant + "/keys/app:1", "all", 405, ""},
 	} {
 		url := server.URL

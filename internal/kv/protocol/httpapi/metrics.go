@@ -120,7 +120,7 @@ func callOf(r *http.Request) (protocol, call string) {
 		}
 		if call, known := map[string]string{
 			keysPath: "Scan", "/v1/watch": watchCall, "/v1/size": "Size", "/v1/cluster": "Cluster", usersResource: "Users",
-			backupsResource: "Backups",
+			backupsResource: "Backups", indexesResource: "Indexes",
 			restoreResource: "Restore", functionsResource: "Functions", memoryUsageResource: "MemoryUsage",
 		}[path]; known {
 			return "http", call

@@ -50,7 +50,7 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 	}
 	ofKeys := []string{httpapi.KeysPath + "/{key}", httpapi.ElementsPath + "/{key}", httpapi.KeysPath + "/", httpapi.ElementsPath + "/"}
 	served := append(slices.Collect(maps.Keys(httpapi.Resources)), ofKeys...)
-	for _, path := range append(ofKeys, httpapi.KeysPath, httpapi.FunctionsResource) {
+	for _, path := range append(ofKeys, httpapi.KeysPath, httpapi.FunctionsResource, httpapi.IndexesResource) {
 		served = append(served, httpapi.HistoryPath+"{time}"+strings.TrimPrefix(path, "/v1"))
 	}
 	paths := at(t, openAPIDocument(t), "paths")
@@ -111,6 +111,7 @@ func TestOpenAPIMatchesJSONFields(t *testing.T) {
 	}
 	const json = "application/json"
 	users, backups := reply("/v1/users", "get", "200", json), reply("/v1/backups", "get", "200", json)
+	indexes := reply(httpapi.IndexesResource, "get", "200", json)
 	for name, c := range map[string]struct {
 		described object
 		of        any
@@ -125,6 +126,7 @@ func TestOpenAPIMatchesJSONFields(t *testing.T) {
 		"a restored key":  {at(t, schemas, "restoredKey", "properties"), httpapi.RestoredKey{}, nil},
 		"a watch":         {reply("/v1/watch", "get", "200", httpapi.NDJSONType), httpapi.WatchLine{}, []string{"length", "continued", "page"}},
 		"memory usage":    {reply(httpapi.MemoryUsageResource, "post", "200", json), httpapi.MemoryUsageResponse{}, nil},
+		"an index":        {at(t, indexes, "indexes", "items", "properties"), httpapi.IndexJSON{}, nil},
 		"usage":           {reply("/v1/usage", "get", "200", httpapi.NDJSONType), httpapi.UsageJSON{}, nil},
 		"a write":         {reply(httpapi.KeysPath+"/{key}", "post", "200", json), httpapi.WriteResult{}, nil},
 		"an error":        {at(t, d, "components", "responses", "failure", "content", json, "schema", "properties"), httpapi.ErrorJSON{}, nil},

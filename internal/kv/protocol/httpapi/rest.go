@@ -34,7 +34,8 @@ import (
 //	GET    /v1/watch              streams changes as NDJSON; ?key= or ?prefix=, ?after= or ?resume=
 //	POST   /v1/restore            writes many keys, each with its database and expiry time
 //	GET    /v1/functions          lists the function libraries
-//	GET    /v1/past/{time}/...    point-in-time reads of keys, elements and functions, from backups
+//	GET    /v1/indexes            lists the definitions of search indexes
+//	GET    /v1/past/{time}/...    point-in-time reads of keys, elements, functions and indexes, from backups
 //	POST   /v1/memory-usage       returns the memory usage of many keys
 //	GET    /v1/usage              measures memory by key prefix, as NDJSON; ?prefix= ?separator= ?depth= ?limit= ?within=
 //	GET    /v1/size

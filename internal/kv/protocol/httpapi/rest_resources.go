@@ -30,6 +30,7 @@ var resources = map[string]resource{
 	memoryUsageResource:        {http.MethodPost: {(*restHandler).memoryUsage, []string{databaseParameter}}},
 	usageResource:              {http.MethodGet: {(*restHandler).usage, usageParameters}},
 	functionsResource:          {http.MethodGet: {(*restHandler).functions, []string{"consistency"}}},
+	indexesResource:            {http.MethodGet: {(*restHandler).indexes, []string{"consistency", databaseParameter}}},
 	restoreResource:            {http.MethodPost: {(*restHandler).restore, nil}},
 	usersResource:              {http.MethodGet: {(*restHandler).users, nil}, http.MethodPost: {(*restHandler).replaceUsers, nil}},
 	usersResource + nameInPath: {http.MethodPost: {(*restHandler).changeUser, nil}, http.MethodDelete: {(*restHandler).deleteUser, nil}},

@@ -4,19 +4,22 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log/slog"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/units"
 	"github.com/ringkv/ringkv/internal/version"
 )
 
 // rdbWriter returns a function that writes a consistent snapshot of the cluster's keys and function libraries as an RDB
-// file.
-func rdbWriter(k *backup.Manager) func(ctx context.Context, w io.Writer, only resp.RDBFilter) error {
+// file. The file cannot hold search indexes, so it has the commands that create them in rdb.IndexesField.
+func rdbWriter(k *backup.Manager, logger *slog.Logger) func(ctx context.Context, w io.Writer, only resp.RDBFilter) error {
 	return func(ctx context.Context, w io.Writer, only resp.RDBFilter) error {
 		snapshot, err := k.Snapshot(ctx)
 		if err != nil {
@@ -25,16 +28,42 @@ func rdbWriter(k *backup.Manager) func(ctx context.Context, w io.Writer, only re
 		defer snapshot.Close()
 		file := rdb.NewWriter(w, "redis-ver", resp.RedisVersion, "redis-bits", "64",
 			"ctime", strconv.FormatInt(int64(snapshot.Taken)/1000, 10), "ringkv-ver", version.OfProgram())
+		var catalogs backup.IndexCatalogs
 		for _, n := range snapshot.Existing() {
-			if err := addPartition(ctx, snapshot, n, file, only); err != nil {
+			if err := addPartition(ctx, snapshot, n, file, only, &catalogs); err != nil {
 				return fmt.Errorf("partition %d: %w", n, err)
 			}
+		}
+		if !only.NoKeys {
+			err = noteIndexes(file, &catalogs, logger)
+		}
+		if err != nil {
+			return err
 		}
 		return file.Close()
 	}
 }
 
-func addPartition(ctx context.Context, snapshot *backup.SnapshotSet, n int, file *rdb.Writer, only resp.RDBFilter) error {
+// noteIndexes names the search indexes in the file and in the log, since the reply to SYNC has no room for a warning.
+func noteIndexes(file *rdb.Writer, catalogs *backup.IndexCatalogs, logger *slog.Logger) error {
+	var all []schema.Declaration
+	for database, c := range catalogs {
+		indexes, err := schema.DecodeDeclarations(c.Content())
+		if err != nil {
+			return fmt.Errorf("database %d: %w", database, err)
+		}
+		all = append(all, indexes...)
+	}
+	if file.AddIndexes(schema.Script(all...)); len(all) > 0 {
+		logger.Warn("Redis and Valkey will load this RDB file without its search indexes; kvctl export prints the commands that create them",
+			"indexes", units.List(all, ", "))
+	}
+	return nil
+}
+
+func addPartition(
+	ctx context.Context, snapshot *backup.SnapshotSet, n int, file *rdb.Writer, only resp.RDBFilter, catalogs *backup.IndexCatalogs,
+) error {
 	if only.NoKeys && n > 0 {
 		return nil
 	}
@@ -49,8 +78,11 @@ func addPartition(ctx context.Context, snapshot *backup.SnapshotSet, n int, file
 		}
 		return file.Add(r)
 	})
-	if err != nil || n > 0 { // libraries are changed in partition 0 and copied to the others
+	if err != nil {
 		return err
+	}
+	if catalogs.Add(metadata, snapshot.SlotMap().Ranges[n]); n > 0 { // libraries are changed in partition 0 and copied to the others
+		return nil
 	}
 	documents := store.New(0)
 	metadata.CopySharedTo(documents)

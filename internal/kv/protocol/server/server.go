@@ -61,7 +61,7 @@ func New(n *node.Node, o Options) *Server {
 	r := o.RESP
 	r.Backend, r.Cluster, r.PubSub, r.Access = backend{n}, n, n, n
 	r.Audit, r.Logger, r.Version = o.Audit, o.Logger, o.Node.Version
-	r.WriteRDB, r.Budget, r.DataHeadroom = rdbWriter(s.Backups), n.Budget(), n.DataHeadroom
+	r.WriteRDB, r.Budget, r.DataHeadroom = rdbWriter(s.Backups, o.Logger), n.Budget(), n.DataHeadroom
 	r.Sentinel = sentinel.New(sentinel.Config{Group: n.SentinelGroup, Map: n.Map, Discovery: n.Discovery(), Names: o.SentinelMasters})
 	r.KeyFrequency, r.Indexes = n.KeyFrequency, n.Indexes()
 	r.FirstFormat = func() int { return cmp.Or(n.Map(), new(cluster.Map)).FirstFormat }

@@ -27,7 +27,7 @@ var MetadataKinds = []MetadataKind{
 	{Name: "users", Restored: true, count: func(s *Store) int { return int(min(s.users.revision, 1)) }}, // one list, in partition 0
 	{Name: "settings", Namespace: Settings, Inherited: true, Restored: true},
 	{Name: "function libraries", Namespace: Libraries, Inherited: true, Restored: true, Exported: true},
-	{Name: "search indexes", Namespace: Indexes, Inherited: true, Restored: true, Versioned: true},
+	{Name: "search indexes", Namespace: Indexes, Inherited: true, Restored: true, Exported: true, Versioned: true},
 	{Name: "loaded scripts", Namespace: Scripts, Inherited: true, Restored: true},
 	{Name: "evaluated scripts", Namespace: EvalScripts, Inherited: true}, // a cache
 	// Idempotency records cannot be attributed to keys, so they cannot be distributed over other partitions.
