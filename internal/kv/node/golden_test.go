@@ -80,6 +80,9 @@ const inDatabase1 = "in database 1: "
 
 // doGolden executes a command from the archive.
 func (s *testNode) doGolden(args []string) string {
+	if args[0] == searchStep {
+		return s.search(args[1:])
+	}
 	if name, isMarked := strings.CutPrefix(args[min(1, len(args)-1)], inDatabase1); isMarked {
 		args = slices.Clone(args)
 		args[1] = string(ring.Spread.AppendStoredKey(nil, 1, []byte(name)))
@@ -203,6 +206,7 @@ func goldenVolume(t *testing.T) []byte {
 	publish(t, m, s)
 	waitReady(t, s)
 	s.changeUsers(setUser("golden", "on", ">golden password", "~*", "+@all"))
+	s.createGoldenIndexes(0)
 	for round := range 2 {
 		for i := range 400 {
 			require.Equal(t, "+OK\r\n", s.do("SET", fmt.Sprintf("many-%d", i), fmt.Sprintf("value %d of round %d", i, round)))
@@ -241,10 +245,15 @@ func goldenVolume(t *testing.T) []byte {
 	for _, w := range goldenDocuments { // after the last snapshot
 		require.NotContains(t, s.do(w...), "-ERR", w)
 	}
+	s.createGoldenIndexes(1)
 	reads := slices.Concat(goldenReads, goldenTypedReads, goldenLaterReads, goldenWorkspacesReads, goldenFormat5Reads, goldenRedis8Reads)
 	reads = append(reads, []string{"GET", moved}, []string{"STRLEN", "{a}replayed"}, []string{"GET", "{b}replayed"})
 	reads = append(reads, []string{"MGET", "{a}epoch", "{c}epoch"}, []string{"GETRANGE", "long:1:a", "8999", "-1"})
 	reads = append(reads, goldenDocumentsReads...)
+	for _, search := range goldenSearches {
+		require.Equal(t, search.want, s.doGolden(search.read), search.read)
+		reads = append(reads, search.read)
+	}
 	for i := range 400 {
 		reads = append(reads, []string{"GET", fmt.Sprintf("many-%d", i)})
 	}

@@ -35,7 +35,8 @@ type testCluster struct {
 	hashes   [2]map[cluster.Millis]uint64
 	uploaded []string // what the next log object refers to
 	rollback cluster.Millis
-	writes   []string // if set, they replace the usual commands
+	writes   []string      // if set, they replace the usual commands
+	pending  [2][][][]byte // commands for the next batch of each partition
 }
 
 // newLiveReplay returns an empty partition of a testCluster.
@@ -65,6 +66,10 @@ func (c *testCluster) write(seconds int) {
 			for range c.random.IntN(4) + 1 {
 				batch = command.AppendCommand(batch, c.randomWrite())
 			}
+			for _, args := range c.pending[i] {
+				batch = command.AppendCommand(batch, args)
+			}
+			c.pending[i] = nil
 			command.SetFormat(batch, formats.Latest)
 			c.batches[i] = append(c.batches[i], batch)
 			r.batch = batch
@@ -423,9 +428,13 @@ func TestArchivesOfEarlierBuilds(t *testing.T) {
 		h := newTestCluster(t, openDirBucket(t, dir))
 		h.write(5)
 		h.writes = documentWrites[:2] // since generation 28
+		h.changeIndexes(0, goldenHashIndex)
+		h.changeIndexes(2, "flushed SCHEMA f TAG")
 		h.write(5)
 		h.backUp("first")
 		h.writes = documentWrites
+		h.changeIndexes(1, goldenDocumentIndex)
+		h.changeIndexes(2, "")
 		h.write(15)
 		h.writes = nil
 		h.write(15)
@@ -447,6 +456,7 @@ func TestArchivesOfEarlierBuilds(t *testing.T) {
 			s, err := pointInTime.Store(t.Context(), i)
 			require.NoError(t, err)
 			require.Equal(t, hash, s.Hash())
+			requireGoldenIndexes(t, s)
 		}
 	})
 }
