@@ -25,12 +25,12 @@ const IndexCatalogTagBytes = 16
 
 // IndexCatalogOf returns a store's catalog of a database. It is never modified in place. The caller must hold the read lock.
 func IndexCatalogOf(st *store.Store, database int) IndexCatalog {
-	return st.Metadata(store.Indexes, string(rune(database)))
+	return st.Metadata(store.Indexes, store.IndexCatalogName(database))
 }
 
 // SaveTo stores the catalog. The caller must hold the write lock.
 func (c IndexCatalog) SaveTo(st *store.Store, database int) {
-	st.PutMetadata(store.Indexes, string(rune(database)), c)
+	st.PutMetadata(store.Indexes, store.IndexCatalogName(database), c)
 }
 
 // Tag identifies the catalog. The version alone would not, because a restore can take it back.

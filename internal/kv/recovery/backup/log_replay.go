@@ -80,7 +80,7 @@ func (l *recoveryLog) replayFrom(s *store.Store, plan *replayPlan, partition uin
 
 // addKeys copies the keys of a store with other slots into s, and the index catalogs that go with those slots.
 func addKeys(s, child *store.Store) error {
-	addCatalogs(s, child)
+	s.AdoptIndexCatalogs(child, child.Slots.Range())
 	snapshot := snapshotReader(child)
 	defer snapshot.Close()
 	s.Slots.Prune(math.MaxInt)

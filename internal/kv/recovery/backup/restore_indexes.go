@@ -31,12 +31,3 @@ func (cs *IndexCatalogs) saveTo(s *store.Store, slots ring.Range) {
 		c.SaveTo(s, database)
 	}
 }
-
-// addCatalogs gives s the catalogs whose home is child.
-func addCatalogs(s, child *store.Store) {
-	for database := range ring.Databases {
-		if command.IsHomeOf(child, database) {
-			command.IndexCatalogOf(child, database).SaveTo(s, database)
-		}
-	}
-}

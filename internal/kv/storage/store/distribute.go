@@ -52,7 +52,7 @@ func (e *Extras) Users() (revision uint64, encoded []byte) {
 }
 
 // CopySharedTo copies the Restored namespaces, which are the same in all partitions, into a store. It skips each namespace
-// that is not empty in the store, unless it is Versioned. The caller must hold the write lock.
+// that is not empty in the store. The caller must hold the write lock.
 func (e *Extras) CopySharedTo(s *Store) {
 	s.metadata.copyFrom(&e.metadata, func(k MetadataKind) bool { return k.Restored })
 }

@@ -19,8 +19,8 @@ import (
 // store's keys is rejected.
 const Frozen ring.Extent = -1
 
-// Absorb adds the keys of the frozen copy of a child with their versions, its idempotency records, its commit records and its newer
-// index definitions, and extends the store's slots by the child's. The revision jumps past the child's, so that the versions of every
+// Absorb adds the keys of the frozen copy of a child with their versions, its idempotency records, its commit records and its
+// index catalogs, and extends the store's slots by the child's. The revision jumps past the child's, so that the versions of every
 // key keep increasing. The caller must hold the write lock.
 func (s *Store) Absorb() error {
 	status, child := s.Incoming.status, s.Incoming.store
@@ -44,7 +44,7 @@ func (s *Store) Absorb() error {
 	for id, record := range child.metadata.namespaces[CommitRecords] {
 		s.metadata.put(CommitRecords, id, record)
 	}
-	s.metadata.copyFrom(&child.metadata, func(k MetadataKind) bool { return k.Versioned })
+	s.AdoptIndexCatalogs(child, status.Slots())
 	marker := s.revision + 1
 	s.revision = max(marker, child.revision+1)
 	if s.Feed.history != nil {

@@ -1,7 +1,5 @@
 package store
 
-import "bytes"
-
 // MetadataKind describes one kind of replicated state other than keys, and where it goes when data moves. Snapshots contain
 // every kind.
 type MetadataKind struct {
@@ -15,8 +13,6 @@ type MetadataKind struct {
 	Restored bool
 	// Exported is set if dumps and RDB files contain it, and so restore-keys and imports carry it too.
 	Exported bool
-	// Versioned is set if each entry starts with its version, and partitions may lag. Where their entries meet, the greater one wins.
-	Versioned bool
 
 	count func(*Store) int // for a kind without a Namespace
 }
@@ -27,7 +23,7 @@ var MetadataKinds = []MetadataKind{
 	{Name: "users", Restored: true, count: func(s *Store) int { return int(min(s.users.revision, 1)) }}, // one list, in partition 0
 	{Name: "settings", Namespace: Settings, Inherited: true, Restored: true},
 	{Name: "function libraries", Namespace: Libraries, Inherited: true, Restored: true, Exported: true},
-	{Name: "search indexes", Namespace: Indexes, Inherited: true, Restored: true, Exported: true, Versioned: true},
+	{Name: "search indexes", Namespace: Indexes, Inherited: true, Restored: true, Exported: true},
 	{Name: "loaded scripts", Namespace: Scripts, Inherited: true, Restored: true},
 	{Name: "evaluated scripts", Namespace: EvalScripts, Inherited: true}, // a cache
 	// Idempotency records cannot be attributed to keys, so they cannot be distributed over other partitions.
@@ -46,17 +42,14 @@ func (k *MetadataKind) Count(s *Store) int {
 	return s.MetadataCount(k.Namespace)
 }
 
-// copyFrom copies the namespaces of the selected kinds, except those that already have entries. Of a Versioned kind, it copies the newer
-// entries.
+// copyFrom copies the namespaces of the selected kinds, except those that already have entries.
 func (md *metadata) copyFrom(from *metadata, selected func(MetadataKind) bool) {
 	for _, k := range MetadataKinds {
-		if !selected(k) || len(md.namespaces[k.Namespace]) > 0 && !k.Versioned {
+		if !selected(k) || len(md.namespaces[k.Namespace]) > 0 {
 			continue
 		}
 		for name, value := range from.namespaces[k.Namespace] {
-			if own, exists := md.namespaces[k.Namespace][name]; !exists || bytes.Compare(value, own) > 0 {
-				md.put(k.Namespace, name, value)
-			}
+			md.put(k.Namespace, name, value)
 		}
 	}
 }

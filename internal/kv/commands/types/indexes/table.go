@@ -28,7 +28,7 @@ const queryOptions = "[VERBATIM] [SCORER scorer] [TIMEOUT timeout] [PARAMS nargs
 
 // Commands lists the FT commands. Since is a version of Redis's search module.
 var Commands = []*command.Spec{
-	spec("ft.create", -2, changes|command.DenyOOM, command.Docs{
+	spec("ft.create", -4, changes|command.DenyOOM, command.Docs{
 		Syntax: "index [ON data-type] [PREFIX count prefix [prefix ...]] [SCORE score] [STOPWORDS count [word [word ...]]] " +
 			"SCHEMA field [field ...]",
 		Since:      "1.0.0",

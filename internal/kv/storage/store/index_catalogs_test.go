@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"maps"
 	"testing"
 
@@ -24,31 +23,15 @@ func entriesOf(s *Store, ns Namespace) map[string]string {
 	return entries
 }
 
-func TestGreaterVersionedEntryWins(t *testing.T) {
-	ours := map[string]string{"ahead": "2", "behind": "1z", "ours": "1"}
-	theirs := map[string]string{"ahead": "1z", "behind": "2", "theirs": "1"}
-	for name, meet := range map[string]func(s, other *Store){
-		"merge": func(s, other *Store) {
-			copyChild(t, s, other, 1<<10, func() {})
-			require.NoError(t, s.Absorb())
-		},
-		"CopySharedTo": func(s, other *Store) {
-			extras, err := ReadRecords(bytes.NewReader(snapshotBytes(t, other)), func(*Record) error { return nil })
-			require.NoError(t, err)
-			extras.CopySharedTo(s)
-		},
-	} {
-		s := New(1)
-		lower, upper := ring.AllSlots.Halves()
-		other := s.Split(lower, upper, 1)
-		for _, ns := range []Namespace{Indexes, Settings} {
-			putEntries(s, ns, ours)
-			putEntries(other, ns, theirs)
-		}
-		meet(s, other)
-		require.Equal(t, map[string]string{"ahead": "2", "behind": "2", "ours": "1", "theirs": "1"}, entriesOf(s, Indexes), name)
-		require.Equal(t, ours, entriesOf(s, Settings), "%s of a kind without versions", name)
-	}
+func TestIndexCatalogGoesWithTheSlotOfItsDatabaseInAMerge(t *testing.T) {
+	s := New(1)
+	lower, upper := ring.AllSlots.Halves() // with databases 0 to 7, and 8 to 15
+	child := s.Split(lower, upper, 1)
+	putEntries(s, Indexes, map[string]string{"\x00": "1 parent", "\x08": "9 copy", "\x09": "9 copy"})
+	putEntries(child, Indexes, map[string]string{"\x00": "9 copy", "\x01": "9 copy", "\x08": "1 child", "\x0f": "1 child"})
+	copyChild(t, s, child, 1<<10, func() {})
+	require.NoError(t, s.Absorb())
+	require.Equal(t, map[string]string{"\x00": "1 parent", "\x08": "1 child", "\x0f": "1 child"}, entriesOf(s, Indexes))
 }
 
 func TestRollbackRestoresIndexDefinitions(t *testing.T) {
