@@ -2,6 +2,7 @@ package aggregate
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -101,9 +102,9 @@ func (g *grouper) size() int64 { return g.bytes }
 
 func (g *grouper) appendTo(dst []byte) []byte {
 	dst = appendCount(dst, len(g.groups))
-	for key, group := range g.groups {
+	for _, key := range slices.Sorted(maps.Keys(g.groups)) { // a simulation compares the messages of two runs
 		dst = append(append(dst, groupMarker), key...)
-		for _, a := range group {
+		for _, a := range g.groups[key] {
 			dst = a.appendTo(dst)
 		}
 	}

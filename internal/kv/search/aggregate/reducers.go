@@ -3,6 +3,7 @@ package aggregate
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -183,7 +184,7 @@ func (s *distinct) merge(d *decoder) (grown int64) {
 
 func (s *distinct) appendTo(dst []byte) []byte {
 	dst = appendCount(dst, len(s.encoded))
-	for key := range s.encoded {
+	for _, key := range slices.Sorted(maps.Keys(s.encoded)) {
 		dst = append(dst, key...)
 	}
 	return dst
