@@ -65,7 +65,7 @@ func (cs *catalogs) read(caller *Caller) (c *catalog, home uint32, err error) {
 		c, home = cs.lastSeen(caller.Database), homeOf(v, caller.Database)
 		p := &probe{Probe: ftcommands.Probe{Partition: home, Database: caller.Database, Tag: c.stored.Tag()}, onStandby: caller.OnStandby}
 		p.start(cs.config)
-		result, err := p.await(cs.config)
+		result, err := p.await(cs.config, noDeadline)
 		switch {
 		case err != nil:
 			return err
@@ -106,7 +106,7 @@ func (s *Service) Change(caller *Caller, edit func(schema.Catalog) (schema.Catal
 		if err != nil {
 			return err
 		}
-		reply, err := s.config.call(ftcommands.Change(home, caller.Database, old.stored, content))
+		reply, err := s.config.write(ftcommands.Change(home, caller.Database, old.stored, content))
 		if string(reply) == ":0\r\n" {
 			return errRetry
 		}
@@ -176,9 +176,9 @@ func (p *probe) start(c *Config) {
 }
 
 // await returns the result once the transactions that the probe has met are finished.
-func (p *probe) await(c *Config) (ftcommands.ProbeResult, error) {
+func (p *probe) await(c *Config, deadline int64) (ftcommands.ProbeResult, error) {
 	for {
-		reply, err := c.await(p.call)
+		reply, err := c.await(p.call, deadline)
 		if err != nil {
 			return ftcommands.ProbeResult{}, err
 		}

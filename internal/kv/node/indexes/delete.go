@@ -26,7 +26,7 @@ func (s *Service) DeleteDocuments(caller *Caller, name string) error {
 			}
 		})
 		if err == nil && len(args) > 1 {
-			_, err = s.config.call(command.NewCall(deleteSpec, args, 2))
+			_, err = s.config.write(command.NewCall(deleteSpec, args, 2))
 		}
 		if err != nil {
 			return err

@@ -153,16 +153,26 @@ func (s *indexedStore) dropUnwanted(since int64) (isClosed bool) {
 
 // tick starts reconcile, unless there is nothing to do.
 func (l *localIndexes) tick() {
-	hasCatalogs := false
+	hasIndexes := false
 	for _, r := range l.config.Replicas.All() {
-		r.State().TryView(func(st *store.Store) { hasCatalogs = hasCatalogs || st.MetadataCount(store.Indexes) > 0 })
+		r.State().TryView(func(st *store.Store) { hasIndexes = hasIndexes || definesIndexes(st) })
 	}
-	if (hasCatalogs || !l.isEmpty.Load()) && !l.isReconciling.Swap(true) {
+	if (hasIndexes || !l.isEmpty.Load()) && !l.isReconciling.Swap(true) {
 		l.config.Runtime.Background(func() {
 			defer l.isReconciling.Store(false)
 			l.reconcile()
 		})
 	}
+}
+
+// definesIndexes reports whether a store has a catalog that is not empty. An empty one stays for good, because of its version.
+func definesIndexes(st *store.Store) bool {
+	for database := 0; st.MetadataCount(store.Indexes) > 0 && database < ring.Databases; database++ {
+		if len(command.IndexCatalogOf(st, database).Content()) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // reconcile gives each replica the indexes in its catalogs, and drops the others. A replica gets a new store from a snapshot or a split.
@@ -172,15 +182,17 @@ func (l *localIndexes) reconcile() {
 		return
 	}
 	now, current := l.config.Runtime.Clock.Monotonic(), map[*state.Store]bool{}
+	var wanted []*localIndex
 	for _, r := range l.config.Replicas.All() {
 		st := r.State()
 		current[st] = true
 		for _, d := range l.definitions(st, v.Keys.Databases) {
 			if x := l.want(st, d); x != nil {
-				l.workers.supervise(x)
+				wanted = append(wanted, x)
 			}
 		}
 	}
+	l.workers.supervise(wanted, now)
 	l.mu.Lock()
 	stores := slices.Collect(maps.Values(l.stores))
 	l.mu.Unlock()

@@ -48,7 +48,7 @@ func (pc *peerCalls) finish(c *peerCall, outcome []byte) {
 }
 
 func (pc *peerCalls) await(c *peerCall) ([][]byte, error) {
-	outcome, err := pc.config.await(c.done)
+	outcome, err := pc.config.await(c.done, noDeadline)
 	if err != nil {
 		return nil, err
 	}

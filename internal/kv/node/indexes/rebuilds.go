@@ -60,7 +60,7 @@ func (l *localIndexes) progress(st *state.Store) float64 {
 	}
 	members, sum := *s.members.Load(), 0.0
 	for _, x := range members {
-		if x.build.needs.Load() > 0 {
+		if x.build.shortage.Load() != nil {
 			sum++
 		} else {
 			sum += x.Progress()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	ftcommands "github.com/ringkv/ringkv/internal/kv/commands/types/indexes"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/replication/transport"
@@ -19,8 +20,8 @@ import (
 const (
 	// turnLength is how long a query runs before it lets those run that wait for a CPU.
 	turnLength = 2 * time.Millisecond
-	// maxBuildPoll is the longest interval at which a query checks whether its index has been built.
-	maxBuildPoll = 20 * time.Millisecond
+	// maxPoll is the longest interval at which a query checks whether its index has been built.
+	maxPoll = 20 * time.Millisecond
 )
 
 // server runs jobs in the partitions that this node leads.
@@ -58,6 +59,9 @@ func (s *server) handle(from cluster.NodeID, req *transport.ForwardRequest) bool
 		if err == nil {
 			err = t.reserve(t.held) // for the outcome
 		}
+		if err != nil && s.config.Runtime.IsStopping() {
+			err = errRetry // the client's node keeps running
+		}
 		s.config.reply(from, req.ID, parts, err)
 	})
 	return true
@@ -85,12 +89,13 @@ func (s *server) parse(q *request) (job *execute.Job, err error) {
 type target struct {
 	share
 	ftcommands.ProbeResult
-	index *localIndex
+	probedAt int64 // monotonic
+	index    *localIndex
 }
 
 // serve returns the part of each of the request's partitions.
 func (s *server) serve(t *task, q *request, job *execute.Job) (parts [][]byte, err error) {
-	targets, err := s.probe(q, job.Definition)
+	targets, err := s.probe(t, q, job.Definition)
 	for i := 0; i < len(targets) && err == nil; i++ {
 		var part []byte
 		if part, err = s.runWhenBuilt(t, q, job, &targets[i]); err == nil {
@@ -104,7 +109,7 @@ func (s *server) serve(t *task, q *request, job *execute.Job) (parts [][]byte, e
 }
 
 // probe probes the partitions at once, and has their indexes built if they are missing.
-func (s *server) probe(q *request, d *schema.Definition) ([]target, error) {
+func (s *server) probe(t *task, q *request, d *schema.Definition) ([]target, error) {
 	probes := make([]probe, len(q.partitions))
 	for i, share := range q.partitions {
 		probes[i].Probe = ftcommands.Probe{Partition: share.partition, Database: d.Database, Prefixes: d.Prefixes, Tag: q.tag}
@@ -113,9 +118,11 @@ func (s *server) probe(q *request, d *schema.Definition) ([]target, error) {
 	}
 	targets := make([]target, len(probes))
 	for i, share := range q.partitions {
-		result, err := probes[i].await(s.config)
+		result, err := probes[i].await(s.config, t.deadline)
 		r := s.config.Replicas.Get(share.partition)
 		switch {
+		case errors.Is(err, errTimeout):
+			return nil, fmt.Errorf("%w while partition %d was waiting for a leader or a transaction: try again", err, share.partition)
 		case err != nil:
 			return nil, err
 		case !result.IsCurrent && !q.isConfirmed:
@@ -123,7 +130,8 @@ func (s *server) probe(q *request, d *schema.Definition) ([]target, error) {
 		case r == nil:
 			return nil, errRetry
 		}
-		if targets[i] = (target{share, result, s.local.want(r.State(), d)}); targets[i].index == nil {
+		targets[i] = target{share, result, s.config.Runtime.Clock.Monotonic(), s.local.want(r.State(), d)}
+		if targets[i].index == nil {
 			return nil, errRetry
 		}
 	}
@@ -135,8 +143,7 @@ func (s *server) runWhenBuilt(t *task, q *request, job *execute.Job, to *target)
 	x, rt := to.index, s.config.Runtime
 	x.build.waiters.Add(1)
 	defer x.build.waiters.Add(-1)
-	began, probedAt := rt.Clock.Monotonic(), to.Now
-	for wait := time.Millisecond / 4; ; wait = min(2*wait, maxBuildPoll) {
+	for wait := time.Millisecond / 4; ; wait = min(2*wait, maxPoll) {
 		part, err := s.run(t, q, job, to)
 		switch {
 		case errors.Is(err, index.ErrClosed):
@@ -156,9 +163,7 @@ func (s *server) runWhenBuilt(t *task, q *request, job *execute.Job, to *target)
 		if err != nil {
 			return nil, err
 		}
-		now := rt.Clock.Monotonic()
-		x.wantedAt.Store(now)
-		to.Now = probedAt + time.Duration(now-began).Milliseconds() // keys have gone on expiring
+		x.wantedAt.Store(rt.Clock.Monotonic())
 	}
 }
 
@@ -166,9 +171,11 @@ func (s *server) run(t *task, q *request, job *execute.Job, to *target) (part []
 	turnEnds := s.beginTurn()
 	defer s.endTurn()
 	reading := index.Reading{
-		Now: to.Now, Layout: q.layout, Reserve: t.reserve,
+		Now: to.Now + time.Duration(s.config.Runtime.Clock.Monotonic()-to.probedAt).Milliseconds(), Layout: q.layout, Reserve: t.reserve,
 		Admit: func(st *store.Store) error {
-			isAsProbed := st.Stamps.Now().Store == to.Store && st.Access() != store.Advancing
+			// A partition that has become the home since its probe has not confirmed the catalog.
+			isAsProbed := st.Stamps.Now().Store == to.Store && st.Access() != store.Advancing &&
+				command.IsHomeOf(st, job.Definition.Database) == to.IsHome
 			if !isAsProbed || st.Slots.Range() != to.slots || st.LayoutChange().Count != q.layoutChanges {
 				return errRetry
 			}

@@ -22,6 +22,7 @@ package indexes
 import (
 	"context"
 	"errors"
+	"math"
 	"strings"
 	"time"
 
@@ -100,9 +101,12 @@ type Caller struct {
 var ErrNoIndex = errors.New("no such index")
 
 // errRetry ends an attempt that has met a change of the cluster.
-var errRetry = errors.New(command.ClusterDown + " the partitions or their leaders kept changing: try again")
+var errRetry = errors.New(command.ClusterDown + " a partition's leader is unreachable, or the partitions kept changing: try again")
 
-var errStopping = errors.New(command.ClusterDown + " this node is stopping: try another one")
+var (
+	errStopping       = errors.New(command.ClusterDown + " this node is stopping: try another one")
+	errStoppedInWrite = errors.New(command.UnknownResult + " this node is stopping: the command may or may not have been executed")
+)
 
 // retry calls attempt until it returns anything but errRetry, for as long as a command waits for a leader.
 func (c *Config) retry(attempt func() error) error {
@@ -129,24 +133,42 @@ func (c *Config) sleep(d time.Duration) error {
 	return nil
 }
 
-// await waits for a call, and returns its reply or its error.
-func (c *Config) await(call *command.Call) ([]byte, error) {
-	for c.Runtime.IsSimulated() && !call.IsComplete() { // a simulation has no other way to wait
-		if err := c.sleep(time.Millisecond); err != nil {
-			return nil, err
+// noDeadline leaves it to the router or to peerCalls to end a call.
+const noDeadline = math.MaxInt64
+
+// await returns the reply or the error of a call. It gives the call up when the node stops, or at a monotonic deadline.
+func (c *Config) await(call *command.Call, deadline int64) ([]byte, error) {
+	for poll := time.Millisecond / 4; !call.IsComplete(); poll = min(2*poll, maxPoll) {
+		left := time.Duration(deadline - c.Runtime.Clock.Monotonic())
+		switch {
+		case c.Runtime.IsStopping():
+			return nil, errStopping
+		case left <= 0:
+			return nil, errTimeout
+		case c.Runtime.IsSimulated(): // which has no other way to wait
+			_ = c.sleep(poll) // the next round returns its error
+		default:
+			select {
+			case <-call.Done():
+			case <-c.Runtime.Stopping():
+			case <-time.After(left):
+			}
 		}
 	}
-	reply := call.Wait()
 	if call.Out.IsError() {
-		return nil, errors.New(strings.TrimSpace(string(reply[1:])))
+		return nil, errors.New(strings.TrimSpace(string(call.Out.Buf[1:])))
 	}
-	return reply, nil
+	return call.Out.Buf, nil
 }
 
-// call submits a call and waits for it.
-func (c *Config) call(call *command.Call) ([]byte, error) {
+// write submits a write and waits for it.
+func (c *Config) write(call *command.Call) ([]byte, error) {
 	c.Router.Submit([]*command.Call{call})
-	return c.await(call)
+	reply, err := c.await(call, noDeadline)
+	if errors.Is(err, errStopping) {
+		return nil, errStoppedInWrite
+	}
+	return reply, err
 }
 
 // view returns the router's view, or an error before the node has joined a cluster.
