@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
@@ -54,7 +55,8 @@ type process struct {
 	pending   bool                 // the log has asked for a call to work
 	workID    int                  // invalidates previously scheduled calls to work
 	transport *simTransport
-	managers  *managers // nil unless the run has two clusters
+	redis     *resp.Server // nil until a client connects
+	managers  *managers    // nil unless the run has two clusters
 
 	pausedUntil         int64 // the process does not run until after this simulated time
 	pauseCountdown      int   // clock reads until the next pause; 0 means never

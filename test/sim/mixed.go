@@ -19,7 +19,6 @@ type mixedLoad struct {
 	w        *world
 	workload mixed.Workload
 	sets     []*mixed.KeySet // set when the load has ended
-	servers  map[*process]*resp.Server
 	summary  mixed.Summary
 	idle     [mixed.Clients]func() // sends the next request of a client that is waiting for its turn
 	burstEnd int64
@@ -34,7 +33,7 @@ const (
 )
 
 func (m *mixedLoad) start() {
-	m.servers, m.workload.ReadsOwnWrites = map[*process]*resp.Server{}, m.w.config.Bursts
+	m.workload.ReadsOwnWrites = m.w.config.Bursts
 	for client := range mixed.Clients {
 		m.next(client)
 	}
@@ -122,13 +121,18 @@ func (m *mixedLoad) send(p *process, request *mixed.Request, done func(answered 
 	c := &connection{p: p, request: request, done: done}
 	pipeline := request.Send(time.Duration(m.w.now))
 	m.w.after(0, p, func() {
-		if m.servers[p] == nil {
-			m.servers[p] = resp.New(resp.Options{Backend: backend{p.node, p}, Budget: p.node.Budget()})
-		}
-		c.session = m.servers[p].NewSession(c, func() { c.proceedIn(20 * time.Microsecond) })
+		c.session = p.redisServer().NewSession(c, func() { c.proceedIn(20 * time.Microsecond) })
 		c.send(pipeline)
 	})
 	m.w.after(between(m.w.random("mixed timeout"), 500*time.Millisecond, 7*time.Second), nil, c.close)
+}
+
+// redisServer returns the process's server of the Redis protocol. It must run as p.
+func (p *process) redisServer() *resp.Server {
+	if p.redis == nil {
+		p.redis = resp.New(resp.Options{Backend: backend{p.node, p}, Budget: p.node.Budget()})
+	}
+	return p.redis
 }
 
 // connection is the client's end of a session.

@@ -39,6 +39,8 @@ type Config struct {
 	Mixed bool `json:",omitempty"`
 	// Bursts makes those clients send without pause while a partition is split, merged or moved, and read their own writes.
 	Bursts bool `json:",omitempty"`
+	// Search adds indexes, writers of documents and searches; see searchLoad.
+	Search bool `json:",omitempty"`
 	// Beyond allows faults beyond what replication can repair. The coordinator must then report the data as lost.
 	Beyond bool `json:",omitempty"`
 	// Old starts the machines on a version that reads only log format 1, until an "upgrade" fault upgrades them.
@@ -114,6 +116,7 @@ type Result struct {
 	Mixed          mixed.Summary
 	Standby        StandbyResult
 	Tiering        TieringResult
+	Search         SearchResult
 	// WatchedAfterGap counts the writes that the watchers had to receive, in a run in which they missed others.
 	WatchedAfterGap int
 	// MergeFaults counts the faults that took effect at each stage of a merge.
@@ -181,7 +184,9 @@ func Run(c Config) Result {
 	w.clients.startTransactors()
 	w.clients.startWorkloads()
 	w.watchers = &watchers{w: w, changes: map[stateKey]string{}, mergedAt: map[stateKey]bool{}}
-	w.watchers.start()
+	if !c.Search { // they expect all changes to be in database 0
+		w.watchers.start()
+	}
 	if c.Cuts {
 		w.startSnapshotter()
 	}
@@ -194,6 +199,9 @@ func Run(c Config) Result {
 	if c.Mixed {
 		w.mixed.start()
 	}
+	if c.Search {
+		w.startSearches()
+	}
 	for _, f := range c.Faults {
 		w.at(int64(f.At), nil, func() { w.layouts.inject(f) })
 	}
@@ -203,17 +211,21 @@ func Run(c Config) Result {
 	w.runUntil(w.now + int64(25*time.Second)) // longer than any call's timeout
 	w.checkAnswered()
 	w.mixed.readBack()
+	w.searches.searchFinally()
 	w.oracle.inspect()
 	w.awaitConvergence()
 	w.clients.submitFinalStaleReads()
 	if w.failure == nil {
 		w.clients.check()
 		w.clients.checkStaleReads()
-		w.watchers.check(w.clients.ops)
+		if !c.Search {
+			w.watchers.check(w.clients.ops)
+		}
 		w.snapshotter.check()
 		w.blocking.check()
 		w.backup.check()
 		w.mixed.check()
+		w.searches.check()
 	}
 	failure, blocked, tiering := w.failure, w.blocked(), w.tieringResult()
 	w.drain()
@@ -224,6 +236,7 @@ func Run(c Config) Result {
 		Snapshots: w.snapshotter.count(), BlockingPops: w.blocking.successfulPops(), Recovery: recovery, Blocked: blocked,
 		ReplyGaps: w.clients.longestReplyGaps(), LayoutChanges: w.layouts.latest().Count, Tiering: tiering,
 		Mixed: w.mixed.summary, CachedBytes: w.clients.cachedBytes, Merges: w.slotMap().Merges(), MergeFaults: w.merges.faults,
+		Search: w.searches.summary(),
 	}
 	for _, o := range w.clients.ops {
 		if o.outcome == answered {
@@ -384,6 +397,9 @@ func (w *world) addMachine() *machine {
 		w: w, name: cmp.Or(w.name, "n") + strconv.Itoa(len(w.machines)), fs: crashfs.New(), diskSlowdown: 1,
 		// Any two clocks drift apart by at most 10%, the most that leases tolerate.
 		clockRate: 0.955 + 0.09*random.Float64(), clockOffset: random.Int64N(2000) - 1000,
+	}
+	if w.config.Search { // a key that a search wrongly returns would otherwise be deleted before it has expired by every clock
+		m.clockOffset /= 200
 	}
 	w.machines = append(w.machines, m)
 	w.recordClockOffset(m)

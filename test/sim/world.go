@@ -26,6 +26,7 @@ type world struct {
 	snapshotter *snapshotter // nil unless Config.Cuts is set
 	blocking    *blockingLoad
 	mixed       *mixedLoad
+	searches    *searchLoad // nil unless Config.Search is set
 	layouts     *layouts
 	oracle      *oracle
 	operators   []*operator
