@@ -16,7 +16,7 @@ func (s *Service) SkipWaits() {
 
 // IsIdle reports whether the node has no index and no worker, and a tick starts nothing.
 func (s *Service) IsIdle() bool {
-	s.local.tick()
+	s.local.tick(s.config.Runtime.Clock.Monotonic())
 	isReconciling := s.local.isReconciling.Load()
 	s.local.workers.mu.Lock()
 	defer s.local.workers.mu.Unlock()

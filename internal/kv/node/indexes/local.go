@@ -21,8 +21,9 @@ const keepUnwanted = 3 * time.Second
 
 // localIndexes keeps the indexes that the node's replicas should have.
 type localIndexes struct {
-	config  *Config
-	workers *workers
+	config       *Config
+	workers      *workers
+	inheritances inheritances
 
 	isReconciling atomic.Bool
 	isEmpty       atomic.Bool              // of stores
@@ -79,7 +80,7 @@ func (s *indexedStore) find(definition string) *localIndex {
 }
 
 // want returns an index of a store, and starts to build it if it does not exist. It returns nil if the store is no longer used.
-func (l *localIndexes) want(st *state.Store, d *schema.Definition) *localIndex {
+func (l *localIndexes) want(partition uint32, st *state.Store, d *schema.Definition) *localIndex {
 	l.mu.Lock()
 	s := l.stores[st]
 	if s == nil {
@@ -94,7 +95,7 @@ func (l *localIndexes) want(st *state.Store, d *schema.Definition) *localIndex {
 	defer s.mu.Unlock()
 	x := s.find(d.Encoded())
 	if x == nil && !s.isClosed {
-		x = l.newIndex(st, d)
+		x = l.newIndex(partition, st, d)
 		s.setMembers(append(slices.Clip(*s.members.Load()), x))
 		l.workers.wake(x)
 	}
@@ -104,10 +105,13 @@ func (l *localIndexes) want(st *state.Store, d *schema.Definition) *localIndex {
 	return x
 }
 
-func (l *localIndexes) newIndex(st *state.Store, d *schema.Definition) *localIndex {
+func (l *localIndexes) newIndex(partition uint32, st *state.Store, d *schema.Definition) *localIndex {
 	x := &localIndex{definition: d}
 	x.Index = index.New(index.Config{
-		Definition: d, Source: st, OnWork: func() { l.workers.wake(x) },
+		Definition: d, Source: st, OnWork: func() { l.workers.wake(x) }, Inherited: l.inheritances.take(partition, d),
+		OnSplit: func(child uint32, h *index.Inheritance) {
+			l.inheritances.leave(child, d, h, l.config.Runtime.Clock.Monotonic())
+		},
 		OnResize: func(growth index.Memory) {
 			st.Derived.Live.Add(growth.Live)
 			st.Derived.Garbage.Add(growth.Garbage)
@@ -152,7 +156,8 @@ func (s *indexedStore) dropUnwanted(since int64) (isClosed bool) {
 }
 
 // tick starts reconcile, unless there is nothing to do.
-func (l *localIndexes) tick() {
+func (l *localIndexes) tick(now int64) {
+	l.inheritances.dropOlder(now - keepUnwanted.Nanoseconds())
 	hasIndexes := false
 	for _, r := range l.config.Replicas.All() {
 		r.State().TryView(func(st *store.Store) { hasIndexes = hasIndexes || definesIndexes(st) })
@@ -187,7 +192,7 @@ func (l *localIndexes) reconcile() {
 		st := r.State()
 		current[st] = true
 		for _, d := range l.definitions(st, v.Keys.Databases) {
-			if x := l.want(st, d); x != nil {
+			if x := l.want(r.Partition(), st, d); x != nil {
 				wanted = append(wanted, x)
 			}
 		}
@@ -215,9 +220,7 @@ func (l *localIndexes) definitions(shared *state.Store, layout ring.Layout) (all
 	var stored [ring.Databases]command.IndexCatalog
 	shared.View(func(st *store.Store) {
 		for database := range stored {
-			if c := command.IndexCatalogOf(st, database); len(c) > 0 && (!layout.IsSinglePartition(database) || command.IsHomeOf(st, database)) {
-				stored[database] = c
-			}
+			stored[database] = catalogToIndex(st, layout, database)
 		}
 	})
 	for database, c := range stored {

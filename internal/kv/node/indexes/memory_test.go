@@ -52,7 +52,7 @@ func TestBuildsThatWereGivenUpDoNotTakeTheSameMemoryAgain(t *testing.T) {
 		ledger.atTick, all = ledger.used(), nil
 		now := n.now.Add(2 * maxMemoryWait.Nanoseconds())
 		for _, st := range ledger.stores {
-			all = append(all, s.local.want(st, d))
+			all = append(all, s.local.want(0, st, d))
 		}
 		s.local.workers.supervise(all, now)
 		ticking.Unlock()

@@ -130,7 +130,7 @@ func (s *server) probe(t *task, q *request, d *schema.Definition) ([]target, err
 		case r == nil:
 			return nil, errRetry
 		}
-		targets[i] = target{share, result, s.config.Runtime.Clock.Monotonic(), s.local.want(r.State(), d)}
+		targets[i] = target{share, result, s.config.Runtime.Clock.Monotonic(), s.local.want(share.partition, r.State(), d)}
 		if targets[i].index == nil {
 			return nil, errRetry
 		}

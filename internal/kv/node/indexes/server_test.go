@@ -115,7 +115,7 @@ func newProbedStore(t *testing.T) *probedStore {
 	runCommand(st, "pexpireat doc 1000")
 	p := &probedStore{Service: s, node: n}
 	p.target.slots, p.target.Store, p.target.IsHome = ring.AllSlots, st.Stamps.Now().Store, true
-	p.target.index = s.local.want(state.NewStore(st), d)
+	p.target.index = s.local.want(0, state.NewStore(st), d)
 	s.config.Runtime.Wait()
 	return p
 }

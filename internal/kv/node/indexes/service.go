@@ -63,12 +63,13 @@ type Service struct {
 	server   *server
 	peers    *peerCalls
 	cursors  *cursors
+	rebuilds rebuilds
 }
 
 // New returns a Service, and registers its requests with the Mux.
 func New(c Config) *Service {
 	s := &Service{config: &c, catalogs: &catalogs{config: &c}, peers: &peerCalls{config: &c}}
-	s.local = newLocalIndexes(&c)
+	s.local, s.rebuilds.complete = newLocalIndexes(&c), map[uint32]uint64{}
 	s.server = newServer(&c, s.local)
 	s.cursors = &cursors{config: &c, peers: s.peers, open: map[uint64]*cursor{}}
 	c.Mux.Handle(searchRequest, s.server.handle)
@@ -78,7 +79,7 @@ func New(c Config) *Service {
 
 // Tick implements service.Service.
 func (s *Service) Tick(now int64) {
-	s.local.tick()
+	s.local.tick(now)
 	s.catalogs.copyFromHomes(now)
 	s.peers.sweep(now)
 	s.cursors.expire(now)
