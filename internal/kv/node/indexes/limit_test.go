@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
@@ -47,9 +48,15 @@ func TestIndexCountsTowardTheMemoryLimitUntilItIsDropped(t *testing.T) {
 	nodes, clients := start(t, limited)
 	n, c := nodes[0], clients[0]
 	require.Equal(t, 500, c.writeTags(0, 500))
-	before := n.Node.DataHeadroom()
 	c.expect("[500]", createTags, countAll)
-	fixture.WaitFor(t, "the index to count", func() bool { return n.Node.DataHeadroom() < before-500_000 })
+	fixture.WaitFor(t, "the index to count", func() bool {
+		var keys, index int64
+		for _, r := range n.Node.Replicas() {
+			r.State().View(func(st *store.Store) { keys += st.Usage().Live })
+			index += r.State().Derived.Live.Load()
+		}
+		return index > 500_000 && n.Node.DataHeadroom() <= memoryLimit-keys-index
+	})
 
 	count := 500 + c.writeTags(500, 3000)
 	require.Less(t, count, 2200, "the keys alone would take little more than half of the limit")

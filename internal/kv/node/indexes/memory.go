@@ -34,7 +34,7 @@ type shortage struct {
 	retryWith int64 // bytes of room
 }
 
-// room returns the memory that builds may still take, and the node's limit, which is 0 if there is none.
+// room returns the memory that builds may still take, and the node's limit, or 0 without one.
 func (w *workers) room() (bytes, limit int64) {
 	u := w.config.Memory.Usage()
 	return u.Limit + u.Limit/overdraftShare - u.Live, u.Limit

@@ -75,13 +75,13 @@ func TestCursorIsReadThroughAnyNodeByItsOwner(t *testing.T) {
 	here, there := clients[0], clients[1]
 	here.write(6)
 	here.expect("OK", createIndex, "FT.CREATE other SCHEMA n NUMERIC")
-	here.expect("OK", "ACL SETUSER stranger on >a-password-that-is-long-enough ~* +@all")
+	here.expect("OK", "ACL SETUSER other on >a-password-that-is-long-enough ~* +@all")
 	id := here.openCursor("")
 	for _, n := range nodes {
-		stranger := connect(t, n)
-		stranger.expect("OK", "AUTH stranger a-password-that-is-long-enough")
-		stranger.expectError("Cursor not found", "FT.CURSOR READ i "+id)
-		stranger.expectError("Cursor not found", "FT.CURSOR DEL i "+id)
+		other := connect(t, n)
+		other.expect("OK", "AUTH other a-password-that-is-long-enough")
+		other.expectError("Cursor not found", "FT.CURSOR READ i "+id)
+		other.expectError("Cursor not found", "FT.CURSOR DEL i "+id)
 	}
 	there.expectError("Cursor not found", "FT.CURSOR READ other "+id)
 	there.expect("[[2 [n 2] [n 3]] "+id+"]", "FT.CURSOR READ i "+id)
