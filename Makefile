@@ -47,7 +47,7 @@ runs_binaries := test\/binaries|localtest
 lazy_gc        = $(if $(filter 0,$(RINGKV_MEASURE)),GOGC=400)
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages stores stores-packages gitops sim sim-standby sim-tiering mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages stores stores-packages gitops sim sim-standby sim-tiering sim-search mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -90,7 +90,7 @@ test-long: ## Like test-measured, but with the randomized and exhaustive tests a
 	RINGKV_LONG=1 $(MAKE) test-measured TEST_TIMEOUT=60m
 
 nightly: ## Run the long random tests for TIME each, then the fuzzers, the race detector, the mutants and e2e-long (about 6 hours; Linux, as root)
-	$(MAKE) --keep-going test-long test-quarantined compat-long sim sim-standby sim-tiering mixed chaos soak limits fuzz-lua fuzz test-race mutate e2e-long CHAOS_ARGS=-complete FUZZ_TIME=30s
+	$(MAKE) --keep-going test-long test-quarantined compat-long sim sim-standby sim-tiering sim-search mixed chaos soak limits fuzz-lua fuzz test-race mutate e2e-long CHAOS_ARGS=-complete FUZZ_TIME=30s
 
 sim: ## Run the cluster simulation with new seeds, or from seed FIRST, for TIME; a failure prints its seed and a short schedule
 	hack/go-test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -budget '$(TIME)' $(if $(FIRST),-first $(FIRST)) $(SIM_ARGS)
@@ -100,6 +100,9 @@ sim-standby: ## Like sim, with a standby cluster, switchovers and failovers
 
 sim-tiering: ## Like sim, with so little memory that most values are cold
 	$(MAKE) sim SIM_ARGS='-tiering $(SIM_ARGS)'
+
+sim-search: ## Like sim, with indexes whose searches are compared with a naive evaluation
+	$(MAKE) sim SIM_ARGS='-search $(SIM_ARGS)'
 
 mixed: ## Run all kinds of operation at once on a few keys, and check the histories: for TIME in the simulation, then on real processes
 	hack/go-test ./test/sim -count=1 -timeout 0 -run ClustersKeepInvariants -mixed -budget '$(TIME)' $(if $(FIRST),-first $(FIRST))

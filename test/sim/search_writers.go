@@ -67,10 +67,10 @@ func (wr *documentWriter) next() {
 	for i, k := range e.keys {
 		wr.documents[k].add(e.results[i], when)
 	}
-	if len(e.keys) > 1 && wr.random.IntN(6) == 0 {
+	if len(e.keys) > 1 && wr.random.IntN(4) == 0 {
 		wr.chase(e.keys, maxChases, &isOver)
 	}
-	p.sendPipeline(e.pipeline(wr.random), between(wr.random, 300*time.Millisecond, 3*time.Second), func(reply *respclient.Reply) {
+	p.sendPipeline(e.pipeline(wr.random), between(wr.random, 100*time.Millisecond, time.Second), func(reply *respclient.Reply) {
 		if isOver = true; reply == nil {
 			wr.w.logf("%q has timed out", e.commands)
 			wr.abandon(e)

@@ -71,6 +71,8 @@ func selectedConfig(seed uint64) Config {
 		c := RandomStandby(seed)
 		c.Tiering = *withTiering
 		return c
+	case *withSearch:
+		return searchConfig(seed)
 	case *withTiering:
 		return tieringConfig(seed)
 	}
@@ -87,8 +89,8 @@ func requireNoFailure(t *testing.T, r Result) {
 	b, err := json.Marshal(short)
 	require.NoError(t, err)
 	t.Logf("the shortest schedule found (%d of %d faults); save it in test/sim/testdata:\n%s", len(short.Faults), len(r.Config.Faults), b)
-	t.Fatalf("seed %d, at %v: %s\nAgain: go test ./test/sim -run '^%s$' -v -seed %d -mixed=%t -standby=%t -tiering=%t",
-		r.Config.Seed, r.Failure.At, r.Failure.Message, t.Name(), r.Config.Seed, *onlyMixed, *withStandby, *withTiering)
+	t.Fatalf("seed %d, at %v: %s\nAgain: go test ./test/sim -run '^%s$' -v -seed %d -mixed=%t -standby=%t -tiering=%t -search=%t",
+		r.Config.Seed, r.Failure.At, r.Failure.Message, t.Name(), r.Config.Seed, *onlyMixed, *withStandby, *withTiering, *withSearch)
 }
 
 // TestOldFailuresDoNotRecur replays the schedules of past failures.
