@@ -196,6 +196,7 @@ linters:
             - "!**/internal/kv/protocol/server/*.go"
             - "!$test"
           allow:
+            - github.com/ringkv/ringkv/internal/kv/node/indexapi
             - github.com/ringkv/ringkv/internal/kv/node/topology
           deny:
             - pkg: github.com/ringkv/ringkv/internal/kv/node
@@ -214,6 +215,7 @@ linters:
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/backups, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/blocking, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/discovery, desc: *services}
+            - {pkg: github.com/ringkv/ringkv/internal/kv/node/indexes, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/merges, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/origin, desc: *services}
             - {pkg: github.com/ringkv/ringkv/internal/kv/node/primary, desc: *services}

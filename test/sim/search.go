@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/node/indexes"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
 
@@ -51,8 +51,8 @@ func prefixOf(isJSON bool) string {
 
 func (x *searchIndex) name() string { return prefixOf(x.isJSON) + "index" }
 
-func (x *searchIndex) caller() *indexes.Caller {
-	return &indexes.Caller{Database: x.database, Authorize: func(*schema.Definition) error { return nil }}
+func (x *searchIndex) caller() *indexapi.Caller {
+	return &indexapi.Caller{Database: x.database, Authorize: func(*schema.Definition) error { return nil }}
 }
 
 // searchRecord is a search. The checks run at the end, when more is known about the writes with an unknown outcome.
@@ -186,7 +186,7 @@ func (s *searchLoad) search(p *process, x *searchIndex, q *searchQuery, done fun
 	s.runBlocking(p, func() {
 		r := &searchRecord{p: p, index: x, query: q, began: s.w.now}
 		s.searches = append(s.searches, r)
-		r.err = p.node.Indexes().Run(x.caller(), q.kind, x.name(), bytesOf(q.args), func(a *indexes.Answer) {
+		r.err = p.node.Indexes().Run(x.caller(), q.kind, x.name(), bytesOf(q.args), func(a *indexapi.Answer) {
 			r.definition, r.answer = a.Definition, q.decode(a)
 		})
 		if p.m.fs.Stopped() {
@@ -231,7 +231,7 @@ func (s *searchLoad) check() {
 		switch r := s.searches[i]; {
 		case r.ended == 0 && !r.p.dead:
 			s.w.fail("%s never answered the search that it received at %v", r.p.m.name, time.Duration(r.began))
-		case r.ended == 0 || r.err != nil && !errors.Is(r.err, indexes.ErrNoIndex):
+		case r.ended == 0 || r.err != nil && !errors.Is(r.err, indexapi.ErrNoIndex):
 			s.result.Failed++
 		default:
 			s.result.Answered++

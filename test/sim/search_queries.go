@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/node/indexes"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
 )
 
@@ -94,7 +94,7 @@ func randomQuery(random *rand.Rand, kind int) *searchQuery {
 }
 
 // decode copies an answer of the service.
-func (q *searchQuery) decode(a *indexes.Answer) searchAnswer {
+func (q *searchQuery) decode(a *indexapi.Answer) searchAnswer {
 	if q.kind == execute.Aggregate {
 		return decodeGroups(a.Rows)
 	}

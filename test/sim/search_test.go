@@ -33,7 +33,7 @@ func TestSearchesSeeEveryWrite(t *testing.T) {
 
 // TestSearchesAreDeterministic has no short version. It has no run with tiering, where an index reads cold values in the order of a map.
 func TestSearchesAreDeterministic(t *testing.T) {
-	for _, c := range long.Pick(nil, []Config{searchConfig(7), searchConfig(15)}) {
+	for _, c := range long.Pick(nil, []Config{searchConfig(4), searchConfig(7), searchConfig(15)}) {
 		a, b := Run(c), Run(c)
 		require.Nil(t, a.Failure, "%+v", a.Failure)
 		require.Positive(t, a.Search.Exact)

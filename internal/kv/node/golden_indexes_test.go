@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/node/indexes"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
@@ -50,11 +50,11 @@ var goldenSearches = []struct {
 	{[]string{searchStep, "0", "alias", "*=>[KNN 1 @v $v]", "PARAMS", "2", "v", "\x00\x00\x00\x41", "DIALECT", "2"}, "1 {b}item"},
 	{[]string{searchStep, "1", "documents-0", "@tags:{y} @n:[3 3]"}, "1 item"},
 	{[]string{searchStep, "1", "alias", "@tags:{z}"}, "0"},
-	{[]string{searchStep, "2", "flushed-0", "*"}, indexes.ErrNoIndex.Error()},
+	{[]string{searchStep, "2", "flushed-0", "*"}, indexapi.ErrNoIndex.Error()},
 }
 
-func callerIn(database int) *indexes.Caller {
-	return &indexes.Caller{Database: database, Authorize: func(*schema.Definition) error { return nil }}
+func callerIn(database int) *indexapi.Caller {
+	return &indexapi.Caller{Database: database, Authorize: func(*schema.Definition) error { return nil }}
 }
 
 // createGoldenIndexes creates goldenIndexes with the round in their names, points an alias at them, and flushes the last one's database.
@@ -83,7 +83,7 @@ func (s *testNode) search(words []string) (found string) {
 	}
 	database, err := strconv.Atoi(words[0])
 	require.NoError(s.t, err)
-	err = s.node.Indexes().Run(callerIn(database), execute.Search, words[1], args, func(a *indexes.Answer) {
+	err = s.node.Indexes().Run(callerIn(database), execute.Search, words[1], args, func(a *indexapi.Answer) {
 		all := []string{strconv.Itoa(a.Total)}
 		for _, d := range a.Documents {
 			all = append(all, string(d.Key))

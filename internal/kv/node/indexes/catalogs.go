@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	ftcommands "github.com/ringkv/ringkv/internal/kv/commands/types/indexes"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/node/router"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -56,7 +57,7 @@ func homeOf(v *router.View, database int) uint32 {
 }
 
 // read returns the catalog as of an instant during the call, and its home.
-func (cs *catalogs) read(caller *Caller) (c *catalog, home uint32, err error) {
+func (cs *catalogs) read(caller *indexapi.Caller) (c *catalog, home uint32, err error) {
 	err = cs.config.retry(func() error {
 		v, err := cs.config.view()
 		if err != nil {
@@ -81,8 +82,8 @@ func (cs *catalogs) read(caller *Caller) (c *catalog, home uint32, err error) {
 	return c, home, err
 }
 
-// Catalog returns the indexes of the caller's database.
-func (s *Service) Catalog(caller *Caller) (schema.Catalog, error) {
+// Catalog implements indexapi.Service.
+func (s *Service) Catalog(caller *indexapi.Caller) (schema.Catalog, error) {
 	c, _, err := s.catalogs.read(caller)
 	if err != nil {
 		return schema.Catalog{}, err
@@ -90,8 +91,8 @@ func (s *Service) Catalog(caller *Caller) (schema.Catalog, error) {
 	return c.Catalog, nil
 }
 
-// Change replaces the catalog of the caller's database by the result of edit, atomically. It calls edit again if another change came first.
-func (s *Service) Change(caller *Caller, edit func(schema.Catalog) (schema.Catalog, error)) error {
+// Change implements indexapi.Service.
+func (s *Service) Change(caller *indexapi.Caller, edit func(schema.Catalog) (schema.Catalog, error)) error {
 	defer s.config.Runtime.WakeHousekeeping() // which starts the builds
 	return s.config.retry(func() error {
 		old, home, err := s.catalogs.read(caller)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
@@ -52,7 +53,7 @@ type cursor struct {
 }
 
 // ownerOf identifies who may use a cursor: its user, on the same index.
-func ownerOf(caller *Caller, d *schema.Definition) string {
+func ownerOf(caller *indexapi.Caller, d *schema.Definition) string {
 	return fmt.Sprintf("%q %d %q", caller.User, d.Database, d.Name)
 }
 
@@ -80,7 +81,7 @@ func (c *cursor) take(count int) []execute.Row {
 }
 
 // keepRest moves the rows after the first page of an answer to a new cursor.
-func (cs *cursors) keepRest(caller *Caller, a *Answer) error {
+func (cs *cursors) keepRest(caller *indexapi.Caller, a *indexapi.Answer) error {
 	c := &cursor{owner: ownerOf(caller, a.Definition), rows: a.Rows, count: a.Request.Cursor.Count, maxIdle: a.Request.Cursor.MaxIdle}
 	if a.Rows = c.take(c.count); len(c.rows) == 0 {
 		return nil
@@ -104,30 +105,26 @@ func (cs *cursors) keepRest(caller *Caller, a *Answer) error {
 	return nil
 }
 
-// CursorRead describes a use of a cursor.
-type CursorRead struct {
-	ID uint64
-	// Count is 0 for the cursor's own. Frees ends the cursor, and returns no rows.
-	Count int
-	Frees bool
-
+// ownedRead is a use of a cursor by the result of ownerOf.
+type ownedRead struct {
+	indexapi.CursorRead
 	owner string
 }
 
-// ReadCursor returns the next rows of a cursor of any node, and whether it has more.
-func (s *Service) ReadCursor(caller *Caller, name string, read CursorRead) (rows []execute.Row, hasMore bool, err error) {
+// ReadCursor implements indexapi.Service.
+func (s *Service) ReadCursor(caller *indexapi.Caller, name string, use indexapi.CursorRead) (rows []execute.Row, hasMore bool, err error) {
 	catalog, err := s.Catalog(caller)
 	if err != nil {
 		return nil, false, err
 	}
 	d := catalog.Lookup(name)
 	if d == nil {
-		return nil, false, ErrNoIndex
+		return nil, false, indexapi.ErrNoIndex
 	}
 	if err := caller.Authorize(d); err != nil {
 		return nil, false, err
 	}
-	read.owner = ownerOf(caller, d)
+	read := ownedRead{use, ownerOf(caller, d)}
 	rows, hasMore, err = s.cursors.readLocal(read)
 	for _, m := range s.config.Router.View().Map.Members {
 		if err != nil && m.ID != s.config.Runtime.ID && digestOf(m.ID) == read.ID>>randomBits {
@@ -137,7 +134,7 @@ func (s *Service) ReadCursor(caller *Caller, name string, read CursorRead) (rows
 	return rows, hasMore, err
 }
 
-func (cs *cursors) readLocal(read CursorRead) (rows []execute.Row, hasMore bool, err error) {
+func (cs *cursors) readLocal(read ownedRead) (rows []execute.Row, hasMore bool, err error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	c := cs.open[read.ID]
@@ -163,7 +160,7 @@ func (cs *cursors) free(id uint64) {
 	delete(cs.open, id)
 }
 
-func (cs *cursors) readFrom(node cluster.NodeID, read CursorRead) (rows []execute.Row, hasMore bool, err error) {
+func (cs *cursors) readFrom(node cluster.NodeID, read ownedRead) (rows []execute.Row, hasMore bool, err error) {
 	w := wire.Writer{}
 	w.Uint64(read.ID)
 	w.Int(read.Count)
@@ -187,7 +184,7 @@ func (cs *cursors) readFrom(node cluster.NodeID, read CursorRead) (rows []execut
 // handle is the peer.Handler of cursorRequest.
 func (cs *cursors) handle(from cluster.NodeID, req *transport.ForwardRequest) bool {
 	r := wire.NewReader(req.Args[len(req.Args)-1])
-	read := CursorRead{ID: r.Uint64(), Count: r.Int(), Frees: r.Bool(), owner: string(r.Bytes())}
+	read := ownedRead{indexapi.CursorRead{ID: r.Uint64(), Count: r.Int(), Frees: r.Bool()}, string(r.Bytes())}
 	if !r.IsDone() {
 		return false
 	}

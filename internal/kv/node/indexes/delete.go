@@ -1,36 +1,42 @@
 package indexes
 
 import (
-	"math"
+	"fmt"
+	"strconv"
 
 	commands "github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
+	"github.com/ringkv/ringkv/internal/kv/search/query"
 )
+
+// deletePage is the number of keys that are deleted together.
+const deletePage = 1000
 
 var (
 	deleteSpec = commands.Commands.Lookup([]byte("unlink"))
 	// firstKeys is the search for the next keys to delete.
-	firstKeys = [][]byte{[]byte("*"), []byte("NOCONTENT"), []byte("LIMIT"), []byte("0"), []byte("1000")}
+	firstKeys = [][]byte{[]byte("*"), []byte("NOCONTENT"), []byte("LIMIT"), []byte("0"), []byte(strconv.Itoa(deletePage))}
 )
 
-// DeleteDocuments deletes the keys in an index, a page at a time. So that writers cannot keep it going, it ends after as many as the
-// index had at first.
-func (s *Service) DeleteDocuments(caller *Caller, name string) error {
-	for left := math.MaxInt; left > 0; {
-		args := [][]byte{[]byte(deleteSpec.Name)}
-		err := s.Run(caller, execute.Search, name, firstKeys, func(a *Answer) {
-			left = min(left, a.Total) - len(a.Documents)
+// DeleteDocuments implements indexapi.Service. It ends with the first page that has all remaining keys.
+func (s *Service) DeleteDocuments(caller *indexapi.Caller, name string) error {
+	clock := s.config.Runtime.Clock
+	for deadline := clock.Monotonic() + query.MaxTimeout.Nanoseconds(); clock.Monotonic() < deadline; {
+		args, total := [][]byte{[]byte(deleteSpec.Name)}, 0
+		err := s.Run(caller, execute.Search, name, firstKeys, func(a *indexapi.Answer) {
+			total = a.Total
 			for _, d := range a.Documents {
 				args = append(args, s.config.Router.View().Keys.Databases.AppendStoredKey(nil, caller.Database, d.Key))
 			}
 		})
-		if err == nil && len(args) > 1 {
+		if err == nil && total > 0 {
 			_, err = s.config.write(command.NewCall(deleteSpec, args, 2))
 		}
-		if err != nil {
+		if err != nil || total <= deletePage {
 			return err
 		}
 	}
-	return nil
+	return fmt.Errorf("%w before all keys were deleted: stop the clients that add keys, and repeat the command", errTimeout)
 }

@@ -4,28 +4,16 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/node/router"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
 )
 
-// DefaultTimeout limits a command without a TIMEOUT. It includes the wait for an index that is being built.
-const DefaultTimeout = time.Minute
-
-// Answer is the result of a job.
-type Answer struct {
-	*execute.Job
-	*execute.Result
-	// Cursor is the ID of the cursor with the rest of Rows, or 0.
-	Cursor uint64
-}
-
-// Run runs a command on the index with a name or an alias, and passes the answer to use. The budget covers the answer and one copy of it
-// until that returns.
-func (s *Service) Run(caller *Caller, kind execute.Kind, name string, args [][]byte, use func(*Answer)) error {
+// Run implements indexapi.Service.
+func (s *Service) Run(caller *indexapi.Caller, kind execute.Kind, name string, args [][]byte, use func(*indexapi.Answer)) error {
 	r := &round{Service: s, caller: caller, kind: kind, name: name, args: args, began: s.config.Runtime.Clock.Monotonic()}
 	r.catalog = s.catalogs.lastSeen(caller.Database)
 	return s.config.retry(func() error {
@@ -51,7 +39,7 @@ func (s *Service) Run(caller *Caller, kind execute.Kind, name string, args [][]b
 // round is a command on its way through the partitions.
 type round struct {
 	*Service
-	caller *Caller
+	caller *indexapi.Caller
 	kind   execute.Kind
 	name   string
 	args   [][]byte
@@ -65,7 +53,7 @@ type round struct {
 func (r *round) prepare() (job *execute.Job, err error) {
 	d := r.catalog.Lookup(r.name)
 	if d == nil {
-		err = ErrNoIndex
+		err = indexapi.ErrNoIndex
 	} else if err = r.caller.Authorize(d); err == nil {
 		job, err = execute.NewJob(r.kind, d, r.args)
 	}
@@ -75,12 +63,12 @@ func (r *round) prepare() (job *execute.Job, err error) {
 	return job, err
 }
 
-func (r *round) attempt(t *task) (*Answer, error) {
+func (r *round) attempt(t *task) (*indexapi.Answer, error) {
 	job, err := r.prepare()
 	if err != nil {
 		return nil, err
 	}
-	timeout := DefaultTimeout
+	timeout := indexapi.DefaultTimeout
 	if job.Request != nil {
 		timeout = cmp.Or(job.Request.Timeout, timeout)
 	}
@@ -114,7 +102,7 @@ func (r *round) attempt(t *task) (*Answer, error) {
 		return nil, err
 	}
 	result, err := job.Merge(parts, max(r.config.Budget.Available()/3, t.held, reserveStep))
-	return &Answer{Job: job, Result: result}, err
+	return &indexapi.Answer{Job: job, Result: result}, err
 }
 
 // sharesOf returns the partitions that have the keys of a database.

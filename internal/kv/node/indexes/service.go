@@ -32,7 +32,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/router"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
-	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
 
 // Router routes calls.
@@ -84,22 +83,6 @@ func (s *Service) Tick(now int64) {
 	s.peers.sweep(now)
 	s.cursors.expire(now)
 }
-
-// Caller is the source of a command.
-type Caller struct {
-	Database int
-	// User owns the cursors that the command opens.
-	User string
-	// OnStandby allows a cluster that is not the primary to answer.
-	OnStandby bool
-	// Client, if it is set, ends the command by disconnecting.
-	Client *command.Client
-	// Authorize returns an error unless the caller may use an index.
-	Authorize func(*schema.Definition) error
-}
-
-// ErrNoIndex means that the caller's database has no index or alias of the given name.
-var ErrNoIndex = errors.New("no such index")
 
 // errRetry ends an attempt that has met a change of the cluster.
 var errRetry = errors.New(command.ClusterDown + " a partition's leader is unreachable, or the partitions kept changing: try again")

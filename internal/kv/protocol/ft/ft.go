@@ -8,14 +8,14 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/node/indexes"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
 
 // Session is a client of the indexes.
 type Session struct {
-	indexes.Caller
-	Service *indexes.Service
+	indexapi.Caller
+	Service indexapi.Service
 	// AuthorizeDeletion is like Caller.Authorize, for deleting the keys of an index.
 	AuthorizeDeletion func(*schema.Definition) error
 	// IsFull is set if the cluster has no memory for more data.
@@ -39,9 +39,9 @@ type verbatimError string
 
 func (e verbatimError) Error() string { return string(e) }
 
-// ifNoIndex gives indexes.ErrNoIndex the text that the clients of a command expect.
+// ifNoIndex gives indexapi.ErrNoIndex the text that the clients of a command expect.
 func ifNoIndex(err error, text string) error {
-	if errors.Is(err, indexes.ErrNoIndex) {
+	if errors.Is(err, indexapi.ErrNoIndex) {
 		return verbatimError(text)
 	}
 	return err
@@ -51,7 +51,7 @@ func ifNoIndex(err error, text string) error {
 func (s *Session) lookup(c schema.Catalog, name []byte) (*schema.Definition, error) {
 	d := c.Lookup(string(name))
 	if d == nil {
-		return nil, indexes.ErrNoIndex
+		return nil, indexapi.ErrNoIndex
 	}
 	return d, s.Authorize(d)
 }

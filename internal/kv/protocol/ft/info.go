@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/node/indexes"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
 	"github.com/ringkv/ringkv/internal/kv/search/query"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
@@ -58,7 +58,7 @@ func zeros(zero any, names string) (pairs []pair) {
 
 // Info is FT.INFO index.
 func Info(s *Session, args [][]byte, r *command.Reply) error {
-	return ifNoIndex(s.Service.Run(&s.Caller, execute.Summarize, string(args[1]), nil, func(a *indexes.Answer) {
+	return ifNoIndex(s.Service.Run(&s.Caller, execute.Summarize, string(args[1]), nil, func(a *indexapi.Answer) {
 		addValue(r, slices.Concat(describeDefinition(r, a.Definition), describeContent(a)))
 	}), unknownIndex)
 }
@@ -81,7 +81,7 @@ func describeDefinition(r *command.Reply, d *schema.Definition) []pair {
 	}
 }
 
-func describeContent(a *indexes.Answer) []pair {
+func describeContent(a *indexapi.Answer) []pair {
 	summary, failure, failedKey := a.Summary, "N/A", []byte("N/A")
 	if summary.Failures > 0 {
 		failure = string(summary.Failure)
@@ -162,7 +162,7 @@ var settings = []struct {
 	{"DEFAULT_DIALECT", 1},
 	{"MAXSEARCHRESULTS", query.MaxResults},
 	{"MINPREFIX", 1},
-	{"TIMEOUT", indexes.DefaultTimeout.Milliseconds()},
+	{"TIMEOUT", indexapi.DefaultTimeout.Milliseconds()},
 }
 
 // ConfigGet is FT.CONFIG GET pattern.

@@ -5,13 +5,13 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/node/indexes"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/search/arguments"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
 )
 
 // query runs a job whose command starts with the name of its index.
-func (s *Session) query(kind execute.Kind, args [][]byte, reply func(*indexes.Answer)) error {
+func (s *Session) query(kind execute.Kind, args [][]byte, reply func(*indexapi.Answer)) error {
 	if err := s.Service.Run(&s.Caller, kind, string(args[1]), args[2:], reply); err != nil {
 		return ifNoIndex(err, arguments.Shown(args[1])+": no such index")
 	}
@@ -20,7 +20,7 @@ func (s *Session) query(kind execute.Kind, args [][]byte, reply func(*indexes.An
 
 // Search is FT.SEARCH index query [option ...].
 func Search(s *Session, args [][]byte, r *command.Reply) error {
-	return s.query(execute.Search, args, func(a *indexes.Answer) {
+	return s.query(execute.Search, args, func(a *indexapi.Answer) {
 		parts := 1
 		if a.Request.WithScores {
 			parts++
@@ -46,7 +46,7 @@ func Search(s *Session, args [][]byte, r *command.Reply) error {
 }
 
 // addDocument adds the parts of a document, each after a call of label with its name in RESP3.
-func addDocument(r *command.Reply, a *indexes.Answer, d *execute.Document, label func(string)) {
+func addDocument(r *command.Reply, a *indexapi.Answer, d *execute.Document, label func(string)) {
 	label("id")
 	if r.Bulk(d.Key); a.Request.WithScores {
 		label("score")
@@ -83,7 +83,7 @@ func addResults(r *command.Reply, total, count int, addResult func(i int)) {
 
 // Aggregate is FT.AGGREGATE index query [step or option ...].
 func Aggregate(s *Session, args [][]byte, r *command.Reply) error {
-	return s.query(execute.Aggregate, args, func(a *indexes.Answer) {
+	return s.query(execute.Aggregate, args, func(a *indexapi.Answer) {
 		if a.Request.Cursor == nil {
 			addRows(r, a.Total, a.Rows)
 		} else {
@@ -133,7 +133,7 @@ func addRow(r *command.Reply, row execute.Row) {
 
 // CursorRead is FT.CURSOR READ index id [COUNT count].
 func CursorRead(s *Session, args [][]byte, r *command.Reply) error {
-	var read indexes.CursorRead
+	var read indexapi.CursorRead
 	list := arguments.NewReader(args[4:])
 	if list.Accept("COUNT") {
 		read.Count = list.Int(0, math.MaxInt32)
@@ -153,14 +153,14 @@ func CursorRead(s *Session, args [][]byte, r *command.Reply) error {
 
 // CursorDel is FT.CURSOR DEL index id.
 func CursorDel(s *Session, args [][]byte, r *command.Reply) error {
-	_, _, err := s.useCursor(args, indexes.CursorRead{Frees: true})
+	_, _, err := s.useCursor(args, indexapi.CursorRead{Frees: true})
 	if err == nil {
 		r.OK()
 	}
 	return err
 }
 
-func (s *Session) useCursor(args [][]byte, read indexes.CursorRead) (rows []execute.Row, next uint64, err error) {
+func (s *Session) useCursor(args [][]byte, read indexapi.CursorRead) (rows []execute.Row, next uint64, err error) {
 	if read.ID, err = strconv.ParseUint(string(args[3]), 10, 64); err != nil {
 		return nil, 0, verbatimError("Bad cursor ID")
 	}
@@ -173,7 +173,7 @@ func (s *Session) useCursor(args [][]byte, read indexes.CursorRead) (rows []exec
 
 // TagVals is FT.TAGVALS index field.
 func TagVals(s *Session, args [][]byte, r *command.Reply) error {
-	return s.query(execute.ListTags, args, func(a *indexes.Answer) {
+	return s.query(execute.ListTags, args, func(a *indexapi.Answer) {
 		r.Set(len(a.Tags))
 		for _, tag := range a.Tags {
 			r.BulkString(tag)

@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	ftcommands "github.com/ringkv/ringkv/internal/kv/commands/types/indexes"
-	"github.com/ringkv/ringkv/internal/kv/node/indexes"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/protocol/ft"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
@@ -61,7 +61,7 @@ func (c *conn) searchSession(spec *command.Spec, args [][]byte) *ft.Session {
 		return func(d *schema.Definition) error { return user.CheckPrefixes(database, spec, args, d.Prefixes, deletes) }
 	}
 	return &ft.Session{
-		Caller:  indexes.Caller{Database: database, User: user.Name(), OnStandby: c.readAny, Client: &c.client, Authorize: authorize(false)},
+		Caller:  indexapi.Caller{Database: database, User: user.Name(), OnStandby: c.readAny, Client: &c.client, Authorize: authorize(false)},
 		Service: o.Indexes, AuthorizeDeletion: authorize(true),
 		IsFull: spec.Flags&command.DenyOOM != 0 && o.DataHeadroom != nil && o.DataHeadroom() <= 0,
 	}

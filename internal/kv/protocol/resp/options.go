@@ -8,7 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
-	"github.com/ringkv/ringkv/internal/kv/node/indexes"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/protocol/sentinel"
 )
 
@@ -24,7 +24,7 @@ type Options struct {
 	// PubSub reaches the subscribers on other nodes. It is nil if there are no other nodes.
 	PubSub PubSub
 	// Indexes answers the FT commands. If nil, they are rejected.
-	Indexes *indexes.Service
+	Indexes indexapi.Service
 	// FirstFormat returns cluster.Map.FirstFormat, which selects the defaults of some settings. nil means the latest format.
 	FirstFormat func() int
 	// HasReplicas reports whether the node has a replica, from which Backend.Setting reads. nil means that it has.

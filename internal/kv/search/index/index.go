@@ -43,6 +43,7 @@ type Index struct {
 	extractor extractor
 	// pending holds the keys that have no entry yet, because making it would have held the store's lock for too long.
 	pending  map[string]bool
+	queue    []string // the pending keys in their order, and some that are no longer pending
 	scan     scan
 	reported Memory
 	isClosed bool
@@ -68,7 +69,7 @@ func New(c Config) *Index {
 }
 
 func (x *Index) clear() {
-	x.entries, x.pending = &entries{isText: textColumns(x.config.Definition)}, map[string]bool{}
+	x.entries, x.pending, x.queue = &entries{isText: textColumns(x.config.Definition)}, map[string]bool{}, nil
 }
 
 // Apply is a state.Subscriber.
@@ -127,7 +128,8 @@ func (x *Index) refresh(st *store.Store, key []byte, it store.Item) {
 // postpone leaves a key to a later step.
 func (x *Index) postpone(key []byte) {
 	x.entries.remove(key)
-	x.pending[string(key)] = true
+	name := string(key)
+	x.pending[name], x.queue = true, append(x.queue, name)
 }
 
 // unlock reports the changes since the index was locked.
@@ -140,7 +142,7 @@ func (x *Index) unlock() {
 		x.config.OnResize(Memory{now.Live - x.reported.Live, now.Garbage - x.reported.Garbage})
 		x.reported = now
 	}
-	hasWork := x.isScanning() || len(x.pending) > 0 || chooseMerge(x.entries.members) != nil
+	hasWork := x.isScanning() || len(x.queue) > 0 || chooseMerge(x.entries.members) != nil
 	if x.mu.Unlock(); hasWork {
 		x.config.OnWork()
 	}

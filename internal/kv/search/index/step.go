@@ -1,6 +1,8 @@
 package index
 
 import (
+	"slices"
+
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -51,13 +53,15 @@ func (x *Index) mergeSome() {
 // addPending indexes some of the pending keys, and reports whether it has tried all.
 func (x *Index) addPending() (isSettled bool, err error) {
 	x.mu.Lock()
-	keys := make([]string, 0, min(len(x.pending), fetchKeys))
-	for key := range x.pending {
-		if keys = append(keys, key); len(keys) == fetchKeys {
-			break
+	var keys []string
+	for ; len(x.queue) > 0 && len(keys) < fetchKeys; x.queue = x.queue[1:] {
+		if key := x.queue[0]; x.pending[key] && !slices.Contains(keys, key) {
+			keys = append(keys, key)
 		}
 	}
-	isSettled = len(keys) == len(x.pending)
+	if isSettled = len(x.queue) == 0; isSettled {
+		x.queue = nil
+	}
 	if x.mu.Unlock(); len(keys) == 0 {
 		return true, nil
 	}

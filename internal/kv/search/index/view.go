@@ -2,6 +2,7 @@ package index
 
 import (
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2"
@@ -112,7 +113,7 @@ func (x *Index) capture(v *View, st *store.Store) error {
 		parts[i].member = m.share()
 		v.parts = append(v.parts, &parts[i])
 	}
-	for key := range x.pending {
+	for _, key := range slices.Sorted(maps.Keys(x.pending)) {
 		v.unsettled = append(v.unsettled, []byte(key))
 	}
 	return nil
