@@ -85,6 +85,10 @@ func DecodeNumber(term []byte) float64 {
 	return math.Float64frombits(bits &^ (1 << 63))
 }
 
+func decodePoint(term []byte) record.Point {
+	return record.Point{Latitude: DecodeNumber(term), Longitude: DecodeNumber(term[numberBytes:])}
+}
+
 // extractor makes the entries of an index. It is not safe for concurrent use.
 type extractor struct {
 	definition *schema.Definition

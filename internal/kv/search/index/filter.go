@@ -31,13 +31,21 @@ func without(docs, others *roaring.Bitmap) *roaring.Bitmap {
 
 // keep returns the documents that pass a test.
 func keep(docs *roaring.Bitmap, passes func(doc uint32) bool) *roaring.Bitmap {
-	var kept []uint32
+	kept, keepsAll := make([]uint32, 0, 16), true
 	docs.Iterate(func(doc uint32) bool {
 		if passes(doc) {
 			kept = append(kept, doc)
+		} else {
+			keepsAll = false
 		}
 		return true
 	})
+	switch {
+	case keepsAll:
+		return docs
+	case len(kept) == 0:
+		return noDocs
+	}
 	return roaring.BitmapOf(kept...)
 }
 
@@ -105,32 +113,6 @@ func (f setFilter) estimate() int { return int(f.docs.GetCardinality()) }
 
 func (f setFilter) apply(candidates *roaring.Bitmap) *roaring.Bitmap {
 	return roaring.And(f.docs, candidates)
-}
-
-// andFilter matches what all its children match.
-type andFilter struct {
-	children  []filter
-	proximity *proximity // nil if the places of words do not matter
-	least     int        // of the children's estimates
-}
-
-func (f *andFilter) estimate() int { return f.least }
-
-func (f *andFilter) apply(candidates *roaring.Bitmap) *roaring.Bitmap {
-	if f.least == 0 {
-		return noDocs
-	}
-	selectiveFirst := slices.Clone(f.children)
-	slices.SortStableFunc(selectiveFirst, func(a, b filter) int { return a.estimate() - b.estimate() })
-	for _, child := range selectiveFirst {
-		if candidates = child.apply(candidates); candidates.IsEmpty() {
-			return noDocs
-		}
-	}
-	if f.proximity != nil {
-		return keep(candidates, f.proximity.holds)
-	}
-	return candidates
 }
 
 // orFilter matches what any of its children matches.

@@ -62,14 +62,7 @@ func (m *matcher) prepare(node query.Node) filter {
 	}
 	switch n := node.(type) {
 	case *query.And:
-		f := &andFilter{children: m.prepareAll(n.Children), least: unknown}
-		for _, child := range f.children {
-			f.least = min(f.least, child.estimate())
-		}
-		if n.Proximity != nil && f.least > 0 {
-			f.proximity = m.newProximity(*n.Proximity, f.children)
-		}
-		return f
+		return m.prepareAnd(n)
 	case *query.Or:
 		return newOrFilter(m.prepareAll(n.Children))
 	case *query.Not:
@@ -103,12 +96,16 @@ func (m *matcher) prepare(node query.Node) filter {
 func (m *matcher) prepareAll(nodes []query.Node) []filter {
 	filters := make([]filter, len(nodes))
 	for i, n := range nodes {
-		filters[i] = m.prepare(n)
-		if m.clauses++; m.clauses > maxUninterrupted {
-			filters[i] = interruptible{filters[i], m}
-		}
+		filters[i] = m.prepareClause(n)
 	}
 	return filters
+}
+
+func (m *matcher) prepareClause(n query.Node) filter {
+	if m.clauses++; m.clauses > maxUninterrupted {
+		return interruptible{m.prepare(n), m}
+	}
+	return m.prepare(n)
 }
 
 // maxUninterrupted is the number of clauses that are applied to a segment without asking whether the query should end.
@@ -223,7 +220,7 @@ func (m *matcher) prepareCircle(n *query.Circle) filter {
 	// A degree of longitude is shortest at the end that is nearer to the pole. The chord there is shorter than any path.
 	cosine := math.Cos(min(math.Abs(n.Center.Latitude)+reach, 90) * math.Pi / 180)
 	return newTermFilter(c, c.terms.where(numbersBetween(c, n.Center.Latitude-reach, n.Center.Latitude+reach), func(term []byte) bool {
-		p := record.Point{Latitude: DecodeNumber(term), Longitude: DecodeNumber(term[numberBytes:])}
+		p := decodePoint(term)
 		east := math.Abs(p.Longitude - n.Center.Longitude)
 		return min(east, 360-east)*cosine*2/math.Pi <= reach && p.MetersTo(n.Center) <= n.Meters
 	}))

@@ -21,17 +21,9 @@ const boundsBatch = 256
 // eachBound calls visit with the bounds of every code that one of the documents has.
 func (m *matcher) eachBound(d *query.Distance, docs *roaring.Bitmap, visit func(term uint32, lower, upper float64)) {
 	c := m.column(d.Field)
-	used := make([]uint64, c.terms.len/64+1) // reading the codes in their order is the fastest
-	docs.Iterate(func(doc uint32) bool {
-		for own := c.valuesOf(doc); own.first < own.end; own.first++ {
-			term := c.values.at(own.first)
-			used[term/64] |= 1 << (term % 64)
-		}
-		return true
-	})
 	var terms [boundsBatch]uint32
 	var lower, upper [boundsBatch]float64
-	for it := roaring.FromDense(used, false).ManyIterator(); m.goesOn(); {
+	for it := m.part.termsOf(c, docs).ManyIterator(); m.goesOn(); {
 		n := it.NextMany(terms[:])
 		if n == 0 {
 			return
@@ -41,6 +33,24 @@ func (m *matcher) eachBound(d *query.Distance, docs *roaring.Bitmap, visit func(
 			visit(term, lower[i], upper[i])
 		}
 	}
+}
+
+// termsOf returns the terms that any of the documents has. Reading codes in their order is the fastest.
+func (s *segment) termsOf(c *column, docs *roaring.Bitmap) *roaring.Bitmap {
+	if docs.GetCardinality() == uint64(s.keys.len) {
+		all := roaring.New()
+		all.AddRange(0, uint64(c.terms.len))
+		return all
+	}
+	used := make([]uint64, c.terms.len/64+1)
+	docs.Iterate(func(doc uint32) bool {
+		for own := c.valuesOf(doc); own.first < own.end; own.first++ {
+			term := c.values.at(own.first)
+			used[term/64] |= 1 << (term % 64)
+		}
+		return true
+	})
+	return roaring.FromDense(used, false)
 }
 
 // appendDocs appends those of the documents that have a term.
