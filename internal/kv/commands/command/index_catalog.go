@@ -36,7 +36,7 @@ func (c IndexCatalog) SaveTo(st *store.Store, database int) {
 // Tag identifies the catalog. The version alone would not, because a restore can take it back.
 func (c IndexCatalog) Tag() []byte { return c[:min(len(c), IndexCatalogTagBytes)] }
 
-// Content returns the encoded indexes, which is empty if there are none.
+// Content returns the encoded indexes. It is empty for a catalog without indexes.
 func (c IndexCatalog) Content() []byte { return c[len(c.Tag()):] }
 
 // Next returns the next version of the catalog.
@@ -52,7 +52,7 @@ func (c IndexCatalog) Next(content []byte) IndexCatalog {
 // IsHomeOf reports whether a store decides the changes of a database's catalog. The caller must hold the read lock.
 func IsHomeOf(st *store.Store, database int) bool { return st.Slots.Owns(ring.Anchor(database)) }
 
-// DropIndexes drops the search indexes of those of the databases whose home is this partition. A flush does that, as in Redis.
+// DropIndexes drops the search indexes of each of the databases whose home is this partition. A flush does that, as in Redis.
 func (c *Context) DropIndexes(databases DatabaseSet) {
 	for database := range ring.Databases {
 		if catalog := IndexCatalogOf(c.Store, database); len(catalog.Content()) > 0 && databases.Has(database) && IsHomeOf(c.Store, database) {

@@ -33,7 +33,7 @@ func (hs *inheritances) leave(child uint32, d *schema.Definition, h *index.Inher
 	hs.waiting[heir{child, d.Encoded()}] = inheritance{h, now}
 }
 
-// take returns nil if there is none.
+// take returns nil if nothing was left for the partition.
 func (hs *inheritances) take(partition uint32, d *schema.Definition) *index.Inheritance {
 	hs.mu.Lock()
 	defer hs.mu.Unlock()

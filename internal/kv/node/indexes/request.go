@@ -15,7 +15,7 @@ const searchRequest = "RINGKV.SEARCH"
 type request struct {
 	kind       execute.Kind
 	definition []byte
-	// tag is that of the catalog with the definition. Unless isConfirmed is set, that may be out of date.
+	// tag identifies the catalog with the definition. Unless isConfirmed is set, that may be out of date.
 	tag         []byte
 	isConfirmed bool
 	onStandby   bool

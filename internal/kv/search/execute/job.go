@@ -32,7 +32,7 @@ const (
 type Job struct {
 	Kind       Kind
 	Definition *schema.Definition
-	// Args follow the name of the index. They alias those of the caller.
+	// Args follow the name of the index. They alias the caller's arguments.
 	Args [][]byte
 	// Request is set for Search and Aggregate.
 	Request *query.Request

@@ -22,7 +22,7 @@ import (
 //	GEO       the latitude and the longitude of each point, likewise
 //	VECTOR    the code of each vector; see package vector
 
-// These columns precede those of the fields.
+// These columns precede the fields' columns.
 const (
 	expiryColumn      = iota // the key's expiry time
 	fieldExpiryColumn        // the earliest expiry time of a hash's fields

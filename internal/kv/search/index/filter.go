@@ -10,7 +10,7 @@ import (
 type filter interface {
 	// estimate returns an upper bound on the number of matches.
 	estimate() int
-	// apply returns those of the candidates that match.
+	// apply returns the candidates that match.
 	apply(candidates *roaring.Bitmap) *roaring.Bitmap
 }
 

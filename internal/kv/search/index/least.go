@@ -24,7 +24,7 @@ func (l *Least[T]) Add(item T) {
 	}
 }
 
-// Last returns an item that N others precede or equal, or false if there is none yet.
+// Last returns an upper bound on the N least items, or false before it has got that many.
 func (l *Least[T]) Last() (last T, ok bool) {
 	if !l.isFull {
 		return last, false

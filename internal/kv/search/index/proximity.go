@@ -11,7 +11,7 @@ const boundaryGap = 100
 
 // proximity tests the places of the words in an intersection. A child with several words is at the places of any of them.
 //
-// As in Redis, the places of each text field follow those of the one before. Unlike there, a phrase does not span fields.
+// As in Redis, the places of each text field continue from the previous field. Unlike in Redis, a phrase does not span fields.
 type proximity struct {
 	query.Proximity
 	matcher *matcher

@@ -19,7 +19,7 @@ import (
 // thus gets the same score in any partition.
 const k1, b = 1.2, 0.75
 
-// Statistics holds what scores need to know about all documents. Those of several partitions are added up.
+// Statistics holds what scores need to know about all documents. Add combines several partitions.
 type Statistics struct {
 	Documents int
 	// Lengths has the number of words in each field, and Frequencies the number of documents with each of Query.Words.

@@ -16,7 +16,7 @@ func hashOf(b []byte) uint64 { return maphash.Bytes(seed, b) }
 
 // segment is an immutable part of an index; see the package comment.
 type segment struct {
-	keys         dictionary // stored names; the number of a key is that of its document
+	keys         dictionary // stored names; a document has the number of its key
 	fingerprints []uint64   // the hash of each document's entry
 	columns      []*column
 

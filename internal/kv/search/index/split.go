@@ -22,7 +22,7 @@ type inheritedState struct {
 	unpruned []*member
 	next     uint32
 	share    float64
-	// revision is that of the split in the child, and 0 in the parent, which has missed no event.
+	// revision is the split's revision in the child, and 0 in the parent, which has missed no event.
 	revision uint64
 }
 

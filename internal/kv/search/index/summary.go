@@ -7,7 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
 
-// Summary counts the documents of a view. Those of several partitions are added up.
+// Summary counts the documents of a view. Add combines several partitions.
 type Summary struct {
 	Documents int
 	// Failures is the number of keys that are left out, because a value does not fit its field. FailedKey is the least of their stored

@@ -53,7 +53,7 @@ func (s *segment) termsOf(c *column, docs *roaring.Bitmap) *roaring.Bitmap {
 	return roaring.FromDense(used, false)
 }
 
-// appendDocs appends those of the documents that have a term.
+// appendDocs appends the documents in docs that have a term.
 func (c *column) appendDocs(dst []uint32, term uint32, docs *roaring.Bitmap) []uint32 {
 	for p := c.postingsOf(only(term)); p.first < p.end; p.first++ {
 		if doc := c.postings.at(p.first); docs.Contains(doc) {

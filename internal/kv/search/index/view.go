@@ -161,13 +161,13 @@ func (s *segment) withAny(column int) filter {
 	return newTermFilter(c, spans{{0, c.terms.len}})
 }
 
-// unexpired returns those of the documents that exist.
+// unexpired returns the documents in docs that exist.
 func (p *part) unexpired(docs *roaring.Bitmap) *roaring.Bitmap {
 	docs = without(docs, p.deleted)
 	return without(docs, p.expired.apply(docs))
 }
 
-// visible returns those of the documents that exist and are indexed.
+// visible returns the documents in docs that exist and are indexed.
 func (p *part) visible(docs *roaring.Bitmap) *roaring.Bitmap {
 	docs = p.unexpired(docs)
 	return without(docs, p.failed.apply(docs))

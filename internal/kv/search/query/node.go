@@ -145,7 +145,7 @@ type VectorRange struct {
 	Radius float64
 }
 
-// Distance is that of a document's closest vector in Field from the vector of the query.
+// Distance measures from the vector of the query to a document's closest vector in Field.
 type Distance struct {
 	Field *schema.Field
 	From  *vector.Query

@@ -76,7 +76,7 @@ func Parse(d *schema.Definition, src []byte, o Options) (*Query, error) {
 	return &p.query, nil
 }
 
-// searchable returns those of the fields in which words are looked up.
+// searchable filters fields down to the ones in which words are looked up.
 func (p *parser) searchable(fields []*schema.Field) []*schema.Field {
 	return slices.DeleteFunc(slices.Clone(fields), func(f *schema.Field) bool {
 		return f.Type != schema.Text || f.NoIndex || p.isIncluded != nil && !p.isIncluded[f.Number]

@@ -15,7 +15,7 @@ const (
 	MaxCatalogBytes = 4 << 20
 )
 
-// The errors of changes. Clients compare their texts with those of Redis.
+// The errors of changes. Clients compare their texts with Redis's.
 var (
 	ErrIndexExists  = errors.New("Index already exists") //nolint:staticcheck // see above
 	ErrAliasExists  = errors.New("Alias already exists") //nolint:staticcheck // see above

@@ -18,7 +18,7 @@ import (
 // The limits of a definition.
 const (
 	MaxFields = 1024
-	// MaxDefinitionBytes limits the arguments of FT.CREATE, together with those of later FT.ALTER commands.
+	// MaxDefinitionBytes limits the arguments of FT.CREATE, together with the fields that FT.ALTER has added.
 	MaxDefinitionBytes = 256 << 10
 	maxWeight          = 1e6
 )

@@ -20,7 +20,7 @@ var separators = func() (is [256]bool) {
 // IsSeparator reports whether a byte ends a word, unless it follows a backslash.
 func IsSeparator(c byte) bool { return separators[c] }
 
-// WordEnd returns the length of the word at the start of s, which is 0 if there is none.
+// WordEnd returns the length of the word at the start of s, or 0 if s starts with a separator.
 func WordEnd(s []byte) int {
 	i := 0
 	for ; i < len(s) && !separators[s[i]]; i++ {

@@ -43,7 +43,7 @@ type Probe struct {
 	Partition uint32
 	Database  int
 	Prefixes  []string
-	// Tag is that of the catalog that the caller has.
+	// Tag identifies the catalog that the caller has.
 	Tag []byte
 	// Transactions is ProbeResult.Transactions of an earlier probe, for which this one waits. Waiting for whichever transactions have
 	// locks might never end.
