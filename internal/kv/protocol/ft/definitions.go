@@ -42,7 +42,7 @@ func Create(s *Session, args [][]byte, r *command.Reply) error {
 	}
 	return s.change(r, func(c schema.Catalog) (schema.Catalog, error) {
 		if c.Lookup(d.Name) == nil && s.IsFull {
-			return c, errors.New(command.ErrOOM)
+			return c, verbatimError(command.ErrOOM)
 		}
 		return c.Add(d)
 	})

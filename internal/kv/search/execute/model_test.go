@@ -78,7 +78,8 @@ func blobOf(v []float64) string {
 
 // point is often near a pole or the antimeridian.
 func (m *model) point() record.Point {
-	return record.Point{Longitude: []float64{-179.9, 0, 179}[m.IntN(3)] + m.Float64(), Latitude: []float64{-85, 0, 60}[m.IntN(3)] + m.Float64()}
+	near := func(choices ...float64) float64 { return choices[m.IntN(len(choices))] + m.Float64() }
+	return record.Point{Longitude: near(-179.9, 0, 179), Latitude: near(-85, 0, 60)}
 }
 
 func (m *model) newDocument(key string) *modelDocument {

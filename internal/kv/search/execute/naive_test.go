@@ -36,7 +36,8 @@ func (s *naiveSearch) places(d *naiveDocument, f *schema.Field, boundary int) (w
 		if i > 0 {
 			words = append(words, make([]string, boundary)...)
 		}
-		words = append(words, slices.DeleteFunc(strings.Fields(strings.ToLower(value)), func(w string) bool { return s.definition.StopWords[w] })...)
+		all := strings.Fields(strings.ToLower(value))
+		words = append(words, slices.DeleteFunc(all, func(w string) bool { return s.definition.StopWords[w] })...)
 	}
 	return words
 }

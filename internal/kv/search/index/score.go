@@ -183,7 +183,7 @@ func (s *scorer) addWord(w *wordFilter, docs *roaring.Bitmap, weight float64) {
 	s.touched = s.touched[:0]
 }
 
-// count adds the occurrences of one term to frequency. It steps through the shorter of the postings and the matches, and searches the other.
+// count adds the occurrences of one term to frequency. It walks the shorter of the postings and the matches, and searches the other.
 func (s *scorer) count(c *column, postings span, weight float64) {
 	add := func(i int, posting uint32) {
 		if s.frequency[i] == 0 {

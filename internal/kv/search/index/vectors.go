@@ -63,7 +63,7 @@ func (c *column) appendDocs(dst []uint32, term uint32, docs *roaring.Bitmap) []u
 	return dst
 }
 
-// Measure returns the exact distance of a record, or false if it has no valid vector. It decodes into *buf, and keeps that for the next call.
+// Measure returns the exact distance of a record, or false if it has no valid vector. It decodes into *buf, for reuse.
 func Measure(r *record.Record, d *query.Distance, buf *[]float64) (distance float64, ok bool) {
 	distance = math.Inf(1)
 	err := r.EachVector(d.Field, buf, func(v []float64) { distance, ok = min(distance, d.From.Distance(v)), true })
