@@ -35,7 +35,7 @@ var setMutants = []mutant{
 	{
 		name: "resolve splits against the old slots", breaks: "a backup can follow splits that the map has not confirmed",
 		file: "internal/kv/recovery/backup/snapshot_set.go", in: "func (set *SnapshotSet) resolveHistory(",
-		old: "slots = set.slotMap() //", new: "//",
+		old: "slots = set.SlotMap() //", new: "//",
 		killers: []killer{{nodeTests, "TestPointInTimeRecoveryAcrossMerges"}},
 	},
 }

@@ -129,6 +129,9 @@ func (f *Findings) checkIndexes(s indexSet, r *Rules) {
 			f.other = append(f.other, index+". Skip with --skip-types module")
 		}
 	}
+	if s.mayHaveOthers && !r.SkipTypes[Indexes] {
+		f.IndexWarnings = append(f.IndexWarnings, "The source's user may not run FT._LIST, so any search indexes are not copied.")
+	}
 	if s.lacksAliases && len(f.Indexes) > 0 {
 		f.IndexWarnings = append(f.IndexWarnings, "The source cannot list the aliases of search indexes. If you use any, run FT.ALIASADD again.")
 	}

@@ -23,6 +23,8 @@ type indexSet struct {
 	unreadable error
 	// lacksAliases is set if the server cannot list the aliases of an index.
 	lacksAliases bool
+	// mayHaveOthers is set if the user may not list the indexes of a server.
+	mayHaveOthers bool
 }
 
 type sourceIndex struct {
@@ -47,6 +49,7 @@ func indexesOf(s Source) indexSet {
 func (s *indexSet) add(other indexSet) {
 	s.all, s.isListed = append(s.all, other.all...), s.isListed || other.isListed
 	s.unreadable, s.lacksAliases = cmp.Or(s.unreadable, other.unreadable), s.lacksAliases || other.lacksAliases
+	s.mayHaveOthers = s.mayHaveOthers || other.mayHaveOthers
 }
 
 // resolve returns the indexes to create in the cluster, and describes those that cannot be created.

@@ -37,6 +37,8 @@ func (r *reader) indexes(ctx context.Context) (s indexSet, err error) {
 	defer cancel()
 	if _, err = r.conn.Do(ctx, "FT._LIST"); isUnsupported(err) {
 		return s, nil
+	} else if hasText(err, "noperm") { // most servers have no index, so that must not stop an import
+		return indexSet{mayHaveOthers: true}, nil
 	} else if err == nil {
 		err = r.addIndexes(ctx, &s)
 	}

@@ -164,6 +164,9 @@ func TestIndexesThatCannotBeRecreatedAreReported(t *testing.T) {
 		require.Empty(t, f.Blockers())
 		require.Empty(t, f.Indexes)
 	}
+	f := findIndexes(t, map[string]string{"INFO": "redis_version:8.0.0", "FT._LIST": "-NOPERM"}, Rules{})
+	require.Empty(t, f.Blockers(), "a user that was made for an import without indexes still works")
+	require.Contains(t, strings.Join(f.IndexWarnings, "\n"), "may not run FT._LIST")
 }
 
 func TestLoggedIndexCommandsAreReplayed(t *testing.T) {

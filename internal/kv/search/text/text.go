@@ -70,6 +70,8 @@ func AppendLower(dst, s []byte) []byte {
 			var r rune
 			if r, size = utf8.DecodeRune(s[i:]); size == 1 {
 				dst = append(dst, c)
+			} else if r == 'ς' { // the other lower case of Σ
+				dst = append(dst, "σ"...)
 			} else {
 				dst = utf8.AppendRune(dst, unicode.ToLower(r))
 			}

@@ -18,6 +18,7 @@ func TestWords(t *testing.T) {
 		"Hello, WORLD!":           {"hello", "world"},
 		"a_b c-d 3.14 it's":       {"a_b", "c", "d", "3", "14", "it", "s"},
 		`a\-b c\ d e\\ f\_g h\i\`: {"a-b", "c d", `e\`, "f_g", `h\i\`},
+		"ΟΔΟΣ οδος":               {"οδοσ", "οδοσ"},
 		"ÉCOLE 中文 A\xffB":         {"école", "中文", "a\xffb"},
 	} {
 		var words []string
