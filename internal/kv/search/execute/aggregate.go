@@ -1,6 +1,7 @@
 package execute
 
 import (
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/search/aggregate"
 	"github.com/ringkv/ringkv/internal/kv/search/query"
 	"github.com/ringkv/ringkv/internal/kv/search/record"
@@ -21,7 +22,8 @@ func newPipeline(r *query.Request) *pipeline {
 func (p *pipeline) add(rows []row) error {
 	in := &p.input
 	for i := range rows {
-		in.Key, in.Rank, in.Values, in.All = rows[i].Key, -rows[i].Score, in.Values[:0], in.All[:0]
+		_, in.Key = ring.ParseStoredKey(rows[i].Key)
+		in.Rank, in.Values, in.All = -rows[i].Score, in.Values[:0], in.All[:0]
 		if p.request.Nearest != nil {
 			in.Rank = rows[i].Distance
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
 	"github.com/ringkv/ringkv/internal/kv/search/index"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -224,6 +225,29 @@ func TestSlopSpansFieldsButAPhraseDoesNot(t *testing.T) {
 	require.Equal(t, []string{"0"}, c.search(`"king henry"`, "NOCONTENT"))
 	require.Equal(t, []string{"1", "near"}, c.search("henry king", "NOCONTENT", "SLOP", "1"))
 	require.Equal(t, []string{"2", "far", "near"}, c.search("king henry", "NOCONTENT", "SLOP", "2", "INORDER"))
+}
+
+func TestOrderOfTiesDoesNotDependOnKeyGroups(t *testing.T) {
+	grouped, err := ring.Grouped("k:*:")
+	require.NoError(t, err)
+	require.NotNil(t, grouped.Group([]byte("k:1:1")))
+	results := func(layout ring.Layout) [][]string {
+		c := newCluster(t, "i SCHEMA n NUMERIC t TEXT v VECTOR FLAT 6 TYPE FLOAT32 DIM 1 DISTANCE_METRIC L2")
+		c.split(c.partitions[0])
+		for i := range 300 {
+			key := layout.AppendStoredKey(nil, 0, fmt.Appendf(nil, []string{"k:%d:%d", "k:%d-%d"}[i%2], i%37, i))
+			if c.write("hset", string(key), "n", "1", "t", "word", "v", blobOf([]float64{1})); i%20 == 0 {
+				c.settle()
+				c.search("*") // which makes segments to merge
+			}
+		}
+		return [][]string{
+			c.search("*", "NOCONTENT"), c.search("word", "NOCONTENT"), c.search("*", "NOCONTENT", "SORTBY", "n", "DESC"),
+			c.search("*=>[KNN 10 @v $v]", "NOCONTENT", "PARAMS", "2", "v", blobOf([]float64{0})),
+			c.aggregate("*", "LOAD", "1", "__key", "LIMIT", "0", "10"),
+		}
+	}
+	require.Equal(t, results(ring.Spread), results(grouped))
 }
 
 func TestMergeRefusesTruncatedParts(t *testing.T) {

@@ -135,7 +135,7 @@ func orderOf(r *query.Request) func(a, b row) int {
 		return func(a, b row) int { return index.CompareDistances(a.Hit, b.Hit) }
 	}
 	if r.Sort == nil {
-		return func(a, b row) int { return cmp.Or(cmp.Compare(b.Score, a.Score), bytes.Compare(a.Key, b.Key)) }
+		return func(a, b row) int { return cmp.Or(cmp.Compare(b.Score, a.Score), index.CompareKeys(a.Key, b.Key)) }
 	}
 	return func(a, b row) int {
 		order := bytes.Compare(a.order, b.order)
@@ -145,7 +145,7 @@ func orderOf(r *query.Request) func(a, b row) int {
 		case b.hasOrder && !a.hasOrder:
 			return 1
 		case order == 0:
-			return bytes.Compare(a.Key, b.Key)
+			return index.CompareKeys(a.Key, b.Key)
 		case r.Sort.Descending:
 			return -order
 		}

@@ -64,11 +64,12 @@ func (b *buffer) seal(isText []bool) *segment {
 	if len(live) == 0 {
 		return nil
 	}
-	names := newTermList(len(live), 0)
+	stored, names := newTermList(len(live), 0), newTermList(len(live), 0)
 	for _, item := range live {
-		names.add(b.data[item.key:item.entry])
+		stored.add(b.data[item.key:item.entry])
+		names.add(nameOf(b.data[item.key:item.entry]))
 	}
-	keys, docs := names.sorted()
+	keys, docs := stored.sortedBy(&names)
 	entries, fingerprints := make([][]byte, len(live)), make([]uint64, len(live))
 	for i, item := range live {
 		entries[docs[i]], fingerprints[docs[i]] = b.data[item.entry:item.end], item.fingerprint
@@ -149,7 +150,7 @@ func (b *columnBuilder) slot(term []byte) *uint32 {
 }
 
 func (b *columnBuilder) finish(isText bool) *column {
-	terms, numbers := b.terms.sorted()
+	terms, numbers := b.terms.sortedBy(&b.terms)
 	for i, term := range b.values {
 		b.values[i] = numbers[term]
 	}

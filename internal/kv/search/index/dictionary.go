@@ -84,24 +84,25 @@ func (l *termList) dictionary() dictionary {
 	return dictionary{data: data, offsets: packInts(l.offsets), len: l.len()}
 }
 
-// sorted returns the dictionary of distinct terms that are in any order, and the new number of each.
-func (l *termList) sorted() (dictionary, []uint32) {
+// sortedBy returns the dictionary of distinct terms that are in any order, and the new number of each. sortKeys has an element for each
+// term, and may be l itself.
+func (l *termList) sortedBy(sortKeys *termList) (dictionary, []uint32) {
 	type item struct {
 		head uint64 // decides most comparisons
 		n    uint32
 	}
-	shared := l.sharedPrefix()
+	shared := sortKeys.sharedPrefix()
 	items := make([]item, l.len())
 	for n := range l.len() {
 		var head [8]byte
-		copy(head[:], l.at(n)[shared:])
+		copy(head[:], sortKeys.at(n)[shared:])
 		items[n] = item{binary.BigEndian.Uint64(head[:]), n}
 	}
 	slices.SortFunc(items, func(a, b item) int {
 		if a.head != b.head {
 			return cmp.Compare(a.head, b.head)
 		}
-		return bytes.Compare(l.at(a.n), l.at(b.n))
+		return bytes.Compare(sortKeys.at(a.n), sortKeys.at(b.n))
 	})
 	ordered, numbers := newTermList(len(items), len(l.data)), make([]uint32, len(items))
 	for i, it := range items {
@@ -129,8 +130,8 @@ func (l *termList) sharedPrefix() int {
 const dropped = math.MaxUint32
 
 // mergeDictionaries returns the union of dictionaries. numbers has an element for each of their terms. It leaves out the terms for which
-// that is dropped, and sets it to the new number for the others.
-func mergeDictionaries(inputs []*dictionary, numbers [][]uint32) dictionary {
+// that is dropped, and sets it to the new number for the others. compare is the order of the inputs.
+func mergeDictionaries(inputs []*dictionary, numbers [][]uint32, compare func(a, b []byte) int) dictionary {
 	type cursor struct {
 		term     []byte
 		input, n uint32
@@ -144,7 +145,7 @@ func mergeDictionaries(inputs []*dictionary, numbers [][]uint32) dictionary {
 			return
 		}
 		c, i := cursor{inputs[input].at(n), input, n}, len(queue)
-		for queue = append(queue, c); i > 0 && bytes.Compare(queue[i-1].term, c.term) < 0; i-- {
+		for queue = append(queue, c); i > 0 && compare(queue[i-1].term, c.term) < 0; i-- {
 			queue[i] = queue[i-1]
 		}
 		queue[i] = c

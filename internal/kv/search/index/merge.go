@@ -1,6 +1,7 @@
 package index
 
 import (
+	"bytes"
 	"math/bits"
 	"slices"
 
@@ -75,7 +76,7 @@ func (g *merge) mergeKeys() dictionary {
 		}
 		dictionaries, g.docs = append(dictionaries, &in.keys), append(g.docs, docs)
 	}
-	keys := mergeDictionaries(dictionaries, g.docs) // a key is live in only one segment
+	keys := mergeDictionaries(dictionaries, g.docs, CompareKeys) // a key is live in only one segment
 	g.sources = make([]source, keys.len)
 	for input, docs := range g.docs {
 		for doc, merged := range docs {
@@ -96,7 +97,7 @@ func (g *merge) mergeColumn(n int, isText bool) *column {
 	if count == 0 {
 		return emptyColumn
 	}
-	terms := mergeDictionaries(dictionaries, numbers)
+	terms := mergeDictionaries(dictionaries, numbers, bytes.Compare)
 	starts, values := make([]uint32, 1, len(g.sources)+1), make([]uint32, 0, count)
 	for _, from := range g.sources {
 		c, renumbered := g.inputs[from.input].columns[n], numbers[from.input]

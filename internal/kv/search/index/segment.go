@@ -7,6 +7,8 @@ import (
 	"unsafe"
 
 	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // seed keeps clients from choosing keys or values with the same hash.
@@ -14,9 +16,17 @@ var seed = maphash.MakeSeed()
 
 func hashOf(b []byte) uint64 { return maphash.Bytes(seed, b) }
 
+// CompareKeys orders the stored keys of a database by the names that clients know, so that key groups do not change any result.
+func CompareKeys(a, b []byte) int { return bytes.Compare(nameOf(a), nameOf(b)) }
+
+func nameOf(stored []byte) []byte {
+	_, name := ring.ParseStoredKey(stored)
+	return name
+}
+
 // segment is an immutable part of an index; see the package comment.
 type segment struct {
-	keys         dictionary // stored names; a document has the number of its key
+	keys         dictionary // stored names, in the order of CompareKeys; a document has the number of its key
 	fingerprints []uint64   // the hash of each document's entry
 	columns      []*column
 

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"bytes"
 	"iter"
 
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
@@ -10,8 +9,8 @@ import (
 // Summary counts the documents of a view. Add combines several partitions.
 type Summary struct {
 	Documents int
-	// Failures is the number of keys that are left out, because a value does not fit its field. FailedKey is the least of their stored
-	// names, and Failure says what is wrong with it.
+	// Failures is the number of keys that are left out, because a value does not fit its field. FailedKey is the stored name of the
+	// first, and Failure says what is wrong with it.
 	Failures  int
 	FailedKey []byte
 	Failure   []byte
@@ -21,7 +20,7 @@ type Summary struct {
 
 // Add adds the summary of other documents.
 func (s *Summary) Add(other Summary) {
-	if other.Failures > 0 && (s.Failures == 0 || bytes.Compare(other.FailedKey, s.FailedKey) < 0) {
+	if other.Failures > 0 && (s.Failures == 0 || CompareKeys(other.FailedKey, s.FailedKey) < 0) {
 		s.FailedKey, s.Failure = other.FailedKey, other.Failure
 	}
 	s.Documents, s.Failures, s.Bytes = s.Documents+other.Documents, s.Failures+other.Failures, s.Bytes+other.Bytes

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"bytes"
 	"cmp"
 	"math"
 	"slices"
@@ -120,7 +119,7 @@ func (f *rangeFilter) apply(candidates *roaring.Bitmap) *roaring.Bitmap {
 
 // CompareDistances orders hits by distance, and then by key.
 func CompareDistances(a, b Hit) int {
-	return cmp.Or(cmp.Compare(a.Distance, b.Distance), bytes.Compare(a.Key, b.Key))
+	return cmp.Or(cmp.Compare(a.Distance, b.Distance), CompareKeys(a.Key, b.Key))
 }
 
 // Nearest returns the n closest of the matches in order, and the number of matches that have a vector.
