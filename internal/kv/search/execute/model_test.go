@@ -56,6 +56,9 @@ func (m *model) sentence() string {
 	for i := range words {
 		words[i] = m.pick(vocabulary...)
 	}
+	if len(words) > 0 && m.IntN(12) == 0 {
+		words[0] += strings.Repeat(" ", 32<<10) // which sends the document through the backlog
+	}
 	return strings.Join(words, " ")
 }
 

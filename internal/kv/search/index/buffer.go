@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/search/wire"
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
 
 // A buffer is sealed at either of these sizes, which takes about a millisecond of a write.
@@ -57,8 +57,8 @@ func (b *buffer) remove(item *bufferedEntry, hash uint64) {
 	delete(b.byHash, hash)
 }
 
-// seal empties the buffer, and returns its entries as a segment, or nil if it had none. isText is the result of textColumns.
-func (b *buffer) seal(isText []bool) *segment {
+// seal empties the buffer, and returns its entries as a segment, or nil if it had none.
+func (b *buffer) seal(d *schema.Definition) *segment {
 	defer b.reset()
 	live := slices.DeleteFunc(b.items, func(item bufferedEntry) bool { return !item.isLive })
 	if len(live) == 0 {
@@ -74,7 +74,7 @@ func (b *buffer) seal(isText []bool) *segment {
 	for i, item := range live {
 		entries[docs[i]], fingerprints[docs[i]] = b.data[item.entry:item.end], item.fingerprint
 	}
-	return newSegment(keys, fingerprints, buildColumns(entries, isText))
+	return newSegment(keys, fingerprints, buildColumns(d, entries))
 }
 
 // reset keeps the memory of a buffer that has filled up with small entries, because more are likely to follow.
@@ -85,27 +85,6 @@ func (b *buffer) reset() {
 	}
 	b.data, b.items = b.data[:0], b.items[:0]
 	clear(b.byHash)
-}
-
-// buildColumns returns the columns of the documents with the given entries.
-func buildColumns(entries [][]byte, isText []bool) []*column {
-	builders := make([]*columnBuilder, len(isText))
-	for doc, entry := range entries {
-		for r := wire.NewReader(entry); r.More(); {
-			n := r.Int()
-			if builders[n] == nil {
-				builders[n] = newColumnBuilder(len(entries))
-			}
-			builders[n].add(doc, r.Bytes())
-		}
-	}
-	columns := make([]*column, len(isText))
-	for n, b := range builders {
-		if columns[n] = emptyColumn; b != nil {
-			columns[n] = b.finish(isText[n])
-		}
-	}
-	return columns
 }
 
 // columnBuilder numbers terms as they first appear, and sorts them at the end.

@@ -18,6 +18,8 @@
 // A write marks the key's old document as deleted and buffers the new one, so it needs no old value. If no indexed field has changed,
 // it does neither. Step merges segments in the background, which drops the deleted documents.
 //
+// A document with long fields goes to a backlog instead of the buffer. Step or the next query seals it, without any lock.
+//
 // # Queries
 //
 // A View has the segments of one instant, so a query runs without any lock. It reads the values that it returns from the store. If one

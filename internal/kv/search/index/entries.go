@@ -1,12 +1,17 @@
 package index
 
-import "slices"
+import (
+	"slices"
 
-// entries holds at most one entry for each key, in segments and a buffer. It is not safe for concurrent use.
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
+)
+
+// entries holds at most one entry for each key, in segments, a buffer and a backlog. It is not safe for concurrent use.
 type entries struct {
-	isText  []bool    // the result of textColumns
-	members []*member // none is without live documents
-	buffer  buffer
+	definition *schema.Definition
+	members    []*member // none is without live documents
+	buffer     buffer
+	backlog    backlog
 }
 
 // put sets the entry of a key.
@@ -15,7 +20,9 @@ func (es *entries) put(key, entry []byte) {
 	if es.removeUnless(key, hash, fingerprint) {
 		return
 	}
-	if es.buffer.add(key, hash, entry, fingerprint); es.buffer.isFull() {
+	if len(entry) >= minLongEntry {
+		es.backlog.add(es.definition, key, entry, fingerprint)
+	} else if es.buffer.add(key, hash, entry, fingerprint); es.buffer.isFull() {
 		es.seal()
 	}
 }
@@ -25,6 +32,12 @@ func (es *entries) remove(key []byte) { es.removeUnless(key, hashOf(key), 0) }
 
 // removeUnless removes the entry of a key, unless that has the given fingerprint. It reports whether the entry was kept.
 func (es *entries) removeUnless(key []byte, hash, fingerprint uint64) (isKept bool) {
+	if e := es.backlog.find(key); e != nil {
+		if isKept = e.fingerprint == fingerprint; !isKept {
+			es.backlog.remove(e)
+		}
+		return isKept
+	}
 	item, collides := es.buffer.find(key, hash)
 	switch {
 	case collides:
@@ -55,9 +68,24 @@ func (es *entries) seal() {
 	if len(es.buffer.items) == 0 {
 		return
 	}
-	if s := es.buffer.seal(es.isText); s != nil {
+	if s := es.buffer.seal(es.definition); s != nil {
 		es.members = append(es.members, newMember(s))
 	}
+}
+
+// snapshot is the content of entries at one instant.
+type snapshot struct {
+	parts []part
+	long  []*longEntry
+}
+
+func (es *entries) snapshot() snapshot {
+	es.seal()
+	s := snapshot{parts: make([]part, len(es.members)), long: es.backlog.all()}
+	for i, m := range es.members {
+		s.parts[i].member = m.share()
+	}
+	return s
 }
 
 // replace puts the result of a merge in the place of its inputs.
@@ -69,7 +97,7 @@ func (es *entries) replace(inputs []*member, result *member) {
 }
 
 func (es *entries) memory() Memory {
-	total := Memory{Live: int64(es.buffer.size())}
+	total := Memory{Live: int64(es.buffer.size() + es.backlog.size)}
 	for _, m := range es.members {
 		live := m.liveBytes()
 		total.Live, total.Garbage = total.Live+int64(live), total.Garbage+int64(m.size-live)

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -21,6 +20,8 @@ import (
 //	NUMERIC   each number, as AppendNumber encodes it
 //	GEO       the latitude and the longitude of each point, likewise
 //	VECTOR    the code of each vector; see package vector
+//
+// For TAG and TEXT, an entry still has the whole strings. The analyzer divides them when it is sealed.
 
 // These columns precede the fields' columns.
 const (
@@ -41,20 +42,23 @@ func sortColumn(f *schema.Field) int {
 	return fieldColumn(f) + 1
 }
 
-// textColumns returns an element for each column of an index, which is true for those with words.
-func textColumns(d *schema.Definition) []bool {
-	isText := make([]bool, firstFieldColumn+2*len(d.Fields))
-	for _, f := range d.Fields {
-		isText[fieldColumn(f)] = f.Type == schema.Text
+func columnCount(d *schema.Definition) int { return firstFieldColumn + 2*len(d.Fields) }
+
+// fieldOf is the inverse of fieldColumn. It returns nil for the other columns.
+func fieldOf(d *schema.Definition, column int) *schema.Field {
+	if n := column - firstFieldColumn; n >= 0 && n%2 == 0 {
+		return d.Fields[n/2]
 	}
-	return isText
+	return nil
+}
+
+func isTextColumn(d *schema.Definition, column int) bool {
+	f := fieldOf(d, column)
+	return f != nil && f.Type == schema.Text
 }
 
 // HasSortValue reports whether the index holds what Hit.SortValue returns for a field.
 func HasSortValue(f *schema.Field) bool { return f.Type == schema.Numeric || f.Sortable }
-
-// valueBoundary keeps a phrase from spanning two strings. No word is empty.
-var valueBoundary = []byte{}
 
 // The marks.
 const (
@@ -106,9 +110,6 @@ const maxKeptEntry = 64 << 10
 
 // extract returns the entry of a key, without the hash fields that have expired at now. It is valid until the next call.
 func (e *extractor) extract(st *store.Store, key []byte, it store.Item, now int64) []byte {
-	if cap(e.entry.Buf) > maxKeptEntry {
-		*e = extractor{definition: e.definition}
-	}
 	e.entry.Buf = e.entry.Buf[:0]
 	if it.ExpireAt != 0 {
 		e.addNumber(expiryColumn, float64(it.ExpireAt))
@@ -127,7 +128,11 @@ func (e *extractor) extract(st *store.Store, key []byte, it store.Item, now int6
 	}
 	e.record = record.Record{} // it and the values would keep parts of the store in memory
 	clear(e.values[:cap(e.values)])
-	return e.entry.Buf
+	entry := e.entry.Buf
+	if cap(entry) > maxKeptEntry {
+		*e = extractor{definition: e.definition}
+	}
+	return entry
 }
 
 func (e *extractor) add(column int, term []byte) {
@@ -143,10 +148,6 @@ func (e *extractor) addBuilt(column int, term []byte) {
 
 func (e *extractor) addNumber(column int, n float64) { e.addBuilt(column, AppendNumber(e.term[:0], n)) }
 
-func (e *extractor) addMark(mark byte, f *schema.Field) {
-	e.addBuilt(markColumn, appendMark(e.term[:0], mark, f))
-}
-
 func (e *extractor) addField(f *schema.Field) (err error) {
 	count := 0
 	if f.Type == schema.Vector {
@@ -159,7 +160,7 @@ func (e *extractor) addField(f *schema.Field) (err error) {
 		count, err = len(e.values), e.addValues(f)
 	}
 	if count == 0 && f.IndexMissing {
-		e.addMark(markMissing, f)
+		e.addBuilt(markColumn, appendMark(e.term[:0], markMissing, f))
 	}
 	return err
 }
@@ -168,7 +169,7 @@ func (e *extractor) addValues(f *schema.Field) error {
 	if f.Sortable && f.Type != schema.Numeric && len(e.values) > 0 {
 		e.addBuilt(sortColumn(f), AppendSortText(e.term[:0], f, e.values[0].Text))
 	}
-	for i, v := range e.values {
+	for _, v := range e.values {
 		switch {
 		case f.Type == schema.Numeric:
 			e.addNumber(fieldColumn(f), v.Number)
@@ -179,13 +180,8 @@ func (e *extractor) addValues(f *schema.Field) error {
 				return err
 			}
 			e.addBuilt(fieldColumn(f), AppendNumber(AppendNumber(e.term[:0], p.Latitude), p.Longitude))
-		case f.Type == schema.Tag:
-			e.addTags(f, v.Text)
 		default:
-			if i > 0 {
-				e.add(fieldColumn(f), valueBoundary)
-			}
-			e.addWords(f, v.Text)
+			e.add(fieldColumn(f), v.Text)
 		}
 	}
 	return nil
@@ -197,35 +193,4 @@ func AppendSortText(dst []byte, f *schema.Field, value []byte) []byte {
 		return append(dst, value...)
 	}
 	return text.AppendLower(dst, value)
-}
-
-func (e *extractor) addTags(f *schema.Field, value []byte) {
-	for more := true; more; {
-		tag := value
-		if more = f.Separator != 0; more {
-			tag, value, more = bytes.Cut(value, []byte{f.Separator})
-		}
-		switch tag = bytes.TrimFunc(tag, isBlank); {
-		case len(tag) == 0 && f.IndexEmpty:
-			e.addMark(markEmpty, f)
-		case len(tag) == 0:
-		case f.CaseSensitive:
-			e.add(fieldColumn(f), tag)
-		default:
-			e.addBuilt(fieldColumn(f), text.AppendLower(e.term[:0], tag))
-		}
-	}
-}
-
-func isBlank(c rune) bool { return c == ' ' || '\t' <= c && c <= '\r' }
-
-func (e *extractor) addWords(f *schema.Field, value []byte) {
-	if len(value) == 0 && f.IndexEmpty {
-		e.addMark(markEmpty, f)
-	}
-	for word := range text.Words(value) {
-		if !e.definition.StopWords[string(word)] {
-			e.add(fieldColumn(f), word)
-		}
-	}
 }

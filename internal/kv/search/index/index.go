@@ -1,6 +1,7 @@
 package index
 
 import (
+	"bytes"
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -69,7 +70,7 @@ func New(c Config) *Index {
 }
 
 func (x *Index) clear() {
-	x.entries, x.pending, x.queue = &entries{isText: textColumns(x.config.Definition)}, map[string]bool{}, nil
+	x.entries, x.pending, x.queue = &entries{definition: x.config.Definition}, map[string]bool{}, nil
 }
 
 // Apply is a state.Subscriber.
@@ -87,6 +88,7 @@ func (x *Index) Apply(st *store.Store, events []store.Event) {
 		}
 		switch {
 		case !x.scan.hasBegun:
+		case isOfOneKey && i > 0 && events[i-1].Kind.IsOfOneKey() && bytes.Equal(events[i-1].Key, e.Key): // its entry is current
 		case isOfOneKey:
 			it, _ := st.Head(e.Key)
 			x.refresh(st, e.Key, it)
@@ -107,8 +109,9 @@ func (x *Index) Apply(st *store.Store, events []store.Event) {
 	}
 }
 
-// refresh updates the entry of a key. it is the result of Store.Head. Expiry is left to the queries, so the index never depends on a clock.
-func (x *Index) refresh(st *store.Store, key []byte, it store.Item) {
+// refresh updates the entry of a key, and returns its size. it is the result of Store.Head. Expiry is left to the queries, so the index
+// never depends on a clock.
+func (x *Index) refresh(st *store.Store, key []byte, it store.Item) (size int) {
 	if len(x.pending) > 0 {
 		delete(x.pending, string(key))
 	}
@@ -121,8 +124,10 @@ func (x *Index) refresh(st *store.Store, key []byte, it store.Item) {
 	case it.HasTrees():
 		x.entries.put(key, entry)
 	default:
-		x.entries.put(key, x.extractor.extract(st, key, it, 0))
+		entry = x.extractor.extract(st, key, it, 0)
+		x.entries.put(key, entry)
 	}
+	return len(entry)
 }
 
 // postpone leaves a key to a later step.
@@ -142,7 +147,7 @@ func (x *Index) unlock() {
 		x.config.OnResize(Memory{now.Live - x.reported.Live, now.Garbage - x.reported.Garbage})
 		x.reported = now
 	}
-	hasWork := x.isScanning() || len(x.queue) > 0 || chooseMerge(x.entries.members) != nil
+	hasWork := x.isScanning() || len(x.queue) > 0 || x.entries.backlog.size > 0 || chooseMerge(x.entries.members) != nil
 	if x.mu.Unlock(); hasWork {
 		x.config.OnWork()
 	}

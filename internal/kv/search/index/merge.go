@@ -6,6 +6,8 @@ import (
 	"slices"
 
 	"github.com/RoaringBitmap/roaring/v2"
+
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
 
 const (
@@ -53,16 +55,16 @@ type merge struct {
 
 type source struct{ input, doc uint32 }
 
-// run needs no lock. isText is the result of textColumns.
-func (g *merge) run(isText []bool) *segment {
+// run needs no lock.
+func (g *merge) run(d *schema.Definition) *segment {
 	keys := g.mergeKeys()
 	fingerprints := make([]uint64, len(g.sources))
 	for doc, from := range g.sources {
 		fingerprints[doc] = g.inputs[from.input].fingerprints[from.doc]
 	}
-	columns := make([]*column, len(isText))
+	columns := make([]*column, columnCount(d))
 	for n := range columns {
-		columns[n] = g.mergeColumn(n, isText[n])
+		columns[n] = g.mergeColumn(n, isTextColumn(d, n))
 	}
 	return newSegment(keys, fingerprints, columns)
 }

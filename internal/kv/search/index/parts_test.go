@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/test/seeds"
 )
 
@@ -56,7 +57,7 @@ func TestLeastEqualsASort(t *testing.T) {
 
 // withKeys returns entries without fields, in one segment for each list of keys.
 func withKeys(lists ...[]string) *entries {
-	es := &entries{}
+	es := &entries{definition: &schema.Definition{}}
 	for _, keys := range lists {
 		for _, key := range keys {
 			es.put([]byte(key), nil)
@@ -87,7 +88,7 @@ func TestMergeRepeatsTheDeletionsThatItHasMissed(t *testing.T) {
 		g.inputs = append(g.inputs, m.share())
 	}
 	es.remove([]byte("d"))
-	result := newMember(g.run(nil))
+	result := newMember(g.run(es.definition))
 	es.remove([]byte("f")) // the last of its segment
 	g.catchUp(result, inputs)
 	es.replace(inputs, result)
@@ -96,14 +97,14 @@ func TestMergeRepeatsTheDeletionsThatItHasMissed(t *testing.T) {
 }
 
 func TestKeyDoesNotReplaceABufferedKeyWithItsHash(t *testing.T) {
-	es := &entries{}
+	es := &entries{definition: &schema.Definition{}}
 	es.buffer.add([]byte("a"), hashOf([]byte("b")), nil, 1)
 	es.put([]byte("b"), nil)
 	require.Equal(t, []string{"a", "b"}, liveKeys(es))
 }
 
 func TestMergesKeepTheSegmentsFew(t *testing.T) {
-	es := &entries{}
+	es := &entries{definition: &schema.Definition{}}
 	for i := range 2000 {
 		es.put([]byte(strconv.Itoa(i)), nil)
 		es.seal()
@@ -112,9 +113,37 @@ func TestMergesKeepTheSegmentsFew(t *testing.T) {
 			for _, m := range inputs {
 				g.inputs = append(g.inputs, m.share())
 			}
-			es.replace(inputs, newMember(g.run(nil)))
+			es.replace(inputs, newMember(g.run(es.definition)))
 		}
 		require.Less(t, len(es.members), 4<<tierBits)
 	}
 	require.Len(t, liveKeys(es), 2000)
+}
+
+func TestWriteLeavesALongTextUnsealed(t *testing.T) {
+	d, err := schema.Parse(0, bytes.Fields([]byte("i SCHEMA t TEXT")))
+	require.NoError(t, err)
+	x := New(Config{Definition: d, OnResize: func(Memory) {}, OnWork: func() {}})
+	es := x.entries
+	put := func(word string) *longEntry {
+		e := extractor{}
+		e.add(fieldColumn(d.Fields[0]), bytes.Repeat([]byte(word), maxBufferedBytes))
+		es.put([]byte("k"), e.entry.Buf)
+		return es.backlog.oldest()
+	}
+	first := put("b ")
+	require.Empty(t, es.members)
+	require.Greater(t, es.memory().Live, int64(maxBufferedBytes))
+	require.Same(t, first, put("b "))
+
+	seal := first.segment
+	first.segment = func() *segment {
+		put("c ")
+		return seal()
+	}
+	x.sealLongEntries(0)
+	require.Empty(t, es.members, "the text was replaced while it was sealed")
+	x.sealLongEntries(0)
+	require.Equal(t, []string{"k"}, liveKeys(es))
+	require.Nil(t, put("c "), "an unchanged text is sealed again")
 }

@@ -30,7 +30,8 @@ type inheritedState struct {
 func (x *Index) split(st *store.Store, e *store.Event) {
 	x.entries.seal()
 	share := float64(e.Slots.Len()) / float64(e.Slots.Len()+st.Slots.Range().Len())
-	if h := (&Inheritance{revision: e.Revision, share: share}); x.config.OnSplit != nil && len(x.pending) == 0 {
+	if x.config.OnSplit != nil && len(x.pending) == 0 && x.entries.backlog.size == 0 {
+		h := &Inheritance{revision: e.Revision, share: share}
 		for _, m := range x.entries.members {
 			h.members = append(h.members, m.share())
 		}
@@ -39,6 +40,11 @@ func (x *Index) split(st *store.Store, e *store.Event) {
 	for key := range x.pending {
 		if !st.Slots.Owns([]byte(key)) {
 			delete(x.pending, key)
+		}
+	}
+	for _, long := range x.entries.backlog.all() {
+		if !st.Slots.Owns([]byte(long.key)) {
+			x.entries.backlog.remove(long)
 		}
 	}
 	if len(x.entries.members) > 0 {

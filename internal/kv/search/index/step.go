@@ -21,11 +21,36 @@ func (x *Index) Step(mayScan bool) error {
 		return nil
 	}
 	x.mergeSome()
+	before := x.backlogSize()
 	isSettled, err := x.addPending()
 	if isSettled && mayScan {
 		x.config.Source.View(x.scanSome)
 	}
+	x.sealLongEntries(x.backlogSize() - before) // so a build leaves no backlog
 	return err
+}
+
+func (x *Index) backlogSize() int {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.entries.backlog.size
+}
+
+// sealLongEntries moves the oldest entries of the backlog to the segments: at least one, and at least that much of its size.
+func (x *Index) sealLongEntries(size int) {
+	for left := max(size, 1); left > 0; {
+		x.mu.Lock()
+		e := x.entries.backlog.oldest()
+		if x.mu.Unlock(); e == nil {
+			return
+		}
+		sealed := newMember(e.segment())
+		if x.mu.Lock(); x.entries.backlog.remove(e) {
+			x.entries.members = append(x.entries.members, sealed)
+		}
+		x.unlock()
+		left -= e.size
+	}
 }
 
 func (x *Index) mergeSome() {
@@ -41,7 +66,7 @@ func (x *Index) mergeSome() {
 	if x.mu.Unlock(); inputs == nil {
 		return
 	}
-	result := newMember(g.run(es.isText))
+	result := newMember(g.run(es.definition))
 	x.mu.Lock()
 	defer x.unlock()
 	if es == x.entries && !x.scan.inherited.isPruning() { // otherwise the index has been emptied or split meanwhile
@@ -108,8 +133,7 @@ func (x *Index) scanSome(st *store.Store) {
 			case bytes >= scanBytes: // the scan cannot resume within a segment of the store
 				x.postpone(key)
 			default:
-				x.refresh(st, key, it)
-				bytes += max(it.Len(), len(x.extractor.entry.Buf))
+				bytes += max(it.Len(), x.refresh(st, key, it))
 			}
 			return true
 		})

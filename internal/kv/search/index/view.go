@@ -40,6 +40,7 @@ type Reading struct {
 type View struct {
 	Reading
 	definition *schema.Definition
+	captured   snapshot
 	parts      []*part
 	unsettled  [][]byte // keys whose entries the view must make itself
 
@@ -106,13 +107,7 @@ func (x *Index) capture(v *View, st *store.Store) error {
 	if !x.scan.isDone {
 		return ErrNotBuilt
 	}
-	v.stamp, v.slots = st.Stamps.Now(), st.Slots.Range()
-	x.entries.seal()
-	parts := make([]part, len(x.entries.members))
-	for i, m := range x.entries.members {
-		parts[i].member = m.share()
-		v.parts = append(v.parts, &parts[i])
-	}
+	v.stamp, v.slots, v.captured = st.Stamps.Now(), st.Slots.Range(), x.entries.snapshot()
 	for _, key := range slices.Sorted(maps.Keys(x.pending)) {
 		v.unsettled = append(v.unsettled, []byte(key))
 	}
@@ -120,13 +115,28 @@ func (x *Index) capture(v *View, st *store.Store) error {
 }
 
 func (v *View) run(query func(*View) error) error {
-	for _, p := range v.parts {
-		v.hide(p)
+	if err := v.addParts(v.captured, v.hide); err != nil {
+		return err
 	}
 	if err := v.settle(); err != nil {
 		return err
 	}
 	return query(v)
+}
+
+// addParts adds the segments of a snapshot, and calls hide with each.
+func (v *View) addParts(s snapshot, hide func(*part)) error {
+	for _, e := range s.long {
+		if err := v.Interrupt(); err != nil {
+			return err
+		}
+		s.parts = append(s.parts, part{member: *newMember(e.segment())})
+	}
+	for i := range s.parts {
+		hide(&s.parts[i])
+		v.parts = append(v.parts, &s.parts[i])
+	}
+	return nil
 }
 
 // hide finds the documents of a part that queries must not see. A hash with expired fields is replaced by what is left of it.
@@ -178,7 +188,7 @@ func (v *View) settle() error {
 	if len(v.unsettled) == 0 {
 		return nil
 	}
-	es, e := entries{isText: textColumns(v.definition)}, extractor{definition: v.definition}
+	es, e := entries{definition: v.definition}, extractor{definition: v.definition}
 	err := v.fetch(v.unsettled, func(i int, st *store.Store, it store.Item) error {
 		var r record.Record
 		if r.Open(st, v.unsettled[i], it, v.Now); it.Expired(v.Now) || r.IsEmpty() {
@@ -189,11 +199,10 @@ func (v *View) settle() error {
 		}
 		return nil
 	})
-	es.seal()
-	for _, m := range es.members {
-		v.parts = append(v.parts, &part{member: *m, expired: nothing, failed: m.withAny(failureColumn)})
+	if err != nil {
+		return err
 	}
-	return err
+	return v.addParts(es.snapshot(), func(p *part) { p.expired, p.failed = nothing, p.withAny(failureColumn) })
 }
 
 // Load calls visit with the value of each of the keys, which must be in the view. The record is valid only during the call. A key may be
