@@ -19,6 +19,14 @@ func readsIndex(spec *command.Spec) bool {
 	return spec.Group == ftcommands.Group && spec.Flags&command.ReadOnly != 0
 }
 
+// indexChangeAdvice completes the error for a change of an index inside MULTI, which Redis allows. It is empty for other commands.
+func indexChangeAdvice(spec *command.Spec) string {
+	if spec.Group != ftcommands.Group {
+		return ""
+	}
+	return ": change the index before or after it, or use a pipeline without MULTI"
+}
+
 // searchHandler returns the handler of an FT command.
 func searchHandler(handle ft.Handler) handler {
 	return func(c *conn, args [][]byte, r *command.Reply) {

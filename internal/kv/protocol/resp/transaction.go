@@ -94,7 +94,7 @@ func (c *conn) abortTransaction(args [][]byte) {
 func (c *conn) queue(spec *command.Spec, args [][]byte, r *command.Reply) {
 	t := c.multi
 	if spec.Flags&command.NoMulti != 0 {
-		r.Error("ERR Command not allowed inside a transaction")
+		r.Error("ERR Command not allowed inside a transaction" + indexChangeAdvice(spec))
 		t.aborted = true
 		return
 	}
