@@ -47,6 +47,8 @@ type NodeStatus struct {
 	MemoryLimit       uint64 `json:"memoryLimit"`
 	// Tier is nil unless the node has tiering or value files.
 	Tier *TierStatus `json:"tier,omitempty"`
+	// Indexes is zero without search indexes.
+	Indexes IndexesStatus `json:"indexes,omitzero"`
 	// DiskData is the size of a snapshot of all replicas. At DiskDataLimit writes are refused, because the next snapshot
 	// would not fit. Both are 0 from nodes that do not know them.
 	DiskData      uint64 `json:"diskData,omitempty"`
@@ -177,6 +179,8 @@ type ReplicaStatus struct {
 	// Indexing is set while the replica builds its search indexes after a start, a snapshot or a split.
 	Indexing       bool `json:"indexing,omitempty"`
 	IndexedPercent int  `json:"indexedPercent,omitempty"`
+	// IndexBytes is the memory of those indexes, which Bytes excludes.
+	IndexBytes uint64 `json:"indexBytes,omitempty"`
 	// Revision is incremented by every applied write.
 	Revision uint64 `json:"revision,omitempty"`
 	// Newest is the time of the last applied entry, or 0 if unknown.
@@ -331,5 +335,9 @@ type Admin interface {
 // MemoryRetained returns the memory of the data that cannot be evicted.
 // With tiering, it also excludes the values that can move to the volume.
 func (s *NodeStatus) MemoryRetained() uint64 {
-	return min(s.MemoryUsed-min(s.MemoryEvictable, s.MemoryUsed), s.unspillable())
+	evictable := s.MemoryEvictable
+	for i := range s.Replicas {
+		evictable += s.Replicas[i].EvictableIndexBytes()
+	}
+	return min(s.MemoryUsed-min(evictable, s.MemoryUsed), s.unspillable())
 }

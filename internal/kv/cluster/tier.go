@@ -47,5 +47,5 @@ func (s *NodeStatus) unspillable() uint64 {
 	for _, r := range s.Replicas {
 		estimate += TieredMemory(r.Keys, r.Bytes)
 	}
-	return max(estimate, s.Tier.KeyBytes)
+	return max(estimate, s.Tier.KeyBytes) + s.IndexBytes()
 }

@@ -109,6 +109,23 @@ func (g *group) evictable(on *node) uint64 {
 	return g.evictableBytes()
 }
 
+// indexBytes returns the memory of a replica's search indexes.
+func (g *group) indexBytes() uint64 {
+	if g.leader == nil {
+		return 0
+	}
+	return g.leader.IndexBytes
+}
+
+// retained returns the memory of a replica and its search indexes that a node can free neither by eviction nor by tiering.
+func (g *group) retained(on *node) uint64 {
+	memory := g.bytes() - g.evictable(on) + g.indexBytes()
+	if g.leader != nil {
+		memory -= g.leader.EvictableIndexBytes()
+	}
+	return memory
+}
+
 // evictableBytes returns how much of the partition an eviction policy covers.
 func (g *group) evictableBytes() uint64 {
 	if g.leader == nil {

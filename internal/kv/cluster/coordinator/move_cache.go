@@ -14,11 +14,11 @@ import (
 // pressure returns 0 if the replica fits into a node, and infinity if the node lacks the capacity for it. Otherwise the node would evict
 // keys, and the result is its data as a multiple of its memory limit. n may be nil.
 func (mv *move) pressure(n *node) float64 {
-	if n == nil || capacityProblem(n.status, mv.bytes(), mv.evictable(n)) != "" {
+	if n == nil || capacityProblem(n.status, mv.bytes(), mv.retained(n)) != "" {
 		return math.Inf(1)
 	}
 	s := n.status
-	needed := s.MemoryUsed + mv.p.incoming[s.Node] + mv.bytes()
+	needed := s.MemoryUsed + mv.p.incoming[s.Node] + mv.bytes() + mv.indexBytes()
 	if s.MemoryLimit == 0 || s.HasTiering() || s.MemoryEvictable+mv.evictable(n) == 0 || needed <= s.MemoryLimit/10*9 {
 		return 0
 	}

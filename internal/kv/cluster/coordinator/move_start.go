@@ -69,7 +69,7 @@ func (mv *move) tryStart() bool {
 	if mv.replicaOn(n) != nil {
 		return false // the old replica must be deleted first; see planCleanups
 	}
-	if problem := capacityProblem(n.status, mv.bytes(), mv.evictable(n)); problem != "" {
+	if problem := capacityProblem(n.status, mv.bytes(), mv.retained(n)); problem != "" {
 		message := fmt.Sprintf("partition %d (%s) needs a replica on %s: %s", mv.partition, units.Bytes(mv.bytes()), name, problem)
 		if slices.ContainsFunc(mv.p.moves, func(other *move) bool { return other != nil && onNode(other.extra, target) != nil }) {
 			mv.p.awaitingRoom = append(mv.p.awaitingRoom, message)

@@ -149,7 +149,8 @@ func simulateSplit(s *cluster.NodeStatus, layout ring.Layout, parent, into uint3
 	}
 	upper.Partition, upper.Extent, upper.Merge, upper.ShardPercent = into, ring.ChildExtent(moved), 0, 0
 	upper.Keys, upper.Bytes, upper.Cold, upper.Evictable = part(upper.Keys), part(upper.Bytes), part(upper.Cold), part(upper.Evictable)
-	lower.Evictable -= upper.Evictable
+	upper.IndexBytes = part(upper.IndexBytes)
+	lower.Evictable, lower.IndexBytes = lower.Evictable-upper.Evictable, lower.IndexBytes-upper.IndexBytes
 	lower.Keys, lower.Bytes, lower.Cold = lower.Keys-upper.Keys, lower.Bytes-upper.Bytes, lower.Cold-upper.Cold
 	lower.Extent, lower.ShardPercent = lower.Extent.Resized(slots, kept), 0
 	s.Replicas = append(s.Replicas, upper)

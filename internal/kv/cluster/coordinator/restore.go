@@ -56,11 +56,11 @@ func (p *planner) canRestore(m *cluster.Map) bool {
 		part := func(all uint64) uint64 { return all * slots[member.ID] / ring.Slots }
 		share := part(restoredBytes(m.Restore))
 		limit := m.Restore.MemoryLimit(part(m.Restore.Keys), part(m.Restore.Bytes), n.status.HasTiering(), restoreMargin)
-		exempt := share - min(limit*9/10, share) // capacityProblem applies the same margin to what remains
+		retained := min(limit*9/10, share) // capacityProblem applies the same margin
 		if n.status.BackupFormat == 0 || m.BeganAsStandby() && n.status.BatchFormat < formats.Standby {
 			p.blockOldBuild(n)
 			can = false
-		} else if problem := capacityProblem(n.status, share, exempt); problem != "" && can {
+		} else if problem := capacityProblem(n.status, share, retained); problem != "" && can {
 			p.block(ReasonNotEnoughRoom, "the backup has %s of data, and %s would get %s of it: %s; %s",
 				units.Bytes(restoredBytes(m.Restore)), member.Name, units.Bytes(share), problem, capacityAdvice(m, n.status))
 			can = false

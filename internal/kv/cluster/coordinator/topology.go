@@ -99,7 +99,7 @@ func (p *planner) checkCapacity(w topologyChange, next *cluster.Map) *Blocked {
 	}
 	holders := p.holders()
 	for _, member := range w.staying {
-		bytes, evictable := p.growthOf(member.ID, holders, after)
+		bytes, retained := p.growthOf(member.ID, holders, after)
 		if bytes == 0 {
 			continue
 		}
@@ -108,7 +108,7 @@ func (p *planner) checkCapacity(w topologyChange, next *cluster.Map) *Blocked {
 			return &Blocked{ReasonNodeUnknown, fmt.Sprintf("%s would receive %s of data but has not reported its free capacity; waiting "+
 				"for it to respond", member.Name, units.Bytes(bytes))}
 		}
-		if problem := capacityProblem(n.status, bytes, evictable); problem != "" {
+		if problem := capacityProblem(n.status, bytes, retained); problem != "" {
 			return &Blocked{ReasonNotEnoughRoom, fmt.Sprintf("%s would receive %s of data: %s; keep more nodes, lower the replication "+
 				"factor, or give the nodes more capacity", member.Name, units.Bytes(bytes), problem)}
 		}
@@ -116,9 +116,9 @@ func (p *planner) checkCapacity(w topologyChange, next *cluster.Map) *Blocked {
 	return nil
 }
 
-// growthOf estimates how much more data a node holds with a placement than it does now, and how much of that can be evicted.
-func (p *planner) growthOf(id cluster.NodeID, holders [][]string, after ring.Placement) (bytes, evictable uint64) {
-	var all, part float64
+// growthOf estimates how much more data a node holds with a placement than it does now, and how much more memory it cannot free.
+func (p *planner) growthOf(id cluster.NodeID, holders [][]string, after ring.Placement) (bytes, retained uint64) {
+	var all, memory float64
 	for i, g := range p.groups {
 		change := 0.0
 		if slices.Contains(holders[i], string(id)) {
@@ -129,24 +129,24 @@ func (p *planner) growthOf(id cluster.NodeID, holders [][]string, after ring.Pla
 				change += float64(arc.Slots.Overlap(g.slots)) / float64(g.slots.Len())
 			}
 		}
-		all, part = all+change*float64(g.bytes()), part+change*float64(g.evictable(p.nodes[id]))
+		all, memory = all+change*float64(g.bytes()), memory+change*float64(g.retained(p.nodes[id]))
 	}
-	all = max(math.Round(all), 0)
-	return uint64(all), uint64(min(max(math.Round(part), 0), all))
+	return uint64(max(math.Round(all), 0)), uint64(max(math.Round(memory), 0))
 }
 
 // capacityProblem returns why a node cannot store the given additional bytes of keys and values, or "". The disk needs
 // twice that much, for the snapshot and the log. Memory use must stay within 90% of the limit, apart from data that
-// can be evicted. That includes the evictable part of bytes.
-func capacityProblem(s *cluster.NodeStatus, bytes, evictable uint64) string {
+// can be evicted. retained is what the new data adds to that.
+func capacityProblem(s *cluster.NodeStatus, bytes, retained uint64) string {
 	if s.HasTiering() {
-		return tieredCapacityProblem(s, bytes, bytes-evictable)
+		return tieredCapacityProblem(s, bytes, retained)
 	}
 	if disk := 2 * bytes; s.DiskTotal > 0 && disk > s.DiskFree {
 		return fmt.Sprintf("its disk has %s free and %s are needed", units.Bytes(s.DiskFree), units.Bytes(disk))
 	}
-	if limit := s.MemoryLimit / 10 * 9; s.MemoryLimit > 0 && s.MemoryRetained()+bytes-evictable > limit {
-		return fmt.Sprintf("it holds %s in memory and may hold %s, 90%% of its limit", units.Bytes(s.MemoryRetained()), units.Bytes(limit))
+	if limit := s.MemoryLimit / 10 * 9; s.MemoryLimit > 0 && s.MemoryRetained()+retained > limit {
+		return fmt.Sprintf("it holds %s in memory and may hold %s, 90%% of its limit, but needs %s more",
+			units.Bytes(s.MemoryRetained()), units.Bytes(limit), units.Bytes(retained))
 	}
 	return ""
 }
