@@ -20,7 +20,8 @@ func newStatusCommand(s *session) *cobra.Command {
 		Use:   "status",
 		Short: "Show an overview of the cluster",
 		Long: `
-Show an overview of the cluster: node health, leaders, key distribution, replication lag and rebalancing progress.
+Show an overview of the cluster: node health, leaders, key distribution, replication lag, and the progress of rebalancing and of
+search indexes.
 
 LEADERS and REPLICAS count partitions. LOG is the size of the node's write-ahead log, FREE is its free disk space, and LAG is the
 number of log entries by which its slowest replica is behind.
@@ -161,6 +162,7 @@ func stateLines(s *target.Summary) (lines []string) {
 		}
 		add("blocked: %s", b)
 	}
+	lines = append(lines, indexLines(s)...)
 	if s.Standby != nil {
 		add("role: %s", target.DescribeStandby(s.Standby))
 	}
@@ -172,6 +174,25 @@ func stateLines(s *target.Summary) (lines []string) {
 	}
 	if s.Stale != "" {
 		add("%s: changes and repairs are on hold; %s", s.Stale, s.Remedy)
+	}
+	return lines
+}
+
+// indexLines describes the search indexes.
+func indexLines(s *target.Summary) (lines []string) {
+	const maxBuilds = 5
+	for _, b := range s.IndexBuilds[:min(len(s.IndexBuilds), maxBuilds)] {
+		lines = append(lines, b.String())
+	}
+	if more := len(s.IndexBuilds) - maxBuilds; more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more, which status -o yaml lists", more))
+	}
+	var most uint64
+	for _, n := range s.Nodes {
+		most = max(most, n.IndexBytes)
+	}
+	if most > 0 {
+		lines = append(lines, fmt.Sprintf("search indexes take up to %s of a node's memory", units.Bytes(most)))
 	}
 	return lines
 }

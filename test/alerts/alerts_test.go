@@ -183,6 +183,12 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 			"A second process claims to be a node of KVCluster web/shop: stop it"},
 		{"a node has moved", "RingkvDuplicateNode", `load 1m
   ringkv_duplicate_peers{namespace="web", pod="shop-0"} 1 0x90`, 4 * time.Minute, ""},
+		{"a build was given up", "RingkvIndexLacksMemory", `load 1m
+  ringkv_search_indexes{namespace="web", pod="shop-0", state="lacks_memory"} 1x90`, 5 * time.Minute,
+			"A search index of KVCluster web/shop does not fit in a node's memory: add nodes or memory"},
+		{"a build is running", "RingkvIndexLacksMemory", `load 1m
+  ringkv_search_indexes{namespace="web", pod="shop-0", state="building"} 1x90
+  ringkv_search_indexes{namespace="web", pod="shop-0", state="lacks_memory"} 0x90`, 5 * time.Minute, ""},
 		{"ten minutes behind", "RingkvStandbyBehind", `load 1m
   ringkv_standby_lag_seconds{namespace="web", pod="shop-0"} 600x90`, 20 * time.Minute,
 			"KVCluster web/shop reports a standby that is 10m 0s behind: check both clusters"},

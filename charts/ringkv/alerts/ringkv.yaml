@@ -62,6 +62,14 @@ groups:
           summary: "A node of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} has {{ $value | humanizePercentage }} of its data memory in use: add nodes or memory"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook: docs/operate/runbook.md#ringkvmemoryfilling
+      - alert: RingkvIndexLacksMemory
+        expr: max by (namespace, kvcluster) (label_replace(ringkv_search_indexes{state="lacks_memory"}, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "A search index of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} does not fit in a node's memory: add nodes or memory"
+          description: "Run: kubectl kv status --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
+          runbook: docs/operate/runbook.md#ringkvindexlacksmemory
       - alert: RingkvVolumeFilling
         expr: >-
           min by (namespace, kvcluster) (label_replace(

@@ -60,7 +60,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	for _, r := range n.replicas.All() {
 		rs := r.Status()
 		rs.ShardPercent = load.ShardPercent[n.replicas.table.of(rs.Partition)]
-		n.indexes.AddStatus(&rs, r.State())
+		n.indexes.AddReplicaStatus(&rs, r.State())
 		s.Replicas = append(s.Replicas, rs)
 		switch {
 		case rs.State == cluster.ReplicaQuarantined:
@@ -72,6 +72,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 				"until all other replicas have responded", rs.Partition))
 		}
 	}
+	n.indexes.AddNodeStatus(s)
 	n.replicas.addChildStatus(s)
 	slices.SortFunc(s.Replicas, func(a, b cluster.ReplicaStatus) int { return cmp.Compare(a.Partition, b.Partition) })
 	if len(outdated) > 0 {

@@ -119,6 +119,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	c.n.eviction.collect(ch)
 	c.n.tiering.Collect(ch)
 	c.n.time.Collect(ch)
+	c.n.indexes.Collect(ch)
 	c.collectTransactions(ch)
 	c.collectWork(ch)
 	collectStandby(c.n.role.Status(), ch)

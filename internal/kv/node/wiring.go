@@ -89,6 +89,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	})
 	n.indexes = indexes.New(indexes.Config{
 		Runtime: n.rt, Mux: n.mux, Router: n.router, Replicas: n.replicas, Budget: n.budget, Memory: n.admission.ledger, NewPacer: n.newPacer,
+		Status: n.Status,
 	})
 	n.router.Attach(router.Services{
 		Blocking: n.blocking, Transactions: n.txns, PubSub: n.pubsub, Users: n.users, Restorer: n.restorer, Watches: histories,

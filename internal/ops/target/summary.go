@@ -41,6 +41,8 @@ type Summary struct {
 	Standby *cluster.StandbyStatus `json:"standby,omitempty"` // nil if the cluster has never had or been a standby
 	// Restore is the progress of a new cluster's restore, or nil if none is running.
 	Restore *cluster.RestoreProgress `json:"restore,omitempty"`
+	// IndexBuilds lists the search indexes that are not complete on every node.
+	IndexBuilds []IndexBuild `json:"indexBuilds,omitempty"`
 
 	Leaderless int    `json:"leaderless"` // partitions without a confirmed leader
 	Incomplete int    `json:"incomplete"` // partitions with too few healthy replicas
@@ -82,6 +84,7 @@ type NodeSummary struct {
 	DiskTotal   uint64 `json:"diskTotal"`
 	MemoryUsed  uint64 `json:"memoryUsed"`
 	MemoryLimit uint64 `json:"memoryLimit,omitempty"`
+	IndexBytes  uint64 `json:"indexBytes,omitempty"` // the part of MemoryUsed that search indexes take
 }
 
 // Summarize computes the summary of o.
@@ -94,7 +97,7 @@ func (o *Observation) Summarize() *Summary {
 		MovesDone: o.Progress.MovesDone, MovesTotal: o.Progress.MovesTotal,
 		BytesDone: o.Progress.BytesDone, BytesTotal: o.Progress.BytesTotal, ETASeconds: int(o.Progress.ETA.Seconds()),
 		Notes: o.Notes, Blocked: o.Blocked, Merges: o.Merges, Stale: o.Stale, Remedy: o.Remedy, Stopped: o.Stopped,
-		Backups: o.Backups, Standby: o.Standby(), Restore: o.RestoreProgress(),
+		Backups: o.Backups, Standby: o.Standby(), Restore: o.RestoreProgress(), IndexBuilds: o.IndexBuilds(),
 	}
 	if o.Record != nil && o.Record.Map != nil {
 		s.Epoch, s.Databases, s.KeyGroups = o.Record.Map.Epoch, o.Record.Map.Layout().WithoutKeyGroups(), o.KeyGroups()
@@ -154,7 +157,7 @@ func summarizeNode(n *Node) NodeSummary {
 	}
 	s.ID, s.Zone, s.Version = n.Status.Node, cmp.Or(n.Zone, n.Status.Zone), n.Status.Version
 	s.LogBytes, s.DiskFree, s.DiskTotal = n.Status.LogBytes, n.Status.DiskFree, n.Status.DiskTotal
-	s.MemoryUsed, s.MemoryLimit = n.Status.MemoryUsed, n.Status.MemoryLimit
+	s.MemoryUsed, s.MemoryLimit, s.IndexBytes = n.Status.MemoryUsed, n.Status.MemoryLimit, n.Status.IndexBytes()
 	for _, r := range n.Status.Replicas {
 		s.Replicas++
 		s.Keys += r.Keys

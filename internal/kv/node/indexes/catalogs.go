@@ -104,6 +104,9 @@ func (s *Service) Change(caller *indexapi.Caller, edit func(schema.Catalog) (sch
 			return err
 		}
 		content, err := edited.Encode()
+		if err == nil {
+			err = s.admission.checkChange(old.Catalog, edited)
+		}
 		if err != nil {
 			return err
 		}

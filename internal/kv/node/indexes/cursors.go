@@ -208,3 +208,9 @@ func (cs *cursors) expire(now int64) {
 		}
 	}
 }
+
+func (cs *cursors) count() int {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return len(cs.open)
+}

@@ -1,17 +1,24 @@
 package indexes
 
+import (
+	"context"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
 // SkipWaits acts as if the node's indexes had waited long enough for memory, and for their definitions to come back.
 func (s *Service) SkipWaits() {
-	s.local.mu.Lock()
-	defer s.local.mu.Unlock()
-	for _, st := range s.local.stores {
-		for _, x := range *st.members.Load() {
-			x.wantedAt.Add(-keepUnwanted.Nanoseconds())
-			if since := x.build.blockedSince.Load(); since != 0 {
-				x.build.blockedSince.CompareAndSwap(since, since-maxMemoryWait.Nanoseconds())
-			}
+	for _, x := range s.local.all() {
+		x.wantedAt.Add(-keepUnwanted.Nanoseconds())
+		if since := x.build.blockedSince.Load(); since != 0 {
+			x.build.blockedSince.CompareAndSwap(since, since-maxMemoryWait.Nanoseconds())
 		}
 	}
+}
+
+// AdmitAll makes the node accept every index, as if its estimates were too low.
+func (s *Service) AdmitAll() {
+	s.config.Status = func(context.Context) (*cluster.NodeStatus, error) { return &cluster.NodeStatus{}, nil }
 }
 
 // IsIdle reports whether the node has no index and no worker, and a tick starts nothing.
@@ -24,8 +31,28 @@ func (s *Service) IsIdle() bool {
 }
 
 // OpenCursors returns the number of the node's cursors.
-func (s *Service) OpenCursors() int {
-	s.cursors.mu.Lock()
-	defer s.cursors.mu.Unlock()
-	return len(s.cursors.open)
+func (s *Service) OpenCursors() int { return s.cursors.count() }
+
+// OccupyCPUs keeps the node's queries from running until release is called.
+func (s *Service) OccupyCPUs() (release func()) {
+	for range cap(s.server.turns) {
+		s.server.beginTurn()
+	}
+	return func() {
+		for range cap(s.server.turns) {
+			s.server.endTurn()
+		}
+	}
+}
+
+// PeerQueries returns the number of queries that the node runs for peers, and that have not been canceled.
+func (s *Service) PeerQueries() (count int) {
+	s.server.clients.mu.Lock()
+	defer s.server.clients.mu.Unlock()
+	for _, client := range s.server.clients.byRequest {
+		if !client.IsDisconnected() {
+			count++
+		}
+	}
+	return count
 }

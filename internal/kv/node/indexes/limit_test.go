@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
@@ -71,6 +72,7 @@ func TestIndexThatDoesNotFitFailsOnlyItsQueries(t *testing.T) {
 	nodes, clients := start(t, nodetest.Options{Configure: limited.Configure})
 	c := clients[0]
 	require.Equal(t, 2800, c.writeTags(0, 2800))
+	nodes[0].Node.Indexes().AdmitAll()
 	c.expect("OK", createTags)
 	waitFor(t, "the build to be given up", nodes, func() bool {
 		reply := c.do(countAll + " TIMEOUT 20")
@@ -83,10 +85,44 @@ func TestIndexThatDoesNotFitFailsOnlyItsQueries(t *testing.T) {
 	})
 	fixture.WaitFor(t, "writes to be accepted", func() bool { return c.do("SET other 1") == "OK" })
 	require.Zero(t, indexBytes(nodes[0]))
+	status, err := nodes[0].Node.Status(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, cluster.IndexesStatus{Count: 1, Builds: []cluster.IndexBuild{{Name: "i", LacksMemory: true}}}, status.Indexes)
+	require.Contains(t, strings.Join(status.Problems, ""), "does not fit in memory")
 
 	// The estimated size of the old index still does not fit after this.
 	c.do("EVAL for·i=1200,2799·do·redis.call('del','doc:'..i)·end 0")
 	fixture.WaitFor(t, "the index to be built", func() bool { return c.do(countAll) == "[1200]" })
+	status, err = nodes[0].Node.Status(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, cluster.IndexesStatus{Count: 1}, status.Indexes)
+	require.Empty(t, status.Problems)
+	require.Greater(t, status.IndexBytes(), uint64(1200_000))
+}
+
+func TestIndexThatCannotFitIsRefusedBeforeItEvictsAKey(t *testing.T) {
+	_, clients := start(t, nodetest.Options{Nodes: 2, Replicas: 1, Partitions: 2, Configure: limited.Configure})
+	c := clients[0]
+	c.expect("OK", "CONFIG SET maxmemory-policy volatile-lru", "SELECT 1", "SET session 1 EX 1000")
+	require.Equal(t, 2400, c.writeTags(0, 2400))
+	c.expect("OK", "FT.CREATE small SCHEMA n NUMERIC")
+	for _, through := range clients { // only one of the nodes has the keys
+		through.expectError("OOM the index would need about 2", "SELECT 1", createTags)
+		through.expectError("OOM the index would need about 2", "FT.ALTER small SCHEMA ADD t TAG")
+	}
+	c.expect("[small]", "FT._LIST")
+	c.expect("2401", "DBSIZE")
+}
+
+func TestIndexThatFitsOnceCanBeReplaced(t *testing.T) {
+	nodes, clients := start(t, limited)
+	c := clients[0]
+	require.Equal(t, 1300, c.writeTags(0, 1300))
+	c.expect("[1300]", createTags, countAll)
+	fixture.WaitFor(t, "the index to count", func() bool { return nodes[0].Node.DataHeadroom() < 1300_000 })
+	c.expectError("OOM the index would need", "FT.CREATE second SCHEMA t TAG")
+	c.expect("OK", "FT.DROPINDEX i", createTags)
+	c.expect("OK", "FT.ALTER i SCHEMA ADD n NUMERIC")
 }
 
 func TestFullCacheMakesRoomForAnIndex(t *testing.T) {

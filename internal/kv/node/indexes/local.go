@@ -29,6 +29,8 @@ type localIndexes struct {
 	isEmpty       atomic.Bool              // of stores
 	catalogs      [ring.Databases]*catalog // the last ones that were decoded; owned by reconcile
 
+	defined atomic.Pointer[[]*localIndex] // those in the catalogs, as of the last reconcile
+
 	mu     sync.Mutex // never held while a store is locked
 	stores map[*state.Store]*indexedStore
 }
@@ -39,6 +41,7 @@ func newLocalIndexes(c *Config) *localIndexes {
 		l.catalogs[database] = &catalog{}
 	}
 	l.isEmpty.Store(true)
+	l.defined.Store(new([]*localIndex))
 	return l
 }
 
@@ -69,6 +72,16 @@ func (l *localIndexes) find(st *state.Store, definition []byte) *localIndex {
 		return s.find(string(definition))
 	}
 	return nil
+}
+
+// all returns the indexes of all stores, including those that have just been dropped.
+func (l *localIndexes) all() (all []*localIndex) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.stores {
+		all = append(all, *s.members.Load()...)
+	}
+	return all
 }
 
 func (s *indexedStore) find(definition string) *localIndex {
@@ -197,6 +210,7 @@ func (l *localIndexes) reconcile() {
 			}
 		}
 	}
+	l.defined.Store(&wanted)
 	l.workers.supervise(wanted, now)
 	l.mu.Lock()
 	stores := slices.Collect(maps.Values(l.stores))

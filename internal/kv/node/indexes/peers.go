@@ -28,6 +28,7 @@ type peerCall struct {
 	// The call is given up if the client disconnects, or another node becomes the leader of a partition.
 	client     *command.Client
 	partitions []share
+	isUnwanted atomic.Bool // because another part of the command has failed
 }
 
 func (pc *peerCalls) start(to cluster.NodeID, args [][]byte, c *peerCall) {
@@ -58,7 +59,7 @@ func (pc *peerCalls) await(c *peerCall) ([][]byte, error) {
 // OnReply implements peer.Caller.
 func (pc *peerCalls) OnReply(c peer.Call, reply *transport.ForwardReply) {
 	if reply.Status != transport.ForwardOK {
-		pc.OnLost(c)
+		pc.finish(c.State.(*peerCall), encodeOutcome(nil, errRetry))
 		return
 	}
 	pc.finish(c.State.(*peerCall), reply.Reply)
@@ -66,6 +67,7 @@ func (pc *peerCalls) OnReply(c peer.Call, reply *transport.ForwardReply) {
 
 // OnLost implements peer.Caller.
 func (pc *peerCalls) OnLost(c peer.Call) {
+	_ = pc.config.Mux.Send(c.To, pc.config.Mux.NewRequest(0, encodeCancel(c.ID))) // otherwise the peer works until the timeout
 	pc.finish(c.State.(*peerCall), encodeOutcome(nil, errRetry))
 }
 
@@ -77,9 +79,8 @@ func (pc *peerCalls) sweep(now int64) {
 	leaders := pc.config.Router.View().Leaders
 	pc.config.Mux.Sweep(pc, func(call peer.Call) bool {
 		c := call.State.(*peerCall)
-		return now > c.deadline+replyGrace.Nanoseconds() || c.client.IsDisconnected() || slices.ContainsFunc(c.partitions, func(s share) bool {
-			return leaders.Leader(s.partition) != call.To
-		})
+		return now > c.deadline+replyGrace.Nanoseconds() || c.client.IsDisconnected() || c.isUnwanted.Load() ||
+			slices.ContainsFunc(c.partitions, func(s share) bool { return leaders.Leader(s.partition) != call.To })
 	})
 }
 

@@ -19,12 +19,13 @@ type rebuilds struct {
 	complete map[uint32]uint64 // by partition, the store that has had all its indexes, as in store.Stamp
 }
 
-// AddStatus adds the progress of a replica's indexes to its status.
-func (s *Service) AddStatus(status *cluster.ReplicaStatus, shared *state.Store) {
+// AddReplicaStatus adds the size and the progress of a replica's indexes to its status.
+func (s *Service) AddReplicaStatus(status *cluster.ReplicaStatus, shared *state.Store) {
 	v := s.config.Router.View()
 	if v == nil {
 		return
 	}
+	status.IndexBytes = uint64(shared.Derived.Live.Load())
 	var id uint64
 	hasIndexes := false
 	shared.View(func(st *store.Store) {

@@ -2,6 +2,8 @@ package indexes
 
 import (
 	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
@@ -112,6 +114,9 @@ func decodeOutcome(outcome []byte) (parts [][]byte, err error) {
 	case status == hasStaleCatalog:
 		return nil, errStaleCatalog
 	case status == failed && len(parts) == 1:
+		if detail, ok := strings.CutPrefix(string(parts[0]), errTimeout.Error()); ok {
+			return nil, fmt.Errorf("%w%s", errTimeout, detail)
+		}
 		return nil, errors.New(string(parts[0]))
 	}
 	return nil, errors.New("the reply of another node to a search is malformed")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
@@ -16,7 +17,7 @@ import (
 func (s *Service) Run(caller *indexapi.Caller, kind execute.Kind, name string, args [][]byte, use func(*indexapi.Answer)) error {
 	r := &round{Service: s, caller: caller, kind: kind, name: name, args: args, began: s.config.Runtime.Clock.Monotonic()}
 	r.catalog = s.catalogs.lastSeen(caller.Database)
-	return s.config.retry(func() error {
+	err := s.config.retry(func() error {
 		t := newTask(s.config, budget.Replies, 0, caller.Client)
 		defer t.end()
 		answer, err := r.attempt(t)
@@ -34,6 +35,8 @@ func (s *Service) Run(caller *indexapi.Caller, kind execute.Kind, name string, a
 		}
 		return err
 	})
+	s.metrics.observe(time.Duration(s.config.Runtime.Clock.Monotonic()-r.began), err)
+	return err
 }
 
 // round is a command on its way through the partitions.
@@ -145,6 +148,9 @@ func (r *round) run(t *task, v *router.View, q request, job *execute.Job) (parts
 		if err == nil && len(theirs) != len(calls[i].partitions) {
 			err = errors.New("another node has answered a search for the wrong partitions")
 		}
+	}
+	for i := range calls {
+		calls[i].isUnwanted.Store(true)
 	}
 	return parts, err
 }

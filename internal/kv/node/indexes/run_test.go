@@ -33,6 +33,8 @@ func TestOnlyTransactionsThatReadCanSearch(t *testing.T) {
 		c.do(append([]string{"MULTI"}, lines...)...)
 		c.expectError("EXECABORT", "EXEC")
 	}
+	c.expectError("use a pipeline without MULTI", "MULTI", createIndex)
+	c.expect("OK", "DISCARD")
 	for _, eval := range []string{"EVAL", "EVAL_RO"} {
 		c.expectError("not allowed from script", eval+" return·redis.call('ft.search','i','*') 0")
 	}
@@ -50,6 +52,20 @@ func TestTimeoutEndsASearchThatWaitsForALeader(t *testing.T) {
 	nodes[1-leader].Stop()
 	fixture.WaitFor(t, "the lease to end", func() bool { return clients[leader].do(countAll+" TIMEOUT 50") != "[0]" })
 	clients[leader].expectError("Timeout limit was reached", countAll+" TIMEOUT 50")
+}
+
+func TestQueryOnAnotherNodeEndsWithItsClient(t *testing.T) {
+	nodes, clients := start(t, spread)
+	clients[0].expect("[0]", createIndex, countAll)
+	other := nodes[1].Node.Indexes()
+	defer other.OccupyCPUs()()
+	for _, leave := range []func(*client){func(c *client) { c.conn.Close() }, func(*client) { nodes[0].Stop() }} {
+		c := connect(t, nodes[0])
+		require.NoError(t, c.conn.Write([]byte(countAll+" TIMEOUT 600000\r\n")))
+		fixture.WaitFor(t, "the query to arrive", func() bool { return other.PeerQueries() == 1 })
+		leave(c)
+		fixture.WaitFor(t, "the query to be canceled", func() bool { return other.PeerQueries() == 0 })
+	}
 }
 
 func TestDropDeletesMoreThanAPageOfDocuments(t *testing.T) {

@@ -26,8 +26,9 @@ const (
 
 // server runs jobs in the partitions that this node leads.
 type server struct {
-	config *Config
-	local  *localIndexes
+	config  *Config
+	local   *localIndexes
+	clients remoteClients
 	// turns has an element for each query that is running. Without that bound, many queries would starve the replicas and event loops.
 	// It is nil in a simulation.
 	turns chan struct{}
@@ -48,8 +49,10 @@ func (s *server) handle(from cluster.NodeID, req *transport.ForwardRequest) bool
 		return false
 	}
 	deadline := s.config.Runtime.Clock.Monotonic() + (time.Duration(req.TimeoutMs) * time.Millisecond).Nanoseconds()
+	client, remove := s.clients.add(from, req.ID)
 	s.config.Runtime.Background(func() {
-		t := newTask(s.config, budget.Forwarded, deadline, nil)
+		defer remove()
+		t := newTask(s.config, budget.Forwarded, deadline, client)
 		defer t.end()
 		var parts [][]byte
 		job, err := s.parse(q)
@@ -59,8 +62,8 @@ func (s *server) handle(from cluster.NodeID, req *transport.ForwardRequest) bool
 		if err == nil {
 			err = t.reserve(t.held) // for the outcome
 		}
-		if err != nil && s.config.Runtime.IsStopping() {
-			err = errRetry // the client's node keeps running
+		if err != nil && (s.config.Runtime.IsStopping() || client.IsDisconnected()) {
+			err = errRetry // the client's node may still be waiting
 		}
 		s.config.reply(from, req.ID, parts, err)
 	})

@@ -26,6 +26,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
@@ -49,6 +50,7 @@ type Config struct {
 	Replicas service.Replicas
 	Budget   *budget.Budget
 	Memory   interface{ Usage() capacity.Usage }
+	Status   func(context.Context) (*cluster.NodeStatus, error)
 	// NewPacer returns a function that sleeps for a multiple of the time worked.
 	NewPacer func(ratio int) (pause func())
 }
@@ -56,22 +58,27 @@ type Config struct {
 // Service is safe for concurrent use.
 type Service struct {
 	service.Base
-	config   *Config
-	catalogs *catalogs
-	local    *localIndexes
-	server   *server
-	peers    *peerCalls
-	cursors  *cursors
-	rebuilds rebuilds
+	config    *Config
+	catalogs  *catalogs
+	local     *localIndexes
+	server    *server
+	peers     *peerCalls
+	cursors   *cursors
+	admission *admission
+	rebuilds  rebuilds
+	metrics   queryMetrics
 }
 
 // New returns a Service, and registers its requests with the Mux.
 func New(c Config) *Service {
-	s := &Service{config: &c, catalogs: &catalogs{config: &c}, peers: &peerCalls{config: &c}}
+	s := &Service{config: &c, catalogs: &catalogs{config: &c}, peers: &peerCalls{config: &c}, metrics: newQueryMetrics()}
 	s.local, s.rebuilds.complete = newLocalIndexes(&c), map[uint32]uint64{}
 	s.server = newServer(&c, s.local)
 	s.cursors = &cursors{config: &c, peers: s.peers, open: map[uint64]*cursor{}}
+	s.admission = &admission{config: &c, local: s.local, peers: s.peers}
 	c.Mux.Handle(searchRequest, s.server.handle)
+	c.Mux.Handle(cancelRequest, s.server.clients.handleCancel)
+	c.Mux.Handle(admitRequest, s.admission.handle)
 	c.Mux.Handle(cursorRequest, s.cursors.handle)
 	return s
 }
@@ -83,6 +90,9 @@ func (s *Service) Tick(now int64) {
 	s.peers.sweep(now)
 	s.cursors.expire(now)
 }
+
+// PeerDown implements service.Service.
+func (s *Service) PeerDown(id cluster.NodeID) { s.server.clients.disconnectAll(id) }
 
 // errRetry ends an attempt that has met a change of the cluster.
 var errRetry = errors.New(command.ClusterDown + " a partition's leader is unreachable, or the partitions kept changing: try again")
