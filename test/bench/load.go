@@ -72,11 +72,10 @@ func (r *run) runLoad(ctx context.Context, s server, o bench.Options, fill bool,
 		return nil, err
 	}
 	cmd := exec.CommandContext(ctx, program, args...)
-	var stderr bytes.Buffer
-	cmd.Stdin, cmd.Stderr = bytes.NewReader(in), &stderr
-	out, err := cmd.Output()
+	cmd.Stdin = bytes.NewReader(in)
+	out, err := outputOf(cmd)
 	if err != nil {
-		return nil, fmt.Errorf("load: %w: %s", err, &stderr)
+		return nil, fmt.Errorf("load: %w", err)
 	}
 	result := new(bench.Result)
 	return result, json.Unmarshal(out, result)

@@ -34,12 +34,17 @@ type settings struct {
 	tieringMiB int
 	// partitionMiB is the size of the data in the big-partition group.
 	partitionMiB int
+	// searchKeys and vectors are the sizes of the largest indexes in the search and vectors groups.
+	searchKeys, vectors int
 	// collection limits the large group to one type; empty means all.
 	collection string
 
 	kvnode, etcd, etcdLoad string // binaries
 	redis, valkey          string // binaries
 	kvrocks, fio           string // binaries
+	python                 string // a binary that can import hnswlib
+	postgres               string // the directory of the binaries
+	fashionMNIST           string // the directory of the images
 	otherKvnode            string // a second kvnode binary
 	partitions             int    // 0 means the default
 	dir                    string // data and logs; on the disk that is to be measured
@@ -70,6 +75,8 @@ func main() {
 	flag.IntVar(&s.cacheMiB, "cache-mib", 64, "memory limit in the cache and eviction groups, in MiB; the traces scale with it")
 	flag.IntVar(&s.tieringMiB, "tiering-mib", 128, "memory limit in the tiering group, in MiB; the data is ten times as large")
 	flag.IntVar(&s.partitionMiB, "partition-mib", 4096, "size of the data in the big-partition group, in MiB; needs five times as much memory")
+	flag.IntVar(&s.searchKeys, "search-keys", 1_000_000, "number of keys in the largest index of the search group")
+	flag.IntVar(&s.vectors, "vectors", 60_000, "number of images in the vectors group")
 	flag.StringVar(&s.collection, "collection", "", "limit the large group to one type: hash, list, set or 'sorted set'")
 	flag.StringVar(&s.kvnode, "kvnode", "bin/kvnode", "path of kvnode")
 	flag.StringVar(&s.otherKvnode, "beside", "", "path of a second kvnode to compare with in the costs group")
@@ -78,7 +85,10 @@ func main() {
 	flag.StringVar(&s.etcdLoad, "etcd-load", "", "path of the load generator in test/bench/etcd")
 	flag.StringVar(&s.redis, "redis", "redis-server", "path of redis-server")
 	flag.StringVar(&s.valkey, "valkey", "", "path of valkey-server; if empty, Valkey is not measured")
-	flag.StringVar(&s.kvrocks, "kvrocks", "", "path of kvrocks for the tiering group; if empty, Kvrocks is not measured")
+	flag.StringVar(&s.kvrocks, "kvrocks", "", "path of kvrocks for the documents and tiering groups; optional for tiering")
+	flag.StringVar(&s.postgres, "postgres", "", "absolute path of the bin directory of PostgreSQL with pgvector, for the search and vectors groups")
+	flag.StringVar(&s.python, "python", "", "path of a Python that has hnswlib, for the vectors group")
+	flag.StringVar(&s.fashionMNIST, "fashion-mnist", "/usr/share/datasets/fashion-mnist", "directory of the images for the vectors group")
 	flag.StringVar(&s.fio, "fio", "", "path of fio for the tiering group; if empty, the disk is not measured")
 	flag.StringVar(&s.dir, "dir", "build/bench", "directory for data, logs and the full report, on the disk to measure")
 	flag.StringVar(&s.docs, "docs", "docs", "directory of the manual")
@@ -124,6 +134,9 @@ var groups = []group{
 	{name: scaledBack, measure: measureScaledBack},
 	{name: types, measure: measureTypes},
 	{name: applications, measure: measureApplications},
+	{name: documentsGroup, measure: measureDocuments, optional: true},
+	{name: searchGroup, measure: measureSearch, optional: true},
+	{name: vectorsGroup, measure: measureVectors, optional: true},
 	{name: "secure", measure: measureSecure},
 	{name: "backups", measure: measureBackups},
 	{name: standbyGroup, measure: measureStandby, optional: true},
@@ -197,6 +210,9 @@ func (s *settings) run(ctx context.Context) (err error) {
 	}
 	if s.time <= 0 || min(s.rounds, s.kills, s.restartKeys, s.maxKeys, s.scaleKeys, s.cacheMiB, s.tieringMiB, s.partitionMiB) < 1 {
 		return errors.New("rounds, time, kills, keys and memory limits must be positive")
+	}
+	if s.searchKeys < minSearchKeys || s.vectors < neighborCount {
+		return fmt.Errorf("-search-keys must be at least %d, and -vectors at least %d", minSearchKeys, neighborCount)
 	}
 	if s.collection != "" && !slices.ContainsFunc(largeKinds, func(k largeKind) bool { return k.name == s.collection }) {
 		return fmt.Errorf("unknown collection type %q: choose hash, list, set or 'sorted set'", s.collection)

@@ -3,7 +3,9 @@
 package main
 
 import (
+	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -31,13 +33,20 @@ func startProcess(dir, name string, args ...string) (*process, error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
-	log, err := os.OpenFile(dir+".log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	cmd := exec.Command(name, args...)
+	cmd.Dir = dir
+	return startLogged(dir+".log", cmd)
+}
+
+// startLogged starts a command, and appends its output to a file.
+func startLogged(file string, cmd *exec.Cmd) (*process, error) {
+	log, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
 	defer log.Close() // the child has its own descriptor
-	p := &process{cmd: exec.Command(name, args...), done: make(chan struct{})}
-	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = dir, log, log
+	p := &process{cmd: cmd, done: make(chan struct{})}
+	p.cmd.Stdout, p.cmd.Stderr = log, log
 	if err := p.cmd.Start(); err != nil {
 		return nil, err
 	}
@@ -46,6 +55,17 @@ func startProcess(dir, name string, args ...string) (*process, error) {
 		close(p.done)
 	}()
 	return p, nil
+}
+
+// outputOf runs a command and returns its output. An error includes the command's messages.
+func outputOf(cmd *exec.Cmd) ([]byte, error) {
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w: %s", filepath.Base(cmd.Path), err, &stderr)
+	}
+	return out, nil
 }
 
 // startSelf runs this program as a server and waits until address accepts connections.
@@ -116,4 +136,17 @@ func cpuTime(pid int) (time.Duration, error) {
 		return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
 	}
 	return time.Duration(t.Nano()), nil
+}
+
+// exitedChildrenCPUTime returns the total CPU time of the children that a process has waited for.
+func exitedChildrenCPUTime(pid int) (time.Duration, error) {
+	b, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
+	if err != nil {
+		return 0, err
+	}
+	const cutime, cstime, tick = 13, 14, 10 * time.Millisecond // counted from the field after the name; see proc_pid_stat(5)
+	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
+	user, err1 := strconv.Atoi(fields[cutime])
+	system, err2 := strconv.Atoi(fields[cstime])
+	return time.Duration(user+system) * tick, errors.Join(err1, err2)
 }

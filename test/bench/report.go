@@ -48,6 +48,9 @@ var topics = []topic{
 	{group: scaledBack, title: "After scaling from three nodes to five and back", published: true},
 	{group: types, title: "Hashes, lists, sets and sorted sets", published: true, except: "pipeline 16"},
 	{group: applications, title: "Scripts, streams, pub/sub and transactions", published: true, except: "pipeline 16"},
+	{group: documentsGroup, title: "JSON documents", published: true},
+	{group: searchGroup, title: "Indexes and queries", published: true},
+	{group: vectorsGroup, title: "Vector search", published: true},
 	{group: "secure", title: "TLS between nodes", published: true},
 	{group: "kills", title: "Failover after a leader crashes", published: true},
 	{group: "drain", title: "Graceful restart of a node", published: true},
@@ -251,7 +254,7 @@ func formatQuantity(v float64, unit string) string {
 	if v >= 1000 {
 		number = units.Count(int64(v))
 	}
-	if unit == "/s" {
+	if strings.HasPrefix(unit, "/") {
 		return number + unit
 	}
 	return strings.TrimSpace(number + " " + unit)

@@ -6,48 +6,26 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 )
 
-// The peers of the tiering group.
-const (
-	kvrocksUnsynced = "Kvrocks, without syncs"
-	fioReads        = "fio, direct reads of 4 KiB, 32 deep"
-)
+const fioReads = "fio, direct reads of 4 KiB, 32 deep"
 
 // measureKvrocks loads Kvrocks, with caches and write buffers of half the memory limit.
 func (t *tieringRound) measureKvrocks(ctx context.Context) error {
 	if t.kvrocks == "" {
 		return nil
 	}
-	dir, err := t.emptyDir("kvrocks")
-	if err != nil {
-		return err
-	}
-	defer os.RemoveAll(dir)
-	address, err := freeAddress()
-	if err != nil {
-		return err
-	}
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return err
-	}
-	p, err := startProcess(dir, t.kvrocks, "--bind", host, "--port", port, "--dir", dir, "--workers", "2", "--rocksdb.compression", "no",
+	s, err := t.startKvrocks(ctx,
 		"--rocksdb.block_cache_size", strconv.Itoa(max(t.tieringMiB/4, 1)), "--rocksdb.write_buffer_size", strconv.Itoa(max(t.tieringMiB/8, 1)),
 		"--rocksdb.max_write_buffer_number", "2")
 	if err != nil {
 		return err
 	}
-	defer p.kill()
-	s := &redisServer{p, address}
-	if err := await(ctx, s.ping); err != nil {
-		return fmt.Errorf("kvrocks did not start, see %s.log: %w", dir, err)
-	}
+	defer s.stop()
 	return t.load(ctx, kvrocksUnsynced, s)
 }
 
