@@ -27,6 +27,9 @@ type Service interface {
 // DefaultTimeout limits a job without a TIMEOUT. It includes the wait for an index that is being built.
 const DefaultTimeout = time.Minute
 
+// TimeoutMessage begins the error of a job that has run out of time on any node, as in Redis.
+const TimeoutMessage = "Timeout limit was reached"
+
 // ErrNoIndex means that the caller's database has no index or alias of the given name.
 var ErrNoIndex = errors.New("no such index")
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
+	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 )
 
-// errTimeout begins like the error of Redis.
-var errTimeout = errors.New("Timeout limit was reached") //nolint:staticcheck // see above
+var errTimeout = errors.New(indexapi.TimeoutMessage)
 
 // task is the time and the memory that one node spends on a command.
 type task struct {

@@ -90,5 +90,8 @@ func (j *Job) mergeAggregation(parts [][]byte, maxBytes int64) (*Result, error) 
 		}
 	}
 	result, err := p.Finish(maxBytes)
+	if j.isTyped {
+		return &Result{Total: int(result.Total), TypedRows: result.Rows}, err
+	}
 	return &Result{Total: int(result.Total), Rows: encodeRows(result.Rows)}, err
 }

@@ -10,6 +10,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/search/aggregate"
 	"github.com/ringkv/ringkv/internal/kv/search/arguments"
 	"github.com/ringkv/ringkv/internal/kv/search/index"
 	"github.com/ringkv/ringkv/internal/kv/search/query"
@@ -26,6 +27,10 @@ const (
 	Aggregate             // FT.AGGREGATE
 	Summarize             // FT.INFO
 	ListTags              // FT.TAGVALS
+
+	// TypedSearch and TypedAggregate serve the HTTP and gRPC API, whose values have the types of JSON. Their Job.Kind is Search or Aggregate.
+	TypedSearch
+	TypedAggregate
 )
 
 // Job is a command on an index. It is immutable.
@@ -37,6 +42,7 @@ type Job struct {
 	// Request is set for Search and Aggregate.
 	Request *query.Request
 
+	isTyped  bool
 	tagField *schema.Field
 }
 
@@ -48,6 +54,12 @@ func NewJob(kind Kind, d *schema.Definition, args [][]byte) (j *Job, err error) 
 		j.Request, err = query.ParseSearch(d, args)
 	case kind == Aggregate:
 		j.Request, err = query.ParseAggregate(d, args)
+	case kind == TypedSearch:
+		j.Kind, j.isTyped = Search, true
+		j.Request, err = query.ParseTypedSearch(d, args)
+	case kind == TypedAggregate:
+		j.Kind, j.isTyped = Aggregate, true
+		j.Request, err = query.ParseTypedAggregate(d, args)
 	case kind == ListTags && len(args) == 1:
 		if j.tagField = d.Field(string(args[0])); j.tagField == nil || j.tagField.Type != schema.Tag {
 			err = fmt.Errorf("the index has no tag field '%s'", arguments.Shown(args[0]))
@@ -66,6 +78,8 @@ type Result struct {
 	Rows      []Row
 	Summary   index.Summary
 	Tags      []string
+	// TypedRows replaces Rows for TypedAggregate.
+	TypedRows [][]aggregate.Field
 }
 
 var errMalformed = errors.New("a partition's part of the result is malformed")

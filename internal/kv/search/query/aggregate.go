@@ -24,9 +24,12 @@ const scoreProperty = "__score"
 
 // ParseAggregate parses the arguments of FT.AGGREGATE that follow the name of the index. The result does not alias them.
 func ParseAggregate(d *schema.Definition, args [][]byte) (*Request, error) {
-	p := newRequestParser(d, args)
+	return parseAggregate(newRequestParser(d, args))
+}
+
+func parseAggregate(p *requestParser) (*Request, error) {
 	steps := aggregate.NewParser(aggregate.Config{
-		IsField: func(name string) bool { return d.Field(name) != nil },
+		IsField: func(name string) bool { return p.definition.Field(name) != nil },
 		Parameter: func(name string) ([]byte, bool) {
 			value, exists := p.options.Params[name]
 			return value, exists

@@ -31,6 +31,8 @@ type Options struct {
 	Fields []*schema.Field
 	// Proximity applies to every intersection that has none of its own.
 	Proximity *Proximity
+	// IsTyped is set if vectors in Params are JSON arrays instead of blobs.
+	IsTyped bool
 }
 
 // parser is a recursive descent parser for this grammar. Its methods return nil for a clause that has only stop words.

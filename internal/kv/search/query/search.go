@@ -38,7 +38,11 @@ type searchParser struct {
 
 // ParseSearch parses the arguments of FT.SEARCH that follow the name of the index. The result does not alias them.
 func ParseSearch(d *schema.Definition, args [][]byte) (*Request, error) {
-	p := &searchParser{requestParser: newRequestParser(d, args), proximity: Proximity{Slop: anySlop}}
+	return parseSearch(newRequestParser(d, args))
+}
+
+func parseSearch(common *requestParser) (*Request, error) {
+	p := &searchParser{requestParser: common, proximity: Proximity{Slop: anySlop}}
 	for p.request.Limit = 10; p.More(); {
 		p.parseOption(p.Keyword())
 	}

@@ -40,7 +40,11 @@ func (p *parser) parseVector(f *schema.Field) *Distance {
 	if p.err != nil {
 		return d
 	}
-	v, err := f.Space.Decode(nil, blob)
+	decode := f.Space.Decode
+	if p.IsTyped {
+		decode = f.Space.DecodeJSON
+	}
+	v, err := decode(nil, blob)
 	if err != nil {
 		p.failf("Error parsing vector similarity query: %w", err)
 		return d

@@ -15,6 +15,8 @@ import (
 type Selector struct {
 	// Field is set if the part is in the schema.
 	Field *schema.Field
+	// AsJSON selects a part of a document as JSON text. That is an array of all matches, unless the path is singular.
+	AsJSON bool
 
 	identifier string
 	path       *document.Path // nil if no document has the part
@@ -48,6 +50,9 @@ func (r *Record) Get(s *Selector) (Value, error) {
 	if len(matches) == 0 {
 		return Value{}, err
 	}
+	if s.AsJSON {
+		return jsonOf(matches, s.path.IsSingular())
+	}
 	switch v := matches[0]; v.Type() {
 	case document.Null:
 		return Value{}, nil
@@ -63,6 +68,21 @@ func (r *Record) Get(s *Selector) (Value, error) {
 	default:
 		return Value{Kind: String, Text: v.AppendTo(nil)}, nil
 	}
+}
+
+func jsonOf(matches []document.Value, isSingular bool) (Value, error) {
+	if isSingular {
+		return Value{Kind: String, Text: matches[0].AppendTo(nil)}, nil
+	}
+	text := []byte{'['}
+	for _, v := range matches {
+		if len(text)+v.Size() > document.MaxBytes {
+			return Value{}, fmt.Errorf("a path matches more than %d MiB: return one that matches less", document.MaxBytes>>20)
+		}
+		text = append(v.AppendTo(text), ',')
+	}
+	text[len(text)-1] = ']'
+	return Value{Kind: String, Text: text}, nil
 }
 
 // Each calls visit for every field of a hash. A document is one field, which is named $.

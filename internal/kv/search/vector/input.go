@@ -1,7 +1,9 @@
 package vector
 
 import (
+	"bytes"
 	"encoding/binary"
+	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -18,6 +20,17 @@ func (s Space) Decode(dst []float64, blob []byte) ([]float64, error) {
 	dst = slices.Grow(dst[:0], s.Dimensions)[:s.Dimensions]
 	if i := s.Element.decode(dst, blob); i < len(dst) {
 		return dst[:0], notFinite(i, dst[i])
+	}
+	return dst, nil
+}
+
+// DecodeJSON is like Decode for a JSON array of numbers, which it rounds to the element type.
+func (s Space) DecodeJSON(dst []float64, text []byte) ([]float64, error) {
+	if bytes.Count(text, []byte(",")) >= MaxDimensions || bytes.Contains(text, []byte("null")) || json.Unmarshal(text, &dst) != nil {
+		return dst[:0], fmt.Errorf("vector is not an array of %d numbers", s.Dimensions)
+	}
+	if err := s.Round(dst); err != nil {
+		return dst[:0], err
 	}
 	return dst, nil
 }
