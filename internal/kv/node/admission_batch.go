@@ -31,7 +31,7 @@ type batchAdmission struct {
 
 	result  replica.Admission
 	logged  int64 // size of the admitted writes
-	scripts int64 // size of those that a growth limit applies to
+	scripts int64 // size of those that a growth limit applies to, with their meteredGrowth
 	// pending is what the writes in flight and the admitted ones may add to keys that a later write copies.
 	pending int64
 }
@@ -122,6 +122,14 @@ func (b *batchAdmission) isLimited(c *command.Call) bool {
 	return b.limitsGrowth && c.Spec.IsDeferrable(c.Args)
 }
 
+// meteredGrowth returns the part of a call's demand that also counts toward the growth limit, which must therefore include it.
+func (b *batchAdmission) meteredGrowth(c *command.Call, d capacity.Demand) int64 {
+	if d.Growth > 0 && b.isLimited(c) && c.Spec.MayMultiply(c.Args) {
+		return d.Growth
+	}
+	return 0
+}
+
 // admitAll admits the whole batch if it is ordinary and all nodes have ample room, and reports whether it did.
 func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
 	var logged, scripts, bytes, copies int64
@@ -138,7 +146,8 @@ func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
 		case !req.Call.Spec.MayGrow() && !mayLoadManyLeaves(req.Call):
 			bytes += size
 		default:
-			if bytes += demandOf(b.partition, b.replica.State(), req.Call).Total(); req.Call.CopiesData() {
+			d := demandOf(b.partition, b.replica.State(), req.Call)
+			if bytes, scripts = bytes+d.Total(), scripts+b.meteredGrowth(req.Call, d); req.Call.CopiesData() {
 				copies++
 			}
 		}
@@ -268,6 +277,7 @@ func (b *batchAdmission) reserve(req *replica.Request) (v capacity.Verdict, limi
 	}
 	if v = b.ledger.Admit(b.now, d, req.Delay.Urgency(b.now)); v.Outcome == capacity.Admit {
 		b.result.Bytes, b.pending = b.result.Bytes+d.Total(), b.pending+d.Total()
+		b.scripts += b.meteredGrowth(req.Call, d)
 	}
 	return v, limit
 }
@@ -276,19 +286,26 @@ func (b *batchAdmission) reserve(req *replica.Request) (v capacity.Verdict, limi
 // may use. But if the room would come from eviction, the limit rises in steps, so that not much more is evicted than necessary.
 func (b *batchAdmission) limitDeferred(req *replica.Request, d *capacity.Demand) command.GrowthLimit {
 	free := b.ledger.GrowthCapacity(b.now, b.partition)
-	most := scripts.MaxGrowth(free.WithEviction)
+	most, estimated := scripts.MaxGrowth(free.WithEviction), b.meteredGrowth(req.Call, *d)
+	multiplies := req.Call.Spec.MayMultiply(req.Call.Args)
+	if multiplies { // unlike a script, it gets nothing beyond the free space
+		most = min(most, max((free.WithEviction-estimated)/2, noGrowth.Bytes))
+	}
 	d.Allowance = most
 	if free.WithEviction > free.Free {
 		step := min(max(int64(minScriptGrowth)<<(2*min(req.Delay.Deferrals, 8)), free.Free/2), most)
 		d.Allowance = min(step, scripts.MaxGrowth(0))
 		d.Growth += step - d.Allowance // growth must fit, so it waits for the eviction
 		if step < most {
-			return command.GrowthLimit{Bytes: step}
+			return command.GrowthLimit{Bytes: estimated + step}
 		}
 	}
 	cause := command.ErrOOM
 	if free.Scarcest == capacity.Storage {
 		cause = "DISKFULL a volume is almost full."
+	}
+	if multiplies {
+		return command.GrowthLimit{Bytes: estimated + most, Refusal: cause}
 	}
 	return command.GrowthLimit{Bytes: most, Refusal: scripts.GrowthRefusal(cause, most)}
 }

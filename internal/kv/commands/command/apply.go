@@ -32,6 +32,10 @@ func (t *Table) Apply(c *Context, args [][]byte, r *Reply) error {
 
 // Execute runs a command. Nested commands must also go through Execute, so that the Executed hook sees each of them.
 func (c *Context) Execute(spec *Spec, args [][]byte, r *Reply) {
+	if c.growth.metered && !c.chargeGrowth(spec, args) {
+		r.Error(ErrOOM) // executeDeferrable replaces the reply
+		return
+	}
 	from := len(r.Buf)
 	c.recordRead(spec, args)
 	c.recordUses(spec, args)

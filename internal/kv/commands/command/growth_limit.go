@@ -10,6 +10,8 @@ import (
 // A script that exceeds the limit is rolled back and deferred: it has no effect and no reply, and the leader proposes it again
 // with a higher limit. A transaction that contains the script is deferred as a whole.
 //
+// The same holds for a write that multiplies its arguments (Spec.Multiplies). If it cannot get enough, its whole transaction fails.
+//
 // The limit follows the request IDs of a batch:
 //
 //	RINGKV.GROWTH bytes refusal dependents
@@ -72,6 +74,8 @@ type growthAccount struct {
 	refusal string // cleared after the first command with a script
 	// enforced is set while a command runs that the limit applies to, and deferred once it has exceeded the limit.
 	enforced, deferred bool
+	// metered is set while a call runs that MayMultiply, and stopped once one of its commands has not fitted.
+	metered, stopped bool
 }
 
 // LimitGrowth applies a limit to the remaining commands of the batch that Begin started.
@@ -102,17 +106,43 @@ func (c *Context) ExceedGrowth() (refusal string) {
 // IsDeferred reports whether the last command passed to Table.Apply was deferred.
 func (c *Context) IsDeferred() bool { return c.growth.deferred }
 
-// IsDeferrable reports whether a GrowthLimit applies to a call: it is a script, or a transaction with a script that can be
-// rolled back as a whole. Commands without keys may change metadata, which a rollback does not restore.
+// IsDeferrable reports whether a GrowthLimit applies to a call: it is a script or a write that MayMultiply, or a transaction with one that
+// can be rolled back as a whole. Commands without keys may change metadata, which a rollback does not restore.
 func (s *Spec) IsDeferrable(args [][]byte) bool {
-	if s.Program == nil || s != execGrowing && s != tentativeSpecs[execGrowing] {
-		return s.WhenFull != nil
+	if s.Program == nil {
+		return s.WhenFull != nil || s.MayMultiply(args)
 	}
-	hasScript, reversible := false, true
-	s.forEachCommand(args, func(s *Spec, _ [][]byte) {
-		hasScript, reversible = hasScript || s.WhenFull != nil, reversible && (s.HasKeys() || !s.IsWrite())
+	if s != execGrowing && s != tentativeSpecs[execGrowing] {
+		return false
+	}
+	limited, reversible := false, true
+	s.forEachCommand(args, func(s *Spec, args [][]byte) {
+		limited, reversible = limited || s.IsDeferrable(args), reversible && (s.HasKeys() || !s.IsWrite())
 	})
-	return hasScript && reversible
+	return limited && reversible
+}
+
+// MayMultiply reports whether Spec.Multiplies holds for a call, or for a command of its program.
+func (s *Spec) MayMultiply(args [][]byte) bool {
+	if s.Program == nil {
+		return s.Multiplies != nil && s.Multiplies(args)
+	}
+	found := false
+	s.forEachCommand(args, func(s *Spec, args [][]byte) { found = found || s.MayMultiply(args) })
+	return found
+}
+
+// chargeGrowth charges a command of a metered call for what it is about to add, and reports whether it may run. That includes commands such
+// as COPY, whose estimate depends on the writes before them. A script accounts for its own commands.
+func (c *Context) chargeGrowth(spec *Spec, args [][]byte) bool {
+	g := &c.growth
+	if !g.stopped && !c.InScript {
+		bytes := spec.LogicalGrowth(c.Store, args)
+		if g.stopped = bytes > g.left; !g.stopped {
+			c.UseGrowth(bytes)
+		}
+	}
+	return !g.stopped
 }
 
 // executeDeferrable is Execute under the growth limit.
@@ -122,15 +152,20 @@ func (c *Context) executeDeferrable(spec *Spec, args [][]byte, r *Reply) {
 	if isTransaction {
 		c.Store.Begin()
 	}
-	lookups := c.Lookups
-	g.enforced = true
-	if c.Execute(spec, args, r); g.deferred {
+	lookups, mark := c.Lookups, r.Mark()
+	g.enforced, g.metered, g.stopped = true, spec.MayMultiply(args), false
+	if c.Execute(spec, args, r); g.stopped {
+		r.Rewind(mark)
+		r.Error(c.ExceedGrowth())
+	}
+	undone := g.deferred || g.stopped
+	if undone {
 		c.Lookups = lookups
 	}
-	g.enforced, g.refusal = false, ""
+	g.enforced, g.metered, g.refusal = false, false, ""
 	switch {
 	case !isTransaction:
-	case g.deferred:
+	case undone:
 		c.Store.Rollback()
 		c.Messages, g.left = c.Messages[:messages], left
 		if c.Executed != nil {

@@ -100,14 +100,15 @@ func (p *pipeline) mergeLength(v *View) (n, size int) {
 	return n, size
 }
 
-// canMerge reports whether a call behaves the same in a transaction. One with an observer needs the revisions of its own execution.
+// canMerge reports whether a call behaves the same in a transaction. One with an observer needs the revisions of its own execution, and one
+// that multiplies its arguments needs a growth limit.
 func canMerge(c *command.Call) bool {
 	s := c.Spec
 	if !s.IsWrite() && s.Scope == command.Key && (s.FirstKey != s.LastKey || len(s.KeySpecs) > 1 || s.FirstKey == 0) {
 		return false // it may combine values from several partitions, which needs a workspace
 	}
 	return s.FitsTransaction() && s.HasKeys() && (s.Flags&command.Internal == 0 || s.IsLoggedRead()) && !s.MayAccessUndeclared &&
-		!s.MayBlock(c.Args) && c.Observer == nil
+		!s.MayBlock(c.Args) && !s.MayMultiply(c.Args) && c.Observer == nil
 }
 
 // onMerged distributes the reply to the transaction of the first n calls.

@@ -100,5 +100,7 @@ func IsOpaque(c *command.Call) bool {
 		return false
 	}
 	_, commands, _ := c.Commands()
-	return slices.ContainsFunc(commands, func(c *command.Call) bool { return c.Spec.IsSwap() || c.Spec.IsInconclusive(c.Args) })
+	return slices.ContainsFunc(commands, func(c *command.Call) bool {
+		return c.Spec.IsSwap() || c.Spec.IsInconclusive(c.Args) || c.Spec.MayMultiply(c.Args)
+	})
 }

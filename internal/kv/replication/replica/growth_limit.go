@@ -10,7 +10,8 @@ import (
 
 // A script that exceeds the command.GrowthLimit of its entry is deferred and proposed again. The later writes of its pipeline
 // must not overtake it. In the same entry, they are marked as dependents and deferred with it. Otherwise they are not proposed
-// until the script's entry has been applied. Writes that are not pipelined never wait.
+// until the script's entry has been applied. Writes that are not pipelined never wait. Here, "script" stands for any call for
+// which command.Spec.IsDeferrable holds.
 
 // Source is where a write came from: a client of this node, or any client of a peer.
 type Source struct {

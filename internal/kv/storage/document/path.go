@@ -1,5 +1,7 @@
 package document
 
+import "slices"
+
 // Path selects values in a document. It has the syntax of JSONPath (RFC 9535) without functions, and with these additions from Redis:
 //
 //   - A name after a dot may start with a digit, and contain punctuation such as - and :.
@@ -83,6 +85,21 @@ func (p Path) usesOnly(last selectorKind) bool {
 		}
 	}
 	return true
+}
+
+// WithoutFilters returns the path with a wildcard in place of each filter.
+func (p Path) WithoutFilters() Path {
+	p.segments = slices.Clone(p.segments)
+	for i := range p.segments {
+		selectors := slices.Clone(p.segments[i].selectors)
+		for j := range selectors {
+			if selectors[j].kind == byFilter {
+				selectors[j] = selector{kind: byWildcard}
+			}
+		}
+		p.segments[i].selectors = selectors
+	}
+	return p
 }
 
 // Parent returns a singular path other than the root without its last name or index, and whether that was a name.

@@ -1,6 +1,7 @@
 package documents_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -258,6 +259,18 @@ func TestGrowthCoversEveryMatch(t *testing.T) {
 		grown := int64(len(run(c, "JSON.GET k", 2)) - before)
 		require.GreaterOrEqual(t, estimate, grown, "%.40s", line)
 		require.Less(t, estimate, 2*grown, "%.40s", line)
+	}
+}
+
+func TestOnlyPathsWithSeveralMatchesMultiply(t *testing.T) {
+	for path, want := range map[string]bool{
+		"$": false, ".a[0]": false, "$.a:b": false, `$["*"]`: false, "$[*": false,
+		"$.*": true, "..a": true, "$[0,1]": true, "$[1:]": true, "$[?@.a]": true,
+	} {
+		for _, format := range []string{"JSON.SET k %s 1", "JSON.TOGGLE k %s", "JSON.MSET j $ 1 k %s 1"} {
+			call := callOf(catalogtest.Args(fmt.Sprintf(format, path)), 2)
+			require.Equal(t, want, call.Spec.MayMultiply(call.Args), "%s", call.Args)
+		}
 	}
 }
 

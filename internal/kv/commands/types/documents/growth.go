@@ -1,13 +1,39 @@
 package documents
 
 import (
+	"bytes"
+
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// A path with several matches multiplies what a write adds. The functions here are the Spec.Length of such writes.
+// A path with several matches multiplies what a write adds. The functions here are the Spec.Multiplies and Spec.Length of such writes.
+
+// pluralPath parses a path if it is valid and can have several matches.
+func pluralPath(spelling []byte) (path document.Path, ok bool) {
+	if isRoot(spelling) || !bytes.ContainsAny(spelling, "*,:?") && !bytes.Contains(spelling, []byte("..")) {
+		return path, false // most paths need no parsing
+	}
+	path, err := document.ParsePath(spelling)
+	return path, err == nil && !path.IsSingular()
+}
+
+func pathMultiplies(args [][]byte) bool {
+	_, ok := pluralPath(args[2])
+	return ok
+}
+
+// anyPathMultiplies is for the triples of JSON.MSET.
+func anyPathMultiplies(args [][]byte) bool {
+	for ; len(args) > 3; args = args[3:] {
+		if pathMultiplies(args) {
+			return true
+		}
+	}
+	return false
+}
 
 // maxNumberBytes is the longest text of a computed number.
 const maxNumberBytes = len("-0.00001234567890123456789")
@@ -20,9 +46,11 @@ func lengthWithArguments(st *store.Store, args [][]byte) (key []byte, length int
 	return lengthAfter(st, args, new(estimator).growth(st, args[1], args[2], command.CommandSize(args[3:])))
 }
 
-// lengthWithNumbers is for a write that replaces each match with a number.
-func lengthWithNumbers(st *store.Store, args [][]byte) (key []byte, length int64) {
-	return lengthAfter(st, args, new(estimator).growth(st, args[1], args[2], maxNumberBytes))
+// lengthWithFixed is for a write that adds at most that many bytes to each match.
+func lengthWithFixed(each int) func(*store.Store, [][]byte) ([]byte, int64) {
+	return func(st *store.Store, args [][]byte) (key []byte, length int64) {
+		return lengthAfter(st, args, new(estimator).growth(st, args[1], args[2], each))
+	}
 }
 
 // lengthWithTriples attributes the growth of all keys of JSON.MSET to the first.
@@ -53,19 +81,26 @@ type estimator struct {
 
 // growth returns what a write adds beyond its arguments, if it adds that many bytes to each match.
 func (e *estimator) growth(st *store.Store, key, spelling []byte, each int) int64 {
-	path, err := document.ParsePath(spelling)
-	if err != nil || path.IsSingular() {
+	path, ok := pluralPath(spelling)
+	if !ok {
 		return 0
 	}
 	if e.steps > maxCommandSteps {
 		return document.MaxBytes
 	}
+	added, isChanged := e.added[string(key)]
+	if isChanged {
+		path = path.WithoutFilters() // the change can make a filter match anything
+	}
 	const minMatchBytes = len("0,")
-	count := e.added[string(key)] / int64(minMatchBytes)
+	count := added / int64(minMatchBytes)
 	if it, _ := st.Get(key); it.Exists() && it.Kind == store.Document {
 		d := keyspace.OpenDocument(st, key, it)
 		search := document.NewSearch(d.Text())
-		matches, _ := search.Find(path) // a write that fails adds nothing
+		matches, err := search.Find(path) // a write that fails adds nothing
+		if err != nil && isChanged {      // but this one may succeed
+			count += document.MaxMatches
+		}
 		count, e.steps = count+int64(len(matches)), e.steps+search.Steps()
 	}
 	return min(max(count-1, 0)*int64(each), document.MaxBytes)
