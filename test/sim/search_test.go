@@ -31,6 +31,16 @@ func TestSearchesSeeEveryWrite(t *testing.T) {
 	}
 }
 
+func TestSearchesSurviveLayoutChanges(t *testing.T) {
+	for seed := range uint64(long.Pick(1, 4)) {
+		r := Run(Config{Seed: seed, Machines: 3, Partitions: 2, Replicas: 3, Duration: 5 * time.Second, Search: true, Layouts: true, Faults: []Fault{}})
+		require.Nil(t, r.Failure, "seed %d: %+v", seed, r.Failure)
+		require.Positive(t, r.LayoutChanges)
+		require.Greater(t, r.Search.Exact, 50)
+		require.Zero(t, r.Search.Failed)
+	}
+}
+
 // TestSearchesAreDeterministic has no short version. It has no run with tiering, where an index reads cold values in the order of a map.
 func TestSearchesAreDeterministic(t *testing.T) {
 	for _, c := range long.Pick(nil, []Config{searchConfig(4), searchConfig(7), searchConfig(15)}) {
@@ -41,11 +51,12 @@ func TestSearchesAreDeterministic(t *testing.T) {
 	}
 }
 
-// searchConfig derives a configuration from seed. Most runs split and merge partitions, and a quarter have tiering.
+// searchConfig derives a configuration from seed. Most runs split and merge partitions, three in seven change the layout of database
+// 0, and a quarter have tiering.
 func searchConfig(seed uint64) Config {
 	c := Random(seed)
 	c.Search, c.Loads, c.Interval, c.Segment, c.Duration = true, nil, false, 0, c.Duration/2
-	c.SmallBlocks, c.Tiering = seed%5 == 0, seed%4 == 0
+	c.SmallBlocks, c.Tiering, c.Layouts = seed%5 == 0, seed%4 == 0, seed%7 < 3
 	if c.Splits = seed%3 != 0; c.Splits {
 		c.Merges, c.Partitions = true, min(c.Partitions, 2)
 	}
