@@ -40,7 +40,7 @@ const mixedTimeout = 7 * time.Second
 
 // Run sends requests until ctx ends. It can be called again.
 func (m *Mixed) Run(ctx context.Context) {
-	m.workload.ForRedis7, m.workload.ReadsOwnWrites = m.Rules.Redis7, true
+	m.workload.ForRedis7, m.workload.Documents, m.workload.ReadsOwnWrites = m.Rules.Redis7, !m.Rules.Redis7, true
 	var all sync.WaitGroup
 	for client, random := range m.randoms {
 		all.Go(func() {

@@ -73,7 +73,7 @@ func TestCheckClassifiesHistories(t *testing.T) {
 		"internal error is shown":   {lateWrite(history.Refused, "-HELD a backup is being made"), "not meant for it"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			set := newKeySet("k", rand.New(rand.NewPCG(1, 1)))
+			set := newKeySet("k", rand.New(rand.NewPCG(1, 1)), false)
 			set.record(c.history)
 			err := set.Check(Rules{ExpiryIsFinal: true}, new(Summary))
 			if c.want == "" {

@@ -1,7 +1,7 @@
 // Package mixed is a workload that draws from all kinds of operation at once, and the sequential model that its
-// histories are checked against. Bugs hide where features meet, so a few clients share ten keys and send plain and
+// histories are checked against. Bugs hide where features meet, so a few clients share twelve keys and send plain and
 // multi-key commands, MULTI with and without WATCH, scripts with declared and undeclared keys, read-only scripts,
-// blocking pops, stream commands and expiring writes, alone and in pipelines.
+// blocking pops, stream and JSON commands and expiring writes, alone and in pipelines.
 //
 // The package has no clock, goroutine or socket. The simulation and the tests with real processes carry the bytes:
 //

@@ -14,15 +14,18 @@ type profile struct {
 	reads, expiry, scripts, multis, watches, pipelines, blocking int
 }
 
-func newProfile(random *rand.Rand) profile {
+func newProfile(random *rand.Rand, documents bool) profile {
 	share := func(choices ...int) int { return choices[random.IntN(len(choices))] }
 	p := profile{
 		reads: share(25, 40, 55), expiry: share(0, 0, 15), scripts: share(0, 25, 60), multis: share(0, 20, 40),
 		watches: share(0, 10, 25), pipelines: share(10, 50, 90), blocking: share(0, 30),
 	}
-	used := map[keyType]bool{}
+	used, types := map[keyType]bool{}, keyTypes[:]
+	if !documents {
+		types = types[:slices.Index(types, documentKey)]
+	}
 	for range share(1, 1, 2, 3, 20) {
-		used[keyTypes[random.IntN(keyCount)]] = true
+		used[types[random.IntN(len(types))]] = true
 	}
 	for i, t := range keyTypes {
 		if used[t] {
@@ -178,6 +181,8 @@ func (g *generator) command(read, mayBlock bool) []string {
 		return []string{"DECRBY", key, "-" + g.unique()}
 	case listKey:
 		return g.writeList(key, other, mayBlock)
+	case documentKey:
+		return g.writeDocument(key, other)
 	default:
 		member := g.member()
 		return g.oneOf([]string{"SADD", key, member}, []string{"SADD", key, member}, []string{"SREM", key, member},
@@ -196,6 +201,8 @@ func readAll(t keyType, key string) []string {
 		return []string{"SCARD", key} // the order of SMEMBERS is not defined
 	case streamKey:
 		return []string{"XRANGE", key, "-", "+"}
+	case documentKey:
+		return []string{"JSON.GET", key}
 	}
 	return []string{"GET", key}
 }
@@ -206,6 +213,8 @@ func (g *generator) read(key string) []string {
 		return readAll(t, key)
 	case t == streamKey:
 		return []string{"XLEN", key}
+	case t == documentKey:
+		return []string{"JSON.MGET", key, g.sibling(key), "."}
 	case t == setKey:
 		return []string{"SINTERCARD", "2", key, g.sibling(key)}
 	case t == listKey || g.chance(20):
@@ -235,6 +244,13 @@ func (g *generator) writeList(key, other string, mayBlock bool) []string {
 			[]string{"BLMOVE", key, other, "LEFT", "RIGHT", timeout})
 	}
 	return g.oneOf([]string{"LPOP", key}, []string{"LMOVE", key, other, "LEFT", "RIGHT"})
+}
+
+func (g *generator) writeDocument(key, other string) []string {
+	a, b := g.unique(), g.unique()
+	add, increment := []string{"JSON.ARRAPPEND", key, "$", a}, []string{"JSON.NUMINCRBY", key, "$[*]", a}
+	return g.oneOf(add, add, increment, increment, []string{"JSON.DEL", key},
+		[]string{"JSON.SET", key, "$", array(a)}, []string{"JSON.MSET", key, "$", array(a), other, "$", array(b)})
 }
 
 func (g *generator) writeStream(key string, mayBlock bool) []string {

@@ -3,6 +3,7 @@ package mixed
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 
@@ -13,21 +14,24 @@ import (
 type keyType string
 
 const (
-	stringKey  keyType = "str"
-	counterKey keyType = "num"
-	listKey    keyType = "list"
-	setKey     keyType = "set"
-	streamKey  keyType = "stream"
+	stringKey   keyType = "str"
+	counterKey  keyType = "num"
+	listKey     keyType = "list"
+	setKey      keyType = "set"
+	streamKey   keyType = "stream"
+	documentKey keyType = "doc"
 )
 
-const keyCount = 10
+const keyCount = 12
 
 // keyTypes are the types of a key set's keys. The keys of one type are adjacent.
-var keyTypes = [keyCount]keyType{stringKey, stringKey, stringKey, counterKey, counterKey, listKey, listKey, setKey, setKey, streamKey}
+var keyTypes = [keyCount]keyType{
+	stringKey, stringKey, stringKey, counterKey, counterKey, listKey, listKey, setKey, setKey, streamKey, documentKey, documentKey,
+}
 
-// isKey reports whether word is a key. Only key names have a colon, and each ends with the key's index.
+// isKey reports whether word is a key. Only key names have a colon, and each ends with the key's index in hexadecimal.
 func isKey(word string) bool { return strings.Contains(word, ":") }
-func indexOf(key string) int { return int(key[len(key)-1] - '0') }
+func indexOf(key string) int { return strings.IndexByte("0123456789abcdef", key[len(key)-1]) }
 
 // A key set is retired after maxOperations operations or maxUnknown writes with an unknown outcome, each of which
 // multiplies the search space.
@@ -47,15 +51,15 @@ type KeySet struct {
 }
 
 // newKeySet spreads its keys over one, two or three hash tags, or gives each key a slot of its own.
-func newKeySet(name string, random *rand.Rand) *KeySet {
-	s := &KeySet{profile: newProfile(random)}
+func newKeySet(name string, random *rand.Rand, documents bool) *KeySet {
+	s := &KeySet{profile: newProfile(random, documents)}
 	tags := []int{1, 2, 2, 3, 0}[random.IntN(5)]
 	for i, t := range keyTypes {
 		prefix := name
 		if tags > 0 {
 			prefix = fmt.Sprintf("{%s%c}", name, 'a'+rune(random.IntN(tags)))
 		}
-		s.names[i] = fmt.Sprintf("%s:%s%d", prefix, t, i)
+		s.names[i] = fmt.Sprintf("%s:%s%x", prefix, t, i)
 	}
 	return s
 }
@@ -63,11 +67,13 @@ func newKeySet(name string, random *rand.Rand) *KeySet {
 // Keys returns the names of the keys.
 func (s *KeySet) Keys() []string { return s.names[:] }
 
-// ReadBack returns a request that reads all keys in one transaction.
+// ReadBack returns a request that reads all keys in one transaction, except for unused documents, which the server may not support.
 func (s *KeySet) ReadBack(client int) *Request {
 	o := &operation{client: client, multi: true}
 	for i, key := range s.names {
-		o.calls = append(o.calls, &call{commands: [][]string{readAll(keyTypes[i], key)}})
+		if keyTypes[i] != documentKey || slices.Contains(s.profile.keys, i) {
+			o.calls = append(o.calls, &call{commands: [][]string{readAll(keyTypes[i], key)}})
+		}
 	}
 	return &Request{set: s, pipelines: [][]*operation{{o}}}
 }
@@ -98,6 +104,8 @@ const Clients = 5
 type Workload struct {
 	// ForRedis7 omits the commands that Redis 7.0 lacks.
 	ForRedis7 bool
+	// Documents lets new key sets use JSON documents.
+	Documents bool
 	// ReadsOwnWrites ends half of the pipelines with a write and a read of the same key, which show at once if they change places.
 	ReadsOwnWrites bool
 
@@ -113,7 +121,7 @@ func (w *Workload) Next(client int, random *rand.Rand) *Request {
 	defer w.mu.Unlock()
 	if len(w.sets) == 0 || w.sets[len(w.sets)-1].full() {
 		w.setCount++
-		w.sets = append(w.sets, newKeySet(fmt.Sprintf("m%d", w.setCount), random))
+		w.sets = append(w.sets, newKeySet(fmt.Sprintf("m%d", w.setCount), random, w.Documents))
 	}
 	set := w.sets[len(w.sets)-1]
 	g := generator{set: set, client: client, random: random, serial: &w.serial, forRedis7: w.ForRedis7, readsOwnWrites: w.ReadsOwnWrites}

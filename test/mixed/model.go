@@ -14,7 +14,7 @@ type state [keyCount]entry
 type entry struct {
 	exists bool
 	ttl    ttl
-	value  string // a string or counter; the space-separated elements of a list, set or stream
+	value  string // a string or counter; the space-separated elements of a list, set, stream or document
 
 	// The consumer group of a stream.
 	hasGroup  bool
@@ -44,11 +44,12 @@ func ttlOf(millis string) ttl {
 
 // Replies as formatted by render.
 const (
-	replyOK        = "OK"
-	replyNil       = "nil"
-	errorNoSuchKey = "-ERR no such key"
-	errorNoGroup   = "-NOGROUP"
-	errorBusyGroup = "-BUSYGROUP"
+	replyOK         = "OK"
+	replyNil        = "nil"
+	errorNoSuchKey  = "-ERR no such key"
+	errorNoGroup    = "-NOGROUP"
+	errorBusyGroup  = "-BUSYGROUP"
+	errorNoDocument = "-ERR could not perform this operation on a key that doesn't exist"
 )
 
 func array(elements ...string) string { return "[" + strings.Join(elements, " ") + "]" }
@@ -107,6 +108,7 @@ func (s *state) run(c *call) string {
 func (s *state) execute(c []string) string {
 	for _, family := range []func(*state, []string) (string, bool){
 		(*state).stringCommand, (*state).keyCommand, (*state).listCommand, (*state).setCommand, (*state).streamCommand,
+		(*state).documentCommand,
 	} {
 		if reply, known := family(s, c); known {
 			return reply

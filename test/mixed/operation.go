@@ -130,7 +130,9 @@ func (o *operation) plain() []string {
 	return o.calls[0].commands[0]
 }
 
-var readCommands = []string{"GET", "MGET", "EXISTS", "TOUCH", "LRANGE", "SCARD", "SINTERCARD", "XLEN", "XRANGE", "WATCH"}
+var readCommands = []string{
+	"GET", "MGET", "EXISTS", "TOUCH", "LRANGE", "SCARD", "SINTERCARD", "XLEN", "XRANGE", "JSON.GET", "JSON.MGET", "WATCH",
+}
 
 func isWrite(command []string) bool { return !slices.Contains(readCommands, command[0]) }
 
@@ -158,7 +160,7 @@ func (o *operation) complete(now time.Duration, r *respclient.Reply) {
 	}
 }
 
-var modelErrors = []string{errorNoSuchKey, errorNoGroup, errorBusyGroup}
+var modelErrors = []string{errorNoSuchKey, errorNoGroup, errorBusyGroup, errorNoDocument}
 
 // render formats a reply for comparison with the model. It hides the differences introduced by a script's reply
 // conversion.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"flag"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -94,8 +95,11 @@ func run(t *testing.T, least time.Duration, nodes []localcluster.Addresses, rule
 	}
 	load := clients.NewMixed(cluster, seeds.Pick(t))
 	load.Rules = rules
-	for load.Summary.Answered < enough || len(load.Summary.Missing()) > 0 || time.Since(startedAt) < least {
-		require.Less(t, time.Since(startedAt), least+3*time.Minute, "%v; never succeeded: %q", load.Summary, load.Summary.Missing())
+	missing := func() []string {
+		return slices.DeleteFunc(load.Summary.Missing(), func(name string) bool { return rules.Redis7 && name == mixed.DocumentFeature })
+	}
+	for load.Summary.Answered < enough || len(missing()) > 0 || time.Since(startedAt) < least {
+		require.Less(t, time.Since(startedAt), least+3*time.Minute, "%v; never succeeded: %q", load.Summary, missing())
 		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 		load.Run(ctx)
 		cancel()

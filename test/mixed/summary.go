@@ -17,6 +17,9 @@ type Summary struct {
 	features [len(features)]int
 }
 
+// DocumentFeature is the feature that stays missing without Workload.Documents.
+const DocumentFeature = "JSON write with a wildcard"
+
 // features lists what a sufficiently long run must have exercised successfully.
 var features = [...]struct {
 	name string
@@ -33,6 +36,9 @@ var features = [...]struct {
 	{"read-only script", func(o *operation) bool { return o.hasScript(func(c *call) bool { return c.script.readOnly }) }},
 	{"blocking pop", func(o *operation) bool { return blocks(o.plain()) && o.reply != replyNil }},
 	{"consumer group", func(o *operation) bool { return slices.Contains(o.plain(), "XREADGROUP") && len(o.elements) > 0 }},
+	{DocumentFeature, func(o *operation) bool {
+		return slices.Contains(o.plain(), "JSON.NUMINCRBY") && o.reply != errorNoDocument
+	}},
 	{"expiry", func(o *operation) bool { return slices.Contains(o.plain(), "PEXPIRE") && o.reply == "1" }},
 }
 
