@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kvctl/redisexport"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
@@ -27,6 +28,7 @@ Export a consistent snapshot of all databases and function libraries to a dump.r
 clients. Users and CONFIG SET settings are included only in backups.
 
 Redis and Valkey do not load search indexes from the file. The command prints the FT.CREATE commands that recreate them.
+They cannot load a file that has ringkv's Bloom filters: leave those out with --skip-bloom.
 
 Redis 7.0 or later and Valkey load the file from their data directory at startup, but only with "appendonly no". To use an
 append-only file, run CONFIG SET appendonly yes afterwards.
@@ -38,17 +40,19 @@ If any hash has fields with a TTL, only Redis 7.4 or later can load the file, an
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeFiles,
 	}
-	valkey := cmd.Flags().Bool("valkey", false, "write the Valkey 9 format, which Redis and earlier Valkey versions cannot load")
+	var conversion rdb.Conversion
+	cmd.Flags().BoolVar(&conversion.SkipBloom, "skip-bloom", false, "leave out Bloom filters, which only ringkv can load")
+	cmd.Flags().BoolVar(&conversion.Valkey, "valkey", false, "write the Valkey 9 format, which Redis and earlier Valkey versions cannot load")
 	cmd.RunE = s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 		if args[0] == "-" {
-			return s.export(cmd, t, cmd.OutOrStdout(), "", *valkey)
+			return s.export(cmd, t, cmd.OutOrStdout(), "", conversion)
 		}
 		// Write to a temporary file, so that the final name never refers to a partial export.
 		file, err := os.CreateTemp(filepath.Dir(args[0]), filepath.Base(args[0])+".part-")
 		if err != nil {
 			return err
 		}
-		err = s.export(cmd, t, file, args[0], *valkey)
+		err = s.export(cmd, t, file, args[0], conversion)
 		if err == nil {
 			err = file.Sync()
 		}
@@ -64,7 +68,7 @@ If any hash has fields with a TTL, only Redis 7.4 or later can load the file, an
 }
 
 // export writes the file and prints what it contains. name is empty for standard output.
-func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name string, valkey bool) error {
+func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name string, conversion rdb.Conversion) error {
 	conn, err := s.connectRedis(cmd.Context(), t, "")
 	if err != nil {
 		return err
@@ -81,7 +85,7 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		keys := seen.Keys.Load()
 		return units.Plural(keys, "key") + ": " + timeLeft(keys, max(all, keys), time.Since(start))
 	})
-	err = redisexport.Export(cmd.Context(), conn, to, valkey, &seen)
+	err = redisexport.Export(cmd.Context(), conn, to, conversion, &seen)
 	if done(); err != nil {
 		return err
 	}
@@ -95,7 +99,7 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 		fmt.Fprintf(cmd.ErrOrStderr(), "The file includes %s named %s*, in which an earlier import recorded its progress.\n",
 			units.Plural(n, "key"), redisimport.KeyPrefix)
 	}
-	if n := seen.FieldTTLs.Load(); n > 0 && !valkey {
+	if n := seen.FieldTTLs.Load(); n > 0 && !conversion.Valkey {
 		fmt.Fprintf(cmd.ErrOrStderr(),
 			"%s hashes have fields with a TTL, so only Redis 7.4 and later can load the file. For Valkey 9, use --valkey.\n",
 			units.Count(n))
@@ -103,7 +107,13 @@ func (s *session) export(cmd *cobra.Command, t target.Target, to io.Writer, name
 	if n := seen.Documents.Load(); n > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "The file has %s, so only a server with a JSON module can load it.\n", units.Plural(n, "JSON document"))
 	}
-	if n := seen.Redis8.Load(); n > 0 && valkey {
+	if n := seen.Filters.Load(); n > 0 && conversion.SkipBloom {
+		fmt.Fprintf(cmd.ErrOrStderr(), "Not included: %s.\n", units.Plural(n, "Bloom filter"))
+	} else if n > 0 {
+		fmt.Fprintf(cmd.ErrOrStderr(), "The file has %s, so only ringkv can load it. For Redis or Valkey, export again with --skip-bloom.\n",
+			units.Plural(n, "Bloom filter"))
+	}
+	if n := seen.Redis8.Load(); n > 0 && conversion.Valkey {
 		fmt.Fprintf(cmd.ErrOrStderr(), "Not included: the producer IDs and XNACK state of %s, which Valkey does not support. "+
 			"Released entries belong to the consumer with the empty name.\n", units.Plural(n, "stream"))
 	} else if n > 0 {

@@ -102,7 +102,7 @@ named by --cluster and --namespace, with its KVUsers and their Secrets. Comments
 	flags.StringArrayVar(&f.prefixes, "db", nil, "import a database into database 0 with a key prefix, such as 1=shop: (or 1= for no prefix)")
 	flags.IntSliceVar(&f.skipDBs, "skip-db", nil, "skip these databases")
 	flags.StringSliceVar(&f.skipTypes, "skip-types", nil,
-		"skip these types: string, hash, list, set, zset, stream, json, module, array, function, index; or idmp for the producer IDs of streams")
+		"skip these types: string, hash, list, set, zset, stream, json, bloom, module, array, function, index; or idmp for the producer IDs of streams")
 	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "skip keys that contain a string larger than 64 MiB")
 	flags.BoolVar(&f.follow, "follow", false, "from a server: keep replicating changes after the snapshot")
 	flags.BoolVar(&f.cutOver, "cutover", false,
@@ -293,11 +293,11 @@ func (s *session) checkSupport(ctx context.Context, to *redisimport.Destination,
 			return fmt.Errorf("import %s: %w, or skip all indexes with --skip-types %s", found.Indexes[0], err, redisimport.Indexes)
 		}
 	}
-	if found.UsesDocuments { // a user who may not ask finds out with the first document
+	if found.UsesModules { // a user who may not ask finds out with the first such key
 		reply, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"COMMAND", "INFO", "json.set"})
 		if err == nil && len(reply.Elements) == 1 && reply.Elements[0].Null {
-			return errors.New("the source has JSON documents, which the cluster does not support yet. Upgrade all nodes, " +
-				"or skip the documents with --skip-types json")
+			return errors.New("the source has JSON documents or Bloom filters, which the cluster does not support yet. Upgrade all nodes, " +
+				"or skip them with --skip-types json,bloom")
 		}
 	}
 	return s.checkMultipleDatabases(ctx, found)

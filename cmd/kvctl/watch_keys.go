@@ -192,6 +192,8 @@ func keyChangeOf(at time.Time, e *kvv1.Event) keyChange {
 func shownValue(e *kvv1.Event, reader string) (string, error) {
 	typeName := typeOf(e.GetItem())
 	switch {
+	case typeName == "bloom":
+		return "(a Bloom filter: use BF.EXISTS)", nil
 	case typeName == "json" && e.GetValueOmitted():
 		return "(a JSON document: use " + reader + ")", nil
 	case typeName != "" && e.GetValueOmitted():

@@ -43,6 +43,7 @@ random results and additional invalidations. [Differences from Redis](redis.md) 
 var groups = []struct{ name, title string }{
 	{"string", "Strings"}, {"bitmap", "Bitmaps"}, {"hash", "Hashes"}, {"list", "Lists"}, {"set", "Sets"}, {"sorted-set", "Sorted sets"},
 	{"stream", "Streams"}, {"geo", "Geospatial"}, {"hyperloglog", "HyperLogLog"}, {"json", "JSON"}, {"search", "Search"},
+	{"bf", "Bloom filters"},
 	{"generic", "Keys"}, {"transactions", "Transactions"}, {"pubsub", "Pub/sub"}, {"connection", "Connection"}, {"server", "Server"},
 	{"scripting", "Scripts"}, {"cluster", "Cluster"},
 }

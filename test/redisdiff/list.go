@@ -13,7 +13,7 @@ var Intended = []Difference{
 		Text:     "A standalone Redis server rejects these commands.", oursOnly: true,
 	},
 	{Commands: "JSON.*", Text: "The comparison uses a server without modules. See [JSON](json.md#differences-from-redis).", oursOnly: true},
-	{Commands: "FT.*", Text: "The comparison uses a server without modules.", oursOnly: true},
+	{Commands: "FT.*, BF.*", Text: "The comparison uses a server without modules.", oursOnly: true},
 	{
 		Commands: "MODULE LOAD, SCRIPT DEBUG, DEBUG, PFSELFTEST, MONITOR",
 		Text:     "Modules cannot be loaded, there is no Lua debugger, and the other debugging aids are ringkv's own.", oursOnly: true,

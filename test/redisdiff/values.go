@@ -16,6 +16,7 @@ var fixtures = map[string][]string{
 	"geo":         {"GEOADD K 1 1 1 2.N 2.5 2"},
 	"hyperloglog": {"PFADD K 2 1N"},
 	"json":        {`JSON.SET K $ {"l":[1,2],"n":1,"s":"x","t":true}`},
+	"bf":          {"BF.MADD K 2 1N"},
 	"stream": {
 		"XADD K 1-0 f N", "XADD K 2-0 f v", "XADD K 3-0 f v", "XGROUP CREATE K g 0", "XREADGROUP GROUP g c1 COUNT 2 STREAMS K >",
 	},
@@ -57,8 +58,8 @@ const lexBounds = "[1 (2 - +"
 var values = map[string]string{
 	"seconds": "100000 0", "milliseconds": "100000000 0", "ttl": "0 100000000",
 	"unix-time-seconds": "4100000000 3900000000", "unix-time-milliseconds": "4100000000000 3900000000000",
-	"json path": "$.l $ . $.* .n $..s $[",
-	"timeout":   "1", "list timeout": "0.001", "sorted-set timeout": "0.001", "stream milliseconds": "1", "migrate timeout": "10000",
+	"json path": "$.l $ . $.* .n $..s $[", "error_rate": "0.01 1",
+	"timeout": "1", "list timeout": "0.001", "sorted-set timeout": "0.001", "stream milliseconds": "1", "migrate timeout": "10000",
 	"ifeq-value": "10 11", "ifne-value": "10 11", "ifdeq-digest": "65cd25028f98f158", "ifdne-digest": "65cd25028f98f158",
 	"encoding": "u8 i5", "cursor": "0", "pattern": "* 1* s*", "type": "string list",
 	"db": "1 0", "destination-db": "1 0", "select index": "1 0 16", "index1": "0 1", "index2": "1 0",

@@ -60,7 +60,7 @@ func (w *LengthWriter) WriteLine(text []byte) error {
 			return err
 		}
 	}
-	if !has(`"type":"`) || has(`"type":"json"`) {
+	if !has(`"type":"`) || has(`"type":"json"`) || has(`"type":"bloom"`) {
 		_, err := w.to.Write(text)
 		return err
 	}

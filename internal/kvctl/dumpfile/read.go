@@ -162,7 +162,7 @@ func (j *joiner) add(r *Record) error {
 	switch {
 	case r.Type == Stream && r.Continued:
 		return r.WrapError(errors.New("it continues a stream, but does not follow that stream's first line"))
-	case r.Type == "" || r.Type == Document || r.Type == Library || r.Type == Index:
+	case r.hasValue() || r.Type == Library || r.Type == Index:
 		return j.emit(r)
 	case r.Type == Stream || len(r.Elements) == 0 && !r.Continued:
 		j.pending = r

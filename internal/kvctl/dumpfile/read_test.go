@@ -119,3 +119,10 @@ func TestIndexesAreCheckedAsDefinitions(t *testing.T) {
 		require.ErrorContains(t, err, want, line)
 	}
 }
+
+func TestBloomFiltersMustBeValid(t *testing.T) {
+	_, err := describe(`{"key":"f","type":"bloom","valueBase64":"AQcCAGQAAAAAAAAA"}`)
+	require.NoError(t, err)
+	_, err = describe(`{"key":"f","type":"bloom","valueBase64":"AQcCAGQAAAAA"}`)
+	require.ErrorContains(t, err, "not a Bloom filter")
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/storage/bloom"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
@@ -27,8 +28,11 @@ const (
 	Index   = "index"
 )
 
-// Document is the type of a JSON document.
-const Document = "json"
+// The types of JSON documents and Bloom filters, which have a value like a string.
+const (
+	Document = "json"
+	Bloom    = "bloom"
+)
 
 // Name identifies a key, a function library or a search index.
 type Name struct {
@@ -58,7 +62,7 @@ type Record struct {
 	Line, Size int
 	// Type is empty for a string.
 	Type string
-	// Value is a string's value, a document's text or a library's code.
+	// Value is a string's value, a document's text, a Bloom filter's encoding or a library's code.
 	Value     []byte
 	Elements  []httpapi.ElementJSON
 	Continued bool
@@ -138,7 +142,7 @@ func parse(number int, text []byte) (*Record, error) {
 		return nil, fmt.Errorf("line %d indicates more pages: this dump is incomplete because it was created with a limit", number)
 	case l.Key == nil && l.KeyBase64 == nil:
 		return nil, notARecord(number, errors.New("it has no key"))
-	case (r.Type == "" || r.Type == Document) && l.Value == nil && l.ValueBase64 == nil:
+	case r.hasValue() && l.Value == nil && l.ValueBase64 == nil:
 		return nil, notARecord(number, errors.New("it has no value: list keys with values=true"))
 	}
 	r.Name, r.Value = Name{DB: l.DB, Key: string(bytesOf(l.Key, l.KeyBase64))}, bytesOf(l.Value, l.ValueBase64)
@@ -150,6 +154,9 @@ func parse(number int, text []byte) (*Record, error) {
 	}
 	return r, nil
 }
+
+// hasValue reports whether the record is a key with one value instead of elements.
+func (r *Record) hasValue() bool { return r.Type == "" || r.Type == Document || r.Type == Bloom }
 
 // check validates everything but the elements, and reads the expiry time.
 func (l *line) check(r *Record) (err error) {
@@ -166,8 +173,11 @@ func (l *line) check(r *Record) (err error) {
 		return fmt.Errorf("the value is larger than %d bytes", httpapi.MaxValueBytes)
 	case isCollection && len(r.Value) > 0:
 		return fmt.Errorf(`a %s has "elements", not a "value"`, r.Type)
-	case r.Type == Document && (l.Continued || l.Elements != nil):
-		return errors.New(`a JSON document has one "value", and no "elements"`)
+	case r.Type != "" && !isCollection && (l.Continued || l.Elements != nil):
+		return fmt.Errorf(`a key of type %s has one "value", and no "elements"`, r.Type)
+	case r.Type == Bloom:
+		_, _, invalid := bloom.Decode(r.Value)
+		err = cmp.Or(exactlyOne("value", l.Value, l.ValueBase64), invalid)
 	case r.Type == Document:
 		text, invalid := document.Parse(r.Value, nil)
 		r.Value, err = text.Text, cmp.Or(exactlyOne("value", l.Value, l.ValueBase64), invalid)

@@ -24,14 +24,15 @@ type Stats struct {
 	Redis8                 atomic.Int64 // streams with the state of XADD IDMP or XNACK
 	FieldTTLs              atomic.Int64 // hashes with fields that expire
 	Documents              atomic.Int64 // JSON documents
+	Filters                atomic.Int64 // Bloom filters, whether included or skipped
 	ImportKeys             atomic.Int64 // keys in which an import has recorded its state
 
 	// Indexes lists the search indexes, which Redis and Valkey do not load from the file. It is set when Export returns.
 	Indexes []schema.Declaration
 }
 
-// Export writes the file, in the format of Valkey 9 if valkey is set, and counts its contents in seen. conn is unusable afterwards.
-func Export(ctx context.Context, conn *respclient.Conn, to io.Writer, valkey bool, seen *Stats) error {
+// Export writes the file and counts its contents in seen. conn is unusable afterwards.
+func Export(ctx context.Context, conn *respclient.Conn, to io.Writer, conversion rdb.Conversion, seen *Stats) error {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	if _, err := conn.Do(ctx, "REPLCONF", "capa", "eof", "rdb-only", "1"); err != nil {
 		return err
@@ -46,7 +47,7 @@ func Export(ctx context.Context, conn *respclient.Conn, to io.Writer, valkey boo
 		_ = read.CloseWithError(err) // never fails
 		checked <- err
 	}()
-	err := receiveFile(conn, io.MultiWriter(to, copied), valkey, func() { seen.Redis8.Add(1) })
+	err := receiveFile(conn, io.MultiWriter(to, copied), conversion, seen.countReduced)
 	_ = copied.CloseWithError(err) // never fails
 	if err = cmp.Or(err, <-checked); err != nil {
 		return fmt.Errorf("export keys: %w", err)
@@ -54,15 +55,24 @@ func Export(ctx context.Context, conn *respclient.Conn, to io.Writer, valkey boo
 	return nil
 }
 
-// receiveFile copies the reply to SYNC, converting it if it is for Valkey.
-func receiveFile(conn *respclient.Conn, to io.Writer, valkey bool, reduced func()) error {
-	if !valkey {
+// receiveFile copies the reply to SYNC, converting it if necessary.
+func receiveFile(conn *respclient.Conn, to io.Writer, conversion rdb.Conversion, reduced func(store.Kind)) error {
+	if conversion == (rdb.Conversion{}) {
 		return redisimport.Receive(conn.Stream(), to)
 	}
 	in, out := io.Pipe()
 	defer in.Close()
 	go func() { out.CloseWithError(redisimport.Receive(conn.Stream(), out)) }()
-	return rdb.ConvertForValkey(to, in, reduced)
+	return conversion.Convert(to, in, reduced)
+}
+
+// countReduced counts a key that the conversion has left out or reduced.
+func (x *Stats) countReduced(kind store.Kind) {
+	if kind == store.Bloom {
+		x.Filters.Add(1)
+	} else {
+		x.Redis8.Add(1)
+	}
 }
 
 func (x *Stats) read(in io.Reader) error {
@@ -81,6 +91,9 @@ func (x *Stats) read(in io.Reader) error {
 			}
 			if e.Kind == store.Document {
 				x.Documents.Add(1)
+			}
+			if e.Kind == store.Bloom {
+				x.Filters.Add(1)
 			}
 			if e.HasFieldTTLs() {
 				x.FieldTTLs.Add(1)

@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/storage/bloom"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/units"
@@ -20,8 +21,8 @@ import (
 type Findings struct {
 	// UsesOtherDatabases is set if any key is imported into a database other than 0.
 	UsesOtherDatabases bool
-	// UsesDocuments is set if any JSON document is imported.
-	UsesDocuments bool
+	// UsesModules is set if any JSON document or Bloom filter is imported.
+	UsesModules bool
 	// Types counts keys by type, including keys that cannot be imported.
 	Types map[string]int64
 	// Importable is the number of keys to import, and Bytes is the approximate size of their values.
@@ -108,7 +109,7 @@ func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 			names.add(r, e)
 		}
 		f.UsesOtherDatabases = f.UsesOtherDatabases || v == importable && !r.mapsToDB0(e.DB)
-		f.UsesDocuments = f.UsesDocuments || v == importable && e.Kind == store.Document
+		f.UsesModules = f.UsesModules || v == importable && rdb.IsModuleKind(e.Kind)
 		return ctx.Err()
 	})
 	if err == nil {
@@ -159,6 +160,10 @@ func isDecodable(e *rdb.Entry) bool {
 	}
 	if e.Kind == store.Document {
 		return documentText(e) != nil
+	}
+	if e.Kind == store.Bloom {
+		var err error
+		return rdb.ReadValue(e.Type, e.Value, func(x rdb.Element) { _, _, err = bloom.Decode(x.Name) }) && err == nil
 	}
 	return rdb.ReadValue(e.Type, e.Value, func(rdb.Element) {})
 }

@@ -156,8 +156,8 @@ func (l *Loader) Import(e *rdb.Entry) error {
 		return l.abandon(e)
 	case e.Kind == store.String:
 		return l.importString(e)
-	case e.Kind == store.Document:
-		return l.importDocument(e)
+	case rdb.IsModuleKind(e.Kind):
+		return l.importModuleValue(e)
 	case e.Kind == store.Stream:
 		s, ok := rdb.DecodeStream(e.Type, e.Value)
 		if !ok {
@@ -202,8 +202,8 @@ func (l *Loader) importString(e *rdb.Entry) (err error) {
 	return err
 }
 
-// importDocument writes a document with one RESTORE, whatever its size.
-func (l *Loader) importDocument(e *rdb.Entry) error {
+// importModuleValue writes a document or a Bloom filter with one RESTORE, whatever its size.
+func (l *Loader) importModuleValue(e *rdb.Entry) error {
 	err := l.writer.Write(l.name, func(dst []byte) []byte { return l.appendRestore(dst, e) })
 	if err == nil && len(e.Value) > maxRestoreSize {
 		err = l.writer.Flush() // bounds the number of large values in memory

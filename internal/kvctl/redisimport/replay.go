@@ -260,6 +260,10 @@ func (rp *replay) applyKeyCommand(args [][]byte) error {
 	if spec == nil {
 		return rp.applyUnsupported(args, replyError(&errReply))
 	}
+	// A server need not log an item that its filter seemed to have. With another hash function, that item would be missing.
+	if spec.Group == "bf" && !rp.live {
+		return rp.applyUnsupported(args, errors.New("it depends on the server's hash function"))
+	}
 	var written []keyRef
 	var cause *unknownValue
 	for _, k := range spec.KeyArgs(args) {

@@ -38,7 +38,7 @@ func TypeOf(e *rdb.Entry) string {
 
 // TypeName returns the name of a type in SkipTypes.
 func TypeName(kind store.Kind) string {
-	if kind == store.Document { // TYPE returns the name of a module type
+	if rdb.IsModuleKind(kind) { // TYPE returns the name of a module type
 		return valuetype.Of(kind).JSONName
 	}
 	return valuetype.Of(kind).Name

@@ -140,4 +140,6 @@ const (
 	MergedScripts = 7
 	// Documents adds JSON documents, in scripts too.
 	Documents = 7
+	// BloomFilters adds Bloom filters, in scripts too.
+	BloomFilters = 7
 )

@@ -21,12 +21,12 @@ var redisCommands = func() map[string][]string {
 }()
 
 // redisCategories lists further categories that are accepted for the same reason.
-var redisCategories = []string{"@geo", "@hyperloglog", "@stream", "@array", "@timeseries", "@bloom", "@cuckoo", "@cms", "@topk", "@tdigest"}
+var redisCategories = []string{"@geo", "@hyperloglog", "@stream", "@array", "@timeseries", "@cuckoo", "@cms", "@topk", "@tdigest"}
 
 // isModuleCommand reports whether a name belongs to one of the modules that come with Redis 8, such as json.get.
 func isModuleCommand(name string) bool {
 	prefix, rest, _ := strings.Cut(name, ".")
-	return rest != "" && isWord(rest) && (prefix == "json" || prefix == "ft" || command.ModuleOf(name) != "")
+	return rest != "" && isWord(rest) && (prefix == "json" || prefix == "ft" || prefix == "bf" || command.ModuleOf(name) != "")
 }
 
 const redisNames = `

@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/bloomfilters"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/geo"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/hashes"
@@ -28,7 +29,7 @@ import (
 // Commands is the table of all commands in this version.
 var Commands = command.NewTable(
 	strings.Commands, hashes.Commands, lists.Commands, sets.Commands, sortedsets.Commands, sorting.Commands, waiting.Commands, keys.Commands,
-	hyperloglog.Commands, geo.Commands, documents.Commands, indexes.Commands, streams.Commands, scripts.Commands,
+	hyperloglog.Commands, geo.Commands, documents.Commands, indexes.Commands, bloomfilters.Commands, streams.Commands, scripts.Commands,
 	connectionCommands, transactionCommands, pubsubCommands, serverCommands, clusterCommands, sentinelCommands, foreignCommands,
 	command.TransactionCommands, command.DatabaseCommands, twophase.Commands, command.SplitCommands, command.BlockingCommands,
 	operations.Commands, scripts.Internal, keys.SwapCommands, standbysteps.Commands, command.RecoveryCommands, indexes.Internal,

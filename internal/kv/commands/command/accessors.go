@@ -113,6 +113,12 @@ func (c *Context) Document(key []byte, r *Reply) (d keyspace.Document, ok bool) 
 	return keyspace.OpenDocument(c.Store, key, it), ok
 }
 
+// Bloom opens the Bloom filter stored at key. The caller must save it after modifying it.
+func (c *Context) Bloom(key []byte, r *Reply) (f keyspace.Bloom, ok bool) {
+	it, ok := c.item(key, store.Bloom, r)
+	return keyspace.OpenBloom(c.Store, key, it), ok
+}
+
 // Stream opens the stream stored at key. The caller must save it after modifying it.
 func (c *Context) Stream(key []byte, r *Reply) (s keyspace.Stream, ok bool) {
 	it, ok := c.item(key, store.Stream, r)

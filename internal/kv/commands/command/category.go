@@ -24,6 +24,7 @@ const (
 	CategoryStream
 	CategoryJSON
 	CategorySearch
+	CategoryBloom
 	CategoryWrite // also follows from the flag Write
 
 	categoryRead
@@ -43,7 +44,7 @@ var categoryNames = []struct {
 	{CategoryAdmin, "@admin"}, {categoryFast, "@fast"}, {categorySlow, "@slow"},
 	{CategoryBlocking, "@blocking"}, {CategoryDangerous, "@dangerous"}, {CategoryConnection, "@connection"},
 	{CategoryTransaction, "@transaction"}, {CategoryScripting, "@scripting"},
-	{CategoryJSON, "@json"}, {CategorySearch, "@search"},
+	{CategoryJSON, "@json"}, {CategorySearch, "@search"}, {CategoryBloom, "@bloom"},
 }
 
 // groupCategories maps every command group to the default category of its commands.
@@ -64,6 +65,7 @@ var groupCategories = map[string]Category{
 	"scripting":    CategoryScripting,
 	"json":         CategoryJSON,
 	"search":       CategorySearch,
+	"bf":           CategoryBloom,
 	"server":       0, // derived from the flags
 	"cluster":      0,
 }

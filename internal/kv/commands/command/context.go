@@ -111,9 +111,9 @@ type Context struct {
 	readAt  uint64
 	reads   *ReadSet // see CollectReads
 
-	// PathSteps counts the work of the paths that commands have evaluated in JSON documents, in the steps of package document. It is
+	// SearchSteps counts the work of paths in JSON documents and of lookups in Bloom filters, in the steps of package document. It is
 	// the same on every replica. A script clears it before each command.
-	PathSteps int64
+	SearchSteps int64
 
 	grown  int64         // see Grown
 	growth growthAccount // see LimitGrowth

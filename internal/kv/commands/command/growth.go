@@ -10,18 +10,24 @@ import (
 // arguments can allocate 64 MiB. The caller must hold the store's read lock. A write that fails, or finds a different
 // value when it runs, adds less than the estimate, apart from growth already estimated for earlier writes.
 func (c *Call) Growth(st *store.Store) (sum int64) {
+	if c.Spec.Allocation != nil {
+		growth, limit := c.Spec.Allocation(st, c.Args)
+		return min(growth, limit)
+	}
 	if c.Spec.Program == nil {
 		return c.Spec.Growth(st, c.Args)
 	}
 	copies := c.CopiesData()
 	var added map[string]int64   // by key: what earlier commands add, which a later one may copy
 	var reached map[string]int64 // by key: the growth that is already in sum
+	var allocated allocations
 	if copies {
 		added = map[string]int64{}
 	}
 	c.Spec.forEachCommand(c.Args, func(s *Spec, args [][]byte) {
-		growth := s.Growth(st, args)
+		growth := allocated.growth(st, s, args)
 		switch {
+		case s.Allocation != nil:
 		case s.copiesData():
 			target, _ := s.Length(st, args)
 			s.AnyKey(args, func(key []byte) bool {
@@ -50,6 +56,24 @@ func (c *Call) Growth(st *store.Store) (sum int64) {
 		sum += growth
 	})
 	return sum
+}
+
+// allocations holds, by key, what the earlier commands of a program may allocate; see Spec.Allocation.
+type allocations map[string]int64
+
+// growth is Spec.Growth for the next command of the program.
+func (a *allocations) growth(st *store.Store, s *Spec, args [][]byte) int64 {
+	if s.Allocation == nil {
+		return s.Growth(st, args)
+	}
+	if *a == nil {
+		*a = allocations{}
+	}
+	key := string(args[s.FirstKey])
+	growth, limit := s.Allocation(st, args)
+	growth = max(0, min(growth, limit-(*a)[key]))
+	(*a)[key] += growth
+	return growth
 }
 
 // CopiesData reports whether the call stores data that it reads from other keys. Growth then misses whatever writes in flight
@@ -88,4 +112,12 @@ func (s *Spec) LogicalGrowth(st *store.Store, args [][]byte) int64 {
 // ValueLength returns the length of the value at key, for use in Spec.Length.
 func ValueLength(st *store.Store, key []byte) int64 {
 	return int64(st.ValueLen(key))
+}
+
+// LengthAfter returns the result of Spec.Length from which Spec.Growth derives the given growth of the key in argument 1.
+func LengthAfter(st *store.Store, args [][]byte, growth int64) (key []byte, length int64) {
+	if growth == 0 {
+		return args[1], 0
+	}
+	return args[1], ValueLength(st, args[1]) + int64(CommandSize(args)) + growth
 }

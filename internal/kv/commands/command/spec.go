@@ -51,6 +51,10 @@ type Spec struct {
 	// Multiplies is set along with Length for a write that can add its arguments at many places of a value. It reports whether a call
 	// may do so; any other has no Growth. Earlier writes can raise the number of places at will, so a GrowthLimit applies to the call.
 	Multiplies func(args [][]byte) bool
+	// Allocation is set along with Length for a write that allocates the value of its first key piece by piece. Length cannot know which
+	// pieces the call needs after earlier writes, so Call.Growth uses these bounds instead: bytes for this call, and limit for all
+	// such calls on the key together. It is called with the store's lock held.
+	Allocation func(st *store.Store, args [][]byte) (bytes, limit int64)
 	// Shorten, if set, removes from a call the data that the state already contains, so that it need not be written to
 	// the log. invalidates reports that the call may remove such data, on which other shortened calls rely. It is called
 	// with the store's lock held.

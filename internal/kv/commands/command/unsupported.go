@@ -23,7 +23,9 @@ var MissingFeatures = []MissingFeature{
 	{"ft.add ft.del ft.drop ft.get ft.mget", "the commands of RediSearch 1", "Use HSET, DEL, HGETALL and FT.DROPINDEX"},
 	{"ft.config|set", "changing the settings of searches", "Pass TIMEOUT or DIALECT with each query"},
 	{"ts.*", "time series", "Use a sorted set or a stream"},
-	{"bf.* cf.*", "Bloom filters and Cuckoo filters", "Use a set, or SETBIT and BITFIELD"},
+	{"bf.scandump bf.loadchunk", "copying Bloom filters in chunks", "Use DUMP and RESTORE between ringkv clusters, or add the items again"},
+	{"bf.debug", "BF.DEBUG", "Use BF.INFO"},
+	{"cf.*", "Cuckoo filters", "Use a Bloom filter, or a set if you need to remove items"},
 	{"cms.* topk.* tdigest.*", "Count-min, Top-K and t-digest sketches", "Use a sorted set"},
 	{"module|loadex module|unload", "modules", "Use Lua scripts or functions"},
 	{"vadd vcard vdim vemb vgetattr vinfo vismember vlinks vrandmember vrange vrem vsetattr vsim", "vector sets", "Use a vector database"},
@@ -38,7 +40,7 @@ var MissingFeatures = []MissingFeature{
 
 // missingFeature returns the feature that a full, lower-case command name belongs to, or the zero value.
 func missingFeature(name string) MissingFeature {
-	if prefix, rest, _ := strings.Cut(name, "."); rest != "" && prefix != "ft" { // only some of its commands are missing
+	if prefix, rest, _ := strings.Cut(name, "."); rest != "" && prefix != "ft" && prefix != "bf" { // only some of their commands are missing
 		name = prefix + ".*"
 	}
 	for _, f := range MissingFeatures {

@@ -21,7 +21,7 @@ const (
 	expired                     // x
 	evicted                     // e
 	stream                      // t
-	module                      // d: JSON documents
+	module                      // d: JSON documents and Bloom filters
 	created                     // n: new keys
 	byKey                       // K: publish on the key's channel
 	byEvent                     // E: publish on the event's channel

@@ -164,15 +164,14 @@ func TestSettingFormatMatchesRedis(t *testing.T) {
 	require.False(t, ok)
 }
 
-func TestDocumentsEmitModuleEvents(t *testing.T) {
+// moduleEvents returns the module and generic events of a series of commands.
+func moduleEvents(lines ...string) []string {
 	c := catalogtest.NewContext()
 	c.Table = catalog.Commands
 	c.Store.PutMetadata(store.Settings, notify.Setting, []byte("Kdg"))
 	var notifier notify.Notifier
 	notifier.Begin(c)
-	for _, line := range []string{
-		"JSON.SET k $ [1,2]", "JSON.NUMINCRBY k $[0] 1", "JSON.MSET other $ 1 k $[ 1", "JSON.DEL k $[5]", "JSON.FORGET k $[0]", "JSON.DEL k",
-	} {
+	for _, line := range lines {
 		args := catalogtest.Args(line)
 		c.Execute(catalog.Commands.Lookup(args[0]), args, new(command.Reply))
 	}
@@ -181,5 +180,17 @@ func TestDocumentsEmitModuleEvents(t *testing.T) {
 	for _, m := range c.Messages {
 		events = append(events, string(m.Text))
 	}
+	return events
+}
+
+func TestDocumentsEmitModuleEvents(t *testing.T) {
+	events := moduleEvents(
+		"JSON.SET k $ [1,2]", "JSON.NUMINCRBY k $[0] 1", "JSON.MSET other $ 1 k $[ 1", "JSON.DEL k $[5]", "JSON.FORGET k $[0]", "JSON.DEL k",
+	)
 	require.Equal(t, []string{"json.set", "json.numincrby", "json.del", "json.del", "del"}, events)
+}
+
+func TestBloomFiltersEmitModuleEvents(t *testing.T) {
+	events := moduleEvents("BF.RESERVE k 0.01 9", "BF.ADD k a", "BF.ADD k a", "BF.MADD k a b", "BF.INSERT k ITEMS c")
+	require.Equal(t, []string{"bf.reserve", "bf.add", "bf.madd", "bf.insert"}, events)
 }

@@ -244,6 +244,7 @@ func isForEarlierLayout(args [][]byte, after uint64, change ring.LayoutChange) b
 
 // ElementsAt returns a collection's elements after a change, encoded for DecodeElements. They are omitted if there are
 // too many, or if the key has changed again, because the store keeps no old versions of collections. For a document, it returns the text.
+// A Bloom filter is always omitted, because its bits do not show which item was added.
 func ElementsAt(c *command.Context, ch *store.Change) (value []byte, omitted bool) {
 	it := c.Item(ch.Key)
 	if it.Version != ch.Revision {
@@ -257,11 +258,11 @@ func ElementsAt(c *command.Context, ch *store.Change) (value []byte, omitted boo
 // no clients and has no cold values.
 func AllElementsAt(c *command.Context, ch *store.Change, limit int) (value []byte, omitted bool) {
 	it := c.Item(ch.Key)
-	if it.Version != ch.Revision {
+	if it.Version != ch.Revision || it.Kind == store.Bloom {
 		return nil, true
 	}
 	if it.Kind == store.Document {
-		return bytes.Clone(documentText(c, ch.Key, it)), false
+		return bytes.Clone(valuetype.Of(it.Kind).Value(c, ch.Key, it)), false
 	}
 	elements := valuetype.Of(it.Kind).Open(c, ch.Key, it)
 	if elements.Len() > limit {

@@ -1,15 +1,13 @@
 package operations
 
 import (
-	"bytes"
 	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
-	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 )
 
-// ReadDocumentArgs is like ReadArgs for one key, but the command also returns the text of a JSON document.
+// ReadDocumentArgs is like ReadArgs for one key, but the command also returns the text of a JSON document or the encoding of a Bloom filter.
 func ReadDocumentArgs(key []byte) (*command.Spec, [][]byte) {
 	return readDocumentSpec, [][]byte{[]byte(readDocumentSpec.Name), key}
 }
@@ -18,22 +16,13 @@ func ReadDocumentArgs(key []byte) (*command.Spec, [][]byte) {
 func readDocument(c *command.Context, args [][]byte, r *command.Reply) {
 	it := c.Item(args[1])
 	result := resultOf(it)
-	if it.Kind == store.Document {
+	if value := valuetype.Of(it.Kind).Value; value != nil {
 		if it.HasTrees() && c.ShouldOffload(math.MaxInt) {
 			return
 		}
 		result = OpResult{Found: true, Type: it.Kind, Version: it.Version, ItemVersion: it.Version, ExpireAt: it.ExpireAt}
-		result.Value = documentText(c, args[1], it)
+		result.Value = value(c, args[1], it)
 	}
 	r.Array(1)
 	result.append(r)
-}
-
-// documentText returns the text of a document. It may alias the store.
-func documentText(c *command.Context, key []byte, it store.Item) []byte {
-	d := keyspace.OpenDocument(c.Store, key, it)
-	if text, isWhole := d.Whole(); isWhole {
-		return text
-	}
-	return bytes.Join(d.Text().Root().AppendParts(nil), nil)
 }

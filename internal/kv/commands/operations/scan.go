@@ -94,7 +94,7 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // scanResult returns the result for one key. It includes the string, the document or all elements if they fit in limit
-// bytes, and reports whether they did.
+// bytes, and reports whether they did. It never includes a Bloom filter.
 func scanResult(c *command.Context, key []byte, it store.Item, limit int64) (result OpResult, complete bool) {
 	result = OpResult{Found: true, Type: it.Kind, Version: it.Version, ItemVersion: it.Version, ExpireAt: it.ExpireAt}
 	if it.IsCold() && int64(it.Len()) <= limit {
@@ -107,11 +107,11 @@ func scanResult(c *command.Context, key []byte, it store.Item, limit int64) (res
 		result.Value = it.Value
 		return result, true
 	}
-	if elements := it.Collection(); elements.IsLarge() {
+	if elements := it.Collection(); elements.IsLarge() || it.Kind == store.Bloom {
 		return result, false
 	}
 	if it.Kind == store.Document {
-		result.Value = documentText(c, key, it)
+		result.Value = valuetype.Of(it.Kind).Value(c, key, it)
 		return result, true
 	}
 	all := ElementsQuery{Count: PageElements}

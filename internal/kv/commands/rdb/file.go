@@ -380,10 +380,10 @@ func (e *Entry) SetPayload(payload []byte) {
 	if e.Type, e.Value = id, body[1:]; preRelease {
 		e.Value = append([]byte(absoluteTimes), e.Value...)
 	}
-	if isDocument(id, e.Value) {
+	if kind, ok := moduleKindOf(id, e.Value); ok {
 		rest := reader{rest: e.Value}
 		rest.number()
-		e.Kind, e.MaxStringLen = store.Document, rest.skipDocument()
+		e.Kind, e.MaxStringLen = kind, rest.skipModuleString()
 		return
 	}
 	f, known := layoutOf(id, valkey)
@@ -412,7 +412,7 @@ func (e *Entry) SetPayload(payload []byte) {
 // IsEmpty reports whether the entry is a collection without elements. Old servers wrote such keys, and newer ones skip them.
 func (e *Entry) IsEmpty() bool {
 	const maxEmptyBytes = 64
-	if e.Unsupported != "" || e.Kind == store.String || e.Kind == store.Stream || e.Kind == store.Document || len(e.Value) > maxEmptyBytes {
+	if e.Unsupported != "" || e.Kind == store.String || e.Kind == store.Stream || IsModuleKind(e.Kind) || len(e.Value) > maxEmptyBytes {
 		return false
 	}
 	valid, found := readElements(layouts[e.Type], e.Type, e.Value, func(Element) {})

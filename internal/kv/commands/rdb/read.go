@@ -11,7 +11,7 @@ import (
 
 // Element is one element of a value. Its slices are valid until the next element is read.
 type Element struct {
-	// Name is the string, the text of a document, or a list element, member or field name.
+	// Name is the string, the text of a document, the encoding of a Bloom filter, or a list element, member or field name.
 	Name []byte
 	// Value and ExpireAt are set for hash fields. ExpireAt is in Unix milliseconds, or 0 if the field does not expire.
 	Value    []byte
@@ -61,8 +61,8 @@ func KindOf(payload []byte) (store.Kind, bool) {
 	if len(payload) == 0 {
 		return 0, false
 	}
-	if isDocument(payload[0], payload[1:]) {
-		return store.Document, true
+	if kind, ok := moduleKindOf(payload[0], payload[1:]); ok {
+		return kind, true
 	}
 	f, ok := layouts[payload[0]]
 	return f.kind, ok
@@ -76,8 +76,8 @@ func Read(payload []byte, add func(Element)) bool {
 
 // ReadValue is like Read but takes the type and value separately.
 func ReadValue(id byte, b []byte, add func(Element)) bool {
-	if isDocument(id, b) {
-		text, ok := readDocumentValue(b)
+	if _, ok := moduleKindOf(id, b); ok {
+		text, ok := readModuleString(b)
 		if ok {
 			add(Element{Name: text})
 		}

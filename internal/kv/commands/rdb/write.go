@@ -79,11 +79,13 @@ func (w *Writer) Add(r *store.Record) error {
 		w.write(AppendString(w.b, r.Value))
 		return w.sum.err
 	}
-	if r.Kind == store.Stream {
+	switch r.Kind {
+	case store.Stream:
 		return w.addStream(r, name, b)
-	}
-	if r.Kind == store.Document {
-		return w.addDocument(r, name, b)
+	case store.Document:
+		return w.addModuleValue(r, documentID, name, b)
+	case store.Bloom:
+		return w.addModuleValue(r, bloomID, name, b)
 	}
 	// The key goes between the type byte and the rest of the value's header.
 	from := len(b)
@@ -112,13 +114,13 @@ func (w *Writer) Add(r *store.Record) error {
 	})
 }
 
-// addDocument writes a JSON document. b holds the records that precede its type.
-func (w *Writer) addDocument(r *store.Record, name, b []byte) error {
-	var text []byte
-	if err := r.Each(func(piece []byte) error { text = append(text, piece...); return nil }); err != nil {
+// addModuleValue writes a JSON document or a Bloom filter. b holds the records that precede its type.
+func (w *Writer) addModuleValue(r *store.Record, moduleID uint64, name, b []byte) error {
+	var pieces []byte
+	if err := r.Each(func(piece []byte) error { pieces = append(pieces, piece...); return nil }); err != nil {
 		return err
 	}
-	w.write(appendDocumentValue(AppendString(append(b, typeModule), name), [][]byte{text}))
+	w.write(appendModuleValue(AppendString(append(b, typeModule), name), moduleID, [][]byte{r.Head, pieces}))
 	return w.sum.err
 }
 

@@ -1,6 +1,8 @@
 package valuetype
 
 import (
+	"bytes"
+
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
@@ -12,8 +14,16 @@ import (
 var documentType = Type{
 	Kind: store.Document, Name: rdb.DocumentModule, JSONName: "json", Format: formats.Documents, EventClass: 'd', WriteEvent: "json.set",
 	Encoding:  func(*command.Context, []byte, store.Item) string { return "raw" },
-	AppendRDB: appendDocument, Restore: restoreDocument,
+	AppendRDB: appendDocument, Restore: restoreDocument, Value: documentText,
 	Commands: Commands{Read: []string{"json.get"}},
+}
+
+func documentText(c *command.Context, key []byte, it store.Item) []byte {
+	d := keyspace.OpenDocument(c.Store, key, it)
+	if text, isWhole := d.Whole(); isWhole {
+		return text
+	}
+	return bytes.Join(d.Text().Root().AppendParts(nil), nil)
 }
 
 func appendDocument(dst []byte, c *command.Context, key []byte, it store.Item, _ int) []byte {
@@ -22,7 +32,7 @@ func appendDocument(dst []byte, c *command.Context, key []byte, it store.Item, _
 }
 
 func restoreDocument(c *command.Context, key, payload []byte, expireAt int64) bool {
-	text, ok := rdb.ReadDocument(payload)
+	text, ok := rdb.ReadModuleString(payload, store.Document)
 	if !ok || !c.Allows(formats.Documents) {
 		return false
 	}

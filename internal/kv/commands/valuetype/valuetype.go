@@ -22,6 +22,7 @@ var table = [store.NumKinds]*Type{
 	store.SortedSet: &sortedSetType,
 	store.Stream:    &streamType,
 	store.Document:  &documentType,
+	store.Bloom:     &bloomType,
 }
 
 // Type is the descriptor of a value type. Its functions require the lock of the context's store.
@@ -42,8 +43,11 @@ type Type struct {
 	// Restore replaces key with the value in a DUMP payload, or deletes it if the value has expired. An expireAt of 0 means no
 	// expiry. If the payload is malformed, Restore changes nothing and returns false.
 	Restore func(c *command.Context, key, payload []byte, expireAt int64) bool
+	// Value returns the value in the HTTP API and in dump files, for a type that is neither a string nor a collection. It may alias
+	// the store.
+	Value func(c *command.Context, key []byte, it store.Item) []byte
 
-	// The remaining fields are zero for a type without elements, except for Commands.Read of documents.
+	// The remaining fields are zero for a type without elements, except for Commands.Read of a type with Value.
 
 	// Parts lists the parts of an Element that the type uses.
 	Parts Parts

@@ -206,7 +206,7 @@ func TestModuleCommandsNameWhatIsMissing(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
 	p := pair{t: t}
 	for name, feature := range map[string]string{
-		"CMS.INCRBY": "Count-min", "ft.sugadd": "suggestions", "BF.ADD": "Bloom", "TS.ADD": "time series", "VADD": "vector",
+		"CMS.INCRBY": "Count-min", "ft.sugadd": "suggestions", "CF.ADD": "Cuckoo", "TS.ADD": "time series", "VADD": "vector",
 		"arget": "the array",
 	} {
 		require.Regexp(t, "^-ERR unknown command '"+name+"': ringkv does not support "+feature+".*commands.md#not-supported\r\n$",

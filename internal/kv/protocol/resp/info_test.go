@@ -65,7 +65,7 @@ func TestInfoShowsRequestedSections(t *testing.T) {
 	require.NotContains(t, byDefault, "# Commandstats")
 	const details = ",api=1,filters=0,usedby=[],using=[],options=[]\r\n"
 	require.Equal(t, "\r\n# Modules\r\nmodule:name=ReJSON,ver=20800"+details+"module:name=search,ver=21000"+details+
-		"\r\n# Cluster\r\ncluster_enabled:0\r\n\r\n", infoOf(t, c, "cluster modules")[4:])
+		"module:name=bf,ver=20800"+details+"\r\n# Cluster\r\ncluster_enabled:0\r\n\r\n", infoOf(t, c, "cluster modules")[4:])
 	require.Equal(t, "$0\r\n\r\n", infoOf(t, c, "nosuch"))
 	c.do("CONFIG RESETSTAT", "+OK\r\n")
 	require.NotContains(t, infoOf(t, c, "everything"), "cmdstat_set")

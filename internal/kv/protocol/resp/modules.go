@@ -18,7 +18,9 @@ type module struct {
 	format  int
 }
 
-var builtInModules = []module{{"ReJSON", 20800, "json", formats.Documents}, {"search", 21000, "search", formats.Documents}}
+var builtInModules = []module{
+	{"ReJSON", 20800, "json", formats.Documents}, {"search", 21000, "search", formats.Documents}, {"bf", 20800, "bf", formats.BloomFilters},
+}
 
 // modules returns the modules that all nodes of the cluster have.
 func (s *Server) modules() []module {

@@ -38,6 +38,9 @@ func TestModulesAreAdvertisedOnceAllNodesHaveThem(t *testing.T) {
 		{[]string{"COMMAND", "LIST"}, "ft."},
 		{[]string{"COMMAND", "LIST", "FILTERBY", "MODULE", "search"}, "ft._list"},
 		{[]string{"ACL", "CAT"}, "search"},
+		{[]string{"MODULE", "LIST"}, "bf\r\n$3\r\nver\r\n:20800"},
+		{[]string{"COMMAND", "INFO", "bf.add"}, "+@bloom"},
+		{[]string{"ACL", "CAT"}, "bloom"},
 	} {
 		require.Contains(t, p.ask(dial(t, upgraded), test.args...), test.want, test.args)
 		require.NotContains(t, p.ask(dial(t, upgrading), test.args...), test.want, test.args)

@@ -202,9 +202,10 @@ func TestConnectionCommands(t *testing.T) {
 	c.do("HELLO 3 FOO", "-ERR Syntax error in HELLO option 'FOO'\r\n")
 	c.do("CLIENT GETNAME", "$-1\r\n")
 	c.do("HELLO 3 AUTH default x SETNAME me", "%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n$5\r\n8.8.0\r\n"+
-		"$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*2\r\n"+
+		"$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:1\r\n$4\r\nmode\r\n$10\r\nstandalone\r\n$4\r\nrole\r\n$6\r\nmaster\r\n$7\r\nmodules\r\n*3\r\n"+
 		"%4\r\n$4\r\nname\r\n$6\r\nReJSON\r\n$3\r\nver\r\n:20800\r\n$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n"+
-		"%4\r\n$4\r\nname\r\n$6\r\nsearch\r\n$3\r\nver\r\n:21000\r\n$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n")
+		"%4\r\n$4\r\nname\r\n$6\r\nsearch\r\n$3\r\nver\r\n:21000\r\n$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n"+
+		"%4\r\n$4\r\nname\r\n$2\r\nbf\r\n$3\r\nver\r\n:20800\r\n$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n")
 	c.do("GET missing", "_\r\n")
 	c.do("CLIENT GETNAME", "$2\r\nme\r\n")
 	c.do("CLIENT ID", ":1\r\n")

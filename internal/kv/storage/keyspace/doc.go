@@ -1,5 +1,5 @@
 // Package keyspace provides typed accessors for the collections in a partition's store: Hash, List, Set, SortedSet,
-// Stream and Document.
+// Stream, Document and Bloom.
 //
 // An accessor is opened for one key, used, and saved:
 //

@@ -24,7 +24,7 @@ type Collection struct {
 	// NextExpiry is the earliest expiry time of any element, in Unix milliseconds, or 0 if none expires.
 	NextExpiry int64
 	// Trees hold the elements: one tree for most kinds, and two for sorted sets. If there are no trees, Packed holds
-	// the elements. The first element of a stream or a document is always in Packed.
+	// the elements. The first element of a stream, a document or a Bloom filter is always in Packed.
 	Trees  [2]tree.Root
 	Packed tree.Elements
 

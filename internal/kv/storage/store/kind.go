@@ -12,6 +12,7 @@ const (
 	SortedSet
 	Stream
 	Document
+	Bloom
 
 	// NumKinds is the number of value types.
 	NumKinds = iota

@@ -17,6 +17,8 @@ import (
 //	            element, which holds the number of entries, stays in the record
 //	document    a piece of JSON text, see package document; the record holds the
 //	            whole text of a small document, or the directory of the pieces
+//	bloom       a block that starts with its number, see package bloom; the record
+//	            holds the filter's head
 //
 // Trees of hashes and sets are ordered by the hash of the field or member, so that scans are unaffected by concurrent
 // changes. A sorted set has two trees: one by score and one by member hash. A hash with expiring fields has a second
@@ -57,6 +59,10 @@ var layouts = [NumKinds]layout{
 		hasHead: true, isValid: isNotEmpty,
 	},
 	Document: {snapshotFormat: formatWithoutMetadata, treeCounts: []uint8{0, 1}, hasHead: true, isValid: isNotEmpty},
+	Bloom: {
+		snapshotFormat: formatWithoutMetadata, treeCounts: []uint8{0, 1}, orders: [2]tree.Order{{By: tree.ByBytes}},
+		hasHead: true, isValid: isNotEmpty,
+	},
 }
 
 func isNotEmpty(_ int, e []byte) bool { return len(e) > 0 }

@@ -19,7 +19,7 @@ type Record struct {
 	// of any element, or 0 if none expires.
 	Count      int
 	NextExpiry int64
-	// Head is the header of a stream.
+	// Head is the header of a stream or a Bloom filter.
 	Head []byte
 
 	packed tree.Elements
@@ -64,7 +64,7 @@ func (in *snapshotReader) record(it *storedItem, each func(*Record) error) error
 	r.Key = bytes.Clone(it.key)
 	c := Item{Value: bytes.Clone(it.Value)}.Collection()
 	r.packed, r.trees, r.NextExpiry, r.Count = c.Packed, len(c.roots()), c.NextExpiry, int(c.Trees[0].Count)
-	if r.Kind == Stream {
+	if r.Kind == Stream || r.Kind == Bloom {
 		var first int
 		r.Head, first = r.packed.At(0)
 		r.packed = r.packed[first:]

@@ -2,6 +2,7 @@ package tree
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
 )
 
@@ -44,6 +45,20 @@ func (t *Tree) findLeaf(p *Cursor, key []byte) (s span, count int) {
 func (t *Tree) Seek(key []byte) (p Cursor, found bool) {
 	s, n := t.findLeaf(&p, key)
 	return p, t.searchLeaf(&p, key, s.interpolate(prefixOf(key), n), n)
+}
+
+// SeekNumber is like Seek in a tree sorted by bytes whose elements start with distinct big-endian numbers of four bytes. It reports
+// whether an element has the number. It is meant for long elements, because it scans the leaf.
+func (t *Tree) SeekNumber(p *Cursor, number uint32) (found bool) {
+	// No separator is longer than a number, so this key leads to the same leaf as the element, and never ties with a prefix.
+	var key [8]byte
+	binary.BigEndian.PutUint64(key[:], uint64(number)<<32|1)
+	for t.findLeaf(p, key[:]); !p.End(); p.Skip() {
+		if n := binary.BigEndian.Uint32(p.Element()); n >= number {
+			return n == number
+		}
+	}
+	return false
 }
 
 // probeRadius is the distance from the interpolated position within which most names are found.

@@ -221,6 +221,13 @@ func (t *Tree) Append(element []byte) {
 // Replace replaces the element at the cursor. In an ordered tree the new element must have the same key.
 func (t *Tree) Replace(p *Cursor, element []byte) { t.put(p, 1, element) }
 
+// Edit returns the element at the cursor for modification in place. The caller must not change the bytes that distinguish it from its
+// neighbors in an ordered tree.
+func (t *Tree) Edit(p *Cursor) []byte {
+	p.body = t.Nodes.Edit(p.leaf)
+	return p.Element()
+}
+
 // Remove removes the element at the cursor.
 func (t *Tree) Remove(p *Cursor) { t.removeFromLeaf(p, 1) }
 

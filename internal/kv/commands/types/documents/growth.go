@@ -43,13 +43,13 @@ func lengthWithArguments(st *store.Store, args [][]byte) (key []byte, length int
 	if len(args) < 4 { // JSON.STRAPPEND without a path
 		return args[1], 0
 	}
-	return lengthAfter(st, args, new(estimator).growth(st, args[1], args[2], command.CommandSize(args[3:])))
+	return command.LengthAfter(st, args, new(estimator).growth(st, args[1], args[2], command.CommandSize(args[3:])))
 }
 
 // lengthWithFixed is for a write that adds at most that many bytes to each match.
 func lengthWithFixed(each int) func(*store.Store, [][]byte) ([]byte, int64) {
 	return func(st *store.Store, args [][]byte) (key []byte, length int64) {
-		return lengthAfter(st, args, new(estimator).growth(st, args[1], args[2], each))
+		return command.LengthAfter(st, args, new(estimator).growth(st, args[1], args[2], each))
 	}
 }
 
@@ -62,15 +62,7 @@ func lengthWithTriples(st *store.Store, args [][]byte) (key []byte, length int64
 		sum += growth
 		e.added[string(args[i])] += growth + int64(len(args[i+2]))
 	}
-	return lengthAfter(st, args, sum)
-}
-
-// lengthAfter returns the length from which Spec.Growth derives the given growth.
-func lengthAfter(st *store.Store, args [][]byte, growth int64) (key []byte, length int64) {
-	if growth == 0 {
-		return args[1], 0
-	}
-	return args[1], command.ValueLength(st, args[1]) + int64(command.CommandSize(args)) + growth
+	return command.LengthAfter(st, args, sum)
 }
 
 // estimator estimates the growth of the paths of one command.

@@ -15,10 +15,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
-	"github.com/ringkv/ringkv/internal/kv/storage/valuefile"
-	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
-	"github.com/ringkv/ringkv/test/long"
-	"github.com/ringkv/ringkv/test/seeds"
 )
 
 var key = []byte("k")
@@ -42,118 +38,15 @@ func randomCommand(random *rand.Rand) string {
 	return commands[random.IntN(len(commands))]
 }
 
-func contextOf(st *store.Store) *command.Context {
-	c := catalogtest.NewContext()
-	c.Store = st
-	return c
-}
-
-func snapshotOf(t *testing.T, st *store.Store) []byte {
-	var b bytes.Buffer
-	snapshot := st.Snapshot()
-	defer snapshot.Release()
-	_, err := snapshot.WriteTo(&b)
-	require.NoError(t, err)
-	return b.Bytes()
-}
-
-func spillAll(t *testing.T, st *store.Store) {
-	var transfer store.Transfer
-	for complete := false; !complete; {
-		complete = st.Tiering.CollectUnused(&transfer, true)
-		require.NoError(t, transfer.Write())
-		st.Tiering.Install(&transfer)
-	}
-	require.True(t, st.Len() == 0 || st.Tiering.HasCold())
-}
-
-// Each function runs a command on a replica that keeps its data in a different way, and returns the reply.
-var replicas = map[string]func(t *testing.T, st *store.Store) func(line string) string{
-	"restored from a snapshot": func(t *testing.T, st *store.Store) func(string) string {
-		return func(line string) string {
-			require.NoError(t, st.Restore(bytes.NewReader(snapshotOf(t, st))))
-			return run(contextOf(st), line, 2)
-		}
-	},
-	"reloaded as on a standby": func(t *testing.T, st *store.Store) func(string) string {
-		return func(line string) string {
-			require.NoError(t, store.DivideSnapshot(bytes.NewReader(snapshotOf(t, st)), 8<<10, st.Reload))
-			return run(contextOf(st), line, 2)
-		}
-	},
-	"rolled back beside a snapshot": func(t *testing.T, st *store.Store) func(string) string {
-		return func(line string) string {
-			before, snapshot := snapshotOf(t, st), st.Snapshot()
-			defer snapshot.Release()
-			st.Begin()
-			run(contextOf(st), line, 2)
-			st.Rollback()
-			reply := run(contextOf(st), line, 2)
-			var later bytes.Buffer
-			_, err := snapshot.WriteTo(&later)
-			require.NoError(t, err)
-			require.True(t, bytes.Equal(before, later.Bytes()), "the command has changed the snapshot")
-			return reply
-		}
-	},
-	"cold": func(t *testing.T, st *store.Store) func(string) string {
-		files, found, err := valuefile.Open(valuefile.Options{FS: crashfs.New(), Dir: "/values", FileBytes: 1 << 20})
-		require.NoError(t, err)
-		t.Cleanup(func() {
-			files.Close()
-			found.Close()
-		})
-		st.Tiering.UseVolume(store.NewVolume(files, 0))
-		return func(line string) (reply string) {
-			spillAll(t, st)
-			var loads store.Loads
-			defer loads.Release()
-			for {
-				st.BeginAttempt(&loads, 4)
-				if loads.Try(func() { reply = run(contextOf(st), line, 2) }); st.EndAttempt() {
-					return reply
-				}
-				require.NoError(t, loads.Fetch())
-			}
-		}
-	},
-	"borrowed by a transaction": func(t *testing.T, st *store.Store) func(string) string {
-		return func(line string) string {
-			it, _ := st.Get(key)
-			partial := store.NewPartial(func(_ []byte, refs []store.NodeRef) [][]byte {
-				body, ok := st.NodeAt(it, refs[0])
-				require.True(t, ok)
-				return [][]byte{body}
-			})
-			partial.Adopt(key, it, st.Seed())
-			reply, text := run(contextOf(partial.Store), line, 2), run(contextOf(partial.Store), "JSON.GET k", 2)
-			run(contextOf(st), line, 2)
-			require.Equal(t, run(contextOf(st), "JSON.GET k", 2), text)
-			return reply
-		}
-	},
-}
-
 func TestReplicasAgreeHoweverTheyKeepADocument(t *testing.T) {
-	for name, open := range replicas {
-		t.Run(name, func(t *testing.T) {
-			random, plain, other := seeds.Rand(t), catalogtest.NewContext(), store.New(1)
-			runOnOther := open(t, other)
-			for line, n := "JSON.SET k $ "+inventory(400), 0; n < long.Pick(200, 5000); line, n = randomCommand(random), n+1 {
-				require.Equal(t, run(plain, line, 2), runOnOther(line), "%.100s", line)
-				require.Equal(t, plain.Store.Hash(), other.Hash(), "%.100s", line)
-			}
-			run(plain, "JSON.DEL k", 2)
-			for plain.Store.Reclaim(100) {
-			}
-			require.Zero(t, plain.Store.Bytes(), "every piece is freed")
-		})
-	}
+	catalogtest.RequireReplicasAgree(t, "JSON.SET k $ "+inventory(400), randomCommand)
 }
 
 func TestOnlySnapshotsWithDocumentsNeedANewerVersion(t *testing.T) {
 	c := catalogtest.NewContext()
-	addedKinds := func() []byte { return []byte{snapshotOf(t, c.Store)[10], c.Store.Export([][]byte{key})[10]} }
+	addedKinds := func() []byte {
+		return []byte{catalogtest.SnapshotOf(t, c.Store)[10], c.Store.Export([][]byte{key})[10]}
+	}
 	run(c, "JSON.SET k $ 1", 2)
 	require.Equal(t, []byte{1, 1}, addedKinds())
 	run(c, "SET k v", 2)
@@ -198,7 +91,7 @@ func TestPayloads(t *testing.T) {
 
 	var file bytes.Buffer
 	w := rdb.NewWriter(&file)
-	require.NoError(t, store.EachRecord(bytes.NewReader(snapshotOf(t, c.Store)), w.Add))
+	require.NoError(t, store.EachRecord(bytes.NewReader(catalogtest.SnapshotOf(t, c.Store)), w.Add))
 	require.NoError(t, w.Close())
 	require.True(t, bytes.Contains(file.Bytes(), append([]byte("\x07\x01k"), payload[1:]...)), "a file has the key before the same value")
 }

@@ -72,14 +72,14 @@ func find(c *command.Context, key, path []byte, r *command.Reply) (t *target, ok
 // maxCommandSteps is more work than any script can pay for. A command with many paths need not finish once it has done that much.
 const maxCommandSteps = 512 << 20
 
-// findCounting is Search.Find, and adds its work to Context.PathSteps.
+// findCounting is Search.Find, and adds its work to Context.SearchSteps.
 func findCounting(c *command.Context, search *document.Search, path document.Path) ([]document.Value, error) {
-	if c.InScript && c.PathSteps > maxCommandSteps {
+	if c.InScript && c.SearchSteps > maxCommandSteps {
 		return nil, document.ErrTooMuchWork
 	}
 	before := search.Steps()
 	matches, err := search.Find(path)
-	c.PathSteps += search.Steps() - before
+	c.SearchSteps += search.Steps() - before
 	return matches, err
 }
 

@@ -223,7 +223,8 @@ var Commands = []*command.Spec{
 			Syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
 			Since:  "2.6.0", Complexity: "O(N) for a value of N bytes",
 			Summary: "Creates a key from a DUMP payload.",
-			Difference: "Accepts payloads of any version. Module types other than JSON fail with 'Bad data format'. IDLETIME and FREQ " +
+			Difference: "Accepts payloads of any version. Module types other than JSON and ringkv's own Bloom filters fail with " +
+				"'Bad data format'. IDLETIME and FREQ " +
 				"have no effect, because key usage is not replicated.",
 		},
 	},

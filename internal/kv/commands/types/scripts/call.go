@@ -100,7 +100,7 @@ func (x *execution) call(args [][]byte, r *command.Reply) (steps int64) {
 		x.c.Store.Begin()
 	}
 	from := len(r.Buf)
-	x.c.PathSteps = 0
+	x.c.SearchSteps = 0
 	x.execute(spec, args, r)
 	if x.permissions != nil && x.listsKeys(spec) && spec.Name != "dbsize" {
 		x.permissions.filter(x.database, spec, r, from)

@@ -14,8 +14,8 @@ const (
 	readSteps       = 20
 	writeSteps      = 40
 	elementsPerStep = 8
-	// pathStepsPerStep converts command.Context.PathSteps.
-	pathStepsPerStep = 32
+	// searchStepsPerStep converts command.Context.SearchSteps.
+	searchStepsPerStep = 32
 )
 
 // reach says which elements of its keys a command visits.
@@ -38,6 +38,7 @@ var reaches = func() map[string]reach {
 			"hrandfield", "srandmember", "zrandmember", "zmpop", "bzmpop", "geoadd", "geopos", "geodist", "geohash",
 			"zrange", "zrevrange", "zrangebyscore", "zrevrangebyscore", "zrangebylex", "zrevrangebylex",
 			"xrange", "xrevrange", "xread", "xreadgroup",
+			"bf.add", "bf.madd", "bf.insert", "bf.exists", "bf.mexists",
 		},
 		removedElements: {"ltrim", "zremrangebyrank", "zremrangebyscore", "zremrangebylex", "xtrim"},
 		scannedElements: {"hscan", "sscan", "zscan"},
@@ -77,7 +78,7 @@ func (x *execution) actualCost(e estimate, spec *command.Spec, args [][]byte) in
 		e.steps = min(e.steps, scanCount(args)/elementsPerStep)
 	case everyElement, namedElements:
 	}
-	e.steps += x.c.PathSteps / pathStepsPerStep
+	e.steps += x.c.SearchSteps / searchStepsPerStep
 	if spec.IsWrite() {
 		return writeSteps + e.steps
 	}

@@ -51,3 +51,15 @@ func TestScriptsPayForTheirPaths(t *testing.T) {
 		require.Contains(t, evalInFormat(catalogtest.NewContext(), formats.Documents, "", fill+script), want, script)
 	}
 }
+
+func TestScriptsPayForEachLayerOfABloomFilter(t *testing.T) {
+	const script = `local items = {} for i = 1, 1000 do items[i] = i end
+		redis.call('bf.madd', 'k', unpack(items, 1, 120))
+		for i = 1, 50 do redis.call('bf.mexists', 'k', unpack(items)) end return 1`
+	for capacity, want := range map[string]string{"1000": ":1", "1": "Script stopped after"} {
+		c := catalogtest.NewContext()
+		catalogtest.Run(t, c, "BF.RESERVE", "k", "0.01", capacity, "EXPANSION", "1")
+		require.Contains(t, evalInFormat(c, formats.BloomFilters-1, "", script), "Unknown Redis command")
+		require.Contains(t, evalInFormat(c, formats.BloomFilters, "", script), want)
+	}
+}

@@ -12,17 +12,22 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// ConvertForValkey converts a file produced by Writer to the format of Valkey 9, which encodes hashes with expiring
-// fields differently.
-//
-// Valkey has neither XADD IDMP nor XNACK. ConvertForValkey calls reduced for each stream that loses such state; see
-// keyspace.Stream.DropRedis8State.
-func ConvertForValkey(to io.Writer, from io.Reader, reduced func()) error {
+// Conversion adapts a file produced by Writer to another server.
+type Conversion struct {
+	// Valkey selects the format of Valkey 9, which encodes hashes with expiring fields differently. It has neither XADD IDMP nor XNACK;
+	// see keyspace.Stream.DropRedis8State.
+	Valkey bool
+	// SkipBloom leaves out Bloom filters, which only ringkv can load.
+	SkipBloom bool
+}
+
+// Convert copies a file. It calls reduced for each key that is left out or loses state.
+func (c Conversion) Convert(to io.Writer, from io.Reader, reduced func(store.Kind)) error {
 	f, err := NewFile(from)
 	if err != nil {
 		return err
 	}
-	w := newWriter(to, fmt.Sprintf("VALKEY%03d", firstValkeyVersion), nil)
+	w := c.newWriter(to)
 	for {
 		first := f.remaining == 0
 		e, err := f.Next()
@@ -34,11 +39,13 @@ func ConvertForValkey(to io.Writer, from io.Reader, reduced func()) error {
 			return err
 		case e.Unsupported == Function:
 			err = w.AddLibrary(e.Code)
-		case e.Type == typeStream5:
-			reduced()
+		case e.Kind == store.Bloom && c.SkipBloom:
+			reduced(e.Kind)
+		case e.Type == typeStream5 && c.Valkey:
+			reduced(e.Kind)
 			err = w.addOldStream(e)
 		default:
-			err = w.addForValkey(f, e, first)
+			err = c.copyEntry(w, f, e, first)
 		}
 		if err != nil {
 			return err
@@ -46,22 +53,31 @@ func ConvertForValkey(to io.Writer, from io.Reader, reduced func()) error {
 	}
 }
 
-// addForValkey writes the entry that f has just read: a key, or a later part of a large one.
-func (w *Writer) addForValkey(f *File, e *Entry, first bool) error {
+func (c Conversion) newWriter(to io.Writer) *Writer {
+	if c.Valkey {
+		return newWriter(to, fmt.Sprintf("VALKEY%03d", firstValkeyVersion), nil)
+	}
+	return NewWriter(to)
+}
+
+// copyEntry writes the entry that f has just read: a key, or a later part of a large one.
+func (c Conversion) copyEntry(w *Writer, f *File, e *Entry, first bool) error {
 	id, r := e.Type, reader{rest: e.Value}
+	var baseTime []byte
 	if id == typeHashTTL {
-		id = typeHashValkey
-		r.take(8) // the base time
+		if baseTime = r.take(8); c.Valkey {
+			id, baseTime = typeHashValkey, nil
+		}
 	}
 	if first {
-		w.write(AppendString(append(w.beginKey(e.DB, e.ExpireAt), id), e.Key))
+		w.write(append(AppendString(append(w.beginKey(e.DB, e.ExpireAt), id), e.Key), baseTime...))
 	}
-	if f.layout.hasCount && e.Kind != store.Stream && e.Kind != store.Document {
+	if f.layout.hasCount && e.Kind != store.Stream && !IsModuleKind(e.Kind) {
 		if inPart := r.number(); first {
 			w.write(appendNumber(w.b, inPart+f.remaining))
 		}
 	}
-	if e.Type != typeHashTTL {
+	if id == e.Type {
 		w.out.Write(r.rest)
 		return w.sum.err
 	}
