@@ -154,7 +154,7 @@ type Item struct {
 	Version uint64
 	// Expires is when the key expires, or zero if it has no TTL.
 	Expires time.Time
-	// Type is the key's data type. Value is set only for a [String] and for [JSON].
+	// Type is the key's data type. Value is set only for a [String], [JSON] and [Bloom].
 	Type Type
 	// Elements holds the elements of a collection, in [Client.DumpAll] and in a [Change]. If Continued is set, they are
 	// further elements of the previous item's key.

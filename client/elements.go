@@ -31,6 +31,8 @@ const (
 	Stream = kvv1.Type_TYPE_STREAM
 	// JSON is a JSON document, whose text [Client.Get] returns. Use Redis commands to write documents: [Client.Put] stores a string.
 	JSON = kvv1.Type_TYPE_JSON
+	// Bloom is a Bloom filter, whose value is opaque. Use Redis commands to add and test items.
+	Bloom = kvv1.Type_TYPE_BLOOM
 )
 
 // Element is one element of a [Hash], [List], [Set], [SortedSet] or [Stream].

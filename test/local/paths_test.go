@@ -18,6 +18,7 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/console"
+	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
@@ -42,6 +43,10 @@ var typeSamples = map[string]struct {
 		create: `JSON.SET KEY $ {"z":1.50,"list":[]}`,
 		add:    `JSON.ARRAPPEND KEY $.list {"number":#,"text":"é\n\"` + strings.Repeat("x", 80) + `"}`,
 		finish: []string{"JSON.NUMINCRBY KEY $..number 1"}, read: []string{"JSON.GET KEY"},
+	},
+	"MBbloom--": {
+		create: "BF.RESERVE KEY 0.001 50 EXPANSION 100", add: "BF.ADD KEY item-#",
+		read: []string{"DUMP KEY", "BF.INFO KEY", "BF.MEXISTS KEY item-1 item-200 other"},
 	},
 	"stream": {
 		add: "XADD KEY 900000000000#-1 field value-#", // in the future, so that producer IDs do not expire
@@ -107,6 +112,8 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 	dump, _, _ := strings.Cut(c.mustKvctl("dump"), "Not included: ")
 	require.Contains(t, c.mustKvctl("export", filepath.Join(dir, "dump.rdb")), // uses SYNC
 		"2 search indexes. After loading the file, run these commands with redis-cli:\n"+strings.Join(indexSamples[:3], "\n")+"\nFT.CREATE")
+	require.Contains(t, c.mustKvctl("export", filepath.Join(dir, "all.rdb")), "2 Bloom filters, so only ringkv can load it")
+	require.Contains(t, c.mustKvctl("export", "--skip-bloom", filepath.Join(dir, "redis.rdb")), "Not included: 2 Bloom filters")
 	restored := start(t, "--nodes", "1", "--replication-factor", "1", "--partitions", "2", "--restore", backups)
 
 	t.Run("backup and restore", func(t *testing.T) {
@@ -221,6 +228,7 @@ func TestTheLogCarriesEverything(t *testing.T) {
 	t.Run("change feed", func(t *testing.T) {
 		type change struct {
 			Key, Type, Value string
+			ValueOmitted     bool
 			Elements         []json.RawMessage
 		}
 		last := map[string]change{}
@@ -230,10 +238,13 @@ func TestTheLogCarriesEverything(t *testing.T) {
 			last[ch.Key] = ch
 		}
 		for key, k := range s.keys {
-			if k.IsCollection() {
+			switch {
+			case k.Kind == store.Bloom:
+				require.Equal(t, change{Key: key, Type: k.JSONName, ValueOmitted: true}, last[key])
+			case k.IsCollection():
 				require.Equal(t, k.JSONName, last[key].Type, key)
 				require.EqualValues(t, elements[key], len(last[key].Elements), key)
-			} else {
+			default:
 				require.Equal(t, values[strings.Join(withKey(typeSamples[k.Name].read[0], key), " ")], last[key].Value)
 			}
 		}
@@ -322,6 +333,11 @@ func (s *samples) create(t *testing.T) (aof []byte) {
 	_, err := pipeline.Exec(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "{a}hash {b}hash, {a}hash, item", s.search(t))
+	for key, k := range s.keys {
+		if k.Kind == store.Bloom { // the importer does not replay a server's BF commands
+			aof = respclient.AppendCommand(aof, "RESTORE", key, "5000000000000", s.do(t, "DUMP", key).(string), "ABSTTL", "REPLACE")
+		}
+	}
 	return aof
 }
 
@@ -384,6 +400,11 @@ func (s *samples) checkHTTP(t *testing.T, c *cluster) {
 	for key, k := range s.keys {
 		require.Equal(t, "TYPE_"+strings.ToUpper(k.JSONName), kvv1.Type(k.Kind).String(), "the protobuf enum")
 		require.Contains(t, httpGet(t, c, "/v1/keys?type="+k.JSONName), `"key":"`+key+`"`)
+		if k.Kind == store.Bloom {
+			encoded, _ := rdb.ReadModuleString([]byte(s.do(t, "DUMP", key).(string)), k.Kind)
+			require.Equal(t, string(encoded), httpGet(t, c, "/v1/keys/"+key))
+			continue
+		}
 		if !k.IsCollection() {
 			require.Equal(t, s.do(t, withKey(typeSamples[k.Name].read[0], key)...), httpGet(t, c, "/v1/keys/"+key))
 			continue

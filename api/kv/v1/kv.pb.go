@@ -93,6 +93,8 @@ const (
 	Type_TYPE_STREAM Type = 5
 	// A JSON document, whose text is the value. This API can read documents; use Redis commands to write them.
 	Type_TYPE_JSON Type = 6
+	// A Bloom filter, whose value is an opaque encoding for dumps. Use Redis commands to add and test items.
+	Type_TYPE_BLOOM Type = 7
 )
 
 // Enum value maps for Type.
@@ -105,6 +107,7 @@ var (
 		4: "TYPE_SORTED_SET",
 		5: "TYPE_STREAM",
 		6: "TYPE_JSON",
+		7: "TYPE_BLOOM",
 	}
 	Type_value = map[string]int32{
 		"TYPE_STRING":     0,
@@ -114,6 +117,7 @@ var (
 		"TYPE_SORTED_SET": 4,
 		"TYPE_STREAM":     5,
 		"TYPE_JSON":       6,
+		"TYPE_BLOOM":      7,
 	}
 )
 
@@ -3578,7 +3582,7 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\tpartition\x18\x05 \x01(\rR\tpartition*G\n" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x1b\n" +
-	"\x17CONSISTENCY_ANY_REPLICA\x10\x01*x\n" +
+	"\x17CONSISTENCY_ANY_REPLICA\x10\x01*\x88\x01\n" +
 	"\x04Type\x12\x0f\n" +
 	"\vTYPE_STRING\x10\x00\x12\r\n" +
 	"\tTYPE_HASH\x10\x01\x12\r\n" +
@@ -3586,7 +3590,9 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\bTYPE_SET\x10\x03\x12\x13\n" +
 	"\x0fTYPE_SORTED_SET\x10\x04\x12\x0f\n" +
 	"\vTYPE_STREAM\x10\x05\x12\r\n" +
-	"\tTYPE_JSON\x10\x06*\x81\x03\n" +
+	"\tTYPE_JSON\x10\x06\x12\x0e\n" +
+	"\n" +
+	"TYPE_BLOOM\x10\a*\x81\x03\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x18\n" +

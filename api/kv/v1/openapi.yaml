@@ -1050,6 +1050,7 @@ components:
         - TYPE_SORTED_SET: Unique members ordered by score.
         - TYPE_STREAM: Entries ordered by ID, each with its own fields. This API can read streams; use Redis commands to write them.
         - TYPE_JSON: A JSON document, whose text is the value. This API can read documents; use Redis commands to write them.
+        - TYPE_BLOOM: A Bloom filter, whose value is an opaque encoding for dumps. Use Redis commands to add and test items.
       enum:
       - TYPE_STRING
       - TYPE_HASH
@@ -1058,6 +1059,7 @@ components:
       - TYPE_SORTED_SET
       - TYPE_STREAM
       - TYPE_JSON
+      - TYPE_BLOOM
       type: string
     kv.v1.WatchRequest:
       properties:

@@ -9,7 +9,7 @@ import { fromText, parsePattern, prefixPattern } from "./keyname.js";
 import { KeyScan } from "./keyscan.js";
 
 const batch = 10_000; // keys per load
-const types = ["string", "hash", "list", "set", "sorted_set", "stream", "json"];
+const types = ["string", "hash", "list", "set", "sorted_set", "stream", "json", "bloom"];
 
 /** @type {import("./main.js").Page} */
 export function dataPage(into, signal, query) {

@@ -53,7 +53,7 @@ function at(kind, key, parameters = {}) {
  */
 export async function showKey(into, database, name, type, host) {
   const key = keyOf(database, name), state = h("p", { class: "hint", role: "status" }, "Loading…");
-  const [expected, other] = type === "string" || type === "json" ? [showString, showElements] : [showElements, showString];
+  const [expected, other] = ["string", "json", "bloom"].includes(type) ? [showString, showElements] : [showElements, showString];
   into.replaceChildren(state);
   try {
     await expected(into, key, state, host).catch((error) => {
@@ -113,12 +113,12 @@ async function showString(into, key, state, host) {
   const stop = new AbortController();
   const answer = await ask(at("keys", key), { signal: stop.signal });
   const etag = answer.headers.get("ETag") ?? "", expires = answer.headers.get("Ringkv-Expires"), size = Number(answer.headers.get("Content-Length"));
-  const type = answer.headers.get("Content-Type") === "application/json" ? "json" : "string";
+  const type = { "application/json": "json", "application/vnd.ringkv.bloom": "bloom" }[answer.headers.get("Content-Type") ?? ""] ?? "string";
   const facts = [type, bytes(size), `version ${etag.replaceAll('"', "")}`, expiry(expires)];
   host.loaded(type, expires);
-  if (size > mostShown) {
+  if (size > mostShown || type === "bloom") {
     stop.abort();
-    state.textContent = `The value is too large to display (${bytes(size)}).`;
+    state.textContent = type === "bloom" ? "A Bloom filter cannot list its items. Use BF.EXISTS and BF.INFO." : `The value is too large to display (${bytes(size)}).`;
     into.replaceChildren(...head(key, facts, etag, state, host), expiryForm(key, state, host), state,
       h("a", { href: `/console/api/${at("keys", key)}`, download: "value" }, "Download the value"));
     return;

@@ -308,6 +308,9 @@ func typeName(kind store.Kind) string {
 	if kind == store.Document {
 		return "JSON document"
 	}
+	if kind == store.Bloom {
+		return "Bloom filter"
+	}
 	return strings.ReplaceAll(valuetype.Of(kind).JSONName, "_", " ")
 }
 

@@ -93,6 +93,9 @@ func resultError(r *operations.OpResult, operation int) *connect.Error {
 		if r.Type == store.String {
 			return apiError(connect.CodeFailedPrecondition, detail, "the key holds a string: use Get, Put or /v1/keys/")
 		}
+		if r.Type == store.Bloom {
+			return apiError(connect.CodeFailedPrecondition, detail, "the key holds a Bloom filter: use Redis commands such as BF.EXISTS and BF.ADD")
+		}
 		if r.Type == store.Document {
 			return apiError(connect.CodeFailedPrecondition, detail,
 				"the key holds a JSON document: read it with Get or /v1/keys/, and change it with Redis commands such as JSON.SET")

@@ -196,12 +196,12 @@ func inlineItems(keys []operations.ScannedKey, mode scanMode) (items []*kvv1.Key
 	return items, omitted, nil
 }
 
-// sendValue fetches a string or a document and sends it.
+// sendValue fetches a string, a document or a Bloom filter and sends it.
 func (s *service) sendValue(
 	ctx context.Context, k omittedValue, consistency kvv1.Consistency, send func([]*kvv1.KeyValue) error,
 ) *connect.Error {
 	spec, args := operations.ReadArgs(k.key)
-	if k.kind == store.Document {
+	if k.kind != store.String {
 		spec, args = operations.ReadDocumentArgs(k.key)
 	}
 	item, err := s.readPage(ctx, spec, args, consistency).item(k.key)

@@ -69,8 +69,8 @@ func (s *service) Get(ctx context.Context, r *kvv1.GetRequest) (*kvv1.GetRespons
 		return nil, err
 	}
 	item, err := foundItem(key, &results[0])
-	if results[0].Type == store.Document { // older nodes do not have the second command
-		if err = s.authorizeElements(ctx, actionRead, store.Document, key); err == nil {
+	if kind := results[0].Type; kind == store.Document || kind == store.Bloom { // older nodes do not have the second command
+		if err = s.authorizeElements(ctx, actionRead, kind, key); err == nil {
 			spec, args = operations.ReadDocumentArgs(key)
 			item, err = s.read(ctx, spec, args, r.GetConsistency()).item(key)
 		}

@@ -466,7 +466,7 @@ func EventOf(partition uint32, c *store.Change) *kvv1.Event {
 		return e
 	}
 	e.Item.Version, e.Item.ExpireTime, e.Item.Type = c.Revision, timeOf(c.ExpireAt), kvv1.Type(c.Type)
-	if c.Type == store.String || c.Type == store.Document {
+	if HasValue(e.Item.Type) {
 		e.Item.Value = c.Value
 		return e
 	}

@@ -189,6 +189,9 @@ func (h *restHandler) get(w http.ResponseWriter, r *http.Request, key []byte) {
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
+	if item.Type == kvv1.Type_TYPE_BLOOM {
+		w.Header().Set("Content-Type", "application/vnd.ringkv.bloom")
+	}
 	if item.Type == kvv1.Type_TYPE_JSON {
 		w.Header().Set("Content-Type", "application/json")
 	}

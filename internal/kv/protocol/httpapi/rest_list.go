@@ -142,7 +142,9 @@ func newItemJSON(item *kvv1.KeyValue, value bool) itemJSON {
 }
 
 // HasValue reports whether the contents of a type are in KeyValue.Value, and not in its elements.
-func HasValue(t kvv1.Type) bool { return t == kvv1.Type_TYPE_STRING || t == kvv1.Type_TYPE_JSON }
+func HasValue(t kvv1.Type) bool {
+	return t == kvv1.Type_TYPE_STRING || t == kvv1.Type_TYPE_JSON || t == kvv1.Type_TYPE_BLOOM
+}
 
 // textOrBase64 returns b as a string if it is valid UTF-8, and otherwise as bytes, which JSON encodes as base64.
 func textOrBase64(b []byte) (*string, []byte) {

@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
+	"github.com/ringkv/ringkv/internal/kv/storage/bloom"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -29,7 +30,7 @@ type RestoreJSON struct {
 	Keys []RestoredKey `json:"keys"`
 }
 
-// RestoredKey is a string, JSON document or collection to write.
+// RestoredKey is a string, JSON document, Bloom filter or collection to write.
 type RestoredKey struct {
 	DB       uint32        `json:"db,omitempty"`
 	Key      []byte        `json:"keyBase64"`
@@ -109,6 +110,9 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 	if k.Type == valuetype.Of(store.Document).JSONName {
 		return s.restoreDocument(ctx, k, key)
 	}
+	if k.Type == valuetype.Of(store.Bloom).JSONName {
+		return s.restoreBloom(ctx, k, key)
+	}
 	put, err := putRequest(k.Type, k.Elements)
 	if err == nil && expires {
 		err = s.authorizeCommand(ctx, k.DB, "expire", string(k.Key), "1")
@@ -131,13 +135,28 @@ func (s *service) restoreKey(ctx context.Context, k *RestoredKey, once string) *
 	return err
 }
 
-// restoreDocument replaces a storage key of any type with a document. Unlike JSON.SET, RESTORE does that in one step.
 func (s *service) restoreDocument(ctx context.Context, k *RestoredKey, key []byte) *connect.Error {
+	value, parseErr := document.Parse(k.Value, nil)
+	if parseErr != nil {
+		return invalid("%v", parseErr)
+	}
+	return s.restorePayload(ctx, k, key, rdb.AppendDocument(nil, [][]byte{value.Text}), "json.set", string(k.Key), "$", "0")
+}
+
+func (s *service) restoreBloom(ctx context.Context, k *RestoredKey, key []byte) *connect.Error {
+	if _, _, err := bloom.Decode(k.Value); err != nil {
+		return invalid("%v", err)
+	}
+	return s.restorePayload(ctx, k, key, rdb.AppendBloom(nil, [][]byte{k.Value}), "bf.add", string(k.Key), "item")
+}
+
+// restorePayload replaces a storage key of any type with an RDB value, in one step. The user must be allowed to run the write command.
+func (s *service) restorePayload(ctx context.Context, k *RestoredKey, key, value []byte, write ...string) *connect.Error {
 	if len(k.Elements) > 0 || k.Continued {
-		return invalid("a JSON document must have a value and no elements")
+		return invalid("a %s must have a value and no elements", typeName(valuetype.ByJSONName(k.Type).Kind))
 	}
 	name, expireAt := string(k.Key), int64(0)
-	needed := [][]string{{"json.set", name, "$", "0"}, {"del", name}}
+	needed := [][]string{write, {"del", name}}
 	if !k.Expires.IsZero() {
 		needed, expireAt = append(needed, []string{"expire", name, "1"}), max(k.Expires.UnixMilli(), 1)
 	}
@@ -146,12 +165,8 @@ func (s *service) restoreDocument(ctx context.Context, k *RestoredKey, key []byt
 			return err
 		}
 	}
-	value, parseErr := document.Parse(k.Value, nil)
-	if parseErr != nil {
-		return invalid("%v", parseErr)
-	}
 	spec, args := redisCommand("restore", string(key), strconv.FormatInt(expireAt, 10))
-	args = append(args, rdb.End(rdb.AppendDocument(nil, [][]byte{value.Text}), 0), []byte("REPLACE"), []byte("ABSTTL"))
+	args = append(args, rdb.End(value, 0), []byte("REPLACE"), []byte("ABSTTL"))
 	_, err := s.submit(ctx, spec, args, 0).wait()
 	return err
 }
