@@ -150,6 +150,19 @@ var goldenDocumentsReads = [][]string{
 	{"JSON.MGET", "{a}document", "{b}document", "{a}pieces", "."}, {"JSON.GET", "{b}document", "$.l[400]"}, {"GET", "{a}unknown"},
 }
 
+// goldenFilters creates Bloom filters, or adds to them if they exist. It is in the log since generation 29.
+var goldenFilters = [][]string{
+	{"DEL", "{a}reserved"}, {"BF.RESERVE", "{a}reserved", "0.001", "100000", "NONSCALING"}, {"BF.ADD", "{a}filter", "a"},
+	{"BF.INSERT", "{b}filter", "CAPACITY", "2", "ERROR", "1e-6", "EXPANSION", "3000", "ITEMS", "a", "b", "c", "d", "e", "f"},
+	{"ringkv.run", "eval/7", "", "", "", "return redis.call('BF.ADD', KEYS[1], redis.call('BF.CARD', KEYS[1]))", "1", "{b}filter"},
+	{"COPY", "{b}filter", "{a}layers", "REPLACE"}, {"BF.MADD", "{a}layers", "a", "g"},
+}
+
+var goldenFiltersReads = [][]string{
+	{"BF.INFO", "{a}reserved"}, {"BF.INFO", "{b}filter"}, {"BF.MEXISTS", "{a}filter", "a", "b"},
+	{"BF.MEXISTS", "{a}layers", "a", "f", "g", "h", "6", "7", "8"},
+}
+
 var goldenFormat5Reads = [][]string{{"MGET", "{x}legacy", "{x}standard"}}
 
 // goldenWorkspaces spans partitions. Since generation 10 the log has these commands instead of their results.
@@ -215,7 +228,9 @@ func goldenVolume(t *testing.T) []byte {
 			files, err := filepath.Glob(filepath.Join(s.dir, snapshotDir, "*.snap"))
 			return err == nil && len(files) == 4+2*round
 		}, testTimeout, 20*time.Millisecond)
-		for _, w := range slices.Concat(goldenWrites, goldenTyped, goldenLater, goldenWorkspaces, goldenFormat5, goldenRedis8, goldenDocuments) {
+		for _, w := range slices.Concat(
+			goldenWrites, goldenTyped, goldenLater, goldenWorkspaces, goldenFormat5, goldenRedis8, goldenDocuments, goldenFilters,
+		) {
 			require.NotContains(t, s.doGolden(w), "-ERR", w)
 		}
 		once := []operations.Op{{Kind: operations.OpIncrement, Key: []byte("{e}once"), Delta: 1}}
@@ -242,14 +257,14 @@ func goldenVolume(t *testing.T) []byte {
 	s.changeLayout(fixture.Grouped("many-1", "long:*:")) // since generation 25
 	s.changeLayout(fixture.Grouped("many-2", "long:*"))
 	s.do(latestScript("return redis.call('APPEND', 'long:1:a', '!')")...)
-	for _, w := range goldenDocuments { // after the last snapshot
+	for _, w := range slices.Concat(goldenDocuments, goldenFilters) { // after the last snapshot
 		require.NotContains(t, s.do(w...), "-ERR", w)
 	}
 	s.createGoldenIndexes(1)
 	reads := slices.Concat(goldenReads, goldenTypedReads, goldenLaterReads, goldenWorkspacesReads, goldenFormat5Reads, goldenRedis8Reads)
 	reads = append(reads, []string{"GET", moved}, []string{"STRLEN", "{a}replayed"}, []string{"GET", "{b}replayed"})
 	reads = append(reads, []string{"MGET", "{a}epoch", "{c}epoch"}, []string{"GETRANGE", "long:1:a", "8999", "-1"})
-	reads = append(reads, goldenDocumentsReads...)
+	reads = slices.Concat(reads, goldenDocumentsReads, goldenFiltersReads)
 	for _, search := range goldenSearches {
 		require.Equal(t, search.want, s.doGolden(search.read), search.read)
 		reads = append(reads, search.read)

@@ -17,6 +17,7 @@ var sampleLines = []string{
 	`{"key":"s","type":"stream","version":3,"stream":{"groups":[{"name":"g","lastDeliveredId":"0-0",` +
 		`"consumers":[{"name":"c","active":"2026-01-01T00:00:00Z"},{"name":"d","neverActive":true}]}]}}` + "\n",
 	`{"key":"d","type":"json","value":"{\"a\":1.50}","version":4}` + "\n",
+	`{"key":"f","type":"bloom","valueBase64":"AQcCAGQAAAAAAAAA","version":5}` + "\n",
 	`{"index":"i","definition":["ON","JSON","SCHEMA","$.a","AS","a","NUMERIC"],"aliases":["alias"]}` + "\n",
 	`{"db":3,"indexBase64":"/w==","definitionBase64":["U0NIRU1B","/w==","VEFH"],"aliasesBase64":["/g=="]}` + "\n",
 	`{"library":"l","code":"#!lua name=l\n"}` + "\n",

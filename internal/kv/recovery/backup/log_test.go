@@ -421,6 +421,9 @@ var documentWrites = []string{
 	"JSON.ARRAPPEND small $.l 1", "JSON.NUMINCRBY large $[::9].n 7", "JSON.DEL large $[100:120]",
 }
 
+// filterWrites creates and expands Bloom filters.
+var filterWrites = []string{"BF.INSERT filter CAPACITY 2 EXPANSION 3000 ITEMS a b c d e", "BF.MADD filter a f g", "BF.ADD default a"}
+
 func TestArchivesOfEarlierBuilds(t *testing.T) {
 	const expected = "expected.json" // the hash of each partition at the end
 	golden.Read(t, "archive", func(t *testing.T) []byte {
@@ -431,13 +434,17 @@ func TestArchivesOfEarlierBuilds(t *testing.T) {
 		h.changeIndexes(0, goldenHashIndex)
 		h.changeIndexes(2, "flushed SCHEMA f TAG")
 		h.write(5)
+		h.writes = filterWrites[:1] // since generation 29
+		h.write(3)
 		h.backUp("first")
+		h.writes = filterWrites
+		h.write(6)
 		h.writes = documentWrites
 		h.changeIndexes(1, goldenDocumentIndex)
 		h.changeIndexes(2, "")
 		h.write(15)
 		h.writes = nil
-		h.write(15)
+		h.write(6)
 		h.archive("n1", 0, 5, 0)
 		h.archive("n2", 1, 11, 0)
 		hashes, err := json.Marshal([]uint64{h.hashAt(0, at(h.now)), h.hashAt(1, at(h.now))})
