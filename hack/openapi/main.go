@@ -1,9 +1,9 @@
 // Command openapi is a protoc and buf plugin that generates an OpenAPI 3.1 document.
 // Each method is described as the Connect protocol serves it: an HTTP POST with a JSON body.
-// Comments in the proto file become descriptions.
+// Comments in the proto files become descriptions.
 //
 // The parameter base=FILE names an OpenAPI document, relative to the working directory,
-// that describes the routes outside the proto file. The generated paths are merged into it.
+// that describes the routes outside the proto files. The generated paths are merged into it.
 package main
 
 import (
@@ -28,24 +28,29 @@ func main() {
 		return nil
 	}}.Run(func(p *protogen.Plugin) error {
 		p.SupportedFeatures = uint64(pluginpb.CodeGeneratorResponse_FEATURE_PROTO3_OPTIONAL)
-		for _, f := range p.Files {
-			if !f.Generate {
-				continue
-			}
-			d, err := newDocument(base)
-			if err != nil {
-				return err
-			}
-			d.add(f)
-			b, err := yaml.Marshal(d.root)
-			if err != nil {
-				return err
-			}
-			out := p.NewGeneratedFile(path.Join(path.Dir(f.Desc.Path()), "openapi.yaml"), "")
-			fmt.Fprintf(out, "# Generated from %s. DO NOT EDIT.\n%s", f.Desc.Path(), b)
-		}
-		return nil
+		return generate(p, base)
 	})
+}
+
+// generate writes one document for all files, which are in one directory.
+func generate(p *protogen.Plugin, base string) error {
+	d, err := newDocument(base)
+	if err != nil {
+		return err
+	}
+	for _, f := range p.Files {
+		if f.Generate {
+			d.add(f)
+		}
+	}
+	b, err := yaml.Marshal(d.root)
+	if err != nil {
+		return err
+	}
+	directory := path.Dir(p.Request.FileToGenerate[0])
+	_, err = fmt.Fprintf(p.NewGeneratedFile(path.Join(directory, "openapi.yaml"), ""),
+		"# Generated from %s/*.proto. DO NOT EDIT.\n%s", directory, b)
+	return err
 }
 
 // object is a JSON object; its keys are sorted when it is written.
@@ -141,12 +146,18 @@ func (d *document) message(m *protogen.Message) {
 	}
 	d.schemas[name] = schema
 	for _, f := range m.Fields {
-		if f.Message != nil {
-			d.message(f.Message)
+		value := f
+		if f.Desc.IsMap() {
+			value = f.Message.Fields[1]
 		}
-		p := field(f)
+		if value.Message != nil {
+			d.message(value.Message)
+		}
+		p := field(value)
 		if f.Desc.IsList() {
 			p = object{"type": "array", "items": p}
+		} else if f.Desc.IsMap() {
+			p = object{"type": "object", "additionalProperties": p}
 		}
 		text := comment(f.Comments)
 		if f.Oneof != nil && !f.Oneof.Desc.IsSynthetic() {
@@ -175,6 +186,7 @@ func (d *document) enum(e *protogen.Enum) {
 var wellKnown = map[string]object{
 	"google.protobuf.Duration":  {"type": "string", "examples": []any{"60s", "0.250s"}},
 	"google.protobuf.Timestamp": {"type": "string", "format": "date-time"},
+	"google.protobuf.Value":     {},
 }
 
 // field is the schema of one value of a field, in protobuf's JSON form.

@@ -1,5 +1,5 @@
-# The REST routes, which kv.proto does not describe.
-# `make generate` merges this file and kv.proto into openapi.yaml.
+# The REST routes, which the proto files do not describe.
+# `make generate` merges this file and them into openapi.yaml.
 openapi: 3.1.0
 info:
   title: ringkv
@@ -8,7 +8,7 @@ info:
     The HTTP API of a ringkv cluster. Every node serves every key.
 
     /v1/... is the REST API: the key is in the path, the value is the body, and the version
-    is the ETag. /kv.v1.KV/... serves the same data over gRPC and Connect.
+    is the ETag. The paths that start with /kv.v1. serve the same data over gRPC and Connect.
 
     If authentication is enabled, send a user name and password (Basic) or a token (Bearer).
 security: [{}, {password: []}, {token: []}]
@@ -17,6 +17,10 @@ tags:
     description: "The REST API."
   - name: kv.v1.KV
     description: "The Connect API (JSON over HTTP). The same paths serve gRPC."
+  - name: kv.v1.Documents
+    description: "JSON documents over Connect and gRPC."
+  - name: kv.v1.Indexes
+    description: "Search over Connect and gRPC."
 paths:
   /v1/keys/{key}:
     parameters:
@@ -31,13 +35,13 @@ paths:
       operationId: getKey
       description: "Returns the value of a string key."
       parameters:
-        - {name: consistency, in: query, schema: {enum: [any]}, description: "Allows any replica to serve the read, so the result may be stale."}
-        - {name: If-Match, in: header, schema: {type: string}, description: "Requires the key to have one of these versions. * matches any version."}
-        - {name: If-None-Match, in: header, schema: {type: string}, description: "Returns 304 if the key has one of these versions. * matches any version."}
+        - &consistency {name: consistency, in: query, schema: {enum: [any]}, description: "Allows any replica to serve the read, so the result may be stale."}
+        - &ifMatch {name: If-Match, in: header, schema: {type: string}, description: "Requires the key to have one of these versions. * matches any version."}
+        - &ifNoneMatch {name: If-None-Match, in: header, schema: {type: string}, description: "Returns 304 if the key has one of these versions. * matches any version."}
       responses:
         "200":
           description: The value.
-          headers:
+          headers: &valueHeaders
             ETag: {schema: {type: string}, description: The version.}
             Ringkv-Expires: {schema: {type: string, format: date-time}, description: "When the key expires. Absent if it has no TTL."}
           content: {application/octet-stream: {}}
@@ -50,8 +54,8 @@ paths:
       parameters:
         - {name: ttl, in: query, schema: {type: string}, description: "The time to live, in seconds or as a duration such as 1h30m. keep retains the current TTL.", examples: {minute: {value: 60s}}}
         - {name: If-Match, in: header, schema: {type: string}, description: "Requires the key to have one of these versions. * matches any version."}
-        - {name: If-None-Match, in: header, schema: {const: "*"}, description: "Requires that the key does not exist."}
-        - {name: Idempotency-Key, in: header, schema: {type: string}, description: "Retries with the same idempotency key return the stored response and do not execute the write again.", example: '"8e03978e-40d5"'}
+        - &ifAbsent {name: If-None-Match, in: header, schema: {const: "*"}, description: "Requires that the key does not exist."}
+        - &idempotencyKey {name: Idempotency-Key, in: header, schema: {type: string}, description: "Retries with the same idempotency key return the stored response and do not execute the write again.", example: '"8e03978e-40d5"'}
       requestBody: {required: true, content: {application/octet-stream: {}}}
       responses:
         "200": &written
@@ -272,6 +276,56 @@ paths:
   /v1/past/{time}/keys:
     parameters: [*time]
     get: {<<: *listKeys, operationId: listPastKeys, description: "Streams the keys that existed at an earlier point in time, one JSON object per line."}
+  /v1/documents/{key}:
+    parameters:
+      - *key
+      - &path {name: path, in: query, schema: {type: string, default: $}, description: "A JSONPath such as $.user.name. The leading $. is optional."}
+      - *database
+    get: &getDocument
+      tags: [plain]
+      operationId: getDocument
+      description: "Returns a JSON document, or the value at a path. A path that can match several values returns an array of them."
+      parameters: [*consistency, *ifMatch, *ifNoneMatch]
+      responses:
+        "200": {description: The value., headers: *valueHeaders, content: {application/json: {schema: {}}}}
+        "304": {description: "The key's version matches If-None-Match."}
+        default: {$ref: "#/components/responses/failure"}
+    put: &putDocument
+      tags: [plain]
+      operationId: putDocument
+      description: "Stores a JSON document, replaces the values at a path, or adds a member to an object."
+      parameters:
+        - {name: ttl, in: query, schema: {type: string, default: keep}, description: "The key's new time to live, in seconds or as a duration such as 1h30m."}
+        - &ifOneMatch {name: If-Match, in: header, schema: {type: string}, description: "Requires the key to have this version. * matches any version."}
+        - *ifAbsent
+        - *idempotencyKey
+      requestBody: {required: true, content: {application/json: {schema: {}}}}
+      responses:
+        "200": *written
+        "201": {<<: *written, description: "The key was created."}
+        default: {$ref: "#/components/responses/failure"}
+    patch: &mergeDocument
+      <<: *putDocument
+      operationId: mergeDocument
+      description: "Applies a merge patch (RFC 7396) to a JSON document, or to the values at a path."
+      requestBody: {required: true, content: {application/merge-patch+json: {schema: {}}, application/json: {schema: {}}}}
+    delete: &deleteDocument
+      tags: [plain]
+      operationId: deleteDocument
+      description: "Deletes the values at a path, and the key if nothing is left of its document."
+      parameters: [*ifOneMatch, *idempotencyKey]
+      responses:
+        "200":
+          description: "The values were deleted or did not exist."
+          headers: {ETag: {schema: {type: string}, description: "The new version, if the key still exists."}}
+          content: {application/json: {schema: {$ref: "#/components/schemas/kv.v1.DeleteDocumentResponse"}}}
+        default: {$ref: "#/components/responses/failure"}
+  /v1/documents/:
+    parameters: [*oddKey, *path, *database]
+    get: {<<: *getDocument, operationId: getOddDocument}
+    put: {<<: *putDocument, operationId: putOddDocument}
+    patch: {<<: *mergeDocument, operationId: mergeOddDocument}
+    delete: {<<: *deleteDocument, operationId: deleteOddDocument}
   /v1/functions:
     get: &listFunctions
       tags: [plain]
@@ -321,6 +375,96 @@ paths:
                         definitionBase64: {type: array, items: {type: string}}
                         aliases: {type: array, items: {type: string}}
                         aliasesBase64: {type: array, items: {type: string}}
+        default: {$ref: "#/components/responses/failure"}
+  /v1/indexes/{name}:
+    parameters:
+      - &index {name: name, in: path, required: true, schema: {type: string}, description: "The name or an alias of the index, percent-encoded."}
+      - *database
+    get:
+      tags: [plain]
+      operationId: getIndex
+      description: "Waits until an index is built, and describes it."
+      parameters:
+        - &onStandby {name: consistency, in: query, schema: {enum: [any]}, description: "Allows a standby cluster to serve the read."}
+      responses:
+        "200":
+          description: The index.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  index: {type: string}
+                  definition: {$ref: "#/components/schemas/kv.v1.IndexDefinition"}
+                  keys: {type: integer, description: "The number of keys in the index."}
+                  bytes: {type: integer, description: "The memory of the index, for one replica of each partition."}
+                  failures: {type: integer, description: "The number of keys that are left out, because a value does not fit its field."}
+                  failure: {type: string, description: "A message that names one of those keys and the cause."}
+        default: {$ref: "#/components/responses/failure"}
+    put:
+      tags: [plain]
+      operationId: createIndex
+      description: "Creates an index. Fails with 412 if the name has another definition."
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/kv.v1.IndexDefinition"}}}}
+      responses:
+        "200": &indexExists
+          description: "The index already has this definition."
+          content: {application/json: {schema: {$ref: "#/components/schemas/kv.v1.CreateIndexResponse"}}}
+        "201": {<<: *indexExists, description: "The index was created."}
+        default: {$ref: "#/components/responses/failure"}
+    delete:
+      tags: [plain]
+      operationId: dropIndex
+      description: "Removes an index and its aliases."
+      parameters:
+        - {name: keys, in: query, schema: {enum: [keep, delete], default: keep}, description: "delete first deletes the keys in the index, though not atomically."}
+      responses:
+        "200":
+          description: "The index was removed or did not exist."
+          content: {application/json: {schema: {$ref: "#/components/schemas/kv.v1.DropIndexResponse"}}}
+        default: {$ref: "#/components/responses/failure"}
+  /v1/indexes/{name}/search:
+    parameters: &queryParameters
+      - *index
+      - *database
+      - *onStandby
+      - {name: timeout, in: query, schema: {type: string, default: 1m}, description: "The time limit, up to 10m. It includes the wait for a build."}
+    post:
+      tags: [plain]
+      operationId: search
+      description: "Returns one page of the keys that match a query."
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/kv.v1.Search"}}}}
+      responses:
+        "200":
+          description: The matches.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  total: {type: integer, description: "The number of matches on all pages."}
+                  hits:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        key: {type: string}
+                        keyBase64: {type: string, description: "Replaces key if that is not UTF-8."}
+                        score: {type: number, description: "Present with withScores."}
+                        distances: {type: object, additionalProperties: {type: [number, string]}, description: "The distances that the vector clauses yield, by name. One that overflows is a string."}
+                        value: {description: "The document, or an object with the fields of the hash or the requested fields. Absent with keysOnly."}
+        default: {$ref: "#/components/responses/failure"}
+  /v1/indexes/{name}/aggregate:
+    parameters: *queryParameters
+    post:
+      tags: [plain]
+      operationId: aggregate
+      description: "Passes the matches of a query through a pipeline, and returns its rows."
+      requestBody: {required: true, content: {application/json: {schema: {$ref: "#/components/schemas/kv.v1.Aggregation"}}}}
+      responses:
+        "200":
+          description: The rows.
+          content: {application/json: {schema: {type: object, properties: {rows: {type: array, items: {type: object}}}}}}
         default: {$ref: "#/components/responses/failure"}
   /v1/past/{time}/indexes:
     parameters: [*time]

@@ -91,7 +91,7 @@ const (
 	// Entries ordered by ID, each with its own fields. This API can read streams; use Redis commands to write
 	// them.
 	Type_TYPE_STREAM Type = 5
-	// A JSON document, whose text is the value. This API can read documents; use Redis commands to write them.
+	// A JSON document, whose text is the value. Use the Documents service to write it.
 	Type_TYPE_JSON Type = 6
 	// A Bloom filter, whose value is an opaque encoding for dumps. Use Redis commands to add and test items.
 	Type_TYPE_BLOOM Type = 7
@@ -184,6 +184,12 @@ const (
 	Reason_REASON_NOPERM Reason = 14
 	// FailedPrecondition: the call does not apply to the key's type.
 	Reason_REASON_WRONG_TYPE Reason = 15
+	// NotFound: the document has no value at the path or, for a write, no object to add the value to.
+	Reason_REASON_PATH_NOT_FOUND Reason = 16
+	// NotFound: the database has no index or alias of that name.
+	Reason_REASON_INDEX_NOT_FOUND Reason = 17
+	// FailedPrecondition: the name belongs to an index with another definition, or to an alias.
+	Reason_REASON_INDEX_EXISTS Reason = 18
 )
 
 // Enum value maps for Reason.
@@ -205,6 +211,9 @@ var (
 		13: "REASON_WRONGPASS",
 		14: "REASON_NOPERM",
 		15: "REASON_WRONG_TYPE",
+		16: "REASON_PATH_NOT_FOUND",
+		17: "REASON_INDEX_NOT_FOUND",
+		18: "REASON_INDEX_EXISTS",
 	}
 	Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED":       0,
@@ -223,6 +232,9 @@ var (
 		"REASON_WRONGPASS":         13,
 		"REASON_NOPERM":            14,
 		"REASON_WRONG_TYPE":        15,
+		"REASON_PATH_NOT_FOUND":    16,
+		"REASON_INDEX_NOT_FOUND":   17,
+		"REASON_INDEX_EXISTS":      18,
 	}
 )
 
@@ -3592,7 +3604,7 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\vTYPE_STREAM\x10\x05\x12\r\n" +
 	"\tTYPE_JSON\x10\x06\x12\x0e\n" +
 	"\n" +
-	"TYPE_BLOOM\x10\a*\x81\x03\n" +
+	"TYPE_BLOOM\x10\a*\xd1\x03\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eREASON_INVALID\x10\x01\x12\x18\n" +
@@ -3610,7 +3622,10 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\rREASON_NOAUTH\x10\f\x12\x14\n" +
 	"\x10REASON_WRONGPASS\x10\r\x12\x11\n" +
 	"\rREASON_NOPERM\x10\x0e\x12\x15\n" +
-	"\x11REASON_WRONG_TYPE\x10\x0f2\xd6\x06\n" +
+	"\x11REASON_WRONG_TYPE\x10\x0f\x12\x19\n" +
+	"\x15REASON_PATH_NOT_FOUND\x10\x10\x12\x1a\n" +
+	"\x16REASON_INDEX_NOT_FOUND\x10\x11\x12\x17\n" +
+	"\x13REASON_INDEX_EXISTS\x10\x122\xd6\x06\n" +
 	"\x02KV\x121\n" +
 	"\x03Get\x12\x11.kv.v1.GetRequest\x1a\x12.kv.v1.GetResponse\"\x03\x90\x02\x01\x12,\n" +
 	"\x03Put\x12\x11.kv.v1.PutRequest\x1a\x12.kv.v1.PutResponse\x125\n" +

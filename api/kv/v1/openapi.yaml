@@ -1,4 +1,4 @@
-# Generated from kv/v1/kv.proto. DO NOT EDIT.
+# Generated from kv/v1/*.proto. DO NOT EDIT.
 components:
   responses:
     failure:
@@ -211,6 +211,46 @@ components:
           description: The value in base64, if it is not valid UTF-8.
           type: string
       type: object
+    kv.v1.AggregateRequest:
+      properties:
+        aggregation:
+          $ref: '#/components/schemas/kv.v1.Aggregation'
+        consistency:
+          $ref: '#/components/schemas/kv.v1.Consistency'
+        database:
+          description: The database number, from 0 to 15.
+          type: integer
+        index:
+          type: string
+      type: object
+    kv.v1.AggregateResponse:
+      properties:
+        rows:
+          description: Each row is the text of a JSON object. Numbers that JSON lacks
+            are the strings "inf", "-inf" and "nan".
+          items:
+            type: string
+          type: array
+      type: object
+    kv.v1.Aggregation:
+      description: Aggregation is a query, and a pipeline that starts with one row
+        for each match.
+      properties:
+        parameters:
+          additionalProperties: {}
+          description: As in Search. Expressions can use them too.
+          type: object
+        query:
+          description: As in Search.
+          type: string
+        steps:
+          items:
+            $ref: '#/components/schemas/kv.v1.Step'
+          type: array
+        verbatim:
+          description: Turns off stemming.
+          type: boolean
+      type: object
     kv.v1.BatchRequest:
       properties:
         atomic:
@@ -311,6 +351,55 @@ components:
       - CONSISTENCY_UNSPECIFIED
       - CONSISTENCY_ANY_REPLICA
       type: string
+    kv.v1.CreateIndexRequest:
+      properties:
+        database:
+          description: The database number, from 0 to 15.
+          type: integer
+        definition:
+          $ref: '#/components/schemas/kv.v1.IndexDefinition'
+        index:
+          type: string
+      type: object
+    kv.v1.CreateIndexResponse:
+      properties:
+        created:
+          description: False if the index already existed.
+          type: boolean
+      type: object
+    kv.v1.DeleteDocumentRequest:
+      properties:
+        database:
+          description: The database number, from 0 to 15.
+          type: integer
+        idempotencyKey:
+          description: If set, retries with the same idempotency key do not execute
+            the write again.
+          type: string
+        ifVersion:
+          description: Delete only if the key has this version.
+          format: uint64
+          type:
+          - string
+          - integer
+        key:
+          contentEncoding: base64
+          type: string
+        path:
+          type: string
+      type: object
+    kv.v1.DeleteDocumentResponse:
+      properties:
+        deleted:
+          description: The number of values deleted.
+          type: integer
+        version:
+          description: The new version of the key, or 0 if it no longer exists.
+          format: uint64
+          type:
+          - string
+          - integer
+      type: object
     kv.v1.DeleteElementsRequest:
       properties:
         count:
@@ -413,6 +502,24 @@ components:
         previous:
           $ref: '#/components/schemas/kv.v1.KeyValue'
           description: The previous value, if it was requested and the key existed.
+      type: object
+    kv.v1.DropIndexRequest:
+      properties:
+        database:
+          description: The database number, from 0 to 15.
+          type: integer
+        deleteKeys:
+          description: First delete the keys in the index, though not atomically.
+            If that fails, the index remains.
+          type: boolean
+        index:
+          type: string
+      type: object
+    kv.v1.DropIndexResponse:
+      properties:
+        dropped:
+          description: Whether the index existed.
+          type: boolean
       type: object
     kv.v1.DumpRequest:
       properties:
@@ -529,6 +636,34 @@ components:
             retain for watches, or if a collection has many elements or has changed again since.
           type: boolean
       type: object
+    kv.v1.GetDocumentRequest:
+      properties:
+        consistency:
+          $ref: '#/components/schemas/kv.v1.Consistency'
+        database:
+          description: The database number, from 0 to 15.
+          type: integer
+        key:
+          contentEncoding: base64
+          type: string
+        path:
+          type: string
+      type: object
+    kv.v1.GetDocumentResponse:
+      properties:
+        expireTime:
+          description: When the key expires. Unset if it has no TTL.
+          format: date-time
+          type: string
+        json:
+          type: string
+        version:
+          description: The version of the key.
+          format: uint64
+          type:
+          - string
+          - integer
+      type: object
     kv.v1.GetElementsRequest:
       properties:
         consistency:
@@ -596,6 +731,47 @@ components:
           - string
           - integer
       type: object
+    kv.v1.GetIndexRequest:
+      properties:
+        consistency:
+          $ref: '#/components/schemas/kv.v1.Consistency'
+        database:
+          description: The database number, from 0 to 15.
+          type: integer
+        index:
+          type: string
+      type: object
+    kv.v1.GetIndexResponse:
+      properties:
+        bytes:
+          description: The memory of the index, for one replica of each partition.
+          format: uint64
+          type:
+          - string
+          - integer
+        definition:
+          $ref: '#/components/schemas/kv.v1.IndexDefinition'
+          description: It omits the options that only FT.CREATE has.
+        failure:
+          description: A message that names one of those keys and the cause.
+          type: string
+        failures:
+          description: The number of keys that are left out, because a value does
+            not fit its field.
+          format: uint64
+          type:
+          - string
+          - integer
+        index:
+          description: The name of the index, even if the request has an alias.
+          type: string
+        keys:
+          description: The number of keys in the index.
+          format: uint64
+          type:
+          - string
+          - integer
+      type: object
     kv.v1.GetRequest:
       properties:
         consistency:
@@ -612,6 +788,28 @@ components:
         item:
           $ref: '#/components/schemas/kv.v1.KeyValue'
           description: In the results of a Batch, unset if the key does not exist.
+      type: object
+    kv.v1.Hit:
+      description: Hit is a key that matches a query.
+      properties:
+        distances:
+          additionalProperties:
+            type: number
+          description: The distances that the vector clauses of the query yield, by
+            name.
+          type: object
+        json:
+          description: |-
+            JSON text: the document, or an object with the fields of the hash or the requested fields. Empty with
+            keys_only. In a hash, numeric fields are numbers, vectors are arrays, and other bytes that are not UTF-8
+            are objects such as {"base64":"/w=="}.
+          type: string
+        key:
+          contentEncoding: base64
+          type: string
+        score:
+          description: Set with with_scores.
+          type: number
       type: object
     kv.v1.IncrementElementRequest:
       properties:
@@ -689,6 +887,83 @@ components:
           - string
           - integer
       type: object
+    kv.v1.IndexDefinition:
+      description: IndexDefinition selects the keys of an index, and the parts of
+        their values that it holds.
+      properties:
+        fields:
+          items:
+            $ref: '#/components/schemas/kv.v1.IndexField'
+          type: array
+        noStopWords:
+          description: Leave out no words.
+          type: boolean
+        prefixes:
+          description: The prefixes of the keys. By default, the index covers the
+            whole database.
+          items:
+            type: string
+          type: array
+        stopWords:
+          description: The words that text fields leave out. By default, these are
+            common English words.
+          items:
+            type: string
+          type: array
+        type:
+          description: 'The type of the keys: json, which is the default, or hash.'
+          type: string
+      type: object
+    kv.v1.IndexField:
+      description: IndexField is an indexed part of a value.
+      properties:
+        caseSensitive:
+          description: For a tag, distinguishes upper and lower case.
+          type: boolean
+        dimensions:
+          description: For a vector, the number of its elements.
+          type: integer
+        elementType:
+          description: 'For a vector: float32, which is the default, float64, float16
+            or bfloat16.'
+          type: string
+        indexEmpty:
+          description: For a tag or a text, allows a search for the empty string.
+          type: boolean
+        indexMissing:
+          description: Allows the query ismissing(@name).
+          type: boolean
+        metric:
+          description: 'For a vector: cosine, which is the default, l2 or ip.'
+          type: string
+        name:
+          description: What queries call the field.
+          type: string
+        noIndex:
+          description: No query matches the field.
+          type: boolean
+        noStem:
+          description: For a text, turns off stemming.
+          type: boolean
+        path:
+          description: A JSON path, which defaults to $.name, or the name of a hash
+            field, which defaults to name.
+          type: string
+        separator:
+          description: For a tag, the character that divides a value. By default,
+            it is a comma in hashes, and none in JSON.
+          type: string
+        sortable:
+          description: Makes sorting by a tag or a text faster.
+          type: boolean
+        type:
+          description: One of tag, numeric, text, geo and vector.
+          type: string
+        weight:
+          description: For a text, multiplies the occurrences of its words in scores.
+            Defaults to 1.
+          type: number
+      type: object
     kv.v1.KeyValue:
       description: KeyValue is a key with its value and metadata.
       properties:
@@ -722,6 +997,22 @@ components:
           type:
           - string
           - integer
+      type: object
+    kv.v1.ListIndexesRequest:
+      properties:
+        consistency:
+          $ref: '#/components/schemas/kv.v1.Consistency'
+        database:
+          description: The database number, from 0 to 15.
+          type: integer
+      type: object
+    kv.v1.ListIndexesResponse:
+      properties:
+        indexes:
+          description: The names, in ascending order.
+          items:
+            type: string
+          type: array
       type: object
     kv.v1.Member:
       description: Member is a node of the cluster.
@@ -823,6 +1114,53 @@ components:
           items:
             type: string
           type: array
+      type: object
+    kv.v1.PutDocumentRequest:
+      properties:
+        database:
+          description: The database number, from 0 to 15.
+          type: integer
+        idempotencyKey:
+          description: If set, retries with the same idempotency key do not execute
+            the write again.
+          type: string
+        ifAbsent:
+          description: Write only if the key does not exist.
+          type: boolean
+        ifVersion:
+          description: Write only if the key has this version.
+          format: uint64
+          type:
+          - string
+          - integer
+        json:
+          type: string
+        key:
+          contentEncoding: base64
+          type: string
+        merge:
+          description: 'Apply json as a merge patch (RFC 7396): objects are merged,
+            and a null removes a member.'
+          type: boolean
+        path:
+          type: string
+        ttl:
+          description: |-
+            The key's new time to live, at least 1 ms. If unset, an existing key keeps its TTL and a new key does not
+            expire.
+          examples:
+          - 60s
+          - 0.250s
+          type: string
+      type: object
+    kv.v1.PutDocumentResponse:
+      properties:
+        version:
+          description: The new version of the key.
+          format: uint64
+          type:
+          - string
+          - integer
       type: object
     kv.v1.PutElementsRequest:
       properties:
@@ -972,6 +1310,9 @@ components:
         - REASON_WRONGPASS: Unauthenticated: the user does not exist or is disabled, or the password is wrong.
         - REASON_NOPERM: PermissionDenied: the user lacks permission for this operation or this key.
         - REASON_WRONG_TYPE: FailedPrecondition: the call does not apply to the key's type.
+        - REASON_PATH_NOT_FOUND: NotFound: the document has no value at the path or, for a write, no object to add the value to.
+        - REASON_INDEX_NOT_FOUND: NotFound: the database has no index or alias of that name.
+        - REASON_INDEX_EXISTS: FailedPrecondition: the name belongs to an index with another definition, or to an alias.
       enum:
       - REASON_UNSPECIFIED
       - REASON_INVALID
@@ -989,6 +1330,9 @@ components:
       - REASON_WRONGPASS
       - REASON_NOPERM
       - REASON_WRONG_TYPE
+      - REASON_PATH_NOT_FOUND
+      - REASON_INDEX_NOT_FOUND
+      - REASON_INDEX_EXISTS
       type: string
     kv.v1.ScanRequest:
       properties:
@@ -1025,6 +1369,73 @@ components:
             is complete.
           type: string
       type: object
+    kv.v1.Search:
+      description: Search is a query, with the order and the content of its results.
+      properties:
+        descending:
+          description: Reverses sort_by.
+          type: boolean
+        fields:
+          description: Return only these fields of the index, hash fields or JSON
+            paths, instead of whole values.
+          items:
+            type: string
+          type: array
+        keysOnly:
+          description: Return no values.
+          type: boolean
+        limit:
+          description: The maximum number of matches to return. Defaults to 10. With
+            0, the search only counts.
+          type: integer
+        offset:
+          description: The number of matches to skip.
+          type: integer
+        parameters:
+          additionalProperties: {}
+          description: 'The value of each $name in the query: a string, a number,
+            a boolean, or an array of numbers for a vector.'
+          type: object
+        query:
+          description: A query in dialect 2 of FT.SEARCH, such as "@kind:{city} @price:[0
+            $most]". By default, all keys match.
+          type: string
+        sortBy:
+          description: A field or a distance. By default, the nearest or the best
+            matches come first.
+          type: string
+        verbatim:
+          description: Turns off stemming.
+          type: boolean
+        withScores:
+          description: Return the BM25 score of each match.
+          type: boolean
+      type: object
+    kv.v1.SearchRequest:
+      properties:
+        consistency:
+          $ref: '#/components/schemas/kv.v1.Consistency'
+        database:
+          description: The database number, from 0 to 15.
+          type: integer
+        index:
+          type: string
+        search:
+          $ref: '#/components/schemas/kv.v1.Search'
+      type: object
+    kv.v1.SearchResponse:
+      properties:
+        hits:
+          items:
+            $ref: '#/components/schemas/kv.v1.Hit'
+          type: array
+        total:
+          description: The number of matches on all pages.
+          format: uint64
+          type:
+          - string
+          - integer
+      type: object
     kv.v1.SizeRequest:
       properties:
         database:
@@ -1041,6 +1452,101 @@ components:
           - string
           - integer
       type: object
+    kv.v1.Step:
+      description: Step is one step of an aggregation. It can use the fields of the
+        index and the results of earlier steps.
+      properties:
+        apply:
+          $ref: '#/components/schemas/kv.v1.Step.Apply'
+          description: 'Part of the oneof step: at most one of its fields is set.'
+        filter:
+          description: |-
+            Keeps the rows for which an expression is true, such as "@price < 1000".
+            Part of the oneof step: at most one of its fields is set.
+          type: string
+        group:
+          $ref: '#/components/schemas/kv.v1.Step.Group'
+          description: 'Part of the oneof step: at most one of its fields is set.'
+        limit:
+          $ref: '#/components/schemas/kv.v1.Step.Limit'
+          description: 'Part of the oneof step: at most one of its fields is set.'
+        load:
+          $ref: '#/components/schemas/kv.v1.Step.Load'
+          description: 'Part of the oneof step: at most one of its fields is set.'
+        sort:
+          $ref: '#/components/schemas/kv.v1.Step.Sort'
+          description: 'Part of the oneof step: at most one of its fields is set.'
+      type: object
+    kv.v1.Step.Apply:
+      description: Apply adds the result of an expression to each row.
+      properties:
+        as:
+          description: The name of the result. Defaults to expression.
+          type: string
+        expression:
+          type: string
+      type: object
+    kv.v1.Step.Group:
+      description: Group makes one row of all rows that have the same values.
+      properties:
+        by:
+          description: By default, all rows form one group.
+          items:
+            type: string
+          type: array
+        reduce:
+          items:
+            $ref: '#/components/schemas/kv.v1.Step.Reducer'
+          type: array
+      type: object
+    kv.v1.Step.Limit:
+      description: Limit keeps a range of the rows.
+      properties:
+        count:
+          type: integer
+        offset:
+          type: integer
+      type: object
+    kv.v1.Step.Load:
+      description: Load adds a part of each value to its row.
+      properties:
+        as:
+          description: The name of the result. Defaults to field.
+          type: string
+        field:
+          description: A field of the index, a hash field, a JSON path or __key.
+          type: string
+      type: object
+    kv.v1.Step.Order:
+      description: Order is one criterion of a Sort.
+      properties:
+        descending:
+          type: boolean
+        field:
+          type: string
+      type: object
+    kv.v1.Step.Reducer:
+      description: Reducer computes a value of each group.
+      properties:
+        as:
+          description: The name of the result. Defaults to function.
+          type: string
+        field:
+          description: Empty for count.
+          type: string
+        function:
+          description: One of count, count_distinct, sum, min, max, avg, tolist and
+            first_value.
+          type: string
+      type: object
+    kv.v1.Step.Sort:
+      description: Sort orders the rows.
+      properties:
+        by:
+          items:
+            $ref: '#/components/schemas/kv.v1.Step.Order'
+          type: array
+      type: object
     kv.v1.Type:
       description: |-
         Type is the data type of a key.
@@ -1049,7 +1555,7 @@ components:
         - TYPE_SET: An unordered collection of unique members.
         - TYPE_SORTED_SET: Unique members ordered by score.
         - TYPE_STREAM: Entries ordered by ID, each with its own fields. This API can read streams; use Redis commands to write them.
-        - TYPE_JSON: A JSON document, whose text is the value. This API can read documents; use Redis commands to write them.
+        - TYPE_JSON: A JSON document, whose text is the value. Use the Documents service to write it.
         - TYPE_BLOOM: A Bloom filter, whose value is an opaque encoding for dumps. Use Redis commands to add and test items.
       enum:
       - TYPE_STRING
@@ -1192,13 +1698,251 @@ info:
     The HTTP API of a ringkv cluster. Every node serves every key.
 
     /v1/... is the REST API: the key is in the path, the value is the body, and the version
-    is the ETag. /kv.v1.KV/... serves the same data over gRPC and Connect.
+    is the ETag. The paths that start with /kv.v1. serve the same data over gRPC and Connect.
 
     If authentication is enabled, send a user name and password (Basic) or a token (Bearer).
   title: ringkv
   version: v1
 openapi: 3.1.0
 paths:
+  /kv.v1.Documents/DeleteDocument:
+    post:
+      description: |-
+        DeleteDocument removes the values at a path, and the key if nothing is left of its document. A missing key
+        or path is not an error.
+      operationId: Documents_DeleteDocument
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.DeleteDocumentRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.DeleteDocumentResponse'
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/connect.Error'
+          description: Failure.
+      tags:
+      - kv.v1.Documents
+  /kv.v1.Documents/GetDocument:
+    post:
+      description: |-
+        GetDocument returns the value at a path. A path with a wildcard, a slice, a union, a filter or .. returns
+        an array of its matches. The call fails with NotFound if the key does not exist, or if any other path has
+        no match.
+      operationId: Documents_GetDocument
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.GetDocumentRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.GetDocumentResponse'
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/connect.Error'
+          description: Failure.
+      tags:
+      - kv.v1.Documents
+  /kv.v1.Documents/PutDocument:
+    post:
+      description: |-
+        PutDocument stores a document, replaces the values at a path, or adds a member to an object. It fails with
+        NotFound if the path has no parent.
+      operationId: Documents_PutDocument
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.PutDocumentRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.PutDocumentResponse'
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/connect.Error'
+          description: Failure.
+      tags:
+      - kv.v1.Documents
+  /kv.v1.Indexes/Aggregate:
+    post:
+      description: Aggregate passes the matches of a query through a pipeline, and
+        returns its rows.
+      operationId: Indexes_Aggregate
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.AggregateRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.AggregateResponse'
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/connect.Error'
+          description: Failure.
+      tags:
+      - kv.v1.Indexes
+  /kv.v1.Indexes/CreateIndex:
+    post:
+      description: |-
+        CreateIndex creates an index, which also covers the keys that already exist. Repeating the call has no
+        effect. It fails with FailedPrecondition if the name has another definition.
+      operationId: Indexes_CreateIndex
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.CreateIndexRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.CreateIndexResponse'
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/connect.Error'
+          description: Failure.
+      tags:
+      - kv.v1.Indexes
+  /kv.v1.Indexes/DropIndex:
+    post:
+      description: DropIndex removes an index and its aliases. A missing index is
+        not an error.
+      operationId: Indexes_DropIndex
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.DropIndexRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.DropIndexResponse'
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/connect.Error'
+          description: Failure.
+      tags:
+      - kv.v1.Indexes
+  /kv.v1.Indexes/GetIndex:
+    post:
+      description: GetIndex waits until an index is built, and describes it. It fails
+        with NotFound if there is no such index.
+      operationId: Indexes_GetIndex
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.GetIndexRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.GetIndexResponse'
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/connect.Error'
+          description: Failure.
+      tags:
+      - kv.v1.Indexes
+  /kv.v1.Indexes/ListIndexes:
+    post:
+      description: ListIndexes returns the names of the indexes that the user may
+        use.
+      operationId: Indexes_ListIndexes
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.ListIndexesRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.ListIndexesResponse'
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/connect.Error'
+          description: Failure.
+      tags:
+      - kv.v1.Indexes
+  /kv.v1.Indexes/Search:
+    post:
+      description: Search returns one page of the keys that match a query.
+      operationId: Indexes_Search
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.SearchRequest'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.SearchResponse'
+          description: Success.
+        default:
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/connect.Error'
+          description: Failure.
+      tags:
+      - kv.v1.Indexes
   /kv.v1.KV/Batch:
     post:
       description: Batch executes several operations, atomically if requested.
@@ -1707,6 +2451,511 @@ paths:
               schema:
                 $ref: '#/components/schemas/kv.v1.ClusterResponse'
           description: The cluster topology.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+  /v1/documents/:
+    delete:
+      description: Deletes the values at a path, and the key if nothing is left of
+        its document.
+      operationId: deleteOddDocument
+      parameters:
+      - description: Requires the key to have this version. * matches any version.
+        in: header
+        name: If-Match
+        schema:
+          type: string
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
+        example: '"8e03978e-40d5"'
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.DeleteDocumentResponse'
+          description: The values were deleted or did not exist.
+          headers:
+            ETag:
+              description: The new version, if the key still exists.
+              schema:
+                type: string
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+    get:
+      description: Returns a JSON document, or the value at a path. A path that can
+        match several values returns an array of them.
+      operationId: getOddDocument
+      parameters:
+      - description: Allows any replica to serve the read, so the result may be stale.
+        in: query
+        name: consistency
+        schema:
+          enum:
+          - any
+      - description: Requires the key to have one of these versions. * matches any
+          version.
+        in: header
+        name: If-Match
+        schema:
+          type: string
+      - description: Returns 304 if the key has one of these versions. * matches any
+          version.
+        in: header
+        name: If-None-Match
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema: {}
+          description: The value.
+          headers:
+            ETag:
+              description: The version.
+              schema:
+                type: string
+            Ringkv-Expires:
+              description: When the key expires. Absent if it has no TTL.
+              schema:
+                format: date-time
+                type: string
+        "304":
+          description: The key's version matches If-None-Match.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+    parameters:
+    - description: The key. Use this form for the empty key and for . and .., which
+        cannot appear in a path.
+      in: query
+      name: key
+      required: true
+      schema:
+        type: string
+    - description: A JSONPath such as $.user.name. The leading $. is optional.
+      in: query
+      name: path
+      schema:
+        default: $
+        type: string
+    - description: The database number.
+      in: query
+      name: db
+      schema:
+        default: 0
+        maximum: 15
+        minimum: 0
+        type: integer
+    patch:
+      description: Applies a merge patch (RFC 7396) to a JSON document, or to the
+        values at a path.
+      operationId: mergeOddDocument
+      parameters:
+      - description: The key's new time to live, in seconds or as a duration such
+          as 1h30m.
+        in: query
+        name: ttl
+        schema:
+          default: keep
+          type: string
+      - description: Requires the key to have this version. * matches any version.
+        in: header
+        name: If-Match
+        schema:
+          type: string
+      - description: Requires that the key does not exist.
+        in: header
+        name: If-None-Match
+        schema:
+          const: '*'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
+        example: '"8e03978e-40d5"'
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema: {}
+          application/merge-patch+json:
+            schema: {}
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  etag:
+                    description: The version as an ETag, for use in If-Match.
+                    type: string
+                  version:
+                    format: uint64
+                    type: string
+                type: object
+          description: The key was updated.
+          headers:
+            ETag:
+              description: The new version.
+              schema:
+                type: string
+        "201":
+          content:
+            application/json:
+              schema:
+                properties:
+                  etag:
+                    description: The version as an ETag, for use in If-Match.
+                    type: string
+                  version:
+                    format: uint64
+                    type: string
+                type: object
+          description: The key was created.
+          headers:
+            ETag:
+              description: The new version.
+              schema:
+                type: string
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+    put:
+      description: Stores a JSON document, replaces the values at a path, or adds
+        a member to an object.
+      operationId: putOddDocument
+      parameters:
+      - description: The key's new time to live, in seconds or as a duration such
+          as 1h30m.
+        in: query
+        name: ttl
+        schema:
+          default: keep
+          type: string
+      - description: Requires the key to have this version. * matches any version.
+        in: header
+        name: If-Match
+        schema:
+          type: string
+      - description: Requires that the key does not exist.
+        in: header
+        name: If-None-Match
+        schema:
+          const: '*'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
+        example: '"8e03978e-40d5"'
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema: {}
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  etag:
+                    description: The version as an ETag, for use in If-Match.
+                    type: string
+                  version:
+                    format: uint64
+                    type: string
+                type: object
+          description: The key was updated.
+          headers:
+            ETag:
+              description: The new version.
+              schema:
+                type: string
+        "201":
+          content:
+            application/json:
+              schema:
+                properties:
+                  etag:
+                    description: The version as an ETag, for use in If-Match.
+                    type: string
+                  version:
+                    format: uint64
+                    type: string
+                type: object
+          description: The key was created.
+          headers:
+            ETag:
+              description: The new version.
+              schema:
+                type: string
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+  /v1/documents/{key}:
+    delete:
+      description: Deletes the values at a path, and the key if nothing is left of
+        its document.
+      operationId: deleteDocument
+      parameters:
+      - description: Requires the key to have this version. * matches any version.
+        in: header
+        name: If-Match
+        schema:
+          type: string
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
+        example: '"8e03978e-40d5"'
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.DeleteDocumentResponse'
+          description: The values were deleted or did not exist.
+          headers:
+            ETag:
+              description: The new version, if the key still exists.
+              schema:
+                type: string
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+    get:
+      description: Returns a JSON document, or the value at a path. A path that can
+        match several values returns an array of them.
+      operationId: getDocument
+      parameters:
+      - description: Allows any replica to serve the read, so the result may be stale.
+        in: query
+        name: consistency
+        schema:
+          enum:
+          - any
+      - description: Requires the key to have one of these versions. * matches any
+          version.
+        in: header
+        name: If-Match
+        schema:
+          type: string
+      - description: Returns 304 if the key has one of these versions. * matches any
+          version.
+        in: header
+        name: If-None-Match
+        schema:
+          type: string
+      responses:
+        "200":
+          content:
+            application/json:
+              schema: {}
+          description: The value.
+          headers:
+            ETag:
+              description: The version.
+              schema:
+                type: string
+            Ringkv-Expires:
+              description: When the key expires. Absent if it has no TTL.
+              schema:
+                format: date-time
+                type: string
+        "304":
+          description: The key's version matches If-None-Match.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+    parameters:
+    - description: The key, percent-encoded. Slashes do not need encoding.
+      in: path
+      name: key
+      required: true
+      schema:
+        type: string
+    - description: A JSONPath such as $.user.name. The leading $. is optional.
+      in: query
+      name: path
+      schema:
+        default: $
+        type: string
+    - description: The database number.
+      in: query
+      name: db
+      schema:
+        default: 0
+        maximum: 15
+        minimum: 0
+        type: integer
+    patch:
+      description: Applies a merge patch (RFC 7396) to a JSON document, or to the
+        values at a path.
+      operationId: mergeDocument
+      parameters:
+      - description: The key's new time to live, in seconds or as a duration such
+          as 1h30m.
+        in: query
+        name: ttl
+        schema:
+          default: keep
+          type: string
+      - description: Requires the key to have this version. * matches any version.
+        in: header
+        name: If-Match
+        schema:
+          type: string
+      - description: Requires that the key does not exist.
+        in: header
+        name: If-None-Match
+        schema:
+          const: '*'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
+        example: '"8e03978e-40d5"'
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema: {}
+          application/merge-patch+json:
+            schema: {}
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  etag:
+                    description: The version as an ETag, for use in If-Match.
+                    type: string
+                  version:
+                    format: uint64
+                    type: string
+                type: object
+          description: The key was updated.
+          headers:
+            ETag:
+              description: The new version.
+              schema:
+                type: string
+        "201":
+          content:
+            application/json:
+              schema:
+                properties:
+                  etag:
+                    description: The version as an ETag, for use in If-Match.
+                    type: string
+                  version:
+                    format: uint64
+                    type: string
+                type: object
+          description: The key was created.
+          headers:
+            ETag:
+              description: The new version.
+              schema:
+                type: string
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+    put:
+      description: Stores a JSON document, replaces the values at a path, or adds
+        a member to an object.
+      operationId: putDocument
+      parameters:
+      - description: The key's new time to live, in seconds or as a duration such
+          as 1h30m.
+        in: query
+        name: ttl
+        schema:
+          default: keep
+          type: string
+      - description: Requires the key to have this version. * matches any version.
+        in: header
+        name: If-Match
+        schema:
+          type: string
+      - description: Requires that the key does not exist.
+        in: header
+        name: If-None-Match
+        schema:
+          const: '*'
+      - description: Retries with the same idempotency key return the stored response
+          and do not execute the write again.
+        example: '"8e03978e-40d5"'
+        in: header
+        name: Idempotency-Key
+        schema:
+          type: string
+      requestBody:
+        content:
+          application/json:
+            schema: {}
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  etag:
+                    description: The version as an ETag, for use in If-Match.
+                    type: string
+                  version:
+                    format: uint64
+                    type: string
+                type: object
+          description: The key was updated.
+          headers:
+            ETag:
+              description: The new version.
+              schema:
+                type: string
+        "201":
+          content:
+            application/json:
+              schema:
+                properties:
+                  etag:
+                    description: The version as an ETag, for use in If-Match.
+                    type: string
+                  version:
+                    format: uint64
+                    type: string
+                type: object
+          description: The key was created.
+          headers:
+            ETag:
+              description: The new version.
+              schema:
+                type: string
         default:
           $ref: '#/components/responses/failure'
       tags:
@@ -2292,6 +3541,241 @@ paths:
                     type: array
                 type: object
           description: The indexes.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+  /v1/indexes/{name}:
+    delete:
+      description: Removes an index and its aliases.
+      operationId: dropIndex
+      parameters:
+      - description: delete first deletes the keys in the index, though not atomically.
+        in: query
+        name: keys
+        schema:
+          default: keep
+          enum:
+          - keep
+          - delete
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.DropIndexResponse'
+          description: The index was removed or did not exist.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+    get:
+      description: Waits until an index is built, and describes it.
+      operationId: getIndex
+      parameters:
+      - description: Allows a standby cluster to serve the read.
+        in: query
+        name: consistency
+        schema:
+          enum:
+          - any
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  bytes:
+                    description: The memory of the index, for one replica of each
+                      partition.
+                    type: integer
+                  definition:
+                    $ref: '#/components/schemas/kv.v1.IndexDefinition'
+                  failure:
+                    description: A message that names one of those keys and the cause.
+                    type: string
+                  failures:
+                    description: The number of keys that are left out, because a value
+                      does not fit its field.
+                    type: integer
+                  index:
+                    type: string
+                  keys:
+                    description: The number of keys in the index.
+                    type: integer
+                type: object
+          description: The index.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+    parameters:
+    - description: The name or an alias of the index, percent-encoded.
+      in: path
+      name: name
+      required: true
+      schema:
+        type: string
+    - description: The database number.
+      in: query
+      name: db
+      schema:
+        default: 0
+        maximum: 15
+        minimum: 0
+        type: integer
+    put:
+      description: Creates an index. Fails with 412 if the name has another definition.
+      operationId: createIndex
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.IndexDefinition'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.CreateIndexResponse'
+          description: The index already has this definition.
+        "201":
+          content:
+            application/json:
+              schema:
+                $ref: '#/components/schemas/kv.v1.CreateIndexResponse'
+          description: The index was created.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+  /v1/indexes/{name}/aggregate:
+    parameters:
+    - description: The name or an alias of the index, percent-encoded.
+      in: path
+      name: name
+      required: true
+      schema:
+        type: string
+    - description: The database number.
+      in: query
+      name: db
+      schema:
+        default: 0
+        maximum: 15
+        minimum: 0
+        type: integer
+    - description: Allows a standby cluster to serve the read.
+      in: query
+      name: consistency
+      schema:
+        enum:
+        - any
+    - description: The time limit, up to 10m. It includes the wait for a build.
+      in: query
+      name: timeout
+      schema:
+        default: 1m
+        type: string
+    post:
+      description: Passes the matches of a query through a pipeline, and returns its
+        rows.
+      operationId: aggregate
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.Aggregation'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  rows:
+                    items:
+                      type: object
+                    type: array
+                type: object
+          description: The rows.
+        default:
+          $ref: '#/components/responses/failure'
+      tags:
+      - plain
+  /v1/indexes/{name}/search:
+    parameters:
+    - description: The name or an alias of the index, percent-encoded.
+      in: path
+      name: name
+      required: true
+      schema:
+        type: string
+    - description: The database number.
+      in: query
+      name: db
+      schema:
+        default: 0
+        maximum: 15
+        minimum: 0
+        type: integer
+    - description: Allows a standby cluster to serve the read.
+      in: query
+      name: consistency
+      schema:
+        enum:
+        - any
+    - description: The time limit, up to 10m. It includes the wait for a build.
+      in: query
+      name: timeout
+      schema:
+        default: 1m
+        type: string
+    post:
+      description: Returns one page of the keys that match a query.
+      operationId: search
+      requestBody:
+        content:
+          application/json:
+            schema:
+              $ref: '#/components/schemas/kv.v1.Search'
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              schema:
+                properties:
+                  hits:
+                    items:
+                      properties:
+                        distances:
+                          additionalProperties:
+                            type:
+                            - number
+                            - string
+                          description: The distances that the vector clauses yield,
+                            by name. One that overflows is a string.
+                          type: object
+                        key:
+                          type: string
+                        keyBase64:
+                          description: Replaces key if that is not UTF-8.
+                          type: string
+                        score:
+                          description: Present with withScores.
+                          type: number
+                        value:
+                          description: The document, or an object with the fields
+                            of the hash or the requested fields. Absent with keysOnly.
+                      type: object
+                    type: array
+                  total:
+                    description: The number of matches on all pages.
+                    type: integer
+                type: object
+          description: The matches.
         default:
           $ref: '#/components/responses/failure'
       tags:
@@ -3821,3 +5305,7 @@ tags:
   name: plain
 - description: The Connect API (JSON over HTTP). The same paths serve gRPC.
   name: kv.v1.KV
+- description: JSON documents over Connect and gRPC.
+  name: kv.v1.Documents
+- description: Search over Connect and gRPC.
+  name: kv.v1.Indexes

@@ -10,7 +10,10 @@ var inspections = []string{
 
 // apiCommands are the internal commands that access keys for a client of the HTTP and gRPC API. The others only wrap commands
 // that record their own uses, or do maintenance.
-var apiCommands = []string{"ringkv.read", "ringkv.write", "ringkv.writeonce", "ringkv.elements.get", "ringkv.elements.change"}
+var apiCommands = []string{
+	"ringkv.read", "ringkv.write", "ringkv.writeonce", "ringkv.elements.get", "ringkv.elements.change",
+	"ringkv.document.get", "ringkv.document.set", "ringkv.document.merge",
+}
 
 // FetchStep is the name of the step that reads keys for a workspace. It counts as their use, because the commands that read them there
 // never reach their partitions.

@@ -93,6 +93,8 @@ var rules = map[string]rule{
 	// Writes from the HTTP and gRPC APIs.
 	"ringkv.write": setRule, "ringkv.writeonce": setRule, "ringkv.delete": setRule, "ringkv.deleteonce": setRule,
 	"ringkv.elements.change": elementsRule, "ringkv.elements.delete": elementsRule,
+	"ringkv.document.set": writeRule(module, "json.set"), "ringkv.document.merge": writeRule(module, "json.merge"),
+	"ringkv.document.delete": removeRule(module, "json.del"),
 }
 
 func silent(*execution) {}

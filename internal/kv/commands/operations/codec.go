@@ -159,6 +159,8 @@ const (
 	OpTooManyElements
 	// OpReady means that the operation passed a dry run.
 	OpReady
+	// OpNoPath means that a path has no match in a document or, for a write, no parent.
+	OpNoPath
 )
 
 // OpResult is the result of an operation. It is encoded as follows, with integers in little-endian order:
@@ -189,7 +191,12 @@ const opResultHeader = 26
 var errBadResult = errors.New("malformed operation result")
 
 func (o *OpResult) append(r *command.Reply) {
-	var head [opResultHeader]byte
+	head := o.head()
+	r.BulkOf(head[:], o.Value)
+}
+
+// head encodes everything but the value.
+func (o *OpResult) head() (head [opResultHeader]byte) {
 	head[0], head[1] = byte(o.Status), byte(o.Type)<<1
 	if o.Found {
 		head[1] |= 1
@@ -197,11 +204,11 @@ func (o *OpResult) append(r *command.Reply) {
 	binary.LittleEndian.PutUint64(head[2:], o.Version)
 	binary.LittleEndian.PutUint64(head[10:], o.ItemVersion)
 	binary.LittleEndian.PutUint64(head[18:], uint64(o.ExpireAt))
-	r.BulkOf(head[:], o.Value)
+	return head
 }
 
 func decodeResult(b []byte) (OpResult, error) {
-	if len(b) < opResultHeader || b[0] > byte(OpReady) || b[1]>>1 >= store.NumKinds {
+	if len(b) < opResultHeader || b[0] > byte(OpNoPath) || b[1]>>1 >= store.NumKinds {
 		return OpResult{}, errBadResult
 	}
 	return OpResult{

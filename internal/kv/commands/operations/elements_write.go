@@ -1,8 +1,6 @@
 package operations
 
 import (
-	"crypto/sha256"
-	"encoding/binary"
 	"math"
 	"strconv"
 
@@ -58,13 +56,8 @@ func ElementsArgs(key []byte, o ElementsOp, elements []Element, idempotencyKey s
 	}
 	args := [][]byte{[]byte(spec.Name), key, encodeFixed(&o), encoded}
 	if idempotencyKey != "" {
-		id, fingerprint := sha256.Sum256([]byte(idempotencyKey)), sha256.New()
 		o.Type = o.elementType() // a Delete's Type depends on the current value, so it may differ on a retry
-		for _, part := range [][]byte{args[0], key, encodeFixed(&o), args[3]} {
-			fingerprint.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(part))))
-			fingerprint.Write(part)
-		}
-		args = append(args, id[:len(store.RequestID{})], fingerprint.Sum(nil)[:len(store.Fingerprint{})])
+		args = append(args, idempotencyArgs(idempotencyKey, args[0], key, encodeFixed(&o), args[3])...)
 	}
 	return spec, args
 }

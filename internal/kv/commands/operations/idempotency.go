@@ -49,6 +49,16 @@ func NewIdempotency(key string, ops []Op, atomic bool) *Idempotency {
 	return &Idempotency{id: store.RequestID(id[:]), fingerprint: store.Fingerprint(fingerprint.Sum(nil))}
 }
 
+// idempotencyArgs returns the ID and the fingerprint of a write to one key, which parts describe.
+func idempotencyArgs(idempotencyKey string, parts ...[]byte) [][]byte {
+	id, fingerprint := sha256.Sum256([]byte(idempotencyKey)), sha256.New()
+	for _, part := range parts {
+		fingerprint.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(part))))
+		fingerprint.Write(part)
+	}
+	return [][]byte{id[:len(store.RequestID{})], fingerprint.Sum(nil)[:len(store.Fingerprint{})]}
+}
+
 // writeOnce implements RINGKV.WRITEONCE mode id fingerprint (key operation value).... It is like RINGKV.WRITE, except
 // that a request that the partition has already executed gets its stored reply.
 func writeOnce(c *command.Context, args [][]byte, r *command.Reply) {

@@ -13,7 +13,11 @@ const unknownIndex = "Unknown index name"
 
 // change edits the catalog, and replies OK.
 func (s *Session) change(r *command.Reply, edit func(schema.Catalog) (schema.Catalog, error)) error {
-	err := s.Service.Change(&s.Caller, edit)
+	return replyOK(r, s.Service.Change(&s.Caller, edit))
+}
+
+// replyOK replies OK unless there is an error, which it returns.
+func replyOK(r *command.Reply, err error) error {
 	if err == nil {
 		r.OK()
 	}
@@ -34,18 +38,10 @@ func (s *Session) changeIndex(name []byte, r *command.Reply, edit func(schema.Ca
 // Create is FT.CREATE index [option ...] SCHEMA field ....
 func Create(s *Session, args [][]byte, r *command.Reply) error {
 	d, err := schema.Parse(s.Database, args[1:])
-	if err == nil {
-		err = s.Authorize(d)
-	}
 	if err != nil {
 		return err
 	}
-	return s.change(r, func(c schema.Catalog) (schema.Catalog, error) {
-		if c.Lookup(d.Name) == nil && s.IsFull {
-			return c, verbatimError(command.ErrOOM)
-		}
-		return c.Add(d)
-	})
+	return replyOK(r, s.CreateIndex(d))
 }
 
 // Alter is FT.ALTER index SCHEMA ADD field ....
@@ -71,21 +67,14 @@ func Alter(s *Session, args [][]byte, r *command.Reply) error {
 	}), unknownIndex)
 }
 
-// DropIndex is FT.DROPINDEX index [DD]. If it fails while it deletes keys, the index remains, so the command can be repeated.
-func DropIndex(s *Session, args [][]byte, r *command.Reply) (err error) {
+// DropIndex is FT.DROPINDEX index [DD].
+func DropIndex(s *Session, args [][]byte, r *command.Reply) error {
 	options := slices.DeleteFunc(slices.Clone(args[2:]), func(arg []byte) bool { return len(arg) == 0 }) // as some clients send without DD
-	switch {
-	case len(options) == 1 && command.Is(options[0], "DD"):
-		deleter := s.Caller
-		deleter.Authorize = s.AuthorizeDeletion
-		err = s.Service.DeleteDocuments(&deleter, string(args[1]))
-	case len(options) > 0:
+	deletesKeys := len(options) == 1 && command.Is(options[0], "DD")
+	if len(options) > 0 && !deletesKeys {
 		return errors.New("Unknown argument: FT.DROPINDEX takes an index, and DD to delete its keys") //nolint:staticcheck // as in Redis
 	}
-	if err == nil {
-		err = s.changeIndex(args[1], r, func(c schema.Catalog, d *schema.Definition) (schema.Catalog, error) { return c.Drop(d), nil })
-	}
-	return ifNoIndex(err, "Unknown Index name")
+	return ifNoIndex(replyOK(r, s.DropIndex(string(args[1]), deletesKeys)), "Unknown Index name")
 }
 
 // AliasAdd is FT.ALIASADD alias index.
@@ -122,11 +111,10 @@ func (s *Session) dropAlias(c schema.Catalog, alias []byte) (schema.Catalog, err
 
 // List is FT._LIST. It leaves out the indexes that the client may not use.
 func List(s *Session, _ [][]byte, r *command.Reply) error {
-	c, err := s.Service.Catalog(&s.Caller)
+	visible, err := s.Indexes()
 	if err != nil {
 		return err
 	}
-	visible := slices.DeleteFunc(c.Indexes(), func(d *schema.Definition) bool { return s.Authorize(d) != nil })
 	r.Set(len(visible))
 	for _, d := range visible {
 		r.BulkString(d.Name)

@@ -9,18 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
-	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
-
-// Session is a client of the indexes.
-type Session struct {
-	indexapi.Caller
-	Service indexapi.Service
-	// AuthorizeDeletion is like Caller.Authorize, for deleting the keys of an index.
-	AuthorizeDeletion func(*schema.Definition) error
-	// IsFull is set if the cluster has no memory for more data.
-	IsFull bool
-}
 
 // Handler executes a command whose arity has been checked. It blocks. It appends a reply unless it returns an error.
 type Handler func(s *Session, args [][]byte, r *command.Reply) error
@@ -45,13 +34,4 @@ func ifNoIndex(err error, text string) error {
 		return verbatimError(text)
 	}
 	return err
-}
-
-// lookup returns an index that the client may use.
-func (s *Session) lookup(c schema.Catalog, name []byte) (*schema.Definition, error) {
-	d := c.Lookup(string(name))
-	if d == nil {
-		return nil, indexapi.ErrNoIndex
-	}
-	return d, s.Authorize(d)
 }

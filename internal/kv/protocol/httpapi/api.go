@@ -13,10 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"connectrpc.com/connect"
-
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
@@ -24,7 +21,7 @@ import (
 
 // newAPI returns the handler for a node's public API:
 //
-//	/kv.v1.KV/...   the KV service, as gRPC, gRPC-Web and Connect (JSON over HTTP)
+//	/kv.v1.*/...    rpcServices, as gRPC, gRPC-Web and Connect (JSON over HTTP)
 //	/v1/...         the same operations as a REST API (see restHandler)
 //	/openapi.yaml   the OpenAPI description of both
 //
@@ -37,16 +34,15 @@ func newAPI(s *service) http.Handler {
 	if b, ok := s.backend.(budgeted); ok {
 		memory = b.Budget()
 	}
-	path, kv := kvv1connect.NewKVHandler(s, connect.WithReadMaxBytes(maxRequestBytes), connect.WithInterceptors(outcomeInterceptor{}),
-		countingCodecs(), budgetedGzip(memory))
+	rpcHandlers := newRPCHandlers(s, memory)
 	plain := &restHandler{service: s}
 	pageTimeout := cmp.Or(s.pageTimeout, stallTimeout)
 	api := s.requireAuth(s.withReplication(withinBudget(memory, pageTimeout, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, path) {
+		if rpc, _ := rpcOf(r); rpc != nil {
 			if strings.HasPrefix(r.Header.Get("Content-Type"), "application/json") {
 				r.Body = readCloser{admin.SkipBOM(r.Body), r.Body}
 			}
-			kv.ServeHTTP(w, r)
+			rpcHandlers[rpc.FullName()].ServeHTTP(w, r)
 			return
 		}
 		plain.ServeHTTP(w, r)

@@ -21,15 +21,20 @@ type pendingCall struct {
 	span   trace.Span
 }
 
-// newCall creates a call that times out shortly before the client's deadline, so that the client still receives a reply
-// describing the outcome.
+// newCall creates a call that times out at callDeadline.
 func newCall(ctx context.Context, spec *command.Spec, args [][]byte, consistency kvv1.Consistency) *command.Call {
 	call := command.NewCall(spec, args, 2)
 	call.ReadAny = consistency == kvv1.Consistency_CONSISTENCY_ANY_REPLICA
-	if deadline, ok := ctx.Deadline(); ok {
-		call.Deadline = deadline.Add(-min(time.Until(deadline)/10, 50*time.Millisecond))
-	}
+	call.Deadline, _ = callDeadline(ctx)
 	return call
+}
+
+// callDeadline returns a time shortly before the client's deadline, so that the client still receives a reply describing the outcome.
+func callDeadline(ctx context.Context) (deadline time.Time, ok bool) {
+	if deadline, ok = ctx.Deadline(); !ok {
+		return time.Time{}, false
+	}
+	return deadline.Add(-min(time.Until(deadline)/10, 50*time.Millisecond)), true
 }
 
 // submit creates a call and submits it to the backend.
@@ -58,17 +63,22 @@ func (p pendingCall) wait() ([]byte, *connect.Error) {
 		if p.call.Spec.IsWrite() {
 			return nil, unknownOutcome("the call was canceled or timed out before its outcome was known")
 		}
-		code := connect.CodeCanceled
-		if errors.Is(p.ctx.Err(), context.DeadlineExceeded) {
-			code = connect.CodeDeadlineExceeded
-		}
-		return nil, apiError(code, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOT_EXECUTED}, "the call was canceled or timed out "+
-			"before a response arrived")
+		return nil, abandonedRead(p.ctx)
 	}
 	if p.call.Out.IsError() {
 		return nil, replyError(p.call.Out.Buf)
 	}
 	return p.call.Out.Buf, nil
+}
+
+// abandonedRead returns the error for a read whose context has ended.
+func abandonedRead(ctx context.Context) *connect.Error {
+	code := connect.CodeCanceled
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		code = connect.CodeDeadlineExceeded
+	}
+	return apiError(code, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_NOT_EXECUTED}, "the call was canceled or timed out "+
+		"before a response arrived")
 }
 
 // results waits for the results of n operations.

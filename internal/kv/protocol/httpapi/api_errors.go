@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -67,12 +68,17 @@ var replyErrors = []struct {
 // replyError converts a RESP error reply to an API error.
 func replyError(reply []byte) *connect.Error {
 	kind, message, _ := strings.Cut(strings.TrimRight(string(reply[1:]), "\r\n"), " ")
+	return cmp.Or(knownError(kind, message), invalid("%s", message))
+}
+
+// knownError returns the error for one of replyErrors, or nil for another kind.
+func knownError(kind, message string) *connect.Error {
 	for _, e := range replyErrors {
 		if e.kind == kind {
 			return apiError(e.code, &kvv1.ErrorDetail{Reason: e.reason}, "%s", message)
 		}
 	}
-	return invalid("%s", message)
+	return nil
 }
 
 // resultError returns the error for a failed operation, or nil. operation is its index in an atomic batch.
@@ -98,10 +104,16 @@ func resultError(r *operations.OpResult, operation int) *connect.Error {
 		}
 		if r.Type == store.Document {
 			return apiError(connect.CodeFailedPrecondition, detail,
-				"the key holds a JSON document: read it with Get or /v1/keys/, and change it with Redis commands such as JSON.SET")
+				"the key holds a JSON document: use GetDocument, PutDocument or /v1/documents/")
 		}
 		return apiError(connect.CodeFailedPrecondition, detail, "the key holds a %s: use GetElements, PutElements or /v1/elements/",
 			typeName(r.Type))
+	case operations.OpNoPath:
+		if !r.Found {
+			return noSuchKey()
+		}
+		detail.Reason = kvv1.Reason_REASON_PATH_NOT_FOUND
+		return apiError(connect.CodeNotFound, detail, "the document has no such path; a write can add a member only to an existing object")
 	case operations.OpIndexOutOfRange:
 		detail.Reason = kvv1.Reason_REASON_INVALID
 		return apiError(connect.CodeInvalidArgument, detail, "the list index is out of range")

@@ -10,7 +10,6 @@ import (
 	"connectrpc.com/connect"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
@@ -42,10 +41,10 @@ func (s *service) requireAuth(next http.Handler) http.Handler {
 			return
 		}
 		client, err := s.authenticate(r)
-		switch {
+		switch rpc, _ := rpcOf(r); {
 		case err == nil:
 			next.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), callerKey{}, client)))
-		case strings.HasPrefix(r.URL.Path, "/"+kvv1connect.KVName+"/") && errorWriter.IsSupported(r):
+		case rpc != nil && errorWriter.IsSupported(r):
 			w.Header().Set("WWW-Authenticate", challenge)
 			_ = errorWriter.Write(w, r, err) // fails only if the client has disconnected
 		default:

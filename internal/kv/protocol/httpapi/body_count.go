@@ -104,7 +104,7 @@ func countProto(b []byte, message protoreflect.MessageDescriptor, depth int, cou
 		if field == nil {
 			continue
 		}
-		if field.IsList() {
+		if field.IsList() || field.IsMap() {
 			if *count++; *count > maxListElements {
 				return errTooManyElements
 			}

@@ -16,6 +16,7 @@ import (
 // Tests that start a cluster are in package httpapi_test, because nodetest imports this package. They use these names.
 
 const (
+	DocumentsPath       = documentsPath
 	ElementsPath        = elementsPath
 	ExpireHeader        = expireHeader
 	IndexesResource     = indexesResource
@@ -34,6 +35,8 @@ type (
 	ChangedElements     = changedElements
 	ChangedUser         = changedUser
 	ErrorJSON           = errorJSON
+	HitJSON             = hitJSON
+	IndexInfoJSON       = indexInfoJSON
 	ItemJSON            = itemJSON
 	ListLine            = listLine
 	MemoryUsageResponse = memoryUsageResponse

@@ -43,6 +43,7 @@ type requestMemory struct {
 	body    budget.Account
 	replies command.Account
 	pages   pager
+	added   int64 // bytes passed to reserveReply
 
 	read, reserved int64   // bytes of the body
 	declaredLen    int64   // the body's length, once known
@@ -181,6 +182,18 @@ func (m *requestMemory) charge(call *command.Call, repeatable bool) {
 		call.Charge(&m.replies, repeatable)
 		call.Allowance().WillCopy() // into the response
 	}
+}
+
+// reserveReply charges bytes that a handler adds to its response. It does not wait, because the request already holds memory. m may
+// be nil.
+func (m *requestMemory) reserveReply(bytes int) *connect.Error {
+	if m == nil {
+		return nil
+	}
+	if m.added += int64(bytes); m.added > unchargedBodyBytes && !m.replies.TryOverdraw(int64(bytes)) {
+		return outOfMemory(m.replies.Budget().Refuse(m.added))
+	}
+	return nil
 }
 
 // limitResponse sets a write deadline, so that a client that stops reading cannot hold reply memory indefinitely.

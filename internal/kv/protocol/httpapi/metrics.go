@@ -9,9 +9,7 @@ import (
 
 	"connectrpc.com/connect"
 	"github.com/prometheus/client_golang/prometheus"
-
-	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
+	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // Metrics is a prometheus.Collector for a node's HTTP and gRPC calls.
@@ -87,10 +85,10 @@ func (m *Metrics) Measure(api http.Handler) http.Handler {
 	})
 }
 
-// callOf returns low-cardinality labels for a request: its protocol, and the KV service method that it calls or is
+// callOf returns low-cardinality labels for a request: its protocol, and the service method that it calls or is
 // equivalent to.
 func callOf(r *http.Request) (protocol, call string) {
-	if name, ok := strings.CutPrefix(r.URL.Path, "/"+kvv1connect.KVName+"/"); ok {
+	if rpc, name := rpcOf(r); rpc != nil {
 		protocol, form := "connect", r.Header.Get("Content-Type")
 		switch {
 		case strings.HasPrefix(form, "application/grpc-web"):
@@ -98,10 +96,8 @@ func callOf(r *http.Request) (protocol, call string) {
 		case strings.HasPrefix(form, "application/grpc"):
 			protocol = "grpc"
 		}
-		for i, methods := 0, kvv1.File_kv_v1_kv_proto.Services().Get(0).Methods(); i < methods.Len(); i++ {
-			if string(methods.Get(i).Name()) == name {
-				return protocol, name
-			}
+		if rpc.Methods().ByName(protoreflect.Name(name)) != nil {
+			return protocol, name
 		}
 		return protocol, "other"
 	}
@@ -112,6 +108,14 @@ func callOf(r *http.Request) (protocol, call string) {
 		return "http", callOn(r.Method, "Get", "Put", "Delete", "Increment")
 	case strings.HasPrefix(path, elementsPath+"/"):
 		return "http", callOn(r.Method, "GetElements", "PutElements", "DeleteElements", "PutElements")
+	case strings.HasPrefix(path, documentsPath+"/") && r.Method == http.MethodPatch:
+		return "http", "PutDocument"
+	case strings.HasPrefix(path, documentsPath+"/"):
+		return "http", callOn(r.Method, "GetDocument", "PutDocument", "DeleteDocument", "other")
+	case strings.HasPrefix(path, indexesResource+"/") && strings.HasSuffix(path, "/aggregate") && r.Method == http.MethodPost:
+		return "http", "Aggregate"
+	case strings.HasPrefix(path, indexesResource+"/"):
+		return "http", callOn(r.Method, "GetIndex", "CreateIndex", "DropIndex", "Search")
 	case strings.HasPrefix(path, historyPath):
 		return "http", "Past"
 	default:
@@ -120,7 +124,7 @@ func callOf(r *http.Request) (protocol, call string) {
 		}
 		if call, known := map[string]string{
 			keysPath: "Scan", "/v1/watch": watchCall, "/v1/size": "Size", "/v1/cluster": "Cluster", usersResource: "Users",
-			backupsResource: "Backups", indexesResource: "Indexes",
+			backupsResource: "Backups", indexesResource: "ListIndexes",
 			restoreResource: "Restore", functionsResource: "Functions", memoryUsageResource: "MemoryUsage",
 		}[path]; known {
 			return "http", call

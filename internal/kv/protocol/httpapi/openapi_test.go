@@ -50,6 +50,7 @@ func TestOpenAPIMatchesRoutes(t *testing.T) {
 	}
 	ofKeys := []string{httpapi.KeysPath + "/{key}", httpapi.ElementsPath + "/{key}", httpapi.KeysPath + "/", httpapi.ElementsPath + "/"}
 	served := append(slices.Collect(maps.Keys(httpapi.Resources)), ofKeys...)
+	served = append(served, httpapi.DocumentsPath+"/{key}", httpapi.DocumentsPath+"/")
 	for _, path := range append(ofKeys, httpapi.KeysPath, httpapi.FunctionsResource, httpapi.IndexesResource) {
 		served = append(served, httpapi.HistoryPath+"{time}"+strings.TrimPrefix(path, "/v1"))
 	}
@@ -127,6 +128,8 @@ func TestOpenAPIMatchesJSONFields(t *testing.T) {
 		"a watch":         {reply("/v1/watch", "get", "200", httpapi.NDJSONType), httpapi.WatchLine{}, []string{"length", "continued", "page"}},
 		"memory usage":    {reply(httpapi.MemoryUsageResource, "post", "200", json), httpapi.MemoryUsageResponse{}, nil},
 		"an index":        {at(t, indexes, "indexes", "items", "properties"), httpapi.IndexJSON{}, nil},
+		"index details":   {reply("/v1/indexes/{name}", "get", "200", json), httpapi.IndexInfoJSON{}, nil},
+		"a hit":           {at(t, reply("/v1/indexes/{name}/search", "post", "200", json), "hits", "items", "properties"), httpapi.HitJSON{}, nil},
 		"usage":           {reply("/v1/usage", "get", "200", httpapi.NDJSONType), httpapi.UsageJSON{}, nil},
 		"a write":         {reply(httpapi.KeysPath+"/{key}", "post", "200", json), httpapi.WriteResult{}, nil},
 		"an error":        {at(t, d, "components", "responses", "failure", "content", json, "schema", "properties"), httpapi.ErrorJSON{}, nil},

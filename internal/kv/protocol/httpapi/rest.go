@@ -30,11 +30,19 @@ import (
 //	PUT    /v1/elements/{key}     replaces the elements; ?ttl=
 //	POST   /v1/elements/{key}     adds elements; ?before= or ?at= in a list; ?name= with ?add= or ?score= increments
 //	DELETE /v1/elements/{key}     ?name= or ?start= ?count=; ?return=true returns the deleted elements
+//	GET    /v1/documents/{key}    returns a JSON document, or its values at ?path=
+//	PUT    /v1/documents/{key}    sets them; ?ttl=
+//	PATCH  /v1/documents/{key}    applies a merge patch to them; ?ttl=
+//	DELETE /v1/documents/{key}    deletes them
 //	GET    /v1/keys               lists keys as NDJSON; ?prefix= ?match= ?type= ?values=true ?limit= ?within= ?page=
 //	GET    /v1/watch              streams changes as NDJSON; ?key= or ?prefix=, ?after= or ?resume=
 //	POST   /v1/restore            writes many keys, each with its database and expiry time
 //	GET    /v1/functions          lists the function libraries
 //	GET    /v1/indexes            lists the definitions of search indexes
+//	GET    /v1/indexes/{name}     describes an index
+//	PUT    /v1/indexes/{name}     creates an index
+//	DELETE /v1/indexes/{name}     ?keys=delete also deletes its keys
+//	POST   /v1/indexes/{name}/... search or aggregate; ?timeout=
 //	GET    /v1/past/{time}/...    point-in-time reads of keys, elements, functions and indexes, from backups
 //	POST   /v1/memory-usage       returns the memory usage of many keys
 //	GET    /v1/usage              measures memory by key prefix, as NDJSON; ?prefix= ?separator= ?depth= ?limit= ?within=
@@ -52,7 +60,7 @@ import (
 // If-Match and If-None-Match make a write conditional (see condition), and Idempotency-Key makes it safe to retry. The
 // key is the rest of the path after /v1/keys/, percent-encoded as needed; slashes need no escaping. Because browsers
 // and curl remove "." and ".." from paths, a key can also be given as /v1/keys/?key=.., and likewise under
-// /v1/elements/.
+// /v1/elements/ and /v1/documents/.
 type restHandler struct {
 	service  *service
 	database uint32 // selected by the request
@@ -80,7 +88,9 @@ func (h *restHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h = &restHandler{service: h.service, database: database}
-	for prefix, serve := range map[string]func(http.ResponseWriter, *http.Request, []byte){keysPath: h.key, elementsPath: h.elements} {
+	for prefix, serve := range map[string]func(http.ResponseWriter, *http.Request, []byte){
+		keysPath: h.key, elementsPath: h.elements, documentsPath: restDocuments{documentService{h.service}, database}.serve,
+	} {
 		escaped, ok := strings.CutPrefix(path, prefix+"/")
 		if !ok || escaped == "" && !r.URL.Query().Has("key") {
 			continue
@@ -175,7 +185,11 @@ func (h *restHandler) get(w http.ResponseWriter, r *http.Request, key []byte) {
 		writeError(w, rerr)
 		return
 	}
-	item := response.Item
+	sendValue(w, r, response.Item)
+}
+
+// sendValue responds with the value of a string or a document, subject to the request's conditions.
+func sendValue(w http.ResponseWriter, r *http.Request, item *kvv1.KeyValue) {
 	setVersion(w, item.Version)
 	if item.ExpireTime != nil {
 		w.Header().Set(expireHeader, item.ExpireTime.AsTime().Format(time.RFC3339Nano))

@@ -18,7 +18,7 @@ type resource map[string]struct {
 	parameters []string
 }
 
-// nameInPath is the path suffix of a named resource. Handlers read the name with PathValue.
+// nameInPath stands for the name in the path of a resource. Handlers read the name with PathValue.
 const nameInPath = "/{name}"
 
 // resources is the routing table for all paths except individual keys.
@@ -35,23 +35,34 @@ var resources = map[string]resource{
 	usersResource:              {http.MethodGet: {(*restHandler).users, nil}, http.MethodPost: {(*restHandler).replaceUsers, nil}},
 	usersResource + nameInPath: {http.MethodPost: {(*restHandler).changeUser, nil}, http.MethodDelete: {(*restHandler).deleteUser, nil}},
 	backupsResource:            {http.MethodGet: {(*restHandler).backups, nil}, http.MethodPost: {(*restHandler).startBackup, nil}},
+	searchResource:             {http.MethodPost: {onIndex(restIndex.search), queryParameters}},
+	aggregateResource:          {http.MethodPost: {onIndex(restIndex.aggregate), queryParameters}},
+	indexResource: {
+		http.MethodGet:    {onIndex(restIndex.get), []string{"consistency", databaseParameter}},
+		http.MethodPut:    {onIndex(restIndex.create), []string{databaseParameter}},
+		http.MethodDelete: {onIndex(restIndex.drop), []string{"keys", databaseParameter}},
+	},
 }
 
 // resource dispatches a request through resources.
 func (h *restHandler) resource(w http.ResponseWriter, r *http.Request, path string) {
 	found, known := resources[path]
 	if parent, escaped, _ := strings.Cut(strings.TrimPrefix(path, "/v1/"), "/"); !known && escaped != "" {
+		pattern := "/v1/" + parent + nameInPath
+		if last := strings.LastIndexByte(escaped, '/'); last >= 0 && resources[pattern+escaped[last:]] != nil {
+			pattern, escaped = pattern+escaped[last:], escaped[:last]
+		}
 		name, err := url.PathUnescape(escaped)
 		if err != nil {
 			writeError(w, invalid("invalid name in the path: %v", err))
 			return
 		}
 		r.SetPathValue("name", name)
-		found, known = resources["/v1/"+parent+nameInPath]
+		found, known = resources[pattern]
 	}
 	if !known {
 		writeError(w, apiError(connect.CodeUnimplemented, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID},
-			"unknown path %s: use /v1/keys/{key}, /v1/elements/{key}, %s or /kv.v1.KV/; see /openapi.yaml",
+			"unknown path %s: use /v1/keys/{key}, /v1/elements/{key}, /v1/documents/{key}, %s or /kv.v1.KV/; see /openapi.yaml",
 			r.URL.Path, strings.Join(slices.Sorted(maps.Keys(resources)), ", ")))
 		return
 	}

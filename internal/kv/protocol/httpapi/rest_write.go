@@ -36,16 +36,10 @@ func (h *restHandler) put(w http.ResponseWriter, r *http.Request, key []byte) {
 		}
 		req.Ttl = durationpb.New(d)
 	}
-	value, rerr := io.ReadAll(http.MaxBytesReader(w, r.Body, MaxValueBytes))
-	if tooLarge := new(http.MaxBytesError); errors.As(rerr, &tooLarge) {
-		writeError(w, invalid("the value has more than %d bytes", MaxValueBytes))
+	if req.Value, err = readBody(w, r, "the value", MaxValueBytes); err != nil {
+		writeError(w, err)
 		return
 	}
-	if rerr != nil {
-		writeError(w, bodyError(rerr, invalid("read the value: %v", rerr)))
-		return
-	}
-	req.Value = value
 	var result *operations.OpResult
 	err = h.writeConditionally(r.Context(), key, cond, func(version *uint64) (err *connect.Error) {
 		req.IfVersion = version
@@ -56,11 +50,26 @@ func (h *restHandler) put(w http.ResponseWriter, r *http.Request, key []byte) {
 		writeError(w, err)
 		return
 	}
-	status := http.StatusCreated
-	if result.Found {
-		status = http.StatusOK
+	sendWriteResult(w, putStatus(!result.Found), writeResult{Version: result.Version})
+}
+
+// readBody returns a body of up to limit bytes. what names it in errors.
+func readBody(w http.ResponseWriter, r *http.Request, what string, limit int64) ([]byte, *connect.Error) {
+	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
+	if tooLarge := new(http.MaxBytesError); errors.As(err, &tooLarge) {
+		return nil, invalid("%s has more than %d bytes", what, limit)
 	}
-	sendWriteResult(w, status, writeResult{Version: result.Version})
+	if err != nil {
+		return nil, bodyError(err, invalid("read %s: %v", what, err))
+	}
+	return body, nil
+}
+
+func putStatus(isCreated bool) int {
+	if isCreated {
+		return http.StatusCreated
+	}
+	return http.StatusOK
 }
 
 // writeResult is the response to a write that gave the key a new version.

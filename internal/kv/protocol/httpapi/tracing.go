@@ -10,7 +10,6 @@ import (
 	"go.opentelemetry.io/otel/propagation"
 	"go.opentelemetry.io/otel/trace"
 
-	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
@@ -27,7 +26,7 @@ func Trace(tracer trace.Tracer, api http.Handler) http.Handler {
 		}
 		ctx := propagation.TraceContext{}.Extract(r.Context(), propagation.HeaderCarrier(r.Header))
 		ctx, span := tracer.Start(ctx, call, trace.WithSpanKind(trace.SpanKindServer), trace.WithAttributes(
-			attribute.String("rpc.service", kvv1connect.KVName), attribute.String("rpc.method", call), attribute.String("ringkv.protocol", protocol),
+			attribute.String("rpc.service", serviceOf(call)), attribute.String("rpc.method", call), attribute.String("ringkv.protocol", protocol),
 		))
 		defer span.End()
 		api.ServeHTTP(w, r.WithContext(ctx))

@@ -7,9 +7,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	ftcommands "github.com/ringkv/ringkv/internal/kv/commands/types/indexes"
-	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/protocol/ft"
-	"github.com/ringkv/ringkv/internal/kv/search/schema"
 )
 
 const errSearchWithWrites = "ERR a transaction cannot both search and write: search first, and WATCH the keys that the writes depend on"
@@ -64,13 +62,9 @@ func (s *Server) searchUnavailable(spec *command.Spec) string {
 
 // searchSession returns the connection's present state, for a command that runs on another goroutine.
 func (c *conn) searchSession(spec *command.Spec, args [][]byte) *ft.Session {
-	user, database, o := c.user, c.currentDatabase(), &c.server.options
-	authorize := func(deletes bool) func(*schema.Definition) error {
-		return func(d *schema.Definition) error { return user.CheckPrefixes(database, spec, args, d.Prefixes, deletes) }
-	}
-	return &ft.Session{
-		Caller:  indexapi.Caller{Database: database, User: user.Name(), OnStandby: c.readAny, Client: &c.client, Authorize: authorize(false)},
-		Service: o.Indexes, AuthorizeDeletion: authorize(true),
-		IsFull: spec.Flags&command.DenyOOM != 0 && o.DataHeadroom != nil && o.DataHeadroom() <= 0,
-	}
+	o := &c.server.options
+	s := ft.NewSession(o.Indexes, c.user, c.currentDatabase(), spec, args)
+	s.OnStandby, s.Client = c.readAny, &c.client
+	s.IsFull = spec.Flags&command.DenyOOM != 0 && o.DataHeadroom != nil && o.DataHeadroom() <= 0
+	return s
 }

@@ -10,19 +10,24 @@ func del(c *command.Context, args [][]byte, r *command.Reply) {
 	if !hasAtMost(3, args, r) {
 		return
 	}
-	t, ok := find(c, args[1], optionalPath(args, 2), r)
+	if deleted, ok := Delete(c, args[1], optionalPath(args, 2), r); ok {
+		r.Int(int64(deleted))
+	}
+}
+
+// Delete removes the values at a path, and returns their number. If it returns false, it has written an error.
+func Delete(c *command.Context, key, path []byte, r *command.Reply) (deleted int, ok bool) {
+	t, ok := find(c, key, path, r)
 	if !ok {
-		return
+		return 0, false
 	}
 	matches := document.Outermost(t.matches)
 	if len(matches) == 0 {
-		r.Int(0)
-		return
+		return 0, true
 	}
 	if t.path.IsRoot() {
-		c.Store.Delete(args[1])
-		r.Int(1)
-		return
+		c.Store.Delete(key)
+		return 1, true
 	}
 	var edit document.Edit
 	for _, v := range matches {
@@ -31,13 +36,13 @@ func del(c *command.Context, args [][]byte, r *command.Reply) {
 	u, err := edit.Finish(t.text)
 	switch {
 	case !succeeded(err, r):
-		return
+		return 0, false
 	case u.IsEmptyContainer():
-		c.Store.Delete(args[1])
+		c.Store.Delete(key)
 	default:
 		t.Apply(u)
 	}
-	r.Int(int64(len(matches)))
+	return len(matches), true
 }
 
 var zero = document.Literal{Text: []byte("0")}
