@@ -141,9 +141,17 @@ func (h withHeader) CloseIdleConnections() {
 // Close closes the client's idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-// service returns a client for one node that accepts responses of up to longest bytes.
+// serviceConstructor creates a generated client.
+type serviceConstructor[S any] func(connect.HTTPClient, string, ...connect.ClientOption) S
+
+// at returns a client for one node that accepts responses of up to longest bytes.
+func (newService serviceConstructor[S]) at(c *Client, address string, longest int) S {
+	return newService(c.http, c.scheme+"://"+address, connect.WithReadMaxBytes(longest), c.interceptors)
+}
+
+// service is serviceConstructor.at for the KV service.
 func (c *Client) service(address string, longest int) kvv1connect.KVClient {
-	return kvv1connect.NewKVClient(c.http, c.scheme+"://"+address, connect.WithReadMaxBytes(longest), c.interceptors)
+	return serviceConstructor[kvv1connect.KVClient](kvv1connect.NewKVClient).at(c, address, longest)
 }
 
 // Item is a key with its value and metadata.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -16,7 +15,7 @@ import (
 // closing either client closes both.
 func (c *Client) Database(number int) *Client {
 	other := *c
-	other.database = uint32(min(uint64(number), math.MaxUint32)) // nodes reject numbers that are out of range
+	other.database = saturated(number) // nodes reject numbers that are out of range
 	return &other
 }
 

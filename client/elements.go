@@ -29,7 +29,7 @@ const (
 	SortedSet = kvv1.Type_TYPE_SORTED_SET
 	// Stream holds entries, each with an ID and fields. Use Redis commands to write streams.
 	Stream = kvv1.Type_TYPE_STREAM
-	// JSON is a JSON document, whose text [Client.Get] returns. Use Redis commands to write documents: [Client.Put] stores a string.
+	// JSON is a JSON document, whose text [Client.Get] returns. Write it with [Client.PutDocument]: [Client.Put] stores a string.
 	JSON = kvv1.Type_TYPE_JSON
 	// Bloom is a Bloom filter, whose value is opaque. Use Redis commands to add and test items.
 	Bloom = kvv1.Type_TYPE_BLOOM

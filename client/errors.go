@@ -38,6 +38,10 @@ var (
 	ErrUnauthenticated = errors.New("not logged in")
 	// ErrPermissionDenied means that the user lacks permission. The call was not executed.
 	ErrPermissionDenied = errors.New("not allowed")
+	// ErrPathNotFound means that a document has no value at the path or, for a write, no object to add the value to.
+	ErrPathNotFound  = errors.New("the document has no such path")
+	ErrIndexNotFound = errors.New("there is no such index")
+	ErrIndexExists   = errors.New("the index exists with another definition")
 )
 
 // ConditionError is returned when an [IfVersion] or [IfAbsent] condition is not met. It matches [ErrConditionNotMet].
@@ -73,6 +77,9 @@ var meanings = map[kvv1.Reason]error{
 	kvv1.Reason_REASON_NOAUTH:          ErrUnauthenticated,
 	kvv1.Reason_REASON_WRONGPASS:       ErrUnauthenticated,
 	kvv1.Reason_REASON_NOPERM:          ErrPermissionDenied,
+	kvv1.Reason_REASON_PATH_NOT_FOUND:  ErrPathNotFound,
+	kvv1.Reason_REASON_INDEX_NOT_FOUND: ErrIndexNotFound,
+	kvv1.Reason_REASON_INDEX_EXISTS:    ErrIndexExists,
 }
 
 // failure is one of the errors above, with details from a node or the network.

@@ -9,13 +9,13 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-// PutOption is an option for [Client.Put] and [Client.PutElements].
+// PutOption is an option for [Client.Put], [Client.PutElements], [Client.PutDocument] and [Client.MergeDocument].
 type PutOption interface {
 	put(*kvv1.PutRequest)
 	PutElementsOption
 }
 
-// DeleteOption is an option for [Client.Delete], [Client.DeleteElements] and [Client.TakeElements].
+// DeleteOption is an option for [Client.Delete], [Client.DeleteElements], [Client.TakeElements] and [Client.DeleteDocument].
 type DeleteOption interface{ delete(*kvv1.DeleteRequest) }
 
 // IncrementOption is an option for [Client.Increment], [Client.IncrementField] and [Client.IncrementScore].
@@ -39,7 +39,7 @@ func TTL(d time.Duration) PutOption {
 	return putOption(func(r *kvv1.PutRequest) { r.Ttl = durationpb.New(d) })
 }
 
-// KeepTTL keeps the key's current TTL. [Client.PutElements] does this by default.
+// KeepTTL keeps the key's current TTL. Writes of elements and documents do this by default.
 func KeepTTL() PutOption { return putOption(func(r *kvv1.PutRequest) { r.KeepTtl = true }) }
 
 // IfAbsent makes a write conditional on the key not existing.
