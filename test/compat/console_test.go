@@ -159,6 +159,7 @@ func TestConsoleInBrowser(t *testing.T) {
 	b.await(waitTimeout, `document.querySelector("textarea")?.value === "dots"`)
 
 	browseKeys(t, b, string(axe), server.RESP, user)
+	searchDocuments(t, b, string(axe), server.RESP)
 
 	b.open("#/", 1200, "light")
 	b.await(waitTimeout, healthy)

@@ -1,7 +1,7 @@
 // The Data page: filters, the key tree, and the selected key.
 
 import { json, queryOf, Refused } from "./api.js";
-import { h } from "./dom.js";
+import { field, h, select } from "./dom.js";
 import { plural, typeName } from "./format.js";
 import { newKey, showKey } from "./keydetail.js";
 import { KeyGrid } from "./keygrid.js";
@@ -169,13 +169,6 @@ export function dataPage(into, signal, query) {
   restart();
   countKeys(database, signal);
 }
-
-/** @param {string} id @param {string[][]} options each a value and its text @param {string | null} chosen */
-const select = (id, options, chosen) =>
-  h("select", { id }, ...options.map(([value, text]) => h("option", { value, selected: value === chosen }, text)));
-
-/** @param {string} title @param {HTMLElement} control */
-const field = (title, control) => h("span", { class: "row" }, h("label", { for: control.id }, title), control);
 
 /** Describes the state of a scan. @param {KeyScan} scan @param {boolean} loading */
 function summary(scan, loading) {

@@ -46,6 +46,13 @@ export function svg(tag, attributes = {}, ...children) {
   return element;
 }
 
+/** @param {string} id @param {string[][]} options each a value and its text @param {string | null} chosen */
+export const select = (id, options, chosen) =>
+  h("select", { id }, ...options.map(([value, text]) => h("option", { value, selected: value === chosen }, text)));
+
+/** @param {string} title @param {HTMLElement} control */
+export const field = (title, control) => h("span", { class: "row" }, h("label", { for: control.id }, title), control);
+
 /**
  * Builds a shell command, quoting its arguments.
  * @param {string} program including a trailing space

@@ -4,7 +4,7 @@ import { ask, fromBase64, inPath, json, queryOf, Refused } from "./api.js";
 import { h, sureButton } from "./dom.js";
 import { bytes, plural, remaining, typeName } from "./format.js";
 import { fromText, label, toBytes } from "./keyname.js";
-import { parse, shown, views } from "./value.js";
+import { indent, parse, shown, views } from "./value.js";
 
 /** @typedef {import("./types.js").Listed} Listed */
 /** @typedef {import("./types.js").Element} Element */
@@ -33,7 +33,7 @@ const expiry = (expires) => expires ? `expires in ${remaining(Date.parse(expires
 
 /**
  * Returns the API path of a key.
- * @param {"keys" | "elements"} kind
+ * @param {"keys" | "elements" | "documents"} kind
  * @param {Key} key
  * @param {Record<string, string | Uint8Array>} [parameters]
  */
@@ -125,11 +125,11 @@ async function showString(into, key, state, host) {
   }
   const value = new Uint8Array(await answer.arrayBuffer());
   state.textContent = host.notice;
-  if (type === "json") { // saving the text would replace the document with a string
-    const text = h("textarea", { "aria-label": "Value", rows: 14, readonly: true });
-    text.value = views(value)[0].write(value);
-    into.replaceChildren(...head(key, facts, etag, state, host), text,
-      h("p", { class: "hint" }, "Use JSON.SET to change the document."), expiryForm(key, state, host), state);
+  if (type === "json") {
+    into.replaceChildren(...head(key, facts, etag, state, host), documentEditor(new TextDecoder().decode(value), (body) => attempt(state, host, async () => {
+      await ask(at("documents", key), { method: "PUT", headers: { "If-Match": etag, "Content-Type": "application/json" }, body });
+      host.reload("Saved.");
+    })), expiryForm(key, state, host), state);
     return;
   }
   into.replaceChildren(...head(key, facts, etag, state, host), editor(value, Boolean(expires), async (changed, ttl) => attempt(state, host, async () => {
@@ -179,12 +179,28 @@ function editor(value, expires, save, state) {
   h("div", { class: "row" }, ...expiryRow(ttl), h("button", { class: "main" }, "Save")));
 }
 
+/**
+ * An editor for a JSON document. Only the node parses the text, so numbers keep their digits.
+ * @param {string} value
+ * @param {(value: string) => void} save
+ */
+function documentEditor(value, save) {
+  const text = h("textarea", { "aria-label": "Document", rows: 14, spellcheck: "false", autocapitalize: "none" }, indent(value));
+  return h("form", {
+    class: "editor",
+    onsubmit: (/** @type {Event} */ event) => {
+      event.preventDefault();
+      save(text.value);
+    },
+  }, text, h("button", { class: "main" }, "Save"));
+}
+
 /** @param {HTMLElement} into @param {string} database @param {(name: string, type: string) => void} made */
 export function newKey(into, database, made) {
   const state = h("p", { class: "hint", role: "status" }), value = h("div");
   const name = h("input", { id: "name", required: true, autocapitalize: "none", spellcheck: "false" });
-  const type = h("select", { id: "type", onchange: () => show() }, ...["string", "hash", "list", "set", "sorted_set"].map((t) => h("option", { value: t }, typeName(t))));
-  /** @param {"keys" | "elements"} kind @param {Record<string, string>} query @param {RequestInit} options */
+  const type = h("select", { id: "type", onchange: () => show() }, ...["string", "hash", "list", "set", "sorted_set", "json"].map((t) => h("option", { value: t }, typeName(t))));
+  /** @param {"keys" | "elements" | "documents"} kind @param {Record<string, string>} query @param {RequestInit} options */
   const make = async (kind, query, options) => {
     const id = fromText(name.value), key = keyOf(database, id), created = type.value;
     if (name.value === "") {
@@ -203,6 +219,7 @@ export function newKey(into, database, made) {
   };
   const show = () => value.replaceChildren(type.value === "string"
     ? editor(new Uint8Array(), false, (body, ttl) => make("keys", { ttl }, { method: "PUT", body: /** @type {BodyInit} */ (body) }), state)
+    : type.value === "json" ? documentEditor("{}", (body) => make("documents", {}, { method: "PUT", body }))
     : elementForm(type.value, (body) => make("elements", {}, { method: "POST", body })));
   into.replaceChildren(h("h2", {}, "New key"), h("div", { class: "row" }, h("label", { for: "name" }, "Name"), name, h("label", { for: "type" }, "Type"), type), value, state);
   show();

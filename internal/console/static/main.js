@@ -8,6 +8,7 @@ import { heatPage } from "./heat.js";
 import { latencyPage } from "./latency.js";
 import { overviewPage } from "./overview.js";
 import { planPage } from "./plan.js";
+import { searchPage } from "./search.js";
 import { usagePage } from "./usage.js";
 import { usersPage } from "./users.js";
 
@@ -20,6 +21,7 @@ import { usersPage } from "./users.js";
 const pages = {
   "#/": { title: "Overview", page: overviewPage },
   "#/data": { title: "Data", page: dataPage },
+  "#/search": { title: "Search", page: searchPage },
   "#/memory": { title: "Memory", page: usagePage },
   "#/heat": { title: "Heat map", page: heatPage },
   "#/latency": { title: "Latency", page: latencyPage },

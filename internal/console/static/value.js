@@ -38,7 +38,7 @@ const indented = {
 };
 
 /** Indents JSON without parsing its numbers, which may exceed JavaScript's precision. @param {string} json */
-function indent(json) {
+export function indent(json) {
   let out = "", deep = 0;
   for (const [token] of json.matchAll(/"(?:[^"\\]|\\.)*"|[[{]\s*[\]}]|[[\]{},:]|[^\s[\]{},:"]+/g)) {
     if (token === "}" || token === "]") out += "\n" + "  ".repeat(--deep);
