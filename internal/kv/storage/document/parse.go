@@ -2,7 +2,6 @@ package document
 
 import (
 	"bytes"
-	"encoding/binary"
 	"slices"
 	"strconv"
 	"unicode/utf8"
@@ -189,6 +188,12 @@ func (p *parser) label(i int) (end int, hash uint64) {
 			return p.fail(i, "expected a name in double quotes"), 0
 		}
 	}
+	if i+wordBytes < len(p.src) { // most names end within a word
+		w := wordAt(p.src, i+1)
+		if n := firstMark(markSpecialOrHigh(w)); n < wordBytes && p.src[i+1+n] == '"' && p.at(i+2+n) == ':' {
+			return i + 3 + n, hashShortName(w & (1<<(8*uint(n)) - 1))
+		}
+	}
 	if end = asciiStringEnd(p.src, i); end != 0 {
 		hash = hashName(p.src[i:end])
 	} else {
@@ -218,11 +223,17 @@ func (p *parser) name(i int) (end int, hash uint64) {
 }
 
 func hashName(quoted []byte) uint64 {
-	if n := len(quoted); n >= 4 && n <= 8 { // most names are short
-		return (uint64(binary.LittleEndian.Uint32(quoted))<<32|uint64(binary.LittleEndian.Uint32(quoted[n-4:])))*wyhash.K1 + uint64(n)
+	name := quoted[1 : len(quoted)-1]
+	if len(name) >= wordBytes {
+		return wyhash.Sum64(name, 0)
 	}
-	return wyhash.Sum64(quoted, 0)
+	var padded [wordBytes]byte
+	copy(padded[:], name)
+	return hashShortName(wordAt(padded[:], 0))
 }
+
+// hashShortName is hashName for a name in a word that is padded with zeros.
+func hashShortName(w uint64) uint64 { return w * wyhash.K1 }
 
 func (p *parser) string(start int) int {
 	for i := start + 1; i != failed; i = p.escape(i) {

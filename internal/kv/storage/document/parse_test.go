@@ -93,6 +93,16 @@ func requireParsesLikeLibrary(t *testing.T, src []byte) {
 	}
 }
 
+// The space before the second colon makes the parser hash the repeated name in another way.
+func TestParseAgreesWithLibraryOnEveryByteOfAWord(t *testing.T) {
+	for before := range wordBytes + 1 {
+		for c := range 256 {
+			text := append(bytes.Repeat([]byte("a"), before), byte(c))
+			requireParsesLikeLibrary(t, fmt.Appendf(nil, `{"%s":1,"%[1]s" :"%[1]s","padding":0}`, text))
+		}
+	}
+}
+
 func TestParseAgreesWithLibraryOnDamagedText(t *testing.T) {
 	g := generator{seeds.Rand(t)}
 	damage := []string{"", " ", "\n", ",", ":", `"`, `\`, "[", "]", "{", "}", "0", "-", ".", "e", `\u00e9`, `\ud83d`, `\ude00`, "\xc3", `"a":0,`}

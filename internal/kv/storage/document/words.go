@@ -13,13 +13,19 @@ const (
 	highBits  = 0x8080808080808080
 )
 
-func wordAt(b []byte, i int) uint64 { return binary.LittleEndian.Uint64(b[i : i+wordBytes]) }
+func wordAt(b []byte, i int) uint64 { return binary.LittleEndian.Uint64(b[i : i+wordBytes : i+wordBytes]) }
 
 func firstMark(marks uint64) int { return bits.TrailingZeros64(marks) / 8 }
 
 // markSpecial marks quotes, backslashes and control characters.
 func markSpecial(w uint64) uint64 {
 	return ((w ^ '"'*lowBits - lowBits) | (w ^ '\\'*lowBits - lowBits) | (w - ' '*lowBits)) &^ w & highBits
+}
+
+// markSpecialOrHigh also marks the bytes beyond ASCII. With bit 1 flipped, the quote directly follows the control characters, so one
+// subtraction finds both. Every byte beyond ASCII keeps its high bit in at least one of the two differences.
+func markSpecialOrHigh(w uint64) uint64 {
+	return ((w ^ 2*lowBits - (' '+1)*lowBits) | (w ^ '\\'*lowBits - lowBits)) & highBits
 }
 
 // skipPlain returns the offset of the first quote, backslash or control character from b[i] on, or len(b).
@@ -39,8 +45,7 @@ func skipPlain(b []byte, i int) int {
 // other strings, and for some near the end of b.
 func asciiStringEnd(b []byte, i int) int {
 	for i++; i+wordBytes <= len(b); i += wordBytes {
-		w := wordAt(b, i)
-		if marks := markSpecial(w) | w&highBits; marks != 0 {
+		if marks := markSpecialOrHigh(wordAt(b, i)); marks != 0 {
 			if i += firstMark(marks); b[i] == '"' {
 				return i + 1
 			}
