@@ -1,8 +1,8 @@
 package command
 
 const (
-	// maxShortName is the length of the longest name that fits in a word, after a marker of its length.
-	maxShortName  = 7
+	// maxShortName is the length of the longest name that fits in a word.
+	maxShortName  = 8
 	shortNameBits = 10
 )
 
@@ -11,13 +11,12 @@ const (
 type shortNames [1 << shortNameBits]shortName
 
 type shortName struct {
-	packed uint64 // 0 if the slot is free
-	spec   *Spec
+	packed uint64
+	spec   *Spec // nil if the slot is free
 }
 
 // find returns the slot that holds a name, ignoring case, or else the free slot where it belongs.
 func (t *shortNames) find(name []byte) (slot *shortName, packed uint64) {
-	packed = 1
 	for _, c := range name {
 		if 'A' <= c && c <= 'Z' {
 			c += 'a' - 'A'
@@ -26,7 +25,7 @@ func (t *shortNames) find(name []byte) (slot *shortName, packed uint64) {
 	}
 	const goldenRatio = 0x9e3779b97f4a7c15
 	for i := packed * goldenRatio >> (64 - shortNameBits); ; i++ {
-		if slot = &t[i%uint64(len(t))]; slot.packed == packed || slot.packed == 0 {
+		if slot = &t[i%uint64(len(t))]; slot.spec == nil || slot.packed == packed && len(slot.spec.Name) == len(name) {
 			return slot, packed
 		}
 	}
