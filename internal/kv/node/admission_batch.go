@@ -79,7 +79,7 @@ func needsCapacity(req *replica.Request) bool {
 // isGrowingRetry reports whether a resent write has not been executed, and may add more than its own size. The sender's memory budget
 // bounds what other retries add.
 func isGrowingRetry(req *replica.Request) bool {
-	return req.Forwarding.IsCleared() && req.Wait == nil && req.Call.Spec.Step == command.NoStep && req.Call.Spec.MayGrow()
+	return req.Forwarding.IsCleared() && req.Wait == nil && req.Call.Spec.Step == command.NoStep && req.Call.MayGrow()
 }
 
 func storesArguments(req *replica.Request) bool {
@@ -96,7 +96,7 @@ func mayLoadManyLeaves(c *command.Call) bool {
 
 func demandOf(partition uint32, s *state.Store, c *command.Call) capacity.Demand {
 	d := capacity.Demand{Partition: partition, Payload: int64(command.CommandSize(c.Args))}
-	if c.Spec.MayGrow() {
+	if c.MayGrow() {
 		cold := s.Peek(func(st *store.Store) { d.Growth = c.Growth(st) })
 		d.Growth += cold
 	}
@@ -143,7 +143,7 @@ func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
 		}
 		switch {
 		case !needsCapacity(req):
-		case !req.Call.Spec.MayGrow() && !mayLoadManyLeaves(req.Call):
+		case !req.Call.MayGrow() && !mayLoadManyLeaves(req.Call):
 			bytes += size
 		default:
 			d := demandOf(b.partition, b.replica.State(), req.Call)
@@ -256,7 +256,7 @@ func (b *batchAdmission) reserveExcess(req *replica.Request, size int64) capacit
 // reserve asks the ledger for the capacity that a write needs. For a deferred script that is the first of its entry, that
 // includes a higher growth limit, which it returns.
 func (b *batchAdmission) reserve(req *replica.Request) (v capacity.Verdict, limit command.GrowthLimit) {
-	if req.Call.Spec.MayGrow() && req.Call.CopiesData() && (b.pending > 0 || b.scripts > 0) {
+	if req.Call.MayGrow() && req.Call.CopiesData() && (b.pending > 0 || b.scripts > 0) {
 		// The estimate misses what earlier writes add to the source. It is exact once they have been applied.
 		if b.scripts > 0 || !b.ledger.TryReserve(b.partition, b.pending) {
 			return capacity.Verdict{Outcome: capacity.Wait}, limit

@@ -88,8 +88,14 @@ func (c *Call) CopiesData() (copies bool) {
 
 func (s *Spec) copiesData() bool { return s.Length != nil && len(s.KeySpecs) > 1 }
 
-// MayGrow reports whether Growth can be nonzero for the command.
-func (s *Spec) MayGrow() bool { return s.Length != nil || s.Program != nil && s.Flags&DenyOOM != 0 }
+// MayGrow reports whether Growth can be nonzero for the call.
+func (c *Call) MayGrow() bool {
+	s := c.Spec
+	if s.Multiplies != nil {
+		return s.Multiplies(c.Args)
+	}
+	return s.Length != nil || s.Program != nil && s.Flags&DenyOOM != 0
+}
 
 // Growth is like Call.Growth for a single command with the given arguments.
 func (s *Spec) Growth(st *store.Store, args [][]byte) int64 {

@@ -47,7 +47,7 @@ func TestGrowthEstimate(t *testing.T) {
 		tx.Add(call.Spec, call.Args, 2)
 		tx.Add(catalog.Commands.Lookup([]byte("SET")), catalogtest.Args("SET k "+strings.Repeat("v", 1000)), 2)
 		spec, args := tx.Command(nil)
-		require.True(t, spec.MayGrow() || call.Spec.Flags&command.DenyOOM == 0)
+		require.True(t, command.NewCall(spec, args, 2).MayGrow() || call.Spec.Flags&command.DenyOOM == 0)
 		require.InDelta(t, want, command.NewCall(spec, args, 2).Growth(c.Store), 100, "in a transaction: %s", line)
 	}
 }
