@@ -13,7 +13,8 @@ import (
 	"strconv"
 )
 
-// The files of Fashion-MNIST, a set of images of clothes by Zalando Research: https://github.com/zalandoresearch/fashion-mnist (MIT license).
+// The files of Fashion-MNIST, a set of images of clothes by Zalando Research:
+// https://github.com/zalandoresearch/fashion-mnist (MIT license).
 const (
 	trainingImagesFile = "train-images-idx3-ubyte.gz"
 	testImagesFile     = "t10k-images-idx3-ubyte.gz"

@@ -86,7 +86,8 @@ func main() {
 	flag.StringVar(&s.redis, "redis", "redis-server", "path of redis-server")
 	flag.StringVar(&s.valkey, "valkey", "", "path of valkey-server; if empty, Valkey is not measured")
 	flag.StringVar(&s.kvrocks, "kvrocks", "", "path of kvrocks for the documents and tiering groups; optional for tiering")
-	flag.StringVar(&s.postgres, "postgres", "", "absolute path of the bin directory of PostgreSQL with pgvector, for the search and vectors groups")
+	flag.StringVar(&s.postgres, "postgres", "",
+		"absolute path of the bin directory of PostgreSQL with pgvector, for the search and vectors groups")
 	flag.StringVar(&s.python, "python", "", "path of a Python that has hnswlib, for the vectors group")
 	flag.StringVar(&s.fashionMNIST, "fashion-mnist", "/usr/share/datasets/fashion-mnist", "directory of the images for the vectors group")
 	flag.StringVar(&s.fio, "fio", "", "path of fio for the tiering group; if empty, the disk is not measured")

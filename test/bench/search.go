@@ -44,7 +44,8 @@ var (
 const (
 	createOrdersSQL = `
 CREATE TABLE orders (key text PRIMARY KEY, customer text, price int, item text);
-INSERT INTO orders SELECT lpad(i::text, 16, '0'), i / %d, 100000 + floor(random() * 900000), 'blue model' || i FROM generate_series(0, %d - 1) i;
+INSERT INTO orders SELECT lpad(i::text, 16, '0'), i / %d, 100000 + floor(random() * 900000), 'blue model' || i
+  FROM generate_series(0, %d - 1) i;
 CREATE INDEX ON orders (customer, price);
 VACUUM ANALYZE orders;`
 	findOrdersSQL = `

@@ -33,7 +33,9 @@ func TestSearchesSeeEveryWrite(t *testing.T) {
 
 func TestSearchesSurviveLayoutChanges(t *testing.T) {
 	for seed := range uint64(long.Pick(1, 4)) {
-		r := Run(Config{Seed: seed, Machines: 3, Partitions: 2, Replicas: 3, Duration: 5 * time.Second, Search: true, Layouts: true, Faults: []Fault{}})
+		r := Run(Config{
+			Seed: seed, Machines: 3, Partitions: 2, Replicas: 3, Duration: 5 * time.Second, Search: true, Layouts: true, Faults: []Fault{},
+		})
 		require.Nil(t, r.Failure, "seed %d: %+v", seed, r.Failure)
 		require.Positive(t, r.LayoutChanges)
 		require.Greater(t, r.Search.Exact, 50)

@@ -13,7 +13,9 @@ const (
 	highBits  = 0x8080808080808080
 )
 
-func wordAt(b []byte, i int) uint64 { return binary.LittleEndian.Uint64(b[i : i+wordBytes : i+wordBytes]) }
+func wordAt(b []byte, i int) uint64 {
+	return binary.LittleEndian.Uint64(b[i : i+wordBytes : i+wordBytes])
+}
 
 func firstMark(marks uint64) int { return bits.TrailingZeros64(marks) / 8 }
 
