@@ -71,7 +71,7 @@ func SortStep(by ...Order) Step {
 
 // LimitStep skips offset rows, and keeps up to count.
 func LimitStep(offset, count int) Step {
-	return Step{&kvv1.Step{Step: &kvv1.Step_Limit_{Limit: &kvv1.Step_Limit{Offset: saturated(offset), Count: saturated(count)}}}}
+	return Step{&kvv1.Step{Step: &kvv1.Step_Limit_{Limit: &kvv1.Step_Limit{Offset: saturated(offset), Count: new(saturated(count))}}}}
 }
 
 // Aggregate runs an aggregation, and unmarshals its rows into a pointer to a slice of structs or maps. It has the guarantees of

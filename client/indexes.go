@@ -15,7 +15,7 @@ import (
 type Index struct {
 	// OnHashes makes the index cover hashes instead of JSON documents.
 	OnHashes bool
-	// Prefixes selects the keys. By default, the index covers the whole database.
+	// Prefixes selects the keys. By default, the index covers all keys of its type.
 	Prefixes []string
 	Fields   []Field
 	// StopWords lists the words that text fields leave out. If it is nil, these are common English words.

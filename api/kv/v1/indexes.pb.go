@@ -27,7 +27,7 @@ type IndexDefinition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The type of the keys: json, which is the default, or hash.
 	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
-	// The prefixes of the keys. By default, the index covers the whole database.
+	// The prefixes of the keys. By default, the index covers all keys of its type.
 	Prefixes []string      `protobuf:"bytes,2,rep,name=prefixes,proto3" json:"prefixes,omitempty"`
 	Fields   []*IndexField `protobuf:"bytes,3,rep,name=fields,proto3" json:"fields,omitempty"`
 	// The words that text fields leave out. By default, these are common English words.
@@ -1712,9 +1712,10 @@ func (x *Step_Order) GetDescending() bool {
 
 // Limit keeps a range of the rows.
 type Step_Limit struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Offset        uint32                 `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"`
-	Count         uint32                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Offset uint32                 `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"`
+	// By default, all remaining rows.
+	Count         *uint32 `protobuf:"varint,2,opt,name=count,proto3,oneof" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1757,8 +1758,8 @@ func (x *Step_Limit) GetOffset() uint32 {
 }
 
 func (x *Step_Limit) GetCount() uint32 {
-	if x != nil {
-		return x.Count
+	if x != nil && x.Count != nil {
+		return *x.Count
 	}
 	return 0
 }
@@ -1877,7 +1878,7 @@ const file_kv_v1_indexes_proto_rawDesc = "" +
 	"\x05steps\x18\x04 \x03(\v2\v.kv.v1.StepR\x05steps\x1aU\n" +
 	"\x0fParametersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12,\n" +
-	"\x05value\x18\x02 \x01(\v2\x16.google.protobuf.ValueR\x05value:\x028\x01\"\x94\x05\n" +
+	"\x05value\x18\x02 \x01(\v2\x16.google.protobuf.ValueR\x05value:\x028\x01\"\xa3\x05\n" +
 	"\x04Step\x12&\n" +
 	"\x04load\x18\x01 \x01(\v2\x10.kv.v1.Step.LoadH\x00R\x04load\x12)\n" +
 	"\x05apply\x18\x02 \x01(\v2\x11.kv.v1.Step.ApplyH\x00R\x05apply\x12\x18\n" +
@@ -1906,10 +1907,11 @@ const file_kv_v1_indexes_proto_rawDesc = "" +
 	"\x05field\x18\x01 \x01(\tR\x05field\x12\x1e\n" +
 	"\n" +
 	"descending\x18\x02 \x01(\bR\n" +
-	"descending\x1a5\n" +
+	"descending\x1aD\n" +
 	"\x05Limit\x12\x16\n" +
-	"\x06offset\x18\x01 \x01(\rR\x06offset\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\rR\x05countB\x06\n" +
+	"\x06offset\x18\x01 \x01(\rR\x06offset\x12\x19\n" +
+	"\x05count\x18\x02 \x01(\rH\x00R\x05count\x88\x01\x01B\b\n" +
+	"\x06_countB\x06\n" +
 	"\x04step\"\xb0\x01\n" +
 	"\x10AggregateRequest\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\tR\x05index\x124\n" +
@@ -2031,6 +2033,7 @@ func file_kv_v1_indexes_proto_init() {
 		(*Step_Sort_)(nil),
 		(*Step_Limit_)(nil),
 	}
+	file_kv_v1_indexes_proto_msgTypes[27].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

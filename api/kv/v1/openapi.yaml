@@ -899,8 +899,8 @@ components:
           description: Leave out no words.
           type: boolean
         prefixes:
-          description: The prefixes of the keys. By default, the index covers the
-            whole database.
+          description: The prefixes of the keys. By default, the index covers all
+            keys of its type.
           items:
             type: string
           type: array
@@ -1503,6 +1503,7 @@ components:
       description: Limit keeps a range of the rows.
       properties:
         count:
+          description: By default, all remaining rows.
           type: integer
         offset:
           type: integer

@@ -56,6 +56,6 @@ function description({ definition, keys, bytes: size, failures, failure }) {
     h("td", {}, Object.entries(options).map(([option, value]) => value === true ? option : `${option} ${value}`).join(" · "))));
   return h("div", {},
     h("p", { class: "facts" }, [covered, plural(keys, "key"), bytes(size)].join(" · ")),
-    failures > 0 && h("p", { class: "problem" }, `The index leaves out ${plural(failures, "key")}, such as ${failure}`),
+    failures > 0 && h("p", { class: "problem" }, `The index leaves out ${plural(failures, "key")}. See ${failure}.`),
     h("details", {}, h("summary", {}, plural(rows.length, "field")), table("Fields", ["Field", "Type", "Path", "Options"], h("tbody", {}, ...rows))));
 }

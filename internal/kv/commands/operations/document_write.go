@@ -13,7 +13,7 @@ import (
 // DocumentAction is a kind of change to a JSON document.
 type DocumentAction uint8
 
-// The actions, which are those of JSON.SET, JSON.MERGE and JSON.DEL.
+// The actions, which correspond to JSON.SET, JSON.MERGE and JSON.DEL.
 const (
 	DocumentSet DocumentAction = iota
 	DocumentMerge

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -18,5 +19,15 @@ func TestGrowthOfADocumentCoversEveryMatch(t *testing.T) {
 		spec, args := DocumentArgs(DocumentOp{Action: action, Key: key, Path: []byte("$[*]"), JSON: long}, "once")
 		require.True(t, spec.MayMultiply(args))
 		require.InEpsilon(t, 100*len(long), spec.Growth(c.Store, args), 0.1)
+	}
+}
+
+func TestDocumentOptionsKeepTheirLogFormat(t *testing.T) {
+	for want, o := range map[string]DocumentOptions{
+		"01000007000000000000000000000000000000": {HasVersion: true, IfVersion: 7},
+		"00010000000000000000000900000000000000": {IfAbsent: true, TTL: 9},
+	} {
+		_, args := DocumentArgs(DocumentOp{Key: []byte("k"), Path: []byte("$"), JSON: []byte("1"), DocumentOptions: o}, "")
+		require.Equal(t, "[ringkv.document.set k $ 1] "+want, fmt.Sprintf("%s %x", args[:4], args[4]))
 	}
 }

@@ -113,6 +113,7 @@ func TestOpenAPIMatchesJSONFields(t *testing.T) {
 	const json = "application/json"
 	users, backups := reply("/v1/users", "get", "200", json), reply("/v1/backups", "get", "200", json)
 	indexes := reply(httpapi.IndexesResource, "get", "200", json)
+	search := reply("/v1/indexes/{name}/search", "post", "200", json)
 	for name, c := range map[string]struct {
 		described object
 		of        any
@@ -129,7 +130,7 @@ func TestOpenAPIMatchesJSONFields(t *testing.T) {
 		"memory usage":    {reply(httpapi.MemoryUsageResource, "post", "200", json), httpapi.MemoryUsageResponse{}, nil},
 		"an index":        {at(t, indexes, "indexes", "items", "properties"), httpapi.IndexJSON{}, nil},
 		"index details":   {reply("/v1/indexes/{name}", "get", "200", json), httpapi.IndexInfoJSON{}, nil},
-		"a hit":           {at(t, reply("/v1/indexes/{name}/search", "post", "200", json), "hits", "items", "properties"), httpapi.HitJSON{}, nil},
+		"a hit":           {at(t, search, "hits", "items", "properties"), httpapi.HitJSON{}, nil},
 		"usage":           {reply("/v1/usage", "get", "200", httpapi.NDJSONType), httpapi.UsageJSON{}, nil},
 		"a write":         {reply(httpapi.KeysPath+"/{key}", "post", "200", json), httpapi.WriteResult{}, nil},
 		"an error":        {at(t, d, "components", "responses", "failure", "content", json, "schema", "properties"), httpapi.ErrorJSON{}, nil},

@@ -167,6 +167,9 @@ func readMessage(w http.ResponseWriter, r *http.Request, m proto.Message, exampl
 	if unread != nil {
 		return unread
 	}
+	if len(body) == 0 {
+		return invalid("the request has no body: send JSON such as %s", example)
+	}
 	if err := new(jsonCounter).count(body); err != nil {
 		return invalid("%v", err)
 	}

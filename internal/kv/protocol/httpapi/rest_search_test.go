@@ -35,6 +35,7 @@ func TestSearchOfDocuments(t *testing.T) {
 		}
 		for _, c := range [][2]string{
 			{`{"sort":{"by":[{"field":"n","descending":true}]}}`, `{"n":1},{"n":0}]}`},
+			{`{"sort":{"by":[{"field":"n"}]}},{"limit":{"offset":10}}`, `{"rows":[{"n":10},{"n":11}]}`},
 			{`{"filter":"@n<2"},{"group":{"by":["text"],"reduce":[{"function":"count"},{"function":"tolist","field":"n","as":"all"}]}}`,
 				`{"rows":[{"text":"<b>folds","count":2,"all":[0,1]}]}`},
 			{`{"apply":{"expression":"1/3","as":"x"}},{"apply":{"expression":"log(0)"}},{"limit":{"count":1}}`, `[{"x":0.3333333333333333,"log(0)":"-inf"}]`},
@@ -68,6 +69,7 @@ func TestInvalidSearchesSayWhatIsWrong(t *testing.T) {
 	s.expect(`PUT indexes/i {"fields":[{"name":"v","type":"vector","dimensions":2}]}`, 201, "created")
 	const nearest = `POST indexes/i/search {"query":"*=>[KNN 1 @v $v]","parameters":{"v":`
 	for _, c := range [][2]string{
+		{`POST indexes/i/search`, "has no body"},
 		{`PUT indexes/j {}`, "no fields"},
 		{`PUT indexes/j {"type":"list"}`, "use json or hash"},
 		{`PUT indexes/j {"fields":[{"name":"f"}]}`, "use tag, numeric"},

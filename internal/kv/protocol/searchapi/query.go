@@ -15,7 +15,10 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 )
 
-const defaultLimit = 10
+const (
+	defaultLimit uint32 = 10
+	allRows      uint32 = math.MaxUint32
+)
 
 // SearchArguments returns the arguments of an execute.TypedSearch. s may be nil.
 func SearchArguments(s *kvv1.Search) ([][]byte, error) {
@@ -29,7 +32,7 @@ func SearchArguments(s *kvv1.Search) ([][]byte, error) {
 	case s.KeysOnly && len(s.Fields) > 0:
 		return nil, errors.New("keys_only and fields are mutually exclusive")
 	}
-	args.add("LIMIT", decimal(s.Offset), decimal(*cmp.Or(s.Limit, new(uint32(defaultLimit)))))
+	args.add("LIMIT", decimal(s.Offset), decimal(*cmp.Or(s.Limit, new(defaultLimit))))
 	args.addIf(s.SortBy != "", "SORTBY", s.SortBy, direction(s.Descending))
 	args.addIf(s.KeysOnly, "NOCONTENT")
 	args.addIf(s.WithScores, "WITHSCORES")
@@ -58,7 +61,7 @@ func AggregateArguments(a *kvv1.Aggregation) ([][]byte, error) {
 		case *kvv1.Step_Sort_:
 			addSort(&args, s.Sort)
 		case *kvv1.Step_Limit_:
-			args.add("LIMIT", decimal(s.Limit.GetOffset()), decimal(s.Limit.GetCount()))
+			args.add("LIMIT", decimal(s.Limit.GetOffset()), decimal(*cmp.Or(s.Limit.Count, new(allRows))))
 		default:
 			return nil, fmt.Errorf("step %d is empty: set load, apply, filter, group, sort or limit", i+1)
 		}
@@ -84,7 +87,7 @@ func addSort(args *arguments, s *kvv1.Step_Sort) {
 		words = append(words, order.GetField(), direction(order.GetDescending()))
 	}
 	args.addList("SORTBY", words...)
-	args.add("MAX", decimal(math.MaxUint32)) // instead of the 10 rows of Redis
+	args.add("MAX", decimal(allRows)) // instead of the 10 rows of Redis
 }
 
 func direction(descending bool) string {
