@@ -102,7 +102,8 @@ named by --cluster and --namespace, with its KVUsers and their Secrets. Comments
 	flags.StringArrayVar(&f.prefixes, "db", nil, "import a database into database 0 with a key prefix, such as 1=shop: (or 1= for no prefix)")
 	flags.IntSliceVar(&f.skipDBs, "skip-db", nil, "skip these databases")
 	flags.StringSliceVar(&f.skipTypes, "skip-types", nil,
-		"skip these types: string, hash, list, set, zset, stream, json, bloom, module, array, function, index; or idmp for the producer IDs of streams")
+		"skip these types: string, hash, list, set, zset, stream, json, bloom, module, array, function, index; "+
+			"or idmp for the producer IDs of streams")
 	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "skip keys that contain a string larger than 64 MiB")
 	flags.BoolVar(&f.follow, "follow", false, "from a server: keep replicating changes after the snapshot")
 	flags.BoolVar(&f.cutOver, "cutover", false,

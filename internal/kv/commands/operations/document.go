@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// ReadDocumentArgs is like ReadArgs for one key, but the command also returns the text of a JSON document or the encoding of a Bloom filter.
+// ReadDocumentArgs is like ReadArgs for one key, but the command also returns a JSON document or an encoded Bloom filter.
 func ReadDocumentArgs(key []byte) (*command.Spec, [][]byte) {
 	return readDocumentSpec, [][]byte{[]byte(readDocumentSpec.Name), key}
 }

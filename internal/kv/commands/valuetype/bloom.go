@@ -11,7 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// The name is that of Redis's module type, by which tools recognize a filter. Payloads have another; see rdb.AppendBloom.
+// Tools recognize a filter by the name of Redis's module type. Payloads have a different module type; see rdb.AppendBloom.
 var bloomType = Type{
 	Kind: store.Bloom, Name: "MBbloom--", JSONName: "bloom", Format: formats.BloomFilters, EventClass: 'd', WriteEvent: "bf.add",
 	Encoding:  func(*command.Context, []byte, store.Item) string { return "raw" },

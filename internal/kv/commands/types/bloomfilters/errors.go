@@ -6,7 +6,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/bloom"
 )
 
-// Applications compare these errors with those of Redis.
+// Applications depend on the exact text of these errors.
 const (
 	errExists   = "ERR item exists"
 	errNotFound = "ERR not found"

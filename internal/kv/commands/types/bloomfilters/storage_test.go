@@ -13,10 +13,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/test/valuetest"
 )
 
 func TestReplicasAgreeHoweverTheyKeepAFilter(t *testing.T) {
-	catalogtest.RequireReplicasAgree(t, "BF.INSERT k CAPACITY 20 EXPANSION 40 ERROR 1e-9 ITEMS a", func(random *rand.Rand) string {
+	valuetest.RequireReplicasAgree(t, "BF.INSERT k CAPACITY 20 EXPANSION 40 ERROR 1e-9 ITEMS a", func(random *rand.Rand) string {
 		return []string{"BF.MADD k", "BF.MADD k", "BF.MEXISTS k"}[random.IntN(3)] + items(random.IntN(5000), 1+random.IntN(20))
 	})
 }
@@ -58,12 +59,13 @@ func TestPayloadsRestoreAFilterFromFormat7On(t *testing.T) {
 
 func TestAnExportCanLeaveOutOnlyTheFilters(t *testing.T) {
 	c := catalogtest.NewContext()
-	for _, line := range []string{"HSET h" + items(0, 10), "HEXPIRE h 100 FIELDS 1 2", "XADD x IDMP p m * f v", "JSON.SET d $ 1", "BF.ADD f a"} {
+	for _, line := range []string{"HSET h 1 a 2 b", "HEXPIRE h 100 FIELDS 1 2", "XADD x IDMP p m * f v", "JSON.SET d $ 1", "BF.ADD f a"} {
 		run(t, c, line)
 	}
 	var converted bytes.Buffer
 	var skipped []store.Kind
-	err := rdb.Conversion{SkipBloom: true}.Convert(&converted, bytes.NewReader(rdbFile(t, c)), func(k store.Kind) { skipped = append(skipped, k) })
+	skip := func(k store.Kind) { skipped = append(skipped, k) }
+	err := rdb.Conversion{SkipBloom: true}.Convert(&converted, bytes.NewReader(rdbFile(t, c)), skip)
 	require.NoError(t, err)
 	require.Equal(t, []store.Kind{store.Bloom}, skipped)
 	run(t, c, "DEL f")
@@ -73,7 +75,7 @@ func TestAnExportCanLeaveOutOnlyTheFilters(t *testing.T) {
 func rdbFile(t *testing.T, c *command.Context) []byte {
 	var file bytes.Buffer
 	w := rdb.NewWriter(&file)
-	require.NoError(t, store.EachRecord(bytes.NewReader(catalogtest.SnapshotOf(t, c.Store)), w.Add))
+	require.NoError(t, store.EachRecord(bytes.NewReader(valuetest.SnapshotOf(t, c.Store)), w.Add))
 	require.NoError(t, w.Close())
 	return file.Bytes()
 }

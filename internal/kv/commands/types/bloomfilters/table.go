@@ -77,7 +77,7 @@ var Commands = []*command.Spec{
 		Docs: command.Docs{
 			Syntax: "key [CAPACITY | SIZE | FILTERS | ITEMS | EXPANSION]", Since: "1.0.0",
 			Summary:    "Describes a Bloom filter.",
-			Difference: "SIZE is that of ringkv's encoding, with all blocks allocated.",
+			Difference: "SIZE measures ringkv's encoding, with all blocks allocated.",
 		},
 	},
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/test/valuetest"
 )
 
 var key = []byte("k")
@@ -39,13 +40,13 @@ func randomCommand(random *rand.Rand) string {
 }
 
 func TestReplicasAgreeHoweverTheyKeepADocument(t *testing.T) {
-	catalogtest.RequireReplicasAgree(t, "JSON.SET k $ "+inventory(400), randomCommand)
+	valuetest.RequireReplicasAgree(t, "JSON.SET k $ "+inventory(400), randomCommand)
 }
 
 func TestOnlySnapshotsWithDocumentsNeedANewerVersion(t *testing.T) {
 	c := catalogtest.NewContext()
 	addedKinds := func() []byte {
-		return []byte{catalogtest.SnapshotOf(t, c.Store)[10], c.Store.Export([][]byte{key})[10]}
+		return []byte{valuetest.SnapshotOf(t, c.Store)[10], c.Store.Export([][]byte{key})[10]}
 	}
 	run(c, "JSON.SET k $ 1", 2)
 	require.Equal(t, []byte{1, 1}, addedKinds())
@@ -91,7 +92,7 @@ func TestPayloads(t *testing.T) {
 
 	var file bytes.Buffer
 	w := rdb.NewWriter(&file)
-	require.NoError(t, store.EachRecord(bytes.NewReader(catalogtest.SnapshotOf(t, c.Store)), w.Add))
+	require.NoError(t, store.EachRecord(bytes.NewReader(valuetest.SnapshotOf(t, c.Store)), w.Add))
 	require.NoError(t, w.Close())
 	require.True(t, bytes.Contains(file.Bytes(), append([]byte("\x07\x01k"), payload[1:]...)), "a file has the key before the same value")
 }

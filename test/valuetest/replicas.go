@@ -1,4 +1,5 @@
-package catalogtest
+// Package valuetest checks that a data type works with snapshots, rollbacks, tiering and the partial stores of transactions.
+package valuetest
 
 import (
 	"bytes"
@@ -7,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/valuefile"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
@@ -34,9 +36,9 @@ func RequireReplicasAgree(t *testing.T, first string, next func(*rand.Rand) stri
 }
 
 func runOn(t *testing.T, st *store.Store, line string) string {
-	c := NewContext()
+	c := catalogtest.NewContext()
 	c.Store = st
-	call := Call(t, line)
+	call := catalogtest.Call(t, line)
 	call.Run(c)
 	return string(call.Out.Buf)
 }
@@ -58,7 +60,7 @@ func spillAll(t *testing.T, st *store.Store) {
 		require.NoError(t, transfer.Write())
 		st.Tiering.Install(&transfer)
 	}
-	require.True(t, st.Len() == 0 || st.Tiering.HasCold())
+	require.True(t, st.Len() == 0 || st.Tiering.HasCold(), "a value of %d bytes stays in memory", st.ValueLen([]byte("k")))
 }
 
 // Each function runs a command on a replica that keeps its data in a different way, and returns the reply.
