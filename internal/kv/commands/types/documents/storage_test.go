@@ -20,11 +20,16 @@ import (
 
 var key = []byte("k")
 
+// setInventory returns the command that stores an inventory. Its padding keeps it large enough for tiering, even without items.
+func setInventory(n int) string {
+	return `JSON.SET k $ {"padding":"` + strings.Repeat("x", 128) + `",` + inventory(n)[1:]
+}
+
 // randomCommand returns a command for the key that holds an inventory. Its size moves between small and large.
 func randomCommand(random *rand.Rand) string {
 	i, j := random.IntN(300), random.IntN(600)
 	commands := []string{
-		"JSON.SET k $ " + inventory(j),
+		setInventory(j),
 		fmt.Sprintf("JSON.SET k $.items[%d].name %s", i, inventory(i/10)),
 		fmt.Sprintf("JSON.GET k $.items[%d:%d] $.last", i, j),
 		fmt.Sprintf("JSON.DEL k $.items[%d:%d]", i, j),
@@ -40,7 +45,7 @@ func randomCommand(random *rand.Rand) string {
 }
 
 func TestReplicasAgreeHoweverTheyKeepADocument(t *testing.T) {
-	valuetest.RequireReplicasAgree(t, "JSON.SET k $ "+inventory(400), randomCommand)
+	valuetest.RequireReplicasAgree(t, setInventory(400), randomCommand)
 }
 
 func TestOnlySnapshotsWithDocumentsNeedANewerVersion(t *testing.T) {
