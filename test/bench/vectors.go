@@ -48,7 +48,7 @@ type vectorBench struct {
 	found           map[string]neighbors // by system
 }
 
-// measureVectors compares the speed and the results of nearest-neighbor queries with those of pgvector and hnswlib.
+// measureVectors compares nearest-neighbor queries with pgvector and hnswlib, in speed and in results.
 func measureVectors(ctx context.Context, r *run) error {
 	images, err1 := readImages(filepath.Join(r.fashionMNIST, trainingImagesFile), r.vectors)
 	queries, err2 := readImages(filepath.Join(r.fashionMNIST, testImagesFile), vectorQueries)
