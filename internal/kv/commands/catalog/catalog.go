@@ -33,6 +33,7 @@ var Commands = command.NewTable(
 	connectionCommands, transactionCommands, pubsubCommands, serverCommands, clusterCommands, sentinelCommands, foreignCommands,
 	command.TransactionCommands, command.DatabaseCommands, twophase.Commands, command.SplitCommands, command.BlockingCommands,
 	operations.Commands, scripts.Internal, keys.SwapCommands, standbysteps.Commands, command.RecoveryCommands, indexes.Internal,
+	documents.Internal,
 )
 
 // connectionFlags holds the flags of commands that need neither data nor a password.

@@ -195,6 +195,13 @@ func (o *OpResult) append(r *command.Reply) {
 	r.BulkOf(head[:], o.Value)
 }
 
+// Reply adds an array of only this result, whose value continues with the parts in more.
+func (o *OpResult) Reply(r *command.Reply, more ...[]byte) {
+	head := o.head()
+	r.Array(1)
+	r.BulkOf(append([][]byte{head[:], o.Value}, more...)...)
+}
+
 // head encodes everything but the value.
 func (o *OpResult) head() (head [opResultHeader]byte) {
 	head[0], head[1] = byte(o.Status), byte(o.Type)<<1

@@ -4,9 +4,7 @@ import (
 	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
-	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // ReadDocumentArgs is like ReadArgs for one key, but the command also returns a JSON document or an encoded Bloom filter.
@@ -27,27 +25,4 @@ func readDocument(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 	r.Array(1)
 	result.append(r)
-}
-
-// GetDocumentArgs returns the command that reads the values at a path of a JSON document, as documents.Select does.
-func GetDocumentArgs(key, path []byte) (*command.Spec, [][]byte) {
-	return getDocumentSpec, [][]byte{[]byte(getDocumentSpec.Name), key, path}
-}
-
-// getDocument implements RINGKV.DOCUMENT.GET key path. The reply is an array of one OpResult.
-func getDocument(c *command.Context, args [][]byte, r *command.Reply) {
-	it := c.Item(args[1])
-	result := OpResult{Found: it.Exists(), Type: it.Kind, Version: it.Version, ItemVersion: it.Version, ExpireAt: it.ExpireAt}
-	var text [][]byte
-	var ok bool
-	if it.Exists() && it.Kind != store.Document {
-		result.Status = OpWrongType
-	} else if text, ok = documents.Select(c, args[1], args[2], r); !ok {
-		return
-	} else if text == nil {
-		result.Status = OpNoPath
-	}
-	head := result.head()
-	r.Array(1)
-	r.BulkOf(append([][]byte{head[:]}, text...)...)
 }

@@ -75,12 +75,11 @@ type ElementsQuery struct {
 
 // GetElementsArgs returns the command that reads elements of key.
 func GetElementsArgs(key []byte, q ElementsQuery, names ...[]byte) (*command.Spec, [][]byte) {
-	return getElementsSpec, append([][]byte{[]byte(getElementsSpec.Name), key, encodeFixed(&q)}, names...)
+	return getElementsSpec, append([][]byte{[]byte(getElementsSpec.Name), key, EncodeFixed(&q)}, names...)
 }
 
-// encodeFixed encodes a fixed-size struct in field order, little endian, for the log and for other nodes. decodeFixed
-// is its inverse.
-func encodeFixed(v any) []byte {
+// EncodeFixed encodes a fixed-size struct in field order, little endian, for the log and for other nodes.
+func EncodeFixed(v any) []byte {
 	b, err := binary.Append(nil, binary.LittleEndian, v)
 	if err != nil {
 		panic(err) // v has a variable-size field
@@ -88,7 +87,8 @@ func encodeFixed(v any) []byte {
 	return b
 }
 
-func decodeFixed(b []byte, v any) bool {
+// DecodeFixed is the inverse of EncodeFixed. It reports whether b has the right length.
+func DecodeFixed(b []byte, v any) bool {
 	n, err := binary.Decode(b, binary.LittleEndian, v)
 	return err == nil && n == len(b)
 }
@@ -96,7 +96,7 @@ func decodeFixed(b []byte, v any) bool {
 // getElements implements RINGKV.ELEMENTS.GET key query [name ...]. The reply is an array of one OpResult.
 func getElements(c *command.Context, args [][]byte, r *command.Reply) {
 	var q ElementsQuery
-	if !decodeFixed(args[2], &q) {
+	if !DecodeFixed(args[2], &q) {
 		r.Error(command.ErrSyntax)
 		return
 	}

@@ -54,10 +54,10 @@ func ElementsArgs(key []byte, o ElementsOp, elements []Element, idempotencyKey s
 	for i := range elements {
 		encoded = valuetype.Of(o.elementType()).Parts.Append(encoded, &elements[i])
 	}
-	args := [][]byte{[]byte(spec.Name), key, encodeFixed(&o), encoded}
+	args := [][]byte{[]byte(spec.Name), key, EncodeFixed(&o), encoded}
 	if idempotencyKey != "" {
 		o.Type = o.elementType() // a Delete's Type depends on the current value, so it may differ on a retry
-		args = append(args, idempotencyArgs(idempotencyKey, args[0], key, encodeFixed(&o), args[3])...)
+		args = append(args, IdempotencyArgs(idempotencyKey, args[0], key, EncodeFixed(&o), args[3])...)
 	}
 	return spec, args
 }
@@ -87,7 +87,7 @@ func (o *ElementsOp) format() int {
 // elementsFormat is the Spec.OptionFormat of the commands that change elements.
 func elementsFormat(args [][]byte) int {
 	var o ElementsOp
-	decodeFixed(args[2], &o) // a malformed operation fails in every format
+	DecodeFixed(args[2], &o) // a malformed operation fails in every format
 	return o.format()
 }
 
@@ -95,7 +95,7 @@ func elementsFormat(args [][]byte) int {
 // OpResult.
 func changeElements(c *command.Context, args [][]byte, r *command.Reply) {
 	var o ElementsOp
-	if !decodeFixed(args[2], &o) || !o.hasValidType() || !c.Allows(o.format()) {
+	if !DecodeFixed(args[2], &o) || !o.hasValidType() || !c.Allows(o.format()) {
 		r.Error(command.ErrSyntax)
 		return
 	}
@@ -112,7 +112,7 @@ func changeElements(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	p.bytes, p.strict = maxIdempotentReplyBytes, true
-	deduplicate(c, args[4], args[5], r, func(answer *command.Reply) bool {
+	Deduplicate(c, args[4], args[5], r, func(answer *command.Reply) bool {
 		result := o.execute(c, args[1], elements, p)
 		if p.rejected && len(p.elements) == 0 {
 			r.Error(ErrIdempotentReplyTooLong)

@@ -49,8 +49,8 @@ func NewIdempotency(key string, ops []Op, atomic bool) *Idempotency {
 	return &Idempotency{id: store.RequestID(id[:]), fingerprint: store.Fingerprint(fingerprint.Sum(nil))}
 }
 
-// idempotencyArgs returns the ID and the fingerprint of a write to one key, which parts describe.
-func idempotencyArgs(idempotencyKey string, parts ...[]byte) [][]byte {
+// IdempotencyArgs returns the ID and the fingerprint of a write to one key, which parts describe.
+func IdempotencyArgs(idempotencyKey string, parts ...[]byte) [][]byte {
 	id, fingerprint := sha256.Sum256([]byte(idempotencyKey)), sha256.New()
 	for _, part := range parts {
 		fingerprint.Write(binary.LittleEndian.AppendUint64(nil, uint64(len(part))))
@@ -67,7 +67,7 @@ func writeOnce(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ErrSyntax)
 		return
 	}
-	deduplicate(c, args[2], args[3], r, func(answer *command.Reply) bool {
+	Deduplicate(c, args[2], args[3], r, func(answer *command.Reply) bool {
 		if wantsValues(ops) && resultBytes(c, ops) > maxIdempotentReplyBytes {
 			r.Error(ErrIdempotentReplyTooLong)
 			return false
@@ -81,9 +81,9 @@ func writeOnce(c *command.Context, args [][]byte, r *command.Reply) {
 	})
 }
 
-// deduplicate writes the stored reply for a request to r. If there is none, it calls do to produce the reply and stores
+// Deduplicate writes the stored reply for a request to r. If there is none, it calls do to produce the reply and stores
 // it. do returns false if it rejected the request instead.
-func deduplicate(c *command.Context, name, fingerprint []byte, r *command.Reply, do func(answer *command.Reply) bool) {
+func Deduplicate(c *command.Context, name, fingerprint []byte, r *command.Reply, do func(answer *command.Reply) bool) {
 	if len(name) != len(store.RequestID{}) || len(fingerprint) != len(store.Fingerprint{}) {
 		r.Error(command.ErrSyntax)
 		return

@@ -12,7 +12,6 @@ import (
 var Commands = []*command.Spec{
 	readSpec, writeSpec, deleteSpec, writeOnceSpec, deleteOnceSpec, scanSpec, changesSpec, keyspaceSpec, getUsersSpec, setUsersSpec,
 	getElementsSpec, changeElementsSpec, deleteElementsSpec, setSettingSpec, getSettingsSpec, readDocumentSpec,
-	getDocumentSpec, setDocumentSpec, mergeDocumentSpec, deleteDocumentSpec,
 }
 
 var (
@@ -28,15 +27,6 @@ var (
 		Flags: command.ReadOnly | command.Internal, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRO),
 		Run: readDocument,
 	}
-	// RINGKV.DOCUMENT.GET key path
-	getDocumentSpec = &command.Spec{
-		Name: "ringkv.document.get", Arity: 3, Format: formats.Documents,
-		Flags: command.ReadOnly | command.Internal, Scope: command.Key, KeySpecs: command.OneKey(command.KeyRO),
-		Run: getDocument,
-	}
-	setDocumentSpec    = newDocumentSpec("ringkv.document.set", DocumentSet)
-	mergeDocumentSpec  = newDocumentSpec("ringkv.document.merge", DocumentMerge)
-	deleteDocumentSpec = newDocumentSpec("ringkv.document.delete", DocumentDelete)
 	// RINGKV.WRITE mode key operation value [key operation value ...]
 	writeSpec = newWriteSpec(command.Spec{Name: "ringkv.write", Flags: command.DenyOOM, Run: write}, 2)
 	// RINGKV.DELETE is RINGKV.WRITE for operations that need no memory.

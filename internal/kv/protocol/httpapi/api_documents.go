@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
 )
 
 // documentService implements the Documents service on a node.
@@ -20,7 +21,7 @@ var _ kvv1connect.DocumentsHandler = documentService{}
 
 // documentCommands has the Redis command whose permissions each action needs.
 var documentCommands = [...]string{
-	operations.DocumentSet: "json.set", operations.DocumentMerge: "json.merge", operations.DocumentDelete: "json.del",
+	documents.Set: "json.set", documents.Merge: "json.merge", documents.Delete: "json.del",
 }
 
 // GetDocument implements the Documents service.
@@ -41,16 +42,16 @@ func (s documentService) get(ctx context.Context, r *kvv1.GetDocumentRequest) (*
 		return nil, err
 	}
 	defer memoryOf(ctx).limitResponse()
-	spec, args := operations.GetDocumentArgs(key, pathOrRoot(r.GetPath()))
+	spec, args := documents.ReadArgs(key, pathOrRoot(r.GetPath()))
 	return s.kv.read(ctx, spec, args, r.GetConsistency()).item(key)
 }
 
 // PutDocument implements the Documents service.
 func (s documentService) PutDocument(ctx context.Context, r *kvv1.PutDocumentRequest) (*kvv1.PutDocumentResponse, error) {
-	op := operations.DocumentOp{Action: operations.DocumentSet, Key: r.GetKey(), Path: pathOrRoot(r.GetPath()), JSON: []byte(r.GetJson())}
+	op := documents.Op{Action: documents.Set, Key: r.GetKey(), Path: pathOrRoot(r.GetPath()), JSON: []byte(r.GetJson())}
 	op.IfVersion, op.HasVersion, op.IfAbsent = r.GetIfVersion(), r.IfVersion != nil, r.GetIfAbsent()
 	if r.GetMerge() {
-		op.Action = operations.DocumentMerge
+		op.Action = documents.Merge
 	}
 	var err *connect.Error
 	if op.TTL, err = ttlMillis(r.Ttl); err != nil {
@@ -65,13 +66,13 @@ func (s documentService) PutDocument(ctx context.Context, r *kvv1.PutDocumentReq
 
 // DeleteDocument implements the Documents service.
 func (s documentService) DeleteDocument(ctx context.Context, r *kvv1.DeleteDocumentRequest) (*kvv1.DeleteDocumentResponse, error) {
-	op := operations.DocumentOp{Action: operations.DocumentDelete, Key: r.GetKey(), Path: pathOrRoot(r.GetPath())}
+	op := documents.Op{Action: documents.Delete, Key: r.GetKey(), Path: pathOrRoot(r.GetPath())}
 	op.IfVersion, op.HasVersion = r.GetIfVersion(), r.IfVersion != nil
 	return s.delete(ctx, r.GetDatabase(), op, r.GetIdempotencyKey())
 }
 
 func (s documentService) delete(
-	ctx context.Context, database uint32, op operations.DocumentOp, once string,
+	ctx context.Context, database uint32, op documents.Op, once string,
 ) (*kvv1.DeleteDocumentResponse, error) {
 	result, err := s.write(ctx, database, op, once)
 	if err != nil {
@@ -86,7 +87,7 @@ func (s documentService) delete(
 
 // write authorizes and executes op, which has the client's name for its key. once is the idempotency key, if any.
 func (s documentService) write(
-	ctx context.Context, database uint32, op operations.DocumentOp, once string,
+	ctx context.Context, database uint32, op documents.Op, once string,
 ) (*operations.OpResult, *connect.Error) {
 	switch {
 	case len(op.JSON) > MaxValueBytes:
@@ -104,7 +105,7 @@ func (s documentService) write(
 	if err != nil {
 		return nil, err
 	}
-	spec, args := operations.DocumentArgs(op, once)
+	spec, args := documents.WriteArgs(op, once)
 	results, err := s.kv.submit(ctx, spec, args, 0).results(1)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
 )
 
 const documentsPath = "/v1/documents"
@@ -60,9 +60,9 @@ func (h restDocuments) get(w http.ResponseWriter, r *http.Request, key []byte) e
 }
 
 func (h restDocuments) put(w http.ResponseWriter, r *http.Request, key []byte) error {
-	action := operations.DocumentSet
+	action := documents.Set
 	if r.Method == http.MethodPatch {
-		action = operations.DocumentMerge
+		action = documents.Merge
 	}
 	if strings.HasPrefix(strings.ToLower(r.Header.Get("Content-Type")), "application/json-patch") { // it would replace the document
 		return invalid("JSON Patch (RFC 6902) is not supported: send a merge patch (RFC 7396), or PUT a value with ?path=")
@@ -86,7 +86,7 @@ func (h restDocuments) put(w http.ResponseWriter, r *http.Request, key []byte) e
 }
 
 func (h restDocuments) delete(w http.ResponseWriter, r *http.Request, key []byte) error {
-	op, once, malformed := parseDocumentOp(r, operations.DocumentDelete, key)
+	op, once, malformed := parseDocumentOp(r, documents.Delete, key)
 	if malformed != nil {
 		return malformed
 	}
@@ -102,8 +102,8 @@ func (h restDocuments) delete(w http.ResponseWriter, r *http.Request, key []byte
 }
 
 // parseDocumentOp returns the operation and the idempotency key that the URL and the headers of a write describe.
-func parseDocumentOp(r *http.Request, a operations.DocumentAction, key []byte) (op operations.DocumentOp, once string, _ *connect.Error) {
-	op = operations.DocumentOp{Action: a, Key: key, Path: pathOrRoot(r.URL.Query().Get("path"))}
+func parseDocumentOp(r *http.Request, a documents.Action, key []byte) (op documents.Op, once string, _ *connect.Error) {
+	op = documents.Op{Action: a, Key: key, Path: pathOrRoot(r.URL.Query().Get("path"))}
 	cond, err := parseCondition(r)
 	op.IfAbsent, op.IfPresent = cond.absent, cond.present
 	switch version := cond.singleVersion(); {
@@ -113,7 +113,7 @@ func parseDocumentOp(r *http.Request, a operations.DocumentAction, key []byte) (
 		op.HasVersion, op.IfVersion = true, *version
 	case cond.hasIfMatch && !cond.present:
 		return op, "", invalid("for a document, If-Match must be * or one version from the ETag header")
-	case cond.absent && a == operations.DocumentDelete:
+	case cond.absent && a == documents.Delete:
 		return op, "", invalid("DELETE does not support If-None-Match: *")
 	}
 	if text := r.URL.Query().Get("ttl"); text != "" && text != "keep" {

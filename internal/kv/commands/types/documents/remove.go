@@ -10,13 +10,13 @@ func del(c *command.Context, args [][]byte, r *command.Reply) {
 	if !hasAtMost(3, args, r) {
 		return
 	}
-	if deleted, ok := Delete(c, args[1], optionalPath(args, 2), r); ok {
+	if deleted, ok := deletePath(c, args[1], optionalPath(args, 2), r); ok {
 		r.Int(int64(deleted))
 	}
 }
 
-// Delete removes the values at a path, and returns their number. If it returns false, it has written an error.
-func Delete(c *command.Context, key, path []byte, r *command.Reply) (deleted int, ok bool) {
+// deletePath removes the values at a path, and returns their number. If it returns false, it has written an error.
+func deletePath(c *command.Context, key, path []byte, r *command.Reply) (deleted int, ok bool) {
 	t, ok := find(c, key, path, r)
 	if !ok {
 		return 0, false
