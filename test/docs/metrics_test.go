@@ -20,6 +20,7 @@ func TestEveryMetricIsInTheManual(t *testing.T) {
 		{"internal/kv/node/metrics_work.go", `desc\("([a-z_]+)"`, "ringkv_"},
 		{"internal/kv/node/metrics_copies.go", `desc\("([a-z_]+)"`, "ringkv_"},
 		{"internal/kv/node/tiering/metrics.go", `(?:NewDesc\(|Name: )"(ringkv_[a-z_]+)"`, ""},
+		{"internal/kv/node/indexes/metrics.go", `(?:NewDesc\(|Name: )"(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/node/walltime/status.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/node/eviction.go", `desc\("([a-z_]+)"`, "ringkv_"},
 		{"internal/kv/protocol/resp/metrics.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
