@@ -143,6 +143,11 @@ func (p *parser) seesClause() bool {
 	return false
 }
 
+// seesParameter reports whether a $name is next. In a query without parameters, a $ is punctuation in dialect 1, and before a digit.
+func (p *parser) seesParameter() bool {
+	return p.peek(0) == '$' && !text.IsSeparator(p.peek(1)) && (len(p.params) > 0 || p.Dialect != 1 && !isDigit(p.peek(1)))
+}
+
 // seesSingleQuotes tells a phrase in single quotes, which dialect 2 allows, from an apostrophe.
 func (p *parser) seesSingleQuotes() bool {
 	if p.Dialect == 1 || p.peek(0) != '\'' || p.at > 0 && !text.IsSeparator(p.src[p.at-1]) {

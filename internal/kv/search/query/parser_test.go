@@ -172,6 +172,18 @@ func TestLimitsStopLargeQueries(t *testing.T) {
 	assert.ErrorContains(t, err, "more than 16 MiB of parameters")
 }
 
+func TestForgottenParametersAreAnError(t *testing.T) {
+	d := define(t, "SCHEMA "+fields)
+	for _, src := range []string{"@t:{$kind}", "red $kind", "@n:[$kind 1]"} {
+		_, err := query.Parse(d, []byte(src), query.Options{Dialect: 2})
+		assert.ErrorContains(t, err, "No such parameter `kind`", src)
+	}
+	for src, dialect := range map[string]int{"under $5": 2, `@t:{\$kind}`: 2, "@t:{$kind}": 1} {
+		_, err := query.Parse(d, []byte(src), query.Options{Dialect: dialect})
+		assert.NoError(t, err, src)
+	}
+}
+
 // checkQuery requires a complete tree or an error of one line, whatever the text.
 func checkQuery(t *testing.T, d *schema.Definition, src string) {
 	for dialect := 1; dialect <= 2; dialect++ {

@@ -104,11 +104,6 @@ func (s *scanner) word() []byte {
 	return text.AppendUnescaped(nil, s.src[s.at-n:s.at])
 }
 
-// seesParameter reports whether a $name is next. In a query without parameters, a $ is punctuation.
-func (s *scanner) seesParameter() bool {
-	return s.peek(0) == '$' && len(s.params) > 0 && !text.IsSeparator(s.peek(1))
-}
-
 // parameter consumes a $name, and returns its value.
 func (s *scanner) parameter() []byte {
 	s.expect("$")
