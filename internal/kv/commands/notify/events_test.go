@@ -17,6 +17,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/notify"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -166,15 +167,21 @@ func TestSettingFormatMatchesRedis(t *testing.T) {
 
 // moduleEvents returns the module and generic events of a series of commands.
 func moduleEvents(lines ...string) []string {
+	return moduleEventsOf(func(c *command.Context) {
+		for _, line := range lines {
+			args := catalogtest.Args(line)
+			c.Execute(catalog.Commands.Lookup(args[0]), args, new(command.Reply))
+		}
+	})
+}
+
+func moduleEventsOf(run func(*command.Context)) []string {
 	c := catalogtest.NewContext()
 	c.Table = catalog.Commands
 	c.Store.PutMetadata(store.Settings, notify.Setting, []byte("Kdg"))
 	var notifier notify.Notifier
 	notifier.Begin(c)
-	for _, line := range lines {
-		args := catalogtest.Args(line)
-		c.Execute(catalog.Commands.Lookup(args[0]), args, new(command.Reply))
-	}
+	run(c)
 	notifier.End()
 	var events []string
 	for _, m := range c.Messages {
@@ -188,6 +195,17 @@ func TestDocumentsEmitModuleEvents(t *testing.T) {
 		"JSON.SET k $ [1,2]", "JSON.NUMINCRBY k $[0] 1", "JSON.MSET other $ 1 k $[ 1", "JSON.DEL k $[5]", "JSON.FORGET k $[0]", "JSON.DEL k",
 	)
 	require.Equal(t, []string{"json.set", "json.numincrby", "json.del", "json.del", "del"}, events)
+}
+
+func TestDocumentWriteWithATTLEmitsExpire(t *testing.T) {
+	events := moduleEventsOf(func(c *command.Context) {
+		for i, ttl := range []int64{1000, 0, 2000} {
+			op := documents.Op{Key: []byte("k"), Path: []byte("$"), JSON: fmt.Append(nil, i), Options: documents.Options{TTL: ttl}}
+			spec, args := documents.WriteArgs(op, "")
+			c.Execute(spec, args, new(command.Reply))
+		}
+	})
+	require.Equal(t, []string{"json.set", "expire", "json.set", "json.set", "expire"}, events)
 }
 
 func TestBloomFiltersEmitModuleEvents(t *testing.T) {

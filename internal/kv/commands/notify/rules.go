@@ -93,7 +93,7 @@ var rules = map[string]rule{
 	// Writes from the HTTP and gRPC APIs.
 	"ringkv.write": setRule, "ringkv.writeonce": setRule, "ringkv.delete": setRule, "ringkv.deleteonce": setRule,
 	"ringkv.elements.change": elementsRule, "ringkv.elements.delete": elementsRule,
-	"ringkv.document.set": writeRule(module, "json.set"), "ringkv.document.merge": writeRule(module, "json.merge"),
+	"ringkv.document.set": documentRule("json.set"), "ringkv.document.merge": documentRule("json.merge"),
 	"ringkv.document.delete": removeRule(module, "json.del"),
 }
 
@@ -126,6 +126,18 @@ func (x *execution) emitRemoval(key []byte, class Classes, event string) {
 // writeRule returns the rule for a command that writes a key, or deletes it if the result is empty.
 func writeRule(class Classes, event string) rule {
 	return func(x *execution) { x.forEachChanged(func(key []byte) { x.emitWrite(key, class, event) }) }
+}
+
+// documentRule is the rule for a write of a document that may also set its TTL.
+func documentRule(event string) rule {
+	return func(x *execution) {
+		x.forEachChanged(func(key []byte) {
+			x.emitWrite(key, module, event)
+			if it, _ := x.context.Store.Head(key); it.ExpireAt != 0 && it.ExpireAt != x.keys[0].Before.ExpireAt {
+				x.emit(key, generic, "expire")
+			}
+		})
+	}
 }
 
 // alwaysRule is like writeRule, but emits the event even if nothing changed, as Redis does for some commands.
