@@ -20,6 +20,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
+	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/keys"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -150,6 +151,21 @@ var goldenDocumentsReads = [][]string{
 	{"JSON.MGET", "{a}document", "{b}document", "{a}pieces", "."}, {"JSON.GET", "{b}document", "$.l[400]"}, {"GET", "{a}unknown"},
 }
 
+// writeGoldenAPIDocument makes the writes of the HTTP and gRPC APIs, which are in the log since generation 29.
+func (s *testNode) writeGoldenAPIDocument() {
+	const century = 100 * 365 * 24 * time.Hour
+	write := func(action documents.Action, path, value, once string, o documents.Options) {
+		s.call(documents.WriteArgs(documents.Op{Action: action, Key: []byte("{a}api"), Path: []byte(path), JSON: []byte(value), Options: o}, once))
+	}
+	write(documents.Set, "$", `{"l":[1,2,3]}`, "", documents.Options{IfAbsent: true, TTL: century.Milliseconds()})
+	write(documents.Merge, "$", `{"m":true}`, "", documents.Options{IfPresent: true})
+	write(documents.Set, "$.m", "false", "", documents.Options{HasVersion: true, IfVersion: 1})
+	for range 2 {
+		write(documents.Delete, "$.l[0]", "", "golden document", documents.Options{})
+	}
+	require.Equal(s.t, bulk(`{"l":[2,3],"m":true}`), s.do("JSON.GET", "{a}api"))
+}
+
 // goldenFilters creates Bloom filters, or adds to them if they exist. It is in the log since generation 29.
 var goldenFilters = [][]string{
 	{"DEL", "{a}reserved"}, {"BF.RESERVE", "{a}reserved", "0.001", "100000", "NONSCALING"}, {"BF.ADD", "{a}filter", "a"},
@@ -261,10 +277,12 @@ func goldenVolume(t *testing.T) []byte {
 		require.NotContains(t, s.do(w...), "-ERR", w)
 	}
 	s.createGoldenIndexes(1)
+	s.writeGoldenAPIDocument()
 	reads := slices.Concat(goldenReads, goldenTypedReads, goldenLaterReads, goldenWorkspacesReads, goldenFormat5Reads, goldenRedis8Reads)
 	reads = append(reads, []string{"GET", moved}, []string{"STRLEN", "{a}replayed"}, []string{"GET", "{b}replayed"})
 	reads = append(reads, []string{"MGET", "{a}epoch", "{c}epoch"}, []string{"GETRANGE", "long:1:a", "8999", "-1"})
 	reads = slices.Concat(reads, goldenDocumentsReads, goldenFiltersReads)
+	reads = append(reads, []string{"JSON.GET", "{a}api"}, []string{"PEXPIRETIME", "{a}api"})
 	for _, search := range goldenSearches {
 		require.Equal(t, search.want, s.doGolden(search.read), search.read)
 		reads = append(reads, search.read)
