@@ -142,6 +142,23 @@ func TestFailoverDryRunExplainsItself(t *testing.T) {
 	require.Contains(t, out, "Warning: a failover cannot finish until every partition of this standby has a leader")
 }
 
+func TestPromotionWarnsOfIndexesThatDoNotFit(t *testing.T) {
+	for args, promotions := range map[string]int{
+		"status": 0, "status -o json": 0, "failover --dry-run": 0, "failover --yes": 1, "switchover": 1,
+	} {
+		status := &cluster.StandbyStatus{Role: cluster.Standby, Timeline: 1}
+		standby, manager := withRoles(t, status, status)
+		standby.Observation.Nodes[0].Status.Indexes.Builds = []cluster.IndexBuild{
+			{Name: "advancing", Percent: 40}, {Name: "bikes", LacksMemory: true}, {Name: "cars", LacksMemory: true},
+		}
+		out, err := runOn(t, standby, "standby "+args)
+		require.NoError(t, err, args)
+		require.Regexp(t, `Warning: search index "bikes" does not fit in the memory of \S+ \(2 indexes do not fit\)`, out, args)
+		require.NotContains(t, out, "advancing", args)
+		require.Len(t, manager.actions, promotions, args)
+	}
+}
+
 // abandonedBackups starts a backup and then reports no location, as a cluster does that stops being the primary.
 type abandonedBackups struct{ *targettest.Backups }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -127,6 +128,7 @@ type standbyRun struct {
 	clusterID string
 	before    cluster.StandbyStatus
 	passwords string                 // see target.Observation.PasswordsDiffer
+	oversized []target.IndexBuild    // the search indexes that do not fit in memory
 	failover  *cluster.StandbyResult // set if the cluster is the primary because of a failover
 
 	acceptLoss bool // see cluster.StandbyRequest
@@ -149,6 +151,7 @@ func (s *session) withStandby(cmd *cobra.Command, timeout time.Duration, run fun
 		}
 		r.cmd, r.target, r.clusterID, r.failover = cmd, t, "", nil
 		r.passwords = o.PasswordsDiffer
+		r.oversized = slices.DeleteFunc(o.IndexBuilds(), func(b target.IndexBuild) bool { return !b.LacksMemory })
 		for _, n := range o.Nodes {
 			if n.Status != nil {
 				r.clusterID = cmp.Or(r.clusterID, n.Status.ClusterID)
@@ -170,6 +173,19 @@ func (r *standbyRun) warnOfPasswords() {
 	if r.passwords != "" {
 		fmt.Fprintf(wrapOutput(r.cmd.ErrOrStderr()), "Warning: %s.\n", r.passwords)
 	}
+}
+
+// warnOfIndexes reports the search indexes that a standby could not serve after a promotion.
+func (r *standbyRun) warnOfIndexes() {
+	if len(r.oversized) == 0 || r.before.Role != cluster.Standby {
+		return
+	}
+	problem := r.oversized[0].String()
+	if len(r.oversized) > 1 {
+		problem += fmt.Sprintf(" (%d indexes do not fit)", len(r.oversized))
+	}
+	fmt.Fprintf(wrapOutput(r.cmd.ErrOrStderr()), "Warning: %s. After a promotion, searches and writes may fail with OOM until you add "+
+		"memory or nodes: see kvctl status.\n", problem)
 }
 
 func (r *standbyRun) askStatus() *cluster.StandbyResult {
@@ -259,6 +275,7 @@ func newStandbyStatusCommand(s *session) *cobra.Command {
 		Use: "status", Short: "Show the cluster's role and the replication lag",
 		Long: "Show the cluster's role, its timeline and the standby's consistent point. It works on both clusters.",
 	}, 0, func(r *standbyRun) error {
+		r.warnOfIndexes()
 		report := reportOf(&cluster.StandbyResult{Status: r.before})
 		if r.failover != nil {
 			report.FailoverPoint = formatPoint(r.failover.Point)
@@ -342,6 +359,7 @@ func newSwitchoverCommand(s *session) *cobra.Command {
 			return err
 		}
 		r.warnOfPasswords()
+		r.warnOfIndexes()
 		r.awaitDemotion()
 		result, err := r.do(cluster.ActionSwitchover, "switching over", "the switchover may still complete, but has not finished")
 		if err != nil {
@@ -395,6 +413,7 @@ func newFailoverCommand(s *session) *cobra.Command {
 			fmt.Fprintln(wrapOutput(r.cmd.ErrOrStderr()), "Warning:", warning)
 		}
 		r.warnOfPasswords()
+		r.warnOfIndexes()
 		if *dryRun {
 			return r.print(before, "%s Nothing was changed.", plan)
 		}
