@@ -28,6 +28,8 @@ type SearchBackend interface {
 	IndexService() indexapi.Service
 	// DataHeadroom returns how many more bytes of data the fullest node can hold.
 	DataHeadroom() int64
+	// IsStandby reports whether the cluster is not the primary.
+	IsStandby() bool
 }
 
 // indexCall is one call of the Indexes service.
@@ -53,6 +55,9 @@ func newIndexCall(ctx context.Context, kv *service, name, index string, database
 		return nil, err
 	}
 	spec, args := redisCommand(name, index)
+	if spec.IsWrite() && backend.IsStandby() { // otherwise the read with which a change begins would be refused
+		return nil, notExecuted(strings.TrimPrefix(command.ErrStandbyWrite, command.NotPrimary+" "))
+	}
 	session := ft.NewSession(backend.IndexService(), user, int(database), spec, args)
 	session.OnStandby, session.Client = c == kvv1.Consistency_CONSISTENCY_ANY_REPLICA, &command.Client{}
 	session.IsFull = spec.Flags&command.DenyOOM != 0 && backend.DataHeadroom() <= 0

@@ -94,15 +94,20 @@ type fullBackend struct {
 }
 
 func (b fullBackend) IndexService() indexapi.Service { return b.indexes }
+func (fullBackend) IsStandby() bool                  { return false }
 func (fullBackend) DataHeadroom() int64              { return 0 }
 
 // serveIndexes points s at the API of a fullBackend, and returns its budget.
 func serveIndexes(s *testNode, indexes indexapi.Service) *budget.Budget {
 	b := budget.New(1, func() uint64 { return 1 })
-	server := httptest.NewServer(httpapi.NewAPIServer(fullBackend{budgetedBackend{s.Node, b}, indexes}, nil).Handler)
+	serveSearchBackend(s, fullBackend{budgetedBackend{s.Node, b}, indexes})
+	return b
+}
+
+func serveSearchBackend(s *testNode, backend httpapi.Backend) {
+	server := httptest.NewServer(httpapi.NewAPIServer(backend, nil).Handler)
 	s.t.Cleanup(server.Close)
 	s.api = server.Listener.Addr().String()
-	return b
 }
 
 func TestSearchStaysWithinMemory(t *testing.T) {
@@ -156,6 +161,21 @@ func TestOnlyIndexCallsWithoutEffectLookRetryable(t *testing.T) {
 		serveIndexes(s, failingIndexes{fail: func(*indexapi.Caller) error { return errors.New(c.failure + " details") }})
 		s.expect(c.request, c.status, "details")
 	}
+}
+
+type standbyBackend struct{ fullBackend }
+
+func (standbyBackend) IsStandby() bool { return true }
+
+func TestStandbyRefusesIndexChangesAsWrites(t *testing.T) {
+	t.Parallel()
+	s := startCluster(t, 1, 1, 1)[0]
+	indexes := failingIndexes{fail: func(*indexapi.Caller) error { return errors.New(command.ErrStandbyRead) }}
+	serveSearchBackend(s, standbyBackend{fullBackend{budgetedBackend{s.Node, budget.New(1, func() uint64 { return 1 })}, indexes}})
+	for _, request := range []string{"DELETE indexes/i?keys=delete", "DELETE indexes/i", createIndex} {
+		s.expect(request, 503, "send writes to the primary")
+	}
+	s.expect("POST indexes/i/search {}", 503, "allow stale reads")
 }
 
 func TestSearchEndsWhenItsClientLeaves(t *testing.T) {

@@ -56,6 +56,8 @@ func (s *Server) searchUnavailable(spec *command.Spec) string {
 		return command.ErrNoCluster
 	case format < spec.Format || s.options.Indexes == nil:
 		return "ERR '" + spec.FullName + "' is unavailable until every node runs a version that supports it"
+	case spec.IsWrite() && s.isStandby(): // otherwise the read with which a change begins would be refused
+		return command.ErrStandbyWrite
 	}
 	return ""
 }

@@ -39,8 +39,13 @@ func TestStandbyAnswersSearchesOnlyAsStaleReads(t *testing.T) {
 	require.Equal(t, command.ErrStandbyRead, standby("FT.SEARCH i *"))
 	require.Equal(t, "OK", standby("READONLY"))
 	require.Equal(t, "8", standby("FT.SEARCH i *"))
-	for _, line := range []string{"FT.CREATE other SCHEMA n NUMERIC", "FT.DROPINDEX i", "FT.DROPINDEX i DD"} {
+	withoutStaleReads := connect(west)
+	for _, line := range []string{
+		"FT.CREATE other SCHEMA n NUMERIC", "FT.ALTER i SCHEMA ADD m TAG", "FT.DROPINDEX i", "FT.DROPINDEX i DD",
+		"FT.ALIASADD a i", "FT.ALIASUPDATE a i", "FT.ALIASDEL a",
+	} {
 		require.Equal(t, command.ErrStandbyWrite, standby(line), line)
+		require.Equal(t, command.ErrStandbyWrite, withoutStaleReads(line), line)
 	}
 
 	east.do("DEL", "doc:1")
