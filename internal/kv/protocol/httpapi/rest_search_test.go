@@ -75,7 +75,6 @@ func TestInvalidSearchesSayWhatIsWrong(t *testing.T) {
 		{`PUT indexes/j {"fields":[{"name":"f"}]}`, "use tag, numeric"},
 		{`PUT indexes/j {"fields":[{"name":"f","type":"tag","noStem":true}]}`, "only a text takes"},
 		{`PUT indexes/j {"fields":[{"name":"f","type":"vector"}]}`, "needs dimensions"},
-		{`PUT indexes/j {"type":"hash","fields":[{"name":"f","type":"text"},{"name":"weight","type":"numeric"}]}`, "move it to the front"},
 		{`POST indexes/i/search {"qeury":"a"}`, "qeury"},
 		{`POST indexes/i/search {"query":"(a"}`, "Syntax error"},
 		{`POST indexes/i/search {"descending":true}`, "requires sort_by"},

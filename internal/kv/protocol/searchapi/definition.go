@@ -9,6 +9,7 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
+	"github.com/ringkv/ringkv/internal/kv/storage/document"
 )
 
 // The types of keys, and the defaults of a vector field.
@@ -31,7 +32,7 @@ func ParseDefinition(r *kvv1.CreateIndexRequest) (*schema.Definition, error) {
 	case d.NoStopWords && len(d.StopWords) > 0:
 		return nil, errors.New("stop_words and no_stop_words are mutually exclusive")
 	}
-	var args, previous arguments
+	var args arguments
 	if args.add(r.Index, "ON", strings.ToUpper(keyType)); len(d.Prefixes) > 0 {
 		args.addList("PREFIX", d.Prefixes...)
 	}
@@ -39,28 +40,15 @@ func ParseDefinition(r *kvv1.CreateIndexRequest) (*schema.Definition, error) {
 		args.addList("STOPWORDS", d.StopWords...)
 	}
 	args.add("SCHEMA")
+	var fields [][][]byte
 	for _, f := range d.Fields {
 		field, err := fieldArguments(f, keyType)
-		if err == nil && isOptionOf(previous, field[0]) {
-			err = errors.New("it is named like an option of the previous field, so move it to the front")
-		}
 		if err != nil {
 			return nil, fmt.Errorf("field %.64q: %w", f.GetName(), err)
 		}
-		args, previous = append(args, field...), field
+		fields = append(fields, field)
 	}
-	return schema.Parse(int(r.GetDatabase()), args)
-}
-
-// isOptionOf reports whether FT.CREATE would take the path of a field, such as weight, for an option of the field before it.
-func isOptionOf(previous arguments, path []byte) bool {
-	parsesWith := func(path string) bool {
-		args := append(arguments{nil, []byte("SCHEMA")}, previous...)
-		args.add(path, "AS", "", "TAG")
-		_, err := schema.Parse(0, args)
-		return err == nil
-	}
-	return !parsesWith(string(path)) && parsesWith("_"+string(path))
+	return schema.Parse(int(r.GetDatabase()), append(args, schema.JoinFields(fields)...))
 }
 
 // fieldArguments returns a field as FT.CREATE takes it, starting with its path.
@@ -71,7 +59,7 @@ func fieldArguments(f *kvv1.IndexField, keyType string) (args arguments, err err
 	}
 	path := f.Name
 	if keyType == jsonType {
-		path = "$." + f.Name
+		path = defaultPath(f.Name)
 	}
 	if args.add(cmp.Or(f.Path, path), "AS", f.Name, kind); kind == schema.Vector.String() {
 		args.addList("FLAT", "TYPE", strings.ToUpper(cmp.Or(f.ElementType, defaultElement)), "DIM", decimal(f.Dimensions),
@@ -86,6 +74,14 @@ func fieldArguments(f *kvv1.IndexField, keyType string) (args arguments, err err
 	args.addIf(f.Sortable, "SORTABLE")
 	args.addIf(f.NoIndex, "NOINDEX")
 	return args, nil
+}
+
+// defaultPath returns $.name, or $["name"] if that is not a valid path.
+func defaultPath(name string) string {
+	if _, err := document.ParsePath([]byte("$." + name)); err != nil {
+		return "$[" + string(document.AppendQuoted(nil, []byte(name))) + "]"
+	}
+	return "$." + name
 }
 
 func defaultSeparator(keyType string) string {

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"slices"
@@ -71,7 +72,7 @@ func (d *Definition) Arguments() [][]byte {
 
 // WithFields returns the definition with more fields, which args describes as in FT.CREATE.
 func (d *Definition) WithFields(args [][]byte) (*Definition, error) {
-	// Parsed alone, a field that is named like an option cannot be taken for one of the last existing field.
+	// The arguments must be one or more complete fields by themselves.
 	alone, r := &Definition{Kind: d.Kind}, arguments.NewReader(args)
 	for alone.parseField(r); r.More(); {
 		alone.parseField(r)
@@ -79,11 +80,38 @@ func (d *Definition) WithFields(args [][]byte) (*Definition, error) {
 	if r.Err() != nil {
 		return nil, r.Err()
 	}
-	extended, err := Parse(d.Database, append(d.Arguments(), args...))
-	if err == nil && len(extended.Fields) != len(d.Fields)+len(alone.Fields) {
-		return nil, fmt.Errorf("'%s' cannot be told from an option: add another field before it", arguments.Shown(args[0]))
+	return Parse(d.Database, slices.Concat(d.Arguments(), d.Fields[len(d.Fields)-1].boundaryBefore(args), args))
+}
+
+// JoinFields returns the arguments that follow SCHEMA, given those of each field. It leaves their validation to Parse.
+func JoinFields(fields [][][]byte) (args [][]byte) {
+	for i, field := range fields {
+		if i > 0 {
+			previous := &Definition{Kind: store.Hash}
+			previous.parseField(arguments.NewReader(fields[i-1]))
+			args = append(args, previous.Fields[0].boundaryBefore(field)...)
+		}
+		args = append(args, field...)
 	}
-	return extended, err
+	return args
+}
+
+// fieldBoundary may precede a field, so that an identifier such as weight is not taken for an option of the previous one. Redis has no
+// syntax for that. The words cannot begin a field, because the second is neither AS nor a type.
+var fieldBoundary = [][]byte{[]byte("NEXT"), []byte("FIELD")}
+
+// boundaryBefore returns fieldBoundary if the arguments of the next field begin like an option of f, and otherwise nil.
+func (f *Field) boundaryBefore(next [][]byte) [][]byte {
+	if scratch := *f; scratch.parseOption(arguments.NewReader(next)) {
+		return fieldBoundary
+	}
+	return nil
+}
+
+func skipFieldBoundary(r *arguments.Reader) {
+	if rest, n := r.Rest(), len(fieldBoundary); len(rest) >= n && slices.EqualFunc(rest[:n], fieldBoundary, bytes.EqualFold) {
+		r.Skip(n)
+	}
 }
 
 func (d *Definition) parseOption(r *arguments.Reader) {
@@ -125,6 +153,7 @@ func ParseLanguage(r *arguments.Reader) {
 }
 
 func (d *Definition) parseField(r *arguments.Reader) {
+	skipFieldBoundary(r)
 	f := &Field{Number: len(d.Fields), Identifier: string(r.Bytes()), Weight: 1}
 	if f.Name = f.Identifier; r.Accept("AS") {
 		f.Name = string(r.Bytes())

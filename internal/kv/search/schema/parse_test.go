@@ -29,6 +29,7 @@ var definitions = map[string]string{
 	"SCHEMA a TEXT WEIGHT 2 NOSTEM NOINDEX":              `hash [""] 1; a=a TEXT ^2 nostem noindex`,
 	"SCHEMA a TEXT INDEXEMPTY INDEXMISSING":              `hash [""] 1; a=a TEXT empty missing`,
 	"SCHEMA nostem TAG weight NUMERIC":                   `hash [""] 1; nostem=nostem TAG ,; weight=weight NUMERIC`,
+	"SCHEMA a TEXT NEXT FIELD weight GEO next GEO":       `hash [""] 1; a=a TEXT; weight=weight GEO; next=next GEO`,
 	"SCHEMA v VECTOR hnsw 8 M 4 " + space:                `hash [""] 1; v=v VECTOR HNSW FLOAT32 2 L2 4`,
 }
 
@@ -41,6 +42,7 @@ var problems = map[string]string{
 	"SCORE 2 SCHEMA a TAG":           "not a number from 0 to 1",
 	"a TAG":                          "Unknown argument `A`",
 	"SCHEMA a":                       "Field `a` does not have a type",
+	"SCHEMA a TAG NEXT FIELD":        "expected an argument",
 	"SCHEMA a BLOB":                  "Invalid field type for field `a`",
 	"SCHEMA a TAG b AS a TEXT":       "Duplicate field in schema - a",
 	"SCHEMA a TAG SEPARATOR ab":      "must be a single character",
@@ -120,9 +122,17 @@ func TestAddedFieldsCannotChangeExistingOnes(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, `hash [""] 1; a=a TEXT; b=b NUMERIC`, render(extended))
 	require.Nil(t, d.Field("b"))
-	for _, added := range []string{"", "a TAG", "SORTABLE", "NOSTEM TEXT", "NOSTEM TAG NOINDEX"} {
+	for _, added := range []string{"", "a TAG", "SORTABLE"} {
 		_, err = d.WithFields(words(added))
 		require.Error(t, err, added)
+	}
+	require.Equal(t, words("i SCHEMA a TEXT b NUMERIC"), extended.Arguments(), "Redis accepts the definition too")
+	for added, field := range map[string]string{
+		"NOSTEM TEXT": "NOSTEM=NOSTEM TEXT", "NOSTEM TAG NOINDEX": "NOSTEM=NOSTEM TAG , noindex", "weight GEO": "weight=weight GEO",
+	} {
+		extended, err = d.WithFields(words(added))
+		require.NoError(t, err, added)
+		require.Equal(t, render(d)+"; "+field, render(extended))
 	}
 }
 
