@@ -171,7 +171,7 @@ func SwapDatabases(args [][]byte, r *Reply) (databases [2]int, ok bool) {
 const ErrNestedSwap = "ERR SWAPDB cannot be part of a transaction or a script"
 
 // ErrNestedMove is the reply to a transaction for which NestsMove is true, before formats.NestedMove.
-const ErrNestedMove = "ERR 'move' in a transaction is unavailable until every node runs a version that supports it"
+const ErrNestedMove = "ERR 'move' in a transaction is unavailable until every node runs a version that supports it" + FinalizeAdvice
 
 // NestsMove reports whether a command is a program that contains RINGKV.MOVE.
 func (s *Spec) NestsMove(args [][]byte) (found bool) {

@@ -5,6 +5,9 @@ import (
 	"strings"
 )
 
+// FinalizeAdvice ends the error for a feature that needs a later batch format. Upgrading the nodes is not enough while the format is held.
+const FinalizeAdvice = "; if all nodes do, finalize the upgrade: see ringkv's docs/operate/versions.md#hold-the-log-format"
+
 // maxOptionProbes bounds the work of Unavailable for a call with many arguments that look like options.
 const maxOptionProbes = 16
 

@@ -62,7 +62,7 @@ func (r *Router) routeDatabases(dst []Part, c *command.Call) []Part {
 	case len(partitions) == 1:
 		return append(dst, Part{Partition: partitions[0], Call: c})
 	case !r.CrossPartition:
-		c.Fail("ERR SWAPDB is unavailable until every node runs a version that supports it")
+		c.Fail("ERR SWAPDB is unavailable until every node runs a version that supports it" + command.FinalizeAdvice)
 		return dst
 	}
 	c.Args = r.WithPartitionLockKeys(c.Args, partitions)

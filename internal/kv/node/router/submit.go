@@ -127,7 +127,7 @@ func (r *Router) startAlone(v *View, c *command.Call, deadline int64) {
 func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 	if format := c.Spec.NeededFormat(c.Args); format > v.Map.Format() {
 		c.Fail(fmt.Sprintf("ERR %s is unavailable until every node runs a version that supports it (it needs log format %d, and the "+
-			"cluster uses %d)",
+			"cluster uses %d)"+command.FinalizeAdvice,
 			c.Spec.Unavailable(c.Args, v.Map.Format()), format, v.Map.Format()))
 		return
 	}

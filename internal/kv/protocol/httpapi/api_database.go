@@ -9,6 +9,7 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // Clients name a key relative to its database. Internally, this package uses the storage key, which encodes the
@@ -30,7 +31,7 @@ func (s *service) storageKey(database uint32, key []byte) ([]byte, *connect.Erro
 	case !ok:
 		return nil, noCluster()
 	case t.Databases() == 1:
-		return nil, invalid("databases above 0 are unavailable until every node runs a version that supports them")
+		return nil, invalid("databases above 0 are unavailable until every node runs a version that supports them" + command.FinalizeAdvice)
 	}
 	return ring.Whole.AppendStoredKey(nil, int(database), key), nil
 }

@@ -10,6 +10,7 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
 )
@@ -129,7 +130,7 @@ func checkDocumentsFormat(b Backend) *connect.Error {
 		return noCluster()
 	case t.Map.Format() < formats.Documents:
 		return invalid("documents and search are unavailable until every node runs a version that supports them "+
-			"(they need log format %d, and the cluster uses %d)", formats.Documents, t.Map.Format())
+			"(they need log format %d, and the cluster uses %d)"+command.FinalizeAdvice, formats.Documents, t.Map.Format())
 	}
 	return nil
 }

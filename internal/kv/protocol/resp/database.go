@@ -134,7 +134,7 @@ func (c *conn) checkDatabase(database int) (errMsg string) {
 	case c.server.options.Backend.Format() == 0:
 		return command.ErrNoCluster
 	case c.server.options.Backend.Format() < formats.Databases:
-		return "ERR databases above 0 are unavailable until every node runs a version that supports them"
+		return "ERR databases above 0 are unavailable until every node runs a version that supports them" + command.FinalizeAdvice
 	}
 	return ""
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // expectReplies takes pairs of a command and its expected reply, in which spaces stand for CRLF, and runs them in
@@ -77,8 +78,8 @@ func TestDatabaseErrors(t *testing.T) {
 	_, address := startServer(t, oldFormatBackend{newFakeBackend()}, Options{})
 	c := dial(t, address)
 	c.do("SELECT 0", "+OK\r\n")
-	c.do("SELECT 1", "-ERR databases above 0 are unavailable until every node runs a version that supports them\r\n")
-	c.do("MOVE k 1", "-ERR databases above 0 are unavailable until every node runs a version that supports them\r\n")
+	c.do("SELECT 1", "-ERR databases above 0 are unavailable until every node runs a version that supports them"+command.FinalizeAdvice+"\r\n")
+	c.do("MOVE k 1", "-ERR databases above 0 are unavailable until every node runs a version that supports them"+command.FinalizeAdvice+"\r\n")
 	c.do(`GET "`+marked+`"`, refusal)
 	require.Contains(t, c.roundTrip("CONFIG GET databases"), "$1\r\n1\r\n")
 

@@ -55,7 +55,7 @@ func (s *Server) searchUnavailable(spec *command.Spec) string {
 	case format == 0:
 		return command.ErrNoCluster
 	case format < spec.Format || s.options.Indexes == nil:
-		return "ERR '" + spec.FullName + "' is unavailable until every node runs a version that supports it"
+		return "ERR '" + spec.FullName + "' is unavailable until every node runs a version that supports it" + command.FinalizeAdvice
 	case spec.IsWrite() && s.isStandby(): // otherwise the read with which a change begins would be refused
 		return command.ErrStandbyWrite
 	}

@@ -18,8 +18,8 @@ func TestSearchWaitsUntilEveryNodeHasIt(t *testing.T) {
 	c := dial(t, n)
 	for line := range strings.SplitSeq("FT.CREATE i SCHEMA f TAG,FT.ALTER i SCHEMA ADD g TAG,FT.DROPINDEX i,FT.ALIASADD a i,"+
 		"FT.ALIASUPDATE a i,FT.ALIASDEL a,FT.SEARCH i *,FT.AGGREGATE i *,FT.CURSOR READ i 1,FT.CURSOR DEL i 1,FT.INFO i,FT.TAGVALS i f,"+
-		"FT._LIST,FT.CONFIG GET *", ",") {
-		require.Contains(t, c.do(strings.Fields(line)...), "is unavailable until every node runs a version that supports it", line)
+		"FT._LIST,FT.CONFIG GET *,JSON.SET d $ 1", ",") {
+		require.Regexp(t, "is unavailable until every node runs a version that supports it.*finalize", c.do(strings.Fields(line)...), line)
 	}
 	for _, line := range []string{"MODULE LIST", "INFO modules", "HELLO 2", "COMMAND LIST", "ACL CAT"} {
 		require.NotRegexp(t, `\bsearch\b|\bft\.`, c.do(strings.Fields(line)...), line)
