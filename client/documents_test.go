@@ -39,6 +39,11 @@ func TestDocumentErrors(t *testing.T) {
 	require.ErrorIs(t, of(c.PutDocument(ctx, "d", "$.\xff", 1)), client.ErrInvalid)
 	require.ErrorIs(t, of(c.GetIndex(ctx, "none")), client.ErrIndexNotFound)
 	require.ErrorIs(t, of(c.GetIndex(ctx, strings.Repeat("n", 1<<20))), client.ErrInvalid)
+	for _, s := range []client.Search{{Limit: -1}, {Offset: -1}} {
+		_, _, err := c.Search(ctx, "i", s)
+		require.ErrorIs(t, err, client.ErrInvalid)
+		require.ErrorContains(t, err, "is -1")
+	}
 }
 
 func TestIndexIsDescribedAsItWasDefined(t *testing.T) {

@@ -49,6 +49,9 @@ func (h Hit) Decode(into any) error { return decode(h.Key, h.Value, into) }
 // Search returns one page of matches and the number on all pages, or [ErrIndexNotFound]. It sees every write that was acknowledged before
 // the call, and waits for an index that is being built.
 func (c *Client) Search(ctx context.Context, index string, s Search) (hits []Hit, total uint64, err error) {
+	if s.Offset < 0 || s.Limit < 0 {
+		return nil, 0, fmt.Errorf("%w: Offset is %d and Limit is %d: neither may be negative", ErrInvalid, s.Offset, s.Limit)
+	}
 	search := &kvv1.Search{
 		Query: s.Query, Verbatim: s.Verbatim, SortBy: s.SortBy, Descending: s.Descending, Offset: saturated(s.Offset),
 		Fields: s.Fields, KeysOnly: s.KeysOnly, WithScores: s.WithScores,
