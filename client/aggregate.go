@@ -22,7 +22,8 @@ type Aggregation struct {
 // Step is one step of an [Aggregation]. It can use the fields of the index and the results of earlier steps.
 type Step struct{ message *kvv1.Step }
 
-// LoadStep adds a field of the index, a hash field, a JSON path or "__key" to each row, under the name as.
+// LoadStep adds a field of the index, a hash field, a JSON path or "__key" to each row, under the name as. LoadStep("*", "") adds
+// all fields of a hash as strings, or the text of a document as "$".
 func LoadStep(field, as string) Step {
 	return Step{&kvv1.Step{Step: &kvv1.Step_Load_{Load: &kvv1.Step_Load{Field: field, As: as}}}}
 }

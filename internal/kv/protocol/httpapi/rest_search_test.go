@@ -63,6 +63,33 @@ func TestHashesAreFoundAsObjects(t *testing.T) {
 	s.expect(`POST indexes/i/search?db=2 {"fields":["other","zip"]}`, 200, `"value":{"other":2,"zip":"7"}`)
 }
 
+func TestBinaryFieldNamesStayDistinct(t *testing.T) {
+	t.Parallel()
+	s := startCluster(t, 1, 1, 1)[0]
+	s.expect(`PUT indexes/i {"type":"hash","fields":[{"name":"n","type":"numeric"}]}`, 201, "created")
+	s.expect(`PUT elements/h {"type":"hash","elements":[{"nameBase64":"/g==","value":"a"},{"nameBase64":"/Q==","value":"b"},
+		{"name":"base64:/g==","value":"c"}]}`, 200, "added")
+	s.expect(`POST indexes/i/search {}`, 200, `{"base64:/g==":"a","base64:/Q==":"b","base64:YmFzZTY0Oi9nPT0=":"c"}`)
+}
+
+func TestAggregationsLoadWholeValuesAndArrays(t *testing.T) {
+	t.Parallel()
+	s := startCluster(t, 1, 1, 1)[0]
+	s.expect(`PUT indexes/hashes {"type":"hash","fields":[{"name":"name","type":"text"},{"name":"weight","type":"numeric"}]}`, 201, "created")
+	s.expect(`PUT indexes/documents {"fields":[{"name":"n","type":"numeric"}]}`, 201, "created")
+	s.expect(`PUT elements/h {"type":"hash","elements":[{"name":"weight","value":"9"},{"name":"zip","value":"7"}]}`, 200, "added")
+	s.expect(`PUT documents/d {"n":[2,1,3]}`, 201, "etag")
+	for _, c := range []struct{ index, steps, row string }{
+		{"hashes", `{"load":{"field":"*"}}`, `{"weight":"9","zip":"7"}`},
+		{"hashes", `{"load":{"field":"*"}},{"load":{"field":"weight"}}`, `{"weight":9,"zip":"7"}`},
+		{"documents", `{"load":{"field":"*"}}`, `{"$":"{\"n\":[2,1,3]}"}`},
+		{"documents", `{"load":{"field":"n"}}`, `{"n":2}`},
+		{"documents", `{"load":{"field":"$.n","as":"all"}}`, `{"all":"[2,1,3]"}`},
+	} {
+		s.expect("POST indexes/"+c.index+`/aggregate {"steps":[`+c.steps+"]}", 200, `{"rows":[`+c.row+"]}")
+	}
+}
+
 func TestInvalidSearchesSayWhatIsWrong(t *testing.T) {
 	t.Parallel()
 	s := startCluster(t, 1, 1, 1)[0]
@@ -84,6 +111,7 @@ func TestInvalidSearchesSayWhatIsWrong(t *testing.T) {
 		{nearest + `"12345678"}}`, "not an array of 2 numbers"},
 		{nearest + `[1,"2"]}}`, "array of finite numbers"},
 		{`POST indexes/i/aggregate {"steps":[{}]}`, "step 1 is empty"},
+		{`POST indexes/i/aggregate {"steps":[{"load":{"field":"*","as":"all"}}]}`, "step 1 loads all fields"},
 		{`DELETE indexes/i?keys=true`, "use keep or delete"},
 	} {
 		s.expect(c[0], 400, c[1])

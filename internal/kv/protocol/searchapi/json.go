@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"math"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"github.com/ringkv/ringkv/internal/kv/search/aggregate"
@@ -35,9 +36,15 @@ func appendBytes(dst, b []byte) []byte {
 	return append(base64.StdEncoding.AppendEncode(append(dst, `{"base64":"`...), b), `"}`...)
 }
 
-// appendName begins a member of an object.
+// encodedNamePrefix marks a member whose name is in base64.
+const encodedNamePrefix = "base64:"
+
+// appendName begins a member of an object. It encodes a name that is not UTF-8 or that looks encoded, so that names stay distinct.
 func appendName(dst []byte, name string) []byte {
-	return append(document.AppendQuoted(dst, []byte(validText(name))), ':')
+	if !utf8.ValidString(name) || strings.HasPrefix(name, encodedNamePrefix) {
+		name = encodedNamePrefix + base64.StdEncoding.EncodeToString([]byte(name))
+	}
+	return append(document.AppendQuoted(dst, []byte(name)), ':')
 }
 
 // appendList appends an array or an object, depending on the pair of brackets.

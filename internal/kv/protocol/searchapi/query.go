@@ -51,7 +51,14 @@ func AggregateArguments(a *kvv1.Aggregation) ([][]byte, error) {
 	for i, step := range a.GetSteps() {
 		switch s := step.GetStep().(type) {
 		case *kvv1.Step_Load_:
-			args.addList("LOAD", s.Load.GetField(), "AS", cmp.Or(s.Load.GetAs(), s.Load.GetField()))
+			switch field, as := s.Load.GetField(), s.Load.GetAs(); {
+			case field != "*":
+				args.addList("LOAD", field, "AS", cmp.Or(as, field))
+			case as == "":
+				args.add("LOAD", "*")
+			default:
+				return nil, fmt.Errorf(`step %d loads all fields, which keep their names: leave out "as"`, i+1)
+			}
 		case *kvv1.Step_Apply_:
 			args.add("APPLY", s.Apply.GetExpression(), "AS", cmp.Or(s.Apply.GetAs(), s.Apply.GetExpression()))
 		case *kvv1.Step_Filter:
