@@ -89,15 +89,15 @@ func argumentsOf(info infoMap) ([]string, error) {
 	if size := info.text("min_stem_size"); size != "" && size != "4" {
 		return nil, errors.New("ringkv does not support MINSTEMSIZE")
 	}
-	args = append(args, "SCHEMA")
+	var fields [][]string
 	for i := range attributes {
 		field, err := fieldArguments(attributes[i].Elements)
 		if err != nil {
 			return nil, err
 		}
-		args = append(args, field...)
+		fields = append(fields, field)
 	}
-	return args, nil
+	return slices.Concat(args, []string{"SCHEMA"}, schema.JoinFields(fields)), nil
 }
 
 var (
@@ -184,6 +184,15 @@ func isSameIndex(a, b *schema.Definition) bool {
 		same = same && slices.Equal(definitionOf(a.Fields[i]), definitionOf(b.Fields[i]))
 	}
 	return same
+}
+
+// definitionsOf is like definitionOf, for consecutive fields.
+func definitionsOf(fields []*schema.Field) []string {
+	var definitions [][]string
+	for _, f := range fields {
+		definitions = append(definitions, definitionOf(f))
+	}
+	return schema.JoinFields(definitions)
 }
 
 // definitionOf returns the arguments of FT.CREATE for a field, without its tuning. Equivalent fields have the same ones.

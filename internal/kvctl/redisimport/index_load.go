@@ -84,10 +84,7 @@ func (w *indexWriter) update(ctx context.Context, d schema.Declaration) error {
 	case !w.replace:
 		return finalError{errOtherIndex}
 	case same && len(have.Fields) < len(want.Fields):
-		alter := []string{"FT.ALTER", d.Name, "SCHEMA", "ADD"}
-		for _, f := range want.Fields[len(have.Fields):] {
-			alter = append(alter, definitionOf(f)...)
-		}
+		alter := append([]string{"FT.ALTER", d.Name, "SCHEMA", "ADD"}, definitionsOf(want.Fields[len(have.Fields):])...)
 		_, err = w.do(ctx, d.Database, alter...)
 		return err
 	case have.Name == d.Name:

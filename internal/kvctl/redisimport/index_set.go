@@ -107,9 +107,7 @@ func (r *Rules) moveIndex(d schema.Declaration) (schema.Declaration, error) {
 		d.Arguments = append(d.Arguments, counted("STOPWORDS", parsed.OwnStopWords)...)
 	}
 	d.Arguments = append(d.Arguments, "SCORE", fmt.Sprint(parsed.Score), "SCHEMA")
-	for _, f := range parsed.Fields {
-		d.Arguments = append(d.Arguments, definitionOf(f)...)
-	}
+	d.Arguments = append(d.Arguments, definitionsOf(parsed.Fields)...)
 	return d, nil
 }
 
@@ -150,7 +148,7 @@ func (s *indexSet) apply(db int, args [][]byte) bool {
 	case name == "FT.CREATE" && x == nil:
 		s.all = append(s.all, sourceIndex{Declaration: schema.Declaration{Database: db, Name: first, Arguments: rest}})
 	case name == "FT.ALTER" && x != nil && len(rest) > 2 && command.Is(args[2], "SCHEMA") && command.Is(args[3], "ADD"):
-		x.Arguments = slices.Concat(x.Arguments, rest[2:])
+		x.AddFields(rest[2:])
 	case name == "FT.SYNUPDATE" && x != nil:
 		x.refusal = errSynonyms
 	case (name == "FT.DROPINDEX" || name == "FT.DROP") && x != nil:

@@ -183,6 +183,18 @@ func TestLoggedIndexCommandsAreReplayed(t *testing.T) {
 	require.Equal(t, "FT.CREATE x SCHEMA f TAG n NUMERIC\nFT.ALIASADD a x\nSELECT 2\nFT.CREATE z SCHEMA t TEXT\n", schema.Script(f.Indexes...))
 }
 
+func TestFieldsNamedLikeOptionsAreImported(t *testing.T) {
+	info := strings.Replace(tagInfo, "TAG ]", "TEXT ] [ identifier weight type NUMERIC ]", 1)
+	replies := map[string]string{"INFO": "valkey_version:9.0.0", "FT._LIST": " ", "5 FT._LIST": "x", "FT.INFO": info}
+	for _, rules := range []Rules{{}, {Prefixes: map[int]string{5: "five:"}}} {
+		require.Contains(t, schema.Script(findIndexes(t, replies, rules).Indexes...), " NEXT FIELD weight ")
+	}
+	var logged indexSet
+	require.True(t, logged.apply(0, makeArgs("FT.CREATE", "x", "SCHEMA", "f", "TEXT")))
+	require.True(t, logged.apply(0, makeArgs("FT.ALTER", "x", "SCHEMA", "ADD", "weight", "NUMERIC")))
+	require.Equal(t, "FT.CREATE x SCHEMA f TEXT NEXT FIELD weight NUMERIC\n", schema.Script(logged.all[0].Declaration))
+}
+
 func TestScriptOfIndexesKeepsEveryByte(t *testing.T) {
 	want := []schema.Declaration{{Database: 3, Name: "a b", Arguments: []string{"", "\x00\xff\n", `"\'`}, Aliases: []string{"é"}}}
 	got, err := ParseIndexes(schema.Script(want...))

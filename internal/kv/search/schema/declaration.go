@@ -49,6 +49,15 @@ func (d Declaration) Parse() (*Definition, error) {
 	return Parse(d.Database, args)
 }
 
+// AddFields appends the arguments of FT.ALTER that follow SCHEMA ADD. It leaves their validation to Parse.
+func (d *Declaration) AddFields(args []string) {
+	var boundary [][]byte
+	if parsed, err := d.Parse(); err == nil {
+		boundary = parsed.Fields[len(parsed.Fields)-1].boundaryBefore(convertWords[[]byte](args))
+	}
+	d.Arguments = slices.Concat(d.Arguments, convertWords[string](boundary), args)
+}
+
 // String names the index in messages.
 func (d Declaration) String() string {
 	if d.Database == 0 {

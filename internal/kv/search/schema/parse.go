@@ -84,16 +84,24 @@ func (d *Definition) WithFields(args [][]byte) (*Definition, error) {
 }
 
 // JoinFields returns the arguments that follow SCHEMA, given those of each field. It leaves their validation to Parse.
-func JoinFields(fields [][][]byte) (args [][]byte) {
+func JoinFields[Word string | []byte](fields [][]Word) (args []Word) {
 	for i, field := range fields {
 		if i > 0 {
 			previous := &Definition{Kind: store.Hash}
-			previous.parseField(arguments.NewReader(fields[i-1]))
-			args = append(args, previous.Fields[0].boundaryBefore(field)...)
+			previous.parseField(arguments.NewReader(convertWords[[]byte](fields[i-1])))
+			boundary := previous.Fields[0].boundaryBefore(convertWords[[]byte](field))
+			args = append(args, convertWords[Word](boundary)...)
 		}
 		args = append(args, field...)
 	}
 	return args
+}
+
+func convertWords[To, From string | []byte](words []From) (converted []To) {
+	for _, word := range words {
+		converted = append(converted, To(word))
+	}
+	return converted
 }
 
 // fieldBoundary may precede a field, so that an identifier such as weight is not taken for an option of the previous one. Redis has no
