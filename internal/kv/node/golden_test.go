@@ -155,7 +155,8 @@ var goldenDocumentsReads = [][]string{
 func (s *testNode) writeGoldenAPIDocument() {
 	const century = 100 * 365 * 24 * time.Hour
 	write := func(action documents.Action, path, value, once string, o documents.Options) {
-		s.call(documents.WriteArgs(documents.Op{Action: action, Key: []byte("{a}api"), Path: []byte(path), JSON: []byte(value), Options: o}, once))
+		op := documents.Op{Action: action, Key: []byte("{a}api"), Path: []byte(path), JSON: []byte(value), Options: o}
+		s.call(documents.WriteArgs(op, once))
 	}
 	write(documents.Set, "$", `{"l":[1,2,3]}`, "", documents.Options{IfAbsent: true, TTL: century.Milliseconds()})
 	write(documents.Merge, "$", `{"m":true}`, "", documents.Options{IfPresent: true})

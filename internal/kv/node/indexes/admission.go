@@ -109,7 +109,7 @@ func (a *admission) checkLocal(d *schema.Definition, kept [][]byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("OOM the index would need about %s on node %s, which has room for %s: add memory or nodes, or index fewer keys or fields",
+	return fmt.Errorf("OOM the index would need about %s on node %s, which has room for %s: add memory, or index fewer keys or fields",
 		units.Bytes(uint64(needs)), status.Name, units.Bytes(uint64(room)))
 }
 

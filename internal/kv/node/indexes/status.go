@@ -9,8 +9,8 @@ import (
 )
 
 // lacksMemoryProblem names no index, because users who may not list indexes see it too.
-const lacksMemoryProblem = "a search index does not fit in memory, so its queries fail on this node: add memory or nodes, delete keys, or " +
-	"drop the index, which the status command names"
+const lacksMemoryProblem = "a search index does not fit in memory, so its queries fail on this node: add memory or nodes, delete keys, " +
+	"or drop the index, which the status command names"
 
 // AddNodeStatus adds the state of the node's indexes to its status.
 func (s *Service) AddNodeStatus(status *cluster.NodeStatus) {

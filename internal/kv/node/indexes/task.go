@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 )
 
-var errTimeout = errors.New(indexapi.TimeoutMessage)
+var errTimeout = errors.New(indexapi.TimeoutMessage) //nolint:staticcheck // as in Redis
 
 // task is the time and the memory that one node spends on a command.
 type task struct {
