@@ -250,6 +250,20 @@ func TestOrderOfTiesDoesNotDependOnKeyGroups(t *testing.T) {
 	require.Equal(t, results(ring.Spread), results(grouped))
 }
 
+func TestTextParameterMayHaveSeveralWords(t *testing.T) {
+	c := newCluster(t, "i SCHEMA t TEXT")
+	c.write("hset", "divided", "t", "a red e-bike")
+	c.write("hset", "joined", "t", `blue e\-bike`)
+	c.settle()
+	for _, row := range [][3]string{
+		{"$p", "the Bikes, red!", "1 divided"}, {"@t:($p)", "e-bike", "2 divided joined"}, {"$p", `e\-bike`, "1 joined"},
+		{"$p*", "red bi", "1 divided"}, {"%$p%", "rad bake", "1 divided"}, {"$p", "red | blue", "0"}, {"red $p", "?!", "0"},
+	} {
+		found := c.search(row[0], "NOCONTENT", "SORTBY", "t", "PARAMS", "2", "p", row[1], "DIALECT", "2")
+		require.Equal(t, row[2], strings.Join(found, " "), row)
+	}
+}
+
 func TestMergeRefusesTruncatedParts(t *testing.T) {
 	c := numbered(t, 1)
 	for _, job := range []*execute.Job{c.job(execute.Search, "*"), c.job(execute.Aggregate, "*", "LOAD", "1", "n"), c.job(execute.Summarize)} {

@@ -233,8 +233,10 @@ func (p *parser) parseWord() Node {
 	for p.acceptAdjacent('%') {
 		w.Edits++
 	}
+	var parameter []byte
 	if w.AnyStart = w.Edits == 0 && p.acceptAdjacent('*'); p.seesParameter() {
-		w.Text = text.AppendUnescaped(nil, p.parameter())
+		parameter = p.parameter()
+		w.Text = text.AppendUnescaped(nil, parameter)
 	} else if w.Text = p.word(); len(w.Text) == 0 {
 		p.syntaxError("expected a word")
 	}
@@ -244,6 +246,33 @@ func (p *parser) parseWord() Node {
 			p.syntaxError("a fuzzy word has one to three % on each side")
 		}
 	}
+	if text.WordEnd(parameter) < len(parameter) { // as a whole, it matches only a text with escapes
+		parts := p.wordsOf(parameter, w)
+		alternatives := appendNode(appendNode(nil, p.completeWord(w)), parts)
+		return combine(alternatives, &Or{Children: alternatives})
+	}
+	return p.completeWord(w)
+}
+
+// wordsOf returns the condition that all words of a parameter match, with the wildcards or the edits of whole.
+func (p *parser) wordsOf(parameter []byte, whole *Word) Node {
+	var words []*Word
+	for word := range text.Words(parameter) {
+		if p.countClause(); p.err != nil {
+			return nil
+		}
+		words = append(words, &Word{Pattern: Pattern{Text: slices.Clone(word)}, Edits: whole.Edits})
+	}
+	var children []Node
+	for i, w := range words {
+		w.AnyStart, w.AnyEnd = whole.AnyStart && i == 0, whole.AnyEnd && i == len(words)-1
+		children = appendNode(children, p.completeWord(w))
+	}
+	return combine(children, &And{Children: children, Proximity: p.Proximity})
+}
+
+// completeWord applies the stop words and stemming.
+func (p *parser) completeWord(w *Word) Node {
 	if w.Edits > 0 || w.AnyStart || w.AnyEnd {
 		return p.addWord(w)
 	}
