@@ -21,9 +21,10 @@ type request struct {
 	tag         []byte
 	isConfirmed bool
 	onStandby   bool
-	// wantsStatistics asks for Job.Statistics instead of Job.Run, which gets statistics.
+	// wantsStatistics asks for Job.Statistics instead of Job.Run, which gets statistics and loading.
 	wantsStatistics bool
 	statistics      []byte
+	loading         execute.Loading
 	// The layout, the number of its changes and the slots of each partition are what the sender has assumed.
 	layout        ring.Layout
 	layoutChanges int
@@ -45,6 +46,8 @@ func (q *request) encode() [][]byte {
 	w.Bool(q.onStandby)
 	w.Bool(q.wantsStatistics)
 	w.Bytes(q.statistics)
+	w.Int(q.loading.MaxBytes)
+	w.List(q.loading.Keys)
 	w.String(string(q.layout))
 	w.Int(q.layoutChanges)
 	w.Int(len(q.partitions))
@@ -63,7 +66,8 @@ func decodeRequest(args [][]byte) (*request, bool) {
 	r := wire.NewReader(args[1])
 	q := &request{
 		kind: execute.Kind(r.Int()), definition: r.Bytes(), tag: r.Bytes(), isConfirmed: r.Bool(), onStandby: r.Bool(),
-		wantsStatistics: r.Bool(), statistics: r.Bytes(), layout: ring.Layout(r.Bytes()), layoutChanges: r.Int(), args: args[2:],
+		wantsStatistics: r.Bool(), statistics: r.Bytes(), loading: execute.Loading{MaxBytes: r.Int(), Keys: r.List()},
+		layout: ring.Layout(r.Bytes()), layoutChanges: r.Int(), args: args[2:],
 	}
 	for range r.Count() {
 		q.partitions = append(q.partitions, share{uint32(r.Int()), ring.Range{First: r.Int(), End: r.Int()}})

@@ -88,24 +88,37 @@ func (r *round) attempt(t *task) (*indexapi.Answer, error) {
 		onStandby: r.caller.OnStandby, layout: v.Keys.Databases, layoutChanges: v.Layout.Count, args: r.args,
 		partitions: sharesOf(v, r.caller.Database),
 	}
-	var parts [][]byte
 	if q.wantsStatistics = job.NeedsStatistics() && len(q.partitions) > 1; q.wantsStatistics {
+		var parts [][]byte
 		if parts, err = r.run(t, v, q, job); err == nil {
 			q.statistics, err = job.MergeStatistics(parts)
 		}
 		q.wantsStatistics, q.isConfirmed = false, true // by the home, which was among the partitions
 	}
-	if err == nil {
-		parts, err = r.run(t, v, q, job)
+	if err != nil {
+		return nil, err
 	}
+	q.loading = job.FirstLoading(len(q.partitions))
+	result, err := r.merge(t, v, q, job)
+	for err == nil && result.Unloaded != nil {
+		q.loading, q.isConfirmed, t.held = q.loading.Next(result.Unloaded), true, 0
+		if err = t.check(); err == nil {
+			result, err = r.merge(t, v, q, job)
+		}
+	}
+	return &indexapi.Answer{Job: job, Result: result}, err
+}
+
+// merge runs a request in all partitions, and merges their parts.
+func (r *round) merge(t *task, v *router.View, q request, job *execute.Job) (*execute.Result, error) {
+	parts, err := r.run(t, v, q, job)
 	if err == nil {
 		err = t.hold(2 * t.held) // for the result, and the reply
 	}
 	if err != nil {
 		return nil, err
 	}
-	result, err := job.Merge(parts, max(r.config.Budget.Available()/3, t.held, reserveStep))
-	return &indexapi.Answer{Job: job, Result: result}, err
+	return job.Merge(parts, max(r.config.Budget.Available()/3, t.held, reserveStep))
 }
 
 // sharesOf returns the partitions that have the keys of a database.

@@ -3,6 +3,7 @@ package indexes_test
 import (
 	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -66,6 +67,16 @@ func TestQueryOnAnotherNodeEndsWithItsClient(t *testing.T) {
 		leave(c)
 		fixture.WaitFor(t, "the query to be canceled", func() bool { return other.PeerQueries() == 0 })
 	}
+}
+
+func TestPageOfLargeDocumentsComesFromAllNodes(t *testing.T) {
+	_, clients := start(t, spread)
+	c, body := clients[0], strings.Repeat("x", 1<<20)
+	for i := range 12 {
+		c.expect("2", fmt.Sprintf("HSET doc:%d n %d body %s", i, i, body))
+	}
+	reply := c.do(createIndex, "FT.SEARCH i * SORTBY n DESC LIMIT 8 3 RETURN 1 body")
+	require.Equal(t, "[12 doc:3 [body …] doc:2 [body …] doc:1 [body …]]", strings.ReplaceAll(reply, body, "…"))
 }
 
 func TestDropDeletesMoreThanAPageOfDocuments(t *testing.T) {

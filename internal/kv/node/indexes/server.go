@@ -197,7 +197,7 @@ func (s *server) run(t *task, q *request, job *execute.Job, to *target) (part []
 		if q.wantsStatistics {
 			part, err = job.Statistics(v)
 		} else {
-			part, err = job.Run(v, q.statistics)
+			part, err = job.Run(v, q.statistics, q.loading)
 		}
 		return err
 	})

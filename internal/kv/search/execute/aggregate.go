@@ -53,16 +53,18 @@ func (p *pipeline) add(rows []row) error {
 
 // aggregate returns what the first stage makes of the partition's matches.
 func (r *run) aggregate() ([]byte, error) {
-	p, scratch := newPipeline(r.Request), wire.Writer{}
+	p, held := newPipeline(r.Request), 0
+	content := contents{onGrowth: func(size int) error { return r.view.Hold(held + size) }}
 	err := inBatches(r.matches.All(), func(batch []row) error {
-		scratch.Buf = scratch.Buf[:0]
-		if err := r.fill(batch, &scratch); err != nil {
+		content.chunk.Buf, content.size = content.chunk.Buf[:0], 0
+		if err := r.fill(batch, &content); err != nil {
 			return err
 		}
 		if err := p.add(batch); err != nil {
 			return err
 		}
-		return r.view.Hold(2*int(p.Size()) + len(scratch.Buf)) // with its encoding
+		held = 2 * int(p.Size()) // with its encoding
+		return r.view.Hold(held + content.size)
 	})
 	if err != nil {
 		return nil, err

@@ -32,6 +32,8 @@ type cluster struct {
 	// onInterrupt, if it is set, runs between the parts of a query.
 	onInterrupt func() error
 	reserve     func(bytes int64) error
+	// onRound, if it is set, runs before parts are merged.
+	onRound func(parts [][]byte)
 }
 
 type partition struct {
@@ -155,11 +157,20 @@ func (c *cluster) run(job *execute.Job) (*execute.Result, error) {
 			return nil, err
 		}
 	}
-	parts, err := c.collect(func(v *index.View) ([]byte, error) { return job.Run(v, statistics) })
-	if err != nil {
-		return nil, err
+	for loading := job.FirstLoading(len(c.partitions)); ; {
+		parts, err := c.collect(func(v *index.View) ([]byte, error) { return job.Run(v, statistics, loading) })
+		if err != nil {
+			return nil, err
+		}
+		if c.onRound != nil {
+			c.onRound(parts)
+		}
+		result, err := job.Merge(parts, 1<<30)
+		if err != nil || result.Unloaded == nil {
+			return result, err
+		}
+		loading = loading.Next(result.Unloaded)
 	}
-	return job.Merge(parts, 1<<30)
 }
 
 func (c *cluster) collect(run func(*index.View) ([]byte, error)) ([][]byte, error) {

@@ -46,10 +46,11 @@ type row struct {
 	order    []byte
 	hasOrder bool
 	// content has a value for each of Request.Outputs, and then the names and values of Request.OutputsAll.
-	content []byte
+	content  []byte
+	isLoaded bool
 }
 
-// batchRows is the number of rows that are loaded before their memory is accounted for.
+// batchRows is the number of rows that are loaded together.
 const batchRows = 32
 
 // inBatches calls f with the rows of some hits at a time. It reuses the slice.
@@ -84,12 +85,30 @@ func (r *run) isKnown(o query.Output) bool {
 
 func (r *run) isNearest(d *query.Distance) bool { return r.Nearest != nil && d == r.Nearest.Distance }
 
-// fill sets the content of rows. It appends that to w.
-func (r *run) fill(rows []row, w *wire.Writer) error {
+// contents holds the content of rows.
+type contents struct {
+	chunk wire.Writer
+	size  int
+	// onGrowth is called with the size after each row and within long ones, and ends the work with an error.
+	onGrowth func(size int) error
+}
+
+// chunkBytes is the size from which the next row starts a new chunk, so that no growing buffer copies large rows.
+const chunkBytes = 32 << 10
+
+// fill sets the content of rows, and adds it to c.
+func (r *run) fill(rows []row, c *contents) error {
 	write := func(i int, rec *record.Record) error {
-		from := len(w.Buf)
+		w := &c.chunk
+		if len(w.Buf) >= chunkBytes {
+			w.Buf = nil
+		}
+		from, others := len(w.Buf), c.size-len(rows[i].content) // a row may be loaded again
 		for n := range r.Outputs {
 			v, err := r.value(&r.Outputs[n], &rows[i], rec)
+			if err == nil && len(w.Buf) >= chunkBytes {
+				err = c.onGrowth(others + len(w.Buf) - from)
+			}
 			if err != nil {
 				return err
 			}
@@ -101,8 +120,8 @@ func (r *run) fill(rows []row, w *wire.Writer) error {
 				w.Bytes(value)
 			})
 		}
-		rows[i].content = w.Buf[from:]
-		return nil
+		rows[i].content, c.size = w.Buf[from:], others+len(w.Buf)-from
+		return c.onGrowth(c.size)
 	}
 	if r.OutputsAll || slices.ContainsFunc(r.Outputs, func(o query.Output) bool { return !r.isKnown(o) }) {
 		return r.view.Load(keysOf(rows), write)

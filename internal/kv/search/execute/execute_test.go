@@ -264,10 +264,36 @@ func TestTextParameterMayHaveSeveralWords(t *testing.T) {
 	}
 }
 
+func TestOnlyThePageOfLargeDocumentsIsLoaded(t *testing.T) {
+	const size = 1 << 20
+	c, body := newCluster(t, "i SCHEMA n NUMERIC"), strings.Repeat("x", size)
+	c.split(c.partitions[0])
+	for i := range 16 {
+		c.write("hset", "k"+strconv.Itoa(i), "n", strconv.Itoa(i), "body", body)
+	}
+	c.settle()
+	c.spill(c.partitions[0])
+	page := func(afterFirstRound func()) (found string, loaded []int) {
+		c.onRound = func(parts [][]byte) {
+			if loaded = append(loaded, (len(parts[0])+len(parts[1]))/size); len(loaded) == 1 {
+				afterFirstRound()
+			}
+		}
+		lines := c.search("*", "SORTBY", "n", "RETURN", "2", "n", "body", "LIMIT", "3", "2")
+		return strings.ReplaceAll(strings.Join(lines, ", "), body, "…"), loaded
+	}
+	found, loaded := page(func() {})
+	require.Equal(t, "16, k3 n=3 body=…, k4 n=4 body=…", found)
+	require.Equal(t, []int{0, 2}, loaded)
+
+	found, _ = page(func() { c.write("hset", "k4", "n", "99") })
+	require.Equal(t, "16, k3 n=3 body=…, k5 n=5 body=…", found)
+}
+
 func TestMergeRefusesTruncatedParts(t *testing.T) {
 	c := numbered(t, 1)
 	for _, job := range []*execute.Job{c.job(execute.Search, "*"), c.job(execute.Aggregate, "*", "LOAD", "1", "n"), c.job(execute.Summarize)} {
-		parts, err := c.collect(func(v *index.View) ([]byte, error) { return job.Run(v, nil) })
+		parts, err := c.collect(func(v *index.View) ([]byte, error) { return job.Run(v, nil, execute.Loading{}) })
 		require.NoError(t, err)
 		for n := 2; n < len(parts[0]); n++ {
 			_, err := job.Merge([][]byte{parts[0][:n]}, 1<<20)

@@ -78,6 +78,8 @@ type Result struct {
 	Rows      []Row
 	Summary   index.Summary
 	Tags      []string
+	// Unloaded, if it is set, has the stored keys of a page that lacks content. The other fields are then empty; see Loading.Next.
+	Unloaded [][]byte
 	// TypedRows replaces Rows for TypedAggregate.
 	TypedRows [][]aggregate.Field
 }
@@ -133,7 +135,7 @@ func (j *Job) decodeStatistics(encoded []byte) (*index.Statistics, error) {
 
 // Run returns a partition's encoded part of the result. statistics is the result of MergeStatistics. It is empty if the job needs none, or
 // the partition is the only one.
-func (j *Job) Run(v *index.View, statistics []byte) ([]byte, error) {
+func (j *Job) Run(v *index.View, statistics []byte, l Loading) ([]byte, error) {
 	w := wire.Writer{}
 	switch j.Kind {
 	case Summarize:
@@ -160,7 +162,7 @@ func (j *Job) Run(v *index.View, statistics []byte) ([]byte, error) {
 	if j.Kind == Aggregate && r.Nearest == nil {
 		return r.aggregate()
 	}
-	return r.search()
+	return r.search(l)
 }
 
 // Merge returns the result from the parts of all partitions. An aggregation may hold up to maxBytes.

@@ -28,28 +28,27 @@ type Field struct{ Name, Value []byte }
 const rowOverhead = 128
 
 // search returns the number of matches, and every row that may be in the result.
-func (r *run) search() ([]byte, error) {
+func (r *run) search(l Loading) ([]byte, error) {
 	rows, total, err := r.selectRows()
 	if err != nil {
 		return nil, err
 	}
-	part, scratch := wire.Writer{}, wire.Writer{}
-	part.Int(total)
-	for batch := range slices.Chunk(rows, batchRows) {
-		scratch.Buf = scratch.Buf[:0]
-		if err := r.fill(batch, &scratch); err != nil {
-			return nil, err
-		}
-		if err := r.view.Hold(len(rows)*rowOverhead + len(part.Buf) + 2*len(scratch.Buf)); err != nil {
-			return nil, err
-		}
-		part.Buf = slices.Grow(part.Buf, len(scratch.Buf)+len(batch)*rowOverhead/2)
-		for i := range batch {
-			batch[i].writeTo(&part)
-		}
+	loaded, size, err := r.load(rows, l)
+	if err != nil {
+		return nil, err
 	}
-	if !r.NoContent && len(rows) > 0 {
-		r.view.RecordUses(keysOf(rows))
+	const rowHeadBytes = 32
+	for i := range rows {
+		size += rowHeadBytes + len(rows[i].Key) + len(rows[i].order)
+	}
+	part := wire.Writer{Buf: make([]byte, 0, size)}
+	part.Int(total)
+	for i := range rows {
+		rows[i].isLoaded = i < len(loaded)
+		rows[i].writeTo(&part)
+	}
+	if !r.NoContent && len(loaded) > 0 {
+		r.view.RecordUses(keysOf(loaded))
 	}
 	return part.Buf, nil
 }
@@ -162,7 +161,9 @@ func (r *row) writeTo(w *wire.Writer) {
 	} else {
 		writeValue(w, record.Value{})
 	}
-	w.Bytes(r.content)
+	if w.Bool(r.isLoaded); r.isLoaded {
+		w.Bytes(r.content)
+	}
 }
 
 // readRows returns the rows of all parts and the number of matches. Of a search for the nearest, it keeps only those.
@@ -171,7 +172,11 @@ func (j *Job) readRows(parts [][]byte) (rows []row, total int, err error) {
 		r := wire.NewReader(part)
 		for total += r.Int(); r.More(); {
 			hit, order := index.Hit{Key: r.Bytes(), Score: r.Float(), Distance: r.Float()}, readValue(r)
-			rows = append(rows, row{Hit: hit, order: order.Text, hasOrder: order.Kind != record.Missing, content: r.Bytes()})
+			next := row{Hit: hit, order: order.Text, hasOrder: order.Kind != record.Missing, isLoaded: r.Bool()}
+			if next.isLoaded {
+				next.content = r.Bytes()
+			}
+			rows = append(rows, next)
 		}
 		if !r.IsDone() {
 			return nil, 0, errMalformed
@@ -192,6 +197,9 @@ func (j *Job) mergeSearch(parts [][]byte) (*Result, error) {
 	request := j.Request
 	slices.SortFunc(rows, orderOf(request))
 	rows = rows[min(len(rows), request.Offset):min(len(rows), request.Offset+request.Limit)]
+	if slices.ContainsFunc(rows, func(r row) bool { return !r.isLoaded }) {
+		return &Result{Unloaded: keysOf(rows)}, nil
+	}
 	result := &Result{Total: total, Documents: make([]Document, len(rows))}
 	for i, row := range rows {
 		d, r := &result.Documents[i], wire.NewReader(row.content)
