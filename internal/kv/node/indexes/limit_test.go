@@ -2,6 +2,7 @@ package indexes_test
 
 import (
 	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -145,4 +146,23 @@ func TestFullCacheMakesRoomForAnIndex(t *testing.T) {
 	requireAllFound()
 	require.Equal(t, 1000, c.writeTags(4000, 5000))
 	requireAllFound()
+}
+
+func TestSpillingDoesNotHideAnIndexFromTheLimit(t *testing.T) {
+	nodes, clients := start(t, nodetest.Options{Configure: func(n *nodetest.Node) {
+		limited.Configure(n)
+		n.Options.Tiering = true
+	}})
+	c, value := clients[0], strings.Repeat("x", 32<<10)
+	c.expect("[0]", createTags, countAll)
+	require.Equal(t, 2400, c.writeTags(0, 2400))
+	for i := range 100 {
+		c.expect("OK", fmt.Sprintf("SET other:%d %s", i, value))
+		for range 100 { // the spiller reports to the ledger between the writes
+			status, err := nodes[0].Node.Status(t.Context())
+			require.NoError(t, err)
+			require.Greater(t, status.MemoryUsed, uint64(2400_000))
+			runtime.Gosched()
+		}
+	}
 }

@@ -231,7 +231,7 @@ func isQuarantined(r *replica.Replica) bool { return r.Status().State == cluster
 func (s *Service) install(t target) {
 	t.state.Update(func(st *store.Store) {
 		if st.Tiering.Install(&s.transfer); t.replica.State() == t.state {
-			u := st.Usage()
+			u := t.state.Derived.AddTo(st.Usage())
 			s.config.Ledger.Resize(capacity.Replica{Partition: t.replica.Partition(), Data: u.Data, Cold: u.Cold, Live: u.Live}, u.Garbage)
 		}
 	})

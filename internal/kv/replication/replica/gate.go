@@ -129,8 +129,7 @@ func (r *Replica) reportUsage() {
 	}
 	var u store.Usage
 	r.State().View(func(st *store.Store) { u, m.hasDeleted = st.Usage(), st.HasGarbageTrees() })
-	derived := &r.State().Derived
-	m.live, u.Live, u.Garbage = u.Live, u.Live+derived.Live.Load(), u.Garbage+derived.Garbage.Load()
+	m.live, u = u.Live, r.State().Derived.AddTo(u)
 	size := capacity.Replica{
 		Partition: r.partition, Data: u.Data, Cold: u.Cold, Live: u.Live, Leader: r.isServing(),
 		Member: r.state == cluster.ReplicaRunning || r.state == cluster.ReplicaEmpty,

@@ -19,6 +19,12 @@ type Subscriber func(st *store.Store, events []store.Event)
 // anything that decides how an entry applies.
 type DerivedMemory struct{ Live, Garbage atomic.Int64 }
 
+// AddTo returns a store's usage with the derived memory.
+func (d *DerivedMemory) AddTo(u store.Usage) store.Usage {
+	u.Live, u.Garbage = u.Live+d.Live.Load(), u.Garbage+d.Garbage.Load()
+	return u
+}
+
 type subscription struct {
 	Subscriber
 	queue *store.EventQueue
