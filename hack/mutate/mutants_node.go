@@ -189,7 +189,7 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "repeat an idempotent write", breaks: "a write with an idempotency key is executed only once",
-		file: "internal/kv/commands/operations/idempotency.go", in: "func deduplicate(",
+		file: "internal/kv/commands/operations/idempotency.go", in: "func Deduplicate(",
 		old: "; found {", new: "; found && false {",
 		killers: []killer{{operationTests, "TestIdempotentWriteExecutesOnce"}},
 	},
@@ -213,7 +213,7 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "accept a reused idempotency key", breaks: "an idempotency key is rejected if it comes with a different write",
-		file: "internal/kv/commands/operations/idempotency.go", in: "func deduplicate(",
+		file: "internal/kv/commands/operations/idempotency.go", in: "func Deduplicate(",
 		old: "if before != wantFingerprint {", new: "if before != wantFingerprint && false {",
 		killers: []killer{{operationTests, "TestReusedIdempotencyKeyIsRejected"}},
 	},
