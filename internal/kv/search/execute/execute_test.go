@@ -167,6 +167,25 @@ func TestBuildLeavesColdValuesOnTheVolume(t *testing.T) {
 	require.Zero(t, c.volume.BlockingReads.Load(), "the disk was read under the store's lock")
 }
 
+func TestBuildLeavesNoKeysToTheFirstQuery(t *testing.T) {
+	c := newCluster(t, "i SCHEMA n NUMERIC")
+	for i := range 100 {
+		c.write("hset", "k"+strconv.Itoa(i), "n", "1", "padding", strings.Repeat("x", 100))
+	}
+	p := c.partitions[0]
+	c.spill(p)
+	c.createIndex(p, nil)
+	c.step(p)
+	require.NoError(t, p.index.Step(false))
+	require.Zero(t, c.volume.Reads.Load(), "the build has continued without memory")
+	for p.index.Progress() < 1 {
+		c.step(p)
+	}
+	reads := c.volume.Reads.Load()
+	require.Equal(t, []string{"100"}, c.search("*", "LIMIT", "0", "0"))
+	require.Equal(t, reads, c.volume.Reads.Load())
+}
+
 func TestErrorEndsAJobWithoutAPartialResult(t *testing.T) {
 	errStop := errors.New("stop")
 	for _, job := range [][]string{{"search", "*"}, {"search", "*", "SORTBY", "parity"}, {"aggregate", "*", "LOAD", "1", "n"}} {

@@ -19,7 +19,7 @@ type longEntry struct {
 	segment func() *segment
 }
 
-// expectedSize is a generous guess at what a long entry takes in a segment, so that writes cannot outrun the memory limit.
+// expectedSize is a generous guess at what an entry takes in a segment, so that writes cannot outrun the memory limit.
 func expectedSize(entry []byte) int { return 2 * len(entry) }
 
 // backlog holds the long entries that are not among the segments of an index yet. The zero value is empty.

@@ -52,8 +52,8 @@ type Index struct {
 
 // scan is the progress of adding the keys that no event has announced.
 type scan struct {
-	hasBegun, isDone bool // before it has begun, events do not matter
-	cursor           uint64
+	hasBegun, isDone bool   // before it has begun, events do not matter
+	cursor           uint64 // store.CursorEnd while only pending keys are left
 	// slots, unless it is empty, restricts the scan to the keys that a merge has added.
 	slots ring.Range
 	// inherited is set after a split. The entries are then pruned first, and the scan skips the keys that have not changed.
@@ -169,7 +169,7 @@ func (x *Index) Progress() float64 {
 	if x.scan.isDone {
 		return 1
 	}
-	return float64(x.scan.cursor) / store.CursorEnd
+	return min(float64(x.scan.cursor)/store.CursorEnd, 0.99)
 }
 
 // Suspend frees the index. It ignores events until a Step starts to build it again.

@@ -22,7 +22,7 @@ func (x *Index) Step(mayScan bool) error {
 	}
 	x.mergeSome()
 	before := x.backlogSize()
-	isSettled, err := x.addPending()
+	isSettled, err := x.addPending(mayScan)
 	if isSettled && mayScan {
 		x.config.Source.View(x.scanSome)
 	}
@@ -75,9 +75,12 @@ func (x *Index) mergeSome() {
 	}
 }
 
-// addPending indexes some of the pending keys, and reports whether it has tried all.
-func (x *Index) addPending() (isSettled bool, err error) {
-	x.mu.Lock()
+// addPending indexes some of the pending keys, and reports whether it has tried all. During a scan, it counts as a part of that.
+func (x *Index) addPending(mayScan bool) (isSettled bool, err error) {
+	if x.mu.Lock(); x.isScanning() && !mayScan {
+		x.mu.Unlock()
+		return false, nil
+	}
 	var keys []string
 	for ; len(x.queue) > 0 && len(keys) < fetchKeys; x.queue = x.queue[1:] {
 		if key := x.queue[0]; x.pending[key] && !slices.Contains(keys, key) {
@@ -123,7 +126,7 @@ func (x *Index) scanSome(st *store.Store) {
 	if x.scan.inherited.isPruning() { // a split has come first
 		return
 	}
-	if x.scan.hasBegun = !x.isClosed; x.isScanning() && st.Database(d.Database).Keys == 0 {
+	if x.scan.hasBegun = !x.isClosed; x.isScanning() && (st.Database(d.Database).Keys == 0 || x.scan.cursor == store.CursorEnd) {
 		x.scan.isDone = true
 	}
 	for keys, bytes := 0, 0; x.isScanning() && keys < scanKeys && bytes < scanBytes; keys++ {
@@ -137,6 +140,9 @@ func (x *Index) scanSome(st *store.Store) {
 			}
 			return true
 		})
-		x.scan.isDone = x.scan.cursor == 0
+		if x.scan.cursor == 0 { // with pending keys, every query would have to index those itself
+			x.scan.cursor, x.scan.isDone = store.CursorEnd, len(x.pending) == 0
+			return
+		}
 	}
 }

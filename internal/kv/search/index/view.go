@@ -196,6 +196,7 @@ func (v *View) settle() error {
 		}
 		if entry := e.extract(st, v.unsettled[i], it, v.Now); !st.Tiering.Missed() {
 			es.put(v.unsettled[i], entry)
+			return v.grow(expectedSize(entry))
 		}
 		return nil
 	})
