@@ -2,6 +2,7 @@ package ft
 
 import (
 	"math"
+	"slices"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -21,6 +22,7 @@ func (s *Session) query(kind execute.Kind, args [][]byte, reply func(*indexapi.A
 // Search is FT.SEARCH index query [option ...].
 func Search(s *Session, args [][]byte, r *command.Reply) error {
 	return s.query(execute.Search, args, func(a *indexapi.Answer) {
+		r.Buf = slices.Grow(r.Buf, replySize(a.Documents))
 		parts := 1
 		if a.Request.WithScores {
 			parts++
@@ -43,6 +45,18 @@ func Search(s *Session, args [][]byte, r *command.Reply) error {
 			addDocument(r, a, &a.Documents[i], func(string) {})
 		}
 	})
+}
+
+// replySize estimates the size of a search's reply. A buffer that grew step by step would leave several times that as garbage.
+func replySize(documents []execute.Document) (size int) {
+	const perDocument, perField = 96, 24
+	for _, d := range documents {
+		size += perDocument + len(d.Key)
+		for _, f := range d.Fields {
+			size += perField + len(f.Name) + len(f.Value)
+		}
+	}
+	return size
 }
 
 // addDocument adds the parts of a document, each after a call of label with its name in RESP3.

@@ -3,6 +3,7 @@ package document
 import (
 	"bytes"
 	"math"
+	"slices"
 )
 
 // Pieces holds the pieces of a large document.
@@ -96,6 +97,7 @@ func (t *Text) eachPartOfPieces(from, to int, f func(part []byte)) {
 }
 
 func (t *Text) appendRange(dst []byte, from, to int) []byte {
+	dst = slices.Grow(dst, max(to-from, 0))
 	t.eachPart(from, to, func(part []byte) { dst = append(dst, part...) })
 	return dst
 }
