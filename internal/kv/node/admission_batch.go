@@ -124,7 +124,7 @@ func (b *batchAdmission) isLimited(c *command.Call) bool {
 
 // meteredGrowth returns the part of a call's demand that also counts toward the growth limit, which must therefore include it.
 func (b *batchAdmission) meteredGrowth(c *command.Call, d capacity.Demand) int64 {
-	if d.Growth > 0 && b.isLimited(c) && c.Spec.MayMultiply(c.Args) {
+	if d.Growth > 0 && b.isLimited(c) && c.Spec.IsMetered(c.Args) {
 		return d.Growth
 	}
 	return 0
@@ -287,8 +287,8 @@ func (b *batchAdmission) reserve(req *replica.Request) (v capacity.Verdict, limi
 func (b *batchAdmission) limitDeferred(req *replica.Request, d *capacity.Demand) command.GrowthLimit {
 	free := b.ledger.GrowthCapacity(b.now, b.partition)
 	most, estimated := scripts.MaxGrowth(free.WithEviction), b.meteredGrowth(req.Call, *d)
-	multiplies := req.Call.Spec.MayMultiply(req.Call.Args)
-	if multiplies { // unlike a script, it gets nothing beyond the free space
+	metered := req.Call.Spec.IsMetered(req.Call.Args)
+	if metered { // unlike a script, it gets nothing beyond the free space
 		most = min(most, max((free.WithEviction-estimated)/2, noGrowth.Bytes))
 	}
 	d.Allowance = most
@@ -304,7 +304,7 @@ func (b *batchAdmission) limitDeferred(req *replica.Request, d *capacity.Demand)
 	if free.Scarcest == capacity.Storage {
 		cause = "DISKFULL a volume is almost full."
 	}
-	if multiplies {
+	if metered {
 		return command.GrowthLimit{Bytes: estimated + most, Refusal: cause}
 	}
 	return command.GrowthLimit{Bytes: most, Refusal: scripts.GrowthRefusal(cause, most)}

@@ -142,4 +142,6 @@ const (
 	Documents = 7
 	// BloomFilters adds Bloom filters, in scripts too.
 	BloomFilters = 7
+	// MeteredCopies applies the growth limit to commands such as COPY that follow a script in a transaction.
+	MeteredCopies = 7
 )

@@ -28,7 +28,7 @@ func (c *Call) Growth(st *store.Store) (sum int64) {
 		growth := allocated.growth(st, s, args)
 		switch {
 		case s.Allocation != nil:
-		case s.copiesData():
+		case s.CopiesData():
 			target, _ := s.Length(st, args)
 			s.AnyKey(args, func(key []byte) bool {
 				if !bytes.Equal(key, target) {
@@ -80,13 +80,14 @@ func (a *allocations) growth(st *store.Store, s *Spec, args [][]byte) int64 {
 // add to those keys.
 func (c *Call) CopiesData() (copies bool) {
 	if c.Spec.Program == nil {
-		return c.Spec.copiesData()
+		return c.Spec.CopiesData()
 	}
-	c.Spec.forEachCommand(c.Args, func(s *Spec, _ [][]byte) { copies = copies || s.copiesData() })
+	c.Spec.forEachCommand(c.Args, func(s *Spec, _ [][]byte) { copies = copies || s.CopiesData() })
 	return copies
 }
 
-func (s *Spec) copiesData() bool { return s.Length != nil && len(s.KeySpecs) > 1 }
+// CopiesData is like Call.CopiesData for a single command.
+func (s *Spec) CopiesData() bool { return s.Length != nil && len(s.KeySpecs) > 1 }
 
 // MayGrow reports whether Growth can be nonzero for the call.
 func (c *Call) MayGrow() bool {

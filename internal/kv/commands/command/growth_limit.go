@@ -10,7 +10,7 @@ import (
 // A script that exceeds the limit is rolled back and deferred: it has no effect and no reply, and the leader proposes it again
 // with a higher limit. A transaction that contains the script is deferred as a whole.
 //
-// The same holds for a write that multiplies its arguments (Spec.Multiplies). If it cannot get enough, its whole transaction fails.
+// The same holds for other writes whose growth is unknown (Spec.IsMetered). If one cannot get enough, its whole transaction fails.
 //
 // The limit follows the request IDs of a batch:
 //
@@ -74,7 +74,7 @@ type growthAccount struct {
 	refusal string // cleared after the first command with a script
 	// enforced is set while a command runs that the limit applies to, and deferred once it has exceeded the limit.
 	enforced, deferred bool
-	// metered is set while a call runs that MayMultiply, and stopped once one of its commands has not fitted.
+	// metered is set while a call runs that IsMetered, and stopped once one of its commands has not fitted.
 	metered, stopped bool
 }
 
@@ -132,6 +132,20 @@ func (s *Spec) MayMultiply(args [][]byte) bool {
 	return found
 }
 
+// IsMetered reports whether all commands of a deferrable call count toward the GrowthLimit, and not only its scripts. That is so if the
+// leader cannot estimate them: the call MayMultiply, or it may copy what one of its scripts has written.
+func (s *Spec) IsMetered(args [][]byte) bool {
+	if s.Program == nil {
+		return s.MayMultiply(args)
+	}
+	metered, afterScript := false, false
+	s.forEachCommand(args, func(s *Spec, args [][]byte) {
+		metered = metered || s.MayMultiply(args) || afterScript && s.CopiesData()
+		afterScript = afterScript || s.WhenFull != nil && s.NeededFormat(args) >= formats.MeteredCopies
+	})
+	return metered
+}
+
 // chargeGrowth charges a command of a metered call for what it is about to add, and reports whether it may run. That includes commands such
 // as COPY, whose estimate depends on the writes before them. A script accounts for its own commands.
 func (c *Context) chargeGrowth(spec *Spec, args [][]byte) bool {
@@ -153,7 +167,7 @@ func (c *Context) executeDeferrable(spec *Spec, args [][]byte, r *Reply) {
 		c.Store.Begin()
 	}
 	lookups, mark := c.Lookups, r.Mark()
-	g.enforced, g.metered, g.stopped = true, spec.MayMultiply(args), false
+	g.enforced, g.metered, g.stopped = true, spec.IsMetered(args), false
 	if c.Execute(spec, args, r); g.stopped {
 		r.Rewind(mark)
 		r.Error(c.ExceedGrowth())

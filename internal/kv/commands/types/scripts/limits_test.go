@@ -116,3 +116,20 @@ func TestValuesThatAScriptReplacesAgainAreNotAddedData(t *testing.T) {
 		require.Equal(t, fits, string(c.Out.Buf) == ":1\r\n", body)
 	}
 }
+
+func TestCopiesAfterAScriptCountTowardTheLimitExceptInOldLogEntries(t *testing.T) {
+	for format, deferred := range map[int]bool{6: false, 7: true} {
+		var tx command.Transaction
+		script := limited(format, "EVAL", "return redis.call('SETRANGE', KEYS[1], 6e4, 'x')", "1", "k")
+		tx.Add(script.Spec, script.Args, 2)
+		tx.Add(catalog.Commands.Lookup([]byte("copy")), [][]byte{[]byte("copy"), []byte("k"), []byte("other")}, 2)
+		spec, args := tx.Command(nil)
+		require.Equal(t, format, spec.NeededFormat(args))
+
+		ctx := &command.Context{Store: store.New(1), Partitions: 1, Format: format}
+		ctx.LimitGrowth(command.GrowthLimit{Bytes: 100_000})
+		require.NoError(t, catalog.Commands.Apply(ctx, args, new(command.Reply)))
+		require.Equal(t, deferred, ctx.IsDeferred(), "format %d", format)
+		require.Equal(t, !deferred, ctx.Head([]byte("other")).Exists(), "format %d", format)
+	}
+}
