@@ -121,7 +121,7 @@ var replicas = map[string]func(t *testing.T, st *store.Store) func(line string) 
 				body, ok := st.NodeAt(it, refs[0])
 				require.True(t, ok)
 				return [][]byte{body}
-			})
+			}, func() {})
 			partial.Adopt(key, it, st.Seed())
 			reply, value := runOn(t, partial.Store, line), runOn(t, partial.Store, "DUMP k")
 			runOn(t, st, line)

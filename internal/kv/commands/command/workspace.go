@@ -11,6 +11,8 @@ type Workspace interface {
 	LoadMatching(spec *Spec, pattern []byte) bool
 	// RemoteString returns the string at key if the store has only a placeholder for it, and otherwise nil.
 	RemoteString(key []byte) RemoteString
+	// Reserve is called before the running command holds that many bytes outside the store. It does not return if they do not fit.
+	Reserve(bytes int64)
 	// CanFlushAll reports whether a script may run FLUSHALL and SWAPDB.
 	CanFlushAll() bool
 	// Run is called in place of spec.Run.

@@ -211,6 +211,7 @@ func (x *execution) reserveGrowing(more, growth int64) {
 	if !x.Cluster.Reserve(Memory{Data: data, Script: x.scriptBytes, Growth: growth, Replicated: copies + growth}) {
 		x.stop(ErrNoMemory)
 	}
+	x.reserved = x.store.Bytes() + more
 }
 
 // ReserveWork implements lua.Budget. Unlike a write in a partition, a script in a workspace can start again when there is memory.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -104,7 +105,7 @@ func (c *cluster) script(text string, args ...string) *command.Call {
 		words = append(words, []byte(a))
 	}
 	spec, run := scripts.Command(catalog.Commands.Lookup(words[0]), words, &scripts.Caller{
-		Cache: new(scripts.SourceCache), Format: 5, AsWrite: true,
+		Cache: new(scripts.SourceCache), Format: formats.Latest, AsWrite: true,
 	})
 	return command.NewCall(spec, run, 2)
 }

@@ -74,6 +74,7 @@ func (x *execution) Run(c *command.Context, spec *command.Spec, args [][]byte, r
 	case !c.InScript: // a script has already prepared its command
 		x.Prepare(spec, args)
 	}
+	x.reserveEstimate(spec, args)
 	x.mayAddData = x.mayAddData || spec.Flags&command.DenyOOM != 0
 	switch partition, one := x.Router.OnePartition(spec, args); {
 	case !spec.IsWrite() && spec.Merge == command.MergeFound && !c.InScript:

@@ -120,6 +120,7 @@ type execution struct {
 	mayAddData  bool
 	script      scriptStart
 	scriptBytes int64 // see Memory.Script
+	reserved    int64 // the part of the last reservation that is for the store and the running command
 
 	prefetched bool
 	missesLeft int
@@ -166,7 +167,7 @@ func (t *Transaction) Execute() *Result {
 // run runs an execution on its own goroutine, so that stop can end it from any depth.
 func (t *Transaction) run(x *execution, prefetch [][]byte) *execution {
 	x.Transaction, x.used, x.all.patterns, x.misordered = t, map[string]struct{}{}, map[string]bool{}, map[string]bool{}
-	x.store = store.NewPartial(x.fetchNodes)
+	x.store = store.NewPartial(x.fetchNodes, x.reserveNode)
 	x.store.CopyLazily(x.probe != nil)
 	x.context = &command.Context{
 		Store: x.store.Store, Now: t.Now, Partitions: 1, Databases: t.Router.Databases, Table: t.Calls[0].Spec.Table(), Workspace: x,

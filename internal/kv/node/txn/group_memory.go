@@ -35,6 +35,9 @@ func (g *commitGroup) Reserve(m workspace.Memory) bool {
 	if m.Data > smallWorkspace && !g.writes() {
 		bytes += 2 * m.Data // commands such as ZUNION build tables of all elements; for a write, Data includes the result
 	}
+	if g.held.overdraft && m.Data > g.svc.budget.OverdraftLimit() && g.addsData() {
+		g.awaitCapacity(m.Data) // a refusal would be final, and Growth does not include the running write yet
+	}
 	more := bytes - g.memory.Reserved()
 	switch {
 	case !g.svc.memory.tryExtend(&g.held.grant, m.Replicated):

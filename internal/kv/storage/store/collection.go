@@ -255,6 +255,7 @@ func (s *Store) copySubtree(id uint32, height uint8) uint32 {
 		return p.newStub(stub{ref: p.stubs[id].ref, origin: p.stubs[id].origin})
 	case p != nil:
 		p.resolve(id)
+		p.grow()
 	case s.Tiering.tier != nil:
 		(*tieredNodes)(&s.Tiering).inUse(id)
 	}

@@ -33,6 +33,7 @@ const (
 type Partial struct {
 	*Store
 	load         NodeLoader
+	grow         func()
 	seeds        map[string]uint64 // of the stores that own the keys
 	stubs        map[uint32]stub   // by node ID; an entry counts only while the node's body is stubBody
 	adopted      int64             // the part of Store.Bytes that was copied, not written
@@ -54,9 +55,9 @@ type origin struct {
 // stubBody is the body of every stub, and is recognized by its address.
 var stubBody = []byte{0}
 
-// NewPartial returns an empty partial store.
-func NewPartial(load NodeLoader) *Partial {
-	p := &Partial{Store: New(partialSeed), load: load, seeds: map[string]uint64{}, stubs: map[uint32]stub{}}
+// NewPartial returns an empty partial store. It calls grow before a write adds a tree node. Like load, grow need not return.
+func NewPartial(load NodeLoader, grow func()) *Partial {
+	p := &Partial{Store: New(partialSeed), load: load, grow: grow, seeds: map[string]uint64{}, stubs: map[uint32]stub{}}
 	p.partial = p
 	p.StartAtRevision(PartialRevision)
 	return p
@@ -161,6 +162,11 @@ type partialNodes struct{ *treeNodes }
 func (n partialNodes) Node(id uint32) []byte {
 	n.partial.resolve(id)
 	return n.treeNodes.Node(id)
+}
+
+func (n partialNodes) New(body []byte, isInner bool) uint32 {
+	n.partial.grow()
+	return n.treeNodes.New(body, isInner)
 }
 
 func (n partialNodes) Edit(id uint32) []byte {

@@ -78,8 +78,11 @@ func (o *options) storeResult(c *command.Context, elements [][]byte, r *command.
 	var values [][]byte // cloned, because writing to the store invalidates its memory
 	size, fits := 0, true
 	o.values(c, elements, func(value []byte, _ bool) bool {
-		values = append(values, bytes.Clone(value))
 		size += len(value)
+		if c.Workspace != nil { // storedLength cannot see the keys that the patterns have yet to fetch
+			c.Workspace.Reserve(int64(size + len(values)*sliceBytes))
+		}
+		values = append(values, bytes.Clone(value))
 		fits = size <= command.MaxReplyBytes
 		return fits
 	})

@@ -136,4 +136,5 @@ func (*execution) Run(c *command.Context, spec *command.Spec, args [][]byte, r *
 
 func (*execution) Rollback()                                {}
 func (*execution) RemoteString([]byte) command.RemoteString { return nil }
+func (*execution) Reserve(int64)                            {}
 func (*execution) CanFlushAll() bool                        { return false }
