@@ -30,16 +30,9 @@ type condition struct {
 	left, right *operand     // of the others; exists has only left
 }
 
-// operand is a constant, or a path that starts at the root or at the entry that the filter tests.
-type operand struct {
-	constant   []Value // one value, or nil for a path
-	isAbsolute bool
-	segments   []segment
-}
-
 // test evaluates a condition for an entry. The result is meaningless if the search has failed.
 func (s *Search) test(c *condition, entry Value) bool {
-	if !s.charge(0) {
+	if !s.spend(testSteps) {
 		return false
 	}
 	switch c.op {
@@ -52,42 +45,22 @@ func (s *Search) test(c *condition, entry Value) bool {
 	case exists:
 		return len(s.valuesOf(c.left, entry)) > 0
 	}
-	rights := s.valuesOf(c.right, entry)
-	for _, left := range s.valuesOf(c.left, entry) {
-		for _, right := range rights {
-			if !s.charge(left.Size()+right.Size()) || s.compare(c.op, left, right) {
+	lefts, rights := s.valuesOf(c.left, entry), s.valuesOf(c.right, entry)
+	for i := 0; i < len(lefts) && len(rights) > 0; i++ {
+		for j := range rights {
+			if !s.spend(testSteps) || s.compare(c.op, &lefts[i], &rights[j]) {
 				return true
 			}
-		}
-		if len(rights) == 0 {
-			break
 		}
 	}
 	return false
 }
 
-func (s *Search) valuesOf(o *operand, entry Value) []Value {
-	switch {
-	case o.constant != nil:
-		return o.constant
-	case !o.isAbsolute:
-		return s.collect(nil, entry, o.segments)
-	case s.absolute == nil:
-		s.absolute = map[*operand][]Value{}
-	}
-	values, isKnown := s.absolute[o]
-	if !isKnown {
-		values = s.collect(nil, s.text.Root(), o.segments)
-		s.absolute[o] = values
-	}
-	return values
-}
-
-func (s *Search) compare(op operator, a, b Value) bool {
+func (s *Search) compare(op operator, a, b *comparand) bool {
 	if op == matchesPattern {
-		return a.Type() == String && b.Type() == String && s.matchPattern(b.Content(), a.Content())
+		return a.kind == String && b.kind == String && s.matchPattern(b.text, a.text)
 	}
-	order, isOrdered := orderOf(a, b)
+	order, isOrdered := s.orderOf(a, b)
 	switch op {
 	case less:
 		return isOrdered && order < 0
@@ -100,14 +73,12 @@ func (s *Search) compare(op operator, a, b Value) bool {
 }
 
 // orderOf returns 0 for equal values. Only two numbers or two strings are ordered.
-func orderOf(a, b Value) (order int, isOrdered bool) {
-	switch s, t := a.Type(), b.Type(); {
-	case s.IsNumber() && t.IsNumber():
-		return a.Number().compare(b.Number()), true
-	case s != t:
+func (s *Search) orderOf(a, b *comparand) (order int, isOrdered bool) {
+	switch {
+	case a.kind.IsNumber() && b.kind.IsNumber():
+		return a.number.compare(b.number), true
+	case a.kind != b.kind, !s.resolve(a), !s.resolve(b), !s.spend(min(len(a.text), len(b.text))):
 		return 1, false
-	case s == String:
-		return bytes.Compare(a.Content(), b.Content()), true
 	}
-	return bytes.Compare(a.appendFingerprint(nil, true), b.appendFingerprint(nil, true)), false
+	return bytes.Compare(a.text, b.text), a.kind == String
 }

@@ -11,7 +11,15 @@ const maxNesting = 64
 // comparisons lists each operator before those that it starts with.
 var comparisons = [...]operator{equal, notEqual, lessOrEqual, greaterOrEqual, less, greater, matchesPattern}
 
-// nestedCondition parses what follows a question mark or an opening parenthesis.
+// filter parses what follows a question mark. It shares no operand with a filter around it, which may be using the operand's values.
+func (p *pathParser) filter() *condition {
+	outer := p.operands
+	p.operands = map[string]*operand{}
+	defer func() { p.operands = outer }()
+	return p.nestedCondition()
+}
+
+// nestedCondition parses a filter, or what follows an opening parenthesis.
 func (p *pathParser) nestedCondition() *condition {
 	if p.nesting == maxNesting {
 		p.fail(fmt.Sprintf("filters and parentheses are nested more than %d levels deep", maxNesting))
@@ -66,26 +74,24 @@ func (p *pathParser) positiveTerm() *condition {
 	return c
 }
 
-func (p *pathParser) checkPattern(pattern Value, start int) {
-	if pattern.Type() != String {
+func (p *pathParser) checkPattern(pattern comparand, start int) {
+	if pattern.kind != String {
 		return // it matches nothing
 	}
-	if _, ok := compilePattern(pattern.Content()); !ok {
+	if _, ok := compilePattern(pattern.text); !ok {
 		p.i = start
 		p.fail(fmt.Sprintf("expected a regular expression in the syntax of RE2, of at most %d bytes", maxPatternBytes))
 	}
 }
 
 func (p *pathParser) operand() *operand {
-	switch {
-	case p.take("@"):
-		return &operand{segments: p.segments(nil)}
-	case p.take("$"):
-		return &operand{segments: p.segments(nil), isAbsolute: true}
-	case isQuote(p.peek()):
-		return &operand{constant: []Value{Small(AppendQuoted(nil, p.quoted())).Root()}}
-	}
 	start := p.i
+	switch {
+	case p.take("@"), p.take("$"):
+		return p.pathOperand(start)
+	case isQuote(p.peek()):
+		return constantOf(Small(AppendQuoted(nil, p.quoted())).Root())
+	}
 	for isDigit(p.peek()) || strings.IndexByte("+-.Eaeflnrstu", p.peek()) >= 0 {
 		p.i++
 	}
@@ -93,6 +99,18 @@ func (p *pathParser) operand() *operand {
 	if err != nil {
 		p.i = start
 		p.fail("expected a path that starts with @ or $, a string in quotes, a number, true, false or null")
+		return &operand{}
 	}
-	return &operand{constant: []Value{l.Value()}}
+	return constantOf(l.Value())
+}
+
+// pathOperand parses the rest of a path whose @ or $ is at start.
+func (p *pathParser) pathOperand(start int) *operand {
+	segments := p.segments(nil)
+	spelling := string(p.src[start:p.i])
+	if p.operands[spelling] == nil {
+		p.operands[spelling] = &operand{segments: segments, isAbsolute: p.src[start] == '$', index: p.operandCount}
+		p.operandCount++
+	}
+	return p.operands[spelling]
 }

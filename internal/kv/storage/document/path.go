@@ -15,6 +15,7 @@ type Path struct {
 	// IsLegacy is set for a path without $. Commands then reply with one result instead of an array.
 	IsLegacy bool
 	segments []segment
+	operands int // the number of paths in its filters
 }
 
 // segment maps a value to those that its selectors choose among its entries. With descends set, it does so at every level below too.
@@ -105,7 +106,7 @@ func (p Path) WithoutFilters() Path {
 // Parent returns a singular path other than the root without its last name or index, and whether that was a name.
 func (p Path) Parent() (parent Path, isMember bool) {
 	last := len(p.segments) - 1
-	return Path{p.IsLegacy, p.segments[:last]}, p.segments[last].selectors[0].kind == byName
+	return Path{IsLegacy: p.IsLegacy, segments: p.segments[:last]}, p.segments[last].selectors[0].kind == byName
 }
 
 // Member returns the member that has the last name of a singular path, and the given value.

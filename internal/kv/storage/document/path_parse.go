@@ -35,6 +35,7 @@ func ParsePath(src []byte) (Path, error) {
 	if p.err != nil {
 		return Path{}, p.err
 	}
+	path.operands = p.operandCount
 	return path, nil
 }
 
@@ -44,6 +45,9 @@ type pathParser struct {
 	i       int
 	nesting int // of filters and parentheses
 	err     error
+
+	operands     map[string]*operand // the paths in the current filter, by their spelling
+	operandCount int                 // in all filters
 }
 
 func (p *pathParser) fail(problem string) {
@@ -138,7 +142,7 @@ func (p *pathParser) selector() selector {
 	case p.take("*"):
 		return selector{kind: byWildcard}
 	case p.take("?"):
-		return selector{kind: byFilter, filter: p.nestedCondition()}
+		return selector{kind: byFilter, filter: p.filter()}
 	case isQuote(p.peek()):
 		return named(p.quoted())
 	}

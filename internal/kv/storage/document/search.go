@@ -8,18 +8,22 @@ const (
 	// A search may take baseSteps, and pass over the document maxPasses times.
 	baseSteps = 256 << 20
 	maxPasses = 128
-	// visitSteps is charged for each use of a selector or a condition, and for each entry that a selector visits.
+	// visitSteps is charged for each use of a selector, and for each entry that it visits.
 	visitSteps = 32
+	// testSteps is charged for each use of a condition, and for each pair of values that it compares.
+	testSteps = 12
+	// fingerprintSteps is charged for each byte of an array or an object that a filter compares.
+	fingerprintSteps = 32
 )
 
 // Search evaluates paths on one document, with one limit for all their work. Each match counts with its size, so the limit also bounds
 // the work of a caller that reads them all.
 type Search struct {
-	text     *Text
-	steps    int64 // remaining
-	err      error
-	absolute map[*operand][]Value // the matches of paths in filters that start at the root
-	patterns patternCache
+	text        *Text
+	steps       int64 // remaining
+	err         error
+	evaluations []evaluation // by operand.index
+	patterns    patternCache
 }
 
 // NewSearch starts a search of a document.
@@ -32,33 +36,38 @@ func (s *Search) Steps() int64 { return allowedSteps(s.text) - s.steps }
 
 // Find returns the matches of a path in the order of RFC 9535. A union can match a value more than once.
 func (s *Search) Find(p Path) ([]Value, error) {
-	matches := s.collect(nil, s.text.Root(), p.segments)
-	if s.err != nil {
+	var matches []Value
+	s.evaluations = make([]evaluation, p.operands)
+	if s.eachMatch(s.text.Root(), p.segments, func(v Value) { matches = append(matches, v) }); s.err != nil {
 		return nil, s.err
 	}
 	return matches, nil
 }
 
-func (s *Search) collect(matches []Value, from Value, segments []segment) []Value {
+// eachMatch calls f for each match of the segments in a value, and enforces the limit of their number.
+func (s *Search) eachMatch(from Value, segments []segment, f func(Value)) {
+	count := 0
 	s.walk(from, segments, func(v Value) bool {
-		if len(matches) == MaxMatches {
+		if count++; count > MaxMatches {
 			s.err = ErrTooManyMatches
 			return false
 		}
 		v = v.measured()
-		matches = append(matches, v)
+		f(v)
 		return s.charge(v.Size())
 	})
-	return matches
 }
 
-// charge accounts for a visit and for further steps. Like the methods below, it returns false if the search must stop.
-func (s *Search) charge(steps int) bool {
-	if s.steps -= visitSteps + int64(steps); s.steps < 0 && s.err == nil {
+// spend accounts for steps. Like the methods below, it returns false if the search must stop.
+func (s *Search) spend(steps int) bool {
+	if s.steps -= int64(steps); s.steps < 0 && s.err == nil {
 		s.err = ErrTooMuchWork
 	}
 	return s.err == nil
 }
+
+// charge accounts for a visit and for further steps.
+func (s *Search) charge(steps int) bool { return s.spend(visitSteps + steps) }
 
 // walk calls emit for each match of the segments in v, until it returns false.
 func (s *Search) walk(v Value, segments []segment, emit func(Value) bool) bool {

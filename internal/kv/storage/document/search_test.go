@@ -261,6 +261,34 @@ func TestOrdinaryPathsStayFarBelowTheLimit(t *testing.T) {
 	}
 }
 
+func TestListOfValuesFitsADocumentOfAnySize(t *testing.T) {
+	items := make([]string, 2000)
+	for i := range items {
+		items[i] = fmt.Sprintf(`{"id":%d,"n":1}`, 10*i)
+	}
+	path, err := ParsePath([]byte("$" + anyOf("id", 50) + ".id"))
+	require.NoError(t, err)
+	s := NewSearch(store("[" + strings.Join(items, ",") + "]").text())
+	s.steps -= baseSteps
+	matches, err := s.Find(path)
+	require.NoError(t, err)
+	require.Equal(t, []string{"0", "10", "20", "30", "40"}, textsOf(matches))
+}
+
+func TestFilterReadsEachOperandOnce(t *testing.T) {
+	s := store(records(500))
+	require.Len(t, find(t, s.text(), "$.items[?(@.size.h==$.items[*].id)]"), 500)
+	require.Empty(t, find(t, s.text(), "$.items[?(@.size==$.items[*].size.w)]"))
+	require.Less(t, s.reads, 500, "the pieces were read for each item")
+}
+
+func TestNestedFilterKeepsTheOperandsOfTheOuterOne(t *testing.T) {
+	text := Small([]byte(`[{"a":1,"b":[{"a":2,"c":1}]},{"a":3,"b":[{"a":2,"c":2}]}]`))
+	for _, path := range []string{`$[?(@.b[?(@.a==2)].c==@.a)].a`, `$[?(@.a==@.b[?(@.a==2)].c)].a`} {
+		require.Equal(t, []string{"1"}, textsOf(find(t, text, path)), path)
+	}
+}
+
 func FuzzPath(f *testing.F) {
 	for _, examples := range []map[string]string{pathExamples, pathErrors} {
 		for path := range examples {
@@ -280,4 +308,47 @@ func FuzzPath(f *testing.F) {
 		require.Equal(t, wantErr, err)
 		require.Equal(t, textsOf(want), textsOf(got))
 	})
+}
+
+// anyOf returns a filter that compares a member with the numbers below n.
+func anyOf(member string, n int) string {
+	terms := make([]string, n)
+	for i := range terms {
+		terms[i] = fmt.Sprintf("@.%s==%d", member, i)
+	}
+	return "[?(" + strings.Join(terms, "||") + ")]"
+}
+
+// BenchmarkSearch shows whether the steps of different paths take a similar time. Otherwise, their limit would not bound a shard's pause.
+func BenchmarkSearch(b *testing.B) {
+	items, nested := store(records(5000)), store(strings.Repeat("[", 100)+strings.Repeat("]", 100))
+	for _, test := range []struct {
+		name     string
+		document *stored
+		path     string
+	}{
+		{"wildcard", items, "$.items[*].size.w"},
+		{"descent", items, "$..h"},
+		{"filter", items, "$.items[?(@.id>4000&&@.name!='x')]"},
+		{"list", items, "$.items" + anyOf("id", 100)},
+		{"join", items, "$.items[?(@.size.w==$.items[:100].id)]"},
+		{"strings", items, "$.items[?(@.name<$.items[:100].tags[0])]"},
+		{"objects", items, "$.items[?(@==$.items[:10])]"},
+		{"pattern", items, `$.items[?(@.name=~"(?i)number 4\d{3}$")]`},
+		{"nested", nested, "$..*..*..*.missing"},
+		{"unions", nested, "$" + strings.Repeat("[0,0]", 16) + ".missing"},
+	} {
+		b.Run(test.name, func(b *testing.B) {
+			path, err := ParsePath([]byte(test.path))
+			require.NoError(b, err)
+			var steps int64
+			for b.Loop() {
+				s := NewSearch(test.document.text())
+				_, err = s.Find(path)
+				steps += s.Steps()
+			}
+			require.NoError(b, err)
+			b.ReportMetric(float64(b.Elapsed())/float64(steps), "ns/step")
+		})
+	}
 }
