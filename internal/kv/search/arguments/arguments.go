@@ -112,8 +112,14 @@ func (r *Reader) Strings() []string {
 
 // ParseNumber parses a decimal number or an infinity.
 func ParseNumber(text []byte) (float64, bool) {
-	f, err := strconv.ParseFloat(string(text), 64)
-	return f, err == nil && !math.IsNaN(f)
+	f, ok := ParseFloat(string(text))
+	return f, ok && !math.IsNaN(f)
+}
+
+// ParseFloat is like ParseNumber, but accepts NaN. Unlike strconv, it does not take text such as 2024_01 for a number.
+func ParseFloat(text string) (float64, bool) {
+	f, err := strconv.ParseFloat(text, 64)
+	return f, err == nil && !strings.Contains(text, "_")
 }
 
 // maxShown is the number of bytes of a client's text that an error repeats.

@@ -23,7 +23,9 @@ func TestReaderStopsAtItsFirstError(t *testing.T) {
 }
 
 func TestParseNumber(t *testing.T) {
-	for text, isNumber := range map[string]bool{"-1.5e3": true, "+inf": true, ".5": true, "": false, "nan": false, "1 ": false} {
+	for text, isNumber := range map[string]bool{
+		"-1.5e3": true, "+inf": true, ".5": true, "": false, "nan": false, "1 ": false, "2024_01": false,
+	} {
 		_, ok := arguments.ParseNumber([]byte(text))
 		require.Equal(t, isNumber, ok, text)
 	}

@@ -2,8 +2,9 @@ package expression
 
 import (
 	"math"
-	"strconv"
 	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/search/arguments"
 )
 
 // earthRadius is the value in meters that Redis uses.
@@ -31,9 +32,9 @@ func cutPoint(args []Value) (p point, rest []Value, ok bool) {
 	switch {
 	case len(args) > 0 && strings.Contains(args[0].text, ","):
 		first, second, _ := strings.Cut(args[0].text, ",")
-		x, errX := strconv.ParseFloat(strings.TrimSpace(first), 64)
-		y, errY := strconv.ParseFloat(strings.TrimSpace(second), 64)
-		longitude, latitude, ok, rest = x, y, errX == nil && errY == nil, args[1:]
+		x, okX := arguments.ParseFloat(strings.TrimSpace(first))
+		y, okY := arguments.ParseFloat(strings.TrimSpace(second))
+		longitude, latitude, ok, rest = x, y, okX && okY, args[1:]
 	case len(args) > 1:
 		longitude, latitude, ok = floats(args[0], args[1])
 		rest = args[2:]

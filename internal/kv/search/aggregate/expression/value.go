@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unsafe"
+
+	"github.com/ringkv/ringkv/internal/kv/search/arguments"
 )
 
 // Kind is the type of a Value. Values of different kinds sort in the order of these constants.
@@ -106,8 +108,7 @@ func (v Value) parseFloat() (float64, bool) {
 	if v.text == "" {
 		return 0, v.Kind() == KindString
 	}
-	x, err := strconv.ParseFloat(v.text, 64)
-	return x, err == nil
+	return arguments.ParseFloat(v.text)
 }
 
 // IsTrue reports whether v is a number other than 0, or a string or list that is not empty.
