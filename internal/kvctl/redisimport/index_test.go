@@ -187,12 +187,24 @@ func TestFieldsNamedLikeOptionsAreImported(t *testing.T) {
 	info := strings.Replace(tagInfo, "TAG ]", "TEXT ] [ identifier weight type NUMERIC ]", 1)
 	replies := map[string]string{"INFO": "valkey_version:9.0.0", "FT._LIST": " ", "5 FT._LIST": "x", "FT.INFO": info}
 	for _, rules := range []Rules{{}, {Prefixes: map[int]string{5: "five:"}}} {
-		require.Contains(t, schema.Script(findIndexes(t, replies, rules).Indexes...), " NEXT FIELD weight ")
+		require.Contains(t, schema.Script(findIndexes(t, replies, rules).Indexes...), "\nFT.ALTER x SCHEMA ADD weight ")
 	}
 	var logged indexSet
 	require.True(t, logged.apply(0, makeArgs("FT.CREATE", "x", "SCHEMA", "f", "TEXT")))
 	require.True(t, logged.apply(0, makeArgs("FT.ALTER", "x", "SCHEMA", "ADD", "weight", "NUMERIC")))
-	require.Equal(t, "FT.CREATE x SCHEMA f TEXT NEXT FIELD weight NUMERIC\n", schema.Script(logged.all[0].Declaration))
+	require.Equal(t, strings.Fields("SCHEMA f TEXT NEXT FIELD weight NUMERIC"), logged.all[0].Arguments)
+}
+
+func TestScriptOfIndexesHasOnlyTheSyntaxOfRedis(t *testing.T) {
+	want := []schema.Declaration{{
+		Name: "x", Arguments: strings.Fields("PREFIX 2 NEXT FIELD SCHEMA f TEXT NEXT FIELD weight NUMERIC g TAG NEXT FIELD separator TEXT"),
+	}}
+	script := schema.Script(want...)
+	require.Equal(t, "FT.CREATE x PREFIX 2 NEXT FIELD SCHEMA f TEXT\nFT.ALTER x SCHEMA ADD weight NUMERIC g TAG\n"+
+		"FT.ALTER x SCHEMA ADD separator TEXT\n", script)
+	got, err := ParseIndexes(script)
+	require.NoError(t, err)
+	require.Equal(t, want, got)
 }
 
 func TestScriptOfIndexesKeepsEveryByte(t *testing.T) {

@@ -83,12 +83,28 @@ func Script(indexes ...Declaration) string {
 			database = d.Database
 			line("SELECT", fmt.Sprint(database))
 		}
-		line("FT.CREATE", append([]string{d.Name}, d.Arguments...)...)
+		parts := d.splitAtBoundaries()
+		line("FT.CREATE", append([]string{d.Name}, parts[0]...)...)
+		for _, fields := range parts[1:] {
+			line("FT.ALTER", append([]string{d.Name, "SCHEMA", "ADD"}, fields...)...)
+		}
 		for _, alias := range d.Aliases {
 			line("FT.ALIASADD", alias, d.Name)
 		}
 	}
 	return script.String()
+}
+
+// splitAtBoundaries returns the arguments before, between and after the uses of fieldBoundary, which Redis would refuse.
+func (d Declaration) splitAtBoundaries() (parts [][]string) {
+	start := 0
+	if parsed, err := d.Parse(); err == nil {
+		for _, following := range parsed.boundaries {
+			end := len(d.Arguments) - following
+			parts, start = append(parts, d.Arguments[start:end-len(fieldBoundary)]), end
+		}
+	}
+	return append(parts, d.Arguments[start:])
 }
 
 func quoteWord(word string) string {

@@ -29,8 +29,9 @@ type Definition struct {
 	OwnStopWords []string
 	Fields       []*Field
 
-	byName  map[string]*Field
-	encoded string
+	byName     map[string]*Field
+	boundaries []int // the number of arguments after each fieldBoundary that follows a field
+	encoded    string
 }
 
 // Type is the type of a field.

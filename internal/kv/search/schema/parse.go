@@ -83,7 +83,7 @@ func (d *Definition) WithFields(args [][]byte) (*Definition, error) {
 	return Parse(d.Database, slices.Concat(d.Arguments(), d.Fields[len(d.Fields)-1].boundaryBefore(args), args))
 }
 
-// JoinFields returns the arguments that follow SCHEMA, given those of each field. It leaves their validation to Parse.
+// JoinFields returns the arguments that follow SCHEMA, given each field's arguments. It leaves their validation to Parse.
 func JoinFields[Word string | []byte](fields [][]Word) (args []Word) {
 	for i, field := range fields {
 		if i > 0 {
@@ -116,9 +116,11 @@ func (f *Field) boundaryBefore(next [][]byte) [][]byte {
 	return nil
 }
 
-func skipFieldBoundary(r *arguments.Reader) {
+func (d *Definition) skipFieldBoundary(r *arguments.Reader) {
 	if rest, n := r.Rest(), len(fieldBoundary); len(rest) >= n && slices.EqualFunc(rest[:n], fieldBoundary, bytes.EqualFold) {
-		r.Skip(n)
+		if r.Skip(n); len(d.Fields) > 0 {
+			d.boundaries = append(d.boundaries, len(rest)-n)
+		}
 	}
 }
 
@@ -161,7 +163,7 @@ func ParseLanguage(r *arguments.Reader) {
 }
 
 func (d *Definition) parseField(r *arguments.Reader) {
-	skipFieldBoundary(r)
+	d.skipFieldBoundary(r)
 	f := &Field{Number: len(d.Fields), Identifier: string(r.Bytes()), Weight: 1}
 	if f.Name = f.Identifier; r.Accept("AS") {
 		f.Name = string(r.Bytes())
