@@ -1,6 +1,7 @@
 package keystats
 
 import (
+	"maps"
 	"sync"
 	"time"
 
@@ -16,6 +17,8 @@ const (
 	minSampleHits = 4
 	// sizeMaxAge is how long an estimate is kept, unless the number of keys changes by a tenth.
 	sizeMaxAge = int64(30 * time.Second)
+	// peakMaxAge is how long an estimate outlasts its keys. That is as long as the commands that wrote them count as recent.
+	peakMaxAge = 2 * loadWindow
 )
 
 // GroupSizes estimates the largest group that a rule would form. Keys that no rule places are spread evenly, so the start of any
@@ -25,6 +28,13 @@ type GroupSizes struct {
 	byRule    map[string]cluster.GroupSize
 	keys      int   // in the store when byRule was emptied
 	expiresAt int64 // monotonic
+	peaks     map[string]peak
+}
+
+// peak is the largest recent estimate for a rule. Without it, a prefix would look harmless after its keys were deleted.
+type peak struct {
+	cluster.GroupSize
+	expiresAt int64
 }
 
 // Estimate sets the sizes of the rules from the store of a local partition. The caller must hold its read lock.
@@ -34,13 +44,19 @@ func (g *GroupSizes) Estimate(rules []cluster.RuleTraffic, st *store.Store, now 
 	if keys := st.Len(); g.byRule == nil || now >= g.expiresAt || max(keys-g.keys, g.keys-keys) > g.keys/10 {
 		g.byRule, g.keys, g.expiresAt = map[string]cluster.GroupSize{}, keys, now+sizeMaxAge
 	}
+	if maps.DeleteFunc(g.peaks, func(_ string, p peak) bool { return now >= p.expiresAt }); g.peaks == nil {
+		g.peaks = map[string]peak{}
+	}
 	for i, r := range rules {
 		size, known := g.byRule[r.Rule]
 		if !known {
 			size = largestGroup(st, r.Rule)
 			g.byRule[r.Rule] = size
 		}
-		rules[i].Largest = &size
+		if size.Keys >= g.peaks[r.Rule].Keys/2 {
+			g.peaks[r.Rule] = peak{size, now + peakMaxAge}
+		}
+		rules[i].Largest = new(g.peaks[r.Rule].GroupSize)
 	}
 }
 

@@ -66,4 +66,11 @@ func TestGroupSizesComeFromASampleOfOnePartition(t *testing.T) {
 	require.InEpsilon(t, 29_000_000, rules[0].Largest.Bytes, 0.1)
 	require.InEpsilon(t, 0.35, rules[0].Largest.Share, 0.1)
 	require.Zero(t, *rules[1].Largest)
+
+	before := *rules[0].Largest
+	st.Clear()
+	sizes.Estimate(rules, st, sizeMaxAge)
+	require.Equal(t, before, *rules[0].Largest, "the traffic is from before the keys were deleted")
+	sizes.Estimate(rules, st, peakMaxAge)
+	require.Zero(t, *rules[0].Largest)
 }
