@@ -8,7 +8,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// IndexBuild is a search index that is not complete on some nodes. Percent is that of the slowest.
+// IndexBuild is a search index that is not complete on some nodes. Percent is the slowest node's progress.
 type IndexBuild struct {
 	cluster.IndexBuild
 	Nodes []string `json:"nodes"`

@@ -72,7 +72,7 @@ type sampledEntry struct {
 	expected int
 }
 
-// extract returns the entries of the first keys. That of a key which has been deleted meanwhile is empty.
+// extract returns the entries of the first keys. A key that has been deleted meanwhile has an empty entry.
 func (s *Sampling) extract(source Source, keys [][]byte) (entries []sampledEntry, err error) {
 	e, size := extractor{definition: s.Definition}, 0
 	for batch := range slices.Chunk(keys, minSample) {
