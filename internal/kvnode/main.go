@@ -137,7 +137,10 @@ func run(ctx context.Context, f *flags) error {
 		n := running.Load()
 		return n != nil && n.IsReclaiming()
 	}
-	go fitProcessors(ctx, logger, isReclaiming)
+	go fitProcessors(ctx, logger, func() bool {
+		n := running.Load()
+		return n != nil && (n.IsReclaiming() || n.Indexes().NeedsOwnCPU())
+	})
 	go hugepages.Keep(ctx, isReclaiming)
 	fatal := make(chan error, 1)
 	serve := func(what string, err error) {

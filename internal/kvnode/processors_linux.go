@@ -50,9 +50,9 @@ func countSaturated(before, procs int, used float64) int {
 }
 
 // fitProcessors adjusts GOMAXPROCS to the number of CPUs that the node saturates, until ctx ends. It does nothing if
-// GOMAXPROCS is set in the environment. While the node produces much garbage it uses all CPUs, because on a single one
-// the collector delays the network for 10 ms at a time.
-func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func() bool) {
+// GOMAXPROCS is set in the environment. While the node produces much garbage or builds an index, it uses all CPUs, because
+// on a single one such work delays the network for 10 ms at a time.
+func fitProcessors(ctx context.Context, logger *slog.Logger, hasLongWork func() bool) {
 	if os.Getenv("GOMAXPROCS") != "" {
 		return
 	}
@@ -66,7 +66,7 @@ func fitProcessors(ctx context.Context, logger *slog.Logger, makesGarbage func()
 		now := runtime.GOMAXPROCS(0)
 		maxProcs = max(maxProcs, now) // the container's limit was raised
 		used, idle := (t.used-last.used)/t.at.Sub(last.at).Seconds(), 0.0
-		if makesGarbage() {
+		if hasLongWork() {
 			used, quiet = 0, quietSamples
 		}
 		if quiet++; used >= lowCPUUsage {

@@ -29,6 +29,19 @@ func (l *slowLedger) Usage() capacity.Usage {
 	return capacity.Usage{Limit: l.limit, Live: max(l.atTick, l.used())}
 }
 
+func TestBuildAsksForItsOwnCPU(t *testing.T) {
+	s, n, d := newSilentService(t)
+	st := store.New(1)
+	runCommand(st, "hset k n 1")
+	s.config.Memory, s.config.NewPacer = new(slowLedger), func(int) func() { return func() {} }
+	require.False(t, s.NeedsOwnCPU())
+	s.local.want(0, state.NewStore(st), d)
+	s.config.Runtime.Wait()
+	require.True(t, s.NeedsOwnCPU())
+	n.now.Add(longWorkLinger.Nanoseconds())
+	require.False(t, s.NeedsOwnCPU())
+}
+
 func TestBuildsThatWereGivenUpDoNotTakeTheSameMemoryAgain(t *testing.T) {
 	s, n, d := newSilentService(t)
 	ledger := &slowLedger{limit: 100 << 10}

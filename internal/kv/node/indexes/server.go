@@ -171,7 +171,7 @@ func (s *server) runWhenBuilt(t *task, q *request, job *execute.Job, to *target)
 }
 
 func (s *server) run(t *task, q *request, job *execute.Job, to *target) (part []byte, err error) {
-	turnEnds := s.beginTurn()
+	turnEnds, worked := s.beginTurn(), time.Duration(0)
 	defer s.endTurn()
 	reading := index.Reading{
 		Now: to.Now + time.Duration(s.config.Runtime.Clock.Monotonic()-to.probedAt).Milliseconds(), Layout: q.layout, Reserve: t.reserve,
@@ -187,6 +187,9 @@ func (s *server) run(t *task, q *request, job *execute.Job, to *target) (part []
 		Interrupt: func() error {
 			if s.config.Runtime.Clock.Monotonic() < turnEnds {
 				return nil
+			}
+			if worked += turnLength; worked >= longQuery {
+				s.local.workers.longWork.note(turnEnds)
 			}
 			s.endTurn()
 			turnEnds = s.beginTurn()

@@ -10,8 +10,9 @@ import (
 
 // workers runs the steps of indexes in turns, on a bounded number of goroutines that exist only while there is work.
 type workers struct {
-	config *Config
-	limit  int
+	config   *Config
+	limit    int
+	longWork longWork
 
 	mu      sync.Mutex // guards the fields below, and every workState
 	queue   []*localIndex
@@ -67,7 +68,11 @@ func (w *workers) work() {
 	pause := w.config.NewPacer(1)
 	for x := w.next(nil); x != nil; x = w.next(x) {
 		isBuilding := x.Progress() < 1
-		if err := x.Step(isBuilding && w.mayGrow(x)); err != nil { // the replica has failed too
+		mayScan := isBuilding && w.mayGrow(x)
+		if mayScan {
+			w.longWork.note(w.config.Runtime.Clock.Monotonic())
+		}
+		if err := x.Step(mayScan); err != nil { // the replica has failed too
 			w.config.Runtime.Logger.Error("cannot index a cold value", "index", arguments.Shown(x.definition.Name), "error", err)
 			x.Close()
 		}
