@@ -15,6 +15,7 @@ import (
 
 // Run implements indexapi.Service.
 func (s *Service) Run(caller *indexapi.Caller, kind execute.Kind, name string, args [][]byte, use func(*indexapi.Answer)) error {
+	growStack(0)
 	r := &round{Service: s, caller: caller, kind: kind, name: name, args: args, began: s.config.Runtime.Clock.Monotonic()}
 	r.catalog = s.catalogs.lastSeen(caller.Database)
 	err := s.config.retry(func() error {
@@ -37,6 +38,14 @@ func (s *Service) Run(caller *indexapi.Caller, kind execute.Kind, name string, a
 	})
 	s.metrics.observe(time.Duration(s.config.Runtime.Clock.Monotonic()-r.began), err)
 	return err
+}
+
+// growStack gives a new goroutine the stack that a query needs. Growing it later, with many frames to move, took a tenth of a short query.
+//
+//go:noinline
+func growStack(i int) byte {
+	var frame [10 << 10]byte
+	return frame[i]
 }
 
 // round is a command on its way through the partitions.
