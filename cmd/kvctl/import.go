@@ -294,11 +294,9 @@ func (s *session) checkSupport(ctx context.Context, to *redisimport.Destination,
 			return fmt.Errorf("import %s: %w, or skip all indexes with --skip-types %s", found.Indexes[0], err, redisimport.Indexes)
 		}
 	}
-	if found.UsesModules { // a user who may not ask finds out with the first such key
-		reply, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"COMMAND", "INFO", "json.set"})
-		if err == nil && len(reply.Elements) == 1 && reply.Elements[0].Null {
-			return errors.New("the source has JSON documents or Bloom filters, which the cluster does not support yet. Upgrade all nodes, " +
-				"or skip them with --skip-types json,bloom")
+	if found.UsesModules {
+		if err := redisimport.CheckModuleSupport(ctx, to); err != nil {
+			return fmt.Errorf("%w, or skip them with --skip-types json,bloom", err)
 		}
 	}
 	return s.checkMultipleDatabases(ctx, found)
@@ -379,7 +377,7 @@ func printLoadResult(out io.Writer, l *redisimport.Loader, took time.Duration) {
 		fmt.Fprintf(out, "%s loaded.\n", units.Plural(n, "function library"))
 	}
 	if n := l.Indexes(); n > 0 {
-		fmt.Fprintf(out, "%s created.\n", countIndexes(n))
+		fmt.Fprintf(out, "%s in place.\n", countIndexes(n))
 	}
 	switch names := l.KeptKeys(); {
 	case l.KeepExisting && names.Count > 0:

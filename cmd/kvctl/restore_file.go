@@ -98,9 +98,9 @@ func (s *session) restoreDump(cmd *cobra.Command, r *dump.Restorer, file io.Read
 	err = r.Write(ctx, file)
 	switch done(); {
 	case err != nil && ctx.Err() != nil:
-		return fmt.Errorf("interrupted: %s restored so far; run the command again to restore the rest", countContents(r.Written()))
+		return fmt.Errorf("interrupted: %s; run the command again to restore the rest", restoredSoFar(r))
 	case err != nil:
-		return fmt.Errorf("%w (%s restored so far)", err, countContents(r.Written()))
+		return fmt.Errorf("%w (%s)", err, restoredSoFar(r))
 	case evictions == nil:
 		return nil
 	}
@@ -108,6 +108,11 @@ func (s *session) restoreDump(cmd *cobra.Command, r *dump.Restorer, file io.Read
 		printAllowedEvictions(cmd, evictions)
 	}
 	return err
+}
+
+// restoredSoFar describes a restore that has stopped. A request that failed or was canceled may have written some of its keys.
+func restoredSoFar(r *dump.Restorer) string {
+	return countContents(r.Written()) + " restored so far, and possibly more"
 }
 
 // watchEvictions starts counting evictions if the cluster is a cache, and otherwise returns nil. Other clusters need no access to the

@@ -48,6 +48,7 @@ type Restorer struct {
 	Partial bool
 
 	needsLoader                     bool
+	firstModule                     *dumpfile.Name      // a JSON document or a Bloom filter that Check has found
 	loader                          *redisimport.Loader // nil unless it is needed
 	inLoader                        map[dumpfile.Name]bool
 	indexes                         []schema.Declaration     // found by Check
@@ -109,23 +110,36 @@ func (r *Restorer) Check(ctx context.Context, file io.ReadSeeker, warnings io.Wr
 		return err
 	}
 	err := r.each(ctx, file, unverified, func(record *dumpfile.Record) (err error) {
-		if record.Type == dumpfile.Index {
+		switch {
+		case record.Type == dumpfile.Index:
 			r.indexes = append(r.indexes, record.Index)
-		} else if isForLoader(record) {
+		case isForLoader(record):
 			r.needsLoader = true
 			_, err = record.Entry()
+		case r.firstModule == nil && (record.Type == dumpfile.Document || record.Type == dumpfile.Bloom):
+			r.firstModule = new(record.Name)
 		}
 		return err
 	})
 	return cmp.Or(err, r.Selection.checkFound())
 }
 
-// Connect connects to the Redis ports if Check has found streams, libraries or search indexes. Only then does it call destination.
+// Connect connects to the Redis ports if Check has found streams, libraries or search indexes. It also asks there whether the cluster
+// supports the types in the file, but documents and filters can be restored without those ports. Otherwise it does not call destination.
 func (r *Restorer) Connect(ctx context.Context, destination func(context.Context) (*redisimport.Destination, error)) (err error) {
-	if !r.needsLoader && len(r.indexes) == 0 {
+	isRequired := r.needsLoader || len(r.indexes) > 0
+	if isRequired || r.firstModule != nil {
+		r.destination, err = destination(ctx)
+	}
+	if err == nil && r.firstModule != nil {
+		if err := redisimport.CheckModuleSupport(ctx, r.destination); err != nil {
+			return fmt.Errorf("restore %s: %w, or select other keys with --key or --prefix", r.firstModule, err)
+		}
+	}
+	if !isRequired {
 		return nil
 	}
-	if r.destination, err = destination(ctx); err == nil && len(r.indexes) > 0 {
+	if err == nil && len(r.indexes) > 0 {
 		if err := redisimport.CheckIndexSupport(ctx, r.destination); err != nil {
 			return fmt.Errorf(`restore %s: %w, or restore only the keys with --prefix ""`, r.indexes[0], err)
 		}

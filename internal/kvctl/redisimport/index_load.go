@@ -116,20 +116,6 @@ func (w *indexWriter) putAlias(ctx context.Context, d schema.Declaration, alias 
 	return nil
 }
 
-// CheckIndexSupport returns an error if the cluster is known to have no search indexes yet.
-func CheckIndexSupport(ctx context.Context, to *Destination) error {
-	link := newNodeLink(to)
-	defer link.close()
-	_, err := link.read(ctx, 0, makeArgs("FT._LIST"))
-	switch {
-	case isUnsupported(err):
-		return errors.New("the cluster does not support search indexes yet. Upgrade all nodes")
-	case isServerError(err): // a user who may not ask finds out with the first index
-		return nil
-	}
-	return err
-}
-
 // PutIndex creates an index and its aliases in a cluster, in place of any others with those names.
 func PutIndex(ctx context.Context, to *Destination, d schema.Declaration) error {
 	w := indexWriter{newNodeLink(to), true}
