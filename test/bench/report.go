@@ -33,38 +33,44 @@ const (
 // topic is the table of one group.
 type topic struct {
 	group, title string
-	published    bool   // the table is on the page for users, not only in the full report
-	except       string // rows whose workload contains this are left out of that page
+	published    bool     // the table is on the page for users, not only in the full report
+	except       []string // rows whose workload contains one of these are left out of that page
+}
+
+// publishes reports whether a row belongs in this table on the page for users.
+func (t topic) publishes(c *comparison) bool {
+	excepted := slices.ContainsFunc(t.except, func(part string) bool { return strings.Contains(c.Work, part) })
+	return t.published && t.group == c.Group && !excepted
 }
 
 // topics are in the order in which they are printed.
 var topics = []topic{
-	{group: "rf1", title: "One node", published: true},
-	{group: commandsGroup, title: "Large values, scripts and ranges on one node", published: true},
-	{group: "rf3", title: "Three nodes with three replicas", published: true},
 	{group: scalingGroup, title: "Estimated capacity of nine nodes", published: true},
-	{group: layouts, title: "Sixteen partitions compared with one", published: true},
-	{group: spanning, title: "Commands that span partitions", published: true},
-	{group: scaledBack, title: "After scaling from three nodes to five and back", published: true},
-	{group: types, title: "Hashes, lists, sets and sorted sets", published: true, except: "pipeline 16"},
-	{group: applications, title: "Scripts, streams, pub/sub and transactions", published: true, except: "pipeline 16"},
+	{group: "rf3", title: "Three nodes with three replicas", published: true, except: []string{"200 connections"}},
+	{group: "rf1", title: "One node", published: true, except: []string{"200 connections, pipeline 16", "pipeline 16, p99"}},
+	{group: commandsGroup, title: "Large values, scripts and ranges on one node", published: true, except: []string{"on 16 MiB"}},
+	{group: layouts, title: "Sixteen partitions compared with one", published: true, except: []string{"CPU time"}},
+	{group: spanning, title: "Commands that span partitions", published: true, except: []string{"Bytes logged"}},
 	{group: documentsGroup, title: "JSON documents", published: true},
 	{group: searchGroup, title: "Indexes and queries", published: true},
 	{group: vectorsGroup, title: "Vector search", published: true},
-	{group: "secure", title: "TLS between nodes", published: true},
 	{group: "kills", title: "Failover after a leader crashes", published: true},
 	{group: "drain", title: "Graceful restart of a node", published: true},
 	{group: "restart", title: "Startup time", published: true},
 	{group: evictionGroup, title: "Cache misses", published: true},
 	{group: cacheGroup, title: "Writing to a full cache", published: true},
-	{group: tieringGroup, title: "Data larger than memory", published: true},
-	{group: splits, title: "Splitting one partition into sixteen", published: true},
-	{group: scale, title: "Scaling from three nodes to nine", published: true},
+	{group: tieringGroup, title: "Data larger than memory", published: true, except: []string{"disk reads", "Disk reads", "Bytes read"}},
 	{group: bigPartition, title: "One partition of 4 GiB", published: true},
-	{group: "backups", title: "Backup and restore", published: true},
 	{group: standbyGroup, title: "A standby cluster", published: true},
 	{group: "memory", title: "Memory per key", published: true},
 	{group: "idle", title: "Idle CPU usage", published: true},
+	{group: types, title: "Hashes, lists, sets and sorted sets"},
+	{group: applications, title: "Scripts, streams, pub/sub and transactions"},
+	{group: "secure", title: "TLS between nodes"},
+	{group: "backups", title: "Backup and restore"},
+	{group: splits, title: "Splitting one partition into sixteen"},
+	{group: scale, title: "Scaling from three nodes to nine"},
+	{group: scaledBack, title: "After scaling from three nodes to five and back"},
 	{group: scalingSizes, title: "Estimated capacity by number of nodes"},
 	{group: scalingCounts, title: "Work per command on nine nodes"},
 	{group: scalingLatency, title: "Latency of nine nodes that are 1 ms apart"},
@@ -80,9 +86,7 @@ var topics = []topic{
 func (r *results) published() *results {
 	out := &results{Machine: r.Machine}
 	for _, c := range r.Comparisons {
-		if c.Group == scalingSizes || slices.ContainsFunc(topics, func(t topic) bool {
-			return t.group == c.Group && t.published && (t.except == "" || !strings.Contains(c.Work, t.except))
-		}) {
+		if c.Group == scalingSizes || slices.ContainsFunc(topics, func(t topic) bool { return t.publishes(&c) }) {
 			out.Comparisons = append(out.Comparisons, c)
 		}
 	}
@@ -108,8 +112,7 @@ func (r *results) writePage(docs string) error {
 	}
 	var b bytes.Buffer
 	b.Write(old[:begin])
-	fmt.Fprintf(&b, "%s\n\n![Estimated throughput by number of nodes](%s)\n\n![Throughput of ringkv relative to other stores](%s)\n%s\n",
-		beginMark, scalingChartFile, chartFile, r.pageTables())
+	fmt.Fprintf(&b, "%s\n\n![Throughput of ringkv relative to other stores](%s)\n%s\n", beginMark, chartFile, r.pageTables())
 	b.Write(old[end:])
 	return errors.Join(
 		os.WriteFile(name, b.Bytes(), 0o644),

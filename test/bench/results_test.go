@@ -57,14 +57,14 @@ func readText(t *testing.T, name string) string {
 func TestDiagnosticsAppearOnlyInTheFullReport(t *testing.T) {
 	docs, page := newManual(t)
 	r := &results{Series: []series{{Chart: "keys", Line: "SET", Unit: "/s", At: []point{{X: 1, Y: 10}, {X: 4, Y: 20}}}}}
-	r.add(comparison{Group: types, Work: "HSET, pipeline 1", Ours: []float64{1}})
-	r.add(comparison{Group: types, Work: "HSET, pipeline 16", Ours: []float64{1}})
+	r.add(comparison{Group: "rf3", Work: "SET, 50 connections", Ours: []float64{1}})
+	r.add(comparison{Group: "rf3", Work: "SET, 200 connections", Ours: []float64{1}})
 	r.add(comparison{Group: costs, Work: "context switches", Ours: []float64{1}})
 	dir := t.TempDir()
 	require.NoError(t, errors.Join(r.publish(docs), r.writeReport(dir)))
 
-	require.Contains(t, readText(t, page), "| HSET, pipeline 1 |")
-	for _, diagnostic := range []string{"pipeline 16", "context switches", "keys"} {
+	require.Contains(t, readText(t, page), "| SET, 50 connections |")
+	for _, diagnostic := range []string{"200 connections", "context switches", "keys"} {
 		require.NotContains(t, readText(t, page), diagnostic)
 		require.NotContains(t, readText(t, filepath.Join(docs, resultsFile)), diagnostic)
 		require.Contains(t, readText(t, filepath.Join(dir, reportFile)), diagnostic)
