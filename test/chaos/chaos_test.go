@@ -98,14 +98,9 @@ func TestNothingGrowsForever(t *testing.T) {
 		t.Skip("long-running: use make soak")
 	}
 	c := newChaos(t)
-	c.soak = true
+	c.soak = newSoak(t, c)
 	c.runRounds(t)
-	require.NotEmpty(t, c.usage)
-	table, problems := checkGrowth(c.usage)
-	for _, p := range problems {
-		c.problem("%s", p)
-	}
-	c.finish(t, table)
+	c.finish(t, c.soak.finish())
 }
 
 // runRounds starts the cluster and the load, and runs rounds of faults until the time budget is spent.
@@ -113,6 +108,9 @@ func (c *chaos) runRounds(t *testing.T) {
 	ctx := t.Context()
 	require.NoError(t, c.start(ctx))
 	c.logf("the cluster serves")
+	if c.soak != nil {
+		require.NoError(t, c.soak.start(ctx))
+	}
 	target := clients.Cluster{Partitions: partitions, Addresses: c.addresses, Now: c.now, Problem: c.problem}
 	c.load, c.mixed = clients.New(target, c.seed), clients.NewMixed(target, c.seed)
 	c.mixed.Pause = mixedPause
@@ -120,6 +118,9 @@ func (c *chaos) runRounds(t *testing.T) {
 	var loaded sync.WaitGroup
 	loaded.Go(func() { c.load.Run(loadCtx) })
 	loaded.Go(func() { c.mixed.Run(loadCtx) })
+	if c.soak != nil {
+		loaded.Go(func() { c.soak.runCatalog(loadCtx) })
+	}
 	require.NoError(t, c.scaleUp())
 	for number := 1; c.wantsAnotherRound() && c.round(ctx, number); number++ {
 	}

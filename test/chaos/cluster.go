@@ -44,8 +44,7 @@ type chaos struct {
 	coordinator process
 	load        *clients.Load
 	mixed       *clients.Mixed
-	usage       []usage // in a soak test, one sample per round
-	soak        bool    // soak test: the initial nodes are never restarted or removed
+	soak        *soak // nil unless this is a soak test, whose initial nodes are never restarted or removed
 
 	mu             sync.Mutex
 	machines       []*machine          // guarded by mu
@@ -145,6 +144,9 @@ func (c *chaos) start(ctx context.Context) error {
 			filepath.Join(c.binaries, "kvctl"), "coordinate", "--dir", dir, "--seeds", strings.Join(seeds, ","),
 			"--replication-factor", fmt.Sprint(replicas), "--partitions", fmt.Sprint(partitions), "--compaction-operations", fmt.Sprint(compaction),
 		},
+	}
+	if c.soak != nil {
+		c.coordinator.args = append(c.coordinator.args, c.soak.coordinatorFlags()...)
 	}
 	c.coordinator.onUnexpectedExit = func(how string) {
 		c.problem("the coordinator exited unexpectedly (%s): %s", how, lastLines(c.coordinator.logFile, 3))

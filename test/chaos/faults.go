@@ -37,11 +37,13 @@ type faultKind struct {
 	supported func(*capabilities) bool
 	// soakSafe faults do not restart nodes, so a soak test can detect leaks.
 	soakSafe bool
+	// soakOnly faults hit the bucket or the standby, which only a soak test has.
+	soakOnly bool
 }
 
 // kinds lists the faults that may occur at any time. allKinds adds those that occur only at the start of a round.
 var (
-	kinds    = slices.Concat(processKinds, networkKinds, diskKinds, scaleKinds)
+	kinds    = slices.Concat(processKinds, networkKinds, diskKinds, scaleKinds, standbyKinds)
 	allKinds = slices.Concat(kinds, dataLossKinds)
 )
 
@@ -157,7 +159,7 @@ func losesData(k *faultKind) bool { return slices.Contains(dataLossKinds, k) }
 
 // enabled reports whether this run can inject faults of kind k.
 func (k *faultKind) enabled(m *capabilities, soak bool) bool {
-	return (k.supported == nil || k.supported(m)) && (k.soakSafe || !soak)
+	return (k.supported == nil || k.supported(m)) && (k.soakSafe || !soak) && (!k.soakOnly || soak)
 }
 
 // weightedKinds returns the enabled kinds, each repeated according to its weight.
@@ -179,7 +181,7 @@ func (c *chaos) pendingKinds() []*faultKind {
 	defer c.mu.Unlock()
 	var pending []*faultKind
 	for _, k := range allKinds {
-		if k.enabled(c.caps, c.soak) && c.counts[k.name] == 0 {
+		if k.enabled(c.caps, c.soak != nil) && c.counts[k.name] == 0 {
 			pending = append(pending, k)
 		}
 	}

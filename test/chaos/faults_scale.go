@@ -40,7 +40,7 @@ var scaleKinds = []*faultKind{
 	{name: "scale down", weight: 3, soakSafe: true, inject: func(c *chaos, f fault, _ *machine, _ func()) error {
 		m := c.pick(f, func(m *machine) bool {
 			// Keep the initial nodes, which a soak test measures, and the one whose disk can fill up.
-			return !m.leaving.Load() && m.kind != volumeTmpfs && !(c.soak && m.number <= nodes)
+			return !m.leaving.Load() && m.kind != volumeTmpfs && !(c.soak != nil && m.number <= nodes)
 		})
 		if m == nil {
 			return errNotApplicable

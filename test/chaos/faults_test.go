@@ -15,7 +15,7 @@ func TestEveryFaultKindIsScheduledEarly(t *testing.T) {
 	random := seeds.Rand(t)
 	for range 200 {
 		seed, m := random.Uint64(), &capabilities{}
-		pending := slices.Clone(allKinds)
+		pending := slices.DeleteFunc(slices.Clone(allKinds), func(k *faultKind) bool { return k.soakOnly })
 		for round := 1; len(pending) > 0; round++ {
 			require.LessOrEqual(t, round, 6, "seed %d: %d fault kinds are still unscheduled", seed, len(pending))
 			for i, f := range schedule(seed, round, roundLength, m, false, pending) {

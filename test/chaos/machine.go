@@ -104,6 +104,9 @@ func (c *chaos) newMachine(number int) (*machine, error) {
 		"--resp-port", port(m.addrs.RESP), "--cluster-port", port(m.addrs.Cluster), "--http-port", port(m.addrs.HTTP),
 		"--peer-port", port(m.addrs.Peer), "--metrics-port", port(m.addrs.Metrics), "--drain-timeout", "5s",
 	}
+	if c.soak != nil {
+		m.args = append(m.args, c.soak.nodeFlags()...)
+	}
 	m.onUnexpectedExit = func(how string) { c.nodeDied(m, how) }
 	return m, m.run()
 }

@@ -35,7 +35,7 @@ func (c *chaos) report(judged clients.CheckStats, usage string) string {
 	line("Mixed workload: %v.\n", c.mixed.Summary)
 	var faults []string
 	for _, fault := range allKinds {
-		if fault.enabled(c.caps, c.soak) {
+		if fault.enabled(c.caps, c.soak != nil) {
 			faults = append(faults, fault.name)
 		}
 	}

@@ -21,7 +21,7 @@ func (c *chaos) round(ctx context.Context, number int) bool {
 	start := time.Now()
 	end := start.Add(roundLength)
 	var all sync.WaitGroup
-	for _, f := range schedule(c.seed, number, roundLength, c.caps, c.soak, c.pendingKinds()) {
+	for _, f := range schedule(c.seed, number, roundLength, c.caps, c.soak != nil, c.pendingKinds()) {
 		time.Sleep(time.Until(start.Add(f.at)))
 		machines := c.currentMachines()
 		m := machines[f.machine%len(machines)]
@@ -43,17 +43,11 @@ func (c *chaos) round(ctx context.Context, number int) bool {
 		return false
 	}
 	c.compareReplicas(ctx)
-	if c.soak {
-		if err := c.load.PruneRetired(ctx); err != nil {
+	if c.soak != nil {
+		if err := c.soak.endRound(ctx); err != nil {
 			c.problem("%v", err)
 			return false
 		}
-		u, err := c.measure(ctx)
-		if err != nil {
-			c.problem("%v", err)
-			return false
-		}
-		c.usage = append(c.usage, u)
 	}
 	c.logf("healthy %.1f s after the last fault", time.Since(healed).Seconds())
 	return true

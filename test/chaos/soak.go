@@ -6,136 +6,179 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
+	"math/rand/v2"
+	"net"
 	"path/filepath"
 	"strings"
+	"testing"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
-	"github.com/ringkv/ringkv/internal/respclient"
+	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
+
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket/buckettest"
+	"github.com/ringkv/ringkv/test/catalog"
 )
 
-// usage is the total resource usage of the nodes that last the whole run, sampled while the cluster is healthy and
-// under load.
-type usage struct {
-	at         time.Duration
-	resident   float64 // resident set size in bytes
-	heap       float64 // heap goal of the last GC in bytes, about twice the live heap
-	files      float64 // open file descriptors, including sockets
-	goroutines float64
-	disk       float64 // bytes on the volumes
+// The catalog has 60 MB, so every node has cold values. Its documents are replaced about every 15 minutes.
+const (
+	soakMemoryLimit = "32Mi"
+	catalogSize     = 15_000
+	catalogPadding  = 4000
+)
+
+// soak adds backups, a standby, tiering and a search index to a run, and samples the resource usage of both clusters.
+type soak struct {
+	run         *chaos
+	credentials string
+	catalog     *catalog.Catalog
+	standby     *standby
+	written     int // documents at the end of the last round
+
+	primaryBucket, standbyBucket *bucketEndpoint
+	primaryUsage, standbyUsage   []usage // one sample per round
 }
 
-// growthLimit is how much a resource may grow between the warm-up and the end without counting as a leak: a fraction
-// plus a fixed amount.
-type growthLimit struct {
-	name   string
-	of     func(usage) float64
-	share  float64
-	amount float64
-	unit   float64
-	suffix string
+func newSoak(t testing.TB, run *chaos) *soak {
+	store, host := buckettest.New(t), "127.0.0.1"
+	if run.network != nil {
+		host = bridgeAddress
+	}
+	s := &soak{
+		run: run, credentials: store.Options.Credentials, catalog: &catalog.Catalog{Size: catalogSize, Padding: catalogPadding},
+		primaryBucket: newBucketEndpoint(t, store, host), standbyBucket: newBucketEndpoint(t, store, host),
+	}
+	t.Cleanup(func() {
+		s.catalog.Close()
+		if s.standby != nil {
+			assert.NoError(t, s.standby.stop())
+		}
+	})
+	return s
 }
 
-// growthLimits are the pass criteria of a soak test: about twice the growth of a healthy run (see measured in
-// soak_test.go). A real leak grows with every operation, fault or move, and exceeds these limits within half an hour.
-var growthLimits = []growthLimit{
-	// Memory is still warming up in a short run, and the runtime is slow to release it.
-	{"resident memory", func(u usage) float64 { return u.resident }, 0.25, 64 << 20, 1 << 20, "MiB"},
-	// The amount of data is constant after the warm-up, but each move changes the number of replicas on a node.
-	{"heap goal", func(u usage) float64 { return u.heap }, 0.25, 24 << 20, 1 << 20, "MiB"},
-	// Clients reconnect after each fault, to the nodes in a different order.
-	{"open files", func(u usage) float64 { return u.files }, 0.10, 25, 1, ""},
-	{"goroutines", func(u usage) float64 { return u.goroutines }, 0.10, 40, 1, ""},
-	// Segments are 64 MiB, and each node may have one more or one fewer at any moment.
-	{"disk", func(u usage) float64 { return u.disk }, 0.10, 5 * 64 << 20, 1 << 20, "MiB"},
+func (s *soak) nodeFlags() []string {
+	return []string{"--memory-limit", soakMemoryLimit, "--tiering", "--backup-credentials", s.credentials}
 }
 
-// measure sums the resource usage of the initial nodes. The cluster must be healthy.
-func (c *chaos) measure(ctx context.Context) (usage, error) {
-	u := usage{at: c.now()}
-	for _, m := range c.currentMachines() {
+func (s *soak) coordinatorFlags() []string {
+	return []string{"--backup", s.primaryBucket.location, "--backup-log", "5s", "--backup-schedule", "*/5 * * * *"}
+}
+
+// endpoint returns the primary's or the standby's way to the bucket.
+func (s *soak) endpoint(n int) *bucketEndpoint {
+	return []*bucketEndpoint{s.primaryBucket, s.standbyBucket}[n%2]
+}
+
+func (s *soak) kvctl() string { return filepath.Join(s.run.binaries, "kvctl") }
+
+// start fills the catalog, and starts a standby that streams from the first node and falls back to the bucket.
+func (s *soak) start(ctx context.Context) (err error) {
+	s.catalog.Connect(redis.Options{
+		ReadTimeout: 10 * time.Second, ConnMaxLifetime: 10 * time.Second,
+		Dialer: func(ctx context.Context, network, _ string) (net.Conn, error) {
+			all := s.run.addresses()
+			return (&net.Dialer{Timeout: time.Second}).DialContext(ctx, network, all[rand.IntN(len(all))].RESP)
+		},
+	})
+	if err := s.catalog.Create(ctx); err != nil {
+		return fmt.Errorf("create the index: %w", err)
+	}
+	if err := s.catalog.Fill(ctx); err != nil {
+		return fmt.Errorf("fill the catalog: %w", err)
+	}
+	s.written, _ = s.catalog.Progress()
+	s.run.logf("the catalog has %d documents", s.written)
+	s.standby, err = startStandby(s.kvctl(), filepath.Join(s.run.dir, "standby"), s.run.problem,
+		"--memory-limit", soakMemoryLimit, "--tiering",
+		"--follow", "http://"+s.run.addresses()[0].HTTP, "--follow", s.standbyBucket.location, "--follow-credentials", s.credentials)
+	if err != nil {
+		return err
+	}
+	return s.standby.awaitCaughtUp()
+}
+
+func (s *soak) runCatalog(ctx context.Context) {
+	if err := s.catalog.Run(ctx, rand.New(rand.NewPCG(s.run.seed, 0))); err != nil {
+		s.run.problem("%v", err)
+	}
+}
+
+// endRound waits for the standby and the catalog, and takes a sample of both clusters. The primary must be healthy.
+func (s *soak) endRound(ctx context.Context) error {
+	if err := errors.Join(s.run.load.PruneRetired(ctx), s.standby.awaitCaughtUp(), s.awaitSearches()); err != nil {
+		return err
+	}
+	primary, err := s.measurePrimary(ctx)
+	if err != nil {
+		return err
+	}
+	standby, err := s.standby.measure(ctx)
+	if err != nil {
+		return err
+	}
+	if primary.cold == 0 || standby.cold == 0 {
+		return errors.New("a cluster has no cold values")
+	}
+	primary.at, primary.requests = s.run.now(), s.primaryBucket.requestsPerMinute()
+	standby.at, standby.requests = s.run.now(), s.standbyBucket.requestsPerMinute()
+	s.primaryUsage, s.standbyUsage = append(s.primaryUsage, primary), append(s.standbyUsage, standby)
+	return nil
+}
+
+// awaitSearches waits until the catalog has advanced since the last round.
+func (s *soak) awaitSearches() error {
+	for deadline := time.Now().Add(recoveryTimeout); ; time.Sleep(200 * time.Millisecond) {
+		written, lastErr := s.catalog.Progress()
+		if written > s.written {
+			s.written = written
+			return nil
+		}
+		if time.Now().After(deadline) {
+			return errors.Join(errors.New("the catalog makes no progress"), lastErr)
+		}
+	}
+}
+
+// measurePrimary sums the resource usage of the initial nodes.
+func (s *soak) measurePrimary(ctx context.Context) (u usage, err error) {
+	for _, m := range s.run.currentMachines() {
 		if m.number > nodes {
 			continue
 		}
-		s, err := nodemetrics.Read(ctx, m.addrs.Metrics, respclient.Login{})
-		if err != nil {
-			return u, err
-		}
-		u.resident += s.Sum("process_resident_memory_bytes")
-		u.heap += s.Sum("go_memstats_next_gc_bytes")
-		u.files += s.Sum("process_open_fds")
-		u.goroutines += s.Sum("go_goroutines")
 		disk, err := m.diskUsed()
 		if err != nil {
 			return u, err
 		}
-		u.disk += float64(disk)
+		if err := u.addNode(ctx, m.addrs.Metrics, disk); err != nil {
+			return u, err
+		}
 	}
 	return u, nil
 }
 
-// diskUsed returns the total size of the node's files in bytes.
-func (m *machine) diskUsed() (int64, error) {
-	if m.disk != nil {
-		u, err := m.disk.fs().Usage("/")
-		return int64(u.Total - u.Free), err
+// finish verifies the standby and the latest backup, and checks that no usage keeps growing. It returns its part of the report.
+func (s *soak) finish() string {
+	s.run.logf("verifying the standby and the latest backup")
+	err := errors.Join(s.standby.command("verify"), command(s.kvctl(), "--dir", filepath.Join(s.run.dir, "coordinator"), "backup", "verify"))
+	if err != nil {
+		s.run.problem("%v", err)
 	}
-	var sum int64
-	err := filepath.WalkDir(m.volume, func(_ string, d fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil // the node deletes files all the time
-		}
-		if err != nil || d.IsDir() {
-			return err
-		}
-		info, err := d.Info()
-		if errors.Is(err, fs.ErrNotExist) {
-			return nil
-		}
-		if err == nil {
-			sum += info.Size()
-		}
-		return err
-	})
-	return sum, err
-}
-
-// checkGrowth compares the average of the second fifth of the samples, which follows the warm-up, with that of the last
-// fifth. It returns a Markdown table and a problem for each exceeded limit.
-func checkGrowth(samples []usage) (table string, problems []string) {
-	var b strings.Builder
-	fifth := max(1, len(samples)/5)
-	early, late := samples[min(fifth, len(samples)-1):min(2*fifth, len(samples))], samples[len(samples)-fifth:]
-	fmt.Fprintf(&b, "| of %d nodes together | after the warm-up | at the end | allowed |\n|---|---|---|---|\n", nodes)
-	for _, g := range growthLimits {
-		before, after := average(early, g.of), average(late, g.of)
-		allowed := before*(1+g.share) + g.amount
-		fmt.Fprintf(&b, "| %s | %.0f %s | %.0f %s | %.0f %s |\n",
-			g.name, before/g.unit, g.suffix, after/g.unit, g.suffix, allowed/g.unit, g.suffix)
-		if after > allowed {
-			problems = append(problems, fmt.Sprintf("%s grew from %.0f to %.0f %s", g.name, before/g.unit, after/g.unit, g.suffix))
+	if len(s.primaryUsage) == 0 {
+		s.run.problem("no round was completed")
+		return ""
+	}
+	var report strings.Builder
+	fmt.Fprintf(&report, "%d documents were written and found.\n", s.written)
+	for _, cluster := range []struct {
+		name    string
+		samples []usage
+	}{{"Primary", s.primaryUsage}, {"Standby", s.standbyUsage}} {
+		table, problems := checkGrowth(cluster.samples)
+		fmt.Fprintf(&report, "\n### %s\n\n%s", cluster.name, table)
+		for _, p := range problems {
+			s.run.problem("%s: %s", cluster.name, p)
 		}
 	}
-	b.WriteString("\nAfter each round:\n\n| at |")
-	for _, g := range growthLimits {
-		b.WriteString(" " + strings.TrimSpace(g.name+" "+g.suffix) + " |")
-	}
-	b.WriteString("\n|---|" + strings.Repeat("---|", len(growthLimits)) + "\n")
-	for _, u := range samples {
-		fmt.Fprintf(&b, "| %v |", u.at.Round(time.Second))
-		for _, g := range growthLimits {
-			fmt.Fprintf(&b, " %.0f |", g.of(u)/g.unit)
-		}
-		b.WriteString("\n")
-	}
-	return b.String(), problems
-}
-
-func average(samples []usage, of func(usage) float64) float64 {
-	sum := 0.0
-	for _, u := range samples {
-		sum += of(u)
-	}
-	return sum / float64(len(samples))
+	return report.String()
 }

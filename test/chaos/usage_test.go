@@ -72,7 +72,9 @@ func TestLeakIsDetectedWithinHalfAnHour(t *testing.T) {
 		"heap goal":  func(u *usage, round float64) { u.heap += round * 3000 * 2 * (1 << 10) },
 		"open files": func(u *usage, round float64) { u.files += round * nodes },
 		"goroutines": func(u *usage, round float64) { u.goroutines += round * nodes },
-		"disk":       func(u *usage, round float64) { u.disk += round * nodes * (4 << 20) },
+		// Every listing takes one more page every few minutes.
+		"bucket requests": func(u *usage, round float64) { u.requests += 100 + round*5 },
+		"disk":            func(u *usage, round float64) { u.disk += round * nodes * (4 << 20) },
 	} {
 		table, problems := checkGrowth(halfAnHour(leak))
 		require.Len(t, problems, 1, "%s\n%s", what, table)
