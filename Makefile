@@ -2,7 +2,7 @@
 
 IMAGE        ?= ringkv/ringkv:dev
 KUBECONFIG   ?= $(kind_config)
-E2E_TIMEOUT  ?= 60m
+E2E_TIMEOUT  ?= 90m
 E2E_ARGS     ?=
 BENCH        ?= .
 CHAOS_ARGS   ?=
@@ -125,7 +125,7 @@ chaos: ## Inject faults into real processes for TIME: kills, network partitions,
 fuzz-lua: ## Compare PROGRAMS random Lua programs with redis-server, such as PROGRAMS=100000; SEED=n repeats a run
 	hack/go-test ./internal/kv/commands/lua -run 'RandomProgramsGive|SparseTables' -timeout 0 -lua-programs '$(or $(PROGRAMS),100000)' -lua-seed '$(or $(SEED),$(shell date +%s))'
 
-soak: ## Run a cluster under load, faults and scale events for TIME, such as TIME=30m, and check for resource leaks
+soak: ## Run a cluster with backups, a standby, tiering and an index under faults for TIME, such as TIME=30m, and check for leaks
 	hack/go-test ./test/chaos -count=1 -timeout 0 -run Grows -budget '$(TIME)' $(CHAOS_ARGS)
 
 limits: ## Hold unequal nodes near their memory and disk limits for TIME; fails on a false refusal or too much resident memory (Linux)
@@ -268,10 +268,10 @@ kind-load: kind-up image ## Build the image and load it into the kind cluster
 e2e: kind-load ## Run the end-to-end suite on the kind cluster; E2E_ARGS go to ginkgo
 	@helm=$$(hack/tool helm) && kubectl=$$(hack/tool kubectl) && kind=$$(hack/tool kind) && previous=$$(hack/kind/previous '$(IMAGE)') && support=$$(hack/kind/support) && \
 	KUBECONFIG='$(kind_config)' HELM="$$helm" KUBECTL="$$kubectl" KIND="$$kind" RINGKV_IMAGE='$(IMAGE)' RINGKV_PREVIOUS_IMAGE="$$previous" RINGKV_SUPPORT_IMAGE="$$support" \
-	go test ./test/e2e -vet=off -count=1 -timeout '$(E2E_TIMEOUT)' -v -ginkgo.v -ginkgo.fail-on-empty $(if $(RINGKV_SEED),-ginkgo.seed=$(RINGKV_SEED)) $(E2E_ARGS)
+	go test ./test/e2e -vet=off -count=1 -timeout '$(E2E_TIMEOUT)' -ginkgo.timeout='$(E2E_TIMEOUT)' -v -ginkgo.v -ginkgo.fail-on-empty $(if $(RINGKV_SEED),-ginkgo.seed=$(RINGKV_SEED)) $(E2E_ARGS)
 
 e2e-long: docker-engine ## Inject faults on the kind cluster for TIME, kill the operator during 20 scale events, and test tiering at full size
-	$(MAKE) e2e E2E_TIMEOUT=0 E2E_ARGS="-ginkgo.label-filter='chaos || kill || tiering' -ginkgo.timeout=24h -chaos.time=$(TIME) -manager.kills=20 -tiering.long"
+	$(MAKE) e2e E2E_TIMEOUT=24h E2E_ARGS="-ginkgo.label-filter='chaos || kill || tiering' -chaos.time=$(TIME) -manager.kills=20 -tiering.long"
 
 ##@ On your own Kubernetes cluster (docs/operate/install.md)
 

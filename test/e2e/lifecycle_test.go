@@ -28,7 +28,7 @@ const (
 
 // lifecycleSpecs takes one application through all major features and operations. It creates its own KVClusters.
 func lifecycleSpecs() {
-	It("keeps every transfer and job through upgrade, eviction, tiering, scaling, drain, switchover and restore", Label("lifecycle"),
+	It("keeps every transfer, job and document through upgrades, new layouts, scaling, tiering, switchover and restore", Label("lifecycle"),
 		func(ctx SpecContext) {
 			if env.PreviousImage == "" {
 				Skip("RINGKV_PREVIOUS_IMAGE is not set: `make e2e` builds it if the Git history is deep enough")
@@ -38,32 +38,41 @@ func lifecycleSpecs() {
 			DeferCleanup(installOperator, env.Image, NodeTimeout(3*time.Minute))
 			l := startLifecycle(ctx)
 			defer l.disconnect()
-			stop := l.shop.start(ctx)
-			defer stop()
-			l.shop.expectHealthy(ctx)
-			for _, step := range []func(context.Context){l.upgrade, l.enableEviction, l.enableTiering, l.scale, l.drain, l.switchOver, l.restore} {
-				step(ctx)
-				l.shop.expectHealthy(ctx)
-				expectOnlyKills(ctx, l.primary, nil)
-			}
-			stop()
+			stopShop := l.shop.start(ctx)
+			defer stopShop()
+			l.take(ctx, l.createStandby, l.upgradeOperator, l.upgradeNodes, l.rollBack, l.upgradeNodes, l.finalize)
+
+			l.searches = startSearches(ctx, l.options(ctx, l.primary, 0))
+			defer l.searches.stop()
+			l.take(ctx, l.formReplicaSets, l.addKeyGroups, l.scaleIn, l.enableEviction, l.enableTiering, l.scaleOut, l.scaleIn,
+				l.drain, l.switchOver, l.restore)
+			stopShop()
+			l.searches.stop()
+			Expect(l.searches.wrong).NotTo(HaveOccurred())
 			l.primary.ExpectEqualReplicas(ctx)
-		}, SpecTimeout(25*time.Minute))
+			runMaintenance(ctx, l.standby, "standby", "verify", "--timeout", framework.Rebalanced.Limit.String())
+		}, SpecTimeout(40*time.Minute))
 }
 
 // lifecycle is the state that the steps of the scenario share.
 type lifecycle struct {
-	shop     shop
-	primary  *framework.Cluster
-	location v1alpha1.BackupPlace
-	tls      *tls.Config
-	clients  []*redis.Client
-	cache    *cacheWriter
+	shop             shop
+	searches         *searches // nil until the upgrade is final
+	primary, standby *framework.Cluster
+	location         v1alpha1.BackupPlace
+	tls              *tls.Config
+	clients          []*redis.Client
+	cache            *cacheWriter
 
 	// The point in time to restore, the cluster that was the primary then, and its progress shortly before and after.
 	point         metav1.Time
 	source        string
-	before, after shopProgress
+	before, after lifecycleProgress
+}
+
+type lifecycleProgress struct {
+	shop      shopProgress
+	documents int
 }
 
 func startLifecycle(ctx context.Context) *lifecycle {
@@ -71,8 +80,8 @@ func startLifecycle(ctx context.Context) *lifecycle {
 	l := &lifecycle{primary: framework.NewCluster(env, "east"), location: env.StartStore(ctx), tls: createLifecycleSecret(ctx)}
 	fixture.SetCluster(l.primary)
 	fixture.MarkDirty()
-	l.primary.Apply(ctx, 0, func(s *v1alpha1.KVClusterSpec) {
-		s.Service.Type, s.Storage.Size = corev1.ServiceTypeNodePort, resource.MustParse("4Gi")
+	l.primary.Apply(ctx, partitions, func(s *v1alpha1.KVClusterSpec) {
+		s.Nodes, s.Service.Type, s.Storage.Size = 6, corev1.ServiceTypeNodePort, resource.MustParse("4Gi")
 		s.Resources.Limits[corev1.ResourceMemory] = *resource.NewQuantity(cachePodBytes, resource.BinarySI)
 		s.TLS = &v1alpha1.TLSSpec{SecretName: lifecycleSecret, Plain: v1alpha1.PlainRefused}
 		s.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessRequired, SecretName: lifecycleSecret}
@@ -83,6 +92,36 @@ func startLifecycle(ctx context.Context) *lifecycle {
 	l.shop.use(l.connect(ctx, l.primary, 0))
 	l.cache = &cacheWriter{cache: l.connect(ctx, l.primary, cacheDatabase), jobs: l.connect(ctx, l.primary, 0)}
 	return l
+}
+
+// take runs the steps, and checks the application and both clusters after each.
+func (l *lifecycle) take(ctx context.Context, steps ...func(context.Context)) {
+	GinkgoHelper()
+	for _, step := range steps {
+		step(ctx)
+		l.expectHealthy(ctx)
+		runMaintenance(ctx, l.standby, "standby", "wait", "--timeout", framework.Rebalanced.Limit.String())
+		expectOnlyKills(ctx, l.primary, nil)
+		expectOnlyKills(ctx, l.standby, nil)
+	}
+}
+
+func (l *lifecycle) expectHealthy(ctx context.Context) lifecycleProgress {
+	GinkgoHelper()
+	progress := lifecycleProgress{shop: l.shop.expectHealthy(ctx)}
+	if l.searches != nil {
+		progress.documents = l.searches.expectHealthy(ctx)
+	}
+	return progress
+}
+
+// updateBoth changes the spec of the standby and then that of the primary, and waits for each.
+func (l *lifecycle) updateBoth(ctx context.Context, edit func(*v1alpha1.KVClusterSpec)) {
+	GinkgoHelper()
+	for _, cluster := range []*framework.Cluster{l.standby, l.primary} {
+		Expect(cluster.UpdateSpec(ctx, edit)).To(Succeed())
+		cluster.WaitRebalanced(ctx, framework.Rebalanced)
+	}
 }
 
 // createLifecycleSecret returns the configuration of a client that trusts the Secret's certificate.
@@ -101,10 +140,14 @@ func createLifecycleSecret(ctx context.Context) *tls.Config {
 	return &tls.Config{RootCAs: authority.Pool(), ServerName: lifecycleHost}
 }
 
-func (l *lifecycle) connect(ctx context.Context, cluster *framework.Cluster, database int) *redis.Client {
-	client := redis.NewClient(&redis.Options{
+func (l *lifecycle) options(ctx context.Context, cluster *framework.Cluster, database int) redis.Options {
+	return redis.Options{
 		Addr: cluster.ExposeNodePorts(ctx, 0).TLS(), TLSConfig: l.tls, Password: lifecyclePassword, DB: database, MaxRetries: -1,
-	})
+	}
+}
+
+func (l *lifecycle) connect(ctx context.Context, cluster *framework.Cluster, database int) *redis.Client {
+	client := redis.NewClient(new(l.options(ctx, cluster, database)))
 	l.clients = append(l.clients, client)
 	return client
 }
@@ -123,82 +166,4 @@ func (l *lifecycle) applyCopy(ctx context.Context, name string, edit func(*v1alp
 	fixture.MarkDirty()
 	cluster.WaitRebalanced(ctx, framework.Rebalanced)
 	return cluster
-}
-
-func (l *lifecycle) upgrade(ctx context.Context) {
-	createBackup(ctx, l.primary, "before-upgrade", framework.BackupComplete)
-	installOperator(ctx, env.Image)
-	changeImage(ctx, l.primary, env.Image, false, "Ready")
-}
-
-func (l *lifecycle) enableEviction(ctx context.Context) {
-	framework.Step("set spec.eviction")
-	Expect(l.primary.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
-		s.Eviction = &v1alpha1.EvictionSpec{Databases: []v1alpha1.DatabaseEviction{{Number: cacheDatabase, Policy: "allkeys-lfu"}}}
-	})).To(Succeed())
-	l.primary.WaitRebalanced(ctx, framework.Rebalanced)
-	l.cache.fill(ctx, 2)
-	Expect(l.cache.cache.DBSize(ctx).Result()).To(BeNumerically("<", cacheBytes/cacheValueBytes), "cached keys")
-}
-
-func (l *lifecycle) enableTiering(ctx context.Context) {
-	framework.Step("set spec.storage.tiering")
-	Expect(l.primary.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Storage.Tiering = true })).To(Succeed())
-	expectTiering(ctx, l.primary, 0)
-	l.cache.fill(ctx, 1)
-	expectTiering(ctx, l.primary, cacheBytes/2)
-}
-
-// scale also chooses the point in time, so that the restore has to replay the upgrade, the evictions and the splits.
-func (l *lifecycle) scale(ctx context.Context) {
-	l.primary.MustScale(ctx, 6)
-	l.primary.WaitRebalanced(ctx, framework.Rebalanced)
-	expectOnlyKills(ctx, l.primary, nil)
-
-	l.source, l.before = l.primary.Name, l.shop.expectHealthy(ctx)
-	l.point = metav1.NewTime(time.Now().Add(2 * time.Second).Truncate(time.Second))
-	framework.Wait(ctx, time.Until(l.point.Time))
-	l.after = l.shop.expectHealthy(ctx)
-
-	l.primary.MustScale(ctx, 3)
-	l.primary.WaitRebalanced(ctx, framework.Rebalanced)
-}
-
-func (l *lifecycle) drain(ctx context.Context) {
-	DeferCleanup(func(ctx SpecContext) { env.Uncordon(ctx) }, NodeTimeout(time.Minute))
-	worker := busiestPod(ctx, l.primary).Spec.NodeName
-	framework.Step("kubectl drain %s", worker)
-	Expect(env.Drain(ctx, worker, framework.Drained.Limit)).Error().NotTo(HaveOccurred())
-	l.shop.expectHealthy(ctx)
-	env.Uncordon(ctx)
-	l.primary.WaitRebalanced(ctx, framework.Rebalanced)
-}
-
-func (l *lifecycle) switchOver(ctx context.Context) {
-	framework.Step("create a standby")
-	standby := l.applyCopy(ctx, "west", func(s *v1alpha1.KVClusterSpec) {
-		s.Follow = &v1alpha1.FollowSpec{URL: l.location.URL, Endpoint: l.location.Endpoint, SecretName: l.location.SecretName}
-	})
-	expectRole(ctx, framework.Namespace, standby.Name, "Standby", 1, "Following")
-	runMaintenance(ctx, standby, "standby", "switchover")
-	l.shop.use(l.connect(ctx, standby, 0))
-	expectRole(ctx, framework.Namespace, l.primary.Name, "Standby", 2, "Following")
-	expectOnlyKills(ctx, l.primary, nil)
-	l.primary = standby
-}
-
-func (l *lifecycle) restore(ctx context.Context) {
-	framework.Step("restore %s as of %s", l.source, l.point)
-	restored := l.applyCopy(ctx, "restored", func(s *v1alpha1.KVClusterSpec) {
-		s.Nodes, s.ReplicationFactor, s.Backup, s.Follow, s.Promote = 1, 1, nil, nil, nil
-		s.Restore = &v1alpha1.RestoreSpec{BackupPlace: l.location, Cluster: l.source, Time: &l.point}
-	})
-	progress := auditShop(ctx, l.connect(ctx, restored, 0))
-	progress.expectAtLeast(l.before)
-	l.after.expectAtLeast(progress)
-	cached, err := l.connect(ctx, l.primary, cacheDatabase).DBSize(ctx).Result()
-	Expect(err).NotTo(HaveOccurred())
-	Expect(cached).To(BeNumerically(">", cacheBytes/cacheValueBytes), "with tiering, the cache exceeds the memory limit")
-	Expect(l.connect(ctx, restored, cacheDatabase).DBSize(ctx).Result()).To(Equal(cached))
-	expectOnlyKills(ctx, restored, nil)
 }

@@ -41,6 +41,8 @@ func rolloutSpecs() {
 // defaultWarmUp restores the default of spec.minReadySeconds, which Cluster.Apply sets to 0.
 func defaultWarmUp(s *v1alpha1.KVClusterSpec) { s.MinReadySeconds = nil }
 
+func noWarmUp(s *v1alpha1.KVClusterSpec) { s.MinReadySeconds = new(int32(0)) }
+
 // restartAll runs kubectl rollout restart and waits until it has finished.
 func restartAll(ctx context.Context, cluster *framework.Cluster) {
 	GinkgoHelper()

@@ -45,7 +45,7 @@ func nodeUpgradeSpecs() {
 				Expect(cluster.UpdateSpec(ctx, defaultWarmUp)).To(Succeed())
 				changeImage(ctx, cluster, env.PreviousImage, true, "Progressing=false")
 				Expect(cluster.MustGet(ctx).Status.LogFormat).To(Equal(format))
-				Expect(cluster.UpdateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.MinReadySeconds = new(int32(0)) })).To(Succeed())
+				Expect(cluster.UpdateSpec(ctx, noWarmUp)).To(Succeed())
 				changeImage(ctx, cluster, env.Image, true, "Ready")
 				runMaintenance(ctx, cluster, "upgrade", "finalize")
 				if raisesFormat {
@@ -89,9 +89,10 @@ func changeImage(ctx context.Context, cluster *framework.Cluster, image string, 
 	GinkgoHelper()
 	framework.Step("change the image to %s and wait for %s", image, condition)
 	patch := fmt.Sprintf(`{"spec": {"holdFormat": %t, "image": %q}}`, holdFormat, image)
+	timeout := framework.NodeRestarted.Limit * time.Duration(cluster.MustGet(ctx).Spec.DesiredNodes())
 	for _, args := range [][]string{
 		{"patch", "--type", "merge", "--patch", patch},
-		{"wait", "--for=condition=" + condition, "--timeout=" + framework.Rebalanced.Limit.String()},
+		{"wait", "--for=condition=" + condition, "--timeout=" + timeout.String()},
 	} {
 		_, err := env.Kubectl(ctx, append(args, "--namespace", framework.Namespace, "kvcluster/"+cluster.Name)...)
 		Expect(err).NotTo(HaveOccurred())

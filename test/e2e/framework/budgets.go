@@ -36,11 +36,13 @@ var (
 	LoadReady           = Budget{Description: "the load has written every key", Limit: 90 * time.Second}
 	Rebalanced          = Budget{Description: "the KVCluster matches its spec and is Rebalanced", Limit: 4 * time.Minute}
 	Merged              = Budget{Description: "the partitions have merged", Limit: 3 * time.Minute}
+	LayoutChanged       = Budget{Description: "the cluster has the fewest partitions", Limit: 8 * time.Minute}
 	RemovalsChecked     = Budget{Description: "all removed pods are checked", Limit: 30 * time.Second, Poll: 100 * time.Millisecond}
 	AllNodesRespond     = Budget{Description: "every node responds", Limit: 5 * time.Second, Poll: 200 * time.Millisecond}
 	MovesBegin          = Budget{Description: "the first move has started", Limit: 60 * time.Second, Poll: 100 * time.Millisecond}
 	ConfigApplied       = Budget{Description: "the nodes have applied the configuration", Limit: 90 * time.Second}
 	PodReady            = Budget{Description: "every pod is ready again", Limit: 2 * time.Minute}
+	NodeRestarted       = Budget{Description: "a rolling restart has finished with one more node", Limit: 80 * time.Second}
 	AllPodsReady        = Budget{Description: "the cluster serves again after all pods stopped", Limit: 3 * time.Minute}
 	VolumeReplaced      = Budget{Description: "the node has rejoined as a new member and its replicas are rebuilt", Limit: 4 * time.Minute}
 	VolumesMoved        = Budget{Description: "every volume has been replaced", Limit: 8 * time.Minute}
