@@ -81,7 +81,7 @@ func (c *Catalog) Progress() (written int, lastErr error) {
 func (c *Catalog) Create(ctx context.Context) error {
 	client, _ := c.state()
 	return client.Do(ctx, "FT.CREATE", index, "ON", "JSON", "PREFIX", 1, Prefix, "SCHEMA",
-		"$.serial", "AS", "serial", "NUMERIC", "$.shelf", "AS", "shelf", "TAG", "$.name", "AS", "name", "TEXT").Err()
+		"$.serial", "AS", "serial", "NUMERIC", "$.category", "AS", "category", "TAG", "$.name", "AS", "name", "TEXT").Err()
 }
 
 // Fill writes documents until the catalog is full. It does not retry.
@@ -127,7 +127,7 @@ func (c *Catalog) record(documents int, err error) {
 
 func (c *Catalog) key(serial int) string { return fmt.Sprint(Prefix, serial%c.Size) }
 
-func shelf(serial int) string { return fmt.Sprint("shelf", serial%7) }
+func category(serial int) string { return fmt.Sprint("category", serial%7) }
 
 // name is a word that no other document has, so the index keeps gaining and losing words.
 func name(serial int) string { return fmt.Sprint("model", serial) }
@@ -137,7 +137,7 @@ func (c *Catalog) document(serial int) string {
 	for i := range padding {
 		padding[i] = 'a' + byte(random.IntN(26))
 	}
-	return fmt.Sprintf(`{"serial":%d,"shelf":%q,"name":%q,"padding":%q}`, serial, shelf(serial), name(serial), padding)
+	return fmt.Sprintf(`{"serial":%d,"category":%q,"name":%q,"padding":%q}`, serial, category(serial), name(serial), padding)
 }
 
 func (c *Catalog) write(ctx context.Context, client *redis.Client, first, count int) error {
@@ -160,7 +160,7 @@ func (c *Catalog) search(ctx context.Context, client *redis.Client, written int,
 	for _, search := range []struct{ args, want []any }{
 		{[]any{"*", "LIMIT", 0, 0}, []any{int64(stored)}},
 		{[]any{fmt.Sprintf("@serial:[%d +inf]", written-Batch), "NOCONTENT", "SORTBY", "serial", "LIMIT", 0, Batch}, newest},
-		{[]any{fmt.Sprintf("@shelf:{%s} %s", shelf(old), name(old))}, []any{int64(1), c.key(old), []any{"$", c.document(old)}}},
+		{[]any{fmt.Sprintf("@category:{%s} %s", category(old), name(old))}, []any{int64(1), c.key(old), []any{"$", c.document(old)}}},
 	} {
 		got, err := client.Do(ctx, append([]any{"FT.SEARCH", index}, search.args...)...).Slice()
 		switch {

@@ -99,7 +99,7 @@ func dirSize(dir string) (sum int64, err error) {
 	return sum, err
 }
 
-// checkGrowth compares the average of the second fifth of the samples, which follows the warm-up, with that of the last
+// checkGrowth compares the averages of the second fifth of the samples, which follows the warm-up, and of the last
 // fifth. It returns a Markdown table and a problem for each exceeded limit.
 func checkGrowth(samples []usage) (table string, problems []string) {
 	var b strings.Builder

@@ -115,7 +115,7 @@ func (l *lifecycle) expectHealthy(ctx context.Context) lifecycleProgress {
 	return progress
 }
 
-// updateBoth changes the spec of the standby and then that of the primary, and waits for each.
+// updateBoth changes the spec of both clusters, the standby first, and waits for each.
 func (l *lifecycle) updateBoth(ctx context.Context, edit func(*v1alpha1.KVClusterSpec)) {
 	GinkgoHelper()
 	for _, cluster := range []*framework.Cluster{l.standby, l.primary} {
