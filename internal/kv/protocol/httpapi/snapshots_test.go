@@ -271,7 +271,8 @@ func TestBackupIsCompleteOrAbsent(t *testing.T) {
 			var afterManifest atomic.Bool // the write that fails is the one that marks the backup as complete
 			stop := s.runManagers()
 			before := func(object string) error {
-				if objects.Add(1) != int64(at) {
+				// The manager also writes objects that belong to no backup, at times of its own.
+				if !strings.Contains(object, "/"+name+"/") || objects.Add(1) != int64(at) {
 					return nil
 				}
 				afterManifest.Store(at > 1 && strings.HasSuffix(object, "/begun.json"))
