@@ -24,6 +24,11 @@ func spec(name string, arity int, flags command.Flags, docs command.Docs) *comma
 	return &command.Spec{Name: name, Arity: arity, Format: format, Group: Group, Flags: flags, Docs: docs}
 }
 
+func dangerous(s *command.Spec) *command.Spec {
+	s.Category = command.CategoryDangerous
+	return s
+}
+
 const queryOptions = "[VERBATIM] [SCORER scorer] [TIMEOUT timeout] [PARAMS nargs name value [name value ...]] [DIALECT dialect]"
 
 // Commands lists the FT commands. Since is a version of Redis's search module.
@@ -40,10 +45,10 @@ var Commands = []*command.Spec{
 		Summary:    "Adds fields to an index.",
 		Difference: "The index is built again, and queries wait for that.",
 	}),
-	spec("ft.dropindex", -2, changes, command.Docs{
+	dangerous(spec("ft.dropindex", -2, changes, command.Docs{
 		Syntax: "index [DD]", Since: "2.0.0", Complexity: "O(1), or O(N) for N documents with DD",
 		Summary: "Removes an index. With DD, it first deletes the indexed keys.",
-	}),
+	})),
 	spec("ft.aliasadd", 3, changes, command.Docs{Syntax: "alias index", Since: "1.0.0", Summary: "Gives an index another name."}),
 	spec("ft.aliasupdate", 3, changes, command.Docs{
 		Syntax: "alias index", Since: "1.0.0", Summary: "Points a new or an existing alias at an index.",
@@ -77,12 +82,13 @@ var Commands = []*command.Spec{
 		Summary:    "Describes an index, and counts its documents.",
 		Difference: "Waits until the index is built. The statistics of Redis's internal structures are 0.",
 	}),
-	spec("ft.tagvals", 3, reads, command.Docs{
+	dangerous(spec("ft.tagvals", 3, reads, command.Docs{
 		Syntax: "index field", Since: "1.0.0", Complexity: "O(N) for N tags",
 		Summary: "Returns the distinct tags of a field.",
-	}),
+	})),
 	spec("ft._list", 1, reads, command.Docs{
 		Since: "2.0.0", Complexity: "O(N) for N indexes", Summary: "Lists the indexes of the selected database.",
+		Difference: "It is not in @admin, and lists only the indexes that the user may search.",
 	}),
 	{
 		Name: "ft.config", Arity: -2, Format: format, Group: Group,
@@ -90,6 +96,7 @@ var Commands = []*command.Spec{
 		Subcommands: []*command.Spec{
 			spec("get", 3, command.NoScript, command.Docs{
 				Syntax: "option", Since: "1.0.0", Summary: "Returns the limits and defaults of searches whose names match a pattern.",
+				Difference: "It is not in @admin.",
 			}),
 		},
 	},
