@@ -58,8 +58,8 @@ func (p *planner) planLayout() {
 	}
 	p.Remaining.Layout = fmt.Sprintf("changing the database layout from %s to %s", p.m.Layout(), to)
 	if p.m.Format() < cluster.FormatForChange(p.m.Layout(), to) {
-		p.block(ReasonDatabasesUnchanged, "the database layout stays %s until all nodes run a version that can change it and the log "+
-			"format is no longer held", p.m.Layout())
+		p.block(ReasonDatabasesUnchanged, "the database layout stays %s until all nodes run a version that can change it to %s, and "+
+			"the log format is no longer held", p.m.Layout(), to)
 		return
 	}
 	if p.m.Settings.Sync == cluster.SyncInterval { // one partition could lose the keys that the others have already deleted
