@@ -120,7 +120,7 @@ func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (er
 	reporter := newProgressReporter(cmd.ErrOrStderr(), "starting "+units.Plural(c.Shape().Nodes, "node"))
 	status, err := c.WaitFor(ctx, func(s *localcluster.Status) bool {
 		reporter.updateRestore(s.Restore)
-		return s.Ready() || foundDamage(s.Restore)
+		return s.Ready() || s.Available && s.Postponed || foundDamage(s.Restore)
 	})
 	reporter.clear()
 	if err == nil && foundDamage(status.Restore) {

@@ -2,9 +2,11 @@ package kvnode
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -16,6 +18,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
@@ -27,6 +30,8 @@ const (
 
 	// bootstrapTimeout bounds the creation of a cluster, allowing for a slow disk.
 	bootstrapTimeout = time.Minute
+
+	formatPollInterval = 250 * time.Millisecond
 )
 
 // singleNodeCluster manages the coordinator record of a cluster that a node bootstrapped itself. The record is in the
@@ -63,21 +68,76 @@ func (s singleNodeCluster) bootstrap(ctx context.Context, n *node.Node, name str
 	return nil
 }
 
-// update records the node's current addresses if the cluster still has only this node. In a larger cluster the
-// coordinator does that.
-func (s singleNodeCluster) update(ctx context.Context, n *node.Node, name string, logger *slog.Logger) {
+// maintain records the node's current addresses, and raises the log format after an upgrade. It stops once the cluster has other nodes
+// or another coordinator.
+func (s singleNodeCluster) maintain(ctx context.Context, n *node.Node, name string, logger *slog.Logger) {
+	for {
+		m, err := s.update(ctx, n, name)
+		if err != nil && ctx.Err() == nil && !errors.Is(err, errCoordinated) {
+			logger.Warn("cannot update the cluster map", "error", err)
+		}
+		if err != nil || m == nil || m.Format() >= formats.Latest {
+			return
+		}
+		switch held, err := s.holdsFormat(); {
+		case err != nil:
+			logger.Warn("the log format is not raised", "format", m.Format(), "error", err)
+			return
+		case held:
+			logger.Info("the log format is held: run kvctl upgrade finalize when you no longer need to roll back", "format", m.Format())
+			return
+		}
+		if awaitFormatAbove(ctx, n, m.Format()) != nil {
+			return
+		}
+	}
+}
+
+// update runs the coordinator if the cluster still has only this node, and returns the new map. Otherwise it returns nil.
+func (s singleNodeCluster) update(ctx context.Context, n *node.Node, name string) (*cluster.Map, error) {
 	record, err := s.store.Load(ctx)
-	if err == nil && (record.Map == nil || len(record.Map.Members) != 1 || record.Map.Members[0].ID != n.ID()) {
-		return
+	if err != nil || record.Map == nil || len(record.Map.Members) != 1 || record.Map.Members[0].ID != n.ID() {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
+	if err := s.coordinate(ctx, n, name, record.Map.Databases); err != nil {
+		return nil, err
+	}
+	m, _ := n.Cluster()
+	return m, nil
+}
+
+// awaitFormatAbove waits until the node knows that no standby depends on the given log format.
+func awaitFormatAbove(ctx context.Context, n *node.Node, format int) error {
+	for {
+		if err := tasks.Sleep(ctx, formatPollInterval); err != nil {
+			return err
+		}
+		if status, err := n.Status(ctx); err != nil || status.FormatLimit == 0 || status.FormatLimit > format {
+			return err
+		}
+	}
+}
+
+// holdsFormat reports whether kvctl upgrade hold is in effect. kvctl coordinate stores that beside the record. If it is
+// unreadable, the format counts as held.
+func (s singleNodeCluster) holdsFormat() (bool, error) {
+	name := filepath.Join(s.dir, "cluster.json")
+	content, err := os.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	var desired struct {
+		HoldFormat bool `json:"holdFormat"`
+	}
 	if err == nil {
-		err = s.coordinate(ctx, n, name, record.Map.Databases)
+		err = json.Unmarshal(content, &desired)
 	}
-	if err != nil && ctx.Err() == nil && !errors.Is(err, errCoordinated) {
-		logger.Warn("cannot update this node's addresses in the cluster map", "error", err)
+	if err != nil {
+		return true, fmt.Errorf("find out from %s whether the log format is held: %w", name, err)
 	}
+	return desired.HoldFormat, nil
 }
 
 // initCluster bootstraps a cluster if the node is new and standalone. Any other new node waits for a coordinator. A
@@ -92,7 +152,7 @@ func (f *flags) initCluster(ctx context.Context, n *node.Node, logger *slog.Logg
 		if f.databases != ring.Spread && f.databases != n.Layout() {
 			logger.Warn("--databases is ignored: it applies only to a new cluster", "databases", n.Layout())
 		}
-		go own.update(ctx, n, f.name, logger)
+		go own.maintain(ctx, n, f.name, logger)
 	case f.single:
 		return own.bootstrap(ctx, n, f.name, f.databases)
 	case f.databases != ring.Spread:
@@ -151,6 +211,7 @@ func (s singleNodeCluster) coordinate(ctx context.Context, n *node.Node, name st
 		ReplicationFactor: 1, Partitions: 1, Databases: databases, VirtualNodes: coordinator.DefaultVirtualNodes,
 		Settings: cluster.DefaultSettings(),
 	}
+	spec.HoldFormat, _ = s.holdsFormat() // maintain reports the error
 	if m := record.Map; m != nil {
 		spec.Partitions, spec.VirtualNodes, spec.Settings = m.Partitions, m.VirtualNodes, m.Settings
 	}

@@ -38,7 +38,7 @@ func Connect(dir string) (*Client, error) {
 		if err := checkNotNodeDir(dir); err != nil {
 			return nil, fmt.Errorf("%w there, because %w", ErrNotRunning, err)
 		}
-		return nil, fmt.Errorf("%w in %s: start one with kvctl local --dir %s", ErrNotRunning, dir, dir)
+		return nil, fmt.Errorf("%w in %s: start one with %s", ErrNotRunning, dir, startCommand(dir))
 	}
 	if err != nil {
 		return nil, err
@@ -124,7 +124,7 @@ func (c *Client) do(ctx context.Context, method, path string, body, into any) er
 	response, err := noKeepAliveClient.Do(request)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		// The control file was left behind by a killed process.
-		return fmt.Errorf("%w in %s anymore: restart it with kvctl local --dir %s", ErrNotRunning, c.dir, c.dir)
+		return fmt.Errorf("%w in %s anymore: restart it with %s", ErrNotRunning, c.dir, startCommand(c.dir))
 	}
 	if err != nil {
 		return err
@@ -132,10 +132,13 @@ func (c *Client) do(ctx context.Context, method, path string, body, into any) er
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		var refusal controlError
-		if err := json.NewDecoder(response.Body).Decode(&refusal); err != nil {
-			return fmt.Errorf("%s %s: %s", method, path, response.Status)
+		switch {
+		case json.NewDecoder(response.Body).Decode(&refusal) == nil:
+			return errors.New(refusal.Error)
+		case response.StatusCode == http.StatusNotFound:
+			return fmt.Errorf("the kvctl that runs the cluster in %s is too old for this command: restart it with this version", c.dir)
 		}
-		return errors.New(refusal.Error)
+		return fmt.Errorf("%s %s: %s", method, path, response.Status)
 	}
 	if into == nil {
 		_, err = io.Copy(io.Discard, response.Body)

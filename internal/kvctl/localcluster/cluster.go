@@ -18,7 +18,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
-	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
@@ -77,6 +76,9 @@ func Open(o Options) (*Cluster, error) {
 	if err := checkNotNodeDir(o.Dir); err != nil && len(o.Seeds) == 0 {
 		return nil, err
 	}
+	if len(o.Seeds) == 0 && isRecordOfSingleServer(o.Dir) && !exists(filepath.Join(o.Dir, stateFile)) {
+		return nil, fmt.Errorf("%s has the cluster record of a single server: run %s", o.Dir, startCommand(o.Dir))
+	}
 	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
@@ -93,7 +95,7 @@ func Open(o Options) (*Cluster, error) {
 	if err := os.MkdirAll(o.Dir, 0o755); err != nil {
 		return nil, err
 	}
-	lock, err := vfs.OS{}.Lock(filepath.Join(o.Dir, lockFile))
+	lock, err := lockDir(o.Dir)
 	if errors.Is(err, syscall.EWOULDBLOCK) {
 		return nil, fmt.Errorf("a cluster is already running in %s: stop it, or choose another --dir", o.Dir)
 	} else if err != nil {
@@ -338,6 +340,9 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 	result, err := c.planner.Tick(passCtx)
 	if ctx.Err() != nil {
 		return 0 // shutting down
+	}
+	if err == nil && result.Converged && c.options.HoldFormat { // the record of a single server is adopted without being saved
+		err = c.persistState()
 	}
 	if err != nil {
 		c.log.Error("coordinator pass failed", "error", err)

@@ -29,6 +29,8 @@ type Status struct {
 	Available bool `json:"available"`
 	// Settled means that members, replicas and their placement match the desired state.
 	Settled bool `json:"settled"`
+	// Postponed means that the cluster cannot settle, because a requested change must wait for the user.
+	Postponed bool `json:"postponed,omitempty"`
 	// ObservedAt is when the coordinator's latest pass started.
 	ObservedAt time.Time `json:"observedAt"`
 	// MovesDone and MovesTotal count replica moves since none were last pending.
@@ -127,6 +129,7 @@ func (c *Cluster) Status(ctx context.Context) Status {
 	// The cluster is settled only if the last pass used the current desired state and no member is still leaving.
 	s.Settled = last.result != nil && last.result.Converged && last.changes == changes && w.activeMembers() == len(w.Members) &&
 		!last.lacksPassword
+	s.Postponed = last.result != nil && slices.ContainsFunc(last.result.Blocked, postponesChange) && !last.lacksPassword
 	s.Available = s.Available && !slices.ContainsFunc(answers, func(a nodeReport) bool { return !a.ready })
 	if last.err != nil {
 		s.Blocked = append(s.Blocked, last.err.Error())
@@ -149,6 +152,13 @@ func (s *Status) describe(r *coordinator.Result) {
 	for _, b := range r.Blocked {
 		s.Blocked = append(s.Blocked, fmt.Sprintf("%s: %s", b.Reason, b.Message))
 	}
+}
+
+func postponesChange(b coordinator.Blocked) bool {
+	return slices.Contains([]coordinator.Reason{
+		coordinator.ReasonGoalUnsupported, coordinator.ReasonDatabasesUnchanged, coordinator.ReasonPartitionsFixed,
+		coordinator.ReasonNotEnoughRoom,
+	}, b.Reason)
 }
 
 // nodeReport is a node's own status and readiness.
