@@ -72,7 +72,7 @@ func (s singleNodeCluster) bootstrap(ctx context.Context, n *node.Node, name str
 // or another coordinator.
 func (s singleNodeCluster) maintain(ctx context.Context, n *node.Node, name string, logger *slog.Logger) {
 	for {
-		m, err := s.update(ctx, n, name)
+		m, err := s.update(ctx, n, name, logger)
 		if err != nil && ctx.Err() == nil && !errors.Is(err, errCoordinated) {
 			logger.Warn("cannot update the cluster map", "error", err)
 		}
@@ -94,7 +94,7 @@ func (s singleNodeCluster) maintain(ctx context.Context, n *node.Node, name stri
 }
 
 // update runs the coordinator if the cluster still has only this node, and returns the new map. Otherwise it returns nil.
-func (s singleNodeCluster) update(ctx context.Context, n *node.Node, name string) (*cluster.Map, error) {
+func (s singleNodeCluster) update(ctx context.Context, n *node.Node, name string, logger *slog.Logger) (*cluster.Map, error) {
 	record, err := s.store.Load(ctx)
 	if err != nil || record.Map == nil || len(record.Map.Members) != 1 || record.Map.Members[0].ID != n.ID() {
 		return nil, err
@@ -105,6 +105,9 @@ func (s singleNodeCluster) update(ctx context.Context, n *node.Node, name string
 		return nil, err
 	}
 	m, _ := n.Cluster()
+	if m.Format() > record.Map.Format() {
+		logger.Info("raised the log format: older versions can no longer read this data", "format", m.Format())
+	}
 	return m, nil
 }
 
