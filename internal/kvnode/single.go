@@ -101,7 +101,7 @@ func (s singleNodeCluster) update(ctx context.Context, n *node.Node, name string
 	}
 	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
-	if err := s.coordinate(ctx, n, name, record.Map.Databases); err != nil {
+	if err := s.coordinate(ctx, n, name, record.Map.Databases); err != nil && ctx.Err() == nil { // a large replica may still be loading
 		return nil, err
 	}
 	m, _ := n.Cluster()
