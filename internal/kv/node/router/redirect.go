@@ -113,10 +113,10 @@ func (r *Router) startOnLedPartitions(v *View, c *command.Call, deadline int64) 
 			led = append(led, owner)
 		}
 	}
+	client := c.Client // c must not be used once it is complete, which without parts is at once
 	parts := v.Keys.RouteTo(nil, c, led)
 	routing.Gather(c, parts)
-	client := c.Client
-	for _, p := range parts { // c must not be used once the last part completes
+	for _, p := range parts {
 		p.Call.Client = client
 		r.Route(&replica.Request{Call: p.Call, Partition: p.Partition, Deadline: deadline})
 	}

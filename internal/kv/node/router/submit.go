@@ -165,11 +165,11 @@ func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 // partitions at one instant becomes a transaction.
 func (r *Router) startParts(v *View, b *batch, c *command.Call, deadline int64) {
 	var buf [4]routing.Part
+	client, onRoute := c.Client, c.OnRoute // c must not be used once it is complete, which without parts is at once
 	parts := v.Keys.Route(buf[:0], c)
 	r.retryPartsAlone(c, parts)
 	routing.Gather(c, parts)
-	client, onRoute := c.Client, c.OnRoute
-	for _, p := range parts { // c must not be used once the last part completes
+	for _, p := range parts {
 		p.Call.Client, p.Call.OnRoute = client, onRoute
 		if onRoute != nil && p.Partition != routing.MultiPartition && v.Leaders.Leader(p.Partition) == r.rt.ID {
 			onRoute(p.Partition, string(r.rt.ID)) // remote leaders are reported by send
