@@ -20,6 +20,9 @@ const (
 	tieredValueBytes = 1000
 	// The value files are measured once their size has not changed for settledTime, but at most cleaningTime after the load.
 	settledTime, cleaningTime = 5 * time.Second, time.Minute
+	// Hot writes are measured hotSetFactor times as long as other workloads. A snapshot slows them down about every two seconds, so a
+	// short sample depends on how many snapshots it includes.
+	hotSetFactor = 5
 )
 
 // The workloads of the group.
@@ -204,15 +207,16 @@ func (n *tieredNode) measureRates(ctx context.Context) error {
 	}
 	for _, l := range []struct {
 		work string
+		time time.Duration
 		redisLoad
 	}{
-		{hotSetWork, redisLoad{"set", 50, 16, n.hotKeys(), tieredValueBytes}},
-		{hotGetWork, redisLoad{"get", 50, 16, n.hotKeys(), tieredValueBytes}},
-		{anyGetWork, redisLoad{"get", 50, 1, n.keys, tieredValueBytes}},
+		{hotSetWork, hotSetFactor * n.time, redisLoad{"set", 50, 16, n.hotKeys(), tieredValueBytes}},
+		{hotGetWork, n.time, redisLoad{"get", 50, 16, n.hotKeys(), tieredValueBytes}},
+		{anyGetWork, n.time, redisLoad{"get", 50, 1, n.keys, tieredValueBytes}},
 	} {
 		var rate float64
 		reads, commands, err := n.countReads(ctx, func() (err error) {
-			rate, _, err = l.benchmark(ctx, n.address, n.time)
+			rate, _, err = l.benchmark(ctx, n.address, l.time)
 			return err
 		})
 		if err != nil {
