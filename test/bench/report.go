@@ -47,10 +47,10 @@ func (t topic) publishes(c *comparison) bool {
 var topics = []topic{
 	{group: scalingGroup, title: "Estimated capacity of nine nodes", published: true},
 	{group: "rf3", title: "Three nodes with three replicas", published: true, except: []string{"200 connections"}},
-	{group: "rf1", title: "One node", published: true, except: []string{"200 connections, pipeline 16", "pipeline 16, p99"}},
+	{group: "rf1", title: "One node", published: true, except: []string{"200 connections", "pipeline 16, p99"}},
 	{group: commandsGroup, title: "Large values, scripts and ranges on one node", published: true, except: []string{"on 16 MiB"}},
 	{group: layouts, title: "Sixteen partitions compared with one", published: true, except: []string{"CPU time"}},
-	{group: spanning, title: "Commands that span partitions", published: true, except: []string{"Bytes logged"}},
+	{group: spanning, title: "Commands that span partitions", published: true, except: []string{"Bytes logged", "million elements"}},
 	{group: documentsGroup, title: "JSON documents", published: true},
 	{group: searchGroup, title: "Indexes and queries", published: true},
 	{group: vectorsGroup, title: "Vector search", published: true},
