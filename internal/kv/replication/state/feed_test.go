@@ -304,7 +304,12 @@ func TestIndexKeptFromTheFeedEqualsAScan(t *testing.T) {
 				"a change of layout": f.changeLayout, "a split or merge": f.reshape,
 			}
 			names := slices.Sorted(maps.Keys(rare))
-			for range 600 {
+			kinds := []store.ChangeKind{
+				store.ChangeSet, store.ChangeDelete, store.ChangeExpire, store.ChangeClear, store.ChangeSplit, store.ChangeMerge,
+				store.ChangeLoad, store.ChangeReset,
+			}
+			// Some seeds need more steps to produce every kind of change.
+			for step := 0; step < 600 || step < 3000 && len(f.kinds) < len(kinds); step++ {
 				p := f.partitions[f.random.IntN(len(f.partitions))]
 				if f.random.IntN(3) == 0 {
 					p.spill(t)
@@ -316,10 +321,7 @@ func TestIndexKeptFromTheFeedEqualsAScan(t *testing.T) {
 					f.check(names[n])
 				}
 			}
-			require.ElementsMatch(t, slices.Collect(maps.Keys(f.kinds)), []store.ChangeKind{
-				store.ChangeSet, store.ChangeDelete, store.ChangeExpire, store.ChangeClear, store.ChangeSplit, store.ChangeMerge,
-				store.ChangeLoad, store.ChangeReset,
-			})
+			require.ElementsMatch(t, slices.Collect(maps.Keys(f.kinds)), kinds)
 			require.Greater(t, f.rollbacks, 50)
 			require.Greater(t, first.misses, 20)
 		})
