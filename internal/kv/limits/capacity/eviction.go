@@ -18,6 +18,9 @@ const (
 	// Above urgentAbove percent, a partition with queued writes evicts one percent of the limit at a time even within its share,
 	// because the leaders of other partitions may be unable to evict.
 	urgentAbove = 99
+	// Writes do not take a node above overLimitAbove percent, but a lowered limit does. A partition with queued writes then gives the
+	// other leaders maxStalledTicks to react, or it would evict all its keys in their place.
+	overLimitAbove = 101
 	// Below keepBelow percent, no partition evicts, whatever its share.
 	keepBelow = 95
 )
@@ -89,13 +92,33 @@ func (n *node) cacheShare(own Eviction, hasWrites bool) int64 {
 		return math.MaxInt64
 	}
 	share := int64(float64(n.cacheRoom()-spared.bytes) * float64(own.weight()) / float64(n.evictionWeight-spared.weight))
-	if hasWrites && n.memory+n.inFlight >= n.MemoryLimit/100*urgentAbove {
+	if hasWrites && n.isEvictionUrgent() {
 		share = min(share, own.Bytes-n.MemoryLimit/100)
 	}
 	if spared.bytes > 0 {
 		share = max(share, own.Bytes-own.Bytes/stepShare-1)
 	}
 	return share
+}
+
+// isEvictionUrgent reports whether a partition with queued writes must evict even within its share.
+func (n *node) isEvictionUrgent() bool {
+	if n.isOverLimit() {
+		return n.overLimitTicks >= maxStalledTicks
+	}
+	return n.memory+n.inFlight >= n.MemoryLimit/100*urgentAbove
+}
+
+func (n *node) isOverLimit() bool {
+	return n.MemoryLimit > 0 && n.memory > n.MemoryLimit/100*overLimitAbove
+}
+
+// tickEviction counts the ticks for which eviction has failed to make room.
+func (n *node) tickEviction() {
+	n.precedence.tick(n.evictable, n.needsEviction())
+	if n.overLimitTicks++; !n.isOverLimit() {
+		n.overLimitTicks = 0
+	}
 }
 
 // cacheRoom returns the memory that the node has for evictable keys.

@@ -126,3 +126,20 @@ func TestLoweredLimitNeedsNoCacheMargin(t *testing.T) {
 	require.LessOrEqual(t, l.Excess(0, 0, false), int64(0))
 	require.Zero(t, l.self.CacheMargin)
 }
+
+// The other leaders learn of a lowered limit only at their next tick. Meanwhile, one queued write must not empty its partition.
+func TestQueuedWriteWaitsForOtherLeadersAfterLoweredLimit(t *testing.T) {
+	l := newCache(leading(0, 20*mib), 20*mib)
+	l.Update(leading(1, 60*mib), Garbage{})
+	l.SetEviction(1, Eviction{Enabled: true, Bytes: 60 * mib})
+	l.SetMemoryLimit(50 * mib)
+	evicted := l.Excess(0, 0, true)
+	require.InDelta(t, 8*mib, evicted, float64(mib))
+	l.Update(leading(0, 20*mib-evicted), Garbage{})
+	l.SetEviction(0, Eviction{Enabled: true, Bytes: 20*mib - evicted, Turnover: evicted})
+	for range maxStalledTicks {
+		require.LessOrEqual(t, l.Excess(0, 0, true), int64(0))
+		l.Tick(0)
+	}
+	require.EqualValues(t, 50*mib/100, l.Excess(0, 0, true), "the other leader is unable to evict")
+}

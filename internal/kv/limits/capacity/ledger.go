@@ -64,6 +64,8 @@ type node struct {
 	absent     bool
 	assigned   []uint32
 	precedence precedence
+	// overLimitTicks is the number of consecutive ticks at which isOverLimit was true.
+	overLimitTicks int
 	projection
 }
 
@@ -201,7 +203,7 @@ func (l *Ledger) Tick(now int64) {
 	}
 	l.project(now)
 	for _, n := range l.nodes {
-		n.precedence.tick(n.evictable, n.needsEviction())
+		n.tickEviction()
 	}
 }
 
