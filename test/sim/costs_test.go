@@ -110,12 +110,25 @@ func (m *meter) runUntil(done func() bool) {
 	}
 }
 
-// measure returns the work of all nodes per command that succeeds.
+// measure returns the work of all nodes per command that succeeds. The entries of one run vary by a fifth with the timing of its
+// batches, so the long test averages several.
 func (m *meter) measure(workload scaling.Workload) scaling.Counts {
 	var work scaling.Counts
-	m.count(&work, -1)
-	clients := len(m.servers) * scaling.ConnectionsPerNode
-	m.busy, m.refused, m.mostFrames, m.mostBytes = clients, 0, 0, 0
+	var commands float64
+	m.refused, m.mostFrames, m.mostBytes = 0, 0, 0
+	for range long.Pick(1, 8) {
+		m.count(&work, -1)
+		commands += m.run(workload)
+		m.count(&work, 1)
+		m.w.runUntil(m.w.now + int64(300*time.Millisecond)) // commit records are deleted
+	}
+	return work.Per(commands)
+}
+
+// run lets each client make its round trips, and returns the number of commands that succeeded.
+func (m *meter) run(workload scaling.Workload) float64 {
+	clients, refusedBefore := len(m.servers)*scaling.ConnectionsPerNode, m.refused
+	m.busy = clients
 	for _, machine := range m.w.machines {
 		machine.traffic = traffic{}
 	}
@@ -123,14 +136,12 @@ func (m *meter) measure(workload scaling.Workload) scaling.Counts {
 		m.startClient(workload, scaling.Client{Node: i % len(m.servers), Random: m.w.clientRandom(i)})
 	}
 	m.runUntil(func() bool { return m.busy == 0 })
-	m.count(&work, 1)
-	commands := float64(clients*meteredRounds*workload.Pipeline - m.refused)
+	commands := float64(clients*meteredRounds*workload.Pipeline - (m.refused - refusedBefore))
 	for _, machine := range m.w.machines {
 		m.mostFrames = max(m.mostFrames, float64(machine.traffic.frames)/commands)
 		m.mostBytes = max(m.mostBytes, float64(machine.traffic.bytes)/commands)
 	}
-	m.w.runUntil(m.w.now + int64(300*time.Millisecond)) // commit records are deleted
-	return work.Per(commands)
+	return commands
 }
 
 // count adds a multiple of the counters of all nodes.
