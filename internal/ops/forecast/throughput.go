@@ -41,7 +41,7 @@ func (s shape) capacity() (oneSlot, manySlots float64) {
 	}
 	const sequencerLimit = 10 // see docs/inside/scaling.md
 	batching := math.Pow(s.surplus, -0.18)
-	return batching * max(0.7+0.3*s.sets, 0.53*s.sets), batching * 0.53 * math.Pow(min(s.sets, sequencerLimit), 0.6)
+	return batching * max(math.Pow(s.sets, 0.65), 0.53*s.sets), batching * 0.53 * math.Pow(min(s.sets, sequencerLimit), 0.6)
 }
 
 // shapeOf describes a cluster in which holders returns the nodes of a partition.
