@@ -54,7 +54,7 @@ func (r *Router) sendCharged(o remoteOrigin, reply *transport.ForwardReply) {
 	if size := int64(len(reply.Reply)); size > shortReplyBytes {
 		var paid int64
 		if o.account != nil {
-			paid = o.account.Detach(size)
+			paid, reply.Immutable = o.account.Detach(size), true // its call has ended, and nothing reuses the buffer
 		}
 		r.budget.Add(budget.Forwarded, size-paid)
 		reply.OnRelease = func() { r.budget.Add(budget.Forwarded, -size) }

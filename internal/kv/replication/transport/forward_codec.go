@@ -189,6 +189,11 @@ func replySize(r *ForwardReply) int {
 }
 
 func appendReply(dst []byte, r *ForwardReply) []byte {
+	return appendReplyTail(append(appendReplyHead(dst, r), r.Reply...), r)
+}
+
+// appendReplyHead encodes what precedes the bytes of r.Reply.
+func appendReplyHead(dst []byte, r *ForwardReply) []byte {
 	dst = binary.LittleEndian.AppendUint64(dst, r.ID)
 	status := uint8(r.Status)
 	if len(r.ReadSet) > 0 {
@@ -207,7 +212,12 @@ func appendReply(dst []byte, r *ForwardReply) []byte {
 	}
 	dst = binary.AppendUvarint(dst, uint64(len(r.Hint)))
 	dst = append(dst, r.Hint...)
-	if dst = appendBytes(dst, r.Reply); len(r.ReadSet) > 0 {
+	return binary.AppendUvarint(dst, uint64(len(r.Reply)))
+}
+
+// appendReplyTail encodes what follows the bytes of r.Reply.
+func appendReplyTail(dst []byte, r *ForwardReply) []byte {
+	if len(r.ReadSet) > 0 {
 		dst = appendBytes(dst, r.ReadSet)
 	}
 	if len(r.Denials) > 0 {

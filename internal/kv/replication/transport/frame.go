@@ -66,13 +66,17 @@ func malformed(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", errMalformed, fmt.Sprintf(format, args...))
 }
 
-// sealFrame fills in the header at the start of b.
-func sealFrame(b []byte, typ frameType, count int) {
+// sealFrame fills in the header at the start of b. The payload is the remainder of b, followed by rest.
+func sealFrame(b []byte, typ frameType, count int, rest ...[]byte) {
 	h, payload := b[:frameHeaderBytes], b[frameHeaderBytes:]
-	binary.LittleEndian.PutUint32(h[0:], uint32(len(payload)))
+	length, checksum := len(payload), crc32.Checksum(payload, castagnoli)
+	for _, part := range rest {
+		length, checksum = length+len(part), crc32.Update(checksum, castagnoli, part)
+	}
+	binary.LittleEndian.PutUint32(h[0:], uint32(length))
 	binary.LittleEndian.PutUint32(h[4:], uint32(count))
 	binary.LittleEndian.PutUint32(h[8:], uint32(typ)) // includes the three zero bytes
-	binary.LittleEndian.PutUint32(h[12:], crc32.Checksum(payload, castagnoli))
+	binary.LittleEndian.PutUint32(h[12:], checksum)
 	binary.LittleEndian.PutUint32(h[16:], crc32.Checksum(h[:16], castagnoli))
 }
 

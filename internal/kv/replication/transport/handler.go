@@ -113,7 +113,9 @@ type ForwardReply struct {
 	ReadSet []byte
 	// Denials is the encoded list of commands that its scripts were denied, or empty. It requires batch format 6.
 	Denials []byte
-	// OnRelease, if set, must be called when the copy of Reply has left the send queue. A transport that queues the
+	// Immutable is the sender's promise never to change Reply, so a long one is queued without a copy.
+	Immutable bool
+	// OnRelease, if set, must be called when Reply has left the send queue. A transport that queues the
 	// reply takes on that duty and sets the field to nil.
 	OnRelease func()
 }

@@ -37,6 +37,33 @@ func TestLongRepliesPassThroughTheirReader(t *testing.T) {
 	}
 }
 
+func TestImmutableRepliesArriveInOrder(t *testing.T) {
+	checkLeaks(t)
+	a, b := pair(t)
+	replies := []*ForwardReply{
+		replyOfSize(0, 10), replyOfSize(1, longReplyBytes), {ID: 2, Status: ForwardOK, Reply: make([]byte, longReplyBytes)}, replyOfSize(3, 10),
+	}
+	for _, reply := range replies {
+		immutable := *reply
+		immutable.Immutable = true
+		b.SendForwardReply(a.id, &immutable)
+	}
+	a.waitFor("all replies", func() bool { return len(a.replies) == len(replies) })
+	require.Equal(t, replies, a.replies)
+}
+
+func TestALongImmutableReplyIsQueuedWithoutACopy(t *testing.T) {
+	reply, q := replyOfSize(1, longReplyBytes), sendQueue{typ: frameReplies}
+	reply.Immutable = true
+	f := q.addReply(reply)
+	require.Same(t, &reply.Reply[0], &f.rest[0][0])
+	require.Less(t, cap(f.buf), longReplyBytes)
+	require.Equal(t, len(appendReply(nil, reply)), q.bytes, "it still counts against the queue's limit")
+	require.NotSame(t, f, q.addReply(replyOfSize(2, 10)), "it is alone in its frame")
+	require.Equal(t, 2, q.clear())
+	require.Zero(t, q.bytes)
+}
+
 func TestALongReplyCanBeDeferredOnArrival(t *testing.T) {
 	checkLeaks(t)
 	a, b := pair(t, func(c *Config) { c.LongReply = func(uint64, int) ReplyReader { return DeferReply } })

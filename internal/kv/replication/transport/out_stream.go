@@ -100,8 +100,8 @@ func (s *outStream) write(ctx context.Context) error {
 // writeFrames seals frames and sends them in one write. It returns buffers for reuse.
 func (s *outStream) writeFrames(buffers net.Buffers, frames []*frame) (net.Buffers, error) {
 	for _, f := range frames {
-		sealFrame(f.buf, f.typ, f.records)
-		buffers = append(buffers, f.buf)
+		sealFrame(f.buf, f.typ, f.records, f.rest...)
+		buffers = append(append(buffers, f.buf), f.rest...)
 	}
 	if s.secure {
 		buffers = s.pack(buffers)

@@ -312,15 +312,11 @@ func (p *peer) sendReply(reply *ForwardReply) {
 	if size > MaxRecordBytes || size > shortReplyBytes && l.full() {
 		p.counters.repliesDropped.Add(1)
 		reply = &ForwardReply{ID: reply.ID, Status: ForwardUnknown}
-		size = replySize(reply)
 	}
-	f := l.frameFor(size)
-	before := len(f.buf)
-	f.buf = appendReply(f.buf, reply)
+	f := l.addReply(reply)
 	if reply.OnRelease != nil {
 		f.onRelease, reply.OnRelease = append(f.onRelease, reply.OnRelease), nil
 	}
-	l.add(f, before, 0)
 	p.mu.Unlock()
 	p.wakeWriter()
 }

@@ -7,7 +7,8 @@ import (
 )
 
 // sendQueue queues records of one type for one peer. Records are encoded directly into their frames, so the byte limit
-// is exact, no caller memory is retained, and the writer only has to seal and write. It is guarded by peer.mu.
+// is exact and the writer only has to seal and write. No caller memory is retained, except for a long reply that is
+// Immutable. The queue is guarded by peer.mu.
 type sendQueue struct {
 	typ      frameType
 	maxBytes int
@@ -23,6 +24,7 @@ type sendQueue struct {
 type frame struct {
 	typ       frameType
 	buf       []byte
+	rest      [][]byte // follows buf, in a frame that holds one long reply
 	records   int
 	items     int      // entries or arguments, which the receiver also limits
 	onRelease []func() // see ForwardReply.OnRelease
@@ -52,14 +54,23 @@ func (f *frame) free() {
 	for _, release := range f.onRelease {
 		release()
 	}
-	f.onRelease = nil
+	f.onRelease, f.rest = nil, nil
 	if cap(f.buf) <= 2*targetFrameBytes {
 		framePool.Put(f)
 	}
 }
 
+// size returns the length of the frame with its header.
+func (f *frame) size() int {
+	size := len(f.buf)
+	for _, part := range f.rest {
+		size += len(part)
+	}
+	return size
+}
+
 func (f *frame) closed() bool {
-	return len(f.buf) >= targetFrameBytes || f.records >= targetFrameRecords || f.items >= targetFrameItems
+	return f.size() >= targetFrameBytes || f.records >= targetFrameRecords || f.items >= targetFrameItems
 }
 
 // full reports whether the queue rejects further records. The record that crosses the byte limit is accepted, because a
@@ -73,15 +84,36 @@ func (q *sendQueue) frameFor(size int) *frame {
 		f = q.frames[n-1]
 	}
 	if f == nil || f.closed() || f.records > 0 && len(f.buf)+size > 2*targetFrameBytes {
-		f = newFrame(q.typ)
-		if len(q.frames) == 0 {
-			q.since = time.Now()
-		}
-		q.frames = append(q.frames, f)
+		f = q.startFrame()
 	}
 	if size > targetFrameBytes/4 { // for smaller records, append's growth is enough
 		f.buf = slices.Grow(f.buf, size)
 	}
+	return f
+}
+
+// startFrame appends an empty frame to the queue.
+func (q *sendQueue) startFrame() *frame {
+	if len(q.frames) == 0 {
+		q.since = time.Now()
+	}
+	f := newFrame(q.typ)
+	q.frames = append(q.frames, f)
+	return f
+}
+
+// addReply queues a reply and returns its frame.
+func (q *sendQueue) addReply(reply *ForwardReply) *frame {
+	if reply.Immutable && len(reply.Reply) >= longReplyBytes {
+		f := q.startFrame()
+		f.buf, f.rest = appendReplyHead(f.buf, reply), [][]byte{reply.Reply, appendReplyTail(nil, reply)}
+		q.add(f, frameHeaderBytes, 0)
+		return f
+	}
+	f := q.frameFor(replySize(reply))
+	before := len(f.buf)
+	f.buf = appendReply(f.buf, reply)
+	q.add(f, before, 0)
 	return f
 }
 
@@ -90,14 +122,14 @@ func (q *sendQueue) add(f *frame, before, items int) {
 	f.records++
 	f.items += items
 	q.count++
-	q.bytes += len(f.buf) - before
+	q.bytes += f.size() - before
 }
 
 // take moves up to about max bytes of frames to dst. They count against the limits until release.
 func (q *sendQueue) take(dst []*frame, max int) []*frame {
 	n, size := 0, 0
 	for n < len(q.frames) && (n == 0 || size < max) {
-		size += len(q.frames[n].buf)
+		size += q.frames[n].size()
 		n++
 	}
 	dst = append(dst, q.frames[:n]...)
@@ -111,7 +143,7 @@ func (q *sendQueue) take(dst []*frame, max int) []*frame {
 // release removes a taken frame from the queue's totals.
 func (q *sendQueue) release(f *frame) {
 	q.count -= f.records
-	q.bytes -= len(f.buf) - frameHeaderBytes
+	q.bytes -= f.size() - frameHeaderBytes
 }
 
 // clear drops the frames that were not taken and returns the number of records in them.

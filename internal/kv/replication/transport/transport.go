@@ -155,8 +155,8 @@ func (t *Transport) SendForward(to cluster.NodeID, req *ForwardRequest) error {
 	return ErrNotConnected
 }
 
-// SendForwardReply queues a reply and does not retain it. If it does not fit, the peer gets ForwardUnknown instead.
-// Without a connection it is dropped, since the peer knows that the link broke.
+// SendForwardReply queues a reply, and retains its bytes only if they are Immutable. If it does not fit, the peer gets
+// ForwardUnknown instead. Without a connection it is dropped, since the peer knows that the link broke.
 func (t *Transport) SendForwardReply(to cluster.NodeID, reply *ForwardReply) {
 	if p := t.peer(to); p != nil {
 		p.sendReply(reply)
