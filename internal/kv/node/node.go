@@ -67,7 +67,8 @@ type Options struct {
 	TieringLimit int64
 	// MinSpillBytes, unless it is 0, is the length from which a value may be spilled. Tests lower it.
 	MinSpillBytes int
-	// HeapLimit is the memory that the Go runtime may use; 0 means no limit. A cache evicts early enough to stay below it.
+	// HeapLimit is the memory that the Go runtime may use; 0 means no limit. A cache evicts early enough to stay below it, and large
+	// requests and replies collect garbage before they exceed it.
 	HeapLimit int64
 	// EvictionPolicy applies until the cluster map or a client sets one. Empty means noeviction.
 	EvictionPolicy string

@@ -77,6 +77,7 @@ func Open(o Options) (*Node, error) {
 	n.admission = newAdmission(n)
 	n.eviction = newEviction(n)
 	n.budget = budget.New(o.MemoryLimit, n.admission.ledger.Unlendable)
+	n.budget.SetHeapLimit(o.HeapLimit)
 	n.rt.Started = time.UnixMilli(n.clock.WallMillis())
 	if err := n.open(random); err != nil {
 		if n.tiering != nil {

@@ -22,13 +22,17 @@ func (a *Account) Budget() *Budget { return a.budget }
 // Reserved returns the number of reserved bytes.
 func (a *Account) Reserved() int64 { return max(0, a.reserved.Load()) }
 
-// TryReserve reserves n more bytes if they are available now. A large reservation does not overtake waiting ones.
+// TryReserve reserves n more bytes if they are available now. A large reservation does not overtake waiting ones, and blocks for a
+// garbage collection if the pod is about to run out of memory.
 func (a *Account) TryReserve(n int64) bool {
 	b := a.budget
 	if a.Reserved()+n >= largeBytes && b.Waiting() > 0 || !b.reserveOrCollect(a.kind, n) {
 		return false
 	}
 	a.record(n)
+	if b.mustCollectBefore(n) {
+		b.collect()
+	}
 	return true
 }
 

@@ -58,6 +58,9 @@ type Budget struct {
 	collecting atomic.Bool
 	collect    func()
 
+	maxHeap   int64 // 0: none; see heap.go
+	heapInUse func() int64
+
 	waiting atomic.Int32 // len(queue)
 	maxWait time.Duration
 	mu      sync.Mutex
@@ -67,7 +70,7 @@ type Budget struct {
 // New returns the budget for a node whose data is limited to memoryLimit bytes (0 for no limit). data returns the
 // current data size.
 func New(memoryLimit uint64, data func() uint64) *Budget {
-	return &Budget{limit: int64(min(memoryLimit, Unlimited)), data: data, collect: runtime.GC, maxWait: MaxWait}
+	return &Budget{limit: int64(min(memoryLimit, Unlimited)), data: data, collect: runtime.GC, heapInUse: heapInUse, maxWait: MaxWait}
 }
 
 // Capacity returns how many bytes may be reserved in total. The memory limit is three quarters of the pod's memory. The

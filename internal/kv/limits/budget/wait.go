@@ -87,7 +87,14 @@ func (b *Budget) processQueue() {
 		if w.err == nil {
 			w.account.record(w.n)
 		}
-		w.done(w.err)
+		if w.err != nil || !b.mustCollectBefore(w.n) {
+			w.done(w.err)
+			continue
+		}
+		go func() { // the caller may hold locks
+			b.collect()
+			w.done(nil)
+		}()
 	}
 }
 

@@ -1,0 +1,32 @@
+package budget
+
+import "runtime/metrics"
+
+// The budget counts only the garbage of large blocks, and leaves the rest to Go's collector. But Go makes a large allocation on top of
+// that garbage and collects afterwards. If the pod has no room for both, the budget therefore collects first.
+
+// spareBytes is the part of a pod that the heap must leave free, for the executable and for small allocations during a collection.
+const spareBytes = 40 << 20
+
+// SetHeapLimit tells the budget how much memory the Go runtime may use; 0 means that the node is not in a pod. It must be called before
+// the first reservation.
+func (b *Budget) SetHeapLimit(bytes int64) {
+	if bytes > 0 {
+		pod := max(bytes/9*10, b.limit/3*4) // the user may have lowered either limit
+		b.maxHeap = max(bytes, pod-spareBytes)
+	}
+}
+
+// mustCollectBefore reports whether allocating n bytes now would risk an OOM kill.
+func (b *Budget) mustCollectBefore(n int64) bool {
+	return n >= largeBytes && b.maxHeap > 0 && b.heapInUse()+n > b.maxHeap
+}
+
+// heapInUse returns the memory of the Go runtime, including garbage but not free pages.
+func heapInUse() int64 {
+	s := []metrics.Sample{
+		{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
+	}
+	metrics.Read(s)
+	return int64(s[0].Value.Uint64() - s[1].Value.Uint64() - s[2].Value.Uint64())
+}
