@@ -128,7 +128,7 @@ func (v *conversation) play(s step) error {
 		v.clients[s.client] = v.connect()
 	}
 	c := v.clients[s.client]
-	if s.action == queues || !c.blocked && !c.deaf {
+	if s.action == queues || !c.blocked && !c.deaf && !v.hasBestEffortOrder(s) {
 		requests := s.requests(c.prefix)
 		c.commands = s.commands
 		c.stoppedTracking = c.stoppedTracking || slices.ContainsFunc(s.commands, endsTracking.MatchString)
@@ -162,6 +162,27 @@ func (v *conversation) play(s step) error {
 	}
 	v.await(replyTimeout, func() bool { return !ends || v.describe(c) == "" })
 	return v.awaitQuiet()
+}
+
+var (
+	pushThenScript = regexp.MustCompile(`'rpush'.*\nEVAL`)
+	fillsTwice     = regexp.MustCompile(`(?is)(PUSH|LMOVE|RENAME|ZADD).*\n.*(PUSH|LMOVE|RENAME|ZADD)`)
+)
+
+// hasBestEffortOrder reports whether a step would meet one of two differences that docs/inside/blocking-and-pubsub.md lists. Pipelined
+// scripts that push to undeclared keys serve clients only afterwards. And if a transaction fills several keys, Redis lets the client of the
+// first one take from another key, ahead of a client that has waited longer for it.
+func (v *conversation) hasBestEffortOrder(s step) bool {
+	blocked, commands := 0, strings.Join(s.commands, "\n")
+	for _, c := range v.clients {
+		if c != nil && c.blocked {
+			blocked++
+		}
+	}
+	if strings.HasPrefix(commands, "MULTI") {
+		return blocked > 1 && fillsTwice.MatchString(commands)
+	}
+	return blocked > 0 && pushThenScript.MatchString(commands)
 }
 
 // describe returns the line of a connection in the CLIENT LIST of Redis, or "" if it is closed.
