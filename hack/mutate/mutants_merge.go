@@ -25,7 +25,7 @@ var mergeMutants = []mutant{
 	},
 	{
 		name: "do not sync a merge", breaks: "a merge that was announced survives a power loss",
-		file: "internal/kv/replication/replica/merge.go", in: "func needsSync(",
+		file: "internal/kv/replication/replica/durability.go", in: "func needsSync(",
 		old: "command.IsMergeEntry(e.Data) || ", new: "",
 		killers: []killer{{nodeTests, "TestMergeSurvivesPowerLossWithIntervalSync"}},
 	},

@@ -24,6 +24,18 @@ var replicaMutants = []mutant{
 		killers: []killer{{replicaTests, "."}, fixedSeedSimulation},
 	},
 	{
+		name: "do not sync a membership change", breaks: "a committed membership change survives a power loss",
+		file: "internal/kv/replication/replica/durability.go", in: "func needsSync(",
+		old: "e.Kind != uint8(raftpb.EntryNormal)", new: "e.Kind == uint8(raftpb.EntryConfChange)",
+		killers: []killer{{replicaTests, "TestEntriesThatSurviveAPowerLossWithIntervalSync"}},
+	},
+	{
+		name: "do not sync a split", breaks: "a committed split survives a power loss",
+		file: "internal/kv/replication/replica/durability.go", in: "func needsSync(",
+		old: "command.IsSplitEntry(e.Data) || ", new: "",
+		killers: []killer{{replicaTests, "TestEntriesThatSurviveAPowerLossWithIntervalSync"}},
+	},
+	{
 		name: "vote without syncing", breaks: "a vote is on stable storage before it is sent",
 		file: "internal/kv/replication/replica/drive.go", in: "func (r *Replica) persist(",
 		old: "w.NoSync = len(responses) == 0 && install == nil", new: "w.NoSync = len(w.Entries) == 0 && install == nil",

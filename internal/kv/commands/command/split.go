@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"cmp"
 	"strconv"
 
@@ -75,6 +76,14 @@ func Split(s SplitRequest) [][]byte {
 // maxSplitBatch is an upper bound on the size of a batch that splits a partition. Such a batch contains no other
 // command.
 const maxSplitBatch = 100
+
+// splitPrefix follows the argument count in a batch that splits a partition.
+var splitPrefix = appendArgs(nil, [][]byte{[]byte(splitName)})
+
+// IsSplitEntry reports whether an encoded batch splits a partition.
+func IsSplitEntry(batch []byte) bool {
+	return len(batch) > batchHeader && batch[0] >= formats.Splits && bytes.HasPrefix(batch[batchHeader+1:], splitPrefix)
+}
 
 // SplitRequest returns the split that the batch holds, or nil.
 func (b Batch) SplitRequest() *SplitRequest {

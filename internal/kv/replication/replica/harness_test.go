@@ -43,6 +43,7 @@ type harness struct {
 	// For the next start.
 	replayOrder *ReplayOrder
 	sendWindow  uint64
+	syncPolicy  wal.Sync
 }
 
 // newHarness starts voter 1 of three on an empty log.
@@ -63,7 +64,7 @@ func newHarnessWithVoters(t *testing.T, voters []cluster.Replica) *harness {
 
 func (hs *harness) openLog() *wal.Recovery {
 	l, found, err := wal.Open(wal.Options{
-		FS: hs.fs, Dir: "/log", NodeID: "a", SegmentBytes: 1 << 20, Logger: slog.New(slog.DiscardHandler),
+		FS: hs.fs, Dir: "/log", NodeID: "a", SegmentBytes: 1 << 20, Sync: hs.syncPolicy, Logger: slog.New(slog.DiscardHandler),
 		Clock: func() time.Time { return time.Unix(0, hs.clock.mono) }, Manual: func(work func() time.Duration) { hs.work = work },
 	})
 	require.NoError(hs.t, err)

@@ -3,7 +3,6 @@ package replica
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
-	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // In a merge, a partition (the parent) absorbs the one with the next slots (the child), wherever that was split from. The child's leader
@@ -152,11 +150,4 @@ func (r *Replica) applyMerge(m *command.MergeRequest, index uint64) error {
 	r.announce() // routers must learn of the merge before the released requests are retried
 	r.endReshape()
 	return nil
-}
-
-// needsSync reports whether a log write must be synced regardless of the Sync setting. If a power loss undid one
-// partition's step of a merge but not the other's, slots would have two owners or none. The partitions of a standby
-// depend on each other in the same way.
-func needsSync(entries []wal.Entry) bool {
-	return slices.ContainsFunc(entries, func(e wal.Entry) bool { return command.IsMergeEntry(e.Data) || command.IsStandbyEntry(e.Data) })
 }
