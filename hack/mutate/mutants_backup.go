@@ -27,7 +27,7 @@ var backupMutants = []mutant{
 		name: "finish a backup before its upload", breaks: "a backup exists only if it is complete",
 		file: "internal/kv/recovery/backup/snapshot_upload.go", in: "func (set *SnapshotSet) Upload(",
 		old: "stored == len(set.Existing())", new: "stored > 0",
-		killers: []killer{{"./internal/kv/protocol/httpapi", "TestBackupIsCompleteOrAbsent"}},
+		killers: []killer{{backupTests, "TestUploadWaitsForEveryPartition"}},
 	},
 	{
 		name: "collect the layers of a complete backup", breaks: "deleting a backup leaves the others intact",
