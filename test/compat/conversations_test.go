@@ -69,8 +69,10 @@ type twin struct {
 	ourID, theirID string
 	prefix         string // of its own keys
 	blocked, deaf  bool   // deaf: it does not read
-	// stoppedTracking is set once tracking may have ended. Unlike Redis, ringkv then forgets the keys that the client has read.
-	stoppedTracking bool
+	sentHello3     bool
+	// mayBeForgotten is set once ringkv, unlike Redis, may have forgotten the keys that the client has read: tracking has ended,
+	// or it began in RESP2, where the client would miss an invalidation of all keys.
+	mayBeForgotten bool
 	// uncached are the keys that ringkv has invalidated after their last read. Redis may invalidate them again, which is not needed.
 	uncached []string
 	// commands were sent in the current step.
@@ -80,6 +82,16 @@ type twin struct {
 func (c *twin) both(f func(*rawClient)) {
 	f(c.theirs)
 	f(c.ours)
+}
+
+func (c *twin) recordSent(commands []string) {
+	c.commands = commands
+	for _, command := range commands {
+		c.sentHello3 = c.sentHello3 || command == "HELLO 3"
+		if endsTracking.MatchString(command) || !c.sentHello3 && strings.Contains(command, "TRACKING ON") {
+			c.mayBeForgotten = true
+		}
+	}
 }
 
 // conversation plays steps on both servers. After each step it waits until Redis has nothing left to do, and then requires ringkv to
@@ -130,8 +142,7 @@ func (v *conversation) play(s step) error {
 	c := v.clients[s.client]
 	if s.action == queues || !c.blocked && !c.deaf && !v.hasBestEffortOrder(s) {
 		requests := s.requests(c.prefix)
-		c.commands = s.commands
-		c.stoppedTracking = c.stoppedTracking || slices.ContainsFunc(s.commands, endsTracking.MatchString)
+		c.recordSent(s.commands)
 		c.both(func(r *rawClient) { r.send(requests...) })
 	}
 	if err := errors.Join(c.ours.err, c.theirs.err); err != nil {
@@ -279,7 +290,7 @@ func (c *twin) compareReceived() error {
 	}
 	for key := range theirs.invalidated {
 		// Redis also tracks the streams of a blocked XREAD, which has returned nothing to cache.
-		if !closed && !c.stoppedTracking && key[0] != 'x' && !slices.Contains(c.uncached, key) && !ours.awaitInvalidation(key) {
+		if !closed && !c.mayBeForgotten && key[0] != 'x' && !slices.Contains(c.uncached, key) && !ours.awaitInvalidation(key) {
 			return fmt.Errorf("%s is not invalidated: %w", key, ours.err)
 		}
 		delete(ours.invalidated, key)
