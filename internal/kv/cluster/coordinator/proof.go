@@ -215,13 +215,12 @@ func orphanProof(p *planner, g *group, r replicaReport) []Check {
 		{"LeaderProven", true, fmt.Sprintf("%s leads in term %d", g.leader.node.slot.Name, g.leader.Term)},
 		{
 			"CurrentMap", p.hasCurrentEpoch(r.node) && p.hasCurrentEpoch(g.leader.node),
-			fmt.Sprintf("both have the cluster map of epoch %d", p.m.Epoch),
+			fmt.Sprintf("its node and the leader must have the cluster map of epoch %d", p.m.Epoch),
 		},
-		{"NotJoint", !g.config.Joint(), "no membership change is in progress"},
+		{"NotJoint", !g.config.Joint(), "no membership change may be in progress"},
 		{"NotInTheGroup", !g.inConfig(r), fmt.Sprintf("the leader's configuration does not include replica %d", r.ID)},
-		{"NotNewer", r.Config.Index <= g.config.Index && r.CommitIndex <= g.leader.CommitIndex, "the leader is at least as up to date as " +
-			"the replica"},
-		{"IDIsPast", !holdsData || r.ID < g.config.NextReplicaID, fmt.Sprintf("replica ID %d will not be reused", r.ID)},
+		{"NotNewer", r.Config.Index <= g.config.Index && r.CommitIndex <= g.leader.CommitIndex, "the leader must not be behind the replica"},
+		{"IDIsPast", !holdsData || r.ID < g.config.NextReplicaID, fmt.Sprintf("the Raft group must have issued replica ID %d", r.ID)},
 		{"GroupSound", !holdsData || g.isHealthy(), "every voter of the Raft group must respond and be in sync"},
 	}
 }
