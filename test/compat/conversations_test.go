@@ -177,12 +177,16 @@ func (v *conversation) play(s step) error {
 
 var (
 	pushThenScript = regexp.MustCompile(`'rpush'.*\nEVAL`)
+	moveThenFill   = regexp.MustCompile(`(?is)(LMOVE|RENAME).*\n.*(PUSH|LMOVE|RENAME)`)
 	fillsTwice     = regexp.MustCompile(`(?is)(PUSH|LMOVE|RENAME|ZADD).*\n.*(PUSH|LMOVE|RENAME|ZADD)`)
 )
 
-// hasBestEffortOrder reports whether a step would meet one of two differences that docs/inside/blocking-and-pubsub.md lists. Pipelined
-// scripts that push to undeclared keys serve clients only afterwards. And if a transaction fills several keys, Redis lets the client of the
-// first one take from another key, ahead of a client that has waited longer for it.
+// hasBestEffortOrder reports whether a step would meet one of these differences, which docs/inside/blocking-and-pubsub.md lists:
+//
+//   - If a transaction fills several keys, Redis lets the client of the first one take from another key, ahead of a client that has
+//     waited longer for it.
+//   - Pipelined scripts that push to undeclared keys serve clients only afterwards.
+//   - A client that was tried after a move of nothing misses the next push of the batch.
 func (v *conversation) hasBestEffortOrder(s step) bool {
 	blocked, commands := 0, strings.Join(s.commands, "\n")
 	for _, c := range v.clients {
@@ -193,7 +197,7 @@ func (v *conversation) hasBestEffortOrder(s step) bool {
 	if strings.HasPrefix(commands, "MULTI") {
 		return blocked > 1 && fillsTwice.MatchString(commands)
 	}
-	return blocked > 0 && pushThenScript.MatchString(commands)
+	return blocked > 0 && pushThenScript.MatchString(commands) || blocked > 1 && moveThenFill.MatchString(commands)
 }
 
 // describe returns the line of a connection in the CLIENT LIST of Redis, or "" if it is closed.
