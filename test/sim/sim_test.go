@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"encoding/json"
 	"flag"
+	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -40,6 +43,10 @@ func TestClustersKeepInvariantsUnderRandomFaults(t *testing.T) {
 		return
 	}
 	first, limit := firstSeed(), *budget
+	if limit > maxProcessTime {
+		runInChildProcesses(t, first, limit)
+		return
+	}
 	var runs, faults, operations, checks int
 	var simulated, recovery time.Duration
 	silence := map[string]time.Duration{}
@@ -62,6 +69,22 @@ func TestClustersKeepInvariantsUnderRandomFaults(t *testing.T) {
 		first, first+uint64(runs)-1, simulated.Round(time.Second), time.Since(start).Round(time.Second), faults, operations, checks,
 		recovery, silence)
 	t.Logf("%d switchovers, %d failovers, %d reads of cold values; mixed workload: %v", switchovers, failovers, coldReads, mixture)
+}
+
+// maxProcessTime bounds the memory of a long test. The transactions of a killed node stay suspended, and keep their whole run in memory.
+const maxProcessTime = time.Minute
+
+// runInChildProcesses repeats the test in one process after another, each with its own seeds, until the budget is spent.
+func runInChildProcesses(t *testing.T, first uint64, limit time.Duration) {
+	const seedsPerProcess = 1_000_000
+	for end := time.Now().Add(limit); time.Until(end) > time.Second; first += seedsPerProcess {
+		child := exec.CommandContext(t.Context(), os.Args[0], slices.Concat(os.Args[1:], []string{
+			"-test.run=^" + t.Name() + "$", fmt.Sprint("-first=", first), fmt.Sprint("-budget=", min(time.Until(end), maxProcessTime)),
+		})...)
+		child.Stdout = t.Output()
+		child.Stderr = child.Stdout
+		require.NoError(t, child.Run())
+	}
 }
 
 // selectedConfig derives a configuration from seed, for the scenario that the flags select.
