@@ -176,9 +176,10 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 		return err
 	}
 	s := n.replicas.shardOf(req.Partition)
+	mustReplaySplit := r.Status().State != cluster.ReplicaQuarantined && len(n.replicas.childrenAwaiting(req.Partition)) > 0
 	retainedForChild := false
 	s.do(func() {
-		if retainedForChild = r.HasPendingChildren(); retainedForChild {
+		if retainedForChild = mustReplaySplit || r.HasPendingChildren(); retainedForChild {
 			return
 		}
 		r.Flush()
@@ -193,6 +194,7 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 	}
 	n.replicas.remove(req.Partition, req.ID)
 	n.releaseParentLog(req.Partition)
+	n.replicas.quarantineChildren(req.Partition, n.replicaOptions)
 	n.admission.ledger.Remove(req.Partition)
 	r.ReleaseFiles()
 	n.logger.Info("replica removed", "partition", req.Partition, "replica", req.ID)

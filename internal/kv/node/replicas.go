@@ -62,6 +62,31 @@ func (rs *replicaSet) remove(p uint32, id uint64) {
 	rs.tombstones[p] = id + 1
 }
 
+// childrenAwaiting returns the replica IDs, by partition, of the children that wait for parent to replay their split.
+func (rs *replicaSet) childrenAwaiting(parent uint32) map[uint32]uint64 {
+	rs.mu.RLock()
+	defer rs.mu.RUnlock()
+	children := map[uint32]uint64{}
+	for p, rec := range rs.pendingChildren {
+		if replica.SplitFrom(rec).Partition == parent {
+			children[p] = rec.Replica
+		}
+	}
+	return children
+}
+
+// quarantineChildren gives up the replicas that wait for a parent which is gone, so that the coordinator replaces them.
+func (rs *replicaSet) quarantineChildren(parent uint32, options func(p uint32, id uint64) replica.Options) {
+	children := rs.childrenAwaiting(parent)
+	for _, p := range slices.Sorted(maps.Keys(children)) {
+		rs.add(replica.NewQuarantined(options(p, children[p]), lostParentReason(parent)))
+		rs.mu.Lock()
+		delete(rs.pendingChildren, p)
+		rs.mu.Unlock()
+		rs.quarantineChildren(p, options)
+	}
+}
+
 // hasEverHosted reports whether this node has, or has ever had, a replica of p.
 func (rs *replicaSet) hasEverHosted(p uint32) bool {
 	rs.mu.RLock()

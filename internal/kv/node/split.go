@@ -90,7 +90,7 @@ func awaitsParent(child uint32, found *wal.Recovery) (waits bool, problem string
 	parent := found.Replicas[from.Partition]
 	if _, refused := found.Quarantined[from.Partition]; refused || parent == nil || parent.Last < from.Index ||
 		parent.Snapshot != nil && parent.Snapshot.Index >= from.Index {
-		return false, fmt.Sprintf("it was split from partition %d, whose log no longer has the state from before the split", from.Partition)
+		return false, lostParentReason(from.Partition)
 	}
 	if from.Partition < child { // which ends the recursion, even in a damaged log
 		if _, problem := awaitsParent(from.Partition, found); problem != "" {
@@ -98,6 +98,10 @@ func awaitsParent(child uint32, found *wal.Recovery) (waits bool, problem string
 		}
 	}
 	return true, ""
+}
+
+func lostParentReason(parent uint32) string {
+	return fmt.Sprintf("it was split from partition %d, whose log no longer has the state from before the split", parent)
 }
 
 // markSplitsCommitted raises each parent's commit index to its split entry, as the stored index may lag. The split is

@@ -216,11 +216,13 @@ func TestRecoveryMarksSplitEntryCommitted(t *testing.T) {
 	require.NotEmpty(t, problem)
 }
 
+// childOf returns the recovered state of a replica that was split from parent and has no snapshot file yet.
+func childOf(parent uint32) *wal.Replica {
+	create := fmt.Appendf(nil, `{"splitFrom":{"partition":%d,"index":45}}`, parent)
+	return &wal.Replica{Replica: 2, Last: 50, Create: create, Snapshot: &wal.SnapshotRef{Term: 1, Index: 1}}
+}
+
 func TestGrandchildOfALostReplicaDoesNotWaitForever(t *testing.T) {
-	childOf := func(parent uint32) *wal.Replica {
-		create := fmt.Appendf(nil, `{"splitFrom":{"partition":%d,"index":45}}`, parent)
-		return &wal.Replica{Replica: 1, Last: 50, Create: create, Snapshot: &wal.SnapshotRef{Term: 1, Index: 1}}
-	}
 	f := &wal.Recovery{Replicas: map[uint32]*wal.Replica{0: {Replica: 1, Last: 50}, 1: childOf(0), 2: childOf(1)}}
 	waits, problem := awaitsParent(2, f)
 	require.True(t, waits, problem)
@@ -229,6 +231,31 @@ func TestGrandchildOfALostReplicaDoesNotWaitForever(t *testing.T) {
 	waits, problem = awaitsParent(2, f)
 	require.False(t, waits)
 	require.Contains(t, problem, "partition 1")
+}
+
+func TestRemovalOfAParentStrandsNoChild(t *testing.T) {
+	t.Parallel()
+	n := startCluster(t, 1, 4, 1)[0].node
+	remove := func(p uint32, id uint64) error {
+		return n.RemoveReplica(t.Context(), cluster.RemoveReplica{ClusterID: n.router.ClusterID(), Partition: p, ID: id})
+	}
+	descendants := []uint32{1, 2}
+	for _, p := range descendants { // as after a restart, before partition 0 has replayed its split
+		require.NoError(t, remove(p, 1))
+		n.replicas.mu.Lock()
+		n.replicas.pendingChildren[p] = childOf(p - 1)
+		n.replicas.mu.Unlock()
+	}
+	require.ErrorIs(t, remove(0, 1), cluster.ErrConflict)
+
+	parent := n.replica(0)
+	n.replicas.Post(parent, func() { parent.Quarantine(errors.New("damaged")) })
+	fixture.WaitFor(t, "the quarantine", func() bool { return parent.Status().State == cluster.ReplicaQuarantined })
+	require.NoError(t, remove(0, 1))
+	for _, p := range descendants {
+		require.Equal(t, cluster.ReplicaQuarantined, n.replica(p).Status().State)
+		require.NoError(t, remove(p, 2))
+	}
 }
 
 func TestCommandsForAllPartitionsThatWereRoutedBeforeASplitReachTheChild(t *testing.T) {
