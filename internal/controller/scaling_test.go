@@ -56,6 +56,24 @@ func TestScaling(t *testing.T) {
 		b.Expect(b.events.allWarnings()).To(BeEmpty())
 	})
 
+	t.Run("adds pods in groups, so that those that a scale-in keeps are spread", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		expectPodsStay := func(count int) {
+			b.Eventually(b.pods).WithArguments(ctx).Should(HaveLen(count))
+			b.Consistently(b.pods, "1s", "100ms").WithArguments(ctx).Should(HaveLen(count))
+		}
+		b.kube.set(func(k *fakeKube) { k.unschedulable["demo-0"], k.unschedulable["demo-6"] = true, true })
+		b.create(ctx, "{nodes: 6}")
+		expectPodsStay(3)
+		b.kube.set(func(k *fakeKube) { delete(k.unschedulable, "demo-0") })
+		b.waitConverged(ctx)
+
+		b.scale(ctx, 15)
+		expectPodsStay(9)
+		b.advanceClock(ctx, 30*time.Second)
+		b.Eventually(b.pods).WithArguments(ctx).Should(HaveLen(15), "a stuck pod holds up no others")
+	})
+
 	t.Run("warns once when a scale-out makes commands span partitions", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
 		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.Splits })

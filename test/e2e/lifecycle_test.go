@@ -81,12 +81,14 @@ func startLifecycle(ctx context.Context) *lifecycle {
 	fixture.SetCluster(l.primary)
 	fixture.MarkDirty()
 	l.primary.Apply(ctx, partitions, func(s *v1alpha1.KVClusterSpec) {
-		s.Nodes, s.Service.Type, s.Storage.Size = 6, corev1.ServiceTypeNodePort, resource.MustParse("4Gi")
+		s.Service.Type, s.Storage.Size = corev1.ServiceTypeNodePort, resource.MustParse("4Gi")
 		s.Resources.Limits[corev1.ResourceMemory] = *resource.NewQuantity(cachePodBytes, resource.BinarySI)
 		s.TLS = &v1alpha1.TLSSpec{SecretName: lifecycleSecret, Plain: v1alpha1.PlainRefused}
 		s.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessRequired, SecretName: lifecycleSecret}
 		s.Backup = &v1alpha1.BackupSpec{BackupPlace: l.location, Log: &v1alpha1.BackupLogSpec{Every: metav1.Duration{Duration: 2 * time.Second}}}
 	})
+	l.primary.WaitRebalanced(ctx, framework.Rebalanced)
+	l.primary.MustScale(ctx, 6) // operators before 0.5.0 spread the first three pods only if they are created before the others
 	l.primary.WaitRebalanced(ctx, framework.Rebalanced)
 	Expect(images(ctx, l.primary)).To(HaveEach(env.PreviousImage))
 	l.shop.use(l.connect(ctx, l.primary, 0))

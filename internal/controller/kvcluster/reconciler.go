@@ -113,6 +113,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.reconcilePeerTLS, // certificates of the nodes and the operator
 		r.coordinate,       // node status and the next data moves
 		r.decideSize,       // number of pods
+		r.addPodsInGroups,  // so that they are scheduled in order
 		r.decideStop,       // no pods if spec.stopped is set
 	} {
 		if err := p(ctx, s); err != nil {
