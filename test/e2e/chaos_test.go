@@ -116,9 +116,6 @@ func (c *chaos) round(ctx context.Context, number int) {
 	c.recoveryTimes = append(c.recoveryTimes, time.Since(healed).Round(time.Second))
 }
 
-// exitCodeKilled is the exit code of a container killed by SIGKILL.
-const exitCodeKilled = 128 + 9
-
 // expectNoCrash checks that restarted containers were terminated by injected faults and did not crash.
 func (c *chaos) expectNoCrash(ctx context.Context) {
 	pods, err := c.cluster.Pods(ctx)
@@ -127,9 +124,8 @@ func (c *chaos) expectNoCrash(ctx context.Context) {
 	}
 	for _, p := range pods {
 		for _, s := range p.Status.ContainerStatuses {
-			if end := s.LastTerminationState.Terminated; end != nil && end.ExitCode != 0 &&
-				(end.ExitCode != exitCodeKilled || end.Reason == "OOMKilled") {
-				c.problem("%s exited unexpectedly at %v: status %d, %s", p.Name, end.FinishedAt, end.ExitCode, end.Reason)
+			if end := s.LastTerminationState.Terminated; end != nil && framework.Crashed(end) {
+				c.problem("%s exited unexpectedly at %v: status %d, %s %q", p.Name, end.FinishedAt, end.ExitCode, end.Reason, end.Message)
 			}
 		}
 	}
