@@ -87,7 +87,7 @@ type meter struct {
 }
 
 func startMeter(t *testing.T, nodes int) *meter {
-	c := Config{Seed: 1, Machines: nodes, Replicas: 3, Partitions: 1, Sets: true, Segment: 64 * largeSegment}
+	c := Config{Seed: 1, Machines: nodes, Replicas: 3, Partitions: 1, Segment: 64 * largeSegment}
 	e := newEngine(&c)
 	t.Cleanup(e.seedCryptoRand())
 	m := &meter{t: t, w: newWorld(c, e, "")}

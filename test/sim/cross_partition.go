@@ -32,16 +32,9 @@ func (w *world) lastKey() string {
 
 // spansPartitions reports whether keys belong to more than one partition, and always will.
 func (w *world) spansPartitions(keys ...string) bool {
-	if w.config.Sets {
-		return false
-	}
 	seen := map[uint32]bool{}
 	for _, key := range keys {
-		if w.config.Merges {
-			seen[ring.Partition(ring.Slot([]byte(key)), w.config.Partitions)] = true
-		} else {
-			seen[w.partitionOf(key)] = true
-		}
+		seen[ring.Partition(ring.Slot([]byte(key)), w.config.leastPartitions())] = true
 	}
 	return len(seen) > 1
 }

@@ -174,12 +174,12 @@ var faultKinds = []faultKind{
 		w.corruptFile(m, f)
 		w.restart(m, f.For)
 	}, true, true},
-	{"scale up", 1, func(w *world, f Fault, _ *machine) {
+	{scaleUp, 1, func(w *world, f Fault, _ *machine) {
 		if len(w.machines) < w.config.Machines+3 {
 			w.addMachine().start()
 		}
 	}, false, false},
-	{"scale down", 1, func(w *world, f Fault, m *machine) {
+	{scaleDown, 1, func(w *world, f Fault, m *machine) {
 		stay := 0
 		for _, o := range w.machines {
 			if !o.leaving {
@@ -190,7 +190,7 @@ var faultKinds = []faultKind{
 			m.leaving = true
 		}
 	}, false, false},
-	{"replication factor", 1, func(w *world, f Fault, _ *machine) {
+	{replicationFactor, 1, func(w *world, f Fault, _ *machine) {
 		stay := 0
 		for _, o := range w.machines {
 			if !o.leaving {
@@ -249,6 +249,9 @@ func generateSchedule(c Config) []Fault {
 			f.Merge = mergeStarted + mergeStage(random.IntN(int(mergeAbsorbed)))
 		}
 		out = append(out, f)
+	}
+	if c.Scaling {
+		addScalingFaults(c.Seed, out)
 	}
 	if c.Tiering {
 		addTieringFaults(c.Seed, out)

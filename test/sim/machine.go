@@ -25,6 +25,7 @@ import (
 type machine struct {
 	w            *world
 	name         string
+	zone         string
 	fs           *crashfs.FS
 	process      *process
 	removed      bool    // it has left the cluster permanently

@@ -11,11 +11,11 @@ import (
 // TestPartitionsMergeUnderFaults runs new seeds in which partitions repeatedly split and merge under load and faults.
 func TestPartitionsMergeUnderFaults(t *testing.T) { runMerges(t, mergeConfig) }
 
-// TestReplicaSetsChangeUnderFaults is like TestPartitionsMergeUnderFaults, with splits at any slot and merges of any neighbors.
+// TestReplicaSetsChangeUnderFaults is like TestPartitionsMergeUnderFaults, with several sets and the goal FewestPartitions.
 func TestReplicaSetsChangeUnderFaults(t *testing.T) {
 	runMerges(t, func(seed uint64) Config {
 		c := mergeConfig(seed)
-		c.Sets, c.Machines = true, max(c.Machines, c.Replicas+2)
+		c.Fewest, c.Machines = true, max(c.Machines, c.Replicas+2)
 		return c
 	})
 }

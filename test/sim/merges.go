@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -31,9 +32,9 @@ func (w *world) wantsMerges() bool {
 		return false
 	}
 	d, have := &w.merges, w.slotMap().Partitions()
-	isReached := have == 4*w.config.Partitions || w.config.Sets && have > 4*w.config.Partitions
+	isReached := have >= w.partitionsWith(w.config.mostPartitions())
 	if d.shrinking {
-		isReached = have == w.fewestPartitions()
+		isReached = have == w.partitionsWith(w.config.leastPartitions())
 	}
 	if isReached || w.now >= d.turnAt {
 		d.shrinking, d.turnAt = !d.shrinking, w.now+int64(between(w.random("merge turns"), time.Second, mergePeriod))
@@ -41,28 +42,52 @@ func (w *world) wantsMerges() bool {
 	return d.shrinking || w.now >= int64(w.config.Duration)
 }
 
-// fewestPartitions returns the number of partitions at which merges end.
-func (w *world) fewestPartitions() int {
-	if m := w.store.record.Map; m != nil && m.Placement != nil {
-		return len(m.Placement)
+// leastPartitions returns the lowest value of spec.partitions that is in effect during a run.
+func (c *Config) leastPartitions() int {
+	if c.Fewest {
+		return 1
 	}
-	return w.config.Partitions
+	return c.Partitions
+}
+
+// mostPartitions returns the value to which Splits raises spec.partitions. It is more than the initial replica sets need.
+func (c *Config) mostPartitions() int {
+	most := 4 * c.Partitions
+	for most <= coordinator.PartitionsFor(c.Machines, c.Replicas) {
+		most *= 2
+	}
+	return most
+}
+
+// partitionsWith returns the number of partitions that a value of spec.partitions leads to: one for each arc in each equal range of slots.
+func (w *world) partitionsWith(requested int) (count int) {
+	size := ring.Slots / requested
+	for first := 0; first < ring.Slots; first += size {
+		count += len(w.store.record.Map.Placement.Within(ring.Range{First: first, End: first + size}))
+	}
+	return count
 }
 
 // limits returns the coordinators' limits.
 func (w *world) limits() coordinator.Limits {
-	l := coordinator.Limits{DisableSets: !w.config.Sets}
-	l.DisableSplits = !w.config.Splits && !w.config.Sets // some checks take their order from a single log
-	if l.MergeDelay = time.Hour; w.config.Merges {
-		l.MergeDelay, l.IgnoreNodeCount = 200*time.Millisecond, true
+	switch {
+	case w.config.Merges:
+		return coordinator.Limits{MergeDelay: 200 * time.Millisecond}
+	case w.config.Scaling:
+		return coordinator.Limits{MergeDelay: scalingMergeDelay}
 	}
-	return l
+	return coordinator.Limits{}
 }
 
 // unmergedReason returns why the cluster has not returned to its fewest partitions, or "" if it has or need not.
 func (w *world) unmergedReason() string {
-	if d := w.slotMap(); w.config.Merges && !w.config.Beyond && len(d.Ranges)-d.Merges() != w.fewestPartitions() {
-		return fmt.Sprintf("there are still %d partitions", len(d.Ranges)-d.Merges())
+	if !w.config.Merges || w.config.Beyond {
+		return ""
+	}
+	slots := w.slotMap()
+	have := len(slots.Ranges) - slots.Merges()
+	if have != w.partitionsWith(w.config.leastPartitions()) {
+		return fmt.Sprintf("there are still %d partitions", have)
 	}
 	return ""
 }
@@ -143,12 +168,20 @@ func (w *world) loggedAfter(a, b *operation) bool {
 		return a.layoutChanges > b.layoutChanges
 	case a.partition == b.partition:
 		return a.index > b.index
-	case !w.config.Merges && !w.config.Sets: // a child has a higher number
-		return a.partition > b.partition
 	}
 	x, knowsA := w.oracle.handoversBefore(logPosition{a.partition, a.index})
 	y, knowsB := w.oracle.handoversBefore(logPosition{b.partition, b.index})
 	return knowsA && knowsB && x > y
+}
+
+// sortByLog sorts logged writes of one key into the order in which they took effect.
+func (w *world) sortByLog(writes []*operation) {
+	slices.SortFunc(writes, func(a, b *operation) int {
+		if w.loggedAfter(b, a) {
+			return -1
+		}
+		return 1
+	})
 }
 
 // mergeStage is the progress of a merge. The steps are milliseconds apart, so faults at random times would rarely hit them.

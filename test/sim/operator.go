@@ -276,11 +276,12 @@ func (w *world) spec() coordinator.Spec {
 	if w.config.Cache {
 		s.Settings.Eviction.Policy = "volatile-lfu"
 	}
-	switch wantsMerges := w.config.Splits && w.wantsMerges(); {
-	case wantsMerges && w.config.Sets && w.store.record.Initialized:
+	switch {
+	case !w.config.Splits || !w.store.record.Initialized:
+	case !w.wantsMerges():
+		s.Partitions = w.config.mostPartitions()
+	case w.config.Fewest:
 		s.Goal = coordinator.FewestPartitions
-	case w.config.Splits && !wantsMerges:
-		s.MinPartitions = 4 * w.config.Partitions
 	}
 	if w.config.Interval {
 		s.Settings.Sync = cluster.SyncInterval
@@ -290,7 +291,7 @@ func (w *world) spec() coordinator.Spec {
 	}
 	for _, m := range w.machines {
 		if !m.removed {
-			s.MemberSlots = append(s.MemberSlots, coordinator.MemberSlot{Name: m.name, PeerAddress: m.name, Wanted: !m.leaving})
+			s.MemberSlots = append(s.MemberSlots, coordinator.MemberSlot{Name: m.name, PeerAddress: m.name, Zone: m.zone, Wanted: !m.leaving})
 		}
 	}
 	w.site.configure(&s)

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -85,6 +84,12 @@ func (l *powerLoss) mayHaveLost(o *operation) bool {
 	return l.at > 0 && (o.lost || o.ret >= l.since && o.ret <= l.at)
 }
 
+// hasKept reports whether o was logged before the power loss, and has survived it.
+func (l *powerLoss) hasKept(o *operation) bool {
+	begin := l.firstNewIndex[o.partition] // 0 if the partition was merged before
+	return o.timesLogged > 0 && (begin == 0 || o.index>>20 < begin)
+}
+
 // truncate removes the lost entries, starting at index from, from the oracle's log.
 func (o *oracle) truncate(partition uint32, from uint64) {
 	o.powerLoss.truncatedAt[partition] = from
@@ -125,9 +130,8 @@ func (c *clients) recordPowerLoss() {
 		byKey[o.key] = append(byKey[o.key], o)
 	}
 	for _, key := range keys {
-		begin := l.firstNewIndex[c.w.partitionOf(key)]
-		kept := slices.DeleteFunc(byKey[key], func(o *operation) bool { return o.timesLogged == 0 || o.index>>20 >= begin })
-		slices.SortFunc(kept, func(a, b *operation) int { return cmp.Compare(a.index, b.index) })
+		kept := slices.DeleteFunc(byKey[key], func(o *operation) bool { return !l.hasKept(o) })
+		c.w.sortByLog(kept)
 		var s history.State
 		for _, o := range kept {
 			_, s = o.toHistory().Apply(s)

@@ -62,7 +62,8 @@ func searchConfig(seed uint64) Config {
 	if c.Splits = seed%3 != 0; c.Splits {
 		c.Merges, c.Partitions = true, min(c.Partitions, 2)
 	}
-	if c.Sets = seed%3 == 2; c.Sets {
+	if seed%3 == 2 {
+		c.Fewest = true
 		c.Machines = max(c.Machines, c.Replicas+2)
 	}
 	return c

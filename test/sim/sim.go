@@ -17,8 +17,11 @@ import (
 
 // Config describes a run. Equal configurations produce identical runs.
 type Config struct {
-	Seed       uint64
-	Machines   int
+	Seed     uint64
+	Machines int
+	// Zones is the number of zones, over which the machines are spread in turn. 0 means that they have none.
+	Zones int `json:",omitempty"`
+	// Partitions is spec.partitions. Replica sets may need more, and split and merge them when machines come and go.
 	Partitions int
 	Replicas   int // initial replication factor; faults may change it
 	// Duration is the simulated time during which load and faults are applied.
@@ -47,13 +50,14 @@ type Config struct {
 	Old bool `json:",omitempty"`
 	// Cuts takes periodic consistent snapshots of the cluster, as backups do.
 	Cuts bool `json:",omitempty"`
-	// Splits splits partitions until there are four times as many as at the start.
+	// Splits raises spec.partitions to at least four times its initial value.
 	Splits bool `json:",omitempty"`
-	// Merges, with Splits, alternates between that many partitions and the initial number.
+	// Merges, with Splits, alternates between that value and the initial one.
 	Merges bool `json:",omitempty"`
-	// Sets lets the cluster use replica sets, whose partitions split at any slot. With Merges, it alternates between many partitions and the
-	// fewest, so that they merge in any order.
-	Sets bool `json:",omitempty"`
+	// Fewest, with Merges, shrinks with the goal FewestPartitions instead. That also moves slots, and merges the initial partitions.
+	Fewest bool `json:",omitempty"`
+	// Scaling adds and removes machines often, and lets the partitions that this leaves merge soon.
+	Scaling bool `json:",omitempty"`
 	// Layouts keeps changing the layout of database 0.
 	Layouts bool `json:",omitempty"`
 	// Cache gives the nodes memory limits, and fills a database that has an eviction policy.
@@ -154,6 +158,13 @@ func Random(seed uint64) Config {
 		c.Segment = largeSegment
 	}
 	c.Cuts = random.IntN(2) == 0
+	if random.IntN(2) == 0 {
+		c.Zones = 3
+	}
+	if replicas <= 3 && random.IntN(4) == 0 { // two sets that share no machine
+		c.Machines = 2 * replicas
+	}
+	c.Scaling = random.IntN(3) == 0
 	return c
 }
 
@@ -251,15 +262,7 @@ func Run(c Config) Result {
 
 // partitionOf returns the partition of key according to the coordinator's map.
 func (w *world) partitionOf(key string) uint32 {
-	slot := ring.Slot(w.layouts.stored(key))
-	if m := w.store.record.Map; m != nil && !m.History.IsEmpty() {
-		for p, slots := range m.Ranges() {
-			if slots.Has(slot) {
-				return uint32(p)
-			}
-		}
-	}
-	return ring.Partition(slot, w.config.Partitions)
+	return w.slotMap().Owner(int(ring.Slot(w.layouts.stored(key))))
 }
 
 // slotMap returns the partitions according to the coordinator's map.
@@ -308,7 +311,8 @@ func (w *world) heal() time.Duration {
 	for w.failure == nil && w.now-from < int64(recoveryTimeout) {
 		w.restartAll()
 		w.runUntil(w.now + int64(500*time.Millisecond))
-		if why = cmp.Or(w.oracle.unhealthyReason(), w.unmergedReason()); why != "" {
+		why = cmp.Or(w.oracle.unhealthyReason(), w.unmergedReason(), w.unconvergedReason())
+		if why != "" {
 			if w.config.Beyond && w.reportsDataLoss() {
 				w.checkIntactPartitions()
 				return time.Duration(w.now - from)
@@ -326,7 +330,8 @@ func (w *world) heal() time.Duration {
 	}
 	if len(w.operators) > 0 {
 		last := &w.operators[len(w.operators)-1].last
-		why += fmt.Sprintf("; the coordinator's map has revision %d, and it reports: %s %q", last.Revision, last.Progress.Splitting, last.Notes)
+		why += fmt.Sprintf("; the coordinator's map has revision %d, and it reports: %s %q %v",
+			last.Revision, last.Progress.Splitting, last.Notes, last.Blocked)
 	}
 	w.fail("not healthy %v after the last fault: %s", recoveryTimeout, why)
 	return time.Duration(w.now - from)
@@ -349,16 +354,20 @@ func (w *world) reportsDataLoss() bool {
 
 // checkIntactPartitions verifies that partitions with all their replicas still accept writes.
 func (w *world) checkIntactPartitions() {
-	before := len(w.clients.ops)
-	w.runUntil(w.now + int64(20*time.Second))
-	served := map[uint32]bool{}
-	for _, o := range w.clients.ops[before:] {
-		if o.write && o.outcome == answered {
-			served[w.partitionOf(o.key)] = true
+	w.runUntil(w.now + int64(10*time.Second))
+	writes := map[uint32]*operation{}
+	for n := keyCount; len(writes) < w.slotMap().Partitions(); n++ { // a small partition may have none of the clients' keys
+		key := "register" + strconv.Itoa(n)
+		if writes[w.partitionOf(key)] != nil {
+			continue
 		}
+		o := w.clients.newOp(0, key, "SET", true)
+		writes[w.partitionOf(key)] = o
+		w.clients.submit(w.machines[0].process, []*operation{o}, func() {})
 	}
+	w.runUntil(w.now + int64(10*time.Second))
 	for p, copies := range w.oracle.runningReplicas() {
-		if copies == w.replicas && !served[p] {
+		if copies == w.replicas && writes[p].outcome != answered {
 			w.fail("partition %d is fully replicated but accepts no writes", p)
 		}
 	}
@@ -397,6 +406,9 @@ func (w *world) addMachine() *machine {
 		w: w, name: cmp.Or(w.name, "n") + strconv.Itoa(len(w.machines)), fs: crashfs.New(), diskSlowdown: 1,
 		// Any two clocks drift apart by at most 10%, the most that leases tolerate.
 		clockRate: 0.955 + 0.09*random.Float64(), clockOffset: random.Int64N(2000) - 1000,
+	}
+	if w.config.Zones > 0 {
+		m.zone = "zone" + strconv.Itoa(len(w.machines)%w.config.Zones)
 	}
 	if w.config.Search { // a key that a search wrongly returns would otherwise be deleted before it has expired by every clock
 		m.clockOffset /= 200

@@ -112,12 +112,7 @@ func (c *clients) checkStaleReads() {
 	prefixLens := map[string]map[int]int{} // by tag and sum: the number of transfers in that prefix
 	for i := range pairCount {
 		tag := pairTag(i)
-		slices.SortFunc(transfers[tag], func(a, b *operation) int {
-			if c.w.loggedAfter(b, a) {
-				return -1
-			}
-			return 1
-		})
+		c.w.sortByLog(transfers[tag])
 		sum := 0
 		prefixLens[tag] = map[int]int{0: 0}
 		for n, o := range transfers[tag] {

@@ -42,7 +42,7 @@ func RandomStandby(seed uint64) Config {
 	if c.Splits = random.IntN(2) == 0; c.Splits {
 		c.Merges, c.Partitions = true, min(c.Partitions, 2)
 	}
-	c.Sets = c.Splits && seed%3 != 0
+	c.Fewest = c.Splits && seed%3 != 0
 	ways, replicas := random.IntN(3), []int{1, 2, 3, 3, 3}[random.IntN(5)]
 	c.Standby = &Standby{
 		Machines: replicas + random.IntN(2), Replicas: replicas, Bucket: ways != 0, Direct: ways != 1,

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node"
@@ -57,9 +58,11 @@ type machineTiering struct {
 
 // configureTiering sets the options for tiering. Every fourth machine begins without it, so that replicas differ in what is cold.
 func (m *machine) configureTiering(o *node.Options) {
-	i, partitions := slices.Index(m.w.machines, m), m.w.config.Partitions
-	if m.w.config.Splits {
-		partitions *= 4
+	c := &m.w.config
+	i := slices.Index(m.w.machines, m)
+	partitions := max(c.Partitions, coordinator.PartitionsFor(c.Machines, c.Replicas))
+	if c.Splits {
+		partitions = c.mostPartitions()
 	}
 	o.FS, o.HistoryBytes, o.MinSpillBytes = trappedFS{m.fs, m}, 32<<10, 1
 	if o.Tiering = (i+int(m.w.seed%4))%4 != 0 != m.tiering.switched; o.Tiering {

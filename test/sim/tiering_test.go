@@ -17,6 +17,7 @@ func tieringConfig(seed uint64) Config {
 	c := withMixed(Random(seed))
 	if seed%3 == 0 {
 		c = mergeConfig(seed)
+		c.Fewest = seed%9 == 0
 	}
 	c.Tiering, c.Duration = true, min(c.Duration, 30*time.Second)
 	return c

@@ -41,16 +41,14 @@ const (
 const watcherCount = 2
 
 func (ws *watchers) start() {
-	initial := ws.w.config.Partitions
-	if m := ws.w.store.record.Map; m != nil {
-		initial = len(m.Initial)
-	} else if ws.w.config.Sets {
+	m := ws.w.store.record.Map
+	if m == nil {
 		ws.w.after(10*time.Millisecond, nil, ws.start)
 		return
 	}
 	for i := range watcherCount {
 		ws.lastGap[i] = map[uint32]int64{}
-		for p := range uint32(initial) {
+		for p := range uint32(len(m.Initial)) {
 			ws.w.after(time.Duration(i)*time.Millisecond, nil, func() { ws.next(i, p, 0, ring.Spread) })
 		}
 	}

@@ -67,13 +67,8 @@ type Limits struct {
 	MaxTransfers int
 	// LargePartition is the size of keys and values, in bytes, above which a partition is split.
 	LargePartition uint64
-	// DisableSplits prevents all splits, regardless of size.
-	DisableSplits bool
 	// MergeDelay is how long a partition must have been unnecessary before it is merged.
 	MergeDelay time.Duration
-	// DisableSets makes new clusters do without replica sets, as in earlier releases. IgnoreNodeCount then makes the number of
-	// partitions independent of the number of nodes. Both are for simulations.
-	DisableSets, IgnoreNodeCount bool
 }
 
 // Default values for Limits.

@@ -17,16 +17,16 @@ func (p *planner) divideSlots(m *cluster.Map) {
 		for _, partition := range slots.InOrder() {
 			in.Whole, in.Partitions = true, append(in.Partitions, ring.Arc{Slots: slots.Ranges[partition]})
 		}
-	case p.supportsSets(m) && p.spec.Goal == FewestPartitions:
+	case supportsSets(m) && p.spec.Goal == FewestPartitions:
 		m.Partitions = 1
-	case p.supportsSets(m) || p.spec.Partitions > 0:
+	case supportsSets(m) || p.spec.Partitions > 0:
 		m.Partitions = max(p.spec.Partitions, 1)
 	case p.supportsSplits(m):
 		m.Partitions = LegacyPartitionsFor(len(m.Members), m.ReplicationFactor)
 	default:
 		m.Partitions = legacyPartitionCount
 	}
-	if !p.supportsSets(m) {
+	if !supportsSets(m) {
 		return
 	}
 	if m.Placement = ring.Arrange(in); in.Whole {

@@ -22,7 +22,7 @@ func (p *planner) mergeStatus() string {
 	needed := len(sets)
 	switch {
 	case p.usesSets():
-	case p.supportsSets(p.m):
+	case supportsSets(p.m):
 		needed = PartitionsFor(len(p.active), p.spec.ReplicationFactor)
 	default:
 		needed = LegacyPartitionsFor(len(p.active), p.spec.ReplicationFactor)
@@ -80,7 +80,7 @@ func (p *planner) noMergeReason(needed int) string {
 	switch {
 	case len(surplus) > 0:
 		return p.mergeDelayReason(surplus)
-	case !p.usesSets() && p.supportsSets(p.m):
+	case !p.usesSets() && supportsSets(p.m):
 		return "the cluster was created before 0.5.0, and changing that moves data; " + goalRemedy
 	case kept != "":
 		return kept

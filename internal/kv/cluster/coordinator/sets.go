@@ -33,14 +33,12 @@ func PartitionsFor(nodes, replicas int) (count int) {
 func (v *view) usesSets() bool { return v.m.Placement != nil }
 
 // supportsSets reports whether a cluster with the given map can have a placement.
-func (v *view) supportsSets(m *cluster.Map) bool {
-	return m.Format() >= formats.Ranges && !v.limits.DisableSplits && !v.limits.DisableSets
-}
+func supportsSets(m *cluster.Map) bool { return m.Format() >= formats.Ranges }
 
 // updatePlacement adapts the placement in next to its members.
 func (p *planner) updatePlacement(next *cluster.Map) {
 	isAsked := p.spec.Goal == FewestPartitions
-	if !p.usesSets() && (!p.supportsSets(p.m) || !isAsked && len(p.groups)+len(p.pendingSplits) > 1) { // an upgrade moves no data
+	if !p.usesSets() && (!supportsSets(p.m) || !isAsked && len(p.groups)+len(p.pendingSplits) > 1) { // an upgrade moves no data
 		if isAsked {
 			p.block(ReasonGoalUnsupported, "the goal %s is not possible yet: %s", FewestPartitions, p.oldFormatReason(formats.Ranges))
 		}

@@ -114,7 +114,7 @@ func (p *planner) canSplit() bool {
 }
 
 func (p *planner) supportsSplits(m *cluster.Map) bool {
-	return !p.limits.DisableSplits && (m.Format() >= formats.Splits || p.spec.MinPartitions > 0)
+	return m.Format() >= formats.Splits || p.spec.MinPartitions > 0
 }
 
 // absentMemberReason describes a member that is unresponsive or draining, or returns "" if there is none.
@@ -138,7 +138,7 @@ func (p *planner) holdsReplica(id cluster.NodeID) bool {
 // equalPartitions returns the least number of equal partitions that the cluster should have, and the reason.
 func (p *planner) equalPartitions() (count int, why string) {
 	asked, even := p.spec.requestedPartitions(), LegacyPartitionsFor(len(p.active), p.spec.ReplicationFactor)
-	if p.usesSets() || asked > even || p.limits.IgnoreNodeCount {
+	if p.usesSets() || asked > even {
 		return asked, fmt.Sprintf("at least %d partitions are requested", asked)
 	}
 	return even, fmt.Sprintf("%d nodes need %d partitions for an even load", len(p.active), even)

@@ -84,7 +84,7 @@ func newSite(t *testing.T, nodes int, location cluster.BackupLocation, configure
 	}
 	s.co = coordinator.New(coordinator.Config{
 		Store: &s.store, Dial: func(m coordinator.MemberSlot) cluster.Admin { return clients[m.Name] },
-		Limits: coordinator.Limits{MergeDelay: time.Millisecond, IgnoreNodeCount: true},
+		Limits: coordinator.Limits{MergeDelay: time.Millisecond},
 	})
 	return s
 }
