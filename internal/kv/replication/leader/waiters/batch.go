@@ -96,7 +96,11 @@ func (s *Set) appendSignaled(req *replica.Request, signals []keySignal, i int, u
 			s.putBehind(next)
 			break
 		}
-		if next.state != waitBlocked || s.isLocked(next, req) {
+		if next.state != waitBlocked {
+			continue
+		}
+		if s.isLocked(next, req) {
+			s.recordUnserved(signals[i].queue.key)
 			continue
 		}
 		// This key may stay empty. The waiter would then pop from another one, so the older waiters of those go first.

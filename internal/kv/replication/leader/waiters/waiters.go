@@ -59,6 +59,8 @@ type leadership struct {
 	offered, overdue [][]byte
 	// signaled are keys, possibly undeclared, to which scripts have added elements.
 	signaled [][]byte
+	// unserved are the pushes in flight that a waiter could not follow because of a lock, oldest first.
+	unserved []unservedPush
 	grace    gracePeriod
 }
 

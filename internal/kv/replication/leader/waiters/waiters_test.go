@@ -239,6 +239,23 @@ func TestWaiterRunsAfterItsKeysAreUnlocked(t *testing.T) {
 	require.Equal(t, "$1\r\n1\r\n", string(mover.Call.Out.Buf))
 }
 
+// The step that releases the lock is applied before the push, so it finds no element for the waiter.
+func TestWaiterGetsAPushThatFollowsTheLastStepOfATransaction(t *testing.T) {
+	const txn, lockInfo, emptyProgram = "12345678", "\x00\x00\x00\x00\x00", "\x00"
+	s := newHarness(t, replicatest.New)
+	mover := s.SubmitWait(&replica.Wait{ID: 1}, "BLMOVE from to LEFT LEFT 0")
+	s.Submit("RINGKV.LOCK", txn, lockInfo, emptyProgram, "to")
+	s.Ack()
+	s.Submit("RINGKV.FINISH", txn, "-", emptyProgram, "to")
+	s.Sync()
+	push := s.Submit("RPUSH", "from", "1")
+	s.Ack()
+	s.RequireOutcome(replica.Done, push)
+	s.Ack()
+	s.RequireOutcome(replica.Done, mover)
+	require.Equal(t, "$1\r\n1\r\n", string(mover.Call.Out.Buf))
+}
+
 func TestWaiterThatIsEndedWhileLockedTimesOutAfterwards(t *testing.T) {
 	const txn, lockInfo, emptyProgram = "12345678", "\x00\x00\x00\x00\x00", "\x00"
 	s := newHarness(t, replicatest.NewSingleVoter)

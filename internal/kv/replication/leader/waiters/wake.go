@@ -19,6 +19,7 @@ func (s *Set) Applied(e replica.Applied) {
 	signaled := s.signaled
 	s.signaled = nil
 	defer s.advanceAndWake()
+	s.serveAppliedPushes()
 	if len(s.all) == 0 {
 		return
 	}
@@ -39,6 +40,29 @@ func (s *Set) Applied(e replica.Applied) {
 	if s.lockSkipped || slices.ContainsFunc(e.Unlocked, ring.IsWholePartitionKey) { // that lock does not name the keys that have changed
 		s.lockSkipped, s.nextTimeout = false, 0 // a waiter that has been ended has no data, and no timeout that would wake it
 		s.serveAll()
+	}
+}
+
+// unservedPush is a write to a key whose waiter was passed over because of a lock. The next step of a transaction does not suffice to wake
+// that waiter: the step may already be in the log, ahead of the write, and be the last.
+type unservedPush struct {
+	in  replica.Proposal
+	key string
+}
+
+// recordUnserved records an unservedPush in the batch that is being built.
+func (s *Set) recordUnserved(key string) {
+	push := unservedPush{in: s.leader.NextProposal(), key: key}
+	if len(s.unserved) == 0 || s.unserved[len(s.unserved)-1] != push {
+		s.unserved = append(s.unserved, push)
+	}
+}
+
+// serveAppliedPushes wakes the waiters of each unservedPush that has been applied.
+func (s *Set) serveAppliedPushes() {
+	for len(s.unserved) > 0 && !s.leader.InFlight(s.unserved[0].in) {
+		s.serveNext([]byte(s.unserved[0].key))
+		s.unserved = s.unserved[1:]
 	}
 }
 
