@@ -123,7 +123,8 @@ func (ws *watchers) checkReply(
 	for i := range c.Changes {
 		ch := &c.Changes[i]
 		ch.Key = ring.Spread.Convert(ch.Key)
-		if ch.Revision != last+1 && !(maySkip && ch.Revision > last) {
+		isRepeated := ch.Kind == store.ChangeHandover && ch.Revision == last // a power loss may have given its revision to the handover
+		if ch.Revision != last+1 && !(maySkip && ch.Revision > last) && !isRepeated {
 			ws.w.fail("a watcher of partition %d at revision %d received revision %d next", partition, last, ch.Revision)
 		}
 		last, maySkip, ended = ch.Revision, ch.Kind == store.ChangeMerge, ch.Kind == store.ChangeHandover

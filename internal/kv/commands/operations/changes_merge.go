@@ -15,14 +15,16 @@ type changeSource interface {
 	OldestChange() uint64
 }
 
-// handedOver is the history of a child that was merged into parent. It ends with a store.ChangeHandover.
+// handedOver is the history of a child that was merged into parent. It ends with a store.ChangeHandover, which is repeated for
+// a caller that already has it. An empty reply would make that caller wait among the parent's polls, with a revision that is not the
+// parent's, so that it would be woken again at once.
 type handedOver struct {
 	*store.Absorbed
 	parent uint32
 }
 
 func (h handedOver) Changes(after uint64, fn func(store.Change) bool) bool {
-	more := after <= h.Final
+	more := true
 	kept := h.Absorbed.Changes(after, func(ch store.Change) bool {
 		more = fn(ch)
 		return more
