@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -44,6 +45,14 @@ func (l *layouts) next() {
 		}
 		l.next()
 	})
+}
+
+// withdrawIfRefused asks for the current layout again if the nodes lack the memory for the wanted one, as they may with tiering.
+func (l *layouts) withdrawIfRefused(blocked []coordinator.Blocked) {
+	isRefusal := func(b coordinator.Blocked) bool { return b.Reason == coordinator.ReasonDatabasesUnchanged }
+	if l.w.config.Tiering && slices.ContainsFunc(blocked, isRefusal) {
+		l.wanted = l.w.store.record.Map.Layout()
+	}
 }
 
 // inject injects a fault. Half of them wait until a change holds its locks, which random times would rarely hit, and then strike the
