@@ -70,6 +70,14 @@ func (c *slotCounts) add(slot uint16, n int) {
 	(*page)[slot%slotsInPage] += uint32(n)
 }
 
+func (c *slotCounts) freeEmptyPages() {
+	for i, page := range c {
+		if page != nil && *page == ([slotsInPage]uint32{}) {
+			c[i] = nil
+		}
+	}
+}
+
 // memory returns the memory used by the counts, in bytes.
 func (c *slotCounts) memory() (bytes int64) {
 	for _, page := range c {
@@ -137,6 +145,7 @@ func (sl *Slots) restrictTo(own ring.Range, privateEpoch uint32) {
 			page[slot%slotsInPage] = 0
 		}
 	}
+	sl.keys.slots.freeEmptyPages()
 	for number := range sl.keys.databases {
 		if d := &sl.keys.databases[number]; !own.Has(ring.Slot(ring.Anchor(number))) {
 			sl.keys.splitLeftovers.keys += d.Keys

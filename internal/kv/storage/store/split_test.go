@@ -266,3 +266,13 @@ func BenchmarkSplit(b *testing.B) {
 		})
 	}
 }
+
+func TestHalvesOfASplitKeepOnlyTheCountsOfTheirOwnSlots(t *testing.T) {
+	s := New(1)
+	for i := range 2000 {
+		s.Set(fmt.Append(nil, i), []byte("v"), 0)
+	}
+	whole := s.slots.memory()
+	child := s.Split(ring.Range{End: ring.Slots / 2}, ring.Range{First: ring.Slots / 2, End: ring.Slots}, 1)
+	require.Equal(t, whole, s.slots.memory()+child.slots.memory())
+}
