@@ -2,9 +2,9 @@ apiVersion: v2
 name: ringkv
 description: Kubernetes operator for ringkv, a Redis-compatible, Raft-replicated key-value store
 type: application
-version: 0.5.0
+version: 0.6.0
 # The image tag. It must match config/default and the manager's default image.
-appVersion: "0.5.0"
+appVersion: "0.6.0"
 kubeVersion: ">=1.29.0-0"
 keywords: [key-value, redis, raft, operator]
 annotations:

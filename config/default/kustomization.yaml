@@ -15,7 +15,7 @@ resources:
 images:
   - name: ringkv
     newName: ghcr.io/ringkv/ringkv
-    newTag: 0.5.0
+    newTag: 0.6.0
 replacements:
   - source:
       kind: Deployment

@@ -8,7 +8,7 @@ import (
 
 // Number is the version being released from this source, or else the last release. `make version`
 // sets it, here and wherever else a version is written.
-const Number = "0.5.0"
+const Number = "0.6.0"
 
 // Image is the container image of that release.
 const Image = "ghcr.io/ringkv/ringkv:" + Number
