@@ -283,19 +283,19 @@ func (b *batchAdmission) reserve(req *replica.Request) (v capacity.Verdict, limi
 }
 
 // limitDeferred returns the growth limit for another attempt at a script, and adds it to the demand. That is all that a script
-// may use. But if the room would come from eviction, the limit rises in steps, so that not much more is evicted than necessary.
+// may use. But if the room would come from eviction or spilling, the limit rises in steps, so that not much more is freed than necessary.
 func (b *batchAdmission) limitDeferred(req *replica.Request, d *capacity.Demand) command.GrowthLimit {
 	free := b.ledger.GrowthCapacity(b.now, b.partition)
-	most, estimated := scripts.MaxGrowth(free.WithEviction), b.meteredGrowth(req.Call, *d)
+	most, estimated := scripts.MaxGrowth(free.AtBest), b.meteredGrowth(req.Call, *d)
 	metered := req.Call.Spec.IsMetered(req.Call.Args)
 	if metered { // unlike a script, it gets nothing beyond the free space
-		most = min(most, max((free.WithEviction-estimated)/2, noGrowth.Bytes))
+		most = min(most, max((free.AtBest-estimated)/2, noGrowth.Bytes))
 	}
 	d.Allowance = most
-	if free.WithEviction > free.Free {
+	if free.AtBest > free.Free {
 		step := min(max(int64(minScriptGrowth)<<(2*min(req.Delay.Deferrals, 8)), free.Free/2), most)
 		d.Allowance = min(step, scripts.MaxGrowth(0))
-		d.Growth += step - d.Allowance // growth must fit, so it waits for the eviction
+		d.Growth += step - d.Allowance // growth must fit, so it waits for the room
 		if step < most {
 			return command.GrowthLimit{Bytes: estimated + step}
 		}

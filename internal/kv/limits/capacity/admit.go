@@ -356,7 +356,7 @@ func (n *node) checkGauge(g gauge, d Demand, u Urgency) Verdict {
 	if g.used+g.weight*d.Growth >= g.limit {
 		v := n.refusal(g, d.Growth)
 		v.Evicting = g.canEvictFor(d.Growth) || n.awaitsCleaner(g, d.Growth)
-		if (n.due < u.Since || v.Evicting || n.isSpilling(g)) && !u.Overdue {
+		if (n.due < u.Since || v.Evicting || g.canMakeRoomFor(d.Growth)) && !u.Overdue {
 			return Verdict{Outcome: Wait}
 		}
 		return v

@@ -41,14 +41,14 @@ func (l *Ledger) setClaim(c claim) {
 }
 
 // needsClaim reports whether a write exceeds this leader's share. A sole leader needs a claim only to keep a stream of small
-// writes to other partitions from starving the write, or to make all partitions evict for it.
+// writes to other partitions from starving the write, or to have the nodes evict or spill for it.
 func (l *Ledger) needsClaim(d Demand, u Urgency) bool {
 	bytes, mayStarve := d.Growth+d.Allowance, d.Allowance > 0 || u.Overdue
 	if bytes <= 0 || l.anyGauge(d.Partition, func(_ *node, g gauge) bool { return g.cannotKeep(d) }) {
 		return false // a claim would make the leaders evict in vain
 	}
 	return l.claimed(d.Partition) == d.Total() || l.anyGauge(d.Partition, func(n *node, g gauge) bool {
-		return bytes >= minClaim && (n.leaders > 1 || mayStarve) && bytes > n.share(g) || g.needsEvictionFor(d.Growth)
+		return bytes >= minClaim && (n.leaders > 1 || mayStarve) && bytes > n.share(g) || g.needsRoomFor(d.Growth)
 	})
 }
 

@@ -143,9 +143,9 @@ func (l *Ledger) EvictionThreshold(other int64) int64 {
 	return full - min(l.self.CacheMargin, max(full-other, 0)/2)
 }
 
-// isCrowded reports whether the node is full enough to evict.
+// isCrowded reports whether the node is full enough to evict. Spilling comes first, because evicting a cold key frees only a stub.
 func (n *node) isCrowded() bool {
-	return n.MemoryLimit > 0 && n.memory+n.inFlight+n.Held+n.wanted+n.CacheMargin >= n.MemoryLimit/100*keepBelow
+	return n.MemoryLimit > 0 && !n.canSpill() && n.memory+n.inFlight+n.Held+n.wanted+n.CacheMargin >= n.MemoryLimit/100*keepBelow
 }
 
 // canEvictFor reports whether eviction can make room for a write that adds that many bytes.
@@ -157,7 +157,7 @@ func (g gauge) canEvictFor(growth int64) bool {
 // empty the cache, and then be evicted itself.
 func (g gauge) cannotKeep(d Demand) bool {
 	bytes := d.Growth + d.Net
-	return g.evicts && bytes > g.limit/100 && g.used-g.evictable+bytes >= g.limit/100*evictAbove
+	return g.evicts && bytes > g.limit/100 && g.used-g.freeable()+bytes >= g.limit/100*evictAbove
 }
 
 // CheckFit decides whether the parts of a large transaction would fit in memory after eviction. It reserves nothing.
@@ -174,9 +174,4 @@ func (l *Ledger) CheckFit(now int64, demands []Demand, u Urgency) (worst Verdict
 		}
 	}
 	return worst
-}
-
-// needsEvictionFor reports whether such a write has to ask for more room than eviction normally keeps free.
-func (g gauge) needsEvictionFor(growth int64) bool {
-	return growth > g.limit/100 && g.used+growth >= g.limit && g.canEvictFor(growth)
 }

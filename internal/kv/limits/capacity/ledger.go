@@ -205,6 +205,8 @@ func (l *Ledger) Tick(now int64) {
 	for _, n := range l.nodes {
 		n.tickEviction()
 	}
+	l.heap.tiering.incoming = l.self.inFlight + l.self.wanted
+	l.heap.publishSpill()
 }
 
 // Announce calls send with this node's encoded report, if one is due. send must not block or use the ledger; it is

@@ -2,8 +2,8 @@ package capacity
 
 import "math"
 
-// MinHeadroom returns the smallest Headroom of any partition. It uses the last projections of the peers, so it is cheap
-// enough to call for every command.
+// MinHeadroom returns how many more bytes of live data fit in memory on the fullest node without waiting. It uses the last projections of
+// the peers, so it is cheap enough to call for every command.
 func (l *Ledger) MinHeadroom() int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

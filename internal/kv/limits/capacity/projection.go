@@ -132,7 +132,21 @@ type gauge struct {
 	evicts      bool // a database has an eviction policy
 	used, limit int64
 	evictable   int64 // the part of used that eviction can free
+	spillable   int64 // the part of used that spilling frees at best
 	weight      int64 // how many times a new byte may count
+}
+
+// freeable returns the part of used that eviction or spilling frees at best.
+func (g gauge) freeable() int64 { return max(g.evictable, g.spillable) }
+
+// canMakeRoomFor reports whether eviction or spilling may make room for a write that adds that many bytes.
+func (g gauge) canMakeRoomFor(growth int64) bool {
+	return g.freeable() > 0 && g.used-g.freeable()+growth < g.limit
+}
+
+// needsRoomFor reports whether such a write has to ask for more room than eviction and spilling normally keep free.
+func (g gauge) needsRoomFor(growth int64) bool {
+	return growth > g.limit/100 && g.used+growth >= g.limit && g.canMakeRoomFor(growth)
 }
 
 func (n *node) storage() gauge {
@@ -140,24 +154,34 @@ func (n *node) storage() gauge {
 }
 
 func (n *node) memoryGauge() gauge {
-	return gauge{
+	g := gauge{
 		resource: Memory, limited: n.MemoryLimit > 0, used: n.memory, limit: n.MemoryLimit, evicts: n.evicts, evictable: n.evictable, weight: 1,
 	}
+	if n.canSpill() {
+		g.spillable = g.used
+	}
+	return g
 }
 
 func (n *node) gauges() [2]gauge { return [2]gauge{n.storage(), n.memoryGauge()} }
 
-// Headroom returns how many more bytes of live data fit in memory on the fullest node that replicates the partition. It
-// is negative if a node is over its limit, and math.MaxInt64 if none has a limit.
+// Headroom returns how many more bytes of live data may fit in memory without eviction, on the fullest node that replicates the
+// partition. It is negative if a node is over its limit, and math.MaxInt64 if none has a limit.
 func (l *Ledger) Headroom(now int64, partition uint32) int64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.project(now)
 	headroom := int64(math.MaxInt64)
 	for _, n := range l.nodes {
-		if n.MemoryLimit > 0 && n.replicates(partition) {
-			headroom = min(headroom, n.MemoryLimit-n.memory)
+		g := n.memoryGauge()
+		if !g.limited || !n.replicates(partition) {
+			continue
 		}
+		free := g.limit - g.used
+		if !g.evicts { // a cache would evict for whatever spilling turns out not to free
+			free += g.spillable
+		}
+		headroom = min(headroom, free)
 	}
 	return headroom
 }

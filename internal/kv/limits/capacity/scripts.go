@@ -40,9 +40,9 @@ func (l *Ledger) ReserveShare(now int64, partition uint32) int64 {
 // GrowthCapacity is the number of bytes by which a partition's data may grow before a node is full. Both sizes are
 // math.MaxInt64 if nothing is limited.
 type GrowthCapacity struct {
-	// Free is available now, and WithEviction after evicting all that may be evicted.
-	Free, WithEviction int64
-	// Scarcest is the resource that bounds WithEviction.
+	// Free is available now, and AtBest after evicting or spilling as much as possible.
+	Free, AtBest int64
+	// Scarcest is the resource that bounds AtBest.
 	Scarcest Resource
 }
 
@@ -51,11 +51,12 @@ func (l *Ledger) GrowthCapacity(now int64, partition uint32) GrowthCapacity {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.project(now)
-	r := GrowthCapacity{Free: math.MaxInt64, WithEviction: math.MaxInt64}
+	r := GrowthCapacity{Free: math.MaxInt64, AtBest: math.MaxInt64}
 	l.anyGauge(partition, func(_ *node, g gauge) bool {
 		free := (g.limit - g.used) / g.weight
-		if r.Free = min(r.Free, free); free+g.evictable < r.WithEviction {
-			r.WithEviction, r.Scarcest = free+g.evictable, g.resource
+		r.Free = min(r.Free, free)
+		if free+g.freeable() < r.AtBest {
+			r.AtBest, r.Scarcest = free+g.freeable(), g.resource
 		}
 		return false
 	})

@@ -7,6 +7,8 @@ import (
 
 // A node with tiering spills values to its volume to stay at spillAbove percent of its memory limit. Each node does that by itself,
 // so its memory does not follow the size of a partition's leader, and it counts as full only when spilling frees nothing more.
+// A write that needs more than that keeps free is announced as for eviction, by a claim or as wanted, and waits while the node spills
+// below its usual target.
 const (
 	spillAbove = 85
 	// Above urgentSpillAbove percent, the node also spills values that are in use, and recalls none.
@@ -32,6 +34,8 @@ type Tier struct {
 type tiering struct {
 	enabled bool
 	floor   int64 // see SetSpillFloor
+	// incoming is what writes were about to add to this node at the last tick, including those that wait for room.
+	incoming int64
 	// These are read without the lock.
 	needsSpill, isBehind atomic.Bool
 	margin               atomic.Int64 // the part of the memory limit that the heap has no space for
@@ -49,7 +53,8 @@ func (h *heap) spill() Spill {
 	if h.runtimeLimit > 0 { // spilled values are garbage until the next collection, as in a cache
 		limit = max(min(limit, h.cacheSpace()), limit/2)
 	}
-	return Spill{Used: h.Live + h.held, Target: limit / 100 * spillAbove, Urgent: limit / 100 * urgentSpillAbove, Limit: limit}
+	room := max(limit-h.tiering.incoming, 0)
+	return Spill{Used: h.Live + h.held, Target: min(limit/100*spillAbove, room), Urgent: min(limit/100*urgentSpillAbove, room), Limit: limit}
 }
 
 func (h *heap) publishSpill() {
@@ -210,8 +215,6 @@ func (n *node) retained(memory int64) int64 {
 	return max(memory-n.Tier.Spillable, 0)
 }
 
-// isSpilling reports whether g is the memory of a node that is well above its target, and that spilling is expected to reduce.
-func (n *node) isSpilling(g gauge) bool {
-	margin := g.limit / 50
-	return g.resource == Memory && !n.absent && n.Tier.Spillable > margin && g.used+n.Tier.Spillable > g.limit/100*spillAbove+margin
-}
+// canSpill reports whether spilling is expected to free more of the node's memory. Only trying tells how much. A node that has reached
+// its floor gains up to a fiftieth of its limit before it tries again.
+func (n *node) canSpill() bool { return !n.absent && n.Tier.Spillable > n.MemoryLimit/50 }

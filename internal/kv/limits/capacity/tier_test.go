@@ -96,7 +96,8 @@ func TestWriteWaitsForSpillingInsteadOfBeingRefused(t *testing.T) {
 	}
 	require.Equal(t, Wait, outcome(94<<20, 20<<20))
 	require.Equal(t, Admit, outcome(85<<20, 20<<20))
-	require.Equal(t, Refuse, outcome(85<<20, 30<<20))
+	require.Equal(t, Wait, outcome(85<<20, 30<<20))
+	require.Equal(t, Refuse, outcome(85<<20, tierLimit))
 	l.SetSpillFloor(94<<20, false)
 	require.Equal(t, Refuse, outcome(94<<20, 20<<20))
 }
@@ -111,4 +112,40 @@ func TestOnlyACacheWaitsForSpaceOnItsVolume(t *testing.T) {
 		l.SetDisk(Disk{Known: true, DataLimit: 150 * mib})
 		require.Equal(t, want, l.Check(0, Demand{Payload: 100}, Urgency{}).Outcome)
 	}
+}
+
+func TestFollowerSpillsBelowItsTargetForAWaitingWrite(t *testing.T) {
+	write := Demand{Growth: 40 * mib}
+	for name, ask := range map[string]func(l *Ledger, now int64) Verdict{
+		"in one partition":  func(l *Ledger, now int64) Verdict { return l.Admit(now, write, Urgency{}) },
+		"across partitions": func(l *Ledger, now int64) Verdict { return l.ReserveTxn(now, []Demand{write}, Urgency{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l, peer := New("a", 0), New("b", tierLimit)
+			peer.EnableTiering()
+			l.Update(leading(0, 500*mib), Garbage{})
+			peer.Update(follower(0, 85*mib), Garbage{})
+			deliverReport(t, 0, peer, l)
+			require.Equal(t, Wait, ask(l, 0).Outcome)
+
+			now := minReportInterval
+			deliverReport(t, now, l, peer)
+			peer.Tick(now)
+			require.True(t, peer.NeedsSpill())
+			require.EqualValues(t, 60*mib, peer.Spill().Target)
+			require.EqualValues(t, 60*mib, peer.Spill().Urgent, "hot values must go too, and none may return")
+
+			peer.Update(follower(0, 60*mib), Garbage{})
+			deliverReport(t, now, peer, l)
+			require.Equal(t, Admit, ask(l, now).Outcome)
+		})
+	}
+}
+
+func deliverReport(t *testing.T, now int64, from, to *Ledger) {
+	from.Announce(now, func(b []byte) {
+		r, ok := Decode(b)
+		require.True(t, ok)
+		to.Receive(now, r.Name, r)
+	})
 }

@@ -3,7 +3,7 @@ package capacity
 import "slices"
 
 // The coordinator of a cross-partition transaction need not lead any of its partitions, so it cannot claim memory. While the
-// transaction waits for an eviction, the node reports its growth as wanted, and the leaders evict for that as for a hold.
+// transaction waits for room, the node reports its growth as wanted, and the nodes spill or evict for that as for a hold.
 
 // Wanted is the memory that a waiting transaction needs on the replicas of a partition.
 type Wanted struct {
@@ -11,14 +11,17 @@ type Wanted struct {
 	Bytes     int64
 }
 
-// want reports the growth of a transaction, if it needs more than eviction normally keeps free. A report lasts for claimTTL after it was
+// want reports the growth of a transaction, if it needs more than is normally kept free. A report lasts for claimTTL after it was
 // last renewed. Concurrent transactions share the largest one, and so proceed in turn.
 func (l *Ledger) want(now int64, demands []Demand) {
-	// What the transaction copies is locked, and the other partitions must evict in its place.
 	factor := 0.0
 	for _, n := range l.nodes {
 		sum, _ := n.sum(demands)
-		if g := n.memoryGauge(); g.limited && g.needsEvictionFor(sum.Growth) && !g.cannotKeep(sum) {
+		switch g := n.memoryGauge(); {
+		case !g.limited || !g.needsRoomFor(sum.Growth) || g.cannotKeep(sum):
+		case g.spillable > 0:
+			factor = max(factor, 1)
+		default: // what the transaction copies is locked, and the other partitions must evict in its place
 			factor = max(factor, 1/(1-min(float64(sum.Growth)/float64(g.evictable), 0.5)))
 		}
 	}
