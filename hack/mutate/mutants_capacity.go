@@ -95,7 +95,7 @@ var capacityMutants = []mutant{
 	{
 		name: "retry SWAPDB on a full cache", breaks: "a swap that does not fit leaves the cache intact",
 		file: "internal/kv/node/txn/swap.go", in: "func (s *admittingStager) Stage(",
-		old: "v.Evicting = v.Evicting && s.addsData", new: "",
+		old: "v.MakingRoom = v.MakingRoom && s.addsData", new: "",
 		killers: []killer{{layoutTests, "TestSwapOfAFullCacheFailsWithoutEmptyingIt"}},
 	},
 }

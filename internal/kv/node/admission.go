@@ -207,8 +207,8 @@ func (a *admission) refuseEarly(partition uint32, c *command.Call) bool {
 // message returns the error reply for a refusal.
 func (a *admission) message(v capacity.Verdict) string {
 	switch {
-	case v.Evicting:
-		return fmt.Sprintf("%s timed out evicting keys to make room on node %s: the command was not executed", command.ClusterDown, v.Node)
+	case v.MakingRoom:
+		return fmt.Sprintf("%s timed out making room on node %s: the command was not executed", command.ClusterDown, v.Node)
 	case v.Resource == capacity.Storage:
 		return fmt.Sprintf("DISKFULL the volume of node %s is almost full: %s; reads and deletes still work", v.Node, diskAdvice(v))
 	case v.Resource == capacity.Log:

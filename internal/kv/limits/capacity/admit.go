@@ -69,7 +69,8 @@ type Verdict struct {
 	Resource Resource
 	Node     string // node name
 	Absent   bool   // the node is down
-	Evicting bool   // eviction can make room, but has not done so in time
+	// MakingRoom is set if eviction or spilling may make room, but has not done so in time.
+	MakingRoom bool
 	// CannotSpill is set if memory is full because the volume has no space for more values.
 	CannotSpill bool
 	// Used is the live memory or the data on the volume, and Limit its maximum.
@@ -355,11 +356,14 @@ func (n *node) checkGauge(g gauge, d Demand, u Urgency) Verdict {
 	}
 	if g.used+g.weight*d.Growth >= g.limit {
 		v := n.refusal(g, d.Growth)
-		v.Evicting = g.canEvictFor(d.Growth) || n.awaitsCleaner(g, d.Growth)
-		if (n.due < u.Since || v.Evicting || g.canMakeRoomFor(d.Growth)) && !u.Overdue {
+		v.MakingRoom = g.canMakeRoomFor(d.Growth) || n.awaitsCleaner(g, d.Growth)
+		if (n.due < u.Since || v.MakingRoom) && !u.Overdue {
 			return Verdict{Outcome: Wait}
 		}
 		return v
+	}
+	if g.needsSpillingFor(d.Growth) && !u.Overdue {
+		return Verdict{Outcome: Wait}
 	}
 	// A write that fits is admitted if no others are in flight; otherwise all of them must fit together. Other leaders
 	// use the same headroom, so each takes only a share of it between reports.

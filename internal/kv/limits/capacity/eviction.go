@@ -148,11 +148,6 @@ func (n *node) isCrowded() bool {
 	return n.MemoryLimit > 0 && !n.canSpill() && n.memory+n.inFlight+n.Held+n.wanted+n.CacheMargin >= n.MemoryLimit/100*keepBelow
 }
 
-// canEvictFor reports whether eviction can make room for a write that adds that many bytes.
-func (g gauge) canEvictFor(growth int64) bool {
-	return g.evictable > 0 && g.used-g.evictable+growth < g.limit
-}
-
 // cannotKeep reports whether a large write exceeds the memory that evicting all keys would free. If it were admitted, it would
 // empty the cache, and then be evicted itself.
 func (g gauge) cannotKeep(d Demand) bool {

@@ -60,7 +60,7 @@ func TestSlowEvictionIsNotReportedAsLackOfMemory(t *testing.T) {
 	for evictable, want := range map[int64]bool{90 * mib: true, 0: false} {
 		v := newCache(leading(0, 100*mib), evictable).Admit(0, write, overdue)
 		require.Equal(t, Refuse, v.Outcome)
-		require.Equal(t, want, v.Evicting)
+		require.Equal(t, want, v.MakingRoom)
 	}
 }
 

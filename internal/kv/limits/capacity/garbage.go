@@ -144,14 +144,14 @@ func (l *Ledger) MayApply(now int64) bool {
 func (l *Ledger) MaySnapshot() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.self.Disk.Tight || l.heap.isCompact()
+	return l.self.Disk.Tight || (l.heap.isCompact() && !l.heap.spillsForWrite())
 }
 
 // SnapshotsAreUrgent reports whether writes are waiting, or soon will be, for open snapshots to finish.
 func (l *Ledger) SnapshotsAreUrgent() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.self.Disk.Tight || l.heap.isAbove(collectAbove)
+	return l.self.Disk.Tight || l.heap.isAbove(collectAbove) || l.heap.spillsForWrite()
 }
 
 // IsStarved reports whether open snapshots have been throttling writes for several seconds.

@@ -133,6 +133,7 @@ type gauge struct {
 	used, limit int64
 	evictable   int64 // the part of used that eviction can free
 	spillable   int64 // the part of used that spilling frees at best
+	unspilled   int64 // memory that is in use, but that used excludes; see node.retained
 	weight      int64 // how many times a new byte may count
 }
 
@@ -146,7 +147,13 @@ func (g gauge) canMakeRoomFor(growth int64) bool {
 
 // needsRoomFor reports whether such a write has to ask for more room than eviction and spilling normally keep free.
 func (g gauge) needsRoomFor(growth int64) bool {
-	return growth > g.limit/100 && g.used+growth >= g.limit && g.canMakeRoomFor(growth)
+	return growth > g.limit/100 && (g.used+growth >= g.limit || g.needsSpillingFor(growth)) && g.canMakeRoomFor(growth)
+}
+
+// needsSpillingFor reports whether a large write fits only once values have been spilled. If that came after the write, the two
+// together could exceed the container's memory.
+func (g gauge) needsSpillingFor(growth int64) bool {
+	return g.unspilled > 0 && growth > g.limit/spillableShare && g.used+g.unspilled+growth >= g.limit
 }
 
 func (n *node) storage() gauge {
@@ -158,7 +165,7 @@ func (n *node) memoryGauge() gauge {
 		resource: Memory, limited: n.MemoryLimit > 0, used: n.memory, limit: n.MemoryLimit, evicts: n.evicts, evictable: n.evictable, weight: 1,
 	}
 	if n.canSpill() {
-		g.spillable = g.used
+		g.spillable, g.unspilled = g.used, n.Tier.Spillable
 	}
 	return g
 }

@@ -15,7 +15,8 @@ const (
 	urgentSpillAbove = 92
 	// Above behindAbove percent, its leaders admit no writes and its replicas apply none, until spilling has caught up.
 	behindAbove = 95
-	// Writes may count on 1/spillableShare of the limit being spilled after they are applied.
+	// Writes may count on 1/spillableShare of the limit being spilled after they are applied. A write that adds more than that does so
+	// only when it is overdue.
 	spillableShare = 8
 )
 
@@ -34,6 +35,7 @@ type Tier struct {
 type tiering struct {
 	enabled bool
 	floor   int64 // see SetSpillFloor
+	restsAt int64 // see SetSpillRest
 	// incoming is what writes were about to add to this node at the last tick, including those that wait for room.
 	incoming int64
 	// These are read without the lock.
@@ -53,15 +55,25 @@ func (h *heap) spill() Spill {
 	if h.runtimeLimit > 0 { // spilled values are garbage until the next collection, as in a cache
 		limit = max(min(limit, h.cacheSpace()), limit/2)
 	}
-	room := max(limit-h.tiering.incoming, 0)
-	return Spill{Used: h.Live + h.held, Target: min(limit/100*spillAbove, room), Urgent: min(limit/100*urgentSpillAbove, room), Limit: limit}
+	room := max(limit-limit/50-h.tiering.incoming, 0) // with a margin, so that other writes do not take it first
+	s := Spill{Used: h.Live + h.held, Target: min(limit/100*spillAbove, room), Urgent: limit / 100 * urgentSpillAbove, Limit: limit}
+	if h.frozen == 0 { // spilling what a snapshot pins would admit the write without freeing any memory
+		s.Urgent = min(s.Urgent, room)
+	}
+	return s
+}
+
+// spillsForWrite reports whether a write needs memory that this node has yet to spill.
+func (h *heap) spillsForWrite() bool {
+	s := h.spill()
+	return h.tiering.enabled && s.Limit > 0 && h.tiering.incoming > s.Limit/spillableShare && s.Used+h.tiering.incoming > s.Limit
 }
 
 func (h *heap) publishSpill() {
 	if t := &h.tiering; t.enabled {
 		s := h.spill()
 		t.margin.Store(h.Limit - s.Limit)
-		t.needsSpill.Store(s.Limit > 0 && s.Used > max(s.Target, t.floor+s.Limit/100))
+		t.needsSpill.Store(s.Limit > 0 && s.Used > max(s.Target, t.floor+s.Limit/100, min(t.restsAt+s.Limit/100, s.Urgent)))
 		t.isBehind.Store(s.Limit > 0 && s.Used > max(s.Limit/100*behindAbove, t.floor+s.Limit/50))
 	}
 }
@@ -92,6 +104,15 @@ func (l *Ledger) SetSpillFloor(floor int64, volumeIsFull bool) {
 		t.floor, l.self.Tier.Full, l.stale, l.credit = floor, volumeIsFull, true, 0
 		l.heap.publishSpill()
 	}
+}
+
+// SetSpillRest records the memory use at which spilling pauses above its target, or 0. Unlike a floor, that may leave values which an
+// urgent attempt would take, so it only saves attempts and refuses no write.
+func (l *Ledger) SetSpillRest(used int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.heap.tiering.restsAt = used
+	l.heap.publishSpill()
 }
 
 // evictColdAbove is the percentage of the value files' limit that a cache may fill. The rest is for dead values.

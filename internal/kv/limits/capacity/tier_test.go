@@ -95,7 +95,10 @@ func TestWriteWaitsForSpillingInsteadOfBeingRefused(t *testing.T) {
 		return l.Check(0, Demand{Growth: growth}, Urgency{}).Outcome
 	}
 	require.Equal(t, Wait, outcome(94<<20, 20<<20))
-	require.Equal(t, Admit, outcome(85<<20, 20<<20))
+	require.Equal(t, Admit, outcome(94<<20, 10<<20))
+	require.Equal(t, Admit, outcome(79<<20, 20<<20))
+	require.Equal(t, Wait, outcome(85<<20, 20<<20))
+	require.Equal(t, Admit, l.Check(0, Demand{Growth: 20 << 20}, Urgency{Overdue: true}).Outcome)
 	require.Equal(t, Wait, outcome(85<<20, 30<<20))
 	require.Equal(t, Refuse, outcome(85<<20, tierLimit))
 	l.SetSpillFloor(94<<20, false)
@@ -132,14 +135,33 @@ func TestFollowerSpillsBelowItsTargetForAWaitingWrite(t *testing.T) {
 			deliverReport(t, now, l, peer)
 			peer.Tick(now)
 			require.True(t, peer.NeedsSpill())
-			require.EqualValues(t, 60*mib, peer.Spill().Target)
-			require.EqualValues(t, 60*mib, peer.Spill().Urgent, "hot values must go too, and none may return")
+			require.EqualValues(t, 58*mib, peer.Spill().Target)
+			require.EqualValues(t, 58*mib, peer.Spill().Urgent, "hot values must go too, and none may return")
 
-			peer.Update(follower(0, 60*mib), Garbage{})
+			peer.Update(follower(0, 58*mib), Garbage{})
 			deliverReport(t, now, peer, l)
 			require.Equal(t, Admit, ask(l, now).Outcome)
 		})
 	}
+}
+
+func TestWaitingWriteHurriesASnapshotInsteadOfSpillingWhatItPins(t *testing.T) {
+	l := New("a", tierLimit)
+	l.EnableTiering()
+	l.Update(leading(0, 85*mib), Garbage{Frozen: true})
+	require.False(t, l.SnapshotsAreUrgent())
+	require.Equal(t, Wait, l.Admit(0, Demand{Growth: 40 * mib}, Urgency{}).Outcome)
+	l.Tick(0)
+	require.Greater(t, l.Spill().Urgent, l.Spill().Used)
+	require.True(t, l.SnapshotsAreUrgent())
+
+	l.SetSpillRest(85 * mib)
+	require.False(t, l.NeedsSpill())
+	require.Equal(t, Wait, l.Admit(0, Demand{Growth: 40 * mib}, Urgency{}).Outcome, "a rest is no floor")
+
+	l.Update(leading(0, 85*mib), Garbage{})
+	require.True(t, l.NeedsSpill())
+	require.False(t, l.MaySnapshot())
 }
 
 func deliverReport(t *testing.T, now int64, from, to *Ledger) {

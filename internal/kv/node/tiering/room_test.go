@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/test/nodetest"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 const (
@@ -74,4 +75,19 @@ func TestChangeOfLayoutWaitsUntilTheNodesHaveSpilledForIt(t *testing.T) {
 	nodes := startFilled(t, "noeviction", count)
 	nodetest.Leader(t, 0, nodes...).ChangeLayout(ring.Whole)
 	requireStrings(t, nodes[1], count, 0)
+}
+
+// The hand skips all pinned values in one step. The limit is so high that one batch does not count as progress.
+func TestSpillerTakesPinnedValuesBeforeItGivesUp(t *testing.T) {
+	t.Parallel()
+	const limit, length = 224 << 20, 32 << 10
+	n := nodetest.Start(t, nodetest.Options{Configure: func(n *nodetest.Node) {
+		tiered(n)
+		n.Options.MemoryLimit = limit
+	}})[0]
+	each(t, n, limit/5/length, func(i int) []string { return []string{"SETRANGE", key(i), strconv.Itoa(length), "x"} }, nil)
+	t.Cleanup(n.Node.Replicas()[0].State().Snapshot().Release)
+	ledger := n.Node.Eviction().Ledger()
+	t.Cleanup(ledger.Hold(limit * 4 / 5))
+	fixture.WaitFor(t, "the spiller", func() bool { return ledger.Spill().Used < ledger.Spill().Urgent })
 }

@@ -3,6 +3,7 @@ package tiering
 import (
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -52,7 +53,9 @@ type spiller struct {
 	passes float64
 	freed  int64
 	// floor is the memory use that spilling could not reduce, or 0.
-	floor                  int64
+	floor int64
+	// restsAt is the memory use at which the spiller rests, or 0. Above floor, it has left the values that are in use or that a snapshot pins.
+	restsAt                int64
 	restsUntil, failsUntil int64 // monotonic
 	hadSpaceAt             int64 // when the files were last below their limit
 }
@@ -61,49 +64,75 @@ type spiller struct {
 func (s *spiller) step() (more bool) {
 	m, now := s.config.Ledger.Spill(), s.config.Runtime.Clock.Monotonic()
 	s.floor = min(s.floor, m.Used)
+	s.restsAt = min(s.restsAt, m.Used)
 	if s.files.Bytes()+s.cleaner.pendingBytes()+s.cleaner.shared >= s.limit.Load() {
-		return s.stop(0, !s.cleaner.isDue || now-s.hadSpaceAt > cleaningPause)
+		return s.stop(!s.cleaner.isDue || now-s.hadSpaceAt > cleaningPause)
 	}
 	switch s.hadSpaceAt = now; {
 	case m.Limit == 0 || m.Used <= m.Target:
-		return s.stop(0, false)
+		return s.stop(false)
 	case now < s.failsUntil:
-		return s.stop(0, true)
-	case now < s.restsUntil && s.floor > 0 && m.Used <= s.floor+m.Limit/growthShare:
-		return s.stop(s.floor, false)
+		return s.stop(true)
+	case now < s.restsUntil && s.mayKeepResting(m):
+		return s.rest(s.restsAt)
 	}
-	s.restsUntil = 0
-	s.setFloor(s.floor, false)
+	s.restsUntil, s.restsAt = 0, 0
+	s.report(false)
 	all := s.targets()
-	if len(all) == 0 || s.passes >= allPasses || s.passes >= gentlePasses && m.Used < m.Urgent {
+	isExhausted := len(all) == 0 || s.passes >= allPasses
+	if isExhausted {
+		s.floor = m.Used
+	}
+	if isExhausted || (s.passes >= gentlePasses && m.Used < m.Urgent) {
 		s.restsUntil = now + restPeriod
-		return s.stop(m.Used, false)
+		return s.rest(m.Used)
 	}
 	next := s.slowest(all)
-	if _, err := s.spill(next, s.passes >= gentlePasses); err != nil {
+	force := s.passes >= gentlePasses
+	if _, err := s.spill(next, force); err != nil {
 		s.config.Runtime.Logger.Error("failed to move values to the volume; they stay in memory", "error", err)
 		s.failsUntil = now + errorPause
-		return s.stop(0, true)
+		return s.stop(true)
 	}
 	s.hands[next.replica.Partition()] += s.transfer.Progress
 	s.passes += s.transfer.Progress / float64(len(all))
+	if !force { // one step can skip a whole pass, which must not be the one with force
+		s.passes = min(s.passes, gentlePasses)
+	}
 	if s.freed += s.transfer.Bytes(); s.freed >= m.Limit/fruitShare {
 		s.passes, s.freed = 0, 0
 	}
 	return true
 }
 
-// stop tells the ledger why spilling has ended: at its target, at a floor, or because the volume is full. It returns false.
-func (s *spiller) stop(floor int64, isFull bool) bool {
+// mayKeepResting reports whether another attempt would end like the last one.
+func (s *spiller) mayKeepResting(m capacity.Spill) bool {
+	if s.restsAt == 0 || m.Used > s.restsAt+m.Limit/growthShare {
+		return false
+	}
+	return s.restsAt == s.floor || m.Used < m.Urgent
+}
+
+// stop ends spilling at its target, or because the volume takes no values. It returns false.
+func (s *spiller) stop(isFull bool) bool {
 	s.passes, s.freed = 0, 0
-	s.setFloor(floor, isFull)
+	s.floor, s.restsAt = 0, 0
+	s.report(isFull)
 	return false
 }
 
-func (s *spiller) setFloor(floor int64, isFull bool) {
-	s.floor = floor
+// rest ends spilling above its target. It returns false.
+func (s *spiller) rest(used int64) bool {
+	s.passes, s.freed = 0, 0
+	s.restsAt = used
+	s.report(false)
+	return false
+}
+
+func (s *spiller) report(isFull bool) {
 	s.isFull.Store(isFull)
-	s.config.Ledger.SetSpillFloor(floor, isFull)
+	s.config.Ledger.SetSpillFloor(s.floor, isFull)
+	s.config.Ledger.SetSpillRest(s.restsAt)
 }
 
 // slowest returns the target whose hand is furthest behind.

@@ -106,7 +106,7 @@ func (s *admittingStager) Stage(blocks ...workspace.Block) error {
 	g := s.group
 	v := g.reserve(demands, new(capacity.Delay))
 	if v.Outcome != capacity.Admit {
-		v.Evicting = v.Evicting && s.addsData // locked databases evict nothing, and retries would empty them between the attempts
+		v.MakingRoom = v.MakingRoom && s.addsData // locked databases evict nothing, and retries would empty them between the attempts
 		return &workspace.Failure{Result: g.svc.resultOf(v)}
 	}
 	defer g.svc.ledger.ReleaseTxn(demands)
