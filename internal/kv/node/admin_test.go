@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
+	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 func TestRemovedReplicaIDCannotBeReused(t *testing.T) {
@@ -196,4 +197,25 @@ func TestStatusDoesNotBlockOnMapLock(t *testing.T) {
 	case <-time.After(testTimeout):
 		t.Fatal("Status or Tick blocked on mapMu")
 	}
+}
+
+// The coordinator deletes a removed replica only once its node has the current map.
+func TestNodeWithOnlyARemovedReplicaAcceptsAMapWithoutItsFormerPeers(t *testing.T) {
+	t.Parallel()
+	nodes := startCluster(t, 2, 1, 2)
+	leader := waitForLeader(t, nodes, 0)
+	follower := nodes[0]
+	if follower == leader {
+		follower = nodes[1]
+	}
+	m, r := follower.node.router.View().Map.Clone(), follower.node.replica(0)
+	removal := cluster.ChangeConfig{ClusterID: m.ClusterID, ExpectedIndex: r.Status().Config.Index, Remove: []uint64{r.ID()}}
+	fixture.WaitFor(t, "the replica to learn of its removal", func() bool {
+		_ = leader.node.ChangeConfig(t.Context(), removal) // rejected after an election, and once it has succeeded
+		return r.Status().State == cluster.ReplicaRemoved
+	})
+
+	m.Revision++
+	m.Members = []cluster.Member{*m.Member(follower.node.ID())}
+	require.NoError(t, follower.node.PublishMap(t.Context(), m))
 }

@@ -83,6 +83,9 @@ func (n *Node) checkNextMap(m *cluster.Map) error {
 	if m.IsAbandoned(n.id) {
 		return nil // none of its former peers need be left
 	}
+	if m.Member(n.id) != nil {
+		return nil // a replica that was removed from its group no longer learns who holds the partition
+	}
 	members := 0
 	for _, r := range n.replicas.All() {
 		config := r.Status().Config
