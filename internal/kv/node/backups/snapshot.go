@@ -48,6 +48,8 @@ const maxSnapshotSets = 3
 
 var errTooManySnapshotSets = fmt.Errorf("this node already holds snapshots for %d backups: %w", maxSnapshotSets, cluster.ErrConflict)
 
+var errReleasedWhilePaused = fmt.Errorf("this node has released the snapshots, because writes needed their memory: %w", cluster.ErrConflict)
+
 // snapshotSet is this node's share of one consistent cluster snapshot.
 type snapshotSet struct {
 	name   string
@@ -259,6 +261,10 @@ func (sn *Snapshots) ResumeWritesAsync(name string, done func(time.Duration, err
 	var rs []*replica.Replica
 	for _, s := range c.all() {
 		rs = append(rs, s.replica)
+	}
+	if c.ctx.Err() != nil { // no replica is left to confirm that its pause has lasted
+		done(paused, errReleasedWhilePaused)
+		return
 	}
 	sn.forEachReplica(rs, func(errs []error) {
 		for _, err := range errs {

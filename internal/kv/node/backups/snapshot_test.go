@@ -44,6 +44,8 @@ func TestSnapshotSetIsReleasedUnderMemoryPressure(t *testing.T) {
 			}
 			require.NotNil(t, u.Problem)
 			require.Equal(t, cluster.BackupInsufficientCapacity, u.Problem.Reason)
+			_, err = b.ResumeWrites(context.Background(), "cut")
+			require.ErrorIs(t, err, errReleasedWhilePaused, "success would promise consistent snapshots")
 		})
 	}
 }
