@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -54,7 +55,7 @@ func callBucket[T any](ctx context.Context, p *process, name string, do func(obj
 	if slices.Contains(s.bucket.denied, strings.Fields(name)[0]) {
 		do = func(objectStore) (T, error) { return none, bucket.ErrAccessDenied }
 	}
-	if !s.bridge.isYielding() && !isTask() { // the simulation is waiting for this goroutine, so no time can pass
+	if (!s.bridge.isYielding() && !isTask()) || isObjectWriter() { // the simulation may be waiting for this goroutine, so no time can pass
 		if s.bucket.unreachableUntil > s.now {
 			return none, errBucket
 		}
@@ -80,6 +81,11 @@ func callBucket[T any](ctx context.Context, p *process, name string, do func(obj
 			s.after(between(random, time.Millisecond, longest), nil, func() { reply(value, err) })
 		})
 	})
+}
+
+// isObjectWriter reports whether the caller produces the body of a Put. It can start while the task that reads it sleeps.
+func isObjectWriter() bool {
+	return bytes.Contains(debug.Stack(), []byte("\ncreated by github.com/ringkv/ringkv/internal/kv/recovery/backup.putObject"))
 }
 
 // Put implements bucket.Bucket.

@@ -15,7 +15,7 @@ var withSearch = flag.Bool("search", false, "give every new seed the search work
 // TestSearchesSeeEveryWrite runs short seeds. Their faults delay the steps of transactions, and leave a former leader behind with searches
 // that wait.
 func TestSearchesSeeEveryWrite(t *testing.T) {
-	for _, seed := range long.Pick([]uint64{6}, []uint64{1, 2, 3, 4, 5, 6}) {
+	for _, seed := range long.Pick([]uint64{7}, []uint64{2, 3, 4, 5, 6, 7}) {
 		r := Run(Config{
 			Seed: seed, Machines: 3, Partitions: 2, Replicas: 3, Duration: 7 * time.Second, Search: true, Splits: true, Merges: true,
 			Faults: []Fault{
