@@ -21,6 +21,8 @@ var ErrCorrupt = errors.New("corrupt snapshot")
 // ErrNewerFormat is wrapped by the error of Restore if the snapshot is not damaged but was written by a newer version.
 var ErrNewerFormat = errors.New("use the kvnode version that wrote it, or a newer one")
 
+var errNoValueFiles = fmt.Errorf("it refers to value files, which are missing: %w", ErrCorrupt)
+
 // Restore replaces the content, seed and revision with those of a snapshot, which must be the reader's entire content.
 // All input is validated, and no length is trusted before its bytes have been read. On failure the store is unchanged.
 //
@@ -48,7 +50,7 @@ func (s *Store) Restore(r io.Reader) error {
 // load builds a store from a snapshot, with memory of the given epoch. t and blocks may be nil.
 func load(src io.Reader, t *tier, blocks *spool.Spool, epoch uint32) (_ *Store, err error) {
 	defer CatchFailure(&err)
-	in, err := openAnySnapshot(src, t != nil)
+	in, err := openAnySnapshot(src, true) // format 9 need not have a stub, and then needs no files
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +144,7 @@ func openAnySnapshot(src io.Reader, allowsStubs bool) (*snapshotReader, error) {
 	case kinds > NumKinds:
 		return nil, fmt.Errorf("it has values of type %d, which this version does not know: %w", kinds-1, ErrNewerFormat)
 	case in.format == formatWithStubs && !allowsStubs:
-		return nil, fmt.Errorf("it refers to value files, which are missing: %w", ErrCorrupt)
+		return nil, errNoValueFiles
 	case in.revision > versionMask:
 		return nil, fmt.Errorf("revision %d: %w", in.revision, ErrCorrupt)
 	}
@@ -286,8 +288,11 @@ func (in *snapshotReader) putItem(s *Store, it *storedItem, shift int64) error {
 	expireAt := shifted(it.ExpireAt, shift)
 	s.Relieve(snapshotRecord + len(it.key) + len(it.Value))
 	if it.Kind&coldKind != 0 {
+		if err := s.Tiering.tier.nameStored(it.Value); err != nil {
+			return err
+		}
 		s.set(it.key, it.Value, it.Kind, expireAt, it.Version, false)
-		return s.Tiering.tier.nameStored(it.Value)
+		return nil
 	}
 	if it.Kind == Hash && shift != 0 {
 		shiftHash(it.Value, shift)

@@ -113,8 +113,11 @@ func (sn *Snapshot) writeLeafBlock(b *bufio.Writer, l tree.Leaf) {
 	b.Write(body)
 }
 
-// nameStored checks a reference from a snapshot, and records it.
+// nameStored checks a reference from a snapshot, and records it. t is nil if the store has no volume.
 func (t *tier) nameStored(encoded []byte) error {
+	if t == nil {
+		return errNoValueFiles
+	}
 	ref := valuefile.DecodeRef(encoded)
 	if ref.Length == 0 || ref.Length > maxSpillBytes {
 		return fmt.Errorf("cold value of %d bytes: %w", ref.Length, ErrCorrupt)

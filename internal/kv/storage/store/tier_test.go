@@ -397,3 +397,22 @@ func (s *Store) SpillAll() error {
 	}
 	return nil
 }
+
+// Both halves of a split count each other's cold values at first. A node without tiering has no volume once all files are gone.
+func TestLocalSnapshotWithoutStubsLoadsWithoutAVolume(t *testing.T) {
+	s := newTiered(volumeIn(t, crashfs.New(), "/values"))
+	s.Set([]byte("a"), make([]byte, 100), 0) // in the upper half
+	require.NoError(t, s.SpillAll())
+	list := s.Tree(nil, List, 0, tree.Root{})
+	list.Append([]byte("element"))
+	s.Put([]byte("b"), List, &Collection{Trees: [2]tree.Root{list.Root}}, 0) // in the lower half
+	upper := s.Split(ring.Range{End: ring.Slots / 2}, ring.Range{First: ring.Slots / 2, End: ring.Slots}, 1)
+
+	plain := New(0)
+	withoutStubs, _ := writeLocal(t, s)
+	require.NoError(t, plain.Restore(bytes.NewReader(withoutStubs)))
+	require.Equal(t, s.Hash(), plain.Hash())
+
+	withStubs, _ := writeLocal(t, upper)
+	require.ErrorIs(t, plain.Restore(bytes.NewReader(withStubs)), errNoValueFiles)
+}
