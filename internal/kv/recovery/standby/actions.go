@@ -139,7 +139,10 @@ func (s *session) deliverAnswers(ctx context.Context, p *Point) {
 		case q == nil || q.ID != a.Request:
 		case a.Verifying:
 			set, err := s.opts.Backups.Snapshot(ctx)
-			s.update(func() { q.point, q.digests, q.digestsErr = p, nil, err })
+			s.update(func() {
+				q.point, q.answer = p, nil // digests that have already arrived are of another point
+				q.digests, q.digestsErr = nil, err
+			})
 			if err == nil {
 				s.tasks.Go(func() {
 					digests, err := digestsOf(s.ctx, set)

@@ -53,6 +53,9 @@ func (s *session) follow(ctx context.Context, failover bool) error {
 		return err
 	}
 	defer f.source.close()
+	if r := s.view().record; !r.isBetweenPoints() { // the previous follower may have failed after it recorded the point
+		s.deliverAnswers(ctx, r.Point)
+	}
 	for atEnd := false; ctx.Err() == nil; {
 		if err := s.rewindTime(ctx); err != nil {
 			return err
