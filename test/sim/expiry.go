@@ -38,8 +38,10 @@ func (c *clients) nextExpiry(client int, random *rand.Rand, p *process, schedule
 func (c *clients) submitTimed(p *process, o *operation, done func()) {
 	o.spec = catalog.Commands.Lookup(o.raw[0])
 	o.low = epoch + c.w.now/1e6
-	o.minTime = c.w.oracle.times[c.w.partitionOf(o.key)]
-	if c.w.config.Layouts { // the map may name a partition that no longer holds the key, but the key's own time never goes back
+	partition := c.w.partitionOf(o.key)
+	o.minTime = c.w.oracle.times[partition]
+	// The map may name a partition that no longer holds the key, but the key's own time never goes back.
+	if c.w.config.Layouts || c.w.isMerging(partition) {
 		o.minTime = c.w.layouts.writtenAt[o.key]
 	}
 	c.submit(p, []*operation{o}, done)

@@ -47,10 +47,12 @@ func (l *layouts) next() {
 	})
 }
 
-// withdrawIfRefused asks for the current layout again if the nodes lack the memory for the wanted one, as they may with tiering.
-func (l *layouts) withdrawIfRefused(blocked []coordinator.Blocked) {
+// withdrawIfStalled asks for the current layout again if the nodes lack the memory for the wanted one, as they may with tiering. It also
+// does so late in the recovery, because a node that was stopped during an attempt waits twenty times as long before the next.
+func (l *layouts) withdrawIfStalled(blocked []coordinator.Blocked) {
 	isRefusal := func(b coordinator.Blocked) bool { return b.Reason == coordinator.ReasonDatabasesUnchanged }
-	if l.w.config.Tiering && slices.ContainsFunc(blocked, isRefusal) {
+	isLate := l.w.config.Layouts && l.w.now > int64(l.w.config.Duration+recoveryTimeout/2)
+	if isLate || (l.w.config.Tiering && slices.ContainsFunc(blocked, isRefusal)) {
 		l.wanted = l.w.store.record.Map.Layout()
 	}
 }

@@ -92,6 +92,12 @@ func (w *world) unmergedReason() string {
 	return ""
 }
 
+// isMerging reports whether the coordinator has started to merge a partition into another.
+func (w *world) isMerging(child uint32) bool {
+	m := w.store.record.Map
+	return m != nil && m.MergeOf(child).Number != 0
+}
+
 // logPosition is a position in the log of a partition. The index is encoded like operation.index.
 type logPosition struct {
 	partition uint32

@@ -300,7 +300,7 @@ func (w *world) spec() coordinator.Spec {
 
 // afterPass does what an administrator would with the coordinator's result. It removes the machines that are reported as removable.
 func (w *world) afterPass(o *operator) {
-	w.layouts.withdrawIfRefused(o.last.Blocked)
+	w.layouts.withdrawIfStalled(o.last.Blocked)
 	for _, r := range o.last.Removable {
 		if m := w.machine(r.MemberSlot); m != nil && m.leaving && !m.removed {
 			w.logf("%s is removed from the cluster", m.name)
