@@ -1,6 +1,9 @@
 package capacity
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // MinHeadroom returns how many more bytes of live data fit in memory on the fullest node without waiting. It uses the last projections of
 // the peers, so it is cheap enough to call for every command.
@@ -34,15 +37,15 @@ func (l *Ledger) MinStorage(now int64) int64 {
 	return room
 }
 
-// AllSpill reports whether every node has tiering, and space for more values on its volume.
+// AllSpill reports whether tiering is in use, and every node with a memory limit has it and has space for more values on its volume.
 func (l *Ledger) AllSpill() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	spills := func(t Tier) bool { return t.Enabled && !t.Full }
+	spills := func(n *node) bool { return n.Tier.Enabled && !n.Tier.Full }
 	for _, n := range l.nodes {
-		if n.MemoryLimit > 0 && !spills(n.Tier) {
+		if n.MemoryLimit > 0 && !spills(n) {
 			return false
 		}
 	}
-	return spills(l.self.Tier)
+	return slices.ContainsFunc(l.nodes, spills)
 }

@@ -164,6 +164,16 @@ func TestWaitingWriteHurriesASnapshotInsteadOfSpillingWhatItPins(t *testing.T) {
 	require.False(t, l.MaySnapshot())
 }
 
+func TestNodeWithoutALimitNeedNotSpill(t *testing.T) {
+	unlimited, tiered := New("a", 0), New("b", tierLimit)
+	require.False(t, unlimited.AllSpill())
+	tiered.EnableTiering()
+	deliverReport(t, 0, tiered, unlimited)
+	deliverReport(t, 0, unlimited, tiered)
+	require.True(t, tiered.AllSpill())
+	require.True(t, unlimited.AllSpill())
+}
+
 func deliverReport(t *testing.T, now int64, from, to *Ledger) {
 	from.Announce(now, func(b []byte) {
 		r, ok := Decode(b)
