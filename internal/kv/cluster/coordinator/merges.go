@@ -251,8 +251,16 @@ func mergedProof(p *planner, g *group, r replicaReport) []Check {
 	}
 	// A standby keeps following while a node is down, and needs the memory. The parent's log has all that a voter needs to catch up.
 	isSound := owner.leader != nil && (owner.isHealthy() || p.isStandby() && owner.available)
+	hasMap := r.node.status.Revision == p.m.Revision
+	currentMap := Check{"CurrentMap", hasMap, fmt.Sprintf("its node must have the cluster map of revision %d", p.m.Revision)}
+	if r.State == cluster.ReplicaQuarantined {
+		// It is of no use to a voter that is behind, and can be the cause: the replica that it was split from installs no snapshot
+		// while it exists.
+		isAvailable := owner.leader != nil && owner.available
+		return []Check{currentMap, {"OwnerAvailable", isAvailable, fmt.Sprintf("partition %d must have a quorum", owner.partition)}}
+	}
 	return []Check{
-		{"CurrentMap", r.node.status.Revision == p.m.Revision, fmt.Sprintf("its node must have the cluster map of revision %d", p.m.Revision)},
+		currentMap,
 		{"OwnerSound", isSound, fmt.Sprintf("every voter of partition %d must be in sync", owner.partition)},
 		{"Absorbed", !owner.anyReport(isBehind), fmt.Sprintf("every voter of partition %d must have applied the merge", owner.partition)},
 	}
