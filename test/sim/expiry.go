@@ -41,7 +41,7 @@ func (c *clients) submitTimed(p *process, o *operation, done func()) {
 	partition := c.w.partitionOf(o.key)
 	o.minTime = c.w.oracle.times[partition]
 	// The map may name a partition that no longer holds the key, but the key's own time never goes back.
-	if c.w.config.Layouts || c.w.isMerging(partition) {
+	if c.w.config.Layouts || c.w.isGivingKeysAway(partition) {
 		o.minTime = c.w.layouts.writtenAt[o.key]
 	}
 	c.submit(p, []*operation{o}, done)

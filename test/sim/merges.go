@@ -92,10 +92,14 @@ func (w *world) unmergedReason() string {
 	return ""
 }
 
-// isMerging reports whether the coordinator has started to merge a partition into another.
-func (w *world) isMerging(child uint32) bool {
+// isGivingKeysAway reports whether the coordinator has started to split a partition, or to merge it into another.
+func (w *world) isGivingKeysAway(partition uint32) bool {
 	m := w.store.record.Map
-	return m != nil && m.MergeOf(child).Number != 0
+	if m == nil {
+		return false
+	}
+	isPending := func(s ring.Split) bool { return s.Parent == partition && !s.Done }
+	return m.MergeOf(partition).Number != 0 || slices.ContainsFunc(m.Splits, isPending)
 }
 
 // logPosition is a position in the log of a partition. The index is encoded like operation.index.
