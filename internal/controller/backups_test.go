@@ -190,6 +190,7 @@ func TestBackups(t *testing.T) {
 		b.Expect(api.Delete(ctx, b.get(ctx))).To(Succeed())
 		b.waitDeleted(ctx)
 		b.collectGarbage(ctx)
+		b.Eventually(b.pods).WithContext(ctx).Should(BeEmpty(), "the pods of the deleted cluster")
 		b.create(ctx, `{restore: {url: "s3://acme/shop", backup: later}}`)
 		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True DataFound")).To(ContainSubstring("a restore does not overwrite it"))
 		b.Expect(b.pods(ctx)).To(BeEmpty())
