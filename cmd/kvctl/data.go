@@ -268,7 +268,13 @@ func newRedisCommand(s *session) *cobra.Command {
 		if !flags.Changed("timeout") {
 			*timeout = replyTimeout(args)
 		}
-		reply, err := s.sendRedis(cmd.Context(), t, *node, *timeout, args)
+		var reply *respclient.Reply
+		var err error
+		if s.inShell && *node == "" {
+			reply, err = s.sendInShell(cmd.Context(), t, *timeout, args)
+		} else {
+			reply, err = s.sendRedis(cmd.Context(), t, *node, *timeout, args)
+		}
 		if reply == nil {
 			return err
 		}

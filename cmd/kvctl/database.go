@@ -101,17 +101,6 @@ func (s *session) hasDatabase(cmd *cobra.Command) bool {
 	return cmd.Flags().Changed("db") || s.database != 0
 }
 
-// trackSelect records the effect of a successful SELECT or RESET in the shell, so that other commands and later
-// connections use the same database.
-func (s *session) trackSelect(words []string) {
-	switch {
-	case strings.EqualFold(words[0], "RESET"):
-		s.database = 0
-	case strings.EqualFold(words[0], "SELECT") && len(words) == 2:
-		s.database, _ = strconv.Atoi(words[1]) // already validated by the server
-	}
-}
-
 // databaseNames completes the databases that have keys.
 func (s *session) databaseNames(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
 	var names []string

@@ -9,7 +9,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -308,11 +307,9 @@ func (s *session) checkMultipleDatabases(ctx context.Context, found *redisimport
 	if !found.UsesOtherDatabases {
 		return nil
 	}
-	for _, database := range []string{"1", strconv.Itoa(s.database)} { // switch back, because the shell reuses the connection
-		if _, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"SELECT", database}); err != nil {
-			return fmt.Errorf("the source has keys in databases other than 0, which the cluster rejects: %w. Upgrade all nodes, "+
-				"or map the keys to database 0 with --db", err)
-		}
+	if _, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"SELECT", "1"}); err != nil {
+		return fmt.Errorf("the source has keys in databases other than 0, which the cluster rejects: %w. Upgrade all nodes, "+
+			"or map the keys to database 0 with --db", err)
 	}
 	return nil
 }

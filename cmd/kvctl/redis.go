@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -15,17 +14,20 @@ import (
 const redisTimeout = 10 * time.Second
 
 // sendRedis sends a command to the named node, or to the first reachable one if node is empty. A timeout of 0 waits
-// indefinitely. The shell reuses the connection, which preserves state from MULTI, SELECT and AUTH.
+// indefinitely.
 func (s *session) sendRedis(
 	ctx context.Context, t target.Target, node string, timeout time.Duration, words []string,
 ) (*respclient.Reply, error) {
-	conn := s.takeRedis(node)
-	if conn == nil {
-		var err error
-		if conn, err = s.connectRedis(ctx, t, node); err != nil {
-			return nil, err
-		}
+	conn, err := s.connectRedis(ctx, t, node)
+	if err != nil {
+		return nil, err
 	}
+	defer conn.Close()
+	return exchange(ctx, conn, timeout, words)
+}
+
+// exchange sends a command and reads its reply. If the reply is nil, the connection is broken.
+func exchange(ctx context.Context, conn *respclient.Conn, timeout time.Duration, words []string) (*respclient.Reply, error) {
 	if timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, timeout)
@@ -34,36 +36,9 @@ func (s *session) sendRedis(
 	reply, err := conn.Do(ctx, words...)
 	_, isServerError := errors.AsType[respclient.ServerError](err)
 	if err != nil && !isServerError {
-		_ = conn.Close() // the connection is broken
 		return nil, fmt.Errorf("%w (%w)", target.ErrOutcomeUnknown, err)
 	}
-	if s.inShell && node == "" && s.redis == nil {
-		s.redis = conn
-		return reply, err
-	}
-	_ = conn.Close() // the reply was read
 	return reply, err
-}
-
-// takeRedis removes and returns the shell's cached connection. It returns nil if a specific node is requested or there
-// is no usable connection.
-func (s *session) takeRedis(node string) *respclient.Conn {
-	conn := s.redis
-	if node != "" || conn == nil {
-		return nil
-	}
-	s.redis = nil
-	// Probe for a closed connection or unsolicited data before sending. After a failed send, the command's outcome
-	// would be unknown.
-	err := conn.SetDeadline(time.Now().Add(time.Millisecond))
-	if err == nil {
-		err = conn.Read(new(respclient.Reply))
-	}
-	if !errors.Is(err, os.ErrDeadlineExceeded) || conn.SetDeadline(time.Time{}) != nil {
-		_ = conn.Close() // the connection is unusable
-		return nil
-	}
-	return conn
 }
 
 func (s *session) connectRedis(ctx context.Context, t target.Target, node string) (*respclient.Conn, error) {

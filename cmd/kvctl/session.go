@@ -29,8 +29,8 @@ type session struct {
 	open target.Target // nil until first use
 	// inShell is true in the shell, and interactive is true if the shell reads from a terminal.
 	inShell, interactive bool
-	database             int              // selected database
-	redis                *respclient.Conn // the shell's cached connection, or nil
+	database             int // selected database
+	shell                shellConnection
 }
 
 // defaultDir is the default directory of a local cluster.
@@ -90,10 +90,7 @@ func (s *session) target(ctx context.Context) (target.Target, error) {
 }
 
 func (s *session) close() {
-	if s.redis != nil {
-		_ = s.redis.Close() // all replies were read
-		s.redis = nil
-	}
+	s.shell.close()
 	if s.open != nil {
 		_ = s.open.Close() // no buffered writes to lose
 		s.open = nil

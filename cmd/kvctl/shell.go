@@ -21,7 +21,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/kvctl/shell"
-	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 func newShellCommand(s *session) *cobra.Command {
@@ -31,15 +30,17 @@ func newShellCommand(s *session) *cobra.Command {
 		Long: `
 Open an interactive shell with history and completion.
 
-Type kvctl commands without the leading "kvctl"; "help" lists them. Anything else is sent to the cluster as a Redis command, so
-"SET apple 123" works as in redis-cli. Uppercase command names are always treated as Redis commands.
+Type Redis commands as in redis-cli, and kvctl commands without the leading "kvctl"; "help" lists those. If both have a command of
+the same name, such as "keys" or "watch", a line that is a valid Redis command and has no flags runs as in Redis. Write "kvctl watch
+apple" for kvctl's command. A transaction takes only Redis commands.
 
 Tab completes commands, flags, nodes and keys. After a Redis command, press Tab twice to see its arguments. Ctrl-R searches the
 history, Ctrl-C stops the running command, and "exit" or Ctrl-D leaves the shell. Commands that contain passwords are not saved in
 the history.
 
-Quote arguments that contain spaces. Double quotes support escapes such as \n and \x00. When reading from a pipe or a file, the
-shell runs one command per line and exits with 1 if any of them failed.`,
+Lines are split as in redis-cli: quote arguments that contain spaces, and use double quotes for escapes such as \n and \x00. When
+reading from a pipe or a file, the shell runs one command per line, skips lines that start with #, and exits with 1 if any command
+failed.`,
 		Example: `  kvctl shell
   printf 'put apple 123\nget apple\n' | kvctl shell`,
 		Args: cobra.NoArgs,
@@ -77,10 +78,15 @@ func runShell(cmd *cobra.Command, s *session) error {
 		})
 	}
 	failed, err := sh.Pipe(cmd.Context(), in)
-	if err == nil && failed > 0 {
-		err = errReported
+	switch {
+	case err != nil:
+		return err
+	case s.shell.inTransaction:
+		return errors.New("the input ended after MULTI without EXEC, so the transaction was not run")
+	case failed > 0:
+		return errReported
 	}
-	return err
+	return nil
 }
 
 // interactiveContext returns a context for the interactive shell that is canceled by SIGTERM but not by Ctrl-C, which
@@ -150,49 +156,6 @@ func hasPassword(words []string) bool {
 	return false
 }
 
-// runLine executes one line as a shell command, or else as a Redis command.
-func (s *session) runLine(ctx context.Context, words []string, out, errOut io.Writer) error {
-	root := s.lineCommand(out, errOut)
-	if _, _, err := root.Find(words); err != nil {
-		return s.runRedisLine(ctx, root, words, out, errOut)
-	}
-	root.SetArgs(words)
-	err := simplifyCanceled(ctx, root.ExecuteContext(ctx))
-	if errors.Is(err, errReported) {
-		return shell.ErrFailed
-	}
-	return err
-}
-
-// runRedisLine sends a line to the cluster as a Redis command.
-func (s *session) runRedisLine(ctx context.Context, root *cobra.Command, words []string, out, errOut io.Writer) error {
-	t, err := s.target(ctx)
-	if err != nil {
-		return err
-	}
-	if isStreaming(words) {
-		return s.listen(ctx, t, "", words, out, errOut)
-	}
-	reply, err := s.sendRedis(ctx, t, "", replyTimeout(words), words)
-	if reply == nil {
-		return err
-	}
-	answer, isServerError := errors.AsType[respclient.ServerError](err)
-	if isServerError && strings.HasPrefix(string(answer), "ERR unknown command") && !strings.Contains(string(answer), "does not support") {
-		root.SuggestionsMinimumDistance = 2
-		if similar := root.SuggestionsFor(words[0]); len(similar) > 0 {
-			return fmt.Errorf("unknown command %q: did you mean %s?", words[0], strings.Join(similar, " or "))
-		}
-		return fmt.Errorf("unknown command %q: it is neither a shell command nor a Redis command; help lists the shell commands", words[0])
-	}
-	printReply(out, words, reply)
-	if isServerError {
-		return shell.ErrFailed
-	}
-	s.trackSelect(words)
-	return err
-}
-
 // completeLine returns the possible completions of line, using the same mechanism as cobra's completion scripts.
 func (s *session) completeLine(ctx context.Context, line string) []string {
 	words, err := shell.Split(line)
@@ -209,6 +172,9 @@ func (s *session) completeLine(ctx context.Context, line string) []string {
 	}
 	var answer bytes.Buffer
 	root := s.lineCommand(&answer, io.Discard)
+	if len(words) > 0 && words[0] == ownPrefix {
+		words = words[1:]
+	}
 	if _, _, err := root.Find(words); err != nil {
 		return completeRedis(head, words, last)
 	}

@@ -204,7 +204,7 @@ func TestShellInteractive(t *testing.T) {
 	say("\x1b[A\r", "-> 123") // up arrow recalls the last command
 	say("help\r", "doctor")
 	for range 2 { // Ctrl-C cancels only the command, every time
-		say("watch apple\r", "watching")
+		say("kvctl watch apple\r", "watching")
 		say("\x03", "ringkv> ")
 		say("get apple\r", "apple -> 123")
 	}

@@ -105,11 +105,7 @@ func (t *textFile) eachLine(f func(line []byte) error) error {
 
 func (t *textFile) parse(line []byte) ([][]byte, error) {
 	if !t.dataLog {
-		args, ok := command.SplitWords(nil, line)
-		if !ok || bytes.IndexByte(line, 0) >= 0 {
-			return nil, errors.New(`unbalanced quotes or a zero byte: write "it's" for a word with a quote, and "\x00" for the byte`)
-		}
-		return args, nil
+		return textfile.SplitCommand(line)
 	}
 	name, rest := cutWord(line)
 	key, value := cutWord(rest)

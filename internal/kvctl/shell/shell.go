@@ -2,7 +2,6 @@
 package shell
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +11,8 @@ import (
 	"strings"
 
 	"github.com/peterh/liner"
+
+	"github.com/ringkv/ringkv/internal/kvctl/textfile"
 )
 
 // Shell is a read-eval loop.
@@ -35,32 +36,44 @@ var (
 	ErrFailed = errors.New("failed") // the command failed and has already printed why
 )
 
-// maxLine limits the length of a line, which may contain a large value.
-const maxLine = 64 << 20
+// Split splits a line into words as redis-cli does. A line that starts with # is a comment, and has none.
+func Split(line string) ([]string, error) {
+	if strings.HasPrefix(strings.TrimSpace(line), "#") {
+		return nil, nil
+	}
+	split, err := textfile.SplitCommand([]byte(line))
+	var words []string
+	for _, word := range split {
+		words = append(words, string(word))
+	}
+	return words, err
+}
 
 // Pipe runs the commands read from in and returns the number that failed. It continues after a failure.
 func (s *Shell) Pipe(ctx context.Context, in io.Reader) (failed int, err error) {
-	lines := bufio.NewScanner(in)
-	lines.Buffer(nil, maxLine)
-	for number := 1; lines.Scan(); number++ {
+	_, err = textfile.EachLine(in, func(number int, line []byte) error {
 		if err := ctx.Err(); err != nil {
-			return failed, err
+			return err
 		}
-		words, err := Split(lines.Text())
+		words, err := Split(string(line))
 		if err == nil && len(words) > 0 {
 			err = s.Run(ctx, words)
 		}
 		switch {
 		case errors.Is(err, ErrExit):
-			return failed, nil
+			return err
 		case errors.Is(err, ErrFailed):
 			failed++
 		case err != nil:
 			failed++
 			fmt.Fprintf(s.Err, "line %d: %v\n", number, err)
 		}
+		return nil
+	})
+	if errors.Is(err, ErrExit) {
+		return failed, nil
 	}
-	return failed, lines.Err()
+	return failed, err
 }
 
 // Interact reads commands from the terminal until exit or Ctrl-D. interruptible derives a context for each command that

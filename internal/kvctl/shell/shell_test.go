@@ -3,6 +3,7 @@ package shell
 import (
 	"context"
 	"errors"
+	"io"
 	"strings"
 	"testing"
 
@@ -11,23 +12,21 @@ import (
 
 func TestSplit(t *testing.T) {
 	for line, want := range map[string][]string{
-		"":                               nil,
-		"  \t ":                          nil,
-		"# a comment":                    nil,
-		"put apple 123":                  {"put", "apple", "123"},
-		"  put\tapple  123 # why":        {"put", "apple", "123"},
-		"on #" + strings.Repeat("a", 64): {"on", "#" + strings.Repeat("a", 64)},
-		"put a#b c":                      {"put", "a#b", "c"},
-		`put "a b" 'c "d" \n'`:           {"put", "a b", `c "d" \n`},
-		`put "" ''`:                      {"put", "", ""},
-		`put x"y z"'w' \ \"`:             {"put", "xy zw", ` "`},
-		`put bin "\x00\xff\r\n\"\u00e9"`: {"put", "bin", "\x00\xff\r\n\"é"},
+		"":                                    nil,
+		"  \t ":                               nil,
+		"# a comment":                         nil,
+		"put apple 123":                       {"put", "apple", "123"},
+		"  put\tapple  #fff # 1":              {"put", "apple", "#fff", "#", "1"},
+		`put "a b" 'c "d" \n\''`:              {"put", "a b", `c "d" \n'`},
+		`put "" ''`:                           {"put", "", ""},
+		`put C:\temp\new e\-bike a\`:          {"put", `C:\temp\new`, `e\-bike`, `a\`},
+		`put x"y z" "\x00\xff\r\n\"\q\u00e9"`: {"put", "xy z", "\x00\xff\r\n\"qu00e9"},
 	} {
 		got, err := Split(line)
 		require.NoError(t, err, line)
 		require.Equal(t, want, got, line)
 	}
-	for _, line := range []string{`put "a`, `put 'a`, `put a\`, `put "\q"`, `"`} {
+	for _, line := range []string{`put "a`, `put 'a`, `put "a"b`, "put a\x00b", `"`} {
 		_, err := Split(line)
 		require.Error(t, err, line)
 	}
@@ -52,5 +51,27 @@ func TestPipeRunsEveryLineAndCountsFailures(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, failed)
 	require.Equal(t, []string{"good|1", "bad", "no", "good|2", "exit"}, ran)
-	require.Equal(t, "line 4: it is bad\nline 5: unterminated quote\n", output.String())
+	require.Regexp(t, "^line 4: it is bad\nline 5: unbalanced quotes.*\n$", output.String())
+}
+
+func TestPipeReadsFilesOfAnyEditor(t *testing.T) {
+	for _, text := range []string{"\ufeffa 1\r\nb\r\n", "a 1\rb\r", "\xff\xfea\x00 \x001\x00\n\x00b\x00"} {
+		var ran [][]string
+		s := &Shell{Run: func(_ context.Context, words []string) error {
+			ran = append(ran, words)
+			return nil
+		}}
+		_, err := s.Pipe(t.Context(), strings.NewReader(text))
+		require.NoError(t, err)
+		require.Equal(t, [][]string{{"a", "1"}, {"b"}}, ran, "%q", text)
+	}
+}
+
+func TestPipeRunsALineBeforeTheNextArrives(t *testing.T) {
+	in, writer := io.Pipe()
+	go func() { _, _ = io.WriteString(writer, "PING\n") }()
+	s := &Shell{Run: func(context.Context, []string) error { return writer.Close() }}
+	failed, err := s.Pipe(t.Context(), in)
+	require.NoError(t, err)
+	require.Zero(t, failed)
 }

@@ -16,10 +16,7 @@ import (
 // kind of line ending. Lines count from 1. It reports whether the last line lacks its line ending.
 func EachLine(raw io.Reader, f func(number int, line []byte) error) (unterminated bool, _ error) {
 	in := bufio.NewReaderSize(transform.NewReader(raw, unicode.BOMOverride(encoding.Nop.NewDecoder())), 64<<10)
-	end := byte('\n')
-	if head, _ := in.Peek(in.Size()); bytes.IndexByte(head, '\n') < 0 && bytes.IndexByte(head, '\r') >= 0 {
-		end = '\r'
-	}
+	end := lineEnd(in)
 	for n := 1; ; n++ {
 		line, readErr := in.ReadBytes(end)
 		if readErr != nil && !errors.Is(readErr, io.EOF) {
@@ -33,6 +30,23 @@ func EachLine(raw io.Reader, f func(number int, line []byte) error) (unterminate
 		}
 		if readErr != nil {
 			return len(line) > 0, nil
+		}
+	}
+}
+
+// lineEnd returns the byte that ends the lines of in. It waits only for the first line feed, because the writer of a pipe may wait for
+// the effect of that line.
+func lineEnd(in *bufio.Reader) byte {
+	for {
+		_, err := in.Peek(in.Buffered() + 1)
+		head, _ := in.Peek(in.Buffered()) // cannot fail
+		switch {
+		case bytes.IndexByte(head, '\n') >= 0:
+			return '\n'
+		case err != nil && bytes.IndexByte(head, '\r') >= 0:
+			return '\r'
+		case err != nil: // the transformer returns a read error again
+			return '\n'
 		}
 	}
 }
