@@ -36,6 +36,8 @@ may also be a single JSON array, and is validated in full before anything is wri
 are not changed. Streams are restored with their consumer groups, and function libraries and search indexes are replaced. Expiry
 times are preserved, and expired keys are skipped. If the command fails, some keys may already be written: run it again.
 
+Keys return to the databases that they were dumped from. To load a dump of one database into another, pass --db.
+
 To load only some keys, use --key and --prefix, which apply to all databases in the file. A large collection takes several lines, and
 is refused if any of them is missing.`,
 		Example: `  kubectl kv -n shop restore --from s3://acme/shop --secret shop-s3 --to shop

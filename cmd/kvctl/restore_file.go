@@ -69,7 +69,7 @@ func temporaryFile() (_ *os.File, cleanUp func(), _ error) {
 func (s *session) newDumpRestorer(cmd *cobra.Command) *dump.Restorer {
 	r := &dump.Restorer{API: s.api(0), Database: dump.FileDatabases}
 	if s.hasDatabase(cmd) {
-		r.Database = s.databaseOf(cmd)
+		r.Database, r.Override = s.databaseOf(cmd), cmd.Flags().Changed("db")
 	}
 	return r
 }

@@ -135,7 +135,7 @@ func (r *keyRestorer) handleExpired(cmd *cobra.Command, diff *dump.Diff) error {
 		}
 		return fmt.Errorf("%s not restored, because the earlier value would have expired by now: pass --expired delete or --expired keep", count)
 	}
-	if err := diff.DeleteExpired(cmd.Context(), r.session.api(r.session.databaseOf(cmd))); err != nil {
+	if err := diff.DeleteExpired(cmd.Context(), r.session.api(0)); err != nil {
 		return fmt.Errorf("delete the keys whose earlier value has expired: %w", err)
 	}
 	_, err := fmt.Fprintf(r.out, "%s deleted, because the earlier value would have expired by now\n", count)

@@ -184,7 +184,7 @@ func TestDumpAndRestoreReportFailures(t *testing.T) {
 	file, contents, warnings := c.dumpTo(t)
 	require.Empty(t, warnings)
 	oneDatabase, lines, _ := c.dumpTo(t, "--db", "2")
-	require.NotContains(t, lines, `"db"`)
+	require.Contains(t, lines, `"db":2`)
 	c.wipe(t)
 
 	require.Contains(t, c.kvctlFails(t, "restore", writeDump(t, contents+`{"key":"x"}`)), "line 6 is not a dump record")

@@ -86,6 +86,12 @@ func TestDumpRestoreRoundTrip(t *testing.T) {
 	require.Equal(t, "new -> 1\n", c.mustKvctl("get", "new"), "keys written after the dump are kept")
 	c.mustKvctl("redis", "DEL", "new")
 	require.True(t, slices.Equal(before, dump()))
+
+	c.mustKvctl("put", "cart", "old", "--db", "3")
+	c.mustKvctl("backup", "now", "--name", "later")
+	c.mustKvctl("put", "cart", "new", "--db", "3")
+	c.mustKvctl("restore-keys", "--prefix", "", "--at", "later", "--db", "3")
+	require.Equal(t, "cart -> old\n", c.mustKvctl("get", "cart", "--db", "3"))
 	c.stop()
 }
 
@@ -136,6 +142,23 @@ func TestDumpIsRestoredWhollyOrRefused(t *testing.T) {
 		restore(t, dump, "--key", "jobs", "--prefix", "cart:")
 		require.EqualValues(t, 2500, client.LLen(ctx, "jobs").Val())
 		require.ElementsMatch(t, []string{"jobs", "cart:1", "cart:2"}, client.Keys(ctx, "*").Val())
+	})
+	t.Run("one database", func(t *testing.T) {
+		shell := func(input string) string {
+			out, _ := c.exitCode(input, "shell")
+			return out
+		}
+		shell("FLUSHALL\nSET k zero\nSELECT 3\nSET k three\nXADD s 1-1 f v\nRPUSH l" + strings.Repeat(" e", 1500))
+		dump, file := c.mustKvctl("dump", "--db", "3"), filepath.Join(t.TempDir(), "3.json")
+		require.NoError(t, os.WriteFile(file, []byte(dump), 0o600))
+		require.Contains(t, shell("SELECT 3\nFLUSHDB\nSELECT 4\nrestore "+file), "pass --db 4 or --db 3")
+		restore(t, dump)
+		require.Equal(t, "zero", client.Get(ctx, "k").Val())
+		require.Equal(t, "OK\n(integer) 3\n(integer) 1500\n", shell("SELECT 3\nDBSIZE\nLLEN l"))
+		restore(t, dump, "--db", "0")
+		require.Equal(t, "three", client.Get(ctx, "k").Val())
+		restore(t, `{"key":"k","value":"up to 0.5.0","version":1}`, "--db", "3")
+		require.Equal(t, "up to 0.5.0", c.mustKvctl("get", "k", "--db", "3", "--raw"))
 	})
 	t.Run("long key names", func(t *testing.T) {
 		long := strings.Repeat("k", 70_000)

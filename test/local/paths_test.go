@@ -146,7 +146,7 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 	})
 	t.Run("dump of one database", func(t *testing.T) {
 		require.Contains(t, c.mustKvctl("restore", "--db", "4", file("3.json", c.mustKvctl("dump", "--db", "3"))), "1 key and 1 search index")
-		require.Contains(t, c.mustKvctl("dump", "--db", "4"), `{"index":"documents","definition":["ON","JSON",`)
+		require.Contains(t, c.mustKvctl("dump", "--db", "4"), `{"db":4,"index":"documents","definition":["ON","JSON",`)
 	})
 	t.Run("console", func(t *testing.T) {
 		filter, detail := httpGet(t, c, console.Path+"data.js"), httpGet(t, c, console.Path+"keydetail.js")

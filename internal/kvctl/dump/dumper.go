@@ -96,9 +96,6 @@ func (d *Dumper) writeDatabase(ctx context.Context) error {
 		d.indexesErr = errors.Join(d.indexesErr, fmt.Errorf("the search indexes of database %d are missing: %w", d.API.Database, err))
 	}
 	for _, index := range indexes {
-		if !d.AllDatabases {
-			index.Database = 0
-		}
 		if err := dumpfile.WriteIndex(d.out, index); err != nil {
 			return err
 		}
@@ -188,7 +185,7 @@ func (d *Dumper) copyLines(in io.Reader) (page string, err error) {
 		if !keep {
 			continue
 		}
-		if d.AllDatabases && d.API.Database != 0 {
+		if d.API.Database != 0 {
 			line = fmt.Appendf(nil, `{"db":%d,%s`, d.API.Database, line[1:])
 		}
 		d.noteStateless(line)

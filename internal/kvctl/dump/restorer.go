@@ -39,8 +39,10 @@ const FileDatabases = -1
 type Restorer struct {
 	// API must be a client for database 0.
 	API *apiclient.Client
-	// Database is the destination database, or FileDatabases.
-	Database  int
+	// Database is the destination of a file with one database, or FileDatabases.
+	Database int
+	// Override allows a Database other than the one that the file names.
+	Override  bool
 	Selection Selection
 	// Only, if not nil, limits the restore to the keys that differ.
 	Only *Diff
@@ -70,14 +72,16 @@ func (r *Restorer) each(ctx context.Context, file io.ReadSeeker, unverified, f f
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
+	source := FileDatabases // the database of the records so far
 	err := dumpfile.Reader{Select: r.Selection.matches, Unverified: unverified}.Each(file, func(record *dumpfile.Record) error {
 		if ctx.Err() != nil || r.Only != nil && r.Only.Keys[record.Name] == "" {
 			return context.Cause(ctx)
 		}
 		if r.Database != FileDatabases && !record.Name.IsLibrary {
-			if record.Name.DB != 0 {
-				return record.WrapError(errors.New("the file specifies the database of each key: restore it without --db"))
+			if err := r.checkDatabase(record.Name.DB, source); err != nil {
+				return record.WrapError(err)
 			}
+			source = record.Name.DB
 			record.Name.DB, record.Index.Database = r.Database, r.Database
 		}
 		return f(record)
@@ -92,6 +96,18 @@ func (r *Restorer) each(ctx context.Context, file io.ReadSeeker, unverified, f f
 		return nil
 	}
 	return fmt.Errorf("%w. If you have removed lines on purpose, or accept the loss, pass --partial", err)
+}
+
+// checkDatabase returns an error if a record must not go to r.Database. previous is the database of the record before it, or
+// FileDatabases.
+func (r *Restorer) checkDatabase(database, previous int) error {
+	switch {
+	case previous != FileDatabases && database != previous:
+		return fmt.Errorf("the file has several databases, which would be mixed in database %d: restore it without --db or SELECT", r.Database)
+	case !r.Override && database != 0 && database != r.Database:
+		return fmt.Errorf("database %d is selected: pass --db %[1]d or --db %d to choose where the keys go", r.Database, database)
+	}
+	return nil
 }
 
 func isForLoader(r *dumpfile.Record) bool {
