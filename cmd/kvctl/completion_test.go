@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 func TestPrefixesEndAtSeparators(t *testing.T) {
@@ -15,14 +17,14 @@ func TestPrefixesEndAtSeparators(t *testing.T) {
 
 func TestShellKeepsSelectedDatabase(t *testing.T) {
 	s := new(session)
-	s.trackSelect([]string{"select", "3"})
+	s.trackReply([]string{"select", "3"}, new(respclient.Reply))
 	require.Equal(t, 3, s.databaseOf(newDumpCommand(s)))
 	get := newDataCommands(s)[1]
 	require.Equal(t, 3, s.databaseOf(get))
 	require.NoError(t, get.Flags().Set("db", "0"))
 	require.Equal(t, 0, s.databaseOf(get))
 	require.ErrorContains(t, get.Flags().Set("db", "16"), "from 0 to 15")
-	s.trackSelect([]string{"RESET"})
+	s.trackReply([]string{"RESET"}, new(respclient.Reply))
 	require.Equal(t, 0, s.database)
 }
 
