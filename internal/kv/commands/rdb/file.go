@@ -380,6 +380,10 @@ func (e *Entry) SetPayload(payload []byte) {
 	if e.Type, e.Value = id, body[1:]; preRelease {
 		e.Value = append([]byte(absoluteTimes), e.Value...)
 	}
+	if id == typeModule && leadingModuleID(e.Value) == cborDocumentID {
+		e.convertDocument()
+		return
+	}
 	if kind, ok := moduleKindOf(id, e.Value); ok {
 		rest := reader{rest: e.Value}
 		rest.number()

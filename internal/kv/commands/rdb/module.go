@@ -12,12 +12,12 @@ import (
 //	| typeModule | ID | moduleString | string | moduleEnd |
 //	+------------+----+--------------+--------+-----------+
 //
-// The ID is encoded like a length, and holds a name and a version; see moduleName. The string of a document is its text, as in Redis and
-// Valkey. The bits of a filter depend on the server's hash function, so ringkv's filters have a module type of their own.
+// The ID is encoded like a length, and holds a name and a version; see moduleName. The string of a document is its text; see
+// document.go. The bits of a filter depend on the server's hash function, so ringkv's filters have a module type of their own.
 const (
 	// DocumentModule is the name of the module type, which TYPE also returns.
 	DocumentModule = "ReJSON-RL"
-	documentID     = 0x45e25238df912c00 | 3
+	documentID     = 0x45e25238df912c00 | textEncoding
 	bloomID        = 0xae29e092ff9b7c00 | 1 // ringkv-bf
 
 	moduleEnd, moduleString = 0, 5
@@ -84,12 +84,16 @@ func (f *File) readModuleValue() (*Entry, error) {
 	f.retainFrom = f.at()
 	id := f.number()
 	kind, known := moduleKinds[id]
-	if !known {
+	if !known && id != cborDocumentID {
 		f.retainFrom, f.entry.ModuleName = -1, moduleName(id)
 		return f.readUnsupported(typeModule)
 	}
 	f.entry.Kind, f.entry.MaxStringLen = kind, f.skipModuleString()
-	return f.endValue(nil)
+	e, err := f.endValue(nil)
+	if err == nil && id == cborDocumentID {
+		e.convertDocument()
+	}
+	return e, err
 }
 
 // skipModuleString skips what follows the ID, and returns the length of the string.

@@ -224,7 +224,7 @@ var Commands = []*command.Spec{
 			Since:  "2.6.0", Complexity: "O(N) for a value of N bytes",
 			Summary: "Creates a key from a DUMP payload.",
 			Difference: "Accepts payloads of any version. Module types other than JSON and ringkv's own Bloom filters fail with " +
-				"'Bad data format'. IDLETIME and FREQ " +
+				"'Bad data format', as do the JSON documents of Redis 8.8 inside a script. IDLETIME and FREQ " +
 				"have no effect, because key usage is not replicated.",
 		},
 	},
