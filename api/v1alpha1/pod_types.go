@@ -20,7 +20,7 @@ type PodSpec struct {
 	// Additional environment variables of the kvnode container, such as GOGC, HTTPS_PROXY, or
 	// RINGKV_MAX_CONNECTIONS for the flag --max-connections.
 	// +kubebuilder:validation:MaxItems=128
-	// +kubebuilder:validation:XValidation:rule="self.all(e, !e.name.startsWith('RINGKV_PEER_') && !e.name.startsWith('RINGKV_SENTINEL_') && !(e.name in ['POD_NAME', 'RINGKV_REQUIRE_PEER_TLS', 'RINGKV_METRICS_LOGIN', 'RINGKV_AWAIT_RESTORE', 'RINGKV_BACKUP_CREDENTIALS', 'RINGKV_RESTORE_CREDENTIALS', 'RINGKV_OTLP_ENDPOINT', 'RINGKV_SINGLE_NODE']))",message="pod.env must not set POD_NAME, RINGKV_SINGLE_NODE, or the variables that the operator derives from peerTLS, access, sentinel, backup, restore and otlpEndpoint: set those fields instead"
+	// +kubebuilder:validation:XValidation:rule="self.all(e, !e.name.startsWith('RINGKV_PEER_') && !e.name.startsWith('RINGKV_SENTINEL_') && !(e.name in ['POD_NAME', 'RINGKV_REQUIRE_PEER_TLS', 'RINGKV_PROTECTED_MODE', 'RINGKV_METRICS_LOGIN', 'RINGKV_AWAIT_RESTORE', 'RINGKV_BACKUP_CREDENTIALS', 'RINGKV_RESTORE_CREDENTIALS', 'RINGKV_OTLP_ENDPOINT', 'RINGKV_SINGLE_NODE']))",message="pod.env must not set POD_NAME, RINGKV_SINGLE_NODE, or the variables that the operator derives from peerTLS, access, sentinel, backup, restore and otlpEndpoint: set those fields instead"
 	// +listType=map
 	// +listMapKey=name
 	// +optional

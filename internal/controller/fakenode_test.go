@@ -48,7 +48,7 @@ func (n *fakeNode) checkPeerTLS(ctx context.Context) (cluster.PeerTLSStatus, err
 		if err != nil {
 			return out, err
 		}
-		out = cluster.PeerTLSStatus{Ready: true, Required: settings.RequirePeerTLS || env["RINGKV_REQUIRE_PEER_TLS"] == "true",
+		out = cluster.PeerTLSStatus{Ready: true, Required: settings.RequirePeerTLS || env["RINGKV_REQUIRE_PEER_TLS"] != "false",
 			Expires: cluster.MillisOf(mine.Expires()), Authorities: mine.Authorities()}
 		theirs := n.peers.Identity
 		if _, checked := n.kube.identities.Load(theirs); theirs != nil && !checked {
@@ -57,6 +57,9 @@ func (n *fakeNode) checkPeerTLS(ctx context.Context) (cluster.PeerTLSStatus, err
 			}
 			n.kube.identities.Store(theirs, theirs)
 		}
+	}
+	if !out.Ready && env["RINGKV_REQUIRE_PEER_TLS"] != "false" {
+		return out, errors.New("a node without a certificate listens for peers only on loopback")
 	}
 	if out.Required && n.peers.Identity == nil || !out.Ready && !n.peers.Plain {
 		return out, errRefused

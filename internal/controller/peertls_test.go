@@ -97,7 +97,7 @@ func TestPeerTLS(t *testing.T) {
 		b.waitPeerTLS(ctx, v1alpha1.PeerTLSRequired)
 		after := b.pods(ctx)
 		b.waitConverged(ctx)
-		b.Expect(environment(b.pod(ctx, 0))).NotTo(HaveKey("RINGKV_REQUIRE_PEER_TLS"), "it would reject peers without a certificate")
+		b.Expect(environment(b.pod(ctx, 0))).To(HaveKeyWithValue("RINGKV_REQUIRE_PEER_TLS", "false"), "it had to accept plaintext peers")
 		var set appsv1.StatefulSet
 		b.Eventually(func(g Gomega) {
 			g.Expect(api.Get(ctx, b.key("demo"), &set)).To(Succeed())
@@ -115,6 +115,18 @@ func TestPeerTLS(t *testing.T) {
 		b.kube.set(func(k *fakeKube) { b.Expect(k.maxNotReady).To(Equal(1), "pods restart one at a time") })
 		b.Expect(b.events.allReasons()).To(ContainElements("PeerTLSBegins", "PeerTLSEnds"))
 		b.Expect(b.events.allWarnings()).To(BeEmpty())
+	})
+
+	t.Run("accepts plaintext peers only while nodes without it are upgraded", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.create(ctx, `{nodes: 2, replicationFactor: 2, image: "`+oldImage+`", access: {mode: Open}}`)
+		b.waitCondition(ctx, v1alpha1.ConditionAvailable, "True AllPartitionsAvailable")
+		b.Expect(environment(b.pod(ctx, 0))).NotTo(HaveKey("RINGKV_REQUIRE_PEER_TLS"), "a new cluster has no plaintext peers")
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:one" })
+		b.waitPeerTLS(ctx, v1alpha1.PeerTLSRequired)
+		b.waitConverged(ctx)
+		b.Expect(environment(b.pod(ctx, 1))).To(HaveKeyWithValue("RINGKV_REQUIRE_PEER_TLS", "false"), "it ran beside an old node")
+		b.kube.set(func(k *fakeKube) { b.Expect(k.restarts).To(HaveLen(2), "each pod restarts once") })
 	})
 
 	t.Run("uses user-provided Secrets and validates the certificate names", func(t *testing.T) {

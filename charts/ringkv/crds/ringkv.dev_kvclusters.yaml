@@ -2379,9 +2379,9 @@ spec:
                         sentinel, backup, restore and otlpEndpoint: set those fields
                         instead'
                       rule: self.all(e, !e.name.startsWith('RINGKV_PEER_') && !e.name.startsWith('RINGKV_SENTINEL_')
-                        && !(e.name in ['POD_NAME', 'RINGKV_REQUIRE_PEER_TLS', 'RINGKV_METRICS_LOGIN',
-                        'RINGKV_AWAIT_RESTORE', 'RINGKV_BACKUP_CREDENTIALS', 'RINGKV_RESTORE_CREDENTIALS',
-                        'RINGKV_OTLP_ENDPOINT', 'RINGKV_SINGLE_NODE']))
+                        && !(e.name in ['POD_NAME', 'RINGKV_REQUIRE_PEER_TLS', 'RINGKV_PROTECTED_MODE',
+                        'RINGKV_METRICS_LOGIN', 'RINGKV_AWAIT_RESTORE', 'RINGKV_BACKUP_CREDENTIALS',
+                        'RINGKV_RESTORE_CREDENTIALS', 'RINGKV_OTLP_ENDPOINT', 'RINGKV_SINGLE_NODE']))
                   envFrom:
                     description: ConfigMaps and Secrets whose keys become environment
                       variables of the kvnode container.

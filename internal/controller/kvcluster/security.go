@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
@@ -29,13 +30,15 @@ func (r *Reconciler) decideSecurity(_ context.Context, s *scope) error {
 		}
 		r.event(s, corev1.EventTypeNormal, "PeerTLSBegins", "Guard", "enabling TLS between nodes, one pod at a time: %s", why)
 	}
-	if s.security != nil && s.security.AllowPlain && !live.AllowPlain || s.security == nil && live != nil && !live.AllowPlain {
+	if live != nil && !isDisabling(live) && (s.security == nil || isDisabling(s.security)) {
 		r.event(s, corev1.EventTypeNormal, "PeerTLSEnds", "Guard",
 			"disabling TLS between nodes, one pod at a time: spec.peerTLS no longer requires it")
 	}
 	r.reportOldImage(s, live)
 	return nil
 }
+
+func isDisabling(security *objects.Security) bool { return security.AllowPlain && !security.Enabling }
 
 func (r *Reconciler) nextSecurity(s *scope, live *objects.Security) *objects.Security {
 	switch {
@@ -58,6 +61,8 @@ func (r *Reconciler) nextSecurity(s *scope, live *objects.Security) *objects.Sec
 	switch {
 	case s.oldStatus.PeerTLS.Mode == v1alpha1.PeerTLSRequired:
 		next.RequirePeerTLS = true
+	case s.hasPlainPeers(image):
+		next.AllowPlain, next.Enabling = true, true
 	case s.statefulSet == nil:
 		// Another image may not support TLS. If it does, the map requires TLS as soon as all nodes have responded.
 		next.RequirePeerTLS = image == r.DefaultImage
@@ -71,6 +76,25 @@ func (r *Reconciler) nextSecurity(s *scope, live *objects.Security) *objects.Sec
 		next.MetricsLogin = access.Metrics == v1alpha1.AccessRequired
 	}
 	return next
+}
+
+// hasPlainPeers reports whether a pod that starts with a certificate and the given image may meet nodes that cannot use TLS.
+func (s *scope) hasPlainPeers(image string) bool {
+	live := s.liveSecurity()
+	if (live == nil && s.liveReplicas() > 0) || (live != nil && live.AllowPlain) {
+		return true
+	}
+	for _, pod := range s.pods {
+		if s.statefulSet == nil && metav1.GetControllerOf(pod) != nil {
+			continue // it is being deleted with its StatefulSet
+		}
+		node, reported := s.nodeStatuses[pod.Name]
+		ignoresCertificate := reported && len(node.PeerTLS.Authorities) == 0 && podImage(&pod.Spec) != image
+		if ignoresCertificate || objects.SecurityOfPod(&pod.Spec, pod.Annotations) == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // peerTLSMode returns the TLS mode currently in effect on the peer port.

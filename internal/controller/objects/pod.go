@@ -19,6 +19,11 @@ const (
 	graceSeconds = 60
 )
 
+const (
+	envProtectedMode = "RINGKV_PROTECTED_MODE"
+	envPlainBind     = "RINGKV_PLAIN_BIND"
+)
+
 // podTemplate builds the given version of the pod template.
 func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f templateVersion) *corev1ac.PodTemplateSpecApplyConfiguration {
 	ctr := container(c, in.Image)
@@ -30,6 +35,9 @@ func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f templateVersion) 
 		WithSecurityContext(podSecurityContext(c.Spec.Pod.SecurityContext, in.AssignedIDs))
 	if in.TLS != nil {
 		serveTLS(spec, ctr, in.TLS, f)
+	}
+	if f >= versionStatedPorts {
+		stateOpenPorts(ctr, c, in)
 	}
 	serveSentinel(ctr, c.Spec.Sentinel, in.TLS != nil)
 	in.Backup.mount(spec, ctr, backupMountPoints)
@@ -50,10 +58,23 @@ func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f templateVersion) 
 		WithSpec(spec)
 	if in.Security != nil {
 		template.WithAnnotations(map[string]string{annotationTemplate: digest(template, ctr)})
-		in.Security.applyStartupRestrictions(ctr)
+		in.Security.applyStartupSettings(template, ctr)
 	}
 	spec.Containers = slices.Insert(spec.Containers, 0, *ctr) // kubectl logs and exec default to the first
 	return template
+}
+
+// stateOpenPorts opens the ports that a node would keep to its own machine by default. Releases before 0.6.0 have them open anyway, and
+// ignore the variables that they do not know.
+func stateOpenPorts(ctr *corev1ac.ContainerApplyConfiguration, c *v1alpha1.KVCluster, in StatefulSetInput) {
+	// The user list and --require-login control access, so that a change of spec.access.mode needs no restart.
+	ctr.WithEnv(env(envProtectedMode, "no"))
+	if in.Security == nil {
+		ctr.WithEnv(env(envRequirePeerTLS, "false"))
+	}
+	if in.TLS != nil && in.TLS.Plain != v1alpha1.PlainRefused && !hasEnv(c.Spec.Pod.Env, envPlainBind) {
+		ctr.WithEnv(env(envPlainBind, "0.0.0.0")) // Go listens on both IP families
+	}
 }
 
 // container builds the kvnode container. Settings that can change at run time (reads, sync, compaction and so on) are

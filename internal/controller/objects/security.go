@@ -22,8 +22,11 @@ type Security struct {
 	// RequirePeerTLS makes a node without a cluster map, such as a new one, reject peers without a certificate. Other
 	// nodes follow the map.
 	RequirePeerTLS bool
-	// AllowPlain explicitly turns off RequirePeerTLS on nodes that had it. It is used while peer TLS is being disabled.
+	// AllowPlain makes a node accept peers without a certificate unless the map forbids it. It is used while peer TLS is being
+	// enabled or disabled in a running cluster.
 	AllowPlain bool
+	// Enabling goes with AllowPlain while peer TLS is being enabled. The map then closes the port, so the pods need no further restart.
+	Enabling bool
 	// RequireLogin makes a node reject all clients until it has received the users.
 	RequireLogin bool
 	// MetricsLogin requires a login for metrics as well.
@@ -44,6 +47,9 @@ const (
 // annotationTemplate holds a digest of the pod template, excluding the settings that affect only nodes with new
 // volumes. Pods with the current digest need no restart.
 const annotationTemplate = "ringkv.dev/template"
+
+// annotationEnabling on the pod template records Security.Enabling.
+const annotationEnabling = "ringkv.dev/enabling-peer-tls"
 
 // PeerName returns the cluster's name in its node certificates.
 func PeerName(namespace, cluster string) string { return cluster + "." + namespace }
@@ -67,13 +73,17 @@ func (s *Security) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac
 	if s.MetricsLogin {
 		ctr.WithEnv(env(envMetricsLogin, "true"))
 	}
-	if s.AllowPlain {
+	if s.AllowPlain && !s.Enabling {
 		ctr.WithEnv(env(envRequirePeerTLS, "false"))
 	}
 }
 
-// applyStartupRestrictions makes a node reject peers and clients until it has learned which ones to accept.
-func (s *Security) applyStartupRestrictions(ctr *corev1ac.ContainerApplyConfiguration) {
+// applyStartupSettings says which peers and clients a node accepts until it has learned that from the cluster.
+func (s *Security) applyStartupSettings(template *corev1ac.PodTemplateSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration) {
+	if s.Enabling {
+		template.WithAnnotations(map[string]string{annotationEnabling: "true"})
+		ctr.WithEnv(env(envRequirePeerTLS, "false"))
+	}
 	if s.RequirePeerTLS {
 		ctr.WithEnv(env(envRequirePeerTLS, "true"))
 	}
@@ -98,12 +108,16 @@ func digest(template *corev1ac.PodTemplateSpecApplyConfiguration, ctr *corev1ac.
 
 // SecurityOf returns the security settings in a StatefulSet's pod template, or nil if there are none.
 func SecurityOf(set *appsv1.StatefulSet) *Security {
-	pod := set.Spec.Template.Spec
+	return SecurityOfPod(&set.Spec.Template.Spec, set.Spec.Template.Annotations)
+}
+
+// SecurityOfPod returns the security settings of a pod with the given annotations, or nil if it has none.
+func SecurityOfPod(pod *corev1.PodSpec, annotations map[string]string) *Security {
 	i := slices.IndexFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == peerVolume && v.Secret != nil })
 	if i < 0 {
 		return nil
 	}
-	g := &Security{PeerSecret: pod.Volumes[i].Secret.SecretName}
+	g := &Security{PeerSecret: pod.Volumes[i].Secret.SecretName, Enabling: annotations[annotationEnabling] != ""}
 	for _, ctr := range pod.Containers {
 		if ctr.Name != ContainerName {
 			continue

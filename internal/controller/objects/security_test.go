@@ -19,7 +19,10 @@ func TestSecurityGoldenAndRoundTrip(t *testing.T) {
 	all := &Security{PeerSecret: "demo-peer", RequirePeerTLS: true, RequireLogin: true, MetricsLogin: true}
 	set := statefulSetWithSecurity(all)
 	golden(t, "guarded-pod", set.Spec.Template)
-	for _, g := range []*Security{nil, all, {PeerSecret: "company"}, {PeerSecret: "demo-peer", AllowPlain: true}} {
+	for _, g := range []*Security{
+		nil, all, {PeerSecret: "company"}, {PeerSecret: "demo-peer", AllowPlain: true},
+		{PeerSecret: "demo-peer", AllowPlain: true, Enabling: true},
+	} {
 		require.Equal(t, g, SecurityOf(statefulSetWithSecurity(g)))
 	}
 }

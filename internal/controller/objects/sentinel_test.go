@@ -1,6 +1,8 @@
 package objects
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,7 +15,8 @@ func TestSentinelSettings(t *testing.T) {
 	c := fullCluster()
 	c.Spec.Sentinel = v1alpha1.SentinelSpec{MasterNames: []string{"a", "b"}, DiscoveryPort: v1alpha1.SentinelTLS}
 	variables := func(tls *v1alpha1.TLSSpec) []corev1.EnvVar {
-		return statefulSetOf(c, StatefulSetInput{TLS: tls}).Spec.Template.Spec.Containers[0].Env[1:] // after POD_NAME
+		all := statefulSetOf(c, StatefulSetInput{TLS: tls}).Spec.Template.Spec.Containers[0].Env
+		return slices.DeleteFunc(all, func(e corev1.EnvVar) bool { return !strings.HasPrefix(e.Name, "RINGKV_SENTINEL_") })
 	}
 	want := []corev1.EnvVar{
 		{Name: "RINGKV_SENTINEL_MASTERS", Value: "a,b"},

@@ -1,6 +1,8 @@
 package objects
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	corev1ac "k8s.io/client-go/applyconfigurations/core/v1"
@@ -17,33 +19,47 @@ type templateVersion int
 const (
 	versionWholeSecret templateVersion = iota // mounts the whole TLS Secret
 	versionNeededKeys                         // mounts only the keys that the node reads
+	versionStatedPorts                        // says which ports serve other machines; see stateOpenPorts
 
-	latestVersion = versionNeededKeys
+	latestVersion = versionStatedPorts
 )
 
 // template returns the latest version of the pod template. If nothing else has changed, it keeps the live StatefulSet's
 // older version and any mounts left over from a restore.
 func template(c *v1alpha1.KVCluster, in StatefulSetInput) *corev1ac.PodTemplateSpecApplyConfiguration {
-	next := podTemplate(c, in, latestVersion)
 	if in.Live == nil {
-		return next
+		return podTemplate(c, in, latestVersion)
 	}
+	live := in.Live.Spec.Template
+	candidates := []StatefulSetInput{in}
 	if liveRestore := RestoreMountsOf(in.Live); in.Restore == (BackupMounts{}) && liveRestore != in.Restore {
 		with := in
 		with.Restore = liveRestore
-		if same := podTemplate(c, with, latestVersion); restartsNothing(in.Live.Spec.Template, same) {
-			return same
+		candidates = []StatefulSetInput{with, in}
+	}
+	for f := latestVersion; f >= oldestVersionFor(live); f-- {
+		for _, candidate := range candidates {
+			if same := podTemplate(c, candidate, f); restartsNothing(live, same) {
+				return same
+			}
 		}
 	}
-	if templateMatches(in.Live.Spec.Template, next) {
-		return next
-	}
-	for f := latestVersion - 1; f >= 0; f-- {
-		if older := podTemplate(c, in, f); templateMatches(in.Live.Spec.Template, older) {
-			return older
+	return podTemplate(c, in, latestVersion)
+}
+
+// oldestVersionFor returns the oldest version that may replace a live template. Its image may depend on versionStatedPorts, and
+// templateMatches cannot tell that an older version would remove those settings.
+func oldestVersionFor(live corev1.PodTemplateSpec) templateVersion {
+	for _, ctr := range live.Spec.Containers {
+		if ctr.Name == ContainerName && hasEnv(ctr.Env, envProtectedMode) {
+			return versionStatedPorts
 		}
 	}
-	return next
+	return versionWholeSecret
+}
+
+func hasEnv(vars []corev1.EnvVar, name string) bool {
+	return slices.ContainsFunc(vars, func(e corev1.EnvVar) bool { return e.Name == name })
 }
 
 // restartsNothing reports whether pods created from the live template would still be current under config. See

@@ -37,6 +37,10 @@ spec:
       valueFrom:
         fieldRef:
           fieldPath: metadata.name
+    - name: RINGKV_PROTECTED_MODE
+      value: "no"
+    - name: RINGKV_REQUIRE_PEER_TLS
+      value: "false"
     - name: RINGKV_BACKUP_CREDENTIALS
       value: /backup-credentials
     image: one

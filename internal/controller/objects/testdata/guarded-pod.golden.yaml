@@ -1,6 +1,6 @@
 metadata:
   annotations:
-    ringkv.dev/template: 2e7dac0b9a393ed4
+    ringkv.dev/template: 13d09fbfaee85ae5
   labels:
     app.kubernetes.io/component: node
     app.kubernetes.io/instance: demo
@@ -40,6 +40,8 @@ spec:
       valueFrom:
         fieldRef:
           fieldPath: metadata.name
+    - name: RINGKV_PROTECTED_MODE
+      value: "no"
     - name: RINGKV_PEER_CERT_FILE
       value: /peer-tls/tls.crt
     - name: RINGKV_PEER_KEY_FILE

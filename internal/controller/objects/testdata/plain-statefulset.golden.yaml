@@ -67,6 +67,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: RINGKV_PROTECTED_MODE
+          value: "no"
+        - name: RINGKV_REQUIRE_PEER_TLS
+          value: "false"
         image: ghcr.io/ringkv/ringkv:v1
         imagePullPolicy: IfNotPresent
         livenessProbe:

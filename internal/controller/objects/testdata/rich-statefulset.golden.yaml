@@ -76,6 +76,12 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        - name: RINGKV_PROTECTED_MODE
+          value: "no"
+        - name: RINGKV_REQUIRE_PEER_TLS
+          value: "false"
+        - name: RINGKV_PLAIN_BIND
+          value: 0.0.0.0
         image: ghcr.io/ringkv/ringkv:v1
         imagePullPolicy: IfNotPresent
         livenessProbe:
