@@ -226,8 +226,8 @@ func newUserRotateCommand(s *session) *cobra.Command {
 Add a new password for a user and print it. The old password stays valid, so applications can switch one at a time.
 
 "kvctl user list" shows which clients are still connected with an old password. When all have switched, run this command with
---finish. It reads the password to keep from standard input and revokes all others, including tokens. Open connections are not
-closed; use "kvctl user kick" for that.
+--finish. It reads the password to keep from standard input and revokes all others, including tokens. That ends their console
+sessions and watches. Open Redis connections are not closed; use "kvctl user kick" for that.
 
 In Kubernetes, the passwords of the default user and of KVUsers are stored in Secrets. For these users, the command updates the
 Secret once the nodes accept the new password, and neither prints nor reads a password.`,
@@ -412,7 +412,7 @@ func newUserKickCommand(s *session) *cobra.Command {
 		Use:               "kick NAME",
 		ValidArgsFunction: firstArgOnly(s.userNames),
 		Short:             "Close a user's connections on all nodes",
-		Long:              `Close all of a user's Redis connections on all nodes. Clients with a valid password can reconnect.`,
+		Long:              `End a user's Redis connections, console sessions and watches on all nodes. A valid password still logs in.`,
 		Args:              cobra.ExactArgs(1),
 		RunE: s.withTarget(func(cmd *cobra.Command, t target.Target, args []string) error {
 			o, err := t.Observe(cmd.Context())

@@ -6,8 +6,8 @@ const httpapiTests = "./internal/kv/protocol/httpapi"
 var httpMutants = []mutant{
 	{
 		name: "keep the permissions from login time", breaks: "user changes apply to HTTP requests in progress",
-		file: "internal/kv/protocol/httpapi/auth.go", in: "func (s *service) currentUser(",
-		old: "users.Current(client.user)", new: "client.user",
+		file: "internal/kv/protocol/httpapi/auth.go", in: "func (c caller) userIn(",
+		old: "users.Current(c.user)", new: "c.user",
 		killers: []killer{{httpapiTests, "TestWatchEndsWhenPermissionsChange"}},
 	},
 	{

@@ -178,13 +178,17 @@ func (c *Console) watch(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("Cache-Control", "no-store")
 	control := http.NewResponseController(w)
-	since, partitions, hideKeys := int64(0), []Partition(nil), c.hidesKeys(r)
+	since, partitions := int64(0), []Partition(nil)
 	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
-	// End the stream periodically, so that the browser reconnects and its permissions are checked again.
+	// End the stream periodically, so that the browser reconnects, which keeps its session from becoming idle.
 	end := time.After(maxWatchDuration)
 	for {
 		overview := c.collector.overview(r.Context(), since)
+		if !c.options.Allowed(r.Context(), "info") { // the login or its permissions may have changed
+			return
+		}
+		hideKeys := c.hidesKeys(r)
 		if n := len(overview.History); n > 0 {
 			since = overview.History[n-1].At
 		}

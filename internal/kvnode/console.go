@@ -27,7 +27,7 @@ func (f *flags) newConsole(
 ) *console.Console {
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(redis.Collector(), calls)
-	sessions := httpapi.NewSessions(n.ID(), n, audit)
+	sessions := httpapi.NewSessions(n.ID(), n, audit, redis.Kicks())
 	namespace, object := f.kubernetesObject(os.Getenv("KUBERNETES_SERVICE_HOST") != "")
 	c := console.New(console.Options{
 		Node: n, Metrics: metrics, Kind: kindOf, Namespace: namespace, Object: object, RESPPort: respPort,

@@ -67,7 +67,7 @@ export function overviewPage(into, signal) {
       stop();
       signal.removeEventListener("abort", stop);
       if (signal.aborted) return;
-      try { // the node ends the stream periodically to recheck permissions
+      try { // the node ends the stream periodically, and when the permission is lost
         await json("size", signal);
         setTimeout(() => signal.aborted || watch(), 100);
       } catch (error) {

@@ -145,6 +145,18 @@ func (u *Users) Current(earlier *User) *User {
 	return nil
 }
 
+// StillAccepts reports whether the password with which a client logged in is valid for its user, which must come from Current.
+func (u *Users) StillAccepts(user *User, password Credential) bool {
+	if user.noPassword || slices.Contains(user.passwords, password.hash) {
+		return true
+	}
+	if user.name != DefaultName || u.extraPassword == nil {
+		return false
+	}
+	extra := u.extraPassword()
+	return extra != "" && CredentialOf(extra) == password
+}
+
 // Status describes the user list without passwords or hashes.
 func (u *Users) Status() *cluster.UsersStatus {
 	s := &cluster.UsersStatus{Revision: u.revision, Mode: u.mode}

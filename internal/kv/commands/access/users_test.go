@@ -40,6 +40,21 @@ func TestClusterWithoutUsersIsOpen(t *testing.T) {
 	require.Same(t, u, same, "a no-op change returns the same user list")
 }
 
+func TestOnlyCurrentPasswordsAreStillAccepted(t *testing.T) {
+	extra := "extra"
+	u := withUsers(t, Open(), "default >old >new", "joe on >own", "free on nopass", "default <old")
+	u = u.WithExtraPassword(func() string { return extra })
+	accepts := func(name, password string) bool { return u.StillAccepts(u.User(name), CredentialOf(password)) }
+	require.True(t, accepts("default", "new"))
+	require.False(t, accepts("default", "old"))
+	require.True(t, accepts("free", "anything"))
+	require.True(t, accepts("default", "extra"))
+	require.False(t, accepts("joe", "extra"))
+	extra = ""
+	require.False(t, accepts("default", "extra"))
+	require.False(t, accepts("default", ""))
+}
+
 func TestClosedRejectsAllLogins(t *testing.T) {
 	require.Nil(t, Closed().Anonymous())
 	for _, password := range []string{"", "x", strings.Repeat("\x00", 32)} {

@@ -30,6 +30,10 @@ func newAPI(s *service) http.Handler {
 	if s.access, _ = s.backend.(access.Provider); s.access != nil {
 		s.access.OnUsers(func(*access.Users) { s.usersChanged.send() })
 	}
+	s.kicks = new(access.Kicks)
+	if b, ok := s.backend.(kicking); ok {
+		s.kicks = b.Kicks()
+	}
 	memory := budget.New(0, nil)
 	if b, ok := s.backend.(budgeted); ok {
 		memory = b.Budget()
@@ -56,6 +60,9 @@ func newAPI(s *service) http.Handler {
 		api.ServeHTTP(w, r)
 	})
 }
+
+// kicking is a backend whose users can be kicked.
+type kicking interface{ Kicks() *access.Kicks }
 
 // readCloser combines a reader that wraps a request body with the body's Closer.
 type readCloser struct {

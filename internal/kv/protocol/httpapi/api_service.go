@@ -42,6 +42,8 @@ type service struct {
 	audit  *access.Audit
 	// usersChanged wakes watches so that they recheck permissions.
 	usersChanged signal
+	// kicks ends watches. It is never nil in a service that serves the API.
+	kicks *access.Kicks
 	// stopping is closed on shutdown, to end long-lived streams.
 	stopping chan struct{}
 	// usageScans is the number of running requests for memory usage by prefix.

@@ -87,6 +87,8 @@ func (s *service) watch(ctx context.Context, r *kvv1.WatchRequest, send func(*kv
 	defer w.memory.close()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	unregister := s.kicks.Add(w.user.Name(), cancel)
+	defer unregister()
 	if r.GetResumeToken() == nil {
 		if err := w.initPosition(ctx); err != nil {
 			return err

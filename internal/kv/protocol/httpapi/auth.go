@@ -16,9 +16,27 @@ import (
 
 // caller identifies the sender of a request.
 type caller struct {
-	user      *access.User // nil if not authenticated
+	user      *access.User      // nil if not authenticated
+	password  access.Credential // the password or token with which user logged in
+	session   *session          // nil unless the request has the cookie of a session
 	address   string
 	plaintext bool // the request did not use TLS
+}
+
+// userIn returns the caller's user with its permissions in a user list, or nil if its login has ended or it must log in. Unlike a Redis
+// connection, a login ends when its password is revoked.
+func (c caller) userIn(users *access.Users) *access.User {
+	if c.user == nil {
+		return users.Anonymous()
+	}
+	if c.session != nil && c.session.hasEnded.Load() {
+		return nil
+	}
+	user := users.Current(c.user)
+	if user == nil || !users.StillAccepts(user, c.password) {
+		return nil
+	}
+	return user
 }
 
 // auditSource describes the caller's connection for the audit log.
@@ -69,10 +87,12 @@ func (s *service) authenticate(r *http.Request) (caller, *connect.Error) {
 		user, password, _ := r.BasicAuth()      // malformed credentials fail to log in
 		name = cmp.Or(user, access.DefaultName) // like AUTH with only a password
 		client.user, ok = users.Login(name, password)
+		client.password = access.CredentialOf(password)
 	case known == "bearer":
 		token := strings.TrimSpace(credentials)
 		name = token[:max(strings.LastIndexByte(token, '.'), 0)]
 		client.user, ok = users.LoginToken(token)
+		client.password = access.CredentialOf(token)
 	case users.Anonymous() == nil && authorization != "":
 		s.audit.CountUnauthenticated()
 		return client, unauthenticated(kvv1.Reason_REASON_NOAUTH, "unsupported Authorization scheme %.20q: use Basic with a username and "+
@@ -114,11 +134,8 @@ func (s *service) currentUser(ctx context.Context) (*access.User, *connect.Error
 	if s.access == nil {
 		return access.Open().Anonymous(), nil
 	}
-	users := s.access.Users()
-	user := users.Anonymous()
-	if client, _ := ctx.Value(callerKey{}).(caller); client.user != nil {
-		user = users.Current(client.user)
-	}
+	client, _ := ctx.Value(callerKey{}).(caller)
+	user := client.userIn(s.access.Users())
 	if user == nil {
 		return nil, noAuth()
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"connectrpc.com/connect"
@@ -19,8 +20,12 @@ import (
 // Sessions authenticates browser users: they log in once with a name and password, and are then identified by a cookie.
 // Sessions are local to the node and do not survive a restart. The cookie is honored only by handlers wrapped with
 // Guard, not by the public API.
+//
+// A session ends for good when its password is revoked, or its user is kicked, disabled or deleted. Its requests in progress then lose
+// all permissions.
 type Sessions struct {
 	service *service
+	kicks   *access.Kicks
 	cookie  string
 	now     func() time.Time
 
@@ -30,7 +35,10 @@ type Sessions struct {
 
 type session struct {
 	user              *access.User
-	created, lastUsed time.Time
+	password          access.Credential
+	created, lastUsed time.Time // lastUsed is guarded by Sessions.mu
+	hasEnded          atomic.Bool
+	unregister        func() // removes the session from Sessions.kicks
 }
 
 const (
@@ -42,10 +50,13 @@ const (
 
 // NewSessions returns the session store for a node. The cookie name includes the node ID, because nodes on one host
 // share cookies.
-func NewSessions(id cluster.NodeID, provider access.Provider, audit *access.Audit) *Sessions {
-	return &Sessions{
-		service: &service{access: provider, audit: audit}, cookie: "ringkv-" + id.Short(), now: time.Now, open: map[string]*session{},
+func NewSessions(id cluster.NodeID, provider access.Provider, audit *access.Audit, kicks *access.Kicks) *Sessions {
+	s := &Sessions{
+		service: &service{access: provider, audit: audit}, kicks: kicks, cookie: "ringkv-" + id.Short(), now: time.Now,
+		open: map[string]*session{},
 	}
+	provider.OnUsers(s.endRevoked)
+	return s
 }
 
 // sessionJSON names the logged-in user or, if there is none, says whether a login is required or possible.
@@ -62,7 +73,7 @@ func (s *Sessions) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case http.MethodGet:
 		users := s.service.access.Users()
 		client := sessionJSON{Needed: users.Anonymous() == nil, Possible: users.Mode() != cluster.AccessOpen || len(users.All()) > 1}
-		if user := s.userOf(r); user != nil {
+		if user := s.callerOf(r).user; user != nil {
 			client = sessionJSON{User: user.Name()}
 		}
 		writeJSON(w, http.StatusOK, client)
@@ -70,9 +81,7 @@ func (s *Sessions) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		s.logIn(w, r)
 	case http.MethodDelete:
 		if c, err := r.Cookie(s.cookie); err == nil {
-			s.mu.Lock()
-			delete(s.open, c.Value)
-			s.mu.Unlock()
+			s.logOut(c.Value)
 		}
 		s.setCookie(w, r, "")
 		w.WriteHeader(http.StatusNoContent)
@@ -103,10 +112,40 @@ func (s *Sessions) logIn(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	s.evict()
 	now := s.now()
-	s.open[value] = &session{user: client.user, created: now, lastUsed: now}
+	s.open[value] = &session{
+		user: client.user, password: client.password, created: now, lastUsed: now,
+		unregister: s.kicks.Add(client.user.Name(), func() { s.logOut(value) }),
+	}
 	s.mu.Unlock()
 	s.setCookie(w, r, value)
 	writeJSON(w, http.StatusOK, sessionJSON{User: client.user.Name()})
+}
+
+// logOut ends the session that has a cookie's value, if there is one.
+func (s *Sessions) logOut(value string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.end(value)
+}
+
+// end is logOut for a caller that holds mu.
+func (s *Sessions) end(value string) {
+	if open, ok := s.open[value]; ok {
+		open.hasEnded.Store(true)
+		open.unregister()
+		delete(s.open, value)
+	}
+}
+
+// endRevoked ends the sessions that a new user list does not admit, so that adding their password again does not revive them.
+func (s *Sessions) endRevoked(users *access.Users) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for value, open := range s.open {
+		if open.caller().userIn(users) == nil {
+			s.end(value)
+		}
+	}
 }
 
 // evict removes expired sessions and, if the limit is still reached, the least recently used one. The caller must hold
@@ -115,15 +154,17 @@ func (s *Sessions) evict() {
 	now, oldest := s.now(), ""
 	for value, open := range s.open {
 		if open.expired(now) {
-			delete(s.open, value)
+			s.end(value)
 		} else if oldest == "" || open.lastUsed.Before(s.open[oldest].lastUsed) {
 			oldest = value
 		}
 	}
 	if len(s.open) >= maxSessions {
-		delete(s.open, oldest)
+		s.end(oldest)
 	}
 }
+
+func (s *session) caller() caller { return caller{user: s.user, password: s.password, session: s} }
 
 func (s *session) expired(now time.Time) bool {
 	return now.Sub(s.lastUsed) > sessionIdleTimeout || now.Sub(s.created) > sessionLifetime
@@ -138,25 +179,25 @@ func (s *Sessions) setCookie(w http.ResponseWriter, r *http.Request, value strin
 	http.SetCookie(w, c)
 }
 
-// userOf returns the user of the request's session with its current permissions, or nil if there is no valid session.
-func (s *Sessions) userOf(r *http.Request) *access.User {
+// callerOf returns the login of the request's session. Its user is nil if there is no valid session.
+func (s *Sessions) callerOf(r *http.Request) caller {
 	c, err := r.Cookie(s.cookie)
 	if err != nil {
-		return nil
+		return caller{}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	open, now := s.open[c.Value], s.now()
 	if open == nil {
-		return nil
+		return caller{}
 	}
-	user := s.service.access.Users().Current(open.user)
-	if user == nil || open.expired(now) {
-		delete(s.open, c.Value)
-		return nil
+	client := open.caller()
+	if client.userIn(s.service.access.Users()) == nil || open.expired(now) {
+		s.end(c.Value)
+		return caller{}
 	}
 	open.lastUsed = now
-	return user
+	return client
 }
 
 // ConsolePath is the path of the console. Session cookies are scoped to it.
@@ -166,7 +207,9 @@ const ConsolePath = "/console/"
 // words is not empty, the user must also be permitted to run that Redis command.
 func (s *Sessions) Guard(next http.Handler, words ...string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ctx := context.WithValue(r.Context(), callerKey{}, caller{user: s.userOf(r), address: r.RemoteAddr, plaintext: r.TLS == nil})
+		client := s.callerOf(r)
+		client.address, client.plaintext = r.RemoteAddr, r.TLS == nil
+		ctx := context.WithValue(r.Context(), callerKey{}, client)
 		_, err := s.service.currentUser(ctx)
 		if err == nil && len(words) > 0 {
 			err = s.service.authorizeCommand(ctx, anyDatabase, words...)

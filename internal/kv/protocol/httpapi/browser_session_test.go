@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 )
 
@@ -19,7 +20,7 @@ import (
 func TestSessionCookieLogin(t *testing.T) {
 	_, k := startWithUsers(t)
 	api := httpapi.NewAPIServer(k, k.audit).Handler
-	sessions, now := httpapi.NewSessions("0123456789", k, k.audit), time.Now()
+	sessions, now := httpapi.NewSessions("0123456789", k, k.audit, new(access.Kicks)), time.Now()
 	sessions.SetClock(func() time.Time { return now })
 	mux := http.NewServeMux()
 	mux.Handle(httpapi.ConsolePath+"api/session", sessions)

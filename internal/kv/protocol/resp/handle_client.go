@@ -252,7 +252,7 @@ func clientKill(c *conn, args [][]byte, r *command.Reply) {
 		syntaxError(r)
 		return
 	}
-	skipMe := true
+	skipMe, user := true, ""
 	var filters []func(*conn) bool
 	for i := 2; i < len(args); i += 2 {
 		value := string(args[i+1])
@@ -279,6 +279,7 @@ func clientKill(c *conn, args [][]byte, r *command.Reply) {
 				r.Error("ERR No such user '" + value + "'")
 				return
 			}
+			user = value
 			filters = append(filters, func(o *conn) bool { return o.userName() == value })
 		case is(args[i], "MAXAGE"):
 			seconds, ok := intArg(args[i+1], "ERR maxage is not an integer or out of range", r)
@@ -305,6 +306,9 @@ func clientKill(c *conn, args [][]byte, r *command.Reply) {
 		}
 		return o != c || !skipMe
 	})
+	if user != "" && len(filters) == 1 { // the other filters describe Redis connections
+		killed += c.server.kicks.Kick(user)
+	}
 	if killed == 0 && len(filters) == 1 && (is(args[2], "ID") || is(args[2], "ADDR")) {
 		c.killElsewhere(args[3], r, func(r *command.Reply, killed int) { r.Int(int64(killed)) })
 		return

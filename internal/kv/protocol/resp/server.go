@@ -33,6 +33,7 @@ type Server struct {
 	runID     string
 	topology  topologyCache
 	audit     *access.Audit
+	kicks     access.Kicks
 	tracker   *tracking.Tracker // nil if CLIENT TRACKING is unsupported
 	// subscriptions holds the pub/sub subscriptions.
 	subscriptions subscriptions
@@ -116,6 +117,9 @@ func New(o Options) *Server {
 	}
 	return s
 }
+
+// Kicks returns the registry for the logins of other protocols that CLIENT KILL USER ends.
+func (s *Server) Kicks() *access.Kicks { return &s.kicks }
 
 // Serve accepts connections until the listener fails or the server is shut down. It returns nil after a shutdown, and
 // always closes the listener.

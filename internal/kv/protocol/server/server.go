@@ -77,9 +77,18 @@ func New(n *node.Node, o Options) *Server {
 	}
 
 	api := &historyNode{Node: n, BackupAdmin: s.Backups, Replicator: s.Standby, open: o.Node.OpenBackups, dir: o.Node.Dir}
-	s.API = httpapi.NewAPIServer(api, o.Audit)
+	s.API = httpapi.NewAPIServer(apiBackend{api, s.RESP.Kicks()}, o.Audit)
 	return s
 }
+
+// apiBackend lets Redis clients end the watches of the HTTP and gRPC API.
+type apiBackend struct {
+	*historyNode
+	kicks *access.Kicks
+}
+
+// Kicks returns the registry of the RESP server.
+func (b apiBackend) Kicks() *access.Kicks { return b.kicks }
 
 // PeerDialer returns the dialer for calls from n, which was opened with o, to the peer ports of other members.
 func PeerDialer(n *node.Node, o *node.Options) admin.PeerDialer {
