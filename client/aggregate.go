@@ -46,7 +46,8 @@ type Reducer struct {
 	As string
 }
 
-// GroupStep makes one row of all rows that have the same values in the fields by, which may be empty.
+// GroupStep makes one row of all rows that have the same values in the fields by, which may be empty. A row with several
+// tags or an array joins the group of each distinct value, and all reducers but first_value take every value.
 func GroupStep(by []string, reducers ...Reducer) Step {
 	group := &kvv1.Step_Group{By: by}
 	for _, r := range reducers {

@@ -88,6 +88,24 @@ func TestSearchOptionsAndSteps(t *testing.T) {
 	require.Equal(t, []map[string]int{{"m": 3, "large": 3_000_000}}, rows)
 }
 
+func TestAFacetCountsEveryTag(t *testing.T) {
+	t.Parallel()
+	c, ctx := clienttest.NewServer(t).Client(), testContext(t)
+	for key, tags := range map[string][]string{"a": {"red", "blue"}, "b": {"blue"}} {
+		_, err := c.PutDocument(ctx, key, "$", map[string]any{"tags": tags})
+		require.NoError(t, err)
+	}
+	require.NoError(t, c.CreateIndex(ctx, "i", client.Index{Fields: []client.Field{{Name: "tag", Path: "$.tags[*]", Type: client.TagField}}}))
+	type facet struct {
+		Tag   string
+		Count int
+	}
+	var rows []facet
+	group := client.GroupStep([]string{"tag"}, client.Reducer{Function: "count"})
+	require.NoError(t, c.Aggregate(ctx, "i", client.Aggregation{Steps: []client.Step{group}}, &rows))
+	require.Equal(t, []facet{{"blue", 2}, {"red", 1}}, rows)
+}
+
 func TestLostResponsesOfDocumentsAndIndexes(t *testing.T) {
 	t.Parallel()
 	var called sync.Map

@@ -83,7 +83,8 @@ func TestAggregationsLoadWholeValuesAndArrays(t *testing.T) {
 		{"hashes", `{"load":{"field":"*"}}`, `{"weight":"9","zip":"7"}`},
 		{"hashes", `{"load":{"field":"*"}},{"load":{"field":"weight"}}`, `{"weight":9,"zip":"7"}`},
 		{"documents", `{"load":{"field":"*"}}`, `{"$":"{\"n\":[2,1,3]}"}`},
-		{"documents", `{"load":{"field":"n"}}`, `{"n":2}`},
+		{"documents", `{"load":{"field":"n"}}`, `{"n":"[2,1,3]"}`},
+		{"documents", `{"group":{"by":["n"]}}`, `{"n":1},{"n":2},{"n":3}`},
 		{"documents", `{"load":{"field":"$.n","as":"all"}}`, `{"all":"[2,1,3]"}`},
 	} {
 		s.expect("POST indexes/"+c.index+`/aggregate {"steps":[`+c.steps+"]}", 200, `{"rows":[`+c.row+"]}")

@@ -73,7 +73,20 @@ type Field struct {
 type Input struct {
 	// Name is an attribute of the schema, a hash field, a JSON path, "__key" or a computed name. It has no leading @.
 	Name string
+	// IsSortValue asks for the value by which the index sorts an attribute, instead of what the document has.
+	IsSortValue bool
+	Values      Values
 }
+
+// Values selects among the values of an Input that has several.
+type Values uint8
+
+// The selections. The caller supplies a list for all but OneValue, unless there is exactly one value.
+const (
+	OneValue Values = iota
+	AllValues
+	DistinctValues
+)
 
 // Row is a matching document.
 type Row struct {

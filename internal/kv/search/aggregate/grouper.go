@@ -49,8 +49,8 @@ func (g *grouper) add(r *record) error {
 			}
 			g.appendKey(v)
 		}
-		for _, a := range g.find() {
-			g.bytes += a.add(r)
+		for i, a := range g.find() {
+			g.bytes += g.reducers[i].add(a, r)
 		}
 	}
 	return nil

@@ -10,6 +10,10 @@ import (
 type Config struct {
 	// IsField reports whether the schema has an attribute. Steps can use attributes without LOAD.
 	IsField func(name string) bool
+	// UsesSortValue reports whether steps see the sort value of an attribute that no LOAD has named, and that may follow a LOAD *.
+	UsesSortValue func(name string, afterLoadAll bool) bool
+	// HasSeveralValues reports whether GROUPBY and its reducers take each value of an input, instead of the one that other steps see.
+	HasSeveralValues func(name string) bool
 	// Computed lists the properties that the query yields for each document, such as __score. Parser.Finish takes more.
 	Computed []string
 	// Parameter returns the value of a $name in an expression. Only Parser.Finish calls it, so PARAMS may follow the steps.

@@ -229,7 +229,7 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 
 func TestInputsListEachNameOnce(t *testing.T) {
 	plan := mustParse(t, "LOAD 5 @note __score note AS n FILTER @price>@__score LOAD * SORTBY 2 @other @price", "__score")
-	assert.Equal(t, []Input{{"__score"}, {"note"}, {"price"}, {"other"}}, plan.Inputs())
+	assert.Equal(t, []Input{{Name: "__score"}, {Name: "note"}, {Name: "price"}, {Name: "other"}}, plan.Inputs())
 	assert.True(t, plan.LoadsAll())
 	assert.False(t, mustParse(t, "LOAD * GROUPBY 1 @genre").LoadsAll())
 	assert.Error(t, plan.NewPartial().Add(&Row{}))

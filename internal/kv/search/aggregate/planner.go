@@ -43,17 +43,17 @@ type planner struct {
 func newPlanner(c Config, computed []string) *planner {
 	b := &planner{config: c, plan: &Plan{}, layout: newLayout()}
 	for _, name := range slices.Concat(c.Computed, computed) {
-		b.layout.bind(name, b.input(name))
+		b.layout.bind(name, b.input(Input{Name: name}))
 	}
 	return b
 }
 
 // input returns the slot of an input, and adds the input if it is new.
-func (b *planner) input(name string) int {
-	i := slices.Index(b.plan.inputs, Input{name})
+func (b *planner) input(in Input) int {
+	i := slices.Index(b.plan.inputs, in)
 	if i < 0 {
 		i = len(b.plan.inputs)
-		b.plan.inputs = append(b.plan.inputs, Input{name})
+		b.plan.inputs = append(b.plan.inputs, in)
 		b.plan.inputSlots = append(b.plan.inputSlots, b.layout.newSlot())
 	}
 	return b.plan.inputSlots[i]
@@ -61,19 +61,54 @@ func (b *planner) input(name string) int {
 
 // Property implements expression.Scope. As in Redis, an attribute that is used without LOAD also appears in the reply.
 func (b *planner) Property(name string) (int, error) {
-	switch slot, found := b.layout.slots[name]; {
-	case found:
+	if slot, found := b.layout.slots[name]; found {
 		return slot, nil
-	case b.grouped:
-		return 0, fmt.Errorf("property %.64q is not in the result of GROUPBY", name)
-	case !b.plan.loadsAll && name != "__key" && (b.config.IsField == nil || !b.config.IsField(name)):
-		return 0, fmt.Errorf("property %.64q is not loaded nor in schema", name)
-	case b.layout.width >= MaxProperties:
-		return 0, errProperties
 	}
-	slot := b.input(name)
+	in, err := b.implicitInput(name)
+	if err != nil {
+		return 0, err
+	}
+	slot := b.input(in)
 	b.layout.bind(name, slot)
 	return slot, nil
+}
+
+// implicitInput returns the input for a name that no LOAD has given.
+func (b *planner) implicitInput(name string) (Input, error) {
+	switch {
+	case b.grouped:
+		return Input{}, fmt.Errorf("property %.64q is not in the result of GROUPBY", name)
+	case !b.plan.loadsAll && name != "__key" && (b.config.IsField == nil || !b.config.IsField(name)):
+		return Input{}, fmt.Errorf("property %.64q is not loaded nor in schema", name)
+	case b.layout.width >= MaxProperties:
+		return Input{}, errProperties
+	}
+	return Input{Name: name, IsSortValue: b.config.UsesSortValue != nil && b.config.UsesSortValue(name, b.plan.loadsAll)}, nil
+}
+
+// boundInput returns the input that a name stands for, if the row has the name and no step has computed it.
+func (b *planner) boundInput(name string) (Input, bool) {
+	slot, found := b.layout.slots[name]
+	i := slices.Index(b.plan.inputSlots, slot)
+	if !found || b.grouped || i < 0 {
+		return Input{}, false
+	}
+	return b.plan.inputs[i], true
+}
+
+// eachValue is like Property for a GROUPBY. isList reports that the slot has the selected values of an input that may have several.
+func (b *planner) eachValue(name string, selection Values) (slot int, isList bool, err error) {
+	in, isInput := b.boundInput(name)
+	if _, found := b.layout.slots[name]; !found {
+		in, err = b.implicitInput(name)
+		isInput = err == nil
+	}
+	if !isInput || b.config.HasSeveralValues == nil || !b.config.HasSeveralValues(in.Name) {
+		slot, err = b.Property(name)
+		return slot, false, err
+	}
+	in.Values = selection
+	return b.input(in), true, nil
 }
 
 // Parameter implements expression.Scope.
@@ -92,7 +127,13 @@ func (b *planner) load(fields []loadedField, all bool) error {
 	}
 	b.plan.loadsAll = b.plan.loadsAll || all
 	for _, f := range fields {
-		b.layout.bind(f.alias, b.input(f.source))
+		b.layout.bind(f.alias, b.input(Input{Name: f.source}))
+	}
+	for _, name := range b.layout.names {
+		in, _ := b.boundInput(name)
+		if all && in.IsSortValue && !b.config.UsesSortValue(name, true) {
+			b.layout.bind(name, b.input(Input{Name: name}))
+		}
 	}
 	return nil
 }
@@ -118,7 +159,7 @@ func (b *planner) groupBy(keys []string, reducers []reduceClause) error {
 	g := &grouping{}
 	names := slices.Clone(keys)
 	for _, key := range keys {
-		slot, err := b.Property(key)
+		slot, _, err := b.eachValue(key, DistinctValues)
 		if err != nil {
 			return err
 		}
@@ -145,10 +186,14 @@ func (b *planner) groupBy(keys []string, reducers []reduceClause) error {
 
 func (b *planner) reducer(c reduceClause) (r reducer, err error) {
 	r.function = c.function
-	if len(c.property) > 0 {
-		if r.slot, err = b.Property(c.property[0]); err != nil {
-			return r, err
-		}
+	switch {
+	case c.function.takesOrder: // it picks a row
+		r.slot, err = b.Property(c.property[0])
+	case c.function.takesProperty:
+		r.slot, r.takesElements, err = b.eachValue(c.property[0], AllValues)
+	}
+	if err != nil {
+		return r, err
 	}
 	r.by, err = b.ordering(c.by)
 	return r, err

@@ -14,6 +14,22 @@ type reducer struct {
 	function *reducerFunction
 	slot     int
 	by       ordering
+	// takesElements is set if a list in the slot stands for its elements.
+	takesElements bool
+}
+
+// add adds a row to an accumulator of the reducer, and returns its growth.
+func (re *reducer) add(a accumulator, r *record) (grown int64) {
+	if !re.takesElements || r.values[re.slot].Kind() != KindList {
+		return a.add(r)
+	}
+	list := r.values[re.slot]
+	for _, element := range list.List() {
+		r.values[re.slot] = element
+		grown += a.add(r)
+	}
+	r.values[re.slot] = list
+	return grown
 }
 
 type reducerFunction struct {

@@ -4,7 +4,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/search/aggregate"
 	"github.com/ringkv/ringkv/internal/kv/search/query"
-	"github.com/ringkv/ringkv/internal/kv/search/record"
 	"github.com/ringkv/ringkv/internal/kv/search/wire"
 )
 
@@ -29,14 +28,7 @@ func (p *pipeline) add(rows []row) error {
 		}
 		r := wire.NewReader(rows[i].content)
 		for range p.request.Outputs {
-			switch v := readValue(r); v.Kind {
-			case record.Number:
-				in.Values = append(in.Values, aggregate.Number(v.Number))
-			case record.String:
-				in.Values = append(in.Values, aggregate.String(v.Text))
-			default:
-				in.Values = append(in.Values, aggregate.Value{})
-			}
+			in.Values = append(in.Values, readInput(r))
 		}
 		for r.More() {
 			in.All = append(in.All, aggregate.Field{Name: string(r.Bytes()), Value: aggregate.String(r.Bytes())})

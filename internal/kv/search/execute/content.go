@@ -2,10 +2,10 @@ package execute
 
 import (
 	"iter"
-	"slices"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/search/aggregate"
 	"github.com/ringkv/ringkv/internal/kv/search/index"
 	"github.com/ringkv/ringkv/internal/kv/search/query"
 	"github.com/ringkv/ringkv/internal/kv/search/record"
@@ -19,7 +19,8 @@ type run struct {
 	*query.Request
 	view    *index.View
 	matches *index.Matches
-	numbers []float64 // for index.Measure
+	numbers []float64      // for index.Measure
+	list    []record.Value // for values
 }
 
 func (r *run) match(encodedStatistics []byte) (err error) {
@@ -75,12 +76,31 @@ func keysOf(rows []row) [][]byte {
 	return keys
 }
 
-// isKnown reports whether an output needs no record. A search returns numbers as they are spelled, which the index does not keep.
-func (r *run) isKnown(o query.Output) bool {
-	if f := o.Selector.Field; f != nil && !o.IsKey && !o.IsScore {
-		return r.Kind == Aggregate && (f.Type == schema.Numeric || f.Sortable && f.KeepsCase && r.Definition.IsOfHashes())
+// isKnown reports whether an output of a row needs no record. A search returns numbers as they are spelled, which the index does not keep.
+func (r *run) isKnown(o *query.Output, of *row) bool {
+	switch f := o.Selector.Field; {
+	case f == nil || o.IsKey || o.IsScore:
+		return o.IsKey || o.IsScore || r.isNearest(o.Distance)
+	case r.Kind != Aggregate:
+		return false
+	case o.IsSortValue && o.Values == aggregate.OneValue:
+		return true
+	case f.Type == schema.Numeric:
+		return !of.IsList(f)
+	default:
+		return f.Sortable && f.KeepsCase && r.Definition.IsOfHashes()
 	}
-	return o.IsKey || o.IsScore || r.isNearest(o.Distance)
+}
+
+func (r *run) needsRecords(rows []row) bool {
+	for i := range rows {
+		for n := range r.Outputs {
+			if !r.isKnown(&r.Outputs[n], &rows[i]) {
+				return true
+			}
+		}
+	}
+	return r.OutputsAll
 }
 
 func (r *run) isNearest(d *query.Distance) bool { return r.Nearest != nil && d == r.Nearest.Distance }
@@ -105,14 +125,13 @@ func (r *run) fill(rows []row, c *contents) error {
 		}
 		from, others := len(w.Buf), c.size-len(rows[i].content) // a row may be loaded again
 		for n := range r.Outputs {
-			v, err := r.value(&r.Outputs[n], &rows[i], rec)
+			err := r.writeOutput(w, &r.Outputs[n], &rows[i], rec)
 			if err == nil && len(w.Buf) >= chunkBytes {
 				err = c.onGrowth(others + len(w.Buf) - from)
 			}
 			if err != nil {
 				return err
 			}
-			writeValue(w, v)
 		}
 		if r.OutputsAll {
 			rec.Each(func(name, value []byte) {
@@ -123,7 +142,7 @@ func (r *run) fill(rows []row, c *contents) error {
 		rows[i].content, c.size = w.Buf[from:], others+len(w.Buf)-from
 		return c.onGrowth(c.size)
 	}
-	if r.OutputsAll || slices.ContainsFunc(r.Outputs, func(o query.Output) bool { return !r.isKnown(o) }) {
+	if r.needsRecords(rows) {
 		return r.view.Load(keysOf(rows), write)
 	}
 	for i := range rows {
@@ -132,6 +151,15 @@ func (r *run) fill(rows []row, c *contents) error {
 		}
 	}
 	return r.view.Interrupt()
+}
+
+func (r *run) writeOutput(w *wire.Writer, o *query.Output, of *row, rec *record.Record) error {
+	if o.Values != aggregate.OneValue {
+		return r.writeList(w, o, of, rec)
+	}
+	v, err := r.value(o, of, rec)
+	writeValue(w, v)
+	return err
 }
 
 // value returns an output of a row. rec may be nil if the output is known.
@@ -146,7 +174,7 @@ func (r *run) value(o *query.Output, of *row, rec *record.Record) (record.Value,
 		if distance, ok := r.distance(o.Distance, of, rec); ok {
 			return record.Value{Kind: record.Number, Number: distance}, nil
 		}
-	case !r.isKnown(*o):
+	case !r.isKnown(o, of):
 		return rec.Get(&o.Selector)
 	default:
 		if term, ok := of.SortValue(f); ok && f.Type == schema.Numeric {

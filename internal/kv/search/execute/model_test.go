@@ -264,8 +264,8 @@ func (m *model) compareCounts() {
 		for _, tag := range d.strings["tag"] {
 			tags[strings.ToLower(tag)] = true
 		}
-		if len(d.numbers) > 0 {
-			sum += d.numbers[0]
+		for _, n := range d.numbers {
+			sum += n
 		}
 	}
 	delete(tags, "")
@@ -276,8 +276,7 @@ func (m *model) compareCounts() {
 	require.NoError(m.t, err)
 	require.Equal(m.t, slices.Sorted(maps.Keys(tags)), listed.Tags)
 	if slices.ContainsFunc(documents, func(d *naiveDocument) bool { return len(d.numbers) > 0 }) {
-		require.Equal(m.t, []string{"1", fmt.Sprintf("count=[%d] sum=[%v]", len(documents), sum)},
-			m.aggregate(strings.Fields("* GROUPBY 0 REDUCE COUNT 0 AS count REDUCE SUM 1 @n AS sum")...))
+		m.expectTypedRows(map[string]string{"GROUPBY 0 REDUCE COUNT 0 REDUCE SUM 1 @n": fmt.Sprint(len(documents), sum)})
 	}
 }
 

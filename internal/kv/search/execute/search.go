@@ -121,7 +121,7 @@ func (r *run) loadOrder(of *row, rec *record.Record) (order []byte, ok bool, err
 		return index.AppendNumber(nil, distance), ok, nil
 	}
 	var buf [1]record.Value
-	values, err := rec.AppendValues(buf[:0], r.Sort.Field)
+	values, _, err := rec.AppendValues(buf[:0], r.Sort.Field)
 	if len(values) == 0 {
 		return nil, false, err
 	}

@@ -1,8 +1,7 @@
 package index
 
 import (
-	"bytes"
-
+	"github.com/ringkv/ringkv/internal/kv/search/record"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kv/search/text"
 	"github.com/ringkv/ringkv/internal/kv/search/wire"
@@ -68,12 +67,8 @@ func (a *analyzer) addEmpty(f *schema.Field) {
 }
 
 func (a *analyzer) addTags(f *schema.Field, value []byte) {
-	for more := true; more; {
-		tag := value
-		if more = f.Separator != 0; more {
-			tag, value, more = bytes.Cut(value, []byte{f.Separator})
-		}
-		switch tag = bytes.TrimFunc(tag, isBlank); {
+	for tag := range record.Tags(f, value) {
+		switch {
 		case len(tag) == 0:
 			a.addEmpty(f)
 		case f.CaseSensitive:
@@ -84,8 +79,6 @@ func (a *analyzer) addTags(f *schema.Field, value []byte) {
 		}
 	}
 }
-
-func isBlank(c rune) bool { return c == ' ' || '\t' <= c && c <= '\r' }
 
 func (a *analyzer) addWords(f *schema.Field, value []byte) {
 	if len(value) == 0 {

@@ -42,6 +42,9 @@ func sortColumn(f *schema.Field) int {
 	return fieldColumn(f) + 1
 }
 
+// listColumn returns the column that has a term if a numeric field is an array or has several matches.
+func listColumn(f *schema.Field) int { return fieldColumn(f) + 1 }
+
 func columnCount(d *schema.Definition) int { return firstFieldColumn + 2*len(d.Fields) }
 
 // fieldOf is the inverse of fieldColumn. It returns nil for the other columns.
@@ -64,6 +67,7 @@ func HasSortValue(f *schema.Field) bool { return f.Type == schema.Numeric || f.S
 const (
 	markMissing = 'm'
 	markEmpty   = 'e'
+	markList    = 'l' // in a listColumn
 )
 
 func appendMark(dst []byte, mark byte, f *schema.Field) []byte {
@@ -149,15 +153,18 @@ func (e *extractor) addBuilt(column int, term []byte) {
 func (e *extractor) addNumber(column int, n float64) { e.addBuilt(column, AppendNumber(e.term[:0], n)) }
 
 func (e *extractor) addField(f *schema.Field) (err error) {
-	count := 0
+	count, isList := 0, false
 	if f.Type == schema.Vector {
 		err = e.record.EachVector(f, &e.numbers, func(v []float64) {
 			if count++; !f.NoIndex {
 				e.addBuilt(fieldColumn(f), f.Space.AppendCode(e.term[:0], v))
 			}
 		})
-	} else if e.values, err = e.record.AppendValues(e.values[:0], f); err == nil {
+	} else if e.values, isList, err = e.record.AppendValues(e.values[:0], f); err == nil {
 		count, err = len(e.values), e.addValues(f)
+	}
+	if isList && f.Type == schema.Numeric {
+		e.addBuilt(listColumn(f), append(e.term[:0], markList))
 	}
 	if count == 0 && f.IndexMissing {
 		e.addBuilt(markColumn, appendMark(e.term[:0], markMissing, f))
@@ -192,5 +199,5 @@ func AppendSortText(dst []byte, f *schema.Field, value []byte) []byte {
 	if f.KeepsCase {
 		return append(dst, value...)
 	}
-	return text.AppendLower(dst, value)
+	return text.AppendFolded(dst, value)
 }

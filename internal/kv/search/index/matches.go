@@ -90,6 +90,12 @@ func (h Hit) SortValue(f *schema.Field) ([]byte, bool) {
 	return c.terms.at(term), true
 }
 
+// IsList reports whether a numeric field is an array or has several matches. Otherwise SortValue is all that the document has for it.
+func (h Hit) IsList(f *schema.Field) bool {
+	_, isList := h.segment.columns[listColumn(f)].first(h.doc)
+	return isList
+}
+
 // each calls visit with every match and its place among them, until that returns false.
 func (p *matchedPart) each(visit func(doc uint32, i int) bool) {
 	i := -1

@@ -2,6 +2,7 @@ package query
 
 import (
 	"math"
+	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/search/aggregate"
@@ -29,7 +30,8 @@ func ParseAggregate(d *schema.Definition, args [][]byte) (*Request, error) {
 
 func parseAggregate(p *requestParser) (*Request, error) {
 	steps := aggregate.NewParser(aggregate.Config{
-		IsField: func(name string) bool { return p.definition.Field(name) != nil },
+		IsField:       func(name string) bool { return p.definition.Field(name) != nil },
+		UsesSortValue: p.usesSortValue, HasSeveralValues: p.hasSeveralValues,
 		Parameter: func(name string) ([]byte, bool) {
 			value, exists := p.options.Params[name]
 			return value, exists
@@ -56,6 +58,34 @@ func parseAggregate(p *requestParser) (*Request, error) {
 		return nil, err
 	}
 	return p.finish()
+}
+
+// usesSortValue follows Redis, where steps read a SORTABLE field from the index unless it is loaded. For a hash, that differs from the
+// stored value in its case. For a document, it differs in being the first element of an array.
+func (p *requestParser) usesSortValue(name string, afterLoadAll bool) bool {
+	f := p.definition.Field(name)
+	switch {
+	case f == nil || f.Type == schema.Geo || f.Type == schema.Vector:
+		return false
+	case p.definition.IsOfHashes():
+		isLoaded := afterLoadAll && f.Name == f.Identifier
+		return f.Type != schema.Numeric && !f.KeepsCase && !isLoaded
+	case p.options.IsTyped: // an array of numbers is of no use to a step as text
+		return f.Type == schema.Numeric
+	}
+	return f.Sortable
+}
+
+// hasSeveralValues is false for FT.AGGREGATE, because Redis groups by one value of each document.
+func (p *requestParser) hasSeveralValues(name string) bool {
+	f := p.definition.Field(name)
+	switch {
+	case !p.options.IsTyped:
+		return false
+	case p.definition.IsOfHashes():
+		return f != nil && f.Type == schema.Tag
+	}
+	return f != nil || strings.HasPrefix(name, "$")
 }
 
 func (p *requestParser) parseCursor() {
@@ -87,6 +117,7 @@ func (p *requestParser) finishPlan(steps *aggregate.Parser) (err error) {
 	for _, input := range r.Plan.Inputs() {
 		o := p.output(input.Name)
 		o.IsScore = r.WithScores && input.Name == scoreProperty
+		o.IsSortValue, o.Values = input.IsSortValue, input.Values
 		r.Outputs = append(r.Outputs, o)
 	}
 	r.OutputsAll = r.Plan.LoadsAll()

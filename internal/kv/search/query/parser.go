@@ -31,7 +31,7 @@ type Options struct {
 	Fields []*schema.Field
 	// Proximity applies to every intersection that has none of its own.
 	Proximity *Proximity
-	// IsTyped is set if vectors in Params are JSON arrays instead of blobs.
+	// IsTyped is set for the HTTP and gRPC API. Vectors in Params are then JSON arrays instead of blobs.
 	IsTyped bool
 }
 

@@ -38,6 +38,9 @@ type Output struct {
 	IsKey, IsScore bool
 	Distance       *Distance
 	Selector       record.Selector
+	// These are set for an aggregation; see aggregate.Input.
+	IsSortValue bool
+	Values      aggregate.Values
 }
 
 // NeedsScores reports whether the results or their order depend on scores.

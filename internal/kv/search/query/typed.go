@@ -25,7 +25,7 @@ func ParseTypedSearch(d *schema.Definition, args [][]byte) (*Request, error) {
 	return r, nil
 }
 
-// ParseTypedAggregate is like ParseAggregate, but vector parameters are JSON text.
+// ParseTypedAggregate is like ParseAggregate, but vector parameters are JSON text, and groups take every value of a field.
 func ParseTypedAggregate(d *schema.Definition, args [][]byte) (*Request, error) {
 	return parseAggregate(newTypedParser(d, args))
 }

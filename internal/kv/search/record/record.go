@@ -2,7 +2,9 @@
 package record
 
 import (
+	"bytes"
 	"fmt"
+	"iter"
 
 	"github.com/ringkv/ringkv/internal/kv/search/arguments"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
@@ -45,17 +47,17 @@ type Value struct {
 }
 
 // AppendValues appends what the record has for a field that is not a vector. A path may match several values, and an array stands for its
-// elements. The error says why a value does not fit the field's type.
-func (r *Record) AppendValues(dst []Value, f *schema.Field) ([]Value, error) {
+// elements; isList reports either. The error says why a value does not fit the field's type.
+func (r *Record) AppendValues(dst []Value, f *schema.Field) (_ []Value, isList bool, _ error) {
 	if r.text == nil {
 		v := r.hashField(f.Identifier, f.Type == schema.Numeric)
 		if v.Kind == String && f.Type == schema.Numeric {
-			return dst, fmt.Errorf("'%s' is not a number", arguments.Shown(v.Text))
+			return dst, false, fmt.Errorf("'%s' is not a number", arguments.Shown(v.Text))
 		}
 		if v.Kind != Missing {
 			dst = append(dst, v)
 		}
-		return dst, nil
+		return dst, false, nil
 	}
 	matches, err := document.NewSearch(r.text).Find(f.Path)
 	add := func(v document.Value) {
@@ -71,17 +73,39 @@ func (r *Record) AppendValues(dst []Value, f *schema.Field) ([]Value, error) {
 			err = fmt.Errorf("a %s field cannot hold a JSON %s", f.Type, t)
 		}
 	}
+	eachElement(matches, add)
+	return dst, len(matches) > 1 || (len(matches) == 1 && matches[0].Type() == document.Array), err
+}
+
+// eachElement calls visit with the matches of a path, and with the elements in place of an array.
+func eachElement(matches []document.Value, visit func(document.Value)) {
 	for _, match := range matches {
 		if match.Type() != document.Array {
-			add(match)
+			visit(match)
 			continue
 		}
 		for element := range match.Entries() {
-			add(element)
+			visit(element)
 		}
 	}
-	return dst, err
 }
+
+// Tags iterates over the tags in a value of a tag field, without the blanks around them. They may be empty.
+func Tags(f *schema.Field, value []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for rest, more := value, true; more; {
+			tag := rest
+			if more = f.Separator != 0; more {
+				tag, rest, more = bytes.Cut(rest, []byte{f.Separator})
+			}
+			if !yield(bytes.TrimFunc(tag, isBlank)) {
+				return
+			}
+		}
+	}
+}
+
+func isBlank(c rune) bool { return c == ' ' || ('\t' <= c && c <= '\r') }
 
 // EachVector calls visit with what the record has for a vector field. It decodes into *buf, and keeps that for the next call.
 func (r *Record) EachVector(f *schema.Field, buf *[]float64, visit func([]float64)) (err error) {

@@ -51,7 +51,7 @@ func indexed(r *record.Record, f *schema.Field) string {
 	if f.Type == schema.Vector {
 		err = r.EachVector(f, new([]float64), func(v []float64) { shown = append(shown, fmt.Sprint(v)) })
 	} else {
-		values, err = r.AppendValues(nil, f)
+		values, _, err = r.AppendValues(nil, f)
 	}
 	if err != nil {
 		return err.Error()

@@ -53,20 +53,36 @@ func (r *Record) Get(s *Selector) (Value, error) {
 	if s.AsJSON {
 		return jsonOf(matches, s.path.IsSingular())
 	}
-	switch v := matches[0]; v.Type() {
+	return valueOf(matches[0]), nil
+}
+
+// Visit is like Get, but calls visit with every match, and with the elements in place of an array.
+func (r *Record) Visit(s *Selector, visit func(Value)) error {
+	if r.text == nil || s.path == nil {
+		v, err := r.Get(s)
+		visit(v)
+		return err
+	}
+	matches, err := document.NewSearch(r.text).Find(*s.path)
+	eachElement(matches, func(v document.Value) { visit(valueOf(v)) })
+	return err
+}
+
+func valueOf(v document.Value) Value {
+	switch v.Type() {
 	case document.Null:
-		return Value{}, nil
+		return Value{}
 	case document.String:
-		return Value{Kind: String, Text: v.Content()}, nil
+		return Value{Kind: String, Text: v.Content()}
 	case document.Integer, document.Float:
-		return Value{Kind: Number, Text: v.AppendTo(nil), Number: v.Number().Float}, nil
+		return Value{Kind: Number, Text: v.AppendTo(nil), Number: v.Number().Float}
 	case document.Boolean:
 		if v.Bool() {
-			return Value{Kind: Number, Text: []byte("1"), Number: 1}, nil
+			return Value{Kind: Number, Text: []byte("1"), Number: 1}
 		}
-		return Value{Kind: Number, Text: []byte("0")}, nil
+		return Value{Kind: Number, Text: []byte("0")}
 	default:
-		return Value{Kind: String, Text: v.AppendTo(nil)}, nil
+		return Value{Kind: String, Text: v.AppendTo(nil)}
 	}
 }
 

@@ -62,7 +62,7 @@ type Field struct {
 	Type Type
 
 	Sortable bool
-	// KeepsCase is set if a Tag or a Text is sorted as it is written, instead of in lower case.
+	// KeepsCase is set if a Tag or a Text is sorted as it is written, instead of with its case folded.
 	KeepsCase bool
 	// NoIndex is set if no query matches the field.
 	NoIndex                  bool

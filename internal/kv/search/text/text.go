@@ -5,8 +5,11 @@ package text
 
 import (
 	"iter"
+	"slices"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/text/cases"
 )
 
 // separators holds the ASCII characters that end a word: control characters, the space, and all punctuation but _ and \.
@@ -79,4 +82,12 @@ func AppendLower(dst, s []byte) []byte {
 		i += size
 	}
 	return dst
+}
+
+// AppendFolded appends s with the full case folding of Unicode, which also turns ß into ss.
+func AppendFolded(dst, s []byte) []byte {
+	if slices.ContainsFunc(s, func(c byte) bool { return c >= utf8.RuneSelf }) {
+		return append(dst, cases.Fold().Bytes(s)...)
+	}
+	return AppendLower(dst, s)
 }
