@@ -1,6 +1,8 @@
 # One image for both the operator and the nodes. The default command runs a standalone server:
 #
-#   docker run -p 6379:6379 -v ringkv:/kvnode-data ringkv/ringkv:dev
+#   docker run -p 6379:6379 -v ringkv:/kvnode-data -e RINGKV_INITIAL_PASSWORD ringkv/ringkv:dev
+#
+# Without that variable, the first start generates a password in /kvnode-data/coordinator/secure/password.
 #
 # The image contains only the static binaries that `make image` compiles. It has no shell,
 # packages or libraries, and building it needs no registry.

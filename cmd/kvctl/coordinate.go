@@ -10,16 +10,18 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
 func newCoordinateCommand(s *session) *cobra.Command {
 	var (
-		shared clusterFlags
-		seeds  []string
-		quiet  bool
-		peers  peerFlags
+		shared    clusterFlags
+		seeds     []string
+		quiet     bool
+		peers     peerFlags
+		protected access.ProtectedMode
 	)
 	options := &shared.options
 	cmd := &cobra.Command{
@@ -34,13 +36,15 @@ as the name. The cluster starts when all seeds are reachable and empty. After th
 ignored, unless they give every node a new address, as for a copy of the cluster. While the coordinator is down, the nodes
 keep serving clients, but no data is rebalanced.
 
-Other kvctl commands find the cluster through the same --dir. addnode takes the peer address of the new node. After removenode,
-stop the drained node yourself.`,
-		Example: `  kvctl coordinate --dir /data --seeds n1=n1:7000,n2=n2:7000,n3=n3:7000
-  kvctl --dir /data addnode n4 n4:7000
-  kvctl coordinate --dir /data --seeds n1=n1:7000 \
+Nodes on other machines need certificates from kvctl pki init. A new cluster of such nodes gets a random password, which is stored in
+secure/password under --dir.
+
+Other kvctl commands find the cluster and that password through the same --dir. addnode takes the peer address of the new node.
+After removenode, stop the drained node yourself.`,
+		Example: `  kvctl coordinate --dir /data --seeds n1=n1:7000,n2=n2:7000,n3=n3:7000 \
     --peer-cert-file pki/operator.crt --peer-key-file pki/operator.key \
-    --peer-ca-file pki/ca.crt --peer-name demo.shop`,
+    --peer-ca-file pki/ca.crt --peer-name demo.shop
+  kvctl --dir /data addnode n4 n4:7000`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			for _, text := range seeds {
@@ -50,6 +54,7 @@ stop the drained node yourself.`,
 				}
 				options.Seeds = append(options.Seeds, n)
 			}
+			options.AdmitsAnyone = protected.Off
 			var err error
 			if options.Peers, err = peers.peers(cmd.Flags()); err != nil {
 				return usageError{err}
@@ -63,6 +68,7 @@ stop the drained node yourself.`,
 	flags := cmd.Flags()
 	flags.StringSliceVar(&seeds, "seeds", nil, "the nodes of a new cluster, each as NAME=HOST:PORT or HOST:PORT (required)")
 	peers.register(flags)
+	flags.Var(&protected, "protected-mode", "give a new cluster on other machines a password; no is for nodes that also have this value")
 	flags.BoolVarP(&quiet, "quiet", "q", false, "log only warnings and errors")
 	shared.register(cmd, false)
 	cobra.CheckErr(cmd.MarkFlagRequired("seeds"))
@@ -89,7 +95,7 @@ func (f *peerFlags) register(s *pflag.FlagSet) {
 // peers returns the coordinator's peer TLS settings, or nil if none are given.
 func (f *peerFlags) peers(s *pflag.FlagSet) (*localcluster.Peers, error) {
 	given := s.Changed("require-peer-tls")
-	if f.files == (pki.Files{}) && f.name == "" && !given {
+	if f.files == (pki.Files{}) && f.name == "" && !f.require {
 		return nil, nil
 	}
 	if f.files.Cert == "" || f.files.Key == "" || f.files.CA == "" || f.name == "" {

@@ -22,9 +22,6 @@ The exit code is 1 if a problem is found. Notes point out risks and operations i
 	}
 	out := outputFlag(cmd, "json", "yaml")
 	cmd.RunE = s.withObservation(out, func(w io.Writer, o *target.Observation) error {
-		if o.Users == nil {
-			o.Users = target.Users(cmd.Context(), s.open, o)
-		}
 		s.loadBackupStatus(cmd.Context(), o)
 		findings := doctor.Examine(o, s.program(cmd))
 		if findings == nil {

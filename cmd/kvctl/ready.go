@@ -7,13 +7,13 @@ import (
 	"io"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/passwordfile"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -41,7 +41,7 @@ func passwordFile(dir string) string {
 	if err != nil || !stored.IsSet() {
 		return ""
 	}
-	return filepath.Join(dir, "secure", "password")
+	return passwordfile.In(dir)
 }
 
 type readyNode struct {

@@ -67,6 +67,7 @@ func nodeStatus(id cluster.NodeID, replica uint64, members ...cluster.NodeID) *c
 	}
 	return &cluster.NodeStatus{
 		Node: id, Name: "n-" + string(id), ClusterID: "c", Revision: 1, Version: "v1", UsersRevision: 1, Replicas: []cluster.ReplicaStatus{r},
+		HasLocalPeerPort: true,
 	}
 }
 

@@ -18,9 +18,11 @@ import (
 	"github.com/ringkv/ringkv/internal/certificate"
 	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/tcp"
 )
 
 // flags holds a node's startup configuration. Settings that can change at run time come from the cluster map.
@@ -48,6 +50,8 @@ type flags struct {
 	awaitRestore        bool
 	drill               bool
 	requireLogin        bool
+	protected           access.ProtectedMode
+	initialPasswordFile string
 	extraPasswordFile   string
 	metricsLogin        bool
 	metricsPort         int
@@ -74,6 +78,10 @@ type flags struct {
 	singleSet func() bool // whether --single-node was set explicitly
 
 	checkFormat int
+
+	// These are set by validate.
+	isBoundForOthers bool   // --bind was given, and other machines can reach that address
+	initialPassword  string // empty if the user has chosen none
 }
 
 const (
@@ -96,7 +104,10 @@ func (f *flags) register(s *pflag.FlagSet) {
 	s.StringVar(&f.zone, "zone", "", "failure zone of this node; replicas are spread across zones")
 	s.StringVar(&f.bind, "bind", "", "address to listen on (default: all addresses, or 127.0.0.1 for a standalone node without --dir)")
 	s.StringVar(&f.plainBind, "plain-bind", "",
-		"listen address of the plaintext client ports; set it to localhost to make remote clients use TLS (default: same as --bind)")
+		"listen address of the plaintext client ports (default: same as --bind, or 127.0.0.1 with --tls-cert-file)")
+	s.StringVar(&f.initialPasswordFile, "initial-password-file", "", "file with the password for a single server that has never had one "+
+		"(default: "+initialPasswordVariable+", or a random password if the server is new and --bind is not a loopback address)")
+	s.Var(&f.protected, "protected-mode", "refuse clients on other machines while the cluster has no password")
 	s.StringVar(&f.advertiseHost, "advertise-host", "",
 		"host name or IP address that other nodes and clients use to reach this node (default: same as --bind)")
 	s.IntVar(&f.respPort, "resp-port", 6379, "port for Redis clients; every node serves every key")
@@ -258,6 +269,13 @@ func (f *flags) validate() error {
 	if err := f.peers.validate(); err != nil {
 		return err
 	}
+	if err := f.checkAdvertisedHost(); err != nil {
+		return err
+	}
+	var err error
+	if f.initialPassword, err = f.givenPassword(); err != nil {
+		return err
+	}
 	if _, err := newCollector(f.otlpEndpoint, nil); err != nil {
 		return err
 	}
@@ -279,12 +297,17 @@ func (f *flags) applyDefaults() {
 	if !f.singleSet() {
 		f.single = standalone
 	}
+	f.isBoundForOthers = f.bind != "" && !tcp.IsLoopback(f.bind)
 	if standalone && f.single {
 		f.bind = cmp.Or(f.bind, "127.0.0.1")
 	}
 	f.dir = cmp.Or(f.dir, defaultDir)
 	f.bind = cmp.Or(f.bind, "0.0.0.0")
+	if f.tls.Cert != "" {
+		f.plainBind = cmp.Or(f.plainBind, loopbackOr(f.bind))
+	}
 	f.plainBind = cmp.Or(f.plainBind, f.bind)
+	f.protected.TrustsTLS = f.tls.ClientCA != ""
 	f.advertiseHost = cmp.Or(f.advertiseHost, f.bind)
 	if founder := newSingleNodeCluster(f.dir).founder(); founder != nil {
 		f.name = cmp.Or(f.name, founder.Name) // a container's host name changes on every start

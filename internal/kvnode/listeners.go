@@ -64,6 +64,9 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 		if x.to == &l.resp || x.to == &l.cluster || x.to == &l.http || x.to == &l.outside && !secure || x.to == &l.sentinel && !l.sentinelTLS {
 			bind = f.plainBind
 		}
+		if x.to == &l.peer {
+			bind = f.peerBind()
+		}
 		listener, err := net.Listen("tcp", net.JoinHostPort(bind, strconv.Itoa(x.port)))
 		if errors.Is(err, syscall.EADDRINUSE) && x.to == &l.https && !f.httpsPortSet() {
 			// Releases before 0.2.0 did not use this port, so a conflict must not stop an upgraded node from starting.

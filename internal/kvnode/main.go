@@ -34,6 +34,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 	"github.com/ringkv/ringkv/internal/kvnode/hugepages"
+	"github.com/ringkv/ringkv/internal/tcp"
 	"github.com/ringkv/ringkv/internal/version"
 )
 
@@ -66,13 +67,15 @@ func rootCommand() *cobra.Command {
 		Long: `Run a Redis-compatible key-value store, standalone or as a node of a ringkv cluster.
 
 Without flags, kvnode runs standalone, stores its data in ./` + defaultDir + ` and listens on
-127.0.0.1. You can add more nodes later.
+127.0.0.1. You can add more nodes later. Clients on other machines need a password, and nodes on
+other machines need certificates.
 
 Every flag can also be set with an environment variable RINGKV_<NAME>, with underscores
 instead of dashes: RINGKV_RESP_PORT=7777.`,
 		Example: `  kvnode                                       then: redis-cli set apple 1
-  kvnode --single-node --dir /var/lib/kvnode   standalone, with another data directory, listening on all addresses
-  kvnode --name n2 --advertise-host 10.0.0.2   a node for an existing cluster: see kvctl addnode`,
+  kvnode --bind 0.0.0.0                        for other machines too, with a generated password
+  kvnode --single-node --dir /var/lib/kvnode   with another data directory, and for other machines once it has a password
+  kvnode --name n2 --dir n2                    a node for an existing cluster: see kvctl addnode and kvctl pki init`,
 		Version: version.OfProgram(),
 		Args: func(cmd *cobra.Command, args []string) error {
 			if err := cobra.NoArgs(cmd, args); err != nil {
@@ -170,7 +173,8 @@ func run(ctx context.Context, f *flags) error {
 			os.Exit(1)
 		},
 		Log:            wal.Options{SegmentBytes: f.logSegmentBytes},
-		RequirePeerTLS: f.peers.require, RequireLogin: f.requireLogin, ExtraPassword: passwordReader(f.extraPasswordFile),
+		RequirePeerTLS: f.peers.require && secure != nil, HasLocalPeerPort: tcp.IsLoopback(f.peerBind()),
+		RequireLogin: f.requireLogin, ProtectedMode: f.protected, ExtraPassword: passwordReader(f.extraPasswordFile),
 		OpenBackups: locationOpener(f.backupCredentials), OpenRestore: locationOpener(f.restoreCredentials),
 		OpenFollow: locationOpener(cmp.Or(f.followCredentials, f.backupCredentials)), FollowLogin: f.followLogin,
 		Locate: origin.Locate, Drill: f.drill,
@@ -184,7 +188,11 @@ func run(ctx context.Context, f *flags) error {
 	if err != nil {
 		return err
 	}
-	if err = f.initCluster(ctx, n, logger); err == nil {
+	err = f.initCluster(ctx, n, logger)
+	if err == nil {
+		err = f.setInitialPassword(ctx, n, logger)
+	}
+	if err == nil {
 		err = listeners.resume()
 	}
 	if ctx.Err() != nil {
@@ -197,7 +205,7 @@ func run(ctx context.Context, f *flags) error {
 	logger.Info("node started", "node", n.ID(), "name", f.name, "version", version.OfProgram(), "dir", f.dir,
 		"resp", listeners.resp.Addr(), "cluster", listeners.cluster.Addr(), "http", listeners.http.Addr(),
 		"peer", listeners.peer.Addr(), "memoryLimit", limit)
-	f.warnIfOpen(n, listeners, logger)
+	f.logExposure(n, listeners, logger)
 	if f.logFormat == "text" {
 		f.printBanner(os.Stdout, n, listeners)
 	}
@@ -219,7 +227,8 @@ func run(ctx context.Context, f *flags) error {
 	traced, endTraces := f.traced(api.Handler, logger)
 	measured := calls.Measure(traced)
 	console := f.newConsole(n, &options, redis, calls, backups, listeners.resp.Addr().(*net.TCPAddr).Port, audit, measured, mux)
-	api.Handler = httpapi.GuardBrowsers(httpapi.WithWritable(console.Handler(measured), n.Writable), f.advertiseHost)
+	protected := httpapi.GuardProtectedMode(console.Handler(measured), f.protected, n)
+	api.Handler = httpapi.GuardBrowsers(httpapi.WithWritable(protected, n.Writable), f.advertiseHost)
 	go console.Run(ctx)
 	peer := f.server(peers)
 	health.serve(f.monitoringHandler(n, audit, metricsHandler(n, redis, calls, backups, listeners.certificate, secure)))

@@ -61,8 +61,11 @@ func certificateMetrics(use string, current func() expiring) []prometheus.Collec
 
 // monitoringHandler serves health checks without authentication, and metrics and profiles as the flags configure.
 func (f *flags) monitoringHandler(n *node.Node, audit *access.Audit, metrics http.Handler) http.Handler {
+	restrict := func(h http.Handler, permission string) http.Handler {
+		return httpapi.GuardProtectedMode(httpapi.RequirePermission(h, n, audit, permission), f.protected, n)
+	}
 	if f.metricsLogin {
-		metrics = httpapi.RequirePermission(metrics, n, audit, "INFO")
+		metrics = restrict(metrics, "INFO")
 	}
 	health := httpapi.NewHealthHandler(n, metrics)
 	if !f.pprof {
@@ -70,6 +73,6 @@ func (f *flags) monitoringHandler(n *node.Node, audit *access.Audit, metrics htt
 	}
 	mux := http.NewServeMux()
 	mux.Handle("/", health)
-	mux.Handle("/debug/pprof/", httpapi.RequirePermission(profileHandler(), n, audit, "DEBUG"))
+	mux.Handle("/debug/pprof/", restrict(profileHandler(), "DEBUG"))
 	return mux
 }

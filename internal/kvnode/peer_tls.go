@@ -21,9 +21,10 @@ import (
 
 // peerFlags configures TLS between nodes.
 type peerFlags struct {
-	files   pki.Files
-	name    string // cluster name in the certificates
-	require bool
+	files      pki.Files
+	name       string // cluster name in the certificates
+	require    bool
+	requireSet func() bool // whether --require-peer-tls was set
 }
 
 func (f *peerFlags) register(s *pflag.FlagSet) {
@@ -33,12 +34,14 @@ func (f *peerFlags) register(s *pflag.FlagSet) {
 	s.StringVar(&f.files.CA, "peer-ca-file", "",
 		"PEM file with the CA certificates that sign the certificates of nodes, the coordinator and tools")
 	s.StringVar(&f.name, "peer-name", "", "cluster name in the certificates, such as demo.shop")
-	s.BoolVar(&f.require, "require-peer-tls", false,
-		"require a certificate from all nodes and coordinators (default: required once the coordinator has confirmed that all have one)")
+	s.BoolVar(&f.require, "require-peer-tls", true, "require a certificate from all nodes and coordinators; a node that has none listens for "+
+		"them on 127.0.0.1 only; =false lets anyone use the peer port, until the coordinator has confirmed that all nodes have certificates")
+	f.requireSet = func() bool { return s.Changed("require-peer-tls") }
 }
 
 func (f *peerFlags) validate() error {
-	if *f == (peerFlags{}) {
+	demanded := f.require && f.requireSet()
+	if f.files == (pki.Files{}) && f.name == "" && !demanded {
 		return nil
 	}
 	if f.files.Cert == "" || f.files.Key == "" || f.files.CA == "" {
@@ -109,17 +112,4 @@ func (p *peerTLS) serve(n *node.Node, l net.Listener, h http.Handler, logger *sl
 	p.node.Store(n)
 	port := admin.PeerPort{Name: p.name, RequireTLS: n.RequiresPeerTLS, Logger: logger}
 	return transport.Listen(l, pki.ServerConfig(p.source), logger), port.Guard(h), nil
-}
-
-// warnIfOpen logs a warning if the node is reachable from the network without authentication.
-func (f *flags) warnIfOpen(n *node.Node, l *listeners, logger *slog.Logger) {
-	ip := l.resp.Addr().(*net.TCPAddr).IP
-	if ip.IsLoopback() || f.peers.files.Cert != "" || f.requireLogin || n.Users().Mode() != cluster.AccessOpen {
-		return
-	}
-	port := func(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
-	logger.Warn("no passwords or certificates are configured: anyone who can reach this machine can read and modify all data, "+
-		"and delete it permanently through the peer port; "+
-		"restrict access with --bind 127.0.0.1, set a password with CONFIG SET requirepass, and create certificates with kvctl pki init",
-		"data", []int{port(l.resp), port(l.cluster), port(l.http)}, "peer", port(l.peer))
 }

@@ -20,8 +20,10 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
+	"github.com/ringkv/ringkv/internal/passwordfile"
 	"github.com/ringkv/ringkv/internal/tasks"
 )
 
@@ -149,6 +151,9 @@ func (f *flags) initCluster(ctx context.Context, n *node.Node, logger *slog.Logg
 	if f.awaitRestore {
 		n.AwaitRestore()
 	}
+	if err := f.checkMembers(n.Map(), n.ID()); err != nil {
+		return err
+	}
 	own := newSingleNodeCluster(f.dir)
 	switch _, joined := n.Placement(); {
 	case joined:
@@ -157,6 +162,9 @@ func (f *flags) initCluster(ctx context.Context, n *node.Node, logger *slog.Logg
 		}
 		go own.maintain(ctx, n, f.name, logger)
 	case f.single:
+		if err := f.generatePassword(); err != nil {
+			return err
+		}
 		return own.bootstrap(ctx, n, f.name, f.databases)
 	case f.databases != ring.Spread:
 		return errors.New("--databases applies only to a single-node cluster: add --single-node, or pass it to kvctl coordinate")
@@ -174,16 +182,29 @@ func (f *flags) printBanner(w io.Writer, n *node.Node, l *listeners) {
 	}
 	port := func(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
 	fmt.Fprintf(w, "Data:      %s\n", absolute(f.dir))
-	fmt.Fprintf(w, "Try it:    redis-cli -p %d set apple 1\n", port(l.resp))
+	fmt.Fprintf(w, "Try it:    %sredis-cli -p %d set apple 1\n", f.loginHint(n), port(l.resp))
 	fmt.Fprintf(w, "Add nodes: kvctl coordinate --dir %[1]s --seeds %s=%s, then kvctl --dir %[1]s addnode\n",
-		absolute(own.dir), f.name, net.JoinHostPort(f.localHost(), strconv.Itoa(port(l.peer))))
+		absolute(own.dir), f.name, net.JoinHostPort(f.localPeerHost(), strconv.Itoa(port(l.peer))))
 	fmt.Fprintf(w, "Console:   http://localhost:%d\n", port(l.http))
 }
 
-// localHost returns the host at which this machine reaches the node.
-func (f *flags) localHost() string {
-	if ip, err := netip.ParseAddr(f.bind); err == nil && !ip.IsUnspecified() {
-		return f.bind
+// loginHint returns what precedes redis-cli in a command that logs in, or "" if no login is needed.
+func (f *flags) loginHint(n *node.Node) string {
+	if n.Users().Anonymous() != nil {
+		return ""
+	}
+	file := absolute(f.generatedPasswordFile())
+	password, _ := passwordfile.Read(file) // usually, there is none
+	if _, ok := n.Users().Login(access.DefaultName, password); ok {
+		return "REDISCLI_AUTH=$(cat " + file + ") "
+	}
+	return "REDISCLI_AUTH=PASSWORD "
+}
+
+// localPeerHost returns the host at which this machine reaches the peer port.
+func (f *flags) localPeerHost() string {
+	if ip, err := netip.ParseAddr(f.peerBind()); err == nil && !ip.IsUnspecified() {
+		return f.peerBind()
 	}
 	return "127.0.0.1"
 }

@@ -66,8 +66,8 @@ func TestOnlyStandaloneNodeBootstrapsCluster(t *testing.T) {
 		{"--bind=0.0.0.0", true, "0.0.0.0"}, // the container image
 		{"--dir=x", false, "0.0.0.0"},
 		{"--dir=x --name=n1 --bind=127.0.0.1", false, "127.0.0.1"},
-		{"--name=demo-0 --dir=/data --bind= --advertise-host=demo-0.demo", false, "0.0.0.0"},
-		{"--name=n2 --advertise-host=10.0.0.2", false, "0.0.0.0"},
+		{"--name=demo-0 --dir=/data --bind= --advertise-host=demo-0.demo --require-peer-tls=false", false, "0.0.0.0"},
+		{"--name=n2 --advertise-host=10.0.0.2 --require-peer-tls=false", false, "0.0.0.0"},
 		{"--dir=x --single-node", true, "0.0.0.0"},
 		{"--single-node=false", false, "0.0.0.0"},
 	} {
@@ -88,6 +88,7 @@ func TestPlainBindRestrictsPlaintextPorts(t *testing.T) {
 	f.register(s)
 	require.NoError(t, s.Parse([]string{
 		"--dir=x", "--plain-bind=localhost", "--resp-port=0", "--cluster-port=0", "--http-port=0", "--peer-port=0", "--metrics-port=0",
+		"--require-peer-tls=false",
 	}))
 	require.NoError(t, f.validate())
 	l, err := f.listen(slog.New(slog.DiscardHandler))

@@ -1,4 +1,4 @@
-// Package tcp provides a listener whose port is free as soon as it is closed.
+// Package tcp tells which addresses are on this machine, and provides a listener whose port is free as soon as it is closed.
 //
 // Closing a net.Listener does not guarantee that. A child process holds a copy of every socket from fork until exec, so
 // while another goroutine starts a program, the closed socket keeps listening and the port cannot be bound again.

@@ -143,6 +143,7 @@ func (c *chaos) start(ctx context.Context) error {
 		args: []string{
 			filepath.Join(c.binaries, "kvctl"), "coordinate", "--dir", dir, "--seeds", strings.Join(seeds, ","),
 			"--replication-factor", fmt.Sprint(replicas), "--partitions", fmt.Sprint(partitions), "--compaction-operations", fmt.Sprint(compaction),
+			"--protected-mode", "no",
 		},
 	}
 	if c.soak != nil {

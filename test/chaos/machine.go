@@ -103,6 +103,7 @@ func (c *chaos) newMachine(number int) (*machine, error) {
 		filepath.Join(c.binaries, "kvnode"), "--name", m.name, "--dir", filepath.Join(m.volume, "data"), "--bind", bind,
 		"--resp-port", port(m.addrs.RESP), "--cluster-port", port(m.addrs.Cluster), "--http-port", port(m.addrs.HTTP),
 		"--peer-port", port(m.addrs.Peer), "--metrics-port", port(m.addrs.Metrics), "--drain-timeout", "5s",
+		"--protected-mode", "no", "--require-peer-tls=false", // the network is private to the run
 	}
 	if c.soak != nil {
 		m.args = append(m.args, c.soak.nodeFlags()...)

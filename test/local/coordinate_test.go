@@ -174,13 +174,14 @@ func TestComposeFileIsValid(t *testing.T) {
 		Volumes map[string]any
 	}
 	require.NoError(t, yaml.Unmarshal(content, &file))
+	delete(file.Services, "pki") // it runs once
 	require.Len(t, file.Services, 4)
 	published := map[string]bool{}
 	for name, service := range file.Services {
 		require.Equal(t, "unless-stopped", service.Restart, name)
 		require.Equal(t, ".", service.Build, name)
 		require.Equal(t, []string{"ALL"}, service.CapDrop, name)
-		require.Equal(t, []string{name + ":/data"}, service.Volumes, "each node has its own named volume")
+		require.Equal(t, []string{name + ":/data", "pki:/pki:ro"}, service.Volumes, "each node has its own named volume")
 		require.Contains(t, file.Volumes, name)
 		require.Contains(t, service.Command, "--dir=/data")
 		for _, port := range service.Ports {

@@ -61,7 +61,7 @@ func TestEnableAndDisablePeerTLSOnline(t *testing.T) {
 			}, waitTimeout, 20*time.Millisecond)
 		}
 	}
-	restartNodes(with(pki.RoleNode)...)
+	restartNodes(append(with(pki.RoleNode), "--require-peer-tls=false")...)
 	restartCoordinator(with(pki.RoleOperator)...)
 	awaitPlain(http.StatusBadRequest)
 	c.mustKvctl("doctor")

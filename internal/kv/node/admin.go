@@ -35,7 +35,8 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 		s.Epoch, s.Revision, s.LayoutChange, s.LayoutAttempt = v.Map.Epoch, v.Map.Revision, v.Layout, n.layoutChanger.Attempt()
 	}
 	n.addRestoreStatus(s)
-	s.Lockout = n.Users().Lockout()
+	s.Lockout, s.AccessMode = n.Users().Lockout(), n.Users().Mode()
+	s.ProtectedMode, s.HasLocalPeerPort = !n.opts.ProtectedMode.Off, n.opts.HasLocalPeerPort
 	s.Standby, s.FormatLimit, s.Unreachable = n.role.Status(), n.role.FormatLimit(), n.peers.unreachable()
 	if n.opts.PeerTLS != nil {
 		s.PeerTLS = n.opts.PeerTLS()

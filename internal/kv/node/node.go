@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
@@ -85,6 +86,8 @@ type Options struct {
 	// RequireLogin rejects all clients until the node has a user list. Otherwise a cluster without users accepts every
 	// client.
 	RequireLogin bool
+	// ProtectedMode is for the servers of the client ports. The node only reports it.
+	ProtectedMode access.ProtectedMode
 	// ExtraPassword may be nil; see access.Users.WithExtraPassword.
 	ExtraPassword func() string
 	Timing        replica.Timing
@@ -97,6 +100,8 @@ type Options struct {
 	DialTLS func() *tls.Config
 	// RequirePeerTLS rejects peers without a certificate, regardless of the cluster settings.
 	RequirePeerTLS bool
+	// HasLocalPeerPort is set if the peer port listens on loopback only.
+	HasLocalPeerPort bool
 	// PeerTLS returns the TLS status of the peer port. It may be nil.
 	PeerTLS func() cluster.PeerTLSStatus
 	// OpenBackups opens the location that backups are written to, and OpenRestore the one that the cluster is restored

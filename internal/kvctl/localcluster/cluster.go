@@ -68,7 +68,10 @@ type pass struct {
 	lacksPassword bool
 }
 
-const lockFile = "lock"
+const (
+	lockFile   = "lock"
+	recordFile = "coordinator.json"
+)
 
 // Open locks the cluster directory and creates a new cluster in it if there is none. It starts no processes. The caller
 // must call Close.
@@ -163,10 +166,12 @@ func (c *Cluster) open() error {
 			}
 		}
 	}
-	if !w.External {
-		if err := c.secure(); err != nil {
-			return fmt.Errorf("secure the cluster: %w", err)
-		}
+	secure := c.secure
+	if w.External {
+		secure = c.secureSeeds
+	}
+	if err := secure(); err != nil {
+		return fmt.Errorf("secure the cluster: %w", err)
 	}
 	if err := c.openPeers(); err != nil {
 		return err

@@ -21,7 +21,7 @@ func (c *Cluster) newCoordinator() (planner, io.Closer, error) {
 		return nil, nil, fmt.Errorf("open the coordinator's log: %w", err)
 	}
 	return coordinator.New(coordinator.Config{
-		Store:  &recordStore{coordinator.NewFileStore(filepath.Join(c.options.Dir, "coordinator.json")), c.persistState, &c.requiresTLS},
+		Store:  &recordStore{coordinator.NewFileStore(filepath.Join(c.options.Dir, recordFile)), c.persistState, &c.requiresTLS},
 		Dial:   func(s coordinator.MemberSlot) cluster.Admin { return c.client(s.PeerAddress) },
 		Logger: slog.New(slog.NewTextHandler(log, nil)),
 	}), log, nil

@@ -29,6 +29,8 @@ type Options struct {
 	// Secure generates a password and certificates and stores them in the cluster directory. Once secured, a cluster
 	// stays secured.
 	Secure bool
+	// AdmitsAnyone is set if the Seeds run without protected mode, and must not be given a password.
+	AdmitsAnyone bool
 	// Peers is the coordinator's certificate for connecting to Seeds. If nil, connections do not use TLS.
 	Peers *Peers
 

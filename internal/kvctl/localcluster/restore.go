@@ -105,7 +105,7 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 	if desired.Restore == nil {
 		return nil
 	}
-	record, err := coordinator.NewFileStore(filepath.Join(c.options.Dir, "coordinator.json")).Load(ctx)
+	record, err := coordinator.NewFileStore(filepath.Join(c.options.Dir, recordFile)).Load(ctx)
 	if err != nil || record.Map != nil {
 		return err // after bootstrap the map records the backup
 	}

@@ -16,14 +16,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
+	"github.com/ringkv/ringkv/internal/passwordfile"
 	"github.com/ringkv/ringkv/internal/pki"
+	"github.com/ringkv/ringkv/internal/tcp"
 )
 
 // secureDir holds a secured cluster's certificates, as created by pki.Init, and the password of the default user. Only
 // the owner can read it; the owner's tools take their credentials from it.
 const (
-	secureDir    = "secure"
-	passwordFile = "password"
+	secureDir = "secure"
 	// A standby has the users of its primary. Until it is promoted, its nodes accept its own password from extraPasswordFile.
 	extraPasswordFile = "extra-password"
 	// pendingFile exists from before the password is generated until the nodes have it. It distinguishes an interrupted start from a
@@ -49,40 +50,78 @@ func (c *Cluster) secure() error {
 	if err != nil {
 		return err
 	}
-	password, err := os.ReadFile(filepath.Join(dir, passwordFile))
-	closed := err == nil
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := c.loadPassword(); err != nil {
 		return err
 	}
-	if !closed && !c.options.Secure {
+	if c.password == "" && !c.options.Secure {
 		return nil
 	}
 	name, err := pki.Init(dir, "", pki.AuthorityLifetime, time.Now())
 	if err != nil {
 		return err
 	}
-	if !closed {
-		if password, err = c.createPassword(dir); err != nil {
-			return err
-		}
-	}
-	c.password = strings.TrimSpace(string(password))
 	c.options.Peers = &Peers{Files: pki.FilesIn(dir, pki.RoleOperator), Name: name, Strict: true}
-	return nil
+	if c.password != "" {
+		return nil
+	}
+	return c.createPassword()
 }
 
-// createPassword writes passwordFile last, so that a start that finds it also finds what remains to be done.
-func (c *Cluster) createPassword(dir string) (password []byte, err error) {
-	password = []byte(rand.Text() + "\n")
-	if c.desired.Follow != nil && c.desired.Follow.IsSet() {
-		err = replaceFile(filepath.Join(dir, extraPasswordFile), password, 0o600)
+// secureSeeds loads the existing password of external nodes. It creates one for a new, empty cluster with nodes on other machines, where
+// protected mode would otherwise refuse every client. A standby and a restored cluster get the users of their source instead.
+func (c *Cluster) secureSeeds() error {
+	if c.isStandby() || c.options.AdmitsAnyone {
+		return c.discardPendingPassword()
+	}
+	if err := c.loadPassword(); err != nil {
+		return err
+	}
+	isNew := !c.persisted && !exists(filepath.Join(c.options.Dir, recordFile))
+	isRemote := func(n NewNode) bool { return !tcp.IsThisMachine(n.Address) }
+	if c.password != "" || !isNew || c.options.Restore != nil || !slices.ContainsFunc(c.options.Seeds, isRemote) {
+		return nil
+	}
+	return c.createPassword()
+}
+
+// discardPendingPassword removes the password of a first start that failed. A later start would otherwise set it.
+func (c *Cluster) discardPendingPassword() error {
+	if c.persisted || !exists(c.pendingMarker()) {
+		return nil
+	}
+	if err := os.RemoveAll(passwordfile.In(c.options.Dir)); err != nil {
+		return err
+	}
+	return os.Remove(c.pendingMarker())
+}
+
+func (c *Cluster) isStandby() bool { return c.desired.Follow != nil && c.desired.Follow.IsSet() }
+
+// loadPassword reads the password in the cluster directory, if there is one.
+func (c *Cluster) loadPassword() (err error) {
+	c.password, err = passwordfile.Read(passwordfile.In(c.options.Dir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
+}
+
+// createPassword writes the password file last, so that a start that finds it also finds what remains to be done.
+func (c *Cluster) createPassword() error {
+	c.password = rand.Text()
+	err := os.MkdirAll(filepath.Join(c.options.Dir, secureDir), 0o700)
+	if err != nil {
+		return err
+	}
+	if c.isStandby() {
+		err = passwordfile.Write(c.extraPassword(), c.password)
 	} else {
 		err = replaceFile(c.pendingMarker(), nil, 0o600)
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return password, replaceFile(filepath.Join(dir, passwordFile), password, 0o600)
+	return passwordfile.Write(passwordfile.In(c.options.Dir), c.password)
 }
 
 func (c *Cluster) pendingMarker() string { return filepath.Join(c.options.Dir, secureDir, pendingFile) }
@@ -105,7 +144,7 @@ func (c *Cluster) nodeSecurity() []string {
 
 // extraPassword returns the path of a secured cluster's extraPasswordFile.
 func (c *Cluster) extraPassword() string {
-	return filepath.Join(filepath.Dir(c.options.Peers.Files.Cert), extraPasswordFile)
+	return filepath.Join(c.options.Dir, secureDir, extraPasswordFile)
 }
 
 // setPassword sets the default user's password as soon as the cluster is available. It preserves later changes by
@@ -129,7 +168,7 @@ func (c *Cluster) setPassword(ctx context.Context, r *coordinator.Result) bool {
 	users, err := node.UsersStatus(ctx)
 	if err == nil && c.needsPassword(users) {
 		_, err = node.ChangeUsers(ctx, cluster.ChangeUsers{
-			ClusterID: r.ClusterID, By: "kvctl local", Mode: cluster.AccessRequired,
+			ClusterID: r.ClusterID, By: "kvctl", Mode: cluster.AccessRequired,
 			Set: []cluster.SetUser{{Name: "default", Rules: []string{"on", "resetpass", ">" + c.password}, KeepInherited: true}},
 		})
 	}
@@ -151,7 +190,7 @@ func (c *Cluster) addPasswordOnceWritable(ctx context.Context, node *admin.Clien
 		return err
 	}
 	_, err = node.ChangeUsers(ctx, cluster.ChangeUsers{
-		ClusterID: clusterID, By: "kvctl local", Mode: cluster.AccessRequired,
+		ClusterID: clusterID, By: "kvctl", Mode: cluster.AccessRequired,
 		Set: []cluster.SetUser{{Name: "default", Rules: []string{"on", ">" + c.password}}},
 	})
 	if err != nil {

@@ -1,8 +1,6 @@
 package doctor
 
 import (
-	"net"
-	"net/netip"
 	"slices"
 	"time"
 
@@ -10,12 +8,12 @@ import (
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
-// checkAccess reports outdated user lists, lockouts, disabled authentication and missing client TLS.
+// checkAccess reports outdated user lists, lockouts and ports that are not protected.
 func (ch *checker) checkAccess() {
-	newest, anyResponded := uint64(0), false
+	newest := uint64(0)
 	for i := range ch.o.Nodes {
 		if s := ch.o.Nodes[i].Status; s != nil {
-			newest, anyResponded = max(newest, s.UsersRevision), true
+			newest = max(newest, s.UsersRevision)
 		}
 	}
 	for i := range ch.o.Nodes {
@@ -29,18 +27,8 @@ func (ch *checker) checkAccess() {
 	if ch.o.PasswordsDiffer != "" {
 		ch.note("see ringkv's docs/operate/authentication.md#passwords-after-a-promotion-or-restore", "%s", ch.o.PasswordsDiffer)
 	}
-	if !anyResponded || !ch.isRemotelyReachable() {
-		return
-	}
-	switch {
-	case newest == 0 || ch.o.Users != nil && ch.o.Users.Mode == cluster.AccessOpen:
-		ch.note("set a password: "+
-			"see ringkv's docs/operate/authentication.md#enable-authentication-on-a-running-cluster",
-			"authentication is disabled: anyone who can reach a node can read and modify all data")
-	case !slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Status != nil && n.Status.ClusterTLSAddress != "" }):
-		ch.note("enable TLS: see ringkv's docs/operate/tls.md#tls-for-clients",
-			"TLS is not enabled for clients: passwords and data cross the network in plaintext")
-	}
+	ch.checkClientPorts()
+	ch.checkPeerPorts()
 }
 
 // checkLockout reports a lockout by the user list with the given revision. Having no administrator can be intentional.
@@ -67,15 +55,6 @@ func (ch *checker) checkLockout(revision uint64) {
 	case cluster.NoAdministrator:
 		ch.note(advice("NEW_NAME"), "no client can manage users: none of the users that can log in may run ACL SETUSER")
 	}
-}
-
-// isRemotelyReachable reports whether any node serves clients on a non-loopback address.
-func (ch *checker) isRemotelyReachable() bool {
-	return slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool {
-		host, _, err := net.SplitHostPort(n.Addresses[target.RESP])
-		ip, ipErr := netip.ParseAddr(host)
-		return err == nil && host != "localhost" && (ipErr != nil || !ip.IsLoopback())
-	})
 }
 
 // certRenewalWindow is how long before its expiry a certificate should have been renewed, if the node does not say.

@@ -23,7 +23,7 @@ func (ch *checker) checkBackups() {
 	case s == nil, s.Problem != nil && s.Problem.Reason.IsHold(): // see checkOrigin
 		return
 	case s.Settings.Location.URL == "":
-		if ch.isRemotelyReachable() { // not just a local trial cluster
+		if len(ch.remotelyReachable()) > 0 { // not just a local trial cluster
 			ch.note("see ringkv's docs/operate/backup.md#enable-backups",
 				"backups are not configured: replication does not protect against a mistaken command or a deleted namespace")
 		}

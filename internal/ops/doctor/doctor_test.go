@@ -32,6 +32,14 @@ func TestWrongClockOfASingleNodeIsAProblem(t *testing.T) {
 	require.Contains(t, findings[0].What, "but this machine has")
 }
 
+func onAllNodes(change func(*cluster.NodeStatus)) func(*target.Observation) {
+	return func(o *target.Observation) {
+		for _, n := range o.Nodes {
+			change(n.Status)
+		}
+	}
+}
+
 func TestExamineFindings(t *testing.T) {
 	for name, test := range map[string]struct {
 		inject  func(o *target.Observation)
@@ -217,15 +225,33 @@ func TestExamineFindings(t *testing.T) {
 			},
 			want: []string{"node n1 is down", "node n2 is down", "node n3 is down", "Starting: the cluster is made when all of its nodes answer"},
 		},
-		"authentication is off": {
+		"authentication is off on nodes of 0.5.0": {
 			healthy: true,
-			inject: func(o *target.Observation) {
-				for i := range o.Nodes {
-					o.Nodes[i].Status.UsersRevision = 0
-				}
-				o.Users = nil
-			},
-			want: []string{"authentication is disabled"},
+			inject:  onAllNodes(func(s *cluster.NodeStatus) { s.UsersRevision, s.AccessMode = 0, "" }),
+			want:    []string{"authentication is disabled"},
+		},
+		"logins are optional": {
+			healthy: true,
+			inject:  onAllNodes(func(s *cluster.NodeStatus) { s.AccessMode = cluster.AccessOptional }),
+			want:    []string{"authentication is disabled"},
+		},
+		"protected mode refuses other machines": {
+			healthy: true,
+			inject:  onAllNodes(func(s *cluster.NodeStatus) { s.AccessMode, s.ProtectedMode = cluster.AccessOpen, true }),
+			want:    []string{"protected mode refuses clients on other machines"},
+		},
+		"a peer port defeats the password": {
+			inject: func(o *target.Observation) { o.Nodes[1].Status.PeerTLS.Required = false },
+			want:   []string{"the peer port of n2 requires no certificate"},
+		},
+		"everything is open on purpose": {
+			healthy: true,
+			inject:  onAllNodes(func(s *cluster.NodeStatus) { s.AccessMode, s.PeerTLS.Required = cluster.AccessOpen, false }),
+			want:    []string{"authentication is disabled", "the peer port of n1, n2, n3 requires no certificate"},
+		},
+		"the peer port listens on loopback": {
+			healthy: true,
+			inject:  onAllNodes(func(s *cluster.NodeStatus) { s.HasLocalPeerPort, s.PeerTLS.Required = true, false }),
 		},
 		"all clients are locked out": {
 			inject: func(o *target.Observation) { o.Nodes[1].Status.Lockout = cluster.NoLogin },
@@ -238,17 +264,12 @@ func TestExamineFindings(t *testing.T) {
 		},
 		"authentication was turned off": {
 			healthy: true,
-			inject:  func(o *target.Observation) { o.Users.Mode = cluster.AccessOpen },
+			inject:  onAllNodes(func(s *cluster.NodeStatus) { s.AccessMode = cluster.AccessOpen }),
 			want:    []string{"authentication is disabled"},
 		},
 		"reachable on loopback only": {
 			healthy: true,
-			inject: func(o *target.Observation) {
-				for i := range o.Nodes {
-					o.Nodes[i].Addresses[target.RESP] = "127.0.0.1:7000"
-				}
-				o.Users.Mode = cluster.AccessOpen
-			},
+			inject:  onAllNodes(func(s *cluster.NodeStatus) { s.RESPAddress, s.AccessMode = "127.0.0.1:7000", cluster.AccessOpen }),
 		},
 		"passwords are sent in plaintext": {
 			healthy: true,

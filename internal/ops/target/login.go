@@ -6,15 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
-	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
+	"github.com/ringkv/ringkv/internal/passwordfile"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
-
-// secureDir is the subdirectory in which kvctl local --secure stores the password and certificates.
-const secureDir = "secure"
 
 // NewClient implements Target.
 func (l *Local) NewClient(address string) *admin.Client { return l.poller.NewClient(address) }
@@ -27,7 +23,7 @@ type PasswordLocator interface {
 
 // PasswordCommand implements PasswordLocator.
 func (l *Local) PasswordCommand(context.Context) string {
-	file := filepath.Join(l.dir, secureDir, "password")
+	file := passwordfile.In(l.dir)
 	if _, err := os.Stat(file); err != nil {
 		return ""
 	}
@@ -45,24 +41,21 @@ type Rotator interface {
 
 // SavePassword replaces the stored password that Login returns. It does nothing if none is stored.
 func (l *Local) SavePassword(password string) error {
-	file := filepath.Join(l.dir, secureDir, "password")
+	file := passwordfile.In(l.dir)
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	if err := os.WriteFile(file+".new", []byte(password+"\n"), 0o600); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
+	return passwordfile.Write(file, password)
 }
 
 // Login implements Target.
 func (l *Local) Login(context.Context) (respclient.Login, error) {
-	b, err := os.ReadFile(filepath.Join(l.dir, secureDir, "password"))
+	password, err := passwordfile.Read(passwordfile.In(l.dir))
 	if errors.Is(err, fs.ErrNotExist) {
 		return respclient.Login{}, nil
 	}
 	if err != nil {
 		return respclient.Login{}, fmt.Errorf("the password of %s: %w", l, err)
 	}
-	return respclient.Login{Password: strings.TrimRight(string(b), "\r\n")}, nil
+	return respclient.Login{Password: password}, nil
 }

@@ -26,8 +26,6 @@ type Observation struct {
 	// Nodes are in the order in which they were added.
 	Nodes []Node
 
-	// Users is the access control status, or nil if it has not been fetched.
-	Users *cluster.UsersStatus
 	// PasswordsDiffer is the message of that condition of a KVCluster, or "".
 	PasswordsDiffer string
 	// Backups is the backup status, or nil if it has not been fetched or no node provided it.

@@ -101,23 +101,3 @@ func CallNode(ctx context.Context, t Target, node string, call func(*admin.Clien
 	defer client.Close()
 	return call(client)
 }
-
-// Users returns the access control status from the first node that provides it, or nil if none does.
-func Users(ctx context.Context, t Target, o *Observation) *cluster.UsersStatus {
-	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
-	defer cancel()
-	for i := range o.Nodes {
-		if !o.Nodes[i].Up() {
-			continue
-		}
-		var users *cluster.UsersStatus
-		err := CallNode(ctx, t, o.Nodes[i].Name, func(c *admin.Client) (err error) {
-			users, err = c.UsersStatus(ctx)
-			return err
-		})
-		if err == nil {
-			return users
-		}
-	}
-	return nil
-}

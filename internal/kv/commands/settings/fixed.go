@@ -36,9 +36,9 @@ var fixed = slices.Concat(
 	group(Fixed, "nodes do not mark their sockets. Use spec.networkPolicy, or match their traffic by port",
 		setting("socket-mark-id", integer, "0"),
 	),
-	group(Fixed, "a node without a password accepts every client that reaches it. Set spec.access or requirepass, or use kvnode --bind "+
-		"127.0.0.1",
-		setting("protected-mode", flag, "yes").shownAs("no"),
+	group(Fixed, "a node decides when it starts whether it serves other machines without a password. Use spec.access.mode or kvnode "+
+		"--protected-mode",
+		setting("protected-mode", flag, "yes"),
 	),
 	group(Fixed, "the cluster stores its users itself. Apply an ACL file with kvctl user import",
 		setting("aclfile", text, ""),

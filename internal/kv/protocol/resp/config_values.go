@@ -46,6 +46,7 @@ func (s *Server) ownSettings() map[string]string {
 		"client-query-buffer-limit":  strconv.Itoa(s.options.MaxRequestBytes),
 		"databases":                  strconv.Itoa(s.databases()),
 		"proto-max-bulk-len":         strconv.Itoa(s.options.MaxBulkBytes),
+		"protected-mode":             s.options.ProtectedMode.String(),
 		eviction.DatabasesSetting:    "",
 	}
 	if s.options.EnableDebug {

@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"crypto/tls"
 	"errors"
 	"net"
 	"sync"
@@ -167,6 +168,8 @@ func newConn(s *Server, socket net.Conn) *conn {
 	c.lastActive.Store(c.createdAt.UnixNano())
 	c.awaitingInput.Store(true)
 	c.queued.Store(notQueueing)
+	_, usesTLS := socket.(*tls.Conn)
+	c.isRemote = s.options.ProtectedMode.AppliesTo(c.remote, usesTLS)
 	c.refreshUser()
 	return c
 }

@@ -289,7 +289,7 @@ func reset(c *conn, _ [][]byte, r *command.Reply) {
 	c.attrs.name, c.attrs.noEvict, c.attrs.noTouch, c.attrs.noOrder = "", false, false, false
 	c.mu.Unlock()
 	c.login.Store(nil)
-	c.setUser(c.users.Anonymous())
+	c.setUser(c.anonymousIn(c.users))
 	r.Simple("RESET")
 }
 
@@ -369,7 +369,7 @@ func hello(c *conn, args [][]byte, r *command.Reply) {
 		}
 	}
 	if c.user == nil {
-		r.Error(errNoAuthHello)
+		r.Error(c.refusalOr(errNoAuthHello))
 		return
 	}
 	if o.name != nil {
@@ -411,7 +411,7 @@ func auth(c *conn, args [][]byte, r *command.Reply) {
 	case len(args) == 3:
 		name = string(args[1])
 	case !c.server.users().User(name).NeedsPassword():
-		r.Error(errNoPassword)
+		r.Error(c.refusalOr(errNoPassword))
 		return
 	}
 	if errMsg := c.logIn(name, string(args[len(args)-1])); errMsg != "" {

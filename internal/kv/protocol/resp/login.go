@@ -18,6 +18,7 @@ const (
 	errNoAuthHello = "NOAUTH HELLO must be called with the client already authenticated, or with credentials: HELLO 3 AUTH name password"
 	// errNoUsersYet avoids WRONGPASS, which clients treat as permanent.
 	errNoUsersYet    = "NOAUTH this node has not received the cluster's user list yet: try again shortly, or use another node"
+	errProtected     = "DENIED " + access.ProtectedModeRefusal
 	errWrongPassword = "WRONGPASS invalid username-password pair or user is disabled."
 	errNoPassword    = "ERR AUTH <password> called without any password configured for the default user. " +
 		"Are you sure your configuration is correct?"
@@ -31,6 +32,8 @@ type identity struct {
 	users        *access.Users // the user list from which the other fields were derived
 	user         *access.User  // the effective user; nil if the client must log in
 	unrestricted bool          // the user has all permissions, so checks are skipped
+	// isRemote is set if the client is never served without a login; see access.ProtectedMode. It does not change.
+	isRemote bool
 	// loginNowRequired is set if the client was served anonymously but must now log in.
 	loginNowRequired bool
 	failedLogins     int
@@ -60,7 +63,7 @@ func (c *conn) refreshUser() bool {
 		return c.user != nil || c.login.Load() == nil
 	}
 	c.users = now
-	user := now.Anonymous()
+	user := c.anonymousIn(now)
 	if login := c.login.Load(); login != nil {
 		if user = now.Current(login); user == nil {
 			c.setUser(nil)
@@ -90,6 +93,9 @@ func (c *conn) setUser(user *access.User) {
 // blocking other clients.
 func (c *conn) logIn(name, password string) (errMsg string) {
 	c.refreshUser()
+	if c.isRefused() { // the default user would accept any password
+		return errProtected
+	}
 	user, ok := c.users.Login(name, password)
 	switch {
 	case ok:
@@ -121,7 +127,27 @@ func (c *conn) currentUser() *access.User {
 	if login := c.login.Load(); login != nil {
 		return now.Current(login)
 	}
-	return now.Anonymous()
+	return c.anonymousIn(now)
+}
+
+// anonymousIn returns the user that the client acts as without a login, or nil. Any goroutine may call it.
+func (c *conn) anonymousIn(users *access.Users) *access.User {
+	if c.isRemote {
+		return nil
+	}
+	return users.Anonymous()
+}
+
+// isRefused reports whether protected mode keeps the client from logging in.
+func (c *conn) isRefused() bool { return c.isRemote && c.users.Anonymous() != nil }
+
+// refusalOr returns errMsg, unless protected mode refuses the client. Unlike in Redis, the connection stays open then: libraries ignore
+// errors in their handshake, and would report only that the connection was lost.
+func (c *conn) refusalOr(errMsg string) string {
+	if c.isRefused() {
+		return errProtected
+	}
+	return errMsg
 }
 
 // hasOldPassword reports whether the user has a newer password than the one that the client logged in with. Any
@@ -172,7 +198,7 @@ func (c *conn) deniesIn(database int, spec *command.Spec, args [][]byte) bool {
 		}
 		c.server.audit.CountUnauthenticated()
 		c.rejection.Reset()
-		c.rejection.Error(errNoAuth)
+		c.rejection.Error(c.refusalOr(errNoAuth))
 		// Client libraries log in when they connect, so closing makes one that has the password use it.
 		c.closing = c.closing || c.loginNowRequired
 		return true

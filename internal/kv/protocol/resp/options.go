@@ -17,6 +17,8 @@ type Options struct {
 	Backend Backend // required
 	// Access provides users and permissions. If nil, every client has all permissions.
 	Access access.Provider
+	// ProtectedMode determines whether clients on other machines are served without a password.
+	ProtectedMode access.ProtectedMode
 	// Audit records logins and denials. If nil, the server creates its own.
 	Audit *access.Audit
 	// Cluster is required for ServeCluster.

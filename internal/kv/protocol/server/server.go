@@ -61,6 +61,7 @@ func New(n *node.Node, o Options) *Server {
 	r := o.RESP
 	r.Backend, r.Cluster, r.PubSub, r.Access = backend{n}, n, n, n
 	r.Audit, r.Logger, r.Version = o.Audit, o.Logger, o.Node.Version
+	r.ProtectedMode = o.Node.ProtectedMode
 	r.WriteRDB, r.Budget, r.DataHeadroom = rdbWriter(s.Backups, o.Logger), n.Budget(), n.DataHeadroom
 	r.Sentinel = sentinel.New(sentinel.Config{Group: n.SentinelGroup, Map: n.Map, Discovery: n.Discovery(), Names: o.SentinelMasters})
 	r.KeyFrequency, r.Indexes = n.KeyFrequency, n.Indexes()
@@ -73,6 +74,7 @@ func New(n *node.Node, o Options) *Server {
 		s.Sentinel = resp.New(resp.Options{
 			SentinelOnly: true, Sentinel: r.Sentinel, Backend: r.Backend, Budget: r.Budget, Logger: r.Logger, Version: r.Version,
 			MaxConnections: r.MaxConnections, FirstFormat: r.FirstFormat, HasReplicas: r.HasReplicas,
+			ProtectedMode: access.ProtectedMode{Off: true}, // its clients cannot send a password
 		})
 	}
 

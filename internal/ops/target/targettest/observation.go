@@ -31,7 +31,6 @@ func NodeID(i int) cluster.NodeID {
 func Observe(nodes, partitions, replicas int) *target.Observation {
 	o := &target.Observation{
 		Name: "the test cluster", At: At, Available: true, Settled: true,
-		Users:   &cluster.UsersStatus{Revision: 1, Mode: cluster.AccessRequired},
 		Desired: target.DesiredState{Nodes: nodes, ReplicationFactor: replicas, Partitions: partitions, VirtualNodes: 128},
 	}
 	m := &cluster.Map{
@@ -45,7 +44,8 @@ func Observe(nodes, partitions, replicas int) *target.Observation {
 		status := &cluster.NodeStatus{
 			Node: id, Name: name, ClusterID: "c1", Epoch: 1, Revision: 1, Version: "v1",
 			PeerAddress: name + ":7000", RESPAddress: name + ":6379",
-			UsersRevision: 1, ClusterTLSAddress: name + ":6390",
+			UsersRevision: 1, AccessMode: cluster.AccessRequired, ClusterTLSAddress: name + ":6390",
+			PeerTLS:   cluster.PeerTLSStatus{Ready: true, Required: true},
 			DiskTotal: 100 << 30, DiskFree: 90 << 30, LogBytes: 64 << 20, MemoryUsed: 1 << 20, MemoryLimit: 1 << 30,
 		}
 		o.Nodes = append(o.Nodes, target.Node{

@@ -1,0 +1,33 @@
+package tcp
+
+import (
+	"net"
+	"net/netip"
+	"strings"
+)
+
+// IsLoopback reports whether only this machine can reach a host, which may have a port. Of the names, only localhost counts, because what
+// another name resolves to can change.
+func IsLoopback(host string) bool {
+	host = withoutPort(host)
+	ip, err := netip.ParseAddr(host)
+	if err != nil {
+		return strings.EqualFold(host, "localhost")
+	}
+	return ip.IsLoopback()
+}
+
+// IsThisMachine reports whether dialing a host, which may have a port, stays on this machine. Unlike IsLoopback, that includes 0.0.0.0
+// and ::, which a node advertises if it listens on all addresses and has no host name.
+func IsThisMachine(host string) bool {
+	ip, err := netip.ParseAddr(withoutPort(host))
+	return IsLoopback(host) || (err == nil && ip.IsUnspecified())
+}
+
+func withoutPort(address string) string {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return address
+	}
+	return host
+}
