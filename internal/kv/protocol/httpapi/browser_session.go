@@ -222,6 +222,11 @@ func (s *Sessions) Guard(next http.Handler, words ...string) http.Handler {
 			writeJSON(w, status, errorOf(err)) // without a challenge, as above
 			return
 		}
+		if client.session != nil { // a stream must not outlive its session
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, sessionLifetime-s.now().Sub(client.session.created))
+			defer cancel()
+		}
 		next.ServeHTTP(w, r.WithContext(ctx))
 	})
 }
