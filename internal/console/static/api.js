@@ -4,13 +4,19 @@ const root = "/console/api/";
 
 /** An error response. */
 export class Refused extends Error {
-  /** @param {number} status @param {string} message @param {string} [etag] the key's current version */
-  constructor(status, message, etag) {
+  /** @param {number} status @param {string} message @param {string} [etag] the key's current version @param {string} [reason] */
+  constructor(status, message, etag, reason) {
     super(message);
     this.status = status;
     this.etag = etag;
+    this.reason = reason;
   }
 }
+
+let skew = 0;
+
+/** The time on the node's clock in Unix milliseconds, even if the browser's is wrong. */
+export const nodeTime = () => Date.now() + skew;
 
 /** Callbacks for when a login is required and when it has succeeded. */
 export const login = { needed: () => {}, done: () => {} };
@@ -22,21 +28,23 @@ export const login = { needed: () => {}, done: () => {} };
 export async function ask(path, options = {}) {
   let response;
   try {
-    response = await fetch(root + path, { credentials: "same-origin", ...options });
+    response = await fetch(root + path, { credentials: "same-origin", cache: "no-store", ...options });
   } catch (error) {
     if (options.signal?.aborted) throw error;
     throw new Refused(0, "Cannot reach this node. Try again, or open the console on another node.");
   }
+  const ahead = Date.parse(response.headers.get("Date") ?? "") - Date.now();
+  skew = Math.abs(ahead) > 2000 ? ahead : 0; // the header has whole seconds
   if (response.ok) return response;
   const text = await response.text();
-  let message = text.trim(), etag;
+  let message = text.trim(), etag, reason;
   try {
-    ({ message, etag } = JSON.parse(text));
+    ({ message, etag, reason } = JSON.parse(text));
   } catch { /* the error is plain text */ }
   const [, user, right] = response.status === 403 && message?.match(/^User (.*) has no permissions to run the '(.*)' command$/) || [];
   if (right) message = `Permission denied for user ${user}. An administrator can grant access with the rule +${right}.`;
   if (response.status === 401 && path !== "session") login.needed();
-  throw new Refused(response.status, message || `The node returned HTTP status ${response.status}.`, etag);
+  throw new Refused(response.status, message || `The node returned HTTP status ${response.status}.`, etag, reason);
 }
 
 /** @param {string} path @param {AbortSignal} [signal] @returns {Promise<any>} */
@@ -66,6 +74,9 @@ export async function lines(path, signal) {
 
 /** @param {string} base64 */
 export const fromBase64 = (base64) => Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
+
+/** @param {Uint8Array} bytes */
+export const toBase64 = (bytes) => btoa(Array.from(bytes, (b) => String.fromCharCode(b)).join(""));
 
 /**
  * Percent-encodes bytes for a URL.

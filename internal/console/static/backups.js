@@ -30,7 +30,8 @@ export function backupsPage(into, signal) {
   const result = h("p", { class: "problem", role: "alert" });
   const make = h("button", {
     type: "button", class: "main",
-    onclick: async () => {
+    onclick: async (/** @type {MouseEvent} */ event) => {
+      if (event.detail > 1) return; // the second click of a double click
       result.textContent = "";
       try {
         await send("POST", "v1/backups");

@@ -7,6 +7,7 @@ import { newKey, showKey } from "./keydetail.js";
 import { KeyGrid } from "./keygrid.js";
 import { fromText, parsePattern, prefixPattern } from "./keyname.js";
 import { KeyScan } from "./keyscan.js";
+import { mayDiscard } from "./unsaved.js";
 
 const batch = 10_000; // keys per load
 const types = ["string", "hash", "list", "set", "sorted_set", "stream", "json", "bloom"];
@@ -28,7 +29,9 @@ export function dataPage(into, signal, query) {
     onkeydown: (/** @type {KeyboardEvent} */ event) => event.key === "Escape" && grid.focus(),
   });
   const grid = new KeyGrid({
-    open: (leaf) => open(leaf.name, leaf.type),
+    open: async (leaf) => {
+      if (await mayDiscard()) open(leaf.name, leaf.type);
+    },
     filter: (folder) => {
       pattern.value = prefixPattern(folder.name);
       pattern.focus();
@@ -96,7 +99,7 @@ export function dataPage(into, signal, query) {
     pane().append(h("p", { class: "hint" }, "Select a key to view or edit its value."));
   };
 
-  /** @param {string} name @param {string} keyType @param {string} [notice] */
+  /** @param {string} name @param {string} keyType @param {string | Node} [notice] */
   const open = (name, keyType, notice = "") => {
     const element = pane(), db = database.value;
     const update = (/** @type {() => void} */ change) => {
@@ -105,6 +108,7 @@ export function dataPage(into, signal, query) {
       render();
     };
     selected = name;
+    render();
     showKey(element, db, name, keyType, {
       signal, notice,
       loaded: (actual, expires) => update(() => scan.get(name) && scan.put(name, actual, expires)),
@@ -121,14 +125,16 @@ export function dataPage(into, signal, query) {
     if (detail.getBoundingClientRect().top > innerHeight - 100) detail.scrollIntoView();
   };
 
-  const create = () => {
-    const db = database.value;
+  const create = async () => {
+    if (!await mayDiscard()) return;
+    const db = database.value, element = pane();
     selected = undefined;
     render();
-    newKey(pane(), db, (name, keyType) => {
+    newKey(element, db, (name, keyType) => {
       if (signal.aborted || scan.database !== db) return;
       scan.root.reveal(scan.put(name, keyType));
-      open(name, keyType);
+      if (!element.isConnected) return; // the user has moved on
+      open(name, keyType, "Saved.");
       detail.focus({ preventScroll: true });
     });
   };
@@ -138,15 +144,19 @@ export function dataPage(into, signal, query) {
     typing = setTimeout(restart, 250);
   });
   type.addEventListener("change", restart);
-  database.addEventListener("change", () => {
+  database.addEventListener("change", async () => {
+    if (!await mayDiscard()) {
+      database.value = scan.database;
+      return;
+    }
     deselect();
     restart();
   });
-  const submit = (/** @type {Event} */ event) => {
+  const submit = async (/** @type {Event} */ event) => {
     event.preventDefault();
     const { literal } = parsePattern(pattern.value);
     if (denied() && literal) {
-      open(literal, "string");
+      if (await mayDiscard()) open(literal, "string");
       return;
     }
     restart();

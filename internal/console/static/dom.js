@@ -85,23 +85,40 @@ export function copyButton(text, title = "Copy") {
 }
 
 /**
- * A button for a destructive action, which requires a second click.
+ * A button for a destructive action, which requires a confirmation.
  * @param {string} title
- * @param {string} sure the label after the first click
+ * @param {string} question
+ * @param {string} detail
  * @param {() => void} act
  * @param {string} [look] its class
  */
-export function sureButton(title, sure, act, look = "danger") {
-  const button = h("button", {
-    type: "button", class: look,
-    onclick: () => {
-      if (button.textContent === sure) act();
-      else button.textContent = sure;
-    },
-    onblur: () => {
-      button.textContent = title;
-    },
-  }, title);
+export const sureButton = (title, question, detail, act, look = "danger") => h("button", {
+  type: "button", class: look,
+  onclick: async () => {
+    if (await confirmed(question, detail, title)) act();
+  },
+}, title);
+
+/**
+ * Asks a question in a dialog, and resolves to whether the user agreed. Cancel has the focus, so a repeated key does not agree.
+ * @param {string} question
+ * @param {string} detail
+ * @param {string} verb the label of the button that agrees
+ * @returns {Promise<boolean>}
+ */
+export function confirmed(question, detail, verb) {
+  const box = dialog(question, h("p", { class: "subject" }, detail), h("div", { class: "row" },
+    afterDoubleClick(h("button", { type: "button", class: "danger", onclick: () => box.close("agreed") }, verb)),
+    h("button", { type: "button", autofocus: true, onclick: () => box.close() }, "Cancel")));
+  return new Promise((resolve) => box.addEventListener("close", () => resolve(box.returnValue === "agreed")));
+}
+
+/** Disables a new button for as long as a double click may take, since it may appear under the pointer. @param {HTMLButtonElement} button */
+export function afterDoubleClick(button) {
+  button.disabled = true;
+  setTimeout(() => {
+    button.disabled = false;
+  }, 600);
   return button;
 }
 

@@ -6,9 +6,11 @@ import { shown } from "./value.js";
 /** @param {string} name a byte string */
 export const toBytes = (name) => Uint8Array.from(name, (c) => c.charCodeAt(0));
 
+/** Converts bytes to a byte string. @param {Uint8Array} bytes */
+export const fromBytes = (bytes) => Array.from(bytes, (b) => String.fromCharCode(b)).join("");
+
 /** Encodes text as a UTF-8 byte string. @param {string} text */
-export const fromText = (text) => /^[\0-\x7f]*$/.test(text) ? text
-  : Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join("");
+export const fromText = (text) => /^[\0-\x7f]*$/.test(text) ? text : fromBytes(new TextEncoder().encode(text));
 
 /** Formats a byte string for display, truncated to about limit characters. @param {string} name @param {number} limit */
 export function label(name, limit) {

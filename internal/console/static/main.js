@@ -9,6 +9,7 @@ import { latencyPage } from "./latency.js";
 import { overviewPage } from "./overview.js";
 import { planPage } from "./plan.js";
 import { searchPage } from "./search.js";
+import { hasUnsaved, mayDiscard } from "./unsaved.js";
 import { usagePage } from "./usage.js";
 import { usersPage } from "./users.js";
 
@@ -49,11 +50,29 @@ function show() {
 }
 
 let locked = false; // nothing is shown without a login
+/** @type {string | undefined} */
+let loggedIn;
+/** @type {{user?: string, title: string, url: string, nodes: Node[]} | undefined} a page with unsaved input that waits for its user to log in again */
+let suspended;
+
+/** Shows the page that a login interrupted, or else the page in the URL. */
+function resume() {
+  const page = suspended;
+  suspended = undefined;
+  if (!page || (page.user !== undefined && page.user !== loggedIn)) {
+    show();
+    return;
+  }
+  document.title = page.title;
+  history.replaceState(null, "", page.url);
+  main.replaceChildren(...page.nodes);
+}
 
 /** @param {boolean} needed */
 function askForLogin(needed) {
   locked = needed;
-  shown.abort();
+  if (hasUnsaved()) suspended = { user: loggedIn, title: document.title, url: location.href, nodes: [...main.childNodes] };
+  if (!suspended) shown.abort();
   who.replaceChildren();
   document.title = "Log in · ringkv";
   const problem = h("p", { class: "problem", role: "alert" });
@@ -77,6 +96,7 @@ function askForLogin(needed) {
     },
   },
   h("h1", {}, "Log in"),
+  suspended && h("p", {}, "Your changes have not been saved. They return when you log in again."),
   h("label", { for: "user" }, "User"), user,
   h("label", { for: "password" }, "Password"), password,
   h("div", { class: "row" }, button, !needed && h("button", { type: "button", onclick: begin }, "Cancel")), problem,
@@ -96,11 +116,14 @@ async function begin() {
     who.replaceChildren(...(user ? [h("span", {}, user), h("button", {
       type: "button", class: "quiet",
       onclick: async () => {
+        if (!await mayDiscard()) return;
         await ask("session", { method: "DELETE" });
+        main.replaceChildren();
         begin();
       },
     }, "Log out")] : possible ? [h("button", { type: "button", class: "quiet", onclick: () => askForLogin(false) }, "Log in")] : []));
-    show();
+    loggedIn = user;
+    resume();
   } catch (error) {
     main.replaceChildren(h("p", { class: "problem", role: "alert" }, /** @type {Error} */ (error).message));
     setTimeout(begin, 2000);
@@ -109,10 +132,11 @@ async function begin() {
 
 login.needed = () => askForLogin(true);
 login.done = begin;
-addEventListener("hashchange", () => {
-  if (location.hash.startsWith("#/") && !locked) {
-    show();
-    main.focus({ preventScroll: true });
-  }
+addEventListener("hashchange", async (event) => {
+  if (!location.hash.startsWith("#/") || locked) return;
+  if (suspended) begin(); // the login was optional
+  else if (await mayDiscard()) show();
+  else history.replaceState(null, "", event.oldURL);
+  main.focus({ preventScroll: true });
 });
 begin();

@@ -22,7 +22,7 @@ export function searchPage(into, signal, query) {
   const database = select("database", Array.from({ length: 16 }, (_, i) => [String(i), String(i)]), query.get("db"));
   const db = database.value, choices = h("div", { class: "row filters" }, field("Database", database));
   const state = h("p", { class: "hint", role: "status" }, "Loading…");
-  database.addEventListener("change", () => location.assign(`#/search${queryOf({ db: database.value })}`));
+  navigateOnChange(database, (value) => ({ db: value }));
   into.append(h("h1", {}, "Search"), h("section", { class: "card index", "aria-label": "Index" }, choices, state));
 
   const load = async () => {
@@ -34,7 +34,7 @@ export function searchPage(into, signal, query) {
       return;
     }
     const name = select("index", names.map((n) => [n, n]), query.get("index"));
-    name.addEventListener("change", () => location.assign(`#/search${queryOf({ db, index: name.value })}`));
+    navigateOnChange(name, (value) => ({ db, index: value }));
     choices.append(field("Index", name));
     state.textContent = "Waiting for the index…";
     /** @type {Index} */
@@ -45,6 +45,15 @@ export function searchPage(into, signal, query) {
   load().catch((error) => {
     state.className = "problem";
     state.textContent = error.message;
+  });
+}
+
+/** @param {HTMLSelectElement} choice @param {(value: string) => Record<string, string>} query of the page for a value */
+function navigateOnChange(choice, query) {
+  const current = choice.value;
+  choice.addEventListener("change", () => {
+    location.assign(`#/search${queryOf(query(choice.value))}`);
+    choice.value = current; // this page stays if the user keeps unsaved input
   });
 }
 

@@ -5,6 +5,7 @@ import { field, h, select } from "./dom.js";
 import { plural } from "./format.js";
 import { showKey } from "./keydetail.js";
 import { fromText, label } from "./keyname.js";
+import { mayDiscard } from "./unsaved.js";
 
 /** @typedef {{key?: string, keyBase64?: string, distances?: Record<string, unknown>, value: unknown}} Hit */
 
@@ -51,7 +52,7 @@ export function searchPanel(db, { index, definition }, saved, signal) {
     }
   };
 
-  /** @param {string} name a byte string @param {string} [notice] */
+  /** @param {string} name a byte string @param {string | Node} [notice] */
   const open = (name, notice = "") => {
     const element = h("div");
     detail.replaceChildren(element);
@@ -115,7 +116,7 @@ const keepDigits = (_, value, context) =>
 function item(hit, open) {
   const name = hit.keyBase64 ? atob(hit.keyBase64) : fromText(hit.key ?? ""), text = JSON.stringify(hit.value);
   return h("li", {},
-    h("button", { type: "button", class: "quiet name", onclick: () => open(name) }, label(name, 200) || "(empty name)"),
+    h("button", { type: "button", class: "quiet name", onclick: async () => await mayDiscard() && open(name) }, label(name, 200) || "(empty name)"),
     ...Object.entries(hit.distances ?? {}).map(([title, distance]) => h("span", { class: "facts" }, ` ${title} ${JSON.stringify(distance)}`)),
     h("code", {}, text.length > previewLength ? `${text.slice(0, previewLength)}…` : text));
 }

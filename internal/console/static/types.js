@@ -87,6 +87,7 @@
  * @property {string[]} silent
  * @property {string} program
  * @property {boolean} mayChange whether the user may change users
+ * @property {string} you the name of that user
  */
 
 /**

@@ -1,6 +1,12 @@
-// Values are bytes. They are displayed and edited as text, JSON or hex.
+// Values are bytes. They are edited as text or hex, and can be displayed as JSON.
 
-/** @typedef {{name: string, write: (value: Uint8Array) => string, read: (text: string) => Uint8Array}} View */
+/**
+ * @typedef {object} View
+ * @property {string} name
+ * @property {(value: Uint8Array) => boolean} holds whether the view can show a value; read then returns it unchanged from a textarea
+ * @property {(value: Uint8Array) => string} write
+ * @property {(text: string) => Uint8Array} [read] absent if the view is not for editing
+ */
 
 const utf8 = new TextEncoder();
 
@@ -20,27 +26,48 @@ export function shown(value) {
     : Array.from(value, (b) => b >= 32 && b < 127 && b !== 92 ? String.fromCharCode(b) : `\\x${b.toString(16).padStart(2, "0")}`).join("");
 }
 
-/** @type {View} */
-const text = { name: "Text", write: (value) => textOf(value) ?? "", read: (typed) => utf8.encode(typed) };
+/** @param {Uint8Array} a @param {Uint8Array} b */
+export const equal = (a, b) => a.length === b.length && a.every((byte, i) => byte === b[i]);
+
+/** Reports whether a value is text without something that a view would lose. @param {Uint8Array} value @param {RegExp} lost */
+const isTextWithout = (value, lost) => !lost.test(textOf(value) ?? "\0");
 
 /** @type {View} */
-const indented = {
-  name: "JSON",
-  write: (value) => indent(textOf(value) ?? ""),
-  read: (typed) => {
-    try {
-      JSON.parse(typed);
-    } catch (error) {
-      throw new Error(`Invalid JSON: ${/** @type {Error} */ (error).message}. Correct it, or edit the value in the Text view.`);
-    }
-    return utf8.encode(typed);
-  },
+export const text = {
+  name: "Text",
+  holds: (value) => isTextWithout(value, /[\0\r]/),
+  write: (value) => textOf(value) ?? "",
+  read: (typed) => utf8.encode(typed),
 };
+
+/** Text whose lines end in a carriage return and a line feed. @type {View} */
+export const crlf = {
+  name: "Text (CRLF)",
+  holds: (value) => isTextWithout(value, /\0|\r(?!\n)|(?<!\r)\n/),
+  write: (value) => text.write(value).replaceAll("\r\n", "\n"),
+  read: (typed) => utf8.encode(typed.replaceAll("\n", "\r\n")),
+};
+
+/** Not for editing, because its white space is not the value's. @type {View} */
+export const indented = {
+  name: "JSON",
+  holds: (value) => {
+    try {
+      return typeof JSON.parse(text.write(value)) === "object";
+    } catch {
+      return false;
+    }
+  },
+  write: (value) => indent(text.write(value)),
+};
+
+/** Splits valid JSON into tokens. An empty object or array is one token. @param {string} json */
+export const jsonTokens = (json) => json.match(/"[^"\\]*(?:\\.[^"\\]*)*"|[[{]\s*[\]}]|[[\]{},:]|[^\s[\]{},:"]+/g) ?? [];
 
 /** Indents JSON without parsing its numbers, which may exceed JavaScript's precision. @param {string} json */
 export function indent(json) {
   let out = "", deep = 0;
-  for (const [token] of json.matchAll(/"(?:[^"\\]|\\.)*"|[[{]\s*[\]}]|[[\]{},:]|[^\s[\]{},:"]+/g)) {
+  for (const token of jsonTokens(json)) {
     if (token === "}" || token === "]") out += "\n" + "  ".repeat(--deep);
     out += token.length > 1 && /^[[{]/.test(token) ? token[0] + token[token.length - 1] : token;
     if (token === "{" || token === "[") out += "\n" + "  ".repeat(++deep);
@@ -51,8 +78,9 @@ export function indent(json) {
 }
 
 /** @type {View} */
-const hex = {
+export const hex = {
   name: "Hex",
+  holds: () => true,
   write: (value) => Array.from(value, (b, i) => b.toString(16).padStart(2, "0") + (i % 16 === 15 ? "\n" : " ")).join("").trim(),
   read: (typed) => {
     const digits = typed.replace(/\s/g, "");
@@ -60,20 +88,3 @@ const hex = {
     return Uint8Array.from(digits.match(/../g) ?? [], (pair) => parseInt(pair, 16));
   },
 };
-
-/** The views that can represent a value, the default first. @param {Uint8Array} value */
-export function views(value) {
-  const typed = textOf(value);
-  // A textarea would lose these characters.
-  if (typed === undefined || /[\0\r]/.test(typed)) return [hex];
-  try {
-    if (/^\s*[[{]/.test(typed)) {
-      JSON.parse(typed);
-      return [indented, text, hex];
-    }
-  } catch { /* not JSON after all */ }
-  return [text, hex];
-}
-
-/** Parses the editor's text. An unedited value keeps its exact bytes. @param {View} view @param {string} typed @param {Uint8Array} before */
-export const parse = (view, typed, before) => typed === view.write(before) ? before : view.read(typed);

@@ -21,6 +21,7 @@ type caller struct {
 	session   *session          // nil unless the request has the cookie of a session
 	address   string
 	plaintext bool // the request did not use TLS
+	inConsole bool
 }
 
 // userIn returns the caller's user with its permissions in a user list, or nil if its login has ended or it must log in. Unlike a Redis

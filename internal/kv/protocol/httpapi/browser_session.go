@@ -208,7 +208,7 @@ const ConsolePath = "/console/"
 func (s *Sessions) Guard(next http.Handler, words ...string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		client := s.callerOf(r)
-		client.address, client.plaintext = r.RemoteAddr, r.TLS == nil
+		client.address, client.plaintext, client.inConsole = r.RemoteAddr, r.TLS == nil, true
 		ctx := context.WithValue(r.Context(), callerKey{}, client)
 		_, err := s.service.currentUser(ctx)
 		if err == nil && len(words) > 0 {

@@ -87,6 +87,9 @@ func TestSessionCookieLogin(t *testing.T) {
 	k.setUser("ada", "~a/*", "+get", "+set", "+acl")
 	require.Equal(t, http.StatusForbidden, status("POST", user, `{"newPassword": true}`, "Origin", "http://evil.example"))
 	require.Equal(t, http.StatusCreated, status("POST", user, `{"newPassword": true}`))
+	const own = httpapi.ConsolePath + "api/v1/users/ada"
+	require.Equal(t, http.StatusPreconditionFailed, status("POST", own, `{"rules": ["-acl"]}`), "ada is the only administrator")
+	require.Equal(t, http.StatusPreconditionFailed, status("DELETE", own, ""))
 
 	k.setUser("ada", "~a/*", "+get")
 	require.Equal(t, http.StatusForbidden, status("PUT", key, "x"), "permission changes apply to open sessions")

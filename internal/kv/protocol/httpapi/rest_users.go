@@ -155,13 +155,17 @@ func (h *restHandler) changeUsers(ctx context.Context, change cluster.ChangeUser
 		return err
 	}
 	change.By = user.Name()
+	client, _ := ctx.Value(callerKey{}).(caller)
+	if client.inConsole && locksOut(s.access.Users(), change) {
+		return apiError(connect.CodeFailedPrecondition, &kvv1.ErrorDetail{Reason: kvv1.Reason_REASON_INVALID},
+			"Not saved: no user could manage users afterwards. Add another administrator first.")
+	}
 	ctx, cancel := context.WithTimeout(ctx, changeUsersTimeout)
 	defer cancel()
 	status, cerr := s.access.ChangeUsers(ctx, change)
 	if cerr != nil {
 		return adminError(cerr)
 	}
-	client, _ := ctx.Value(callerKey{}).(caller)
 	for _, u := range change.Set {
 		s.audit.Changed("a user was changed", change.By, status.Revision, "user", u.Name, "rules", access.RedactedRulesString(u.Rules), "address",
 			client.address)
@@ -170,6 +174,12 @@ func (h *restHandler) changeUsers(ctx context.Context, change cluster.ChangeUser
 		s.audit.Changed("users were deleted", change.By, status.Revision, "users", change.Delete, "address", client.address)
 	}
 	return nil
+}
+
+// locksOut reports whether a valid change would leave no user who can log in and manage users.
+func locksOut(users *access.Users, change cluster.ChangeUsers) bool {
+	next, err := users.Apply(change)
+	return err == nil && next.Lockout() != ""
 }
 
 // readAdminBody decodes a JSON object from the body. example is a valid body to show in errors.
