@@ -85,6 +85,17 @@ func TestImportedUsersAreDeniedRenamedCommands(t *testing.T) {
 		require.NoError(t, client.FlushDB(ctx).Err())
 		require.Equal(t, user == "admin", client.Do(ctx, "ACL", "WHOAMI").Err() == nil)
 	}
+	eachServer(t, func(t *testing.T, kind serverKind) {
+		s := kind.start(t, "--rename-command", "FLUSHALL", "", "--rename-command", "KEYS", "hunter2")
+		sendLines(t, s.Client, "ACL SETUSER live on >pw ~* &* +@all")
+		out := c.kvctl(t, "import", "--config", s.url())
+		require.Contains(t, out, "name: imported-default spec: cluster: imported rules: ~* &* +@all -flushall -keys ---")
+		require.NotContains(t, out, "hunter2")
+		c.kvctl(t, "user", "import", s.url(), "live")
+		require.ErrorContains(t, c.logIn(t, "live", "pw").FlushAll(ctx).Err(), "NOPERM")
+		sendLines(t, s.Client, "ACL SETUSER default -command")
+		require.Contains(t, c.kvctlFails(t, "import", "--config", s.url()), "+command|info")
+	})
 	s := redis70.start(t, "--rename-command", "CONFIG", "")
 	require.Contains(t, c.kvctlFails(t, "import", "--config", "redis://"+s.Options().Addr), "has no CONFIG command")
 }

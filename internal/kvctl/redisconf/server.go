@@ -42,16 +42,22 @@ func ReadServer(ctx context.Context, conn *respclient.Conn, address string) (*Co
 	if _, hasACLs := values["acllog-max-len"]; err != nil && (hasACLs || !strings.Contains(err.Error(), "unknown command")) {
 		return nil, err // only servers before Redis 6 have no users
 	}
+	if err := c.findRenamed(ctx, conn, address); err != nil {
+		return nil, err
+	}
 	return c, c.addUsers(users)
 }
 
-// ReadServerUsers reads only the users of a running server.
+// ReadServerUsers reads only the users and the renamed commands of a running server.
 func ReadServerUsers(ctx context.Context, conn *respclient.Conn, address string) (*Config, error) {
 	users, err := listUsers(ctx, conn, address)
 	if err != nil {
 		return nil, err
 	}
 	c := &Config{Sources: []string{address}}
+	if err := c.findRenamed(ctx, conn, address); err != nil {
+		return nil, err
+	}
 	return c, c.addUsers(users)
 }
 

@@ -2,6 +2,7 @@ package redismanifest
 
 import (
 	"cmp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -23,14 +24,20 @@ const (
 
 // translateMemory sizes the nodes as docs/operate/size.md describes. Each of the three holds all the data.
 func (m *Manifest) translateMemory() {
-	if policy := m.config.Value("maxmemory-policy"); policy != "noeviction" {
+	limit, _ := settings.ParseBytes(m.config.Value("maxmemory")) // it has been validated
+	switch policy := m.config.Value("maxmemory-policy"); {
+	case policy == "noeviction":
+	case limit == 0:
+		m.task("Without maxmemory, the source evicts no keys, and neither does the KVCluster. To make it a cache, set " +
+			"spec.eviction.policy to " + policy + ".")
+		m.carry("no spec.eviction, because the source has no maxmemory", "maxmemory-policy")
+	default:
 		m.spec.Eviction = &v1alpha1.EvictionSpec{Policy: v1alpha1.EvictionPolicy(policy)}
 		m.carry("spec.eviction.policy", "maxmemory-policy")
 	}
 	if m.config.Value("cluster-enabled") == "yes" {
 		m.task("The source is one shard of a Redis Cluster. Size the KVCluster for all shards, and point cluster clients at port 6380.")
 	}
-	limit, _ := settings.ParseBytes(m.config.Value("maxmemory")) // it has been validated
 	if limit == 0 {
 		m.task("The source has no maxmemory. Set spec.resources.limits.memory to a third more than the data, and spec.storage.size to " +
 			"three times the data; see ringkv's docs/operate/size.md.")
@@ -47,12 +54,7 @@ func mebibytes(n int64) resource.Quantity { return *resource.NewQuantity(n<<20, 
 
 func (m *Manifest) translateSync() {
 	m.spec.Sync = v1alpha1.SyncAlways
-	to := "spec.sync"
-	if m.config.Value("appendfsync") != "always" {
-		m.spec.Sync = v1alpha1.SyncInterval
-		to += ": Interval flushes the log every second. Always, the default, flushes it before each reply"
-	}
-	m.carry(to, "appendfsync")
+	m.carry("spec.sync: Always, which flushes the log before each reply, however often the source does", "appendfsync")
 }
 
 // translateFlags carries over the settings for which kvnode has a flag.
@@ -79,12 +81,15 @@ func (m *Manifest) translateTLS() {
 	if m.config.Value("tls-port") == "0" {
 		return
 	}
-	tls := &v1alpha1.TLSSpec{SecretName: m.options.Name + "-tls"}
+	tls := &v1alpha1.TLSSpec{SecretName: m.options.Name + "-tls", Plain: v1alpha1.PlainAllowed}
 	m.spec.TLS = tls
 	m.carry("spec.tls", "tls-port", "tls-cert-file", "tls-key-file", "tls-ca-cert-file", "tls-auth-clients")
 	if m.config.Value("port") == "0" {
 		tls.Plain = v1alpha1.PlainRefused
 		m.carry("spec.tls", "port")
+	} else {
+		m.task("Like the source, the KVCluster also serves clients without TLS or certificates. When all clients use TLS, set " +
+			"spec.tls.plain to Refused.")
 	}
 	switch m.config.Value("tls-auth-clients") {
 	case "yes":
@@ -99,6 +104,18 @@ func (m *Manifest) translateTLS() {
 	}
 	m.task("Point TLS clients at port 6389. Store a certificate that is valid for the new host name, or set spec.tls.generate:",
 		m.kubectl("create secret generic", args...))
+}
+
+// protections are the settings that restrict a server in a way that a KVCluster has no field for.
+var protections = []string{"tls-protocols", "tls-ciphers", "tls-ciphersuites", "hide-user-data-from-log"}
+
+// checkProtections adds a task for each protection that the source has, so that it is not overlooked among the other comments.
+func (m *Manifest) checkProtections() {
+	for _, e := range m.config.Entries {
+		if slices.Contains(protections, e.Name) && e.Value != e.Default {
+			m.task(e.Name + " is not carried over: " + e.Reason + ".")
+		}
+	}
 }
 
 // translateStoredSettings adds a command for the remaining settings that the cluster stores with its data.

@@ -50,7 +50,7 @@ func New(c *redisconf.Config, o Options) *Manifest {
 	m.translateDefaultUser()
 	m.translateUsers()
 	m.translateStoredSettings()
-	m.checkRenamedCommands()
+	m.checkProtections()
 	return m
 }
 

@@ -49,23 +49,51 @@ func TestManifestAccountsForEverySetting(t *testing.T) {
 
 func TestNoClientGainsAccess(t *testing.T) {
 	const reachable = "protected-mode no\n"
-	for text, want := range map[string]struct{ open, keepsPassword bool }{
-		"port 6379":                                    {},
-		"bind 0.0.0.0":                                 {},
-		reachable:                                      {open: true},
-		reachable + "bind 127.0.0.1 -::1":              {},
-		reachable + "bind 127.0.0.1 192.0.2.1":         {open: true},
-		reachable + "requirepass pw":                   {keepsPassword: true},
-		reachable + "user default on >pw ~* +@all":     {keepsPassword: true},
-		reachable + "user default on >pw ~* +@read":    {},
-		reachable + "user default on nopass +ping":     {},
-		reachable + "user default on ~* &* +@all":      {},
-		reachable + "user default off >pw ~* &* +@all": {},
+	for text, want := range map[string]struct {
+		open, keepsPassword bool
+		standIn             string // the end of its rules
+	}{
+		"port 6379":                                                         {},
+		"bind 0.0.0.0":                                                      {},
+		reachable:                                                           {open: true},
+		reachable + "bind 127.0.0.1 -::1":                                   {},
+		reachable + "bind 127.0.0.1 192.0.2.1":                              {open: true},
+		reachable + "port 0\nunixsocket /run/redis":                         {},
+		reachable + "requirepass pw":                                        {keepsPassword: true},
+		reachable + "user default on >pw ~* +@all":                          {keepsPassword: true},
+		reachable + "user default on >pw ~* +@read":                         {standIn: "-@all +@read"},
+		reachable + "user default on >pw ~a:* &* +@all":                     {standIn: "~a:* &* +@all"},
+		reachable + "user default on >pw ~* &* +@all -flushall":             {standIn: "+@all -flushall"},
+		reachable + "user default on nopass +ping":                          {standIn: "-@all +ping"},
+		reachable + "user default on ~* &* +@all":                           {},
+		reachable + "user default off >pw ~* &* +@all":                      {},
+		reachable + "rename-command CONFIG x":                               {standIn: "+@all -config"},
+		"requirepass pw\nrename-command FLUSHALL ''\nrename-command ACL ''": {standIn: "+@all -flushall -acl"},
 	} {
 		out, err := translate(t, text)
 		require.NoError(t, err)
-		require.Equal(t, want.open, !strings.Contains(out, "\n  access: {}\n"), text)
-		require.Equal(t, want.keepsPassword, strings.Contains(out, "passwordHashes"), text)
+		require.Contains(t, out, map[bool]string{true: "mode: Open", false: "mode: Required"}[want.open], text)
+		require.Equal(t, want.keepsPassword, strings.Contains(out, "name: shop-access"), text)
+		require.Equal(t, want.standIn != "", strings.Contains(out, "name: shop-default\n"), text)
+		require.True(t, strings.HasSuffix(out, want.standIn+"\n"), out)
+		hasHashes := want.keepsPassword || (want.standIn != "" && strings.Contains(text, "pw"))
+		require.Equal(t, hasHashes, strings.Contains(out, "passwordHashes"), text)
+	}
+}
+
+func TestNothingIsWeakerThanInTheSource(t *testing.T) {
+	for text, want := range map[string]struct{ has, lacks string }{
+		"appendonly no":                        {"  sync: Always", "  sync: Interval"},
+		"appendfsync everysec":                 {"  sync: Always", "  sync: Interval"},
+		"maxmemory-policy allkeys-lru":         {"evicts no keys", "  eviction:"},
+		"tls-port 6380":                        {"  plain: Allowed", "  plain: Refused"},
+		"tls-port 6380\ntls-protocols TLSv1.3": {"tls-protocols is not carried over", "tls-ciphers"},
+		"user root on nopass ~* +@all":         {"root has no password, and is left out", "user import"},
+	} {
+		out, err := translate(t, text)
+		require.NoError(t, err)
+		require.Contains(t, out, want.has, text)
+		require.NotContains(t, out, want.lacks, text)
 	}
 }
 

@@ -23,32 +23,65 @@ const (
 )
 
 // translateDefaultUser sets spec.access. The default user of a KVCluster has all permissions, so it keeps its passwords only if it could
-// obtain them in the source. The KVCluster is open only if the source was open to other machines.
+// run every command on every key in the source. The KVCluster is open only if that was so for anyone on another machine.
 func (m *Manifest) translateDefaultUser() {
 	u, secret := m.config.User(access.DefaultName), objects.AccessSecretName(m.options.Name)
-	m.spec.Access = &v1alpha1.AccessSpec{}
-	m.carry("spec.access and the users", "requirepass", "protected-mode", "aclfile", "acl-pubsub-default")
+	if u == nil {
+		u = access.Open().User(access.DefaultName)
+	}
+	m.spec.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessRequired}
+	m.carry("spec.access and the users", "requirepass", "protected-mode", "aclfile", "acl-pubsub-default", "rename-command")
 	replaced := " It gets all permissions and only a new password, in the Secret " + secret + "."
 	switch {
-	case u != nil && (!u.Enabled() || u.NeedsPassword() && len(u.Passwords()) == 0):
+	case !u.Enabled() || (u.NeedsPassword() && len(u.Passwords()) == 0):
 		m.task("The default user of a KVCluster cannot be disabled." + replaced)
-	case u != nil && !u.MayChangeUsers():
-		m.task("The default user of a KVCluster cannot be restricted."+replaced+" Give its clients a KVUser with these rules:", permissions(u))
-	case u != nil && len(u.Passwords()) > maxHashes:
-		m.task("The default user has too many passwords." + replaced)
-	case u != nil && u.NeedsPassword():
+	case len(u.Passwords()) > maxHashes || len(m.rules(u)) > maxRulesLength:
+		m.task("The default user has too many passwords or rules." + replaced)
+	case !m.mayRunEverything(u):
+		m.task("The default user of a KVCluster cannot be restricted, by rules or by rename-command." + replaced + m.addStandIn(u))
+	case u.NeedsPassword():
 		m.addSecret(secret, u)
-	case m.config.Value("protected-mode") == "yes" || !slices.ContainsFunc(strings.Fields(m.config.Value("bind")), isRemote):
+	case m.isLocal():
 		m.task("The source has no password, but accepts only local clients. Every pod can reach a KVCluster, so it requires the password " +
-			"in the Secret " + secret + ". Give that to the applications, or remove spec.access.")
+			"in the Secret " + secret + ". Give that to the applications.")
 	default:
-		m.spec.Access = nil
-		m.task("Like the source, the KVCluster accepts clients without a password. To require one, add access: {} to its spec.")
+		m.spec.Access.Mode = v1alpha1.AccessOpen
+		m.task("Like the source, the KVCluster accepts clients without a password. To require one, set spec.access.mode to Required.")
 	}
-	if u != nil && u.Enabled() && u.MayChangeUsers() && !u.Unrestricted() {
-		m.task("The default user of a KVCluster has all permissions. To keep its clients restricted, give them a KVUser with these rules:",
-			permissions(u))
+	if u.Enabled() && m.mayRunEverything(u) && !u.Unrestricted() {
+		m.task("The default user of a KVCluster may use all channels. To keep its clients restricted, give them a KVUser with these rules:",
+			m.rules(u))
 	}
+}
+
+// mayRunEverything reports whether a user lacks at most some channels, like a user whose rules predate those for channels.
+func (m *Manifest) mayRunEverything(u *access.User) bool {
+	rules := slices.DeleteFunc(m.config.WithAllDenials(u.Permissions()), func(rule string) bool {
+		return rule == "resetchannels" || strings.HasPrefix(rule, "&")
+	})
+	return slices.Equal(rules, []string{"~*", "+@all"})
+}
+
+// addStandIn adds a KVUser for the clients of a restricted default user, and returns a sentence about it.
+func (m *Manifest) addStandIn(u *access.User) string {
+	name := m.options.Name + "-default"
+	for m.config.User(name) != nil {
+		name += "-2"
+	}
+	m.addUser(name, u)
+	password := "their old password"
+	if !u.NeedsPassword() {
+		password = "the password in the Secret " + objects.UserSecretName(name)
+	}
+	return " The KVUser " + name + " has its restrictions: make its clients log in as that user, with " + password + "."
+}
+
+// isLocal reports whether the source accepts clients only from its own machine.
+func (m *Manifest) isLocal() bool {
+	u := m.config.User(access.DefaultName)
+	isProtected := m.config.Value("protected-mode") == "yes" && (u == nil || !u.NeedsPassword())
+	hasPort := m.config.Value("port") != "0" || m.config.Value("tls-port") != "0"
+	return isProtected || !hasPort || !slices.ContainsFunc(strings.Fields(m.config.Value("bind")), isRemote)
 }
 
 // isRemote reports whether other machines may be able to reach an address of the setting bind.
@@ -64,15 +97,15 @@ func (m *Manifest) translateUsers() {
 		if u.Name() == access.DefaultName {
 			continue
 		}
-		if reason := whyNoKVUser(u); reason != "" {
+		switch reason := m.whyNoKVUser(u); {
+		case reason == "":
+			m.addUser(u.Name(), u)
+		case u.Enabled() && !u.NeedsPassword() && m.isLocal():
+			m.task("The user "+u.Name()+" has no password, and is left out, because every pod could use it, whereas the source accepts only "+
+				"local clients. Give its clients a KVUser with these rules:", m.rules(u))
+		default:
 			others, reasons = append(others, u.Name()), append(reasons, u.Name()+" "+reason)
-			continue
 		}
-		m.addSecret(objects.UserSecretName(u.Name()), u)
-		rules := strings.Join(m.config.WithDenials(u, u.Permissions()), " ")
-		m.users = append(m.users, &v1alpha1.KVUser{
-			TypeMeta: kind("KVUser"), ObjectMeta: m.named(u.Name()), Spec: v1alpha1.KVUserSpec{Cluster: m.options.Name, Rules: rules},
-		})
 	}
 	if len(others) > 0 {
 		m.task("Some users cannot be KVUsers: "+strings.Join(reasons, "; ")+". When the cluster is ready, create them directly:",
@@ -80,15 +113,17 @@ func (m *Manifest) translateUsers() {
 	}
 }
 
-// checkRenamedCommands adds a task if the source hides commands from its users.
-func (m *Manifest) checkRenamedCommands() {
-	if denials := m.config.Denials(); len(denials) > 0 {
-		m.task("Commands cannot be renamed or disabled. The imported users are denied them, except the default user. "+
-			"Give its clients a KVUser whose rules end with:", strings.Join(denials, " "))
+// addUser adds a KVUser with the passwords and permissions of u. If it has no password, the operator generates one.
+func (m *Manifest) addUser(name string, u *access.User) {
+	if len(u.Passwords()) > 0 {
+		m.addSecret(objects.UserSecretName(name), u)
 	}
+	m.users = append(m.users, &v1alpha1.KVUser{
+		TypeMeta: kind("KVUser"), ObjectMeta: m.named(name), Spec: v1alpha1.KVUserSpec{Cluster: m.options.Name, Rules: m.rules(u)},
+	})
 }
 
-func whyNoKVUser(u *access.User) string {
+func (m *Manifest) whyNoKVUser(u *access.User) string {
 	switch {
 	case len(validation.IsDNS1123Subdomain(u.Name())) > 0:
 		return "is not a valid name in Kubernetes"
@@ -96,13 +131,16 @@ func whyNoKVUser(u *access.User) string {
 		return "is disabled"
 	case len(u.Passwords()) == 0:
 		return "has no password"
-	case len(u.Passwords()) > maxHashes || len(permissions(u)) > maxRulesLength:
+	case len(u.Passwords()) > maxHashes || len(m.rules(u)) > maxRulesLength:
 		return "has too many passwords or rules"
 	}
 	return ""
 }
 
-func permissions(u *access.User) string { return strings.Join(u.Permissions(), " ") }
+// rules returns what a user may do in the source, which excludes the renamed commands.
+func (m *Manifest) rules(u *access.User) string {
+	return strings.Join(m.config.WithAllDenials(u.Permissions()), " ")
+}
 
 // addSecret adds a Secret with which a user keeps its passwords. It also needs one in clear text, from which the operator derives a URI.
 func (m *Manifest) addSecret(name string, u *access.User) {
