@@ -37,10 +37,11 @@ type importFlags struct {
 	allowEviction bool
 	evictions     *redisimport.Evictions // set before the first write
 	inFirstCopy   bool                   // a follower is loading a snapshot, and has no checkpoint yet
+	switched      bool                   // the cutover is complete
 
 	// Flags for importing from a running server.
 	follow, cutOver, scan         bool
-	onlyNode                      bool
+	onlyNode, rehearse            bool
 	ignoreCutover, ignoreSentinel bool
 	keepExtra, deleteExtra        bool
 	writePause                    time.Duration
@@ -69,7 +70,8 @@ directory, or a text file with one command per line. Files may be compressed wit
 
 If the source is a running server (redis://HOST:PORT), the command copies a snapshot. For a Redis Cluster node, it copies all
 primaries. With --follow, it then replicates changes until the cutover. With --cutover, it takes over from --follow, catches up,
-pauses writes on the source, compares keys, and tells you when to switch your clients.
+pauses writes on the source, compares keys, and tells you when to switch your clients. The source and its replicas then reject
+writes, and the command prints how to undo that. If a server does not permit this, the command renews its pause until Ctrl-C.
 
 Either everything is imported, or the command lists what was not and fails. It checks the whole source first. If the source has
 unsupported data, such as module types, it writes nothing and names the flag that skips that data. Databases 0 to 15 keep their
@@ -106,7 +108,8 @@ named by --cluster and --namespace, with its KVUsers and their Secrets. Comments
 	flags.BoolVar(&f.rules.SkipLong, "skip-long", false, "skip keys that contain a string larger than 64 MiB")
 	flags.BoolVar(&f.follow, "follow", false, "from a server: keep replicating changes after the snapshot")
 	flags.BoolVar(&f.cutOver, "cutover", false,
-		"from a server: replicate until caught up, then pause its writes so that you can switch clients")
+		"from a server: replicate until caught up, then stop its writes for good so that you can switch clients")
+	flags.BoolVar(&f.rehearse, "rehearse", false, "with --cutover: pause and compare, then let the source and --follow continue")
 	durationVar(flags, &f.writePause, "hold", 30*time.Second, "how long --cutover pauses writes on the source")
 	flags.BoolVar(&f.ignoreCutover, "ignore-cutover", false,
 		"allow --follow or --cutover after a completed cutover, which overwrites what clients have written to the cluster")
@@ -165,8 +168,11 @@ func (f *importFlags) parse() error {
 	if (f.keepExtra || f.deleteExtra || f.ignoreCutover || f.ignoreSentinel) && !f.follow && !f.cutOver {
 		return usageError{errors.New("--keep-extra, --delete-extra, --ignore-cutover and --ignore-sentinel require --follow or --cutover")}
 	}
+	if f.rehearse && !f.cutOver {
+		return usageError{errors.New("--rehearse requires --cutover")}
+	}
 	if f.cutOver && f.writePause < time.Millisecond {
-		return usageError{errors.New("--hold: must be a positive duration, long enough to switch your clients, such as 30s")}
+		return usageError{errors.New("--hold: must be a positive duration, long enough to copy the last changes, such as 30s")}
 	}
 	return nil
 }
@@ -184,6 +190,9 @@ func (f *importFlags) run(cmd *cobra.Command, s *session, from string) error {
 	if errors.Is(err, rdb.ErrUnknownType) {
 		return fmt.Errorf("%w. Nothing was written. Import from the running server with --scan instead, "+
 			"which reads the compact hashes of Redis 8.10 and lists the keys of any other unknown type", err)
+	}
+	if f.switched { // Ctrl-C only ends the pause
+		return err
 	}
 	if cmd.Context().Err() != nil && f.inFirstCopy {
 		return errors.New("interrupted: run the command again with --replace to repeat the first copy")

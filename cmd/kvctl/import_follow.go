@@ -105,7 +105,7 @@ func (f *importFlags) runFollow(cmd *cobra.Command, s *session, origin *redisimp
 		}
 		switch {
 		case err == nil:
-			fmt.Fprintln(out, "The cutover failed, so this command continues.")
+			fmt.Fprintln(out, "The cutover has failed or was a rehearsal, so this command continues.")
 		case errors.Is(err, redisimport.ErrCutoverStarted):
 			time.Sleep(replicationInterval)
 		case errors.Is(err, redisimport.ErrCutOver):

@@ -167,7 +167,7 @@ func TestCutoverAppliesEveryChange(t *testing.T) {
 		require.Contains(t, out, "a longer --hold")
 		require.Contains(t, c.kvctl(t, "import", s.url(), "--cutover", "--skip-db", "9", "--hold", "1h"), "Switch your clients now")
 		require.Equal(t, dataOf(t, s.address), dataOf(t, c.address))
-		require.NoError(t, s.ClientUnpause(t.Context()).Err())
+		sendLines(t, s.Client, "CLIENT UNPAUSE", "CONFIG SET min-replicas-to-write 0")
 
 		sendLines(t, c.Client, "XGROUP SETID one new 0", "PERSIST astring")
 		out = c.kvctlFails(t, "import", s.url(), "--cutover", "--skip-db", "9", "--hold", "1h", "--ignore-cutover")
@@ -231,7 +231,7 @@ func TestImportFailsUnlessEverythingArrives(t *testing.T) {
 		"XCFGSET s IDMP-DURATION 9999", "XADD s IDMP producer 2 * a b", "SET k source", "SAVE")
 	retry := []any{"XADD", "s", "IDMP", "producer", "2", "*", "a", "b"}
 	first := s.Do(t.Context(), retry...).Val()
-	for _, from := range [][]string{{filepath.Join(s.dir, "dump.rdb")}, {s.dir}, {s.url(), "--scan"}, {s.url(), "--cutover"}} {
+	for _, from := range [][]string{{filepath.Join(s.dir, "dump.rdb")}, {s.dir}, {s.url(), "--scan"}, {s.url(), "--cutover", "--rehearse"}} {
 		c.kvctl(t, append([]string{"import"}, from...)...)
 		require.Equal(t, first, c.Do(t.Context(), retry...).Val(), "%v", from)
 		c.wipe(t)
@@ -368,8 +368,7 @@ func TestImportRedisCluster(t *testing.T) {
 		require.Contains(t, c.kvctl(t, "import", b.url(), "--cutover", "--hold", "1h"), "4 keys compared")
 		require.Equal(t, dataOf(t, a.address, b.address), dataOf(t, c.address))
 		for s, key := range map[*realServer]string{a: "c", b: "a"} {
-			go s.Del(t.Context(), key)
-			awaitInfo(t, s, "blocked_clients:1")
+			requireSealed(t, s, key)
 		}
 	})
 }

@@ -42,7 +42,11 @@ func startWritingApp(t *testing.T, address string) *writingApp {
 		defer close(a.stopped)
 		for random := rand.New(rand.NewPCG(1, 0)); !a.stopping.Load(); time.Sleep(time.Millisecond) {
 			client := a.client.Load()
-			if err := a.write(t, client, random); client == a.client.Load() && !assert.NoError(t, err) {
+			err := a.write(t, client, random)
+			if redis.HasErrorPrefix(err, "NOREPLICAS") { // the cutover has sealed the source
+				continue
+			}
+			if client == a.client.Load() && !assert.NoError(t, err) {
 				return
 			}
 			a.writes.Add(1)
@@ -116,7 +120,7 @@ func (a *writingApp) requireDataIn(t *testing.T, c *dedicatedCluster, others map
 	}, waitTimeout, 10*time.Millisecond)
 }
 
-// cutOver performs the cutover, and points the application at the cluster. The source is still paused afterwards.
+// cutOver performs the cutover, and points the application at the cluster. The source is still paused and sealed afterwards.
 func (a *writingApp) cutOver(t *testing.T, c *dedicatedCluster, s *realServer, flags ...string) (output string) {
 	t.Helper()
 	output = c.kvctl(t, append([]string{"import", s.url(), "--cutover", "--hold", "10m"}, flags...)...)
@@ -144,8 +148,7 @@ func TestMigrationIgnoresTheSourceAfterTheCutover(t *testing.T) {
 			app.cutOver(t, c, s)
 
 			sendLines(t, c.Client, "SET session new")
-			sendLines(t, s.Client, "CLIENT UNPAUSE", "PEXPIRE session 1", "SET counter 1", "CONFIG SET min-replicas-to-write 1000")
-			require.ErrorContains(t, s.Set(t.Context(), "late", 1, 0).Err(), "NOREPLICAS")
+			sendLines(t, s.Client, "CLIENT UNPAUSE", "CONFIG SET min-replicas-to-write 0", "PEXPIRE session 1", "SET counter 1")
 			if suspended {
 				require.NoError(t, f.cmd.Process.Signal(syscall.SIGCONT))
 			}
@@ -284,11 +287,8 @@ func TestMigrationUnderSentinelCausesNoFailover(t *testing.T) {
 	c.kvctl(t, "import", primary.url(), "--cutover", "--dry-run", "--ignore-sentinel")
 	require.NoError(t, sentinel.Do(t.Context(), "ACL", "SETUSER", "default", "nopass").Err())
 
-	require.Contains(t, app.cutOver(t, c, primary), "to every replica, because a failover can promote it: "+replica.address+".")
+	require.Contains(t, app.cutOver(t, c, primary), replica.address+" rejects writes")
 	f.requireEndByCutover(t)
-	for _, s := range []*realServer{primary, replica} {
-		require.NoError(t, s.ConfigSet(t.Context(), "min-replicas-to-write", "1000").Err())
-	}
 	require.Contains(t, replica.Info(t.Context(), "replication").Val(), "role:slave")
 	require.NoError(t, replica.Do(t.Context(), "REPLICAOF", "NO", "ONE").Err()) // as when the primary is shut down
 	require.ErrorContains(t, replica.Set(t.Context(), "late", 1, 0).Err(), "NOREPLICAS")

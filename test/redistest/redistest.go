@@ -26,6 +26,8 @@ type Options struct {
 	Program string
 	// Dir is the data directory. The default is an empty one.
 	Dir string
+	// Config, if set, is the path of the configuration file.
+	Config string
 	// Flags are added to the command line.
 	Flags []string
 	// Sentinel, if set, is the configuration with which the server runs as a Sentinel.
@@ -52,6 +54,9 @@ func StartWith(t testing.TB, o Options) (address string) {
 	t.Cleanup(reserved.Release)
 	host, port, _ := net.SplitHostPort(reserved.Address)
 	mode := []string{"--save", "", "--repl-diskless-sync-delay", "0"}
+	if o.Config != "" {
+		mode = slices.Insert(mode, 0, o.Config)
+	}
 	if o.Sentinel != "" {
 		mode = []string{filepath.Join(dir, "sentinel.conf"), "--sentinel"}
 		if err := os.WriteFile(mode[0], []byte(o.Sentinel), 0o600); err != nil {

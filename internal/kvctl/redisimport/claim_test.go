@@ -201,11 +201,27 @@ func TestOvertakenCutoverDoesNotEndThePause(t *testing.T) {
 	require.NoError(t, overtaken.Close(t.Context()))
 	_, _, err = Follow(t.Context(), m.origin, new(Loader), m.cluster.destination(), allowing(FollowOptions{}))
 	require.ErrorIs(t, err, ErrCutOver)
+	runCommands(t, m.source, "CONFIG SET min-replicas-to-write 0")
 	require.NoError(t, m.source.Write(respclient.AppendCommand(nil, "SET", "k", "late")))
 	require.Eventually(t, func() bool {
 		info, _ := m.origin.info(t.Context())
 		return info["blocked_clients"] == "1"
 	}, time.Minute, time.Millisecond)
+}
+
+func TestCutoverThatCannotBeRecordedUnsealsTheSource(t *testing.T) {
+	m := startMigration(t, "SET k old")
+	f := m.follow(t, FollowOptions{Cutover: true})
+	defer f.Close(t.Context())
+	loseClaim := func([][][]byte) {
+		if m.origin.isSealed(t.Context()) {
+			m.cluster.do("DEL " + ClaimsKey)
+		}
+	}
+	m.cluster.beforeExec.Store(&loseClaim)
+	_, err := f.CutOver(t.Context(), time.Hour)
+	require.ErrorIs(t, err, errClaimLost)
+	runCommands(t, m.source, "SET k new")
 }
 
 func TestStateOfAnEarlierImportIsNotCopied(t *testing.T) {

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/tasks"
 )
 
@@ -24,14 +23,20 @@ var ErrOtherCutover = errors.New("another cutover of this source has taken over:
 
 // CutOver pauses writes on all servers for pauseFor, copies the remaining changes, and compares a sample of keys. It
 // returns the number of keys compared. It succeeds only if the servers are still paused and nothing changed in the
-// meantime. From then on, no Follower of these servers can write to the cluster. On error, it resumes writes.
+// meantime. From then on, no Follower of these servers can write to the cluster, and f.Seal is set. On error, and after a
+// rehearsal, it resumes writes.
 func (f *Follower) CutOver(ctx context.Context, pauseFor time.Duration) (compared int, err error) {
 	if err := f.checkServers(ctx); err != nil {
 		return 0, err
 	}
 	end := time.Now().Add(pauseFor)
+	seal := new(Seal)
 	defer func() {
+		if f.Seal != nil {
+			return
+		}
 		if err == nil {
+			err = f.broadcast(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE")
 			return
 		}
 		if f.hasYielded(ctx) {
@@ -41,6 +46,7 @@ func (f *Follower) CutOver(ctx context.Context, pauseFor time.Duration) (compare
 		if ctx.Err() == nil && !time.Now().Before(end) {
 			err = fmt.Errorf("the pause of %v ended before the cutover was complete (%w): run it again with a longer --hold", pauseFor, err)
 		}
+		err = errors.Join(err, seal.undo(context.WithoutCancel(ctx)))
 		_ = f.broadcast(context.WithoutCancel(ctx), "CLIENT", "UNPAUSE") // if this fails, the pause times out
 	}()
 	if err := f.broadcast(ctx, "CLIENT", "PAUSE", strconv.FormatInt(pauseFor.Milliseconds(), 10), "WRITE"); err != nil {
@@ -65,14 +71,20 @@ func (f *Follower) CutOver(ctx context.Context, pauseFor time.Duration) (compare
 	if err == nil {
 		err = f.checkServers(paused)
 	}
-	if err == nil {
-		err = f.claim.complete(paused)
+	if err != nil || f.Rehearsal {
+		return compared, err
 	}
-	if err == nil && !time.Now().Before(end) {
-		err = context.DeadlineExceeded
+	// The primaries are sealed first, so that they take no writes if this process ends just after it has recorded the cutover.
+	seal = newSeal(paused, f.servers, pauseFor, end)
+	if err := f.claim.complete(paused); err != nil {
+		return compared, err
 	}
-	f.switched = err == nil
-	return compared, err
+	if !time.Now().Before(end) {
+		return compared, context.DeadlineExceeded
+	}
+	seal.finish(context.WithoutCancel(ctx))
+	f.Seal = seal
+	return compared, nil
 }
 
 // hasYielded reports whether another cutover has taken over, whose pause must not be ended.
@@ -112,23 +124,12 @@ func (f *Follower) checkServers(ctx context.Context) error {
 	})
 }
 
-// Replicas returns the addresses of the replicas that the servers had during the cutover.
-func (f *Follower) Replicas() (addresses []string) {
-	for _, s := range f.servers {
-		addresses = append(addresses, s.replicas...)
-	}
-	return addresses
-}
-
 // broadcast sends a command to every server, even if it fails on some.
 func (f *Follower) broadcast(ctx context.Context, words ...string) error {
 	errs := make([]error, len(f.servers))
 	_ = inParallel(ctx, len(f.servers), func(ctx context.Context, i int) error { // the calls return no errors
 		server := f.servers[i].origin
-		if err := server.withConn(ctx, func(ctx context.Context, conn *respclient.Conn) error {
-			_, err := conn.Do(ctx, words...)
-			return err
-		}); err != nil {
+		if err := server.send(ctx, words...); err != nil {
 			errs[i] = fmt.Errorf("%s: %w", server, err)
 		}
 		return nil

@@ -26,6 +26,10 @@ type Follower struct {
 	Evictions *Evictions
 	// StaleStreams lists the streams that CutOver had no time to copy again; see refreshBudget.
 	StaleStreams Sample
+	// Rehearsal makes CutOver leave the source as it was.
+	Rehearsal bool
+	// Seal is set once CutOver has succeeded, except in a rehearsal.
+	Seal *Seal
 
 	origin  *Origin
 	to      *Destination
@@ -38,8 +42,6 @@ type Follower struct {
 	newHistories int
 	// onCopy, if set, is called with the stored name of each changed key that is copied or deleted.
 	onCopy func(name []byte)
-	// switched is set once CutOver has succeeded.
-	switched bool
 	// groupStreams has the streams with consumer groups during a cutover.
 	groupStreams map[keyRef]groupStream
 	// skippedIndexes describes the search indexes that the rules have skipped since the snapshot.
@@ -498,7 +500,7 @@ func (f *Follower) Close(ctx context.Context) error {
 	f.probes.close()
 	defer f.claim.link.close()
 	err := f.Loader.Close()
-	if f.claim.state != cuttingOver || f.switched || len(f.claim.names()) == 0 {
+	if f.claim.state != cuttingOver || f.Seal != nil || len(f.claim.names()) == 0 {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), connectTimeout)

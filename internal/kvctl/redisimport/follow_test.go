@@ -97,7 +97,7 @@ func TestFollowSurvivesDisconnectsAndRestarts(t *testing.T) {
 		compared, err := f.CutOver(ctx, time.Minute)
 		require.NoError(t, err)
 		require.Greater(t, compared, 20)
-		runCommands(t, conn, "CLIENT UNPAUSE")
+		runCommands(t, conn, "CLIENT UNPAUSE", "CONFIG SET min-replicas-to-write 0")
 		stop()
 		_ = f.Close(ctx) // fails because ctx is canceled
 	}

@@ -228,7 +228,12 @@ func (o *Origin) Inspect(ctx context.Context, cutover bool) (warnings []string, 
 		if err := server.checkCurrent(info); err != nil {
 			return nil, err
 		}
-		if info["min_slaves_good_slaves"] != "" {
+		switch {
+		case info["min_slaves_good_slaves"] == "":
+		case server.isSealed(ctx):
+			warnings = append(warnings, fmt.Sprintf("%s rejects writes since an earlier cutover. To undo that, run: %s", server,
+				server.redisCLI("config set "+minReplicas+" 0")))
+		default:
 			warnings = append(warnings, fmt.Sprintf("%s counts kvctl as a replica: raise min-replicas-to-write by one during the import.", server))
 		}
 	}
