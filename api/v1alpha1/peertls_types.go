@@ -11,8 +11,8 @@ import (
 type PeerTLSSpec struct {
 	// Whether the peer port, 7000, requires mutual TLS. Changing it triggers a rolling restart.
 	// Required: every connection needs a certificate of this cluster.
-	// Disabled: anyone who can reach the port can read and destroy all data. Use this only to roll
-	// back to an operator or image without peer TLS support.
+	// Disabled: anyone who can reach the port can read and destroy all data, so a cluster with a
+	// password refuses this. Use it only to roll back to an operator or image without peer TLS support.
 	// +kubebuilder:default=Required
 	// +kubebuilder:validation:Enum=Disabled;Required
 	// +optional
@@ -63,11 +63,6 @@ type PeerTLSStatus struct {
 	// Switching: the cluster is changing from one mode to the other.
 	// +optional
 	Mode PeerTLSMode `json:"mode,omitempty"`
-
-	// Mode that applies if spec.peerTLS is unset. It is Required if the cluster was created by an
-	// operator with peer TLS support, or if spec.access enabled peer TLS. Otherwise it is Disabled.
-	// +optional
-	Default PeerTLSMode `json:"default,omitempty"`
 
 	// Expiry time of the nodes' certificate. The operator renews the certificates that it issued.
 	// +optional

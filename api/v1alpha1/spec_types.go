@@ -11,11 +11,10 @@ import (
 // KVClusterSpec is the desired state of a cluster.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.replicationFactor) || !has(self.nodes) || self.replicationFactor <= self.nodes",message="each replica needs its own node: replicationFactor must not be larger than nodes (to use fewer nodes, lower replicationFactor first)"
-// +kubebuilder:validation:XValidation:rule="!has(self.access) || !has(self.peerTLS) || self.peerTLS.mode != 'Disabled'",message="access requires TLS between the nodes to protect passwords: remove access before you set peerTLS.mode to Disabled"
+// +kubebuilder:validation:XValidation:rule="!has(self.access) || self.access.mode == 'Open' || !has(self.peerTLS) || self.peerTLS.mode != 'Disabled'",message="access requires TLS between the nodes to protect passwords: peerTLS.mode can be Disabled only if access.mode is Open"
 // +kubebuilder:validation:XValidation:rule="!has(self.storage) || !has(self.storage.tiering) || !self.storage.tiering || has(self.resources) && has(self.resources.limits) && 'memory' in self.resources.limits",message="storage.tiering needs resources.limits.memory: it determines how much data stays in memory"
 // +kubebuilder:validation:XValidation:rule="!has(self.externalAccess) || !has(self.service) || !has(self.service.outsideAddress)",message="externalAccess and service.outsideAddress are mutually exclusive: move the host name to externalAccess.host"
-// +kubebuilder:validation:XValidation:rule="!has(self.tls) || !has(self.tls.generate) || self.tls.clientAuth != 'Require' || has(self.access)",message="tls.generate with clientAuth Require needs spec.access: the client certificates are stored in the Secrets with the passwords"
-// +kubebuilder:validation:XValidation:rule="!has(self.sentinel) || !has(self.sentinel.discoveryPort) || (self.sentinel.discoveryPort == 'TLS' ? has(self.tls) : !has(self.tls) || self.tls.plain != 'Refused')",message="sentinel.discoveryPort TLS requires spec.tls, and Plaintext requires that tls.plain is not Refused"
+// +kubebuilder:validation:XValidation:rule="!has(self.sentinel) || !has(self.sentinel.discoveryPort) || (self.sentinel.discoveryPort == 'TLS' ? has(self.tls) : !has(self.tls) || (has(self.tls.plain) && self.tls.plain == 'Allowed'))",message="sentinel.discoveryPort TLS requires spec.tls, and Plaintext together with spec.tls requires that tls.plain is Allowed"
 type KVClusterSpec struct {
 	// Number of nodes. Each node is a pod with its own volume. `kubectl scale` sets this field. When
 	// it changes, data is rebalanced online, and a node is removed only after all of its data is on
@@ -212,21 +211,21 @@ type KVClusterSpec struct {
 	Sentinel SentinelSpec `json:"sentinel,omitzero"`
 
 	// Enables TLS for clients on additional ports: 6389 for Redis clients, 6390 for Redis Cluster
-	// clients, and 8443 for HTTP and gRPC. The plaintext ports stay open unless `plain` is Refused.
+	// clients, and 8443 for HTTP and gRPC. See `plain` for the plaintext ports.
 	// Adding, changing or removing this field triggers a rolling restart. A renewed certificate in the
 	// same Secret is reloaded without a restart.
 	// +optional
 	TLS *TLSSpec `json:"tls,omitempty"`
 
-	// Client authentication. With `access: {}`, clients must authenticate with the password in the
-	// Secret NAME-access, which the operator creates. If unset, every client has full access. Setting
-	// this field also enables peer TLS, to protect passwords in transit between nodes.
+	// Client authentication. If unset, a new cluster requires the password in the Secret NAME-access,
+	// which the operator creates, and an existing cluster keeps its settings, which are in
+	// `status.access.default`. Only `mode: Open` opens a cluster to clients without a password.
 	// +optional
 	Access *AccessSpec `json:"access,omitempty"`
 
-	// Mutual TLS between the nodes, and between the nodes and the operator. New clusters have it by
-	// default. To enable it on an older cluster, set `peerTLS: {}`, which triggers a rolling restart
-	// without downtime. If you remove the field, the cluster reverts to `status.peerTLS.default`.
+	// Mutual TLS between the nodes, and between the nodes and the operator. It is on unless `mode` is
+	// Disabled. In an older cluster, the operator turns it on with a rolling restart, if the image
+	// supports it and the operator may create Secrets.
 	// +optional
 	PeerTLS *PeerTLSSpec `json:"peerTLS,omitempty"`
 
@@ -501,7 +500,8 @@ type TLSSpec struct {
 	// Allowed: the ports stay open.
 	// Refused: the ports are reachable only through `kubectl port-forward`, and therefore by `kubectl
 	// kv`.
-	// +kubebuilder:default=Allowed
+	// If unset, it is Refused in a new cluster and with clientAuth Require. Otherwise the ports stay as
+	// they are, so that you can add TLS to a running cluster and then move its clients.
 	// +optional
 	Plain PlainPorts `json:"plain,omitempty"`
 }

@@ -78,9 +78,13 @@ type KVClusterStatus struct {
 	// +optional
 	Access AccessStatus `json:"access,omitzero"`
 
-	// The Secret of spec.access, which a ServiceBinding projects into a workload.
+	// The Secret of the user "default", which a ServiceBinding projects into a workload.
 	// +optional
 	Binding *Binding `json:"binding,omitempty"`
+
+	// Whether the pod template opens the plaintext client ports. See spec.tls.plain.
+	// +optional
+	PlainPorts PlainPorts `json:"plainPorts,omitempty"`
 
 	// State of TLS on the peer port.
 	// +optional
@@ -259,8 +263,8 @@ const (
 	ConditionZonesUneven = "ZonesUneven"
 	// ConditionDependsOnZone is present while partitions would lose their quorum if one zone failed.
 	ConditionDependsOnZone = "DependsOnZone"
-	// ConditionUnprotected is present while a load balancer admits any address, and clients need
-	// neither a password nor a certificate.
+	// ConditionUnprotected is present while clients need no password, the peer port is open, or
+	// required client certificates can be bypassed.
 	ConditionUnprotected = "Unprotected"
 	// ConditionDatabasesIgnored is present while spec.databases has no effect, because it has never
 	// matched the layout of the existing data.

@@ -19,4 +19,4 @@ annotations:
     - apiVersion: ringkv.dev/v1alpha1
       kind: KVCluster
       metadata: {name: demo}
-      spec: {nodes: 3, access: {}}
+      spec: {nodes: 3}

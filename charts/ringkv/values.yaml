@@ -26,8 +26,8 @@ podDisruptionBudget: true
 namespaces: []
 
 # Allow the operator to create Secrets for peer certificates and generated passwords. It can never list
-# or delete Secrets. If false, you must create every password Secret yourself, and new KVClusters have
-# TLS between their nodes only if spec.peerTLS refers to your own certificates.
+# or delete Secrets. If false, a new KVCluster waits for you to create its password Secret, and the
+# certificates that spec.peerTLS refers to.
 manageSecrets: true
 
 # Reject direct attempts to scale, change or delete the StatefulSet of a KVCluster, which would stop

@@ -5,7 +5,6 @@ kind: KVCluster
 metadata:
   name: shop
 spec:
-  access: {}
   backup:
     url: s3://acme-backups/shop
     secretName: shop-bucket

@@ -5,4 +5,5 @@ kind: KVCluster
 metadata:
   name: demo
 spec:
-  access: {}
+  nodes: 3
+  replicationFactor: 3

@@ -45,4 +45,3 @@ spec:
     mode: Required
     secretName: orders-access
     metrics: Open
-  peerTLS: {}

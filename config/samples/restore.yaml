@@ -6,7 +6,6 @@ metadata:
   name: shop-b
 spec:
   nodes: 6
-  access: {}
   restore:
     url: s3://acme-backups/shop
     secretName: shop-bucket

@@ -9,4 +9,3 @@ spec:
   storage:
     size: 256Mi
     whenDeleted: Delete
-  access: {}

@@ -44,8 +44,8 @@ func TestAccess(t *testing.T) {
 
 	t.Run("requires the generated password from the start", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.create(ctx, `{access: {}}`)
-		b.waitConverged(ctx)
+		b.create(ctx, `{nodes: 3, replicationFactor: 3}`)
+		b.Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionUnprotected)).To(Equal("missing"))
 		b.Expect(b.accessMode(ctx)()).To(Equal(v1alpha1.AccessRequired), "clients can log in as soon as the cluster is Available")
 		b.Expect(b.pod(ctx, 0).Spec.Containers[0].Args).To(ContainElement("--require-login"))
 		made := b.waitSecret(ctx, "demo-access").Data
@@ -74,13 +74,15 @@ func TestAccess(t *testing.T) {
 		b.changeSecret(ctx, "demo-access", map[string]string{"password": next})
 
 		t.Log("disabling authentication without restarting pods")
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access.Mode = v1alpha1.AccessOptional })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessOptional} })
 		b.Eventually(b.accessMode(ctx)).Should(Equal(v1alpha1.AccessOptional))
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = nil })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access.Mode = v1alpha1.AccessOpen })
 		b.Eventually(b.accessMode(ctx)).Should(Equal(v1alpha1.AccessOpen))
-		b.waitConverged(ctx)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = nil })
+		b.Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionUnprotected)).To(Equal("True NoPassword"), "it stays open")
 		b.Expect(b.pods(ctx)).To(Equal(before))
-		b.Expect(b.events.allWarnings()).To(HaveEach(ContainSubstring("CredentialsUnusable")))
+		b.Expect(b.events.allWarnings()).To(HaveEach(Or(HavePrefix("CredentialsUnusable"), HavePrefix("NoPassword"))))
+		b.Expect(b.events.allWarnings()).To(ContainElement(HavePrefix("NoPassword")))
 		for _, text := range b.events.notes {
 			b.Expect(text).NotTo(Or(ContainSubstring(next), ContainSubstring(string(made["password"]))), "events must not contain passwords")
 		}
@@ -88,15 +90,8 @@ func TestAccess(t *testing.T) {
 
 	t.Run("ends a lockout, and resets the password when its Secret is deleted", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.create(ctx, `{}`)
-		b.waitConverged(ctx)
-		var err error
-		b.kube.withNodeState(func(k *fakeKube) {
-			k.users, err = k.users.Apply(cluster.ChangeUsers{Set: []cluster.SetUser{
-				{Name: "default", Rules: []string{"reset"}}, {Name: "app", Rules: []string{"on", ">pw"}},
-			}})
-		})
-		b.Expect(err).NotTo(HaveOccurred())
+		b.createOldCluster(ctx, "")
+		b.setUsers(cluster.SetUser{Name: "default", Rules: []string{"reset"}}, cluster.SetUser{Name: "app", Rules: []string{"on", ">pw"}})
 
 		b.Expect(api.Patch(ctx, b.get(ctx), client.RawPatch(types.MergePatchType, []byte(`{"spec":{"access":{}}}`)))).To(Succeed())
 		first := b.waitSecret(ctx, "demo-access")
@@ -131,9 +126,9 @@ func TestAccess(t *testing.T) {
 		}
 		b.Eventually(ready).Should(Equal("False NoSuchCluster: KVCluster demo not found in namespace " + b.ns))
 		b.Expect(checkout.Finalizers).To(BeEmpty(), "without a cluster, it can be deleted after the operator is uninstalled")
-		b.create(ctx, `{access: {}}`)
+		b.create(ctx, "")
 		b.waitConverged(ctx)
-		b.Eventually(ready).Should(HavePrefix("True InForce"))
+		b.Eventually(ready).Should(Equal("True InForce: the user can log in on all nodes"))
 		b.Expect(checkout.Status.Revision).To(BeNumerically(">", 0))
 		password := string(b.waitSecret(ctx, "checkout-kv").Data["password"])
 		b.Expect(b.kube.login("checkout", password)).To(BeTrue())
@@ -232,7 +227,7 @@ func TestAccess(t *testing.T) {
 		b.image = oldImage
 		b.stopOperator()
 		b.startOperator()
-		b.create(ctx, "")
+		b.create(ctx, `{access: {mode: Open}}`)
 		b.waitConverged(ctx)
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessOptional} })
 		b.Eventually(func() string {

@@ -80,9 +80,30 @@ func TestClientTLS(t *testing.T) {
 		b.waitPodsReplaced(ctx, before)
 		b.waitConverged(ctx)
 		b.Expect(b.liveTLS(ctx)).To(Equal(tls))
+		b.waitCondition(ctx, v1alpha1.ConditionUnprotected, "True PlainPortsOpen")
 		b.Expect(b.servicePorts(ctx)).To(ConsistOf(int32(6379), int32(6380), int32(8080), int32(6389), int32(6390), int32(8443)))
 		b.kube.set(func(k *fakeKube) { b.Expect(k.maxNotReady).To(Equal(1), "pods restart one at a time") })
 		b.Expect(b.earlyEvictions.Load()).To(BeZero(), "each would delay the rollout by ten seconds")
+	})
+
+	t.Run("keeps the plaintext ports of a running cluster until client certificates are required", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.create(ctx, oneNode)
+		b.waitConverged(ctx)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) {
+			s.TLS = &v1alpha1.TLSSpec{SecretName: "demo-tls", Generate: &v1alpha1.GeneratedCertificate{}}
+		})
+		b.Expect(b.waitConverged(ctx).Spec.TLS.Plain).To(BeEmpty(), "the schema has no default")
+		b.Expect(environment(b.pod(ctx, 0))).To(HaveKeyWithValue("RINGKV_PLAIN_BIND", "0.0.0.0"))
+		b.loseStatus(ctx)
+		b.Expect(b.waitConverged(ctx).Status.PlainPorts).To(Equal(v1alpha1.PlainAllowed))
+		b.Expect(b.servicePorts(ctx)).To(ContainElement(int32(6379)))
+
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.TLS.ClientAuth = v1alpha1.ClientAuthRequire })
+		b.Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionUnprotected)).To(Equal("missing"))
+		b.Expect(b.pod(ctx, 0).Spec.Containers[0].Args).To(ContainElement("--plain-bind=localhost"))
+		b.Expect(b.servicePorts(ctx)).NotTo(ContainElement(int32(6379)))
+		b.Expect(b.secret(ctx, "demo-access").Data).To(HaveKey(objects.ClientCertificateKey))
 	})
 
 	t.Run("stays unchanged and restarts no pod while its Secret is missing", func(t *testing.T) {
@@ -97,7 +118,8 @@ func TestClientTLS(t *testing.T) {
 		b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True CertificateUnusable")
 		b.Consistently(func() any { return b.pods(ctx) }, "2s", "200ms").Should(Equal(before))
 		b.Expect(b.liveTLS(ctx)).To(Equal(&v1alpha1.TLSSpec{SecretName: "demo-tls", ClientAuth: v1alpha1.ClientAuthNone,
-			Plain: v1alpha1.PlainAllowed}))
+			Plain: v1alpha1.PlainRefused}))
+		b.Expect(b.servicePorts(ctx)).To(ConsistOf(int32(6389), int32(6390), int32(8443)), "a cluster created with TLS has no plaintext ports")
 
 		b.Expect(api.Create(ctx, b.newTLSSecret("demo-tls"))).To(Succeed())
 		b.Expect(b.waitConverged(ctx).Status.Image).To(Equal("ringkv:three"))

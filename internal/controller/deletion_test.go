@@ -62,12 +62,12 @@ func (e *testEnv) storedBackups() (names []string) {
 
 func TestDeletion(t *testing.T) {
 	t.Parallel()
-	const final = `{nodes: 1, replicationFactor: 1, peerTLS: {mode: Disabled},
+	const final = `{nodes: 1, replicationFactor: 1, access: {mode: Open}, peerTLS: {mode: Disabled},
 		backup: {url: "s3://acme/shop", final: true}, storage: {whenDeleted: Delete}}`
 
 	t.Run("in the foreground keeps the record and the password with retained volumes", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		const spec = `{nodes: 1, replicationFactor: 1, access: {}}`
+		const spec = `{nodes: 1, replicationFactor: 1}`
 		password := func(name string) string {
 			var secret corev1.Secret
 			b.Eventually(func() error { return api.Get(ctx, b.key(name), &secret) }).Should(Succeed())

@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/pki"
 )
@@ -80,6 +81,11 @@ func (n *fakeNode) Status(ctx context.Context) (*cluster.NodeStatus, error) {
 		s.UsersRevision, s.Standby, s.Origin = k.users.Revision(), k.standby, k.origin
 		if spec := k.nodes[n.pod]; len(spec.Containers) > 0 && spec.Containers[0].Image != oldImage {
 			s.BackupFormat, s.BatchFormat = 1, cmp.Or(k.imageFormats[spec.Containers[0].Image], max(s.BatchFormat, k.batchFormat))
+		}
+		if spec := k.nodes[n.pod]; len(spec.Containers) > 0 && spec.Containers[0].Image == oldImage {
+			s.BatchFormat = formats.Base
+		} else if len(spec.Containers) > 0 {
+			s.RequiresLogin = slices.Contains(spec.Containers[0].Args, "--require-login")
 		}
 		if k.memoryFull {
 			s.MemoryUsed, s.MemoryLimit, s.HasEvictionPolicy = 1<<30-100, 1<<30, k.evicts

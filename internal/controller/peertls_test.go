@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 func (e *testEnv) waitPeerTLS(ctx context.Context, mode v1alpha1.PeerTLSMode) {
@@ -41,9 +42,8 @@ func TestPeerTLS(t *testing.T) {
 	t.Run("is enabled from the start and renews certificates without a restart", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
 		b.create(ctx, "")
-		c := b.waitConverged(ctx)
+		b.waitConverged(ctx)
 		b.waitPeerTLS(ctx, v1alpha1.PeerTLSRequired)
-		b.Expect(c.Status.Access.Mode).To(Equal(v1alpha1.AccessOpen), "access is open by default")
 		before := b.pods(ctx)
 		b.Expect(environment(b.pod(ctx, 0))).
 			To(HaveKeyWithValue("RINGKV_REQUIRE_PEER_TLS", "true"), "a new pod requires peer certificates from the start")
@@ -75,25 +75,11 @@ func TestPeerTLS(t *testing.T) {
 			To(Or(BeEmpty(), HaveEach(ContainSubstring("too long ago to count"))), "only the clock jump may cause warnings")
 	})
 
-	t.Run("can be enabled and disabled on a running cluster", func(t *testing.T) {
+	t.Run("is enabled in an old cluster, and can be disabled", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.stopOperator()
-		b.noSecrets = true // the operator issues no certificates
-		b.startOperator()
-		b.create(ctx, "")
-		b.waitConverged(ctx)
-		b.waitPeerTLS(ctx, v1alpha1.PeerTLSDisabled)
-		before := b.pods(ctx)
-		b.stopOperator()
-		c := b.get(ctx)
-		c.Status.PeerTLS, c.Status.Access = v1alpha1.PeerTLSStatus{}, v1alpha1.AccessStatus{} // as written by early operator versions
-		b.Expect(api.Status().Update(ctx, c)).To(Succeed())
-		b.noSecrets = false
-		b.startOperator()
-		b.Consistently(func() any { return b.pods(ctx) }, "2s", "200ms").Should(Equal(before), "an operator upgrade restarts no pod")
-
-		b.kube.set(func(k *fakeKube) { k.watching, k.restarts = true, nil })
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.PeerTLS = &v1alpha1.PeerTLSSpec{} })
+		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.Users })
+		b.createOldCluster(ctx, "")
+		b.kube.set(func(k *fakeKube) { k.watching = true })
 		b.waitPeerTLS(ctx, v1alpha1.PeerTLSRequired)
 		after := b.pods(ctx)
 		b.waitConverged(ctx)
@@ -109,12 +95,40 @@ func TestPeerTLS(t *testing.T) {
 			b.Expect(b.pods(ctx)).To(HaveKeyWithValue(name, uid), "existing pods are not restarted")
 		}
 
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.PeerTLS = nil }) // mode: Disabled would do the same
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.PeerTLS = &v1alpha1.PeerTLSSpec{Mode: v1alpha1.PeerTLSDisabled} })
 		b.waitPeerTLS(ctx, v1alpha1.PeerTLSDisabled)
 		b.waitConverged(ctx)
 		b.kube.set(func(k *fakeKube) { b.Expect(k.maxNotReady).To(Equal(1), "pods restart one at a time") })
 		b.Expect(b.events.allReasons()).To(ContainElements("PeerTLSBegins", "PeerTLSEnds"))
-		b.Expect(b.events.allWarnings()).To(BeEmpty())
+		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionUnprotected, "True NoPassword")).To(HaveSuffix("remove spec.peerTLS.mode"))
+		b.Expect(b.events.allWarnings()).To(HaveEach(ContainSubstring("Unprotected is True")))
+	})
+
+	t.Run("is enabled in an old cluster only once its image supports it", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.image = oldImage
+		b.createOldCluster(ctx, `{nodes: 2, replicationFactor: 2}`)
+		before := b.pods(ctx)
+		b.reconcileOnce(ctx)
+		b.Expect(b.waitConverged(ctx).Status.PeerTLS.Mode).To(Equal(v1alpha1.PeerTLSDisabled))
+		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionUnprotected, "True NoPassword")).To(MatchRegexp("PeerPortOpen: .* upgrade the nodes"))
+		b.Expect(b.pods(ctx)).To(Equal(before))
+
+		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.Users })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:one" })
+		b.waitPeerTLS(ctx, v1alpha1.PeerTLSRequired)
+		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionUnprotected, "True NoPassword")).NotTo(ContainSubstring("PeerPortOpen"))
+	})
+
+	t.Run("stays on in a cluster with a password", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.create(ctx, `{nodes: 1, replicationFactor: 1, peerTLS: {mode: Disabled}}`)
+		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionStalled, "True InvalidSpec")).To(ContainSubstring("set spec.access.mode to Open"))
+		b.Eventually(b.accessMode(ctx)).Should(Equal(v1alpha1.AccessRequired))
+		b.waitPeerTLS(ctx, v1alpha1.PeerTLSRequired)
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessOpen} })
+		b.waitPeerTLS(ctx, v1alpha1.PeerTLSDisabled)
+		b.Expect(b.waitConverged(ctx).Status.Access.Mode).To(Equal(v1alpha1.AccessOpen))
 	})
 
 	t.Run("accepts plaintext peers only while nodes without it are upgraded", func(t *testing.T) {

@@ -109,7 +109,8 @@ func TestExternalAccess(t *testing.T) {
 	}
 	b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.OutsideAddresses })
 	// Kubernetes allocates ports this low only if all others are taken, so other tests do not use them.
-	b.create(ctx, `{nodes: 1, nodesMultipleOf: 2, replicationFactor: 1, externalAccess: {type: NodePort, firstNodePort: 30010}}`)
+	b.create(ctx, `{nodes: 1, nodesMultipleOf: 2, replicationFactor: 1, access: {mode: Open},
+		externalAccess: {type: NodePort, firstNodePort: 30010}}`)
 	b.Expect(b.waitConverged(ctx).Status.Members).To(HaveExactElements(
 		HaveField("ExternalAddress", hostIP+":30010"), HaveField("ExternalAddress", hostIP+":30011")))
 	b.Expect(b.announced(ctx)).To(Equal(map[string]string{"demo-0": hostIP + ":30010", "demo-1": hostIP + ":30011"}))
@@ -131,7 +132,7 @@ func TestExternalAccess(t *testing.T) {
 
 	b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.ExternalAccess = nil })
 	b.Eventually(services).Should(ConsistOf("demo", "demo-nodes"))
-	b.Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionUnprotected)).To(Equal("missing"))
+	b.Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionUnprotected)).To(Equal("True NoPassword"))
 }
 
 func TestHTTPPortHasTheRequestedAppProtocol(t *testing.T) {
@@ -324,7 +325,7 @@ func TestPlatformSchema(t *testing.T) {
 		`{service: {type: NodePort, nodePorts: {redis: 30379}}}`:                     "maps the names resp,",
 		`{tls: {secretName: a, generate: {hosts: ["kv.example.com:443"]}}}`:          "should match",
 		`{sentinel: {discoveryPort: TLS}}`:                                           "TLS requires spec.tls",
-		`{tls: {secretName: a, generate: {}, clientAuth: Require}}`:                  "needs spec.access",
+		`{tls: {secretName: a}, sentinel: {discoveryPort: Plaintext}}`:               "requires that tls.plain is Allowed",
 	} {
 		b.Expect(api.Create(ctx, b.parseCluster("demo", spec))).To(MatchError(ContainSubstring(message)), spec)
 	}

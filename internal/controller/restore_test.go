@@ -83,7 +83,8 @@ func TestRestore(t *testing.T) {
 		b.addBackupOf("first", "shop")
 		b.addBackupOf("second", "other")
 		b.kube.withBackups(func(p *fakeBackups) { p.slow = 1 })
-		b.createWithSettings(ctx, `{nodes: 1, replicationFactor: 1, partitions: 4, peerTLS: {mode: Disabled}, restore: {`+location+`}}`, "backup")
+		b.createWithSettings(ctx, `{nodes: 1, replicationFactor: 1, partitions: 4, access: {mode: Open}, peerTLS: {mode: Disabled},
+			restore: {`+location+`}}`, "backup")
 		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True SeveralClusters")).To(ContainSubstring("set spec.restore.cluster"))
 		b.Expect(b.get(ctx).Status.Restore.Candidates).To(HaveExactElements(
 			And(HaveField("ClusterID", "second"), HaveField("Name", b.ns+"/other"), HaveField("Keys", int64(1234))),

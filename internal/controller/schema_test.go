@@ -175,7 +175,7 @@ func TestSchema(t *testing.T) {
 		"the load balancer class from unset": {`{service: {type: LoadBalancer}}`, `{service: {type: LoadBalancer, loadBalancerClass: a/c}}`,
 			"loadBalancerClass cannot be changed while service.type is LoadBalancer"},
 		"peer TLS to Disabled while access is set": {`{access: {}}`, `{access: {}, peerTLS: {mode: Disabled}}`,
-			"remove access before you set peerTLS.mode to Disabled"},
+			"peerTLS.mode can be Disabled only if access.mode is Open"},
 		"the nodes to fewer than the replicas": {`{nodes: 5}`, `{nodes: 2}`, "each replica needs its own node"},
 	} {
 		t.Run("refuses to change "+what, func(t *testing.T) {

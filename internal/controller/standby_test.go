@@ -50,6 +50,7 @@ func TestStandbyIsCreatedAndPromoted(t *testing.T) {
 
 	e.reportStandby(ctx, cluster.StandbyStatus{Role: cluster.Primary, Timeline: 2, Peer: "first", Writable: true})
 	e.waitCondition(ctx, v1alpha1.ConditionFollowing, "False NoStandby")
+	e.expectPassword(ctx, "demo-access", string(e.secret(ctx, "demo-access").Data["password"]))
 	e.Expect(e.pods(ctx)).To(Equal(pods), "a promotion restarts nothing")
 
 	// After a restart, a node takes the cluster for a standby until it has replayed the promotion.

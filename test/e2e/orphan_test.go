@@ -38,7 +38,7 @@ func orphanSpecs() {
 			const identity, owner = "{.metadata.uid}{.metadata.deletionTimestamp}", "{.metadata.ownerReferences[*].kind}"
 			create := func() {
 				cluster.Apply(ctx, partitions, func(s *v1alpha1.KVClusterSpec) {
-					s.Nodes, s.ReplicationFactor, s.Access, s.Storage.WhenDeleted = 1, 1, &v1alpha1.AccessSpec{}, v1alpha1.Delete
+					s.Nodes, s.ReplicationFactor, s.Access, s.Storage.WhenDeleted = 1, 1, nil, v1alpha1.Delete
 				})
 				cluster.WaitRebalanced(ctx, framework.Rebalanced)
 			}

@@ -24,15 +24,17 @@ func nodeUpgradeSpecs() {
 			fixture.Clear(ctx)
 			installOperator(ctx, env.PreviousImage)
 			DeferCleanup(installOperator, env.Image, NodeTimeout(3*time.Minute))
-			cluster := fixture.Replace(ctx, "upgraded", partitions)
+			cluster := fixture.Replace(ctx, "upgraded", partitions, func(s *v1alpha1.KVClusterSpec) { s.Access = nil })
 			cluster.StartLoad(ctx)
 			Expect(images(ctx, cluster)).To(HaveEach(env.PreviousImage))
 
 			recorder.UnderLoad(ctx, cluster, "operator upgraded", framework.MaxPause, func() {
+				mode := cluster.MustGet(ctx).Status.Access.Mode
 				before := containerInstances(ctx, cluster)
 				installOperator(ctx, env.Image)
 				cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionReady, "Complete")
 				framework.Throughout(ctx, framework.NothingMoves, func(g Gomega) { g.Expect(containerInstances(ctx, cluster)).To(Equal(before)) })
+				Expect(cluster.MustGet(ctx).Status.Access.Mode).To(Equal(mode), "a cluster without spec.access admits the same clients")
 			})
 			recorder.UnderLoad(ctx, cluster, "nodes upgraded", framework.MaxPause, func() {
 				format := cluster.MustGet(ctx).Status.LogFormat

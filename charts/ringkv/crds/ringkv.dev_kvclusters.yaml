@@ -97,9 +97,9 @@ spec:
             properties:
               access:
                 description: |-
-                  Client authentication. With `access: {}`, clients must authenticate with the password in the
-                  Secret NAME-access, which the operator creates. If unset, every client has full access. Setting
-                  this field also enables peer TLS, to protect passwords in transit between nodes.
+                  Client authentication. If unset, a new cluster requires the password in the Secret NAME-access,
+                  which the operator creates, and an existing cluster keeps its settings, which are in
+                  `status.access.default`. Only `mode: Open` opens a cluster to clients without a password.
                 properties:
                   metrics:
                     default: Open
@@ -158,7 +158,8 @@ spec:
                       Name of the Secret that holds the password of the user "default", which has full access. Its
                       `password` key must have at least 16 characters. To rotate the password without downtime, keep
                       the old one in `previousPassword` until no application uses it. Defaults to NAME-access. If the
-                      Secret does not exist, the operator creates it with a random password.
+                      Secret does not exist, the operator creates it with a random password. If you change the name,
+                      the cluster keeps using the previous Secret until you have created the new one.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -999,9 +1000,9 @@ spec:
                 type: boolean
               peerTLS:
                 description: |-
-                  Mutual TLS between the nodes, and between the nodes and the operator. New clusters have it by
-                  default. To enable it on an older cluster, set `peerTLS: {}`, which triggers a rolling restart
-                  without downtime. If you remove the field, the cluster reverts to `status.peerTLS.default`.
+                  Mutual TLS between the nodes, and between the nodes and the operator. It is on unless `mode` is
+                  Disabled. In an older cluster, the operator turns it on with a rolling restart, if the image
+                  supports it and the operator may create Secrets.
                 properties:
                   issuerSecretName:
                     description: |-
@@ -1017,8 +1018,8 @@ spec:
                     description: |-
                       Whether the peer port, 7000, requires mutual TLS. Changing it triggers a rolling restart.
                       Required: every connection needs a certificate of this cluster.
-                      Disabled: anyone who can reach the port can read and destroy all data. Use this only to roll
-                      back to an operator or image without peer TLS support.
+                      Disabled: anyone who can reach the port can read and destroy all data, so a cluster with a
+                      password refuses this. Use it only to roll back to an operator or image without peer TLS support.
                     enum:
                     - Disabled
                     - Required
@@ -5474,7 +5475,7 @@ spec:
               tls:
                 description: |-
                   Enables TLS for clients on additional ports: 6389 for Redis clients, 6390 for Redis Cluster
-                  clients, and 8443 for HTTP and gRPC. The plaintext ports stay open unless `plain` is Refused.
+                  clients, and 8443 for HTTP and gRPC. See `plain` for the plaintext ports.
                   Adding, changing or removing this field triggers a rolling restart. A renewed certificate in the
                   same Secret is reloaded without a restart.
                 properties:
@@ -5507,13 +5508,14 @@ spec:
                         x-kubernetes-list-type: set
                     type: object
                   plain:
-                    default: Allowed
                     description: |-
                       Whether the plaintext client ports (6379, 6380 and 8080) accept connections. Changing it
                       triggers a rolling restart.
                       Allowed: the ports stay open.
                       Refused: the ports are reachable only through `kubectl port-forward`, and therefore by `kubectl
                       kv`.
+                      If unset, it is Refused in a new cluster and with clientAuth Require. Otherwise the ports stay as
+                      they are, so that you can add TLS to a running cluster and then move its clients.
                     enum:
                     - Allowed
                     - Refused
@@ -5547,9 +5549,9 @@ spec:
               rule: '!has(self.replicationFactor) || !has(self.nodes) || self.replicationFactor
                 <= self.nodes'
             - message: 'access requires TLS between the nodes to protect passwords:
-                remove access before you set peerTLS.mode to Disabled'
-              rule: '!has(self.access) || !has(self.peerTLS) || self.peerTLS.mode
-                != ''Disabled'''
+                peerTLS.mode can be Disabled only if access.mode is Open'
+              rule: '!has(self.access) || self.access.mode == ''Open'' || !has(self.peerTLS)
+                || self.peerTLS.mode != ''Disabled'''
             - message: 'storage.tiering needs resources.limits.memory: it determines
                 how much data stays in memory'
               rule: '!has(self.storage) || !has(self.storage.tiering) || !self.storage.tiering
@@ -5558,14 +5560,11 @@ spec:
             - message: 'externalAccess and service.outsideAddress are mutually exclusive:
                 move the host name to externalAccess.host'
               rule: '!has(self.externalAccess) || !has(self.service) || !has(self.service.outsideAddress)'
-            - message: 'tls.generate with clientAuth Require needs spec.access: the
-                client certificates are stored in the Secrets with the passwords'
-              rule: '!has(self.tls) || !has(self.tls.generate) || self.tls.clientAuth
-                != ''Require'' || has(self.access)'
             - message: sentinel.discoveryPort TLS requires spec.tls, and Plaintext
-                requires that tls.plain is not Refused
+                together with spec.tls requires that tls.plain is Allowed
               rule: '!has(self.sentinel) || !has(self.sentinel.discoveryPort) || (self.sentinel.discoveryPort
-                == ''TLS'' ? has(self.tls) : !has(self.tls) || self.tls.plain != ''Refused'')'
+                == ''TLS'' ? has(self.tls) : !has(self.tls) || (has(self.tls.plain)
+                && self.tls.plain == ''Allowed''))'
           status:
             default:
               observedGeneration: -1
@@ -5574,6 +5573,23 @@ spec:
               access:
                 description: Authentication settings that the nodes have applied.
                 properties:
+                  default:
+                    description: 'Settings that apply if spec.access is unset: those
+                      that the cluster had last.'
+                    properties:
+                      metrics:
+                        description: As in spec.access.
+                        type: string
+                      mode:
+                        description: |-
+                          As in spec.access, or Unmanaged if the operator leaves the users as they are, because the
+                          cluster was created without spec.access before release 0.6.0.
+                        type: string
+                      secretName:
+                        description: Name of the Secret with the password of the user
+                          "default".
+                        type: string
+                    type: object
                   mode:
                     description: Authentication mode that the nodes have applied.
                     type: string
@@ -5609,8 +5625,8 @@ spec:
                     type: string
                 type: object
               binding:
-                description: The Secret of spec.access, which a ServiceBinding projects
-                  into a workload.
+                description: The Secret of the user "default", which a ServiceBinding
+                  projects into a workload.
                 properties:
                   name:
                     description: Name of the Secret.
@@ -5799,11 +5815,6 @@ spec:
               peerTLS:
                 description: State of TLS on the peer port.
                 properties:
-                  default:
-                    description: |-
-                      Mode that applies if spec.peerTLS is unset. It is Required if the cluster was created by an
-                      operator with peer TLS support, or if spec.access enabled peer TLS. Otherwise it is Disabled.
-                    type: string
                   expires:
                     description: Expiry time of the nodes' certificate. The operator
                       renews the certificates that it issued.
@@ -5817,6 +5828,13 @@ spec:
                       Switching: the cluster is changing from one mode to the other.
                     type: string
                 type: object
+              plainPorts:
+                description: Whether the pod template opens the plaintext client ports.
+                  See spec.tls.plain.
+                enum:
+                - Allowed
+                - Refused
+                type: string
               readyNodes:
                 description: Number of pods that are ready.
                 format: int32

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -28,8 +29,7 @@ type userSync struct {
 	differs bool
 }
 
-// reconcileAccess applies spec.access to the nodes. The change is idempotent. Without spec.access, users are managed
-// externally (ACL SETUSER), and only the effects of an earlier spec.access are reverted.
+// reconcileAccess applies s.accessSpec to the nodes. The change is idempotent.
 func (r *Reconciler) reconcileAccess(ctx context.Context, s *scope) error {
 	runner := r.runners.getOrStart(s.kvc)
 	s.access = s.oldStatus.Access
@@ -38,23 +38,17 @@ func (r *Reconciler) reconcileAccess(ctx context.Context, s *scope) error {
 		return nil
 	}
 	runner.nodes.Publish(s.newNodeClient(runner))
+	if s.accessSpec == nil {
+		if err := r.observeUnmanaged(ctx, s, runner); err != nil || s.accessSpec == nil {
+			return err
+		}
+	}
 	if s.isStandby() {
-		if r.observeAccess(ctx, s, runner); s.kvc.Spec.Access == nil || s.role() == cluster.Superseded {
+		if r.observeAccess(ctx, s, runner); s.role() == cluster.Superseded {
 			runner.accessSync = userSync{at: r.Clock()}
 			return nil
 		}
 		return r.previewAccess(ctx, s, runner)
-	}
-	newest := uint64(0)
-	for _, n := range s.nodeStatuses {
-		newest = max(newest, n.UsersRevision)
-	}
-	desired := s.kvc.Spec.Access
-	if desired == nil && newest == 0 {
-		if s.access.Mode == "" || len(s.nodeStatuses) > 0 { // no user was ever configured
-			s.setAccess(r, v1alpha1.AccessStatus{Mode: v1alpha1.AccessOpen})
-		}
-		return nil
 	}
 	change, trailingNewline, err := r.desiredAccess(ctx, s)
 	if err != nil {
@@ -64,28 +58,23 @@ func (r *Reconciler) reconcileAccess(ctx context.Context, s *scope) error {
 		}
 		return err
 	}
+	if err := s.recordAccess(ctx, runner); err != nil {
+		return err
+	}
+	conn := runner.nodes.Client()
+	if !s.hasPassword() && conn != nil && !conn.Secure && s.neverHadUsers() { // the image may not support any
+		s.setAccess(r, v1alpha1.AccessStatus{Mode: v1alpha1.AccessOpen})
+		return r.syncAccessSecret(ctx, s)
+	}
 	digest := nodeclient.DigestOf(change)
-	if runner.accessSync.digest == digest && uint64(runner.accessSync.status.Revision) >= newest &&
-		r.Clock().Sub(runner.accessSync.at) < nodeclient.UserResyncInterval {
+	if runner.accessSync.digest == digest && s.isCurrent(runner.accessSync, r.Clock()) {
 		s.setAccess(r, runner.accessSync.status)
 		return r.syncAccessSecret(ctx, s)
 	}
-	conn := runner.nodes.Client()
-	if desired != nil {
+	if !slices.Contains(change.Set[0].Rules, "nopass") {
 		conn = conn.ForPasswords()
 	}
 	status, err := nodeclient.CallAny(ctx, conn, func(ctx context.Context, nodes cluster.UserAdmin) (*cluster.UsersStatus, error) {
-		if desired != nil {
-			return nodes.ChangeUsers(ctx, *change)
-		}
-		status, err := nodes.UsersStatus(ctx)
-		if err != nil {
-			return nil, err
-		}
-		// The primary of a promoted standby may have had the same name. Its spec.access was not this KVCluster's.
-		if user := nodeclient.UserOf(status, access.DefaultName); user.Owner != change.By || user.SetIn != "" && user.SetIn != change.ClusterID {
-			return status, nil
-		}
 		return nodes.ChangeUsers(ctx, *change)
 	})
 	if err != nil {
@@ -108,12 +97,68 @@ func (r *Reconciler) reconcileAccess(ctx context.Context, s *scope) error {
 	return r.syncAccessSecret(ctx, s)
 }
 
+// observeUnmanaged reports the access mode of a cluster without s.accessSpec, whose users are managed with ACL SETUSER. If the cluster has
+// recorded no settings, it finds them out, and may set s.accessSpec.
+func (r *Reconciler) observeUnmanaged(ctx context.Context, s *scope, runner *coordinatorRunner) error {
+	conn := runner.nodes.Client()
+	if conn == nil || len(conn.Slots) == 0 {
+		return nil
+	}
+	if !s.accessKnown || !s.isCurrent(runner.accessSync, r.Clock()) {
+		users := access.Open().Status()
+		if !s.neverHadUsers() { // otherwise the image may not support any
+			var err error
+			users, err = nodeclient.CallAny(ctx, conn, func(ctx context.Context, nodes cluster.UserAdmin) (*cluster.UsersStatus, error) {
+				return nodes.UsersStatus(ctx)
+			})
+			if err != nil {
+				s.securityPending = true
+				return nil //nolint:nilerr // the next pass tries again, and the status keeps its value
+			}
+		}
+		if !s.accessKnown {
+			s.accessSpec = specOf(s.accessOfNodes(users))
+		}
+		runner.accessSync = userSync{
+			at: r.Clock(), status: v1alpha1.AccessStatus{Mode: v1alpha1.AccessMode(users.Mode), Revision: int64(users.Revision)},
+		}
+	}
+	s.setAccess(r, runner.accessSync.status)
+	if s.accessSpec != nil {
+		return nil // it is recorded once its Secret has been found
+	}
+	return s.recordAccess(ctx, runner)
+}
+
+// isCurrent reports whether the nodes need not be asked again after a sync.
+func (s *scope) isCurrent(last userSync, now time.Time) bool {
+	return last.status.Mode != "" && uint64(last.status.Revision) >= s.usersRevision() && now.Sub(last.at) < nodeclient.UserResyncInterval
+}
+
+// neverHadUsers reports whether the nodes serve every client because they have no user list.
+func (s *scope) neverHadUsers() bool {
+	for _, n := range s.nodeStatuses {
+		if n.RequiresLogin {
+			return false
+		}
+	}
+	return !s.hasUserList()
+}
+
+// hasUserList reports whether the cluster map or a node knows of a user list.
+func (s *scope) hasUserList() bool { return s.hasUsers || s.usersRevision() > 0 }
+
+// usersRevision returns the newest revision of the user list that a node reports.
+func (s *scope) usersRevision() (newest uint64) {
+	for _, n := range s.nodeStatuses {
+		newest = max(newest, n.UsersRevision)
+	}
+	return newest
+}
+
 // syncAccessSecret updates the URI and the other derived keys of the default user's Secret. It is called once the nodes accept the
 // password, because applications may restart as soon as the Secret changes.
 func (r *Reconciler) syncAccessSecret(ctx context.Context, s *scope) error {
-	if s.kvc.Spec.Access == nil {
-		return nil
-	}
 	secret := r.Secrets.Cached(client.ObjectKey{Namespace: s.kvc.Namespace, Name: s.accessSecret()}) // as desiredAccess read it
 	if secret == nil {
 		return nil
@@ -128,7 +173,7 @@ func (r *Reconciler) syncAccessSecret(ctx context.Context, s *scope) error {
 // lockedOut reports whether the nodes were started with login required and have never received any users.
 func (s *scope) lockedOut() bool {
 	live := s.liveSecurity()
-	return s.kvc.Spec.Access != nil && s.oldStatus.Access.Mode == "" && (live == nil || live.RequireLogin)
+	return s.hasPassword() && s.oldStatus.Access.Mode == "" && (live == nil || live.RequireLogin)
 }
 
 // setAccess records the access status and emits an event if the mode changed.
@@ -139,7 +184,7 @@ func (s *scope) setAccess(r *Reconciler, now v1alpha1.AccessStatus) {
 	}
 	text := map[v1alpha1.AccessMode]string{
 		v1alpha1.AccessOpen: "authentication is disabled, so anyone who can reach the ports can read and write all data: set " +
-			"spec.access to enable it",
+			"spec.access.mode to Required to enable it",
 		v1alpha1.AccessOptional: "logins are checked, but unauthenticated clients are still served: set spec.access.mode to Required once " +
 			"all clients have a password",
 		v1alpha1.AccessRequired: "clients must log in",
@@ -148,31 +193,41 @@ func (s *scope) setAccess(r *Reconciler, now v1alpha1.AccessStatus) {
 }
 
 func (s *scope) accessSecret() string {
-	if desired := s.kvc.Spec.Access; desired != nil && desired.SecretName != "" {
+	if desired := s.accessSpec; desired != nil && desired.SecretName != "" {
 		return desired.SecretName
 	}
 	return objects.AccessSecretName(s.kvc.Name)
 }
 
-// desiredAccess returns the user change that the spec calls for. Without spec.access, the change reverts an earlier
-// one.
-func (r *Reconciler) desiredAccess(ctx context.Context, s *scope) (change *cluster.ChangeUsers, trailingNewline bool, err error) {
-	owner := "KVCluster " + s.kvc.Namespace + "/" + s.kvc.Name
-	user := cluster.SetUser{Name: access.DefaultName, Owner: owner, Rules: []string{"reset", "on", "~*", "&*", "+@all"}}
-	change = &cluster.ChangeUsers{ClusterID: s.oldStatus.ClusterID, By: owner, Mode: cluster.AccessOpen}
+// userOwner is the owner of the default user in the nodes' list.
+func (s *scope) userOwner() string { return "KVCluster " + s.kvc.Namespace + "/" + s.kvc.Name }
+
+// clusterID returns the last known ID of the cluster, or "".
+func (s *scope) clusterID() string {
 	if s.result != nil {
-		change.ClusterID = s.result.ClusterID
+		return s.result.ClusterID
 	}
-	if s.kvc.Spec.Access == nil {
-		user.Rules = append(user.Rules, "nopass")
-		change.Set = []cluster.SetUser{user}
-		return change, false, nil
+	return s.oldStatus.ClusterID
+}
+
+// desiredAccess returns the user change that s.accessSpec calls for. An open cluster needs neither a Secret nor peer TLS, and has no
+// password without them.
+func (r *Reconciler) desiredAccess(ctx context.Context, s *scope) (change *cluster.ChangeUsers, trailingNewline bool, err error) {
+	change = &cluster.ChangeUsers{
+		ClusterID: s.clusterID(), By: s.userOwner(), Mode: cluster.AccessMode(s.accessSpec.Mode),
+		Set: []cluster.SetUser{{Name: access.DefaultName, Owner: s.userOwner(), Rules: []string{"reset", "on", "~*", "&*", "+@all"}}},
 	}
+	user := &change.Set[0]
 	secret, created, err := r.Secrets.Ensure(ctx, s.kvc, s.accessSecret(), func() (*corev1.Secret, error) {
 		return r.newAccessSecret(ctx, s)
 	})
+	if !s.hasPassword() && (!s.peerTLS || errors.Is(err, secrets.ErrNoSecret)) {
+		user.Rules = append(user.Rules, "nopass")
+		return change, false, nil
+	}
 	if errors.Is(err, secrets.ErrNoSecret) {
-		err = condition.Findingf(condition.ReasonCredentialsUnusable, "Secret %s not found: create it with a password", s.accessSecret())
+		err = condition.Findingf(condition.ReasonCredentialsUnusable,
+			"Secret %s not found, and %v: create it with the key password, of at least 16 characters", s.accessSecret(), err)
 	}
 	if err != nil {
 		return nil, false, err
@@ -189,7 +244,6 @@ func (r *Reconciler) desiredAccess(ctx context.Context, s *scope) (change *clust
 		return nil, false, err
 	}
 	user.Rules, user.KeepInherited = append(user.Rules, passwords...), secrets.KeepsInherited(secret, s.timelineID(change.ClusterID))
-	change.Mode, change.Set = cluster.AccessMode(s.kvc.Spec.Access.Mode), []cluster.SetUser{user}
 	return change, trailingNewline, nil
 }
 

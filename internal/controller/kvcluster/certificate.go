@@ -60,6 +60,39 @@ func (r *Reconciler) refreshCertificateMounts(ctx context.Context, s *scope) err
 	return nil
 }
 
+// desiredTLS returns spec.tls with a value for plain, or nil.
+func (s *scope) desiredTLS() *v1alpha1.TLSSpec {
+	tls := s.kvc.Spec.TLS.DeepCopy()
+	switch {
+	case tls == nil || tls.Plain != "":
+	case tls.ClientAuth == v1alpha1.ClientAuthRequire:
+		tls.Plain = v1alpha1.PlainRefused
+	default:
+		tls.Plain = cmp.Or(s.livePlainPorts(), v1alpha1.PlainRefused)
+	}
+	return tls
+}
+
+// livePlainPorts returns the state of the plaintext ports, on which clients may depend. It returns "" for a new cluster.
+func (s *scope) livePlainPorts() v1alpha1.PlainPorts {
+	if s.statefulSet != nil {
+		return plainPortsOf(objects.TLSOf(s.statefulSet))
+	}
+	for _, n := range slices.Sorted(maps.Keys(s.pods)) {
+		if pod := s.pods[n]; s.oldStatus.PlainPorts == "" && metav1.GetControllerOf(pod) == nil { // left by an orphaning deletion
+			return plainPortsOf(objects.TLSOfPod(&pod.Spec))
+		}
+	}
+	return s.oldStatus.PlainPorts
+}
+
+func plainPortsOf(tls *v1alpha1.TLSSpec) v1alpha1.PlainPorts {
+	if tls == nil {
+		return v1alpha1.PlainAllowed
+	}
+	return tls.Plain
+}
+
 // checkCertificate decides the TLS settings of the pods. It adopts spec.tls as soon as its Secret is usable. Until
 // then, existing pods keep their settings, because a replaced pod could not start. Pods of a new cluster wait for the
 // Secret like any pod with a missing volume.
@@ -67,7 +100,7 @@ func (r *Reconciler) refreshCertificateMounts(ctx context.Context, s *scope) err
 // The operator may not list Secrets, so it reads this one by name, uncached, and gets no event when it is created.
 // Recording a finding causes a requeue instead.
 func (r *Reconciler) checkCertificate(ctx context.Context, s *scope) error {
-	s.tls = s.kvc.Spec.TLS
+	s.tls = s.desiredTLS()
 	if s.tls == nil {
 		return nil
 	}
@@ -116,7 +149,7 @@ func validateTLSSecret(secret *corev1.Secret, auth v1alpha1.ClientAuth) string {
 // servedTLS returns the TLS settings for the Secrets of applications, or nil for plaintext. They follow a change of spec.tls once
 // every pod serves the new port.
 func (s *scope) servedTLS() *v1alpha1.TLSSpec {
-	desired := s.kvc.Spec.TLS
+	desired := s.desiredTLS()
 	for _, n := range slices.Sorted(maps.Keys(s.pods)) {
 		tls := objects.TLSOfPod(&s.pods[n].Spec)
 		if desired != nil && tls == nil || desired == nil && tls != nil && tls.Plain == v1alpha1.PlainRefused {
@@ -156,7 +189,7 @@ func (r *Reconciler) announceClientTLS(ctx context.Context, s *scope) error {
 
 // withPortsServed returns the KVCluster with the plaintext and the TLS ports for as long as any pod serves them.
 func (s *scope) withPortsServed() *v1alpha1.KVCluster {
-	desired := s.kvc.Spec.TLS
+	desired := s.desiredTLS()
 	for _, pod := range s.pods {
 		tls := objects.TLSOfPod(&pod.Spec)
 		if desired == nil && tls != nil || desired != nil && (tls == nil || tls.Plain != v1alpha1.PlainRefused) {
@@ -165,5 +198,5 @@ func (s *scope) withPortsServed() *v1alpha1.KVCluster {
 			return secrets.AsServed(s.kvc, both)
 		}
 	}
-	return s.kvc
+	return secrets.AsServed(s.kvc, desired)
 }

@@ -33,6 +33,9 @@ func (r *Reconciler) previewAccess(ctx context.Context, s *scope, runner *coordi
 		runner.accessSync = userSync{at: r.Clock(), differs: true} // the Secret is needed only after a promotion
 		return nil
 	}
+	if err := s.recordAccess(ctx, runner); err != nil {
+		return err
+	}
 	change.Preview = true
 	digest := nodeclient.DigestOf(change)
 	if last := runner.accessSync; last.digest != digest || last.status != s.access {
@@ -51,7 +54,7 @@ func (r *Reconciler) previewAccess(ctx context.Context, s *scope, runner *coordi
 // comparePasswords collects the users whose passwords differ from those in their Secrets. KVUsers report that themselves.
 func (r *Reconciler) comparePasswords(ctx context.Context, s *scope) error {
 	last := r.runners.getOrStart(s.kvc).accessSync
-	if s.kvc.Spec.Access != nil && last.at.IsZero() {
+	if s.accessSpec != nil && last.at.IsZero() {
 		return nil
 	}
 	var users v1alpha1.KVUserList
@@ -64,7 +67,7 @@ func (r *Reconciler) comparePasswords(ctx context.Context, s *scope) error {
 			s.passwords.users = append(s.passwords.users, u.Name)
 		}
 	}
-	if s.kvc.Spec.Access != nil && last.differs {
+	if s.accessSpec != nil && last.differs {
 		s.passwords.users = append(s.passwords.users, access.DefaultName)
 	}
 	slices.Sort(s.passwords.users)
@@ -73,7 +76,7 @@ func (r *Reconciler) comparePasswords(ctx context.Context, s *scope) error {
 
 // passwordsDiffer computes the PasswordsDiffer condition, or nil if it is absent.
 func (s *scope) passwordsDiffer() *condition.Value {
-	desired, users := s.kvc.Spec.Access, strings.Join(s.passwords.users, ", ")
+	desired, users := s.accessSpec, strings.Join(s.passwords.users, ", ")
 	switch mode := s.access.Mode; {
 	case s.role() == cluster.Superseded:
 		return nil

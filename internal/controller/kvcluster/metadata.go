@@ -35,7 +35,7 @@ func (r *Reconciler) applyMetadata(ctx context.Context, s *scope) error {
 			continue
 		}
 		wanted := []v1alpha1.Metadata{s.kvc.Spec.SecretMetadata}
-		if access := s.kvc.Spec.Access; access != nil && name == s.accessSecret() {
+		if access := s.accessSpec; access != nil && name == s.accessSecret() {
 			wanted = append(wanted, access.SecretMetadata)
 		}
 		report(r.Secrets.SetMetadata(ctx, secret, wanted...))
@@ -58,7 +58,7 @@ func (s *scope) secretNames() []string {
 
 // binding returns status.binding.
 func (r *Reconciler) binding(s *scope) *v1alpha1.Binding {
-	if s.kvc.Spec.Access == nil {
+	if s.accessSpec == nil {
 		return nil
 	}
 	if secret := r.Secrets.Cached(types.NamespacedName{Namespace: s.kvc.Namespace, Name: s.accessSecret()}); secret != nil {

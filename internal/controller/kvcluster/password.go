@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
@@ -39,6 +40,10 @@ func (r *Reconciler) newAccessSecret(ctx context.Context, s *scope) (*corev1.Sec
 		string(retained.Data[writerKey]) != string(s.kvc.UID) && len(retained.Data[objects.PasswordKey]) > 0 {
 		password, kept = string(bytes.TrimRight(retained.Data[objects.PasswordKey], "\r\n")), retained.Data
 	}
+	if kept == nil && !s.mayGeneratePassword() {
+		return nil, condition.Findingf(condition.ReasonCredentialsUnusable, "Secret %[1]s not found, so the password has not changed: "+
+			"create it with a password, or set spec.access.secretName to %[1]s to generate a new one", s.accessSecret())
+	}
 	data, err := r.Secrets.Credentials(ctx, secrets.AsServed(s.kvc, s.servedTLS()), access.DefaultName, password)
 	if err != nil {
 		return nil, err
@@ -53,7 +58,7 @@ func (r *Reconciler) newAccessSecret(ctx context.Context, s *scope) (*corev1.Sec
 
 // retainPassword updates the copy. Passwords in Secrets that the operator did not create are not copied.
 func (r *Reconciler) retainPassword(ctx context.Context, s *scope, record *corev1.ConfigMap) error {
-	if !r.ManageSecrets || s.kvc.Spec.Access == nil {
+	if !r.ManageSecrets || s.accessSpec == nil {
 		return nil
 	}
 	source, err := r.Secrets.Get(ctx, types.NamespacedName{Namespace: s.kvc.Namespace, Name: s.accessSecret()})

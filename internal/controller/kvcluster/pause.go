@@ -10,7 +10,7 @@ import (
 // reconcilePaused is the pass for a cluster with spec.paused. It observes the nodes for the status and for the KVUser and KVBackup
 // reconcilers, and changes nothing but expiring certificates and the disruption budget.
 func (r *Reconciler) reconcilePaused(ctx context.Context, s *scope) error {
-	for _, p := range []phase{r.observe, r.closeBudgetEarly, r.reportDisruption, r.reconcilePeerTLS, r.coordinate} {
+	for _, p := range []phase{r.observe, r.closeBudgetEarly, r.reportDisruption, r.decideAccess, r.reconcilePeerTLS, r.coordinate} {
 		if err := p(ctx, s); err != nil {
 			return err
 		}

@@ -19,6 +19,8 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
@@ -36,25 +38,21 @@ import (
 
 // wantsPeerTLS reports whether traffic between the nodes should use TLS.
 func (r *Reconciler) wantsPeerTLS(s *scope) bool {
-	if desired := s.kvc.Spec.PeerTLS; desired != nil {
+	switch desired := s.kvc.Spec.PeerTLS; {
+	case s.hasPassword(): // the peer port would bypass it
+		return true
+	case desired != nil:
 		return desired.Mode != v1alpha1.PeerTLSDisabled
+	case s.liveSecurity() != nil, s.oldStatus.PeerTLS.Mode == v1alpha1.PeerTLSRequired:
+		return true
+	case !r.ManageSecrets, s.kvc.Spec.Paused, !s.kvc.DeletionTimestamp.IsZero():
+		return false
 	}
-	return s.kvc.Spec.Access != nil || r.defaultPeerTLS(s) == v1alpha1.PeerTLSRequired
+	return (s.statefulSet == nil && s.oldStatus.ClusterID == "") || s.supportsPeerTLS()
 }
 
-// defaultPeerTLS returns the mode to use when the spec sets none. It is chosen when the operator first sees a cluster
-// and is then kept in the status, so that an operator upgrade never restarts pods.
-func (r *Reconciler) defaultPeerTLS(s *scope) v1alpha1.PeerTLSMode {
-	switch {
-	case s.kvc.Spec.Access != nil && s.kvc.Spec.PeerTLS == nil && s.oldStatus.PeerTLS.Mode == v1alpha1.PeerTLSRequired:
-		return v1alpha1.PeerTLSRequired // removing spec.access later must not restart pods
-	case s.oldStatus.PeerTLS.Default != "":
-		return s.oldStatus.PeerTLS.Default
-	case s.liveSecurity() != nil, s.statefulSet == nil && s.oldStatus.ClusterID == "" && r.ManageSecrets:
-		return v1alpha1.PeerTLSRequired
-	}
-	return v1alpha1.PeerTLSDisabled
-}
+// supportsPeerTLS reports whether every image that can run the cluster has peer TLS, which came with the users.
+func (s *scope) supportsPeerTLS() bool { return s.logFormat() >= formats.Users }
 
 // liveSecurity returns the security settings of the live StatefulSet, or nil if there are none.
 func (s *scope) liveSecurity() *objects.Security {
@@ -68,7 +66,11 @@ func (s *scope) liveSecurity() *objects.Security {
 // fall back to plaintext for nodes that had TLS.
 func (r *Reconciler) reconcilePeerTLS(ctx context.Context, s *scope) error {
 	runner := r.runners.getOrStart(s.kvc)
-	s.nodeStatuses, s.peerTLS = runner.nodeStatuses.all(), r.wantsPeerTLS(s)
+	s.nodeStatuses, s.peerTLS, s.mayCreateSecrets = runner.nodeStatuses.all(), r.wantsPeerTLS(s), r.ManageSecrets
+	if desired := s.kvc.Spec.PeerTLS; s.peerTLS && desired != nil && desired.Mode == v1alpha1.PeerTLSDisabled {
+		s.refuse(string(coordinator.ReasonInvalidSpec), "peer TLS stays on, because an open peer port would bypass the cluster's password: "+
+			"remove spec.peerTLS.mode, or set spec.access.mode to Open")
+	}
 	next := nodeclient.Peers{
 		Name:  pki.Name{Cluster: s.kvc.Name, Namespace: s.kvc.Namespace},
 		Plain: !s.peerTLS || s.oldStatus.PeerTLS.Mode != v1alpha1.PeerTLSRequired,
@@ -142,7 +144,7 @@ func (r *Reconciler) reconcilePeerCerts(ctx context.Context, s *scope, runner *c
 			return last.Identity, nil
 		}
 		return nil, condition.Finding{Reason: reasonCertificateUnusable, Message: "the operator's certificate is no longer available: " +
-			"restore the previous spec.peerTLS, and remove it again after the operator has reconciled it"}
+			"keep secretName and operatorSecretName in spec.peerTLS until status.peerTLS.mode is Disabled"}
 	}
 	sign, err := r.signer(ctx, s, desired.IssuerSecretName, name)
 	if err != nil {

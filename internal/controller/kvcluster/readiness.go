@@ -115,7 +115,7 @@ func (s *scope) applying() string {
 		return "the StatefulSet has not been updated yet"
 	case spec.PeerTLS != nil && s.peerTLSMode() == v1alpha1.PeerTLSSwitching:
 		return "applying spec.peerTLS"
-	case spec.Access != nil && s.access.Mode != spec.Access.Mode:
+	case s.accessSpec != nil && s.access.Mode != s.accessSpec.Mode:
 		return "applying spec.access"
 	}
 	return ""

@@ -110,6 +110,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.observe,          // Kubernetes objects
 		r.closeBudgetEarly, // if pods or volumes are being deleted
 		r.reportDisruption, // likewise
+		r.decideAccess,     // what applies without spec.access
 		r.reconcilePeerTLS, // certificates of the nodes and the operator
 		r.coordinate,       // node status and the next data moves
 		r.decideSize,       // number of pods
@@ -196,7 +197,7 @@ func (r *Reconciler) chooseRequeue(_ context.Context, s *scope) error {
 		s.requeueAfter = 5 * time.Second
 	case s.backups != nil && s.backups.status != nil && s.backups.status.Running != nil:
 		s.requeueAfter = nodeclient.BackupFastPollInterval
-	case s.kvc.Spec.Access != nil, s.kvc.Spec.Backup != nil:
+	case s.accessSpec != nil, s.kvc.Spec.Backup != nil:
 		s.requeueAfter = secrets.PollInterval
 	default:
 		s.requeueAfter = kubeutil.IdleRequeueInterval

@@ -1,6 +1,7 @@
 package kvcluster
 
 import (
+	"cmp"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -34,11 +35,22 @@ type scope struct {
 	claims      map[int]*corev1.PersistentVolumeClaim
 	external    externalAccess
 
+	// Set by decideAccess. accessSpec is spec.access, or what applies without it. It is nil if the operator does not manage the users,
+	// or if only the nodes can tell, in which case accessKnown is false.
+	accessSpec  *v1alpha1.AccessSpec
+	accessKnown bool
+	keepsSecret bool // accessSpec names the previous Secret, because the one in the spec is missing
+	hasUsers    bool // according to the cluster map
+	isNew       bool // the cluster has never started
+	mayBeNew    bool // the record is unreadable, and nothing else says whether clients need a password
+
 	// Set by reconcilePeerTLS.
 	peerTLS     bool                // whether peer TLS is desired
 	peerSecret  string              // name of the Secret with the node certificate
 	peerExpires *metav1.Time        // expiry of that certificate
 	warnings    []condition.Finding // problems that will occur without intervention
+	// mayCreateSecrets is Reconciler.ManageSecrets.
+	mayCreateSecrets bool
 	// noPeerCertificate is why a pod started now could not authenticate to its peers, or empty if it could.
 	noPeerCertificate string
 	nodeStatuses      map[string]cluster.NodeStatus // last reported status, by pod name
@@ -89,6 +101,8 @@ type scope struct {
 
 	security *objects.Security // desired for the pods; nil for none
 	access   v1alpha1.AccessStatus
+	// accessDefault is what this pass has recorded, or the zero value.
+	accessDefault v1alpha1.AccessDefault
 	// securityPending is true while the nodes are converging on spec.peerTLS and spec.access. locked is true if no
 	// client can log in until they have.
 	securityPending, locked bool
@@ -104,7 +118,10 @@ type scope struct {
 }
 
 func newScope(kvc *v1alpha1.KVCluster, now time.Time) *scope {
-	return &scope{kvc: kvc, oldStatus: *kvc.Status.DeepCopy(), maintenance: maintenanceState{now: now}}
+	return &scope{
+		kvc: kvc, oldStatus: *kvc.Status.DeepCopy(), maintenance: maintenanceState{now: now},
+		accessSpec: cmp.Or(kvc.Spec.Access, specOf(kvc.Status.Access.Default)), // for a pass without decideAccess
+	}
 }
 
 func (s *scope) key() types.NamespacedName { return client.ObjectKeyFromObject(s.kvc) }

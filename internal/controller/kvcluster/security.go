@@ -16,23 +16,16 @@ import (
 // decideSecurity chooses the security settings of the pods. See peertls.go.
 func (r *Reconciler) decideSecurity(_ context.Context, s *scope) error {
 	live := s.liveSecurity()
-	if s.statefulSet != nil && s.oldStatus.PeerTLS.Default == "" {
-		s.security = live // record the current state in the status before changing it
-		s.securityPending = true
-		return nil
-	}
 	s.security = r.nextSecurity(s, live)
-	s.securityPending = s.securityPending || s.peerTLSMode() == v1alpha1.PeerTLSSwitching
+	// Whether peer TLS can be enabled may depend on the log format, which this pass has only just learned.
+	s.securityPending = s.securityPending || s.peerTLSMode() == v1alpha1.PeerTLSSwitching || r.wantsPeerTLS(s) != s.peerTLS
 	if s.security != nil && live == nil && s.statefulSet != nil {
-		why := "spec.peerTLS is set"
-		if s.kvc.Spec.PeerTLS == nil {
-			why = "spec.access is set, so traffic between nodes must be encrypted to protect passwords"
-		}
-		r.event(s, corev1.EventTypeNormal, "PeerTLSBegins", "Guard", "enabling TLS between nodes, one pod at a time: %s", why)
+		r.event(s, corev1.EventTypeNormal, "PeerTLSBegins", "Guard",
+			"enabling TLS between nodes, one pod at a time, so that the peer port serves only this cluster")
 	}
 	if live != nil && !isDisabling(live) && (s.security == nil || isDisabling(s.security)) {
 		r.event(s, corev1.EventTypeNormal, "PeerTLSEnds", "Guard",
-			"disabling TLS between nodes, one pod at a time: spec.peerTLS no longer requires it")
+			"disabling TLS between nodes, one pod at a time: spec.peerTLS.mode is Disabled")
 	}
 	r.reportOldImage(s, live)
 	return nil
@@ -69,11 +62,13 @@ func (r *Reconciler) nextSecurity(s *scope, live *objects.Security) *objects.Sec
 	case live != nil:
 		next.RequirePeerTLS = live.RequirePeerTLS && image == templateImage(s.statefulSet)
 	}
-	if access := s.kvc.Spec.Access; access != nil {
+	if access := s.accessSpec; access != nil {
 		// Running nodes keep serving without a login until they have received the users.
-		started := s.statefulSet == nil || live != nil && live.RequireLogin || s.access.Mode == v1alpha1.AccessRequired
+		started := s.statefulSet == nil || s.isNew || (live != nil && live.RequireLogin) || s.access.Mode == v1alpha1.AccessRequired
 		next.RequireLogin = access.Mode == v1alpha1.AccessRequired && started
 		next.MetricsLogin = access.Metrics == v1alpha1.AccessRequired
+	} else if live != nil {
+		next.RequireLogin, next.MetricsLogin = live.RequireLogin, live.MetricsLogin
 	}
 	return next
 }
@@ -121,11 +116,11 @@ func (s *scope) allRequireTLS() bool {
 }
 
 // peerTLSStatus builds status.peerTLS.
-func (r *Reconciler) peerTLSStatus(s *scope) v1alpha1.PeerTLSStatus {
+func (s *scope) peerTLSStatus() v1alpha1.PeerTLSStatus {
 	if s.nodeStatuses == nil { // the pass ended before observing the nodes
 		return s.oldStatus.PeerTLS
 	}
-	out := v1alpha1.PeerTLSStatus{Default: r.defaultPeerTLS(s), Mode: s.peerTLSMode()}
+	out := v1alpha1.PeerTLSStatus{Mode: s.peerTLSMode()}
 	if out.Mode != v1alpha1.PeerTLSDisabled {
 		out.Expires = cmp.Or(s.peerExpires, s.oldStatus.PeerTLS.Expires)
 	}
@@ -140,11 +135,11 @@ func (s *scope) podNames() (out []string) {
 	return out
 }
 
-// reportOldImage records a finding if the image does not support spec.access or spec.peerTLS. It reports nothing if
-// neither is set.
+// reportOldImage records a finding if the image does not support a password or spec.peerTLS. It reports nothing if
+// the cluster needs neither.
 func (r *Reconciler) reportOldImage(s *scope, live *objects.Security) {
 	problem := ""
-	if live != nil && s.noPeerCertificate == "" && (s.kvc.Spec.Access != nil || s.kvc.Spec.PeerTLS != nil) {
+	if live != nil && s.noPeerCertificate == "" && (s.hasPassword() || s.kvc.Spec.PeerTLS != nil) {
 		problem = s.oldImageProblem()
 	}
 	// A node's cached status may briefly outlive the replacement of its pod.

@@ -77,7 +77,11 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	if s.access.Mode != "" {
 		next.Access = s.access
 	}
-	next.PeerTLS, next.Binding = r.peerTLSStatus(s), r.binding(s)
+	next.Access.Default = cmp.Or(s.accessDefault, s.oldStatus.Access.Default)
+	next.PeerTLS, next.Binding = s.peerTLSStatus(), r.binding(s)
+	if s.applied {
+		next.PlainPorts = plainPortsOf(s.tls)
+	}
 	now := metav1.NewTime(r.Clock().Truncate(time.Second))
 	in := s.situation()
 	for _, c := range append(conditions(in), in.readiness(r.problemAge(s, in))...) {
@@ -97,7 +101,9 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	if s.passwords.known {
 		s.setNotice(&next.Conditions, v1alpha1.ConditionPasswordsDiffer, s.passwordsDiffer(), now)
 	}
-	s.setNotice(&next.Conditions, v1alpha1.ConditionUnprotected, unprotected(&s.kvc.Spec, next.Access.Mode), now)
+	if s.nodeStatuses != nil {
+		s.setNotice(&next.Conditions, v1alpha1.ConditionUnprotected, s.unprotected(next.Access.Mode), now)
+	}
 	next.LogFormat = int32(s.logFormat())
 	if s.layout != "" {
 		var ignored *condition.Value

@@ -4,27 +4,29 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/yaml"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/condition"
 )
 
-func TestOpenLoadBalancersAreReported(t *testing.T) {
-	for manifest, want := range map[string]bool{
-		`{service: {type: NodePort}}`:                                                 false,
-		`{service: {type: LoadBalancer}}`:                                             true,
-		`{service: {type: LoadBalancer}, access: {mode: Optional}}`:                   true,
-		`{service: {type: LoadBalancer}, access: {mode: Required}}`:                   false,
-		`{service: {type: LoadBalancer, loadBalancerSourceRanges: [10.0.0.0/8]}}`:     false,
-		`{service: {type: LoadBalancer, loadBalancerSourceRanges: [0.0.0.0/0]}}`:      true,
-		`{service: {type: LoadBalancer}, tls: {clientAuth: Require}}`:                 true,
-		`{service: {type: LoadBalancer}, tls: {clientAuth: Require, plain: Refused}}`: false,
-		`{externalAccess: {type: LoadBalancer}}`:                                      true,
-		`{externalAccess: {type: LoadBalancer}, tls: {clientAuth: Require}}`:          false,
+func TestOpenClustersAreReported(t *testing.T) {
+	for manifest, want := range map[string]string{
+		`{service: {type: NodePort}}`:                                                        reasonNoPassword,
+		`{service: {type: LoadBalancer}}`:                                                    reasonOpenLoadBalancer,
+		`{service: {type: LoadBalancer, loadBalancerSourceRanges: [10.0.0.0/8]}}`:            reasonNoPassword,
+		`{service: {type: LoadBalancer, loadBalancerSourceRanges: [0.0.0.0/0]}}`:             reasonOpenLoadBalancer,
+		`{service: {type: LoadBalancer}, tls: {clientAuth: Require, plain: Allowed}}`:        reasonOpenLoadBalancer,
+		`{service: {type: LoadBalancer}, tls: {clientAuth: Require, plain: Refused}}`:        "",
+		`{externalAccess: {type: LoadBalancer}}`:                                             reasonOpenLoadBalancer,
+		`{externalAccess: {type: LoadBalancer}, tls: {clientAuth: Require, plain: Allowed}}`: reasonNoPassword,
 	} {
 		var spec v1alpha1.KVClusterSpec
 		require.NoError(t, yaml.UnmarshalStrict([]byte(manifest), &spec))
-		require.Equal(t, want, unprotected(&spec, v1alpha1.AccessOpen) != nil, manifest)
-		require.Nil(t, unprotected(&spec, v1alpha1.AccessRequired), "%s, with a password from ACL SETUSER", manifest)
+		for _, mode := range []v1alpha1.AccessMode{v1alpha1.AccessOpen, v1alpha1.AccessOptional} {
+			require.Equal(t, want, ptr.Deref(openToClients(&spec, mode), condition.Finding{}).Reason, manifest)
+		}
+		require.Nil(t, openToClients(&spec, v1alpha1.AccessRequired), manifest)
 	}
 }

@@ -61,6 +61,9 @@ func (r *Reconciler) applyObjects(ctx context.Context, s *scope) error {
 // applyStatefulSet applies the StatefulSet. Unlike for the other objects, every failure is returned as an error,
 // because pod restarts depend on its template.
 func (r *Reconciler) applyStatefulSet(ctx context.Context, s *scope) error {
+	if s.statefulSet == nil && s.mayBeNew {
+		return nil // its pods could start without a password
+	}
 	if later, err := r.recreateClaims(ctx, s); err != nil || later {
 		return err
 	}

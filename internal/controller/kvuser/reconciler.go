@@ -119,8 +119,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		ready := condition.True(userApplied, "the user can log in on all nodes")
 		if r.lastSync(u).isPreview {
 			ready = condition.True(userOnStandby, "KVCluster %s has the users of its primary, and gets this one when it is promoted", kvc.Name)
-		} else if kvc.Spec.Access == nil {
-			ready.Message += fmt.Sprintf(", but unauthenticated clients have full access: KVCluster %s has no spec.access", kvc.Name)
+		} else if mode := kvc.Status.Access.Mode; mode == v1alpha1.AccessOpen || mode == v1alpha1.AccessOptional {
+			ready.Message += fmt.Sprintf(", but KVCluster %s also serves clients that do not log in: set its spec.access.mode to Required", kvc.Name)
 		}
 		return ctrl.Result{RequeueAfter: secrets.PollInterval}, r.writeStatus(ctx, u, ready, revision)
 	case errors.Is(err, nodeclient.ErrBusy):
@@ -222,7 +222,7 @@ func (r *Reconciler) sendUser(
 	nodeConn := r.Nodes.Of(kvc).Client()
 	if nodeConn != nil && !nodeConn.Secure && kvc.Status.PeerTLS.Mode == v1alpha1.PeerTLSDisabled {
 		return 0, condition.Findingf(userNoPeerTLS,
-			"KVCluster %s has no TLS between nodes, which is required to protect passwords: set spec.access or spec.peerTLS", kvc.Name)
+			"KVCluster %s has no TLS between nodes, which is required to protect passwords: see its condition Unprotected", kvc.Name)
 	}
 	if nodeConn == nil {
 		return 0, condition.Findingf(userNotApplied, "the nodes of KVCluster %s are not responding yet", kvc.Name)
@@ -374,7 +374,7 @@ func (r *Reconciler) SetupWithManager(mgr manager.Manager, concurrency int) erro
 		before, after := e.ObjectOld.(*v1alpha1.KVCluster), e.ObjectNew.(*v1alpha1.KVCluster)
 		return before.Status.ClusterID != after.Status.ClusterID || before.Status.PeerTLS.Mode != after.Status.PeerTLS.Mode ||
 			(before.Spec.TLS == nil) != (after.Spec.TLS == nil) || isPrimary(before) != isPrimary(after) ||
-			before.DeletionTimestamp.IsZero() != after.DeletionTimestamp.IsZero()
+			before.Status.Access.Mode != after.Status.Access.Mode || before.DeletionTimestamp.IsZero() != after.DeletionTimestamp.IsZero()
 	}}
 	err := ctrl.NewControllerManagedBy(mgr).
 		For(&v1alpha1.KVUser{}, builder.WithPredicates(predicate.GenerationChangedPredicate{})).

@@ -47,6 +47,7 @@ type Store struct {
 	orphan   bool      // left by a deleted KVCluster and not written since
 	uid      types.UID // of the ConfigMap; empty if there is none, or it is not this cluster's
 	owned    bool      // a release before 0.3.0 made the KVCluster its owner
+	access   string    // value of annotationAccess; see SaveAccess
 }
 
 // CacheTTL is how long a cached record is used.
@@ -112,6 +113,7 @@ func (s *Store) read(ctx context.Context) (*coordinator.Record, error) {
 		return nil, err
 	}
 	s.uid, s.owned = cm.UID, metav1.GetControllerOf(&cm) != nil
+	s.access = cm.Annotations[annotationAccess]
 	s.orphan = !s.owned && cm.Annotations[objects.AnnotationClusterUID] != string(s.owner)
 	r, err := objects.ReadRecord(&cm)
 	if err != nil {
@@ -140,6 +142,9 @@ func (s *Store) Save(ctx context.Context, r *coordinator.Record) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.access != "" {
+		metav1.SetMetaDataAnnotation(&cm.ObjectMeta, annotationAccess, s.access)
+	}
 	s.cached = nil // until the write is known to have succeeded
 	if r.Version == "" {
 		err = s.client.Create(ctx, cm, client.FieldOwner(kubeutil.FieldOwner))

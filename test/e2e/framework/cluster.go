@@ -35,12 +35,14 @@ func (kc *Cluster) Key() client.ObjectKey {
 }
 
 // Apply creates the KVCluster with 3 nodes, replication factor 3 and otherwise default settings, modified by edits. If
-// partitions is 0, the default is used. Pods do not warm up, which saves time and makes the nodes cope with stale DNS answers.
+// partitions is 0, the default is used. Pods do not warm up, which saves time and makes the nodes cope with stale DNS answers. The
+// cluster is open, because most scenarios' clients do not log in.
 func (kc *Cluster) Apply(ctx context.Context, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) {
 	c := &v1alpha1.KVCluster{
 		ObjectMeta: metav1.ObjectMeta{Namespace: Namespace, Name: kc.Name},
 		Spec: v1alpha1.KVClusterSpec{
 			Nodes: 3, ReplicationFactor: 3, Partitions: partitions, MinReadySeconds: new(int32(0)),
+			Access:  &v1alpha1.AccessSpec{Mode: v1alpha1.AccessOpen},
 			Storage: v1alpha1.StorageSpec{Size: resource.MustParse("1Gi")},
 			Resources: corev1.ResourceRequirements{
 				Requests: corev1.ResourceList{corev1.ResourceCPU: resource.MustParse("200m"), corev1.ResourceMemory: resource.MustParse("64Mi")},

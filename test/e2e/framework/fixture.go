@@ -30,7 +30,7 @@ func PlatformSettings(s *v1alpha1.KVClusterSpec) {
 		SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 	}
 	s.ExternalAccess = &v1alpha1.ExternalAccessSpec{Type: corev1.ServiceTypeNodePort, FirstNodePort: FirstNodePort}
-	s.TLS = &v1alpha1.TLSSpec{SecretName: "demo-tls", Generate: &v1alpha1.GeneratedCertificate{}}
+	s.TLS = &v1alpha1.TLSSpec{SecretName: "demo-tls", Generate: &v1alpha1.GeneratedCertificate{}, Plain: v1alpha1.PlainAllowed}
 }
 
 // Fixture manages the KVCluster shared by the scenarios. Each scenario inherits the cluster from the previous one, or

@@ -67,8 +67,12 @@ func (cl *Cluster) secret(ctx context.Context, name string) (*corev1.Secret, err
 func (cl *Cluster) secretName(ctx context.Context, user string) (string, error) {
 	if user == access.DefaultName {
 		kvc, err := cl.get(ctx)
-		if err != nil || kvc.Spec.Access == nil {
+		if err != nil {
 			return "", err
+		}
+		// The status names the Secret that the nodes follow, which the spec may omit or misspell.
+		if inUse := kvc.Status.Access.Default.SecretName; inUse != "" || kvc.Spec.Access == nil {
+			return inUse, nil
 		}
 		return cmp.Or(kvc.Spec.Access.SecretName, objects.AccessSecretName(cl.key.Name)), nil
 	}

@@ -60,6 +60,15 @@ func TestLoginAndRotateUseConfiguredSecret(t *testing.T) {
 		require.True(t, test.want == l, "%+v", test.spec)
 	}
 
+	for _, spec := range []*v1alpha1.AccessSpec{nil, {SecretName: "misspelled"}} {
+		following := kvc.DeepCopy()
+		following.ResourceVersion, following.Spec.Access, following.Status.Access.Default.SecretName = "", spec, "own"
+		other, _, _ := open(t, observed, "demo", following, secretWith("own", map[string]string{"password": "own"}))
+		l, err := other.Login(ctx)
+		require.NoError(t, err)
+		require.Equal(t, "own", l.Password, "the status names the Secret")
+	}
+
 	var s corev1.Secret
 	errNotAccepted := errors.New("the nodes do not accept the password")
 	_, err := k.Rotate(ctx, "default", "abandoned", func() error { return errNotAccepted })
