@@ -90,9 +90,7 @@ func (r *Reconciler) reconcileAccess(ctx context.Context, s *scope) error {
 		r.event(s, corev1.EventTypeNormal, "LineBreakIgnored", "Access",
 			"a password in Secret %s ends with a newline, which is ignored: write it with echo -n", s.accessSecret())
 	}
-	runner.accessSync = userSync{digest, r.Clock(),
-		v1alpha1.AccessStatus{Mode: v1alpha1.AccessMode(status.Mode), Revision: int64(status.Revision)},
-		nodeclient.HasInheritedPasswords(status, access.DefaultName)}
+	runner.accessSync = userSync{digest, r.Clock(), accessStatusOf(status), nodeclient.HasInheritedPasswords(status, access.DefaultName)}
 	s.setAccess(r, runner.accessSync.status)
 	return r.syncAccessSecret(ctx, s)
 }
@@ -119,15 +117,17 @@ func (r *Reconciler) observeUnmanaged(ctx context.Context, s *scope, runner *coo
 		if !s.accessKnown {
 			s.accessSpec = specOf(s.accessOfNodes(users))
 		}
-		runner.accessSync = userSync{
-			at: r.Clock(), status: v1alpha1.AccessStatus{Mode: v1alpha1.AccessMode(users.Mode), Revision: int64(users.Revision)},
-		}
+		runner.accessSync = userSync{at: r.Clock(), status: accessStatusOf(users)}
 	}
 	s.setAccess(r, runner.accessSync.status)
 	if s.accessSpec != nil {
 		return nil // it is recorded once its Secret has been found
 	}
 	return s.recordAccess(ctx, runner)
+}
+
+func accessStatusOf(users *cluster.UsersStatus) v1alpha1.AccessStatus {
+	return v1alpha1.AccessStatus{Mode: v1alpha1.AccessMode(users.Mode), Revision: int64(users.Revision)}
 }
 
 // isCurrent reports whether the nodes need not be asked again after a sync.

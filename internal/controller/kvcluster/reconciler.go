@@ -131,6 +131,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.generateCertificate,   // with spec.tls.generate
 		r.reconcileCertificate,  // TLS for clients
 		r.reconcileAccess,       // default user and access mode
+		r.deleteLeftoverUsers,   // whose KVUsers are gone
 		r.comparePasswords,      // with those inherited from another cluster
 		r.announceClientTLS,     // to the KVUser reconciler
 		r.observeBackups,        // backup status and mounts

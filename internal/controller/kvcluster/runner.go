@@ -38,6 +38,8 @@ type coordinatorRunner struct {
 	// operatorCert is the certificate data behind peers. accessSync is the last user change sent.
 	operatorCert certBundle
 	accessSync   userSync
+	// declaredUsers is for deleteLeftoverUsers.
+	declaredUsers declaredUsers
 	// clientTLS is the state last announced to the KVUser reconciler.
 	clientTLS clientTLS
 

@@ -145,7 +145,7 @@ func (r *Reconciler) observeAccess(ctx context.Context, s *scope, runner *coordi
 		return n.UsersStatus(ctx)
 	})
 	if err == nil {
-		s.setAccess(r, v1alpha1.AccessStatus{Mode: v1alpha1.AccessMode(status.Mode), Revision: int64(status.Revision)})
+		s.setAccess(r, accessStatusOf(status))
 	}
 }
 

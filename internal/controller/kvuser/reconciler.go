@@ -131,7 +131,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 	return ctrl.Result{}, err
 }
 
-func ownerName(u *v1alpha1.KVUser) string { return "KVUser " + u.Namespace + "/" + u.Name }
+func ownerName(u *v1alpha1.KVUser) string { return nodeclient.KVUserOwner(u.Namespace, u.Name) }
 
 // applyUser sends the user to the nodes and maintains its Secret. It returns the new revision of the user list, or 0 if nothing changed.
 // Problems that can be fixed or waited out are returned as findings.

@@ -21,6 +21,9 @@ func DigestOf(change *cluster.ChangeUsers) [sha256.Size]byte {
 	return sha256.Sum256(b)
 }
 
+// KVUserOwner returns the owner that a KVUser's user has in the nodes' list.
+func KVUserOwner(namespace, name string) string { return "KVUser " + namespace + "/" + name }
+
 // UserOf returns the named user, or the zero value if it does not exist.
 func UserOf(status *cluster.UsersStatus, name string) cluster.UserStatus {
 	for _, u := range status.Users {
