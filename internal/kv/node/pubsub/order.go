@@ -21,10 +21,9 @@ func (s *Service) AfterDelivery(deadline int64, then func()) {
 	}
 	all := &deliveryCount{done: func(int) { s.rt.AfterFunc(0, finish) }} // done runs under locks that the callback may need
 	all.pending.Store(1)
-	waits := false
-	for _, id := range s.mux.Peers() {
-		waits = s.queue(id).awaitNewest(all) || waits
-	}
+	s.mu.Lock()
+	waits := s.awaitPeers(all, s.rt.Clock.Monotonic())
+	s.mu.Unlock()
 	if s.subscribers.Load() != nil {
 		all.pending.Add(1)
 		s.inbox.post(delivery{delivered: all})
@@ -36,21 +35,4 @@ func (s *Service) AfterDelivery(deadline int64, then func()) {
 	}
 	s.rt.AfterFunc(min(Timeout, time.Duration(deadline-s.rt.Clock.Monotonic())/2), finish)
 	all.add(0)
-}
-
-// awaitNewest makes a count wait for the newest message to the node, and so for all of them. It reports whether there is one.
-func (q *peerQueue) awaitNewest(all *deliveryCount) bool {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	msgs := q.queued
-	if len(msgs) == 0 && len(q.inFlight) > 0 {
-		msgs = q.inFlight[len(q.inFlight)-1].messages
-	}
-	if len(msgs) == 0 || q.unresponsive {
-		return false
-	}
-	newest := msgs[len(msgs)-1]
-	newest.barriers = append(newest.barriers, all)
-	all.pending.Add(1)
-	return true
 }

@@ -1,7 +1,6 @@
 package pubsub
 
 import (
-	"bytes"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -9,22 +8,16 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
-// messagesRequest carries messages to a peer:
-//
-//	RINGKV.MESSAGES kinds channel text [channel text ...]
-//
-// kinds has one byte per message: s for SSUBSCRIBE, n for a keyspace notification, otherwise m. The reply has one uvarint per
-// message: the number of clients that received it.
-const messagesRequest = "RINGKV.MESSAGES"
-
 const (
 	// maxBatchesInFlight limits the requests in flight to one peer.
 	maxBatchesInFlight = 4
-	// maxBatchMessages and maxBatchBytes limit one request, which always has at least one message.
+	// maxBatchMessages and maxBatchBytes limit one request, unless it has only one message.
 	maxBatchMessages = 4096
 	maxBatchBytes    = 1 << 20
-	// maxQueuedBytes limits the queue for each node, including this one. Further messages are dropped.
+	// maxQueuedBytes limits the backlog, and the queue for this node's own subscribers.
 	maxQueuedBytes = 64 << 20
+	// maxBacklogAge is how long messages are kept for a peer that does not respond.
+	maxBacklogAge = time.Minute
 	// Timeout is how long a client waits for a peer to report its number of receivers.
 	Timeout = time.Second
 )
@@ -47,52 +40,89 @@ func (c *deliveryCount) add(clients int) {
 // receivers, within about Timeout. It may run on any goroutine and must not block. If there is no node to wait
 // for, Publish returns false and does not call done.
 func (s *Service) Publish(m command.Message, done func(clients int)) bool {
-	var c *deliveryCount
-	if done != nil {
-		c = &deliveryCount{done: done}
-		c.pending.Store(1)
+	if len(s.mux.Peers()) == 0 {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.backlog.skip(s.rt.Clock.Monotonic()) // a node that is just joining must learn that it has missed the message
+		return false
 	}
-	cloned, awaited := false, false
-	for _, id := range s.mux.Peers() {
-		if !s.mux.Linked(id) {
-			continue
-		}
-		q := s.queue(id)
-		q.mu.Lock()
-		if q.unsupported || q.bytes+len(m.Text) > maxQueuedBytes && len(q.queued) > 0 {
-			q.mu.Unlock()
-			s.dropped.Add(1)
-			continue
-		}
-		queued := &queuedMessage{Message: m}
-		if c != nil && !q.unresponsive {
-			c.pending.Add(1)
-			queued.count, awaited = c, true
-		}
-		q.queued = append(q.queued, queued)
-		q.bytes += queued.size()
-		q.flush()
-		if len(q.queued) > 0 { // still queued, so copy the caller's buffers
-			if !cloned {
-				m.Channel, m.Text, cloned = bytes.Clone(m.Channel), bytes.Clone(m.Text), true
-			}
-			queued.Message = m
-		}
-		q.mu.Unlock()
+	data := slices.Concat(m.Channel, m.Text)
+	m.Channel, m.Text = data[:len(m.Channel)], data[len(m.Channel):]
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.send(m)
+	if done == nil {
+		return false
 	}
-	if awaited {
-		c.add(0)
-	}
-	return awaited
+	return s.awaitPeers(&deliveryCount{done: done}, now)
 }
 
 // PublishAll sends messages to the clients of all nodes, including this one. Their contents must not be modified
 // afterwards.
 func (s *Service) PublishAll(messages []command.Message) {
-	for _, m := range messages {
-		s.Publish(m, nil)
-	}
+	s.mu.Lock()
+	s.send(messages...)
+	s.mu.Unlock()
 	if s.subscribers.Load() != nil && !s.inbox.post(delivery{messages: slices.Clone(messages)}) {
 		s.dropped.Add(uint64(len(messages)))
 	}
+}
+
+// send adds messages to the backlog and sends them to the peers. It returns the time. s.mu must be held.
+func (s *Service) send(messages ...command.Message) (now int64) {
+	now = s.rt.Clock.Monotonic()
+	for _, m := range messages {
+		s.backlog.add(m, now)
+	}
+	s.flush(now)
+	return now
+}
+
+// awaitPeers makes count wait until the responsive peers have delivered all messages so far, and reports whether there are any such
+// peers. s.mu must be held.
+func (s *Service) awaitPeers(count *deliveryCount, now int64) (waits bool) {
+	for _, st := range s.streams {
+		waits = st.await(count, now) || waits
+	}
+	return waits
+}
+
+// flush sends the backlog to all peers. s.mu must be held.
+func (s *Service) flush(now int64) {
+	s.updateStreams()
+	for _, st := range s.streams {
+		st.flush(now)
+	}
+	s.trim(now)
+}
+
+// trim drops the messages that no peer needs, and the oldest ones while the backlog exceeds a limit. s.mu must be held.
+func (s *Service) trim(now int64) {
+	b := &s.backlog
+	needed, awaited := b.end(), b.end() // by any peer, and by a responsive one
+	for _, st := range s.streams {
+		needed = min(needed, st.confirmed)
+		if st.isResponsive() {
+			awaited = min(awaited, st.confirmed)
+		}
+	}
+	for b.first < needed {
+		b.dropOldest()
+	}
+	for b.first < awaited && (b.bytes > s.backlogLimit || now-b.entries[0].at > maxBacklogAge.Nanoseconds()) {
+		s.dropOldest()
+	}
+	for len(b.entries) > 1 && b.bytes > maxQueuedBytes {
+		s.dropOldest()
+	}
+}
+
+// dropOldest drops a message that a peer has not confirmed. s.mu must be held.
+func (s *Service) dropOldest() {
+	for _, st := range s.streams {
+		if st.next <= s.backlog.first {
+			s.dropped.Add(1)
+		}
+	}
+	s.backlog.dropOldest()
 }

@@ -3,11 +3,22 @@ package pubsub
 import (
 	"encoding/binary"
 	"sync"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/replication/transport"
 )
+
+// Clients is a command.Subscribers that has connections and a memory budget.
+type Clients interface {
+	// CloseSubscribers closes the connections that have subscriptions, and returns their number.
+	CloseSubscribers() int
+	// SubscribedFor returns at least the age of the oldest subscription, or 0 if there is none. It must not block.
+	SubscribedFor() time.Duration
+	// ChargeBacklog adds bytes, which may be negative, to the memory that is used for peers that do not respond. It returns the limit
+	// for that memory.
+	ChargeBacklog(bytes int64) (limit int64)
+}
 
 // deliveryQueue holds messages for local subscribers. A dedicated goroutine delivers them, because a message may have
 // thousands of subscribers and must not block its producer.
@@ -15,7 +26,9 @@ type deliveryQueue struct {
 	mu    sync.Mutex
 	queue []delivery // guarded by mu
 	bytes int        // size of the locally published messages in queue; guarded by mu
-	wake  chan struct{}
+	// hasOverflowed is set once messages were refused for this queue; guarded by mu
+	hasOverflowed bool
+	wake          chan struct{}
 }
 
 // delivery is a group of messages that arrived together.
@@ -24,6 +37,7 @@ type delivery struct {
 	id        uint64         // request ID
 	messages  []command.Message
 	delivered *deliveryCount // see AfterDelivery; may be nil
+	loss      string         // if not empty, why messages are missing at this point; there is no request
 }
 
 func (d *delivery) bytes() (n int) {
@@ -33,51 +47,92 @@ func (d *delivery) bytes() (n int) {
 	return n
 }
 
-// post queues x. It returns false if the queue is full.
-func (q *deliveryQueue) post(x delivery) bool {
+// post queues x. If the queue is full, it queues the loss instead and returns false.
+func (q *deliveryQueue) post(x delivery) (accepted bool) {
 	q.mu.Lock()
-	if x.from == "" && x.delivered == nil {
-		if q.bytes > maxQueuedBytes {
-			q.mu.Unlock()
-			return false
-		}
+	isLocal := x.from == "" && len(x.messages) > 0
+	accepted = !isLocal || q.bytes <= maxQueuedBytes
+	switch {
+	case accepted:
+		q.queue = append(q.queue, x)
+	case !q.hasOverflowed:
+		q.queue, q.hasOverflowed = append(q.queue, delivery{loss: lostToOverflow}), true
+	}
+	if accepted && isLocal {
 		q.bytes += x.bytes()
 	}
-	q.queue = append(q.queue, x)
 	q.mu.Unlock()
 	select {
 	case q.wake <- struct{}{}:
 	default:
 	}
-	return true
+	return accepted
 }
 
 func (q *deliveryQueue) take() []delivery {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	queue := q.queue
-	q.queue, q.bytes = nil, 0
+	q.queue, q.bytes, q.hasOverflowed = nil, 0, false
 	return queue
 }
 
-// SetSubscribers starts delivering messages to the local clients. It must be called at most once.
+// SetSubscribers starts delivering messages to the local clients. It must be called at most once. The package's guarantee requires
+// that to implements Clients.
 func (s *Service) SetSubscribers(to command.Subscribers) {
 	s.subscribers.Store(&to)
 	s.rt.Background(func() {
 		for {
 			select {
 			case <-s.rt.Stopping():
+				s.deliverQueued(to) // peers that are stopping too wait for the replies
+				s.leave()
 				return
 			case <-s.inbox.wake:
-			}
-			for _, x := range s.inbox.take() {
-				s.deliver(to, x)
+				s.deliverQueued(to)
 			}
 		}
 	})
 }
 
+// clients returns the local clients, or nil.
+func (s *Service) clients() Clients {
+	to := s.subscribers.Load()
+	if to == nil {
+		return nil
+	}
+	clients, _ := (*to).(Clients)
+	return clients
+}
+
+func (s *Service) subscribedFor() time.Duration {
+	if clients := s.clients(); clients != nil {
+		return clients.SubscribedFor()
+	}
+	return 0
+}
+
+// receive queues a peer's messages for delivery, after which its request gets a reply.
+func (s *Service) receive(from cluster.NodeID, id uint64, messages []command.Message) {
+	s.received.Add(uint64(len(messages)))
+	if s.subscribers.Load() == nil || s.rt.IsStopping() {
+		s.mux.Reply(from, id, make([]byte, len(messages)))
+		return
+	}
+	s.inbox.post(delivery{from: from, id: id, messages: messages})
+}
+
+func (s *Service) deliverQueued(to command.Subscribers) {
+	for _, x := range s.inbox.take() {
+		s.deliver(to, x)
+	}
+}
+
 func (s *Service) deliver(to command.Subscribers, x delivery) {
+	if x.loss != "" {
+		s.closeSubscribers(x)
+		return
+	}
 	var counts []byte
 	for _, m := range x.messages {
 		counts = binary.AppendUvarint(counts, uint64(to.Deliver(m)))
@@ -90,23 +145,13 @@ func (s *Service) deliver(to command.Subscribers, x delivery) {
 	}
 }
 
-// handleMessages serves messagesRequest.
-func (s *Service) handleMessages(from cluster.NodeID, req *transport.ForwardRequest) bool {
-	if len(req.Args) < 2 || len(req.Args) != 2+2*len(req.Args[1]) {
-		return false
+func (s *Service) closeSubscribers(x delivery) {
+	clients := s.clients()
+	if clients == nil {
+		return
 	}
-	kinds, texts := req.Args[1], req.Args[2:]
-	s.received.Add(uint64(len(kinds)))
-	if s.subscribers.Load() == nil {
-		s.mux.Reply(from, req.ID, make([]byte, len(kinds)))
-		return true
+	if closed := clients.CloseSubscribers(); closed > 0 {
+		s.rt.Logger.Warn("closed the subscribers, because they may have missed messages", "reason", x.loss, "peer", x.from.Short(),
+			"clients", closed)
 	}
-	x := delivery{from: from, id: req.ID, messages: make([]command.Message, len(kinds))}
-	for i, kind := range kinds {
-		x.messages[i] = command.Message{
-			Channel: texts[2*i], Text: texts[2*i+1], Sharded: kind == 's', IsNotification: kind == 'n', IsRemote: true,
-		}
-	}
-	s.inbox.post(x)
-	return true
 }

@@ -48,6 +48,8 @@ type pushQueue struct {
 	slots        budget.Account
 	sendingBytes atomic.Int64
 
+	isEnding atomic.Bool // see closeAfterReplies
+
 	mu        sync.Mutex
 	messages  []*message // guarded by mu
 	closed    bool       // no more messages are accepted; guarded by mu
@@ -150,12 +152,39 @@ func (c *conn) disconnect(reason string) {
 	}
 }
 
+// closeGrace is how long closeAfterReplies waits. The client gets no invalidations meanwhile, so it is below tracking.Bound.
+const closeGrace = 500 * time.Millisecond
+
+// closeAfterReplies accepts no further messages, and closes the connection once it has sent the queued ones and answered the commands
+// in progress: a RESP3 client would otherwise not learn the outcome of its writes. It returns false if the connection is already
+// closing. Any goroutine may call it.
+func (c *conn) closeAfterReplies() bool {
+	p := &c.pushes
+	p.mu.Lock()
+	wasClosed := p.closed
+	p.closed = true
+	p.mu.Unlock()
+	if wasClosed {
+		return false
+	}
+	p.isEnding.Store(true)
+	c.driver.interrupt(c)
+	time.AfterFunc(closeGrace, func() {
+		c.close()
+		c.client.Disconnect()
+	})
+	return true
+}
+
 // maxRetainedPushes is the queue capacity that a connection retains.
 const maxRetainedPushes = 256
 
 // drainPushes moves the queued messages to the output. It returns needNothing unless a write blocks or fails.
 func (c *conn) drainPushes() need {
 	p := &c.pushes
+	if p.isEnding.Load() {
+		c.closing = true
+	}
 	if len(c.unsent) == 0 {
 		p.releaseSending()
 	}

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -48,6 +49,9 @@ type subscriptions struct {
 	mu     sync.RWMutex
 	topics [numSubscriptionKinds]map[string]*topic // guarded by mu
 	bytes  int64                                   // guarded by mu
+
+	// since is when the oldest subscription began, or an earlier time. It is nil if there is none.
+	since atomic.Pointer[time.Time]
 
 	moved     movedEvents
 	delivered atomic.Uint64 // messages delivered, counted once per client
@@ -181,7 +185,13 @@ func (s *subscriptions) remove(c *conn, kind subscriptionKind, name string) {
 func subscriptionSize(nameLength int) int64 { return subscriptionBytes + 2*int64(nameLength) }
 
 func (s *subscriptions) charge(c *conn, bytes int64) {
+	if s.bytes == 0 {
+		s.since.Store(new(time.Now()))
+	}
 	s.bytes += bytes
+	if s.bytes == 0 {
+		s.since.Store(nil)
+	}
 	c.server.options.Budget.Add(budget.Watches, bytes)
 }
 
