@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/node/topology"
 )
 
 // pause implements CLIENT PAUSE. It delays the commands of this node's clients that write or need the backend. The others, including
@@ -120,15 +121,33 @@ func (p *pause) wait(writes bool, stop <-chan struct{}) {
 
 // CLIENT PAUSE timeout [WRITE | ALL]
 func clientPause(c *conn, args [][]byte, r *command.Reply) {
-	reads := true
+	until, reads, ok := parsePause(args, r)
+	if !ok {
+		return
+	}
+	if down := c.otherNodes(func(e *topology.Endpoint) bool { return e.IsDown }); len(down) > 0 {
+		r.Error("ERR no client was paused, because " + describeNodes(down) + " cannot be reached: " + perNodeAdvice)
+		return
+	}
+	c.server.pause.set(until, reads)
+	c.controlOtherNodes(args, r, func(r *command.Reply, _ int, missing []*topology.Endpoint) {
+		if len(missing) > 0 {
+			r.Error(unconfirmedBy(missing, "the other nodes are paused until the timeout or CLIENT UNPAUSE"))
+			return
+		}
+		r.OK()
+	})
+}
+
+// parsePause parses the arguments of CLIENT PAUSE. On failure it writes an error reply.
+func parsePause(args [][]byte, r *command.Reply) (until time.Time, reads, ok bool) {
 	switch {
-	case len(args) == 3:
+	case len(args) == 3, len(args) == 4 && is(args[3], "ALL"):
+		reads = true
 	case len(args) == 4 && is(args[3], "WRITE"):
-		reads = false
-	case len(args) == 4 && is(args[3], "ALL"):
 	default:
 		r.Error("ERR CLIENT PAUSE mode must be WRITE or ALL")
-		return
+		return until, false, false
 	}
 	n, ok := intArg(args[2], "ERR timeout is not an integer or out of range", r)
 	switch {
@@ -138,13 +157,19 @@ func clientPause(c *conn, args [][]byte, r *command.Reply) {
 	case n > int64(365*24*time.Hour/time.Millisecond):
 		r.Error("ERR timeout is out of range")
 	default:
-		c.server.pause.set(time.Now().Add(time.Duration(n)*time.Millisecond), reads)
-		r.OK()
+		return time.Now().Add(time.Duration(n) * time.Millisecond), reads, true
 	}
+	return until, false, false
 }
 
 // CLIENT UNPAUSE
-func clientUnpause(c *conn, _ [][]byte, r *command.Reply) {
+func clientUnpause(c *conn, args [][]byte, r *command.Reply) {
 	c.server.pause.end()
-	r.OK()
+	c.controlOtherNodes(args, r, func(r *command.Reply, _ int, missing []*topology.Endpoint) {
+		if len(missing) > 0 {
+			r.Error(unconfirmedBy(missing, "the pause has ended on the other nodes"))
+			return
+		}
+		r.OK()
+	})
 }

@@ -7,8 +7,9 @@ const (
 	claimsQuery = "claims"
 	// clientsQuery is CLIENTS followed by a CLIENT LIST command. The answer is the lines of the shared clients; see isSharedClient.
 	clientsQuery = "clients"
-	// killQuery is KILL id-or-address. The answer is empty unless it has closed a shared client.
-	killQuery = "kill"
+	// controlQuery is CONTROL followed by a CLIENT KILL, CLIENT PAUSE or CLIENT UNPAUSE command. The answer is an array of the node's ID
+	// and the number of closed clients. Versions up to 0.5.0 do not answer it.
+	controlQuery = "control"
 	// mastersQuery is MASTERS name [name ...], the names for which a Sentinel that is in use publishes events. The answer is empty.
 	mastersQuery = "masters"
 )
@@ -26,8 +27,8 @@ func (p peerQueries) Query(query [][]byte) []byte {
 		return p.moved.answer(args)
 	case name == clientsQuery && len(args) >= 2:
 		return p.server.listSharedClients(args)
-	case name == killQuery && len(args) == 1:
-		return p.server.killSharedClient(string(args[0]))
+	case name == controlQuery && len(args) >= 2:
+		return p.server.answerControl(args)
 	case name == mastersQuery && p.server.options.Sentinel != nil:
 		p.server.options.Sentinel.AddPeerNames(toStrings(args))
 		return nil

@@ -2,7 +2,6 @@ package resp
 
 import (
 	"slices"
-	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
@@ -33,24 +32,4 @@ func (c *conn) replyWithSharedClients(args [][]byte, own []byte, r *command.Repl
 func (s *Server) listSharedClients(args [][]byte) []byte {
 	wanted := clientListFilter(args, new(command.Reply))
 	return s.describeClients(func(c *conn) bool { return wanted != nil && wanted(c) && isSharedClient(c) })
-}
-
-// killElsewhere continues a CLIENT KILL whose ID or address is not on this node, and calls reply with the number of closed clients.
-func (c *conn) killElsewhere(client []byte, r *command.Reply, reply func(r *command.Reply, killed int)) {
-	later := c.seesSharedClients() && c.replyAsync(r, func(r *command.Reply) {
-		reply(r, len(c.server.options.PubSub.QuerySubscribers([][]byte{[]byte(killQuery), client})))
-	})
-	if !later {
-		reply(r, 0)
-	}
-}
-
-func (s *Server) killSharedClient(client string) []byte {
-	for _, c := range s.openConns() {
-		if (c.remote == client || strconv.FormatUint(c.id, 10) == client) && isSharedClient(c) {
-			c.close()
-			return []byte(client)
-		}
-	}
-	return nil
 }
