@@ -157,6 +157,8 @@ func (p *process) Deliver(m command.Message) int {
 	return 1
 }
 
+func (p *process) DeliverFrom(_ cluster.NodeID, m command.Message) int { return p.Deliver(m) }
+
 func (p *process) Query([][]byte) []byte { return nil }
 
 func (p *process) CloseSubscribers() int {

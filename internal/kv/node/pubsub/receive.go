@@ -11,6 +11,8 @@ import (
 
 // Clients is a command.Subscribers that has connections and a memory budget.
 type Clients interface {
+	// DeliverFrom is like Deliver, given the node that has published the message, or "" for this one.
+	DeliverFrom(from cluster.NodeID, m command.Message) (clients int)
 	// CloseSubscribers closes the connections that have subscriptions, and returns their number.
 	CloseSubscribers() int
 	// SubscribedFor returns at least the age of the oldest subscription, or 0 if there is none. It must not block.
@@ -133,9 +135,13 @@ func (s *Service) deliver(to command.Subscribers, x delivery) {
 		s.closeSubscribers(x)
 		return
 	}
+	deliver := to.Deliver
+	if clients, ok := to.(Clients); ok {
+		deliver = func(m command.Message) int { return clients.DeliverFrom(x.from, m) }
+	}
 	var counts []byte
 	for _, m := range x.messages {
-		counts = binary.AppendUvarint(counts, uint64(to.Deliver(m)))
+		counts = binary.AppendUvarint(counts, uint64(deliver(m)))
 	}
 	if x.delivered != nil {
 		x.delivered.add(0)

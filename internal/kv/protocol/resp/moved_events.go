@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -19,6 +20,9 @@ import (
 // again when a slot moves. A subscription therefore claims the slots that its node served when it began, or all slots if there were
 // none, as after a restart. If the client has no equal subscription on a slot's leader, the claiming node with the lowest ID delivers
 // the slot's events. Only its address shows that connections to several nodes belong to one client.
+//
+// The nodes compare their claims all the time, and decide by the node that an event comes from. So they need not learn of a leader change
+// first, and miss no event during one.
 type movedEvents struct {
 	mu           sync.RWMutex
 	claims       map[claimKey]*claim // guarded by mu, as are their fields
@@ -32,7 +36,8 @@ type claimKey struct{ host, topic string }
 type claim struct {
 	connections int
 	slots       slotSet
-	delivers    slotSet // the slots of other nodes whose events this one delivers
+	delivers    slotSet          // the slots that no node with a lower ID claims
+	absentFrom  []cluster.NodeID // the nodes that are known not to have the subscription
 }
 
 const claimsPerQuery = 1024
@@ -80,11 +85,12 @@ func (e *movedEvents) remove(key claimKey) {
 }
 
 // delivers reports whether a subscription gets another node's event for a key of database 0.
-func (e *movedEvents) delivers(c *conn, topic, key []byte) bool {
+func (e *movedEvents) delivers(c *conn, from cluster.NodeID, topic, key []byte) bool {
 	e.mu.RLock()
 	defer e.mu.RUnlock()
 	claim := e.claims[claimKeyOf(c, string(topic))]
-	return claim != nil && len(claim.delivers) > 0 && claim.delivers.has(ring.Slot(c.server.options.Backend.Layout().Convert(key)))
+	return claim != nil && slices.Contains(claim.absentFrom, from) &&
+		claim.delivers.has(ring.Slot(c.server.options.Backend.Layout().Convert(key)))
 }
 
 // refreshMovedEvents updates in the background which events of other nodes this one delivers.
@@ -100,7 +106,7 @@ func (s *Server) refreshMovedEvents() {
 }
 
 func (e *movedEvents) refresh(view Cluster, peers PubSub) {
-	for keys := range slices.Chunk(e.movedClaims(view.Topology()), claimsPerQuery) {
+	for keys := range slices.Chunk(e.claimKeys(view.Topology()), claimsPerQuery) {
 		query := [][]byte{[]byte(claimsQuery)}
 		for _, key := range keys {
 			query = append(query, []byte(key.host), []byte(key.topic))
@@ -115,20 +121,12 @@ func (e *movedEvents) refresh(view Cluster, peers PubSub) {
 	}
 }
 
-// movedClaims returns the subscriptions that claim slots of other nodes.
-func (e *movedEvents) movedClaims(t *topology.Topology) (keys []claimKey) {
+// claimKeys returns the subscriptions that have claims.
+func (e *movedEvents) claimKeys(t *topology.Topology) []claimKey {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.self = t.Nodes[t.Self].ID
-	own := slotsOf(t, t.Self)
-	for key, c := range e.claims {
-		if len(c.slots.without(own)) > 0 {
-			keys = append(keys, key)
-		} else {
-			c.delivers = nil
-		}
-	}
-	return keys
+	return slices.Collect(maps.Keys(e.claims))
 }
 
 func (e *movedEvents) update(t *topology.Topology, keys []claimKey, answers map[cluster.NodeID][][]byte) {
@@ -139,18 +137,22 @@ func (e *movedEvents) update(t *topology.Topology, keys []claimKey, answers map[
 		if c == nil {
 			continue
 		}
-		slots := c.slots
+		slots, absentFrom := c.slots, []cluster.NodeID(nil)
 		for n := range t.Nodes {
-			id, led := t.Nodes[n].ID, slotSet(slotsOf(t, n))
-			if answers[id] == nil {
-				slots = slots.without(led.without(c.delivers)) // nothing changes for its slots
-			} else if theirs := decodeSlotSet(command.BulkText(answers[id][i])); len(theirs) > 0 {
-				if slots = slots.without(led); id < e.self {
+			id := t.Nodes[n].ID
+			isAbsent := slices.Contains(c.absentFrom, id) // unless the node has answered
+			if answers[id] != nil {
+				theirs := decodeSlotSet(command.BulkText(answers[id][i]))
+				isAbsent = len(theirs) == 0
+				if id < e.self {
 					slots = slots.without(theirs)
 				}
 			}
+			if isAbsent {
+				absentFrom = append(absentFrom, id)
+			}
 		}
-		c.delivers = slots
+		c.delivers, c.absentFrom = slots, absentFrom
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/notify"
@@ -196,7 +197,10 @@ func (s *subscriptions) charge(c *conn, bytes int64) {
 }
 
 // Deliver implements command.Subscribers.
-func (s *subscriptions) Deliver(m command.Message) (clients int) {
+func (s *subscriptions) Deliver(m command.Message) (clients int) { return s.DeliverFrom("", m) }
+
+// DeliverFrom is Deliver for a message that another node has published.
+func (s *subscriptions) DeliverFrom(from cluster.NodeID, m command.Message) (clients int) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	kind := kindChannel
@@ -204,12 +208,12 @@ func (s *subscriptions) Deliver(m command.Message) (clients int) {
 		kind = kindShard
 	}
 	if t := s.topics[kind][string(m.Channel)]; t != nil {
-		clients = t.deliver(m, encodePush([]byte(messageWords[kind]), m.Channel, m.Text))
+		clients = t.deliver(from, m, encodePush([]byte(messageWords[kind]), m.Channel, m.Text))
 	}
 	if !m.Sharded {
 		for _, t := range s.topics[kindPattern] {
 			if command.GlobMatchWithin(t.name, m.Channel, maxPatternSteps) {
-				clients += t.deliver(m, encodePush([]byte(messageWords[kindPattern]), t.name, m.Channel, m.Text))
+				clients += t.deliver(from, m, encodePush([]byte(messageWords[kindPattern]), t.name, m.Channel, m.Text))
 			}
 		}
 	}
@@ -238,7 +242,7 @@ func (s *subscriptions) deliverIf(channel, text []byte, toPatterns bool, match f
 	}
 }
 
-func (t *topic) deliver(m command.Message, push []byte) (clients int) {
+func (t *topic) deliver(from cluster.NodeID, m command.Message, push []byte) (clients int) {
 	database, key, namesKey := notify.KeyOf(m)
 	shared := t.clients[0].server.newMessage(push) // a topic always has at least one client
 	defer shared.release()
@@ -246,7 +250,7 @@ func (t *topic) deliver(m command.Message, push []byte) (clients int) {
 	isLocalOnly := sync.OnceValue(func() bool { return clusterEvents.isUsual(t.clients[0].server) })
 	for _, c := range t.clients {
 		if m.IsNotification && m.IsRemote && c.port.cluster && isLocalOnly() &&
-			(database != 0 || !c.server.subscriptions.moved.delivers(c, t.name, key)) {
+			(database != 0 || !c.server.subscriptions.moved.delivers(c, from, t.name, key)) {
 			continue
 		}
 		if !namesKey || c.maySeeKey(database, key) {
