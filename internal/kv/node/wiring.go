@@ -25,6 +25,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/users"
 	"github.com/ringkv/ringkv/internal/kv/node/walltime"
 	"github.com/ringkv/ringkv/internal/kv/node/watches"
+	"github.com/ringkv/ringkv/internal/kv/node/withdrawal"
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
@@ -93,6 +94,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	})
 	n.router.Attach(router.Services{
 		Blocking: n.blocking, Transactions: n.txns, PubSub: n.pubsub, Users: n.users, Restorer: n.restorer, Watches: histories,
+		OnAbandoned: withdrawal.New(n.rt, n.mux, n.router, n.txns).OnAbandoned,
 	})
 
 	// Events are delivered in this order.

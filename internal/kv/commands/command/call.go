@@ -88,6 +88,9 @@ type Call struct {
 // NeedsCapacity reports whether the call is refused if memory or disk space has run out.
 func (c *Call) NeedsCapacity() bool { return c.Spec.Flags&DenyOOM != 0 && !c.Admitted }
 
+// IsAbandoned reports whether the call is a write that must no longer run; see Client.Abandon.
+func (c *Call) IsAbandoned() bool { return c.Client.IsAbandoned() && c.Spec.IsWrite() }
+
 // PipelineOrderSetting is the cluster setting that selects whether Call.Sequential and Call.Atomic are honored, and the others are its
 // values.
 const (
@@ -104,14 +107,15 @@ type Position struct {
 }
 
 // Client is the source of calls: a connection or an HTTP request. A client that disconnects may resend its commands, so
-// its outstanding calls are executed only if that is possible immediately, as if they had run on arrival. Calls that
-// would have to wait for a leader are abandoned. The zero value is ready to use, and a Client is safe for concurrent
-// use.
+// its outstanding calls do not wait for a leader, and none of its writes runs once it is abandoned. The zero value is ready to use, and a
+// Client is safe for concurrent use.
 type Client struct {
 	// ServerQuery is set for a Redis client before it submits its first script.
 	ServerQuery ServerQueryFunc
 
 	disconnected     atomic.Bool
+	abandoned        atomic.Bool
+	onAbandoned      atomic.Pointer[func()]
 	blockingDisabled atomic.Bool
 	unblock          atomic.Pointer[func()] // nil unless the client is blocked, or about to be
 	preparing        atomic.Bool            // see PrepareToBlock
@@ -121,6 +125,34 @@ type Client struct {
 func (c *Client) Disconnect() {
 	c.disconnected.Store(true)
 	c.DisableBlocking()
+}
+
+// Abandon keeps the client's writes from running, unless they have been proposed. They fail with ErrAbandoned or another error that says
+// that they were not executed. It does nothing for a nil client.
+func (c *Client) Abandon() {
+	if c == nil || c.abandoned.Swap(true) {
+		return
+	}
+	if notify := c.onAbandoned.Load(); notify != nil {
+		(*notify)()
+	}
+}
+
+// Readmit undoes Abandon. All calls of the client must be complete.
+func (c *Client) Readmit() {
+	if c.abandoned.Load() {
+		c.abandoned.Store(false)
+	}
+}
+
+// IsAbandoned reports whether Abandon is in effect. It returns false for a nil client.
+func (c *Client) IsAbandoned() bool { return c != nil && c.abandoned.Load() }
+
+// OnAbandoned sets the function that Abandon calls, which must not block. It does nothing for a nil client.
+func (c *Client) OnAbandoned(notify *func()) {
+	if c != nil && c.onAbandoned.Load() != notify {
+		c.onAbandoned.Store(notify)
+	}
 }
 
 // DisableBlocking unblocks the client and makes its future blocking calls time out immediately.

@@ -50,6 +50,18 @@ const (
 const ErrNoCluster = ClusterDown + " this node is not part of a cluster yet: wait for the coordinator to add it, or start kvnode with " +
 	"--single-node"
 
+// ErrAbandoned is the reply to a command that must no longer run; see Client.Abandon.
+const ErrAbandoned = ClusterDown + " an earlier command of the pipeline timed out, or the client has closed its connection: the command " +
+	"was not executed"
+
+// IsTimeout reports whether a reply says that the cluster has given up on a command, which may or may not have been executed.
+func IsTimeout(reply []byte) bool {
+	if len(reply) == 0 || reply[0] != '-' {
+		return false
+	}
+	return bytes.HasPrefix(reply[1:], []byte(ClusterDown+" ")) || bytes.HasPrefix(reply[1:], []byte(UnknownResult+" "))
+}
+
 // ErrRestoring is the reply to all commands while the cluster is being restored from a backup.
 const ErrRestoring = NotLoaded + " a backup is being restored: the cluster accepts commands once every node has finished"
 

@@ -131,6 +131,9 @@ func (r *Router) reply(req *replica.Request) {
 	if req.Wait != nil {
 		req.Call.Client.Block(nil)
 	}
+	if failsLaterCalls(req.Call) && r.isSequential(req.Call) {
+		req.Call.Client.Abandon() // the writes of the same stage may have more time left
+	}
 	req.Call.Finish()
 }
 
@@ -143,12 +146,13 @@ func (r *Router) fail(req *replica.Request, message string) {
 }
 
 // retryOrFail queues a call to be routed again after a leader change or a short delay. It fails the call instead if its
-// deadline has passed, its client has disconnected or the node is stopping.
+// deadline has passed, its client has disconnected or is abandoned, or the node is stopping.
 func (r *Router) retryOrFail(v *View, req *replica.Request) {
 	r.extendDeadline(req)
 	// Evaluate each condition once, so that a concurrent change cannot select the wrong reply.
 	stopping, left, late := r.rt.IsStopping(), req.Call.Client.IsDisconnected(), req.Deadline <= r.rt.Clock.Monotonic()
-	giveUp := stopping || left || late
+	abandoned := req.Call.IsAbandoned()
+	giveUp := stopping || left || late || abandoned
 	switch {
 	case giveUp && req.MayHaveExecuted():
 		r.failUnknown(req)
@@ -162,6 +166,8 @@ func (r *Router) retryOrFail(v *View, req *replica.Request) {
 	case left:
 		r.fail(req, fmt.Sprintf(command.ClusterDown+" partition %d has no reachable leader, and the client has disconnected: the command "+
 			"was not executed", req.Partition))
+	case abandoned && !late:
+		r.fail(req, command.ErrAbandoned)
 	case !late:
 		req.Waited = true
 		if delay := r.retryDelayOf(v, req); r.writeOrder.enqueue(req) {

@@ -1,7 +1,6 @@
 package router
 
 import (
-	"bytes"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -16,9 +15,6 @@ import (
 //     stages, the calls run as one transaction instead (pipeline_merge.go).
 //   - Other calls share a stage unless a cross-partition transaction has a key in common with another call.
 //   - A script that computes key names is a stage by itself, unless it is merged with others (pipeline_scripts.go).
-
-// errEarlierFailed is the reply to a sequential call that follows one with an unknown outcome or an unavailable partition.
-const errEarlierFailed = command.ClusterDown + " an earlier command of the pipeline timed out: the command was not executed"
 
 // pipeline holds the calls of one client that wait for earlier stages.
 type pipeline struct {
@@ -37,7 +33,7 @@ func (p *pipeline) advance() {
 	v := r.view.Load()
 	if p.failed.Load() {
 		for _, c := range p.calls {
-			c.Fail(errEarlierFailed)
+			c.Fail(command.ErrAbandoned)
 		}
 		return
 	}
@@ -65,12 +61,8 @@ func (p *pipeline) onFinish(c *command.Call) {
 	}
 }
 
-// failsLaterCalls reports whether the calls that wait for a completed one must fail with errEarlierFailed.
-func failsLaterCalls(c *command.Call) bool { return c.Sequential && hasTimedOut(c.Out.Buf) }
-
-func hasTimedOut(reply []byte) bool {
-	return bytes.HasPrefix(reply, []byte("-"+command.ClusterDown+" ")) || bytes.HasPrefix(reply, []byte("-"+command.UnknownResult+" "))
-}
+// failsLaterCalls reports whether the calls that wait for a completed one must fail with command.ErrAbandoned.
+func failsLaterCalls(c *command.Call) bool { return c.Sequential && command.IsTimeout(c.Out.Buf) }
 
 // isSequential reports whether a call must take effect after all earlier calls of its client.
 func (r *Router) isSequential(c *command.Call) bool {
@@ -194,7 +186,7 @@ func (r *rerouted) startNext(client *command.Client, failed bool) {
 	switch {
 	case len(rest) == 0:
 	case failed && rest[0].call.Sequential:
-		rest[0].call.Fail(errEarlierFailed)
+		rest[0].call.Fail(command.ErrAbandoned)
 	default:
 		rest[0].start()
 	}

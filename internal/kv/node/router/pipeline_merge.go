@@ -116,7 +116,7 @@ func (p *pipeline) onMerged(n int, merged *command.Call) {
 	calls := p.calls[:n]
 	replies, ok := command.Elements(merged.Out.Buf)
 	switch {
-	case hasTimedOut(merged.Out.Buf):
+	case command.IsTimeout(merged.Out.Buf):
 		p.failed.Store(true)
 		replies = slices.Repeat([][]byte{merged.Out.Buf}, n)
 	case !ok || len(replies) != n || !merged.Spec.IsWrite() && slices.ContainsFunc(replies, lacksMemory):

@@ -71,6 +71,8 @@ type Services struct {
 	Users        Users
 	Restorer     Restorer
 	Watches      Watches
+	// OnAbandoned is called when a client with calls in flight is abandoned.
+	OnAbandoned func()
 }
 
 // Config holds what a Router depends on.

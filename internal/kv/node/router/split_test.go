@@ -85,8 +85,8 @@ func TestReroutedWriteFailsAfterEarlierOneTimesOut(t *testing.T) {
 
 	require.Empty(t, r.writeOrder.drain(), "a later write was started")
 	require.Contains(t, string(first.Call.Wait()), command.UnknownResult)
-	require.Contains(t, string(second.Call.Wait()), errEarlierFailed)
-	require.Contains(t, string(third.Call.Wait()), errEarlierFailed)
+	require.Contains(t, string(second.Call.Wait()), command.ErrAbandoned)
+	require.Contains(t, string(third.Call.Wait()), command.ErrAbandoned)
 }
 
 // undoSplit merges the child of rejectAfterSplit, which restores the split count that the rejected writes were routed with.

@@ -49,6 +49,7 @@ func (r *Router) Submit(calls []*command.Call) {
 	}
 	b := batch{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: len(calls)}
 	for len(calls) > 0 {
+		calls[0].Client.OnAbandoned(&r.services.OnAbandoned)
 		n := 0
 		for ; n < len(calls) && calls[n].Client == calls[0].Client; n++ {
 			r.adapt(v, calls[n])
@@ -125,6 +126,10 @@ func (r *Router) startAlone(v *View, c *command.Call, deadline int64) {
 
 // start starts a call with the strategy that fits it.
 func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
+	if c.IsAbandoned() {
+		c.Fail(command.ErrAbandoned)
+		return
+	}
 	if format := c.Spec.NeededFormat(c.Args); format > v.Map.Format() {
 		c.Fail(fmt.Sprintf("ERR %s is unavailable until every node runs a version that supports it (it needs log format %d, and the "+
 			"cluster uses %d)"+command.FinalizeAdvice,
@@ -250,6 +255,10 @@ func (r *Router) extendDeadline(req *replica.Request) {
 // send sends a call to the leader of its partition.
 func (r *Router) send(req *replica.Request, from retrySource) {
 	r.extendDeadline(req)
+	if req.Call.IsAbandoned() {
+		r.retryOrFail(r.view.Load(), req) // it fails
+		return
+	}
 	if req.Wait != nil || isPriority(req) {
 		r.sendUnordered(req)
 		return

@@ -98,6 +98,10 @@ func (t *txn) run(task *task) {
 func (t *txn) attempt() (again bool) {
 	s, f := t.svc, &t.facts
 	t.releaseGrowth()
+	if t.call.IsAbandoned() {
+		t.refuse(command.ErrAbandoned)
+		return false
+	}
 	t.plan, t.denials = nil, nil
 	f.Format, f.Analyzed, f.Shape, f.CanShare = s.router.Map().Format(), false, twophase.Shape{}, false
 	if t.call.OnStandby && s.mayBeStandby() { // it grants no locks

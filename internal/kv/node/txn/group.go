@@ -320,6 +320,10 @@ func (g *commitGroup) handleCheck(check *twophase.Check, reply []byte) (unchange
 // commitResult commits the writes of an execution whose keys are all locked and unchanged. Even without writes it asks the primary, which
 // knows whether recovery has taken a lock away.
 func (g *commitGroup) commitResult(r *workspace.Result) {
+	if slices.ContainsFunc(g.members, (*member).isAbandoned) {
+		g.restart() // without those members
+		return
+	}
 	commit, finishes := g.locks.Commit(r.Writes)
 	r.Writes, r.Transfers = nil, nil // the steps have copies; see workspace.Memory
 	if g.memory.Reserved() > growthWhenFull {
@@ -408,10 +412,12 @@ func (g *commitGroup) reject(r twophase.Result) {
 	}
 }
 
-// dropExpired answers the members that have no time for another attempt.
+// dropExpired answers the members that are abandoned, or have no time for another attempt.
 func (g *commitGroup) dropExpired() {
 	for i := 0; i < len(g.members); {
 		switch m := g.members[i]; {
+		case m.isAbandoned():
+			g.remove(i).txn.refuse(command.ErrAbandoned)
 		case g.svc.canRetry(m.txn.due.At()) && (g.retries == 0 || !m.txn.call.Client.IsDisconnected()):
 			i++
 		case g.lastError.Reply != nil:

@@ -67,6 +67,8 @@ type member struct {
 
 func (m *member) isExclusive() bool { return m.txn.strategy == strategy.Exclusive }
 
+func (m *member) isAbandoned() bool { return m.txn.call.IsAbandoned() }
+
 func (m *member) commitsAlone() bool {
 	o := m.txn.observer()
 	return m.isExclusive() || o != nil && o.NeedsOwnRevisions()

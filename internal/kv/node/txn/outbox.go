@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 )
@@ -25,6 +26,7 @@ const (
 // sharedCall is a call that waits for an epoch.
 type sharedCall struct {
 	twophase.SharedCall
+	call    *command.Call // valid until it has its outcome
 	encoded []byte
 	due     stall.Deadline
 	locking locking

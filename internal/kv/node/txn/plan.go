@@ -69,6 +69,8 @@ func (t *txn) runPlan() (again bool) {
 		return t.abort(t.svc.resultOf(v))
 	}
 	switch {
+	case t.call.IsAbandoned():
+		return t.abort(twophase.Refusal(command.ErrAbandoned))
 	case len(writers) == 0:
 		t.succeed()
 		t.release()

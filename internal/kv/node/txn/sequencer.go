@@ -38,6 +38,7 @@ type submission struct {
 	epoch       *epoch        // nil while it is queued
 	isStalled   bool          // it is queued for a partition that does not respond
 	isBlocked   bool          // it is queued until an epoch with one of its keys has ended
+	isUnwanted  bool          // the client of one of its calls has left
 	isWithdrawn bool          // it has been answered, and must not commit
 	isDone      bool
 }
@@ -105,11 +106,12 @@ func (q *sequencer) update(change func()) {
 	}
 }
 
-// takeLate returns the submissions whose oldest call may not have the time to commit, while it is still certain that it has no effect.
+// takeLate returns the submissions that are unwanted, or whose oldest call may not have the time to commit, while it is still certain that
+// they have no effect.
 func (q *sequencer) takeLate(now int64) (late []*submission) {
 	rt := q.svc.rt
 	withdraw := func(s *submission) {
-		if !s.isWithdrawn && (s.earliest.At()-now < rt.CallTimeout.Nanoseconds()/commitShare || rt.IsStopping()) {
+		if !s.isWithdrawn && (s.isUnwanted || s.earliest.At()-now < rt.CallTimeout.Nanoseconds()/commitShare || rt.IsStopping()) {
 			late, s.isWithdrawn = append(late, s), true
 		}
 	}

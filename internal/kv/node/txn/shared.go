@@ -32,7 +32,7 @@ func (t *txn) share() (again bool) {
 	if v := t.reserveGrowth(t.demands(plan.Participants), &t.delay); v.Outcome != capacity.Admit {
 		return t.abort(s.resultOf(v))
 	}
-	c := &sharedCall{due: t.due, locking: t.locking()}
+	c := &sharedCall{call: t.call, due: t.due, locking: t.locking()}
 	c.SharedCall, c.encoded = plan.Share(t.call.Layout.Changes)
 	t.task.await(func(done func()) {
 		c.done = done

@@ -61,6 +61,7 @@ func (p pendingCall) wait() ([]byte, *connect.Error) {
 		// it is still queued. The node owns the call until it completes, so it must not be modified here.
 		p.client.Disconnect()
 		if p.call.Spec.IsWrite() {
+			p.client.Abandon()
 			return nil, unknownOutcome("the call was canceled or timed out before its outcome was known")
 		}
 		return nil, abandonedRead(p.ctx)

@@ -66,7 +66,7 @@ func (c *conn) finishBlocking(r *command.Reply) {
 	c.readAt = time.Now() // time spent blocked does not count as latency
 	c.groupStart = c.readAt
 	switch {
-	case c.client.IsDisconnected() && (r.IsNull() || isAbandoned(r)):
+	case c.client.IsDisconnected() && (r.IsNull() || command.IsTimeout(r.Buf)):
 		r.Reset() // the command never finished, so the ones behind it must not run
 		c.closing = true
 	case !r.IsNull():
@@ -79,11 +79,6 @@ func (c *conn) finishBlocking(r *command.Reply) {
 		r.Reset() // the client would mistake a null reply for a timeout, which it may not have set
 		c.closing = true
 	}
-}
-
-// isAbandoned reports whether a reply says that the cluster gave up on a command, as it does once the client has disconnected.
-func isAbandoned(r *command.Reply) bool {
-	return bytes.HasPrefix(r.Buf, clusterDownPrefix) || bytes.HasPrefix(r.Buf, []byte("-"+command.UnknownResult+" "))
 }
 
 // unblockIfForbidden unblocks the client if its user may no longer execute the blocking command. Any goroutine may call

@@ -95,6 +95,7 @@ type conn struct {
 	backpressure backpressure
 	requests     requestMemory
 	ahead        readAhead
+	stop         pipelineStop
 
 	proto       uint8
 	readAny     bool
@@ -253,6 +254,9 @@ func (c *conn) proceed() need {
 // endRound flushes the replies once the buffer holds no complete command.
 func (c *conn) endRound() need {
 	c.trimBuffers() // before flushing, so that CLIENT LIST reflects every command that was answered
+	if c.ahead.refusal == nil && c.awaitsRestOfPipeline() {
+		return c.awaitInput()
+	}
 	if n := c.flushThen(needNothing); n != needNothing {
 		return n
 	}
@@ -272,6 +276,11 @@ func (c *conn) endRound() need {
 	case c.ahead.refusal != nil:
 		return c.answerRefused()
 	}
+	return c.awaitInput()
+}
+
+// awaitInput makes room for more input.
+func (c *conn) awaitInput() need {
 	if n := c.reserveInput(); n != needNothing {
 		return n
 	}

@@ -18,6 +18,7 @@ type goroutineDriver struct {
 	resumed      chan struct{} // signaled by resume
 	readingAhead atomic.Bool   // resume must interrupt a read
 	inputEnded   bool          // reading ahead has reached the end of the input
+	hasHungUp    bool
 	grace        *time.Timer
 }
 
@@ -83,7 +84,7 @@ func (d *goroutineDriver) read(c *conn) need {
 	case d.wasInterrupted(err):
 		return c.proceed()
 	}
-	return needClose
+	return c.onInputEnd()
 }
 
 // wait waits for calls or for the socket to become writable. Completed replies are flushed after flushGrace.
@@ -98,7 +99,10 @@ func (d *goroutineDriver) wait(c *conn, next need) need {
 	case <-d.resumed:
 	case <-d.grace.C:
 		if hungUp(d.socket) {
-			c.client.Disconnect()
+			d.hangUp(c)
+		}
+		if next == needCalls {
+			c.limitHalfClosed()
 		}
 	}
 	return c.proceed()
@@ -116,7 +120,16 @@ func (d *goroutineDriver) readAhead(c *conn, buf []byte) int {
 	n, err := d.socket.Read(buf)
 	if err != nil && !d.wasInterrupted(err) {
 		d.inputEnded = true
-		c.client.Disconnect()
+		d.hangUp(c)
 	}
 	return n
+}
+
+// hangUp records that no input follows what the socket has received. The kernel cannot tell how long the connection has been silent, because
+// TLS ends with a message of its own.
+func (d *goroutineDriver) hangUp(c *conn) {
+	if !d.hasHungUp {
+		d.hasHungUp = true
+		c.onHangUp(time.Since(c.groupStart))
+	}
 }

@@ -159,6 +159,10 @@ func (c *conn) resolve(args [][]byte) *command.Spec {
 
 // admit adds a command to the group.
 func (c *conn) admit(spec *command.Spec, args [][]byte) {
+	if c.isStopped(spec) {
+		c.refuseStopped(spec, args)
+		return
+	}
 	if c.server.monitors.count.Load() > 0 {
 		c.feedMonitors(spec, args)
 	}
@@ -317,6 +321,7 @@ func (c *conn) collect() need {
 			c.server.raiseFrequency(call)
 		}
 		reply := c.standaloneReply(call.Out.Buf)
+		c.stopIfTimedOut(call.Out.Buf)
 		if call.Out.Proto == noReply {
 			reply = nil
 		}
@@ -368,6 +373,7 @@ func (c *conn) collect() need {
 func (c *conn) endGroup() {
 	g := &c.group
 	g.started = false
+	c.client.Readmit() // pipelineStop refuses whatever must not follow
 	c.recordGroupStats()
 	c.dropNextTracker()
 	if g.finishedBlocking != nil {

@@ -215,8 +215,7 @@ func (l *loop) handleEvent(e *unix.EpollEvent) {
 	if e.Events&^unix.EPOLLOUT != 0 {
 		p.readable = true
 		if e.Events&(unix.EPOLLRDHUP|unix.EPOLLHUP|unix.EPOLLERR) != 0 {
-			p.hungUp = true
-			c.client.Disconnect()
+			l.hangUp(c, p)
 		}
 	}
 	switch {
@@ -224,6 +223,18 @@ func (l *loop) handleEvent(e *unix.EpollEvent) {
 		l.setNeed(c, p, c.proceed())
 	default:
 		l.serveInput(c, p)
+	}
+}
+
+// hangUp records that no input follows what the socket has received.
+func (l *loop) hangUp(c *conn, p *polledSocket) {
+	if p.hungUp {
+		return
+	}
+	p.hungUp = true
+	c.onHangUp(p.silence())
+	if p.need == needCalls {
+		c.limitHalfClosed()
 	}
 }
 
@@ -245,7 +256,7 @@ func (l *loop) serveInput(c *conn, p *polledSocket) {
 func (l *loop) read(c *conn, p *polledSocket) {
 	switch n, ended := p.read(c.parser.readBuffer()); {
 	case ended:
-		l.closeConn(c, p)
+		l.setNeed(c, p, c.onInputEnd())
 	case n > 0:
 		c.awaitingInput.Store(false)
 		l.setNeed(c, p, c.onRead(n))
@@ -260,8 +271,7 @@ func (l *loop) readAhead(c *conn, p *polledSocket) {
 	}
 	n, ended := p.read(buf)
 	if ended {
-		p.hungUp = true
-		c.client.Disconnect()
+		l.hangUp(c, p)
 	}
 	l.setNeed(c, p, c.onReadAhead(n))
 }
@@ -276,6 +286,7 @@ func (l *loop) setNeed(c *conn, p *polledSocket, n need) {
 	case needInput:
 		c.awaitingInput.Store(true)
 	case needCalls:
+		c.limitHalfClosed()
 		if !p.inPartial && (c.group.size > 1 || len(c.out) > 0 || c.pushes.pendingBytes.Load() > 0) {
 			p.inPartial = true
 			l.partial = append(l.partial, c)
@@ -446,6 +457,17 @@ func (p *polledSocket) read(buf []byte) (n int, ended bool) {
 			return n, false
 		}
 	}
+}
+
+// silence returns the time from the last data in either direction to the peer's last segment, which is the FIN if it has just hung up. The
+// kernel has timed both, so the result also holds if this process was stopped or overloaded meanwhile.
+func (p *polledSocket) silence() time.Duration {
+	info, err := unix.GetsockoptTCPInfo(p.fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return 0
+	}
+	sinceData := min(info.Last_data_recv, info.Last_data_sent)
+	return time.Duration(int64(sinceData)-int64(info.Last_ack_recv)) * time.Millisecond
 }
 
 // Write implements clientSocket.

@@ -22,7 +22,7 @@ var (
 // standaloneReply prefixes a CLUSTERDOWN error with LOADING if it is safe for the client to retry.
 func (c *conn) standaloneReply(reply []byte) []byte {
 	if !bytes.HasPrefix(reply, clusterDownPrefix) || c.port.cluster || c.submitted > 1 || c.group.next != nil ||
-		!c.parser.isEmpty() || c.hasInputAhead() {
+		!c.parser.isEmpty() || c.hasInputAhead() || c.stop.isActive {
 		return reply
 	}
 	return append(loadingPrefix[:len(loadingPrefix):len(loadingPrefix)], reply[1:]...)

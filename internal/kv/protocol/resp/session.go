@@ -47,16 +47,22 @@ func (s *Session) Proceed() {
 		s.input = s.input[n:]
 		s.needs = s.conn.onRead(n)
 	}
+	stop := &s.conn.stop
+	if s.needs == needInput && stop.isActive && !stop.isFinal {
+		*stop = pipelineStop{} // no input can be in transit
+		s.needs = s.conn.proceed()
+	}
 	if s.needs == needClose || s.needs == needInput && s.closed {
 		s.needs = needClose
 		s.conn.server.removeConn(s.conn)
 	}
 }
 
-// Close disconnects the client. Commands that it has sent may still be executed.
+// Close disconnects a client that has timed out. Writes that have been proposed are still executed.
 func (s *Session) Close() {
 	s.closed = true
 	s.conn.client.Disconnect()
+	s.conn.abandonAll()
 	s.Proceed()
 }
 

@@ -128,14 +128,19 @@ func (m *Mux) lose(calls []Call) {
 
 // Pending returns the number of a caller's pending calls that are not blocked.
 func (m *Mux) Pending(caller Caller) (count int) {
+	m.Each(caller, func(Call) { count++ })
+	return count
+}
+
+// Each visits a caller's pending calls that are not blocked, in any order and with the table locked.
+func (m *Mux) Each(caller Caller, visit func(Call)) {
 	m.calls.mu.Lock()
 	defer m.calls.mu.Unlock()
 	for _, c := range m.calls.active {
 		if c.Caller == caller {
-			count++
+			visit(c)
 		}
 	}
-	return count
 }
 
 // extend adds d to the deadline, which is math.MaxInt64 for a call without a timeout and must not overflow. The table

@@ -88,6 +88,8 @@ type Locks interface {
 	Drain(frozen bool) []*Request
 	// ExtendDeadlines adds by nanoseconds to the deadlines of the writes that are held back.
 	ExtendDeadlines(by int64)
+	// Release returns the writes that are held back to the queue, if any of them matches.
+	Release(match func(*Request) bool)
 }
 
 // Waiters is the component that holds blocking commands.
@@ -157,6 +159,7 @@ func (passThrough) Record(state.Result)                     {}
 func (passThrough) LockInFlight() bool                      { return false }
 func (passThrough) Drain(bool) []*Request                   { return nil }
 func (passThrough) ExtendDeadlines(int64)                   {}
+func (passThrough) Release(func(*Request) bool)             {}
 func (p passThrough) Finish(req *Request, o Outcome)        { p.host.Finish(req, o) }
 func (passThrough) KeyListener() func([]byte)               { return nil }
 func (passThrough) End(uint64)                              {}

@@ -127,6 +127,13 @@ func (q *Queue) Drain(frozen bool) (ends []*replica.Request) {
 // ExtendDeadlines implements replica.Locks.
 func (q *Queue) ExtendDeadlines(by int64) { replica.ExtendDeadlines(q.writes, by) }
 
+// Release implements replica.Locks. The writes behind a matching one may no longer have to wait, so all are checked again.
+func (q *Queue) Release(match func(*replica.Request) bool) {
+	if slices.ContainsFunc(q.writes, match) {
+		q.requeue()
+	}
+}
+
 // Blocks reports whether a lock, or a write that waits for one, prevents req from running now. after, unless it is nil, is the write
 // that req would follow in its batch.
 func (q *Queue) Blocks(req, after *replica.Request) (blocks bool) {

@@ -1,0 +1,41 @@
+package main
+
+const (
+	abandonedNeverRuns = "a write that was still waiting when its client left never runs"
+	pipelineStops      = "no command runs behind one that has timed out"
+)
+
+var (
+	abandonedTests = killer{layoutTests, "TestWriteDoesNotRunAfterItsClientHasTimedOut"}
+	stopTests      = killer{layoutTests, "TestPipelineStopsAtATimeout"}
+)
+
+// abandonedMutants run commands that their clients no longer wait for.
+var abandonedMutants = []mutant{
+	{
+		name: "commit an abandoned script", breaks: abandonedNeverRuns,
+		file: "internal/kv/node/txn/group.go", in: "func (g *commitGroup) commitResult(",
+		old: "slices.ContainsFunc(g.members, (*member).isAbandoned)", new: "false",
+		killers: []killer{abandonedTests},
+	},
+	{
+		name: "keep an abandoned submission", breaks: abandonedNeverRuns,
+		file: "internal/kv/node/txn/sequencer.go", in: "func (q *sequencer) takeLate(", old: "s.isUnwanted || ", new: "",
+		killers: []killer{abandonedTests},
+	},
+	{
+		name: "keep an abandoned write at another node", breaks: abandonedNeverRuns,
+		file: "internal/kv/node/router/withdraw.go", in: "func (r *Router) Withdraw(", old: "ids[origin.id]", new: "ids[origin.id] && false",
+		killers: []killer{abandonedTests},
+	},
+	{
+		name: "publish behind a timeout", breaks: pipelineStops,
+		file: "internal/kv/protocol/resp/pipeline_stop.go", in: "func (c *conn) isStopped(", old: "case isPublish(spec):", new: "case false:",
+		killers: []killer{stopTests},
+	},
+	{
+		name: "run a write that has more time", breaks: pipelineStops,
+		file: "internal/kv/node/router/outcome.go", in: "func (r *Router) reply(", old: "req.Call.Client.Abandon()", new: "",
+		killers: []killer{stopTests},
+	},
+}
