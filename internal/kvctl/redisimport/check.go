@@ -217,6 +217,10 @@ func (f *Findings) Blockers() []string {
 	var all []string
 	for _, what := range slices.Sorted(maps.Keys(f.Unsupported)) {
 		word, _, _ := strings.Cut(what, " ")
+		if word == rdb.UnreadableDocument {
+			all = append(all, fmt.Sprintf("unreadable %s in %s. %s", what, f.Unsupported[what], documentAdvice))
+			continue
+		}
 		all = append(all, fmt.Sprintf("unsupported type %s in %s. Skip with --skip-types %s", what, f.Unsupported[what], word))
 	}
 	for _, db := range slices.Sorted(maps.Keys(f.OutOfRange)) {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/respclient"
 )
 
 // documentRecord returns the RDB record of a document with a short key.
@@ -39,10 +40,36 @@ func TestDocumentsAreCheckedAndComparedAsJSON(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, found.UsesModules)
 	require.Equal(t, []int64{1, 1}, []int64{found.Importable, found.Unreadable.Count})
+}
 
-	const version3, version2 = "\x2c\x03", "\x2c\x02"
-	_, problem := importContent(t, withRecords(snapshotOf(t), strings.Replace(documentRecord("old", "1"), version3, version2, 1)), Rules{})
-	require.Contains(t, problem, `unsupported type module ReJSON-RL in 1 key: "old"`)
+// inEncoding changes the encoding that the record or payload of a document names.
+func inEncoding(document string, encoding byte) string {
+	return strings.Replace(document, "\x2c\x03", string([]byte{0x2c, encoding}), 1)
+}
+
+func TestDocumentsOfRedis88AreImported(t *testing.T) {
+	const encoded = "\xa1\x61a\x01"
+	payload := rdb.End([]byte(inEncoding(string(rdb.AppendDocument(nil, [][]byte{[]byte(encoded)})), 4)), 0)
+	for _, content := range [][]byte{
+		withRecords(snapshotOf(t), inEncoding(documentRecord("d", encoded), 4)),
+		respclient.AppendCommand(nil, makeArgs("RESTORE", "d", "0", payload)...),
+	} {
+		s, problem := importContent(t, content, Rules{})
+		require.Empty(t, problem)
+		require.Equal(t, `$7 {"a":1}`, s.do("JSON.GET d"))
+	}
+}
+
+func TestUnreadableDocumentsAreNotSkippedAsModuleData(t *testing.T) {
+	file := withRecords(snapshotOf(t), inEncoding(documentRecord("old", "1"), 2))
+	_, problem := importContent(t, file, Rules{SkipTypes: map[string]bool{"module": true}})
+	require.Contains(t, problem, `unreadable json encoding 2 in 1 key: "old". `+rdb.EncodingAdvice)
+	_, problem = importContent(t, file, Rules{SkipTypes: map[string]bool{"json": true}})
+	require.Empty(t, problem)
+
+	var dumped rdb.Entry
+	dumped.SetPayload(rdb.End([]byte(inEncoding(string(rdb.AppendDocument(nil, nil)), 5)), 0))
+	require.Contains(t, unsupportedType.advice(&dumped), rdb.EncodingAdvice)
 }
 
 func TestReplicatedJSONCommandsNameTheirKeys(t *testing.T) {

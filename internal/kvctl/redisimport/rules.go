@@ -98,10 +98,15 @@ func (v verdict) isBlocker() bool {
 	return v == unsupportedType || v == dbOutOfRange || v == tooLong
 }
 
+const documentAdvice = rdb.EncodingAdvice + ". --skip-types json imports the other keys, and leaves every document behind"
+
 // advice explains why an entry blocks the import, and which flag resolves that.
 func (v verdict) advice(e *rdb.Entry) string {
 	switch v {
 	case unsupportedType:
+		if e.Unsupported == rdb.UnreadableDocument {
+			return "the encoding of the document is unreadable. " + documentAdvice
+		}
 		return fmt.Sprintf("ringkv does not support the type %[1]s; skip it with --skip-types %[1]s", e.Unsupported)
 	case dbOutOfRange:
 		return fmt.Sprintf("ringkv supports databases 0 to %d; use --db %[2]d=PREFIX or --skip-db %[2]d", ring.Databases-1, e.DB)

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"io"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
@@ -42,6 +43,15 @@ func (s *scratchDB) run(spec *command.Spec, args [][]byte) ([]byte, error) {
 	}
 	if scripts.IsScriptCall(spec) && spec.Flags&command.Internal == 0 { // use the newest Lua dialect, since no log entry is written
 		spec, args = scripts.Command(spec, args, &scripts.Caller{Format: formats.Latest})
+	}
+	if spec.FullName == "restore" { // as a node does before it logs the command
+		converted, err := rdb.ConvertPayload(args[3])
+		if err != nil {
+			return nil, respclient.ServerError("ERR " + err.Error())
+		}
+		if converted != nil {
+			args = slices.Concat(args[:3], [][]byte{converted}, args[4:])
+		}
 	}
 	call := command.NewCall(spec, args, 2)
 	call.Run(&s.Context)

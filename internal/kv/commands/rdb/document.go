@@ -22,6 +22,10 @@ const (
 const EncodingAdvice = "ringkv reads the JSON encodings 3 and 4. If it is older, load the data into Redis 8 and save it again. " +
 	"If it is newer, upgrade ringkv, or copy the documents with JSON.GET and JSON.SET"
 
+// UnreadableDocument is the value of Entry.Unsupported for a document in another encoding. It is not module data, so that whoever skips
+// that does not lose documents.
+const UnreadableDocument = "json"
+
 // ConvertPayload returns a payload that RESTORE can apply in place of one with a document in CBOR. It returns nil for other payloads,
 // including those with a wrong checksum, and an error for a document that it cannot convert.
 func ConvertPayload(payload []byte) ([]byte, error) {
@@ -74,5 +78,12 @@ func (e *Entry) convertDocument() {
 		e.Value = appendModuleValue(nil, documentID, [][]byte{text})
 	case errors.Is(err, document.ErrTooLarge):
 		e.MaxStringLen = document.MaxBytes + 1
+	}
+}
+
+// nameUnreadableDocument corrects the description of an unsupported module value with the given ID, if that is a document.
+func (e *Entry) nameUnreadableDocument(id uint64) {
+	if isDocumentID(id) {
+		e.Unsupported, e.ModuleName = UnreadableDocument, fmt.Sprint("encoding ", id&encodingMask)
 	}
 }

@@ -393,6 +393,9 @@ func (e *Entry) SetPayload(payload []byte) {
 	f, known := layoutOf(id, valkey)
 	if e.Kind = f.kind; !known {
 		e.Unsupported, e.Value = unsupportedName(id, valkey), nil
+		if id == typeModule {
+			e.nameUnreadableDocument(leadingModuleID(body[1:]))
+		}
 		return
 	}
 	// Measure strings without decompressing them, because decompression fails for oversized strings.

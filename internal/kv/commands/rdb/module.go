@@ -86,7 +86,9 @@ func (f *File) readModuleValue() (*Entry, error) {
 	kind, known := moduleKinds[id]
 	if !known && id != cborDocumentID {
 		f.retainFrom, f.entry.ModuleName = -1, moduleName(id)
-		return f.readUnsupported(typeModule)
+		e, err := f.readUnsupported(typeModule)
+		f.entry.nameUnreadableDocument(id)
+		return e, err
 	}
 	f.entry.Kind, f.entry.MaxStringLen = kind, f.skipModuleString()
 	e, err := f.endValue(nil)
