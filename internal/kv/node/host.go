@@ -71,6 +71,9 @@ func (s *shard) Finish(req *replica.Request, o replica.Outcome) {
 // Publish implements replica.Host.
 func (s *shard) Publish(messages []command.Message) { s.node.pubsub.PublishAll(messages) }
 
+// LoseMessages implements replica.Host.
+func (s *shard) LoseMessages() { s.node.pubsub.LoseMessages() }
+
 // Changed implements replica.Host.
 func (s *shard) Changed(r *replica.Replica) { s.node.blocking.OnChange(r) }
 

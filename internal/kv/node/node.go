@@ -257,6 +257,7 @@ func (n *Node) Close() error {
 		}
 		<-n.stopped
 		n.rt.Wait()
+		n.pubsub.Leave()
 		n.transport.Close()
 		n.mux.Close()
 		for _, s := range n.services {

@@ -2,8 +2,7 @@
 //
 // When a partition's leader executes a write, the store's feed lists the keys that it changed. A table (rules.go) maps the
 // command to the events that Redis emits for it, in the same order. Each event becomes one or two pub/sub messages of
-// the command (see command.Context). Events are not stored: as in Redis, disconnected subscribers miss them, and they
-// can also be lost during a leader change.
+// the command (see command.Context). Events are not stored: as in Redis, disconnected subscribers miss them.
 //
 // The enabled events are a cluster setting that every partition stores (store.Settings). If none are enabled, the cost
 // is one lookup per batch of writes.

@@ -39,6 +39,8 @@
 //     node is dropped from the peers while unreachable, and once when it has been unreachable for maxSilence.
 //   - Messages that the node itself publishes for scripts and keyspace notifications wait in a bounded queue. If that is
 //     full, the node closes its own subscribers.
+//   - The messages of a log entry are published by the process that proposed it, even after it has lost leadership. If it will not
+//     apply the entry, because it installs a snapshot or closes the replica, it skips a number and closes its own subscribers.
 //
 // # Limits
 //

@@ -12,9 +12,12 @@ const (
 	leavePoll    = time.Millisecond
 )
 
-// leave sends the rest of the backlog and tells the peers that no more will follow, so that they keep their subscribers. It
-// blocks until the connected peers have confirmed that.
-func (s *Service) leave() {
+// Leave sends the rest of the backlog and tells the peers that no more will follow, so that they keep their subscribers. It
+// blocks until the connected peers have confirmed that. Nothing may be published afterwards.
+func (s *Service) Leave() {
+	if s.rt.IsSimulated() {
+		return
+	}
 	s.mu.Lock()
 	s.isLeaving = true
 	for _, st := range s.streams {

@@ -68,6 +68,19 @@ func (s *Service) PublishAll(messages []command.Message) {
 	}
 }
 
+// LoseMessages has all nodes close their subscribers, because this node cannot publish messages that it may owe them.
+func (s *Service) LoseMessages() {
+	if s.subscribers.Load() == nil {
+		return // a simulation
+	}
+	s.reportLoss("", lostWithLeader)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := s.rt.Clock.Monotonic()
+	s.backlog.skip(now)
+	s.flush(now)
+}
+
 // send adds messages to the backlog and sends them to the peers. It returns the time. s.mu must be held.
 func (s *Service) send(messages ...command.Message) (now int64) {
 	now = s.rt.Clock.Monotonic()

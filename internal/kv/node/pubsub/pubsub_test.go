@@ -160,6 +160,14 @@ func TestAJoiningNodeClosesOnlySubscribersThatHaveMissedMessages(t *testing.T) {
 	}
 }
 
+func TestMessagesLostWithALeaderCloseTheSubscribersOfAllNodes(t *testing.T) {
+	n := newNetwork(t)
+	n.publisher.LoseMessages()
+	n.settle()
+	require.Equal(t, []string{closed}, n.publisher.got)
+	require.Equal(t, []string{closed}, n.subscriber.got)
+}
+
 func TestAFullLocalQueueClosesSubscribers(t *testing.T) {
 	n := newNetwork(t)
 	p := n.subscriber

@@ -88,7 +88,6 @@ func (s *Service) SetSubscribers(to command.Subscribers) {
 			select {
 			case <-s.rt.Stopping():
 				s.deliverQueued(to) // peers that are stopping too wait for the replies
-				s.leave()
 				return
 			case <-s.inbox.wake:
 				s.deliverQueued(to)

@@ -19,8 +19,9 @@ const (
 
 // The reasons for closing the subscribers.
 const (
-	lostToOverflow = "messages were published faster than this node could take them"
+	lostToOverflow = "a node has dropped messages for this one"
 	lostToCrash    = "a node has restarted, and may not have sent all of its messages"
+	lostWithLeader = "this node did not learn the outcome of writes that it proposed as a leader"
 	lostToSilence  = "a node is unreachable, and may have messages for this one"
 )
 

@@ -76,11 +76,13 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 			calls, isPending = p.calls, true
 		}
 	}
-	// Only the leader of the entry's term publishes, so a message is delivered at most once.
-	publishes := r.leading && e.GetTerm() == r.raftTerm
+	// Only the process that proposed the entry publishes, even if it has stepped down since, so a message is delivered once.
+	isOwn := batch.Proposer == r.id && r.proposals.firstTerm != 0 && e.GetTerm() >= r.proposals.firstTerm
+	leads := r.leading && e.GetTerm() == r.raftTerm
+	publishes := leads || isOwn
 	entry := state.Entry{Batch: batch, Notify: publishes, OnKeyReady: r.hooks.Waiters.KeyListener(), MayMiss: true, Loads: r.tier.loads}
 	entry.Time = &r.time
-	if polls := r.host.LongPolls(); polls != nil && publishes {
+	if polls := r.host.LongPolls(); polls != nil && leads {
 		entry.OnAppended = polls.ServeStreams
 	}
 	r.time.observe(batch.Now)
@@ -91,7 +93,7 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		r.fetchForEntry(effects.Missed)
 		return nil
 	}
-	if publishes && batch.Proposer == r.id {
+	if leads && batch.Proposer == r.id {
 		r.proposals.lastApplied = batch.Seq
 	}
 	if isPending {
@@ -113,6 +115,9 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		r.host.Publish(effects.Messages)
 	}
 	clear(effects.Messages)
+	if isOwn && batch.Seq == r.proposals.sequence {
+		r.proposals.openTerm = 0
+	}
 	if effects.Split != nil {
 		r.split(effects.Split, batch.Proposer, e.GetIndex())
 	}

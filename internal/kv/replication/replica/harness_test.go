@@ -37,6 +37,9 @@ type harness struct {
 	compacting, compactionsEnded int // other replicas' running compactions; calls of EndCompaction
 	snapshotsStored              int
 
+	published []string // the texts of messages
+	losses    int      // calls of LoseMessages
+
 	allowQuarantine bool // quarantine does not fail the test
 	format          int  // of the cluster map
 
@@ -252,7 +255,14 @@ func (hs *harness) Pace() (rest func()) { return func() {} }
 func (hs *harness) Finish(req *Request, o Outcome) { hs.finished[req] = o }
 
 // Publish implements Host.
-func (hs *harness) Publish([]command.Message) {}
+func (hs *harness) Publish(messages []command.Message) {
+	for _, m := range messages {
+		hs.published = append(hs.published, string(m.Text))
+	}
+}
+
+// LoseMessages implements Host.
+func (hs *harness) LoseMessages() { hs.losses++ }
 
 // LeadershipChanged implements Host.
 func (hs *harness) LeadershipChanged(*Replica) {}

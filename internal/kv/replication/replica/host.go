@@ -74,6 +74,8 @@ type Host interface {
 	LeadershipChanged(r *Replica)
 	// Publish delivers the pub/sub messages of a batch. It may retain their contents but not the slice.
 	Publish(messages []command.Message)
+	// LoseMessages reports that batches may commit whose messages will not be published.
+	LoseMessages()
 	// Changed is called after a batch of commands was applied.
 	Changed(r *Replica)
 	// LongPolls returns the reads that wait on this node for changes, or nil if there are none.

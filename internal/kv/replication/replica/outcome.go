@@ -103,6 +103,9 @@ func (r *Replica) stopLeading() {
 //
 // Queued writes are rejected too, so that they do not overtake the failed ones.
 func (r *Replica) failSupersededProposals(term uint64) {
+	if r.proposals.openTerm < term {
+		r.proposals.openTerm = 0
+	}
 	failed := false
 	for _, seq := range slices.Sorted(maps.Keys(r.proposals.pending)) {
 		if p := r.proposals.pending[seq]; p.term < term {
@@ -119,11 +122,21 @@ func (r *Replica) failSupersededProposals(term uint64) {
 // abandonProposalsInSnapshot finishes with Unknown the proposals that may be covered by a snapshot ending in term: the
 // snapshot does not show whether they committed. Proposals of later terms follow the snapshot and stay pending.
 func (r *Replica) abandonProposalsInSnapshot(term uint64) {
+	r.abandonMessages()
 	for _, seq := range slices.Sorted(maps.Keys(r.proposals.pending)) {
 		if p := r.proposals.pending[seq]; p.term <= term {
 			delete(r.proposals.pending, seq)
 			r.finishAll(p.calls, Unknown)
 		}
+	}
+}
+
+// abandonMessages is called when the replica may never apply its open proposals. They can still commit, and no other replica would
+// publish their messages.
+func (r *Replica) abandonMessages() {
+	if r.proposals.openTerm != 0 {
+		r.proposals.openTerm = 0
+		r.host.LoseMessages()
 	}
 }
 

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -25,6 +26,9 @@ type proposals struct {
 	// lastApplied is the sequence number of the last own batch applied in this term. invalidatedBy is the number of the last
 	// batch that may remove state which shortened commands refer to; see shortened.
 	lastApplied, invalidatedBy uint64
+	// firstTerm is the term of this process's first proposal. openTerm is that of its latest one, until that has been applied or can no
+	// longer commit. Both are 0 if there is none.
+	firstTerm, openTerm uint64
 }
 
 // proposal is an entry proposed by this replica.
@@ -129,6 +133,7 @@ func (r *Replica) proposeOrReturn(calls []*Request) {
 		return
 	}
 	p.sequence++
+	p.firstTerm, p.openTerm = cmp.Or(p.firstTerm, r.raftTerm), r.raftTerm
 	p.pending[p.sequence] = &proposal{term: r.raftTerm, calls: calls, scripts: scripts}
 }
 

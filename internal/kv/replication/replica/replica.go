@@ -284,6 +284,7 @@ func (r *Replica) quarantine(err error) {
 	}
 	r.logger.Error("replica quarantined", "error", err)
 	r.state, r.reason = cluster.ReplicaQuarantined, err.Error()
+	r.abandonMessages()
 	r.lease.revoke()
 	if r.leading {
 		r.leading, r.raftLeader = false, 0
@@ -317,6 +318,7 @@ func (r *Replica) Close() {
 		r.finishAll(r.proposals.pending[seq].calls, Unknown)
 	}
 	clear(r.proposals.pending)
+	r.abandonMessages()
 	r.queue.close()
 	r.rejectQueued()
 }

@@ -105,6 +105,20 @@ func TestSupersededProposalIsNotExecuted(t *testing.T) {
 	s.step(2, appendMsg(term+1, lost-1, term, nil))
 	s.sync()
 	s.requireOutcome(NotExecuted, req)
+	s.r.abandonMessages()
+	require.Zero(t, s.losses)
+}
+
+func TestAFormerLeaderPublishesTheMessagesOfItsOwnEntries(t *testing.T) {
+	s := newHarness(t)
+	term := s.lead()
+	s.submit("ringkv.run", "eval", "", "", "", "redis.call('SET', 'k', 1) redis.call('PUBLISH', 'c', 'text')", "0")
+	s.sync()
+	s.step(2, appendMsg(term+1, s.r.log.LastIndex(), term, nil))
+	s.sync()
+	require.Equal(t, []string{"text"}, s.published)
+	s.r.abandonMessages()
+	require.Zero(t, s.losses)
 }
 
 // A leader's first entry is applied while writes of the same term are pending.
@@ -329,6 +343,7 @@ func TestProposalCoveredBySnapshotHasUnknownOutcome(t *testing.T) {
 	s.sync()
 	require.Equal(t, "$1\r\n1\r\n", s.read(1001, "GET", "n"), "the snapshot is there")
 	s.requireOutcome(Unknown, req)
+	require.Equal(t, 1, s.losses, "the entry's messages were not published")
 }
 
 // receive installs a snapshot of another replica's state, as if sent by voter 2.

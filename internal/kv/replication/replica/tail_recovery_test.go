@@ -95,6 +95,8 @@ func (rr *recoveringReplica) Finish(*Request, Outcome) {}
 // Publish implements Host.
 func (rr *recoveringReplica) Publish([]command.Message) {}
 
+func (rr *recoveringReplica) LoseMessages() {}
+
 // LeadershipChanged implements Host.
 func (rr *recoveringReplica) LeadershipChanged(*Replica) {}
 

@@ -227,6 +227,7 @@ func (host) BeginCompaction() bool                            { return true }
 func (host) EndCompaction()                                   {}
 func (host) Pace() (rest func())                              { return func() {} }
 func (host) Wake(*replica.Replica)                            {}
+func (host) LoseMessages()                                    {}
 func (host) Publish([]command.Message)                        {}
 func (host) LeadershipChanged(*replica.Replica)               {}
 func (host) LongPolls() replica.LongPolls                     { return nil }
