@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -420,17 +421,22 @@ func newUserKickCommand(s *session) *cobra.Command {
 				return err
 			}
 			ended := 0
-			for i := range o.Nodes {
+			var failure error
+			for i := range o.Nodes { // a node up to 0.5.0 closes only its own connections
 				if !o.Nodes[i].Up() {
 					fmt.Fprintf(cmd.ErrOrStderr(), "%s is not responding: its connections were not closed\n", o.Nodes[i].Name)
 					continue
 				}
 				reply, err := s.sendRedis(cmd.Context(), t, o.Nodes[i].Name, redisTimeout, []string{"CLIENT", "KILL", "USER", args[0]})
 				if err != nil {
-					return fmt.Errorf("%s: %w", o.Nodes[i].Name, err)
+					failure = cmp.Or(failure, fmt.Errorf("%s: %w", o.Nodes[i].Name, err))
+					continue
 				}
 				n, _ := strconv.Atoi(string(reply.Text)) // the reply is always an integer
 				ended += n
+			}
+			if failure != nil {
+				return failure
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s closed\n", units.Plural(ended, "connection"))
 			return nil

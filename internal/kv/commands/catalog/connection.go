@@ -193,7 +193,7 @@ var connectionCommands = []*command.Spec{
 					Syntax:     "timeout [WRITE | ALL]",
 					Since:      "3.0.0",
 					Summary:    "Pauses all client commands, or only writes, for a number of milliseconds.",
-					Difference: "Pauses only this node's clients. Commands that need no data, such as PING and CLIENT UNPAUSE, are not paused.",
+					Difference: "Commands that need no data, such as PING and CLIENT UNPAUSE, are not paused.",
 				},
 			},
 			{
