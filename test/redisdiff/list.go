@@ -31,7 +31,10 @@ var Intended = []Difference{
 	{Commands: "DUMP", Text: "The payload is uncompressed, and has the oldest format that can hold the value.", replies: sameDump},
 	{Commands: "OBJECT ENCODING", Text: "It reports the encoding of a newly set value.", replies: freshEncoding},
 	{Commands: "OBJECT REFCOUNT", Text: "Small integers count as shared, as in Redis 7.", replies: matching("^:2147483647\r", "^:1\r")},
-	{Commands: "OBJECT IDLETIME", Text: "The reply is 0, because access times are not recorded.", replies: matching("^:0", "^:")},
+	{
+		Commands: "OBJECT IDLETIME", Text: "Access times are not recorded, so it is an error, or 0 in a script that may write.",
+		replies: matching("^(:0|-ERR idle time not tracked)", "^:"),
+	},
 	{Commands: "WAIT, WAITAOF", Text: "Every acknowledged write is already replicated and on disk.", replies: sameType},
 	{
 		Commands: "XINFO", Text: "The radix tree counts are estimates, and the fields of IDMP and XNACK appear once they are used.",

@@ -31,6 +31,18 @@ func onEveryPath(t *testing.T, test func(t *testing.T, n *nodetest.Node)) {
 	}
 }
 
+func TestObjectIdleTimeIsAnErrorExceptInLoggedScripts(t *testing.T) {
+	t.Parallel()
+	c := dial(t, startCluster(t)[0], "SET k v")
+	const notTracked = "idle time not tracked"
+	require.Contains(t, c.do("OBJECT", "IDLETIME", "k"), notTracked)
+	require.Equal(t, "(nil)", c.do("OBJECT", "IDLETIME", "missing"))
+	require.Contains(t, c.pipeline([]string{"SET", "k", "v"}, []string{"OBJECT", "IDLETIME", "k"})[1], notTracked)
+	require.Contains(t, c.exec("SET k v", "OBJECT IDLETIME k"), notTracked)
+	require.Contains(t, c.do("EVAL_RO", "return redis.call('OBJECT', 'IDLETIME', KEYS[1])", "1", "k"), notTracked)
+	require.Equal(t, 0, c.number("EVAL", "redis.call('SET', KEYS[1], 1) return redis.call('OBJECT', 'IDLETIME', KEYS[1])", "1", "k"))
+}
+
 // pipeline sends the commands in one write and returns their replies.
 func (c client) pipeline(commands ...[]string) (replies []string) {
 	var request []byte

@@ -58,13 +58,18 @@ func objectRefCount(c *command.Context, args [][]byte, r *command.Reply) {
 	}
 }
 
-// OBJECT IDLETIME key. Accesses are not tracked, so the idle time is always 0.
+// OBJECT IDLETIME key. Access times are not recorded.
 func objectIdleTime(c *command.Context, args [][]byte, r *command.Reply) {
 	if !c.Head(args[2]).Exists() {
 		r.Null()
 		return
 	}
-	r.Int(0)
+	if c.IsLoggedScript() { // it may store the reply, which must then be the same in every version
+		r.Int(0)
+		return
+	}
+	r.Error("ERR idle time not tracked: ringkv does not record when a key was last used. To remove unused keys, give them a TTL or " +
+		"select an LRU maxmemory policy")
 }
 
 // OBJECT FREQ key

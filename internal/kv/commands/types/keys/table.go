@@ -270,7 +270,7 @@ var Commands = []*command.Spec{
 					Since:      "2.2.3",
 					Summary:    "Returns the seconds since a key was last accessed.",
 					Tips:       nondeterministic,
-					Difference: "Always 0: eviction does not record access times.",
+					Difference: "An error, as in Redis with an LFU policy: access times are not recorded. A script that may write gets 0.",
 				},
 			},
 			{
