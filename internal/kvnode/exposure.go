@@ -15,7 +15,7 @@ import (
 //
 //	port                 by default                                         to let anyone in
 //	clients              with a password or a client certificate            --protected-mode no
-//	clients, plaintext   nobody, if the node has a server certificate       --plain-bind ADDRESS
+//	clients, plaintext   nobody, if closesPlainPorts                        --plain-bind ADDRESS
 //	peers                with a peer certificate; nobody, if it has none    --require-peer-tls=false
 
 // loopbackOr returns bind if only this machine can reach it, and otherwise an address for which that holds.
@@ -24,6 +24,12 @@ func loopbackOr(bind string) string {
 		return bind
 	}
 	return "127.0.0.1"
+}
+
+// closesPlainPorts reports whether clients on other machines must use TLS by default. The nodes of a cluster leave those ports open unless
+// that would bypass client certificates, because kvctl has no TLS for clients.
+func (f *flags) closesPlainPorts() bool {
+	return f.tls.ClientCA != "" || (f.tls.Cert != "" && f.single)
 }
 
 // keepsPeersLocal reports whether the peer port must listen on loopback, because it cannot authenticate its clients.
@@ -84,6 +90,7 @@ func (f *flags) logExposure(n *node.Node, l *listeners, logger *slog.Logger) {
 	case f.protected.Off:
 		logger.Warn("there is no password, and protected mode is off: anyone who can reach this node can read and modify all data")
 	case f.single && !f.protected.TrustsTLS:
-		logger.Info("clients on other machines are refused until there is a password: set one with CONFIG SET requirepass")
+		logger.Info("only loopback clients are served until there is a password: set one with CONFIG SET requirepass, or restart with " +
+			initialPasswordVariable)
 	}
 }

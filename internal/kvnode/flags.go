@@ -104,7 +104,8 @@ func (f *flags) register(s *pflag.FlagSet) {
 	s.StringVar(&f.zone, "zone", "", "failure zone of this node; replicas are spread across zones")
 	s.StringVar(&f.bind, "bind", "", "address to listen on (default: all addresses, or 127.0.0.1 for a standalone node without --dir)")
 	s.StringVar(&f.plainBind, "plain-bind", "",
-		"listen address of the plaintext client ports (default: same as --bind, or 127.0.0.1 with --tls-cert-file)")
+		"listen address of the plaintext client ports (default: 127.0.0.1 with --tls-client-ca-file, and for a single server with "+
+			"--tls-cert-file; otherwise same as --bind)")
 	s.StringVar(&f.initialPasswordFile, "initial-password-file", "", "file with the password for a single server that has never had one "+
 		"(default: "+initialPasswordVariable+", or a random password if the server is new and --bind is not a loopback address)")
 	s.Var(&f.protected, "protected-mode", "refuse clients on other machines while the cluster has no password")
@@ -303,7 +304,7 @@ func (f *flags) applyDefaults() {
 	}
 	f.dir = cmp.Or(f.dir, defaultDir)
 	f.bind = cmp.Or(f.bind, "0.0.0.0")
-	if f.tls.Cert != "" {
+	if f.closesPlainPorts() {
 		f.plainBind = cmp.Or(f.plainBind, loopbackOr(f.bind))
 	}
 	f.plainBind = cmp.Or(f.plainBind, f.bind)

@@ -57,6 +57,10 @@ func (f *flags) generatePassword() error {
 // was revoked therefore never returns.
 func (f *flags) setInitialPassword(ctx context.Context, n *node.Node, logger *slog.Logger) error {
 	if n.Users().Revision() > 0 {
+		_, isValid := n.Users().Login(access.DefaultName, f.initialPassword)
+		if f.initialPassword != "" && !isValid {
+			logger.Warn("the initial password is ignored, because the server already has users: use CONFIG SET requirepass to change one")
+		}
 		return nil
 	}
 	password, source := f.initialPassword, "given"
@@ -73,8 +77,9 @@ func (f *flags) setInitialPassword(ctx context.Context, n *node.Node, logger *sl
 	}
 	m := n.Map()
 	if m == nil || len(m.Members) > 1 {
-		return errors.New("an initial password applies only to a single server: remove --initial-password-file and " + initialPasswordVariable +
-			". kvctl coordinate gives a new cluster its password, and kvctl user recover default gives an existing cluster one")
+		return errors.New("an initial password applies only to a single server: add --single-node for a new one. Otherwise remove " +
+			"--initial-password-file and " + initialPasswordVariable + ": kvctl coordinate gives a new cluster its password, and " +
+			"kvctl user recover default gives an existing cluster one")
 	}
 	if err := requirePassword(ctx, n, password); err != nil {
 		return fmt.Errorf("set the initial password: %w", err)

@@ -25,6 +25,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/passwordfile"
 	"github.com/ringkv/ringkv/internal/tasks"
+	"github.com/ringkv/ringkv/internal/tcp"
 )
 
 const (
@@ -182,9 +183,17 @@ func (f *flags) printBanner(w io.Writer, n *node.Node, l *listeners) {
 	}
 	port := func(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
 	fmt.Fprintf(w, "Data:      %s\n", absolute(f.dir))
-	fmt.Fprintf(w, "Try it:    %sredis-cli -p %d set apple 1\n", f.loginHint(n), port(l.resp))
-	fmt.Fprintf(w, "Add nodes: kvctl coordinate --dir %[1]s --seeds %s=%s, then kvctl --dir %[1]s addnode\n",
-		absolute(own.dir), f.name, net.JoinHostPort(f.localPeerHost(), strconv.Itoa(port(l.peer))))
+	host, certificate := "", ""
+	if !tcp.IsThisMachine(f.plainBind) {
+		host = " -h " + f.plainBind
+	}
+	if f.peers.files.Cert != "" {
+		certificate = " --peer-cert-file operator.crt --peer-key-file operator.key --peer-ca-file " + absolute(f.peers.files.CA) +
+			" --peer-name " + f.peers.name
+	}
+	fmt.Fprintf(w, "Try it:    %sredis-cli%s -p %d set apple 1\n", f.loginHint(n), host, port(l.resp))
+	fmt.Fprintf(w, "Add nodes: kvctl coordinate --dir %[1]s --seeds %s=%s%s, then kvctl --dir %[1]s addnode\n",
+		absolute(own.dir), f.name, net.JoinHostPort(f.localPeerHost(), strconv.Itoa(port(l.peer))), certificate)
 	fmt.Fprintf(w, "Console:   http://localhost:%d\n", port(l.http))
 }
 

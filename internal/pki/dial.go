@@ -27,6 +27,10 @@ func Dial(ctx context.Context, connect func(context.Context) (net.Conn, error), 
 	if allowPlain && isPlaintextServer(err) {
 		return connect(ctx)
 	}
+	if errors.As(err, new(tls.RecordHeaderError)) {
+		return nil, fmt.Errorf("TLS with %s: %w: that node has no certificate; while a running cluster gets certificates, its nodes need "+
+			"--require-peer-tls=false", conn.RemoteAddr(), err)
+	}
 	return nil, fmt.Errorf("TLS with %s: %w", conn.RemoteAddr(), err)
 }
 

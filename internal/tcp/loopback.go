@@ -1,8 +1,10 @@
 package tcp
 
 import (
+	"context"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -22,6 +24,23 @@ func IsLoopback(host string) bool {
 func IsThisMachine(host string) bool {
 	ip, err := netip.ParseAddr(withoutPort(host))
 	return IsLoopback(host) || (err == nil && ip.IsUnspecified())
+}
+
+// ViaLoopback returns the address with the host 127.0.0.1, if its host resolves to a network interface of this machine. Otherwise it
+// returns the address unchanged.
+func ViaLoopback(ctx context.Context, address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil || IsThisMachine(host) {
+		return address
+	}
+	resolved, _ := net.DefaultResolver.LookupIP(ctx, "ip", host) // dialing the address reports the error
+	own, _ := net.InterfaceAddrs()
+	for _, a := range own {
+		if network, ok := a.(*net.IPNet); ok && slices.ContainsFunc(resolved, network.IP.Equal) {
+			return net.JoinHostPort("127.0.0.1", port)
+		}
+	}
+	return address
 }
 
 func withoutPort(address string) string {

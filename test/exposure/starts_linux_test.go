@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -246,4 +247,40 @@ func TestClusterOnSeveralMachinesNeedsCertificates(t *testing.T) {
 	require.Error(t, err)
 	require.Contains(t, out, "node n2 is at")
 	require.Contains(t, out, "kvctl pki init")
+}
+
+func TestOwnerOfASingleServerReachesItThroughLoopback(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t)
+	server, other := n.add(), n.add()
+	authority, err := certtest.NewAuthority()
+	require.NoError(t, err)
+	files, err := authority.Write(server.dir, "server", server.address)
+	require.NoError(t, err)
+	flags := " --tls-cert-file " + files.Cert + " --tls-key-file " + files.Key
+	server.serve("kvnode --single-node --dir d --advertise-host " + server.address + flags)
+	_, err = other.dial(t.Context(), "tcp", server.at(6379))
+	require.ErrorContains(t, err, "connection refused")
+
+	server.serve("kvctl coordinate --dir d/coordinator --seeds n1=127.0.0.1:7000")
+	server.mustRun("kvctl --dir d/coordinator put apple 1")
+	require.Contains(t, server.mustRun("kvctl --dir d/coordinator dump"), "apple")
+	require.Contains(t, server.mustRun("kvctl --dir d/coordinator user list"), "default")
+	out, err := server.run("kvctl --dir d/coordinator addnode n2 " + other.at(7000))
+	require.Error(t, err)
+	require.Contains(t, out, "whose peer port listens only on loopback")
+}
+
+func TestCoordinatorThatCreatesNoClusterLeavesNoPassword(t *testing.T) {
+	t.Parallel()
+	n := newNetwork(t)
+	n1, coordinator := n.add(), n.add()
+	n1.mustRun("kvctl pki init pki")
+	n1.start("kvnode --name n1 --dir d --advertise-host " + n1.address +
+		" --peer-cert-file pki/node.crt --peer-key-file pki/node.key --peer-ca-file pki/ca.crt --peer-name ringkv.local")
+	awaitStart(t, n1)
+	p := coordinator.start("kvctl coordinate --dir c --seeds n1=" + n1.at(7000))
+	namesTheFlags := func() bool { return strings.Contains(p.output(), "--peer-cert-file") }
+	require.Eventually(t, namesTheFlags, waitTimeout, 10*time.Millisecond)
+	require.NoDirExists(t, filepath.Join(coordinator.dir, "c", "secure"))
 }

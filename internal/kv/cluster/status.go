@@ -64,12 +64,14 @@ type NodeStatus struct {
 	PeerTLS PeerTLSStatus `json:"peerTLS,omitzero"`
 	// UsersRevision is the revision of the users applied on the node, or 0 if there never were any.
 	UsersRevision uint64 `json:"usersRevision,omitempty"`
-	// AccessMode is the mode of those users. Releases before 0.6.0 report neither it nor the next two fields.
+	// AccessMode is the mode of those users. Releases before 0.6.0 report neither it nor the next three fields.
 	AccessMode AccessMode `json:"accessMode,omitempty"`
 	// ProtectedMode is set if the node refuses clients on other machines unless that mode is AccessRequired.
 	ProtectedMode bool `json:"protectedMode,omitempty"`
 	// HasLocalPeerPort is set if the peer port listens on loopback only, whatever PeerAddress says.
 	HasLocalPeerPort bool `json:"hasLocalPeerPort,omitempty"`
+	// ServesLoopback is set if the plaintext client ports listen on 127.0.0.1, whatever host their addresses have.
+	ServesLoopback bool `json:"servesLoopback,omitempty"`
 	// Lockout is empty if some client can change those users. Versions up to 0.4.0 do not report it.
 	Lockout Lockout `json:"lockout,omitempty"`
 	// RequiresLogin is set if the node rejects all clients until it knows the users.

@@ -102,6 +102,8 @@ type Options struct {
 	RequirePeerTLS bool
 	// HasLocalPeerPort is set if the peer port listens on loopback only.
 	HasLocalPeerPort bool
+	// ServesLoopback is set if the plaintext client ports also listen on 127.0.0.1.
+	ServesLoopback bool
 	// PeerTLS returns the TLS status of the peer port. It may be nil.
 	PeerTLS func() cluster.PeerTLSStatus
 	// OpenBackups opens the location that backups are written to, and OpenRestore the one that the cluster is restored

@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/tcp"
 )
 
 // NewNode is a node to be added.
@@ -23,6 +25,9 @@ type NewNode struct {
 // AddNode starts a new node, or cancels the removal of a leaving one. It returns once the process is running; Status
 // reports when rebalancing is complete. An external node is only registered.
 func (c *Cluster) AddNode(n NewNode) error {
+	if err := c.checkReachableFrom(n); err != nil {
+		return err
+	}
 	name := n.Name
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -53,6 +58,26 @@ func (c *Cluster) AddNode(n NewNode) error {
 	}
 	if err := c.startNode(s); err != nil {
 		return errors.Join(err, c.commit(before))
+	}
+	return nil
+}
+
+// checkReachableFrom returns an error if a new node is on another machine, and a member accepts peers only from its own.
+func (c *Cluster) checkReachableFrom(n NewNode) error {
+	if n.Address == "" || tcp.IsThisMachine(n.Address) {
+		return nil
+	}
+	c.mu.Lock()
+	members := c.desired.Members
+	c.mu.Unlock()
+	ctx, cancel := context.WithTimeout(context.Background(), statusTimeout)
+	defer cancel()
+	for _, m := range members {
+		status, err := c.client(m.peerAddress(c.options.Port)).Status(ctx)
+		if err == nil && status.HasLocalPeerPort {
+			return fmt.Errorf("node %s could not reach %s, whose peer port listens only on loopback: restart %[2]s with certificates first; "+
+				"see ringkv's docs/start/local.md#grow-a-single-server-into-a-cluster", n.Name, m.Name)
+		}
 	}
 	return nil
 }

@@ -356,7 +356,9 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 	c.mu.Lock()
 	c.pass = pass{changes: changes, result: &result, err: err, lacksPassword: lacksPassword}
 	c.mu.Unlock()
-	c.reporter.report(&result)
+	if c.reporter.report(&result) {
+		c.logSilentNodes(passCtx)
+	}
 	if err != nil {
 		return time.Second
 	}
@@ -369,6 +371,18 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 		return 100 * time.Millisecond
 	}
 	return result.RequeueAfter
+}
+
+// logSilentNodes logs why external nodes do not respond. Their own logs are elsewhere, and may not show it.
+func (c *Cluster) logSilentNodes(ctx context.Context) {
+	if len(c.options.Seeds) == 0 {
+		return
+	}
+	for _, n := range c.Status(ctx).Nodes {
+		if !n.Up {
+			c.log.Warn("a node does not respond", "node", n.Name, "error", n.Problem)
+		}
+	}
 }
 
 // remove removes a node that the coordinator has proved to be drained. It stops the process, deletes the directory and

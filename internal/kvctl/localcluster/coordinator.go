@@ -21,10 +21,18 @@ func (c *Cluster) newCoordinator() (planner, io.Closer, error) {
 		return nil, nil, fmt.Errorf("open the coordinator's log: %w", err)
 	}
 	return coordinator.New(coordinator.Config{
-		Store:  &recordStore{coordinator.NewFileStore(filepath.Join(c.options.Dir, recordFile)), c.persistState, &c.requiresTLS},
+		Store:  &recordStore{coordinator.NewFileStore(filepath.Join(c.options.Dir, recordFile)), c.beforeSave, &c.requiresTLS},
 		Dial:   func(s coordinator.MemberSlot) cluster.Admin { return c.client(s.PeerAddress) },
 		Logger: slog.New(slog.NewTextHandler(log, nil)),
 	}), log, nil
+}
+
+// beforeSave stores what must exist once the record does.
+func (c *Cluster) beforeSave() error {
+	if err := c.secureNewCluster(); err != nil {
+		return fmt.Errorf("create the cluster's password: %w", err)
+	}
+	return c.persistState()
 }
 
 // recordStore persists the coordinator's record.

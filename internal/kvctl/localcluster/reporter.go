@@ -18,7 +18,8 @@ type reporter struct {
 	since map[coordinator.Reason]time.Time
 }
 
-func (r *reporter) report(now *coordinator.Result) {
+// report logs a pass, and reports whether it has warned of a blocker.
+func (r *reporter) report(now *coordinator.Result) (warned bool) {
 	for _, e := range now.Events {
 		r.log.Info(e.Message, "event", e.Reason)
 	}
@@ -34,7 +35,8 @@ func (r *reporter) report(now *coordinator.Result) {
 			r.since[b.Reason] = now.At
 		case !since.IsZero() && now.At.Sub(since) >= warnAfter:
 			r.log.Warn(b.Message, "blocked", b.Reason)
-			r.since[b.Reason] = time.Time{}
+			r.since[b.Reason], warned = time.Time{}, true
 		}
 	}
+	return warned
 }

@@ -67,32 +67,28 @@ func (c *Cluster) secure() error {
 	return c.createPassword()
 }
 
-// secureSeeds loads the existing password of external nodes. It creates one for a new, empty cluster with nodes on other machines, where
-// protected mode would otherwise refuse every client. A standby and a restored cluster get the users of their source instead.
+// secureSeeds loads the existing password of external nodes.
 func (c *Cluster) secureSeeds() error {
 	if c.isStandby() || c.options.AdmitsAnyone {
-		return c.discardPendingPassword()
+		return nil
 	}
-	if err := c.loadPassword(); err != nil {
-		return err
-	}
-	isNew := !c.persisted && !exists(filepath.Join(c.options.Dir, recordFile))
+	return c.loadPassword()
+}
+
+// secureNewCluster creates the password for a new, empty cluster with nodes on other machines, where protected mode would otherwise refuse
+// every client. It runs before each save of the record, so a start that creates no cluster leaves no password for a later one to apply. A
+// standby and a restored cluster get the users of their source instead.
+func (c *Cluster) secureNewCluster() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	isRemote := func(n NewNode) bool { return !tcp.IsThisMachine(n.Address) }
-	if c.password != "" || !isNew || c.options.Restore != nil || !slices.ContainsFunc(c.options.Seeds, isRemote) {
+	if c.password != "" || c.options.AdmitsAnyone || !slices.ContainsFunc(c.options.Seeds, isRemote) {
+		return nil
+	}
+	if c.isStandby() || c.restore != nil || exists(filepath.Join(c.options.Dir, recordFile)) {
 		return nil
 	}
 	return c.createPassword()
-}
-
-// discardPendingPassword removes the password of a first start that failed. A later start would otherwise set it.
-func (c *Cluster) discardPendingPassword() error {
-	if c.persisted || !exists(c.pendingMarker()) {
-		return nil
-	}
-	if err := os.RemoveAll(passwordfile.In(c.options.Dir)); err != nil {
-		return err
-	}
-	return os.Remove(c.pendingMarker())
 }
 
 func (c *Cluster) isStandby() bool { return c.desired.Follow != nil && c.desired.Follow.IsSet() }

@@ -14,6 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/tasks"
+	"github.com/ringkv/ringkv/internal/tcp"
 )
 
 // Status is a snapshot of the cluster's state.
@@ -177,6 +178,9 @@ func (c *Cluster) queryNode(ctx context.Context, n *Node) nodeReport {
 	n.ID, n.Up, n.Bytes, n.LogBytes = status.Node, true, 0, status.LogBytes
 	n.RESP = cmp.Or(n.RESP, status.RESPAddress)
 	n.HTTP, n.Cluster = status.HTTPAddress, status.ClusterAddress
+	if status.ServesLoopback { // its other addresses may be closed by protected mode or TLS
+		n.RESP, n.HTTP, n.Cluster = tcp.ViaLoopback(ctx, n.RESP), tcp.ViaLoopback(ctx, n.HTTP), tcp.ViaLoopback(ctx, n.Cluster)
+	}
 	n.ClusterTLS, n.Outside = status.ClusterTLSAddress, status.OutsideAddress
 	n.RESPTLS, n.Sentinel = status.RESPTLSAddress, status.SentinelAddress
 	if status.Zone != "" {

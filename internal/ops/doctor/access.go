@@ -29,6 +29,7 @@ func (ch *checker) checkAccess() {
 	}
 	ch.checkClientPorts()
 	ch.checkPeerPorts()
+	ch.checkUnprotected()
 }
 
 // checkLockout reports a lockout by the user list with the given revision. Having no administrator can be intentional.

@@ -249,6 +249,13 @@ func TestExamineFindings(t *testing.T) {
 			inject:  onAllNodes(func(s *cluster.NodeStatus) { s.AccessMode, s.PeerTLS.Required = cluster.AccessOpen, false }),
 			want:    []string{"authentication is disabled", "the peer port of n1, n2, n3 requires no certificate"},
 		},
+		"plaintext ports bypass client certificates": {
+			healthy: true,
+			inject: func(o *target.Observation) {
+				o.Unprotected.Reason, o.Unprotected.Message = "PlainPortsOpen", "the plaintext ports serve clients"
+			},
+			want: []string{"the plaintext ports serve clients"},
+		},
 		"the peer port listens on loopback": {
 			healthy: true,
 			inject:  onAllNodes(func(s *cluster.NodeStatus) { s.HasLocalPeerPort, s.PeerTLS.Required = true, false }),

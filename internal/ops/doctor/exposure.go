@@ -19,11 +19,22 @@ func (ch *checker) checkClientPorts() {
 		ch.note("require a password: see ringkv's docs/operate/authentication.md#enable-authentication-on-a-running-cluster",
 			"authentication is disabled: anyone who can reach a node can read and modify all data")
 	case slices.ContainsFunc(reachable, needsNoLogin):
-		ch.note("to serve them, set a password: PROGRAM user recover default",
-			"the cluster has no password, so protected mode refuses clients on other machines")
+		advice := "to serve them, set a password: PROGRAM user recover default"
+		if standby := reachable[0].Standby; standby != nil && !standby.Writable {
+			advice = "to serve them, set a password on the primary, whose users this cluster has"
+		}
+		ch.note(advice, "the cluster has no password, so protected mode refuses clients on other machines that have no client certificate")
 	case !slices.ContainsFunc(reachable, hasTLS):
 		ch.note("enable TLS: see ringkv's docs/operate/tls.md#tls-for-clients",
 			"TLS is not enabled for clients: passwords and data cross the network in plaintext")
+	}
+}
+
+// checkUnprotected reports what only the operator knows to be open.
+func (ch *checker) checkUnprotected() {
+	c := ch.o.Unprotected
+	if c.Reason == "OpenLoadBalancer" || c.Reason == "PlainPortsOpen" {
+		ch.note(ch.adviceFor(c.Reason), "%s", c.Message)
 	}
 }
 

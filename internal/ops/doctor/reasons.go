@@ -113,7 +113,8 @@ var advice = map[string]string{
 	"FormatHeld":           "PROGRAM upgrade finalize",
 	"UnevenNodeCounts":     "use a multiple of the number of zones for spec.nodes: KUBECTL edit OBJECT",
 	"QuorumInOneZone":      zonesAdvice,
-	"OpenLoadBalancer":     "set spec.access: KUBECTL edit OBJECT",
+	"OpenLoadBalancer":     "set spec.access.mode to Required: KUBECTL edit OBJECT",
+	"PlainPortsOpen":       "set spec.tls.plain to Refused: KUBECTL edit OBJECT",
 	"Stopped":              "PROGRAM start",
 }
 

@@ -26,6 +26,8 @@ type Observation struct {
 	// Nodes are in the order in which they were added.
 	Nodes []Node
 
+	// Unprotected is that condition of a KVCluster, or zero.
+	Unprotected struct{ Reason, Message string }
 	// PasswordsDiffer is the message of that condition of a KVCluster, or "".
 	PasswordsDiffer string
 	// Backups is the backup status, or nil if it has not been fetched or no node provided it.

@@ -15,8 +15,9 @@ type ProtectedMode struct {
 }
 
 // ProtectedModeRefusal tells a client why it is refused.
-const ProtectedModeRefusal = "ringkv is running in protected mode: it has no password, so it serves only clients on its own machine. " +
-	"Set a password there with CONFIG SET requirepass. To let in anyone who can reach it, start it with --protected-mode no"
+const ProtectedModeRefusal = "ringkv is running in protected mode: it has no password, so it serves only clients that connect " +
+	"through loopback. Set a password with CONFIG SET requirepass from such a client, with kvctl user recover default, or by restarting " +
+	"a single server with RINGKV_INITIAL_PASSWORD. To let in anyone who can reach it, start it with --protected-mode no"
 
 // AppliesTo reports whether a client may be served only by a cluster that requires a login. address is the client's host and port.
 func (p ProtectedMode) AppliesTo(address string, usesTLS bool) bool {

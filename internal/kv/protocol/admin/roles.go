@@ -31,8 +31,8 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS == nil {
 			if p.RequireTLS() {
-				writeRejection(w, r, http.StatusBadRequest, "this port requires TLS with a cluster certificate: use versions of kvctl and kvnode "+
-					"that support --peer-cert-file")
+				writeRejection(w, r, http.StatusBadRequest, "this port requires TLS with a cluster certificate: start kvctl coordinate and "+
+					"all nodes with --peer-cert-file and the other --peer flags")
 				return
 			}
 			next.ServeHTTP(w, r)

@@ -162,7 +162,7 @@ func (l *link) send(ctx context.Context, name string, body []byte) (io.ReadClose
 		return resp.Body, nil
 	}
 	defer resp.Body.Close()
-	err = fmt.Errorf("%s %s", l.address, describeFailure(resp))
+	err = fmt.Errorf("%s %s", l.address, describeFailure(resp, password != ""))
 	if resp.Header.Get(RefusalHeader) != "" || !retry.IsTemporaryStatus(resp.StatusCode) {
 		err = refusalError{err}
 	}
@@ -173,12 +173,15 @@ func (l *link) send(ctx context.Context, name string, body []byte) (io.ReadClose
 // address, so no other body is quoted.
 const RefusalHeader = "Ringkv-Replication-Refusal"
 
-func describeFailure(resp *http.Response) string {
+func describeFailure(resp *http.Response, sentLogin bool) string {
+	isRefused := resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden
 	switch {
+	case isRefused && !sentLogin:
+		return "requires a login: give that cluster a password if it has none, and pass it in --follow-login or spec.follow.loginSecretName"
 	case resp.StatusCode == http.StatusUnauthorized:
 		return "refuses the login: check its user and password"
 	case resp.StatusCode == http.StatusForbidden:
-		return "denies the user access: it needs the permissions ~* +psync +acl"
+		return "denies the user access: it needs the permissions ~* +psync +acl, and a cluster in protected mode needs a password"
 	case resp.Header.Get(RefusalHeader) != "":
 		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024))
 		return "responds: " + strings.Join(strings.Fields(string(text)), " ")

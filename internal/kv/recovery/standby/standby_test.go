@@ -447,7 +447,7 @@ func TestDirectStreamingNeedsTrustAndPermissions(t *testing.T) {
 	}
 	requireRefusal("as ca.crt")
 	put("ca.crt", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})))
-	requireRefusal("refuses the login")
+	requireRefusal("requires a login")
 	put("user", "reader")
 	put("password", "secret\n")
 	requireRefusal("needs the permissions")

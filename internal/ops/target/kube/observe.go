@@ -107,6 +107,9 @@ func observationFromStatus(kvc *v1alpha1.KVCluster) *target.Observation {
 	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionPasswordsDiffer); c != nil {
 		o.PasswordsDiffer = c.Message
 	}
+	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionUnprotected); c != nil {
+		o.Unprotected.Reason, o.Unprotected.Message = c.Reason, c.Message
+	}
 	current := s.ObservedGeneration == kvc.Generation
 	o.Settled = current && is(v1alpha1.ConditionRebalanced) && !is(v1alpha1.ConditionProgressing) && s.Nodes == kvc.Spec.DesiredNodes()
 	if s.Rebalance.ETA != nil {
