@@ -125,8 +125,8 @@ func (d *goroutineDriver) readAhead(c *conn, buf []byte) int {
 	return n
 }
 
-// hangUp records that no input follows what the socket has received. The kernel cannot tell how long the connection has been silent, because
-// TLS ends with a message of its own.
+// hangUp records that no input follows what the socket has received. The kernel cannot tell how long the connection has been silent,
+// because TLS ends with a message of its own.
 func (d *goroutineDriver) hangUp(c *conn) {
 	if !d.hasHungUp {
 		d.hasHungUp = true
