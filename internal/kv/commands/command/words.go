@@ -12,10 +12,10 @@ func SplitWords(args [][]byte, line []byte) ([][]byte, bool) {
 			return args, true
 		}
 		end := 0
-		for end < len(line) && !isSpace(line[end]) && line[end] != '"' && line[end] != '\'' && line[end] != 0 {
+		for end < len(line) && !endsWord(line[end]) && line[end] != '"' && line[end] != '\'' && line[end] != 0 {
 			end++
 		}
-		if end == len(line) || isSpace(line[end]) {
+		if end == len(line) || endsWord(line[end]) {
 			args = append(args, line[:end:end])
 			line = line[end:]
 			continue
@@ -36,7 +36,7 @@ func quotedWord(line []byte) (word, rest []byte, ok bool) {
 		switch {
 		case i == len(line) || line[i] == 0:
 			return word, nil, true
-		case isSpace(line[i]):
+		case endsWord(line[i]):
 			return word, line[i:], true
 		case line[i] == '"':
 			if word, i, ok = doubleQuoted(word, line, i+1); !ok {
@@ -110,6 +110,9 @@ func unescape(c byte) byte {
 }
 
 func isSpace(c byte) bool { return c == ' ' || '\t' <= c && c <= '\r' }
+
+// endsWord is like isSpace, but Redis keeps vertical tabs and form feeds inside an unquoted word.
+func endsWord(c byte) bool { return c == ' ' || c == '\t' || c == '\n' || c == '\r' }
 
 func isHexDigit(c byte) bool {
 	return '0' <= c && c <= '9' || 'a' <= c && c <= 'f' || 'A' <= c && c <= 'F'

@@ -183,7 +183,7 @@ func TestMalformedInputMatchesRedis(t *testing.T) {
 		"*1\r\n$04\r\nPING\r\n", "*+1\r\n", "* 1\r\n", "*1\r\n$4\r\nPINGxyPING\r\n", "*1\rx$4\ryPINGzz",
 		"set k \"v\r\n", "set k \"v\"x\r\n", "set k 'v\r\n", `set k "\x4` + "\r\n", `echo "\x41\x4g\n\q\""` + "\r\n", "echo 'it\\'s'\r\n",
 		"  ping  \n", "\r\n\r\nping\r\n", "ping\n\rping\r\n", "*1\r\n\n\r\n", "echo \"\"\r\n", "echo a\"b c\"\r\n",
-		"\"\"\r\n", "echo \t\v\fx\r\n", "*1\r\n$4\r\nping\r\nping\r\n*1\r\n$4\r\nPONG\r\n",
+		"\"\"\r\n", "echo \t\v\fx\r\n", "echo a\vb\fc\r\n", "*1\r\n$4\r\nping\r\nping\r\n*1\r\n$4\r\nPONG\r\n",
 	} {
 		var replies [2]string
 		for i, a := range []string{address, redisAddress} {
