@@ -149,7 +149,7 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 		require.Contains(t, c.mustKvctl("dump", "--db", "4"), `{"db":4,"index":"documents","definition":["ON","JSON",`)
 	})
 	t.Run("console", func(t *testing.T) {
-		filter, detail := httpGet(t, c, console.Path+"data.js"), httpGet(t, c, console.Path+"keydetail.js")
+		filter, detail := httpGet(t, c, console.Path+"data.js"), httpGet(t, c, console.Path+"keyelements.js")
 		for _, vt := range valuetype.All() {
 			require.Regexp(t, `const types = \[.*"`+vt.JSONName+`"`, filter, "the filter for types")
 			if vt.IsCollection() {
