@@ -11,12 +11,12 @@ import (
 	"github.com/ringkv/ringkv/internal/tcp"
 )
 
-// Who can use a node from another machine:
+// What a client on another machine needs:
 //
-//	port                 by default                                         to let anyone in
-//	clients              with a password or a client certificate            --protected-mode no
-//	clients, plaintext   nobody, if closesPlainPorts                        --plain-bind ADDRESS
-//	peers                with a peer certificate; nobody, if it has none    --require-peer-tls=false
+//	port                 by default                                                 to let any client in
+//	clients              a password or a client certificate                         --protected-mode no
+//	clients, plaintext   the same, but closesPlainPorts keeps them on loopback      --plain-bind ADDRESS, and the above
+//	peers                a peer certificate; on loopback if the node has none       --require-peer-tls=false
 
 // loopbackOr returns bind if only this machine can reach it, and otherwise an address for which that holds.
 func loopbackOr(bind string) string {
@@ -43,7 +43,7 @@ func (f *flags) peerBind() string {
 	return f.bind
 }
 
-var errNeedsPeerCertificate = errors.New("a cluster on several machines needs certificates, because whoever can use the peer " +
+var errNeedsPeerCertificate = errors.New("a cluster on several machines needs certificates, because a client of the peer " +
 	"port controls all data and users: create them with kvctl pki init, and pass --peer-cert-file, --peer-key-file, --peer-ca-file and " +
 	"--peer-name. To let anyone use that port, or to give a running cluster certificates one node at a time, pass --require-peer-tls=false")
 

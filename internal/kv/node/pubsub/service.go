@@ -117,7 +117,7 @@ func (s *Service) sessionID() uint64 {
 	return s.session
 }
 
-// updateStreams gives each peer a stream, and ends those of former peers. s.mu must be held.
+// updateStreams gives each peer a stream, and ends the streams of former peers. s.mu must be held.
 func (s *Service) updateStreams() {
 	peers := s.mux.Peers()
 	if slices.EqualFunc(s.streams, peers, func(st *stream, id cluster.NodeID) bool { return st.to == id }) {

@@ -15,7 +15,7 @@ import (
 
 const perNodeAdvice = "try again later, or send the command to each node's cluster port"
 
-// otherNodes returns those of the other members that match and that the client's commands must reach.
+// otherNodes returns the other members that match and that the client's commands must reach.
 func (c *conn) otherNodes(match func(*topology.Endpoint) bool) (nodes []*topology.Endpoint) {
 	o := &c.server.options
 	if c.port.cluster || o.PubSub == nil || o.Cluster == nil {

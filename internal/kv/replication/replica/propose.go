@@ -26,8 +26,8 @@ type proposals struct {
 	// lastApplied is the sequence number of the last own batch applied in this term. invalidatedBy is the number of the last
 	// batch that may remove state which shortened commands refer to; see shortened.
 	lastApplied, invalidatedBy uint64
-	// firstTerm is the term of this process's first proposal. openTerm is that of its latest one, until that has been applied or can no
-	// longer commit. Both are 0 if there is none.
+	// firstTerm is the term of this process's first proposal. openTerm is the term of its latest one, until that has been applied or
+	// can no longer commit. Both are 0 without such a proposal.
 	firstTerm, openTerm uint64
 }
 
