@@ -25,7 +25,7 @@ var abandonedMutants = []mutant{
 	},
 	{
 		name: "keep an abandoned write at another node", breaks: abandonedNeverRuns,
-		file: "internal/kv/node/router/withdraw.go", in: "func (r *Router) Withdraw(", old: "ids[origin.id]", new: "ids[origin.id] && false",
+		file: "internal/kv/node/router/withdraw.go", in: "func (r *Router) Withdraw(", old: "Withdraw(ids)", new: "Withdraw(nil)",
 		killers: []killer{abandonedTests},
 	},
 	{

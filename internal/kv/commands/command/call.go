@@ -88,8 +88,15 @@ type Call struct {
 // NeedsCapacity reports whether the call is refused if memory or disk space has run out.
 func (c *Call) NeedsCapacity() bool { return c.Spec.Flags&DenyOOM != 0 && !c.Admitted }
 
-// IsAbandoned reports whether the call is a write that must no longer run; see Client.Abandon.
-func (c *Call) IsAbandoned() bool { return c.Client.IsAbandoned() && c.Spec.IsWrite() }
+// IsAbandoned reports whether the call is a write that must no longer start or wait; see Client.AbandonQueued.
+func (c *Call) IsAbandoned() bool { return c.isAbandonedAs(abandonedQueued) }
+
+// MustNotCommit reports whether the call is a write that must not take effect, even if its transaction is ready; see Client.Abandon.
+func (c *Call) MustNotCommit() bool { return c.isAbandonedAs(abandonedAll) }
+
+func (c *Call) isAbandonedAs(level uint32) bool {
+	return c.Client != nil && c.Client.abandoned.Load() >= level && c.Spec.IsWrite()
+}
 
 // PipelineOrderSetting is the cluster setting that selects whether Call.Sequential and Call.Atomic are honored, and the others are its
 // values.
@@ -114,7 +121,7 @@ type Client struct {
 	ServerQuery ServerQueryFunc
 
 	disconnected     atomic.Bool
-	abandoned        atomic.Bool
+	abandoned        atomic.Uint32
 	onAbandoned      atomic.Pointer[func()]
 	blockingDisabled atomic.Bool
 	unblock          atomic.Pointer[func()] // nil unless the client is blocked, or about to be
@@ -127,26 +134,40 @@ func (c *Client) Disconnect() {
 	c.DisableBlocking()
 }
 
+// Values of Client.abandoned, each of which includes the previous.
+const (
+	notAbandoned uint32 = iota
+	abandonedQueued
+	abandonedAll
+)
+
 // Abandon keeps the client's writes from running, unless they have been proposed. They fail with ErrAbandoned or another error that says
 // that they were not executed. It does nothing for a nil client.
 func (c *Client) Abandon() {
-	if c == nil || c.abandoned.Swap(true) {
-		return
+	if c != nil && c.abandoned.Swap(abandonedAll) == notAbandoned {
+		c.notifyAbandoned()
 	}
+}
+
+// AbandonQueued is like Abandon, but lets a transaction commit that is at work. It may have taken long without waiting for others.
+func (c *Client) AbandonQueued() {
+	if c.abandoned.CompareAndSwap(notAbandoned, abandonedQueued) {
+		c.notifyAbandoned()
+	}
+}
+
+func (c *Client) notifyAbandoned() {
 	if notify := c.onAbandoned.Load(); notify != nil {
 		(*notify)()
 	}
 }
 
-// Readmit undoes Abandon. All calls of the client must be complete.
+// Readmit undoes Abandon and AbandonQueued. All calls of the client must be complete.
 func (c *Client) Readmit() {
-	if c.abandoned.Load() {
-		c.abandoned.Store(false)
+	if c.abandoned.Load() != notAbandoned {
+		c.abandoned.Store(notAbandoned)
 	}
 }
-
-// IsAbandoned reports whether Abandon is in effect. It returns false for a nil client.
-func (c *Client) IsAbandoned() bool { return c != nil && c.abandoned.Load() }
 
 // OnAbandoned sets the function that Abandon calls, which must not block. It does nothing for a nil client.
 func (c *Client) OnAbandoned(notify *func()) {

@@ -97,7 +97,7 @@ func (r *Router) handleForwarded(from cluster.NodeID, req *transport.ForwardRequ
 	chargeForwarded(r.budget, a, req.ReplyLimit)
 	c := &a.request
 	*c = replica.Request{
-		Call: &a.call, Partition: req.Partition, Origin: &a.origin, Peer: from,
+		Call: &a.call, Partition: req.Partition, Origin: &a.origin, Peer: from, PeerID: req.ID,
 		Deadline: r.rt.Clock.Monotonic() + (time.Duration(req.TimeoutMs) * time.Millisecond).Nanoseconds(),
 	}
 	if req.Revisions {
@@ -118,7 +118,7 @@ func (r *Router) handleForwarded(from cluster.NodeID, req *transport.ForwardRequ
 // ExecuteFor executes a call that a service has received from another node, and sends the outcome as the reply to the
 // request with the given ID. The call is rejected unless this node leads its partition.
 func (r *Router) ExecuteFor(from cluster.NodeID, id uint64, req *replica.Request) {
-	req.Origin = &remoteOrigin{from: from, id: id}
+	req.Origin, req.PeerID = &remoteOrigin{from: from, id: id}, id
 	if r.Leader(req.Partition) != r.rt.ID {
 		r.Reject(req)
 		return

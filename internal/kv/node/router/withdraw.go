@@ -8,7 +8,7 @@ import (
 
 // WithdrawAbandoned implements withdrawal.Holder. The router's own queues need no search, because it checks each write that leaves them.
 func (r *Router) WithdrawAbandoned(ask func(to cluster.NodeID, id uint64)) {
-	r.withdrawFromReplicas(func(req *replica.Request) bool { return req.Call.IsAbandoned() })
+	r.Withdraw(nil)
 	r.mux.Each(r, func(call peer.Call) {
 		if call.State.(*replica.Request).Call.IsAbandoned() {
 			ask(call.To, call.ID)
@@ -18,14 +18,7 @@ func (r *Router) WithdrawAbandoned(ask func(to cluster.NodeID, id uint64)) {
 
 // Withdraw implements withdrawal.Holder.
 func (r *Router) Withdraw(ids map[uint64]bool) {
-	r.withdrawFromReplicas(func(req *replica.Request) bool {
-		origin, isForwarded := req.Origin.(*remoteOrigin)
-		return isForwarded && ids[origin.id]
-	})
-}
-
-func (r *Router) withdrawFromReplicas(match func(*replica.Request) bool) {
 	for _, local := range r.replicas.All() {
-		r.replicas.Post(local, func() { local.Withdraw(match) })
+		local.Withdraw(ids)
 	}
 }

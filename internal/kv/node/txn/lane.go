@@ -67,7 +67,7 @@ type member struct {
 
 func (m *member) isExclusive() bool { return m.txn.strategy == strategy.Exclusive }
 
-func (m *member) isAbandoned() bool { return m.txn.call.IsAbandoned() }
+func (m *member) isAbandoned() bool { return m.txn.call.MustNotCommit() }
 
 func (m *member) commitsAlone() bool {
 	o := m.txn.observer()

@@ -69,7 +69,7 @@ func (t *txn) runPlan() (again bool) {
 		return t.abort(t.svc.resultOf(v))
 	}
 	switch {
-	case t.call.IsAbandoned():
+	case t.call.MustNotCommit():
 		return t.abort(twophase.Refusal(command.ErrAbandoned))
 	case len(writers) == 0:
 		t.succeed()

@@ -96,6 +96,7 @@ type conn struct {
 	requests     requestMemory
 	ahead        readAhead
 	stop         pipelineStop
+	hangUp       hangUp
 
 	proto       uint8
 	readAny     bool

@@ -78,6 +78,10 @@ func (d *goroutineDriver) read(c *conn) need {
 	c.awaitingInput.Store(true)
 	n, err := d.socket.Read(c.parser.readBuffer())
 	c.awaitingInput.Store(false)
+	// If this process was stopped, the client may have given up on the input long ago.
+	if n > 0 && time.Since(c.readAt) >= minPipeTimeout && hungUp(d.socket) {
+		d.hangUp(c, silenceOf(d.socket))
+	}
 	switch {
 	case n > 0 || err == nil:
 		return c.onRead(n)
@@ -99,10 +103,10 @@ func (d *goroutineDriver) wait(c *conn, next need) need {
 	case <-d.resumed:
 	case <-d.grace.C:
 		if hungUp(d.socket) {
-			d.hangUp(c)
+			d.hangUp(c, time.Since(c.groupStart))
 		}
 		if next == needCalls {
-			c.limitHalfClosed()
+			c.limitGrace()
 		}
 	}
 	return c.proceed()
@@ -120,16 +124,16 @@ func (d *goroutineDriver) readAhead(c *conn, buf []byte) int {
 	n, err := d.socket.Read(buf)
 	if err != nil && !d.wasInterrupted(err) {
 		d.inputEnded = true
-		d.hangUp(c)
+		d.hangUp(c, time.Since(c.groupStart))
 	}
 	return n
 }
 
-// hangUp records that no input follows what the socket has received. The kernel cannot tell how long the connection has been silent,
-// because TLS ends with a message of its own.
-func (d *goroutineDriver) hangUp(c *conn) {
+// hangUp calls onHangUp once. While the connection is being served, the driver measures the silence itself: TLS may end with a message of
+// its own, which the kernel counts as data.
+func (d *goroutineDriver) hangUp(c *conn, silence time.Duration) {
 	if !d.hasHungUp {
 		d.hasHungUp = true
-		c.onHangUp(time.Since(c.groupStart))
+		c.onHangUp(silence)
 	}
 }

@@ -274,6 +274,9 @@ func (c *conn) execute() bool {
 	if call := g.remote[len(g.remote)-1]; last.MayAccessUndeclared {
 		c.setNodeScope(call, c.reachOf(last, call.Args))
 	}
+	if c.hangUp.isPending {
+		c.judgeHangUp()
+	}
 	c.chargeReplies()
 	c.server.pipelines.enter(g)
 	c.submit(g.remote)
@@ -373,6 +376,7 @@ func (c *conn) collect() need {
 func (c *conn) endGroup() {
 	g := &c.group
 	g.started = false
+	c.hangUp.hasGrace = false
 	c.client.Readmit() // pipelineStop refuses whatever must not follow
 	c.recordGroupStats()
 	c.dropNextTracker()

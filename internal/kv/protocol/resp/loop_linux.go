@@ -232,9 +232,9 @@ func (l *loop) hangUp(c *conn, p *polledSocket) {
 		return
 	}
 	p.hungUp = true
-	c.onHangUp(p.silence())
+	c.onHangUp(silence(p.fd))
 	if p.need == needCalls {
-		c.limitHalfClosed()
+		c.limitGrace()
 	}
 }
 
@@ -286,7 +286,7 @@ func (l *loop) setNeed(c *conn, p *polledSocket, n need) {
 	case needInput:
 		c.awaitingInput.Store(true)
 	case needCalls:
-		c.limitHalfClosed()
+		c.limitGrace()
 		if !p.inPartial && (c.group.size > 1 || len(c.out) > 0 || c.pushes.pendingBytes.Load() > 0) {
 			p.inPartial = true
 			l.partial = append(l.partial, c)
@@ -412,6 +412,29 @@ func hungUp(socket net.Conn) bool {
 	return err != nil || gone
 }
 
+// silence returns the time from the last data in either direction to the peer's last segment, which is the FIN if it has just hung up. The
+// kernel has timed both, so the result also holds if this process was stopped or overloaded meanwhile.
+func silence(fd int) time.Duration {
+	info, err := unix.GetsockoptTCPInfo(fd, unix.IPPROTO_TCP, unix.TCP_INFO)
+	if err != nil {
+		return 0
+	}
+	millis := int64(min(info.Last_data_recv, info.Last_data_sent))
+	if info.State != unix.BPF_TCP_CLOSE { // a reset is not timed, so it counts as having just arrived
+		millis -= int64(info.Last_ack_recv)
+	}
+	return time.Duration(millis) * time.Millisecond
+}
+
+// silenceOf is silence for a connection that no loop serves.
+func silenceOf(socket net.Conn) (d time.Duration) {
+	raw, _ := rawConn(socket)
+	if raw != nil {
+		_ = raw.Control(func(fd uintptr) { d = silence(int(fd)) }) // fails only if the socket is closed
+	}
+	return d
+}
+
 // writableProbe returns a function that reports whether at least a third of the socket's send buffer is free.
 func writableProbe(socket net.Conn) func() bool {
 	raw, _ := rawConn(socket)
@@ -457,17 +480,6 @@ func (p *polledSocket) read(buf []byte) (n int, ended bool) {
 			return n, false
 		}
 	}
-}
-
-// silence returns the time from the last data in either direction to the peer's last segment, which is the FIN if it has just hung up. The
-// kernel has timed both, so the result also holds if this process was stopped or overloaded meanwhile.
-func (p *polledSocket) silence() time.Duration {
-	info, err := unix.GetsockoptTCPInfo(p.fd, unix.IPPROTO_TCP, unix.TCP_INFO)
-	if err != nil {
-		return 0
-	}
-	sinceData := min(info.Last_data_recv, info.Last_data_sent)
-	return time.Duration(int64(sinceData)-int64(info.Last_ack_recv)) * time.Millisecond
 }
 
 // Write implements clientSocket.

@@ -5,6 +5,7 @@ package resp
 import (
 	"errors"
 	"net"
+	"time"
 )
 
 // loop is only implemented on Linux. Elsewhere each connection has its own goroutine.
@@ -18,6 +19,9 @@ func (*loop) stop()                     {}
 
 // hungUp is only implemented on Linux. Elsewhere a disconnect is detected only by a read or a write.
 func hungUp(net.Conn) bool { return false }
+
+// silenceOf is only implemented on Linux.
+func silenceOf(net.Conn) time.Duration { return 0 }
 
 // writableProbe is only implemented on Linux. Elsewhere any write may block.
 func writableProbe(net.Conn) func() bool { return func() bool { return false } }

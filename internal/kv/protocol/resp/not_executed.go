@@ -21,9 +21,13 @@ var (
 
 // standaloneReply prefixes a CLUSTERDOWN error with LOADING if it is safe for the client to retry.
 func (c *conn) standaloneReply(reply []byte) []byte {
-	if !bytes.HasPrefix(reply, clusterDownPrefix) || c.port.cluster || c.submitted > 1 || c.group.next != nil ||
-		!c.parser.isEmpty() || c.hasInputAhead() || c.stop.isActive {
+	if !bytes.HasPrefix(reply, clusterDownPrefix) || c.port.cluster || !c.isLoneCall() {
 		return reply
 	}
 	return append(loadingPrefix[:len(loadingPrefix):len(loadingPrefix)], reply[1:]...)
+}
+
+// isLoneCall reports whether the current group is a single command or transaction, as opposed to a part of a pipeline.
+func (c *conn) isLoneCall() bool {
+	return c.submitted <= 1 && c.group.next == nil && c.parser.isEmpty() && !c.hasInputAhead() && !c.stop.isActive
 }

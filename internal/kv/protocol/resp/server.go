@@ -225,7 +225,7 @@ func (s *Server) removeConn(c *conn) {
 	if c.rdbTransfer != nil {
 		c.rdbTransfer.stop()
 	}
-	c.abandonAfterClose()
+	c.limitGraceAfterClose()
 	c.stopTracking()
 	c.dropNextTracker()
 	s.subscriptions.unsubscribeAll(c)

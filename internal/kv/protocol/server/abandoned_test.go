@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"cmp"
 	"context"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -27,8 +26,8 @@ import (
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
-// clientTimeout is how long the clients of these tests wait for a reply.
-const clientTimeout = 100 * time.Millisecond
+// The clients of these tests wait this long for the reply to a single command, and to a pipeline.
+const clientTimeout, pipelineTimeout = 100 * time.Millisecond, 600 * time.Millisecond
 
 // stoppableClock can stand still, so that neither a timeout nor recovery ends a wait before the test does.
 type stoppableClock struct {
@@ -187,10 +186,10 @@ func (r rawClient) line() string {
 	return line
 }
 
-// timeOut reads until no reply has come for clientTimeout.
-func (r rawClient) timeOut() {
+// timeOut reads until no reply has come for some time.
+func (r rawClient) timeOut(timeout time.Duration) {
 	for {
-		require.NoError(r.t, r.conn.SetReadDeadline(time.Now().Add(clientTimeout)))
+		require.NoError(r.t, r.conn.SetReadDeadline(time.Now().Add(timeout)))
 		line, err := r.replies.ReadString('\n')
 		if os.IsTimeout(err) {
 			return
@@ -250,7 +249,10 @@ func TestWriteDoesNotRunAfterItsClientHasTimedOut(t *testing.T) {
 				for _, n := range c.nodes {
 					end := begin(c)
 					client := c.send(n, write.lines)
-					client.timeOut()
+					if strings.Contains(name, "pipeline") {
+						client.timeOut(pipelineTimeout)
+					}
+					client.timeOut(clientTimeout)
 					client.hangUp()
 					if write.isCoordinated {
 						c.awaitEvents(n)
@@ -266,21 +268,24 @@ func TestWriteDoesNotRunAfterItsClientHasTimedOut(t *testing.T) {
 	}
 }
 
-func TestClientThatNeverWaitsLosesOnlyWritesThatWaitLong(t *testing.T) {
+func TestClientThatNeverWaitsLosesOnlyALoneWriteThatWaitsLong(t *testing.T) {
 	t.Parallel()
 	c := startTwoLeaders(t)
-	for i, n := range c.nodes {
-		client := c.send(n, "INCR <a>;GET <a>;INCR <b>")
-		client.hangUp()
-		require.Equal(t, fmt.Sprintf(":%[1]d\r\n$1\r\n%[1]d\r\n:%[1]d\r\n", i+1), client.rest())
-
+	for _, n := range c.nodes {
 		unlock := c.lock()
-		client = c.send(n, "INCR <a>;GET <a>;INCR <b>")
-		client.hangUp()
-		require.Equal(t, 3, strings.Count(client.rest(), "-"+command.ErrAbandoned))
+		pipeline := c.send(n, "INCR <a>;GET <a>;INCR <b>")
+		pipeline.hangUp()
+		silent := c.send(n, "CLIENT REPLY OFF;INCR <a>;MULTI;INCR <b>;EXEC")
+		silent.timeOut(pipelineTimeout)
+		silent.hangUp()
+		lone := c.send(n, "INCRBY <a> 100")
+		lone.hangUp()
+		require.Contains(t, lone.rest(), command.ErrAbandoned)
 		unlock()
+		require.NotContains(t, pipeline.rest(), "-")
+		require.Empty(t, silent.rest())
 	}
-	require.Equal(t, "*2\r\n$1\r\n2\r\n$1\r\n2\r\n", c.do("MGET <a> <b>"))
+	require.Equal(t, "*2\r\n$1\r\n4\r\n$1\r\n4\r\n", c.do("MGET <a> <b>"))
 }
 
 func TestCanceledHTTPWriteDoesNotRun(t *testing.T) {
@@ -296,7 +301,7 @@ func TestCanceledHTTPWriteDoesNotRun(t *testing.T) {
 		require.Contains(t, response.Body.String(), "OUTCOME_UNKNOWN")
 		// Once another client's write has been withdrawn, so has this one.
 		other := c.send(n, "INCR <a>")
-		other.timeOut()
+		other.timeOut(clientTimeout)
 		other.hangUp()
 		other.rest()
 		unlock()
@@ -327,7 +332,7 @@ func TestPipelineStopsAtATimeout(t *testing.T) {
 			for _, n := range c.nodes {
 				unlock := c.lock()
 				client := c.send(n, p.lines)
-				client.timeOut()
+				client.timeOut(clientTimeout)
 				c.awaitEvents(n)
 				c.awaitLeader(n)
 				c.advanceUntilReply(client)

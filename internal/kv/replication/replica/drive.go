@@ -193,6 +193,7 @@ func (r *Replica) Flush() {
 	defer r.updateReplay()
 	r.limits.releaseEntries()
 	if !r.running() {
+		r.finishWithdrawn()
 		r.rejectQueued()
 		return
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // This file finishes requests, in particular those that fail or time out. The package comment defines the outcomes.
@@ -171,21 +170,6 @@ func (r *Replica) expireCalls(now int64) {
 		if !waiting {
 			delete(r.proposals.pending, seq)
 		}
-	}
-}
-
-// Withdraw finishes the matching writes that have not been proposed. Most get an error, because NotExecuted would make the host hold back
-// the writes of other clients too.
-func (r *Replica) Withdraw(match func(*Request) bool) {
-	r.hooks.Locks.Release(match)
-	for _, req := range (&Leader{r}).TakeQueued(match) {
-		if req.Wait != nil || req.MayHaveExecuted() {
-			r.finish(req, NotExecuted)
-			continue
-		}
-		req.Call.Out.Reset()
-		req.Call.Out.Error(command.ErrAbandoned)
-		r.finish(req, Done)
 	}
 }
 

@@ -63,6 +63,7 @@ func (r *Replica) Submit(req *Request) bool {
 // later writes wait instead of being rejected.
 func (r *Replica) proposeQueued() {
 	p := &r.proposals
+	r.finishWithdrawn()
 	if !r.leading {
 		if len(p.pending) == 0 {
 			r.rejectQueued()

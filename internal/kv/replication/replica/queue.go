@@ -2,6 +2,7 @@ package replica
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
@@ -12,6 +13,9 @@ type queue struct {
 	closed bool // the owner has stopped
 	writes []*Request
 	reads  []*Request
+	// withdrawn holds the IDs that were passed to Withdraw while isWithdrawing is set, which may be read without the lock.
+	withdrawn     map[uint64]bool
+	isWithdrawing atomic.Bool
 }
 
 // take removes a batch of writes from the queue, in order. If isLast is not nil, it may end the batch after any call.
