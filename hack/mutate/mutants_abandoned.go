@@ -21,12 +21,12 @@ var abandonedMutants = []mutant{
 	{
 		name: "keep an abandoned submission", breaks: abandonedNeverRuns,
 		file: "internal/kv/node/txn/sequencer.go", in: "func (q *sequencer) takeLate(", old: "s.isUnwanted || ", new: "",
-		killers: []killer{abandonedTests},
+		killers: []killer{{layoutTests, abandonedTests.tests + "/two_partitions_behind_a_lock"}},
 	},
 	{
 		name: "keep an abandoned write at another node", breaks: abandonedNeverRuns,
 		file: "internal/kv/node/router/withdraw.go", in: "func (r *Router) Withdraw(", old: "Withdraw(ids)", new: "Withdraw(nil)",
-		killers: []killer{abandonedTests},
+		killers: []killer{{layoutTests, abandonedTests.tests + "/one_key_behind_a_lock"}},
 	},
 	{
 		name: "publish behind a timeout", breaks: pipelineStops,
