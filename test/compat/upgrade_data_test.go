@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -71,7 +72,10 @@ func TestDataOfReleasesOpensComplete(t *testing.T) {
 	eachRelease(t, func(t *testing.T, r release) {
 		random, location := seeds.Rand(t), cluster.BackupLocation{URL: "file://" + t.TempDir()}
 		old, kill := r.runLocal(t, 3, "--partitions=16", "--compaction-operations=400", "--backup="+location.URL, "--backup-log=1s")
-		old.kvctl(t, "backup", "now", "--name", "empty")
+		require.EventuallyWithT(t, func(c *assert.CollectT) { // the archived log may have started a first backup of its own
+			out, err := old.kvctlCommand(t, "backup", "now", "--name", "empty").CombinedOutput()
+			assert.NoError(c, err, "%s", out)
+		}, 2*waitTimeout, 100*time.Millisecond)
 		state := func(t *testing.T, c *dedicatedCluster) map[string]string {
 			require.Eventually(t, func() bool { return c.Ping(t.Context()).Err() == nil }, waitTimeout, 10*time.Millisecond)
 			data := contentsOf(t, c.address)
