@@ -36,6 +36,6 @@ var abandonedMutants = []mutant{
 	{
 		name: "run a write that has more time", breaks: pipelineStops,
 		file: "internal/kv/node/router/outcome.go", in: "func (r *Router) reply(", old: "req.Call.Client.Abandon()", new: "",
-		killers: []killer{stopTests},
+		killers: []killer{{layoutTests, "TestWriteWithMoreTimeFailsBehindATimeout"}},
 	},
 }

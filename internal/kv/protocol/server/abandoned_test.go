@@ -320,7 +320,6 @@ func TestPipelineStopsAtATimeout(t *testing.T) {
 		"a transaction follows": {"INCR <a>;MULTI;INCR <b>;EXEC", []string{"+OK\r\n", "+QUEUED\r\n", refused}},
 		"a transaction fails":   {"MULTI;INCR <a>;EXEC;INCR <b>", []string{refused}},
 		"a message follows":     {"INCR <a>;PUBLISH news 1", []string{refused}},
-		"a write has more time": {"INCR <a>;SET <a> " + strings.Repeat("1", 8000), nil},
 		"the connection is set up": {
 			"INCR <a>;SELECT 1;CLIENT SETNAME x;GET <b>;ECHO \"\"", []string{"+OK\r\n", "+OK\r\n", refused, "$0\r\n", "\r\n"},
 		},
@@ -350,5 +349,29 @@ func TestPipelineStopsAtATimeout(t *testing.T) {
 				require.Equal(t, ":0\r\n", c.do("EXISTS {<b>}list"))
 			}
 		})
+	}
+}
+
+// A large write has a later deadline than the small one before it.
+func TestWriteWithMoreTimeFailsBehindATimeout(t *testing.T) {
+	t.Parallel()
+	c := startTwoLeaders(t)
+	c.fill()
+	for _, n := range c.nodes {
+		unlock := c.lock()
+		client, key := new(command.Client), nodetest.KeyOf(0, 2)
+		calls := []*command.Call{n.NewCall("INCR", key), n.NewCall("INCR", key)}
+		for _, call := range calls {
+			call.Client, call.Ordered, call.Sequential = client, true, true
+		}
+		calls[0].Deadline = time.Now().Add(200 * time.Millisecond)
+		calls[1].Deadline = time.Now().Add(time.Hour)
+		n.Node.Submit(calls)
+		c.awaitLeader(n)
+		c.clock.stoppedAt.Add((150 * time.Millisecond).Nanoseconds())
+		require.Contains(t, fixture.Reply(t, calls[0]), "CLUSTERDOWN")
+		require.Contains(t, fixture.Reply(t, calls[1]), "CLUSTERDOWN")
+		unlock()
+		c.requireUnchanged()
 	}
 }
