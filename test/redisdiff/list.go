@@ -32,8 +32,8 @@ var Intended = []Difference{
 	{Commands: "OBJECT ENCODING", Text: "It reports the encoding of a newly set value.", replies: freshEncoding},
 	{Commands: "OBJECT REFCOUNT", Text: "Small integers count as shared, as in Redis 7.", replies: matching("^:2147483647\r", "^:1\r")},
 	{
-		Commands: "OBJECT IDLETIME", Text: "Access times are not recorded, so it is an error, or 0 in a script that may write.",
-		replies: matching("^(:0|-ERR idle time not tracked)", "^:"),
+		Commands: "OBJECT IDLETIME", Text: "Access times are not recorded, so it is an error.",
+		replies: matching("^-ERR idle time not tracked", "^:"),
 	},
 	{Commands: "WAIT, WAITAOF", Text: "Every acknowledged write is already replicated and on disk.", replies: sameType},
 	{
@@ -93,7 +93,6 @@ var Intended = []Difference{
 		Commands: "MIGRATE, MEMORY PURGE", Text: "Scripts cannot call them.",
 		in: InScript, replies: matching("^-ERR .*script", ""), excuses: Everything,
 	},
-	{Commands: "PUBLISH, SPUBLISH", Text: "In a script, the reply is 0.", in: InScript, replies: matching("^:0", "^:")},
 	{Commands: "PFCOUNT", Text: "Read-only scripts can call it.", in: InScript, replies: matching("", "^-ERR Write commands are not")},
 	{
 		Commands: "KEYS, RANDOMKEY", Text: "Like SCAN, they omit keys that the user may not read, so RANDOMKEY may return null.",

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"io"
 	"math"
-	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
@@ -24,7 +23,7 @@ type scratchDB struct{ command.Context }
 const frozenTime = 1
 
 func newScratchDB() *scratchDB {
-	return &scratchDB{command.Context{Store: store.New(1), Now: frozenTime, Partitions: 1}}
+	return &scratchDB{command.Context{Store: store.New(1), Now: frozenTime, Partitions: 1, HasNoClients: true}}
 }
 
 // do executes a command and returns the encoded reply.
@@ -43,15 +42,6 @@ func (s *scratchDB) run(spec *command.Spec, args [][]byte) ([]byte, error) {
 	}
 	if scripts.IsScriptCall(spec) && spec.Flags&command.Internal == 0 { // use the newest Lua dialect, since no log entry is written
 		spec, args = scripts.Command(spec, args, &scripts.Caller{Format: formats.Latest})
-	}
-	if spec.FullName == "restore" { // as a node does before it logs the command
-		converted, err := rdb.ConvertPayload(args[3])
-		if err != nil {
-			return nil, respclient.ServerError("ERR " + err.Error())
-		}
-		if converted != nil {
-			args = slices.Concat(args[:3], [][]byte{converted}, args[4:])
-		}
 	}
 	call := command.NewCall(spec, args, 2)
 	call.Run(&s.Context)

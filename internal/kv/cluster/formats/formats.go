@@ -9,7 +9,7 @@
 package formats
 
 // Latest is the highest format that this version reads.
-const Latest = 7
+const Latest = 8
 
 // Base has strings, expiry and the key commands.
 const Base = 1
@@ -120,8 +120,6 @@ const (
 
 // Format 7.
 const (
-	// ClientDefaults changes the defaults of settings such as cluster-keyspace-events, in clusters that begin with it.
-	ClientDefaults = 7
 	// TimeReset adds the command that takes a partition's time back from the future.
 	TimeReset = 7
 	// Recovery adds the command that skips the revisions of lost writes, and marks nodes that reject abandoned peers.
@@ -144,4 +142,16 @@ const (
 	BloomFilters = 7
 	// MeteredCopies applies the growth limit to commands such as COPY that follow a script in a transaction.
 	MeteredCopies = 7
+)
+
+// Format 8.
+const (
+	// NegatedEquality makes != in the filter of a JSON path the negation of ==. Before, it needs a value on each side.
+	NegatedEquality = 8
+	// IntegerOverflow makes JSON arithmetic fail if the result of two integers does not fit. Before, it stores a float.
+	IntegerOverflow = 8
+	// CBORPayloads lets a RESTORE in the log, which only a script can put there, load the JSON documents of Redis 8.8.
+	CBORPayloads = 8
+	// ScriptReplies gives scripts that may write the true replies to PUBLISH and OBJECT IDLETIME. Before, both are 0.
+	ScriptReplies = 8
 )

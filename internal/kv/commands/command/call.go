@@ -117,8 +117,9 @@ type Position struct {
 // its outstanding calls do not wait for a leader, and none of its writes runs once it is abandoned. The zero value is ready to use, and a
 // Client is safe for concurrent use.
 type Client struct {
-	// ServerQuery is set for a Redis client before it submits its first script.
-	ServerQuery ServerQueryFunc
+	// ServerQuery and CountReceivers are set for a Redis client before it submits its first script.
+	ServerQuery    ServerQueryFunc
+	CountReceivers ReceiversFunc
 
 	disconnected     atomic.Bool
 	abandoned        atomic.Uint32

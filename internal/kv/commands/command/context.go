@@ -63,6 +63,9 @@ type Context struct {
 	EquivalentsGrowth []int64
 	// ServerQueries, if set, lets scripts call commands that describe the server.
 	ServerQueries *ServerQueries
+	// Receivers, if set, lets scripts use the reply of PUBLISH. With HasNoClients, as outside a server, that is always 0.
+	Receivers    *Receivers
+	HasNoClients bool
 	// HasNodeScope is set while a workspace runs a call with a NodeScope.
 	HasNodeScope bool
 

@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -104,14 +105,28 @@ func (s *Spec) Growth(st *store.Store, args [][]byte) int64 {
 		return 0
 	}
 	key, length := s.Length(st, args)
+	return growthTo(length, st, key, args)
+}
+
+// GrowthIn is Growth for a command that is about to run in a context.
+func (s *Spec) GrowthIn(c *Context, args [][]byte) int64 {
+	if s.LegacyLength == nil || c.Allows(formats.NegatedEquality) {
+		return s.Growth(c.Store, args)
+	}
+	key, length := s.LegacyLength(c.Store, args)
+	return growthTo(length, c.Store, key, args)
+}
+
+func growthTo(length int64, st *store.Store, key []byte, args [][]byte) int64 {
 	return max(0, length-ValueLength(st, key)-int64(CommandSize(args)))
 }
 
-// LogicalGrowth is like Growth, but is the same on all replicas.
-func (s *Spec) LogicalGrowth(st *store.Store, args [][]byte) int64 {
+// LogicalGrowth is like GrowthIn, but is the same on all replicas.
+func (s *Spec) LogicalGrowth(c *Context, args [][]byte) int64 {
 	if s.Name != "copy" { // the only estimate that depends on how a replica has divided a collection into nodes
-		return s.Growth(st, args)
+		return s.GrowthIn(c, args)
 	}
+	st := c.Store
 	it, _ := st.Get(args[1])
 	return max(0, st.LogicalSizeOf(args[1], it)-ValueLength(st, args[2]))
 }

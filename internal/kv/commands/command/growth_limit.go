@@ -151,7 +151,7 @@ func (s *Spec) IsMetered(args [][]byte) bool {
 func (c *Context) chargeGrowth(spec *Spec, args [][]byte) bool {
 	g := &c.growth
 	if !g.stopped && !c.InScript {
-		bytes := spec.LogicalGrowth(c.Store, args)
+		bytes := spec.LogicalGrowth(c, args)
 		if g.stopped = bytes > g.left; !g.stopped {
 			c.UseGrowth(bytes)
 		}

@@ -48,6 +48,9 @@ type Spec struct {
 	// Length, if set, returns the key and the resulting value length of a write whose value may be longer than its
 	// arguments. It is called with the store's lock held.
 	Length func(st *store.Store, args [][]byte) (key []byte, length int64)
+	// LegacyLength, if set, replaces Length in log entries before formats.NegatedEquality and formats.CBORPayloads. An estimate can
+	// decide whether a write runs, so it must not change for them.
+	LegacyLength func(st *store.Store, args [][]byte) (key []byte, length int64)
 	// Multiplies is set along with Length for a write that can add its arguments at many places of a value. It reports whether a call
 	// may do so; any other has no Growth. Earlier writes can raise the number of places at will, so a GrowthLimit applies to the call.
 	Multiplies func(args [][]byte) bool

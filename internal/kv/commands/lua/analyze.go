@@ -68,7 +68,9 @@ func (a *analyzer) statement(s ast.Stmt) {
 		a.calls.declaration(s)
 		a.expressions(s.Exprs...)
 	case *ast.FuncCallStmt:
+		a.calls.statement = s.Expr
 		a.expressions(s.Expr)
+		a.calls.statement = nil
 	case *ast.DoBlockStmt:
 		a.block(s.Stmts)
 	case *ast.WhileStmt:

@@ -17,6 +17,8 @@ import (
 type callAnalysis struct {
 	references, resolved int
 	names                []string        // command names, as written
+	valued               []string        // those of calls whose reply is used; "" stands for computed names
+	statement            ast.Expr        // the call that makes up the current statement, if any
 	aliases              map[string]bool // local aliases of redis.call or redis.pcall
 	keys                 keyAnalysis
 }
@@ -43,14 +45,24 @@ func (c *callAnalysis) expression(e ast.Expr) {
 		if len(e.Args) == 0 || !isCall(fieldOfRedis(e.Func)) && (variable == nil || !c.aliases[variable.Value]) {
 			return
 		}
-		if name, ok := e.Args[0].(*ast.StringExpr); ok {
+		name := ""
+		if literal, ok := e.Args[0].(*ast.StringExpr); ok {
+			name = literal.Value
 			c.resolved++
-			c.keys.call(name.Value, e.Args[1:])
-			if !slices.Contains(c.names, name.Value) {
-				c.names = append(c.names, name.Value)
-			}
+			c.keys.call(name, e.Args[1:])
+			c.names = withName(c.names, name)
+		}
+		if e != c.statement {
+			c.valued = withName(c.valued, name)
 		}
 	}
+}
+
+func withName(names []string, name string) []string {
+	if slices.Contains(names, name) {
+		return names
+	}
+	return append(names, name)
 }
 
 // declaration records aliases of the form "local call = redis.call".

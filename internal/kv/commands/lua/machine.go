@@ -50,6 +50,7 @@ type Machine struct {
 	stacks  []*vm.LState // the main stack, then one for each protected call
 	level   int          // number of stacks in use
 	env     *Env
+	caller  *vm.LState // the stack of the latest redis.call
 	meter   meter
 
 	globals        *vm.LTable // _G as scripts see it: a frozen view

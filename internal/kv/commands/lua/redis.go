@@ -108,6 +108,7 @@ func (m *Machine) call(L *vm.LState, raises bool) int {
 		reply := &m.commands.reply
 		reply.Proto = m.respVersion
 		reply.Reset()
+		m.caller = L
 		steps := m.env.Call(args, reply)
 		raises = raises && reply.IsError()
 		m.chargeSteps(L, int(steps)+len(reply.Buf)/64)
@@ -123,6 +124,10 @@ func (m *Machine) call(L *vm.LState, raises bool) int {
 	L.Push(result)
 	return 1
 }
+
+// DiscardsReply reports, during Env.Call, whether the script cannot see a reply other than an error, because the call is a statement.
+// Logged scripts depend on the result, so it must stay the same for every program.
+func (m *Machine) DiscardsReply() bool { return currentFrame(m.caller).field("NRet").Int() == 0 }
 
 func (m *Machine) aclCheck(L *vm.LState) int {
 	args, problem := m.arguments(L)

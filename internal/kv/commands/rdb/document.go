@@ -10,8 +10,8 @@ import (
 
 // The version in the module ID of a document is its encoding. Redis writes text up to 8.6, and CBOR since 8.8, which still reads text.
 //
-// Only text may reach the log: a RESTORE of any other encoding fails when it is applied, and must do so in every version. An Entry and
-// ConvertPayload therefore convert CBOR, and the functions that RESTORE uses do not know it.
+// An Entry and ConvertPayload convert CBOR to text, which is all that the other functions know. A script's RESTORE converts when it is
+// applied, so a change of the resulting text needs a new batch format.
 const (
 	textEncoding, cborEncoding = 3, 4
 	encodingMask               = 1<<10 - 1

@@ -27,6 +27,8 @@ var (
 	ErrNotExclusive = errors.New("the call needs locks on all partitions")
 	// ErrServerQuery means that the call's Queries must be answered first.
 	ErrServerQuery = errors.New("a script has queried the server")
+	// ErrUncounted means that the call's Receivers must be counted first.
+	ErrUncounted = errors.New("a script needs the number of receivers of a message")
 )
 
 // Failure is a result that ends an execution, such as a partition's refusal of a fetch.
@@ -38,8 +40,9 @@ func (f *Failure) Error() string { return string(f.Reply) }
 type Call struct {
 	*command.Call
 	// Seed seeds its random numbers, so that a script that derives key names from them derives the same ones each time.
-	Seed    uint64
-	Queries command.ServerQueries
+	Seed      uint64
+	Queries   command.ServerQueries
+	Receivers command.Receivers
 }
 
 // Transaction holds the inputs of an execution.
@@ -49,6 +52,8 @@ type Transaction struct {
 	Cache   *Cache
 	// Now is the time at which the calls run, in Unix milliseconds, and Micros the time of their first script.
 	Now, Micros int64
+	// Format is the batch format in which the partitions will replay the calls' writes, or 0 for the latest.
+	Format int
 	// Calls run in order, and each sees the writes of the earlier ones.
 	Calls []*Call
 	// BlockBytes is the size of the blocks in which a larger value is sent to another partition; 0 selects DefaultBlockBytes.
@@ -221,9 +226,10 @@ func (x *execution) runCalls() {
 
 func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
 	c := x.context
-	c.Begin(&command.Batch{Now: x.Now, Micros: c.Micros, Proposer: call.Seed, Seq: 1})
-	if c.Messages, c.ServerQueries = nil, nil; x.probe == nil {
-		c.ServerQueries = &call.Queries
+	c.Begin(&command.Batch{Now: x.Now, Micros: c.Micros, Proposer: call.Seed, Seq: 1, Format: x.Format})
+	c.Messages, c.ServerQueries, c.Receivers = nil, nil, nil
+	if x.probe == nil {
+		c.ServerQueries, c.Receivers = &call.Queries, &call.Receivers
 	}
 	if call.ReadSet() != nil {
 		o.Reads = new(command.ReadSet)
@@ -235,8 +241,12 @@ func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
 	reply := RunCall(c, call.Call, commands)
 	o.Reply, o.Denials = reply.Buf, reply.Denials
 	o.Lookups, c.Lookups = c.Lookups, command.Lookups{}
-	if o.Messages = c.Messages; c.ServerQueries.HasPending() {
+	o.Messages = c.Messages
+	switch {
+	case c.ServerQueries.HasPending():
 		x.stop(ErrServerQuery)
+	case c.Receivers.HasPending():
+		x.stop(ErrUncounted)
 	}
 	return o
 }

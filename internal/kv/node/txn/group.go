@@ -162,6 +162,7 @@ func (g *commitGroup) execute() *workspace.Result {
 	g.now = max(g.now, g.svc.rt.Time.WallMillis())
 	t := workspace.Transaction{Router: g.router, Cluster: g, Cache: &g.cache, Now: g.now, BlockBytes: g.svc.blockBytes}
 	t.Micros = g.svc.scriptTime(g.now)
+	t.Format = g.svc.router.Map().Format()
 	t.Exclusive = g.isExclusive()
 	for _, m := range g.members {
 		t.Calls = append(t.Calls, &m.Call)
@@ -180,6 +181,11 @@ func (g *commitGroup) handleStop(i int, err error) {
 		g.restart() // the answer may have to read locked keys
 		g.task.aside(func(done func()) {
 			m.Queries.Answer(m.txn.call.Client)
+			done()
+		})
+	case errors.Is(err, workspace.ErrUncounted):
+		g.task.aside(func(done func()) { // the locks stay, so a channel that is derived from a key is the same in the next attempt
+			m.Receivers.Count(m.txn.call.Client)
 			done()
 		})
 	case errors.Is(err, workspace.ErrNotExclusive):

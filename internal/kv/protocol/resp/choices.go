@@ -1,36 +1,34 @@
 package resp
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // choice is a shared setting that selects one of two behaviors.
 type choice struct {
 	name string
-	// usual is the default in clusters that began with the format since or a later one, and other is the default in older ones. An upgrade
-	// thus changes nothing that an application may rely on.
+	// usual is the default.
 	usual, other string
-	since        int
 }
 
 var (
-	pipelineOrder = &choice{command.PipelineOrderSetting, command.OrderByConnection, command.OrderByPartition, 0}
+	pipelineOrder = &choice{command.PipelineOrderSetting, command.OrderByConnection, command.OrderByPartition}
 	// clusterEvents selects whether the cluster port delivers only the keyspace notifications of the partitions that the node leads.
-	clusterEvents = &choice{"cluster-keyspace-events", "local", "all", formats.ClientDefaults}
+	clusterEvents = &choice{"cluster-keyspace-events", "local", "all"}
 	// clusterScripts selects whether a script without keys on the cluster port covers only the partitions that the node leads.
-	clusterScripts = &choice{"cluster-script-scope", "local", "all", formats.ClientDefaults}
+	clusterScripts = &choice{"cluster-script-scope", "local", "all"}
 	// sentinelRole selects what ROLE tells a client that Sentinel has sent to a replica.
-	sentinelRole = &choice{"sentinel-replica-role", "slave", "master", formats.ClientDefaults}
+	sentinelRole = &choice{"sentinel-replica-role", "slave", "master"}
 	// shardUnsubscribe selects whether a node that is removed sends sunsubscribe. Some clients subscribe again only without it.
-	shardUnsubscribe = &choice{"cluster-shard-unsubscribe", "yes", "no", formats.ClientDefaults}
+	shardUnsubscribe = &choice{"cluster-shard-unsubscribe", "yes", "no"}
 	// listedClients selects whether CLIENT LIST includes the named clients of other nodes.
-	listedClients = &choice{"client-list-scope", "named", "local", formats.ClientDefaults}
+	listedClients = &choice{"client-list-scope", "named", "local"}
 	// reportedVersion selects the version in INFO and HELLO, by which clients choose their commands.
-	reportedVersion = &choice{"redis-version", "8.8.0", RedisVersion, formats.ClientDefaults}
+	reportedVersion = &choice{"redis-version", "8.8.0", RedisVersion}
 
 	choices = []*choice{pipelineOrder, clusterEvents, clusterScripts, sentinelRole, shardUnsubscribe, listedClients, reportedVersion}
 )
@@ -44,15 +42,7 @@ func choiceNamed(name string) *choice {
 }
 
 // value returns the value that is in effect if the cluster has stored the given one, which may be empty.
-func (c *choice) value(s *Server, stored string) string {
-	switch {
-	case stored != "":
-		return stored
-	case s.options.FirstFormat != nil && s.options.FirstFormat() < c.since:
-		return c.other
-	}
-	return c.usual
-}
+func (c *choice) value(stored string) string { return cmp.Or(stored, c.usual) }
 
 // current returns the value according to the node's own replicas, or the last one that the node has seen if it has none.
 func (c *choice) current(s *Server) string { return c.resolve(s, s.options.Backend.Setting(c.name)) }
@@ -71,7 +61,7 @@ func (c *choice) resolve(s *Server, stored string) string {
 	} else if stored != "" && known != stored {
 		s.knownChoices.Store(c, stored)
 	}
-	return c.value(s, stored)
+	return c.value(stored)
 }
 
 // refreshChoices keeps the remembered values recent. A node without replicas asks a leader, in the background.

@@ -223,13 +223,7 @@ func (s *subscriptions) Query(query [][]byte) []byte {
 // mergePubSubReplies combines the nodes' results into one reply.
 func (c *conn) mergePubSubReplies(query, answers [][]byte, r *command.Reply) {
 	if word := strings.ToLower(string(query[0])); strings.HasSuffix(word, "numsub") {
-		clients := make([]int64, len(query)-1)
-		for _, answer := range answers {
-			numbers, _ := command.Integers(answer)
-			for i := range min(len(numbers), len(clients)) {
-				clients[i] += numbers[i]
-			}
-		}
+		clients := sumCounts(answers, len(query)-1)
 		r.Array(2 * len(clients))
 		for i, n := range clients {
 			r.Bulk(query[1+i])

@@ -29,7 +29,7 @@ func (c *conn) translateScript(spec *command.Spec, args [][]byte, layout ring.La
 		return scripts.Query(spec, args)
 	case scripts.IsScriptCall(spec):
 		if c.client.ServerQuery == nil {
-			c.client.ServerQuery = c.executeForScript
+			c.client.ServerQuery, c.client.CountReceivers = c.executeForScript, c.server.countReceivers
 		}
 		by := scripts.Caller{
 			Database: c.currentDatabase(), Databases: layout, InTransaction: c.multi != nil, Cache: c.server.scripts,

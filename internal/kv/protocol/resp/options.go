@@ -27,8 +27,6 @@ type Options struct {
 	PubSub PubSub
 	// Indexes answers the FT commands. If nil, they are rejected.
 	Indexes indexapi.Service
-	// FirstFormat returns cluster.Map.FirstFormat, which selects the defaults of some settings. nil means the latest format.
-	FirstFormat func() int
 	// HasReplicas reports whether the node has a replica, from which Backend.Setting reads. nil means that it has.
 	HasReplicas func() bool
 	// Sentinel answers SENTINEL commands. If nil, they are rejected.

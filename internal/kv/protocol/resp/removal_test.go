@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -15,19 +14,16 @@ func TestRemovedNodeEndsShardSubscriptions(t *testing.T) {
 	const notification = "*3\r\n$12\r\nsunsubscribe\r\n$1\r\na\r\n:0\r\n"
 	for name, test := range map[string]struct {
 		isLeaving     bool
-		firstFormat   int
 		setting, want string
 	}{
-		"removal":             {true, formats.Latest, "", notification},
-		"restart":             {false, formats.Latest, "", ""},
-		"turned off":          {true, formats.Latest, "no", ""},
-		"upgraded":            {true, 0, "", ""},
-		"upgraded, turned on": {true, 0, "yes", notification},
+		"removal":    {true, "", notification},
+		"restart":    {false, "", ""},
+		"turned off": {true, "no", ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			backend, cluster := newFakeBackend(), threeNodes()
 			cluster.Topology().IsLeaving = test.isLeaving
-			s, address := startServer(t, backend, Options{Cluster: cluster, FirstFormat: func() int { return test.firstFormat }})
+			s, address := startServer(t, backend, Options{Cluster: cluster})
 			plain, clustered := dial(t, address), dial(t, serveCluster(t, s, command.ListenerInternal, nil))
 			if test.setting != "" {
 				plain.do("CONFIG SET cluster-shard-unsubscribe "+test.setting, "+OK\r\n")

@@ -16,7 +16,7 @@ func documentPayload(encoding byte, content string) string {
 	return string(rdb.End(append(rdb.AppendString(head, []byte(content)), 0), 0))
 }
 
-func TestRestoreConvertsDocumentsOfRedis88BeforeTheyAreLogged(t *testing.T) {
+func TestRestoreReadsDocumentsOfRedis88(t *testing.T) {
 	_, address := startServer(t, newFakeBackend(), Options{})
 	p, c := pair{t: t}, dial(t, address)
 	payload := documentPayload(4, "\xa2\x61z\x01\x61a\xd8\x55\x44\x9a\x99\x99\x3e")
@@ -24,10 +24,10 @@ func TestRestoreConvertsDocumentsOfRedis88BeforeTheyAreLogged(t *testing.T) {
 	p.ask(c, "MULTI")
 	p.ask(c, "RESTORE", "queued", "0", payload)
 	require.Contains(t, p.ask(c, "EXEC"), "+OK")
-	for _, key := range []string{"plain", "queued"} {
+	require.Contains(t, p.ask(c, "EVAL", "return redis.call('RESTORE', KEYS[1], 0, ARGV[1])", "1", "scripted", payload), "+OK")
+	for _, key := range []string{"plain", "queued", "scripted"} {
 		require.Contains(t, p.ask(c, "JSON.GET", key), `{"z":1,"a":[0.3]}`)
 	}
-	require.Contains(t, p.ask(c, "EVAL", "return redis.call('RESTORE', KEYS[1], 0, ARGV[1])", "1", "k", payload), "Bad data format")
 	require.Contains(t, p.ask(c, "RESTORE", "k", "0", documentPayload(4, "\xa1")), "corrupt")
 	require.Contains(t, p.ask(c, "RESTORE", "k", "0", documentPayload(5, "[]")), "encoding 5")
 }

@@ -81,7 +81,7 @@ func TestReadOnlyScriptBypassesLog(t *testing.T) {
 		{`EVAL "local call = redis.call return call('llen', KEYS[1])" 1 l`, ":0\r\n", 1},
 		{`EVAL "return redis.call('del', KEYS[1])" 1 k`, ":0\r\n", 3},
 		{`EVAL "return redis.call(ARGV[1], KEYS[1])" 1 k get`, "$-1\r\n", 3},
-		{`EVAL "return redis.call('publish', 'c', 'm')" 0`, ":0\r\n", 3},
+		{`EVAL "redis.call('publish', 'c', 'm') return 0" 0`, ":0\r\n", 3},
 	} {
 		writes = 0
 		for range 3 {

@@ -58,7 +58,7 @@ func (s *Server) readShared(found []Setting, database int) {
 		if isPackingSetting(name) {
 			found[i].Value = packingValue(name, stored[name])
 		} else if c := choiceNamed(name); c != nil {
-			found[i].Value = c.value(s, stored[name])
+			found[i].Value = c.value(stored[name])
 		} else if name == notify.Setting {
 			events, _ := notify.Parse(stored[name]) // CONFIG SET has validated it
 			found[i].Value = events.String()

@@ -39,35 +39,7 @@ func (t *transaction) withoutHidden(replies [][]byte) [][]byte {
 
 // countReceivers replies to a PUBLISH that a script has sent, with the number of subscribers to its channel.
 func (c *conn) countReceivers(q queuedCommand, r *command.Reply) {
-	s, query := c.server, [][]byte{[]byte("receivers"), q.args[1]}
-	if q.spec.Channels.Sharded {
-		query[0] = []byte("shardreceivers")
-	}
-	total := make(chan int, 1)
-	c.replyAfterExec(r, func(r *command.Reply) { r.Int(int64(<-total)) })
-	go func() {
-		answers, sum := [][]byte{s.subscriptions.Query(query)}, 0
-		if s.options.PubSub != nil {
-			answers = append(answers, s.options.PubSub.QuerySubscribers(query)...)
-		}
-		for _, answer := range answers {
-			if counts, _ := command.Integers(answer); len(counts) == 1 {
-				sum += int(counts[0])
-			}
-		}
-		total <- sum
-	}()
-}
-
-// receivers returns how many subscriptions of this node match a channel.
-func (s *subscriptions) receivers(kind subscriptionKind, channel []byte) int {
-	n := s.subscriberCount(kind, channel)
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	for _, t := range s.topics[kindPattern] {
-		if kind == kindChannel && command.GlobMatchWithin(t.name, channel, maxPatternSteps) {
-			n += len(t.clients)
-		}
-	}
-	return n
+	total := make(chan int64, 1)
+	c.replyAfterExec(r, func(r *command.Reply) { r.Int(<-total) })
+	go func() { total <- c.server.countReceivers(q.args[1:2], q.spec.Channels.Sharded)[0] }()
 }

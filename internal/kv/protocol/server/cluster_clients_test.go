@@ -1,14 +1,11 @@
 package server_test
 
 import (
-	"fmt"
-	"strings"
 	"testing"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
@@ -40,26 +37,16 @@ func deliveries(t *testing.T, nodes []*nodetest.Node, address func(*nodetest.Nod
 func TestClusterClientsGetEachEventOnce(t *testing.T) {
 	t.Parallel()
 	clusterPort := func(n *nodetest.Node) string { return n.Options.ClusterAddress }
-	want := map[string]int{"local": 2, "all": 4}
-	for isUpgraded, values := range map[bool][]string{false: {"local", "all"}, true: {"all", "local"}} {
-		t.Run(fmt.Sprint("upgraded: ", isUpgraded), func(t *testing.T) {
-			t.Parallel()
-			ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{Nodes: 2, Partitions: 2, Replicas: 1, EditMap: func(m *cluster.Map) {
-				if isUpgraded {
-					m.FirstFormat = 0
-				}
-			}})
-			c := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
-			require.NoError(t, c.ConfigSet(ctx, "notify-keyspace-events", "E$").Err())
-			require.Equal(t, values[0], c.ConfigGet(ctx, "cluster-keyspace-events").Val()["cluster-keyspace-events"])
-			require.Equal(t, want[values[0]], deliveries(t, nodes, clusterPort))
-			require.Equal(t, 4, deliveries(t, nodes, func(n *nodetest.Node) string { return n.Options.RESPAddress }))
+	ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{Nodes: 2, Partitions: 2, Replicas: 1})
+	c := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
+	require.NoError(t, c.ConfigSet(ctx, "notify-keyspace-events", "E$").Err())
+	require.Equal(t, "local", c.ConfigGet(ctx, "cluster-keyspace-events").Val()["cluster-keyspace-events"])
+	require.Equal(t, 2, deliveries(t, nodes, clusterPort))
+	require.Equal(t, 4, deliveries(t, nodes, func(n *nodetest.Node) string { return n.Options.RESPAddress }))
 
-			require.ErrorContains(t, c.ConfigSet(ctx, "cluster-keyspace-events", "some").Err(), "local, all")
-			require.NoError(t, c.ConfigSet(ctx, "cluster-keyspace-events", strings.ToUpper(values[1])).Err())
-			require.Equal(t, want[values[1]], deliveries(t, nodes, clusterPort))
-		})
-	}
+	require.ErrorContains(t, c.ConfigSet(ctx, "cluster-keyspace-events", "some").Err(), "local, all")
+	require.NoError(t, c.ConfigSet(ctx, "cluster-keyspace-events", "ALL").Err())
+	require.Equal(t, 4, deliveries(t, nodes, clusterPort))
 }
 
 func TestClusterClientsRepeatFunctionChangesOnEveryNode(t *testing.T) {
@@ -91,11 +78,10 @@ func TestClusterClientsRepeatFunctionChangesOnEveryNode(t *testing.T) {
 	require.Equal(t, all("ERR Library lib already exists"), onEveryNode("FUNCTION", "RESTORE", dump))
 }
 
-func TestUpgradedClusterReportsNoReplicaRole(t *testing.T) {
+func TestReplicaRoleCanBeTurnedOff(t *testing.T) {
 	t.Parallel()
-	ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{
-		Nodes: 2, Partitions: 2, Replicas: 1, EditMap: func(m *cluster.Map) { m.FirstFormat = 0 },
-	})
+	ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{Nodes: 2, Partitions: 2, Replicas: 1})
+	dial(t, nodes[0], "CONFIG SET sentinel-replica-role master")
 	first := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
 	second := connect(t, redis.Options{Addr: nodes[1].Options.RESPAddress})
 	hasReplica := func() bool {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
@@ -26,11 +25,12 @@ func TestScriptsSeeAFixedVersion(t *testing.T) {
 	require.Equal(t, 0x070200, c.number("EVAL", "return redis.REDIS_VERSION_NUM", "0"))
 }
 
-func TestUpgradedClusterKeepsItsVersionUntilItIsSet(t *testing.T) {
+func TestReportedVersionSelectsTheFieldsOfInfo(t *testing.T) {
 	t.Parallel()
-	n := nodetest.Start(t, nodetest.Options{Partitions: 4, EditMap: func(m *cluster.Map) { m.FirstFormat = 0 }})[0]
+	n := nodetest.Start(t, nodetest.Options{Partitions: 4})[0]
 	c := dial(t, n, "HSETEX a EX 99 FIELDS 2 f v g v", "HSETEX b EX 99 FIELDS 1 f v", "HSET c f v", "COPY a a DB 3")
-	require.Equal(t, "7.2.0", c.info("redis_version"))
+	require.Equal(t, "OK", c.do("CONFIG", "SET", "redis-version", "7.2.0"))
+	fixture.WaitFor(t, "the old version", func() bool { return c.info("redis_version") == "7.2.0" })
 	require.Equal(t, "keys=3,expires=0,avg_ttl=0", c.info("db0"))
 
 	require.Equal(t, "OK", c.do("CONFIG", "SET", "redis-version", "8.8.0"))

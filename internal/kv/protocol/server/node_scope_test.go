@@ -7,7 +7,6 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/test/nodetest"
 )
@@ -118,11 +117,10 @@ func TestScriptThatListsKeysKeepsTheRulesOfTheClusterPort(t *testing.T) {
 	require.ErrorContains(t, err, "CROSSSLOT")
 }
 
-func TestKeylessScriptsOfAnUpgradedClusterCoverAllKeys(t *testing.T) {
+func TestKeylessScriptsCanCoverAllKeys(t *testing.T) {
 	t.Parallel()
-	ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{
-		Nodes: 2, Partitions: 2, Replicas: 1, EditMap: func(m *cluster.Map) { m.FirstFormat = 0 },
-	})
+	ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{Nodes: 2, Partitions: 2, Replicas: 1})
+	dial(t, nodes[0], "CONFIG SET cluster-script-scope all")
 	fillKeys(t, connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress}))
 	c := clusterPortOf(t, nodes[0])
 	own := c.Keys(ctx, "*").Val()

@@ -31,7 +31,7 @@ func onEveryPath(t *testing.T, test func(t *testing.T, n *nodetest.Node)) {
 	}
 }
 
-func TestObjectIdleTimeIsAnErrorExceptInLoggedScripts(t *testing.T) {
+func TestObjectIdleTimeIsAnError(t *testing.T) {
 	t.Parallel()
 	c := dial(t, startCluster(t)[0], "SET k v")
 	const notTracked = "idle time not tracked"
@@ -40,7 +40,7 @@ func TestObjectIdleTimeIsAnErrorExceptInLoggedScripts(t *testing.T) {
 	require.Contains(t, c.pipeline([]string{"SET", "k", "v"}, []string{"OBJECT", "IDLETIME", "k"})[1], notTracked)
 	require.Contains(t, c.exec("SET k v", "OBJECT IDLETIME k"), notTracked)
 	require.Contains(t, c.do("EVAL_RO", "return redis.call('OBJECT', 'IDLETIME', KEYS[1])", "1", "k"), notTracked)
-	require.Equal(t, 0, c.number("EVAL", "redis.call('SET', KEYS[1], 1) return redis.call('OBJECT', 'IDLETIME', KEYS[1])", "1", "k"))
+	require.Contains(t, c.do("EVAL", "redis.call('SET', KEYS[1], 1) return redis.call('OBJECT', 'IDLETIME', KEYS[1])", "1", "k"), notTracked)
 }
 
 // pipeline sends the commands in one write and returns their replies.

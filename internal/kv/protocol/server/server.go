@@ -3,7 +3,6 @@
 package server
 
 import (
-	"cmp"
 	"log/slog"
 	"net/http"
 
@@ -65,7 +64,6 @@ func New(n *node.Node, o Options) *Server {
 	r.WriteRDB, r.Budget, r.DataHeadroom = rdbWriter(s.Backups, o.Logger), n.Budget(), n.DataHeadroom
 	r.Sentinel = sentinel.New(sentinel.Config{Group: n.SentinelGroup, Map: n.Map, Discovery: n.Discovery(), Names: o.SentinelMasters})
 	r.KeyFrequency, r.Indexes = n.KeyFrequency, n.Indexes()
-	r.FirstFormat = func() int { return cmp.Or(n.Map(), new(cluster.Map)).FirstFormat }
 	r.HasReplicas = func() bool { return n.SharedState() != nil }
 	s.RESP = resp.New(r)
 	s.disconnectWhenDemoted(n)
@@ -73,7 +71,7 @@ func New(n *node.Node, o Options) *Server {
 		// A server of its own shares no users, subscriptions or client limit with the one that serves data.
 		s.Sentinel = resp.New(resp.Options{
 			SentinelOnly: true, Sentinel: r.Sentinel, Backend: r.Backend, Budget: r.Budget, Logger: r.Logger, Version: r.Version,
-			MaxConnections: r.MaxConnections, FirstFormat: r.FirstFormat, HasReplicas: r.HasReplicas,
+			MaxConnections: r.MaxConnections, HasReplicas: r.HasReplicas,
 			ProtectedMode: access.ProtectedMode{Off: true}, // its clients cannot send a password
 		})
 	}

@@ -45,10 +45,18 @@ func (s *Search) test(c *condition, entry Value) bool {
 	case exists:
 		return len(s.valuesOf(c.left, entry)) > 0
 	}
+	if c.op == notEqual && !s.PairwiseInequality {
+		return !s.anyPair(equal, c, entry)
+	}
+	return s.anyPair(c.op, c, entry)
+}
+
+// anyPair reports whether an operator holds for any match of a comparison's left side and any match of its right side.
+func (s *Search) anyPair(op operator, c *condition, entry Value) bool {
 	lefts, rights := s.valuesOf(c.left, entry), s.valuesOf(c.right, entry)
 	for i := 0; i < len(lefts) && len(rights) > 0; i++ {
 		for j := range rights {
-			if !s.spend(testSteps) || s.compare(c.op, &lefts[i], &rights[j]) {
+			if !s.spend(testSteps) || s.compare(op, &lefts[i], &rights[j]) {
 				return true
 			}
 		}

@@ -15,8 +15,12 @@ type Number struct {
 	Float   float64 // also set for an integer, to the nearest value
 }
 
-// ErrNotFinite is the error for a result that overflows a float64.
-var ErrNotFinite = errors.New("result is not a number: it is out of range for a 64-bit float")
+var (
+	// ErrNotFinite is the error for a result that overflows a float64.
+	ErrNotFinite = errors.New("result is not a number: it is out of range for a 64-bit float")
+	// ErrOverflow is the error for a result of two integers that overflows an int64. It starts with the text that Redis has.
+	ErrOverflow = errors.New("numeric overflow: the result does not fit in a 64-bit integer. To get a float, pass one, such as 2.0")
+)
 
 func integer(n int64) Number { return Number{Int: n, Float: float64(n)} }
 
@@ -45,22 +49,32 @@ func parseNumber(token []byte) Number {
 	return Number{IsFloat: true, Float: f}
 }
 
-// Add returns the sum. It is an integer if both numbers are, unless it overflows.
+// Add returns the sum, which is an integer if both numbers are. The error is ErrOverflow or ErrNotFinite.
 func (a Number) Add(b Number) (Number, error) {
-	if sum := a.Int + b.Int; !a.IsFloat && !b.IsFloat && sum > a.Int == (b.Int > 0) {
-		return integer(sum), nil
+	if a.IsFloat || b.IsFloat {
+		return float(a.Float + b.Float)
 	}
-	return float(a.Float + b.Float)
+	sum := a.Int + b.Int
+	if (sum > a.Int) != (b.Int > 0) {
+		return Number{}, ErrOverflow
+	}
+	return integer(sum), nil
 }
 
 // Multiply is like Add for the product.
 func (a Number) Multiply(b Number) (Number, error) {
-	product := a.Int * b.Int
-	if !a.IsFloat && !b.IsFloat && (a.Int == 0 || product/a.Int == b.Int && (a.Int != -1 || b.Int != math.MinInt64)) {
-		return integer(product), nil
+	if a.IsFloat || b.IsFloat {
+		return float(a.Float * b.Float)
 	}
-	return float(a.Float * b.Float)
+	product := a.Int * b.Int
+	if (a.Int != 0 && product/a.Int != b.Int) || (a.Int == -1 && b.Int == math.MinInt64) {
+		return Number{}, ErrOverflow
+	}
+	return integer(product), nil
 }
+
+// AsFloat returns the nearest float.
+func (a Number) AsFloat() Number { return Number{IsFloat: true, Float: a.Float} }
 
 // normalized turns a float that is a whole number into an integer, if it fits.
 func (a Number) normalized() Number {

@@ -9,8 +9,8 @@ import "slices"
 //   - A filter may match a regular expression, as in $[?(@.name =~ "(?i)^a")], and compare paths that have several matches.
 //   - A legacy path omits the $, and the dot before a first name: ".", ".a.b", "a[0]".
 //
-// A comparison is true if any match of one side and any match of the other satisfy it. So unlike in the RFC, a comparison with a missing
-// value is always false.
+// A comparison is true if any match of one side and any match of the other satisfy it. The exception is !=, which is the negation of
+// ==. As in Redis but unlike in the RFC, two missing values are not equal.
 type Path struct {
 	// IsLegacy is set for a path without $. Commands then reply with one result instead of an array.
 	IsLegacy bool

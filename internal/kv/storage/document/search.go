@@ -19,6 +19,9 @@ const (
 // Search evaluates paths on one document, with one limit for all their work. Each match counts with its size, so the limit also bounds
 // the work of a caller that reads them all.
 type Search struct {
+	// PairwiseInequality makes != hold only if a match of each side differs, as it does in old log entries.
+	PairwiseInequality bool
+
 	text        *Text
 	steps       int64 // remaining
 	err         error

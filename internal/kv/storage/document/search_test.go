@@ -33,7 +33,7 @@ var pathExamples = map[string]string{
 	`$['odd name'].$`:                            `4`,
 	`$.items[?(@.price<$.limit)].id`:             `"a-1"`,
 	`$.items[?@.price==8.0||@.id==3].id`:         `"a-1" 3`,
-	`$.items[?(@.price != 8)].id`:                `"B-22"`,
+	`$.items[?(@.price != 8)].id`:                `"B-22" 3`,
 	`$.items[?(!@.price)].id`:                    `3`,
 	`$.items[?(@.tags[*] == "y")].id`:            `"a-1"`,
 	`$.items[?(@.id =~ "-\d{2}$")].id`:           `"B-22"`,
@@ -146,6 +146,9 @@ func (g generator) condition(depth int) spelled {
 	standard := left + op + right
 	if op[0] == '>' { // unlike the RFC, the library has false > true
 		standard = right + "<" + op[1:] + left
+	}
+	if op == "!=" {
+		return spelled{left + op + right, "!(" + bothExist + " && " + left + "==" + right + ")"}
 	}
 	return spelled{left + op + right, "(" + bothExist + " && " + standard + ")"}
 }

@@ -21,18 +21,21 @@ func TestNamesAndStringsAreUnescaped(t *testing.T) {
 	require.Equal(t, []string{"\"é\x01", "\\\n😀"}, []string{string(m.Name()), string(m.Content())})
 }
 
-func TestIntegersBecomeFloatsOnlyOnOverflow(t *testing.T) {
+func TestArithmeticOnIntegersIsExactOrFails(t *testing.T) {
 	edges := []int64{0, 1, -1, 2, -2, 1 << 31, 1 << 32, -1 << 32, math.MaxInt64, math.MaxInt64 - 1, math.MinInt64, math.MinInt64 + 1}
 	for _, a := range edges {
 		for _, b := range edges {
-			sum, _ := integer(a).Add(integer(b))
-			product, _ := integer(a).Multiply(integer(b))
 			x, y := big.NewInt(a), big.NewInt(b)
-			for want, got := range map[*big.Int]Number{new(big.Int).Add(x, y): sum, new(big.Int).Mul(x, y): product} {
-				if nearest, _ := want.Float64(); want.IsInt64() {
+			operations := map[*big.Int]func(a, b Number) (Number, error){
+				new(big.Int).Add(x, y): Number.Add, new(big.Int).Mul(x, y): Number.Multiply,
+			}
+			for want, operation := range operations {
+				got, err := operation(integer(a), integer(b))
+				if want.IsInt64() {
+					require.NoError(t, err)
 					require.Equal(t, integer(want.Int64()), got, "%d and %d", a, b)
 				} else {
-					require.Equal(t, Number{IsFloat: true, Float: nearest}, got, "%d and %d", a, b)
+					require.ErrorIs(t, err, ErrOverflow, "%d and %d", a, b)
 				}
 			}
 		}

@@ -34,7 +34,7 @@ func TestEstimatesCoverWhatAddingAllocates(t *testing.T) {
 	var charged int64
 	for i := range 500 {
 		call, before := catalogtest.Call(t, "BF.MADD k"+items(7*i, 7)), c.Store.Bytes()
-		admitted, inScript := call.Growth(c.Store), call.Spec.LogicalGrowth(c.Store, call.Args)
+		admitted, inScript := call.Growth(c.Store), call.Spec.LogicalGrowth(c, call.Args)
 		call.Run(c)
 		require.LessOrEqual(t, c.Store.Bytes()-before, min(admitted, inScript))
 		charged += inScript

@@ -60,14 +60,15 @@ func newWriteSpec(name string, action Action) *command.Spec {
 		KeySpecs: command.OneKey(command.KeyRW | command.KeyUpdate), Run: action.run,
 	}
 	if action != Delete {
-		s.Flags, s.Length, s.Multiplies = s.Flags|command.DenyOOM, lengthWithValue, pathMultiplies
+		s.Flags, s.Multiplies = s.Flags|command.DenyOOM, pathMultiplies
+		s.Length, s.LegacyLength = addsValue.length, addsValue.legacyLength
 	}
 	return s
 }
 
-// lengthWithValue is the Spec.Length of a Set or a Merge.
-func lengthWithValue(st *store.Store, args [][]byte) (key []byte, length int64) {
-	return lengthWithFixed(command.CommandSize(args[3:4]))(st, args)
+// addsValue is for a Set or a Merge.
+var addsValue estimate = func(e *estimator, st *store.Store, args [][]byte) int64 {
+	return e.growth(st, args[1], args[2], command.CommandSize(args[3:4]))
 }
 
 func (a Action) run(c *command.Context, args [][]byte, r *command.Reply) {

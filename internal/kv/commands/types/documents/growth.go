@@ -38,37 +38,51 @@ func anyPathMultiplies(args [][]byte) bool {
 // maxNumberBytes is the longest text of a computed number.
 const maxNumberBytes = len("-0.00001234567890123456789")
 
-// lengthWithArguments is for a write that can add all its arguments after the path to each match.
-func lengthWithArguments(st *store.Store, args [][]byte) (key []byte, length int64) {
-	if len(args) < 4 { // JSON.STRAPPEND without a path
-		return args[1], 0
-	}
-	return command.LengthAfter(st, args, new(estimator).growth(st, args[1], args[2], command.CommandSize(args[3:])))
+// estimate returns what a write adds beyond its arguments.
+type estimate func(e *estimator, st *store.Store, args [][]byte) int64
+
+// length implements Spec.Length. It attributes the growth of all keys to the first.
+func (f estimate) length(st *store.Store, args [][]byte) (key []byte, length int64) {
+	return command.LengthAfter(st, args, f(&estimator{}, st, args))
 }
 
-// lengthWithFixed is for a write that adds at most that many bytes to each match.
-func lengthWithFixed(each int) func(*store.Store, [][]byte) ([]byte, int64) {
-	return func(st *store.Store, args [][]byte) (key []byte, length int64) {
-		return command.LengthAfter(st, args, new(estimator).growth(st, args[1], args[2], each))
-	}
+// legacyLength implements Spec.LegacyLength.
+func (f estimate) legacyLength(st *store.Store, args [][]byte) (key []byte, length int64) {
+	return command.LengthAfter(st, args, f(&estimator{pairwiseInequality: true}, st, args))
 }
 
-// lengthWithTriples attributes the growth of all keys of JSON.MSET to the first.
-func lengthWithTriples(st *store.Store, args [][]byte) (key []byte, length int64) {
-	var sum int64
-	e := estimator{added: map[string]int64{}}
-	for i := 1; i+2 < len(args); i += 3 {
-		growth := e.growth(st, args[i], args[i+1], len(args[i+2]))
-		sum += growth
-		e.added[string(args[i])] += growth + int64(len(args[i+2]))
+var (
+	// addsArguments is for a write that can add all its arguments after the path to each match.
+	addsArguments estimate = func(e *estimator, st *store.Store, args [][]byte) int64 {
+		if len(args) < 4 { // JSON.STRAPPEND without a path
+			return 0
+		}
+		return e.growth(st, args[1], args[2], command.CommandSize(args[3:]))
 	}
-	return command.LengthAfter(st, args, sum)
+	// addsTriples is for JSON.MSET.
+	addsTriples estimate = func(e *estimator, st *store.Store, args [][]byte) (sum int64) {
+		e.added = map[string]int64{}
+		for i := 1; i+2 < len(args); i += 3 {
+			growth := e.growth(st, args[i], args[i+1], len(args[i+2]))
+			sum += growth
+			e.added[string(args[i])] += growth + int64(len(args[i+2]))
+		}
+		return sum
+	}
+	addsDigits = addsAtMost(maxNumberBytes)
+	addsLetter = addsAtMost(len("false") - len("true"))
+)
+
+// addsAtMost is for a write that adds at most that many bytes to each match.
+func addsAtMost(each int) estimate {
+	return func(e *estimator, st *store.Store, args [][]byte) int64 { return e.growth(st, args[1], args[2], each) }
 }
 
 // estimator estimates the growth of the paths of one command.
 type estimator struct {
-	added map[string]int64 // by key: the bytes that earlier paths add, in which a later one can find matches
-	steps int64
+	added              map[string]int64 // by key: the bytes that earlier paths add, in which a later one can find matches
+	steps              int64
+	pairwiseInequality bool // see document.Search
 }
 
 // growth returns what a write adds beyond its arguments, if it adds that many bytes to each match.
@@ -89,6 +103,7 @@ func (e *estimator) growth(st *store.Store, key, spelling []byte, each int) int6
 	if it, _ := st.Get(key); it.Exists() && it.Kind == store.Document {
 		d := keyspace.OpenDocument(st, key, it)
 		search := document.NewSearch(d.Text())
+		search.PairwiseInequality = e.pairwiseInequality
 		matches, err := search.Find(path) // a write that fails adds nothing
 		if err != nil && isChanged {      // but this one may succeed
 			count += document.MaxMatches

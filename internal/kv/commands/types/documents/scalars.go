@@ -1,8 +1,10 @@
 package documents
 
 import (
+	"errors"
 	"strconv"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 )
@@ -85,6 +87,9 @@ func arithmetic(operation func(a, b document.Number) (document.Number, error)) f
 			want: aNumber, reply: replyNumber,
 			edit: func(e *document.Edit, v document.Value) (document.Number, error) {
 				n, err := operation(v.Number(), operand)
+				if errors.Is(err, document.ErrOverflow) && !c.Allows(formats.IntegerOverflow) {
+					n, err = operation(v.Number(), operand.AsFloat())
+				}
 				e.Replace(v, document.Literal{Text: n.AppendTo(nil)})
 				return n, err
 			},

@@ -32,7 +32,8 @@ const (
 var Commands = []*command.Spec{
 	{
 		Name: "json.set", Arity: -4, Format: format, Group: group, Flags: grows, Scope: command.Key,
-		KeySpecs: command.OneKey(updates), Run: set, Length: lengthWithArguments, Multiplies: pathMultiplies,
+		KeySpecs: command.OneKey(updates), Run: set,
+		Length: addsArguments.length, LegacyLength: addsArguments.legacyLength, Multiplies: pathMultiplies,
 		Docs: command.Docs{
 			Syntax: "key path value [NX | XX]", Since: "1.0.0", Complexity: "O(N) for a value of N bytes",
 			Summary: "Stores a JSON document, replaces the values at a path, or adds a member to an object. NX requires that the path " +
@@ -42,7 +43,8 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "json.mset", Arity: -4, Format: format, Group: group, Flags: grows, Scope: command.Key,
-		KeySpecs: command.AllKeys(3, updates), Run: mSet, Length: lengthWithTriples, Multiplies: anyPathMultiplies,
+		KeySpecs: command.AllKeys(3, updates), Run: mSet,
+		Length: addsTriples.length, LegacyLength: addsTriples.legacyLength, Multiplies: anyPathMultiplies,
 		Docs: command.Docs{
 			Syntax: "key path value [key path value ...]", Since: "2.6.0", Complexity: "O(N) for N bytes of values",
 			Summary:    "JSON.SET for several keys or paths. If one fails, none has an effect.",
@@ -51,7 +53,8 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "json.merge", Arity: 4, Format: format, Group: group, Flags: grows, Scope: command.Key,
-		KeySpecs: command.OneKey(updates), Run: merge, Length: lengthWithArguments, Multiplies: pathMultiplies,
+		KeySpecs: command.OneKey(updates), Run: merge,
+		Length: addsArguments.length, LegacyLength: addsArguments.legacyLength, Multiplies: pathMultiplies,
 		Docs: command.Docs{
 			Syntax: "key path value", Since: "2.6.0", Complexity: "O(N) for a patch of N bytes",
 			Summary: "Applies a JSON merge patch (RFC 7396) to the values at a path.",
@@ -111,7 +114,7 @@ var Commands = []*command.Spec{
 	{
 		Name: "json.toggle", Arity: 3, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(updates | command.KeyAccess), Run: toggle,
-		Length: lengthWithFixed(len("false") - len("true")), Multiplies: pathMultiplies,
+		Length: addsLetter.length, LegacyLength: addsLetter.legacyLength, Multiplies: pathMultiplies,
 		Docs: command.Docs{
 			Syntax: "key path", Since: "2.0.0", Complexity: perMatch,
 			Summary: "Negates the booleans at a path. Returns their new values.",
@@ -120,26 +123,25 @@ var Commands = []*command.Spec{
 	{
 		Name: "json.numincrby", Arity: 4, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(updates | command.KeyAccess), Run: arithmetic(document.Number.Add),
-		Length: lengthWithFixed(maxNumberBytes), Multiplies: pathMultiplies,
+		Length: addsDigits.length, LegacyLength: addsDigits.legacyLength, Multiplies: pathMultiplies,
 		Docs: command.Docs{
 			Syntax: "key path value", Since: "1.0.0", Complexity: perMatch,
-			Summary:    "Adds to the numbers at a path. Returns their new values.",
-			Difference: "An integer that overflows becomes a float.",
+			Summary: "Adds to the numbers at a path. Returns their new values.",
 		},
 	},
 	{
 		Name: "json.nummultby", Arity: 4, Format: format, Group: group, Flags: grows, Scope: command.Key,
 		KeySpecs: command.OneKey(updates | command.KeyAccess), Run: arithmetic(document.Number.Multiply),
-		Length: lengthWithFixed(maxNumberBytes), Multiplies: pathMultiplies,
+		Length: addsDigits.length, LegacyLength: addsDigits.legacyLength, Multiplies: pathMultiplies,
 		Docs: command.Docs{
 			Syntax: "key path value", Since: "1.0.0", Complexity: perMatch,
-			Summary:    "Multiplies the numbers at a path. Returns their new values.",
-			Difference: "An integer that overflows becomes a float.",
+			Summary: "Multiplies the numbers at a path. Returns their new values.",
 		},
 	},
 	{
 		Name: "json.strappend", Arity: -3, Format: format, Group: group, Flags: grows, Scope: command.Key,
-		KeySpecs: command.OneKey(inserts), Run: strAppend, Length: lengthWithArguments, Multiplies: pathMultiplies,
+		KeySpecs: command.OneKey(inserts), Run: strAppend,
+		Length: addsArguments.length, LegacyLength: addsArguments.legacyLength, Multiplies: pathMultiplies,
 		Docs: command.Docs{
 			Syntax: "key [path] value", Since: "1.0.0", Complexity: "O(N) for a string of N bytes",
 			Summary: "Appends a JSON string to the strings at a path. Returns their new lengths.",
@@ -155,7 +157,8 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "json.arrappend", Arity: -4, Format: format, Group: group, Flags: grows, Scope: command.Key,
-		KeySpecs: command.OneKey(inserts), Run: arrAppend, Length: lengthWithArguments, Multiplies: pathMultiplies,
+		KeySpecs: command.OneKey(inserts), Run: arrAppend,
+		Length: addsArguments.length, LegacyLength: addsArguments.legacyLength, Multiplies: pathMultiplies,
 		Docs: command.Docs{
 			Syntax: "key path value [value ...]", Since: "1.0.0", Complexity: perMatch,
 			Summary: "Appends values to the arrays at a path. Returns their new lengths.",
@@ -163,7 +166,8 @@ var Commands = []*command.Spec{
 	},
 	{
 		Name: "json.arrinsert", Arity: -5, Format: format, Group: group, Flags: grows, Scope: command.Key,
-		KeySpecs: command.OneKey(inserts), Run: arrInsert, Length: lengthWithArguments, Multiplies: pathMultiplies,
+		KeySpecs: command.OneKey(inserts), Run: arrInsert,
+		Length: addsArguments.length, LegacyLength: addsArguments.legacyLength, Multiplies: pathMultiplies,
 		Docs: command.Docs{
 			Syntax: "key path index value [value ...]", Since: "1.0.0", Complexity: perMatch,
 			Summary: "Inserts values before an index of the arrays at a path. Returns their new lengths.",

@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
@@ -77,6 +78,7 @@ func findCounting(c *command.Context, search *document.Search, path document.Pat
 	if c.InScript && c.SearchSteps > maxCommandSteps {
 		return nil, document.ErrTooMuchWork
 	}
+	search.PairwiseInequality = !c.Allows(formats.NegatedEquality)
 	before := search.Steps()
 	matches, err := search.Find(path)
 	c.SearchSteps += search.Steps() - before

@@ -3,6 +3,7 @@ package keys
 import (
 	"strconv"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/valuetype"
@@ -64,7 +65,7 @@ func objectIdleTime(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Null()
 		return
 	}
-	if c.IsLoggedScript() { // it may store the reply, which must then be the same in every version
+	if c.IsLoggedScript() && !c.Allows(formats.ScriptReplies) {
 		r.Int(0)
 		return
 	}

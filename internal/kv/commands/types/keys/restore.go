@@ -77,14 +77,34 @@ func restore(c *command.Context, args [][]byte, r *command.Reply) {
 			expireAt = 1 // Redis treats an overflow as a time in the past
 		}
 	}
-	if kind, ok := rdb.KindOf(args[3]); !ok || !valuetype.Of(kind).Restore(c, args[1], args[3], expireAt) {
+	payload := args[3]
+	if c.Allows(formats.CBORPayloads) {
+		converted, err := rdb.ConvertPayload(payload)
+		if err != nil {
+			r.Error("ERR Bad data format: " + err.Error())
+			return
+		}
+		if converted != nil {
+			payload = converted
+		}
+	}
+	if kind, ok := rdb.KindOf(payload); !ok || !valuetype.Of(kind).Restore(c, args[1], payload, expireAt) {
 		r.Error("ERR Bad data format")
 		return
 	}
 	r.OK()
 }
 
-func restoreLength(_ *store.Store, args [][]byte) (key []byte, length int64) {
+func restoreLength(st *store.Store, args [][]byte) (key []byte, length int64) {
+	converted, _ := rdb.ConvertPayload(args[3])
+	if converted != nil {
+		return args[1], int64(len(converted))
+	}
+	return legacyRestoreLength(st, args)
+}
+
+// legacyRestoreLength is restoreLength before formats.CBORPayloads.
+func legacyRestoreLength(_ *store.Store, args [][]byte) (key []byte, length int64) {
 	rdb.Read(args[3], func(e rdb.Element) { length += int64(len(e.Name) + len(e.Value)) })
 	return args[1], length
 }

@@ -218,14 +218,13 @@ var Commands = []*command.Spec{
 		Name: "restore", Arity: -4, Group: "generic",
 		Flags: command.Write | command.DenyOOM, Category: command.CategoryKeyspace | command.CategoryDangerous, Scope: command.Key,
 		KeySpecs: command.OneKey(command.KeyOW | command.KeyUpdate),
-		Run:      restore, Length: restoreLength, OptionFormat: restoreFormat,
+		Run:      restore, Length: restoreLength, LegacyLength: legacyRestoreLength, OptionFormat: restoreFormat,
 		Docs: command.Docs{
 			Syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
 			Since:  "2.6.0", Complexity: "O(N) for a value of N bytes",
 			Summary: "Creates a key from a DUMP payload.",
 			Difference: "Accepts payloads of any version. Module types other than JSON and ringkv's own Bloom filters fail with " +
-				"'Bad data format', as do the JSON documents of Redis 8.8 inside a script. IDLETIME and FREQ " +
-				"have no effect, because key usage is not replicated.",
+				"'Bad data format'. IDLETIME and FREQ have no effect, because key usage is not replicated.",
 		},
 	},
 	{
@@ -270,7 +269,7 @@ var Commands = []*command.Spec{
 					Since:      "2.2.3",
 					Summary:    "Returns the seconds since a key was last accessed.",
 					Tips:       nondeterministic,
-					Difference: "An error, as in Redis with an LFU policy: access times are not recorded. A script that may write gets 0.",
+					Difference: "An error, as in Redis with an LFU policy: access times are not recorded.",
 				},
 			},
 			{

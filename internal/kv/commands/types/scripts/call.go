@@ -16,6 +16,7 @@ import (
 type execution struct {
 	dialect     lua.Dialect
 	c           *command.Context
+	machine     *lua.Machine // while it runs
 	database    int
 	micros      int64        // what TIME returns, in Unix microseconds
 	readOnly    bool         // writes are rejected

@@ -1,24 +1,21 @@
 package scripts
 
 import (
-	"bytes"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/lua"
 )
 
-// standardSuffix follows the name of the client's command in RINGKV.RUN and RINGKV.LIBRARY, as in "evalsha/5". Without
-// it they use lua.Legacy. The dialect belongs to the command, not to the batch or the stored script: a command keeps
-// its dialect when it is forwarded, retried or part of a transaction, and a stored script is compiled for each dialect
-// that calls it.
-const standardSuffix = "/5"
+// suffixFormats lists the batch formats that have changed what a script can call or what it gets, newest first. The digit of one follows
+// the name of the client's command in RINGKV.RUN and RINGKV.LIBRARY, as in "evalsha/5". Without such a suffix they use lua.Legacy.
+//
+// The format belongs to the command, not to the batch or the stored script: a command keeps it when it is forwarded, retried or part
+// of a transaction, and a stored script is compiled for each dialect that calls it.
+var suffixFormats = [...]int{formats.ScriptReplies, formats.Documents, formats.Redis8, formats.StandardLua}
 
-// redis8Suffix takes the place of standardSuffix in a call whose script may also use the commands of formats.Redis8.
-const redis8Suffix = "/6"
-
-// documentsSuffix does the same for the commands of formats.Documents.
-const documentsSuffix = "/7"
+const suffixBytes = len("/5")
 
 // dialectFor returns the dialect of new commands in a cluster that allows this batch format.
 func dialectFor(format int) lua.Dialect {
@@ -30,31 +27,28 @@ func dialectFor(format int) lua.Dialect {
 
 // withFormatSuffix marks the name of a client's command for a cluster that allows this batch format.
 func withFormatSuffix(name string, format int) []byte {
-	suffix := ""
-	switch {
-	case format >= formats.Documents:
-		suffix = documentsSuffix
-	case format >= formats.Redis8:
-		suffix = redis8Suffix
-	case format >= formats.StandardLua:
-		suffix = standardSuffix
+	marked := append(make([]byte, 0, len(name)+suffixBytes), name...)
+	for _, f := range suffixFormats {
+		if format >= f {
+			return append(marked, '/', byte('0'+f))
+		}
 	}
-	return append(append(make([]byte, 0, len(name)+len(suffix)), name...), suffix...)
+	return marked
 }
 
 // clientCommand returns the name of the client's command and the batch format of its suffix, given the arguments of RINGKV.RUN
 // or RINGKV.LIBRARY.
 func clientCommand(args [][]byte) (name []byte, callFormat int) {
-	if name, marked := bytes.CutSuffix(args[commandAt], []byte(documentsSuffix)); marked {
-		return name, formats.Documents
+	marked := args[commandAt]
+	end := len(marked) - suffixBytes
+	if end < 0 || marked[end] != '/' {
+		return marked, format
 	}
-	if name, marked := bytes.CutSuffix(args[commandAt], []byte(redis8Suffix)); marked {
-		return name, formats.Redis8
+	callFormat = int(marked[end+1] - '0')
+	if !slices.Contains(suffixFormats[:], callFormat) {
+		return marked, format
 	}
-	if name, marked := bytes.CutSuffix(args[commandAt], []byte(standardSuffix)); marked {
-		return name, formats.StandardLua
-	}
-	return args[commandAt], format
+	return marked[:end], callFormat
 }
 
 func dialectOf(args [][]byte) lua.Dialect { return dialectFor(formatOfCall(args)) }

@@ -10,7 +10,7 @@
 // A script that fails keeps its earlier writes, as in Redis. A script that is stopped for exceeding the step or memory
 // limit is rolled back.
 //
-// Each command names its Lua dialect, so old log entries replay as they originally ran; see standardSuffix.
+// Each command names its Lua dialect, so old log entries replay as they originally ran; see suffixFormats.
 //
 // # Script storage
 //

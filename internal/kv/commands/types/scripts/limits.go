@@ -81,9 +81,9 @@ func MaxGrowth(headroom int64) int64 { return min(freeGrowth+max(headroom, 0)/2,
 // growthOf estimates what a command adds.
 func (x *execution) growthOf(spec *command.Spec, args [][]byte) int64 {
 	if _, limited := x.c.GrowthLeft(); limited {
-		return spec.LogicalGrowth(x.c.Store, args) + int64(command.CommandSize(args))
+		return spec.LogicalGrowth(x.c, args) + int64(command.CommandSize(args))
 	}
-	growth := spec.Growth(x.c.Store, args)
+	growth := spec.GrowthIn(x.c, args)
 	if growth > 0 && len(spec.KeySpecs) == 1 {
 		growth = max(0, growth-int64(x.c.OmittedBytes(args[1])))
 	}
@@ -139,6 +139,12 @@ func (x *execution) publish(m command.Message, r *command.Reply) {
 		return
 	}
 	x.published += size
-	x.c.Publish(m)
-	r.Int(0)
+	if !x.c.Allows(formats.ScriptReplies) || x.machine.DiscardsReply() {
+		r.Int(0)
+	} else if !x.c.ReplyReceivers(m, r) {
+		x.needsRetry, x.needsServer = true, true
+	}
+	if !r.IsError() {
+		x.c.Publish(m)
+	}
 }

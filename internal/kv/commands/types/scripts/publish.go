@@ -3,8 +3,10 @@ package scripts
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/lua"
 )
 
 // MayPublish reports whether a call made by Command may publish messages: its text or one of its arguments has the word publish.
@@ -18,6 +20,17 @@ func MayPublish(spec *command.Spec, args [][]byte, withoutText bool) bool {
 		slices.ContainsFunc(args[fixedArgs:], func(a []byte) bool { return command.Is(a, "PUBLISH") || command.Is(a, "SPUBLISH") })
 }
 
+// countsReceivers reports whether a call's text suggests that its script uses the reply of PUBLISH, and so has to run on the client's
+// node. It is only a hint for routing.
+func countsReceivers(run *command.Spec, args [][]byte, p *lua.Program) bool {
+	return slices.ContainsFunc(p.UsedReplies(), func(name string) bool {
+		if name == "" {
+			return MayPublish(run, args, false)
+		}
+		return strings.EqualFold(name, "publish") || strings.EqualFold(name, "spublish")
+	})
+}
+
 // PublishInPartitionOf returns a script call that executes publish, a PUBLISH or SPUBLISH command, in the partition of
 // another script call. The caller must have checked the user's permissions. It returns false if the other call is
 // malformed.
@@ -26,9 +39,9 @@ func PublishInPartitionOf(spec *command.Spec, args, publish [][]byte) (*command.
 	if !ok || keys < 0 || keys > int64(len(args)-fixedArgs) {
 		return nil, nil, false
 	}
-	text := "return redis.call('publish', ARGV[1], ARGV[2])"
+	text := "redis.call('publish', ARGV[1], ARGV[2])"
 	if command.Is(publish[0], "SPUBLISH") {
-		text = "return redis.call('spublish', ARGV[1], ARGV[2])"
+		text = "redis.call('spublish', ARGV[1], ARGV[2])"
 	}
 	out := slices.Concat(args[:fixedArgs+int(keys)], publish[1:])
 	out[commandAt] = withFormatSuffix("eval", formatOfCall(args))

@@ -13,7 +13,7 @@ type Reach uint8
 const (
 	OnlyKeys       Reach = iota
 	UnknownReach         // the text is not available, or computes the names of commands
-	WholeNode            // it names a command on all keys, or a server command
+	WholeNode            // it names a command on all keys or a server command, or uses the reply of PUBLISH
 	OtherDatabases       // it names SELECT, MOVE or SWAPDB
 )
 
@@ -32,6 +32,9 @@ func ReachOf(run *command.Spec, args [][]byte) (reach Reach) {
 	names, known := p.Commands()
 	if !known {
 		reach = UnknownReach
+	}
+	if countsReceivers(run, args, p) {
+		reach = WholeNode
 	}
 	for _, name := range names {
 		switch spec := run.Table().Lookup([]byte(name)); {

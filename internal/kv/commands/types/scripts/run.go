@@ -90,6 +90,7 @@ func (x *execution) run(p program, env *lua.Env, r *command.Reply) {
 	}
 	x.selectDatabase(x.database)
 	machine := programs.machines.Get().(*lua.Machine)
+	x.machine = machine
 	var stopped *lua.Stopped
 	if p.function == "" {
 		stopped = machine.Run(p.Program, env, r)
