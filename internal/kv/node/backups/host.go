@@ -29,13 +29,11 @@ func (sn *Snapshots) Cluster() (m *cluster.Map, manager cluster.NodeID) {
 	return m, sn.router.Leader(managerPartition)
 }
 
-// IsTiered implements backup.TieredHost.
-func (sn *Snapshots) IsTiered() bool { return sn.tiered }
-
-// HasMemoryFor implements backup.Host.
+// HasMemoryFor reports whether the node can allocate this many more bytes, if necessary after evicting keys.
 func (sn *Snapshots) HasMemoryFor(bytes uint64) bool { return sn.memory.CanHold(int64(bytes)) }
 
-// ReserveMemory implements backup.Host.
+// ReserveMemory waits until this many bytes are free, and keeps the cache out of them until release is called. Callers check
+// HasMemoryFor first, so that nothing is evicted in vain.
 func (sn *Snapshots) ReserveMemory(ctx context.Context, bytes uint64) (release func(), err error) {
 	release = sn.memory.Hold(int64(bytes))
 	for timeout := time.After(evictionTimeout); err == nil && !sn.memory.HoldsAreFree(); {

@@ -97,15 +97,17 @@ func TestBackupEvictsWhenWritesOutrunIt(t *testing.T) {
 	require.NotZero(t, c.awaitBackup().Keys)
 }
 
-func TestReadingABackupEvicts(t *testing.T) {
+func TestReadingABackupEvictsButVerifyingItDoesNot(t *testing.T) {
 	t.Parallel()
 	c := startBackedUpCache(t, 1)
 	require.Equal(t, "OK", c.do("SET", "kept", "old"))
 	c.startBackup()
 	taken := time.UnixMilli(int64(c.awaitBackup().Taken)).UTC().Format(time.RFC3339Nano)
+	keys := c.do("DBSIZE")
 	_, err := c.node.Server.Backups.VerifyBackup(t.Context(), cluster.NamedBackup{ClusterID: c.id, Name: "full"})
 	require.NoError(t, err)
 	require.NotZero(t, c.awaitBackup().Verified)
+	require.Equal(t, keys, c.do("DBSIZE"))
 
 	require.Empty(t, c.fill("again", 8*64))
 	require.Greater(t, c.usedMemory(), 7*mib, "the cache gets the memory back")

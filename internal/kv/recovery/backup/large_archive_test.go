@@ -278,11 +278,9 @@ type fakeHost struct {
 	m *cluster.Map
 }
 
-func (fakeHost) ID() cluster.NodeID                                    { return "n1" }
-func (h fakeHost) Cluster() (*cluster.Map, cluster.NodeID)             { return h.m, "n1" }
-func (fakeHost) ReserveMemory(context.Context, uint64) (func(), error) { return func() {}, nil }
-func (fakeHost) HasMemoryFor(uint64) bool                              { return true }
-func (fakeHost) Pace() func()                                          { return func() {} }
+func (fakeHost) ID() cluster.NodeID                        { return "n1" }
+func (h fakeHost) Cluster() (*cluster.Map, cluster.NodeID) { return h.m, "n1" }
+func (fakeHost) Pace() func()                              { return func() {} }
 
 func newTestManager(b bucket.Bucket, m *cluster.Map) *Manager {
 	open := func(cluster.BackupLocation) (bucket.Bucket, error) { return b, nil }

@@ -258,12 +258,10 @@ func TestVerificationFindsADuplicateKey(t *testing.T) {
 	require.NoError(t, err)
 	repeated := bytes.Replace(intact[:len(intact)-crc32.Size], []byte("key-b"), []byte("key-a"), 1)
 	repeated = binary.LittleEndian.AppendUint32(repeated, crc32.Checksum(repeated, castagnoli))
-	for _, count := range []counter{loadAndCount, scanAndCount} {
-		keys, _, err := count(func(use func(io.Reader) error) error { return use(bytes.NewReader(intact)) })
-		require.NoError(t, err)
-		require.Equal(t, uint64(2), keys)
-		_, _, err = count(func(use func(io.Reader) error) error { return use(bytes.NewReader(repeated)) })
-		require.ErrorIs(t, err, store.ErrCorrupt)
-		require.ErrorContains(t, err, "duplicate key")
-	}
+	keys, _, err := scanAndCount(func(use func(io.Reader) error) error { return use(bytes.NewReader(intact)) })
+	require.NoError(t, err)
+	require.Equal(t, uint64(2), keys)
+	_, _, err = scanAndCount(func(use func(io.Reader) error) error { return use(bytes.NewReader(repeated)) })
+	require.ErrorIs(t, err, store.ErrCorrupt)
+	require.ErrorContains(t, err, "duplicate key")
 }

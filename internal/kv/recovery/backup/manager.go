@@ -18,18 +18,8 @@ type Host interface {
 	// Cluster returns the latest cluster map, or nil if there is none yet, and the ID of the node whose manager should
 	// be active, or "" if there is none.
 	Cluster() (m *cluster.Map, manager cluster.NodeID)
-	// HasMemoryFor reports whether the node can allocate this many more bytes, if necessary after evicting keys.
-	HasMemoryFor(bytes uint64) bool
-	// ReserveMemory waits until this many bytes are free, and keeps the cache out of them until release is called. Callers check
-	// HasMemoryFor first, so that nothing is evicted in vain.
-	ReserveMemory(ctx context.Context, bytes uint64) (release func(), err error)
 	// Pace returns a function that background work calls between small steps to yield to client requests.
 	Pace() (rest func())
-}
-
-// TieredHost is a Host that may hold more data than fits into its memory.
-type TieredHost interface {
-	IsTiered() bool
 }
 
 // Remote is a client for another node. Its BackupAdmin methods succeed only if that node's manager is active.

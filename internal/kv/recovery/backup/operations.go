@@ -13,7 +13,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
-	"github.com/ringkv/ringkv/internal/units"
 )
 
 const (
@@ -301,27 +300,11 @@ func (am *activeManager) startVerifying(ctx context.Context, b cluster.Backup) (
 		if err != nil {
 			return nil, err
 		}
-		largest := slices.MaxFunc(m.Partitions, func(a, b Partition) int { return int(int64(a.Bytes) - int64(b.Bytes)) })
-		// Allow for the store's overhead on top of keys and values.
-		need, count := largest.Bytes+largest.Bytes/2, loadAndCount
-		if host, ok := am.manager.opts.Host.(TieredHost); ok && host.IsTiered() || hasLayers(m.Partitions) {
-			need, count = 0, scanAndCount
-		}
-		if !am.manager.opts.Host.HasMemoryFor(need) {
-			return nil, &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: fmt.Sprintf(
-				"cannot verify backup %s: its largest partition needs %s of memory, more than this node has free or can evict",
-				b.Name, units.Bytes(need))}
-		}
 		return func(ctx context.Context) error {
-			release, err := am.manager.opts.Host.ReserveMemory(ctx, need)
-			if err != nil {
-				return err
-			}
-			defer release()
 			throttled := pacedBucket{location, am.manager.opts.Host.Pace()}
 			now, _ := am.manager.opts.Host.Cluster()
 			scope := logScope{until: am.nextIntactAfter(m.Taken), archiving: now.Settings.Backups.LogSeconds > 0}
-			return verifyWith(ctx, throttled, m, scope, count, func(done uint64) { am.setProgress(done, b.Bytes) })
+			return verifyWith(ctx, throttled, m, scope, func(done uint64) { am.setProgress(done, b.Bytes) })
 		}, nil
 	})
 }

@@ -28,22 +28,22 @@ type logScope struct {
 	archiving bool           // see verificationRecord
 }
 
-// Verify loads each partition of a backup in turn, checks it against the manifest, reads the archived log after it, and stores
+// Verify reads each partition of a backup in turn, checks it against the manifest, reads the archived log after it, and stores
 // the result in the backup location. Damage to the log is not an error; List reports it. Errors other than damage leave the stored
 // result unchanged. progress is called with the number of key and value bytes read so far.
 func Verify(ctx context.Context, b bucket.Bucket, m *Manifest, progress func(done uint64)) error {
-	return verifyWith(ctx, b, m, logScope{}, loadAndCount, progress)
+	return verifyWith(ctx, b, m, logScope{}, progress)
 }
 
 // verifyWith is Verify for a part of the log.
-func verifyWith(ctx context.Context, b bucket.Bucket, m *Manifest, scope logScope, count counter, progress func(uint64)) error {
+func verifyWith(ctx context.Context, b bucket.Bucket, m *Manifest, scope logScope, progress func(uint64)) error {
 	done := uint64(0)
 	slotMap := m.SlotMap()
 	for i, p := range m.Partitions {
 		if slotMap.IsMerged(uint32(i)) {
 			continue
 		}
-		if err := verifyPartition(ctx, b, m, i, count); err != nil {
+		if err := verifyPartition(ctx, b, m, i); err != nil {
 			if cause, isDamage := DamageOf(err); isDamage {
 				result := verificationRecord{Damage: cause, Layer: findCorruptLayer(ctx, b, m, i), Archiving: scope.archiving}
 				return errors.Join(err, saveVerification(ctx, b, m, result))
@@ -60,8 +60,8 @@ func verifyWith(ctx context.Context, b bucket.Bucket, m *Manifest, scope logScop
 	return saveVerification(ctx, b, m, verificationRecord{Log: log, Archiving: scope.archiving})
 }
 
-func verifyPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int, count counter) error {
-	keys, revision, err := count(func(use func(io.Reader) error) error {
+func verifyPartition(ctx context.Context, b bucket.Bucket, m *Manifest, partition int) error {
+	keys, revision, err := scanAndCount(func(use func(io.Reader) error) error {
 		r, err := OpenSnapshot(ctx, b, m, partition)
 		if err != nil {
 			return err

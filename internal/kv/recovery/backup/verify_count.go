@@ -9,19 +9,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-// A counter checks a snapshot, and returns its number of keys and its revision. Each call of read passes the snapshot to use.
-type counter func(read func(use func(io.Reader) error) error) (keys, revision uint64, err error)
-
-func loadAndCount(read func(use func(io.Reader) error) error) (keys, revision uint64, err error) {
-	s := store.New(0)
-	err = read(s.Restore)
-	return uint64(s.Len()), s.Revision(), err
-}
-
 // hashShards is the number of slices for the hashes of keys, so that growing one of them needs little additional memory.
 const hashShards = 256
 
-// scanAndCount needs only the memory for a hash of each key, so it works for a partition that is larger than memory.
+// scanAndCount checks a snapshot, and returns its number of keys and its revision. Each call of read passes the snapshot to use. It
+// needs only the memory for a hash of each key, so a full node can verify a backup, and a cache evicts nothing for it.
 func scanAndCount(read func(use func(io.Reader) error) error) (keys, revision uint64, err error) {
 	seed := maphash.MakeSeed()
 	var hashes [hashShards][]uint64
