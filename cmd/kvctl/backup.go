@@ -119,7 +119,7 @@ The retention policy applies to on-demand backups as it does to scheduled ones.`
 		if err := b.refuseIfHeldBack(); err != nil {
 			return err
 		}
-		p, err := b.StartBackup(cmd.Context(), cluster.StartBackup{ClusterID: b.id, Name: *name})
+		p, err := b.start(cluster.StartBackup{ClusterID: b.id, Name: *name})
 		if err != nil {
 			return err
 		}
@@ -170,10 +170,14 @@ One node reads the backup, a part at a time, and keeps serving clients.`,
 			name = args[0]
 		}
 		was := map[string]cluster.Millis{}
-		for _, one := range b.status.Backups {
-			was[one.Name] = one.Verified
-		}
-		p, err := b.VerifyBackup(cmd.Context(), cluster.NamedBackup{ClusterID: b.id, Name: name})
+		var p *cluster.BackupProgress
+		err := b.whenIdle(func() (err error) {
+			for _, one := range b.status.Backups {
+				was[one.Name] = one.Verified
+			}
+			p, err = b.VerifyBackup(cmd.Context(), cluster.NamedBackup{ClusterID: b.id, Name: name})
+			return err
+		})
 		if err != nil {
 			return err
 		}
@@ -301,10 +305,13 @@ func newBackupRemoveCommand(s *session) *cobra.Command {
 				return err
 			}
 		}
-		if err := b.DeleteBackup(cmd.Context(), cluster.NamedBackup{ClusterID: b.id, Name: one.Name}); err != nil {
+		err := b.whenIdle(func() error {
+			return b.DeleteBackup(cmd.Context(), cluster.NamedBackup{ClusterID: b.id, Name: one.Name})
+		})
+		if err != nil {
 			return err
 		}
-		_, err := fmt.Fprintf(wrapOutput(cmd.OutOrStdout()), "backup %s deleted\n", one.Name)
+		_, err = fmt.Fprintf(wrapOutput(cmd.OutOrStdout()), "backup %s deleted\n", one.Name)
 		return err
 	})
 	return cmd

@@ -154,7 +154,7 @@ func resetPartitions(cmd *cobra.Command, t target.Target) error {
 
 // replaceFutureBackups takes the backup from which later times can be restored.
 func replaceFutureBackups(b *backupRun, _ []string) error {
-	p, err := b.StartBackup(b.cmd.Context(), cluster.StartBackup{ClusterID: b.id, DiscardFuture: true})
+	p, err := b.start(cluster.StartBackup{ClusterID: b.id, DiscardFuture: true})
 	if err == nil {
 		_, err = b.await(p, "backup "+p.Name, func(made *cluster.Backup) bool { return !made.Incomplete && b.status.Running == nil })
 	}
