@@ -69,8 +69,7 @@ type BackupSpec struct {
 	// +optional
 	Keep BackupKeepSpec `json:"keep,omitzero"`
 
-	// Enables log archiving for point-in-time recovery. Use `log: {}` for the defaults. Without it,
-	// you can restore only to the time of a backup.
+	// Log archiving, for point-in-time recovery. It is on unless you set `log: {disabled: true}`.
 	// +optional
 	Log *BackupLogSpec `json:"log,omitempty"`
 
@@ -117,6 +116,10 @@ type BackupLogSpec struct {
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('2s') && duration(self) <= duration('1h')",message="log.every must be between 2s and 1h"
 	// +optional
 	Every metav1.Duration `json:"every,omitzero"`
+
+	// If true, the log is not archived. You can then restore only to the time of a backup.
+	// +optional
+	Disabled bool `json:"disabled,omitempty"`
 }
 
 // BackupEncryptionSpec configures server-side encryption in the object store.

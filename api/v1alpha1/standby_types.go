@@ -8,7 +8,7 @@ import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 // +kubebuilder:validation:XValidation:rule="has(self.url) || !(has(self.endpoint) || has(self.region) || has(self.secretName) || has(self.cluster))",message="endpoint, region, secretName and cluster require url"
 // +kubebuilder:validation:XValidation:rule="has(self.address) || !has(self.loginSecretName)",message="loginSecretName requires address"
 type FollowSpec struct {
-	// URL is the primary's spec.backup.url. The primary must set spec.backup.log.
+	// URL is the primary's spec.backup.url. The primary must archive its log.
 	//
 	// +kubebuilder:validation:MaxLength=1024
 	// +kubebuilder:validation:XValidation:rule="self.matches('^(s3://[a-z0-9][-a-z0-9.]{1,61}|gs://[a-z0-9][-a-z0-9._]{1,220}|azblob://[a-z0-9][-a-z0-9]{1,61})[a-z0-9](/[^?#]*)?$')",message="url must be s3://BUCKET, gs://BUCKET or azblob://CONTAINER, with an optional /PREFIX"

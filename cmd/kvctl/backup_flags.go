@@ -89,15 +89,21 @@ type backupFlags struct {
 }
 
 func (f *backupFlags) register(flags *pflag.FlagSet, ownNodes bool) {
-	flags.StringVar(&f.location, "backup", "",
-		"backup location: "+locationFormsHelp+`. It is saved in the cluster's directory with the other --backup flags; "none" disables backups`)
-	flags.StringVar(&f.name, "backup-cluster-name", "", "cluster name recorded in backups (default: the last element of --dir)")
-	flags.StringVar(&f.schedule, "backup-schedule", "",
-		`backup schedule in cron format, in UTC, such as "0 3 * * *" (default: only on demand, with kvctl backup now)`)
+	flags.StringVar(&f.location, "backup", "", "backup location, which gets a backup now, scheduled ones and the archived log: "+
+		locationFormsHelp+`. It is saved in the cluster's directory with the other --backup flags; "none" disables backups`)
+	flags.StringVar(&f.name, "backup-cluster-name", "",
+		"name of the cluster in its backups; give a replacement the same one (default: the host name and --dir)")
+	flags.StringVar(&f.schedule, "backup-schedule", cluster.DefaultBackupSchedule,
+		`backup schedule in cron format, in UTC; "" disables scheduled backups`)
 	flags.IntVar(&f.keepDays, "backup-keep-days", 0, "delete backups older than this many days; 0 keeps all")
-	flags.IntVar(&f.keepAtLeast, "backup-keep-at-least", 3, "minimum number of complete backups to keep, regardless of age")
-	durationVar(flags, &f.log, "backup-log", 0, "log archiving interval for point-in-time recovery; 0 disables archiving")
-	f.verify = enumFlag{"Never", []string{"Never", string(cluster.VerifyDaily), string(cluster.VerifyWeekly), string(cluster.VerifyMonthly)}}
+	flags.IntVar(&f.keepAtLeast, "backup-keep-at-least", cluster.DefaultBackupKeepAtLeast,
+		"minimum number of complete backups to keep, regardless of age")
+	durationVar(flags, &f.log, "backup-log", cluster.DefaultBackupLogSeconds*time.Second,
+		"log archiving interval for point-in-time recovery; 0 disables archiving")
+	f.verify = enumFlag{
+		string(cluster.DefaultBackupVerify),
+		[]string{"Never", string(cluster.VerifyDaily), string(cluster.VerifyWeekly), string(cluster.VerifyMonthly)},
+	}
 	flags.Var(&f.verify, "backup-verify", "how often to verify the newest backup: "+strings.Join(f.verify.allowed, ", "))
 	if ownNodes {
 		flags.StringVar(&f.credentials, "backup-credentials", "", credentialsHelp)
@@ -125,7 +131,7 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 			return nil, fmt.Errorf("--backup-schedule: %w", err)
 		}
 	}
-	b := &localcluster.Backups{Backups: cluster.Backups{
+	b := &localcluster.Backups{Complete: true, Backups: cluster.Backups{
 		Identity: cluster.Identity{Name: f.name},
 		Location: p.BackupLocation, Schedule: f.schedule, KeepDays: f.keepDays, KeepAtLeast: f.keepAtLeast,
 		LogSeconds: int(f.log / time.Second),
@@ -140,14 +146,4 @@ func (f *backupFlags) backups(flags *pflag.FlagSet) (*localcluster.Backups, erro
 		}
 	}
 	return b, nil
-}
-
-// nameAfterDirectory defaults the cluster name recorded in backups to the name of the cluster's directory.
-func nameAfterDirectory(o *localcluster.Options) error {
-	if b := o.Backups; b == nil || b.Location.URL == "" || b.Identity.Name != "" {
-		return nil
-	}
-	dir, err := filepath.Abs(o.Dir)
-	o.Backups.Identity.Name = filepath.Base(dir)
-	return err
 }

@@ -55,9 +55,13 @@ func TestBackupFlagValidation(t *testing.T) {
 		{args: []string{"--backup", "ftp://x"}, wrong: `--backup "ftp://x": expected`},
 		{args: []string{"--backup", "/b", "--backup-log", "0.5"}, wrong: "whole seconds"},
 		{args: []string{"--backup", "/b", "--backup-schedule", "0 0 3 * * *"}, wrong: "6 fields instead of five"},
-		{args: []string{"--backup", "/b", "--backup-log", "10", "--backup-verify", "Weekly", "--backup-keep-days", "7"}, want: &cluster.Backups{
-			Location: cluster.BackupLocation{URL: "file:///b"}, KeepDays: 7, KeepAtLeast: 3, LogSeconds: 10, Verify: cluster.VerifyWeekly,
+		{args: []string{"--backup", "/b"}, want: &cluster.Backups{
+			Location: cluster.BackupLocation{URL: "file:///b"}, Schedule: "0 3 * * *", KeepAtLeast: 3, LogSeconds: 10, Verify: cluster.VerifyWeekly,
 		}},
+		{
+			args: []string{"--backup", "/b", "--backup-schedule", "", "--backup-log", "0", "--backup-verify", "Never", "--backup-keep-days", "7"},
+			want: &cluster.Backups{Location: cluster.BackupLocation{URL: "file:///b"}, KeepDays: 7, KeepAtLeast: 3},
+		},
 	} {
 		var f backupFlags
 		flags := pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -74,5 +78,6 @@ func TestBackupFlagValidation(t *testing.T) {
 			continue
 		}
 		require.Equal(t, *test.want, got.Backups)
+		require.Equal(t, got.Location.URL != "", got.Complete, "what is turned off stays off")
 	}
 }

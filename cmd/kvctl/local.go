@@ -100,9 +100,6 @@ func withMemoryFlags(nodeFlags []string, memoryLimit string, tiering bool) ([]st
 }
 
 func runLocal(cmd *cobra.Command, options localcluster.Options, form string) (err error) {
-	if err := nameAfterDirectory(&options); err != nil {
-		return err
-	}
 	c, err := localcluster.Open(options)
 	if err != nil {
 		return err

@@ -24,7 +24,7 @@ func (f *restoreFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 	flags.Var(&f.from, "restore", "create the new cluster, with any number of nodes, from a backup in this location (same format as --backup)")
 	flags.StringVar(&f.cluster, "restore-cluster", "", "source cluster, if the location has backups of several: ID, NAME or NAMESPACE/NAME")
 	flags.BoolVar(&f.ifExists, "restore-if-exists", false, "start empty if the location has no backup of the source cluster, "+
-		"which then defaults to this cluster's name (default: fail)")
+		"which then defaults to --backup-cluster-name (default: fail)")
 	flags.StringVar(&f.backup, "restore-backup", "", "name of the backup to restore, without later writes unless a time is given "+
 		"(default: the newest backup and the archived log after it)")
 	flags.Var(&f.at, "restore-time", "restore to this point in time: "+timeFormsHelp)

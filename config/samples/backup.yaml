@@ -12,7 +12,8 @@ spec:
     keep:
       days: 14
       atLeast: 3
-    log: {} # archive the log, for point-in-time recovery
+    log:
+      every: 10s # for point-in-time recovery
     verify: Weekly
 ---
 # An on-demand backup.

@@ -42,7 +42,7 @@ func (e *testEnv) kvBackup(name string) *v1alpha1.KVBackup {
 
 func TestBackups(t *testing.T) {
 	t.Parallel()
-	const spec = `{backup: {url: "s3://acme/shop", secretName: bucket, log: {}}}`
+	const spec = `{backup: {url: "s3://acme/shop", secretName: bucket}}`
 
 	t.Run("are created on demand and stay in sync with their KVBackups", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
@@ -204,4 +204,20 @@ func TestNewStandbyWaitsWhilePromoteIsSet(t *testing.T) {
 	b.create(ctx, `{follow: {url: "s3://acme/shop"}, promote: {timeline: 2, mode: Failover}}`)
 	b.Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True PromoteSet")).To(ContainSubstring("remove that field"))
 	b.kube.withNodeState(func(k *fakeKube) { b.Expect(k.maps).To(BeEmpty(), "the cluster must not be bootstrapped") })
+}
+
+func TestSchemaHasTheBackupDefaultsOfTheOtherTools(t *testing.T) {
+	ctx, b := newTestEnv(t)
+	b.create(ctx, `{nodes: 1, replicationFactor: 1, backup: {url: "s3://acme/shop", log: {}}}`)
+	settings := func() (s cluster.Backups) {
+		b.kube.withNodeState(func(k *fakeKube) { s = k.maps["demo-0"].Backups })
+		s.Identity, s.Spec = cluster.Identity{}, ""
+		return s
+	}
+	want := cluster.Backups{Location: cluster.BackupLocation{URL: "s3://acme/shop"}, KeepDays: 14}.WithDefaults()
+	b.waitConverged(ctx)
+	b.Eventually(settings).Should(Equal(want))
+	b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Backup.Log.Disabled = true })
+	want.LogSeconds = 0
+	b.Eventually(settings).Should(Equal(want))
 }

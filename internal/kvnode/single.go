@@ -82,11 +82,11 @@ func (s singleNodeCluster) maintain(ctx context.Context, n *node.Node, name stri
 		if err != nil || m == nil || m.Format() >= formats.Latest {
 			return
 		}
-		switch held, err := s.holdsFormat(); {
+		switch saved, err := s.savedOptions(); {
 		case err != nil:
 			logger.Warn("the log format is not raised", "format", m.Format(), "error", err)
 			return
-		case held:
+		case saved.HoldFormat:
 			logger.Info("the log format is held: run kvctl upgrade finalize when you no longer need to roll back", "format", m.Format())
 			return
 		}
@@ -126,24 +126,30 @@ func awaitFormatAbove(ctx context.Context, n *node.Node, format int) error {
 	}
 }
 
-// holdsFormat reports whether kvctl upgrade hold is in effect. kvctl coordinate stores that beside the record. If it is
-// unreadable, the format counts as held.
-func (s singleNodeCluster) holdsFormat() (bool, error) {
+// savedOptions is what kvctl coordinate has stored beside the record, as far as it applies while that is not running.
+type savedOptions struct {
+	HoldFormat bool `json:"holdFormat"`
+	// Backups is as in package localcluster.
+	Backups struct {
+		Complete bool `json:"complete"`
+	} `json:"backups"`
+}
+
+// savedOptions reads the options. If they are unreadable, the result asks for no change.
+func (s singleNodeCluster) savedOptions() (o savedOptions, err error) {
 	name := filepath.Join(s.dir, "cluster.json")
 	content, err := os.ReadFile(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	var desired struct {
-		HoldFormat bool `json:"holdFormat"`
+		return o, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(content, &desired)
+		err = json.Unmarshal(content, &o)
 	}
 	if err != nil {
-		return true, fmt.Errorf("find out from %s whether the log format is held: %w", name, err)
+		o.HoldFormat, o.Backups.Complete = true, true
+		return o, fmt.Errorf("find out from %s whether the log format is held: %w", name, err)
 	}
-	return desired.HoldFormat, nil
+	return o, nil
 }
 
 // initCluster bootstraps a cluster if the node is new and standalone. Any other new node waits for a coordinator. A
@@ -244,9 +250,13 @@ func (s singleNodeCluster) coordinate(ctx context.Context, n *node.Node, name st
 		ReplicationFactor: 1, Partitions: 1, Databases: databases, VirtualNodes: coordinator.DefaultVirtualNodes,
 		Settings: cluster.DefaultSettings(),
 	}
-	spec.HoldFormat, _ = s.holdsFormat() // maintain reports the error
+	saved, _ := s.savedOptions() // maintain reports the error
+	spec.HoldFormat = saved.HoldFormat
 	if m := record.Map; m != nil {
 		spec.Partitions, spec.VirtualNodes, spec.Settings = m.Partitions, m.VirtualNodes, m.Settings
+	}
+	if !saved.Backups.Complete {
+		spec.Settings.Backups = spec.Settings.Backups.WithDefaults()
 	}
 	c := coordinator.New(coordinator.Config{
 		Store: s.store, Dial: func(coordinator.MemberSlot) cluster.Admin { return n },

@@ -92,7 +92,7 @@ func createBackup(ctx context.Context, cluster *framework.Cluster, name string, 
 func expectEarlierBackups(ctx context.Context, cluster *framework.Cluster, location v1alpha1.BackupPlace, lostID string) {
 	framework.Step("apply a manifest without spec.restore")
 	cluster.Apply(ctx, 0, oneNode, func(s *v1alpha1.KVClusterSpec) {
-		s.Backup = &v1alpha1.BackupSpec{BackupPlace: location, Schedule: new("")}
+		s.Backup = &v1alpha1.BackupSpec{BackupPlace: location, Schedule: new(""), Log: &v1alpha1.BackupLogSpec{Disabled: true}}
 	})
 	message := cluster.WaitReason(ctx, framework.ConfigApplied, v1alpha1.ConditionEarlierBackups, "EarlierBackupsFound")
 	Expect(message).To(ContainSubstring(lostID))

@@ -47,7 +47,7 @@ func tieringSpecs() {
 			location, total = env.StartStore(ctx), 10*tieredLimit
 			edit = func(s *v1alpha1.KVClusterSpec) {
 				s.Storage.Tiering, s.Storage.WhenDeleted = true, v1alpha1.Delete
-				s.Backup = &v1alpha1.BackupSpec{BackupPlace: location, Schedule: new("")}
+				s.Backup = &v1alpha1.BackupSpec{BackupPlace: location, Schedule: new(""), Log: &v1alpha1.BackupLogSpec{Disabled: true}}
 			}
 		}
 		Expect(cluster.UpdateSpec(ctx, edit)).To(Succeed())

@@ -17,6 +17,47 @@ import (
 	"github.com/ringkv/ringkv/test/stepapp"
 )
 
+func TestALocationAloneProtectsTheCluster(t *testing.T) {
+	t.Parallel()
+	backups := t.TempDir()
+	c := start(t, "--nodes", "1", "--backup", backups)
+	c.mustKvctl("put", "apple", "123")
+	c.awaitOutput(`"verified"`, "backup", "ls", "--output", "json")
+	require.Contains(t, c.mustKvctl("backup", "ls", "--output", "json"), `"schedule": "0 3 * * *"`)
+	c.mustKvctl("put", "pear", "456")
+	c.mustKvctl("doctor")
+	c.stop()
+
+	restored := start(t, "--nodes", "1", "--restore", backups)
+	require.Regexp(t, `(?s)123.*456`, restored.mustKvctl("redis", "MGET", "apple", "pear"))
+}
+
+// The last element of both directories is the same.
+func TestClustersWithoutANameAreToldApart(t *testing.T) {
+	t.Parallel()
+	backups := t.TempDir()
+	run := func(value string) *cluster {
+		port, err := localcluster.FreePort(1)
+		require.NoError(t, err)
+		c := &cluster{t: t, dir: filepath.Join(t.TempDir(), "data"), port: port, flags: []string{"--nodes", "1", "--backup", backups}}
+		c.start()
+		c.mustKvctl("put", "v", value)
+		c.mustKvctl("backup", "now")
+		c.mustKvctl("doctor") // the other cluster is no predecessor
+		c.stop()
+		return c
+	}
+	if testing.Short() {
+		t.Skip("slow: starts real processes")
+	}
+	first := run("first")
+	run("second")
+	host, err := os.Hostname()
+	require.NoError(t, err)
+	restored := start(t, "--nodes", "1", "--restore", backups, "--restore-cluster", host+":"+first.dir)
+	require.Equal(t, "v -> first\n", restored.mustKvctl("get", "v"))
+}
+
 // With one replica, a moved partition's last entries are only on the node that it leaves. The archive interval is longer than the
 // test, so they are archived at the move and at shutdown, or not at all.
 func TestArchiveSurvivesMoveAndShutdown(t *testing.T) {
@@ -29,7 +70,7 @@ func TestArchiveSurvivesMoveAndShutdown(t *testing.T) {
 			require.NoError(t, client.Set(t.Context(), fmt.Sprint(round, i), "v", 0).Err())
 		}
 	}
-	require.Eventually(t, func() bool { _, err := c.kvctl("backup", "now"); return err == nil }, waitTimeout, 50*time.Millisecond)
+	c.mustKvctl("backup", "now")
 	write("before")
 	c.mustKvctl("addnode", "n2")
 	write("after")
@@ -46,7 +87,7 @@ func TestBackupAndLogAreRestoredFromObjectStores(t *testing.T) {
 		location := store.URL + "/shop?endpoint=" + store.Endpoint
 		c := start(t, "--nodes", "1", "--backup", location, "--backup-log", "1s", "--backup-credentials", store.Credentials)
 		c.mustKvctl("put", "early", "in the backup")
-		require.Eventually(t, func() bool { _, err := c.kvctl("backup", "now"); return err == nil }, waitTimeout, 50*time.Millisecond)
+		c.mustKvctl("backup", "now")
 		c.mustKvctl("put", "late", "in the log")
 		c.stop()
 

@@ -34,7 +34,7 @@ func TestChangesFollowsTheArchiveAndOutlivesTheCluster(t *testing.T) {
 func TestChangesNeedsAnArchivedLog(t *testing.T) {
 	t.Parallel()
 	backups := t.TempDir()
-	c := start(t, "--nodes", "1", "--backup", backups)
+	c := start(t, "--nodes", "1", "--backup", backups, "--backup-log", "0")
 	require.Eventually(t, func() bool { _, err := c.kvctl("backup", "now"); return err == nil }, waitTimeout, 50*time.Millisecond)
 	out, err := c.kvctl("changes", "--from", backups)
 	require.Error(t, err)

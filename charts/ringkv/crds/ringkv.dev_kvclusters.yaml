@@ -219,10 +219,13 @@ spec:
                         type: integer
                     type: object
                   log:
-                    description: |-
-                      Enables log archiving for point-in-time recovery. Use `log: {}` for the defaults. Without it,
-                      you can restore only to the time of a backup.
+                    description: 'Log archiving, for point-in-time recovery. It is
+                      on unless you set `log: {disabled: true}`.'
                     properties:
+                      disabled:
+                        description: If true, the log is not archived. You can then
+                          restore only to the time of a backup.
+                        type: boolean
                       every:
                         default: 10s
                         description: |-
@@ -567,7 +570,7 @@ spec:
                     type: string
                   url:
                     description: URL is the primary's spec.backup.url. The primary
-                      must set spec.backup.log.
+                      must archive its log.
                     maxLength: 1024
                     type: string
                     x-kubernetes-validations:

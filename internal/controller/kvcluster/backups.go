@@ -151,8 +151,11 @@ func backupSettings(desired *v1alpha1.BackupSpec) (cluster.Backups, error) {
 	if desired.Verify != v1alpha1.VerifyNever {
 		b.Verify = cluster.VerifyInterval(desired.Verify)
 	}
-	if desired.Log != nil {
-		b.LogSeconds = max(2, int(desired.Log.Every.Seconds()))
+	switch log := desired.Log; {
+	case log == nil:
+		b.LogSeconds = cluster.DefaultBackupLogSeconds
+	case !log.Disabled:
+		b.LogSeconds = max(2, int(log.Every.Seconds()))
 	}
 	if b.Schedule == "" {
 		return b, nil

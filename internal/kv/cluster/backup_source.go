@@ -3,14 +3,39 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"path"
 	"strings"
 	"time"
 )
 
 // Identity is the name by which people know a cluster. Unlike the cluster ID it stays the same when the cluster is recreated.
 type Identity struct {
-	Namespace string `json:"namespace,omitempty"` // empty outside Kubernetes
-	Name      string `json:"name,omitempty"`      // empty: not known
+	// Namespace is that of the KVCluster. Outside Kubernetes it is empty, except in a DirectoryIdentity.
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name,omitempty"` // empty: not known
+}
+
+// DirectoryIdentity returns the identity of a cluster that has not been given a name, which reads HOST:DIR. dir is an absolute path.
+// Its last element alone would not do, because many directories are called "data".
+func DirectoryIdentity(host, dir string) Identity {
+	parent, name := path.Split(dir)
+	return Identity{Namespace: host + ":" + strings.TrimSuffix(parent, "/"), Name: name}
+}
+
+// MayBe reports whether two identities can stand for the same cluster: they are equal, or have the same directory on different hosts,
+// or one has a name that is the last element of the other's directory. That is not enough to load or delete data.
+func (i Identity) MayBe(other Identity) bool {
+	_, parent, isDirectory := strings.Cut(i.Namespace, ":")
+	_, otherParent, otherIsDirectory := strings.Cut(other.Namespace, ":")
+	switch {
+	case i.Name != other.Name:
+		return false
+	case isDirectory && otherIsDirectory:
+		return parent == otherParent
+	case isDirectory || otherIsDirectory:
+		return i.Namespace == "" || other.Namespace == ""
+	}
+	return i.Namespace == other.Namespace
 }
 
 // String returns NAMESPACE/NAME, NAME, or "" if the name is not known.

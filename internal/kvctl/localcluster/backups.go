@@ -2,8 +2,10 @@ package localcluster
 
 import (
 	"context"
+	"fmt"
 	"net/url"
 	"os"
+	"path/filepath"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
@@ -14,6 +16,52 @@ type Backups struct {
 	// Credentials is a directory laid out like a mounted Secret. If empty, nodes take credentials from their
 	// environment. It is ignored for external nodes.
 	Credentials string `json:"credentials,omitempty"`
+	// Complete is set if a missing schedule, log or verification was turned off on purpose. Releases up to 0.5.0 saved the same
+	// values for a location alone.
+	Complete bool `json:"complete,omitempty"`
+}
+
+// applyBackups applies the options about backups and fills in the defaults. It reports whether the settings need to be saved.
+func (c *Cluster) applyBackups(w *desiredState) (changed bool, err error) {
+	given := c.options.Backups != nil
+	if given {
+		w.Backups = new(*c.options.Backups)
+	}
+	b := w.Backups
+	if b == nil || b.Location.URL == "" {
+		return given, nil
+	}
+	before := *b
+	here, err := c.directoryIdentity()
+	if err != nil {
+		return false, err
+	}
+	hasFormerDefaultName := !b.Complete && b.Identity == cluster.Identity{Name: here.Name}
+	if b.Identity.Name == "" || hasFormerDefaultName {
+		b.Identity = here
+	}
+	if !b.Complete {
+		b.Backups, b.Complete = b.WithDefaults(), true
+	}
+	if given && !w.External {
+		if err := b.createDir(); err != nil {
+			return false, fmt.Errorf("create the backup directory: %w", err)
+		}
+	}
+	return given || *b != before, nil
+}
+
+// directoryIdentity returns the name of the cluster if the user has given it none.
+func (c *Cluster) directoryIdentity() (cluster.Identity, error) {
+	dir, err := filepath.Abs(c.options.Dir)
+	if err != nil {
+		return cluster.Identity{}, err
+	}
+	host, err := os.Hostname()
+	if err != nil {
+		return cluster.Identity{}, fmt.Errorf("name the cluster after its host: %w: pass --backup-cluster-name", err)
+	}
+	return cluster.DirectoryIdentity(host, dir), nil
 }
 
 // backupEnvironment returns the environment variables that give a node its backup credentials and tell it to expect a

@@ -139,7 +139,7 @@ func (c *Cluster) open() error {
 	if err := c.checkRestore(w); err != nil {
 		return err
 	}
-	changed, err := c.applyStandby(w)
+	changed := c.applyStandby(w)
 	if w.External && w.followSeeds(c.options.Seeds) {
 		changed = true
 		c.log.Warn("all nodes have new addresses: using those in --seeds")
@@ -147,24 +147,13 @@ func (c *Cluster) open() error {
 	if c.options.HoldFormat && !w.HoldFormat {
 		w.HoldFormat, changed = true, true
 	}
-	if err == nil && changed && c.persisted {
+	c.desired = w
+	backupsChanged, err := c.applyBackups(w)
+	if err == nil && c.persisted && (changed || backupsChanged) {
 		err = w.save(c.options.Dir)
 	}
 	if err != nil {
 		return err
-	}
-	if c.desired = w; c.options.Backups != nil {
-		w.Backups = c.options.Backups
-		if !w.External {
-			if err := w.Backups.createDir(); err != nil {
-				return fmt.Errorf("create the backup directory: %w", err)
-			}
-		}
-		if c.persisted {
-			if err := w.save(c.options.Dir); err != nil {
-				return err
-			}
-		}
 	}
 	secure := c.secure
 	if w.External {

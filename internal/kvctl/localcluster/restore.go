@@ -26,6 +26,12 @@ type Restore struct {
 // restore.
 func (c *Cluster) checkRestore(w *desiredState) error {
 	wanted := c.options.Restore
+	if wanted != nil && wanted.IfExists && !c.hasNameFor(wanted) {
+		if !c.persisted {
+			return errNoName
+		}
+		c.log.Warn("this command cannot recover the cluster if its directory is lost", "error", errNoName)
+	}
 	switch {
 	case wanted == nil || w.Restore != nil && *w.Restore == *wanted:
 		return nil
@@ -42,6 +48,18 @@ func (c *Cluster) checkRestore(w *desiredState) error {
 		return wanted.checkMounted()
 	}
 	return nil
+}
+
+var errNoName = errors.New("--restore-if-exists needs a name that no other cluster in the location has: add --backup-cluster-name NAME, " +
+	"or --restore-cluster if this cluster takes no backups. To see the names of existing backups, run kvctl backup ls --from LOCATION")
+
+// hasNameFor reports whether the user has said whose backups an optional restore loads. A cluster that takes backups needs a name of
+// its own, because the next recovery must find those.
+func (c *Cluster) hasNameFor(r *Restore) bool {
+	if b := c.options.Backups; b != nil && b.Location.URL != "" {
+		return b.Identity.Name != ""
+	}
+	return r.Cluster != "" || strings.Contains(r.Backup, "/")
 }
 
 // checkMounted returns an error if the location is a directory whose parent is missing, as on a share that is not mounted. If it were
@@ -62,9 +80,11 @@ func (r *Restore) checkMounted() error {
 // with that name. The defaults are not saved, so that a later version can resume the restore.
 func (c *Cluster) restoreRequest(w *desiredState) (cluster.RestoreRequest, error) {
 	r := w.Restore.RestoreRequest
-	dir, err := filepath.Abs(c.options.Dir)
-	if r.As.Name = filepath.Base(dir); w.Backups != nil && w.Backups.Identity.Name != "" {
+	var err error
+	if w.Backups != nil && w.Backups.Identity.Name != "" {
 		r.As = w.Backups.Identity
+	} else {
+		r.As, err = c.directoryIdentity()
 	}
 	if r.IfExists && r.Cluster == "" && !strings.Contains(r.Backup, "/") {
 		r.Cluster = r.As.String()

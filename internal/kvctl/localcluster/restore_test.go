@@ -73,7 +73,7 @@ func TestDownloadsDoNotCountTowardTheTotalsOfOtherNodes(t *testing.T) {
 
 func TestAClusterStartsEmptyIfItsBackupIsOptional(t *testing.T) {
 	dir, optional := t.TempDir(), restoreOf("")
-	optional.IfExists = true
+	optional.IfExists, optional.Cluster = true, "blog"
 	r := run(t, Options{Dir: dir, Restore: optional})
 	r.planner.mu.Lock()
 	require.Nil(t, r.planner.spec.Restore)
@@ -86,13 +86,56 @@ func TestAClusterStartsEmptyIfItsBackupIsOptional(t *testing.T) {
 	run(t, Options{Dir: dir, Port: r.options.Port, Restore: &other}).stop()
 }
 
+func TestAnOptionalRestoreNeedsAName(t *testing.T) {
+	dir, optional := t.TempDir(), restoreOf("")
+	optional.IfExists = true
+	unnamed := &Backups{Backups: cluster.Backups{Location: cluster.BackupLocation{URL: "file://" + t.TempDir()}}}
+	selected := *optional
+	selected.Cluster = "shop"
+	for _, o := range []Options{{Restore: optional}, {Restore: optional, Backups: unnamed}, {Restore: &selected, Backups: unnamed}} {
+		o.Dir, o.Nodes = dir, 1
+		o.Port, _ = FreePort(1)
+		_, err := Open(o)
+		require.ErrorContains(t, err, "add --backup-cluster-name")
+	}
+
+	r := run(t, Options{Dir: dir, Backups: unnamed})
+	require.NoError(t, r.Cluster.persistState())
+	r.stop()
+	run(t, Options{Dir: dir, Port: r.options.Port, Restore: optional, Backups: unnamed}).stop() // an existing cluster restores nothing
+}
+
+func TestSettingsSavedByAnEarlierReleaseGetTheDefaults(t *testing.T) {
+	dir := t.TempDir()
+	r := run(t, Options{Dir: dir})
+	require.NoError(t, r.Cluster.persistState())
+	r.stop()
+	w, err := loadState(dir)
+	require.NoError(t, err)
+	location := cluster.BackupLocation{URL: "s3://b"}
+	w.Backups = &Backups{Backups: cluster.Backups{
+		Location: location, LogSeconds: 2, KeepAtLeast: 3, Identity: cluster.Identity{Name: filepath.Base(dir)},
+	}}
+	require.NoError(t, w.save(dir))
+
+	again := run(t, Options{Dir: dir, Port: r.options.Port})
+	again.stop()
+	host, err := os.Hostname()
+	require.NoError(t, err)
+	require.Equal(t, cluster.Backups{
+		Location: location, Schedule: "0 3 * * *", LogSeconds: 2, KeepAtLeast: 3, Verify: cluster.VerifyWeekly,
+		Identity: cluster.DirectoryIdentity(host, dir),
+	}, again.planner.spec.Settings.Backups)
+}
+
 func TestAMissingShareIsNotAnEmptyLocation(t *testing.T) {
 	share := filepath.Join(t.TempDir(), "share")
 	location := cluster.BackupLocation{URL: "file://" + share + "/backups"}
 	port, err := FreePort(1)
 	require.NoError(t, err)
 	_, err = Open(Options{
-		Dir: t.TempDir(), Port: port, Nodes: 1, Backups: &Backups{Backups: cluster.Backups{Location: location}},
+		Dir: t.TempDir(), Port: port, Nodes: 1,
+		Backups: &Backups{Backups: cluster.Backups{Location: location, Identity: cluster.Identity{Name: "shop"}}},
 		Restore: &Restore{RestoreRequest: cluster.RestoreRequest{Location: location, IfExists: true}},
 	})
 	require.ErrorContains(t, err, "mount the volume")
@@ -119,7 +162,9 @@ func TestMissingBackupPreventsBootstrap(t *testing.T) {
 
 func TestBackupSettingsArePersisted(t *testing.T) {
 	dir := t.TempDir()
-	wanted := &Backups{Backups: cluster.Backups{Location: cluster.BackupLocation{URL: "file:///b"}, KeepDays: 7}, Credentials: "/keys"}
+	wanted := &Backups{Complete: true, Credentials: "/keys", Backups: cluster.Backups{
+		Location: cluster.BackupLocation{URL: "file://" + t.TempDir()}, KeepDays: 7, Identity: cluster.Identity{Name: filepath.Base(dir)},
+	}}
 	r := run(t, Options{Dir: dir, Backups: wanted})
 	require.NoError(t, r.Cluster.persistState())
 	r.stop()

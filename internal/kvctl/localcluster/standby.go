@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -24,28 +23,22 @@ type Follow struct {
 
 // applyStandby applies the options about replication, and reports whether there are any. A new cluster with a primary begins as its
 // standby, and by default backs up to the same location once it is promoted. An existing one keeps its role.
-func (c *Cluster) applyStandby(w *desiredState) (changed bool, err error) {
+func (c *Cluster) applyStandby(w *desiredState) (changed bool) {
 	f := c.options.Follow
 	if c.options.MaxLoss != nil {
 		w.MaxLossSeconds = int(*c.options.MaxLoss / time.Second)
 	}
 	if f == nil {
-		return c.options.MaxLoss != nil, nil
+		return c.options.MaxLoss != nil
 	}
 	if w.Follow = f; c.persisted || !f.IsSet() {
-		return true, nil
+		return true
 	}
 	w.Restore = &Restore{RestoreRequest: cluster.RestoreRequest{Standby: true, Location: f.Location, Address: f.Address, Cluster: f.Cluster}}
 	if c.options.Backups == nil && f.Location.URL != "" {
-		dir, err := filepath.Abs(c.options.Dir)
-		if err != nil {
-			return false, err
-		}
-		w.Backups = &Backups{Credentials: f.Credentials, Backups: cluster.Backups{
-			Location: f.Location, LogSeconds: 1, KeepAtLeast: 3, Identity: cluster.Identity{Name: filepath.Base(dir)},
-		}}
+		w.Backups = &Backups{Credentials: f.Credentials, Backups: cluster.Backups{Location: f.Location, LogSeconds: 1}}
 	}
-	return true, nil
+	return true
 }
 
 // SetFollowAddress sets the HTTP port of the cluster that this one follows while it is a standby.

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -36,6 +37,7 @@ func (ch *checker) checkBackups() {
 	if warning := s.EarlierBackups(); warning != "" && !ch.o.IgnoresEarlierBackups {
 		ch.problem(ch.adviceFor("EarlierBackupsFound"), "%s", warning)
 	}
+	ch.checkFirstBackup()
 	ch.checkBackupAge()
 	ch.checkOldLog()
 	for _, b := range s.Backups {
@@ -43,6 +45,19 @@ func (ch *checker) checkBackups() {
 			ch.problem(ch.adviceFor("BackupDamaged"), "backup %s is damaged: %s; %s", b.Name, b.Damage, until)
 			break // report only the newest
 		}
+	}
+}
+
+// checkFirstBackup reports a location without a complete backup, unless another finding gives the cause.
+func (ch *checker) checkFirstBackup() {
+	s := ch.o.Backups
+	isComplete := func(b cluster.Backup) bool { return !b.Incomplete }
+	switch {
+	case s.Problem != nil, target.CheckListed(s) != nil, slices.ContainsFunc(s.Backups, isComplete):
+	case s.Running != nil, s.Next != 0:
+		ch.note("PROGRAM backup ls", "%s has no backup of this cluster until the first one is complete", s.Settings.Location.URL)
+	default:
+		ch.problem("PROGRAM backup now", "%s has no backup of this cluster, and none is scheduled", s.Settings.Location.URL)
 	}
 }
 

@@ -114,6 +114,21 @@ func TestExamineFindings(t *testing.T) {
 			},
 			want: []string{"are not in any backup", "no backup has been verified since"},
 		},
+		"the location has no backup, and gets none": {
+			inject: func(o *target.Observation) {
+				o.Backups = &targettest.NewBackups().Status
+				o.Backups.Backups, o.Backups.Next = nil, 0
+			},
+			want: []string{"file:///backups has no backup of this cluster, and none is scheduled"},
+		},
+		"the first backup is running": {
+			healthy: true,
+			inject: func(o *target.Observation) {
+				o.Backups = &targettest.NewBackups().Status
+				o.Backups.Backups, o.Backups.Running = []cluster.Backup{{Name: "first", Incomplete: true}}, &cluster.BackupProgress{Name: "first"}
+			},
+			want: []string{"has no backup of this cluster until the first one is complete"},
+		},
 		"the log between two backups has a gap": {
 			healthy: true,
 			inject: func(o *target.Observation) {

@@ -132,6 +132,12 @@ func (c *Catalog) describeEach(
 	return all, nil
 }
 
+// predatesLog reports whether a backup was taken without log archiving, and no log has been added to it since. The nodes may have
+// discarded the entries that follow it. RestorableTo must be set.
+func (e *catalogEntry) predatesLog() bool {
+	return e.manifest != nil && e.manifest.LogSeconds == 0 && e.RestorableTo == e.Taken
+}
+
 // scanLog sets each backup's RestorableTo and LogDamage from the archived log. backups must be sorted newest first.
 func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 	c.logSize, c.layersSize = 0, 0
@@ -160,6 +166,9 @@ func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 		}
 		if b.RestorableTo = max(end.Time, b.Taken); next == 0 || end.Time < next {
 			b.LogDamage = end.Damage
+		}
+		if next != 0 && b.predatesLog() && b.LogDamage == unexplainedGap {
+			b.LogDamage = ""
 		}
 		if own.hasEnded() && next == 0 {
 			b.LogDamage = own.describeEnd()

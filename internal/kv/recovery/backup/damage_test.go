@@ -437,3 +437,28 @@ func TestDamageRecordsOfEarlierBuilds(t *testing.T) {
 		require.Equal(t, 2, load(t, b, "one").LogSeconds)
 	})
 }
+
+func TestTurningTheLogOnStartsABackupAndLeavesNoDamage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(time.Until(second(60)))
+		c := &counters{testCluster: newTestCluster(t, newMemBucket())}
+		c.count(1)
+		c.backUp("without-log")
+		m := &cluster.Map{ClusterID: clusterA, Partitions: 2}
+		m.Settings.Backups = cluster.Backups{Location: cluster.BackupLocation{URL: "s3://b"}, LogSeconds: 2}
+		mgr := newTestManager(c.location, m)
+		defer mgr.deactivate()
+		active := mgr.syncActive()
+		require.NoError(t, active.refresh(t.Context()))
+		require.True(t, active.needsBase, "although the newest backup is recent")
+
+		c.count(2)
+		c.archived = len(c.batches[0]) // the nodes have discarded these entries
+		c.count(2)
+		c.complete("with-log")
+		c.archiveAll()
+		require.NoError(t, active.refresh(t.Context()))
+		require.False(t, active.needsBase)
+		require.Empty(t, active.status().Backups[1].LogDamage)
+	})
+}

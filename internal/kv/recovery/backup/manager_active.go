@@ -106,6 +106,9 @@ func (am *activeManager) now() time.Time { return am.manager.opts.Now() }
 func (am *activeManager) setSettings(s cluster.Backups) {
 	am.mu.Lock()
 	defer am.mu.Unlock()
+	if am.settings.LogSeconds == 0 && s.LogSeconds > 0 {
+		am.nextRefresh = time.Time{} // the log needs a base backup
+	}
 	am.settings = s
 }
 
@@ -189,7 +192,8 @@ func (am *activeManager) refresh(ctx context.Context) error {
 	recent := newest >= 0 && am.lastRefresh.Sub(timeOf(backups[newest].Taken)) < minBaseInterval
 	confirmed := newest >= 0 && all[newest].verification.Log.Damage != "" // once for each verification, so it need not wait
 	rolledBack := newest >= 0 && backups[newest].Taken <= am.rollback && am.lastRefresh.After(timeOf(am.rollback))
-	am.needsBase = am.settings.LogSeconds > 0 && (!recent || confirmed || rolledBack) && (am.catalog.NeedsBase(backups) || am.logEndsEarly())
+	lacksBase := (!recent || confirmed || rolledBack) && (am.catalog.NeedsBase(backups) || am.logEndsEarly())
+	am.needsBase = am.settings.LogSeconds > 0 && (lacksBase || (newest >= 0 && all[newest].predatesLog()))
 	am.nextRefresh = time.Now().Add(refreshInterval)
 	return nil
 }

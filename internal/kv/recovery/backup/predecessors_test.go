@@ -55,3 +55,14 @@ func TestAReplacementExpiresTheBackupsOfItsPredecessors(t *testing.T) {
 		})
 	}
 }
+
+func TestACopyInAnotherDirectoryExpiresNothing(t *testing.T) {
+	original := []cluster.BackupSource{{ClusterID: "a", Identity: identityOf("h:/a/data"), Oldest: at(day)}}
+	for name, want := range map[string][]string{"h:/a/data": {"a"}, "h:/b/data": nil, "i:/a/data": nil, "=data": nil} {
+		r := replacement{
+			restoredFrom: "a", settings: cluster.Backups{Identity: identityOf(name), KeepDays: 1},
+			backups: []cluster.Backup{{Taken: at(day.AddDate(0, 0, 5))}},
+		}
+		require.Equal(t, want, r.expiring(original, day.AddDate(0, 0, 6)), name)
+	}
+}

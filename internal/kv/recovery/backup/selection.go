@@ -87,8 +87,10 @@ func successorsOf(all, own []*inventory, req cluster.RestoreRequest) []*inventor
 	switch same := named(req.As); {
 	case req.IfExists && len(same) == 0:
 		return named(original)
-	case req.IfExists || original == req.As || original.Name == "":
+	case req.IfExists:
 		return same
+	case req.As.Name != "" && (original.MayBe(req.As) || original.Name == ""): // the caller only refuses, so a doubtful one counts
+		return filter(descendants, func(v *inventory) bool { return v.identity().MayBe(req.As) && v.hasCompleteBackup() })
 	}
 	return nil // a copy under another name, such as a trial restore
 }
@@ -110,7 +112,7 @@ func unfinishedSuccessors(all, selected []*inventory, as cluster.Identity) []*in
 	return filter(all, func(v *inventory) bool {
 		name := v.identity()
 		return name.Name != "" && !v.hasCompleteBackup() && slices.ContainsFunc(selected, func(parent *inventory) bool {
-			return parent.catalog.clusterID == v.restoredFrom() && (name == parent.identity() || name == as)
+			return parent.catalog.clusterID == v.restoredFrom() && (name.MayBe(parent.identity()) || name.MayBe(as))
 		}) && !slices.Contains(selected, v)
 	})
 }
@@ -132,6 +134,12 @@ func selectByName(ctx context.Context, b bucket.Bucket, all []*inventory, req cl
 		}
 		unnamed, hasOwn = unnamed || s.Identity.Name == "", hasOwn || s.Identity == req.As
 	}
+	if req.IfExists && req.Cluster != "" && req.Cluster == req.As.String() {
+		var err error
+		if matching, err = withOwnName(ctx, b, matching, req.As); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case len(complete) == 0:
 		return incomplete, nil
@@ -151,6 +159,21 @@ func selectByName(ctx context.Context, b bucket.Bucket, all []*inventory, req cl
 	}
 	return nil, ambiguous("%s has backups of %d clusters: %s. Select one by its ID or, if that is unique, its name",
 		b, len(sources), listSources(sources))
+}
+
+// withOwnName returns the clusters that have exactly the name of the new one. The others in matching have it as the last part of theirs.
+// If there are only such, it is neither safe to load their data nor to start empty.
+func withOwnName(ctx context.Context, b bucket.Bucket, matching []*inventory, name cluster.Identity) ([]*inventory, error) {
+	own := filter(matching, func(v *inventory) bool { return v.identity() == name })
+	if len(own) > 0 || len(matching) == 0 {
+		return own, nil
+	}
+	sources, err := sourcesOf(ctx, matching)
+	if err != nil {
+		return nil, err
+	}
+	return nil, ambiguous("%s has no backup of cluster %s, but has some with a similar name: %s. Give this cluster another name, or "+
+		"select one of them", b, name, listSources(sources))
 }
 
 func noSuchCluster(ctx context.Context, b bucket.Bucket, others []*inventory, selector string, unnamed bool) error {

@@ -77,7 +77,7 @@ func listSources(sources []cluster.BackupSource) string {
 func markEarlier(others []cluster.BackupSource, identity cluster.Identity, own []cluster.Backup) {
 	for i := range others {
 		s := &others[i]
-		sameName := s.Identity == identity || s.Identity.Name == "" || identity.Name == ""
+		sameName := s.Identity.MayBe(identity) || s.Identity.Name == "" || identity.Name == ""
 		s.Earlier = sameName && (len(own) == 0 || lastWrite(s) <= own[len(own)-1].Taken)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 )
 
 // backupSpec describes a test backup: the cluster's ID, its name in the namespace "web", the cluster that it was
-// restored from, and the hour.
+// restored from, and the hour. A name such as HOST:DIR is that of a directory, and =NAME has no namespace.
 type backupSpec struct {
 	id, name, from string
 	hour           int
@@ -31,11 +32,21 @@ func saveAll(t *testing.T, backups ...backupSpec) bucket.Bucket {
 		when := day.Add(time.Duration(one.hour) * time.Hour)
 		m := save(t, b, one.id, when.Format(nameLayout), when, 1)
 		if m.RestoredFrom = one.from; one.name != "" {
-			m.Identity = cluster.Identity{Namespace: "web", Name: one.name}
+			m.Identity = identityOf(one.name)
 		}
 		resave(t, b, m)
 	}
 	return b
+}
+
+func identityOf(name string) cluster.Identity {
+	if host, dir, ok := strings.Cut(name, ":"); ok {
+		return cluster.DirectoryIdentity(host, dir)
+	}
+	if plain, ok := strings.CutPrefix(name, "="); ok {
+		return cluster.Identity{Name: plain}
+	}
+	return cluster.Identity{Namespace: "web", Name: name}
 }
 
 func resave(t *testing.T, b bucket.Bucket, m *Manifest) {
@@ -58,6 +69,10 @@ func TestARestoreNeverGuessesTheCluster(t *testing.T) {
 		upgraded    = []backupSpec{{"a", "", "", 0}, {"b", "shop", "a", 1}}
 		shop, other = cluster.Identity{Namespace: "web", Name: "shop"}, cluster.Identity{Namespace: "web", Name: "trial"}
 		old         = []backupSpec{{"a", "", "", 0}, {"b", "", "", 1}}
+		copied      = []backupSpec{{"a", "h:/a/data", "", 0}, {"b", "h:/b/data", "a", 1}}
+		moved       = []backupSpec{{"a", "h:/data", "", 0}, {"b", "i:/data", "a", 1}}
+		named       = append(slices.Clone(copied), backupSpec{"c", "=data", "", 0})
+		ownName     = req{Cluster: "data", As: identityOf("=data"), IfExists: true}
 	)
 	for name, test := range map[string]struct {
 		backups []backupSpec
@@ -97,6 +112,13 @@ func TestARestoreNeverGuessesTheCluster(t *testing.T) {
 		"ID in a second trial":                  {trial, req{Cluster: "a", As: other}, "a"},
 		"ID and time":                           {recovered, req{Cluster: "a", As: shop, At: at(day), IfExists: true}, "a"},
 		"ID and a successor's backup":           {recovered, req{Cluster: "a", Backup: "b/2026-12-20-040000", IfExists: true}, "b"},
+		"two directories with one name":         {copied, req{Cluster: "data"}, "SeveralClusters"},
+		"by host and directory":                 {copied, req{Cluster: "h:/a/data"}, "a"},
+		"ID after a copy in another directory":  {copied, req{Cluster: "a", As: identityOf("h:/c/data")}, "a"},
+		"ID after a recovery on another host":   {moved, req{Cluster: "a", As: identityOf("j:/data")}, "SeveralClusters"},
+		"own name is that of a directory":       {copied[:1], ownName, "SeveralClusters"},
+		"own name is that of a KVCluster":       {single, req{Cluster: "shop", As: identityOf("=shop"), IfExists: true}, "SeveralClusters"},
+		"own name beside such directories":      {named, ownName, "c"},
 		"by ID":                                 {reapplied, req{Cluster: "a"}, "a"},
 		"unnamed":                               {old, req{}, "SeveralClusters"},
 		"unnamed cluster is ambiguous":          {old[:1], req{Cluster: "shop", IfExists: true}, "SeveralClusters"},
