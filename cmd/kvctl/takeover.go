@@ -2,6 +2,8 @@ package main
 
 import (
 	"fmt"
+	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -12,14 +14,13 @@ import (
 func newTakeoverCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "takeover",
-		Short: "Make a cluster on copied volumes replace its original",
+		Short: "Make a cluster on moved or copied volumes replace its original",
 		Long: `
-A cluster that starts on a copy of another's volumes holds back: it writes nothing to the backup location, and has no contact with a
-primary or standby. It takes over by itself if the original is gone. Use this command if it does not, because it has seen the original
-running, or because the original's directory or KVCluster still exists.
+A cluster whose volumes were moved or copied holds back: it takes no backups, and has no contact with a primary or standby. Only this
+command ends that. Backups then continue from this cluster's data, and the original replies READONLY if it returns.
 
-Stop the original first. The command waits until that has been silent for 45 seconds, and fails if it is running. Backups then continue
-from this cluster's data. To promote a standby, use "kvctl standby failover" instead.
+Stop the original first. The command looks for it for 45 seconds, and fails if it is running. To promote a standby, use
+"kvctl standby failover" instead.
 
 A copy of a standby that has been promoted replaces the primary too, so the command also fails if the primary is running.`,
 		Example: "  kvctl takeover --yes",
@@ -62,8 +63,11 @@ A copy of a standby that has been promoted replaces the primary too, so the comm
 			return err
 		}
 		if hold := o.Hold(); hold != nil {
-			return fmt.Errorf("nothing was changed, because a cluster that this one would replace is still running, or the nodes have "+
-				"restarted: %s", hold.Message)
+			_, why, ok := strings.Cut(hold.Message, cluster.TakeoverFailed)
+			if !ok { // the nodes have restarted, or run an earlier release
+				why = hold.Message
+			}
+			return fmt.Errorf("%s has not taken over: %s", t, why)
 		}
 		fmt.Fprintf(out, "%s has taken over\n", t)
 		return nil
@@ -78,14 +82,19 @@ func pendingTakeover(o *target.Observation) string {
 	return ""
 }
 
-// awaitOriginCheck waits while a cluster finds out whether its original is gone, because it has no list of backups until then.
+// maxOriginCheck allows for a takeover. A pod without an operator never finishes its check.
+const maxOriginCheck = 2 * time.Minute
+
+// awaitOriginCheck waits while a cluster finds out whether it may use its backup location, because it has no list of backups until then.
 func (b *backupRun) awaitOriginCheck() error {
 	if p := b.status.Problem; p == nil || p.Reason != cluster.BackupCheckingOriginal {
 		return nil
 	}
 	w := waiter{target: b.target, out: wrapOutput(b.cmd.ErrOrStderr()), cancelNote: "nothing was changed"}
+	deadline := time.Now().Add(maxOriginCheck)
 	o, err := w.until(b.cmd.Context(), func(o *target.Observation) string {
-		if hold := o.Hold(); hold != nil && hold.Reason == cluster.BackupCheckingOriginal {
+		hold := o.Hold()
+		if hold != nil && hold.Reason == cluster.BackupCheckingOriginal && time.Now().Before(deadline) {
 			return "waiting: " + hold.Message
 		}
 		return ""

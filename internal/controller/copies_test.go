@@ -8,7 +8,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
@@ -34,17 +33,14 @@ func TestOperatorTellsNodesWhereTheyRun(t *testing.T) {
 		return d
 	}
 	e.kube.withNodeState(func(k *fakeKube) { k.origin = &cluster.OriginStatus{} })
-	older := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Namespace: e.ns, Name: "older"}, Spec: v1alpha1.KVClusterSpec{Paused: true}}
-	e.Expect(api.Create(ctx, older)).To(Succeed())
 	e.create(ctx, `{nodes: 1, replicationFactor: 1}`)
 	kvc, record := e.waitConverged(ctx), &corev1.ConfigMap{}
 	e.Expect(api.Get(ctx, e.key("demo-map"), record)).To(Succeed())
-	want := cluster.Declaration{ClusterID: kvc.Status.ClusterID, Site: string(record.UID)}
+	claim := &corev1.PersistentVolumeClaim{}
+	e.Expect(api.Get(ctx, e.key("data-demo-0"), claim)).To(Succeed())
+	want := cluster.Declaration{ClusterID: kvc.Status.ClusterID, Site: string(record.UID), Volume: string(claim.UID)}
 	e.Eventually(declared).Should(Equal(want))
 
-	before := older.DeepCopy()
-	older.Status.ClusterID = kvc.Status.ClusterID
-	e.Expect(api.Status().Patch(ctx, older, client.MergeFrom(before))).To(Succeed())
 	e.kube.withNodeState(func(k *fakeKube) {
 		k.origin = &cluster.OriginStatus{Hold: &cluster.BackupProblem{Reason: cluster.BackupCopy, Message: "run 'kvctl takeover'"}}
 	})
@@ -57,7 +53,7 @@ func TestOperatorTellsNodesWhereTheyRun(t *testing.T) {
 		}).Should(Succeed())
 	}
 	requestTakeover("inherited from the original", true)
-	want.Original, want.Drill = "namespace "+e.ns, true
+	want.Original, want.Drill = "another place, for all that the operator knows", true
 	e.Eventually(declared).Should(Equal(want))
 	e.Expect(e.waitCondition(ctx, v1alpha1.ConditionHoldsBack, "True CopyOfVolumes")).To(ContainSubstring("kubectl kv takeover"))
 

@@ -175,7 +175,7 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
   ringkv_log_time_ahead_seconds{namespace="web", pod="shop-0"} 90 30 0x90`, 3 * time.Minute, ""},
 		{"a copy", "RingkvHoldsBack", `load 1m
   ringkv_holds_back{namespace="web", pod="shop-0", reason="CopyOfVolumes"} 1x90`, 10 * time.Minute,
-			"KVCluster web/shop runs on a copy of the volumes, without backups or a standby: declare a drill, or take over"},
+			"KVCluster web/shop may run on moved or copied volumes, and has no backups or standby: run kubectl kv takeover, or declare a drill"},
 		{"a drill", "RingkvHoldsBack", `load 1m
   ringkv_holds_back{namespace="web", pod="shop-0", reason="Drill"} 1x90`, 10 * time.Minute, ""},
 		{"a copy keeps dialing", "RingkvDuplicateNode", `load 1m

@@ -24,7 +24,7 @@ func (c *cluster) copyDir(flags ...string) *cluster {
 
 const smallLog = "--node-flag=--log-segment-size=1Mi"
 
-func TestCopyOfADirectoryHoldsBackUntilTheOriginalIsGone(t *testing.T) {
+func TestCopyOfADirectoryHoldsBackUntilItsTakeover(t *testing.T) {
 	t.Parallel()
 	location := t.TempDir()
 	shop := start(t, "--nodes", "1", "--backup", location, "--backup-log", "1s", smallLog)
@@ -38,7 +38,7 @@ func TestCopyOfADirectoryHoldsBackUntilTheOriginalIsGone(t *testing.T) {
 
 	drill.start() // while the original is down
 	drill.mustKvctl("put", "who", "drill")
-	drill.requireFailure("the original still exists in", "backup", "now")
+	drill.requireFailure("last used elsewhere", "backup", "now")
 	drill.requireFailure("takeover", "doctor")
 	shop.start()
 	shop.mustKvctl("put", "who", "production")
@@ -58,11 +58,23 @@ func TestCopyOfADirectoryHoldsBackUntilTheOriginalIsGone(t *testing.T) {
 	}
 	require.Empty(t, rollbacks())
 
-	require.NoError(t, os.RemoveAll(shop.dir))
+	require.NoError(t, os.Rename(shop.dir, shop.dir+".old"))
+	shop.dir += ".old"
 	spare.start()
+	spare.requireFailure("kvctl takeover", "backup", "now")
+	spare.requireFailure("takeover", "doctor")
+	if !long.Enabled() { // a takeover waits 45 s
+		spare.stop()
+		return
+	}
+	require.Contains(t, spare.mustKvctl("takeover", "--yes"), "has taken over")
 	spare.awaitOutput("completed", "backup", "now")
 	require.Eventually(t, func() bool { return len(rollbacks()) == 1 }, waitTimeout, 50*time.Millisecond)
 	spare.stop()
+	shop.start()
+	shop.requireFailure("not the primary", "put", "who", "lost")
+	shop.requireFailure("Replaced", "doctor")
+	shop.stop()
 }
 
 func TestCopiedNodesAreRejectedAndReported(t *testing.T) {

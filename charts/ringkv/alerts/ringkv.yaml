@@ -159,9 +159,9 @@ groups:
       - alert: RingkvHoldsBack
         expr: max by (namespace, kvcluster) (label_replace(ringkv_holds_back{reason!="Drill"}, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) == 1
         for: 3m
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
-          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} runs on a copy of the volumes, without backups or a standby: declare a drill, or take over"
+          summary: "KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} may run on moved or copied volumes, and has no backups or standby: run kubectl kv takeover, or declare a drill"
           description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook: docs/operate/runbook.md#ringkvholdsback
       - alert: RingkvDuplicateNode

@@ -3,7 +3,6 @@ package kvcluster
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -21,7 +20,8 @@ import (
 )
 
 // A pod cannot tell whether it runs on its cluster's volume or on a copy, so its node holds back until a peer or the operator says so.
-// The operator tells each process the UID of the record's ConfigMap. That outlives the KVCluster as the volumes do, and no copy has it.
+// The operator tells each process the UIDs of the record's ConfigMap and of its claim. Both outlive the KVCluster, and a copy has neither.
+// One is enough, because a deleted record is created again, and a rollback replaces the claims.
 
 // holdPollInterval is how often a cluster that holds back is reconciled, because no Kubernetes object shows the end of that.
 const holdPollInterval = 5 * time.Second
@@ -35,10 +35,7 @@ func (r *Reconciler) declareOrigin(ctx context.Context, s *scope) error {
 	}
 	desired := cluster.Declaration{ClusterID: s.result.ClusterID, Site: string(record.UID), Drill: s.kvc.Spec.Drill}
 	if s.hold() != nil {
-		var err error
-		if desired.Original, err = r.findOriginal(ctx, s.kvc, desired.ClusterID); err != nil {
-			return err
-		}
+		desired.Original = "another place, for all that the operator knows"
 	}
 	takeOver, isDelivered := s.kvc.Annotations[objects.AnnotationTakeOver] == string(s.kvc.UID), len(s.nodeStatuses) > 0
 	for _, slot := range s.slots {
@@ -47,7 +44,11 @@ func (r *Reconciler) declareOrigin(ctx context.Context, s *scope) error {
 			continue
 		}
 		d := desired
-		if d.TakeOver = !d.Drill && (takeOver || status.Origin.Declared.TakeOver); d == status.Origin.Declared {
+		if ordinal, ok := objects.Ordinal(s.kvc.Name, slot.Name); ok && s.claims[ordinal] != nil {
+			d.Volume = string(s.claims[ordinal].UID)
+		}
+		d.TakeOver = !d.Drill && (takeOver || status.Origin.Declared.TakeOver)
+		if d == status.Origin.Declared {
 			continue
 		}
 		origin, err := nodeclient.CallAny(ctx, runner.nodes.NewClient(d.ClusterID, []coordinator.MemberSlot{slot}),
@@ -71,25 +72,6 @@ func (r *Reconciler) declareOrigin(ctx context.Context, s *scope) error {
 		return fmt.Errorf("remove the request for a takeover: %w", err)
 	}
 	return nil
-}
-
-// findOriginal names an older KVCluster with the same cluster ID, or returns "".
-func (r *Reconciler) findOriginal(ctx context.Context, kvc *v1alpha1.KVCluster, clusterID string) (string, error) {
-	var all v1alpha1.KVClusterList
-	if err := r.List(ctx, &all); err != nil {
-		return "", fmt.Errorf("look for the original of this cluster: %w", err)
-	}
-	var namespaces []string
-	for i := range all.Items {
-		other := &all.Items[i]
-		if other.UID != kvc.UID && other.Status.ClusterID == clusterID && !other.CreationTimestamp.After(kvc.CreationTimestamp.Time) {
-			namespaces = append(namespaces, other.Namespace)
-		}
-	}
-	if len(namespaces) == 0 {
-		return "", nil
-	}
-	return "namespace " + slices.Min(namespaces), nil
 }
 
 // hold returns why the nodes hold back, or nil.

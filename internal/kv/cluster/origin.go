@@ -4,11 +4,14 @@ import "context"
 
 // The reasons for which a node holds back.
 const (
-	BackupCheckingOriginal BackupReason = "CheckingOriginal" // the volumes may be a copy
-	BackupCopy             BackupReason = "CopyOfVolumes"    // they are, and the original is not known to be gone
+	BackupCheckingOriginal BackupReason = "CheckingOriginal" // a pod waits for its operator, or a takeover is in progress
+	BackupCopy             BackupReason = "CopyOfVolumes"    // the volumes were copied or moved
 	BackupDrill            BackupReason = "Drill"            // the cluster was started for a drill
 	BackupReplaced         BackupReason = "Replaced"         // a copy has taken over from this cluster
 )
+
+// TakeoverFailed precedes the reason for which the last takeover has failed, at the end of a hold's message.
+const TakeoverFailed = "The last takeover has failed: "
 
 // OriginStatus says whether a node acts for its cluster towards the backup location and the other cluster of a standby pair. A copy of
 // the volumes has the same IDs and settings as its original, and must not.
@@ -24,11 +27,14 @@ type Declaration struct {
 	ClusterID string `json:"clusterID,omitempty"`
 	// Site identifies this installation of the cluster, and differs in a copy. The operator uses the UID of the record's ConfigMap.
 	Site string `json:"site,omitempty"`
-	// Original names an earlier installation with the same cluster ID that still exists, even if it is stopped.
+	// Volume identifies the node's volume, and differs in a copy too. The operator uses the UID of the PersistentVolumeClaim. A node is no
+	// copy if either is unchanged.
+	Volume string `json:"volume,omitempty"`
+	// Original keeps a node of release 0.5.0 from taking over by itself. That node reports it as the place of its original.
 	Original string `json:"original,omitempty"`
-	// Drill makes the cluster hold back, whatever becomes of its original.
+	// Drill makes the cluster hold back, and keeps it from taking over.
 	Drill bool `json:"drill,omitempty"`
-	// TakeOver says that the original is gone for good. The node discards it when it sees the original running.
+	// TakeOver says that the original is gone for good. The node discards it when the takeover succeeds or fails.
 	TakeOver bool `json:"takeOver,omitempty"`
 }
 

@@ -112,8 +112,10 @@ func (n *Node) DataHeadroom() int64 { return n.admission.ledger.MinHeadroom() }
 // Role returns the node's part in the replication to a standby cluster.
 func (n *Node) Role() *role.Service { return n.role }
 
-// IsStandby reports whether the cluster is not the primary, as far as this node knows.
-func (n *Node) IsStandby() bool { return n.role != nil && n.role.IsStandby() }
+// IsStandby reports whether the cluster is not the primary or has been replaced by a copy, as far as this node knows.
+func (n *Node) IsStandby() bool {
+	return n.role != nil && (n.role.IsStandby() || n.origin.IsReplaced())
+}
 
 // StandbyAccess returns the credentials with which the node reaches the other cluster.
 func (o *Options) StandbyAccess() standby.Access {

@@ -2,10 +2,7 @@ package node
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"os"
-	"path"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/origin"
@@ -47,14 +44,11 @@ func (n *Node) newOrigin(stored *cluster.Map) *origin.Service {
 		Runtime: n.rt, Router: n.router, Peers: n.mux, Storage: jsonFile{n.fs, n.dir, originFile}, Access: n.opts.StandbyAccess(),
 		Role:  func() origin.Role { return n.role },
 		Place: place, Drill: n.opts.Drill, IsAbandoned: n.fence.abandoned.Load,
-		HasVolume: func(dir string) bool {
-			var id identity
-			err := readJSON(n.fs, path.Join(dir, identityFile), &id)
-			return id.NodeID == n.id || err != nil && !errors.Is(err, os.ErrNotExist)
-		},
+		OnReplaced: func() { n.role.NoteDemotion() },
 	}
 	if stored != nil {
 		c.ListedAddress = cmp.Or(listedAddress(stored, n.id), n.opts.PeerAddress)
+		c.HasLocation = stored.Settings.Backups.Location.URL != "" && n.opts.OpenBackups != nil
 	}
 	return origin.New(c)
 }

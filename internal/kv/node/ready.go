@@ -31,6 +31,8 @@ func (n *Node) Ready() (bool, string) {
 		return false, "waiting for the user list: logins are rejected until it arrives"
 	case n.role != nil && n.role.DelaysReadiness():
 		return false, "checking whether a standby has taken over"
+	case n.origin != nil && n.origin.IsChecking():
+		return false, "checking whether a copy has taken over"
 	case n.availability.canServe(v) || n.availability.servedRecently(n.clock.Monotonic()):
 		return true, ""
 	}

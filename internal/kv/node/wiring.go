@@ -71,7 +71,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	n.role = role.New(role.Config{
 		Runtime: n.rt, Router: n.router, Replicas: n.replicas, Log: n.log, Ledger: n.admission.ledger, Stalls: n.stalls, SlotMap: n.SlotMap,
 		StartArchiveRound: n.archiver.StartRound, FlushArchive: n.archiver.Flush, Restarted: n.membership.Load().Joined,
-		Spools: n.volume.spools,
+		Spools: n.volume.spools, Origin: n.origin,
 	})
 	n.primary = primary.New(n.rt, n.mux, n.router, topology.Server{
 		ID: n.id, Plain: topology.ParseAddress(n.opts.RESPAddress), TLS: topology.ParseAddress(n.opts.RESPTLSAddress),

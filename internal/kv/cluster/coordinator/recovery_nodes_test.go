@@ -146,7 +146,7 @@ func TestRecoveryBehindTheArchiveBeginsANewHistory(t *testing.T) {
 	b, err := openLocation(location)
 	require.NoError(t, err)
 	fixture.WaitFor(t, "the cluster to claim the location", func() bool { // a survivor that has missed that waits for a takeover
-		owner, err := backup.LoadOwner(t.Context(), b, statusOf(survivor).ClusterID)
+		owner, err := backup.LoadOwnership(t.Context(), b, statusOf(survivor).ClusterID, backup.Ownership{})
 		return err == nil && owner.Claim != ""
 	})
 	const writes = 20 // far more entries than the survivor has

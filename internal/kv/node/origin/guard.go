@@ -9,9 +9,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 )
 
-// checkLifetime is how long a node writes to a location after it has read the owner record. Together with renewInterval, it is below
-// silenceTimeout, so a cluster that is cut off from the location stops before a copy can take over.
-const checkLifetime = renewInterval * 3 / 2
+// checkLifetime is how long a node writes to a location after it has read the claim there. It is below takeOverWait, so a node that still
+// writes sees the question of a copy before that can take over.
+const checkLifetime = 2 * checkInterval
 
 // Guard returns an opener whose buckets can always be read, but changed only while the node acts for its cluster. It returns nil for nil.
 func (s *Service) Guard(open func(cluster.BackupLocation) (bucket.Bucket, error)) func(cluster.BackupLocation) (bucket.Bucket, error) {
@@ -48,6 +48,23 @@ func (s *Service) permit(ctx context.Context, b bucket.Bucket, l cluster.BackupL
 	default:
 		return s.check(ctx, b, l, m.ClusterID)
 	}
+}
+
+// check reads the claim in a location, and returns the node's hold as an error if it has one then. Otherwise it answers the questions.
+func (s *Service) check(ctx context.Context, b bucket.Bucket, l cluster.BackupLocation, clusterID string) error {
+	began := s.now()
+	o, err := s.read(ctx, b, l, clusterID)
+	if err != nil {
+		return err
+	}
+	if hold := s.Hold(); hold != nil {
+		return hold
+	}
+	s.mu.Lock()
+	s.checked[l] = began
+	s.mu.Unlock()
+	_ = answer(ctx, b, clusterID, o) // the leader of partition 0 does the same, and reports failures
+	return nil
 }
 
 type guardedBucket struct {

@@ -15,115 +15,130 @@ import (
 
 const (
 	moment   = time.Second
-	longTime = 3 * silenceTimeout
+	longTime = 5 * time.Minute
 )
 
-func TestCopyThatHasSeenItsOriginalNeverTakesOverByItself(t *testing.T) {
-	w, original := newWorld(t, 3)
-	drill := original.copyTo(otherMachines).start()
-	drill.requireHolds(cluster.BackupCheckingOriginal, "last used elsewhere")
-	w.run(renewInterval + pollInterval)
-	drill.requireHolds(cluster.BackupCopy, "node n1:7000 of the original has written")
-	original.stop()
-	drill.start()
-	w.run(longTime)
-	drill.requireHolds(cluster.BackupCopy, "kvctl takeover")
-	original.start().requireActs()
+func TestCopyNeverTakesOverByItself(t *testing.T) {
+	for name, move := range map[string]func(*Place){
+		"other machines":                  otherMachines,
+		"other directory":                 otherDirectory,
+		"in place of a renamed directory": func(p *Place) { p.Inode += "+" },
+		"cloned machine":                  func(p *Place) { p.Boot, p.Machine, p.Interfaces = "+", "+", []string{"+"} },
+		"container on the host's network": func(p *Place) { p.Mounts, p.Inode, p.Address = "+", "9:1", p.Address+"1" },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, original := newWorld(t, 3)
+			original.stop()
+			test := original.copyTo(move).start()
+			w.run(longTime)
+			test.requireHolds(cluster.BackupCopy, "run 'kvctl takeover'")
+			test.requireReplaced(false)
+			require.Regexp(t, `level=ERROR msg="this node holds back" .*kvctl takeover`, test.nodes[1].log.String())
+			test.start()
+			w.run(longTime)
+			test.requireHolds(cluster.BackupCopy, "run 'kvctl takeover'")
+			original.start().requireActs()
+		})
+	}
 }
 
-func TestCopyWaitsForAnOriginalThatIsBrieflyDown(t *testing.T) {
-	w, original := newWorld(t, 3)
+func TestCopyOfAPrimaryWithoutBackupsDoesNotServeTheStandby(t *testing.T) {
+	w, original := newWorld(t, 3, func(s *site) { s.settings, s.hasStandby = cluster.Settings{}, true })
 	original.stop()
-	drill := original.copyTo(otherMachines).start()
-	w.run(silenceTimeout - 2*pollInterval)
-	drill.requireHolds(cluster.BackupCheckingOriginal, "takes over by itself")
-	original.start()
+	test := original.copyTo(otherMachines).start()
+	test.nodes = append([]*testNode{{site: test, id: "new"}}, test.nodes...) // it leads
+	test.nodes[0].start()
 	w.run(longTime)
-	drill.requireHolds(cluster.BackupCopy, "")
-	original.requireActs()
+	test.requireHolds(cluster.BackupCopy, "kvctl takeover")
+	test.declare(cluster.Declaration{TakeOver: true})
+	w.run(moment) // there is nobody to ask
+	test.requireActs()
+}
+
+func TestTakeoverNeedsTheOriginalToBeStopped(t *testing.T) {
+	for name, refuses := range map[string]func(string, bool) bool{"ordinary bucket": nil, "immutable bucket": immutable} {
+		t.Run(name, func(t *testing.T) {
+			w, original := newWorld(t, 3)
+			w.refuses = refuses
+			replacement := original.copyTo(otherDirectory).start().takeOver()
+			replacement.requireHolds(cluster.BackupCopy, "failed: the original is running")
+			original.requireActs()
+			original.stop()
+			w.run(longTime)
+			replacement.requireHolds(cluster.BackupCopy, "")
+			replacement.takeOver().requireActs()
+			require.False(t, replacement.nodes[1].Status().Declared.TakeOver)
+			replacement.start().requireActs()
+		})
+	}
 }
 
 func TestOriginalWithoutAQuorumIsNotGone(t *testing.T) {
-	w, original := newWorld(t, 3)
+	_, original := newWorld(t, 3)
 	original.stop()
 	original.nodes[2].start()
-	drill := original.copyTo(otherMachines).start()
-	w.run(longTime)
-	drill.requireHolds(cluster.BackupCopy, "n3:7000")
-}
-
-func TestCopyReplacesAnOriginalThatIsGone(t *testing.T) {
-	w, original := newWorld(t, 3)
-	original.stop()
-	replacement := original.copyTo(otherMachines).start()
-	w.run(silenceTimeout + 2*pollInterval)
-	replacement.requireActs()
-	replacement.start().requireActs()
-
-	original.start().requireHolds(cluster.BackupReplaced, "has taken over")
-	w.run(renewInterval + 2*pollInterval)
-	replacement.stop()
-	w.run(longTime)
-	original.requireHolds(cluster.BackupReplaced, "has taken over")
-	replacement.start().requireActs()
+	original.copyTo(otherMachines).start().takeOver().requireHolds(cluster.BackupCopy, "the original is running")
 }
 
 func TestOnlyOneOfTwoCopiesReplacesTheOriginal(t *testing.T) {
 	w, original := newWorld(t, 1)
 	original.stop()
 	first := original.copyTo(otherMachines).start()
-	second := first.copyTo(otherMachines)
-	w.run(pollInterval)
-	second.start()
-	w.run(longTime)
-	first.requireActs()
-	second.requireHolds(cluster.BackupCopy, "")
-}
-
-func TestCopyThatCannotSeeTheLocationDoesNotTakeOver(t *testing.T) {
-	w, original := newWorld(t, 1)
-	original.stop()
-	w.isCutOff = true
-	replacement := original.copyTo(otherMachines).start()
-	w.run(longTime)
-	replacement.requireHolds(cluster.BackupCopy, "cannot be read")
-	w.isCutOff = false
-	w.run(silenceTimeout - pollInterval)
-	replacement.requireHolds(cluster.BackupCheckingOriginal, "")
-	w.run(4 * pollInterval)
-	replacement.requireActs()
-}
-
-func TestCopyWaitsWhileItsOriginalExists(t *testing.T) {
-	w, original := newWorld(t, 1)
-	original.stop()
-	next, far := original.copyTo(otherDirectory).start(), original.copyTo(otherMachines).start()
-	far.declare(cluster.Declaration{Original: "namespace shop"})
-	w.run(longTime)
-	next.requireHolds(cluster.BackupCopy, "still exists in /data:")
-	far.requireHolds(cluster.BackupCopy, "still exists in namespace shop")
-	original.deleteVolumes()
+	second := first.copyTo(otherMachines).start()
+	first.declare(cluster.Declaration{TakeOver: true})
 	w.run(2 * pollInterval)
-	next.requireActs()
+	second.takeOver()
+	w.run(checkInterval)
+	first.requireActs()
+	second.requireHolds(cluster.BackupReplaced, "the original is running")
 }
 
-func TestTakeoverNeedsTheOriginalToBeStopped(t *testing.T) {
+func TestCopyDoesNotActUntilItsClaimIsStored(t *testing.T) {
 	w, original := newWorld(t, 3)
-	replacement := original.copyTo(otherDirectory).start()
-	replacement.declare(cluster.Declaration{TakeOver: true})
-	w.run(longTime)
 	original.stop()
+	replacement := original.copyTo(otherMachines).start()
+	w.isCutOff = true
+	replacement.takeOver().requireHolds(cluster.BackupCopy, "cannot be used")
+	w.isCutOff = false
+
+	w.refuses = func(name string, _ bool) bool { return strings.Contains(name, "claim") }
+	replacement.takeOver().requireHolds(cluster.BackupCheckingOriginal, "")
+	w.run(takeOverTimeout)
+	replacement.requireHolds(cluster.BackupCopy, "the claim cannot be stored")
+	w.refuses = nil
 	w.run(longTime)
 	replacement.requireHolds(cluster.BackupCopy, "")
-	replacement.declare(cluster.Declaration{TakeOver: true})
-	w.run(moment)
-	replacement.requireActs()
-	require.False(t, replacement.nodes[1].Status().Declared.TakeOver)
+	replacement.takeOver().requireActs()
+}
+
+func TestClaimThatCannotBeStoredIsReported(t *testing.T) {
+	w, original := newWorld(t, 1)
+	w.downgrade(nil)
+	w.refuses = func(string, bool) bool { return true }
+	w.run(checkInterval)
+	problem := original.nodes[0].Problem()
+	require.NotNil(t, problem)
+	require.Equal(t, cluster.BackupCredentialsRefused, problem.Reason)
+	require.Contains(t, problem.Message, "cannot record which cluster owns")
+	w.refuses = nil
+	w.run(checkInterval)
+	require.Nil(t, original.nodes[0].Problem())
+}
+
+func TestNoObjectIsWrittenTwice(t *testing.T) {
+	w, original := newWorld(t, 3)
+	w.run(longTime)
+	original.start().replace().start()
+	w.run(longTime)
+	for name, count := range w.writes {
+		require.Equal(t, 1, count, name)
+	}
+	require.Equal(t, []string{"owner/claim-1.json", "owner/claim-2.json"}, w.objects())
 }
 
 func TestDrillNeverTakesOver(t *testing.T) {
 	w, original := newWorld(t, 1)
-	original.deleteVolumes()
+	original.stop()
 	drill := original.copyTo(func(*Place) {})
 	drill.nodes[0].isDrill = true
 	drill.start()
@@ -139,46 +154,48 @@ func TestDrillNeverTakesOver(t *testing.T) {
 
 func TestOriginalIsRecognizedAtOnce(t *testing.T) {
 	for name, change := range map[string]func(*Place){
-		"restart":                     func(*Place) {},
-		"reboot":                      func(p *Place) { p.Boot, p.Inode, p.Interfaces = "+", "+", append(p.Interfaces, "vpn") },
-		"other port":                  func(p *Place) { p.Address += "1" },
-		"renamed directory":           func(p *Place) { p.Dir += "+" },
-		"moved to another disk":       otherDirectory,
-		"rolled back in place":        func(p *Place) { p.Inode += "+" },
-		"rolled back, and other port": func(p *Place) { p.Inode, p.Address = "+", p.Address+"1" },
-		"new container":               func(p *Place) { p.Host, p.Interfaces, p.Mounts = "+", []string{"+"}, "+" },
+		"restart":                      func(*Place) {},
+		"reboot":                       func(p *Place) { p.Boot, p.Inode, p.Interfaces = "+", "9:1", append(p.Interfaces, "vpn") },
+		"other port":                   func(p *Place) { p.Address += "1" },
+		"renamed directory":            func(p *Place) { p.Dir += "+" },
+		"renamed machine":              func(p *Place) { p.Host, p.Boot, p.Machine = "+", "+", "" },
+		"new container":                func(p *Place) { p.Host, p.Interfaces, p.Mounts, p.Machine = "+", []string{"+"}, "+", "" },
+		"new container after a reboot": func(p *Place) { p.Host, p.Interfaces, p.Mounts, p.Boot = "+", []string{"+"}, "+", "+" },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, original := newWorld(t, 1)
-			original.deleteVolumes()
 			original.moveTo(change).start().requireActs()
 			w.run(moment)
 			original.start().requireActs()
+			require.Empty(t, original.nodes[0].log.String())
 		})
 	}
 }
 
-func TestLookalikeIsNotMistakenForTheOriginal(t *testing.T) {
-	for name, change := range map[string]func(*Place){
-		"cloned machine":                  func(p *Place) { p.Boot, p.Interfaces = "+", []string{"+"} },
-		"container on the host's network": func(p *Place) { p.Mounts, p.Inode, p.Address = "+", "+", p.Address+"1" },
-	} {
-		t.Run(name, func(t *testing.T) {
-			_, original := newWorld(t, 1)
-			original.copyTo(change).start().requireHolds(cluster.BackupCheckingOriginal, "")
-		})
-	}
-}
-
-func TestCopyFromBeforeAMoveIsNoMove(t *testing.T) {
+func TestPodIsRecognizedByItsRecordOrItsVolume(t *testing.T) {
 	w, original := newWorld(t, 1)
-	drill := original.copyTo(func(p *Place) { p.Dir, p.Inode = "/drill", "2" })
-	original.deleteVolumes()
-	original.moveTo(otherDirectory).start()
+	original.declare(cluster.Declaration{Site: "first", Volume: "a"})
+	for _, d := range []cluster.Declaration{{Site: "rebuilt", Volume: "a"}, {Site: "rebuilt", Volume: "rolled back"}} {
+		w.run(moment)
+		original.moveTo(otherMachines).start()
+		w.run(longTime)
+		original.requireHolds(cluster.BackupCheckingOriginal, "waits for the operator")
+		original.declare(d)
+		original.requireActs()
+	}
+}
+
+func TestPodThatWaitsForItsOperatorKeepsItsClaim(t *testing.T) {
+	w, original := newWorld(t, 1)
+	here, settings := cluster.Declaration{Site: "first"}, original.settings
+	original.declare(here)
+	original.settings = cluster.Settings{}
 	w.run(moment)
-	drill.start().requireHolds(cluster.BackupCheckingOriginal, "another copy")
+	original.start()
 	w.run(longTime)
-	drill.requireHolds(cluster.BackupCopy, "")
+	original.declare(here)
+	original.settings = settings
+	w.run(moment)
 	original.requireActs()
 }
 
@@ -196,7 +213,7 @@ func TestOperatorOrPeerVouchesForAPod(t *testing.T) {
 
 	drill := original.copyTo(func(*Place) {}).start() // in another Kubernetes cluster
 	drill.declare(cluster.Declaration{Site: "second"})
-	drill.requireHolds(cluster.BackupCheckingOriginal, "")
+	drill.requireHolds(cluster.BackupCopy, "")
 	drill.nodes = append(drill.nodes, &testNode{site: drill, id: "new"})
 	drill.nodes[3].start()
 	drill.nodes[0], drill.nodes[3] = drill.nodes[3], drill.nodes[0] // it leads
@@ -217,50 +234,71 @@ func TestCopyWithALocationOfItsOwnUsesThat(t *testing.T) {
 	original.requireActs()
 }
 
-// Releases up to 0.4.0 leave neither origin.json nor an owner record.
-func TestCopyOfAnEarlierReleaseWatchesTheArchivedLog(t *testing.T) {
-	w, original := newWorld(t, 1)
-	original.stop()
-	original.nodes[0].file = nil
-	b, err := w.open(w.location)
-	require.NoError(t, err)
-	require.NoError(t, b.Delete(t.Context(), clusterID+"/owner.json"))
-	drill := original.copyTo(otherMachines).start()
-	for minute := range 4 {
-		require.NoError(t, b.Put(t.Context(), fmt.Sprintf("%s/log/2026-01-01T00/0%d-00.000-n1.log", clusterID, minute), strings.NewReader("")))
-		w.run(time.Minute)
+func TestTakeoverSeesAnOriginalOfAnEarlierRelease(t *testing.T) {
+	archive := func(w *world) {
+		w.put(fmt.Sprintf("%s/log/2026-01-01T00/%s.000-n1.log", clusterID, time.Time{}.Add(w.now).Format("04-05")), "")
 	}
-	drill.requireHolds(cluster.BackupCopy, "still archiving")
-	drill.start().requireHolds(cluster.BackupCheckingOriginal, "") // although the map has its address by now
-	original.start().requireActs()                                 // upgraded in place
+	renew := func(w *world) {
+		w.put(clusterID+"/owner.json", fmt.Sprintf(`{"claim":"first","renewed":%d}`, w.WallMillis()))
+	}
+	for name, test := range map[string]struct {
+		objects map[string]string
+		sign    func(*world)
+	}{
+		"0.4.0":                        {map[string]string{"backups/b/manifest.json": ""}, archive},
+		"0.5.0":                        {map[string]string{"owner.json": `{"claim":"first"}`}, renew},
+		"0.5.0 in an immutable bucket": {map[string]string{"owner.json": `{"claim":"first"}`}, archive},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w, original := newWorld(t, 1)
+			original.stop()
+			w.downgrade(test.objects)
+			drill := original.copyTo(otherMachines).start()
+			w.run(longTime)
+			drill.requireHolds(cluster.BackupCopy, "")
+			drill.declare(cluster.Declaration{TakeOver: true})
+			w.runWith(test.sign)
+			drill.requireHolds(cluster.BackupCopy, "the original is running")
+			original.start().requireActs() // upgraded in place
+		})
+	}
 }
 
-func TestCopyOfAStandbyHoldsBackAfterItsPromotion(t *testing.T) {
+func TestOwnerObjectOfAnEarlierReleaseIsRetired(t *testing.T) {
+	w, original := newWorld(t, 1)
+	legacy := map[string]string{"owner.json": `{"claim":"first","node":"n1:7000","renewed":1}`}
+	w.downgrade(legacy)
+	original.start()
+	w.run(moment)
+	require.Equal(t, []string{"owner/claim-1.json"}, w.objects())
+
+	w.downgrade(legacy)
+	original.replace()
+	content, err := os.ReadFile(filepath.Join(strings.TrimPrefix(w.location.URL, "file://"), clusterID, "owner.json"))
+	require.NoError(t, err)
+	require.Contains(t, string(content), `"replaces":["first"]`, "an original that still runs that release reads only this")
+}
+
+func TestCopyOfAStandbyTakesOverOnlyFromAStoppedOriginal(t *testing.T) {
 	for name, follow := range map[string]func(*world) cluster.Follow{
 		"bucket": func(w *world) cluster.Follow { return cluster.Follow{Location: w.location} },
 		"direct": func(*world) cluster.Follow { return cluster.Follow{Address: "http://primary"} },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w, original := newWorld(t, 1, func(s *site) { s.isStandby, s.settings = true, cluster.Settings{Follow: follow(s.w)} })
-			drill := original.copyTo(otherMachines).start()
-			drill.isStandby = false
-			w.run(longTime)
-			drill.requireHolds(cluster.BackupCopy, "the original has")
-
+			replacement := original.copyTo(otherMachines).start().takeOver()
+			replacement.requireHolds(cluster.BackupCopy, "the original is running")
 			original.stop()
-			replacement := original.copyTo(otherMachines).start()
-			w.run(silenceTimeout + 2*pollInterval)
-			require.Nil(t, replacement.nodes[0].Hold())
+			w.run(longTime)
+			replacement.requireHolds(cluster.BackupCopy, "")
+			require.Nil(t, replacement.takeOver().nodes[0].Hold())
 		})
 	}
 }
 
 func TestReplacementOfAPrimaryIgnoresTheClusterThatItOnceFollowed(t *testing.T) {
-	w, original := newWorld(t, 1, func(s *site) { s.settings.Follow.Location.URL = "file://" + filepath.Join(t.TempDir(), "gone") })
-	original.stop()
-	replacement := original.copyTo(otherMachines).start()
-	w.run(silenceTimeout + 2*pollInterval)
-	replacement.requireActs()
+	_, original := newWorld(t, 1, func(s *site) { s.settings.Follow.Location.URL = "file://" + filepath.Join(t.TempDir(), "gone") })
+	original.replace()
 }
 
 func TestLocateTellsARenamedDirectoryFromACopy(t *testing.T) {
@@ -272,19 +310,19 @@ func TestLocateTellsARenamedDirectoryFromACopy(t *testing.T) {
 	require.NoError(t, os.Rename(before, after))
 	require.True(t, Locate(after).isSame(place))
 	require.False(t, Locate(other).isSame(place))
-	require.True(t, Locate(other).isNextTo(place))
+	require.NoError(t, os.Mkdir(before, 0o700))
+	require.False(t, Locate(before).isSame(place))
 }
 
 // TestStoredFormatsAreRead has a sample of origin.json and of the owner record.
 func TestStoredFormatsAreRead(t *testing.T) {
 	w, original := newWorld(t, 1)
-	b, err := w.open(w.location)
-	require.NoError(t, err)
-	require.NoError(t, b.Put(t.Context(), clusterID+"/owner.json", strings.NewReader(`{"claim":"old","node":"n1:7000","renewed":1}`)))
-	original.start().requireHolds(cluster.BackupCheckingOriginal, "another copy")
+	w.downgrade(map[string]string{"owner.json": `{"claim":"old","node":"n1:7000","renewed":1}`})
+	original.start().requireHolds(cluster.BackupCopy, "another copy")
 	n := original.nodes[0]
 	n.file = []byte(`{"place":{"host":"n1","interfaces":["n1"],"boot":"n1","mounts":"host","dir":"/data","inode":"1","address":"n1:7000"},
 		"site":"uid","claim":{"number":2,"id":"new","replaces":["old"]},"copy":"why","wasPrimary":true}`)
 	n.start()
-	require.Equal(t, stored{n.place, "uid", claim{2, "new", []string{"old"}}, "why", true, "", ""}, n.view().stored)
+	place := Place{Host: "n1", Interfaces: []string{"n1"}, Boot: "n1", Mounts: "host", Dir: "/data", Inode: "1", Address: "n1:7000"}
+	require.Equal(t, stored{place, "uid", "", claim{2, "new", []string{"old"}}, "why", true, "", ""}, n.view().stored)
 }

@@ -15,6 +15,8 @@ type Place struct {
 	// Host and Interfaces identify a machine across reboots. Clones of a virtual machine or a container differ in the latter.
 	Host       string   `json:"host,omitempty"`
 	Interfaces []string `json:"interfaces,omitempty"` // hardware addresses
+	// Machine is the hardware's UUID, which only root can read. It tells a container whether it is on the same machine after a reboot.
+	Machine string `json:"machine,omitempty"`
 	// Boot identifies the running kernel, which a container shares with its successor.
 	Boot string `json:"boot,omitempty"`
 	// Mounts identifies the mount namespace. A path means the same only within it.
@@ -37,6 +39,8 @@ func Locate(dir string) (p Place) {
 	}
 	boot, _ := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	p.Boot = strings.TrimSpace(string(boot))
+	machine, _ := os.ReadFile("/sys/class/dmi/id/product_uuid")
+	p.Machine = strings.TrimSpace(string(machine))
 	p.Mounts, _ = os.Readlink("/proc/self/ns/mnt")
 	p.Dir, _ = filepath.Abs(dir)
 	if resolved, err := filepath.EvalSymlinks(p.Dir); err == nil {
@@ -50,21 +54,36 @@ func Locate(dir string) (p Place) {
 	return p
 }
 
-func (p Place) isOnHostOf(q Place) bool {
-	shared := func(address string) bool { return slices.Contains(q.Interfaces, address) }
-	return p.Host == q.Host && (len(p.Interfaces)+len(q.Interfaces) == 0 || slices.ContainsFunc(p.Interfaces, shared))
+// isOnMachineOf reports whether p and q are on one machine, or in containers on it.
+func (p Place) isOnMachineOf(q Place) bool {
+	shared := slices.DeleteFunc(slices.Clone(p.Interfaces), func(address string) bool { return !slices.Contains(q.Interfaces, address) })
+	switch {
+	case p.Boot != "" && p.Boot == q.Boot, p.Machine != "" && p.Machine == q.Machine, slices.ContainsFunc(shared, isUniversal):
+		return true
+	case p.Host != q.Host:
+		return false
+	}
+	return len(shared) > 0 || len(p.Interfaces)+len(q.Interfaces) == 0
 }
 
-// isSame reports whether no other node can be running at q while one runs at p: it is the same directory, or one that was put in its
-// place.
+// isUniversal reports whether a hardware address was assigned by a manufacturer, and so identifies a machine even if that is renamed.
+func isUniversal(address string) bool {
+	const locallyAdministered = 0x02
+	parsed, err := net.ParseMAC(address)
+	return err == nil && parsed[0]&locallyAdministered == 0
+}
+
+// isSame reports whether p is the directory that was at q. Another directory under the same name is not: the first may have been renamed.
 func (p Place) isSame(q Place) bool {
-	if p.Inode != "" && p.Inode == q.Inode && (p.isOnHostOf(q) || p.Boot != "" && p.Boot == q.Boot) {
+	if !p.isOnMachineOf(q) {
+		return false
+	}
+	if p.Inode != "" && p.Inode == q.Inode {
 		return true
 	}
-	return p.isOnHostOf(q) && p.Dir == q.Dir && (p.Address == q.Address || p.Mounts != "" && p.Mounts == q.Mounts)
-}
-
-// isNextTo reports whether q is another directory that can be inspected from p.
-func (p Place) isNextTo(q Place) bool {
-	return p.Dir != q.Dir && p.isOnHostOf(q) && p.Mounts == q.Mounts
+	// The number of a device can change when it is mounted again.
+	_, inode, _ := strings.Cut(p.Inode, ":")
+	_, former, _ := strings.Cut(q.Inode, ":")
+	isSamePath := p.Dir == q.Dir && (p.Address == q.Address || (p.Mounts != "" && p.Mounts == q.Mounts))
+	return inode == former && isSamePath
 }

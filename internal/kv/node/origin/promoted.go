@@ -1,12 +1,6 @@
 package origin
 
-import (
-	"context"
-	"time"
-
-	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
-)
+import "github.com/ringkv/ringkv/internal/kv/cluster"
 
 // A copy of a standby that has been promoted stops the primary as soon as it takes over. It therefore replaces both clusters, and both
 // have to be silent.
@@ -29,28 +23,5 @@ func (s *Service) observePromotion(st *standing, at *situation) {
 			current.Primary = primary
 			return true
 		})
-	}
-}
-
-// lookForPrimary adds the signs of the primary to a sighting. A primary that cannot be reached is silent, as in a failover.
-func (s *Service) lookForPrimary(ctx context.Context, at situation, seen *sighting) {
-	seen.isBlank = false
-	for _, l := range s.locations(at) {
-		_, hasChanged, err := s.readSign(ctx, l, at.primary)
-		if err != nil {
-			seen.failure = err
-		}
-		seen.hasPrimary = seen.hasPrimary || hasChanged
-	}
-	if at.address != "" {
-		ctx, cancel := withTimeout(ctx)
-		defer cancel()
-		seen.hasPrimary = seen.hasPrimary || standby.IsRunning(ctx, s.c.Access, at.address, at.primary)
-	}
-	w := &s.watch
-	if seen.hasPrimary {
-		w.silentSince, w.runningPrimary = s.now(), at.primary
-	} else if time.Duration(s.now()-w.silentSince) >= takeOverTimeout {
-		w.runningPrimary = ""
 	}
 }

@@ -8,7 +8,19 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 )
+
+// legacyInterval is how often release 0.5.0 renews owner.json.
+const legacyInterval = 30 * time.Second
+
+func answerAsPrimary(w *world) {
+	b, err := w.open(w.location)
+	require.NoError(w.t, err)
+	o, err := backup.LoadOwnership(w.t.Context(), b, primaryID, backup.Ownership{})
+	require.NoError(w.t, err)
+	require.NoError(w.t, answer(w.t.Context(), b, primaryID, o))
+}
 
 func renewAsPrimary(w *world) {
 	w.put(primaryID+"/owner.json", fmt.Sprintf(`{"claim":"first","renewed":%d}`, w.WallMillis()))
@@ -16,9 +28,9 @@ func renewAsPrimary(w *world) {
 
 // runWith lets longTime pass while the primary gives a sign of life.
 func (w *world) runWith(sign func(*world)) {
-	for range longTime / renewInterval {
+	for range longTime / legacyInterval {
 		sign(w)
-		w.run(renewInterval)
+		w.run(legacyInterval)
 	}
 }
 
@@ -28,9 +40,10 @@ func TestPromotedCopyOfAStandbyDoesNotReplaceARunningPrimary(t *testing.T) {
 		configure func(*site)
 		sign      func(*world)
 	}{
-		"bucket":             {throughBucket, renewAsPrimary},
-		"after a switchover": {func(*site) {}, renewAsPrimary},
-		"earlier release": {throughBucket, func(w *world) {
+		"bucket":             {throughBucket, answerAsPrimary},
+		"after a switchover": {func(*site) {}, answerAsPrimary},
+		"release 0.5.0":      {throughBucket, renewAsPrimary},
+		"release 0.4.0": {throughBucket, func(w *world) {
 			w.put(fmt.Sprintf("%s/log/2026-01-01T00/%s.000-n1.log", primaryID, time.Time{}.Add(w.now).Format("04-05")), "")
 		}},
 		"direct": {func(s *site) { s.settings.Follow.Address = "http://primary" }, func(*world) {}},
@@ -41,9 +54,7 @@ func TestPromotedCopyOfAStandbyDoesNotReplaceARunningPrimary(t *testing.T) {
 			drill := original.copyTo(otherMachines)
 			drill.isStandby = false
 			drill.start()
-			w.runWith(test.sign)
-			drill.requireHolds(cluster.BackupCopy, "the primary "+primaryID)
-
+			w.run(moment)
 			drill.start().declare(cluster.Declaration{TakeOver: true})
 			w.runWith(test.sign)
 			drill.requireHolds(cluster.BackupCopy, "the primary "+primaryID)
@@ -63,6 +74,7 @@ func TestOtherClusterOfThePairDoesNotDelayACopyThatKeepsItsRole(t *testing.T) {
 			w.run(moment)
 			original.stop()
 			replacement := original.copyTo(otherMachines).start()
+			replacement.declare(cluster.Declaration{TakeOver: true})
 			w.runWith(renewAsPrimary)
 			replacement.requireActs()
 		})

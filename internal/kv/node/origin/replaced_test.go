@@ -1,18 +1,13 @@
 package origin
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
-
-func (s *site) takeOver() *site {
-	s.declare(cluster.Declaration{TakeOver: true})
-	s.w.run(takeOverTimeout + 2*pollInterval)
-	return s
-}
 
 // replace stops the cluster, and returns a copy that has taken over and is now stopped too.
 func (s *site) replace() *site {
@@ -39,12 +34,19 @@ func TestReplacedOriginalNeverTakesOverByItself(t *testing.T) {
 			defer s.moveTo(func(p *Place) { p.Dir += ".old" })
 			return s.replace()
 		},
+		"and moved": func(s *site) *site {
+			defer s.moveTo(otherDirectory)
+			return s.replace()
+		},
+		"in an immutable bucket": func(s *site) *site {
+			s.w.refuses = immutable
+			return s.replace().replace()
+		},
 		"before its upgrade": func(s *site) *site {
 			for _, n := range s.nodes {
 				n.file = nil
 			}
-			s.w.put(clusterID+"/owner.json", "{}")
-			s.w.put(clusterID+"/log/2026-01-01T00/00-00.000-n1.log", "")
+			s.w.downgrade(map[string]string{"log/2026-01-01T00/00-00.000-n1.log": ""})
 			return s.replace()
 		},
 	} {
@@ -54,6 +56,7 @@ func TestReplacedOriginalNeverTakesOverByItself(t *testing.T) {
 			original.start()
 			w.run(longTime)
 			original.requireHolds(cluster.BackupReplaced, "has taken over")
+			original.requireReplaced(true)
 			successor.start().requireActs()
 		})
 	}
@@ -69,25 +72,58 @@ func TestAllNodesKnowOfTheReplacementUntilTheyTakeOver(t *testing.T) {
 	original.start().requireReplaced(true)
 	w.isCutOff = false
 
+	require.NotContains(t, strings.Join(w.objects(), " "), "rollbacks/", "a cluster that has only moved continues its history")
 	original.takeOver().requireActs()
+	require.Contains(t, strings.Join(w.objects(), " "), "rollbacks/")
 	original.requireReplaced(false)
 	successor.start()
 	w.run(moment)
 	successor.requireReplaced(true)
 }
 
-func TestPodLearnsOfTheReplacementAfterItHasSeenTheSuccessor(t *testing.T) {
+func TestRestartedNodeChecksForASuccessorBeforeItAcceptsWrites(t *testing.T) {
+	w, original := newWorld(t, 3)
+	original.nodes[1].start()
+	require.True(t, original.nodes[1].IsChecking())
+	w.isCutOff = true
+	w.run(moment)
+	require.False(t, original.nodes[1].IsChecking(), "its peers know")
+
+	original.start()
+	w.run(maxChecking - moment)
+	require.True(t, original.nodes[1].IsChecking())
+	w.run(2 * moment)
+	require.False(t, original.nodes[1].IsChecking(), "the cluster does not depend on its location")
+
+	w.isCutOff = false
+	original.replace()
+	for _, n := range original.start().nodes {
+		for n.IsChecking() {
+			n.Tick(int64(w.now))
+		}
+		require.True(t, n.IsReplaced())
+	}
+}
+
+func TestOriginalThatWasCutOffLearnsOfTheReplacement(t *testing.T) {
+	w, original := newWorld(t, 3)
+	running := original.copyTo(func(*Place) {}).start()
+	w.run(moment)
+	w.sites = w.sites[:1] // time stands still for it
+	original.replace()
+	w.sites = append(w.sites, running)
+	w.run(checkInterval)
+	running.requireReplaced(true)
+}
+
+func TestPodLearnsOfTheReplacementWithoutItsOperator(t *testing.T) {
 	w, original := newWorld(t, 1)
 	original.declare(cluster.Declaration{Site: "first"})
 	w.run(moment)
 	original.replace().start()
 	original.start()
-	w.run(2 * renewInterval)
-	original.declare(cluster.Declaration{Site: "first"})
 	w.run(moment)
-	original.start().requireReplaced(true)
-	original.declare(cluster.Declaration{Site: "a copy"})
-	original.requireReplaced(false)
+	original.requireReplaced(true)
 }
 
 func TestDrillOfAReplacedOriginalIsNotReplaced(t *testing.T) {
@@ -95,40 +131,22 @@ func TestDrillOfAReplacedOriginalIsNotReplaced(t *testing.T) {
 	original.replace()
 	original.start()
 	w.run(moment)
-	original.copyTo(otherMachines).start().requireReplaced(false)
 	original.nodes[0].isDrill = true
-	original.start().requireReplaced(false)
+	original.start()
+	w.run(moment)
+	original.requireReplaced(false)
 }
 
-func TestSecondRecoveryFromOneSnapshotTakesOverByItself(t *testing.T) {
-	for name, move := range map[string]func(*Place){"other machines": otherMachines, "other directory": otherDirectory} {
-		t.Run(name, func(t *testing.T) {
-			w, original := newWorld(t, 3)
-			original.replace().deleteVolumes()
-			original.deleteVolumes()
-			second := original.copyTo(move).start()
-			w.run(moment)
-			second.requireReplaced(false)
-			w.run(longTime)
-			second.requireActs()
-		})
-	}
-}
-
-func TestRollbackToAnEarlierClaimOfTheSameSiteIsNoReplacement(t *testing.T) {
-	w, original := newWorld(t, 1)
-	here := cluster.Declaration{Site: "first"}
-	original.declare(here)
-	w.run(moment)
-	snapshot := original.copyTo(func(*Place) {})
-	original.start() // without the operator, so it takes over from itself
-	w.run(longTime)
-	original.declare(here)
-	w.run(moment)
+func TestNodeThatHasMissedTheTakeoverRejoins(t *testing.T) {
+	w, original := newWorld(t, 3)
 	original.stop()
-	snapshot.start().declare(here)
-	w.run(longTime)
-	snapshot.requireActs()
+	successor := original.copyTo(otherMachines)
+	successor.nodes[0].start()
+	successor.nodes[1].start()
+	successor.takeOver().nodes[2].start()
+	w.run(moment)
+	successor.requireReplaced(false)
+	successor.requireActs()
 }
 
 func TestNewNodeOfTheSuccessorIsNotReplaced(t *testing.T) {

@@ -12,19 +12,21 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
 )
 
 const (
-	// renewInterval is how often the owner record is written.
-	renewInterval = 30 * time.Second
-	// silenceTimeout is how long an original may be down without being replaced. takeOverTimeout applies instead if an administrator has
-	// asked for that, and only guards against an original that is still running.
-	silenceTimeout, takeOverTimeout = 3 * renewInterval, renewInterval * 3 / 2
-	// pollInterval is how often a node that holds back looks for the original, and how soon a failed renewal is repeated.
+	// checkInterval is how often a cluster reads the claim and the questions in its location.
+	checkInterval = 20 * time.Second
+	// pollInterval is how often a takeover looks for the original, and how soon a failed round is repeated.
 	pollInterval = 5 * time.Second
+	// maxChecking is how long a node that has restarted refuses writes while it cannot read the location. It tries every recheckInterval.
+	maxChecking, recheckInterval = 5 * time.Second, time.Second
+	// reminderInterval is how often the log repeats that a copy holds back.
+	reminderInterval = time.Hour
 	// askInterval is how often a node without a valid claim asks its peers for theirs.
 	askInterval = 250 * time.Millisecond
 	// requestTimeout bounds the requests to one location.
@@ -74,8 +76,10 @@ type Config struct {
 	Drill bool
 	// ListedAddress is the node's peer address in the cluster map on its volume, or "" if it has not joined a cluster.
 	ListedAddress string
-	// HasVolume reports whether a directory on this machine has a volume with this node's ID, or may have one.
-	HasVolume func(dir string) bool
+	// HasLocation is set if that map has a backup location.
+	HasLocation bool
+	// OnReplaced is called when the node finds that a copy has taken over. It must not block, and may be nil.
+	OnReplaced func()
 	// IsAbandoned reports whether a recovery has continued without this node. It may be nil.
 	IsAbandoned func() bool
 }
@@ -88,10 +92,14 @@ type Service struct {
 	started      int64 // monotonic
 
 	mu        sync.Mutex
-	state     standing                         // guarded by mu, like the next three
-	isChanged bool                             // since the last round began
-	checked   map[cluster.BackupLocation]int64 // when the owner record was last seen to be covered by the claim
-	logged    cluster.BackupReason             // the hold that the log reports
+	state     standing                                    // guarded by mu, like the next four
+	isChanged bool                                        // since the last round began
+	checked   map[cluster.BackupLocation]int64            // when the claim there was last seen to be covered by the node's
+	owners    map[cluster.BackupLocation]backup.Ownership // as last read
+	problem   *cluster.BackupProblem                      // see Problem
+
+	// Commands read these without a lock.
+	isReplaced, isChecking atomic.Bool
 
 	running atomic.Bool
 	next    atomic.Int64 // monotonic time of the next round
@@ -101,9 +109,12 @@ type Service struct {
 	nextAsk, lastLed int64
 
 	// The running round owns these.
-	saved   []byte
-	watch   watch
-	buckets map[cluster.BackupLocation]bucket.Bucket
+	saved    []byte
+	attempt  *attempt // nil unless a takeover is in progress
+	buckets  map[cluster.BackupLocation]bucket.Bucket
+	tidied   map[cluster.BackupLocation]bool // see backup.RetireLegacyOwner
+	logged   string                          // the message of the hold that the log reports
+	loggedAt int64
 }
 
 // situation holds the facts whose change makes a round due.
@@ -120,10 +131,13 @@ func New(c Config) *Service {
 	s := &Service{
 		c: c, state: standing{here: c.Place, hasFlag: c.Drill},
 		checked: map[cluster.BackupLocation]int64{}, buckets: map[cluster.BackupLocation]bucket.Bucket{},
+		owners: map[cluster.BackupLocation]backup.Ownership{}, tidied: map[cluster.BackupLocation]bool{},
 	}
 	s.load()
 	s.state.markDrill()
-	s.isWhereItWas = !s.state.holdsBack() && !s.state.hasMoved
+	s.isWhereItWas = !s.state.holdsBack()
+	s.isReplaced.Store(s.state.isReplaced())
+	s.isChecking.Store(c.HasLocation && !c.Drill)
 	s.save()
 	s.started, s.lastLed = s.now(), s.now()
 	c.Peers.HandleNotice(peer.OriginClaim, s.receive)
@@ -145,14 +159,13 @@ func (s *Service) load() {
 			st.Place = Place{Address: s.c.ListedAddress}
 		}
 	}
-	isMove := st.here.isNextTo(st.Place)
-	if st.Site == "" && (st.here.isSame(st.Place) || isMove && !s.c.HasVolume(st.Place.Dir)) {
-		st.hasMoved, st.mayBeCopy = isMove, !st.here.isSame(st.Place) || s.c.ListedAddress == ""
+	st.isNew = s.c.ListedAddress == ""
+	if st.Site == "" && st.here.isSame(st.Place) {
 		st.arrive()
 	}
 }
 
-// save writes the state to the volume if it has changed. A failure costs at most a check after the next start.
+// save writes the state to the volume if it has changed. The next round repeats that after a failure.
 func (s *Service) save() {
 	content, err := json.Marshal(s.view().stored)
 	if err == nil && string(content) == string(s.saved) {
@@ -179,35 +192,15 @@ func (s *Service) view() standing {
 // update changes the state, unless change returns false.
 func (s *Service) update(change func(*standing) bool) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	if change(&s.state) {
 		s.isChanged = true
 		clear(s.checked)
 	}
-}
-
-// receive handles peer.OriginClaim, which has a claimNotice in JSON, or is empty to ask for one.
-func (s *Service) receive(from cluster.NodeID, body []byte) {
-	var n claimNotice
-	switch {
-	case len(body) == 0:
-		s.sendClaim(from)
-	case json.Unmarshal(body, &n) != nil:
-	case n.ReplacedIn != "":
-		s.update(func(st *standing) bool { return st.markReplaced(n.claim, n.ReplacedIn) })
-	case n.Number > 0:
-		s.update(func(st *standing) bool { return st.adopt(n.claim) })
-	}
-}
-
-func (s *Service) sendClaim(to ...cluster.NodeID) {
-	st := s.view()
-	body, err := json.Marshal(claimNotice{st.Claim, st.ReplacedIn})
-	if err != nil || !st.isOwner() && !st.isReplaced() {
-		return
-	}
-	for _, id := range to {
-		s.c.Peers.Notify(id, peer.OriginClaim, body)
+	isReplaced := s.state.isReplaced()
+	wasReplaced := s.isReplaced.Swap(isReplaced)
+	s.mu.Unlock()
+	if isReplaced && !wasReplaced && s.c.OnReplaced != nil {
+		s.c.OnReplaced()
 	}
 }
 
@@ -217,8 +210,12 @@ func (s *Service) Tick(now int64) {
 	if m == nil {
 		return
 	}
+	if now-s.started >= maxChecking.Nanoseconds() {
+		s.isChecking.Store(false)
+	}
 	st, leader := s.view(), s.c.Router.Leader(0)
-	if !st.isOwner() && !st.isDrill() && now >= s.nextAsk {
+	needsPeers := !st.isOwner() || s.IsChecking()
+	if needsPeers && !st.isDrill() && now >= s.nextAsk {
 		s.nextAsk = now + askInterval.Nanoseconds()
 		for _, id := range s.c.Peers.Peers() {
 			s.c.Peers.Notify(id, peer.OriginClaim, nil)
@@ -228,8 +225,8 @@ func (s *Service) Tick(now int64) {
 		s.lastLed = now
 	}
 	current := s.observe(m.Settings, &st, leader)
-	// A cluster that has lost its quorum is not gone, so all of its nodes then renew the record.
-	renews := current.isLeader || st.isOwner() && now-s.lastLed > pollInterval.Nanoseconds()
+	// A cluster that has lost its quorum is not gone, so all of its nodes then watch the location.
+	watches := current.isLeader || now-s.lastLed > pollInterval.Nanoseconds()
 	if s.running.Load() {
 		return
 	}
@@ -237,10 +234,11 @@ func (s *Service) Tick(now int64) {
 	isChanged := s.isChanged
 	s.isChanged = false
 	s.mu.Unlock()
-	isDue := (renews || st.holdsBack()) && (current != s.last || now >= s.next.Load())
-	if s.last = current; isChanged || isDue {
+	isDue := (watches || st.holdsBack() || s.IsChecking()) && (current != s.last || now >= s.next.Load())
+	s.last = current
+	if isChanged || isDue {
 		s.running.Store(true)
-		s.c.Runtime.Background(func() { s.round(m.ClusterID, current, renews) })
+		s.c.Runtime.Background(func() { s.round(m.ClusterID, current, watches) })
 	}
 }
 
@@ -263,41 +261,68 @@ func (s *Service) observe(settings cluster.Settings, st *standing, leader cluste
 	return at
 }
 
-func (s *Service) round(clusterID string, at situation, renews bool) {
+// round does the work that may block. watches is set if this node looks after the locations for its cluster.
+func (s *Service) round(clusterID string, at situation, watches bool) {
 	defer s.running.Store(false)
 	ctx, stop := s.c.Runtime.Context()
 	defer stop()
 	s.save()
 	delay, st := pollInterval, s.view()
-	if !st.holdsBack() || st.isDrill() {
-		s.watch = watch{}
+	if !st.declared.TakeOver {
+		s.endAttempt(ctx)
 	}
 	switch {
 	case st.isDrill():
-	case st.holdsBack():
-		s.sendClaim(s.c.Peers.Peers()...) // a peer that writes nothing would not notice a replacement
-		s.lookForOriginal(ctx, clusterID, at)
-	case renews && s.renew(ctx, clusterID, at):
-		delay = renewInterval
+		s.isChecking.Store(false)
+	case st.declared.TakeOver:
+		s.takeOver(ctx, clusterID, at)
+	case !watches && !st.holdsBack() && !s.IsChecking():
+	case s.review(ctx, clusterID, at, watches):
+		delay = checkInterval
+	case s.IsChecking():
+		delay = recheckInterval
+	}
+	if s.IsReplaced() {
+		s.sendClaim(s.c.Peers.Peers()...) // a peer that writes nothing would not notice
 	}
 	s.next.Store(s.now() + delay.Nanoseconds())
 	s.logHold()
 }
 
 func (s *Service) logHold() {
-	hold := s.Status().Hold
+	hold, log := s.Status().Hold, s.c.Runtime.Logger
+	if hold == nil {
+		if s.logged != "" {
+			log.Info("this node acts for its cluster, and no longer holds back")
+		}
+		s.logged = ""
+		return
+	}
+	isChecking := hold.Reason == cluster.BackupCheckingOriginal
+	switch {
+	case isChecking && s.now()-s.started < pollInterval.Nanoseconds(): // every pod holds back for a moment after it has started
+		return
+	case hold.Message == s.logged && s.now()-s.loggedAt < reminderInterval.Nanoseconds():
+		return
+	case isChecking, hold.Reason == cluster.BackupDrill:
+		log.Warn("this node holds back", "reason", hold.Reason, "message", hold.Message)
+	default:
+		log.Error("this node holds back", "reason", hold.Reason, "message", hold.Message)
+	}
+	s.logged, s.loggedAt = hold.Message, s.now()
+}
+
+// IsReplaced reports whether the node knows that a copy has taken over from its cluster, which must then refuse commands.
+func (s *Service) IsReplaced() bool { return s.isReplaced.Load() }
+
+// IsChecking reports whether the node has restarted, and must refuse writes until it knows that no copy has taken over.
+func (s *Service) IsChecking() bool { return s.isChecking.Load() }
+
+// Problem returns why this node could not store its cluster's claim or an answer in a backup location, or nil.
+func (s *Service) Problem() *cluster.BackupProblem {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	switch {
-	case hold == nil && s.logged != "":
-		s.logged = ""
-		s.c.Runtime.Logger.Info("this node acts for its cluster, and no longer holds back")
-	case hold == nil, hold.Reason == cluster.BackupCheckingOriginal && s.now()-s.started < pollInterval.Nanoseconds():
-		// Every pod holds back for a moment after it has started.
-	case hold.Reason != s.logged:
-		s.logged = hold.Reason
-		s.c.Runtime.Logger.Warn("this node holds back", "reason", hold.Reason, "message", hold.Message)
-	}
+	return s.problem
 }
 
 // Hold returns why the node holds back, or nil.
@@ -339,8 +364,4 @@ func (s *Service) Declare(_ context.Context, d cluster.Declaration) (*cluster.Or
 		return true
 	})
 	return s.Status(), nil
-}
-
-func withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, requestTimeout)
 }

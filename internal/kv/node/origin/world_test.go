@@ -1,6 +1,7 @@
 package origin
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -29,18 +30,21 @@ type world struct {
 	now      time.Duration
 	location cluster.BackupLocation
 	sites    []*site
-	dirs     map[string]bool // the volumes that exist, by host and path
 	// isCutOff makes the backup location and the primary fail.
 	isCutOff      bool
 	isPrimaryDown bool
+	// refuses, if not nil, selects the changes that the location refuses. exists is set if there is such an object.
+	refuses func(name string, exists bool) bool
+	writes  map[string]int // by name
 }
 
 // site is the original or a copy. Its first running node leads partition 0.
 type site struct {
-	w         *world
-	settings  cluster.Settings
-	isStandby bool
-	nodes     []*testNode
+	w          *world
+	settings   cluster.Settings
+	isStandby  bool
+	hasStandby bool
+	nodes      []*testNode
 }
 
 type testNode struct {
@@ -51,18 +55,20 @@ type testNode struct {
 	listed   string // its address in the map on its volume
 	isDrill  bool
 	file     []byte
+	log      strings.Builder
 	receive  func(cluster.NodeID, []byte)
 }
 
 // newWorld returns a cluster that has been running for a minute, with each node on a machine of its own.
 func newWorld(t *testing.T, nodes int, configure ...func(*site)) (*world, *site) {
 	t.Parallel()
-	w := &world{t: t, location: cluster.BackupLocation{URL: "file://" + t.TempDir()}, dirs: map[string]bool{}}
+	w := &world{t: t, location: cluster.BackupLocation{URL: "file://" + t.TempDir()}, writes: map[string]int{}}
 	s := &site{w: w, settings: cluster.Settings{Backups: cluster.Backups{Location: w.location}}}
 	for i := range nodes {
 		host := fmt.Sprint("n", i+1)
 		s.nodes = append(s.nodes, &testNode{site: s, id: cluster.NodeID(host), place: Place{
-			Host: host, Interfaces: []string{host}, Boot: host, Mounts: "host", Dir: "/data", Inode: "1", Address: host + ":7000",
+			Host: host, Interfaces: []string{fmt.Sprint("00:00:5e:00:53:0", i)}, Machine: host, Boot: host, Mounts: "host",
+			Dir: "/data", Inode: "8:1", Address: host + ":7000",
 		}})
 	}
 	for _, f := range configure {
@@ -95,7 +101,70 @@ func (w *world) open(l cluster.BackupLocation) (bucket.Bucket, error) {
 	if w.isCutOff {
 		return nil, os.ErrDeadlineExceeded
 	}
-	return backup.OpenLocation(l, "")
+	b, err := backup.OpenLocation(l, "")
+	return store{b, w}, err
+}
+
+// immutable is a value for world.refuses.
+func immutable(_ string, exists bool) bool { return exists }
+
+// store is a bucket that obeys world.refuses.
+type store struct {
+	bucket.Bucket
+	w *world
+}
+
+func (s store) admit(ctx context.Context, name string) error {
+	r, err := s.Get(ctx, name)
+	if err == nil {
+		defer r.Close()
+	}
+	if s.w.refuses != nil && s.w.refuses(name, err == nil) {
+		return fmt.Errorf("%s: %w", name, bucket.ErrAccessDenied)
+	}
+	return nil
+}
+
+func (s store) Put(ctx context.Context, name string, body io.Reader) error {
+	if err := s.admit(ctx, name); err != nil {
+		return err
+	}
+	s.w.writes[name]++
+	return s.Bucket.Put(ctx, name, body)
+}
+
+func (s store) Create(ctx context.Context, name string, body []byte) error {
+	if s.w.refuses != nil && s.w.refuses(name, false) {
+		return fmt.Errorf("%s: %w", name, bucket.ErrAccessDenied)
+	}
+	s.w.writes[name]++
+	return s.Bucket.Create(ctx, name, body)
+}
+
+func (s store) Delete(ctx context.Context, name string) error {
+	if err := s.admit(ctx, name); err != nil {
+		return err
+	}
+	return s.Bucket.Delete(ctx, name)
+}
+
+// objects returns the names of the cluster's objects in the location, without its ID.
+func (w *world) objects() (names []string) {
+	b, err := w.open(w.location)
+	require.NoError(w.t, err)
+	require.NoError(w.t, b.List(w.t.Context(), clusterID+"/", func(o bucket.Object) error {
+		names = append(names, strings.TrimPrefix(o.Name, clusterID+"/"))
+		return nil
+	}))
+	return names
+}
+
+// downgrade leaves the location as a release would that has only the given objects there.
+func (w *world) downgrade(objects map[string]string) {
+	require.NoError(w.t, os.RemoveAll(strings.TrimPrefix(w.location.URL, "file://")+"/"+clusterID))
+	for name, content := range objects {
+		w.put(clusterID+"/"+name, content)
+	}
 }
 
 func (w *world) put(name, content string) {
@@ -120,7 +189,7 @@ func (w *world) RoundTrip(*http.Request) (*http.Response, error) {
 
 func (s *site) HasChecked() bool { return true }
 func (s *site) IsStandby() bool  { return s.isStandby }
-func (s *site) IsInvolved() bool { return s.settings.Follow.IsSet() }
+func (s *site) IsInvolved() bool { return s.settings.Follow.IsSet() || s.hasStandby }
 func (s *site) Map() *cluster.Map {
 	return &cluster.Map{ClusterID: clusterID, Settings: s.settings}
 }
@@ -158,7 +227,7 @@ func (s *site) stop() {
 
 // copyTo returns a stopped copy of the volumes.
 func (s *site) copyTo(move func(*Place)) *site {
-	c := &site{w: s.w, settings: s.settings, isStandby: s.isStandby}
+	c := &site{w: s.w, settings: s.settings, isStandby: s.isStandby, hasStandby: s.hasStandby}
 	for _, n := range s.nodes {
 		c.nodes = append(c.nodes, &testNode{site: c, id: n.id, place: n.place, listed: n.listed, file: n.file})
 	}
@@ -173,16 +242,9 @@ func (s *site) moveTo(move func(*Place)) *site {
 	return s
 }
 
-func (s *site) deleteVolumes() {
-	s.stop()
-	for _, n := range s.nodes {
-		delete(s.w.dirs, n.place.Host+n.place.Dir)
-	}
-}
-
 func otherMachines(p *Place) {
 	p.Host += "+"
-	p.Interfaces, p.Boot, p.Address = []string{p.Host}, p.Host, p.Host+":7000"
+	p.Interfaces, p.Machine, p.Boot, p.Address = []string{p.Host}, p.Host, p.Host, p.Host+":7000"
 }
 
 func otherDirectory(p *Place) { p.Dir, p.Inode, p.Address = p.Dir+"+", p.Inode+"+", p.Address+"1" }
@@ -193,6 +255,13 @@ func (s *site) declare(d cluster.Declaration) {
 		_, err := n.Declare(s.w.t.Context(), d)
 		require.NoError(s.w.t, err)
 	}
+}
+
+// takeOver asks for a takeover, and lets enough time pass for it.
+func (s *site) takeOver() *site {
+	s.declare(cluster.Declaration{TakeOver: true})
+	s.w.run(takeOverWait + 2*pollInterval)
+	return s
 }
 
 func (s *site) requireActs() {
@@ -217,13 +286,12 @@ func (s *site) requireHolds(reason cluster.BackupReason, text string) {
 func (n *testNode) start() {
 	w := n.site.w
 	rt := service.NewRuntime(w)
-	rt.ID, rt.Clock, rt.Logger = n.id, w, slog.New(slog.DiscardHandler)
-	w.dirs[n.place.Host+n.place.Dir] = true
+	rt.ID, rt.Clock, rt.Time, rt.Logger = n.id, w, w, slog.New(slog.NewTextHandler(&n.log, nil))
 	n.Service = New(Config{
 		Runtime: rt, Router: n.site, Peers: n, Role: func() Role { return n.site }, Storage: n,
 		Access: standby.Access{OpenBackups: w.open, OpenFollow: w.open, Transport: w},
 		Place:  n.place, Drill: n.isDrill, ListedAddress: n.listed,
-		HasVolume: func(dir string) bool { return w.dirs[n.place.Host+dir] },
+		HasLocation: n.listed != "" && n.site.settings.Backups.Location.URL != "",
 	})
 	n.listed = n.place.Address
 }

@@ -12,8 +12,9 @@ import (
 
 // Error replies of a primary that may have been replaced. The command was not executed.
 const (
-	errChecking = command.NotLoaded + " this node has just started, and is checking whether a standby has taken over"
-	errMaxLoss  = command.NoStandby + " the standby has not confirmed the writes of the last maxLoss seconds: check the standby, and remove " +
+	errChecking       = command.NotLoaded + " this node has just started, and is checking whether a standby has taken over"
+	errCheckingOrigin = command.NotLoaded + " this node has just started, and is checking whether a copy has taken over"
+	errMaxLoss        = command.NoStandby + " the standby has not confirmed the writes of the last maxLoss seconds: check the standby, and remove " +
 		"maxLoss only if it has not been promoted"
 )
 

@@ -39,11 +39,18 @@ type Replicas interface {
 	Visit(fn func(*replica.Replica))
 }
 
+// Origin knows whether a copy of the volumes has taken over from the cluster; see origin.Service.
+type Origin interface {
+	IsReplaced() bool
+	IsChecking() bool
+}
+
 // Config holds what a Service depends on.
 type Config struct {
 	Runtime  *service.Runtime
 	Router   Router
 	Replicas Replicas
+	Origin   Origin
 	Log      *wal.Log
 	Ledger   *capacity.Ledger
 	Stalls   *stall.Tracker
@@ -162,6 +169,15 @@ func (s *Service) OnDemoted(f func()) {
 	s.onDemoted = f
 }
 
+// NoteDemotion calls the function of OnDemoted, for a cluster that a copy has replaced.
+func (s *Service) NoteDemotion() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.onDemoted != nil {
+		s.onDemoted()
+	}
+}
+
 // Learn implements standby.Host.
 func (s *Service) Learn(ask func() (*standby.Notice, error)) {
 	asked := s.permit.now()
@@ -260,6 +276,11 @@ func (s *Service) DelaysReadiness() bool {
 
 // Refuses reports whether a call must not reach the local leader of a partition, and if so sets its error reply.
 func (s *Service) Refuses(partition uint32, c *command.Call) bool {
+	if refusal := s.refusalOfOrigin(c); refusal != "" {
+		c.Out.Reset()
+		c.Out.Error(refusal)
+		return true
+	}
 	if s.permit.isUnlimited() || !beginsChange(c) && (!s.IsChecking() || !needsLatest(c)) {
 		return false
 	}
@@ -272,6 +293,19 @@ func (s *Service) Refuses(partition uint32, c *command.Call) bool {
 		c.Out.Error(refusal)
 	}
 	return refusal != ""
+}
+
+// refusalOfOrigin returns the error reply for a write to a cluster that a copy has replaced, or may have, or "". The node that received the
+// write from its client may not know that yet.
+func (s *Service) refusalOfOrigin(c *command.Call) string {
+	isReplaced := s.c.Origin.IsReplaced()
+	switch {
+	case !isReplaced && !s.c.Origin.IsChecking(), !beginsChange(c):
+		return ""
+	case isReplaced:
+		return command.ErrStandbyWrite
+	}
+	return errCheckingOrigin
 }
 
 // HasChecked reports whether the node, if it leads partition 0, is done looking for a standby that took over while it was down.

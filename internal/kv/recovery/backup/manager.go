@@ -46,6 +46,8 @@ type Options struct {
 	CheckPrimary func(context.Context, bucket.Bucket) error
 	// Hold, if not nil, returns why the cluster must leave its backup location alone, as a copy of the volumes must, or nil.
 	Hold func() *cluster.BackupProblem
+	// OwnerProblem, if not nil, returns why the cluster cannot store its Owner, or nil.
+	OwnerProblem func() *cluster.BackupProblem
 	// LogDelay, if not nil, returns why a node is late in archiving its log, or nil.
 	LogDelay func() *cluster.BackupProblem
 	// FindPrimary serves the requests with cluster.RestoreRequest.Standby.

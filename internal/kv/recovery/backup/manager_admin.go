@@ -168,6 +168,9 @@ func (a LocalAdmin) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, 
 	if delay := a.logDelay(); delay != nil && (s.Problem == nil || s.Problem.Reason == cluster.BackupLogBehind) {
 		s.Problem = &cluster.BackupProblem{Reason: cluster.BackupLogBehind, Message: delay.Message}
 	}
+	if s.Problem == nil && a.opts.OwnerProblem != nil {
+		s.Problem = a.opts.OwnerProblem()
+	}
 	return s, nil
 }
 

@@ -44,5 +44,8 @@ func (am *activeManager) retentionTime(ctx context.Context) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, err
 	}
-	return am.retention.now(ctx, location, am.clusterID, am.now())
+	am.mu.Lock()
+	backups := am.backups
+	am.mu.Unlock()
+	return am.retention.now(ctx, location, am.clusterID, backups, am.now())
 }

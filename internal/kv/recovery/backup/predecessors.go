@@ -99,8 +99,8 @@ func deleteWithData(ctx context.Context, b bucket.Bucket, clusterID string, name
 	if oldestKept == 0 {
 		var rest []string
 		err := b.List(ctx, clusterID+"/", func(o bucket.Object) error {
-			if o.Name == summaryName(clusterID) || o.Name == ownerName(clusterID) || strings.HasPrefix(o.Name, layersDir(clusterID)) ||
-				strings.HasPrefix(o.Name, rollbackDir(clusterID)) {
+			if o.Name == summaryName(clusterID) || o.Name == legacyOwnerName(clusterID) || strings.HasPrefix(o.Name, layersDir(clusterID)) ||
+				strings.HasPrefix(o.Name, rollbackDir(clusterID)) || strings.HasPrefix(o.Name, ownerDir(clusterID)) {
 				rest = append(rest, o.Name)
 			}
 			return nil

@@ -41,24 +41,41 @@ type retentionClock struct {
 	modified, seenAt time.Time
 }
 
-// now returns the node's time, or the location's if that is much earlier. It reads the latter from the owner record, which is rewritten
-// all the time. Counting on from there lets backups expire even in a full location, which accepts no writes.
-func (c *retentionClock) now(ctx context.Context, b bucket.Bucket, clusterID string, nodeTime time.Time) (time.Time, error) {
-	var modified time.Time
-	err := b.List(ctx, ownerName(clusterID), func(o bucket.Object) error {
-		modified = o.Modified
-		return nil
-	})
+// now returns the node's time, or the location's if that is much earlier. It reads the latter from the objects that were written last.
+// Counting on from there lets backups expire even in a full location, which accepts no writes. backups must be sorted newest first.
+func (c *retentionClock) now(
+	ctx context.Context, b bucket.Bucket, clusterID string, backups []cluster.Backup, nodeTime time.Time,
+) (time.Time, error) {
+	modified, err := lastModified(ctx, b, clusterID, backups)
 	if err != nil || modified.IsZero() {
 		return nodeTime, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !modified.Equal(c.modified) {
+	if c.seenAt.IsZero() || modified.After(c.modified.Add(time.Since(c.seenAt))) {
 		c.modified, c.seenAt = modified, time.Now()
 	}
 	if located := c.modified.Add(time.Since(c.seenAt)); isFuture(cluster.MillisOf(nodeTime), located) {
 		return located, nil
 	}
 	return nodeTime, nil
+}
+
+// lastModified returns when the newest backup or the last hour of the log was last written to, by the location's clock. A log that cannot
+// be read only makes that earlier.
+func lastModified(ctx context.Context, b bucket.Bucket, clusterID string, backups []cluster.Backup) (modified time.Time, err error) {
+	note := func(o bucket.Object) error {
+		if o.Modified.After(modified) {
+			modified = o.Modified
+		}
+		return nil
+	}
+	if len(backups) == 0 {
+		return modified, nil
+	}
+	if hours, _ := b.ListDirs(ctx, logDir(clusterID)); len(hours) > 0 {
+		_ = b.List(ctx, logDir(clusterID)+hours[len(hours)-1]+"/", note)
+	}
+	err = b.List(ctx, backupDir(clusterID, backups[0].Name), note)
+	return modified, err
 }

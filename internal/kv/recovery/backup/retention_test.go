@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
 
 func TestBackupsExpireOnlyIfTheLocationsClockAgrees(t *testing.T) {
@@ -21,7 +20,7 @@ func TestBackupsExpireOnlyIfTheLocationsClockAgrees(t *testing.T) {
 			time.Sleep(time.Hour)
 			save(t, b, clusterA, name, time.Now(), 1)
 		}
-		putOwnerAt(t, b, dir, time.Now())
+		setModified(t, dir, time.Now())
 		m := &cluster.Map{ClusterID: clusterA}
 		m.Settings.Backups = cluster.Backups{Location: cluster.BackupLocation{URL: "s3://b"}, KeepDays: 7, KeepAtLeast: 1}
 		mgr := newTestManager(b, m)
@@ -38,12 +37,11 @@ func TestBackupsExpireOnlyIfTheLocationsClockAgrees(t *testing.T) {
 		time.Sleep(6 * 24 * time.Hour)
 		require.Equal(t, 2, remaining())
 		time.Sleep(24 * time.Hour)
-		require.Equal(t, 1, remaining(), "even if the owner record can no longer be written")
+		require.Equal(t, 1, remaining(), "even if nothing can be written any more")
 	})
 }
 
-// putOwnerAt writes the owner record with a modification time, because the file system does not use the test's clock.
-func putOwnerAt(t *testing.T, b bucket.Bucket, dir string, modified time.Time) {
-	require.NoError(t, PutOwner(t.Context(), b, clusterA, Owner{Claim: "c"}))
-	require.NoError(t, os.Chtimes(filepath.Join(dir, ownerName(clusterA)), modified, modified))
+// setModified sets the modification time of all objects, because the file system does not use the test's clock.
+func setModified(t *testing.T, dir string, modified time.Time) {
+	require.NoError(t, filepath.WalkDir(dir, func(name string, _ os.DirEntry, _ error) error { return os.Chtimes(name, modified, modified) }))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -98,20 +99,26 @@ func TestFailoverOnACopyOfAStandbyLeavesThePrimaryAlone(t *testing.T) {
 	}
 }
 
-func TestOnlyAReplacedOriginalIsNotWritable(t *testing.T) {
+func TestReplacedOriginalRepliesReadOnly(t *testing.T) {
 	t.Parallel()
 	location := newBucket(t)
 	east := newSite(t, 1, location).createPrimary(1)
 	id := east.id()
-	recovered, _ := east.startCopy()
+	east.awaitWrite("who", "original")
 	east.stop()
 	b, err := openBucket(location)
 	require.NoError(t, err)
-	require.NoError(t, backup.PutOwner(t.Context(), b, id, backup.Owner{Claim: "second", Replaces: []string{"first"}}))
+	require.NoError(t, backup.CreateOwner(t.Context(), b, id, backup.Owner{Number: 2, Claim: "second", Replaces: []string{"first"}}))
 	east.start()
-	fixture.WaitFor(t, "only the copy to be writable", func() bool {
+	fixture.WaitFor(t, "a refusal", func() bool {
+		reply := east.do("SET", "who", "lost")
+		require.NotEqual(t, "+OK\r\n", reply, "not even while it starts")
+		return strings.HasPrefix(reply, "-READONLY")
+	})
+	require.Contains(t, east.do("GET", "who"), "-READONLY")
+	fixture.WaitFor(t, "a stale read", func() bool { return east.read("GET", "who") == nodetest.Bulk("original") })
+	fixture.WaitFor(t, "/writable to agree", func() bool {
 		_, reason := east.nodes[0].Node.Writable()
-		isWritable, _ := recovered.nodes[0].Node.Writable()
-		return isWritable && reason == "a copy of this cluster has taken over"
+		return reason == "a copy of this cluster has taken over"
 	})
 }

@@ -2,24 +2,16 @@ package standby
 
 import "context"
 
-// LiveStandby asks the primary at an address for the ID of its standby, which is "" if that has not reported recently. A copy of a
-// standby learns from this whether its original is running.
-func LiveStandby(ctx context.Context, access Access, address string) (string, error) {
+// Identify returns the ID of the cluster at an address, and that of its standby if that has reported recently. Both are "" if the cluster
+// does not respond. A copy of a standby learns from this whether a takeover would replace a running cluster.
+func Identify(ctx context.Context, access Access, address string) (clusterID, standbyID string) {
 	l := newLink(address, access)
 	defer l.close()
 	reply, err := call[vacancy](ctx, l, callVacancy, nil)
 	if err != nil {
-		return "", err
+		return "", ""
 	}
-	return reply.Standby, nil
-}
-
-// IsRunning reports whether the cluster with an ID responds at an address.
-func IsRunning(ctx context.Context, access Access, address, clusterID string) bool {
-	l := newLink(address, access)
-	defer l.close()
-	reply, err := call[vacancy](ctx, l, callVacancy, nil)
-	return err == nil && reply.Cluster == clusterID
+	return reply.Cluster, reply.Standby
 }
 
 // checkHold returns an error if the cluster holds back, and must therefore neither make nor serve a call.
