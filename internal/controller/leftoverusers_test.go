@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
 
 func TestUserWhoseKVUserWasDeletedWithTheClusterCannotLogIn(t *testing.T) {
@@ -44,4 +45,45 @@ func TestUserWhoseKVUserWasDeletedWithTheClusterCannotLogIn(t *testing.T) {
 	b.Expect(b.kube.login("shop", passwords["shop"])).To(BeTrue())
 	b.Expect(b.kube.login("manual", "by-hand")).To(BeTrue())
 	b.Expect(b.kube.login("inherited", "from-the-primary")).To(BeTrue())
+}
+
+// The source had the KVUsers shop and contractor. While no cluster ran, contractor was deleted and the other passwords were replaced.
+func TestRestoreRevivesNoAccessUnlessTheNamespaceWasLost(t *testing.T) {
+	t.Parallel()
+	for name, survived := range map[string]bool{"the namespace has survived": true, "only the bucket is left": false} {
+		t.Run(name, func(t *testing.T) {
+			ctx, b := newRestoreEnv(t)
+			shop := &v1alpha1.KVUser{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "shop"}, Spec: v1alpha1.KVUserSpec{Cluster: "demo"}}
+			b.createPassword(ctx, "demo-access", "the-new-password-of-default")
+			b.createPassword(ctx, "shop-kv", "the-new-password-of-shop")
+			b.Expect(api.Create(ctx, shop)).To(Succeed())
+			b.addBackupOf("first", "demo")
+			point := time.Now().Add(-time.Hour)
+			if survived {
+				point = time.Now().Add(time.Hour)
+			}
+			b.kube.withBackups(func(p *fakeBackups) { p.backups[0].Taken = cluster.MillisOf(point) })
+			source, err := access.Open().Apply(cluster.ChangeUsers{ClusterID: "first", Set: []cluster.SetUser{
+				{Name: "default", Owner: "KVCluster " + b.ns + "/demo", Rules: []string{"resetpass", ">old"}},
+				{Name: "shop", Owner: "KVUser " + b.ns + "/shop", Rules: []string{"on", ">old"}},
+				{Name: "contractor", Owner: "KVUser " + b.ns + "/contractor", Rules: []string{"on", ">old"}},
+				{Name: "manual", Rules: []string{"on", ">old"}},
+			}})
+			b.Expect(err).NotTo(HaveOccurred())
+			b.kube.withNodeState(func(k *fakeKube) { k.users = source.Restored(true) })
+
+			b.create(ctx, `{nodes: 1, replicationFactor: 1, restore: {url: "s3://acme/shop", secretName: bucket}}`)
+			b.waitConverged(ctx)
+			b.Eventually(func() []string {
+				b.advanceClock(ctx, time.Minute)
+				return b.events.allReasons()
+			}).Should(ContainElement(map[bool]string{true: "UserDeleted", false: "UserWithoutKVUser"}[survived]))
+			b.Eventually(func() bool { return b.kube.login("shop", "the-new-password-of-shop") }).Should(BeTrue())
+			b.Expect(b.kube.login("default", "the-new-password-of-default")).To(BeTrue())
+			for _, user := range []string{"default", "shop", "contractor"} {
+				b.Expect(b.kube.login(user, "old")).To(Equal(!survived), user)
+			}
+			b.Expect(b.kube.login("manual", "old")).To(BeTrue())
+		})
+	}
 }

@@ -244,6 +244,7 @@ func (r *Reconciler) desiredAccess(ctx context.Context, s *scope) (change *clust
 		return nil, false, err
 	}
 	user.Rules, user.KeepInherited = append(user.Rules, passwords...), secrets.KeepsInherited(secret, s.timelineID(change.ClusterID))
+	user.Resumes = objects.SurvivedRestore(s.kvc, secret)
 	return change, trailingNewline, nil
 }
 

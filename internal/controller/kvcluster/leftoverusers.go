@@ -2,6 +2,7 @@ package kvcluster
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -11,12 +12,17 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
 
 // A KVUser cannot delete its user if it is deleted together with the KVCluster, or if its finalizer is removed. The user would then stay
-// on the volumes, where no client may delete it because it has an owner. Users that came from a primary or a backup are left alone: their
-// KVUsers may never have existed here, and applications depend on them after a failover.
+// on the volumes, where no client may delete it because it has an owner. Users that came from a primary are left alone: their KVUsers
+// may never have existed here, and applications depend on them after a failover.
+//
+// A restored user may lack its KVUser because that was deleted while no cluster ran, or because it was lost with the namespace. The user
+// is deleted only if another KVUser of the cluster has survived, which rules out the second. Otherwise it is reported.
 
 // leftoverUserGrace is how long a KVUser may be missing. A deployment tool may create it after the KVCluster.
 const leftoverUserGrace = time.Minute
@@ -25,6 +31,8 @@ const leftoverUserGrace = time.Minute
 type declaredUsers struct {
 	userSync
 	names []string
+	// restored has those of the names that were set only in the source of a restore, and whether each has been reported.
+	restored map[string]bool
 }
 
 // deleteLeftoverUsers deletes the users whose KVUsers no longer exist.
@@ -48,14 +56,39 @@ func (r *Reconciler) deleteLeftoverUsers(ctx context.Context, s *scope) error {
 		if err != nil {
 			return err
 		}
+		reported, isRestored := runner.declaredUsers.restored[name]
+		missing = missing && !reported
 		s.securityPending = s.securityPending || missing
 		if runner.timers.since("user "+name, missing, r.Clock()) < leftoverUserGrace {
 			continue
 		}
-		if err := r.deleteLeftoverUser(ctx, s, runner, name); err != nil {
+		if isRestored {
+			err = r.settleRestoredUser(ctx, s, runner, name)
+		} else {
+			err = r.deleteLeftoverUser(ctx, s, runner, name)
+		}
+		if err != nil {
 			return err
 		}
 	}
+	return nil
+}
+
+// settleRestoredUser deletes or reports a restored user that has no KVUser.
+func (r *Reconciler) settleRestoredUser(ctx context.Context, s *scope, runner *coordinatorRunner, name string) error {
+	var others v1alpha1.KVUserList
+	if err := r.List(ctx, &others, client.InNamespace(s.kvc.Namespace)); err != nil {
+		return fmt.Errorf("list the KVUsers: %w", err)
+	}
+	survived := func(u v1alpha1.KVUser) bool {
+		return u.Spec.Cluster == s.kvc.Name && objects.SurvivedRestore(s.kvc, &u)
+	}
+	if slices.ContainsFunc(others.Items, survived) {
+		return r.deleteLeftoverUser(ctx, s, runner, name)
+	}
+	runner.declaredUsers.restored[name] = true
+	r.event(s, corev1.EventTypeWarning, "UserWithoutKVUser", "Access",
+		"user %[1]s was restored and can log in, but has no KVUser: create one, or run kubectl kv user delete %[1]s", name)
 	return nil
 }
 
@@ -77,10 +110,14 @@ func (r *Reconciler) deleteLeftoverUser(ctx context.Context, s *scope, runner *c
 
 // noteDeclaredUsers updates runner.declaredUsers.
 func (r *Reconciler) noteDeclaredUsers(s *scope, runner *coordinatorRunner, users *cluster.UsersStatus) {
-	next := declaredUsers{userSync: userSync{at: r.Clock(), status: accessStatusOf(users)}}
+	next := declaredUsers{userSync: userSync{at: r.Clock(), status: accessStatusOf(users)}, restored: map[string]bool{}}
 	for _, u := range users.Users {
-		if u.Owner == nodeclient.KVUserOwner(s.kvc.Namespace, u.Name) && s.wasSetHere(u) {
+		switch {
+		case u.Owner == nodeclient.KVUserOwner(s.kvc.Namespace, u.Name) && s.wasSetHere(u):
 			next.names = append(next.names, u.Name)
+		case u.FormerOwner != "" && u.Name != access.DefaultName:
+			next.names = append(next.names, u.Name)
+			next.restored[u.Name] = runner.declaredUsers.restored[u.Name]
 		}
 	}
 	for _, name := range runner.declaredUsers.names {

@@ -229,7 +229,7 @@ func (r *Reconciler) sendUser(
 	}
 	change := cluster.ChangeUsers{ClusterID: nodeConn.ClusterID, By: ownerName(u), Preview: nodeConn.IsStandby, Set: []cluster.SetUser{{
 		Name: u.Name, Owner: ownerName(u), Rules: slices.Concat([]string{"reset", "on"}, passwords, rules),
-		KeepInherited: secrets.KeepsInherited(secret, nodeConn.Timeline),
+		KeepInherited: secrets.KeepsInherited(secret, nodeConn.Timeline), Resumes: objects.SurvivedRestore(kvc, secret),
 	}}}
 	// A preview is always repeated, because the primary's users can change at any time.
 	last := r.lastSync(u)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
@@ -45,4 +47,14 @@ func restoredFrom(m *cluster.Map, desired cluster.RestoreRequest) bool {
 		(desired.Cluster == "" || strings.HasPrefix(startedAt.Backup, desired.Cluster+"/")) &&
 		(desired.Backup == "" || desired.Backup == startedAt.Backup || strings.HasSuffix(startedAt.Backup, "/"+desired.Backup)) &&
 		(desired.At == 0 || startedAt.Until == 0 || desired.At == startedAt.Until)
+}
+
+// SurvivedRestore reports whether an object in the namespace of a restored KVCluster was already there at the restore point. One that was
+// created later may stand in for an object that was lost with the cluster, and says nothing about what has been revoked.
+func SurvivedRestore(kvc *v1alpha1.KVCluster, o metav1.Object) bool {
+	restore, created := kvc.Status.Restore, o.GetCreationTimestamp()
+	if restore == nil || restore.Time == nil || restore.Cluster != kvc.Namespace+"/"+kvc.Name {
+		return false
+	}
+	return !created.IsZero() && created.Before(restore.Time)
 }

@@ -49,6 +49,9 @@ type SetUser struct {
 	Owner string `json:"owner,omitempty"`
 	// KeepInherited keeps the passwords valid that the user had in the cluster that this one was restored from or has taken over from.
 	KeepInherited bool `json:"keepInherited,omitempty"`
+	// Resumes says that the owner has its passwords from the source of a restore, where it replaced them in the same way. KeepInherited
+	// then applies only to those that the user had inherited there.
+	Resumes bool `json:"resumes,omitempty"`
 }
 
 // UsersStatus describes the users applied on a node. It contains no passwords or hashes.
@@ -67,6 +70,8 @@ type UserStatus struct {
 	Rules     string `json:"rules"` // as ACL LIST shows them, without passwords
 	// SetIn is the ID of the cluster in which the owner last set the user, SetInBackup, or empty if unknown.
 	SetIn string `json:"setIn,omitempty"`
+	// FormerOwner is the owner that a user with SetInBackup had before the restore.
+	FormerOwner string `json:"formerOwner,omitempty"`
 	// InheritedPasswords counts the passwords that are valid only because of SetUser.KeepInherited.
 	InheritedPasswords int `json:"inheritedPasswords,omitempty"`
 }

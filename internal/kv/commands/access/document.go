@@ -29,15 +29,16 @@ type documentUser struct {
 	Since uint64   `json:"since,omitempty"` // see User
 	Rules []string `json:"rules"`           // includes password hashes
 
-	SetIn     string `json:"setIn,omitempty"`
-	Inherited int    `json:"inherited,omitempty"`
+	SetIn       string `json:"setIn,omitempty"`
+	Inherited   int    `json:"inherited,omitempty"`
+	FormerOwner string `json:"formerOwner,omitempty"`
 }
 
 // Encode returns the user list as deterministic JSON for Decode. It contains password hashes and must be kept secret.
 func (u *Users) Encode() []byte {
 	d := document{Version: documentVersion, Revision: u.revision, Mode: u.mode}
 	for _, user := range u.All() {
-		d.Users = append(d.Users, documentUser{user.name, user.owner, user.since, user.Rules(), user.setIn, user.inherited})
+		d.Users = append(d.Users, documentUser{user.name, user.owner, user.since, user.Rules(), user.setIn, user.inherited, user.formerOwner})
 	}
 	b, err := json.Marshal(d)
 	if err != nil {
@@ -61,7 +62,7 @@ func Decode(b []byte) (*Users, error) {
 	u := &Users{revision: d.Revision, mode: d.Mode, byName: make(map[string]*User, len(d.Users))}
 	for _, entry := range d.Users {
 		user := newUser(entry.Name)
-		user.owner, user.since = entry.Owner, entry.Since
+		user.owner, user.formerOwner, user.since = entry.Owner, entry.FormerOwner, entry.Since
 		if err := user.applyRules(entry.Rules, true); err != nil {
 			return nil, fmt.Errorf("the user list has an invalid user %.128q: %w", entry.Name, err)
 		}

@@ -10,12 +10,12 @@ import (
 // the new cluster usually hold other passwords. When one of them first sets a user, the earlier passwords therefore stay valid as
 // inherited ones, until a change no longer asks to keep them.
 
-// inheritedPasswords returns the passwords that came from another cluster than the given one.
-func (u *User) inheritedPasswords(clusterID string, isPromoted bool) []hash {
+// inheritedPasswords returns the passwords that came from another cluster than the given one, in which s sets the user.
+func (u *User) inheritedPasswords(s cluster.SetUser, clusterID string, isPromoted bool) []hash {
 	switch {
 	case u == nil || !u.enabled:
 		return nil
-	case u.setIn == clusterID, u.setIn == "" && !isPromoted:
+	case u.setIn == clusterID, u.setIn == "" && !isPromoted, s.Resumes && u.formerOwner == s.Owner:
 		return u.passwords[:u.inherited]
 	}
 	return u.passwords

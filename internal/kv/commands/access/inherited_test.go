@@ -77,3 +77,26 @@ func TestRestoreDoesNotWidenAPassword(t *testing.T) {
 		require.False(t, ok, rule)
 	}
 }
+
+func TestAnOwnerThatSurvivedARestoreKeepsOnlyWhatItHadInherited(t *testing.T) {
+	apply := func(u *Users, c cluster.ChangeUsers) *Users {
+		u, err := Decode(u.Restored(true).Encode())
+		require.NoError(t, err)
+		u, err = u.Apply(c)
+		require.NoError(t, err)
+		return u
+	}
+	source := apply(apply(Open(), ownedChange("a", true, "inherited")), ownedChange("b", true, "replaced"))
+	for owner, keepsReplaced := range map[string]bool{"KVCluster shop/shop": false, "KVCluster shop/other": true} {
+		change := ownedChange("c", true, "current")
+		change.Set[0].Owner, change.Set[0].Resumes = owner, true
+		restored := apply(source, change)
+		for password, want := range map[string]bool{"inherited": true, "replaced": keepsReplaced, "current": true} {
+			_, ok := restored.Login(DefaultName, password)
+			require.Equal(t, want, ok, "%s: %s", owner, password)
+		}
+		again, err := restored.Apply(change)
+		require.NoError(t, err)
+		require.Same(t, restored, again)
+	}
+}

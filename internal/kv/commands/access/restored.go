@@ -17,7 +17,7 @@ func (u *Users) Restored(ownPassword bool) *Users {
 			continue
 		}
 		user = user.clone()
-		user.owner, user.setIn, user.inherited = "", cluster.SetInBackup, 0
+		user.owner, user.formerOwner, user.setIn = "", user.owner, cluster.SetInBackup
 		next.byName[name] = user
 	}
 	if ownPassword {

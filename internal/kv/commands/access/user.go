@@ -42,6 +42,8 @@ type User struct {
 	// setIn is as in cluster.UserStatus. The first inherited passwords came from another cluster; see inherited.go.
 	setIn     string
 	inherited int
+	// formerOwner is as in cluster.UserStatus.
+	formerOwner string
 
 	unrestricted     bool
 	hasDatabaseRules bool

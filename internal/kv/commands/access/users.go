@@ -163,7 +163,7 @@ func (u *Users) Status() *cluster.UsersStatus {
 	for _, user := range u.All() {
 		s.Users = append(s.Users, cluster.UserStatus{
 			Name: user.name, Owner: user.owner, Enabled: user.enabled, Passwords: len(user.passwords),
-			Rules: strings.Join(user.rules(false), " "), SetIn: user.setIn, InheritedPasswords: user.inherited,
+			Rules: strings.Join(user.rules(false), " "), SetIn: user.setIn, FormerOwner: user.formerOwner, InheritedPasswords: user.inherited,
 		})
 	}
 	return s
@@ -207,7 +207,7 @@ func (u *Users) apply(c cluster.ChangeUsers, isPromoted bool) (*Users, error) {
 	for _, s := range c.Set {
 		var inherited []hash
 		if s.KeepInherited {
-			inherited = u.byName[s.Name].inheritedPasswords(c.ClusterID, isPromoted)
+			inherited = u.byName[s.Name].inheritedPasswords(s, c.ClusterID, isPromoted)
 		}
 		if err := next.set(s, c.ClusterID, inherited, sameOwner); err != nil {
 			return nil, err
@@ -254,7 +254,7 @@ func (u *Users) set(s cluster.SetUser, clusterID string, inherited []hash, sameO
 	} else if problem := validateName(s.Name); problem != "" {
 		return invalidf("%s", problem)
 	}
-	user.owner = s.Owner
+	user.owner, user.formerOwner = s.Owner, ""
 	if err := user.applyRules(s.Rules, false); err != nil {
 		return err
 	}
