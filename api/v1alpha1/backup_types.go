@@ -184,6 +184,11 @@ type RestoreSpec struct {
 	// +kubebuilder:validation:Enum=Keep;Shift
 	// +optional
 	Expiry RestoreExpiry `json:"expiry,omitempty"`
+
+	// If true, the cluster gets the users and passwords of the restored point in time, including any
+	// that were revoked later. By default, it gets the latest ones.
+	// +optional
+	OldUsers bool `json:"oldUsers,omitempty"`
 }
 
 // IfNoBackup determines what a restore does if there is no backup.

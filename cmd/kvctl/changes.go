@@ -22,7 +22,7 @@ import (
 // changesPollInterval is how often --follow looks for newly archived entries.
 const changesPollInterval = 500 * time.Millisecond
 
-var errNoArchivedLog = errors.New("no archived log follows the backup: enable log archiving, which spec.backup.log or --backup-log turns off")
+var errNoArchivedLog = errors.New("no archived log follows the backup: enable log archiving with spec.backup.log or --backup-log")
 
 type changesFlags struct {
 	locationFlags

@@ -25,7 +25,7 @@ func newRestoreCommand(s *session) *cobra.Command {
 		Long: `
 Create a new cluster, of any size, from a backup. The original cluster does not have to exist and is never modified. Without
 --backup or --time, it restores the newest backup and replays the archived log to its end, including any accidental deletion. The
-new cluster serves clients once all data is restored.
+new cluster has the latest users, and serves clients once all data is restored.
 
 If the location has backups of several clusters, the command lists them and restores nothing until you select one with
 --from-cluster. The new cluster gets the size, resources and other settings recorded in the backup. Backups are enabled for it
@@ -104,6 +104,7 @@ func (r *clusterRestore) register(cmd *cobra.Command) {
 	flags.Var(&r.at, "time", "restore to this point in time: "+timeFormsHelp)
 	flags.BoolVar(&r.shift, "shift-expiry", false,
 		"give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
+	flags.BoolVar(&r.OldUsers, "old-users", false, oldUsersHelp)
 	flags.IntVar(&r.Nodes, "nodes", 0, "number of nodes (default: as recorded in the backup, or 3)")
 	flags.StringVar(&r.Secret, "secret", "", "Kubernetes: Secret with the object store credentials (default: the pods' workload identity)")
 	flags.StringVar(&r.Claim, "claim", "", "Kubernetes: PersistentVolumeClaim that contains the backups, if --from is a directory")
@@ -111,7 +112,8 @@ func (r *clusterRestore) register(cmd *cobra.Command) {
 	flags.StringVar(&r.Like, "like", "", "Kubernetes: copy the spec of this KVCluster, then apply the other flags")
 	flags.BoolVar(&r.dryRun, "dry-run", false, "Kubernetes: print the KVCluster without creating it")
 	r.names = []string{
-		"from", "from-cluster", "make-backups", "to", "backup", "time", "shift-expiry", "nodes", "secret", "claim", "storage", "like", "dry-run",
+		"from", "from-cluster", "make-backups", "to", "backup", "time", "shift-expiry", "old-users",
+		"nodes", "secret", "claim", "storage", "like", "dry-run",
 	}
 	r.wait = waitFlag(cmd)
 }
@@ -124,7 +126,7 @@ func (r *clusterRestore) run(cmd *cobra.Command, s *session) error {
 		return usageError{fmt.Errorf("--nodes %d: must be at least 1", r.Nodes)}
 	}
 	r.RestoreRequest = cluster.RestoreRequest{
-		Location: r.from.BackupLocation, Cluster: r.Cluster, Backup: r.Backup, At: r.at.millis(), ShiftExpiry: r.shift,
+		Location: r.from.BackupLocation, Cluster: r.Cluster, Backup: r.Backup, At: r.at.millis(), ShiftExpiry: r.shift, OldUsers: r.OldUsers,
 	}
 	if cmd.Flags().Changed("make-backups") {
 		r.MakeBackups = &r.makeBackups
@@ -206,6 +208,9 @@ func (r *clusterRestore) localCommand() string {
 	}
 	if r.shift {
 		words = append(words, "--restore-shift-expiry")
+	}
+	if r.OldUsers {
+		words = append(words, "--restore-old-users")
 	}
 	return escape.ShellWords(words...)
 }

@@ -9,6 +9,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
+const oldUsersHelp = "restore the users and passwords of the restore point, including any that were revoked later " +
+	"(default: the latest ones)"
+
 // restoreFlags are the restore flags shared by local and coordinate.
 type restoreFlags struct {
 	from        locationValue
@@ -17,6 +20,7 @@ type restoreFlags struct {
 	backup      string
 	at          timeFlag
 	shift       bool
+	oldUsers    bool
 	credentials string
 }
 
@@ -30,6 +34,7 @@ func (f *restoreFlags) register(flags *pflag.FlagSet, ownNodes bool) {
 	flags.Var(&f.at, "restore-time", "restore to this point in time: "+timeFormsHelp)
 	flags.BoolVar(&f.shift, "restore-shift-expiry", false,
 		"give keys the TTL that they had left at the restore point (default: keep their original expiry times)")
+	flags.BoolVar(&f.oldUsers, "restore-old-users", false, oldUsersHelp)
 	if ownNodes {
 		flags.StringVar(&f.credentials, "restore-credentials", "", "like --backup-credentials, for the --restore location "+
 			"(default: --backup-credentials if the locations are the same)")
@@ -43,6 +48,7 @@ func (f *restoreFlags) restore(flags *pflag.FlagSet) (_ *localcluster.Restore, e
 	}
 	r := &localcluster.Restore{RestoreRequest: cluster.RestoreRequest{
 		Location: f.from.BackupLocation, Cluster: f.cluster, IfExists: f.ifExists, Backup: f.backup, At: f.at.millis(), ShiftExpiry: f.shift,
+		OldUsers: f.oldUsers,
 	}}
 	if f.credentials != "" {
 		r.Credentials, err = filepath.Abs(f.credentials)

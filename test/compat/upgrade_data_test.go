@@ -88,6 +88,7 @@ func TestDataOfReleasesOpensComplete(t *testing.T) {
 		require.Contains(t, backedUp, "0 replies{replies}")
 		old.kvctl(t, "backup", "now", "--name", "full")
 		writeRandomly(t, old.address, random)
+		require.NoError(t, old.Do(t.Context(), "ACL", "SETUSER", "late", "on", ">secret").Err())
 		last := state(t, old)
 		old.awaitArchived(t, time.Now())
 		kill()
@@ -99,7 +100,8 @@ func TestDataOfReleasesOpensComplete(t *testing.T) {
 				require.Equal(t, want, state(t, c))
 			})
 		}
-		restore("backup", backedUp, cluster.RestoreRequest{Backup: "full"})
+		restore("backup", backedUp, cluster.RestoreRequest{Backup: "full", OldUsers: true})
+		backedUp["users"] = last["users"]
 		restore("log", backedUp, cluster.RestoreRequest{Backup: "empty", At: cluster.MillisOf(beforeBackup)})
 		restore("backup and log", last, cluster.RestoreRequest{})
 

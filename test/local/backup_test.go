@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket/buckettest"
@@ -30,6 +31,31 @@ func TestALocationAloneProtectsTheCluster(t *testing.T) {
 
 	restored := start(t, "--nodes", "1", "--restore", backups)
 	require.Regexp(t, `(?s)123.*456`, restored.mustKvctl("redis", "MGET", "apple", "pear"))
+}
+
+func TestWhatWasRevokedStaysRevokedAfterARestore(t *testing.T) {
+	t.Parallel()
+	backups := t.TempDir()
+	c := start(t, "--nodes", "1", "--backup", backups, "--backup-log", "0")
+	admin := c.redis(c.nodes[0].RESP)
+	do := func(args ...any) { require.NoError(t, admin.Do(t.Context(), args...).Err()) }
+	do("SET", "apple", "123")
+	do("ACL", "SETUSER", "contractor", "on", ">hired", "~*", "+@all")
+	do("ACL", "SETUSER", "app", "on", ">leaked", "~*", "+@all")
+	c.mustKvctl("backup", "now", "--name", "before")
+	do("ACL", "DELUSER", "contractor")
+	do("ACL", "SETUSER", "app", "resetpass", ">current")
+	c.stop()
+
+	for _, old := range []bool{false, true} {
+		restored := start(t, "--nodes", "1", "--restore", backups, "--restore-backup", "before", fmt.Sprint("--restore-old-users=", old))
+		for login, want := range map[[2]string]bool{{"contractor", "hired"}: old, {"app", "leaked"}: old, {"app", "current"}: !old} {
+			client := redis.NewClient(&redis.Options{Addr: restored.nodes[0].RESP, Username: login[0], Password: login[1]})
+			require.Equal(t, want, client.Get(t.Context(), "apple").Val() == "123", "%s, old users: %t", login, old)
+			require.NoError(t, client.Close())
+		}
+		restored.stop()
+	}
 }
 
 // The last element of both directories is the same.

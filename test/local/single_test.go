@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"fmt"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -69,6 +71,40 @@ func TestStandaloneNodeGrowsIntoCluster(t *testing.T) {
 	for _, n := range []*process{alone, second} {
 		n.stop()
 	}
+}
+
+// Releases up to 0.5.0 saved a location alone in the same way as one with everything turned off, but without the field "complete".
+func TestUpgradedServerBacksUpWithoutACoordinator(t *testing.T) {
+	t.Parallel()
+	base, err := localcluster.FreePort(1)
+	require.NoError(t, err)
+	dir, backups := t.TempDir(), t.TempDir()
+	record := filepath.Join(dir, "coordinator")
+	server := newNode(t, base, "--single-node", "--dir", dir, "--bind", "127.0.0.1")
+	server.start()
+	_, err = server.out.ReadString('\n')
+	require.NoError(t, err, "%s", &server.log)
+	coordinator := &process{t: t, name: "kvctl", args: []string{
+		"coordinate", "--dir", record, "--seeds", fmt.Sprintf("n1=127.0.0.1:%d", base+1),
+		"--backup", backups, "--backup-schedule=", "--backup-log=0", "--backup-verify=Never",
+	}}
+	c := &composeCluster{cluster: &cluster{t: t, dir: record, port: base}, coordinator: coordinator}
+	coordinator.start()
+	c.awaitCoordinator()
+	c.awaitOutput("has no backup of this cluster, and none is scheduled", "doctor")
+	coordinator.stop()
+	server.stop()
+
+	saved, err := os.ReadFile(filepath.Join(record, "cluster.json"))
+	require.NoError(t, err)
+	saved = bytes.Replace(saved, []byte(`"complete"`), []byte(`"unknown"`), 1)
+	require.NoError(t, os.WriteFile(filepath.Join(record, "cluster.json"), saved, 0o600))
+	server.start()
+	require.Eventually(t, func() bool {
+		verified, _ := filepath.Glob(backups + "/*/backups/*/verified.json")
+		return len(verified) > 0
+	}, waitTimeout, 50*time.Millisecond)
+	server.stop()
 }
 
 func TestNodeStartupErrors(t *testing.T) {

@@ -5149,6 +5149,11 @@ spec:
                     - Wait
                     - StartEmpty
                     type: string
+                  oldUsers:
+                    description: |-
+                      If true, the cluster gets the users and passwords of the restored point in time, including any
+                      that were revoked later. By default, it gets the latest ones.
+                    type: boolean
                   region:
                     description: Region of an S3 bucket. Set it only if automatic
                       detection fails.

@@ -17,7 +17,7 @@ func RestoreRequest(kvc *v1alpha1.KVCluster) cluster.RestoreRequest {
 	desired := cluster.RestoreRequest{
 		Location: BackupLocation(&spec.BackupPlace, v1alpha1.BackupEncryptionSpec{}, RestoreURL),
 		Cluster:  spec.Cluster, As: cluster.Identity{Namespace: kvc.Namespace, Name: kvc.Name}, Backup: spec.Backup,
-		ShiftExpiry: spec.Expiry == v1alpha1.ExpiryShift,
+		ShiftExpiry: spec.Expiry == v1alpha1.ExpiryShift, OldUsers: spec.OldUsers,
 	}
 	if spec.Time != nil {
 		desired.At = cluster.MillisOf(spec.Time.Time)

@@ -180,6 +180,8 @@ type RestoreRequest struct {
 	At Millis `json:"at,omitempty"`
 	// ShiftExpiry gives keys the TTL that they had left at that time.
 	ShiftExpiry bool `json:"shiftExpiry,omitempty"`
+	// OldUsers asks for the users of that time instead of the latest ones. Versions up to 0.5.0 always restore those.
+	OldUsers bool `json:"oldUsers,omitempty"`
 	// Standby asks for the start of a standby. Its primary is the one in Location that Cluster selects, or the one at Address. A
 	// version without standbys ignores it, so callers must check Restore.Standby.
 	Standby bool   `json:"standby,omitempty"`
@@ -217,6 +219,8 @@ type Restore struct {
 	Bytes uint64 `json:"bytes,omitempty"`
 	// FirstFormat is the Map.FirstFormat of the backup's cluster.
 	FirstFormat int `json:"firstFormat,omitempty"`
+	// Users replaces the users of the restore point, unless it is zero. Versions up to 0.5.0 ignore it.
+	Users UserSource `json:"users,omitzero"`
 	// OwnUsers is set if the cluster's first step is to get its own password. Until then, logins as the default user
 	// and as users without a password are rejected.
 	OwnUsers bool `json:"ownUsers,omitempty"`
@@ -227,6 +231,15 @@ type Restore struct {
 	Tentative bool `json:"tentative,omitempty"`
 	// Finished is set once all nodes have restored their data and are serving.
 	Finished bool `json:"finished,omitempty"`
+}
+
+// UserSource says where a backup location has a user list. A map must not contain the list itself, which has password hashes.
+type UserSource struct {
+	// Record is the name of an object with the list.
+	Record string `json:"record,omitempty"`
+	// Backup and Until are as in Restore. They are for clusters that have stored no record.
+	Backup string `json:"backup,omitempty"`
+	Until  Millis `json:"until,omitempty"`
 }
 
 // RestoredBytes estimates the size of restored data: keys, values and an index entry per key.

@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -171,6 +172,9 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 func (c *Cluster) reportRestorePoint(wanted cluster.RestoreRequest, found *cluster.FoundBackup) {
 	point := time.UnixMilli(int64(max(found.Backup.Taken, found.Restore.Until))).UTC()
 	log := c.log.With("backup", found.Restore.Backup, "restorePoint", point)
+	if users := cmp.Or(found.Restore.Users.Record, found.Restore.Users.Backup); users != "" {
+		log = log.With("latestUsers", users)
+	}
 	log.Info("restoring", "taken", time.UnixMilli(int64(found.Backup.Taken)).UTC(), "keys", found.Backup.Keys)
 	if found.Replaces != "" {
 		c.log.Warn("the selected cluster has been recovered before, so its latest successor is restored",

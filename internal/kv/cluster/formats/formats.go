@@ -154,4 +154,6 @@ const (
 	CBORPayloads = 8
 	// ScriptReplies gives scripts that may write the true replies to PUBLISH and OBJECT IDLETIME. Before, both are 0.
 	ScriptReplies = 8
+	// UserRecords marks nodes that store each change of users in the backup location.
+	UserRecords = 8
 )

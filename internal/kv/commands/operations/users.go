@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"bytes"
 	"strconv"
 	"time"
 
@@ -44,6 +45,20 @@ func SetUsers(before, revision uint64, encoded []byte) (*command.Spec, [][]byte)
 	}
 }
 
+// ParseSetUsers is the inverse of SetUsers. ok is false for any other command, and for one that has no effect because it is invalid.
+func ParseSetUsers(args [][]byte) (before, revision uint64, encoded []byte, ok bool) {
+	if len(args) != 5 || !bytes.EqualFold(args[0], []byte(setUsersSpec.Name)) {
+		return 0, 0, nil, false
+	}
+	return parseSetUsers(args)
+}
+
+func parseSetUsers(args [][]byte) (before, revision uint64, encoded []byte, ok bool) {
+	before, isNumber := parseRevision(args[2])
+	revision, ok = parseRevision(args[3])
+	return before, revision, args[4], isNumber && ok && revision > before && len(args[4]) <= store.MaxUsersBytes
+}
+
 // getUsers implements RINGKV.USERS.GET cursor revision.
 func getUsers(c *command.Context, args [][]byte, r *command.Reply) {
 	have, encoded := c.Store.Users()
@@ -61,19 +76,18 @@ func getUsers(c *command.Context, args [][]byte, r *command.Reply) {
 
 // setUsers implements RINGKV.USERS.SET cursor before revision document.
 func setUsers(c *command.Context, args [][]byte, r *command.Reply) {
-	before, isNumber := parseRevision(args[2])
-	revision, ok := parseRevision(args[3])
-	if !isNumber || !ok || revision <= before || len(args[4]) > store.MaxUsersBytes {
+	before, revision, next, ok := parseSetUsers(args)
+	if !ok {
 		r.Error(command.ErrSyntax)
 		return
 	}
 	have, encoded := c.Store.Users()
 	if have == before {
-		c.Store.SetUsers(revision, args[4])
+		c.Store.SetUsers(revision, next)
 		r.Int(1)
 		return
 	}
-	r.Bool(have == revision && string(encoded) == string(args[4]))
+	r.Bool(have == revision && bytes.Equal(encoded, next))
 }
 
 func parseRevision(arg []byte) (uint64, bool) {

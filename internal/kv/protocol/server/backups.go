@@ -19,7 +19,7 @@ func newBackupManager(n *node.Node, o *Options) *backup.Manager {
 		Host: n.Backups(), OpenRestore: o.Node.OpenRestore, Logger: o.Logger, Version: o.Node.Version,
 		OpenBackups: n.Origin().Guard(o.Node.OpenBackups), Hold: n.Origin().Hold,
 		IsStandby: n.Role().IsStandby, KnowsRole: n.Role().HasChecked, LogDelay: n.Archiver().Delay,
-		Now: n.Time().Now, OwnerProblem: n.Origin().Problem,
+		Now: n.Time().Now, OwnerProblem: n.Origin().Problem, Users: n,
 		CheckPrimary: func(ctx context.Context, location bucket.Bucket) error {
 			status := n.Role().Status()
 			if status == nil { // the cluster has never had a standby

@@ -62,6 +62,11 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 	if req.ShiftExpiry {
 		restore.ShiftExpiry = time.Now().UnixMilli() - int64(target)
 	}
+	if !req.OldUsers {
+		if restore.Users, err = findLatestUsers(ctx, b, inventories, m, restore.Until); err != nil {
+			return nil, nil, err
+		}
+	}
 	result := &cluster.FoundBackup{Restore: restore, Backup: *found, Spec: m.Spec}
 	if !(&cluster.BackupSource{ClusterID: found.ClusterID, Identity: found.Identity}).Matches(req.Cluster) {
 		result.Replaces = req.Cluster

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
 
@@ -50,6 +51,8 @@ type Options struct {
 	OwnerProblem func() *cluster.BackupProblem
 	// LogDelay, if not nil, returns why a node is late in archiving its log, or nil.
 	LogDelay func() *cluster.BackupProblem
+	// Users, if not nil, provides the user lists that are stored in the backup location.
+	Users access.Provider
 	// FindPrimary serves the requests with cluster.RestoreRequest.Standby.
 	FindPrimary func(context.Context, cluster.RestoreRequest) (*cluster.FoundBackup, error)
 	// Now returns the node's time. It defaults to time.Now.
@@ -71,6 +74,8 @@ type Manager struct {
 	wake        chan struct{} // signals pending work
 	counts      failureCounts
 	searches    searches
+
+	usersChanged broadcast
 
 	mu      sync.Mutex
 	remotes map[cluster.NodeID]remoteConn // guarded by mu
@@ -95,6 +100,9 @@ func NewManager(o Options) *Manager {
 			return ring.History{}
 		}
 		return m.History
+	}
+	if o.Users != nil {
+		o.Users.OnUsers(func(*access.Users) { mgr.usersChanged.signal() })
 	}
 	return mgr
 }

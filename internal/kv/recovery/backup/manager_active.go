@@ -75,6 +75,7 @@ type activeManager struct {
 	backoff         time.Duration          // the delay that produced retryAt
 
 	retention retentionClock
+	users     userRecorder
 
 	layersAreCollected   atomic.Bool // see collectLayers
 	expiringPredecessors atomic.Bool // see maybeExpirePredecessors
@@ -97,6 +98,10 @@ func newActiveManager(mgr *Manager, m *cluster.Map) *activeManager {
 	}
 	o.restored, o.restoredFrom = m.Restore != nil, restoredFrom(m)
 	o.ctx, o.cancel = context.WithCancel(context.Background())
+	o.users = userRecorder{manager: mgr, clusterID: m.ClusterID, location: m.Settings.Backups.Location}
+	if mgr.opts.Users != nil {
+		o.tasks.Go(func() { o.users.run(o.ctx) })
+	}
 	return o
 }
 
@@ -393,7 +398,8 @@ func (am *activeManager) lookup(name string) (cluster.Backup, error) {
 func (am *activeManager) status() *cluster.BackupsStatus {
 	am.mu.Lock()
 	defer am.mu.Unlock()
-	s := &cluster.BackupsStatus{Settings: am.settings, Backups: slices.Clone(am.backups), Problem: cmp.Or(am.listProblem, am.lastFailure)}
+	s := &cluster.BackupsStatus{Settings: am.settings, Backups: slices.Clone(am.backups)}
+	s.Problem = cmp.Or(am.listProblem, am.lastFailure, am.users.problem.Load())
 	s.Others = slices.Clone(am.others)
 	if !am.restored {
 		markEarlier(s.Others, am.settings.Identity, am.backups)

@@ -11,6 +11,7 @@
 //	CLUSTERID/log/HOUR/...                           the archived log: see log_object.go
 //	CLUSTERID/log-summary.json                       coverage of the sealed hours: see log_summary.go
 //	CLUSTERID/rollbacks/TIME                         the end of a history: see history.go
+//	CLUSTERID/users/GENERATION-REVISION.json         a user list: see users_record.go
 //
 // Every node runs a Manager, and the one on the leader of partition 0 is active. It takes a backup in these steps; package
 // node/backups has the part of each node.

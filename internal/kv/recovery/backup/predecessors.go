@@ -29,14 +29,7 @@ func (r *replacement) expiring(others []cluster.BackupSource, now time.Time) (id
 	others = slices.DeleteFunc(slices.Clone(others), func(s cluster.BackupSource) bool {
 		return s.Identity != r.settings.Identity || lastWrite(&s) > r.backups[len(r.backups)-1].Taken
 	})
-	related, isDue := map[string]bool{r.restoredFrom: true}, false
-	for range others { // each pass follows at least one more link
-		for _, s := range others {
-			if s.RestoredFrom != "" && (related[s.ClusterID] || related[s.RestoredFrom]) {
-				related[s.ClusterID], related[s.RestoredFrom] = true, true
-			}
-		}
-	}
+	related, isDue := linkedByRestores(others, r.restoredFrom), false
 	for _, s := range others {
 		if related[s.ClusterID] {
 			ids, isDue = append(ids, s.ClusterID), isDue || timeOf(s.Oldest).AddDate(0, 0, r.settings.KeepDays).Before(now)
@@ -46,6 +39,19 @@ func (r *replacement) expiring(others []cluster.BackupSource, now time.Time) (id
 		return nil
 	}
 	return ids
+}
+
+// linkedByRestores returns the IDs of the clusters that a chain of restores among sources connects with one, in either direction.
+func linkedByRestores(sources []cluster.BackupSource, clusterID string) map[string]bool {
+	related := map[string]bool{clusterID: true}
+	for range sources { // each pass follows at least one more link
+		for _, s := range sources {
+			if s.RestoredFrom != "" && (related[s.ClusterID] || related[s.RestoredFrom]) {
+				related[s.ClusterID], related[s.RestoredFrom] = true, true
+			}
+		}
+	}
+	return related
 }
 
 // expire deletes the expired backups of the given predecessors, and the data that only those need. It returns how many there were.
@@ -100,7 +106,8 @@ func deleteWithData(ctx context.Context, b bucket.Bucket, clusterID string, name
 		var rest []string
 		err := b.List(ctx, clusterID+"/", func(o bucket.Object) error {
 			if o.Name == summaryName(clusterID) || o.Name == legacyOwnerName(clusterID) || strings.HasPrefix(o.Name, layersDir(clusterID)) ||
-				strings.HasPrefix(o.Name, rollbackDir(clusterID)) || strings.HasPrefix(o.Name, ownerDir(clusterID)) {
+				strings.HasPrefix(o.Name, rollbackDir(clusterID)) || strings.HasPrefix(o.Name, ownerDir(clusterID)) ||
+				strings.HasPrefix(o.Name, usersDir(clusterID)) {
 				rest = append(rest, o.Name)
 			}
 			return nil

@@ -11,7 +11,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
-	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -230,16 +229,11 @@ func (r *Restorer) loadOne(ctx context.Context, old int, group []uint32, stores 
 		metadata.CopySharedTo(s)
 	}
 	catalogs.Add(metadata, r.old.Ranges[old])
-	revision, encoded := metadata.Users()
-	if old > 0 || group[0] > 0 || revision == 0 {
+	if old > 0 || group[0] > 0 {
 		return nil
 	}
-	users, err := access.Decode(encoded)
-	if err != nil {
-		return tooNew(r.manifest.Name, r.manifest.Version, err.Error())
-	}
-	stores[0].SetUsers(revision, users.Restored(r.restore.OwnUsers).Encode())
-	return nil
+	revision, encoded := metadata.Users()
+	return r.restoreUsers(ctx, stores[0], storedUsers{revision, encoded})
 }
 
 // progressReader reports the size of each read to a callback.

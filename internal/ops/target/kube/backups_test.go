@@ -115,7 +115,7 @@ func TestCreateClusterFromBackup(t *testing.T) {
 	at := time.Date(2026, 12, 21, 13, 3, 0, 0, time.UTC)
 	options := target.RestoreOptions{
 		RestoreRequest: cluster.RestoreRequest{
-			Location: cluster.BackupLocation{URL: "s3://acme/shop"}, At: cluster.MillisOf(at), ShiftExpiry: true,
+			Location: cluster.BackupLocation{URL: "s3://acme/shop"}, At: cluster.MillisOf(at), ShiftExpiry: true, OldUsers: true,
 		},
 		Secret: "shop-bucket", Nodes: 2, Storage: "20Gi", Like: "demo",
 	}
@@ -129,6 +129,7 @@ func TestCreateClusterFromBackup(t *testing.T) {
 	require.Equal(t, "20Gi", made.Spec.Storage.Size.String())
 	require.True(t, made.Spec.Restore.Time.Time.Equal(at))
 	require.Equal(t, v1alpha1.ExpiryShift, made.Spec.Restore.Expiry)
+	require.True(t, objects.RestoreRequest(&made).OldUsers)
 	require.Nil(t, made.Spec.Backup, "a trial restore takes no backups")
 	require.Empty(t, made.Annotations, "the settings come from demo, not from the backup")
 

@@ -46,7 +46,7 @@ func (cl *Cluster) Manifest(ctx context.Context, r target.RestoreOptions) (any, 
 	location := v1alpha1.BackupPlace{
 		URL: r.Location.URL, Endpoint: r.Location.Endpoint, Region: r.Location.Region, SecretName: r.Secret, VolumeClaimName: r.Claim,
 	}
-	kvc.Spec.Restore = &v1alpha1.RestoreSpec{BackupPlace: location, Cluster: r.Cluster, Backup: r.Backup}
+	kvc.Spec.Restore = &v1alpha1.RestoreSpec{BackupPlace: location, Cluster: r.Cluster, Backup: r.Backup, OldUsers: r.OldUsers}
 	if !ptr.Deref(r.MakeBackups, false) {
 		kvc.Spec.Backup = nil // a test restore must not write to the original's location
 	} else if kvc.Spec.Backup == nil {
