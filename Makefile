@@ -267,7 +267,7 @@ kind-load: kind-up image ## Build the image and load it into the kind cluster
 
 e2e: kind-load ## Run the end-to-end suite on the kind cluster; E2E_ARGS go to ginkgo
 	go test ./test/e2e/framework -vet=off
-	@helm=$$(hack/tool helm) && kubectl=$$(hack/tool kubectl) && kind=$$(hack/tool kind) && previous=$$(hack/kind/previous '$(IMAGE)') && support=$$(hack/kind/support) && \
+	@helm=$$(hack/tool helm) && kubectl=$$(hack/kubernetes kubectl) && kind=$$(hack/tool kind) && previous=$$(hack/kind/previous '$(IMAGE)') && support=$$(hack/kind/support) && \
 	KUBECONFIG='$(kind_config)' HELM="$$helm" KUBECTL="$$kubectl" KIND="$$kind" RINGKV_IMAGE='$(IMAGE)' RINGKV_PREVIOUS_IMAGE="$$previous" RINGKV_SUPPORT_IMAGE="$$support" \
 	go test ./test/e2e -vet=off -count=1 -timeout '$(E2E_TIMEOUT)' -ginkgo.timeout='$(E2E_TIMEOUT)' -v -ginkgo.v -ginkgo.fail-on-empty $(if $(RINGKV_SEED),-ginkgo.seed=$(RINGKV_SEED)) $(E2E_ARGS)
 
