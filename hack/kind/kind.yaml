@@ -21,6 +21,16 @@ kubeadmConfigPatches:
         extraArgs: # the cluster is thrown away, and its disk is the one that our nodes' logs are synced to
           - name: unsafe-no-fsync
             value: "true"
+  - | # the same for Kubernetes before 1.36
+    kind: ClusterConfiguration
+    apiVersion: kubeadm.k8s.io/v1beta3
+    controllerManager:
+      extraArgs: {leader-elect: "false", horizontal-pod-autoscaler-sync-period: 2s}
+    scheduler:
+      extraArgs: {leader-elect: "false"}
+    etcd:
+      local:
+        extraArgs: {unsafe-no-fsync: "true"}
 nodes:
   - role: control-plane
   - role: worker
