@@ -340,6 +340,12 @@ type Admin interface {
 	Drain(ctx context.Context) error
 }
 
+// MapInspector is the part of a node's admin API that provides its cluster map. Releases before 0.6.0 lack it.
+type MapInspector interface {
+	// ClusterMap returns the newest map that the node has received, or ErrNotFound.
+	ClusterMap(ctx context.Context) (*Map, error)
+}
+
 // MemoryRetained returns the memory of the data that cannot be evicted.
 // With tiering, it also excludes the values that can move to the volume.
 func (s *NodeStatus) MemoryRetained() uint64 {

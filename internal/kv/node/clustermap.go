@@ -106,6 +106,15 @@ func (n *Node) checkNextMap(m *cluster.Map) error {
 	return nil
 }
 
+// ClusterMap implements cluster.MapInspector.
+func (n *Node) ClusterMap(context.Context) (*cluster.Map, error) {
+	m := n.router.Map()
+	if m == nil {
+		return nil, fmt.Errorf("this node has no cluster map: %w", cluster.ErrNotFound)
+	}
+	return m.Clone(), nil
+}
+
 // PublishMap implements cluster.Admin.
 func (n *Node) PublishMap(_ context.Context, m *cluster.Map) error {
 	if err := checkMap(m); err != nil {

@@ -151,7 +151,7 @@ const (
 	ReasonVolumeAbandoned    Reason = "VolumeAbandoned"    // a recovery has continued without a node, which needs an empty volume
 	ReasonUnavailable        Reason = "Unavailable"        // some groups currently have no leader
 	ReasonNodeUnknown        Reason = "NodeUnknown"        // a node does not respond, or its status is invalid
-	ReasonForeignData        Reason = "ForeignData"        // a node belongs to another cluster, or to one with no record
+	ReasonForeignData        Reason = "ForeignData"        // a node belongs to another cluster
 	ReasonStaleRecord        Reason = "StaleRecord"        // a node has a newer map than the record
 	ReasonBuildTooOld        Reason = "BuildTooOld"        // a node cannot read the cluster's format
 	ReasonWaiting            Reason = "Waiting"            // moves are waiting for an unhealthy node or replica
@@ -161,7 +161,7 @@ const (
 	ReasonCopiesDiffer       Reason = "CopiesDiffer"       // restored replicas of a partition differ
 	ReasonDatabasesUnchanged Reason = "DatabasesUnchanged" // the database layout cannot be changed
 	ReasonGoalUnsupported    Reason = "GoalUnsupported"    // the cluster cannot get replica sets yet
-	ReasonRecordUnreadable   Reason = "RecordUnreadable"   // the store failed (only from Tick)
+	ReasonRecordUnreadable   Reason = "RecordUnreadable"   // the store failed, or has no record of the nodes' cluster
 )
 
 // Blocked is an obstacle to reaching the desired state, suitable for a status condition.

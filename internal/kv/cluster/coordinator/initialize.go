@@ -37,6 +37,16 @@ func (p *planner) createCluster() {
 	}
 }
 
+// reportLostMap handles a record that only says that the cluster has existed. See Rebuild.
+func (p *planner) reportLostMap() {
+	if id := p.in.Record.ClusterID; len(p.rejected) > 0 || len(p.nodes) == 0 {
+		p.block(ReasonRecordUnreadable, "the record of cluster %s is lost, and has not been rebuilt from the nodes", id)
+	} else {
+		p.block(ReasonDataLost, "cluster %s was initialized, but its record is lost and every node reports no data. Reattach its volumes, or %s",
+			id, cluster.StartOver)
+	}
+}
+
 func (p *planner) allWantedRespond() bool {
 	var missing []string
 	for _, slot := range p.spec.MemberSlots {

@@ -160,7 +160,7 @@ func TestBlockedCreationReportsReason(t *testing.T) {
 			in.Observation["n1"] = coordinator.Probe{Err: errors.New("refused"), At: in.Now}
 		}, coordinator.ReasonWaitingForNodes, "waiting for n1"},
 		"a node of another cluster": {func(in *coordinator.Input) { in.Observation["n1"].Status.ClusterID = "other" },
-			coordinator.ReasonForeignData, "belongs to cluster other"},
+			coordinator.ReasonRecordUnreadable, "belongs to cluster other"},
 		"data before bootstrap": {func(in *coordinator.Input) {
 			in.Observation["n1"].Status.Replicas = []cluster.ReplicaStatus{{Partition: 1, ID: 1}}
 		}, coordinator.ReasonWaitingForNodes, "waiting for n1"},

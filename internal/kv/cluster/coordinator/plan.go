@@ -21,6 +21,8 @@ func Plan(in Input) Decision {
 		p.block(ReasonInvalidSpec, "%v", err)
 	case p.staleRecord():
 		// Already reported above. Make no changes, since the writer of the newer map has newer information.
+	case p.m == nil && in.Record != nil && in.Record.ClusterID != "":
+		p.reportLostMap()
 	case p.m == nil:
 		p.createCluster()
 	case !p.initialized():

@@ -2,6 +2,7 @@ package coordinator
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
@@ -71,10 +72,32 @@ var othersInSync = predicate{"OthersWhole", func(s subject) (string, bool) {
 	return fmt.Sprintf("all other replicas of the %d partitions are present and in sync", len(s.groups)), len(s.groups) > 0
 }}
 
+// quorumElsewhere must hold to delete a detached volume. A confirmed leader has every committed entry, and so has a voter that is in sync.
+var quorumElsewhere = predicate{"QuorumElsewhere", func(s subject) (string, bool) {
+	if s.byName[s.slot] != nil {
+		return s.slot + " still responds", false
+	}
+	for _, g := range s.groups {
+		if g.leader == nil || g.config.Joint() {
+			return fmt.Sprintf("partition %d has no leader, or its replicas are moving", g.partition), false
+		}
+		good := 0
+		for _, r := range g.config.Voters {
+			if s.nodes[r.Node] != nil && g.inSync(r.ID) && g.brokenReason(r) == "" {
+				good++
+			}
+		}
+		if good <= len(g.config.Voters)/2 {
+			return fmt.Sprintf("partition %d has no majority of replicas in sync without %s", g.partition, s.slot), false
+		}
+	}
+	return fmt.Sprintf("each of the %d partitions has a majority of replicas in sync on other nodes", len(s.groups)), len(s.groups) > 0
+}}
+
 // planReplacements decides which volumes are safe to replace.
 func (p *planner) planReplacements() {
 	for _, slot := range p.spec.MemberSlots {
-		if !slot.Replace {
+		if !slot.Replace && !slot.Detached {
 			continue
 		}
 		var id cluster.NodeID
@@ -83,7 +106,11 @@ func (p *planner) planReplacements() {
 				id = member.ID
 			}
 		}
-		removal := Removal{MemberSlot: slot.Name, Node: id, Proof: p.check(replacePredicates, id, slot.Name)}
+		predicates := replacePredicates
+		if slot.Detached {
+			predicates = []predicate{quorumElsewhere}
+		}
+		removal := Removal{MemberSlot: slot.Name, Node: id, Proof: p.check(predicates, id, slot.Name)}
 		if p.isSlotAbandoned(slot.Name) {
 			removal = Removal{MemberSlot: slot.Name, Proof: p.abandonedVolumeProof(slot.Name), Abandoned: true}
 		}
@@ -91,10 +118,14 @@ func (p *planner) planReplacements() {
 	}
 }
 
-// isBeingReplaced reports whether the node's volume is marked for replacement.
+// isBeingReplaced reports whether the node's volume is marked for replacement, and it is that node's turn. The repair of another
+// member comes first, because it ends only once every partition has all its replicas.
 func (p *planner) isBeingReplaced(id cluster.NodeID) bool {
 	member := p.member[id]
-	return member != nil && p.memberSlots[member.Name].Replace
+	if member == nil || !p.memberSlots[member.Name].Replace {
+		return false
+	}
+	return !slices.ContainsFunc(p.m.Members, func(other cluster.Member) bool { return other.ID != id && p.nodes[other.ID] == nil })
 }
 
 // removeVoterBeforeReplacement removes from a two-voter group the voter whose volume is marked for replacement. It

@@ -26,6 +26,9 @@ type MemberSlot struct {
 	// Replace requests that the slot's volume be replaced with an empty one. Result.Replacements reports when that is
 	// safe.
 	Replace bool
+	// Detached is like Replace, for a volume on which no node can run again. Its replicas are missing already, so the others need only
+	// have a quorum.
+	Detached bool
 	// WarmingUp is true while clients may not reach the node at its advertised addresses yet. It gets replicas, but no leadership.
 	WarmingUp bool
 }

@@ -136,11 +136,11 @@ func (v *view) validateProbe(slot MemberSlot, a Probe, asked bool) *rejection {
 	case a.Status.ClusterID == "" && (len(a.Status.Replicas) > 0 || a.Status.Revision > 0):
 		return unknown("reports no cluster membership, but has a cluster map or replicas")
 	case v.m == nil && a.Status.ClusterID != "":
-		return &rejection{ReasonForeignData, fmt.Sprintf("%s already belongs to cluster %s, for which the coordinator has no record: restore "+
-			"the coordinator's record, or give the node an empty volume", slot.Name, a.Status.ClusterID)}
+		return &rejection{ReasonRecordUnreadable, fmt.Sprintf("%s belongs to cluster %s, whose record the coordinator does not have; keep its "+
+			"volume, which may hold the last replicas", slot.Name, a.Status.ClusterID)}
 	case v.m != nil && a.Status.ClusterID != "" && a.Status.ClusterID != v.m.ClusterID:
-		return &rejection{ReasonForeignData, fmt.Sprintf("%s belongs to cluster %s, not to %s: give the node an empty volume",
-			slot.Name, a.Status.ClusterID, v.m.ClusterID)}
+		return &rejection{ReasonForeignData, fmt.Sprintf("%s belongs to cluster %s, not to %s: attach the right volume, and keep this one "+
+			"for its own cluster", slot.Name, a.Status.ClusterID, v.m.ClusterID)}
 	case v.m.IsAbandoned(a.Status.Node) && a.Status.Revision <= v.m.Revision:
 		return &rejection{ReasonVolumeAbandoned, slot.Name + " needs an empty volume: " + cluster.AbandonedVolume}
 	case v.m != nil && (a.Status.Revision > v.m.Revision || a.Status.Epoch > v.m.Epoch):

@@ -58,7 +58,7 @@ type errorBody struct {
 
 // NewHandler serves an Admin under /admin/, GET /admin/key?key=KEY if it is a
 // cluster.KeyInspector too, GET /admin/hot-keys if it is a cluster.HotKeyInspector, GET /admin/state?partition=N if it is a
-// cluster.StateInspector, and /admin/users if it is a cluster.UserAdmin.
+// cluster.StateInspector, GET /admin/map if it is a cluster.MapInspector, and /admin/users if it is a cluster.UserAdmin.
 func NewHandler(a cluster.Admin) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /admin/status", func(w http.ResponseWriter, r *http.Request) {
@@ -86,6 +86,12 @@ func NewHandler(a cluster.Admin) http.Handler {
 			}
 			s, err := inspector.PartitionState(r.Context(), uint32(partition))
 			writeAdminResponse(w, s, err)
+		})
+	}
+	if inspector, ok := a.(cluster.MapInspector); ok {
+		mux.HandleFunc("GET /admin/map", func(w http.ResponseWriter, r *http.Request) {
+			m, err := inspector.ClusterMap(r.Context())
+			writeAdminResponse(w, m, err)
 		})
 	}
 	if users, ok := a.(cluster.UserAdmin); ok {

@@ -42,6 +42,7 @@ type Client struct {
 var (
 	_ cluster.Admin          = (*Client)(nil)
 	_ cluster.KeyInspector   = (*Client)(nil)
+	_ cluster.MapInspector   = (*Client)(nil)
 	_ cluster.StateInspector = (*Client)(nil)
 	_ cluster.UserAdmin      = (*Client)(nil)
 )
@@ -121,6 +122,18 @@ func (c *Client) PartitionState(ctx context.Context, partition uint32) (*cluster
 		return nil, err
 	}
 	return &s, nil
+}
+
+// ClusterMap implements cluster.MapInspector.
+func (c *Client) ClusterMap(ctx context.Context) (*cluster.Map, error) {
+	var verbatim struct {
+		*cluster.Map `display:"-"` // it is published again, so its texts must not be shortened
+	}
+	verbatim.Map = &cluster.Map{}
+	if err := c.do(ctx, http.MethodGet, "map", nil, &verbatim); err != nil {
+		return nil, err
+	}
+	return verbatim.Map, nil
 }
 
 // PublishMap implements cluster.Admin.

@@ -62,6 +62,18 @@ func (a *admin) Status(ctx context.Context) (status *cluster.NodeStatus, err err
 	return status, nil
 }
 
+// ClusterMap implements cluster.MapInspector.
+func (a *admin) ClusterMap(ctx context.Context) (m *cluster.Map, err error) {
+	err = a.invoke(ctx, "ClusterMap", func(n *node) error {
+		if n.m == nil {
+			return cluster.ErrNotFound
+		}
+		m = n.m.Clone()
+		return nil
+	})
+	return m, err
+}
+
 // PublishMap implements cluster.Admin.
 func (a *admin) PublishMap(ctx context.Context, m *cluster.Map) error {
 	m = m.Clone()

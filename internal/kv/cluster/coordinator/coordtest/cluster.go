@@ -46,10 +46,10 @@ type Cluster struct {
 	// RestoreSteps is how many Steps a node takes to load a backup; set it before use.
 	RestoreSteps int
 
-	replacedSlot string // see ExpectReplacement
-	created      int    // number of replicas created by CreateReplica
-	violations   []string
-	late         []func() // calls that arrive in a later Step
+	replacedSlots []string // see ExpectReplacement
+	created       int      // number of replicas created by CreateReplica
+	violations    []string
+	late          []func() // calls that arrive in a later Step
 
 	layoutRefusal string // see RefuseLayout
 }
@@ -141,7 +141,7 @@ func (c *Cluster) RemoveNode(slot string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if n := c.nodes[slot]; n != nil {
-		if slot != c.replacedSlot {
+		if !slices.Contains(c.replacedSlots, slot) {
 			c.checkNodeRemoval(n)
 		}
 		n.dropVolume()
@@ -176,12 +176,12 @@ func (n *node) start() {
 	}
 }
 
-// ExpectReplacement declares that a slot's volume will be deleted deliberately, so removing its replicas from their
+// ExpectReplacement declares that the volumes of slots will be deleted deliberately, so removing their replicas from their
 // groups is not a violation.
-func (c *Cluster) ExpectReplacement(slot string) {
+func (c *Cluster) ExpectReplacement(slots ...string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.replacedSlot = slot
+	c.replacedSlots = slots
 }
 
 // LoseVolume replaces the node in a slot with an empty node that has a new ID.

@@ -50,7 +50,9 @@ func (c *Cluster) checkConfigChange(g *group, before, after *cluster.Config) {
 		}
 	}
 	rf := min(m.ReplicationFactor, active)
-	before = g.without(before, c.replacedSlot)
+	for _, slot := range c.replacedSlots {
+		before = g.without(before, slot)
+	}
 	had, has := g.inSyncVoters(before), g.inSyncVoters(after)
 	if has < min(had, rf) {
 		c.violate("partition %d: %d healthy replicas after a change, %d before, replication factor %d", g.key.partition, has, had, rf)
