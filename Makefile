@@ -203,7 +203,7 @@ generate: build ## Regenerate code, CRDs, the manager's role, the OpenAPI descri
 	"$$generator" crd paths=./api/... output:crd:artifacts:config=config/crd/bases && \
 	"$$generator" rbac:roleName=ringkv-manager paths=./internal/controller/... output:rbac:artifacts:config=config/rbac
 	go run ./hack/trimcrd config/crd/bases/ringkv.dev_kvclusters.yaml
-	@mkdir -p charts/ringkv/crds charts/ringkv/files && cp config/crd/bases/*.yaml charts/ringkv/crds/ && cp config/rbac/role.yaml charts/ringkv/files/ && cp config/policy/statefulsets.yaml charts/ringkv/files/policy.yaml
+	@mkdir -p charts/ringkv/crds charts/ringkv/files/policy && cp config/crd/bases/*.yaml charts/ringkv/crds/ && cp config/rbac/role.yaml charts/ringkv/files/ && cp config/policy/statefulsets.yaml config/policy/data.yaml charts/ringkv/files/policy/
 	go run ./hack/commands > docs/use/commands.md
 	go run ./hack/reference bin
 

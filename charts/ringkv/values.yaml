@@ -31,8 +31,8 @@ namespaces: []
 manageSecrets: true
 
 # Reject direct attempts to scale, change or delete the StatefulSet of a KVCluster, which would stop
-# nodes before their data has moved. The error names the command to use instead. Requires Kubernetes
-# 1.30 or later, and has no effect on earlier versions.
+# nodes before their data has moved, and to delete its volume claims or its record. The error names the
+# command to use instead. Requires Kubernetes 1.30 or later, and has no effect on earlier versions.
 admissionPolicy: true
 
 # Number of KVClusters that the operator reconciles concurrently.

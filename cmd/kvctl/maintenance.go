@@ -223,6 +223,10 @@ kv start.`,
 			if err != nil {
 				return err
 			}
+			if claims := k.deletedClaims(o); len(claims) > 0 {
+				return k.refuse("volume claims were deleted, and their data must be rescued first: %s; see %sdoctor",
+					strings.Join(claims, ", "), k.program)
+			}
 			if degraded := o.DegradedReason(""); !o.Stopped && degraded != "" && o.Progress.MovesDone == o.Progress.MovesTotal {
 				return k.refuse("stopped nodes cannot rebuild missing replicas, and %s; see %sdoctor", degraded, k.program)
 			}
@@ -245,6 +249,17 @@ kv start.`,
 			}
 			return err
 		})
+}
+
+// deletedClaims returns the claims that are being deleted, if the user may see them. The operator checks that too.
+func (m *maintenance) deletedClaims(o *target.Observation) (claims []string) {
+	_ = m.LoadVolumes(m.cmd.Context(), o)
+	for i := range o.Nodes {
+		if v := o.Nodes[i].Volume; v != nil && v.Deleted {
+			claims = append(claims, v.Claim)
+		}
+	}
+	return claims
 }
 
 // nodesWithPods returns the names of the nodes that have a pod.

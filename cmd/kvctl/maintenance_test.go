@@ -66,6 +66,8 @@ func TestMaintenanceRequiresHealthyReplicas(t *testing.T) {
 		"hold the format": {args: "upgrade hold", requests: []string{"hold format true"},
 			wantText: "until you run: kubectl kv upgrade finalize"},
 		"stop with a missing replica": {args: "stop", inject: down("n3"), wantText: "stopped nodes cannot rebuild missing replicas, and"},
+		"stop with a deleted claim": {args: "stop", inject: func(o *target.Observation) { o.Node("n3").Volume.Deleted = true },
+			wantText: "their data must be rescued first: data-n3"},
 		"stop": {args: "stop", requests: []string{"stopped true"},
 			wantText: "is stopped, and all data is kept on the volumes. To start it again: kubectl kv start"},
 		"start": {args: "start", requests: []string{"stopped false"}, wantText: "is running again with all its data"},

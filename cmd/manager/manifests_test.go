@@ -43,9 +43,10 @@ func TestInstallMethodsUseSameImage(t *testing.T) {
 }
 
 func TestChartPolicyMatchesConfig(t *testing.T) {
-	config := readManifest[map[string]any](t, "config/policy/statefulsets.yaml")
-	require.Equal(t, config, readManifest[map[string]any](t, "charts/ringkv/files/policy.yaml"),
-		"cp config/policy/statefulsets.yaml charts/ringkv/files/policy.yaml")
+	for _, file := range []string{"statefulsets.yaml", "data.yaml"} {
+		config := readManifest[map[string]any](t, "config/policy/"+file)
+		require.Equal(t, config, readManifest[map[string]any](t, "charts/ringkv/files/policy/"+file), "run make generate")
+	}
 }
 
 func TestChartReadmeDocumentsAllValues(t *testing.T) {

@@ -1,5 +1,6 @@
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
-  - statefulsets.yaml # the chart has a copy in files/policy.yaml
+  - statefulsets.yaml # the chart has copies of the policies in files/policy
+  - data.yaml
   - binding.yaml

@@ -391,8 +391,13 @@ func (k *fakeKube) podStatus(ctx context.Context, pod *corev1.Pod, status corev1
 func (k *fakeKube) volume(ctx context.Context, claim *corev1.PersistentVolumeClaim, pods []corev1.Pod) error {
 	i := slices.IndexFunc(pods, func(p corev1.Pod) bool { return "data-"+p.Name == claim.Name })
 	switch {
-	case claim.DeletionTimestamp != nil && i < 0:
-		k.data.RemoveNode(claim.Name[len("data-"):])
+	case claim.DeletionTimestamp != nil && claim.Status.Phase != corev1.ClaimLost && k.isReserved(ctx, claim):
+		claim.Status.Phase = corev1.ClaimLost
+		return k.write(api.Status().Update(ctx, claim))
+	case claim.DeletionTimestamp != nil && i < 0 && !slices.Contains(claim.Finalizers, objects.FinalizerHoldsData):
+		if claim.Status.Phase != corev1.ClaimLost { // otherwise the next claim gets the volume
+			k.data.RemoveNode(claim.Name[len("data-"):])
+		}
 		claim.Finalizers = nil
 		return k.write(api.Update(ctx, claim))
 	case claim.DeletionTimestamp != nil:
@@ -406,6 +411,12 @@ func (k *fakeKube) volume(ctx context.Context, claim *corev1.PersistentVolumeCla
 		return k.write(api.Status().Update(ctx, claim))
 	}
 	return nil
+}
+
+// isReserved reports whether the volume of a claim refers to it only by name. See testEnv.createVolumes.
+func (k *fakeKube) isReserved(ctx context.Context, claim *corev1.PersistentVolumeClaim) bool {
+	volume := &corev1.PersistentVolume{}
+	return informers.Get(ctx, client.ObjectKey{Name: claim.Spec.VolumeName}, volume) == nil && volume.Spec.ClaimRef.UID == ""
 }
 
 func (k *fakeKube) budget(ctx context.Context, b *policyv1.PodDisruptionBudget, pods, ready int) error {

@@ -103,6 +103,11 @@ func (n *fakeNode) PublishMap(ctx context.Context, m *cluster.Map) error {
 	return n.Admin.PublishMap(ctx, m)
 }
 
+// ClusterMap implements cluster.MapInspector.
+func (n *fakeNode) ClusterMap(ctx context.Context) (*cluster.Map, error) {
+	return n.Admin.(cluster.MapInspector).ClusterMap(ctx)
+}
+
 // UsersStatus implements cluster.UserAdmin.
 func (n *fakeNode) UsersStatus(ctx context.Context) (status *cluster.UsersStatus, err error) {
 	_, err = n.checkPeerTLS(ctx)

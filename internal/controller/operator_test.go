@@ -381,7 +381,13 @@ func (e *testEnv) waitDeleted(ctx context.Context) {
 // collectGarbage deletes the dependents of a deleted KVCluster, because envtest has no garbage collector.
 func (e *testEnv) collectGarbage(ctx context.Context) {
 	e.t.Helper()
-	for _, o := range []client.Object{&corev1.Service{}, &corev1.ServiceAccount{}, &corev1.Secret{}, &policyv1.PodDisruptionBudget{}} {
+	e.collectGarbageButSecrets(ctx)
+	e.Expect(api.DeleteAllOf(ctx, &corev1.Secret{}, client.InNamespace(e.ns), client.MatchingLabels{objects.LabelInstance: "demo"})).To(Succeed())
+}
+
+func (e *testEnv) collectGarbageButSecrets(ctx context.Context) {
+	e.t.Helper()
+	for _, o := range []client.Object{&corev1.Service{}, &corev1.ServiceAccount{}, &policyv1.PodDisruptionBudget{}} {
 		e.Expect(api.DeleteAllOf(ctx, o, client.InNamespace(e.ns), client.MatchingLabels{"app.kubernetes.io/instance": "demo"})).To(Succeed())
 	}
 }

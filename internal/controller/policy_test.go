@@ -39,28 +39,33 @@ func scaleTo(
 	return c.SubResource("scale").Update(ctx, set.DeepCopy(), append(options, client.WithSubResourceBody(body))...)
 }
 
+// installPolicy installs a policy from config/policy for the test's namespace.
+func (a *apiTest) installPolicy(ctx context.Context, name string) {
+	policy := &admissionv1.ValidatingAdmissionPolicy{}
+	raw, err := os.ReadFile("../../config/policy/" + name + ".yaml")
+	a.Expect(err).NotTo(HaveOccurred())
+	a.Expect(yaml.UnmarshalStrict(raw, policy)).To(Succeed())
+	a.Expect(api.Create(ctx, policy)).To(Succeed())
+	a.deleteOnCleanup(policy)
+	binding := &admissionv1.ValidatingAdmissionPolicyBinding{
+		ObjectMeta: metav1.ObjectMeta{Name: policy.Name},
+		Spec: admissionv1.ValidatingAdmissionPolicyBindingSpec{
+			PolicyName: policy.Name, ValidationActions: []admissionv1.ValidationAction{admissionv1.Deny},
+			// Do not affect the other specs of the suite.
+			MatchResources: &admissionv1.MatchResources{
+				NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: a.ns}},
+			},
+		},
+	}
+	a.Expect(api.Create(ctx, binding)).To(Succeed())
+	a.deleteOnCleanup(binding)
+}
+
 func TestAdmissionPolicy(t *testing.T) {
 	t.Parallel()
 	t.Run("prevents users and autoscalers from scaling, changing or deleting them, and blocks nothing else", func(t *testing.T) {
 		ctx, b := newAPITest(t)
-		policy := &admissionv1.ValidatingAdmissionPolicy{}
-		raw, err := os.ReadFile("../../config/policy/statefulsets.yaml")
-		b.Expect(err).NotTo(HaveOccurred())
-		b.Expect(yaml.UnmarshalStrict(raw, policy)).To(Succeed())
-		b.Expect(api.Create(ctx, policy)).To(Succeed())
-		b.deleteOnCleanup(policy)
-		binding := &admissionv1.ValidatingAdmissionPolicyBinding{
-			ObjectMeta: metav1.ObjectMeta{Name: policy.Name},
-			Spec: admissionv1.ValidatingAdmissionPolicyBindingSpec{
-				PolicyName: policy.Name, ValidationActions: []admissionv1.ValidationAction{admissionv1.Deny},
-				// Do not affect the other specs of the suite.
-				MatchResources: &admissionv1.MatchResources{
-					NamespaceSelector: &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: b.ns}},
-				},
-			},
-		}
-		b.Expect(api.Create(ctx, binding)).To(Succeed())
-		b.deleteOnCleanup(binding)
+		b.installPolicy(ctx, "statefulsets")
 
 		kvc := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Name: "demo", Namespace: b.ns, UID: "1"}, Spec: v1alpha1.KVClusterSpec{Nodes: 3}}
 		operator := b.clientAs("system:serviceaccount:ringkv-system:ringkv-manager")
@@ -124,4 +129,35 @@ func TestAdmissionPolicy(t *testing.T) {
 		b.Expect(api.Delete(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: b.ns}})).To(Succeed())
 		b.Eventually(func() error { return admin.Delete(ctx, set) }).Should(Succeed(), "the namespace is being deleted")
 	})
+}
+
+func TestAdmissionPolicyProtectsClaimsAndRecordWhileInUse(t *testing.T) {
+	ctx, e := newTestEnv(t)
+	e.installPolicy(ctx, "data")
+	e.create(ctx, `{nodes: 2, replicationFactor: 1, storage: {whenScaled: Retain}}`)
+	e.waitRescued(ctx)
+	admin := e.clientAs("admin")
+	deleting := func(o client.Object) func() error {
+		return func() error { return admin.Delete(ctx, o, client.DryRunAll) }
+	}
+	first, second, record := e.claim(ctx, 0), e.claim(ctx, 1), e.liveRecord(ctx)
+	e.Eventually(deleting(second)).Should(MatchError(ContainSubstring("kubectl kv --namespace " + e.ns + " replacevolume demo-1.")))
+	e.Expect(deleting(record)()).To(MatchError(ContainSubstring("kubectl delete kvcluster/demo --namespace " + e.ns)))
+	e.Expect(admin.DeleteAllOf(ctx, &corev1.PersistentVolumeClaim{}, client.InNamespace(e.ns))).NotTo(Succeed())
+	for _, user := range []string{"system:kube-controller-manager", "system:serviceaccount:ringkv-system:ringkv-manager"} {
+		e.Expect(e.clientAs(user).Delete(ctx, first, client.DryRunAll)).To(Succeed())
+	}
+
+	e.scale(ctx, 1)
+	e.Eventually(deleting(second)).Should(Succeed(), "its node has left")
+	e.Expect(deleting(first)()).NotTo(Succeed())
+	e.Expect(api.Delete(ctx, e.get(ctx))).To(Succeed())
+	e.waitDeleted(ctx)
+	e.Expect(deleting(first)()).To(Succeed())
+	e.Expect(deleting(record)()).To(Succeed())
+
+	e.annotate(ctx, record, objects.AnnotationInUse, "true")
+	e.Expect(deleting(record)()).NotTo(Succeed())
+	e.annotate(ctx, record, objects.AnnotationAllowDeletion, "true")
+	e.Expect(deleting(record)()).To(Succeed())
 }

@@ -100,11 +100,10 @@ func TestRecord(t *testing.T) {
 		b.Expect(again).To(Equal(&coordinator.Record{}))
 	})
 
-	t.Run("must exist once the cluster has been bootstrapped", func(t *testing.T) {
+	t.Run("keeps the ID of a cluster that has lost it", func(t *testing.T) {
 		ctx, b := newRecordTest(t)
 		b.kvc.Status.ClusterID = "c1"
-		_, err := b.open().Load(ctx)
-		b.Expect(err).To(MatchError(ContainSubstring("the record of cluster c1, is missing")))
+		b.Expect(b.open().Load(ctx)).To(Equal(&coordinator.Record{ClusterID: "c1"}))
 	})
 
 	for what, c := range map[string]struct {
@@ -157,7 +156,7 @@ func TestRecord(t *testing.T) {
 		s := b.open()
 		b.Expect(s.Load(ctx)).NotTo(BeNil())
 		b.Expect(s.Inherited()).To(BeFalse())
-		b.Expect(s.Disown(ctx)).To(Succeed())
+		b.Expect(s.Protect(ctx)).To(Succeed())
 		b.Expect(b.live(ctx).OwnerReferences).To(BeEmpty())
 		b.Expect(b.open().Load(ctx)).To(HaveField("Map.ClusterID", "c1"))
 	})

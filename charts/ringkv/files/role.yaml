@@ -48,6 +48,13 @@ rules:
 - apiGroups:
   - ""
   resources:
+  - persistentvolumes
+  verbs:
+  - get
+  - patch
+- apiGroups:
+  - ""
+  resources:
   - pods/eviction
   verbs:
   - create

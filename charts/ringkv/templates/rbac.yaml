@@ -9,7 +9,9 @@ The rules are in files/role.yaml, which `make generate` generates from the marke
 {{- if and (has "secrets" .resources) (not $.Values.manageSecrets) }}
 {{- $_ := set . "verbs" (list "get") }}
 {{- end }}
-{{- if has (first .resources) $clusterScoped }}
+{{- if has "persistentvolumes" .resources }}
+{{- /* An operator for some namespaces may not change the volumes of others. It asks an administrator instead. */}}
+{{- else if has (first .resources) $clusterScoped }}
 {{- $clusterWide = append $clusterWide . }}
 {{- else }}
 {{- $inNamespaces = append $inNamespaces . }}

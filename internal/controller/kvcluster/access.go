@@ -53,7 +53,7 @@ func (r *Reconciler) reconcileAccess(ctx context.Context, s *scope) error {
 	change, trailingNewline, err := r.desiredAccess(ctx, s)
 	if err != nil {
 		s.locked = s.lockedOut()
-		if s.reportCredentialError(err) {
+		if errors.Is(err, errNoPasswordYet) || s.reportCredentialError(err) {
 			return nil
 		}
 		return err

@@ -32,7 +32,9 @@ func (r *Reconciler) decideAccess(ctx context.Context, s *scope) error {
 	record, err := store.Load(ctx) // coordinate reports a failure
 	hasMap := err == nil && record.Map != nil
 	s.hasUsers = hasMap && record.Map.HasUsers
-	s.isNew = err == nil && !hasMap && s.oldStatus.ClusterID == "" && !slices.ContainsFunc(slices.Collect(maps.Values(s.pods)), podReady)
+	s.hasMap = hasMap
+	s.isNew = err == nil && !hasMap && cmp.Or(record.ClusterID, s.oldStatus.ClusterID) == "" &&
+		!slices.ContainsFunc(slices.Collect(maps.Values(s.pods)), podReady)
 	if s.isNew {
 		s.accessSpec = cmp.Or(s.kvc.Spec.Access, specOf(s.passwordDefault(v1alpha1.AccessRequired)))
 		return store.SaveAccess(ctx, s.accessToRecord())

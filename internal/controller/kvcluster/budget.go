@@ -63,7 +63,7 @@ func (s *scope) isBudgetOpen() bool {
 
 // mayEvictUnready reports whether some pods are not ready, and no quorum depends on them. A pod whose sidecar fails still votes.
 func (s *scope) mayEvictUnready() bool {
-	if s.result == nil || !s.result.Health.AllAvailable() {
+	if s.result == nil || !s.result.Health.AllAvailable() || len(s.deletedClaims()) > 0 {
 		return false
 	}
 	unready := slices.DeleteFunc(slices.Collect(maps.Values(s.pods)), podReady)
@@ -87,6 +87,8 @@ func (s *scope) stopDelay(pod string) string {
 func (s *scope) toleratesDisruption() bool {
 	p, unchanged := s.result, s.isBudgetOpen()
 	switch {
+	case len(s.deletedClaims()) > 0:
+		return false
 	case p == nil:
 		return unchanged
 	case !p.Initialized, s.maintenance.stopped:

@@ -56,6 +56,7 @@ const (
 	reasonUsersNotInForce        = "UsersNotInForce"
 	reasonImageTooOld            = "ImageTooOld"
 	reasonVolumeLost             = "VolumeLost"
+	reasonClaimsDeleted          = "ClaimsDeleted"
 	reasonNoVolumeClaim          = "NoVolumeClaim"
 	reasonScheduleInvalid        = "ScheduleInvalid"
 	reasonFirstBackup            = "FirstBackup"
@@ -71,19 +72,20 @@ const (
 
 // conditionInput holds everything that the conditions are computed from.
 type conditionInput struct {
-	generation   int64
-	deleting     bool
-	wanted       int                 // spec.nodes
-	replicas     int                 // desired replicas of the StatefulSet
-	refusals     []condition.Finding // problems that block the operator
-	warnings     []condition.Finding // problems that will occur without intervention
-	locked       bool                // a new cluster does not accept logins yet
-	pods         map[int]*corev1.Pod
-	claims       map[int]*corev1.PersistentVolumeClaim
-	maintenance  maintenanceState
-	growing      []string // descriptions of volume expansions in progress
-	classMissing bool     // a claim waits for a StorageClass that does not exist
-	paused       bool
+	generation    int64
+	deleting      bool
+	wanted        int                 // spec.nodes
+	replicas      int                 // desired replicas of the StatefulSet
+	refusals      []condition.Finding // problems that block the operator
+	warnings      []condition.Finding // problems that will occur without intervention
+	locked        bool                // a new cluster does not accept logins yet
+	pods          map[int]*corev1.Pod
+	claims        map[int]*corev1.PersistentVolumeClaim
+	deletedClaims *condition.Finding // nil if there are none
+	maintenance   maintenanceState
+	growing       []string // descriptions of volume expansions in progress
+	classMissing  bool     // a claim waits for a StorageClass that does not exist
+	paused        bool
 	// reconciliationPaused is spec.paused, whereas paused is spec.rebalance.paused.
 	reconciliationPaused bool
 	unexposed            []string // external Services without an address

@@ -42,6 +42,10 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 	if !s.isStopped() { // a stopped cluster has no nodes to query
 		s.slots = r.memberSlots(ctx, s, record.Map, runner.last)
 	}
+	if err := r.repairRecord(ctx, s, runner, record); err != nil || s.coordinatorErr != "" {
+		s.skipStatus = err != nil
+		return err
+	}
 	spec := coordinatorSpec(s.kvc, s.slots)
 	spec.Settings.RequirePeerTLS = s.peerTLS // takes effect once all nodes support it
 	spec.HoldFormat, spec.ChangeDatabases = r.holdsFormat(s), s.followsDatabases()
@@ -61,7 +65,7 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 	var early *coordinator.Blocked
 	if s.kvc.Spec.Paused {
 		spec, pass = freezeSpec(spec, record.Map), runner.coordinator.Observe
-	} else {
+	} else if record.Map != nil || record.ClusterID == "" {
 		spec.Restore, early = r.decideRestore(ctx, s, runner, record)
 	}
 	runner.coordinator.SetSpec(spec)
@@ -121,7 +125,7 @@ func (r *Reconciler) memberSlots(ctx context.Context, s *scope, m *cluster.Map, 
 	slots := make([]coordinator.MemberSlot, n)
 	for i := range slots {
 		name := objects.PodName(s.kvc.Name, i)
-		slots[i] = coordinator.MemberSlot{Name: name, Wanted: i < s.wanted(), Zone: zoneOf(m, name)}
+		slots[i] = coordinator.MemberSlot{Name: name, Wanted: i < s.wanted(), Zone: zoneOf(m, name), Detached: s.isDetached(i)}
 		pod := s.pods[i]
 		if pod == nil {
 			continue

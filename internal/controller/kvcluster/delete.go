@@ -2,6 +2,7 @@ package kvcluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -41,6 +42,15 @@ func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 	}
 	record, err := r.record(ctx, s)
 	if err != nil {
+		return err
+	}
+	if record == nil {
+		if record, err = r.recreateRecord(ctx, s); err != nil {
+			return err
+		}
+	}
+	if done, err := r.keepDeletedVolumes(ctx, s); err != nil || !done {
+		s.requeueAfter = 2 * time.Second
 		return err
 	}
 	if s.isOrphaning() {
@@ -86,7 +96,8 @@ func (r *Reconciler) delete(ctx context.Context, s *scope) error {
 	} else {
 		err = r.keepRecord(ctx, s, record)
 	}
-	if err != nil {
+	if err != nil || s.awaitsCollector {
+		s.requeueAfter = time.Second
 		return err
 	}
 	return r.removeFinalizer(ctx, s)
@@ -122,6 +133,9 @@ func (r *Reconciler) removeFinalizer(ctx context.Context, s *scope) error {
 	if err := r.Backups.ReleaseAll(ctx, s.kvc); err != nil {
 		return err
 	}
+	if err := errors.Join(r.releaseClaims(ctx, s), r.releaseRecord(ctx, s)); err != nil {
+		return err
+	}
 	before := s.kvc.DeepCopy()
 	controllerutil.RemoveFinalizer(s.kvc, kubeutil.Finalizer)
 	if err := r.Patch(ctx, s.kvc, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
@@ -131,11 +145,25 @@ func (r *Reconciler) removeFinalizer(ctx context.Context, s *scope) error {
 	return nil
 }
 
+// releaseRecord lets users delete the record.
+func (r *Reconciler) releaseRecord(ctx context.Context, s *scope) error {
+	record, err := r.record(ctx, s)
+	if record == nil || record.Annotations[objects.AnnotationInUse] == "" {
+		return err
+	}
+	before := record.DeepCopy()
+	delete(record.Annotations, objects.AnnotationInUse)
+	if err := r.Patch(ctx, record, client.MergeFrom(before)); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("release ConfigMap %s: %w", record.Name, err)
+	}
+	return nil
+}
+
 // deleteData deletes the volume claims and the record. Kubernetes keeps a claim until its pod is gone.
 func (r *Reconciler) deleteData(ctx context.Context, s *scope, record *corev1.ConfigMap) error {
 	for _, claim := range s.claims {
-		if claim.DeletionTimestamp != nil {
-			continue
+		if err := r.setHeld(ctx, claim, false); err != nil {
+			return err
 		}
 		if err := kubeutil.Delete(ctx, r, "volume claim", claim); err != nil {
 			return err
@@ -169,6 +197,9 @@ func (r *Reconciler) keepRecord(ctx context.Context, s *scope, record *corev1.Co
 	}
 	if err := r.retainPassword(ctx, s, record); err != nil && condition.AsFinding(err) == nil { // refused in a namespace that is being deleted
 		return err
+	}
+	if s.awaitsCollector {
+		return nil
 	}
 	r.event(s, corev1.EventTypeNormal, "DataRetained", "Delete",
 		"retained %d volumes and the cluster record: a new KVCluster with this name will reuse them", len(s.claims))

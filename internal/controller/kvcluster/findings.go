@@ -15,6 +15,7 @@ import (
 // severity lists reasons from most to least severe. Reasons not listed describe a part of the spec that cannot be
 // honored; they cause no harm and sort last.
 var severity = []string{
+	reasonClaimsDeleted,
 	reasonDataFound,
 	reasonSuperseded,
 	string(coordinator.ReasonDataLost),
@@ -78,6 +79,8 @@ func summarizeFindings(findings []condition.Finding) string {
 // degraded computes the Degraded condition: there is a problem that the work in progress will not resolve.
 func (in conditionInput) degraded() condition.Value {
 	switch {
+	case in.deletedClaims != nil && (in.maintenance.stopped || len(in.maintenance.rescueSteps) > 0):
+		return condition.True(in.deletedClaims.Reason, "%s", in.deletedClaims.Message) // alone, so that no command is cut off
 	case in.deleting:
 		return condition.False(condition.ReasonDeleting, "the cluster is being deleted")
 	case in.maintenance.stopped:
@@ -105,6 +108,9 @@ func (in conditionInput) findings() []condition.Finding {
 	found := append(in.obstacles(), in.warnings...)
 	add := func(reason, message string) {
 		found = append(found, condition.Finding{Reason: reason, Message: message})
+	}
+	if in.deletedClaims != nil {
+		found = append(found, *in.deletedClaims)
 	}
 	if in.result == nil {
 		if in.coordinatorErr != "" {

@@ -27,6 +27,7 @@ type maintenanceState struct {
 	replacing    string // progress of a volume replacement, or why it is waiting
 	replaced     map[cluster.NodeID]bool
 	losingVolume []string // pods whose volume claim is being deleted
+	rescueSteps  []string // what a user must do to rescue the data of deleted claims
 
 	// starting is true while a new or resumed cluster elects its first leaders. settling is true for a short time after
 	// replicas that were in sync can no longer be confirmed.

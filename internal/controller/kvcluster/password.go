@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"maps"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -25,6 +27,9 @@ import (
 // running cluster still generates a new password.
 const writerKey = "clusterUID"
 
+// errNoPasswordYet means that the volumes may turn out to hold a cluster that has a password already.
+var errNoPasswordYet = errors.New("no password is generated before the nodes have responded")
+
 // newAccessSecret returns the Secret for the default user of a cluster that has none.
 func (r *Reconciler) newAccessSecret(ctx context.Context, s *scope) (*corev1.Secret, error) {
 	retained, err := r.Secrets.Get(ctx, retainedPasswordKey(s))
@@ -39,6 +44,9 @@ func (r *Reconciler) newAccessSecret(ctx context.Context, s *scope) (*corev1.Sec
 	if retained != nil && record != nil && metav1.IsControlledBy(retained, record) &&
 		string(retained.Data[writerKey]) != string(s.kvc.UID) && len(retained.Data[objects.PasswordKey]) > 0 {
 		password, kept = string(bytes.TrimRight(retained.Data[objects.PasswordKey], "\r\n")), retained.Data
+	}
+	if kept == nil && !s.hasMap && s.kvc.Spec.Access == nil && s.hasPassword() && s.hasOlderVolumes() {
+		return nil, errNoPasswordYet
 	}
 	if kept == nil && !s.mayGeneratePassword() {
 		return nil, condition.Findingf(condition.ReasonCredentialsUnusable, "Secret %[1]s not found, so the password has not changed: "+
@@ -87,6 +95,7 @@ func (r *Reconciler) retainPassword(ctx context.Context, s *scope, record *corev
 	}
 	if !metav1.IsControlledBy(retained, record) {
 		r.Secrets.Forget(retained) // it belongs to a deleted record, or to a user
+		s.awaitsCollector = slices.ContainsFunc(retained.OwnerReferences, s.isRecord)
 		return nil
 	}
 	if maps.EqualFunc(retained.Data, data, bytes.Equal) {

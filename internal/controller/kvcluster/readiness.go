@@ -48,6 +48,8 @@ func (in conditionInput) ready() condition.Value {
 	switch {
 	case progressing.Status != metav1.ConditionFalse, in.reconciliationPaused:
 		return notReady(progressing)
+	case in.deletedClaims != nil:
+		return notReady(in.degraded())
 	case in.maintenance.stopped:
 		return condition.True(reasonStopped, "the cluster is stopped as requested")
 	case available.Status != metav1.ConditionTrue:

@@ -83,8 +83,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 	if err := r.Get(ctx, req.NamespacedName, kvc); err != nil {
 		if apierrors.IsNotFound(err) {
 			r.runners.stop(req.NamespacedName)
+			err = r.releaseLeftClaims(ctx, req.NamespacedName)
 		}
-		return ctrl.Result{}, client.IgnoreNotFound(err)
+		return ctrl.Result{}, err
 	}
 	s := newScope(kvc, r.Clock())
 	defer func() {
@@ -92,7 +93,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		switch err = errors.Join(err, statusErr); {
 		case err == nil:
 			result.RequeueAfter = kubeutil.Sooner(s.requeueAfter, wait)
-		case errors.Is(err, nodeclient.ErrBusy), errors.Is(err, errDeleted), apierrors.IsConflict(err):
+		case errors.Is(err, nodeclient.ErrBusy), errors.Is(err, errDeleted), errors.Is(err, errRecordRebuilt), apierrors.IsConflict(err):
 			// A stale cache or a busy namespace is transient, so retry soon.
 			result, err = ctrl.Result{RequeueAfter: 100 * time.Millisecond}, nil
 		}
@@ -125,6 +126,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 	var failures []error
 	for _, p := range []phase{
 		r.explainMissingPods,
+		r.holdClaims,            // of the members, against deletion
 		r.declareOrigin,         // whether the volumes are a copy
 		r.markBeforeShrinking,   // volumes of departed nodes
 		r.applyExternalServices, // one per pod, with spec.externalAccess
@@ -141,7 +143,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.applyObjects,          // StatefulSet, Services and the rest
 		r.growVolumes,           // if storage.size was raised
 		r.restartPods,           // at most one, if the template changed
-		r.replaceVolume,         // at most one, if a pod is annotated or the storage class changed
+		r.rescueVolumes,         // whose claims were deleted
+		r.replaceVolume,         // at most one, if a pod is annotated, its claim deleted, or the storage class changed
 		r.adoptSecrets,          // after an orphaning deletion
 		r.prepareForDeletion,    // objects that must outlive the KVCluster
 		r.applyMetadata,         // labels and annotations of claims and Secrets
@@ -192,7 +195,7 @@ func (r *Reconciler) chooseRequeue(_ context.Context, s *scope) error {
 		s.requeueAfter = 2 * time.Second
 	case s.result.RequeueAfter > 0:
 		s.requeueAfter = s.result.RequeueAfter
-	case s.checkingImage != "" || s.maintenance.replacing != "":
+	case s.checkingImage != "" || s.maintenance.replacing != "" || len(s.deletedClaims()) > 0 || s.awaitsCollector:
 		s.requeueAfter = 2 * time.Second
 	case len(s.refusals) > 0 || len(s.maintenance.pending) > 0 || len(s.growing) > 0 || s.securityPending || s.replicas != s.wanted():
 		s.requeueAfter = 5 * time.Second

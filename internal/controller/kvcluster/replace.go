@@ -28,20 +28,31 @@ const annotationReplacedNodes = "ringkv.dev/replaced-nodes"
 const terminationMargin = 10 * time.Second
 
 // toReplace returns the next pod whose volume should be replaced, or nil. A replacement in progress takes priority. Then comes a
-// pod that is not ready, such as one whose machine was drained, because every other replacement would wait for it.
+// pod that is not ready, such as one whose machine was drained, because every other replacement would wait for it, and then one whose
+// claim is deleted.
 func (s *scope) toReplace() *corev1.Pod {
 	var next *corev1.Pod
+	nextRank := 0
 	for _, n := range slices.Sorted(maps.Keys(s.pods)) {
 		pod, claim := s.pods[n], s.claims[n]
 		moves := s.isMarkedForMove(claim) && s.createsWantedClass()
+		deleted, rank := claim != nil && claim.DeletionTimestamp != nil, 0
 		switch {
-		case pod.Annotations[objects.AnnotationReplaceVolume] != "true" && !moves || n >= s.wanted():
+		case pod.Annotations[objects.AnnotationReplaceVolume] != "true" && !moves && !deleted, n >= s.wanted():
+		case isUnbound(claim), s.isDetached(n): // see rescueVolumes
 		case moves && claim.Spec.VolumeName == "": // an earlier move could not provision it, and the others wait for this node
 			return pod
-		case pod.DeletionTimestamp != nil, claim != nil && claim.DeletionTimestamp != nil:
+		case pod.DeletionTimestamp != nil:
 			return pod
-		case next == nil, podReady(next) && !podReady(pod):
-			next = pod
+		case !podReady(pod):
+			rank = 3
+		case deleted:
+			rank = 2
+		default:
+			rank = 1
+		}
+		if rank > nextRank {
+			next, nextRank = pod, rank
 		}
 	}
 	return next
@@ -57,6 +68,10 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 	if pod == nil {
 		return nil
 	}
+	if s.result != nil && s.result.ReplicationFactor == 1 && slices.Contains(s.maintenance.losingVolume, pod.Name) {
+		s.maintenance.replacing = pod.Name + " will restart with a new claim, once its volume is reserved for that"
+		return nil
+	}
 	// A pod on a dead machine stays terminating, because no kubelet confirms that it has stopped.
 	up := isNodeUp(s.result, pod.Name)
 	stuck := pod.DeletionTimestamp != nil && !up && r.Clock().After(pod.DeletionTimestamp.Add(terminationMargin))
@@ -68,14 +83,7 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 		s.maintenance.replacing = fmt.Sprintf("the volume of %s will be replaced next; first, %s", pod.Name, delay)
 		return nil
 	}
-	proof := coordinator.Removal{Proof: []coordinator.Check{{Message: "the status of the nodes is unavailable"}}}
-	if s.result != nil {
-		for _, p := range s.result.Replacements {
-			if p.MemberSlot == pod.Name {
-				proof = p
-			}
-		}
-	}
+	proof := s.replacementOf(pod.Name)
 	waitReason := coordinator.DescribeFailures(proof.Proof)
 	if waitReason == "" && !s.drainsBlocked {
 		waitReason = "the PodDisruptionBudget still allows other pods to be evicted"
@@ -100,7 +108,10 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 	r.runners.getOrStart(s.kvc).replaced[proof.Node] = true
 	r.recordReplaced(ctx, s)
 	ordinal, _ := objects.Ordinal(s.kvc.Name, pod.Name)
-	if claim := s.claims[ordinal]; claim != nil && claim.DeletionTimestamp == nil {
+	if claim := s.claims[ordinal]; claim != nil {
+		if err := r.setHeld(ctx, claim, false); err != nil {
+			return err
+		}
 		if err := kubeutil.Delete(ctx, r, "volume claim", claim); err != nil {
 			return err
 		}
@@ -124,6 +135,18 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 	r.event(s, corev1.EventTypeNormal, "VolumeReplaced", "Replace",
 		"replacing the volume of %s and rebuilding its replicas from the other nodes: %s", pod.Name, coordinator.Describe(proof.Proof))
 	return nil
+}
+
+// replacementOf returns the coordinator's proof that the volume of a pod can be replaced.
+func (s *scope) replacementOf(pod string) coordinator.Removal {
+	if s.result != nil {
+		for _, p := range s.result.Replacements {
+			if p.MemberSlot == pod {
+				return p
+			}
+		}
+	}
+	return coordinator.Removal{Proof: []coordinator.Check{{Message: "the status of the nodes is unavailable"}}}
 }
 
 // replacementDelay describes the pods that must warm up before the volume of pod is replaced, or returns "". A node that is down or
@@ -163,19 +186,16 @@ func (r *Reconciler) recordReplaced(ctx context.Context, s *scope) {
 	}
 }
 
-// othersMissing describes another pod or volume that is missing or being deleted, or returns "". Volumes queued for
-// replacement do not count.
+// othersMissing describes another pod that is missing or being deleted, or returns "".
 func (s *scope) othersMissing(pod string) string {
 	for n := range s.liveReplicas() {
-		name, other, claim := objects.PodName(s.kvc.Name, n), s.pods[n], s.claims[n]
+		name, other := objects.PodName(s.kvc.Name, n), s.pods[n]
 		switch {
 		case name == pod:
 		case other == nil:
 			return "there is no pod " + name
 		case other.DeletionTimestamp != nil:
 			return name + " is stopping"
-		case claim != nil && claim.DeletionTimestamp != nil && other.Annotations[objects.AnnotationReplaceVolume] != "true":
-			return "the volume claim of " + name + " is being deleted"
 		}
 	}
 	return ""

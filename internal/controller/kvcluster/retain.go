@@ -40,7 +40,10 @@ func (r *Reconciler) prepareForDeletion(ctx context.Context, s *scope) error {
 	if record == nil || s.coordinatorErr != "" {
 		return errors.Join(failures...)
 	}
-	failures = append(failures, runner.store.Disown(ctx), r.retainPassword(ctx, s, record))
+	if !runner.store.Inherited() || s.oldStatus.ClusterID != "" { // see decideRestore
+		failures = append(failures, runner.store.Protect(ctx))
+	}
+	failures = append(failures, r.retainPassword(ctx, s, record))
 	for _, o := range r.neededForFinalBackup(s) {
 		if runner.ownersFixed[o.GetUID()] || !metav1.IsControlledBy(o, s.kvc) { // see confirmNotDeleted
 			continue

@@ -39,6 +39,10 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 	if s.heldImage != "" && s.maintenance.pod != nil && !s.maintenance.broken {
 		s.maintenance.pod, s.maintenance.waiting = nil, "spec.image has not been accepted"
 	}
+	if pod := s.maintenance.pod; pod != nil && len(s.deletedClaims()) > 0 &&
+		(!s.maintenance.broken || slices.Contains(s.maintenance.losingVolume, pod.Name)) {
+		s.maintenance.pod, s.maintenance.waiting = nil, "the data of the deleted volume claims must be rescued first"
+	}
 	pod := s.maintenance.pod
 	if pod == nil || pod.UID == runner.restarted || s.templateUnseen {
 		return nil // nothing to do, or the cache is stale

@@ -27,6 +27,7 @@ type coordinatorRunner struct {
 	coordinator *coordinator.Coordinator
 	store       *record.Store
 	stop        context.CancelFunc
+	dial        func(coordinator.MemberSlot) cluster.Admin
 
 	// These fields are safe for concurrent use. The KVUser and KVBackup reconcilers share nodes.
 	peers        atomic.Pointer[nodeclient.Peers]
@@ -145,7 +146,7 @@ func (s *runnerSet) start(key types.NamespacedName, kvc *v1alpha1.KVCluster) *co
 	runner.ownersFixed = map[types.UID]bool{}
 	runner.nodeStatuses.nodes = map[string]cluster.NodeStatus{}
 	dial := func(slot coordinator.MemberSlot) cluster.Admin { return r.Dial(key, runner.peers.Load(), slot) }
-	runner.nodes = r.Nodes.Add(key, dial)
+	runner.dial, runner.nodes = dial, r.Nodes.Add(key, dial)
 	runner.coordinator = coordinator.New(coordinator.Config{
 		Store: store,
 		Clock: r.Clock,

@@ -40,6 +40,7 @@ type scope struct {
 	accessSpec  *v1alpha1.AccessSpec
 	accessKnown bool
 	keepsSecret bool // accessSpec names the previous Secret, because the one in the spec is missing
+	hasMap      bool // the cluster record has a map
 	hasUsers    bool // according to the cluster map
 	isNew       bool // the cluster has never started
 	mayBeNew    bool // the record is unreadable, and nothing else says whether clients need a password
@@ -110,6 +111,9 @@ type scope struct {
 	maintenance  maintenanceState
 	growing      []string // descriptions of volume expansions in progress
 	classMissing bool     // a claim waits for a StorageClass that does not exist
+
+	// awaitsCollector is true until Kubernetes has deleted the retained password of a deleted record, so that it can be created again.
+	awaitsCollector bool
 
 	refusals     []condition.Finding
 	requeueAfter time.Duration

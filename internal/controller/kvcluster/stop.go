@@ -43,6 +43,8 @@ func (r *Reconciler) decideStop(_ context.Context, s *scope) error {
 // stopBlocker returns why the pods cannot be stopped yet, or "" if they can.
 func (s *scope) stopBlocker() string {
 	switch p := s.result; {
+	case len(s.deletedClaims()) > 0:
+		return "the data of the deleted volume claims must be rescued first"
 	case p == nil:
 		return "the status of the nodes is unavailable"
 	case !p.Initialized:

@@ -20,6 +20,15 @@ const AnnotationConfirmRecovery = "ringkv.dev/confirm-recovery"
 // are in sync. The annotation disappears with the pod.
 const AnnotationReplaceVolume = "ringkv.dev/replace-volume"
 
+// FinalizerHoldsData on the claim of a member keeps its volume until the data is safe. The admission policy rejects deleting such a claim.
+const FinalizerHoldsData = "ringkv.dev/holds-data"
+
+// AnnotationInUse is "true" on the record of a KVCluster that exists. The admission policy rejects deleting such a record.
+const AnnotationInUse = "ringkv.dev/in-use"
+
+// AnnotationAllowDeletion set to "true" on a claim or a record lets users delete it, whatever is lost with it.
+const AnnotationAllowDeletion = "ringkv.dev/allow-deletion"
+
 // AnnotationDeleteBackup set to "true" on a KVBackup makes its deletion delete the backup even if it is one of the last.
 const AnnotationDeleteBackup = "ringkv.dev/delete-backup"
 
@@ -34,7 +43,7 @@ func NoPrune() map[string]string {
 
 // RecordAnnotations returns the annotations of the cluster record.
 func RecordAnnotations(c *v1alpha1.KVCluster) map[string]string {
-	annotations := map[string]string{AnnotationClusterUID: string(c.UID)}
+	annotations := map[string]string{AnnotationClusterUID: string(c.UID), AnnotationInUse: "true"}
 	maps.Copy(annotations, NoPrune())
 	return annotations
 }

@@ -24,8 +24,8 @@ import (
 // Store stores the coordinator's record in a ConfigMap, which is durable in etcd and is updated only by
 // compare-and-swap on its resourceVersion.
 //
-// A KVCluster that once had a record (status.clusterID is set) and has lost it is not treated as new: Load fails, and
-// no cluster is initialized on its volumes.
+// A KVCluster that once had a record (status.clusterID is set) and has lost it is not treated as new. Load then returns a record
+// without a Version: the last one that this Store has seen, or else one with only the cluster ID.
 //
 // Like the volumes it describes, the ConfigMap has no owner. See kvcluster/retain.go.
 type Store struct {
@@ -44,10 +44,11 @@ type Store struct {
 	// drops it.
 	cached   *coordinator.Record
 	cachedAt time.Time
-	orphan   bool      // left by a deleted KVCluster and not written since
-	uid      types.UID // of the ConfigMap; empty if there is none, or it is not this cluster's
-	owned    bool      // a release before 0.3.0 made the KVCluster its owner
-	access   string    // value of annotationAccess; see SaveAccess
+	last     *coordinator.Record // like cached, but never dropped
+	orphan   bool                // left by a deleted KVCluster and not written since
+	uid      types.UID           // of the ConfigMap; empty if there is none, or it is not this cluster's
+	outdated bool                // it has an owner, as before release 0.3.0, or lacks objects.AnnotationInUse
+	access   string              // value of annotationAccess; see SaveAccess
 }
 
 // CacheTTL is how long a cached record is used.
@@ -90,7 +91,17 @@ func (s *Store) Load(ctx context.Context) (*coordinator.Record, error) {
 		return nil, err
 	}
 	s.cached, s.cachedAt = r.Clone(), s.clock()
+	if r.Version != "" {
+		s.last = s.cached
+	}
 	return r, nil
+}
+
+// Forget makes the next Load read the ConfigMap.
+func (s *Store) Forget() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cached = nil
 }
 
 // read gets the record from the API server. The caller holds mu.
@@ -98,13 +109,13 @@ func (s *Store) read(ctx context.Context) (*coordinator.Record, error) {
 	var cm corev1.ConfigMap
 	err := s.reader.Get(ctx, s.key, &cm)
 	if apierrors.IsNotFound(err) {
-		s.uid, s.owned = "", false
-		if s.clusterID != "" {
-			return nil, fmt.Errorf("ConfigMap %s, the record of cluster %s, is missing: restore it "+
-				"(see ringkv's docs/operate/recover.md#the-cluster-record-is-missing); "+
-				"a new cluster is never initialized on volumes that may hold data", s.key.Name, s.clusterID)
+		s.uid, s.outdated = "", false
+		r := &coordinator.Record{ClusterID: s.clusterID}
+		if s.clusterID != "" && s.last != nil {
+			r = s.last.Clone()
+			r.Version = ""
 		}
-		return &coordinator.Record{}, nil
+		return r, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read ConfigMap %s: %w", s.key.Name, err)
@@ -112,9 +123,10 @@ func (s *Store) read(ctx context.Context) (*coordinator.Record, error) {
 	if err := s.checkOwner(&cm); err != nil {
 		return nil, err
 	}
-	s.uid, s.owned = cm.UID, metav1.GetControllerOf(&cm) != nil
+	owned := metav1.GetControllerOf(&cm) != nil
+	s.uid, s.outdated = cm.UID, owned || cm.Annotations[objects.AnnotationInUse] == ""
 	s.access = cm.Annotations[annotationAccess]
-	s.orphan = !s.owned && cm.Annotations[objects.AnnotationClusterUID] != string(s.owner)
+	s.orphan = !owned && cm.Annotations[objects.AnnotationClusterUID] != string(s.owner)
 	r, err := objects.ReadRecord(&cm)
 	if err != nil {
 		return nil, err
@@ -128,7 +140,21 @@ func (s *Store) read(ctx context.Context) (*coordinator.Record, error) {
 }
 
 // Save implements coordinator.Store.
-func (s *Store) Save(ctx context.Context, r *coordinator.Record) error {
+func (s *Store) Save(ctx context.Context, r *coordinator.Record) error { return s.save(ctx, r, false) }
+
+// SaveRebuilt saves a record that was rebuilt from the nodes. If they are not known to be this KVCluster's, the record counts as
+// inherited, and access settings that were meant for a new cluster are dropped.
+func (s *Store) SaveRebuilt(ctx context.Context, r *coordinator.Record) error {
+	s.mu.Lock()
+	inherited := s.clusterID == ""
+	if inherited && r.Version == "" {
+		s.access = ""
+	}
+	s.mu.Unlock()
+	return s.save(ctx, r, inherited)
+}
+
+func (s *Store) save(ctx context.Context, r *coordinator.Record, inherited bool) error {
 	data, err := objects.RecordData(r)
 	if err != nil {
 		return err
@@ -139,6 +165,9 @@ func (s *Store) Save(ctx context.Context, r *coordinator.Record) error {
 			Labels: s.labels, Annotations: maps.Clone(s.annotations),
 		},
 		Data: data,
+	}
+	if inherited {
+		cm.Annotations = objects.NoPrune()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -152,14 +181,14 @@ func (s *Store) Save(ctx context.Context, r *coordinator.Record) error {
 		err = s.client.Update(ctx, cm, client.FieldOwner(kubeutil.FieldOwner))
 	}
 	switch {
-	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err):
+	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err), apierrors.IsNotFound(err):
 		return fmt.Errorf("save ConfigMap %s: %w", s.key.Name, cluster.ErrConflict)
 	case err != nil:
 		return fmt.Errorf("save ConfigMap %s: %w", s.key.Name, err)
 	}
 	r.Version = cm.ResourceVersion
-	s.cached, s.cachedAt, s.orphan = r.Clone(), s.clock(), false
-	s.uid, s.owned = cm.UID, false
+	s.cached, s.cachedAt, s.orphan = r.Clone(), s.clock(), inherited
+	s.last, s.uid, s.outdated = s.cached, cm.UID, inherited
 	return nil
 }
 
@@ -173,12 +202,13 @@ func (s *Store) Object() *corev1.ConfigMap {
 	return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: s.key.Namespace, Name: s.key.Name, UID: s.uid}}
 }
 
-// Disown removes the owner reference that a release before 0.3.0 put on the ConfigMap.
-func (s *Store) Disown(ctx context.Context) error {
+// Protect marks the ConfigMap as in use, and removes the owner reference that a release before 0.3.0 put on it. It adopts an inherited
+// record.
+func (s *Store) Protect(ctx context.Context) error {
 	s.mu.Lock()
-	owned := s.owned
+	outdated := s.outdated
 	s.mu.Unlock()
-	if !owned {
+	if !outdated {
 		return nil
 	}
 	r, err := s.Load(ctx)

@@ -32,7 +32,7 @@ func (ch *checker) checkOperator() {
 func (ch *checker) checkCoordinator() {
 	ch.checkOperator()
 	if ch.o.RecordErr != nil {
-		ch.problem("restore the cluster record: no changes are made without it", "the cluster record cannot be read: %v", ch.o.RecordErr)
+		ch.problem(ch.recordAdvice(), "the cluster record cannot be read: %v", ch.o.RecordErr)
 	}
 	for _, b := range ch.o.Blocked {
 		for _, fault := range splitFaults(b) {
@@ -296,9 +296,9 @@ func (ch *checker) checkClusterMaps() {
 		switch {
 		case s == nil:
 		case s.ClusterID != "" && s.ClusterID != m.ClusterID:
-			ch.problem("give it an empty volume, or remove it", "node %s belongs to another cluster: %s", n.Name, s.ClusterID)
+			ch.problem(foreignAdvice, "node %s belongs to another cluster: %s", n.Name, s.ClusterID)
 		case s.Revision > m.Revision:
-			ch.problem("restore the latest cluster record: no changes are made while it is stale",
+			ch.problem(ch.recordAdvice(),
 				"node %s has map revision %d, but the cluster record has only revision %d", n.Name, s.Revision, m.Revision)
 		case s.Revision < m.Revision:
 			ch.note("", "node %s has map revision %d and has not received revision %d yet", n.Name, s.Revision, m.Revision)

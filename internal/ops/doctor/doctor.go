@@ -5,6 +5,7 @@ package doctor
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
@@ -34,6 +35,10 @@ func Examine(o *target.Observation, program string) []Finding {
 	e := &checker{o: o, program: program, partitions: o.Partitions()}
 	if o.Stopped && !slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return n.Up() }) {
 		e.checkOperator()
+		if i := slices.IndexFunc(o.Blocked, func(b string) bool { return strings.HasPrefix(b, "ClaimsDeleted: ") }); i >= 0 {
+			e.problem("PROGRAM start", "%s", o.Blocked[i])
+			return e.findings
+		}
 		e.note("PROGRAM start", "the cluster is stopped: no nodes are running, and the data is kept on the volumes")
 		return e.findings
 	}

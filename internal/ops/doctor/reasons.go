@@ -12,6 +12,9 @@ import (
 const electionAdvice = "a leader election takes about a second and a half, so check again; if the problem persists, check the network " +
 	"between the nodes"
 
+// foreignAdvice is the advice for a node of another cluster. Its volume may be all that is left of that.
+const foreignAdvice = "attach the right volume to that node, and keep the present one for its own cluster"
+
 // startOverPage explains how to delete everything that a new cluster with the same name would adopt.
 const startOverPage = "see ringkv's docs/operate/delete.md#start-over-with-the-same-name"
 
@@ -32,6 +35,7 @@ var advice = map[string]string{
 	"CopiesMissing":         "bring back the nodes that are down; replicas that are being rebuilt need no action: PROGRAM rebalance",
 	"VolumeLost": "find out why the volume was lost; its replicas are rebuilt automatically, and PROGRAM rebalance shows the " +
 		"progress",
+	"ClaimsDeleted":  "do what the message asks, if anything, and keep the pods running; PROGRAM status shows the rescue",
 	"NodeProblems":   "",
 	"WritesRejected": "give the nodes more memory, delete keys, or add nodes in every zone: KUBECTL edit OBJECT",
 	"KeysFillMemory": "give the nodes more memory, delete keys, or add nodes in every zone: KUBECTL edit OBJECT",
@@ -63,9 +67,9 @@ var advice = map[string]string{
 	"NotOurs":             "rename or delete the object named in the message",
 
 	// The coordinator's view of the cluster is unreliable.
-	"RecordUnreadable": "restore the latest copy of the ConfigMap NAME-map: KUBECTL apply -f COPY",
-	"StaleRecord":      "restore the latest copy of the cluster record: no changes are made while it is stale",
-	"ForeignData":      "give that node an empty volume, or restore the cluster record that matches its data",
+	"RecordUnreadable": "", // see recordAdvice
+	"StaleRecord":      "",
+	"ForeignData":      foreignAdvice,
 	"NodeUnknown":      "bring back the node named in the message",
 
 	// Backup problems. The cluster keeps serving clients.
@@ -139,7 +143,19 @@ func (ch *checker) adviceFor(what string) string {
 	if strings.HasSuffix(reason, "Unavailable") && !slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return !n.Up() }) {
 		return electionAdvice // all nodes are up
 	}
+	if reason == "RecordUnreadable" || reason == "StaleRecord" {
+		return ch.expandCommands(ch.recordAdvice())
+	}
 	return ch.expandCommands(advice[reason])
+}
+
+// recordAdvice returns the advice for a cluster record that is missing, damaged or out of date.
+func (ch *checker) recordAdvice() string {
+	if ch.o.Object == "" {
+		return "keep the nodes' data, and restore the latest copy of the cluster record: no changes are made without it"
+	}
+	return "keep the volumes, and wait: the operator rebuilds the record within a minute once the nodes respond; if it does not, see " +
+		"ringkv's docs/operate/recover.md#the-cluster-record-is-missing"
 }
 
 // expandCommands replaces the placeholders in text with the commands for this cluster.

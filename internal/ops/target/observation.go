@@ -105,6 +105,7 @@ type Volume struct {
 	Claim   string // name of the claim
 	Class   string // storage class, if any
 	Unbound bool   // the claim has no volume yet
+	Deleted bool   // the claim is being deleted
 	// Machine is the machine that the volume is local to, and Cordoned is true if that machine is unschedulable.
 	// Machine is empty if the volume can be attached elsewhere or its location is unknown.
 	Machine  string

@@ -42,7 +42,7 @@ func (cl *Cluster) LoadVolumes(ctx context.Context, o *target.Observation) error
 		if !ok || n == nil {
 			continue
 		}
-		n.Volume = &target.Volume{Claim: claim.Name, Class: ptr.Deref(claim.Spec.StorageClassName, "")}
+		n.Volume = &target.Volume{Claim: claim.Name, Class: ptr.Deref(claim.Spec.StorageClassName, ""), Deleted: claim.DeletionTimestamp != nil}
 		if n.Volume.Unbound = claim.Spec.VolumeName == ""; n.Volume.Unbound {
 			continue
 		}
