@@ -382,7 +382,8 @@ func (e *testEnv) waitDeleted(ctx context.Context) {
 func (e *testEnv) collectGarbage(ctx context.Context) {
 	e.t.Helper()
 	e.collectGarbageButSecrets(ctx)
-	e.Expect(api.DeleteAllOf(ctx, &corev1.Secret{}, client.InNamespace(e.ns), client.MatchingLabels{objects.LabelInstance: "demo"})).To(Succeed())
+	ours := client.MatchingLabels{objects.LabelInstance: "demo"}
+	e.Expect(api.DeleteAllOf(ctx, &corev1.Secret{}, client.InNamespace(e.ns), ours)).To(Succeed())
 }
 
 func (e *testEnv) collectGarbageButSecrets(ctx context.Context) {

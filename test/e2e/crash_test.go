@@ -13,10 +13,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
@@ -158,6 +160,11 @@ func loseVolume(ctx context.Context, cluster *framework.Cluster, pod *corev1.Pod
 	claim := claims[pod.Name]
 	if claim == nil {
 		return fmt.Errorf("%s has no volume claim", pod.Name)
+	}
+	before := claim.DeepCopy()
+	metav1.SetMetaDataAnnotation(&claim.ObjectMeta, objects.AnnotationAllowDeletion, "true")
+	if err := env.Client.Patch(ctx, claim, client.MergeFrom(before)); err != nil {
+		return err
 	}
 	if err := env.Client.Delete(ctx, claim); err != nil {
 		return err

@@ -94,6 +94,8 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 	volumeExpansionSpecs()
 	deletionSpecs()
 	orphanSpecs()
+	exposureSpecs()
+	mistakeSpecs()
 	backupSpecs()
 	standbySpecs()
 	rolloutSpecs()

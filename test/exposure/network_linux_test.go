@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"github.com/ringkv/ringkv/test/exposure/probe"
 	"github.com/ringkv/ringkv/test/need"
 )
 
@@ -116,23 +117,13 @@ func (m *machine) dial(ctx context.Context, network, address string) (conn net.C
 
 // ports returns the TCP ports on which the machine listens, at any address.
 func (m *machine) ports() (ports []uint16) {
-	const listening = "0A"
 	for _, table := range []string{"tcp", "tcp6"} {
 		content, err := os.ReadFile(fmt.Sprintf("/proc/self/task/%d/net/%s", m.thread, table))
 		if errors.Is(err, os.ErrNotExist) {
 			continue // a kernel without IPv6
 		}
 		require.NoError(m.t, err)
-		for line := range strings.Lines(string(content)) {
-			fields := strings.Fields(line)
-			if fields[3] != listening {
-				continue
-			}
-			_, digits, _ := strings.Cut(fields[1], ":")
-			port, err := strconv.ParseUint(digits, 16, 16)
-			require.NoError(m.t, err)
-			ports = append(ports, uint16(port))
-		}
+		ports = append(ports, probe.ListeningPorts(string(content))...)
 	}
 	slices.Sort(ports)
 	return slices.Compact(ports)

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/test/binaries"
+	"github.com/ringkv/ringkv/test/exposure/probe"
 )
 
 // waitTimeout bounds any single wait.
@@ -143,7 +144,7 @@ func awaitStart(t *testing.T, m *machine) {
 			return false
 		}
 		defer conn.Close()
-		return ask(conn, "PING") != ""
+		return probe.Ask(conn, "PING") != ""
 	}
 	require.Eventually(t, answers, waitTimeout, 10*time.Millisecond)
 }

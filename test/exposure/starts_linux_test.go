@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/ringkv/ringkv/internal/certificate/certtest"
+	"github.com/ringkv/ringkv/test/exposure/probe"
 )
 
 const (
@@ -129,9 +130,9 @@ func TestOtherMachinesAreServedOnlyWhileThereIsAPassword(t *testing.T) {
 	waiting, err := outsider.dial(ctx, "tcp", server.at(6379))
 	require.NoError(t, err)
 	defer waiting.Close()
-	require.Contains(t, ask(waiting, "GET secret"), "NOAUTH")
+	require.Contains(t, probe.Ask(waiting, "GET secret"), "NOAUTH")
 	require.NoError(t, owner.ConfigSet(ctx, "requirepass", "").Err())
-	require.Contains(t, ask(waiting, "GET secret"), "DENIED")
+	require.Contains(t, probe.Ask(waiting, "GET secret"), "DENIED")
 	requireClosed(t, outsider, server, server.client(loopback, ""))
 }
 

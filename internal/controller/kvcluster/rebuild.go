@@ -64,7 +64,7 @@ func (r *Reconciler) repairRecord(ctx context.Context, s *scope, runner *coordin
 	if err := runner.store.SaveRebuilt(ctx, rebuilt); err != nil {
 		return s.reportRecordError(err)
 	}
-	r.event(s, corev1.EventTypeWarning, "RecordRebuilt", "Rebuild", "ConfigMap %s was lost or out of date, and has been rebuilt from the nodes",
+	r.event(s, corev1.EventTypeWarning, "RecordRebuilt", "Rebuild", "rebuilt ConfigMap %s from the nodes: it was lost or out of date",
 		objects.RecordName(s.kvc.Name))
 	return errRecordRebuilt
 }

@@ -185,8 +185,8 @@ func (r *Reconciler) reserveVolume(ctx context.Context, s *scope, claim *corev1.
 		err = r.Patch(ctx, volume, client.RawPatch(types.JSONPatchType, []byte(unchanged+reservePatch[1:])))
 	}
 	if apierrors.IsForbidden(err) {
-		s.maintenance.rescueSteps = append(s.maintenance.rescueSteps,
-			fmt.Sprintf("To keep the data, have an administrator run: kubectl patch pv %s --type json -p '%s'", claim.Spec.VolumeName, reservePatch))
+		s.maintenance.rescueSteps = append(s.maintenance.rescueSteps, fmt.Sprintf(
+			"To keep the data, have an administrator run: kubectl patch pv %s --type json -p '%s'", claim.Spec.VolumeName, reservePatch))
 		return nil
 	}
 	if err != nil {

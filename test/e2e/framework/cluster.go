@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
@@ -53,6 +54,15 @@ func (kc *Cluster) Apply(ctx context.Context, partitions int32, edits ...func(*v
 	for _, edit := range edits {
 		edit(&c.Spec)
 	}
+	gomega.Expect(kc.env.Client.Create(ctx, c)).To(gomega.Succeed(), "create KVCluster %s", kc.Name)
+}
+
+// ApplySmallest creates a KVCluster whose spec has only the two given fields.
+func (kc *Cluster) ApplySmallest(ctx context.Context, nodes, replicationFactor int64) {
+	c := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"nodes": nodes, "replicationFactor": replicationFactor}}}
+	c.SetGroupVersionKind(v1alpha1.GroupVersion.WithKind("KVCluster"))
+	c.SetNamespace(Namespace)
+	c.SetName(kc.Name)
 	gomega.Expect(kc.env.Client.Create(ctx, c)).To(gomega.Succeed(), "create KVCluster %s", kc.Name)
 }
 

@@ -12,8 +12,10 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
 // ArbitraryUID is a user ID that the image does not know, like those that OpenShift assigns.
@@ -71,14 +73,19 @@ func (f *Fixture) Ready(ctx context.Context) *Cluster {
 // Replace deletes all KVClusters and returns a new, converged one without load, created by Cluster.Apply. It is not reused by later
 // scenarios. Its name must be new to the namespace, which keeps the volumes and Secrets of deleted clusters.
 func (f *Fixture) Replace(ctx context.Context, name string, partitions int32, edits ...func(*v1alpha1.KVClusterSpec)) *Cluster {
-	f.Prepare(ctx)
-	f.env.deleteWorkloads(ctx)
+	f.Empty(ctx)
 	kv := NewCluster(f.env, name)
 	kv.Apply(ctx, partitions, edits...)
 	f.SetCluster(kv)
-	f.MarkDirty()
 	kv.WaitRebalanced(ctx, Rebalanced)
 	return kv
+}
+
+// Empty is like Prepare, and also deletes all KVClusters.
+func (f *Fixture) Empty(ctx context.Context) {
+	f.Prepare(ctx)
+	f.MarkDirty()
+	f.env.deleteWorkloads(ctx)
 }
 
 // Prepare ensures that the workers are schedulable, the operator is running and the namespace exists.
@@ -108,6 +115,7 @@ func (e *Environment) deleteWorkloads(ctx context.Context) {
 	e.deletePods(ctx, loadLabels)
 	e.deleteClusters(ctx)
 	e.releaseBackups(ctx)
+	e.releaseClaims(ctx)
 	e.deletePods(ctx, nil)
 }
 
@@ -156,6 +164,19 @@ func (e *Environment) releaseBackups(ctx context.Context) {
 		list.Items[i].Finalizers = nil
 		gomega.Expect(client.IgnoreNotFound(e.Client.Patch(ctx, &list.Items[i], patch))).To(gomega.Succeed())
 	}
+}
+
+// releaseClaims removes the operator's finalizer from the volume claims, in case the operator is stuck.
+func (e *Environment) releaseClaims(ctx context.Context) {
+	Within(ctx, Deleted, func(g gomega.Gomega) {
+		var list corev1.PersistentVolumeClaimList
+		g.Expect(e.Client.List(ctx, &list, client.InNamespace(Namespace))).To(gomega.Succeed())
+		for i := range list.Items {
+			if claim := &list.Items[i]; controllerutil.RemoveFinalizer(claim, objects.FinalizerHoldsData) {
+				g.Expect(client.IgnoreNotFound(e.Client.Update(ctx, claim))).To(gomega.Succeed())
+			}
+		}
+	})
 }
 
 // EnsureNamespace creates the namespace for the KVClusters if it does not exist.
