@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/record"
+	"github.com/ringkv/ringkv/internal/controller/secrets"
 )
 
 func (e *testEnv) liveRecord(ctx context.Context) *corev1.ConfigMap {
@@ -114,4 +115,17 @@ func TestLostRecord(t *testing.T) {
 		e.Expect(e.get(ctx).Status.ClusterID).To(Equal(id))
 		e.Expect(e.kube.login("default", password)).To(BeTrue())
 	})
+}
+
+func TestOperatorKeepsReachingNodesWhoseCertificatesWereDeleted(t *testing.T) {
+	ctx, e := newTestEnv(t)
+	e.create(ctx, "")
+	e.waitConverged(ctx)
+	old := e.waitSecret(ctx, objects.AuthorityName("demo")).Data[corev1.TLSCertKey]
+	e.deleteSecrets(ctx, objects.AuthorityName("demo"), objects.PeerSecretName("demo"), objects.ViewerSecretName("demo"))
+	e.advanceClock(ctx, secrets.CacheTTL)
+	e.Eventually(func() string { return string(e.waitSecret(ctx, objects.PeerSecretName("demo")).Data[objects.ClientCAKey]) }).
+		ShouldNot(ContainSubstring(string(old)))
+	e.scale(ctx, 4)
+	e.waitConverged(ctx)
 }

@@ -140,13 +140,24 @@ func (s *signer) nextNodeCert(current certBundle, reports tlsReports) (certBundl
 	return current, nil
 }
 
+// recreateNodeCert returns the content of a deleted Secret of running nodes. trusted is the CA bundle that they have, if it is known. They
+// keep trusting it until all have the new certificate, because the Secret of the CA may have been deleted too.
+func (s *signer) recreateNodeCert(trusted []byte) (certBundle, error) {
+	if !bytes.Contains(trusted, s.cert) {
+		trusted = slices.Concat(s.cert, trusted)
+	}
+	return s.issue(pki.RoleNode, nodeCertLifetime, trusted)
+}
+
 // nextClientCert returns the next certificate bundle for a client of the peer port that is not a node: the operator or
 // a viewer.
 func (s *signer) nextClientCert(
 	current certBundle, role pki.Role, lifetime, renewal time.Duration, bundle []byte, reports tlsReports,
 ) (certBundle, error) {
 	i, ours := s.issued(current, role)
-	if i == nil || ours && s.needsRenewal(i, lifetime, renewal) || !ours && (reports.allTrust(s.fingerprint) || !s.now.Before(i.Expires())) {
+	// Nodes that load a bundle without the old CA can no longer report that they trust the new one.
+	isObsolete := i != nil && !ours && (reports.allTrust(s.fingerprint) || !s.now.Before(i.Expires()) || bytes.Equal(bundle, s.cert))
+	if i == nil || isObsolete || (ours && s.needsRenewal(i, lifetime, renewal)) {
 		return s.issue(role, lifetime, bundle)
 	}
 	if !bytes.Equal(current[objects.ClientCAKey], bundle) {

@@ -252,7 +252,11 @@ func suggestOwnSecret(err error, reason, fields string) error {
 // ensureNodeCert creates or renews the nodes' Secret and returns the CA bundle that they trust.
 func (r *Reconciler) ensureNodeCert(ctx context.Context, s *scope, sign *signer, reports tlsReports) ([]byte, error) {
 	secret, _, err := r.Secrets.Ensure(ctx, s.kvc, s.peerSecret, func() (*corev1.Secret, error) {
-		has, err := sign.nextNodeCert(nil, reports)
+		var trusted []byte
+		if live := s.liveSecurity(); live != nil && live.PeerSecret == s.peerSecret {
+			trusted = r.runners.getOrStart(s.kvc).operatorCert[objects.ClientCAKey]
+		}
+		has, err := sign.recreateNodeCert(trusted)
 		return objects.Secret(s.kvc, corev1.SecretTypeTLS, has), err
 	})
 	if err != nil {
