@@ -49,6 +49,7 @@ type testEnv struct {
 	earlyEvictions atomic.Int64 // evictions requested before the disruption controller had seen the budget
 	partitioned    atomic.Bool  // if true, the operator cannot reach any node
 	stallRepairs   atomic.Bool  // if true, the nodes create no replicas
+	noVolumes      atomic.Bool  // if true, the operator may not change PersistentVolumes
 	events         eventLog
 	noSecrets      bool         // the operator may not create Secrets
 	allowDataLoss  bool         // the spec loses data on purpose
@@ -172,6 +173,9 @@ func (e *testEnv) countingClient(inner client.WithWatch) client.Client {
 			return count(c.Update(ctx, o, opts...))
 		},
 		Patch: func(ctx context.Context, c client.WithWatch, o client.Object, p client.Patch, opts ...client.PatchOption) error {
+			if _, isVolume := o.(*corev1.PersistentVolume); isVolume && e.noVolumes.Load() {
+				return apierrors.NewForbidden(corev1.Resource("persistentvolumes"), o.GetName(), nil)
+			}
 			return count(c.Patch(ctx, o, p, opts...))
 		},
 		Apply: func(ctx context.Context, c client.WithWatch, o runtime.ApplyConfiguration, opts ...client.ApplyOption) error {

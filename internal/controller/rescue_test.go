@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"testing"
 
 	. "github.com/onsi/gomega"
@@ -104,6 +105,23 @@ func TestDeletedClaims(t *testing.T) {
 			e.Expect(e.nodeIDs(ctx)).To(Equal(old))
 		})
 	}
+
+	t.Run("wait for the command in the message if the operator may not change their volumes", func(t *testing.T) {
+		ctx, e := newTestEnv(t)
+		e.noVolumes.Store(true)
+		e.create(ctx, `{nodes: 1, replicationFactor: 1}`)
+		e.waitRescued(ctx)
+		e.createVolumes(ctx)
+		old := e.nodeIDs(ctx)
+		e.deleteAll(ctx, &corev1.PersistentVolumeClaim{})
+		message := e.waitCondition(ctx, v1alpha1.ConditionDegraded, "True ClaimsDeleted")
+		command := regexp.MustCompile(`kubectl patch pv (\S+) --type json -p '(.*)'$`).FindStringSubmatch(message)
+		e.Expect(command).NotTo(BeNil(), message)
+		volume := &corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: command[1]}}
+		e.Expect(api.Patch(ctx, volume, client.RawPatch(types.JSONPatchType, []byte(command[2])))).To(Succeed())
+		e.waitRescued(ctx)
+		e.Expect(e.nodeIDs(ctx)).To(Equal(old))
+	})
 
 	t.Run("keep their data if all pods are deleted too", func(t *testing.T) {
 		ctx, e := newTestEnv(t)

@@ -141,6 +141,9 @@ func (r *Reconciler) removeFinalizer(ctx context.Context, s *scope) error {
 	if err := r.Patch(ctx, s.kvc, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})); err != nil {
 		return client.IgnoreNotFound(fmt.Errorf("remove the finalizer: %w", err))
 	}
+	for _, name := range s.secretNames() { // a new KVCluster with this name would take them for another owner's
+		r.Secrets.Forget(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: s.kvc.Namespace, Name: name}})
+	}
 	s.skipStatus = true
 	return nil
 }

@@ -112,6 +112,9 @@ type Volume struct {
 	Cordoned bool
 }
 
+// PodStopping is the NotReady reason of a node whose pod is being deleted.
+const PodStopping = "its pod is stopping"
+
 // EffectiveZone returns the zone that the coordinator uses for the node: the configured one, or else the one it reports.
 func (n *Node) EffectiveZone() string {
 	if n.Zone == "" && n.Status != nil {

@@ -50,8 +50,8 @@ func (cl *Cluster) observeOnce(ctx context.Context) (*target.Observation, error)
 	}
 	cl.pollNodes(ctx, o)
 	for i := range o.Nodes {
-		if n := &o.Nodes[i]; n.Err != nil && n.NotReady == podStopping {
-			n.Err = errors.New(podStopping) // more informative than the request error
+		if n := &o.Nodes[i]; n.Err != nil && n.NotReady == target.PodStopping {
+			n.Err = errors.New(target.PodStopping) // more informative than the request error
 		}
 	}
 
@@ -165,9 +165,6 @@ func nodesOf(kvc *v1alpha1.KVCluster, pods []corev1.Pod) []target.Node {
 	return nodes
 }
 
-// podStopping is the NotReady reason of a node whose pod is being deleted.
-const podStopping = "its pod is stopping"
-
 // describePod fills in n from its pod, which may be nil. It sets n.Err if the node is not running and need not be
 // polled.
 func describePod(n *target.Node, pod *corev1.Pod) {
@@ -199,7 +196,7 @@ func describePod(n *target.Node, pod *corev1.Pod) {
 		return
 	}
 	if pod.DeletionTimestamp != nil {
-		n.NotReady = podStopping
+		n.NotReady = target.PodStopping
 		return
 	}
 	for _, c := range pod.Status.Conditions {
