@@ -39,9 +39,7 @@ func mistakeSpecs() {
 
 		framework.Step("remove the admission policy")
 		Expect(env.InstallOperator(ctx, env.Image, "admissionPolicy=false")).Error().NotTo(HaveOccurred())
-		DeferCleanup(func(ctx SpecContext) {
-			Expect(env.InstallOperator(ctx, env.Image, "admissionPolicy=true")).Error().NotTo(HaveOccurred())
-		}, NodeTimeout(3*time.Minute))
+		DeferCleanup(installOperator, env.Image, NodeTimeout(3*time.Minute))
 		framework.Within(ctx, framework.ConfigApplied, func(g Gomega) {
 			g.Expect(volumes.kubectl(ctx, "delete", ownedKinds, volumes.selector(), "--dry-run=server")).Error().NotTo(HaveOccurred())
 		})
@@ -67,6 +65,12 @@ func mistakeSpecs() {
 		deleted := others.delete(ctx, "configmaps", others.selector())
 		env.ScaleOperator(ctx, 2)
 		others.recovers(ctx, deleted)
+
+		framework.Step("deleting the namespace deletes the volumes")
+		Expect(env.Kubectl(ctx, "delete", "namespace", framework.Namespace, "--timeout=3m")).Error().NotTo(HaveOccurred())
+		framework.Within(ctx, framework.Deleted, func(g Gomega) {
+			g.Expect(env.Kubectl(ctx, "get", "persistentvolumes")).NotTo(ContainSubstring(framework.Namespace + "/"))
+		})
 	}, SpecTimeout(25*time.Minute))
 }
 
@@ -137,18 +141,22 @@ var advisedCommand = regexp.MustCompile(`(?:kvctl|kubectl kv)(?: -\S+ \S+)* ((?:
 
 // recovers follows doctor's advice until the objects are back and doctor finds no problem, and then checks the keys.
 func (v *victim) recovers(ctx context.Context, deleted []string) {
-	began := time.Now()
+	began, followed := time.Now(), map[string]bool{}
 	framework.Within(ctx, framework.Repaired, func(g Gomega) {
 		deleting, missing := v.kubectl(ctx, append([]string{"get", "--output=jsonpath={..metadata.deletionTimestamp}"}, deleted...)...)
 		report, unhealthy := v.kvctl(ctx, "doctor")
 		report = strings.Join(strings.Fields(report), " ")
 		Expect(report).NotTo(MatchRegexp(`start over|an empty volume`))
 		for _, advice := range advisedCommand.FindAllStringSubmatch(report, -1) {
+			if followed[advice[1]] {
+				continue
+			}
 			args := strings.Fields(advice[1])
 			if args[0] != "recover" {
 				args = append(args, "--no-wait")
 			}
-			out, _ := v.kvctl(ctx, args...) // it may refuse
+			out, refused := v.kvctl(ctx, args...)
+			followed[advice[1]] = refused == nil
 			framework.Step("%s: followed the advice %s: %s", v.Name, advice[1], out)
 		}
 		g.Expect(missing).NotTo(HaveOccurred())
@@ -175,8 +183,10 @@ func (v *victim) expectKeys(ctx context.Context) {
 func (v *victim) losesClaimsAndIsStopped(ctx context.Context) {
 	deleted := v.delete(ctx, "persistentvolumeclaims", v.selector())
 	v.WaitReason(ctx, framework.SpecRejected, v1alpha1.ConditionDegraded, "ClaimsDeleted")
-	Expect(v.kvctl(ctx, "stop")).Error().To(MatchError(ContainSubstring("volume claims were deleted")))
-	Expect(v.kvctl(ctx, "doctor")).Error().To(MatchError(ContainSubstring("ClaimsDeleted")))
+	_, err := v.kvctl(ctx, "stop")
+	Expect(err).To(MatchError(ContainSubstring("volume claims were deleted")))
+	_, err = v.kvctl(ctx, "doctor")
+	Expect(err).To(MatchError(ContainSubstring("ClaimsDeleted")))
 	v.recovers(ctx, deleted)
 }
 
