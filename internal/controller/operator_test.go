@@ -21,6 +21,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/rest"
@@ -385,13 +386,12 @@ func (e *testEnv) waitDeleted(ctx context.Context) {
 // collectGarbage deletes the dependents of a deleted KVCluster, because envtest has no garbage collector.
 func (e *testEnv) collectGarbage(ctx context.Context) {
 	e.t.Helper()
-	e.collectGarbageButSecrets(ctx)
-	ours := client.MatchingLabels{objects.LabelInstance: "demo"}
-	e.Expect(api.DeleteAllOf(ctx, &corev1.Secret{}, client.InNamespace(e.ns), ours)).To(Succeed())
-}
-
-func (e *testEnv) collectGarbageButSecrets(ctx context.Context) {
-	e.t.Helper()
+	secrets := []client.DeleteAllOfOption{client.InNamespace(e.ns), client.MatchingLabels{objects.LabelInstance: "demo"}}
+	if api.Get(ctx, e.key("demo-map"), &corev1.ConfigMap{}) == nil { // it owns the retained password
+		others := fields.OneTermNotEqualSelector("metadata.name", "demo-retained-password")
+		secrets = append(secrets, client.MatchingFieldsSelector{Selector: others})
+	}
+	e.Expect(api.DeleteAllOf(ctx, &corev1.Secret{}, secrets...)).To(Succeed())
 	for _, o := range []client.Object{&corev1.Service{}, &corev1.ServiceAccount{}, &policyv1.PodDisruptionBudget{}} {
 		e.Expect(api.DeleteAllOf(ctx, o, client.InNamespace(e.ns), client.MatchingLabels{"app.kubernetes.io/instance": "demo"})).To(Succeed())
 	}

@@ -46,8 +46,7 @@ func TestLostRecord(t *testing.T) {
 	}
 	deleteCluster := func(ctx context.Context, e *testEnv) {
 		e.waitDeleted(ctx)
-		e.deleteSecrets(ctx, "demo-access", objects.AuthorityName("demo"), objects.PeerSecretName("demo"), objects.ViewerSecretName("demo"))
-		e.collectGarbageButSecrets(ctx)
+		e.collectGarbage(ctx)
 	}
 
 	t.Run("is rebuilt with the password, whether or not the operator remembers it", func(t *testing.T) {
