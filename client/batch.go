@@ -101,7 +101,7 @@ func (b *batchProgress) attempt(node kvv1connect.KVClient, ctx context.Context, 
 	for i, r := range response.GetResults() {
 		switch result := resultOf(r); {
 		case b.final[i]:
-		case errors.Is(result.Err, ErrOutcomeUnknown):
+		case isUndecided(result.Err):
 			b.results[i], retry = result, result.Err
 		case b.mayHaveExecuted(i) && (errors.Is(result.Err, ErrUnavailable) || errors.Is(result.Err, ErrFull)):
 			retry = cmp.Or(retry, b.results[i].Err)

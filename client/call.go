@@ -16,6 +16,8 @@ import (
 const (
 	firstPause = 10 * time.Millisecond
 	lastPause  = 500 * time.Millisecond
+	// retryWindow is how long a write that may have been executed is sent again. Nodes remember it for at least five minutes.
+	retryWindow = 2 * time.Minute
 )
 
 // call is callService for the KV service.
@@ -39,7 +41,8 @@ func callService[S, Q, R any](ctx context.Context, c *Client, newService service
 	about(c, any(request).(proto.Message))
 	key = c.stored(key)
 	pause := firstPause
-	var unknown error // the error of an attempt that may have been executed
+	var unknown error          // the error of an attempt that may have been executed
+	var firstUnknown time.Time // the start of the first such attempt
 	a := attempt{login: c.login}
 	for {
 		c.refresh(ctx)
@@ -47,6 +50,10 @@ func callService[S, Q, R any](ctx context.Context, c *Client, newService service
 		for _, address := range c.route.candidates(key) {
 			if ctx.Err() != nil {
 				break // there is no time left to wait for a response
+			}
+			started := time.Now()
+			if unknown != nil && started.Sub(firstUnknown) > retryWindow {
+				return nil, unknown
 			}
 			a.begins()
 			var response *R
@@ -61,7 +68,10 @@ func callService[S, Q, R any](ctx context.Context, c *Client, newService service
 			switch err = translate(err, read); {
 			case a.again(err):
 				continue
-			case errors.Is(err, ErrOutcomeUnknown) && isRepeatable(request):
+			case isUndecided(err) && isRepeatable(request):
+				if unknown == nil {
+					firstUnknown = started
+				}
 				unknown = err
 			case errors.Is(err, ErrUnavailable):
 			case unknown != nil && (errors.Is(err, ErrFull) || errors.Is(err, ErrUnauthenticated) || errors.Is(err, ErrPermissionDenied)):

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -13,11 +14,14 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
+	rpc "connectrpc.com/connect"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/client"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
@@ -236,6 +240,59 @@ func TestCallerSuppliedIdempotencyKey(t *testing.T) {
 	}
 	_, err = c.Batch(ctx, client.PutOp("by-key", nil, client.IdempotencyKey("b")))
 	require.ErrorIs(t, err, client.ErrInvalid)
+}
+
+// Each write returns a large value, so the node soon drops the first one's result.
+func TestRetryOfAWriteWhoseResultIsGoneEndsAtOnce(t *testing.T) {
+	t.Parallel()
+	var requests atomic.Int64
+	n := nodetest.Start(t, nodetest.Options{Partitions: 1, Configure: func(n *nodetest.Node) {
+		n.WrapAPI = func(api http.Handler) http.Handler {
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if strings.HasSuffix(r.URL.Path, "/DeleteElements") {
+					requests.Add(1)
+				}
+				api.ServeHTTP(w, r)
+			})
+		}
+	}})[0]
+	ctx, c := testContext(t), connectTo(t, n)
+	const jobs = 30
+	for range jobs + 1 {
+		n.Do("RPUSH", "queue", strings.Repeat("j", 60<<10))
+	}
+	pop := func(key int) error {
+		_, err := c.TakeElements(ctx, "queue", 0, 1, client.IdempotencyKey(fmt.Sprint(key)))
+		return err
+	}
+	for i := range jobs {
+		require.NoError(t, pop(i))
+	}
+	err := pop(0)
+	require.ErrorIs(t, err, client.ErrOutcomeUnknown)
+	require.ErrorContains(t, err, "has been executed")
+	require.EqualValues(t, jobs+1, requests.Load())
+	require.Equal(t, ":1\r\n", n.Do("LLEN", "queue"))
+}
+
+func TestRetriesEndBeforeNodesForgetTheWrite(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		losesResponses := rpc.UnaryInterceptorFunc(func(rpc.UnaryFunc) rpc.UnaryFunc {
+			return func(context.Context, rpc.AnyRequest) (rpc.AnyResponse, error) {
+				return nil, io.ErrUnexpectedEOF
+			}
+		})
+		c, err := client.NewWithOptions(client.Options{
+			Addresses: []string{"127.0.0.1:1"}, Timeout: time.Hour, Interceptors: []rpc.Interceptor{losesResponses},
+		})
+		require.NoError(t, err)
+		defer c.Close()
+		start := time.Now()
+		_, err = c.Increment(t.Context(), "n", 1)
+		require.ErrorIs(t, err, client.ErrOutcomeUnknown)
+		require.Less(t, time.Since(start), store.MinRequestTTL/2)
+		require.Greater(t, time.Since(start), time.Minute)
+	})
 }
 
 // A write that times out without a response has an unknown outcome. A read in the same situation is reported as not

@@ -9,7 +9,7 @@
 //
 // Calls are retried on other nodes until the context ends, or for 10 seconds if the context has no deadline. Every
 // write carries a random idempotency key, so a retry does not execute it twice, even if the connection broke after the
-// request was sent. Nodes remember a limited number of these keys; see [IdempotencyKey].
+// request was sent. Nodes remember these keys for a limited time, so such retries end after two minutes.
 //
 // A write that runs out of time fails with [ErrOutcomeUnknown] if it may have been executed, and with [ErrUnavailable]
 // if it was not.

@@ -24,8 +24,8 @@ var (
 	ErrInvalid = errors.New("invalid call")
 	// ErrUnavailable means that the call was not executed and is safe to retry.
 	ErrUnavailable = errors.New("not executed")
-	// ErrOutcomeUnknown means that a write may have been executed, or may still be. No node reported the outcome before
-	// the call's context ended.
+	// ErrOutcomeUnknown means that a write may have been executed, or may still be. No node reported the outcome in
+	// time, or the result is no longer stored.
 	ErrOutcomeUnknown = errors.New("the outcome is unknown")
 	// ErrCompacted means that a watch missed changes because they are no longer retained. Start a new watch, then read
 	// the keys again.
@@ -87,6 +87,14 @@ type failure struct {
 	kind  error
 	says  string
 	cause error // nil if the error came from a node
+	// executed is set for an unknown outcome that no retry can resolve.
+	executed bool
+}
+
+// isUndecided reports whether a write may have been executed, and a retry can find out.
+func isUndecided(err error) bool {
+	f, ok := errors.AsType[*failure](err)
+	return errors.Is(err, ErrOutcomeUnknown) && (!ok || !f.executed)
 }
 
 // Error implements error. It omits the kind if the details already contain it.
@@ -165,7 +173,7 @@ func meaningOf(d *kvv1.ErrorDetail, message string) error {
 	if !known {
 		return errors.New(message)
 	}
-	return &failure{kind: meaning, says: message}
+	return &failure{kind: meaning, says: message, executed: d.GetExecuted()}
 }
 
 // detailOf returns the error's ErrorDetail, or nil if the error did not come from a node.

@@ -53,9 +53,10 @@ func (v IfVersion) putElements(r *kvv1.PutElementsRequest) { r.IfVersion = new(u
 func (v IfVersion) delete(r *kvv1.DeleteRequest)           { r.IfVersion = new(uint64(v)) }
 
 // IdempotencyKey ensures that a write is executed at most once, even if the application repeats it, for example after a
-// crash. A repeated write with the same idempotency key returns the original result. Each partition keeps results for
-// 24 hours, up to about 8,000 of the most recent writes. By default, every call uses a random key. An operation in a
-// batch cannot have its own key.
+// crash. A repeated write with the same idempotency key returns the original result. If that is no longer stored,
+// it fails with [ErrOutcomeUnknown]. A key is remembered for about 24 hours, but only for five minutes in a partition that
+// gets more than 250,000 writes with keys in a day. By default, every call uses a random key. An operation in a batch
+// cannot have its own key.
 type IdempotencyKey string
 
 func (k IdempotencyKey) put(r *kvv1.PutRequest)                 { r.IdempotencyKey = string(k) }

@@ -50,7 +50,7 @@ var mergeMutants = []mutant{
 	{
 		name: "lose idempotency records in a merge", breaks: "a retry after a merge is not executed again",
 		file: "internal/kv/storage/store/merge.go", in: "func (s *Store) Absorb(",
-		old: "(&s.idempotency, &child.idempotency)", new: "(&s.idempotency)",
+		old: "s.requests.absorb(&child.requests)", new: "",
 		killers: []killer{{storeTests, "TestMergeUndoesSplit"}},
 	},
 	{

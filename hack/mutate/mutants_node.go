@@ -194,6 +194,18 @@ var nodeMutants = []mutant{
 		killers: []killer{{operationTests, "TestIdempotentWriteExecutesOnce"}},
 	},
 	{
+		name: "repeat a write whose reply was dropped", breaks: "a write with an idempotency key is executed only once, whatever follows it",
+		file: "internal/kv/commands/operations/idempotency.go", in: "func Deduplicate(",
+		old: "if c.Store.HasExecuted(id, c.Now) {", new: "if false {",
+		killers: []killer{{operationTests, "TestARetryNeverRunsAgainWhateverFollowedTheWrite"}},
+	},
+	{
+		name: "forget recent requests under load", breaks: "an idempotency key is remembered for five minutes",
+		file: "internal/kv/storage/store/request_ids.go", in: "func (s *requestIDs) canTrim(",
+		old: "isOld && s.count > UsualRequests", new: "isOld || s.count > UsualRequests",
+		killers: []killer{{storeTests, "TestRequestsAreKeptByTimeAtAnyRate"}},
+	},
+	{
 		name: "omit idempotency records from a snapshot", breaks: "a write that is retried after a restart is not executed again",
 		file: "internal/kv/storage/store/restore.go", in: "func (l *idempotencyLog) load(",
 		old: "l.add(id, fingerprint, reply, expireAt)", new: "_, _, _ = id, fingerprint, reply",
@@ -225,8 +237,8 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "expire idempotency records immediately", breaks: "an idempotency record is kept for a day, if there is space",
-		file: "internal/kv/storage/store/idempotency.go", in: "func (s *Store) LookupReply(",
-		old: "if a.expireAt() < now {", new: "if a.expireAt() < now+3_600_000 {",
+		file: "internal/kv/storage/store/idempotency.go", in: "func (l *idempotencyLog) find(",
+		old: "record.expireAt() >= now", new: "record.expireAt() >= now+3_600_000",
 		killers: []killer{
 			{
 				storeTests,

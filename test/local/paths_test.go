@@ -91,6 +91,7 @@ var metadataSamples = map[string]struct {
 // transientMetadata lists the kinds that only snapshots contain, which package store tests. Backups must contain all others.
 var transientMetadata = map[string]bool{
 	"evaluated scripts": true, "idempotency records": true, "transaction locks": true, "commit records": true, "standby replication": true,
+	"borrowed times": true,
 }
 
 // TestEveryPathCarriesEverything sends every value type and every kind of metadata through each way into and out of a cluster.

@@ -850,3 +850,4 @@ components:
               message: {type: string}
               currentVersion: {type: integer, description: "If a condition is not met, the key's current version, or 0 if the key does not exist."}
               etag: {type: string, description: "The current version as an ETag, for use in If-Match."}
+              executed: {type: boolean, description: "Set if a write with this idempotency key has been executed, but its result is no longer stored."}

@@ -3273,7 +3273,10 @@ type ErrorDetail struct {
 	// For COMPACTED, the oldest revision that the partition still retains.
 	OldestRevision uint64 `protobuf:"varint,4,opt,name=oldest_revision,json=oldestRevision,proto3" json:"oldest_revision,omitempty"`
 	// For COMPACTED, the partition that no longer has the requested revision.
-	Partition     uint32 `protobuf:"varint,5,opt,name=partition,proto3" json:"partition,omitempty"`
+	Partition uint32 `protobuf:"varint,5,opt,name=partition,proto3" json:"partition,omitempty"`
+	// For OUTCOME_UNKNOWN, set if a write with this idempotency key has been executed, but its result is no
+	// longer stored. Further retries cannot return it.
+	Executed      bool `protobuf:"varint,6,opt,name=executed,proto3" json:"executed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3341,6 +3344,13 @@ func (x *ErrorDetail) GetPartition() uint32 {
 		return x.Partition
 	}
 	return 0
+}
+
+func (x *ErrorDetail) GetExecuted() bool {
+	if x != nil {
+		return x.Executed
+	}
+	return false
 }
 
 var File_kv_v1_kv_proto protoreflect.FileDescriptor
@@ -3585,13 +3595,14 @@ const file_kv_v1_kv_proto_rawDesc = "" +
 	"\tlast_slot\x18\x02 \x01(\rR\blastSlot\x12\x16\n" +
 	"\x06leader\x18\x03 \x01(\tR\x06leader\x12\x16\n" +
 	"\x06voters\x18\x04 \x03(\tR\x06voters\x12\x1c\n" +
-	"\tpreferred\x18\x05 \x03(\tR\tpreferred\"\xc2\x01\n" +
+	"\tpreferred\x18\x05 \x03(\tR\tpreferred\"\xde\x01\n" +
 	"\vErrorDetail\x12%\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\r.kv.v1.ReasonR\x06reason\x12'\n" +
 	"\x0fcurrent_version\x18\x02 \x01(\x04R\x0ecurrentVersion\x12\x1c\n" +
 	"\toperation\x18\x03 \x01(\rR\toperation\x12'\n" +
 	"\x0foldest_revision\x18\x04 \x01(\x04R\x0eoldestRevision\x12\x1c\n" +
-	"\tpartition\x18\x05 \x01(\rR\tpartition*G\n" +
+	"\tpartition\x18\x05 \x01(\rR\tpartition\x12\x1a\n" +
+	"\bexecuted\x18\x06 \x01(\bR\bexecuted*G\n" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17CONSISTENCY_ANY_REPLICA\x10\x01*\x88\x01\n" +

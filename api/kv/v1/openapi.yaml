@@ -15,6 +15,10 @@ components:
               etag:
                 description: The current version as an ETag, for use in If-Match.
                 type: string
+              executed:
+                description: Set if a write with this idempotency key has been executed,
+                  but its result is no longer stored.
+                type: boolean
               message:
                 type: string
               reason:
@@ -595,6 +599,11 @@ components:
           type:
           - string
           - integer
+        executed:
+          description: |-
+            For OUTCOME_UNKNOWN, set if a write with this idempotency key has been executed, but its result is no
+            longer stored. Further retries cannot return it.
+          type: boolean
         oldestRevision:
           description: For COMPACTED, the oldest revision that the partition still
             retains.

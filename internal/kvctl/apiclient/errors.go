@@ -17,6 +17,8 @@ type Error struct {
 	Status  int    `json:"-"`
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
+	// Executed is set if the write has been executed, but no retry can get its result.
+	Executed bool `json:"executed"`
 }
 
 // Error implements error.
@@ -24,6 +26,9 @@ func (e *Error) Error() string { return e.Message }
 
 // isRetryable reports whether the request may succeed later or on another node.
 func (e *Error) isRetryable() bool {
+	if e.Executed {
+		return false
+	}
 	return e.Reason == "NOT_EXECUTED" && !IsNotPrimary(e) || e.Reason == "OUTCOME_UNKNOWN" || e.Reason == "" && e.Status >= 500
 }
 

@@ -156,4 +156,8 @@ const (
 	ScriptReplies = 8
 	// UserRecords marks nodes that store each change of users in the backup location.
 	UserRecords = 8
+	// RequestsByTime remembers a write with an idempotency key for a minimum time, even after its reply has been dropped.
+	RequestsByTime = 8
+	// BorrowedTimes marks the keys that a transaction writes at another partition's time in the future, so that a reset can find them.
+	BorrowedTimes = 8
 )

@@ -38,7 +38,7 @@ func (r *Reply) Rewind(to ReplyMark) {
 // waits for the disk instead, because it may change too many keys to be undone.
 var valueBlind = []string{
 	"set", "setex", "psetex", "setnx", "mset", "del", "unlink", "expire", "pexpire", "expireat", "pexpireat", "persist",
-	"flushall", "flushdb", "ringkv.flushdb", "ringkv.expire", "ringkv.evict", ResetTimeName,
+	"flushall", "flushdb", "ringkv.flushdb", "ringkv.expire", "ringkv.evict", "ringkv.trimrequests", ResetTimeName,
 }
 
 // IgnoresValues reports whether a write never needs a cold value, apart from store.Tiering.MayReadToExpire.

@@ -3,17 +3,14 @@ package operations
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 const (
-	// IdempotencyTTL is the maximum time for which the reply to a write with an idempotency key is retained; see also
-	// store.IdempotencyBytes. It is part of the command's semantics.
-	IdempotencyTTL = 24 * time.Hour
-	// MaxOperations limits the number of operations in such a write. That bounds the stored reply, since a result
+	// MaxOperations limits the number of operations in a write with an idempotency key. That bounds the stored reply, since a result
 	// without a requested value holds at most a 20-digit number.
 	MaxOperations = 10_000
 	// maxIdempotentReplyBytes limits the total size of the values in the stored reply, per partition.
@@ -21,6 +18,10 @@ const (
 
 	// errKeyReused is the error for an idempotency key that was already used for a different write.
 	errKeyReused = "KEYREUSED the idempotency key has been used for another write"
+	// NoResult starts the error for a retry of a write whose reply has been dropped.
+	NoResult    = "NORESULT"
+	errNoResult = NoResult + " a write with this idempotency key has been executed, but its result is no longer stored: " +
+		"read the key instead of retrying"
 	// ErrIdempotentReplyTooLong is the error for a reply that is too long to store.
 	ErrIdempotentReplyTooLong = "TOOLONG the requested values exceed 64 KiB in total, the limit for a write with an idempotency " +
 		"key: request " +
@@ -81,8 +82,8 @@ func writeOnce(c *command.Context, args [][]byte, r *command.Reply) {
 	})
 }
 
-// Deduplicate writes the stored reply for a request to r. If there is none, it calls do to produce the reply and stores
-// it. do returns false if it rejected the request instead.
+// Deduplicate writes the stored reply for a request to r. If the request is new, it calls do to produce the reply and
+// stores it. do returns false if it rejected the request instead.
 func Deduplicate(c *command.Context, name, fingerprint []byte, r *command.Reply, do func(answer *command.Reply) bool) {
 	if len(name) != len(store.RequestID{}) || len(fingerprint) != len(store.Fingerprint{}) {
 		r.Error(command.ErrSyntax)
@@ -97,11 +98,19 @@ func Deduplicate(c *command.Context, name, fingerprint []byte, r *command.Reply,
 		r.Buf = append(r.Buf, answer...)
 		return
 	}
+	if c.Store.HasExecuted(id, c.Now) {
+		r.Error(errNoResult)
+		return
+	}
 	answer := command.Reply{Buf: c.Scratch()}
 	if !do(&answer) {
 		return
 	}
-	c.Store.RecordReply(id, wantFingerprint, answer.Buf, c.Now+IdempotencyTTL.Milliseconds(), c.Now)
+	if c.Allows(formats.RequestsByTime) {
+		c.Store.RecordRequest(id, wantFingerprint, answer.Buf, c.Now)
+	} else {
+		c.Store.RecordReply(id, wantFingerprint, answer.Buf, c.Now+store.RequestTTL.Milliseconds(), c.Now)
+	}
 	r.Buf = append(r.Buf, answer.Buf...)
 	c.KeepScratch(answer.Buf)
 }

@@ -6,10 +6,12 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -101,7 +103,7 @@ func TestIdempotencyKeyExpires(t *testing.T) {
 	c := newContext()
 	add := []Op{{Kind: OpIncrement, Key: []byte("n"), Delta: 1}}
 	first := runOnce(t, c, "key", add, false)
-	c.Now += IdempotencyTTL.Milliseconds()
+	c.Now += store.RequestTTL.Milliseconds()
 	require.Equal(t, first, runOnce(t, c, "key", add, false))
 	c.Now++
 	second := runOnce(t, c, "key", add, false)
@@ -109,6 +111,41 @@ func TestIdempotencyKeyExpires(t *testing.T) {
 	require.Equal(t, second, runOnce(t, c, "key", add, false))
 	item, _ := c.Store.Get([]byte("n"))
 	require.Equal(t, "2", string(item.Value))
+}
+
+func TestARetryNeverRunsAgainWhateverFollowedTheWrite(t *testing.T) {
+	c := newContext()
+	value := make([]byte, 60<<10)
+	c.Store.Set([]byte("job"), value, 0)
+	add := []Op{{Kind: OpIncrement, Key: []byte("n"), Delta: 1}}
+	addAndRead := []Op{add[0], {Kind: OpGet, Key: []byte("job")}}
+	first := runOnce(t, c, "short", add, false)
+	runOnce(t, c, "long", addAndRead, false)
+	for i := range 20_000 {
+		ops := []Op{{Kind: OpIncrement, Key: []byte("other"), Delta: 1}}
+		if i < 40 {
+			ops = append(ops, addAndRead[1])
+		}
+		runOnce(t, c, fmt.Sprint(i), ops, false)
+	}
+	require.Equal(t, first, runOnce(t, c, "short", add, false))
+	require.Equal(t, "-"+errNoResult+"\r\n", runOnce(t, c, "long", addAndRead, false))
+	c.Now += time.Hour.Milliseconds()
+	runOnce(t, c, "later", []Op{{Kind: OpDelete, Key: []byte("other")}}, false)
+	require.Equal(t, "-"+errNoResult+"\r\n", runOnce(t, c, "short", add, false))
+	item, _ := c.Store.Get([]byte("n"))
+	require.Equal(t, "2", string(item.Value))
+}
+
+func TestEntriesOfEarlierFormatsForgetRequestsAsTheyDid(t *testing.T) {
+	c := newContext()
+	c.Format = formats.RequestsByTime - 1
+	add := []Op{{Kind: OpIncrement, Key: []byte("n"), Delta: 1}}
+	for i := range 20_001 {
+		runOnce(t, c, fmt.Sprint(i%20_000), add, false)
+	}
+	item, _ := c.Store.Get([]byte("n"))
+	require.Equal(t, "20001", string(item.Value))
 }
 
 func TestOversizedIdempotentReplyIsRejected(t *testing.T) {

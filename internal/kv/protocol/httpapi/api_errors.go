@@ -56,6 +56,7 @@ var replyErrors = []struct {
 	reason kvv1.Reason
 }{
 	{command.UnknownResult, connect.CodeAborted, kvv1.Reason_REASON_OUTCOME_UNKNOWN},
+	{operations.NoResult, connect.CodeAborted, kvv1.Reason_REASON_OUTCOME_UNKNOWN},
 	{command.ClusterDown, connect.CodeUnavailable, kvv1.Reason_REASON_NOT_EXECUTED},
 	{command.NotPrimary, connect.CodeUnavailable, kvv1.Reason_REASON_NOT_EXECUTED},
 	{command.NoStandby, connect.CodeUnavailable, kvv1.Reason_REASON_NOT_EXECUTED},
@@ -75,7 +76,7 @@ func replyError(reply []byte) *connect.Error {
 func knownError(kind, message string) *connect.Error {
 	for _, e := range replyErrors {
 		if e.kind == kind {
-			return apiError(e.code, &kvv1.ErrorDetail{Reason: e.reason}, "%s", message)
+			return apiError(e.code, &kvv1.ErrorDetail{Reason: e.reason, Executed: kind == operations.NoResult}, "%s", message)
 		}
 	}
 	return nil

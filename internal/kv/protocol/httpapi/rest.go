@@ -266,6 +266,8 @@ type errorJSON struct {
 	// CurrentVersion and ETag are set when a condition was not met. ETag is omitted if the key does not exist.
 	CurrentVersion *uint64 `json:"currentVersion,omitempty"`
 	ETag           string  `json:"etag,omitempty"`
+	// Executed is as in kvv1.ErrorDetail.
+	Executed bool `json:"executed,omitempty"`
 }
 
 // statuses maps error codes to the REST API's HTTP statuses, some of which differ from the Connect protocol's.
@@ -309,6 +311,7 @@ func errorOf(err error) errorJSON {
 	body := errorJSON{Code: e.Code().String(), Message: e.Message()}
 	if d := detailOf(e); d != nil {
 		body.Reason = strings.TrimPrefix(d.Reason.String(), "REASON_")
+		body.Executed = d.Executed
 		if d.Reason == kvv1.Reason_REASON_CONDITION_NOT_MET {
 			body.CurrentVersion = &d.CurrentVersion
 			if d.CurrentVersion != 0 {

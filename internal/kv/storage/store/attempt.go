@@ -19,7 +19,8 @@ type attempt struct {
 	start       uint64 // Store.startRevision
 	metadata    []priorMetadata
 	blocks      []priorBlock
-	idempotency *idempotencyLog // nil until it changes; without its index
+	requests    *requests // nil until they change; it shares the indexes with the store
+	reindexed   []indexChange
 	edited      editedLeaves
 }
 
@@ -53,6 +54,7 @@ func (s *Store) EndAttempt() (kept bool) {
 	s.attempt, s.Tiering.loads, s.Tiering.edited, l.parent = nil, nil, nil, nil
 	a.edited.close()
 	s.blocks.endAttempt(a.blocks, !l.missed)
+	s.requests.short.changes, s.requests.long.changes = nil, nil
 	if c := a.incoming.store; c != nil && c.EndAttempt() {
 		c.Reclaim(math.MaxInt) // the copy has no other opportunity
 	}
@@ -69,31 +71,23 @@ func (s *Store) EndAttempt() (kept bool) {
 	for _, m := range slices.Backward(a.metadata) {
 		s.metadata.putCopy(m.ns, m.name, m.value)
 	}
-	if a.idempotency != nil {
-		s.idempotency = *a.idempotency
-		s.idempotency.reindex()
+	if a.requests != nil {
+		s.requests = *a.requests
+	}
+	for _, c := range slices.Backward(a.reindexed) {
+		c.undo()
 	}
 	return false
 }
 
-// saveIdempotency is called before the idempotency records change. a may be nil.
-func (a *attempt) saveIdempotency(l *idempotencyLog) {
-	if a != nil && a.idempotency == nil {
-		a.idempotency = new(*l)
-		a.idempotency.chunks = slices.Clone(l.chunks)
+// saveRequests is called before the requests change. a may be nil.
+func (a *attempt) saveRequests(r *requests) {
+	if a == nil || a.requests != nil {
+		return
 	}
-}
-
-// reindex rebuilds the index from the records.
-func (l *idempotencyLog) reindex() {
-	clear(l.index)
-	for i, c := range l.chunks {
-		for offset := c.head; offset < len(c.buf); {
-			r := idempotencyRecord(c.buf[offset:])
-			l.index[r.id()] = idempotencyPos{chunk: l.first + uint64(i), offset: uint64(offset)}
-			offset += r.size()
-		}
-	}
+	a.requests = &requests{ids: r.ids.clone(), short: r.short, long: r.long}
+	a.requests.short.chunks, a.requests.long.chunks = slices.Clone(r.short.chunks), slices.Clone(r.long.chunks)
+	r.short.changes, r.long.changes = &a.reindexed, &a.reindexed
 }
 
 // isRestorable reports whether a rollback may bring back keys that Clear has removed from the index.

@@ -1,13 +1,16 @@
 package store
 
 import (
+	"bufio"
 	"encoding/binary"
+	"maps"
+	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
 const (
-	// IdempotencyBytes limits the total size of a store's idempotency records, counting idempotencyOverhead for each.
+	// IdempotencyBytes limits the total size of a log of idempotency records, counting idempotencyOverhead for each.
 	// It affects the replicated state: all replicas must evict the same records.
 	IdempotencyBytes = 1 << 20
 	// MaxReplyBytes is the size of the largest reply that can be recorded.
@@ -43,6 +46,41 @@ type idempotencyLog struct {
 	size      int // size of all replies, plus idempotencyOverhead for each
 	allocated int // capacity of all chunks
 	index     map[RequestID]idempotencyPos
+	peak      int            // the most records that index has had
+	changes   *[]indexChange // set during an attempt
+}
+
+// indexChange is the state of an index entry before an attempt changed it.
+type indexChange struct {
+	index   map[RequestID]idempotencyPos
+	id      RequestID
+	pos     idempotencyPos
+	existed bool
+}
+
+func (c indexChange) undo() {
+	if c.existed {
+		c.index[c.id] = c.pos
+	} else {
+		delete(c.index, c.id)
+	}
+}
+
+// willChange is called before the index entry of a request changes.
+func (l *idempotencyLog) willChange(id RequestID) {
+	if l.changes != nil {
+		pos, existed := l.index[id]
+		*l.changes = append(*l.changes, indexChange{l.index, id, pos, existed})
+	}
+}
+
+// shrinkIndex rebuilds an index that has lost most of its entries, because a map keeps their memory.
+func (l *idempotencyLog) shrinkIndex() {
+	if l.count < l.peak/2 {
+		index := make(map[RequestID]idempotencyPos, l.count)
+		maps.Copy(index, l.index)
+		l.index, l.peak = index, l.count
+	}
 }
 
 // idempotencyChunk is a buffer whose live records start at head.
@@ -65,33 +103,28 @@ func (r idempotencyRecord) size() int {
 }
 func (r idempotencyRecord) reply() []byte { return r[idempotencyHeader:r.size():r.size()] }
 
-// LookupReply returns the recorded fingerprint and reply of a request, unless the record was evicted or has expired at
-// now (Unix milliseconds). The reply aliases the store's memory. The caller must hold the read lock.
-func (s *Store) LookupReply(id RequestID, now int64) (fingerprint Fingerprint, reply []byte, ok bool) {
-	pos, ok := s.idempotency.index[id]
+// find returns the record of a request, unless it has expired at now.
+func (l *idempotencyLog) find(id RequestID, now int64) (record idempotencyRecord, ok bool) {
+	pos, ok := l.index[id]
 	if !ok {
-		return Fingerprint{}, nil, false
+		return nil, false
 	}
-	a := idempotencyRecord(s.idempotency.chunks[pos.chunk-s.idempotency.first].buf[pos.offset:])
-	if a.expireAt() < now {
-		return Fingerprint{}, nil, false
-	}
-	return a.fingerprint(), a.reply(), true
+	record = l.chunks[pos.chunk-l.first].buf[pos.offset:]
+	return record, record.expireAt() >= now
 }
 
-// RecordReply keeps a copy of a request's reply until expireAt, or until newer records evict it. Both times are in Unix
-// milliseconds, and expireAt must not be before now. The reply must not exceed MaxReplyBytes. RecordReply changes
-// neither the keys nor the revision, and Clear does not undo it. The caller must hold the write lock.
+// RecordReply is RecordRequest without the ID, as in entries before formats.RequestsByTime. It keeps the reply until expireAt, or until
+// newer records evict it.
 func (s *Store) RecordReply(id RequestID, fingerprint Fingerprint, reply []byte, expireAt, now int64) {
 	if len(reply) > MaxReplyBytes {
 		panic("store: idempotency record is too long")
 	}
-	s.attempt.saveIdempotency(&s.idempotency)
-	for s.idempotency.count > 0 &&
-		(s.idempotency.oldest().expireAt() < now || s.idempotency.size+idempotencyOverhead+len(reply) > IdempotencyBytes) {
-		s.idempotency.evictOldest()
+	s.attempt.saveRequests(&s.requests)
+	l := &s.requests.long
+	for l.count > 0 && (l.oldest().expireAt() < now || l.size+idempotencyOverhead+len(reply) > IdempotencyBytes) {
+		l.evictOldest()
 	}
-	s.idempotency.add(id, fingerprint, reply, expireAt)
+	l.add(id, fingerprint, reply, expireAt)
 }
 
 // add appends a record.
@@ -107,12 +140,14 @@ func (l *idempotencyLog) add(id RequestID, fingerprint Fingerprint, reply []byte
 		l.index = map[RequestID]idempotencyPos{}
 	}
 	b := l.chunks[last].buf
+	l.willChange(id)
 	l.index[id] = idempotencyPos{chunk: l.first + uint64(last), offset: uint64(len(b))}
 	b = append(append(b, id[:]...), fingerprint[:]...)
 	b = binary.LittleEndian.AppendUint64(b, uint64(expireAt))
 	b = binary.LittleEndian.AppendUint32(b, uint32(len(reply)))
 	l.chunks[last].buf = append(b, reply...)
 	l.count++
+	l.peak = max(l.peak, l.count)
 	l.size += idempotencyOverhead + len(reply)
 }
 
@@ -125,6 +160,7 @@ func (l *idempotencyLog) evictOldest() {
 	a, c := l.oldest(), &l.chunks[0]
 	// The same request may have been recorded again after its first record expired.
 	if id := a.id(); l.index[id] == (idempotencyPos{chunk: l.first, offset: uint64(c.head)}) {
+		l.willChange(id)
 		delete(l.index, id)
 	}
 	l.count--
@@ -154,4 +190,28 @@ func (l *idempotencyLog) hash() (sum uint64) {
 		}
 	}
 	return sum
+}
+
+// freeze returns the records without their index.
+func (l *idempotencyLog) freeze() idempotencyLog {
+	return idempotencyLog{chunks: slices.Clone(l.chunks), count: l.count}
+}
+
+// writeTo writes the number of records, and the records.
+func (l *idempotencyLog) writeTo(w *bufio.Writer) {
+	w.Write(binary.LittleEndian.AppendUint64(w.AvailableBuffer(), uint64(l.count))) // w's errors are sticky
+	for _, c := range l.chunks {
+		w.Write(c.buf[c.head:])
+	}
+}
+
+// records returns the records, oldest first.
+func (l *idempotencyLog) records() []idempotencyRecord {
+	all := make([]idempotencyRecord, 0, l.count)
+	for _, c := range l.chunks {
+		for rest := idempotencyRecord(c.buf[c.head:]); len(rest) > 0; rest = rest[rest.size():] {
+			all = append(all, rest[:rest.size()])
+		}
+	}
+	return all
 }

@@ -63,14 +63,14 @@ func TestIdempotencyRecordsKeptUntilExpiredOrEvicted(t *testing.T) {
 					require.True(t, want.reply == string(reply), "request %d", n)
 				}
 			}
-			require.Equal(t, len(m), s.idempotency.count)
-			require.Equal(t, m.size(), s.idempotency.size)
-			require.LessOrEqual(t, s.idempotency.size, IdempotencyBytes)
+			require.Equal(t, len(m), s.requests.long.count)
+			require.Equal(t, m.size(), s.requests.long.size)
+			require.LessOrEqual(t, s.requests.long.size, IdempotencyBytes)
 			held := 0
-			for _, c := range s.idempotency.chunks {
+			for _, c := range s.requests.long.chunks {
 				held += cap(c.buf)
 			}
-			require.Equal(t, held, s.idempotency.allocated)
+			require.Equal(t, held, s.requests.long.allocated)
 		}
 		var frozen *Snapshot
 		var frozenModel idempotencyModel

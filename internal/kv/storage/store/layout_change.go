@@ -133,33 +133,20 @@ func (s *Store) SetMoved(version uint64, set func()) {
 	s.revision = revision
 }
 
-// ExportReplies encodes the idempotency records, which must follow the keys to the partitions of a new layout. The caller must hold
-// the read lock.
-func (s *Store) ExportReplies() (records []byte) {
-	for _, c := range s.idempotency.chunks {
-		records = append(records, c.buf[c.head:]...)
-	}
-	return records
-}
-
-// ImportReplies adds the result of ExportReplies, except for requests that already have a record. If not all records fit, it keeps those
-// that expire last. It returns false if the input is malformed. The caller must hold the write lock.
-func (s *Store) ImportReplies(records []byte) bool {
-	var all []idempotencyRecord
-	for rest := idempotencyRecord(s.ExportReplies()); len(rest) > 0; rest = rest[rest.size():] {
-		all = append(all, rest)
-	}
+// importLongReplies is ImportReplies for the records of one log. It skips the requests that already have a record.
+func (s *Store) importLongReplies(records []byte) bool {
+	all := s.requests.long.records()
 	for rest := idempotencyRecord(records); len(rest) > 0; rest = rest[rest.size():] {
 		if len(rest) < idempotencyHeader || rest.size() > min(len(rest), idempotencyHeader+MaxReplyBytes) {
 			return false
 		}
-		if _, has := s.idempotency.index[rest.id()]; !has {
+		if _, has := s.requests.long.index[rest.id()]; !has {
 			all = append(all, rest)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b idempotencyRecord) int { return cmp.Compare(a.expireAt(), b.expireAt()) })
-	s.attempt.saveIdempotency(&s.idempotency)
-	s.idempotency = idempotencyLog{}
+	s.attempt.saveRequests(&s.requests)
+	s.requests.long = idempotencyLog{}
 	for _, a := range all {
 		s.RecordReply(a.id(), a.fingerprint(), a.reply(), a.expireAt(), 0)
 	}

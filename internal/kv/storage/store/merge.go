@@ -40,9 +40,15 @@ func (s *Store) Absorb() error {
 		}
 		s.tombstones[i] = max(s.tombstones[i], version)
 	}
-	s.idempotency = mergeIdempotency(&s.idempotency, &child.idempotency)
+	s.attempt.saveRequests(&s.requests)
+	s.requests.absorb(&child.requests)
 	for id, record := range child.metadata.namespaces[CommitRecords] {
 		s.metadata.put(CommitRecords, id, record)
+	}
+	for name, at := range child.metadata.namespaces[BorrowedTimes] {
+		if bytes.Compare(at, s.Metadata(BorrowedTimes, name)) > 0 { // the times are big endian
+			s.metadata.put(BorrowedTimes, name, at)
+		}
 	}
 	s.AdoptIndexCatalogs(child, status.Slots())
 	marker := s.revision + 1
@@ -151,22 +157,15 @@ func (tb *table) adoptNode(child *table, id uint32, height uint8, isShared bool)
 	return (*treeNodes)(tb).New(body, height > 0)
 }
 
-// mergeIdempotency returns the records of two logs that expire last, in order of expiry. Records from before the split
-// are in both logs.
-func mergeIdempotency(logs ...*idempotencyLog) (merged idempotencyLog) {
-	var all []idempotencyRecord
-	for _, m := range logs {
-		for _, c := range m.chunks {
-			for rest := idempotencyRecord(c.buf[c.head:]); len(rest) > 0; rest = rest[rest.size():] {
-				all = append(all, rest[:rest.size()])
-			}
-		}
-	}
+// mergeIdempotency returns the records of two logs that expire last and fit into limit bytes, in order of expiry. Records from before
+// the split are in both logs.
+func mergeIdempotency(limit int, a, b *idempotencyLog) (merged idempotencyLog) {
+	all := append(a.records(), b.records()...)
 	slices.SortFunc(all, func(a, b idempotencyRecord) int {
 		return cmp.Or(cmp.Compare(a.expireAt(), b.expireAt()), bytes.Compare(a, b))
 	})
 	for _, a := range slices.CompactFunc(all, func(a, b idempotencyRecord) bool { return bytes.Equal(a, b) }) {
-		for merged.count > 0 && merged.size+idempotencyOverhead+len(a.reply()) > IdempotencyBytes {
+		for merged.count > 0 && merged.size+idempotencyOverhead+len(a.reply()) > limit {
 			merged.evictOldest()
 		}
 		merged.add(a.id(), a.fingerprint(), a.reply(), a.expireAt())

@@ -78,7 +78,7 @@ func TestMergeUndoesSplit(t *testing.T) {
 	require.Zero(t, s.Slots.Extent())
 	require.Equal(t, child.Revision()+1, s.Revision())
 	require.True(t, s.SetSince(deleted, split), "a transaction that watches the key must still abort")
-	require.Equal(t, 2, s.idempotency.count)
+	require.Equal(t, 2, s.requests.long.count)
 	_, reply, _ := s.LookupReply(RequestID{2}, 0)
 	require.Equal(t, "child", string(reply))
 	require.Equal(t, "record", string(s.Metadata(CommitRecords, "txn")))

@@ -25,7 +25,8 @@ const (
 	EvalScripts                        // most recently evaluated scripts, by digest
 	Replication                        // the partition's part in the replication to a standby cluster; see package standbysteps
 	Indexes                            // the definitions of search indexes, by database; see command.IndexCatalog
-	lastNamespace = Indexes
+	BorrowedTimes                      // the times of transactions that were far ahead of the partition's, by key; see command.Context.BorrowedTime
+	lastNamespace = BorrowedTimes
 )
 
 const (

@@ -27,10 +27,11 @@ var MetadataKinds = []MetadataKind{
 	{Name: "loaded scripts", Namespace: Scripts, Inherited: true, Restored: true},
 	{Name: "evaluated scripts", Namespace: EvalScripts, Inherited: true}, // a cache
 	// Idempotency records cannot be attributed to keys, so they cannot be distributed over other partitions.
-	{Name: "idempotency records", Inherited: true, count: func(s *Store) int { return s.idempotency.count }},
+	{Name: "idempotency records", Inherited: true, count: func(s *Store) int { return s.requests.ids.count + s.requests.long.count }},
 	// A restore resolves the transactions that were in flight.
 	{Name: "transaction locks", Namespace: Transactions},
 	{Name: "commit records", Namespace: CommitRecords},
+	{Name: "borrowed times", Namespace: BorrowedTimes, Inherited: true},
 	{Name: "standby replication", Namespace: Replication, Inherited: true},
 }
 

@@ -207,8 +207,8 @@ func (in *snapshotReader) reloadRest(s *Store) error {
 		return err
 	}
 	s.StartAtRevision(rest.revision)
-	s.attempt.saveIdempotency(&s.idempotency)
-	s.tombstones, s.idempotency, s.users = rest.tombstones, rest.idempotency, rest.users
+	s.attempt.saveRequests(&s.requests)
+	s.tombstones, s.requests, s.users = rest.tombstones, rest.requests, rest.users
 	for ns := range lastNamespace + 1 {
 		if ns == Replication {
 			continue

@@ -39,7 +39,7 @@ func (s *Store) Restore(r io.Reader) error {
 	fresh.wantedDivisor, fresh.splitLeftovers.own = s.wantedDivisor, s.splitLeftovers.own
 	s.table = fresh.table
 	s.revision, s.tombstones = fresh.revision, fresh.tombstones
-	s.idempotency, s.users, s.metadata, s.Staging.values = fresh.idempotency, fresh.users, fresh.metadata, fresh.Staging.values
+	s.requests, s.users, s.metadata, s.Staging.values = fresh.requests, fresh.users, fresh.metadata, fresh.Staging.values
 	s.blocks.close()
 	s.Incoming.mergeCopy, s.blocks = fresh.Incoming.mergeCopy, fresh.blocks
 	s.expiredKeys, s.evictedKeys, s.Evictor, s.startRevision = 0, fresh.evictedKeys, nil, fresh.revision
@@ -77,10 +77,8 @@ func (in *snapshotReader) load(epoch uint32) (*Store, error) {
 
 // loadRest loads the sections after the keys, to the end of the snapshot.
 func (in *snapshotReader) loadRest(fresh *Store) error {
-	if in.format > formatWithoutIdempotency {
-		if err := fresh.idempotency.load(in.checksumReader); err != nil {
-			return err
-		}
+	if err := fresh.requests.load(in); err != nil {
+		return err
 	}
 	if in.format > formatWithoutUsers {
 		if err := fresh.users.load(in.checksumReader); err != nil {
@@ -117,7 +115,8 @@ type snapshotReader struct {
 	tier                   *tier        // for the store that load builds; may be nil
 	spool                  *spool.Spool // likewise
 	dropsSeeds             bool         // the trees get the seed of their new store
-	isNested               bool         // it is the copy of a child in another snapshot
+	hasRequestIDs          bool
+	isNested               bool // it is the copy of a child in another snapshot
 }
 
 // openSnapshot opens a snapshot that contains all its values.
@@ -133,6 +132,8 @@ func openAnySnapshot(src io.Reader, allowsStubs bool) (*snapshotReader, error) {
 		return nil, fmt.Errorf("missing %s signature: %w", snapshotMagic, ErrCorrupt)
 	}
 	in.format, in.tombstoneCount = uint32(binary.LittleEndian.Uint16(head[8:])), binary.LittleEndian.Uint32(head[12:])
+	in.hasRequestIDs = in.format&withRequestIDs != 0
+	in.format &^= withRequestIDs
 	kinds := originalKinds + binary.LittleEndian.Uint32(head[8:])>>addedKindsShift
 	in.seed, in.revision = binary.LittleEndian.Uint64(head[16:]), binary.LittleEndian.Uint64(head[24:])
 	in.count = binary.LittleEndian.Uint64(head[32:])
@@ -154,9 +155,7 @@ func openAnySnapshot(src io.Reader, allowsStubs bool) (*snapshotReader, error) {
 // readRest reads the sections after the keys, to the end of the snapshot.
 func (in *snapshotReader) readRest(b *Extras) (err error) {
 	b.Revision = in.revision
-	if in.format > formatWithoutIdempotency {
-		err = new(idempotencyLog).load(in.checksumReader)
-	}
+	err = new(requests).load(in)
 	if err == nil && in.format > formatWithoutUsers {
 		err = b.users.load(in.checksumReader)
 	}
@@ -393,8 +392,8 @@ func (in *snapshotReader) fillTree(s *Store, t *tree.Tree, kind Kind, n int, see
 	})
 }
 
-// load reads the idempotency section of a snapshot.
-func (l *idempotencyLog) load(in *checksumReader) error {
+// load reads an idempotency section of a snapshot, whose records take at most limit bytes.
+func (l *idempotencyLog) load(in *checksumReader, limit int) error {
 	head, err := in.next(8)
 	if err != nil {
 		return err
@@ -410,7 +409,7 @@ func (l *idempotencyLog) load(in *checksumReader) error {
 		switch {
 		case expireAt < 0:
 			return fmt.Errorf("idempotency record %d of %d has invalid expiry time %d: %w", n+1, count, expireAt, ErrCorrupt)
-		case size > MaxReplyBytes || l.size+idempotencyOverhead+size > IdempotencyBytes:
+		case size > MaxReplyBytes || l.size+idempotencyOverhead+size > limit:
 			return fmt.Errorf("idempotency record %d of %d is too long: %w", n+1, count, ErrCorrupt)
 		}
 		reply, err := in.next(size)

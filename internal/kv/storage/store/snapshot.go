@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
-	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/storage/tree"
 )
@@ -59,6 +58,9 @@ import (
 // Format 8 adds the copy of a child after them. Its pending bytes and its snapshot are divided into blocks, and either may be empty.
 // Format 9 refers to value files; see snapshot_local.go.
 //
+// In any format, withRequestIDs adds two sections after the idempotency records: the request IDs (see request_ids.go), and the short
+// replies, which are encoded like those records. Older versions take it for a newer format.
+//
 // A snapshot is written in the oldest format that can represent its content, so that nodes running older versions can
 // read it. Format 5 lacks streams and metadata, format 4 has only strings, format 3 also lacks the users, and format 2
 // also lacks the idempotency section. Format 1 is format 2 with tombstones always 0.
@@ -73,6 +75,7 @@ const (
 	formatStringsOnly        = 4
 	formatWithoutUsers       = 3
 	formatWithoutIdempotency = 2
+	withRequestIDs           = 1 << 8
 	addedKindsShift          = 16
 	snapshotHeader           = 40
 	snapshotRecord           = 24
@@ -84,24 +87,23 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Snapshot is a point-in-time view of a store, unaffected by later changes. It must be released.
 type Snapshot struct {
-	store            *Store
-	segments         [][]entry
-	chunks           [][]byte
-	seed             uint64
-	revision         uint64
-	count            int
-	foreign          splitLeftovers
-	tombstones       tombstoneSummary
-	idempotency      []idempotencyChunk
-	idempotencyCount int // number of idempotency records
-	users            users
-	metadata         metadata
-	blocks           blockSet
-	staged           stagedValues
-	nodes            frozenNodes
-	collections      [NumKinds]int
-	incoming         frozenIncoming
-	isSorted         bool // see Sort
+	store       *Store
+	segments    [][]entry
+	chunks      [][]byte
+	seed        uint64
+	revision    uint64
+	count       int
+	foreign     splitLeftovers
+	tombstones  tombstoneSummary
+	requests    requests
+	users       users
+	metadata    metadata
+	blocks      blockSet
+	staged      stagedValues
+	nodes       frozenNodes
+	collections [NumKinds]int
+	incoming    frozenIncoming
+	isSorted    bool // see Sort
 
 	tier *frozenTier // nil without a volume
 	cold coldSource  // nil without a volume
@@ -116,21 +118,20 @@ type Snapshot struct {
 // segments (24 bytes per roughly 150 keys) and chunks. The caller must hold the write lock.
 func (s *Store) Snapshot() *Snapshot {
 	p := &Snapshot{
-		store:            s,
-		segments:         make([][]entry, 0, len(s.index.segments)),
-		chunks:           make([][]byte, len(s.arena.chunks)),
-		seed:             s.seed,
-		revision:         s.revision,
-		count:            s.Len(),
-		foreign:          s.splitLeftovers,
-		tombstones:       s.tombstones,
-		idempotency:      slices.Clone(s.idempotency.chunks),
-		idempotencyCount: s.idempotency.count,
-		users:            s.users,
-		metadata:         s.metadata.freeze(),
-		blocks:           s.blocks.clone(),
-		staged:           s.Staging.values.freeze(),
-		nodes:            s.nodes.freeze(),
+		store:      s,
+		segments:   make([][]entry, 0, len(s.index.segments)),
+		chunks:     make([][]byte, len(s.arena.chunks)),
+		seed:       s.seed,
+		revision:   s.revision,
+		count:      s.Len(),
+		foreign:    s.splitLeftovers,
+		tombstones: s.tombstones,
+		requests:   s.requests.freeze(),
+		users:      s.users,
+		metadata:   s.metadata.freeze(),
+		blocks:     s.blocks.clone(),
+		staged:     s.Staging.values.freeze(),
+		nodes:      s.nodes.freeze(),
 
 		collections: s.collections,
 		incoming:    s.Incoming.freeze(),
@@ -211,10 +212,10 @@ func (sn *Snapshot) writeSections(sum *checksumWriter, format uint32) (err error
 		return sum.err == nil
 	})
 	if format > formatWithoutIdempotency {
-		b.Write(binary.LittleEndian.AppendUint64(nil, uint64(sn.idempotencyCount)))
-		for _, c := range sn.idempotency {
-			b.Write(c.buf[c.head:])
-		}
+		sn.requests.long.writeTo(b)
+	}
+	if sn.hasRequestIDs() {
+		sn.requests.writeIDs(b)
 	}
 	if format > formatWithoutUsers {
 		b.Write(sn.users.encode())
@@ -256,6 +257,9 @@ func (sn *Snapshot) ownRecord(e entry) record {
 func (sn *Snapshot) head(format uint32, buckets []uint64) []byte {
 	head := make([]byte, 0, snapshotHeader+8*len(buckets))
 	head = append(head, snapshotMagic...)
+	if sn.hasRequestIDs() {
+		format |= withRequestIDs
+	}
 	head = binary.LittleEndian.AppendUint32(head, format|sn.addedKinds()<<addedKindsShift)
 	head = binary.LittleEndian.AppendUint32(head, uint32(len(buckets)))
 	head = binary.LittleEndian.AppendUint64(head, sn.seed)
@@ -265,6 +269,11 @@ func (sn *Snapshot) head(format uint32, buckets []uint64) []byte {
 		head = binary.LittleEndian.AppendUint64(head, version)
 	}
 	return head
+}
+
+// hasRequestIDs reports whether the format has withRequestIDs. That also keeps older versions from taking BorrowedTimes for damage.
+func (sn *Snapshot) hasRequestIDs() bool {
+	return sn.requests.hasIDs() || len(sn.metadata.namespaces[BorrowedTimes]) > 0
 }
 
 // addedKinds returns the upper half of the format.
@@ -296,7 +305,7 @@ func (sn *Snapshot) format() uint32 {
 		format = snapshotFormat
 	case sn.users.revision > 0:
 		format = formatStringsOnly
-	case sn.idempotencyCount > 0:
+	case sn.requests.long.count > 0:
 		format = formatWithoutUsers
 	}
 	for kind, keys := range sn.collections {

@@ -119,7 +119,7 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	s.compact.victim, s.compact.notBefore = 0, 0
 	t := New(s.seed)
 	t.table, t.Tiering.tier, t.revision, t.startRevision = s.table.clone(), s.Tiering.tier.clone(), s.revision, s.revision
-	t.tombstones, t.idempotency, t.blocks = s.tombstones, s.idempotency.clone(), s.blocks.clone()
+	t.tombstones, t.requests, t.blocks = s.tombstones, s.requests.clone(), s.blocks.clone()
 	if s.Evictor != nil {
 		t.replaceEvictor(s.Evictor, s.Evictor.policies)
 	}
@@ -236,7 +236,7 @@ func (t *nodeTable) clone() nodeTable {
 
 func (l *idempotencyLog) clone() idempotencyLog {
 	c := *l
-	c.chunks, c.index = slices.Clone(l.chunks), maps.Clone(l.index)
+	c.chunks, c.index, c.changes = slices.Clone(l.chunks), maps.Clone(l.index), nil
 	for i := range c.chunks {
 		c.chunks[i].buf = slices.Clip(c.chunks[i].buf) // the original appends into the spare capacity
 	}

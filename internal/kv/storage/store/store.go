@@ -42,7 +42,7 @@ type Store struct {
 
 	revision    uint64
 	tombstones  tombstoneSummary
-	idempotency idempotencyLog
+	requests    requests
 	users       users
 	metadata    metadata
 	blocks      blockSet
@@ -215,7 +215,7 @@ func ItemBytes(key []byte, it Item) int {
 func (s *Store) MemoryBytes() int64 {
 	return max(0, s.arena.allocated+s.nodes.bytes()-s.splitLeftovers.bytes-s.splitLeftovers.tableBytes) +
 		s.pinned + s.index.copied + s.index.bytes() +
-		int64(cap(s.arena.chunks))*48 + s.idempotency.memory() + s.Feed.history.memory() + int64(len(s.users.encoded)) + s.metadata.bytes +
+		int64(cap(s.arena.chunks))*48 + s.requests.memory() + s.Feed.history.memory() + int64(len(s.users.encoded)) + s.metadata.bytes +
 		s.slots.memory() + s.Staging.values.memory() + s.Incoming.memory() + s.usesMemory() + s.blocks.memory
 }
 
@@ -227,7 +227,7 @@ func (s *Store) Revision() uint64 { return s.revision }
 // idempotency records, users, metadata and the copy of a child. It is equal for stores with the same state, however they reached it, and
 // almost certainly differs otherwise. It reads the whole store. The caller must hold the read lock.
 func (s *Store) Hash() uint64 {
-	sum := wyhash.Mix(s.revision^wyhash.K0, wyhash.K1) + s.idempotency.hash() + s.users.hash() + s.MetadataHash()
+	sum := wyhash.Mix(s.revision^wyhash.K0, wyhash.K1) + s.requests.hash() + s.users.hash() + s.MetadataHash()
 	for i, version := range s.tombstones {
 		sum += wyhash.Mix(version^wyhash.K2, uint64(i)^wyhash.K0)
 	}

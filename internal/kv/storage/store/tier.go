@@ -275,7 +275,7 @@ func (s *Store) Freeze() (frozen *Store, release func()) {
 
 func (s *Store) frozenCopy() *Store {
 	c := *s
-	c.table, c.idempotency = s.table.clone(), s.idempotency.clone()
+	c.table, c.requests = s.table.clone(), s.requests.freeze()
 	c.Staging.values, c.Tiering.isFrozen = s.Staging.values.freeze(), true
 	c.connect()
 	if s.Incoming.store != nil {

@@ -456,7 +456,15 @@ var Commands = []*command.Spec{
 		KeySpecs: command.AllKeys(1, command.KeyRM|command.KeyDelete),
 		Run:      deleteExpired,
 	},
-	// RINGKV.RESETTIME and RINGKV.EVICT are also proposed by the leader.
+	// RINGKV.TRIMREQUESTS, RINGKV.RESETTIME and RINGKV.EVICT are also proposed by the leader.
+	{
+		Name: "ringkv.trimrequests", Arity: 1, Format: formats.RequestsByTime,
+		Flags: command.Write | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
+		Run: func(c *command.Context, _ [][]byte, r *command.Reply) {
+			c.Store.TrimRequests(c.Now)
+			r.OK()
+		},
+	},
 	{
 		Name: command.ResetTimeName, Arity: 2, Format: formats.TimeReset,
 		Flags: command.Write | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,

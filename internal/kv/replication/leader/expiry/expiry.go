@@ -1,5 +1,5 @@
 // Package expiry deletes expired keys and hash fields. The leader finds them and proposes their deletion, so that all
-// replicas drop them at the same index. Until then, reads hide them.
+// replicas drop them at the same index. Until then, reads hide them. It likewise lets them forget old idempotency keys.
 package expiry
 
 import (
@@ -29,6 +29,10 @@ const (
 	sweepStepKeys = 250
 	// expireCommand deletes the named keys if they have expired, and otherwise their expired hash fields.
 	expireCommand = "ringkv.expire"
+	// trimCommand calls Store.TrimRequests. Writes with an idempotency key do that too, so it is needed only once they have stopped.
+	trimCommand = "ringkv.trimrequests"
+	// trimDelay is how long a trim must be overdue, in milliseconds.
+	trimDelay = 1000
 )
 
 // Sweeper schedules a leader's sweeps for expired keys. It is a replica.Hook.
@@ -62,12 +66,16 @@ func (s *Sweeper) Prepare() {
 		return
 	}
 	e := sweepResult{now: l.NextBatchTime(), args: [][]byte{[]byte(expireCommand)}, format: formats.Base}
+	var canTrim bool
 	l.State().Update(func(st *store.Store) {
 		e.limit = s.batchSize(st.Bytes())
 		e.find(st)
+		canTrim = st.CanTrimRequests(e.now - trimDelay)
 	})
 	s.schedule(l.Ticks(), &e, l.Pressure().NearlyFull)
-	if e.count == 0 {
+	if canTrim { // the next sweep finds the keys again
+		e.format, e.args = formats.RequestsByTime, [][]byte{[]byte(trimCommand)}
+	} else if e.count == 0 {
 		return
 	}
 	proposal, err := l.Propose(e.now, e.format, e.args)

@@ -110,3 +110,29 @@ func TestExpiredKeysAreDeletedThroughLog(t *testing.T) {
 	args, _ := b.Next(nil)
 	require.Equal(t, expireCommand, string(args[0]))
 }
+
+func TestAnIdlePartitionFreesTheRepliesOfABurst(t *testing.T) {
+	s := replicatest.NewSingleVoter(t, hooks)
+	memory := func() (bytes int64) {
+		s.Replica.State().View(func(st *store.Store) { bytes = st.MemoryBytes() })
+		return bytes
+	}
+	pass := func() {
+		for range 2 * maxExpiryTicks {
+			s.Replica.Tick()
+			s.Sync()
+		}
+	}
+	s.Replica.State().Update(func(st *store.Store) {
+		for n := range 50_000 {
+			st.RecordRequest(store.RequestID{byte(n), byte(n >> 8)}, store.Fingerprint{}, []byte("+OK\r\n"), s.Clock.WallMillis())
+		}
+	})
+	pass()
+	require.Greater(t, memory(), int64(4<<20))
+	last := s.LastIndex()
+	s.Clock.Advance(time.Minute)
+	pass()
+	require.Less(t, memory(), int64(2<<20))
+	require.Equal(t, last+1, s.LastIndex())
+}
