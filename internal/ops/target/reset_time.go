@@ -19,6 +19,14 @@ const (
 
 // ResetTime takes the time of every partition back from the future. It calls progress before each.
 func ResetTime(ctx context.Context, t Target, progress func(done, total int)) error {
+	if err := resetPartitions(ctx, t, progress); err != nil {
+		return err
+	}
+	// Meanwhile, transactions have carried the time of the last partitions into keys of the first.
+	return resetPartitions(ctx, t, func(_, total int) { progress(total, total) })
+}
+
+func resetPartitions(ctx context.Context, t Target, progress func(done, total int)) error {
 	done, giveUp := map[uint32]bool{}, time.Now().Add(resetPatience)
 	for {
 		o, err := t.Observe(ctx) // again after a failure, because leaders change, and partitions split and merge

@@ -51,6 +51,9 @@ func (c *Context) Execute(spec *Spec, args [][]byte, r *Reply) {
 	if c.Store.Revision() != revision && c.Store.Commands() == commands && !c.unchanged { // otherwise nested commands were counted
 		c.Store.CountCommand()
 	}
+	if c.isBorrowing && c.Store.Revision() != revision && spec.Program == nil {
+		c.noteBorrowed(spec, args)
+	}
 	c.unchanged = false
 	if c.Executed != nil {
 		c.Executed(spec, args, r.Buf[min(from, len(r.Buf)):])

@@ -95,6 +95,9 @@ type Context struct {
 	TxnProgressed bool
 	Unlocked      [][]byte
 
+	batchTime   int64 // Now, unless a transaction has set that; see RunAt
+	isBorrowing bool  // the transaction's time is far ahead of it
+
 	scanned uint32 // the partition named by the last cursor passed to Cursor
 
 	inline, needsOffload bool // see ShouldOffload

@@ -5,6 +5,7 @@ package command
 func (c *Context) Begin(b *Batch) {
 	c.Now, c.grown, c.growth = b.Now, 0, growthAccount{}
 	c.Format, c.Micros = b.Format, b.Micros
+	c.batchTime, c.isBorrowing = b.Now, false
 	// Sequence numbers start over when a leader restarts, so the seed also includes the time.
 	c.random.Seed(b.Proposer^uint64(b.Now)<<20, b.Seq)
 }

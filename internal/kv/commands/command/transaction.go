@@ -247,6 +247,7 @@ func (p Program) Run(c *Context, r *Reply) {
 		c.ExecuteWithin(c.Table.Executable(args[1:]), args[1:], r)
 	}
 	r.Proto, c.Now, c.CountsLookups = proto, now, counts
+	c.isBorrowing = c.isBorrowing && now != c.batchTime
 }
 
 // runWatch implements RINGKV.WATCH key [key ...]. It replies with the store's revision followed by 1 or 0 for each key,

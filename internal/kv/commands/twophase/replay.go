@@ -27,7 +27,8 @@ var (
 				r.Error(command.ErrMalformedTxn)
 				return
 			}
-			if c.Now = now; replays {
+			c.RunAt(now)
+			if replays {
 				c.CountsLookups = false // the coordinator has counted the lookups of the commands that follow
 				c.Reseed(seed)
 			}

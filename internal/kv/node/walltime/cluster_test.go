@@ -155,6 +155,37 @@ func TestScriptsAcrossPartitionsUseTheTimeOfALogInTheFuture(t *testing.T) {
 	}
 }
 
+func TestResetFindsTheKeysThatATransactionWroteAtAnotherPartitionsTime(t *testing.T) {
+	t.Parallel()
+	n := start(t, nodetest.Options{Nodes: 1, Partitions: 2})[0]
+	right, ahead := "{"+nodetest.KeyOf(0, 2)+"}", nodetest.KeyOf(1, 2)
+	restartWithSkew(t, time.Hour, n)
+	require.Equal(t, "+OK\r\n", n.Do("SET", ahead, "1"))
+	restartWithSkew(t, 0, n)
+	n.Do("SET", right+"session", "1", "EX", "4200") // it expires at the same time as the lock
+	const script = `redis.call('INCR', KEYS[1])
+		redis.call('SET', KEYS[2], 1, 'EX', 600)
+		redis.call('SET', KEYS[3], 1, 'EX', 600)
+		return redis.call('HSETEX', KEYS[4], 'EX', 600, 'FIELDS', 1, 'scripted', 1)`
+	require.Equal(t, ":1\r\n", n.Do("EVAL", script, "4", ahead, right+"lock", right+"renewed", right+"hash"))
+	require.Equal(t, ":1\r\n", n.Do("MSETEX", "2", ahead, "1", right+"planned", "1", "EX", "600"))
+	n.Do("EXPIRE", right+"renewed", "600")
+	n.Do("HSETEX", right+"hash", "EX", "600", "FIELDS", "1", "direct", "1")
+	require.Greater(t, integer(t, n.Do("TTL", right+"lock")), int64(3600), "the partition's own time is right")
+	restartWithSkew(t, 0, n)
+
+	for range 2 {
+		resetTime(t, 2, n)
+		for _, key := range []string{"lock", "renewed", "planned"} {
+			require.InDelta(t, 570, integer(t, n.Do("TTL", right+key)), 30, key)
+		}
+		for _, field := range []string{"scripted", "direct"} {
+			require.InDelta(t, 570, integer(t, n.Do("HTTL", right+"hash", "FIELDS", "1", field)), 30, field)
+		}
+		require.InDelta(t, 4170, integer(t, n.Do("TTL", right+"session")), 30)
+	}
+}
+
 func TestResetLetsKeysExpireAgain(t *testing.T) {
 	t.Parallel()
 	tiered := func(n *nodetest.Node) { n.Options.Tiering, n.Options.MemoryLimit = n.Options.Name != "n3", 256<<20 }

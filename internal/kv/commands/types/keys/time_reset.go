@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -17,6 +18,8 @@ import (
 type timeReset struct {
 	store    *store.Store
 	from, to int64
+	// borrowed is the current key's command.Context.BorrowedTime. The times from there on count from it, if it is later than from.
+	borrowed int64
 }
 
 // RINGKV.RESETTIME from
@@ -26,37 +29,59 @@ func resetTime(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ErrNotInteger)
 		return
 	}
-	if c.ResetTo = c.Now; from > c.Now {
-		timeReset{c.Store, from, c.Now}.convertAll()
+	c.ResetTo = c.Now
+	t := timeReset{store: c.Store, from: max(from, c.Now), to: c.Now}
+	switch {
+	case c.Allows(formats.BorrowedTimes) && c.HasBorrowedTimes():
+		t.convertAll(c.BorrowedTime)
+		c.ForgetBorrowedTimes()
+	case from > c.Now:
+		t.convertAll(func([]byte) int64 { return 0 })
 	}
 	r.OK()
 }
 
 // convertAll visits the keys in an order that all replicas share, because a change gives a key the next version.
-func (t timeReset) convertAll() {
+func (t timeReset) convertAll(borrowedTime func(key []byte) int64) {
 	t.store.LimitLayoutTime(t.to)
 	var page [][]byte
 	for cursor, more := uint64(0), true; more; more = cursor != 0 {
 		page = page[:0]
 		cursor = t.store.ScanInOrder(cursor, 0, func(key []byte, it store.Item) bool {
-			if t.changes(it.ExpireAt) || it.Kind == store.Stream || it.Kind == store.Hash && t.changes(it.NextExpiry()) {
+			if borrowedTime(key) > t.from || (t.from > t.to && t.concerns(it)) {
 				page = append(page, bytes.Clone(key))
 			}
 			return true
 		})
 		for _, key := range page {
+			t.borrowed = borrowedTime(key)
 			t.convert(key)
 		}
 	}
 }
 
+// concerns reports whether a key without a borrowed time may have to change.
+func (t timeReset) concerns(it store.Item) bool {
+	t.borrowed = 0
+	return t.changes(it.ExpireAt) || it.Kind == store.Stream || (it.Kind == store.Hash && t.changes(it.NextExpiry()))
+}
+
+// oldPresent returns the time from which an expiry time has been counting down.
+func (t timeReset) oldPresent(at int64) int64 {
+	if at >= t.borrowed {
+		return max(t.borrowed, t.from)
+	}
+	return t.from
+}
+
 // changes reports whether an expiry time has passed or has to move. 0 means never.
 func (t timeReset) changes(expireAt int64) bool {
-	return expireAt != 0 && expireAt-t.from < t.from-t.to
+	from := t.oldPresent(expireAt)
+	return expireAt != 0 && expireAt-from < from-t.to
 }
 
 // moved returns the time that is as far from the new present as at is from the old.
-func (t timeReset) moved(at int64) int64 { return at - t.from + t.to }
+func (t timeReset) moved(at int64) int64 { return at - t.oldPresent(at) + t.to }
 
 func (t timeReset) convert(key []byte) {
 	head, _ := t.store.Head(key)
@@ -66,7 +91,7 @@ func (t timeReset) convert(key []byte) {
 	}
 	expireAt := head.ExpireAt
 	switch {
-	case head.Kind == store.Hash && t.changes(head.NextExpiry()):
+	case head.Kind == store.Hash && (t.changes(head.NextExpiry()) || (t.borrowed > t.from && head.NextExpiry() != 0)):
 		t.convertFields(key, head)
 	case head.Kind == store.Stream:
 		t.convertDeliveries(key)
