@@ -29,6 +29,18 @@ var abandonedMutants = []mutant{
 		killers: []killer{{layoutTests, abandonedTests.tests + "/one_key_behind_a_lock"}},
 	},
 	{
+		name: "keep an abandoned write in the leader's queue", breaks: abandonedNeverRuns,
+		file: "internal/kv/replication/replica/withdraw.go", in: "func (r *Replica) finishWithdrawn(",
+		old: "req.Call.IsAbandoned() || (req.PeerID != 0 && ids[req.PeerID])", new: "false",
+		killers: []killer{{simTests, "TestAbandonedWritesNeverRunLater"}},
+	},
+	{
+		name: "commit an abandoned transaction", breaks: abandonedNeverRuns,
+		file: "internal/kv/commands/command/call.go", in: "func (c *Call) MustNotCommit(",
+		old: "c.isAbandonedAs(abandonedAll)", new: "false",
+		killers: []killer{{simTests, "TestAbandonedWritesNeverRunLater"}},
+	},
+	{
 		name: "publish behind a timeout", breaks: pipelineStops,
 		file: "internal/kv/protocol/resp/pipeline_stop.go", in: "func (c *conn) isStopped(", old: "case isPublish(spec):", new: "case false:",
 		killers: []killer{stopTests},

@@ -306,6 +306,9 @@ func (o *oracle) recordOps(partition uint32, e wal.Entry) (ops []*operation) {
 		if committed {
 			o.w.layouts.recordCommit(partition, args)
 		}
+		if o.w.config.Resends {
+			o.w.resends.recordCommand(args, committed, batch.Now)
+		}
 		if len(tokens) == 0 {
 			tokens = []string{token(args)}
 		}

@@ -44,6 +44,8 @@ type Config struct {
 	Bursts bool `json:",omitempty"`
 	// Search adds indexes, writers of documents and searches; see searchLoad.
 	Search bool `json:",omitempty"`
+	// Resends adds clients that time out and resend as libraries do, swaps of databases, and overload; see resendLoad.
+	Resends bool `json:",omitempty"`
 	// Beyond allows faults beyond what replication can repair. The coordinator must then report the data as lost.
 	Beyond bool `json:",omitempty"`
 	// Old starts the machines on a version that reads only log format 1, until an "upgrade" fault upgrades them.
@@ -121,6 +123,7 @@ type Result struct {
 	Standby        StandbyResult
 	Tiering        TieringResult
 	Search         SearchResult
+	Resends        ResendResult
 	// WatchedAfterGap counts the writes that the watchers had to receive, in a run in which they missed others.
 	WatchedAfterGap int
 	// MergeFaults counts the faults that took effect at each stage of a merge.
@@ -195,7 +198,8 @@ func Run(c Config) Result {
 	w.clients.startTransactors()
 	w.clients.startWorkloads()
 	w.watchers = &watchers{w: w, changes: map[stateKey]string{}, mergedAt: map[stateKey]bool{}}
-	if !c.Search { // they expect all changes to be in database 0
+	watches := !c.Search && !c.Resends // the watchers expect all changes to be in database 0
+	if watches {
 		w.watchers.start()
 	}
 	if c.Cuts {
@@ -213,6 +217,9 @@ func Run(c Config) Result {
 	if c.Search {
 		w.startSearches()
 	}
+	if c.Resends {
+		w.resends.start()
+	}
 	for _, f := range c.Faults {
 		w.at(int64(f.At), nil, func() { w.layouts.inject(f) })
 	}
@@ -223,13 +230,16 @@ func Run(c Config) Result {
 	w.checkAnswered()
 	w.mixed.readBack()
 	w.searches.searchFinally()
+	if c.Resends {
+		w.resends.readBack()
+	}
 	w.oracle.inspect()
 	w.awaitConvergence()
 	w.clients.submitFinalStaleReads()
 	if w.failure == nil {
 		w.clients.check()
 		w.clients.checkStaleReads()
-		if !c.Search {
+		if watches {
 			w.watchers.check(w.clients.ops)
 		}
 		w.snapshotter.check()
@@ -237,6 +247,7 @@ func Run(c Config) Result {
 		w.backup.check()
 		w.mixed.check()
 		w.searches.check()
+		w.resends.check()
 	}
 	failure, blocked, tiering := w.failure, w.blocked(), w.tieringResult()
 	w.drain()
@@ -247,7 +258,7 @@ func Run(c Config) Result {
 		Snapshots: w.snapshotter.count(), BlockingPops: w.blocking.successfulPops(), Recovery: recovery, Blocked: blocked,
 		ReplyGaps: w.clients.longestReplyGaps(), LayoutChanges: w.layouts.latest().Count, Tiering: tiering,
 		Mixed: w.mixed.summary, CachedBytes: w.clients.cachedBytes, Merges: w.slotMap().Merges(), MergeFaults: w.merges.faults,
-		Search: w.searches.summary(),
+		Search: w.searches.summary(), Resends: w.resends.result,
 	}
 	for _, o := range w.clients.ops {
 		if o.outcome == answered {
@@ -410,7 +421,9 @@ func (w *world) addMachine() *machine {
 	if w.config.Zones > 0 {
 		m.zone = "zone" + strconv.Itoa(len(w.machines)%w.config.Zones)
 	}
-	if w.config.Search { // a key that a search wrongly returns would otherwise be deleted before it has expired by every clock
+	// Otherwise a key that a search wrongly returns would be deleted before it has expired by every clock, and the time of an entry would
+	// not show that it was proposed too late.
+	if w.config.Search || w.config.Resends {
 		m.clockOffset /= 200
 	}
 	w.machines = append(w.machines, m)

@@ -98,6 +98,8 @@ func selectedConfig(seed uint64) Config {
 		return searchConfig(seed)
 	case *withTiering:
 		return tieringConfig(seed)
+	case seed%5 == 0 && !*onlyMixed:
+		return resendsConfig(seed)
 	}
 	return withMixed(Random(seed))
 }

@@ -26,6 +26,7 @@ type world struct {
 	snapshotter *snapshotter // nil unless Config.Cuts is set
 	blocking    *blockingLoad
 	mixed       *mixedLoad
+	resends     *resendLoad
 	searches    *searchLoad // nil unless Config.Search is set
 	layouts     *layouts
 	oracle      *oracle
@@ -51,6 +52,7 @@ func newWorld(c Config, e *engine, name string) *world {
 	w.users = &users{w: w, deletedAt: map[string]int64{}, connectedSince: map[string]int64{}}
 	w.blocking = &blockingLoad{w: w, queues: newQueues()}
 	w.mixed = &mixedLoad{w: w}
+	w.resends = &resendLoad{w: w, lockedAfter: map[string]int64{}}
 	w.store = &recordStore{record: &coordinator.Record{}}
 	w.layouts = &layouts{w: w, applied: map[uint32]int{}, writtenAt: map[string]int64{}}
 	return w
