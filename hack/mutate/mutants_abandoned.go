@@ -31,7 +31,7 @@ var abandonedMutants = []mutant{
 	{
 		name: "keep an abandoned write in the leader's queue", breaks: abandonedNeverRuns,
 		file: "internal/kv/replication/replica/withdraw.go", in: "func (r *Replica) finishWithdrawn(",
-		old: "req.Call.IsAbandoned() || (req.PeerID != 0 && ids[req.PeerID])", new: "false",
+		old: "return req.Call.IsAbandoned() || (", new: "return false && (",
 		killers: []killer{{simTests, "TestAbandonedWritesNeverRunLater"}},
 	},
 	{
