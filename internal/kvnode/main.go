@@ -232,6 +232,9 @@ func run(ctx context.Context, f *flags) error {
 	api.Handler = httpapi.GuardBrowsers(httpapi.WithWritable(protected, n.Writable), f.advertiseHost)
 	go console.Run(ctx)
 	peer := f.server(peers)
+	if f.peers.keepsPeersLocal() {
+		admitOnlyOwner(peer, n)
+	}
 	health.serve(f.monitoringHandler(n, audit, metricsHandler(n, redis, calls, backups, listeners.certificate, secure)))
 	stopBackups := servers.RunBackups(ctx)
 	go func() { serve("peers", peer.Serve(peerPort)) }()

@@ -1,10 +1,13 @@
 package exposure
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"io"
 	"net"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -14,6 +17,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 	"sigs.k8s.io/yaml"
 
 	"github.com/ringkv/ringkv/internal/certificate/certtest"
@@ -270,6 +274,29 @@ func TestOwnerOfASingleServerReachesItThroughLoopback(t *testing.T) {
 	out, err := server.run("kvctl --dir d/coordinator addnode n2 " + other.at(7000))
 	require.Error(t, err)
 	require.Contains(t, out, "whose peer port listens only on loopback")
+}
+
+func TestOtherUsersOfTheMachineCannotBypassThePassword(t *testing.T) {
+	t.Parallel()
+	server := newNetwork(t).add()
+	server.serve("RINGKV_INITIAL_PASSWORD=secret kvnode --single-node --dir d")
+	const nobody = 65534
+	for uid, want := range map[int]int{0: http.StatusOK, nobody: http.StatusForbidden} {
+		var conn net.Conn
+		require.NoError(t, server.do(func() (err error) {
+			_ = unix.Setfsuid(uid) // a socket belongs to this ID, which is the thread's own
+			defer func() { _ = unix.Setfsuid(0) }()
+			conn, err = net.Dial("tcp", "127.0.0.1:7000")
+			return err
+		}))
+		defer conn.Close()
+		_, err := io.WriteString(conn, "GET /admin/status HTTP/1.1\r\nHost: localhost\r\n\r\n")
+		require.NoError(t, err)
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		require.NoError(t, err)
+		require.NoError(t, response.Body.Close())
+		require.Equal(t, want, response.StatusCode, "user %d", uid)
+	}
 }
 
 func TestCoordinatorThatCreatesNoClusterLeavesNoPassword(t *testing.T) {
