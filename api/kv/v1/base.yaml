@@ -217,6 +217,7 @@ paths:
                   valueBase64: {type: string, description: "The value in base64, if it is not valid UTF-8."}
                   type: {enum: [hash, list, set, sorted_set, stream], description: "The type of the key. Absent for strings."}
                   elements: {type: array, items: {$ref: "#/components/schemas/element"}, description: "The elements of a collection, in place of value."}
+                  db: {type: integer, description: "In a listing with values, the database, unless that is 0."}
                   continued: {type: boolean, description: "This line contains further elements of the previous line's key."}
                   stream: {$ref: "#/components/schemas/stream"}
                   version: {type: integer}

@@ -3861,6 +3861,10 @@ paths:
                     description: This line contains further elements of the previous
                       line's key.
                     type: boolean
+                  db:
+                    description: In a listing with values, the database, unless that
+                      is 0.
+                    type: integer
                   elements:
                     description: The elements of a collection, in place of value.
                     items:
@@ -4703,6 +4707,10 @@ paths:
                     description: This line contains further elements of the previous
                       line's key.
                     type: boolean
+                  db:
+                    description: In a listing with values, the database, unless that
+                      is 0.
+                    type: integer
                   elements:
                     description: The elements of a collection, in place of value.
                     items:

@@ -185,7 +185,7 @@ func (d *Dumper) copyLines(in io.Reader) (page string, err error) {
 		if !keep {
 			continue
 		}
-		if d.API.Database != 0 {
+		if d.API.Database != 0 && !bytes.HasPrefix(line, []byte(`{"db":`)) { // nodes before 0.6.0 omit it
 			line = fmt.Appendf(nil, `{"db":%d,%s`, d.API.Database, line[1:])
 		}
 		d.noteStateless(line)

@@ -56,6 +56,8 @@ func TestRESTDatabaseParameter(t *testing.T) {
 	}
 	_, reply = s.http("GET", "/v1/keys/k?db=15", "")
 	require.Equal(t, "value db=15", reply)
+	_, reply = s.http("GET", "/v1/keys?values=true&db=15", "")
+	require.Equal(t, 3, strings.Count(reply, `{"db":15,"key":`), "kvctl restore would load other lines into database 0")
 	_, reply = s.http("GET", "/v1/elements/h?db=1", "")
 	require.Contains(t, reply, "of db=1")
 	for _, path := range []string{"/v1/keys/k?db=16", "/v1/keys?db=-1", "/v1/watch?db=x&prefix=", "/v1/size?db="} {

@@ -32,6 +32,8 @@ type itemJSON struct {
 
 // listLine is one line of a key listing.
 type listLine struct {
+	// Database is set in a listing with values, so that restoring it does not overwrite database 0.
+	Database uint32 `json:"db,omitempty"`
 	itemJSON
 	Stream *StreamJSON `json:"stream,omitempty"`
 }
@@ -58,9 +60,9 @@ func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
 		return // there is no body, so skip the scan
 	}
 	req.Database = h.database
-	mode := keysOnly
+	mode, database := keysOnly, uint32(0)
 	if values {
-		mode = allValues
+		mode, database = allValues, h.database
 	}
 	out := newLineWriter(r.Context(), w)
 	started := false
@@ -73,7 +75,7 @@ func (h *restHandler) list(w http.ResponseWriter, r *http.Request) {
 		page = token
 		for _, item := range items {
 			var err error
-			switch line := (listLine{itemJSON: newItemJSON(item, false)}); {
+			switch line := (listLine{Database: database, itemJSON: newItemJSON(item, false)}); {
 			case values && HasValue(item.Type):
 				err = out.encodeWithValue(&line, &line.itemJSON, item.Value)
 			case values && item.Type == kvv1.Type_TYPE_STREAM && !item.Continued:
