@@ -189,13 +189,13 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "repeat an idempotent write", breaks: "a write with an idempotency key is executed only once",
-		file: "internal/kv/commands/operations/idempotency.go", in: "func Deduplicate(",
+		file: "internal/kv/commands/operations/idempotency.go", in: "func deduplicatePart(",
 		old: "; found {", new: "; found && false {",
 		killers: []killer{{operationTests, "TestIdempotentWriteExecutesOnce"}},
 	},
 	{
 		name: "repeat a write whose reply was dropped", breaks: "a write with an idempotency key is executed only once, whatever follows it",
-		file: "internal/kv/commands/operations/idempotency.go", in: "func Deduplicate(",
+		file: "internal/kv/commands/operations/idempotency.go", in: "func deduplicatePart(",
 		old: "if c.Store.HasExecuted(id, c.Now) {", new: "if false {",
 		killers: []killer{{operationTests, "TestARetryNeverRunsAgainWhateverFollowedTheWrite"}},
 	},
@@ -225,8 +225,8 @@ var nodeMutants = []mutant{
 	},
 	{
 		name: "accept a reused idempotency key", breaks: "an idempotency key is rejected if it comes with a different write",
-		file: "internal/kv/commands/operations/idempotency.go", in: "func Deduplicate(",
-		old: "if before != wantFingerprint {", new: "if before != wantFingerprint && false {",
+		file: "internal/kv/commands/operations/idempotency.go", in: "func deduplicatePart(",
+		old: "case before == ofPart, before == whole:", new: "case true:",
 		killers: []killer{{operationTests, "TestReusedIdempotencyKeyIsRejected"}},
 	},
 	{

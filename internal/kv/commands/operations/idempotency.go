@@ -1,12 +1,15 @@
 package operations
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
 const (
@@ -68,7 +71,7 @@ func writeOnce(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Error(command.ErrSyntax)
 		return
 	}
-	Deduplicate(c, args[2], args[3], r, func(answer *command.Reply) bool {
+	deduplicatePart(c, args[2], args[3], partOf(ops), r, func(answer *command.Reply) bool {
 		if wantsValues(ops) && resultBytes(c, ops) > maxIdempotentReplyBytes {
 			r.Error(ErrIdempotentReplyTooLong)
 			return false
@@ -85,17 +88,39 @@ func writeOnce(c *command.Context, args [][]byte, r *command.Reply) {
 // Deduplicate writes the stored reply for a request to r. If the request is new, it calls do to produce the reply and
 // stores it. do returns false if it rejected the request instead.
 func Deduplicate(c *command.Context, name, fingerprint []byte, r *command.Reply, do func(answer *command.Reply) bool) {
+	deduplicatePart(c, name, fingerprint, 0, r, do)
+}
+
+// partOf identifies the operations that a partition has got of a batch, in any layout.
+func partOf(ops []Op) (part uint64) {
+	for i := range ops {
+		_, name := ring.ParseStoredKey(ops[i].Key)
+		part = wyhash.Sum64(name, part)
+	}
+	return part
+}
+
+// deduplicatePart is Deduplicate for one partition's part of a request. After a split, a merge or a change of layout, a retry is divided
+// differently, and a stored reply may be that of other operations. The second half of the stored fingerprint therefore includes the part.
+func deduplicatePart(c *command.Context, name, fingerprint []byte, part uint64, r *command.Reply, do func(answer *command.Reply) bool) {
 	if len(name) != len(store.RequestID{}) || len(fingerprint) != len(store.Fingerprint{}) {
 		r.Error(command.ErrSyntax)
 		return
 	}
-	id, wantFingerprint := store.RequestID(name), store.Fingerprint(fingerprint)
+	const half = len(store.Fingerprint{}) / 2
+	id, whole, ofPart := store.RequestID(name), store.Fingerprint(fingerprint), store.Fingerprint(fingerprint)
+	if c.Allows(formats.RequestsByTime) {
+		binary.LittleEndian.PutUint64(ofPart[half:], binary.LittleEndian.Uint64(whole[half:])^part)
+	}
 	if before, answer, found := c.Store.LookupReply(id, c.Now); found {
-		if before != wantFingerprint {
+		switch {
+		case before == ofPart, before == whole:
+			r.Buf = append(r.Buf, answer...)
+		case bytes.Equal(before[:half], whole[:half]):
+			r.Error(errNoResult)
+		default:
 			r.Error(errKeyReused)
-			return
 		}
-		r.Buf = append(r.Buf, answer...)
 		return
 	}
 	if c.Store.HasExecuted(id, c.Now) {
@@ -107,9 +132,9 @@ func Deduplicate(c *command.Context, name, fingerprint []byte, r *command.Reply,
 		return
 	}
 	if c.Allows(formats.RequestsByTime) {
-		c.Store.RecordRequest(id, wantFingerprint, answer.Buf, c.Now)
+		c.Store.RecordRequest(id, ofPart, answer.Buf, c.Now)
 	} else {
-		c.Store.RecordReply(id, wantFingerprint, answer.Buf, c.Now+store.RequestTTL.Milliseconds(), c.Now)
+		c.Store.RecordReply(id, whole, answer.Buf, c.Now+store.RequestTTL.Milliseconds(), c.Now)
 	}
 	r.Buf = append(r.Buf, answer.Buf...)
 	c.KeepScratch(answer.Buf)

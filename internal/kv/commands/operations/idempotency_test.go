@@ -137,6 +137,21 @@ func TestARetryNeverRunsAgainWhateverFollowedTheWrite(t *testing.T) {
 	require.Equal(t, "2", string(item.Value))
 }
 
+func TestARetryThatIsDividedDifferentlyDoesNotGetTheResultsOfOtherKeys(t *testing.T) {
+	c := newContext()
+	batch := []Op{{Kind: OpIncrement, Key: []byte("a"), Delta: 1}, {Kind: OpIncrement, Key: []byte("b"), Delta: 2}}
+	runPart := func(part ...Op) string {
+		_, args := WriteArgs(part, false, NewIdempotency("key", batch, false))
+		var r command.Reply
+		require.NoError(t, table.Apply(c, args, &r))
+		return string(r.Buf)
+	}
+	first := runPart(batch[0])
+	require.Equal(t, first, runPart(batch[0]))
+	require.Equal(t, "-"+errNoResult+"\r\n", runPart(batch[1]))
+	require.Equal(t, "-"+errNoResult+"\r\n", runPart(batch...))
+}
+
 func TestEntriesOfEarlierFormatsForgetRequestsAsTheyDid(t *testing.T) {
 	c := newContext()
 	c.Format = formats.RequestsByTime - 1
