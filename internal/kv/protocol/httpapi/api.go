@@ -4,6 +4,7 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"io"
 	"log/slog"
@@ -63,6 +64,11 @@ func newAPI(s *service) http.Handler {
 
 // kicking is a backend whose users can be kicked.
 type kicking interface{ Kicks() *access.Kicks }
+
+// pausing is a backend whose clients can be paused.
+type pausing interface {
+	AwaitUnpaused(ctx context.Context, writes bool) bool
+}
 
 // readCloser combines a reader that wraps a request body with the body's Closer.
 type readCloser struct {

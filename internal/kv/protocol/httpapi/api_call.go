@@ -47,8 +47,20 @@ func (s *service) send(ctx context.Context, call *command.Call) pendingCall {
 	client := &command.Client{}
 	call.Client = client
 	span := s.traceCommand(ctx, call)
-	s.backend.Submit([]*command.Call{call})
+	if s.awaitUnpaused(ctx, call.Spec) {
+		s.backend.Submit([]*command.Call{call})
+	} else {
+		call.Fail(command.ClusterDown + " " + pausedMessage)
+	}
 	return pendingCall{call: call, client: client, ctx: ctx, span: span}
+}
+
+const pausedMessage = "the call ended while CLIENT PAUSE delayed it, and was not executed"
+
+// awaitUnpaused waits while CLIENT PAUSE delays a command, and reports whether it may run.
+func (s *service) awaitUnpaused(ctx context.Context, spec *command.Spec) bool {
+	b, ok := s.backend.(pausing)
+	return !ok || b.AwaitUnpaused(ctx, spec.IsWrite())
 }
 
 // wait waits for the reply. Error replies are converted to errors.

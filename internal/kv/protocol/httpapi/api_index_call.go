@@ -55,6 +55,9 @@ func newIndexCall(ctx context.Context, kv *service, name, index string, database
 		return nil, err
 	}
 	spec, args := redisCommand(name, index)
+	if !kv.awaitUnpaused(ctx, spec) {
+		return nil, notExecuted(pausedMessage)
+	}
 	if spec.IsWrite() && backend.IsStandby() { // otherwise the read with which a change begins would be refused
 		return nil, notExecuted(strings.TrimPrefix(command.ErrStandbyWrite, command.NotPrimary+" "))
 	}

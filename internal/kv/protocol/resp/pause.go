@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -117,6 +118,15 @@ func (p *pause) wait(writes bool, stop <-chan struct{}) {
 			return
 		}
 	}
+}
+
+// AwaitUnpaused blocks a client of another protocol while CLIENT PAUSE delays reads or writes. It returns false if ctx ends first.
+func (s *Server) AwaitUnpaused(ctx context.Context, writes bool) bool {
+	if !s.pause.active.Load() {
+		return true
+	}
+	s.pause.wait(writes, ctx.Done())
+	return ctx.Err() == nil
 }
 
 // CLIENT PAUSE timeout [WRITE | ALL]

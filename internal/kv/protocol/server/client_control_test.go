@@ -1,11 +1,14 @@
 package server_test
 
 import (
+	"context"
 	"regexp"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	kv "github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
@@ -40,6 +43,49 @@ func TestClientPauseCoversAllNodes(t *testing.T) {
 	require.Equal(t, "1", dial(t, nodes[1]).info("blocked_clients"), "the cluster port affects only its node")
 	require.Contains(t, dial(t, nodes[0]).exec("CLIENT UNPAUSE"), "OK")
 	require.ElementsMatch(t, []string{"(integer) 2", "(integer) 3"}, []string{writers[1].next(), writers[2].next()})
+}
+
+func TestClientPauseCoversHTTP(t *testing.T) {
+	t.Parallel()
+	nodes := startLinkedCluster(t)
+	admin := dial(t, nodes[0], "SET n 1", "CLIENT PAUSE 600000 WRITE")
+	api, err := kv.New(nodes[1].Options.HTTPAddress)
+	require.NoError(t, err)
+	defer api.Close()
+	item, err := api.Get(t.Context(), "n")
+	require.NoError(t, err)
+	require.Equal(t, "1", string(item.Value))
+	increment := func(ctx context.Context) chan error {
+		result := make(chan error, 1)
+		go func() {
+			_, err := api.Increment(ctx, "n", 1)
+			result <- err
+		}()
+		return result
+	}
+	var observers []client
+	for _, n := range nodes {
+		observers = append(observers, dial(t, n))
+	}
+	awaitPaused := func(want int) {
+		fixture.WaitFor(t, "paused calls", func() bool {
+			paused := 0
+			for _, o := range observers {
+				count, _ := strconv.Atoi(o.info("blocked_clients"))
+				paused += count
+			}
+			return paused == want
+		})
+	}
+	ctx, cancel := context.WithCancel(t.Context())
+	abandoned, patient := increment(ctx), increment(t.Context())
+	awaitPaused(2)
+	cancel()
+	require.Error(t, <-abandoned)
+	awaitPaused(1)
+	require.Equal(t, "OK", admin.do("CLIENT", "UNPAUSE"))
+	require.NoError(t, <-patient)
+	require.Equal(t, 3, admin.number("INCR", "n"))
 }
 
 func TestClientKillCoversAllNodes(t *testing.T) {

@@ -3,6 +3,7 @@
 package server
 
 import (
+	"context"
 	"log/slog"
 	"net/http"
 
@@ -77,18 +78,21 @@ func New(n *node.Node, o Options) *Server {
 	}
 
 	api := &historyNode{Node: n, BackupAdmin: s.Backups, Replicator: s.Standby, open: o.Node.OpenBackups, dir: o.Node.Dir}
-	s.API = httpapi.NewAPIServer(apiBackend{api, s.RESP.Kicks()}, o.Audit)
+	s.API = httpapi.NewAPIServer(apiBackend{api, s.RESP}, o.Audit)
 	return s
 }
 
-// apiBackend lets Redis clients end the watches of the HTTP and gRPC API.
+// apiBackend lets Redis clients pause the HTTP and gRPC API, and end its watches.
 type apiBackend struct {
 	*historyNode
-	kicks *access.Kicks
+	redis *resp.Server
 }
 
 // Kicks returns the registry of the RESP server.
-func (b apiBackend) Kicks() *access.Kicks { return b.kicks }
+func (b apiBackend) Kicks() *access.Kicks { return b.redis.Kicks() }
+
+// AwaitUnpaused blocks while CLIENT PAUSE is in effect.
+func (b apiBackend) AwaitUnpaused(ctx context.Context, writes bool) bool { return b.redis.AwaitUnpaused(ctx, writes) }
 
 // PeerDialer returns the dialer for calls from n, which was opened with o, to the peer ports of other members.
 func PeerDialer(n *node.Node, o *node.Options) admin.PeerDialer {
