@@ -101,7 +101,7 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "replay a command at the participant's time", breaks: "participants repeat what a script did in its workspace",
-		file: "internal/kv/commands/twophase/replay.go", old: "c.Now = now", new: "_ = now",
+		file: "internal/kv/commands/twophase/replay.go", old: "c.RunAt(now)", new: "_ = now",
 		killers: []killer{{workspaceTests, "TestCallsBehaveAsInOnePartition"}},
 	},
 	{

@@ -24,7 +24,7 @@ var usersMutants = []mutant{
 	{
 		name: "omit the users from a snapshot", breaks: "a replica that starts from a snapshot has the users",
 		file: "internal/kv/storage/store/restore.go", in: "func (s *Store) Restore(",
-		old: "fresh.idempotency, fresh.users", new: "fresh.idempotency, s.users",
+		old: "fresh.requests, fresh.users", new: "fresh.requests, s.users",
 		killers: []killer{{storeTests, "TestUsersAreState"}},
 	},
 	{

@@ -57,9 +57,10 @@ func TestCommandPairsInTransactionsAreAlikeOnAllPartitionCounts(t *testing.T) {
 }
 
 func TestKeylessCommandsOfACrossPartitionTransactionRunAndReply(t *testing.T) {
-	const publish = "return(redis.call('publish','ch','x')+1)"
 	onEveryPath(t, func(t *testing.T, n *nodetest.Node) {
-		c, subscriber := dial(t, n), dial(t, n, "SUBSCRIBE ch")
+		channel := n.Options.Name // the subscribers of the other nodes stay connected
+		publish := "return(redis.call('publish','" + channel + "','x'))"
+		c, subscriber := dial(t, n), dial(t, n, "SUBSCRIBE "+channel)
 		digest := strings.Trim(c.do("SCRIPT", "LOAD", publish), `"`)
 		for _, keyless := range []string{"EVAL " + publish + " 0", "EVALSHA " + digest + " 0", "EVAL_RO return(1) 0", "SCRIPT EXISTS " + digest} {
 			for _, keyed := range []string{"GET", "DEL", "INCR"} {
