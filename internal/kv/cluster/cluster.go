@@ -163,7 +163,7 @@ type Map struct {
 	// once every member can read the next format (NodeStatus.BatchFormat), and never lowers it.
 	BatchFormat int `json:"batchFormat,omitempty"`
 	// FirstFormat is the batch format with which the cluster began, or the one whose data it has restored or follows. It is 0 if that was
-	// before 0.5.0. It selects the defaults of settings whose behavior has changed.
+	// before 0.5.0. Only nodes of 0.5.0 read it, during an upgrade or after a rollback, to select the defaults of some settings.
 	FirstFormat int `json:"firstFormat,omitempty"`
 	// HasUsers is set once users have been configured. A node that has not loaded them yet then rejects all clients.
 	HasUsers bool `json:"hasUsers,omitempty"`
