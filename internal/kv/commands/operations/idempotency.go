@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
+	"hash/crc64"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
-	"github.com/ringkv/ringkv/internal/kv/storage/wyhash"
 )
 
 const (
@@ -91,11 +91,13 @@ func Deduplicate(c *command.Context, name, fingerprint []byte, r *command.Reply,
 	deduplicatePart(c, name, fingerprint, 0, r, do)
 }
 
+var partTable = crc64.MakeTable(crc64.ECMA)
+
 // partOf identifies the operations that a partition has got of a batch, in any layout.
 func partOf(ops []Op) (part uint64) {
 	for i := range ops {
 		_, name := ring.ParseStoredKey(ops[i].Key)
-		part = wyhash.Sum64(name, part)
+		part = crc64.Update(part+uint64(len(name)), partTable, name)
 	}
 	return part
 }

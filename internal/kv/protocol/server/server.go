@@ -92,7 +92,9 @@ type apiBackend struct {
 func (b apiBackend) Kicks() *access.Kicks { return b.redis.Kicks() }
 
 // AwaitUnpaused blocks while CLIENT PAUSE is in effect.
-func (b apiBackend) AwaitUnpaused(ctx context.Context, writes bool) bool { return b.redis.AwaitUnpaused(ctx, writes) }
+func (b apiBackend) AwaitUnpaused(ctx context.Context, writes bool) bool {
+	return b.redis.AwaitUnpaused(ctx, writes)
+}
 
 // PeerDialer returns the dialer for calls from n, which was opened with o, to the peer ports of other members.
 func PeerDialer(n *node.Node, o *node.Options) admin.PeerDialer {

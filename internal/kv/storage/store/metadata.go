@@ -25,7 +25,7 @@ const (
 	EvalScripts                        // most recently evaluated scripts, by digest
 	Replication                        // the partition's part in the replication to a standby cluster; see package standbysteps
 	Indexes                            // the definitions of search indexes, by database; see command.IndexCatalog
-	BorrowedTimes                      // the times of transactions that were far ahead of the partition's, by key; see command.Context.BorrowedTime
+	BorrowedTimes                      // future times at which transactions have written, by key; see command.Context.BorrowedTime
 	lastNamespace = BorrowedTimes
 )
 
