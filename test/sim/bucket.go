@@ -100,8 +100,11 @@ func (c bucketClient) Put(ctx context.Context, name string, body io.Reader) erro
 	}))
 }
 
-// Create implements bucket.Bucket.
+// Create implements bucket.Bucket. Like the client of an object store, it first looks for the object.
 func (c bucketClient) Create(ctx context.Context, name string, body []byte) error {
+	if _, err := c.Get(ctx, name); err != nil && !errors.Is(err, bucket.ErrNotFound) {
+		return err
+	}
 	return errorOf(callBucket(ctx, c.p, "create "+name, func(objects objectStore) (any, error) {
 		if o, exists := objects[name]; exists && !bytes.Equal(o.content, body) {
 			return nil, fmt.Errorf("%s: %w", name, bucket.ErrExists)

@@ -78,7 +78,7 @@ func TestStreamingStandbyReportsThatItCouldNotUseTheBucket(t *testing.T) {
 	inBubble(t, func(t *testing.T) {
 		east := startIdlePair(t, 1, 1, Standby{Direct: true})
 		west := east.other()
-		for _, verb := range []string{"list", "put", "get"} {
+		for _, verb := range []string{"list", "create", "get"} {
 			west.bucket.denied = []string{verb}
 			east.wait(40 * time.Second)
 			require.Equal(t, cluster.StandbyBucketUnusable, west.status().Reason, verb)

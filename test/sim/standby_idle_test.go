@@ -48,7 +48,7 @@ func TestIdleStandbyMakesFewRequestsAndKeepsItsLag(t *testing.T) {
 		partitions int
 		maxLoss    bool
 		perMinute  int
-	}{{1, true, 100}, {1, false, 90}, {4, false, 135}}
+	}{{1, true, 124}, {1, false, 114}, {4, false, 159}}
 	for _, c := range long.Pick(cases[:1], cases) {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			inBubble(t, func(t *testing.T) {

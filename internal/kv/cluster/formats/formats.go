@@ -160,4 +160,6 @@ const (
 	RequestsByTime = 8
 	// BorrowedTimes marks the keys that a transaction writes at another partition's time in the future, so that a reset can find them.
 	BorrowedTimes = 8
+	// NumberedReports changes nothing in the log. A primary that writes it reads only the numbered reports of its standby.
+	NumberedReports = 8
 )

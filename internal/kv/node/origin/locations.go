@@ -129,8 +129,8 @@ func (s *Service) maintain(
 			return answer(ctx, b, clusterID, o)
 		})
 		if err != nil {
-			cause := backup.ProblemOf(err)
-			problem = &cluster.BackupProblem{Reason: cause.Reason, Message: "cannot record which cluster owns the backup location: " + cause.Message}
+			problem = new(*backup.ProblemOf(err))
+			problem.Message = "cannot record which cluster owns the backup location: " + problem.Message
 		}
 	}
 	s.mu.Lock()

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
@@ -17,6 +16,7 @@ const bucketCheckInterval = 30 * time.Second
 // checkSpareBucket checks the bucket while the standby has no other use for it, for as long as the session runs.
 func (s *session) checkSpareBucket() {
 	var spare lazyBucket
+	var checks cursor
 	var timeline uint64
 	var since time.Time // a new primary takes a while to archive its log
 	isSpare := func(v *shared) bool { return v.linkUp && v.record.Phase == phaseStandby }
@@ -28,7 +28,7 @@ func (s *session) checkSpareBucket() {
 			if v.record.Timeline.Number != timeline {
 				timeline, since = v.record.Timeline.Number, time.Now()
 			}
-			err = checkBucket(s.ctx, b, &v.record, time.Since(since) > v.record.Point.archiveTimeout())
+			err = s.checkBucket(s.ctx, b, &checks, &v.record, time.Since(since) > v.record.Point.archiveTimeout())
 		}
 		if s.noteBucket(err); err != nil {
 			interval = stuckDelay
@@ -38,7 +38,7 @@ func (s *session) checkSpareBucket() {
 }
 
 // checkBucket makes each kind of request that a failover needs.
-func checkBucket(ctx context.Context, b bucket.Bucket, r *record, expectsLog bool) error {
+func (s *session) checkBucket(ctx context.Context, b bucket.Bucket, checks *cursor, r *record, expectsLog bool) error {
 	ctx, cancel := retry.WithIdleTimeout(ctx, bucketTimeout)
 	defer cancel()
 	primary := r.Timeline.Primary
@@ -51,9 +51,12 @@ func checkBucket(ctx context.Context, b bucket.Bucket, r *record, expectsLog boo
 	default:
 		return fmt.Errorf("%s has no archived log of cluster %s: check that it is the primary's backup URL", b, primary)
 	}
-	if err := backup.PutJSON(ctx, b, primary+checkObject, struct{}{}); err != nil {
+	written := series(primary + "/standby/checks/")
+	number, err := checks.add(ctx, b, written, s.now())
+	if err != nil {
 		return err
 	}
-	_, err := getMessage[struct{}](ctx, b, primary+checkObject)
+	s.tidyLater(b, written, number)
+	_, err = getObject(ctx, b, written.name(number))
 	return err
 }

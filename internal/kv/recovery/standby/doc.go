@@ -15,6 +15,7 @@
 //	promotion.go              changes the role
 //	succession.go             keeps a second standby from taking over too
 //	messenger.go, mailbox.go  exchanges reports and timelines with the other cluster, directly or through the bucket
+//	reports.go, series.go     keeps the reports in the bucket
 //	actions.go                serves wait, verify, switchover and failover
 //	find.go, seed.go          create a standby
 package standby

@@ -116,8 +116,10 @@ func findBackup(ctx context.Context, access Access, r *cluster.RestoreRequest) (
 	if err != nil {
 		return nil, err
 	}
-	last, _ := getMessage[Report](ctx, b, id+reportObject) // the following calls report a failure of the bucket
-	if last != nil && last.From != "" && last.Role == cluster.Standby && last.Sent >= since && last.isRecent(time.Now()) {
+	var last Report
+	var reports inbox
+	_ = reports.read(ctx, b, id, 0, func(r *Report) { last = *r }) // the following calls report a failure of the bucket
+	if last.From != "" && last.Role == cluster.Standby && last.Sent >= since && last.isRecent(time.Now()) {
 		return nil, errOccupied(last.From)
 	}
 	catalog := backup.NewCatalog(b, id)
@@ -162,7 +164,11 @@ func findBackup(ctx context.Context, access Access, r *cluster.RestoreRequest) (
 			report.Request = Request{ID: backups[i].Name, Kind: requestBackup}
 		}
 	}
-	if err := backup.PutJSON(ctx, b, id+reportObject, report); err != nil {
+	_, err = reports.add(ctx, b, reportsTo(id), &report)
+	if err == nil && (m == nil || m.BatchFormat < formats.NumberedReports) {
+		_ = backup.PutJSON(ctx, b, id+legacyReportObject, report) // the primary may be newer than its backup, and the bucket immutable
+	}
+	if err != nil {
 		return nil, fmt.Errorf("a standby must be able to write to %s: %w", b, err)
 	}
 	return m, waiting
@@ -198,7 +204,7 @@ func findPrimary(ctx context.Context, b bucket.Bucket, selector string) (id stri
 	}
 	began, ended := map[string]*Timeline{}, map[string]*Timeline{}
 	for _, s := range sources {
-		t, err := getMessage[Timeline](ctx, b, s.ClusterID+timelineObject)
+		t, err := lastTimeline(ctx, b, s.ClusterID)
 		if err != nil {
 			return "", 0, err
 		}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
@@ -35,13 +37,62 @@ func (s *session) recordHistory(t *Timeline) {
 		}
 		ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 		defer cancel()
-		return backup.PutJSON(ctx, b, historyObject(s.clusterID, t.Number), t)
+		return putHistory(ctx, b, t)
 	}
 	for put() != nil { // the backup manager reports problems with the location
 		if tasks.Sleep(s.ctx, stuckDelay) != nil {
 			return
 		}
 	}
+}
+
+// putHistory stores a timeline in its historyObject, unless the other cluster has done so.
+func putHistory(ctx context.Context, b bucket.Bucket, t *Timeline) error {
+	name := historyObject(t.Previous, t.Number)
+	err := backup.PutJSON(ctx, b, name, t)
+	if err == nil {
+		return nil
+	}
+	if stored, _ := getMessage[Timeline](ctx, b, name); stored != nil && !t.supersedes(stored) {
+		return nil // an immutable bucket has it already
+	}
+	return err
+}
+
+// putTimeline tells a former primary of its successor. An immutable bucket accepts only the first timelineObject of a cluster, so the
+// later ones go into their historyObject.
+func putTimeline(ctx context.Context, b bucket.Bucket, t *Timeline) error {
+	err := backup.PutJSON(ctx, b, t.Previous+timelineObject, t)
+	if err == nil {
+		return nil
+	}
+	switch stored, _ := getMessage[Timeline](ctx, b, t.Previous+timelineObject); {
+	case stored == nil:
+		return err
+	case stored.Number < t.Number:
+		return putHistory(ctx, b, t)
+	case stored.Number == t.Number && stored.Primary == t.Primary && stored.Failover == t.Failover:
+		return nil
+	}
+	return err
+}
+
+// lastTimeline returns the latest timeline that has replaced a cluster's according to its backup location, or nil.
+func lastTimeline(ctx context.Context, b bucket.Bucket, clusterID string) (*Timeline, error) {
+	last, err := getMessage[Timeline](ctx, b, clusterID+timelineObject)
+	if last == nil {
+		return nil, err
+	}
+	prefix, newest := clusterID+"/standby/timeline-", last.Number
+	err = b.List(ctx, prefix, func(o bucket.Object) error {
+		number, _ := strconv.ParseUint(strings.TrimSuffix(strings.TrimPrefix(o.Name, prefix), ".json"), 10, 64) // 0 for other names
+		newest = max(newest, number)
+		return nil
+	})
+	if err != nil || newest == last.Number {
+		return last, err
+	}
+	return getMessage[Timeline](ctx, b, historyObject(clusterID, newest))
 }
 
 // archiveRest waits until the leaders have archived their logs. A bucket that fails must not keep the new primary without a standby,

@@ -2,6 +2,7 @@ package standby
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"sync"
 	"time"
@@ -25,10 +26,11 @@ const (
 // archiving it has no mailbox.
 func (s *session) receiveFromBucket() {
 	var own lazyBucket
+	var reports inbox
 	for s.ctx.Err() == nil {
 		v := s.view()
 		if v.loaded && (v.record.role() == cluster.Primary || v.record.Phase == phaseHandedOver || v.isStalled()) {
-			_ = s.readMailbox(s.ctx, &own) // the backup manager reports problems with the location
+			_ = s.readMailbox(s.ctx, &own, &reports) // the backup manager reports problems with the location
 		}
 		s.awaitNextPoll(&v)
 	}
@@ -71,38 +73,62 @@ func (v *shared) isStalled() bool {
 	return v.record.Phase == phaseStandby && time.Since(v.advanced) > v.pointTimeout()
 }
 
-func (s *session) readMailbox(ctx context.Context, own *lazyBucket) error {
+// openMailbox returns nil if the cluster has none.
+func (s *session) openMailbox(own *lazyBucket) (bucket.Bucket, error) {
 	settings := s.host.Map().Settings.Backups
 	if settings.LogSeconds == 0 {
-		return nil
+		return nil, nil
 	}
-	b, err := own.open(s.opts.Access.OpenBackups, settings.Location)
+	return own.open(s.opts.Access.OpenBackups, settings.Location)
+}
+
+func (s *session) readMailbox(ctx context.Context, own *lazyBucket, reports *inbox) error {
+	b, err := s.openMailbox(own)
 	if b == nil {
 		return err
 	}
 	ctx, cancel := retry.WithIdleTimeout(ctx, bucketTimeout)
 	defer cancel()
-	var report *Report
 	var reportErr error
 	var reading sync.WaitGroup
-	reading.Go(func() { report, reportErr = getMessage[Report](ctx, b, s.clusterID+reportObject) })
+	reading.Go(func() {
+		reportErr = reports.read(ctx, b, s.clusterID, s.host.Map().Format(), func(r *Report) { s.receiveReport(r, false) })
+	})
 	if v := s.view(); !v.record.exists() {
-		if reading.Wait(); report == nil && reportErr == nil {
+		reading.Wait()
+		if reports.isEmpty() && reportErr == nil {
 			return nil // a standby reports before it is created, so there can be no successor
 		}
 	}
-	timeline, err := getMessage[Timeline](ctx, b, s.clusterID+timelineObject)
-	if reading.Wait(); err != nil {
-		return err
-	}
-	if timeline != nil {
-		_ = s.receiveTimeline(timeline) // a malformed one has no effect
-	}
-	if report != nil {
-		s.receiveReport(report, false)
-	}
-	if !s.view().checked {
+	err = s.readTimelines(ctx, b)
+	if err == nil && !s.view().checked {
 		s.update(func() { s.checked = true })
 	}
-	return reportErr
+	reading.Wait()
+	return errors.Join(err, reportErr)
+}
+
+// readTimelines looks for a successor. If the timelineObject is from an earlier promotion, the bucket may have refused to replace it; see
+// putTimeline.
+func (s *session) readTimelines(ctx context.Context, b bucket.Bucket) error {
+	last, err := getMessage[Timeline](ctx, b, s.clusterID+timelineObject)
+	if last == nil {
+		return err
+	}
+	_ = s.receiveTimeline(last) // a malformed one has no effect
+	r := s.view().record
+	first := r.Timeline.Number + 1
+	if !r.Announced { // the predecessor may yet begin a timeline with the same number
+		first--
+	}
+	for number := max(first, last.Number+1); number <= r.Timeline.Number+1; number++ {
+		t, err := getMessage[Timeline](ctx, b, historyObject(s.clusterID, number))
+		if err != nil {
+			return err
+		}
+		if t != nil {
+			_ = s.receiveTimeline(t)
+		}
+	}
+	return nil
 }

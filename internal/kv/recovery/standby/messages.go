@@ -15,18 +15,17 @@ import (
 
 // The clusters send each other two messages, either to the HTTP port or as objects in the recipient's backup location:
 //
-//	CLUSTERID/standby/report.json     the latest Report to that cluster
+//	CLUSTERID/standby/reports/        the Reports to that cluster; see reports.go
 //	CLUSTERID/standby/timeline.json   the Timeline that has replaced that cluster as the primary
 //
 // CLUSTERID/standby/successor-N.json names the standby that has claimed timeline N from that cluster; see succession.go.
-// CLUSTERID/standby/timeline-N.json is that cluster's own copy of timeline N, which has replaced it; see history.go.
-// CLUSTERID/standby/check.json has no meaning; see bucket_check.go.
+// CLUSTERID/standby/timeline-N.json is a lasting copy of timeline N, which has replaced that cluster; see history.go.
+// CLUSTERID/standby/checks/ has objects without a meaning; see bucket_check.go.
 //
 // Everything that a primary has to tell its standby is in the points in its log. The JSON tags are part of the stored format.
 const (
-	reportObject   = "/standby/report.json"
-	checkObject    = "/standby/check.json"
-	timelineObject = backup.TimelineObject
+	legacyReportObject = "/standby/report.json"
+	timelineObject     = backup.TimelineObject
 	// maxMessageBytes is far more than a timeline of 16,384 partitions needs.
 	maxMessageBytes = 8 << 20
 )
@@ -123,18 +122,26 @@ type Notice struct {
 	Copying bool `json:"copying,omitempty"`
 }
 
+func getObject(ctx context.Context, b bucket.Bucket, name string) ([]byte, error) {
+	r, err := b.Get(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	return io.ReadAll(io.LimitReader(r, maxMessageBytes))
+}
+
 // getMessage returns nil if there is no such object.
 func getMessage[T any](ctx context.Context, b bucket.Bucket, name string) (*T, error) {
-	r, err := b.Get(ctx, name)
+	content, err := getObject(ctx, b, name)
 	if errors.Is(err, bucket.ErrNotFound) {
 		return nil, nil
 	}
 	if err != nil {
 		return nil, err
 	}
-	defer r.Close()
 	message := new(T)
-	if err := json.NewDecoder(io.LimitReader(r, maxMessageBytes)).Decode(message); err != nil {
+	if err := json.Unmarshal(content, message); err != nil {
 		return nil, fmt.Errorf("read %s: %w", name, err)
 	}
 	return message, nil

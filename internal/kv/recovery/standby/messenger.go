@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
@@ -168,6 +167,7 @@ func (r *route) close() {
 type sender struct {
 	*session
 	route
+	reports  outbox // owned by the running call of mail
 	stored   Report // the last one in the bucket
 	storedAt time.Time
 	mailing  chan *Report  // nil unless a report is on its way to the bucket; it receives nil if that fails
@@ -213,7 +213,7 @@ func (s *sender) announce(t *Timeline) {
 			defer cancel()
 			holds, err := s.confirmClaim(ctx, b, t)
 			if holds {
-				err = backup.PutJSON(ctx, b, t.Previous+timelineObject, t)
+				err = putTimeline(ctx, b, t)
 			}
 			if s.noteBucket(err); !holds || err != nil {
 				s.timeline.CompareAndSwap(t.Number, 0)
@@ -242,8 +242,12 @@ func (s *sender) sendReport(v *shared) {
 	}
 	up := l != nil && err == nil
 	s.noteLink(up, err)
-	interval, rival := bucketReportInterval, ""
+	interval, rival, format := bucketReportInterval, "", 0
+	if fork := v.record.Timeline.Fork; fork != nil { // a superseded cluster gets no points from its successor
+		format = fork.Format
+	}
 	if p := v.record.Point; p != nil && v.record.Phase == phaseStandby {
+		format = p.Format
 		if rival = v.record.rival(s.clusterID); rival != "" {
 			interval = unacceptedReportInterval
 		} else if p.MaxLossSeconds > 0 && report.Point != s.stored.Point {
@@ -255,33 +259,22 @@ func (s *sender) sendReport(v *shared) {
 	if up {
 		s.stored = *report
 	} else if b != nil && s.mailing == nil && (changed || time.Since(s.storedAt) >= interval) {
-		s.mail(b, report, rival)
+		s.mail(b, report, format, rival)
 	}
 }
 
 // mail writes a report in the background, so that a bucket that hangs does not delay those to the HTTP port.
-func (s *sender) mail(b bucket.Bucket, report *Report, rival string) {
+func (s *sender) mail(b bucket.Bucket, report *Report, format int, rival string) {
 	result := make(chan *Report, 1)
 	s.mailing, s.storedAt = result, time.Now()
 	s.tasks.Go(func() {
 		defer close(result)
 		ctx, cancel := retry.WithIdleTimeout(s.ctx, bucketTimeout)
 		defer cancel()
-		err := s.putReport(ctx, b, report, rival)
+		number, err := s.reports.put(ctx, b, report, format, rival, s.opts.Now())
 		if s.noteBucket(err); err == nil {
 			result <- report
+			s.tidyLater(b, reportsTo(report.To), number)
 		}
 	})
-}
-
-// putReport writes a report to the primary's mailbox, unless that would replace a recent one from rival, the accepted standby. The
-// mailbox holds only one report, so the primary would miss that standby's requests and the renewals of its lease.
-func (s *session) putReport(ctx context.Context, b bucket.Bucket, r *Report, rival string) error {
-	if rival != "" {
-		last, _ := getMessage[Report](ctx, b, r.To+reportObject) // an unreadable one is replaced
-		if last != nil && last.From == rival && last.isRecent(s.opts.Now()) {
-			return nil
-		}
-	}
-	return backup.PutJSON(ctx, b, r.To+reportObject, r)
 }

@@ -20,7 +20,9 @@ const revisionJump = 1 << 40
 func (s *session) beginPromotion(ctx context.Context, t Timeline, isUrgent bool) error {
 	look, cancel := withOptionalBucket(ctx, isUrgent)
 	defer cancel()
-	_ = s.readMailbox(look, &lazyBucket{}) // without the bucket, the clusters settle a conflict later
+	if b, _ := s.openMailbox(new(lazyBucket)); b != nil {
+		_ = s.readTimelines(look, b) // without the bucket, the clusters settle a conflict later
+	}
 	if v := s.view(); v.isOvertaken() {
 		return errInterrupted
 	}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -28,6 +29,7 @@ type session struct {
 	ctx       context.Context
 	stop      context.CancelFunc
 	tasks     tasks.Group
+	isTidying atomic.Bool // see tidyLater
 
 	mu      sync.Mutex
 	changed chan struct{} // closed and replaced by update

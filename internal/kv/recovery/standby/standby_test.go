@@ -461,7 +461,7 @@ func TestClusterWithoutStandbyWritesNothing(t *testing.T) {
 	var polls atomic.Int64
 	east := newSite(t, 1, newBucket(t), watchBucket(func(name string) error {
 		if strings.Contains(name, "/standby/") {
-			assert.Contains(t, name, "report.json", "one request per poll is enough")
+			assert.Contains(t, name, "/reports/first/0.json", "one request per poll is enough")
 			polls.Add(1)
 		}
 		return nil

@@ -62,38 +62,12 @@ func TestSecondStandbyIsNotPromoted(t *testing.T) {
 	north.requireRefusal(cluster.ActionFailover, 2, "has accepted cluster "+west.id())
 }
 
-// mailboxReads counts the reads of a mailbox since the last write to it.
-type mailboxReads struct {
-	bucket.Bucket
-	count *atomic.Int32
-}
-
-func (b mailboxReads) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	if strings.HasSuffix(name, "/report.json") {
-		b.count.Add(1)
-	}
-	return b.Bucket.Get(ctx, name)
-}
-
-func (b mailboxReads) Put(ctx context.Context, name string, body io.Reader) error {
-	if strings.HasSuffix(name, "/report.json") {
-		b.count.Store(0)
-	}
-	return b.Bucket.Put(ctx, name, body)
-}
-
-func TestSecondStandbyLeavesMailboxToAcceptedOne(t *testing.T) {
+func TestSecondStandbyDoesNotHideTheReportsOfTheAcceptedOne(t *testing.T) {
 	t.Parallel()
-	var reads atomic.Int32
-	_, west, north := twins(t, func(n *nodetest.Node) {
-		n.Options.OpenFollow = func(d cluster.BackupLocation) (bucket.Bucket, error) {
-			b, err := openBucket(d)
-			return mailboxReads{b, &reads}, err
-		}
-	})
+	_, west, north := twins(t)
 	west.create().act(cluster.ActionWait, 0)
 	north.create().awaitReason(cluster.StandbyNotAccepted)
-	fixture.WaitFor(t, "the second standby to skip a report", func() bool { return reads.Load() >= 2 })
+	west.act(cluster.ActionWait, 0)
 	if long.Enabled() { // the primary waits 15 s for its standby
 		west.stop()
 		north.awaitReason("")
