@@ -2,7 +2,6 @@ package backup
 
 import (
 	"context"
-	"io"
 	"math"
 	"slices"
 	"strings"
@@ -47,7 +46,7 @@ func (p period) describeEnd() string {
 	return "the cluster was rolled back to earlier data at about " + formatTime(p.through) + ", and its log since then needs a later backup"
 }
 
-// history is a view of a backup location that has only the log objects and the summary of one period.
+// history is a view of a backup location that has only the log objects of one period.
 type history struct {
 	bucket.Bucket
 	clusterID string
@@ -114,21 +113,4 @@ func (p period) ownHours(hours []string) []string {
 	return slices.DeleteFunc(slices.Clone(hours), func(hour string) bool {
 		return hour < hourOf(p.after) || p.hasEnded() && hour > hourOf(p.through)
 	})
-}
-
-// Get implements bucket.Bucket.
-func (h history) Get(ctx context.Context, name string) (io.ReadCloser, error) {
-	return h.Bucket.Get(ctx, h.storedName(name))
-}
-
-// Put implements bucket.Bucket.
-func (h history) Put(ctx context.Context, name string, body io.Reader) error {
-	return h.Bucket.Put(ctx, h.storedName(name), body)
-}
-
-func (h history) storedName(name string) string {
-	if h.after == 0 || name != summaryName(h.clusterID) {
-		return name
-	}
-	return rollbackDir(h.clusterID) + timeOf(h.after).UTC().Format(rollbackLayout) + "-log-summary.json"
 }

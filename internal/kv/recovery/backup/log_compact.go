@@ -66,6 +66,11 @@ func (c compactor) summarize(ctx context.Context, hours []string, now time.Time)
 	if len(hours) == 0 {
 		return nil
 	}
+	through, err := lastSummarized(ctx, c.bucket, c.clusterID)
+	isDue := func(hour string) bool { return hour > through && isSealed(hour, now) }
+	if err != nil || !slices.ContainsFunc(hours, isDue) {
+		return err
+	}
 	s, err := loadSummary(ctx, c.bucket, c.clusterID)
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
@@ -37,11 +38,61 @@ type storedRange struct {
 	Through   cluster.Millis `json:"through"`
 }
 
-func summaryName(clusterID string) string { return clusterID + "/log-summary.json" }
+func summariesDir(clusterID string) string { return clusterID + "/log-summaries/" }
+
+// summaryNames returns the prefix of the summaries of b's history, each of which is named after its last hour. It also returns the one
+// name under which releases up to 0.5.0 store them all.
+func summaryNames(b bucket.Bucket, clusterID string) (prefix, legacy string) {
+	h, _ := b.(history)
+	if h.after == 0 {
+		return summariesDir(clusterID) + "first/", legacySummaryName(clusterID)
+	}
+	rollback := timeOf(h.after).UTC().Format(rollbackLayout)
+	return summariesDir(clusterID) + rollback + "/", rollbackDir(clusterID) + rollback + "-log-summary.json"
+}
+
+func legacySummaryName(clusterID string) string { return clusterID + "/log-summary.json" }
+
+// lastSummarized returns the hour after which the newest summary is named, or "".
+func lastSummarized(ctx context.Context, b bucket.Bucket, clusterID string) (string, error) {
+	prefix, _ := summaryNames(b, clusterID)
+	names, err := listNames(ctx, b, prefix)
+	if err != nil || len(names) == 0 {
+		return "", err
+	}
+	return strings.TrimSuffix(strings.TrimPrefix(names[len(names)-1], prefix), ".json"), nil
+}
+
+// readSummary returns the content of the newest summary.
+func readSummary(ctx context.Context, b bucket.Bucket, clusterID string) (content []byte, err error) {
+	prefix, legacy := summaryNames(b, clusterID)
+	for range 2 { // the next summary may replace the one that was listed
+		var hour string
+		if hour, err = lastSummarized(ctx, b, clusterID); err != nil {
+			return nil, err
+		}
+		if hour == "" {
+			return readObject(ctx, b, legacy)
+		}
+		if content, err = readObject(ctx, b, prefix+hour+".json"); !errors.Is(err, bucket.ErrNotFound) {
+			break
+		}
+	}
+	return content, err
+}
+
+// deleteSummaries deletes the summaries of all histories, including any that release 0.5.0 has left of the first.
+func deleteSummaries(ctx context.Context, b bucket.Bucket, clusterID string) error {
+	names, err := listNames(ctx, b, summariesDir(clusterID))
+	if err != nil {
+		return err
+	}
+	return deleteAll(ctx, b, append(names, legacySummaryName(clusterID)))
+}
 
 func loadSummary(ctx context.Context, b bucket.Bucket, clusterID string) (*summary, error) {
 	s := &summary{sizes: map[string]int64{}, coverage: newCoverage()}
-	content, err := readObject(ctx, b, summaryName(clusterID))
+	content, err := readSummary(ctx, b, clusterID)
 	if err != nil && !errors.Is(err, bucket.ErrNotFound) {
 		return nil, err
 	}
@@ -69,7 +120,21 @@ func (s *summary) save(ctx context.Context, b bucket.Bucket, clusterID string) e
 	for _, partition := range slices.Sorted(maps.Keys(s.coverage.splitAt)) {
 		stored.Children = append(stored.Children, SplitChild{partition, s.coverage.splitAt[partition]})
 	}
-	return PutJSON(ctx, b, summaryName(clusterID), stored)
+	prefix, legacy := summaryNames(b, clusterID)
+	name := prefix + s.through + ".json"
+	others, err := listNames(ctx, b, prefix)
+	if err == nil {
+		err = PutJSON(ctx, b, name, stored)
+	}
+	if err != nil {
+		return err
+	}
+	if len(others) == 0 {
+		others = []string{legacy}
+	}
+	// A later one is corrupt, or it would have been continued. The location may be immutable, so failures wait for the next summary.
+	_ = deleteAll(ctx, b, slices.DeleteFunc(others, func(other string) bool { return other == name }))
+	return nil
 }
 
 // add includes the next hour, which has been read completely.

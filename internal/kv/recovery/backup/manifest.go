@@ -9,7 +9,7 @@
 //	CLUSTERID/layers/ATTEMPT/00007.data.zst          in place of a snapshot, with tiering: see layer.go
 //	CLUSTERID/layers/ATTEMPT/00007.index.zst
 //	CLUSTERID/log/HOUR/...                           the archived log: see log_object.go
-//	CLUSTERID/log-summary.json                       coverage of the sealed hours: see log_summary.go
+//	CLUSTERID/log-summaries/                         coverage of the sealed hours: see log_summary.go
 //	CLUSTERID/rollbacks/TIME                         the end of a history: see history.go
 //	CLUSTERID/users/GENERATION-REVISION.json         a user list: see users_record.go
 //

@@ -149,7 +149,7 @@ func redateLog(ctx context.Context, b bucket.Bucket, clusterID string, now time.
 	if len(names) == 0 {
 		return nil
 	}
-	if err := b.Delete(ctx, summaryName(clusterID)); err != nil { // it may cover future hours
+	if err := deleteSummaries(ctx, b, clusterID); err != nil { // they may cover future hours
 		return err
 	}
 	slices.Sort(names)

@@ -103,11 +103,13 @@ func deleteWithData(ctx context.Context, b bucket.Bucket, clusterID string, name
 		return err
 	}
 	if oldestKept == 0 {
+		prefixes := []string{
+			summariesDir(clusterID), legacySummaryName(clusterID), ownerDir(clusterID), legacyOwnerName(clusterID), layersDir(clusterID),
+			rollbackDir(clusterID), usersDir(clusterID),
+		}
 		var rest []string
 		err := b.List(ctx, clusterID+"/", func(o bucket.Object) error {
-			if o.Name == summaryName(clusterID) || o.Name == legacyOwnerName(clusterID) || strings.HasPrefix(o.Name, layersDir(clusterID)) ||
-				strings.HasPrefix(o.Name, rollbackDir(clusterID)) || strings.HasPrefix(o.Name, ownerDir(clusterID)) ||
-				strings.HasPrefix(o.Name, usersDir(clusterID)) {
+			if slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(o.Name, prefix) }) {
 				rest = append(rest, o.Name)
 			}
 			return nil
