@@ -14,8 +14,8 @@ import (
 const (
 	errChecking       = command.NotLoaded + " this node has just started, and is checking whether a standby has taken over"
 	errCheckingOrigin = command.NotLoaded + " this node has just started, and is checking whether a copy has taken over"
-	errMaxLoss        = command.NoStandby + " the standby has not confirmed the writes of the last maxLoss seconds: check the standby, and remove " +
-		"maxLoss only if it has not been promoted"
+	errMaxLoss        = command.NoStandby + " the standby has not confirmed the writes of the last maxLoss seconds: check the standby, " +
+		"and remove maxLoss only if it has not been promoted"
 )
 
 // maxChecking is how long a node waits for the leader of partition 0 before it serves anyway. It counts from the node's first
