@@ -1,6 +1,7 @@
 package local
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,7 +45,9 @@ func TestCopyOfADirectoryHoldsBackUntilItsTakeover(t *testing.T) {
 	shop.mustKvctl("put", "who", "production")
 	shop.mustKvctl("backup", "now", "--name", "production")
 	shop.mustKvctl("doctor")
+	output := drill.cmd.Stderr
 	drill.stop()
+	require.Contains(t, fmt.Sprint(output), "kvctl takeover")
 	drill.flags = []string{"--drill"}
 	drill.start()
 	require.Contains(t, drill.mustKvctl("doctor"), "this cluster is a drill")

@@ -348,6 +348,9 @@ func (c *Cluster) tick(ctx context.Context) time.Duration {
 	if c.reporter.report(&result) {
 		c.logSilentNodes(passCtx)
 	}
+	if result.Converged && !c.reporter.knowsHold {
+		c.reporter.reportHold(c.Status(passCtx).hold)
+	}
 	if err != nil {
 		return time.Second
 	}

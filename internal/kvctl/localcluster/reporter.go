@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
@@ -16,6 +17,16 @@ type reporter struct {
 	log *slog.Logger
 	// since records when each blocking reason was first seen, or the zero time once it has been logged.
 	since map[coordinator.Reason]time.Time
+	// knowsHold is set once reportHold has been called.
+	knowsHold bool
+}
+
+// reportHold logs why the cluster holds back after its start. hold may be nil. The nodes log it too, but not where the user is looking.
+func (r *reporter) reportHold(hold *cluster.BackupProblem) {
+	r.knowsHold = true
+	if hold != nil {
+		r.log.Warn(hold.Message, "reason", hold.Reason)
+	}
 }
 
 // report logs a pass, and reports whether it has warned of a blocker.

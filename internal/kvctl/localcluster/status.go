@@ -47,6 +47,8 @@ type Status struct {
 	// Restore is the progress of the initial restore, or nil if none is running.
 	Restore *cluster.RestoreProgress `json:"restore,omitempty"`
 	Nodes   []Node                   `json:"nodes"` // in the order in which they were added
+
+	hold *cluster.BackupProblem // see cluster.Hold
 }
 
 // Ready reports whether the cluster is available and matches the desired state.
@@ -136,6 +138,13 @@ func (c *Cluster) Status(ctx context.Context) Status {
 		s.Blocked = append(s.Blocked, last.err.Error())
 	}
 	s.count(answers)
+	var origins []*cluster.OriginStatus
+	for _, a := range answers {
+		if a.status != nil {
+			origins = append(origins, a.status.Origin)
+		}
+	}
+	s.hold = cluster.Hold(origins)
 	return s
 }
 
