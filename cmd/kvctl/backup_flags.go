@@ -28,6 +28,9 @@ func (v *locationValue) Set(text string) error {
 	if text == "" {
 		return errors.New("expected " + locationFormsHelp)
 	}
+	if scheme, rest, ok := strings.Cut(text, ":"); ok && (bucket.IsService(scheme) || scheme == "file") && !strings.HasPrefix(rest, "//") {
+		return fmt.Errorf("a URL needs two slashes after %q", scheme+":")
+	}
 	if !strings.Contains(text, "://") {
 		dirName, err := filepath.Abs(text)
 		v.BackupLocation = cluster.BackupLocation{URL: (&url.URL{Scheme: "file", Path: dirName}).String()}

@@ -34,6 +34,7 @@ func TestParseBackupLocation(t *testing.T) {
 		"":                       "expected s3://BUCKET",
 		"ftp://acme":             "expected s3://BUCKET",
 		"s3:///shop":             "expected s3://BUCKET",
+		"s3:/acme/shop":          "two slashes",
 		"s3://key:secret@acme":   "credentials",
 		"file://var/backups":     "file:///var/backups",
 		"s3://acme?secret=x":     "secret=: expected",

@@ -23,7 +23,7 @@ type Backups struct {
 
 // applyBackups applies the options about backups and fills in the defaults. It reports whether the settings need to be saved.
 func (c *Cluster) applyBackups(w *desiredState) (changed bool, err error) {
-	given := c.options.Backups != nil
+	given, saved := c.options.Backups != nil, w.Backups
 	if given {
 		w.Backups = new(*c.options.Backups)
 	}
@@ -36,7 +36,12 @@ func (c *Cluster) applyBackups(w *desiredState) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	hasFormerDefaultName := !b.Complete && b.Identity == cluster.Identity{Name: here.Name}
+	named := b
+	if b.Identity.Name == "" && saved != nil { // a replacement would look for the backups under the old name
+		named = saved
+	}
+	hasFormerDefaultName := !named.Complete && named.Identity == cluster.Identity{Name: here.Name}
+	b.Identity = named.Identity
 	if b.Identity.Name == "" || hasFormerDefaultName {
 		b.Identity = here
 	}
