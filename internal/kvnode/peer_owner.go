@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
+	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/tcp"
 )
 
@@ -29,8 +30,8 @@ func admitOnlyOwner(s *http.Server, users access.Provider) {
 		check := r.Context().Value(ownerCheckKey{}).(func() error)
 		if err := check(); err != nil {
 			w.Header().Set("Connection", "close")
-			http.Error(w, "without certificates, the peer port serves only root and the node's own user, but "+err.Error()+
-				": use sudo, or create certificates with kvctl pki init", http.StatusForbidden)
+			admin.WriteRejection(w, r, http.StatusForbidden, "without certificates, the peer port serves only root and the node's own "+
+				"user, but "+err.Error()+": use sudo, or create certificates with kvctl pki init")
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -31,7 +31,7 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.TLS == nil {
 			if p.RequireTLS() {
-				writeRejection(w, r, http.StatusBadRequest, "this port requires TLS with a cluster certificate: start kvctl coordinate and "+
+				WriteRejection(w, r, http.StatusBadRequest, "this port requires TLS with a cluster certificate: start kvctl coordinate and "+
 					"all nodes with --peer-cert-file and the other --peer flags")
 				return
 			}
@@ -40,7 +40,7 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 		}
 		role, known := pki.RoleOf(r.TLS, p.Name)
 		if !known {
-			writeRejection(w, r, http.StatusForbidden, fmt.Sprintf("the certificate has no role in cluster %s", p.Name))
+			WriteRejection(w, r, http.StatusForbidden, fmt.Sprintf("the certificate has no role in cluster %s", p.Name))
 			return
 		}
 		admin := strings.HasPrefix(r.URL.Path, "/admin/")
@@ -48,7 +48,7 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 		allowed := !admin && role == pki.RoleNode || admin && role == pki.RoleOperator ||
 			admin && role == pki.RoleViewer && !changes && r.URL.Path != usersPath
 		if !allowed {
-			writeRejection(w, r, http.StatusForbidden, fmt.Sprintf("a certificate with role %s does not permit this request", role))
+			WriteRejection(w, r, http.StatusForbidden, fmt.Sprintf("a certificate with role %s does not permit this request", role))
 			return
 		}
 		if admin && changes {
@@ -58,9 +58,9 @@ func (p PeerPort) Guard(next http.Handler) http.Handler {
 	})
 }
 
-// writeRejection writes an error in the format that the caller expects: JSON for admin clients, which trust nothing
+// WriteRejection writes an error in the format that the caller expects: JSON for admin clients, which trust nothing
 // else, and plain text for other nodes.
-func writeRejection(w http.ResponseWriter, r *http.Request, status int, text string) {
+func WriteRejection(w http.ResponseWriter, r *http.Request, status int, text string) {
 	if !strings.HasPrefix(r.URL.Path, "/admin/") {
 		http.Error(w, text, status)
 		return
