@@ -37,7 +37,12 @@ type Pressure struct {
 	Collect bool
 	// NearlyFull is set if any node is close to refusing writes, so expired keys should be deleted immediately.
 	NearlyFull bool
+	// ReplyBytes is the replica's share of the memory for the replies to writes with an idempotency key. 0 means no limit.
+	ReplyBytes int64
 }
+
+// replyShare is the part of the memory limit that ReplyBytes adds up to, as a divisor.
+const replyShare = 16
 
 // Usage is the memory of all replicas of this node, in bytes.
 type Usage struct {

@@ -118,7 +118,10 @@ func (l *Ledger) Update(r Replica, g Garbage) (p Pressure, freed bool) {
 	own.Replica, own.garbage = r, g
 	l.heap.add(own, 1)
 	l.heap.publish()
-	return Pressure{Divisor: l.heap.divisor(), Collect: l.heap.isAbove(collectAbove), NearlyFull: l.nearlyFull}, freed
+	return Pressure{
+		Divisor: l.heap.divisor(), Collect: l.heap.isAbove(collectAbove), NearlyFull: l.nearlyFull,
+		ReplyBytes: l.heap.Limit / replyShare / int64(len(l.replicas)),
+	}, freed
 }
 
 // Remove forgets a replica of this node.

@@ -17,7 +17,11 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/test/nodetest"
 )
 
 // TestIdempotentWriteReplaysResponse checks that any node replays the original response, including a failed condition.
@@ -238,4 +242,27 @@ func leaderOf(t *testing.T, nodes []*testNode) *testNode {
 		return leader != nil
 	}, time.Minute, 10*time.Millisecond)
 	return leader
+}
+
+func TestRepliesToIdempotentWritesLeaveRoomInASmallNode(t *testing.T) {
+	t.Parallel()
+	const limit = 8 << 20
+	n := nodetest.Start(t, nodetest.Options{Partitions: 1, Configure: func(n *nodetest.Node) { n.Options.MemoryLimit = limit }})[0]
+	increment := []operations.Op{{Kind: operations.OpIncrement, Key: []byte("n"), Delta: 1}}
+	for round := range 40 { // their replies add up to about 5 MiB
+		calls := make([]*command.Call, 1000)
+		for i := range calls {
+			spec, args := operations.WriteArgs(increment, false, operations.NewIdempotency(fmt.Sprint(round, " ", i), increment, false))
+			calls[i] = command.NewCall(spec, args, 2)
+		}
+		n.Node.Submit(calls)
+		for _, call := range calls {
+			<-call.Done()
+			require.False(t, call.Out.IsError(), "%s", call.Out.Buf)
+		}
+	}
+	require.Eventually(t, func() (fits bool) {
+		n.Node.ViewStore(func(st *store.Store) { fits = st.MemoryBytes() < limit/3 })
+		return fits
+	}, 20*time.Second, 10*time.Millisecond, "they would stay for 30 seconds")
 }

@@ -10,9 +10,9 @@ import (
 const (
 	// ShortReplyBytes is the size of the longest reply that counts as short.
 	ShortReplyBytes = 256
-	// For shortReplyTime, short replies may take up to maxShortReplies instead of IdempotencyBytes. That covers a failover at full load.
+	// MaxShortReplies replaces IdempotencyBytes for the short replies of the last shortReplyTime. That covers a failover at full load.
+	MaxShortReplies = 16 << 20
 	shortReplyTime  = 30 * time.Second
-	maxShortReplies = 16 << 20
 )
 
 // requests is what a store knows about the writes with an idempotency key that it has executed.
@@ -53,35 +53,35 @@ func (s *Store) RecordRequest(id RequestID, fingerprint Fingerprint, reply []byt
 		return
 	}
 	r.short.add(id, fingerprint, reply, expireAt)
-	r.trimShort(now)
+	r.trimShort(now, MaxShortReplies)
 }
 
 // CanTrimRequests reports whether TrimRequests would free much memory. The caller must hold the read lock.
-func (s *Store) CanTrimRequests(now int64) bool {
+func (s *Store) CanTrimRequests(now, replyBytes int64) bool {
 	r := &s.requests
-	return (r.ids.count > UsualRequests && r.ids.canTrim(now)) || (r.short.size > IdempotencyBytes && r.canTrimShort(now))
+	return (r.ids.count > UsualRequests && r.ids.canTrim(now)) || (r.short.size > IdempotencyBytes && r.canTrimShort(now, replyBytes))
 }
 
-// TrimRequests forgets what the next RecordRequest would. It frees the memory of a burst that no such write follows. The caller must
-// hold the write lock.
-func (s *Store) TrimRequests(now int64) {
+// TrimRequests forgets what the next RecordRequest would, which frees the memory of a burst that no such write follows. It also reduces
+// the short replies to replyBytes, or to IdempotencyBytes if that is more. The caller must hold the write lock.
+func (s *Store) TrimRequests(now, replyBytes int64) {
 	s.attempt.saveRequests(&s.requests)
 	s.requests.ids.trim(now)
-	s.requests.trimShort(now)
+	s.requests.trimShort(now, replyBytes)
 }
 
-func (r *requests) canTrimShort(now int64) bool {
+func (r *requests) canTrimShort(now, limit int64) bool {
 	if r.short.count == 0 {
 		return false
 	}
 	expireAt := r.short.oldest().expireAt()
 	age := now - (expireAt - RequestTTL.Milliseconds())
 	isOld := max(age, -age) > shortReplyTime.Milliseconds() // after a reset of the time, a record can be from the future
-	return expireAt < now || (isOld && r.short.size > IdempotencyBytes) || r.short.size > maxShortReplies
+	return expireAt < now || (r.short.size > IdempotencyBytes && (isOld || int64(r.short.size) > limit))
 }
 
-func (r *requests) trimShort(now int64) {
-	for r.canTrimShort(now) {
+func (r *requests) trimShort(now, limit int64) {
+	for r.canTrimShort(now, limit) {
 		r.short.evictOldest()
 	}
 	r.short.shrinkIndex()
@@ -107,7 +107,7 @@ func (r *requests) absorb(other *requests) {
 
 func (r *requests) absorbIDs(other *requests) {
 	r.ids = r.ids.union(&other.ids)
-	r.short = mergeIdempotency(maxShortReplies, &r.short, &other.short)
+	r.short = mergeIdempotency(MaxShortReplies, &r.short, &other.short)
 }
 
 func (r *requests) memory() int64 { return r.ids.memory() + r.short.memory() + r.long.memory() }
@@ -125,7 +125,7 @@ func (r *requests) loadIDs(in *checksumReader) error {
 	if err := r.ids.load(in); err != nil {
 		return err
 	}
-	return r.short.load(in, maxShortReplies)
+	return r.short.load(in, MaxShortReplies)
 }
 
 // load reads the sections of a snapshot.

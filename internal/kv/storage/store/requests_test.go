@@ -57,7 +57,7 @@ func TestRequestsAreKeptForADayIfThereAreFew(t *testing.T) {
 	s, day := New(1), RequestTTL.Milliseconds()
 	s.RecordRequest(requestID(-1), Fingerprint{}, shortReply, 0)
 	burst(s, 0, 20_000, 10, 1)
-	s.TrimRequests(day)
+	s.TrimRequests(day, MaxShortReplies)
 	require.False(t, hasReply(s, -1, day))
 	require.True(t, s.HasExecuted(requestID(-1), day))
 	require.False(t, s.HasExecuted(requestID(-1), day+1), "the key can be used again")
@@ -80,13 +80,13 @@ func TestTheMemoryOfABurstOfRequestsReturns(t *testing.T) {
 	for _, start := range []int64{0, future} { // the second is followed by a reset of the time
 		s := New(1)
 		now := burst(s, 0, 400_000, 20_000, start) - start
-		require.Less(t, s.MemoryBytes(), int64(maxShortReplies+5<<20))
+		require.Less(t, s.MemoryBytes(), int64(MaxShortReplies+5<<20))
 		s.RecordRequest(requestID(-1), Fingerprint{}, shortReply, now)
-		require.False(t, s.CanTrimRequests(now))
+		require.False(t, s.CanTrimRequests(now, MaxShortReplies))
 		now += MinRequestTTL.Milliseconds() + 1
-		require.True(t, s.CanTrimRequests(now))
-		s.TrimRequests(now)
-		require.False(t, s.CanTrimRequests(now))
+		require.True(t, s.CanTrimRequests(now, MaxShortReplies))
+		s.TrimRequests(now, MaxShortReplies)
+		require.False(t, s.CanTrimRequests(now, MaxShortReplies))
 		require.Less(t, s.MemoryBytes(), int64(4<<20), "from %d", start)
 	}
 }

@@ -154,6 +154,14 @@ func timeToLive(c *command.Context, key []byte, since, unit int64, r *command.Re
 // expiredFieldBatch is the maximum number of expired hash fields deleted per call. Later calls delete the rest.
 const expiredFieldBatch = 1000
 
+// trimRequests implements RINGKV.TRIMREQUESTS reply-bytes.
+func trimRequests(c *command.Context, args [][]byte, r *command.Reply) {
+	if replyBytes, ok := command.IntArg(args[1], r); ok {
+		c.Store.TrimRequests(c.Now, replyBytes)
+		r.OK()
+	}
+}
+
 // deleteExpired implements RINGKV.EXPIRE key [key ...], which deletes expired keys and expired hash fields.
 func deleteExpired(c *command.Context, args [][]byte, r *command.Reply) {
 	n := int64(0)

@@ -458,12 +458,9 @@ var Commands = []*command.Spec{
 	},
 	// RINGKV.TRIMREQUESTS, RINGKV.RESETTIME and RINGKV.EVICT are also proposed by the leader.
 	{
-		Name: "ringkv.trimrequests", Arity: 1, Format: formats.RequestsByTime,
+		Name: "ringkv.trimrequests", Arity: 2, Format: formats.RequestsByTime,
 		Flags: command.Write | command.Internal, Scope: command.Partitions, Merge: command.MergeOK,
-		Run: func(c *command.Context, _ [][]byte, r *command.Reply) {
-			c.Store.TrimRequests(c.Now)
-			r.OK()
-		},
+		Run: trimRequests,
 	},
 	{
 		Name: command.ResetTimeName, Arity: 2, Format: formats.TimeReset,

@@ -4,6 +4,8 @@ package expiry
 
 import (
 	"bytes"
+	"cmp"
+	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -29,7 +31,8 @@ const (
 	sweepStepKeys = 250
 	// expireCommand deletes the named keys if they have expired, and otherwise their expired hash fields.
 	expireCommand = "ringkv.expire"
-	// trimCommand calls Store.TrimRequests. Writes with an idempotency key do that too, so it is needed only once they have stopped.
+	// trimCommand calls Store.TrimRequests. Writes with an idempotency key do that too, so it is needed only once they have stopped,
+	// or if the node has too little memory for store.MaxShortReplies.
 	trimCommand = "ringkv.trimrequests"
 	// trimDelay is how long a trim must be overdue, in milliseconds.
 	trimDelay = 1000
@@ -50,6 +53,8 @@ type Sweeper struct {
 	wasFull bool
 	// hadTurn is set if the last entry was a sweep. Queued writes go next.
 	hadTurn bool
+	// hasTrimmed is set if the last sweep proposed trimCommand. Expired keys go next.
+	hasTrimmed bool
 }
 
 // New returns the sweeper of a replica.
@@ -67,14 +72,16 @@ func (s *Sweeper) Prepare() {
 	}
 	e := sweepResult{now: l.NextBatchTime(), args: [][]byte{[]byte(expireCommand)}, format: formats.Base}
 	var canTrim bool
+	replyBytes := cmp.Or(l.Pressure().ReplyBytes, store.MaxShortReplies)
 	l.State().Update(func(st *store.Store) {
 		e.limit = s.batchSize(st.Bytes())
 		e.find(st)
-		canTrim = st.CanTrimRequests(e.now - trimDelay)
+		canTrim = st.CanTrimRequests(e.now-trimDelay, replyBytes)
 	})
 	s.schedule(l.Ticks(), &e, l.Pressure().NearlyFull)
-	if canTrim { // the next sweep finds the keys again
-		e.format, e.args = formats.RequestsByTime, [][]byte{[]byte(trimCommand)}
+	s.hasTrimmed = canTrim && (e.count == 0 || !s.hasTrimmed)
+	if s.hasTrimmed { // the next sweep finds the keys again
+		e.format, e.args = formats.RequestsByTime, [][]byte{[]byte(trimCommand), strconv.AppendInt(nil, replyBytes/4*3, 10)}
 	} else if e.count == 0 {
 		return
 	}
