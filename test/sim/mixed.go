@@ -228,5 +228,8 @@ func (backend) PeekSetting(string) string { return "" }
 // IsReadOnlyFunction implements resp.Backend.
 func (backend) IsReadOnlyFunction(string) bool { return false }
 
+// StoredMayCountReceivers implements resp.Backend.
+func (backend) StoredMayCountReceivers([][]byte) bool { return false }
+
 // AckedReplicas implements resp.Backend.
 func (backend) AckedReplicas() (held, synced int) { return 1, 1 }

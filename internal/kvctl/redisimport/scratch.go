@@ -23,7 +23,8 @@ type scratchDB struct{ command.Context }
 const frozenTime = 1
 
 func newScratchDB() *scratchDB {
-	return &scratchDB{command.Context{Store: store.New(1), Now: frozenTime, Partitions: 1, HasNoClients: true}}
+	noSubscribers := func(command.Message) int64 { return 0 }
+	return &scratchDB{command.Context{Store: store.New(1), Now: frozenTime, Partitions: 1, CountReceivers: noSubscribers}}
 }
 
 // do executes a command and returns the encoded reply.

@@ -119,7 +119,7 @@ type Position struct {
 type Client struct {
 	// ServerQuery and CountReceivers are set for a Redis client before it submits its first script.
 	ServerQuery    ServerQueryFunc
-	CountReceivers ReceiversFunc
+	CountReceivers func(channel []byte, sharded bool) int64 // may block
 
 	disconnected     atomic.Bool
 	abandoned        atomic.Uint32

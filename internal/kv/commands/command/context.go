@@ -63,9 +63,8 @@ type Context struct {
 	EquivalentsGrowth []int64
 	// ServerQueries, if set, lets scripts call commands that describe the server.
 	ServerQueries *ServerQueries
-	// Receivers, if set, lets scripts use the reply of PUBLISH. With HasNoClients, as outside a server, that is always 0.
-	Receivers    *Receivers
-	HasNoClients bool
+	// CountReceivers, if set, lets scripts use the reply of PUBLISH, which no replica knows. Without it, they need the client's node.
+	CountReceivers func(Message) int64
 	// HasNodeScope is set while a workspace runs a call with a NodeScope.
 	HasNodeScope bool
 

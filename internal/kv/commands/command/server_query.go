@@ -8,7 +8,8 @@ import "strconv"
 // its keys, with only the effects written to the log. The node answers each query between attempts, while it holds no
 // locks.
 
-// ErrNeedsServer is the reply of such a script when the client's node cannot run it itself.
+// ErrNeedsServer is the reply of such a script when the client's node cannot run it itself. That includes one that uses the reply of
+// PUBLISH. Nodes recognize the text, so it cannot change.
 const ErrNeedsServer = "ERR Script attempted to call a server command, such as INFO or PUBSUB: " +
 	"use the standard port and, inside MULTI, pass the command name to redis.call as a literal"
 

@@ -17,7 +17,7 @@ import (
 type callAnalysis struct {
 	references, resolved int
 	names                []string        // command names, as written
-	valued               []string        // those of calls whose reply is used; "" stands for computed names
+	valued               []string        // those of calls whose reply is used
 	statement            ast.Expr        // the call that makes up the current statement, if any
 	aliases              map[string]bool // local aliases of redis.call or redis.pcall
 	keys                 keyAnalysis
@@ -45,15 +45,15 @@ func (c *callAnalysis) expression(e ast.Expr) {
 		if len(e.Args) == 0 || !isCall(fieldOfRedis(e.Func)) && (variable == nil || !c.aliases[variable.Value]) {
 			return
 		}
-		name := ""
-		if literal, ok := e.Args[0].(*ast.StringExpr); ok {
-			name = literal.Value
-			c.resolved++
-			c.keys.call(name, e.Args[1:])
-			c.names = withName(c.names, name)
+		name, ok := e.Args[0].(*ast.StringExpr)
+		if !ok {
+			return
 		}
+		c.resolved++
+		c.keys.call(name.Value, e.Args[1:])
+		c.names = withName(c.names, name.Value)
 		if e != c.statement {
-			c.valued = withName(c.valued, name)
+			c.valued = withName(c.valued, name.Value)
 		}
 	}
 }

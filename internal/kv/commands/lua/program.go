@@ -37,7 +37,7 @@ func (p *Program) Commands() (names []string, known bool) {
 	return p.calls.names, p.calls.references == p.calls.resolved
 }
 
-// UsedReplies is like Commands, but omits the calls that are statements. A computed name appears as "".
+// UsedReplies is like Commands, but omits the calls that are statements.
 func (p *Program) UsedReplies() []string { return p.calls.valued }
 
 // Flags are the options that a script or function declares.

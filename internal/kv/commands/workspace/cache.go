@@ -35,6 +35,8 @@ type Cluster interface {
 	CopyScripts(*store.Store) error
 	// CopySettings copies the cluster's settings into a store.
 	CopySettings(*store.Store)
+	// Await runs a function that may block.
+	Await(func())
 }
 
 // Memory is what a workspace needs, in bytes.

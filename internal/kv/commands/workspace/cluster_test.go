@@ -87,6 +87,8 @@ func (c *cluster) Keys([]byte) twophase.Result { return twophase.Decode([]byte("
 func (c *cluster) Scan([][]byte) twophase.Result {
 	return twophase.Decode([]byte("*2\r\n$1\r\n0\r\n*0\r\n"))
 }
+func (*cluster) Await(f func()) { f() }
+
 func (*cluster) CopyScripts(*store.Store) error { return nil }
 func (*cluster) CopySettings(*store.Store)      {}
 

@@ -27,8 +27,6 @@ var (
 	ErrNotExclusive = errors.New("the call needs locks on all partitions")
 	// ErrServerQuery means that the call's Queries must be answered first.
 	ErrServerQuery = errors.New("a script has queried the server")
-	// ErrUncounted means that the call's Receivers must be counted first.
-	ErrUncounted = errors.New("a script needs the number of receivers of a message")
 )
 
 // Failure is a result that ends an execution, such as a partition's refusal of a fetch.
@@ -40,9 +38,10 @@ func (f *Failure) Error() string { return string(f.Reply) }
 type Call struct {
 	*command.Call
 	// Seed seeds its random numbers, so that a script that derives key names from them derives the same ones each time.
-	Seed      uint64
-	Queries   command.ServerQueries
-	Receivers command.Receivers
+	Seed    uint64
+	Queries command.ServerQueries
+
+	receivers map[channel]int64 // see countReceivers
 }
 
 // Transaction holds the inputs of an execution.
@@ -227,10 +226,11 @@ func (x *execution) runCalls() {
 func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
 	c := x.context
 	c.Begin(&command.Batch{Now: x.Now, Micros: c.Micros, Proposer: call.Seed, Seq: 1, Format: x.Format})
-	c.Messages, c.ServerQueries, c.Receivers = nil, nil, nil
+	c.Messages, c.ServerQueries = nil, nil
 	if x.probe == nil {
-		c.ServerQueries, c.Receivers = &call.Queries, &call.Receivers
+		c.ServerQueries = &call.Queries
 	}
+	c.CountReceivers = func(m command.Message) int64 { return x.countReceivers(call, m) }
 	if call.ReadSet() != nil {
 		o.Reads = new(command.ReadSet)
 	}
@@ -242,11 +242,8 @@ func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
 	o.Reply, o.Denials = reply.Buf, reply.Denials
 	o.Lookups, c.Lookups = c.Lookups, command.Lookups{}
 	o.Messages = c.Messages
-	switch {
-	case c.ServerQueries.HasPending():
+	if c.ServerQueries.HasPending() {
 		x.stop(ErrServerQuery)
-	case c.Receivers.HasPending():
-		x.stop(ErrUncounted)
 	}
 	return o
 }

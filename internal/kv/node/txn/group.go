@@ -183,11 +183,6 @@ func (g *commitGroup) handleStop(i int, err error) {
 			m.Queries.Answer(m.txn.call.Client)
 			done()
 		})
-	case errors.Is(err, workspace.ErrUncounted):
-		g.task.aside(func(done func()) { // the locks stay, so a channel that is derived from a key is the same in the next attempt
-			m.Receivers.Count(m.txn.call.Client)
-			done()
-		})
 	case errors.Is(err, workspace.ErrNotExclusive):
 		g.learn(i, strategy.UsesAllKeys)
 	case errors.Is(err, workspace.ErrNoMemory):

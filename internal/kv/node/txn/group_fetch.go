@@ -66,6 +66,14 @@ func (g *commitGroup) endComputation() {
 	g.lane.credit.Add(g.svc.since(g.computingSince))
 }
 
+// Await implements workspace.Cluster.
+func (g *commitGroup) Await(f func()) {
+	g.task.aside(func(done func()) {
+		f()
+		done()
+	})
+}
+
 // CopyScripts implements workspace.Cluster. Every leader has all acknowledged scripts and libraries, but a follower may be behind or
 // still empty. A node that leads no partition therefore asks the leader of partition 0.
 func (g *commitGroup) CopyScripts(to *store.Store) error {

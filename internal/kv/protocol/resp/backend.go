@@ -21,6 +21,8 @@ type Backend interface {
 	Settings() []Setting
 	// IsReadOnlyFunction reports whether a function (FCALL) is declared read-only, as far as this node knows.
 	IsReadOnlyFunction(function string) bool
+	// StoredMayCountReceivers is scripts.StoredMayCountReceivers for the functions and scripts that this node has.
+	StoredMayCountReceivers(args [][]byte) bool
 	// Setting returns the value of a cluster-wide setting, or "" if no client has changed it.
 	Setting(name string) string
 	// PeekSetting is like Setting, but returns "" instead of waiting for a running command.

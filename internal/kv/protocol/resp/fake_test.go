@@ -85,6 +85,8 @@ func (f *fakeBackend) Settings() []Setting {
 	return []Setting{{"maxmemory", "0"}, {"databases", "1"}}
 }
 
+func (*fakeBackend) StoredMayCountReceivers([][]byte) bool { return false }
+
 func (f *fakeBackend) IsReadOnlyFunction(function string) bool {
 	f.storeMu.RLock()
 	defer f.storeMu.RUnlock()

@@ -18,7 +18,7 @@ func (c *conn) reachOf(spec *command.Spec, args [][]byte) scripts.Reach {
 	if c.multi != nil && spec.Scope == command.Partitions {
 		return scripts.WholeNode
 	}
-	return scripts.ReachOf(spec, args)
+	return scripts.ReachOf(spec, args, c.server.options.Backend.StoredMayCountReceivers)
 }
 
 // runsAlone reports whether a command is a cluster client's script that must be a group by itself.

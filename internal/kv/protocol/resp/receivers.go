@@ -2,18 +2,18 @@ package resp
 
 import "github.com/ringkv/ringkv/internal/kv/commands/command"
 
-// countReceivers implements command.ReceiversFunc. Like PUBLISH, it omits the nodes that do not answer in time.
-func (s *Server) countReceivers(channels [][]byte, sharded bool) []int64 {
+// countReceivers returns what a PUBLISH would. It likewise omits the nodes that do not answer in time.
+func (s *Server) countReceivers(channel []byte, sharded bool) int64 {
 	word := "receivers"
 	if sharded {
 		word = "shardreceivers"
 	}
-	query := append([][]byte{[]byte(word)}, channels...)
+	query := [][]byte{[]byte(word), channel}
 	answers := [][]byte{s.subscriptions.Query(query)}
 	if s.options.PubSub != nil {
 		answers = append(answers, s.options.PubSub.QuerySubscribers(query)...)
 	}
-	return sumCounts(answers, len(channels))
+	return sumCounts(answers, 1)[0]
 }
 
 // sumCounts adds up the nodes' answers to a query for that many channels.

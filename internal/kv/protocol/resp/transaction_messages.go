@@ -41,5 +41,5 @@ func (t *transaction) withoutHidden(replies [][]byte) [][]byte {
 func (c *conn) countReceivers(q queuedCommand, r *command.Reply) {
 	total := make(chan int64, 1)
 	c.replyAfterExec(r, func(r *command.Reply) { r.Int(<-total) })
-	go func() { total <- c.server.countReceivers(q.args[1:2], q.spec.Channels.Sharded)[0] }()
+	go func() { total <- c.server.countReceivers(q.args[1], q.spec.Channels.Sharded) }()
 }

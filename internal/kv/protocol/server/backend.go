@@ -132,6 +132,20 @@ func (b backend) PeekSetting(name string) (value string) {
 	return value
 }
 
+// StoredMayCountReceivers implements resp.Backend. A script that was sent with EVAL is only in the partitions in which it has run.
+func (b backend) StoredMayCountReceivers(args [][]byte) (mayCount bool) {
+	var found bool
+	search := func(st *store.Store) { mayCount, found = scripts.StoredMayCountReceivers(st, args) }
+	b.ViewStore(search)
+	for _, r := range b.Replicas() {
+		if found {
+			break
+		}
+		r.State().View(search)
+	}
+	return mayCount
+}
+
 // IsReadOnlyFunction implements resp.Backend.
 func (b backend) IsReadOnlyFunction(function string) (onlyReads bool) {
 	b.ViewStore(func(st *store.Store) { onlyReads = scripts.IsReadOnlyFunction(st, function) })

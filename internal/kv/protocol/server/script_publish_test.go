@@ -1,7 +1,9 @@
 package server_test
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 
@@ -27,9 +29,10 @@ func subscribeOn(t *testing.T, first, second *nodetest.Node) *redis.PubSub {
 func TestPublishInAScriptReturnsTheNumberOfReceivers(t *testing.T) {
 	t.Parallel()
 	const (
-		body     = "redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', 'news', redis.call('GET', KEYS[1]))"
-		computed = "redis.call('INCR', KEYS[1]) return redis.call(ARGV[1], 'news', redis.call('GET', KEYS[1]))"
-		library  = "#!lua name=l\nredis.register_function('f', function(KEYS) " + body + " end)"
+		body      = "redis.call('INCR', KEYS[1]) return redis.call('PUBLISH', 'news', redis.call('GET', KEYS[1]))"
+		computed  = "redis.call('INCR', KEYS[1]) return redis.call(ARGV[1], 'news', redis.call('GET', KEYS[1]))"
+		protected = "return select(2, pcall(redis.call, 'PUBLISH', 'news', redis.call('INCR', KEYS[1])))"
+		library   = "#!lua name=l\nredis.register_function('f', function(KEYS) " + body + " end)"
 	)
 	for _, partitions := range []int{1, 4} {
 		ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{Nodes: 2, Partitions: partitions})
@@ -37,12 +40,17 @@ func TestPublishInAScriptReturnsTheNumberOfReceivers(t *testing.T) {
 		clustered := redis.NewClusterClient(&redis.ClusterOptions{Addrs: []string{nodes[0].Options.ClusterAddress}})
 		defer clustered.Close()
 		plain := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
+		leader, err := clustered.MasterForKey(ctx, keyA)
+		require.NoError(t, err)
+		other := nodes[slices.IndexFunc(nodes, func(n *nodetest.Node) bool { return n.Options.ClusterAddress != leader.Options().Addr })]
+		digest := strings.Trim(dial(t, other).do("SCRIPT", "LOAD", body+" -- which the leader has not received"), `"`)
 		require.NoError(t, plain.FunctionLoad(ctx, library).Err())
 		var replies []*redis.Cmd
 		for _, c := range []redis.Cmdable{plain, connect(t, redis.Options{Addr: nodes[1].Options.RESPAddress}), clustered} {
 			replies = append(replies, c.Eval(ctx, body, keys), c.FCall(ctx, "f", keys))
 			for _, p := range []redis.Pipeliner{c.Pipeline(), c.TxPipeline()} {
-				replies = append(replies, p.Eval(ctx, body, keys), p.Eval(ctx, computed, keys, "publish"), p.FCall(ctx, "f", keys))
+				replies = append(replies, p.FCall(ctx, "f", keys), p.EvalSha(ctx, digest, keys), p.Eval(ctx, protected, keys))
+				replies = append(replies, p.Eval(ctx, computed, keys, "publish"), p.Eval(ctx, body, keys))
 				_, err := p.Exec(ctx)
 				require.NoError(t, err)
 			}
@@ -64,13 +72,14 @@ func TestAScriptCountsTheReceiversOfManyChannels(t *testing.T) {
 	nodes := startCluster(t)
 	subscribeOn(t, nodes[0], nodes[1])
 	c := dial(t, nodes[2])
-	require.Equal(t, 5000, c.number("EVAL", "local n = 0 for i = 1, 5000 do n = n + redis.call('PUBLISH', 'n' .. i, '') end return n", "0"))
+	const untilNoneReceives = "local n = 0 while n < 500 and redis.call('PUBLISH', 'n' .. n, '') > 0 do n = n + 1 end return n"
+	require.Equal(t, 500, c.number("EVAL", untilNoneReceives, "0"))
 	require.Equal(t, 0, c.number("EVAL", "return redis.call('SPUBLISH', 'news', '')", "0"))
 }
 
-func TestScriptsCountTheReceiversOfChannelsThatTheyDeriveFromAContendedKey(t *testing.T) {
+func TestScriptsCountTheReceiversOfChannelsThatTheyDeriveFromTheTimeAndAContendedKey(t *testing.T) {
 	t.Parallel()
-	const script = "return redis.call('PUBLISH', 'n' .. redis.call('INCR', KEYS[1]), '')"
+	const script = "return redis.call('PUBLISH', 'n' .. redis.call('INCR', KEYS[1]) .. redis.call('TIME')[2], '')"
 	const calls = 50
 	ctx, nodes := t.Context(), startCluster(t)
 	subscribeOn(t, nodes[0], nodes[1])

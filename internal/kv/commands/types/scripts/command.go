@@ -161,7 +161,7 @@ func MayRead(run *command.Spec, args [][]byte) bool {
 // mayCrossPartitions reports whether a script may need undeclared keys from other partitions.
 func mayCrossPartitions(run *command.Spec, args [][]byte) bool {
 	p, err := programs.script(dialectOf(args), args[textAt])
-	if err == nil && countsReceivers(run, args, p) {
+	if err == nil && countsReceivers(p) {
 		return true
 	}
 	if rest := args[fixedArgs:]; len(rest) > 0 && ring.IsSinglePartition(rest[0]) {

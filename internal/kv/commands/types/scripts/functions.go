@@ -22,7 +22,7 @@ const (
 
 // findFunction looks up a function. On failure it writes an error reply.
 func findFunction(st *store.Store, d lua.Dialect, name string, r *command.Reply) (p program, ok bool) {
-	library := st.Metadata(store.Libraries, functionPrefix+strings.ToLower(name))
+	library := libraryOf(st, name)
 	if library == nil {
 		r.Error("ERR Function not found")
 		return p, false
@@ -39,6 +39,11 @@ func findFunction(st *store.Store, d lua.Dialect, name string, r *command.Reply)
 	}
 	r.Error("ERR Function not found")
 	return p, false
+}
+
+// libraryOf returns the name of the entry with the code of a function, or nil.
+func libraryOf(st *store.Store, function string) []byte {
+	return st.Metadata(store.Libraries, functionPrefix+strings.ToLower(function))
 }
 
 // IsReadOnlyFunction reports whether a stored function has the no-writes flag. The caller must hold the store's read

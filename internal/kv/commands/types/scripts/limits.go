@@ -139,12 +139,15 @@ func (x *execution) publish(m command.Message, r *command.Reply) {
 		return
 	}
 	x.published += size
-	if !x.c.Allows(formats.ScriptReplies) || x.machine.DiscardsReply() {
+	switch {
+	case !x.c.Allows(formats.ScriptReplies) || x.machine.DiscardsReply():
 		r.Int(0)
-	} else if !x.c.ReplyReceivers(m, r) {
+	case x.c.CountReceivers != nil:
+		r.Int(x.c.CountReceivers(m))
+	default:
 		x.needsRetry, x.needsServer = true, true
+		r.Error(command.ErrNeedsServer)
+		return
 	}
-	if !r.IsError() {
-		x.c.Publish(m)
-	}
+	x.c.Publish(m)
 }

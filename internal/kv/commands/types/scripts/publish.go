@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/lua"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // MayPublish reports whether a call made by Command may publish messages: its text or one of its arguments has the word publish.
@@ -15,20 +16,42 @@ func MayPublish(spec *command.Spec, args [][]byte, withoutText bool) bool {
 	if !IsScriptCall(spec) || spec.Flags&command.Internal == 0 || !spec.IsWrite() {
 		return false
 	}
-	text := args[textAt]
-	return len(text) == 0 && withoutText || bytes.Contains(text, []byte("ublish")) || bytes.Contains(text, []byte("UBLISH")) ||
+	return (len(args[textAt]) == 0 && withoutText) || mentionsPublish(args[textAt], args)
+}
+
+func mentionsPublish(text []byte, args [][]byte) bool {
+	return bytes.Contains(text, []byte("ublish")) || bytes.Contains(text, []byte("UBLISH")) ||
 		slices.ContainsFunc(args[fixedArgs:], func(a []byte) bool { return command.Is(a, "PUBLISH") || command.Is(a, "SPUBLISH") })
 }
 
-// countsReceivers reports whether a call's text suggests that its script uses the reply of PUBLISH, and so has to run on the client's
-// node. It is only a hint for routing.
-func countsReceivers(run *command.Spec, args [][]byte, p *lua.Program) bool {
+// countsReceivers reports whether a program names PUBLISH in a call whose reply it uses, and so has to run on the client's node.
+func countsReceivers(p *lua.Program) bool {
 	return slices.ContainsFunc(p.UsedReplies(), func(name string) bool {
-		if name == "" {
-			return MayPublish(run, args, false)
-		}
 		return strings.EqualFold(name, "publish") || strings.EqualFold(name, "spublish")
 	})
+}
+
+// mayCountReceivers is like countsReceivers, but includes a program that may get to PUBLISH in a way that its text does not show.
+func mayCountReceivers(p *lua.Program, text []byte, args [][]byte) bool {
+	_, known := p.Commands()
+	return countsReceivers(p) || (!known && mentionsPublish(text, args))
+}
+
+// StoredMayCountReceivers reports whether a call made by Command may use the reply of PUBLISH, according to the function or script that
+// a store has under its name. The caller must hold the store's read lock.
+func StoredMayCountReceivers(st *store.Store, args [][]byte) (mayCount, found bool) {
+	name := string(args[nameAt])
+	if asked, _ := clientCommand(args); isFunction(string(asked)) {
+		p, ok := findFunction(st, dialectOf(args), name, new(command.Reply))
+		code := st.Metadata(store.Libraries, string(libraryOf(st, name)))
+		return ok && mayCountReceivers(p.Program, code, args), ok
+	}
+	text := findScript(st, name)
+	if text == nil {
+		return false, false
+	}
+	p, err := programs.script(dialectOf(args), text)
+	return err == nil && mayCountReceivers(p, text, args), true
 }
 
 // PublishInPartitionOf returns a script call that executes publish, a PUBLISH or SPUBLISH command, in the partition of

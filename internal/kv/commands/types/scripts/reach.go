@@ -17,12 +17,16 @@ const (
 	OtherDatabases       // it names SELECT, MOVE or SWAPDB
 )
 
-// ReachOf returns the reach of a result of Command, and OnlyKeys for any other command.
-func ReachOf(run *command.Spec, args [][]byte) (reach Reach) {
+// ReachOf returns the reach of a result of Command, and OnlyKeys for any other command. For a call without its text, it asks
+// storedMayCount, which is as StoredMayCountReceivers.
+func ReachOf(run *command.Spec, args [][]byte, storedMayCount func(args [][]byte) bool) (reach Reach) {
 	if run.Name != runName && run.Name != readName {
 		return OnlyKeys
 	}
 	if len(args[textAt]) == 0 {
+		if run.Name == runName && storedMayCount(args) {
+			return WholeNode
+		}
 		return UnknownReach
 	}
 	p, err := programs.script(dialectOf(args), args[textAt])
@@ -33,7 +37,7 @@ func ReachOf(run *command.Spec, args [][]byte) (reach Reach) {
 	if !known {
 		reach = UnknownReach
 	}
-	if countsReceivers(run, args, p) {
+	if mayCountReceivers(p, args[textAt], args) {
 		reach = WholeNode
 	}
 	for _, name := range names {
