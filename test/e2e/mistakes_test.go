@@ -139,6 +139,9 @@ func (v *victim) delete(ctx context.Context, what ...string) []string {
 // advisedCommand matches the commands in doctor's advice that change a cluster.
 var advisedCommand = regexp.MustCompile(`(?:kvctl|kubectl kv)(?: -\S+ \S+)* ((?:replacevolume|emptymachine) [\w-]+|start|recover)`)
 
+// colocatedPod matches a pod that the scheduler has put on the machine of another, as it does while a busy machine is not ready.
+var colocatedPod = regexp.MustCompile(`because it runs [\w-]+, ([\w-]+)`)
+
 // recovers follows doctor's advice until the objects are back and doctor finds no problem, and then checks the keys.
 func (v *victim) recovers(ctx context.Context, deleted []string) {
 	began, followed := time.Now(), map[string]bool{}
@@ -147,6 +150,9 @@ func (v *victim) recovers(ctx context.Context, deleted []string) {
 		report, unhealthy := v.kvctl(ctx, "doctor")
 		report = strings.Join(strings.Fields(report), " ")
 		Expect(report).NotTo(MatchRegexp(`start over|an empty volume`))
+		if pod := colocatedPod.FindStringSubmatch(report); pod != nil {
+			report = strings.ReplaceAll(report, "replacevolume NODE", "replacevolume "+pod[1])
+		}
 		for _, advice := range advisedCommand.FindAllStringSubmatch(report, -1) {
 			if followed[advice[1]] {
 				continue

@@ -120,8 +120,8 @@ func (ch *checker) downNodeAdvice(n *target.Node) string {
 		return "KUBECTL describe pvc " + n.Volume.Claim
 	case n.PodUID == "":
 		return "find out why Kubernetes is not creating the pod: KUBECTL get events --sort-by=.lastTimestamp"
-	case n.NotReady == target.PodStopping:
-		return "wait until its pod has been replaced"
+	case n.PodChanging && n.LastExit == "":
+		return "wait: its pod is stopping or has just been created; for details: KUBECTL describe pod " + n.Name
 	case n.LastExit != "":
 		return fmt.Sprintf("its process exited (%s): KUBECTL logs %s --previous; if its volume is lost or damaged: PROGRAM replacevolume %[2]s",
 			n.LastExit, n.Name)

@@ -91,6 +91,8 @@ type Node struct {
 	// MachineDown is true if Kubernetes reports that machine as not ready, and has not been told that it is out of service.
 	// A pod there cannot terminate. It is false until volumes have been loaded.
 	MachineDown bool
+	// PodChanging is true while the pod stops, and for as long as a new one normally needs to start.
+	PodChanging bool
 	// Volume is nil for a local node, and until volumes have been loaded.
 	Volume *Volume
 
@@ -111,9 +113,6 @@ type Volume struct {
 	Machine  string
 	Cordoned bool
 }
-
-// PodStopping is the NotReady reason of a node whose pod is being deleted.
-const PodStopping = "its pod is stopping"
 
 // EffectiveZone returns the zone that the coordinator uses for the node: the configured one, or else the one it reports.
 func (n *Node) EffectiveZone() string {

@@ -50,8 +50,8 @@ func (cl *Cluster) observeOnce(ctx context.Context) (*target.Observation, error)
 	}
 	cl.pollNodes(ctx, o)
 	for i := range o.Nodes {
-		if n := &o.Nodes[i]; n.Err != nil && n.NotReady == target.PodStopping {
-			n.Err = errors.New(target.PodStopping) // more informative than the request error
+		if n := &o.Nodes[i]; n.Err != nil && n.NotReady == podStopping {
+			n.Err = errors.New(podStopping) // more informative than the request error
 		}
 	}
 
@@ -165,6 +165,12 @@ func nodesOf(kvc *v1alpha1.KVCluster, pods []corev1.Pod) []target.Node {
 	return nodes
 }
 
+// podStopping is the NotReady reason of a node whose pod is being deleted.
+const podStopping = "its pod is stopping"
+
+// podStartTime is how long a pod may need to get its volume and to start.
+const podStartTime = 2 * time.Minute
+
 // describePod fills in n from its pod, which may be nil. It sets n.Err if the node is not running and need not be
 // polled.
 func describePod(n *target.Node, pod *corev1.Pod) {
@@ -173,6 +179,7 @@ func describePod(n *target.Node, pod *corev1.Pod) {
 		return
 	}
 	n.PodUID, n.Machine = string(pod.UID), pod.Spec.NodeName
+	n.PodChanging = time.Since(cmp.Or(pod.DeletionTimestamp, &pod.CreationTimestamp).Time) < podStartTime
 	for _, c := range pod.Status.ContainerStatuses {
 		if c.Name != objects.ContainerName {
 			continue
@@ -196,7 +203,7 @@ func describePod(n *target.Node, pod *corev1.Pod) {
 		return
 	}
 	if pod.DeletionTimestamp != nil {
-		n.NotReady = target.PodStopping
+		n.NotReady = podStopping
 		return
 	}
 	for _, c := range pod.Status.Conditions {
