@@ -52,7 +52,7 @@ func TestResetTime(t *testing.T) {
 		says, refusal string
 		resets        []uint32
 	}{
-		"a log in the future": {edit: func(*cluster.NodeStatus) {}, says: "1h0m0s in the future", resets: []uint32{0, 1}},
+		"a log in the future": {edit: func(*cluster.NodeStatus) {}, says: "1h0m0s in the future", resets: []uint32{0, 1, 0, 1}},
 		"a healthy cluster":   {edit: func(s *cluster.NodeStatus) { s.Clock.LogTime = 0 }, says: "Nothing is dated in the future"},
 		"a clock behind":      {edit: func(s *cluster.NodeStatus) { s.Clock.Now -= hour }, refusal: "set the clock that is wrong"},
 		"an old node":         {edit: func(s *cluster.NodeStatus) { s.BatchFormat-- }, refusal: "upgrade the nodes"},
@@ -63,7 +63,7 @@ func TestResetTime(t *testing.T) {
 			earlier: func(s *cluster.NodeStatus) {
 				s.Clock = cluster.ClockStatus{Now: s.Clock.LogTime, SkewMillis: -int64(hour), IsIgnored: true}
 			},
-			edit: func(*cluster.NodeStatus) {}, says: "1h0m0s in the future", resets: []uint32{0, 1},
+			edit: func(*cluster.NodeStatus) {}, says: "1h0m0s in the future", resets: []uint32{0, 1, 0, 1},
 		},
 		"a standby": {
 			edit: func(s *cluster.NodeStatus) { s.Standby = &cluster.StandbyStatus{Role: cluster.Standby, Timeline: 1} }, refusal: "not the primary",

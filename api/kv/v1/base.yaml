@@ -599,6 +599,7 @@ paths:
                         passwords: {type: integer, description: "The number of passwords."}
                         inheritedPasswords: {type: integer, description: "How many of the passwords came from a backup or a primary and are not the owner's."}
                         setIn: {type: string, description: "The ID of the cluster in which the owner last set the user."}
+                        formerOwner: {type: string, description: "The owner that a restored user had before the restore."}
                         rules: {type: string, description: "The ACL rules, in the format of ACL LIST."}
         default: {$ref: "#/components/responses/failure"}
     post:

@@ -5068,6 +5068,10 @@ paths:
                       properties:
                         enabled:
                           type: boolean
+                        formerOwner:
+                          description: The owner that a restored user had before the
+                            restore.
+                          type: string
                         inheritedPasswords:
                           description: How many of the passwords came from a backup
                             or a primary and are not the owner's.
