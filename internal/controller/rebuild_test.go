@@ -123,7 +123,9 @@ func TestOperatorKeepsReachingNodesWhoseCertificatesWereDeleted(t *testing.T) {
 	old := e.waitSecret(ctx, objects.AuthorityName("demo")).Data[corev1.TLSCertKey]
 	e.deleteSecrets(ctx, objects.AuthorityName("demo"), objects.PeerSecretName("demo"), objects.ViewerSecretName("demo"))
 	e.advanceClock(ctx, secrets.CacheTTL)
-	e.Eventually(func() string { return string(e.waitSecret(ctx, objects.PeerSecretName("demo")).Data[objects.ClientCAKey]) }).
+	e.Eventually(func() string {
+		return string(e.waitSecret(ctx, objects.PeerSecretName("demo")).Data[objects.ClientCAKey])
+	}).
 		ShouldNot(ContainSubstring(string(old)))
 	e.scale(ctx, 4)
 	e.waitConverged(ctx)
