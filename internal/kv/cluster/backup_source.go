@@ -10,7 +10,7 @@ import (
 
 // Identity is the name by which people know a cluster. Unlike the cluster ID it stays the same when the cluster is recreated.
 type Identity struct {
-	// Namespace is that of the KVCluster. Outside Kubernetes it is empty, except in a DirectoryIdentity.
+	// Namespace is the KVCluster's namespace. Outside Kubernetes it is empty, except in a DirectoryIdentity.
 	Namespace string `json:"namespace,omitempty"`
 	Name      string `json:"name,omitempty"` // empty: not known
 }

@@ -17,7 +17,7 @@ import (
 type callAnalysis struct {
 	references, resolved int
 	names                []string        // command names, as written
-	valued               []string        // those of calls whose reply is used
+	valued               []string        // the names in calls whose reply is used
 	statement            ast.Expr        // the call that makes up the current statement, if any
 	aliases              map[string]bool // local aliases of redis.call or redis.pcall
 	keys                 keyAnalysis

@@ -103,7 +103,7 @@ func partOf(ops []Op) (part uint64) {
 }
 
 // deduplicatePart is Deduplicate for one partition's part of a request. After a split, a merge or a change of layout, a retry is divided
-// differently, and a stored reply may be that of other operations. The second half of the stored fingerprint therefore includes the part.
+// differently, and a stored reply may belong to other operations. The second half of the stored fingerprint therefore includes the part.
 func deduplicatePart(c *command.Context, name, fingerprint []byte, part uint64, r *command.Reply, do func(answer *command.Reply) bool) {
 	if len(name) != len(store.RequestID{}) || len(fingerprint) != len(store.Fingerprint{}) {
 		r.Error(command.ErrSyntax)

@@ -16,7 +16,7 @@ import (
 const (
 	// takeOverWait is how long a takeover looks for an original that is still running. One of release 0.5.0 shows every 30 seconds.
 	takeOverWait = 2*checkInterval + pollInterval
-	// takeOverTimeout ends a takeover that has not succeeded, so that it cannot take effect when nobody expects it any more.
+	// takeOverTimeout ends a takeover that has not succeeded, so that it cannot take effect unexpectedly later any more.
 	takeOverTimeout = 2 * takeOverWait
 )
 

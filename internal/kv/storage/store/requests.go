@@ -112,7 +112,7 @@ func (r *requests) absorbIDs(other *requests) {
 
 func (r *requests) memory() int64 { return r.ids.memory() + r.short.memory() + r.long.memory() }
 
-// hash is that of the long replies if there is nothing else, so that it agrees with older versions.
+// hash equals the hash of the long replies if there is nothing else, so that it agrees with older versions.
 func (r *requests) hash() uint64 { return r.long.hash() + r.short.hash() + r.ids.hash() }
 
 // writeIDs writes the IDs and the short replies; see snapshot.go.
