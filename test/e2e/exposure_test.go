@@ -12,7 +12,7 @@ import (
 
 // exposureSpecs is the part of test/exposure that needs Kubernetes.
 func exposureSpecs() {
-	It("serves no stranger if its spec has only nodes and replicationFactor", Label("exposure"), func(ctx SpecContext) {
+	It("serves no unauthenticated client if its spec has only nodes and replicationFactor", Label("exposure"), func(ctx SpecContext) {
 		fixture.Empty(ctx)
 		cluster := framework.NewCluster(env, "smallest")
 		cluster.ApplySmallest(ctx, 3, 3)

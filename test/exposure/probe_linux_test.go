@@ -19,7 +19,7 @@ func (m *machine) openings(server *machine) (found []string) {
 	paths, err := routes()
 	require.NoError(m.t, err)
 	for _, port := range ports {
-		result, err := probe.Stranger{Dial: m.dial, Routes: paths}.Try(m.t.Context(), server.at(port))
+		result, err := probe.Client{Dial: m.dial, Routes: paths}.Try(m.t.Context(), server.at(port))
 		require.NoError(m.t, err)
 		for _, what := range result.Accepted {
 			found = append(found, fmt.Sprint(port, " ", what))

@@ -47,7 +47,7 @@ var (
 	VolumeReplaced      = Budget{Description: "the node has rejoined as a new member and its replicas are rebuilt", Limit: 4 * time.Minute}
 	VolumesMoved        = Budget{Description: "every volume has been replaced", Limit: 8 * time.Minute}
 	Repaired            = Budget{Description: "all objects are back, and doctor agrees", Limit: 6 * time.Minute, Poll: 3 * time.Second}
-	Probed              = Budget{Description: "the stranger has tried every port", Limit: 3 * time.Minute}
+	Probed              = Budget{Description: "the prober has tried every port", Limit: 3 * time.Minute}
 	Drained             = Budget{Description: "kubectl drain has finished", Limit: 2 * time.Minute}
 	StatefulSetRepaired = Budget{Description: "the operator has reverted the StatefulSet", Limit: 60 * time.Second}
 	SpecRejected        = Budget{Description: "the change is refused with a reason", Limit: 30 * time.Second}

@@ -33,7 +33,7 @@ type Environment struct {
 	Image string
 	// PreviousImage is like Image, but has an earlier kvnode. It may be empty.
 	PreviousImage string
-	// SupportImage has the programs test/e2e/s3, test/e2e/apps and test/e2e/stranger.
+	// SupportImage has the programs test/e2e/s3, test/e2e/apps and test/e2e/prober.
 	SupportImage string
 	// Root is the repository root, and Artifacts the directory for diagnostics and reports.
 	Root, Artifacts string

@@ -75,13 +75,13 @@ func ListeningPorts(tables string) (ports []uint16) {
 	return slices.Compact(ports)
 }
 
-// Stranger is a client without credentials.
-type Stranger struct {
+// Client connects without credentials.
+type Client struct {
 	Dial   func(ctx context.Context, network, address string) (net.Conn, error)
 	Routes []string
 }
 
-// Result is what a Stranger has found on one port.
+// Result is what a Client has found on one port.
 type Result struct {
 	// Responds is true if the port speaks HTTP or the Redis protocol, if only to refuse.
 	Responds bool
@@ -90,8 +90,8 @@ type Result struct {
 }
 
 // Try tries all commands and routes on an address, with and without TLS.
-func (s Stranger) Try(ctx context.Context, address string) (Result, error) {
-	conn, err := s.Dial(ctx, "tcp", address)
+func (c Client) Try(ctx context.Context, address string) (Result, error) {
+	conn, err := c.Dial(ctx, "tcp", address)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return Result{}, nil
 	}
@@ -100,7 +100,7 @@ func (s Stranger) Try(ctx context.Context, address string) (Result, error) {
 	}
 	_ = conn.Close()
 	var all Result
-	for _, client := range []Stranger{s, {s.dialTLS, s.Routes}} {
+	for _, client := range []Client{c, {c.dialTLS, c.Routes}} {
 		requests, err := client.tryRequests(ctx, address)
 		if err != nil {
 			return all, err
@@ -118,8 +118,8 @@ func (s Stranger) Try(ctx context.Context, address string) (Result, error) {
 }
 
 // dialTLS connects without a client certificate.
-func (s Stranger) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := s.Dial(ctx, network, address)
+func (c Client) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
+	conn, err := c.Dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}
@@ -137,9 +137,9 @@ func Ask(conn net.Conn, lines string) (reply string) {
 	return reply
 }
 
-func (s Stranger) tryCommands(ctx context.Context, address string) (r Result, _ error) {
+func (c Client) tryCommands(ctx context.Context, address string) (r Result, _ error) {
 	for _, lines := range conversations {
-		conn, err := s.Dial(ctx, "tcp", address)
+		conn, err := c.Dial(ctx, "tcp", address)
 		if err != nil {
 			return r, err
 		}
@@ -156,10 +156,10 @@ func (s Stranger) tryCommands(ctx context.Context, address string) (r Result, _ 
 	return r, nil
 }
 
-func (s Stranger) tryRequests(ctx context.Context, address string) (r Result, _ error) {
-	transport := &http.Transport{DialContext: s.Dial}
+func (c Client) tryRequests(ctx context.Context, address string) (r Result, _ error) {
+	transport := &http.Transport{DialContext: c.Dial}
 	defer transport.CloseIdleConnections()
-	for _, path := range s.Routes {
+	for _, path := range c.Routes {
 		for _, method := range []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete} {
 			request, err := http.NewRequestWithContext(ctx, method, "http://"+address+path, strings.NewReader("{}"))
 			if err != nil {

@@ -34,12 +34,12 @@ func (kc *Cluster) ListeningAddresses(ctx context.Context) (addresses []string) 
 	return addresses
 }
 
-// Probe runs test/e2e/stranger in a pod of another namespace, and returns its results by address.
+// Probe runs test/e2e/prober in a pod of another namespace, and returns its results by address.
 func (e *Environment) Probe(ctx context.Context, addresses []string) (results map[string]probe.Result) {
 	routes, err := probe.Routes(e.Root)
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-	pod := supportPod(metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, GenerateName: "stranger-"}, corev1.Container{
-		Name: "stranger", Image: e.SupportImage, Command: []string{"/stranger", strings.Join(routes, " ")}, Args: addresses,
+	pod := supportPod(metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, GenerateName: "prober-"}, corev1.Container{
+		Name: "prober", Image: e.SupportImage, Command: []string{"/prober", strings.Join(routes, " ")}, Args: addresses,
 	})
 	gomega.Expect(e.Client.Create(ctx, pod)).To(gomega.Succeed())
 	defer func() { gomega.Expect(e.Client.Delete(context.WithoutCancel(ctx), pod)).To(gomega.Succeed()) }()

@@ -1,6 +1,6 @@
-// Command stranger tries every command and route of package probe on the given addresses, from inside Kubernetes.
+// Command prober tries every command and route of package probe on the given addresses, from inside Kubernetes.
 //
-//	stranger 'ROUTE...' ADDRESS...
+//	prober 'ROUTE...' ADDRESS...
 //
 // It prints a JSON object with a probe.Result for each address.
 package main
@@ -17,10 +17,10 @@ import (
 )
 
 func main() {
-	stranger := probe.Stranger{Dial: new(net.Dialer).DialContext, Routes: strings.Fields(os.Args[1])}
+	prober := probe.Client{Dial: new(net.Dialer).DialContext, Routes: strings.Fields(os.Args[1])}
 	results := map[string]probe.Result{}
 	for _, address := range os.Args[2:] {
-		result, err := stranger.Try(context.Background(), address)
+		result, err := prober.Try(context.Background(), address)
 		if err != nil {
 			log.Fatalf("%s: %v", address, err)
 		}
