@@ -105,7 +105,8 @@ func TestDataOfReleasesOpensComplete(t *testing.T) {
 		restore("log", backedUp, cluster.RestoreRequest{Backup: "empty", At: cluster.MillisOf(beforeBackup)})
 		restore("backup and log", last, cluster.RestoreRequest{})
 
-		upgraded := startDedicatedCluster(t, func(o *localcluster.Options) { o.Dir, o.Nodes, o.Partitions = old.dir, 3, 16 })
+		// Volumes from before 0.5.0 do not record their place, so at other addresses they count as a copy.
+		upgraded := startDedicatedCluster(t, func(o *localcluster.Options) { o.Dir, o.Port, o.Nodes, o.Partitions = old.dir, old.port, 3, 16 })
 		require.Equal(t, last, state(t, upgraded), "the volumes after a crash")
 		upgraded.kvctl(t, "backup", "verify", "full")
 		writeRandomly(t, upgraded.address, random)

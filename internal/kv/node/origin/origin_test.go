@@ -172,6 +172,12 @@ func TestOriginalIsRecognizedAtOnce(t *testing.T) {
 	}
 }
 
+func TestMachineIsRecognizedIfItsInterfacesWereHidden(t *testing.T) {
+	before := Place{Host: "db", Boot: "first"}
+	require.True(t, Place{Host: "db", Boot: "second", Interfaces: []string{"02:00:00:00:00:01"}}.isOnMachineOf(before))
+	require.False(t, Place{Host: "other", Boot: "second"}.isOnMachineOf(before))
+}
+
 func TestPodIsRecognizedByItsRecordOrItsVolume(t *testing.T) {
 	w, original := newWorld(t, 1)
 	original.declare(cluster.Declaration{Site: "first", Volume: "a"})

@@ -63,7 +63,7 @@ func (p Place) isOnMachineOf(q Place) bool {
 	case p.Host != q.Host:
 		return false
 	}
-	return len(shared) > 0 || len(p.Interfaces)+len(q.Interfaces) == 0
+	return len(shared) > 0 || len(q.Interfaces) == 0 // the systemd unit of 0.5.0 hid the interfaces
 }
 
 // isUniversal reports whether a hardware address was assigned by a manufacturer, and so identifies a machine even if that is renamed.
