@@ -29,9 +29,15 @@ var abandonedMutants = []mutant{
 		killers: []killer{{layoutTests, abandonedTests.tests + "/one_key_behind_a_lock"}},
 	},
 	{
+		name: "keep the waiting writes of a lost node", breaks: abandonedNeverRuns,
+		file: "internal/kv/node/withdrawal/withdrawal.go", in: "func (s *Service) withdrawFrom(",
+		old: "h.WithdrawFrom(sender)", new: `h.WithdrawFrom("?")`,
+		killers: []killer{{layoutTests, "TestWriteDoesNotRunAfterItsNodeHasCrashed"}},
+	},
+	{
 		name: "keep an abandoned write in the leader's queue", breaks: abandonedNeverRuns,
 		file: "internal/kv/replication/replica/withdraw.go", in: "func (r *Replica) finishWithdrawn(",
-		old: "return req.Call.IsAbandoned() || (", new: "return false && (",
+		old: "return req.Call.IsAbandoned() || ", new: "return false && ",
 		killers: []killer{{simTests, "TestAbandonedWritesNeverRunLater"}},
 	},
 	{

@@ -92,9 +92,10 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 		Runtime: n.rt, Mux: n.mux, Router: n.router, Replicas: n.replicas, Budget: n.budget, Memory: n.admission.ledger, NewPacer: n.newPacer,
 		Status: n.Status,
 	})
+	withdrawals := withdrawal.New(n.rt, n.mux, n.router, n.txns)
 	n.router.Attach(router.Services{
 		Blocking: n.blocking, Transactions: n.txns, PubSub: n.pubsub, Users: n.users, Restorer: n.restorer, Watches: histories,
-		OnAbandoned: withdrawal.New(n.rt, n.mux, n.router, n.txns).OnAbandoned,
+		OnAbandoned: withdrawals.OnAbandoned,
 	})
 
 	// Events are delivered in this order.
@@ -106,6 +107,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 		n.role,
 		service.Periodic(n.learnLayout),
 		n.router,
+		withdrawals,
 		n.pubsub,
 		n.txns,
 		service.Periodic(func(int64) { n.eviction.RefreshMemoryLimit() }),

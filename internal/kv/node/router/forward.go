@@ -95,10 +95,10 @@ func (r *Router) handleForwarded(from cluster.NodeID, req *transport.ForwardRequ
 	a.call.Out.Buf, a.call.Out.Proto, a.call.NoTouch = a.reply[:0], req.Proto, req.NoTouch
 	a.call.Layout.Changes, a.call.OnStandby = int(req.LayoutChanges), req.ReadAny
 	chargeForwarded(r.budget, a, req.ReplyLimit)
-	c := &a.request
+	c, now := &a.request, r.rt.Clock.Monotonic()
 	*c = replica.Request{
-		Call: &a.call, Partition: req.Partition, Origin: &a.origin, Peer: from, PeerID: req.ID,
-		Deadline: r.rt.Clock.Monotonic() + (time.Duration(req.TimeoutMs) * time.Millisecond).Nanoseconds(),
+		Call: &a.call, Partition: req.Partition, Origin: &a.origin, Peer: from, PeerID: req.ID, ReceivedAt: now,
+		Deadline: now + (time.Duration(req.TimeoutMs) * time.Millisecond).Nanoseconds(),
 	}
 	if req.Revisions {
 		c.Call.Observer = &a.record
@@ -118,7 +118,9 @@ func (r *Router) handleForwarded(from cluster.NodeID, req *transport.ForwardRequ
 // ExecuteFor executes a call that a service has received from another node, and sends the outcome as the reply to the
 // request with the given ID. The call is rejected unless this node leads its partition.
 func (r *Router) ExecuteFor(from cluster.NodeID, id uint64, req *replica.Request) {
-	req.Origin, req.PeerID = &remoteOrigin{from: from, id: id}, id
+	req.Origin = &remoteOrigin{from: from, id: id}
+	req.Peer, req.PeerID = from, id
+	req.ReceivedAt = r.rt.Clock.Monotonic()
 	if r.Leader(req.Partition) != r.rt.ID {
 		r.Reject(req)
 		return

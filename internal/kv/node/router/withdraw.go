@@ -22,3 +22,11 @@ func (r *Router) Withdraw(ids map[uint64]bool) {
 		local.Withdraw(ids)
 	}
 }
+
+// WithdrawFrom implements withdrawal.Holder.
+func (r *Router) WithdrawFrom(sender cluster.NodeID) {
+	now := r.rt.Clock.Monotonic()
+	for _, local := range r.replicas.All() {
+		local.WithdrawFrom(sender, now)
+	}
+}

@@ -26,6 +26,7 @@ const (
 // submission is a SubmitRequest at the sequencer. All its calls join the same epoch.
 type submission struct {
 	epochKind
+	sender           cluster.NodeID
 	id               uint64
 	calls            []twophase.SharedCall
 	bytes            int
@@ -38,7 +39,7 @@ type submission struct {
 	epoch       *epoch        // nil while it is queued
 	isStalled   bool          // it is queued for a partition that does not respond
 	isBlocked   bool          // it is queued until an epoch with one of its keys has ended
-	isUnwanted  bool          // the client of one of its calls has left
+	isUnwanted  bool          // the client of one of its calls has left, or its sender is lost
 	isWithdrawn bool          // it has been answered, and must not commit
 	isDone      bool
 }
@@ -61,7 +62,7 @@ type sequencer struct {
 // HandleSubmission is the peer.Handler for SubmitRequest.
 func (s *Service) HandleSubmission(from cluster.NodeID, req *transport.ForwardRequest) (valid bool) {
 	id := req.ID
-	return s.router.Map() != nil && s.sequencer.add(req, func(r *twophase.Receipt) {
+	return s.router.Map() != nil && s.sequencer.add(from, req, func(r *twophase.Receipt) {
 		if r == nil {
 			s.peers.SendReply(from, &transport.ForwardReply{ID: id, Status: transport.ForwardUnknown})
 		} else {
@@ -71,13 +72,13 @@ func (s *Service) HandleSubmission(from cluster.NodeID, req *transport.ForwardRe
 }
 
 // add queues a submission, and reports whether it is well formed.
-func (q *sequencer) add(req *transport.ForwardRequest, reply func(*twophase.Receipt)) bool {
+func (q *sequencer) add(sender cluster.NodeID, req *transport.ForwardRequest, reply func(*twophase.Receipt)) bool {
 	header, calls, ok := parseSubmission(req)
 	if !ok {
 		return false
 	}
 	now, stalls := q.svc.rt.Clock.Monotonic(), q.svc.stalls
-	s := &submission{epochKind: header.epochKind, id: req.ID, calls: calls, bytes: command.CommandSize(req.Args), reply: reply}
+	s := &submission{epochKind: header.epochKind, sender: sender, id: req.ID, calls: calls, bytes: command.CommandSize(req.Args), reply: reply}
 	s.earliest = stalls.Deadline(stall.AnyPartition, now+header.earliest.Nanoseconds())
 	s.latest = stalls.Deadline(stall.AnyPartition, now+header.latest.Nanoseconds())
 	q.update(func() {

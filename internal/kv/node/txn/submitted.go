@@ -38,7 +38,7 @@ func (s *submitted) send() {
 	earliest, latest := s.deadlines()
 	req := submissionHeader{s.epochKind, time.Duration(earliest - s.sentAt), time.Duration(latest - s.sentAt)}.request(s.id, encoded)
 	if s.sequencer == svc.rt.ID {
-		svc.sequencer.add(req, s.onReceipt)
+		svc.sequencer.add(svc.rt.ID, req, s.onReceipt)
 	} else if svc.peers.Call(peer.Call{To: s.sequencer, Caller: s}, req) != nil {
 		s.onReceipt(twophase.Skipped(len(s.calls)))
 	}

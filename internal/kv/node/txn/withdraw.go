@@ -34,10 +34,18 @@ func (c *sharedCall) isAbandoned() bool { return c.done != nil && c.call.IsAband
 
 // Withdraw implements withdrawal.Holder.
 func (s *Service) Withdraw(ids map[uint64]bool) {
-	q := &s.sequencer
+	s.sequencer.markUnwanted(func(sub *submission) bool { return ids[sub.id] })
+}
+
+// WithdrawFrom implements withdrawal.Holder.
+func (s *Service) WithdrawFrom(sender cluster.NodeID) {
+	s.sequencer.markUnwanted(func(sub *submission) bool { return sub.sender == sender })
+}
+
+func (q *sequencer) markUnwanted(match func(*submission) bool) {
 	mark := func(submissions []*submission) {
 		for _, sub := range submissions {
-			sub.isUnwanted = sub.isUnwanted || ids[sub.id]
+			sub.isUnwanted = sub.isUnwanted || match(sub)
 		}
 	}
 	q.update(func() {

@@ -1,11 +1,13 @@
 // Package withdrawal takes the writes of an abandoned client out of the queues in which they wait.
 //
 // A client that times out closes its connection, and sends the same write on another one. If the first attempt ran as soon as a lock, a
-// pause or a backlog ended, the write would take effect twice. Three rules prevent that:
+// pause or a backlog ended, the write would take effect twice. Four rules prevent that:
 //
 //   - Nothing starts, retries or commits a write whose client is abandoned; see command.Call.IsAbandoned.
 //   - When a client is abandoned, its node removes the writes that wait there.
 //   - It also asks other nodes to remove those that it has sent them. That request follows the writes on the same connection.
+//   - When the connection to a node breaks, the writes that it has sent are removed. If it has crashed, its clients are about to resend
+//     them elsewhere. If not, it could no longer ask for their removal.
 //
 // A removed write is answered like any other that was not executed, so the sender never has to guess. One that has been proposed is no
 // longer waiting, and runs. So does one whose wait ends while the request is on its way.
@@ -48,10 +50,13 @@ type Holder interface {
 	WithdrawAbandoned(ask func(to cluster.NodeID, id uint64))
 	// Withdraw ends the requests with the given IDs that still wait. It ignores the others, and must neither block nor modify ids.
 	Withdraw(ids map[uint64]bool)
+	// WithdrawFrom ends the writes that another node has sent so far and that still wait. It must not block.
+	WithdrawFrom(sender cluster.NodeID)
 }
 
 // Service searches the holders of one node. It is safe for concurrent use.
 type Service struct {
+	service.Base
 	rt      *service.Runtime
 	mux     *peer.Mux
 	holders []Holder
@@ -71,6 +76,23 @@ func (s *Service) OnAbandoned() {
 	// A search that is running may have passed the client, so it does not count.
 	if s.searchesLeft.Swap(searchesPerClient+1) == 0 {
 		s.rt.AfterFunc(0, s.search)
+	}
+}
+
+// PeerDown implements service.Service.
+func (s *Service) PeerDown(id cluster.NodeID) {
+	s.withdrawFrom(id)
+	// Only the first of the two connections to break is reported. The other may still deliver the peer's last writes.
+	s.rt.AfterFunc(searchSpacing, func() {
+		if !s.rt.IsStopping() && !s.mux.Linked(id) {
+			s.withdrawFrom(id)
+		}
+	})
+}
+
+func (s *Service) withdrawFrom(sender cluster.NodeID) {
+	for _, h := range s.holders {
+		h.WithdrawFrom(sender)
 	}
 }
 

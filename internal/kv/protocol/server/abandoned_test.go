@@ -10,6 +10,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -80,6 +81,7 @@ func (f heldSyncFile) SyncData() error {
 type twoLeaders struct {
 	t     *testing.T
 	nodes []*nodetest.Node // by partition
+	idle  []*nodetest.Node // without a replica
 	clock stoppableClock
 	keys  *strings.Replacer
 
@@ -87,16 +89,21 @@ type twoLeaders struct {
 	waitingSyncs atomic.Int32
 }
 
-func startTwoLeaders(t *testing.T) *twoLeaders {
+func startTwoLeaders(t *testing.T) *twoLeaders { return startTwoLeadersAmong(t, 2) }
+
+func startTwoLeadersAmong(t *testing.T, size int) *twoLeaders {
 	c := &twoLeaders{t: t, keys: strings.NewReplacer("<a>", nodetest.KeyOf(0, 2), "<b>", nodetest.KeyOf(1, 2))}
 	c.clock.base = time.Now()
-	nodes := nodetest.Start(t, nodetest.Options{Nodes: 2, Partitions: 2, Replicas: 1, Configure: func(n *nodetest.Node) {
+	nodes := nodetest.Start(t, nodetest.Options{Nodes: size, Partitions: 2, Replicas: 1, Configure: func(n *nodetest.Node) {
 		n.Options.Clock, n.Options.CallTimeout = &c.clock, time.Second
 		n.Options.FS = heldSyncs{n.Options.FS, &c.syncGate, &c.waitingSyncs}
 	}})
 	c.nodes = []*nodetest.Node{nodetest.Leader(t, 0, nodes...), nodetest.Leader(t, 1, nodes...)}
 	require.NotSame(t, c.nodes[0], c.nodes[1])
 	for _, n := range nodes {
+		if !slices.Contains(c.nodes, n) {
+			c.idle = append(c.idle, n)
+		}
 		fixture.WaitFor(t, "both leaders", func() bool { return n.Do(strings.Fields(c.keys.Replace("DEL <a> <b>"))...) == ":0\r\n" })
 	}
 	c.clock.stoppedAt.Store(c.clock.Monotonic())
@@ -263,6 +270,27 @@ func TestWriteDoesNotRunAfterItsClientHasTimedOut(t *testing.T) {
 					client.rest()
 					c.requireUnchanged()
 				}
+			})
+		}
+	}
+}
+
+// The client resends such a write through another node.
+func TestWriteDoesNotRunAfterItsNodeHasCrashed(t *testing.T) {
+	t.Parallel()
+	for wait, begin := range map[string]func(*twoLeaders) func(){"a lock": (*twoLeaders).lock, "a backlog": (*twoLeaders).overload} {
+		for _, name := range []string{"one key", "a blocking pop", "two partitions", "a transaction", "a script"} {
+			t.Run(name+" behind "+wait, func(t *testing.T) {
+				t.Parallel()
+				c := startTwoLeadersAmong(t, 3)
+				c.fill()
+				end, crashed := begin(c), c.idle[0].Node
+				c.send(c.idle[0], abandonedWrites[name].lines).timeOut(clientTimeout)
+				crashed.Transport().Close()
+				fixture.WaitFor(t, "the leader to notice", func() bool { return !c.nodes[0].Node.Transport().Linked(crashed.ID()) })
+				c.nodes[0].Node.Unreachable(crashed.ID()) // the transport's own report comes a moment after the link has changed
+				end()
+				c.requireUnchanged()
 			})
 		}
 	}

@@ -20,7 +20,12 @@ type Source struct {
 }
 
 // Source returns the request's source. The ordered writes of one source must stay in order.
-func (r *Request) Source() Source { return Source{r.Call.Client, r.Peer} }
+func (r *Request) Source() Source {
+	if r.Wait != nil { // a peer's other writes need not stay behind its blocking command
+		return Source{client: r.Call.Client}
+	}
+	return Source{r.Call.Client, r.Peer}
+}
 
 // sources is the set of sources that have a script in a batch.
 type sources map[Source]struct{}

@@ -13,8 +13,8 @@ type queue struct {
 	closed bool // the owner has stopped
 	writes []*Request
 	reads  []*Request
-	// withdrawn holds the IDs that were passed to Withdraw while isWithdrawing is set, which may be read without the lock.
-	withdrawn     map[uint64]bool
+	// withdrawn is valid while isWithdrawing is set, which may be read without the lock.
+	withdrawn     withdrawals
 	isWithdrawing atomic.Bool
 }
 

@@ -41,6 +41,8 @@ type Request struct {
 	Peer cluster.NodeID
 	// PeerID is the ID of the request with which another node has sent the call, or 0.
 	PeerID uint64
+	// ReceivedAt is the monotonic time at which the call arrived from Peer.
+	ReceivedAt int64
 	// PollUntil is the monotonic time until which the host may hold a long poll that has no result yet. For a
 	// forwarded read, it is 0 until the read has run once.
 	PollUntil int64
