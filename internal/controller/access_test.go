@@ -36,7 +36,7 @@ func (e *testEnv) changeSecret(ctx context.Context, name string, content map[str
 		s.Data, s.StringData = nil, content
 		return api.Update(ctx, s)
 	}).Should(Succeed())
-	e.advanceClock(ctx, secrets.CacheTTL)
+	e.passTime(ctx, secrets.CacheTTL)
 }
 
 func TestAccess(t *testing.T) {

@@ -407,6 +407,17 @@ func (e *testEnv) advanceClock(ctx context.Context, d time.Duration) {
 	e.Expect(client.IgnoreNotFound(api.Patch(ctx, pod, client.MergeFrom(was)))).To(Succeed())
 }
 
+// passTime is like advanceClock, but takes small steps with a pass between them. One long step during a heartbeat looks like a frozen
+// operator, which then rightly reports the nodes' answers as too old.
+func (e *testEnv) passTime(ctx context.Context, d time.Duration) {
+	e.t.Helper()
+	const step = coordinator.DefaultFreshFor / 2
+	for ; d > 0; d -= step {
+		e.clockOffset.Add(int64(min(d, step)))
+		e.reconcileOnce(ctx)
+	}
+}
+
 // sleepOneSecond sleeps for a second, or until ctx is canceled.
 func sleepOneSecond(ctx context.Context) {
 	select {
