@@ -13,7 +13,14 @@ const flagsHead = `# Command-line reference
 ` + "`make generate`" + ` generates this page from the ` + "`--help`" + ` output of each program.
 `
 
-// flagsPage renders the help text of each program and each kvctl command.
+const subcommandsHead = `
+` + "`kvctl COMMAND --help`" + ` describes a command and its flags, with examples. These commands have subcommands:
+
+| Command | Purpose |
+|---|---|
+`
+
+// flagsPage renders the help text of each program, and a line for each kvctl command.
 func flagsPage(binDir string) (string, error) {
 	out := new(strings.Builder)
 	out.WriteString(flagsHead)
@@ -26,37 +33,52 @@ func flagsPage(binDir string) (string, error) {
 		}
 		fmt.Fprintf(out, "\n## %s\n\n```text\n%s\n```\n", p.title, text)
 	}
-	if err := writeSubcommands(out, binDir, nil); err != nil {
-		return "", err
-	}
-	return out.String(), nil
+	out.WriteString(subcommandsHead)
+	err := writeSubcommands(out, binDir)
+	return out.String(), err
 }
 
-// writeSubcommands renders the help text of the kvctl commands below parent, down to the second level.
-func writeSubcommands(out *strings.Builder, binDir string, parent []string) error {
-	commands, err := exec.Command(filepath.Join(binDir, "kvctl"), slices.Concat([]string{"__complete"}, parent, []string{""})...).Output()
+// writeSubcommands writes a row for each subcommand of a kvctl command.
+func writeSubcommands(out *strings.Builder, binDir string) error {
+	parents, err := commandsBelow(binDir)
 	if err != nil {
-		return fmt.Errorf("kvctl's commands: %w", err)
+		return err
 	}
-	for line := range strings.Lines(string(commands)) {
-		name, _, found := strings.Cut(line, "\t")
-		if !found || name == "help" || name == "completion" {
-			continue
-		}
-		path := slices.Concat(parent, []string{name})
-		text, err := help(binDir, "kvctl", path...)
+	for _, parent := range parents {
+		text, err := help(binDir, "kvctl", parent.name)
 		if err != nil {
 			return err
 		}
-		text, _, _ = strings.Cut(text, "\nGlobal Flags:") // already listed under kvctl
-		fmt.Fprintf(out, "\n### kvctl %s\n\n```text\n%s\n```\n", strings.Join(path, " "), strings.TrimSpace(text))
-		if len(parent) == 0 && strings.Contains(text, "\nAvailable Commands:") {
-			if err := writeSubcommands(out, binDir, path); err != nil {
-				return err
-			}
+		if !strings.Contains(text, "\nAvailable Commands:") { // the completions of other commands are arguments
+			continue
+		}
+		children, err := commandsBelow(binDir, parent.name)
+		if err != nil {
+			return err
+		}
+		for _, child := range children {
+			fmt.Fprintf(out, "| `%s %s` | %s |\n", parent.name, child.name, cell(child.summary))
 		}
 	}
 	return nil
+}
+
+type kvctlCommand struct{ name, summary string }
+
+// commandsBelow returns the commands that shell completion offers after the given words.
+func commandsBelow(binDir string, words ...string) ([]kvctlCommand, error) {
+	completions, err := exec.Command(filepath.Join(binDir, "kvctl"), slices.Concat([]string{"__complete"}, words, []string{""})...).Output()
+	if err != nil {
+		return nil, fmt.Errorf("kvctl's commands: %w", err)
+	}
+	var commands []kvctlCommand
+	for line := range strings.Lines(string(completions)) {
+		name, summary, found := strings.Cut(line, "\t")
+		if found && name != "help" && name != "completion" {
+			commands = append(commands, kvctlCommand{name, summary})
+		}
+	}
+	return commands, nil
 }
 
 func help(binDir, name string, arguments ...string) (string, error) {
