@@ -4,7 +4,7 @@
 // all members support it, and a node uses a feature only when the map allows that feature's format. The same number
 // therefore gates log entries, peer messages and coordinator actions during a rolling upgrade.
 //
-// The numbers are stored and must never change. docs/inside/log-format.md describes each format and how to add one.
+// The numbers are stored and must never change. docs/inside/log-format.md describes how to add a format.
 // Files, such as snapshots and backup manifests, have version numbers of their own next to their codecs.
 package formats
 
@@ -70,6 +70,7 @@ const (
 	// Redis8 adds the commands and options of Redis 8.2 to 8.8 and Valkey 9.1, in scripts too, and the stream state that they need.
 	Redis8 = 6
 	// Workspaces lets a coordinator fetch parts of keys, lock keys as it discovers them, and log commands instead of values.
+	// It also gives a client that is blocked on keys in several partitions a ticket.
 	Workspaces = 6
 	// ErrorTexts rewords some error replies that can be stored.
 	ErrorTexts = 6
@@ -136,7 +137,7 @@ const (
 	KeyGroups = 7
 	// MergedScripts lets a tentative transaction hold pipelined scripts. Unlike the scripts of a MULTI, they are stored.
 	MergedScripts = 7
-	// Documents adds JSON documents, in scripts too.
+	// Documents adds JSON documents, in scripts too, and the definitions of search indexes.
 	Documents = 7
 	// BloomFilters adds Bloom filters, in scripts too.
 	BloomFilters = 7

@@ -12,6 +12,8 @@
 //	CLUSTERID/log-summaries/                         coverage of the sealed hours: see log_summary.go
 //	CLUSTERID/rollbacks/TIME                         the end of a history: see history.go
 //	CLUSTERID/users/GENERATION-REVISION.json         a user list: see users_record.go
+//	CLUSTERID/owner/                                 tells the cluster from copies of its volumes: see owner.go
+//	CLUSTERID/standby/                               messages from a standby or a successor: see package standby
 //
 // Every node runs a Manager, and the one on the leader of partition 0 is active. It takes a backup in these steps; package
 // node/backups has the part of each node.

@@ -19,5 +19,5 @@
 //	a Notice                     a report that is sent to all    depends on the notice
 //
 // Request IDs start at a random number, so these ranges do not overlap in practice. The frames are specified in
-// docs/inside/peer-protocol.md.
+// transport/forward_codec.go.
 package peer

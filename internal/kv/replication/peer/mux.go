@@ -25,7 +25,18 @@ type Handler func(from cluster.NodeID, req *transport.ForwardRequest) (valid boo
 // wire protocol.
 type Notice uint64
 
-// The notices.
+// The notices. Their bodies are:
+//
+//	CapacityReport  see capacity/report.go
+//	StallReport     a duration in milliseconds, and for a pause the partitions, each after a space; see package stall
+//	PrimaryChoice   the ID of the node that Sentinel clients should use
+//	WatchOpen       empty: the sender has served a watch within the last second
+//	HotKeys         see tiering/hints.go
+//	KeyUses         see package usehints
+//	LogActivity     empty: the sender's log has grown
+//	LogUploaded     see backups/archive_uploads.go
+//	LogDelayed      see backups/archive_delays.go
+//	OriginClaim     see origin/notices.go
 const (
 	CapacityReport Notice = 0
 	StallReport    Notice = 0x5354414c4c5f4d53 // "STALL_MS"

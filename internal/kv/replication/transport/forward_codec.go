@@ -7,29 +7,34 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
-// A forwarded command is one record. Fields in brackets are present only if their flag is set.
+// A forwarded command is one record. Fields in brackets are present only if their flag is set. Bytes have a uvarint length.
 //
-//	+-----+-----------+-------+-------+-----------+--------+----------------+---------+----------+---------+-----------------------+
-//	| id  | partition | flags | proto | timeoutMs | [term] | [again, ageMs] | [limit] | [layout] | count   | count x argument      |
-//	+-----+-----------+-------+-------+-----------+--------+----------------+---------+----------+---------+-----------------------+
-//	  u64   uvarint     u8      u8      uvarint     uvarint  u64, uvarint     uvarint   uvarint    uvarint   uvarint length, bytes
+//	+-----+-----------+-------+-------+-----------+---------+----------------+---------+----------+----------+---------+-------+
+//	| id  | partition | flags | proto | timeoutMs | [term]  | [again, ageMs] | [limit] | [layout] | [extent] | count   | args  |
+//	+-----+-----------+-------+-------+-----------+---------+----------------+---------+----------+----------+---------+-------+
+//	  u64   uvarint     u8      u8      uvarint     uvarint   u64, uvarint     uvarint   uvarint    uvarint    uvarint   bytes
 //
 //	flags  bit 0 write, bit 1 any replica may respond, bit 2 no earlier write to the partition is in flight,
 //	       bit 3 the reply must include revisions, bit 4 term, bit 5 again and ageMs, bit 6 limit, bit 7 pipelined write
-//	proto  bits 0-1 the RESP version of the reply, bit 2 layout, bit 3 no touch, bits 4-7 the partition's extent for the sender, or 15
+//	proto  bits 0-1 the RESP version of the reply, bit 2 layout, bit 3 no touch,
+//	       bits 4-7 the partition's extent for the sender, or 15 if that is in extent
 //	layout the changes of the database layout that the sender knows of
-//	count  at least 1
+//	count  the number of args, at least 1
 //
 // The reply:
 //
-//	+-----+--------+-------------+-----------------------+-----------------------+-----------------------+
-//	| id  | status | [revisions] | hint                  | reply                 | [read set]            |
-//	+-----+--------+-------------+-----------------------+-----------------------+-----------------------+
-//	  u64   u8       3 x uvarint   uvarint length, bytes   uvarint length, bytes   uvarint length, bytes
+//	+-----+--------+-------------+-------+-------+------------+-----------+
+//	| id  | status | [revisions] | hint  | reply | [read set] | [denials] |
+//	+-----+--------+-------------+-------+-------+------------+-----------+
+//	  u64   u8       3 x uvarint   bytes   bytes   bytes        bytes
 //
-//	status     1 executed, 2 not the leader, 3 not executed, 4 unknown, 5 deferred; bit 7 revisions, bit 6 read set
+//	status     1 executed, 2 not the leader, 3 not executed, 4 unknown, 5 deferred; bit 7 revisions, bit 6 read set, bit 5 denials
 //	revisions  of the partition: before the command, at its first read, and after the command
 //	hint       the leader's node ID, or empty
+//	read set   the keys that a script read: a uvarint count, and each key as bytes
+//	denials    the reason, command and object of each command that a script was denied, encoded like the commands of a batch
+//
+// The command can have changed data only if the status is 1 or 4.
 const (
 	flagWrite     = 1 << 0
 	flagReadAny   = 1 << 1

@@ -30,6 +30,8 @@ import (
 //	3 requests     forwarded commands    (forward_codec.go)
 //	4 replies      their replies         (forward_codec.go)
 //	5 leaderships  leader announcements  (leadership_codec.go)
+//
+// The reverse direction of a stream carries only heartbeats.
 type frameType uint8
 
 const (

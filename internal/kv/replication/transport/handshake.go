@@ -22,6 +22,9 @@ import (
 //	Ringkv-Attempt: 12
 //	Ringkv-Address: <its host:port>
 //
+// A node ID has 40 hexadecimal digits. A session has 16, and each process chooses its own at random. The hints are the source addresses of
+// the nodes that have connected most recently.
+//
 // Each process numbers its attempts, so that an abandoned attempt that is handled late does not replace a newer
 // connection.
 //

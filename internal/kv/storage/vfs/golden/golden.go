@@ -5,6 +5,39 @@
 // 1.snapshot, 2.snapshot. Whenever a format gets a new version, `make golden GENERATION=n` writes the files of a new
 // generation with the current code. Existing files are never rewritten, because they represent the data on users'
 // volumes.
+//
+// A package need not have files of every generation. The generations add:
+//
+//	1   WAL format 1, snapshot format 1 and peer protocol 1
+//	2   snapshot format 2
+//	3   snapshot format 3
+//	4   the end mark of the log
+//	5   snapshot format 4
+//	6   snapshot format 5
+//	7   snapshot format 6
+//	8   split partitions
+//	9   batch format 5
+//	10  batch format 6
+//	11  snapshot format 7, staged values and database permissions
+//	12  snapshot format 8, merged partitions and compressed batches
+//	13  changes of the database layout
+//	14  standby replication, locks that avoid blocked clients, wait tickets, and histories in snapshot transfers
+//	15  snapshot format 9, with its value files
+//	16  staged commands, tentative transactions, one accepted standby, paused steps, and backups with layers
+//	17  the time of scripts in microseconds, and the denials of scripts
+//	18  backups with checksummed manifests and records of damage
+//	19  log objects with names and references, rollbacks, marked dumps, and notices of uploads
+//	20  the last number of a value file, and notices of key uses and of wanted memory
+//	21  dumps with the lengths of keys, address hints and eviction outlooks
+//	22  batch format 7, the place of the volume, the blocks and copies of a standby, recoveries, clocks and claims
+//	23  splits at any slot, trees with their own seed, extents and replica sets
+//	24  epochs, submissions and batched reads
+//	25  key groups
+//	26  tentative maps, the log formats of both clusters, and claims
+//	27  the rewind of a standby's time
+//	28  JSON documents and search indexes
+//	29  Bloom filters, and the API's writes of documents
+//	30  batch format 8, request IDs, records of users, numbered log summaries and claims, and the restore of old users
 package golden
 
 import (
