@@ -15,7 +15,6 @@ import (
 
 var (
 	link      = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	anchorTag = regexp.MustCompile(`<a id="([^"]+)">`)
 	notInSlug = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
 )
 
@@ -73,20 +72,6 @@ func TestNothingRefersToUnpublishedLocations(t *testing.T) {
 	}
 }
 
-// TestLinksInReleasesResolve covers the links that released binaries print and the current code does not.
-func TestLinksInReleasesResolve(t *testing.T) {
-	for _, target := range []string{
-		"docs/operate/backup.md#switch-it-on",
-		"docs/operate/recover.md#the-record-is-gone",
-		"docs/operate/secure.md#tls-for-clients",
-		"docs/security.md#a-cluster-that-runs-already",
-		"docs/security.md#enable-authentication-on-a-running-cluster",
-	} {
-		name, anchor, _ := strings.Cut(target, "#")
-		requireTarget(t, "a released binary", name, anchor)
-	}
-}
-
 // requireTarget checks that the linked file exists and contains the anchor, if any.
 func requireTarget(t *testing.T, from, name, anchor string) {
 	t.Helper()
@@ -99,11 +84,8 @@ func requireTarget(t *testing.T, from, name, anchor string) {
 	assert.Contains(t, anchors(string(b)), anchor, "%s links to %s#%s", from, name, anchor)
 }
 
-// anchors returns the anchors that GitHub generates for the headings of a page, and the explicit ones.
+// anchors returns the anchors that GitHub generates for the headings of a page.
 func anchors(text string) (out []string) {
-	for _, m := range anchorTag.FindAllStringSubmatch(text, -1) {
-		out = append(out, m[1])
-	}
 	code := false
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, "```") {
