@@ -208,7 +208,7 @@ generate: build ## Regenerate code, CRDs, the manager's role, the OpenAPI descri
 	go run ./hack/reference bin
 
 golden: ## Write the golden files of a new format: GENERATION=31; RUN=regexp selects the tests that write them
-	@test -n '$(GENERATION)' || { echo 'specify the next generation; docs/inside/testing.md lists the used ones' >&2; exit 2; }
+	@test -n '$(GENERATION)' || { echo 'specify the next generation; internal/kv/storage/vfs/golden/golden.go lists the used ones' >&2; exit 2; }
 	hack/go-test $$($(packages) | awk '/ \[.*vfs\/golden/ {print $$1}') -count=1 -run '$(or $(RUN),.)' -args -golden '$(GENERATION)'
 
 clean: ## Delete build output; the tool cache is kept

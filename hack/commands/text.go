@@ -12,8 +12,8 @@ These rules apply to all commands:
   [Guarantees](guarantees.md), which also explains which errors are [safe to retry](guarantees.md#errors).
 - On the standard port (6379), a command can use keys from any slots. Multi-key commands are atomic across partitions,
   with [a few exceptions](guarantees.md#atomicity).
-- On the [cluster port](clients.md#cluster-mode) (6380), all keys of a command must be in one slot, and only
-  [database](databases.md) 0 is available.
+- On the [cluster port](clients.md#cluster-mode) (6380), all keys of a command must be in one slot, as in Redis Cluster, and only
+  [database](key-groups.md#databases) 0 is available.
 - An argument or value can be up to 64 MiB. See [Limits](limits.md).
 
 This page is generated from the server's command table. The test suite compares replies to random commands with a real Redis server.`

@@ -12,7 +12,7 @@ var Intended = []Difference{
 		Commands: "DELIFEQ, SCRIPT SHOW, CLIENT CAPA, CLIENT NO-ORDER, SENTINEL, READONLY, READWRITE, CLUSTER KEYSLOT",
 		Text:     "A standalone Redis server rejects these commands.", oursOnly: true,
 	},
-	{Commands: "JSON.*", Text: "The comparison uses a server without modules. See [JSON](json.md#differences-from-redis).", oursOnly: true},
+	{Commands: "JSON.*", Text: "The comparison uses a server without modules. See [JSON](redis.md#json).", oursOnly: true},
 	{Commands: "FT.*, BF.*", Text: "The comparison uses a server without modules.", oursOnly: true},
 	{
 		Commands: "MODULE LOAD, SCRIPT DEBUG, DEBUG, PFSELFTEST, MONITOR",
@@ -127,7 +127,7 @@ var Intended = []Difference{
 		in: Full, replies: matching("^[^-]", "^-OOM "), excuses: Everything,
 	},
 	{
-		Commands: "SWAPDB, SCRIPT LOAD", Text: "On a full node, they work only [within limits](../operate/memory-budget.md).",
+		Commands: "SWAPDB, SCRIPT LOAD", Text: "On a full node, they work only [within limits](../operate/size.md#memory-budget).",
 		in: Full, replies: matching("^-.*OOM ", ""), excuses: Everything,
 	},
 	{

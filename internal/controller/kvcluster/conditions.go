@@ -11,7 +11,7 @@ import (
 )
 
 // Condition reasons. The values of coordinator.Reason and cluster.BackupReason are used as well. All are explained in
-// docs/operate/conditions.md.
+// docs/operate/troubleshoot.md#conditions.
 const (
 	reasonAllPartitionsAvailable = "AllPartitionsAvailable"
 	reasonPartitionsUnavailable  = "PartitionsUnavailable"

@@ -65,8 +65,8 @@ func (n *Node) duplicateProblems() (problems []string) {
 			name = member.Name
 		}
 		problems = append(problems, fmt.Sprintf("a second process, at %q, claims to be node %s and is rejected: if it runs on a copy of "+
-			"the volumes, stop it or see ringkv's docs/operate/drill.md; if the node has moved there, the coordinator must reach it",
-			d.Address, name))
+			"the volumes, stop it or see ringkv's docs/operate/recover.md#copies-moves-and-drills; if the node has moved there, the "+
+			"coordinator must reach it", d.Address, name))
 	}
 	return problems
 }

@@ -101,9 +101,10 @@ var advice = map[string]string{
 
 	// The cluster may run on a copy of the volumes.
 	"CheckingOriginal": "",
-	"Replaced":         "send clients to the cluster that has taken over; see ringkv's docs/operate/drill.md#a-replaced-original",
-	"CopyOfVolumes":    "if this is a drill, see ringkv's docs/operate/drill.md; if it has moved or replaces the original: PROGRAM takeover",
-	"Drill":            "",
+	"Replaced":         "send clients to the cluster that has taken over; see ringkv's docs/operate/recover.md#a-replaced-original",
+	"CopyOfVolumes": "if this is a drill, see ringkv's docs/operate/recover.md#run-a-drill; " +
+		"if it has moved or replaces the original: PROGRAM takeover",
+	"Drill": "",
 
 	// Transitional or requested states.
 	"WaitingForNodes":      "",

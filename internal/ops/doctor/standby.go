@@ -9,7 +9,7 @@ import (
 
 // checkStandby reports why the replication to a standby is not in its steady state.
 func (ch *checker) checkStandby() {
-	const advice = "see ringkv's docs/operate/standby.md#troubleshooting"
+	const advice = "see ringkv's docs/operate/troubleshoot.md#standby-reasons"
 	switch s := ch.o.Standby(); {
 	case s == nil || s.Reason == "":
 	case s.Reason.IsTransient():

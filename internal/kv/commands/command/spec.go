@@ -312,6 +312,6 @@ func (s *Spec) Subcommand(name []byte) *Spec {
 
 // Values of Spec.Difference shared by commands of several types.
 const (
-	AcrossSlots   = "Atomic across slots. On the cluster port, keys in different slots fail with CROSSSLOT, as in Redis Cluster."
+	AcrossSlots   = "Atomic across slots."
 	EachPartition = "Keys can be in any slots. Atomic across partitions, unless the client has sent CLIENT NO-ORDER ON."
 )

@@ -154,7 +154,8 @@ func (s *standing) markDrill() {
 
 const (
 	effect = "it takes no backups, and has no contact with a primary or standby"
-	remedy = "If it has moved or replaces the original, which must be stopped, run 'kvctl takeover' (see ringkv's docs/operate/drill.md)"
+	remedy = "If it has moved or replaces the original, which must be stopped, run 'kvctl takeover' " +
+		"(see ringkv's docs/operate/recover.md#make-a-copy-take-over)"
 )
 
 // hold returns why the node holds back, or nil.

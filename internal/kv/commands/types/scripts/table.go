@@ -16,7 +16,7 @@ const (
 	limitsNote = "A script is limited to 15 million steps (about 250,000 writes), 64 MiB of memory and 512 MiB of added data. A script that " +
 		"exceeds the step or memory limit is stopped and its writes are rolled back. "
 	keysNote = "In database 0, a script is fastest if it declares its keys and they share a hash tag; if it accesses other keys, it is " +
-		"rerun with those keys included. PUBLISH returns 0 in a script. "
+		"rerun with those keys included. "
 )
 
 // runSpec returns the spec of a command that runs a script. The server translates such commands; see Command.
