@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Reasons that more than one kind of resource reports. All are explained in docs/operate/troubleshoot.md#conditions.
+// Reasons that more than one kind of resource reports. All are explained in docs/operate/troubleshoot.md#reasons.
 const (
 	ReasonNodesUnreachable    = "NodesUnreachable"
 	ReasonNotObserved         = "NotObserved"

@@ -11,7 +11,7 @@ import (
 )
 
 // Condition reasons. The values of coordinator.Reason and cluster.BackupReason are used as well. All are explained in
-// docs/operate/troubleshoot.md#conditions.
+// docs/operate/troubleshoot.md#reasons.
 const (
 	reasonAllPartitionsAvailable = "AllPartitionsAvailable"
 	reasonPartitionsUnavailable  = "PartitionsUnavailable"
