@@ -163,8 +163,12 @@ test-race: ## Run the tests of the data path and the operator under the race det
 	assets=$$(hack/envtest) && KUBEBUILDER_ASSETS="$$assets" CGO_ENABLED=1 \
 	  go test -race -short -timeout 40m ./internal/controller/... ./internal/kv/... ./internal/kvctl/load/...
 
+# Lines that this commit already has are exempt from the rules of hack/plain.
+plain_since := b9b00c826bc20b3fb9c3c5741122db1e62de414c
+
 lint: console-packages ## Check style, common mistakes and the allowed import directions
 	@linter=$$(hack/tool golangci-lint) && "$$linter" run
+	go run ./hack/plain $(plain_since)
 	go -C test/bench/etcd vet ./...
 	go -C hack/release vet ./...
 	build/console/node_modules/.bin/tsc --project internal/console/jsconfig.json
