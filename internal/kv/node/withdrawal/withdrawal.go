@@ -7,7 +7,7 @@
 //   - When a client is abandoned, its node removes the writes that wait there.
 //   - It also asks other nodes to remove those that it has sent them. That request follows the writes on the same connection.
 //   - When the connection to a node breaks, the writes that it has sent are removed. If it has crashed, its clients are about to resend
-//     them elsewhere. If not, it could no longer ask for their removal.
+//     them elsewhere. If not, it could no longer ask for their removal. The transport drops those that a frozen node has not read yet.
 //
 // A removed write is answered like any other that was not executed, so the sender never has to guess. One that has been proposed is no
 // longer waiting, and runs. So does one whose wait ends while the request is on its way.

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/tcp"
 )
 
 // loop is an event loop that serves many connections on one goroutine. In each round it polls epoll for readable
@@ -105,11 +106,11 @@ func (l *loop) close() {
 // take transfers a connection to the loop, which starts serving it when it is first resumed. It returns false if the
 // socket is not supported.
 func (l *loop) take(c *conn, socket net.Conn) bool {
-	tcp, ok := socket.(*net.TCPConn)
+	plain, ok := socket.(*net.TCPConn)
 	if !ok {
 		return false
 	}
-	raw, err := tcp.SyscallConn()
+	raw, err := plain.SyscallConn()
 	if err != nil {
 		return false
 	}
@@ -408,7 +409,7 @@ func hungUp(socket net.Conn) bool {
 		return err != nil
 	}
 	gone := false
-	err = raw.Control(func(fd uintptr) { gone = hasHungUp(fd) })
+	err = raw.Control(func(fd uintptr) { gone = tcp.HasHungUp(fd) })
 	return err != nil || gone
 }
 
@@ -451,17 +452,11 @@ func rawConn(socket net.Conn) (syscall.RawConn, error) {
 	if secure, ok := socket.(*tls.Conn); ok {
 		socket = secure.NetConn()
 	}
-	tcp, ok := socket.(*net.TCPConn)
+	plain, ok := socket.(*net.TCPConn)
 	if !ok {
 		return nil, nil //nolint:nilnil // it is neither open nor closed
 	}
-	return tcp.SyscallConn()
-}
-
-func hasHungUp(fd uintptr) bool {
-	events := []unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}
-	_, _ = unix.Poll(events, 0) // if interrupted, the next poll reports it
-	return events[0].Revents != 0
+	return plain.SyscallConn()
 }
 
 // read reads once without blocking, and reports whether the input has ended.

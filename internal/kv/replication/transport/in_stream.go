@@ -23,7 +23,14 @@ type inStream struct {
 	since   time.Time
 	secure  bool          // uses TLS
 	done    chan struct{} // closed after the last frame is handled
+
+	// The receiving goroutine owns these.
+	lastFrame time.Time
+	isStale   bool // see checkSender
 }
+
+// longPause is a time between two frames after which checkSender asks the kernel. A busy stream thus never pays for the system call.
+const longPause = 50 * time.Millisecond
 
 // serveStream handles GET /peer/stream.
 func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
@@ -218,11 +225,27 @@ func (s *inStream) receiveFrame(frames *frameReader, d *raftDecoder) error {
 	if err != nil {
 		return err
 	}
+	s.checkSender()
+	if s.isStale && f.typ == frameRequests {
+		frames.recycle(payload)
+		return nil
+	}
 	aliased, err := deliver(config.Handler, s.p.id, d, f, payload)
 	if !aliased {
 		frames.recycle(payload)
 	}
 	return err
+}
+
+// checkSender sets isStale if the unread frames are from a peer that has gone while this node was frozen. That peer's clients have sent
+// their writes again by now, so its requests are dropped as if the network had lost them. Reading on would find the end of the stream only
+// after they had been proposed.
+func (s *inStream) checkSender() {
+	now := time.Now()
+	if now.Sub(s.lastFrame) >= longPause && hasHungUp(s.conn) {
+		s.isStale = true
+	}
+	s.lastFrame = now
 }
 
 // deliver decodes a frame and passes its records to h. It reports whether they alias the payload.
