@@ -48,7 +48,9 @@ func (n *Node) newOrigin(stored *cluster.Map) *origin.Service {
 	}
 	if stored != nil {
 		c.ListedAddress = cmp.Or(listedAddress(stored, n.id), n.opts.PeerAddress)
-		c.HasLocation = stored.Settings.Backups.Location.URL != "" && n.opts.OpenBackups != nil
+		if n.opts.OpenBackups != nil {
+			c.ListedLocation = stored.Settings.Backups.Location.URL
+		}
 	}
 	return origin.New(c)
 }

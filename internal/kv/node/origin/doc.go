@@ -12,7 +12,7 @@
 // A takeover asks through the location whether the original is running. If there is no sign of it for takeOverWait, the leader of
 // partition 0 stores the next claim, and only then acts under it and passes it to the other nodes. A claim is never overwritten, and only
 // one of each number can be stored. The one claim that needs no takeover replaces nothing: that of a cluster which has no standby or
-// primary, and whose location has nothing under its ID.
+// primary, and has been given another location, with nothing under its ID.
 //
 // A cluster whose claim has been replaced refuses commands as a former primary does, unless it is a drill. A node that has restarted
 // therefore refuses writes until it has read the location or heard from a peer, or for at most maxChecking.

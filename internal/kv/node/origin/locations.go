@@ -149,6 +149,11 @@ func (s *Service) claimIfUnused(ctx context.Context, clusterID string, at situat
 	if !at.isLeader || !at.knowsRole || hasPartner || st.isReplaced() || st.awaitsOperator() {
 		return nil
 	}
+	// The location that came with the volumes is the original's even while it is empty, as after a backup disk was replaced. A node on a
+	// new volume cannot tell which one that was.
+	if at.own.URL != "" && (at.own.URL == s.c.ListedLocation || st.isNew) {
+		return nil
+	}
 	next := st.Claim.successor()
 	for _, l := range s.locations(at) { // at most its own
 		var isUsed bool

@@ -240,6 +240,19 @@ func TestCopyWithALocationOfItsOwnUsesThat(t *testing.T) {
 	original.requireActs()
 }
 
+func TestCopyLeavesAnEmptiedLocationToTheOriginal(t *testing.T) {
+	w, original := newWorld(t, 3)
+	original.stop()
+	w.downgrade(nil)
+	clone := original.copyTo(otherDirectory).start()
+	w.run(longTime)
+	clone.requireHolds(cluster.BackupCopy, "run 'kvctl takeover'")
+	require.Empty(t, w.objects())
+	original.start()
+	w.run(longTime)
+	original.requireActs()
+}
+
 func TestTakeoverSeesAnOriginalOfAnEarlierRelease(t *testing.T) {
 	archive := func(w *world) {
 		w.put(fmt.Sprintf("%s/log/2026-01-01T00/%s.000-n1.log", clusterID, time.Time{}.Add(w.now).Format("04-05")), "")

@@ -76,8 +76,8 @@ type Config struct {
 	Drill bool
 	// ListedAddress is the node's peer address in the cluster map on its volume, or "" if it has not joined a cluster.
 	ListedAddress string
-	// HasLocation is set if that map has a backup location.
-	HasLocation bool
+	// ListedLocation is the URL of the backup location in that map, or "".
+	ListedLocation string
 	// OnReplaced is called when the node finds that a copy has taken over. It must not block, and may be nil.
 	OnReplaced func()
 	// IsAbandoned reports whether a recovery has continued without this node. It may be nil.
@@ -137,7 +137,7 @@ func New(c Config) *Service {
 	s.state.markDrill()
 	s.isWhereItWas = !s.state.holdsBack()
 	s.isReplaced.Store(s.state.isReplaced())
-	s.isChecking.Store(c.HasLocation && !c.Drill)
+	s.isChecking.Store(c.ListedLocation != "" && !c.Drill)
 	s.save()
 	s.started, s.lastLed = s.now(), s.now()
 	c.Peers.HandleNotice(peer.OriginClaim, s.receive)

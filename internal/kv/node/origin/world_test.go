@@ -287,11 +287,14 @@ func (n *testNode) start() {
 	w := n.site.w
 	rt := service.NewRuntime(w)
 	rt.ID, rt.Clock, rt.Time, rt.Logger = n.id, w, w, slog.New(slog.NewTextHandler(&n.log, nil))
+	location := ""
+	if n.listed != "" {
+		location = n.site.settings.Backups.Location.URL
+	}
 	n.Service = New(Config{
 		Runtime: rt, Router: n.site, Peers: n, Role: func() Role { return n.site }, Storage: n,
 		Access: standby.Access{OpenBackups: w.open, OpenFollow: w.open, Transport: w},
-		Place:  n.place, Drill: n.isDrill, ListedAddress: n.listed,
-		HasLocation: n.listed != "" && n.site.settings.Backups.Location.URL != "",
+		Place:  n.place, Drill: n.isDrill, ListedAddress: n.listed, ListedLocation: location,
 	})
 	n.listed = n.place.Address
 }
