@@ -119,31 +119,36 @@ The retention policy applies to on-demand backups as it does to scheduled ones.`
 		if err := b.refuseIfHeldBack(); err != nil {
 			return err
 		}
-		p, err := b.start(cluster.StartBackup{ClusterID: b.id, Name: *name})
-		if err != nil {
-			return err
-		}
-		w := wrapOutput(cmd.OutOrStdout())
-		if !*wait {
-			if done, err := out.writeStructured(w, p); done {
-				return err
-			}
-			_, err := fmt.Fprintf(w, "backup %s started; check its progress with %sbackup ls\n", p.Name, b.program)
-			return err
-		}
-		start := time.Now()
-		made, err := b.await(p, "backup "+p.Name, func(made *cluster.Backup) bool { return !made.Incomplete })
-		if err != nil {
-			return err
-		}
-		if done, err := out.writeStructured(w, made); done {
-			return err
-		}
-		_, err = fmt.Fprintf(w, "backup %s completed: %s, %s, as of %s, after %s\n", made.Name, units.Plural(made.Keys, "key"),
-			units.Bytes(made.Bytes), utc(made.Taken), units.Duration(time.Since(start)))
-		return err
+		return b.backUp(*name, *wait, out)
 	})
 	return cmd
+}
+
+// backUp starts a backup and prints the result, after it has completed if wait is set. An empty name stands for the default.
+func (b *backupRun) backUp(name string, wait bool, out *output) error {
+	p, err := b.start(cluster.StartBackup{ClusterID: b.id, Name: name})
+	if err != nil {
+		return err
+	}
+	w := wrapOutput(b.cmd.OutOrStdout())
+	if !wait {
+		if done, err := out.writeStructured(w, p); done {
+			return err
+		}
+		_, err := fmt.Fprintf(w, "backup %s started; check its progress with %sbackup ls\n", p.Name, b.program)
+		return err
+	}
+	start := time.Now()
+	made, err := b.await(p, "backup "+p.Name, func(made *cluster.Backup) bool { return !made.Incomplete })
+	if err != nil {
+		return err
+	}
+	if done, err := out.writeStructured(w, made); done {
+		return err
+	}
+	_, err = fmt.Fprintf(w, "backup %s completed: %s, %s, as of %s, after %s\n", made.Name, units.Plural(made.Keys, "key"),
+		units.Bytes(made.Bytes), utc(made.Taken), units.Duration(time.Since(start)))
+	return err
 }
 
 func newBackupVerifyCommand(s *session) *cobra.Command {

@@ -185,3 +185,27 @@ func TestFailoverPreviewAndDoctorNameDifferingPasswords(t *testing.T) {
 		require.Contains(t, out, fake.Observation.PasswordsDiffer, args)
 	}
 }
+
+func TestFailoverOfACopySaysThatThePrimaryContinues(t *testing.T) {
+	standby := &cluster.StandbyStatus{Role: cluster.Standby, Timeline: 1}
+	fake, _ := withRoles(t, standby, standby)
+	hold := &cluster.BackupProblem{Reason: cluster.BackupCopy, Message: "this cluster is a copy"}
+	fake.Observation.Nodes[0].Status.Origin = &cluster.OriginStatus{Hold: hold}
+
+	out, err := runOn(t, fake, "standby failover --yes")
+
+	require.NoError(t, err, out)
+	require.Contains(t, out, "Warning: this cluster is a copy.")
+	require.Contains(t, out, "The primary does not learn of that, and keeps accepting writes")
+	require.NotContains(t, out, "Send clients here")
+}
+
+func TestFailoverWarnsThatAStandbyHasDiverged(t *testing.T) {
+	diverged := &cluster.StandbyStatus{Role: cluster.Standby, Timeline: 1, Reason: cluster.StandbyDiverged, Message: "it was rolled back"}
+	fake, _ := withRoles(t, diverged, diverged)
+
+	out, err := runOn(t, fake, "standby failover --dry-run")
+
+	require.NoError(t, err, out)
+	require.Contains(t, out, "a failover loses all that the primary has written since: it was rolled back")
+}

@@ -129,6 +129,7 @@ type standbyRun struct {
 	before    cluster.StandbyStatus
 	passwords string                 // see target.Observation.PasswordsDiffer
 	oversized []target.IndexBuild    // the search indexes that do not fit in memory
+	hold      *cluster.BackupProblem // set if the cluster is a copy
 	failover  *cluster.StandbyResult // set if the cluster is the primary because of a failover
 
 	acceptLoss bool // see cluster.StandbyRequest
@@ -150,7 +151,7 @@ func (s *session) withStandby(cmd *cobra.Command, timeout time.Duration, run fun
 			return err
 		}
 		r.cmd, r.target, r.clusterID, r.failover = cmd, t, "", nil
-		r.passwords = o.PasswordsDiffer
+		r.passwords, r.hold = o.PasswordsDiffer, o.Hold()
 		r.oversized = slices.DeleteFunc(o.IndexBuilds(), func(b target.IndexBuild) bool { return !b.LacksMemory })
 		for _, n := range o.Nodes {
 			if n.Status != nil {
@@ -162,6 +163,9 @@ func (s *session) withStandby(cmd *cobra.Command, timeout time.Duration, run fun
 		}
 		if r.before = current.Status; current.Failover && r.before.Role == cluster.Primary {
 			r.failover = current
+		}
+		if r.hold != nil {
+			fmt.Fprintf(wrapOutput(cmd.ErrOrStderr()), "Warning: %s.\n", r.hold.Message)
 		}
 		return run(r)
 	})
@@ -447,6 +451,8 @@ func failoverWarning(s *cluster.StandbyStatus) string {
 	case cluster.StandbyTooFarBehind, cluster.StandbyCopying:
 		return fmt.Sprintf("this standby cannot get the later writes (%s). A restore may have newer data: compare the consistent point "+
 			"with the time in kvctl backup ls --from.", s.Message)
+	case cluster.StandbyDiverged:
+		return fmt.Sprintf("this standby no longer follows, so a failover loses all that the primary has written since: %s.", s.Message)
 	case cluster.StandbyBucketUnusable:
 		return fmt.Sprintf("a failover now may need --accept-loss, because %s.", s.Message)
 	case cluster.StandbySwitchingOver:
@@ -465,6 +471,12 @@ func (r *standbyRun) printFailover(result *cluster.StandbyResult) error {
 	fenced := !result.Failover || waitedForLease || result.Status.PeerRole == cluster.Superseded
 	report := reportOf(result)
 	report.PrimaryFenced, report.LastHeard = &fenced, formatPoint(r.before.LastHeard)
+	if r.hold != nil {
+		fenced = false
+		return report.print(r.cmd.OutOrStdout(), r.out, fmt.Sprintf("This copy now accepts writes, on timeline %d. It has all writes up to %s."+
+			"\nThe primary does not learn of that, and keeps accepting writes. To replace it, stop it and run \"kvctl takeover\" here.",
+			report.Timeline, report.Point))
+	}
 	summary := fmt.Sprintf("This cluster is now the primary, on timeline %d. Send clients here.\nIt has all writes up to %s. If the former "+
 		"primary returns, run \"kvctl standby lost\" there to get the later ones.", report.Timeline, report.Point)
 	if result.LogDamage != "" {

@@ -17,7 +17,7 @@ func newTakeoverCommand(s *session) *cobra.Command {
 		Short: "Make a cluster on moved or copied volumes replace its original",
 		Long: `
 A cluster whose volumes were moved or copied holds back: it takes no backups, and has no contact with a primary or standby. Only this
-command ends that. Backups then continue from this cluster's data, and the original replies READONLY if it returns.
+command ends that. It then takes a backup, so that a restore returns this cluster's data. The original replies READONLY if it returns.
 
 Stop the original first. The command looks for it for 45 seconds, and fails if it is running. To promote a standby, use
 "kvctl standby failover" instead.
@@ -70,9 +70,22 @@ A copy of a standby that has been promoted replaces the primary too, so the comm
 			return fmt.Errorf("%s has not taken over: %s", t, why)
 		}
 		fmt.Fprintf(out, "%s has taken over\n", t)
+		b := &backupRun{BackupAdmin: t.Backups(), target: t, cmd: cmd, program: s.program(cmd), id: o.ClusterID()}
+		if err := b.backUpSuccessor(); err != nil {
+			return fmt.Errorf("a restore may still return the data of %s, so run %sbackup now: %w", other, b.program, err)
+		}
 		return nil
 	})
 	return cmd
+}
+
+// backUpSuccessor takes the first backup after a takeover. A standby, and a cluster without a backup location, take none.
+func (b *backupRun) backUpSuccessor() (err error) {
+	b.status, err = b.BackupsStatus(b.cmd.Context())
+	if err != nil || b.status.Settings.Location.URL == "" {
+		return err
+	}
+	return b.backUp("", true, new(output))
 }
 
 func pendingTakeover(o *target.Observation) string {

@@ -70,8 +70,7 @@ func TestCopyOfADirectoryHoldsBackUntilItsTakeover(t *testing.T) {
 		spare.stop()
 		return
 	}
-	require.Contains(t, spare.mustKvctl("takeover", "--yes"), "has taken over")
-	spare.awaitOutput("completed", "backup", "now")
+	require.Regexp(t, `has taken over\nbackup \S+ completed`, spare.mustKvctl("takeover", "--yes"))
 	require.Eventually(t, func() bool { return len(rollbacks()) == 1 }, waitTimeout, 50*time.Millisecond)
 	spare.stop()
 	shop.start()
