@@ -227,11 +227,13 @@ var cacheHistories = map[string]func(c *comparedCache){
 // requireSameChoice compares the percentages of keys that remain. They differ where a policy has no preference, and because ringkv has
 // room for more keys.
 func requireSameChoice(t *testing.T, policy string, redis, ours map[string]int) {
+	isRandom := strings.HasSuffix(policy, "random")
 	for name, kept := range redis {
-		if kept >= 99 {
+		isByChance := isRandom && name != "permanent" // such a policy protects only keys without a TTL
+		if kept >= 99 && !isByChance {
 			require.GreaterOrEqual(t, ours[name], 99, "Redis protects the keys %q", name)
 		}
-		if strings.HasSuffix(policy, "random") {
+		if isRandom {
 			require.Greater(t, ours[name], kept-10, "the keys %q are not evicted by chance", name)
 			continue
 		}
