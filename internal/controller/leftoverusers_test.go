@@ -72,7 +72,15 @@ func TestRestoreRevivesNoAccessUnlessTheNamespaceWasLost(t *testing.T) {
 			b.Expect(err).NotTo(HaveOccurred())
 			b.kube.withNodeState(func(k *fakeKube) { k.users = source.Restored(true) })
 
+			t.Log("the restore ends while the operator's cache still lacks status.restore")
+			b.kube.set(func(k *fakeKube) { k.unschedulable["demo-0"] = true })
 			b.create(ctx, `{nodes: 1, replicationFactor: 1, restore: {url: "s3://acme/shop", secretName: bucket}}`)
+			b.waitCondition(ctx, v1alpha1.ConditionAvailable, "False Starting")
+			b.staleCluster.Store(b.get(ctx))
+			b.kube.set(func(k *fakeKube) { k.unschedulable["demo-0"] = false })
+			b.Eventually(b.events.allReasons).Should(ContainElement("RestoreFinished"))
+			b.Eventually(b.staleReads.Load).Should(BeNumerically(">", b.staleReads.Load()+1))
+			b.staleCluster.Store(nil)
 			b.waitConverged(ctx)
 			b.Eventually(func() []string {
 				b.advanceClock(ctx, time.Minute)

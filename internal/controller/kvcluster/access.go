@@ -248,9 +248,17 @@ func (r *Reconciler) desiredAccess(ctx context.Context, s *scope) (change *clust
 	return change, trailingNewline, nil
 }
 
-// newNodeClient returns a client for the nodes that are up, or nil if the cluster is not known to be initialized.
+// newNodeClient returns a client for the nodes that are up, or nil if the cluster is not known to be initialized, or its
+// status does not show its restore yet.
 func (s *scope) newNodeClient(runner *coordinatorRunner) *nodeclient.Client {
 	if s.result == nil || !s.result.Initialized {
+		return nil
+	}
+	// The first change of a restored user decides for good whether its old password stays, by objects.SurvivedRestore. Both this
+	// reconciler and that of the KVUsers give it the cached status.
+	cached := s.kvc.Status.Restore
+	if s.mapRestore != nil && (cached == nil || cached.Backup != s.mapRestore.Backup) {
+		s.securityPending = true
 		return nil
 	}
 	d := runner.nodes.NewClient(s.result.ClusterID, nil)
