@@ -254,8 +254,8 @@ func (s *scope) newNodeClient(runner *coordinatorRunner) *nodeclient.Client {
 	if s.result == nil || !s.result.Initialized {
 		return nil
 	}
-	// The first change of a restored user decides for good whether its old password stays, by objects.SurvivedRestore. Both this
-	// reconciler and that of the KVUsers give it the cached status.
+	// The first change of a restored user decides for good whether its old password stays, by objects.SurvivedRestore. That reads
+	// the cached status, here and in the KVUser reconciler.
 	cached := s.kvc.Status.Restore
 	if s.mapRestore != nil && (cached == nil || cached.Backup != s.mapRestore.Backup) {
 		s.securityPending = true
