@@ -1,5 +1,5 @@
 name: Set up
-description: Install Go, micromamba and the Debian packages that the tests need, and restore the built tools.
+description: Install Go, Node.js, micromamba and the Debian packages that the tests need, and restore the built tools.
 inputs:
   cache:
     description: A name that distinguishes the caches of the jobs in a matrix.
@@ -10,6 +10,9 @@ runs:
     - uses: actions/setup-go@v5
       with:
         go-version-file: go.mod
+    - uses: actions/setup-node@v4
+      with:
+        node-version-file: internal/console/package.json
     - uses: mamba-org/setup-micromamba@v2
       with:
         init-shell: none
