@@ -14,11 +14,11 @@ func TestTargetProcs(t *testing.T) {
 		used, idle float64
 		want       int
 	}{
-		"idle":                                    {now: 1, most: 4, used: 0.02, idle: 3.9, want: 4},
-		"busy, one CPU is enough":                 {now: 2, most: 2, used: 0.7, idle: 0.6, want: 1},
-		"slightly above one CPU":                  {now: 2, most: 2, used: 1.15, idle: 0.1, want: 1},
-		"two CPUs are needed":                     {now: 2, most: 2, used: 1.5, idle: 0.1, want: 2},
-		"one CPU is saturated, the other is idle": {now: 1, most: 2, used: 0.98, idle: 0.9, want: 2},
+		"idle":                    {now: 1, most: 4, used: 0.02, idle: 3.9, want: 4},
+		"busy, one CPU is enough": {now: 2, most: 2, used: 0.7, idle: 0.6, want: 1},
+		"slightly above one CPU":  {now: 2, most: 2, used: 1.15, idle: 0.1, want: 1},
+		"two CPUs are needed":     {now: 2, most: 2, used: 1.5, idle: 0.1, want: 2},
+		"one CPU is saturated, the other is idle":            {now: 1, most: 2, used: 0.98, idle: 0.9, want: 2},
 		"one CPU is saturated, other processes use the rest": {now: 1, most: 2, used: 0.98, idle: 0.3, want: 1},
 		"busy on one CPU":                {now: 1, most: 2, used: 0.8, idle: 0.9, want: 1},
 		"large machine, heavy load":      {now: 2, most: 16, used: 1.99, idle: 13, want: 15},

@@ -112,7 +112,7 @@ func TestInvalidCompressedBodiesAreRejected(t *testing.T) {
 	defer srv.Close()
 	bomb, err := compress(append([]byte(`{"clusterID":"`), bytes.Repeat([]byte("a"), maxAdminRequestBytes)...))
 	require.NoError(t, err)
-	require.Less(t, len(bomb), minCompressBytes)
+	require.Less(t, len(bomb), maxAdminRequestBytes, "only its decompressed size is over the limit")
 	for name, request := range map[string]struct {
 		coding string
 		body   []byte

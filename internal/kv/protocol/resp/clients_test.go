@@ -49,8 +49,8 @@ func TestGoRedis(t *testing.T) {
 			require.Equal(t, "999", got.Val())
 
 			seen := map[string]int{}
-			for it := c.Scan(ctx, 0, "key:*", 100).Iterator(); it.Next(ctx); {
-				seen[it.Val()]++
+			for key := range c.Scan(ctx, 0, "key:*", 100).Iterator().Vals(ctx) {
+				seen[key]++
 			}
 			require.Len(t, seen, 1000)
 			require.Equal(t, int64(1000), c.DBSize(ctx).Val())

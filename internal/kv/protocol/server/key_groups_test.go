@@ -78,9 +78,7 @@ func TestClusterClientsUseStandardSlotsForGroupedKeys(t *testing.T) {
 		it := master.Scan(ctx, 0, "bull:*", 7).Iterator()
 		mu.Lock()
 		defer mu.Unlock()
-		for it.Next(ctx) {
-			scanned = append(scanned, it.Val())
-		}
+		scanned = slices.AppendSeq(scanned, it.Vals(ctx))
 		return it.Err()
 	}))
 	require.Subset(t, scanned, keys)

@@ -268,8 +268,11 @@ func TestScansStartOverAfterALayoutChange(t *testing.T) {
 	for _, to := range everyWay {
 		bySCAN, byAPI := map[string]bool{}, map[string]bool{}
 		keys := r.Scan(t.Context(), 0, "", 100).Iterator()
-		for len(bySCAN) < count/2 && keys.Next(t.Context()) {
-			bySCAN[keys.Val()] = true
+		for key := range keys.Vals(t.Context()) {
+			bySCAN[key] = true
+			if len(bySCAN) == count/2 {
+				break
+			}
 		}
 		page := func(token []byte) []byte {
 			stream, err := web.Scan(t.Context(), &kvv1.ScanRequest{Prefix: []byte("job:"), Limit: count / 3, PageToken: token})
@@ -285,8 +288,8 @@ func TestScansStartOverAfterALayoutChange(t *testing.T) {
 		}
 		token := page(nil)
 		nodes[0].ChangeLayout(to)
-		for keys.Next(t.Context()) {
-			bySCAN[keys.Val()] = true
+		for key := range keys.Vals(t.Context()) {
+			bySCAN[key] = true
 		}
 		for len(token) > 0 {
 			token = page(token)
