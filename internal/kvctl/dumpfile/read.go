@@ -4,7 +4,8 @@ package dumpfile
 import (
 	"bufio"
 	"bytes"
-	"encoding/json"
+	"cmp"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -74,37 +75,42 @@ func eachValue(in io.Reader, f func(line int, text []byte) error) error {
 		return errors.New("this is a Redis or Valkey file, not a JSON dump: load it with kvctl import")
 	}
 	lines := &lineIndex{Reader: buffered, line: 1}
-	decoder, values, inArray := json.NewDecoder(lines), 0, false
-	malformed := func(err error) error {
-		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			err = errors.New("the file is truncated")
+	decoder := jsontext.NewDecoder(lines, jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true)) // parse judges these
+	for isEmpty := true; ; {
+		kind := decoder.PeekKind()
+		line := lines.at(nextTokenOffset(decoder))
+		isBracket := kind == ']' || (kind == '[' && decoder.StackDepth() == 0)
+		var text jsontext.Value
+		var err error
+		if isBracket {
+			_, err = decoder.ReadToken()
+		} else {
+			text, err = decoder.ReadValue()
 		}
-		return notARecord(lines.at(decoder.InputOffset()), err)
-	}
-	for {
-		more, next := decoder.More(), []byte{0}
-		if _, _ = decoder.Buffered().Read(next); !more || !inArray && next[0] == '[' { // More has skipped the white space
-			_, err := decoder.Token()
-			switch {
-			case errors.Is(err, io.EOF) && !inArray && values == 0:
-				return ErrEmpty
-			case errors.Is(err, io.EOF) && !inArray:
-				return nil
-			case err != nil:
-				return malformed(err)
-			}
-			inArray = !inArray
+		switch {
+		case errors.Is(err, io.EOF) && isEmpty:
+			return ErrEmpty
+		case errors.Is(err, io.EOF):
+			return nil
+		case errors.Is(err, io.ErrUnexpectedEOF):
+			return notARecord(line, errors.New("the file is truncated"))
+		case err != nil:
+			return notARecord(line, cmp.Or(errors.Unwrap(err), err)) // without the decoder's name and offset
+		case isBracket:
 			continue
 		}
-		var text json.RawMessage
-		if err := decoder.Decode(&text); err != nil {
-			return malformed(err)
-		}
-		values++
-		if err := f(lines.at(decoder.InputOffset()-int64(len(text))), text); err != nil {
+		isEmpty = false
+		if err := f(line, text.Clone()); err != nil {
 			return err
 		}
 	}
+}
+
+// nextTokenOffset returns where the token starts that the decoder has peeked at.
+func nextTokenOffset(decoder *jsontext.Decoder) int64 {
+	unread := decoder.UnreadBuffer()
+	token := bytes.TrimLeft(unread, " \t\r\n,")
+	return decoder.InputOffset() + int64(len(unread)-len(token))
 }
 
 func notARecord(line int, reason error) error {

@@ -27,6 +27,7 @@ func TestEditedFilesAreRead(t *testing.T) {
 	for file, want := range map[string]string{
 		"\n" + a + "\r\n  \n" + b + "\n\n":                                          `2 key a, 4 key "" of database 2`,
 		"[\n  " + a + ",\n  " + b + "\n]\n":                                         `2 key a, 3 key "" of database 2`,
+		"\r\n [" + a + "]\n\n[\n" + b + "]":                                         `2 key a, 5 key "" of database 2`,
 		"\xef\xbb\xbf" + a:                                                          "1 key a",
 		"{\n\"key\": \"a\",\n\"value\": \"\"\n}\n" + a:                              "1 key a, 5 key a",
 		`{"key":"a","value":"","version":5.0} {"key":"b","value":"","version":"5"}`: "1 key a, 1 key b",
