@@ -33,8 +33,8 @@ func openGoRedis(t *testing.T, addresses []string, prefix string) client {
 	c := redis.NewClient(&redis.Options{Addr: addresses[0]})
 	goRedisScenario(t, c, prefix)
 	scanned := map[string]bool{}
-	for it := c.Scan(t.Context(), 0, prefix+"scan:*", 100).Iterator(); it.Next(t.Context()); {
-		scanned[it.Val()] = true
+	for key := range c.Scan(t.Context(), 0, prefix+"scan:*", 100).Iterator().Vals(t.Context()) {
+		scanned[key] = true
 	}
 	require.Len(t, scanned, 100)
 	return goRedis{c}
@@ -47,9 +47,9 @@ func openGoRedisCluster(t *testing.T, addresses []string, prefix string) client 
 	scanned := map[string]bool{}
 	require.NoError(t, c.ForEachMaster(t.Context(), func(ctx context.Context, node *redis.Client) error {
 		it := node.Scan(ctx, 0, prefix+"scan:*", 100).Iterator()
-		for it.Next(ctx) {
+		for key := range it.Vals(ctx) {
 			mu.Lock()
-			scanned[it.Val()] = true
+			scanned[key] = true
 			mu.Unlock()
 		}
 		return it.Err()
@@ -68,7 +68,14 @@ func openGoRedisCluster(t *testing.T, addresses []string, prefix string) client 
 	require.Contains(t, info, "cluster_state:ok")
 	shards, err := c.ClusterShards(t.Context()).Result()
 	require.NoError(t, err)
-	require.Len(t, shards, 3)
+	var slots int64
+	for _, shard := range shards {
+		require.NotEmpty(t, shard.Slots)
+		for _, r := range shard.Slots {
+			slots += r.End - r.Start + 1
+		}
+	}
+	require.EqualValues(t, 16384, slots)
 	links, err := c.ClusterLinks(t.Context()).Result()
 	require.NoError(t, err)
 	require.Len(t, links, 4)

@@ -137,10 +137,9 @@ func TestClusterShardsCoversAllSlotsOnce(t *testing.T) {
 			"$2\r\nid\r\n" + bulkOf(id) + "$8\r\nendpoint\r\n" + bulkOf(host) + "$2\r\nip\r\n" + bulkOf(host) +
 			"$4\r\nrole\r\n$6\r\nmaster\r\n$6\r\nhealth\r\n$6\r\nonline\r\n$4\r\nport\r\n:" + port + "\r\n$18\r\nreplication-offset\r\n:7\r\n"
 	}
-	c.do("CLUSTER SHARDS", "*3\r\n"+
+	c.do("CLUSTER SHARDS", "*2\r\n"+
 		shard("*4\r\n:0\r\n:99\r\n:101\r\n:16383\r\n", firstID, "kv-0.kv", "6380")+
-		shard("*2\r\n:100\r\n:100\r\n", secondID, "kv-1.kv", "6380")+
-		shard("*0\r\n", thirdID, "kv-2.kv", "6381"))
+		shard("*2\r\n:100\r\n:100\r\n", secondID, "kv-1.kv", "6380"))
 }
 
 func TestClusterRepliesFollowTheTopology(t *testing.T) {

@@ -2,6 +2,8 @@ package resp
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -47,10 +49,12 @@ func clusterSlots(t *topology.Topology, v topologyView, r *command.Reply) {
 	}
 }
 
-// CLUSTER SHARDS: every node is a shard of its own.
+// CLUSTER SHARDS: every node that leads slots is a shard of its own. The others are left out, because go-redis sends commands without
+// keys, such as FLUSHDB and KEYS, to any one of the listed masters, and refuses commands for all masters while one of them is down.
 func clusterShards(t *topology.Topology, v topologyView, r *command.Reply) {
-	r.Array(len(t.Nodes))
-	for i := range t.Nodes {
+	leaders := leadersOf(t)
+	r.Array(len(leaders))
+	for _, i := range leaders {
 		n := &t.Nodes[i]
 		ranges := slotsOf(t, i)
 		r.Map(2)
@@ -125,6 +129,15 @@ func clusterNodes(t *topology.Topology, v topologyView, r *command.Reply) {
 	r.Verbatim(b.String())
 }
 
+// leadersOf returns the indexes of the nodes that lead slots, in ascending order.
+func leadersOf(t *topology.Topology) []int {
+	leaders := map[int]bool{}
+	for _, s := range t.Ranges {
+		leaders[s.Leader] = true
+	}
+	return slices.Sorted(maps.Keys(leaders))
+}
+
 func slotsOf(t *topology.Topology, leader int) []topology.SlotRange {
 	var out []topology.SlotRange
 	for _, s := range t.Ranges {
@@ -145,10 +158,6 @@ func clusterInfo(c *conn, _ [][]byte, r *command.Reply) {
 	if assigned == 0 || health.Failed > 0 {
 		state = "fail"
 	}
-	leaders := map[int]bool{}
-	for _, s := range t.Ranges {
-		leaders[s.Leader] = true
-	}
 	var b strings.Builder
 	for _, f := range []InfoField{
 		{"cluster_state", state},
@@ -157,7 +166,7 @@ func clusterInfo(c *conn, _ [][]byte, r *command.Reply) {
 		numberField("cluster_slots_pfail", health.Suspected),
 		numberField("cluster_slots_fail", health.Failed),
 		numberField("cluster_known_nodes", len(t.Nodes)),
-		numberField("cluster_size", len(leaders)),
+		numberField("cluster_size", len(leadersOf(t))),
 		numberField("cluster_current_epoch", t.Epoch),
 		numberField("cluster_my_epoch", t.Epoch),
 	} {

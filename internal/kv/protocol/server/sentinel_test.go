@@ -166,11 +166,15 @@ func TestZoneIsReported(t *testing.T) {
 	require.Equal(t, nodes[0].Options.Zone, c.Do(ctx, "HELLO", "3").Val().(map[any]any)["availability_zone"])
 	shards, err := c.Do(ctx, "CLUSTER", "SHARDS").Slice()
 	require.NoError(t, err)
-	want, got := map[any]any{}, map[any]any{}
-	for i, n := range nodes {
-		fields := shards[i].(map[any]any)["nodes"].([]any)[0].(map[any]any)
-		want[string(n.Node.ID())], got[fields["id"]] = n.Options.Zone, fields["availability-zone"]
+	require.Len(t, shards, 2, "one node leads no partition")
+	zones := map[any]any{}
+	for _, n := range nodes {
+		zones[string(n.Node.ID())] = n.Options.Zone
 	}
-	require.Equal(t, want, got)
+	for _, shard := range shards {
+		fields := shard.(map[any]any)["nodes"].([]any)[0].(map[any]any)
+		require.Contains(t, zones, fields["id"])
+		require.Equal(t, zones[fields["id"]], fields["availability-zone"])
+	}
 	require.ErrorContains(t, c.Do(ctx, "SENTINEL", "MASTERS").Err(), "use the standard port")
 }
