@@ -172,17 +172,18 @@ func (ch *checker) checkLeaders() {
 	}
 	if len(lost) > 0 {
 		advice := "wait until the nodes have started; if one reports a missing file, put that back and restart the node"
-		if len(down) > 0 {
+		if ch.blockedBy("DataLost") != "" {
+			advice = "" // the nodes are back, but empty
+		} else if len(down) > 0 {
 			advice = "bring back " + joinNames(slices.Sorted(maps.Keys(down))) + ", or enough of them to give each partition a quorum. " +
 				"If they are gone for good: " + ch.waysOut()
 		}
 		ch.problem(advice, "%s unavailable for reads and writes, because a majority of replicas is down: %s",
-			units.Plural(len(lost), "partition"),
-			joinNames(lost))
+			units.Plural(len(lost), "partition"), namePartitions(lost))
 	}
 	if len(leaderless) > 0 {
 		ch.problem(electionAdvice, "%s without a leader, although a majority of replicas is up: %s", units.Plural(len(leaderless), "partition"),
-			joinNames(leaderless))
+			namePartitions(leaderless))
 	}
 }
 
@@ -200,15 +201,15 @@ func (ch *checker) checkReplication() {
 		}
 	}
 	if len(last) > 0 {
-		ch.problem("keep the node with that replica running, and bring back the others", "only one healthy replica is left for %s: %s",
-			units.Plural(len(last), "partition"), joinNames(last))
+		ch.problem("keep the node with that replica running, and bring back the others", "only one healthy replica is left for %s",
+			namePartitions(last))
 	}
 	if len(few) > 0 {
 		advice := "bring back the nodes that are down"
 		if ch.isRebalancing() {
 			advice = "wait for the missing replicas to be rebuilt"
 		}
-		ch.problem(advice, "fewer than %d healthy replicas for %s: %s", wanted, units.Plural(len(few), "partition"), joinNames(few))
+		ch.problem(advice, "fewer than %d healthy replicas for %s", wanted, namePartitions(few))
 	}
 }
 

@@ -35,8 +35,9 @@ func Examine(o *target.Observation, program string) []Finding {
 	e := &checker{o: o, program: program, partitions: o.Partitions()}
 	if o.Stopped && !slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return n.Up() }) {
 		e.checkOperator()
-		if i := slices.IndexFunc(o.Blocked, func(b string) bool { return strings.HasPrefix(b, "ClaimsDeleted: ") }); i >= 0 {
-			e.problem("PROGRAM start", "%s", o.Blocked[i])
+		deleted := e.blockedBy("ClaimsDeleted")
+		if deleted != "" {
+			e.problem("PROGRAM start", "%s", deleted)
 			return e.findings
 		}
 		e.note("PROGRAM start", "the cluster is stopped: no nodes are running, and the data is kept on the volumes")
@@ -88,6 +89,16 @@ func (ch *checker) note(advice, format string, args ...any) {
 	ch.findings = append(ch.findings, Finding{What: fmt.Sprintf(format, args...), Advice: ch.expandCommands(advice)})
 }
 
+// blockedBy returns the coordinator's or operator's message that starts with a reason, or "".
+func (ch *checker) blockedBy(reason string) string {
+	for _, message := range ch.o.Blocked {
+		if strings.HasPrefix(message, reason+": ") {
+			return message
+		}
+	}
+	return ""
+}
+
 // isRebalancing reports whether replica moves are in progress, which can explain missing replicas.
 func (ch *checker) isRebalancing() bool {
 	return ch.o.Progress.MovesDone < ch.o.Progress.MovesTotal
@@ -95,3 +106,11 @@ func (ch *checker) isRebalancing() bool {
 
 // joinNames joins names with commas and abbreviates long lists: "a, b and 3 more".
 func joinNames(names []string) string { return units.List(names, ", ") }
+
+// namePartitions lists partitions so that an ID does not read as a count.
+func namePartitions(ids []string) string {
+	if len(ids) == 1 {
+		return "partition " + ids[0]
+	}
+	return "partitions " + joinNames(ids)
+}

@@ -49,7 +49,7 @@ func TestExamineFindings(t *testing.T) {
 		"a node is down": {
 			inject: func(o *target.Observation) { targettest.SetDown(o, "n2"); targettest.ElectLeaders(o) },
 			want: []string{"node n2 is down: dial tcp n2:7000: connect: connection refused",
-				"fewer than 3 healthy replicas for 16 partitions: 0, 1, 2, 3, 4 and 11 more"},
+				"fewer than 3 healthy replicas for partitions 0, 1, 2, 3, 4 and 11 more"},
 		},
 		"all nodes disagree with this machine's clock": {
 			inject: func(o *target.Observation) {
@@ -73,7 +73,7 @@ func TestExamineFindings(t *testing.T) {
 					}
 				}
 			},
-			want: []string{"1 partition without a leader, although a majority of replicas is up: 7"},
+			want: []string{"1 partition without a leader, although a majority of replicas is up: partition 7"},
 		},
 		"quorum lost": {
 			inject: func(o *target.Observation) { targettest.SetDown(o, "n2"); targettest.SetDown(o, "n3") },
@@ -86,7 +86,7 @@ func TestExamineFindings(t *testing.T) {
 				r.State, r.Reason, r.Role, r.Progress = cluster.ReplicaQuarantined, "segment 4 offset 96: checksum", "", nil
 				targettest.ElectLeaders(o)
 			},
-			want: []string{"fewer than 3 healthy replicas for 1 partition: 5",
+			want: []string{"fewer than 3 healthy replicas for partition 5",
 				"the replica of partition 5 on n1 is damaged: segment 4 offset 96: checksum"},
 		},
 		"a disk is almost full": {

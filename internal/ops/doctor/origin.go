@@ -1,6 +1,10 @@
 package doctor
 
-import "github.com/ringkv/ringkv/internal/kv/cluster"
+import (
+	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
 
 // checkOrigin reports a cluster that holds back because it may run on a copy of the volumes.
 func (ch *checker) checkOrigin() {
@@ -9,6 +13,6 @@ func (ch *checker) checkOrigin() {
 	case hold.Reason == cluster.BackupDrill:
 		ch.note("", "%s", hold.Message)
 	default:
-		ch.problem(ch.adviceFor(string(hold.Reason)), "%s: %s", hold.Reason, hold.Message)
+		ch.problem(ch.adviceFor(string(hold.Reason)), "%s: %s", hold.Reason, strings.ReplaceAll(hold.Message, "kvctl ", ch.program))
 	}
 }

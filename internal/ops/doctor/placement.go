@@ -33,7 +33,7 @@ func (ch *checker) checkZones() {
 	}
 	if ids := slices.Concat(slices.Collect(maps.Values(all))...); len(ids) > 0 {
 		ch.note("the coordinator spreads replicas across zones automatically where the nodes allow it",
-			"all replicas are in one zone for %s: %s", units.Plural(len(ids), "partition"), joinPartitions(ids))
+			"all replicas are in one zone for %s", joinPartitions(ids))
 	}
 	for _, zone := range slices.Sorted(maps.Keys(majority)) {
 		if n := len(majority[zone]); n > len(all[zone]) {
@@ -87,5 +87,5 @@ func joinPartitions(ids []uint32) string {
 	for _, id := range slices.Sorted(slices.Values(ids)) {
 		names = append(names, strconv.Itoa(int(id)))
 	}
-	return joinNames(names)
+	return namePartitions(names)
 }

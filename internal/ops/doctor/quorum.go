@@ -32,7 +32,7 @@ func (ch *checker) checkQuorumLoss() bool {
 	ch.checkOperator()
 	ch.problem("reattach an old volume if you still have one, which loses nothing. Otherwise: "+ch.waysOut(),
 		"%s unavailable until you act, because a majority of the replicas is lost or damaged, on %s: %s",
-		units.Plural(len(lost), "partition"), joinNames(slices.Sorted(maps.Keys(gone))), joinNames(lost))
+		units.Plural(len(lost), "partition"), joinNames(slices.Sorted(maps.Keys(gone))), namePartitions(lost))
 	return true
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
@@ -37,4 +38,21 @@ func TestNoAdviceEmptiesAVolumeThatMayBeNeeded(t *testing.T) {
 			require.NotRegexp(t, "empty volume|replacevolume", fmt.Sprint(findings))
 		})
 	}
+}
+
+func TestNoAdviceWaitsForNodesWhoseDataIsLost(t *testing.T) {
+	o := targettest.Observe(3, 4, 3)
+	o.Blocked = []string{"DataLost: every node now reports no data"}
+	for _, n := range o.Nodes {
+		n.Status.Replicas = nil
+	}
+	report := fmt.Sprint(Examine(o, "kvctl "))
+	require.Contains(t, report, "restore a backup")
+	require.NotRegexp(t, "wait until|bring back", report)
+}
+
+func TestAdviceForACopyNamesTheProgramInUse(t *testing.T) {
+	o := targettest.Observe(3, 4, 3)
+	o.Nodes[0].Status.Origin = &cluster.OriginStatus{Hold: &cluster.BackupProblem{Reason: cluster.BackupCopy, Message: "run 'kvctl takeover'"}}
+	require.Contains(t, fmt.Sprint(Examine(o, "kubectl kv -n shop ")), "run 'kubectl kv -n shop takeover'")
 }
