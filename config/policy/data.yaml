@@ -22,7 +22,7 @@ spec:
       expression: >-
         'ringkv.dev/holds-data' in oldObject.metadata.?finalizers.orValue([]) ||
         oldObject.metadata.?annotations[?'ringkv.dev/in-use'].orValue('') == 'true'
-    - name: not-given-up
+    - name: not-exempt
       expression: oldObject.metadata.?annotations[?'ringkv.dev/allow-deletion'].orValue('') != 'true'
   variables:
     - name: byOperator
@@ -42,4 +42,4 @@ spec:
         : 'this claim holds data of KVCluster ' + variables.cluster + '. To give its node an empty volume, run: kubectl kv --namespace ' +
         request.namespace + ' replacevolume ' + oldObject.metadata.name.substring(5) + '. ') +
         'To delete the cluster, first run: kubectl delete kvcluster/' + variables.cluster + ' --namespace ' + request.namespace +
-        '. To delete only this object, whatever is lost with it, annotate it with ringkv.dev/allow-deletion=true'
+        '. To delete only this object, which the operator then replaces, annotate it with ringkv.dev/allow-deletion=true'

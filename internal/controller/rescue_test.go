@@ -123,22 +123,27 @@ func TestDeletedClaims(t *testing.T) {
 		e.Expect(e.nodeIDs(ctx)).To(Equal(old))
 	})
 
-	t.Run("keep their data if all pods are deleted too", func(t *testing.T) {
-		ctx, e := newTestEnv(t)
-		e.create(ctx, "")
-		e.waitRescued(ctx)
-		e.createVolumes(ctx)
-		old := e.nodeIDs(ctx)
-		e.stopOperator()
-		e.deleteAll(ctx, &corev1.PersistentVolumeClaim{})
-		e.deleteAll(ctx, &corev1.Pod{})
-		e.Eventually(func() map[string]types.UID { return e.pods(ctx) }).Should(BeEmpty())
-		e.startOperator()
-		e.waitCondition(ctx, v1alpha1.ConditionDegraded, "True ClaimsDeleted")
-		e.clockOffset.Add(int64(podGrace))
-		e.waitRescued(ctx)
-		e.Expect(e.nodeIDs(ctx)).To(Equal(old))
-	})
+	for _, exempt := range []string{"false", "true"} {
+		t.Run("keep their data if all pods are deleted too, with allow-deletion="+exempt, func(t *testing.T) {
+			ctx, e := newTestEnv(t)
+			e.create(ctx, "")
+			e.waitRescued(ctx)
+			e.createVolumes(ctx)
+			old := e.nodeIDs(ctx)
+			for n := range old {
+				e.annotate(ctx, e.claim(ctx, n), objects.AnnotationAllowDeletion, exempt)
+			}
+			e.stopOperator()
+			e.deleteAll(ctx, &corev1.PersistentVolumeClaim{})
+			e.deleteAll(ctx, &corev1.Pod{})
+			e.Eventually(func() map[string]types.UID { return e.pods(ctx) }).Should(BeEmpty())
+			e.startOperator()
+			e.waitCondition(ctx, v1alpha1.ConditionDegraded, "True ClaimsDeleted")
+			e.clockOffset.Add(int64(podGrace))
+			e.waitRescued(ctx)
+			e.Expect(e.nodeIDs(ctx)).To(Equal(old))
+		})
+	}
 
 	t.Run("are held while the cluster is stopped, and keep their volumes if it is deleted", func(t *testing.T) {
 		ctx, e := newTestEnv(t)
@@ -160,13 +165,11 @@ func TestDeletedClaims(t *testing.T) {
 		e.Expect(e.waitRescued(ctx).Status.ClusterID).To(Equal(id))
 	})
 
-	t.Run("go if they are given up, or if the KVCluster has gone without its finalizer", func(t *testing.T) {
+	t.Run("go if the KVCluster has gone without its finalizer", func(t *testing.T) {
 		ctx, e := newTestEnv(t)
 		e.allowDataLoss = true
 		e.create(ctx, `{nodes: 2, replicationFactor: 1}`)
 		e.waitRescued(ctx)
-		e.annotate(ctx, e.claim(ctx, 0), objects.AnnotationAllowDeletion, "true")
-		e.Eventually(func() []string { return e.claim(ctx, 0).Finalizers }).ShouldNot(ContainElement(objects.FinalizerHoldsData))
 		e.stopOperator()
 		e.Expect(api.Patch(ctx, e.get(ctx), client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`)))).To(Succeed())
 		e.Expect(api.Delete(ctx, e.get(ctx))).To(Succeed())

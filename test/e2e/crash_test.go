@@ -14,6 +14,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -151,7 +152,7 @@ func expectDrainsBlocked(ctx context.Context, cluster *framework.Cluster, old *c
 	Expect(out).To(ContainSubstring("disruption budget"))
 }
 
-// loseVolume deletes a pod with its volume claim.
+// loseVolume deletes a pod with its volume claim, and prevents a rescue.
 func loseVolume(ctx context.Context, cluster *framework.Cluster, pod *corev1.Pod) error {
 	claims, err := cluster.Claims(ctx)
 	if err != nil {
@@ -167,6 +168,11 @@ func loseVolume(ctx context.Context, cluster *framework.Cluster, pod *corev1.Pod
 		return err
 	}
 	if err := env.Client.Delete(ctx, claim); err != nil {
+		return err
+	}
+	release := fmt.Appendf(nil, `{"metadata":{"$deleteFromPrimitiveList/finalizers":[%q]}}`, objects.FinalizerHoldsData)
+	err = env.Client.Patch(ctx, claim, client.RawPatch(types.StrategicMergePatchType, release))
+	if client.IgnoreNotFound(err) != nil {
 		return err
 	}
 	return client.IgnoreNotFound(env.Client.Delete(ctx, pod, client.GracePeriodSeconds(1)))

@@ -12,6 +12,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/test/e2e/framework"
 )
 
@@ -36,6 +37,11 @@ func mistakeSpecs() {
 			Expect(err).To(HaveOccurred())
 			Expect(out).To(ContainSubstring("kubectl delete kvcluster/volumes"))
 		}
+
+		framework.Step("claims that are exempt from the policy are still rescued")
+		exempt := objects.AnnotationAllowDeletion + "=true"
+		Expect(volumes.kubectl(ctx, "annotate", "persistentvolumeclaims", volumes.selector(), exempt)).Error().NotTo(HaveOccurred())
+		volumes.loses(ctx, "persistentvolumeclaims,pods", volumes.selector())
 
 		framework.Step("remove the admission policy")
 		Expect(env.InstallOperator(ctx, env.Image, "admissionPolicy=false")).Error().NotTo(HaveOccurred())

@@ -41,10 +41,6 @@ func isHeld(claim *corev1.PersistentVolumeClaim) bool {
 	return controllerutil.ContainsFinalizer(claim, objects.FinalizerHoldsData)
 }
 
-func isGivenUp(claim *corev1.PersistentVolumeClaim) bool {
-	return claim.Annotations[objects.AnnotationAllowDeletion] == "true"
-}
-
 // isUnbound reports whether a deleted claim no longer has its volume, which therefore outlives it.
 func isUnbound(claim *corev1.PersistentVolumeClaim) bool {
 	return claim != nil && claim.DeletionTimestamp != nil && claim.Status.Phase == corev1.ClaimLost
@@ -57,7 +53,7 @@ func (s *scope) deletedClaims() (ordinals []int) {
 		// An operator before 0.6.0 has set no finalizer.
 		inUse := s.oldStatus.ClusterID != "" && pod != nil && pod.DeletionTimestamp == nil &&
 			pod.Annotations[objects.AnnotationReplaceVolume] != "true" && !s.isMarkedForMove(claim)
-		if claim.DeletionTimestamp != nil && !isGivenUp(claim) && (isHeld(claim) || inUse) {
+		if claim.DeletionTimestamp != nil && (isHeld(claim) || inUse) {
 			ordinals = append(ordinals, n)
 		}
 	}
@@ -96,8 +92,6 @@ func (r *Reconciler) holdClaims(ctx context.Context, s *scope) error {
 	var failures []error
 	for n, claim := range s.claims {
 		switch {
-		case isGivenUp(claim):
-			failures = append(failures, r.setHeld(ctx, claim, false))
 		case s.result == nil || !s.result.Initialized:
 		case !slices.Contains(memberOrdinals(s.kvc.Name, s.result.Members), n):
 			failures = append(failures, r.setHeld(ctx, claim, false))

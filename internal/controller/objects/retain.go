@@ -26,7 +26,8 @@ const FinalizerHoldsData = "ringkv.dev/holds-data"
 // AnnotationInUse is "true" on the record of a KVCluster that exists. The admission policy rejects deleting such a record.
 const AnnotationInUse = "ringkv.dev/in-use"
 
-// AnnotationAllowDeletion set to "true" on a claim or a record lets users delete it, whatever is lost with it.
+// AnnotationAllowDeletion set to "true" on a claim or a record exempts it from the admission policy. The operator still
+// rescues the data.
 const AnnotationAllowDeletion = "ringkv.dev/allow-deletion"
 
 // AnnotationDeleteBackup set to "true" on a KVBackup makes its deletion delete the backup even if it is one of the last.
