@@ -81,8 +81,10 @@ func (f clusterFacts) describeSlots(c *rawClient) clusterFacts {
 func (f clusterFacts) describeNodes(c *rawClient) (masters []string) {
 	f.add("INFO", clusterStateField.FindAllString(c.do("CLUSTER", "INFO").Text(), -1))
 	for _, shard := range c.do("CLUSTER", "SHARDS").Elements {
-		for _, n := range shard.Elements[3].Elements {
-			if slices.Contains(n.Texts(), "master") {
+		nodes := shard.Elements[3].Elements
+		for _, n := range nodes {
+			isReplaced := len(nodes) > 1 && slices.Contains(n.Texts(), "fail") // Redis lists such a master beside its successor
+			if slices.Contains(n.Texts(), "master") && !isReplaced {
 				for field := range slices.Chunk(n.Elements, 2) {
 					f.add("SHARDS", n.Head, field[0].Text(), identifier.ReplaceAllString(field[1].Head, "N"))
 				}

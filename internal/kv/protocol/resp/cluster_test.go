@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"regexp"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -140,6 +141,17 @@ func TestClusterShardsCoversAllSlotsOnce(t *testing.T) {
 	c.do("CLUSTER SHARDS", "*2\r\n"+
 		shard("*4\r\n:0\r\n:99\r\n:101\r\n:16383\r\n", firstID, "kv-0.kv", "6380")+
 		shard("*2\r\n:100\r\n:100\r\n", secondID, "kv-1.kv", "6380"))
+}
+
+func TestClusterShardsShowsALeaderThatIsDown(t *testing.T) {
+	cluster := threeNodes()
+	cluster.topology.Load().Nodes[1].IsDown = true
+	_, address := startBoth(t, newFakeBackend(), cluster)
+	c := dial(t, address)
+	c.send("CLUSTER SHARDS\r\n")
+	reply, err := readReply(c.in, false)
+	require.NoError(t, err)
+	require.Regexp(t, "(?s)"+secondID+".*"+regexp.QuoteMeta(bulkOf("health")+bulkOf("fail")), reply)
 }
 
 func TestClusterRepliesFollowTheTopology(t *testing.T) {
