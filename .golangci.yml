@@ -126,6 +126,7 @@ linters:
             - github.com/ringkv/ringkv/internal/kv/storage/document
             - github.com/ringkv/ringkv/internal/kv/storage/keyspace
             - github.com/ringkv/ringkv/internal/kv/storage/store
+            - github.com/ringkv/ringkv/internal/kv/storage/unicode15
           deny:
             - pkg: github.com/ringkv/ringkv/internal/kv/
               desc: commands must be deterministic, so they see only the store

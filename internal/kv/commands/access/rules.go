@@ -208,7 +208,7 @@ func (s *selector) apply(rule string, fromDocument bool) (problem string) {
 		case '&':
 			return s.applyChannels(rule[1:])
 		case '+', '-':
-			return s.applyCommand(rule[0], strings.ToLower(rule[1:]), fromDocument)
+			return s.applyCommand(rule[0], strings.Map(lowerASCII, rule[1:]), fromDocument)
 		}
 		return problemSyntax
 	}
@@ -256,6 +256,14 @@ func (s *selector) applyChannels(text string) string {
 		s.channels = append(s.channels, text)
 	}
 	return ""
+}
+
+// lowerASCII leaves other letters alone, because their lower case depends on the version of Go, and scripts check rules on every replica.
+func lowerASCII(r rune) rune {
+	if r < utf8.RuneSelf {
+		return unicode.ToLower(r)
+	}
+	return r
 }
 
 // applyCommand adds a rule for a command, subcommand or category. It supersedes earlier rules for the same name or its

@@ -35,6 +35,7 @@ func TestRulesMatchRedis(t *testing.T) {
 		"+select|0 +select|1":             none + " +select|0 +select|1",
 		"+select|0 +select":               none + " +select",
 		"+@READ +GeT":                     none + " +@read +get",
+		"+GET|É":                          none + " +get|É",
 		"+debug|object":                   none + " +debug|object",
 		"+xgroup +xgroup|create +@hash":   none + " +xgroup +xgroup|create +@hash",
 		"~a %R~a %W~b %rw~c %R~* &x &y":   "off sanitize-payload ~a %W~b ~c %R~* resetchannels &x &y -@all",

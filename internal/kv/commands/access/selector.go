@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/storage/unicode15"
 )
 
 // selector is a set of command, key, channel and database permissions. A request must be allowed entirely by one selector.
@@ -125,7 +126,7 @@ func (s *selector) mayRun(spec *command.Spec, args [][]byte) bool {
 		return true
 	}
 	return len(s.firstArgs) > 0 && len(args) > 1 &&
-		slices.ContainsFunc(s.firstArgs[spec.ID], func(word string) bool { return strings.EqualFold(word, string(args[1])) })
+		slices.ContainsFunc(s.firstArgs[spec.ID], func(word string) bool { return unicode15.EqualFold(word, string(args[1])) })
 }
 
 func (s *selector) mayUse(key []byte, need permissions) bool {

@@ -1,6 +1,10 @@
 package document
 
-import "regexp"
+import (
+	"regexp"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/unicode15"
+)
 
 const (
 	maxPatternBytes = 1 << 10
@@ -18,7 +22,7 @@ func compilePattern(pattern []byte) (_ *regexp.Regexp, ok bool) {
 	if len(pattern) > maxPatternBytes {
 		return nil, false
 	}
-	re, err := regexp.Compile(string(pattern))
+	re, err := unicode15.Compile(string(pattern))
 	return re, err == nil
 }
 

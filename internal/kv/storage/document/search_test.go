@@ -38,6 +38,7 @@ var pathExamples = map[string]string{
 	`$.items[?(@.tags[*] == "y")].id`:            `"a-1"`,
 	`$.items[?(@.id =~ "-\d{2}$")].id`:           `"B-22"`,
 	`$.items[?(@.id =~ @.re)].id`:                `"B-22"`,
+	`$.items[?("\u0295" =~ "\p{Ll}")].id`:        `"a-1" "B-22" 3`, // no longer a lowercase letter in Unicode 17
 	`$.items[?(@.id =~ 3)].id`:                   ``,
 	`$.items[?(@.tags[?(@ > "x")] && 1 < 2)].id`: `"a-1"`,
 	`.limit`:         `10`,
