@@ -32,6 +32,12 @@ var epochMutants = []mutant{
 		killers: []killer{{nodeTests, "TestOverlappingEpochsDoNotStarveAScript"}},
 	},
 	{
+		name: "lock for an epoch behind a change of layout", breaks: "an acknowledged write can be read",
+		file: "internal/kv/replication/leader/lockqueue/yield.go", in: "func meetsPartitionLock(",
+		old: "command.IsPartitionLocked(st)", new: "false",
+		killers: []killer{{"./internal/kv/replication/leader", "TestEpochGetsNoLockBehindAChangeOfLayout"}},
+	},
+	{
 		name: "restore without a commit that has no keys in an epoch", breaks: "a point-in-time restore has all of a transaction or nothing",
 		file: "internal/kv/recovery/backup/txn_steps.go", in: "func (s *step) parse(", old: "len(args) < 4", new: "len(args) < 5",
 		killers: []killer{{backupTests, "TestEpochIsRestoredEntirelyOrNotAtAll"}},

@@ -41,3 +41,29 @@ func TestWriteBehindARejectedLockProceeds(t *testing.T) {
 		})
 	}
 }
+
+// The epoch's lock would be applied after the commit, and so be granted for a name that the new layout does not use.
+func TestEpochGetsNoLockBehindAChangeOfLayout(t *testing.T) {
+	h := replicatest.New(t, Hooks)
+	h.Format = formats.Latest
+	submit := func(step twophase.Request) *replica.Request {
+		req := h.Request("GET", "k") // for its deadline
+		req.Call = command.NewCall(step.Spec, step.Args, 2)
+		return h.SubmitRequest(req)
+	}
+	all, locks := ring.WholePartitionKey(0, 0), twophase.NewLockSet([]byte("a change"), 0, "")
+	submit(locks.Lock(0, [][]byte{all}, twophase.NewCheck(0), true))
+	h.Ack()
+	_, change := twophase.ChangeLayout(all, ring.NewLayoutChange(1, ring.Spread, ring.Whole), false, 0, 0)
+	step, _ := locks.Commit(map[uint32][]byte{0: twophase.AppendCommand(nil, change)})
+	commit := submit(step)
+
+	epoch := twophase.NewEpoch(command.Lock{ID: []byte("an epoch"), NoWait: true})
+	calls := []twophase.SharedCall{{Shares: []twophase.Share{{Keys: [][]byte{[]byte("k")}}}}}
+	epoch.Add([]byte("its call"), calls, func(*twophase.SharedCall) []byte { return nil })
+	lock := submit(epoch.Lock()[0])
+	h.Ack()
+	h.Ack()
+	require.Equal(t, "*1\r\n+OK\r\n", string(commit.Call.Out.Buf))
+	require.Equal(t, "-"+command.ErrLocked+"\r\n", string(lock.Call.Out.Buf))
+}

@@ -14,6 +14,9 @@ const maxYield = 100 * time.Millisecond
 // yieldOrProceed decides on the lock request of an epoch that does not wait for locks. Epochs overlap, so a partition is never without
 // locks unless they pause. A write that needs all keys would starve, and so could one that needs many.
 func (q *Queue) yieldOrProceed(st *store.Store, req *replica.Request) verdict {
+	if meetsPartitionLock(st, req.Call) {
+		return fail
+	}
 	if !q.hasLockWaits() {
 		return proceed
 	}
@@ -27,4 +30,10 @@ func (q *Queue) yieldOrProceed(st *store.Store, req *replica.Request) verdict {
 		return wait
 	}
 	return proceed
+}
+
+// meetsPartitionLock reports whether a lock on the whole partition may cover one of the call's keys. Its holder's commit may be in the log
+// already, and change the layout. An epoch behind that would find its keys free, under names that no longer apply.
+func meetsPartitionLock(st *store.Store, c *command.Call) bool {
+	return command.IsPartitionLocked(st) && c.Spec.AnyKey(c.Args, func(key []byte) bool { return command.IsLocked(st, key, nil) })
 }
