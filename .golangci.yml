@@ -170,7 +170,7 @@ linters:
         types:
           list-mode: lax
           files:
-            - "**/internal/kv/commands/{command,lua,notify,operations,rdb,standbysteps,types,valuetype}/**"
+            - "**/internal/kv/commands/{command,legacy,lua,notify,operations,rdb,standbysteps,types,valuetype}/**"
             - "!$test"
           deny:
             - pkg: github.com/ringkv/ringkv/internal/kv/commands/types

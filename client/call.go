@@ -35,9 +35,6 @@ func callService[S, Q, R any](ctx context.Context, c *Client, newService service
 		ctx, cancel = context.WithTimeout(ctx, c.timeout)
 		defer cancel()
 	}
-	if err := c.findDatabase(ctx); err != nil {
-		return nil, err
-	}
 	about(c, any(request).(proto.Message))
 	key = c.stored(key)
 	pause := firstPause

@@ -1,10 +1,6 @@
 package client
 
 import (
-	"context"
-	"errors"
-	"fmt"
-
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -36,22 +32,4 @@ func about[M proto.Message](c *Client, request M) M {
 		}
 	}
 	return request
-}
-
-// findDatabase checks, before the first call, that all nodes support databases other than 0. Older nodes would apply
-// the call to database 0.
-func (c *Client) findDatabase(ctx context.Context) error {
-	if c.database == 0 || c.route.databases.Load() {
-		return nil
-	}
-	cluster, err := c.Database(0).Cluster(ctx)
-	switch {
-	case errors.Is(err, ErrPermissionDenied): // the user may not check, so proceed
-	case err != nil:
-		return fmt.Errorf("find database %d: %w", c.database, err)
-	case cluster.GetDatabases() <= 1:
-		return &failure{kind: ErrUnavailable, says: "databases above 0 require all nodes to run a version that supports them"}
-	}
-	c.route.databases.Store(true)
-	return nil
 }

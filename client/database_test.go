@@ -1,16 +1,10 @@
 package client_test
 
 import (
-	"context"
-	"net/http"
-	"net/http/httptest"
-	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
@@ -77,41 +71,4 @@ func TestEachDatabaseHasItsOwnKeys(t *testing.T) {
 		_, err = client.NewWithOptions(client.Options{Addresses: []string{"a:1"}, Database: number})
 		require.ErrorContains(t, err, "use 0 to 15")
 	}
-}
-
-// older simulates a node version without databases, which applies every call to database 0.
-type older struct {
-	kvv1connect.UnimplementedKVHandler
-	written atomic.Int64
-}
-
-func (*older) Cluster(context.Context, *kvv1.ClusterRequest) (*kvv1.ClusterResponse, error) {
-	return &kvv1.ClusterResponse{ClusterId: "old"}, nil
-}
-
-func (o *older) Put(context.Context, *kvv1.PutRequest) (*kvv1.PutResponse, error) {
-	o.written.Add(1)
-	return &kvv1.PutResponse{Version: 1}, nil
-}
-
-func TestDatabaseCallsAreNotSentToOlderNodes(t *testing.T) {
-	node := new(older)
-	_, handler := kvv1connect.NewKVHandler(node)
-	server := httptest.NewUnstartedServer(handler)
-	server.Config.Protocols = new(http.Protocols)
-	server.Config.Protocols.SetUnencryptedHTTP2(true)
-	server.Start()
-	defer server.Close()
-	c, err := client.New(server.Listener.Addr().String())
-	require.NoError(t, err)
-	defer c.Close()
-	_, err = c.Database(1).Put(testContext(t), "k", nil)
-	require.ErrorIs(t, err, client.ErrUnavailable)
-	require.ErrorContains(t, err, "require all nodes to run a version that supports them")
-	for _, err := range c.Database(1).Scan(testContext(t), "") {
-		require.ErrorIs(t, err, client.ErrUnavailable)
-	}
-	require.Zero(t, node.written.Load())
-	_, err = c.Put(testContext(t), "k", nil)
-	require.NoError(t, err)
 }

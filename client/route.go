@@ -27,8 +27,6 @@ const (
 type route struct {
 	given []string // the addresses passed to New
 	only  bool     // use only the given addresses
-	// databases is set once all nodes are known to support databases other than 0.
-	databases atomic.Bool
 	// whole is set if database 0 is a single-partition database, like all others.
 	whole atomic.Bool
 

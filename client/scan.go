@@ -51,10 +51,6 @@ func pages[M any, P interface {
 	return func(yield func(Item, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
-		if err := c.findDatabase(ctx); err != nil {
-			yield(Item{}, err)
-			return
-		}
 		var page []byte
 		failures, pause := 0, firstPause
 		a := attempt{login: c.login}

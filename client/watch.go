@@ -69,10 +69,6 @@ func (c *Client) watch(ctx context.Context, r *kvv1.WatchRequest, options []Watc
 	}
 	about(c, r)
 	return func(yield func(Change, error) bool) {
-		if err := c.findDatabase(ctx); err != nil {
-			yield(Change{}, err)
-			return
-		}
 		failures, pause := 0, firstPause
 		a := attempt{login: c.login}
 		for {

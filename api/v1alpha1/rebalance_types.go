@@ -7,7 +7,7 @@ type RebalanceSpec struct {
 	// What the cluster optimizes when it places data on nodes.
 	// LeastMovement (the default): scaling moves as little data as it can.
 	// FewestPartitions: each replica set has one range of slots, which can move most of the data.
-	// It overrides spec.partitions, and gives replica sets to a cluster from before 0.5.0.
+	// It overrides spec.partitions.
 	// +optional
 	Goal RebalanceGoal `json:"goal,omitempty"`
 

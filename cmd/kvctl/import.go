@@ -264,9 +264,6 @@ func (f *importFlags) transfer(cmd *cobra.Command, s *session, from string, sour
 	if err != nil {
 		return err
 	}
-	if err := s.checkSupport(cmd.Context(), to, found); err != nil {
-		return err
-	}
 	loader := &redisimport.Loader{Rules: f.rules, Replace: f.replace, KeepExisting: f.keep}
 	f.watchEvictions(cmd.Context(), to)
 	if err := loader.Open(cmd.Context(), to.Options); err != nil {
@@ -293,34 +290,6 @@ func (f *importFlags) check(cmd *cobra.Command, from string, source redisimport.
 		return nil, errors.New("nothing was written, because some data cannot be imported")
 	}
 	return found, nil
-}
-
-// checkSupport returns an error if the source needs a feature that not all nodes of the cluster have.
-func (s *session) checkSupport(ctx context.Context, to *redisimport.Destination, found *redisimport.Findings) error {
-	if len(found.Indexes) > 0 {
-		if err := redisimport.CheckIndexSupport(ctx, to); err != nil {
-			return fmt.Errorf("import %s: %w, or skip all indexes with --skip-types %s", found.Indexes[0], err, redisimport.Indexes)
-		}
-	}
-	if found.UsesModules {
-		if err := redisimport.CheckModuleSupport(ctx, to); err != nil {
-			return fmt.Errorf("%w, or skip them with --skip-types json,bloom", err)
-		}
-	}
-	return s.checkMultipleDatabases(ctx, found)
-}
-
-// checkMultipleDatabases returns an error if the source uses databases other than 0 and the cluster does not support
-// them.
-func (s *session) checkMultipleDatabases(ctx context.Context, found *redisimport.Findings) error {
-	if !found.UsesOtherDatabases {
-		return nil
-	}
-	if _, err := s.sendRedis(ctx, s.open, "", redisTimeout, []string{"SELECT", "1"}); err != nil {
-		return fmt.Errorf("the source has keys in databases other than 0, which the cluster rejects: %w. Upgrade all nodes, "+
-			"or map the keys to database 0 with --db", err)
-	}
-	return nil
 }
 
 // load writes the source to the cluster and prints the result.

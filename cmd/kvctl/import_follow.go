@@ -213,9 +213,6 @@ func (f *importFlags) loadSnapshot(
 	if err != nil {
 		return err
 	}
-	if err := s.checkSupport(cmd.Context(), to, found); err != nil {
-		return err
-	}
 	return f.load(cmd, to, loader, source, found)
 }
 

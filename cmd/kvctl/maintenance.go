@@ -114,7 +114,7 @@ func (m *maintenance) replaceVolume(o *target.Observation, node string) error {
 		n := o.Node(node)
 		switch {
 		case n == nil || n.PodUID == podUID:
-			return "waiting for the old volume to be deleted" + operatorStatusSince(o, start)
+			return "waiting for the old volume to be deleted" + operatorStatus(o)
 		case !n.Up():
 			return fmt.Sprintf("%s is starting: %v", node, n.Err)
 		case was != "" && n.Status.Node == was:
@@ -199,15 +199,6 @@ func operatorStatus(o *target.Observation) string {
 // operatorResponseTimeout is how long the operator may take to react to a request.
 const operatorResponseTimeout = 30 * time.Second
 
-// operatorStatusSince is like operatorStatus, but suggests an upgrade if the operator has not reacted to a request made
-// at then. An older operator ignores unknown requests, so the wait would never end.
-func operatorStatusSince(o *target.Observation, then time.Time) string {
-	if why := operatorStatus(o); why != "" || time.Since(then) < operatorResponseTimeout {
-		return why
-	}
-	return ": the operator has not responded and may be older than this kvctl: upgrade the operator"
-}
-
 func newStopCommand(s *session) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "stop",
@@ -230,7 +221,6 @@ kv start.`,
 			if degraded := o.DegradedReason(""); !o.Stopped && degraded != "" && o.Progress.MovesDone == o.Progress.MovesTotal {
 				return k.refuse("stopped nodes cannot rebuild missing replicas, and %s; see %sdoctor", degraded, k.program)
 			}
-			start := time.Now()
 			if err := k.SetStopped(k.cmd.Context(), true); err != nil {
 				return err
 			}
@@ -240,7 +230,7 @@ kv start.`,
 			}
 			err = k.wait("the nodes are still being stopped", func(o *target.Observation) string {
 				if pods := nodesWithPods(o); len(pods) > 0 {
-					return "waiting for pods to stop: " + strings.Join(pods, ", ") + operatorStatusSince(o, start)
+					return "waiting for pods to stop: " + strings.Join(pods, ", ") + operatorStatus(o)
 				}
 				return ""
 			})

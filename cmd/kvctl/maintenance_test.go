@@ -131,6 +131,5 @@ func TestChangeDoesNotWaitForUnavailableOperator(t *testing.T) {
 }
 
 func TestWaitsNameAPausedCluster(t *testing.T) {
-	longAgo := time.Now().Add(-time.Hour)
-	require.Contains(t, operatorStatusSince(&target.Observation{Paused: true}, longAgo), "spec.paused is set")
+	require.Contains(t, operatorStatus(&target.Observation{Paused: true}), "spec.paused is set")
 }

@@ -162,7 +162,7 @@ without --goal this command is mainly a way to watch it.
 
 The goal stays in effect. With LeastMovement, the default, scaling moves as little data as it can. With FewestPartitions, each replica
 set gets one range of slots, and the partitions in it merge. That is the fastest layout, but reaching it can move most of the data, now
-and at each later change of size. It overrides a minimum number of partitions, and gives replica sets to a cluster from before 0.5.0.
+and at each later change of size. It overrides a minimum number of partitions.
 The cluster keeps serving clients. In Kubernetes, --goal sets spec.rebalance.goal.`,
 		Example: "  kvctl plan --goal FewestPartitions\n  kvctl rebalance --goal FewestPartitions",
 		Args:    cobra.NoArgs,

@@ -24,9 +24,6 @@ func (r *recovery) preview(ctx context.Context, o *target.Observation) {
 	if partitions > 1 {
 		r.printf("- Part of a transaction across partitions that committed in those moments.")
 	}
-	if !r.plan.SkipsVersions {
-		r.printf("- The versions of lost writes may be used again, because the cluster still writes an older log format.")
-	}
 	if len(r.plan.Abandoned) > 0 {
 		r.printAbandoned()
 	}
@@ -76,9 +73,6 @@ func (r *recovery) printAbandoned() {
 	if len(down) > 0 {
 		r.printf("Not responding, but not known to be lost: %s. If they can return, wait for them: that loses nothing. Otherwise make sure "+
 			"that they are stopped, because clients that still reach them could write there.", strings.Join(down, ", "))
-	}
-	if len(r.plan.Outdated) > 0 {
-		r.printf("Never start a node on those volumes: the version on %s cannot reject it.", strings.Join(r.plan.Outdated, ", "))
 	}
 }
 

@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/units"
@@ -95,8 +94,6 @@ func checkTimeReset(o *target.Observation) error {
 	for i := range o.Nodes {
 		switch n := &o.Nodes[i]; {
 		case n.Status == nil:
-		case n.Status.BatchFormat < formats.TimeReset:
-			return fmt.Errorf("%w: node %s is too old for this command: upgrade the nodes first", target.ErrRefused, n.Name)
 		case n.Status.Clock.Lead(o.At) < -cluster.MaxOutsideSkew, n.Status.Clock.Lead(o.At) > cluster.MaxOutsideSkew && !isLogAhead(o):
 			return fmt.Errorf("%w: node %s has the time %s, but this machine has %s: set the clock that is wrong first",
 				target.ErrRefused, n.Name, utc(n.Status.Clock.Now), utc(cluster.MillisOf(o.At)))

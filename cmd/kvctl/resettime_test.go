@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
@@ -55,7 +54,6 @@ func TestResetTime(t *testing.T) {
 		"a log in the future": {edit: func(*cluster.NodeStatus) {}, says: "1h0m0s in the future", resets: []uint32{0, 1, 0, 1}},
 		"a healthy cluster":   {edit: func(s *cluster.NodeStatus) { s.Clock.LogTime = 0 }, says: "Nothing is dated in the future"},
 		"a clock behind":      {edit: func(s *cluster.NodeStatus) { s.Clock.Now -= hour }, refusal: "set the clock that is wrong"},
-		"an old node":         {edit: func(s *cluster.NodeStatus) { s.BatchFormat-- }, refusal: "upgrade the nodes"},
 		"a clock that is still ahead": {
 			edit: func(s *cluster.NodeStatus) { s.Clock = cluster.ClockStatus{Now: s.Clock.LogTime} }, refusal: "set the clock that is wrong",
 		},
@@ -77,7 +75,7 @@ func TestResetTime(t *testing.T) {
 			fake := &targettest.Target{Observation: targettest.Observe(1, 2, 1), BackupAdmin: backups}
 			node, now, before := &fake.Observation.Nodes[0], cluster.MillisOf(fake.Observation.At), len(backups.Status.Backups)
 			node.Addresses[target.Peer] = server.Listener.Addr().String()
-			node.Status.BatchFormat, node.Status.Clock = formats.TimeReset, cluster.ClockStatus{Now: now, LogTime: now + hour}
+			node.Status.Clock = cluster.ClockStatus{Now: now, LogTime: now + hour}
 			test.edit(node.Status)
 
 			changing := &changingTarget{Target: fake}

@@ -101,8 +101,7 @@ func (s *session) close() {
 func (s *session) api(database int) *apiclient.Client {
 	return &apiclient.Client{
 		Target: s.open, Database: database,
-		Login:     func(ctx context.Context) (respclient.Login, error) { return s.login(ctx, s.open) },
-		DialRedis: func(ctx context.Context) (*respclient.Conn, error) { return s.connectRedis(ctx, s.open, "") },
+		Login: func(ctx context.Context) (respclient.Login, error) { return s.login(ctx, s.open) },
 	}
 }
 

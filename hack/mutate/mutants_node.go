@@ -240,11 +240,8 @@ var nodeMutants = []mutant{
 		file: "internal/kv/storage/store/idempotency.go", in: "func (l *idempotencyLog) find(",
 		old: "record.expireAt() >= now", new: "record.expireAt() >= now+3_600_000",
 		killers: []killer{
-			{
-				storeTests,
-				"TestIdempotencyRecordsKeptUntilExpiredOrEvicted|TestIdempotencyRecordsAreNotKeys|" +
-					"TestSnapshotWithoutIdempotencyRecordsUsesOlderFormat",
-			}, {operationTests, "TestIdempotentWriteExecutesOnce|TestIdempotencyKeyExpires|TestReusedIdempotencyKeyIsRejected"},
+			{storeTests, "TestIdempotencyRecordsKeptUntilExpiredOrEvicted|TestIdempotencyRecordsAreNotKeys"},
+			{operationTests, "TestIdempotentWriteExecutesOnce|TestIdempotencyKeyExpires|TestReusedIdempotencyKeyIsRejected"},
 		},
 	},
 	{

@@ -3,16 +3,16 @@ package main
 // setMutants break replica sets, and the merges of any neighbors that they need.
 var setMutants = []mutant{
 	{
-		name: "form sets during an upgrade", breaks: "an upgrade moves no data",
+		name: "form sets with nodes that lack them", breaks: "a cluster below the minimum format moves no data",
 		file: "internal/kv/cluster/coordinator/sets.go", in: "func (p *planner) updatePlacement(",
-		old: " || !isAsked && len(p.groups)+len(p.pendingSplits) > 1", new: "",
-		killers: []killer{{coordinatorTests, "TestOldClusterGetsSetsOnlyOnRequest"}},
+		old: "p.splitsDisabledReason(), ", new: "",
+		killers: []killer{{coordinatorTests, "TestClusterBelowTheMinimumIsOnlyRepaired"}},
 	},
 	{
 		name: "fill one set at a time", breaks: "nodes that exchange slots stay close to their share",
 		file: "internal/kv/cluster/coordinator/move_start.go", in: "func (p *planner) waitingMoves(",
 		old: "cmp.Compare(excess[a], excess[b])", new: "cmp.Compare(0*excess[a], 0*excess[b])",
-		killers: []killer{{coordinatorTests, "TestOldClusterGetsSetsOnlyOnRequest"}},
+		killers: []killer{{coordinatorTests, "TestOldClusterAdoptsSetsByItself"}},
 	},
 	{
 		name: "receive before giving away", breaks: "adding nodes to a full cache evicts no keys",

@@ -7,8 +7,8 @@ var splitKillers = []killer{{nodeTests, "TestSplitUnderLoad"}, {simTests, "TestP
 var splitMutants = []mutant{
 	{
 		name: "queue steps behind other writes", breaks: "a split does not make transactions wait for the writes that wait for them",
-		file: "internal/kv/node/router/submit.go", in: "func (v *View) keepsOrder(",
-		old: "v.Map.Format() < formats.Epochs", new: "true",
+		file: "internal/kv/node/router/submit.go", in: "func keepsOrder(",
+		old: " && !req.Call.Spec.IsTxnRequest()", new: "",
 		killers: []killer{{nodeTests, "TestStepsOvertakeQueuedWrites"}},
 	},
 	{

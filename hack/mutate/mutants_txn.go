@@ -80,11 +80,6 @@ var txnMutants = []mutant{
 		killers: []killer{{nodeTests, "TestLocksOutlastACommitWhoseOutcomeStaysUnknown"}},
 	},
 	{
-		name: "gather in a current cluster", breaks: "only clusters without workspaces copy whole values",
-		file: "internal/kv/node/strategy/strategy.go", in: "func Choose(", old: "f.Combines && !hasWorkspaces", new: "f.Combines",
-		killers: []killer{{"./internal/kv/node/strategy", "TestRules"}},
-	},
-	{
 		name: "wait for an older transaction", breaks: "transactions that lock keys in any order do not deadlock",
 		file: "internal/kv/commands/command/lock.go", in: "func (l *Lock) MayWaitFor(", old: "l.Age < holder.Age", new: "l.Age != holder.Age",
 		killers: []killer{{nodeTests, "TestOlderTransactionsWin"}},

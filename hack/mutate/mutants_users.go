@@ -28,10 +28,15 @@ var usersMutants = []mutant{
 		killers: []killer{{storeTests, "TestUsersAreState"}},
 	},
 	{
+		name: "lead below the minimum format", breaks: "a node that is upgraded too early stalls no older one",
+		file: "internal/kv/replication/replica/unsupported.go", in: "func (r *Replica) cannotCampaign(",
+		old: "r.host.Format() < formats.Minimum", new: "r.host.Format() < formats.Base",
+		killers: []killer{{"./internal/kv/replication/replica", "TestReplicaDoesNotCampaignBelowTheMinimumFormat"}},
+	},
+	{
 		name: "write a format that old members cannot read", breaks: "a new format is used only when all members can read it",
 		file: "internal/kv/cluster/coordinator/format.go", in: "func (p *planner) commonFormat(",
-		old: "if n == nil || n.status.BatchFormat <= formats.Base {",
-		new: "if n != nil && n.status.BatchFormat <= formats.Base { continue }; if n == nil {",
+		old: "slices.Min(supported)", new: "slices.Max(supported)",
 		killers: []killer{
 			{"./internal/kv/cluster/coordinator", "TestFormatRaisedWhenAllMembersSupportIt"},
 			{simTests, "TestRollingUpgradeWritesNoUnsupportedFormat"},

@@ -224,22 +224,9 @@ func TestAccess(t *testing.T) {
 
 	t.Run("is enabled on a running cluster in stages", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.image = oldImage
-		b.stopOperator()
-		b.startOperator()
 		b.create(ctx, `{access: {mode: Open}}`)
 		b.waitConverged(ctx)
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessOptional} })
-		b.Eventually(func() string {
-			b.advanceClock(ctx, podGrace)
-			return conditionSummary(b.get(ctx), v1alpha1.ConditionDegraded)
-		}).
-			WithPolling(200 * time.Millisecond).Should(Equal("True ImageTooOld"))
-		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True ImageTooOld")).
-			To(ContainSubstring("all clients are still served: set spec.image to a newer image"))
-		b.Expect(b.accessMode(ctx)()).To(Equal(v1alpha1.AccessOpen))
-
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:one" })
 		b.Eventually(b.accessMode(ctx)).Should(Equal(v1alpha1.AccessOptional))
 		b.waitConverged(ctx)
 		pods := b.pods(ctx)

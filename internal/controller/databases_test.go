@@ -11,7 +11,6 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator/coordtest"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
@@ -35,13 +34,8 @@ func TestChangingDatabases(t *testing.T) {
 		b.create(ctx, "")
 		b.Expect(b.waitConverged(ctx).Status.Databases).To(Equal(spread))
 		b.kube.data.RefuseLayout("it needs 2 GiB")
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Databases, s.HoldFormat = whole, true })
-		b.waitDegraded(ctx, "the log format is no longer held")
-		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.LayoutChanges })
-		b.waitCondition(ctx, v1alpha1.ConditionUpgradePending, "True FormatHeld")
-		b.waitDegraded(ctx, "the log format is no longer held")
 		unanswered.Store(true)
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.HoldFormat = false })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Databases = whole })
 		b.waitCondition(ctx, v1alpha1.ConditionProgressing, "True ChangingDatabases")
 		b.waitCondition(ctx, v1alpha1.ConditionRebalanced, "False ChangingDatabases")
 		unanswered.Store(false)
@@ -59,7 +53,6 @@ func TestChangingDatabases(t *testing.T) {
 
 	t.Run("follows the key groups", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.KeyGroups })
 		b.create(ctx, `{nodes: 1, replicationFactor: 1, keyGroups: ["rq:", "bull:*:"]}`)
 		c := b.waitConverged(ctx)
 		b.Expect(c.Status.KeyGroups).To(Equal([]string{"bull:*:", "rq:"}))
@@ -76,7 +69,6 @@ func TestChangingDatabases(t *testing.T) {
 
 	t.Run("takes an edit to an explicit value", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.LayoutChanges })
 		b.create(ctx, `{nodes: 1, replicationFactor: 1, databases: Whole}`)
 		b.waitConverged(ctx)
 		b.setDatabases(ctx, "")

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // flakyImage can be pulled for the Job even if it is in badImages.
@@ -60,10 +62,12 @@ func (k *fakeKube) checkFormat(c *corev1.Container) corev1.ContainerState {
 	required, _ := strconv.Atoi(strings.TrimPrefix(c.Args[0], "--check-format=")) // the operator always passes a number
 	ended := &corev1.ContainerStateTerminated{}
 	k.withNodeState(func(k *fakeKube) {
-		switch format, known := k.imageFormats[c.Image]; {
-		case c.Image == oldImage || known && format <= 5:
+		switch format := cmp.Or(k.imageFormats[c.Image], formats.Latest); {
+		case format <= 5:
 			ended.ExitCode, ended.Message = 2, "kvnode: unknown flag: --check-format; kvnode --help lists all"
-		case known && format < required:
+		case format > formats.Minimum && required < formats.Minimum:
+			ended.ExitCode, ended.Message = 1, fmt.Sprintf("kvnode: an upgrade to version v1 cannot roll from log format %d: first", required)
+		case format < required:
 			ended.ExitCode, ended.Message = 1, fmt.Sprintf("kvnode: version v1 reads log formats up to %d, not %d", format, required)
 		}
 	})

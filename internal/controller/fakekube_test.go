@@ -63,10 +63,9 @@ type fakeKube struct {
 	maps         map[string]cluster.Settings
 	backups      fakeBackups
 	origin       *cluster.OriginStatus // of every node
-	imageFormats map[string]int        // the format of each image, if not batchFormat
+	imageFormats map[string]int        // the format of each image, if not formats.Latest
 	memoryFull   bool
 	evicts       bool // the nodes have an eviction policy
-	batchFormat  int  // minimum format that the nodes report
 }
 
 // namespaceObjects holds the objects that a fakeKube acts on.
@@ -437,6 +436,7 @@ func (k *fakeKube) set(change func(k *fakeKube)) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	change(k)
+	k.stale.Store(true) // a Job may be able to run now
 }
 
 func podReady(pod *corev1.Pod) bool {

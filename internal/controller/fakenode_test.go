@@ -13,13 +13,9 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/pki"
 )
-
-// oldImage is an image without support for peer TLS, logins or backups.
-const oldImage = "ringkv:old"
 
 // fakeNode adds peer TLS and user management to a simulated node, according to the settings of its pod.
 type fakeNode struct {
@@ -37,7 +33,7 @@ func (n *fakeNode) checkPeerTLS(ctx context.Context) (cluster.PeerTLSStatus, err
 	var settings cluster.Settings
 	n.kube.withNodeState(func(k *fakeKube) { spec, settings = k.nodes[n.pod], k.maps[n.pod] })
 	var out cluster.PeerTLSStatus
-	if len(spec.Containers) == 0 || spec.Containers[0].Image == oldImage {
+	if len(spec.Containers) == 0 {
 		return out, nil
 	}
 	env := map[string]string{}
@@ -79,12 +75,9 @@ func (n *fakeNode) Status(ctx context.Context) (*cluster.NodeStatus, error) {
 	}
 	n.kube.withNodeState(func(k *fakeKube) {
 		s.UsersRevision, s.Standby, s.Origin = k.users.Revision(), k.standby, k.origin
-		if spec := k.nodes[n.pod]; len(spec.Containers) > 0 && spec.Containers[0].Image != oldImage {
-			s.BackupFormat, s.BatchFormat = 1, cmp.Or(k.imageFormats[spec.Containers[0].Image], max(s.BatchFormat, k.batchFormat))
-		}
-		if spec := k.nodes[n.pod]; len(spec.Containers) > 0 && spec.Containers[0].Image == oldImage {
-			s.BatchFormat = formats.Base
-		} else if len(spec.Containers) > 0 {
+		spec := k.nodes[n.pod]
+		if len(spec.Containers) > 0 {
+			s.BatchFormat = cmp.Or(k.imageFormats[spec.Containers[0].Image], s.BatchFormat)
 			s.RequiresLogin = slices.Contains(spec.Containers[0].Args, "--require-login")
 		}
 		if k.memoryFull {

@@ -24,7 +24,6 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // clusterObjects returns the objects that make up the cluster, by type and name. It omits those that are being deleted.
@@ -207,7 +206,6 @@ func TestOrphaningDeletion(t *testing.T) {
 			if mayChangeOwners {
 				b.allowOwnerChanges(ctx)
 			}
-			b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.OutsideAddresses })
 			const spec = `{access: {}, tls: {secretName: demo-tls, generate: {}}, externalAccess: {type: NodePort},
 				networkPolicy: {clients: [{podSelector: {}}]}, storage: {whenDeleted: Delete}}`
 			access := func() *corev1.Secret { return read(ctx, b, "demo-access", &corev1.Secret{}) }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 func (e *testEnv) waitPeerTLS(ctx context.Context, mode v1alpha1.PeerTLSMode) {
@@ -77,7 +76,6 @@ func TestPeerTLS(t *testing.T) {
 
 	t.Run("is enabled in an old cluster, and can be disabled", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.Users })
 		b.createOldCluster(ctx, "")
 		b.kube.set(func(k *fakeKube) { k.watching = true })
 		b.waitPeerTLS(ctx, v1alpha1.PeerTLSRequired)
@@ -104,22 +102,6 @@ func TestPeerTLS(t *testing.T) {
 		b.Expect(b.events.allWarnings()).To(HaveEach(ContainSubstring("Unprotected is True")))
 	})
 
-	t.Run("is enabled in an old cluster only once its image supports it", func(t *testing.T) {
-		ctx, b := newTestEnv(t)
-		b.image = oldImage
-		b.createOldCluster(ctx, `{nodes: 2, replicationFactor: 2}`)
-		before := b.pods(ctx)
-		b.reconcileOnce(ctx)
-		b.Expect(b.waitConverged(ctx).Status.PeerTLS.Mode).To(Equal(v1alpha1.PeerTLSDisabled))
-		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionUnprotected, "True NoPassword")).To(MatchRegexp("PeerPortOpen: .* upgrade the nodes"))
-		b.Expect(b.pods(ctx)).To(Equal(before))
-
-		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.Users })
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:one" })
-		b.waitPeerTLS(ctx, v1alpha1.PeerTLSRequired)
-		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionUnprotected, "True NoPassword")).NotTo(ContainSubstring("PeerPortOpen"))
-	})
-
 	t.Run("stays on in a cluster with a password", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
 		b.create(ctx, `{nodes: 1, replicationFactor: 1, peerTLS: {mode: Disabled}}`)
@@ -129,18 +111,6 @@ func TestPeerTLS(t *testing.T) {
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Access = &v1alpha1.AccessSpec{Mode: v1alpha1.AccessOpen} })
 		b.waitPeerTLS(ctx, v1alpha1.PeerTLSDisabled)
 		b.Expect(b.waitConverged(ctx).Status.Access.Mode).To(Equal(v1alpha1.AccessOpen))
-	})
-
-	t.Run("accepts plaintext peers only while nodes without it are upgraded", func(t *testing.T) {
-		ctx, b := newTestEnv(t)
-		b.create(ctx, `{nodes: 2, replicationFactor: 2, image: "`+oldImage+`", access: {mode: Open}}`)
-		b.waitCondition(ctx, v1alpha1.ConditionAvailable, "True AllPartitionsAvailable")
-		b.Expect(environment(b.pod(ctx, 0))).NotTo(HaveKey("RINGKV_REQUIRE_PEER_TLS"), "a new cluster has no plaintext peers")
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "ringkv:one" })
-		b.waitPeerTLS(ctx, v1alpha1.PeerTLSRequired)
-		b.waitConverged(ctx)
-		b.Expect(environment(b.pod(ctx, 1))).To(HaveKeyWithValue("RINGKV_REQUIRE_PEER_TLS", "false"), "it ran beside an old node")
-		b.kube.set(func(k *fakeKube) { b.Expect(k.restarts).To(HaveLen(2), "each pod restarts once") })
 	})
 
 	t.Run("uses user-provided Secrets and validates the certificate names", func(t *testing.T) {

@@ -18,7 +18,6 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // read fills in the named object of the test's namespace and returns it.
@@ -107,7 +106,6 @@ func TestExternalAccess(t *testing.T) {
 		}
 		return names
 	}
-	b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.OutsideAddresses })
 	// Kubernetes allocates ports this low only if all others are taken, so other tests do not use them.
 	b.create(ctx, `{nodes: 1, nodesMultipleOf: 2, replicationFactor: 1, access: {mode: Open},
 		externalAccess: {type: NodePort, firstNodePort: 30010}}`)

@@ -17,7 +17,6 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/secrets"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
 
@@ -81,7 +80,7 @@ func newStandbyOfTwin(t *testing.T, spec string) (context.Context, *testEnv) {
 	users, err := access.Open().Apply(change)
 	e.Expect(err).NotTo(HaveOccurred())
 	e.kube.withNodeState(func(k *fakeKube) {
-		k.batchFormat, k.users, k.standby = formats.Standby, users, &cluster.StandbyStatus{Role: cluster.Standby}
+		k.users, k.standby = users, &cluster.StandbyStatus{Role: cluster.Standby}
 	})
 	e.addBackupOf("first", "demo")
 	e.create(ctx, `{nodes: 1, replicationFactor: 1, follow: {url: "s3://acme/shop", secretName: bucket}`+spec+`}`)

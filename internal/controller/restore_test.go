@@ -16,7 +16,6 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 func (e *testEnv) statefulSet(ctx context.Context) *appsv1.StatefulSet {
@@ -30,7 +29,7 @@ func (e *testEnv) statefulSet(ctx context.Context) *appsv1.StatefulSet {
 func newRestoreEnv(t *testing.T) (context.Context, *testEnv) {
 	ctx, b := newTestEnv(t)
 	b.kube.withNodeState(func(k *fakeKube) {
-		k.batchFormat, k.backups.settings = formats.RestoreSelection, map[string]cluster.Backups{}
+		k.backups.settings = map[string]cluster.Backups{}
 	})
 	b.Expect(api.Create(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: b.ns, Name: "bucket"}})).To(Succeed())
 	return ctx, b
@@ -163,14 +162,5 @@ func TestRestore(t *testing.T) {
 		b.Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionEarlierBackups)).To(Equal("missing"))
 		b.Expect(objects.RestoreMountsOf(b.statefulSet(ctx))).To(BeZero())
 		b.Expect(b.pods(ctx)).To(Equal(pods))
-	})
-
-	t.Run("is not sent to nodes that would ignore the selected cluster", func(t *testing.T) {
-		ctx, b := newRestoreEnv(t)
-		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = 0 })
-		b.addBackupOf("first", "shop")
-		b.create(ctx, `{nodes: 1, replicationFactor: 1, restore: {`+location+`, cluster: shop}}`)
-		b.waitCondition(ctx, v1alpha1.ConditionDegraded, "True ImageTooOld")
-		b.Expect(b.events.allReasons()).NotTo(ContainElement("RestoreBegins"))
 	})
 }

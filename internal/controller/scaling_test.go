@@ -18,7 +18,6 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/test/seeds"
 )
 
@@ -76,7 +75,6 @@ func TestScaling(t *testing.T) {
 
 	t.Run("warns once when a scale-out makes commands span partitions", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.Splits })
 		b.Expect(api.Create(ctx, b.parseCluster("demo", "{}"))).To(Succeed())
 		b.waitConverged(ctx)
 		b.kube.data.SetMultiSlotTraffic("demo-0", &cluster.MultiSlotTraffic{
@@ -85,7 +83,7 @@ func TestScaling(t *testing.T) {
 		b.scale(ctx, 4)
 		b.waitConverged(ctx)
 		b.Expect(b.events.allWarnings()).To(ConsistOf(MatchRegexp(
-			`^CrossPartitionTraffic: with 16 partitions, 30% of recent commands would span partitions.*"queues:".*hash tag`)))
+			`^CrossPartitionTraffic: with 2 partitions, 20% of recent commands would span partitions.*"queues:".*hash tag`)))
 	})
 
 	t.Run("retains the volumes of removed nodes on request and reuses them", func(t *testing.T) {
@@ -131,7 +129,7 @@ func TestScaling(t *testing.T) {
 			for _, m := range c.Status.Members {
 				total += m.Replicas
 			}
-			b.Expect(total).To(Equal(partitions * rf))
+			b.Expect(total).To(Equal((partitions+2)*rf), "three sets of one node have divided two partitions")
 		}
 	})
 

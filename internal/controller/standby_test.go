@@ -10,7 +10,6 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // reportStandby sets what the nodes report about replication.
@@ -24,7 +23,6 @@ func (e *testEnv) reportStandby(ctx context.Context, status cluster.StandbyStatu
 
 func TestStandbyIsCreatedAndPromoted(t *testing.T) {
 	ctx, e := newRestoreEnv(t)
-	e.kube.withNodeState(func(k *fakeKube) { k.batchFormat = formats.Standby })
 	e.create(ctx, `{nodes: 1, replicationFactor: 1, follow: {url: "s3://acme/shop", secretName: bucket}, maxLoss: 30s}`)
 	e.waitFor(ctx, func(g Gomega, c *v1alpha1.KVCluster) {
 		g.Expect(c.Status.Conditions).To(ContainElement(HaveField("Message", ContainSubstring("there is no backup"))))

@@ -2,6 +2,7 @@ package controller
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
 // kstatus returns what Helm and Flux conclude from the KVCluster.
@@ -111,29 +113,29 @@ func TestUpgrade(t *testing.T) {
 
 	t.Run("can be rolled back until it is finalized", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.kube.withNodeState(func(k *fakeKube) { k.imageFormats = map[string]int{"v4": 4, "v6": 6, "v7": 7} })
-		b.create(ctx, `{nodes: 2, replicationFactor: 2, image: v4, holdFormat: true}`)
+		b.kube.withNodeState(func(k *fakeKube) { k.imageFormats = map[string]int{"v5": 5, "v7": 7, "v8": 8} })
+		b.create(ctx, `{nodes: 2, replicationFactor: 2, image: v7, holdFormat: true}`)
 		b.Expect(conditionSummary(b.waitConverged(ctx), v1alpha1.ConditionUpgradePending)).To(Equal("missing"))
-		c := b.setImage(ctx, "v7")
-		b.Expect(c.Status.LogFormat).To(BeEquivalentTo(4))
+		c := b.setImage(ctx, "v8")
+		b.Expect(c.Status.LogFormat).To(BeEquivalentTo(7))
 		b.Expect(conditionSummary(c, v1alpha1.ConditionUpgradePending)).To(Equal("True FormatHeld"))
-		b.Expect(b.setImage(ctx, "v4").Status.LogFormat).To(BeEquivalentTo(4))
-		b.setImage(ctx, "v7")
+		b.Expect(b.setImage(ctx, "v7").Status.LogFormat).To(BeEquivalentTo(7))
+		b.setImage(ctx, "v8")
 		b.Expect(b.events.allReasons()).NotTo(ContainElement("FormatRaised"))
 
 		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.HoldFormat = false })
 		c = b.waitConverged(ctx)
-		b.Expect(c.Status.LogFormat).To(BeEquivalentTo(7))
+		b.Expect(c.Status.LogFormat).To(BeEquivalentTo(8))
 		b.Expect(conditionSummary(c, v1alpha1.ConditionUpgradePending)).To(Equal("missing"))
 		b.Expect(b.events.allReasons()).NotTo(ContainElement("ImageNotChecked"))
 
 		pods, generation := b.pods(ctx), b.statefulSet(ctx).Generation
-		for _, old := range []string{"v4", "v6"} { // without and with --check-format
+		for _, old := range []string{"v5", "v7"} { // without and with --check-format
 			b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = old })
 			b.waitFor(ctx, func(g Gomega, c *v1alpha1.KVCluster) {
 				g.Expect(conditionSummary(c, v1alpha1.ConditionStalled)).To(Equal("True ImageTooOld"))
 				g.Expect(meta.FindStatusCondition(c.Status.Conditions, v1alpha1.ConditionStalled).Message).To(HavePrefix("image " + old))
-				g.Expect(c.Status.Image).To(Equal("v7"))
+				g.Expect(c.Status.Image).To(Equal("v8"))
 			})
 			b.Expect(b.kstatus(ctx)).To(Equal(status.FailedStatus))
 		}
@@ -144,7 +146,7 @@ func TestUpgrade(t *testing.T) {
 		b.reconcileOnce(ctx)
 		b.Expect(conditionSummary(b.get(ctx), v1alpha1.ConditionStalled)).To(Equal("True ImageTooOld"))
 
-		b.setImage(ctx, "v7")
+		b.setImage(ctx, "v8")
 		b.Expect(b.pods(ctx)).To(Equal(pods))
 		b.Expect(b.statefulSet(ctx).Generation).To(Equal(generation))
 		b.Expect(api.Get(ctx, b.key("demo-check"), &batchv1.Job{})).To(MatchError(ContainSubstring("not found")))
@@ -152,12 +154,12 @@ func TestUpgrade(t *testing.T) {
 
 	t.Run("is not prevented by a check that cannot run, and stops at a node that is too old", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.kube.withNodeState(func(k *fakeKube) { k.imageFormats = map[string]int{"v4": 4, "v6": 6} })
-		b.create(ctx, `{nodes: 2, replicationFactor: 2, image: v6}`)
+		b.kube.withNodeState(func(k *fakeKube) { k.imageFormats = map[string]int{"v7": 7, "v8": 8} })
+		b.create(ctx, `{nodes: 2, replicationFactor: 2, image: v8}`)
 		b.waitConverged(ctx)
 		first := b.pod(ctx, 0).UID
 		b.kube.set(func(k *fakeKube) { k.unschedulable["demo-check"] = true })
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "v4" })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "v7" })
 		b.waitCondition(ctx, v1alpha1.ConditionProgressing, "True CheckingImage")
 		b.advanceClock(ctx, time.Minute)
 		b.Eventually(b.events.allReasons).Should(ContainElements("ImageNotChecked", "PodRestarted"))
@@ -166,16 +168,54 @@ func TestUpgrade(t *testing.T) {
 			return conditionSummary(b.get(ctx), v1alpha1.ConditionStalled)
 		}).WithPolling(time.Second).Should(Equal("True ImageTooOld"))
 		b.Expect(b.pod(ctx, 0).UID).To(Equal(first))
-		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "v6" })
-		b.Expect(b.waitConverged(ctx).Status.Image).To(Equal("v6"))
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "v8" })
+		b.Expect(b.waitConverged(ctx).Status.Image).To(Equal("v8"))
 	})
 
-	t.Run("is required by a feature that the nodes lack, which does not stall it", func(t *testing.T) {
+	t.Run("of an old format is refused before any pod is touched, until the cluster is stopped", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
-		b.kube.withNodeState(func(k *fakeKube) { k.imageFormats = map[string]int{"v5": 5, "v6": 6} })
-		b.create(ctx, `{nodes: 2, replicationFactor: 2, image: v5, externalAccess: {type: NodePort}, eviction: {policy: allkeys-lru}}`)
-		b.Expect(b.waitCondition(ctx, v1alpha1.ConditionStalled, "True ImageTooOld")).To(ContainSubstring("spec.eviction, spec.externalAccess"))
-		b.waitCondition(ctx, v1alpha1.ConditionProgressing, "False Complete")
-		b.setImage(ctx, "v6")
+		b.createInFormat6(ctx)
+		pods := b.pods(ctx)
+		b.kube.set(func(k *fakeKube) { k.unschedulable["demo-check"] = true })
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = "v8" })
+		b.Eventually(func() error { return api.Get(ctx, b.key("demo-check"), &batchv1.Job{}) }).Should(Succeed())
+		b.passTime(ctx, 2*time.Minute)
+		b.kube.set(func(k *fakeKube) { delete(k.unschedulable, "demo-check") })
+		b.waitDegraded(ctx, "first upgrade them to 0.5.0 and finalize that upgrade, or set spec.stopped")
+		b.Expect(b.pods(ctx)).To(Equal(pods))
+		b.Expect(b.get(ctx).Status.Image).To(Equal("v6"))
+
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Stopped = true })
+		b.Eventually(func() string { return b.get(ctx).Status.Image }).Should(Equal("v8"))
+		b.Expect(b.pods(ctx)).To(BeEmpty())
+		b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Stopped = false })
+		b.Expect(b.waitConverged(ctx).Status.LogFormat).To(BeEquivalentTo(8))
 	})
+
+	t.Run("of an old format rolls through the release of the minimum format", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.createInFormat6(ctx)
+		for format := 7; format <= 8; format++ {
+			b.updateSpec(ctx, func(s *v1alpha1.KVClusterSpec) { s.Image = fmt.Sprint("v", format) })
+			b.Expect(b.waitConverged(ctx).Status.LogFormat).To(BeEquivalentTo(format))
+		}
+	})
+}
+
+// createInFormat6 creates a cluster with the image v6, as release 0.4.0 has left it.
+func (e *testEnv) createInFormat6(ctx context.Context) {
+	e.kube.withNodeState(func(k *fakeKube) { k.imageFormats = map[string]int{"v6": 7, "v7": 7, "v8": 8} })
+	e.create(ctx, `{nodes: 2, replicationFactor: 2, image: v6}`)
+	e.waitConverged(ctx)
+	e.stopOperator()
+	e.kube.withNodeState(func(k *fakeKube) { k.imageFormats["v6"] = 6 })
+	stored := e.liveRecord(ctx)
+	record, err := objects.ReadRecord(stored)
+	e.Expect(err).NotTo(HaveOccurred())
+	record.Map.BatchFormat, record.Map.Placement = 6, nil
+	stored.Data, err = objects.RecordData(record)
+	e.Expect(err).NotTo(HaveOccurred())
+	e.Expect(api.Update(ctx, stored)).To(Succeed())
+	e.startOperator()
+	e.waitCondition(ctx, v1alpha1.ConditionStalled, "True FormatTooOld")
 }

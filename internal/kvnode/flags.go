@@ -40,7 +40,6 @@ type flags struct {
 	clusterTLSPort      int
 	sentinel            sentinelFlags
 	httpsPort           int
-	httpsPortSet        func() bool // whether --https-port was set
 	tls                 certificate.Files
 	peers               peerFlags
 	backupCredentials   string
@@ -127,7 +126,6 @@ func (f *flags) register(s *pflag.FlagSet) {
 	s.IntVar(&f.respTLSPort, "resp-tls-port", 6389, "port for Redis clients with TLS")
 	s.IntVar(&f.clusterTLSPort, "cluster-tls-port", 6390, "port for Redis Cluster clients with TLS")
 	s.IntVar(&f.httpsPort, "https-port", 8443, "port for HTTP and gRPC clients with TLS")
-	f.httpsPortSet = func() bool { return s.Changed("https-port") }
 	f.sentinel.register(s)
 	s.IntVar(&f.httpPort, "http-port", 8080, "port for HTTP and gRPC clients; every node serves every key")
 	s.IntVar(&f.peerPort, "peer-port", 7000, "port for other nodes and the coordinator")
@@ -178,7 +176,8 @@ func (f *flags) register(s *pflag.FlagSet) {
 		"how long a command waits for its partition to have a leader; client timeouts should be longer than this")
 	s.DurationVar(&f.drainTimeout, "drain-timeout", 20*time.Second,
 		"how long to wait at shutdown for leadership transfer and for in-flight commands")
-	s.IntVar(&f.checkFormat, "check-format", 0, "exit without starting a node: with status 0 if this version can read the given log format")
+	s.IntVar(&f.checkFormat, "check-format", 0,
+		"exit without starting a node: with status 0 if this version can join a cluster with that log format")
 	s.StringVar(&f.logFormat, "log-format", "text", "log format: text or json")
 	s.StringVar(&f.logLevel, "log-level", "",
 		"log level: debug, info, warn or error (default: info; a standalone node omits per-partition events)")

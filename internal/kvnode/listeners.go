@@ -68,11 +68,6 @@ func (f *flags) listen(logger *slog.Logger) (*listeners, error) {
 			bind = f.peerBind()
 		}
 		listener, err := net.Listen("tcp", net.JoinHostPort(bind, strconv.Itoa(x.port)))
-		if errors.Is(err, syscall.EADDRINUSE) && x.to == &l.https && !f.httpsPortSet() {
-			// Releases before 0.2.0 did not use this port, so a conflict must not stop an upgraded node from starting.
-			logger.Warn("HTTPS is disabled because its port is in use: choose another with --https-port", "port", x.port)
-			continue
-		}
 		if errors.Is(err, syscall.EADDRINUSE) {
 			err = fmt.Errorf("port %d is in use: choose another with --%s-port", x.port, x.name)
 		}

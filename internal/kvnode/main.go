@@ -108,10 +108,14 @@ instead of dashes: RINGKV_RESP_PORT=7777.`,
 }
 
 // checkFormat implements --check-format. The operator runs it before it changes the image of a cluster, and recognizes
-// the words "log formats up to".
+// the words "log formats up to" and "cannot roll from".
 func checkFormat(format int) error {
-	if format > formats.Latest {
+	switch {
+	case format > formats.Latest:
 		return fmt.Errorf("version %s reads log formats up to %d, not %d", version.OfProgram(), formats.Latest, format)
+	case format < formats.Minimum:
+		return fmt.Errorf("an upgrade to version %s cannot roll from log format %d: first upgrade to %s and finalize that upgrade, or stop "+
+			"all nodes before you start this version", version.OfProgram(), format, formats.MinimumRelease)
 	}
 	return nil
 }

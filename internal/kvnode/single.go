@@ -271,7 +271,8 @@ func (s singleNodeCluster) coordinate(ctx context.Context, n *node.Node, name st
 		var blocked []string
 		for _, b := range result.Blocked {
 			switch b.Reason {
-			case coordinator.ReasonDataLost, coordinator.ReasonForeignData, coordinator.ReasonStaleRecord, coordinator.ReasonRecordUnreadable:
+			case coordinator.ReasonDataLost, coordinator.ReasonForeignData, coordinator.ReasonStaleRecord, coordinator.ReasonRecordUnreadable,
+				coordinator.ReasonFormatTooOld:
 				return errors.New(b.Message) // retrying cannot help
 			}
 			blocked = append(blocked, b.Message)

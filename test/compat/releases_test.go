@@ -16,16 +16,13 @@ import (
 // release is a past release, which tests build from the Git history.
 type release releases.Release
 
-var (
-	releaseOfFormat1 = release(releases.MustGet("0.1.0"))
-	releaseOfFormat4 = release(releases.MustGet("0.2.0"))
-	releaseOfFormat5 = release(releases.MustGet("0.3.0"))
-)
+// oldestRolling is the oldest release from which an upgrade can roll.
+var oldestRolling = release(releases.MustGet(formats.MinimumRelease))
 
-// eachRelease runs a parallel subtest for each release that has collections, scripts and backups.
-func eachRelease(t *testing.T, test func(*testing.T, release)) {
+// eachRelease runs a parallel subtest for each release that has a format or a later one.
+func eachRelease(t *testing.T, format int, test func(*testing.T, release)) {
 	for _, r := range releases.Past() {
-		if r.Format < formats.Scripts {
+		if r.Format < format {
 			continue
 		}
 		t.Run(r.Version, func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -17,7 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/test/releases"
 	"github.com/ringkv/ringkv/test/seeds"
 )
 
@@ -69,7 +72,7 @@ func writeRandomly(t *testing.T, address string, random *rand.Rand) {
 // The release's own programs write the volumes, the cluster directory, the backup and the archived log.
 func TestDataOfReleasesOpensComplete(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, r release) {
+	eachRelease(t, formats.Scripts, func(t *testing.T, r release) {
 		random, location := seeds.Rand(t), cluster.BackupLocation{URL: "file://" + t.TempDir()}
 		old, kill := r.runLocal(t, 3, "--partitions=16", "--compaction-operations=400", "--backup="+location.URL, "--backup-log=1s")
 		require.EventuallyWithT(t, func(c *assert.CollectT) { // the archived log may have started a first backup of its own
@@ -91,6 +94,7 @@ func TestDataOfReleasesOpensComplete(t *testing.T) {
 		require.NoError(t, old.Do(t.Context(), "ACL", "SETUSER", "late", "on", ">secret").Err())
 		last := state(t, old)
 		old.awaitArchived(t, time.Now())
+		requireDumpOpens(t, old)
 		kill()
 
 		restore := func(name string, want map[string]string, request cluster.RestoreRequest) {
@@ -114,4 +118,32 @@ func TestDataOfReleasesOpensComplete(t *testing.T) {
 		upgraded.awaitArchived(t, time.Now())
 		restore("log across the upgrade", last, cluster.RestoreRequest{})
 	})
+}
+
+// Release 0.1.0 has only strings, and neither backups nor dumps.
+func TestDataOfTheFirstReleaseOpensComplete(t *testing.T) {
+	t.Parallel()
+	old, kill := release(releases.MustGet("0.1.0")).runLocal(t, 3, "--partitions=16", "--compaction-operations=100")
+	var lines []string
+	for i := range 2000 {
+		lines = append(lines, fmt.Sprintf("SET s:%d %d", i, i), fmt.Sprintf("INCRBY n:%d %d", i%50, i), fmt.Sprintf("DEL s:%d", i/2))
+	}
+	sendLines(t, old.Client, append(lines, "SET expiring v PXAT 4102444800000")...)
+	want := dataOf(t, old.address)
+	kill()
+
+	upgraded := startDedicatedCluster(t, func(o *localcluster.Options) { o.Dir, o.Port, o.Nodes, o.Partitions = old.dir, old.port, 3, 16 })
+	require.Equal(t, want, dataOf(t, upgraded.address))
+	writeRandomly(t, upgraded.address, seeds.Rand(t))
+}
+
+// requireDumpOpens restores a dump that a release's kvctl writes into a new cluster.
+func requireDumpOpens(t *testing.T, old *dedicatedCluster) {
+	content, err := old.kvctlCommand(t, "dump").Output()
+	require.NoError(t, err)
+	file := filepath.Join(t.TempDir(), "dump.json")
+	require.NoError(t, os.WriteFile(file, content, 0o600))
+	restored := startDedicatedCluster(t)
+	restored.kvctl(t, "restore", file)
+	require.Equal(t, dataOf(t, old.address), dataOf(t, restored.address), "the dump")
 }

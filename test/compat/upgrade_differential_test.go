@@ -26,7 +26,7 @@ const incrementAll = `local n = redis.call('INCRBY', KEYS[1], ARGV[1])
 // Replies match Redis and cross-partition scripts are atomic with each mix of old and new nodes, and across the change of format.
 func TestRepliesMatchRedisDuringRollingUpgrade(t *testing.T) {
 	t.Parallel()
-	u := startReleased(t, releaseOfFormat5, func(o *localcluster.Options) { o.CompactionOperations = 500 })
+	u := startReleased(t, oldestRolling, func(o *localcluster.Options) { o.CompactionOperations = 500 })
 	seed, redis, addresses := seeds.Pick(t), redistest.Start(t), u.addresses()
 	running, stop := context.WithCancel(t.Context())
 	var all sync.WaitGroup
@@ -63,23 +63,17 @@ func TestRepliesMatchRedisDuringRollingUpgrade(t *testing.T) {
 		require.Eventually(t, func() bool { return compared.Load() > replies && incremented.Load() > increments },
 			waitTimeout, 10*time.Millisecond)
 	}
-	hasNewCommands := func() bool {
-		c := retryingClient{addresses: addresses}
-		defer c.disconnect("")
-		text, err := c.do(t.Context(), [][]string{{"DELEX", "missing"}})
-		return err == nil && integerReply.MatchString(text)
-	}
+	hasNewFormat := func() bool { return writesLatestFormat(t, addresses...) }
 	stopComparing := u.keepComparing(t)
 	awaitProgress()
 	u.afterRestart = func() {
 		awaitProgress()
 		if u.old.Load() > 0 {
-			require.False(t, hasNewCommands(), "a command was executed before all members supported it")
-			requireNewOptionRejected(t, addresses[len(addresses)-1])
+			require.False(t, hasNewFormat(), "the format was used before all members supported it")
 		}
 	}
 	u.roll(t)
-	require.Eventually(t, hasNewCommands, waitTimeout, 20*time.Millisecond, "the format was not raised")
+	require.Eventually(t, hasNewFormat, waitTimeout, 20*time.Millisecond, "the format was not raised")
 	awaitProgress()
 	stop()
 	all.Wait()
@@ -87,16 +81,5 @@ func TestRepliesMatchRedisDuringRollingUpgrade(t *testing.T) {
 	for _, c := range counters {
 		c.check(t)
 		require.Empty(t, c.refused)
-	}
-}
-
-// An old node forwards options that it does not know. An upgraded leader must not log them in a format that the old node cannot read.
-func requireNewOptionRejected(t *testing.T, oldNode string) {
-	c := retryingClient{addresses: []string{oldNode}}
-	defer c.disconnect("")
-	for i := range 8 * upgradePartitions {
-		text, err := c.do(t.Context(), [][]string{{"SET", "option" + strconv.Itoa(i), "v", "IFNE", "w"}})
-		require.NoError(t, err)
-		require.Equal(t, "(error) ERR syntax error\n", text)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
-	"github.com/ringkv/ringkv/test/releases"
 )
 
 // singleServer is the data directory and the ports of a kvnode that runs without a coordinator.
@@ -52,10 +52,6 @@ func (s singleServer) coordinate(t *testing.T, flags ...string) (stop func()) {
 	return runUntilReady(t, exec.Command(s.program, append([]string{"coordinate", "--dir", s.dir, "--seeds", seeds}, flags...)...))
 }
 
-func (s singleServer) hasDocuments(t *testing.T) bool {
-	return s.JSONSet(t.Context(), "document", "$", "1").Err() == nil
-}
-
 // runUntilReady starts a program, and waits for its first line of output.
 func runUntilReady(t *testing.T, cmd *exec.Cmd) (stop func()) {
 	cmd.Stderr = t.Output()
@@ -72,33 +68,30 @@ func runUntilReady(t *testing.T, cmd *exec.Cmd) (stop func()) {
 
 func TestUpgradedSingleServerRaisesItsLogFormat(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, func(t *testing.T, r release) {
+	eachRelease(t, formats.Scripts, func(t *testing.T, r release) {
 		old, s := r.build(t, "kvnode"), newSingleServer(t)
 		s.serve(t, old)()
 		s.serve(t, kvnodePath)
-		require.Eventually(t, func() bool { return s.hasDocuments(t) }, waitTimeout, 10*time.Millisecond)
+		require.Eventually(t, func() bool { return writesLatestFormat(t, s.address) }, waitTimeout, 10*time.Millisecond)
 		require.Equal(t, "2", s.Get(t.Context(), "starts").Val())
 	})
 }
 
 func TestHeldUpgradeOfSingleServerRollsBack(t *testing.T) {
 	t.Parallel()
-	old, s := release(releases.MustGet("0.4.0")).build(t, "kvnode"), newSingleServer(t)
+	old, s := oldestRolling.build(t, "kvnode"), newSingleServer(t)
 	stop := s.serve(t, old)
 	s.coordinate(t, "--hold-format")()
 	stop()
 
 	stop = s.serve(t, kvnodePath)
-	require.Never(t, func() bool { return s.hasDocuments(t) }, 5*time.Second, 50*time.Millisecond)
+	require.Never(t, func() bool { return writesLatestFormat(t, s.address) }, 5*time.Second, 50*time.Millisecond)
 	stop()
 	s.serve(t, old)()
 
 	s.serve(t, kvnodePath)
-	stop = s.coordinate(t)
-	s.kvctl(t, "setkeygroups", "--no-wait", "queue:*:")
-	stop()
-	s.coordinate(t) // it must report that it is ready, although the key groups have to wait
+	s.coordinate(t)
 	s.kvctl(t, "upgrade", "finalize")
-	require.Eventually(t, func() bool { return s.hasDocuments(t) }, waitTimeout, 10*time.Millisecond)
+	require.Eventually(t, func() bool { return writesLatestFormat(t, s.address) }, waitTimeout, 10*time.Millisecond)
 	require.Equal(t, "4", s.Get(t.Context(), "starts").Val())
 }

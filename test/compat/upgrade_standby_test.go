@@ -13,16 +13,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
-	"github.com/ringkv/ringkv/test/releases"
 )
 
-// startMixedPair returns a primary of the first release with standbys, and its new standby of the current version. Both have maxLoss.
+// startMixedPair returns a primary of an earlier release, and its new standby of the current version. Both have maxLoss.
 func startMixedPair(t *testing.T, holdFormat bool) (east, west *upgrade) {
 	t.Parallel()
-	old := release(releases.MustGet("0.4.0"))
 	single := func(o *localcluster.Options) { o.Nodes, o.ReplicationFactor, o.MaxLoss = 1, 1, new(cluster.MinMaxLoss) }
-	east = startReleased(t, old, single)
-	west = startReleased(t, old, single, func(o *localcluster.Options) {
+	east = startReleased(t, oldestRolling, single)
+	west = startReleased(t, oldestRolling, single, func(o *localcluster.Options) {
 		o.Binary, o.HoldFormat = kvnodePath, holdFormat
 		o.Follow = &localcluster.Follow{Follow: cluster.Follow{Address: "http://" + east.nodes[0].HTTP}}
 	})
@@ -49,7 +47,7 @@ func (u *upgrade) clusterMap(t *testing.T) *cluster.Map {
 func TestSwitchoverWithMaxLossWaitsForTheUpgradeOfThePrimary(t *testing.T) {
 	east, west := startMixedPair(t, false)
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
-		assert.ErrorContains(c, west.act(t, cluster.ActionSwitchover, 2), "uses log format 6")
+		assert.ErrorContains(c, west.act(t, cluster.ActionSwitchover, 2), "uses log format 7")
 	}, waitTimeout, 200*time.Millisecond)
 	east.roll(t)
 	west.awaitAction(t, cluster.ActionSwitchover, 2)
@@ -62,7 +60,7 @@ func TestPrimaryKeepsItsFormatForAnOlderStandby(t *testing.T) {
 	require.NoError(t, west.cluster.SetHoldFormat(false))
 	west.roll(t) // a node that has just started does not know its standby yet
 	east.awaitAction(t, cluster.ActionWait, 0)
-	require.Equal(t, formats.Standby, west.clusterMap(t).Format())
+	require.Equal(t, formats.Minimum, west.clusterMap(t).Format())
 
 	east.roll(t)
 	require.Eventually(t, func() bool { return west.clusterMap(t).Format() == formats.Latest }, waitTimeout, 100*time.Millisecond)

@@ -3,6 +3,7 @@ package compat
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,16 +16,18 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
+	"github.com/ringkv/ringkv/test/releases"
 )
 
 // upgrade is a cluster in a rolling upgrade from a released version to the current one.
 type upgrade struct {
-	from         release
 	cluster      *localcluster.Cluster
 	nodes        []localcluster.Node
 	program      string       // symlink to the binary that nodes run
@@ -46,7 +49,7 @@ const upgradePartitions = 4
 // startReleased starts a cluster of a released version.
 func startReleased(t *testing.T, r release, edits ...func(*localcluster.Options)) *upgrade {
 	released, dir := r.build(t, "kvnode"), t.TempDir()
-	u := &upgrade{from: r, program: filepath.Join(dir, "kvnode"), hashes: map[revisionKey]string{}}
+	u := &upgrade{program: filepath.Join(dir, "kvnode"), hashes: map[revisionKey]string{}}
 	require.NoError(t, os.Symlink(released, u.program))
 	port, err := localcluster.FreePort(3)
 	require.NoError(t, err)
@@ -67,10 +70,15 @@ func startReleased(t *testing.T, r release, edits ...func(*localcluster.Options)
 		require.NoError(t, <-ended)
 		require.NoError(t, u.cluster.Close())
 	})
-	require.Eventually(t, func() bool { return u.cluster.Status(ctx).Ready() }, waitTimeout, 20*time.Millisecond)
+	require.Eventually(t, func() bool { return isSteady(u.cluster.Status(ctx)) }, waitTimeout, 20*time.Millisecond)
 	u.nodes = u.cluster.Status(ctx).Nodes
 	u.old.Store(int32(len(u.nodes)))
 	return u
+}
+
+// isSteady is like Ready, but also holds for a cluster whose format is too old.
+func isSteady(s localcluster.Status) bool {
+	return s.Ready() || (s.Available && s.Postponed)
 }
 
 func (u *upgrade) addresses() (all []string) {
@@ -85,21 +93,30 @@ func (u *upgrade) roll(t *testing.T) { u.rollTo(t, kvnodePath) }
 
 // rollTo restarts the nodes one at a time with the given binary.
 func (u *upgrade) rollTo(t *testing.T, binary string) {
-	next := u.program + ".next"
-	require.NoError(t, os.Symlink(binary, next))
-	require.NoError(t, os.Rename(next, u.program))
+	u.install(t, binary)
 	for i := range u.nodes {
-		before := u.cluster.Status(t.Context()).Nodes[i]
-		u.old.Add(-1)
-		require.NoError(t, syscall.Kill(before.PID, syscall.SIGTERM))
-		require.Eventually(t, func() bool {
-			s := u.cluster.Status(t.Context())
-			return s.Nodes[i].Restarts > before.Restarts && s.Ready()
-		}, waitTimeout, 20*time.Millisecond, "%s did not rejoin", before.Name)
+		u.restart(t, i)
 		if u.afterRestart != nil {
 			u.afterRestart()
 		}
 	}
+}
+
+// install sets the binary that nodes run after their next restart.
+func (u *upgrade) install(t *testing.T, binary string) {
+	next := u.program + ".next"
+	require.NoError(t, os.Symlink(binary, next))
+	require.NoError(t, os.Rename(next, u.program))
+}
+
+func (u *upgrade) restart(t *testing.T, i int) {
+	before := u.cluster.Status(t.Context()).Nodes[i]
+	u.old.Add(-1)
+	require.NoError(t, syscall.Kill(before.PID, syscall.SIGTERM))
+	require.Eventually(t, func() bool {
+		s := u.cluster.Status(t.Context())
+		return s.Nodes[i].Restarts > before.Restarts && isSteady(s)
+	}, waitTimeout, 20*time.Millisecond, "%s did not rejoin", before.Name)
 }
 
 // counter is a client that repeatedly increments a value by running command with 1 appended.
@@ -157,10 +174,7 @@ func (u *upgrade) compare(ctx context.Context, t *testing.T, admins []*admin.Cli
 				converged = false
 				continue // the node is down
 			}
-			k := revisionKey{partition: p, revision: s.Revision}
-			if u.from.Format >= releaseOfFormat5.Format { // releases before 0.3.0 do not report it
-				k.metadata = s.MetadataHash
-			}
+			k := revisionKey{partition: p, revision: s.Revision, metadata: s.MetadataHash}
 			converged = converged && (previous.revision == 0 || previous == k)
 			previous = k
 			if was, known := u.hashes[k]; known {
@@ -196,107 +210,79 @@ func (u *upgrade) keepComparing(t *testing.T) (stop func()) {
 	}
 }
 
-// unsupportedCommand matches the rejection of a command that is newer than the released version, by that version or by
-// the current one in a mixed cluster.
-var unsupportedCommand = regexp.MustCompile(`^\(error\) ERR (unknown command|'\w+' can be used when all nodes run a build that knows it|` +
-	`(option \w+ of )?'\w+' is unavailable until every node runs a version that supports it)`)
-
-// TestRollingUpgradeUnderLoad checks that clients see no errors or long pauses, that replicas never diverge, and that
-// new commands are rejected until the last node is upgraded.
-func TestRollingUpgradeUnderLoad(t *testing.T) {
-	t.Parallel()
-	u := startReleased(t, releaseOfFormat1)
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
-	var all sync.WaitGroup
-	var counters, newer []*counter
-	var early, taken atomic.Int32
-	for i, node := range u.nodes {
-		key := strconv.Itoa(i)
-		c := &counter{command: []string{"INCRBY", "old" + key}, read: []string{"GET", "old" + key}}
-		for j := range u.nodes { // fail over to the next node
-			c.addresses = append(c.addresses, u.nodes[(i+j)%len(u.nodes)].RESP)
-		}
-		n := &counter{command: []string{"HINCRBY", "new" + key, "field"}, read: []string{"HGET", "new" + key, "field"}}
-		n.addresses = []string{node.RESP}
-		counters, newer = append(counters, c), append(newer, n)
-		all.Go(func() { c.run(ctx, func() {}) })
-		all.Go(func() {
-			n.run(ctx, func() {
-				taken.Add(1)
-				if u.old.Load() > 0 {
-					early.Add(1)
-				}
-			})
-		})
-	}
-	stopComparing := u.keepComparing(t)
-	u.roll(t)
-	require.Eventually(t, func() bool { return taken.Load() > 100 }, waitTimeout, 10*time.Millisecond, "new commands are still rejected")
-	stop()
-	all.Wait()
-	stopComparing()
-
-	require.Zero(t, early.Load(), "a command was executed before all members supported it")
-	for i, c := range append(counters, newer...) {
-		c.check(t)
-		require.Positive(t, c.added)
-		if i < len(counters) {
-			require.Less(t, c.longestPause, 5*time.Second)
-			require.Empty(t, c.refused)
-			continue
-		}
-		require.NotEmpty(t, c.refused)
-		for text := range c.refused {
-			require.Regexp(t, unsupportedCommand, text)
-		}
-	}
+// writesLatestFormat reports whether a cluster behaves as in formats.IntegerOverflow.
+func writesLatestFormat(t *testing.T, addresses ...string) bool {
+	c := retryingClient{addresses: addresses}
+	defer c.disconnect("")
+	text, err := c.do(t.Context(), [][]string{
+		{"MULTI"}, {"JSON.SET", "probe", "$", "9223372036854775807"}, {"JSON.NUMINCRBY", "probe", "$", "1"}, {"DEL", "probe"}, {"EXEC"},
+	})
+	return err == nil && strings.Contains(text, "overflow")
 }
 
-// The release of format 4 miscompiles "x = a and b". Replicas must agree on its result before, during and after the upgrade.
-func TestRollingUpgradeSwitchesLuaCompilerAtomically(t *testing.T) {
-	t.Parallel()
-	const script = `local x = 'stale' x = ARGV[2] and 'b' redis.call('SET', KEYS[2], tostring(x)) return redis.call('INCRBY', ` +
-		`KEYS[1], ARGV[1])`
-	u := startReleased(t, releaseOfFormat4)
-	ctx, stop := context.WithCancel(t.Context())
-	defer stop()
+// keepCounting runs a client on each node until the returned function is called, which checks that they saw no errors or long pauses.
+func keepCounting(t *testing.T, addresses []string) (stop func()) {
+	ctx, cancel := context.WithCancel(t.Context())
 	var all sync.WaitGroup
 	var counters []*counter
-	addresses := u.addresses()
 	for i := range addresses {
-		key := "{" + strconv.Itoa(i) + "}"
-		c := &counter{command: []string{"EVAL", script, "2", key + "n", key + "x"}, read: []string{"GET", key + "n"}}
+		key := "counter" + strconv.Itoa(i)
+		c := &counter{command: []string{"INCRBY", key}, read: []string{"GET", key}}
 		c.addresses = slices.Concat(addresses[i:], addresses[:i])
 		counters = append(counters, c)
 		all.Go(func() { c.run(ctx, func() {}) })
 	}
-	reader := &counter{}
-	reader.addresses = addresses
-	defer reader.disconnect("")
-	awaitResult := func(want string) {
-		require.Eventually(t, func() bool {
-			text, err := reader.do(ctx, [][]string{{"GET", "{0}x"}})
-			return err == nil && strings.Contains(text, want)
-		}, waitTimeout, 10*time.Millisecond)
+	return func() {
+		cancel()
+		all.Wait()
+		for _, c := range counters {
+			c.check(t)
+			require.Positive(t, c.added)
+			require.Less(t, c.longestPause, 5*time.Second)
+			require.Empty(t, c.refused)
+		}
 	}
-	awaitResult("stale")
+}
+
+func TestRollingUpgradeUnderLoad(t *testing.T) {
+	t.Parallel()
+	u := startReleased(t, oldestRolling)
+	stopCounting, stopComparing := keepCounting(t, u.addresses()), u.keepComparing(t)
+	u.roll(t)
+	require.Eventually(t, func() bool { return writesLatestFormat(t, u.addresses()...) }, waitTimeout, 10*time.Millisecond)
+	stopCounting()
+	stopComparing()
+}
+
+// Outside Kubernetes, nothing keeps an administrator from starting this version on one node of an older cluster.
+func TestUpgradeThatCannotRollDoesNoHarm(t *testing.T) {
+	t.Parallel()
+	r := release(releases.MustGet("0.4.0"))
+	old, kill := r.runLocal(t, 3, fmt.Sprint("--partitions=", upgradePartitions), "--compaction-operations=100")
+	kill()
+	u := startReleased(t, r, func(o *localcluster.Options) { o.Dir, o.Port = old.dir, old.port })
+	stop := keepCounting(t, u.addresses()[1:])
+	u.install(t, kvnodePath)
+	require.NoError(t, syscall.Kill(u.nodes[0].PID, syscall.SIGTERM))
+	first := redis.NewClient(&redis.Options{Addr: u.nodes[0].RESP, MaxRetries: -1})
+	defer first.Close()
+	require.EventuallyWithT(t, func(c *assert.CollectT) {
+		assert.ErrorContains(c, first.Get(t.Context(), "k").Err(), "LOADING the cluster's log format is too old")
+	}, waitTimeout, 20*time.Millisecond)
+	require.Never(t, func() bool { return u.cluster.Status(t.Context()).Nodes[0].Leaders > 0 }, 15*time.Second, 100*time.Millisecond)
+	stop()
+
+	u.rollTo(t, oldestRolling.build(t, "kvnode"))
+	require.Eventually(t, func() bool { return u.cluster.Status(t.Context()).Ready() }, waitTimeout, 100*time.Millisecond)
 	stopComparing := u.keepComparing(t)
 	u.roll(t)
-	awaitResult(`"nil"`)
-	stop()
-	all.Wait()
 	stopComparing()
-	for _, c := range counters {
-		c.check(t)
-		require.Empty(t, c.refused)
-	}
 }
 
 // With the format held, everything that the current version writes, including snapshots, is readable by the release.
 func TestHeldUpgradeRollsBack(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, heldUpgradeRollsBack)
+	eachRelease(t, formats.Minimum, heldUpgradeRollsBack)
 }
 
 func heldUpgradeRollsBack(t *testing.T, r release) {

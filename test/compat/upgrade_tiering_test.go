@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -18,7 +19,7 @@ import (
 // The data of a release, in snapshots and in the log, opens with tiering and a third of the memory that it needs.
 func TestRollingUpgradeAndThenTiering(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, upgradeAndThenTiering)
+	eachRelease(t, formats.Minimum, upgradeAndThenTiering)
 }
 
 func upgradeAndThenTiering(t *testing.T, r release) {

@@ -121,7 +121,6 @@ func TestEveryPathCarriesEverything(t *testing.T) {
 		s := &samples{restored.redis(restored.nodes[0].RESP), s.keys}
 		require.Equal(t, values, s.values(t))
 		require.Equal(t, metadata, s.metadata(t))
-		require.Contains(t, fmt.Sprint(s.do(t, "CONFIG", "GET", "cluster-keyspace-events")), "local", "the defaults of a new cluster")
 	})
 	t.Run("DUMP and RESTORE", func(t *testing.T) {
 		for key := range s.keys {

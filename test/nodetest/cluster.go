@@ -16,7 +16,6 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
@@ -64,9 +63,7 @@ func NewMap(nodes []*Node, partitions, replicas int) *cluster.Map {
 	for i, n := range nodes {
 		members[i] = n.Member()
 	}
-	m := fixture.NewMap(members, partitions, replicas)
-	m.BatchFormat, m.FirstFormat = formats.Latest, formats.Latest
-	return m
+	return fixture.NewMap(members, partitions, replicas)
 }
 
 // Publish sends a map to the nodes.

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
@@ -34,6 +33,7 @@ const (
 )
 
 func (m *mixedLoad) start() {
+	m.workload.Documents = true
 	m.workload.ReadsOwnWrites = m.w.config.Bursts
 	for client := range mixed.Clients {
 		m.next(client)
@@ -54,10 +54,7 @@ func (m *mixedLoad) next(client int) {
 		case w.clients.stopped:
 		case p == nil || p.node == nil:
 			m.next(client)
-		case m.workload.Documents && p.node.Format() < formats.Documents: // a script would fail halfway, at its first JSON command
-			m.next(client)
 		default:
-			m.workload.Documents = p.node.Format() >= formats.Documents
 			m.send(p, m.workload.Next(client, random), func(bool) { m.next(client) })
 		}
 	}

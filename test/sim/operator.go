@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // operator runs a coordinator. The coordinator makes blocking calls, so it runs on its own goroutine, but never
@@ -165,7 +166,7 @@ func (ac adminClient) Status(context.Context) (*cluster.NodeStatus, error) {
 		return nil, err
 	}
 	if ac.o.w.machine(ac.machine).oldVersion {
-		s.BatchFormat = 0
+		s.BatchFormat = formats.Minimum
 	}
 	return s, nil
 }

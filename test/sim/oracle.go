@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -284,7 +285,7 @@ func (o *oracle) recordOps(partition uint32, e wal.Entry) (ops []*operation) {
 		o.w.fail("entry %d of partition %d: %v", e.Index, partition, err)
 		return nil
 	}
-	if e.Data[0] > 1 && slices.ContainsFunc(o.w.machines, func(m *machine) bool { return m.oldVersion && !m.removed }) {
+	if e.Data[0] > formats.Minimum && slices.ContainsFunc(o.w.machines, func(m *machine) bool { return m.oldVersion && !m.removed }) {
 		o.w.fail("entry %d of partition %d has format %d, which not all nodes can read", e.Index, partition, e.Data[0])
 	}
 	if batch.Now > o.w.maxWallMillis() {

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
@@ -92,7 +91,8 @@ func (s *searchLoad) isQuiet() bool {
 
 // anyProcess returns the process of a random machine, or nil if that is down or has not joined the cluster.
 func (s *searchLoad) anyProcess(random *rand.Rand) *process {
-	if p := s.w.machines[random.IntN(len(s.w.machines))].process; p != nil && p.node != nil && p.node.Format() >= formats.Documents {
+	p := s.w.machines[random.IntN(len(s.w.machines))].process
+	if p != nil && p.node != nil && p.node.Map() != nil {
 		return p
 	}
 	return nil

@@ -48,7 +48,7 @@ type Config struct {
 	Resends bool `json:",omitempty"`
 	// Beyond allows faults beyond what replication can repair. The coordinator must then report the data as lost.
 	Beyond bool `json:",omitempty"`
-	// Old starts the machines on a version that reads only log format 1, until an "upgrade" fault upgrades them.
+	// Old starts the machines on a version that reads only formats.Minimum, until an "upgrade" fault upgrades them.
 	Old bool `json:",omitempty"`
 	// Cuts takes periodic consistent snapshots of the cluster, as backups do.
 	Cuts bool `json:",omitempty"`

@@ -23,8 +23,8 @@ func TestDeletedUsersCannotLogIn(t *testing.T) {
 	require.Greater(t, out, 100*seeds/6)
 }
 
-// TestRollingUpgradeWritesNoUnsupportedFormat checks that, during a rolling upgrade with faults, users and collections
-// are not written until the last member is upgraded, and work afterwards.
+// TestRollingUpgradeWritesNoUnsupportedFormat checks that, during a rolling upgrade with faults, no entry has the new format until the
+// last member is upgraded.
 func TestRollingUpgradeWritesNoUnsupportedFormat(t *testing.T) {
 	logins := 0
 	for seed := range long.Pick[uint64](1, 3) {

@@ -2,7 +2,6 @@ package kvcluster
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -49,10 +48,6 @@ func (r *Reconciler) observeBackups(ctx context.Context, s *scope) error {
 	if _, err := backupSettings(desired); err != nil {
 		observed.refused = condition.AsFinding(err)
 	}
-	if old := s.imageWithoutBackups(); old != "" {
-		observed.refused = &condition.Finding{Reason: reasonImageTooOld,
-			Message: fmt.Sprintf("image %s does not support backups: set spec.image to a newer image", old)}
-	}
 	if s.maintenance.stopped || s.result == nil || !s.result.Initialized {
 		return nil
 	}
@@ -85,16 +80,6 @@ func (s *scope) podsHaveBackupMounts() bool {
 		}
 	}
 	return true
-}
-
-// imageWithoutBackups returns the image of a node that does not support backups, or "" if all nodes do.
-func (s *scope) imageWithoutBackups() string {
-	for _, name := range s.podNames() {
-		if n, ok := s.nodeStatuses[name]; ok && n.BackupFormat == 0 {
-			return podNamed(s.pods, name).Spec.Containers[0].Image
-		}
-	}
-	return ""
 }
 
 // desiredBackupMounts returns the mounts that pods need to reach the backup location. While a Secret or volume is

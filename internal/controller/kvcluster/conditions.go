@@ -91,7 +91,6 @@ type conditionInput struct {
 	unexposed            []string // external Services without an address
 	checkingImage        string   // the image that is being checked
 	applying             string   // which part of the spec has not taken effect, if nothing else shows it
-	ignoredFields        []string // fields of the spec that the nodes' image does not support
 	memoryFull           []string // nodes at their memory limit
 	nothingToEvict       []string // those at the limit despite an eviction policy, which memoryFull omits
 	tiering              tieringProblems

@@ -145,9 +145,6 @@ func (in conditionInput) findings() []condition.Finding {
 			joinLimited(in.nothingToEvict)+": give keys a TTL, use an allkeys policy, delete keys, or raise resources.limits.memory")
 	}
 	found = append(found, in.tiering.findings()...)
-	if len(in.ignoredFields) > 0 {
-		add(reasonImageTooOld, "the nodes' image does not support "+strings.Join(in.ignoredFields, ", ")+": set spec.image to a newer one")
-	}
 	if problems := in.problems(); len(problems) > 0 {
 		add(reasonNodeProblems, joinLimited(problems))
 	}

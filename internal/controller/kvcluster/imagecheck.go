@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
@@ -22,18 +23,17 @@ import (
 //
 //	the Job's pod                      the nodes
 //	succeeds                           get the image
-//	reports an older format            keep theirs: ImageTooOld
-//	does not know the flag             keep theirs if the cluster's format is newer than that flag; otherwise get the image
+//	reports an older format, or        keep theirs: ImageTooOld
+//	does not know the flag
+//	cannot roll from the format        keep theirs: FormatTooOld
 //	cannot be pulled, or fails         keep theirs: ImageUnusable
 //	is not created or not scheduled    get the image after imageCheckTimeout, so that a quota cannot prevent upgrades
 //
-// No Job is needed for an image that a node is running, because the node reports its format.
+// No Job is needed for an image that a node is running, because the node reports its format. Below formats.Minimum, the timeout
+// does not apply, and a stopped cluster gets any image: that is how it upgrades without rolling.
 
 // imageCheckTimeout is how long the Job's pod may take to be scheduled.
 const imageCheckTimeout = time.Minute
-
-// lastFormatWithoutCheck is the newest format of the versions that lack --check-format.
-const lastFormatWithoutCheck = 5
 
 // imageCheck is what the operator remembers between passes.
 type imageCheck struct {
@@ -60,7 +60,11 @@ func (r *Reconciler) checkImage(ctx context.Context, s *scope) error {
 		current = templateImage(s.statefulSet)
 	}
 	check := &runner.imageCheck
-	if desired == current || current == "" || format == 0 || check.accepted == desired && check.format == format {
+	isOld := format < formats.Minimum
+	if isOld && s.isStopped() && len(s.pods) == 0 {
+		check.accepted, check.format = desired, format
+	}
+	if desired == current || current == "" || format == 0 || (check.accepted == desired && check.format == format) {
 		runner.timers.since("image check", false, r.Clock())
 		// A node's cached status may briefly outlive the replacement of its pod.
 		if s.outdatedImage = s.describeOutdatedNode(format); runner.timers.since("outdated node", s.outdatedImage != "", r.Clock()) >= podGrace {
@@ -80,7 +84,7 @@ func (r *Reconciler) checkImage(ctx context.Context, s *scope) error {
 	case verdict.refusal != nil:
 		s.refusals, check.refused, check.refusal = append(s.refusals, *verdict.refusal), desired, verdict.refusal
 		return nil
-	case waited > imageCheckTimeout:
+	case waited > imageCheckTimeout && !isOld:
 		r.event(s, corev1.EventTypeWarning, "ImageNotChecked", "Upgrade",
 			"using image %s without a check, because the pod of Job %s was not scheduled", desired, objects.ImageCheckName(s.kvc.Name))
 	case verdict.pending:
@@ -149,8 +153,8 @@ func verdictOf(pod *corev1.Pod, image string, format int) imageVerdict {
 		case ended == nil:
 		case ended.ExitCode == 0:
 			return imageVerdict{}
-		case strings.Contains(ended.Message, "unknown flag: "+objects.CheckFormatFlag) && format <= lastFormatWithoutCheck:
-			return imageVerdict{}
+		case strings.Contains(ended.Message, "cannot roll from"):
+			return imageVerdict{refusal: formatTooOld(image, format)}
 		case strings.Contains(ended.Message, "unknown flag: "+objects.CheckFormatFlag), strings.Contains(ended.Message, "log formats up to"):
 			return imageVerdict{refusal: imageTooOld(image, format)}
 		default:
@@ -163,6 +167,13 @@ func verdictOf(pod *corev1.Pod, image string, format int) imageVerdict {
 func imageTooOld(image string, format int) *condition.Finding {
 	f := condition.Findingf(reasonImageTooOld, "image %s cannot read log format %d, which this cluster writes, so the nodes keep their "+
 		"image: revert spec.image. To return to that version, restore a backup that it took into a new cluster", image, format)
+	return &f
+}
+
+func formatTooOld(image string, format int) *condition.Finding {
+	f := condition.Findingf(string(coordinator.ReasonFormatTooOld), "image %s cannot join a running cluster that writes log format %d, so "+
+		"the nodes keep their image: first upgrade them to %s and finalize that upgrade, or set spec.stopped until all pods are gone",
+		image, format, formats.MinimumRelease)
 	return &f
 }
 

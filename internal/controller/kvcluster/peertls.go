@@ -51,8 +51,8 @@ func (r *Reconciler) wantsPeerTLS(s *scope) bool {
 	return (s.statefulSet == nil && s.oldStatus.ClusterID == "") || s.supportsPeerTLS()
 }
 
-// supportsPeerTLS reports whether every image that can run the cluster has peer TLS, which came with the users.
-func (s *scope) supportsPeerTLS() bool { return s.logFormat() >= formats.Users }
+// supportsPeerTLS reports whether every image that can run the cluster is known to have peer TLS.
+func (s *scope) supportsPeerTLS() bool { return s.logFormat() >= formats.Minimum }
 
 // liveSecurity returns the security settings of the live StatefulSet, or nil if there are none.
 func (s *scope) liveSecurity() *objects.Security {

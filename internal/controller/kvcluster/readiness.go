@@ -20,7 +20,7 @@ const stallGrace = 5 * time.Minute
 var permanent = []string{
 	string(coordinator.ReasonDataLost), string(coordinator.ReasonQuorumLost), string(coordinator.ReasonForeignData),
 	string(coordinator.ReasonInvalidSpec), string(coordinator.ReasonTooFewNodes), string(coordinator.ReasonCopiesDiffer),
-	reasonImageTooOld, reasonDataFound, reasonPromoteSet, reasonSuperseded,
+	string(coordinator.ReasonFormatTooOld), reasonImageTooOld, reasonDataFound, reasonPromoteSet, reasonSuperseded,
 }
 
 // readinessProblems returns the findings that keep a cluster from being ready, most severe first. Warnings do not.

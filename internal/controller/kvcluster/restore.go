@@ -58,18 +58,7 @@ func (r *Reconciler) decideRestore(
 			return nil, &coordinator.Blocked{Reason: condition.ReasonCredentialsUnusable, Message: err.Error()}
 		}
 	}
-	if old := s.imageWithoutBackups(); old != "" {
-		return nil, &coordinator.Blocked{Reason: reasonImageTooOld,
-			Message: fmt.Sprintf("image %s does not support restoring from a backup: set spec.image to a newer image", old)}
-	}
 	desired := objects.RestoreRequest(s.kvc)
-	for _, name := range s.podNames() {
-		if node, ok := s.nodeStatuses[name]; ok && !supportsRequest(node, desired) {
-			return nil, &coordinator.Blocked{Reason: reasonImageTooOld, Message: fmt.Sprintf(
-				"image %s ignores spec.restore.cluster and ifNoBackup: set spec.image to a newer image",
-				podNamed(s.pods, name).Spec.Containers[0].Image)}
-		}
-	}
 	if last := runner.backupSearch; last == nil || last.request != desired ||
 		last.found == nil && r.Clock().Sub(last.at) >= nodeclient.BackupRetryInterval {
 		runner.backupSearch = r.searchBackup(ctx, s, runner, desired)

@@ -13,7 +13,6 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -29,18 +28,13 @@ type backupSearch struct {
 	at         time.Time
 }
 
-// supportsRequest reports whether a node's version supports all options of a restore request.
-func supportsRequest(node cluster.NodeStatus, desired cluster.RestoreRequest) bool {
-	return desired.Cluster == "" || node.BatchFormat >= formats.RestoreSelection
-}
-
 // searchBackup asks one of the empty nodes to find the backup. A search that outlasts the call continues on the node,
 // and the next call gets its result.
 func (r *Reconciler) searchBackup(ctx context.Context, s *scope, runner *coordinatorRunner, desired cluster.RestoreRequest) *backupSearch {
 	out := &backupSearch{request: desired, at: r.Clock()}
 	nodeConn := runner.nodes.NewClient("", nil).ForBucket()
 	for _, slot := range s.slots {
-		if slot.PeerAddress != "" && supportsRequest(s.nodeStatuses[slot.Name], desired) {
+		if slot.PeerAddress != "" {
 			nodeConn.Slots = append(nodeConn.Slots, slot)
 		}
 	}

@@ -3,7 +3,6 @@ package kvcluster
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -27,7 +26,6 @@ func (r *Reconciler) decideSecurity(_ context.Context, s *scope) error {
 		r.event(s, corev1.EventTypeNormal, "PeerTLSEnds", "Guard",
 			"disabling TLS between nodes, one pod at a time: spec.peerTLS.mode is Disabled")
 	}
-	r.reportOldImage(s, live)
 	return nil
 }
 
@@ -133,37 +131,4 @@ func (s *scope) podNames() (out []string) {
 	}
 	slices.Sort(out)
 	return out
-}
-
-// reportOldImage records a finding if the image does not support a password or spec.peerTLS. It reports nothing if
-// the cluster needs neither.
-func (r *Reconciler) reportOldImage(s *scope, live *objects.Security) {
-	problem := ""
-	if live != nil && s.noPeerCertificate == "" && (s.hasPassword() || s.kvc.Spec.PeerTLS != nil) {
-		problem = s.oldImageProblem()
-	}
-	// A node's cached status may briefly outlive the replacement of its pod.
-	if r.runners.getOrStart(s.kvc).timers.since("old image", problem != "", r.Clock()) >= podGrace {
-		s.refuse(reasonImageTooOld, problem)
-	}
-}
-
-// oldImageProblem describes the security features that the image lacks, or returns "" if it lacks none.
-func (s *scope) oldImageProblem() string {
-	image := templateImage(s.statefulSet)
-	for _, name := range s.podNames() {
-		pod := podNamed(s.pods, name)
-		if !objects.IsPodCurrent(s.statefulSet, pod) {
-			continue
-		}
-		if n, ok := s.nodeStatuses[name]; ok && len(n.PeerTLS.Authorities) == 0 {
-			return fmt.Sprintf("image %s supports neither TLS between nodes nor authentication, so all clients are still served: set "+
-				"spec.image to a newer image", image)
-		}
-		if objects.RejectedLoginFlag(pod) {
-			return fmt.Sprintf("image %s does not support authentication, so its nodes are not started: "+
-				"set spec.image to a newer image, or set spec.access.mode to Open", image)
-		}
-	}
-	return ""
 }

@@ -52,15 +52,11 @@ func (r *Reconciler) decideFollow(ctx context.Context, s *scope, runner *coordin
 	if last := runner.backupSearch; last == nil || last.request != desired || last.found == nil && r.Clock().Sub(last.at) >= 2*time.Second {
 		runner.backupSearch = r.searchBackup(ctx, s, runner, desired)
 	}
-	switch found := runner.backupSearch.found; {
-	case found == nil:
+	found := runner.backupSearch.found
+	if found == nil {
 		return nil, &runner.backupSearch.why
-	case found.Restore.Standby == nil:
-		return nil, &coordinator.Blocked{Reason: reasonImageTooOld,
-			Message: "the image does not support spec.follow: set spec.image to a newer one"}
-	default:
-		return &found.Restore, nil
 	}
+	return &found.Restore, nil
 }
 
 // standby returns the state of replication that the nodes report, or nil.

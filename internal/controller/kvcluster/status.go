@@ -157,7 +157,7 @@ func (s *scope) situation() conditionInput {
 		generation: s.kvc.Generation, deleting: !s.kvc.DeletionTimestamp.IsZero(),
 		wanted: s.wanted(), replicas: s.replicas, refusals: s.refusals, warnings: s.warnings, locked: s.locked, pods: s.pods,
 		claims: s.claims, maintenance: s.maintenance, growing: s.growing, classMissing: s.classMissing, paused: s.kvc.Spec.Rebalance.Paused,
-		reconciliationPaused: s.kvc.Spec.Paused, unexposed: s.external.pending, ignoredFields: s.ignoredFields(),
+		reconciliationPaused: s.kvc.Spec.Paused, unexposed: s.external.pending,
 		result: s.result, coordinatorErr: s.coordinatorErr, deletedClaims: s.deletedClaimsFinding(),
 		backups: s.backups, restoring: s.restoring, isStandby: s.isStandby(), routing: s.routing, warmUp: s.warmUp,
 		electing: s.electing && meta.IsStatusConditionTrue(s.oldStatus.Conditions, v1alpha1.ConditionAvailable),

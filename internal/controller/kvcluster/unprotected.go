@@ -62,7 +62,6 @@ func openToClients(spec *v1alpha1.KVClusterSpec, applied v1alpha1.AccessMode) *c
 
 // peerPortRemedy says what would close the peer port, or returns "" if it is closed.
 func (s *scope) peerPortRemedy() string {
-	const upgrade = "upgrade the nodes with spec.image, and do not hold the log format"
 	desired, live := s.kvc.Spec.PeerTLS, s.liveSecurity()
 	switch {
 	case s.statefulSet == nil, s.peerTLSMode() == v1alpha1.PeerTLSRequired:
@@ -73,16 +72,14 @@ func (s *scope) peerPortRemedy() string {
 		return "the operator may not create certificates, so provide them in spec.peerTLS.secretName and operatorSecretName"
 	case !s.peerTLS && s.logFormat() == 0:
 		return "" // not known yet
-	case !s.peerTLS && !s.supportsPeerTLS():
-		return upgrade
+	case s.logFormat() != 0 && !s.supportsPeerTLS():
+		return "upgrade the nodes with spec.image, and do not hold the log format"
 	case s.kvc.Spec.Paused && live == nil:
 		return "set spec.paused to false"
 	case live == nil && s.noPeerCertificate != "":
 		return "the nodes cannot get certificates; see the condition Degraded"
 	case live == nil || live.AllowPlain:
 		return "wait until the operator has enabled peer TLS on all nodes"
-	case s.oldImageProblem() != "":
-		return upgrade
 	}
 	return ""
 }

@@ -120,30 +120,6 @@ func TestOTLPEndpointIsPassedToNodes(t *testing.T) {
 	require.Contains(t, set.Spec.Template.Spec.Containers[0].Env, *want)
 }
 
-// The golden files of older template versions are the output of earlier operators and must never be regenerated.
-func TestOperatorUpgradeKeepsPodTemplate(t *testing.T) {
-	raw, err := os.ReadFile("testdata/rich-statefulset-whole-secret.golden.yaml")
-	require.NoError(t, err)
-	live := &appsv1.StatefulSet{}
-	require.NoError(t, yaml.UnmarshalStrict(raw, live))
-	before := live.Spec.Template
-	live.Spec.Template.Spec.DNSPolicy = corev1.DNSClusterFirst // defaulted by the API server
-
-	c := fullCluster()
-	in := StatefulSetInput{Image: "ghcr.io/ringkv/ringkv:v1", TLS: c.Spec.TLS, Live: live}
-	require.Equal(t, before, convert[appsv1.StatefulSet](StatefulSet(c, in)).Spec.Template)
-
-	in.Image = "ghcr.io/ringkv/ringkv:v2"
-	after := convert[appsv1.StatefulSet](StatefulSet(c, in))
-	var keys []string
-	for _, item := range after.Spec.Template.Spec.Volumes[0].Secret.Items {
-		keys = append(keys, item.Key)
-	}
-	require.Equal(t, []string{"tls.crt", "tls.key", "ca.crt"}, keys, "the next rollout uses the new template")
-	in.Live = after
-	require.Equal(t, after.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(c, in)).Spec.Template, "the new template is stable")
-}
-
 func TestLoadBalancerClassChangesViaClusterIP(t *testing.T) {
 	c := fullCluster()
 	live := convert[corev1.Service](ClientService(c, nil))

@@ -34,7 +34,7 @@ func podTemplate(c *v1alpha1.KVCluster, in StatefulSetInput, f templateVersion) 
 		WithTerminationGracePeriodSeconds(graceSeconds).
 		WithSecurityContext(podSecurityContext(c.Spec.Pod.SecurityContext, in.AssignedIDs))
 	if in.TLS != nil {
-		serveTLS(spec, ctr, in.TLS, f)
+		serveTLS(spec, ctr, in.TLS)
 	}
 	if f >= versionStatedPorts {
 		stateOpenPorts(ctr, c, in)

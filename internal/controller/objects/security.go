@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -63,7 +62,7 @@ func (s *Security) mount(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac
 	}
 	spec.WithVolumes(corev1ac.Volume().WithName(peerVolume).WithSecret(secret))
 	ctr.WithVolumeMounts(corev1ac.VolumeMount().WithName(peerVolume).WithMountPath(peerDir).WithReadOnly(true)).
-		WithTerminationMessagePolicy(corev1.TerminationMessageFallbackToLogsOnError). // see RejectedLoginFlag
+		WithTerminationMessagePolicy(corev1.TerminationMessageFallbackToLogsOnError). // so that conditions can quote a node's last words
 		WithEnv(
 			env(envPeerCert, peerDir+"/"+corev1.TLSCertKey),
 			env("RINGKV_PEER_KEY_FILE", peerDir+"/"+corev1.TLSPrivateKeyKey),
@@ -142,16 +141,4 @@ func IsPodCurrent(set *appsv1.StatefulSet, pod *corev1.Pod) bool {
 	wanted := set.Spec.Template.Annotations
 	return wanted[annotationTemplate] != "" && wanted[annotationTemplate] == pod.Annotations[annotationTemplate] &&
 		wanted[AnnotationRestartedAt] == pod.Annotations[AnnotationRestartedAt]
-}
-
-// RejectedLoginFlag reports whether a pod exited because its version does not support --require-login.
-func RejectedLoginFlag(pod *corev1.Pod) bool {
-	for _, c := range pod.Status.ContainerStatuses {
-		for _, ended := range []*corev1.ContainerStateTerminated{c.State.Terminated, c.LastTerminationState.Terminated} {
-			if ended != nil && strings.Contains(ended.Message, "unknown flag: "+argumentNeedsLogin) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -49,13 +49,3 @@ func TestIsPodCurrentIgnoresStartupSettings(t *testing.T) {
 	restarted.Spec.Template.Annotations["kubectl.kubernetes.io/restartedAt"] = "now"
 	require.False(t, IsPodCurrent(restarted, pod), "kubectl rollout restart")
 }
-
-func TestRejectedLoginFlag(t *testing.T) {
-	exitedWith := func(text string) *corev1.Pod {
-		ended := corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 2, Message: text}}
-		return &corev1.Pod{Status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{LastTerminationState: ended}}}}
-	}
-	require.True(t, RejectedLoginFlag(exitedWith("kvnode: unknown flag: --require-login; kvnode --help lists all")))
-	require.False(t, RejectedLoginFlag(exitedWith("panic")))
-	require.False(t, RejectedLoginFlag(&corev1.Pod{}))
-}

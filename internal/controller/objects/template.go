@@ -17,9 +17,8 @@ type templateVersion int
 
 // Template versions, oldest first.
 const (
-	versionWholeSecret templateVersion = iota // mounts the whole TLS Secret
-	versionNeededKeys                         // mounts only the keys that the node reads
-	versionStatedPorts                        // says which ports serve other machines; see stateOpenPorts
+	versionUnstatedPorts templateVersion = iota
+	versionStatedPorts                   // says which ports serve other machines; see stateOpenPorts
 
 	latestVersion = versionStatedPorts
 )
@@ -55,7 +54,7 @@ func oldestVersionFor(live corev1.PodTemplateSpec) templateVersion {
 			return versionStatedPorts
 		}
 	}
-	return versionWholeSecret
+	return versionUnstatedPorts
 }
 
 func hasEnv(vars []corev1.EnvVar, name string) bool {

@@ -60,7 +60,7 @@ func TestOlderTemplateStaysUntilPodsRestartAnyway(t *testing.T) {
 
 	in.Security = &Security{PeerSecret: "peer"}
 	in.Restore = MountsFor(&v1alpha1.BackupPlace{SecretName: "bucket"})
-	live.Spec.Template = *convert[corev1.PodTemplateSpec](podTemplate(c, in, versionNeededKeys))
+	live.Spec.Template = *convert[corev1.PodTemplateSpec](podTemplate(c, in, versionUnstatedPorts))
 	in.Restore = BackupMounts{}
 	require.Equal(t, live.Spec.Template, convert[appsv1.StatefulSet](StatefulSet(c, in)).Spec.Template, "after a restore")
 

@@ -28,13 +28,10 @@ const (
 // directory, because the kubelet does not update subPath mounts; the node checks the files for every new connection.
 // Other keys of the Secret are not mounted. The private key is readable only by the node's group, which is the pod's
 // fsGroup.
-func serveTLS(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration,
-	tls *v1alpha1.TLSSpec, f templateVersion) {
+func serveTLS(spec *corev1ac.PodSpecApplyConfiguration, ctr *corev1ac.ContainerApplyConfiguration, tls *v1alpha1.TLSSpec) {
 	secret := corev1ac.SecretVolumeSource().WithSecretName(tls.SecretName).WithDefaultMode(0o440)
-	if f >= versionNeededKeys {
-		for _, key := range requiredTLSKeys(tls.ClientAuth) {
-			secret.WithItems(corev1ac.KeyToPath().WithKey(key).WithPath(key))
-		}
+	for _, key := range requiredTLSKeys(tls.ClientAuth) {
+		secret.WithItems(corev1ac.KeyToPath().WithKey(key).WithPath(key))
 	}
 	spec.WithVolumes(corev1ac.Volume().WithName(tlsVolume).WithSecret(secret))
 	ctr.WithVolumeMounts(corev1ac.VolumeMount().WithName(tlsVolume).WithMountPath(tlsDir).WithReadOnly(true)).

@@ -217,7 +217,7 @@ type Restore struct {
 	// is too small.
 	Keys  uint64 `json:"keys,omitempty"`
 	Bytes uint64 `json:"bytes,omitempty"`
-	// FirstFormat is the Map.FirstFormat of the backup's cluster.
+	// FirstFormat is unused. Maps of 0.5.0 have it.
 	FirstFormat int `json:"firstFormat,omitempty"`
 	// Users replaces the users of the restore point, unless it is zero. Versions up to 0.5.0 ignore it.
 	Users UserSource `json:"users,omitzero"`

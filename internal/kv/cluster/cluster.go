@@ -162,8 +162,8 @@ type Map struct {
 	// BatchFormat is the highest batch and snapshot format that leaders may write; 0 means 1. The coordinator raises it
 	// once every member can read the next format (NodeStatus.BatchFormat), and never lowers it.
 	BatchFormat int `json:"batchFormat,omitempty"`
-	// FirstFormat is the batch format with which the cluster began, or the one whose data it has restored or follows. It is 0 if that was
-	// before 0.5.0. Only nodes of 0.5.0 read it, during an upgrade or after a rollback, to select the defaults of some settings.
+	// FirstFormat is the batch format with which the cluster began. Nodes of formats.MinimumRelease choose some defaults by it, so it
+	// must survive until they are upgraded.
 	FirstFormat int `json:"firstFormat,omitempty"`
 	// HasUsers is set once users have been configured. A node that has not loaded them yet then rejects all clients.
 	HasUsers bool `json:"hasUsers,omitempty"`
@@ -174,7 +174,7 @@ type Map struct {
 	// never take part in the cluster again, and entries are never removed.
 	Recovery  Recovery `json:"recovery,omitzero"`
 	Abandoned []NodeID `json:"abandoned,omitempty"`
-	// Placement is where the coordinator wants the replicas to be. It is nil in a cluster that does not use replica sets.
+	// Placement is where the coordinator wants the replicas to be. A map from before 0.5.0 lacks it at first.
 	Placement ring.Placement `json:"placement,omitempty"`
 	// Initial is the initial configuration of each original partition, indexed by partition. It is written once, when
 	// the cluster is created, and prevents two coordinators from bootstrapping a partition differently. It also has the children
@@ -184,6 +184,9 @@ type Map struct {
 
 // Format returns the highest format of batches and snapshots that may be written.
 func (m *Map) Format() int { return max(m.BatchFormat, formats.Base) }
+
+// NeedsUpgrade reports whether the format is too old for this version to serve clients or to move data.
+func (m *Map) NeedsUpgrade() bool { return m.Format() < formats.Minimum }
 
 // Count returns the number of partitions, including those of pending splits.
 func (m *Map) Count() int { return m.Partitions + len(m.Splits) }

@@ -1,9 +1,6 @@
 package cluster
 
-import (
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
-	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
-)
+import "github.com/ringkv/ringkv/internal/kv/cluster/ring"
 
 // ChangeLayout asks a node to move database 0 to another layout, in one transaction. It is idempotent, because After gives the
 // expected number of earlier changes. NodeStatus reports the result.
@@ -23,11 +20,3 @@ type LayoutAttempt struct {
 
 // Layout returns the current layout, as far as the coordinator knows.
 func (m *Map) Layout() ring.Layout { return m.LayoutChange.Or(m.Databases) }
-
-// FormatForChange returns the batch format that a change of layout needs.
-func FormatForChange(from, to ring.Layout) int {
-	if from.HasKeyGroups() || to.HasKeyGroups() {
-		return formats.KeyGroups
-	}
-	return formats.LayoutChanges
-}

@@ -76,7 +76,7 @@ type NodeStatus struct {
 	Lockout Lockout `json:"lockout,omitempty"`
 	// RequiresLogin is set if the node rejects all clients until it knows the users.
 	RequiresLogin bool `json:"requiresLogin,omitempty"`
-	// BackupFormat is the highest backup format that this version can restore, or 0 for none.
+	// BackupFormat is the highest backup format that this version can restore.
 	BackupFormat int `json:"backupFormat,omitempty"`
 	// Restore is the progress of the restore specified in the node's map, or nil without a restore.
 	Restore *RestoreProgress `json:"restore,omitempty"`

@@ -35,8 +35,6 @@ type admission struct {
 
 	// countProposed counts admitted writes against the log limit until the replica's shard has appended them.
 	countProposed func(r *replica.Replica, bytes int64)
-	// format returns the batch format that the cluster allows.
-	format func() int
 	// spill starts spilling values if the node needs that. It is nil without tiering.
 	spill func()
 
@@ -53,7 +51,7 @@ func newAdmission(n *Node) *admission {
 	return &admission{
 		ledger: ledger, clock: n.clock, hasPeers: n.HasPeers, afterFunc: n.rt.AfterFunc,
 		wake:      func(r *replica.Replica) { n.replicas.shardOf(r.Partition()).Wake(r) },
-		broadcast: n.notifyMembers, volume: &n.volume, format: n.Format, name: n.opts.Name, full: fullnessLog{logger: n.logger},
+		broadcast: n.notifyMembers, volume: &n.volume, name: n.opts.Name, full: fullnessLog{logger: n.logger},
 		countProposed: func(r *replica.Replica, bytes int64) { n.replicas.shardOf(r.Partition()).countProposed(bytes) },
 	}
 }

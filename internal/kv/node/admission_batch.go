@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
@@ -26,8 +25,6 @@ type batchAdmission struct {
 	replica   *replica.Replica
 	partition uint32
 	now       int64
-	// limitsGrowth is set if the cluster's format has growth limits.
-	limitsGrowth bool
 
 	result  replica.Admission
 	logged  int64 // size of the admitted writes
@@ -38,7 +35,7 @@ type batchAdmission struct {
 
 // Admit implements replica.Gate.
 func (a *admission) Admit(r *replica.Replica, writes []*replica.Request) replica.Admission {
-	b := batchAdmission{admission: a, replica: r, partition: r.Partition(), limitsGrowth: a.format() >= formats.GrowthLimits}
+	b := batchAdmission{admission: a, replica: r, partition: r.Partition()}
 	if a.spill != nil {
 		writes, b.result.Refused = a.refuseLargeColdWrites(r, writes)
 	}
@@ -118,13 +115,12 @@ func demandOf(partition uint32, s *state.Store, c *command.Call) capacity.Demand
 	return d
 }
 
-func (b *batchAdmission) isLimited(c *command.Call) bool {
-	return b.limitsGrowth && c.Spec.IsDeferrable(c.Args)
-}
+// isLimited reports whether a growth limit applies to a call.
+func isLimited(c *command.Call) bool { return c.Spec.IsDeferrable(c.Args) }
 
 // meteredGrowth returns the part of a call's demand that also counts toward the growth limit, which must therefore include it.
 func (b *batchAdmission) meteredGrowth(c *command.Call, d capacity.Demand) int64 {
-	if d.Growth > 0 && b.isLimited(c) && c.Spec.IsMetered(c.Args) {
+	if d.Growth > 0 && isLimited(c) && c.Spec.IsMetered(c.Args) {
 		return d.Growth
 	}
 	return 0
@@ -138,7 +134,7 @@ func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
 		if logged += size; size >= capacity.LargeEntry || b.volume.isDownToReserve(size) || req.Delay.Deferrals > 0 || storesArguments(req) {
 			return false
 		}
-		if b.isLimited(req.Call) {
+		if isLimited(req.Call) {
 			scripts += size
 		}
 		switch {
@@ -199,7 +195,7 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 			result.Refused = append(result.Refused, req)
 		default:
 			result.Admitted, b.logged = append(result.Admitted, req), b.logged+size
-			if b.isLimited(req.Call) {
+			if isLimited(req.Call) {
 				if b.scripts += size; v.IsFarOverLimit() {
 					limit = noGrowth
 				}
@@ -218,7 +214,7 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 // mayOverfill reports whether a write must be refused although it may be a script. Far above the limit, a script runs under noGrowth, and
 // is deferred if it tries to add data.
 func (b *batchAdmission) mayOverfill(req *replica.Request, v capacity.Verdict) bool {
-	return b.limitsGrowth && v.IsFarOverLimit() && (req.Delay.Deferrals > 0 || !b.isLimited(req.Call))
+	return v.IsFarOverLimit() && (req.Delay.Deferrals > 0 || !isLimited(req.Call))
 }
 
 // checkEntry decides whether the volumes can hold the entry with this write in it.
@@ -264,7 +260,7 @@ func (b *batchAdmission) reserve(req *replica.Request) (v capacity.Verdict, limi
 		b.result.Bytes += b.pending
 	}
 	d := demandOf(b.partition, b.replica.State(), req.Call)
-	if req.Delay.Deferrals > 0 && b.scripts == 0 && b.isLimited(req.Call) {
+	if req.Delay.Deferrals > 0 && b.scripts == 0 && isLimited(req.Call) {
 		// The room is about to grow, so the limit cannot be final. The script has one attempt, and then waits for the room.
 		u := req.Delay.Urgency(b.now)
 		shrinking := !u.Overdue && b.ledger.IsShrinking(b.now, u.Since)

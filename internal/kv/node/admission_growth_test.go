@@ -27,7 +27,7 @@ func growingCall(key string, quarters int) []string {
 }
 
 func startLimited(t *testing.T, nodeCount, partitions int, limit int64) []*testNode {
-	nodes := startLatestCluster(t, nodeCount, partitions, nodeCount)
+	nodes := startCluster(t, nodeCount, partitions, nodeCount)
 	for _, s := range nodes {
 		s.node.admission.ledger.SetMemoryLimit(limit)
 	}

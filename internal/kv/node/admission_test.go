@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
@@ -73,7 +72,6 @@ func TestOverwritesAreNeverRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := startTestNode(t, "n1")
 			m := testMap([]*testNode{s}, 1, 1)
-			m.BatchFormat = formats.Latest
 			m.Settings.CompactionBytes = mib // snapshot continuously
 			publish(t, m, s)
 			waitReady(t, s)
@@ -96,7 +94,7 @@ func TestOverwritesAreNeverRefused(t *testing.T) {
 
 func TestExpiredKeysAndDeletedCollectionsCauseNoRefusal(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	limitMemory(t, s, 4*mib, s)
 	value, large := strings.Repeat("v", 1000), []string{"SETRANGE", "large", strconv.Itoa(3 * mib), "x"}
 	fill := func(args func(key string) []string) (keys int) {
@@ -173,7 +171,7 @@ func TestANodeThatIsDownCanHoldWhatItsPeersAccept(t *testing.T) {
 // Keys a to d belong to four partitions.
 func TestTxnNeedsCapacityOnAllParticipants(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	s, small := nodes[0], nodes[2]
 	limitMemory(t, small, 8*mib, nodes...)
 	oom := "-" + command.ErrOOM + " Node " + small.name
@@ -340,7 +338,7 @@ func TestScriptsAndConsumersCannotFillANodeWithoutBound(t *testing.T) {
 		func(name string) []string { return []string{"XREADGROUP", "GROUP", "g", name, "STREAMS", "x", ">"} },
 		func(name string) []string { return []string{"XAUTOCLAIM", "x", "g", name, "0", "0"} },
 	} {
-		s := startLatestCluster(t, 1, 1, 1)[0]
+		s := startCluster(t, 1, 1, 1)[0]
 		limitMemory(t, s, 4*mib, s)
 		require.Equal(t, "+OK\r\n", s.do("XGROUP", "CREATE", "x", "g", "0", "MKSTREAM"))
 		for i := 0; !strings.HasPrefix(s.do(args(strconv.Itoa(i)+long)...), "-OOM"); i++ {

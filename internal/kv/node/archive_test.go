@@ -28,7 +28,6 @@ func TestArchivedLogReproducesReplicaState(t *testing.T) {
 		nodes[i].start()
 	}
 	m := testMap(nodes, 4, 3)
-	m.BatchFormat = formats.Latest
 	m.Settings.Backups = cluster.Backups{Location: location, LogSeconds: 1}
 	publish(t, m, nodes...)
 	waitReady(t, nodes...)
@@ -155,7 +154,6 @@ func TestNoRecoveryPointIsInsideAFlush(t *testing.T) {
 	s.openBackups = openDirectory
 	s.start()
 	m := testMap([]*testNode{s}, 4, 1)
-	m.BatchFormat = formats.Latest
 	m.Settings.Backups = cluster.Backups{Location: location, LogSeconds: 1}
 	publish(t, m, s)
 	waitReady(t, s)

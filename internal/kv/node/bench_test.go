@@ -65,7 +65,7 @@ func benchmarkSubmit(b *testing.B, s *testNode, name string, batch int) {
 
 // BenchmarkCrossPartition measures an atomic read and an atomic write of four partitions on a single node.
 func BenchmarkCrossPartition(b *testing.B) {
-	s := startLatestCluster(b, 1, 4, 1)[0]
+	s := startCluster(b, 1, 4, 1)[0]
 	for _, line := range []string{"MSET a 1 b 2 c 3 d 4", "MGET a b c d"} {
 		b.Run(line[:4], func(b *testing.B) {
 			b.ReportAllocs()

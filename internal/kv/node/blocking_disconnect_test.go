@@ -12,7 +12,7 @@ import (
 // When a node stops, its blocked clients are gone, so the leader must not pop elements for them.
 func TestWaitersOfStoppedNodeConsumeNothing(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	leader, other := leaderOf(t, 0, nodes...), nodes[0]
 	if other == leader {
 		other = nodes[1]

@@ -66,7 +66,7 @@ func (q *queues) do(lines string) string {
 	s := q.node()
 	calls := s.newPipeline(true, strings.Split(q.keys.Replace(lines), ", ")...)
 	for _, c := range calls[1:] {
-		c.Spec, c.Args = command.LoggedRead(c.Spec, c.Args, s.node.router.Map().Format())
+		c.Spec, c.Args = command.LoggedRead(c.Spec, c.Args)
 	}
 	s.node.Submit(calls)
 	return q.replies(calls...)
@@ -314,23 +314,6 @@ func TestWorkersOfSeveralQueuesGetEachElementOnce(t *testing.T) {
 		}
 		require.Len(t, distinct, producers*pushes)
 	})
-}
-
-// During a rolling upgrade, watches have no ticket.
-func TestClientsBlockOnSeveralPartitionsBeforeFormat6(t *testing.T) {
-	t.Parallel()
-	nodes := []*testNode{startTestNode(t, "n1"), startTestNode(t, "n2")}
-	m := testMap(nodes, 2, 1)
-	m.BatchFormat = formats.Workspaces - 1
-	publish(t, m, nodes...)
-	waitReady(t, nodes...)
-	a, b := keyOf(0, 2), keyOf(1, 2)
-	for _, s := range nodes {
-		move, pop := s.startBlocked("BRPOPLPUSH", a, b, "0"), s.startBlocked("BLPOP", "{"+a+"}2", b, "0")
-		require.Equal(t, ":1\r\n", s.do("RPUSH", a, "x"))
-		require.Equal(t, bulk("x"), fixture.Reply(t, move))
-		require.Equal(t, popped(b, "x"), fixture.Reply(t, pop))
-	}
 }
 
 // pushAndAwaitApplied starts a push whose reply is withheld, and returns it once the leader has the element.

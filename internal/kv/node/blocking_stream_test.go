@@ -21,7 +21,7 @@ func xreadReply(key, id, value string) string {
 // Every reader gets the entry, regardless of its node and of leader changes.
 func TestAllBlockedStreamReadersGetEntry(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 4, 3)
+	nodes := startCluster(t, 3, 4, 3)
 	keys := []string{keyOf(0, 4), keyOf(1, 4), keyOf(2, 4)}
 	var waiting []*command.Call
 	for _, s := range nodes {
@@ -62,7 +62,7 @@ func TestAllBlockedStreamReadersGetEntry(t *testing.T) {
 // A blocked read with CLAIM gets an entry that is released, or becomes idle while nothing is written.
 func TestBlockedGroupReadClaimsEntries(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 2, 2)
+	nodes := startCluster(t, 2, 2, 2)
 	a, b := keyOf(0, 2), keyOf(1, 2)
 	for _, key := range []string{a, b} {
 		require.Equal(t, "+OK\r\n", nodes[0].do("XGROUP", "CREATE", key, "g", "$", "MKSTREAM"))
@@ -83,7 +83,7 @@ func TestBlockedGroupReadClaimsEntries(t *testing.T) {
 // In each group, the entry goes to the consumer that has been blocked longest.
 func TestEachGroupGetsAnEntryOnce(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 2, 2)
+	nodes := startCluster(t, 2, 2, 2)
 	a, b := keyOf(0, 2), keyOf(1, 2)
 	for _, key := range []string{a, b} {
 		for _, group := range []string{"g", "h"} {
@@ -125,7 +125,7 @@ func TestEachGroupGetsAnEntryOnce(t *testing.T) {
 func TestNoEntryIsLostOrDuplicatedWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	const entries, workers = 200, 9
-	nodes := startLatestCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	require.Equal(t, "+OK\r\n", nodes[0].do("XGROUP", "CREATE", "jobs", "g", "$", "MKSTREAM"))
 	var mu sync.Mutex
 	got := map[string]int{}

@@ -47,7 +47,7 @@ func leaderOf(t testing.TB, partition uint32, nodes ...*testNode) *testNode {
 // The client that has been blocked longest is served first, on any node, and before other clients can see the elements.
 func TestBlockedClientsAreServedInOrder(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	var waiting []*command.Call
 	for i := range 9 {
 		waiting = append(waiting, nodes[i%3].startBlocked("BLPOP", "jobs", "0"))
@@ -72,7 +72,7 @@ func TestBlockedClientsAreServedInOrder(t *testing.T) {
 // An element moved by a blocked client is ordered after all elements that the transaction pushed.
 func TestBlockingMoveDoesNotOvertakeEarlierPush(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	first := s.startBlocked("BRPOPLPUSH", "{t}1", "{t}3", "0")
 	second := s.startBlocked("BLPOP", "{t}2", "0")
 	third := s.startBlocked("BLMPOP", "0", "2", "{t}2", "{t}3", "LEFT")
@@ -85,7 +85,7 @@ func TestBlockingMoveDoesNotOvertakeEarlierPush(t *testing.T) {
 // A blocked call ends when it times out, is unblocked or its client disconnects. It pops nothing afterwards.
 func TestBlockedCallTimeoutUnblockAndDisconnect(t *testing.T) {
 	t.Parallel()
-	for _, s := range startLatestCluster(t, 2, 1, 2) {
+	for _, s := range startCluster(t, 2, 1, 2) {
 		require.Equal(t, "*-1\r\n", s.do("BLPOP", "k", "0.001"))
 		require.Equal(t, "-ERR timeout is negative\r\n", s.do("BLPOP", "k", "-1"))
 		blocked, left := s.startBlocked("BLPOP", "k", "0"), s.startBlocked("BRPOPLPUSH", "k", "k", "0")
@@ -101,7 +101,7 @@ func TestBlockedCallTimeoutUnblockAndDisconnect(t *testing.T) {
 // The call stays blocked, because the key may become a list again.
 func TestWrongTypeDoesNotUnblock(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	waiting := s.startBlocked("BLPOP", "k", "0")
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "v"))
 	require.Equal(t, "-"+command.ErrWrongType+"\r\n", s.do("BLPOP", "k", "0"))
@@ -118,7 +118,8 @@ func TestWrongTypeDoesNotUnblock(t *testing.T) {
 
 func TestWrongTypeEndsAWaitAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	s, a, b := startLatestCluster(t, 1, 2, 1)[0], keyOf(0, 2), keyOf(1, 2)
+	s := startCluster(t, 1, 2, 1)[0]
+	a, b := keyOf(0, 2), keyOf(1, 2)
 	const wrongType = "-" + command.ErrWrongType + "\r\n"
 	require.Equal(t, "+OK\r\n", s.do("SET", b, "v"))
 	waiting := s.startBlocked("BLMOVE", a, b, "LEFT", "LEFT", "0")
@@ -166,7 +167,7 @@ func TestForwardedPopIsAnsweredAfterItsDeadline(t *testing.T) {
 
 func TestBlockingPopAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 4, 1)
+	nodes := startCluster(t, 2, 4, 1)
 	keys := []string{keyOf(0, 4), keyOf(1, 4), keyOf(2, 4), keyOf(3, 4)}
 	call := append(append([]string{"BLPOP"}, keys...), "0")
 	for i, s := range nodes {
@@ -190,7 +191,7 @@ func TestBlockingPopAcrossPartitions(t *testing.T) {
 // Clients of other nodes stay blocked, and are then served once each, in their original order.
 func TestBlockedCallsSurviveFailover(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	leader := leaderOf(t, 0, nodes...)
 	others := slices.DeleteFunc(slices.Clone(nodes), func(s *testNode) bool { return s == leader })
 	var waiting []*command.Call
@@ -211,7 +212,7 @@ func TestBlockedCallsSurviveFailover(t *testing.T) {
 // The replicas of a new partition have no record of the pops before the split, but this pop was sent after it.
 func TestLostPopIsRepeatedInANewPartition(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	require.Equal(t, ":3\r\n", nodes[0].do("RPUSH", "a", "0", "1", "2"))
 	split(t, 0, nodes...)
 	moveLeader(t, 1, nodes...)
@@ -256,7 +257,7 @@ func moveLeader(t testing.TB, partition uint32, nodes ...*testNode) {
 func TestNoElementIsLostOrDuplicatedWhileLeadersChange(t *testing.T) {
 	t.Parallel()
 	const elements, workers = 300, 12
-	nodes := startLatestCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	var mu sync.Mutex
 	got := map[string]int{}
 	var all sync.WaitGroup

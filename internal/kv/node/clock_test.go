@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
@@ -40,11 +39,7 @@ func startClusterWithStoppedClock(t testing.TB, nodeCount, partitions int) []*te
 
 // startStoppableCluster is like startStoppedCluster, but leaves the clocks running.
 func startStoppableCluster(t testing.TB, nodeCount, partitions int) []*testNode {
-	return startStoppableClusterIn(t, formats.Latest, nodeCount, partitions)
-}
-
-func startStoppableClusterIn(t testing.TB, format, nodeCount, partitions int) []*testNode {
-	nodes := startClusterIn(t, format, nodeCount, partitions, 1, func(s *testNode) { s.clock = &stoppableClock{base: time.Now()} })
+	nodes := startCluster(t, nodeCount, partitions, 1, func(s *testNode) { s.clock = &stoppableClock{base: time.Now()} })
 	for _, s := range nodes {
 		for p := range partitions { // each leader is serving, and known to the node
 			s.do("EXISTS", keyOf(uint32(p), partitions))

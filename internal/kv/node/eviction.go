@@ -9,7 +9,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 )
@@ -54,7 +53,7 @@ func (n *Node) Eviction() *Eviction { return n.eviction }
 // EvictionConfig implements evictor.Node.
 func (e *Eviction) EvictionConfig() (c eviction.Config, ok bool) {
 	m := e.clusterMap()
-	if m == nil || m.Format() < formats.Eviction {
+	if m == nil {
 		return c, false
 	}
 	return eviction.Config{Fixed: m.Settings.Eviction, Defaults: e.defaults}, true

@@ -27,7 +27,7 @@ func (s *testNode) doCharged(window int64, args ...string) (call *command.Call, 
 func TestOversizedRemoteRepliesAreDeferred(t *testing.T) {
 	t.Parallel()
 	const mib, partitions = 1 << 20, 4
-	nodes := startLatestCluster(t, 2, partitions, 1)
+	nodes := startCluster(t, 2, partitions, 1)
 	value := strings.Repeat("v", mib)
 	var keys []string
 	for p := range uint32(partitions) {

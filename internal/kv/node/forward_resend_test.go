@@ -17,7 +17,7 @@ import (
 // Writes in flight to a failed leader are resent to its successor and applied exactly once.
 func TestForwardedWritesApplyOnceAcrossFailover(t *testing.T) {
 	const writes = 400
-	nodes := startLatestCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	leader := leaderOf(t, 0, nodes...)
 	others := slices.DeleteFunc(slices.Clone(nodes), func(s *testNode) bool { return s == leader })
 	var calls []*command.Call

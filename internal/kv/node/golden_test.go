@@ -232,7 +232,7 @@ func goldenVolume(t *testing.T) []byte {
 	s.log, s.blockBytes = smallLog, 6<<10
 	s.start()
 	m := testMap([]*testNode{s}, 4, 1)
-	m.Settings.CompactionOperations, m.BatchFormat, m.FirstFormat = 60, formats.Latest, formats.Latest
+	m.Settings.CompactionOperations = 60
 	publish(t, m, s)
 	waitReady(t, s)
 	s.changeUsers(setUser("golden", "on", ">golden password", "~*", "+@all"))
@@ -341,6 +341,12 @@ func TestVolumesOfAllVersionsAreServed(t *testing.T) {
 		require.NotEmpty(t, seen)
 		for range 2 { // the second pass opens what this version wrote
 			s.start()
+			m := s.node.Map().Clone()
+			if m.NeedsUpgrade() {
+				require.Equal(t, "-"+command.ErrOldFormat+"\r\n", s.do("GET", "k"))
+				m.Revision, m.BatchFormat = m.Revision+1, formats.Minimum
+				publish(t, m, s)
+			}
 			waitReady(t, s)
 			_, err := os.Stat(filepath.Join(s.dir, usersFile))
 			require.Equal(t, err == nil, s.canLogIn("golden", "golden password"), "volumes store users since generation 5")

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/replication/transport"
@@ -21,9 +20,6 @@ var _ replica.Host = (*shard)(nil)
 
 // SendSnapshot implements replica.Host.
 func (s *shard) SendSnapshot(to cluster.NodeID, h replica.SnapshotHeader, body io.ReadCloser, done func(error)) {
-	if m := s.node.router.Map(); m == nil || m.Format() < formats.Merges {
-		h.History = nil // the receiver may run a release before 0.4.0
-	}
 	s.node.rt.Background(func() {
 		defer body.Close()
 		ctx, cancel := s.node.rt.Context()

@@ -29,8 +29,8 @@ func (n *Node) ChangeLayout(_ context.Context, req cluster.ChangeLayout) error {
 	switch {
 	case !req.Databases.IsKnown():
 		return fmt.Errorf("this version does not support the database layout %q: %w", req.Databases, cluster.ErrInvalid)
-	case v.Map.Format() < cluster.FormatForChange(v.Keys.Databases, req.Databases) || v.Restoring:
-		return fmt.Errorf("the layout cannot change until all nodes support that and any restore has finished: %w", cluster.ErrConflict)
+	case v.Map.NeedsUpgrade() || v.Restoring:
+		return fmt.Errorf("the layout cannot change until any upgrade or restore has finished: %w", cluster.ErrConflict)
 	case v.Layout.Count > req.After:
 		return nil
 	case v.Layout.Count < req.After || v.Keys.Databases == req.Databases:

@@ -162,7 +162,7 @@ func (c *shiftedClock) awaitRecovery(t *testing.T, condition func() bool) {
 // startShiftedNode starts a cluster of one node.
 func startShiftedNode(t *testing.T, partitions int) (*testNode, *shiftedClock) {
 	clock := &shiftedClock{base: time.Now()}
-	return startLatestCluster(t, 1, partitions, 1, func(s *testNode) { s.blockBytes, s.clock = 4<<10, clock })[0], clock
+	return startCluster(t, 1, partitions, 1, func(s *testNode) { s.blockBytes, s.clock = 4<<10, clock })[0], clock
 }
 
 // changeLayoutWithout runs a change of layout in which the requests for which drop returns true fail.

@@ -14,7 +14,7 @@ import (
 // Submit may be called from an event loop that serves many clients, so it must return before a long read runs.
 func TestLongReadDoesNotBlockSubmit(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	const members = 2000
 	add := []string{"ZADD", "z"}
 	for i := range members {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -54,7 +53,6 @@ func TestLibrariesCanBeDeletedFromAFullNode(t *testing.T) {
 	t.Parallel()
 	s := startTestNode(t, "n1")
 	m := testMap([]*testNode{s}, 4, 1)
-	m.BatchFormat = formats.Latest
 	publish(t, m, s)
 	waitReady(t, s)
 	require.Equal(t, "+OK\r\n", s.do("SET", "k", "v"))

@@ -74,7 +74,7 @@ func keyIn(s *testNode, partition uint32) string {
 // gets an error.
 func TestMergeUnderLoad(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 1, 2)
+	nodes := startCluster(t, 3, 1, 2)
 	const keys, clients = 24, 4
 	key := func(i int) string { return "key-" + strconv.Itoa(i) }
 	for i := range keys {
@@ -137,7 +137,7 @@ func TestMergeUnderLoad(t *testing.T) {
 // The child's keys move into a partition that the scan has already passed.
 func TestScanMissesNoKeyAcrossMerge(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	const keys = 100
 	for i := range keys {
 		s.do("SET", "key-"+strconv.Itoa(i), "v")
@@ -175,7 +175,7 @@ func TestScanMissesNoKeyAcrossMerge(t *testing.T) {
 
 func TestBlockedClientIsServedAfterMerge(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 1, 1)
+	nodes := startCluster(t, 2, 1, 1)
 	split(t, 0, nodes...)
 	key := keyIn(nodes[0], 1)
 	pop := nodes[1].newCall("BLPOP", key, "0")
@@ -200,7 +200,7 @@ func restart(t testing.TB, nodes []*testNode, change func(*testNode)) {
 // The list is far larger than a fragment, and changes throughout the copy.
 func TestQueueWorksWhileItsPartitionIsCopied(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	restart(t, nodes, func(s *testNode) { s.mergeFragment = 4 << 10 })
 	split(t, 0, nodes...)
 	const backlog = 5000
@@ -228,7 +228,7 @@ func TestQueueWorksWhileItsPartitionIsCopied(t *testing.T) {
 // The child's copy includes the start of a staged value, and the lock that owns it.
 func TestMergeDuringATransfer(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 1, 2)
+	nodes := startCluster(t, 2, 1, 2)
 	s := nodes[0]
 	split(t, 0, nodes...)
 	rename, block := s.pauseRename()
@@ -249,7 +249,7 @@ func TestMergeDuringATransfer(t *testing.T) {
 
 func TestChildDeclinesMergeIfTheCopyDoesNotFit(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 1, 1, 1)
+	nodes := startCluster(t, 1, 1, 1)
 	s := nodes[0]
 	restart(t, nodes, func(s *testNode) { s.memoryLimit = 6 << 20 })
 	split(t, 0, s)
@@ -270,7 +270,7 @@ func TestChildDeclinesMergeIfTheCopyDoesNotFit(t *testing.T) {
 // With one partition left, the transactions of these commands have a single participant.
 func TestKeyspaceWideCommandsAfterTheLastMerge(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	split(t, 0, s)
 	merge(t, 1, s)
 	require.Equal(t, "+OK\r\n", s.do("MSET", "a", "b", "b", "2"))
@@ -320,7 +320,7 @@ func (s *testNode) copyStep(parent uint32, request *command.CopyRequest) store.C
 // With Sync: Interval, a power loss can replace entries of the child that the parent has already applied to its copy.
 func TestCopyDoesNotContinueFromAReplacedEntry(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	split(t, 0, s)
 	key := keyIn(s, 1)
 	status := copySnapshot(t, s, 0, 1, s.node.router.Map().Revision+1)
@@ -365,7 +365,7 @@ func TestMergeSurvivesPowerLossWithIntervalSync(t *testing.T) {
 // The parent cannot absorb the child while it has a lock, and only the frozen child can say that the transaction is aborted.
 func TestFrozenChildResolvesTransactions(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	split(t, 0, s)
 	a, b := keyIn(s, 0), keyIn(s, 1)
 	plan := s.newPlan(s.newCall("MSET", a, "1", b, "1"), "gone")
@@ -379,7 +379,7 @@ func TestFrozenChildResolvesTransactions(t *testing.T) {
 // A superseded primary stays fenced, and must still show the keys of a child that was frozen at the time.
 func TestFencedParentAbsorbsAFrozenChild(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	split(t, 0, s)
 	key := keyIn(s, 1)
 	require.Equal(t, "+OK\r\n", s.do("SET", key, "v"))
@@ -441,7 +441,7 @@ func TestCallsWaitForASlowMerge(t *testing.T) {
 // The copy takes a million entries.
 func TestCopyingAChildExtendsDeadlines(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 1, 1, 1)
+	nodes := startCluster(t, 1, 1, 1)
 	s := nodes[0]
 	restart(t, nodes, func(s *testNode) { s.mergeFragment = 2 })
 	split(t, 0, s)
@@ -456,7 +456,7 @@ func TestCopyingAChildExtendsDeadlines(t *testing.T) {
 // Delayed requests must not replace the keys of a later child with the same slots.
 func TestChildIsAbsorbedOnce(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	split(t, 0, s)
 	merge(t, 1, s)
 	split(t, 0, s)

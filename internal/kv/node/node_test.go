@@ -14,7 +14,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
@@ -119,25 +118,13 @@ func (s *testNode) stopAndWaitForPeers(others ...*testNode) {
 	}
 }
 
-// startCluster starts a cluster whose map has no batch format, as in the first release.
-func startCluster(t testing.TB, nodeCount, partitions, rf int) []*testNode {
-	return startClusterIn(t, 0, nodeCount, partitions, rf)
-}
-
-// startLatestCluster starts a cluster with the latest batch format.
-func startLatestCluster(t testing.TB, nodeCount, partitions, rf int, configure ...func(*testNode)) []*testNode {
-	return startClusterIn(t, formats.Latest, nodeCount, partitions, rf, configure...)
-}
-
-// startClusterIn starts a cluster with the given batch format, and waits until it is ready.
-func startClusterIn(t testing.TB, format, nodeCount, partitions, rf int, configure ...func(*testNode)) []*testNode {
+// startCluster starts a cluster, and waits until it is ready.
+func startCluster(t testing.TB, nodeCount, partitions, rf int, configure ...func(*testNode)) []*testNode {
 	nodes := make([]*testNode, nodeCount)
 	for i := range nodes {
 		nodes[i] = startTestNode(t, fmt.Sprintf("n%d", i+1), configure...)
 	}
-	m := testMap(nodes, partitions, rf)
-	m.BatchFormat = format
-	publish(t, m, nodes...)
+	publish(t, testMap(nodes, partitions, rf), nodes...)
 	waitReady(t, nodes...)
 	return nodes
 }

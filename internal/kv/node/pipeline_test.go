@@ -66,7 +66,7 @@ func TestPipelinesKeepTheirOrderAcrossPartitions(t *testing.T) {
 // A long pipeline runs as one transaction, but must not wait as one: its calls before a locked key complete.
 func TestMergedPipelineRunsInStagesIfAKeyIsLocked(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	for i, key := range []string{"b", "c", "d"} {
 		finish := lockKey(t, s, key)
 		first := "{a}first" + strconv.Itoa(i)
@@ -79,7 +79,7 @@ func TestMergedPipelineRunsInStagesIfAKeyIsLocked(t *testing.T) {
 
 func TestCallsAfterATimeoutAreNotExecuted(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	defer lockKey(t, s, "b")()
 	calls := s.newPipeline(true, "INCR b", "SET a 1")
 	calls[0].Deadline = time.Now().Add(time.Millisecond)
@@ -90,7 +90,7 @@ func TestCallsAfterATimeoutAreNotExecuted(t *testing.T) {
 
 func TestLongPipelinesRunAsOneTransaction(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 4, 1)
+	nodes := startCluster(t, 2, 4, 1)
 	s, entries := nodes[0], func() (n uint64) {
 		for _, s := range nodes {
 			for _, r := range s.node.replicas.All() {
@@ -113,7 +113,7 @@ func TestLongPipelinesRunAsOneTransaction(t *testing.T) {
 
 func TestAPipelineDeletesOnAFullNode(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "c", "1")
 	s.node.admission.ledger.SetMemoryLimit(1)
 	require.Regexp(t, "^:1, -OOM .*, :1, -OOM ", repliesOf(s.startPipeline(true, "DEL a", "SET b 1", "DEL c", "SET d 1")))
@@ -131,7 +131,7 @@ func TestATransactionDoesNotOvertakeAnEarlierWriteToItsKeys(t *testing.T) {
 
 func TestCallsThatWereRoutedBeforeASplitFindTheirPartition(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	split(t, 0, s)
 	routeToParent := func(calls ...*command.Call) []*command.Call {
 		for _, c := range calls {
@@ -153,7 +153,7 @@ func TestCallsThatWereRoutedBeforeASplitFindTheirPartition(t *testing.T) {
 // must be rejected with it, including internal commands such as logged reads and transactions.
 func TestNoCallOvertakesOneThatASplitRejected(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	split(t, 0, s)
 	calls := append(s.newPipeline(true, "INCR b", "ringkv.among GET b"), s.newCall(multi([]string{"INCR", "b"})...))
 	calls[2].Client, calls[2].Ordered, calls[2].Sequential = calls[0].Client, true, true
@@ -177,7 +177,7 @@ func TestWritesKeepTheirOrderWhenASplitBecomesKnownBetweenThem(t *testing.T) {
 		for _, onLeader := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s, on the leader: %t", name, onLeader), func(t *testing.T) {
 				t.Parallel()
-				nodes := startLatestCluster(t, 2, 1, 1)
+				nodes := startCluster(t, 2, 1, 1)
 				leader := leaderOf(t, 0, nodes...)
 				s := nodes[slices.IndexFunc(nodes, func(s *testNode) bool { return (s == leader) == onLeader })]
 				calls := s.newPipeline(name == "together", "INCR a", "INCR a", "INCR a")
@@ -192,7 +192,7 @@ func TestWritesKeepTheirOrderWhenASplitBecomesKnownBetweenThem(t *testing.T) {
 
 func TestOrderedPipelinesCountAsTrafficThatWouldSpanPartitions(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	lines := []string{"INCR " + keyOf(0, 2), "INCR " + keyOf(1, 2), "INCR " + keyOf(1, 2)}
 	for want, sequential := range []bool{false, true} {
 		repliesOf(s.startPipeline(sequential, lines...))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 )
 
@@ -23,6 +24,8 @@ func (n *Node) Ready() (bool, string) {
 		return false, n.restorer.Describe(n.router.Map())
 	case v == nil:
 		return false, "waiting to join a cluster"
+	case v.Map.NeedsUpgrade():
+		return false, command.OldFormatReason
 	case n.fence.abandoned.Load():
 		return false, cluster.AbandonedVolume
 	case n.draining.Load():

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/node/router"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/users"
@@ -47,7 +48,7 @@ func TestNodeIsReadyIfAnyPartitionIsServable(t *testing.T) {
 			n := &Node{id: "self", clock: clock, transport: stubTransport{up: c.up}, fence: new(fence)}
 			n.users = users.New(users.Config{Mux: peer.NewMux(nil, 0), Storage: jsonFile{crashfs.New(), "/", usersFile}})
 			n.router = router.New(router.Config{Runtime: &service.Runtime{ID: "self", Clock: clock}, Mux: peer.NewMux(nil, 0)})
-			n.router.SetMap(&cluster.Map{Partitions: 2})
+			n.router.SetMap(&cluster.Map{Partitions: 2, BatchFormat: formats.Latest})
 			for p, leader := range c.leaders {
 				if leader != "" {
 					updates := cluster.Leadership{Partition: uint32(p), Term: 1, Leader: cluster.Replica{ID: 1, Node: leader}}

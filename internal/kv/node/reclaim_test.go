@@ -15,7 +15,7 @@ import (
 func TestMemoryIsReclaimedIncrementally(t *testing.T) {
 	t.Parallel()
 	const partitions, keys, atOnce = 4, 40_000, 1000
-	s := startLatestCluster(t, 1, partitions, 1)[0]
+	s := startCluster(t, 1, partitions, 1)[0]
 	for i := 0; i < keys; i += atOnce {
 		args := []string{"MSET"}
 		for j := range atOnce {

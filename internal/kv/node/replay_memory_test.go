@@ -12,7 +12,7 @@ func TestReplayNeedsNoMoreMemoryThanTheOriginalWrites(t *testing.T) {
 	t.Parallel()
 	const partitions, listBytes = 8, 2 * mib
 	const fill = `local v = string.rep('x', 2^16) for i = 1, 32 do redis.call('RPUSH', KEYS[1], v) end return 1`
-	s := startLatestCluster(t, 1, partitions, 1)[0]
+	s := startCluster(t, 1, partitions, 1)[0]
 	filler := string(make([]byte, 70<<10))
 	for i := range uint32(2 * partitions) {
 		key := keyOf(i%partitions, partitions)

@@ -42,8 +42,8 @@ func (n *Node) joinRestored(ctx context.Context, r *backups.Restored) error {
 // AwaitRestore makes a node without a cluster reply LOADING while the backup is still being located.
 func (n *Node) AwaitRestore() { n.restorer.Expect() }
 
-// Loading reports whether the cluster is being restored and does not serve clients yet.
-func (n *Node) Loading() bool { return n.router.IsRestoring(n.router.View()) }
+// LoadingError returns the reply to clients while the cluster is being restored or has too old a format, and otherwise "".
+func (n *Node) LoadingError() string { return n.router.LoadingError(n.router.View()) }
 
 // addRestoreStatus fills in the restore fields of s.
 func (n *Node) addRestoreStatus(s *cluster.NodeStatus) {

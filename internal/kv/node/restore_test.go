@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
@@ -34,7 +35,6 @@ var openDirectory = func(p cluster.BackupLocation) (bucket.Bucket, error) { retu
 func createTestBackup(t *testing.T, partitions int) *testBackup {
 	s := startTestNode(t, "old")
 	m := testMap([]*testNode{s}, partitions, 1)
-	m.BatchFormat = formats.Latest
 	publish(t, m, s)
 	waitReady(t, s)
 	s.changeUsers(cluster.ChangeUsers{Mode: cluster.AccessRequired, Set: []cluster.SetUser{
@@ -120,7 +120,7 @@ func finishRestore(t *testing.T, m *cluster.Map, nodes ...*testNode) {
 		}
 		ready, _ := s.node.Ready()
 		require.False(t, ready)
-		require.True(t, s.node.Loading())
+		require.Equal(t, command.ErrRestoring, s.node.LoadingError())
 		require.Contains(t, s.do("GET", "many-1"), "-LOADING ")
 	}
 	require.Len(t, hashes, m.Partitions)
@@ -235,10 +235,10 @@ func TestAwaitRestoreRepliesLoadingUntilJoin(t *testing.T) {
 	t.Parallel()
 	s := newTestNode(t, t.TempDir())
 	s.start()
-	require.False(t, s.node.Loading())
+	require.Empty(t, s.node.LoadingError())
 	s.node.AwaitRestore()
-	require.True(t, s.node.Loading())
+	require.Equal(t, command.ErrRestoring, s.node.LoadingError())
 	require.Contains(t, s.do("GET", "a"), "-LOADING a backup is being restored")
 	publish(t, testMap([]*testNode{s}, 1, 1), s) // there was no backup to restore
-	require.False(t, s.node.Loading())
+	require.Empty(t, s.node.LoadingError())
 }

@@ -10,7 +10,7 @@ import (
 
 func TestASplitDoesNotInflateUsedMemory(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	value := strings.Repeat("v", 1000)
 	require.Empty(t, s.pipeline(8000, func(i int) []string { return []string{"SET", "k" + strconv.Itoa(i), value} }))
 	before := s.node.admission.ledger.Usage().Live

@@ -61,7 +61,7 @@ func split(t testing.TB, parent uint32, nodes ...*testNode) {
 // During splits, no increment is lost or duplicated, keyspace-wide commands see each key once, and no client gets an
 // error.
 func TestSplitUnderLoad(t *testing.T) {
-	nodes := startLatestCluster(t, 3, 2, 3)
+	nodes := startCluster(t, 3, 2, 3)
 	const keys, clients = 60, 6
 	var stop atomic.Bool
 	var counts [keys]atomic.Int64
@@ -130,7 +130,7 @@ func TestSplitUnderLoad(t *testing.T) {
 // partition splits after they were routed.
 func TestInternalCommandsFollowTheirKeysAfterSplit(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 1, 1)
+	nodes := startCluster(t, 2, 1, 1)
 	stays, moves := keyOf(0, 2), keyOf(1, 2)
 	newCall := func(spec *command.Spec, args [][]byte) *command.Call { return command.NewCall(spec, args, 2) }
 	calls := map[string]func(s *testNode, keys []string) *command.Call{
@@ -260,7 +260,7 @@ func TestRemovalOfAParentStrandsNoChild(t *testing.T) {
 
 func TestCommandsForAllPartitionsThatWereRoutedBeforeASplitReachTheChild(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	split(t, 0, s)
 	toParent := func(args ...string) string { return flattenReply(s.submitTo(0, s.newCall(args...))) }
 	require.Equal(t, "+OK", toParent("ringkv.setting", "notify-keyspace-events", "KEA"))
@@ -281,7 +281,7 @@ func TestCommandsForAllPartitionsThatWereRoutedBeforeASplitReachTheChild(t *test
 
 func TestRandomKeyFollowsASplit(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	s.do("SET", "a", "1")
 	before := s.node.router.Keys()
 	split(t, 0, s)
@@ -302,7 +302,7 @@ func TestRandomKeyFollowsASplit(t *testing.T) {
 // A leader can learn of a planned split before the client's node does.
 func TestRandomKeyIgnoresAPlannedSplit(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	s.do("SET", "a", "1")
 	s.node.replicas.shardOf(0).do(func() { s.node.replica(0).SetPartitions(2) })
 	require.Equal(t, "$1\r\na\r\n", s.do("RANDOMKEY"))
@@ -311,7 +311,7 @@ func TestRandomKeyIgnoresAPlannedSplit(t *testing.T) {
 // The log from before the split is replayed with a cluster map that has two partitions.
 func TestWritesThatUsedAllKeysAreReplayedAfterSplit(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	s.do("MSET", "weight-x", "2", "weight-y", "1")
 	s.do("RPUSH", "list", "x", "y")
 	require.Equal(t, ":2\r\n", s.do("SORT", "list", "BY", "weight-*", "STORE", "sorted"))

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -31,7 +30,6 @@ func TestALongCommandCausesNoElectionAndFailsNoCall(t *testing.T) {
 				nodes[i].start()
 			}
 			m := testMap(nodes, 1, 3)
-			m.BatchFormat = formats.Latest
 			publish(t, m, nodes...)
 			waitReady(t, nodes...)
 			require.Eventually(t, func() bool { return nodes[0].do("SET", "k", "v") == "+OK\r\n" }, testTimeout, service.RetryAfter)
@@ -76,7 +74,7 @@ func TestALongCommandCausesNoElectionAndFailsNoCall(t *testing.T) {
 
 func TestAReadThatOutlastsTheLeaseIsAnswered(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	s := nodes[slices.IndexFunc(nodes, func(s *testNode) bool { return s.node.id == s.node.router.View().Leaders.Leader(0) })]
 	r, slow := s.node.replica(0), *s.newCall("GET", "k").Spec
 	slow.Run = func(_ *command.Context, _ [][]byte, reply *command.Reply) {

@@ -29,7 +29,7 @@ func inDatabase(database int, key string) string {
 // While databases are swapped continuously, a reader always sees the complete contents of one of them.
 func TestSwapDBIsAtomic(t *testing.T) {
 	t.Parallel()
-	testSwapDBIsAtomic(t, startClusterIn(t, formats.Workspaces-1, 3, 8, 3))
+	testSwapDBIsAtomic(t, startCluster(t, 3, 8, 3))
 }
 
 func TestStreamedSwapDBIsAtomic(t *testing.T) {
@@ -39,7 +39,7 @@ func TestStreamedSwapDBIsAtomic(t *testing.T) {
 
 // startStreamingCluster starts a cluster with one replica per partition that streams in small blocks.
 func startStreamingCluster(t *testing.T, nodeCount, partitions int) []*testNode {
-	return startLatestCluster(t, nodeCount, partitions, 1, func(s *testNode) { s.blockBytes = 4 << 10 })
+	return startCluster(t, nodeCount, partitions, 1, func(s *testNode) { s.blockBytes = 4 << 10 })
 }
 
 func TestStreamedSwapDBCarriesEveryKeyAndBlocksOnlyItsDatabases(t *testing.T) {
@@ -97,7 +97,7 @@ func TestStreamedSwapDBCarriesEveryKeyAndBlocksOnlyItsDatabases(t *testing.T) {
 
 func TestSwapDBStreamsLargeDatabasesIfThereIsRoom(t *testing.T) {
 	t.Parallel()
-	s, size := startLatestCluster(t, 1, 1, 1)[0], fmt.Sprintf(":%d\r\n", 33*mib+1)
+	s, size := startCluster(t, 1, 1, 1)[0], fmt.Sprintf(":%d\r\n", 33*mib+1)
 	require.Equal(t, size, s.do("SETRANGE", "long", fmt.Sprint(33*mib), "x"))
 	require.Equal(t, "+OK\r\n", s.do("ringkv.swapdb", "0", "1"))
 	require.Equal(t, size, s.do("STRLEN", inDatabase(1, "long")))
@@ -148,7 +148,7 @@ func TestSwapDBHasTheSameEffectOnARebuiltReplica(t *testing.T) {
 func TestAFullNodeSwapsSmallDatabases(t *testing.T) {
 	t.Parallel()
 	for _, partitions := range []int{1, 4} {
-		s := startLatestCluster(t, 1, partitions, 1)[0]
+		s := startCluster(t, 1, partitions, 1)[0]
 		require.Equal(t, ":6000001\r\n", s.do("SETRANGE", inDatabase(2, "other"), "6000000", "x"))
 		require.Equal(t, ":1000001\r\n", s.do("SETRANGE", "long", "1000000", "x"))
 		require.Equal(t, ":1\r\n", s.do("SADD", inDatabase(1, "set"), "x"))
@@ -216,7 +216,7 @@ func testSwapDBIsAtomic(t *testing.T, nodes []*testNode) {
 
 func TestSwapDBActsLikeWrite(t *testing.T) {
 	t.Parallel()
-	nodes := startClusterIn(t, formats.Workspaces-1, 3, 8, 3) // it cannot stream large databases yet
+	nodes := startCluster(t, 3, 8, 3)
 	one, two := inDatabase(1, "k"), inDatabase(2, "k")
 	require.Equal(t, "+OK\r\n", nodes[0].do("SET", one, "v", "EXAT", "4102444800"))
 	watched := nodes[1].watch(one, two)
@@ -235,18 +235,13 @@ func TestSwapDBActsLikeWrite(t *testing.T) {
 	require.Equal(t, "+OK\r\n", nodes[2].do("ringkv.swapdb", "0", "1"))
 	require.Equal(t, "*2 $5 queue $3 job", flattenReply(string(waits.Wait())))
 
-	require.Equal(t, fmt.Sprintf(":%d\r\n", 32<<20+1), nodes[0].do("SETRANGE", inDatabase(3, "long"), fmt.Sprint(32<<20), "x"))
-	require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(4, "k"), "stays"))
-	require.Contains(t, nodes[0].do("ringkv.swapdb", "3", "4"), "-ERR the two databases hold more than 32 MiB,")
-	require.Equal(t, bulk("stays"), nodes[0].do("GET", inDatabase(4, "k")))
-	require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(4, "k"), "free"), "a rejected swap leaves no locks")
 }
 
 // The coordinator fails during a swap. Before the commit point the swap has no effect; after it, the swap is completed.
 func TestSwapDBResolvesAfterCoordinatorFailure(t *testing.T) {
 	t.Parallel()
 	for _, decided := range []bool{false, true} {
-		nodes := startLatestCluster(t, 3, 8, 3)
+		nodes := startCluster(t, 3, 8, 3)
 		for database := range 2 {
 			require.Equal(t, "+OK\r\n", nodes[0].do("SET", inDatabase(database, "a"), fmt.Sprint(database)))
 		}
@@ -258,7 +253,7 @@ func TestSwapDBResolvesAfterCoordinatorFailure(t *testing.T) {
 		for _, at := range plan.Participants {
 			require.True(t, plan.SetReads(at, twophase.Decode([]byte(nodes[2].step(plan.Lock(at, false))))))
 		}
-		writers, _ := plan.PlanWrites()
+		writers := plan.PlanWrites()
 		require.Len(t, writers, 8)
 		values := []string{"0", "1"}
 		if decided {

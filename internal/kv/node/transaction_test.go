@@ -173,14 +173,6 @@ func TestTransactionsAreAtomicWhileLeadersChange(t *testing.T) {
 	require.Positive(t, changes.n.Load(), "the test needs at least one leader change")
 }
 
-func TestOldFormatRejectsCrossSlotTxn(t *testing.T) {
-	t.Parallel()
-	nodes := startCluster(t, 3, 8, 3)
-	require.Equal(t, "-"+command.ErrCrossSlotPlain+"\r\n", nodes[0].exec(nil, "SET a 1", "SET b 1"))
-	require.Equal(t, "-"+command.ErrCrossSlotPlain+"\r\n", nodes[1].exec(nodes[1].watch("c"), "SET a 1"))
-	require.Equal(t, "*2\r\n$-1\r\n$-1\r\n", nodes[2].do("MGET", "a", "b"))
-}
-
 // WATCH tokens stay valid on a replica that was recovered from a snapshot.
 func TestWatchHoldsAcrossASnapshotAndARestart(t *testing.T) {
 	t.Parallel()

@@ -22,7 +22,7 @@ import (
 // Keys a to d belong to four partitions.
 func TestTxnWithKeyspaceWideCommands(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	for i, test := range []struct {
 		lines []string
 		reply string
@@ -80,7 +80,7 @@ func TestTxnWithKeyspaceWideCommands(t *testing.T) {
 // Some clients replace all keys, while others read them and write an unrelated key.
 func TestFlushInTxnIsAtomic(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	var replaced, readCount atomic.Int64
 	var clients sync.WaitGroup
 	shouldContinue := func() bool { return !t.Failed() && (replaced.Load() < 20 || readCount.Load() < 20) }
@@ -112,7 +112,7 @@ func TestFlushInTxnIsAtomic(t *testing.T) {
 
 // sameReplies runs steps on one partition and on eight, and requires the same replies. It returns them.
 func sameReplies(t *testing.T, steps func(s *testNode) []string) []string {
-	one, many := startLatestCluster(t, 1, 1, 1), startLatestCluster(t, 2, 8, 1)
+	one, many := startCluster(t, 1, 1, 1), startCluster(t, 2, 8, 1)
 	want := steps(one[0])
 	require.Equal(t, want, steps(many[0]))
 	require.Eventually(t, func() bool { return lockCount(many) == 0 && !hasStaged(many...) }, testTimeout, service.RetryAfter)
@@ -125,7 +125,7 @@ func (s *testNode) multi(commands ...[]string) string {
 
 func TestFlushesAndScriptLoadsWorkBesideLargeValues(t *testing.T) {
 	t.Parallel()
-	size := strconv.Itoa(command.MaxGatheredBytes + 1<<20)
+	size := strconv.Itoa(command.MaxCopiedBytes + 1<<20)
 	inOne := func(args ...string) []string {
 		return append([]string{"ringkv.insidewrite", inDatabase(1, "")}, args...)
 	}
@@ -164,7 +164,7 @@ func TestScriptsFlushAllPartitions(t *testing.T) {
 
 func TestScriptsListAnyNumberOfKeys(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	const count = 100_001 // more than could be gathered
 	set := []string{"MSET"}
 	for i := range count {
@@ -183,7 +183,7 @@ func TestScriptsListAnyNumberOfKeys(t *testing.T) {
 // The transaction already holds locks when it lists the keys.
 func TestATransactionListsASinglePartitionDatabaseThatItHasLocked(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 8, 1)[0]
+	s := startCluster(t, 1, 8, 1)[0]
 	var commands [][]string
 	for database := 1; database <= 3; database++ { // at most one is in the primary partition
 		s.do("SET", inDatabase(database, "k"), "v")
@@ -195,7 +195,7 @@ func TestATransactionListsASinglePartitionDatabaseThatItHasLocked(t *testing.T) 
 
 func TestScriptsCountKeysWithoutListingThem(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "2", "c", "3", inDatabase(1, "k"), "v")
 	c := s.coordinate(func(c *txn.Config) { c.Router = withoutListings{c.Router} }, scriptArgs("ringkv.run", `
 		local before = redis.call('DBSIZE')
@@ -221,7 +221,7 @@ func (r withoutListings) Submit(calls []*command.Call) {
 // A script fetches one page for each SCAN, and shares its cursors with clients and transactions.
 func TestScriptsScanOnePageAtATime(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	split(t, 0, s)
 	merge(t, 4, s) // cursors now have a stamp
 	const count = 3000

@@ -167,7 +167,7 @@ func TestCallThatReadsLargeValuesLeavesItsEpoch(t *testing.T) {
 
 func TestReadsOfHotKeysJoinAnEpoch(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	txns := s.newCoordinator(changing(s, passAll))
 	require.Regexp(t, `^\*2 \$\d+ x+ \$1 v$`, flattenReply(fixture.Reply(t, s.startOn(txns, s.newAtomic("MGET a b")))))
 	require.Positive(t, txns.Stats().EpochCalls.Load())

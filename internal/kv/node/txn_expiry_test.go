@@ -8,28 +8,26 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 // Keys a to d belong to four partitions.
-func TestWritesGetTheCorrectionsOfTheClustersFormat(t *testing.T) {
+func TestKeepTTLKeepsAKeyInTheMillisecondOfItsExpiry(t *testing.T) {
 	t.Parallel()
-	for format, want := range map[int]string{formats.ExactKeepTTL - 1: "$-1", formats.Latest: "$3 new"} {
-		nodes := startStoppableClusterIn(t, format, 1, 8)
-		stopClocks(nodes)
-		s := nodes[0]
-		for _, key := range []string{"a", "b", "c"} {
-			s.do("SET", key, "old", "PX", "5")
-		}
-		s.advance(5 * time.Millisecond)
-		s.do("SET", "a", "new", "KEEPTTL")
-		require.Equal(t, want, flattenReply(s.do("GET", "a")), "format %d", format)
-		require.Equal(t, "*2 +OK "+want, flattenReply(s.exec(nil, "SET b new KEEPTTL", "GET b")), "format %d", format)
-		require.Equal(t, "*3 +OK "+want+" :1", flattenReply(s.exec(nil, "SET c new KEEPTTL", "GET c", "INCR d")), "format %d", format)
+	const want = "$3 new"
+	nodes := startStoppableCluster(t, 1, 8)
+	stopClocks(nodes)
+	s := nodes[0]
+	for _, key := range []string{"a", "b", "c"} {
+		s.do("SET", key, "old", "PX", "5")
 	}
+	s.advance(5 * time.Millisecond)
+	s.do("SET", "a", "new", "KEEPTTL")
+	require.Equal(t, want, flattenReply(s.do("GET", "a")))
+	require.Equal(t, "*2 +OK "+want, flattenReply(s.exec(nil, "SET b new KEEPTTL", "GET b")))
+	require.Equal(t, "*3 +OK "+want+" :1", flattenReply(s.exec(nil, "SET c new KEEPTTL", "GET c", "INCR d")))
 }
 
 // startWithOneClockAhead starts two nodes with stopped clocks and one partition each. It returns the first node, a key of each partition,

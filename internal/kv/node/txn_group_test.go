@@ -23,7 +23,7 @@ const addJob = `local id = redis.call('INCR', KEYS[1]) redis.call('RPUSH', KEYS[
 
 func TestScriptsThatNameKeysFromACounterAllFinish(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	const clients, calls = 12, 10
 	var running sync.WaitGroup
 	for i := range clients {
@@ -42,7 +42,7 @@ func TestScriptsThatNameKeysFromACounterAllFinish(t *testing.T) {
 
 func TestScriptsUseManyUndeclaredKeysAndLargeValues(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 2, 8, 1)[0]
+	s := startCluster(t, 2, 8, 1)[0]
 	require.Equal(t, "$-1", s.script(`for i = 1, 1000 do redis.call('SET', 'link:' .. i, 'link:' .. i + 1) end`, "0"))
 	require.Equal(t, ":1001", s.script(`local k, n = 'link:1', 0 while k do k, n = redis.call('GETDEL', k), n + 1 end return n`, "0"))
 
@@ -324,7 +324,7 @@ func (*revisionsByPartition) NeedsOwnRevisions() bool { return true }
 
 func TestTrackingLearnsExactlyTheChangesOfATransaction(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 2, 4, 1)[0]
+	s := startCluster(t, 2, 4, 1)[0]
 	var calls []*command.Call
 	for range 4 {
 		calls = append(calls, s.newCall("MSET", "a", "1", "c", "1", "d", "1"), s.newCall(scriptArgs("ringkv.run", addJob, "a", "b")...))

@@ -60,7 +60,7 @@ func TestListingsLockOnlyIfAMatchingKeyIsCreatedOrDeleted(t *testing.T) {
 
 func TestListingsSeeARenamedKeyOnce(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 4, 3)
+	nodes := startCluster(t, 3, 4, 3)
 	nodes[0].do("SET", "a", "v")
 	var done atomic.Bool
 	var readers sync.WaitGroup
@@ -82,7 +82,7 @@ func TestListingsSeeARenamedKeyOnce(t *testing.T) {
 
 func TestAListingTakesNoLocksDuringATransfer(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 2, 1)[0]
+	s := startCluster(t, 1, 2, 1)[0]
 	rename, block := s.pauseRename()
 	var asked, locks atomic.Int32
 	txns := s.newCoordinator(func(req *replica.Request) bool {

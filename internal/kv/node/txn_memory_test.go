@@ -23,7 +23,7 @@ import (
 
 // startWithBudget starts a node with two partitions whose budget follows its memory limit.
 func startWithBudget(t *testing.T, limit uint64) *testNode {
-	s := startLatestCluster(t, 1, 2, 1)[0]
+	s := startCluster(t, 1, 2, 1)[0]
 	s.stop()
 	s.memoryLimit = limit
 	s.start()
@@ -174,7 +174,7 @@ func TestLogCacheShrinksWithTheMemoryLimit(t *testing.T) {
 
 // startWithLimits starts a node for each memory limit. All of them replicate two partitions.
 func startWithLimits(t *testing.T, limits ...uint64) []*testNode {
-	nodes := startLatestCluster(t, len(limits), 2, len(limits))
+	nodes := startCluster(t, len(limits), 2, len(limits))
 	for i, s := range nodes {
 		s.node.admission.ledger.SetMemoryLimit(int64(limits[i]))
 	}

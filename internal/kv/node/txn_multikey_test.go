@@ -1,7 +1,6 @@
 package node
 
 import (
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -9,7 +8,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
@@ -65,7 +63,7 @@ func TestMultiKeyCommandsAreAtomic(t *testing.T) {
 
 func TestCommandsWithManyKeysLockPartitionsInstead(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "2", "c", "3")
 	var locks, others atomic.Int32
 	txns := s.newCoordinator(func(req *replica.Request) bool {
@@ -107,16 +105,15 @@ func TestMultiKeyCommandsAreSplitIfTheClusterSaysSo(t *testing.T) {
 		require.Equal(t, ":0", s.doAtomic("DEL a b"))
 		return s.node.txns.Stats().Calls.Load() == before
 	}
-	require.True(t, isSplit(startClusterIn(t, formats.Workspaces-1, 1, 4, 1)[0]))
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	require.False(t, isSplit(s))
 	require.Equal(t, "+OK\r\n", s.do("ringkv.setting", command.PipelineOrderSetting, command.OrderByPartition))
 	require.Eventually(t, func() bool { return isSplit(s) }, testTimeout, service.RetryAfter)
 }
 
-// readsValues reports whether a request belongs to a read without locks, and is not the first round of strategy.ReadTwice.
+// readsValues reports whether a request belongs to a read without locks.
 func readsValues(req *replica.Request) bool {
-	return req.Call.Spec.Name == "ringkv.since" || req.Call.Spec.Name == "ringkv.view"
+	return req.Call.Spec.Name == "ringkv.since"
 }
 
 // changing returns an interceptor that writes a and b before each attempt to read without locks, and passes other requests to next.
@@ -132,22 +129,9 @@ func changing(s *testNode, next func(*replica.Request) bool) func(*replica.Reque
 	}
 }
 
-// inReadFormats runs a test on a node with strategy.ReadTwice, and on one with strategy.Read.
-func inReadFormats(t *testing.T, test func(*testing.T, *testNode)) {
-	for _, format := range []int{formats.StampedReads - 1, formats.Latest} {
-		t.Run(strconv.Itoa(format), func(t *testing.T) {
-			t.Parallel()
-			test(t, startClusterIn(t, format, 1, 4, 1)[0])
-		})
-	}
-}
-
 func TestReadsOfHotKeysShareTheirLocks(t *testing.T) {
 	t.Parallel()
-	inReadFormats(t, testReadsOfHotKeys)
-}
-
-func testReadsOfHotKeys(t *testing.T, s *testNode) {
+	s := startCluster(t, 1, 4, 1)[0]
 	const readers, attempts = 20, 3
 	var txns *txn.Service
 	var commits atomic.Int32
@@ -177,7 +161,7 @@ func testReadsOfHotKeys(t *testing.T, s *testNode) {
 
 func TestReadOfHotKeysNeedsNoMemoryForAWorkspace(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	value := strings.Repeat("v", mib)
 	s.do("SET", "b", value)
 	defer exhaustBudgets(s)()
@@ -195,10 +179,7 @@ func TestReadOfHotKeysNeedsNoMemoryForAWorkspace(t *testing.T) {
 // Client-side caching invalidates a value immediately unless it knows the revision that was read.
 func TestAtomicReadsReportTheirRevision(t *testing.T) {
 	t.Parallel()
-	inReadFormats(t, testReadsReportTheirRevision)
-}
-
-func testReadsReportTheirRevision(t *testing.T, s *testNode) {
+	s := startCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "1")
 	c, seen := s.newAtomic("MGET a b"), new(revisionCounter)
 	c.Observer, c.NoTouch = seen, true
@@ -225,7 +206,7 @@ func (*revisionCounter) NeedsOwnRevisions() bool { return false }
 
 func TestAtomicDeletesWorkOnAFullNode(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "1", "c", "1", "d", "1")
 	s.node.admission.ledger.SetMemoryLimit(1)
 	defer exhaustBudgets(s)()

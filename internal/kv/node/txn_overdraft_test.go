@@ -38,7 +38,7 @@ func exhaustBudgets(nodes ...*testNode) (release func()) {
 
 func TestCrossPartitionDeletesWorkWithoutMemory(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 2, 1)
+	nodes := startCluster(t, 2, 2, 1)
 	empty, jobs := keyOf(0, 2), keyOf(1, 2)
 	element := func(i int) string { return strconv.Itoa(i) + strings.Repeat("v", 100<<10) }
 	for i := range 12 {
@@ -67,7 +67,7 @@ func TestCrossPartitionDeletesWorkWithoutMemory(t *testing.T) {
 
 func TestRepliesOfBlockingCommandsAreCharged(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 2, 1)
+	nodes := startCluster(t, 2, 2, 1)
 	stream, value := keyOf(0, 2), strings.Repeat("v", 200<<10)
 	var calls []*command.Call
 	for _, s := range nodes {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
@@ -40,7 +39,7 @@ func fill(t *testing.T, nodes ...*testNode) {
 func TestAFullNodeServesBlockedMovesAndRefusesNewOnes(t *testing.T) {
 	t.Parallel()
 	for _, partitions := range []int{1, 8} {
-		s := startLatestCluster(t, 1, partitions, 1)[0]
+		s := startCluster(t, 1, partitions, 1)[0]
 		s.do("RPUSH", "c", "1", "2", "3")
 		blocked := []*command.Call{
 			s.startBlocked("BLMOVE", "a", "b", "LEFT", "LEFT", "0"), s.startBlocked("BRPOPLPUSH", "a", "d", "0"),
@@ -57,7 +56,7 @@ func TestAFullNodeServesBlockedMovesAndRefusesNewOnes(t *testing.T) {
 
 func TestABlockedMoveOnAFullNodeSurvivesASplit(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 1, 1)[0]
+	s := startCluster(t, 1, 1, 1)[0]
 	lower, upper := keyOf(0, 2), keyOf(1, 2)
 	s.do("RPUSH", "source", "1", "2")
 	blocked := []*command.Call{
@@ -91,7 +90,7 @@ func TestAScriptInATransactionComputesTheNamesOfItsCommands(t *testing.T) {
 	counter, anchor := inDatabase(4, "n"), inDatabase(4, "")
 	replies := sameReplies(t, func(s *testNode) (replies []string) {
 		run := func(commands ...[]string) {
-			replies = append(replies, flattenReply(s.do(multiIn(formats.Latest, commands...)...)))
+			replies = append(replies, flattenReply(s.do(multi(commands...)...)))
 		}
 		for database := 1; database <= 4; database++ {
 			selects := fmt.Sprintf("redis.call('SEL' .. 'ECT', %d) ", database)
@@ -112,9 +111,9 @@ func TestAScriptInATransactionComputesTheNamesOfItsCommands(t *testing.T) {
 
 func TestATransactionThatStaysInItsDatabaseNeedsNoCoordinator(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	script := latestScript("return redis.call('IN' .. 'CR', 'k')", inDatabase(1, ""))
-	require.Equal(t, "*2 :1 :2", flattenReply(s.do(multiIn(formats.Latest, script, script)...)))
+	require.Equal(t, "*2 :1 :2", flattenReply(s.do(multi(script, script)...)))
 	require.Zero(t, s.node.txns.Stats().Calls.Load())
 }
 
@@ -141,7 +140,7 @@ func TestScriptsSwapDatabases(t *testing.T) {
 
 func TestTheWritesOfAScriptNeedNotFitIntoItsCommit(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	pop := s.startBlocked("BLPOP", "d", "0")
 	const blockBytes = 2 << 10
 	limited := func(c *txn.Config) {
@@ -166,8 +165,8 @@ func TestTheWritesOfAScriptNeedNotFitIntoItsCommit(t *testing.T) {
 
 func TestATransactionSwapsLargeDatabases(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
-	size := s.do("SETRANGE", "long", strconv.Itoa(command.MaxGatheredBytes), "x")
+	s := startCluster(t, 1, 4, 1)[0]
+	size := s.do("SETRANGE", "long", strconv.Itoa(command.MaxCopiedBytes), "x")
 	require.Equal(t, "*1\r\n+OK\r\n", s.exec(nil, "ringkv.swapdb 0 1"))
 	require.Equal(t, size, s.do("STRLEN", inDatabase(1, "long")))
 	require.Equal(t, "*2\r\n+OK\r\n:1\r\n", s.exec(nil, "ringkv.swapdb 0 1", "EXISTS long"))
@@ -253,7 +252,7 @@ func TestStreamReadsOfSeveralPartitionsEndAtTheSizeLimit(t *testing.T) {
 // Each stream could fill the reply, and the client has memory for only one reply.
 func TestXReadOfSeveralPartitionsNeedsMemoryForOneReply(t *testing.T) {
 	t.Parallel()
-	s, value := startLatestCluster(t, 1, 8, 1)[0], strings.Repeat("v", 4*mib)
+	s, value := startCluster(t, 1, 8, 1)[0], strings.Repeat("v", 4*mib)
 	for _, key := range []string{"a", "b", "c"} {
 		for i := range 8 {
 			s.do("XADD", key, strconv.Itoa(i+1), "f", value)
@@ -295,40 +294,4 @@ func TestStreamThatIsNamedTwiceKeepsItsPositionInTheReply(t *testing.T) {
 		read := strings.Fields("XREADGROUP GROUP g me STREAMS a b a > 0 0")
 		return append(replies, s.do(read...), s.multi(read))
 	})
-}
-
-// Without workspaces, XREADGROUP is split by partition, and a partition's reply omits each > that has no new entries.
-func TestSplitGroupReadKeepsThePositionsOfARepeatedStream(t *testing.T) {
-	t.Parallel()
-	one, many := startClusterIn(t, formats.Workspaces-1, 1, 1, 1)[0], startClusterIn(t, formats.Workspaces-1, 2, 8, 1)[0]
-	replies := func(s *testNode, read []string) (all []string) {
-		for _, send := range []func() string{
-			func() string { return s.do(read...) },
-			func() string { return s.multi(read) },
-			func() string {
-				resp3 := s.newCall(read...)
-				resp3.Out.Proto = 3
-				return s.submit(resp3)
-			},
-		} {
-			for _, key := range []string{"a", "{a}2", "b"} {
-				s.do("DEL", key)
-				require.Equal(t, "+OK\r\n", s.do("XGROUP", "CREATE", key, "g", "0", "MKSTREAM"))
-				for _, id := range []string{"1", "2", "3"} {
-					s.do("XADD", key, id, "f", "v")
-				}
-			}
-			for range 4 { // the last read finds nothing new
-				all = append(all, send())
-			}
-		}
-		return all
-	}
-	for _, streams := range []string{
-		"a b a > 0 0", "a b a 0 0 >", "a b a > 0 >", "a b a > 0 3", "a b a b a > 0 > 0 0", "a b a b a > > 0 0 >",
-		"a b {a}2 b a {a}2 > 0 > 0 1 0", "a b a 18446744073709551615-18446744073709551615 0 0",
-	} {
-		read := strings.Fields("XREADGROUP GROUP g me COUNT 1 STREAMS " + streams)
-		require.Equal(t, replies(one, read), replies(many, read), streams)
-	}
 }

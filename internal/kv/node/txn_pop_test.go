@@ -11,7 +11,7 @@ import (
 
 func TestPopsAcrossPartitionsReplyAsInOnePartition(t *testing.T) {
 	t.Parallel()
-	s, single := startLatestCluster(t, 1, 4, 1)[0], catalogtest.NewContext()
+	s, single := startCluster(t, 1, 4, 1)[0], catalogtest.NewContext()
 	keys := strings.NewReplacer("$a", keyOf(3, 4), "$b", keyOf(0, 4), "$c", keyOf(1, 4), "$s", keyOf(2, 4))
 	for _, proto := range []uint8{2, 3} {
 		for _, line := range []string{
@@ -32,7 +32,7 @@ func TestPopsAcrossPartitionsReplyAsInOnePartition(t *testing.T) {
 // A group read checks all its streams before it reads any.
 func TestFailingGroupReadAcrossPartitionsHasNoEffect(t *testing.T) {
 	t.Parallel()
-	s, single := startLatestCluster(t, 1, 4, 1)[0], catalogtest.NewContext()
+	s, single := startCluster(t, 1, 4, 1)[0], catalogtest.NewContext()
 	keys := strings.NewReplacer("$a", keyOf(3, 4), "$b", keyOf(0, 4), "$c", keyOf(1, 4), "$s", keyOf(2, 4))
 	inOnePartition := func(line string) string {
 		c := catalogtest.Call(t, line)
@@ -74,7 +74,8 @@ func TestFailingGroupReadAcrossPartitionsHasNoEffect(t *testing.T) {
 // A reply that ends at its size limit leaves the other entries undelivered.
 func TestLargeGroupReadAcrossPartitionsSkipsNoEntry(t *testing.T) {
 	t.Parallel()
-	s, a, b := startLatestCluster(t, 1, 2, 1)[0], keyOf(0, 2), keyOf(1, 2)
+	s := startCluster(t, 1, 2, 1)[0]
+	a, b := keyOf(0, 2), keyOf(1, 2)
 	for key, size := range map[string]int{a: 32 << 20, b: 1} {
 		require.Equal(t, "+OK\r\n", s.do("XGROUP", "CREATE", key, "g", "0", "MKSTREAM"))
 		require.Equal(t, bulk("1-0"), s.do("XADD", key, "1", "field", strings.Repeat("v", size)))

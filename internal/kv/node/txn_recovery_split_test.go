@@ -16,7 +16,7 @@ import (
 // A node that has since failed has locked both halves of a split partition, as for SWAPDB or FLUSHALL.
 func TestRecoveryUnlocksPartitionsThatHaveSplit(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 1, 1, 1)
+	nodes := startCluster(t, 1, 1, 1)
 	s := nodes[0]
 	split(t, 0, s)
 	locks := twophase.NewLockSet([]byte("12345678"), 0, "failed")

@@ -145,7 +145,7 @@ func TestExecutionTimeExtendsTheDeadlinesOfALane(t *testing.T) {
 // A transaction keeps the time at which it began through its retries, but must not find keys that have expired since.
 func TestARetriedTransactionDoesNotSeeExpiredKeys(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	r := s.node.replica(s.node.router.View().Keys.Partition(ring.Slot([]byte("a"))))
 	r.State().Update(func(st *store.Store) { st.Set([]byte("a"), []byte("v"), 2000) }) // expired, and not deleted yet
 	c := s.coordinate(func(c *txn.Config) {
@@ -158,10 +158,7 @@ func TestARetriedTransactionDoesNotSeeExpiredKeys(t *testing.T) {
 // A partition that has just split rejects the steps of a transaction that was planned earlier.
 func TestCrossPartitionReadsRetryWhenAPartitionRefusesThem(t *testing.T) {
 	t.Parallel()
-	inReadFormats(t, testRefusedRead)
-}
-
-func testRefusedRead(t *testing.T, s *testNode) {
+	s := startCluster(t, 1, 4, 1)[0]
 	s.do("MSET", "a", "1", "b", "2")
 	var refused atomic.Bool
 	c := s.coordinate(intercepting(func(req *replica.Request) bool {

@@ -2,49 +2,39 @@ package node
 
 import (
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
-func TestOnlyClustersWithoutWorkspacesGather(t *testing.T) {
+func TestCallsCombineTheValuesOfPartitions(t *testing.T) {
 	t.Parallel()
-	for _, format := range []int{formats.Workspaces - 1, formats.Workspaces} {
-		s := startClusterIn(t, format, 1, 4, 1)[0]
-		s.do("RPUSH", "a", "x", "y")
-		s.do("PEXPIREAT", "a", "99999999999999")
-		s.do("XADD", "d", "1-1", "f", "v")
-		for _, test := range []struct {
-			args  []string
-			reply string
-		}{
-			{strings.Fields("SORT a ALPHA DESC STORE b"), ":2"},
-			{strings.Fields("RENAME a c"), "+OK"},
-			{scriptArgs("ringkv.run", "return {redis.call('LINDEX', 'b', 0), redis.call('PEXPIRETIME', 'c')}"), "*2 $1 y :99999999999999"},
-			// A split can separate the keys of the poll of a blocked XREAD.
-			{strings.Fields("ringkv.stream.tail 0 10 a 0-0 d 0-0"), "*1 *2 $1 d *1 *2 $3 1-1 *2 $1 f $1 v"},
-		} {
-			var gathers atomic.Bool
-			c := s.coordinate(intercepting(func(req *replica.Request) bool {
-				gathers.CompareAndSwap(false, strings.Contains(string(command.AppendCommand(nil, req.Call.Args)), "ringkv.pack"))
-				return false
-			}), test.args...)
-			require.Equal(t, test.reply, flattenReply(fixture.Reply(t, c)), "%q in format %d", test.args, format)
-			require.Equal(t, format < formats.Workspaces, gathers.Load(), "%q in format %d", test.args, format)
-		}
+	s := startCluster(t, 1, 4, 1)[0]
+	s.do("RPUSH", "a", "x", "y")
+	s.do("PEXPIREAT", "a", "99999999999999")
+	s.do("XADD", "d", "1-1", "f", "v")
+	for _, test := range []struct {
+		args  []string
+		reply string
+	}{
+		{strings.Fields("SORT a ALPHA DESC STORE b"), ":2"},
+		{strings.Fields("RENAME a c"), "+OK"},
+		{scriptArgs("ringkv.run", "return {redis.call('LINDEX', 'b', 0), redis.call('PEXPIRETIME', 'c')}"), "*2 $1 y :99999999999999"},
+		// A split can separate the keys of the poll of a blocked XREAD.
+		{strings.Fields("ringkv.stream.tail 0 10 a 0-0 d 0-0"), "*1 *2 $1 d *1 *2 $3 1-1 *2 $1 f $1 v"},
+	} {
+		require.Equal(t, test.reply, flattenReply(s.do(test.args...)), "%q", test.args)
 	}
 }
 
 // The primary commits, but the coordinator never hears from it again. Only recovery can finish the other participant.
 func TestLocksOutlastACommitWhoseOutcomeStaysUnknown(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	unreachable := intercepting(func(req *replica.Request) bool {
 		switch req.Call.Spec.Step {
 		case command.StepDecide, command.StepCommit:

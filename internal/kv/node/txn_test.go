@@ -12,25 +12,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
-
-// withAndWithoutWorkspaces runs a test on a cluster of three nodes and eight partitions, in the latest format and in that of a
-// cluster whose upgrade to workspaces is not complete.
-func withAndWithoutWorkspaces(t *testing.T, test func(t *testing.T, nodes []*testNode)) {
-	t.Parallel()
-	for _, format := range []int{formats.Workspaces - 1, formats.Latest} {
-		t.Run(fmt.Sprint("format ", format), func(t *testing.T) {
-			t.Parallel()
-			test(t, startClusterIn(t, format, 3, 8, 3))
-		})
-	}
-}
 
 // lockCount returns the number of locked keys across all replicas.
 func lockCount(nodes []*testNode) (n int) {
@@ -49,7 +36,7 @@ func flattenReply(reply string) string {
 // In these tests, keys a to d belong to four partitions.
 func TestCrossPartitionCommands(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	for i, test := range []struct{ line, reply string }{
 		{"MSET a 1 b 2 c 3 d 4", "+OK"},
 		{"MGET a b c d", "*4 $1 1 $1 2 $1 3 $1 4"},
@@ -86,7 +73,7 @@ func TestCrossPartitionCommands(t *testing.T) {
 
 func TestCrossPartitionWatchAbortsTxn(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	for _, changed := range []string{"a", "b", "c", ""} {
 		w := nodes[0].watch("a", "b", "c")
 		if changed != "" {
@@ -105,7 +92,7 @@ func TestCrossPartitionWatchAbortsTxn(t *testing.T) {
 // leaders change.
 func TestCrossPartitionTransfersPreserveSum(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 4, 3)
+	nodes := startCluster(t, 3, 4, 3)
 	changes := startLeaderChurn(nodes, 4)
 	accounts := []string{"a", "b", "c", "d", "e"}
 	const each = 1000
@@ -158,7 +145,7 @@ func TestCrossPartitionTransfersPreserveSum(t *testing.T) {
 // A client's writes stay in order even if some are multi-step transactions.
 func TestCrossPartitionWritesKeepPipelineOrder(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	for i := range 20 {
 		one, two := fmt.Sprint(2*i), fmt.Sprint(2*i+1)
 		var calls []*command.Call
@@ -176,7 +163,7 @@ func TestCrossPartitionWritesKeepPipelineOrder(t *testing.T) {
 
 func TestBlockingMoveAcrossPartitions(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	require.Equal(t, "*-1\r\n", nodes[0].do("BLMOVE", "a", "b", "LEFT", "RIGHT", "0.01"))
 	waits := nodes[0].newCall("BRPOPLPUSH", "a", "b", "0")
 	waits.Client = new(command.Client)
@@ -190,7 +177,7 @@ func TestBlockingMoveAcrossPartitions(t *testing.T) {
 // The coordinator fails before the commit. Its locks are released, and the transaction has no effect.
 func TestLocksOfFailedCoordinatorAreReleased(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 8, 3)
+	nodes := startCluster(t, 3, 8, 3)
 	require.Equal(t, "+OK\r\n", nodes[0].do("MSET", "a", "1", "b", "1"))
 	c := nodes[2].newCall("MSET", "a", "2", "b", "2")
 	plan := nodes[2].newPlan(c, nodes[2].node.ID())

@@ -17,7 +17,7 @@ import (
 
 func TestValuesLargerThanALogEntryMoveBetweenPartitions(t *testing.T) {
 	t.Parallel()
-	s := startLatestCluster(t, 1, 4, 1)[0]
+	s := startCluster(t, 1, 4, 1)[0]
 	for range 10 { // 40 MB
 		s.script(`local e = string.rep('x', 10000) for i = 1, 400 do redis.call('RPUSH', KEYS[1], e) end`, "1", "a")
 	}
@@ -78,7 +78,7 @@ func TestATransferSurvivesFaults(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			nodes := startLatestCluster(t, 2, 2, 1)
+			nodes := startCluster(t, 2, 2, 1)
 			s := nodes[0]
 			rename, block := s.pauseRename()
 			require.EqualValues(t, 1, block.Partition)
@@ -97,7 +97,7 @@ func TestATransferSurvivesFaults(t *testing.T) {
 
 func TestRecoveryDiscardsAnAbandonedTransfer(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 3, 2, 1) // the last node has no replica
+	nodes := startCluster(t, 3, 2, 1) // the last node has no replica
 	nodes[2].pauseRename()
 	require.True(t, hasStaged(nodes[:2]...))
 	nodes[2].stop()

@@ -32,10 +32,8 @@ func (s *testNode) changeLibraries(args ...string) {
 
 // Keys a to d belong to four partitions.
 func TestScriptsAccessUndeclaredKeys(t *testing.T) {
-	withAndWithoutWorkspaces(t, testScriptsAccessUndeclaredKeys)
-}
-
-func testScriptsAccessUndeclaredKeys(t *testing.T, nodes []*testNode) {
+	t.Parallel()
+	nodes := startCluster(t, 3, 8, 3)
 	count := `for _, k in ipairs(ARGV) do redis.call('INCR', k) end return redis.call('MGET', unpack(ARGV))`
 	require.Equal(t, "*4 $1 1 $1 1 $1 1 $1 1", nodes[0].script(count, "0", "a", "b", "c", "d"))
 	require.Equal(t, "*2 $1 2 $1 2", nodes[1].script(count, "1", "c", "a", "b"), "with an unused declared key")
@@ -69,10 +67,8 @@ func testScriptsAccessUndeclaredKeys(t *testing.T, nodes []*testNode) {
 
 // Like scripts, functions can access declared and undeclared keys in several partitions.
 func TestFunctionsAccessKeysAcrossPartitions(t *testing.T) {
-	withAndWithoutWorkspaces(t, testFunctionsAccessKeysAcrossPartitions)
-}
-
-func testFunctionsAccessKeysAcrossPartitions(t *testing.T, nodes []*testNode) {
+	t.Parallel()
+	nodes := startCluster(t, 3, 8, 3)
 	library := `#!lua name=counting
 		redis.register_function('count', function(keys, args)
 			for _, k in ipairs(keys) do redis.call('INCR', k) end
@@ -117,10 +113,8 @@ func TestNodeWithoutReplicasRunsStoredScripts(t *testing.T) {
 }
 
 func TestSortReadsKeysOfAllPartitions(t *testing.T) {
-	withAndWithoutWorkspaces(t, testSortReadsKeysOfAllPartitions)
-}
-
-func testSortReadsKeysOfAllPartitions(t *testing.T, nodes []*testNode) {
+	t.Parallel()
+	nodes := startCluster(t, 3, 8, 3)
 	require.Equal(t, ":4", flattenReply(nodes[0].do("RPUSH", "names", "a", "b", "c", "d")))
 	require.Equal(t, "+OK", flattenReply(nodes[0].do("MSET", "w:a", "3", "w:b", "1", "w:c", "2", "t:b", "x")))
 	sorted := "*8 $1 d $-1 $1 b $1 x $1 c $-1 $1 a $-1"
@@ -134,10 +128,8 @@ func testSortReadsKeysOfAllPartitions(t *testing.T, nodes []*testNode) {
 }
 
 func TestPatternAccessInScriptsAndTxns(t *testing.T) {
-	withAndWithoutWorkspaces(t, testPatternAccessInScriptsAndTxns)
-}
-
-func testPatternAccessInScriptsAndTxns(t *testing.T, nodes []*testNode) {
+	t.Parallel()
+	nodes := startCluster(t, 3, 8, 3)
 	fill := func() {
 		for _, key := range []string{"a", "b", "c", "d", "dd"} {
 			require.Equal(t, "+OK", flattenReply(nodes[0].do("SET", "p:"+key, key)))

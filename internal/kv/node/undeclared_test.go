@@ -18,12 +18,7 @@ func scriptArgs(name, text string, keys ...string) []string {
 
 // multi returns the internal command for MULTI, the given commands, and EXEC.
 func multi(commands ...[]string) (args []string) {
-	return multiIn(0, commands...)
-}
-
-// multiIn is multi for a client's node that knows the cluster's batch format.
-func multiIn(format int, commands ...[]string) (args []string) {
-	tx := command.Transaction{Format: format}
+	var tx command.Transaction
 	for _, c := range commands {
 		words := bytes.Split([]byte(strings.Join(c, "\xff\xff")), []byte("\xff\xff"))
 		tx.Add(catalog.Commands.Executable(words), words, 2)
@@ -108,7 +103,7 @@ func TestScriptsWithDeclaredKeysDoNotWaitForOtherLocks(t *testing.T) {
 
 func TestPipelinedWritesDoNotOvertakeOneThatWaitsForALock(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 4, 2)
+	nodes := startCluster(t, 2, 4, 2)
 	for _, s := range nodes { // one leads the partition, the other forwards
 		finish := lockKey(t, s, "b")
 		client, first, second := new(command.Client), s.newCall("SET", "b", "1"), s.newCall("SET", "{b}"+s.name, "2")

@@ -11,17 +11,15 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
-	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 )
 
-// startClusterWithFormat is like startCluster, with the given batch format.
-func startClusterWithFormat(t *testing.T, nodeCount, format int) ([]*testNode, *cluster.Map) {
+// startClusterOnDisk is like startCluster, with volumes on the real file system.
+func startClusterOnDisk(t *testing.T, nodeCount int) ([]*testNode, *cluster.Map) {
 	nodes := make([]*testNode, nodeCount)
 	for i := range nodes {
 		nodes[i] = startNodeOnDisk(t, string(rune('a'+i)))
 	}
 	m := testMap(nodes, 2, min(nodeCount, 3))
-	m.BatchFormat = format
 	publish(t, m, nodes...)
 	waitReady(t, nodes...)
 	return nodes, m
@@ -47,7 +45,7 @@ func (s *testNode) canLogIn(name, password string) bool {
 
 func TestAcknowledgedUserChangeIsAppliedEverywhere(t *testing.T) {
 	t.Parallel()
-	nodes, _ := startClusterWithFormat(t, 4, 2) // the last node has no replica of partition 0
+	nodes, _ := startClusterOnDisk(t, 4) // the last node has no replica of partition 0
 	received := make([]uint64, len(nodes))
 	for i, s := range nodes {
 		require.Equal(t, access.Open(), s.node.Users())
@@ -78,7 +76,7 @@ func TestAcknowledgedUserChangeIsAppliedEverywhere(t *testing.T) {
 
 func TestConcurrentUserChanges(t *testing.T) {
 	t.Parallel()
-	nodes, _ := startClusterWithFormat(t, 3, 2)
+	nodes, _ := startClusterOnDisk(t, 3)
 	names := []string{"ann", "bob", "cid", "dan", "eve", "fay"}
 	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
@@ -102,7 +100,7 @@ func TestConcurrentUserChanges(t *testing.T) {
 
 func TestUsersSurviveRestartWithoutPeers(t *testing.T) {
 	t.Parallel()
-	nodes, _ := startClusterWithFormat(t, 3, 2)
+	nodes, _ := startClusterOnDisk(t, 3)
 	nodes[0].changeUsers(setUser("ann", "on", ">secret-of-ann"))
 	for _, s := range nodes {
 		s.stop()
@@ -124,7 +122,7 @@ func TestUsersSurviveRestartWithoutPeers(t *testing.T) {
 
 func TestRestartedNodeCatchesUpOnUsers(t *testing.T) {
 	t.Parallel()
-	nodes, _ := startClusterWithFormat(t, 4, 2)
+	nodes, _ := startClusterOnDisk(t, 4)
 	nodes[0].changeUsers(setUser("ann", "on", ">secret-of-ann"))
 	offline := nodes[3]
 	offline.stopAndWaitForPeers(nodes[:3]...)
@@ -137,7 +135,7 @@ func TestRestartedNodeCatchesUpOnUsers(t *testing.T) {
 // The map tells the new node that the cluster has users.
 func TestNewNodeRejectsLoginsUntilUsersArrive(t *testing.T) {
 	t.Parallel()
-	nodes, m := startClusterWithFormat(t, 1, 2)
+	nodes, m := startClusterOnDisk(t, 1)
 	nodes[0].changeUsers(setUser("ann", "on", ">secret-of-ann"))
 	late := startTestNode(t, "late")
 	m = m.Clone()
@@ -160,7 +158,6 @@ func TestRequireLoginRejectsAnonymousClients(t *testing.T) {
 	s.requireLogin = true
 	s.start()
 	m := testMap([]*testNode{s}, 1, 1)
-	m.BatchFormat = 2
 	publish(t, m, s)
 	require.Nil(t, s.node.Users().Anonymous())
 	s.changeUsers(setUser("ann", "on", ">secret-of-ann"))
@@ -168,37 +165,10 @@ func TestRequireLoginRejectsAnonymousClients(t *testing.T) {
 	waitReady(t, s)
 }
 
-func TestUserChangesRequireSupportOnAllNodes(t *testing.T) {
-	t.Parallel()
-	nodes, m := startClusterWithFormat(t, 3, 0)
-	status, err := nodes[0].node.ChangeUsers(t.Context(), cluster.ChangeUsers{Mode: cluster.AccessOpen})
-	require.NoError(t, err, "a no-op change needs no format support")
-	require.Zero(t, status.Revision)
-	_, err = nodes[0].node.ChangeUsers(t.Context(), setUser("ann", "on"))
-	require.ErrorContains(t, err, "upgrade the coordinator")
-	require.ErrorIs(t, err, cluster.ErrConflict)
-	m = m.Clone()
-	m.Revision, m.Member(nodes[0].node.ID()).BatchFormat = 2, 2
-	publish(t, m, nodes...)
-	_, err = nodes[0].node.ChangeUsers(t.Context(), setUser("ann", "on"))
-	require.ErrorContains(t, err, "upgrade b, c first")
-	spec, args := operations.SetUsers(0, 1, nil)
-	require.Contains(t, nodes[0].call(spec, args), "-ERR 'ringkv.users.set' is unavailable until every node runs a version that supports it")
-
-	m = m.Clone()
-	m.Revision, m.BatchFormat = 3, 2
-	publish(t, m, nodes...)
-	nodes[0].changeUsers(setUser("ann", "on"))
-	m = m.Clone()
-	m.Revision, m.BatchFormat = 4, 0 // an older coordinator omits the format
-	publish(t, m, nodes...)
-	nodes[0].changeUsers(setUser("bob", "on"))
-}
-
 // After a majority is lost, the surviving replica may have an older user list than the one that the nodes have applied.
 func TestLostUserListIsRestored(t *testing.T) {
 	t.Parallel()
-	nodes, _ := startClusterWithFormat(t, 1, 2)
+	nodes, _ := startClusterOnDisk(t, 1)
 	s := nodes[0]
 	s.changeUsers(setUser("ann", "on"))
 	newer, err := s.node.Users().Apply(setUser("bob", "on"))

@@ -70,7 +70,6 @@ func startAloneWithVolume(t *testing.T, partitions int, size int64) (*testNode, 
 	s.fs = fs
 	s.start()
 	m := testMap([]*testNode{s}, partitions, 1)
-	m.BatchFormat = formats.Latest
 	publish(t, m, s)
 	waitReady(t, s)
 	return s, fs

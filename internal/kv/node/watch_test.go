@@ -30,7 +30,7 @@ func changesOf(t *testing.T, poll *command.Call) *operations.Changes {
 
 // startWatchedCluster returns the leader and the followers of a partition, and a poll that the first follower has forwarded.
 func startWatchedCluster(t *testing.T) (leader *testNode, followers []*testNode, poll *command.Call) {
-	nodes := startLatestCluster(t, 3, 1, 3)
+	nodes := startCluster(t, 3, 1, 3)
 	leader = waitForLeader(t, nodes, 0)
 	followers = slices.DeleteFunc(nodes, func(s *testNode) bool { return s == leader })
 	poll = followers[0].startPoll(0)
@@ -75,7 +75,7 @@ func TestAWatchOfAQuietKeySurvivesTheCrashOfABusyLeader(t *testing.T) {
 
 func TestANewReplicaHasTheChangesFromBeforeItsSnapshot(t *testing.T) {
 	t.Parallel()
-	nodes := startLatestCluster(t, 2, 1, 1)
+	nodes := startCluster(t, 2, 1, 1)
 	from, to := nodes[0], nodes[1]
 	if from.node.replica(0) == nil {
 		from, to = to, from

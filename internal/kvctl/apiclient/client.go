@@ -36,8 +36,6 @@ type Client struct {
 	Target target.Target
 	// Login returns the user's credentials. Concurrent requests do not call it concurrently.
 	Login func(context.Context) (respclient.Login, error)
-	// DialRedis connects to the Redis port of any node, for what earlier releases do not serve over HTTP.
-	DialRedis func(context.Context) (*respclient.Conn, error)
 	// Database is the database that requests apply to.
 	Database int
 	// At is the point in time that reads see, from the cluster's backups. The zero value means now.

@@ -2,7 +2,6 @@ package apiclient
 
 import (
 	"errors"
-	"net/http"
 	"strings"
 
 	"connectrpc.com/connect"
@@ -35,22 +34,10 @@ func (e *Error) isRetryable() bool {
 // ErrTruncated means that a response ended early, usually because its node failed.
 var ErrTruncated = errors.New("the node's response was truncated")
 
-// HasOneDatabase reports whether err means that the nodes are too old to support multiple databases.
-func HasOneDatabase(err error) bool {
-	r, refused := errors.AsType[*Error](err)
-	return refused && (strings.HasPrefix(r.Message, "databases above 0") || strings.Contains(r.Message, `no parameter "db"`))
-}
-
 // IsDatabaseDenied reports whether err means that the user is limited to other databases.
 func IsDatabaseDenied(err error) bool {
 	r, refused := errors.AsType[*Error](err)
 	return refused && r.Reason == "NOPERM" && strings.HasSuffix(r.Message, "access database")
-}
-
-// IsUnknownRoute reports whether a node is too old for a request.
-func IsUnknownRoute(err error) bool {
-	r, refused := errors.AsType[*Error](err)
-	return refused && r.Status == http.StatusNotFound && r.Reason != "KEY_NOT_FOUND"
 }
 
 // IsNotPrimary reports whether the cluster has refused a request because it is not the primary.

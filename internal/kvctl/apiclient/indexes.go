@@ -3,9 +3,7 @@ package apiclient
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
-	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
@@ -18,9 +16,6 @@ func (c *Client) Indexes(ctx context.Context, stale bool) (all []schema.Declarat
 		path += "?consistency=any"
 	}
 	response, err := c.Do(ctx, http.MethodGet, path, nil)
-	if r, refused := errors.AsType[*Error](err); IsUnknownRoute(err) || refused && strings.Contains(r.Message, " only keys") {
-		return nil, nil // a cluster has no indexes until all its nodes know the route, also for historical reads
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -37,10 +37,6 @@ func (c *Client) MeasureUsage(ctx context.Context, first, last int, query url.Va
 			if report.Denied = append(report.Denied, c.Database); denial == nil || !IsDatabaseDenied(err) {
 				denial = err
 			}
-		case IsUnknownRoute(err):
-			return nil, errors.New("the node's version cannot measure memory usage: upgrade all nodes")
-		case HasOneDatabase(err) && first == 0:
-			return report, nil
 		case ctx.Err() != nil:
 			return nil, errors.New("interrupted")
 		case err != nil:

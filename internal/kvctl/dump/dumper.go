@@ -68,13 +68,12 @@ func (d *Dumper) Write(ctx context.Context, to io.Writer) (err error) {
 		return d.writeDatabase(ctx)
 	}
 	for d.API.Database = 0; d.API.Database < ring.Databases; d.API.Database++ {
-		if err := d.writeDatabase(ctx); apiclient.HasOneDatabase(err) {
-			break
-		} else if apiclient.IsDatabaseDenied(err) {
+		switch err := d.writeDatabase(ctx); {
+		case apiclient.IsDatabaseDenied(err):
 			d.denied = append(d.denied, d.API.Database)
-		} else if err != nil && d.API.Database == 0 {
+		case err != nil && d.API.Database == 0:
 			return err
-		} else if err != nil {
+		case err != nil:
 			return fmt.Errorf("database %d: %w", d.API.Database, err)
 		}
 	}

@@ -50,7 +50,6 @@ type Restorer struct {
 	Partial bool
 
 	needsLoader                     bool
-	firstModule                     *dumpfile.Name      // a JSON document or a Bloom filter that Check has found
 	loader                          *redisimport.Loader // nil unless it is needed
 	inLoader                        map[dumpfile.Name]bool
 	indexes                         []schema.Declaration     // found by Check
@@ -132,34 +131,18 @@ func (r *Restorer) Check(ctx context.Context, file io.ReadSeeker, warnings io.Wr
 		case isForLoader(record):
 			r.needsLoader = true
 			_, err = record.Entry()
-		case r.firstModule == nil && (record.Type == dumpfile.Document || record.Type == dumpfile.Bloom):
-			r.firstModule = new(record.Name)
 		}
 		return err
 	})
 	return cmp.Or(err, r.Selection.checkFound())
 }
 
-// Connect connects to the Redis ports if Check has found streams, libraries or search indexes. It also asks there whether the cluster
-// supports the types in the file, but documents and filters can be restored without those ports. Otherwise it does not call destination.
+// Connect connects to the Redis ports if Check has found streams, libraries or search indexes. Otherwise it does not call destination.
 func (r *Restorer) Connect(ctx context.Context, destination func(context.Context) (*redisimport.Destination, error)) (err error) {
-	isRequired := r.needsLoader || len(r.indexes) > 0
-	if isRequired || r.firstModule != nil {
-		r.destination, err = destination(ctx)
-	}
-	if err == nil && r.firstModule != nil {
-		if err := redisimport.CheckModuleSupport(ctx, r.destination); err != nil {
-			return fmt.Errorf("restore %s: %w, or select other keys with --key or --prefix", r.firstModule, err)
-		}
-	}
-	if !isRequired {
+	if !r.needsLoader && len(r.indexes) == 0 {
 		return nil
 	}
-	if err == nil && len(r.indexes) > 0 {
-		if err := redisimport.CheckIndexSupport(ctx, r.destination); err != nil {
-			return fmt.Errorf(`restore %s: %w, or restore only the keys with --prefix ""`, r.indexes[0], err)
-		}
-	}
+	r.destination, err = destination(ctx)
 	if err == nil && r.needsLoader {
 		r.loader, r.inLoader = &redisimport.Loader{Replace: true}, map[dumpfile.Name]bool{}
 		err = r.loader.Open(ctx, r.destination.Options)
@@ -263,39 +246,10 @@ func (r *Restorer) writeBatch(ctx context.Context, batch []*dumpfile.Record) err
 	if err == nil {
 		err = r.API.Write(ctx, http.MethodPost, "/v1/restore", body)
 	}
-	if apiclient.IsUnknownRoute(err) {
-		var requests errgroup.Group
-		requests.SetLimit(apiclient.MaxConcurrentRequests / restoreWorkers)
-		for _, record := range batch {
-			requests.Go(func() error { return r.writeToOldNode(ctx, record) })
-		}
-		err = requests.Wait()
-	}
 	if err == nil {
 		r.keys.Add(keys)
 	}
 	return err
-}
-
-// writeToOldNode writes one record in its own request, for nodes that do not support batches.
-func (r *Restorer) writeToOldNode(ctx context.Context, k *dumpfile.Record) (err error) {
-	method, path, body, query := http.MethodPut, "/v1/keys/"+url.PathEscape(k.Name.Key), k.Value, queryFor(k.Name)
-	if k.Type != "" {
-		path = apiclient.ElementsPath(k.Name.Key)
-		if body, err = json.Marshal(map[string]any{"type": k.Type, "elements": k.Elements}); err != nil {
-			return err
-		}
-	}
-	if k.Continued {
-		method = http.MethodPost
-	}
-	if !k.Expires.IsZero() {
-		query.Set("ttl", max(time.Until(k.Expires).Truncate(time.Millisecond), time.Millisecond).String())
-	}
-	if err := r.API.Write(ctx, method, path+"?"+query.Encode(), body); err != nil {
-		return k.WrapError(err)
-	}
-	return nil
 }
 
 // queryFor returns the parameters that a request for one key needs besides its path.

@@ -273,7 +273,7 @@ func (c *Cluster) startNode(s member) error {
 		name:         s.Name,
 		binary:       c.options.Binary,
 		args:         slices.Concat(nodeFlags(dir, first, s), c.nodeSecurity(), c.options.NodeFlags),
-		env:          slices.Concat(nodeEnvironment(first), c.desired.backupEnvironment(), c.options.NodeEnvironment),
+		env:          slices.Concat(c.desired.backupEnvironment(), c.options.NodeEnvironment),
 		logFile:      filepath.Join(dir, "node.log"),
 		restartDelay: c.options.RestartDelay,
 		stopGrace:    stopGrace,

@@ -49,6 +49,8 @@ func serveFake() {
 	flags.String("bind", "", "")
 	flags.String("drain-timeout", "", "")
 	flags.String("resp-port", "", "")
+	flags.String("http-port", "", "")
+	flags.String("cluster-port", "", "")
 	name := flags.String("name", "", "")
 	peer := flags.String("peer-port", "", "")
 	metrics := flags.String("metrics-port", "", "")

@@ -1,7 +1,6 @@
 package localcluster
 
 import (
-	"fmt"
 	"path/filepath"
 	"strconv"
 )
@@ -16,19 +15,12 @@ func nodeFlags(dir string, first int, s member) []string {
 		"--resp-port", at(respOffset),
 		"--peer-port", at(peerOffset),
 		"--metrics-port", at(metricsOffset),
+		"--http-port", at(httpOffset),
+		"--cluster-port", at(clusterOffset),
 		"--drain-timeout", drainTimeout.String(),
 	}
 	if s.Zone != "" {
 		flags = append(flags, "--zone", s.Zone)
 	}
 	return flags
-}
-
-// nodeEnvironment configures the ports that older versions of kvnode lack. Unlike unknown flags, unknown environment
-// variables are ignored.
-func nodeEnvironment(first int) []string {
-	return []string{
-		fmt.Sprintf("RINGKV_HTTP_PORT=%d", first+httpOffset),
-		fmt.Sprintf("RINGKV_CLUSTER_PORT=%d", first+clusterOffset),
-	}
 }

@@ -166,7 +166,7 @@ func (s *Status) describe(r *coordinator.Result) {
 
 func postponesChange(b coordinator.Blocked) bool {
 	return slices.Contains([]coordinator.Reason{
-		coordinator.ReasonGoalUnsupported, coordinator.ReasonDatabasesUnchanged, coordinator.ReasonPartitionsFixed,
+		coordinator.ReasonFormatTooOld, coordinator.ReasonDatabasesUnchanged,
 		coordinator.ReasonNotEnoughRoom,
 	}, b.Reason)
 }

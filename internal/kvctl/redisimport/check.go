@@ -19,10 +19,6 @@ import (
 
 // Findings summarizes the contents of a source and how they would be imported.
 type Findings struct {
-	// UsesOtherDatabases is set if any key is imported into a database other than 0.
-	UsesOtherDatabases bool
-	// UsesModules is set if any JSON document or Bloom filter is imported.
-	UsesModules bool
 	// Types counts keys by type, including keys that cannot be imported.
 	Types map[string]int64
 	// Importable is the number of keys to import, and Bytes is the approximate size of their values.
@@ -108,8 +104,6 @@ func Check(ctx context.Context, s Source, r *Rules) (*Findings, error) {
 		if f.count(e, v, e.More); v == importable && !e.More {
 			names.add(r, e)
 		}
-		f.UsesOtherDatabases = f.UsesOtherDatabases || v == importable && !r.mapsToDB0(e.DB)
-		f.UsesModules = f.UsesModules || v == importable && rdb.IsModuleKind(e.Kind)
 		return ctx.Err()
 	})
 	if err == nil {
@@ -136,7 +130,6 @@ func (f *Findings) checkIndexes(s indexSet, r *Rules) {
 	if s.lacksAliases && len(f.Indexes) > 0 {
 		f.IndexWarnings = append(f.IndexWarnings, "The source cannot list the aliases of search indexes. If you use any, run FT.ALIASADD again.")
 	}
-	f.UsesOtherDatabases = f.UsesOtherDatabases || slices.ContainsFunc(f.Indexes, func(d schema.Declaration) bool { return d.Database > 0 })
 }
 
 // checkLibrary compiles a function library as the cluster would.

@@ -38,7 +38,6 @@ func TestDocumentsAreCheckedAndComparedAsJSON(t *testing.T) {
 	require.NotEqual(t, fingerprint(entry(`{"a":1}`), 0), fingerprint(entry(`{"a":2}`), 0))
 	found, err := Check(t.Context(), entries{all: []*rdb.Entry{entry("[1]"), entry("[1")}}, new(Rules))
 	require.NoError(t, err)
-	require.True(t, found.UsesModules)
 	require.Equal(t, []int64{1, 1}, []int64{found.Importable, found.Unreadable.Count})
 }
 

@@ -239,8 +239,3 @@ func TestFollowerRepeatsChangesOfIndexes(t *testing.T) {
 	require.NoError(t, l.LoadIndexes(t.Context(), f.to, []schema.Declaration{{Name: "x", Arguments: []string{"SCHEMA", "f", "TEXT"}}}))
 	require.Contains(t, l.Failed().Names[0], "--replace overwrites it")
 }
-
-func TestClusterWithoutIndexesIsRefused(t *testing.T) {
-	old, _ := serveReplies(t, nil)
-	require.ErrorContains(t, CheckIndexSupport(t.Context(), &Destination{Nodes: []string{old.address}}), "Upgrade all nodes")
-}

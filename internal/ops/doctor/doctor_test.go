@@ -350,12 +350,12 @@ func TestExamineFindings(t *testing.T) {
 		"an upgrade is not finalized": {
 			healthy: true,
 			inject: func(o *target.Observation) {
-				o.Desired.HoldFormat, o.Record.Map.BatchFormat = true, 4
+				o.Desired.HoldFormat, o.Record.Map.BatchFormat = true, 7
 				for _, n := range o.Nodes {
-					n.Status.BatchFormat = 6
+					n.Status.BatchFormat = 8
 				}
 			},
-			want: []string{"the upgrade is not finalized: the cluster still writes log format 4"},
+			want: []string{"the upgrade is not finalized: the cluster still writes log format 7"},
 		},
 		"only kvctl cannot reach the nodes": {
 			inject: func(o *target.Observation) {
@@ -412,7 +412,7 @@ func TestAdviceExpandsCommands(t *testing.T) {
 		{"kvctl --dir x ", "", "NotEnoughRoom: x", "run more nodes: kvctl --dir x addnode; or give the nodes larger volumes or more memory"},
 		{"", "", "NotEnoughRoom: x", "run more nodes: addnode; or give the nodes larger volumes or more memory"},
 		{"kvctl ", "", "Unavailable: x", electionAdvice},
-		{"kvctl ", "", "PartitionsFixed: x", "run the newest image on all nodes, or revert spec.partitions"},
+		{"kvctl ", "", "FormatTooOld: x", "follow ringkv's docs/operate/versions.md#upgrade-from-an-older-release"},
 	} {
 		o := targettest.Observe(3, 16, 3)
 		o.Namespace, o.Object, o.Blocked = "shop", test.object, []string{test.blocked}

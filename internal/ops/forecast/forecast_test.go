@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
@@ -18,7 +17,6 @@ const partitionBytes = 101 * 64
 func forecastFourNodes(t *testing.T, copies int, w Change) *Forecast {
 	t.Helper()
 	o := targettest.Observe(4, 64, copies)
-	o.Record.Map.BatchFormat = 2 // as in any current cluster
 	f, err := Compute(&targettest.Target{Observation: o}, o, w)
 	require.NoError(t, err)
 	return f
@@ -59,28 +57,28 @@ func requireConsistent(t *testing.T, f *Forecast) {
 	require.EqualValues(t, f.Bytes, incoming)
 }
 
-func TestScaleOutMovesOnlyNewNodesShare(t *testing.T) {
-	f := forecastFourNodes(t, 3, Change{Nodes: 6})
+func TestScaleOutByAReplicaSetMovesOnlyItsShare(t *testing.T) {
+	f := forecastFourNodes(t, 2, Change{Nodes: 6})
 	requireConsistent(t, f)
 	require.Equal(t, []int{4, 6}, []int{f.NodesBefore, f.NodesAfter})
 	require.True(t, f.Example)
 	require.Equal(t, "n5", f.Nodes[4].Name)
 	require.Equal(t, "n6", f.Nodes[5].Name)
 	for _, n := range f.Nodes {
-		require.InDelta(t, 64*3/6, n.ReplicasAfter, 5, n.Name)
+		require.InDelta(t, 64*2/6, n.ReplicasAfter, 1, n.Name)
 	}
 	require.Equal(t, f.Nodes[4].ReplicasAfter+f.Nodes[5].ReplicasAfter, f.Moves, "replicas move only to the new nodes")
 	require.Equal(t, map[string]int{"Balance": f.Moves}, f.ByCause)
 }
 
-func TestScaleInMovesOnlyLeavingNodesReplicas(t *testing.T) {
+func TestScaleInCountsTheLeavingNodesReplicas(t *testing.T) {
 	for _, w := range []Change{{Nodes: 3}, {Remove: []string{"n2"}}} {
 		f := forecastFourNodes(t, 2, w)
 		requireConsistent(t, f)
 		require.Equal(t, 3, f.NodesAfter)
 		for _, n := range f.Nodes {
 			if n.Leaves {
-				require.Equal(t, n.ReplicasBefore, f.Moves)
+				require.Equal(t, n.ReplicasBefore, f.ByCause["ScaleIn"])
 			}
 		}
 		require.False(t, f.Example)
@@ -125,7 +123,7 @@ func TestForecastReportsRejections(t *testing.T) {
 
 func TestNewPodsAreExpectedInTheSmallestZone(t *testing.T) {
 	o := targettest.Observe(3, 64, 3)
-	o.Object, o.Record.Map.BatchFormat = "kvcluster/demo", 2
+	o.Object = "kvcluster/demo"
 	for i, zone := range []string{"a", "b", "c"} {
 		o.Nodes[i].Zone = zone
 	}
@@ -155,10 +153,6 @@ func TestNewPodsAreExpectedInTheSmallestZone(t *testing.T) {
 
 func TestScaleOutWarnsOfCommandsThatWouldSpanPartitions(t *testing.T) {
 	o := targettest.Observe(3, 1, 3)
-	o.Record.Map.BatchFormat = 4 // the first with splits
-	for _, n := range o.Nodes {
-		n.Status.BatchFormat = 4
-	}
 	o.Nodes[0].Status.MultiSlot = &cluster.MultiSlotTraffic{
 		Commands: 1000, Spanning: []uint64{250}, Prefixes: []cluster.PrefixCount{{Prefix: []byte("queues:"), Commands: 250}},
 	}
@@ -168,7 +162,7 @@ func TestScaleOutWarnsOfCommandsThatWouldSpanPartitions(t *testing.T) {
 		return strings.Join(f.Warnings, "\n")
 	}
 	require.Empty(t, warnings(Change{}))
-	require.Regexp(t, `^with 16 partitions, 25% of .*"queues:".*hash tag`, warnings(Change{Nodes: 4}))
+	require.Regexp(t, `^with 4 partitions, 25% of .*"queues:".*hash tag`, warnings(Change{Nodes: 4}))
 	hidden := warnings(Change{Nodes: 4, HideKeys: true})
 	require.Contains(t, hidden, "25%")
 	require.NotContains(t, hidden, "queues:")
@@ -196,9 +190,7 @@ func TestSinglePartitionDatabasesAreNotDivided(t *testing.T) {
 		"database 15": func(_ *cluster.Map, r *cluster.ReplicaStatus) { r.DatabaseKeys[15] = r.Keys },
 	} {
 		o := targettest.Observe(3, 1, 3)
-		o.Record.Map.BatchFormat = formats.Ranges
 		for i := range o.Nodes {
-			o.Nodes[i].Status.BatchFormat = formats.Ranges
 			fill(o.Record.Map, &o.Nodes[i].Status.Replicas[0])
 		}
 		f, err := Compute(&targettest.Target{Observation: o}, o, Change{Nodes: 9})

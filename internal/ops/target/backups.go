@@ -21,10 +21,9 @@ const backupTimeout = 30 * time.Second
 // nodeBackups sends backup requests to any node that responds, since every node forwards them. It is not safe for
 // concurrent use.
 type nodeBackups struct {
-	target      Target
-	nodes       []string      // responding nodes; nil means observe first
-	timeout     time.Duration // replaces backupTimeout
-	unsupported bool          // the nodes' version has no backup support
+	target  Target
+	nodes   []string      // responding nodes; nil means observe first
+	timeout time.Duration // replaces backupTimeout
 }
 
 // NodeBackups returns a BackupAdmin that sends its requests to the nodes of t.
@@ -92,16 +91,13 @@ func (b *nodeBackups) callAny(ctx context.Context, idempotent bool, call func(co
 		}
 	}
 	b.nodes = nil // observe again next time
-	if b.unsupported && !isBackupAPIError(err) {
-		return fmt.Errorf("%w: the nodes may be running a version without backup support: upgrade them (%w)", ErrRefused, err)
-	}
 	return trimSentinel(err)
 }
 
 // sentinelErrors are the machine-readable error kinds that nodes return.
 var sentinelErrors = []error{cluster.ErrConflict, cluster.ErrInvalid, cluster.ErrNotFound, cluster.ErrNotLeader, cluster.ErrWrongCluster}
 
-// isBackupAPIError reports whether err is a response from a node that supports backups.
+// isBackupAPIError reports whether err is a node's response.
 func isBackupAPIError(err error) bool {
 	_, problem := errors.AsType[*cluster.BackupProblem](err)
 	return problem || slices.ContainsFunc(sentinelErrors, func(kind error) bool { return errors.Is(err, kind) })
@@ -127,11 +123,9 @@ func (e *messageError) Unwrap() error { return e.cause }
 
 // selectNodes records which of the observed nodes to send requests to.
 func (b *nodeBackups) selectNodes(o *Observation) {
-	b.unsupported = true
 	for i := range o.Nodes {
-		if s := o.Nodes[i].Status; s != nil {
+		if o.Nodes[i].Status != nil {
 			b.nodes = append(b.nodes, o.Nodes[i].Name)
-			b.unsupported = b.unsupported && s.BackupFormat == 0
 		}
 	}
 }

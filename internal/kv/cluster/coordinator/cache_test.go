@@ -57,7 +57,6 @@ func TestScalingAFullCacheEvictsOnlyWhatDoesNotFit(t *testing.T) {
 
 func TestFullCacheMergesOnlyOnRequest(t *testing.T) {
 	w := newHarness(t, coordinator.Spec{Partitions: 16, VirtualNodes: 32})
-	w.c.Format = clusterWithSets(t, 3).c.Format
 	w.scale(3)
 	w.spec.Partitions = 0
 	w.fillCache(3)

@@ -237,7 +237,7 @@ func TestProgressSurvivesRestartAndSpecChange(t *testing.T) {
 		}
 		if total == 0 {
 			total = r.Progress.MovesTotal
-			require.Equal(t, 12, total, "two joining nodes get 6 of 32 replicas each")
+			require.Equal(t, 13, total, "two joining nodes get two fifths of 32 replicas")
 		}
 		require.Equal(t, total, r.Progress.MovesTotal)
 		require.GreaterOrEqual(t, r.Progress.MovesDone, done, "progress must not decrease")
@@ -256,6 +256,9 @@ func TestProgressSurvivesRestartAndSpecChange(t *testing.T) {
 	w.setSpec(2, makeSlots(7)...)
 	w.pass()
 	require.Equal(t, before.MovesDone, w.last.Progress.MovesDone)
+	for w.last.Progress.Splits > 0 { // they come before the new moves
+		w.pass()
+	}
 	require.Greater(t, w.last.Progress.MovesTotal, before.MovesTotal)
 }
 

@@ -142,7 +142,7 @@ type Reason string
 // Values of Blocked.Reason.
 const (
 	ReasonInvalidSpec        Reason = "InvalidSpec"        // the spec fails validation
-	ReasonPartitionsFixed    Reason = "PartitionsFixed"    // more partitions requested, but the nodes cannot split
+	ReasonFormatTooOld       Reason = "FormatTooOld"       // the cluster's log format is below formats.Minimum
 	ReasonTooFewNodes        Reason = "TooFewNodes"        // fewer nodes requested than the replication factor
 	ReasonWaitingForNodes    Reason = "WaitingForNodes"    // requested nodes have not responded yet
 	ReasonNotEnoughRoom      Reason = "NotEnoughRoom"      // the receiving nodes lack disk space or memory
@@ -160,7 +160,6 @@ const (
 	ReasonRestoring          Reason = "Restoring"          // a backup is being restored; failures use a cluster.BackupReason
 	ReasonCopiesDiffer       Reason = "CopiesDiffer"       // restored replicas of a partition differ
 	ReasonDatabasesUnchanged Reason = "DatabasesUnchanged" // the database layout cannot be changed
-	ReasonGoalUnsupported    Reason = "GoalUnsupported"    // the cluster cannot get replica sets yet
 	ReasonRecordUnreadable   Reason = "RecordUnreadable"   // the store failed, or has no record of the nodes' cluster
 )
 

@@ -1,9 +1,11 @@
 package coordinator
 
 import (
+	"fmt"
+	"slices"
+
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
-	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // Nodes write only formats that every member can read. The map records the current format, which is derived from what
@@ -14,19 +16,47 @@ import (
 //	Spec.HoldFormat is set                                   the format is unchanged
 //	the cluster's standby has an older format                the format is raised only as far as that
 //	a node does not support the map's format                 the node may not join
+//	the format is below formats.Minimum                      it is raised to that when all responding members support it, unless it is held
 //
 // The format is never lowered, because data may already be stored in it. See docs/inside/log-format.md.
 
 // updateFormat raises the map's format if possible. It also records that users exist, so that a node that joins later
 // does not accept unauthenticated clients before it has received the user list.
 func (p *planner) updateFormat(next *cluster.Map) {
-	if format := p.limitFormat(next, p.commonFormat(next)); format > next.Format() && !p.spec.HoldFormat {
+	format := p.limitFormat(next, p.commonFormat(next))
+	if next.NeedsUpgrade() && len(p.outdatedMembers()) == 0 { // such nodes serve no client, so they cannot wait for one that is down
+		format = max(format, formats.Minimum)
+	}
+	if format > next.Format() && !p.spec.HoldFormat {
 		next.BatchFormat = format
 		p.event("FormatRaised", "all nodes now support log format %d and may write it: older versions can no longer join", format)
 	}
 	for _, n := range p.nodes {
 		next.HasUsers = next.HasUsers || n.status.UsersRevision > 0
 	}
+}
+
+// outdatedMembers returns the responding members that do not support formats.Minimum.
+func (p *planner) outdatedMembers() (names []string) {
+	for _, n := range p.sortedNodes() {
+		if n.member != nil && n.status.BatchFormat < formats.Minimum {
+			names = append(names, n.slot.Name)
+		}
+	}
+	return names
+}
+
+// reportOldFormat says how a cluster gets to formats.Minimum. Until then, the coordinator only restores the replication factor.
+func (p *planner) reportOldFormat() {
+	if !p.m.NeedsUpgrade() {
+		return
+	}
+	remedy := "it is held, so finalize the upgrade"
+	outdated := p.outdatedMembers()
+	if len(outdated) > 0 {
+		remedy = fmt.Sprintf("upgrade %s to %s, or stop all nodes and start them with this version", formatList(outdated), formats.MinimumRelease)
+	}
+	p.block(ReasonFormatTooOld, "the cluster writes log format %d, and this version needs %d: %s", p.m.Format(), formats.Minimum, remedy)
 }
 
 // limitFormat lowers a format to what the cluster's standby can follow. Nodes cannot learn that without a quorum, so a recovery
@@ -45,28 +75,28 @@ func (p *planner) limitFormat(m *cluster.Map, format int) int {
 func (p *planner) initialFormat(first *cluster.Map) int {
 	format := p.commonFormat(first)
 	if p.spec.HoldFormat && first.BeganAsStandby() {
-		return min(format, max(first.Restore.Standby.BatchFormat, formats.Standby))
+		return min(format, max(first.Restore.Standby.BatchFormat, formats.Minimum))
 	}
 	return format
 }
 
-// commonFormat returns the highest format that all members of m can read. It returns 0 if a member does not respond or
-// supports only format 1.
+// commonFormat returns the highest format that all members of m can read. It returns 0 if a member does not respond.
 func (p *planner) commonFormat(m *cluster.Map) int {
-	common := 0
+	var supported []int
 	for _, member := range m.Members {
 		if member.State == cluster.MemberLost {
 			continue
 		}
 		n := p.nodes[member.ID]
-		if n == nil || n.status.BatchFormat <= formats.Base {
+		if n == nil {
 			return 0
 		}
-		if common == 0 || n.status.BatchFormat < common {
-			common = n.status.BatchFormat
-		}
+		supported = append(supported, n.status.BatchFormat)
 	}
-	return common
+	if len(supported) == 0 {
+		return 0
+	}
+	return slices.Min(supported)
 }
 
 // isTooOld reports whether n runs a version too old to join, and if so adds a Blocked entry.
@@ -79,16 +109,12 @@ func (p *planner) isTooOld(n *node) bool {
 	return true
 }
 
-// supportsDatabaseLayout reports whether all members of the initial map support its database layout. If not, it adds a
-// Blocked entry that names a member.
-func (p *planner) supportsDatabaseLayout(first *cluster.Map) bool {
-	if first.Databases == ring.Spread {
-		return true
-	}
-	for _, member := range first.Members {
-		if n := p.nodes[member.ID]; n.status.BatchFormat < formats.Databases {
-			p.block(ReasonBuildTooOld, "%s runs kvnode %s, which does not support a single-partition database 0: upgrade it",
-				n.slot.Name, n.status.Version)
+// supportsMinimum reports whether all nodes of a new cluster support formats.Minimum. If not, it adds a Blocked entry that names one.
+func (p *planner) supportsMinimum() bool {
+	for _, n := range p.sortedNodes() {
+		if n.slot.Wanted && n.status.BatchFormat < formats.Minimum {
+			p.block(ReasonBuildTooOld, "%s runs kvnode %s, and a new cluster needs %s or later: upgrade it", n.slot.Name, n.status.Version,
+				formats.MinimumRelease)
 			return false
 		}
 	}

@@ -12,8 +12,7 @@ type Goal string
 const (
 	// LeastMovement moves as little data as the new replica sets allow, which can leave a set with several partitions.
 	LeastMovement Goal = ""
-	// FewestPartitions gives each set one range of slots, however much data that moves. It overrides Spec.Partitions, and converts a cluster
-	// that has no sets.
+	// FewestPartitions gives each set one range of slots, however much data that moves. It overrides Spec.Partitions.
 	FewestPartitions Goal = "FewestPartitions"
 )
 

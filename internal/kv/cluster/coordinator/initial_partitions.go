@@ -17,17 +17,10 @@ func (p *planner) divideSlots(m *cluster.Map) {
 		for _, partition := range slots.InOrder() {
 			in.Whole, in.Partitions = true, append(in.Partitions, ring.Arc{Slots: slots.Ranges[partition]})
 		}
-	case supportsSets(m) && p.spec.Goal == FewestPartitions:
+	case p.spec.Goal == FewestPartitions:
 		m.Partitions = 1
-	case supportsSets(m) || p.spec.Partitions > 0:
-		m.Partitions = max(p.spec.Partitions, 1)
-	case p.supportsSplits(m):
-		m.Partitions = LegacyPartitionsFor(len(m.Members), m.ReplicationFactor)
 	default:
-		m.Partitions = legacyPartitionCount
-	}
-	if !supportsSets(m) {
-		return
+		m.Partitions = max(p.spec.Partitions, 1)
 	}
 	if m.Placement = ring.Arrange(in); in.Whole {
 		return
@@ -59,23 +52,15 @@ func startPartitionAt(m *cluster.Map, slot, size int) {
 func assignInitial(m *cluster.Map) {
 	slots := m.SlotMap()
 	existing := slices.Sorted(slices.Values(slots.InOrder()))
-	in := ring.AssignInput{Members: ringMembers(m.Members), VirtualNodes: m.VirtualNodes, ReplicationFactor: m.ReplicationFactor}
 	var holders [][]string
 	for _, partition := range existing {
-		in.Ranges, holders = append(in.Ranges, slots.Ranges[partition]), append(holders, m.Placement.NodesAt(slots.First(partition)))
+		holders = append(holders, m.Placement.NodesAt(slots.First(partition)))
 	}
-	var leaders []string
-	if m.Placement == nil {
-		holders = ring.Assign(in)
-	} else {
-		leaders = chooseLeaders(holders, make([]string, len(holders)), m.Partitions == 1)
-	}
+	leaders := chooseLeaders(holders, make([]string, len(holders)), m.Partitions == 1)
 	m.Initial = make([][]cluster.Replica, m.Count())
 	for n, nodes := range holders {
-		if leaders != nil {
-			first := slices.Index(nodes, leaders[n])
-			nodes = slices.Concat(nodes[first:], nodes[:first])
-		}
+		first := slices.Index(nodes, leaders[n])
+		nodes = slices.Concat(nodes[first:], nodes[:first])
 		for i, id := range nodes {
 			m.Initial[existing[n]] = append(m.Initial[existing[n]], cluster.Replica{ID: uint64(i + 1), Node: cluster.NodeID(id)})
 		}

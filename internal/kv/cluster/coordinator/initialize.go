@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -26,10 +25,11 @@ func (p *planner) createCluster() {
 			"replication factor", wanted, p.spec.ReplicationFactor)
 		return
 	}
-	if !p.allWantedRespond() {
+	if !p.allWantedRespond() || !p.supportsMinimum() {
 		return
 	}
-	if first := p.initialMap(p.spec.Restore); p.supportsDatabaseLayout(first) && p.canRestore(first) {
+	first := p.initialMap(p.spec.Restore)
+	if p.canRestore(first) {
 		p.NextMap = first
 		p.event("ClusterCreated", "cluster %s: %s, %s, replication factor %d",
 			first.ClusterID, units.Plural(len(first.Members), "node"), units.Plural(first.SlotMap().Partitions(), "partition"),
@@ -73,12 +73,8 @@ func (p *planner) initialMap(from *cluster.Restore) *cluster.Map {
 	}
 	sortMembers(m)
 	m.BatchFormat = p.initialFormat(m)
-	if m.Databases = p.spec.initialLayout(); m.BatchFormat < formats.KeyGroups {
-		m.Databases = m.Databases.WithoutKeyGroups() // planLayout adds them after an upgrade
-	}
-	if m.FirstFormat = m.BatchFormat; m.Restore != nil {
-		m.FirstFormat = m.Restore.FirstFormat
-	}
+	m.Databases = p.spec.initialLayout()
+	m.FirstFormat = m.BatchFormat
 	p.divideSlots(m)
 	assignInitial(m)
 	return m
@@ -113,13 +109,14 @@ func (p *planner) confirmInitialMap() {
 }
 
 func (p *planner) canStartOver() bool {
-	return p.allWantedRespond() && p.spec.wanted() >= p.spec.ReplicationFactor
+	return p.allWantedRespond() && p.spec.wanted() >= p.spec.ReplicationFactor && p.supportsMinimum()
 }
 
 // startOver replaces an initial map that no node has applied. The cluster gets a new ID, so that the old map is harmless wherever it
 // arrives.
 func (p *planner) startOver(from *cluster.Restore, why string) {
-	if first := p.initialMap(from); p.supportsDatabaseLayout(first) && p.canRestore(first) {
+	first := p.initialMap(from)
+	if p.canRestore(first) {
 		p.NextMap = first
 		p.event("ClusterCreated", "cluster %s replaces %s, %s", first.ClusterID, p.m.ClusterID, why)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator/coordtest"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 func TestInitialMapWaitsForAllNodes(t *testing.T) {
@@ -32,7 +33,7 @@ func TestInitialReplicaIDsAreSequential(t *testing.T) {
 	w.runUntilConverged(100)
 	record, err := w.store.Load(t.Context())
 	require.NoError(t, err)
-	require.Len(t, record.Map.Initial, 4)
+	require.Len(t, record.Map.Initial, w.last.Health.Partitions)
 	for _, replicas := range record.Map.Initial {
 		for i, r := range replicas {
 			require.Equal(t, uint64(i+1), r.ID)
@@ -135,7 +136,7 @@ func TestClusterIsNeverReinitialized(t *testing.T) {
 
 func TestBlockedCreationReportsReason(t *testing.T) {
 	empty := func(name string) *cluster.NodeStatus {
-		return &cluster.NodeStatus{Node: cluster.NodeID("id-of-" + name), Name: name}
+		return &cluster.NodeStatus{Node: cluster.NodeID("id-of-" + name), Name: name, BatchFormat: formats.Latest}
 	}
 	for name, test := range map[string]struct {
 		change   func(in *coordinator.Input)

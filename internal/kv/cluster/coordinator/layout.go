@@ -53,15 +53,10 @@ func describeLayout(l ring.Layout) string {
 // planLayout asks the leader of partition 0 to change the layout, if the spec has another one.
 func (p *planner) planLayout() {
 	to, after := p.spec.wantedLayout(p.m.Layout()), p.m.LayoutChange.Count
-	if to == p.m.Layout() || p.isStandby() {
+	if to == p.m.Layout() || p.isStandby() || p.m.NeedsUpgrade() {
 		return
 	}
 	p.Remaining.Layout = fmt.Sprintf("changing the database layout from %s to %s", p.m.Layout(), to)
-	if p.m.Format() < cluster.FormatForChange(p.m.Layout(), to) {
-		p.block(ReasonDatabasesUnchanged, "the database layout stays %s until all nodes run a version that can change it to %s, and "+
-			"the log format is no longer held", p.m.Layout(), to)
-		return
-	}
 	if p.m.Settings.Sync == cluster.SyncInterval { // one partition could lose the keys that the others have already deleted
 		p.block(ReasonDatabasesUnchanged, "the database layout stays %s, because with sync: Interval a power loss during the change could "+
 			"lose all keys that move. Set sync to Always until the change is complete", p.m.Layout())

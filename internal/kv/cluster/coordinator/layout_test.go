@@ -10,14 +10,12 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 func TestLayoutFollowsTheSpec(t *testing.T) {
 	w := newHarness(t, coordinator.Spec{Partitions: 4, VirtualNodes: 32})
-	w.c.Format = formats.LayoutChanges
 	var events []string
 	w.logf = func(format string, args ...any) {
 		if line := fmt.Sprintf(format, args...); strings.Contains(line, "DatabasesChanged") {
@@ -65,7 +63,6 @@ func TestLayoutFollowsTheSpec(t *testing.T) {
 
 func TestKeyGroupsFollowTheSpec(t *testing.T) {
 	w := newHarness(t, coordinator.Spec{Partitions: 4, VirtualNodes: 32, KeyGroups: []string{"b:", "a:*"}, ChangeKeyGroups: true})
-	w.c.Format = formats.KeyGroups
 	storedMap := func() *cluster.Map {
 		record, err := w.store.Load(t.Context())
 		require.NoError(t, err)
@@ -93,16 +90,6 @@ func TestKeyGroupsFollowTheSpec(t *testing.T) {
 		w.runUntilConverged(20)
 		require.Equal(t, step.want, storedMap().Layout(), i)
 	}
-}
-
-func TestKeyGroupsWaitForTheLogFormat(t *testing.T) {
-	w := newHarness(t, coordinator.Spec{Partitions: 4, VirtualNodes: 32, KeyGroups: []string{"a:"}, ChangeKeyGroups: true})
-	w.c.Format = formats.KeyGroups - 1
-	w.setSpec(3, makeSlots(3)...)
-	for range 20 {
-		w.pass()
-	}
-	require.Contains(t, w.pass().Blocked[0].Message, "the database layout stays Spread until all nodes run a version that can change it")
 }
 
 func TestProposedKeyGroups(t *testing.T) {

@@ -47,7 +47,7 @@ func (p *planner) planLeaders() {
 			holders[i] = append(holders[i], string(r.Node))
 		}
 	}
-	wanted := chooseLeaders(holders, current, p.usesSets() && p.spec.requestedPartitions() == 1)
+	wanted := chooseLeaders(holders, current, p.spec.requestedPartitions() == 1)
 	transfers := 0
 	for i, g := range p.groups {
 		last, moved := p.in.Hints.Transferred[g.partition]

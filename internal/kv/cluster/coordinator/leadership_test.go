@@ -135,6 +135,6 @@ func TestNodeThatWarmsUpIsGivenNoLeadership(t *testing.T) {
 			w.pass()
 		}
 		w.requireConverged()
-		require.Equal(t, 4, w.last.Health.Leaders["n3"])
+		require.Equal(t, map[int]int{1: 6, 3: 4}[replicas], w.last.Health.Leaders["n3"])
 	}
 }

@@ -15,18 +15,11 @@ const slowMerge = 5 * time.Minute
 // mergeStatus explains why the cluster has more partitions than its nodes need, or returns "" if it does not. The text changes only
 // when the reason does.
 func (p *planner) mergeStatus() string {
-	if len(p.active) == 0 || len(p.groups) == 1 {
+	if len(p.active) == 0 || len(p.groups) == 1 || p.m.Placement == nil {
 		return ""
 	}
 	sets, _ := p.m.Placement.Sets()
 	needed := len(sets)
-	switch {
-	case p.usesSets():
-	case supportsSets(p.m):
-		needed = PartitionsFor(len(p.active), p.spec.ReplicationFactor)
-	default:
-		needed = LegacyPartitionsFor(len(p.active), p.spec.ReplicationFactor)
-	}
 	if len(p.groups) <= needed {
 		return ""
 	}
@@ -69,9 +62,9 @@ func (p *planner) noMergeReason(needed int) string {
 	var surplus []*group
 	kept := ""
 	for _, g := range p.groups {
-		switch why := p.keptReason(g); {
-		case !g.isNextMerge() || why == neededByNodes:
-		case why == "":
+		switch why := p.keptReason(g); why {
+		case neededByNodes:
+		case "":
 			surplus = append(surplus, g)
 		default:
 			kept = why
@@ -80,8 +73,6 @@ func (p *planner) noMergeReason(needed int) string {
 	switch {
 	case len(surplus) > 0:
 		return p.mergeDelayReason(surplus)
-	case !p.usesSets() && supportsSets(p.m):
-		return "the cluster was created before 0.5.0, and changing that moves data; " + goalRemedy
 	case kept != "":
 		return kept
 	case len(p.m.Placement) > 2*needed:
@@ -98,6 +89,7 @@ func (p *planner) mergeDelayReason(surplus []*group) string {
 	why := ""
 	for _, g := range surplus {
 		switch full := (copyBytes{}).lackingRoom(g, p.mergesMayEvict()); {
+		case !p.hasTurnToMerge(g): // it waits for the partition before it, whose reason counts
 		case full != nil && (copyBytes{}).lackingRoom(g, true) == nil:
 			why = fmt.Sprintf("%s would evict keys for a copy of partition %d, which a merge needs; %s", full.slot.Name, g.partition, goalRemedy)
 		case full != nil:
@@ -111,15 +103,4 @@ func (p *planner) mergeDelayReason(surplus []*group) string {
 		}
 	}
 	return why
-}
-
-// oldFormatReason explains why the cluster's log format is below the given one, or returns "" if it is not.
-func (p *planner) oldFormatReason(format int) string {
-	switch {
-	case p.m.Format() >= format:
-		return ""
-	case p.spec.HoldFormat:
-		return "the log format is held until the upgrade is finalized"
-	}
-	return "some nodes run a version that cannot merge such partitions, here or in the standby"
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -106,13 +105,11 @@ func (p *planner) mergesMayEvict() bool { return p.spec.Goal == FewestPartitions
 // mergesBlockedReason returns "" if the cluster is complete, healthy and at rest, and otherwise the reason. Every node must also know
 // of all earlier merges, because a parent announces only its last one.
 func (p *planner) mergesBlockedReason(next *cluster.Map) string {
-	switch why := cmp.Or(p.oldFormatReason(formats.Merges), p.splitsDelayedReason()); {
+	switch why := cmp.Or(p.splitsDisabledReason(), p.splitsDelayedReason()); {
 	case len(p.m.Splits) >= maxMergedSplits:
 		return fmt.Sprintf("the cluster has split %d times, and keeps the remaining partition numbers for growth", maxMergedSplits)
 	case why != "":
 		return why
-	case p.spec.Paused:
-		return "rebalancing is paused"
 	case len(p.active) < p.spec.wanted() || len(next.Members) != len(p.active):
 		return "nodes are joining or leaving"
 	case p.anyMemberHasOldMap() || p.reconfiguringCount() > 0 || !restoreFinished(p.m):
@@ -134,31 +131,22 @@ func (p *planner) isReadyToMerge(g *group, changing map[uint32]bool) bool {
 
 // mergesAtOnce reports whether the user waits for the merge of a surplus child, so that there is no delay.
 func (p *planner) mergesAtOnce(g *group) bool {
-	return p.spec.Goal == FewestPartitions && p.usesSets() && !p.spec.Paused && len(p.m.Splits) < maxMergedSplits &&
+	return p.spec.Goal == FewestPartitions && p.splitsDisabledReason() == "" && len(p.m.Splits) < maxMergedSplits &&
 		g.leader != nil && g.leader.Declined == 0
 }
 
 // hasTurnToMerge reports whether a surplus child need not wait for the merge of the partition before it.
 func (p *planner) hasTurnToMerge(g *group) bool {
-	return g.isNextMerge() && (!p.usesSets() || p.keptReason(g.before) != "" || g.before.bytes()+g.bytes() <= smallMerge)
+	return p.keptReason(g.before) != "" || g.before.bytes()+g.bytes() <= smallMerge
 }
 
 // mergeRange returns the slots that are one partition once g is merged, or false if it never is.
 func (g *group) mergeRange() (ring.Range, bool) {
-	switch {
-	case g.before == nil:
+	if g.before == nil {
 		return ring.Range{}, false
-	case !g.v.usesSets():
-		return g.legacyMergeRange()
 	}
 	both := ring.Range{First: g.before.slots.First, End: g.slots.End}
 	return both, len(g.v.m.Placement.Within(both)) == 1
-}
-
-// isNextMerge reports whether no other merge has to precede the merge of g.
-func (g *group) isNextMerge() bool {
-	slots, ok := g.mergeRange()
-	return ok && slots == ring.Range{First: g.before.slots.First, End: g.slots.End}
 }
 
 // bytesIn returns the weight of the partitions that start in a range of slots.
@@ -177,15 +165,12 @@ const neededByNodes = "the nodes need it"
 // keptReason returns why g remains a partition, or "" if it is surplus. The limits are well below those at which the result would split.
 func (p *planner) keptReason(g *group) string {
 	slots, ok := g.mergeRange()
-	equal, _ := p.equalPartitions()
+	equal := p.spec.requestedPartitions()
 	unit, limit := ring.Slots/equal, p.limits.LargePartition/2
-	if !p.usesSets() {
-		limit = min(limit, legacyMergeLimit)
-	}
-	switch isUneven := slots.First/unit != (slots.End-1)/unit; {
-	case !ok || isUneven && equal > p.spec.requestedPartitions():
+	switch {
+	case !ok:
 		return neededByNodes
-	case isUneven:
+	case slots.First/unit != (slots.End-1)/unit:
 		return fmt.Sprintf("at least %d are requested (spec.partitions)", equal)
 	case p.bytesIn(slots) > limit:
 		return fmt.Sprintf("partitions %d and %d hold more than %s together", g.before.partition, g.partition, units.Bytes(limit))

@@ -8,18 +8,16 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator/coordtest"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // grownCluster returns a cluster that started with one partition on three nodes, and has grown to four nodes.
-func grownCluster(t *testing.T, format int) *harness {
+func grownCluster(t *testing.T) *harness {
 	w := newHarness(t, coordinator.Spec{Partitions: 1, VirtualNodes: 32, MaxConcurrentMoves: 16})
-	w.c.Format = format
 	w.setSpec(3, makeSlots(3)...)
 	w.runUntilConverged(20)
 	w.setSpec(3, makeSlots(4)...)
 	w.runUntilConverged(300)
-	require.Equal(t, 16, w.last.Health.Partitions)
+	require.Equal(t, 4, w.last.Health.Partitions)
 	return w
 }
 
@@ -37,20 +35,20 @@ func (h *harness) idle(d time.Duration) {
 }
 
 func TestPartitionsMergeAfterScaleIn(t *testing.T) {
-	w := grownCluster(t, formats.Merges)
+	w := grownCluster(t)
 	w.idle(2 * coordinator.DefaultMergeDelay)
-	require.Equal(t, 16, w.last.Health.Partitions, "four nodes need them")
+	require.Equal(t, 4, w.last.Health.Partitions, "four nodes need them")
 	require.Empty(t, w.last.Merges)
 
-	w.spec.Partitions = 4
+	w.spec.Partitions = 2
 	w.setSpec(3, makeSlots(3)...)
 	w.runUntilConverged(300)
 	w.idle(coordinator.DefaultMergeDelay / 2)
-	require.Equal(t, 16, w.last.Health.Partitions, "the delay has not passed")
-	require.Equal(t, "16 partitions where 1 would do for 3 nodes: they merge once they have been unnecessary for 30s", w.last.Merges)
+	require.Equal(t, 4, w.last.Health.Partitions, "the delay has not passed")
+	require.Equal(t, "4 partitions where 1 would do for 3 nodes: they merge once they have been unnecessary for 30s", w.last.Merges)
 	w.idle(coordinator.DefaultMergeDelay / 2)
-	require.Equal(t, 4, w.last.Health.Partitions, "the spec is a floor")
-	require.Contains(t, w.last.Merges, "at least 4 are requested")
+	require.Equal(t, 2, w.last.Health.Partitions, "the spec is a floor")
+	require.Contains(t, w.last.Merges, "at least 2 are requested")
 
 	w.spec.Partitions = 0
 	w.co.SetSpec(w.spec)
@@ -63,29 +61,24 @@ func TestPartitionsMergeAfterScaleIn(t *testing.T) {
 
 	w.setSpec(3, makeSlots(4)...)
 	w.runUntilConverged(300)
-	require.Equal(t, 16, w.last.Health.Partitions, "merged partitions split again")
+	require.Equal(t, 4, w.last.Health.Partitions, "merged partitions split again")
 	w.requireConverged()
 }
 
 func TestWhatPreventsMerges(t *testing.T) {
 	for name, c := range map[string]struct {
-		format, want int
-		reason       string
-		prepare      func(w *harness)
+		want    int
+		reason  string
+		prepare func(w *harness)
 	}{
-		"an older version":        {formats.Merges - 1, 16, "some nodes run a version that cannot merge", func(*harness) {}},
-		"a held format":           {formats.Merges - 1, 16, "the log format is held", func(w *harness) { w.spec.HoldFormat = true }},
-		"not the size of a child": {formats.Merges, 1, "", func(w *harness) { w.c.SetBytes(1, 256<<20) }},
-		"no room for a copy": {formats.Merges, 2, "lacks the capacity for a copy of partition 1", func(w *harness) {
+		"not the size of a child": {1, "", func(w *harness) { w.c.SetBytes(1, 256<<20) }},
+		"no room for a copy": {3, "lacks the capacity for a copy of partition 1", func(w *harness) {
 			w.c.SetBytes(1, 100<<20)
 			w.c.SetCapacity("n0", 1<<40, 1<<40, 300<<20)
 		}},
-		"a large parent": {formats.Merges, 5, "hold more than 512", func(w *harness) {
-			w.c.SetBytes(0, 768<<20)
-		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := grownCluster(t, c.format)
+			w := grownCluster(t)
 			c.prepare(w)
 			w.setSpec(3, makeSlots(3)...)
 			w.runUntilConverged(300)
@@ -98,21 +91,21 @@ func TestWhatPreventsMerges(t *testing.T) {
 }
 
 func TestDeclinedMergeIsRepeatedAfterTheDelay(t *testing.T) {
-	w := grownCluster(t, formats.Merges)
+	w := grownCluster(t)
 	w.c.DeclinesMerges = true
 	w.setSpec(3, makeSlots(3)...)
 	w.runUntilConverged(300)
 	w.idle(coordinator.DefaultMergeDelay)
 	w.c.DeclinesMerges = false
 	w.idle(coordinator.DefaultMergeDelay / 2)
-	require.Equal(t, 16, w.last.Health.Partitions)
+	require.Equal(t, 4, w.last.Health.Partitions)
 	require.Contains(t, w.last.Merges, "was postponed")
 	w.idle(coordinator.DefaultMergeDelay / 2)
 	require.Equal(t, 1, w.last.Health.Partitions)
 }
 
 func TestNoMergeWhileAWantedNodeHasNotJoined(t *testing.T) {
-	w := grownCluster(t, formats.Merges)
+	w := grownCluster(t)
 	w.setSpec(3, makeSlots(3)...)
 	w.runUntilConverged(300)
 	w.spec.MemberSlots = append(w.spec.MemberSlots, coordinator.MemberSlot{Name: "pending", PeerAddress: "pending:1", Wanted: true})
@@ -120,5 +113,5 @@ func TestNoMergeWhileAWantedNodeHasNotJoined(t *testing.T) {
 	for range 2 * coordinator.DefaultMergeDelay / coordtest.StepTime {
 		w.pass()
 	}
-	require.Equal(t, 16, w.last.Health.Partitions)
+	require.Equal(t, 4, w.last.Health.Partitions)
 }

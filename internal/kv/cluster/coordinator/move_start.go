@@ -9,7 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// waitingMoves returns the moves that need a new replica. With replica sets, neighboring partitions go to the same nodes, which would
+// waitingMoves returns the moves that need a new replica. Neighboring partitions go to the same nodes, which would
 // receive all their data before they give any away. So the nodes that are furthest below their final share come first.
 func (p *planner) waitingMoves() (waiting []*move) {
 	excess := map[cluster.NodeID]int{} // slots
@@ -27,13 +27,11 @@ func (p *planner) waitingMoves() (waiting []*move) {
 			waiting = append(waiting, mv)
 		}
 	}
-	if p.usesSets() {
-		byExcess := func(a, b cluster.NodeID) int { return cmp.Compare(excess[a], excess[b]) }
-		for _, mv := range waiting {
-			slices.SortStableFunc(mv.missing, byExcess)
-		}
-		slices.SortStableFunc(waiting, func(a, b *move) int { return byExcess(a.missing[0], b.missing[0]) })
+	byExcess := func(a, b cluster.NodeID) int { return cmp.Compare(excess[a], excess[b]) }
+	for _, mv := range waiting {
+		slices.SortStableFunc(mv.missing, byExcess)
 	}
+	slices.SortStableFunc(waiting, func(a, b *move) int { return byExcess(a.missing[0], b.missing[0]) })
 	return waiting
 }
 

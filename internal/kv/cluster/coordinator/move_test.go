@@ -137,6 +137,10 @@ func TestReplicaIDsAreNotReused(t *testing.T) {
 	for i := range in.Spec.MemberSlots {
 		in.Spec.MemberSlots[i].Wanted = in.Spec.MemberSlots[i].Name != leaving
 	}
+	in.Record.Map = coordinator.Plan(in).NextMap // with the placement for the remaining nodes
+	for _, probe := range in.Observation {
+		probe.Status.Revision, probe.Status.Epoch = in.Record.Map.Revision, in.Record.Map.Epoch
+	}
 	created := func() uint64 {
 		for _, s := range coordinator.Plan(in).Steps {
 			if s.Create != nil && s.Create.Partition == step.Create.Partition {

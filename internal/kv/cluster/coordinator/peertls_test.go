@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // TestTLSIsRequiredOnceEveryMemberUsesIt checks that requiring TLS never cuts off a member.
@@ -27,7 +28,8 @@ func TestTLSIsRequiredOnceEveryMemberUsesIt(t *testing.T) {
 			in.Record = &coordinator.Record{ClusterID: m.ClusterID, Map: m, Initialized: true}
 		}
 		for i, state := range tls {
-			s := &cluster.NodeStatus{Node: cluster.NodeID(spec.MemberSlots[i].Name), Name: spec.MemberSlots[i].Name, PeerTLS: state}
+			name := spec.MemberSlots[i].Name
+			s := &cluster.NodeStatus{Node: cluster.NodeID(name), Name: name, BatchFormat: formats.Latest, PeerTLS: state}
 			if m != nil {
 				s.ClusterID, s.Revision, s.Epoch = m.ClusterID, m.Revision, m.Epoch
 			}

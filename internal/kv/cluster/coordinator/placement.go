@@ -42,11 +42,9 @@ func (v *view) holders() [][]string {
 	return out
 }
 
-// holdings returns the holders of the groups, in slot order.
-func (v *view) holdings() ring.Placement { return v.inSlotOrder(v.holders()) }
-
-// inSlotOrder returns an arc for each group. nodes is parallel to v.groups.
-func (v *view) inSlotOrder(nodes [][]string) (arcs ring.Placement) {
+// holdings returns an arc for each group, with its holders.
+func (v *view) holdings() (arcs ring.Placement) {
+	nodes := v.holders()
 	for i, g := range v.groups {
 		arcs = append(arcs, ring.Arc{Slots: g.slots, Nodes: nodes[i]})
 	}
@@ -55,10 +53,7 @@ func (v *view) inSlotOrder(nodes [][]string) (arcs ring.Placement) {
 }
 
 // assignment returns the desired replica locations of each group.
-func (v *view) assignment() ring.Assignment {
-	if !v.usesSets() {
-		return v.legacyAssignment(v.active, v.m.VirtualNodes, v.m.ReplicationFactor)
-	}
+func (v *view) assignment() [][]string {
 	out := v.holders()
 	for i, g := range v.groups {
 		out[i] = v.replicaSetOf(g, out[i])

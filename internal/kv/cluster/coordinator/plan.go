@@ -61,6 +61,7 @@ func (p *planner) reconcile() {
 		return // take no steps under a map that is about to change
 	}
 	p.publish()
+	p.reportOldFormat()
 	p.planSplits()
 	p.noteCatchUps()
 	p.planMoves()
@@ -106,11 +107,8 @@ func (v *view) targetReplicas() int { return min(v.m.ReplicationFactor, len(v.ac
 // because applying a map joins the node to the cluster.
 func (p *planner) publish() {
 	for _, n := range p.sortedNodes() {
-		switch {
-		case n.status.Revision >= p.m.Revision || n.member == nil && n.status.ClusterID == "" || p.isLoading(n) && !p.mayJoin(n):
-		case n.status.BackupFormat == 0 && !restoreFinished(p.m):
-			p.blockOldBuild(n) // it would ignore the backup and start empty
-		default:
+		isStranger := n.member == nil && n.status.ClusterID == ""
+		if n.status.Revision < p.m.Revision && !isStranger && (!p.isLoading(n) || p.mayJoin(n)) {
 			p.step(Step{MemberSlot: n.slot.Name, Map: p.m, Note: fmt.Sprintf("it has revision %d", n.status.Revision)})
 		}
 	}

@@ -16,16 +16,7 @@ func TestPreviewPredictsMovesAndPlacement(t *testing.T) {
 		"more copies":  func(w *harness) { w.setSpec(4, makeSlots(5)...) },
 		"more nodes":   func(w *harness) { w.setSpec(3, makeSlots(7)...) },
 		"nothing new":  func(*harness) {},
-		"scale-out with splits": func(w *harness) {
-			w.c.Format = canSplit
-			for _, slot := range w.spec.MemberSlots {
-				w.c.SetVersion(slot.Name, canSplit, 0)
-			}
-			for range 5 {
-				w.pass()
-			}
-			w.setSpec(3, makeSlots(12)...)
-		},
+		"many more":    func(w *harness) { w.setSpec(3, makeSlots(12)...) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newHarness(t, coordinator.Spec{Partitions: 32, VirtualNodes: 64})

@@ -11,7 +11,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator/coordtest"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/test/long"
 	"github.com/ringkv/ringkv/test/seeds"
@@ -19,7 +18,7 @@ import (
 
 // TestRandomChangesConverge randomly changes the cluster's size, zones and replication factor while the coordinator
 // crashes between arbitrary steps. It checks invariants I3, I4, I5 and I7; coordtest validates every call. Half of
-// the sequences use replica sets, and a quarter of the others allow splits. Half also drop and delay calls, stop nodes and damage volumes.
+// the sequences also drop and delay calls, stop nodes and damage volumes.
 func TestRandomChangesConverge(t *testing.T) {
 	sequences := long.Pick(40, 1000)
 	base := seeds.Pick(t)
@@ -51,12 +50,11 @@ func TestRandomChangesConverge(t *testing.T) {
 const maxPassesPerChange = 2000
 
 type sequence struct {
-	rnd      *rand.Rand
-	w        *harness
-	zones    []string
-	faulty   bool // drop and delay calls, and stop nodes temporarily
-	usesSets bool
-	history  []string
+	rnd     *rand.Rand
+	w       *harness
+	zones   []string
+	faulty  bool // drop and delay calls, and stop nodes temporarily
+	history []string
 
 	passes, changes, counted, broken int
 }
@@ -68,13 +66,8 @@ func (s *sequence) run(t *testing.T) {
 		}
 	})
 	s.zones = []string{"a", "b", "c"}[:1+s.rnd.IntN(3)]
-	s.w = newHarness(t, coordinator.Spec{Partitions: 4 << s.rnd.IntN(3), VirtualNodes: 16, MaxConcurrentMoves: 1 + s.rnd.IntN(6)})
-	if s.rnd.IntN(4) == 0 {
-		s.w.c.Format, s.w.c.EntriesPerStep = canSplit, 10_000 // splits create more replicas to move
-	}
-	if s.usesSets = s.rnd.IntN(2) == 0; s.usesSets {
-		s.w.c.Format, s.w.c.EntriesPerStep, s.w.spec.Partitions = formats.Ranges, 10_000, 1<<s.rnd.IntN(4)
-	}
+	s.w = newHarness(t, coordinator.Spec{Partitions: 1 << s.rnd.IntN(4), VirtualNodes: 16, MaxConcurrentMoves: 1 + s.rnd.IntN(6)})
+	s.w.c.EntriesPerStep = 10_000
 	s.w.logf = func(format string, args ...any) { s.history = append(s.history, fmt.Sprintf(format, args...)) }
 	if s.faulty {
 		s.w.c.EntriesPerStep /= 2 // so that catching up takes several passes
@@ -102,7 +95,8 @@ func (s *sequence) change() {
 		rf = n + 1
 	}
 	s.w.spec.Paused = s.rnd.IntN(10) == 0
-	if s.w.spec.Goal = coordinator.LeastMovement; s.usesSets && s.rnd.IntN(3) == 0 {
+	s.w.spec.Goal = coordinator.LeastMovement
+	if s.rnd.IntN(3) == 0 {
 		s.w.spec.Goal = coordinator.FewestPartitions
 	}
 	s.w.logf("= %d nodes %v, replication factor %d, paused %v", n, names(all[:n]), rf, s.w.spec.Paused)
@@ -184,7 +178,6 @@ func (s *sequence) possible() bool {
 // runToCompletion completes a change and checks invariant I5, which limits data movement.
 func (s *sequence) runToCompletion() {
 	settled := s.w.last.Converged
-	before := s.w.c.Placement(s.w.last.ClusterID)
 	made, holdings := s.w.c.Created(), s.w.c.Holdings(s.w.last.ClusterID)
 	for range maxPassesPerChange {
 		if r := s.pass(); r.Converged && len(r.Removable) == 0 {
@@ -192,25 +185,9 @@ func (s *sequence) runToCompletion() {
 		}
 	}
 	s.w.requireConverged()
-	if settled && s.usesSets {
+	if settled {
 		s.requireNoDetours(holdings, s.w.c.Created()-made)
 	}
-	if !settled || s.usesSets || len(before) != s.w.last.Health.Partitions {
-		return // no baseline: the cluster had not converged, or partitions were split
-	}
-	s.counted++
-	var members []ring.Member
-	record, err := s.w.store.Load(s.w.t.Context())
-	require.NoError(s.w.t, err)
-	for _, m := range record.Map.Members {
-		members = append(members, ring.Member{ID: m.Name, Zone: m.Zone})
-	}
-	least := ring.Moves(before, ring.Assign(ring.AssignInput{
-		Previous: before, Members: members, VirtualNodes: 16,
-		Ranges: record.Map.Ranges(), ReplicationFactor: s.w.spec.ReplicationFactor,
-	}))
-	replicas := s.w.c.Created() - made
-	require.LessOrEqual(s.w.t, replicas, least+least/20, "I5: too many replicas created; the minimum is %d", least)
 }
 
 // requireNoDetours checks that replicas were created only where the slots are now, and were not before. Package ring tests that this is
@@ -252,10 +229,8 @@ func (s *sequence) heal() {
 // requireIdle checks invariant I9: once the cluster has converged and leadership is balanced, the coordinator takes no
 // steps and writes nothing.
 func (s *sequence) requireIdle() {
-	if s.usesSets {
-		s.w.idle(coordinator.DefaultMergeDelay)
-		require.NotContains(s.w.t, s.w.last.Merges, "merge")
-	}
+	s.w.idle(coordinator.DefaultMergeDelay)
+	require.NotContains(s.w.t, s.w.last.Merges, "merge")
 	for range 25 {
 		require.True(s.w.t, s.w.pass().Converged)
 	}
@@ -266,20 +241,6 @@ func (s *sequence) requireIdle() {
 		require.Zero(s.w.t, r.RequeueAfter)
 	}
 	require.Equal(s.w.t, saves, s.w.store.Saves())
-	if s.usesSets { // a node can lead only what its sets have
-		return
-	}
-	least, most := 1<<30, 0
-	for _, slot := range s.w.wantedSlots() {
-		led := s.w.last.Health.Leaders[slot]
-		least, most = min(least, led), max(most, led)
-	}
-	apart := 1
-	if s.w.spec.ReplicationFactor == 1 && s.w.last.Health.Partitions > s.w.spec.Partitions {
-		// A partition's only replica is its leader, and replica counts are balanced only within the load bound.
-		apart = max(1, int(ring.DefaultLoadBound*float64(most))+1)
-	}
-	require.LessOrEqual(s.w.t, most-least, apart, "leaders: %v", s.w.last.Health.Leaders)
 }
 
 // injectFault applies a random fault to one call in ten.

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // A recovery continues from replicas that may lack acknowledged writes, so an administrator has to confirm its RecoveryPlan:
@@ -99,9 +98,6 @@ func (p *planner) planRecoverySteps() {
 		{"Fenced", !p.anyMemberHasOldMap(), "all responding members must have the cluster map that names the abandoned nodes"},
 	}
 	for _, s := range p.m.Recovery.Pending {
-		if p.m.Format() < formats.Recovery {
-			s.Revision = 0
-		}
 		if _, r := p.survivorOf(s); r != nil {
 			p.forceSoleVoter(*r, s, proof, "is the most advanced survivor")
 		}

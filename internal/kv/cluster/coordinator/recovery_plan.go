@@ -20,10 +20,6 @@ type RecoveryPlan struct {
 	// Abandoned lists the members that the cluster would continue without: all that are lost or do not respond.
 	Abandoned []cluster.Member `json:"abandoned,omitempty"`
 	Survivors []Survivor       `json:"survivors"`
-	// Outdated lists the responding nodes whose version cannot reject an abandoned node that returns.
-	Outdated []string `json:"outdated,omitempty"`
-	// SkipsVersions is false if the cluster's log format cannot keep the versions of lost writes from being used again.
-	SkipsVersions bool `json:"skipsVersions"`
 }
 
 // Survivor is the replica from which a partition would continue.
@@ -36,7 +32,7 @@ type Survivor struct {
 var ErrHasQuorum = errors.New("no partition has lost its quorum")
 
 // PlanRecovery returns the recovery that the coordinator would carry out if it were confirmed, ErrHasQuorum, or the reason why the
-// cluster cannot be recovered. Of in.Spec, it needs only MemberSlots and HoldFormat.
+// cluster cannot be recovered. Of in.Spec, it needs only MemberSlots.
 func PlanRecovery(in Input) (*RecoveryPlan, error) { return newView(in).planRecovery() }
 
 func (v *view) planRecovery() (*RecoveryPlan, error) {
@@ -52,8 +48,8 @@ func (v *view) planRecovery() (*RecoveryPlan, error) {
 	}
 	for _, member := range v.m.Members {
 		switch n := v.nodes[member.ID]; {
-		case n != nil && n.status.BatchFormat < formats.Recovery:
-			plan.Outdated = append(plan.Outdated, member.Name)
+		case n != nil && n.status.BatchFormat < formats.Minimum:
+			return nil, fmt.Errorf("%s runs a version that would let an abandoned node return: upgrade it first", member.Name)
 		case n != nil || v.m.IsAbandoned(member.ID):
 		case v.connectedTo(member) != nil:
 			return nil, fmt.Errorf("%s does not respond, but is still connected to %s: stop it, or make it reachable",
@@ -62,7 +58,6 @@ func (v *view) planRecovery() (*RecoveryPlan, error) {
 			plan.Abandoned = append(plan.Abandoned, member)
 		}
 	}
-	plan.SkipsVersions = v.m.Format() >= formats.Recovery || len(plan.Outdated) == 0 && !v.spec.HoldFormat
 	plan.ID = plan.digest(v.m.ClusterID)
 	return plan, nil
 }
@@ -115,15 +110,12 @@ func (g *group) mostAdvanced() (best *replicaReport) {
 		if r.State != cluster.ReplicaRunning || !g.hasCurrentSlots(r) {
 			continue
 		}
-		if best == nil || cmp.Or(cmp.Compare(lastTerm(r), lastTerm(*best)), cmp.Compare(r.LastIndex, best.LastIndex)) > 0 {
+		if best == nil || cmp.Or(cmp.Compare(r.LastTerm, best.LastTerm), cmp.Compare(r.LastIndex, best.LastIndex)) > 0 {
 			best = &g.reports[i]
 		}
 	}
 	return best
 }
-
-// lastTerm returns the term of the replica's last entry, or for an old version its current term.
-func lastTerm(r replicaReport) uint64 { return cmp.Or(r.LastTerm, r.Term) }
 
 // hasCurrentSlots reports whether r has applied the partition's splits and merges. Otherwise some slots would have two owners or none.
 func (g *group) hasCurrentSlots(r replicaReport) bool {
@@ -136,7 +128,7 @@ func (g *group) hasCurrentSlots(r replicaReport) bool {
 // connectedTo returns a responding member that has a connection with the given one, or nil.
 func (v *view) connectedTo(member cluster.Member) *node {
 	for _, n := range v.sortedNodes() {
-		reportsLinks := n.member != nil && n.status.BatchFormat >= formats.Recovery && v.hasCurrentEpoch(n) && member.State != cluster.MemberLost
+		reportsLinks := n.member != nil && v.hasCurrentEpoch(n) && member.State != cluster.MemberLost
 		if reportsLinks && !slices.ContainsFunc(n.status.Unreachable, func(u cluster.UnreachablePeer) bool { return u.Node == member.ID }) {
 			return n
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // withoutMajority returns a cluster whose first lost nodes have got empty volumes.
@@ -147,21 +146,22 @@ func TestRecoveryIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "no responding node has a usable replica of partition 1")
 
 	h = withoutMajority(t, 3, 3, 0)
-	h.c.SetVersion("n2", formats.Latest, 0)
 	h.c.Stop("n0")
 	h.c.Stop("n1")
 	h.c.Step()
-	_, err = coordinator.PlanRecovery(h.input())
+	in := h.input()
+	in.Observation["n2"].Status.Unreachable = nil
+	_, err = coordinator.PlanRecovery(in)
 	require.ErrorContains(t, err, "is still connected to n2")
 
 	h = withoutMajority(t, 3, 3, 0)
-	h.spec.MinPartitions = 8
+	h.spec.Partitions = 8
 	h.co.SetSpec(h.spec)
 	h.runUntilConverged(200)
 	h.c.LoseVolume("n0")
 	h.c.LoseVolume("n1")
 	h.c.Step()
-	in := h.input()
+	in = h.input()
 	in.Observation["n2"].Status.Replicas[2].Extent = 0
 	_, err = coordinator.PlanRecovery(in)
 	require.ErrorContains(t, err, "usable replica of partition 2", "it would serve the slots of its child too")

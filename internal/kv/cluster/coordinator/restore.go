@@ -5,14 +5,13 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
 // A cluster restored from a backup is created like any other (see createCluster), with these additions:
 //
-//	no map          all nodes support restore and have enough capacity   initial map, with Restore
+//	no map          all nodes have enough capacity                       initial map, with Restore
 //	map             nodes load the backup, then confirm the map          no node serves requests
 //	all confirmed   all replicas of each partition are identical         Restore.Finished: nodes serve
 //
@@ -38,8 +37,8 @@ func (p *planner) initialRestore(from *cluster.Restore) *cluster.Restore {
 	return &r
 }
 
-// canRestore reports whether all members of the initial map m support restores and have capacity for the backup, if
-// there is one. If not, it adds a Blocked entry.
+// canRestore reports whether all members of the initial map m have capacity for the backup, if there is one.
+// If not, it adds a Blocked entry.
 func (p *planner) canRestore(m *cluster.Map) bool {
 	if m.Restore == nil {
 		return true
@@ -50,27 +49,20 @@ func (p *planner) canRestore(m *cluster.Map) bool {
 			slots[r.Node] += uint64(ranges[partition].Len())
 		}
 	}
-	can := true
 	for _, member := range m.Members {
 		n := p.nodes[member.ID]
 		part := func(all uint64) uint64 { return all * slots[member.ID] / ring.Slots }
 		share := part(restoredBytes(m.Restore))
 		limit := m.Restore.MemoryLimit(part(m.Restore.Keys), part(m.Restore.Bytes), n.status.HasTiering(), restoreMargin)
 		retained := min(limit*9/10, share) // capacityProblem applies the same margin
-		if n.status.BackupFormat == 0 || m.BeganAsStandby() && n.status.BatchFormat < formats.Standby {
-			p.blockOldBuild(n)
-			can = false
-		} else if problem := capacityProblem(n.status, share, retained); problem != "" && can {
+		problem := capacityProblem(n.status, share, retained)
+		if problem != "" {
 			p.block(ReasonNotEnoughRoom, "the backup has %s of data, and %s would get %s of it: %s; %s",
 				units.Bytes(restoredBytes(m.Restore)), member.Name, units.Bytes(share), problem, capacityAdvice(m, n.status))
-			can = false
+			return false
 		}
 	}
-	return can
-}
-
-func (p *planner) blockOldBuild(n *node) {
-	p.block(ReasonBuildTooOld, "%s runs kvnode %s, which cannot restore backups: upgrade it", n.slot.Name, n.status.Version)
+	return true
 }
 
 // restoredBytes estimates the size of one replica of the whole backup.

@@ -1,13 +1,13 @@
 package coordinator_test
 
 import (
-	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 func restoreSpec() coordinator.Spec {
@@ -18,28 +18,22 @@ func restoreSpec() coordinator.Spec {
 	return spec
 }
 
-func (h *harness) enableRestore(nodes int) {
-	for i := range nodes {
-		h.c.SetRestore(fmt.Sprintf("n%d", i), 1, nil)
-	}
-}
-
 func TestStoryRestore(t *testing.T) {
 	s := newStory(t, restoreSpec())
 	s.c.RestoreSteps = 5
-	s.section("restore into three nodes; one node's version does not support restores")
+	s.section("restore into three nodes; one node's version is too old")
 	s.setSpec(3, makeSlots(3)...)
-	s.enableRestore(2)
+	s.c.SetVersion("n2", formats.Minimum-1, 0)
 	s.pass()
 	s.summarize()
 	s.section("that node is upgraded")
-	s.enableRestore(3)
+	s.c.SetVersion("n2", formats.Latest, 0)
 	for range 3 {
 		s.pass()
 		s.summarize()
 	}
 	s.section("the bucket rejects one node, and the restore is removed from the spec")
-	s.c.SetRestore("n1", 1, &cluster.BackupProblem{
+	s.c.SetRestoreProblem("n1", &cluster.BackupProblem{
 		Reason: cluster.BackupCredentialsRefused, Message: "the credentials for s3://backups/shop were refused",
 	})
 	s.spec.Restore = nil
@@ -49,7 +43,7 @@ func TestStoryRestore(t *testing.T) {
 	}
 	s.summarize()
 	s.section("the bucket accepts the node")
-	s.enableRestore(3)
+	s.c.SetRestoreProblem("n1", nil)
 	s.converge()
 }
 
@@ -58,12 +52,10 @@ func TestStoryRestoreOntoAVolumeThatIsReplaced(t *testing.T) {
 	s.c.RestoreSteps = 3
 	s.section("restore into three nodes")
 	s.setSpec(3, makeSlots(3)...)
-	s.enableRestore(3)
 	s.pass()
 	s.pass()
 	s.section("n2 loses its volume; the spec no longer has a restore")
 	s.c.LoseVolume("n2")
-	s.enableRestore(3)
 	s.spec.Restore = nil
 	s.setSpec(3, makeSlots(3)...)
 	s.converge()
@@ -77,12 +69,10 @@ func TestStoryRestoreWithoutRoom(t *testing.T) {
 	s.spec.Restore.Bytes = 11 << 30
 	s.section("three nodes of 10 GiB, three replicas of 11 GiB")
 	s.setSpec(3, makeSlots(3)...)
-	s.enableRestore(3)
 	s.pass()
 	s.summarize()
 	s.section("scale to the suggested number of nodes")
 	s.setSpec(3, makeSlots(4)...)
-	s.enableRestore(4)
 	s.converge()
 }
 
@@ -92,7 +82,6 @@ func TestNoNodeServesBeforeRestoreFinishes(t *testing.T) {
 		w := newHarness(t, restoreSpec())
 		w.c.RestoreSteps = 2
 		w.setSpec(3, makeSlots(3)...)
-		w.enableRestore(3)
 		w.crashIn, w.crashBefore = crash/2, crash%2 == 0
 		for range 30 {
 			w.pass()
@@ -119,7 +108,6 @@ func TestNoNodeServesBeforeRestoreFinishes(t *testing.T) {
 func TestDivergentRestoreIsNotServed(t *testing.T) {
 	w := newHarness(t, restoreSpec())
 	w.setSpec(3, makeSlots(3)...)
-	w.enableRestore(3)
 	w.c.RestoreDifferentData("n1")
 	for range 10 {
 		w.pass()
@@ -133,14 +121,12 @@ func TestVolumeLostDuringRestoreIsReported(t *testing.T) {
 	w := newHarness(t, restoreSpec())
 	w.c.RestoreSteps = 1
 	w.setSpec(1, makeSlots(2)...)
-	w.enableRestore(2)
 	w.pass()
-	w.c.SetRestore("n1", 1, &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable, Message: "the bucket is unreachable"})
+	w.c.SetRestoreProblem("n1", &cluster.BackupProblem{Reason: cluster.BackupBucketUnreachable, Message: "the bucket is unreachable"})
 	for range 4 {
 		w.pass()
 	}
 	w.c.LoseVolume("n1")
-	w.enableRestore(2)
 	for range 4 {
 		w.pass()
 	}

@@ -1,11 +1,11 @@
 package coordinator
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -16,7 +16,7 @@ import (
 //	a partition is on other nodes than its arc its replicas move (move.go)
 //	an arc has several partitions              they merge (merges.go)
 //
-// A cluster from before formats.Ranges has no placement until it opts in. Its partitions are placed one by one; see legacy_placement.go.
+// A map from before formats.Ranges has no placement. It gets one that keeps as many replicas as possible where they are.
 
 // joinDelay is how long new nodes wait for their share while more are expected. Placing them one at a time would move data repeatedly.
 const joinDelay = 2 * time.Minute
@@ -30,18 +30,10 @@ func PartitionsFor(nodes, replicas int) (count int) {
 	return count
 }
 
-func (v *view) usesSets() bool { return v.m.Placement != nil }
-
-// supportsSets reports whether a cluster with the given map can have a placement.
-func supportsSets(m *cluster.Map) bool { return m.Format() >= formats.Ranges }
-
 // updatePlacement adapts the placement in next to its members.
 func (p *planner) updatePlacement(next *cluster.Map) {
-	isAsked := p.spec.Goal == FewestPartitions
-	if !p.usesSets() && (!supportsSets(p.m) || !isAsked && len(p.groups)+len(p.pendingSplits) > 1) { // an upgrade moves no data
-		if isAsked {
-			p.block(ReasonGoalUnsupported, "the goal %s is not possible yet: %s", FewestPartitions, p.oldFormatReason(formats.Ranges))
-		}
+	// The first placement moves much data, so it waits until that is allowed and all replicas are known.
+	if p.m.Placement == nil && cmp.Or(p.splitsDisabledReason(), p.splitsDelayedReason()) != "" {
 		return
 	}
 	inheritPlaces(next)
@@ -122,7 +114,7 @@ func (v *view) replicaSetOf(g *group, holders []string) []string {
 // straddles reports whether the group has slots of several arcs.
 func (g *group) straddles() bool { return len(g.v.m.Placement.Within(g.slots)) > 1 }
 
-// isPlaced reports whether the group's voters are the set of its arc. It is true in a cluster without sets.
+// isPlaced reports whether the group's voters are the set of its arc. It is true if the map has no placement yet.
 func (g *group) isPlaced() bool {
 	want := g.v.m.Placement.NodesAt(g.slots.First)
 	return want == nil || g.config != nil && !slices.ContainsFunc(want, func(id string) bool {

@@ -18,7 +18,6 @@ import (
 // clusterWithSets returns a converged cluster with three replicas.
 func clusterWithSets(t *testing.T, nodes int) *harness {
 	w := newHarness(t, coordinator.Spec{VirtualNodes: 32})
-	w.c.Format = formats.Ranges
 	w.scale(nodes)
 	return w
 }
@@ -41,7 +40,6 @@ func (h *harness) requireShares(within float64) {
 
 func TestStoryGrowsFromThreeToNine(t *testing.T) {
 	s := newStory(t, coordinator.Spec{VirtualNodes: 32})
-	s.c.Format = formats.Ranges
 	s.section("three nodes in three zones")
 	s.setSpec(3, makeSlots(3, "a", "b", "c")...)
 	s.converge()
@@ -74,68 +72,41 @@ func TestNewClusterStartsWithItsPlacement(t *testing.T) {
 	}
 }
 
-// oldCluster returns nine nodes that were created with 64 partitions by 0.4.0, and have been upgraded.
-func oldCluster(t *testing.T, hold bool) *harness {
-	w := newHarness(t, coordinator.Spec{Partitions: 64, VirtualNodes: 32})
-	w.c.Format, w.c.EntriesPerStep = formats.Merges, 10_000
-	w.scale(9)
-	w.c.Write(1, 8<<20)
-	w.spec.HoldFormat, w.c.Format = hold, formats.Ranges
+func TestOldClusterAdoptsSetsByItself(t *testing.T) {
+	w := oldCluster(t)
+	w.spec.Paused = true
 	w.co.SetSpec(w.spec)
-	for _, slot := range w.spec.MemberSlots {
-		w.c.SetVersion(slot.Name, formats.Ranges, 0)
-	}
-	w.idle(2 * coordinator.DefaultMergeDelay)
-	return w
-}
+	w.setVersions(formats.Latest)
+	w.idle(coordinator.DefaultMergeDelay)
+	require.Zero(t, w.c.Created(), "it can be postponed")
 
-func TestOldClusterGetsSetsOnlyOnRequest(t *testing.T) {
-	w := oldCluster(t, false)
-	require.Zero(t, w.c.Created(), "an upgrade moves no data")
-	require.Equal(t, 64, w.last.Health.Partitions)
-	require.Contains(t, w.last.Merges, "64 partitions where 3 would do for 9 nodes: the cluster was created before 0.5.0")
+	w.spec.Paused = false
+	w.co.SetSpec(w.spec)
+	w.adopt()
+	sets, _ := w.c.Holdings(w.last.ClusterID).Sets()
+	require.Len(t, sets, 3)
+	require.Less(t, w.c.Created(), 64*3/2, "most replicas stay")
+	w.idle(coordinator.DefaultMergeDelay)
+	require.Less(t, w.last.Health.Partitions, 64)
 
 	w.spec.Goal = coordinator.FewestPartitions
 	w.co.SetSpec(w.spec)
-	for passes := 0; !w.pass().Converged; passes++ {
-		require.Less(t, passes, 2000)
-		for node, slots := range w.c.Holdings(w.last.ClusterID).Held() {
-			require.Less(t, slots, ring.Slots/3*13/10, "%s receives much before it gives any away", node)
-		}
-	}
-	w.requireConverged()
-	w.requireShares(0.01)
+	w.adopt()
 	require.Equal(t, 3, w.last.Health.Partitions, "it converges only after the merges")
 	require.Empty(t, w.last.Merges)
-
-	w.spec.Goal, w.spec.Partitions = coordinator.LeastMovement, 0
-	w.scale(18)
-	require.Equal(t, 6, w.last.Health.Partitions, "it keeps using sets")
 }
 
-func TestGoalWaitsForTheFormat(t *testing.T) {
-	w := oldCluster(t, true)
-	w.spec.Goal = coordinator.FewestPartitions
-	w.co.SetSpec(w.spec)
-	require.Equal(t, []coordinator.Blocked{{
-		Reason:  coordinator.ReasonGoalUnsupported,
-		Message: "the goal FewestPartitions is not possible yet: the log format is held until the upgrade is finalized",
-	}}, w.pass().Blocked)
-	w.wait(5 * time.Second)
-	require.Zero(t, w.c.Created())
-}
-
-func TestUpgradedClusterWithOnePartitionGrowsInSets(t *testing.T) {
-	w := newHarness(t, coordinator.Spec{VirtualNodes: 32})
-	w.c.Format = formats.Merges
-	w.scale(3)
-	for _, slot := range w.spec.MemberSlots {
-		w.c.SetVersion(slot.Name, formats.Ranges, 0)
+// adopt runs until nine nodes have their shares of a new placement.
+func (h *harness) adopt() {
+	for passes := 0; !h.pass().Converged; passes++ {
+		require.Less(h.t, passes, 2000)
+		h.c.Write(1, 1000)
+		for node, slots := range h.c.Holdings(h.last.ClusterID).Held() {
+			require.Less(h.t, slots, ring.Slots/3*13/10, "%s receives much before it gives any away", node)
+		}
 	}
-	w.c.Format = formats.Ranges
-	w.idle(0)
-	w.scale(9)
-	require.Equal(t, 3, w.last.Health.Partitions)
+	h.requireConverged()
+	h.requireShares(0.01)
 }
 
 func TestNewNodesWaitForEachOther(t *testing.T) {

@@ -61,9 +61,6 @@ type Spec struct {
 	// Partitions is the minimum number of partitions, a power of two from 1 to ring.Slots, or 0.
 	Partitions int
 	Goal       Goal
-	// MinPartitions, for tests, forces at least this many partitions (a power of two), regardless of cluster size and
-	// of whether the nodes report support for splits.
-	MinPartitions int
 	// Databases specifies which databases are single-partition. It applies to an existing cluster only with ChangeDatabases.
 	Databases       ring.Layout
 	ChangeDatabases bool
@@ -136,9 +133,9 @@ func (s Spec) Validate() error {
 // requestedPartitions returns the minimum number of partitions.
 func (s Spec) requestedPartitions() int {
 	if s.Goal == FewestPartitions {
-		return max(s.MinPartitions, 1)
+		return 1
 	}
-	return max(s.Partitions, s.MinPartitions, 1)
+	return max(s.Partitions, 1)
 }
 
 func (s Spec) wanted() (n int) {

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -40,7 +39,7 @@ func (p *planner) updateSplits(next *cluster.Map) {
 		return
 	}
 	p.repairPendingSplit(next)
-	if p.splitsDisabledReason(next) != "" || p.splitsDelayedReason() != "" || !next.Placement.Equal(p.m.Placement) {
+	if p.splitsDisabledReason() != "" || p.splitsDelayedReason() != "" || !next.Placement.Equal(p.m.Placement) {
 		return
 	}
 	budget, changing := p.spec.MaxConcurrentMoves-pending-p.reconfiguringCount(), changingSlots(next)
@@ -89,11 +88,11 @@ func formatPartitions(numbers []uint32) string {
 	return "partitions " + formatList(numbers)
 }
 
-// splitsDisabledReason returns what prevents splits until an administrator acts, or "".
-func (p *planner) splitsDisabledReason(m *cluster.Map) string {
+// splitsDisabledReason returns what prevents splits and merges until an administrator acts, or "".
+func (p *planner) splitsDisabledReason() string {
 	switch {
-	case !p.supportsSplits(m):
-		return "some nodes run a version that cannot split partitions"
+	case p.m.NeedsUpgrade():
+		return "the log format is too old"
 	case p.spec.Paused:
 		return "rebalancing is paused"
 	}
@@ -110,11 +109,7 @@ func (p *planner) splitsDelayedReason() string {
 
 // canSplit reports whether nothing prevents new splits.
 func (p *planner) canSplit() bool {
-	return !p.isStandby() && p.splitsDisabledReason(p.m) == "" && p.splitsDelayedReason() == ""
-}
-
-func (p *planner) supportsSplits(m *cluster.Map) bool {
-	return m.Format() >= formats.Splits || p.spec.MinPartitions > 0
+	return !p.isStandby() && p.splitsDisabledReason() == "" && p.splitsDelayedReason() == ""
 }
 
 // absentMemberReason describes a member that is unresponsive or draining, or returns "" if there is none.
@@ -135,18 +130,9 @@ func (p *planner) holdsReplica(id cluster.NodeID) bool {
 	return slices.ContainsFunc(p.groups, func(g *group) bool { return g.config == nil || onNode(g.config.Voters, id) != nil })
 }
 
-// equalPartitions returns the least number of equal partitions that the cluster should have, and the reason.
-func (p *planner) equalPartitions() (count int, why string) {
-	asked, even := p.spec.requestedPartitions(), LegacyPartitionsFor(len(p.active), p.spec.ReplicationFactor)
-	if p.usesSets() || asked > even {
-		return asked, fmt.Sprintf("at least %d partitions are requested", asked)
-	}
-	return even, fmt.Sprintf("%d nodes need %d partitions for an even load", len(p.active), even)
-}
-
 // splitCandidates returns the partitions that should be split, in decreasing order of slot count and then data size.
 func (p *planner) splitCandidates() (candidates []splitCandidate) {
-	equal, why := p.equalPartitions()
+	equal := p.spec.requestedPartitions()
 	unit := ring.Slots / equal
 	for _, g := range p.groups {
 		c := splitCandidate{group: g, at: g.slots.Middle()}
@@ -154,10 +140,8 @@ func (p *planner) splitCandidates() (candidates []splitCandidate) {
 		case g.slots.Len() <= 1:
 		case len(arcs) > 1:
 			c.at, c.why = arcs[len(arcs)/2].Slots.First, "their slots belong to several replica sets"
-		case g.slots.Len() > unit && p.usesSets():
-			c.at, c.why = max(c.at/unit, g.slots.First/unit+1)*unit, why
 		case g.slots.Len() > unit:
-			c.why = why
+			c.at, c.why = max(c.at/unit, g.slots.First/unit+1)*unit, fmt.Sprintf("at least %d partitions are requested", equal)
 		case g.weight() > p.limits.LargePartition && g.splitWouldDivideData():
 			c.why = fmt.Sprintf("they hold more than %s of data", units.Bytes(p.limits.LargePartition))
 		case g.needsSecondShard():
@@ -240,14 +224,19 @@ func (p *planner) planSplits() {
 	}
 	candidates := p.splitCandidates()
 	p.Remaining.Splits = len(p.pendingSplits)
-	if p.Remaining.Splits == 0 && len(candidates) == 0 || !p.supportsSplits(p.m) {
+	if p.Remaining.Splits == 0 && len(candidates) == 0 {
 		return
 	}
 	sentence := fmt.Sprintf("%d of %d partitions need to be split", max(p.Remaining.Splits, len(candidates)), len(p.groups))
 	if len(candidates) > 0 {
 		sentence += ": " + candidates[0].why
 	}
-	if reason := p.splitsDisabledReason(p.m); reason != "" {
+	if p.spec.Paused && slices.ContainsFunc(p.groups, (*group).straddles) { // the nodes do not have their shares yet
+		p.block(ReasonPaused, "rebalancing is paused: %s", sentence)
+		return
+	}
+	reason := p.splitsDisabledReason()
+	if reason != "" {
 		p.note("%s; delayed because %s", sentence, reason)
 		return
 	}

@@ -1,25 +1,21 @@
 package coordinator_test
 
 import (
-	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
-
-// canSplit is the first format that supports splits.
-const canSplit = 4
 
 func TestSplitsSurviveCoordinatorCrashes(t *testing.T) {
 	for crash := range 60 {
 		w := newHarness(t, coordinator.Spec{Partitions: 8, VirtualNodes: 32})
-		w.c.Format = canSplit
 		w.setSpec(2, makeSlots(2)...)
 		w.runUntilConverged(20)
-		w.setSpec(2, makeSlots(3)...)
+		w.spec.Partitions = 16
+		w.setSpec(2, makeSlots(2)...)
 		w.crashIn, w.crashBefore = crash/2, crash%2 == 0
 		w.runUntilConverged(200)
 		w.requireConverged()
@@ -37,9 +33,6 @@ func TestNodeCatchesUpAfterMissedSplit(t *testing.T) {
 			w.runUntilConverged(20)
 			w.spec.Partitions = 16
 			w.co.SetSpec(w.spec)
-			for _, slot := range w.spec.MemberSlots {
-				w.c.SetVersion(slot.Name, canSplit, 0)
-			}
 			splits := 0
 			for splits == 0 {
 				r, err := w.co.Tick(t.Context())
@@ -72,24 +65,18 @@ func TestNodeCatchesUpAfterMissedSplit(t *testing.T) {
 }
 
 func TestThreeNodesGrowToThreeHundred(t *testing.T) {
-	w := newHarness(t, coordinator.Spec{Partitions: 16, VirtualNodes: 32, MaxConcurrentMoves: 4096})
-	w.c.Format = canSplit
+	w := newHarness(t, coordinator.Spec{VirtualNodes: 32, MaxConcurrentMoves: 4096})
 	for _, nodes := range []int{3, 300} {
 		w.setSpec(2, makeSlots(nodes, "a", "b", "c")...)
 		w.runUntilConverged(1000)
 		w.requireConverged()
-		require.Equal(t, coordinator.LegacyPartitionsFor(nodes, 2), w.last.Health.Partitions)
-		share := 2 * float64(w.last.Health.Partitions) / float64(nodes)
-		for _, m := range w.last.Members {
-			require.InEpsilon(t, share, m.Replicas, 0.15, m.Name)
-		}
+		w.requireShares(0.15)
 		t.Logf("%d nodes: %d partitions, %d replicas created", nodes, w.last.Health.Partitions, w.c.Created())
 	}
 }
 
 func TestLargePartitionsSplitUnlessDataIsInOneSlot(t *testing.T) {
 	w := newHarness(t, coordinator.Spec{Partitions: 16, VirtualNodes: 32})
-	w.c.Format = canSplit
 	w.setSpec(3, makeSlots(3)...)
 	w.runUntilConverged(20)
 	w.c.Write(1, 3*coordinator.DefaultLargePartition)
@@ -106,24 +93,15 @@ func TestLargePartitionsSplitUnlessDataIsInOneSlot(t *testing.T) {
 
 func TestSplitPreconditions(t *testing.T) {
 	w := newHarness(t, coordinator.Spec{Partitions: 8, VirtualNodes: 32})
-	w.c.Format = canSplit - 1
-	w.setSpec(2, makeSlots(3)...)
-	stays := func(why string) {
-		t.Helper()
-		for range 10 {
-			w.pass()
-		}
-		require.True(t, w.last.Converged)
-		require.Equal(t, 8, w.last.Health.Partitions)
-		require.Contains(t, strings.Join(w.last.Notes, "\n"), why)
-	}
-	w.c.SetVersion("n0", canSplit, 0)
-	w.c.SetVersion("n1", canSplit, 0)
-	stays("") // n2 runs an older version
-	w.c.SetVersion("n2", canSplit, 0)
-	w.spec.Paused = true
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(20)
+	w.spec.Paused, w.spec.Partitions = true, 16
 	w.co.SetSpec(w.spec)
-	stays("8 of 8 partitions need to be split: 3 nodes need 16 partitions for an even load; delayed because rebalancing is paused")
+	w.wait(time.Second)
+	require.True(t, w.last.Converged)
+	require.Equal(t, 8, w.last.Health.Partitions)
+	require.Contains(t, w.last.Notes,
+		"8 of 8 partitions need to be split: at least 16 partitions are requested; delayed because rebalancing is paused")
 	w.spec.Paused = false
 	w.co.SetSpec(w.spec)
 	w.runUntilConverged(100)
@@ -136,16 +114,12 @@ func TestSplitPreconditions(t *testing.T) {
 	w.spec.Partitions = 4
 	w.co.SetSpec(w.spec)
 	require.Empty(t, w.runUntilConverged(10).Blocked)
-	require.Equal(t, 32, w.last.Health.Partitions, "the partition count never decreases")
+	require.Equal(t, 32, w.last.Health.Partitions, "merges are delayed")
 }
 
 func TestInitialPartitionCount(t *testing.T) {
-	for _, c := range []struct{ nodes, copies, format, partitions int }{
-		{3, 3, canSplit, 1}, {1, 1, canSplit, 1}, {3, 2, canSplit, 16}, {9, 3, canSplit, 64}, {3, 3, canSplit - 1, 64},
-		{3, 3, formats.Ranges, 1}, {3, 2, formats.Ranges, 3}, {9, 3, formats.Ranges, 3},
-	} {
+	for _, c := range []struct{ nodes, copies, partitions int }{{1, 1, 1}, {3, 3, 1}, {3, 2, 3}, {9, 3, 3}} {
 		w := newHarness(t, coordinator.Spec{VirtualNodes: 32})
-		w.c.Format = c.format
 		w.setSpec(c.copies, makeSlots(c.nodes)...)
 		w.runUntilConverged(20)
 		w.requireConverged()

@@ -7,11 +7,13 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 func TestStandbyAnnouncesNoMergesOfItsOwn(t *testing.T) {
 	p := newStandbyPlanner(&cluster.NodeStatus{}, cluster.Restore{})
 	p.groups, p.active = []*group{{}, {}}, p.m.Members
+	p.m.Placement = ring.Placement{{Slots: ring.Range{End: ring.Slots}, Nodes: []string{"n1"}}}
 	require.Equal(t, "2 partitions where 1 would do for 1 node: a standby has the partitions of its primary", p.mergeStatus())
 }
 
@@ -19,7 +21,7 @@ func TestStandbyMayBeAsFullAsItsPrimary(t *testing.T) {
 	const limit = 100 << 20
 	for _, tier := range []*cluster.TierStatus{nil, {Enabled: true, FileLimit: 100 * limit}} {
 		fits := func(percent uint64, standby bool) bool {
-			status := &cluster.NodeStatus{MemoryLimit: limit, Tier: tier, BackupFormat: 1, BatchFormat: formats.Standby}
+			status := &cluster.NodeStatus{MemoryLimit: limit, Tier: tier, BackupFormat: 1, BatchFormat: formats.Latest}
 			keys := limit / 100 * percent / 64 // too short for tiering
 			p := newStandbyPlanner(status, cluster.Restore{Keys: keys, Bytes: 48 * keys})
 			if !standby {

@@ -206,11 +206,6 @@ func TestStoryRefusedWishes(t *testing.T) {
 	s.section("five replicas on three nodes")
 	s.setSpec(5, makeSlots(3)...)
 	refused()
-	s.section("other partitions")
-	s.spec.Partitions = 8
-	s.setSpec(3, makeSlots(3)...)
-	refused()
-	s.spec.Partitions = 4
 	s.section("the change is reverted")
 	s.setSpec(3, makeSlots(3)...)
 	s.converge()
@@ -222,9 +217,9 @@ func TestStoryNoRoomForWhatALeavingNodeHolds(t *testing.T) {
 	s.setSpec(1, makeSlots(3)...)
 	s.converge()
 	s.section("scale to one node; the disks are nearly full")
-	s.c.Write(100, 30<<30)
+	s.c.Write(100, 3<<30)
 	for _, slot := range s.spec.MemberSlots {
-		s.c.SetCapacity(slot.Name, 100<<30, 10<<30, 0)
+		s.c.SetCapacity(slot.Name, 10<<30, 1<<30, 0)
 	}
 	s.setSpec(1, makeSlots(1)...)
 	for range 3 {
@@ -232,13 +227,13 @@ func TestStoryNoRoomForWhatALeavingNodeHolds(t *testing.T) {
 	}
 	s.summarize()
 	s.section("the volume grows, the memory does not")
-	s.c.SetCapacity("n0", 900<<30, 800<<30, 64<<30)
+	s.c.SetCapacity("n0", 90<<30, 80<<30, 16<<30)
 	for range 3 {
 		s.pass()
 	}
 	s.summarize()
 	s.section("there is enough capacity")
-	s.c.SetCapacity("n0", 900<<30, 800<<30, 256<<30)
+	s.c.SetCapacity("n0", 90<<30, 80<<30, 32<<30)
 	s.converge()
 }
 

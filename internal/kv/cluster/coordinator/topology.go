@@ -19,10 +19,6 @@ type topologyChange struct {
 
 // applySpec applies the spec to next, adding a Blocked entry for any change that it rejects.
 func (p *planner) applySpec(next *cluster.Map) {
-	if p.spec.Partitions > p.m.Partitions && !p.supportsSplits(p.m) {
-		p.block(ReasonPartitionsFixed, "the cluster has %d partitions and cannot have %d until all of its nodes run a newer kvnode",
-			p.m.Partitions, p.spec.Partitions)
-	}
 	if settings := p.settings(); next.Settings != settings {
 		next.Settings = settings
 		p.event("SettingsChanged", "distributing new settings")
@@ -91,12 +87,7 @@ func (p *planner) checkChange(next *cluster.Map, w topologyChange) *Blocked {
 // checkCapacity checks that each node has capacity for the data that w would move to it, and returns the first failure
 // or nil. An unresponsive node fails the check.
 func (p *planner) checkCapacity(w topologyChange, next *cluster.Map) *Blocked {
-	var after ring.Placement
-	if p.usesSets() {
-		after = p.arrange(next, w.staying, w.replicationFactor)
-	} else {
-		after = p.inSlotOrder(p.legacyAssignment(w.staying, next.VirtualNodes, w.replicationFactor))
-	}
+	after := p.arrange(next, w.staying, w.replicationFactor)
 	holders := p.holders()
 	for _, member := range w.staying {
 		bytes, retained := p.growthOf(member.ID, holders, after)

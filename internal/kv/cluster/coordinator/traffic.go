@@ -103,7 +103,7 @@ func percent(share float64) string {
 
 // warnOfTraffic emits an event if the splits that begin now more than double the share of commands that span partitions.
 func (p *planner) warnOfTraffic(next *cluster.Map) {
-	equal, _ := p.equalPartitions()
+	equal := p.spec.requestedPartitions()
 	after := max(next.Count()-len(p.merged), equal, len(p.m.Placement))
 	if f := ForecastTraffic(p.statuses(), p.m.Count()-len(p.merged), after); f != nil && f.After+f.Undeclared > 2*f.Before {
 		p.event(EventCrossPartitionTraffic, "%s: %s", f, TrafficRemedy)

@@ -13,7 +13,6 @@ import (
 
 func TestAScaleOutWarnsOnceOfCommandsThatWillSpanPartitions(t *testing.T) {
 	w := newHarness(t, coordinator.Spec{Partitions: 1, VirtualNodes: 32})
-	w.c.Format = canSplit
 	var warnings []string
 	w.logf = func(format string, args ...any) {
 		if line := fmt.Sprintf(format, args...); strings.Contains(line, coordinator.EventCrossPartitionTraffic) {
@@ -22,14 +21,14 @@ func TestAScaleOutWarnsOnceOfCommandsThatWillSpanPartitions(t *testing.T) {
 	}
 	w.setSpec(3, makeSlots(3)...)
 	w.c.SetMultiSlotTraffic(w.spec.MemberSlots[0].Name, &cluster.MultiSlotTraffic{
-		Commands: 10_000, Spanning: []uint64{800, 200, 1800, 200, 100}, // the third round of splits has the largest effect
+		Commands: 10_000, Spanning: []uint64{800, 200, 1800, 200, 100}, // four partitions take two rounds of splits
 		Prefixes: []cluster.PrefixCount{{Prefix: []byte("queues:"), Commands: 3000}, {Prefix: []byte("alice:"), Commands: 5}},
 	})
 	w.runUntilConverged(100)
 	require.Empty(t, warnings)
 	w.setSpec(3, makeSlots(4)...)
 	w.runUntilConverged(500)
-	require.Equal(t, []string{"* CrossPartitionTraffic: with 16 partitions, 30% of recent commands would span partitions; " +
+	require.Equal(t, []string{"* CrossPartitionTraffic: with 4 partitions, 10% of recent commands would span partitions; " +
 		`such commands take several times longer (top key prefixes: "queues:"): ` + coordinator.TrafficRemedy}, warnings)
 }
 

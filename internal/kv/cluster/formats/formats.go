@@ -1,8 +1,8 @@
-// Package formats lists the batch formats and the features that each one introduced.
+// Package formats lists the batch formats, and names the changes on which the code depends.
 //
 // Every log entry and every node status carries a batch format. The coordinator raises the format in the cluster map once
-// all members support it, and a node uses a feature only when the map allows that feature's format. The same number
-// therefore gates log entries, peer messages and coordinator actions during a rolling upgrade.
+// all members support it, and a node uses a feature that is newer than Minimum only when the map allows it. The older
+// constants are for package commands, which must replay the entries of every format with their original results.
 //
 // The numbers are stored and must never change. docs/inside/log-format.md describes how to add a format.
 // Files, such as snapshots and backup manifests, have version numbers of their own next to their codecs.
@@ -11,19 +11,21 @@ package formats
 // Latest is the highest format that this version reads.
 const Latest = 8
 
+// Minimum is the lowest format that this version writes, and so the lowest from which an upgrade can roll. A node whose map has an
+// older one opens its data and follows leaders, but serves no clients until the coordinator has raised the format.
+const Minimum = 7
+
+// MinimumRelease is the release that introduced Minimum. It can roll from all earlier formats.
+const MinimumRelease = "0.5.0"
+
 // Base has strings, expiry and the key commands.
 const Base = 1
 
 // Users adds the commands that read and replace the cluster's users.
 const Users = 2
 
-// Format 3.
-const (
-	// Collections adds hashes, lists, sets and sorted sets, with the geospatial, HyperLogLog, sorting and blocking commands.
-	Collections = 3
-	// FieldExpiry adds expiry of hash fields.
-	FieldExpiry = 3
-)
+// Collections adds hashes, lists, sets and sorted sets, with the geospatial, HyperLogLog, sorting and blocking commands.
+const Collections = 3
 
 // Format 4.
 const (
@@ -39,8 +41,6 @@ const (
 	Splits = 4
 	// RequestIDs logs the IDs of forwarded writes, so that they can be retried safely after a leader change.
 	RequestIDs = 4
-	// Revisions adds revisions to the replies of forwarded commands.
-	Revisions = 4
 	// Settings adds cluster settings that clients change with CONFIG SET.
 	Settings = 4
 )
@@ -49,16 +49,8 @@ const (
 const (
 	// StandardLua runs scripts with lua.Standard.
 	StandardLua = 5
-	// OrderedPipelines executes a read at its position in a pipeline.
-	OrderedPipelines = 5
-	// ReadSets adds the keys that a script has read to the reply of a forwarded command.
-	ReadSets = 5
-	// ReplyLimits lets a forwarded command carry a limit for the size of its reply.
-	ReplyLimits = 5
 	// SettingsList adds the command that reads all settings.
 	SettingsList = 5
-	// RestoreSelection marks nodes that honor the cluster and ifExists fields of a restore. Older nodes ignore them.
-	RestoreSelection = 5
 )
 
 // Format 6.
@@ -82,8 +74,6 @@ const (
 	DatabaseRules = 6
 	// OrderedListings gives KEYS and SCAN in scripts the same order and pages on every replica.
 	OrderedListings = 6
-	// NestedMove lets the log hold a MOVE as part of a transaction.
-	NestedMove = 6
 	// LayoutChanges lets the layout of database 0 change, and adds the number of changes to forwarded commands.
 	LayoutChanges = 6
 	// ExactKeepTTL makes SET with KEEPTTL keep a key in the millisecond of its expiry. Entries of earlier formats delete it.
@@ -94,8 +84,6 @@ const (
 	TentativeTransactions = 6
 	// ProportionalSteps charges a script for the elements that a command visits, instead of for all elements of its keys.
 	ProportionalSteps = 6
-	// UniformBatches gives every batch the cluster's format, even if its commands need less.
-	UniformBatches = 6
 	// CheckedOptions is the first format whose new options have no effect in a batch of an earlier format.
 	CheckedOptions = 6
 	// ConnectionCommands makes SENTINEL, CLIENT CAPA, CLIENT NO-ORDER and DEBUG SPILL known to scripts. Clients can always use them.
@@ -109,14 +97,6 @@ const (
 	Redis8Scripts = 6
 	// Standby adds the commands that replicate a cluster to a standby cluster.
 	Standby = 6
-	// IncrementalBackups lets a cluster with tiering store its backups as layers.
-	IncrementalBackups = 6
-	// Tiering marks nodes that can keep values on their volume.
-	Tiering = 6
-	// Sentinel marks nodes that answer Sentinel clients.
-	Sentinel = 6
-	// OutsideAddresses marks nodes that take their address for outside clients from the cluster map.
-	OutsideAddresses = 6
 )
 
 // Format 7.
@@ -125,8 +105,6 @@ const (
 	TimeReset = 7
 	// Recovery adds the command that skips the revisions of lost writes, and marks nodes that reject abandoned peers.
 	Recovery = 7
-	// StandbyCopies lets a standby take a new copy, execute entries before all are staged, and split while a node is down.
-	StandbyCopies = 7
 	// Ranges lets a partition split at any slot, and absorb the next partition wherever that came from.
 	Ranges = 7
 	// StampedReads lets a read across partitions take one round, and share its requests with others.
@@ -135,8 +113,6 @@ const (
 	Epochs = 7
 	// KeyGroups adds layouts with key group rules, and the change of layout that moves only the keys that they affect.
 	KeyGroups = 7
-	// MergedScripts lets a tentative transaction hold pipelined scripts. Unlike the scripts of a MULTI, they are stored.
-	MergedScripts = 7
 	// Documents adds JSON documents, in scripts too, and the definitions of search indexes.
 	Documents = 7
 	// BloomFilters adds Bloom filters, in scripts too.

@@ -22,6 +22,8 @@ type ArrangeInput struct {
 }
 
 const (
+	// loadBound is how far a node may be from its share before the placement changes.
+	loadBound = 0.15
 	// tolerance is how far a set may be from its share, so that a large cluster does not move many small pieces when it gets a node.
 	tolerance = 0.1
 	// wholeTolerance is how far the nodes may be from their shares before it is worth looking for a better placement of whole partitions.
@@ -63,7 +65,7 @@ func Rearrange(target Placement, in ArrangeInput) Placement {
 	if sets, _ := target.Sets(); !a.isPossible(target) || in.Compact && !in.Whole && len(target) > len(sets) {
 		return Arrange(in)
 	}
-	limit := DefaultLoadBound
+	limit := loadBound
 	if in.Whole {
 		limit = wholeTolerance
 	}
@@ -107,7 +109,7 @@ func newArranger(in ArrangeInput) *arranger {
 		a.index[m.ID] = i
 	}
 	a.low, a.high = zoneLimits(r.zoneSizes(), a.rf)
-	a.share = shares(r, a.low, a.high, 1, a.rf)
+	a.share = shares(r, a.low, a.high, a.rf)
 	return a
 }
 

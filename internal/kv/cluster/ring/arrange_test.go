@@ -18,10 +18,45 @@ func arrange(from Placement, list []Member, rf int) Placement {
 	return Arrange(ArrangeInput{Partitions: from, Members: list, VirtualNodes: 32, ReplicationFactor: rf})
 }
 
+// requireValid checks that every partition is assigned to rf distinct members.
+func requireValid(t testing.TB, a [][]string, list []Member, partitions, rf int) {
+	t.Helper()
+	require.Len(t, a, partitions)
+	for p, nodes := range a {
+		require.Len(t, nodes, min(rf, len(list)), "replicas of partition %d", p)
+		for i, n := range nodes {
+			require.True(t, slices.ContainsFunc(list, func(m Member) bool { return m.ID == n }), "%s must be a member", n)
+			require.NotContains(t, nodes[:i], n, "replicas must be on distinct nodes")
+		}
+	}
+}
+
+// requireSpread checks that each partition's replicas are spread across zones as evenly as the zones' sizes allow: no
+// replica could move to a zone that has two fewer.
+func requireSpread(t testing.TB, a [][]string, list []Member) {
+	t.Helper()
+	zoneOf, size := map[string]string{}, map[string]int{}
+	for _, m := range list {
+		zoneOf[m.ID] = m.Zone
+		size[m.Zone]++
+	}
+	for p, nodes := range a {
+		count := map[string]int{}
+		for _, n := range nodes {
+			count[zoneOf[n]]++
+		}
+		for full := range size {
+			for free, nodes := range size {
+				require.False(t, count[full] >= count[free]+2 && count[free] < nodes, "partition %d: %v", p, count)
+			}
+		}
+	}
+}
+
 // requireArranged checks the nodes and zones of each arc, and that every node is within a part of its share.
 func requireArranged(t *testing.T, p Placement, list []Member, rf int, part float64) {
 	t.Helper()
-	var sets Assignment
+	var sets [][]string
 	for i, arc := range p {
 		require.Positive(t, arc.Slots.Len())
 		require.True(t, i == 0 && arc.Slots.First == 0 || arc.Slots.First == p[i-1].Slots.End)
@@ -104,7 +139,7 @@ func TestRandomChangesOfMembers(t *testing.T) {
 			random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
 			in := ArrangeInput{Partitions: p, Members: all[:1+random.IntN(len(all))], ReplicationFactor: 1 + random.IntN(5), Compact: run%4 == 0}
 			p = Arrange(in)
-			requireArranged(t, p, in.Members, in.ReplicationFactor, DefaultLoadBound)
+			requireArranged(t, p, in.Members, in.ReplicationFactor, loadBound)
 			sets, _ := p.Sets()
 			require.LessOrEqual(t, len(sets), len(in.Members)+3)
 			require.True(t, !in.Compact || len(p) == len(sets))

@@ -173,3 +173,8 @@ func (b *leaderBalance) neighbors(n int, over bool, fn func(next, partition int)
 		}
 	}
 }
+
+func without(list []int, v int) []int {
+	i := slices.Index(list, v)
+	return slices.Delete(list, i, i+1)
+}

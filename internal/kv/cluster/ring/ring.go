@@ -14,8 +14,6 @@
 // Every node has many points (virtual nodes) on a 64-bit consistent hash ring. Walking clockwise from a slot's point gives its order of
 // preference, which decides wherever those rules leave a choice. (This is consistent hashing with bounded loads: Mirrokni, Thorup,
 // Zadimoghaddam, 2016.)
-//
-// Assign follows the same rules for each partition on its own. It serves the clusters that do not use replica sets.
 package ring
 
 import (
@@ -117,15 +115,10 @@ func (r *Ring) zoneSizes() []int {
 	return sizes
 }
 
-// Preference returns all nodes in a partition's order of preference. Zones take priority: no zone gets a second node before every zone
-// has one. partitions must be a power of two from 1 to Slots.
-func (r *Ring) Preference(partition, partitions int) []string {
-	return r.PreferenceAt(uint16(partition * (Slots / partitions)))
-}
-
-// PreferenceAt is like Preference for the partition with the given first slot.
-func (r *Ring) PreferenceAt(first uint16) []string {
-	return r.names(r.order(slotPoint(first)))
+// PreferenceAt returns all nodes in a slot's order of preference. Zones take priority: no zone gets a second node before every zone
+// has one.
+func (r *Ring) PreferenceAt(slot uint16) []string {
+	return r.names(r.order(slotPoint(slot)))
 }
 
 // order returns the members clockwise from position, spread across zones: the ith member of every zone precedes the (i+1)th of any.
@@ -166,21 +159,6 @@ func (r *Ring) walk(position uint64, fn func(member int) bool) {
 func after(points []point, position uint64) int {
 	i := sort.Search(len(points), func(i int) bool { return points[i].position >= position })
 	return i % len(points)
-}
-
-// distances returns, by partition, the clockwise distance from the partition's point to the member's next virtual node.
-// A smaller distance means a stronger preference. clockwise lists the partitions in the order of their points.
-func (r *Ring) distances(points []uint64, clockwise []int, member int) []uint64 {
-	own, next := r.positions[member], 0
-	out := make([]uint64, len(points))
-	for _, p := range clockwise { // own is also in ring order
-		position := points[p]
-		for next < len(own) && own[next] < position {
-			next++
-		}
-		out[p] = own[next%len(own)] - position // wraps around the ring
-	}
-	return out
 }
 
 func (r *Ring) names(members []int) []string {

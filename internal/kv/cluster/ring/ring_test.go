@@ -65,14 +65,14 @@ func TestRingDoesNotDependOnTheOrderOfMembers(t *testing.T) {
 		rnd.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
 		got := New(list, 128)
 		for p := range 64 {
-			require.Equal(t, want.Preference(p, 64), got.Preference(p, 64))
+			require.Equal(t, want.PreferenceAt(uint16(p*256)), got.PreferenceAt(uint16(p*256)))
 		}
 	}
 }
 
 func TestEmptyRingHasNoNodes(t *testing.T) {
 	r := New(nil, 128)
-	require.Empty(t, r.Preference(0, 64))
+	require.Empty(t, r.PreferenceAt(0))
 }
 
 func TestWeightScalesTheShareOfTheRing(t *testing.T) {

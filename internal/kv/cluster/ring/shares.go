@@ -28,18 +28,18 @@ func sumMin(values []int, level int) (sum int) {
 	return sum
 }
 
-// shares returns the number of replicas that each member should hold. Shares are proportional to weight, subject to the
-// zone limits and to at most one replica of a partition per member.
-func shares(r *Ring, low, high []int, partitions, rf int) []float64 {
+// shares returns the part of the slots that each member should hold, from 0 to 1. Shares are proportional to weight, subject to the
+// zone limits.
+func shares(r *Ring, low, high []int, rf int) []float64 {
 	weights := make([]float64, r.zones)
 	least, most := make([]float64, r.zones), make([]float64, r.zones)
 	for i, m := range r.members {
 		weights[r.zone[i]] += float64(max(m.Weight, 1))
 	}
 	for z := range weights {
-		least[z], most[z] = float64(partitions*low[z]), float64(partitions*high[z])
+		least[z], most[z] = float64(low[z]), float64(high[z])
 	}
-	zoneShare := waterFill(float64(partitions*rf), weights, least, most)
+	zoneShare := waterFill(float64(rf), weights, least, most)
 
 	out := make([]float64, len(r.members))
 	for z := range zoneShare {
@@ -49,7 +49,7 @@ func shares(r *Ring, low, high []int, partitions, rf int) []float64 {
 			if r.zone[i] == z {
 				members = append(members, i)
 				weights = append(weights, float64(max(m.Weight, 1)))
-				least, most = append(least, 0), append(most, float64(partitions))
+				least, most = append(least, 0), append(most, 1)
 			}
 		}
 		for i, share := range waterFill(zoneShare[z], weights, least, most) {
@@ -85,14 +85,4 @@ func waterFill(total float64, weights, least, most []float64) []float64 {
 		out[i] = at(high, i)
 	}
 	return out
-}
-
-// integerBounds rounds a share to whole replicas: the minimum and usual maximum for a member, and the hard bound. The
-// epsilon absorbs floating-point error, so that a share of 48 does not round up to 49.
-func integerBounds(share, loadBound float64) (floor, ceil, bound int) {
-	const epsilon = 1e-6
-	floor = int(math.Floor(share + epsilon))
-	ceil = int(math.Ceil(share - epsilon))
-	bound = max(ceil, int(math.Floor(share*(1+loadBound)+epsilon)))
-	return floor, ceil, bound
 }

@@ -6,6 +6,7 @@ package catalog
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/legacy"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -33,6 +34,7 @@ var Commands = command.NewTable(
 	connectionCommands, transactionCommands, pubsubCommands, serverCommands, clusterCommands, sentinelCommands, foreignCommands,
 	command.TransactionCommands, command.DatabaseCommands, twophase.Commands, command.SplitCommands, command.BlockingCommands,
 	operations.Commands, scripts.Internal, keys.SwapCommands, standbysteps.Commands, command.RecoveryCommands, indexes.Internal,
+	legacy.Commands,
 	documents.Internal,
 )
 

@@ -170,17 +170,6 @@ func SwapDatabases(args [][]byte, r *Reply) (databases [2]int, ok bool) {
 // ErrNestedSwap is the reply to a SWAPDB that has not been converted to an internal command.
 const ErrNestedSwap = "ERR SWAPDB cannot be part of a transaction or a script"
 
-// ErrNestedMove is the reply to a transaction for which NestsMove is true, before formats.NestedMove.
-const ErrNestedMove = "ERR 'move' in a transaction is unavailable until every node runs a version that supports it" + FinalizeAdvice
-
-// NestsMove reports whether a command is a program that contains RINGKV.MOVE.
-func (s *Spec) NestsMove(args [][]byte) (found bool) {
-	if s.Program != nil {
-		s.forEachCommand(args, func(nested *Spec, _ [][]byte) { found = found || nested == moveSpec })
-	}
-	return found
-}
-
 // Move returns the command that moves a key from one database into another.
 func Move(layout ring.Layout, key []byte, from, to int) (*Spec, [][]byte) {
 	return moveSpec, [][]byte{[]byte(moveSpec.Name), layout.AppendStoredKey(nil, from, key), layout.AppendStoredKey(nil, to, key)}

@@ -23,10 +23,7 @@ const (
 	ErrBusyKey       = "BUSYKEY Target key name already exists."
 	ErrCursor        = "ERR invalid cursor"
 	ErrCrossSlot     = "CROSSSLOT Keys in request don't hash to the same slot"
-	// ErrCrossSlotPlain is ErrCrossSlot with advice for clients that can select a database.
-	ErrCrossSlotPlain = ErrCrossSlot + ": give the keys the same {hash tag}, or use a single-partition database (SELECT 1, or " +
-		"spec.databases: Whole)"
-	// ErrNonLocalKey is the reply of a script that accesses a key in another partition when its keys cannot be gathered.
+	// ErrNonLocalKey is the reply of a script that accesses a key in another partition, outside a workspace.
 	ErrNonLocalKey = "ERR Script attempted to access a non local key in a cluster node: name all keys in KEYS, " +
 		"or use a database that is whole, as SELECT 1 does"
 	// ErrNonLocalKeysFragment appears in the errors of other commands that need undeclared keys. Nodes of other versions match
@@ -64,6 +61,13 @@ func IsTimeout(reply []byte) bool {
 
 // ErrRestoring is the reply to all commands while the cluster is being restored from a backup.
 const ErrRestoring = NotLoaded + " a backup is being restored: the cluster accepts commands once every node has finished"
+
+// ErrOldFormat is the reply to all commands while the cluster's format is below formats.Minimum.
+const ErrOldFormat = NotLoaded + " " + OldFormatReason
+
+// OldFormatReason explains ErrOldFormat.
+const OldFormatReason = "the cluster's log format is too old for this version: it is raised once the coordinator and all nodes run " +
+	"this version, unless it is held. See ringkv's docs/operate/versions.md#upgrade-from-an-older-release"
 
 // ArityError is the error for a wrong number of arguments.
 func ArityError(fullName string) string {

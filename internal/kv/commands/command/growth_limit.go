@@ -42,12 +42,11 @@ func (l *GrowthLimit) IsDependent(index int) bool {
 	return index/8 < len(l.dependents) && l.dependents[index/8]&(1<<(index%8)) != 0
 }
 
-// AppendTo appends the limit to a batch that has no commands yet, apart from its request IDs. It also returns the format that
-// the batch then needs.
-func (l *GrowthLimit) AppendTo(batch []byte) (_ []byte, format int) {
+// AppendTo appends the limit to a batch that has no commands yet, apart from its request IDs.
+func (l *GrowthLimit) AppendTo(batch []byte) []byte {
 	var digits [20]byte
 	args := [][]byte{[]byte(growthLimitSpec.Name), strconv.AppendInt(digits[:0], l.Bytes, 10), []byte(l.Refusal), l.dependents}
-	return AppendCommand(batch, args), growthLimitSpec.Format
+	return AppendCommand(batch, args)
 }
 
 // GrowthLimit consumes and returns the growth limit of the batch, if it has one. It must be called after RequestIDs and

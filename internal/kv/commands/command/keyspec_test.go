@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 )
 
 // TestRoutingUsesAllKeySpecs checks that keys found by later key specs also determine where a call is routed and whether
@@ -42,6 +43,6 @@ func TestRoutingUsesAllKeySpecs(t *testing.T) {
 		}
 		require.Equal(t, test.keys, keys, test.line)
 		call := command.NewCall(spec, args, 2)
-		require.Equal(t, test.spans, len(catalogtest.Router(16).Route(nil, call)) == 0, test.line)
+		require.Equal(t, test.spans, catalogtest.Router(16).Route(nil, call)[0].Partition == routing.MultiPartition, test.line)
 	}
 }

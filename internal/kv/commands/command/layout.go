@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
@@ -141,7 +140,7 @@ func (s *Spec) convertTransaction(args [][]byte, layout ring.Layout, cluster boo
 	if !ok || s.Flags&Nestable != 0 {
 		return s, args
 	}
-	t := Transaction{OneSlot: cluster, Format: formats.LayoutChanges}
+	t := Transaction{OneSlot: cluster}
 	for _, c := range commands {
 		spec, converted := c.Spec.Convert(c.Args, layout, cluster)
 		t.Add(spec, converted, c.Out.Proto)

@@ -64,9 +64,9 @@ var replyTooLong = "ERR the reply would have more than " + strconv.Itoa(MaxReply
 // ErrReplyTooLong replaces a reply longer than MaxReplyBytes if the command has no more specific advice.
 var ErrReplyTooLong = replyTooLong + "read fewer keys at once, or use a pipeline"
 
-// MaxGatheredBytes limits the total size of the values that a cross-partition call can gather.
-const MaxGatheredBytes = 32 << 20
+// MaxCopiedBytes limits the total size of the whole values that one step of a transaction copies.
+const MaxCopiedBytes = 32 << 20
 
-// ErrSwapTooLarge is the reply to a SWAPDB whose databases exceed MaxGatheredBytes.
-var ErrSwapTooLarge = "ERR the two databases hold more than " + strconv.Itoa(MaxGatheredBytes>>20) +
+// ErrSwapTooLarge is the reply to a SWAPDB whose databases exceed MaxCopiedBytes.
+var ErrSwapTooLarge = "ERR the two databases hold more than " + strconv.Itoa(MaxCopiedBytes>>20) +
 	" MiB, which is too much to swap atomically: use SELECT or MOVE instead. No data was changed"

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -64,16 +63,6 @@ func ListedKeys(layout ring.Layout, pattern, reply []byte) (keys [][]byte, ok bo
 		}
 	}
 	return keys, ok
-}
-
-// TooManyMatches returns the error reply for a pattern that matches more keys than a plan may gather.
-func TooManyMatches(pattern []byte, limit int) string {
-	advice := "use a single-partition database (SELECT 1)"
-	if ring.IsSinglePartition(pattern) {
-		advice = "access other databases in a separate transaction"
-	}
-	_, local := ring.ParseStoredKey(pattern)
-	return fmt.Sprintf("ERR more than %d keys match '%s': %s", limit, local, advice)
 }
 
 // FilteredListing adds the reply of a command that returns key names, with only the visible ones. It returns false and adds nothing

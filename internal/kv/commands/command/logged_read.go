@@ -40,14 +40,14 @@ func (s *Spec) isSingleKeyRead(args [][]byte) bool {
 // isQuickRead reports whether a call is a single-key read that takes constant time.
 func (s *Spec) isQuickRead(args [][]byte) bool { return s.Flags&Fast != 0 && s.isSingleKeyRead(args) }
 
-// LoggedRead returns the command that executes a read at its position in the log. It returns the read itself if the
-// cluster's batch format has no such command for it.
-func LoggedRead(spec *Spec, args [][]byte, format int) (*Spec, [][]byte) {
+// LoggedRead returns the command that executes a read at its position in the log. It returns the read itself if there
+// is no such command for it.
+func LoggedRead(spec *Spec, args [][]byte) (*Spec, [][]byte) {
 	logged := loggedAnyReadSpec
 	if spec.isQuickRead(args) {
 		logged = loggedQuickReadSpec
 	}
-	if format < logged.Format || !spec.isSingleKeyRead(args) || spec.NeededFormat(args) > logged.Format {
+	if !spec.isSingleKeyRead(args) || spec.NeededFormat(args) > logged.Format {
 		return spec, args
 	}
 	return logged, append([][]byte{[]byte(logged.Name)}, args...)

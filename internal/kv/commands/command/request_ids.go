@@ -32,10 +32,9 @@ func AppendRequestID(ids []byte, index int, id uint64, proto uint8) []byte {
 	return binary.LittleEndian.AppendUint64(binary.AppendUvarint(ids, n), id)
 }
 
-// AppendRequestIDs appends the encoded request IDs to a batch that has no commands yet. It also returns the format that the
-// batch then needs.
-func AppendRequestIDs(batch, ids []byte) (_ []byte, format int) {
-	return AppendCommand(batch, [][]byte{[]byte(requestIDsSpec.Name), ids}), requestIDsSpec.Format
+// AppendRequestIDs appends the encoded request IDs to a batch that has no commands yet.
+func AppendRequestIDs(batch, ids []byte) []byte {
+	return AppendCommand(batch, [][]byte{[]byte(requestIDsSpec.Name), ids})
 }
 
 // RequestIDs iterates over the request IDs of a batch.

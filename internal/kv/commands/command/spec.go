@@ -212,7 +212,7 @@ const (
 	DatabaseWide
 	// PubSub marks pub/sub commands.
 	PubSub
-	// Atomic commands write atomically across partitions, if all nodes support that. Their scope is Keys or Partitions.
+	// Atomic commands write atomically across partitions. Their scope is Keys or Partitions.
 	Atomic
 	// Nestable marks internal commands that may appear in programs built by nodes.
 	Nestable

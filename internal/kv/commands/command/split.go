@@ -26,14 +26,6 @@ func (s *SplitRequest) Cut(parent ring.Range) (lower, upper ring.Range) {
 	return parent.Cut(cmp.Or(s.At, parent.Middle()))
 }
 
-// Format returns the format that the entry needs.
-func (s *SplitRequest) Format() int {
-	if s.At != 0 || !s.Extent.IsHalving() {
-		return formats.Ranges
-	}
-	return formats.Splits
-}
-
 var splitSpec = &Spec{
 	Name: splitName, Arity: -3, Format: formats.Splits, Flags: Write | Internal, Scope: OnePartition,
 	Run: func(c *Context, args [][]byte, r *Reply) {

@@ -5,8 +5,6 @@ import (
 	"iter"
 	"slices"
 	"strings"
-
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // Transaction collects the commands between MULTI and EXEC into one internal command, so that they form a single log
@@ -39,8 +37,6 @@ type Transaction struct {
 	OneSlot bool
 	// Tentative makes the transaction tentative, whatever its scripts may do. All commands must fit a transaction.
 	Tentative bool
-	// Format is the batch format that the cluster allows, if it is known.
-	Format int
 }
 
 // Watched is a key that must not have changed when a transaction is executed.
@@ -87,7 +83,7 @@ func (t *Transaction) Add(spec *Spec, args [][]byte, proto uint8) {
 	t.flags |= spec.Flags
 	t.nodeCoordinated = t.nodeCoordinated || !spec.FitsTransaction() ||
 		!t.OneSlot && !t.Tentative && spec.AccessesUndeclared != nil && spec.AccessesUndeclared(spec, args)
-	t.inconclusive = t.inconclusive || t.Format >= formats.TentativeTransactions && !t.OneSlot && spec.IsInconclusive(args)
+	t.inconclusive = t.inconclusive || (!t.OneSlot && spec.IsInconclusive(args))
 	t.specs = append(t.specs, spec)
 	t.commands = AppendToProgram(t.commands, args, proto)
 	for k := range spec.KeySpecs {
@@ -269,8 +265,6 @@ var (
 	execGrowing = execSpec("ringkv.exec", Write|DenyOOM)
 	execWriting = execSpec("ringkv.execfree", Write)
 	execReading = execSpec("ringkv.execread", ReadOnly)
-	// viewSpec is like execReading, for programs built by nodes. Only leaders execute it.
-	viewSpec = execSpec("ringkv.view", ReadOnly|Nestable)
 	// These commands never leave the client's node.
 	execCoordinated        = coordinatedExecSpec("ringkv.execnames", Write)
 	execCoordinatedGrowing = coordinatedExecSpec("ringkv.execnamesmore", Write|DenyOOM)
@@ -292,7 +286,7 @@ func coordinatedExecSpec(name string, flags Flags) *Spec {
 
 // TransactionCommands lists the internal commands that implement MULTI, EXEC and WATCH.
 var TransactionCommands = []*Spec{
-	execGrowing, execWriting, execReading, viewSpec,
+	execGrowing, execWriting, execReading,
 	watchSpec, execCoordinated, execCoordinatedGrowing,
 	tentativeSpecs[execGrowing], tentativeSpecs[execWriting], tentativeSpecs[execReading],
 }
@@ -355,16 +349,6 @@ func (c *Call) JoinReplies(replies [][]byte) *Reply {
 		r.Buf = append(r.Buf, reply...)
 	}
 	return r
-}
-
-// WatchCommand returns the command that reads the tokens of keys; see Tokens.
-func WatchCommand(keys [][]byte) (*Spec, [][]byte) {
-	return watchSpec, append([][]byte{[]byte(watchSpec.Name)}, keys...)
-}
-
-// ViewCommand returns the command that runs a read-only program, which may contain internal commands.
-func ViewCommand(program []byte, keys [][]byte) (*Spec, [][]byte) {
-	return viewSpec, append([][]byte{[]byte(viewSpec.Name), program}, keys...)
 }
 
 // rewriteCommands returns a transaction's arguments, with each of its commands replaced by rewrite.

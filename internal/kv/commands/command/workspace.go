@@ -1,7 +1,7 @@
 package command
 
 // Workspace supplies keys to the temporary store in which a coordinator runs a cross-partition call, and observes the commands that
-// run there. Packages workspace and legacygather implement it.
+// run there. Package workspace implements it.
 type Workspace interface {
 	// Prepare is called before a script inspects the keys of a command that it is about to run.
 	Prepare(spec *Spec, args [][]byte)
@@ -13,8 +13,6 @@ type Workspace interface {
 	RemoteString(key []byte) RemoteString
 	// Reserve is called before the running command holds that many bytes outside the store. It does not return if they do not fit.
 	Reserve(bytes int64)
-	// CanFlushAll reports whether a script may run FLUSHALL and SWAPDB.
-	CanFlushAll() bool
 	// Run is called in place of spec.Run.
 	Run(c *Context, spec *Spec, args [][]byte, r *Reply)
 	// Rollback is called after the writes of the current script have been undone.

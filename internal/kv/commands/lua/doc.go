@@ -14,6 +14,6 @@
 // and turns the operations in which it differs from Lua 5.1 into calls to this package (runtime.go). All libraries are
 // implemented here, because gopher-lua's differ in many details, do not count steps and may not terminate.
 //
-// Log entries of batch format 4 run in the Legacy dialect, which package legacycompiler compiles.
+// Log entries of batch format 4 run in the Legacy dialect, which package legacy/compiler compiles.
 // Changes to shared code must preserve their results and step counts; see Dialect.
 package lua

@@ -7,7 +7,7 @@ import (
 	vm "github.com/yuin/gopher-lua"
 	"github.com/yuin/gopher-lua/parse"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/lua/legacycompiler"
+	"github.com/ringkv/ringkv/internal/kv/commands/legacy/compiler"
 )
 
 func compileLegacy(text, chunk string) (*vm.FunctionProto, *callAnalysis, error) {
@@ -16,7 +16,7 @@ func compileLegacy(text, chunk string) (*vm.FunctionProto, *callAnalysis, error)
 		return nil, nil, syntaxError(err, text, chunk)
 	}
 	called, _ := analyze(statements, "") // the compiler has its own limit on depth
-	main, err := legacycompiler.Compile(statements, chunk, parseNumber)
+	main, err := compiler.Compile(statements, chunk, parseNumber)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -27,9 +27,9 @@ func compileLegacy(text, chunk string) (*vm.FunctionProto, *callAnalysis, error)
 func (m *Machine) legacyOperators(L *vm.LState) map[string]*vm.Upvalue {
 	upvalues := map[string]*vm.Upvalue{}
 	for name, f := range map[string]vm.LGFunction{
-		legacycompiler.Concat: m.concat, legacycompiler.Set: m.set,
-		legacycompiler.Power: compute("__pow", pow), legacycompiler.Modulo: compute("__mod", modulo),
-		legacycompiler.Key: m.key, legacycompiler.Bound: bound, legacycompiler.Extend: m.extend,
+		compiler.Concat: m.concat, compiler.Set: m.set,
+		compiler.Power: compute("__pow", pow), compiler.Modulo: compute("__mod", modulo),
+		compiler.Key: m.key, compiler.Bound: bound, compiler.Extend: m.extend,
 	} {
 		cell := &vm.Upvalue{}
 		cell.Close()
@@ -46,7 +46,7 @@ func (m *Machine) key(L *vm.LState) int {
 		if math.IsNaN(float64(k)) {
 			fail(L, "table index is NaN")
 		}
-		if k > legacycompiler.MaxUncheckedKey && k <= maxArray {
+		if k > compiler.MaxUncheckedKey && k <= maxArray {
 			m.chargeBytes(L, int(k)*slotBytes)
 		}
 	case *vm.LNilType:

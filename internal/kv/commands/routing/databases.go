@@ -61,9 +61,6 @@ func (r *Router) routeDatabases(dst []Part, c *command.Call) []Part {
 		return dst
 	case len(partitions) == 1:
 		return append(dst, Part{Partition: partitions[0], Call: c})
-	case !r.CrossPartition:
-		c.Fail("ERR SWAPDB is unavailable until every node runs a version that supports it" + command.FinalizeAdvice)
-		return dst
 	}
 	c.Args = r.WithPartitionLockKeys(c.Args, partitions)
 	return append(dst, Part{Partition: MultiPartition, Call: c})

@@ -14,11 +14,6 @@ type Router struct {
 	Partitions uint32
 	// Databases specifies which databases are single-partition.
 	Databases ring.Layout
-	// CrossPartition enables cross-partition transactions; see package twophase. Without it, calls that need one fail with
-	// CROSSSLOT, as they always do for cluster clients.
-	CrossPartition bool
-	// Workspaces is set if those transactions can run in workspaces.
-	Workspaces bool
 	// Slot returns a key's slot, and Partition the partition of a slot.
 	Slot      func(key []byte) uint16
 	Partition func(slot uint16) uint32
@@ -107,7 +102,7 @@ func (r *Router) route(dst []Part, c *command.Call) []Part {
 		if p, ok := r.commonPartition(c); ok {
 			return append(dst, Part{Partition: p, Call: c})
 		}
-		if r.CrossPartition && (c.Spec.Flags&command.Atomic != 0 || c.Atomic || c.Spec.ChecksAllKeys && r.Workspaces) && !c.Cluster {
+		if (c.Spec.Flags&command.Atomic != 0 || c.Atomic || c.Spec.ChecksAllKeys) && !c.Cluster {
 			return append(dst, Part{Partition: MultiPartition, Call: c})
 		}
 		return r.splitKeys(dst, c)
@@ -132,7 +127,7 @@ func (r *Router) route(dst []Part, c *command.Call) []Part {
 		if c.Spec.Phases != nil {
 			return r.routeDatabases(dst, c)
 		}
-		if r.CrossPartition && c.Spec.Flags&command.Atomic != 0 && !c.Cluster {
+		if c.Spec.Flags&command.Atomic != 0 && !c.Cluster {
 			return append(dst, Part{Partition: MultiPartition, Call: c})
 		}
 		for p := range r.Partitions {
@@ -146,26 +141,15 @@ func (r *Router) route(dst []Part, c *command.Call) []Part {
 	return dst
 }
 
-// crossSlot returns the CROSSSLOT error appropriate for the call's client.
-func crossSlot(c *command.Call) string {
-	if c.Cluster {
-		return command.ErrCrossSlot
-	}
-	return command.ErrCrossSlotPlain
-}
-
 // routeSlots routes a call whose keys are interdependent and in different slots.
 func (r *Router) routeSlots(dst []Part, c *command.Call) []Part {
 	partition, one := r.OnePartition(c.Spec, c.Args)
 	switch {
 	case c.Cluster:
-		c.Fail(crossSlot(c))
+		c.Fail(command.ErrCrossSlot)
 		return dst
 	case one:
 		return append(dst, Part{Partition: partition, Call: c})
-	case !r.CrossPartition:
-		c.Fail(crossSlot(c))
-		return dst
 	case c.Spec.Merge == command.MergeTokens:
 		return r.splitKeys(dst, c)
 	}

@@ -19,13 +19,8 @@ func TestMergedRepliesMatchSinglePartition(t *testing.T) {
 		key := rapid.Custom(func(t *rapid.T) string { return fmt.Sprintf("k%d", rapid.IntRange(0, 30).Draw(t, "k")) })
 		for range rapid.IntRange(1, 20).Draw(t, "commands") {
 			keys := rapid.SliceOfN(key, 1, 10).Draw(t, "keys")
-			line := rapid.SampledFrom([]string{"MSET", "MGET", "DEL", "UNLINK", "EXISTS", "TOUCH", "MSETEX", "DBSIZE", "FLUSHALL", "GET"}).
-				Draw(t, "name")
+			line := rapid.SampledFrom([]string{"MGET", "DEL", "UNLINK", "EXISTS", "TOUCH", "MSETEX", "DBSIZE", "GET"}).Draw(t, "name")
 			switch line {
-			case "MSET":
-				for i, k := range keys {
-					line += fmt.Sprintf(" %s v%d", k, i)
-				}
 			case "MSETEX":
 				line += fmt.Sprintf(" %d", len(keys))
 				for i, k := range keys {
@@ -34,7 +29,7 @@ func TestMergedRepliesMatchSinglePartition(t *testing.T) {
 				line += rapid.SampledFrom([]string{"", " EX 100", " KEEPTTL", " EX 0", " FOO"}).Draw(t, "options")
 			case "GET":
 				line += " " + keys[0]
-			case "DBSIZE", "FLUSHALL":
+			case "DBSIZE":
 			default:
 				line += " " + strings.Join(keys, " ")
 			}
@@ -54,15 +49,15 @@ func TestPartialWriteErrorIsNotRetriable(t *testing.T) {
 		fail func(part int) string // "" runs the part
 		want string
 	}{
-		{"MSET a 1 b 2 c 3", func(int) string { return unavailable }, "-" + unavailable},
-		{"MSET a 1 b 2 c 3", func(i int) string { return []string{"", unavailable, ""}[i] },
+		{"MSETEX 3 a 1 b 2 c 3", func(int) string { return unavailable }, "-" + unavailable},
+		{"MSETEX 3 a 1 b 2 c 3", func(i int) string { return []string{"", unavailable, ""}[i] },
 			"-UNKNOWNRESULT some of the keys were written, others were not: " + unavailable},
-		{"MSET a 1 b 2 c 3", func(i int) string { return []string{"", command.ErrOOM, ""}[i] },
+		{"MSETEX 3 a 1 b 2 c 3", func(i int) string { return []string{"", command.ErrOOM, ""}[i] },
 			"-UNKNOWNRESULT some of the keys were written, others were not: " + command.ErrOOM},
 		{"DEL a b c", func(i int) string { return []string{"DISKFULL no space", "", ""}[i] },
 			"-UNKNOWNRESULT some of the keys were written, others were not: DISKFULL no space"},
-		{"MSET a 1 b 2 c 3", func(int) string { return command.ErrOOM }, "-" + command.ErrOOM},
-		{"MSET a 1 b 2 c 3", func(i int) string { return []string{unavailable, unknown, command.ErrOOM}[i] }, "-" + unknown},
+		{"MSETEX 3 a 1 b 2 c 3", func(int) string { return command.ErrOOM }, "-" + command.ErrOOM},
+		{"MSETEX 3 a 1 b 2 c 3", func(i int) string { return []string{unavailable, unknown, command.ErrOOM}[i] }, "-" + unknown},
 		{"MGET a b c", func(i int) string { return []string{"", unavailable, ""}[i] }, "-" + unavailable},
 	} {
 		call := catalogtest.Call(t, test.line)
@@ -87,13 +82,14 @@ func TestInvalidCallIsRejectedBeforeSplitting(t *testing.T) {
 	require.Equal(t, ":0\r\n", c.Do(catalogtest.Call(t, "DBSIZE")))
 }
 
-func TestInterdependentKeysRequireOneSlot(t *testing.T) {
+func TestInterdependentKeysNeedATransaction(t *testing.T) {
 	c := catalogtest.NewCluster(16)
 	for _, line := range []string{
 		"MSETNX a 1 b 2", "MSETEX 2 a 1 b 2 NX", "MSETEX 2 a 1 b 2 EX 10 xx", "RENAME a b", "RENAMENX a b", "COPY a b", "LCS a b", "BITOP OR a b",
 		"BITOP OR a a b",
 	} {
-		require.Equal(t, "-"+command.ErrCrossSlotPlain+"\r\n", c.Do(catalogtest.Call(t, line)), line)
+		call := catalogtest.Call(t, line)
+		require.Equal(t, []routing.Part{{Partition: routing.MultiPartition, Call: call}}, c.Router.Route(nil, call), line)
 	}
 	require.Equal(t, ":1\r\n", c.Do(catalogtest.Call(t, "MSETEX 3 a 1 b 2 c 3 EX 10")))
 	require.Equal(t, "*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n", c.Do(catalogtest.Call(t, "MGET a b c")))
@@ -123,7 +119,7 @@ func TestRoutingOneKeyAllocatesNothing(t *testing.T) {
 	}))
 }
 
-func TestTransactionNeedsOneSlot(t *testing.T) {
+func TestTransactionInOneSlotGoesToItsPartition(t *testing.T) {
 	router := routing.Router{Partitions: 16, Slot: func(key []byte) uint16 { return uint16(key[0]) }, Partition: func(slot uint16) uint32 {
 		return uint32(slot) % 16
 	}}
@@ -150,12 +146,11 @@ func TestTransactionNeedsOneSlot(t *testing.T) {
 		spec, args := tx.Command(watched)
 		call := command.NewCall(spec, args, 2)
 		parts := router.Route(nil, call)
+		require.Len(t, parts, 1)
 		if test.ok {
-			require.Len(t, parts, 1)
 			require.EqualValues(t, 'a'%16, parts[0].Partition)
 		} else {
-			require.Empty(t, parts)
-			require.Equal(t, "-"+command.ErrCrossSlotPlain+"\r\n", string(call.Wait()))
+			require.EqualValues(t, uint32(routing.MultiPartition), parts[0].Partition)
 		}
 	}
 }

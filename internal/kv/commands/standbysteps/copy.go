@@ -29,18 +29,18 @@ func ClearEntry() []byte { return PieceEntry(store.ClearPiece()) }
 // TimeEntry returns an entry that only sets a partition's time to now, in Unix milliseconds. It is a reset, because the log that the
 // copy replaces may have had one.
 func TimeEntry(now int64) []byte {
-	return command.AppendCommand(emptyBatch(now, formats.TimeReset), command.ResetTime(now))
+	return command.AppendCommand(emptyBatch(now), command.ResetTime(now))
 }
 
-func emptyBatch(now int64, format int) []byte {
+func emptyBatch(now int64) []byte {
 	batch := command.AppendBatchHeader(nil, 0, 0, now)
-	command.SetFormat(batch, format)
+	command.SetFormat(batch, formats.Minimum)
 	return batch
 }
 
 // SplitEntry returns the entry that splits a partition.
 func SplitEntry(s command.SplitRequest) []byte {
-	return command.AppendCommand(emptyBatch(0, max(formats.Merges, s.Format())), command.Split(s))
+	return command.AppendCommand(emptyBatch(0), command.Split(s))
 }
 
 // FreezeEntry returns the last entry of a child that is merged.
@@ -52,5 +52,5 @@ func AbsorbEntries(merge Reshape, slots ring.Range) [][]byte {
 }
 
 func mergeEntry(step command.MergeStep, r Reshape) []byte {
-	return command.AppendCommand(emptyBatch(0, formats.Merges), command.MergeRequest{Step: step, Number: r.Merge, Child: r.Child}.Args())
+	return command.AppendCommand(emptyBatch(0), command.MergeRequest{Step: step, Number: r.Merge, Child: r.Child}.Args())
 }

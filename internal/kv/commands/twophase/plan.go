@@ -20,7 +20,6 @@ type Plan struct {
 	Participants []*Participant // in ascending partition order
 	// Locks has the locks that have been requested.
 	Locks LockSet
-	gathering
 
 	call   *command.Call
 	spare  []byte          // for copies of keys
@@ -198,7 +197,7 @@ func (p *Plan) Lock(at *Participant, noWait bool) Request {
 // step returns the request for a step at a participant. specs has its command without and with DenyOOM.
 func (p *Plan) step(specs [2]*command.Spec, at *Participant, info []byte, watched []command.Watched, program *routing.Fanout) Request {
 	spec := specs[0]
-	if p.call.NeedsCapacity() && !p.SkipMemoryCheck && specs[1] != nil {
+	if p.call.NeedsCapacity() && specs[1] != nil {
 		spec = specs[1]
 	}
 	return request(at.Partition, spec, at.Keys, p.Locks.ID(), info, command.EncodeProgram(watched, program.Commands(at.Partition)))
@@ -209,14 +208,9 @@ func (p *Plan) SetReads(at *Participant, r Result) bool {
 	return r.Status == OK && p.reads.SetReplies(at.Partition, r.Reply)
 }
 
-// PlanWrites computes the writes once all reads have their results, and returns the participants that have any. ok is false only if the
-// function passed to Gather has given up.
-func (p *Plan) PlanWrites() (writers []*Participant, ok bool) {
+// PlanWrites computes the writes once all reads have their results, and returns the participants that have any.
+func (p *Plan) PlanWrites() (writers []*Participant) {
 	switch {
-	case p.Combines:
-		if p.writes, p.reply = p.execute(p.reads.Replies()); p.writes == nil {
-			return nil, false
-		}
 	case p.phases != nil:
 		r := &command.Reply{Proto: p.call.Out.Proto}
 		p.writes = p.splitCommands(p.phases.Writes(p.reads.Replies(), r))
@@ -226,7 +220,7 @@ func (p *Plan) PlanWrites() (writers []*Participant, ok bool) {
 	case p.writes == nil:
 		p.writes, p.reply = routing.NewFanout(p.Router), p.call.JoinReplies(p.reads.Replies())
 	}
-	return slices.DeleteFunc(slices.Clone(p.Participants), func(at *Participant) bool { return len(p.writes.Calls(at.Partition)) == 0 }), true
+	return slices.DeleteFunc(slices.Clone(p.Participants), func(at *Participant) bool { return len(p.writes.Calls(at.Partition)) == 0 })
 }
 
 // NeedsCommitRecord reports whether the writers must commit through the primary. If not, there is only one, and its Finish is enough.
@@ -236,7 +230,7 @@ func (p *Plan) NeedsCommitRecord(writers []*Participant) bool {
 }
 
 // Commit returns the request that commits the transaction at the primary, and those that finish it at the other participants, in order.
-// With noWait, which needs formats.Workspaces, a primary that is not locked yet fails instead of waiting for another transaction.
+// With noWait, a primary that is not locked yet fails instead of waiting for another transaction.
 func (p *Plan) Commit(noWait bool) (commit Request, finishes []Request) {
 	for _, at := range p.Participants[:len(p.Participants)-1] {
 		finishes = append(finishes, p.Finish(at))

@@ -10,11 +10,8 @@ import (
 // new.
 func (p *Plan) Growth(participant *Participant, st *store.Store) (sum int64) {
 	calls := p.writes.Calls(participant.Partition)
-	switch {
-	case len(calls) == 0:
+	if len(calls) == 0 {
 		return 0
-	case p.Combines:
-		return max(0, p.Grown[participant.Partition])
 	}
 	moved := int64(0) // includes values from other participants
 	for _, c := range calls {

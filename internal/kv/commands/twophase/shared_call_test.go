@@ -18,7 +18,7 @@ import (
 // A sequencer would refuse a call with a misrouted key until it times out, and could not parse a submission with an empty share.
 func TestEveryCallThatDividesCanBeShared(t *testing.T) {
 	router := &routing.Router{
-		Partitions: 16, CrossPartition: true, Slot: ring.Slot,
+		Partitions: 16, Slot: ring.Slot,
 		Partition: func(slot uint16) uint32 { return uint32(slot % 16) },
 	}
 	g := redisdiff.Generator{Random: seeds.Rand(t)}

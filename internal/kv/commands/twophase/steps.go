@@ -66,7 +66,7 @@ var deleteRecordsSpec = &command.Spec{
 var Commands = []*command.Spec{
 	stepSpecs[command.StepLock][0], stepSpecs[command.StepLock][1], stepSpecs[command.StepDecide][0], stepSpecs[command.StepDecide][1],
 	stepSpecs[command.StepCommit][0], stepSpecs[command.StepCommit][1], stepSpecs[command.StepFinish][0],
-	resolveSpec, deleteRecordsSpec, packSpec, putSpec,
+	resolveSpec, deleteRecordsSpec, putSpec,
 	tryDecideSpecs[0], tryDecideSpecs[1], fetchSpec, nodesSpec, unchangedSpec, checkSpec, clockSpec, storeSpec, replaySpec,
 	rangeSpec, stageSpec, unstageSpec, swapPageSpec, swapUnstageSpec, layoutSizeSpec, layoutSpec, regroupSpec, listSpec, countSpec,
 	sourcesSpec, keySetSpec, sinceSpec, readBatchSpec, epochLockSpecs[0], epochLockSpecs[1], epochCommitSpec, epochFinishSpec,

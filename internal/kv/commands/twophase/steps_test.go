@@ -23,9 +23,9 @@ func newTwoPartitions(t *testing.T) *twoPartitions {
 	return &twoPartitions{
 		t: t,
 		router: routing.Router{
-			Partitions: 2, CrossPartition: true,
-			Slot:      func(key []byte) uint16 { return uint16(key[0] - 'a') },
-			Partition: func(slot uint16) uint32 { return uint32(slot) },
+			Partitions: 2,
+			Slot:       func(key []byte) uint16 { return uint16(key[0] - 'a') },
+			Partition:  func(slot uint16) uint32 { return uint32(slot) },
 		},
 		at: [2]*command.Context{catalogtest.NewContext(), catalogtest.NewContext()},
 	}

@@ -43,9 +43,6 @@ func (x *execution) requireExclusive() {
 	}
 }
 
-// CanFlushAll implements command.Workspace.
-func (*execution) CanFlushAll() bool { return true }
-
 // LoadMatching implements command.Workspace.
 func (x *execution) LoadMatching(spec *command.Spec, pattern []byte) bool {
 	x.requireExclusive()

@@ -41,9 +41,9 @@ type cluster struct {
 func newCluster(t *testing.T, partitions uint32) *cluster {
 	c := &cluster{t: t, now: catalogtest.Now, events: map[string][]string{}, afterRead: func() {}, afterBlock: func(uint32) {}}
 	c.router = &routing.Router{
-		Partitions: partitions, CrossPartition: true,
-		Slot:      func(key []byte) uint16 { return uint16(key[0] - 'a') },
-		Partition: func(slot uint16) uint32 { return uint32(slot) % partitions },
+		Partitions: partitions,
+		Slot:       func(key []byte) uint16 { return uint16(key[0] - 'a') },
+		Partition:  func(slot uint16) uint32 { return uint32(slot) % partitions },
 	}
 	for p := range partitions {
 		st := store.New(uint64(p) + 1)

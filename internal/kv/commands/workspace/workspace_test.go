@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
@@ -246,7 +247,8 @@ func TestCheckFindsEveryChange(t *testing.T) {
 func TestWatchSeesChangesInPartitionsAndByEarlierCalls(t *testing.T) {
 	c := newCluster(t, 4)
 	watchAndIncrement := func() *command.Call {
-		spec, args := command.WatchCommand([][]byte{[]byte("a")})
+		args := [][]byte{[]byte("ringkv.watch"), []byte("a")}
+		spec := catalog.Commands.Lookup(args[0])
 		tokens, _ := command.Tokens(c.apply(twophase.Request{Spec: spec, Args: args}), 1)
 		var multi command.Transaction
 		for _, line := range []string{"INCR a", "INCR b"} {

@@ -45,7 +45,7 @@ func (svc *Service) routeBlocking(c *command.Call, start, until int64) {
 	for _, k := range keys[1:] {
 		s := v.Keys.Slot(c.Args[k.Index])
 		samePartition = samePartition && v.Keys.Partition(s) == partition
-		if s != slot && c.Cluster || !anyKey && !samePartition && !v.Keys.CrossPartition {
+		if s != slot && c.Cluster {
 			c.Fail(command.ErrCrossSlot)
 			return
 		}

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/router"
@@ -43,7 +42,7 @@ type multiWaitKey struct {
 }
 
 func (svc *Service) newMultiWait(v *router.View, c *command.Call, start, until int64) *multiWait {
-	w := &multiWait{service: svc, call: c, spec: c.Spec, startedAt: start, until: until}
+	w := &multiWait{service: svc, call: c, spec: c.Spec, startedAt: start, until: until, ticket: max(svc.mux.NextID(), 1)}
 	for _, a := range c.Args {
 		w.args = append(w.args, bytes.Clone(a))
 	}
@@ -51,15 +50,12 @@ func (svc *Service) newMultiWait(v *router.View, c *command.Call, start, until i
 		key := w.args[k.Index]
 		w.keys = append(w.keys, multiWaitKey{partition: v.Keys.Partition(v.Keys.Slot(key)), key: key})
 	}
-	if v.Map.Format() >= formats.Workspaces {
-		w.ticket = max(svc.mux.NextID(), 1)
-	}
 	return w
 }
 
 func (svc *Service) startMultiWait(v *router.View, c *command.Call, start, until int64) {
 	w := svc.newMultiWait(v, c, start, until)
-	if c.Spec.Awaits == store.Stream && v.Map.Format() >= formats.Workspaces {
+	if c.Spec.Awaits == store.Stream {
 		w.txnArgs = w.args // XREADGROUP reads from all streams that have entries
 	}
 	w.tryKeys(0, len(w.keys))
@@ -74,10 +70,6 @@ func (svc *Service) startBlockingMove(v *router.View, c *command.Call, start, un
 	}
 	w := svc.newMultiWait(v, c, start, until)
 	w.keys, w.txnArgs = w.keys[:1], c.Spec.NonBlockingArgs(w.args)
-	if w.ticket == 0 {
-		w.tryKeys(0, 1)
-		return
-	}
 	w.wait() // a transaction would overtake the clients that are already waiting
 }
 

@@ -45,8 +45,8 @@ func newWatchRound(w *multiWait) *watchRound {
 		c := command.NewCall(spec, args, 2)
 		c.Client, c.OnComplete = &r.watches[i].client, func(c *command.Call) { r.onReply(i, &c.Out) }
 		r.watches[i].request = w.service.newRequest(c, k.partition, &replica.Wait{
-			Start: w.startedAt, Until: w.until, Ticket: w.ticket, Transacts: w.ticket != 0 && w.txnArgs != nil,
-			Waited: w.ticket != 0 && w.tried, OnBlocked: func() { r.onBlocked(i) },
+			Start: w.startedAt, Until: w.until, Ticket: w.ticket, Transacts: w.txnArgs != nil,
+			Waited: w.tried, OnBlocked: func() { r.onBlocked(i) },
 		})
 	}
 	return r
@@ -143,7 +143,8 @@ func (r *watchRound) release(from int) {
 	var called []*replica.Request
 	r.mu.Lock()
 	for i := from; i < len(r.watches); i++ {
-		if x := &r.watches[i]; x.isCalled && r.owner.ticket != 0 {
+		x := &r.watches[i]
+		if x.isCalled {
 			x.isCalled, called = false, append(called, x.request)
 		}
 	}

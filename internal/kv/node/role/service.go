@@ -217,7 +217,7 @@ func (s *Service) NeedsNotices() bool { return s.IsInvolved() || s.FormatLimit()
 func (s *Service) FormatLimit() int {
 	m, limit := s.Map(), s.formatLimit.Load()
 	switch {
-	case m == nil || m.Format() < formats.Standby || m.Format() >= formats.Latest:
+	case m == nil || m.Format() >= formats.Latest:
 		return 0
 	case limit == nil:
 		return m.Format()

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/peer"
@@ -50,22 +49,20 @@ func (r *Router) forward(leads *cluster.Leadership, req *replica.Request) {
 	} else if req.PollUntil != 0 { // a new leader that started the wait over would reply after the deadline
 		args = req.Call.Spec.LongPoll.WithWait(args, time.Duration(req.PollUntil-r.rt.Clock.Monotonic()))
 	}
-	id, to, format := r.mux.NextID(), leads.Leader.Node, r.view.Load().Map.Format()
+	id, to := r.mux.NextID(), leads.Leader.Node
 	request := transport.ForwardRequest{
 		ID: id, Partition: req.Partition, Write: req.IsWrite(), ReadAny: req.Call.ReadAny || req.Call.OnStandby, First: own.first,
-		Proto: req.Call.Out.Proto, Extent: req.Call.Extent, NoTouch: req.Call.NoTouch && format >= formats.Eviction,
-		Revisions: (req.Call.Observer != nil || req.Call.Ordered && !req.IsWrite()) && format >= formats.Revisions,
-		Ordered:   req.Call.Ordered && req.IsWrite() && format >= formats.OrderedPipelines,
+		Proto: req.Call.Out.Proto, Extent: req.Call.Extent, NoTouch: req.Call.NoTouch,
+		Revisions: req.Call.Observer != nil || (req.Call.Ordered && !req.IsWrite()),
+		Ordered:   req.Call.Ordered && req.IsWrite(),
 		TimeoutMs: uint32(min(left.Milliseconds(), math.MaxUint32)), Args: args, LayoutChanges: uint32(req.Call.Layout.Changes),
+		ReplyLimit: uint32(req.Call.ForwardLimit()),
 	}
-	if req.IsWrite() && req.Wait == nil && !isPriority(req) && format >= formats.RequestIDs {
+	if req.IsWrite() && req.Wait == nil && !isPriority(req) {
 		r.setTargetTerm(leads.Term, req, &request)
 	}
-	if req.Wait != nil && req.Wait.Lost && format >= formats.RequestIDs {
+	if req.Wait != nil && req.Wait.Lost {
 		markAsRetry(&request, &req.Wait.Attempts)
-	}
-	if format >= formats.ReplyLimits {
-		request.ReplyLimit = uint32(req.Call.ForwardLimit())
 	}
 	err := r.mux.Call(peer.Call{To: to, Caller: r, State: req, Deadline: &req.BaseDeadline}, &request)
 	if err == nil {
@@ -102,7 +99,7 @@ func (r *Router) handleForwarded(from cluster.NodeID, req *transport.ForwardRequ
 	}
 	if req.Revisions {
 		c.Call.Observer = &a.record
-		if v.Map.Format() >= formats.ReadSets && spec.RunsUndeclaredScript(req.Args) {
+		if spec.RunsUndeclaredScript(req.Args) {
 			a.record.Reads = new(command.ReadSet)
 		}
 	}
@@ -146,9 +143,7 @@ func (r *Router) replyToRemote(o remoteOrigin, req *replica.Request, outcome rep
 			reply.Before, reply.Seen, reply.After = seen.Before, seen.Seen, seen.After
 			reply.ReadSet = seen.Reads.Encode()
 		}
-		if len(req.Call.Out.Denials) > 0 && r.Map().Format() >= formats.ScriptDenials {
-			reply.Denials = req.Call.Out.Denials
-		}
+		reply.Denials = req.Call.Out.Denials
 		deferForwarded(r.budget, req.Call, reply)
 	case replica.Unknown:
 		reply.Status = transport.ForwardUnknown

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 )
@@ -76,7 +75,7 @@ func isAwaitable(s *command.Spec) bool {
 // mergeLength returns the number of calls to merge, or 0, and their size.
 func (p *pipeline) mergeLength(v *View) (n, size int) {
 	r, writes := p.router, p.calls[0].Spec.IsWrite()
-	if !r.isSequential(p.calls[0]) || v.Map.Format() < formats.Workspaces || !writes && v.Map.Settings.Reads == cluster.ReadsAny {
+	if !r.isSequential(p.calls[0]) || (!writes && v.Map.Settings.Reads == cluster.ReadsAny) {
 		return 0, 0
 	}
 	stages, last := 0, uint32(routing.MultiPartition)

@@ -3,7 +3,6 @@ package router
 import (
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
@@ -37,7 +36,7 @@ func (p *pipeline) mergeScripts(v *View) bool {
 func scriptsToMerge(v *View, calls []*command.Call) (n, size int) {
 	isPlaced := func(key []byte) bool { return ring.HasDatabasePrefix(key) || ring.HasTag(key) }
 	var first uint32
-	for ; n < len(calls) && v.Map.Format() >= formats.MergedScripts; n++ {
+	for ; n < len(calls); n++ {
 		c := calls[n]
 		if c.Spec.Group != "scripting" || !c.Spec.HasKeys() || !c.Spec.IsWrite() || c.Cluster || c.Observer != nil {
 			break

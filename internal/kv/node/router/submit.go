@@ -1,12 +1,12 @@
 package router
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -27,17 +27,16 @@ const maxCommandBytes = transport.MaxRecordBytes - 1<<20
 func isPriority(req *replica.Request) bool { return req.Call.Spec.Flags&command.Priority != 0 }
 
 // keepsOrder reports whether a call that is neither blocking nor a priority command passes through writeOrder. The steps of a transaction
-// do not, because an earlier write may be waiting for its locks. Nodes before formats.Epochs expect them in order.
-func (v *View) keepsOrder(req *replica.Request) bool {
-	return req.IsWrite() && (!req.Call.Spec.IsTxnRequest() || v.Map.Format() < formats.Epochs)
-}
+// do not, because an earlier write may be waiting for its locks.
+func keepsOrder(req *replica.Request) bool { return req.IsWrite() && !req.Call.Spec.IsTxnRequest() }
 
 // Submit starts the calls and does not wait for them. The calls of a client must be adjacent; pipeline.go describes their order.
 func (r *Router) Submit(calls []*command.Call) {
 	v := r.view.Load()
-	if closed := r.unavailableError(v); closed != "" {
+	loading := r.LoadingError(v)
+	if loading != "" || v == nil {
 		for _, c := range calls {
-			c.Fail(closed)
+			c.Fail(cmp.Or(loading, command.ErrNoCluster))
 		}
 		return
 	}
@@ -138,7 +137,7 @@ func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 	}
 	c.Atomic = r.isAtomic(v, c)
 	var facts strategy.Facts
-	facts.Describe(c, &v.Keys, v.Map.Format())
+	facts.Describe(c, &v.Keys)
 	if facts.Spans && c.Cluster && !hasOneSlot(c, v.Keys.Slot) {
 		c.Fail(command.ErrCrossSlot)
 		return
@@ -194,14 +193,13 @@ func (r *Router) startParts(v *View, b *batch, c *command.Call, deadline int64) 
 	}
 }
 
-// isAtomic returns command.Call.Atomic as far as the cluster's settings and format allow it. Reads from followers are never atomic. A
+// isAtomic returns command.Call.Atomic as far as the cluster's settings allow it. Reads from followers are never atomic. A
 // standby shows one consistent point whatever the client has asked for, but cannot lock keys for a listing.
 func (r *Router) isAtomic(v *View, c *command.Call) bool {
 	if c.OnStandby && !c.Spec.IsWrite() && r.mayBeStandby() {
 		return !c.Spec.IsListing() && c.Spec.IsAtomicOnRequest(c.Args)
 	}
-	return c.Atomic && !r.orderByPartition.Load() && v.Map.Format() >= formats.Workspaces &&
-		(c.Spec.IsWrite() || v.Map.Settings.Reads != cluster.ReadsAny)
+	return c.Atomic && !r.orderByPartition.Load() && (c.Spec.IsWrite() || v.Map.Settings.Reads != cluster.ReadsAny)
 }
 
 // tryLeaseRead is the fast path for reads: it serves a part under the local leader's lease without allocating a
@@ -274,8 +272,8 @@ func (r *Router) send(req *replica.Request, from retrySource) {
 			return
 		}
 	}
-	keepsOrder := v.keepsOrder(req)
-	if keepsOrder && r.writeOrder.enqueueIfBlocked(req, from) {
+	isOrdered := keepsOrder(req)
+	if isOrdered && r.writeOrder.enqueueIfBlocked(req, from) {
 		return
 	}
 	leads := v.Leaders.Leadership(req.Partition)
@@ -290,7 +288,7 @@ func (r *Router) send(req *replica.Request, from retrySource) {
 		r.waitForSuccessor(v, req)
 	case leader != r.rt.ID && req.Call.Cluster && !req.Waited:
 		r.redirect(v, leads, req)
-	case keepsOrder && len(r.admit(v, []*replica.Request{req}, leader, from)) == 0:
+	case isOrdered && len(r.admit(v, []*replica.Request{req}, leader, from)) == 0:
 		// Queued behind earlier writes.
 	case leader == r.rt.ID:
 		req.LastNode = leader
@@ -351,8 +349,6 @@ func (r *Router) rejectInvalid(partition uint32, c *command.Call) bool {
 	case c.Spec.Program != nil && (catalog.Commands.Executable(c.Args) == nil || !twophase.CanFinish(c.Spec, c.Args)):
 		// Keep it out of the log, because no replica could apply it, or the other participants would stay locked.
 		c.Out.Error(command.ErrMalformedTxn)
-	case c.Spec.Program != nil && r.Map().Format() < formats.NestedMove && c.Spec.NestsMove(c.Args):
-		c.Out.Error(command.ErrNestedMove)
 	case operations.ReadsUsers(c.Spec) && r.services.Users.RejectIfLagging(c):
 	case c.Spec.IsWrite() && command.CommandSize(c.Args) > maxCommandBytes:
 		c.Out.Error(fmt.Sprintf("ERR the command is longer than %d bytes", maxCommandBytes))

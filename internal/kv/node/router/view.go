@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
@@ -27,11 +26,9 @@ type View struct {
 // newView builds the view for m, reusing the routing table of last if it is not nil.
 func (r *Router) newView(m *cluster.Map, last *View) *View {
 	v := &View{Map: m, Restoring: m.Restore != nil && !m.Restore.Finished, Keys: routing.Router{
-		Partitions:     uint32(m.Count()),
-		CrossPartition: m.Format() >= formats.Transactions,
-		Workspaces:     m.Format() >= formats.Workspaces,
-		Slot:           ring.Slot,
-		Partition:      func(slot uint16) uint32 { return ring.Partition(slot, m.Partitions) },
+		Partitions: uint32(m.Count()),
+		Slot:       ring.Slot,
+		Partition:  func(slot uint16) uint32 { return ring.Partition(slot, m.Partitions) },
 	}}
 	if last != nil {
 		v.Leaders, v.Layout, v.layoutSettlesAt = last.Leaders, last.Layout, last.layoutSettlesAt
@@ -102,13 +99,13 @@ func (r *Router) IsRestoring(v *View) bool {
 	return v != nil && v.Restoring || v == nil && r.services.Restorer.IsPending()
 }
 
-// unavailableError returns the error reply for all commands if the node cannot serve yet, or "". v may be nil.
-func (r *Router) unavailableError(v *View) string {
+// LoadingError returns the reply to all commands while the cluster's data is not ready to be served, or "". v may be nil.
+func (r *Router) LoadingError(v *View) string {
 	switch {
-	case v != nil && !v.Restoring:
-		return ""
+	case v != nil && v.Map.NeedsUpgrade():
+		return command.ErrOldFormat
 	case r.IsRestoring(v):
 		return command.ErrRestoring
 	}
-	return command.ErrNoCluster
+	return ""
 }

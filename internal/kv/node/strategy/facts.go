@@ -3,7 +3,6 @@ package strategy
 import (
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -14,9 +13,6 @@ const MaxReads = 3
 
 // Facts is all that Choose knows.
 type Facts struct {
-	// Format is the batch format that the cluster allows.
-	Format int
-
 	// These fields follow from the call; see Describe.
 	Writes           bool
 	Grows            bool // it may add data
@@ -69,15 +65,15 @@ const (
 func (f *Facts) Knows(l Lesson) bool { return f.Learned&l != 0 }
 
 // Shares reports whether an epoch can run the call.
-func (f *Facts) Shares() bool { return f.CanShare && f.Format >= formats.Epochs && !f.Knows(Unshared) }
+func (f *Facts) Shares() bool { return f.CanShare && !f.Knows(Unshared) }
 
 // IsContended reports whether the call is a read whose keys keep changing.
 func (f *Facts) IsContended() bool { return f.Reads >= MaxReads }
 
 // Describe sets the facts about a new call that are known without routing it. It is cheap enough for every GET.
-func (f *Facts) Describe(c *command.Call, keys *routing.Router, format int) {
+func (f *Facts) Describe(c *command.Call, keys *routing.Router) {
 	s := c.Spec
-	f.Format, f.Cluster, f.Atomic = format, c.Cluster, c.Atomic
+	f.Cluster, f.Atomic = c.Cluster, c.Atomic
 	f.Writes, f.Grows, f.Blocks = s.IsWrite(), s.Flags&command.DenyOOM != 0, s.MayBlock(c.Args)
 	f.VisitsPartitions, f.Lists = s.Scope == command.Partitions || s.Scope == command.OnePartition, s.IsListing()
 	f.Discovers, f.ChecksAllKeys = s.MayAccessUndeclared, s.ChecksAllKeys

@@ -5,8 +5,6 @@
 // docs/inside/transactions.md describes the strategies and their costs.
 package strategy
 
-import "github.com/ringkv/ringkv/internal/kv/cluster/formats"
-
 // Strategy is a way to run a call.
 type Strategy uint8
 
@@ -24,14 +22,12 @@ const (
 	Swap                                        // lock two databases, and stream them to their new partitions
 	Analyze                                     // build a twophase.Plan, and choose again with its Shape
 	Read                                        // read without locks, and check that no key has changed since the leaders' last replies
-	ReadTwice                                   // like Read, before formats.StampedReads: read the versions first
 	Epoch                                       // share a transaction with the calls of all nodes
 	Plan                                        // lock all participants at once, and commit; never wait for a lock
 	WaitingPlan                                 // like Plan, but wait where that cannot deadlock
 	OrderedPlan                                 // lock the participants in order, waiting for each, and commit
 	Workspace                                   // execute on this node in a group, then lock, check and commit
 	Exclusive                                   // like Workspace, but alone, and lock all partitions first
-	Gather                                      // copy whole values to this node; see package legacygather
 	Separately                                  // give up atomicity, and return the call to the router
 	Stages                                      // return a pipeline to the router, which runs its calls in stages
 	Refuse                                      // no strategy can run the call
@@ -39,15 +35,14 @@ const (
 
 // Choose returns the strategy for the next attempt. The first case that applies decides.
 func Choose(f *Facts) Strategy {
-	hasWorkspaces := f.Format >= formats.Workspaces
 	switch {
 	case !f.Spans && f.Blocks:
 		return Block
 	case !f.Spans && f.Cluster && f.VisitsPartitions:
 		return LedPartitions
-	case f.Swaps && hasWorkspaces:
+	case f.Swaps:
 		return Swap
-	case !f.Spans && f.Discovers && (!f.Cluster || f.Scoped) && f.Format >= formats.Transactions:
+	case !f.Spans && f.Discovers && (!f.Cluster || f.Scoped):
 		return Tentative
 	case !f.Spans:
 		return Direct
@@ -55,7 +50,7 @@ func Choose(f *Facts) Strategy {
 		return Listing
 	case f.Atomic && f.lacksRoom():
 		return Separately
-	case f.Opaque && hasWorkspaces && !f.Knows(Unsupported):
+	case f.Opaque && !f.Knows(Unsupported):
 		return f.workspace()
 	case f.Scoped:
 		return Refuse
@@ -65,11 +60,9 @@ func Choose(f *Facts) Strategy {
 
 	// A plan is cheaper than a workspace, because it fetches nothing. Under contention, calls must share a commit: in an epoch if they
 	// can, and otherwise in a workspace. Without either, a pipeline is better off in stages than waiting.
-	mayJoin := hasWorkspaces && !f.Pipeline && !f.LocksPartitions && !f.outgrewWorkspace()
+	mayJoin := !f.Pipeline && !f.LocksPartitions && !f.outgrewWorkspace()
 	meetsOthers := f.Knows(Conflict) || f.LaneIsBusy
 	switch {
-	case f.Combines && !hasWorkspaces:
-		return Gather
 	case f.Combines && f.Pipeline:
 		return Stages
 	case f.Combines && f.Knows(Unsupported):
@@ -81,7 +74,7 @@ func Choose(f *Facts) Strategy {
 	case mayJoin && (f.Writes || !f.Atomic) && (f.Correlates || meetsOthers): // an MGET need not wait behind writes
 		return f.workspace()
 	case !f.Writes && !f.LocksPartitions && !f.IsContended():
-		return f.read()
+		return Read
 	case f.Pipeline && (!f.Writes || f.LocksPartitions || f.Correlates || f.Knows(Conflict)):
 		return Stages
 	case f.Knows(Conflict) || f.outgrewWorkspace():
@@ -90,13 +83,6 @@ func Choose(f *Facts) Strategy {
 		return Plan
 	}
 	return WaitingPlan
-}
-
-func (f *Facts) read() Strategy {
-	if f.Format < formats.StampedReads {
-		return ReadTwice
-	}
-	return Read
 }
 
 func (f *Facts) workspace() Strategy {

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 )
 
@@ -13,7 +12,6 @@ import (
 type fact func(*Facts)
 
 func learned(l Lesson) fact { return func(f *Facts) { f.Learned |= l } }
-func format(n int) fact     { return func(f *Facts) { f.Format = n } }
 func shape(s twophase.Shape) fact {
 	return func(f *Facts) { f.Spans, f.Analyzed, f.Shape = true, true, s }
 }
@@ -32,7 +30,6 @@ var (
 	script   fact = func(f *Facts) { f.Writes, f.Grows, f.Discovers, f.Opaque = true, true, true, true }
 
 	// Their circumstances.
-	old            = format(formats.Workspaces - 1)
 	cluster   fact = func(f *Facts) { f.Cluster = true }
 	pipeline  fact = func(f *Facts) { f.Pipeline = true }
 	spans     fact = func(f *Facts) { f.Spans = true }
@@ -61,20 +58,14 @@ func TestChoose(t *testing.T) {
 		"KEYS on the cluster port":       {given{keys, cluster}, LedPartitions},
 		"SWAPDB":                         {given{swapdb}, Swap},
 		"SWAPDB in MULTI":                {given{swapdb, spans}, Swap},
-		"old SWAPDB":                     {given{swapdb, old}, Direct},
-		"old SWAPDB of two partitions":   {given{swapdb, old, divides}, WaitingPlan},
 		"script":                         {given{script}, Tentative},
 		"script on the cluster port":     {given{script, cluster}, Direct},
-		"script before transactions":     {given{script, format(formats.Transactions - 1)}, Direct},
 		"script in two partitions":       {given{script, spans}, Workspace},
 		"script that flushes":            {given{script, spans, learned(UsesAllKeys)}, Exclusive},
 		"script without memory":          {given{script, spans, learned(NoWorkspace | NoPermit | NoMemory)}, Workspace},
-		"old script":                     {given{script, old, spans}, Analyze},
-		"old script, analyzed":           {given{script, old, combines}, Gather},
 		"RENAME":                         {given{set, combines}, Workspace},
 		"RENAME without memory":          {given{set, combines, learned(NoWorkspace)}, Workspace},
 		"RENAME that is unsupported":     {given{set, combines, learned(Unsupported)}, Refuse},
-		"old RENAME":                     {given{set, old, combines}, Gather},
 		"MSET":                           {given{set, spans}, Analyze},
 		"MSET, analyzed":                 {given{set, divides}, Plan},
 		"MSET behind others":             {given{set, divides, busyLane}, Workspace},
@@ -82,8 +73,6 @@ func TestChoose(t *testing.T) {
 		"MSET without a permit":          {given{set, divides, learned(Conflict | NoPermit)}, Workspace},
 		"MSET too large for a workspace": {given{set, divides, busyLane, learned(NoWorkspace)}, OrderedPlan},
 		"MSET too large to commit":       {given{set, divides, learned(NoCommit)}, Plan},
-		"old MSET":                       {given{set, old, divides}, WaitingPlan},
-		"old MSET after a conflict":      {given{set, old, divides, learned(Conflict)}, OrderedPlan},
 		"gRPC batch after a conflict":    {given{set, divides, learned(Conflict | Unsupported)}, OrderedPlan},
 		"FLUSHALL":                       {given{set, locksAll, busyLane}, WaitingPlan},
 		"FLUSHALL after a conflict":      {given{set, locksAll, learned(Conflict)}, OrderedPlan},
@@ -92,11 +81,8 @@ func TestChoose(t *testing.T) {
 		"XREADGROUP in MULTI, no memory": {given{set, correlates, learned(NoWorkspace)}, Workspace},
 		"reads in MULTI":                 {given{get, divides}, Read},
 		"reads in MULTI behind others":   {given{get, divides, busyLane}, Workspace},
-		"old reads of hot keys":          {given{get, old, divides, contended}, WaitingPlan},
 		"MGET":                           {given{mget, divides, busyLane}, Read},
-		"MGET in format 6":               {given{mget, format(formats.StampedReads - 1), divides}, ReadTwice},
 		"MSET in an epoch":               {given{set, shares}, Epoch},
-		"MSET in format 6":               {given{set, shares, format(formats.Epochs - 1)}, Plan},
 		"MSET on the keys of scripts":    {given{set, shares, busyLane}, Workspace},
 		"MULTI that reads large values":  {given{set, shares, learned(Unshared)}, Plan},
 		"pipeline in an epoch":           {given{set, pipeline, shares, busyLane}, Epoch},
@@ -123,7 +109,7 @@ func TestChoose(t *testing.T) {
 		"pipeline of reads":              {given{get, pipeline, divides}, Read},
 		"pipeline of reads of hot keys":  {given{get, pipeline, divides, contended}, Stages},
 	} {
-		f := Facts{Format: formats.Latest}
+		f := Facts{}
 		for _, add := range test.given {
 			add(&f)
 		}
@@ -138,11 +124,11 @@ func TestRules(t *testing.T) {
 		&f.Writes, &f.Grows, &f.Atomic, &f.ChecksAllKeys, &f.Pipeline, &f.Opaque, &f.Analyzed, &f.Combines, &f.Correlates,
 		&f.LocksPartitions, &f.LaneIsBusy, &f.CanShare,
 	}
-	for bits := range 1 << (len(flags) + 3) {
+	for bits := range 1 << (len(flags) + 1) {
 		for i, flag := range flags {
-			*flag = bits>>(i+3)&1 != 0
+			*flag = bits>>(i+1)&1 != 0
 		}
-		f.Format, f.Reads = formats.Latest-bits&3, MaxReads*(bits>>2&1)
+		f.Reads = MaxReads * (bits & 1)
 		for f.Learned = 0; f.Learned < 2*NoDisk; f.Learned++ {
 			if broken := brokenRule(&f, Choose(&f)); broken != "" {
 				t.Fatalf("%s: strategy %d for %+v", broken, Choose(&f), f)
@@ -152,16 +138,12 @@ func TestRules(t *testing.T) {
 }
 
 func brokenRule(f *Facts, s Strategy) string {
-	hasWorkspaces, inWorkspace := f.Format >= formats.Workspaces, s == Workspace || s == Exclusive
-	isRead := s == Read || s == ReadTwice
+	inWorkspace := s == Workspace || s == Exclusive
+	isRead := s == Read
 	isPlan := isRead || s == Plan || s == WaitingPlan || s == OrderedPlan
 	switch {
 	case s <= Tentative:
 		return "a transaction must not return to the router unchanged"
-	case s == Gather && hasWorkspaces:
-		return "a cluster with workspaces must never gather"
-	case !hasWorkspaces && (inWorkspace || s == Plan && !f.Pipeline), (s == Read || s == Epoch) && f.Format < formats.Epochs:
-		return "older nodes do not know the steps"
 	case s == Analyze && f.Analyzed:
 		return "an analysis must lead to a decision"
 	case isPlan && (!f.Analyzed || f.Combines):

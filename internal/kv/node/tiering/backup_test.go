@@ -12,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -218,18 +217,16 @@ func TestSecondBackupFromAnotherReplicaUploadsOnlyTheChanges(t *testing.T) {
 	fixture.WaitFor(t, "the layers to be deleted", func() bool { return !c.hasLayers() })
 }
 
-func TestBackupFormatIsUnchangedWithoutTieringAndDuringAnUpgrade(t *testing.T) {
+func TestBackupFormatIsUnchangedWithoutTiering(t *testing.T) {
 	t.Parallel()
-	for isTiered, format := range map[bool]int{false: formats.Latest, true: formats.IncrementalBackups - 1} {
-		n := nodetest.Start(t, nodetest.Options{Configure: withBackups(t, isTiered), EditMap: func(m *cluster.Map) { m.BatchFormat = format }})[0]
-		setStrings(t, n, 10, 0)
-		c := enableBackups(t, 0, n)
-		c.backUp("full")
-		m, err := backup.Load(t.Context(), c.bucket, c.clusterID, "full")
-		require.NoError(t, err)
-		require.Equal(t, 1, m.Format)
-		require.False(t, c.hasLayers())
-	}
+	n := nodetest.Start(t, nodetest.Options{Configure: withBackups(t, false)})[0]
+	setStrings(t, n, 10, 0)
+	c := enableBackups(t, 0, n)
+	c.backUp("full")
+	m, err := backup.Load(t.Context(), c.bucket, c.clusterID, "full")
+	require.NoError(t, err)
+	require.Equal(t, 1, m.Format)
+	require.False(t, c.hasLayers())
 }
 
 func TestArchivedLogIsBuiltInSmallObjects(t *testing.T) {

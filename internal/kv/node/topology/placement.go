@@ -2,7 +2,6 @@ package topology
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
@@ -26,17 +25,6 @@ func (pl *Placement) Partition(key []byte) uint32 {
 		return ring.Partition(ring.Slot(key), pl.Map.Partitions)
 	}
 	return pl.PartitionOf(ring.Slot(key))
-}
-
-// SupportsCrossPartition reports whether all nodes support cross-partition transactions.
-func (pl *Placement) SupportsCrossPartition() bool { return pl.Map.Format() >= formats.Transactions }
-
-// Databases returns the number of usable databases. Databases above 0 require support on all nodes.
-func (pl *Placement) Databases() int {
-	if pl.Map.Format() < formats.Transactions {
-		return 1
-	}
-	return ring.Databases
 }
 
 // Slot returns the slot of a key.

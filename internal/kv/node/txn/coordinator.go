@@ -10,7 +10,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 	"github.com/ringkv/ringkv/internal/kv/node/strategy"
-	"github.com/ringkv/ringkv/internal/kv/node/txn/legacygather"
 )
 
 // largeCall is the size from which planning a call can take milliseconds.
@@ -31,7 +30,6 @@ type txn struct {
 	avoidsWaiters bool           // see command.Lock
 	delay         capacity.Delay // of all waits for the plan's commit
 	conflicts     int            // that have kept it out of an epoch
-	gathering     *legacygather.Call
 }
 
 // Start runs a call whose keys span partitions. deadline is monotonic.
@@ -79,7 +77,7 @@ func (t *txn) start() {
 	s.idle.runInline(s.rt, func(task *task) {
 		t.task = task
 		t.offloadIfLarge()
-		t.facts.Describe(c, s.router.Keys(), s.router.Map().Format())
+		t.facts.Describe(c, s.router.Keys())
 		t.facts.Spans, t.facts.Opaque = true, !t.facts.Pipeline && strategy.IsOpaque(c)
 		if t.reserveLog() {
 			t.run(task)
@@ -103,7 +101,8 @@ func (t *txn) attempt() (again bool) {
 		return false
 	}
 	t.plan, t.denials = nil, nil
-	f.Format, f.Analyzed, f.Shape, f.CanShare = s.router.Map().Format(), false, twophase.Shape{}, false
+	f.Analyzed, f.CanShare = false, false
+	f.Shape = twophase.Shape{}
 	if t.call.OnStandby && s.mayBeStandby() { // it grants no locks
 		f.Reads = 0
 	}
@@ -117,15 +116,10 @@ func (t *txn) attempt() (again bool) {
 	case strategy.Read:
 		f.Reads++
 		return t.read()
-	case strategy.ReadTwice:
-		f.Reads++
-		return t.readTwice()
 	case strategy.Epoch:
 		return t.share()
 	case strategy.Plan, strategy.WaitingPlan, strategy.OrderedPlan:
 		return t.runPlan()
-	case strategy.Gather:
-		return t.gather()
 	case strategy.Workspace, strategy.Exclusive:
 		s.join(t)
 	case strategy.Listing:

@@ -41,6 +41,6 @@
 //	 driver.commit                   sends COMMIT and FINISH, with the commands that ran against each partition
 //	 txn.complete                    replies to each client
 //
-// The other strategies are in read.go, listing.go, swap.go, group_exclusive.go and legacy_*.go. If a coordinator fails, the leaders
+// The other strategies are in read.go, listing.go, swap.go and group_exclusive.go. If a coordinator fails, the leaders
 // of the participants complete or abort its transactions (recovery.go).
 package txn

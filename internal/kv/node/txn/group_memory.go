@@ -16,7 +16,7 @@ import (
 const (
 	// smallWorkspace is the memory that a workspace may always use, and maxOverdraft the most that it may use with the node's overdraft.
 	smallWorkspace = 256 << 10
-	maxOverdraft   = 7 * command.MaxGatheredBytes
+	maxOverdraft   = 7 * command.MaxCopiedBytes
 	// growthWhenFull is what a script may add to a full node after its first write, as in a single partition.
 	growthWhenFull = 4 << 20
 	// maxMemoryWait is well below abandonedTxnTimeout. recordLifetime is how long a commit record usually outlives its transaction.
@@ -183,7 +183,7 @@ func (g *commitGroup) demands(r *workspace.Result) (demands []capacity.Demand) {
 			total, staged = total+growth, staged+r.Staged[p]
 		}
 	}
-	if len(r.Transfers) > 0 && total+staged > command.MaxGatheredBytes {
+	if len(r.Transfers) > 0 && total+staged > command.MaxCopiedBytes {
 		return demands // even RENAME needs room for a second copy until it commits
 	}
 	if total <= growthWhenFull && !slices.ContainsFunc(g.members, (*member).needsRoom) || !g.addsData() {

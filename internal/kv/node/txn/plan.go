@@ -3,7 +3,6 @@ package txn
 import (
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
@@ -26,9 +25,6 @@ func (t *txn) analyze() (again, ok bool) {
 		t.refuse(command.ErrMalformedTxn)
 		return false, false
 	case t.plan.Combines:
-	case f.Format < formats.NestedMove && c.Spec.NestsMove(c.Args):
-		t.refuse(command.ErrNestedMove)
-		return false, false
 	default:
 		if refusal := s.fullTransaction(c); refusal != "" {
 			c.Args, c.Admitted = c.Spec.ArgsWhenFull(c.Args, refusal), true
@@ -47,7 +43,7 @@ func (t *txn) runPlan() (again bool) {
 		return again
 	}
 	plan := t.plan
-	if !t.facts.Pipeline && t.facts.Format >= formats.Workspaces { // the commands of a pipeline need no common time
+	if !t.facts.Pipeline { // the commands of a pipeline need no common time
 		plan.UseCommonTime()
 	}
 	if r, ok := t.lock(); !ok {
@@ -60,11 +56,7 @@ func (t *txn) runPlan() (again bool) {
 		return t.abort(twophase.Result{Status: twophase.Changed})
 	}
 	t.offloadIfLarge()
-	writers, ok := plan.PlanWrites()
-	if !ok {
-		t.release()
-		return true
-	}
+	writers := plan.PlanWrites()
 	if v := t.reserveGrowth(t.demands(writers), &t.delay); v.Outcome != capacity.Admit {
 		return t.abort(t.svc.resultOf(v))
 	}
@@ -137,10 +129,10 @@ func (t *txn) finishOnly(at *twophase.Participant) (again bool) {
 
 // succeed replies with the plan's result.
 func (t *txn) succeed() {
-	plan, reply := t.plan, t.plan.Reply()
+	reply := t.plan.Reply()
 	t.denials.Merge(reply.Denials)
 	t.afterServed(func() {
-		t.complete(workspace.Outcome{Reply: reply.Buf, Messages: plan.Messages, Lookups: plan.Lookups, Denials: t.denials})
+		t.complete(workspace.Outcome{Reply: reply.Buf, Denials: t.denials})
 	})
 }
 

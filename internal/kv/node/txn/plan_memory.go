@@ -105,7 +105,7 @@ func (t *txn) awaitOverdraft() (again bool) {
 	t.plan = nil
 	t.call.Allowance().Restart()
 	waited, granted := t.queueFor(claim{overdraft: true})
-	t.due.Extend(waited + peer.TransferTime(command.MaxGatheredBytes))
+	t.due.Extend(waited + peer.TransferTime(command.MaxCopiedBytes))
 	if granted && !t.svc.rt.IsStopping() && !t.call.Client.IsDisconnected() {
 		return true
 	}

@@ -40,7 +40,9 @@ func (t *txn) read() (again bool) {
 	if again, ok := t.confirm(from, snapshots); !ok {
 		return again
 	}
-	return t.finishRead()
+	plan.PlanWrites() // a read has no writes, but this joins the replies
+	t.succeed()
+	return false
 }
 
 // confirm runs the second round, if the participants' snapshots need one. If ok is false, the attempt has ended.
@@ -99,13 +101,4 @@ func (t *txn) outgrewRead() bool {
 	size, _, deferred := t.call.Deferred()
 	isLong := deferred && size > command.MaxStreamReadBytes && t.call.Spec.Merge == command.MergeFound
 	return isLong && t.learn(strategy.LongReply) == strategy.Workspace
-}
-
-// finishRead replies once the plan has the results of all participants.
-func (t *txn) finishRead() (again bool) {
-	if _, ok := t.plan.PlanWrites(); !ok {
-		return true
-	}
-	t.succeed()
-	return false
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
@@ -63,54 +62,8 @@ func (s *Service) StartChange(c cluster.ChangeUsers, limit time.Duration, done f
 		done(s.Users().Preview(c))
 		return
 	}
-	if spec, _ := operations.GetUsers(0); m.Format() < spec.Format {
-		// The cluster does not support users yet, so the list is still the initial one and cannot be changed.
-		first := s.initial
-		next, err := first.Apply(c)
-		if err == nil && next != first {
-			err = s.unsupportedError(m, spec.Format)
-		}
-		if err != nil {
-			done(nil, err)
-			return
-		}
-		done(first.Status(), nil)
-		return
-	}
 	ch.read()
 }
-
-// unsupportedError returns an error that names the components which do not support users yet.
-func (s *Service) unsupportedError(m *cluster.Map, format int) error {
-	var old []string
-	for _, member := range m.Members {
-		if member.State != cluster.MemberLost && member.BatchFormat < format {
-			old = append(old, member.Name)
-		}
-	}
-	if self := m.Member(s.rt.ID); len(old) == 0 || self != nil && self.BatchFormat < format {
-		return preconditionError("the coordinator has not yet detected that the nodes support users: try again in a few seconds, and " +
-			"upgrade the coordinator if the error persists")
-	}
-	return preconditionError("every node must run a version that supports users, because older nodes would not enforce " +
-		"them: upgrade " + strings.Join(old, ", ") + " first")
-}
-
-// errNoDatabaseRules is an ErrInvalid, like the error with which older nodes reject these rules.
-var errNoDatabaseRules error = &access.RuleError{
-	Rule: "db=",
-	Problem: "users cannot be limited to databases yet, because older nodes would not enforce the limit: upgrade every node, and " +
-		"finalize the upgrade if the log format is held",
-}
-
-// preconditionError reports an operation that the cluster cannot perform in its current state.
-type preconditionError string
-
-// Error implements error.
-func (e preconditionError) Error() string { return string(e) }
-
-// Unwrap returns cluster.ErrConflict.
-func (preconditionError) Unwrap() error { return cluster.ErrConflict }
 
 // change is a change in progress. It reads the current list, applies the change, writes the result with
 // compare-and-swap, and reads again. That read succeeds once all connected nodes have applied the list.
@@ -166,8 +119,6 @@ func (ch *change) onRead(reply string) {
 		ch.done(nil, err)
 	case next == current:
 		ch.done(current.Status(), nil)
-	case ch.users.router.Map().Format() < formats.DatabaseRules && next.HasDatabaseRules() && !current.HasDatabaseRules():
-		ch.done(nil, errNoDatabaseRules)
 	default:
 		ch.set(current, next)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
@@ -283,14 +282,6 @@ func requireEqualReplicas(t *testing.T, partitions int, nodes []*nodetest.Node) 
 	for _, n := range nodes {
 		require.Empty(t, problems(t, n))
 	}
-}
-
-func TestResetNeedsItsFormat(t *testing.T) {
-	t.Parallel()
-	n := start(t, nodetest.Options{EditMap: func(m *cluster.Map) { m.BatchFormat = formats.TimeReset - 1 }})[0]
-	err := n.Node.Time().ResetTime(t.Context(), cluster.ResetTime{ClusterID: n.Node.Map().ClusterID})
-	require.ErrorIs(t, err, cluster.ErrInvalid)
-	require.ErrorContains(t, err, "finalize the upgrade")
 }
 
 // archivedCluster is one node that archives its log.

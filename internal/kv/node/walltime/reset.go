@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 var _ cluster.TimeAdmin = (*Clock)(nil)
@@ -19,9 +18,6 @@ func (c *Clock) ResetTime(ctx context.Context, req cluster.ResetTime) error {
 	switch {
 	case r == nil:
 		return fmt.Errorf("partition %d: %w", req.Partition, cluster.ErrNotFound)
-	case c.config.Router.Map().Format() < formats.TimeReset:
-		return fmt.Errorf("the time can be reset only in log format %d: upgrade all nodes, and finalize the upgrade: %w",
-			formats.TimeReset, cluster.ErrInvalid)
 	case c.state.Load().source == held:
 		return fmt.Errorf("the clock of node %s has just stepped, and is not in use yet: %w", rt.Name, cluster.ErrConflict)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
@@ -53,6 +54,7 @@ func FuzzAdmin(f *testing.F) {
 		require.NoError(t, n.PublishMap(t.Context(), &cluster.Map{
 			ClusterID: "c", Epoch: 1, Revision: 1, Partitions: 1, VirtualNodes: 1, ReplicationFactor: 1, Settings: cluster.DefaultSettings(),
 			Members: []cluster.Member{{ID: n.ID(), Name: "n", State: cluster.MemberActive}}, Initial: [][]cluster.Replica{{{ID: 1, Node: n.ID()}}},
+			BatchFormat: formats.Latest,
 		}))
 		require.Eventually(t, func() bool { ready, _ := n.Ready(); return ready }, time.Minute, time.Millisecond)
 		for _, c := range []struct {

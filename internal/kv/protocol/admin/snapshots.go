@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -132,9 +131,6 @@ func (d PeerDialer) Dial(clusterID string, m *cluster.Member) Peer {
 // LedPartitions implements backup.Member.
 func (p Peer) LedPartitions(ctx context.Context) ([]uint32, error) {
 	led, err := fetchJSON[[]uint32](ctx, p.Client, http.MethodGet, "cuts/led", nil)
-	if errors.Is(err, errNotANode) {
-		return nil, fmt.Errorf("it may run an older version that does not support backups: upgrade it (%w)", err)
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -88,11 +88,6 @@ func (s *service) newBatch(ctx context.Context, r *kvv1.BatchRequest) (*batch, *
 			return nil, invalid("operation %d: %s", i, err.Message())
 		}
 		b.ops[i] = op
-		if r.GetAtomic() && !t.SupportsCrossPartition() && t.Slot(op.Key) != t.Slot(b.ops[0].Key) {
-			return nil, invalid("operation %d: its key is in slot %d, but the key of operation 0 is in slot %d: until every node is "+
-				"upgraded, the keys of an atomic batch must be in one slot; give them the same {hash tag}",
-				i, t.Slot(op.Key), t.Slot(b.ops[0].Key))
-		}
 		if o.GetGet().GetConsistency() != 0 {
 			return nil, invalid("operation %d: consistency cannot be set in a batch", i)
 		}

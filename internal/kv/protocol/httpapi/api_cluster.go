@@ -4,6 +4,7 @@ import (
 	"context"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // Cluster implements the KV service.
@@ -19,7 +20,7 @@ func (s *service) Cluster(ctx context.Context, _ *kvv1.ClusterRequest) (*kvv1.Cl
 	out := &kvv1.ClusterResponse{
 		ClusterId: m.ClusterID, Epoch: m.Epoch, MapRevision: m.Revision, NodeId: string(s.backend.ID()),
 		ReplicationFactor: uint32(m.ReplicationFactor), VirtualNodes: uint32(m.VirtualNodes),
-		Databases: uint32(t.Databases()), WholeDatabases: t.LayoutChange.Or(m.Databases).IsSinglePartition(0),
+		Databases: ring.Databases, WholeDatabases: t.LayoutChange.Or(m.Databases).IsSinglePartition(0),
 		KeyGroups: t.LayoutChange.Or(m.Databases).KeyGroups(),
 	}
 	for _, member := range m.Members {

@@ -9,7 +9,6 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // Clients name a key relative to its database. Internally, this package uses the storage key, which encodes the
@@ -25,13 +24,6 @@ func (s *service) storageKey(database uint32, key []byte) ([]byte, *connect.Erro
 	}
 	if database >= ring.Databases {
 		return nil, noDatabase(strconv.FormatUint(uint64(database), 10))
-	}
-	t, ok := s.backend.Placement()
-	switch {
-	case !ok:
-		return nil, noCluster()
-	case t.Databases() == 1:
-		return nil, invalid("databases above 0 are unavailable until every node runs a version that supports them" + command.FinalizeAdvice)
 	}
 	return ring.Whole.AppendStoredKey(nil, int(database), key), nil
 }

@@ -9,8 +9,6 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
 )
@@ -117,22 +115,10 @@ func (s documentService) write(
 // authorizedKey returns the storage key of a document, if the caller can run a JSON command on it.
 func (s documentService) authorizedKey(ctx context.Context, database uint32, key []byte, command string) ([]byte, *connect.Error) {
 	stored, err := s.kv.storageKey(database, key)
-	if err = cmp.Or(checkKey(key), err, checkDocumentsFormat(s.kv.backend)); err != nil {
+	if err = cmp.Or(checkKey(key), err); err != nil {
 		return nil, err
 	}
 	return stored, s.kv.authorizeCommand(ctx, database, command, string(key), "$", "null")
-}
-
-// checkDocumentsFormat returns an error unless all nodes support documents and search.
-func checkDocumentsFormat(b Backend) *connect.Error {
-	switch t, ok := b.Placement(); {
-	case !ok:
-		return noCluster()
-	case t.Map.Format() < formats.Documents:
-		return invalid("documents and search are unavailable until every node runs a version that supports them "+
-			"(they need log format %d, and the cluster uses %d)"+command.FinalizeAdvice, formats.Documents, t.Map.Format())
-	}
-	return nil
 }
 
 func pathOrRoot(path string) []byte { return []byte(cmp.Or(path, "$")) }

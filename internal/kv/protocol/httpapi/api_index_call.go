@@ -48,7 +48,7 @@ func newIndexCall(ctx context.Context, kv *service, name, index string, database
 	}
 	_, noDatabase := kv.storageKey(database, nil)
 	user, err := kv.currentUser(ctx)
-	if err = cmp.Or(err, noDatabase, checkDocumentsFormat(kv.backend)); err == nil {
+	if err = cmp.Or(err, noDatabase); err == nil {
 		err = kv.permissionError(ctx, checkCommand(user, database, name, index))
 	}
 	if err != nil {

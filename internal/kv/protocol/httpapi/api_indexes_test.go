@@ -14,15 +14,12 @@ import (
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
-	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
-	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
@@ -76,14 +73,6 @@ func TestDocumentsAndSearchNeedThePermissionsOfTheirCommands(t *testing.T) {
 		list, err := indexes.ListIndexes(withAuth(t.Context(), basic("joe", "joe")), &kvv1.ListIndexesRequest{})
 		require.NoError(t, err)
 		require.Equal(t, want, list.Indexes)
-	}
-}
-
-func TestDocumentsAndSearchWaitUntilEveryNodeHasThem(t *testing.T) {
-	t.Parallel()
-	s := startClusterWith(t, nodetest.Options{EditMap: func(m *cluster.Map) { m.BatchFormat = formats.Documents - 1 }})[0]
-	for _, c := range documentRequests {
-		s.expect(c.request, 400, "documents and search are unavailable until every node")
 	}
 }
 

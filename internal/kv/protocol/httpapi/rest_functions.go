@@ -57,10 +57,7 @@ func (h *restHandler) functions(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	spec, args := redisCommand("ringkv.scripts", "function", "list", "WITHCODE")
-	var reply []byte
-	if t, ok := h.service.backend.Placement(); !ok || t.Databases() > 1 { // functions and databases need the same batch format
-		reply, err = h.service.submit(ctx, spec, args, consistency).wait()
-	}
+	reply, err := h.service.submit(ctx, spec, args, consistency).wait()
 	for _, library := range replyArray(reply) {
 		fields := replyMap(library)
 		response.Libraries = append(response.Libraries, NewLibraryJSON(replyBytes(fields["library_name"]), replyBytes(fields["library_code"])))

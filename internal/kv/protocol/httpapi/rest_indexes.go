@@ -10,7 +10,6 @@ import (
 	"connectrpc.com/connect"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/indexes"
@@ -121,9 +120,6 @@ func (s *service) indexCatalog(ctx context.Context, database uint32, consistency
 	t, ok := s.backend.Placement()
 	if !ok {
 		return c, noCluster()
-	}
-	if t.Map.Format() < formats.Documents {
-		return c, nil
 	}
 	anchor := ring.Anchor(int(database))
 	probe := indexes.Probe{Partition: t.Partition(anchor), Database: int(database)}

@@ -17,20 +17,10 @@ type choice struct {
 
 var (
 	pipelineOrder = &choice{command.PipelineOrderSetting, command.OrderByConnection, command.OrderByPartition}
-	// clusterEvents selects whether the cluster port delivers only the keyspace notifications of the partitions that the node leads.
-	clusterEvents = &choice{"cluster-keyspace-events", "local", "all"}
-	// clusterScripts selects whether a script without keys on the cluster port covers only the partitions that the node leads.
-	clusterScripts = &choice{"cluster-script-scope", "local", "all"}
-	// sentinelRole selects what ROLE tells a client that Sentinel has sent to a replica.
-	sentinelRole = &choice{"sentinel-replica-role", "slave", "master"}
 	// shardUnsubscribe selects whether a node that is removed sends sunsubscribe. Some clients subscribe again only without it.
 	shardUnsubscribe = &choice{"cluster-shard-unsubscribe", "yes", "no"}
-	// listedClients selects whether CLIENT LIST includes the named clients of other nodes.
-	listedClients = &choice{"client-list-scope", "named", "local"}
-	// reportedVersion selects the version in INFO and HELLO, by which clients choose their commands.
-	reportedVersion = &choice{"redis-version", "8.8.0", RedisVersion}
 
-	choices = []*choice{pipelineOrder, clusterEvents, clusterScripts, sentinelRole, shardUnsubscribe, listedClients, reportedVersion}
+	choices = []*choice{pipelineOrder, shardUnsubscribe}
 )
 
 // choiceNamed returns nil if a setting is not a choice.
@@ -46,8 +36,6 @@ func (c *choice) value(stored string) string { return cmp.Or(stored, c.usual) }
 
 // current returns the value according to the node's own replicas, or the last one that the node has seen if it has none.
 func (c *choice) current(s *Server) string { return c.resolve(s, s.options.Backend.Setting(c.name)) }
-
-func (c *choice) isUsual(s *Server) bool { return c.current(s) == c.usual }
 
 // lastKnown is like current, but never waits.
 func (c *choice) lastKnown(s *Server) string {
@@ -69,7 +57,7 @@ func (s *Server) refreshChoices() {
 	for _, c := range choices {
 		c.lastKnown(s)
 	}
-	if s.options.HasReplicas == nil || s.options.HasReplicas() || !s.canListShared() || s.isFetchingChoices.Swap(true) {
+	if s.options.HasReplicas == nil || s.options.HasReplicas() || !s.canShare() || s.isFetchingChoices.Swap(true) {
 		return
 	}
 	s.running.Go(func() {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
+	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/commands/settings"
 )
@@ -44,7 +45,7 @@ func (s *Server) ownSettings() map[string]string {
 		"bind":                       strings.Join(s.boundHosts(), " "),
 		"client-output-buffer-limit": s.outputLimits.Load().String(),
 		"client-query-buffer-limit":  strconv.Itoa(s.options.MaxRequestBytes),
-		"databases":                  strconv.Itoa(s.databases()),
+		"databases":                  strconv.Itoa(ring.Databases),
 		"proto-max-bulk-len":         strconv.Itoa(s.options.MaxBulkBytes),
 		"protected-mode":             s.options.ProtectedMode.String(),
 		eviction.DatabasesSetting:    "",

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -27,14 +26,6 @@ var (
 	}
 	flushSpec, flushZero = catalog.Commands.Lookup([]byte("flushdb")), catalog.Commands.Lookup([]byte("ringkv.flushdb"))
 )
-
-// databases returns the number of databases.
-func (s *Server) databases() int {
-	if s.options.Backend.Format() < formats.Databases {
-		return 1
-	}
-	return ring.Databases
-}
 
 // currentDatabase returns the database of the next command. Inside MULTI it accounts for queued SELECT commands.
 func (c *conn) currentDatabase() int {
@@ -71,13 +62,13 @@ func (c *conn) translate(spec *command.Spec, args [][]byte) (*command.Spec, [][]
 	case layout.IsSinglePartition(database) && (!c.port.cluster || c.multi != nil) && spec.Flags&command.DatabaseWide != 0 &&
 		(c.unrestricted || c.multi != nil || !slices.Contains(keyListingCommands, spec)):
 		return command.InDatabase(database, spec, args)
-	case spec == flushSpec && c.server.databases() > 1:
+	case spec == flushSpec:
 		args[0] = []byte(flushZero.Name)
 		return flushZero, args
 	}
 	names, errMsg := spec.QualifyKeys(layout, database, args, c.keyBuf)
 	c.keyBuf = names
-	if errMsg != "" && c.port.cluster && c.server.options.Backend.Format() >= formats.Databases {
+	if errMsg != "" && c.port.cluster {
 		return spec.Convert(args, layout, true) // kvctl import uses the stored key names of the other databases
 	}
 	if errMsg != "" {
@@ -133,8 +124,6 @@ func (c *conn) checkDatabase(database int) (errMsg string) {
 		return "ERR SELECT is not allowed in cluster mode: use the standard port for databases above 0"
 	case c.server.options.Backend.Format() == 0:
 		return command.ErrNoCluster
-	case c.server.options.Backend.Format() < formats.Databases:
-		return "ERR databases above 0 are unavailable until every node runs a version that supports them" + command.FinalizeAdvice
 	}
 	return ""
 }

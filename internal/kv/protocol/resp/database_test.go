@@ -6,9 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 // expectReplies takes pairs of a command and its expected reply, in which spaces stand for CRLF, and runs them in
@@ -67,24 +65,12 @@ func TestSelectInTransactionAppliesToLaterCommands(t *testing.T) {
 	)
 }
 
-// oldFormatBackend simulates a cluster in which some nodes do not support databases.
-type oldFormatBackend struct{ *fakeBackend }
-
-func (oldFormatBackend) Format() int { return formats.Databases - 1 }
-
 func TestDatabaseErrors(t *testing.T) {
 	marked := strings.ReplaceAll(string(ring.Anchor(1))+"k", "\x00", `\x00`)
 	refusal := "-ERR this key prefix is reserved for internal use\r\n"
-	_, address := startServer(t, oldFormatBackend{newFakeBackend()}, Options{})
-	c := dial(t, address)
-	c.do("SELECT 0", "+OK\r\n")
-	c.do("SELECT 1", "-ERR databases above 0 are unavailable until every node runs a version that supports them"+command.FinalizeAdvice+"\r\n")
-	c.do("MOVE k 1", "-ERR databases above 0 are unavailable until every node runs a version that supports them"+command.FinalizeAdvice+"\r\n")
-	c.do(`GET "`+marked+`"`, refusal)
-	require.Contains(t, c.roundTrip("CONFIG GET databases"), "$1\r\n1\r\n")
-
 	plain, clustered := startBoth(t, newFakeBackend(), threeNodes())
-	c = dial(t, plain)
+	c := dial(t, plain)
+	c.do(`GET "`+marked+`"`, refusal)
 	c.do("SELECT 16", "-ERR DB index is out of range\r\n")
 	c.do(`MSET a 1 "`+marked+`" 1`, refusal)
 	c.do(`SELECT 1`+"\r\n"+`GET "`+marked+`"`, "+OK\r\n"+refusal)

@@ -6,7 +6,6 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/settings"
 )
@@ -104,15 +103,13 @@ func (s *Server) changeEviction(name, value, current string) (do func(), shared 
 			stored = value
 		}
 	}
-	switch canEvict := s.options.Backend.Format() >= formats.Eviction; {
-	case fixed == "" && canEvict:
+	switch {
+	case fixed == "":
 		return do, &Setting{name, stored}, ""
 	case value == current:
 		return do, nil, ""
-	case fixed != "":
-		return nil, nil, "it is set by spec.eviction of the KVCluster: change it there"
 	}
-	return nil, nil, "not all nodes support eviction yet: finish the upgrade first"
+	return nil, nil, "it is set by spec.eviction of the KVCluster: change it there"
 }
 
 // withDefaultOverrides adds the current policies of the databases to a change of the default policy, if they come from a flag. A backup

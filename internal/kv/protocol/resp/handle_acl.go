@@ -100,7 +100,7 @@ func aclCat(c *conn, args [][]byte, r *command.Reply) {
 	var all []string
 	for id := range catalog.Commands.NumSpecs() {
 		s := catalog.Commands.ByID(id)
-		if !c.server.advertises(s) {
+		if !isAdvertised(s) {
 			continue
 		}
 		for _, category := range s.Categories() {

@@ -23,7 +23,7 @@ func lookupCommand(name []byte) *command.Spec {
 
 // COMMAND
 func commandInfoAll(c *conn, _ [][]byte, r *command.Reply) {
-	all := c.server.advertisedCommands()
+	all := advertisedCommands()
 	r.Array(len(all))
 	for _, s := range all {
 		describeCommand(s, r)
@@ -38,7 +38,8 @@ func commandInfo(c *conn, args [][]byte, r *command.Reply) {
 	}
 	r.Array(len(args) - 2)
 	for _, name := range args[2:] {
-		if s := lookupCommand(name); c.server.advertises(s) {
+		s := lookupCommand(name)
+		if isAdvertised(s) {
 			describeCommand(s, r)
 		} else {
 			r.Null()
@@ -187,7 +188,8 @@ func commandList(c *conn, args [][]byte, r *command.Reply) {
 	}
 	var names []string
 	for id := range catalog.Commands.NumSpecs() {
-		if s := catalog.Commands.ByID(id); c.server.advertises(s) && keep(s) {
+		s := catalog.Commands.ByID(id)
+		if isAdvertised(s) && keep(s) {
 			names = append(names, s.FullName)
 		}
 	}

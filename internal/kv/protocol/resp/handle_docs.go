@@ -9,11 +9,12 @@ import (
 
 // COMMAND DOCS [command-name ...]
 func commandDocs(c *conn, args [][]byte, r *command.Reply) {
-	specs := c.server.advertisedCommands()
+	specs := advertisedCommands()
 	if len(args) > 2 {
 		specs = nil
 		for _, name := range args[2:] {
-			if s := lookupCommand(name); c.server.advertises(s) {
+			s := lookupCommand(name)
+			if isAdvertised(s) {
 				specs = append(specs, s)
 			}
 		}

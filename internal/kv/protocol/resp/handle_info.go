@@ -73,7 +73,7 @@ func info(c *conn, args [][]byte, r *command.Reply) {
 	// Inside EXEC, only the key counts are read later. The next command may reset the statistics.
 	c.replyAfterExec(r, func(r *command.Reply) {
 		keys.refresh(c.server.options.Backend, c.port)
-		keys.updateInfo(sections, reportedVersion.lastKnown(c.server))
+		keys.updateInfo(sections)
 		r.Verbatim(formatInfo(request, sections))
 	})
 }
@@ -111,7 +111,7 @@ func (c *conn) infoSections(request infoRequest, keys *keyspace) []InfoSection {
 		policy := InfoField{"maxmemory_policy", s.policyOf(request.database, s.options.Backend.Setting)}
 		all = append(s.options.Backend.Info(), InfoSection{"Memory", []InfoField{policy}})
 	}
-	db, expired, age := keys.infoFields(reportedVersion.lastKnown(s))
+	db, expired, age := keys.infoFields()
 	all = slices.Concat([]InfoSection{
 		s.serverInfo(c), s.clientsInfo(), s.statsInfo(expired), s.slowlog.info(), c.replicationInfo(), cpuInfo(), s.modulesInfo(),
 		s.commandInfo(), s.errorInfo(), s.latencyInfo(), c.clusterInfo(), {"Keyspace", db},

@@ -51,11 +51,11 @@ func searchHandler(handle ft.Handler) handler {
 
 // searchUnavailable returns the error reply if the server cannot run an FT command, or "".
 func (s *Server) searchUnavailable(spec *command.Spec) string {
-	switch format := s.options.Backend.Format(); {
-	case format == 0:
+	switch {
+	case s.options.Backend.Format() == 0:
 		return command.ErrNoCluster
-	case format < spec.Format || s.options.Indexes == nil:
-		return "ERR '" + spec.FullName + "' is unavailable until every node runs a version that supports it" + command.FinalizeAdvice
+	case s.options.Indexes == nil:
+		return "ERR this server has no search indexes"
 	case spec.IsWrite() && s.isStandby(): // otherwise the read with which a change begins would be refused
 		return command.ErrStandbyWrite
 	}

@@ -141,7 +141,7 @@ var handlers = map[string]handler{
 	"client|help":     help,
 
 	"command":                 commandInfoAll,
-	"command|count":           func(c *conn, _ [][]byte, r *command.Reply) { r.Int(int64(len(c.server.advertisedCommands()))) },
+	"command|count":           func(c *conn, _ [][]byte, r *command.Reply) { r.Int(int64(len(advertisedCommands()))) },
 	"command|info":            commandInfo,
 	"command|list":            commandList,
 	"command|docs":            commandDocs,
@@ -232,8 +232,8 @@ func is(arg []byte, word string) bool { return command.Is(arg, word) }
 
 // PING [message]
 func ping(c *conn, args [][]byte, r *command.Reply) {
-	if c.server.loading() {
-		r.Error(command.ErrRestoring)
+	if err := c.server.loadingError(); err != "" {
+		r.Error(err)
 		return
 	}
 	if len(args) < 3 && c.proto < 3 && c.isSubscribed() { // the reply looks like a message
@@ -384,7 +384,7 @@ func hello(c *conn, args [][]byte, r *command.Reply) {
 	r.BulkString("server")
 	r.BulkString("redis")
 	r.BulkString("version")
-	r.BulkString(reportedVersion.lastKnown(c.server))
+	r.BulkString(reportedVersion)
 	r.BulkString("proto")
 	r.Int(int64(o.version))
 	r.BulkString("id")

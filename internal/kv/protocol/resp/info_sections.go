@@ -57,7 +57,7 @@ func (s *Server) serverInfo(c *conn) InfoSection {
 		port = p
 	}
 	return InfoSection{"Server", []InfoField{
-		{"redis_version", reportedVersion.lastKnown(s)},
+		{"redis_version", reportedVersion},
 		{"redis_git_sha1", "00000000"},
 		{"redis_build_id", s.options.Version},
 		{"redis_mode", c.mode()},

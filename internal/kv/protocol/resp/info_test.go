@@ -215,7 +215,7 @@ func TestPipelinedInfoKeepsReplyOrder(t *testing.T) {
 // flight.
 func TestInfoShowsCachedCountsWithoutLeaders(t *testing.T) {
 	const refusal = "CLUSTERDOWN partition 0 has no reachable leader: the command was not executed"
-	var down, older atomic.Bool
+	var down atomic.Bool
 	var inFlight, peak atomic.Int32
 	var barrier sync.RWMutex // locked to delay the replies
 	l := asyncBackend{newFakeBackend(), func(c *command.Call) {
@@ -228,7 +228,7 @@ func TestInfoShowsCachedCountsWithoutLeaders(t *testing.T) {
 		defer inFlight.Add(-1)
 		barrier.RLock()
 		defer barrier.RUnlock()
-		if down.Load() || older.Load() && c.Spec.Name != "dbsize" {
+		if down.Load() {
 			c.Fail(refusal)
 		}
 	}}
@@ -256,8 +256,7 @@ func TestInfoShowsCachedCountsWithoutLeaders(t *testing.T) {
 	c.do("SET b 1", "+OK\r\n")
 	require.Equal(t, before, keyspaceOf(t, c))
 	down.Store(false)
-	older.Store(true)
-	require.Contains(t, keyspaceOf(t, c), "db0:keys=2,expires=1,", "older nodes are counted with DBSIZE")
+	require.Contains(t, keyspaceOf(t, c), "db0:keys=2,expires=1,")
 }
 
 // goroutinesIn returns how many goroutines are executing a function.

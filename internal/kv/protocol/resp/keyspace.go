@@ -16,11 +16,9 @@ import (
 // it counts the keys that this node leads. A refresh queries the leaders of all partitions. To keep polling cheap, only
 // one query is in flight at a time, and callers that arrive meanwhile share the next one.
 type keyspace struct {
-	mu           sync.Mutex                          // held during a query; guards the next four fields
-	queriedAt    time.Time                           // start of the last query
-	failed       bool                                // some leader did not answer the last query
-	oldVersionAt time.Time                           // when a leader last did not support the query
-	last         map[uint32]operations.PartitionKeys // last result for database 0, by partition
+	mu        sync.Mutex                          // held during a query; guards the next two fields
+	queriedAt time.Time                           // start of the last query
+	last      map[uint32]operations.PartitionKeys // last result for database 0, by partition
 
 	counts      atomic.Pointer[keyCounts] // nil before the first result
 	expiredBase atomic.Int64              // expired count at the last reset
@@ -39,9 +37,6 @@ const (
 	// keyspaceTimeout is how long INFO waits for the leaders; most elections are shorter. After that INFO shows the
 	// previous result, and keyspace_age_seconds gives its age.
 	keyspaceTimeout = time.Second
-	// oldVersionBackoff is how long only DBSIZE is used after an older node, during an upgrade, did not support the
-	// full query.
-	oldVersionBackoff = 10 * time.Second
 
 	keyspaceAgeField = "keyspace_age_seconds"
 )
@@ -55,31 +50,13 @@ func (k *keyspace) refresh(b Backend, p listenerInfo) {
 		return
 	}
 	k.queriedAt = time.Now()
-	var counts, size *command.Call
-	var calls []*command.Call
-	call := func(name string) *command.Call {
-		c := command.NewCall(catalog.Commands.Lookup([]byte(name)), [][]byte{[]byte(name)}, 2)
-		c.Cluster, c.Listener, c.Deadline = p.cluster, p.audience, k.queriedAt.Add(keyspaceTimeout)
-		c.OnStandby = true
-		calls = append(calls, c)
-		return c
-	}
-	older := k.queriedAt.Sub(k.oldVersionAt) < oldVersionBackoff
-	if !older {
-		counts = call("ringkv.keyspace")
-	}
-	if older || k.failed || k.counts.Load() == nil {
-		size = call("dbsize")
-	}
-	b.Submit(calls)
-	if counts != nil {
-		partitions, ok := operations.ParseKeyspace(counts.Wait())
-		if k.failed = !ok; ok {
-			k.update(partitions)
-		}
-	}
-	if size != nil {
-		k.updateFromDBSize(size.Wait())
+	const name = "ringkv.keyspace"
+	c := command.NewCall(catalog.Commands.Lookup([]byte(name)), [][]byte{[]byte(name)}, 2)
+	c.Cluster, c.Listener = p.cluster, p.audience
+	c.Deadline, c.OnStandby = k.queriedAt.Add(keyspaceTimeout), true
+	b.Submit([]*command.Call{c})
+	if partitions, ok := operations.ParseKeyspace(c.Wait()); ok {
+		k.update(partitions)
 	}
 }
 
@@ -117,23 +94,6 @@ func (k *keyspace) update(partitions []operations.PartitionKeys) {
 	k.counts.Store(sum)
 }
 
-// updateFromDBSize falls back to the DBSIZE reply if the full query failed.
-func (k *keyspace) updateFromDBSize(reply []byte) {
-	var keys int64
-	if _, err := fmt.Sscanf(string(reply), ":%d\r\n", &keys); err != nil || !k.failed {
-		return
-	}
-	if k.queriedAt.Sub(k.oldVersionAt) >= oldVersionBackoff {
-		k.oldVersionAt = k.queriedAt
-	}
-	sum := keyCounts{}
-	if before := k.counts.Load(); before != nil {
-		sum = *before
-	}
-	sum.at, sum.databases[0].keys = k.queriedAt, keys
-	k.counts.Store(&sum)
-}
-
 // reset restarts the count of expired keys from zero.
 func (k *keyspace) reset() {
 	if known := k.counts.Load(); known != nil {
@@ -143,17 +103,14 @@ func (k *keyspace) reset() {
 
 // infoFields returns the fields of INFO's Keyspace section, the number of expired keys, and the age of both in seconds.
 // The age is -1 if there is no result yet.
-func (k *keyspace) infoFields(version string) (fields []InfoField, expired, age int64) {
+func (k *keyspace) infoFields() (fields []InfoField, expired, age int64) {
 	c := k.counts.Load()
 	if c == nil {
 		return nil, 0, -1
 	}
 	for i, d := range c.databases {
 		if d.keys > 0 {
-			line := fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d", d.keys, d.expiring, d.meanTTL)
-			if version != RedisVersion { // a parser written for that version may expect exactly three numbers
-				line += fmt.Sprintf(",subexpiry=%d", d.expiringHashes)
-			}
+			line := fmt.Sprintf("keys=%d,expires=%d,avg_ttl=%d,subexpiry=%d", d.keys, d.expiring, d.meanTTL, d.expiringHashes)
 			fields = append(fields, InfoField{fmt.Sprintf("db%d", i), line})
 		}
 	}
@@ -161,8 +118,8 @@ func (k *keyspace) infoFields(version string) (fields []InfoField, expired, age 
 }
 
 // updateInfo replaces the key counts and their age in the sections of an INFO reply.
-func (k *keyspace) updateInfo(sections []InfoSection, version string) {
-	fields, _, age := k.infoFields(version)
+func (k *keyspace) updateInfo(sections []InfoSection) {
+	fields, _, age := k.infoFields()
 	for i, s := range sections {
 		if s.Name == "Keyspace" {
 			sections[i].Fields = fields

@@ -2,12 +2,14 @@ package resp
 
 // Loader is a Backend that may have to load its data before it serves.
 type Loader interface {
-	// Loading reports whether a backup is being restored. It does not block.
-	Loading() bool
+	// LoadingError returns the reply to commands until then, and afterwards "". It does not block.
+	LoadingError() string
 }
 
-// loading reports whether PING answers LOADING, as it does in Redis: scripts wait for PONG before they start.
-func (s *Server) loading() bool {
-	l, ok := s.options.Backend.(Loader)
-	return ok && l.Loading()
+// loadingError returns the error with which PING answers, as it does in Redis: scripts wait for PONG before they start.
+func (s *Server) loadingError() string {
+	if l, ok := s.options.Backend.(Loader); ok {
+		return l.LoadingError()
+	}
+	return ""
 }

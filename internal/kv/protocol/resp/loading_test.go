@@ -12,7 +12,12 @@ type loadingBackend struct {
 	loaded atomic.Bool
 }
 
-func (b *loadingBackend) Loading() bool { return !b.loaded.Load() }
+func (b *loadingBackend) LoadingError() string {
+	if b.loaded.Load() {
+		return ""
+	}
+	return command.ErrRestoring
+}
 
 func TestPingAnswersLoadingDuringARestore(t *testing.T) {
 	b := &loadingBackend{Backend: newFakeBackend()}

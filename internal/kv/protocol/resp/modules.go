@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
@@ -15,18 +14,9 @@ type module struct {
 	name    string
 	version int
 	group   string // of its commands
-	format  int
 }
 
-var builtInModules = []module{
-	{"ReJSON", 20800, "json", formats.Documents}, {"search", 21000, "search", formats.Documents}, {"bf", 20800, "bf", formats.BloomFilters},
-}
-
-// modules returns the modules that all nodes of the cluster have.
-func (s *Server) modules() []module {
-	format := s.options.Backend.Format()
-	return slices.DeleteFunc(slices.Clone(builtInModules), func(m module) bool { return m.format > format })
-}
+var builtInModules = []module{{"ReJSON", 20800, "json"}, {"search", 21000, "search"}, {"bf", 20800, "bf"}}
 
 // moduleOf returns the module that a command belongs to, or the zero value.
 func moduleOf(spec *command.Spec) module {
@@ -38,14 +28,12 @@ func moduleOf(spec *command.Spec) module {
 	return module{}
 }
 
-// advertises reports whether COMMAND and ACL CAT show a command, which may be nil. Some libraries detect a module by its commands.
-func (s *Server) advertises(spec *command.Spec) bool {
-	return spec != nil && spec.Flags&command.Internal == 0 && moduleOf(spec).format <= s.options.Backend.Format()
-}
+// isAdvertised reports whether COMMAND and ACL CAT show a command, which may be nil.
+func isAdvertised(spec *command.Spec) bool { return spec != nil && spec.Flags&command.Internal == 0 }
 
 // advertisedCommands returns the commands that COMMAND shows, without subcommands.
-func (s *Server) advertisedCommands() []*command.Spec {
-	return slices.DeleteFunc(slices.Clone(catalog.Commands.All()), func(spec *command.Spec) bool { return !s.advertises(spec) })
+func advertisedCommands() []*command.Spec {
+	return slices.DeleteFunc(slices.Clone(catalog.Commands.All()), func(spec *command.Spec) bool { return !isAdvertised(spec) })
 }
 
 // isInModule reports whether a command belongs to the module with that name.
@@ -54,10 +42,9 @@ func isInModule(spec *command.Spec, name []byte) bool {
 }
 
 // MODULE LIST
-func moduleList(c *conn, _ [][]byte, r *command.Reply) {
-	modules := c.server.modules()
-	r.Array(len(modules))
-	for _, m := range modules {
+func moduleList(_ *conn, _ [][]byte, r *command.Reply) {
+	r.Array(len(builtInModules))
+	for _, m := range builtInModules {
 		r.Map(4)
 		r.BulkString("name")
 		r.BulkString(m.name)
@@ -75,7 +62,7 @@ const moduleField = "module"
 
 func (s *Server) modulesInfo() InfoSection {
 	section := InfoSection{Name: "Modules"}
-	for _, m := range s.modules() {
+	for _, m := range builtInModules {
 		value := fmt.Sprintf("name=%s,ver=%d,api=1,filters=0,usedby=[],using=[],options=[]", m.name, m.version)
 		section.Fields = append(section.Fields, InfoField{moduleField, value})
 	}

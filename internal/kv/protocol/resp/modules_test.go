@@ -4,18 +4,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
-// backendWithoutDocuments simulates a cluster in which some nodes do not support documents.
-type backendWithoutDocuments struct{ *fakeBackend }
-
-func (backendWithoutDocuments) Format() int { return formats.Documents - 1 }
-
-func TestModulesAreAdvertisedOnceAllNodesHaveThem(t *testing.T) {
-	_, upgraded := startServer(t, newFakeBackend(), Options{})
-	_, upgrading := startServer(t, backendWithoutDocuments{newFakeBackend()}, Options{})
+func TestModulesAreAdvertised(t *testing.T) {
+	_, address := startServer(t, newFakeBackend(), Options{})
 	p := pair{t: t}
 	for _, test := range []struct {
 		args []string
@@ -42,9 +34,7 @@ func TestModulesAreAdvertisedOnceAllNodesHaveThem(t *testing.T) {
 		{[]string{"COMMAND", "INFO", "bf.add"}, "+@bloom"},
 		{[]string{"ACL", "CAT"}, "bloom"},
 	} {
-		require.Contains(t, p.ask(dial(t, upgraded), test.args...), test.want, test.args)
-		require.NotContains(t, p.ask(dial(t, upgrading), test.args...), test.want, test.args)
+		require.Contains(t, p.ask(dial(t, address), test.args...), test.want, test.args)
 	}
-	require.NotEqual(t, p.ask(dial(t, upgraded), "COMMAND", "COUNT"), p.ask(dial(t, upgrading), "COMMAND", "COUNT"))
-	require.Contains(t, p.ask(dial(t, upgraded), "JSON.DEBUG", "HELP"), "MEMORY")
+	require.Contains(t, p.ask(dial(t, address), "JSON.DEBUG", "HELP"), "MEMORY")
 }

@@ -1,7 +1,6 @@
 package resp
 
 import (
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 )
@@ -12,7 +11,7 @@ import (
 
 // reachOf returns what a cluster client's command needs besides keys. It returns scripts.OnlyKeys if the command cannot have a scope.
 func (c *conn) reachOf(spec *command.Spec, args [][]byte) scripts.Reach {
-	if !c.port.cluster || !spec.MayAccessUndeclared && spec.FitsTransaction() || c.server.options.Backend.Format() < formats.Workspaces {
+	if !c.port.cluster || (!spec.MayAccessUndeclared && spec.FitsTransaction()) {
 		return scripts.OnlyKeys
 	}
 	if c.multi != nil && spec.Scope == command.Partitions {
@@ -32,13 +31,13 @@ func (c *conn) runsAlone(spec *command.Spec, args [][]byte) bool {
 
 // setNodeScope gives the last call of a group a scope, if it needs one.
 func (c *conn) setNodeScope(call *command.Call, reach scripts.Reach) {
-	if reach == scripts.OnlyKeys || isKeylessScriptCommand(call) && !clusterScripts.isUsual(c.server) {
+	if reach == scripts.OnlyKeys {
 		return
 	}
 	t := c.server.options.Cluster.Topology()
 	// A partition lets a script use all that it has, which may be every key of every database.
 	mayExceed := reach == scripts.OtherDatabases || !namesKeys(call.Spec, call.Args) && len(slotsOf(t, t.Self)) == 0
-	call.NodeScope = &command.NodeScope{Slots: t, NeedsWorkspace: mayExceed && clusterScripts.isUsual(c.server)}
+	call.NodeScope = &command.NodeScope{Slots: t, NeedsWorkspace: mayExceed}
 }
 
 func namesKeys(spec *command.Spec, args [][]byte) bool {

@@ -95,5 +95,5 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// RedisVersion is the version of Redis that RDB files name, and that clusters from before 0.5.0 report by default.
-const RedisVersion = "7.2.0"
+// reportedVersion is the version of Redis in INFO and HELLO, by which clients choose their commands.
+const reportedVersion = "8.8.0"

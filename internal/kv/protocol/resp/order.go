@@ -56,7 +56,7 @@ func (c *conn) asLoggedRead(spec *command.Spec, args [][]byte) (*command.Spec, [
 		return spec, args
 	}
 	o.loggedReads++
-	return command.LoggedRead(spec, args, c.server.options.Backend.Format())
+	return command.LoggedRead(spec, args)
 }
 
 // conflicts reports whether a command must wait for the current group to complete.

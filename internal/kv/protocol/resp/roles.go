@@ -36,8 +36,7 @@ func (c *conn) replicaOf() (master topology.Address, ok bool) {
 	if standby := c.server.isStandby(); standby || !c.hasSentinel() {
 		return topology.Address{}, standby
 	}
-	master, ok = c.server.options.Sentinel.ReplicaOf(c.sentinelClient())
-	return master, ok && sentinelRole.isUsual(c.server)
+	return c.server.options.Sentinel.ReplicaOf(c.sentinelClient())
 }
 
 // connectedReplicas returns the nodes that this one lists as its replicas. The list is empty if WAIT returns 0, because Redisson then

@@ -93,7 +93,7 @@ func sentinelMyID(s *sentinel.Sentinel, _ sentinel.Client, _ string, r *command.
 // sentinelInfo is INFO on the Sentinel port. It reveals nothing about the data or the machine.
 func sentinelInfo(c *conn, args [][]byte, r *command.Reply) {
 	sections := []InfoSection{
-		{"Server", []InfoField{{"redis_version", reportedVersion.lastKnown(c.server)}, {"redis_mode", c.mode()}, {"run_id", c.server.runID}}},
+		{"Server", []InfoField{{"redis_version", reportedVersion}, {"redis_mode", c.mode()}, {"run_id", c.server.runID}}},
 		{Name: "Sentinel"},
 	}
 	for _, f := range c.server.options.Sentinel.Info(c.sentinelClient()) {

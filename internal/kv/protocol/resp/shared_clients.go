@@ -15,7 +15,7 @@ func isSharedClient(c *conn) bool {
 
 // seesSharedClients is false for a cluster client, which asks every node itself.
 func (c *conn) seesSharedClients() bool {
-	return !c.port.cluster && c.server.options.PubSub != nil && listedClients.lastKnown(c.server) == listedClients.usual
+	return !c.port.cluster && c.server.options.PubSub != nil
 }
 
 // replyWithSharedClients completes a CLIENT LIST, given the lines of this node.

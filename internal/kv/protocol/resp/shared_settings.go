@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/notify"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
@@ -20,21 +21,13 @@ func isShared(o Setting) bool {
 	return isPackingSetting(o.Name) || o.Name == notify.Setting || choiceNamed(o.Name) != nil || isEvictionSetting(o.Name)
 }
 
-// canReadShared reports whether some of the settings are shared, and the cluster has the command that reads them.
+// canReadShared reports whether some of the settings are shared, and can be read from a leader.
 func (s *Server) canReadShared(found []Setting) bool {
-	return slices.ContainsFunc(found, isShared) && s.canListShared()
+	return slices.ContainsFunc(found, isShared) && s.canShare()
 }
 
-func (s *Server) canListShared() bool {
-	spec, _ := operations.GetSettings()
-	return s.options.Backend.Format() >= spec.Format
-}
-
-// canShare reports whether the cluster has the command that sets shared settings.
-func (s *Server) canShare() bool {
-	spec, _ := operations.SetSetting("", "")
-	return s.options.Backend.Format() >= spec.Format
-}
+// canShare reports whether the node serves the commands that read and set shared settings.
+func (s *Server) canShare() bool { return s.options.Backend.Format() >= formats.Minimum }
 
 // fetchShared returns the settings that a leader has stored. It blocks.
 func (s *Server) fetchShared() (stored map[string]string, ok bool) {

@@ -246,11 +246,9 @@ func (t *topic) deliver(from cluster.NodeID, m command.Message, push []byte) (cl
 	database, key, namesKey := notify.KeyOf(m)
 	shared := t.clients[0].server.newMessage(push) // a topic always has at least one client
 	defer shared.release()
-	// A cluster client subscribes on every node, so it would get the notification from each.
-	isLocalOnly := sync.OnceValue(func() bool { return clusterEvents.isUsual(t.clients[0].server) })
 	for _, c := range t.clients {
-		if m.IsNotification && m.IsRemote && c.port.cluster && isLocalOnly() &&
-			(database != 0 || !c.server.subscriptions.moved.delivers(c, from, t.name, key)) {
+		// A cluster client subscribes on every node, so it would get the notification from each.
+		if m.IsNotification && m.IsRemote && c.port.cluster && (database != 0 || !c.server.subscriptions.moved.delivers(c, from, t.name, key)) {
 			continue
 		}
 		if !namesKey || c.maySeeKey(database, key) {

@@ -164,7 +164,7 @@ func multi(c *conn, _ [][]byte, r *command.Reply) {
 		r.Error("ERR MULTI calls can not be nested")
 		return
 	}
-	keyed := command.Transaction{OneSlot: c.port.cluster, Format: c.server.options.Backend.Format()}
+	keyed := command.Transaction{OneSlot: c.port.cluster}
 	c.multi = &transaction{proto: c.proto, database: c.currentDatabase(), user: c.user, keyed: keyed}
 	c.queued.Store(0)
 	r.OK()

@@ -37,7 +37,7 @@ func (b backend) Info() []resp.InfoSection {
 		}
 	}
 	loading := "0"
-	if b.Loading() {
+	if b.LoadingError() != "" {
 		loading = "1" // clients check this before sending other commands
 	}
 	var libraries, functions int

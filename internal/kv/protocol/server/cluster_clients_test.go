@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/test/nodetest"
-	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
 
 // deliveries writes a key of each partition, and returns how many events the subscribers on a port of all nodes receive.
@@ -40,13 +39,8 @@ func TestClusterClientsGetEachEventOnce(t *testing.T) {
 	ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{Nodes: 2, Partitions: 2, Replicas: 1})
 	c := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
 	require.NoError(t, c.ConfigSet(ctx, "notify-keyspace-events", "E$").Err())
-	require.Equal(t, "local", c.ConfigGet(ctx, "cluster-keyspace-events").Val()["cluster-keyspace-events"])
 	require.Equal(t, 2, deliveries(t, nodes, clusterPort))
 	require.Equal(t, 4, deliveries(t, nodes, func(n *nodetest.Node) string { return n.Options.RESPAddress }))
-
-	require.ErrorContains(t, c.ConfigSet(ctx, "cluster-keyspace-events", "some").Err(), "local, all")
-	require.NoError(t, c.ConfigSet(ctx, "cluster-keyspace-events", "ALL").Err())
-	require.Equal(t, 4, deliveries(t, nodes, clusterPort))
 }
 
 func TestClusterClientsRepeatFunctionChangesOnEveryNode(t *testing.T) {
@@ -78,30 +72,12 @@ func TestClusterClientsRepeatFunctionChangesOnEveryNode(t *testing.T) {
 	require.Equal(t, all("ERR Library lib already exists"), onEveryNode("FUNCTION", "RESTORE", dump))
 }
 
-func TestReplicaRoleCanBeTurnedOff(t *testing.T) {
-	t.Parallel()
-	ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{Nodes: 2, Partitions: 2, Replicas: 1})
-	dial(t, nodes[0], "CONFIG SET sentinel-replica-role master")
-	first := connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress})
-	second := connect(t, redis.Options{Addr: nodes[1].Options.RESPAddress})
-	hasReplica := func() bool {
-		require.NoError(t, first.Do(ctx, "SENTINEL", "REPLICAS", "shop").Err())
-		return first.Do(ctx, "ROLE").Val().([]any)[0] == "slave" || second.Do(ctx, "ROLE").Val().([]any)[0] == "slave"
-	}
-	fixture.WaitFor(t, "a master", func() bool { return masterOf(ctx, first) != "" && masterOf(ctx, first) == masterOf(ctx, second) })
-	require.False(t, hasReplica())
-	require.NoError(t, first.ConfigSet(ctx, "sentinel-replica-role", "slave").Err())
-	fixture.WaitFor(t, "a replica", hasReplica)
-}
-
 func TestNodeWithoutReplicasFollowsSharedSettings(t *testing.T) {
 	t.Parallel()
 	nodes := nodetest.Start(t, nodetest.Options{Nodes: 3, Partitions: 2, Replicas: 1})
 	require.Nil(t, nodes[2].Node.SharedState())
-	dial(t, nodes[0], "CONFIG SET notify-keyspace-events E$ cluster-keyspace-events all", "CONFIG SET redis-version 7.2.0")
-	empty := dial(t, nodes[2])
-	fixture.WaitFor(t, "the stored version", func() bool { return empty.info("redis_version") == "7.2.0" })
-	require.Equal(t, 4, deliveries(t, nodes[1:], func(n *nodetest.Node) string { return n.Options.ClusterAddress }))
+	dial(t, nodes[0], "CONFIG SET notify-keyspace-events E$")
+	require.Equal(t, 4, deliveries(t, nodes[1:], func(n *nodetest.Node) string { return n.Options.RESPAddress }))
 }
 
 func TestClusterClientsRemoveAPasswordOnEveryNode(t *testing.T) {

@@ -9,8 +9,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/nodetest"
@@ -160,15 +158,4 @@ func TestDatabaseRulesHoldOnEveryPath(t *testing.T) {
 		time.Millisecond)
 	admin.must("ACL SETUSER app db=2")
 	require.Contains(t, app.read(), denied)
-}
-
-func TestDatabaseRulesNeedTheirFormat(t *testing.T) {
-	t.Parallel()
-	n := nodetest.Start(t, nodetest.Options{EditMap: func(m *cluster.Map) { m.BatchFormat = formats.DatabaseRules - 1 }})[0]
-	admin := dialACLClient(t, n.Options.RESPAddress, "ACL SETUSER app alldbs")
-	for _, rule := range []string{"db=1", "resetdbs", "(db=1)"} {
-		require.Contains(t, admin.do("ACL", "SETUSER", "app", rule), "older nodes would not enforce the limit", rule)
-	}
-	nodetest.UpdateMap(t, func(m *cluster.Map) { m.BatchFormat = formats.DatabaseRules }, n)
-	admin.must("ACL SETUSER app db=1")
 }

@@ -16,7 +16,6 @@ import (
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/nodetest"
@@ -321,19 +320,17 @@ func TestProtectedDatabaseIsNeverEvictedWhileSettingsChange(t *testing.T) {
 	require.Eventually(t, func() bool { return queue.number("DBSIZE") == 0 }, nodetest.Timeout, time.Millisecond)
 }
 
-func TestDefaultPoliciesProtectADatabaseWhenAnUpgradeEnds(t *testing.T) {
+func TestDefaultPoliciesProtectADatabase(t *testing.T) {
 	t.Parallel()
 	nodes := nodetest.Start(t, nodetest.Options{
 		Configure: func(n *nodetest.Node) {
 			n.Options.EvictionPolicy, n.Options.EvictionDatabases = "allkeys-lfu", "1=noeviction"
 		},
-		EditMap: func(m *cluster.Map) { m.BatchFormat = formats.Eviction - 1 },
 	})
 	cache, queue := dial(t, nodes[0], "SET a v", "SET b v"), dial(t, nodes[0], "SELECT 1", "RPUSH q job")
 	evicted := func(want int) func() bool {
 		return func() bool { return cache.info("evicted_keys") == strconv.Itoa(want) }
 	}
-	nodetest.UpdateMap(t, func(m *cluster.Map) { m.BatchFormat = formats.Latest }, nodes...)
 	require.Equal(t, "OK", cache.do("CONFIG", "SET", "maxmemory", "1"))
 	require.Eventually(t, evicted(2), nodetest.Timeout, time.Millisecond)
 	require.Zero(t, cache.number("DBSIZE"))
@@ -360,16 +357,11 @@ func TestEvictionSettings(t *testing.T) {
 	t.Parallel()
 	nodes := nodetest.Start(t, nodetest.Options{
 		Configure: func(n *nodetest.Node) { n.Options.MemoryLimit, n.Options.EvictionPolicy = 64*mib, "allkeys-lru" },
-		EditMap:   func(m *cluster.Map) { m.BatchFormat = formats.Eviction - 1 },
 	})
 	c := dial(t, nodes[0])
 	get := func(name string) string { return strings.Split(c.do("CONFIG", "GET", name), `"`)[3] }
 	set := func(name, value string) string { return c.do("CONFIG", "SET", name, value) }
-	require.Equal(t, "noeviction", get("maxmemory-policy"))
-	require.Contains(t, set("maxmemory-policy", "allkeys-lfu"), "finish the upgrade")
 	require.Equal(t, "OK", set("maxmemory", "64mb"))
-
-	nodetest.UpdateMap(t, func(m *cluster.Map) { m.BatchFormat = formats.Latest }, nodes...)
 	require.Equal(t, "allkeys-lru", get("maxmemory-policy"))
 	require.Equal(t, "OK", set("maxmemory-policy", "NoEviction"))
 	require.Equal(t, "OK", set("maxmemory-policy-databases", "3=volatile-ttl, 2=allkeys-LFU"))

@@ -18,7 +18,6 @@ import (
 	api "github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/test/nodetest"
@@ -171,11 +170,6 @@ func TestRegroupingNeedsRoomOnlyForTheKeysThatMove(t *testing.T) {
 	})
 	n.ChangeLayout(queueGroups)
 	require.Equal(t, 9*64+3, c.number("DBSIZE"))
-
-	old := nodetest.Start(t, nodetest.Options{EditMap: func(m *cluster.Map) {
-		m.BatchFormat, request.ClusterID = formats.KeyGroups-1, m.ClusterID
-	}})[0]
-	require.ErrorIs(t, old.Node.ChangeLayout(t.Context(), request), cluster.ErrConflict)
 }
 
 func TestPipelinedScriptsShareAnEntryAndKeepTheirOrder(t *testing.T) {

@@ -25,7 +25,6 @@ import (
 	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 	api "github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
@@ -311,7 +310,7 @@ func httpGet(t *testing.T, n *nodetest.Node, path string) string {
 	return string(body)
 }
 
-func TestLayoutChangeIsRefusedWithoutRoomOrFormat(t *testing.T) {
+func TestLayoutChangeIsRefusedWithoutRoom(t *testing.T) {
 	t.Parallel()
 	n := startCache(t, "allkeys-lru", 16*mib)[0]
 	c := dial(t, n)
@@ -327,11 +326,6 @@ func TestLayoutChangeIsRefusedWithoutRoomOrFormat(t *testing.T) {
 	require.Contains(t, status.LayoutAttempt.Refusal, "of free memory for the keys that move")
 	require.Zero(t, status.LayoutChange)
 	require.Equal(t, 9*64, c.number("DBSIZE"), "nothing is evicted")
-
-	old := nodetest.Start(t, nodetest.Options{EditMap: func(m *cluster.Map) {
-		m.BatchFormat, request.ClusterID = formats.LayoutChanges-1, m.ClusterID
-	}})[0]
-	require.ErrorIs(t, old.Node.ChangeLayout(t.Context(), request), cluster.ErrConflict)
 }
 
 // The first backup is older than all changes, and the others are between them.

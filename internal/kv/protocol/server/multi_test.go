@@ -7,8 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/test/nodetest"
 )
@@ -71,19 +69,6 @@ func TestKeylessCommandsOfACrossPartitionTransactionRunAndReply(t *testing.T) {
 			}
 		}
 	})
-}
-
-func TestMoveInTransactionNeedsItsFormat(t *testing.T) {
-	t.Parallel()
-	const partitions = 4
-	near, far := keyBesideDatabase1(partitions), nodetest.KeyOf(partitions-1, partitions)
-	c := dial(t, nodetest.Start(t, nodetest.Options{
-		Partitions: partitions, EditMap: func(m *cluster.Map) { m.BatchFormat = formats.NestedMove - 1 },
-	})[0], "MSET "+near+" 1 "+far+" 2")
-	for _, other := range []string{"INCR " + near, "INCR " + far} {
-		require.Contains(t, c.exec(other, "MOVE "+near+" 1"), "'move' in a transaction is unavailable")
-	}
-	require.Equal(t, "1) (integer) 2\n2) (integer) 1", c.exec("INCR "+near, "MOVE "+far+" 1"), "this has always worked, and no lock is left")
 }
 
 // After two splits of partition 0, the order of the partitions' slots is 0, 2, 1.

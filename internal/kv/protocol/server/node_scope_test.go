@@ -116,17 +116,3 @@ func TestScriptThatListsKeysKeepsTheRulesOfTheClusterPort(t *testing.T) {
 	_, err := tx.Exec(ctx)
 	require.ErrorContains(t, err, "CROSSSLOT")
 }
-
-func TestKeylessScriptsCanCoverAllKeys(t *testing.T) {
-	t.Parallel()
-	ctx, nodes := t.Context(), nodetest.Start(t, nodetest.Options{Nodes: 2, Partitions: 2, Replicas: 1})
-	dial(t, nodes[0], "CONFIG SET cluster-script-scope all")
-	fillKeys(t, connect(t, redis.Options{Addr: nodes[0].Options.RESPAddress}))
-	c := clusterPortOf(t, nodes[0])
-	own := c.Keys(ctx, "*").Val()
-	require.EqualValues(t, filledKeys, c.Eval(ctx, countingScripts[0], nil).Val())
-	require.NoError(t, c.Eval(ctx, "return redis.call('SELECT', 1)", nil).Err())
-	require.EqualValues(t, len(own), c.Eval(ctx, countingScripts[0], own[:1]).Val())
-	require.NoError(t, c.ConfigSet(ctx, "cluster-script-scope", "local").Err())
-	require.EqualValues(t, len(own), c.Eval(ctx, countingScripts[0], nil).Val())
-}

@@ -26,7 +26,7 @@ func rdbWriter(k *backup.Manager, logger *slog.Logger) func(ctx context.Context,
 			return err
 		}
 		defer snapshot.Close()
-		file := rdb.NewWriter(w, "redis-ver", resp.RedisVersion, "redis-bits", "64",
+		file := rdb.NewWriter(w, "redis-ver", "7.2.0", "redis-bits", "64",
 			"ctime", strconv.FormatInt(int64(snapshot.Taken)/1000, 10), "ringkv-ver", version.OfProgram())
 		var catalogs backup.IndexCatalogs
 		for _, n := range snapshot.Existing() {

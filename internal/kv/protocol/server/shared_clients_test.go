@@ -25,7 +25,4 @@ func TestNamedClientsAreListedOnAllNodes(t *testing.T) {
 	require.EqualValues(t, 0, c.ClientKillByFilter(ctx, "ID", unnamed).Val())
 	require.EqualValues(t, 1, c.ClientKillByFilter(ctx, "ID", id).Val())
 	fixture.WaitFor(t, "a new connection", func() bool { return fmt.Sprint(worker.ClientID(ctx).Val()) != id })
-
-	require.NoError(t, c.ConfigSet(ctx, "client-list-scope", "local").Err())
-	fixture.WaitFor(t, "only local clients", func() bool { return c.Do(ctx, "CLIENT", "LIST", "ID", worker.ClientID(ctx).Val()).Val() == "" })
 }

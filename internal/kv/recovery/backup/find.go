@@ -45,7 +45,6 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 		return nil, nil, damaged(found.Name, "%s", found.Damage)
 	}
 	restore := cluster.Restore{Location: req.Location, Backup: found.ClusterID + "/" + found.Name, Keys: found.Keys, Bytes: found.Bytes}
-	restore.FirstFormat = m.FirstFormat
 	target := req.At
 	if target == 0 && req.Backup == "" {
 		target = found.RestorableTo // the latest restorable time

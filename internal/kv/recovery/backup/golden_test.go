@@ -27,6 +27,11 @@ func TestLayersOfAllGenerationsAreReadAndExtended(t *testing.T) {
 			l.requireRestores(name, l.store.Hash())
 		}
 		require.Equal(t, 3, l.remove(), "the claim is understood")
-		require.Len(t, l.backUp("unchanged"), 2, "the index is understood, and the pieces are the same")
+		layers := l.backUp("unchanged")
+		require.Equal(t, l.load("second").Partitions[0].Layers, layers[:2], "the index is understood")
+		for _, added := range layers[2:] {
+			require.Less(t, added.Bytes, uint64(100), "only the snapshot's header, which has its format, is new")
+		}
+		l.requireRestores("unchanged", l.store.Hash())
 	})
 }

@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
 
@@ -11,7 +10,7 @@ import (
 func (am *activeManager) requestLayers(
 	ctx context.Context, location bucket.Bucket, set *SnapshotSet, u *UploadRequest,
 ) (*LayerRequest, error) {
-	if m, _ := am.manager.opts.Host.Cluster(); !set.isTiered || m.Format() < formats.IncrementalBackups {
+	if !set.isTiered {
 		return nil, nil
 	}
 	am.refreshMu.Lock()

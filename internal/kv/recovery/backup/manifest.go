@@ -87,8 +87,6 @@ type Manifest struct {
 	Taken cluster.Millis `json:"taken"`
 	// BatchFormat is the cluster's log format, which a binary must support to restore the backup.
 	BatchFormat int `json:"batchFormat"`
-	// FirstFormat is as in cluster.Map.
-	FirstFormat int `json:"firstFormat,omitempty"`
 	// Databases records which databases are single-partition in the snapshots.
 	Databases ring.Layout `json:"databases,omitempty"`
 	// Partitions is indexed by partition number. A merged partition has a zero entry and no snapshot.

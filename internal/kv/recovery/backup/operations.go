@@ -186,7 +186,7 @@ func (am *activeManager) runBackup(ctx context.Context, location bucket.Bucket, 
 	// The current map's format is at least the format of any entry written before the snapshots.
 	now, _ := am.manager.opts.Host.Cluster()
 	m.BatchFormat, m.Databases = now.Format(), m.Partitions[0].LayoutChange.Or(now.Databases)
-	if m.FirstFormat = now.FirstFormat; now.BeganAsStandby() {
+	if now.BeganAsStandby() {
 		m.Lineage = now.Lineage()
 	}
 	m.Identity, m.Spec = now.Settings.Backups.Identity, now.Settings.Backups.Spec

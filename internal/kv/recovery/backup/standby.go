@@ -37,7 +37,6 @@ func (set *SnapshotSet) Manifest(m *cluster.Map) *Manifest {
 		Format: formatFor(set.History, set.Partitions), Name: set.Name, ClusterID: m.ClusterID, Lineage: m.Lineage(), Attempt: set.Name,
 		Taken:       set.Taken,
 		BatchFormat: m.Format(), Databases: set.Partitions[0].LayoutChange.Or(m.Databases), Partitions: set.Partitions, History: set.History,
-		FirstFormat: m.FirstFormat,
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 const (
@@ -102,7 +101,7 @@ func (s *session) nodesWithout(ctx context.Context, revision uint64) (missing []
 // mayDoWithout reports whether partitions can split or merge before some nodes have the map. A follower then waits for the map before
 // it applies the entry, but the only replica of a partition would not.
 func (s *session) mayDoWithout(nodes []*cluster.Member, plan []cluster.Reshape) bool {
-	return s.host.Map().Format() >= formats.StandbyCopies && !slices.ContainsFunc(nodes, func(member *cluster.Member) bool {
+	return !slices.ContainsFunc(nodes, func(member *cluster.Member) bool {
 		return slices.ContainsFunc(plan, func(r cluster.Reshape) bool { return s.host.Leader(r.Parent) == member.ID })
 	})
 }

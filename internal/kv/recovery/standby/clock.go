@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 )
 
@@ -33,8 +32,7 @@ func (r *Report) isRecent(now time.Time) bool { return now.Sub(timeOf(r.Sent)).A
 // otherwise look expired, and a promotion would delete them. If the time comes from the primary, it stays until the primary resets it.
 func (s *session) rewindTime(ctx context.Context) error {
 	r, present := s.view().record, s.now()+cluster.Millis(cluster.MaxLogAhead.Milliseconds())
-	if s.host.LogTime() <= present || max(r.Point.Time, r.Point.Partitions[0].Newest) > present || r.isBetweenPoints() ||
-		s.host.Map().Format() < formats.TimeReset {
+	if s.host.LogTime() <= present || max(r.Point.Time, r.Point.Partitions[0].Newest) > present || r.isBetweenPoints() {
 		return nil
 	}
 	// Partition 0 goes last, so that the next session repeats an interrupted attempt.

@@ -102,7 +102,6 @@ func found(m *backup.Manifest, r *cluster.RestoreRequest) (*cluster.FoundBackup,
 		b.Keys, b.Bytes = b.Keys+p.Keys, b.Bytes+p.Bytes
 	}
 	restore := cluster.Restore{Location: r.Location, Backup: m.ClusterID + "/" + m.Name, Keys: b.Keys, Bytes: b.Bytes, Standby: start}
-	restore.FirstFormat = m.FirstFormat
 	return &cluster.FoundBackup{Restore: restore, Backup: b}, nil
 }
 
@@ -147,9 +146,9 @@ func findBackup(ctx context.Context, access Access, r *cluster.RestoreRequest) (
 		report.Request = Request{ID: backups[0].Name, Kind: requestBackup}
 	case i < 0:
 		waiting = notYet("waiting for the first backup that cluster %s takes as the primary in %s", id, b)
-	case m.BatchFormat < formats.Standby:
-		waiting = notYet("the newest backup of cluster %s is from a version without standbys: upgrade the primary, and finalize the upgrade "+
-			"if the format is held", id)
+	case m.BatchFormat < formats.Minimum:
+		waiting = notYet("the newest backup of cluster %s has log format %d, which is too old: upgrade the primary, and finalize the "+
+			"upgrade if the format is held", id, m.BatchFormat)
 		report.Request = Request{ID: backups[i].Name, Kind: requestBackup}
 	case backups[i].LogDamage != "":
 		waiting = notYet("waiting for cluster %s to take a new backup, because %s; if that cluster is lost, restore it instead",

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // A standby can follow only a primary whose log format is not newer than its own. So a primary does not raise its format beyond its
@@ -20,7 +19,7 @@ func (s *session) formatLimit(v *shared) int {
 
 // describeOlderFormat returns why the primary that logged a point could not follow this cluster, or "".
 func (s *session) describeOlderFormat(p *Point) string {
-	theirs, own := max(p.Format, formats.Standby), s.host.Map().Format()
+	theirs, own := p.Format, s.host.Map().Format()
 	if theirs >= own {
 		return ""
 	}

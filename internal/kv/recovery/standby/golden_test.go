@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -85,7 +84,7 @@ func TestNoFieldIsRenamedOrRemoved(t *testing.T) {
 
 func batchOf(commands ...[][]byte) []byte {
 	batch := command.AppendBatchHeader(nil, 1, 1, 1_800_000_000_000)
-	command.SetFormat(batch, formats.StandbyCopies)
+	command.SetFormat(batch, 7)
 	for _, args := range commands {
 		batch = command.AppendCommand(batch, args)
 	}

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
@@ -132,7 +131,7 @@ func (mgr *Manager) Run(ctx context.Context) {
 func (mgr *Manager) leads() bool {
 	host := mgr.opts.Host
 	m := host.Map()
-	return m != nil && m.Format() >= formats.Standby && (m.Restore == nil || m.Restore.Finished) && host.Leader(0) == host.ID()
+	return m != nil && !m.NeedsUpgrade() && (m.Restore == nil || m.Restore.Finished) && host.Leader(0) == host.ID()
 }
 
 // refresh passes the active manager's Notice to this node.
@@ -191,9 +190,8 @@ func (mgr *Manager) forward(ctx context.Context, name string, body []byte) (io.R
 	switch m := host.Map(); {
 	case m == nil || m.Restore != nil && !m.Restore.Finished:
 		return nil, fmt.Errorf("this cluster is still being created: try again when it is ready: %w", cluster.ErrConflict)
-	case m.Format() < formats.Standby:
-		return nil, fmt.Errorf("a standby needs log format %d: upgrade every node, and finalize the upgrade if the format is held: %w",
-			formats.Standby, cluster.ErrConflict)
+	case m.NeedsUpgrade():
+		return nil, fmt.Errorf("%s: %w", command.OldFormatReason, cluster.ErrConflict)
 	}
 	var until time.Time
 	for {

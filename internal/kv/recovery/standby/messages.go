@@ -38,7 +38,7 @@ type Report struct {
 	Sent     cluster.Millis      `json:"sent"`
 	Role     cluster.ClusterRole `json:"role"`
 	Timeline uint64              `json:"timeline,omitempty"`
-	// Format is the sender's log format, or 0 for formats.Standby.
+	// Format is the sender's log format.
 	Format int `json:"format,omitempty"`
 	// Point is the ID of the standby's consistent point, and PointTime its time.
 	Point     string         `json:"point,omitempty"`

@@ -21,7 +21,7 @@ type Point struct {
 	ring.History
 	Databases ring.Layout `json:"databases,omitempty"`
 	Bytes     uint64      `json:"bytes,omitempty"` // of all keys and values
-	// Format is the primary's log format, or 0 for formats.Standby.
+	// Format is the primary's log format. Points from before 0.5.0 lack it.
 	Format int `json:"format,omitempty"`
 	// MaxLossSeconds is set if the primary stops accepting writes that long after the last point that the standby has confirmed.
 	MaxLossSeconds int `json:"maxLossSeconds,omitempty"`

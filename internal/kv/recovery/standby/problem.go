@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // problem is an error with a reason for the status.
@@ -42,7 +41,7 @@ func (p *problem) needsCopy(after time.Duration) *problem {
 
 // mayCopy reports whether the standby can take a new copy by itself. Only the accepted one may use the primary's resources for that.
 func (s *session) mayCopy(r *record) bool {
-	return s.host.Map().Format() >= formats.StandbyCopies && r.Phase == phaseStandby && r.rival(s.clusterID) == ""
+	return r.Phase == phaseStandby && r.rival(s.clusterID) == ""
 }
 
 // setProblem records why replication is stuck, or with nil that it is not.

@@ -8,7 +8,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -46,8 +45,8 @@ func newStaging(session *session, b *backlog, current, target *Point) *staging {
 	}
 	// After an interruption, the standby reads the log again, so no partition may have split or merged.
 	v := s.view()
-	s.mayOverflow = v.record.Ahead != nil || s.bytes > safeStagingBytes && s.host.Map().Format() >= formats.StandbyCopies &&
-		!v.failover && len(b.firstReshapes(current, target)) == 0 && s.host.HasSpace(s.growth(current, target))
+	s.mayOverflow = v.record.Ahead != nil ||
+		(s.bytes > safeStagingBytes && !v.failover && len(b.firstReshapes(current, target)) == 0 && s.host.HasSpace(s.growth(current, target)))
 	for p := range uint32(len(target.Partitions)) {
 		if current.isMerged(p) {
 			continue

@@ -5,7 +5,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -24,7 +23,6 @@ func TestWriteBehindARejectedLockProceeds(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			h := replicatest.New(t, Hooks)
-			h.Format = formats.LayoutChanges
 			write := h.Request("SET", "k", "v")
 			step := twophase.NewLockSet([]byte("0123456789abcdef"), 0, "").
 				Lock(0, [][]byte{ring.WholePartitionKey(0, 0)}, twophase.NewCheck(0), true)
@@ -45,7 +43,6 @@ func TestWriteBehindARejectedLockProceeds(t *testing.T) {
 // The epoch's lock would be applied after the commit, and so be granted for a name that the new layout does not use.
 func TestEpochGetsNoLockBehindAChangeOfLayout(t *testing.T) {
 	h := replicatest.New(t, Hooks)
-	h.Format = formats.Latest
 	submit := func(step twophase.Request) *replica.Request {
 		req := h.Request("GET", "k") // for its deadline
 		req.Call = command.NewCall(step.Spec, step.Args, 2)

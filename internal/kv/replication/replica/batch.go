@@ -25,23 +25,25 @@ func (r *Replica) propose(calls []*Request) error {
 	// Set this before reading the clock, so that a read that does not see it started before the batch's time.
 	r.reads.inFlightSince.CompareAndSwap(0, max(r.time.latest.Load(), 1))
 	buf := payloads.Get().(*[]byte)
-	now, format, allowed := r.batchTime(), formats.Base, r.host.Format()
+	now, allowed := r.batchTime(), r.proposals.format()
 	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, now)
-	if scripts := countScripts(calls); scripts > 0 && allowed >= formats.ScriptMicroseconds {
-		payload = command.AppendScriptTime(payload, now, r.time.reserveMicros(now, scripts)) // batchFormat covers it
+	scripts := countScripts(calls)
+	if scripts > 0 {
+		payload = command.AppendScriptTime(payload, now, r.time.reserveMicros(now, scripts))
 	}
 	if len(ids) > 0 {
-		payload, format = command.AppendRequestIDs(payload, ids)
+		payload = command.AppendRequestIDs(payload, ids)
 	}
 	if r.limits.growth.Bytes > 0 {
-		payload, format = r.limits.growth.AppendTo(payload)
+		payload = r.limits.growth.AppendTo(payload)
 	}
+	format := allowed
 	for _, req := range calls {
 		payload = command.AppendCommand(payload, r.proposals.shortened(req, r.State()))
 		format = max(format, req.Call.Spec.LoggedFormat(req.Call.Args, allowed))
 	}
-	command.SetFormat(payload, r.proposals.batchFormat(format))
-	if format >= formats.CompressedBatches && slices.ContainsFunc(calls, isTxnStep) {
+	command.SetFormat(payload, format)
+	if slices.ContainsFunc(calls, isTxnStep) {
 		payload = command.CompressBatch(payload)
 	}
 	err = r.replicate(payload)
@@ -61,14 +63,9 @@ func (r *Replica) batchTime() int64 {
 	return now
 }
 
-// batchFormat returns the format of a new batch whose commands need the given one. A format also corrects the behavior of older commands
-// (see command.Context.Allows), and that must not depend on the other commands of their batch.
-func (ps *proposals) batchFormat(needed int) int {
-	if allowed := min(ps.host.Format(), formats.Latest); allowed >= formats.UniformBatches {
-		return max(needed, allowed)
-	}
-	return needed
-}
+// format returns the format of a new batch, even if its commands need less. A format also corrects the behavior of older commands (see
+// command.Context.Allows), and that must not depend on the other commands of their batch.
+func (ps *proposals) format() int { return min(max(ps.host.Format(), formats.Minimum), formats.Latest) }
 
 func countScripts(calls []*Request) (n int) {
 	for _, req := range calls {

@@ -1,24 +1,25 @@
 package replica
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
-// An older node forwards options that it does not know. They take effect only in a batch that this node could not read.
-func TestForwardedOptionDoesNotRaiseBatchFormat(t *testing.T) {
-	for format, want := range map[int]string{formats.Redis8 - 1: "-ERR syntax error\r\n", formats.Redis8: "+OK\r\n"} {
-		hs := newHarness(t)
+// Its peers may run a version that would stall at its first entry.
+func TestReplicaDoesNotCampaignBelowTheMinimumFormat(t *testing.T) {
+	hs := newHarness(t)
+	campaigns := func(format int) bool {
 		hs.format = format
-		hs.lead()
-		req := hs.submit(strings.Fields("SET k v IFNE other")...)
-		hs.sync()
-		hs.ack(2)
-		hs.requireOutcome(Done, req)
-		require.Equal(t, want, string(req.Call.Out.Buf), "format %d", format)
+		for range 3 * hs.r.timing.ElectionTicks {
+			hs.r.Tick()
+			hs.sync()
+		}
+		return len(hs.take(raftpb.MsgPreVote)) > 0
 	}
+	require.False(t, campaigns(formats.Minimum-1))
+	require.True(t, campaigns(formats.Minimum))
 }

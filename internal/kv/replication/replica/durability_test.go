@@ -8,7 +8,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
@@ -55,7 +54,7 @@ func TestEntriesThatSurviveAPowerLossWithIntervalSync(t *testing.T) {
 // newIntervalHarness is like newHarness, with a log that syncs only what it must.
 func newIntervalHarness(t *testing.T) *harness {
 	s := newHarness(t)
-	s.syncPolicy, s.format = wal.Interval(time.Hour), formats.Latest
+	s.syncPolicy = wal.Interval(time.Hour)
 	s.crash()
 	return s
 }

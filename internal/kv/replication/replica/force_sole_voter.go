@@ -7,7 +7,6 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
@@ -116,7 +115,7 @@ func (r *Replica) skipEntries(term, revision uint64) ([]wal.Entry, error) {
 		}
 	}
 	payload := command.AppendBatchHeader(nil, r.id, 0, at)
-	command.SetFormat(payload, r.proposals.batchFormat(formats.Recovery))
+	command.SetFormat(payload, r.proposals.format())
 	payload = command.AppendCommand(payload, command.SkipRevisions(revision))
 	return []wal.Entry{{Term: term, Index: last + 1, Kind: uint8(raftpb.EntryNormal), Data: payload}}, nil
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"io"
 	"log/slog"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -41,7 +43,7 @@ type harness struct {
 	losses    int      // calls of LoseMessages
 
 	allowQuarantine bool // quarantine does not fail the test
-	format          int  // of the cluster map
+	format          int  // of the cluster map; 0 means formats.Latest
 
 	// For the next start.
 	replayOrder *ReplayOrder
@@ -277,4 +279,4 @@ func (hs *harness) Proposed()                {}
 func (hs *harness) StartChild(*Child)        {}
 func (hs *harness) SnapshotStored(*Replica)  { hs.snapshotsStored++ }
 func (hs *harness) Lost(cluster.NodeID) bool { return false }
-func (hs *harness) Format() int              { return hs.format }
+func (hs *harness) Format() int              { return cmp.Or(hs.format, formats.Latest) }

@@ -30,9 +30,6 @@ func (l *Leader) InitialLayout() ring.Layout { return l.r.databases }
 // Pressure returns the memory pressure that the Gate last reported.
 func (l *Leader) Pressure() capacity.Pressure { return l.r.limits.pressure }
 
-// Format returns the latest batch format that the cluster may write.
-func (l *Leader) Format() int { return l.r.host.Format() }
-
 // Clock returns the node's clock.
 func (l *Leader) Clock() Clock { return l.r.clock }
 
@@ -79,7 +76,7 @@ type Proposal struct{ term, sequence uint64 }
 func (l *Leader) Propose(now int64, format int, args [][]byte) (Proposal, error) {
 	r := l.r
 	payload := command.AppendBatchHeader(nil, r.id, r.proposals.sequence+1, now)
-	command.SetFormat(payload, r.proposals.batchFormat(format))
+	command.SetFormat(payload, max(format, r.proposals.format()))
 	if err := r.replicate(command.AppendCommand(payload, args)); err != nil {
 		return Proposal{}, err
 	}

@@ -6,7 +6,6 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
@@ -82,7 +81,7 @@ func (r *Replica) Decline(number uint64) { r.decideMerge(command.MergeDecline, n
 
 func (r *Replica) decideMerge(step command.MergeStep, number uint64) {
 	if number > r.shape.Declined && r.mayStartMerge() && r.isWritable() {
-		r.pauseForReshape(formats.Merges, true, command.MergeRequest{Step: step, Number: number, Child: r.partition}.Args)
+		r.pauseForReshape(true, command.MergeRequest{Step: step, Number: number, Child: r.partition}.Args)
 	}
 }
 
@@ -101,7 +100,7 @@ func (r *Replica) Absorb() {
 	if !r.mayStartMerge() || !r.shape.canAbsorb(r.State().CopyStatus()) {
 		return
 	}
-	r.pauseForReshape(formats.Merges, true, func() [][]byte {
+	r.pauseForReshape(true, func() [][]byte {
 		child := r.State().CopyStatus()
 		if !r.shape.canAbsorb(child) {
 			return nil // an entry that was in flight has changed the copy

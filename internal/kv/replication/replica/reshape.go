@@ -3,15 +3,16 @@ package replica
 import (
 	"sync/atomic"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
 // reshape is an entry that changes the whole partition: a split, a step of a merge, or a reset of its time. The leader pauses writes,
 // proposes the entry once no transaction holds locks, and proposes nothing else until it is applied.
 type reshape struct {
-	format int
-	args   func() [][]byte // called when the entry is proposed; nil cancels it
-	time   func() int64    // returns the entry's timestamp
-	done   func(error)     // called when the pause ends; may be nil
+	args func() [][]byte // called when the entry is proposed; nil cancels it
+	time func() int64    // returns the entry's timestamp
+	done func(error)     // called when the pause ends; may be nil
 	// needsAppliedLog is set if the log must be applied first. A split needs a stable configuration instead.
 	needsAppliedLog bool
 	proposed        bool
@@ -33,9 +34,9 @@ func (r *Replica) IsPausedForReshape() bool { return r.reshapes.isPaused.Load() 
 // reshapePauseTimeout bounds how long writes are paused before the entry is proposed.
 const reshapePauseTimeout = time.Second
 
-func (r *Replica) pauseForReshape(format int, isMerge bool, args func() [][]byte) {
+func (r *Replica) pauseForReshape(isMerge bool, args func() [][]byte) {
 	if r.clock.Monotonic() >= r.reshapes.retryAt || !r.State().HasLocks() {
-		r.startReshape(&reshape{format: format, args: args, time: r.time.next, needsAppliedLog: isMerge})
+		r.startReshape(&reshape{args: args, time: r.time.next, needsAppliedLog: isMerge})
 	}
 }
 
@@ -64,7 +65,7 @@ func (rs *reshape) propose(r *Replica) {
 		r.endPause(errPauseEnded)
 		return
 	}
-	if _, err := (&Leader{r}).Propose(rs.time(), rs.format, args); err != nil {
+	if _, err := (&Leader{r}).Propose(rs.time(), formats.Minimum, args); err != nil {
 		r.endPause(err)
 		return
 	}

@@ -105,7 +105,7 @@ func (r *Replica) Split(req *cluster.SplitPartition) error {
 	case !r.State().IsPruned():
 		return fmt.Errorf("partition %d: still removing the keys that moved in the previous split: %w", r.partition, cluster.ErrConflict)
 	}
-	r.pauseForReshape(split.Format(), false, func() [][]byte { return command.Split(split) })
+	r.pauseForReshape(false, func() [][]byte { return command.Split(split) })
 	return nil
 }
 

@@ -12,7 +12,7 @@ import (
 func TestFollowerOfAStandbyWaitsForTheMapBeforeItSplits(t *testing.T) {
 	s := newHarness(t)
 	split := batch(2, 1, 1000, command.StandbyStep, `{"op":"apply","allow":{"child":1}}`, "")
-	command.SetFormat(split, formats.StandbyCopies)
+	command.SetFormat(split, formats.Minimum)
 	s.step(2, appendMsg(5, initialIndex, initialTerm, split))
 	s.step(2, appendMsg(5, initialIndex+1, 5, batch(2, 2, 1000, "INCR", "n")))
 	s.sync()

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -28,7 +27,7 @@ func (r *Replica) ResetTime(done func(error)) {
 		done(fmt.Errorf("partition %d accepts no writes at the moment: %w", r.partition, cluster.ErrConflict))
 	default:
 		r.startReshape(&reshape{
-			format: formats.TimeReset, needsAppliedLog: true, time: r.time.nextUnlessAhead, done: done,
+			needsAppliedLog: true, time: r.time.nextUnlessAhead, done: done,
 			args: func() [][]byte { return command.ResetTime(r.Time()) },
 		})
 	}

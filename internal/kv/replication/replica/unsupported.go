@@ -5,6 +5,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -45,9 +46,10 @@ func (r *Replica) clearUnsupported() {
 	r.unsupported, r.unapplied = "", nil
 }
 
-// cannotCampaign reports whether the replica must not start an election.
+// cannotCampaign reports whether the replica must not start an election. Below formats.Minimum, its peers may run a version that could
+// not read its entries.
 func (r *Replica) cannotCampaign() bool {
-	return r.unsupported != "" || r.recovery.active.Load() || r.isLoading()
+	return r.unsupported != "" || r.recovery.active.Load() || r.isLoading() || r.host.Format() < formats.Minimum
 }
 
 // isUnsupported reports whether err means that a newer version wrote the entry.

@@ -23,10 +23,10 @@ type Wait struct {
 	Since uint64
 	// Lost is set if a leader failed after Since without reporting the outcome.
 	Lost bool
-	// Attempts holds the Term and Age of a pop that is Lost. They are 0 if its node runs a release before 0.4.0.
+	// Attempts holds the Term and Age of a pop that is Lost.
 	Attempts Forwarding
 	// Ticket, unless it is 0, identifies a client that is blocked on keys in several partitions. It is the same for the watches of
-	// its keys and for the pops that follow them. It needs formats.Workspaces.
+	// its keys and for the pops that follow them.
 	Ticket uint64
 	// Transacts marks a watch that is followed by a cross-partition transaction instead of a pop.
 	Transacts bool

@@ -112,7 +112,7 @@ func (f *feedTest) check(step string) {
 // apply applies an entry, whose scripts are rolled back if they add much.
 func (f *feedTest) apply(p *indexedPartition, commands ...[][]byte) {
 	f.seq++
-	payload, _ := (&command.GrowthLimit{Bytes: 20_000}).AppendTo(command.AppendBatchHeader(nil, 1, f.seq, f.now()))
+	payload := (&command.GrowthLimit{Bytes: 20_000}).AppendTo(command.AppendBatchHeader(nil, 1, f.seq, f.now()))
 	for _, c := range commands {
 		payload = command.AppendCommand(payload, c)
 	}

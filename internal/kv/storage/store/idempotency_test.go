@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"os"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -139,11 +138,4 @@ func TestIdempotencyRecordsAreNotKeys(t *testing.T) {
 		t.Error("an idempotency record was reported as a key change")
 		return true
 	}))
-}
-
-func TestSnapshotWithoutIdempotencyRecordsUsesOlderFormat(t *testing.T) {
-	b, err := os.ReadFile("testdata/golden/2.snapshot") // written by a version without idempotency records
-	require.NoError(t, err)
-	s := mustRestore(t, b)
-	require.Equal(t, b, snapshotBytes(t, s))
 }

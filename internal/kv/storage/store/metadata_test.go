@@ -46,14 +46,6 @@ func TestMetadataIsReplicatedState(t *testing.T) {
 	require.Equal(t, empty, restored.Hash())
 }
 
-func TestSnapshotWithoutMetadataUsesOlderFormat(t *testing.T) {
-	s := New(1)
-	s.Set([]byte("k"), []byte("v"), 0)
-	require.EqualValues(t, formatWithoutIdempotency, snapshotBytes(t, s)[8])
-	s.PutMetadata(Scripts, "a", []byte("text"))
-	require.EqualValues(t, snapshotFormat, snapshotBytes(t, s)[8])
-}
-
 func TestMetadataKindsListEveryNamespace(t *testing.T) {
 	for ns := Namespace(1); ns <= lastNamespace; ns++ {
 		require.True(t, slices.ContainsFunc(MetadataKinds, func(k MetadataKind) bool { return k.Namespace == ns }), "namespace %d", ns)

@@ -61,9 +61,8 @@ import (
 // In any format, withRequestIDs adds two sections after the idempotency records: the request IDs (see request_ids.go), and the short
 // replies, which are encoded like those records. Older versions take it for a newer format.
 //
-// A snapshot is written in the oldest format that can represent its content, so that nodes running older versions can
-// read it. Format 5 lacks streams and metadata, format 4 has only strings, format 3 also lacks the users, and format 2
-// also lacks the idempotency section. Format 1 is format 2 with tombstones always 0.
+// Formats before 7 are only read, apart from exports, which have format 6. Format 5 lacks streams and metadata, format 4 has only
+// strings, format 3 also lacks the users, and format 2 also lacks the idempotency section. Format 1 is format 2 with tombstones always 0.
 const (
 	snapshotMagic            = "RKVSTATE"
 	latestFormat             = formatWithStubs
@@ -211,21 +210,13 @@ func (sn *Snapshot) writeSections(sum *checksumWriter, format uint32) (err error
 		sn.writeRecord(b, r, buf)
 		return sum.err == nil
 	})
-	if format > formatWithoutIdempotency {
-		sn.requests.long.writeTo(b)
-	}
+	sn.requests.long.writeTo(b)
 	if sn.hasRequestIDs() {
 		sn.requests.writeIDs(b)
 	}
-	if format > formatWithoutUsers {
-		b.Write(sn.users.encode())
-	}
-	if format > formatWithoutMetadata {
-		err = sn.metadata.writeTo(b, &sn.blocks)
-	}
-	if format >= formatWithStaged {
-		sn.staged.writeTo(b, sn.treeNodes())
-	}
+	b.Write(sn.users.encode())
+	err = sn.metadata.writeTo(b, &sn.blocks)
+	sn.staged.writeTo(b, sn.treeNodes())
 	if format >= formatWithCopy && err == nil {
 		err = sn.incoming.writeTo(b, sn)
 	}
@@ -292,28 +283,12 @@ func (sn *Snapshot) addedKinds() uint32 {
 	return uint32(kinds - originalKinds)
 }
 
-// format returns the oldest format that can represent the snapshot.
+// format returns the format in which the snapshot is written. Readers take formatWithCopy for a merge in progress.
 func (sn *Snapshot) format() uint32 {
-	format := uint32(formatWithoutIdempotency)
-	switch {
-	case sn.incoming.status != CopyStatus{}:
-		format = formatWithCopy
-	case len(sn.staged) > 0, sn.blocks.bytes > 0, len(sn.metadata.namespaces[Replication]) > 0:
-		// Releases before 0.4.0 would take the Replication namespace for damage.
-		format = formatWithStaged
-	case sn.metadata.count() > 0:
-		format = snapshotFormat
-	case sn.users.revision > 0:
-		format = formatStringsOnly
-	case sn.requests.long.count > 0:
-		format = formatWithoutUsers
+	if sn.incoming.status != (CopyStatus{}) {
+		return formatWithCopy
 	}
-	for kind, keys := range sn.collections {
-		if keys > 0 {
-			format = max(format, layouts[kind].snapshotFormat)
-		}
-	}
-	return format
+	return formatWithStaged
 }
 
 func appendItemHeader(dst, key []byte, it Item) []byte {

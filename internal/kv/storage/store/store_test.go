@@ -295,7 +295,7 @@ func TestRestoreRejectsCorruption(t *testing.T) {
 		b = b[:len(b)-4]
 		return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 	}
-	recordOffset := len(good) - 4 - len("answer") - idempotencyHeader
+	recordOffset := bytes.Index(good, []byte("answer")) - idempotencyHeader
 	for what, change := range map[string]func(b []byte){
 		"huge key":          func(b []byte) { binary.LittleEndian.PutUint32(b[40:], 1<<31-1) },
 		"huge value":        func(b []byte) { binary.LittleEndian.PutUint32(b[44:], 1<<32-1) },

@@ -1,9 +1,7 @@
 package store
 
 import (
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -64,13 +62,4 @@ func TestDeletingOldKeysCausesNoFalsePositives(t *testing.T) {
 	}
 	require.Less(t, remembered, 20, "clearing one key should cause few false positives")
 	require.True(t, s.SetSince([]byte("few"), revision))
-}
-
-func TestRestoreFormat1(t *testing.T) {
-	s := New(5)
-	s.Set([]byte("k"), []byte("v"), 7)
-	b := snapshotBytes(t, s)
-	b[8] = 1
-	b = binary.LittleEndian.AppendUint32(b[:len(b)-4], crc32.Checksum(b[:len(b)-4], castagnoli))
-	require.Equal(t, s.Hash(), mustRestore(t, b).Hash())
 }

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"encoding/binary"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -39,18 +38,4 @@ func TestUsersAreStateButNotKeys(t *testing.T) {
 	again := mustRestore(t, snapshotBytes(t, s))
 	requireUsers(t, again, 2, "second")
 	require.Equal(t, s.Hash(), again.Hash())
-}
-
-// TestSnapshotUsesOldestSufficientFormat checks that snapshots remain readable by older versions whenever possible.
-func TestSnapshotUsesOldestSufficientFormat(t *testing.T) {
-	s := New(1)
-	requireFormat := func(want uint32) {
-		t.Helper()
-		require.Equal(t, want, binary.LittleEndian.Uint32(snapshotBytes(t, s)[8:]))
-	}
-	requireFormat(2)
-	s.RecordReply(RequestID{1}, Fingerprint{2}, []byte("answer"), 10, 1)
-	requireFormat(3)
-	s.SetUsers(1, nil)
-	requireFormat(4)
 }

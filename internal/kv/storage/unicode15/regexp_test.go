@@ -12,7 +12,7 @@ import (
 	"github.com/ringkv/ringkv/test/seeds"
 )
 
-// Each result differs from that of Unicode 17.
+// Unicode 17 gives the opposite result in each case.
 func TestLaterVersionsOfUnicodeChangeNoMatch(t *testing.T) {
 	for _, test := range []struct {
 		pattern, text string

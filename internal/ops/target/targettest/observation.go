@@ -4,11 +4,13 @@ package targettest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -26,8 +28,8 @@ func NodeID(i int) cluster.NodeID {
 	return cluster.NodeID(strings.Repeat(fmt.Sprintf("%02x", i+1), 20))
 }
 
-// Observe returns a healthy cluster with nodes n1, n2 and so on. Replicas and leaders are placed by the ring, and each
-// partition has 101 keys of 64 bytes.
+// Observe returns a healthy cluster with nodes n1, n2 and so on. The partitions are equal, their leaders are balanced,
+// and each has 101 keys of 64 bytes.
 func Observe(nodes, partitions, replicas int) *target.Observation {
 	o := &target.Observation{
 		Name: "the test cluster", At: At, Available: true, Settled: true,
@@ -35,14 +37,14 @@ func Observe(nodes, partitions, replicas int) *target.Observation {
 	}
 	m := &cluster.Map{
 		ClusterID: "c1", Epoch: 1, Revision: 1, Partitions: partitions, VirtualNodes: 128, ReplicationFactor: replicas,
-		Settings: cluster.DefaultSettings(),
+		Settings: cluster.DefaultSettings(), BatchFormat: formats.Latest,
 	}
 	var members []ring.Member
 	byID := map[string]int{}
 	for i := range nodes {
 		name, id := fmt.Sprintf("n%d", i+1), NodeID(i)
 		status := &cluster.NodeStatus{
-			Node: id, Name: name, ClusterID: "c1", Epoch: 1, Revision: 1, Version: "v1",
+			Node: id, Name: name, ClusterID: "c1", Epoch: 1, Revision: 1, Version: "v1", BatchFormat: formats.Latest,
 			PeerAddress: name + ":7000", RESPAddress: name + ":6379",
 			UsersRevision: 1, AccessMode: cluster.AccessRequired, ClusterTLSAddress: name + ":6390",
 			PeerTLS:   cluster.PeerTLSStatus{Ready: true, Required: true},
@@ -52,12 +54,23 @@ func Observe(nodes, partitions, replicas int) *target.Observation {
 			Name: name, Status: status, PolledAt: At,
 			Addresses: map[target.Port]string{target.Peer: name + ":7000", target.RESP: name + ":6379"},
 		})
-		m.Members = append(m.Members, cluster.Member{ID: id, Name: name, State: cluster.MemberActive, PeerAddress: name + ":7000"})
+		m.Members = append(m.Members, cluster.Member{ID: id, Name: name, State: cluster.MemberActive, PeerAddress: name + ":7000",
+			BatchFormat: formats.Latest})
 		members = append(members, ring.Member{ID: string(id)})
 		byID[string(id)] = i
 	}
-	for p, list := range ring.Assign(ring.AssignInput{Members: members, VirtualNodes: 128, Partitions: partitions,
-		ReplicationFactor: replicas}) {
+	in := ring.ArrangeInput{Members: members, VirtualNodes: 128, ReplicationFactor: replicas, Whole: true}
+	for _, slots := range m.Ranges() {
+		in.Partitions = append(in.Partitions, ring.Arc{Slots: slots})
+	}
+	m.Placement = ring.Arrange(in)
+	var holders [][]string
+	for _, slots := range m.Ranges() {
+		holders = append(holders, m.Placement.NodesAt(slots.First))
+	}
+	for p, leader := range ring.Leaders(holders, nil, nil) {
+		first := max(slices.Index(holders[p], leader), 0) // there may be no nodes
+		list := slices.Concat(holders[p][first:], holders[p][:first])
 		var voters []cluster.Replica
 		for r, id := range list {
 			voters = append(voters, cluster.Replica{ID: uint64(r + 1), Node: cluster.NodeID(id)})

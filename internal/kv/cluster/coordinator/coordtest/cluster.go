@@ -19,6 +19,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
@@ -34,7 +35,7 @@ type Cluster struct {
 	// EntriesPerStep is how many log entries a replica catches up in a Step;
 	// set it before use. Default 1000.
 	EntriesPerStep uint64
-	// Format is the highest log format that new nodes can read; set it before use. SetBuild overrides it for one node.
+	// Format is the highest log format that new nodes can read. SetVersion overrides it for one node.
 	Format int
 	// DeclinesMerges makes children decline to merge.
 	DeclinesMerges bool
@@ -90,7 +91,7 @@ type node struct {
 func New() *Cluster {
 	return &Cluster{
 		now:   time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC),
-		nodes: map[string]*node{}, groups: map[groupKey]*group{}, EntriesPerStep: 1000,
+		nodes: map[string]*node{}, groups: map[groupKey]*group{}, EntriesPerStep: 1000, Format: formats.Latest,
 	}
 }
 

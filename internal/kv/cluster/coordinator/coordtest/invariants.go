@@ -61,7 +61,7 @@ func (c *Cluster) checkConfigChange(g *group, before, after *cluster.Config) {
 		out := map[string]bool{}
 		for _, r := range list {
 			if g.inSync(r) {
-				out[g.find(r).node.zone] = true
+				out[g.zoneOf(r, m)] = true
 			}
 		}
 		return out
@@ -69,6 +69,15 @@ func (c *Cluster) checkConfigChange(g *group, before, after *cluster.Config) {
 	if has, had := len(zoneOf(after.Voters)), len(zoneOf(before.Voters)); has < min(had, rf, len(zones)) {
 		c.violate("partition %d: replicas in %d zones after a change, %d before", g.key.partition, has, had)
 	}
+}
+
+// zoneOf returns the zone of a replica in m, which has the current labels, or else the zone in which its node started.
+func (g *group) zoneOf(r cluster.Replica, m *cluster.Map) string {
+	member := m.Member(r.Node)
+	if member == nil {
+		return g.find(r).node.zone
+	}
+	return member.Zone
 }
 
 // without returns a copy of c without the voter in the given member slot.

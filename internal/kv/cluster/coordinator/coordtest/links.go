@@ -19,6 +19,21 @@ func (c *Cluster) SetUnreachable(slot string, peers ...string) {
 	}
 }
 
+// unreachablePeers returns the peers from SetUnreachable, and the members that are not running.
+func (n *node) unreachablePeers() []cluster.UnreachablePeer {
+	peers := slices.Clone(n.unreachable)
+	if n.m == nil {
+		return peers
+	}
+	for _, member := range n.m.Members {
+		peer := n.c.nodes[member.Name]
+		if peer == nil || peer.id != member.ID || !peer.up {
+			peers = append(peers, cluster.UnreachablePeer{Node: member.ID, Error: "connection refused"})
+		}
+	}
+	return peers
+}
+
 // AddressHints returns the hints that a node received last.
 func (c *Cluster) AddressHints(slot string) []cluster.AddressHint {
 	c.mu.Lock()

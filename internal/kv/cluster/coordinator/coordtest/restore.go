@@ -4,18 +4,17 @@ import "github.com/ringkv/ringkv/internal/kv/cluster"
 
 // restore is a node's progress in restoring the backup named in its initial map.
 type restore struct {
-	format    int          // highest backup format that the node can read
 	m         *cluster.Map // the map being restored, or nil
 	stepsLeft int
 	problem   *cluster.BackupProblem
 	diverges  bool // the node restores different data from the others
 }
 
-// SetRestore sets the backup format that a node supports and, if not nil, a problem that blocks its restore.
-func (c *Cluster) SetRestore(slot string, format int, problem *cluster.BackupProblem) {
+// SetRestoreProblem sets a problem that blocks a node's restore, or with nil removes it.
+func (c *Cluster) SetRestoreProblem(slot string, problem *cluster.BackupProblem) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.nodes[slot].restore.format, c.nodes[slot].restore.problem = format, problem
+	c.nodes[slot].restore.problem = problem
 }
 
 // RestoreDifferentData makes a node restore different data from the other nodes.

@@ -12,9 +12,9 @@ func (n *node) status() *cluster.NodeStatus {
 		Node: n.id, Name: n.name, Version: "simulated", Started: cluster.MillisOf(n.started), Zone: n.zone,
 		PeerAddress: n.name + ":7000", RESPAddress: n.name + ":6379", ClusterAddress: n.name + ":6380", HTTPAddress: n.name + ":8080",
 		DiskTotal: n.diskTotal, DiskFree: n.diskFree, MemoryLimit: n.memory, Draining: n.draining, BatchFormat: n.format, UsersRevision: n.users,
-		Load: n.load.Keys, Replicas: []cluster.ReplicaStatus{}, BackupFormat: n.restore.format, Restore: n.restoreProgress(),
+		Load: n.load.Keys, Replicas: []cluster.ReplicaStatus{}, BackupFormat: 1, Restore: n.restoreProgress(),
 		LayoutChange: n.layout, LayoutAttempt: n.layoutAttempt,
-		Shards: n.load.Shards, IdleCPUs: n.load.IdleCPUs, MultiSlot: n.multiSlot, Unreachable: n.unreachable,
+		Shards: n.load.Shards, IdleCPUs: n.load.IdleCPUs, MultiSlot: n.multiSlot, Unreachable: n.unreachablePeers(),
 	}
 	if n.m != nil {
 		s.ClusterID, s.Epoch, s.Revision = n.m.ClusterID, n.m.Epoch, n.m.Revision

@@ -4,7 +4,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/commands/legacyswap"
+	"github.com/ringkv/ringkv/internal/kv/commands/legacy"
 )
 
 // SwapCommands lists the internal forms of SWAPDB, which lock all partitions that hold either database. Package workspace runs them.
@@ -18,8 +18,8 @@ var swapNames = map[ring.Layout]string{ring.Spread: "ringkv.swapdb", ring.Whole:
 
 func swapCommands() []*command.Spec {
 	spread, whole := newSwapSpec(ring.Spread), newSwapSpec(ring.Whole)
-	legacy := legacyswap.Implement(map[ring.Layout]*command.Spec{ring.Spread: spread, ring.Whole: whole})
-	return append([]*command.Spec{spread, whole}, legacy...)
+	steps := legacy.ImplementSwap(map[ring.Layout]*command.Spec{ring.Spread: spread, ring.Whole: whole})
+	return append([]*command.Spec{spread, whole}, steps...)
 }
 
 func newSwapSpec(layout ring.Layout) *command.Spec {

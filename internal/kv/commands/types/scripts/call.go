@@ -239,9 +239,9 @@ func (x *execution) checkRunnable(spec *command.Spec, args [][]byte) string {
 			return command.ErrNonLocalKey
 		}
 		switch flushesAll := spec.Name == "flushall" && c.Allows(formats.Workspaces); {
-		case flushesAll && c.Workspace != nil && c.Workspace.CanFlushAll():
+		case flushesAll && c.Workspace != nil:
 			return ""
-		case flushesAll && c.Workspace == nil && c.Partitions > 1:
+		case flushesAll && c.Partitions > 1:
 			x.needsRetry = true
 			return command.ErrNonLocalKey
 		}

@@ -24,7 +24,7 @@ func writeTransactions(t *testing.T) []byte {
 	script := toArgs("eval", "return redis.call(ARGV[1] .. 'by', 'n', 7)", "0", "incr")
 	spec, args := scripts.Command(catalog.Commands.Lookup(script[0]), script,
 		&scripts.Caller{Format: formats.TentativeTransactions, Database: 1, Databases: ring.Spread, InTransaction: true})
-	tentative := command.Transaction{Format: formats.TentativeTransactions}
+	var tentative command.Transaction
 	tentative.Add(spec, args, 2)
 	spec, args = tentative.Command(nil)
 	require.Contains(t, spec.Name, ".try")

@@ -59,17 +59,13 @@ func (x *execution) swap(args [][]byte, r *command.Reply) (*command.Spec, [][]by
 	if _, ok := command.SwapDatabases(args, r); !ok {
 		return nil, nil
 	}
-	switch w := x.c.Workspace; {
-	case w == nil:
+	if x.c.Workspace == nil {
 		x.needsRetry = true
 		r.Error(command.ErrNonLocalKey)
-	case !w.CanFlushAll():
-		r.Error(command.ErrNestedSwap)
-	default:
-		args = [][]byte{[]byte("ringkv.swapdb"), args[1], args[2]}
-		return x.c.Table.Lookup(args[0]).Convert(args, x.c.Databases, false)
+		return nil, nil
 	}
-	return nil, nil
+	args = [][]byte{[]byte("ringkv.swapdb"), args[1], args[2]}
+	return x.c.Table.Lookup(args[0]).Convert(args, x.c.Databases, false)
 }
 
 // leavesDatabase reports whether a script's text names a command that needs more than the keys of its database.

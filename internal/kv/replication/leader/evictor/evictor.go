@@ -167,7 +167,7 @@ func (e *Evictor) propose(target store.VictimTarget, bytes int64) {
 		l.Wake()
 		return
 	}
-	p, err := l.Propose(now, formats.Eviction, keys.EvictArgs(e.stored, &v))
+	p, err := l.Propose(now, formats.Minimum, keys.EvictArgs(e.stored, &v))
 	if err != nil {
 		return // the next attempt chooses other keys
 	}

@@ -70,7 +70,7 @@ func (s *Sweeper) Prepare() {
 		s.hadTurn = false
 		return
 	}
-	e := sweepResult{now: l.NextBatchTime(), args: [][]byte{[]byte(expireCommand)}, format: formats.Base}
+	e := sweepResult{now: l.NextBatchTime(), args: [][]byte{[]byte(expireCommand)}, format: formats.Minimum}
 	var canTrim bool
 	replyBytes := cmp.Or(l.Pressure().ReplyBytes, store.MaxShortReplies)
 	l.State().Update(func(st *store.Store) {
@@ -150,7 +150,6 @@ func (r *sweepResult) find(st *store.Store) {
 				expired = max(expired, 1) // a leaf is cold
 			}
 			r.count += expired
-			r.format = formats.FieldExpiry
 		}
 		key = bytes.Clone(key)
 		for n := min(r.count-before, remaining); n > 0 && r.bytes < maxExpiryBytes; n -= expiryBatch {

@@ -3,7 +3,6 @@ package waiters
 import (
 	"slices"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -71,7 +70,7 @@ func (x *index) followMoves(queues []*waitQueue) (reached []*waitQueue, refills 
 // chainKeys returns the keys to reserve for a write that adds up to maxElements to the pushed queues, or nil if one batch is sure to serve
 // their waiters. That is so for a single element, for which each waiter directly follows the command that fills its key.
 func (s *Set) chainKeys(pushed []*waitQueue, maxElements int) (keys []string) {
-	if maxElements <= 1 || s.leader.Format() < formats.Workspaces { // older nodes cannot parse the reply of a step that reserves a key
+	if maxElements <= 1 {
 		return nil
 	}
 	if reached, refills := s.followMoves(pushed); refills {

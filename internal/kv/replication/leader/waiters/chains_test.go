@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica/replicatest"
@@ -51,7 +50,6 @@ func TestChainOfMovesEndsBeforeTheNextCommand(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newHarness(t, replicatest.NewSingleVoter)
-			s.Format = formats.Latest
 			s.do("RPUSH", "spare", "x")
 			blocked := s.blockAll(test.blocked + ", BLPOP jobs 0")
 			served, younger := blocked[len(blocked)-2], blocked[len(blocked)-1]
@@ -87,7 +85,6 @@ func TestWritesThatNeedNoSecondBatchReserveNothing(t *testing.T) {
 		{"BRPOPLPUSH jobs b 0, BRPOPLPUSH b c 0", "RPUSH jobs x, SET k v"},
 	} {
 		s := newHarness(t, replicatest.NewSingleVoter)
-		s.Format = formats.Latest
 		s.blockAll(test.blocked)
 		write := s.write(test.write)
 		s.Replica.Submit(write)

@@ -51,12 +51,8 @@ func newWaiter(req *replica.Request) *waiter {
 // isGroupRead reports whether w waits for stream entries on behalf of a consumer group.
 func (w *waiter) isGroupRead() bool { return w.Call.Spec.Awaits == store.Stream }
 
-// isInternal reports whether w only watches its keys, for a client that pops with another command.
-func (w *waiter) isInternal() bool { return w.Call.Spec.Flags&command.Internal != 0 }
-
-// isWatch reports whether w is an internal waiter that keeps its place when it is called; see turns.go. Those from nodes of earlier
-// versions do not, and go through the log like a pop.
-func (w *waiter) isWatch() bool { return w.Wait.Ticket != 0 && w.isInternal() }
+// isWatch reports whether w only watches its keys, for a client that pops with another command; see turns.go.
+func (w *waiter) isWatch() bool { return w.Call.Spec.Flags&command.Internal != 0 }
 
 // isMove reports whether w adds what it pops to another key of the partition.
 func (w *waiter) isMove() bool { return w.Call.Spec.NonBlockingArgs != nil }

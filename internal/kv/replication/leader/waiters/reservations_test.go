@@ -94,15 +94,6 @@ func TestDeposedLeaderAcknowledgesThePushThatItHasWithheld(t *testing.T) {
 	s.RequireOutcome(replica.NotExecuted, pop)
 }
 
-// A node of an earlier version sends no ticket, and never releases a key.
-func TestWatchWithoutTicketReservesNothing(t *testing.T) {
-	s := newHarness(t, replicatest.NewSingleVoter)
-	watch := s.wait(&replica.Wait{ID: 1}, "RINGKV.LOOK.LIST jobs")
-	requireReply(t, s, ":1\r\n", s.do("RPUSH", "jobs", "a"))
-	requireReply(t, s, command.Called, watch)
-	requireReply(t, s, ":1\r\n", s.do("LLEN", "jobs"))
-}
-
 func TestConcurrentPushesShareAReservation(t *testing.T) {
 	s := newHarness(t, replicatest.NewSingleVoter)
 	watches := []*replica.Request{s.watch(1, "jobs"), s.watch(2, "jobs"), s.watch(3, "jobs")}

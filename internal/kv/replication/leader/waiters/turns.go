@@ -124,7 +124,7 @@ func (s *Set) call(w *waiter, r *reservation) {
 
 // replaceWatches lets a new pop take the place of its client's watches.
 func (s *Set) replaceWatches(w *waiter) {
-	if w.Wait.Ticket == 0 || w.isInternal() || len(w.queues) != 1 {
+	if w.Wait.Ticket == 0 || w.isWatch() || len(w.queues) != 1 {
 		return
 	}
 	q := w.queues[0]

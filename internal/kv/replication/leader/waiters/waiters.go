@@ -54,9 +54,6 @@ type leadership struct {
 	ready       []*waiter // to retry; some may have changed state since
 	behind      []*waiter // with waitBehind, in priority order; likewise
 	nextTimeout int64     // no waiter times out before this monotonic time
-	// offered and overdue are keys with elements that a node of an earlier version was notified of but may not have popped
-	// yet, from the current and the previous tick respectively.
-	offered, overdue [][]byte
 	// signaled are keys, possibly undeclared, to which scripts have added elements.
 	signaled [][]byte
 	// unserved are the pushes in flight that a waiter could not follow because of a lock, oldest first.
@@ -83,7 +80,6 @@ func (s *Set) Prepare() {
 func (s *Set) Tick(now int64) {
 	s.endGracePeriod()
 	s.expire(now)
-	s.offerAgain()
 	s.serveClaims()
 	s.advanceAndWake()
 }
@@ -211,7 +207,7 @@ func (s *Set) register(req *replica.Request, first bool) *waiter {
 
 // needsAttempt reports whether a new waiter must be proposed. If not, it blocks or times out the waiter.
 func (s *Set) needsAttempt(w *waiter, first bool) bool {
-	if w.isGroupRead() && !w.Wait.Waited && !w.isInternal() {
+	if w.isGroupRead() && !w.Wait.Waited && !w.isWatch() {
 		return true // the group must record the consumer
 	}
 	// An in-flight write that precedes the command may add elements.
@@ -227,7 +223,7 @@ func (s *Set) needsAttempt(w *waiter, first bool) bool {
 
 // knownUnserved reports whether it is certain that no earlier leader popped an element for w.
 func (s *Set) knownUnserved(w *waiter) bool {
-	if w.isInternal() {
+	if w.isWatch() {
 		return true // it never pops
 	}
 	st := s.leader.State()

@@ -96,26 +96,10 @@ func (s *Set) wake(w *waiter) {
 
 // wakeSuccessors wakes the next waiters on the keys that w popped from or pushed to.
 func (s *Set) wakeSuccessors(w *waiter) {
-	if w.isInternal() {
-		// The command popped nothing, but its client will. Waking all waiters now would send thousands after one
-		// element.
-		for _, key := range w.keys {
-			s.offered = append(s.offered, bytes.Clone(key))
-		}
-		return
-	}
 	for _, key := range w.keys {
 		s.serveNext(key)
 	}
 	forEachPushedKey(w.Call, func(key []byte, _ int) { s.serveNext(key) })
-}
-
-// offerAgain wakes the next waiters for offered elements that were not popped. It runs on every tick.
-func (s *Set) offerAgain() {
-	for _, key := range s.overdue {
-		s.serveNext(key)
-	}
-	s.offered, s.overdue = nil, s.offered
 }
 
 // serveNext wakes the first waiter on key if the key has data.

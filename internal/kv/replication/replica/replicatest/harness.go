@@ -14,6 +14,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
@@ -39,7 +40,6 @@ type Harness struct {
 	Replica *replica.Replica
 	Leader  *replica.Leader
 	Clock   *Clock
-	Format  int // the result of Host.Format
 	// Finished holds the latest outcome of each request.
 	Finished map[*replica.Request]replica.Outcome
 
@@ -236,4 +236,4 @@ func (host) StartChild(*replica.Child)                        {}
 func (host) Proposed()                                        {}
 func (host) SnapshotStored(*replica.Replica)                  {}
 func (host) Lost(cluster.NodeID) bool                         { return false }
-func (h host) Format() int                                    { return h.Harness.Format }
+func (host) Format() int                                      { return formats.Latest }

@@ -1,8 +1,8 @@
-// Package legacycompiler compiles the Lua scripts in log entries of batch format 4. It exists only so that those entries keep their
+// Package compiler compiles the Lua scripts in log entries of batch format 4. It exists only so that those entries keep their
 // results and step counts, and therefore must not change. Later formats use package codegen.
 //
 // It uses gopher-lua's compiler, after rewriting the syntax tree to avoid the worst of that compiler's bugs.
-package legacycompiler
+package compiler
 
 import (
 	"errors"

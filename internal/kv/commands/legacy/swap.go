@@ -1,15 +1,4 @@
-// Package legacyswap implements SWAPDB for logs and clusters before formats.Workspaces. Later formats stream the databases; see
-// twophase.SwapPage.
-//
-// The command locks all partitions that hold either database, exports the keys of both, and imports each key into the other
-// database. It uses these internal commands:
-//
-//	RINGKV.SWAPDB.LOOK partition-key first second               exports both databases; see store.Store.Export
-//	RINGKV.SWAPDB.FILL partition-key first second payload ...   replaces both databases with the payloads
-//
-// If both databases are in one partition, it performs all steps in a single command. The size limit and the order of the keys
-// then depend on a replica's memory layout, which can make replicas diverge.
-package legacyswap
+package legacy
 
 import (
 	"bytes"
@@ -21,6 +10,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
+
+// Before formats.Workspaces, SWAPDB locked all partitions that hold either database, exported the keys of both, and
+// imported each key into the other database. Later formats stream them; see twophase.SwapPage. It used these internal commands:
+//
+//	RINGKV.SWAPDB.LOOK partition-key first second               exports both databases; see store.Store.Export
+//	RINGKV.SWAPDB.FILL partition-key first second payload ...   replaces both databases with the payloads
+//
+// If both databases are in one partition, it performs all steps in a single command. The size limit and the order of the keys
+// then depend on a replica's memory layout, which can make replicas diverge.
 
 var (
 	swapExport = &command.Spec{
@@ -36,8 +34,8 @@ var (
 	}
 )
 
-// Implement sets Run and Phases in the internal form of SWAPDB for each layout, and returns the further commands that those need.
-func Implement(swaps map[ring.Layout]*command.Spec) []*command.Spec {
+// ImplementSwap sets Run and Phases in the internal form of SWAPDB for each layout, and returns the further commands that those need.
+func ImplementSwap(swaps map[ring.Layout]*command.Spec) []*command.Spec {
 	for layout, spec := range swaps {
 		spec.Run = func(c *command.Context, args [][]byte, r *command.Reply) { swapInPartition(c, layout, args, r) }
 		spec.Phases = func(args [][]byte) *command.Phases { return swapPhases(layout, args) }
@@ -115,7 +113,8 @@ func (s *swapState) load(replies [][]byte, r *command.Reply) bool {
 			r.Buf = append(r.Buf, reply...)
 			return false
 		}
-		if size += len(payload); size > command.MaxGatheredBytes+command.MaxGatheredBytes/8 {
+		size += len(payload)
+		if size > command.MaxCopiedBytes+command.MaxCopiedBytes/8 {
 			r.Error(command.ErrSwapTooLarge)
 			return false
 		}
@@ -185,10 +184,10 @@ func exportDatabases(c *command.Context, args [][]byte, r *command.Reply) {
 				keys = append(keys, key)
 				size += c.Store.SizeOf(key, it)
 			}
-			return size <= command.MaxGatheredBytes
+			return size <= command.MaxCopiedBytes
 		})
 	}
-	if size > command.MaxGatheredBytes {
+	if size > command.MaxCopiedBytes {
 		r.Error(command.ErrSwapTooLarge)
 		return
 	}

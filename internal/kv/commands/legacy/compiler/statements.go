@@ -1,4 +1,4 @@
-package legacycompiler
+package compiler
 
 import (
 	"fmt"
