@@ -64,7 +64,7 @@ func TestMain(m *testing.M) {
 		return localcluster.Options{
 			Nodes: 3, Partitions: 16, RestartDelay: downtime,
 			NodeFlags: []string{
-				"--tls-cert-file", files.Cert, "--tls-key-file", files.Key, "--resp-tls-port", "0", "--cluster-tls-port", "0",
+				"--tls-cert-file", files.Cert, "--tls-key-file", files.Key, "--resp-tls-port", "0", "--cluster-tls-port", "0", "--https-port", "0",
 				"--announce-outside", "localhost", "--outside-port", "0",
 			},
 		}, err
