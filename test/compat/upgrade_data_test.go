@@ -3,12 +3,14 @@ package compat
 import (
 	"bufio"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -94,7 +96,7 @@ func TestDataOfReleasesOpensComplete(t *testing.T) {
 		require.NoError(t, old.Do(t.Context(), "ACL", "SETUSER", "late", "on", ">secret").Err())
 		last := state(t, old)
 		old.awaitArchived(t, time.Now())
-		requireDumpOpens(t, old)
+		requireDumpOpens(t, r, old)
 		kill()
 
 		restore := func(name string, want map[string]string, request cluster.RestoreRequest) {
@@ -138,12 +140,23 @@ func TestDataOfTheFirstReleaseOpensComplete(t *testing.T) {
 }
 
 // requireDumpOpens restores a dump that a release's kvctl writes into a new cluster.
-func requireDumpOpens(t *testing.T, old *dedicatedCluster) {
+func requireDumpOpens(t *testing.T, r release, old *dedicatedCluster) {
 	content, err := old.kvctlCommand(t, "dump").Output()
 	require.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "dump.json")
 	require.NoError(t, os.WriteFile(file, content, 0o600))
 	restored := startDedicatedCluster(t)
 	restored.kvctl(t, "restore", file)
-	require.Equal(t, dataOf(t, old.address), dataOf(t, restored.address), "the dump")
+	want, got := dataOf(t, old.address), dataOf(t, restored.address)
+	if r.Version == "0.2.0" { // its dumps have only database 0, and neither libraries nor consumer groups
+		maps.DeleteFunc(want, func(name, _ string) bool { return !strings.HasPrefix(name, "0 ") })
+		for name, value := range want {
+			if strings.HasPrefix(value, "[stream ") {
+				key := strings.TrimPrefix(name, "0 ")
+				want[name] = fmt.Sprint(old.XRange(t.Context(), key, "-", "+").Result())
+				got[name] = fmt.Sprint(restored.XRange(t.Context(), key, "-", "+").Result())
+			}
+		}
+	}
+	require.Equal(t, want, got, "the dump")
 }
