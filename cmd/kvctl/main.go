@@ -3,18 +3,10 @@
 package main
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
-	"strings"
-	"syscall"
 
-	"github.com/spf13/cobra"
-
-	"github.com/ringkv/ringkv/internal/kvctl/escape"
+	"github.com/ringkv/ringkv/internal/kvctl/cli"
 	"github.com/ringkv/ringkv/internal/kvnode"
 )
 
@@ -23,28 +15,5 @@ func main() {
 		kvnode.Main()
 		return
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// Restore default signal handling after the first signal, so that a second one terminates the process immediately.
-	context.AfterFunc(ctx, stop)
-	plugin, arguments := parseInvocation(os.Args)
-	s := &session{plugin: plugin}
-	cmd := newCommand(s)
-	cmd.SetArgs(arguments)
-	err := explainUnknownCommand(simplifyCanceled(ctx, cmd.ExecuteContext(ctx)))
-	s.close()
-	if err != nil && !errors.Is(err, errReported) {
-		fmt.Fprintf(escape.TextWriter(wrapOutput(os.Stderr)), "%s: %v\n", s.name(), err)
-	}
-	os.Exit(exitCode(err))
-}
-
-// parseInvocation reports whether kubectl started this process, as a plugin or for plugin completion, and returns the
-// arguments to execute.
-func parseInvocation(words []string) (plugin bool, arguments []string) {
-	switch name := filepath.Base(words[0]); {
-	case strings.HasPrefix(name, "kubectl_complete-"):
-		return true, append([]string{cobra.ShellCompRequestCmd}, words[1:]...)
-	default:
-		return strings.HasPrefix(name, "kubectl-"), words[1:]
-	}
+	cli.Main()
 }
