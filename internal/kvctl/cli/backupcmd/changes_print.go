@@ -40,7 +40,8 @@ type changesPrinter struct {
 
 func newChangesPrinter(cmd *cobra.Command, format string, showDatabase bool) *changesPrinter {
 	p := &changesPrinter{out: cmd.OutOrStdout(), errOut: cmd.ErrOrStderr(), showDatabase: showDatabase}
-	if p.progress = display.NewProgressReporter(p.errOut, "reading the backup location"); format == "json" {
+	p.progress = display.NewProgressReporter(p.errOut, "reading the backup location")
+	if format == "json" {
 		p.encoder = json.NewEncoder(escape.JSONWriter(p.out))
 	}
 	return p

@@ -29,7 +29,8 @@ func (e *EtaEstimator) Text(done, total uint64, now time.Time) string {
 	}
 	done = min(done, total)
 	text := fmt.Sprintf("%s, %s of %s", Percent(done, total), units.Bytes(done), units.Bytes(total))
-	if took := now.Sub(e.Start); took >= time.Second && done > e.initial {
+	took := now.Sub(e.Start)
+	if took >= time.Second && done > e.initial {
 		left := time.Duration(float64(took) * float64(total-done) / float64(done-e.initial))
 		text += ", about " + units.Duration(left.Round(time.Second)) + " left"
 	}
@@ -62,7 +63,7 @@ func (p *ProgressReporter) Update(what string, done, total uint64) {
 	line := what + ": " + p.eta.Text(done, total, now)
 	p.line.Store(line)
 	tenth := int(10 * min(done, total) / max(total, 1))
-	if CanDraw(p.w) || now.Sub(p.printedAt) < PrintInterval || what == p.lastPrinted && tenth == p.tenth {
+	if CanDraw(p.w) || now.Sub(p.printedAt) < PrintInterval || (what == p.lastPrinted && tenth == p.tenth) {
 		return
 	}
 	fmt.Fprintln(p.w, line)
@@ -72,7 +73,8 @@ func (p *ProgressReporter) Update(what string, done, total uint64) {
 // SetStatus reports a status that has no numeric progress.
 func (p *ProgressReporter) SetStatus(line string) {
 	p.line.Store(line)
-	if now := time.Now(); !CanDraw(p.w) && line != p.lastPrinted && now.Sub(p.printedAt) >= PrintInterval {
+	now := time.Now()
+	if !CanDraw(p.w) && line != p.lastPrinted && now.Sub(p.printedAt) >= PrintInterval {
 		fmt.Fprintln(p.w, line)
 		p.lastPrinted, p.printedAt = line, now
 	}

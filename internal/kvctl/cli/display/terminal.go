@@ -61,7 +61,8 @@ func ShowProgress(w io.Writer, now func() string) (done func()) {
 			case <-time.After(wait):
 			}
 			line := fmt.Sprintf("%s (%s)", now(), units.Duration(time.Since(start).Truncate(time.Second)))
-			if limit := ColumnsOf(w) - 1; limit > 0 {
+			limit := ColumnsOf(w) - 1
+			if limit > 0 {
 				line = Truncate(line, limit)
 			}
 			fmt.Fprintf(w, "\r%s\x1b[K", line)

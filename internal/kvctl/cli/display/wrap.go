@@ -17,7 +17,8 @@ type wrapWriter struct {
 // WrapOutput returns a writer that word-wraps text if w is a terminal, and w itself otherwise.
 func WrapOutput(w io.Writer) io.Writer {
 	f, ok := w.(*os.File)
-	if columns := ColumnsOf(w); ok && columns > 0 {
+	columns := ColumnsOf(w)
+	if ok && columns > 0 {
 		return wrapWriter{f, columns}
 	}
 	return w

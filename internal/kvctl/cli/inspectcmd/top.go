@@ -192,7 +192,8 @@ func (v *topView) show(w io.Writer, o *target.Observation) error {
 
 // redraw writes a screen of output. On a capable terminal, it overwrites the previous screen.
 func redraw(w io.Writer, screen string) error {
-	if columns := display.ColumnsOf(w); columns > 0 {
+	columns := display.ColumnsOf(w)
+	if columns > 0 {
 		screen = display.WrapLines(screen, columns)
 	}
 	if display.CanDraw(w) { // move the cursor home and erase leftovers of the previous screen

@@ -109,7 +109,8 @@ func showHotKeys(w io.Writer, keys []hotRow, unresponsive []string) error {
 	var screen strings.Builder
 	for i, line := range strings.Split(strings.TrimSuffix(b.String(), "\n"), "\n") {
 		line += display.ColumnGap + names[i]
-		if columns := display.ColumnsOf(w); columns > 0 {
+		columns := display.ColumnsOf(w)
+		if columns > 0 {
 			line = display.Truncate(line, columns)
 		}
 		fmt.Fprintln(&screen, line)

@@ -168,7 +168,8 @@ is printed as its text.`,
 			}
 		}
 		if isWrongType(getErr) {
-			if result.Collection, getErr = a.ReadPage(cmd.Context(), args[0], ""); getErr == nil && *raw && out.Format == "text" {
+			result.Collection, getErr = a.ReadPage(cmd.Context(), args[0], "")
+			if getErr == nil && *raw && out.Format == "text" {
 				return writeCollection(cmd.Context(), a, cmd.OutOrStdout(), args[0], result.Collection)
 			}
 			if getErr == nil {

@@ -83,7 +83,8 @@ func (d *prefixDeletion) run(cmd *cobra.Command, s *session.Session, t target.Ta
 	}
 	progressTo := cmd.ErrOrStderr()
 	if d.DryRun && out.Format == "text" {
-		if deleter.DryRun = w; display.IsTerminal(w) {
+		deleter.DryRun = w
+		if display.IsTerminal(w) {
 			progressTo = io.Discard // it would overwrite the list
 		}
 	}
@@ -97,7 +98,8 @@ func (d *prefixDeletion) run(cmd *cobra.Command, s *session.Session, t target.Ta
 	if err != nil {
 		d.Error = err.Error()
 	}
-	if done, writeErr := out.WriteStructured(w, d); done {
+	done, writeErr := out.WriteStructured(w, d)
+	if done {
 		return errors.Join(err, writeErr)
 	}
 	if d.AtLeast {

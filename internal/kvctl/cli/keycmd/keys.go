@@ -40,7 +40,8 @@ func readValue(cmd *cobra.Command, args []string, file string) (string, error) {
 // valueWidth returns the number of columns available for the value in a replica's result line.
 func valueWidth(w io.Writer, key string) int {
 	const limit, others = 64, 45
-	if columns := display.ColumnsOf(w); columns > 0 {
+	columns := display.ColumnsOf(w)
+	if columns > 0 {
 		return min(max(columns-others-len(key), 10), limit)
 	}
 	return limit

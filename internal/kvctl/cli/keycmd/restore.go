@@ -227,7 +227,9 @@ var permanentRestoreFailures = []string{
 
 // await waits until the new cluster serves the restored data.
 func (r *clusterRestore) await(cmd *cobra.Command, s *session.Session, t target.Restorer) error {
-	start, why, p := time.Now(), "", new(display.EtaEstimator)
+	start := time.Now()
+	why := ""
+	p := new(display.EtaEstimator)
 	a := session.Waiter{
 		Target: t, Out: display.WrapOutput(cmd.OutOrStdout()),
 		CancelNote: "the restore continues; " + s.Program(cmd) + "status shows the progress",

@@ -56,7 +56,7 @@ type readyNode struct {
 // printReady announces that the cluster is ready and prints its addresses. form is "text", "json", or empty for text on
 // a terminal and JSON otherwise.
 func printReady(w io.Writer, form, dir string, s *localcluster.Status) error {
-	if form == "text" || form == "" && display.IsTerminal(w) {
+	if form == "text" || (form == "" && display.IsTerminal(w)) {
 		return printWelcome(w, dir, s)
 	}
 	line := readyLine{Ready: true, Dir: dir, ClusterID: s.ClusterID, PasswordFile: passwordFile(dir)}

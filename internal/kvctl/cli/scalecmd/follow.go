@@ -39,7 +39,8 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 		if err != nil {
 			return errStoppedFollowing
 		}
-		if staleErr := session.StaleError(o); staleErr != nil {
+		staleErr := session.StaleError(o)
+		if staleErr != nil {
 			return session.ErrRecorded(staleErr)
 		}
 		printMoves(w, target.Changes(before, o))
@@ -55,7 +56,7 @@ func follow(ctx context.Context, t target.Target, before *target.Observation, w 
 			currentKey, since = key, time.Now()
 		}
 		// Delay notes and obstacles briefly, so that a node that is starting or a change of leader is not reported as a fault.
-		transient := (len(o.Blocked) > 0 || len(o.Notes) > 0 && line == o.Notes[0]) && time.Since(since) < display.PrintInterval
+		transient := (len(o.Blocked) > 0 || (len(o.Notes) > 0 && line == o.Notes[0])) && time.Since(since) < display.PrintInterval
 		if line != "" && key != printedKey && !transient {
 			fmt.Fprintln(w, "[Coordinator] "+line)
 			printedKey = key

@@ -39,7 +39,8 @@ func ObserveRole(cmd *cobra.Command, t target.Target) (*target.Observation, *clu
 	if err != nil {
 		return nil, nil, err
 	}
-	if fresh := AskStandbyStatus(cmd.Context(), t, o.ClusterID()); fresh != nil {
+	fresh := AskStandbyStatus(cmd.Context(), t, o.ClusterID())
+	if fresh != nil {
 		return o, fresh, nil
 	}
 	status := cluster.StandbyStatus{Role: cluster.Primary, Writable: true, Timeline: 1}

@@ -34,7 +34,8 @@ func (s *Session) WithOperatorCheck(commands []*cobra.Command) []*cobra.Command 
 			if o.Paused {
 				fmt.Fprintln(cmd.ErrOrStderr(), "Warning"+OperatorStatus(o))
 			}
-			if staleErr = StaleError(o); staleErr == nil {
+			staleErr = StaleError(o)
+			if staleErr == nil {
 				return nil
 			}
 			waits = !cmd.Flags().Changed("no-wait")

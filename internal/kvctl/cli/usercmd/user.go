@@ -306,7 +306,8 @@ func awaitPassword(s *session.Session, cmd *cobra.Command, t target.Target, name
 	w := session.Waiter{Target: t, Out: display.WrapOutput(cmd.OutOrStdout()), CancelNote: "the password is unchanged"}
 	_, err := w.Until(ctx, func(o *target.Observation) string {
 		if !stored {
-			if stale = session.StaleError(o); stale != nil {
+			stale = session.StaleError(o)
+			if stale != nil {
 				return ""
 			}
 			hashes, _ := passwordsOf(ctx, s, t, name) // retried with the next observation
