@@ -25,9 +25,9 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "finish a backup before its upload", breaks: "a backup exists only if it is complete",
-		file: "internal/kv/recovery/backup/snapshot_upload.go", in: "func (set *SnapshotSet) Upload(",
+		file: "internal/kv/recovery/backup/manager/snapshot_upload.go", in: "func (set *SnapshotSet) Upload(",
 		old: "stored == len(set.Existing())", new: "stored > 0",
-		killers: []killer{{backupTests, "TestUploadWaitsForEveryPartition"}},
+		killers: []killer{{backupTests + "/manager", "TestUploadWaitsForEveryPartition"}},
 	},
 	{
 		name: "collect the layers of a complete backup", breaks: "deleting a backup leaves the others intact",
@@ -37,7 +37,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "collect the layers of a running backup", breaks: "the base of a running backup may be deleted",
-		file: "internal/kv/recovery/backup/layer_collect.go", in: "func claimLayers(",
+		file: "internal/kv/recovery/backup/layer_collect.go", in: "func ClaimLayers(",
 		old: "attempts[attemptOf(name)] = true", new: "",
 		killers: []killer{{backupTests, "TestRunningBackupKeepsItsLayers"}},
 	},
@@ -49,7 +49,7 @@ var backupMutants = []mutant{
 	},
 	{
 		name: "build on a damaged layer", breaks: "the backup after a damaged one is intact",
-		file: "internal/kv/recovery/backup/layer_catalog.go", in: "func chooseBase(",
+		file: "internal/kv/recovery/backup/layer_catalog.go", in: "func ChooseBase(",
 		old: ` && all[i].Damage == ""`, new: "",
 		killers: []killer{{backupTests, "TestBackupDoesNotBuildOnADamagedLayer"}},
 	},

@@ -24,15 +24,15 @@ var clockMutants = []mutant{
 	},
 	{
 		name: "restore backdated writes", breaks: "a restore includes no write from after its recovery point",
-		file: "internal/kv/recovery/backup/backdated.go", in: "func (l *recoveryLog) checkBackdated(",
+		file: "internal/kv/recovery/backup/restore/backdated.go", in: "func (l *recoveryLog) checkBackdated(",
 		old: "last.index == 0 ||", new: "true ||",
 		killers: []killer{{"./internal/kv/recovery/backup", "TestRestoreRefusesTimesThatBackdated"}},
 	},
 	{
 		name: "expire backups by the node's clock", breaks: "a clock that is ahead deletes no backup",
-		file: "internal/kv/recovery/backup/retention.go", in: "func (c *retentionClock) now(",
+		file: "internal/kv/recovery/backup/retention.go", in: "func (c *RetentionClock) Now(",
 		old: "return located, nil", new: "return nodeTime, nil",
-		killers: []killer{{"./internal/kv/recovery/backup", "TestBackupsExpireOnlyIf"}},
+		killers: []killer{{backupTests + "/manager", "TestBackupsExpireOnlyIf"}},
 	},
 	{
 		name: "run a workspace at the coordinator's time", breaks: "a script writes no key that has already expired",

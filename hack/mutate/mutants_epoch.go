@@ -39,7 +39,7 @@ var epochMutants = []mutant{
 	},
 	{
 		name: "restore without a commit that has no keys in an epoch", breaks: "a point-in-time restore has all of a transaction or nothing",
-		file: "internal/kv/recovery/backup/txn_steps.go", in: "func (s *step) parse(", old: "len(args) < 4", new: "len(args) < 5",
+		file: "internal/kv/recovery/backup/restore/txn_steps.go", in: "func (s *step) parse(", old: "len(args) < 4", new: "len(args) < 5",
 		killers: []killer{{backupTests, "TestEpochIsRestoredEntirelyOrNotAtAll"}},
 	},
 }

@@ -66,7 +66,7 @@ var layoutMutants = []mutant{
 	},
 	{
 		name: "restore as if the layout had not changed", breaks: "point-in-time recovery works across a change of the database layout",
-		file: "internal/kv/recovery/backup/restore.go", in: "func (r *Restorer) ReadLog(",
+		file: "internal/kv/recovery/backup/restore/restore.go", in: "func (r *Restorer) ReadLog(",
 		old: "!r.source.log.changesLayout", new: "true",
 		killers: []killer{{layoutTests, "TestBackupsSpanLayoutChanges"}},
 	},

@@ -67,7 +67,7 @@ var mergeMutants = []mutant{
 	},
 	{
 		name: "recover through a merge of a shortened log", breaks: "a recovery point after a merge has whole transactions",
-		file: "internal/kv/recovery/backup/txn_resolve.go", in: "func (r *resolver) pass(",
+		file: "internal/kv/recovery/backup/restore/txn_resolve.go", in: "func (r *resolver) pass(",
 		old: "r.cutMerges()", new: "",
 		killers: []killer{{"./internal/kv/recovery/backup", "TestMergeDoesNotRestoreHalfATransaction"}},
 	},

@@ -34,7 +34,7 @@ var setMutants = []mutant{
 	},
 	{
 		name: "resolve splits against the old slots", breaks: "a backup can follow splits that the map has not confirmed",
-		file: "internal/kv/recovery/backup/snapshot_set.go", in: "func (set *SnapshotSet) resolveHistory(",
+		file: "internal/kv/recovery/backup/manager/snapshot_set.go", in: "func (set *SnapshotSet) resolveHistory(",
 		old: "slots = set.SlotMap() //", new: "//",
 		killers: []killer{{nodeTests, "TestPointInTimeRecoveryAcrossMerges"}},
 	},

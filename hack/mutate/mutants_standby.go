@@ -153,7 +153,7 @@ var standbyMutants = []mutant{
 	},
 	{
 		name: "call the time as a standby a gap", breaks: "a switchover damages no backup",
-		file: "internal/kv/recovery/backup/catalog.go", in: "func (c *Catalog) scanLog(",
+		file: "internal/kv/recovery/backup/catalog.go", in: "func (c *Catalog) ScanLog(",
 		old: "c.excuseSwitchovers(ctx, backups)", new: "nil",
 		killers: []killer{{standbyTests, "TestTimeAsTheStandbyIsNoDamageToTheArchivedLog"}},
 	},

@@ -117,7 +117,7 @@ var txnMutants = []mutant{
 	},
 	{
 		name: "restore a transaction without its last lock", breaks: "point-in-time recovery replays a script on the state that it saw",
-		file: "internal/kv/recovery/backup/txn_resolve.go", in: "func newTransaction(", old: "own.lock = s", new: "_ = s",
+		file: "internal/kv/recovery/backup/restore/txn_resolve.go", in: "func newTransaction(", old: "own.lock = s", new: "_ = s",
 		killers: []killer{{"./internal/kv/recovery/backup", "TestTransactionIsNotRestoredWithoutItsLastLock"}},
 	},
 	{

@@ -13,12 +13,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 )
 
 // metricsHandler serves the process's Prometheus metrics.
 func metricsHandler(
-	n *node.Node, redis *resp.Server, api *httpapi.Metrics, backups *backup.Manager, clients *certificate.Source, peers *peerTLS,
+	n *node.Node, redis *resp.Server, api *httpapi.Metrics, backups *manager.Manager, clients *certificate.Source, peers *peerTLS,
 ) http.Handler {
 	r := prometheus.NewRegistry()
 	r.MustRegister(

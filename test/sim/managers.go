@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/role"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 )
@@ -22,7 +23,7 @@ type managers struct {
 	ctx     context.Context // ends with the process
 	cancel  context.CancelFunc
 	host    backupHost
-	backups *backup.Manager
+	backups *manager.Manager
 	standby *standby.Manager
 }
 
@@ -30,12 +31,12 @@ type managers struct {
 func (p *process) startManagers(o *node.Options) {
 	m := &managers{host: backupHost{p.node.Backups(), p}}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.backups = backup.NewManager(backup.Options{
+	m.backups = manager.New(manager.Options{
 		Host: m.host, OpenBackups: o.OpenBackups, Logger: o.Logger, IsStandby: p.node.IsStandby, KnowsRole: p.node.Role().HasChecked,
 		FindPrimary: func(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
 			return standby.Find(ctx, o.StandbyAccess(), r)
 		},
-		Dial: func(_ string, to *cluster.Member) backup.Remote { return backupClient{c: peerClient{p, to}} },
+		Dial: func(_ string, to *cluster.Member) manager.Remote { return backupClient{c: peerClient{p, to}} },
 	})
 	m.standby = standby.NewManager(standby.Options{
 		Host: standbyHost{p.node.Role(), p}, Access: o.StandbyAccess(), Backups: m.backups, Now: time.Now, Logger: o.Logger,
@@ -115,46 +116,46 @@ type backupHost struct {
 	p *process
 }
 
-// LedPartitions implements backup.Member.
+// LedPartitions implements manager.Member.
 func (h backupHost) LedPartitions(ctx context.Context) ([]uint32, error) {
 	return locally(ctx, h.p, "led", func() ([]uint32, error) { return h.Snapshots.LedPartitions(ctx) })
 }
 
-// PauseAndSnapshot implements backup.Member.
-func (h backupHost) PauseAndSnapshot(ctx context.Context, set string) ([]backup.PartitionSnapshot, error) {
-	return block(ctx, h.p, "pause "+set, func(reply func([]backup.PartitionSnapshot, error)) { h.PauseWritesAsync(set, reply) })
+// PauseAndSnapshot implements manager.Member.
+func (h backupHost) PauseAndSnapshot(ctx context.Context, set string) ([]manager.PartitionSnapshot, error) {
+	return block(ctx, h.p, "pause "+set, func(reply func([]manager.PartitionSnapshot, error)) { h.PauseWritesAsync(set, reply) })
 }
 
-// ResumeWrites implements backup.Member.
+// ResumeWrites implements manager.Member.
 func (h backupHost) ResumeWrites(ctx context.Context, set string) (time.Duration, error) {
 	return block(ctx, h.p, "resume "+set, func(reply func(time.Duration, error)) { h.ResumeWritesAsync(set, reply) })
 }
 
-// UploadSnapshots implements backup.Member.
+// UploadSnapshots implements manager.Member.
 func (h backupHost) UploadSnapshots(ctx context.Context, u backup.UploadRequest) error {
 	return errorOf(locally(ctx, h.p, "upload "+u.SetName, func() (any, error) { return nil, h.Snapshots.UploadSnapshots(ctx, u) }))
 }
 
-// UploadStatus implements backup.Member.
-func (h backupHost) UploadStatus(ctx context.Context, set string) (*backup.UploadProgress, error) {
-	return locally(ctx, h.p, "progress "+set, func() (*backup.UploadProgress, error) { return h.Snapshots.UploadStatus(ctx, set) })
+// UploadStatus implements manager.Member.
+func (h backupHost) UploadStatus(ctx context.Context, set string) (*manager.UploadProgress, error) {
+	return locally(ctx, h.p, "progress "+set, func() (*manager.UploadProgress, error) { return h.Snapshots.UploadStatus(ctx, set) })
 }
 
-// OpenSnapshot implements backup.Member.
+// OpenSnapshot implements manager.Member.
 func (h backupHost) OpenSnapshot(ctx context.Context, set string, partition uint32) (io.ReadCloser, error) {
 	return locally(ctx, h.p, fmt.Sprint("open ", set, partition), func() (io.ReadCloser, error) {
 		return buffer(h.Snapshots.OpenSnapshot(ctx, set, partition))
 	})
 }
 
-// ReleaseSnapshots implements backup.Member.
+// ReleaseSnapshots implements manager.Member.
 func (h backupHost) ReleaseSnapshots(ctx context.Context, set string) error {
 	return errorOf(locally(ctx, h.p, "release "+set, func() (any, error) { return nil, h.Snapshots.ReleaseSnapshots(ctx, set) }))
 }
 
 func errorOf(_ any, err error) error { return err }
 
-// backupClient implements backup.Remote.
+// backupClient implements manager.Remote.
 type backupClient struct {
 	cluster.BackupAdmin // nil; the managers call only the methods below
 	c                   peerClient
@@ -163,63 +164,63 @@ type backupClient struct {
 // BackupsStatus implements cluster.BackupAdmin.
 func (b backupClient) BackupsStatus(ctx context.Context) (*cluster.BackupsStatus, error) {
 	return callPeer(ctx, b.c, "backups", func(ctx context.Context, m *managers) (*cluster.BackupsStatus, error) {
-		return backup.LocalAdmin{Manager: m.backups}.BackupsStatus(ctx)
+		return manager.LocalAdmin{Manager: m.backups}.BackupsStatus(ctx)
 	})
 }
 
 // StartBackup implements cluster.BackupAdmin.
 func (b backupClient) StartBackup(ctx context.Context, r cluster.StartBackup) (*cluster.BackupProgress, error) {
 	return callPeer(ctx, b.c, "start "+r.Name, func(ctx context.Context, m *managers) (*cluster.BackupProgress, error) {
-		return backup.LocalAdmin{Manager: m.backups}.StartBackup(ctx, r)
+		return manager.LocalAdmin{Manager: m.backups}.StartBackup(ctx, r)
 	})
 }
 
-// LedPartitions implements backup.Member.
+// LedPartitions implements manager.Member.
 func (b backupClient) LedPartitions(ctx context.Context) ([]uint32, error) {
 	return callPeer(ctx, b.c, "led", func(ctx context.Context, m *managers) ([]uint32, error) { return m.host.LedPartitions(ctx) })
 }
 
-// PauseAndSnapshot implements backup.Member.
-func (b backupClient) PauseAndSnapshot(ctx context.Context, set string) ([]backup.PartitionSnapshot, error) {
-	return callPeer(ctx, b.c, "pause "+set, func(ctx context.Context, m *managers) ([]backup.PartitionSnapshot, error) {
+// PauseAndSnapshot implements manager.Member.
+func (b backupClient) PauseAndSnapshot(ctx context.Context, set string) ([]manager.PartitionSnapshot, error) {
+	return callPeer(ctx, b.c, "pause "+set, func(ctx context.Context, m *managers) ([]manager.PartitionSnapshot, error) {
 		return m.host.PauseAndSnapshot(ctx, set)
 	})
 }
 
-// ResumeWrites implements backup.Member.
+// ResumeWrites implements manager.Member.
 func (b backupClient) ResumeWrites(ctx context.Context, set string) (time.Duration, error) {
 	return callPeer(ctx, b.c, "resume "+set, func(ctx context.Context, m *managers) (time.Duration, error) {
 		return m.host.ResumeWrites(ctx, set)
 	})
 }
 
-// UploadSnapshots implements backup.Member.
+// UploadSnapshots implements manager.Member.
 func (b backupClient) UploadSnapshots(ctx context.Context, u backup.UploadRequest) error {
 	return errorOf(callPeer(ctx, b.c, "upload "+u.SetName, func(ctx context.Context, m *managers) (any, error) {
 		return nil, m.host.UploadSnapshots(ctx, u)
 	}))
 }
 
-// UploadStatus implements backup.Member.
-func (b backupClient) UploadStatus(ctx context.Context, set string) (*backup.UploadProgress, error) {
-	return callPeer(ctx, b.c, "progress "+set, func(ctx context.Context, m *managers) (*backup.UploadProgress, error) {
+// UploadStatus implements manager.Member.
+func (b backupClient) UploadStatus(ctx context.Context, set string) (*manager.UploadProgress, error) {
+	return callPeer(ctx, b.c, "progress "+set, func(ctx context.Context, m *managers) (*manager.UploadProgress, error) {
 		return m.host.UploadStatus(ctx, set)
 	})
 }
 
-// OpenSnapshot implements backup.Member.
+// OpenSnapshot implements manager.Member.
 func (b backupClient) OpenSnapshot(ctx context.Context, set string, partition uint32) (io.ReadCloser, error) {
 	return callPeer(ctx, b.c, fmt.Sprint("open ", set, partition), func(ctx context.Context, m *managers) (io.ReadCloser, error) {
 		return m.host.OpenSnapshot(ctx, set, partition)
 	})
 }
 
-// ReleaseSnapshots implements backup.Member.
+// ReleaseSnapshots implements manager.Member.
 func (b backupClient) ReleaseSnapshots(ctx context.Context, set string) error {
 	return errorOf(callPeer(ctx, b.c, "release "+set, func(ctx context.Context, m *managers) (any, error) {
 		return nil, m.host.ReleaseSnapshots(ctx, set)
 	}))
 }
 
-// Close implements backup.Remote.
+// Close implements manager.Remote.
 func (backupClient) Close() {}

@@ -14,6 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/test/long"
 )
 
@@ -68,7 +69,7 @@ func (c *archivingCluster) requireRestorable(key string) {
 	b := bucketClient{c.machines[0].process}
 	found, m, err := backup.Find(c.t.Context(), b, cluster.RestoreRequest{})
 	require.NoError(c.t, err)
-	state := backup.OpenRestorePoint(b, m, &found.Restore, c.t.TempDir())
+	state := restore.OpenRestorePoint(b, m, &found.Restore, c.t.TempDir())
 	defer state.Close()
 	s, err := state.Store(c.t.Context(), int(c.partitionOf(key)))
 	require.NoError(c.t, err)

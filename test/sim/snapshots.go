@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 )
@@ -27,7 +28,7 @@ type snapshotter struct {
 }
 
 type snapshotResult struct {
-	cut *backup.SnapshotSet
+	cut *manager.SnapshotSet
 	err error
 }
 
@@ -84,10 +85,10 @@ func (s *snapshotter) write(cut, client int) {
 }
 
 func (s *snapshotter) try() {
-	cutter := backup.Snapshotter{Sequential: true, Cluster: func() (int, []backup.Peer) {
-		var nodes []backup.Peer
+	cutter := manager.Snapshotter{Sequential: true, Cluster: func() (int, []manager.Peer) {
+		var nodes []manager.Peer
 		for _, m := range s.w.machines {
-			nodes = append(nodes, backup.Peer{Member: snapshotMember{s, m.name}, Name: m.name})
+			nodes = append(nodes, manager.Peer{Member: snapshotMember{s, m.name}, Name: m.name})
 		}
 		return s.w.config.Partitions, nodes
 	}, History: func() ring.History {
@@ -160,26 +161,26 @@ func (m snapshotMember) call(do func(p *process, reply func())) error {
 	return <-call.reply
 }
 
-// LedPartitions implements backup.Member.
+// LedPartitions implements manager.Member.
 func (m snapshotMember) LedPartitions(ctx context.Context) (led []uint32, err error) {
 	callErr := m.call(func(p *process, reply func()) { led, err = p.node.Backups().LedPartitions(ctx); reply() })
 	return led, errors.Join(callErr, err)
 }
 
-// PauseAndSnapshot implements backup.Member.
-func (m snapshotMember) PauseAndSnapshot(_ context.Context, cut string) ([]backup.PartitionSnapshot, error) {
+// PauseAndSnapshot implements manager.Member.
+func (m snapshotMember) PauseAndSnapshot(_ context.Context, cut string) ([]manager.PartitionSnapshot, error) {
 	type answer struct {
-		frozen []backup.PartitionSnapshot
+		frozen []manager.PartitionSnapshot
 		err    error
 	}
 	var a answer // a late reply is ignored
 	callErr := m.call(func(p *process, reply func()) {
-		p.node.Backups().PauseWritesAsync(cut, func(frozen []backup.PartitionSnapshot, err error) { a = answer{frozen, err}; reply() })
+		p.node.Backups().PauseWritesAsync(cut, func(frozen []manager.PartitionSnapshot, err error) { a = answer{frozen, err}; reply() })
 	})
 	return a.frozen, errors.Join(callErr, a.err)
 }
 
-// ResumeWrites implements backup.Member.
+// ResumeWrites implements manager.Member.
 func (m snapshotMember) ResumeWrites(_ context.Context, cut string) (time.Duration, error) {
 	var paused time.Duration
 	var err error
@@ -189,12 +190,12 @@ func (m snapshotMember) ResumeWrites(_ context.Context, cut string) (time.Durati
 	return paused, errors.Join(callErr, err)
 }
 
-// ReleaseSnapshots implements backup.Member.
+// ReleaseSnapshots implements manager.Member.
 func (m snapshotMember) ReleaseSnapshots(ctx context.Context, cut string) error {
 	return m.call(func(p *process, reply func()) { _ = p.node.Backups().ReleaseSnapshots(ctx, cut); reply() })
 }
 
-// OpenSnapshot implements backup.Member. It is called on the simulation's goroutine.
+// OpenSnapshot implements manager.Member. It is called on the simulation's goroutine.
 func (m snapshotMember) OpenSnapshot(ctx context.Context, cut string, partition uint32) (r io.ReadCloser, err error) {
 	err = errDown
 	if p := m.c.w.machine(m.name).process; p != nil && p.node != nil {
@@ -203,16 +204,16 @@ func (m snapshotMember) OpenSnapshot(ctx context.Context, cut string, partition 
 	return r, err
 }
 
-// UploadSnapshots implements backup.Member.
+// UploadSnapshots implements manager.Member.
 func (snapshotMember) UploadSnapshots(context.Context, backup.UploadRequest) error { return errDown }
 
-// UploadStatus implements backup.Member.
-func (snapshotMember) UploadStatus(context.Context, string) (*backup.UploadProgress, error) {
+// UploadStatus implements manager.Member.
+func (snapshotMember) UploadStatus(context.Context, string) (*manager.UploadProgress, error) {
 	return nil, errDown
 }
 
 // record compares a snapshot with the states observed on replicas and records each partition's index.
-func (s *snapshotter) record(cut *backup.SnapshotSet) {
+func (s *snapshotter) record(cut *manager.SnapshotSet) {
 	ends := map[uint32]uint64{}
 	for p := range cut.Partitions {
 		ends[uint32(p)] = math.MaxUint64 // if it is merged, its parent has all its writes

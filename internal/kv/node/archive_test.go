@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -55,7 +56,7 @@ func TestArchivedLogReproducesReplicaState(t *testing.T) {
 		require.NoError(t, err)
 		return backups[0].RestorableTo >= wanted
 	}, testTimeout, 100*time.Millisecond)
-	past, err := backup.At(t.Context(), b, wanted, t.TempDir(), m.ClusterID)
+	past, err := restore.At(t.Context(), b, wanted, t.TempDir(), m.ClusterID)
 	require.NoError(t, err)
 	keys := [4]int{}
 	for _, r := range nodes[1].node.replicas.All() {
@@ -191,7 +192,7 @@ func TestNoRecoveryPointIsInsideAFlush(t *testing.T) {
 		return err == nil && backups[0].RestorableTo >= last
 	}, testTimeout, 50*time.Millisecond)
 	for at, want := range keysAt {
-		past, err := backup.At(t.Context(), b, at, t.TempDir(), m.ClusterID)
+		past, err := restore.At(t.Context(), b, at, t.TempDir(), m.ClusterID)
 		require.NoError(t, err)
 		keys := 0
 		for partition := range past.Partitions() {

@@ -20,6 +20,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
@@ -503,8 +505,8 @@ func TestPointInTimeRecoveryAcrossMerges(t *testing.T) {
 	split(t, 2, s)
 	s.do("SET", keyIn(s, 3), "before")
 	copySnapshot(t, s, 2, 3, s.node.router.Map().Revision+1)
-	snapshotter := backup.Snapshotter{
-		Cluster: func() (int, []backup.Peer) { return 1, []backup.Peer{{Member: s.node.Backups(), Name: s.name}} },
+	snapshotter := manager.Snapshotter{
+		Cluster: func() (int, []manager.Peer) { return 1, []manager.Peer{{Member: s.node.Backups(), Name: s.name}} },
 		History: func() ring.History { return s.node.router.Map().History },
 	}
 	set, err := snapshotter.Take(t.Context())
@@ -526,7 +528,7 @@ func TestPointInTimeRecoveryAcrossMerges(t *testing.T) {
 	}
 	set.Close()
 	require.NoError(t, manifest.Save(t.Context(), b))
-	require.NoError(t, backup.Verify(t.Context(), b, manifest, func(uint64) {}))
+	require.NoError(t, restore.Verify(t.Context(), b, manifest, func(uint64) {}))
 	require.Eventually(t, func() bool { return cluster.MillisOf(time.Now()) > set.Taken }, testTimeout, time.Millisecond)
 
 	write()
@@ -542,7 +544,7 @@ func TestPointInTimeRecoveryAcrossMerges(t *testing.T) {
 		return backups[0].RestorableTo >= slices.Max(moments)
 	}, testTimeout, 100*time.Millisecond)
 	for n, at := range moments {
-		past, err := backup.At(t.Context(), b, at, t.TempDir(), m.ClusterID)
+		past, err := restore.At(t.Context(), b, at, t.TempDir(), m.ClusterID)
 		require.NoError(t, err)
 		total := 0
 		for _, p := range set.Existing() {

@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
@@ -174,7 +175,7 @@ func TestSmallVolumeWithManyPartitionsAndLogArchiving(t *testing.T) {
 	overwrite := func(letter byte) {
 		value := strings.Repeat(string(letter), 32<<10)
 		for from := 0; from < keys; from += 16 {
-			// A small volume may have to drop entries before they are archived; see TestGapInTheArchivedLogIsLogged in package backup.
+			// A small volume may have to drop entries before they are archived; see TestGapInTheArchivedLogIsLogged in backup/manager.
 			for p := range uint32(16) {
 				if nodes[2].node.leads(p) {
 					makeLeader(t, nodes, nodes[p%2], p)
@@ -203,7 +204,7 @@ func TestSmallVolumeWithManyPartitionsAndLogArchiving(t *testing.T) {
 		require.Eventually(t, func() bool { return hash(nodes[2], p) == hash(leaderOf(t, p, nodes...), p) }, testTimeout, 10*time.Millisecond)
 	}
 
-	pointInTime, err := backup.At(t.Context(), b, wanted, t.TempDir(), m.ClusterID)
+	pointInTime, err := restore.At(t.Context(), b, wanted, t.TempDir(), m.ClusterID)
 	require.NoError(t, err)
 	for p := range 16 {
 		restored, err := pointInTime.Store(t.Context(), p)

@@ -4,8 +4,8 @@
 //
 // # A full backup
 //
-// The Manager that is active, the one on the leader of partition 0, drives every node through backup.Member. It reaches
-// other nodes through package admin. The comment of package backup follows that side.
+// The Manager that is active, the one on the leader of partition 0, drives every node through manager.Member. It reaches
+// other nodes through package admin. The comment of package backup/manager follows that side.
 //
 //	Snapshots.PauseAndSnapshot   registers a snapshotSet under the backup's name
 //	 Replica.PauseWrites         on each leader: waits for writes in flight, then takes a copy-on-write snapshot

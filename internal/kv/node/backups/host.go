@@ -6,11 +6,11 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-var _ backup.Host = (*Snapshots)(nil)
+var _ manager.Host = (*Snapshots)(nil)
 
 // managerPartition is the partition whose leader manages backups.
 const managerPartition = 0
@@ -18,10 +18,10 @@ const managerPartition = 0
 // evictionPollInterval is how often ReserveMemory checks whether the memory is free.
 const evictionPollInterval = 10 * time.Millisecond
 
-// ID implements backup.Host.
+// ID implements manager.Host.
 func (sn *Snapshots) ID() cluster.NodeID { return sn.rt.ID }
 
-// Cluster implements backup.Host.
+// Cluster implements manager.Host.
 func (sn *Snapshots) Cluster() (m *cluster.Map, manager cluster.NodeID) {
 	if m = sn.router.Map(); m == nil {
 		return nil, ""
@@ -54,5 +54,5 @@ func (sn *Snapshots) ReserveMemory(ctx context.Context, bytes uint64) (release f
 	return release, nil
 }
 
-// Pace implements backup.Host.
+// Pace implements manager.Host.
 func (sn *Snapshots) Pace() (rest func()) { return sn.newPacer(1) }

@@ -8,7 +8,7 @@ import (
 	"path"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -22,7 +22,7 @@ type initialReplica struct {
 	memory footprint
 }
 
-// source provides the initial states of the partitions; see backup.Restorer.
+// source provides the initial states of the partitions; see restore.Restorer.
 type source interface {
 	SetNewStore(func() *store.Store)
 	ReadLog(ctx context.Context, partitions []uint32, read func(bytes int) error) error
@@ -43,7 +43,7 @@ func (r *restoreJob) openSource() (source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return backup.BeginRestore(r.ctx, location, r.m, config.Dir)
+	return restore.Begin(r.ctx, location, r.m, config.Dir)
 }
 
 // load restores the replicas that are still missing.

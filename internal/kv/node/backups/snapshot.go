@@ -13,10 +13,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
-// Snapshots holds the node's snapshots for the backups in progress, and uploads them. It implements backup.Host and is
+// Snapshots holds the node's snapshots for the backups in progress, and uploads them. It implements manager.Host and is
 // safe for concurrent use.
 type Snapshots struct {
 	tiered bool
@@ -161,7 +162,7 @@ func (set *snapshotSet) all() []*partitionSnapshot {
 	return out
 }
 
-// LedPartitions implements backup.Member.
+// LedPartitions implements manager.Member.
 func (sn *Snapshots) LedPartitions(context.Context) ([]uint32, error) {
 	var led []uint32
 	for _, r := range sn.replicas.All() {
@@ -174,10 +175,10 @@ func (sn *Snapshots) LedPartitions(context.Context) ([]uint32, error) {
 
 // PauseWritesAsync pauses writes to the partitions that this node leads and snapshots them, without blocking. done is
 // called once, on any goroutine, unless the node stops.
-func (sn *Snapshots) PauseWritesAsync(name string, done func([]backup.PartitionSnapshot, error)) {
+func (sn *Snapshots) PauseWritesAsync(name string, done func([]manager.PartitionSnapshot, error)) {
 	now := sn.rt.Clock.Monotonic()
 	pause := (*replica.Replica).PauseWrites
-	if backup.ForPosition.IsOf(name) {
+	if manager.ForPosition.IsOf(name) {
 		pause = (*replica.Replica).PauseAtPosition
 	} else if !sn.headroom.prepare(now) {
 		done(nil, &cluster.BackupProblem{Reason: cluster.BackupInsufficientCapacity, Message: "still evicting keys to make room for snapshots"})
@@ -200,7 +201,7 @@ func (sn *Snapshots) PauseWritesAsync(name string, done func([]backup.PartitionS
 		done(c.partitions(sn.tiered), nil)
 	}
 	sn.forEachReplica(sn.replicas.All(), finish, func(r *replica.Replica, answer func(error)) {
-		pause(r, name, now+backup.MaxWritePause.Nanoseconds(), func(f *replica.Frozen, err error) {
+		pause(r, name, now+manager.MaxWritePause.Nanoseconds(), func(f *replica.Frozen, err error) {
 			if f != nil && !c.add(r, f) {
 				f.Release()
 			}
@@ -233,11 +234,11 @@ func (sn *Snapshots) forEachReplica(rs []*replica.Replica, done func([]error), a
 }
 
 // partitions describes the snapshots in the set.
-func (set *snapshotSet) partitions(tiered bool) []backup.PartitionSnapshot {
-	var out []backup.PartitionSnapshot
+func (set *snapshotSet) partitions(tiered bool) []manager.PartitionSnapshot {
+	var out []manager.PartitionSnapshot
 	for _, s := range set.all() {
 		f := s.frozen
-		out = append(out, backup.PartitionSnapshot{Number: f.Partition, Tiered: tiered, Partition: backup.Partition{
+		out = append(out, manager.PartitionSnapshot{Number: f.Partition, Tiered: tiered, Partition: backup.Partition{
 			Index: f.Index, Term: f.Term, Newest: cluster.Millis(f.Newest), Revision: f.Revision, Keys: f.Keys, Bytes: f.Bytes,
 			Extent: f.Extent, Merge: f.Merge, LayoutChange: f.LayoutChange,
 		}})
@@ -254,7 +255,7 @@ func (sn *Snapshots) ResumeWritesAsync(name string, done func(time.Duration, err
 		done(0, err)
 		return
 	}
-	if !backup.ForPosition.IsOf(name) {
+	if !manager.ForPosition.IsOf(name) {
 		sn.headroom.handOver()
 	}
 	paused := time.Duration(now - c.pausedAt)
@@ -284,12 +285,12 @@ func (sn *Snapshots) abortPauses(c *snapshotSet) {
 	}
 }
 
-// PauseAndSnapshot implements backup.Member.
-func (sn *Snapshots) PauseAndSnapshot(ctx context.Context, name string) ([]backup.PartitionSnapshot, error) {
-	return awaitCallback(ctx, sn.rt, func(done func([]backup.PartitionSnapshot, error)) { sn.PauseWritesAsync(name, done) })
+// PauseAndSnapshot implements manager.Member.
+func (sn *Snapshots) PauseAndSnapshot(ctx context.Context, name string) ([]manager.PartitionSnapshot, error) {
+	return awaitCallback(ctx, sn.rt, func(done func([]manager.PartitionSnapshot, error)) { sn.PauseWritesAsync(name, done) })
 }
 
-// ResumeWrites implements backup.Member.
+// ResumeWrites implements manager.Member.
 func (sn *Snapshots) ResumeWrites(ctx context.Context, name string) (time.Duration, error) {
 	return awaitCallback(ctx, sn.rt, func(done func(time.Duration, error)) { sn.ResumeWritesAsync(name, done) })
 }
@@ -313,7 +314,7 @@ func awaitCallback[T any](ctx context.Context, rt *service.Runtime, begin func(d
 	}
 }
 
-// OpenSnapshot implements backup.Member.
+// OpenSnapshot implements manager.Member.
 func (sn *Snapshots) OpenSnapshot(_ context.Context, name string, partition uint32) (io.ReadCloser, error) {
 	c, err := sn.find(name, sn.rt.Clock.Monotonic())
 	if err != nil {
@@ -348,8 +349,8 @@ func (set *snapshotSet) pinned() (bytes int64) {
 // open returns a reader for a partition's snapshot, or nil.
 func (set *snapshotSet) open(partition uint32) io.ReadCloser {
 	switch {
-	case backup.ForPosition.IsOf(set.name):
-	case backup.ForSharing.IsOf(set.name):
+	case manager.ForPosition.IsOf(set.name):
+	case manager.ForSharing.IsOf(set.name):
 		return set.share(partition)
 	default:
 		if f := set.take(partition); f != nil {
@@ -399,7 +400,7 @@ func (s snapshotReader) Read(p []byte) (int, error) {
 	return s.ReadCloser.Read(p)
 }
 
-// ReleaseSnapshots implements backup.Member.
+// ReleaseSnapshots implements manager.Member.
 func (sn *Snapshots) ReleaseSnapshots(_ context.Context, name string) error {
 	if c, err := sn.find(name, sn.rt.Clock.Monotonic()); err == nil {
 		sn.abortPauses(c)

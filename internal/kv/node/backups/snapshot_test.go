@@ -10,7 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
@@ -108,7 +108,7 @@ func TestAbandonedSnapshotSetsExpire(t *testing.T) {
 	}
 	_, err := b.begin("d", now, 0)
 	require.ErrorIs(t, err, cluster.ErrConflict)
-	later := now + backup.SnapshotIdleTimeout.Nanoseconds() + 1
+	later := now + manager.SnapshotIdleTimeout.Nanoseconds() + 1
 	_, err = b.find("b", later)
 	require.NoError(t, err)
 	b.expire(later, capacity.Usage{}, false)

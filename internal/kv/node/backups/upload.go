@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
@@ -31,12 +32,12 @@ const (
 type upload struct {
 	started bool
 	done    atomic.Uint64 // bytes of keys and values
-	stored  []backup.StoredSnapshot
+	stored  []manager.StoredSnapshot
 	problem *cluster.BackupProblem
-	retry   bool // see backup.UploadProgress
+	retry   bool // see manager.UploadProgress
 }
 
-// UploadSnapshots implements backup.Member.
+// UploadSnapshots implements manager.Member.
 func (sn *Snapshots) UploadSnapshots(_ context.Context, u backup.UploadRequest) error {
 	c, err := sn.find(u.SetName, sn.rt.Clock.Monotonic())
 	if err != nil {
@@ -72,20 +73,20 @@ func (sn *Snapshots) UploadSnapshots(_ context.Context, u backup.UploadRequest) 
 }
 
 // putFunc stores the snapshot that write produces in the backup location.
-type putFunc func(ctx context.Context, f *replica.Frozen, write func(io.Writer) error) (backup.StoredSnapshot, error)
+type putFunc func(ctx context.Context, f *replica.Frozen, write func(io.Writer) error) (manager.StoredSnapshot, error)
 
 func putSnapshot(u *backup.UploadRequest, location bucket.Bucket) putFunc {
-	return func(ctx context.Context, f *replica.Frozen, write func(io.Writer) error) (backup.StoredSnapshot, error) {
+	return func(ctx context.Context, f *replica.Frozen, write func(io.Writer) error) (manager.StoredSnapshot, error) {
 		size, crc, err := backup.PutSnapshot(ctx, location, u.Object(int(f.Partition)), write)
-		return backup.StoredSnapshot{Number: f.Partition, Size: size, CRC: crc}, err
+		return manager.StoredSnapshot{Number: f.Partition, Size: size, CRC: crc}, err
 	}
 }
 
 func putLayer(u *backup.UploadRequest, location bucket.Bucket) putFunc {
 	uploader := backup.NewLayerUploader(location, u)
-	return func(ctx context.Context, f *replica.Frozen, write func(io.Writer) error) (backup.StoredSnapshot, error) {
+	return func(ctx context.Context, f *replica.Frozen, write func(io.Writer) error) (manager.StoredSnapshot, error) {
 		layers, err := uploader.Put(ctx, int(f.Partition), f.Bytes, write)
-		return backup.StoredSnapshot{Number: f.Partition, Layers: layers}, err
+		return manager.StoredSnapshot{Number: f.Partition, Layers: layers}, err
 	}
 }
 
@@ -123,7 +124,7 @@ func (sn *Snapshots) uploadSnapshot(c *snapshotSet, frozen *replica.Frozen, put 
 	defer frozen.Release()
 	var err error
 	for try := range uploadAttempts {
-		var stored backup.StoredSnapshot
+		var stored manager.StoredSnapshot
 		counted := &progressWriter{done: &c.upload.done, limit: frozen.Bytes, pace: sn.newPacer(sleepRatio)}
 		stored, err = put(c.ctx, frozen, func(w io.Writer) error {
 			counted.w = w
@@ -160,7 +161,7 @@ func (set *snapshotSet) remove(partition uint32) {
 	delete(set.snapshots, partition)
 }
 
-func (set *snapshotSet) recordStored(s backup.StoredSnapshot) {
+func (set *snapshotSet) recordStored(s manager.StoredSnapshot) {
 	set.mu.Lock()
 	defer set.mu.Unlock()
 	set.upload.stored = append(set.upload.stored, s)
@@ -176,15 +177,15 @@ func (set *snapshotSet) fail(problem *cluster.BackupProblem, retry bool) {
 	set.release()
 }
 
-// UploadStatus implements backup.Member.
-func (sn *Snapshots) UploadStatus(_ context.Context, name string) (*backup.UploadProgress, error) {
+// UploadStatus implements manager.Member.
+func (sn *Snapshots) UploadStatus(_ context.Context, name string) (*manager.UploadProgress, error) {
 	c, err := sn.find(name, sn.rt.Clock.Monotonic())
 	if err != nil {
 		return nil, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return &backup.UploadProgress{
+	return &manager.UploadProgress{
 		Done: c.upload.done.Load(), Stored: slices.Clone(c.upload.stored), Problem: c.upload.problem, Retry: c.upload.retry,
 	}, nil
 }
@@ -242,14 +243,14 @@ func (sn *Snapshots) expire(now int64, memory capacity.Usage, starved bool) {
 			soon += 2 * (used - before)
 		}
 		c.mu.Lock()
-		forgotten := time.Duration(now-c.lastAccess) > backup.SnapshotIdleTimeout
+		forgotten := time.Duration(now-c.lastAccess) > manager.SnapshotIdleTimeout
 		finished := c.released || c.upload.started && len(c.snapshots) == 0
 		c.mu.Unlock()
 		switch {
 		case forgotten:
 			sn.rt.Logger.Warn("released the snapshots of an abandoned backup")
 			sn.closeSet(c.name)
-		case finished, backup.ForPosition.IsOf(c.name):
+		case finished, manager.ForPosition.IsOf(c.name):
 		case starved, limit > 0 && soon >= limit+uint64(memory.Evictable) && used > c.used:
 			if sn.tiered && !isWorthAborting(c.pinned(), memory.Limit, starved) {
 				continue

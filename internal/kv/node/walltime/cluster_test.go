@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/test/nodetest"
@@ -333,7 +334,7 @@ func (c archivedCluster) restore(at cluster.Millis) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	s, err := backup.OpenRestorePoint(c.location, m, &found.Restore, c.t.TempDir()).Store(c.t.Context(), 0)
+	s, err := restore.OpenRestorePoint(c.location, m, &found.Restore, c.t.TempDir()).Store(c.t.Context(), 0)
 	if err != nil {
 		return "", err
 	}

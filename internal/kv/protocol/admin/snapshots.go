@@ -14,9 +14,10 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 )
 
-// Backup calls between nodes also use the peer port: /peer/cuts/ serves the consistent snapshot calls of backup.Member,
+// Backup calls between nodes also use the peer port: /peer/cuts/ serves the consistent snapshot calls of manager.Member,
 // and /peer/backups serves the active backup manager. These headers name the intended recipient, because an address may
 // have been reassigned to another node.
 const (
@@ -36,14 +37,14 @@ type pauseDuration struct {
 
 // NewSnapshotHandler serves backup calls from other nodes. host takes part in snapshots, and b responds if it is the
 // active backup manager.
-func NewSnapshotHandler(host backup.Host, b cluster.BackupAdmin) http.Handler {
+func NewSnapshotHandler(host manager.Host, b cluster.BackupAdmin) http.Handler {
 	mux := http.NewServeMux()
 	routeBackups(mux, "/peer/backups", b)
 	mux.HandleFunc("GET /peer/cuts/led", func(w http.ResponseWriter, r *http.Request) {
 		led, err := host.LedPartitions(r.Context())
 		writeAdminResponse(w, led, err)
 	})
-	mux.HandleFunc("POST /peer/cuts/hold", queryHandler(func(ctx context.Context, q snapshotRequest) ([]backup.PartitionSnapshot, error) {
+	mux.HandleFunc("POST /peer/cuts/hold", queryHandler(func(ctx context.Context, q snapshotRequest) ([]manager.PartitionSnapshot, error) {
 		return host.PauseAndSnapshot(ctx, q.SetName)
 	}))
 	mux.HandleFunc("POST /peer/cuts/go-on", queryHandler(func(ctx context.Context, q snapshotRequest) (pauseDuration, error) {
@@ -51,7 +52,7 @@ func NewSnapshotHandler(host backup.Host, b cluster.BackupAdmin) http.Handler {
 		return pauseDuration{d}, err
 	}))
 	mux.HandleFunc("POST /peer/cuts/upload", commandHandler(host.UploadSnapshots))
-	mux.HandleFunc("POST /peer/cuts/look", queryHandler(func(ctx context.Context, q snapshotRequest) (*backup.UploadProgress, error) {
+	mux.HandleFunc("POST /peer/cuts/look", queryHandler(func(ctx context.Context, q snapshotRequest) (*manager.UploadProgress, error) {
 		return host.UploadStatus(ctx, q.SetName)
 	}))
 	mux.HandleFunc("POST /peer/cuts/release", commandHandler(func(ctx context.Context, q snapshotRequest) error {
@@ -62,7 +63,7 @@ func NewSnapshotHandler(host backup.Host, b cluster.BackupAdmin) http.Handler {
 }
 
 // requireRecipient rejects calls that are addressed to another node or cluster.
-func requireRecipient(host backup.Host, next http.Handler) http.Handler {
+func requireRecipient(host manager.Host, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m, _ := host.Cluster()
 		switch {
@@ -78,7 +79,7 @@ func requireRecipient(host backup.Host, next http.Handler) http.Handler {
 }
 
 // serveState streams a partition's snapshot. On failure it aborts the response, so the reader detects the truncation.
-func serveState(w http.ResponseWriter, r *http.Request, m backup.Member) {
+func serveState(w http.ResponseWriter, r *http.Request, m manager.Member) {
 	partition, err := strconv.ParseUint(r.URL.Query().Get("partition"), 10, 32)
 	if err != nil {
 		writeAdminResponse(w, nil, fmt.Errorf("partition %q is not a number: %w", r.URL.Query().Get("partition"), cluster.ErrInvalid))
@@ -100,7 +101,7 @@ func serveState(w http.ResponseWriter, r *http.Request, m backup.Member) {
 // Peer is a client for calls from one node to another.
 type Peer struct{ *Client }
 
-var _ backup.Remote = Peer{}
+var _ manager.Remote = Peer{}
 
 // PeerDialer creates the clients with which a node calls other members.
 type PeerDialer struct {
@@ -128,7 +129,7 @@ func (d PeerDialer) Dial(clusterID string, m *cluster.Member) Peer {
 	return Peer{c}
 }
 
-// LedPartitions implements backup.Member.
+// LedPartitions implements manager.Member.
 func (p Peer) LedPartitions(ctx context.Context) ([]uint32, error) {
 	led, err := fetchJSON[[]uint32](ctx, p.Client, http.MethodGet, "cuts/led", nil)
 	if err != nil {
@@ -137,16 +138,16 @@ func (p Peer) LedPartitions(ctx context.Context) ([]uint32, error) {
 	return *led, nil
 }
 
-// PauseAndSnapshot implements backup.Member.
-func (p Peer) PauseAndSnapshot(ctx context.Context, name string) ([]backup.PartitionSnapshot, error) {
-	frozen, err := fetchJSON[[]backup.PartitionSnapshot](ctx, p.Client, http.MethodPost, "cuts/hold", snapshotRequest{name})
+// PauseAndSnapshot implements manager.Member.
+func (p Peer) PauseAndSnapshot(ctx context.Context, name string) ([]manager.PartitionSnapshot, error) {
+	frozen, err := fetchJSON[[]manager.PartitionSnapshot](ctx, p.Client, http.MethodPost, "cuts/hold", snapshotRequest{name})
 	if err != nil {
 		return nil, err
 	}
 	return *frozen, nil
 }
 
-// ResumeWrites implements backup.Member.
+// ResumeWrites implements manager.Member.
 func (p Peer) ResumeWrites(ctx context.Context, name string) (time.Duration, error) {
 	s, err := fetchJSON[pauseDuration](ctx, p.Client, http.MethodPost, "cuts/go-on", snapshotRequest{name})
 	if err != nil {
@@ -155,22 +156,22 @@ func (p Peer) ResumeWrites(ctx context.Context, name string) (time.Duration, err
 	return s.Nanoseconds, nil
 }
 
-// UploadSnapshots implements backup.Member.
+// UploadSnapshots implements manager.Member.
 func (p Peer) UploadSnapshots(ctx context.Context, u backup.UploadRequest) error {
 	return p.do(ctx, http.MethodPost, "cuts/upload", u, nil)
 }
 
-// UploadStatus implements backup.Member.
-func (p Peer) UploadStatus(ctx context.Context, name string) (*backup.UploadProgress, error) {
-	return fetchJSON[backup.UploadProgress](ctx, p.Client, http.MethodPost, "cuts/look", snapshotRequest{name})
+// UploadStatus implements manager.Member.
+func (p Peer) UploadStatus(ctx context.Context, name string) (*manager.UploadProgress, error) {
+	return fetchJSON[manager.UploadProgress](ctx, p.Client, http.MethodPost, "cuts/look", snapshotRequest{name})
 }
 
-// ReleaseSnapshots implements backup.Member.
+// ReleaseSnapshots implements manager.Member.
 func (p Peer) ReleaseSnapshots(ctx context.Context, name string) error {
 	return p.do(ctx, http.MethodPost, "cuts/release", snapshotRequest{name}, nil)
 }
 
-// OpenSnapshot implements backup.Member.
+// OpenSnapshot implements manager.Member.
 func (p Peer) OpenSnapshot(ctx context.Context, name string, partition uint32) (io.ReadCloser, error) {
 	query := url.Values{"cut": {name}, "partition": {strconv.FormatUint(uint64(partition), 10)}}
 	return p.stream(ctx, http.MethodGet, "cuts/state?"+query.Encode(), nil)

@@ -9,7 +9,7 @@ import (
 	"net/url"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 )
 
 // StandbyServer is a node's endpoint for the replication to a standby cluster.
@@ -21,7 +21,7 @@ type StandbyServer interface {
 
 // ServeStandby registers /admin/standby for tools, and /peer/standby/NAME for the other nodes. Read-only actions use GET, so that a
 // viewer may request them.
-func ServeStandby(mux *http.ServeMux, host backup.Host, s StandbyServer) {
+func ServeStandby(mux *http.ServeMux, host manager.Host, s StandbyServer) {
 	mux.HandleFunc("POST /admin/standby", queryHandler(s.Standby))
 	mux.HandleFunc("GET /admin/standby", func(w http.ResponseWriter, r *http.Request) {
 		request := cluster.StandbyRequest{ClusterID: r.URL.Query().Get("clusterID"), Action: cluster.StandbyAction(r.URL.Query().Get("action"))}

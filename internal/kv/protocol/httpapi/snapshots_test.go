@@ -19,13 +19,15 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/test/nodetest"
 )
 
 // contentOf returns all keys and values in a snapshot.
-func contentOf(t *testing.T, cut *backup.SnapshotSet) map[string]string {
+func contentOf(t *testing.T, cut *manager.SnapshotSet) map[string]string {
 	t.Helper()
 	content := map[string]string{}
 	for p := range cut.Partitions {
@@ -238,7 +240,7 @@ func TestBackupIsCompleteOrAbsent(t *testing.T) {
 			}
 			m, err := backup.Load(context.Background(), s.location, s.id, name)
 			require.NoError(t, err)
-			require.NoError(t, backup.Verify(context.Background(), s.location, m, func(uint64) {}))
+			require.NoError(t, restore.Verify(context.Background(), s.location, m, func(uint64) {}))
 			require.EqualValues(t, 20, b.Keys)
 			return true
 		}

@@ -8,14 +8,14 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 )
 
 // newBackupManager returns the node's backup manager, which is active only while this node is responsible for backups.
-func newBackupManager(n *node.Node, o *Options) *backup.Manager {
-	return backup.NewManager(backup.Options{
+func newBackupManager(n *node.Node, o *Options) *manager.Manager {
+	return manager.New(manager.Options{
 		Host: n.Backups(), OpenRestore: o.Node.OpenRestore, Logger: o.Logger, Version: o.Node.Version,
 		OpenBackups: n.Origin().Guard(o.Node.OpenBackups), Hold: n.Origin().Hold,
 		IsStandby: n.Role().IsStandby, KnowsRole: n.Role().HasChecked, LogDelay: n.Archiver().Delay,
@@ -30,7 +30,7 @@ func newBackupManager(n *node.Node, o *Options) *backup.Manager {
 		FindPrimary: func(ctx context.Context, r cluster.RestoreRequest) (*cluster.FoundBackup, error) {
 			return standby.Find(ctx, n.Origin().Access(), r)
 		},
-		Dial: func(clusterID string, m *cluster.Member) backup.Remote {
+		Dial: func(clusterID string, m *cluster.Member) manager.Remote {
 			return PeerDialer(n, o.Node).Dial(clusterID, m)
 		},
 	})
@@ -49,11 +49,11 @@ func (s *Server) RunBackups(ctx context.Context) (stop func()) {
 }
 
 // serveBackups registers the backup endpoints for the coordinator, tools and other nodes.
-func serveBackups(mux *http.ServeMux, n *node.Node, k *backup.Manager) {
+func serveBackups(mux *http.ServeMux, n *node.Node, k *manager.Manager) {
 	handler := admin.NewBackupHandler(k)
 	mux.Handle("/admin/backups", handler)
 	mux.Handle("/admin/backups/", handler)
-	peers := admin.NewSnapshotHandler(n.Backups(), backup.LocalAdmin{Manager: k})
+	peers := admin.NewSnapshotHandler(n.Backups(), manager.LocalAdmin{Manager: k})
 	mux.Handle("/peer/backups", peers)
 	mux.Handle("/peer/backups/", peers)
 	mux.Handle("/peer/cuts/", peers)

@@ -14,6 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/units"
@@ -37,7 +38,7 @@ const historyCacheTTL = time.Minute
 
 // historicalState is the cluster's state at a point in time. It is guarded by historyNode.mu.
 type historicalState struct {
-	*backup.PointInTime
+	*restore.PointInTime
 	at        cluster.Millis
 	partition uint32       // the partition loaded into store
 	store     *store.Store // nil until a partition is loaded
@@ -131,7 +132,7 @@ func (n *historyNode) openState(ctx context.Context, at cluster.Millis) (*histor
 		before, _, _ := strings.Cut(r.Backup, "/")
 		clusters = append(clusters, before)
 	}
-	opened, err := backup.At(ctx, b, at, n.dir, clusters...)
+	opened, err := restore.At(ctx, b, at, n.dir, clusters...)
 	if err != nil {
 		return nil, backup.ProblemOf(err)
 	}

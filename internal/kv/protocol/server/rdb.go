@@ -10,7 +10,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/units"
@@ -19,7 +20,7 @@ import (
 
 // rdbWriter returns a function that writes a consistent snapshot of the cluster's keys and function libraries as an RDB
 // file. The file cannot hold search indexes, so it has the commands that create them in rdb.IndexesField.
-func rdbWriter(k *backup.Manager, logger *slog.Logger) func(ctx context.Context, w io.Writer, only resp.RDBFilter) error {
+func rdbWriter(k *manager.Manager, logger *slog.Logger) func(ctx context.Context, w io.Writer, only resp.RDBFilter) error {
 	return func(ctx context.Context, w io.Writer, only resp.RDBFilter) error {
 		snapshot, err := k.Snapshot(ctx)
 		if err != nil {
@@ -28,7 +29,7 @@ func rdbWriter(k *backup.Manager, logger *slog.Logger) func(ctx context.Context,
 		defer snapshot.Close()
 		file := rdb.NewWriter(w, "redis-ver", "7.2.0", "redis-bits", "64",
 			"ctime", strconv.FormatInt(int64(snapshot.Taken)/1000, 10), "ringkv-ver", version.OfProgram())
-		var catalogs backup.IndexCatalogs
+		var catalogs restore.IndexCatalogs
 		for _, n := range snapshot.Existing() {
 			if err := addPartition(ctx, snapshot, n, file, only, &catalogs); err != nil {
 				return fmt.Errorf("partition %d: %w", n, err)
@@ -45,7 +46,7 @@ func rdbWriter(k *backup.Manager, logger *slog.Logger) func(ctx context.Context,
 }
 
 // noteIndexes names the search indexes in the file and in the log, since the reply to SYNC has no room for a warning.
-func noteIndexes(file *rdb.Writer, catalogs *backup.IndexCatalogs, logger *slog.Logger) error {
+func noteIndexes(file *rdb.Writer, catalogs *restore.IndexCatalogs, logger *slog.Logger) error {
 	var all []schema.Declaration
 	for database, c := range catalogs {
 		indexes, err := schema.DecodeDeclarations(c.Content())
@@ -62,7 +63,7 @@ func noteIndexes(file *rdb.Writer, catalogs *backup.IndexCatalogs, logger *slog.
 }
 
 func addPartition(
-	ctx context.Context, snapshot *backup.SnapshotSet, n int, file *rdb.Writer, only resp.RDBFilter, catalogs *backup.IndexCatalogs,
+	ctx context.Context, snapshot *manager.SnapshotSet, n int, file *rdb.Writer, only resp.RDBFilter, catalogs *restore.IndexCatalogs,
 ) error {
 	if only.NoKeys && n > 0 {
 		return nil

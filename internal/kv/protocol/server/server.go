@@ -14,7 +14,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/protocol/resp"
 	"github.com/ringkv/ringkv/internal/kv/protocol/sentinel"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 )
 
@@ -42,7 +42,7 @@ type Server struct {
 	// API serves HTTP and gRPC clients.
 	API *http.Server
 	// Backups takes no scheduled or requested backups until RunBackups is called.
-	Backups *backup.Manager
+	Backups *manager.Manager
 	// Standby also starts with RunBackups.
 	Standby *standby.Manager
 }

@@ -6,11 +6,11 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 )
 
-func newStandbyManager(n *node.Node, backups *backup.Manager, o *Options) *standby.Manager {
+func newStandbyManager(n *node.Node, backups *manager.Manager, o *Options) *standby.Manager {
 	return standby.NewManager(standby.Options{
 		Host: n.Role(), Access: n.Origin().Access(), Backups: backups, Now: n.Time().Now, Logger: o.Logger, BeforeWrite: o.BeforeStandbyWrite,
 		Dial: func(m *cluster.Map, member *cluster.Member) standby.Peer {

@@ -1,4 +1,4 @@
-package backup
+package backup_test
 
 import (
 	"testing"
@@ -8,6 +8,9 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 )
 
 func TestRestoreRefusesTimesThatBackdatedWritesMayFollow(t *testing.T) {
@@ -23,20 +26,20 @@ func TestRestoreRefusesTimesThatBackdatedWritesMayFollow(t *testing.T) {
 		"the entry of a recovery, instead": {completeAt: 20, seq: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newTestCluster(t, openDirBucket(t, t.TempDir()))
-			m := c.backUp("first")
-			second := func(n int) time.Time { return day.Add(time.Duration(n) * time.Second) }
+			c := NewCluster(t, OpenDirBucket(t, t.TempDir()))
+			m := c.BackUp("first")
+			second := func(n int) time.Time { return Day.Add(time.Duration(n) * time.Second) }
 			write := func(seq uint64) {
 				header := command.AppendBatchHeader(nil, 1, seq, second(10).UnixMilli())
-				c.batches[0] = append(c.batches[0], command.AppendCommand(header, [][]byte{[]byte("INCR"), []byte("n")}))
+				c.Batches[0] = append(c.Batches[0], command.AppendCommand(header, [][]byte{[]byte("INCR"), []byte("n")}))
 			}
 			archiveAt := func(n int, first uint64) {
-				c.now = second(n)
-				c.archive("n1", 0, first, 0)
-				c.archive("n2", 1, 1, 0)
+				c.Now = second(n)
+				c.Archive("n1", 0, first, 0)
+				c.Archive("n2", 1, 1, 0)
 			}
 			restoreTo := func(n int) error {
-				_, err := OpenPointInTime(c.location, m, cluster.MillisOf(second(n)), t.TempDir()).Store(t.Context(), 0)
+				_, err := restore.OpenPointInTime(c.Location, m, cluster.MillisOf(second(n)), t.TempDir()).Store(t.Context(), 0)
 				return err
 			}
 			write(7)
@@ -51,7 +54,7 @@ func TestRestoreRefusesTimesThatBackdatedWritesMayFollow(t *testing.T) {
 			for _, n := range []int{10, 59} {
 				if err := restoreTo(n); test.isRefused {
 					require.ErrorContains(t, err, "a clock was behind")
-					require.ErrorContains(t, err, "from "+formatTime(cluster.MillisOf(second(60)))+" on")
+					require.ErrorContains(t, err, "from "+backup.FormatTime(cluster.MillisOf(second(60)))+" on")
 				} else {
 					require.NoError(t, err)
 				}

@@ -1,9 +1,8 @@
-package backup
+package backup_test
 
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -14,6 +13,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket/buckettest"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -21,47 +22,8 @@ import (
 )
 
 const (
-	clusterA = "a000000000000001"
 	clusterB = "b000000000000002"
 )
-
-var day = time.Date(2026, 12, 20, 3, 0, 0, 0, time.UTC)
-
-func at(t time.Time) cluster.Millis { return cluster.MillisOf(t) }
-
-func openDirBucket(t *testing.T, dir string) bucket.Bucket {
-	b, err := OpenLocation(cluster.BackupLocation{URL: "file://" + dir}, "")
-	require.NoError(t, err)
-	return b
-}
-
-// save writes a backup of two partitions with a few keys each.
-func save(t *testing.T, b bucket.Bucket, clusterID, name string, taken time.Time, keys int) *Manifest {
-	m := &Manifest{
-		Format: Format, Name: name, ClusterID: clusterID, Version: "v0.3.0", Attempt: "0011223344556677",
-		Taken: at(taken), BatchFormat: 6, Partitions: make([]Partition, 2),
-	}
-	for i := range m.Partitions {
-		s := store.New(uint64(i))
-		for k := range keys {
-			s.Set(fmt.Appendf(nil, "key-%d-%d", i, k), fmt.Appendf(nil, "value %d", k), 0)
-		}
-		snapshot := s.Snapshot()
-		size, crc, err := PutSnapshot(t.Context(), b, SnapshotObjectName(clusterID, name, m.Attempt, i), func(w io.Writer) error {
-			_, err := snapshot.WriteTo(w)
-			return err
-		})
-		require.NoError(t, err)
-		m.Partitions[i] = Partition{Index: 7, Term: 1, Revision: s.Revision(), Keys: uint64(s.Len()), Bytes: 100, Size: size, CRC: crc}
-		snapshot.Release()
-	}
-	require.NoError(t, m.Save(t.Context(), b))
-	return m
-}
-
-func verify(t *testing.T, b bucket.Bucket, m *Manifest) error {
-	return Verify(t.Context(), b, m, func(uint64) {})
-}
 
 func reasonOf(t *testing.T, err error) cluster.BackupReason {
 	var p *cluster.BackupProblem
@@ -70,39 +32,39 @@ func reasonOf(t *testing.T, err error) cluster.BackupReason {
 }
 
 func TestBackupRoundTrip(t *testing.T) {
-	for name, b := range map[string]bucket.Bucket{"folder": openDirBucket(t, t.TempDir()), "S3": buckettest.New(t).Open(t)} {
+	for name, b := range map[string]bucket.Bucket{"folder": OpenDirBucket(t, t.TempDir()), "S3": buckettest.New(t).Open(t)} {
 		t.Run(name, func(t *testing.T) {
-			want := save(t, b, clusterA, "first", day, 1000)
-			m, err := Load(t.Context(), b, clusterA, "first")
+			want := Save(t, b, ClusterA, "first", Day, 1000)
+			m, err := backup.Load(t.Context(), b, ClusterA, "first")
 			require.NoError(t, err)
 			require.Equal(t, want, m)
-			require.NoError(t, verify(t, b, m))
+			require.NoError(t, Verify(t, b, m))
 
-			all, err := List(t.Context(), b, clusterA)
+			all, err := backup.List(t.Context(), b, ClusterA)
 			require.NoError(t, err)
 			require.Len(t, all, 1)
 			require.NotZero(t, all[0].Verified)
 			require.Greater(t, all[0].Stored, uint64(m.Partitions[0].Size))
 			all[0].Verified, all[0].Stored = 0, 0
 			require.Equal(t, cluster.Backup{
-				Name: "first", ClusterID: clusterA, Taken: at(day), RestorableTo: at(day), Keys: 2000, Bytes: 200, Partitions: 2, Version: "v0.3.0",
+				Name: "first", ClusterID: ClusterA, Taken: At(Day), RestorableTo: At(Day), Keys: 2000, Bytes: 200, Partitions: 2, Version: "v0.3.0",
 			}, all[0])
 
 			var problem *cluster.BackupProblem
-			require.ErrorAs(t, (&Manifest{Name: "first", ClusterID: clusterA}).Save(t.Context(), b), &problem, "the name is taken")
+			require.ErrorAs(t, (&backup.Manifest{Name: "first", ClusterID: ClusterA}).Save(t.Context(), b), &problem, "the name is taken")
 
-			require.NoError(t, Delete(t.Context(), b, clusterA, "first"))
+			require.NoError(t, backup.Delete(t.Context(), b, ClusterA, "first"))
 			require.NoError(t, b.List(t.Context(), "", func(o bucket.Object) error { return errors.New(o.Name + " is left") }))
-			_, err = Load(t.Context(), b, clusterA, "first")
+			_, err = backup.Load(t.Context(), b, ClusterA, "first")
 			require.Equal(t, cluster.BackupNotFound, reasonOf(t, err))
 		})
 	}
 }
 
 func TestFailedSnapshotLeavesNoObject(t *testing.T) {
-	b := openDirBucket(t, t.TempDir())
+	b := OpenDirBucket(t, t.TempDir())
 	broken := errors.New("the store was discarded")
-	_, _, err := PutSnapshot(t.Context(), b, "state", func(w io.Writer) error {
+	_, _, err := backup.PutSnapshot(t.Context(), b, "state", func(w io.Writer) error {
 		_, err := w.Write(make([]byte, 1<<20))
 		return errors.Join(err, broken)
 	})
@@ -113,16 +75,16 @@ func TestFailedSnapshotLeavesNoObject(t *testing.T) {
 
 func TestBucketErrorAbortsSnapshotUpload(t *testing.T) {
 	dir := t.TempDir()
-	b := openDirBucket(t, dir)
+	b := OpenDirBucket(t, dir)
 	require.NoError(t, os.Remove(dir))
-	_, _, err := PutSnapshot(t.Context(), b, "state", func(w io.Writer) error {
+	_, _, err := backup.PutSnapshot(t.Context(), b, "state", func(w io.Writer) error {
 		for {
 			if _, err := w.Write(make([]byte, 1<<20)); err != nil {
 				return err
 			}
 		}
 	})
-	require.Equal(t, cluster.BackupBucketNotFound, ProblemOf(err).Reason)
+	require.Equal(t, cluster.BackupBucketNotFound, backup.ProblemOf(err).Reason)
 }
 
 // Damage is reported when the backup is read, detected by a listing if it changes a size, and recorded by Verify.
@@ -147,26 +109,26 @@ func TestDamageIsDetected(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			b := openDirBucket(t, dir)
-			m := save(t, b, clusterA, "bad", day, 100)
-			save(t, b, clusterA, "good", day.Add(-time.Hour), 100)
-			test.do(t, filepath.Join(dir, SnapshotObjectName(clusterA, "bad", m.Attempt, 1)))
+			b := OpenDirBucket(t, dir)
+			m := Save(t, b, ClusterA, "bad", Day, 100)
+			Save(t, b, ClusterA, "good", Day.Add(-time.Hour), 100)
+			test.do(t, filepath.Join(dir, backup.SnapshotObjectName(ClusterA, "bad", m.Attempt, 1)))
 
-			all, err := List(t.Context(), b, clusterA)
+			all, err := backup.List(t.Context(), b, ClusterA)
 			require.NoError(t, err)
 			require.Equal(t, test.listed, all[0].Damage != "", all[0].Damage)
-			require.Equal(t, cluster.BackupDamaged, reasonOf(t, verify(t, b, m)))
-			all, err = List(t.Context(), b, clusterA)
+			require.Equal(t, cluster.BackupDamaged, reasonOf(t, Verify(t, b, m)))
+			all, err = backup.List(t.Context(), b, ClusterA)
 			require.NoError(t, err)
 			require.Contains(t, all[0].Damage, "00001.state.zst")
 			require.Empty(t, all[1].Damage)
 
-			for _, newest := range []string{"", latest} {
-				_, _, err = Find(t.Context(), b, cluster.RestoreRequest{Backup: newest})
+			for _, newest := range []string{"", backup.Latest} {
+				_, _, err = backup.Find(t.Context(), b, cluster.RestoreRequest{Backup: newest})
 				require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
-				require.ErrorContains(t, err, "restore with --restore-backup "+clusterA+"/good (")
+				require.ErrorContains(t, err, "restore with --restore-backup "+ClusterA+"/good (")
 			}
-			_, _, err = Find(t.Context(), b, cluster.RestoreRequest{Backup: "bad"})
+			_, _, err = backup.Find(t.Context(), b, cluster.RestoreRequest{Backup: "bad"})
 			require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
 		})
 	}
@@ -174,34 +136,34 @@ func TestDamageIsDetected(t *testing.T) {
 
 func TestIncompleteBackupIsNotRestorable(t *testing.T) {
 	dir := t.TempDir()
-	b := openDirBucket(t, dir)
-	save(t, b, clusterA, "half", day, 10)
-	require.NoError(t, os.Remove(filepath.Join(dir, clusterA, "backups", "half", "manifest.json")))
-	all, err := List(t.Context(), b, clusterA)
+	b := OpenDirBucket(t, dir)
+	Save(t, b, ClusterA, "half", Day, 10)
+	require.NoError(t, os.Remove(filepath.Join(dir, ClusterA, "backups", "half", "manifest.json")))
+	all, err := backup.List(t.Context(), b, ClusterA)
 	require.NoError(t, err)
 	require.True(t, all[0].Incomplete)
 	require.WithinDuration(t, time.Now(), time.UnixMilli(int64(all[0].Taken)), time.Minute)
-	for _, req := range []string{"", "half", clusterA + "/half"} {
-		_, _, err = Find(t.Context(), b, cluster.RestoreRequest{Backup: req})
+	for _, req := range []string{"", "half", ClusterA + "/half"} {
+		_, _, err = backup.Find(t.Context(), b, cluster.RestoreRequest{Backup: req})
 		require.Equal(t, cluster.BackupNotFound, reasonOf(t, err), req)
 	}
 }
 
 func TestNewerFormatIsRejected(t *testing.T) {
-	b := openDirBucket(t, t.TempDir())
-	require.NoError(t, b.Create(t.Context(), backupDir(clusterA, "new")+manifestFile,
+	b := OpenDirBucket(t, t.TempDir())
+	require.NoError(t, b.Create(t.Context(), backup.Dir(ClusterA, "new")+backup.ManifestFile,
 		[]byte(`{"format": 9, "version": "v0.5.0", "name": "new", "partitions": "of another type"}`)))
-	_, _, err := Find(t.Context(), b, cluster.RestoreRequest{Backup: "new"})
+	_, _, err := backup.Find(t.Context(), b, cluster.RestoreRequest{Backup: "new"})
 	require.Equal(t, cluster.BackupTooNew, reasonOf(t, err))
 	require.ErrorContains(t, err, "v0.5.0")
 }
 
 func TestFindSelectsRequestedBackup(t *testing.T) {
-	b := openDirBucket(t, t.TempDir())
-	save(t, b, clusterA, "monday", day, 10)
-	save(t, b, clusterA, "tuesday", day.Add(24*time.Hour), 10)
-	save(t, b, clusterB, "tuesday", day.Add(25*time.Hour), 10)
-	save(t, b, clusterB, "empty", day.Add(26*time.Hour), 0)
+	b := OpenDirBucket(t, t.TempDir())
+	Save(t, b, ClusterA, "monday", Day, 10)
+	Save(t, b, ClusterA, "tuesday", Day.Add(24*time.Hour), 10)
+	Save(t, b, clusterB, "tuesday", Day.Add(25*time.Hour), 10)
+	Save(t, b, clusterB, "empty", Day.Add(26*time.Hour), 0)
 
 	for name, test := range map[string]struct {
 		request cluster.RestoreRequest
@@ -212,23 +174,23 @@ func TestFindSelectsRequestedBackup(t *testing.T) {
 		"the newest is empty": {request: cluster.RestoreRequest{Cluster: clusterB}, reason: cluster.BackupNotFound,
 			words: "or choose one of " + clusterB + "/tuesday, "},
 		"empty backup by name":   {request: cluster.RestoreRequest{Backup: "empty"}, want: clusterB + "/empty"},
-		"one name":               {request: cluster.RestoreRequest{Backup: "monday"}, want: clusterA + "/monday"},
-		"whole name":             {request: cluster.RestoreRequest{Backup: clusterA + "/tuesday"}, want: clusterA + "/tuesday"},
-		"exact time of a backup": {request: cluster.RestoreRequest{Cluster: clusterA, At: at(day)}, want: clusterA + "/monday"},
+		"one name":               {request: cluster.RestoreRequest{Backup: "monday"}, want: ClusterA + "/monday"},
+		"whole name":             {request: cluster.RestoreRequest{Backup: ClusterA + "/tuesday"}, want: ClusterA + "/tuesday"},
+		"exact time of a backup": {request: cluster.RestoreRequest{Cluster: ClusterA, At: At(Day)}, want: ClusterA + "/monday"},
 		"ambiguous name": {
 			request: cluster.RestoreRequest{Backup: "tuesday"}, reason: cluster.BackupNotFound,
-			words: clusterB + "/tuesday, " + clusterA + "/tuesday",
+			words: clusterB + "/tuesday, " + ClusterA + "/tuesday",
 		},
 		"no such": {
-			request: cluster.RestoreRequest{Backup: "sunday"}, reason: cluster.BackupNotFound, words: clusterA + "/monday",
+			request: cluster.RestoreRequest{Backup: "sunday"}, reason: cluster.BackupNotFound, words: ClusterA + "/monday",
 		},
-		"not covered": {request: cluster.RestoreRequest{Cluster: clusterA, At: at(day.Add(time.Hour))}, reason: cluster.BackupNotCovered,
+		"not covered": {request: cluster.RestoreRequest{Cluster: ClusterA, At: At(Day.Add(time.Hour))}, reason: cluster.BackupNotCovered,
 			words: "has no archived log: choose 2026-12-20T03:00:00Z (backup monday), or 2026-12-21T03:00:00Z (backup tuesday)"},
-		"too early": {request: cluster.RestoreRequest{Cluster: clusterA, At: 1}, reason: cluster.BackupNotCovered,
+		"too early": {request: cluster.RestoreRequest{Cluster: ClusterA, At: 1}, reason: cluster.BackupNotCovered,
 			words: "too early: choose 2026-12-20T03:00:00Z"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			found, m, err := Find(t.Context(), b, test.request)
+			found, m, err := backup.Find(t.Context(), b, test.request)
 			if test.reason != "" {
 				require.Equal(t, test.reason, reasonOf(t, err))
 				require.ErrorContains(t, err, test.words)
@@ -241,14 +203,14 @@ func TestFindSelectsRequestedBackup(t *testing.T) {
 			require.Equal(t, found.Backup.Keys, found.Restore.Keys)
 		})
 	}
-	_, _, err := Find(t.Context(), openDirBucket(t, t.TempDir()), cluster.RestoreRequest{})
+	_, _, err := backup.Find(t.Context(), OpenDirBucket(t, t.TempDir()), cluster.RestoreRequest{})
 	require.Equal(t, cluster.BackupNotFound, reasonOf(t, err), "an empty location")
 }
 
 func TestNewestIntactBackupNeverExpires(t *testing.T) {
-	now := day.Add(100 * 24 * time.Hour)
-	backup := func(name string, days int, change ...func(b *cluster.Backup)) cluster.Backup {
-		b := cluster.Backup{Name: name, Taken: at(now.Add(-time.Duration(days)*24*time.Hour - time.Minute))}
+	now := Day.Add(100 * 24 * time.Hour)
+	aged := func(name string, days int, change ...func(b *cluster.Backup)) cluster.Backup {
+		b := cluster.Backup{Name: name, Taken: At(now.Add(-time.Duration(days)*24*time.Hour - time.Minute))}
 		for _, by := range change {
 			by(&b)
 		}
@@ -261,19 +223,19 @@ func TestNewestIntactBackupNeverExpires(t *testing.T) {
 		backups           []cluster.Backup
 		want              []string
 	}{
-		"by age":                    {14, 1, []cluster.Backup{backup("a", 1), backup("b", 13), backup("c", 14)}, []string{"c"}},
-		"never":                     {0, 1, []cluster.Backup{backup("a", 1), backup("b", 1000)}, nil},
-		"the last backup is kept":   {14, 0, []cluster.Backup{backup("a", 30), backup("b", 40)}, []string{"b"}},
-		"at least three":            {14, 3, []cluster.Backup{backup("a", 1), backup("b", 30), backup("c", 40), backup("d", 50)}, []string{"d"}},
-		"damaged ones do not count": {14, 1, []cluster.Backup{backup("a", 1, damaged), backup("b", 30), backup("c", 40)}, []string{"c"}},
-		"future ones do not count":  {14, 1, []cluster.Backup{backup("a", -365), backup("b", 30), backup("c", 40)}, []string{"c"}},
+		"by age":                    {14, 1, []cluster.Backup{aged("a", 1), aged("b", 13), aged("c", 14)}, []string{"c"}},
+		"never":                     {0, 1, []cluster.Backup{aged("a", 1), aged("b", 1000)}, nil},
+		"the last backup is kept":   {14, 0, []cluster.Backup{aged("a", 30), aged("b", 40)}, []string{"b"}},
+		"at least three":            {14, 3, []cluster.Backup{aged("a", 1), aged("b", 30), aged("c", 40), aged("d", 50)}, []string{"d"}},
+		"damaged ones do not count": {14, 1, []cluster.Backup{aged("a", 1, damaged), aged("b", 30), aged("c", 40)}, []string{"c"}},
+		"future ones do not count":  {14, 1, []cluster.Backup{aged("a", -365), aged("b", 30), aged("c", 40)}, []string{"c"}},
 		"incomplete backups are deleted after a day": {
-			14, 1, []cluster.Backup{backup("a", 0, incomplete), backup("b", 1, incomplete), backup("c", 2)}, []string{"b"},
+			14, 1, []cluster.Backup{aged("a", 0, incomplete), aged("b", 1, incomplete), aged("c", 2)}, []string{"b"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
-			for _, b := range Expired(test.backups, cluster.Backups{KeepDays: test.keepDays, KeepAtLeast: test.atLeast}, now) {
+			for _, b := range backup.Expired(test.backups, cluster.Backups{KeepDays: test.keepDays, KeepAtLeast: test.atLeast}, now) {
 				got = append(got, b.Name)
 			}
 			require.Equal(t, test.want, got)
@@ -283,11 +245,11 @@ func TestNewestIntactBackupNeverExpires(t *testing.T) {
 
 func TestCheckName(t *testing.T) {
 	for _, name := range []string{"before-release", "2026-12-20T03.00.00Z", "a"} {
-		require.NoError(t, CheckName(name), name)
+		require.NoError(t, backup.CheckName(name), name)
 	}
 	for _, name := range []string{"", "latest", ".", "..", ".x", "a/b", "a b", "ä", string(make([]byte, 64))} {
-		require.Error(t, CheckName(name), name)
-		require.NoError(t, Delete(context.Background(), nil, clusterA, name), "deleting a missing backup succeeds")
+		require.Error(t, backup.CheckName(name), name)
+		require.NoError(t, backup.Delete(context.Background(), nil, ClusterA, name), "deleting a missing backup succeeds")
 	}
 }
 
@@ -295,8 +257,8 @@ func TestCheckName(t *testing.T) {
 func TestCatalogCachesManifests(t *testing.T) {
 	s := buckettest.New(t)
 	b := s.Open(t)
-	m := save(t, b, clusterA, "one", day, 10)
-	cat := NewCatalog(b, clusterA)
+	m := Save(t, b, ClusterA, "one", Day, 10)
+	cat := backup.NewCatalog(b, ClusterA)
 	first, err := cat.List(t.Context())
 	require.NoError(t, err)
 	gets := s.CountReads()
@@ -304,7 +266,7 @@ func TestCatalogCachesManifests(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, first, second)
 	require.Zero(t, gets())
-	require.NoError(t, verify(t, b, m))
+	require.NoError(t, Verify(t, b, m))
 	third, err := cat.List(t.Context())
 	require.NoError(t, err)
 	require.NotZero(t, third[0].Verified)
@@ -313,19 +275,19 @@ func TestCatalogCachesManifests(t *testing.T) {
 func TestBackupsOfEarlierBuilds(t *testing.T) {
 	golden.Read(t, "backup", func(t *testing.T) []byte {
 		dir := t.TempDir()
-		b := openDirBucket(t, dir)
-		m := save(t, b, clusterA, "golden", day, 50)
-		m.Format, m.Splits, m.Partitions[0].Extent = Format, []ring.Split{{Done: true}}, 1 // into partition 1
-		require.NoError(t, b.Delete(t.Context(), backupDir(clusterA, "golden")+manifestFile))
+		b := OpenDirBucket(t, dir)
+		m := Save(t, b, ClusterA, "golden", Day, 50)
+		m.Format, m.Splits, m.Partitions[0].Extent = backup.Format, []ring.Split{{Done: true}}, 1 // into partition 1
+		require.NoError(t, b.Delete(t.Context(), backup.Dir(ClusterA, "golden")+backup.ManifestFile))
 		require.NoError(t, m.Save(t.Context(), b))
 		return golden.Pack(t, dir)
 	}, func(t *testing.T, content []byte) {
-		b := openDirBucket(t, golden.Unpack(t, content))
-		found, m, err := Find(t.Context(), b, cluster.RestoreRequest{At: at(day)})
+		b := OpenDirBucket(t, golden.Unpack(t, content))
+		found, m, err := backup.Find(t.Context(), b, cluster.RestoreRequest{At: At(Day)})
 		require.NoError(t, err)
 		require.Equal(t, uint64(100), found.Backup.Keys)
-		require.NoError(t, verify(t, b, m))
-		r, err := OpenSnapshot(t.Context(), b, m, 1)
+		require.NoError(t, Verify(t, b, m))
+		r, err := backup.OpenSnapshot(t.Context(), b, m, 1)
 		require.NoError(t, err)
 		defer r.Close()
 		s := store.New(0)

@@ -19,11 +19,11 @@ import (
 // Catalog lists the backups of one cluster. It caches their manifests, so repeated listings are cheap. It is not safe
 // for concurrent use, except for CompactLog.
 type Catalog struct {
-	bucket    bucket.Bucket
+	Bucket    bucket.Bucket
 	clusterID string
 	archives  map[period]*archive // of the histories that were scanned
-	progress  func()              // called after each response from the bucket
-	now       func() time.Time
+	Progress  func()              // called after each response from the bucket
+	Now       func() time.Time
 
 	mu    sync.Mutex
 	cache map[string]cachedObject // guarded by mu
@@ -32,10 +32,10 @@ type Catalog struct {
 	logSize int64
 	// layersSize is the size of the newest backup's layers, including those that earlier backups uploaded.
 	layersSize int64
-	// rollback is the result of LastRollback at the last scan of the log.
-	rollback cluster.Millis
-	// latestLog is the latest time that the log of any partition reaches.
-	latestLog cluster.Millis
+	// Rollback is the result of LastRollback at the last scan of the log.
+	Rollback cluster.Millis
+	// LatestLog is the latest time that the log of any partition reaches.
+	LatestLog cluster.Millis
 }
 
 // cachedObject is a cached manifest or verification record.
@@ -44,15 +44,16 @@ type cachedObject struct {
 	content []byte
 }
 
-// catalogEntry is a backup with its manifest, which is nil if it is missing or unreadable.
-type catalogEntry struct {
+// CatalogEntry is a backup with its manifest, which is nil if it is missing or unreadable.
+type CatalogEntry struct {
 	cluster.Backup
 	manifest     *Manifest
-	verification verificationRecord
+	Verification VerificationRecord
 	restoredFrom string
 }
 
-func backupsOf(all []catalogEntry) []cluster.Backup {
+// BackupsOf returns the descriptions in a list of entries.
+func BackupsOf(all []CatalogEntry) []cluster.Backup {
 	backups := make([]cluster.Backup, len(all))
 	for i := range all {
 		backups[i] = all[i].Backup
@@ -63,7 +64,7 @@ func backupsOf(all []catalogEntry) []cluster.Backup {
 // NewCatalog returns the catalog of a cluster's backups.
 func NewCatalog(b bucket.Bucket, clusterID string) *Catalog {
 	return &Catalog{
-		bucket: b, clusterID: clusterID, cache: map[string]cachedObject{}, progress: func() {}, now: time.Now,
+		Bucket: b, clusterID: clusterID, cache: map[string]cachedObject{}, Progress: func() {}, Now: time.Now,
 	}
 }
 
@@ -75,15 +76,15 @@ func List(ctx context.Context, b bucket.Bucket, clusterID string) ([]cluster.Bac
 // List returns all backups, including incomplete ones, newest first. It checks each manifest against the objects that
 // exist.
 func (c *Catalog) List(ctx context.Context) ([]cluster.Backup, error) {
-	all, err := c.describeAll(ctx)
+	all, err := c.DescribeAll(ctx)
 	if err == nil {
-		err = c.scanLog(ctx, all)
+		err = c.ScanLog(ctx, all)
 	}
-	return backupsOf(all), err
+	return BackupsOf(all), err
 }
 
-// describeAll is like List, but does not scan the archived log.
-func (c *Catalog) describeAll(ctx context.Context) ([]catalogEntry, error) {
+// DescribeAll is like List, but does not scan the archived log.
+func (c *Catalog) DescribeAll(ctx context.Context) ([]CatalogEntry, error) {
 	dirNames, err := c.objects(ctx, c.clusterID+"/backups/")
 	if err != nil {
 		return nil, err
@@ -97,18 +98,18 @@ func (c *Catalog) describeAll(ctx context.Context) ([]catalogEntry, error) {
 	})
 }
 
-// describeSome is like describeAll, but only for the named backups.
-func (c *Catalog) describeSome(ctx context.Context, names []string) ([]catalogEntry, error) {
+// describeSome is like DescribeAll, but only for the named backups.
+func (c *Catalog) describeSome(ctx context.Context, names []string) ([]CatalogEntry, error) {
 	return c.describeEach(ctx, names, func(ctx context.Context, name string) (map[string]bucket.Object, error) {
-		dirNames, err := c.objects(ctx, backupDir(c.clusterID, name))
+		dirNames, err := c.objects(ctx, Dir(c.clusterID, name))
 		return dirNames[name], err
 	})
 }
 
 func (c *Catalog) describeEach(
 	ctx context.Context, names []string, objectsOf func(ctx context.Context, name string) (map[string]bucket.Object, error),
-) ([]catalogEntry, error) {
-	all := make([]catalogEntry, len(names))
+) ([]CatalogEntry, error) {
+	all := make([]CatalogEntry, len(names))
 	err := concurrently(ctx, names, func(ctx context.Context, i int, name string) error {
 		objects, err := objectsOf(ctx, name)
 		if err != nil || len(objects) == 0 {
@@ -124,22 +125,22 @@ func (c *Catalog) describeEach(
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(d catalogEntry) bool { return d.Name == "" })
-	slices.SortFunc(all, func(a, b catalogEntry) int { return newestFirst(a.Backup, b.Backup) })
+	all = slices.DeleteFunc(all, func(d CatalogEntry) bool { return d.Name == "" })
+	slices.SortFunc(all, func(a, b CatalogEntry) int { return newestFirst(a.Backup, b.Backup) })
 	if err := c.describeLayers(ctx, all); err != nil {
 		return nil, err
 	}
 	return all, nil
 }
 
-// predatesLog reports whether a backup was taken without log archiving, and no log has been added to it since. The nodes may have
+// PredatesLog reports whether a backup was taken without log archiving, and no log has been added to it since. The nodes may have
 // discarded the entries that follow it. RestorableTo must be set.
-func (e *catalogEntry) predatesLog() bool {
+func (e *CatalogEntry) PredatesLog() bool {
 	return e.manifest != nil && e.manifest.LogSeconds == 0 && e.RestorableTo == e.Taken
 }
 
-// scanLog sets each backup's RestorableTo and LogDamage from the archived log. backups must be sorted newest first.
-func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
+// ScanLog sets each backup's RestorableTo and LogDamage from the archived log. backups must be sorted newest first.
+func (c *Catalog) ScanLog(ctx context.Context, backups []CatalogEntry) error {
 	c.logSize, c.layersSize = 0, 0
 	_, newest := manifestsIn(backups, period{through: notEnded})
 	if newest == nil {
@@ -150,14 +151,14 @@ func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 		return err
 	}
 	var next cluster.Millis // of the next intact backup
-	var verified logEnd     // damage that a verification has found also limits all earlier backups
+	var verified LogEnd     // damage that a verification has found also limits all earlier backups
 	for i := range backups {
 		b := &backups[i]
 		if b.manifest == nil {
 			continue
 		}
-		if b.verification.Log.Damage != "" {
-			verified = b.verification.Log
+		if b.Verification.Log.Damage != "" {
+			verified = b.Verification.Log
 		}
 		own, log := c.archiveAt(b.Taken)
 		end := log.end(b.manifest)
@@ -167,7 +168,7 @@ func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 		if b.RestorableTo = max(end.Time, b.Taken); next == 0 || end.Time < next {
 			b.LogDamage = end.Damage
 		}
-		if next != 0 && b.predatesLog() && b.LogDamage == unexplainedGap {
+		if next != 0 && b.PredatesLog() && b.LogDamage == unexplainedGap {
 			b.LogDamage = ""
 		}
 		if own.hasEnded() && next == 0 {
@@ -179,12 +180,12 @@ func (c *Catalog) scanLog(ctx context.Context, backups []catalogEntry) error {
 	}
 	_, log := c.archiveAt(newest.Taken)
 	c.logSize = log.bytesAfter(newest.Taken)
-	_, c.latestLog = log.beyond(newest.Taken)
+	_, c.LatestLog = log.beyond(newest.Taken)
 	return c.excuseSwitchovers(ctx, backups)
 }
 
 // manifestsIn returns the oldest and the newest manifest of a period, or nil. backups must be sorted newest first.
-func manifestsIn(backups []catalogEntry, p period) (oldest, newest *Manifest) {
+func manifestsIn(backups []CatalogEntry, p period) (oldest, newest *Manifest) {
 	for _, b := range backups {
 		if p.contains(b.Taken) {
 			oldest, newest = cmp.Or(b.manifest, oldest), cmp.Or(newest, b.manifest)
@@ -194,16 +195,16 @@ func manifestsIn(backups []catalogEntry, p period) (oldest, newest *Manifest) {
 }
 
 // scanHistories scans the log of each history that has one of the backups.
-func (c *Catalog) scanHistories(ctx context.Context, backups []catalogEntry) error {
-	histories, err := loadHistories(ctx, c.bucket, c.clusterID)
+func (c *Catalog) scanHistories(ctx context.Context, backups []CatalogEntry) error {
+	histories, err := loadHistories(ctx, c.Bucket, c.clusterID)
 	if err != nil {
 		return err
 	}
 	earlier := c.archives
-	c.archives, c.rollback = map[period]*archive{}, histories[len(histories)-1].after
+	c.archives, c.Rollback = map[period]*archive{}, histories[len(histories)-1].after
 	for _, h := range slices.Backward(histories) {
 		if oldest, newest := manifestsIn(backups, h.period); newest != nil {
-			c.archives[h.period] = cmp.Or(earlier[h.period], newArchive(h, c.clusterID, scanBudget, c.now))
+			c.archives[h.period] = cmp.Or(earlier[h.period], newArchive(h, c.clusterID, scanBudget, c.Now))
 			err = cmp.Or(err, c.archives[h.period].scan(ctx, oldest.Taken, newest))
 		}
 	}
@@ -217,7 +218,7 @@ func (c *Catalog) archiveAt(taken cluster.Millis) (period, *archive) {
 			return p, log
 		}
 	}
-	return period{through: notEnded}, newArchive(c.bucket, c.clusterID, scanBudget, c.now)
+	return period{through: notEnded}, newArchive(c.Bucket, c.clusterID, scanBudget, c.Now)
 }
 
 func newestFirst(a, b cluster.Backup) int {
@@ -227,8 +228,8 @@ func newestFirst(a, b cluster.Backup) int {
 // objects lists the objects under prefix, keyed by backup name and then by object name.
 func (c *Catalog) objects(ctx context.Context, prefix string) (map[string]map[string]bucket.Object, error) {
 	dirNames := map[string]map[string]bucket.Object{}
-	err := c.bucket.List(ctx, prefix, func(o bucket.Object) error {
-		c.progress()
+	err := c.Bucket.List(ctx, prefix, func(o bucket.Object) error {
+		c.Progress()
 		name, _, is := strings.Cut(strings.TrimPrefix(o.Name, c.clusterID+"/backups/"), "/")
 		if !is {
 			return nil
@@ -242,12 +243,12 @@ func (c *Catalog) objects(ctx context.Context, prefix string) (map[string]map[st
 	return dirNames, err
 }
 
-func (c *Catalog) describe(ctx context.Context, name string, objects map[string]bucket.Object) (catalogEntry, error) {
-	backup := catalogEntry{Backup: cluster.Backup{Name: name, ClusterID: c.clusterID, Taken: earliest(objects)}}
+func (c *Catalog) describe(ctx context.Context, name string, objects map[string]bucket.Object) (CatalogEntry, error) {
+	backup := CatalogEntry{Backup: cluster.Backup{Name: name, ClusterID: c.clusterID, Taken: earliest(objects)}}
 	for _, o := range objects {
 		backup.Stored += uint64(o.Size)
 	}
-	manifest, ok := objects[backupDir(c.clusterID, name)+manifestFile]
+	manifest, ok := objects[Dir(c.clusterID, name)+ManifestFile]
 	if !ok {
 		backup.Incomplete = true
 		return backup, c.describeByMarker(ctx, &backup, objects)
@@ -267,13 +268,13 @@ func (c *Catalog) describe(ctx context.Context, name string, objects map[string]
 		backup.Keys += p.Keys
 		backup.Bytes += p.Bytes
 	}
-	if o, ok := objects[backupDir(c.clusterID, name)+verifiedFile]; ok {
+	if o, ok := objects[Dir(c.clusterID, name)+VerifiedFile]; ok {
 		if content, err = c.read(ctx, o); err != nil {
 			return backup, err
 		}
-		var v verificationRecord
+		var v VerificationRecord
 		if json.Unmarshal(content, &v) == nil {
-			backup.Verified, backup.Damage, backup.verification = v.At, v.Damage, v
+			backup.Verified, backup.Damage, backup.Verification = v.At, v.Damage, v
 		}
 	}
 	if damage := findMissingSnapshot(m, objects); damage != "" {
@@ -284,23 +285,23 @@ func (c *Catalog) describe(ctx context.Context, name string, objects map[string]
 }
 
 // describeByMarker completes the description of a backup that has no usable manifest.
-func (c *Catalog) describeByMarker(ctx context.Context, backup *catalogEntry, objects map[string]bucket.Object) error {
-	dir := backupDir(c.clusterID, backup.Name)
-	if _, ok := objects[dir+startMarkerFile]; !ok {
+func (c *Catalog) describeByMarker(ctx context.Context, backup *CatalogEntry, objects map[string]bucket.Object) error {
+	dir := Dir(c.clusterID, backup.Name)
+	if _, ok := objects[dir+StartMarkerFile]; !ok {
 		return nil
 	}
-	marker, err := loadMarker(ctx, c.bucket, c.clusterID, backup.Name)
+	marker, err := LoadMarker(ctx, c.Bucket, c.clusterID, backup.Name)
 	if err != nil {
 		return err
 	}
-	c.progress()
+	c.Progress()
 	backup.Identity, backup.restoredFrom = marker.Identity, marker.RestoredFrom
 	if backup.Incomplete && marker.Taken != 0 {
 		// The backup may have been completed since the listing.
-		if _, err := readObject(ctx, c.bucket, dir+manifestFile); !errors.Is(err, bucket.ErrNotFound) {
+		if _, err := ReadObject(ctx, c.Bucket, dir+ManifestFile); !errors.Is(err, bucket.ErrNotFound) {
 			return err
 		}
-		backup.Incomplete, backup.Damage = false, dir+manifestFile+" is missing"
+		backup.Incomplete, backup.Damage = false, dir+ManifestFile+" is missing"
 	}
 	backup.Taken = cmp.Or(marker.Taken, marker.At, backup.Taken) // a copy of the location has other modification times
 	return nil
@@ -314,11 +315,11 @@ func (c *Catalog) read(ctx context.Context, o bucket.Object) ([]byte, error) {
 	if k.content != nil && k.object == o {
 		return k.content, nil
 	}
-	content, err := readObject(ctx, c.bucket, o.Name)
+	content, err := ReadObject(ctx, c.Bucket, o.Name)
 	if err != nil {
 		return nil, err
 	}
-	c.progress()
+	c.Progress()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.cache[o.Name] = cachedObject{object: o, content: content}
@@ -357,7 +358,7 @@ func earliest(objects map[string]bucket.Object) cluster.Millis {
 // backup, the log is damaged, or the log is larger than the backup and would slow down a restore. It must be called
 // after List.
 func (c *Catalog) NeedsBase(backups []cluster.Backup) bool {
-	i := newestIntact(backups)
+	i := NewestIntact(backups)
 	return i < 0 || backups[i].LogDamage != "" || c.logSize > max(minLogSizeForBase, int64(backups[i].Stored), c.layersSize)
 }
 
@@ -368,7 +369,7 @@ const minLogSizeForBase = 256 << 20
 func (c *Catalog) CompactLog(ctx context.Context, backups []cluster.Backup) error {
 	for _, b := range slices.Backward(backups) {
 		if !b.Incomplete {
-			return compactor{c.bucket, c.clusterID}.compact(ctx, b.Taken, c.now())
+			return compactor{c.Bucket, c.clusterID}.compact(ctx, b.Taken, c.Now())
 		}
 	}
 	return nil
@@ -379,16 +380,16 @@ func Delete(ctx context.Context, b bucket.Bucket, clusterID, name string) error 
 	if CheckName(name) != nil {
 		return nil // no backup can have this name
 	}
-	dirName := backupDir(clusterID, name)
+	dirName := Dir(clusterID, name)
 	// In this order, a partly deleted backup counts as incomplete, and never as damaged.
-	for _, file := range []string{startMarkerFile, manifestFile} {
+	for _, file := range []string{StartMarkerFile, ManifestFile} {
 		if err := b.Delete(ctx, dirName+file); err != nil {
 			return err
 		}
 	}
-	names, err := listNames(ctx, b, dirName)
+	names, err := ListNames(ctx, b, dirName)
 	if err != nil {
 		return err
 	}
-	return deleteAll(ctx, b, names)
+	return DeleteAll(ctx, b, names)
 }

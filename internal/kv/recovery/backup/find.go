@@ -42,7 +42,7 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 		return nil, nil, err
 	}
 	if found.Damage != "" {
-		return nil, nil, damaged(found.Name, "%s", found.Damage)
+		return nil, nil, Damaged(found.Name, "%s", found.Damage)
 	}
 	restore := cluster.Restore{Location: req.Location, Backup: found.ClusterID + "/" + found.Name, Keys: found.Keys, Bytes: found.Bytes}
 	target := req.At
@@ -73,12 +73,25 @@ func Find(ctx context.Context, b bucket.Bucket, req cluster.RestoreRequest) (*cl
 	return result, m, nil
 }
 
+// FindAt returns the backup from which one of the clusters can be restored to the given time.
+func FindAt(ctx context.Context, b bucket.Bucket, at cluster.Millis, clusterIDs []string) (*Manifest, error) {
+	inventories, err := loadInventories(ctx, b, clusterIDs)
+	if err != nil {
+		return nil, err
+	}
+	found, _, err := search(ctx, b, inventories, cluster.RestoreRequest{At: at})
+	if err != nil {
+		return nil, err
+	}
+	return Load(ctx, b, found.ClusterID, found.Name)
+}
+
 // search chooses among the backups of the given clusters. It tries the likely candidates first, and reads all backups
 // only if none of them matches. It also returns the backups that it has considered, newest first.
 func search(
 	ctx context.Context, b bucket.Bucket, inventories []*inventory, req cluster.RestoreRequest,
 ) (found *cluster.Backup, backups []cluster.Backup, err error) {
-	for _, read := range []func(*inventory, context.Context, cluster.RestoreRequest) ([]catalogEntry, error){
+	for _, read := range []func(*inventory, context.Context, cluster.RestoreRequest) ([]CatalogEntry, error){
 		(*inventory).candidates, (*inventory).allBackups,
 	} {
 		backups = nil
@@ -87,7 +100,7 @@ func search(
 			if err != nil {
 				return nil, nil, err
 			}
-			backups = append(backups, backupsOf(some)...)
+			backups = append(backups, BackupsOf(some)...)
 		}
 		slices.SortStableFunc(backups, newestFirst)
 		if found, err = choose(b.String(), backups, req); err == nil {
@@ -98,7 +111,7 @@ func search(
 }
 
 // namesBackup reports whether req selects a backup by name.
-func namesBackup(req cluster.RestoreRequest) bool { return req.Backup != "" && req.Backup != latest }
+func namesBackup(req cluster.RestoreRequest) bool { return req.Backup != "" && req.Backup != Latest }
 
 // wantsNewest reports whether req leaves the recovery point open.
 func wantsNewest(req cluster.RestoreRequest) bool { return !namesBackup(req) && req.At == 0 }
@@ -111,22 +124,22 @@ func choose(location string, backups []cluster.Backup, req cluster.RestoreReques
 	complete := slices.DeleteFunc(slices.Clone(backups), func(b cluster.Backup) bool { return b.Incomplete || b.Damage != "" })
 	if len(complete) == 0 {
 		if len(backups) > 0 && backups[0].Damage != "" {
-			return nil, damaged(backups[0].Name, "%s (and there is no other complete backup)", backups[0].Damage)
+			return nil, Damaged(backups[0].Name, "%s (and there is no other complete backup)", backups[0].Damage)
 		}
 		if len(backups) > 0 && req.IfExists {
-			return nil, notFound("%s has no complete backup, but cluster %s has begun one, and may be an earlier instance of this cluster. "+
+			return nil, NotFound("%s has no complete backup, but cluster %s has begun one, and may be an earlier instance of this cluster. "+
 				"To start empty, delete %s/, or omit --restore and --restore-if-exists (KVCluster: spec.restore)",
 				location, backups[0].ClusterID, backups[0].ClusterID)
 		}
-		return nil, notFound("%s has no complete backup: check that this is the backup URL of the source cluster", location)
+		return nil, NotFound("%s has no complete backup: check that this is the backup URL of the source cluster", location)
 	}
 	if req.At == 0 {
 		// An empty newest backup may come from a cluster that was recreated or flushed by mistake.
 		i := slices.IndexFunc(complete, func(b cluster.Backup) bool { return b.Keys > 0 })
 		if i > 0 {
-			return nil, notFound("the newest backup, %s/%s from %s, has no keys: select it by name to restore it anyway, or choose one "+
+			return nil, NotFound("the newest backup, %s/%s from %s, has no keys: select it by name to restore it anyway, or choose one "+
 				"of %s, or a point in time",
-				complete[0].ClusterID, complete[0].Name, formatTime(complete[0].Taken), formatBackups(complete[i:]))
+				complete[0].ClusterID, complete[0].Name, FormatTime(complete[0].Taken), formatBackups(complete[i:]))
 		}
 		return &complete[0], nil
 	}
@@ -147,18 +160,19 @@ func chooseNamed(location string, backups []cluster.Backup, req cluster.RestoreR
 	}
 	switch {
 	case len(named) == 0:
-		return nil, notFound("%s has no backup %s; it has %s", location, req.Backup, formatBackups(backups))
+		return nil, NotFound("%s has no backup %s; it has %s", location, req.Backup, formatBackups(backups))
 	case len(named) > 1:
-		return nil, notFound("%s has backups named %s from several clusters: specify one of %s", location, req.Backup, formatBackups(named))
+		return nil, NotFound("%s has backups named %s from several clusters: specify one of %s", location, req.Backup, formatBackups(named))
 	case named[0].Incomplete:
-		return nil, notFound("backup %s is incomplete: choose one of %s", req.Backup, formatBackups(backups))
+		return nil, NotFound("backup %s is incomplete: choose one of %s", req.Backup, formatBackups(backups))
 	case req.At != 0 && (req.At < named[0].Taken || req.At > named[0].RestorableTo):
 		return nil, notCovered(named, req.At)
 	}
 	return &named[0], nil
 }
 
-func notFound(format string, args ...any) error {
+// NotFound returns a *cluster.BackupProblem that says that no backup matches.
+func NotFound(format string, args ...any) error {
 	return &cluster.BackupProblem{Reason: cluster.BackupNotFound, Message: fmt.Sprintf(format, args...)}
 }
 
@@ -179,7 +193,7 @@ func notCovered(complete []cluster.Backup, at cluster.Millis) error {
 	if after != nil {
 		choices = append(choices, formatRange(after))
 	}
-	message := fmt.Sprintf("cannot restore to %s, which is %s: choose %s", formatTime(at), describeGap(before), strings.Join(choices, ", or "))
+	message := fmt.Sprintf("cannot restore to %s, which is %s: choose %s", FormatTime(at), describeGap(before), strings.Join(choices, ", or "))
 	if before != nil && before.LogDamage != "" {
 		message += "; " + before.LogDamage
 	}
@@ -200,9 +214,9 @@ func describeGap(before *cluster.Backup) string {
 
 func formatRange(b *cluster.Backup) string {
 	if b.RestorableTo > b.Taken {
-		return fmt.Sprintf("a time from %s to %s (backup %s and the archived log)", formatTime(b.Taken), formatTime(b.RestorableTo), b.Name)
+		return fmt.Sprintf("a time from %s to %s (backup %s and the archived log)", FormatTime(b.Taken), FormatTime(b.RestorableTo), b.Name)
 	}
-	return fmt.Sprintf("%s (backup %s)", formatTime(b.Taken), b.Name)
+	return fmt.Sprintf("%s (backup %s)", FormatTime(b.Taken), b.Name)
 }
 
 // formatBackups lists the first few restorable backups for an error message.
@@ -221,8 +235,4 @@ func formatBackups(backups []cluster.Backup) string {
 		return fmt.Sprintf("%s and %d older ones", strings.Join(names[:most], ", "), len(names)-most)
 	}
 	return strings.Join(names, ", ")
-}
-
-func formatTime(t cluster.Millis) string {
-	return time.UnixMilli(int64(t)).UTC().Format("2006-01-02T15:04:05.999Z")
 }

@@ -1,10 +1,11 @@
-package backup
+package backup_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/golden"
 )
 
@@ -12,7 +13,7 @@ import (
 func TestLayersOfAllGenerationsAreReadAndExtended(t *testing.T) {
 	golden.Read(t, "layers", func(t *testing.T) []byte {
 		dir := t.TempDir()
-		l := newLayered(t, openDirBucket(t, dir))
+		l := newLayered(t, OpenDirBucket(t, dir))
 		for i, name := range []string{"first", "second", "deleted"} {
 			l.change(10*i, 2)
 			l.backUp(name)
@@ -21,7 +22,7 @@ func TestLayersOfAllGenerationsAreReadAndExtended(t *testing.T) {
 		l.remove("deleted")
 		return golden.Pack(t, dir)
 	}, func(t *testing.T, content []byte) {
-		l := newLayered(t, openDirBucket(t, golden.Unpack(t, content)))
+		l := newLayered(t, OpenDirBucket(t, golden.Unpack(t, content)))
 		for i, name := range []string{"first", "second"} {
 			l.change(10*i, 2)
 			l.requireRestores(name, l.store.Hash())

@@ -24,7 +24,7 @@ func rollbackDir(clusterID string) string { return clusterID + "/rollbacks/" }
 
 // RecordRollback ends a cluster's history at a time.
 func RecordRollback(ctx context.Context, b bucket.Bucket, clusterID string, at cluster.Millis) error {
-	return b.Put(ctx, rollbackDir(clusterID)+timeOf(at).UTC().Format(rollbackLayout), strings.NewReader(""))
+	return b.Put(ctx, rollbackDir(clusterID)+TimeOf(at).UTC().Format(rollbackLayout), strings.NewReader(""))
 }
 
 // LastRollback returns the time after which a cluster's newest history began, or 0 if it has only one.
@@ -43,7 +43,7 @@ func (p period) contains(t cluster.Millis) bool {
 func (p period) hasEnded() bool { return p.through != notEnded }
 
 func (p period) describeEnd() string {
-	return "the cluster was rolled back to earlier data at about " + formatTime(p.through) + ", and its log since then needs a later backup"
+	return "the cluster was rolled back to earlier data at about " + FormatTime(p.through) + ", and its log since then needs a later backup"
 }
 
 // history is a view of a backup location that has only the log objects of one period.
@@ -82,6 +82,11 @@ func historyAt(ctx context.Context, b bucket.Bucket, clusterID string, t cluster
 	return all[slices.IndexFunc(all, func(h history) bool { return h.contains(t) })], nil
 }
 
+// HistoryOf returns a view of the location without the log of the histories that do not continue a backup.
+func HistoryOf(ctx context.Context, b bucket.Bucket, m *Manifest) (bucket.Bucket, error) {
+	return historyAt(ctx, b, m.ClusterID, m.Taken)
+}
+
 // isOfLaterHistory reports whether b is a history that has ended before an object was written. The view includes such an object if the
 // record of the rollback is lost, or is newer than the view.
 func isOfLaterHistory(b bucket.Bucket, origin LogOrigin) bool {
@@ -91,7 +96,7 @@ func isOfLaterHistory(b bucket.Bucket, origin LogOrigin) bool {
 
 // List implements bucket.Bucket.
 func (h history) List(ctx context.Context, prefix string, each func(bucket.Object) error) error {
-	isLog := strings.HasPrefix(prefix, logDir(h.clusterID))
+	isLog := strings.HasPrefix(prefix, LogDir(h.clusterID))
 	return h.Bucket.List(ctx, prefix, func(o bucket.Object) error {
 		if isLog && !h.contains(timeInName(o.Name)) {
 			return nil
@@ -103,7 +108,7 @@ func (h history) List(ctx context.Context, prefix string, each func(bucket.Objec
 // ListDirs implements bucket.Bucket.
 func (h history) ListDirs(ctx context.Context, prefix string) ([]string, error) {
 	dirs, err := h.Bucket.ListDirs(ctx, prefix)
-	if prefix == logDir(h.clusterID) {
+	if prefix == LogDir(h.clusterID) {
 		dirs = h.ownHours(dirs)
 	}
 	return dirs, err

@@ -65,13 +65,13 @@ func LoadHistoryEnd(ctx context.Context, b bucket.Bucket, m *cluster.Map) (*Hist
 
 // addLog reads objects, newest first, until it has seen all partitions or several rounds of all nodes.
 func (e *HistoryEnd) addLog(ctx context.Context, b bucket.Bucket, m *cluster.Map) error {
-	hours, err := b.ListDirs(ctx, logDir(m.ClusterID))
+	hours, err := b.ListDirs(ctx, LogDir(m.ClusterID))
 	if err != nil {
 		return err
 	}
 	unseen, budget := slices.Clone(m.SlotMap().InOrder()), 32+4*len(m.Members)
 	for _, hour := range slices.Backward(hours) {
-		objects, err := listHour(ctx, b, m.ClusterID, hour)
+		objects, err := ListHour(ctx, b, m.ClusterID, hour)
 		if err != nil {
 			return err
 		}
@@ -91,8 +91,8 @@ func (e *HistoryEnd) addLog(ctx context.Context, b bucket.Bucket, m *cluster.Map
 func (e *HistoryEnd) addObject(ctx context.Context, b bucket.Bucket, name string) error {
 	at := timeInName(name)
 	e.Time = max(e.Time, at)
-	index, r, err := openLog(ctx, b, name)
-	if errors.Is(err, errBadLog) || errors.Is(err, bucket.ErrNotFound) {
+	index, r, err := OpenLog(ctx, b, name)
+	if errors.Is(err, ErrBadLog) || errors.Is(err, bucket.ErrNotFound) {
 		return nil
 	}
 	if err != nil {
@@ -117,7 +117,7 @@ func (e *HistoryEnd) addBackup(ctx context.Context, b bucket.Bucket, clusterID s
 	}
 	newest := &Manifest{}
 	for _, name := range (&inventory{names: names}).namesNear(0) {
-		content, err := readObject(ctx, b, backupDir(clusterID, name)+manifestFile)
+		content, err := ReadObject(ctx, b, Dir(clusterID, name)+ManifestFile)
 		if err != nil && !errors.Is(err, bucket.ErrNotFound) {
 			return err
 		}

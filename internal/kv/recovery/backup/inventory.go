@@ -21,7 +21,7 @@ type inventory struct {
 	names   []string
 	// recent holds the newest backups, the oldest one, and all with custom names, newest first. It does not reflect the
 	// archived log.
-	recent []catalogEntry
+	recent []CatalogEntry
 }
 
 func loadInventories(ctx context.Context, b bucket.Bucket, clusterIDs []string) ([]*inventory, error) {
@@ -33,8 +33,8 @@ func loadInventories(ctx context.Context, b bucket.Bucket, clusterIDs []string) 
 		}
 		all[i] = v
 		v.recent, err = v.catalog.describeSome(ctx, v.namesNear(0))
-		if err == nil && len(v.recent) < len(v.names) && newestIntact(backupsOf(v.recent[:min(candidateWindow, len(v.recent))])) < 0 {
-			v.recent, err = v.catalog.describeAll(ctx)
+		if err == nil && len(v.recent) < len(v.names) && NewestIntact(BackupsOf(v.recent[:min(candidateWindow, len(v.recent))])) < 0 {
+			v.recent, err = v.catalog.DescribeAll(ctx)
 		}
 		return err
 	})
@@ -54,7 +54,7 @@ func inventoryOf(all []*inventory, b *cluster.Backup) *inventory {
 func (inv *inventory) namesNear(at cluster.Millis) []string {
 	var dated, other []string
 	for _, name := range inv.names {
-		if _, err := time.Parse(nameLayout, name); err == nil {
+		if _, err := time.Parse(NameLayout, name); err == nil {
 			dated = append(dated, name)
 		} else {
 			other = append(other, name)
@@ -63,7 +63,7 @@ func (inv *inventory) namesNear(at cluster.Millis) []string {
 	slices.Sort(dated)
 	i := len(dated)
 	if at != 0 {
-		i, _ = slices.BinarySearch(dated, timeOf(at).UTC().Format(nameLayout))
+		i, _ = slices.BinarySearch(dated, TimeOf(at).UTC().Format(NameLayout))
 	} else if i > candidateWindow {
 		other = append(other, dated[0])
 	}
@@ -72,7 +72,7 @@ func (inv *inventory) namesNear(at cluster.Millis) []string {
 
 // candidates returns the backup most likely to match req, with RestorableTo set. If that is to be the newest, the unusable ones after it
 // are included.
-func (inv *inventory) candidates(ctx context.Context, req cluster.RestoreRequest) (some []catalogEntry, err error) {
+func (inv *inventory) candidates(ctx context.Context, req cluster.RestoreRequest) (some []CatalogEntry, err error) {
 	switch name := strings.TrimPrefix(req.Backup, inv.catalog.clusterID+"/"); {
 	case namesBackup(req) && !slices.Contains(inv.names, name):
 		return nil, nil
@@ -80,7 +80,7 @@ func (inv *inventory) candidates(ctx context.Context, req cluster.RestoreRequest
 		if some, err = inv.catalog.describeSome(ctx, []string{name}); err != nil {
 			return nil, err
 		}
-		return some, inv.catalog.scanLog(ctx, some)
+		return some, inv.catalog.ScanLog(ctx, some)
 	case req.At != 0:
 		if some, err = inv.catalog.describeSome(ctx, inv.namesNear(req.At)); err != nil {
 			return nil, err
@@ -88,7 +88,7 @@ func (inv *inventory) candidates(ctx context.Context, req cluster.RestoreRequest
 	default:
 		some = slices.Clone(inv.recent)
 	}
-	best := slices.IndexFunc(some, func(d catalogEntry) bool {
+	best := slices.IndexFunc(some, func(d CatalogEntry) bool {
 		return !d.Incomplete && d.Damage == "" && (req.At == 0 || d.Taken <= req.At)
 	})
 	// An empty backup is chosen by default only if all backups are empty, which this sample cannot show.
@@ -98,21 +98,21 @@ func (inv *inventory) candidates(ctx context.Context, req cluster.RestoreRequest
 	if some = some[:best+1]; req.At != 0 {
 		some = some[best:]
 	}
-	return some, inv.catalog.scanLog(ctx, some)
+	return some, inv.catalog.ScanLog(ctx, some)
 }
 
 // allBackups returns all backups, with RestorableTo set.
-func (inv *inventory) allBackups(ctx context.Context, _ cluster.RestoreRequest) ([]catalogEntry, error) {
-	all, err := inv.catalog.describeAll(ctx)
+func (inv *inventory) allBackups(ctx context.Context, _ cluster.RestoreRequest) ([]CatalogEntry, error) {
+	all, err := inv.catalog.DescribeAll(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return all, inv.catalog.scanLog(ctx, all)
+	return all, inv.catalog.ScanLog(ctx, all)
 }
 
 // identity returns the newest name that the cluster's backups record.
 func (inv *inventory) identity() cluster.Identity {
-	if i := slices.IndexFunc(inv.recent, func(d catalogEntry) bool { return d.Identity.Name != "" }); i >= 0 {
+	if i := slices.IndexFunc(inv.recent, func(d CatalogEntry) bool { return d.Identity.Name != "" }); i >= 0 {
 		return inv.recent[i].Identity
 	}
 	return cluster.Identity{}
@@ -126,10 +126,10 @@ func (inv *inventory) restoredFrom() (id string) {
 	return id
 }
 
-func (inv *inventory) hasCompleteBackup() bool { return newestComplete(backupsOf(inv.recent)) >= 0 }
+func (inv *inventory) hasCompleteBackup() bool { return NewestComplete(BackupsOf(inv.recent)) >= 0 }
 
 // source summarizes the cluster without reading the archived log. ok is false if the cluster has no complete backup.
-func (inv *inventory) source() (s cluster.BackupSource, newest *catalogEntry, ok bool) {
+func (inv *inventory) source() (s cluster.BackupSource, newest *CatalogEntry, ok bool) {
 	s = cluster.BackupSource{
 		ClusterID: inv.catalog.clusterID, Identity: inv.identity(), RestoredFrom: inv.restoredFrom(), Backups: len(inv.names),
 	}

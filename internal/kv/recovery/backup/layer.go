@@ -32,12 +32,16 @@ type ObjectSum struct {
 // layerPart is one of the two objects of a layer.
 type layerPart string
 
-const dataPart, indexPart layerPart = "data", "index"
+// The two objects of a layer.
+const (
+	DataPart  layerPart = "data"
+	indexPart layerPart = "index"
+)
 
 func layersDir(clusterID string) string { return clusterID + "/layers/" }
 
-// objectName returns the name of one of the layer's objects.
-func (l *Layer) objectName(clusterID string, partition int, part layerPart) string {
+// ObjectName returns the name of one of the layer's objects.
+func (l *Layer) ObjectName(clusterID string, partition int, part layerPart) string {
 	return fmt.Sprintf("%s%s/%05d.%s.zst", layersDir(clusterID), l.Attempt, partition, part)
 }
 
@@ -52,8 +56,8 @@ func (l *Layer) sum(part layerPart) ObjectSum {
 func (m *Manifest) eachLayerObject(f func(name string, part layerPart, sum ObjectSum)) {
 	for i, p := range m.Partitions {
 		for _, l := range p.Layers {
-			for _, part := range [...]layerPart{dataPart, indexPart} {
-				f(l.objectName(m.ClusterID, i, part), part, l.sum(part))
+			for _, part := range [...]layerPart{DataPart, indexPart} {
+				f(l.ObjectName(m.ClusterID, i, part), part, l.sum(part))
 			}
 		}
 	}
@@ -70,7 +74,7 @@ type layerReader struct {
 func openLayers(ctx context.Context, b bucket.Bucket, m *Manifest, partition int, part layerPart) (io.ReadCloser, error) {
 	r := &layerReader{top: bytes.NewReader(nil), backup: m.Name, partition: partition}
 	for _, l := range m.Partitions[partition].Layers {
-		patch, err := openObject(ctx, b, m.Name, l.objectName(m.ClusterID, partition, part), l.sum(part))
+		patch, err := OpenObject(ctx, b, m.Name, l.ObjectName(m.ClusterID, partition, part), l.sum(part))
 		if err != nil {
 			_ = r.Close() // nothing was read
 			return nil, err
@@ -84,7 +88,7 @@ func openLayers(ctx context.Context, b bucket.Bucket, m *Manifest, partition int
 func (r *layerReader) Read(p []byte) (int, error) {
 	n, err := r.top.Read(p)
 	if errors.Is(err, delta.ErrCorrupt) {
-		err = damaged(r.backup, "the layers of partition %d: %v", r.partition, err)
+		err = Damaged(r.backup, "the layers of partition %d: %v", r.partition, err)
 	}
 	return n, err
 }

@@ -5,23 +5,25 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
 
 // describeLayers completes the descriptions of the backups that have layers. all must be sorted newest first.
 //
 // Each layer counts towards the stored size of the oldest backup that has it, so that the sizes add up. Damage to a layer is damage to
 // all its backups.
-func (c *Catalog) describeLayers(ctx context.Context, all []catalogEntry) error {
-	if !slices.ContainsFunc(all, func(d catalogEntry) bool { return d.manifest != nil && hasLayers(d.manifest.Partitions) }) {
+func (c *Catalog) describeLayers(ctx context.Context, all []CatalogEntry) error {
+	if !slices.ContainsFunc(all, func(d CatalogEntry) bool { return d.manifest != nil && hasLayers(d.manifest.Partitions) }) {
 		return nil
 	}
 	sizes, err := c.listLayers(ctx)
 	if err != nil {
 		return err
 	}
-	corrupt, counted := map[string]verificationRecord{}, map[string]bool{}
+	corrupt, counted := map[string]VerificationRecord{}, map[string]bool{}
 	for _, d := range all {
-		if v := d.verification; v.Layer != "" && v.At > corrupt[v.Layer].At {
+		if v := d.Verification; v.Layer != "" && v.At > corrupt[v.Layer].At {
 			corrupt[v.Layer] = v
 		}
 	}
@@ -47,7 +49,7 @@ func (c *Catalog) describeLayers(ctx context.Context, all []catalogEntry) error 
 func findMissingLayer(m *Manifest, sizes map[string]int64) (damage string) {
 	m.eachLayerObject(func(name string, part layerPart, want ObjectSum) {
 		switch size, exists := sizes[name]; {
-		case part != dataPart:
+		case part != DataPart:
 		case !exists:
 			damage = name + " is missing"
 		case size != want.Size:
@@ -57,11 +59,23 @@ func findMissingLayer(m *Manifest, sizes map[string]int64) (damage string) {
 	return damage
 }
 
-// chooseBase returns the manifest of the backup that the next one builds on: the newest complete one, unless that is damaged. all must
+// ChooseBase returns the manifest of the backup that the next one builds on: the newest complete one, unless that is damaged. all must
 // be sorted newest first.
-func chooseBase(all []catalogEntry) *Manifest {
-	if i := newestComplete(backupsOf(all)); i >= 0 && all[i].Damage == "" {
+func ChooseBase(all []CatalogEntry) *Manifest {
+	if i := NewestComplete(BackupsOf(all)); i >= 0 && all[i].Damage == "" {
 		return all[i].manifest
 	}
 	return nil
+}
+
+// RequireLayers returns an error unless all layers of a new backup exist. They can have been deleted by hand, or together with the claim.
+func RequireLayers(ctx context.Context, location bucket.Bucket, m *Manifest) error {
+	if !hasLayers(m.Partitions) {
+		return nil
+	}
+	sizes, err := NewCatalog(location, m.ClusterID).listLayers(ctx)
+	if damage := findMissingLayer(m, sizes); err == nil && damage != "" {
+		return Damaged(m.Name, "%s", damage)
+	}
+	return err
 }

@@ -27,8 +27,8 @@ type claim struct {
 	Attempts []string `json:"attempts"`
 }
 
-// claimLayers protects the layers that an attempt may use. base may be nil.
-func claimLayers(ctx context.Context, b bucket.Bucket, u *UploadRequest, base *Manifest) (*LayerRequest, error) {
+// ClaimLayers protects the layers that an attempt may use. base may be nil.
+func ClaimLayers(ctx context.Context, b bucket.Bucket, u *UploadRequest, base *Manifest) (*LayerRequest, error) {
 	request, attempts := &LayerRequest{}, map[string]bool{u.Attempt: true}
 	if base != nil {
 		request.Base, request.BaseAttempt = base.Name, base.Attempt
@@ -38,7 +38,7 @@ func claimLayers(ctx context.Context, b bucket.Bucket, u *UploadRequest, base *M
 	if err != nil {
 		return nil, err
 	}
-	return request, b.Create(ctx, backupDir(u.ClusterID, u.Backup)+u.Attempt+"/"+claimFile, content)
+	return request, b.Create(ctx, Dir(u.ClusterID, u.Backup)+u.Attempt+"/"+claimFile, content)
 }
 
 // attemptOf returns the attempt that uploaded an object of a layer.
@@ -47,8 +47,8 @@ func attemptOf(object string) string { return path.Base(path.Dir(object)) }
 // listLayers returns the sizes of the objects of all layers, by name.
 func (c *Catalog) listLayers(ctx context.Context) (map[string]int64, error) {
 	sizes := map[string]int64{}
-	err := c.bucket.List(ctx, layersDir(c.clusterID), func(o bucket.Object) error {
-		c.progress()
+	err := c.Bucket.List(ctx, layersDir(c.clusterID), func(o bucket.Object) error {
+		c.Progress()
 		if path.Ext(o.Name) == ".zst" { // some tools add objects, such as markers for directories
 			sizes[o.Name] = o.Size
 		}
@@ -67,7 +67,7 @@ func CollectLayers(ctx context.Context, b bucket.Bucket, clusterID string) error
 	if err != nil {
 		return err
 	}
-	return deleteAll(ctx, b, slices.Collect(maps.Keys(unused)))
+	return DeleteAll(ctx, b, slices.Collect(maps.Keys(unused)))
 }
 
 // removeNeeded lists the backups, and removes the objects that they need from layers.
@@ -77,7 +77,7 @@ func (c *Catalog) removeNeeded(ctx context.Context, layers map[string]int64) err
 		return err
 	}
 	for name, objects := range dirs {
-		if manifest, isComplete := objects[backupDir(c.clusterID, name)+manifestFile]; isComplete {
+		if manifest, isComplete := objects[Dir(c.clusterID, name)+ManifestFile]; isComplete {
 			err = c.removeListed(ctx, name, manifest, layers)
 		} else {
 			err = c.removeClaimed(ctx, objects, layers)

@@ -1,11 +1,8 @@
-package backup
+package backup_test
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"os"
@@ -17,6 +14,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket/buckettest"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -34,7 +34,7 @@ type layered struct {
 const layeredKeys = 200
 
 func newLayered(t *testing.T, b bucket.Bucket) *layered {
-	l := &layered{t: t, bucket: b, store: store.New(0), random: rand.NewChaCha8([32]byte{}), taken: day}
+	l := &layered{t: t, bucket: b, store: store.New(0), random: rand.NewChaCha8([32]byte{}), taken: Day}
 	l.change(0, layeredKeys)
 	return l
 }
@@ -48,56 +48,58 @@ func (l *layered) change(from, count int) {
 	}
 }
 
-func (l *layered) claim(name string) *UploadRequest {
-	all, err := NewCatalog(l.bucket, clusterA).describeAll(l.t.Context())
+func (l *layered) claim(name string) *backup.UploadRequest {
+	all, err := backup.NewCatalog(l.bucket, ClusterA).DescribeAll(l.t.Context())
 	require.NoError(l.t, err)
-	u := &UploadRequest{ClusterID: clusterA, Backup: name, Attempt: "of-" + name}
-	u.Layers, err = claimLayers(l.t.Context(), l.bucket, u, chooseBase(all))
+	u := &backup.UploadRequest{ClusterID: ClusterA, Backup: name, Attempt: "of-" + name}
+	u.Layers, err = backup.ClaimLayers(l.t.Context(), l.bucket, u, backup.ChooseBase(all))
 	require.NoError(l.t, err)
 	return u
 }
 
-func (l *layered) upload(u *UploadRequest) *Manifest {
+func (l *layered) upload(u *backup.UploadRequest) *backup.Manifest {
 	snapshot := l.store.Snapshot()
 	defer snapshot.Release()
 	snapshot.Sort()
-	p := Partition{Revision: l.store.Revision(), Keys: uint64(l.store.Len()), Bytes: uint64(l.store.Bytes())}
+	p := backup.Partition{Revision: l.store.Revision(), Keys: uint64(l.store.Len()), Bytes: uint64(l.store.Bytes())}
 	var err error
-	p.Layers, err = NewLayerUploader(l.bucket, u).Put(l.t.Context(), 0, p.Bytes, func(w io.Writer) error {
+	p.Layers, err = backup.NewLayerUploader(l.bucket, u).Put(l.t.Context(), 0, p.Bytes, func(w io.Writer) error {
 		_, err := snapshot.WriteTo(w)
 		return err
 	})
 	require.NoError(l.t, err)
 	l.taken = l.taken.Add(time.Hour)
-	m := &Manifest{Name: u.Backup, ClusterID: clusterA, Attempt: u.Attempt, Taken: at(l.taken), BatchFormat: 6, Partitions: []Partition{p}}
-	m.Format = formatFor(m.History, m.Partitions)
+	m := &backup.Manifest{
+		Name: u.Backup, ClusterID: ClusterA, Attempt: u.Attempt, Taken: At(l.taken), BatchFormat: 6, Partitions: []backup.Partition{p},
+	}
+	m.Format = backup.FormatFor(m.History, m.Partitions)
 	return m
 }
 
 // commit saves a backup, and checks that it has the store's current state.
-func (l *layered) commit(m *Manifest) []Layer {
-	require.NoError(l.t, requireLayers(l.t.Context(), l.bucket, m))
+func (l *layered) commit(m *backup.Manifest) []backup.Layer {
+	require.NoError(l.t, backup.RequireLayers(l.t.Context(), l.bucket, m))
 	require.NoError(l.t, m.Save(l.t.Context(), l.bucket))
 	l.requireRestores(m.Name, l.store.Hash())
 	return m.Partitions[0].Layers
 }
 
-func (l *layered) backUp(name string) []Layer { return l.commit(l.upload(l.claim(name))) }
+func (l *layered) backUp(name string) []backup.Layer { return l.commit(l.upload(l.claim(name))) }
 
-func (l *layered) load(name string) *Manifest {
-	m, err := Load(l.t.Context(), l.bucket, clusterA, name)
+func (l *layered) load(name string) *backup.Manifest {
+	m, err := backup.Load(l.t.Context(), l.bucket, ClusterA, name)
 	require.NoError(l.t, err)
 	return m
 }
 
 func (l *layered) requireRestores(name string, hash uint64) {
 	s := store.New(0)
-	require.NoError(l.t, LoadPartition(l.t.Context(), l.bucket, l.load(name), 0, s, ignoreProgress))
+	require.NoError(l.t, restore.LoadPartition(l.t.Context(), l.bucket, l.load(name), 0, s, IgnoreProgress))
 	require.Equal(l.t, hash, s.Hash())
 }
 
 func (l *layered) list() map[string]cluster.Backup {
-	all, err := List(l.t.Context(), l.bucket, clusterA)
+	all, err := backup.List(l.t.Context(), l.bucket, ClusterA)
 	require.NoError(l.t, err)
 	byName := map[string]cluster.Backup{}
 	for _, b := range all {
@@ -109,16 +111,16 @@ func (l *layered) list() map[string]cluster.Backup {
 // remove deletes backups, collects the layers, and returns the number of those that remain.
 func (l *layered) remove(names ...string) int {
 	for _, name := range names {
-		require.NoError(l.t, Delete(l.t.Context(), l.bucket, clusterA, name))
+		require.NoError(l.t, backup.Delete(l.t.Context(), l.bucket, ClusterA, name))
 	}
-	require.NoError(l.t, CollectLayers(l.t.Context(), l.bucket, clusterA))
-	sizes, err := NewCatalog(l.bucket, clusterA).listLayers(l.t.Context())
+	require.NoError(l.t, backup.CollectLayers(l.t.Context(), l.bucket, ClusterA))
+	sizes, err := backup.ListLayers(backup.NewCatalog(l.bucket, ClusterA), l.t.Context())
 	require.NoError(l.t, err)
 	return len(sizes) / 2
 }
 
 func TestLayersLiveAsLongAsTheirBackups(t *testing.T) {
-	for name, b := range map[string]bucket.Bucket{"directory": openDirBucket(t, t.TempDir()), "S3": buckettest.New(t).Open(t)} {
+	for name, b := range map[string]bucket.Bucket{"directory": OpenDirBucket(t, t.TempDir()), "S3": buckettest.New(t).Open(t)} {
 		t.Run(name, func(t *testing.T) {
 			l := newLayered(t, b)
 			l.backUp("first")
@@ -135,20 +137,20 @@ func TestLayersLiveAsLongAsTheirBackups(t *testing.T) {
 			require.Equal(t, 2, l.remove("first", "second"))
 			l.requireRestores("unchanged", l.store.Hash())
 			require.Greater(t, l.list()["unchanged"].Stored, stored["first"].Stored, "the remaining backup accounts for the layers")
-			foreign := layersDir(clusterA) + "notes.txt"
+			foreign := backup.LayersDir(ClusterA) + "notes.txt"
 			require.NoError(t, b.Put(t.Context(), foreign, strings.NewReader("not a layer")))
 			require.Zero(t, l.remove("unchanged"))
-			_, err := readObject(t.Context(), b, foreign)
+			_, err := backup.ReadObject(t.Context(), b, foreign)
 			require.NoError(t, err)
 		})
 	}
 }
 
 func TestLayersAreBounded(t *testing.T) {
-	l := newLayered(t, openDirBucket(t, t.TempDir()))
-	for i := range maxLayers + 1 {
+	l := newLayered(t, OpenDirBucket(t, t.TempDir()))
+	for i := range backup.MaxLayers + 1 {
 		l.change(i, 1)
-		require.Len(t, l.backUp(fmt.Sprint(i)), i%maxLayers+1)
+		require.Len(t, l.backUp(fmt.Sprint(i)), i%backup.MaxLayers+1)
 	}
 	l.change(0, layeredKeys)
 	require.Len(t, l.backUp("all-changed"), 1)
@@ -159,7 +161,7 @@ func TestLayersAreBounded(t *testing.T) {
 }
 
 func TestRunningBackupKeepsItsLayers(t *testing.T) {
-	l := newLayered(t, openDirBucket(t, t.TempDir()))
+	l := newLayered(t, OpenDirBucket(t, t.TempDir()))
 	l.backUp("base")
 	l.change(0, 1)
 	running := l.upload(l.claim("running"))
@@ -167,15 +169,15 @@ func TestRunningBackupKeepsItsLayers(t *testing.T) {
 	require.Len(t, l.commit(running), 2)
 
 	// The base is deleted and collected between its choice and the claim.
-	u := &UploadRequest{ClusterID: clusterA, Backup: "late", Attempt: "of-late"}
+	u := &backup.UploadRequest{ClusterID: ClusterA, Backup: "late", Attempt: "of-late"}
 	require.Zero(t, l.remove("running"))
 	var err error
-	u.Layers, err = claimLayers(t.Context(), l.bucket, u, running)
+	u.Layers, err = backup.ClaimLayers(t.Context(), l.bucket, u, running)
 	require.NoError(t, err)
 	abandoned := l.upload(u)
 	require.Len(t, abandoned.Partitions[0].Layers, 1)
 	require.Zero(t, l.remove("late"))
-	require.Equal(t, cluster.BackupDamaged, reasonOf(t, requireLayers(t.Context(), l.bucket, abandoned)))
+	require.Equal(t, cluster.BackupDamaged, reasonOf(t, backup.RequireLayers(t.Context(), l.bucket, abandoned)))
 }
 
 // overtakenBucket changes the backups during their first listing, which misses them all.
@@ -194,23 +196,23 @@ func (b *overtakenBucket) List(ctx context.Context, prefix string, each func(buc
 }
 
 func TestCollectorSeesAClaimThatOvertakesItsListing(t *testing.T) {
-	l := newLayered(t, openDirBucket(t, t.TempDir()))
+	l := newLayered(t, OpenDirBucket(t, t.TempDir()))
 	l.backUp("z")
 	l.change(0, 1)
-	var running *Manifest
-	require.NoError(t, CollectLayers(t.Context(), &overtakenBucket{l.bucket, func() {
+	var running *backup.Manifest
+	require.NoError(t, backup.CollectLayers(t.Context(), &overtakenBucket{l.bucket, func() {
 		running = l.upload(l.claim("a"))
-		require.NoError(t, Delete(t.Context(), l.bucket, clusterA, "z"))
-	}}, clusterA))
+		require.NoError(t, backup.Delete(t.Context(), l.bucket, ClusterA, "z"))
+	}}, ClusterA))
 	require.Len(t, l.commit(running), 2)
 }
 
 func TestUnreadableManifestStopsTheCollector(t *testing.T) {
-	l := newLayered(t, openDirBucket(t, t.TempDir()))
+	l := newLayered(t, OpenDirBucket(t, t.TempDir()))
 	layers := l.backUp("newer")
-	require.NoError(t, l.bucket.Put(t.Context(), backupDir(clusterA, "newer")+manifestFile, strings.NewReader(`{"format": 9}`)))
-	require.Equal(t, cluster.BackupTooNew, reasonOf(t, CollectLayers(t.Context(), l.bucket, clusterA)))
-	_, err := readObject(t.Context(), l.bucket, layers[0].objectName(clusterA, 0, dataPart))
+	require.NoError(t, l.bucket.Put(t.Context(), backup.Dir(ClusterA, "newer")+backup.ManifestFile, strings.NewReader(`{"format": 9}`)))
+	require.Equal(t, cluster.BackupTooNew, reasonOf(t, backup.CollectLayers(t.Context(), l.bucket, ClusterA)))
+	_, err := backup.ReadObject(t.Context(), l.bucket, layers[0].ObjectName(ClusterA, 0, backup.DataPart))
 	require.NoError(t, err)
 }
 
@@ -224,21 +226,21 @@ func TestBackupDoesNotBuildOnADamagedLayer(t *testing.T) {
 		return os.WriteFile(name, content, 0o600)
 	}
 	for name, c := range map[string]struct {
-		part   layerPart
+		part   backup.LayerPart
 		damage func(name string) error
 	}{
-		"missing data": {dataPart, os.Remove}, "corrupt data": {dataPart, flip},
-		"missing index": {indexPart, os.Remove}, "corrupt index": {indexPart, flip},
+		"missing data": {backup.DataPart, os.Remove}, "corrupt data": {backup.DataPart, flip},
+		"missing index": {backup.IndexPart, os.Remove}, "corrupt index": {backup.IndexPart, flip},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			l := newLayered(t, openDirBucket(t, dir))
-			object := l.backUp("first")[0].objectName(clusterA, 0, c.part)
+			l := newLayered(t, OpenDirBucket(t, dir))
+			object := l.backUp("first")[0].ObjectName(ClusterA, 0, c.part)
 			l.change(0, 1)
 			l.backUp("second")
 			require.NoError(t, c.damage(filepath.Join(dir, object)))
 
-			if err := verify(t, l.bucket, l.load("first")); c.part == indexPart {
+			if err := Verify(t, l.bucket, l.load("first")); c.part == backup.IndexPart {
 				require.NoError(t, err, "a restore does not need the index")
 			} else {
 				require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
@@ -248,20 +250,4 @@ func TestBackupDoesNotBuildOnADamagedLayer(t *testing.T) {
 			require.Empty(t, l.list()["third"].Damage)
 		})
 	}
-}
-
-func TestVerificationFindsADuplicateKey(t *testing.T) {
-	s := store.New(0)
-	s.Set([]byte("key-a"), []byte("1"), 0)
-	s.Set([]byte("key-b"), []byte("2"), 0)
-	intact, err := io.ReadAll(snapshotReader(s))
-	require.NoError(t, err)
-	repeated := bytes.Replace(intact[:len(intact)-crc32.Size], []byte("key-b"), []byte("key-a"), 1)
-	repeated = binary.LittleEndian.AppendUint32(repeated, crc32.Checksum(repeated, castagnoli))
-	keys, _, err := scanAndCount(func(use func(io.Reader) error) error { return use(bytes.NewReader(intact)) })
-	require.NoError(t, err)
-	require.Equal(t, uint64(2), keys)
-	_, _, err = scanAndCount(func(use func(io.Reader) error) error { return use(bytes.NewReader(repeated)) })
-	require.ErrorIs(t, err, store.ErrCorrupt)
-	require.ErrorContains(t, err, "duplicate key")
 }

@@ -48,7 +48,7 @@ func (u *LayerUploader) loadBase(ctx context.Context) error {
 	}
 	if want.Base != "" {
 		m, err := Load(ctx, u.bucket, u.request.ClusterID, want.Base)
-		if err != nil && !isUnusable(err) {
+		if err != nil && !IsUnusable(err) {
 			return err
 		}
 		if err == nil && m.Attempt == want.BaseAttempt {
@@ -60,8 +60,8 @@ func (u *LayerUploader) loadBase(ctx context.Context) error {
 	return nil
 }
 
-// isUnusable reports whether err means that a backup is missing or damaged, and not that the bucket has failed.
-func isUnusable(err error) bool { return errors.As(err, new(*cluster.BackupProblem)) }
+// IsUnusable reports whether err means that a backup is missing or damaged, and not that the bucket has failed.
+func IsUnusable(err error) bool { return errors.As(err, new(*cluster.BackupProblem)) }
 
 // baseOf returns the layers that a partition of the given size builds on, and the anchors of their index.
 func (u *LayerUploader) baseOf(ctx context.Context, partition int, size uint64) ([]Layer, delta.Anchors, error) {
@@ -81,7 +81,7 @@ func (u *LayerUploader) baseOf(ctx context.Context, partition int, size uint64) 
 		defer index.Close()
 		anchors, err = delta.ReadAnchors(index)
 	}
-	if isUnusable(err) || errors.Is(err, delta.ErrCorrupt) {
+	if IsUnusable(err) || errors.Is(err, delta.ErrCorrupt) {
 		return nil, nil, nil
 	}
 	return layers, anchors, err
@@ -103,10 +103,10 @@ func (u *LayerUploader) Put(ctx context.Context, partition int, size uint64, wri
 	defer baseIndex.Close()
 	layer := Layer{Attempt: u.request.Attempt}
 	put := func(part layerPart, write func(io.Writer) error) (ObjectSum, error) {
-		return putObject(ctx, u.bucket, layer.objectName(u.request.ClusterID, partition, part), layerWindow, write)
+		return putObject(ctx, u.bucket, layer.ObjectName(u.request.ClusterID, partition, part), layerWindow, write)
 	}
 	var w *delta.Writer
-	layer.Data, err = put(dataPart, func(data io.Writer) (err error) {
+	layer.Data, err = put(DataPart, func(data io.Writer) (err error) {
 		layer.Index, err = put(indexPart, func(index io.Writer) error {
 			w = delta.NewWriter(data, index, baseIndex, anchors)
 			return writePieces(w, write)
@@ -139,4 +139,20 @@ func writePieces(w *delta.Writer, write func(io.Writer) error) error {
 		return err
 	}
 	return w.Close()
+}
+
+// UploadRequest tells a node where to upload the snapshots of a set.
+type UploadRequest struct {
+	SetName   string                 `json:"cut"`
+	Location  cluster.BackupLocation `json:"place"`
+	ClusterID string                 `json:"clusterID"`
+	Backup    string                 `json:"backup"`
+	Attempt   string                 `json:"attempt"`
+	// Layers is set for an incremental backup.
+	Layers *LayerRequest `json:"layers,omitempty"`
+}
+
+// Object returns the object name for a partition's snapshot.
+func (u *UploadRequest) Object(partition int) string {
+	return SnapshotObjectName(u.ClusterID, u.Backup, u.Attempt, partition)
 }

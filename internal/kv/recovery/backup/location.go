@@ -7,7 +7,9 @@ import (
 	"net"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
+	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // OpenLocation opens the bucket of a backup location. credentials is a directory with one file per key. If it is "",
@@ -52,37 +54,50 @@ func ProblemOf(err error) *cluster.BackupProblem {
 	}
 }
 
-// damageError is the error for a corrupt or partly missing backup. It wraps a *cluster.BackupProblem.
-type damageError struct {
-	backup, cause string
-	// logIntactTo is set if only the archived log is damaged.
-	logIntactTo cluster.Millis
+// DamageError is the error for a corrupt or partly missing backup. It wraps a *cluster.BackupProblem.
+type DamageError struct {
+	Backup, Cause string
+	// LogIntactTo is set if only the archived log is damaged.
+	LogIntactTo cluster.Millis
 }
 
-func damaged(name, format string, args ...any) error {
-	return &damageError{backup: name, cause: fmt.Sprintf(format, args...)}
+// Damaged returns a *DamageError for the named backup.
+func Damaged(name, format string, args ...any) error {
+	return &DamageError{Backup: name, Cause: fmt.Sprintf(format, args...)}
 }
 
-func (e *damageError) Error() string { return e.Unwrap().Error() }
+func (e *DamageError) Error() string { return e.Unwrap().Error() }
 
-func (e *damageError) Unwrap() error {
+func (e *DamageError) Unwrap() error {
 	return &cluster.BackupProblem{Reason: cluster.BackupDamaged, Message: fmt.Sprintf(
-		"backup %s is damaged: %s. Restore a different backup, and check whether a bucket lifecycle rule is deleting objects", e.backup, e.cause)}
+		"backup %s is damaged: %s. Restore a different backup, and check whether a bucket lifecycle rule is deleting objects", e.Backup, e.Cause)}
 }
 
 // DamageOf describes an error without advice, and reports whether it means that a backup is damaged.
 func DamageOf(err error) (cause string, isDamage bool) {
-	if d, ok := errors.AsType[*damageError](err); ok {
-		return d.cause, true
+	if d, ok := errors.AsType[*DamageError](err); ok {
+		return d.Cause, true
 	}
 	return err.Error(), false
 }
 
-// tooNew returns the error for a backup that requires a newer version.
-func tooNew(name, version, why string) error {
+// TooNew returns the error for a backup that requires a newer version.
+func TooNew(name, version, why string) error {
 	return &cluster.BackupProblem{
 		Reason: cluster.BackupTooNew,
 		Message: fmt.Sprintf("backup %s was written by ringkv %s, which is newer than this version (%s): restore it with that version or "+
 			"a later one", name, version, why),
 	}
+}
+
+// ClassifyReadError converts an error caused by corruption or a newer format to a *cluster.BackupProblem. Other errors
+// are returned unchanged.
+func ClassifyReadError(m *Manifest, partition int, err error) error {
+	switch {
+	case errors.Is(err, store.ErrNewerFormat) || errors.Is(err, command.ErrUnsupportedFormat) || errors.Is(err, command.ErrNotApplicable):
+		return TooNew(m.Name, m.Version, err.Error())
+	case errors.Is(err, store.ErrCorrupt) || errors.Is(err, command.ErrBadBatch) || errors.Is(err, ErrBadLog):
+		return Damaged(m.Name, "partition %d: %v", partition, err)
+	}
+	return err
 }

@@ -36,12 +36,12 @@ type archive struct {
 	summary *summary            // nil until needed
 	// exact is the coverage of the objects that were read. They include all hours after unread, or all hours if unread
 	// is "".
-	exact  coverage
+	exact  Coverage
 	unread string
 	// estimated is exact plus the summary and the ranges assumed in between.
-	estimated coverage
+	estimated Coverage
 	// lostTail is the end of the log if only a reference shows that objects are missing after it.
-	lostTail logEnd
+	lostTail LogEnd
 }
 
 func newArchive(b bucket.Bucket, clusterID string, budget int, now func() time.Time) *archive {
@@ -50,7 +50,7 @@ func newArchive(b bucket.Bucket, clusterID string, budget int, now func() time.T
 
 // scan updates the coverage of the log archived after since. newest is the newest backup of interest to the caller.
 func (a *archive) scan(ctx context.Context, since cluster.Millis, newest *Manifest) error {
-	names, err := hoursSince(ctx, a.bucket, a.clusterID, logSince(since, a.now()))
+	names, err := HoursSince(ctx, a.bucket, a.clusterID, LogSince(since, a.now()))
 	if err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func (a *archive) scan(ctx context.Context, since cluster.Millis, newest *Manife
 
 // checkTail sets a.lostTail.
 func (a *archive) checkTail(ctx context.Context, newest *Manifest) (err error) {
-	a.lostTail = logEnd{}
+	a.lostTail = LogEnd{}
 	end, referred := a.end(newest), references{}
 	if end.Damage != "" {
 		return nil
@@ -175,8 +175,8 @@ func hasAllPartitions(hours []*hourDir, m *Manifest) bool {
 
 // combine computes a.exact and a.estimated. skipped means that some objects were neither read nor summarized.
 func (a *archive) combine(skipped bool) {
-	a.exact, a.estimated = newCoverage(), newCoverage()
-	recent := newCoverage() // excludes hours older than the skipped objects that an earlier scan read
+	a.exact, a.estimated = NewCoverage(), NewCoverage()
+	recent := NewCoverage() // excludes hours older than the skipped objects that an earlier scan read
 	for _, h := range a.hours {
 		if a.exact.addAll(h.coverage); h.name >= a.unread {
 			recent.addAll(h.coverage)
@@ -192,7 +192,7 @@ func (a *archive) combine(skipped bool) {
 }
 
 // end returns how far the log extends a backup.
-func (a *archive) end(m *Manifest) logEnd {
+func (a *archive) end(m *Manifest) LogEnd {
 	var corrupt []string
 	for _, h := range a.hours {
 		corrupt = append(corrupt, h.corrupt...)
@@ -205,7 +205,7 @@ func (a *archive) end(m *Manifest) logEnd {
 }
 
 // coverageAfter returns the best coverage that is known of the log after a backup.
-func (a *archive) coverageAfter(m *Manifest) coverage {
+func (a *archive) coverageAfter(m *Manifest) Coverage {
 	if firstHour(m.Taken) > a.unread {
 		return a.exact
 	}
@@ -235,7 +235,7 @@ func (a *archive) bytesAfter(t cluster.Millis) (size int64) {
 	}
 	for name, h := range a.hours {
 		if h.objects != nil {
-			sizes[name] = h.bytesAfter(logPrefix(a.clusterID, t))
+			sizes[name] = h.bytesAfter(LogPrefix(a.clusterID, t))
 		}
 	}
 	for _, bytes := range sizes {
@@ -249,7 +249,7 @@ func (a *archive) bytesAfter(t cluster.Millis) (size int64) {
 func LastArchived(ctx context.Context, b bucket.Bucket, clusterID string, after cluster.Millis, now time.Time) (map[uint32]LogPart, error) {
 	newest := map[string]string{} // object by node
 	for minutes := range 3 {      // a node archives at least once a minute
-		prefix := logDir(clusterID) + now.Add(-time.Duration(minutes)*time.Minute).UTC().Format(minuteLayout)
+		prefix := LogDir(clusterID) + now.Add(-time.Duration(minutes)*time.Minute).UTC().Format(minuteLayout)
 		err := b.List(ctx, prefix, func(o bucket.Object) error {
 			node := o.Name[strings.LastIndexByte(o.Name, '-')+1:]
 			if timeInName(o.Name) > after {
@@ -263,8 +263,8 @@ func LastArchived(ctx context.Context, b bucket.Bucket, clusterID string, after 
 	}
 	archived := map[uint32]LogPart{}
 	for _, name := range newest {
-		index, r, err := openLog(ctx, b, name)
-		if errors.Is(err, errBadLog) || errors.Is(err, bucket.ErrNotFound) {
+		index, r, err := OpenLog(ctx, b, name)
+		if errors.Is(err, ErrBadLog) || errors.Is(err, bucket.ErrNotFound) {
 			continue
 		}
 		if err != nil {

@@ -36,11 +36,11 @@ type compactor struct {
 // compact deletes the hours that no backup taken at or after oldest needs. It then merges and summarizes the hours
 // sealed since the last run.
 func (c compactor) compact(ctx context.Context, oldest cluster.Millis, now time.Time) error {
-	hours, err := c.bucket.ListDirs(ctx, logDir(c.clusterID))
+	hours, err := c.bucket.ListDirs(ctx, LogDir(c.clusterID))
 	if err != nil {
 		return err
 	}
-	needed, _ := slices.BinarySearch(hours, firstHour(logSince(oldest, now)))
+	needed, _ := slices.BinarySearch(hours, firstHour(LogSince(oldest, now)))
 	histories, err := loadHistories(ctx, c.bucket, c.clusterID)
 	err = errors.Join(err, c.remove(ctx, hours[:needed]))
 	for _, h := range histories {
@@ -51,11 +51,11 @@ func (c compactor) compact(ctx context.Context, oldest cluster.Millis, now time.
 
 func (c compactor) remove(ctx context.Context, hours []string) error {
 	for _, hour := range hours {
-		objects, err := listHour(ctx, c.bucket, c.clusterID, hour)
+		objects, err := ListHour(ctx, c.bucket, c.clusterID, hour)
 		if err != nil {
 			return err
 		}
-		if err := deleteAll(ctx, c.bucket, slices.Collect(maps.Keys(objects))); err != nil {
+		if err := DeleteAll(ctx, c.bucket, slices.Collect(maps.Keys(objects))); err != nil {
 			return err
 		}
 	}
@@ -103,7 +103,7 @@ func (c compactor) compactHour(ctx context.Context, name string) (*hourDir, erro
 	for _, group := range h.mergeGroups() {
 		h.stale = true
 		// Leave a damaged object in place: most of it may be usable.
-		if err := c.mergeGroup(ctx, group); err != nil && !errors.Is(err, errBadLog) {
+		if err := c.mergeGroup(ctx, group); err != nil && !errors.Is(err, ErrBadLog) {
 			return nil, err
 		}
 	}
@@ -149,18 +149,18 @@ func (c compactor) mergeGroup(ctx context.Context, names []string) error {
 		return err
 	}
 	merged, entries := joinParts(parts)
-	to := strings.TrimSuffix(names[0], mergedSuffix)
-	to = to[:strings.LastIndexByte(to, '/')+len("/04-05.000")] + mergedSuffix
-	if err := putLog(ctx, c.bucket, to, logIndex{LogOrigin: origin, Parts: merged}, entries); err != nil {
+	to := strings.TrimSuffix(names[0], MergedSuffix)
+	to = to[:strings.LastIndexByte(to, '/')+len("/04-05.000")] + MergedSuffix
+	if err := PutLog(ctx, c.bucket, to, LogIndex{LogOrigin: origin, Parts: merged}, entries); err != nil {
 		return err
 	}
-	return deleteAll(ctx, c.bucket, slices.DeleteFunc(names, func(name string) bool { return name == to }))
+	return DeleteAll(ctx, c.bucket, slices.DeleteFunc(names, func(name string) bool { return name == to }))
 }
 
 // readAll returns the parts of the named objects in unspecified order, and their origin: the highest version and the last name.
 func (c compactor) readAll(ctx context.Context, names []string) (parts []compressedPart, origin LogOrigin, err error) {
 	var mu sync.Mutex
-	err = inParallel(ctx, maxConcurrentDownloads, names, func(ctx context.Context, _ int, name string) error {
+	err = InParallel(ctx, MaxConcurrentDownloads, names, func(ctx context.Context, _ int, name string) error {
 		of, by, err := c.readParts(ctx, name)
 		mu.Lock()
 		defer mu.Unlock()
@@ -175,7 +175,7 @@ func (c compactor) readAll(ctx context.Context, names []string) (parts []compres
 }
 
 func (c compactor) readParts(ctx context.Context, name string) (parts []compressedPart, origin LogOrigin, err error) {
-	index, r, err := openLog(ctx, c.bucket, name)
+	index, r, err := OpenLog(ctx, c.bucket, name)
 	if err != nil {
 		return nil, origin, err
 	}

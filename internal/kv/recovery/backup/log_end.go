@@ -8,8 +8,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// logEnd says how far the archived log extends a backup. Its JSON tags are part of the stored format.
-type logEnd struct {
+// LogEnd says how far the archived log extends a backup. Its JSON tags are part of the stored format.
+type LogEnd struct {
 	Time cluster.Millis `json:"time"`
 	// Damage is set if the archive has or had later entries, which cannot be replayed.
 	Damage string `json:"damage"`
@@ -17,17 +17,17 @@ type logEnd struct {
 
 // endOf returns the end of the log after a backup. corrupt lists the objects that are wholly or partly unreadable. Such an object
 // does not matter if the log reaches beyond it, because other objects then have its entries.
-func (c coverage) endOf(m *Manifest, corrupt []string) logEnd {
-	through, gap := c.restorableTo(m)
+func (c Coverage) endOf(m *Manifest, corrupt []string) LogEnd {
+	through, gap := c.RestorableTo(m)
 	for _, name := range slices.Sorted(slices.Values(corrupt)) {
 		if archivedUntil(name) > through {
-			return logEnd{through, gapBecause(name, "corrupt")}
+			return LogEnd{through, gapBecause(name, "corrupt")}
 		}
 	}
 	if gap {
-		return logEnd{through, unexplainedGap}
+		return LogEnd{through, unexplainedGap}
 	}
-	return logEnd{Time: through}
+	return LogEnd{Time: through}
 }
 
 const unexplainedGap = "the archived log has a gap"
@@ -39,7 +39,7 @@ func gapBecause(object, state string) string {
 // archivedUntil returns a time by which all entries of an object were archived.
 func archivedUntil(name string) cluster.Millis {
 	if isMerged(name) { // it is named after its oldest part
-		return cluster.MillisOf(timeOf(timeInName(name)).Truncate(time.Hour).Add(time.Hour))
+		return cluster.MillisOf(TimeOf(timeInName(name)).Truncate(time.Hour).Add(time.Hour))
 	}
 	return timeInName(name)
 }
@@ -47,9 +47,12 @@ func archivedUntil(name string) cluster.Millis {
 // timeInName returns the time in the name of a log object, or 0 if the name is malformed.
 func timeInName(name string) cluster.Millis {
 	_, name, _ = strings.Cut(name, "/log/")
-	t, err := time.Parse(timestampLayout, name[:min(len(name), len(timestampLayout))])
+	t, err := time.Parse(TimestampLayout, name[:min(len(name), len(TimestampLayout))])
 	if err != nil {
 		return 0
 	}
 	return cluster.MillisOf(t)
 }
+
+// MaxLogLag is how far the archived log may lag before the status reports a problem.
+const MaxLogLag = 3 * time.Minute

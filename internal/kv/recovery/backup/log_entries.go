@@ -13,36 +13,36 @@ import (
 // maxBatchSize is the size limit of a log entry.
 const maxBatchSize = 1 << 30
 
-// partReader streams one part of a log object. It keeps the object's error, which a decoder would report as corruption.
-type partReader struct {
-	r    io.Reader
-	left int64
+// PartReader streams one part of a log object. It keeps the object's error, which a decoder would report as corruption.
+type PartReader struct {
+	R    io.Reader
+	Left int64
 	err  error
 }
 
-func (p *partReader) Read(b []byte) (n int, _ error) {
+func (p *PartReader) Read(b []byte) (n int, _ error) {
 	switch {
 	case p.err != nil:
-	case p.left <= 0:
+	case p.Left <= 0:
 		return 0, io.EOF
 	default:
-		n, p.err = p.r.Read(b[:min(int64(len(b)), p.left)])
-		p.left -= int64(n)
+		n, p.err = p.R.Read(b[:min(int64(len(b)), p.Left)])
+		p.Left -= int64(n)
 	}
 	return n, p.err
 }
 
-// finish skips the rest of the part, and returns the first error in reading it. That is io.EOF if the object ends within the part.
-func (p *partReader) finish() error {
-	if _, err := io.Copy(io.Discard, p); err != nil || p.left <= 0 {
+// Finish skips the rest of the part, and returns the first error in reading it. That is io.EOF if the object ends within the part.
+func (p *PartReader) Finish() error {
+	if _, err := io.Copy(io.Discard, p); err != nil || p.Left <= 0 {
 		return err
 	}
 	return io.EOF
 }
 
-// eachEntry calls visit for the entries of a compressed log part until it returns false or an error. The batch is valid only
+// EachEntry calls visit for the entries of a compressed log part until it returns false or an error. The batch is valid only
 // during the call.
-func eachEntry(compressed io.Reader, visit func(index uint64, batch []byte) (more bool, err error)) error {
+func EachEntry(compressed io.Reader, visit func(index uint64, batch []byte) (more bool, err error)) error {
 	z, err := zstd.NewReader(compressed, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(64<<20))
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func eachEntry(compressed io.Reader, visit func(index uint64, batch []byte) (mor
 			batch, err = readBatch(in, batch)
 		}
 		if err != nil {
-			return fmt.Errorf("%w: %w", errBadLog, err)
+			return fmt.Errorf("%w: %w", ErrBadLog, err)
 		}
 		if more, err := visit(index, batch); err != nil || !more {
 			return err
@@ -66,12 +66,12 @@ func eachEntry(compressed io.Reader, visit func(index uint64, batch []byte) (mor
 	}
 }
 
-// checkPart returns errBadLog unless the compressed entries of a part match their checksum.
+// checkPart returns ErrBadLog unless the compressed entries of a part match their checksum.
 func checkPart(p LogPart, compressed io.Reader) error {
 	if p.Size == 0 {
 		return nil
 	}
-	return eachEntry(compressed, func(uint64, []byte) (bool, error) { return true, nil })
+	return EachEntry(compressed, func(uint64, []byte) (bool, error) { return true, nil })
 }
 
 func readBatch(in *bufio.Reader, buffer []byte) ([]byte, error) {

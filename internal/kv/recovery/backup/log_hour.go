@@ -13,34 +13,34 @@ import (
 )
 
 const (
-	// maxSkewMillis bounds the difference between the time in an object's name and the times of its entries. They
+	// MaxSkewMillis bounds the difference between the time in an object's name and the times of its entries. They
 	// differ because of clock skew, and because a new leader archives entries again.
-	maxSkewMillis cluster.Millis = 10 * 60_000
+	MaxSkewMillis cluster.Millis = 10 * 60_000
 	// sealAge is the age after which an hour of the archive receives no more objects.
 	sealAge = 2 * time.Hour
 	// Concurrency limits: the first is for listings and small reads, the second for whole objects.
-	maxConcurrentReads, maxConcurrentDownloads = 32, 16
+	maxConcurrentReads, MaxConcurrentDownloads = 32, 16
 )
 
-// logPrefix returns the name prefix of the log objects written at t.
-func logPrefix(clusterID string, t cluster.Millis) string {
-	return logDir(clusterID) + timeOf(t).UTC().Format(timestampLayout)
+// LogPrefix returns the name prefix of the log objects written at t.
+func LogPrefix(clusterID string, t cluster.Millis) string {
+	return LogDir(clusterID) + TimeOf(t).UTC().Format(TimestampLayout)
 }
 
 // firstHour returns the first hour that may have entries after a time.
-func firstHour(t cluster.Millis) string { return hourOf(t - maxSkewMillis) }
+func firstHour(t cluster.Millis) string { return hourOf(t - MaxSkewMillis) }
 
-// hoursSince returns the hours of the archive that may have entries after a time, oldest first.
-func hoursSince(ctx context.Context, b bucket.Bucket, clusterID string, t cluster.Millis) ([]string, error) {
-	hours, err := b.ListDirs(ctx, logDir(clusterID))
+// HoursSince returns the hours of the archive that may have entries after a time, oldest first.
+func HoursSince(ctx context.Context, b bucket.Bucket, clusterID string, t cluster.Millis) ([]string, error) {
+	hours, err := b.ListDirs(ctx, LogDir(clusterID))
 	first := firstHour(t)
 	return slices.DeleteFunc(hours, func(hour string) bool { return hour < first }), err
 }
 
-// listHour returns the sizes of an hour's objects by name.
-func listHour(ctx context.Context, b bucket.Bucket, clusterID, hour string) (map[string]int64, error) {
+// ListHour returns the sizes of an hour's objects by name.
+func ListHour(ctx context.Context, b bucket.Bucket, clusterID, hour string) (map[string]int64, error) {
 	objects := map[string]int64{}
-	err := b.List(ctx, logDir(clusterID)+hour+"/", func(o bucket.Object) error {
+	err := b.List(ctx, LogDir(clusterID)+hour+"/", func(o bucket.Object) error {
 		objects[o.Name] = o.Size
 		return nil
 	})
@@ -48,7 +48,7 @@ func listHour(ctx context.Context, b bucket.Bucket, clusterID, hour string) (map
 }
 
 func isSealed(hour string, now time.Time) bool {
-	start, err := time.Parse(hourLayout, hour)
+	start, err := time.Parse(HourLayout, hour)
 	return err == nil && now.Sub(start) > sealAge
 }
 
@@ -60,7 +60,7 @@ type hourDir struct {
 
 	mu       sync.Mutex // guards the fields below during concurrent reads
 	read     map[string]bool
-	coverage coverage
+	coverage Coverage
 	referred references
 	corrupt  []string                // objects that are truncated or have no readable index
 	written  map[cluster.Millis]bool // the Through of each part with entries
@@ -77,7 +77,7 @@ func newHourDir(name string) *hourDir {
 
 // forget discards all that was read.
 func (h *hourDir) forget() {
-	h.read, h.coverage, h.corrupt, h.written, h.latest = map[string]bool{}, newCoverage(), nil, map[cluster.Millis]bool{}, 0
+	h.read, h.coverage, h.corrupt, h.written, h.latest = map[string]bool{}, NewCoverage(), nil, map[cluster.Millis]bool{}, 0
 	h.referred, h.dated = references{}, map[uint32]datedPart{}
 }
 
@@ -87,7 +87,7 @@ func (h *hourDir) list(ctx context.Context, b bucket.Bucket, clusterID string, f
 	if h.final && !h.stale {
 		return nil
 	}
-	objects, err := listHour(ctx, b, clusterID, h.name)
+	objects, err := ListHour(ctx, b, clusterID, h.name)
 	if err != nil {
 		return err
 	}
@@ -110,28 +110,28 @@ func (h *hourDir) unread() []string {
 
 // readIndex adds an object's parts to the coverage, except those that its size shows to be cut off.
 func (h *hourDir) readIndex(ctx context.Context, b bucket.Bucket, object string) error {
-	index, r, err := openLog(ctx, b, object)
+	index, r, err := OpenLog(ctx, b, object)
 	if err == nil {
 		_ = r.Close() // the entries are not needed
-	} else if !errors.Is(err, errBadLog) && !errors.Is(err, bucket.ErrNotFound) {
+	} else if !errors.Is(err, ErrBadLog) && !errors.Is(err, bucket.ErrNotFound) {
 		return err
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.read[object], h.stale = true, h.stale || errors.Is(err, bucket.ErrNotFound)
-	if errors.Is(err, errBadLog) || err == nil && !h.addParts(index, object) {
+	if errors.Is(err, ErrBadLog) || err == nil && !h.addParts(index, object) {
 		h.corrupt = append(h.corrupt, object)
 	}
 	return nil
 }
 
 // addParts adds the parts of an object, and reports whether it is large enough to have all of them.
-func (h *hourDir) addParts(index *logIndex, object string) (complete bool) {
+func (h *hourDir) addParts(index *LogIndex, object string) (complete bool) {
 	h.referred.add(index.After)
 	end, size := index.size, h.objects[object]
 	for _, p := range index.Parts {
 		if known := h.dated[p.Partition]; p.Newest > known.newest || p.Newest == known.newest && p.Last > known.last {
-			h.dated[p.Partition] = datedPart{p.Last, p.Newest, latestPossible(object)}
+			h.dated[p.Partition] = datedPart{p.Last, p.Newest, LatestPossible(object)}
 		}
 		if end, h.latest = end+p.Size, max(h.latest, p.Through); p.Size > 0 {
 			h.written[p.Through] = true
@@ -139,7 +139,7 @@ func (h *hourDir) addParts(index *logIndex, object string) (complete bool) {
 		if p.Size > 0 && end > size {
 			h.coverage.addLost(p)
 		} else {
-			h.coverage.add(p)
+			h.coverage.Add(p)
 		}
 	}
 	return end <= size

@@ -72,9 +72,9 @@ func (l *logListing) invalidate() { l.unread, l.complete = nil, false }
 
 func (l *logListing) list(ctx context.Context) error {
 	now, interval := time.Now(), fullListingInterval
-	since, last := now.Add(-(recentMinutes-1)*time.Minute), timeOf(l.last)
+	since, last := now.Add(-(recentMinutes-1)*time.Minute), TimeOf(l.last)
 	clocksMayDiffer := l.last != 0 && (last.Before(since) || last.Sub(now) > cluster.MaxLogAhead)
-	if expected := timeOf(l.expected); expected.After(since) && expected.Before(now) {
+	if expected := TimeOf(l.expected); expected.After(since) && expected.Before(now) {
 		since, interval = expected, rareListingInterval
 	}
 	if l.expected = 0; l.complete && now.Sub(l.listedAt) < interval {
@@ -84,11 +84,11 @@ func (l *logListing) list(ctx context.Context) error {
 		}
 		return l.listPrefixes(ctx, slices.Compact(slices.Sorted(slices.Values(prefixes)))...)
 	}
-	hours, err := hoursSince(ctx, l.bucket, l.clusterID, l.progress())
+	hours, err := HoursSince(ctx, l.bucket, l.clusterID, l.progress())
 	if err != nil {
 		return err
 	}
-	first := logDir(l.clusterID) + firstHour(l.progress())
+	first := LogDir(l.clusterID) + firstHour(l.progress())
 	maps.DeleteFunc(l.read, func(name string, _ bool) bool { return name < first })
 	for l.complete = false; len(hours) > 0 && len(l.unread) == 0; hours = hours[1:] {
 		if err := l.listPrefixes(ctx, hours[0]+"/"); err != nil {
@@ -110,9 +110,9 @@ func minutesBetween(from, to time.Time) (prefixes []string) {
 // listPrefixes sets l.unread to the unread objects with the given prefixes.
 func (l *logListing) listPrefixes(ctx context.Context, prefixes ...string) error {
 	var found []bucket.Object
-	oldest := logPrefix(l.clusterID, max(l.progress()-maxSkewMillis, l.floor))
+	oldest := LogPrefix(l.clusterID, max(l.progress()-MaxSkewMillis, l.floor))
 	for _, prefix := range prefixes {
-		err := l.bucket.List(ctx, logDir(l.clusterID)+prefix, func(o bucket.Object) error {
+		err := l.bucket.List(ctx, LogDir(l.clusterID)+prefix, func(o bucket.Object) error {
 			// A merged object is named after its oldest part.
 			if !l.read[o.Name] && (o.Name >= oldest || isMerged(o.Name)) {
 				found = append(found, o)

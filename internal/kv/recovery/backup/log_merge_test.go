@@ -1,4 +1,4 @@
-package backup
+package backup_test
 
 import (
 	"testing"
@@ -9,6 +9,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/golden"
 )
@@ -27,11 +30,11 @@ func mergeEntries(t *testing.T, number uint32, child *store.Store, slots ring.Ra
 	piece, isLast := pieces.Next()
 	require.True(t, isLast)
 	to := status
-	to.Index = initialIndex
+	to.Index = backup.InitialIndex
 	add(command.CopyPiece, to, piece)
 	var batches [][]byte
 	for _, args := range commands {
-		batches = append(batches, command.AppendCommand(command.AppendBatchHeader(nil, 1, 1, second(1).UnixMilli()), args))
+		batches = append(batches, command.AppendCommand(command.AppendBatchHeader(nil, 1, 1, Second(1).UnixMilli()), args))
 		command.SetFormat(batches[len(batches)-1], formats.Latest)
 	}
 	to.Frozen, to.Revision = true, child.Revision()+1
@@ -43,19 +46,19 @@ func TestArchivesOfAllBuildsWithAMerge(t *testing.T) {
 	low, high := keysIn()
 	golden.Read(t, "merge-archive", func(t *testing.T) []byte {
 		dir := t.TempDir()
-		h := newTestCluster(t, openDirBucket(t, dir))
-		h.backUp("first")
+		h := NewCluster(t, OpenDirBucket(t, dir))
+		h.BackUp("first")
 		childLog := [][][]byte{set(high, "1"), command.MergeRequest{Step: command.MergeFreeze, Number: 1, Child: 2}.Args()}
 		lower, upper := ring.NewSlotMap(2, ring.History{}).Ranges[1].Halves()
-		child := newLiveReplay(1).store.Split(lower, upper, 2)
+		child := NewPartition(1).Store.Split(lower, upper, 2)
 		parentLog := append([][][]byte{command.Split(command.SplitRequest{Into: 2})},
 			mergeEntries(t, 2, child, upper, childLog...)...)
-		h.archiveEntries(0, 1, 1)
-		h.archiveEntries(1, 1, 1, append(parentLog, set(low, "2"), [][]byte{[]byte("INCR"), []byte(high)})...)
-		h.archiveEntries(2, 2, 2, childLog...)
+		h.ArchiveEntries(0, 1, 1)
+		h.ArchiveEntries(1, 1, 1, append(parentLog, set(low, "2"), [][]byte{[]byte("INCR"), []byte(high)})...)
+		h.ArchiveEntries(2, 2, 2, childLog...)
 		return golden.Pack(t, dir)
 	}, func(t *testing.T, content []byte) {
-		past, err := At(t.Context(), openDirBucket(t, golden.Unpack(t, content)), at(second(9)), t.TempDir(), clusterA)
+		past, err := restore.At(t.Context(), OpenDirBucket(t, golden.Unpack(t, content)), At(Second(9)), t.TempDir(), ClusterA)
 		require.NoError(t, err)
 		s, err := past.Store(t.Context(), 1)
 		require.NoError(t, err)
@@ -70,8 +73,8 @@ func TestArchivesOfAllBuildsWithAMerge(t *testing.T) {
 // The primary's clock is ahead, so there are recovery points after the merge that lack the decision of a transaction which the
 // child has finished. The parent must not provide the child's keys at such a point.
 func TestMergeDoesNotRestoreHalfATransaction(t *testing.T) {
-	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
-	h.backUp("first")
+	h := NewCluster(t, OpenDirBucket(t, t.TempDir()))
+	h.BackUp("first")
 	_, high := keysIn()
 	other := "b"
 	require.Zero(t, ring.Partition(ring.Slot([]byte(other)), 2))
@@ -88,14 +91,14 @@ func TestMergeDoesNotRestoreHalfATransaction(t *testing.T) {
 		step("ringkv.lock", make([]byte, 5), high, false), finish, command.MergeRequest{Step: command.MergeFreeze, Number: 1, Child: 2}.Args(),
 	}
 	lower, upper := ring.NewSlotMap(2, ring.History{}).Ranges[1].Halves()
-	child := newLiveReplay(1).store.Split(lower, upper, 2)
+	child := NewPartition(1).Store.Split(lower, upper, 2)
 	merge := mergeEntries(t, 2, child, upper, childLog...)
-	h.archiveEntries(0, 1, 8, step("ringkv.decide", command.AppendCommand(nil, finish), other, true))
-	h.archiveEntries(1, 1, 1, append([][][]byte{command.Split(command.SplitRequest{Into: 2})}, merge...)...)
-	h.archiveEntries(2, 2, 2, childLog...)
+	h.ArchiveEntries(0, 1, 8, step("ringkv.decide", command.AppendCommand(nil, finish), other, true))
+	h.ArchiveEntries(1, 1, 1, append([][][]byte{command.Split(command.SplitRequest{Into: 2})}, merge...)...)
+	h.ArchiveEntries(2, 2, 2, childLog...)
 
 	for target, want := range map[int]int{7: 0, 8: 1} {
-		past, err := At(t.Context(), h.location, at(second(target)), t.TempDir(), clusterA)
+		past, err := restore.At(t.Context(), h.Location, At(Second(target)), t.TempDir(), ClusterA)
 		require.NoError(t, err)
 		for p := range 2 {
 			s, err := past.Store(t.Context(), p)
@@ -107,16 +110,16 @@ func TestMergeDoesNotRestoreHalfATransaction(t *testing.T) {
 
 // With many merges, replaying the absorbing partition for each absorbed one would take quadratic time.
 func TestAbsorbingPartitionIsReplayedOnce(t *testing.T) {
-	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
-	h.backUp("first")
+	h := NewCluster(t, OpenDirBucket(t, t.TempDir()))
+	h.BackUp("first")
 	_, high := keysIn()
 	childLog := [][][]byte{set(high, "1"), command.MergeRequest{Step: command.MergeFreeze, Number: 1, Child: 1}.Args()}
-	merge := mergeEntries(t, 1, newLiveReplay(1).store, ring.NewSlotMap(2, ring.History{}).Ranges[1], childLog...)
-	h.archiveEntries(0, 1, 1, append(merge, set("b", "0"), [][]byte{[]byte("INCR"), []byte(high)})...)
-	h.archiveEntries(1, 1, 1, childLog...)
+	merge := mergeEntries(t, 1, NewPartition(1).Store, ring.NewSlotMap(2, ring.History{}).Ranges[1], childLog...)
+	h.ArchiveEntries(0, 1, 1, append(merge, set("b", "0"), [][]byte{[]byte("INCR"), []byte(high)})...)
+	h.ArchiveEntries(1, 1, 1, childLog...)
 
 	for _, order := range [][]int{{0, 1}, {1, 0}} {
-		past, err := At(t.Context(), h.location, at(second(9)), t.TempDir(), clusterA)
+		past, err := restore.At(t.Context(), h.Location, At(Second(9)), t.TempDir(), ClusterA)
 		require.NoError(t, err)
 		replays := 0
 		past.SetNewStore(func() *store.Store { replays++; return store.New(0) })

@@ -32,7 +32,7 @@ import (
 //	| RKVTRAIL | format | length | crc32c | index | entries | entries | ...
 //	+----------+--------+--------+--------+-------+---------+---------+
 //
-// format, length and crc32c are 4 bytes each. length and crc32c describe the index, which is a JSON-encoded logIndex.
+// format, length and crc32c are 4 bytes each. length and crc32c describe the index, which is a JSON-encoded LogIndex.
 // The entries of each part are compressed with zstd:
 //
 //	+-------+--------+-------+
@@ -47,14 +47,14 @@ const (
 	// maxIndexSize is far larger than the index for 16384 partitions.
 	maxIndexSize = 16 << 20
 
-	hourLayout      = "2006-01-02T15"
+	HourLayout      = "2006-01-02T15"
 	minuteLayout    = "2006-01-02T15/04"
-	timestampLayout = "2006-01-02T15/04-05.000"
+	TimestampLayout = "2006-01-02T15/04-05.000"
 	logSuffix       = ".log"
 )
 
-// logIndex lists the contents of a log object. Its JSON tags are part of the stored format.
-type logIndex struct {
+// LogIndex lists the contents of a log object. Its JSON tags are part of the stored format.
+type LogIndex struct {
 	LogOrigin
 	Parts []LogPart `json:"parts"`
 	size  int64     // of the stored header and index; set by readIndex
@@ -92,16 +92,17 @@ type LogPart struct {
 
 func (p *LogPart) lastEntry() EntryID { return EntryID{p.Last, p.Term, p.Newest} }
 
-// SplitChild is a partition created by a split. Its log starts after initialIndex.
+// SplitChild is a partition created by a split. Its log starts after InitialIndex.
 type SplitChild struct {
 	Partition uint32         `json:"partition"`
 	At        cluster.Millis `json:"at"`
 }
 
-// initialIndex is the index of a new partition's initial state. No log contains an entry for it.
-const initialIndex = 1
+// InitialIndex is the index of a new partition's initial state. No log contains an entry for it.
+const InitialIndex = 1
 
-func logDir(clusterID string) string { return clusterID + "/log/" }
+// LogDir returns the prefix of a cluster's log objects.
+func LogDir(clusterID string) string { return clusterID + "/log/" }
 
 // LogBuilder builds a log object. For each partition, call Begin, then Add for each entry, then End.
 type LogBuilder struct {
@@ -184,16 +185,18 @@ func (lb *LogBuilder) Parts() []LogPart { return lb.parts }
 
 // Put uploads the object under a name derived from node and now, and returns that name.
 func (lb *LogBuilder) Put(ctx context.Context, b bucket.Bucket, clusterID, node string, origin LogOrigin, now time.Time) (string, error) {
-	name, oldest := logName(clusterID, node, now), cluster.MillisOf(now)-maxSkewMillis // older objects are from nodes that have stopped
+	name, oldest := LogName(clusterID, node, now), cluster.MillisOf(now)-MaxSkewMillis // older objects are from nodes that have stopped
 	origin.After = slices.DeleteFunc(slices.Clone(origin.After), func(other string) bool { return timeInName(other) < oldest })
-	return name, putLog(ctx, b, name, logIndex{LogOrigin: origin, Parts: lb.parts}, &lb.compressed)
+	return name, PutLog(ctx, b, name, LogIndex{LogOrigin: origin, Parts: lb.parts}, &lb.compressed)
 }
 
-func logName(clusterID, node string, now time.Time) string {
-	return logDir(clusterID) + now.UTC().Format(timestampLayout) + "-" + node + logSuffix
+// LogName returns the name of the log object that a node archives at the time now.
+func LogName(clusterID, node string, now time.Time) string {
+	return LogDir(clusterID) + now.UTC().Format(TimestampLayout) + "-" + node + logSuffix
 }
 
-func putLog(ctx context.Context, b bucket.Bucket, name string, index logIndex, entries io.Reader) error {
+// PutLog stores a log object. entries yields the compressed parts, in the order of the index.
+func PutLog(ctx context.Context, b bucket.Bucket, name string, index LogIndex, entries io.Reader) error {
 	head, err := encodeIndex(index)
 	if err != nil {
 		return err
@@ -202,7 +205,7 @@ func putLog(ctx context.Context, b bucket.Bucket, name string, index logIndex, e
 }
 
 // encodeIndex returns the part of a log object that precedes the entries.
-func encodeIndex(index logIndex) ([]byte, error) {
+func encodeIndex(index LogIndex) ([]byte, error) {
 	content, err := json.Marshal(index)
 	if err != nil {
 		return nil, err
@@ -214,15 +217,15 @@ func encodeIndex(index logIndex) ([]byte, error) {
 	return append(head, content...), nil
 }
 
-// openLog returns a log object's index and a reader for its entries, which the caller must close.
-func openLog(ctx context.Context, b bucket.Bucket, name string) (*logIndex, io.ReadCloser, error) {
+// OpenLog returns a log object's index and a reader for its entries, which the caller must close.
+func OpenLog(ctx context.Context, b bucket.Bucket, name string) (*LogIndex, io.ReadCloser, error) {
 	r, err := b.Get(ctx, name)
 	if err != nil {
 		return nil, nil, err
 	}
 	index, err := readIndex(r)
 	if err == nil && isOfLaterHistory(b, index.LogOrigin) {
-		err = errBadLog
+		err = ErrBadLog
 	}
 	if err != nil {
 		_ = r.Close()
@@ -232,9 +235,10 @@ func openLog(ctx context.Context, b bucket.Bucket, name string) (*logIndex, io.R
 	return index, r, nil
 }
 
-var errBadLog = errors.New("the object is corrupt or is not an archived log")
+// ErrBadLog is wrapped by the errors about an unreadable log object.
+var ErrBadLog = errors.New("the object is corrupt or is not an archived log")
 
-func readIndex(r io.Reader) (*logIndex, error) {
+func readIndex(r io.Reader) (*LogIndex, error) {
 	head := make([]byte, logHeader)
 	if _, err := io.ReadFull(r, head); err != nil {
 		return nil, truncatedAsBadLog(err)
@@ -242,7 +246,7 @@ func readIndex(r io.Reader) (*logIndex, error) {
 	format, length := binary.LittleEndian.Uint32(head[8:]), binary.LittleEndian.Uint32(head[12:])
 	switch {
 	case string(head[:8]) != logMagic || length > maxIndexSize || format > math.MaxUint8: // the checksum does not cover the format
-		return nil, errBadLog
+		return nil, ErrBadLog
 	case format > logFormat:
 		return nil, &cluster.BackupProblem{Reason: cluster.BackupTooNew, Message: fmt.Sprintf(
 			"the archived log has format %d, but this version supports up to %d: use the version that wrote it, or a newer one",
@@ -252,23 +256,26 @@ func readIndex(r io.Reader) (*logIndex, error) {
 	if _, err := io.ReadFull(r, content); err != nil {
 		return nil, truncatedAsBadLog(err)
 	}
-	index := &logIndex{size: logHeader + int64(length)}
+	index := &LogIndex{size: logHeader + int64(length)}
 	if crc32.Checksum(content, castagnoli) != binary.LittleEndian.Uint32(head[16:]) || json.Unmarshal(content, index) != nil {
-		return nil, errBadLog
+		return nil, ErrBadLog
 	}
 	return index, nil
 }
 
-// truncatedAsBadLog maps a premature EOF to errBadLog, to distinguish a truncated object from a transient read error.
+// truncatedAsBadLog maps a premature EOF to ErrBadLog, to distinguish a truncated object from a transient read error.
 func truncatedAsBadLog(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return errBadLog
+		return ErrBadLog
 	}
 	return err
 }
 
 // hourOf returns the name of the hour directory for t.
-func hourOf(t cluster.Millis) string { return time.UnixMilli(int64(t)).UTC().Format(hourLayout) }
+func hourOf(t cluster.Millis) string { return time.UnixMilli(int64(t)).UTC().Format(HourLayout) }
 
-// mergedSuffix is the name suffix of objects produced by merging.
-const mergedSuffix = "-merged" + logSuffix
+// MergedSuffix is the name suffix of objects produced by merging.
+const MergedSuffix = "-merged" + logSuffix
+
+// frozenThrough is the time up to which the log of a frozen partition is complete, since its keys never change again.
+const frozenThrough = math.MaxInt64 / 2

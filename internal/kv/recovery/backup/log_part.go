@@ -21,8 +21,8 @@ type downloadedObject struct {
 }
 
 func downloadObject(ctx context.Context, b bucket.Bucket, name string) (downloadedObject, error) {
-	index, content, err := openLog(ctx, b, name)
-	if errors.Is(err, errBadLog) {
+	index, content, err := OpenLog(ctx, b, name)
+	if errors.Is(err, ErrBadLog) {
 		return downloadedObject{name: name, damaged: true}, nil
 	}
 	if err != nil {
@@ -34,7 +34,7 @@ func downloadObject(ctx context.Context, b bucket.Bucket, name string) (download
 		if d.damaged = p.Size < 0 || p.Size > 2*maxBatchSize; d.damaged {
 			break
 		}
-		part, entries := partReader{r: content, left: p.Size}, make([]byte, p.Size)
+		part, entries := PartReader{R: content, Left: p.Size}, make([]byte, p.Size)
 		if _, err := io.ReadFull(&part, entries); err != nil {
 			if d.damaged = part.err == io.EOF; d.damaged { //nolint:errorlint // the end is never wrapped
 				break
@@ -55,7 +55,7 @@ func parseObject(object []byte) (d downloadedObject, err error) {
 	rest := object[index.size:]
 	for _, p := range index.Parts {
 		if p.Size < 0 || p.Size > int64(len(rest)) {
-			return d, errBadLog
+			return d, ErrBadLog
 		}
 		d.parts, rest = append(d.parts, compressedPart{p, rest[:p.Size:p.Size]}), rest[p.Size:]
 	}
@@ -69,7 +69,7 @@ func (o *downloadedObject) receive(to *spool.Spool) (parts []receivedPart, intac
 		case err == nil:
 			part.archivedAt = max(timeInName(o.name), p.Through)
 			parts = append(parts, part)
-		case !errors.Is(err, errBadLog):
+		case !errors.Is(err, ErrBadLog):
 			releaseParts(parts)
 			return nil, false, err
 		}
@@ -93,12 +93,12 @@ type receivedPart struct {
 	lastTime   cluster.Millis
 }
 
-// receivePart checks the entries of a part and adds them to a spool. It returns errBadLog if they are corrupt.
+// receivePart checks the entries of a part and adds them to a spool. It returns ErrBadLog if they are corrupt.
 func receivePart(p compressedPart, to *spool.Spool) (part receivedPart, err error) {
 	if part.LogPart = p.LogPart; p.Size == 0 {
 		return part, nil
 	}
-	err = eachEntry(bytes.NewReader(p.entries), func(index uint64, batch []byte) (bool, error) {
+	err = EachEntry(bytes.NewReader(p.entries), func(index uint64, batch []byte) (bool, error) {
 		part.lastStored, part.lastTime = index, timeOfBatch(batch)
 		return true, nil
 	})
@@ -117,7 +117,7 @@ func (p *receivedPart) each(after, through uint64, visit func(index uint64, batc
 	if err != nil {
 		return err
 	}
-	return eachEntry(bytes.NewReader(compressed), func(index uint64, batch []byte) (more bool, err error) {
+	return EachEntry(bytes.NewReader(compressed), func(index uint64, batch []byte) (more bool, err error) {
 		if after < index && index <= through {
 			err = visit(index, batch)
 		}

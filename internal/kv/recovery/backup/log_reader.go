@@ -16,7 +16,7 @@ import (
 
 const (
 	// The limits of one LogReader.Read.
-	readObjects, readBytes = 4 * maxConcurrentDownloads, 16 << 20
+	readObjects, readBytes = 4 * MaxConcurrentDownloads, 16 << 20
 	// readAheadMillis is how far a LogReader reads ahead of the entries that it returns. That is enough to get the entries of
 	// all nodes for the same time, and to see a higher term replace the tail that a power failure has cut off.
 	readAheadMillis cluster.Millis = 15_000
@@ -106,7 +106,7 @@ func (r *LogReader) checkHistory(ctx context.Context) error {
 
 // addObjects adds the intact parts of objects. The others show up as a gap, unless another object has their entries.
 func (r *LogReader) addObjects(objects []downloadedObject) error {
-	oldest := r.listing.progress() - maxSkewMillis
+	oldest := r.listing.progress() - MaxSkewMillis
 	maps.DeleteFunc(r.referred, func(name string, _ bool) bool { return r.listing.read[name] || timeInName(name) < oldest })
 	for _, o := range objects {
 		parts, intact, err := o.receive(r.spool)
@@ -142,7 +142,7 @@ func (r *LogReader) addParts(parts []receivedPart) error {
 			err = &cluster.BackupProblem{Reason: cluster.BackupNotCovered, Message: fmt.Sprintf(
 				"partition %d has lost writes from before %s that were already read from its archived log, after a power failure with "+
 					"sync: Interval, a rollback or the loss of its quorum: start again from an earlier time or a later backup",
-				p.Partition, formatTime(q.end.Through))}
+				p.Partition, FormatTime(q.end.Through))}
 		}
 		if err != nil {
 			releaseParts(parts[i+1:])
@@ -155,7 +155,7 @@ func (r *LogReader) addParts(parts []receivedPart) error {
 func (r *LogReader) queue(partition uint32) *logQueue {
 	q, known := r.queues[partition]
 	if !known {
-		q = &logQueue{base: initialIndex, end: LogPart{Last: initialIndex, Through: r.manifest.Taken}}
+		q = &logQueue{base: InitialIndex, end: LogPart{Last: InitialIndex, Through: r.manifest.Taken}}
 		r.queues[partition] = q
 	}
 	return q
@@ -163,7 +163,7 @@ func (r *LogReader) queue(partition uint32) *logQueue {
 
 func (r *LogReader) download(ctx context.Context, objects []bucket.Object) ([]downloadedObject, error) {
 	downloaded := make([]downloadedObject, len(objects))
-	err := inParallel(ctx, maxConcurrentDownloads, objects, func(ctx context.Context, i int, o bucket.Object) (err error) {
+	err := InParallel(ctx, MaxConcurrentDownloads, objects, func(ctx context.Context, i int, o bucket.Object) (err error) {
 		downloaded[i], err = downloadObject(ctx, r.listing.bucket, o.Name)
 		return err
 	})
@@ -185,7 +185,7 @@ func (r *LogReader) Peek(partition uint32) (batch command.Batch, ok bool, err er
 // EntryError converts an error from decoding or applying the entry that Peek returned to a *cluster.BackupProblem, if it means
 // that the entry is corrupt or has a newer format.
 func (r *LogReader) EntryError(partition uint32, err error) error {
-	return classifyReadError(r.manifest, int(partition),
+	return ClassifyReadError(r.manifest, int(partition),
 		fmt.Errorf("entry %d of the archived log: %w", r.queue(partition).head[0].index, err))
 }
 
@@ -206,7 +206,7 @@ func (r *LogReader) IsEmpty() bool { return len(r.listing.read) == 0 }
 // IsMissing reports whether a partition has no further entry, although all entries up to the time t should have been read by now.
 func (r *LogReader) IsMissing(partition uint32, t cluster.Millis) bool {
 	_, hasNext := r.queue(partition).nextIndex()
-	return !hasNext && t < r.listing.progress()-maxSkewMillis
+	return !hasNext && t < r.listing.progress()-MaxSkewMillis
 }
 
 // CheckGaps returns an error if the log of a partition continues after entries that are missing. A former leader can archive its
@@ -240,5 +240,5 @@ func (r *LogReader) Damage(ctx context.Context, after cluster.Millis) (string, e
 func (r *LogReader) GapError(partition uint32) error {
 	return &cluster.BackupProblem{Reason: cluster.BackupNotCovered, Message: fmt.Sprintf(
 		"the archived log of partition %d has a gap after %s: start again from a later backup",
-		partition, formatTime(r.queue(partition).end.Through))}
+		partition, FormatTime(r.queue(partition).end.Through))}
 }

@@ -33,7 +33,7 @@ func (refs references) checkExist(
 			continue
 		}
 		if hour := hourOf(archived); hour != listed {
-			if objects, err = listHour(ctx, b, clusterID, hour); err != nil {
+			if objects, err = ListHour(ctx, b, clusterID, hour); err != nil {
 				return "", err
 			}
 			listed, merged = hour, slices.ContainsFunc(slices.Collect(maps.Keys(objects)), isMerged)
@@ -45,4 +45,4 @@ func (refs references) checkExist(
 	return "", nil
 }
 
-func isMerged(name string) bool { return strings.HasSuffix(name, mergedSuffix) }
+func isMerged(name string) bool { return strings.HasSuffix(name, MergedSuffix) }

@@ -17,7 +17,7 @@ import (
 type summary struct {
 	through  string           // the last hour included, or ""
 	sizes    map[string]int64 // bytes by hour
-	coverage coverage
+	coverage Coverage
 }
 
 const summaryFormat = 1
@@ -47,7 +47,7 @@ func summaryNames(b bucket.Bucket, clusterID string) (prefix, legacy string) {
 	if h.after == 0 {
 		return summariesDir(clusterID) + "first/", legacySummaryName(clusterID)
 	}
-	rollback := timeOf(h.after).UTC().Format(rollbackLayout)
+	rollback := TimeOf(h.after).UTC().Format(rollbackLayout)
 	return summariesDir(clusterID) + rollback + "/", rollbackDir(clusterID) + rollback + "-log-summary.json"
 }
 
@@ -56,7 +56,7 @@ func legacySummaryName(clusterID string) string { return clusterID + "/log-summa
 // lastSummarized returns the hour after which the newest summary is named, or "".
 func lastSummarized(ctx context.Context, b bucket.Bucket, clusterID string) (string, error) {
 	prefix, _ := summaryNames(b, clusterID)
-	names, err := listNames(ctx, b, prefix)
+	names, err := ListNames(ctx, b, prefix)
 	if err != nil || len(names) == 0 {
 		return "", err
 	}
@@ -72,9 +72,9 @@ func readSummary(ctx context.Context, b bucket.Bucket, clusterID string) (conten
 			return nil, err
 		}
 		if hour == "" {
-			return readObject(ctx, b, legacy)
+			return ReadObject(ctx, b, legacy)
 		}
-		if content, err = readObject(ctx, b, prefix+hour+".json"); !errors.Is(err, bucket.ErrNotFound) {
+		if content, err = ReadObject(ctx, b, prefix+hour+".json"); !errors.Is(err, bucket.ErrNotFound) {
 			break
 		}
 	}
@@ -83,15 +83,15 @@ func readSummary(ctx context.Context, b bucket.Bucket, clusterID string) (conten
 
 // deleteSummaries deletes the summaries of all histories, including any that release 0.5.0 has left of the first.
 func deleteSummaries(ctx context.Context, b bucket.Bucket, clusterID string) error {
-	names, err := listNames(ctx, b, summariesDir(clusterID))
+	names, err := ListNames(ctx, b, summariesDir(clusterID))
 	if err != nil {
 		return err
 	}
-	return deleteAll(ctx, b, append(names, legacySummaryName(clusterID)))
+	return DeleteAll(ctx, b, append(names, legacySummaryName(clusterID)))
 }
 
 func loadSummary(ctx context.Context, b bucket.Bucket, clusterID string) (*summary, error) {
-	s := &summary{sizes: map[string]int64{}, coverage: newCoverage()}
+	s := &summary{sizes: map[string]int64{}, coverage: NewCoverage()}
 	content, err := readSummary(ctx, b, clusterID)
 	if err != nil && !errors.Is(err, bucket.ErrNotFound) {
 		return nil, err
@@ -104,7 +104,7 @@ func loadSummary(ctx context.Context, b bucket.Bucket, clusterID string) (*summa
 			s.coverage.addRange(r.Partition, indexRange{r.First, r.Last, r.Through})
 		}
 		for _, m := range stored.Children {
-			s.coverage.splitAt[m.Partition] = m.At
+			s.coverage.SplitAt[m.Partition] = m.At
 		}
 	}
 	return s, nil
@@ -117,12 +117,12 @@ func (s *summary) save(ctx context.Context, b bucket.Bucket, clusterID string) e
 			stored.Ranges = append(stored.Ranges, storedRange{partition, r.first, r.last, r.through})
 		}
 	}
-	for _, partition := range slices.Sorted(maps.Keys(s.coverage.splitAt)) {
-		stored.Children = append(stored.Children, SplitChild{partition, s.coverage.splitAt[partition]})
+	for _, partition := range slices.Sorted(maps.Keys(s.coverage.SplitAt)) {
+		stored.Children = append(stored.Children, SplitChild{partition, s.coverage.SplitAt[partition]})
 	}
 	prefix, legacy := summaryNames(b, clusterID)
 	name := prefix + s.through + ".json"
-	others, err := listNames(ctx, b, prefix)
+	others, err := ListNames(ctx, b, prefix)
 	if err == nil {
 		err = PutJSON(ctx, b, name, stored)
 	}
@@ -133,7 +133,7 @@ func (s *summary) save(ctx context.Context, b bucket.Bucket, clusterID string) e
 		others = []string{legacy}
 	}
 	// A later one is corrupt, or it would have been continued. The location may be immutable, so failures wait for the next summary.
-	_ = deleteAll(ctx, b, slices.DeleteFunc(others, func(other string) bool { return other == name }))
+	_ = DeleteAll(ctx, b, slices.DeleteFunc(others, func(other string) bool { return other == name }))
 	return nil
 }
 

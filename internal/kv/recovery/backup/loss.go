@@ -44,7 +44,7 @@ func checkLoss(
 		if !withLog || v.hasCompleteBackup() || v.recent[0].Taken <= reach {
 			continue
 		}
-		if hours, err := v.catalog.bucket.ListDirs(ctx, logDir(v.catalog.clusterID)); err != nil {
+		if hours, err := v.catalog.Bucket.ListDirs(ctx, LogDir(v.catalog.clusterID)); err != nil {
 			return err
 		} else if len(hours) > 0 {
 			cause = "the more recent cluster " + v.catalog.clusterID + " has archived a log, but has no complete backup to replay it on"
@@ -61,16 +61,16 @@ func (inv *inventory) findEarlyEnd(ctx context.Context, chosen *cluster.Backup, 
 		return "", nil // its times show nothing, and the restore replays all of it
 	}
 	first, last := log.beyond(chosen.RestorableTo)
-	idleUntil := chosen.RestorableTo + cluster.Millis(maxLogLag.Milliseconds()) // idle nodes upload rarely
-	isLate := func(t, due cluster.Millis) bool { return timeOf(t).Sub(timeOf(due)) > inv.usualLogLag() }
+	idleUntil := chosen.RestorableTo + cluster.Millis(MaxLogLag.Milliseconds()) // idle nodes upload rarely
+	isLate := func(t, due cluster.Millis) bool { return TimeOf(t).Sub(TimeOf(due)) > inv.usualLogLag() }
 	since, until := inv.archivingPeriod(chosen)
 	switch {
 	case isLate(last, cmp.Or(first, idleUntil)):
-		return "the archived log continues until " + formatTime(last) + ", but ends earlier for some partitions", nil
+		return "the archived log continues until " + FormatTime(last) + ", but ends earlier for some partitions", nil
 	case last == 0 && isLate(until, since):
-		return "the archived log is missing, although the cluster was running with log archiving at " + formatTime(until), nil
+		return "the archived log is missing, although the cluster was running with log archiving at " + FormatTime(until), nil
 	case isLate(until, idleUntil):
-		return "the archived log ends early: the cluster was still running with log archiving at " + formatTime(until), nil
+		return "the archived log ends early: the cluster was still running with log archiving at " + FormatTime(until), nil
 	case last != 0:
 		return "", nil
 	}
@@ -92,8 +92,8 @@ func (inv *inventory) archivingPeriod(chosen *cluster.Backup) (since, until clus
 		if b.manifest.LogSeconds == 0 || !own.contains(b.Taken) {
 			break
 		}
-		if since, until = b.Taken, max(until, b.Taken); b.verification.Archiving && !isFuture(b.verification.At, inv.catalog.now()) {
-			until = max(until, b.verification.At)
+		if since, until = b.Taken, max(until, b.Taken); b.Verification.Archiving && !IsFuture(b.Verification.At, inv.catalog.Now()) {
+			until = max(until, b.Verification.At)
 		}
 	}
 	return since, until
@@ -107,7 +107,7 @@ func (inv *inventory) usualLogLag() time.Duration {
 			return time.Duration(2*b.manifest.LogSeconds+5) * time.Second
 		}
 	}
-	return maxLogLag
+	return MaxLogLag
 }
 
 // lossProblem tells the user how to restore a backup and its log up to a time. It names the options of all tools, because a node does
@@ -115,30 +115,30 @@ func (inv *inventory) usualLogLag() time.Duration {
 func lossProblem(cause string, b *cluster.Backup, until cluster.Millis) error {
 	options := "(kubectl kv restore: --backup; KVCluster: spec.restore.backup, without ifNoBackup)"
 	if until > b.Taken {
-		options = "--restore-time " + formatTime(until) +
+		options = "--restore-time " + FormatTime(until) +
 			" (kubectl kv restore: --backup and --time; KVCluster: spec.restore.backup and time, without ifNoBackup)"
 	}
 	return &cluster.BackupProblem{Reason: cluster.BackupDamaged, Message: fmt.Sprintf(
 		"%s. To accept the loss of any writes after %s, restore with --restore-backup %s/%s %s",
-		cause, formatTime(max(until, b.Taken)), b.ClusterID, b.Name, options)}
+		cause, FormatTime(max(until, b.Taken)), b.ClusterID, b.Name, options)}
 }
 
-// suggestFallback adds the best other recovery point to an error from restoring m up to until. A search reads only sizes and indexes,
+// SuggestFallback adds the best other recovery point to an error from restoring m up to until. A search reads only sizes and indexes,
 // so a restore can be the first to find damage.
-func suggestFallback(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, err error) error {
-	damage, ok := errors.AsType[*damageError](err)
+func SuggestFallback(ctx context.Context, b bucket.Bucket, m *Manifest, until cluster.Millis, err error) error {
+	damage, ok := errors.AsType[*DamageError](err)
 	if !ok {
 		return err
 	}
-	if damage.logIntactTo != 0 {
+	if damage.LogIntactTo != 0 {
 		same := &cluster.Backup{ClusterID: m.ClusterID, Name: m.Name, Taken: m.Taken}
-		return lossProblem("the archived log has a gap, because an object is missing or corrupt", same, damage.logIntactTo)
+		return lossProblem("the archived log has a gap, because an object is missing or corrupt", same, damage.LogIntactTo)
 	}
 	backups, listErr := List(ctx, b, m.ClusterID)
 	i := slices.IndexFunc(backups, func(b cluster.Backup) bool { return !b.Incomplete && b.Damage == "" && b.Taken < m.Taken })
 	if listErr != nil || i < 0 {
 		return err
 	}
-	cause := fmt.Sprintf("backup %s is damaged: %s", m.Name, damage.cause)
+	cause := fmt.Sprintf("backup %s is damaged: %s", m.Name, damage.Cause)
 	return lossProblem(cause, &backups[i], min(backups[i].RestorableTo, max(until, m.Taken)))
 }

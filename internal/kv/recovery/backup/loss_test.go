@@ -1,4 +1,4 @@
-package backup
+package backup_test
 
 import (
 	"fmt"
@@ -8,6 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
 )
 
 func TestRestoreRefusesIfTheClusterOutlivedItsLog(t *testing.T) {
@@ -24,34 +26,34 @@ func TestRestoreRefusesIfTheClusterOutlivedItsLog(t *testing.T) {
 		"archiving was turned off": {verified: 600, log: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctx, b := t.Context(), newMemBucket()
-			c := newTestCluster(t, b)
+			ctx, b := t.Context(), NewMemBucket()
+			c := NewCluster(t, b)
 			backUp := func(name string) {
-				c.write(60)
-				m := c.backUp(name)
+				c.Write(60)
+				m := c.BackUp(name)
 				m.LogSeconds = 10
-				require.NoError(t, b.Delete(ctx, backupDir(clusterA, name)+manifestFile))
+				require.NoError(t, b.Delete(ctx, backup.Dir(ClusterA, name)+backup.ManifestFile))
 				require.NoError(t, m.Save(ctx, b))
 			}
 			if test.earlier {
 				backUp("earlier")
 			}
 			backUp("last")
-			record := fmt.Sprintf(`{"at":%d,"archiving":%t}`, at(c.now)+cluster.Millis(1000*test.verified), test.archiving)
-			require.NoError(t, b.Put(ctx, backupDir(clusterA, "last")+verifiedFile, strings.NewReader(record)))
+			record := fmt.Sprintf(`{"at":%d,"archiving":%t}`, At(c.Now)+cluster.Millis(1000*test.verified), test.archiving)
+			require.NoError(t, b.Put(ctx, backup.Dir(ClusterA, "last")+backup.VerifiedFile, strings.NewReader(record)))
 			if test.log {
-				c.archive("n1", 0, 1, 0)
-				c.archive("n2", 1, 1, 0)
+				c.Archive("n1", 0, 1, 0)
+				c.Archive("n2", 1, 1, 0)
 			}
 			if test.summary {
-				require.NoError(t, (&summary{through: hourOf(at(c.now))}).save(ctx, b, clusterA))
+				require.NoError(t, backup.SaveEmptySummary(ctx, b, ClusterA, At(c.Now)))
 			}
-			if _, _, err := Find(ctx, b, cluster.RestoreRequest{}); test.refused {
-				require.ErrorContains(t, err, "--restore-backup "+clusterA+"/last")
+			if _, _, err := backup.Find(ctx, b, cluster.RestoreRequest{}); test.refused {
+				require.ErrorContains(t, err, "--restore-backup "+ClusterA+"/last")
 			} else {
 				require.NoError(t, err)
 			}
-			_, _, err := Find(ctx, b, cluster.RestoreRequest{Backup: "last"})
+			_, _, err := backup.Find(ctx, b, cluster.RestoreRequest{Backup: "last"})
 			require.NoError(t, err)
 		})
 	}

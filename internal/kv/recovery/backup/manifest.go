@@ -1,28 +1,3 @@
-// Package backup creates, verifies and restores cluster backups, and implements point-in-time recovery from the
-// archived log. A backup location has this layout:
-//
-//	CLUSTERID/backups/NAME/manifest.json             written last; a backup without it is incomplete
-//	CLUSTERID/backups/NAME/begun.json                whether the backup was completed: see marker.go
-//	CLUSTERID/backups/NAME/ATTEMPT/00007.state.zst   the snapshot of partition 7
-//	CLUSTERID/backups/NAME/verified.json             time and result of the last verification
-//	CLUSTERID/backups/NAME/ATTEMPT/claim.json        the layers that a running backup needs: see layer_collect.go
-//	CLUSTERID/layers/ATTEMPT/00007.data.zst          in place of a snapshot, with tiering: see layer.go
-//	CLUSTERID/layers/ATTEMPT/00007.index.zst
-//	CLUSTERID/log/HOUR/...                           the archived log: see log_object.go
-//	CLUSTERID/log-summaries/                         coverage of the sealed hours: see log_summary.go
-//	CLUSTERID/rollbacks/TIME                         the end of a history: see history.go
-//	CLUSTERID/users/GENERATION-REVISION.json         a user list: see users_record.go
-//	CLUSTERID/owner/                                 tells the cluster from copies of its volumes: see owner.go
-//	CLUSTERID/standby/                               messages from a standby or a successor: see package standby
-//
-// Every node runs a Manager, and the one on the leader of partition 0 is active. It takes a backup in these steps; package
-// node/backups has the part of each node.
-//
-//	activeManager.startBackup   on request or on schedule
-//	activeManager.runBackup
-//	 Snapshotter.Take           pauses writes on all leaders, snapshots their partitions and resumes
-//	 SnapshotSet.Upload         starts the uploads on all nodes, and waits for them
-//	 commit                     writes the manifest
 package backup
 
 import (
@@ -44,8 +19,8 @@ import (
 // oldest format that can describe it: 2 adds splits, 3 merges, 4 layers, and 5 the splits and merges of formats.Ranges.
 const Format = 5
 
-// formatFor returns the format of a backup with the given history and partitions.
-func formatFor(h ring.History, partitions []Partition) int {
+// FormatFor returns the format of a backup with the given history and partitions.
+func FormatFor(h ring.History, partitions []Partition) int {
 	switch {
 	case !h.IsTree(len(partitions) - len(h.Splits)):
 		return 5
@@ -123,21 +98,22 @@ type Partition struct {
 	Layers []Layer `json:"layers,omitempty"`
 }
 
+// The objects in the directory of a backup.
 const (
-	manifestFile = "manifest.json"
-	verifiedFile = "verified.json"
+	ManifestFile = "manifest.json"
+	VerifiedFile = "verified.json"
 	// maxManifestSize is far larger than the manifest for 16384 partitions.
 	maxManifestSize = 64 << 20
 )
 
-// backupDir returns the name prefix of a backup's objects.
-func backupDir(clusterID, name string) string {
+// Dir returns the name prefix of a backup's objects.
+func Dir(clusterID, name string) string {
 	return fmt.Sprintf("%s/backups/%s/", clusterID, name)
 }
 
 // SnapshotObjectName returns the object name of a partition's snapshot.
 func SnapshotObjectName(clusterID, name, attempt string, partition int) string {
-	return fmt.Sprintf("%s%s/%05d.state.zst", backupDir(clusterID, name), attempt, partition)
+	return fmt.Sprintf("%s%s/%05d.state.zst", Dir(clusterID, name), attempt, partition)
 }
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9_.-]{0,62}$`)
@@ -157,7 +133,7 @@ func (m *Manifest) Save(ctx context.Context, b bucket.Bucket) error {
 	if err != nil {
 		return fmt.Errorf("manifest: %w", err)
 	}
-	err = b.Create(ctx, backupDir(m.ClusterID, m.Name)+manifestFile, appendChecksum(content[:len(content)-1]))
+	err = b.Create(ctx, Dir(m.ClusterID, m.Name)+ManifestFile, appendChecksum(content[:len(content)-1]))
 	if errors.Is(err, bucket.ErrExists) {
 		return &cluster.BackupProblem{
 			Reason:  cluster.BackupFailed,
@@ -183,7 +159,7 @@ func hasWrongChecksum(content []byte) bool {
 
 // Load reads the manifest of a backup. It returns a *cluster.BackupProblem if this version cannot restore the backup.
 func Load(ctx context.Context, b bucket.Bucket, clusterID, name string) (*Manifest, error) {
-	content, err := readObject(ctx, b, backupDir(clusterID, name)+manifestFile)
+	content, err := ReadObject(ctx, b, Dir(clusterID, name)+ManifestFile)
 	if errors.Is(err, bucket.ErrNotFound) {
 		return nil, &cluster.BackupProblem{
 			Reason:  cluster.BackupNotFound,
@@ -198,7 +174,7 @@ func Load(ctx context.Context, b bucket.Bucket, clusterID, name string) (*Manife
 
 func parseManifest(content []byte, clusterID, name string) (*Manifest, error) {
 	if hasWrongChecksum(content) {
-		return nil, damaged(name, "its manifest does not match its checksum")
+		return nil, Damaged(name, "its manifest does not match its checksum")
 	}
 	// Check the format first, because a later one may change the types of other fields.
 	var head struct {
@@ -206,7 +182,7 @@ func parseManifest(content []byte, clusterID, name string) (*Manifest, error) {
 		Version string `json:"version"`
 	}
 	if err := json.Unmarshal(content, &head); err == nil && head.Format > Format {
-		return nil, tooNew(name, head.Version, fmt.Sprintf("it has format %d, and this version supports up to %d", head.Format, Format))
+		return nil, TooNew(name, head.Version, fmt.Sprintf("it has format %d, and this version supports up to %d", head.Format, Format))
 	}
 	m := &Manifest{}
 	err := json.Unmarshal(content, m)
@@ -215,7 +191,13 @@ func parseManifest(content []byte, clusterID, name string) (*Manifest, error) {
 		err = errors.New("it is inconsistent or does not match its path")
 	}
 	if err != nil {
-		return nil, damaged(name, "its manifest cannot be read: %v", err)
+		return nil, Damaged(name, "its manifest cannot be read: %v", err)
 	}
 	return m, nil
 }
+
+// Latest stands for the newest backup in a request, so no backup may have this name.
+const Latest = "latest"
+
+// NameLayout formats the default name of a backup: its start time in UTC.
+const NameLayout = "2006-01-02-150405"

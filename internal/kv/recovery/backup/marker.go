@@ -7,11 +7,12 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
 
-const startMarkerFile = "begun.json"
+// StartMarkerFile is the object that holds the StartMarker of a backup.
+const StartMarkerFile = "begun.json"
 
-// startMarker is written to a backup's directory when the backup starts, and again after its manifest. It describes a backup whose
+// StartMarker is written to a backup's directory when the backup starts, and again after its manifest. It describes a backup whose
 // manifest is missing or unreadable. Its JSON tags are part of the stored format.
-type startMarker struct {
+type StartMarker struct {
 	Name     string         `json:"name"`
 	At       cluster.Millis `json:"at"`       // start of the first attempt
 	Attempts int            `json:"attempts"` // so far
@@ -22,17 +23,20 @@ type startMarker struct {
 	// which the next manager restarts. Releases before 0.4.0 never set it.
 	Taken cluster.Millis `json:"taken,omitempty"`
 
-	discardsFuture bool // see cluster.StartBackup
+	DiscardsFuture bool `json:"-"` // see cluster.StartBackup
 }
 
-// markComplete records that a manifest has been saved.
-func markComplete(ctx context.Context, b bucket.Bucket, m *Manifest) error {
-	return PutJSON(ctx, b, backupDir(m.ClusterID, m.Name)+startMarkerFile, startMarker{
-		Name: m.Name, At: m.Taken, Attempts: maxAttempts, Identity: m.Identity, RestoredFrom: m.RestoredFrom, Taken: m.Taken,
+// MarkComplete records that a manifest has been saved.
+func MarkComplete(ctx context.Context, b bucket.Bucket, m *Manifest) error {
+	return PutJSON(ctx, b, Dir(m.ClusterID, m.Name)+StartMarkerFile, StartMarker{
+		Name: m.Name, At: m.Taken, Attempts: MaxAttempts, Identity: m.Identity, RestoredFrom: m.RestoredFrom, Taken: m.Taken,
 	})
 }
 
-// loadMarker returns the marker of a backup, or the zero value if it is corrupt.
-func loadMarker(ctx context.Context, b bucket.Bucket, clusterID, name string) (startMarker, error) {
-	return readRecord[startMarker](ctx, b, backupDir(clusterID, name)+startMarkerFile)
+// LoadMarker returns the marker of a backup, or the zero value if it is corrupt.
+func LoadMarker(ctx context.Context, b bucket.Bucket, clusterID, name string) (StartMarker, error) {
+	return readRecord[StartMarker](ctx, b, Dir(clusterID, name)+StartMarkerFile)
 }
+
+// MaxAttempts limits how often a backup is restarted after the loss of its manager, because it may be what crashed the manager.
+const MaxAttempts = 3

@@ -6,14 +6,16 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
 
-// readObject returns the content of a small object.
-func readObject(ctx context.Context, b bucket.Bucket, name string) ([]byte, error) {
+// ReadObject returns the content of a small object.
+func ReadObject(ctx context.Context, b bucket.Bucket, name string) ([]byte, error) {
 	r, err := b.Get(ctx, name)
 	if err != nil {
 		return nil, err
@@ -28,7 +30,7 @@ func readObject(ctx context.Context, b bucket.Bucket, name string) ([]byte, erro
 
 // readRecord decodes a small JSON object. It returns the zero value if the object is corrupt.
 func readRecord[T any](ctx context.Context, b bucket.Bucket, name string) (record T, _ error) {
-	content, err := readObject(ctx, b, name)
+	content, err := ReadObject(ctx, b, name)
 	if err == nil && json.Unmarshal(content, &record) != nil {
 		return *new(T), nil
 	}
@@ -44,8 +46,8 @@ func PutJSON(ctx context.Context, b bucket.Bucket, name string, value any) error
 	return b.Put(ctx, name, bytes.NewReader(content))
 }
 
-// listNames returns the names of the objects under a prefix. After an error, it returns those that it has listed so far.
-func listNames(ctx context.Context, b bucket.Bucket, prefix string) (names []string, err error) {
+// ListNames returns the names of the objects under a prefix. After an error, it returns those that it has listed so far.
+func ListNames(ctx context.Context, b bucket.Bucket, prefix string) (names []string, err error) {
 	err = b.List(ctx, prefix, func(o bucket.Object) error {
 		names = append(names, o.Name)
 		return nil
@@ -53,13 +55,13 @@ func listNames(ctx context.Context, b bucket.Bucket, prefix string) (names []str
 	return names, err
 }
 
-// deleteAll deletes objects concurrently.
-func deleteAll(ctx context.Context, b bucket.Bucket, names []string) error {
-	return inParallel(ctx, maxConcurrentDownloads, names, func(ctx context.Context, _ int, name string) error { return b.Delete(ctx, name) })
+// DeleteAll deletes objects concurrently.
+func DeleteAll(ctx context.Context, b bucket.Bucket, names []string) error {
+	return InParallel(ctx, MaxConcurrentDownloads, names, func(ctx context.Context, _ int, name string) error { return b.Delete(ctx, name) })
 }
 
-// inParallel calls do for each item, at most limit at a time. It returns the first error, which cancels the context of the other calls.
-func inParallel[T any](ctx context.Context, limit int, items []T, do func(ctx context.Context, i int, item T) error) error {
+// InParallel calls do for each item, at most limit at a time. It returns the first error, which cancels the context of the other calls.
+func InParallel[T any](ctx context.Context, limit int, items []T, do func(ctx context.Context, i int, item T) error) error {
 	work, ctx := errgroup.WithContext(ctx)
 	work.SetLimit(limit)
 	for i, item := range items {
@@ -68,12 +70,39 @@ func inParallel[T any](ctx context.Context, limit int, items []T, do func(ctx co
 	return work.Wait()
 }
 
-// concurrently is inParallel for listings and small reads. It makes no further call after the first error.
+// concurrently is InParallel for listings and small reads. It makes no further call after the first error.
 func concurrently[T any](ctx context.Context, items []T, do func(ctx context.Context, i int, item T) error) error {
-	return inParallel(ctx, maxConcurrentReads, items, func(ctx context.Context, i int, item T) error {
+	return InParallel(ctx, maxConcurrentReads, items, func(ctx context.Context, i int, item T) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		return do(ctx, i, item)
 	})
+}
+
+// WithProgress returns a reader that reports the size of each read to onRead, and fails if that does.
+func WithProgress(r io.Reader, onRead func(bytes int) error) io.Reader {
+	return &progressReader{r: r, onRead: onRead}
+}
+
+type progressReader struct {
+	r      io.Reader
+	onRead func(bytes int) error
+}
+
+// Read implements io.Reader.
+func (r *progressReader) Read(p []byte) (int, error) {
+	n, err := r.r.Read(p)
+	if err == nil {
+		err = r.onRead(n)
+	}
+	return n, err
+}
+
+// TimeOf converts a time that is stored in a location.
+func TimeOf(m cluster.Millis) time.Time { return time.UnixMilli(int64(m)) }
+
+// FormatTime formats a time as the restore options accept it.
+func FormatTime(t cluster.Millis) string {
+	return time.UnixMilli(int64(t)).UTC().Format("2006-01-02T15:04:05.999Z")
 }

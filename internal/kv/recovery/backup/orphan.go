@@ -41,14 +41,14 @@ func findOrphanLogs(ctx context.Context, b bucket.Bucket, ids []string, all []*i
 // loadOrphanLog lists the first and the last hour of a log. The times are 0 if it has no objects.
 func loadOrphanLog(ctx context.Context, b bucket.Bucket, clusterID string) (orphanLog, error) {
 	o := orphanLog{clusterID: clusterID}
-	hours, err := b.ListDirs(ctx, logDir(clusterID))
+	hours, err := b.ListDirs(ctx, LogDir(clusterID))
 	if err != nil {
 		return o, err
 	}
 	newest := ""
 	for range 2 { // from each end, up to an hour that is not empty
 		for found := false; !found && len(hours) > 0; hours = hours[1:] {
-			objects, err := listHour(ctx, b, clusterID, hours[0])
+			objects, err := ListHour(ctx, b, clusterID, hours[0])
 			if err != nil {
 				return o, err
 			}
@@ -71,11 +71,11 @@ func loadOrphanLog(ctx context.Context, b bucket.Bucket, clusterID string) (orph
 
 // identityInLog returns the name in a log object, or the zero value if that is damaged or has a newer format.
 func identityInLog(ctx context.Context, b bucket.Bucket, name string) (cluster.Identity, error) {
-	index, r, err := openLog(ctx, b, name)
+	index, r, err := OpenLog(ctx, b, name)
 	if err == nil {
 		return index.Identity, r.Close()
 	}
-	if errors.Is(err, errBadLog) || errors.Is(err, bucket.ErrNotFound) || ProblemOf(err).Reason == cluster.BackupTooNew {
+	if errors.Is(err, ErrBadLog) || errors.Is(err, bucket.ErrNotFound) || ProblemOf(err).Reason == cluster.BackupTooNew {
 		err = nil
 	}
 	return cluster.Identity{}, err
@@ -102,7 +102,7 @@ func checkNoOrphans(orphans []orphanLog, req cluster.RestoreRequest) error {
 	return &cluster.BackupProblem{Reason: cluster.BackupDamaged, Message: fmt.Sprintf(
 		"cluster %s has archived a log until %s, but has no complete backup, and may be an earlier instance of this cluster. "+
 			"Recover %s/backups/ if it was deleted. To start empty instead, delete %s, or omit --restore and --restore-if-exists "+
-			"(KVCluster: spec.restore)", o.clusterID, formatTime(o.last), o.clusterID, logDir(o.clusterID))}
+			"(KVCluster: spec.restore)", o.clusterID, FormatTime(o.last), o.clusterID, LogDir(o.clusterID))}
 }
 
 // checkNoOrphanSuccessor returns an error if one of the logs began after the end of chosen, as a successor's log would.

@@ -142,7 +142,7 @@ func WithdrawQuestion(ctx context.Context, b bucket.Bucket, clusterID, id string
 
 // IsAnswered reports whether a cluster has answered a question.
 func IsAnswered(ctx context.Context, b bucket.Bucket, clusterID, id string) (bool, error) {
-	_, err := readObject(ctx, b, ownerDir(clusterID)+answerPrefix+id)
+	_, err := ReadObject(ctx, b, ownerDir(clusterID)+answerPrefix+id)
 	if errors.Is(err, bucket.ErrNotFound) {
 		return false, nil
 	}
@@ -166,10 +166,10 @@ func SignOfLife(ctx context.Context, b bucket.Bucket, clusterID string) (string,
 		return "", err
 	}
 	sign := fmt.Sprint(legacy.Renewed)
-	hours, err := b.ListDirs(ctx, logDir(clusterID))
+	hours, err := b.ListDirs(ctx, LogDir(clusterID))
 	if err != nil || len(hours) == 0 {
 		return sign, err
 	}
-	objects, err := listHour(ctx, b, clusterID, hours[len(hours)-1])
+	objects, err := ListHour(ctx, b, clusterID, hours[len(hours)-1])
 	return sign + slices.Max(slices.AppendSeq([]string{""}, maps.Keys(objects))), err
 }

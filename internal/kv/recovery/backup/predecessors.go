@@ -10,29 +10,29 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
 
-// replacement is a restored cluster. The clusters that it has replaced cannot expire their own backups, so it applies its retention
+// Replacement is a restored cluster. The clusters that it has replaced cannot expire their own backups, so it applies its retention
 // settings to them.
-type replacement struct {
-	restoredFrom string
-	settings     cluster.Backups
-	backups      []cluster.Backup // newest first
+type Replacement struct {
+	RestoredFrom string
+	Settings     cluster.Backups
+	Backups      []cluster.Backup // newest first
 }
 
-// expiring returns the predecessors among the other clusters in the location, or nil if none has a backup that is old enough to expire.
+// Expiring returns the predecessors among the other clusters in the location, or nil if none has a backup that is old enough to expire.
 //
 // A predecessor has the same name, stopped before this cluster's oldest backup, and is linked to it by restores. An unrelated cluster
 // with that name may have the only copy of its data.
-func (r *replacement) expiring(others []cluster.BackupSource, now time.Time) (ids []string) {
-	if r.restoredFrom == "" || r.settings.KeepDays == 0 || r.settings.Identity.Name == "" || len(r.backups) == 0 {
+func (r *Replacement) Expiring(others []cluster.BackupSource, now time.Time) (ids []string) {
+	if r.RestoredFrom == "" || r.Settings.KeepDays == 0 || r.Settings.Identity.Name == "" || len(r.Backups) == 0 {
 		return nil
 	}
 	others = slices.DeleteFunc(slices.Clone(others), func(s cluster.BackupSource) bool {
-		return s.Identity != r.settings.Identity || lastWrite(&s) > r.backups[len(r.backups)-1].Taken
+		return s.Identity != r.Settings.Identity || lastWrite(&s) > r.Backups[len(r.Backups)-1].Taken
 	})
-	related, isDue := linkedByRestores(others, r.restoredFrom), false
+	related, isDue := linkedByRestores(others, r.RestoredFrom), false
 	for _, s := range others {
 		if related[s.ClusterID] {
-			ids, isDue = append(ids, s.ClusterID), isDue || timeOf(s.Oldest).AddDate(0, 0, r.settings.KeepDays).Before(now)
+			ids, isDue = append(ids, s.ClusterID), isDue || TimeOf(s.Oldest).AddDate(0, 0, r.Settings.KeepDays).Before(now)
 		}
 	}
 	if !isDue {
@@ -54,18 +54,18 @@ func linkedByRestores(sources []cluster.BackupSource, clusterID string) map[stri
 	return related
 }
 
-// expire deletes the expired backups of the given predecessors, and the data that only those need. It returns how many there were.
-func (r *replacement) expire(ctx context.Context, b bucket.Bucket, ids []string, now time.Time) (deleted int, err error) {
-	all := slices.Clone(r.backups)
+// Expire deletes the expired backups of the given predecessors, and the data that only those need. It returns how many there were.
+func (r *Replacement) Expire(ctx context.Context, b bucket.Bucket, ids []string, now time.Time) (deleted int, err error) {
+	all := slices.Clone(r.Backups)
 	for _, id := range ids {
-		entries, err := NewCatalog(b, id).describeAll(ctx)
+		entries, err := NewCatalog(b, id).DescribeAll(ctx)
 		if err != nil {
 			return 0, err
 		}
-		all = append(all, backupsOf(entries)...)
+		all = append(all, BackupsOf(entries)...)
 	}
 	slices.SortStableFunc(all, newestFirst)
-	expired := Expired(all, r.settings, now)
+	expired := Expired(all, r.Settings, now)
 	for _, id := range ids {
 		var names []string
 		var oldestKept cluster.Millis
@@ -92,7 +92,7 @@ func (r *replacement) expire(ctx context.Context, b bucket.Bucket, ids []string,
 // deleteWithData deletes backups of a stopped cluster, with their log and layers. oldestKept is 0 if no backup remains. The backups go
 // last, because a cluster without any would not be found again after an interruption.
 func deleteWithData(ctx context.Context, b bucket.Bucket, clusterID string, names []string, oldestKept cluster.Millis) error {
-	hours, err := b.ListDirs(ctx, logDir(clusterID))
+	hours, err := b.ListDirs(ctx, LogDir(clusterID))
 	if err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func deleteWithData(ctx context.Context, b bucket.Bucket, clusterID string, name
 			return nil
 		})
 		if err == nil {
-			err = deleteAll(ctx, b, rest)
+			err = DeleteAll(ctx, b, rest)
 		}
 		if err != nil {
 			return err

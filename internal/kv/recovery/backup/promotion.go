@@ -34,7 +34,7 @@ func LastPromotion(ctx context.Context, b bucket.Bucket, clusterID string) Promo
 // promotionsOf is like LastPromotion, but also reads the numbered copies that the former primary stores. Its successor may have no
 // access to the location.
 func promotionsOf(ctx context.Context, b bucket.Bucket, clusterID string) ([]Promotion, error) {
-	names, err := listNames(ctx, b, clusterID+strings.TrimSuffix(TimelineObject, ".json"))
+	names, err := ListNames(ctx, b, clusterID+strings.TrimSuffix(TimelineObject, ".json"))
 	all := make([]Promotion, len(names))
 	for i := 0; i < len(names) && err == nil; i++ {
 		all[i], err = readRecord[Promotion](ctx, b, names[i])
@@ -59,12 +59,12 @@ func newestPromotion(ctx context.Context, b bucket.Bucket, clusterID string) (ne
 
 // excuseSwitchovers clears the LogDamage of backups whose log is complete up to a switchover, because a cluster archives nothing while it
 // is the standby. The newest backup keeps it, and so causes another. backups must be sorted newest first.
-func (c *Catalog) excuseSwitchovers(ctx context.Context, backups []catalogEntry) error {
-	older := backups[1+slices.IndexFunc(backups, func(b catalogEntry) bool { return b.manifest != nil && b.Damage == "" }):]
-	if !slices.ContainsFunc(older, func(b catalogEntry) bool { return b.LogDamage == unexplainedGap }) {
+func (c *Catalog) excuseSwitchovers(ctx context.Context, backups []CatalogEntry) error {
+	older := backups[1+slices.IndexFunc(backups, func(b CatalogEntry) bool { return b.manifest != nil && b.Damage == "" }):]
+	if !slices.ContainsFunc(older, func(b CatalogEntry) bool { return b.LogDamage == unexplainedGap }) {
 		return nil
 	}
-	promotions, err := promotionsOf(ctx, c.bucket, c.clusterID)
+	promotions, err := promotionsOf(ctx, c.Bucket, c.clusterID)
 	for i := range older {
 		b := &older[i]
 		reaches := func(s Promotion) bool { return !s.Failover && c.reachesFork(b, &s) }
@@ -77,8 +77,8 @@ func (c *Catalog) excuseSwitchovers(ctx context.Context, backups []catalogEntry)
 
 // reachesFork reports whether the log after a backup has the last entries before a promotion. Its time can be a little earlier, because
 // idle nodes upload rarely.
-func (c *Catalog) reachesFork(b *catalogEntry, s *Promotion) bool {
-	if s.Fork.Time < b.Taken || timeOf(s.Fork.Time).Sub(timeOf(b.RestorableTo)) > maxLogLag {
+func (c *Catalog) reachesFork(b *CatalogEntry, s *Promotion) bool {
+	if s.Fork.Time < b.Taken || TimeOf(s.Fork.Time).Sub(TimeOf(b.RestorableTo)) > MaxLogLag {
 		return false
 	}
 	_, log := c.archiveAt(b.Taken)
@@ -103,7 +103,7 @@ func checkStillPrimary(ctx context.Context, b bucket.Bucket, chosen *cluster.Bac
 	case err != nil, s.Primary == "", s.Primary == chosen.ClusterID && chosen.Taken >= s.Fork.Time:
 		return err
 	case s.Primary == chosen.ClusterID:
-		cause := "the cluster has taken no backup since it became the primary again at " + formatTime(s.Fork.Time) +
+		cause := "the cluster has taken no backup since it became the primary again at " + FormatTime(s.Fork.Time) +
 			": its predecessor may have later writes"
 		return lossProblem(cause, chosen, chosen.RestorableTo)
 	case !s.Failover && chosen.Taken > s.Fork.Time: // it may have become the primary again, unknown to this location
@@ -115,6 +115,6 @@ func checkStillPrimary(ctx context.Context, b bucket.Bucket, chosen *cluster.Bac
 			return err
 		}
 	}
-	cause := "cluster " + s.Primary + " has taken over, and has the writes since " + formatTime(s.Fork.Time) + ": restore that one"
+	cause := "cluster " + s.Primary + " has taken over, and has the writes since " + FormatTime(s.Fork.Time) + ": restore that one"
 	return lossProblem(cause, chosen, chosen.RestorableTo)
 }

@@ -1,4 +1,4 @@
-package backup
+package backup_test
 
 import (
 	"context"
@@ -13,6 +13,9 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
 
@@ -30,7 +33,7 @@ type watchedObject struct {
 
 func (b watchedLog) Get(ctx context.Context, name string) (io.ReadCloser, error) {
 	r, err := b.Bucket.Get(ctx, name)
-	if err != nil || !strings.HasSuffix(name, logSuffix) {
+	if err != nil || !strings.HasSuffix(name, backup.LogSuffix) {
 		return r, err
 	}
 	return &watchedObject{ReadCloser: r, check: b.check}, nil
@@ -46,19 +49,19 @@ func (o *watchedObject) Read(b []byte) (int, error) {
 }
 
 func TestRestoreStreamsTheArchivedLog(t *testing.T) {
-	c := newTestCluster(t, openDirBucket(t, t.TempDir()))
-	m := c.backUp("first")
-	c.now = c.now.Add(time.Second)
+	c := NewCluster(t, OpenDirBucket(t, t.TempDir()))
+	m := c.BackUp("first")
+	c.Now = c.Now.Add(time.Second)
 	value := make([]byte, 3<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
-	for i := range c.live {
-		batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, 0, c.now.UnixMilli()), [][]byte{[]byte("SET"), []byte("k"), value})
+	for i := range c.Live {
+		batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, 0, c.Now.UnixMilli()), [][]byte{[]byte("SET"), []byte("k"), value})
 		command.SetFormat(batch, formats.Latest)
-		c.batches[i] = append(c.batches[i], batch)
-		c.archive("n"+strings.Repeat("1", i), i, 1, 0)
+		c.Batches[i] = append(c.Batches[i], batch)
+		c.Archive("n"+strings.Repeat("1", i), i, 1, 0)
 	}
 	restore := func(check func(buffer, offset int) error) error {
-		past := OpenPointInTime(watchedLog{c.location, check}, m, at(c.now), t.TempDir())
+		past := restore.OpenPointInTime(watchedLog{c.Location, check}, m, At(c.Now), t.TempDir())
 		defer past.Close()
 		s, err := past.Store(t.Context(), 0)
 		if err == nil {

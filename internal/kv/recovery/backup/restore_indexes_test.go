@@ -1,4 +1,4 @@
-package backup
+package backup_test
 
 import (
 	"bytes"
@@ -8,25 +8,24 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
-	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/indexes"
+	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/search/schema"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
-
-func isHome(slots ring.Range, database int) bool { return slots.Has(ring.Slot(ring.Anchor(database))) }
 
 // The copies are missing, behind or ahead. Whichever partitions are restored together, they get only the catalogs of the homes.
 func TestRestoreKeepsTheCatalogsOfTheHomes(t *testing.T) {
 	behind := command.IndexCatalog{}.Next([]byte("behind"))
 	home := func(database int) command.IndexCatalog { return behind.Next(fmt.Append(nil, database)) }
-	location, before := openDirBucket(t, t.TempDir()), make([]*store.Store, 4)
+	location, before := OpenDirBucket(t, t.TempDir()), make([]*store.Store, 4)
 	for i, slots := range ring.NewSlotMap(len(before), ring.History{}).Ranges {
 		before[i] = store.New(uint64(i))
 		for database := range ring.Databases {
 			c := []command.IndexCatalog{nil, behind, home(database).Next([]byte("ahead"))}[(i+database)%3]
-			if isHome(slots, database) {
+			if IsHome(slots, database) {
 				c = home(database)
 			}
 			c.SaveTo(before[i], database)
@@ -42,7 +41,7 @@ func TestRestoreKeepsTheCatalogsOfTheHomes(t *testing.T) {
 			for i, p := range first.SlotMap().InOrder() {
 				for database := range ring.Databases {
 					var want command.IndexCatalog
-					if isHome(first.SlotMap().Ranges[p], database) {
+					if IsHome(first.SlotMap().Ranges[p], database) {
 						want = home(database)
 					}
 					require.Equal(t, want, command.IndexCatalogOf(stores[i], database), "partition %d of %d, %q", p, partitions, layout)
@@ -54,20 +53,20 @@ func TestRestoreKeepsTheCatalogsOfTheHomes(t *testing.T) {
 
 // The home of a database has split off since the backup, and the parent's copy lags.
 func TestRestoreFollowsTheHomeOfACatalog(t *testing.T) {
-	h := newTestCluster(t, openDirBucket(t, t.TempDir()))
-	h.backUp("first")
+	h := NewCluster(t, OpenDirBucket(t, t.TempDir()))
+	h.BackUp("first")
 	_, upper := ring.NewSlotMap(2, ring.History{}).Ranges[1].Halves()
 	database := 0
-	for ; !isHome(upper, database); database++ {
+	for ; !IsHome(upper, database); database++ {
 		require.Less(t, database, ring.Databases)
 	}
 	first := command.IndexCatalog{}.Next([]byte("first"))
-	h.archiveEntries(0, 1, 1)
-	h.archiveEntries(1, 1, 1, command.Split(command.SplitRequest{Into: 2}), set("a", "1"), indexes.Copy(database, first).Args)
-	h.archiveEntries(2, 2, 2, indexes.Change(2, database, nil, []byte("first")).Args, indexes.Change(2, database, nil, []byte("refused")).Args,
+	h.ArchiveEntries(0, 1, 1)
+	h.ArchiveEntries(1, 1, 1, command.Split(command.SplitRequest{Into: 2}), set("a", "1"), indexes.Copy(database, first).Args)
+	h.ArchiveEntries(2, 2, 2, indexes.Change(2, database, nil, []byte("first")).Args, indexes.Change(2, database, nil, []byte("refused")).Args,
 		indexes.Change(2, database, first, []byte("second")).Args, [][]byte{[]byte("FLUSHALL")})
 	for target, want := range map[int]string{1: "", 2: "first", 3: "first", 4: "second", 5: ""} {
-		past, err := At(t.Context(), h.location, at(second(target)), t.TempDir(), clusterA)
+		past, err := restore.At(t.Context(), h.Location, At(Second(target)), t.TempDir(), ClusterA)
 		require.NoError(t, err)
 		s, err := past.Store(t.Context(), 1)
 		require.NoError(t, err)
@@ -82,33 +81,6 @@ const (
 		"v VECTOR HNSW 8 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 M 4"
 	goldenDocumentIndex = "documents ON JSON SCHEMA $.n AS n NUMERIC"
 )
-
-// changeIndexes makes the next writes give a database one index, or flush it if the definition is empty.
-func (c *testCluster) changeIndexes(database int, definition string) {
-	_, args := command.InDatabase(database, catalog.Commands.Lookup([]byte("flushdb")), [][]byte{[]byte("flushdb")})
-	var content []byte
-	if definition != "" {
-		d, err := schema.Parse(database, bytes.Fields([]byte(definition)))
-		require.NoError(c.t, err)
-		all, err := schema.Catalog{}.Replace(d).AddAlias("alias", d)
-		require.NoError(c.t, err)
-		content, err = all.Encode()
-		require.NoError(c.t, err)
-	}
-	for p, slots := range ring.NewSlotMap(2, ring.History{}).Ranges {
-		switch {
-		case definition == "" && isHome(slots, database):
-			c.pending[p] = append(c.pending[p], args)
-		case definition == "":
-			flushed := command.IndexCatalogOf(c.live[p].store, database).Next(nil)
-			c.pending[p] = append(c.pending[p], indexes.Copy(database, flushed).Args)
-		case isHome(slots, database):
-			c.pending[p] = append(c.pending[p], indexes.Change(uint32(p), database, nil, content).Args)
-		default:
-			c.pending[p] = append(c.pending[p], indexes.Copy(database, command.IndexCatalog{}.Next(content)).Args)
-		}
-	}
-}
 
 // requireGoldenIndexes checks the catalogs of a partition, if its generation has any.
 func requireGoldenIndexes(t *testing.T, s *store.Store) {

@@ -1,4 +1,4 @@
-package backup
+package backup_test
 
 import (
 	"encoding/json"
@@ -16,12 +16,15 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // saveKeys writes a backup with the given number of partitions, with each key in the partition that owns it.
-func saveKeys(t testing.TB, b bucket.Bucket, partitions, keys, valueBytes int) *Manifest {
+func saveKeys(t testing.TB, b bucket.Bucket, partitions, keys, valueBytes int) *backup.Manifest {
 	stores := make([]*store.Store, partitions)
 	for i := range stores {
 		stores[i] = store.New(uint64(i))
@@ -39,44 +42,37 @@ func saveKeys(t testing.TB, b bucket.Bucket, partitions, keys, valueBytes int) *
 }
 
 // saveStores writes a backup with one partition for each store.
-func saveStores(t testing.TB, b bucket.Bucket, stores []*store.Store, databases ring.Layout) *Manifest {
+func saveStores(t testing.TB, b bucket.Bucket, stores []*store.Store, databases ring.Layout) *backup.Manifest {
 	partitions := len(stores)
-	m := &Manifest{
-		Format: Format, Name: "keys", ClusterID: clusterA, Attempt: "a", BatchFormat: 1, Databases: databases,
-		Partitions: make([]Partition, partitions),
+	m := &backup.Manifest{
+		Format: backup.Format, Name: "keys", ClusterID: ClusterA, Attempt: "a", BatchFormat: 1, Databases: databases,
+		Partitions: make([]backup.Partition, partitions),
 	}
 	for i, s := range stores {
 		snapshot := s.Snapshot()
-		size, crc, err := PutSnapshot(t.Context(), b, SnapshotObjectName(clusterA, "keys", "a", i), func(w io.Writer) error {
+		size, crc, err := backup.PutSnapshot(t.Context(), b, backup.SnapshotObjectName(ClusterA, "keys", "a", i), func(w io.Writer) error {
 			_, err := snapshot.WriteTo(w)
 			return err
 		})
 		require.NoError(t, err)
 		snapshot.Release()
-		m.Partitions[i] = Partition{Revision: s.Revision(), Keys: uint64(s.Len()), Bytes: uint64(s.Bytes()), Size: size, CRC: crc}
+		m.Partitions[i] = backup.Partition{Revision: s.Revision(), Keys: uint64(s.Len()), Bytes: uint64(s.Bytes()), Size: size, CRC: crc}
 	}
 	require.NoError(t, m.Save(t.Context(), b))
 	return m
 }
 
 func initialMap(clusterID string, partitions int) *cluster.Map {
-	return &cluster.Map{ClusterID: clusterID, Partitions: partitions, Restore: &cluster.Restore{Backup: clusterA + "/keys"}}
-}
-
-func allOf(partitions int) (all []uint32) {
-	for p := range partitions {
-		all = append(all, uint32(p))
-	}
-	return all
+	return &cluster.Map{ClusterID: clusterID, Partitions: partitions, Restore: &cluster.Restore{Backup: ClusterA + "/keys"}}
 }
 
 func loadAll(t *testing.T, location bucket.Bucket, first *cluster.Map) (stores []*store.Store, err error) {
-	r, err := BeginRestore(t.Context(), location, first, t.TempDir())
+	r, err := restore.Begin(t.Context(), location, first, t.TempDir())
 	if err != nil {
 		return nil, err
 	}
 	defer r.Close()
-	for _, group := range r.Groups(allOf(first.Partitions)) {
+	for _, group := range r.Groups(AllOf(first.Partitions)) {
 		of, err := r.Load(t.Context(), group, func(int) error { return nil })
 		if err != nil {
 			return nil, err
@@ -91,7 +87,7 @@ func loadAll(t *testing.T, location bucket.Bucket, first *cluster.Map) (stores [
 func TestRestoreAcrossDatabaseLayouts(t *testing.T) {
 	for _, to := range []ring.Layout{ring.Whole, ring.Spread} {
 		from := map[ring.Layout]ring.Layout{ring.Whole: ring.Spread, ring.Spread: ring.Whole}[to]
-		location, before := openDirBucket(t, t.TempDir()), make([]*store.Store, 4)
+		location, before := OpenDirBucket(t, t.TempDir()), make([]*store.Store, 4)
 		for i := range before {
 			before[i] = store.New(uint64(i))
 		}
@@ -123,7 +119,7 @@ func TestRestoreAcrossDatabaseLayouts(t *testing.T) {
 }
 
 func TestRestoredClusterUsesDistinctVersions(t *testing.T) {
-	location := openDirBucket(t, t.TempDir())
+	location := OpenDirBucket(t, t.TempDir())
 	m := saveKeys(t, location, 4, 100, 10)
 	seen := map[uint64]bool{}
 	for _, clusterID := range []string{"one", "another"} {
@@ -140,21 +136,21 @@ func TestRestoredClusterUsesDistinctVersions(t *testing.T) {
 func TestRestoreFailureReasons(t *testing.T) {
 	for name, test := range map[string]struct {
 		reason  cluster.BackupReason
-		corrupt func(location, state string, m *Manifest) error
+		corrupt func(location, state string, m *backup.Manifest) error
 	}{
-		"snapshot is missing": {cluster.BackupDamaged, func(_, state string, _ *Manifest) error { return os.Remove(state) }},
-		"snapshot is corrupt": {cluster.BackupDamaged, func(_, state string, _ *Manifest) error { return os.Truncate(state, 100) }},
-		"log has a newer format": {cluster.BackupTooNew, func(location, _ string, m *Manifest) error {
+		"snapshot is missing": {cluster.BackupDamaged, func(_, state string, _ *backup.Manifest) error { return os.Remove(state) }},
+		"snapshot is corrupt": {cluster.BackupDamaged, func(_, state string, _ *backup.Manifest) error { return os.Truncate(state, 100) }},
+		"log has a newer format": {cluster.BackupTooNew, func(location, _ string, m *backup.Manifest) error {
 			m.BatchFormat = 1000
 			content, err := json.Marshal(m)
-			return errors.Join(err, os.WriteFile(filepath.Join(location, clusterA, "backups", "keys", manifestFile), content, 0o600))
+			return errors.Join(err, os.WriteFile(filepath.Join(location, ClusterA, "backups", "keys", backup.ManifestFile), content, 0o600))
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			location := openDirBucket(t, dir)
+			location := OpenDirBucket(t, dir)
 			m := saveKeys(t, location, 4, 1000, 10)
-			require.NoError(t, test.corrupt(dir, filepath.Join(dir, SnapshotObjectName(clusterA, "keys", "a", 2)), m))
+			require.NoError(t, test.corrupt(dir, filepath.Join(dir, backup.SnapshotObjectName(ClusterA, "keys", "a", 2)), m))
 			_, err := loadAll(t, location, initialMap("c", 1))
 			require.Equal(t, test.reason, reasonOf(t, err))
 		})
@@ -173,7 +169,7 @@ func cpuTime(b *testing.B) time.Duration {
 func BenchmarkRestore(b *testing.B) {
 	for _, valueBytes := range []int{100, 4096} {
 		b.Run(fmt.Sprint(valueBytes), func(b *testing.B) {
-			location, err := OpenLocation(cluster.BackupLocation{URL: "file://" + b.TempDir()}, "")
+			location, err := backup.OpenLocation(cluster.BackupLocation{URL: "file://" + b.TempDir()}, "")
 			require.NoError(b, err)
 			m := saveKeys(b, location, 16, 200<<20/(valueBytes+32), valueBytes)
 			size := uint64(0)
@@ -185,9 +181,9 @@ func BenchmarkRestore(b *testing.B) {
 					b.SetBytes(int64(size))
 					before := cpuTime(b)
 					for b.Loop() {
-						r, err := BeginRestore(b.Context(), location, initialMap("c", partitions), b.TempDir())
+						r, err := restore.Begin(b.Context(), location, initialMap("c", partitions), b.TempDir())
 						require.NoError(b, err)
-						for _, group := range r.Groups(allOf(partitions)) {
+						for _, group := range r.Groups(AllOf(partitions)) {
 							stores, err := r.Load(b.Context(), group, func(int) error { return nil })
 							require.NoError(b, err)
 							for _, s := range stores {

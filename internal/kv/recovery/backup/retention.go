@@ -26,24 +26,24 @@ func Expired(backups []cluster.Backup, settings cluster.Backups, now time.Time) 
 			}
 		case settings.KeepDays > 0 && age > time.Duration(settings.KeepDays)*24*time.Hour && complete >= max(1, settings.KeepAtLeast):
 			old = append(old, b)
-		case b.Damage == "" && !isFuture(b.Taken, now):
+		case b.Damage == "" && !IsFuture(b.Taken, now):
 			complete++
 		}
 	}
 	return old
 }
 
-// retentionClock gives the time by which backups expire. A node whose clock is ahead must not delete them early, so the clock of the
+// RetentionClock gives the time by which backups expire. A node whose clock is ahead must not delete them early, so the clock of the
 // backup location has to agree. It is safe for concurrent use.
-type retentionClock struct {
+type RetentionClock struct {
 	mu sync.Mutex
 	// At the monotonic time seenAt, the location's time was at least modified.
 	modified, seenAt time.Time
 }
 
-// now returns the node's time, or the location's if that is much earlier. It reads the latter from the objects that were written last.
+// Now returns the node's time, or the location's if that is much earlier. It reads the latter from the objects that were written last.
 // Counting on from there lets backups expire even in a full location, which accepts no writes. backups must be sorted newest first.
-func (c *retentionClock) now(
+func (c *RetentionClock) Now(
 	ctx context.Context, b bucket.Bucket, clusterID string, backups []cluster.Backup, nodeTime time.Time,
 ) (time.Time, error) {
 	modified, err := lastModified(ctx, b, clusterID, backups)
@@ -55,7 +55,7 @@ func (c *retentionClock) now(
 	if c.seenAt.IsZero() || modified.After(c.modified.Add(time.Since(c.seenAt))) {
 		c.modified, c.seenAt = modified, time.Now()
 	}
-	if located := c.modified.Add(time.Since(c.seenAt)); isFuture(cluster.MillisOf(nodeTime), located) {
+	if located := c.modified.Add(time.Since(c.seenAt)); IsFuture(cluster.MillisOf(nodeTime), located) {
 		return located, nil
 	}
 	return nodeTime, nil
@@ -73,9 +73,9 @@ func lastModified(ctx context.Context, b bucket.Bucket, clusterID string, backup
 	if len(backups) == 0 {
 		return modified, nil
 	}
-	if hours, _ := b.ListDirs(ctx, logDir(clusterID)); len(hours) > 0 {
-		_ = b.List(ctx, logDir(clusterID)+hours[len(hours)-1]+"/", note)
+	if hours, _ := b.ListDirs(ctx, LogDir(clusterID)); len(hours) > 0 {
+		_ = b.List(ctx, LogDir(clusterID)+hours[len(hours)-1]+"/", note)
 	}
-	err = b.List(ctx, backupDir(clusterID, backups[0].Name), note)
+	err = b.List(ctx, Dir(clusterID, backups[0].Name), note)
 	return modified, err
 }

@@ -182,7 +182,7 @@ func noSuchCluster(ctx context.Context, b bucket.Bucket, others []*inventory, se
 		return err
 	}
 	if !unnamed {
-		return notFound("%s has no backup of cluster %s; it has %s", b, selector, listSources(sources))
+		return NotFound("%s has no backup of cluster %s; it has %s", b, selector, listSources(sources))
 	}
 	return ambiguous("no backup in %s has the cluster name %s, but some record no name: %s. Select a cluster by its ID",
 		b, selector, listSources(sources))

@@ -70,16 +70,16 @@ func newEncoder(to io.Writer, window int) (*zstd.Encoder, error) {
 func OpenSnapshot(ctx context.Context, b bucket.Bucket, m *Manifest, partition int) (io.ReadCloser, error) {
 	p := &m.Partitions[partition]
 	if len(p.Layers) > 0 {
-		return openLayers(ctx, b, m, partition, dataPart)
+		return openLayers(ctx, b, m, partition, DataPart)
 	}
-	return openObject(ctx, b, m.Name, SnapshotObjectName(m.ClusterID, m.Name, m.Attempt, partition), ObjectSum{Size: p.Size, CRC: p.CRC})
+	return OpenObject(ctx, b, m.Name, SnapshotObjectName(m.ClusterID, m.Name, m.Attempt, partition), ObjectSum{Size: p.Size, CRC: p.CRC})
 }
 
-// openObject opens a compressed object of the named backup.
-func openObject(ctx context.Context, b bucket.Bucket, backup, name string, want ObjectSum) (io.ReadCloser, error) {
+// OpenObject opens a compressed object of the named backup.
+func OpenObject(ctx context.Context, b bucket.Bucket, backup, name string, want ObjectSum) (io.ReadCloser, error) {
 	object, err := b.Get(ctx, name)
 	if errors.Is(err, bucket.ErrNotFound) {
-		return nil, damaged(backup, "%s is missing", name)
+		return nil, Damaged(backup, "%s is missing", name)
 	}
 	if err != nil {
 		return nil, err
@@ -109,9 +109,9 @@ func (r *verifyingReader) Read(p []byte) (int, error) {
 	case r.compressed.err != nil && r.compressed.err != io.EOF: //nolint:errorlint // the end is never wrapped
 		err = fmt.Errorf("read %s: %w", r.name, r.compressed.err)
 	case err != io.EOF: //nolint:errorlint // the end is never wrapped
-		err = damaged(r.backup, "%s cannot be decompressed: %v", r.name, err)
+		err = Damaged(r.backup, "%s cannot be decompressed: %v", r.name, err)
 	case r.compressed.size != r.want.Size || r.compressed.crc != r.want.CRC:
-		err = damaged(r.backup, "%s has %d bytes with checksum %08x, expected %d bytes with checksum %08x",
+		err = Damaged(r.backup, "%s has %d bytes with checksum %08x, expected %d bytes with checksum %08x",
 			r.name, r.compressed.size, r.compressed.crc, r.want.Size, r.want.CRC)
 	}
 	return n, err

@@ -33,18 +33,18 @@ func sourcesOf(ctx context.Context, inventories []*inventory) ([]cluster.BackupS
 			return nil
 		}
 		if m := newest.manifest; m != nil {
-			own, err := historyAt(ctx, v.catalog.bucket, s.ClusterID, m.Taken)
+			own, err := historyAt(ctx, v.catalog.Bucket, s.ClusterID, m.Taken)
 			if err != nil {
 				return err
 			}
-			log := newArchive(own, s.ClusterID, 2*maxConcurrentReads, v.catalog.now) // only the end of the log matters here
+			log := newArchive(own, s.ClusterID, 2*maxConcurrentReads, v.catalog.Now) // only the end of the log matters here
 			if err := log.scan(ctx, m.Taken, m); err != nil {
 				return err
 			}
 			s.Newest.RestorableTo = log.end(m).Time
 		}
 		if len(inventories) > 1 {
-			if last := LastPromotion(ctx, v.catalog.bucket, s.ClusterID); last.Failover {
+			if last := LastPromotion(ctx, v.catalog.Bucket, s.ClusterID); last.Failover {
 				s.SupersededBy = last.Primary
 			}
 		}
@@ -72,9 +72,9 @@ func listSources(sources []cluster.BackupSource) string {
 	return strings.Join(lines, "; ")
 }
 
-// markEarlier marks the possible predecessors of a cluster that started empty: those that may have had its name, and stopped
+// MarkEarlier marks the possible predecessors of a cluster that started empty: those that may have had its name, and stopped
 // before its first backup.
-func markEarlier(others []cluster.BackupSource, identity cluster.Identity, own []cluster.Backup) {
+func MarkEarlier(others []cluster.BackupSource, identity cluster.Identity, own []cluster.Backup) {
 	for i := range others {
 		s := &others[i]
 		sameName := s.Identity.MayBe(identity) || s.Identity.Name == "" || identity.Name == ""

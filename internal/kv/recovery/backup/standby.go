@@ -1,51 +1,18 @@
 package backup
 
 import (
-	"io"
-	"strings"
-
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 )
 
 // This file has what the replication to a standby cluster needs of backups; see package standby.
 
-// Purpose is the prefix of a snapshot set's name, which tells the nodes how to treat it.
-type Purpose string
-
-// The purposes other than a backup.
-const (
-	// ForPosition is for a set that only describes a consistent point. Its partitions cannot be opened.
-	ForPosition Purpose = "position-"
-	// ForSharing is for a set whose partitions can be opened repeatedly, until it is closed.
-	ForSharing Purpose = "shared-"
-)
-
-// IsOf reports whether the named snapshot set has this purpose.
-func (p Purpose) IsOf(name string) bool { return strings.HasPrefix(name, string(p)) }
-
-// Snapshotter returns a Snapshotter for the manager's cluster.
-func (mgr *Manager) Snapshotter(p Purpose) *Snapshotter {
-	s := mgr.snapshotter
-	s.Purpose = p
-	return &s
-}
-
-// Manifest describes the set as a backup of the cluster with the map m would.
-func (set *SnapshotSet) Manifest(m *cluster.Map) *Manifest {
-	return &Manifest{
-		Format: formatFor(set.History, set.Partitions), Name: set.Name, ClusterID: m.ClusterID, Lineage: m.Lineage(), Attempt: set.Name,
-		Taken:       set.Taken,
-		BatchFormat: m.Format(), Databases: set.Partitions[0].LayoutChange.Or(m.Databases), Partitions: set.Partitions, History: set.History,
-	}
-}
-
 // LogSize returns the stored size of the log that was archived after the newest backup. It must be called after List.
 func (c *Catalog) LogSize() int64 { return c.logSize }
 
 // Encode writes the object, for LogReader.Add.
 func (lb *LogBuilder) Encode() ([]byte, error) {
-	head, err := encodeIndex(logIndex{Parts: lb.parts})
+	head, err := encodeIndex(LogIndex{Parts: lb.parts})
 	return append(head, lb.compressed.Bytes()...), err
 }
 
@@ -126,9 +93,4 @@ func (r *LogReader) Partitions() (partitions []uint32) {
 		}
 	}
 	return partitions
-}
-
-// WithProgress returns a reader that reports the size of each read to onRead, and fails if that does.
-func WithProgress(r io.Reader, onRead func(bytes int) error) io.Reader {
-	return &progressReader{r: r, onRead: onRead}
 }

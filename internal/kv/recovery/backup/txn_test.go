@@ -1,4 +1,4 @@
-package backup
+package backup_test
 
 import (
 	"cmp"
@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
@@ -18,6 +17,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -33,7 +35,7 @@ const (
 type bank struct {
 	t        *testing.T
 	location bucket.Bucket
-	m        *Manifest
+	m        *backup.Manifest
 	now      cluster.Millis
 	skew     [bankPartitions]cluster.Millis
 	logs     [bankPartitions][]loggedBatch // element i is entry i+1
@@ -46,7 +48,7 @@ type loggedBatch struct {
 }
 
 func newBank(t *testing.T) *bank {
-	b := &bank{t: t, location: openDirBucket(t, t.TempDir()), now: at(day)}
+	b := &bank{t: t, location: OpenDirBucket(t, t.TempDir()), now: At(Day)}
 	stores := make([]*store.Store, bankPartitions)
 	for i := range stores {
 		stores[i] = store.New(uint64(i))
@@ -68,13 +70,6 @@ func accountIn(partition uint32) string {
 			return account(n)
 		}
 	}
-}
-
-func words(line string) (args [][]byte) {
-	for word := range strings.FieldsSeq(line) {
-		args = append(args, []byte(word))
-	}
-	return args
 }
 
 func (b *bank) log(partition uint32, args [][]byte) {
@@ -100,7 +95,7 @@ func (b *bank) transfer(keys []string, amounts ...int) *transfer {
 func (t *transfer) step(name string, about []byte, i int, writes bool) [][]byte {
 	var program command.Transaction
 	if writes && t.amounts[i] != 0 {
-		args := words(fmt.Sprint("INCRBY ", t.keys[i], " ", t.amounts[i]))
+		args := Words(fmt.Sprint("INCRBY ", t.keys[i], " ", t.amounts[i]))
 		program.Add(catalog.Commands.Lookup(args[0]), args, 2)
 	}
 	_, args := program.Command(nil)
@@ -185,8 +180,8 @@ func (b *bank) run(random *rand.Rand, entries int) {
 
 // archive replaces the archive by one with all that was logged up to a real time.
 func (b *bank) archive(end cluster.Millis) {
-	require.NoError(b.t, compactor{b.location, clusterA}.remove(b.t.Context(), []string{hourOf(b.now)}))
-	s, err := NewLogBuilder()
+	require.NoError(b.t, backup.RemoveHour(b.t.Context(), b.location, ClusterA, b.now))
+	s, err := backup.NewLogBuilder()
 	require.NoError(b.t, err)
 	for p, log := range b.logs {
 		s.Begin(uint32(p), 1)
@@ -199,7 +194,7 @@ func (b *bank) archive(end cluster.Millis) {
 		}
 		require.NoError(b.t, s.End(last, 1, end+b.skew[p]))
 	}
-	_, err = s.Put(b.t.Context(), b.location, clusterA, "n1", LogOrigin{}, timeOf(b.now))
+	_, err = s.Put(b.t.Context(), b.location, ClusterA, "n1", backup.LogOrigin{}, backup.TimeOf(b.now))
 	require.NoError(b.t, err)
 }
 
@@ -212,7 +207,7 @@ func (b *bank) balancesAt(point *cluster.Restore) (balances map[string]int, tota
 	balances = map[string]int{}
 	dir := b.t.TempDir()
 	for p := range bankPartitions {
-		s, err := OpenRestorePoint(b.location, b.m, point, dir).Store(b.t.Context(), p)
+		s, err := restore.OpenRestorePoint(b.location, b.m, point, dir).Store(b.t.Context(), p)
 		require.NoError(b.t, err)
 		require.Zero(b.t, s.MetadataCount(store.Transactions), "no key stays locked")
 		s.Scan(0, 1000, func(key []byte, it store.Item) bool {
@@ -307,7 +302,7 @@ func TestLateDecideFromBeforeBackupIsIgnored(t *testing.T) {
 	x := b.transfer([]string{accountIn(0), accountIn(3)}, -5, 5)
 	x.abort()
 	x.decide("ringkv.decide")
-	b.log(3, words("SET "+accountIn(3)+" 1"))
+	b.log(3, Words("SET "+accountIn(3)+" 1"))
 	b.archive(b.now)
 	balances, _ := b.balances(b.now)
 	require.Equal(t, map[string]int{accountIn(3): 1}, balances)
@@ -318,31 +313,9 @@ func TestTransactionsRequireAllPartitionLogs(t *testing.T) {
 	b.transfer([]string{accountIn(0), accountIn(3)}, -5, 5).lock(0)
 	b.skew[3] = -cluster.Millis(time.Second.Milliseconds()) / 2
 	b.archive(b.now)
-	_, err := OpenPointInTime(b.location, b.m, b.now, t.TempDir()).Store(t.Context(), 0)
+	_, err := restore.OpenPointInTime(b.location, b.m, b.now, t.TempDir()).Store(t.Context(), 0)
 	require.Equal(t, cluster.BackupDamaged, reasonOf(t, err))
-	require.ErrorContains(t, err, "the latest time that can be restored is "+formatTime(b.now+b.skew[3]))
-}
-
-func TestTheSpoolKeepsEveryStep(t *testing.T) {
-	file, err := newScratchFile(t.TempDir())
-	require.NoError(t, err)
-	defer file.file.Close()
-	spool := stepSpool{file: file}
-	const transactions = 40_000
-	of := func(txn uint64, kind stepKind) step { return step{txn, txn + 1, 2, 3, 4, 5, kind, 6, 7, 8} }
-	for _, kind := range []stepKind{stepLock, stepDecide, stepFinish} {
-		for txn := range uint64(transactions) {
-			require.NoError(t, spool.add(new(of(txn, kind))))
-		}
-	}
-	require.NotZero(t, file.end.Load())
-	complete := 0
-	require.NoError(t, spool.each(func(s *step) bool { return s.kind != stepDecide }, func(steps []step) {
-		if slices.Equal(steps, []step{of(steps[0].txn, stepLock), of(steps[0].txn, stepFinish)}) {
-			complete++
-		}
-	}))
-	require.Equal(t, transactions, complete)
+	require.ErrorContains(t, err, "the latest time that can be restored is "+backup.FormatTime(b.now+b.skew[3]))
 }
 
 // The primary of this epoch has none of its keys. One participant's clock is ahead, and the other's is behind.
@@ -352,8 +325,8 @@ func TestEpochIsRestoredEntirelyOrNotAtAll(t *testing.T) {
 	from, to := accountIn(1), accountIn(3)
 	var shares []twophase.Share
 	for key, amount := range map[string]int{from: -5, to: 5} {
-		commands := twophase.AppendCommand(nil, words(fmt.Sprint("INCRBY ", key, " ", amount)))
-		shares = append(shares, twophase.Share{Partition: partitionOf(key), Count: 1, Commands: commands, Keys: words(key)})
+		commands := twophase.AppendCommand(nil, Words(fmt.Sprint("INCRBY ", key, " ", amount)))
+		shares = append(shares, twophase.Share{Partition: partitionOf(key), Count: 1, Commands: commands, Keys: Words(key)})
 	}
 	e, began := twophase.NewEpoch(command.Lock{ID: []byte("an epoch")}), b.now
 	e.Add([]byte("its call"), []twophase.SharedCall{{Shares: shares}}, func(*twophase.SharedCall) []byte { return nil })

@@ -24,8 +24,8 @@ import (
 type userHistory struct {
 	// BackupSource has no Newest if the cluster has no complete backup. Oldest is then the time of its first record.
 	cluster.BackupSource
-	lastKey userRecordKey // zero if there is no record
-	last    *userRecord   // nil if there is none, or if it is unusable
+	lastKey UserRecordKey // zero if there is no record
+	last    *UserRecord   // nil if there is none, or if it is unusable
 	lastErr error
 }
 
@@ -55,7 +55,7 @@ func findLatestUsers(
 	}
 	if h.last != nil {
 		if stale, err := h.mayHaveUnrecordedUsers(ctx, b); !stale || err != nil {
-			return cluster.UserSource{Record: h.lastKey.name()}, err
+			return cluster.UserSource{Record: h.lastKey.Name()}, err
 		}
 	}
 	newest := &h.Newest
@@ -72,7 +72,7 @@ func (h *userHistory) mayHaveUnrecordedUsers(ctx context.Context, b bucket.Bucke
 		return false, nil
 	}
 	m, err := Load(ctx, b, h.ClusterID, h.Newest.Name)
-	if err != nil && !isUnusableRecord(err) {
+	if err != nil && !IsUnusableRecord(err) {
 		return false, err
 	}
 	return err == nil && m.BatchFormat < formats.UserRecords, nil
@@ -105,27 +105,27 @@ func loadUserHistories(ctx context.Context, b bucket.Bucket, loaded []*inventory
 	if err != nil {
 		return nil, err
 	}
-	all = slices.DeleteFunc(all, func(h *userHistory) bool { return h.Newest.Name == "" && h.lastKey == userRecordKey{} })
+	all = slices.DeleteFunc(all, func(h *userHistory) bool { return h.Newest.Name == "" && h.lastKey == UserRecordKey{} })
 	slices.SortStableFunc(all, func(a, b *userHistory) int { return cmp.Compare(b.ended(), a.ended()) })
 	return all, nil
 }
 
 // loadRecords does not fail for an unusable record, which may belong to an unrelated cluster.
 func (h *userHistory) loadRecords(ctx context.Context, b bucket.Bucket) error {
-	records, err := listUserRecords(ctx, b, h.ClusterID)
+	records, err := ListUserRecords(ctx, b, h.ClusterID)
 	if err != nil || len(records) == 0 {
 		return err
 	}
-	h.lastKey = records[len(records)-1].userRecordKey
-	h.last, h.lastErr = loadUserRecord(ctx, b, h.lastKey)
-	if h.lastErr != nil && !isUnusableRecord(h.lastErr) {
+	h.lastKey = records[len(records)-1].UserRecordKey
+	h.last, h.lastErr = LoadUserRecord(ctx, b, h.lastKey)
+	if h.lastErr != nil && !IsUnusableRecord(h.lastErr) {
 		return h.lastErr
 	}
 	if h.Newest.Name != "" {
 		return nil
 	}
-	first, err := loadUserRecord(ctx, b, records[0].userRecordKey)
-	if isUnusableRecord(err) {
+	first, err := LoadUserRecord(ctx, b, records[0].UserRecordKey)
+	if IsUnusableRecord(err) {
 		first, err = h.last, nil
 	}
 	if first != nil {
@@ -134,8 +134,8 @@ func (h *userHistory) loadRecords(ctx context.Context, b bucket.Bucket) error {
 	return err
 }
 
-// isUnusableRecord reports whether an error is about a stored object rather than about access to the location.
-func isUnusableRecord(err error) bool {
+// IsUnusableRecord reports whether an error is about a stored object rather than about access to the location.
+func IsUnusableRecord(err error) bool {
 	problem, ok := errors.AsType[*cluster.BackupProblem](err)
 	return ok && (problem.Reason == cluster.BackupDamaged || problem.Reason == cluster.BackupTooNew)
 }

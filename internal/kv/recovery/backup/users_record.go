@@ -20,11 +20,11 @@ import (
 // The last name is the latest list, whatever the clocks say. The generation grows when a revision would repeat or go back, as after a
 // rollback of the volumes.
 
-// userRecordFormat must be raised when older versions would misinterpret a userRecord.
-const userRecordFormat = 1
+// UserRecordFormat must be raised when older versions would misinterpret a UserRecord.
+const UserRecordFormat = 1
 
-// userRecord is a stored user list. Its JSON tags are part of the stored format. It ends with a checksum, like a Manifest.
-type userRecord struct {
+// UserRecord is a stored user list. Its JSON tags are part of the stored format. It ends with a checksum, like a Manifest.
+type UserRecord struct {
 	Format  int            `json:"format"`
 	Version string         `json:"version"` // of the binary that wrote it
 	At      cluster.Millis `json:"at"`
@@ -34,73 +34,75 @@ type userRecord struct {
 	Users        json.RawMessage  `json:"users"` // see access.Users.Encode
 }
 
-// userRecordKey identifies a userRecord.
-type userRecordKey struct {
-	clusterID            string
-	generation, revision uint64
+// UserRecordKey identifies a UserRecord.
+type UserRecordKey struct {
+	ClusterID            string
+	Generation, Revision uint64
 }
 
 const userRecordLayout = "%010d-%020d.json"
 
 func usersDir(clusterID string) string { return clusterID + "/users/" }
 
-func (k userRecordKey) name() string {
-	return usersDir(k.clusterID) + fmt.Sprintf(userRecordLayout, k.generation, k.revision)
+// Name returns the name of the record's object.
+func (k UserRecordKey) Name() string {
+	return usersDir(k.ClusterID) + fmt.Sprintf(userRecordLayout, k.Generation, k.Revision)
 }
 
-func parseUserRecordName(name string) (k userRecordKey, ok bool) {
+// ParseUserRecordName is the inverse of UserRecordKey.Name.
+func ParseUserRecordName(name string) (k UserRecordKey, ok bool) {
 	id, file, _ := strings.Cut(name, "/users/")
-	k.clusterID = id
-	_, err := fmt.Sscanf(file, "%d-%d.json", &k.generation, &k.revision)
-	return k, err == nil && k.name() == name
+	k.ClusterID = id
+	_, err := fmt.Sscanf(file, "%d-%d.json", &k.Generation, &k.Revision)
+	return k, err == nil && k.Name() == name
 }
 
-// listedUserRecord is a userRecord in a listing.
-type listedUserRecord struct {
-	userRecordKey
-	modified time.Time
+// ListedUserRecord is a UserRecord in a listing.
+type ListedUserRecord struct {
+	UserRecordKey
+	Modified time.Time
 }
 
-// listUserRecords returns the records of a cluster, oldest first.
-func listUserRecords(ctx context.Context, b bucket.Bucket, clusterID string) (all []listedUserRecord, err error) {
+// ListUserRecords returns the records of a cluster, oldest first.
+func ListUserRecords(ctx context.Context, b bucket.Bucket, clusterID string) (all []ListedUserRecord, err error) {
 	err = b.List(ctx, usersDir(clusterID), func(o bucket.Object) error {
-		if k, ok := parseUserRecordName(o.Name); ok {
-			all = append(all, listedUserRecord{k, o.Modified})
+		if k, ok := ParseUserRecordName(o.Name); ok {
+			all = append(all, ListedUserRecord{k, o.Modified})
 		}
 		return nil
 	})
 	return all, err
 }
 
-// save returns bucket.ErrExists if the key is taken.
-func (r *userRecord) save(ctx context.Context, b bucket.Bucket, k userRecordKey) error {
+// Save returns bucket.ErrExists if the key is taken.
+func (r *UserRecord) Save(ctx context.Context, b bucket.Bucket, k UserRecordKey) error {
 	content, err := json.Marshal(r)
 	if err != nil {
 		return err
 	}
-	return b.Create(ctx, k.name(), appendChecksum(content[:len(content)-1]))
+	return b.Create(ctx, k.Name(), appendChecksum(content[:len(content)-1]))
 }
 
-// loadUserRecord returns a *cluster.BackupProblem if this version cannot use the record.
-func loadUserRecord(ctx context.Context, b bucket.Bucket, k userRecordKey) (*userRecord, error) {
-	content, err := readObject(ctx, b, k.name())
+// LoadUserRecord returns a *cluster.BackupProblem if this version cannot use the record.
+func LoadUserRecord(ctx context.Context, b bucket.Bucket, k UserRecordKey) (*UserRecord, error) {
+	content, err := ReadObject(ctx, b, k.Name())
 	if err != nil {
 		return nil, err
 	}
-	r := &userRecord{}
+	r := &UserRecord{}
 	err = json.Unmarshal(content, r) // it decodes the format even if other fields have changed their types
 	switch {
-	case !hasWrongChecksum(content) && r.Format > userRecordFormat:
-		return nil, unusableUsers(cluster.BackupTooNew, k, "was written by version "+r.Version+", whose format this one does not support")
+	case !hasWrongChecksum(content) && r.Format > UserRecordFormat:
+		return nil, UnusableUsers(cluster.BackupTooNew, k, "was written by version "+r.Version+", whose format this one does not support")
 	case err != nil, hasWrongChecksum(content), !bytes.Contains(content, []byte(checksumField)), r.Format < 1:
-		return nil, unusableUsers(cluster.BackupDamaged, k, "is corrupt")
+		return nil, UnusableUsers(cluster.BackupDamaged, k, "is corrupt")
 	}
 	return r, nil
 }
 
-// unusableUsers names the options of all tools, because a node does not know which one has asked.
-func unusableUsers(reason cluster.BackupReason, k userRecordKey, problem string) error {
+// UnusableUsers names the options of all tools, because a node does not know which one has asked.
+func UnusableUsers(reason cluster.BackupReason, k UserRecordKey, problem string) error {
 	return &cluster.BackupProblem{Reason: reason, Message: fmt.Sprintf(
 		"%s, which has the latest users, %s. To restore the users and passwords of the restore point, including any that were revoked "+
-			"later, add --restore-old-users (kubectl kv restore: --old-users; KVCluster: spec.restore.oldUsers)", k.name(), problem)}
+			"later, add --restore-old-users (kubectl kv restore: --old-users; KVCluster: spec.restore.oldUsers)", k.Name(), problem)}
 }

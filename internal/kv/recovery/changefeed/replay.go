@@ -9,6 +9,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -59,7 +60,7 @@ func loadReplay(ctx context.Context, b bucket.Bucket, m *backup.Manifest, o *Opt
 	}
 	slotMap := m.SlotMap()
 	for _, number := range slotMap.InOrder() {
-		s, err := spiller.load(func(s *store.Store) error { return backup.LoadPartition(ctx, b, m, int(number), s, onRead) })
+		s, err := spiller.load(func(s *store.Store) error { return restore.LoadPartition(ctx, b, m, int(number), s, onRead) })
 		if err != nil {
 			spiller.close()
 			return nil, err

@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
@@ -69,7 +69,7 @@ type Peer interface {
 type Options struct {
 	Host    Host
 	Access  Access
-	Backups *backup.Manager
+	Backups *manager.Manager
 	// Dial returns a client for another node of the cluster.
 	Dial func(m *cluster.Map, member *cluster.Member) Peer
 	// Now returns the node's time.
@@ -199,7 +199,7 @@ func (mgr *Manager) forward(ctx context.Context, name string, body []byte) (io.R
 		if until.IsZero() {
 			until = time.Now().Add(forwardTimeout)
 		}
-		if !backup.IsRetryable(err) || time.Now().After(until) || tasks.Sleep(ctx, tickInterval) != nil {
+		if !manager.IsRetryable(err) || time.Now().After(until) || tasks.Sleep(ctx, tickInterval) != nil {
 			return reply, err
 		}
 	}

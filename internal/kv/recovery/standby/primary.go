@@ -14,7 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/tasks"
 )
@@ -124,16 +124,16 @@ var errNoPoint = errors.New("no consistent point could be taken for the standby"
 // takePoint makes one attempt to take a snapshot set. It also returns for how long that may have paused writes.
 func (s *session) takePoint(ctx context.Context) (p *Point, paused time.Duration, err error) {
 	begun := time.Now()
-	set, err := s.opts.Backups.Snapshotter(backup.ForPosition).TryTake(ctx)
+	set, err := s.opts.Backups.Snapshotter(manager.ForPosition).TryTake(ctx)
 	if err != nil {
-		return nil, min(time.Since(begun), backup.MaxWritePause), fmt.Errorf("%w: %s", errNoPoint, strings.ReplaceAll(err.Error(), "\n", "; "))
+		return nil, min(time.Since(begun), manager.MaxWritePause), fmt.Errorf("%w: %s", errNoPoint, strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
 	s.tasks.Go(set.Close)
 	return s.issue(set, begun), set.PauseDuration, nil
 }
 
 // issue returns the point of a snapshot set, which was taken after begun.
-func (s *session) issue(set *backup.SnapshotSet, begun time.Time) *Point {
+func (s *session) issue(set *manager.SnapshotSet, begun time.Time) *Point {
 	m, r := s.host.Map(), s.view().record
 	p := pointOf(set.Manifest(m), r.Timeline.Number)
 	p.MaxLossSeconds, p.LogSeconds = s.enforcedMaxLoss(&r), m.Settings.Backups.LogSeconds
@@ -248,7 +248,7 @@ func (s *session) answerVerify(ctx context.Context, a Answer) error {
 }
 
 // digestsOf reads and closes a snapshot set.
-func digestsOf(ctx context.Context, set *backup.SnapshotSet) (map[uint32]uint64, error) {
+func digestsOf(ctx context.Context, set *manager.SnapshotSet) (map[uint32]uint64, error) {
 	defer set.Close()
 	digests := map[uint32]uint64{}
 	for _, partition := range set.Existing() {

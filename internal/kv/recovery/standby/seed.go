@@ -16,7 +16,7 @@ import (
 )
 
 // Seed provides the initial partitions of a standby, which are exact copies of the primary's at one consistent point. Its methods are
-// like backup.Restorer's. It is not safe for concurrent use.
+// like restore.Restorer's. It is not safe for concurrent use.
 type Seed struct {
 	manifest *backup.Manifest
 	newStore func() *store.Store

@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/tasks"
 )
 
@@ -24,7 +25,7 @@ type seeds struct {
 }
 
 type heldSeed struct {
-	set      *backup.SnapshotSet
+	set      *manager.SnapshotSet
 	manifest *backup.Manifest
 	usedAt   atomic.Pointer[time.Time]
 }
@@ -36,7 +37,7 @@ func errSeedGone() error {
 }
 
 // hold keeps a snapshot, unless there is one already.
-func (s *seeds) hold(set *backup.SnapshotSet, manifest *backup.Manifest) bool {
+func (s *seeds) hold(set *manager.SnapshotSet, manifest *backup.Manifest) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.held != nil {
@@ -78,7 +79,7 @@ func (s *seeds) open(ctx context.Context, body []byte) (io.ReadCloser, error) {
 		return nil, err
 	}
 	snapshot, err := held.set.Open(ctx, int(r.Partition))
-	if errors.Is(err, cluster.ErrNotFound) || backup.IsRetryable(err) && ctx.Err() == nil { // that node has dropped its part, or has stopped
+	if errors.Is(err, cluster.ErrNotFound) || manager.IsRetryable(err) && ctx.Err() == nil { // that node has dropped its part, or has stopped
 		s.releaseIf(func(h *heldSeed) bool { return h == held })
 		return nil, errSeedGone()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 )
 
 // serveSnapshot serves callSnapshot.
@@ -60,7 +61,7 @@ func (s *session) locateSeed(ctx context.Context, r *seedRequest) (holder Peer, 
 }
 
 func (s *session) takeSeed(ctx context.Context) (*backup.Manifest, error) {
-	set, err := s.opts.Backups.Snapshotter(backup.ForSharing).Take(ctx)
+	set, err := s.opts.Backups.Snapshotter(manager.ForSharing).Take(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/standby"
 	"github.com/ringkv/ringkv/test/long"
@@ -204,7 +204,7 @@ func TestRestartedFormerPrimaryTakesNoBackup(t *testing.T) {
 		east.start()
 		fixture.WaitFor(t, "a final reply", func() bool {
 			_, err = east.nodes[0].Server.Backups.StartBackup(t.Context(), cluster.StartBackup{ClusterID: east.id(), Name: name})
-			return !backup.IsRetryable(err)
+			return !manager.IsRetryable(err)
 		})
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
-	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/test/long"
 	"github.com/ringkv/ringkv/test/nodetest"
@@ -167,7 +167,7 @@ func TestNodesReadOneColdSeedConcurrently(t *testing.T) {
 	east := newSite(t, 1, cluster.BackupLocation{}, tiered(64<<20)).createPrimary(1)
 	fillCollections(east)
 	spill(east)
-	set, err := east.nodes[0].Server.Backups.Snapshotter(backup.ForSharing).Take(t.Context())
+	set, err := east.nodes[0].Server.Backups.Snapshotter(manager.ForSharing).Take(t.Context())
 	require.NoError(t, err)
 	defer set.Close()
 	require.Greater(t, set.Partitions[0].Bytes, uint64(5*600*200), "the size includes cold values")
