@@ -170,7 +170,7 @@ linters:
         types:
           list-mode: lax
           files:
-            - "**/internal/kv/commands/{command,legacy,lua,notify,operations,rdb,standbysteps,types,valuetype}/**"
+            - "**/internal/kv/commands/{batch,command,legacy,lua,notify,operations,rdb,standbysteps,types,valuetype}/**"
             - "!$test"
           deny:
             - pkg: github.com/ringkv/ringkv/internal/kv/commands/types
@@ -183,6 +183,7 @@ linters:
             - "**/internal/kv/replication/{replica,state}/*.go"
             - "!$test"
           allow:
+            - github.com/ringkv/ringkv/internal/kv/commands/batch
             - github.com/ringkv/ringkv/internal/kv/commands/command
             - github.com/ringkv/ringkv/internal/kv/commands/notify
           deny:

@@ -44,7 +44,7 @@ var nodeMutants = []mutant{
 	{
 		name:   "drop a command on disconnect",
 		breaks: "if there is a leader, a command is executed even if its client disconnects immediately",
-		file:   "internal/kv/node/router/batch.go", in: "func (b *batch) add(",
+		file:   "internal/kv/node/router/local_writes.go", in: "func (b *localWrites) add(",
 		old:     "if b.router.rejectInvalid(p.Partition, p.Call) {",
 		new:     "if b.router.rejectInvalid(p.Partition, p.Call) || p.Call.Client.IsDisconnected() {",
 		killers: []killer{{nodeTests, "TestCommandRunsAfterClientDisconnects"}},

@@ -77,7 +77,7 @@ var replicaMutants = []mutant{
 	{
 		name: "expire by the replica's own clock", breaks: "all replicas execute a command with the same result",
 		file: "internal/kv/replication/replica/apply.go", in: "func (r *Replica) applyBatch(",
-		old: "r.time.observe(batch.Now)", new: "entry.Batch.Now = r.time.now(); r.time.observe(batch.Now)",
+		old: "r.time.observe(b.Now)", new: "entry.Batch.Now = r.time.now(); r.time.observe(b.Now)",
 		killers: []killer{{replicaTests, "."}, {nodeTests, "Expir|Clock"}},
 	},
 	{

@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -108,8 +109,8 @@ func (l *layouts) recordCommit(partition uint32, step [][]byte) {
 }
 
 // recordSplit lets the child of a split inherit its parent's number of changes.
-func (l *layouts) recordSplit(partition uint32, batch command.Batch) {
-	if child, ok := batch.SplitChild(); ok {
+func (l *layouts) recordSplit(partition uint32, b batch.Batch) {
+	if child, ok := command.SplitChild(b); ok {
 		l.applied[child] = max(l.applied[child], l.applied[partition])
 	}
 }

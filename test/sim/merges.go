@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -117,11 +118,11 @@ type handover struct {
 
 // recordReshape records a split or merge. For a merge, it first checks the child's last entries, because models execute entries in the
 // order in which they are recorded.
-func (o *oracle) recordReshape(partition uint32, index uint64, batch command.Batch) {
-	if child, ok := batch.SplitChild(); ok {
+func (o *oracle) recordReshape(partition uint32, index uint64, b batch.Batch) {
+	if child, ok := command.SplitChild(b); ok {
 		o.addHandover(child, &handover{from: logPosition{partition, index << 20}})
 	}
-	m := batch.MergeStep()
+	m := command.MergeOf(b)
 	if m != nil {
 		o.w.mixed.burst()
 	}

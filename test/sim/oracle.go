@@ -13,7 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
@@ -280,7 +280,7 @@ func (o *oracle) recordOps(partition uint32, e wal.Entry) (ops []*operation) {
 	if raftpb.EntryType(e.Kind) != raftpb.EntryNormal || len(e.Data) == 0 {
 		return nil
 	}
-	batch, err := command.DecodeBatch(e.Data)
+	b, err := batch.Decode(e.Data)
 	if err != nil {
 		o.w.fail("entry %d of partition %d: %v", e.Index, partition, err)
 		return nil
@@ -288,17 +288,17 @@ func (o *oracle) recordOps(partition uint32, e wal.Entry) (ops []*operation) {
 	if e.Data[0] > formats.Minimum && slices.ContainsFunc(o.w.machines, func(m *machine) bool { return m.oldVersion && !m.removed }) {
 		o.w.fail("entry %d of partition %d has format %d, which not all nodes can read", e.Index, partition, e.Data[0])
 	}
-	if batch.Now > o.w.maxWallMillis() {
-		o.w.fail("entry %d of partition %d has timestamp %d, but no clock is later than %d", e.Index, partition, batch.Now, o.w.maxWallMillis())
+	if b.Now > o.w.maxWallMillis() {
+		o.w.fail("entry %d of partition %d has timestamp %d, but no clock is later than %d", e.Index, partition, b.Now, o.w.maxWallMillis())
 	}
-	if batch.Now < o.times[partition] && e.Index > o.last[partition] {
-		o.w.fail("entry %d of partition %d has timestamp %d, but an earlier one has %d", e.Index, partition, batch.Now, o.times[partition])
+	if b.Now < o.times[partition] && e.Index > o.last[partition] {
+		o.w.fail("entry %d of partition %d has timestamp %d, but an earlier one has %d", e.Index, partition, b.Now, o.times[partition])
 	}
-	o.times[partition] = max(o.times[partition], batch.Now)
-	o.recordReshape(partition, e.Index, batch)
-	o.w.layouts.recordSplit(partition, batch)
+	o.times[partition] = max(o.times[partition], b.Now)
+	o.recordReshape(partition, e.Index, b)
+	o.w.layouts.recordSplit(partition, b)
 	for n := uint64(0); ; n++ {
-		args, ok := batch.Next(nil)
+		args, ok := b.Next(nil)
 		if !ok {
 			return ops
 		}
@@ -308,7 +308,7 @@ func (o *oracle) recordOps(partition uint32, e wal.Entry) (ops []*operation) {
 			o.w.layouts.recordCommit(partition, args)
 		}
 		if o.w.config.Resends {
-			o.w.resends.recordCommand(args, committed, batch.Now)
+			o.w.resends.recordCommand(args, committed, b.Now)
 		}
 		if len(tokens) == 0 {
 			tokens = []string{token(args)}
@@ -317,9 +317,9 @@ func (o *oracle) recordOps(partition uint32, e wal.Entry) (ops []*operation) {
 			if op := o.w.clients.byToken[name]; op != nil {
 				ops = append(ops, op)
 				if op.timesLogged++; op.timesLogged == 1 {
-					op.partition, op.index, op.entryTime = partition, e.Index<<20+n, batch.Now
+					op.partition, op.index, op.entryTime = partition, e.Index<<20+n, b.Now
 					op.layoutChanges = o.w.layouts.applied[partition]
-					o.w.layouts.writtenAt[op.key] = max(o.w.layouts.writtenAt[op.key], batch.Now)
+					o.w.layouts.writtenAt[op.key] = max(o.w.layouts.writtenAt[op.key], b.Now)
 				}
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/respclient"
@@ -219,7 +220,7 @@ func (l *resendLoad) recordCommand(args [][]byte, committed bool, batchTime int6
 	case step != 0: // the commit begins once the last lock has been granted, and is then past withdrawing
 		proposedAfter = min(proposedAfter, cmp.Or(l.lockedAfter[string(args[1])], proposedAfter))
 	}
-	for _, m := range loggedIncrement.FindAllSubmatch(command.AppendCommand(nil, args), -1) {
+	for _, m := range loggedIncrement.FindAllSubmatch(batch.AppendCommand(nil, args), -1) {
 		id, _ := strconv.Atoi(string(m[1]))
 		if id < len(l.writes) {
 			l.writes[id].proposedAfter = max(l.writes[id].proposedAfter, proposedAfter)

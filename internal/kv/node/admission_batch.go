@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/eviction"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
@@ -92,7 +93,7 @@ func mayLoadManyLeaves(c *command.Call) bool {
 }
 
 func demandOf(partition uint32, s *state.Store, c *command.Call) capacity.Demand {
-	d := capacity.Demand{Partition: partition, Payload: int64(command.CommandSize(c.Args))}
+	d := capacity.Demand{Partition: partition, Payload: int64(batch.CommandSize(c.Args))}
 	if c.MayGrow() {
 		cold := s.Peek(func(st *store.Store) { d.Growth = c.Growth(st) })
 		d.Growth += cold
@@ -130,7 +131,7 @@ func (b *batchAdmission) meteredGrowth(c *command.Call, d capacity.Demand) int64
 func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
 	var logged, scripts, bytes, copies int64
 	for _, req := range writes {
-		size := int64(command.CommandSize(req.Call.Args))
+		size := int64(batch.CommandSize(req.Call.Args))
 		if logged += size; size >= capacity.LargeEntry || b.volume.isDownToReserve(size) || req.Delay.Deferrals > 0 || storesArguments(req) {
 			return false
 		}
@@ -161,7 +162,7 @@ func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
 // isBulkStep reports whether a call is a step of a standby that would outrun snapshots or spilling if it had priority.
 func (b *batchAdmission) isBulkStep(c *command.Call) bool {
 	return c.Spec.Name == command.StandbyStep &&
-		(command.CommandSize(c.Args) > capacity.SmallWrite || b.ledger.IsSpillBehind() && b.replica.State().Access() == store.Advancing)
+		(batch.CommandSize(c.Args) > capacity.SmallWrite || b.ledger.IsSpillBehind() && b.replica.State().Access() == store.Advancing)
 }
 
 // admitEach decides about the writes one by one. Once a write has to wait, the later ones wait behind it.
@@ -178,7 +179,7 @@ func (b *batchAdmission) admitEach(writes []*replica.Request, mayAppend bool) {
 			result.Waiting = append(result.Waiting, req)
 			continue
 		}
-		size := int64(command.CommandSize(req.Call.Args))
+		size := int64(batch.CommandSize(req.Call.Args))
 		v, limit := b.checkEntry(req, size), command.GrowthLimit{}
 		if v.Outcome == capacity.Admit && needsCapacity(req) {
 			v, limit = b.reserve(req)

@@ -18,6 +18,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
@@ -326,7 +327,7 @@ func TestCopyDoesNotContinueFromAReplacedEntry(t *testing.T) {
 	split(t, 0, s)
 	key := keyIn(s, 1)
 	status := copySnapshot(t, s, 0, 1, s.node.router.Map().Revision+1)
-	lost := command.AppendCommand(command.AppendBatchHeader(nil, 1, 1, 1), [][]byte{[]byte("set"), []byte(key), []byte("lost")})
+	lost := batch.AppendCommand(batch.AppendHeader(nil, 1, 1, 1), [][]byte{[]byte("set"), []byte(key), []byte("lost")})
 	to := status
 	to.Index, to.Term = status.Index+1, status.Term+1
 	request := &command.CopyRequest{Step: command.CopyEntries, From: status, To: to, Data: [][]byte{lost}}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
@@ -146,7 +147,7 @@ func TestTheWritesOfAScriptNeedNotFitIntoItsCommit(t *testing.T) {
 	limited := func(c *txn.Config) {
 		c.BlockBytes = blockBytes
 		intercepting(func(req *replica.Request) bool {
-			tooLong := command.CommandSize(req.Call.Args) > 2*blockBytes
+			tooLong := batch.CommandSize(req.Call.Args) > 2*blockBytes
 			if tooLong {
 				req.Call.Fail("ERR the step is too long")
 			}

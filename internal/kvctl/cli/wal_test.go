@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 	"github.com/ringkv/ringkv/internal/kvctl/cli/cmdline"
@@ -23,7 +23,7 @@ func TestWALCommandsFailOnADamagedLog(t *testing.T) {
 		Fatal: func(err error) { t.Error(err) },
 	})
 	require.NoError(t, err)
-	entry := command.AppendCommand(command.AppendBatchHeader(nil, 1, 1, 0), [][]byte{[]byte("DEL"), []byte("apple")})
+	entry := batch.AppendCommand(batch.AppendHeader(nil, 1, 1, 0), [][]byte{[]byte("DEL"), []byte("apple")})
 	done := make(chan struct{})
 	log.Append(
 		&wal.Write{Partition: 3, Replica: 1, Create: []byte("first configuration")},

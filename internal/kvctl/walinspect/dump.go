@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
@@ -59,7 +60,7 @@ func commandLines(r *wal.Record) ([]string, error) {
 	if r.Type != wal.TypeEntry || r.Kind != entryNormal || len(r.Payload) == 0 {
 		return nil, nil
 	}
-	batch, err := command.DecodeBatch(r.Payload)
+	b, err := batch.Decode(r.Payload)
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +68,7 @@ func commandLines(r *wal.Record) ([]string, error) {
 	var args [][]byte
 	for {
 		var more bool
-		if args, more = batch.Next(args); !more {
+		if args, more = b.Next(args); !more {
 			return lines, nil
 		}
 		lines = appendCommandLines(lines, args)

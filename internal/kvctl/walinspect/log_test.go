@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
@@ -23,13 +23,13 @@ func writeLog(t *testing.T, commands ...[]string) string {
 		SegmentBytes: 1 << 20, Fatal: func(err error) { t.Error(err) },
 	})
 	require.NoError(t, err)
-	payload := command.AppendBatchHeader(nil, 1, 1, 0)
+	payload := batch.AppendHeader(nil, 1, 1, 0)
 	for _, c := range commands {
 		var args [][]byte
 		for _, a := range c {
 			args = append(args, []byte(a))
 		}
-		payload = command.AppendCommand(payload, args)
+		payload = batch.AppendCommand(payload, args)
 	}
 	done := make(chan struct{})
 	log.Append(

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -34,9 +35,9 @@ func contextOfFormat(t *testing.T, format int) *command.Context {
 	for _, line := range []string{"SET a 1", "ZADD z 1 m", "XADD s 1 f v", "XGROUP CREATE s g 0"} {
 		require.NoError(t, catalog.Commands.Apply(c, catalogtest.Args(line), new(command.Reply)))
 	}
-	batch := command.AppendBatchHeader(nil, 1, 1, c.Now)
-	command.SetFormat(batch, format)
-	b, err := command.DecodeBatch(batch)
+	payload := batch.AppendHeader(nil, 1, 1, c.Now)
+	batch.SetFormat(payload, format)
+	b, err := batch.Decode(payload)
 	require.NoError(t, err)
 	c.Begin(&b)
 	return c

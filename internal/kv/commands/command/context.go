@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -84,7 +85,7 @@ type Context struct {
 	ReplayChild func(entries [][]byte) error
 	// ReplayPrimary applies a batch from the log of a primary cluster to the store. It is nil unless the context applies the
 	// partition's own log.
-	ReplayPrimary func(Batch) error
+	ReplayPrimary func(batch.Batch) error
 	// FailReplica makes the entry fail on this replica, for a fault that the other replicas do not have. It is set with ReplayPrimary.
 	FailReplica func(error)
 

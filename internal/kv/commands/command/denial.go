@@ -1,5 +1,7 @@
 package command
 
+import "github.com/ringkv/ringkv/internal/kv/commands/batch"
+
 // Denial is a command that a script was not permitted to call. The script may run on another node, and may catch the error, so
 // denials travel beside the reply to the client's node, which adds them to ACL LOG.
 type Denial struct {
@@ -21,7 +23,7 @@ const (
 // Add appends a denial, unless the list is full.
 func (ds *Denials) Add(d Denial) {
 	if len(*ds) < maxDenialsBytes {
-		*ds = AppendCommand(*ds, [][]byte{[]byte(d.Reason), []byte(d.Command), []byte(d.Object[:min(len(d.Object), maxDeniedObject)])})
+		*ds = batch.AppendCommand(*ds, [][]byte{[]byte(d.Reason), []byte(d.Command), []byte(d.Object[:min(len(d.Object), maxDeniedObject)])})
 	}
 }
 
@@ -34,7 +36,7 @@ func (ds *Denials) Merge(other Denials) {
 
 // Decode returns the denials. It omits malformed ones.
 func (ds *Denials) Decode() (denials []Denial) {
-	for _, fields := range DecodeCommands(*ds) {
+	for _, fields := range batch.DecodeCommands(*ds) {
 		if len(fields) == 3 {
 			denials = append(denials, Denial{Reason: string(fields[0]), Command: string(fields[1]), Object: string(fields[2])})
 		}

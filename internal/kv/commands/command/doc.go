@@ -1,9 +1,9 @@
-// Package command defines what a command is: its Spec, a Call of it, its encoding in the log, and its Reply. The commands
+// Package command defines what a command is: its Spec, a Call of it, and its Reply. The commands
 // themselves are implemented per data type under ../types, and package catalog collects them into one table.
 //
 // The server resolves a request (Table.Resolve) and creates a Call. The node maps the call to partitions (package routing).
-// The leader of a partition encodes writes into batches (AppendCommand) and appends them to the log, and every replica
-// applies them (DecodeBatch, Table.Apply). Reads bypass the log.
+// The leader of a partition encodes writes into batches (batch.AppendCommand) and appends them to the log, and every replica
+// applies them (batch.Decode, Table.Apply). Reads bypass the log.
 //
 // # Adding a command
 //

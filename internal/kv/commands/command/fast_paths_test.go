@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -35,16 +36,16 @@ func TestReplyLengthsOfEveryWidth(t *testing.T) {
 }
 
 func TestPeekKeysDoesNotAdvanceTheBatch(t *testing.T) {
-	payload := command.AppendBatchHeader(nil, 1, 1, catalogtest.Now)
+	payload := batch.AppendHeader(nil, 1, 1, catalogtest.Now)
 	for _, line := range []string{"SET a 1", "FLUSHALL", "DEL " + strings.Repeat("k", 300), "INCR b", "DEL 1 2 3 4 5 6 7 8", "INCR c"} {
-		payload = command.AppendCommand(payload, catalogtest.Args(line))
+		payload = batch.AppendCommand(payload, catalogtest.Args(line))
 	}
-	batch, err := command.DecodeBatch(payload)
+	b, err := batch.Decode(payload)
 	require.NoError(t, err)
-	require.Equal(t, catalogtest.Args("a"), batch.PeekKeys(nil, 3))
-	require.Equal(t, catalogtest.Args("a b"), batch.PeekKeys(nil, 16))
+	require.Equal(t, catalogtest.Args("a"), b.PeekKeys(nil, 3))
+	require.Equal(t, catalogtest.Args("a b"), b.PeekKeys(nil, 16))
 	for range 5 {
-		batch.Next(nil)
+		b.Next(nil)
 	}
-	require.Equal(t, catalogtest.Args("c"), batch.PeekKeys(nil, 16))
+	require.Equal(t, catalogtest.Args("c"), b.PeekKeys(nil, 16))
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -78,7 +79,7 @@ func FuzzCommands(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, script []byte, proto uint8) {
 		leader := catalogtest.NewContext()
-		batch := command.AppendBatchHeader(nil, 1, 1, catalogtest.Now)
+		payload := batch.AppendHeader(nil, 1, 1, catalogtest.Now)
 		var replies []string
 		for line := range bytes.SplitSeq(script, []byte{0xfe}) {
 			args := bytes.Split(line, []byte{0xff})
@@ -96,13 +97,13 @@ func FuzzCommands(f *testing.F) {
 			rest, ok := oneReply(r.Buf)
 			require.True(t, ok && len(rest) == 0, "%q must produce exactly one reply, got %q", args, r.Buf)
 			if spec != nil && spec.IsWrite() {
-				batch = command.AppendCommand(batch, args)
+				payload = batch.AppendCommand(payload, args)
 				replies = append(replies, string(r.Buf))
 			}
 		}
 
 		follower := &command.Context{Store: store.New(1), Now: 5, Partitions: 1}
-		b, err := command.DecodeBatch(batch)
+		b, err := batch.Decode(payload)
 		require.NoError(t, err)
 		follower.Now = b.Now
 		r := command.Reply{Proto: proto}
@@ -156,21 +157,21 @@ func BenchmarkLookup(b *testing.B) {
 
 func BenchmarkApplySet(b *testing.B) {
 	c := catalogtest.NewContext()
-	payload := command.AppendBatchHeader(nil, 1, 1, catalogtest.Now)
+	payload := batch.AppendHeader(nil, 1, 1, catalogtest.Now)
 	for range 16 {
-		payload = command.AppendCommand(payload, [][]byte{[]byte("SET"), []byte("key:000000000001"), make([]byte, 64)})
+		payload = batch.AppendCommand(payload, [][]byte{[]byte("SET"), []byte("key:000000000001"), make([]byte, 64)})
 	}
 	var args [][]byte
 	var r command.Reply
 	b.ReportAllocs()
 	for b.Loop() {
-		batch, err := command.DecodeBatch(payload)
+		decoded, err := batch.Decode(payload)
 		if err != nil {
 			b.Fatal(err)
 		}
 		for {
 			var ok bool
-			if args, ok = batch.Next(args); !ok {
+			if args, ok = decoded.Next(args); !ok {
 				break
 			}
 			r.Reset()

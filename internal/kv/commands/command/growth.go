@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -52,7 +53,7 @@ func (c *Call) Growth(st *store.Store) (sum int64) {
 			clear(reached) // RENAME or a script may move a value away
 		}
 		if copies && s.Flags&DenyOOM != 0 && s.FirstKey > 0 {
-			added[string(args[s.FirstKey])] += growth + int64(CommandSize(args))
+			added[string(args[s.FirstKey])] += growth + int64(batch.CommandSize(args))
 		}
 		sum += growth
 	})
@@ -118,7 +119,7 @@ func (s *Spec) GrowthIn(c *Context, args [][]byte) int64 {
 }
 
 func growthTo(length int64, st *store.Store, key []byte, args [][]byte) int64 {
-	return max(0, length-ValueLength(st, key)-int64(CommandSize(args)))
+	return max(0, length-ValueLength(st, key)-int64(batch.CommandSize(args)))
 }
 
 // LogicalGrowth is like GrowthIn, but is the same on all replicas.
@@ -141,5 +142,5 @@ func LengthAfter(st *store.Store, args [][]byte, growth int64) (key []byte, leng
 	if growth == 0 {
 		return args[1], 0
 	}
-	return args[1], ValueLength(st, args[1]) + int64(CommandSize(args)) + growth
+	return args[1], ValueLength(st, args[1]) + int64(batch.CommandSize(args)) + growth
 }

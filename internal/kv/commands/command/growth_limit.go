@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 )
 
 // GrowthLimit bounds the data that the scripts of one log entry may add, because a leader cannot know their growth in advance.
@@ -43,23 +44,17 @@ func (l *GrowthLimit) IsDependent(index int) bool {
 }
 
 // AppendTo appends the limit to a batch that has no commands yet, apart from its request IDs.
-func (l *GrowthLimit) AppendTo(batch []byte) []byte {
+func (l *GrowthLimit) AppendTo(payload []byte) []byte {
 	var digits [20]byte
 	args := [][]byte{[]byte(growthLimitSpec.Name), strconv.AppendInt(digits[:0], l.Bytes, 10), []byte(l.Refusal), l.dependents}
-	return AppendCommand(batch, args)
+	return batch.AppendCommand(payload, args)
 }
 
-// GrowthLimit consumes and returns the growth limit of the batch, if it has one. It must be called after RequestIDs and
+// TakeGrowthLimit consumes and returns the growth limit of a batch, if it has one. It must be called after RequestIDs and
 // before Next.
-func (b *Batch) GrowthLimit() (l GrowthLimit, ok bool) {
-	if len(b.rest) == 0 || int(b.rest[0]) != growthLimitSpec.Arity {
-		return l, false
-	}
-	var buf [4][]byte
-	before := b.rest
-	args, _ := b.Next(buf[:0])
-	if string(args[0]) != growthLimitSpec.Name {
-		b.rest = before
+func TakeGrowthLimit(b *batch.Batch) (l GrowthLimit, ok bool) {
+	var args [4][]byte
+	if !b.NextIf(growthLimitSpec.Name, args[:]) {
 		return l, false
 	}
 	bytes, _ := ParseInt(args[1])

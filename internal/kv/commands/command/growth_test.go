@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -41,7 +42,7 @@ func TestGrowthEstimate(t *testing.T) {
 		catalogtest.Run(t, copied, "SETRANGE", "k", "9999", "x")
 		before := copied.Store.Bytes()
 		call.Run(copied)
-		require.LessOrEqual(t, copied.Store.Bytes()-before, call.Growth(c.Store)+int64(command.CommandSize(call.Args))+40, line)
+		require.LessOrEqual(t, copied.Store.Bytes()-before, call.Growth(c.Store)+int64(batch.CommandSize(call.Args))+40, line)
 
 		var tx command.Transaction
 		tx.Add(call.Spec, call.Args, 2)

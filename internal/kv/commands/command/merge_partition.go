@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 )
 
 // ErrMerged is the reply to a part of a call whose partition has merged since the call was routed. The router starts the
@@ -62,16 +63,16 @@ func parseMerge(args [][]byte) *MergeRequest {
 }
 
 // mergePrefix starts the commands of a batch that is a step of a merge. Such a batch contains no other command.
-var mergePrefix = appendArgs([]byte{4}, [][]byte{[]byte("ringkv.merge")})
+var mergePrefix = batch.AppendArgs([]byte{4}, [][]byte{[]byte("ringkv.merge")})
 
 // IsMergeEntry reports whether an encoded batch is a step of a merge.
-func IsMergeEntry(batch []byte) bool {
-	return len(batch) > batchHeader && batch[0] >= formats.Merges && bytes.HasPrefix(batch[batchHeader:], mergePrefix)
+func IsMergeEntry(payload []byte) bool {
+	return bytes.HasPrefix(batch.Body(payload, formats.Merges), mergePrefix)
 }
 
-// MergeStep returns the step of a merge that the batch holds, or nil.
-func (b Batch) MergeStep() *MergeRequest {
-	if !bytes.HasPrefix(b.rest, mergePrefix) {
+// MergeOf returns the step of a merge that a batch holds, or nil.
+func MergeOf(b batch.Batch) *MergeRequest {
+	if !bytes.HasPrefix(b.Remaining(), mergePrefix) {
 		return nil
 	}
 	args, _ := b.Next(nil)

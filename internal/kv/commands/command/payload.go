@@ -3,6 +3,7 @@ package command
 import (
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -20,14 +21,14 @@ func (c *Call) Payloads() (all []Payload) {
 	for _, each := range commands {
 		keys, stores := each.Spec.KeyArgs(each.Args), each.Spec.Flags&DenyOOM != 0
 		if len(keys) == 0 && stores {
-			all = append(all, Payload{Bytes: int64(CommandSize(each.Args))})
+			all = append(all, Payload{Bytes: int64(batch.CommandSize(each.Args))})
 		}
 		slices.SortFunc(keys, func(a, b KeyArg) int { return b.Index - a.Index })
 		end := len(each.Args)
 		for _, k := range keys {
 			p := Payload{Key: each.Args[k.Index], Replaces: k.Flags&(KeyUpdate|KeyDelete) != 0}
 			if stores {
-				p.Bytes = int64(CommandSize(each.Args[k.Index:end]))
+				p.Bytes = int64(batch.CommandSize(each.Args[k.Index:end]))
 			}
 			all, end = append(all, p), k.Index
 		}

@@ -1,8 +1,10 @@
 package command
 
+import "github.com/ringkv/ringkv/internal/kv/commands/batch"
+
 // Begin prepares the context for a batch, so that all replicas run its commands with the same timestamp and random
 // numbers.
-func (c *Context) Begin(b *Batch) {
+func (c *Context) Begin(b *batch.Batch) {
 	c.Now, c.grown, c.growth = b.Now, 0, growthAccount{}
 	c.Format, c.Micros = b.Format, b.Micros
 	c.batchTime, c.isBorrowing = b.Now, false

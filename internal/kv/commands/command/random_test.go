@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -15,7 +16,7 @@ func TestContextRandomIsUniform(t *testing.T) {
 	var one, other command.Context
 	hits := make([]int, n)
 	for i := range batches {
-		b := command.Batch{Proposer: 7, Seq: uint64(i), Now: 1_700_000_000_000 + int64(i/10)}
+		b := batch.Batch{Proposer: 7, Seq: uint64(i), Now: 1_700_000_000_000 + int64(i/10)}
 		one.Begin(&b)
 		other.Begin(&b)
 		number := one.Random()

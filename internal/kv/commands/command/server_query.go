@@ -1,6 +1,10 @@
 package command
 
-import "strconv"
+import (
+	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
+)
 
 // A script may call commands that describe the server, such as INFO and PUBSUB NUMSUB. Replicas would answer such
 // server queries differently, so they are never executed while a log entry is applied; the script has no effect there
@@ -46,7 +50,7 @@ func (c *Context) QueryServer(spec *Spec, args [][]byte, r *Reply) bool {
 	if q == nil {
 		return false
 	}
-	key := string(AppendCommand([]byte{r.Proto}, args))
+	key := string(batch.AppendCommand([]byte{r.Proto}, args))
 	if reply, asked := q.replies[key]; asked {
 		r.Buf = append(r.Buf, reply.Buf...)
 		return len(reply.Buf) > 0
@@ -56,7 +60,7 @@ func (c *Context) QueryServer(spec *Spec, args [][]byte, r *Reply) bool {
 			"combine them into fewer calls")
 		return true
 	}
-	copied := Batch{rest: []byte(key[1:])}
+	copied := batch.Of([]byte(key[1:]))
 	args, _ = copied.Next(nil)
 	call := NewCall(spec, args, r.Proto)
 	if q.replies == nil {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -77,7 +78,7 @@ type Spec struct {
 	OtherDatabase func(args [][]byte) (database int, ok bool)
 	// Program, if set, returns the commands that a call consists of, or false if the arguments are malformed. Each
 	// command is preceded by a one-byte argument with the protocol version of its reply; see Transaction.
-	Program func(args [][]byte) (commands Batch, ok bool)
+	Program func(args [][]byte) (commands batch.Batch, ok bool)
 	// Subcommands lists the subcommands of a container command.
 	Subcommands []*Spec
 

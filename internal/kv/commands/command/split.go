@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -70,25 +71,26 @@ func Split(s SplitRequest) [][]byte {
 const maxSplitBatch = 100
 
 // splitPrefix follows the argument count in a batch that splits a partition.
-var splitPrefix = appendArgs(nil, [][]byte{[]byte(splitName)})
+var splitPrefix = batch.AppendArgs(nil, [][]byte{[]byte(splitName)})
 
 // IsSplitEntry reports whether an encoded batch splits a partition.
-func IsSplitEntry(batch []byte) bool {
-	return len(batch) > batchHeader && batch[0] >= formats.Splits && bytes.HasPrefix(batch[batchHeader+1:], splitPrefix)
+func IsSplitEntry(payload []byte) bool {
+	body := batch.Body(payload, formats.Splits)
+	return len(body) > 0 && bytes.HasPrefix(body[1:], splitPrefix)
 }
 
-// SplitRequest returns the split that the batch holds, or nil.
-func (b Batch) SplitRequest() *SplitRequest {
-	if len(b.rest) > maxSplitBatch {
+// SplitOf returns the split that a batch holds, or nil.
+func SplitOf(b batch.Batch) *SplitRequest {
+	if len(b.Remaining()) > maxSplitBatch {
 		return nil
 	}
 	args, _ := b.Next(nil)
 	return parseSplit(args)
 }
 
-// SplitChild returns the child partition that the batch creates, or false if the batch is not a split.
-func (b Batch) SplitChild() (partition uint32, ok bool) {
-	if s := b.SplitRequest(); s != nil {
+// SplitChild returns the child partition that a batch creates, or false if the batch is not a split.
+func SplitChild(b batch.Batch) (partition uint32, ok bool) {
+	if s := SplitOf(b); s != nil {
 		return s.Into, true
 	}
 	return 0, false

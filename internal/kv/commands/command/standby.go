@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -47,7 +48,7 @@ func (c *Call) stoppedByAccess(access store.Access) bool {
 // StandbyStep is the name of the command for the steps of replication to a standby; see package standbysteps.
 const StandbyStep = "ringkv.standby"
 
-var standbyPrefix = appendArgs([]byte{3}, [][]byte{[]byte(StandbyStep)})
+var standbyPrefix = batch.AppendArgs([]byte{3}, [][]byte{[]byte(StandbyStep)})
 
 // maxApplyBatch is an upper bound on the size of a batch with a step of replication that has no data.
 const maxApplyBatch = 1 << 10
@@ -57,13 +58,13 @@ func StandbyChild(payload []byte) (partition uint32, ok bool) {
 	if len(payload) > maxApplyBatch || !bytes.Contains(payload, standbyPrefix) {
 		return 0, false
 	}
-	batch, err := DecodeBatch(payload)
+	b, err := batch.Decode(payload)
 	if err != nil {
 		return 0, false
 	}
-	batch.RequestIDs()
+	b.RequestIDs()
 	var step struct{ Allow struct{ Child uint32 } }
-	args, _ := batch.Next(nil)
+	args, _ := b.Next(nil)
 	if len(args) < 2 || string(args[0]) != StandbyStep || json.Unmarshal(args[1], &step) != nil {
 		return 0, false
 	}
@@ -71,6 +72,6 @@ func StandbyChild(payload []byte) (partition uint32, ok bool) {
 }
 
 // IsStandbyEntry reports whether an encoded batch begins with a step of replication, as it does in a partition that is not writable.
-func IsStandbyEntry(batch []byte) bool {
-	return len(batch) > batchHeader && batch[0] >= formats.Standby && bytes.HasPrefix(batch[batchHeader:], standbyPrefix)
+func IsStandbyEntry(payload []byte) bool {
+	return bytes.HasPrefix(batch.Body(payload, formats.Standby), standbyPrefix)
 }

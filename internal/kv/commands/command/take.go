@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -19,8 +20,8 @@ import (
 
 // TakeArgs returns the RINGKV.TAKE command for a blocking call.
 func TakeArgs(id uint64, c *Call) [][]byte {
-	program := binary.AppendUvarint(make([]byte, 0, CommandSize(c.Args)+2), uint64(len(c.Args)+1))
-	program = appendArgs(append(program, 1, c.Out.Proto), c.Args)
+	program := binary.AppendUvarint(make([]byte, 0, batch.CommandSize(c.Args)+2), uint64(len(c.Args)+1))
+	program = batch.AppendArgs(append(program, 1, c.Out.Proto), c.Args)
 	args := [][]byte{[]byte(takeSpec.Name), binary.LittleEndian.AppendUint64(nil, id), program}
 	for _, k := range c.Spec.KeyArgs(c.Args) {
 		args = append(args, c.Args[k.Index])
@@ -28,7 +29,7 @@ func TakeArgs(id uint64, c *Call) [][]byte {
 	return args
 }
 
-// BlockingCommands lists the internal commands behind TakeArgs, AwaitKeyArgs, AwaitServedArgs, AppendRequestIDs and GrowthLimit.
+// BlockingCommands lists the internal commands behind TakeArgs, AwaitKeyArgs, AwaitServedArgs, batch.AppendRequestIDs and GrowthLimit.
 var BlockingCommands = []*Spec{takeSpec, awaitListSpec, awaitSortedSetSpec, awaitServedSpec, requestIDsSpec, growthLimitSpec}
 
 var takeSpec = &Spec{
@@ -37,9 +38,9 @@ var takeSpec = &Spec{
 }
 
 // takeProgram returns the command nested in a RINGKV.TAKE.
-func takeProgram(args [][]byte) (Batch, bool) {
-	n, err := countCommands(args[2])
-	return Batch{rest: args[2]}, err == nil && n == 1 && len(args[1]) == 8
+func takeProgram(args [][]byte) (batch.Batch, bool) {
+	n, err := batch.Count(args[2])
+	return batch.Of(args[2]), err == nil && n == 1 && len(args[1]) == 8
 }
 
 func runTake(c *Context, args [][]byte, r *Reply) {

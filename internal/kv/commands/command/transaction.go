@@ -5,6 +5,8 @@ import (
 	"iter"
 	"slices"
 	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 )
 
 // Transaction collects the commands between MULTI and EXEC into one internal command, so that they form a single log
@@ -70,11 +72,11 @@ func (s *Spec) FitsTransaction() bool { return s.Scope == Key || s.Scope == Keys
 
 // AppendToProgram appends the encoding of a command in a program. proto is the protocol version of its reply.
 func AppendToProgram(commands []byte, args [][]byte, proto uint8) []byte {
-	commands = binary.AppendUvarint(slices.Grow(commands, CommandSize(args)), uint64(len(args)+1))
-	return appendArgs(append(commands, 1, proto), args)
+	commands = binary.AppendUvarint(slices.Grow(commands, batch.CommandSize(args)), uint64(len(args)+1))
+	return batch.AppendArgs(append(commands, 1, proto), args)
 }
 
-// Grow makes room for commands whose CommandSize adds up to size.
+// Grow makes room for commands whose batch.CommandSize adds up to size.
 func (t *Transaction) Grow(size int) { t.commands = slices.Grow(t.commands, size) }
 
 // Add appends a command, copying its arguments. proto is the protocol version of its reply. The arity must have been
@@ -107,7 +109,7 @@ func (t *Transaction) addKey(key []byte) {
 
 // Each calls f for each command in order. It stops and returns false as soon as f does.
 func (t *Transaction) Each(f func(spec *Spec, args [][]byte) bool) bool {
-	commands := Batch{rest: t.commands}
+	commands := batch.Of(t.commands)
 	var args [][]byte
 	for _, spec := range t.specs {
 		args, _ = commands.Next(args)
@@ -163,7 +165,7 @@ type Program struct {
 	watched  [][]byte
 	tokens   []byte // uvarints
 	count    int    // number of commands
-	commands Batch
+	commands batch.Batch
 }
 
 // ParseProgram decodes the arguments produced by Transaction.Command, and returns false if they are malformed. The
@@ -182,13 +184,13 @@ func ParseProgram(args [][]byte) (p Program, ok bool) {
 		}
 		rest = rest[size:]
 	}
-	n, err := countCommands(rest)
-	p.count, p.commands = n, Batch{rest: rest}
+	n, err := batch.Count(rest)
+	p.count, p.commands = n, batch.Of(rest)
 	return p, err == nil
 }
 
 // ProgramCommands implements Spec.Program for the arguments produced by Transaction.Command.
-func ProgramCommands(args [][]byte) (Batch, bool) {
+func ProgramCommands(args [][]byte) (batch.Batch, bool) {
 	p, ok := ParseProgram(args)
 	return p.commands, ok
 }
@@ -357,7 +359,7 @@ func (s *Spec) rewriteCommands(args [][]byte, rewrite func(*Spec, [][]byte) [][]
 	if !ok {
 		return args // it fails when it is executed
 	}
-	watched := args[1][:len(args[1])-len(p.commands.rest)]
+	watched := args[1][:len(args[1])-len(p.commands.Remaining())]
 	program := append([]byte(nil), watched...)
 	for each, more := p.commands.Next(nil); more; each, more = p.commands.Next(each) {
 		if len(each) > 1 {
@@ -365,7 +367,7 @@ func (s *Spec) rewriteCommands(args [][]byte, rewrite func(*Spec, [][]byte) [][]
 				each = append(each[:1], rewrite(spec, each[1:])...)
 			}
 		}
-		program = AppendCommand(program, each)
+		program = batch.AppendCommand(program, each)
 	}
 	return append([][]byte{args[0], program}, args[2:]...)
 }

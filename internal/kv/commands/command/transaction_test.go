@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -139,7 +140,7 @@ func TestUnsupportedTransactionIsNotApplied(t *testing.T) {
 	with := func(commands ...string) [][]byte {
 		program := []byte{0}
 		for _, line := range commands {
-			program = command.AppendCommand(program, catalogtest.Args(line))
+			program = batch.AppendCommand(program, catalogtest.Args(line))
 		}
 		return [][]byte{[]byte("ringkv.exec"), program, []byte("k")}
 	}

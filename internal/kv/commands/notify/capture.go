@@ -3,6 +3,7 @@ package notify
 import (
 	"math/bits"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -26,13 +27,13 @@ func Capture(c *command.Context, spec *command.Spec, args [][]byte, r *command.R
 func (nt *Notifier) capture(key []byte, class Classes, event string) {
 	if class != expired { // the key's partition notices that itself
 		letter := letters[bits.TrailingZeros16(uint16(class))]
-		nt.captured[string(key)] = command.AppendCommand(nt.captured[string(key)], [][]byte{{letter}, []byte(event)})
+		nt.captured[string(key)] = batch.AppendCommand(nt.captured[string(key)], [][]byte{{letter}, []byte(event)})
 	}
 }
 
 // capturedRule is the rule for RINGKV.STORE values key events, and for RINGKV.UNSTAGE.
 func capturedRule(x *execution) {
-	for _, event := range command.DecodeCommands(x.args[3]) {
+	for _, event := range batch.DecodeCommands(x.args[3]) {
 		if class, ok := Parse(string(event[0])); ok && len(event) == 2 {
 			x.emit(x.args[2], class, string(event[1]))
 		}

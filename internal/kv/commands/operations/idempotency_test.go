@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -192,14 +193,14 @@ func FuzzWriteOnce(f *testing.F) {
 	} {
 		_, args := WriteArgs(ops, len(ops) > 1, NewIdempotency("key", ops, len(ops) > 1))
 		require.NotNil(f, table.Executable(args))
-		f.Add(command.AppendCommand(nil, args))
+		f.Add(batch.AppendCommand(nil, args))
 	}
 	f.Fuzz(func(t *testing.T, encoded []byte) {
-		batch, err := command.DecodeBatch(append(command.AppendBatchHeader(nil, 1, 1, testNow), encoded...))
+		decoded, err := batch.Decode(append(batch.AppendHeader(nil, 1, 1, testNow), encoded...))
 		if err != nil {
 			return
 		}
-		args, ok := batch.Next(nil)
+		args, ok := decoded.Next(nil)
 		if !ok || !strings.EqualFold(string(args[0]), "ringkv.writeonce") || table.Executable(args) == nil {
 			return
 		}

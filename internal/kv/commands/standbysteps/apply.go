@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -41,11 +42,11 @@ type Reshape struct {
 }
 
 // ReshapeOf returns the change of slots that a batch holds, if any.
-func ReshapeOf(batch command.Batch) Reshape {
-	if child, ok := batch.SplitChild(); ok {
+func ReshapeOf(b batch.Batch) Reshape {
+	if child, ok := command.SplitChild(b); ok {
 		return Reshape{Child: child}
 	}
-	if m := batch.MergeStep(); m != nil && m.Step != command.MergeDecline {
+	if m := command.MergeOf(b); m != nil && m.Step != command.MergeDecline {
 		return Reshape{Child: m.Child, Merge: m.Number}
 	}
 	return Reshape{}
@@ -112,7 +113,7 @@ func (p *partition) applyBlock(s *Step, block []byte) (complete bool, err error)
 	for len(block) > 0 {
 		index, payload, rest, ok := NextEntry(block)
 		if !ok {
-			return false, command.ErrBadBatch
+			return false, batch.ErrMalformed
 		}
 		if block = rest; index <= p.state.Index {
 			continue
@@ -136,20 +137,20 @@ func (p *partition) applyEntry(s *Step, index uint64, payload []byte) (done bool
 	if isPiece(index, payload) {
 		return true, p.Store.Reload(payload[1:])
 	}
-	batch, err := command.DecodeBatch(payload)
+	b, err := batch.Decode(payload)
 	if err != nil {
 		return false, err
 	}
-	if ReshapeOf(batch) != (Reshape{}) {
-		return p.reshape(s, index, batch), nil
+	if ReshapeOf(b) != (Reshape{}) {
+		return p.reshape(s, index, b), nil
 	}
-	return true, p.ReplayPrimary(batch)
+	return true, p.ReplayPrimary(b)
 }
 
 // reshape handles an entry that changes the slots, and reports whether the step can continue after it. The replica makes the change
 // when the step has ended. It skips a split during a membership change, so only the next step sees whether that is done.
-func (p *partition) reshape(s *Step, index uint64, batch command.Batch) (done bool) {
-	split, next := batch.SplitRequest(), ReshapeOf(batch)
+func (p *partition) reshape(s *Step, index uint64, b batch.Batch) (done bool) {
+	split, next := command.SplitOf(b), ReshapeOf(b)
 	switch {
 	case split != nil && p.Store.Slots.Extent() != split.Extent:
 		return true
@@ -158,7 +159,7 @@ func (p *partition) reshape(s *Step, index uint64, batch command.Batch) (done bo
 	case split != nil:
 		p.Split, p.progress.More, p.progress.Next = split, true, next
 	default:
-		p.Merge, p.progress.More, p.state.Index = batch.MergeStep(), true, index
+		p.Merge, p.progress.More, p.state.Index = command.MergeOf(b), true, index
 	}
 	return false
 }

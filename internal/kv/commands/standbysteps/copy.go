@@ -3,6 +3,7 @@ package standbysteps
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -29,18 +30,18 @@ func ClearEntry() []byte { return PieceEntry(store.ClearPiece()) }
 // TimeEntry returns an entry that only sets a partition's time to now, in Unix milliseconds. It is a reset, because the log that the
 // copy replaces may have had one.
 func TimeEntry(now int64) []byte {
-	return command.AppendCommand(emptyBatch(now), command.ResetTime(now))
+	return batch.AppendCommand(emptyBatch(now), command.ResetTime(now))
 }
 
 func emptyBatch(now int64) []byte {
-	batch := command.AppendBatchHeader(nil, 0, 0, now)
-	command.SetFormat(batch, formats.Minimum)
-	return batch
+	payload := batch.AppendHeader(nil, 0, 0, now)
+	batch.SetFormat(payload, formats.Minimum)
+	return payload
 }
 
 // SplitEntry returns the entry that splits a partition.
 func SplitEntry(s command.SplitRequest) []byte {
-	return command.AppendCommand(emptyBatch(0), command.Split(s))
+	return batch.AppendCommand(emptyBatch(0), command.Split(s))
 }
 
 // FreezeEntry returns the last entry of a child that is merged.
@@ -52,5 +53,5 @@ func AbsorbEntries(merge Reshape, slots ring.Range) [][]byte {
 }
 
 func mergeEntry(step command.MergeStep, r Reshape) []byte {
-	return command.AppendCommand(emptyBatch(0), command.MergeRequest{Step: step, Number: r.Merge, Child: r.Child}.Args())
+	return batch.AppendCommand(emptyBatch(0), command.MergeRequest{Step: step, Number: r.Merge, Child: r.Child}.Args())
 }

@@ -3,6 +3,7 @@ package standbysteps
 import (
 	"encoding/json"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -46,13 +47,13 @@ func pauseOf(st *store.Store, s *Step) uint64 {
 
 // coldBytes estimates the size of the cold values that a batch needs. It takes every argument for a key, which errs on the safe side.
 func coldBytes(st *store.Store, payload []byte) (bytes int) {
-	batch, err := command.DecodeBatch(payload)
+	b, err := batch.Decode(payload)
 	if err != nil {
 		return 0 // it is a piece of a copy, or the step reports it
 	}
-	batch.RequestIDs()
-	batch.GrowthLimit()
-	for args, ok := batch.Next(nil); ok; args, ok = batch.Next(args) {
+	b.RequestIDs()
+	command.TakeGrowthLimit(&b)
+	for args, ok := b.Next(nil); ok; args, ok = b.Next(args) {
 		leaves := 0
 		for _, arg := range args[1:] {
 			switch it, found := st.Head(arg); {

@@ -17,6 +17,7 @@ import (
 	"encoding/json"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -115,9 +116,9 @@ func encode(v any) []byte {
 }
 
 // Scan returns the data of the Point steps in a batch, and reports whether it has commands other than steps.
-func Scan(batch command.Batch) (points [][]byte, hasOthers bool) {
-	batch.RequestIDs()
-	for args, ok := batch.Next(nil); ok; args, ok = batch.Next(args) {
+func Scan(b batch.Batch) (points [][]byte, hasOthers bool) {
+	b.RequestIDs()
+	for args, ok := b.Next(nil); ok; args, ok = b.Next(args) {
 		var s Step
 		if string(args[0]) != stepSpec.Name || len(args) != stepSpec.Arity {
 			hasOthers = true

@@ -3,6 +3,7 @@ package twophase
 import (
 	"encoding/binary"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -61,4 +62,4 @@ func ParseCommitRecord(b []byte) (d CommitRecord, ok bool) {
 }
 
 // SecondaryCommands returns the commands that the other participants must execute.
-func (r *CommitRecord) SecondaryCommands() [][][]byte { return command.DecodeCommands(r.Secondaries) }
+func (r *CommitRecord) SecondaryCommands() [][][]byte { return batch.DecodeCommands(r.Secondaries) }

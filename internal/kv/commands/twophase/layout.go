@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -143,12 +144,12 @@ func ParseLayoutSize(reply []byte) (s LayoutSize, ok bool) {
 
 // RepliesStep returns the step that adds idempotency records.
 func RepliesStep(records []byte) []byte {
-	return command.AppendCommand(nil, [][]byte{[]byte(repliesStep), records})
+	return batch.AppendCommand(nil, [][]byte{[]byte(repliesStep), records})
 }
 
 // VersionStep returns what precedes the RINGKV.UNSTAGE in the step of a large value, so that it keeps its version.
 func VersionStep(version uint64) []byte {
-	return command.AppendCommand(nil, [][]byte{appendNumbers(nil, version)})
+	return batch.AppendCommand(nil, [][]byte{appendNumbers(nil, version)})
 }
 
 // RemoveStep returns the step that deletes the keys that a regrouping has moved away.
@@ -157,7 +158,7 @@ func RemoveStep(keys [][]byte) []byte {
 	for _, key := range keys {
 		names = append(appendNumbers(names, uint64(len(key))), key...)
 	}
-	return command.AppendCommand(nil, [][]byte{[]byte(removeStep), names})
+	return batch.AppendCommand(nil, [][]byte{[]byte(removeStep), names})
 }
 
 const repliesStep, removeStep = "replies", "remove"
@@ -203,7 +204,7 @@ func runLayout(c *command.Context, args [][]byte, r *command.Reply) {
 			c.Store.ClearDatabase(0)
 		}
 		for n := uint32(0); n < steps && complete; n++ {
-			complete = runLayoutStep(c.Store, staged, command.DecodeCommands(c.Store.Staging.TakeText(staged, n)))
+			complete = runLayoutStep(c.Store, staged, batch.DecodeCommands(c.Store.Staging.TakeText(staged, n)))
 		}
 	})
 	c.Databases, c.LayoutChange = change.Layout, change

@@ -1,6 +1,7 @@
 package twophase
 
 import (
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -17,10 +18,10 @@ func (p *Plan) Growth(participant *Participant, st *store.Store) (sum int64) {
 	for _, c := range calls {
 		sum += c.Growth(st)
 		if c.Spec.Flags&command.DenyOOM != 0 {
-			moved += int64(command.CommandSize(c.Args))
+			moved += int64(batch.CommandSize(c.Args))
 		}
 	}
-	return sum + max(0, moved-int64(command.CommandSize(p.call.Args)))
+	return sum + max(0, moved-int64(batch.CommandSize(p.call.Args)))
 }
 
 // LacksMemory reports whether a reply that PlanWrites needs was omitted because it exceeds a node's memory budget. It

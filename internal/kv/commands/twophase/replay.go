@@ -2,6 +2,7 @@ package twophase
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -59,7 +60,7 @@ func runReplay(c *command.Context, args [][]byte, r *command.Reply) {
 	d, staged := decoder{rest: args[2]}, []byte(command.LockName(args[1]))
 	count, discarded := uint32(d.number()), command.Reply{Proto: 2}
 	for n := uint32(0); n < count && !d.failed; n++ {
-		commands := command.DecodeCommands(c.Store.Staging.Text(staged, FirstReplayed+n))
+		commands := batch.DecodeCommands(c.Store.Staging.Text(staged, FirstReplayed+n))
 		for _, each := range commands {
 			var spec *command.Spec
 			if len(each) > 1 {
@@ -83,7 +84,7 @@ func runReplay(c *command.Context, args [][]byte, r *command.Reply) {
 // AppendCommand appends a command to the commands of a program.
 func AppendCommand(commands []byte, args [][]byte) []byte {
 	const proto = 2
-	return command.AppendCommand(commands, append([][]byte{{proto}}, args...))
+	return batch.AppendCommand(commands, append([][]byte{{proto}}, args...))
 }
 
 // AppendClock appends the command that sets the time, in Unix milliseconds, and the random seed.

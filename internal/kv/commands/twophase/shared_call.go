@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/binary"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 )
@@ -36,7 +37,7 @@ func (p *Plan) program() *routing.Fanout { return cmp.Or(p.writes, p.reads) }
 // Share returns the call of a plan that has Shape.Divides, and its encoding. The result lacks the keys and commands.
 func (p *Plan) Share(layoutChanges int) (c SharedCall, encoded []byte) {
 	c = SharedCall{Grows: p.call.NeedsCapacity(), LayoutChanges: layoutChanges, Shares: make([]Share, len(p.Participants))}
-	encoded = appendNumbers(make([]byte, 0, 64+command.CommandSize(p.call.Args)*3/2), asNumber(c.Grows), uint64(layoutChanges))
+	encoded = appendNumbers(make([]byte, 0, 64+batch.CommandSize(p.call.Args)*3/2), asNumber(c.Grows), uint64(layoutChanges))
 	for i, at := range p.Participants {
 		calls := p.program().Calls(at.Partition)
 		c.Shares[i] = Share{Partition: at.Partition, NeedsReplies: p.program().NeedsReplies(at.Partition), Count: len(calls)}

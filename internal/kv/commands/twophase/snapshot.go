@@ -2,6 +2,7 @@ package twophase
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -15,7 +16,7 @@ import (
 var sinceSpec = &command.Spec{
 	Name: "ringkv.since", Arity: -3, Format: formats.StampedReads, Flags: command.ReadOnly | command.Internal | command.Nestable,
 	Scope: command.Key, KeySpecs: []command.KeySpec{{Flags: command.KeyRO, Begin: 3, Last: -1, Step: 1}}, Run: runSince,
-	Program:             func(args [][]byte) (command.Batch, bool) { return command.ProgramCommands(args[1:]) },
+	Program:             func(args [][]byte) (batch.Batch, bool) { return command.ProgramCommands(args[1:]) },
 	CrossPartitionHooks: command.CrossPartitionHooks{AwaitsReservations: true},
 }
 

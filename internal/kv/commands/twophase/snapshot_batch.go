@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -38,7 +39,7 @@ type ReadBatch struct {
 
 // FitsReadBatch reports whether a request can be part of a ReadBatch.
 func FitsReadBatch(spec *command.Spec, args [][]byte) bool {
-	return spec == sinceSpec && len(args) <= maxCallKeys && command.CommandSize(args) <= maxCallBytes
+	return spec == sinceSpec && len(args) <= maxCallKeys && batch.CommandSize(args) <= maxCallBytes
 }
 
 // Add appends a request, whose keys must stay valid.

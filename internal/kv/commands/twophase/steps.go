@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -46,7 +47,7 @@ func stepSpec(name string, step command.Step, flags command.Flags, run func(*com
 		Flags: flags | command.Write | command.Internal | command.Nestable, Scope: command.Key,
 		CrossPartitionHooks: command.CrossPartitionHooks{Step: step},
 		KeySpecs:            []command.KeySpec{{Flags: key, Begin: 4, Last: -1, Step: 1}}, Run: run,
-		Program: func(args [][]byte) (command.Batch, bool) { return command.ProgramCommands(args[2:]) },
+		Program: func(args [][]byte) (batch.Batch, bool) { return command.ProgramCommands(args[2:]) },
 	}
 }
 
@@ -90,11 +91,11 @@ func DeleteRecords(primary uint32, mode []byte, ids [][]byte) Request {
 func encodeRequests(finishes []Request) (encoded []byte) {
 	size := 0
 	for _, r := range finishes {
-		size += command.CommandSize(r.Args)
+		size += batch.CommandSize(r.Args)
 	}
 	encoded = slices.Grow(encoded, size)
 	for _, r := range finishes {
-		encoded = command.AppendCommand(encoded, r.Args)
+		encoded = batch.AppendCommand(encoded, r.Args)
 	}
 	return encoded
 }
@@ -110,7 +111,7 @@ func CanFinish(spec *command.Spec, args [][]byte) bool {
 	if spec.Step != command.StepDecide && spec.Step != command.StepCommit {
 		return true
 	}
-	return !slices.ContainsFunc(command.DecodeCommands(args[2]), func(finish [][]byte) bool { return spec.Table().Executable(finish) == nil })
+	return !slices.ContainsFunc(batch.DecodeCommands(args[2]), func(finish [][]byte) bool { return spec.Table().Executable(finish) == nil })
 }
 
 // CommitsWrites reports whether a StepCommit has commands for any participant. A transaction that only reads commits none.
@@ -123,7 +124,7 @@ func CommitsWrites(args [][]byte) bool {
 		_, found := program.Next(nil)
 		return found || !valid
 	}
-	return hasCommands(args) || slices.ContainsFunc(command.DecodeCommands(args[2]), hasCommands)
+	return hasCommands(args) || slices.ContainsFunc(batch.DecodeCommands(args[2]), hasCommands)
 }
 
 func runLock(c *command.Context, args [][]byte, r *command.Reply) {

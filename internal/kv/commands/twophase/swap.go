@@ -3,6 +3,7 @@ package twophase
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -118,7 +119,7 @@ func ParseSwapPage(reply []byte) (p SwapPage, ok bool) {
 
 // SwapPut returns the step that sets the exported keys.
 func SwapPut(exported []byte) []byte {
-	return command.AppendCommand(nil, [][]byte{[]byte(putSpec.Name), exported})
+	return batch.AppendCommand(nil, [][]byte{[]byte(putSpec.Name), exported})
 }
 
 // SwapUnstage returns the command that replaces two databases in a partition with the given number of staged steps.
@@ -137,7 +138,7 @@ func runSwapUnstage(c *command.Context, args [][]byte, r *command.Reply) {
 	c.Store.ClearDatabase(second)
 	before, staged := c.Store.Revision(), []byte(command.LockName(args[1]))
 	for n := range steps {
-		if !runSwapStep(c.Store, staged, command.DecodeCommands(c.Store.Staging.TakeText(staged, n))) {
+		if !runSwapStep(c.Store, staged, batch.DecodeCommands(c.Store.Staging.TakeText(staged, n))) {
 			r.Error(command.ErrMalformedTxn)
 			return
 		}

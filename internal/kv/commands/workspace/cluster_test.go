@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -175,7 +176,7 @@ func (s stager) Stage(blocks ...workspace.Block) error {
 }
 
 func (c *cluster) step(r twophase.Request) []byte {
-	c.logged += len(command.AppendCommand(nil, r.Args))
+	c.logged += len(batch.AppendCommand(nil, r.Args))
 	return c.apply(r)
 }
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -139,5 +139,5 @@ func (s *Swap) stageLarge(partition uint32, key []byte) error {
 	if s.KeepsVersions {
 		step = twophase.VersionStep(source.Version)
 	}
-	return s.Stager.Stage(s.step(t.Partition, command.AppendCommand(step, twophase.Unstage(to, t.number, t.value, nil))))
+	return s.Stager.Stage(s.step(t.Partition, batch.AppendCommand(step, twophase.Unstage(to, t.number, t.value, nil))))
 }

@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -225,7 +226,7 @@ func (x *execution) runCalls() {
 
 func (x *execution) runCall(call *Call, commands []*command.Call) (o Outcome) {
 	c := x.context
-	c.Begin(&command.Batch{Now: x.Now, Micros: c.Micros, Proposer: call.Seed, Seq: 1, Format: x.Format})
+	c.Begin(&batch.Batch{Now: x.Now, Micros: c.Micros, Proposer: call.Seed, Seq: 1, Format: x.Format})
 	c.Messages, c.ServerQueries = nil, nil
 	if x.probe == nil {
 		c.ServerQueries = &call.Queries

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
@@ -131,7 +132,7 @@ func (s *sender) send(request *command.CopyRequest, source replica.MergeSource) 
 	s.inFlight = true
 	mayRefuse := source.Frozen == 0 && len(request.Data) > 0
 	if mayRefuse && s.export != nil {
-		s.window.add(s.config.Runtime.Clock.Monotonic(), command.CommandSize(request.Data))
+		s.window.add(s.config.Runtime.Clock.Monotonic(), batch.CommandSize(request.Data))
 	}
 	s.config.send(s.parent.Load(), request, mayRefuse, func(reply []byte) {
 		s.config.Replicas.Post(s.child, func() { s.onReply(reply) })
@@ -253,7 +254,7 @@ func (e *export) nextFragment(limit int) *command.CopyRequest {
 // holds them all. It returns false if the copy cannot continue from its last entry.
 func (s *sender) nextEntries(status store.CopyStatus, source replica.MergeSource) (request *command.CopyRequest, ok bool) {
 	batches, index, term, err := s.child.BatchesAfter(status.Index, status.Term, maxRequestBytes)
-	if err != nil || command.CommandSize(batches) > maxEntryBytes {
+	if err != nil || batch.CommandSize(batches) > maxEntryBytes {
 		return nil, false
 	}
 	to := status

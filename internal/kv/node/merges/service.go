@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
@@ -137,6 +138,6 @@ func (c *Config) send(parent uint32, request *command.CopyRequest, mayRefuse boo
 	spec, args := request.Command(mayRefuse)
 	call := command.NewCall(spec, args, 2)
 	call.OnComplete = func(call *command.Call) { then(call.Out.Buf) }
-	timeout := c.Runtime.CallTimeout + peer.TransferTime(command.CommandSize(args))
+	timeout := c.Runtime.CallTimeout + peer.TransferTime(batch.CommandSize(args))
 	c.Router.Route(&replica.Request{Call: call, Partition: parent, Deadline: c.Runtime.Clock.Monotonic() + timeout.Nanoseconds()})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
@@ -396,7 +397,7 @@ const stepTimeout = 3 * time.Second
 
 // Execute implements standby.Host.
 func (s *Service) Execute(ctx context.Context, partition uint32, c *command.Call) ([]byte, error) {
-	timeout := stepTimeout + peer.TransferTime(command.CommandSize(c.Args))
+	timeout := stepTimeout + peer.TransferTime(batch.CommandSize(c.Args))
 	s.c.Router.Route(&replica.Request{Call: c, Partition: partition, Deadline: s.c.Runtime.Clock.Monotonic() + timeout.Nanoseconds()})
 	select {
 	case <-c.Done():

@@ -21,8 +21,8 @@
 //	Router.Submit
 //	 Router.start              chooses strategy.Direct
 //	  Router.startParts        finds the key's partition
-//	   batch.add               collects writes for partitions that this node leads
-//	 batch.send
+//	   localWrites.add         collects writes for partitions that this node leads
+//	 localWrites.send
 //	  writeOrder.admit         queues a write if earlier ones await a leader
 //	  Router.propose           rejects a write that follows a rejected one
 //	   Replica.Submit          appends to the replica's queue
@@ -31,7 +31,7 @@
 //	 Router.handleOutcome      replies or retries
 //	  Router.reply             completes the client's call
 //
-// If another node leads the partition, the write goes through Router.send and Router.forward instead of the batch. The
+// If another node leads the partition, the write goes through Router.send and Router.forward instead of localWrites. The
 // leader receives it in Router.handleForwarded and continues at Router.propose. Its Router.handleOutcome sends the
 // reply back to Router.OnReply on the first node. If there is no leader, Router.retryOrFail queues the write.
 //

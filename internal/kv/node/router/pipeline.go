@@ -47,7 +47,7 @@ func (p *pipeline) advance() {
 			c.BeforeFinish(p.onFinish)
 		}
 	}
-	b := batch{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: len(stage)}
+	b := localWrites{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: len(stage)}
 	r.startAll(v, &b, stage)
 	b.send()
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/routing"
 )
@@ -81,7 +82,7 @@ func (p *pipeline) mergeLength(v *View) (n, size int) {
 	stages, last := 0, uint32(routing.MultiPartition)
 	for ; n < len(p.calls) && canMerge(p.calls[n]); n++ {
 		c := p.calls[n]
-		more := command.CommandSize(c.Args)
+		more := batch.CommandSize(c.Args)
 		if size+more > maxMergedBytes {
 			break
 		}

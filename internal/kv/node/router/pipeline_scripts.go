@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -25,7 +26,7 @@ func (p *pipeline) mergeScripts(v *View) bool {
 	merged, ok := p.newMerged(v, command.Transaction{Tentative: true}, n, size)
 	if ok {
 		r := p.router
-		b := batch{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: 1}
+		b := localWrites{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: 1}
 		r.startParts(v, &b, merged, r.deadlineOf(merged, b.now))
 		b.send()
 	}
@@ -45,7 +46,7 @@ func scriptsToMerge(v *View, calls []*command.Call) (n, size int) {
 		if n == 0 {
 			first = partition
 		}
-		more := command.CommandSize(c.Args)
+		more := batch.CommandSize(c.Args)
 		if !one || partition != first || size+more > maxMergedBytes || v.SlotMap.Ranges[0] != ring.AllSlots && !c.Spec.AnyKey(c.Args, isPlaced) {
 			break
 		}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
@@ -46,7 +47,7 @@ func (r *Router) Submit(calls []*command.Call) {
 	if r.isStandby() {
 		calls = refuseOnStandby(calls)
 	}
-	b := batch{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: len(calls)}
+	b := localWrites{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: len(calls)}
 	for len(calls) > 0 {
 		calls[0].Client.OnAbandoned(&r.services.OnAbandoned)
 		n := 0
@@ -81,7 +82,7 @@ func refuseOnStandby(calls []*command.Call) (rest []*command.Call) {
 	return rest
 }
 
-func (r *Router) startAll(v *View, b *batch, calls []*command.Call) {
+func (r *Router) startAll(v *View, b *localWrites, calls []*command.Call) {
 	for part := range slices.Chunk(calls, store.MaxPrefetch) {
 		r.prefetch(v, part)
 		for _, c := range part {
@@ -111,20 +112,20 @@ func (r *Router) deadlineOf(c *command.Call, now int64) int64 {
 	if !c.Deadline.IsZero() {
 		return now + int64(time.Until(c.Deadline))
 	}
-	return now + (r.rt.CallTimeout + peer.TransferTime(command.CommandSize(c.Args))).Nanoseconds()
+	return now + (r.rt.CallTimeout + peer.TransferTime(batch.CommandSize(c.Args))).Nanoseconds()
 }
 
 // Start starts a single call on behalf of a service. deadline is monotonic. The node must have joined a cluster.
 func (r *Router) Start(c *command.Call, deadline int64) { r.startAlone(r.view.Load(), c, deadline) }
 
 func (r *Router) startAlone(v *View, c *command.Call, deadline int64) {
-	b := batch{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: 1}
+	b := localWrites{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: 1}
 	r.start(v, &b, c, deadline)
 	b.send()
 }
 
 // start starts a call with the strategy that fits it.
-func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
+func (r *Router) start(v *View, b *localWrites, c *command.Call, deadline int64) {
 	if c.IsAbandoned() {
 		c.Fail(command.ErrAbandoned)
 		return
@@ -165,9 +166,9 @@ func (r *Router) start(v *View, b *batch, c *command.Call, deadline int64) {
 	}
 }
 
-// startParts sends a call, or each of its parts, to its partition, or adds it to the batch. A call that turns out to need several
+// startParts sends a call, or each of its parts, to its partition, or adds it to b. A call that turns out to need several
 // partitions at one instant becomes a transaction.
-func (r *Router) startParts(v *View, b *batch, c *command.Call, deadline int64) {
+func (r *Router) startParts(v *View, b *localWrites, c *command.Call, deadline int64) {
 	var buf [4]routing.Part
 	client, onRoute := c.Client, c.OnRoute // c must not be used once it is complete, which without parts is at once
 	parts := v.Keys.Route(buf[:0], c)
@@ -187,7 +188,7 @@ func (r *Router) startParts(v *View, b *batch, c *command.Call, deadline int64) 
 		case write && v.Leaders.Leader(p.Partition) == r.rt.ID:
 			b.add(p, deadline)
 		default:
-			b.send() // the batch may hold writes from before a leader change
+			b.send() // b may hold writes from before a leader change
 			r.Route(&replica.Request{Call: p.Call, Partition: p.Partition, Deadline: deadline})
 		}
 	}
@@ -350,7 +351,7 @@ func (r *Router) rejectInvalid(partition uint32, c *command.Call) bool {
 		// Keep it out of the log, because no replica could apply it, or the other participants would stay locked.
 		c.Out.Error(command.ErrMalformedTxn)
 	case operations.ReadsUsers(c.Spec) && r.services.Users.RejectIfLagging(c):
-	case c.Spec.IsWrite() && command.CommandSize(c.Args) > maxCommandBytes:
+	case c.Spec.IsWrite() && batch.CommandSize(c.Args) > maxCommandBytes:
 		c.Out.Error(fmt.Sprintf("ERR the command is longer than %d bytes", maxCommandBytes))
 	case r.refuseEarly(partition, c):
 	default:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/commands/workspace"
@@ -73,7 +74,7 @@ func (t *txn) start() {
 	if !c.Spec.IsListing() { // it counts once it needs locks
 		s.stats.Calls.Add(1)
 	}
-	t.isLarge = command.CommandSize(c.Args) >= largeCall
+	t.isLarge = batch.CommandSize(c.Args) >= largeCall
 	s.idle.runInline(s.rt, func(task *task) {
 		t.task = task
 		t.offloadIfLarge()

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
@@ -16,7 +17,7 @@ var noKeys = state.NewStore(store.New(0))
 // reserveLog waits until the volumes have space for the log entries of a large write, even a delete, or else ends the call. It could
 // otherwise fill a volume and block the log. It must also fit in a cache, because its locks already cause evictions.
 func (t *txn) reserveLog() bool {
-	s, size := t.svc, int64(command.CommandSize(t.call.Args))
+	s, size := t.svc, int64(batch.CommandSize(t.call.Args))
 	if size <= capacity.SmallWrite || !t.facts.Writes {
 		return true
 	}
@@ -63,7 +64,7 @@ func (t *txn) localState(partition uint32) *state.Store {
 
 // obtainPermit makes sure that the replicas have memory for the commit of a plan. If ok is false, the attempt has ended.
 func (t *txn) obtainPermit() (again, ok bool) {
-	s, size := t.svc, int64(command.CommandSize(t.call.Args))
+	s, size := t.svc, int64(batch.CommandSize(t.call.Args))
 	switch {
 	case !t.facts.Writes:
 	case !s.memory.tryExtend(&t.held.grant, capacity.CommitCopies*size):

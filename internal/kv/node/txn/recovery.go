@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -72,7 +73,7 @@ func (r *recovery) queueCleanup(partition uint32, how []byte, ids ...[]byte) {
 // records would take much memory, or displace much of a cache, it does not wait for the next tick.
 func (s *Service) dropRecord(commit twophase.Request, id []byte) {
 	s.recovery.queueCleanup(commit.Partition, twophase.DropRecord, id)
-	bytes := s.recovery.queuedBytes.Add(int64(command.CommandSize(commit.Args)))
+	bytes := s.recovery.queuedBytes.Add(int64(batch.CommandSize(commit.Args)))
 	if bytes < minQueuedRecords {
 		return
 	}

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/node/stall"
 	"github.com/ringkv/ringkv/internal/kv/replication/transport"
@@ -78,7 +78,7 @@ func (q *sequencer) add(sender cluster.NodeID, req *transport.ForwardRequest, re
 		return false
 	}
 	now, stalls := q.svc.rt.Clock.Monotonic(), q.svc.stalls
-	s := &submission{epochKind: header.epochKind, sender: sender, id: req.ID, calls: calls, bytes: command.CommandSize(req.Args), reply: reply}
+	s := &submission{epochKind: header.epochKind, sender: sender, id: req.ID, calls: calls, bytes: batch.CommandSize(req.Args), reply: reply}
 	s.earliest = stalls.Deadline(stall.AnyPartition, now+header.earliest.Nanoseconds())
 	s.latest = stalls.Deadline(stall.AnyPartition, now+header.latest.Nanoseconds())
 	q.update(func() {

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
@@ -18,7 +19,7 @@ const (
 func (t *txn) canShare() bool {
 	c := t.call
 	return t.plan.Divides && c.Observer == nil && c.Deadline.IsZero() && (t.facts.Writes || !c.NoTouch) &&
-		command.CommandSize(c.Args) <= maxSharedBytes && c.Layout.Changes == t.svc.router.Layout().Count && c.Spec.CountScripts(c.Args) == 0
+		batch.CommandSize(c.Args) <= maxSharedBytes && c.Layout.Changes == t.svc.router.Layout().Count && c.Spec.CountScripts(c.Args) == 0
 }
 
 // share carries out strategy.Epoch. It hands the call to the node's outbox, and waits for its outcome.

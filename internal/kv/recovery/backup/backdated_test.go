@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
@@ -30,8 +30,8 @@ func TestRestoreRefusesTimesThatBackdatedWritesMayFollow(t *testing.T) {
 			m := c.BackUp("first")
 			second := func(n int) time.Time { return Day.Add(time.Duration(n) * time.Second) }
 			write := func(seq uint64) {
-				header := command.AppendBatchHeader(nil, 1, seq, second(10).UnixMilli())
-				c.Batches[0] = append(c.Batches[0], command.AppendCommand(header, [][]byte{[]byte("INCR"), []byte("n")}))
+				header := batch.AppendHeader(nil, 1, seq, second(10).UnixMilli())
+				c.Batches[0] = append(c.Batches[0], batch.AppendCommand(header, [][]byte{[]byte("INCR"), []byte("n")}))
 			}
 			archiveAt := func(n int, first uint64) {
 				c.Now = second(n)

@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
@@ -34,8 +34,8 @@ func endWithHandover(t *testing.T, b *MemBucket, newest int) {
 			require.NoError(t, err)
 			lb.Begin(uint32(partition), p.First)
 			for index := p.First; index <= last; index++ {
-				header := command.AppendBatchHeader(nil, 1, 0, Second(int(index)).UnixMilli())
-				require.NoError(t, lb.Add(index, command.AppendCommand(header, Words("INCR "+key))))
+				header := batch.AppendHeader(nil, 1, 0, Second(int(index)).UnixMilli())
+				require.NoError(t, lb.Add(index, batch.AppendCommand(header, Words("INCR "+key))))
 			}
 			require.NoError(t, lb.End(p.Last, p.Term, p.Through))
 			lb.KeepThrough(previous)

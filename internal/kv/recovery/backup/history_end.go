@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
 
@@ -23,8 +23,8 @@ func (id EntryID) IsOlderThan(batch []byte) bool {
 }
 
 // timeOfBatch returns the timestamp of a batch, or 0 if it is unreadable.
-func timeOfBatch(batch []byte) cluster.Millis {
-	b, err := command.DecodeBatch(batch)
+func timeOfBatch(payload []byte) cluster.Millis {
+	b, err := batch.Decode(payload)
 	if err != nil {
 		return 0
 	}

@@ -7,6 +7,7 @@ import (
 	"net"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -94,9 +95,9 @@ func TooNew(name, version, why string) error {
 // are returned unchanged.
 func ClassifyReadError(m *Manifest, partition int, err error) error {
 	switch {
-	case errors.Is(err, store.ErrNewerFormat) || errors.Is(err, command.ErrUnsupportedFormat) || errors.Is(err, command.ErrNotApplicable):
+	case errors.Is(err, store.ErrNewerFormat) || errors.Is(err, batch.ErrUnsupportedFormat) || errors.Is(err, command.ErrNotApplicable):
 		return TooNew(m.Name, m.Version, err.Error())
-	case errors.Is(err, store.ErrCorrupt) || errors.Is(err, command.ErrBadBatch) || errors.Is(err, ErrBadLog):
+	case errors.Is(err, store.ErrCorrupt) || errors.Is(err, batch.ErrMalformed) || errors.Is(err, ErrBadLog):
 		return Damaged(m.Name, "partition %d: %v", partition, err)
 	}
 	return err

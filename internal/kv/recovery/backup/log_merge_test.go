@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
@@ -34,8 +35,8 @@ func mergeEntries(t *testing.T, number uint32, child *store.Store, slots ring.Ra
 	add(command.CopyPiece, to, piece)
 	var batches [][]byte
 	for _, args := range commands {
-		batches = append(batches, command.AppendCommand(command.AppendBatchHeader(nil, 1, 1, Second(1).UnixMilli()), args))
-		command.SetFormat(batches[len(batches)-1], formats.Latest)
+		batches = append(batches, batch.AppendCommand(batch.AppendHeader(nil, 1, 1, Second(1).UnixMilli()), args))
+		batch.SetFormat(batches[len(batches)-1], formats.Latest)
 	}
 	to.Frozen, to.Revision = true, child.Revision()+1
 	add(command.CopyEntries, to, batches...)
@@ -93,7 +94,7 @@ func TestMergeDoesNotRestoreHalfATransaction(t *testing.T) {
 	lower, upper := ring.NewSlotMap(2, ring.History{}).Ranges[1].Halves()
 	child := NewPartition(1).Store.Split(lower, upper, 2)
 	merge := mergeEntries(t, 2, child, upper, childLog...)
-	h.ArchiveEntries(0, 1, 8, step("ringkv.decide", command.AppendCommand(nil, finish), other, true))
+	h.ArchiveEntries(0, 1, 8, step("ringkv.decide", batch.AppendCommand(nil, finish), other, true))
 	h.ArchiveEntries(1, 1, 1, append([][][]byte{command.Split(command.SplitRequest{Into: 2})}, merge...)...)
 	h.ArchiveEntries(2, 2, 2, childLog...)
 

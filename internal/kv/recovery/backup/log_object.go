@@ -17,6 +17,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 )
@@ -128,25 +129,25 @@ func (lb *LogBuilder) Begin(partition uint32, first uint64) {
 }
 
 // Add adds a committed entry that has commands.
-func (lb *LogBuilder) Add(index uint64, batch []byte) error {
-	b, err := command.DecodeBatch(batch)
+func (lb *LogBuilder) Add(index uint64, payload []byte) error {
+	b, err := batch.Decode(payload)
 	if err != nil {
 		return fmt.Errorf("entry %d: %w", index, err)
 	}
 	lb.newest = cluster.Millis(b.Now)
-	if into, ok := b.SplitChild(); ok {
+	if into, ok := command.SplitChild(b); ok {
 		p := &lb.parts[len(lb.parts)-1]
 		p.Children = append(p.Children, SplitChild{into, lb.newest})
 	}
-	if m := b.MergeStep(); m != nil && m.Step == command.MergeFreeze {
+	if m := command.MergeOf(b); m != nil && m.Step == command.MergeFreeze {
 		lb.MarkFrozen()
 	}
-	head := binary.AppendUvarint(binary.AppendUvarint(nil, index), uint64(len(batch)))
-	lb.size += len(head) + len(batch)
+	head := binary.AppendUvarint(binary.AppendUvarint(nil, index), uint64(len(payload)))
+	lb.size += len(head) + len(payload)
 	if _, err := lb.encoder.Write(head); err != nil {
 		return err
 	}
-	_, err = lb.encoder.Write(batch)
+	_, err = lb.encoder.Write(payload)
 	return err
 }
 

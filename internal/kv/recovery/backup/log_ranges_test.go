@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
@@ -61,8 +62,8 @@ func (c *reshapingCluster) add(s *store.Store) {
 func (c *reshapingCluster) log(partition uint32, args [][]byte) {
 	c.now++
 	r := c.live[partition]
-	entry := command.AppendCommand(command.AppendBatchHeader(nil, 1, 1, int64(c.now)), args)
-	command.SetFormat(entry, formats.Latest)
+	entry := batch.AppendCommand(batch.AppendHeader(nil, 1, 1, int64(c.now)), args)
+	batch.SetFormat(entry, formats.Latest)
 	c.batches[partition] = append(c.batches[partition], entry)
 	require.NoError(c.t, r.Apply(entry))
 }

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/spool"
 )
@@ -171,15 +171,15 @@ func (r *LogReader) download(ctx context.Context, objects []bucket.Object) ([]do
 }
 
 // Peek returns the next entry of a partition, or false if Read has to be called first.
-func (r *LogReader) Peek(partition uint32) (batch command.Batch, ok bool, err error) {
+func (r *LogReader) Peek(partition uint32) (b batch.Batch, ok bool, err error) {
 	next, err := r.queue(partition).first()
 	if next == nil {
-		return batch, false, err
+		return b, false, err
 	}
-	if batch, err = command.DecodeBatch(next.batch); err != nil {
-		return batch, false, r.EntryError(partition, err)
+	if b, err = batch.Decode(next.batch); err != nil {
+		return b, false, r.EntryError(partition, err)
 	}
-	return batch, cluster.Millis(batch.Now) <= r.horizon, nil
+	return b, cluster.Millis(b.Now) <= r.horizon, nil
 }
 
 // EntryError converts an error from decoding or applying the entry that Peek returned to a *cluster.BackupProblem, if it means

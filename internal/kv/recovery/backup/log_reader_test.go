@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
@@ -187,10 +187,10 @@ func TestLogReaderDoesNotExpandTheLogInMemory(t *testing.T) {
 	h := NewCluster(t, OpenDirBucket(t, t.TempDir()))
 	h.WriteAndArchive(5)
 	m := h.BackUp("first")
-	batch := command.AppendBatchHeader(nil, 1, 0, h.Now.UnixMilli())
-	batch = command.AppendCommand(batch, [][]byte{[]byte("SET"), []byte("k"), bytes.Repeat([]byte("v"), entryBytes)})
+	payload := batch.AppendHeader(nil, 1, 0, h.Now.UnixMilli())
+	payload = batch.AppendCommand(payload, [][]byte{[]byte("SET"), []byte("k"), bytes.Repeat([]byte("v"), entryBytes)})
 	for range entries {
-		h.Batches[0] = append(h.Batches[0], batch)
+		h.Batches[0] = append(h.Batches[0], payload)
 	}
 	h.Archive("n3", 0, m.Partitions[0].Index+1, 0) // one part, as in a merged object
 
@@ -201,7 +201,7 @@ func TestLogReaderDoesNotExpandTheLogInMemory(t *testing.T) {
 		if seen++; seen == entries/2 {
 			require.Less(t, liveHeap()-before, int64(16*entryBytes))
 		}
-		require.True(t, bytes.Equal(batch, got))
+		require.True(t, bytes.Equal(payload, got))
 		return nil
 	}))
 	require.Equal(t, entries, seen)

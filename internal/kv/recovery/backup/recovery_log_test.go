@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
@@ -55,9 +55,9 @@ func TestRestoreStreamsTheArchivedLog(t *testing.T) {
 	value := make([]byte, 3<<20)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(value)
 	for i := range c.Live {
-		batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, 0, c.Now.UnixMilli()), [][]byte{[]byte("SET"), []byte("k"), value})
-		command.SetFormat(batch, formats.Latest)
-		c.Batches[i] = append(c.Batches[i], batch)
+		payload := batch.AppendCommand(batch.AppendHeader(nil, 1, 0, c.Now.UnixMilli()), [][]byte{[]byte("SET"), []byte("k"), value})
+		batch.SetFormat(payload, formats.Latest)
+		c.Batches[i] = append(c.Batches[i], payload)
 		c.Archive("n"+strings.Repeat("1", i), i, 1, 0)
 	}
 	restore := func(check func(buffer, offset int) error) error {

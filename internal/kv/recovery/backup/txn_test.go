@@ -14,6 +14,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -74,9 +75,9 @@ func accountIn(partition uint32) string {
 
 func (b *bank) log(partition uint32, args [][]byte) {
 	b.now++
-	batch := command.AppendBatchHeader(nil, 1, uint64(len(b.logs[partition])), int64(b.now+b.skew[partition]))
-	command.SetFormat(batch, twoPhaseFormat)
-	b.logs[partition] = append(b.logs[partition], loggedBatch{b.now, command.AppendCommand(batch, args)})
+	payload := batch.AppendHeader(nil, 1, uint64(len(b.logs[partition])), int64(b.now+b.skew[partition]))
+	batch.SetFormat(payload, twoPhaseFormat)
+	b.logs[partition] = append(b.logs[partition], loggedBatch{b.now, batch.AppendCommand(payload, args)})
 }
 
 // transfer is a transaction that adds amounts to accounts in different partitions. The last partition is the primary.
@@ -112,7 +113,7 @@ func (t *transfer) lock(i int) {
 func (t *transfer) decide(name string) {
 	var others []byte
 	for i := range t.last() {
-		others = command.AppendCommand(others, t.step("ringkv.finish", nil, i, true))
+		others = batch.AppendCommand(others, t.step("ringkv.finish", nil, i, true))
 	}
 	t.log(partitionOf(t.keys[t.last()]), t.step(name, others, t.last(), true))
 }

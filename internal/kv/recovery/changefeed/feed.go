@@ -13,7 +13,7 @@ import (
 	"math"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -122,13 +122,13 @@ func (f *Feed) endOfLog(ctx context.Context, gap error) error {
 	return cmp.Or(gap, f.timeline.checkEnd(f.replay.log), io.EOF)
 }
 
-func (f *Feed) apply(p *partition, batch command.Batch) ([]Change, error) {
-	f.now = cluster.Millis(batch.Now)
+func (f *Feed) apply(p *partition, b batch.Batch) ([]Change, error) {
+	f.now = cluster.Millis(b.Now)
 	c := collector{partition: p, filter: &f.filter, now: f.now, maxElements: f.maxElements}
 	if after, follows := f.position.revisions[p.number]; follows && f.now >= f.since {
 		defer c.start(after)()
 	}
-	event, err := f.replay.apply(p, batch, &c)
+	event, err := f.replay.apply(p, b, &c)
 	if err != nil {
 		return nil, err
 	}

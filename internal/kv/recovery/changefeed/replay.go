@@ -6,6 +6,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
@@ -29,9 +30,9 @@ type partition struct {
 	slots   ring.Range
 	machine *state.Machine
 	state   *state.Store
-	store   *store.Store   // the content of state, which no other goroutine uses
-	peeked  *command.Batch // the next entry, if it is known
-	frozen  bool           // its log has ended, and the parent is going to absorb it
+	store   *store.Store // the content of state, which no other goroutine uses
+	peeked  *batch.Batch // the next entry, if it is known
+	frozen  bool         // its log has ended, and the parent is going to absorb it
 }
 
 // reshaping is the effect of an entry on the assignment of keys to partitions. At most one field is set.
@@ -89,12 +90,12 @@ func (r *replay) find(number uint32) *partition {
 }
 
 // oldest returns the oldest entry that can be applied, and its partition. That is nil if more of the log has to be read first.
-func (r *replay) oldest() (oldest *partition, batch command.Batch, err error) {
+func (r *replay) oldest() (oldest *partition, b batch.Batch, err error) {
 	for _, p := range r.partitions {
 		if p.peeked == nil {
 			next, ok, err := r.log.Peek(p.number)
 			if err != nil {
-				return nil, batch, err
+				return nil, b, err
 			}
 			if !ok {
 				continue
@@ -103,19 +104,19 @@ func (r *replay) oldest() (oldest *partition, batch command.Batch, err error) {
 		}
 		if other := r.awaited(p); other != nil {
 			if r.log.IsMissing(other.number, cluster.Millis(p.peeked.Now)) {
-				return nil, batch, r.log.GapError(other.number)
+				return nil, b, r.log.GapError(other.number)
 			}
-		} else if oldest == nil || p.peeked.Now < batch.Now {
-			oldest, batch = p, *p.peeked
+		} else if oldest == nil || p.peeked.Now < b.Now {
+			oldest, b = p, *p.peeked
 		}
 	}
-	return oldest, batch, nil
+	return oldest, b, nil
 }
 
 // awaited returns a partition that has earlier changes to keys that p is about to take over, or nil. Timestamps cannot be trusted
 // with that order, because they come from different nodes.
 func (r *replay) awaited(p *partition) *partition {
-	if m := p.peeked.MergeStep(); m != nil && m.Step == command.MergeAbsorb {
+	if m := command.MergeOf(*p.peeked); m != nil && m.Step == command.MergeAbsorb {
 		if child := r.find(m.Child); child != nil && !child.frozen {
 			return child
 		}
@@ -149,9 +150,9 @@ func (r *replay) continueWith(log *backup.LogReader) {
 }
 
 // apply executes the entry that oldest returned.
-func (r *replay) apply(p *partition, batch command.Batch, o state.Observer) (event reshaping, err error) {
+func (r *replay) apply(p *partition, b batch.Batch, o state.Observer) (event reshaping, err error) {
 	p.machine.SetPartitions(r.numbered)
-	effects, err := p.machine.Apply(p.state, state.Entry{Batch: batch}, o)
+	effects, err := p.machine.Apply(p.state, state.Entry{Batch: b}, o)
 	switch merge := effects.Merge; {
 	case err != nil:
 	case effects.Split != nil:

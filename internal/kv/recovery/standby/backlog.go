@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/storage/spool"
@@ -66,14 +66,14 @@ func (b *backlog) switchTo(q *partitionBacklog) error {
 
 // add takes the next entry of a partition.
 func (b *backlog) add(partition uint32, index uint64, payload []byte) error {
-	batch, err := command.DecodeBatch(payload)
-	if errors.Is(err, command.ErrUnsupportedFormat) || err == nil && batch.Format > b.format {
+	decoded, err := batch.Decode(payload)
+	if errors.Is(err, batch.ErrUnsupportedFormat) || err == nil && decoded.Format > b.format {
 		return problemOfFormat(int(payload[0]), b.format)
 	}
 	if err != nil {
 		return fmt.Errorf("entry %d of the primary's partition %d: %w", index, partition, err)
 	}
-	points, hasOthers := standbysteps.Scan(batch)
+	points, hasOthers := standbysteps.Scan(decoded)
 	for _, content := range points {
 		if p := new(Point); json.Unmarshal(content, p) == nil && p.isValid() {
 			b.points = append(b.points, p)
@@ -83,7 +83,7 @@ func (b *backlog) add(partition uint32, index uint64, payload []byte) error {
 	if !hasOthers || q.frozen {
 		return nil
 	}
-	if r := standbysteps.ReshapeOf(batch); r != (standbysteps.Reshape{}) {
+	if r := standbysteps.ReshapeOf(decoded); r != (standbysteps.Reshape{}) {
 		q.reshapes, q.frozen = append(q.reshapes, reshapeEntry{index, r}), r.Merge != 0 && r.Child == partition
 	}
 	if err := b.switchTo(q); err != nil {

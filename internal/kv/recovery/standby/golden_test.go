@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/standbysteps"
@@ -83,12 +84,12 @@ func TestNoFieldIsRenamedOrRemoved(t *testing.T) {
 }
 
 func batchOf(commands ...[][]byte) []byte {
-	batch := command.AppendBatchHeader(nil, 1, 1, 1_800_000_000_000)
-	command.SetFormat(batch, 7)
+	payload := batch.AppendHeader(nil, 1, 1, 1_800_000_000_000)
+	batch.SetFormat(payload, 7)
 	for _, args := range commands {
-		batch = command.AppendCommand(batch, args)
+		payload = batch.AppendCommand(payload, args)
 	}
-	return batch
+	return payload
 }
 
 func words(line string) [][]byte { return bytes.Fields([]byte(line)) }
@@ -135,10 +136,10 @@ func (*replies) Call(int) *command.Call           { return nil }
 func (r *replies) Executed(_ int, e state.Result) { *r = append(*r, string(e.Reply.Buf)) }
 
 func applyEntry(t *testing.T, st *store.Store, entry []byte) string {
-	batch, err := command.DecodeBatch(entry)
+	b, err := batch.Decode(entry)
 	require.NoError(t, err)
 	var all replies
-	_, err = state.New(state.Config{Commands: catalog.Commands, Partitions: 1}).Apply(state.NewStore(st), state.Entry{Batch: batch}, &all)
+	_, err = state.New(state.Config{Commands: catalog.Commands, Partitions: 1}).Apply(state.NewStore(st), state.Entry{Batch: b}, &all)
 	require.NoError(t, err)
 	return strings.Join(all, "")
 }
@@ -166,7 +167,7 @@ func TestEntriesOfAllFormatsAreApplied(t *testing.T) {
 func TestRewindsOfAllFormatsAreApplied(t *testing.T) {
 	write := func(*testing.T) []byte { return batchOf(standbysteps.Step{Op: standbysteps.Rewind}.Call(nil).Args) }
 	golden.Read(t, "rewind", write, func(t *testing.T, content []byte) {
-		batch, err := command.DecodeBatch(content)
+		b, err := batch.Decode(content)
 		require.NoError(t, err)
 		for _, isFollowing := range []bool{true, false} {
 			st := store.New(1)
@@ -174,7 +175,7 @@ func TestRewindsOfAllFormatsAreApplied(t *testing.T) {
 				standbysteps.Initialize(st, 0, 0, nil)
 			}
 			machine := state.New(state.Config{Commands: catalog.Commands, Partitions: 1})
-			effects, err := machine.Apply(state.NewStore(st), state.Entry{Batch: batch}, new(replies))
+			effects, err := machine.Apply(state.NewStore(st), state.Entry{Batch: b}, new(replies))
 			require.NoError(t, err)
 			require.Equal(t, isFollowing, effects.TimeReset)
 		}

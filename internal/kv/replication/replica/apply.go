@@ -6,7 +6,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -64,28 +64,28 @@ func (r *Replica) apply(entries []*raftpb.Entry) bool {
 // applyBatch applies one entry to the state machine and acts on its effects. The resulting state is the same on all
 // replicas; the proposer also replies to the callers.
 func (r *Replica) applyBatch(e *raftpb.Entry) error {
-	batch, err := command.DecodeBatch(e.GetData())
+	b, err := batch.Decode(e.GetData())
 	if err != nil {
 		return err
 	}
 	var calls []*Request
 	isPending := false
-	if batch.Proposer == r.id {
+	if b.Proposer == r.id {
 		// Sequence numbers restart with the process, so the term must match too.
-		if p := r.proposals.pending[batch.Seq]; p != nil && p.term == e.GetTerm() {
+		if p := r.proposals.pending[b.Seq]; p != nil && p.term == e.GetTerm() {
 			calls, isPending = p.calls, true
 		}
 	}
 	// Only the process that proposed the entry publishes, even if it has stepped down since, so a message is delivered once.
-	isOwn := batch.Proposer == r.id && r.proposals.firstTerm != 0 && e.GetTerm() >= r.proposals.firstTerm
+	isOwn := b.Proposer == r.id && r.proposals.firstTerm != 0 && e.GetTerm() >= r.proposals.firstTerm
 	leads := r.leading && e.GetTerm() == r.raftTerm
 	publishes := leads || isOwn
-	entry := state.Entry{Batch: batch, Notify: publishes, OnKeyReady: r.hooks.Waiters.KeyListener(), MayMiss: true, Loads: r.tier.loads}
+	entry := state.Entry{Batch: b, Notify: publishes, OnKeyReady: r.hooks.Waiters.KeyListener(), MayMiss: true, Loads: r.tier.loads}
 	entry.Time = &r.time
 	if polls := r.host.LongPolls(); polls != nil && leads {
 		entry.OnAppended = polls.ServeStreams
 	}
-	r.time.observe(batch.Now)
+	r.time.observe(b.Now)
 	r.observer = applyObserver{r: r, calls: calls}
 	effects, err := r.machine.Apply(r.store.Load(), entry, &r.observer)
 	r.observer.calls, r.tier.loads = nil, nil
@@ -93,11 +93,11 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		r.fetchForEntry(effects.Missed)
 		return nil
 	}
-	if leads && batch.Proposer == r.id {
-		r.proposals.lastApplied = batch.Seq
+	if leads && b.Proposer == r.id {
+		r.proposals.lastApplied = b.Seq
 	}
 	if isPending {
-		delete(r.proposals.pending, batch.Seq)
+		delete(r.proposals.pending, b.Seq)
 	}
 	if err != nil {
 		r.finishAll(calls, Unknown)
@@ -115,11 +115,11 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 		r.host.Publish(effects.Messages)
 	}
 	clear(effects.Messages)
-	if isOwn && batch.Seq == r.proposals.sequence {
+	if isOwn && b.Seq == r.proposals.sequence {
 		r.proposals.openTerm = 0
 	}
 	if effects.Split != nil {
-		r.split(effects.Split, batch.Proposer, e.GetIndex())
+		r.split(effects.Split, b.Proposer, e.GetIndex())
 	}
 	r.requeueDeferred(calls, effects.Deferred)
 	if effects.Merge != nil {

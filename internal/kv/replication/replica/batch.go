@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -26,25 +27,25 @@ func (r *Replica) propose(calls []*Request) error {
 	r.reads.inFlightSince.CompareAndSwap(0, max(r.time.latest.Load(), 1))
 	buf := payloads.Get().(*[]byte)
 	now, allowed := r.batchTime(), r.proposals.format()
-	payload := command.AppendBatchHeader((*buf)[:0], r.id, r.proposals.sequence+1, now)
+	payload := batch.AppendHeader((*buf)[:0], r.id, r.proposals.sequence+1, now)
 	scripts := countScripts(calls)
 	if scripts > 0 {
-		payload = command.AppendScriptTime(payload, now, r.time.reserveMicros(now, scripts))
+		payload = batch.AppendScriptTime(payload, now, r.time.reserveMicros(now, scripts))
 	}
 	if len(ids) > 0 {
-		payload = command.AppendRequestIDs(payload, ids)
+		payload = batch.AppendRequestIDs(payload, ids)
 	}
 	if r.limits.growth.Bytes > 0 {
 		payload = r.limits.growth.AppendTo(payload)
 	}
 	format := allowed
 	for _, req := range calls {
-		payload = command.AppendCommand(payload, r.proposals.shortened(req, r.State()))
+		payload = batch.AppendCommand(payload, r.proposals.shortened(req, r.State()))
 		format = max(format, req.Call.Spec.LoggedFormat(req.Call.Args, allowed))
 	}
-	command.SetFormat(payload, format)
+	batch.SetFormat(payload, format)
 	if slices.ContainsFunc(calls, isTxnStep) {
-		payload = command.CompressBatch(payload)
+		payload = batch.Compress(payload)
 	}
 	err = r.replicate(payload)
 	if cap(payload) <= 2*maxBatchBytes { // a full batch ends after maxBatchBytes
@@ -106,7 +107,7 @@ func (ps *proposals) encodeRequestIDs(calls []*Request) ([]byte, error) {
 		if req.Forwarding.Term != ps.raftTerm {
 			return nil, errOtherTerm
 		}
-		ids = command.AppendRequestID(ids, i, req.Forwarding.ID, req.Call.Out.Proto)
+		ids = batch.AppendRequestID(ids, i, req.Forwarding.ID, req.Call.Out.Proto)
 	}
 	ps.requestIDs = ids
 	return ids, nil

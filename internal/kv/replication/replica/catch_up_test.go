@@ -14,10 +14,10 @@ import (
 // behindLeader returns a follower without spare memory, whose background work waits, and a leader that is one entry ahead.
 func behindLeader(t *testing.T) (s *harness, host *slowHost, leader *harness) {
 	s, leader = newHarness(t), newHarness(t)
-	first := batch(2, 1, 1000, "SET", "k", "old")
+	first := encodeBatch(2, 1, 1000, "SET", "k", "old")
 	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, first))
 	s.sync()
-	leader.step(2, appendMsg(5, initialIndex, initialTerm, nil, first, batch(2, 2, 1000, "SET", "k", "new")))
+	leader.step(2, appendMsg(5, initialIndex, initialTerm, nil, first, encodeBatch(2, 2, 1000, "SET", "k", "new")))
 	leader.sync()
 	host = &slowHost{harness: s}
 	s.r.host = host

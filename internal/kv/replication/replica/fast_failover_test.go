@@ -16,7 +16,7 @@ func followLostLeader(t *testing.T) *harness {
 // followWithLease is like followLostLeader, for a leader that advertises the given lease duration.
 func followWithLease(t *testing.T, lease time.Duration) *harness {
 	s := newHarness(t)
-	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "SET", "k", "v")))
 	s.sync()
 	s.stepStamped(2, Message{
 		Raft: &raftpb.Message{Type: raftpb.MsgHeartbeat.Enum(), Term: new(uint64(5))}, SentAt: 1, Echo: lease.Nanoseconds(),

@@ -7,6 +7,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
@@ -109,14 +110,14 @@ func (r *Replica) skipEntries(term, revision uint64) ([]wal.Entry, error) {
 		if err != nil {
 			return nil, err
 		}
-		if batch, err := command.DecodeBatch(entries[0].Data); entries[0].Kind == uint8(raftpb.EntryNormal) && err == nil {
-			at = batch.Now
+		if b, err := batch.Decode(entries[0].Data); entries[0].Kind == uint8(raftpb.EntryNormal) && err == nil {
+			at = b.Now
 			break
 		}
 	}
-	payload := command.AppendBatchHeader(nil, r.id, 0, at)
-	command.SetFormat(payload, r.proposals.format())
-	payload = command.AppendCommand(payload, command.SkipRevisions(revision))
+	payload := batch.AppendHeader(nil, r.id, 0, at)
+	batch.SetFormat(payload, r.proposals.format())
+	payload = batch.AppendCommand(payload, command.SkipRevisions(revision))
 	return []wal.Entry{{Term: term, Index: last + 1, Kind: uint8(raftpb.EntryNormal), Data: payload}}, nil
 }
 

@@ -29,9 +29,9 @@ func (*tightGate) Account(capacity.Replica, capacity.Garbage) capacity.Pressure 
 func TestFollowerAcknowledgesWhileApplyIsPostponed(t *testing.T) {
 	s, gate := newHarness(t), &tightGate{pinned: true}
 	setGate(s.r, gate)
-	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, encodeBatch(2, 1, 1000, "SET", "k", "a")))
 	s.sync()
-	s.step(2, appendMsg(5, initialIndex+2, 5, batch(2, 2, 1000, "APPEND", "k", "b")))
+	s.step(2, appendMsg(5, initialIndex+2, 5, encodeBatch(2, 2, 1000, "APPEND", "k", "b")))
 	s.sync()
 	confirmed := s.take(raftpb.MsgAppResp)
 	require.EqualValues(t, initialIndex+3, confirmed[len(confirmed)-1].GetIndex())
@@ -49,10 +49,10 @@ func TestLaggingFollowerCatchesUpBeforeItsSnapshot(t *testing.T) {
 		s.r.Tick()
 		s.sync()
 	}
-	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, encodeBatch(2, 1, 1000, "SET", "k", "a")))
 	s.sync()
 	gate.pinned = true
-	s.step(2, appendMsg(5, initialIndex+2, 5, batch(2, 2, 1000, "APPEND", "k", "b")))
+	s.step(2, appendMsg(5, initialIndex+2, 5, encodeBatch(2, 2, 1000, "APPEND", "k", "b")))
 	s.sync()
 	compact()
 	require.Zero(t, s.compactionsEnded)
@@ -66,12 +66,12 @@ func TestFollowerDropsEntriesWhenLogIsFull(t *testing.T) {
 	s, gate := newHarness(t), &tightGate{logFull: true}
 	setGate(s.r, gate)
 	before := s.r.log.LastIndex()
-	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, encodeBatch(2, 1, 1000, "SET", "k", "a")))
 	s.sync()
 	require.Empty(t, s.take(raftpb.MsgAppResp))
 	require.Equal(t, before, s.r.log.LastIndex())
 	gate.logFull = false
-	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "a")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, nil, encodeBatch(2, 1, 1000, "SET", "k", "a")))
 	s.sync()
 	require.Equal(t, "$1\r\na\r\n", s.read(1000, "GET", "k"))
 }
@@ -102,7 +102,7 @@ func TestLowMemorySnapshotDropsOldStateFirst(t *testing.T) {
 	require.Zero(t, s.r.State().Len(), "the old state is gone before the new one is loaded")
 
 	index := s.r.applied
-	s.step(2, appendMsg(5, index, 5, batch(2, 3, 1000, "APPEND", "k", "er")))
+	s.step(2, appendMsg(5, index, 5, encodeBatch(2, 3, 1000, "APPEND", "k", "er")))
 	s.r.Compact()
 	for range 3 * s.r.timing.ElectionTicks {
 		s.r.Tick()
@@ -123,7 +123,7 @@ func TestLowMemorySnapshotDropsOldStateFirst(t *testing.T) {
 // A parent retains its log until its child has stored a snapshot, and a frozen child may never write one itself.
 func TestInstalledSnapshotIsReportedAsStored(t *testing.T) {
 	s, leader := newHarness(t), newHarness(t)
-	leader.step(2, appendMsg(5, initialIndex, initialTerm, nil, batch(2, 1, 1000, "SET", "k", "v")))
+	leader.step(2, appendMsg(5, initialIndex, initialTerm, nil, encodeBatch(2, 1, 1000, "SET", "k", "v")))
 	leader.sync()
 	s.receive(leader)
 	require.Equal(t, 1, s.r.State().Len())

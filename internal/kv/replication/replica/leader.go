@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
@@ -75,9 +76,9 @@ type Proposal struct{ term, sequence uint64 }
 // the batch format that the command needs. If Propose returns an error, the entry is not in the log.
 func (l *Leader) Propose(now int64, format int, args [][]byte) (Proposal, error) {
 	r := l.r
-	payload := command.AppendBatchHeader(nil, r.id, r.proposals.sequence+1, now)
-	command.SetFormat(payload, max(format, r.proposals.format()))
-	if err := r.replicate(command.AppendCommand(payload, args)); err != nil {
+	payload := batch.AppendHeader(nil, r.id, r.proposals.sequence+1, now)
+	batch.SetFormat(payload, max(format, r.proposals.format()))
+	if err := r.replicate(batch.AppendCommand(payload, args)); err != nil {
 		return Proposal{}, err
 	}
 	r.proposals.sequence++

@@ -3,6 +3,7 @@ package replica
 import (
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -74,13 +75,13 @@ func (r *Replica) describeReplayed(e *raftpb.Entry) (at, growth int64, replayed 
 	if r.time.latest.Load() > recent { // times never decrease, so there is no need to decode the entry
 		return 0, 0, false
 	}
-	batch, err := command.DecodeBatch(e.GetData())
-	if err != nil || batch.Now > recent {
+	b, err := batch.Decode(e.GetData())
+	if err != nil || b.Now > recent {
 		return 0, 0, false
 	}
-	batch.RequestIDs()
-	limit, _ := batch.GrowthLimit()
-	return batch.Now, limit.Bytes, true
+	b.RequestIDs()
+	limit, _ := command.TakeGrowthLimit(&b)
+	return b.Now, limit.Bytes, true
 }
 
 // updateReplay tells the order when this replica has nothing more to replay, or cannot continue. It runs after every round.

@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 )
@@ -32,13 +32,13 @@ func appendMsg(term, index, prevTerm uint64, payloads ...[]byte) *raftpb.Message
 	return m
 }
 
-// batch returns the payload of an entry with one command.
-func batch(proposer, seq uint64, now int64, args ...string) []byte {
+// encodeBatch returns the payload of an entry with one command.
+func encodeBatch(proposer, seq uint64, now int64, args ...string) []byte {
 	raw := make([][]byte, len(args))
 	for i, a := range args {
 		raw[i] = []byte(a)
 	}
-	return command.AppendCommand(command.AppendBatchHeader(nil, proposer, seq, now), raw)
+	return batch.AppendCommand(batch.AppendHeader(nil, proposer, seq, now), raw)
 }
 
 func TestVoteIsSentAfterSync(t *testing.T) {
@@ -60,7 +60,7 @@ func TestVoteIsSentAfterSync(t *testing.T) {
 
 func TestEntriesAreAcknowledgedAfterSync(t *testing.T) {
 	s := newHarness(t)
-	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "SET", "k", "v")))
 	require.Empty(t, s.take(raftpb.MsgAppResp))
 	s.sync()
 	confirmed := s.take(raftpb.MsgAppResp)
@@ -135,7 +135,7 @@ func TestProposalSurvivesEntryOfSameTerm(t *testing.T) {
 func TestEntryFromBeforeRestartDoesNotFinishProposal(t *testing.T) {
 	s := newHarness(t)
 	s.step(2, appendMsg(5, initialIndex, initialTerm))
-	earlier := batch(1, 1, 1000, "SET", "old", "reply")
+	earlier := encodeBatch(1, 1, 1000, "SET", "old", "reply")
 	s.lead()
 	req := s.submit("APPEND", "k", "v") // also sequence number 1
 	s.sync()
@@ -151,7 +151,7 @@ func TestReplicasExecuteAtBatchTime(t *testing.T) {
 		s.clock.advance(ahead)
 		now := int64(5_000_000)
 		s.step(2, appendMsg(5, initialIndex, initialTerm,
-			batch(2, 1, now, "SET", "k", "v", "PX", "1000"), batch(2, 2, now+1001, "APPEND", "k", "w")))
+			encodeBatch(2, 1, now, "SET", "k", "v", "PX", "1000"), encodeBatch(2, 2, now+1001, "APPEND", "k", "w")))
 		s.sync()
 		require.Equal(t, "$1\r\nw\r\n", s.read(now+1002, "GET", "k"), "k had expired when it was appended to")
 		hashes = append(hashes, s.hash())
@@ -163,12 +163,12 @@ func TestReplicasExecuteAtBatchTime(t *testing.T) {
 func TestReplicasPopSameRandomMembers(t *testing.T) {
 	old, fresh := newHarness(t), newHarness(t)
 	add := strings.Fields("SADD s a b c d e f g h i j k l m n o p q r s t")
-	old.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, add...), batch(2, 2, 1000, "SPOP", "s", "3")))
+	old.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, add...), encodeBatch(2, 2, 1000, "SPOP", "s", "3")))
 	old.sync()
 	fresh.receive(old)
 	index := old.r.applied
 	for _, s := range []*harness{old, fresh} {
-		s.step(2, appendMsg(5, index, 5, batch(2, 3, 1000, "SPOP", "s", "8")))
+		s.step(2, appendMsg(5, index, 5, encodeBatch(2, 3, 1000, "SPOP", "s", "8")))
 		s.sync()
 		require.Equal(t, ":9\r\n", s.read(1000, "SCARD", "s"))
 	}
@@ -179,8 +179,8 @@ func TestReplicasPopSameRandomMembers(t *testing.T) {
 func TestExpiredKeyStaysExpiredUnderSlowClock(t *testing.T) {
 	s := newHarness(t)
 	later := s.clock.WallMillis() + 60_000
-	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"),
-		batch(2, 2, later+5000, "SET", "other", "v")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, later, "SET", "k", "v", "PX", "1000"),
+		encodeBatch(2, 2, later+5000, "SET", "other", "v")))
 	s.sync()
 	s.clock.advance(time.Minute) // let the lease expire
 	s.lead()
@@ -195,8 +195,8 @@ func TestExpiredKeyStaysExpiredUnderSlowClock(t *testing.T) {
 func TestExpiredKeyStaysExpiredAfterSnapshot(t *testing.T) {
 	from := newHarness(t)
 	later := from.clock.WallMillis() + 60_000
-	from.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v", "PX", "1000"),
-		batch(2, 2, later+5000, "SET", "other", "v")))
+	from.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, later, "SET", "k", "v", "PX", "1000"),
+		encodeBatch(2, 2, later+5000, "SET", "other", "v")))
 	from.sync()
 	received := newHarness(t)
 	received.receive(from)
@@ -217,7 +217,7 @@ func TestExpiredKeyStaysExpiredAfterSnapshot(t *testing.T) {
 func TestBatchTimesAreMonotonic(t *testing.T) {
 	s := newHarness(t)
 	later := s.clock.WallMillis() + 60_000
-	open := appendMsg(5, initialIndex, initialTerm, batch(2, 1, later, "SET", "k", "v"))
+	open := appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, later, "SET", "k", "v"))
 	open.Commit = new(uint64(initialIndex))
 	s.step(2, open)
 	s.sync()
@@ -238,7 +238,7 @@ func TestBatchTimesAreMonotonic(t *testing.T) {
 	newest := int64(0)
 	for _, e := range entries {
 		if len(e.Data) > 0 {
-			b, err := command.DecodeBatch(e.Data)
+			b, err := batch.Decode(e.Data)
 			require.NoError(t, err)
 			require.GreaterOrEqual(t, b.Now, newest, "entry %d", e.Index)
 			newest = b.Now
@@ -280,7 +280,7 @@ func TestLeadershipTransferRevokesLease(t *testing.T) {
 // The voter may have granted a lease just before the restart.
 func TestRestartedVoterWaitsOutLease(t *testing.T) {
 	s := newHarness(t)
-	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "SET", "k", "v")))
 	s.sync()
 	s.crash()
 	s.step(3, vote(6))
@@ -302,7 +302,7 @@ func TestNoEntryIsReappliedAfterSnapshot(t *testing.T) {
 		if i == 0 {
 			before = initialTerm
 		}
-		s.step(2, appendMsg(5, index, before, batch(2, uint64(i+1), 1000, "INCR", "n")))
+		s.step(2, appendMsg(5, index, before, encodeBatch(2, uint64(i+1), 1000, "INCR", "n")))
 		index++
 		s.sync()
 		s.r.Tick()
@@ -329,7 +329,7 @@ func TestProposalCoveredBySnapshotHasUnknownOutcome(t *testing.T) {
 	write := s.r.log.LastIndex()
 
 	other := newHarness(t)
-	other.step(2, appendMsg(term, initialIndex, initialTerm, nil, batch(1, 1, 1000, "INCR", "n")))
+	other.step(2, appendMsg(term, initialIndex, initialTerm, nil, encodeBatch(1, 1, 1000, "INCR", "n")))
 	other.step(2, appendMsg(term+1, write, term, nil))
 	other.sync()
 	require.Equal(t, "$1\r\n1\r\n", other.read(1001, "GET", "n"))
@@ -362,7 +362,7 @@ func (hs *harness) receive(from *harness) {
 // not the one that the log references.
 func TestDuplicateSnapshotKeepsInstalledFile(t *testing.T) {
 	from := newHarness(t)
-	from.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "v")))
+	from.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "SET", "k", "v")))
 	from.sync()
 	s := newHarness(t)
 	for range 2 {
@@ -377,10 +377,10 @@ func TestDuplicateSnapshotKeepsInstalledFile(t *testing.T) {
 
 // The log has no entries between the local snapshot and the newer one received meanwhile.
 func TestReceivedSnapshotSupersedesCompaction(t *testing.T) {
-	first := appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "SET", "k", "old"))
+	first := appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "SET", "k", "old"))
 	from := newHarness(t)
 	from.step(2, first)
-	from.step(2, appendMsg(5, initialIndex+1, 5, batch(2, 2, 1000, "SET", "k", "new")))
+	from.step(2, appendMsg(5, initialIndex+1, 5, encodeBatch(2, 2, 1000, "SET", "k", "new")))
 	from.sync()
 	s := newHarness(t)
 	s.step(2, first)
@@ -402,7 +402,7 @@ func TestReceivedSnapshotSupersedesCompaction(t *testing.T) {
 // The host keeps requesting compaction until the old log segments are deleted.
 func TestCompactIsIgnoredWhileRunning(t *testing.T) {
 	s := newHarness(t)
-	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "INCR", "n")))
 	s.sync()
 	s.r.Compact()
 	s.r.Tick()
@@ -418,7 +418,7 @@ func TestCompactIsIgnoredWhileRunning(t *testing.T) {
 
 func TestFirstSnapshotIsRetriedAfterItFails(t *testing.T) {
 	s := newHarness(t)
-	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "INCR", "n")))
 	s.sync()
 	s.fs.Fail(crashfs.OpWrite, ".snap", 1, syscall.ENOSPC)
 	s.r.Compact()
@@ -436,8 +436,8 @@ func TestFirstSnapshotIsRetriedAfterItFails(t *testing.T) {
 func TestCompactionWaitsForOtherCompactions(t *testing.T) {
 	s := newHarness(t)
 	s.r.SetSettings(cluster.Settings{CompactionOperations: 1, CompactionBytes: 1 << 20})
-	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
-	s.step(2, appendMsg(5, initialIndex+1, 5, batch(2, 2, 1000, "INCR", "n")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "INCR", "n")))
+	s.step(2, appendMsg(5, initialIndex+1, 5, encodeBatch(2, 2, 1000, "INCR", "n")))
 	s.sync()
 	s.compacting = 1
 	for range 3 {
@@ -455,9 +455,9 @@ func TestCompactionWaitsForOtherCompactions(t *testing.T) {
 func TestLargeStateDelaysCompaction(t *testing.T) {
 	s := newHarness(t)
 	s.r.SetSettings(cluster.Settings{CompactionOperations: 1, CompactionBytes: 1 << 20})
-	s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
+	s.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "INCR", "n")))
 	s.r.State().Update(func(st *store.Store) { st.Set([]byte("large"), make([]byte, largeState+logShare<<10), 0) })
-	s.step(2, appendMsg(5, initialIndex+1, 5, batch(2, 2, 1000, "INCR", "n")))
+	s.step(2, appendMsg(5, initialIndex+1, 5, encodeBatch(2, 2, 1000, "INCR", "n")))
 	s.sync()
 	s.r.Tick()
 	s.sync()
@@ -479,8 +479,8 @@ func TestEntriesThatAStandbyHasStagedDelayCompaction(t *testing.T) {
 		s := newHarness(t)
 		s.r.SetSettings(cluster.Settings{CompactionOperations: 1, CompactionBytes: 1 << 20})
 		s.r.State().Update(func(st *store.Store) { st.PutBlock(store.BlockPrefix, make([]byte, maxStagedInSnapshot+1)) })
-		s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n")))
-		s.step(2, appendMsg(5, initialIndex+1, 5, batch(2, 2, 1000, "INCR", "n")))
+		s.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "INCR", "n")))
+		s.step(2, appendMsg(5, initialIndex+1, 5, encodeBatch(2, 2, 1000, "INCR", "n")))
 		s.sync()
 		s.r.CompactIfCaughtUp()
 		s.r.Tick()

@@ -19,7 +19,7 @@ func (hs *harness) makeLogUnreadable() {
 
 // appendUncommitted gives a follower an entry, and returns the heartbeat that commits it.
 func (hs *harness) appendUncommitted() (commit *raftpb.Message) {
-	m := appendMsg(5, initialIndex, initialTerm, batch(2, 1, 1000, "INCR", "n"))
+	m := appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 1, 1000, "INCR", "n"))
 	m.Commit = new(uint64(initialIndex))
 	hs.step(2, m)
 	hs.sync()

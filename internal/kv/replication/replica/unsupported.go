@@ -6,6 +6,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
@@ -54,5 +55,5 @@ func (r *Replica) cannotCampaign() bool {
 
 // isUnsupported reports whether err means that a newer version wrote the entry.
 func isUnsupported(err error) bool {
-	return errors.Is(err, command.ErrNotApplicable) || errors.Is(err, command.ErrUnsupportedFormat)
+	return errors.Is(err, command.ErrNotApplicable) || errors.Is(err, batch.ErrUnsupportedFormat)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
@@ -17,9 +18,9 @@ import (
 
 // unsupportedEntries returns payloads that a newer version might write: an unknown command and an unknown batch format.
 func unsupportedEntries() map[string][]byte {
-	form := batch(2, 9, 1000, "SET", "k", "later")
-	command.SetFormat(form, formats.Latest+1)
-	return map[string][]byte{"a new command": batch(2, 9, 1000, "FROBNICATE", "k", "later"), "a new format": form}
+	form := encodeBatch(2, 9, 1000, "SET", "k", "later")
+	batch.SetFormat(form, formats.Latest+1)
+	return map[string][]byte{"a new command": encodeBatch(2, 9, 1000, "FROBNICATE", "k", "later"), "a new format": form}
 }
 
 // TestUnsupportedEntryStallsReplica checks that the replica stops before the entry, is not quarantined, and keeps
@@ -28,8 +29,8 @@ func TestUnsupportedEntryStallsReplica(t *testing.T) {
 	for name, later := range unsupportedEntries() {
 		t.Run(name, func(t *testing.T) {
 			s := newHarness(t)
-			s.step(2, appendMsg(5, initialIndex, initialTerm, batch(2, 8, 1000, "SET", "k", "known"), later,
-				batch(2, 10, 1000, "SET", "k", "behind it")))
+			s.step(2, appendMsg(5, initialIndex, initialTerm, encodeBatch(2, 8, 1000, "SET", "k", "known"), later,
+				encodeBatch(2, 10, 1000, "SET", "k", "behind it")))
 			s.sync()
 			requireOutdated := func() {
 				t.Helper()
@@ -45,7 +46,7 @@ func TestUnsupportedEntryStallsReplica(t *testing.T) {
 
 			confirmed := s.take(raftpb.MsgAppResp)
 			require.EqualValues(t, initialIndex+3, confirmed[len(confirmed)-1].GetIndex())
-			s.step(2, appendMsg(5, initialIndex+3, 5, batch(2, 11, 1000, "SET", "k", "more")))
+			s.step(2, appendMsg(5, initialIndex+3, 5, encodeBatch(2, 11, 1000, "SET", "k", "more")))
 			s.sync()
 			confirmed = s.take(raftpb.MsgAppResp)
 			require.EqualValues(t, initialIndex+4, confirmed[len(confirmed)-1].GetIndex(), "it keeps the log")
@@ -120,7 +121,7 @@ func TestSnapshotSkipsUnsupportedEntry(t *testing.T) {
 	require.NoError(t, body.Close())
 	s.sync()
 	require.Empty(t, s.r.Status().Unsupported)
-	s.step(2, appendMsg(5, 40, 5, batch(2, 12, 1000, "APPEND", "k", "!")))
+	s.step(2, appendMsg(5, 40, 5, encodeBatch(2, 12, 1000, "APPEND", "k", "!")))
 	s.sync()
 	require.EqualValues(t, 41, s.r.applied)
 	require.Equal(t, "$18\r\nfrom the snapshot!\r\n", s.read(1000, "GET", "k"))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
@@ -28,12 +29,12 @@ func BenchmarkApply(b *testing.B) {
 	for _, commands := range []int{1, 25, 400} {
 		entries := make([]state.Entry, keys/commands)
 		for i := range entries {
-			payload := command.AppendBatchHeader(nil, 1, 1, catalogtest.Now)
+			payload := batch.AppendHeader(nil, 1, 1, catalogtest.Now)
 			for range commands {
-				payload = command.AppendCommand(payload, [][]byte{[]byte("SET"), key(rand.IntN(keys)), value})
+				payload = batch.AppendCommand(payload, [][]byte{[]byte("SET"), key(rand.IntN(keys)), value})
 			}
 			var err error
-			entries[i].Batch, err = command.DecodeBatch(payload)
+			entries[i].Batch, err = batch.Decode(payload)
 			require.NoError(b, err)
 		}
 		b.Run(fmt.Sprint(commands, " SETs"), func(b *testing.B) {

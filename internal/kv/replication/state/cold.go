@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -121,11 +122,11 @@ func (m *Machine) executeCold(e Entry, o Observer) (n int, missed *store.Loads, 
 }
 
 // inspect returns the number of arguments in a batch, and whether any command may need a value.
-func (m *Machine) inspect(batch command.Batch) (args int, mayMiss bool) {
-	batch.RequestIDs()
-	batch.GrowthLimit()
+func (m *Machine) inspect(b batch.Batch) (args int, mayMiss bool) {
+	b.RequestIDs()
+	command.TakeGrowthLimit(&b)
 	for more := true; more; args += len(m.args) {
-		if m.args, more = batch.Next(m.args); more && !mayMiss {
+		if m.args, more = b.Next(m.args); more && !mayMiss {
 			spec := m.commands.Executable(m.args)
 			mayMiss = spec == nil || !spec.IgnoresValues(m.args)
 		}

@@ -1,13 +1,14 @@
 package state
 
 import (
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // Entry is a log entry to apply. Only Batch affects the store; the other fields may differ between replicas.
 type Entry struct {
-	Batch command.Batch
+	Batch batch.Batch
 	// Notify adds the keyspace notifications that the store's settings enable to Effects.Messages, and counts keyspace hits.
 	Notify bool
 	// OnKeyReady, if not nil, is called for each key to which a script or SWAPDB may have added elements. The store's

@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -112,14 +113,14 @@ func (f *feedTest) check(step string) {
 // apply applies an entry, whose scripts are rolled back if they add much.
 func (f *feedTest) apply(p *indexedPartition, commands ...[][]byte) {
 	f.seq++
-	payload := (&command.GrowthLimit{Bytes: 20_000}).AppendTo(command.AppendBatchHeader(nil, 1, f.seq, f.now()))
+	payload := (&command.GrowthLimit{Bytes: 20_000}).AppendTo(batch.AppendHeader(nil, 1, f.seq, f.now()))
 	for _, c := range commands {
-		payload = command.AppendCommand(payload, c)
+		payload = batch.AppendCommand(payload, c)
 	}
-	batch, err := command.DecodeBatch(payload)
+	b, err := batch.Decode(payload)
 	require.NoError(f, err)
-	batch.Format = formats.Latest
-	f.rollbacks += len(p.apply(f.T, state.Entry{Batch: batch, Notify: f.random.IntN(2) == 0}).Deferred)
+	b.Format = formats.Latest
+	f.rollbacks += len(p.apply(f.T, state.Entry{Batch: b, Notify: f.random.IntN(2) == 0}).Deferred)
 }
 
 func (f *feedTest) now() int64 { return catalogtest.Now + int64(f.seq) }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
@@ -33,9 +34,9 @@ func replayed(t *testing.T, entries [][]byte) *goldenLog {
 	l, st := &goldenLog{Entries: entries}, store.New(1)
 	machine := state.New(state.Config{Commands: catalog.Commands, Partitions: 1})
 	for _, entry := range entries {
-		batch, err := command.DecodeBatch(entry)
+		b, err := batch.Decode(entry)
 		require.NoError(t, err)
-		_, err = machine.Apply(state.NewStore(st), state.Entry{Batch: batch}, l)
+		_, err = machine.Apply(state.NewStore(st), state.Entry{Batch: b}, l)
 		require.NoError(t, err)
 	}
 	reads := []string{"XPENDING jobs g - + 1", "PTTL lock", "EXISTS expired", "TTL month", "HTTL fields FIELDS 3 expired kept short"}
@@ -53,12 +54,12 @@ func replayed(t *testing.T, entries [][]byte) *goldenLog {
 func repairLog(t *testing.T) []byte {
 	const now, wrong = 1_800_000_000_000, 1_800_003_600_000
 	entry := func(at int64, lines ...string) []byte {
-		batch := command.AppendBatchHeader(nil, 1, 1, at)
-		command.SetFormat(batch, formats.Latest)
+		payload := batch.AppendHeader(nil, 1, 1, at)
+		batch.SetFormat(payload, formats.Latest)
 		for _, line := range lines {
-			batch = command.AppendCommand(batch, bytes.Fields([]byte(line)))
+			payload = batch.AppendCommand(payload, bytes.Fields([]byte(line)))
 		}
-		return batch
+		return payload
 	}
 	l := replayed(t, [][]byte{
 		entry(now, "SET expired 1 EX 60", "SET month 1 EX 2592000", "HSETEX fields EX 60 FIELDS 1 expired 1", "HSET fields kept 1"),

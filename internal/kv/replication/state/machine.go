@@ -2,6 +2,7 @@ package state
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/notify"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
@@ -107,10 +108,10 @@ func (m *Machine) Apply(s *Store, e Entry, o Observer) (Effects, error) {
 }
 
 // execute runs the commands of a batch until one cannot be executed, and returns how many it ran.
-func (m *Machine) execute(batch *command.Batch, o Observer) (int, error) {
+func (m *Machine) execute(b *batch.Batch, o Observer) (int, error) {
 	ctx := &m.context
-	ids := batch.RequestIDs()
-	limit, limited := batch.GrowthLimit()
+	ids := b.RequestIDs()
+	limit, limited := command.TakeGrowthLimit(b)
 	if limited {
 		ctx.LimitGrowth(limit)
 	}
@@ -118,9 +119,9 @@ func (m *Machine) execute(batch *command.Batch, o Observer) (int, error) {
 	defer m.discard.MarkUnread() // frees a large buffer
 	for i := 0; ; i++ {
 		if i%store.MaxPrefetch == 0 {
-			prefetch(ctx.Store, batch)
+			prefetch(ctx.Store, b)
 		}
-		args, ok := batch.Next(m.args)
+		args, ok := b.Next(m.args)
 		if !ok {
 			return i, nil
 		}
@@ -172,9 +173,9 @@ func (m *Machine) execute(batch *command.Batch, o Observer) (int, error) {
 }
 
 // prefetch prepares the store for the next commands of a batch, so that their cache misses overlap.
-func prefetch(st *store.Store, batch *command.Batch) {
+func prefetch(st *store.Store, b *batch.Batch) {
 	var buf [store.MaxPrefetch][]byte
-	if keys := batch.PeekKeys(buf[:0], len(buf)); len(keys) >= store.MinPrefetch {
+	if keys := b.PeekKeys(buf[:0], len(buf)); len(keys) >= store.MinPrefetch {
 		st.Prefetch(keys)
 	}
 }

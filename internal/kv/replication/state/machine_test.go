@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -59,13 +60,13 @@ func (p *partition) apply(t *testing.T, e state.Entry) state.Effects {
 
 func entry(t *testing.T, seq uint64, commands ...[][]byte) state.Entry {
 	t.Helper()
-	payload := command.AppendBatchHeader(nil, 1, seq, catalogtest.Now+int64(seq))
+	payload := batch.AppendHeader(nil, 1, seq, catalogtest.Now+int64(seq))
 	for _, c := range commands {
-		payload = command.AppendCommand(payload, c)
+		payload = batch.AppendCommand(payload, c)
 	}
-	batch, err := command.DecodeBatch(payload)
+	b, err := batch.Decode(payload)
 	require.NoError(t, err)
-	return state.Entry{Batch: batch}
+	return state.Entry{Batch: b}
 }
 
 // everyEffect returns commands that serve the blocking call 7, publish a message, unlock a key and request a split.
@@ -128,7 +129,7 @@ func TestUnknownCommandStopsEntry(t *testing.T) {
 
 func TestRequestIDsAreNotACommand(t *testing.T) {
 	p := newPartition()
-	ids := [][]byte{[]byte("ringkv.names"), command.AppendRequestID(nil, 1, 42, 3)}
+	ids := [][]byte{[]byte("ringkv.names"), batch.AppendRequestID(nil, 1, 42, 3)}
 	effects := p.apply(t, entry(t, 1, ids, args("LPOP list"), args("LPOP list"), args("LPOP list")))
 	require.Equal(t, 3, effects.Commands)
 	require.Equal(t, map[int]uint64{1: 42}, p.ids)
@@ -173,11 +174,11 @@ func TestReplicaAndRestoreReachEqualStates(t *testing.T) {
 
 func TestMachineDoesNotRetainAnEntry(t *testing.T) {
 	p := newPartition()
-	payload := command.AppendCommand(command.AppendBatchHeader(nil, 1, 1, catalogtest.Now), [][]byte{[]byte("DEL"), make([]byte, 1<<10)})
-	batch, err := command.DecodeBatch(payload)
+	payload := batch.AppendCommand(batch.AppendHeader(nil, 1, 1, catalogtest.Now), [][]byte{[]byte("DEL"), make([]byte, 1<<10)})
+	b, err := batch.Decode(payload)
 	require.NoError(t, err)
 	held := weak.Make(&payload[0])
-	p.apply(t, state.Entry{Batch: batch})
+	p.apply(t, state.Entry{Batch: b})
 	runtime.GC()
 	require.True(t, held.Value() == nil)
 	runtime.KeepAlive(p)

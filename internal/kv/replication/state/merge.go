@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
@@ -36,9 +37,9 @@ func (m *Machine) replayChild(entries [][]byte) error {
 	machine := New(Config{Commands: m.commands, Partition: number, Partitions: ctx.Partitions, Databases: ctx.Databases})
 	for _, entry := range entries {
 		var effects Effects
-		batch, err := command.DecodeBatch(entry)
+		b, err := batch.Decode(entry)
 		if err == nil {
-			effects, err = machine.Apply(child, Entry{Batch: batch}, unobserved{})
+			effects, err = machine.Apply(child, Entry{Batch: b}, unobserved{})
 		}
 		switch {
 		case err != nil:

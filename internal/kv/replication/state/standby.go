@@ -1,12 +1,12 @@
 package state
 
 import (
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
 // replayPrimary implements command.Context.ReplayPrimary. The primary has already served the clients, so most effects do not matter.
-func (m *Machine) replayPrimary(batch command.Batch) error {
+func (m *Machine) replayPrimary(b batch.Batch) error {
 	ctx := &m.context
 	if m.primary == nil {
 		m.primary = New(Config{Commands: m.commands, Partition: ctx.Partition, Databases: ctx.Databases})
@@ -16,12 +16,12 @@ func (m *Machine) replayPrimary(batch command.Batch) error {
 	m.primary.loads = m.loads // it takes part in the attempt, if there is one
 	defer func() { m.primary.loads = nil }()
 	// The caller holds the lock of the store.
-	effects, err := m.primary.Apply(NewStore(ctx.Store), Entry{Batch: batch}, unobserved{})
+	effects, err := m.primary.Apply(NewStore(ctx.Store), Entry{Batch: b}, unobserved{})
 	if m.childErr = err; err != nil {
 		return err
 	}
 	if effects.TimeReset {
-		ctx.ResetTo = batch.Now
+		ctx.ResetTo = b.Now
 	}
 	ctx.SetStore(ctx.Store, m.partitions) // the layout may have changed
 	return nil

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -34,11 +35,11 @@ func (s *standbyReplicas) follow(batches ...[][][]byte) {
 	var block []byte
 	for _, commands := range batches {
 		s.index++
-		payload := command.AppendBatchHeader(nil, 1, s.index, catalogtest.Now+int64(s.index))
+		payload := batch.AppendHeader(nil, 1, s.index, catalogtest.Now+int64(s.index))
 		for _, c := range commands {
-			payload = command.AppendCommand(payload, c)
+			payload = batch.AppendCommand(payload, c)
 		}
-		command.SetFormat(payload, formats.Latest)
+		batch.SetFormat(payload, formats.Latest)
 		block = standbysteps.AppendEntry(block, s.index, payload)
 	}
 	stage := standbysteps.Step{Op: standbysteps.Stage, Index: s.index, Hold: true}

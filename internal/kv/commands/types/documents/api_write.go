@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
@@ -68,7 +69,7 @@ func newWriteSpec(name string, action Action) *command.Spec {
 
 // addsValue is for a Set or a Merge.
 var addsValue estimate = func(e *estimator, st *store.Store, args [][]byte) int64 {
-	return e.growth(st, args[1], args[2], command.CommandSize(args[3:4]))
+	return e.growth(st, args[1], args[2], batch.CommandSize(args[3:4]))
 }
 
 func (a Action) run(c *command.Context, args [][]byte, r *command.Reply) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/documents"
@@ -254,7 +255,7 @@ func TestGrowthCoversEveryMatch(t *testing.T) {
 	} {
 		c, call := catalogtest.NewContext(), callOf(catalogtest.Args(line), 2)
 		run(c, "JSON.SET k $ "+inventory(500), 2)
-		estimate, before := call.Growth(c.Store)+int64(command.CommandSize(call.Args)), len(run(c, "JSON.GET k", 2))
+		estimate, before := call.Growth(c.Store)+int64(batch.CommandSize(call.Args)), len(run(c, "JSON.GET k", 2))
 		call.Run(c)
 		grown := int64(len(run(c, "JSON.GET k", 2)) - before)
 		require.GreaterOrEqual(t, estimate, grown, "%.40s", line)

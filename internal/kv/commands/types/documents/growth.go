@@ -3,6 +3,7 @@ package documents
 import (
 	"bytes"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
@@ -57,7 +58,7 @@ var (
 		if len(args) < 4 { // JSON.STRAPPEND without a path
 			return 0
 		}
-		return e.growth(st, args[1], args[2], command.CommandSize(args[3:]))
+		return e.growth(st, args[1], args[2], batch.CommandSize(args[3:]))
 	}
 	// addsTriples is for JSON.MSET.
 	addsTriples estimate = func(e *estimator, st *store.Store, args [][]byte) (sum int64) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
@@ -36,16 +37,16 @@ var corrections = []struct {
 var cborDocument = string(rdb.End([]byte("\x07\x81\x45\xe2\x52\x38\xdf\x91\x2c\x04\x05\x04\xa1\x61\x61\x01\x00"), 0))
 
 func correctionsIn(format int) []byte {
-	batch := command.AppendBatchHeader(nil, 1, 1, 1000)
-	command.SetFormat(batch, format)
+	payload := batch.AppendHeader(nil, 1, 1, 1000)
+	batch.SetFormat(payload, format)
 	for _, c := range corrections {
 		args := toArgs(c.args...)
 		if spec := catalog.Commands.Lookup(args[0]); scripts.IsScriptCall(spec) {
 			_, args = scripts.Command(spec, args, &scripts.Caller{Format: format, Databases: ring.Spread, AsWrite: true})
 		}
-		batch = command.AppendCommand(batch, args)
+		payload = batch.AppendCommand(payload, args)
 	}
-	return batch
+	return payload
 }
 
 func TestCorrectionsOfAllGenerations(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -18,8 +19,8 @@ import (
 
 // writeTransactions returns a batch with a tentative transaction, and the decision of a plan that has a common time.
 func writeTransactions(t *testing.T) []byte {
-	batch := command.AppendBatchHeader(nil, 1, 1, 1000)
-	command.SetFormat(batch, formats.TentativeTransactions)
+	payload := batch.AppendHeader(nil, 1, 1, 1000)
+	batch.SetFormat(payload, formats.TentativeTransactions)
 
 	script := toArgs("eval", "return redis.call(ARGV[1] .. 'by', 'n', 7)", "0", "incr")
 	spec, args := scripts.Command(catalog.Commands.Lookup(script[0]), script,
@@ -28,23 +29,23 @@ func writeTransactions(t *testing.T) []byte {
 	tentative.Add(spec, args, 2)
 	spec, args = tentative.Command(nil)
 	require.Contains(t, spec.Name, ".try")
-	batch = command.AppendCommand(batch, args)
+	payload = batch.AppendCommand(payload, args)
 
 	commands := twophase.AppendCommand(nil, [][]byte{[]byte("ringkv.clock"), binary.AppendUvarint(nil, 5000)})
 	commands = twophase.AppendCommand(commands, toArgs("set", "k", "v", "px", "100"))
 	commands = twophase.AppendCommand(commands, toArgs("pexpiretime", "k"))
 	decide := [][]byte{[]byte("ringkv.decide"), []byte("12345678"), nil, command.EncodeProgram(nil, commands), []byte("k")}
-	return command.AppendCommand(batch, decide)
+	return batch.AppendCommand(payload, decide)
 }
 
 // applyBatch returns the replies to the commands of a batch.
 func applyBatch(t *testing.T, content []byte) (replies []string) {
-	batch, err := command.DecodeBatch(content)
+	b, err := batch.Decode(content)
 	require.NoError(t, err)
 	r := replica{t, catalogtest.NewContext()}
 	r.c.Table = catalog.Commands
-	r.c.Begin(&batch)
-	for args, ok := batch.Next(nil); ok; args, ok = batch.Next(nil) {
+	r.c.Begin(&b)
+	for args, ok := b.Next(nil); ok; args, ok = b.Next(nil) {
 		replies = append(replies, r.apply(args))
 	}
 	return replies
@@ -57,17 +58,17 @@ func TestApplyTransactionsOfAllGenerations(t *testing.T) {
 }
 
 // appendTimeScripts appends two calls of a script that returns TIME.
-func appendTimeScripts(batch []byte, format int) []byte {
-	command.SetFormat(batch, format)
+func appendTimeScripts(payload []byte, format int) []byte {
+	batch.SetFormat(payload, format)
 	script := toArgs("eval", "return table.concat(redis.call('time'), '.')", "0")
 	_, args := scripts.Command(catalog.Commands.Lookup(script[0]), script, &scripts.Caller{Format: format, Databases: ring.Spread})
-	return command.AppendCommand(command.AppendCommand(batch, args), args)
+	return batch.AppendCommand(batch.AppendCommand(payload, args), args)
 }
 
 func TestScriptTimeOfAllGenerations(t *testing.T) {
 	write := func(*testing.T) []byte {
-		batch := command.AppendScriptTime(command.AppendBatchHeader(nil, 1, 1, 1234), 1234, 1_234_999)
-		return appendTimeScripts(batch, formats.ScriptMicroseconds)
+		payload := batch.AppendScriptTime(batch.AppendHeader(nil, 1, 1, 1234), 1234, 1_234_999)
+		return appendTimeScripts(payload, formats.ScriptMicroseconds)
 	}
 	golden.Read(t, "time", write, func(t *testing.T, content []byte) {
 		require.Equal(t, []string{"$8 1.234999", "$8 1.235000"}, applyBatch(t, content))
@@ -76,7 +77,7 @@ func TestScriptTimeOfAllGenerations(t *testing.T) {
 
 func TestScriptsOfOlderBatchesSeeMilliseconds(t *testing.T) {
 	for _, format := range []int{formats.Scripts, formats.StandardLua, formats.ScriptMicroseconds} {
-		batch := appendTimeScripts(command.AppendBatchHeader(nil, 1, 1, 1234), format)
-		require.Equal(t, []string{"$8 1.234000", "$8 1.234000"}, applyBatch(t, batch), "format %d", format)
+		payload := appendTimeScripts(batch.AppendHeader(nil, 1, 1, 1234), format)
+		require.Equal(t, []string{"$8 1.234000", "$8 1.234000"}, applyBatch(t, payload), "format %d", format)
 	}
 }

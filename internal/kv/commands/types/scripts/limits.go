@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/lua"
 )
@@ -81,13 +82,13 @@ func MaxGrowth(headroom int64) int64 { return min(freeGrowth+max(headroom, 0)/2,
 // growthOf estimates what a command adds.
 func (x *execution) growthOf(spec *command.Spec, args [][]byte) int64 {
 	if _, limited := x.c.GrowthLeft(); limited {
-		return spec.LogicalGrowth(x.c, args) + int64(command.CommandSize(args))
+		return spec.LogicalGrowth(x.c, args) + int64(batch.CommandSize(args))
 	}
 	growth := spec.GrowthIn(x.c, args)
 	if growth > 0 && len(spec.KeySpecs) == 1 {
 		growth = max(0, growth-int64(x.c.OmittedBytes(args[1])))
 	}
-	return growth + int64(command.CommandSize(args))
+	return growth + int64(batch.CommandSize(args))
 }
 
 // allowedGrowth returns the number of bytes the script may add before it is stopped. The leader's command.GrowthLimit takes

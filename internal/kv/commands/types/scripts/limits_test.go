@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
@@ -38,7 +39,7 @@ func TestScriptLimitsComeFromLogEntry(t *testing.T) {
 	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", fill, "0", "7", "a")))
 	require.Regexp(t, `^-OOM`, apply(limited(5, "EVAL", fill, "0", "7", "b")), "scripts in one entry share the limit")
 	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", fill, "0", "3", "c")), "small writes are always allowed")
-	ctx.Begin(&command.Batch{})
+	ctx.Begin(&batch.Batch{})
 	require.Equal(t, ":1\r\n", apply(limited(5, "EVAL", fill, "0", "7", "b")))
 	require.Equal(t, ":1\r\n", apply(limited(4, "EVAL", fill, "0", "13", "d")), "older nodes do not enforce the limit")
 

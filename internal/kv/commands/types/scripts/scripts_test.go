@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -69,15 +70,15 @@ func TestScriptsAreDeterministic(t *testing.T) {
 		{"eval", "local t = {} for k, v in pairs({a=1, b=2, c=3, d=4}) do t[#t+1] = k end redis.call('rpush', KEYS[1], unpack(t))", "1", "l"},
 		{"eval", "redis.call('del', KEYS[1]) redis.call('set', 't', 1) while true do end", "1", "z"},
 	}
-	batch := command.AppendBatchHeader(nil, 7, 3, catalogtest.Now)
+	payload := batch.AppendHeader(nil, 7, 3, catalogtest.Now)
 	for _, line := range lines {
 		_, args := runOf(line...)
-		batch = command.AppendCommand(batch, args)
+		payload = batch.AppendCommand(payload, args)
 	}
 	var hashes []uint64
 	for range 2 {
 		c := catalogtest.NewContext()
-		b, err := command.DecodeBatch(batch)
+		b, err := batch.Decode(payload)
 		require.NoError(t, err)
 		c.Begin(&b)
 		for args, ok := b.Next(nil); ok; args, ok = b.Next(args) {

@@ -7,8 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
 func TestAddRemoveAndMove(t *testing.T) {
@@ -120,7 +120,7 @@ func TestMembersArePoppedAtRandom(t *testing.T) {
 	first := map[string]int{}
 	for seed := range uint64(400) {
 		c := catalogtest.NewContext()
-		c.Begin(&command.Batch{Now: catalogtest.Now, Proposer: 1, Seq: seed})
+		c.Begin(&batch.Batch{Now: catalogtest.Now, Proposer: 1, Seq: seed})
 		for i := range 100 {
 			catalogtest.Run(t, c, "SADD", "s", fmt.Sprint("member", i))
 		}

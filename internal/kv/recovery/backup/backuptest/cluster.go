@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/types/indexes"
@@ -62,17 +63,17 @@ func (c *Cluster) Write(seconds int) {
 				c.Batches[i] = append(c.Batches[i], nil) // a leader or membership change
 				continue
 			}
-			batch := command.AppendBatchHeader(nil, 1, uint64(len(c.Batches[i])), c.Now.UnixMilli())
+			payload := batch.AppendHeader(nil, 1, uint64(len(c.Batches[i])), c.Now.UnixMilli())
 			for range c.Random.IntN(4) + 1 {
-				batch = command.AppendCommand(batch, c.randomWrite())
+				payload = batch.AppendCommand(payload, c.randomWrite())
 			}
 			for _, args := range c.pending[i] {
-				batch = command.AppendCommand(batch, args)
+				payload = batch.AppendCommand(payload, args)
 			}
 			c.pending[i] = nil
-			command.SetFormat(batch, formats.Latest)
-			c.Batches[i] = append(c.Batches[i], batch)
-			require.NoError(c.T, r.Apply(batch))
+			batch.SetFormat(payload, formats.Latest)
+			c.Batches[i] = append(c.Batches[i], payload)
+			require.NoError(c.T, r.Apply(payload))
 			c.hashes[i][At(c.Now)] = r.Store.Hash()
 		}
 	}
@@ -95,9 +96,9 @@ func (c *Cluster) ArchiveEntries(partition uint32, first uint64, start int, entr
 	require.NoError(c.T, err)
 	s.Begin(partition, first)
 	for i, args := range entries {
-		batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, uint64(i), Second(start+i).UnixMilli()), args)
-		command.SetFormat(batch, formats.Latest)
-		require.NoError(c.T, s.Add(first+uint64(i), batch))
+		payload := batch.AppendCommand(batch.AppendHeader(nil, 1, uint64(i), Second(start+i).UnixMilli()), args)
+		batch.SetFormat(payload, formats.Latest)
+		require.NoError(c.T, s.Add(first+uint64(i), payload))
 	}
 	require.NoError(c.T, s.End(first+uint64(len(entries))-1, 1, At(Second(9))))
 	_, err = s.Put(c.T.Context(), c.Location, ClusterA, fmt.Sprint("n", partition), backup.LogOrigin{}, Second(9))

@@ -13,7 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
@@ -77,8 +77,8 @@ func (c *Counters) ChangeUsers(password string) {
 	before, _ := r.Store.Users()
 	_, args := operations.SetUsers(before, before+1, UsersWith(c.T, int(before)+1, password).Encode())
 	_, lost := operations.SetUsers(before, before+1, UsersWith(c.T, int(before)+1, "lost").Encode())
-	entry := command.AppendBatchHeader(nil, formats.Latest, 0, c.Now.UnixMilli())
-	entry = command.AppendCommand(command.AppendCommand(entry, args), lost)
+	entry := batch.AppendHeader(nil, formats.Latest, 0, c.Now.UnixMilli())
+	entry = batch.AppendCommand(batch.AppendCommand(entry, args), lost)
 	c.Batches[0], c.Batches[1] = append(c.Batches[0], entry), append(c.Batches[1], nil)
 	require.NoError(c.T, r.Apply(entry))
 }
@@ -88,7 +88,7 @@ func (c *Counters) Count(seconds int) {
 	for range seconds {
 		c.Now = c.Now.Add(time.Second)
 		for i, r := range c.Live {
-			entry := command.AppendCommand(command.AppendBatchHeader(nil, 1, 0, c.Now.UnixMilli()), Words("INCR "+CounterKeys[i]))
+			entry := batch.AppendCommand(batch.AppendHeader(nil, 1, 0, c.Now.UnixMilli()), Words("INCR "+CounterKeys[i]))
 			c.Batches[i] = append(c.Batches[i], entry)
 			require.NoError(c.T, r.Apply(entry))
 		}

@@ -2,6 +2,7 @@ package backuptest
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/replication/state"
@@ -33,7 +34,7 @@ func (p *Partition) Apply(payload []byte) error {
 	if payload == nil {
 		return nil
 	}
-	decoded, err := command.DecodeBatch(payload)
+	decoded, err := batch.Decode(payload)
 	if err != nil {
 		return err
 	}
@@ -41,7 +42,7 @@ func (p *Partition) Apply(payload []byte) error {
 }
 
 // ApplyDecoded applies a batch.
-func (p *Partition) ApplyDecoded(decoded command.Batch) error {
+func (p *Partition) ApplyDecoded(decoded batch.Batch) error {
 	effects, err := p.machine.Apply(p.state, state.Entry{Batch: decoded}, p)
 	if err != nil {
 		return err

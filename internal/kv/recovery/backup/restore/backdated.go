@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 )
 
@@ -26,7 +26,7 @@ type replayedEntry struct {
 }
 
 // next returns the entry that follows e. One that no leader has proposed changes no key, and does not count.
-func (e replayedEntry) next(index uint64, b *command.Batch) replayedEntry {
+func (e replayedEntry) next(index uint64, b *batch.Batch) replayedEntry {
 	if b.Seq == 0 {
 		return e
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -233,24 +234,24 @@ func (r *replay) recordOutcome(args [][]byte) {
 
 // apply executes r.batch, unless it is later than the recovery point.
 func (r *replay) apply() error {
-	batch, err := command.DecodeBatch(r.batch)
+	b, err := batch.Decode(r.batch)
 	if err != nil {
 		return err
 	}
-	if batch.Now > r.until {
-		r.ended, r.endedAt = true, cluster.Millis(batch.Now)
+	if b.Now > r.until {
+		r.ended, r.endedAt = true, cluster.Millis(b.Now)
 		return nil
 	}
-	r.replayed = r.replayed.next(r.applied, &batch)
+	r.replayed = r.replayed.next(r.applied, &b)
 	before := r.store.Bytes()
-	effects, err := r.machine.Apply(r.state, state.Entry{Batch: batch}, r)
+	effects, err := r.machine.Apply(r.state, state.Entry{Batch: b}, r)
 	if err != nil {
 		return err
 	}
 	r.state.FreeDeleted()
 	r.store.Relieve(int(max(r.store.Bytes()-before, 0)))
 	if effects.Split != nil { // a restore has no clients, so the other effects do not matter
-		r.split(effects.Split, batch.Now)
+		r.split(effects.Split, b.Now)
 	}
 	if effects.Merge != nil {
 		return r.merge(effects.Merge)

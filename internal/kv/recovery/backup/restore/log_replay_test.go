@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
@@ -16,8 +16,8 @@ func TestReplayFreesDeletedCollections(t *testing.T) {
 	for range 500 {
 		push = append(push, make([]byte, 8<<10))
 	}
-	r.batch = command.AppendCommand(command.AppendCommand(command.AppendBatchHeader(nil, 1, 1, 1), push), [][]byte{[]byte("DEL"), push[1]})
-	command.SetFormat(r.batch, formats.Latest)
+	r.batch = batch.AppendCommand(batch.AppendCommand(batch.AppendHeader(nil, 1, 1, 1), push), [][]byte{[]byte("DEL"), push[1]})
+	batch.SetFormat(r.batch, formats.Latest)
 	require.NoError(t, r.apply())
 	require.Less(t, r.store.MemoryBytes(), int64(1<<20))
 }

@@ -13,8 +13,8 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
@@ -242,7 +242,7 @@ func (l *recoveryLog) addPart(part spooledPart, compressed *backup.PartReader, o
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if errors.Is(parseErr, command.ErrUnsupportedFormat) {
+	if errors.Is(parseErr, batch.ErrUnsupportedFormat) {
 		l.tooNew = parseErr
 	}
 	if parseErr == nil {

@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 )
 
@@ -134,9 +134,9 @@ func (l *recoveryLog) finishes(ctx context.Context, open []unfinished) (map[uint
 func finishBatch(u *unfinished, format int, decide [][]byte) []byte {
 	for _, finish := range finishCommands(decide) {
 		if firstKeySum(finish) == u.lock.key {
-			batch := command.AppendBatchHeader(nil, 0, u.decide.txn, int64(max(u.decide.time, u.lock.time)))
-			command.SetFormat(batch, format)
-			return command.AppendCommand(batch, finish)
+			payload := batch.AppendHeader(nil, 0, u.decide.txn, int64(max(u.decide.time, u.lock.time)))
+			batch.SetFormat(payload, format)
+			return batch.AppendCommand(payload, finish)
 		}
 	}
 	return nil

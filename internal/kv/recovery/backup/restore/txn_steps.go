@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/commands/twophase"
@@ -64,23 +65,23 @@ func decodeStep(b []byte) step {
 }
 
 // eachStep calls visit for the steps in a compressed log part. batch and args are valid only during the call.
-func eachStep(p backup.LogPart, compressed io.Reader, visit func(s step, batch []byte, args [][]byte)) error {
+func eachStep(p backup.LogPart, compressed io.Reader, visit func(s step, b []byte, args [][]byte)) error {
 	if p.Size == 0 {
 		return nil
 	}
 	var args [][]byte
 	return backup.EachEntry(compressed, func(index uint64, payload []byte) (bool, error) {
-		batch, err := command.DecodeBatch(payload)
+		b, err := batch.Decode(payload)
 		if err != nil {
 			return false, err
 		}
-		s := step{index: index, term: p.Term, time: cluster.Millis(batch.Now), partition: p.Partition}
-		if into, ok := batch.SplitChild(); ok {
+		s := step{index: index, term: p.Term, time: cluster.Millis(b.Now), partition: p.Partition}
+		if into, ok := command.SplitChild(b); ok {
 			s.kind, s.detail = stepSplit, into
 			visit(s, payload, nil)
 			return true, nil
 		}
-		if m := batch.MergeStep(); m != nil {
+		if m := command.MergeOf(b); m != nil {
 			if m.Step != command.MergeDecline {
 				if s.kind, s.detail = stepFreeze, m.Child; m.Step == command.MergeAbsorb {
 					s.kind = stepAbsorb
@@ -90,7 +91,7 @@ func eachStep(p backup.LogPart, compressed io.Reader, visit func(s step, batch [
 			return true, nil
 		}
 		for ; ; s.position++ {
-			next, ok := batch.Next(args)
+			next, ok := b.Next(args)
 			if !ok {
 				return true, nil
 			}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/operations"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
@@ -143,11 +143,11 @@ func (l *recoveryLog) replayUsers(users storedUsers) (storedUsers, error) {
 			if index <= applied || index > last {
 				return index <= last, nil
 			}
-			batch, err := command.DecodeBatch(payload)
-			if err != nil || batch.Now > int64(l.until) {
+			decoded, err := batch.Decode(payload)
+			if err != nil || decoded.Now > int64(l.until) {
 				return false, err
 			}
-			for next, ok := batch.Next(args); ok; next, ok = batch.Next(args) {
+			for next, ok := decoded.Next(args); ok; next, ok = decoded.Next(args) {
 				args = next
 				if before, revision, encoded, ok := operations.ParseSetUsers(args); ok && before == users.revision {
 					users = storedUsers{revision, slices.Clone(encoded)}

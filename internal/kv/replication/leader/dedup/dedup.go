@@ -3,7 +3,7 @@
 // If a leader fails after a write was forwarded to it, the forwarding node does not know the outcome and resends the
 // write to the next leader, which returns the cached reply or executes it. The write runs at most once because:
 //
-//   - The log records its request ID (command.AppendRequestIDs), and all replicas cache the replies
+//   - The log records its request ID (batch.AppendRequestIDs), and all replicas cache the replies
 //     of such writes for a few seconds.
 //   - A leader executes a write only in the term that it was sent for, and a retry goes only to
 //     the leader of a later term. Once that leader has applied an entry of its own term, no

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kv/commands/command"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica/replicatest"
 	"github.com/ringkv/ringkv/internal/kv/storage/keyspace"
@@ -100,7 +100,7 @@ func TestExpiredKeysAreDeletedThroughLog(t *testing.T) {
 		s.Sync()
 	}
 	require.Equal(t, keys-1, s.Replica.State().Len())
-	b, err := command.DecodeBatch(s.LastEntry())
+	b, err := batch.Decode(s.LastEntry())
 	require.NoError(t, err)
 	args, _ := b.Next(nil)
 	require.Equal(t, expireCommand, string(args[0]))

@@ -1,4 +1,4 @@
-package command_test
+package batch_test
 
 import (
 	"encoding/hex"
@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
+	"github.com/ringkv/ringkv/internal/kv/commands/batch"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog"
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -19,36 +20,36 @@ import (
 func TestBatchRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		commands := rapid.SliceOf(rapid.SliceOfN(rapid.SliceOf(rapid.Byte()), 1, 5)).Draw(t, "commands")
-		b := command.AppendBatchHeader(nil, 1, 1<<63, -5)
+		b := batch.AppendHeader(nil, 1, 1<<63, -5)
 		for _, args := range commands {
 			before := len(b)
-			b = command.AppendCommand(b, args)
-			require.LessOrEqual(t, len(b)-before, command.CommandSize(args))
+			b = batch.AppendCommand(b, args)
+			require.LessOrEqual(t, len(b)-before, batch.CommandSize(args))
 		}
 		if rapid.Bool().Draw(t, "compressed") {
 			plain := len(b)
-			command.SetFormat(b, formats.CompressedBatches)
-			b = command.CompressBatch(b)
+			batch.SetFormat(b, formats.CompressedBatches)
+			b = batch.Compress(b)
 			require.LessOrEqual(t, len(b), plain)
 		}
-		batch, err := command.DecodeBatch(b)
+		decoded, err := batch.Decode(b)
 		require.NoError(t, err)
-		require.Equal(t, []any{uint64(1), uint64(1 << 63), int64(-5)}, []any{batch.Proposer, batch.Seq, batch.Now})
+		require.Equal(t, []any{uint64(1), uint64(1 << 63), int64(-5)}, []any{decoded.Proposer, decoded.Seq, decoded.Now})
 		var args [][]byte
 		for _, want := range commands {
 			var ok bool
-			args, ok = batch.Next(args)
+			args, ok = decoded.Next(args)
 			require.True(t, ok)
 			require.Len(t, args, len(want))
 			for i := range want {
 				require.Equal(t, string(want[i]), string(args[i]))
 			}
 		}
-		_, ok := batch.Next(args)
+		_, ok := decoded.Next(args)
 		require.False(t, ok)
-		for n := range b[:min(len(b), len(command.AppendBatchHeader(nil, 0, 0, 0)))] {
-			_, err := command.DecodeBatch(b[:n])
-			require.ErrorIs(t, err, command.ErrBadBatch)
+		for n := range b[:min(len(b), len(batch.AppendHeader(nil, 0, 0, 0)))] {
+			_, err := batch.Decode(b[:n])
+			require.ErrorIs(t, err, batch.ErrMalformed)
 		}
 	})
 }
@@ -66,12 +67,12 @@ var stepsToCompress = [][][]byte{
 }
 
 func compressedBatch(commands [][][]byte) []byte {
-	b := command.AppendBatchHeader(nil, 1, 2, 3)
+	b := batch.AppendHeader(nil, 1, 2, 3)
 	for _, args := range commands {
-		b = command.AppendCommand(b, args)
+		b = batch.AppendCommand(b, args)
 	}
-	command.SetFormat(b, formats.CompressedBatches)
-	return command.CompressBatch(b)
+	batch.SetFormat(b, formats.CompressedBatches)
+	return batch.Compress(b)
 }
 
 func TestCompressedBatchesKeepTheirMeaning(t *testing.T) {
@@ -80,41 +81,41 @@ func TestCompressedBatchesKeepTheirMeaning(t *testing.T) {
 	stored := append(compressedBatch(nil), block...)
 	for _, payload := range [][]byte{stored, compressedBatch(stepsToCompress)} {
 		require.Less(t, len(payload), 150, "the commands have more than 200 bytes")
-		batch, err := command.DecodeBatch(payload)
+		b, err := batch.Decode(payload)
 		require.NoError(t, err)
 		for _, want := range stepsToCompress {
-			args, _ := batch.Next(nil)
+			args, _ := b.Next(nil)
 			require.Equal(t, fmt.Sprintf("%q", want), fmt.Sprintf("%q", args))
 		}
 	}
-	_, err = command.DecodeBatch(stored[:len(stored)-1])
-	require.ErrorIs(t, err, command.ErrBadBatch)
-	_, err = command.DecodeBatch(append(compressedBatch(nil), 0, 0xff, 0xff, 0xff, 0xff, 0x07)) // claims to hold 2 GiB
-	require.ErrorIs(t, err, command.ErrBadBatch)
-	command.SetFormat(stored, formats.CompressedBatches-1)
-	_, err = command.DecodeBatch(stored)
-	require.ErrorIs(t, err, command.ErrBadBatch)
+	_, err = batch.Decode(stored[:len(stored)-1])
+	require.ErrorIs(t, err, batch.ErrMalformed)
+	_, err = batch.Decode(append(compressedBatch(nil), 0, 0xff, 0xff, 0xff, 0xff, 0x07)) // claims to hold 2 GiB
+	require.ErrorIs(t, err, batch.ErrMalformed)
+	batch.SetFormat(stored, formats.CompressedBatches-1)
+	_, err = batch.Decode(stored)
+	require.ErrorIs(t, err, batch.ErrMalformed)
 }
 
 func FuzzDecodeBatch(f *testing.F) {
 	f.Add(compressedBatch(stepsToCompress))
-	f.Add(command.AppendCommand(command.AppendBatchHeader(nil, 1, 2, 3), catalogtest.Args("SET k v")))
-	f.Add(command.AppendCommand(command.AppendBatchHeader(nil, 1, 2, 3), [][]byte{nil}))
+	f.Add(batch.AppendCommand(batch.AppendHeader(nil, 1, 2, 3), catalogtest.Args("SET k v")))
+	f.Add(batch.AppendCommand(batch.AppendHeader(nil, 1, 2, 3), [][]byte{nil}))
 	f.Fuzz(func(t *testing.T, payload []byte) {
-		batch, err := command.DecodeBatch(payload)
+		b, err := batch.Decode(payload)
 		if err != nil {
-			require.True(t, errors.Is(err, command.ErrBadBatch) || errors.Is(err, command.ErrUnsupportedFormat), err)
+			require.True(t, errors.Is(err, batch.ErrMalformed) || errors.Is(err, batch.ErrUnsupportedFormat), err)
 			return
 		}
-		again := command.AppendBatchHeader(nil, batch.Proposer, batch.Seq, batch.Now)
+		again := batch.AppendHeader(nil, b.Proposer, b.Seq, b.Now)
 		var args [][]byte
 		for {
 			var ok bool
-			if args, ok = batch.Next(args); !ok {
+			if args, ok = b.Next(args); !ok {
 				break
 			}
 			require.NotEmpty(t, args)
-			again = command.AppendCommand(again, args)
+			again = batch.AppendCommand(again, args)
 		}
 		// A varint can be written longer than needed, never shorter.
 		if header := len(compressedBatch(nil)); len(payload) == header || payload[header] != 0 { // not compressed
@@ -139,16 +140,16 @@ func TestBatchFormatCoversItsCommands(t *testing.T) {
 }
 
 func TestDecodeBatchRejectsNewerFormat(t *testing.T) {
-	batch := command.AppendCommand(command.AppendBatchHeader(nil, 1, 2, 3), catalogtest.Args("SET k v"))
+	payload := batch.AppendCommand(batch.AppendHeader(nil, 1, 2, 3), catalogtest.Args("SET k v"))
 	for format := 1; format <= formats.Latest; format++ {
-		command.SetFormat(batch, format)
-		_, err := command.DecodeBatch(batch)
+		batch.SetFormat(payload, format)
+		_, err := batch.Decode(payload)
 		require.NoError(t, err)
 	}
-	command.SetFormat(batch, formats.Latest+1)
-	_, err := command.DecodeBatch(batch)
-	require.ErrorIs(t, err, command.ErrUnsupportedFormat)
-	command.SetFormat(batch, 0)
-	_, err = command.DecodeBatch(batch)
-	require.ErrorIs(t, err, command.ErrBadBatch)
+	batch.SetFormat(payload, formats.Latest+1)
+	_, err := batch.Decode(payload)
+	require.ErrorIs(t, err, batch.ErrUnsupportedFormat)
+	batch.SetFormat(payload, 0)
+	_, err = batch.Decode(payload)
+	require.ErrorIs(t, err, batch.ErrMalformed)
 }

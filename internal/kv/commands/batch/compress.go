@@ -1,4 +1,4 @@
-package command
+package batch
 
 import (
 	"fmt"
@@ -27,10 +27,10 @@ var stepDictionary = s2.MakeDict([]byte("\x02\x0cringkv.names\x09\x00"+
 	"\x05\x0dringkv.finish\x08"+"\x00\x03\x01\x02\x0cringkv.clock\x07"+
 	"\x05\x0dringkv.commit\x08"+"\x05\x10ringkv.trydecide\x08"+"\x00\x00\x00\x00\x00\x00\x00\x00"), nil)
 
-// CompressBatch compresses the commands of a complete batch in place, if that makes it shorter. The batch's format must be at least
+// Compress compresses the commands of a complete batch in place, if that makes it shorter. The batch's format must be at least
 // formats.CompressedBatches.
-func CompressBatch(batch []byte) []byte {
-	commands, end := batch[batchHeader:], len(batch)
+func Compress(batch []byte) []byte {
+	commands, end := batch[headerSize:], len(batch)
 	if len(commands) > maxCompressed {
 		return batch
 	}
@@ -40,16 +40,16 @@ func CompressBatch(batch []byte) []byte {
 	if 1+len(block) >= len(commands) {
 		return batch
 	}
-	return append(append(batch[:batchHeader], compressedMarker), block...)
+	return append(append(batch[:headerSize], compressedMarker), block...)
 }
 
 func decompressCommands(block []byte) ([]byte, error) {
 	if n, err := s2.DecodedLen(block); err != nil || n > maxCompressed {
-		return nil, fmt.Errorf("length of the compressed commands: %w", ErrBadBatch)
+		return nil, fmt.Errorf("length of the compressed commands: %w", ErrMalformed)
 	}
 	commands, err := stepDictionary.Decode(nil, block)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", err, ErrBadBatch)
+		return nil, fmt.Errorf("%w: %w", err, ErrMalformed)
 	}
 	return commands, nil
 }

@@ -5,9 +5,9 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 )
 
-// batch collects the writes of one Submit call for partitions that this node leads, which is the common case. The
+// localWrites collects the writes of one Submit call for partitions that this node leads, which is the common case. The
 // writes share one allocation and one acquisition of each node-wide lock.
-type batch struct {
+type localWrites struct {
 	router    *Router
 	view      *View // with which the calls are routed
 	now       int64 // monotonic time at which the calls arrived
@@ -18,7 +18,7 @@ type batch struct {
 // maxBatch bounds the shared allocation that a single delayed write can keep alive.
 const maxBatch = 64
 
-func (b *batch) add(p routing.Part, deadline int64) {
+func (b *localWrites) add(p routing.Part, deadline int64) {
 	if b.router.rejectInvalid(p.Partition, p.Call) {
 		p.Call.Finish()
 		return
@@ -35,7 +35,7 @@ func (b *batch) add(p routing.Part, deadline int64) {
 
 // send submits the collected writes to their replicas. The caller must not touch a write once it has been queued or
 // submitted.
-func (b *batch) send() {
+func (b *localWrites) send() {
 	r, count := b.router, len(b.writes)
 	if count == 0 {
 		return
