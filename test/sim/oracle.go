@@ -317,7 +317,9 @@ func (o *oracle) recordOps(partition uint32, e wal.Entry) (ops []*operation) {
 			if op := o.w.clients.byToken[name]; op != nil {
 				ops = append(ops, op)
 				if op.timesLogged++; op.timesLogged == 1 {
-					op.partition, op.index, op.entryTime = partition, e.Index<<20+n, b.Now
+					op.partition = partition
+					op.index = e.Index<<20 + n
+					op.entryTime = b.Now
 					op.layoutChanges = o.w.layouts.applied[partition]
 					o.w.layouts.writtenAt[op.key] = max(o.w.layouts.writtenAt[op.key], b.Now)
 				}

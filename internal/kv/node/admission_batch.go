@@ -162,7 +162,7 @@ func (b *batchAdmission) admitAll(writes []*replica.Request) bool {
 // isBulkStep reports whether a call is a step of a standby that would outrun snapshots or spilling if it had priority.
 func (b *batchAdmission) isBulkStep(c *command.Call) bool {
 	return c.Spec.Name == command.StandbyStep &&
-		(batch.CommandSize(c.Args) > capacity.SmallWrite || b.ledger.IsSpillBehind() && b.replica.State().Access() == store.Advancing)
+		(batch.CommandSize(c.Args) > capacity.SmallWrite || (b.ledger.IsSpillBehind() && b.replica.State().Access() == store.Advancing))
 }
 
 // admitEach decides about the writes one by one. Once a write has to wait, the later ones wait behind it.

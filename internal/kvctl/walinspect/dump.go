@@ -68,7 +68,8 @@ func commandLines(r *wal.Record) ([]string, error) {
 	var args [][]byte
 	for {
 		var more bool
-		if args, more = b.Next(args); !more {
+		args, more = b.Next(args)
+		if !more {
 			return lines, nil
 		}
 		lines = appendCommandLines(lines, args)

@@ -75,7 +75,7 @@ type Batch struct {
 
 // Decode validates a payload and returns a Batch that may alias it. Errors wrap ErrMalformed or ErrUnsupportedFormat.
 func Decode(payload []byte) (Batch, error) {
-	if len(payload) == 0 || payload[0] <= formats.Latest && len(payload) < headerSize {
+	if len(payload) == 0 || (payload[0] <= formats.Latest && len(payload) < headerSize) {
 		return Batch{}, fmt.Errorf("%d bytes, but the header needs %d: %w", len(payload), headerSize, ErrMalformed)
 	}
 	if payload[0] > formats.Latest {

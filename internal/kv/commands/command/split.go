@@ -90,7 +90,8 @@ func SplitOf(b batch.Batch) *SplitRequest {
 
 // SplitChild returns the child partition that a batch creates, or false if the batch is not a split.
 func SplitChild(b batch.Batch) (partition uint32, ok bool) {
-	if s := SplitOf(b); s != nil {
+	s := SplitOf(b)
+	if s != nil {
 		return s.Into, true
 	}
 	return 0, false

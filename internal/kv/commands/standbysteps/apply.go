@@ -46,7 +46,8 @@ func ReshapeOf(b batch.Batch) Reshape {
 	if child, ok := command.SplitChild(b); ok {
 		return Reshape{Child: child}
 	}
-	if m := command.MergeOf(b); m != nil && m.Step != command.MergeDecline {
+	m := command.MergeOf(b)
+	if m != nil && m.Step != command.MergeDecline {
 		return Reshape{Child: m.Child, Merge: m.Number}
 	}
 	return Reshape{}
@@ -159,7 +160,9 @@ func (p *partition) reshape(s *Step, index uint64, b batch.Batch) (done bool) {
 	case split != nil:
 		p.Split, p.progress.More, p.progress.Next = split, true, next
 	default:
-		p.Merge, p.progress.More, p.state.Index = command.MergeOf(b), true, index
+		p.Merge = command.MergeOf(b)
+		p.progress.More = true
+		p.state.Index = index
 	}
 	return false
 }

@@ -277,7 +277,9 @@ func TestBackupsOfEarlierBuilds(t *testing.T) {
 		dir := t.TempDir()
 		b := OpenDirBucket(t, dir)
 		m := Save(t, b, ClusterA, "golden", Day, 50)
-		m.Format, m.Splits, m.Partitions[0].Extent = backup.Format, []ring.Split{{Done: true}}, 1 // into partition 1
+		m.Format = backup.Format
+		m.Splits = []ring.Split{{Done: true}}
+		m.Partitions[0].Extent = 1 // into partition 1
 		require.NoError(t, b.Delete(t.Context(), backup.Dir(ClusterA, "golden")+backup.ManifestFile))
 		require.NoError(t, m.Save(t.Context(), b))
 		return golden.Pack(t, dir)

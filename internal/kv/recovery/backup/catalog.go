@@ -274,7 +274,9 @@ func (c *Catalog) describe(ctx context.Context, name string, objects map[string]
 		}
 		var v VerificationRecord
 		if json.Unmarshal(content, &v) == nil {
-			backup.Verified, backup.Damage, backup.Verification = v.At, v.Damage, v
+			backup.Verified = v.At
+			backup.Damage = v.Damage
+			backup.Verification = v
 		}
 	}
 	if damage := findMissingSnapshot(m, objects); damage != "" {

@@ -113,7 +113,8 @@ func TestDamageToEveryObject(t *testing.T) {
 				t.Run(fmt.Sprintf("%s, %s %s", ending, name, how), func(t *testing.T) {
 					t.Parallel()
 					b, want := intact.Clone(), newest
-					if b.Objects[name] = damage(content); b.Objects[name] == nil {
+					b.Objects[name] = damage(content)
+					if b.Objects[name] == nil {
 						delete(b.Objects, name)
 						if ending == "log" && name == backup.LogName(ClusterA, "n1", Second(newest)) {
 							want -= 2 // nothing refers to the last object

@@ -18,7 +18,9 @@ import (
 // saveRollback saves two histories that have different entries at the same indexes and terms.
 func saveRollback(t *testing.T, b bucket.Bucket) (before, after *Cluster) {
 	before, after = NewCluster(t, b), NewCluster(t, b)
-	after.Now, after.Rollback, after.Random = Second(60), At(Second(50)), rand.New(rand.NewPCG(3, 4))
+	after.Now = Second(60)
+	after.Rollback = At(Second(50))
+	after.Random = rand.New(rand.NewPCG(3, 4))
 	require.NoError(t, backup.RecordRollback(t.Context(), b, ClusterA, after.Rollback))
 	for name, c := range map[string]*Cluster{"before": before, "after": after} {
 		c.Write(5)

@@ -112,7 +112,8 @@ func (inv *inventory) allBackups(ctx context.Context, _ cluster.RestoreRequest) 
 
 // identity returns the newest name that the cluster's backups record.
 func (inv *inventory) identity() cluster.Identity {
-	if i := slices.IndexFunc(inv.recent, func(d CatalogEntry) bool { return d.Identity.Name != "" }); i >= 0 {
+	i := slices.IndexFunc(inv.recent, func(d CatalogEntry) bool { return d.Identity.Name != "" })
+	if i >= 0 {
 		return inv.recent[i].Identity
 	}
 	return cluster.Identity{}

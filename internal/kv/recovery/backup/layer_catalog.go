@@ -23,7 +23,8 @@ func (c *Catalog) describeLayers(ctx context.Context, all []CatalogEntry) error 
 	}
 	corrupt, counted := map[string]VerificationRecord{}, map[string]bool{}
 	for _, d := range all {
-		if v := d.Verification; v.Layer != "" && v.At > corrupt[v.Layer].At {
+		v := d.Verification
+		if v.Layer != "" && v.At > corrupt[v.Layer].At {
 			corrupt[v.Layer] = v
 		}
 	}
@@ -62,7 +63,8 @@ func findMissingLayer(m *Manifest, sizes map[string]int64) (damage string) {
 // ChooseBase returns the manifest of the backup that the next one builds on: the newest complete one, unless that is damaged. all must
 // be sorted newest first.
 func ChooseBase(all []CatalogEntry) *Manifest {
-	if i := NewestComplete(BackupsOf(all)); i >= 0 && all[i].Damage == "" {
+	i := NewestComplete(BackupsOf(all))
+	if i >= 0 && all[i].Damage == "" {
 		return all[i].manifest
 	}
 	return nil

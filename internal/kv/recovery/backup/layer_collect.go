@@ -77,7 +77,8 @@ func (c *Catalog) removeNeeded(ctx context.Context, layers map[string]int64) err
 		return err
 	}
 	for name, objects := range dirs {
-		if manifest, isComplete := objects[Dir(c.clusterID, name)+ManifestFile]; isComplete {
+		manifest, isComplete := objects[Dir(c.clusterID, name)+ManifestFile]
+		if isComplete {
 			err = c.removeListed(ctx, name, manifest, layers)
 		} else {
 			err = c.removeClaimed(ctx, objects, layers)

@@ -75,7 +75,8 @@ func (c Coverage) bridgeTo(later Coverage) {
 		if bridge.first <= bridge.last {
 			c.addRange(partition, bridge)
 		}
-		if _, known := c.SplitAt[partition]; !known {
+		_, known := c.SplitAt[partition]
+		if !known {
 			c.SplitAt[partition] = 0 // if a backup lacks the partition, a split created it in between
 		}
 	}
@@ -121,7 +122,8 @@ func (c Coverage) RestorableTo(m *Manifest) (through cluster.Millis, gap bool) {
 	}
 	through = math.MaxInt64
 	for p := range partitions {
-		if t, h, exists := c.PartitionReach(m, d, p); exists {
+		t, h, exists := c.PartitionReach(m, d, p)
+		if exists {
 			through, gap = min(through, t), gap || h
 		}
 	}

@@ -77,7 +77,11 @@ func newHourDir(name string) *hourDir {
 
 // forget discards all that was read.
 func (h *hourDir) forget() {
-	h.read, h.coverage, h.corrupt, h.written, h.latest = map[string]bool{}, NewCoverage(), nil, map[cluster.Millis]bool{}, 0
+	h.read = map[string]bool{}
+	h.coverage = NewCoverage()
+	h.corrupt = nil
+	h.written = map[cluster.Millis]bool{}
+	h.latest = 0
 	h.referred, h.dated = references{}, map[uint32]datedPart{}
 }
 
@@ -119,7 +123,7 @@ func (h *hourDir) readIndex(ctx context.Context, b bucket.Bucket, object string)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.read[object], h.stale = true, h.stale || errors.Is(err, bucket.ErrNotFound)
-	if errors.Is(err, ErrBadLog) || err == nil && !h.addParts(index, object) {
+	if errors.Is(err, ErrBadLog) || (err == nil && !h.addParts(index, object)) {
 		h.corrupt = append(h.corrupt, object)
 	}
 	return nil

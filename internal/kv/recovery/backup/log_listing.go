@@ -74,7 +74,8 @@ func (l *logListing) list(ctx context.Context) error {
 	now, interval := time.Now(), fullListingInterval
 	since, last := now.Add(-(recentMinutes-1)*time.Minute), TimeOf(l.last)
 	clocksMayDiffer := l.last != 0 && (last.Before(since) || last.Sub(now) > cluster.MaxLogAhead)
-	if expected := TimeOf(l.expected); expected.After(since) && expected.Before(now) {
+	expected := TimeOf(l.expected)
+	if expected.After(since) && expected.Before(now) {
 		since, interval = expected, rareListingInterval
 	}
 	if l.expected = 0; l.complete && now.Sub(l.listedAt) < interval {

@@ -139,7 +139,8 @@ func (lb *LogBuilder) Add(index uint64, payload []byte) error {
 		p := &lb.parts[len(lb.parts)-1]
 		p.Children = append(p.Children, SplitChild{into, lb.newest})
 	}
-	if m := command.MergeOf(b); m != nil && m.Step == command.MergeFreeze {
+	m := command.MergeOf(b)
+	if m != nil && m.Step == command.MergeFreeze {
 		lb.MarkFrozen()
 	}
 	head := binary.AppendUvarint(binary.AppendUvarint(nil, index), uint64(len(payload)))

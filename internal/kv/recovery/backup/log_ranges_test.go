@@ -104,7 +104,9 @@ func (c *reshapingCluster) merge(parent, child uint32) {
 		piece, isLast := pieces.Next()
 		request := &command.CopyRequest{Step: command.CopyPiece, From: status, Data: [][]byte{piece}}
 		if status.Fragments++; isLast {
-			status.Index, status.Frozen, status.Revision = backup.InitialIndex, true, from.Store.Revision()
+			status.Index = backup.InitialIndex
+			status.Frozen = true
+			status.Revision = from.Store.Revision()
 		}
 		request.To = status
 		_, args = request.Command(false)

@@ -167,7 +167,9 @@ func TestLogReaderDoesNotHideLostEntries(t *testing.T) {
 	for _, entry := range kept {
 		require.NoError(t, survivor.Apply(entry))
 	}
-	h.Live[0], h.Batches[0], h.Term = survivor, kept, h.Term+1
+	h.Live[0] = survivor
+	h.Batches[0] = kept
+	h.Term++
 	h.Write(10)
 	h.Archive("n1", 0, 16, 0)
 	h.Archive("n2", 1, 23, 0)
@@ -194,7 +196,9 @@ func TestLogReaderDoesNotExpandTheLogInMemory(t *testing.T) {
 	}
 	h.Archive("n3", 0, m.Partitions[0].Index+1, 0) // one part, as in a merged object
 
-	r, before, seen := backup.NewLogReader(h.Location, m), liveHeap(), 0
+	r := backup.NewLogReader(h.Location, m)
+	before := liveHeap()
+	seen := 0
 	_, err := r.Read(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, r.Drain(func(_ uint32, _ uint64, got []byte) error {

@@ -142,7 +142,9 @@ func TestHigherTermSupersedesLostEntries(t *testing.T) {
 	for _, batch := range kept {
 		require.NoError(t, state.Apply(batch))
 	}
-	h.Live[0], h.Batches[0], h.Term = state, kept, 3
+	h.Live[0] = state
+	h.Batches[0] = kept
+	h.Term = 3
 	h.Write(2)
 	h.Archive("n1", 0, 10, 0)
 	h.Write(10)

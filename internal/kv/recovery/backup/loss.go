@@ -92,7 +92,8 @@ func (inv *inventory) archivingPeriod(chosen *cluster.Backup) (since, until clus
 		if b.manifest.LogSeconds == 0 || !own.contains(b.Taken) {
 			break
 		}
-		if since, until = b.Taken, max(until, b.Taken); b.Verification.Archiving && !IsFuture(b.Verification.At, inv.catalog.Now()) {
+		since, until = b.Taken, max(until, b.Taken)
+		if b.Verification.Archiving && !IsFuture(b.Verification.At, inv.catalog.Now()) {
 			until = max(until, b.Verification.At)
 		}
 	}

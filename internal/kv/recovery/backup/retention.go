@@ -55,7 +55,8 @@ func (c *RetentionClock) Now(
 	if c.seenAt.IsZero() || modified.After(c.modified.Add(time.Since(c.seenAt))) {
 		c.modified, c.seenAt = modified, time.Now()
 	}
-	if located := c.modified.Add(time.Since(c.seenAt)); IsFuture(cluster.MillisOf(nodeTime), located) {
+	located := c.modified.Add(time.Since(c.seenAt))
+	if IsFuture(cluster.MillisOf(nodeTime), located) {
 		return located, nil
 	}
 	return nodeTime, nil
@@ -73,7 +74,8 @@ func lastModified(ctx context.Context, b bucket.Bucket, clusterID string, backup
 	if len(backups) == 0 {
 		return modified, nil
 	}
-	if hours, _ := b.ListDirs(ctx, LogDir(clusterID)); len(hours) > 0 {
+	hours, _ := b.ListDirs(ctx, LogDir(clusterID))
+	if len(hours) > 0 {
 		_ = b.List(ctx, LogDir(clusterID)+hours[len(hours)-1]+"/", note)
 	}
 	err = b.List(ctx, Dir(clusterID, backups[0].Name), note)

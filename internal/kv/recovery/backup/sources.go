@@ -44,7 +44,8 @@ func sourcesOf(ctx context.Context, inventories []*inventory) ([]cluster.BackupS
 			s.Newest.RestorableTo = log.end(m).Time
 		}
 		if len(inventories) > 1 {
-			if last := LastPromotion(ctx, v.catalog.Bucket, s.ClusterID); last.Failover {
+			last := LastPromotion(ctx, v.catalog.Bucket, s.ClusterID)
+			if last.Failover {
 				s.SupersededBy = last.Primary
 			}
 		}

@@ -70,7 +70,7 @@ func (v *logVerifier) readNewObjects(ctx context.Context) error {
 	}
 	first := LogPrefix(id, v.manifest.Taken-MaxSkewMillis)
 	for _, hour := range hours {
-		if v.until != 0 && hour > hourOf(v.until+MaxSkewMillis) || v.isDone() {
+		if (v.until != 0 && hour > hourOf(v.until+MaxSkewMillis)) || v.isDone() {
 			break
 		}
 		objects, err := ListHour(ctx, v.bucket, id, hour)

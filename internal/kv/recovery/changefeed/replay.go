@@ -116,7 +116,8 @@ func (r *replay) oldest() (oldest *partition, b batch.Batch, err error) {
 // awaited returns a partition that has earlier changes to keys that p is about to take over, or nil. Timestamps cannot be trusted
 // with that order, because they come from different nodes.
 func (r *replay) awaited(p *partition) *partition {
-	if m := command.MergeOf(*p.peeked); m != nil && m.Step == command.MergeAbsorb {
+	m := command.MergeOf(*p.peeked)
+	if m != nil && m.Step == command.MergeAbsorb {
 		if child := r.find(m.Child); child != nil && !child.frozen {
 			return child
 		}

@@ -67,7 +67,7 @@ func (b *backlog) switchTo(q *partitionBacklog) error {
 // add takes the next entry of a partition.
 func (b *backlog) add(partition uint32, index uint64, payload []byte) error {
 	decoded, err := batch.Decode(payload)
-	if errors.Is(err, batch.ErrUnsupportedFormat) || err == nil && decoded.Format > b.format {
+	if errors.Is(err, batch.ErrUnsupportedFormat) || (err == nil && decoded.Format > b.format) {
 		return problemOfFormat(int(payload[0]), b.format)
 	}
 	if err != nil {
@@ -83,7 +83,8 @@ func (b *backlog) add(partition uint32, index uint64, payload []byte) error {
 	if !hasOthers || q.frozen {
 		return nil
 	}
-	if r := standbysteps.ReshapeOf(decoded); r != (standbysteps.Reshape{}) {
+	r := standbysteps.ReshapeOf(decoded)
+	if r != (standbysteps.Reshape{}) {
 		q.reshapes, q.frozen = append(q.reshapes, reshapeEntry{index, r}), r.Merge != 0 && r.Child == partition
 	}
 	if err := b.switchTo(q); err != nil {

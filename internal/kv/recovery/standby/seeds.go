@@ -79,7 +79,8 @@ func (s *seeds) open(ctx context.Context, body []byte) (io.ReadCloser, error) {
 		return nil, err
 	}
 	snapshot, err := held.set.Open(ctx, int(r.Partition))
-	if errors.Is(err, cluster.ErrNotFound) || manager.IsRetryable(err) && ctx.Err() == nil { // that node has dropped its part, or has stopped
+	if errors.Is(err, cluster.ErrNotFound) || (manager.IsRetryable(err) && ctx.Err() == nil) {
+		// That node has dropped its part, or has stopped.
 		s.releaseIf(func(h *heldSeed) bool { return h == held })
 		return nil, errSeedGone()
 	}

@@ -72,7 +72,8 @@ func (r *Replica) applyBatch(e *raftpb.Entry) error {
 	isPending := false
 	if b.Proposer == r.id {
 		// Sequence numbers restart with the process, so the term must match too.
-		if p := r.proposals.pending[b.Seq]; p != nil && p.term == e.GetTerm() {
+		p := r.proposals.pending[b.Seq]
+		if p != nil && p.term == e.GetTerm() {
 			calls, isPending = p.calls, true
 		}
 	}

@@ -126,7 +126,8 @@ func (m *Machine) inspect(b batch.Batch) (args int, mayMiss bool) {
 	b.RequestIDs()
 	command.TakeGrowthLimit(&b)
 	for more := true; more; args += len(m.args) {
-		if m.args, more = b.Next(m.args); more && !mayMiss {
+		m.args, more = b.Next(m.args)
+		if more && !mayMiss {
 			spec := m.commands.Executable(m.args)
 			mayMiss = spec == nil || !spec.IgnoresValues(m.args)
 		}

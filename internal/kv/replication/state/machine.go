@@ -175,7 +175,8 @@ func (m *Machine) execute(b *batch.Batch, o Observer) (int, error) {
 // prefetch prepares the store for the next commands of a batch, so that their cache misses overlap.
 func prefetch(st *store.Store, b *batch.Batch) {
 	var buf [store.MaxPrefetch][]byte
-	if keys := b.PeekKeys(buf[:0], len(buf)); len(keys) >= store.MinPrefetch {
+	keys := b.PeekKeys(buf[:0], len(buf))
+	if len(keys) >= store.MinPrefetch {
 		st.Prefetch(keys)
 	}
 }

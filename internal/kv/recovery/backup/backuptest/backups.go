@@ -45,7 +45,8 @@ func SaveAll(t *testing.T, backups ...BackupSpec) bucket.Bucket {
 	for _, one := range backups {
 		when := Day.Add(time.Duration(one.Hour) * time.Hour)
 		m := Save(t, b, one.ID, when.Format(backup.NameLayout), when, 1)
-		if m.RestoredFrom = one.From; one.Name != "" {
+		m.RestoredFrom = one.From
+		if one.Name != "" {
 			m.Identity = IdentityOf(one.Name)
 		}
 		Resave(t, b, m)

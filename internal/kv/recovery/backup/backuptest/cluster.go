@@ -185,7 +185,8 @@ func (c *Cluster) Archive(node string, partition int, first, last uint64) {
 		last, through = uint64(len(c.Batches[partition])), At(c.Now)
 	}
 	for i := first; i <= last; i++ {
-		if batch := c.Batches[partition][i-1]; batch != nil {
+		batch := c.Batches[partition][i-1]
+		if batch != nil {
 			require.NoError(c.T, s.Add(i, batch))
 		}
 	}

@@ -120,7 +120,8 @@ func SaveCounters(t *testing.T, b bucket.Bucket, withLog bool) (newest int) {
 		c.Complete(name)
 		newest = len(c.Batches[0])
 		for range 2 {
-			if c.Count(2); withLog {
+			c.Count(2)
+			if withLog {
 				c.ArchiveAll()
 				newest = c.Archived
 			}

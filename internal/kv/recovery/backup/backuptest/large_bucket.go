@@ -102,7 +102,8 @@ func (b *LargeBucket) Get(ctx context.Context, name string) (io.ReadCloser, erro
 	if err := b.request(ctx, name, 0); err != nil {
 		return nil, err
 	}
-	if rest, isLog := strings.CutPrefix(name, backup.LogDir(ClusterA)); isLog {
+	rest, isLog := strings.CutPrefix(name, backup.LogDir(ClusterA))
+	if isLog {
 		return b.logObject(ctx, rest)
 	}
 	b.mu.Lock()

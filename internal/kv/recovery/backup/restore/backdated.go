@@ -37,8 +37,11 @@ func (e replayedEntry) next(index uint64, b *batch.Batch) replayedEntry {
 // checkBackdated returns an error if a finished replay may have executed a write from after the recovery point. That does not matter to a
 // restore of the latest data.
 func (l *recoveryLog) checkBackdated(r *replay) error {
-	last, present, tolerance := r.replayed, backup.PresentFor(l.manifest, time.Now()), cluster.Millis(cluster.MaxLogAhead.Milliseconds())
-	if end, _ := l.coverage.RestorableTo(l.manifest); last.index == 0 || l.ends != nil || end == l.until {
+	last := r.replayed
+	present := backup.PresentFor(l.manifest, time.Now())
+	tolerance := cluster.Millis(cluster.MaxLogAhead.Milliseconds())
+	end, _ := l.coverage.RestorableTo(l.manifest)
+	if last.index == 0 || l.ends != nil || end == l.until {
 		return nil
 	}
 	after, before := max(last.dated, l.manifest.Taken), cluster.Millis(math.MaxInt64) // the entry was written between them

@@ -66,7 +66,8 @@ func (l *recoveryLog) replayFrom(s *store.Store, plan *replayPlan, partition uin
 	}
 	all := []*replay{r}
 	for _, child := range r.children {
-		if _, through, _ := l.coverage.ContiguousFrom(child.partition, backup.InitialIndex, child.at); through < l.until {
+		_, through, _ := l.coverage.ContiguousFrom(child.partition, backup.InitialIndex, child.at)
+		if through < l.until {
 			return nil, backup.Damaged(l.manifest.Name, "its archived log does not reach %s: partition %d, which was split from partition "+
 				"%d, is missing",
 				backup.FormatTime(l.until), child.partition, partition)
@@ -104,7 +105,8 @@ func (l *recoveryLog) replayParts(r *replay) error {
 			continue
 		}
 		if p.First > r.applied+1 {
-			if through, _, _ := l.coverage.PartitionReach(l.manifest, l.slotMap, partition); through >= l.until {
+			through, _, _ := l.coverage.PartitionReach(l.manifest, l.slotMap, partition)
+			if through >= l.until {
 				return nil // the gap is after the recovery point
 			}
 			return l.gapError(partition)

@@ -153,7 +153,8 @@ func (l *recoveryLog) wantedPartitions() []uint32 {
 // check returns an error unless the logs of the given partitions reach the recovery point.
 func (l *recoveryLog) check(partitions []uint32) error {
 	for _, p := range partitions {
-		if through, _, exists := l.coverage.PartitionReach(l.manifest, l.slotMap, p); !exists || through >= l.until {
+		through, _, exists := l.coverage.PartitionReach(l.manifest, l.slotMap, p)
+		if !exists || through >= l.until {
 			continue
 		}
 		if l.tooNew != nil {

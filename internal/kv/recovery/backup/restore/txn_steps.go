@@ -81,7 +81,8 @@ func eachStep(p backup.LogPart, compressed io.Reader, visit func(s step, b []byt
 			visit(s, payload, nil)
 			return true, nil
 		}
-		if m := command.MergeOf(b); m != nil {
+		m := command.MergeOf(b)
+		if m != nil {
 			if m.Step != command.MergeDecline {
 				if s.kind, s.detail = stepFreeze, m.Child; m.Step == command.MergeAbsorb {
 					s.kind = stepAbsorb

@@ -33,7 +33,8 @@ func VerifyWith(ctx context.Context, b bucket.Bucket, m *backup.Manifest, scope 
 			continue
 		}
 		if err := verifyPartition(ctx, b, m, i); err != nil {
-			if cause, isDamage := backup.DamageOf(err); isDamage {
+			cause, isDamage := backup.DamageOf(err)
+			if isDamage {
 				result := backup.VerificationRecord{Damage: cause, Layer: findCorruptLayer(ctx, b, m, i), Archiving: scope.Archiving}
 				return errors.Join(err, saveVerification(ctx, b, m, result))
 			}
