@@ -3,8 +3,10 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,7 +20,8 @@ func main() {
 	write := func(lines ...string) { fmt.Fprintln(out, strings.Join(lines, "\n")) }
 	write(introduction)
 	for _, g := range groups {
-		writeGroup(write, g)
+		write("", "## "+g.title, "", "| Commands | Notes |", "|---|---|")
+		writeRows(write, entriesOf(g.name))
 	}
 	write("", "## Differences from Redis 8.8", "", differencesIntroduction, "", "| Commands | Difference |", "|---|---|")
 	for _, d := range redisdiff.Intended {
@@ -27,7 +30,7 @@ func main() {
 	write("", "## Not supported", "", "| Commands | Missing feature | Alternative |", "|---|---|---|")
 	for _, f := range command.MissingFeatures {
 		names := strings.NewReplacer(" ", ", ", "|", " ").Replace(strings.ToUpper(f.Commands))
-		write("| " + names + " | " + strings.ToUpper(f.Name[:1]) + f.Name[1:] + " | " + f.Instead + " |")
+		write("| " + names + " | " + strings.ToUpper(f.Name[:1]) + f.Name[1:] + " | " + escapeCell(f.Instead) + " |")
 	}
 	if err := out.Flush(); err != nil {
 		fmt.Fprintln(os.Stderr, "commands: write the page:", err)
@@ -48,37 +51,67 @@ var groups = []struct{ name, title string }{
 	{"scripting", "Scripts"}, {"cluster", "Cluster"},
 }
 
-func writeGroup(write func(...string), g struct{ name, title string }) {
-	var rows [][]string
-	for _, s := range catalog.Commands.All() {
-		if s.Group != g.name {
-			continue
-		}
-		rows = append(rows, row(s.Name, s))
-		for _, sub := range s.Subcommands {
-			rows = append(rows, row(s.Name+" "+sub.Name, sub))
-		}
-	}
-	if len(rows) == 0 {
-		return
-	}
-	slices.SortFunc(rows, func(a, b []string) int { return strings.Compare(a[0], b[0]) })
-	write("", "## "+g.title, "", "| Command | Since | Description | Differences from Redis |", "|---|---|---|---|")
-	for _, r := range rows {
-		write("| " + strings.Join(r, " | ") + " |")
-	}
+// modules lists the groups whose commands are described, because a user of plain Redis may not know them.
+var modules = []string{"json", "search", "bf"}
+
+// described lists the other commands that are described, because the documentation of Redis does not cover what they do here.
+var described = []string{
+	"ACL LOAD", "ACL SAVE", "ASKING", "CLIENT CAPA", "CLIENT NO-ORDER", "CLIENT NO-TOUCH", "CLUSTER SAVECONFIG", "DEBUG SPILL", "DELIFEQ",
+	"HSETEX", "MODULE LIST", "PUBLISH", "READONLY", "READWRITE", "SCRIPT SHOW", "SENTINEL REPLICAS", "UNLINK",
 }
 
-func row(name string, s *command.Spec) []string {
-	difference := s.Difference
-	if s.Flags&command.ClusterOnly != 0 && !strings.HasPrefix(difference, "Always fails") {
-		difference = strings.TrimSpace("Cluster port only. " + difference)
+// inIntroduction matches the notes that the introduction states for all commands.
+var inIntroduction = regexp.MustCompile(regexp.QuoteMeta(command.AcrossSlots) + `|As in Redis \d+\.\d+\.`)
+
+// entry is what the page says about a command or a subcommand.
+type entry struct{ name, note string }
+
+// entriesOf returns the commands of a group, sorted by name.
+func entriesOf(group string) []entry {
+	var entries []entry
+	for _, s := range catalog.Commands.All() {
+		if s.Group != group {
+			continue
+		}
+		entries = append(entries, newEntry(group, s.Name, s))
+		for _, sub := range s.Subcommands {
+			entries = append(entries, newEntry(group, s.Name+" "+sub.Name, sub))
+		}
 	}
-	full := strings.ToUpper(name)
-	if s.Syntax != "" {
-		full += " `" + escapeCell(s.Syntax) + "`"
+	slices.SortFunc(entries, func(a, b entry) int { return strings.Compare(a.name, b.name) })
+	return entries
+}
+
+func newEntry(group, name string, s *command.Spec) entry {
+	name = strings.ToUpper(name)
+	note := inIntroduction.ReplaceAllString(s.Difference, "")
+	if s.Flags&command.ClusterOnly != 0 && !strings.HasPrefix(note, "Always fails") {
+		note = "Cluster port only. " + note
 	}
-	return []string{full, s.Since, escapeCell(s.Summary), escapeCell(difference)}
+	if slices.Contains(modules, group) || slices.Contains(described, name) {
+		note = s.Summary + " " + note
+		if s.Syntax != "" {
+			name += " `" + s.Syntax + "`"
+		}
+	}
+	return entry{name, strings.Join(strings.Fields(note), " ")}
+}
+
+// writeRows writes one row for all commands that have the same note. Those without a note come first.
+func writeRows(write func(...string), entries []entry) {
+	notes := []string{""}
+	names := map[string][]string{}
+	for _, e := range entries {
+		if !slices.Contains(notes, e.note) {
+			notes = append(notes, e.note)
+		}
+		names[e.note] = append(names[e.note], e.name)
+	}
+	for _, note := range notes {
+		if len(names[note]) > 0 {
+			write("| " + escapeCell(strings.Join(names[note], ", ")) + " | " + escapeCell(cmp.Or(note, "Supported.")) + " |")
+		}
+	}
 }
 
 // escapeCell escapes text for a Markdown table cell.

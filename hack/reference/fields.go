@@ -59,26 +59,52 @@ func renderFields(definition, level string) (string, error) {
 	}
 	root := crd.Spec.Versions[0].Schema.OpenAPIV3Schema
 	out := new(strings.Builder)
-	for _, part := range []struct{ field, title string }{{"spec", "Spec"}, {"status", "Status"}} {
-		fmt.Fprintf(out, "\n%s %s\n\n| Field | Type | Default | Description |\n|---|---|---|---|\n", level, part.title)
-		writeFields(out, "", root.Properties[part.field])
+	fmt.Fprintf(out, "\n%s Spec\n\n| Field | Type | Default | Description |\n|---|---|---|---|\n", level)
+	for _, f := range withoutRepeats(fieldsOf("", root.Properties["spec"])) {
+		fmt.Fprintf(out, "| `%s` | %s | %s | %s |\n", f.path, typeName(f.schema), defaultValue(f.schema), cell(f.schema.Description))
+	}
+	fmt.Fprintf(out, "\n%s Status\n\n| Field | Type | Description |\n|---|---|---|\n", level)
+	for _, f := range fieldsOf("", root.Properties["status"]) {
+		fmt.Fprintf(out, "| `%s` | %s | %s |\n", f.path, typeName(f.schema), cell(f.schema.Description))
 	}
 	return out.String(), nil
 }
 
-// writeFields writes a row for each property, including nested ones.
-func writeFields(out *strings.Builder, prefix string, s apiextensions.JSONSchemaProps) {
+type field struct {
+	path   string
+	schema apiextensions.JSONSchemaProps
+}
+
+// fieldsOf returns the properties of s, including nested ones.
+func fieldsOf(prefix string, s apiextensions.JSONSchemaProps) []field {
+	var fields []field
 	for _, name := range sortedProperties(s) {
 		p := s.Properties[name]
-		fmt.Fprintf(out, "| `%s%s` | %s | %s | %s |\n", prefix, name, typeName(p), defaultValue(p), cell(p.Description))
+		fields = append(fields, field{prefix + name, p})
 		if slices.Contains(kubernetesFields, name) {
 			continue
 		}
-		writeFields(out, prefix+name+".", p)
+		fields = append(fields, fieldsOf(prefix+name+".", p)...)
 		if p.Items != nil && p.Items.Schema != nil {
-			writeFields(out, prefix+name+"[].", *p.Items.Schema)
+			fields = append(fields, fieldsOf(prefix+name+"[].", *p.Items.Schema)...)
 		}
 	}
+	return fields
+}
+
+// withoutRepeats replaces a long description that an earlier field has too, as spec.backup and spec.restore share their location.
+func withoutRepeats(fields []field) []field {
+	const longDescription = 100
+	first := map[string]string{}
+	for i, f := range fields {
+		path, ok := first[f.schema.Description]
+		if ok {
+			fields[i].schema.Description = "See `" + path + "`."
+		} else if len(f.schema.Description) > longDescription {
+			first[f.schema.Description] = f.path
+		}
+	}
+	return fields
 }
 
 // sortedProperties returns the sorted property names, with nested objects last.
