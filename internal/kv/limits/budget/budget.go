@@ -3,6 +3,18 @@
 //
 // Each consumer has an Account. It reserves bytes before allocating them and releases them afterwards. Small
 // allocations are not reserved, so ordinary commands never touch the budget.
+//
+// # Charges
+//
+// A reservation covers all buffers that hold an item at once, so it is a multiple of the item's size:
+//
+//   - A reply: 1, or 2 from another node, from several partitions or over HTTP, or 4 for a page that Connect encodes as JSON.
+//   - A request: at least 2 for Redis, and 3 for HTTP or gRPC.
+//   - DUMP and SORT, besides the reply: 2 for DUMP, and 88 bytes per element for SORT.
+//   - A workspace: 2 for the data that it reads, 1 for what it adds, and 5 for the first 8 MiB of its write commands. A read-only call
+//     needs three times the sum, for intermediate results.
+//   - A string that moves to another partition: 3 for RENAME and MOVE, and 4 for COPY. Collections stream through about 2 MiB.
+//   - A cross-partition commit: up to 8 on every replica. Writes of up to 32 KiB never wait.
 package budget
 
 import (

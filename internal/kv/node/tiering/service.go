@@ -9,6 +9,29 @@
 //   - With tiering switched off, the recaller brings values back as memory allows.
 //
 // Replicas and the router fetch the values that commands need.
+//
+// # Bounds
+//
+// At most 64 reads fetch at a time. They share a thirty-second of the memory limit, which one read at a time may overdraw. A command reads
+// under its partition's lock once it needs more than a sixteenth of the limit (at least 8 MiB) in cold values, or more than 64 dependent
+// reads. Values that are being read take up to a tenth of the limit (at least 12 MiB) beyond it.
+//
+// A connection whose reads miss submits only about 32 of them at once, and keeps only small buffers for their replies.
+//
+// The values that the cleaner copies count against its own reserve, so they cause no refusal. That is a sixteenth of Config.Limit, and at
+// most about 130 MiB. If the cleaner frees nothing for cleaningPause, a cache evicts among the values in memory.
+//
+// A copied collection counts in full toward the limit of the files, because a new replica needs that space. In a script or a
+// cross-partition transaction, a COPY that exceeds the limit succeeds, and later writes are refused. If a replica is quarantined at
+// startup, its node keeps all files that existed then until the replica is repaired.
+//
+// # Snapshots with values
+//
+// A snapshot for another node or for a backup is first saved with its stubs to a temporary file, so that it pins no memory while the values
+// are read. A move skips this step if the file would exceed 1 GiB. A merge takes it even if no value is cold, because the parent's incoming
+// store may need the memory. Stubs are listed in the order in which they were spilled, which makes the reads mostly sequential. If most of
+// the data is cold, a receiver with tiering writes all values to its own files as they arrive. Otherwise it spills only when its memory is
+// full.
 package tiering
 
 import (

@@ -31,6 +31,20 @@ const (
 
 // LayoutChanger changes the layout of database 0, one attempt at a time. It keeps no durable state: the change is one transaction,
 // which recovery completes or aborts if this node fails. It is safe for concurrent use.
+//
+// The change moves keys under running clients, which it must not disturb:
+//
+//   - A call's keys may not show its layout, as for KEYS or a lock on a partition, so calls carry the number of changes that their node
+//     knew. If a pipeline is rejected, all its writes start again one at a time.
+//   - An epoch's lock could follow the commit in the log before the leader has applied that. It therefore fails while a lock on the
+//     partition covers one of its keys.
+//   - Keys keep their versions, and all partitions skip to one revision above all earlier ones.
+//   - A partition that gets keys takes over the time of their old partitions, if that is later, so expired keys do not reappear.
+//   - The history has a marker instead of the moved keys. A watch drains the old partitions up to it, and then follows the new ones.
+//   - Cursors carry the number of changes, and a scan starts over if it differs.
+//   - For two seconds after it learns of a change, a node forwards the calls of cluster clients, because other nodes may disagree.
+//
+// LayoutRepairer repeats the change in a partition that has lost it.
 type LayoutChanger struct {
 	svc *Service
 

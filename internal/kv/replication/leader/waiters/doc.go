@@ -22,4 +22,19 @@
 //
 // No wakeup is lost: a waiter that finds nothing retries if a key was signaled meanwhile, and a served waiter wakes the
 // next one if elements remain.
+//
+// # Why reservations cannot deadlock
+//
+//   - A node may not take its turn, so calls and reservations lapse after maxTurn, or when its connection breaks. A write that has waited
+//     for maxDelay ignores further reservations.
+//   - A called client may need locks that the writer holds, so the steps of transactions ignore reservations. A step that reserves a key
+//     says so in its reply, and its coordinator waits with RINGKV.SERVED after it has released all locks.
+//   - Moves can form chains and cycles. A move ends its turn after its own reply, so the first write waits for the whole chain. A
+//     transaction waits only for clients that were called after its commit.
+//   - Two clients may be called on each other's keys. A pop waits only for older clients, and a ticket gives a client the same rank in all
+//     partitions.
+//
+// For throughput, the pushes that have waited for one reservation share the next, and their clients are called together. A pipeline of up
+// to 32 commands that could notice the difference does not run as a transaction on keys with blocked clients: its locks are refused, and it
+// runs in stages.
 package waiters
