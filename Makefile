@@ -161,7 +161,7 @@ gitops: ## Check config/gitops with the argocd and flux programs (needs micromam
 
 test-race: ## Run the tests of the data path and the operator under the race detector
 	assets=$$(hack/envtest) && KUBEBUILDER_ASSETS="$$assets" CGO_ENABLED=1 \
-	  go test -race -short -timeout 40m ./internal/controller/... ./internal/kv/... ./internal/kvctl/load/...
+	  go test -race -short -timeout 40m ./internal/controller/... ./internal/kv/... ./internal/kvctl/load/... ./internal/kvctl/loadgen/...
 
 # Lines that this commit already has are exempt from the rules of hack/plain.
 plain_since := b9b00c826bc20b3fb9c3c5741122db1e62de414c

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 )
 
 // With loadCommand as its first argument, this program is the load generator of bench.Serve for the Redis protocol. A
@@ -36,7 +37,7 @@ const clientTimeout = time.Second
 
 // serveLoad implements loadCommand.
 func serveLoad(command typedCommand) error {
-	var dial bench.Dial // nil: GET and SET
+	var dial loadgen.Dial // nil: GET and SET
 	if len(command) > 0 {
 		dial = command.dial
 	}

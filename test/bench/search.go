@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -186,9 +187,9 @@ func (b *searchBench) measureBuilds(ctx context.Context) error {
 }
 
 // latencyDuring waits until the server is idle, and then returns the latency of GET while f runs.
-func latencyDuring(ctx context.Context, s server, f func() error) (bench.Latency, error) {
+func latencyDuring(ctx context.Context, s server, f func() error) (loadgen.Latency, error) {
 	if _, err := clockOf(s).readWhenIdle(ctx); err != nil {
-		return bench.Latency{}, err
+		return loadgen.Latency{}, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan error, 1)
@@ -200,7 +201,7 @@ func latencyDuring(ctx context.Context, s server, f func() error) (bench.Latency
 	o.Rate, o.ReadFraction, o.Duration, o.Timeout = getRate, 1, time.Hour, time.Minute
 	result, err := bench.Run(ctx, o, nil)
 	if err := errors.Join(<-done, checkLoad(result, err)); err != nil {
-		return bench.Latency{}, err
+		return loadgen.Latency{}, err
 	}
 	return result.Reads.Latency, nil
 }

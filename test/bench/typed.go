@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -32,8 +32,8 @@ const unorderedCommand = "unordered"
 // typedCommand is a command template that a load sends instead of GET and SET.
 type typedCommand []string
 
-// dial implements bench.Dial.
-func (t typedCommand) dial(ctx context.Context, address string) (bench.Connection, error) {
+// dial implements loadgen.Dial.
+func (t typedCommand) dial(ctx context.Context, address string) (loadgen.Connection, error) {
 	conn, err := respclient.Dial(ctx, address)
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ type typedConnection struct {
 }
 
 // Exchange fails on the first error reply, which would make the throughput meaningless.
-func (c *typedConnection) Exchange(deadline time.Time, commands []bench.Command, answered func(i int, missing bool)) error {
+func (c *typedConnection) Exchange(deadline time.Time, commands []*loadgen.Command, answered func(i int, missing bool)) error {
 	c.out = c.out[:0]
 	for i := range commands {
 		c.out = c.command.appendTo(c.out, commands[i].Key, commands[i].Value)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -48,9 +48,9 @@ func TestTypedConnectionReportsMissesAndStopsOnError(t *testing.T) {
 	require.NoError(t, err)
 	defer conn.Close()
 
-	commands := make([]bench.Command, 5)
+	commands := make([]*loadgen.Command, 5)
 	for i := range commands {
-		commands[i].Key = []byte("key")
+		commands[i] = &loadgen.Command{Key: []byte("key")}
 	}
 	var missing []bool
 	err = conn.Exchange(time.Now().Add(10*time.Second), commands, func(i int, none bool) {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 )
 
 // fakeStore is an in-memory non-Redis store.
@@ -24,7 +26,7 @@ func newFakeStore() *fakeStore {
 	return &fakeStore{values: map[string]string{}, dialed: map[string]int{}, broken: map[string]bool{}}
 }
 
-func (s *fakeStore) dial(_ context.Context, address string) (Connection, error) {
+func (s *fakeStore) dial(_ context.Context, address string) (loadgen.Connection, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dialed[address]++
@@ -36,7 +38,7 @@ type fakeStoreConn struct {
 	address string
 }
 
-func (c *fakeStoreConn) Exchange(_ time.Time, commands []Command, answered func(int, bool)) error {
+func (c *fakeStoreConn) Exchange(_ time.Time, commands []*loadgen.Command, answered func(int, bool)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.broken[c.address] {
@@ -44,7 +46,7 @@ func (c *fakeStoreConn) Exchange(_ time.Time, commands []Command, answered func(
 	}
 	for i, command := range commands {
 		found := true
-		if command.Kind == Write {
+		if command.Kind == loadgen.Write {
 			c.values[string(command.Key)] = string(command.Value)
 		} else {
 			_, found = c.values[string(command.Key)]
@@ -124,4 +126,14 @@ func TestClusterModeRejectsCustomDialer(t *testing.T) {
 	o.ClusterMode = true
 	_, err := Run(t.Context(), o, nil)
 	require.ErrorContains(t, err, "cluster mode")
+}
+
+func TestCommandsDoNotAllocate(t *testing.T) {
+	o := fakeStoreOptions(newFakeStore())
+	o.Count, o.ReadFraction = 100_000, 1 // the fake store allocates for a write
+	allocations := testing.AllocsPerRun(1, func() {
+		_, err := Run(t.Context(), o, nil)
+		require.NoError(t, err)
+	})
+	require.Less(t, allocations, float64(o.Count)/50, "only to start and to report")
 }

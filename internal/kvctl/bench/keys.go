@@ -3,49 +3,39 @@ package bench
 import (
 	"math"
 	"math/rand/v2"
-	"strconv"
 	"sync/atomic"
 )
 
-// keyChooser chooses the keys of one connection.
+// keyDigits is the length of the number in a key's name.
+const keyDigits = 12
+
+// keyChooser chooses keys. It is safe for concurrent use.
 type keyChooser struct {
-	random       *rand.Rand
 	keys         uint64
-	prefix       string
-	next         *atomic.Uint64 // counter for Sequential, shared by all connections
-	zipf         *zipf          // nil for the other distributions
 	distribution Distribution
+	zipf         *zipf         // nil for the other distributions
+	next         atomic.Uint64 // counter for Sequential
 }
 
-// newKeyChooser returns the chooser for connection i. All connections share next and z, which is expensive to build.
-func newKeyChooser(o *Options, z *zipf, next *atomic.Uint64, i int) *keyChooser {
-	return &keyChooser{
-		random: rand.New(rand.NewPCG(o.Seed, uint64(i)+1)),
-		keys:   uint64(o.Keys), prefix: o.Prefix, distribution: o.Distribution, zipf: z, next: next,
+func newKeyChooser(o *Options) *keyChooser {
+	c := &keyChooser{keys: uint64(o.Keys), distribution: o.Distribution}
+	if o.Distribution == Zipf {
+		c.zipf = newZipf(c.keys, o.Skew)
 	}
+	return c
 }
 
 // number returns the zero-based index of the next key.
-func (c *keyChooser) number() uint64 {
+func (c *keyChooser) number(random *rand.Rand) uint64 {
 	switch c.distribution {
 	case Sequential:
 		return (c.next.Add(1) - 1) % c.keys
 	case Zipf:
 		// Hash the rank to spread the hot keys over the key space.
-		return scatter(c.zipf.rank(c.random.Float64())) % c.keys
+		return scatter(c.zipf.rank(random.Float64())) % c.keys
 	default:
-		return c.random.Uint64N(c.keys)
+		return random.Uint64N(c.keys)
 	}
-}
-
-// appendKey appends the name of key n. Names are padded to a fixed length, so that all keys cost the same.
-func (c *keyChooser) appendKey(dst []byte, n uint64) []byte {
-	dst = append(dst, c.prefix...)
-	const digits = 12
-	for pad := uint64(math.Pow10(digits - 1)); pad > n && pad > 1; pad /= 10 {
-		dst = append(dst, '0')
-	}
-	return strconv.AppendUint(dst, n, 10)
 }
 
 // scatter is the finalizer of splitmix64 (Steele, Lea, Flood, 2014).

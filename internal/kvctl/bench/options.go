@@ -3,10 +3,9 @@ package bench
 import (
 	"errors"
 	"fmt"
-	"math"
-	"net"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -33,7 +32,7 @@ type Options struct {
 	// Login holds the credentials for Redis connections, if any.
 	Login respclient.Login `json:"-"`
 	// Dial connects to non-Redis servers; nil means Redis.
-	Dial Dial `json:"-"`
+	Dial loadgen.Dial `json:"-"`
 	// Connections is the number of concurrent clients, and Pipeline the maximum number of commands each has in flight.
 	Connections int `json:"connections"`
 	Pipeline    int `json:"pipeline"`
@@ -73,26 +72,22 @@ type Options struct {
 	unordered bool
 }
 
-// maxValueBytes is the largest allowed value size.
-const maxValueBytes = 64 << 20
+// generator returns the options of the load generator, without the routes of cluster mode.
+func (o *Options) generator() loadgen.Options {
+	return loadgen.Options{
+		Addresses: loadgen.NewAddresses(o.Addresses...), Dial: o.Dial, Login: o.Login, DialTimeout: o.Timeout, Timeout: o.Timeout,
+		Workers: o.Connections, Pipeline: o.Pipeline, Rate: o.Rate, Poisson: o.Poisson, ReadFraction: o.ReadFraction, Seed: o.Seed,
+		TTL: o.TTL, Unordered: o.unordered,
+	}
+}
 
 // Check validates the options.
 func (o *Options) Check() error {
-	if len(o.Addresses) == 0 {
-		return errors.New("at least one address is required")
-	}
-	for _, a := range o.Addresses {
-		if _, port, err := net.SplitHostPort(a); err != nil || port == "" {
-			return fmt.Errorf("address %q: must be host:port", a)
-		}
-	}
 	switch {
 	case o.Connections < 1 || o.Connections > 10_000:
 		return fmt.Errorf("%d connections: must be 1 to 10000", o.Connections)
 	case o.Pipeline < 1 || o.Pipeline > 100_000:
 		return fmt.Errorf("pipeline %d: must be 1 to 100000", o.Pipeline)
-	case o.Rate < 0 || math.IsNaN(o.Rate) || math.IsInf(o.Rate, 0):
-		return fmt.Errorf("rate %v: must be a number of commands per second, or 0 for no limit", o.Rate)
 	case o.Duration < 0 || o.Warmup < 0:
 		return errors.New("duration and warmup must not be negative")
 	case o.Duration == 0 && o.Count == 0:
@@ -103,16 +98,13 @@ func (o *Options) Check() error {
 		return fmt.Errorf("distribution %q: must be uniform, zipf or sequential", o.Distribution)
 	case o.Distribution == Zipf && !(o.Skew > 0 && o.Skew < 1):
 		return fmt.Errorf("skew %v: must be greater than 0 and less than 1", o.Skew)
-	case o.MinValueBytes < 0 || o.MaxValueBytes < o.MinValueBytes || o.MaxValueBytes > maxValueBytes:
-		return fmt.Errorf("values of %d to %d bytes: must be 0 to %d, with the minimum first", o.MinValueBytes, o.MaxValueBytes, maxValueBytes)
-	case !(o.ReadFraction >= 0 && o.ReadFraction <= 1):
-		return fmt.Errorf("read fraction %v: must be 0 to 1", o.ReadFraction)
+	case o.MinValueBytes < 0 || o.MaxValueBytes < o.MinValueBytes || o.MaxValueBytes > loadgen.MaxValueBytes:
+		return fmt.Errorf("values of %d to %d bytes: must be 0 to %d, with the minimum first",
+			o.MinValueBytes, o.MaxValueBytes, loadgen.MaxValueBytes)
 	case o.ClusterMode && o.Dial != nil:
 		return errors.New("cluster mode requires the Redis protocol")
 	case o.TTL < 0 || o.TTL > 0 && o.TTL < time.Millisecond:
 		return fmt.Errorf("time to live %v: must be at least a millisecond, or 0 for no expiry", o.TTL)
-	case o.Timeout <= 0:
-		return fmt.Errorf("timeout %v: must be positive", o.Timeout)
 	}
-	return nil
+	return o.generator().Check()
 }

@@ -3,7 +3,7 @@ package bench
 import (
 	"time"
 
-	hdr "github.com/HdrHistogram/hdrhistogram-go"
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 )
 
 // Result is the result of a benchmark. It can be encoded as JSON.
@@ -29,21 +29,11 @@ type Result struct {
 
 // KindResult is the result of the reads or of the writes.
 type KindResult struct {
-	Count   uint64  `json:"count"`
-	Latency Latency `json:"latency"`
+	Count   uint64          `json:"count"`
+	Latency loadgen.Latency `json:"latency"`
 	// Percentiles are points of the cumulative distribution, and Histogram lists the non-empty buckets.
 	Percentiles []Percentile `json:"percentiles,omitempty"`
 	Histogram   []Bucket     `json:"histogram,omitempty"`
-}
-
-// Latency summarizes a latency distribution, in milliseconds.
-type Latency struct {
-	Mean float64 `json:"mean"`
-	P50  float64 `json:"p50"`
-	P90  float64 `json:"p90"`
-	P99  float64 `json:"p99"`
-	P999 float64 `json:"p999"`
-	Max  float64 `json:"max"`
 }
 
 // Percentile states that Percent (0 to 100) of the operations took at most Millis.
@@ -61,11 +51,11 @@ type Bucket struct {
 
 // Second holds the results of a one-second interval.
 type Second struct {
-	At        float64 `json:"at"` // its end, in seconds since the start
-	Reads     uint64  `json:"reads"`
-	Writes    uint64  `json:"writes"`
-	PerSecond float64 `json:"perSecond"`
-	Latency   Latency `json:"latency"`
+	At        float64         `json:"at"` // its end, in seconds since the start
+	Reads     uint64          `json:"reads"`
+	Writes    uint64          `json:"writes"`
+	PerSecond float64         `json:"perSecond"`
+	Latency   loadgen.Latency `json:"latency"`
 }
 
 func (r *Result) firstError() string {
@@ -77,20 +67,15 @@ func (r *Result) firstError() string {
 
 func millis(micros int64) float64 { return float64(micros) / 1e3 }
 
-func latencyOf(h *hdr.Histogram) Latency {
-	at := func(percent float64) float64 { return millis(h.ValueAtQuantile(percent)) }
-	return Latency{Mean: h.Mean() / 1e3, P50: at(50), P90: at(90), P99: at(99), P999: at(99.9), Max: millis(h.Max())}
-}
-
-func kindResult(h *hdr.Histogram) KindResult {
-	r := KindResult{Count: uint64(h.TotalCount()), Latency: latencyOf(h)}
+func kindResult(c *loadgen.Counts) KindResult {
+	r := KindResult{Count: c.Succeeded(), Latency: c.Latency()}
 	if r.Count == 0 {
 		return r
 	}
-	for _, b := range h.CumulativeDistributionWithTicks(5) {
+	for _, b := range c.Latencies.CumulativeDistributionWithTicks(5) {
 		r.Percentiles = append(r.Percentiles, Percentile{Percent: b.Quantile, Millis: millis(b.ValueAt)})
 	}
-	for _, b := range h.Distribution() {
+	for _, b := range c.Latencies.Distribution() {
 		if b.Count > 0 {
 			r.Histogram = append(r.Histogram, Bucket{From: millis(b.From), To: millis(b.To), Count: uint64(b.Count)})
 		}

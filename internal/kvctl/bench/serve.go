@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 )
 
 // Order is a request to a benchmark subprocess.
@@ -15,7 +17,7 @@ type Order struct {
 
 // Serve implements a benchmark subprocess. It reads an Order as JSON, runs it with dial as Options.Dial, and writes the
 // Result as JSON. Running each store's clients in a separate process keeps their overhead comparable.
-func Serve(ctx context.Context, in io.Reader, out io.Writer, dial Dial) error {
+func Serve(ctx context.Context, in io.Reader, out io.Writer, dial loadgen.Dial) error {
 	var o Order
 	if err := json.NewDecoder(in).Decode(&o); err != nil {
 		return err

@@ -25,7 +25,6 @@
 //
 // # Client model
 //
-// The load behaves like a plain Redis client whose caller always retries: it keeps its connection while that works,
-// moves to the next address when it breaks, and retries after every failure. It does not follow redirects, so it must
-// use the plain port.
+// The load behaves like a plain Redis client (see package loadgen) whose caller retries after every failure. It does not follow redirects,
+// so it must use the plain port.
 package load

@@ -3,18 +3,20 @@ package load
 import (
 	"fmt"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 )
 
 // history holds the recent events of each key that has had a failed attempt, to help diagnose violations and late
 // writes. Other keys use no memory.
-type history map[int][]event // by register
+type history map[int][]event // by the number of the key
 
-// event is one attempt or one observed value.
+// event is one attempt.
 type event struct {
-	kind             Kind
+	kind             loadgen.Kind
 	seq              uint64 // the sequence number written or read
-	outcome          outcome
-	startedAt, ended time.Time // of the attempt
+	outcome          loadgen.Outcome
+	startedAt, ended time.Time
 	address          string
 	err              error // nil after a success
 }
@@ -22,35 +24,24 @@ type event struct {
 // maxEvents is the number of events kept per key.
 const maxEvents = 16
 
-// add records e if it is a failure or the register already has a history.
-func (h history) add(register int, e event) {
-	events, failed := h[register]
-	if !failed && e.outcome == succeeded {
+// add records the attempt that has just ended, if it is a failure or the key already has a history.
+func (h history) add(c *loadgen.Command, seq uint64, startedAt time.Time) {
+	events, failed := h[c.Number]
+	if c.Outcome == loadgen.Unsent || (!failed && !c.Failed()) {
 		return
 	}
 	if len(events) == maxEvents {
 		events = append(events[:0], events[1:]...)
 	}
-	h[register] = append(events, e)
+	h[c.Number] = append(events, event{c.Kind, seq, c.Outcome, startedAt, time.Now(), c.Address, c.Err})
 }
 
-// format returns the events of a register as text, oldest first.
-func (h history) format(register int) []string {
+// format returns the events of a key as text, oldest first.
+func (h history) format(key int) []string {
 	var lines []string
-	for _, e := range h[register] {
+	for _, e := range h[key] {
 		const clock = "15:04:05.000000"
-		line := fmt.Sprintf("%s to %s: %s %d: ", e.startedAt.Format(clock), e.ended.Format(clock), e.kind, e.seq)
-		switch e.outcome {
-		case succeeded:
-			line += "succeeded"
-		case refused:
-			line += "rejected"
-		case unknown:
-			line += "outcome unknown"
-		}
-		if e.address != "" {
-			line += " at " + e.address
-		}
+		line := fmt.Sprintf("%s to %s: %s %d: %s at %s", e.startedAt.Format(clock), e.ended.Format(clock), e.kind, e.seq, e.outcome, e.address)
 		if e.err != nil {
 			line += ": " + e.err.Error()
 		}

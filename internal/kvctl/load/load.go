@@ -1,22 +1,22 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"sync"
+	"fmt"
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/time/rate"
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 )
 
 // Load is a self-checking load generator for one cluster. All methods are safe for concurrent use, but only one Fill or
 // Run may be active at a time.
 type Load struct {
 	options   Options
-	addresses *addressBook
-	limiter   *rate.Limiter // nil if the rate is unlimited
-	workers   []*worker
+	generator loadgen.Options
+	checkers  []*checker // one for each worker
 	recorder  *recorder
 	running   atomic.Bool
 }
@@ -30,14 +30,12 @@ func New(options Options) (*Load, error) {
 	if err != nil {
 		return nil, err
 	}
-	l := &Load{options: o, addresses: new(addressBook), recorder: newRecorder(time.Now())}
-	l.addresses.addresses = o.Addresses
-	if o.Rate > 0 {
-		// A burst of 100 ms worth of operations compensates for timer granularity.
-		l.limiter = rate.NewLimiter(rate.Limit(o.Rate), max(o.Pipeline, int(o.Rate/10)))
+	l := &Load{options: o, generator: o.generator(), recorder: newRecorder(o.Prefix, o.Workers, time.Now())}
+	if err := l.generator.Check(); err != nil {
+		return nil, err
 	}
 	for i := range o.Workers {
-		l.workers = append(l.workers, newWorker(l, i))
+		l.checkers = append(l.checkers, newChecker(l, i))
 	}
 	return l, nil
 }
@@ -45,7 +43,7 @@ func New(options Options) (*Load, error) {
 // Fill writes every key once, ignoring Rate and ReadFraction. It returns nil once all writes are acknowledged, or the
 // error of ctx.
 func (l *Load) Fill(ctx context.Context) error {
-	if err := l.work(ctx, (*worker).fill, Write); err != nil {
+	if err := l.work(ctx, (*checker).fill, loadgen.Write); err != nil {
 		return err
 	}
 	return ctx.Err()
@@ -53,32 +51,45 @@ func (l *Load) Fill(ctx context.Context) error {
 
 // Run reads and writes until ctx is done, and then returns nil.
 func (l *Load) Run(ctx context.Context) error {
-	var kinds []Kind
+	var kinds []loadgen.Kind
 	if l.options.ReadFraction > 0 {
-		kinds = append(kinds, Read)
+		kinds = append(kinds, loadgen.Read)
 	}
 	if l.options.ReadFraction < 1 {
-		kinds = append(kinds, Write)
+		kinds = append(kinds, loadgen.Write)
 	}
-	return l.work(ctx, (*worker).run, kinds...)
+	return l.work(ctx, (*checker).run, kinds...)
 }
 
-func (l *Load) work(ctx context.Context, part func(*worker, context.Context), kinds ...Kind) error {
+func (l *Load) work(ctx context.Context, part func(*checker, context.Context, *loadgen.Worker), kinds ...loadgen.Kind) error {
 	if !l.running.CompareAndSwap(false, true) {
 		return ErrRunning
 	}
 	defer l.running.Store(false)
 	l.recorder.begin(time.Now(), kinds...)
-	var all sync.WaitGroup
-	for _, w := range l.workers {
-		all.Go(func() {
-			defer w.close()
-			part(w, ctx)
-		})
-	}
-	all.Wait()
+	loadgen.Run(l.generator, func(w *loadgen.Worker) { part(l.checkers[w.Index], ctx, w) })
 	l.recorder.stop(time.Now())
 	return nil
+}
+
+// cleanPipeline is the number of keys that a worker deletes at once.
+const cleanPipeline = 500
+
+// Clean deletes all keys of the load, retrying until ctx is done. Verification is impossible afterwards.
+func (l *Load) Clean(ctx context.Context) error {
+	generator := l.generator
+	generator.Checked, generator.Unordered = false, true
+	errs := make([]error, generator.Workers)
+	loadgen.Run(generator, func(w *loadgen.Worker) {
+		for batch := range l.checkers[w.Index].sweep(w, loadgen.Delete, cleanPipeline) {
+			left := w.Retry(ctx, batch, (*loadgen.Command).Failed, func(pending []*loadgen.Command) { w.Send(ctx, pending) })
+			if len(left) > 0 {
+				errs[w.Index] = fmt.Errorf("delete the keys with the prefix %s: %w", l.options.Prefix, left[0].Err)
+				return
+			}
+		}
+	})
+	return cmp.Or(errs...)
 }
 
 // Phase begins a new phase of that name in the statistics.
@@ -90,23 +101,16 @@ func (l *Load) SetAddresses(addresses []string) {
 	if len(addresses) == 0 {
 		panic("load: no address")
 	}
-	l.addresses.set(addresses)
+	l.generator.Addresses.Set(addresses)
 }
 
 // Stats returns a snapshot of the statistics. Operations in flight count with their elapsed time.
 func (l *Load) Stats() Stats {
-	now := time.Now()
-	var open []pendingOp
-	for _, w := range l.workers {
-		if u := w.currentOp(); !u.startedAt.IsZero() {
-			open = append(open, u)
-		}
-	}
-	s := l.recorder.snapshot(now, open)
+	s := l.recorder.snapshot(time.Now())
 	s.Running = l.running.Load()
 	s.Prefix, s.Keys = l.options.Prefix, l.options.Keys
-	for _, w := range l.workers {
-		s.Written += int(w.written.Load())
+	for _, c := range l.checkers {
+		s.Written += int(c.written.Load())
 	}
 	return s
 }

@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 	"github.com/ringkv/ringkv/test/measure"
 	"github.com/ringkv/ringkv/test/seeds"
 )
@@ -48,6 +50,17 @@ func runUntil(t *testing.T, l *Load, condition func(Stats) bool) Stats {
 	return l.Stats()
 }
 
+// writeKey writes one key, as its worker would.
+func writeKey(ctx context.Context, l *Load, key int) {
+	loadgen.Run(l.generator, func(w *loadgen.Worker) {
+		if w.Index == key%l.options.Workers {
+			c, batch := l.checkers[w.Index], w.Batch(1)
+			c.assign(batch[0], loadgen.Write, key/l.options.Workers)
+			c.do(ctx, w, batch)
+		}
+	})
+}
+
 func done(operations uint64) func(Stats) bool {
 	return func(s Stats) bool { return s.Total.Reads.Succeeded+s.Total.Writes.Succeeded >= operations }
 }
@@ -78,8 +91,7 @@ func TestDetectsLostAcknowledgedWrite(t *testing.T) {
 		delete(s.data, vanished)
 		s.set = func(_ *server, key, _ string) (string, bool) { return "+OK\r\n", key != forgotten }
 	})
-	w := l.workers[7%4]
-	w.do(t.Context(), Write, []int{7 / 4})
+	writeKey(t.Context(), l, 7)
 
 	v := l.Verify(testContext(t))
 	require.Equal(t, 2, v.Lost)
@@ -121,6 +133,16 @@ func TestDetectsStaleRead(t *testing.T) {
 	require.False(t, NewReport(stats, v).OK)
 }
 
+func TestReadsGoToAnotherNodeThanWrites(t *testing.T) {
+	// Each server is consistent with itself, but never learns of the other's writes.
+	first, second := startServer(t), startServer(t)
+	l := newLoad(t, Options{Addresses: []string{first.address(), second.address()}, ReadFraction: 0.5, Workers: 1})
+	require.NoError(t, l.Fill(testContext(t)))
+	second.do(func() { first.do(func() { maps.Copy(second.data, first.data) }) })
+	stats := runUntil(t, l, done(1000))
+	require.NotZero(t, stats.Violations.Older)
+}
+
 func TestDetectsValueOfAnotherKey(t *testing.T) {
 	s := startServer(t)
 	l := newLoad(t, Options{Addresses: []string{s.address()}})
@@ -128,7 +150,7 @@ func TestDetectsValueOfAnotherKey(t *testing.T) {
 	s.do(func() {
 		s.data[keyName(l.options.Prefix, 3)] = s.data[keyName(l.options.Prefix, 4)]
 		s.data[keyName(l.options.Prefix, 5)] += "!"
-		s.data[keyName(l.options.Prefix, 6)] = string(appendValue(nil, keyName(l.options.Prefix, 6), 9, l.options.ValueBytes))
+		s.data[keyName(l.options.Prefix, 6)] = string(appendValue(nil, []byte(keyName(l.options.Prefix, 6)), 9, l.options.ValueBytes))
 	})
 	v := l.Verify(testContext(t))
 	require.Equal(t, 3, v.Wrong)
@@ -145,7 +167,7 @@ func TestDetectsExecutionOfRejectedWrite(t *testing.T) {
 	s.do(func() { s.set = func(*server, string, string) (string, bool) { return "-TRYAGAIN later\r\n", true } })
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // one attempt only
-	l.workers[0].do(ctx, Write, []int{0})
+	writeKey(ctx, l, 0)
 
 	v := l.Verify(testContext(t))
 	require.Equal(t, 1, v.Wrong)
@@ -196,7 +218,7 @@ func TestWriteOfUnknownOutcomeThatLandsLateIsLegalOnce(t *testing.T) {
 		}
 	})
 	key := keyName(l.options.Prefix, 0)
-	l.workers[0].do(t.Context(), Write, []int{0})
+	writeKey(t.Context(), l, 0)
 	var acknowledged string
 	s.do(func() { acknowledged, s.data[key] = s.data[key], held })
 	v := l.Verify(testContext(t))
@@ -288,9 +310,10 @@ func TestPauseIncludesRetries(t *testing.T) {
 	restarted := time.Now()
 	length := restarted.Sub(stopped)
 	require.Eventually(t, func() bool { // no operation from the outage is still pending
-		return !slices.ContainsFunc(l.workers, func(w *worker) bool {
-			u := w.currentOp()
-			return !u.startedAt.IsZero() && u.startedAt.Before(restarted)
+		l.recorder.mu.Lock()
+		defer l.recorder.mu.Unlock()
+		return !slices.ContainsFunc(l.recorder.operations, func(o operation) bool {
+			return !o.startedAt.IsZero() && o.startedAt.Before(restarted)
 		})
 	}, budget, time.Millisecond)
 	l.Phase("after")
@@ -311,7 +334,7 @@ func TestPauseIncludesRetries(t *testing.T) {
 		require.Less(t, stats.Phase("after").LongestPause().Millis.Duration(), outage)
 	}
 	require.Equal(t, stats.Total.LongestPause(), outagePause)
-	require.GreaterOrEqual(t, stats.Total.Writes.Latency.Max+stats.Total.Reads.Latency.Max, MillisOf(outage))
+	require.GreaterOrEqual(t, stats.Total.Writes.Latency.Max+stats.Total.Reads.Latency.Max, float64(MillisOf(outage)))
 }
 
 func TestVerifyDuringRun(t *testing.T) {
@@ -340,6 +363,56 @@ func TestUnreadKeysFailVerification(t *testing.T) {
 	require.False(t, v.OK())
 	require.Zero(t, v.Read)
 	require.Contains(t, v.LastError, "CLUSTERDOWN")
+}
+
+func TestCleanDeletesOnlyTheKeysOfTheLoad(t *testing.T) {
+	gone, s := startServer(t), startServer(t)
+	gone.stop()
+	l := newLoad(t, Options{Addresses: []string{gone.address(), s.address()}, Keys: 2*cleanPipeline + 3, Workers: 2})
+	require.NoError(t, l.Fill(testContext(t)))
+	s.do(func() { s.data["other"] = "kept" })
+	require.NoError(t, l.Clean(testContext(t)))
+	s.do(func() { require.Equal(t, map[string]string{"other": "kept"}, s.data) })
+
+	s.stop()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+	defer cancel()
+	require.ErrorContains(t, l.Clean(ctx), "delete the keys with the prefix "+l.options.Prefix)
+}
+
+// lastValue is a store for one key.
+type lastValue []byte
+
+func (v *lastValue) Exchange(_ time.Time, commands []*loadgen.Command, answered func(int, bool)) error {
+	for i, c := range commands {
+		if c.Kind == loadgen.Write {
+			*v = append((*v)[:0], c.Value...)
+		}
+		c.Found = *v
+		answered(i, false)
+	}
+	return nil
+}
+
+func (*lastValue) Close() error { return nil }
+
+func TestOperationsDoNotAllocate(t *testing.T) {
+	l := newLoad(t, Options{Addresses: []string{"unused:1"}, Keys: 1, Workers: 1})
+	store := new(lastValue)
+	l.generator.Dial = func(context.Context, string) (loadgen.Connection, error) { return store, nil }
+	ctx, c := t.Context(), l.checkers[0]
+	var allocations float64
+	loadgen.Run(l.generator, func(w *loadgen.Worker) {
+		allocations = testing.AllocsPerRun(1000, func() {
+			for _, kind := range []loadgen.Kind{loadgen.Write, loadgen.Read} {
+				batch := w.Next(ctx)
+				c.assign(batch[0], kind, 0)
+				c.do(ctx, w, batch)
+			}
+		})
+	})
+	require.Zero(t, allocations)
+	require.EqualValues(t, 1001, l.Stats().Total.Reads.Succeeded)
 }
 
 func TestRateIsAnUpperBound(t *testing.T) {

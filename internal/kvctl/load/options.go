@@ -5,11 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"math/rand/v2"
-	"net"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -52,14 +51,6 @@ type Options struct {
 const minValueBytes = 24
 
 func (o Options) withDefaults() (Options, error) {
-	if len(o.Addresses) == 0 {
-		return o, errors.New("at least one address is required")
-	}
-	for _, a := range o.Addresses {
-		if err := checkAddress(a); err != nil {
-			return o, err
-		}
-	}
 	if o.Prefix == "" {
 		o.Prefix = fmt.Sprintf("load-%08x:", rand.Uint32())
 	}
@@ -76,22 +67,25 @@ func (o Options) withDefaults() (Options, error) {
 		return o, errors.New("keys, workers and pipeline must be positive")
 	case o.Keys < o.Workers:
 		return o, fmt.Errorf("%d keys are too few for %d workers: each worker needs its own keys", o.Keys, o.Workers)
-	case o.ReadFraction < 0 || o.ReadFraction > 1 || math.IsNaN(o.ReadFraction):
-		return o, fmt.Errorf("read fraction %v: must be 0 to 1", o.ReadFraction)
-	case o.Rate < 0 || math.IsNaN(o.Rate):
-		return o, fmt.Errorf("rate %v: must be a number of operations per second, or 0 for no limit", o.Rate)
-	case o.Timeout < 0:
-		return o, fmt.Errorf("timeout %v: must be positive", o.Timeout)
-	case o.ValueBytes < 0 || o.ValueBytes > maxValueBytes:
-		return o, fmt.Errorf("value size of %d bytes: must be at most %d", o.ValueBytes, maxValueBytes)
+	case o.ValueBytes < 0 || o.ValueBytes > loadgen.MaxValueBytes:
+		return o, fmt.Errorf("value size of %d bytes: must be at most %d", o.ValueBytes, loadgen.MaxValueBytes)
 	}
 	o.ValueBytes = max(o.ValueBytes, len(keyName(o.Prefix, o.Keys-1))+minValueBytes)
 	return o, nil
 }
 
-func checkAddress(address string) error {
-	if _, port, err := net.SplitHostPort(address); err != nil || port == "" {
-		return fmt.Errorf("address %q: must be host:port", address)
+// dialTimeout limits a connection attempt, so that an address that drops packets does not delay failover for long.
+const dialTimeout = time.Second
+
+// generator returns the options of the load generator for Run.
+func (o Options) generator() loadgen.Options {
+	return loadgen.Options{
+		Addresses: loadgen.NewAddresses(o.Addresses...), Login: o.Login, DialTimeout: min(dialTimeout, o.Timeout), Timeout: o.Timeout,
+		Workers: o.Workers, Rate: o.Rate, Throttled: true, ReadFraction: o.ReadFraction, Seed: o.Seed, Checked: true,
+		// A pipeline has each key at most once.
+		Pipeline: min(o.Pipeline, o.Keys/o.Workers),
+		// Send reads and writes to different nodes if possible, because a client that writes through a node would not
+		// notice that it serves stale data.
+		ReadOffset: 1,
 	}
-	return nil
 }

@@ -5,61 +5,47 @@ import (
 	"sync"
 	"time"
 
-	hdr "github.com/HdrHistogram/hdrhistogram-go"
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 )
 
-// recorder aggregates the results of all workers. Its methods are safe for concurrent use; workers call them once per
-// round, not per operation.
+// recorder attributes the results of all workers to phases. Its methods are safe for concurrent use.
 type recorder struct {
-	mu          sync.Mutex
-	total       *phase
-	phases      []*phase // never empty, the last one is the current one
-	late        uint64
-	lateSamples []Violation // the first few late writes
-	violations  Violations
-	lastError   error
+	prefix string // of the keys
+
+	mu             sync.Mutex
+	stats          Stats          // Phases is never empty, and the last one is the current one
+	total, current *loadgen.Tally // summarize brings stats up to date with them
+	operations     []operation    // in flight, by worker
 	// lastSuccess is when an operation of each kind last succeeded, or when Fill or Run started. It is empty while
 	// neither is running.
-	lastSuccess map[Kind]time.Time
+	lastSuccess map[loadgen.Kind]time.Time
 }
 
-// phase is the interval between two calls of mark.
-type phase struct {
-	name       string
-	begin, end time.Time // end is zero for the current one
-	kinds      map[Kind]*tally
-}
-
-type tally struct {
-	stats     OperationStats // all but Latency
-	histogram *hdr.Histogram // microseconds
-}
-
-func newPhase(name string, begin time.Time) *phase {
-	return &phase{name: name, begin: begin, kinds: map[Kind]*tally{
-		Read:  {histogram: newHistogram()},
-		Write: {histogram: newHistogram()},
-	}}
-}
-
-func newRecorder(now time.Time) *recorder {
+func newRecorder(prefix string, workers int, now time.Time) *recorder {
 	return &recorder{
-		total:       newPhase("total", now),
-		phases:      []*phase{newPhase("start", now)},
-		lastSuccess: make(map[Kind]time.Time),
+		prefix:      prefix,
+		stats:       Stats{Started: now, Total: PhaseStats{Name: "total", Started: now}, Phases: []PhaseStats{{Name: "start", Started: now}}},
+		total:       loadgen.NewTally(),
+		current:     loadgen.NewTally(),
+		operations:  make([]operation, workers),
+		lastSuccess: make(map[loadgen.Kind]time.Time),
 	}
 }
+
+// phase returns the current phase. The caller must hold mu.
+func (r *recorder) phase() *PhaseStats { return &r.stats.Phases[len(r.stats.Phases)-1] }
 
 // mark begins a new phase.
 func (r *recorder) mark(name string, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.phases[len(r.phases)-1].end = now
-	r.phases = append(r.phases, newPhase(name, now))
+	r.phase().summarize(r.current, now)
+	r.stats.Phases = append(r.stats.Phases, PhaseStats{Name: name, Started: now})
+	r.current = loadgen.NewTally()
 }
 
 // begin starts measuring gaps for the given kinds, until stop is called.
-func (r *recorder) begin(now time.Time, kinds ...Kind) {
+func (r *recorder) begin(now time.Time, kinds ...loadgen.Kind) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, k := range kinds {
@@ -76,159 +62,118 @@ func (r *recorder) stop(now time.Time) {
 	clear(r.lastSuccess)
 }
 
-// round is the result of one pipeline exchange. All its operations started at the same time.
-type round struct {
-	kind            Kind
-	startedAt       time.Time
-	ended           time.Time
-	succeeded       int
-	key             string // key of a successful operation, if any
-	earlierFailures string // failures of earlier rounds
-	refused         int
-	unknown         int
-	lastError       error
-	connected       bool // the attempts were sent
-}
-
-func (r *recorder) record(n round) {
+// open records that a worker has started an operation, of which first is the first command.
+func (r *recorder) open(worker int, first *loadgen.Command, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if n.lastError != nil {
-		r.lastError = n.lastError
-	}
-	for _, p := range []*phase{r.total, r.phases[len(r.phases)-1]} {
-		t := p.kinds[n.kind]
-		t.stats.Refused += uint64(n.refused)
-		t.stats.Unknown += uint64(n.unknown)
-		t.stats.Succeeded += uint64(n.succeeded)
-		// Clamp to the histogram's range. Pause keeps the exact value.
-		micros := min(max(n.ended.Sub(n.startedAt).Microseconds(), 1), t.histogram.HighestTrackableValue())
-		_ = t.histogram.RecordValues(micros, int64(n.succeeded)) // fails only outside of the range
-	}
-	if n.succeeded == 0 {
-		return
-	}
-	r.notePause(pendingOp{kind: n.kind, startedAt: n.startedAt, key: n.key, earlierFailures: n.earlierFailures}, n.ended)
-	if last, running := r.lastSuccess[n.kind]; running {
-		r.noteGap(n.kind, last, n.ended)
-		if n.ended.After(last) {
-			r.lastSuccess[n.kind] = n.ended
+	r.operations[worker] = operation{kind: first.Kind, key: first.Number, startedAt: now}
+}
+
+// record records an attempt at the worker's operation, which is over unless a command failed.
+func (r *recorder) record(worker int, batch []*loadgen.Command, ended time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.total.Record(batch)
+	r.current.Record(batch)
+	o := &r.operations[worker]
+	succeeded := slices.IndexFunc(batch, func(c *loadgen.Command) bool { return !c.Failed() })
+	if succeeded >= 0 {
+		o.key = batch[succeeded].Number
+		r.notePause(o, ended)
+		last, running := r.lastSuccess[o.kind]
+		if running && ended.After(last) {
+			r.noteGap(o.kind, last, ended)
+			r.lastSuccess[o.kind] = ended
 		}
 	}
+	failed := slices.IndexFunc(batch, (*loadgen.Command).Failed)
+	if failed < 0 {
+		*o = operation{}
+		return
+	}
+	o.fail(batch[failed], ended)
+	r.stats.LastError = batch[failed].Err.Error()
 }
 
-// abandon records that count operations, including o, were abandoned.
-func (r *recorder) abandon(o pendingOp, count int) {
+// abandon ends the worker's operation, of which count commands have not succeeded.
+func (r *recorder) abandon(worker, count int, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, p := range []*phase{r.total, r.phases[len(r.phases)-1]} {
-		p.kinds[o.kind].stats.Abandoned += uint64(count)
-	}
-	r.notePause(o, time.Now())
+	o := &r.operations[worker]
+	r.stats.Total.of(o.kind).Abandoned += uint64(count)
+	r.phase().of(o.kind).Abandoned += uint64(count)
+	r.notePause(o, now)
+	*o = operation{}
 }
 
 func (r *recorder) addViolation(v Violation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if v.Fault == FaultLate {
-		r.late++
-		r.lateSamples = addSample(r.lateSamples, v)
+		r.stats.Late++
+		r.stats.LateSamples = addSample(r.stats.LateSamples, v)
 		return
 	}
-	r.violations.add(v)
+	r.stats.Violations.add(v)
 }
 
 // overlapping calls fn for the total and for every phase that covers at least a tenth of the interval. The caller must
 // hold mu.
-func (r *recorder) overlapping(startedAt, ended time.Time, fn func(*phase)) {
-	fn(r.total)
+func (r *recorder) overlapping(startedAt, ended time.Time, fn func(*PhaseStats)) {
+	fn(&r.stats.Total)
 	length := ended.Sub(startedAt)
-	for i := len(r.phases) - 1; i >= 0; i-- {
-		p := r.phases[i]
-		from, to := p.begin, p.end
-		if from.Before(startedAt) {
-			from = startedAt
-		}
-		if to.IsZero() || to.After(ended) {
-			to = ended
-		}
-		if to.Sub(from) >= length/10 {
+	to := length // where the phase ends in the interval
+	for i := len(r.stats.Phases) - 1; i >= 0; i-- {
+		p := &r.stats.Phases[i]
+		from := max(p.Started.Sub(startedAt), 0)
+		if to-from >= length/10 {
 			fn(p)
 		}
-		if !p.begin.After(startedAt) {
+		if from == 0 {
 			return
 		}
+		to = min(to, from)
 	}
 }
 
-func (r *recorder) notePause(o pendingOp, ended time.Time) {
-	pause := Pause{Millis: MillisOf(ended.Sub(o.startedAt)), At: o.startedAt, Key: o.key, Failures: o.earlierFailures}
-	r.overlapping(o.startedAt, ended, func(p *phase) { raise(&p.kinds[o.kind].stats.Pause, pause) })
+func (r *recorder) notePause(o *operation, ended time.Time) {
+	millis := MillisOf(ended.Sub(o.startedAt))
+	r.overlapping(o.startedAt, ended, func(p *PhaseStats) {
+		longest := &p.of(o.kind).Pause
+		if millis > longest.Millis {
+			*longest = Pause{Millis: millis, At: o.startedAt, Key: keyName(r.prefix, o.key), Failures: o.failures}
+		}
+	})
 }
 
-func (r *recorder) noteGap(kind Kind, startedAt, ended time.Time) {
-	gap := Pause{Millis: MillisOf(ended.Sub(startedAt)), At: startedAt}
-	r.overlapping(startedAt, ended, func(p *phase) { raise(&p.kinds[kind].stats.Gap, gap) })
-}
-
-func raise(longest *Pause, p Pause) {
-	if p.Millis > longest.Millis {
-		*longest = p
-	}
-}
-
-// pendingOp is an operation that has not succeeded yet.
-type pendingOp struct {
-	kind            Kind
-	startedAt       time.Time
-	key             string
-	earlierFailures string
+func (r *recorder) noteGap(kind loadgen.Kind, startedAt, ended time.Time) {
+	millis := MillisOf(ended.Sub(startedAt))
+	r.overlapping(startedAt, ended, func(p *PhaseStats) {
+		longest := &p.of(kind).Gap
+		if millis > longest.Millis {
+			*longest = Pause{Millis: millis, At: startedAt}
+		}
+	})
 }
 
 // snapshot returns the recorder's part of Stats. Operations in flight count as pauses with their elapsed time.
-func (r *recorder) snapshot(now time.Time, open []pendingOp) Stats {
+func (r *recorder) snapshot(now time.Time) Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s := Stats{
-		Started:     r.total.begin,
-		Late:        r.late,
-		LateSamples: slices.Clone(r.lateSamples),
-		Violations:  r.violations,
-	}
-	s.Violations.Samples = slices.Clone(r.violations.Samples)
-	if r.lastError != nil {
-		s.LastError = r.lastError.Error()
-	}
 	// Recording these permanently is safe, because their durations can only grow.
-	for _, o := range open {
-		r.notePause(o, now)
+	for _, o := range r.operations {
+		if !o.startedAt.IsZero() {
+			r.notePause(&o, now)
+		}
 	}
 	for k, last := range r.lastSuccess {
 		r.noteGap(k, last, now)
 	}
-	s.Total = r.total.snapshot(now)
-	for _, p := range r.phases {
-		s.Phases = append(s.Phases, p.snapshot(now))
-	}
-	return s
-}
-
-func (p *phase) snapshot(now time.Time) PhaseStats {
-	end := p.end
-	if end.IsZero() {
-		end = now
-	}
-	return PhaseStats{
-		Name:    p.name,
-		Started: p.begin,
-		Millis:  MillisOf(end.Sub(p.begin)),
-		Reads:   p.kinds[Read].snapshot(),
-		Writes:  p.kinds[Write].snapshot(),
-	}
-}
-
-func (t *tally) snapshot() OperationStats {
-	s := t.stats
-	s.Latency = latencyOf(t.histogram)
+	r.stats.Total.summarize(r.total, now)
+	r.phase().summarize(r.current, now)
+	s := r.stats
+	s.Phases = slices.Clone(s.Phases)
+	s.LateSamples = slices.Clone(s.LateSamples)
+	s.Violations.Samples = slices.Clone(s.Violations.Samples)
 	return s
 }

@@ -2,8 +2,7 @@ package load
 
 import "slices"
 
-// register models the possible states of one key. It belongs to one worker, whose opMu guards it, and it performs no
-// I/O.
+// register models the possible states of one key. It performs no I/O.
 type register struct {
 	// attempted is the highest sequence number given to a write; 0 if none.
 	attempted uint64
@@ -24,9 +23,7 @@ func (r *register) attempt() uint64 {
 	return r.attempted
 }
 
-// acknowledged records that a write took effect.
-func (r *register) acknowledged(seq uint64) { r.happened(seq) }
-
+// happened records that a write took effect.
 func (r *register) happened(seq uint64) {
 	r.current = seq
 	r.highest = max(r.highest, seq)
@@ -36,37 +33,27 @@ func (r *register) happened(seq uint64) {
 // be observed.
 func (r *register) unknown(seq uint64) { r.indeterminate = append(r.indeterminate, seq) }
 
-// verdict classifies a value that a read returned.
-type verdict int
-
-const (
-	asExpected  verdict = iota
-	lateArrival         // an indeterminate write, seen after a later one was acknowledged; legal
-	older               // an overwritten value, or no value
-	refusedSeen         // a write that the server rejected
-	neverSent           // a number that was never given to a write
-)
-
-// observe classifies the sequence number that a read returned (0 for no value) and updates the register if it is legal.
-func (r *register) observe(seq uint64) verdict {
+// observe returns the fault of the sequence number that a read returned (0 for no value), or "" if it has none. It updates the register
+// if the read is legal.
+func (r *register) observe(seq uint64) Fault {
 	if seq == r.current {
-		return asExpected
+		return ""
 	}
 	if i, found := slices.BinarySearch(r.indeterminate, seq); found {
 		late := seq < r.current
 		r.indeterminate = slices.Delete(r.indeterminate, i, i+1)
 		r.happened(seq)
 		if late {
-			return lateArrival
+			return FaultLate
 		}
-		return asExpected
+		return ""
 	}
 	switch {
 	case seq > r.attempted:
-		return neverSent
+		return FaultForeign
 	case seq > r.highest:
-		return refusedSeen
+		return FaultRefused
 	default:
-		return older
+		return FaultOlder
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/ringkv/ringkv/test/ports"
 )
 
-// server is a minimal RESP server for GET and SET. Tests inject faults through optional hooks, which it calls with the
+// server is a minimal RESP server for GET, SET and DEL. Tests inject faults through optional hooks, which it calls with the
 // lock held.
 type server struct {
 	t        *testing.T
@@ -126,6 +126,9 @@ func (s *server) answer(args []string) string {
 			return "$-1\r\n"
 		}
 		return fmt.Sprintf("$%d\r\n%s\r\n", len(value), value)
+	case args[0] == "DEL" && len(args) == 2:
+		delete(s.data, args[1])
+		return ":1\r\n"
 	default:
 		return "-ERR unknown command\r\n"
 	}

@@ -3,7 +3,7 @@ package load
 import (
 	"time"
 
-	hdr "github.com/HdrHistogram/hdrhistogram-go"
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 )
 
 // Millis is a duration in milliseconds, encoded in JSON as a number.
@@ -75,6 +75,20 @@ func (p *PhaseStats) LongestPause() Pause {
 	return p.Writes.Pause
 }
 
+func (p *PhaseStats) of(kind loadgen.Kind) *OperationStats {
+	if kind == loadgen.Read {
+		return &p.Reads
+	}
+	return &p.Writes
+}
+
+// summarize sets the duration of the phase, and the statistics that its tally has.
+func (p *PhaseStats) summarize(t *loadgen.Tally, now time.Time) {
+	p.Millis = MillisOf(now.Sub(p.Started))
+	p.Reads.summarize(&t.Reads)
+	p.Writes.summarize(&t.Writes)
+}
+
 // OperationStats holds the statistics of one kind of operation.
 type OperationStats struct {
 	Succeeded uint64 `json:"succeeded"` // operations; a write counts once it is acknowledged
@@ -87,8 +101,14 @@ type OperationStats struct {
 	// of it, so that a pause across a phase boundary does not look like two short ones.
 	Pause Pause `json:"pause"`
 	// Gap is the longest time in which no worker had a success.
-	Gap     Pause   `json:"gap"`
-	Latency Latency `json:"latency"`
+	Gap Pause `json:"gap"`
+	// Latency covers the operations that succeeded, retries included.
+	Latency loadgen.Latency `json:"latency"`
+}
+
+func (s *OperationStats) summarize(c *loadgen.Counts) {
+	s.Succeeded, s.Latency = c.Succeeded(), c.Latency()
+	s.Refused, s.Unknown = c.Refused, c.Unknown
 }
 
 // Pause is a duration and its start time.
@@ -99,25 +119,6 @@ type Pause struct {
 	Key string `json:"key,omitempty"`
 	// Failures describes the operation's first failed attempts. It is empty if the operation only waited for a reply.
 	Failures string `json:"setbacks,omitempty"`
-}
-
-// Latency is the distribution of the times of operations that succeeded,
-// retries included.
-type Latency struct {
-	P50  Millis `json:"p50"`
-	P90  Millis `json:"p90"`
-	P99  Millis `json:"p99"`
-	P999 Millis `json:"p999"`
-	Max  Millis `json:"max"`
-}
-
-// newHistogram returns a histogram from 1 microsecond to an hour with two significant digits. At 24 kB it is small
-// enough to have one per phase.
-func newHistogram() *hdr.Histogram { return hdr.New(1, time.Hour.Microseconds(), 2) }
-
-func latencyOf(h *hdr.Histogram) Latency {
-	at := func(q float64) Millis { return Millis(float64(h.ValueAtQuantile(q)) / 1e3) }
-	return Latency{P50: at(50), P90: at(90), P99: at(99), P999: at(99.9), Max: Millis(float64(h.Max()) / 1e3)}
 }
 
 // Verification is the result of reading every key back.

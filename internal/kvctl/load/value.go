@@ -2,21 +2,24 @@ package load
 
 import (
 	"bytes"
-	"fmt"
 	"strconv"
+
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 )
 
-// maxValueBytes is the largest value that a load writes, which is ringkv's limit.
-const maxValueBytes = 64 << 20
+// keyDigits is the length of the number in a key's name.
+const keyDigits = 8
 
 // keyName returns the name of the i-th key.
-func keyName(prefix string, i int) string { return fmt.Sprintf("%s%08d", prefix, i) }
+func keyName(prefix string, i int) string {
+	return string(loadgen.AppendKey(nil, prefix, keyDigits, i))
+}
 
 // appendValue appends the value of one write. It contains the sequence number and the key, so that it can be checked in
 // isolation, followed by padding derived from both.
 //
 //	"17 load-5eed:00000042 rstuvwxyzabcd..."
-func appendValue(dst []byte, key string, seq uint64, size int) []byte {
+func appendValue(dst, key []byte, seq uint64, size int) []byte {
 	start := len(dst)
 	dst = strconv.AppendUint(dst, seq, 10)
 	dst = append(dst, ' ')
@@ -30,7 +33,7 @@ func appendValue(dst []byte, key string, seq uint64, size int) []byte {
 
 // parseValue returns the sequence number in a value. ok is false unless the value is exactly what appendValue produces
 // for this key and size. scratch is reused and returned.
-func parseValue(value []byte, key string, size int, scratch []byte) (seq uint64, ok bool, _ []byte) {
+func parseValue(value, key []byte, size int, scratch []byte) (seq uint64, ok bool, _ []byte) {
 	digits, _, found := bytes.Cut(value, []byte{' '})
 	if !found || len(digits) == 0 || len(digits) > 19 || digits[0] == '0' {
 		return 0, false, scratch

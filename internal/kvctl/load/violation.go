@@ -7,15 +7,6 @@ import (
 	"time"
 )
 
-// Kind is the type of an operation.
-type Kind string
-
-// The kinds of operations.
-const (
-	Read  Kind = "read"
-	Write Kind = "write"
-)
-
 // Fault classifies an incorrect reply.
 type Fault string
 

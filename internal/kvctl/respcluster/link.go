@@ -29,7 +29,7 @@ func NewLink(address string, l respclient.Login) *Link {
 
 // Link returns a new link to a server, given its advertised address.
 func (r *Routes) Link(server string) *Link {
-	return &Link{Server: server, address: r.dialAddress(server), login: r.options.Login}
+	return &Link{Server: server, address: r.DialAddress(server), login: r.options.Login}
 }
 
 // Exchange sends n encoded commands and calls onReply for each reply, in order. After an error the connection is

@@ -59,8 +59,8 @@ func NewRoutes(ctx context.Context, o Options) (*Routes, error) {
 // Of returns the server of a slot.
 func (r *Routes) Of(slot int) string { return *r.slots[slot].Load() }
 
-// dialAddress returns the address to dial for an advertised one.
-func (r *Routes) dialAddress(server string) string {
+// DialAddress returns the address to dial for an advertised one.
+func (r *Routes) DialAddress(server string) string {
 	if address := r.options.Reach[server]; address != "" {
 		return address
 	}

@@ -16,6 +16,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
+	"github.com/ringkv/ringkv/internal/kvctl/loadgen"
 )
 
 // perClient is the number of benchmark connections that share one gRPC connection. With one each, connection overhead
@@ -44,7 +45,7 @@ type client struct {
 	users int // guarded by clients.mu
 }
 
-func (c *clients) dial(_ context.Context, address string) (bench.Connection, error) {
+func (c *clients) dial(_ context.Context, address string) (loadgen.Connection, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	shared := c.free[address]
@@ -71,11 +72,11 @@ type connection struct {
 }
 
 // Exchange executes the commands sequentially, because etcd has no pipelining.
-func (c *connection) Exchange(deadline time.Time, commands []bench.Command, answered func(int, bool)) error {
+func (c *connection) Exchange(deadline time.Time, commands []*loadgen.Command, answered func(int, bool)) error {
 	ctx, cancel := context.WithDeadline(c.ctx, deadline)
 	defer cancel()
 	for i := range commands {
-		missing, err := c.execute(ctx, &commands[i])
+		missing, err := c.execute(ctx, commands[i])
 		if err != nil {
 			return err
 		}
@@ -84,8 +85,8 @@ func (c *connection) Exchange(deadline time.Time, commands []bench.Command, answ
 	return nil
 }
 
-func (c *connection) execute(ctx context.Context, command *bench.Command) (missing bool, err error) {
-	if command.Kind == bench.Write {
+func (c *connection) execute(ctx context.Context, command *loadgen.Command) (missing bool, err error) {
+	if command.Kind == loadgen.Write {
 		_, err = c.client.Put(ctx, string(command.Key), string(command.Value))
 		return false, err
 	}

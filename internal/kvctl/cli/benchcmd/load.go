@@ -190,7 +190,8 @@ func describeAccount(a load.Report) string {
 			continue
 		}
 		fmt.Fprintf(&b, "%-13s %d, %d attempts rejected, %d with an unknown outcome; p50 %s, p99 %s, p99.9 %s\n",
-			kind.name, o.Succeeded, o.Refused, o.Unknown, o.Latency.P50.Rounded(), o.Latency.P99.Rounded(), o.Latency.P999.Rounded())
+			kind.name, o.Succeeded, o.Refused, o.Unknown,
+			load.Millis(o.Latency.P50).Rounded(), load.Millis(o.Latency.P99).Rounded(), load.Millis(o.Latency.P999).Rounded())
 		fmt.Fprintf(&b, "longest pause %s, from %s\n", o.Pause.Millis.Rounded(), o.Pause.At.Format("15:04:05.000"))
 		if o.Pause.Failures != "" {
 			fmt.Fprintf(&b, "  failures: %s\n", o.Pause.Failures)
