@@ -14,8 +14,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/node"
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/passwordfile"
-	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // initialPasswordVariable has no flag, because every user of a machine can read a command line.
@@ -89,20 +89,22 @@ func (f *flags) setInitialPassword(ctx context.Context, n *node.Node, logger *sl
 }
 
 // requirePassword retries until the replica has loaded and the cluster's log format supports users.
-func requirePassword(ctx context.Context, n *node.Node, password string) error {
+func requirePassword(ctx context.Context, n *node.Node, password string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, bootstrapTimeout)
 	defer cancel()
-	for {
+	for range (retry.Schedule{Delay: passwordRetryInterval}).Attempts(ctx) {
 		// The list on the volume may be unreadable. An empty change returns the one in the log.
-		users, err := n.ChangeUsers(ctx, cluster.ChangeUsers{})
+		var users *cluster.UsersStatus
+		users, err = n.ChangeUsers(ctx, cluster.ChangeUsers{})
 		if err == nil && users.Revision == 0 {
 			_, err = n.ChangeUsers(ctx, cluster.ChangeUsers{
 				By: Name, Mode: cluster.AccessRequired,
 				Set: []cluster.SetUser{{Name: access.DefaultName, Rules: []string{"resetpass", ">" + password}}},
 			})
 		}
-		if err == nil || tasks.Sleep(ctx, passwordRetryInterval) != nil {
-			return err
+		if err == nil {
+			break
 		}
 	}
+	return err
 }

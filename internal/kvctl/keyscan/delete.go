@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/kvctl/apiclient"
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // pageTimeout bounds the scan and deletion of one page.
@@ -41,25 +41,32 @@ func (d *Deleter) Run(ctx context.Context, progress func()) error {
 	if err := d.connect(ctx); err != nil {
 		return err
 	}
-	for cursor, advanced := "0", time.Now(); ; {
-		next, err := d.deletePage(ctx, cursor)
-		progress()
-		switch {
-		case err == nil && next == "0":
-			return nil
-		case err == nil:
-			cursor, advanced = next, time.Now()
-			continue
-		case !isTransient(err):
-			return err
-		case time.Since(advanced) > 2*apiclient.RetryTimeout:
-			return fmt.Errorf("%w: run the command again to continue (%w)", target.ErrNoNode, err)
-		}
-		d.disconnect()
-		if err := tasks.Sleep(ctx, apiclient.RetryInterval); err != nil {
+	for cursor := "0"; ; {
+		var err error
+		cursor, err = d.retryPage(ctx, cursor, progress)
+		if err != nil || cursor == "0" {
 			return err
 		}
 	}
+}
+
+// retries allows twice the time of an HTTP request, because one attempt can take pageTimeout.
+var retries = retry.Schedule{Delay: apiclient.RetryInterval, Timeout: 2 * apiclient.RetryTimeout}
+
+// retryPage is like deletePage, but continues on another node after a transient error.
+func (d *Deleter) retryPage(ctx context.Context, cursor string, progress func()) (next string, err error) {
+	for range retries.Attempts(ctx) {
+		next, err = d.deletePage(ctx, cursor)
+		progress()
+		if err == nil || !isTransient(err) {
+			return next, err
+		}
+		d.disconnect()
+	}
+	if ctx.Err() != nil {
+		return "", ctx.Err()
+	}
+	return "", fmt.Errorf("%w: run the command again to continue (%w)", target.ErrNoNode, err)
 }
 
 // permanentError marks an error that another node cannot fix.

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // replicationTimeout is how long an acknowledged write waits for the remaining replicas, only to report on them.
@@ -73,8 +73,8 @@ func (tr *Trace) Del(ctx context.Context) (found bool, err error) {
 
 // await polls the replicas until done holds for all that respond, or until replicationTimeout.
 func (tr *Trace) await(ctx context.Context, done func(*cluster.KeyStatus) bool) {
-	deadline := time.Now().Add(replicationTimeout)
-	for pause := 2 * time.Millisecond; ; pause = min(2*pause, 100*time.Millisecond) {
+	polls := retry.Schedule{Delay: 2 * time.Millisecond, MaxDelay: 100 * time.Millisecond, Timeout: replicationTimeout}
+	for range polls.Attempts(ctx) {
 		tr.inspect(ctx)
 		all := true
 		// Check the leader first, because done compares the others with it.
@@ -85,10 +85,7 @@ func (tr *Trace) await(ctx context.Context, done func(*cluster.KeyStatus) bool) 
 				}
 			}
 		}
-		if all || time.Now().After(deadline) {
-			return
-		}
-		if tasks.Sleep(ctx, pause) != nil {
+		if all {
 			return
 		}
 	}

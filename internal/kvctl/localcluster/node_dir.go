@@ -1,6 +1,7 @@
 package localcluster
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -8,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs"
 )
 
@@ -35,13 +37,14 @@ func isRecordOfSingleServer(dir string) bool {
 }
 
 // lockDir locks a cluster directory. A single server holds the lock of its record for a moment after it starts, so lockDir waits for that.
-func lockDir(dir string) (io.Closer, error) {
-	for deadline := time.Now().Add(singleServerLockTimeout); ; time.Sleep(50 * time.Millisecond) {
-		lock, err := vfs.OS{}.Lock(filepath.Join(dir, lockFile))
-		if !errors.Is(err, syscall.EWOULDBLOCK) || !isRecordOfSingleServer(dir) || time.Now().After(deadline) {
-			return lock, err
+func lockDir(dir string) (lock io.Closer, err error) {
+	for range (retry.Schedule{Delay: 50 * time.Millisecond, Timeout: singleServerLockTimeout}).Attempts(context.Background()) {
+		lock, err = vfs.OS{}.Lock(filepath.Join(dir, lockFile))
+		if !errors.Is(err, syscall.EWOULDBLOCK) || !isRecordOfSingleServer(dir) {
+			break
 		}
 	}
+	return lock, err
 }
 
 // startCommand describes the command that runs a cluster in dir.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
-	"github.com/ringkv/ringkv/internal/tasks"
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
 
 // Restore selects the backup from which a new cluster is bootstrapped.
@@ -114,8 +114,8 @@ func (c *Cluster) startEmpty(ctx context.Context, address string, wanted cluster
 	return nil
 }
 
-// findRetryInterval is the delay between attempts to find the backup.
-const findRetryInterval = 200 * time.Millisecond
+// findRetries spaces the attempts to find the backup.
+var findRetries = retry.Schedule{Delay: 200 * time.Millisecond}
 
 // findBackup resolves the backup to restore. It blocks until then, so that a new cluster cannot bootstrap without it.
 // It retries transient errors and returns only permanent ones.
@@ -137,7 +137,8 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for start, warned := time.Now(), false; ; {
+	start, warned := time.Now(), false
+	for range findRetries.Attempts(ctx) {
 		found, err := c.client(address).FindBackup(ctx, wanted)
 		switch {
 		case ctx.Err() != nil:
@@ -164,8 +165,8 @@ func (c *Cluster) findBackup(ctx context.Context) error {
 		c.mu.Lock()
 		c.pass.err = err
 		c.mu.Unlock()
-		_ = tasks.Sleep(ctx, findRetryInterval) // the next iteration notices a cancellation
 	}
+	return nil
 }
 
 // reportRestorePoint logs what is going to be restored. The default log level shows only the warnings.

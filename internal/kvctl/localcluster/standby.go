@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // Follow names the primary of a cluster that is a standby, or may become one.
@@ -52,7 +51,8 @@ func (c *Cluster) SetFollowAddress(address string) error {
 
 // findPrimary is the part of findBackup for a standby. It waits for a primary that is not ready yet.
 func (c *Cluster) findPrimary(ctx context.Context, address string, r cluster.RestoreRequest) error {
-	for start, warned := time.Now(), ""; ctx.Err() == nil; {
+	start, warned := time.Now(), ""
+	for range findRetries.Attempts(ctx) {
 		found, err := c.client(address).FindBackup(ctx, r)
 		problem, isProblem := errors.AsType[*cluster.BackupProblem](err)
 		switch {
@@ -74,7 +74,6 @@ func (c *Cluster) findPrimary(ctx context.Context, address string, r cluster.Res
 		c.mu.Lock()
 		c.pass.err = err
 		c.mu.Unlock()
-		_ = tasks.Sleep(ctx, findRetryInterval) // the next iteration notices a cancellation
 	}
 	return nil
 }

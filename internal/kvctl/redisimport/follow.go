@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
 
 // Follower keeps a cluster in sync with a running server, or with all primaries of a Redis Cluster.
@@ -67,8 +68,8 @@ type followedServer struct {
 	reach, savedReach Position
 }
 
-// reconnectTimeout is how long a server may be unreachable.
-const reconnectTimeout = 10 * time.Minute
+// reconnects says how long a server may be unreachable.
+var reconnects = retry.Schedule{Delay: time.Second, Timeout: 10 * time.Minute}
 
 // ErrNotEmpty is wrapped by the error with which AllowFullSync protects existing keys.
 var ErrNotEmpty = errors.New("pass --replace to confirm")

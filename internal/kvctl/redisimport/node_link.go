@@ -2,10 +2,11 @@ package redisimport
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"strconv"
-	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -84,16 +85,16 @@ func (l *nodeLink) close() {
 }
 
 // withRetries calls attempt until its result is not a transient error.
-func withRetries(ctx context.Context, attempt func() error) error {
-	for start := time.Now(); ; {
-		failed := attempt()
-		if !isRetryable(failed) {
-			return failed
-		}
-		if err := waitToRetry(ctx, start, failed); err != nil {
+func withRetries(ctx context.Context, attempt func() error) (err error) {
+	for range (retry.Schedule{Delay: retryDelay, Timeout: retryTimeout}).Attempts(ctx) {
+		if err = attempt(); !isRetryable(err) {
 			return err
 		}
 	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return fmt.Errorf("the cluster has not accepted a write for %v: %w", retryTimeout, err)
 }
 
 // pipeline is a sequence of encoded commands that starts in database 0.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/rdb"
 	"github.com/ringkv/ringkv/internal/tasks"
@@ -53,18 +52,17 @@ func (e finalError) Unwrap() error { return e.error }
 
 // retry is like once, but retries while the server is unreachable.
 func (rs *readerPool) retry(ctx context.Context, server *Origin, f func(*reader) error) error {
-	var lost time.Time
-	for {
-		err := rs.once(ctx, server, f)
-		if _, final := errors.AsType[finalError](err); err == nil || final || !isTransient(err) {
-			return err
-		}
-		if lost.IsZero() {
-			lost = time.Now()
-		} else if time.Since(lost) > reconnectTimeout || tasks.Sleep(ctx, time.Second) != nil {
-			return err
+	isLost := func(err error) bool { return err != nil && !errors.As(err, new(finalError)) && isTransient(err) }
+	err := rs.once(ctx, server, f)
+	if !isLost(err) {
+		return err
+	}
+	for range reconnects.Attempts(ctx) { // the first is immediate, because the server may only have closed an idle connection
+		if err = rs.once(ctx, server, f); !isLost(err) {
+			break
 		}
 	}
+	return err
 }
 
 // maxRedirects bounds the redirects per key. Nodes briefly disagree at the end of a slot migration.

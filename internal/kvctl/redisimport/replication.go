@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 // Position is a position in a server's replication stream.
@@ -230,14 +229,17 @@ func acknowledge(ctx context.Context, conn *respclient.Conn) {
 
 // listen follows the server, and reconnects after a network failure, until the context ends or it cannot continue.
 func (s *replStream) listen(ctx context.Context, conn *respclient.Conn, counted *countedConn) {
-	err := fmt.Errorf("follow %s: %w", s.origin, s.follow(ctx, conn, counted))
-	for lost := time.Now(); isTransient(err) && time.Since(lost) < reconnectTimeout; {
-		if tasks.Sleep(ctx, time.Second) != nil {
-			break
+	var err error
+	for attempt := range reconnects.Attempts(ctx) {
+		if attempt.Number > 0 {
+			conn, counted, err = s.begin(ctx)
 		}
-		if conn, counted, err = s.begin(ctx); err == nil {
+		if err == nil {
 			err = fmt.Errorf("follow %s: %w", s.origin, s.follow(ctx, conn, counted))
-			lost = time.Now()
+			attempt.RestartTimeout()
+		}
+		if !isTransient(err) {
+			break
 		}
 	}
 	s.mu.Lock()

@@ -5,14 +5,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kvctl/respcluster"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 const (
@@ -188,17 +186,6 @@ func (w *Writer) reply(b *batch, r *request, reply *respclient.Reply) {
 	} else {
 		w.onReply(key, reply)
 	}
-}
-
-// waitToRetry sleeps before a retry. It returns an error if retryTimeout has elapsed or ctx is canceled.
-func waitToRetry(ctx context.Context, start time.Time, failed error) error {
-	if time.Since(start) > retryTimeout {
-		return fmt.Errorf("the cluster has not accepted a write for %v: %w", retryTimeout, failed)
-	}
-	if tasks.Sleep(ctx, retryDelay) != nil {
-		return context.Cause(ctx)
-	}
-	return nil
 }
 
 // isRetryable reports whether err is transient, such as a lost connection or an election. The command may or may not

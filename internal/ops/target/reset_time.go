@@ -8,14 +8,11 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
-	"github.com/ringkv/ringkv/internal/tasks"
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
 
-const (
-	// resetPatience is how long ResetTime continues without finishing a partition, as during an election.
-	resetPatience = 15 * time.Second
-	resetRetry    = 200 * time.Millisecond
-)
+// resetRetries says how long ResetTime continues without finishing a partition, as during an election.
+var resetRetries = retry.Schedule{Delay: 200 * time.Millisecond, Timeout: 15 * time.Second}
 
 // ResetTime takes the time of every partition back from the future. It calls progress before each.
 func ResetTime(ctx context.Context, t Target, progress func(done, total int)) error {
@@ -27,8 +24,9 @@ func ResetTime(ctx context.Context, t Target, progress func(done, total int)) er
 }
 
 func resetPartitions(ctx context.Context, t Target, progress func(done, total int)) error {
-	done, giveUp := map[uint32]bool{}, time.Now().Add(resetPatience)
-	for {
+	done := map[uint32]bool{}
+	var failed error
+	for attempt := range resetRetries.Attempts(ctx) {
 		o, err := t.Observe(ctx) // again after a failure, because leaders change, and partitions split and merge
 		if err != nil {
 			return err
@@ -42,20 +40,21 @@ func resetPartitions(ctx context.Context, t Target, progress func(done, total in
 			if err = resetPartition(ctx, t, o.ClusterID(), p); err != nil {
 				break
 			}
-			done[p.ID], giveUp = true, time.Now().Add(resetPatience)
+			done[p.ID] = true
+			attempt.RestartTimeout()
 		}
 		switch {
 		case err == nil:
 			return nil
 		case errors.Is(err, cluster.ErrInvalid):
 			return fmt.Errorf("%w: %w", ErrRefused, trimSentinel(err))
-		case time.Now().After(giveUp):
-			return fmt.Errorf("%w; run the command again to continue", trimSentinel(err))
 		}
-		if err := tasks.Sleep(ctx, resetRetry); err != nil {
-			return err
-		}
+		failed = err
 	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return fmt.Errorf("%w; run the command again to continue", trimSentinel(failed))
 }
 
 func resetPartition(ctx context.Context, t Target, clusterID string, p Partition) error {

@@ -4,30 +4,24 @@ import (
 	"context"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/tasks"
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
 
 // A coordinator pass that coincides with a leader change or a late status response finds the cluster unsettled,
 // although it recovers a second later. Observations are retried briefly to avoid reporting such false alarms.
-const (
-	stabilizeTimeout  = 3 * time.Second // how long to keep retrying
-	stabilizeInterval = 100 * time.Millisecond
-)
+var stabilizeRetries = retry.Schedule{Delay: 100 * time.Millisecond, Timeout: 3 * time.Second}
 
 // ObserveStable calls observe, and retries for a few seconds while isTransient reports true for the result.
 func ObserveStable(
 	ctx context.Context, observe func(context.Context) (*Observation, error), isTransient func(*Observation) bool,
-) (*Observation, error) {
-	deadline := time.Now().Add(stabilizeTimeout)
-	for {
-		o, err := observe(ctx)
-		if err != nil || !isTransient(o) || time.Now().After(deadline) {
-			return o, err
-		}
-		if tasks.Sleep(ctx, stabilizeInterval) != nil {
-			return o, nil
+) (o *Observation, err error) {
+	for range stabilizeRetries.Attempts(ctx) {
+		o, err = observe(ctx)
+		if err != nil || !isTransient(o) {
+			break
 		}
 	}
+	return o, err
 }
 
 // IsElecting reports whether missing leaders are the cluster's only problem: all nodes respond, all replicas are in

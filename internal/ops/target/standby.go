@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/tasks"
 )
 
@@ -49,7 +50,8 @@ func StandbyAction(ctx context.Context, t Target, r cluster.StandbyRequest) (res
 	if p, declarative := t.(Promoter); declarative && !r.Action.IsReadOnly() {
 		return promoteBySpec(ctx, t, p, r)
 	}
-	for nodes := (&nodeBackups{target: t, timeout: math.MaxInt64}); ; {
+	nodes := &nodeBackups{target: t, timeout: math.MaxInt64}
+	for range (retry.Schedule{Delay: 200 * time.Millisecond}).Attempts(ctx) {
 		err = nodes.callAny(ctx, true, func(ctx context.Context, c *admin.Client) (err error) {
 			result, err = c.Standby(ctx, r)
 			return err
@@ -57,10 +59,8 @@ func StandbyAction(ctx context.Context, t Target, r cluster.StandbyRequest) (res
 		if err == nil || isBackupAPIError(err) && !errors.Is(err, cluster.ErrNotLeader) || errors.Is(err, ErrUnreachable) {
 			return result, err
 		}
-		if tasks.Sleep(ctx, 200*time.Millisecond) != nil {
-			return nil, errors.Join(ctx.Err(), err)
-		}
 	}
+	return nil, errors.Join(ctx.Err(), err)
 }
 
 // Follower is a Target that can be told where its primary is.

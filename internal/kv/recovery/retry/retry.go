@@ -1,11 +1,12 @@
-// Package retry is the timeout and retry policy for requests that leave the cluster, to an object store or to another cluster. It knows
-// no vendor: a client turns off the retries of its library, and makes each request through Do or Open.
+// Package retry decides when a request is sent again. A Schedule repeats an operation after it has failed, one attempt at a time. A
+// Policy also has a timeout, and is for requests that leave the cluster, to an object store or to another cluster. It knows no vendor: a
+// client turns off the retries of its library, and makes each request through Do or Open.
 //
 // A timeout cannot tell a lost request from a slow one. A short timeout makes a slow server unusable, and a long one lets a single lost
 // request stop its caller. So a silent request is not canceled but hedged: it is sent again, and the first answer counts (Dean and
 // Barroso, "The Tail at Scale"). A lost request then costs seconds, and a slow one takes no longer than it would have.
 //
-// A request may therefore take effect several times, even after the call has returned.
+// A request under a Policy may therefore take effect several times, even after the call has returned.
 package retry
 
 import (
