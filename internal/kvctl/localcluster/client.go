@@ -1,12 +1,10 @@
 package localcluster
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"net/url"
@@ -16,11 +14,12 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/nodehttp"
 )
 
-// noKeepAliveClient opens a new connection for every call. If the cluster has exited, a reused connection fails with
+// noKeepAlive opens a new connection for every call. If the cluster has exited, a reused connection fails with
 // EOF, which leaves it unknown whether a change was applied, whereas a new connection is refused.
-var noKeepAliveClient = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
+var noKeepAlive = &http.Transport{DisableKeepAlives: true}
 
 // Client inspects and changes a Cluster that runs in another process.
 type Client struct {
@@ -112,37 +111,26 @@ func (c *Client) Rebalance(ctx context.Context) error {
 }
 
 func (c *Client) do(ctx context.Context, method, path string, body, into any) error {
-	b, err := json.Marshal(body)
-	if err != nil {
-		return err
+	control := nodehttp.Caller{
+		URL: "http://" + c.info.Address, Transport: noKeepAlive, Header: http.Header{"Authorization": {"Bearer " + c.info.Token}},
+		Refusal: c.refusal,
 	}
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+c.info.Address+path, bytes.NewReader(b))
-	if err != nil {
-		return err
-	}
-	request.Header.Set("Authorization", "Bearer "+c.info.Token)
-	response, err := noKeepAliveClient.Do(request)
+	err := control.Call(ctx, method, path, body, into)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		// The control file was left behind by a killed process.
 		return fmt.Errorf("%w in %s anymore: restart it with %s", ErrNotRunning, c.dir, startCommand(c.dir))
 	}
-	if err != nil {
-		return err
+	return err
+}
+
+// refusal returns the error for a response that reports a failure.
+func (c *Client) refusal(response *http.Response, body []byte) error {
+	var refusal controlError
+	switch {
+	case json.Unmarshal(body, &refusal) == nil:
+		return errors.New(refusal.Error)
+	case response.StatusCode == http.StatusNotFound:
+		return fmt.Errorf("the kvctl that runs the cluster in %s is too old for this command: restart it with this version", c.dir)
 	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		var refusal controlError
-		switch {
-		case json.NewDecoder(response.Body).Decode(&refusal) == nil:
-			return errors.New(refusal.Error)
-		case response.StatusCode == http.StatusNotFound:
-			return fmt.Errorf("the kvctl that runs the cluster in %s is too old for this command: restart it with this version", c.dir)
-		}
-		return fmt.Errorf("%s %s: %s", method, path, response.Status)
-	}
-	if into == nil {
-		_, err = io.Copy(io.Discard, response.Body)
-		return err
-	}
-	return json.NewDecoder(response.Body).Decode(into)
+	return fmt.Errorf("%s %s: %s", response.Request.Method, response.Request.URL.Path, response.Status)
 }

@@ -3,8 +3,8 @@ package localcluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -13,6 +13,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/nodehttp"
 	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/internal/tcp"
 )
@@ -219,23 +220,14 @@ func (c *Cluster) queryNode(ctx context.Context, n *Node) nodeReport {
 
 // notReady queries a node's readiness endpoint and returns the reason why it is not ready, or "".
 func notReady(ctx context.Context, address string) string {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/readyz", nil)
-	if err != nil {
+	node := nodehttp.Caller{URL: "http://" + address, Refusal: func(response *http.Response, body []byte) error {
+		reason := strings.TrimSpace(string(body[:min(len(body), 1<<10)]))
+		return errors.New(cmp.Or(reason, response.Status))
+	}}
+	if err := node.Call(ctx, http.MethodGet, "/readyz", nil, nil); err != nil {
 		return err.Error()
 	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		return err.Error()
-	}
-	defer response.Body.Close()
-	reason, err := io.ReadAll(io.LimitReader(response.Body, 1<<10)) // drain the body so that the connection is reused
-	if response.StatusCode == http.StatusOK {
-		return ""
-	}
-	if err != nil || len(reason) == 0 {
-		return response.Status
-	}
-	return strings.TrimSpace(string(reason))
+	return ""
 }
 
 // count sums the keys at each partition's leader. During a leader change two nodes can claim the same partition, and

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"github.com/ringkv/ringkv/internal/nodehttp"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -26,27 +27,15 @@ type Sample struct {
 // maxBytes limits the size of a metrics response.
 const maxBytes = 8 << 20
 
-// client does not follow redirects, so that requests go only to the node itself.
-var client = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
-
 // Read scrapes a node's metrics port (host:port), with a login if it is set.
 func Read(ctx context.Context, address string, l respclient.Login) (*Sample, error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/metrics", nil)
+	node := nodehttp.Caller{URL: "http://" + address, User: l.User, Password: l.Password}
+	body, err := node.Open(ctx, http.MethodGet, "/metrics", nil)
 	if err != nil {
 		return nil, err
 	}
-	if l.IsSet() {
-		request.SetBasicAuth(l.String(), l.Password)
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
-	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s: %s", request.URL, response.Status)
-	}
-	return Parse(io.LimitReader(response.Body, maxBytes), time.Now())
+	defer body.Close()
+	return Parse(io.LimitReader(body, maxBytes), time.Now())
 }
 
 // Parse parses the Prometheus text format.

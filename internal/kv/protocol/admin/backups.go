@@ -71,11 +71,3 @@ func (c *Client) ArchiveEnds(ctx context.Context) (ends []cluster.ArchiveEnd, er
 	err = c.do(ctx, http.MethodGet, "backups/ends", nil, &ends)
 	return ends, err
 }
-
-func fetchJSON[A any](ctx context.Context, c *Client, method, name string, body any) (*A, error) {
-	a := new(A)
-	if err := c.do(ctx, method, name, body, a); err != nil {
-		return nil, err
-	}
-	return a, nil
-}

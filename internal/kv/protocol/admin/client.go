@@ -1,43 +1,29 @@
 package admin
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"net"
 	"net/http"
 	"net/url"
 	"reflect"
 	"strings"
-	"sync/atomic"
 	"time"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/nodehttp"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
-// maxResponseBytes limits a decompressed response. The status of a node with 16,384 replicas is much smaller.
-const maxResponseBytes = 64 << 20
-
-// Client implements cluster.Admin for a remote node. It does not trust the address, where any server may respond: it
-// follows no redirects, reads at most maxResponseBytes, and never quotes a response that is not from a node (see
-// remoteError).
-type Client struct {
-	base   string
-	path   string // prefix of all request paths
-	header http.Header
-	http   *http.Client
-	// compress is true if the node's last response advertised support for compressed requests.
-	compress atomic.Bool
-}
+// Client implements cluster.Admin for a remote node. It does not trust the address, where any server may respond, so it never quotes a
+// response that is not from a node (see remoteError).
+type Client struct{ caller nodehttp.Caller }
 
 var (
 	_ cluster.Admin          = (*Client)(nil)
@@ -54,13 +40,13 @@ func NewClient(address string) *Client { return NewTLSClient(address, nil, nil) 
 // NewTLSClient is like NewClient but uses TLS, unless config is nil. It calls config (see pki.ClientConfig) for every connection. If
 // the node does not support TLS, the client falls back to plaintext only if plain is not nil and returns true.
 func NewTLSClient(address string, config func() *tls.Config, plain func() bool) *Client {
-	return newClient(address, func() (string, error) { return address, nil }, config, plain)
+	return newClient(address, "/admin/", func() (string, error) { return address, nil }, config, plain)
 }
 
 const dialTimeout = 2 * time.Second
 
-// newClient returns a client for the node named address, which calls target for the host:port of each connection.
-func newClient(address string, target func() (string, error), config func() *tls.Config, plain func() bool) *Client {
+// newClient returns a client for the calls under prefix of the node named address. It calls target for the host:port of each connection.
+func newClient(address, prefix string, target func() (string, error), config func() *tls.Config, plain func() bool) *Client {
 	dial := func(ctx context.Context) (net.Conn, error) {
 		to, err := target()
 		if err != nil {
@@ -81,32 +67,22 @@ func newClient(address string, target func() (string, error), config func() *tls
 			return pki.Dial(ctx, dial, config(), plain != nil && plain())
 		}
 	}
-	return &Client{
-		base: scheme + "://" + address,
-		path: "/admin/",
-		http: &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }},
-	}
+	return &Client{nodehttp.Caller{
+		URL: scheme + "://" + address + prefix, Transport: t, MinCompressBytes: minCompressBytes, Refusal: remoteError,
+	}}
 }
 
 // Close drops idle connections.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+func (c *Client) Close() { c.caller.Close() }
 
 // Status implements cluster.Admin.
 func (c *Client) Status(ctx context.Context) (*cluster.NodeStatus, error) {
-	var s cluster.NodeStatus
-	if err := c.do(ctx, http.MethodGet, "status", nil, &s); err != nil {
-		return nil, err
-	}
-	return &s, nil
+	return fetchJSON[cluster.NodeStatus](ctx, c, http.MethodGet, "status", nil)
 }
 
 // Key implements cluster.KeyInspector. The key may contain arbitrary bytes.
 func (c *Client) Key(ctx context.Context, key []byte) (*cluster.KeyStatus, error) {
-	var s cluster.KeyStatus
-	if err := c.do(ctx, http.MethodGet, "key?key="+url.QueryEscape(string(key)), nil, &s); err != nil {
-		return nil, err
-	}
-	return &s, nil
+	return fetchJSON[cluster.KeyStatus](ctx, c, http.MethodGet, "key?key="+url.QueryEscape(string(key)), nil)
 }
 
 // HotKeys implements cluster.HotKeyInspector.
@@ -117,11 +93,7 @@ func (c *Client) HotKeys(ctx context.Context) (keys []cluster.HotKey, err error)
 
 // PartitionState implements cluster.StateInspector.
 func (c *Client) PartitionState(ctx context.Context, partition uint32) (*cluster.StateStatus, error) {
-	var s cluster.StateStatus
-	if err := c.do(ctx, http.MethodGet, fmt.Sprintf("state?partition=%d", partition), nil, &s); err != nil {
-		return nil, err
-	}
-	return &s, nil
+	return fetchJSON[cluster.StateStatus](ctx, c, http.MethodGet, fmt.Sprintf("state?partition=%d", partition), nil)
 }
 
 // ClusterMap implements cluster.MapInspector.
@@ -188,72 +160,28 @@ func (c *Client) Drain(ctx context.Context) error {
 
 // UsersStatus implements cluster.UserAdmin.
 func (c *Client) UsersStatus(ctx context.Context) (*cluster.UsersStatus, error) {
-	var s cluster.UsersStatus
-	if err := c.do(ctx, http.MethodGet, "users", nil, &s); err != nil {
-		return nil, err
-	}
-	return &s, nil
+	return fetchJSON[cluster.UsersStatus](ctx, c, http.MethodGet, "users", nil)
 }
 
 // ChangeUsers implements cluster.UserAdmin.
 func (c *Client) ChangeUsers(ctx context.Context, r cluster.ChangeUsers) (*cluster.UsersStatus, error) {
-	var s cluster.UsersStatus
-	if err := c.do(ctx, http.MethodPost, "users", r, &s); err != nil {
-		return nil, err
-	}
-	return &s, nil
+	return fetchJSON[cluster.UsersStatus](ctx, c, http.MethodPost, "users", r)
 }
 
 func (c *Client) do(ctx context.Context, method, name string, body, into any) error {
-	var b []byte
-	compressed := false
-	if body != nil {
-		var err error
-		if b, err = json.Marshal(body); err != nil {
-			return err
-		}
-		if compressed = len(b) >= minCompressBytes && c.compress.Load(); compressed {
-			if b, err = compress(b); err != nil {
-				return err
-			}
-		}
-	}
-	req, err := http.NewRequestWithContext(ctx, method, c.base+c.path+name, bytes.NewReader(b))
-	if err != nil {
+	if err := c.caller.Call(ctx, method, name, body, into); err != nil {
 		return err
-	}
-	maps.Copy(req.Header, c.header)
-	req.Header.Set("Content-Type", "application/json")
-	if compressed {
-		req.Header.Set("Content-Encoding", gzipCoding)
-	}
-	resp, err := c.http.Do(req)
-	if err != nil {
-		return err
-	}
-	defer resp.Body.Close()
-	c.compress.Store(acceptsGzip(resp.Header))
-	b, err = io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes+1)) // read to EOF so that the connection is reused
-	switch {
-	case err != nil:
-		return err
-	case len(b) > maxResponseBytes:
-		return fmt.Errorf("%w: it exceeds %d MiB", errNotANode, maxResponseBytes>>20)
-	case resp.StatusCode != http.StatusOK:
-		return remoteError(resp, b)
-	case into == nil:
-		return nil
-	case json.Unmarshal(b, into) != nil:
-		return notANodeError(resp)
 	}
 	sanitize(reflect.ValueOf(into), maxText)
 	return nil
 }
 
-var errNotANode = errors.New("the response is not from a ringkv node")
-
-func notANodeError(resp *http.Response) error {
-	return fmt.Errorf("%w (status %d)", errNotANode, resp.StatusCode)
+func fetchJSON[A any](ctx context.Context, c *Client, method, name string, body any) (*A, error) {
+	a := new(A)
+	if err := c.do(ctx, method, name, body, a); err != nil {
+		return nil, err
+	}
+	return a, nil
 }
 
 // remoteError reconstructs a node's error so that errors.Is works on it. Other servers also return JSON errors, so a
@@ -261,7 +189,7 @@ func notANodeError(resp *http.Response) error {
 func remoteError(resp *http.Response, body []byte) error {
 	var e errorBody
 	if !acceptsGzip(resp.Header) || json.Unmarshal(body, &e) != nil || e.Error == "" {
-		return notANodeError(resp)
+		return nodehttp.NotANode(resp)
 	}
 	if e.Problem != nil {
 		sanitize(reflect.ValueOf(e.Problem), maxText)

@@ -11,13 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/nodehttp"
 )
 
 // TestClientNeitherFollowsNorQuotesNonNodes checks that a user who controls the address cannot use error messages to
 // read what is served there or at a redirect target.
 func TestClientNeitherFollowsNorQuotesNonNodes(t *testing.T) {
 	const secret = "hunter2"
-	endless, err := compress(bytes.Repeat([]byte(" "), maxResponseBytes+1))
+	endless, err := compress(bytes.Repeat([]byte(" "), nodehttp.MaxReplyBytes+1))
 	require.NoError(t, err)
 	for path, c := range map[string]struct {
 		answer   http.HandlerFunc

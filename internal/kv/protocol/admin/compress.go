@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"compress/gzip"
 	"fmt"
 	"io"
@@ -10,30 +9,17 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// Large requests are compressed: a map of 300 nodes and 1,024 partitions is 300 kB of JSON that repeats 300 names
-// thousands of times. Older nodes cannot read compressed requests, so a client compresses only after the node has sent
-// "Accept-Encoding: gzip" in a response (RFC 7694, section 3).
-
-// minCompressBytes is the smallest request that is compressed.
+// minCompressBytes is the smallest request that is compressed. A map of 300 nodes and 1,024 partitions is 300 kB of JSON that repeats
+// 300 names thousands of times.
 const minCompressBytes = 16 << 10
 
 const gzipCoding = "gzip"
 
-// advertiseGzip marks a response as coming from a server that accepts compressed requests.
+// advertiseGzip marks a response as coming from a server that accepts compressed requests (RFC 7694, section 3).
 func advertiseGzip(h http.Header) { h.Set("Accept-Encoding", gzipCoding) }
 
 // acceptsGzip reports whether a response was marked by advertiseGzip.
 func acceptsGzip(h http.Header) bool { return h.Get("Accept-Encoding") == gzipCoding }
-
-func compress(b []byte) ([]byte, error) {
-	var out bytes.Buffer
-	z := gzip.NewWriter(&out)
-	if _, err := z.Write(b); err != nil {
-		return nil, err
-	}
-	err := z.Close()
-	return out.Bytes(), err
-}
 
 // requestBody returns the decompressed request body. Both its compressed and decompressed sizes are limited to
 // maxAdminRequestBytes. Errors wrap cluster.ErrInvalid.

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"compress/gzip"
 	"fmt"
 	"io"
 	"net/http"
@@ -35,31 +36,28 @@ func largeMap() *cluster.Map {
 	return m
 }
 
-// recordingHandler records the size and encoding of the last request body. If old is set, it imitates a node without
-// compression support.
+// recordingHandler records the size and encoding of the last request body.
 type recordingHandler struct {
 	http.Handler
 	sent     int
 	encoding string
-	old      bool
 }
 
 func (h *recordingHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	b, _ := io.ReadAll(r.Body)
 	h.sent, h.encoding = len(b), r.Header.Get("Content-Encoding")
 	r.Body = io.NopCloser(bytes.NewReader(b))
-	if h.old {
-		w = noGzipWriter{w}
-	}
 	h.Handler.ServeHTTP(w, r)
 }
 
-// noGzipWriter removes the Accept-Encoding header from a response.
-type noGzipWriter struct{ http.ResponseWriter }
-
-func (w noGzipWriter) WriteHeader(status int) {
-	w.Header().Del("Accept-Encoding")
-	w.ResponseWriter.WriteHeader(status)
+func compress(b []byte) ([]byte, error) {
+	var out bytes.Buffer
+	z := gzip.NewWriter(&out)
+	if _, err := z.Write(b); err != nil {
+		return nil, err
+	}
+	err := z.Close()
+	return out.Bytes(), err
 }
 
 func TestLargeMapIsCompressed(t *testing.T) {
@@ -70,8 +68,6 @@ func TestLargeMapIsCompressed(t *testing.T) {
 	c, m := NewClient(strings.TrimPrefix(srv.URL, "http://")), largeMap()
 	defer c.Close()
 
-	_, err := c.Status(t.Context()) // as a coordinator does before publishing
-	require.NoError(t, err)
 	require.NoError(t, c.PublishMap(t.Context(), m))
 	require.Equal(t, gzipCoding, w.encoding)
 	require.Less(t, w.sent, 200_000)
@@ -80,30 +76,6 @@ func TestLargeMapIsCompressed(t *testing.T) {
 
 	require.NoError(t, c.Drain(t.Context()))
 	require.Empty(t, w.encoding, "a short request is not compressed")
-}
-
-func TestNoCompressionUnlessAdvertised(t *testing.T) {
-	node := &fakeAdmin{}
-	w := &recordingHandler{Handler: NewHandler(node), old: true}
-	srv := httptest.NewServer(w)
-	defer srv.Close()
-	c, m := NewClient(strings.TrimPrefix(srv.URL, "http://")), largeMap()
-	defer c.Close()
-	_, err := c.Status(t.Context())
-	require.NoError(t, err)
-	require.NoError(t, c.PublishMap(t.Context(), m))
-	require.Empty(t, w.encoding)
-	require.Equal(t, []any{*m}, node.requests)
-
-	// The node may be downgraded, so only its latest response counts.
-	w.old = false
-	_, err = c.Status(t.Context())
-	require.NoError(t, err)
-	w.old = true
-	_, err = c.Status(t.Context())
-	require.NoError(t, err)
-	require.NoError(t, c.PublishMap(t.Context(), m))
-	require.Empty(t, w.encoding)
 }
 
 func TestInvalidCompressedBodiesAreRejected(t *testing.T) {

@@ -102,7 +102,8 @@ func TestTLSClientPlaintextFallback(t *testing.T) {
 	require.NoError(t, err)
 	operator := identity(t, authority, pki.RoleOperator, shop)
 	s := &fakeAdmin{status: cluster.NodeStatus{Node: "n"}}
-	old := strings.TrimPrefix(serve(t, s).base, "http://")
+	old := strings.TrimPrefix(serve(t, s).caller.URL, "http://")
+	old = strings.TrimSuffix(old, "/admin/")
 	config := func() *tls.Config { return pki.ClientConfig(operator, shop) }
 	for _, plain := range []bool{true, false} {
 		c := NewTLSClient(old, config, func() bool { return plain })

@@ -118,14 +118,13 @@ type PeerDialer struct {
 // Dial returns a client for a member. It does not connect.
 func (d PeerDialer) Dial(clusterID string, m *cluster.Member) Peer {
 	id, address := m.ID, m.PeerAddress
-	c := newClient(address, func() (string, error) {
+	c := newClient(address, "/peer/", func() (string, error) {
 		if d.MayCall != nil && !d.MayCall(id) {
 			return "", &net.OpError{Op: "dial", Net: "tcp", Err: fmt.Errorf("node %s is not connected", id.Short())}
 		}
 		return cmp.Or(d.Address(id), address), nil
 	}, d.TLS, d.AllowsPlain)
-	c.path = "/peer/"
-	c.header = http.Header{headerCluster: {clusterID}, headerTo: {string(m.ID)}}
+	c.caller.Header = http.Header{headerCluster: {clusterID}, headerTo: {string(m.ID)}}
 	return Peer{c}
 }
 
@@ -174,27 +173,5 @@ func (p Peer) ReleaseSnapshots(ctx context.Context, name string) error {
 // OpenSnapshot implements manager.Member.
 func (p Peer) OpenSnapshot(ctx context.Context, name string, partition uint32) (io.ReadCloser, error) {
 	query := url.Values{"cut": {name}, "partition": {strconv.FormatUint(uint64(partition), 10)}}
-	return p.stream(ctx, http.MethodGet, "cuts/state?"+query.Encode(), nil)
-}
-
-// stream makes a call whose response may be large.
-func (p Peer) stream(ctx context.Context, method, name string, body io.Reader) (io.ReadCloser, error) {
-	req, err := http.NewRequestWithContext(ctx, method, p.base+p.path+name, body)
-	if err != nil {
-		return nil, err
-	}
-	req.Header = p.header.Clone()
-	resp, err := p.http.Do(req)
-	if err != nil {
-		return nil, err
-	}
-	if resp.StatusCode == http.StatusOK {
-		return resp.Body, nil
-	}
-	defer resp.Body.Close()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, maxAdminRequestBytes))
-	if err != nil {
-		return nil, err
-	}
-	return nil, remoteError(resp, b)
+	return p.caller.Open(ctx, http.MethodGet, "cuts/state?"+query.Encode(), nil)
 }

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"io"
@@ -72,5 +71,5 @@ func (c *Client) Standby(ctx context.Context, r cluster.StandbyRequest) (*cluste
 
 // Call is the counterpart of StandbyServer.Call.
 func (p Peer) Call(ctx context.Context, name string, body []byte) (io.ReadCloser, error) {
-	return p.stream(ctx, http.MethodPost, "standby/"+name, bytes.NewReader(body))
+	return p.caller.Open(ctx, http.MethodPost, "standby/"+name, body)
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
+	"github.com/ringkv/ringkv/internal/nodehttp"
 )
 
 // Opener opens a backup location.
@@ -68,17 +69,17 @@ const dialTimeout = 2 * time.Second
 type link struct {
 	address, login string
 	checkHold      func(call string) error
-	client         *http.Client
-	policy         *retry.Policy // nil if each call is sent once
+	caller         nodehttp.Caller // without the login
+	policy         *retry.Policy   // nil if each call is sent once
 }
 
 func newLink(address string, access Access) *link {
 	l := &link{address: strings.TrimSuffix(address, "/"), login: access.Login, checkHold: access.checkHold}
-	l.client = &http.Client{
+	l.caller = nodehttp.Caller{
+		URL: l.address + PublicPath, Header: http.Header{"Content-Type": {"application/json"}},
 		Transport: cmp.Or[http.RoundTripper](access.Transport, &http.Transport{
 			DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, DialTLSContext: l.dialTLS, IdleConnTimeout: 30 * time.Second,
 		}),
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	// A cluster that is down should fail quickly, because the caller may have the bucket to fall back on.
 	l.policy = &retry.Policy{IsTemporary: isTemporary, MaxFailures: 2, Timeout: seedIdleTimeout, OnSilence: l.close}
@@ -91,7 +92,7 @@ type refusalError struct{ error }
 func isRefusal(err error) bool   { return errors.As(err, new(refusalError)) }
 func isTemporary(err error) bool { return !isRefusal(err) && !retry.IsMisconfigured(err) }
 
-func (l *link) close() { l.client.CloseIdleConnections() }
+func (l *link) close() { l.caller.Close() }
 
 // credential returns the content of a file in the login directory, or "" if it is missing.
 func (l *link) credential(name string) (string, error) {
@@ -140,40 +141,35 @@ func (l *link) send(ctx context.Context, name string, body []byte) (io.ReadClose
 	if err := l.checkHold(name); err != nil {
 		return nil, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, l.address+PublicPath+name, bytes.NewReader(body))
-	if err != nil {
-		return nil, err
-	}
 	user, userErr := l.credential("user")
 	password, err := l.credential("password")
 	if err = errors.Join(userErr, err); err != nil {
 		return nil, err
 	}
-	if req.Header.Set("Content-Type", "application/json"); password != "" {
-		req.SetBasicAuth(cmp.Or(user, "default"), password)
-	}
-	resp, err := l.client.Do(req)
-	switch {
-	case errors.As(err, new(*tls.CertificateVerificationError)):
+	caller := l.caller
+	caller.User, caller.Password = user, password
+	caller.Refusal = func(resp *http.Response, body []byte) error { return l.refusal(resp, body, password != "") }
+	reply, err := caller.Open(ctx, http.MethodPost, name, body)
+	if errors.As(err, new(*tls.CertificateVerificationError)) {
 		return nil, fmt.Errorf("%w: add the CA certificate of that cluster to the login as ca.crt", err)
-	case err != nil:
-		return nil, err
-	case resp.StatusCode == http.StatusOK:
-		return resp.Body, nil
 	}
-	defer resp.Body.Close()
-	err = fmt.Errorf("%s %s", l.address, describeFailure(resp, password != ""))
+	return reply, err
+}
+
+// refusal returns the error for a response that reports a failure.
+func (l *link) refusal(resp *http.Response, body []byte, sentLogin bool) error {
+	err := fmt.Errorf("%s %s", l.address, describeFailure(resp, body, sentLogin))
 	if resp.Header.Get(RefusalHeader) != "" || !retry.IsTemporaryStatus(resp.StatusCode) {
-		err = refusalError{err}
+		return refusalError{err}
 	}
-	return nil, err
+	return err
 }
 
 // RefusalHeader marks the responses whose body is the reason for which a cluster has refused a call. Any server may respond at an
 // address, so no other body is quoted.
 const RefusalHeader = "Ringkv-Replication-Refusal"
 
-func describeFailure(resp *http.Response, sentLogin bool) string {
+func describeFailure(resp *http.Response, body []byte, sentLogin bool) string {
 	isRefused := resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden
 	switch {
 	case isRefused && !sentLogin:
@@ -183,7 +179,7 @@ func describeFailure(resp *http.Response, sentLogin bool) string {
 	case resp.StatusCode == http.StatusForbidden:
 		return "denies the user access: it needs the permissions ~* +psync +acl, and a cluster in protected mode needs a password"
 	case resp.Header.Get(RefusalHeader) != "":
-		text, _ := io.ReadAll(io.LimitReader(resp.Body, 1024))
+		text := body[:min(len(body), 1024)]
 		return "responds: " + strings.Join(strings.Fields(string(text)), " ")
 	}
 	return fmt.Sprintf("responds with status %d: check that it is the HTTP port of a ringkv cluster that supports standbys", resp.StatusCode)
