@@ -61,9 +61,11 @@ linters:
           files:
             - "**/api/**"
             - "**/client/*.go"
+            - "**/internal/keywatch/*.go"
             - "!$test"
           allow:
             - github.com/ringkv/ringkv/api
+            - github.com/ringkv/ringkv/internal/keywatch
             - github.com/ringkv/ringkv/internal/kv/cluster/ring
           deny:
             - pkg: github.com/ringkv/ringkv

@@ -5,9 +5,8 @@ import (
 	"errors"
 	"iter"
 
-	"connectrpc.com/connect"
-
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
+	"github.com/ringkv/ringkv/internal/keywatch"
 )
 
 // Change is one change reported by a watch.
@@ -75,11 +74,15 @@ func (c *Client) watch(ctx context.Context, r *kvv1.WatchRequest, options []Watc
 			c.refresh(ctx)
 			candidates := c.route.candidates("")
 			a.begins()
-			more, err := c.watchOnce(ctx, candidates[failures%len(candidates)], r, a.worked, func(change Change) bool {
-				failures, pause = 0, firstPause
-				return yield(change, nil)
+			node := c.service(candidates[failures%len(candidates)], longestValue)
+			err := keywatch.Receive(ctx, node, r, func(m *kvv1.WatchResponse) bool {
+				a.worked()
+				if len(m.GetEvents()) > 0 {
+					failures, pause = 0, firstPause
+				}
+				return yieldChanges(m, yield)
 			})
-			if !more {
+			if err == nil {
 				return
 			}
 			failures++
@@ -95,38 +98,16 @@ func (c *Client) watch(ctx context.Context, r *kvv1.WatchRequest, options []Watc
 	}
 }
 
-// watchOnce reads from one node until the stream breaks or the caller stops, and keeps the resume token in r up to
-// date. It calls came for each message.
-func (c *Client) watchOnce(
-	ctx context.Context, address string, r *kvv1.WatchRequest, came func(), yield func(Change) bool,
-) (more bool, err error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	stream, err := c.service(address, longestValue).Watch(ctx, r)
-	if err != nil {
-		return true, err
-	}
-	defer stream.Close()
-	silence := newSilence(cancel)
-	defer silence.stop()
-	for stream.Receive() {
-		silence.broken()
-		came()
-		m := stream.Msg()
-		r.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: m.GetResumeToken()}
-		for i, e := range m.GetEvents() {
-			change := Change{Kind: e.GetKind(), Item: itemOf(e.GetItem()), ValueOmitted: e.GetValueOmitted()}
-			if i == len(m.Events)-1 {
-				change.Token = m.GetResumeToken()
-			}
-			if !yield(change) {
-				return false, nil
-			}
+// yieldChanges passes the changes of a message to yield, and reports whether the caller wants more.
+func yieldChanges(m *kvv1.WatchResponse, yield func(Change, error) bool) bool {
+	for i, e := range m.GetEvents() {
+		change := Change{Kind: e.GetKind(), Item: itemOf(e.GetItem()), ValueOmitted: e.GetValueOmitted()}
+		if i == len(m.GetEvents())-1 {
+			change.Token = m.GetResumeToken()
 		}
-		silence.broken() // time spent in the caller does not count as silence
+		if !yield(change, nil) {
+			return false
+		}
 	}
-	if err := stream.Err(); err != nil {
-		return true, err
-	}
-	return true, connect.NewError(connect.CodeUnavailable, errors.New("the stream ended"))
+	return true
 }
