@@ -1,13 +1,16 @@
 // Package apiclient is kvctl's client for the HTTP port of a cluster. It finds the nodes through a target.Target, stays with one until
 // that fails, and then repeats the request on another. A write executes at most once.
+//
+// Package client cannot take its place: that dials the addresses that the nodes advertise, which kvctl does not reach from outside
+// Kubernetes, and has only the gRPC API, which lacks restores, users, libraries, usage and reads of the past.
 package apiclient
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -17,9 +20,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
+	"github.com/ringkv/ringkv/internal/nodehttp"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
-	"github.com/ringkv/ringkv/internal/tasks"
 )
 
 const (
@@ -48,94 +52,92 @@ type Client struct {
 	attempt int
 }
 
-// noRedirectClient does not follow redirects, so credentials are sent only to the intended node.
-var noRedirectClient = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+// pooled keeps enough idle connections for a restore.
+var pooled = &http.Transport{MaxIdleConnsPerHost: MaxConcurrentRequests, IdleConnTimeout: time.Minute}
 
-// pooledHTTPClient is like noRedirectClient, but keeps enough idle connections for a restore.
-var pooledHTTPClient = &http.Client{
-	Transport:     &http.Transport{MaxIdleConnsPerHost: MaxConcurrentRequests, IdleConnTimeout: time.Minute},
-	CheckRedirect: noRedirectClient.CheckRedirect,
-}
+// retries ends long before the nodes forget an idempotency key, which they keep for at least five minutes.
+var retries = retry.Schedule{Delay: RetryInterval, Timeout: RetryTimeout}
 
-// Do sends a request, retrying on other nodes as needed. The caller must close the response body. Writes carry an
-// idempotency key, so they execute once even if several nodes receive them.
-func (c *Client) Do(ctx context.Context, method, path string, body []byte) (*http.Response, error) {
-	key, start, uncertain := rand.Text(), time.Now(), false
-	for {
-		response, sent, err := c.try(ctx, method, path, body, key)
-		if err == nil {
-			return response, nil
-		}
-		r, refused := err.(*Error) //nolint:errorlint // try does not wrap it
-		if refused && !r.isRetryable() || !refused && !isRetryable(err) {
-			return nil, err
-		}
-		uncertain = uncertain || method != http.MethodGet && (refused && r.Reason == "OUTCOME_UNKNOWN" || !refused && sent)
-		c.ResetNode()
-		if time.Since(start) < RetryTimeout && tasks.Sleep(ctx, RetryInterval) == nil {
-			continue
-		}
-		if uncertain {
-			return nil, fmt.Errorf("%w (%w)", target.ErrOutcomeUnknown, err)
-		}
-		return nil, fmt.Errorf("%w: %w", target.ErrNoNode, err)
-	}
-}
-
-// Write is like Do, but discards the response. It drains the body so that the connection can be reused.
+// Write sends a request that changes something. It carries an idempotency key, so it executes once even if several nodes receive it.
+// The error wraps target.ErrOutcomeUnknown if it may have been executed.
 func (c *Client) Write(ctx context.Context, method, path string, body []byte) error {
-	response, err := c.Do(ctx, method, path, body)
+	response, err := c.open(ctx, method, path, body)
 	if err != nil {
 		return err
 	}
-	_, _ = io.Copy(io.Discard, response.Body)
-	return response.Body.Close()
+	_, _ = io.Copy(io.Discard, response) // so that the connection can be reused
+	return response.Close()
 }
 
-// try sends the request to one node. sent reports whether it may have arrived.
-func (c *Client) try(ctx context.Context, method, path string, body []byte, key string) (_ *http.Response, sent bool, _ error) {
-	address, l, err := c.node(ctx)
-	if err != nil {
-		return nil, false, err
+// maxTruncations is how often Read starts again.
+const maxTruncations = 5
+
+// Read gets a path and passes the response to read. If read returns ErrTruncated, it is called again with another node's response.
+func (c *Client) Read(ctx context.Context, path string, read func(io.Reader) error) error {
+	for truncations := 0; ; truncations++ {
+		response, err := c.open(ctx, http.MethodGet, path, nil)
+		if err != nil {
+			return err
+		}
+		err = read(response)
+		_ = response.Close() // fully read or already failed
+		if !errors.Is(err, ErrTruncated) || truncations == maxTruncations || ctx.Err() != nil {
+			return err
+		}
+		c.resetNode()
 	}
-	to := cmp.Or(c.Endpoint, &Endpoint{"http://" + address, pooledHTTPClient})
-	request, err := http.NewRequestWithContext(ctx, method, to.url+c.scopedPath(path), bytes.NewReader(body))
-	if err != nil {
-		return nil, false, err
-	}
-	if l.IsSet() {
-		request.SetBasicAuth(l.String(), l.Password)
-	}
-	if method != http.MethodGet {
-		request.Header.Set("Idempotency-Key", key)
-	}
-	response, err := to.client.Do(request)
-	if err != nil {
-		return nil, true, err
-	}
-	if response.StatusCode < http.StatusBadRequest {
-		return response, true, nil
-	}
-	defer response.Body.Close()
-	answer := &Error{Status: response.StatusCode}
-	if text, err := io.ReadAll(io.LimitReader(response.Body, 1<<20)); err != nil || json.Unmarshal(text, answer) != nil {
-		answer.Message = response.Status
-	}
-	if answer.Status == http.StatusNotFound && answer.Reason == "INVALID" {
-		answer.Message = "the node's version does not support this request: upgrade all nodes"
-	}
-	return nil, true, answer
 }
 
-// node returns the address and credentials for the next request.
-func (c *Client) node(ctx context.Context) (string, respclient.Login, error) {
+// readJSON gets a path and decodes the response.
+func (c *Client) readJSON(ctx context.Context, path string, into any) error {
+	return c.Read(ctx, path, func(response io.Reader) error {
+		if err := json.NewDecoder(response).Decode(into); err != nil {
+			return fmt.Errorf("%w: %w", ErrTruncated, err)
+		}
+		return nil
+	})
+}
+
+// open sends a request to one node after another, until one accepts it or the error is permanent.
+func (c *Client) open(ctx context.Context, method, path string, body []byte) (response io.ReadCloser, err error) {
+	isWrite, header := method != http.MethodGet, http.Header{}
+	if isWrite {
+		header.Set("Idempotency-Key", rand.Text())
+	}
+	uncertain := false
+	for range retries.Attempts(ctx) {
+		var node nodehttp.Caller
+		if node, err = c.node(ctx); err == nil {
+			node.Header = header
+			if response, err = node.Open(ctx, method, c.scopedPath(path), body); err == nil {
+				return response, nil
+			}
+			uncertain = uncertain || (isWrite && mayHaveExecuted(err))
+		}
+		if !isRetryable(err) {
+			break
+		}
+		c.resetNode()
+	}
+	switch {
+	case uncertain: // even after a refusal, which says nothing about the attempts before it
+		return nil, fmt.Errorf("%w (%w)", target.ErrOutcomeUnknown, err)
+	case isRetryable(err):
+		return nil, fmt.Errorf("%w: %w", target.ErrNoNode, err)
+	}
+	return nil, err
+}
+
+// node returns the caller for the next request.
+func (c *Client) node(ctx context.Context) (nodehttp.Caller, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.pickNodeLocked(ctx); err != nil {
-		return "", respclient.Login{}, err
+		return nodehttp.Caller{}, err
 	}
+	to := cmp.Or(c.Endpoint, &Endpoint{"http://" + c.address, pooled})
 	l, err := c.Login(ctx)
-	return c.address, l, err
+	return nodehttp.Caller{URL: to.url, Transport: to.transport, User: l.User, Password: l.Password, Refusal: errorOf}, err
 }
 
 // pickNodeLocked sets the current node if there is none. The caller must hold mu.
@@ -149,8 +151,8 @@ func (c *Client) pickNodeLocked(ctx context.Context) (err error) {
 	return err
 }
 
-// ResetNode makes the next request go to another node.
-func (c *Client) ResetNode() {
+// resetNode makes the next request go to another node.
+func (c *Client) resetNode() {
 	c.mu.Lock()
 	c.address = ""
 	c.mu.Unlock()

@@ -1,7 +1,9 @@
 package apiclient
 
 import (
+	"encoding/json"
 	"errors"
+	"net/http"
 	"strings"
 
 	"connectrpc.com/connect"
@@ -23,12 +25,28 @@ type Error struct {
 // Error implements error.
 func (e *Error) Error() string { return e.Message }
 
-// isRetryable reports whether the request may succeed later or on another node.
-func (e *Error) isRetryable() bool {
-	if e.Executed {
-		return false
+// errorOf returns the Error in a response, which has no reason if it is from a proxy.
+func errorOf(response *http.Response, body []byte) error {
+	answer := &Error{Status: response.StatusCode}
+	if json.Unmarshal(body, answer) != nil {
+		answer.Message = response.Status
 	}
-	return e.Reason == "NOT_EXECUTED" && !IsNotPrimary(e) || e.Reason == "OUTCOME_UNKNOWN" || e.Reason == "" && e.Status >= 500
+	if answer.Status == http.StatusNotFound && answer.Reason == "INVALID" {
+		answer.Message = "the node's version does not support this request: upgrade all nodes"
+	}
+	return answer
+}
+
+// isUndecided reports whether the response leaves open what has become of the request.
+func (e *Error) isUndecided() bool {
+	return e.Reason == "OUTCOME_UNKNOWN" || (e.Reason == "" && e.Status >= http.StatusInternalServerError)
+}
+
+// mayHaveExecuted reports whether a write may have been executed although sending it has failed with err. A failure to connect is no
+// exception, because net/http sends a request with an idempotency key again by itself when a used connection breaks.
+func mayHaveExecuted(err error) bool {
+	refusal, refused := errors.AsType[*Error](err)
+	return !refused || refusal.isUndecided()
 }
 
 // ErrTruncated means that a response ended early, usually because its node failed.
@@ -46,12 +64,13 @@ func IsNotPrimary(err error) bool { return strings.Contains(err.Error(), command
 // errNoNodeResponds is retryable, because nodes may recover.
 var errNoNodeResponds = errors.New("no node responds")
 
-// permanentError marks an error that retrying on another node cannot fix.
-type permanentError struct{ error }
-
 // isRetryable reports whether a request may succeed later or on another node.
 func isRetryable(err error) bool {
-	if _, final := errors.AsType[permanentError](err); final || errors.Is(err, target.ErrUnreachable) {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		isTemporary := refusal.Reason == "NOT_EXECUTED" && !IsNotPrimary(refusal)
+		return isTemporary || (refusal.isUndecided() && !refusal.Executed)
+	}
+	if errors.Is(err, target.ErrUnreachable) {
 		return false
 	}
 	if _, refused := errors.AsType[respclient.ServerError](err); refused {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -15,18 +14,17 @@ import (
 
 // Get reads a string value. For other types, the error is the WRONGTYPE reply that a Redis command would get.
 func (c *Client) Get(ctx context.Context, key string) (value []byte, found bool, err error) {
-	response, err := c.Do(ctx, http.MethodGet, "/v1/keys/"+url.PathEscape(key), nil)
+	err = c.Read(ctx, "/v1/keys/"+url.PathEscape(key), func(response io.Reader) (err error) {
+		value, err = io.ReadAll(response)
+		return err
+	})
 	refusal, refused := errors.AsType[*Error](err)
 	switch {
 	case refused && refusal.Reason == "KEY_NOT_FOUND":
 		return nil, false, nil
 	case refused && refusal.Reason == "WRONG_TYPE":
 		return nil, false, respclient.ServerError("WRONGTYPE " + refusal.Message)
-	case err != nil:
-		return nil, false, err
 	}
-	defer response.Body.Close()
-	value, err = io.ReadAll(response.Body)
 	return value, err == nil, err
 }
 
@@ -52,14 +50,9 @@ func (c *Client) ReadPage(ctx context.Context, key, token string) (*Collection, 
 	if token != "" {
 		path += "?page=" + url.QueryEscape(token)
 	}
-	response, err := c.Do(ctx, http.MethodGet, path, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer response.Body.Close()
 	page := new(Collection)
-	if err := json.NewDecoder(response.Body).Decode(page); err != nil {
-		return nil, fmt.Errorf("read the elements: %w", err)
+	if err := c.readJSON(ctx, path, page); err != nil {
+		return nil, err
 	}
 	return page, nil
 }

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
+	"io"
 	"net/url"
 
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
@@ -53,24 +53,16 @@ func (c *Client) MeasureUsage(ctx context.Context, first, last int, query url.Va
 
 // measureDatabase measures the client's database. If a node fails, it starts again on another one.
 func (c *Client) measureDatabase(ctx context.Context, query url.Values, progress func(float64)) (result httpapi.UsageJSON, _ error) {
-	const attempts = 3
-	for attempt := 1; ; attempt++ {
-		response, err := c.Do(ctx, http.MethodGet, "/v1/usage?"+query.Encode(), nil)
-		if err != nil {
-			return result, err
-		}
-		for lines := json.NewDecoder(response.Body); err == nil && !result.Done; {
-			if err = lines.Decode(&result); err == nil && !result.Done {
-				progress(result.Scanned)
+	err := c.Read(ctx, "/v1/usage?"+query.Encode(), func(response io.Reader) error {
+		for lines := json.NewDecoder(response); ; {
+			if err := lines.Decode(&result); err != nil {
+				return fmt.Errorf("%w: %w", ErrTruncated, err)
 			}
+			if result.Done {
+				return nil
+			}
+			progress(result.Scanned)
 		}
-		_ = response.Body.Close() // fully read or already failed
-		if err == nil {
-			return result, nil
-		}
-		if attempt == attempts {
-			return result, fmt.Errorf("%w: %w", ErrTruncated, err)
-		}
-		c.ResetNode()
-	}
+	})
+	return result, err
 }

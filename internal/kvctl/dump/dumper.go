@@ -12,7 +12,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"strings"
 	"sync/atomic"
@@ -135,27 +134,19 @@ const pageSize = 1000
 
 // writeKeys writes a database page by page, so that another node can take over when one fails.
 func (d *Dumper) writeKeys(ctx context.Context) error {
-	page := ""
-	for failures := 0; ; {
-		query := url.Values{"values": {"true"}, "prefix": {d.Prefix}, "limit": {fmt.Sprint(pageSize)}, "page": {page}}
-		if d.Stale {
-			query.Set("consistency", "any")
-		}
-		response, err := d.API.Do(ctx, http.MethodGet, "/v1/keys?"+query.Encode(), nil)
-		if err != nil {
+	query := url.Values{"values": {"true"}, "prefix": {d.Prefix}, "limit": {fmt.Sprint(pageSize)}}
+	if d.Stale {
+		query.Set("consistency", "any")
+	}
+	for page := ""; ; {
+		query.Set("page", page)
+		err := d.API.Read(ctx, "/v1/keys?"+query.Encode(), func(response io.Reader) (err error) {
+			page, err = d.copyLines(response)
+			return err
+		})
+		if err != nil || page == "" {
 			return err
 		}
-		next, err := d.copyLines(response.Body)
-		_ = response.Body.Close() // fully read or already failed
-		switch {
-		case errors.Is(err, apiclient.ErrTruncated) && failures < 5 && ctx.Err() == nil:
-			failures++
-			d.API.ResetNode()
-			continue
-		case err != nil || next == "":
-			return err
-		}
-		page, failures = next, 0
 	}
 }
 

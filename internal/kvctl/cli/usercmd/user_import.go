@@ -20,6 +20,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kvctl/escape"
 	"github.com/ringkv/ringkv/internal/kvctl/redisconf"
 	"github.com/ringkv/ringkv/internal/kvctl/redisimport"
+	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
@@ -117,7 +118,7 @@ func replaceUsers(cmd *cobra.Command, s *session.Session, list httpapi.UserList)
 	}
 	err = s.API(0).Write(cmd.Context(), http.MethodPost, "/v1/users", body)
 	s.Resolved = nil // the session's own password may have changed
-	if refused, ok := errors.AsType[*apiclient.Error](err); ok {
+	if refused, ok := errors.AsType[*apiclient.Error](err); ok && !errors.Is(err, target.ErrOutcomeUnknown) {
 		switch refused.Status {
 		case http.StatusMethodNotAllowed:
 			return errors.New("the node's version cannot import users: upgrade all nodes. Nothing was changed")
