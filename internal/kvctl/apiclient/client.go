@@ -1,5 +1,5 @@
 // Package apiclient is kvctl's client for the HTTP port of a cluster. It finds the nodes through a target.Target, stays with one until
-// that fails, and then repeats the request on another. A write executes at most once.
+// that fails, and then repeats the request on another.
 //
 // Package client cannot take its place: that dials the addresses that the nodes advertise, which kvctl does not reach from outside
 // Kubernetes, and has only the gRPC API, which lacks restores, users, libraries, usage and reads of the past.
@@ -59,7 +59,10 @@ var pooled = &http.Transport{MaxIdleConnsPerHost: MaxConcurrentRequests, IdleCon
 var retries = retry.Schedule{Delay: RetryInterval, Timeout: RetryTimeout}
 
 // Write sends a request that changes something. It carries an idempotency key, so it executes once even if several nodes receive it.
-// The error wraps target.ErrOutcomeUnknown if it may have been executed.
+// Only a replacement of users or of a restored value can be repeated, which ends as if the request had arrived later. Remembering every
+// key of a restore would push out the results that applications still need.
+//
+// The error wraps target.ErrOutcomeUnknown if the request may have been executed.
 func (c *Client) Write(ctx context.Context, method, path string, body []byte) error {
 	response, err := c.open(ctx, method, path, body)
 	if err != nil {

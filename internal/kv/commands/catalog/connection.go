@@ -158,7 +158,7 @@ var connectionCommands = []*command.Spec{
 					Syntax:     "capability [capability ...]",
 					Since:      "8.0.0",
 					Summary:    "Declares which optional protocol features the client supports, as in Valkey.",
-					Difference: "No effect: every node accepts writes, so clients are not redirected to a primary.",
+					Difference: "No effect: every node accepts writes, so clients are not redirected to a master.",
 				},
 			},
 			{

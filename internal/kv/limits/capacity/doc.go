@@ -16,7 +16,7 @@
 // cross-partition commits take turns (commits.go).
 //
 // Each node manages its own garbage (garbage.go) and does not report it. The memory limit of a node that is down still
-// applies (absent.go). A node that runs a release before 0.3.0 sends no reports, and imposes no limit.
+// applies (absent.go).
 //
 // The package has no goroutines and no clock. Times are monotonic nanoseconds unless stated otherwise.
 //

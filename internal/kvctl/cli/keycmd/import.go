@@ -72,7 +72,7 @@ Import keys, function libraries and search indexes from Redis or Valkey. The sou
 directory, or a text file with one command per line. Files may be compressed with gzip, zstd or bzip2.
 
 If the source is a running server (redis://HOST:PORT), the command copies a snapshot. For a Redis Cluster node, it copies all
-primaries. With --follow, it then replicates changes until the cutover. With --cutover, it takes over from --follow, catches up,
+masters. With --follow, it then replicates changes until the cutover. With --cutover, it takes over from --follow, catches up,
 pauses writes on the source, compares keys, and tells you when to switch your clients. The source and its replicas then reject
 writes, and the command prints how to undo that. If a server does not permit this, the command renews its pause until Ctrl-C.
 

@@ -98,7 +98,7 @@ func printServerState(out io.Writer, server *redisimport.SourceServer) {
 	case server.IsPaused():
 		fmt.Fprintf(out, "%s is only paused, and cannot be made to reject writes: %v.\n", server, server.Open)
 	default:
-		fmt.Fprintf(out, "%s is not paused, and accepts writes if it runs as a primary: %v. Shut it down, or run:\n  %s\n",
+		fmt.Fprintf(out, "%s is not paused, and accepts writes if it runs as a master: %v. Shut it down, or run:\n  %s\n",
 			server, server.Open, server.SealCommand())
 	}
 }
