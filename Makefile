@@ -180,18 +180,12 @@ bench: ## Run the benchmarks; BENCH=pattern selects benchmarks
 bench-compare: ## Compare the benchmarks with those of an earlier commit; BASE=commit (default: the one before the last change)
 	BENCH='$(BENCH)' hack/bench-compare $(BASE)
 
-# PostgreSQL is not installed in the home directory, because root must run it as another user.
-bench-peers: build ## Compare with Redis, Valkey and etcd, and update docs/performance.md; ONLY=group,... ROUNDS=n TIME=2s (about 25 minutes; needs redis-benchmark and micromamba)
+bench-peers: build ## Compare with Redis, Valkey and etcd, and update docs/performance.md; ONLY=group,... ROUNDS=n TIME=2s (needs redis-benchmark and micromamba)
 	@mkdir -p build/bench
 	go -C test/bench/etcd build -o '$(CURDIR)/build/bench/etcd-load' .
 	go build -o build/bench/bench ./test/bench
-	@etcd=$$(hack/tool etcd) && redis=$(REDIS) && valkey=$(VALKEY) && kvrocks= && fio= && pgvector= && hnswlib= && \
-	$(if $(findstring tiering,$(ONLY))$(findstring documents,$(ONLY)),kvrocks=$$(hack/conda kvrocks=2.14.0) &&) \
-	$(if $(findstring search,$(ONLY))$(findstring vectors,$(ONLY)),pgvector=$$(RINGKV_CACHE='$(CURDIR)/build/bench' hack/conda pgvector=0.8.1+postgresql=18) &&) \
-	$(if $(findstring vectors,$(ONLY)),hnswlib=$$(hack/conda hnswlib=0.8.0) &&) \
-	$(if $(findstring tiering,$(ONLY)),{ fio=$$(command -v fio) || echo 'install fio to compare with the disk'; } &&) \
+	@etcd=$$(hack/tool etcd) && redis=$(REDIS) && valkey=$(VALKEY) && \
 	build/bench/bench -etcd "$$etcd" -etcd-load build/bench/etcd-load -redis "$$redis" -valkey "$$valkey" -only '$(ONLY)' -rounds '$(ROUNDS)' \
-	  -kvrocks "$$kvrocks" -fio "$$fio" -postgres "$${pgvector%/*}" -python "$${hnswlib:+$${hnswlib%/*}/python}" \
 	  $(if $(filter command environment,$(origin TIME)),-time '$(TIME)') $(BENCH_ARGS)
 
 ##@ When the code changes

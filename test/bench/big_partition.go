@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -33,8 +34,9 @@ const (
 
 // Suffixes of the workload names.
 const (
-	durationSuffix = ": duration"
-	peakSuffix     = ": peak memory of a node"
+	durationSuffix   = ": duration"
+	maxLatencySuffix = ": slowest command"
+	peakSuffix       = ": peak memory of a node"
 )
 
 // bigCluster is three nodes that are sized for their data as the manual advises, with clients on two of them.
@@ -119,7 +121,7 @@ func (b *bigCluster) measureEvents(ctx context.Context) error {
 	}{
 		{name: "Restart of the leader after kill -9", cause: func(context.Context) error { return b.Kill(b.victim.Name) }},
 		{name: "Catching up from a snapshot", prepare: b.leaveBehind, cause: func(context.Context) error { return b.signal(syscall.SIGCONT) }},
-		{name: "Backup", cause: func(ctx context.Context) error { _, _, err := takeBackup(ctx, b.ringkvServer); return err }},
+		{name: "Backup", cause: func(ctx context.Context) error { _, err := takeBackup(ctx, b.ringkvServer); return err }},
 		{name: "Moving it to a new node", prepare: b.keepFiles, cause: func(context.Context) error {
 			return errors.Join(b.AddNode(localcluster.NewNode{Name: "n4"}), b.RemoveNode(b.victim.Name))
 		}},
@@ -228,7 +230,7 @@ func (b *bigCluster) measureUnderLoad(ctx context.Context, event string, cause f
 	if load.result.Missing > 0 {
 		return fmt.Errorf("%d keys are missing", load.result.Missing)
 	}
-	b.samples.record(ringkv, event+maxLatencySuffix, "ms", maxLatency(load.result))
+	b.samples.record(ringkv, event+maxLatencySuffix, "ms", max(load.result.Reads.Latency.Max, load.result.Writes.Latency.Max))
 	return nil
 }
 
@@ -290,4 +292,13 @@ func (b *bigCluster) measureRestore(ctx context.Context, backups cluster.BackupL
 		return fmt.Errorf("%d of %d keys in %d partitions", status.Keys, b.keys, partitionCount(&status))
 	}
 	return nil
+}
+
+// partitionCount returns the number of partitions that the nodes have replicas of.
+func partitionCount(status *localcluster.Status) int {
+	all := map[uint32]uint64{}
+	for _, n := range status.Nodes {
+		maps.Copy(all, n.ReplicaKeys)
+	}
+	return len(all)
 }

@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
-	"github.com/ringkv/ringkv/internal/respclient"
 	"github.com/ringkv/ringkv/internal/tasks"
 	"github.com/ringkv/ringkv/test/scaling"
 )
@@ -21,16 +19,14 @@ import (
 type fleet struct {
 	pids      []int
 	addresses []string  // each gets scaling.ConnectionsPerNode clients
-	metrics   []string  // empty for other stores
 	idle      []float64 // by process: the share of a CPU that it uses without load
 }
 
 // usage is the result of a load.
 type usage struct {
 	busiest time.Duration // CPU time per command of the busiest process, beyond what it uses when idle
-	counts  scaling.Counts
-	failed  int64 // commands with an error reply, also during the warm-up
-	failure error // one of them
+	failed  int64         // commands with an error reply, also during the warm-up
+	failure error         // one of them
 }
 
 const idleTime = time.Second
@@ -61,23 +57,11 @@ func (f *fleet) cpuDuring(ctx context.Context, about time.Duration) (used []time
 	return used, time.Since(start), err
 }
 
-// count adds a multiple of the counters of all nodes.
-func (f *fleet) count(ctx context.Context, to *scaling.Counts, factor float64) error {
-	for _, address := range f.metrics {
-		sample, err := nodemetrics.Read(ctx, address, respclient.Login{})
-		if err != nil {
-			return err
-		}
-		to.Add(sample, factor)
-	}
-	return nil
-}
-
-// measure runs a load. It measures CPU time in the steady state. Reading the counters takes CPU time, so they cover the whole load instead.
+// measure runs a load. It measures CPU time in the steady state.
 func (f *fleet) measure(ctx context.Context, dial dialClient, duration time.Duration) (u usage, err error) {
 	clients, err := dialAll(ctx, dial, f.addresses, scaling.ConnectionsPerNode)
 	defer closeAll(clients)
-	if err = errors.Join(err, f.count(ctx, &u.counts, -1)); err != nil {
+	if err != nil {
 		return u, err
 	}
 	l := startClosedLoop(clients)
@@ -85,7 +69,7 @@ func (f *fleet) measure(ctx context.Context, dial dialClient, duration time.Dura
 	before := l.answered.Load()
 	used, took, cpuErr := f.cpuDuring(ctx, duration)
 	commands := l.answered.Load() - before
-	if err = errors.Join(err, cpuErr, l.stop(), f.count(ctx, &u.counts, 1)); err != nil {
+	if err = errors.Join(err, cpuErr, l.stop()); err != nil {
 		return u, err
 	}
 	if commands == 0 {
@@ -94,7 +78,7 @@ func (f *fleet) measure(ctx context.Context, dial dialClient, duration time.Dura
 	for i, d := range used {
 		u.busiest = max(u.busiest, (d-time.Duration(f.idle[i]*float64(took)))/time.Duration(commands))
 	}
-	u.counts, u.failed, u.failure = u.counts.Per(float64(l.answered.Load())), l.failed, l.failure
+	u.failed, u.failure = l.failed, l.failure
 	return u, nil
 }
 

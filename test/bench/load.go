@@ -82,6 +82,14 @@ func (r *run) runLoad(ctx context.Context, s server, o bench.Options, fill bool,
 	return result, json.Unmarshal(out, result)
 }
 
+// checkLoad returns err if it is not nil, and otherwise an error if any command failed.
+func checkLoad(result *bench.Result, err error) error {
+	if err == nil && result.Failed > 0 {
+		err = fmt.Errorf("%d commands failed: %v", result.Failed, result.ErrorSamples)
+	}
+	return err
+}
+
 // loadResult is the outcome of a background load.
 type loadResult struct {
 	result *bench.Result

@@ -18,18 +18,17 @@ import (
 
 // machine describes the hardware and the software versions of a run.
 type machine struct {
-	CPU      string `json:"cpu"`
-	Cores    int    `json:"cores"`
-	Memory   int64  `json:"memoryBytes"`
-	Kernel   string `json:"kernel"`
-	SyncP50  string `json:"fdatasyncP50"` // for a 4 KiB write
-	SyncP99  string `json:"fdatasyncP99"`
-	Go       string `json:"go"`
-	Redis    string `json:"redis"`
-	Valkey   string `json:"valkey,omitempty"`
-	Etcd     string `json:"etcd"`
-	Postgres string `json:"postgres,omitempty"`
-	Commit   string `json:"commit"`
+	CPU     string `json:"cpu"`
+	Cores   int    `json:"cores"`
+	Memory  int64  `json:"memoryBytes"`
+	Kernel  string `json:"kernel"`
+	SyncP50 string `json:"fdatasyncP50"` // for a 4 KiB write
+	SyncP99 string `json:"fdatasyncP99"`
+	Go      string `json:"go"`
+	Redis   string `json:"redis"`
+	Valkey  string `json:"valkey,omitempty"`
+	Etcd    string `json:"etcd"`
+	Commit  string `json:"commit"`
 }
 
 func (m machine) processors() string { return fmt.Sprintf("%d cores of %s", m.Cores, m.CPU) }
@@ -42,7 +41,8 @@ func (m machine) String() string {
 // versionOf returns the name and version of a peer, or "" if it is not another store.
 func (m machine) versionOf(peer string) string {
 	store, _, _ := strings.Cut(peer, ",")
-	if version := map[string]string{"Redis": m.Redis, "Valkey": m.Valkey, "etcd": m.Etcd, "PostgreSQL": m.Postgres}[store]; version != "" {
+	version := map[string]string{"Redis": m.Redis, "Valkey": m.Valkey, "etcd": m.Etcd}[store]
+	if version != "" {
 		return store + " " + version
 	}
 	return ""
@@ -84,9 +84,6 @@ func describeMachine(ctx context.Context, s *settings) (machine, error) {
 	}
 	if s.etcd != "" {
 		m.Etcd = strings.TrimPrefix(firstLine(ctx, s.etcd, "--version"), "etcd Version: ")
-	}
-	if s.postgres != "" {
-		m.Postgres = strings.TrimPrefix(firstLine(ctx, filepath.Join(s.postgres, "postgres"), "--version"), "postgres (PostgreSQL) ")
 	}
 	m.Commit = firstLine(ctx, "git", "describe", "--always", "--dirty", "--exclude=*")
 	return m, nil

@@ -26,27 +26,13 @@ type settings struct {
 	kills       int
 	restartKeys int
 	maxKeys     int
-	// scaleKeys is the number of keys in the splits and scale groups.
-	scaleKeys int
-	// cacheMiB is the memory limit in the cache and eviction groups.
-	cacheMiB int
 	// tieringMiB is the memory limit in the tiering group.
 	tieringMiB int
 	// partitionMiB is the size of the data in the big-partition group.
 	partitionMiB int
-	// searchKeys and vectors are the sizes of the largest indexes in the search and vectors groups.
-	searchKeys, vectors int
-	// collection limits the large group to one type; empty means all.
-	collection string
 
 	kvnode, etcd, etcdLoad string // binaries
 	redis, valkey          string // binaries
-	kvrocks, fio           string // binaries
-	python                 string // a binary that can import hnswlib
-	postgres               string // the directory of the binaries
-	fashionMNIST           string // the directory of the images
-	otherKvnode            string // a second kvnode binary
-	partitions             int    // 0 means the default
 	dir                    string // data and logs; on the disk that is to be measured
 	docs                   string // the manual's directory
 	npm                    string // the directory with node_modules
@@ -57,12 +43,6 @@ func main() {
 	if len(os.Args) > 1 && os.Args[1] == loadCommand {
 		os.Exit(exitStatus(serveLoad(os.Args[2:])))
 	}
-	if len(os.Args) > 3 && os.Args[1] == bareCommand {
-		os.Exit(exitStatus(serveBare(os.Args[2], os.Args[3], os.Args[4:])))
-	}
-	if len(os.Args) == 4 && os.Args[1] == proxyCommand {
-		os.Exit(exitStatus(serveProxy(os.Args[2], os.Args[3])))
-	}
 	var s settings
 	flag.StringVar(&s.only, "only", "",
 		"comma-separated groups to measure: "+strings.Join(groupNames(), " ")+" (default: all but "+strings.Join(optionalGroupNames(), " ")+")")
@@ -71,26 +51,13 @@ func main() {
 	flag.IntVar(&s.kills, "kills", 20, "number of leaders to kill in each system")
 	flag.IntVar(&s.restartKeys, "restart-keys", 5_000_000, "number of keys in the restart group")
 	flag.IntVar(&s.maxKeys, "memory-keys", 10_000_000, "largest number of keys in the memory group")
-	flag.IntVar(&s.scaleKeys, "scale-keys", 1_000_000, "number of keys in the splits and scale groups")
-	flag.IntVar(&s.cacheMiB, "cache-mib", 64, "memory limit in the cache and eviction groups, in MiB; the traces scale with it")
 	flag.IntVar(&s.tieringMiB, "tiering-mib", 128, "memory limit in the tiering group, in MiB; the data is ten times as large")
 	flag.IntVar(&s.partitionMiB, "partition-mib", 4096, "size of the data in the big-partition group, in MiB; needs five times as much memory")
-	flag.IntVar(&s.searchKeys, "search-keys", 1_000_000, "number of keys in the largest index of the search group")
-	flag.IntVar(&s.vectors, "vectors", 60_000, "number of images in the vectors group")
-	flag.StringVar(&s.collection, "collection", "", "limit the large group to one type: hash, list, set or 'sorted set'")
 	flag.StringVar(&s.kvnode, "kvnode", "bin/kvnode", "path of kvnode")
-	flag.StringVar(&s.otherKvnode, "beside", "", "path of a second kvnode to compare with in the costs group")
-	flag.IntVar(&s.partitions, "partitions", 0, "number of partitions in the costs group; 0 means the default")
 	flag.StringVar(&s.etcd, "etcd", "", "path of etcd; if empty, etcd is not measured")
 	flag.StringVar(&s.etcdLoad, "etcd-load", "", "path of the load generator in test/bench/etcd")
 	flag.StringVar(&s.redis, "redis", "redis-server", "path of redis-server")
 	flag.StringVar(&s.valkey, "valkey", "", "path of valkey-server; if empty, Valkey is not measured")
-	flag.StringVar(&s.kvrocks, "kvrocks", "", "path of kvrocks for the documents and tiering groups; optional for tiering")
-	flag.StringVar(&s.postgres, "postgres", "",
-		"absolute path of the bin directory of PostgreSQL with pgvector, for the search and vectors groups")
-	flag.StringVar(&s.python, "python", "", "path of a Python that has hnswlib, for the vectors group")
-	flag.StringVar(&s.fashionMNIST, "fashion-mnist", "/usr/share/datasets/fashion-mnist", "directory of the images for the vectors group")
-	flag.StringVar(&s.fio, "fio", "", "path of fio for the tiering group; if empty, the disk is not measured")
 	flag.StringVar(&s.dir, "dir", "build/bench", "directory for data, logs and the full report, on the disk to measure")
 	flag.StringVar(&s.docs, "docs", "docs", "directory of the manual")
 	flag.StringVar(&s.npm, "npm", "build/compat", "directory in which BullMQ is installed")
@@ -132,32 +99,13 @@ var groups = []group{
 	{name: layouts, measure: measureLayouts},
 	{name: spanning, measure: measureSpanning},
 	{name: scalingGroup, measure: measureScaling, optional: true},
-	{name: scaledBack, measure: measureScaledBack},
-	{name: types, measure: measureTypes},
-	{name: applications, measure: measureApplications},
-	{name: documentsGroup, measure: measureDocuments, optional: true},
-	{name: searchGroup, measure: measureSearch, optional: true},
-	{name: vectorsGroup, measure: measureVectors, optional: true},
-	{name: "secure", measure: measureSecure},
-	{name: "backups", measure: measureBackups},
 	{name: standbyGroup, measure: measureStandby, optional: true},
-	{name: limits, measure: measureLimits, optional: true},
-	{name: costs, measure: measureCosts, optional: true},
-	{name: "forward", measure: measureForwarding, optional: true},
 	{name: "memory", measure: measureMemory},
-	{name: cacheGroup, measure: measureFullCache},
-	{name: evictionGroup, measure: measureEviction, optional: true},
 	{name: tieringGroup, measure: measureTiering, optional: true},
 	{name: "restart", measure: measureRestart},
-	{name: "pauses", measure: measurePauses, optional: true},
 	{name: "kills", measure: measureKills},
 	{name: "drain", measure: measureDrain},
-	{name: "idle", measure: measureIdle},
-	{name: splits, measure: measureSplits, optional: true},
-	{name: scale, measure: measureScale, optional: true},
 	{name: bigPartition, measure: measureBigPartition, optional: true},
-	{name: "growth", measure: measureGrowth, optional: true},
-	{name: large, measure: measureLarge, optional: true},
 }
 
 func groupNames() (names []string) {
@@ -200,8 +148,7 @@ func (s *settings) selectedGroups() ([]group, error) {
 // run is the state of a run in progress.
 type run struct {
 	settings
-	results       *results
-	startedSeries map[string]bool // series that have points from this run
+	results *results
 }
 
 func (s *settings) run(ctx context.Context) (err error) {
@@ -209,14 +156,8 @@ func (s *settings) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if s.time <= 0 || min(s.rounds, s.kills, s.restartKeys, s.maxKeys, s.scaleKeys, s.cacheMiB, s.tieringMiB, s.partitionMiB) < 1 {
+	if s.time <= 0 || min(s.rounds, s.kills, s.restartKeys, s.maxKeys, s.tieringMiB, s.partitionMiB) < 1 {
 		return errors.New("rounds, time, kills, keys and memory limits must be positive")
-	}
-	if s.searchKeys < minSearchKeys || s.vectors < neighborCount {
-		return fmt.Errorf("-search-keys must be at least %d, and -vectors at least %d", minSearchKeys, neighborCount)
-	}
-	if s.collection != "" && !slices.ContainsFunc(largeKinds, func(k largeKind) bool { return k.name == s.collection }) {
-		return fmt.Errorf("unknown collection type %q: choose hash, list, set or 'sorted set'", s.collection)
 	}
 	if s.dir, err = filepath.Abs(s.dir); err != nil {
 		return err

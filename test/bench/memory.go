@@ -11,12 +11,12 @@ import (
 // smallValue is the value size in measurements that depend on the number of keys. Keys are 16 bytes long.
 const smallValue = 64
 
-// writeSmallKeys writes n keys, using SET or the given typedCommand.
-func (r *run) writeSmallKeys(ctx context.Context, s server, n int, command ...string) error {
+// writeSmallKeys writes n keys.
+func (r *run) writeSmallKeys(ctx context.Context, s server, n int) error {
 	o := loadOptions(s.addresses(), 16)
 	o.Keys, o.Pipeline, o.Timeout = n, 64, time.Minute
 	o.MinValueBytes, o.MaxValueBytes = smallValue, smallValue
-	_, err := r.runLoad(ctx, s, o, true, command...)
+	_, err := r.runLoad(ctx, s, o, true)
 	return err
 }
 
@@ -127,70 +127,4 @@ func (r *run) restart(s server) (server, error) {
 		return ours, ours.start()
 	}
 	return startRedis(r.redis, s.(*redisServer).cmd.Dir, "everysec")
-}
-
-// measureIdle measures the CPU usage of a cluster without load.
-func measureIdle(ctx context.Context, r *run) error {
-	c := newSampleSet("idle")
-	const work = "Busiest of three nodes, 64 partitions"
-	watch := func(system string, s server) error {
-		defer s.stop()
-		used, err := idleCPU(s)
-		for _, percent := range used {
-			c.record(system, work, percentCPU, percent)
-		}
-		return err
-	}
-	s, err := r.startRingkv(ctx, 3, 3, 64)
-	if err != nil {
-		return err
-	}
-	if err := watch(ringkv, s); err != nil {
-		return err
-	}
-	row := comparison{Work: work, Unit: percentCPU, Worst: true}
-	if r.etcd != "" {
-		row.Peer = etcdCluster
-		s, err := r.startEmptyEtcd(ctx)
-		if err != nil {
-			return err
-		}
-		if err := watch(etcdCluster, s); err != nil {
-			return err
-		}
-	}
-	c.addRow(r.results, row, work)
-	return nil
-}
-
-const percentCPU = "% of a CPU"
-
-// The delay before a store counts as idle, and the duration of the measurement.
-const (
-	idleDelay  = 5 * time.Second
-	idleWindow = 10 * time.Second
-)
-
-// idleCPU returns the usage of each process of an idle store, in percent of a CPU.
-func idleCPU(s server) ([]float64, error) {
-	time.Sleep(idleDelay)
-	pids, err := s.pids()
-	if err != nil {
-		return nil, err
-	}
-	before, out := make([]time.Duration, len(pids)), make([]float64, len(pids))
-	for i, pid := range pids {
-		if before[i], err = cpuTime(pid); err != nil {
-			return nil, err
-		}
-	}
-	time.Sleep(idleWindow)
-	for i, pid := range pids {
-		after, err := cpuTime(pid)
-		if err != nil {
-			return nil, err
-		}
-		out[i] = 100 * (after - before[i]).Seconds() / idleWindow.Seconds()
-	}
-	return out, nil
 }

@@ -4,8 +4,6 @@ package main
 
 import (
 	"bytes"
-	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -35,12 +33,7 @@ func startProcess(dir, name string, args ...string) (*process, error) {
 	}
 	cmd := exec.Command(name, args...)
 	cmd.Dir = dir
-	return startLogged(dir+".log", cmd)
-}
-
-// startLogged starts a command, and appends its output to a file.
-func startLogged(file string, cmd *exec.Cmd) (*process, error) {
-	log, err := os.OpenFile(file, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
+	log, err := os.OpenFile(dir+".log", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
@@ -66,23 +59,6 @@ func outputOf(cmd *exec.Cmd) ([]byte, error) {
 		return nil, fmt.Errorf("%s: %w: %s", filepath.Base(cmd.Path), err, &stderr)
 	}
 	return out, nil
-}
-
-// startSelf runs this program as a server and waits until address accepts connections.
-func startSelf(ctx context.Context, dir, address string, args ...string) (*process, error) {
-	own, err := os.Executable()
-	if err != nil {
-		return nil, err
-	}
-	p, err := startProcess(dir, own, args...)
-	if err != nil {
-		return nil, err
-	}
-	if err := await(ctx, func(ctx context.Context) error { return reachable(ctx, address) }); err != nil {
-		p.kill()
-		return nil, err
-	}
-	return p, nil
 }
 
 func (p *process) pid() int { return p.cmd.Process.Pid }
@@ -120,15 +96,6 @@ func statusBytes(pid int, field string) (int64, error) {
 	return 0, fmt.Errorf("process %d has no %s", pid, field)
 }
 
-// bytesRead returns how much a process has read from files and sockets.
-func bytesRead(pid int) (n int64, err error) {
-	b, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "io"))
-	if err == nil {
-		_, err = fmt.Sscanf(string(b), "rchar: %d", &n)
-	}
-	return n, err
-}
-
 // cpuTime returns the total CPU time of a process.
 func cpuTime(pid int) (time.Duration, error) {
 	var t unix.Timespec
@@ -136,17 +103,4 @@ func cpuTime(pid int) (time.Duration, error) {
 		return 0, fmt.Errorf("CPU time of process %d: %w", pid, err)
 	}
 	return time.Duration(t.Nano()), nil
-}
-
-// exitedChildrenCPUTime returns the total CPU time of the children that a process has waited for.
-func exitedChildrenCPUTime(pid int) (time.Duration, error) {
-	b, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
-	if err != nil {
-		return 0, err
-	}
-	const cutime, cstime, tick = 13, 14, 10 * time.Millisecond // counted from the field after the name; see proc_pid_stat(5)
-	fields := strings.Fields(string(b[bytes.LastIndexByte(b, ')')+1:]))
-	user, err1 := strconv.Atoi(fields[cutime])
-	system, err2 := strconv.Atoi(fields[cstime])
-	return time.Duration(user+system) * tick, errors.Join(err1, err2)
 }

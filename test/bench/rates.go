@@ -4,9 +4,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"slices"
 )
 
 // oneNodeWorkload is a workload measured with redis-benchmark.
@@ -20,9 +18,7 @@ func (w oneNodeWorkload) String() string {
 // oneNodeWorkloads lists SETs first, so that the GETs find their keys.
 var oneNodeWorkloads = []oneNodeWorkload{
 	{redisLoad{"set", 50, 1, manyKeys, valueBytes}},
-	{redisLoad{"set", 200, 1, manyKeys, valueBytes}},
 	{redisLoad{"set", 50, 16, manyKeys, valueBytes}},
-	{redisLoad{"set", 200, 16, manyKeys, valueBytes}},
 	{redisLoad{"get", 50, 1, manyKeys, valueBytes}},
 	{redisLoad{"get", 50, 16, manyKeys, valueBytes}},
 }
@@ -42,16 +38,14 @@ func (r *run) runOneNodeWorkloads(ctx context.Context, c *sampleSet, system stri
 }
 
 // fillAndMeasure fills the server, measures the workloads and stops it.
-func (r *run) fillAndMeasure(ctx context.Context, c *sampleSet, system string, s server, workloads ...[]workload) error {
+func (r *run) fillAndMeasure(ctx context.Context, c *sampleSet, system string, s server, workloads ...workload) error {
 	defer s.stop()
 	if err := r.fill(ctx, s); err != nil {
 		return err
 	}
-	for _, some := range workloads {
-		for _, w := range some {
-			if err := r.measure(ctx, c, system, s, w); err != nil {
-				return err
-			}
+	for _, w := range workloads {
+		if err := r.measure(ctx, c, system, s, w); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -85,7 +79,9 @@ func measureOneNode(ctx context.Context, r *run) error {
 		c.addRow(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisAlways}, w.String())
 	}
 	for _, w := range oneNodeWorkloads {
-		c.addRow(r.results, comparison{Work: w.String() + p99Suffix, Unit: "ms", Peer: redisAlways}, w.String()+p99Suffix)
+		if w.load.pipeline == 1 {
+			c.addRow(r.results, comparison{Work: w.String() + p99Suffix, Unit: "ms", Peer: redisAlways}, w.String()+p99Suffix)
+		}
 	}
 	for _, w := range oneNodeWorkloads {
 		if w.load.test == "set" {
@@ -97,28 +93,9 @@ func measureOneNode(ctx context.Context, r *run) error {
 
 // The workloads for three nodes with three replicas.
 var (
-	threeSets = []workload{
-		{name: "SET, 50 connections", connections: 50},
-		{name: "SET, 200 connections", connections: 200},
-	}
-	threeLeaderSets = []workload{
-		{name: "SET, 50 connections, cluster port", connections: 50, routing: clusterPort},
-		{name: "SET, 200 connections, cluster port", connections: 200, routing: clusterPort},
-	}
-	threeGets = []workload{
-		{name: "GET, 50 connections", connections: 50, reads: true},
-		{name: "GET, 200 connections", connections: 200, reads: true},
-	}
-	threeLeaderGets = []workload{
-		{name: "GET, 50 connections, cluster port", connections: 50, reads: true, routing: clusterPort},
-		{name: "GET, 200 connections, cluster port", connections: 200, reads: true, routing: clusterPort},
-	}
-	pipelinedSet       = workload{name: "SET, 50 connections, pipeline 16", connections: 50, pipeline: 16}
-	pipelinedLeaderSet = workload{name: "SET, 50 connections, pipeline 16, cluster port", connections: 50, pipeline: 16, routing: clusterPort}
-
-	// Corresponding workloads have the same index in both lists.
-	toAnyNode = slices.Concat(threeSets, []workload{pipelinedSet}, threeGets)
-	toLeaders = slices.Concat(threeLeaderSets, []workload{pipelinedLeaderSet}, threeLeaderGets)
+	plainSet     = workload{name: "SET, 50 connections", connections: 50}
+	pipelinedSet = workload{name: "SET, 50 connections, pipeline 16", connections: 50, pipeline: 16}
+	plainGet     = workload{name: "GET, 50 connections", connections: 50, reads: true}
 )
 
 // measureThreeNodes compares three nodes with three-process clusters of etcd and Valkey, using the same Go load
@@ -126,13 +103,19 @@ var (
 func measureThreeNodes(ctx context.Context, r *run) error {
 	c, round := newSampleSet("rf3"), 0
 	parts := []func() error{
-		func() error { return r.compareWithBare(ctx, c, round) },
+		func() error {
+			s, err := r.startRingkv(ctx, 3, 3, 0)
+			if err != nil {
+				return err
+			}
+			return r.fillAndMeasure(ctx, c, ringkv, s, onBothPorts(round, plainSet, pipelinedSet, plainGet)...)
+		},
 		func() error {
 			s, err := r.startEmptyRedis(ctx, "always")
 			if err != nil {
 				return err
 			}
-			return r.fillAndMeasure(ctx, c, redisAlways, s, []workload{pipelinedSet})
+			return r.fillAndMeasure(ctx, c, redisAlways, s, pipelinedSet)
 		},
 	}
 	if r.etcd != "" {
@@ -141,7 +124,7 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 			if err != nil {
 				return err
 			}
-			return r.fillAndMeasure(ctx, c, etcdCluster, s, threeSets, threeGets)
+			return r.fillAndMeasure(ctx, c, etcdCluster, s, plainSet, plainGet)
 		})
 	}
 	if r.valkey != "" {
@@ -150,7 +133,7 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 			if err != nil {
 				return err
 			}
-			return r.fillAndMeasure(ctx, c, valkeyReplicated, s, threeSets)
+			return r.fillAndMeasure(ctx, c, valkeyReplicated, s, plainSet)
 		})
 	}
 	for round = range r.rounds {
@@ -158,195 +141,32 @@ func measureThreeNodes(ctx context.Context, r *run) error {
 			return err
 		}
 	}
-	for i, w := range threeSets {
-		for _, ours := range []string{w.name, threeLeaderSets[i].name} {
-			if r.valkey != "" {
-				c.addRow(r.results, comparison{Work: ours, Unit: "/s", Peer: valkeyReplicated}, w.name)
-			}
-			c.addRow(r.results, comparison{Work: ours, Unit: "/s", Peer: etcdCluster}, w.name)
-		}
-		c.addRow(r.results, comparison{Work: w.name + p99Suffix, Unit: "ms", Peer: etcdCluster}, w.name+p99Suffix)
-	}
-	for i, w := range threeGets {
-		c.addRow(r.results, comparison{Work: w.name, Unit: "/s", Peer: etcdCluster}, w.name)
-		c.addRow(r.results, comparison{Work: threeLeaderGets[i].name, Unit: "/s", Peer: etcdCluster}, w.name)
-	}
-	for _, w := range []workload{pipelinedSet, pipelinedLeaderSet} {
-		c.addRow(r.results, comparison{Work: w.name, Unit: "/s", Peer: redisAlways, Note: "Redis is not replicated"}, pipelinedSet.name)
-	}
-	for i, w := range toAnyNode {
-		for _, ours := range []string{w.name, toLeaders[i].name} {
-			c.addRow(r.results, comparison{Group: nearLimit, Work: ours, Unit: "/s", Peer: minimalServer}, w.name)
+	addRows := func(w workload, peer, note string) {
+		for _, ours := range onBothPorts(0, w) {
+			c.addRow(r.results, comparison{Work: ours.name, Unit: "/s", Peer: peer, Note: note}, w.name)
 		}
 	}
+	addRows(plainSet, etcdCluster, "")
+	c.addRow(r.results, comparison{Work: plainSet.name + p99Suffix, Unit: "ms", Peer: etcdCluster}, plainSet.name+p99Suffix)
+	addRows(plainGet, etcdCluster, "")
+	if r.valkey != "" {
+		addRows(plainSet, valkeyReplicated, "")
+	}
+	addRows(pipelinedSet, redisAlways, "Redis is not replicated")
 	return nil
 }
 
-// compareWithBare measures each workload on ringkv directly before and after the minimal server, because the speed of a
-// shared machine varies by more than the two differ. Both run throughout, and one is idle.
-func (r *run) compareWithBare(ctx context.Context, c *sampleSet, round int) error {
-	nodes, err := r.startRingkv(ctx, 3, 3, 0)
-	if err != nil {
-		return err
-	}
-	defer nodes.stop()
-	bare, err := r.startBare(ctx, 3)
-	if err != nil {
-		return err
-	}
-	defer bare.stop()
-	if err := errors.Join(r.fill(ctx, nodes), r.fill(ctx, bare)); err != nil {
-		return err
-	}
-	for i, w := range toAnyNode {
-		first, last := w, toLeaders[i]
-		if round%2 == 1 {
-			first, last = last, first
-		}
-		if err := r.measure(ctx, c, ringkv, nodes, first); err != nil {
-			return err
-		}
-		if err := r.measure(ctx, c, minimalServer, bare, w); err != nil {
-			return err
-		}
-		if err := r.measure(ctx, c, ringkv, nodes, last); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// nearLimit is the group that compares three nodes with the minimal server. measureThreeNodes measures it.
-const nearLimit = "limit3"
-
-// The group that measures the machine's upper bound, and the name of the minimal server: see bareCommand.
-const (
-	limits        = "limits"
-	minimalServer = "minimal server"
-)
-
-// measureLimits compares the minimal server with the other stores.
-func measureLimits(ctx context.Context, r *run) error {
-	c := newSampleSet(limits)
-	c.subject = minimalServer
-	deep := pipelinedSet
-	deep.name += ", three replicas" // oneNodeWorkloads has the same workload for one replica
-	for round := range r.rounds {
-		err := runRotated(round, func() error {
-			s, err := r.startBare(ctx, 1)
-			if err != nil {
-				return err
-			}
-			return r.runOneNodeWorkloads(ctx, c, minimalServer, s)
-		}, func() error {
-			s, err := r.startEmptyRedis(ctx, "always")
-			if err != nil {
-				return err
-			}
-			return r.runOneNodeWorkloads(ctx, c, redisAlways, s)
-		}, func() error {
-			s, err := r.startBare(ctx, 3)
-			if err != nil {
-				return err
-			}
-			return r.fillAndMeasure(ctx, c, minimalServer, s, threeSets, threeGets, []workload{deep})
-		}, func() error {
-			s, err := r.startEmptyRedis(ctx, "always")
-			if err != nil {
-				return err
-			}
-			return r.fillAndMeasure(ctx, c, redisAlways, s, []workload{deep})
-		}, func() error {
-			if r.etcd == "" {
-				return nil
-			}
-			s, err := r.startEmptyEtcd(ctx)
-			if err != nil {
-				return err
-			}
-			return r.fillAndMeasure(ctx, c, etcdCluster, s, threeSets, threeGets)
-		}, func() error {
-			s, err := r.startBare(ctx, 1)
-			if err != nil {
-				return err
-			}
-			t, err := r.startProxy(ctx, s)
-			if err != nil {
-				return err
-			}
-			defer t.stop()
-			return r.compareForwarding(ctx, c, minimalServer, round, forwardedGets, t, s)
-		})
-		if err != nil {
-			return err
-		}
-	}
-	for _, w := range oneNodeWorkloads {
-		c.addRow(r.results, comparison{Work: w.String(), Unit: "/s", Peer: redisAlways}, w.String())
-	}
-	for _, w := range append(slices.Clone(threeSets), threeGets...) {
-		c.addRow(r.results, comparison{Work: w.name, Unit: "/s", Peer: etcdCluster, Note: "three replicas"}, w.name)
-	}
-	c.addRow(r.results, comparison{Work: deep.name, Unit: "/s", Peer: redisAlways, Note: "Redis is not replicated"}, deep.name)
-	c.addForwarding(r.results, forwardedGets, "through another process")
-	return nil
-}
-
-// The workloads that are sent to followers.
-var (
-	forwardedGets = []workload{
-		{name: "GET, 1 connection", connections: 1, reads: true, routing: follower},
-		{name: "GET, 16 connections", connections: 16, reads: true, routing: follower},
-	}
-	forwardedSets = []workload{
-		{name: "SET, 1 connection", connections: 1, routing: follower},
-		{name: "SET, 16 connections", connections: 16, routing: follower},
-	}
-)
-
-// atLeader is the baseline without forwarding.
-const atLeader = "sent to the leader"
-
-// measureForwarding compares commands that are sent to a follower with commands that are sent to the leader.
-func measureForwarding(ctx context.Context, r *run) error {
-	c := newSampleSet("forward")
-	workloads := slices.Concat(forwardedGets, forwardedSets)
-	s, err := r.startRingkv(ctx, 3, 3, 0)
-	if err != nil {
-		return err
-	}
-	defer s.stop()
-	if err := r.fill(ctx, s); err != nil {
-		return err
-	}
-	for round := range r.rounds {
-		if err := r.compareForwarding(ctx, c, ringkv, round, workloads, s, s); err != nil {
-			return err
-		}
-	}
-	c.addForwarding(r.results, workloads, "")
-	return nil
-}
-
-// compareForwarding measures workloads at a server that forwards them, and at the leader.
-func (r *run) compareForwarding(
-	ctx context.Context, c *sampleSet, system string, round int, workloads []workload, wrong, right server,
-) error {
+// onBothPorts returns each workload for the standard port and for the cluster port. They take turns at going first.
+func onBothPorts(round int, workloads ...workload) (both []workload) {
 	for _, w := range workloads {
-		direct := w
-		direct.routing = leader
-		err := runRotated(round,
-			func() error { return r.measure(ctx, c, system, wrong, w) },
-			func() error { return r.measure(ctx, c, atLeader, right, direct) })
-		if err != nil {
-			return err
+		routed := w
+		routed.name += ", cluster port"
+		routed.clusterPort = true
+		if round%2 == 0 {
+			both = append(both, w, routed)
+		} else {
+			both = append(both, routed, w)
 		}
 	}
-	return nil
-}
-
-func (s *sampleSet) addForwarding(to *results, workloads []workload, note string) {
-	for _, w := range workloads {
-		s.addRow(to, comparison{Work: w.name + p50Suffix, Unit: "ms", Peer: atLeader, Note: note}, w.name+p50Suffix)
-	}
+	return both
 }

@@ -12,12 +12,11 @@ import (
 	"time"
 )
 
-// results are the measurements. The published ones are stored in the manual's directory, so that a run of some groups
+// results are the measurements. They are stored in the manual's directory, so that a run of some groups
 // replaces their tables and keeps the others.
 type results struct {
 	Machine     machine      `json:"machine"`
 	Comparisons []comparison `json:"comparisons"` // in the order in which they were first measured
-	Series      []series     `json:"series,omitempty"`
 }
 
 // comparison is one row of a table: the results of ringkv and of a baseline, the peer, for the same workload.
@@ -81,7 +80,7 @@ func median(values []float64) float64 {
 func (r *results) add(c comparison) {
 	c.Commit, c.Processors, c.At = r.Machine.Commit, r.Machine.processors(), time.Now().UTC().Truncate(time.Second)
 	c.PeerVersion = r.Machine.versionOf(c.Peer)
-	i := slices.IndexFunc(r.Comparisons, func(old comparison) bool { return old.Group == c.Group && old.Work == c.Work && old.Peer == c.Peer })
+	i := r.index(rowName{c.Group, c.Work, c.Peer})
 	if i < 0 {
 		r.Comparisons = append(r.Comparisons, c)
 		return
@@ -110,10 +109,9 @@ func loadResults(docs string) (*results, error) {
 	return r, json.Unmarshal(b, r)
 }
 
-// publish stores the results that belong in the manual, and updates its page.
+// publish stores the results in the manual's directory, and updates its page.
 func (r *results) publish(docs string) error {
-	published := r.published()
-	b, err := json.MarshalIndent(published, "", "  ")
+	b, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return err
 	}
@@ -124,5 +122,5 @@ func (r *results) publish(docs string) error {
 	if err := os.WriteFile(name, append(b, '\n'), 0o644); err != nil {
 		return err
 	}
-	return published.writePage(docs)
+	return r.writePage(docs)
 }

@@ -8,14 +8,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/ringkv/ringkv/internal/kvctl/bench"
 )
 
 func TestRatioMatchesPrintedValues(t *testing.T) {
@@ -54,29 +51,28 @@ func readText(t *testing.T, name string) string {
 	return string(b)
 }
 
-func TestDiagnosticsAppearOnlyInTheFullReport(t *testing.T) {
+func TestRowsThatThePageOmitsAreStoredAndReported(t *testing.T) {
 	docs, page := newManual(t)
-	r := &results{Series: []series{{Chart: "keys", Line: "SET", Unit: "/s", At: []point{{X: 1, Y: 10}, {X: 4, Y: 20}}}}}
-	r.add(comparison{Group: "rf3", Work: "SET, 50 connections", Ours: []float64{1}})
-	r.add(comparison{Group: "rf3", Work: "SET, 200 connections", Ours: []float64{1}})
-	r.add(comparison{Group: costs, Work: "context switches", Ours: []float64{1}})
+	r := new(results)
+	r.add(comparison{Group: layouts, Work: "SET, 50 connections", Peer: onePartition, Ours: []float64{1}})
+	r.add(comparison{Group: layouts, Work: "SET, 200 connections", Peer: onePartition, Ours: []float64{1}})
 	dir := t.TempDir()
 	require.NoError(t, errors.Join(r.publish(docs), r.writeReport(dir)))
 
 	require.Contains(t, readText(t, page), "| SET, 50 connections |")
-	for _, diagnostic := range []string{"200 connections", "context switches", "keys"} {
-		require.NotContains(t, readText(t, page), diagnostic)
-		require.NotContains(t, readText(t, filepath.Join(docs, resultsFile)), diagnostic)
-		require.Contains(t, readText(t, filepath.Join(dir, reportFile)), diagnostic)
-	}
-	require.FileExists(t, filepath.Join(dir, "keys.svg"))
+	require.NotContains(t, readText(t, page), "200 connections")
+	require.Contains(t, readText(t, filepath.Join(docs, resultsFile)), "200 connections")
+	require.Contains(t, readText(t, filepath.Join(dir, reportFile)), "| SET, 200 connections |")
 }
 
-func TestEveryGroupHasATable(t *testing.T) {
-	for _, g := range groups {
-		hasTable := slices.ContainsFunc(topics, func(t topic) bool { return t.group == g.name })
-		require.Equal(t, g.name != "growth", hasTable, g.name)
+func TestEveryGroupFeedsThePage(t *testing.T) {
+	var shown []string
+	for _, s := range sections {
+		for _, row := range s.rows {
+			shown = append(shown, row.group)
+		}
 	}
+	require.Subset(t, shown, groupNames())
 }
 
 func TestMeasuringAGroupDropsItsOlderRows(t *testing.T) {
@@ -97,14 +93,19 @@ func TestManualMatchesStoredResults(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, readText(t, filepath.Join(docs, pageFile)), r.pageTables(), "run: go run ./test/bench -render")
 	require.Equal(t, r.scalingChart(), readText(t, filepath.Join(docs, scalingChartFile)))
+	for _, s := range sections {
+		for _, row := range s.rows {
+			require.GreaterOrEqual(t, r.index(row), 0, "no result for %v", row)
+		}
+	}
 }
 
 func TestPublishReplacesOnlyGeneratedText(t *testing.T) {
 	docs, page := newManual(t)
 	r := &results{Machine: machine{CPU: "a <fast> one", Cores: 2, Commit: "abc", Redis: "8.8.0"}}
-	const work = "SET, 50 connections"
+	const work = "SET, 50 connections, pipeline 1"
 	r.add(comparison{Group: "rf1", Work: work, Unit: "/s", Peer: redisAlways, Ours: []float64{1000}, Theirs: []float64{500}})
-	r.add(comparison{Group: "kills", Work: "pause", Unit: "ms", Worst: true, Ours: []float64{700, 900}})
+	r.add(comparison{Group: standbyGroup, Work: directLag, Unit: "ms", Worst: true, Ours: []float64{700, 900}})
 	require.NoError(t, r.publish(docs))
 
 	again, err := loadResults(docs)
@@ -120,7 +121,7 @@ func TestPublishReplacesOnlyGeneratedText(t *testing.T) {
 	require.NotContains(t, text, "old")
 	require.Contains(t, text, "| Redis, appendfsync always | 500/s | 500/s | 1.00 |\n")
 	require.Contains(t, text, "Measured at commit abc, with Redis 8.8.0.\n")
-	require.Contains(t, text, "| Workload | ringkv |\n| --- | --- |\n| pause | 900 ms |\n")
+	require.Contains(t, text, "| Workload | ringkv |\n| --- | --- |\n| "+directLag+" | 900 ms |\n")
 
 	picture, err := os.ReadFile(filepath.Join(docs, chartFile))
 	require.NoError(t, err)
@@ -151,14 +152,6 @@ func TestParseBenchmark(t *testing.T) {
 	}
 }
 
-func TestWorstSecondIgnoresPartialSeconds(t *testing.T) {
-	r := &bench.Result{Options: bench.Options{Rate: 100, Warmup: time.Second}}
-	for i, n := range []float64{1, 100, 80, 120, 5} {
-		r.Timeline = append(r.Timeline, bench.Second{At: float64(i + 1), PerSecond: n})
-	}
-	require.InDelta(t, 80, worstSecond(r), 1e-9, "the warm-up and the final partial second are excluded")
-}
-
 func TestRunOrderRotates(t *testing.T) {
 	var firsts []string
 	for round := range 3 {
@@ -176,4 +169,13 @@ func TestProvenance(t *testing.T) {
 	require.Equal(t, "Measured at commit a and b, on old CPUs and new CPUs.", provenance(rows, "new CPUs"))
 	require.Equal(t, "Measured at commit a, on old CPUs.", provenance(rows[:1], "new CPUs"))
 	require.Equal(t, "Measured at commit b.", provenance(rows[1:], "new CPUs"))
+}
+
+func TestFormatQuantity(t *testing.T) {
+	for want, c := range map[string]struct {
+		value float64
+		unit  string
+	}{"5,421 ms": {5421.4, "ms"}, "1,000 ms": {999.7, "ms"}, "98.8 ms": {98.76, "ms"}, "1.28": {1.2799, ""}, "0.05 µs": {0.05, "µs"}} {
+		require.Equal(t, want, formatQuantity(c.value, c.unit))
+	}
 }

@@ -10,7 +10,6 @@ import (
 	"os"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kvctl/bench"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
 )
 
@@ -106,31 +105,6 @@ func (s *ringkvServer) clusterAddresses() (out []string) {
 		out = append(out, n.Cluster)
 	}
 	return out
-}
-
-// routing selects the ringkv node that receives a command.
-type routing int
-
-const (
-	anyNode     routing = iota // on the standard port
-	clusterPort                // the key's leader, on the cluster port
-	leader                     // the key's leader, on the standard port
-	follower                   // a follower, on the standard port
-)
-
-// route directs a load to the selected nodes. Clients find the leaders with CLUSTER SLOTS, and remapping those
-// addresses sends them to another port or node.
-func (s *ringkvServer) route(o *bench.Options, target routing) {
-	o.ClusterMode, o.Addresses, o.Reach = true, s.clusterAddresses(), map[string]string{}
-	nodes := s.nodes()
-	for i, n := range nodes {
-		switch target {
-		case leader:
-			o.Reach[n.Cluster] = n.RESP
-		case follower:
-			o.Reach[n.Cluster] = nodes[(i+1)%len(nodes)].RESP
-		}
-	}
 }
 
 func (s *ringkvServer) pids() (pids []int, err error) {

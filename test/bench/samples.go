@@ -3,7 +3,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -19,15 +18,13 @@ const (
 
 // sampleSet collects the results of several systems for the same workloads.
 type sampleSet struct {
-	group string
-	// subject is the system that is compared with the others.
-	subject string
-	start   time.Time
-	values  map[string]map[string][]float64 // by system and workload; one value per round
+	group  string
+	start  time.Time
+	values map[string]map[string][]float64 // by system and workload; one value per round
 }
 
 func newSampleSet(group string) *sampleSet {
-	return &sampleSet{group: group, subject: ringkv, start: time.Now(), values: map[string]map[string][]float64{}}
+	return &sampleSet{group: group, start: time.Now(), values: map[string]map[string][]float64{}}
 }
 
 // add stores one round's value.
@@ -44,12 +41,12 @@ func (s *sampleSet) record(system, work, unit string, value float64) {
 	fmt.Printf("%5.0fs  %-28s %-52s %s\n", time.Since(s.start).Seconds(), system, work, formatQuantity(value, unit))
 }
 
-// ringkv is the default subject.
+// ringkv is the system that is compared with the others.
 const ringkv = "ringkv"
 
-// addRow creates a row from the subject's values for a workload and the peer's values for theirWork.
+// addRow creates a row from ringkv's values for a workload and the peer's values for theirWork.
 func (s *sampleSet) addRow(to *results, row comparison, theirWork string) {
-	row.Group, row.Ours = cmp.Or(row.Group, s.group), s.values[s.subject][row.Work]
+	row.Group, row.Ours = s.group, s.values[ringkv][row.Work]
 	if row.Peer != "" {
 		row.Theirs = s.values[row.Peer][theirWork]
 	}
@@ -74,15 +71,16 @@ type workload struct {
 	connections int
 	pipeline    int
 	reads       bool
-	routing     routing
+	clusterPort bool // send each command to its key's leader; only for ringkv
 }
 
-// measure runs the load and records its throughput, p50 and p99. A failed command is an error, because it would make
+// measure runs the load and records its throughput and p99. A failed command is an error, because it would make
 // the throughput meaningless.
 func (r *run) measure(ctx context.Context, c *sampleSet, system string, s server, w workload) error {
 	o := loadOptions(s.addresses(), w.connections)
-	if ours, ok := s.(*ringkvServer); ok && w.routing != anyNode {
-		ours.route(&o, w.routing)
+	if w.clusterPort {
+		o.ClusterMode = true
+		o.Addresses = s.(*ringkvServer).clusterAddresses()
 	}
 	o.Pipeline, o.Duration, o.Warmup = max(w.pipeline, 1), r.time, r.time/4
 	if w.reads {
@@ -100,7 +98,6 @@ func (r *run) measure(ctx context.Context, c *sampleSet, system string, s server
 		latency = result.Reads.Latency
 	}
 	c.record(system, w.name, "/s", result.PerSecond)
-	c.record(system, w.name+p50Suffix, "ms", latency.P50)
 	c.record(system, w.name+p99Suffix, "ms", latency.P99)
 	return nil
 }

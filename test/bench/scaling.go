@@ -13,11 +13,10 @@ import (
 )
 
 // The scaling group estimates what clusters could do if each node had a machine of its own. Their capacity is the inverse of the busiest
-// node's CPU time per command. It fills four tables.
+// node's CPU time per command. It fills three tables.
 const (
 	scalingGroup   = "scaling"
 	scalingSizes   = "scaling sizes"
-	scalingCounts  = "scaling counts"
 	scalingLatency = "scaling latency"
 )
 
@@ -31,6 +30,7 @@ const (
 	routedSet    = "SET, cluster port"
 	failedSuffix = ", failed commands"
 	scalingBase  = 3
+	scaledNodes  = 9
 )
 
 var clusterSizes = []int{scalingBase, 4, 5, 6, scaledNodes}
@@ -86,7 +86,7 @@ func (s *scalingRun) measureClusters(ctx context.Context, system string, cluster
 			return fmt.Errorf("%s: %w", system, err)
 		}
 		for _, n := range c.nodes() {
-			all.pids, all.metrics = append(all.pids, n.PID), append(all.metrics, n.Metrics)
+			all.pids = append(all.pids, n.PID)
 			all.addresses, clusterPorts = append(all.addresses, n.RESP), append(clusterPorts, n.Cluster)
 		}
 	}
@@ -118,25 +118,12 @@ func (s *scalingRun) measureValkey(ctx context.Context) error {
 	return s.record(ctx, valkeyCluster, routedSet, &all, routingClient(true))
 }
 
-// perCommand names the counts.
-func perCommand(c scaling.Counts) []namedCount {
-	return []namedCount{{", log entries", c.Entries}, {", peer requests", c.Requests}, {", Raft messages", c.Messages}, {", syncs", c.Syncs}}
-}
-
-type namedCount struct {
-	suffix string
-	value  float64
-}
-
 func (s *scalingRun) record(ctx context.Context, system, work string, f *fleet, dial dialClient) error {
 	u, err := f.measure(ctx, dial, s.time)
 	if err != nil {
 		return fmt.Errorf("%s, %s: %w", system, work, err)
 	}
 	s.samples.record(system, work, "/s", float64(time.Second)/float64(u.busiest))
-	for _, c := range perCommand(u.counts) {
-		s.samples.add(system, work+c.suffix, c.value)
-	}
 	if s.samples.add(system, work+failedSuffix, float64(u.failed)); u.failed > 0 {
 		fmt.Printf("        %d commands failed, such as: %v\n", u.failed, u.failure)
 	}
@@ -167,9 +154,6 @@ func (s *scalingRun) addRows() {
 			if failed := s.samples.values[system][work+failedSuffix]; slices.Max(failed) > 0 {
 				add(comparison{Group: scalingGroup, Work: work + ", " + system + failedSuffix, Worst: true}, system, work+failedSuffix)
 			}
-		}
-		for _, c := range perCommand(scaling.Counts{}) {
-			add(comparison{Group: scalingCounts, Work: work + c.suffix, Peer: base}, largest, work+c.suffix)
 		}
 	}
 	for _, work := range append(works, relayWork) {

@@ -16,7 +16,6 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kvctl/bench"
 	"github.com/ringkv/ringkv/internal/kvctl/localcluster"
-	"github.com/ringkv/ringkv/internal/kvctl/nodemetrics"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -25,16 +24,13 @@ const spanning = "spanning"
 
 // The workloads and baselines of the spanning group.
 const (
-	queueWork     = "Queue script, 20 connections"
-	longQueueWork = "Queue script with a million elements in the list"
-	queueLogWork  = "Bytes logged per queue script"
-	msetWork      = "MSET of 10 keys, 20 connections"
-	orderedWork   = "Ordered pipelines of 16 SETs, 20 connections"
-	bullMQWork    = "BullMQ jobs, 4 producers"
-	groupedWork   = "BullMQ jobs with a key group"
+	queueWork   = "Queue script, 20 connections"
+	msetWork    = "MSET of 10 keys, 20 connections"
+	orderedWork = "Ordered pipelines of 16 SETs, 20 connections"
+	bullMQWork  = "BullMQ jobs, 4 producers"
+	groupedWork = "BullMQ jobs with a key group"
 
 	oneTag      = "one hash tag"
-	shortQueue  = "a thousand elements"
 	noOrder     = "CLIENT NO-ORDER"
 	databaseOne = "database 1"
 )
@@ -73,10 +69,7 @@ func measureSpanning(ctx context.Context, r *run) error {
 			return err
 		}
 	}
-	s.samples.values[shortQueue] = s.samples.values[ringkv]
 	s.samples.addRow(r.results, comparison{Work: queueWork, Unit: "/s", Peer: oneTag}, queueWork)
-	s.samples.addRow(r.results, comparison{Work: longQueueWork, Unit: "/s", Peer: shortQueue}, queueWork)
-	s.samples.addRow(r.results, comparison{Work: queueLogWork, Unit: "B", Peer: oneTag}, queueLogWork)
 	s.samples.addRow(r.results, comparison{Work: bullMQWork, Unit: "/s", Peer: databaseOne}, bullMQWork)
 	s.samples.addRow(r.results, comparison{Work: groupedWork, Unit: "/s", Peer: databaseOne}, bullMQWork)
 	s.samples.addRow(r.results, comparison{Work: msetWork, Unit: "/s", Peer: oneTag}, msetWork)
@@ -90,9 +83,8 @@ func (s *spanningRun) parts(ctx context.Context, round int) []func() error {
 		return append([]string{"MSET"}, slices.Repeat([]string{prefix + anyKeySuffix, newWord}, 10)...)
 	}
 	parts := []func() error{
-		func() error { return s.queue(ctx, oneTag, queueWork, "{q}:", 1000) },
-		func() error { return s.queue(ctx, ringkv, queueWork, "q:", 1000) },
-		func() error { return s.queue(ctx, ringkv, longQueueWork, "long:", 1_000_000) },
+		func() error { return s.queue(ctx, oneTag, "{q}:") },
+		func() error { return s.queue(ctx, ringkv, "q:") },
 		func() error { return s.rate(ctx, oneTag, msetWork, 1, mset("{m}:")...) },
 		func() error { return s.rate(ctx, ringkv, msetWork, 1, mset("m:")...) },
 		func() error {
@@ -127,52 +119,17 @@ func (s *spanningRun) rate(ctx context.Context, system, work string, pipeline in
 	return nil
 }
 
-// queue measures the queue script on keys with a prefix, starting with a list of the given length.
-func (s *spanningRun) queue(ctx context.Context, system, work, prefix string, length int) error {
-	const resize = `redis.call('LTRIM', KEYS[1], 0, ARGV[1] - 1)
-		local missing, step = ARGV[1] - redis.call('LLEN', KEYS[1]), 50000
-		for _ = 1, math.min(missing, step) do redis.call('RPUSH', KEYS[1], 'x') end
-		return missing > step`
-	for more := true; more; {
-		reply, err := s.conn.Do(ctx, "EVAL", resize, "1", prefix+"wait", strconv.Itoa(length))
-		if err != nil {
-			return err
-		}
-		more = !reply.Null
+// queue measures the queue script on keys with a prefix, starting with a list of a thousand elements.
+func (s *spanningRun) queue(ctx context.Context, system, prefix string) error {
+	const reset = `redis.call('DEL', KEYS[1]) for _ = 1, 1000 do redis.call('RPUSH', KEYS[1], 'x') end`
+	if _, err := s.conn.Do(ctx, "EVAL", reset, "1", prefix+"wait"); err != nil {
+		return err
 	}
 	digest, err := s.conn.Do(ctx, "SCRIPT", "LOAD", queueScript)
 	if err != nil {
 		return err
 	}
-	script := []string{"EVALSHA", string(digest.Text), "2", prefix + "id", prefix + "wait", prefix + "job:"}
-	callsBefore, bytesBefore, err := s.queueProgress(ctx, prefix)
-	if err != nil {
-		return err
-	}
-	if err := s.rate(ctx, system, work, 1, script...); err != nil || work != queueWork {
-		return err
-	}
-	calls, logged, err := s.queueProgress(ctx, prefix)
-	if err == nil {
-		s.samples.record(system, queueLogWork, "B", (logged-bytesBefore)/(calls-callsBefore))
-	}
-	return err
-}
-
-// queueProgress returns how often the queue script has run, and the bytes that the first node has logged. It replicates all partitions.
-func (s *spanningRun) queueProgress(ctx context.Context, prefix string) (calls, logged float64, err error) {
-	id, err := s.conn.Do(ctx, "INCRBY", prefix+"id", "0")
-	if err != nil {
-		return 0, 0, err
-	}
-	if calls, err = strconv.ParseFloat(string(id.Text), 64); err != nil {
-		return 0, 0, err
-	}
-	sample, err := nodemetrics.Read(ctx, s.cluster.nodes()[0].Metrics, respclient.Login{})
-	if err != nil {
-		return 0, 0, err
-	}
-	return calls, sample.Sum("ringkv_log_written_bytes_total"), nil
+	return s.rate(ctx, system, queueWork, 1, "EVALSHA", string(digest.Text), "2", prefix+"id", prefix+"wait", prefix+"job:")
 }
 
 func (s *spanningRun) bullMQ(ctx context.Context, system, work, queue string, database, round int) error {

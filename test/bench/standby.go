@@ -21,10 +21,12 @@ const (
 	withoutStandby = "no standby"
 	fromBackup     = "restore"
 
-	standbyKeys     = 100_000
-	standbyRate     = 2000 // writes per second while the lag is measured
-	standbyLagTime  = 10 * time.Second
-	standbyInterval = 20 * time.Millisecond // between samples of the lag
+	standbyKeys        = 100_000
+	standbyValueBytes  = 1000
+	standbyConnections = 200
+	standbyRate        = 2000 // writes per second while the lag is measured
+	standbyLagTime     = 10 * time.Second
+	standbyInterval    = 20 * time.Millisecond // between samples of the lag
 )
 
 // The workloads of the group.
@@ -56,7 +58,7 @@ func measureStandby(ctx context.Context, r *run) error {
 		c.addRow(r.results, comparison{Work: work, Unit: "ms"}, "")
 	}
 	c.addRow(r.results, comparison{Work: primaryRate, Unit: "/s", Peer: withoutStandby}, primaryRate)
-	c.addRow(r.results, comparison{Work: primaryCPU, Unit: microseconds, Peer: withoutStandby}, primaryCPU)
+	c.addRow(r.results, comparison{Work: primaryCPU, Unit: "µs", Peer: withoutStandby}, primaryCPU)
 	c.addRow(r.results, comparison{Work: steadyRate, Unit: "/s", Peer: withoutStandby}, steadyRate)
 	c.addRow(r.results, comparison{Work: creationTime, Unit: "ms", Peer: fromBackup}, creationTime)
 	return nil
@@ -78,8 +80,9 @@ func (r *run) replicate(ctx context.Context, c *sampleSet, direct bool) error {
 		return err
 	}
 	defer east.stop()
-	load := loadOptions(east.addresses(), pauseConnections)
-	load.Keys, load.MinValueBytes, load.MaxValueBytes, load.ReadFraction = standbyKeys, backupValueBytes, backupValueBytes, 0
+	load := loadOptions(east.addresses(), standbyConnections)
+	load.Keys = standbyKeys
+	load.MinValueBytes, load.MaxValueBytes = standbyValueBytes, standbyValueBytes
 	if err := r.write(ctx, east, load); err != nil {
 		return err
 	}
@@ -101,7 +104,7 @@ func (r *run) streamDirectly(ctx context.Context, c *sampleSet, east *ringkvServ
 		}
 		c.record(system, primaryRate, "/s", result.PerSecond)
 		// The standby competes for this machine's cores, so only this shows what the primary itself pays.
-		c.record(system, primaryCPU, microseconds, float64((after-before).Microseconds())/float64(result.Operations))
+		c.record(system, primaryCPU, "µs", float64((after-before).Microseconds())/float64(result.Operations))
 		o.Rate = standbyRate
 		result, err = r.runLoad(ctx, east, o, false)
 		if err := checkLoad(result, err); err != nil {
@@ -131,7 +134,7 @@ func (r *run) streamDirectly(ctx context.Context, c *sampleSet, east *ringkvServ
 }
 
 func (r *run) followBucket(ctx context.Context, c *sampleSet, east *ringkvServer, at cluster.BackupLocation, load bench.Options) error {
-	if _, _, err := takeBackup(ctx, east); err != nil {
+	if _, err := takeBackup(ctx, east); err != nil {
 		return err
 	}
 	start := time.Now()
@@ -212,3 +215,19 @@ func promote(ctx context.Context, c *sampleSet, work string, s *ringkvServer, ac
 }
 
 func millisSince(t time.Time) float64 { return float64(time.Since(t).Microseconds()) / 1000 }
+
+// totalCPUTime returns the total CPU time of a store's processes.
+func totalCPUTime(s server) (sum time.Duration, err error) {
+	pids, err := s.pids()
+	if err != nil {
+		return 0, err
+	}
+	for _, pid := range pids {
+		used, err := cpuTime(pid)
+		if err != nil {
+			return 0, err
+		}
+		sum += used
+	}
+	return sum, nil
+}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strconv"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
@@ -18,6 +17,9 @@ import (
 const (
 	tieringGroup     = "tiering"
 	tieredValueBytes = 1000
+	progressInterval = 5 * time.Second
+	// withoutLimit is the baseline: a node that keeps all keys in memory.
+	withoutLimit = "no memory limit"
 	// The value files are measured once their size has not changed for settledTime, but at most cleaningTime after the load.
 	settledTime, cleaningTime = 5 * time.Second, time.Minute
 	// Hot writes are measured hotSetFactor times as long as other workloads. A snapshot slows them down about every two seconds, so a
@@ -31,47 +33,34 @@ const (
 	hotSetWork        = "SET of hot keys, 50 connections, pipeline 16"
 	hotGetWork        = "GET of hot keys, 50 connections, pipeline 16"
 	anyGetWork        = "GET of any key, 50 connections"
-	readsSuffix       = ": disk reads per command"
-	noReadWork        = "Disk reads by DBSIZE, SCAN, EXPIRE, overwriting SET and DEL"
 	tieredRestartWork = "Restart after kill -9"
-	restartBytesWork  = "Bytes read by that restart"
 	tieredMemoryWork  = "Peak resident memory"
 	tieredSpaceWork   = "Value files after the load, in percent of the cold data"
 	secondBackupWork  = "Second backup after 1% has changed, in percent of the first"
 )
 
-// measureTiering compares a node that holds ten times its memory limit with one that has no limit, with Kvrocks and with the disk.
+// measureTiering compares a node that holds ten times its memory limit with one that has no limit.
 func measureTiering(ctx context.Context, r *run) error {
 	c, keys := newSampleSet(tieringGroup), 10*r.tieringMiB<<20/tieredValueBytes
 	t := tieringRound{run: r, samples: c, keys: keys}
 	for round := range r.rounds {
 		err := runRotated(round,
-			func() error { return t.measureRingkv(ctx, ringkv) }, func() error { return t.measureRingkv(ctx, withoutLimit) },
-			func() error { return t.measureKvrocks(ctx) }, func() error { return t.measureDisk(ctx) })
+			func() error { return t.measureRingkv(ctx, ringkv) }, func() error { return t.measureRingkv(ctx, withoutLimit) })
 		if err != nil {
 			return err
 		}
 	}
 	for _, row := range []comparison{
 		{Work: tieredLoadWork, Unit: "/s", Peer: withoutLimit},
-		{Work: tieredLoadWork, Unit: "/s", Peer: kvrocksUnsynced},
 		{Work: hotSetWork, Unit: "/s", Peer: withoutLimit},
 		{Work: hotGetWork, Unit: "/s", Peer: withoutLimit},
 		{Work: anyGetWork, Unit: "/s", Peer: withoutLimit},
-		{Work: anyGetWork, Unit: "/s", Peer: fioReads, Note: "ringkv reads through the page cache"},
-		{Work: hotSetWork + readsSuffix, Unit: countUnit},
-		{Work: hotGetWork + readsSuffix, Unit: countUnit},
-		{Work: anyGetWork + readsSuffix, Unit: countUnit},
-		{Work: noReadWork, Unit: countUnit, Worst: true},
 		{Work: tieredRestartWork, Unit: "s", Peer: withoutLimit},
-		{Work: restartBytesWork, Unit: "MiB", Peer: withoutLimit},
 		{Work: tieredMemoryWork, Unit: "MiB", Worst: true, Note: fmt.Sprintf("with a limit of %d MiB", r.tieringMiB)},
 		{Work: tieredSpaceWork, Unit: "%", Worst: true},
 		{Work: secondBackupWork, Unit: "%"},
 	} {
-		if row.Peer == "" || c.values[row.Peer] != nil {
-			c.addRow(r.results, row, row.Work)
-		}
+		c.addRow(r.results, row, row.Work)
 	}
 	return nil
 }
@@ -141,9 +130,7 @@ func (t *tieringRound) measureRingkv(ctx context.Context, system string) error {
 	n := &tieredNode{tieringRound: t, server: s, system: system, address: s.addresses()[0]}
 	steps := []func(context.Context) error{n.measureRates, n.measureRestart}
 	if isTiered {
-		steps = []func(context.Context) error{
-			n.measureSpace, n.measureRates, n.measureBackups, n.notePeak, n.measureRestart, n.measureNoReads, n.notePeak,
-		}
+		steps = []func(context.Context) error{n.measureSpace, n.measureRates, n.measureBackups, n.notePeak, n.measureRestart, n.notePeak}
 	}
 	if err := t.load(ctx, system, s); err != nil {
 		return err
@@ -186,21 +173,6 @@ func (n *tieredNode) measureSpace(ctx context.Context) error {
 	return err
 }
 
-// countReads calls f, and returns the disk reads and the commands of the node meanwhile. Without tiering, they are 0.
-func (n *tieredNode) countReads(ctx context.Context, f func() error) (reads, commands float64, err error) {
-	if n.system != ringkv {
-		return 0, 0, f()
-	}
-	add := func(sign float64) error {
-		r, err1 := infoField(ctx, n.address, "tiering", "tier_reads")
-		c, err2 := infoField(ctx, n.address, "stats", commandsField)
-		reads, commands = reads+sign*r, commands+sign*c
-		return errors.Join(err1, err2)
-	}
-	err = errors.Join(add(-1), f(), add(1))
-	return reads, commands, err
-}
-
 func (n *tieredNode) measureRates(ctx context.Context) error {
 	if err := n.writeKeys(ctx, n.server, n.hotKeys(), n.hotKeys(), bench.Sequential); err != nil {
 		return err
@@ -214,46 +186,25 @@ func (n *tieredNode) measureRates(ctx context.Context) error {
 		{hotGetWork, n.time, redisLoad{"get", 50, 16, n.hotKeys(), tieredValueBytes}},
 		{anyGetWork, n.time, redisLoad{"get", 50, 1, n.keys, tieredValueBytes}},
 	} {
-		var rate float64
-		reads, commands, err := n.countReads(ctx, func() (err error) {
-			rate, _, err = l.benchmark(ctx, n.address, l.time)
-			return err
-		})
+		rate, _, err := l.benchmark(ctx, n.address, l.time)
 		if err != nil {
 			return err
 		}
-		if n.record(l.work, "/s", rate); commands > 0 {
-			n.record(l.work+readsSuffix, countUnit, reads/commands)
-		}
+		n.record(l.work, "/s", rate)
 	}
 	return nil
 }
 
-func (n *tieredNode) measureNoReads(ctx context.Context) error {
-	reads, _, err := n.countReads(ctx, func() error {
-		errs := []error{send(ctx, n.server, "DBSIZE"), send(ctx, n.server, "SCAN", "0", "COUNT", strconv.Itoa(n.hotKeys()))}
-		for _, test := range []string{"expire key:__rand_int__ 9999", "set", "del key:__rand_int__"} {
-			_, _, err := redisLoad{test, 50, 16, n.keys, tieredValueBytes}.count(ctx, n.address, n.hotKeys())
-			errs = append(errs, err)
-		}
-		return errors.Join(errs...)
-	})
-	if err == nil {
-		n.record(noReadWork, countUnit, reads)
-	}
-	return err
-}
-
 func (n *tieredNode) measureBackups(ctx context.Context) error {
 	fmt.Printf("        %s: taking two backups\n", n.system)
-	first, _, err := takeBackup(ctx, n.server)
+	first, err := takeBackup(ctx, n.server)
 	if err != nil {
 		return err
 	}
 	if err := n.writeKeys(ctx, n.server, n.keys, n.keys/100, bench.Uniform); err != nil {
 		return err
 	}
-	second, _, err := takeBackup(ctx, n.server)
+	second, err := takeBackup(ctx, n.server)
 	if err == nil {
 		n.record(secondBackupWork, "%", 100*float64(second.Stored)/float64(first.Stored))
 	}
@@ -278,11 +229,7 @@ func (n *tieredNode) measureRestart(ctx context.Context) error {
 		return err
 	}
 	n.record(tieredRestartWork, "s", time.Since(start).Seconds())
-	bytes, err := bytesRead(pid)
-	if err == nil {
-		n.record(restartBytesWork, "MiB", float64(bytes)/(1<<20))
-	}
-	return err
+	return nil
 }
 
 func (n *tieredNode) notePeak(context.Context) error {

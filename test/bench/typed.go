@@ -14,16 +14,12 @@ import (
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Placeholders in a typed command, which are expanded for each command. Values are 16 bytes long, except for scores,
-// collection names (14) and partner keys (17).
+// Placeholders in a typed command, which are expanded for each command.
 const (
-	elementWord    = "ELEMENT"    // a key of the load
-	collectionWord = "COLLECTION" // shared by 100 consecutive keys
-	partnerWord    = "PARTNER"    // a second key, usually in another partition
-	newWord        = "NEW"        // a random, fresh value
-	scoreWord      = "SCORE"      // a random score
-	valueWord      = "VALUE"      // the load's value, of any length
-	anyKeySuffix   = "#"          // at the end of a word: a random number below keys
+	elementWord  = "ELEMENT" // a key of the load
+	newWord      = "NEW"     // a random, fresh value of 16 bytes
+	valueWord    = "VALUE"   // the load's value, of any length
+	anyKeySuffix = "#"       // at the end of a word: a random number below keys
 )
 
 // If unorderedCommand precedes a typedCommand, the connection sends CLIENT NO-ORDER ON.
@@ -59,16 +55,10 @@ func (t typedCommand) appendTo(dst, key, value []byte) []byte {
 		switch word {
 		case elementWord:
 			dst = respclient.AppendBulk(dst, key)
-		case collectionWord:
-			dst = respclient.AppendBulk(dst, key[:len(key)-2])
-		case partnerWord:
-			dst = respclient.AppendBulk(dst, append(key[:len(key):len(key)], "+"...))
 		case newWord:
 			dst = fmt.Appendf(dst, "$16\r\n%016x\r\n", rand.Uint64())
 		case valueWord:
 			dst = respclient.AppendBulk(dst, value)
-		case scoreWord:
-			dst = fmt.Appendf(dst, "$6\r\n%d\r\n", 100_000+rand.IntN(900_000))
 		default:
 			if prefix, found := strings.CutSuffix(word, anyKeySuffix); found {
 				word = prefix + strconv.Itoa(rand.IntN(keys))

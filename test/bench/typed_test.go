@@ -17,8 +17,8 @@ import (
 
 func TestTypedCommandExpandsPlaceholders(t *testing.T) {
 	key := []byte("zset000000012345")
-	sent := string(typedCommand{"ZADD", collectionWord, scoreWord, elementWord}.appendTo(nil, key, nil))
-	require.Regexp(t, `^\*4\r\n\$4\r\nZADD\r\n\$14\r\nzset0000000123\r\n\$6\r\n\d{6}\r\n\$16\r\nzset000000012345\r\n$`, sent)
+	sent := string(typedCommand{"SET", "m:" + anyKeySuffix, valueWord}.appendTo(nil, key, []byte("abc")))
+	require.Regexp(t, `^\*3\r\n\$3\r\nSET\r\n\$\d\r\nm:\d+\r\n\$3\r\nabc\r\n$`, sent)
 
 	add := typedCommand{"SADD", elementWord, newWord}
 	first, second := string(add.appendTo(nil, key, nil)), string(add.appendTo(nil, key, nil))

@@ -14,9 +14,8 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 )
 
-// BenchmarkCollections runs the workload of "make bench-peers ONLY=types" without a node: commands on 200 collections
-// of 100 elements, with SET and GET on as many keys for comparison. Collections of 10 elements are packed into their
-// key's record.
+// BenchmarkCollections runs commands on 200 collections of 100 elements without a node, with SET and GET on as many keys for
+// comparison. Collections of 10 elements are packed into their key's record.
 func BenchmarkCollections(b *testing.B) {
 	const elements = 20_000
 	element := func(prefix string, i int) []byte { return fmt.Appendf(nil, "%s%012d", prefix, i) }
