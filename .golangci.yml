@@ -259,6 +259,18 @@ linters:
             - {pkg: github.com/ringkv/ringkv/internal/kv/replication/replica, desc: *control-plane}
             - {pkg: github.com/ringkv/ringkv/internal/kv/storage/store, desc: *control-plane}
             - {pkg: github.com/ringkv/ringkv/internal/kv/storage/wal, desc: *control-plane}
+        health:
+          list-mode: lax
+          files:
+            - "**/internal/health/**"
+            - "!$test"
+          allow:
+            - github.com/ringkv/ringkv/internal/kv/cluster
+            - github.com/ringkv/ringkv/internal/units
+          deny:
+            - pkg: github.com/ringkv/ringkv
+              desc: &health the operator, kvctl and the nodes share the health model, so it depends on none of them
+            - {pkg: k8s.io, desc: *health}
         reconcilers:
           list-mode: lax
           files:
