@@ -22,6 +22,11 @@ type KVClusterStatus struct {
 	// +optional
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
+	// Problems that make the cluster Degraded, most severe first.
+	// +listType=atomic
+	// +optional
+	Problems []Problem `json:"problems,omitempty"`
+
 	// Number of pods.
 	// +optional
 	Nodes int32 `json:"nodes"`
@@ -112,6 +117,15 @@ type KVClusterStatus struct {
 	// +listType=atomic
 	// +optional
 	Members []MemberStatus `json:"members,omitempty"`
+}
+
+// Problem is one cause of the Degraded condition.
+type Problem struct {
+	// Reason that the condition would have if this were the only problem.
+	Reason string `json:"reason"`
+
+	// Description for people.
+	Message string `json:"message"`
 }
 
 // Binding makes a resource a provisioned service, as defined by the Service Binding specification.

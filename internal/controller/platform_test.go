@@ -337,4 +337,5 @@ func TestMissingStorageClassIsReportedBeforeItsPods(t *testing.T) {
 	b.advanceClock(ctx, podGrace)
 	b.Eventually(func() string { return b.waitCondition(ctx, v1alpha1.ConditionReady, "False StorageRefused") }).
 		Should(MatchRegexp("StorageClass nope does not exist.*Besides: NodesDown"))
+	b.Expect(b.get(ctx).Status.Problems).To(HaveExactElements(HaveField("Reason", "StorageRefused"), HaveField("Reason", "NodesDown")))
 }

@@ -5843,6 +5843,25 @@ spec:
                 - Allowed
                 - Refused
                 type: string
+              problems:
+                description: Problems that make the cluster Degraded, most severe
+                  first.
+                items:
+                  description: Problem is one cause of the Degraded condition.
+                  properties:
+                    message:
+                      description: Description for people.
+                      type: string
+                    reason:
+                      description: Reason that the condition would have if this were
+                        the only problem.
+                      type: string
+                  required:
+                  - message
+                  - reason
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
               readyNodes:
                 description: Number of pods that are ready.
                 format: int32

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
@@ -14,7 +14,7 @@ func backupOf(b *v1alpha1.KVBackup) string { return cmp.Or(b.Spec.Backup, b.Name
 // backupState is the input to decisions about the KVBackups of one KVCluster.
 type backupState struct {
 	kvc *v1alpha1.KVCluster // nil if the cluster is gone or has no spec.backup; see why
-	why condition.Finding
+	why health.Finding
 	// status is the nodes' view of the location in spec.backup. If it is nil, why gives the reason.
 	status  *cluster.BackupsStatus
 	pruning pruneDecision

@@ -32,15 +32,10 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/units"
-)
-
-// Reasons of a KVBackup's Ready condition, which also uses package condition and cluster.BackupReason.
-const (
-	reasonRunning       = "Running"
-	reasonUnschedulable = "NoPlace"
 )
 
 // Reconciler keeps the KVBackups of a KVCluster in sync with the backups in its backup location. Requests name
@@ -131,23 +126,22 @@ func (r *Reconciler) createMissingKVBackups(ctx context.Context, f backupState, 
 func (r *Reconciler) observeState(ctx context.Context, kvc *v1alpha1.KVCluster) (backupState, error) {
 	switch {
 	case kvc == nil || !kvc.DeletionTimestamp.IsZero():
-		return backupState{why: condition.Finding{Reason: condition.ReasonNoSuchCluster,
-			Message: "the KVCluster does not exist in this namespace"}}, nil
+		return backupState{why: health.Problemf(health.NoSuchCluster, "the KVCluster does not exist in this namespace")}, nil
 	case kvc.Spec.Backup == nil:
-		return backupState{why: condition.Findingf(reasonUnschedulable, "KVCluster %s has no backup location: set spec.backup", kvc.Name)}, nil
+		return backupState{why: health.Problemf(health.NoPlace, "KVCluster %s has no backup location: set spec.backup", kvc.Name)}, nil
 	}
 	f := backupState{kvc: kvc}
 	status, err := r.Nodes.Of(kvc).BackupStatus(ctx, nodeclient.BackupFastPollInterval)
 	location := objects.BackupLocation(&kvc.Spec.Backup.BackupPlace, kvc.Spec.Backup.Encryption, objects.BackupURL)
 	switch {
 	case err != nil:
-		f.why = condition.Findingf(condition.ReasonNodesUnreachable, "cannot get the list of backups from the nodes of KVCluster %s: %v",
+		f.why = health.Problemf(health.NodesUnreachable, "cannot get the list of backups from the nodes of KVCluster %s: %v",
 			kvc.Name, err)
 		if c := meta.FindStatusCondition(kvc.Status.Conditions, v1alpha1.ConditionBackedUp); c != nil && c.Status == metav1.ConditionFalse {
-			f.why = condition.Finding{Reason: c.Reason, Message: c.Message} // for example, the image is too old
+			f.why = health.Problemf(c.Reason, "%s", c.Message) // for example, the image is too old
 		}
 	case status.Settings.Location != location:
-		f.why = condition.Findingf(condition.ReasonNotObserved, "the nodes have not read %s yet", kvc.Spec.Backup.URL)
+		f.why = health.Problemf(health.NotObserved, "the nodes have not read %s yet", kvc.Spec.Backup.URL)
 	default:
 		f.status = status
 	}
@@ -172,7 +166,7 @@ func (r *Reconciler) reconcileBackup(ctx context.Context, b *v1alpha1.KVBackup, 
 	case backupActionWait:
 		why, again := condition.False(f.why.Reason, "%s", f.why.Message), nodeclient.BackupFastPollInterval
 		if f.status != nil {
-			why = condition.False(reasonRunning, "%s", progressOf(f.status.Running, r.Clock()))
+			why = condition.False(health.Running, "%s", progressOf(f.status.Running, r.Clock()))
 		} else if f.kvc == nil {
 			again = 0 // a KVCluster event triggers the next pass
 		}
@@ -252,7 +246,7 @@ func (r *Reconciler) startBackup(ctx context.Context, b *v1alpha1.KVBackup, f ba
 	var why condition.Value
 	switch {
 	case err == nil:
-		why, again = condition.False(reasonRunning, "the backup is in progress"), nodeclient.BackupFastPollInterval
+		why, again = condition.False(health.Running, "the backup is in progress"), nodeclient.BackupFastPollInterval
 	case errors.Is(err, nodeclient.ErrBusy), errors.Is(err, cluster.ErrConflict):
 		r.mu.Lock()
 		delete(r.lastAttempt, b.UID)
@@ -261,7 +255,7 @@ func (r *Reconciler) startBackup(ctx context.Context, b *v1alpha1.KVBackup, f ba
 	case known:
 		why = condition.False(string(problem.Reason), "%s. Retrying every %s", problem.Message, nodeclient.BackupRetryInterval)
 	default:
-		why = condition.False(condition.ReasonNodesUnreachable, "cannot request a backup from the nodes of KVCluster %s right now: %v",
+		why = condition.False(health.NodesUnreachable, "cannot request a backup from the nodes of KVCluster %s right now: %v",
 			f.kvc.Name, err)
 	}
 	return again, r.writeBackupStatus(ctx, b, b.Status, why)
@@ -310,7 +304,7 @@ func (r *Reconciler) deleteBackup(ctx context.Context, b *v1alpha1.KVBackup, f b
 	case errors.Is(err, nodeclient.ErrBusy), r.Clock().Sub(b.DeletionTimestamp.Time) < backupDeleteTimeout,
 		errors.Is(err, cluster.ErrConflict) && f.running(backupOf(b)):
 		return nodeclient.BackupFastPollInterval, r.writeBackupStatus(ctx, b, b.Status,
-			condition.False(condition.ReasonDeleting, "the backup cannot be deleted yet: %v", err))
+			condition.False(health.Deleting, "the backup cannot be deleted yet: %v", err))
 	}
 	if f.status != nil {
 		r.Nodes.Of(f.kvc).MarkScanStale(f.status.ListedAt)
@@ -344,7 +338,7 @@ func backupReadyCondition(found *cluster.Backup) condition.Value {
 	if found.Damage != "" {
 		return condition.False(string(cluster.BackupDamaged), "the backup cannot be restored: %s", found.Damage)
 	}
-	return condition.True(condition.ReasonRestorable, "the backup is complete")
+	return condition.True(health.Restorable, "the backup is complete")
 }
 
 // writeBackupStatus updates the status of a KVBackup, unless it has changed since it was read. The KVCluster finalizer

@@ -12,10 +12,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
@@ -81,7 +81,7 @@ func (r *Reconciler) reconcileAccess(ctx context.Context, s *scope) error {
 		s.securityPending, s.locked = true, s.lockedOut()
 		transient := errors.Is(err, nodeclient.ErrNoNodes) || errors.Is(err, nodeclient.ErrNoPeerTLS) || errors.Is(err, nodeclient.ErrBusy)
 		if runner.timers.since("users", !transient, r.Clock()) > startGrace/4 {
-			s.refuse(reasonUsersNotInForce, fmt.Sprintf("cannot apply spec.access to the nodes yet: %v", err))
+			s.refuse(health.UsersNotInForce, fmt.Sprintf("cannot apply spec.access to the nodes yet: %v", err))
 		}
 		return nil
 	}
@@ -226,7 +226,7 @@ func (r *Reconciler) desiredAccess(ctx context.Context, s *scope) (change *clust
 		return change, false, nil
 	}
 	if errors.Is(err, secrets.ErrNoSecret) {
-		err = condition.Findingf(condition.ReasonCredentialsUnusable,
+		err = health.Problemf(health.CredentialsUnusable,
 			"Secret %s not found, and %v: create it with the key password, of at least 16 characters", s.accessSecret(), err)
 	}
 	if err != nil {

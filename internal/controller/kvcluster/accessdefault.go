@@ -9,9 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
@@ -57,7 +57,7 @@ func (r *Reconciler) checkChangedSecret(ctx context.Context, s *scope, previous 
 		return
 	}
 	if err == nil {
-		err = condition.Findingf(condition.ReasonCredentialsUnusable, "Secret %s not found, so the password has not changed: create it with "+
+		err = health.Problemf(health.CredentialsUnusable, "Secret %s not found, so the password has not changed: create it with "+
 			"a password, or set spec.access.secretName to %s", s.accessSecret(), previous)
 	}
 	if !s.reportCredentialError(err) {

@@ -12,8 +12,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/pki"
 )
@@ -189,7 +189,7 @@ func (r tlsReports) allUse(i *pki.Identity) bool {
 func parseUserCert(secret string, data certBundle, name pki.Name, role pki.Role, now time.Time) (*pki.Identity, error) {
 	for _, key := range []string{corev1.TLSCertKey, corev1.TLSPrivateKeyKey, objects.ClientCAKey} {
 		if len(data[key]) == 0 {
-			return nil, condition.Findingf(reasonCertificateUnusable, "Secret %s has no %s: spec.peerTLS requires tls.crt, tls.key and ca.crt",
+			return nil, health.Problemf(health.CertificateUnusable, "Secret %s has no %s: spec.peerTLS requires tls.crt, tls.key and ca.crt",
 				secret, key)
 		}
 	}
@@ -198,7 +198,7 @@ func parseUserCert(secret string, data certBundle, name pki.Name, role pki.Role,
 		err = i.Check(name, role, now)
 	}
 	if err != nil {
-		return nil, condition.Findingf(reasonCertificateUnusable, "Secret %s cannot be used: %v", secret, err)
+		return nil, health.Problemf(health.CertificateUnusable, "Secret %s cannot be used: %v", secret, err)
 	}
 	return i, nil
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -26,7 +27,7 @@ import (
 // backupObservation is the observed backup state of a cluster with spec.backup.
 type backupObservation struct {
 	location   cluster.BackupLocation // desired location, as the nodes see it
-	refused    *condition.Finding     // why spec.backup cannot be honored
+	refused    *health.Finding        // why spec.backup cannot be honored
 	status     *cluster.BackupsStatus // nil if the nodes did not respond
 	fetchError string                 // why status is nil
 }
@@ -42,11 +43,12 @@ func (r *Reconciler) observeBackups(ctx context.Context, s *scope) error {
 	s.backups = observed
 	var err error
 	s.backupMounts, err = r.desiredBackupMounts(ctx, s)
-	if observed.refused = condition.AsFinding(err); err != nil && observed.refused == nil {
+	observed.refused = health.AsFinding(err)
+	if err != nil && observed.refused == nil {
 		return err
 	}
 	if _, err := backupSettings(desired); err != nil {
-		observed.refused = condition.AsFinding(err)
+		observed.refused = health.AsFinding(err)
 	}
 	if s.maintenance.stopped || s.result == nil || !s.result.Initialized {
 		return nil
@@ -96,10 +98,10 @@ func (r *Reconciler) desiredBackupMounts(ctx context.Context, s *scope) (objects
 		case err != nil:
 			return live, err
 		case claim == nil:
-			return live, condition.Findingf(reasonNoVolumeClaim, "PersistentVolumeClaim %s not found: create it with access mode ReadWriteMany",
+			return live, health.Problemf(health.NoVolumeClaim, "PersistentVolumeClaim %s not found: create it with access mode ReadWriteMany",
 				desired.ClaimName)
 		case s.wanted() > 1 && !slices.Contains(claim.Spec.AccessModes, corev1.ReadWriteMany):
-			return live, condition.Findingf(reasonNoVolumeClaim,
+			return live, health.Problemf(health.NoVolumeClaim,
 				"the pods cannot share the volume of PersistentVolumeClaim %s: it needs the access mode ReadWriteMany", desired.ClaimName)
 		}
 	}
@@ -117,8 +119,8 @@ func (r *Reconciler) desiredBackupMounts(ctx context.Context, s *scope) (objects
 	return desired, nil
 }
 
-func noBucketSecret(name string) condition.Finding {
-	return condition.Findingf(condition.ReasonCredentialsUnusable,
+func noBucketSecret(name string) health.Finding {
+	return health.Problemf(health.CredentialsUnusable,
 		"Secret %s not found: create it with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY for S3, key.json for Google, or "+
 			"AZURE_STORAGE_KEY for Azure", name)
 }
@@ -146,7 +148,7 @@ func backupSettings(desired *v1alpha1.BackupSpec) (cluster.Backups, error) {
 		return b, nil
 	}
 	if _, err := cluster.ParseSchedule(b.Schedule); err != nil {
-		return b, condition.Finding{Reason: reasonScheduleInvalid, Message: "the previous backup settings remain in effect: " + err.Error()}
+		return b, health.Problemf(health.ScheduleInvalid, "the previous backup settings remain in effect: %v", err)
 	}
 	return b, nil
 }
@@ -156,21 +158,21 @@ func (in conditionInput) backedUp() condition.Value {
 	b := in.backups
 	switch {
 	case in.deleting:
-		return condition.False(condition.ReasonDeleting, "the cluster is being deleted; its backups are kept")
+		return condition.False(health.Deleting, "the cluster is being deleted; its backups are kept")
 	case in.maintenance.stopped:
-		return condition.Unknown(reasonStopped, "the nodes are stopped, so backups are not checked; existing backups are kept")
+		return condition.Unknown(health.Stopped, "the nodes are stopped, so backups are not checked; existing backups are kept")
 	case b.refused != nil:
 		return condition.False(b.refused.Reason, "%s", b.refused.Message)
 	case in.isStandby:
-		return condition.Unknown("Standby", "only the primary takes backups")
+		return condition.Unknown(health.Standby, "only the primary takes backups")
 	case in.result == nil:
 		return in.notObserved()
 	case !in.result.Initialized:
-		return condition.False(reasonStarting, "%s", in.startingMessage())
+		return condition.False(health.Starting, "%s", in.startingMessage())
 	case b.status == nil:
-		return condition.Unknown(condition.ReasonNodesUnreachable, "%s", b.fetchError)
+		return condition.Unknown(health.NodesUnreachable, "%s", b.fetchError)
 	case b.status.Settings.Location != b.location:
-		return condition.Unknown(condition.ReasonNotObserved, "the nodes have not read %s yet", b.location.URL)
+		return condition.Unknown(health.NotObserved, "the nodes have not read %s yet", b.location.URL)
 	}
 	last := newestComplete(b.status)
 	switch p := b.status.Problem; {
@@ -185,19 +187,19 @@ func (in conditionInput) backedUp() condition.Value {
 	case p != nil:
 		return condition.False(string(p.Reason), "%s. There is no complete backup", p.Message)
 	case b.status.ListedAt == 0:
-		return condition.Unknown(condition.ReasonNotObserved, "the nodes have not read %s yet", b.location.URL)
+		return condition.Unknown(health.NotObserved, "the nodes have not read %s yet", b.location.URL)
 	case last == nil && b.status.Running != nil:
-		return condition.False(reasonFirstBackup, "the first backup is in progress")
+		return condition.False(health.FirstBackup, "the first backup is in progress")
 	case last == nil && b.status.Next == 0:
 		return condition.False(string(cluster.BackupNotFound), "there are no backups and no schedule: create a KVBackup to take one")
 	case last == nil:
-		return condition.False(reasonFirstBackup, "there is no backup yet: the first is scheduled for %s. Create a KVBackup to take one now",
+		return condition.False(health.FirstBackup, "there is no backup yet: the first is scheduled for %s. Create a KVBackup to take one now",
 			formatTime(b.status.Next))
 	case last.Damage != "":
 		return condition.False(string(cluster.BackupDamaged), "backup %s, taken at %s, cannot be restored: %s", last.Name, formatTime(last.Taken),
 			last.Damage)
 	}
-	return condition.True(condition.ReasonRestorable, "the newest backup was taken at %s%s", formatTime(last.Taken),
+	return condition.True(health.Restorable, "the newest backup was taken at %s%s", formatTime(last.Taken),
 		restorabilityDetails(b.status))
 }
 
@@ -215,7 +217,7 @@ func (s *scope) reportEarlierBackups(conditions *[]metav1.Condition, now metav1.
 		meta.RemoveStatusCondition(conditions, v1alpha1.ConditionEarlierBackups)
 		return
 	}
-	c := condition.True(reasonEarlierBackupsFound, "%s. To restore that data: kubectl kv restore --from %s --from-cluster ID --to NAME. "+
+	c := condition.True(health.EarlierBackupsFound, "%s. To restore that data: kubectl kv restore --from %s --from-cluster ID --to NAME. "+
 		"If it is not needed, annotate this KVCluster with %s=true", condition.Truncate(warning, 700), s.kvc.Spec.Backup.URL,
 		objects.AnnotationIgnoreEarlierBackups)
 	s.setNotice(conditions, v1alpha1.ConditionEarlierBackups, &c, now)

@@ -17,9 +17,9 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/certificate"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // generateCertificate issues or renews the certificate of spec.tls.generate.
@@ -29,13 +29,13 @@ func (r *Reconciler) generateCertificate(ctx context.Context, s *scope) error {
 	}
 	caExpires, err := r.Secrets.EnsureServerCertificate(ctx, s.kvc, append(objects.CertificateHosts(s.kvc), s.externalHosts()...))
 	if err != nil {
-		if s.reportCredentialError(suggestOwnSecret(err, reasonCertificateUnusable, "spec.tls.secretName, without spec.tls.generate")) {
+		if s.reportCredentialError(suggestOwnSecret(err, health.CertificateUnusable, "spec.tls.secretName, without spec.tls.generate")) {
 			return nil
 		}
 		return err
 	}
 	if caExpires.Sub(r.Clock()) < expiryWarning {
-		s.warnings = append(s.warnings, condition.Findingf(reasonCertificateExpires,
+		s.warnings = append(s.warnings, health.Problemf(health.CertificateExpires,
 			"the CA for clients expires at %s: delete Secret %s to replace it, and give the new ca.crt to your applications",
 			caExpires.UTC().Format(time.RFC3339), objects.ClientAuthorityName(s.kvc.Name)))
 	}
@@ -120,7 +120,7 @@ func (r *Reconciler) checkCertificate(ctx context.Context, s *scope) error {
 	if s.noCertificate == "" {
 		return nil
 	}
-	s.refuse(reasonCertificateUnusable, s.noCertificate)
+	s.refuse(health.CertificateUnusable, s.noCertificate)
 	if s.statefulSet != nil {
 		s.tls = objects.TLSOf(s.statefulSet)
 	}

@@ -17,6 +17,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // reconcileDepartedClaims marks the claims of departing nodes before the StatefulSet is scaled down, and deletes marked
@@ -136,7 +137,7 @@ func (r *Reconciler) growVolumes(ctx context.Context, s *scope) error {
 		}
 	}
 	for _, fault := range slices.Sorted(maps.Keys(problems)) {
-		s.refuse(reasonStorageRefused, joinLimited(problems[fault])+": "+fault)
+		s.refuse(health.StorageRefused, joinLimited(problems[fault])+": "+fault)
 	}
 	return nil
 }
@@ -163,12 +164,12 @@ func (r *Reconciler) resizeVolume(
 		r.event(s, corev1.EventTypeNormal, "VolumeGrows", "Resize", "expanding %s from %s to %s", claim.Name, claim.Status.Capacity.Storage(),
 			size.String())
 	case lower && apierrors.IsInvalid(err):
-		s.refuse(reasonStorageRefused, fmt.Sprintf("%s has %s but still requests %s: canceling an expansion requires Kubernetes 1.32 or "+
+		s.refuse(health.StorageRefused, fmt.Sprintf("%s has %s but still requests %s: canceling an expansion requires Kubernetes 1.32 or "+
 			"later; upgrade Kubernetes, or replace this volume (%v)",
 			claim.Name, claim.Status.Capacity.Storage(), asked.String(), err))
 		return true, nil
 	case apierrors.IsInvalid(err), apierrors.IsForbidden(err):
-		s.refuse(reasonStorageRefused, fmt.Sprintf("cannot expand %s to %s; set storage.size back to %s, or fix the cause: %v",
+		s.refuse(health.StorageRefused, fmt.Sprintf("cannot expand %s to %s; set storage.size back to %s, or fix the cause: %v",
 			claim.Name, size.String(), claim.Status.Capacity.Storage(), err))
 		return true, nil
 	default:

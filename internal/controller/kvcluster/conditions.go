@@ -6,94 +6,33 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
-)
-
-// Condition reasons. The values of coordinator.Reason and cluster.BackupReason are used as well. All are explained in
-// docs/operate/troubleshoot.md#reasons.
-const (
-	reasonAllPartitionsAvailable = "AllPartitionsAvailable"
-	reasonPartitionsUnavailable  = "PartitionsUnavailable"
-	reasonNoEndpoints            = "NoEndpoints"
-	reasonStarting               = "Starting"
-	reasonStopping               = "Stopping"
-	reasonStopped                = "Stopped"
-	reasonBalanced               = "Balanced"
-	reasonCopiesMissing          = "CopiesMissing"
-	reasonMoving                 = "Moving"
-	reasonChangingDatabases      = "ChangingDatabases"
-	reasonSplitting              = "Splitting"
-	reasonMerging                = "Merging"
-	reasonPaused                 = "Paused"
-	reasonScalingOut             = "ScalingOut"
-	reasonScalingIn              = "ScalingIn"
-	reasonPodsStarting           = "PodsStarting"
-	reasonWarmingUp              = "WarmingUp"
-	reasonRestarting             = "Restarting"
-	reasonReplacingVolume        = "ReplacingVolume"
-	reasonResizingVolumes        = "ResizingVolumes"
-	reasonExposingNodes          = "ExposingNodes"
-	reasonReconciliationPaused   = "ReconciliationPaused"
-	reasonSidecarFailing         = "SidecarFailing"
-	reasonApplying               = "Applying"
-	reasonCheckingImage          = "CheckingImage"
-	reasonImageUnusable          = "ImageUnusable"
-	reasonFormatHeld             = "FormatHeld"
-	reasonUnevenNodeCounts       = "UnevenNodeCounts"
-	reasonQuorumInOneZone        = "QuorumInOneZone"
-	reasonOpenLoadBalancer       = "OpenLoadBalancer"
-	reasonReplicasColocated      = "ReplicasColocated"
-	reasonWritesRejected         = "WritesRejected"
-	reasonKeysFillMemory         = "KeysFillMemory"
-	reasonNothingToEvict         = "NothingToEvict"
-	reasonComplete               = "Complete"
-	reasonApplyFailed            = "ApplyFailed"
-	reasonNotOurs                = "NotOurs"
-	reasonStorageRefused         = "StorageRefused"
-	reasonCertificateUnusable    = condition.ReasonCertificateUnusable
-	reasonCertificateExpires     = "CertificateExpires"
-	reasonUsersNotInForce        = "UsersNotInForce"
-	reasonImageTooOld            = "ImageTooOld"
-	reasonVolumeLost             = "VolumeLost"
-	reasonClaimsDeleted          = "ClaimsDeleted"
-	reasonNoVolumeClaim          = "NoVolumeClaim"
-	reasonScheduleInvalid        = "ScheduleInvalid"
-	reasonFirstBackup            = "FirstBackup"
-	reasonEarlierBackupsFound    = "EarlierBackupsFound"
-	reasonDataFound              = "DataFound"
-	reasonPromoteSet             = "PromoteSet"
-	reasonPodsRefused            = "PodsRefused"
-	reasonNodesDown              = "NodesDown"
-	reasonNodesDisconnected      = "NodesDisconnected"
-	reasonNodeProblems           = "NodeProblems"
-	reasonAsExpected             = "AsExpected"
 )
 
 // conditionInput holds everything that the conditions are computed from.
 type conditionInput struct {
 	generation    int64
 	deleting      bool
-	wanted        int                 // spec.nodes
-	replicas      int                 // desired replicas of the StatefulSet
-	refusals      []condition.Finding // problems that block the operator
-	warnings      []condition.Finding // problems that will occur without intervention
-	locked        bool                // a new cluster does not accept logins yet
+	wanted        int              // spec.nodes
+	replicas      int              // desired replicas of the StatefulSet
+	refusals      []health.Finding // problems that block the operator
+	warnings      []health.Finding // problems that will occur without intervention
+	locked        bool             // a new cluster does not accept logins yet
 	pods          map[int]*corev1.Pod
 	claims        map[int]*corev1.PersistentVolumeClaim
-	deletedClaims *condition.Finding // nil if there are none
+	deletedClaims *health.Finding // nil if there are none
 	maintenance   maintenanceState
 	growing       []string // descriptions of volume expansions in progress
 	classMissing  bool     // a claim waits for a StorageClass that does not exist
 	paused        bool
 	// reconciliationPaused is spec.paused, whereas paused is spec.rebalance.paused.
 	reconciliationPaused bool
-	unexposed            []string // external Services without an address
-	checkingImage        string   // the image that is being checked
-	applying             string   // which part of the spec has not taken effect, if nothing else shows it
-	memoryFull           []string // nodes at their memory limit
-	nothingToEvict       []string // those at the limit despite an eviction policy, which memoryFull omits
-	tiering              tieringProblems
+	unexposed            []string         // external Services without an address
+	checkingImage        string           // the image that is being checked
+	applying             string           // which part of the spec has not taken effect, if nothing else shows it
+	nodeFindings         []health.Finding // of health.Check
 	// result is the coordinator's result. It is nil if the coordinator could not run, in which case coordinatorErr says
 	// why.
 	result         *coordinator.Result
@@ -130,26 +69,26 @@ func conditions(s conditionInput) []metav1.Condition {
 func (in conditionInput) available() condition.Value {
 	switch p := in.result; {
 	case in.deleting:
-		return condition.False(condition.ReasonDeleting, "the cluster is being deleted")
+		return condition.False(health.Deleting, "the cluster is being deleted")
 	case in.maintenance.stopped:
-		return condition.False(reasonStopped, "spec.stopped is set: no nodes are running")
+		return condition.False(health.Stopped, "spec.stopped is set: no nodes are running")
 	case p == nil:
 		return in.notObserved()
 	case in.restoring != nil:
-		return condition.False(string(coordinator.ReasonRestoring), "%s", in.restoringMessage())
+		return condition.False(health.Restoring, "%s", in.restoringMessage())
 	case !p.Initialized:
-		return condition.False(reasonStarting, "%s", in.startingMessage())
+		return condition.False(health.Starting, "%s", in.startingMessage())
 	case in.locked:
-		return condition.False(reasonStarting, "clients cannot log in yet: the nodes have not received the user list")
+		return condition.False(health.Starting, "clients cannot log in yet: the nodes have not received the user list")
 	case p.Health.AllAvailable() || in.electing:
 		return in.routing.available()
 	case in.maintenance.starting:
-		return condition.False(reasonStarting, "%s", in.startingMessage())
+		return condition.False(health.Starting, "%s", in.startingMessage())
 	case in.unreachableReadyPods() != "":
-		return condition.Unknown(condition.ReasonNodesUnreachable, "%d of %d partitions are known to be available; %s", p.Health.Available,
+		return condition.Unknown(health.NodesUnreachable, "%d of %d partitions are known to be available; %s", p.Health.Available,
 			p.Health.Partitions, in.unreachableReadyPods())
 	default:
-		return condition.False(reasonPartitionsUnavailable, "%d of %d partitions have no leader with a quorum%s",
+		return condition.False(health.PartitionsUnavailable, "%d of %d partitions have no leader with a quorum%s",
 			p.Health.Partitions-p.Health.Available, p.Health.Partitions, in.blockedSuffix())
 	}
 }
@@ -161,47 +100,47 @@ func (in conditionInput) progressing() condition.Value {
 	obstacles := in.obstacles()
 	switch {
 	case in.deleting:
-		return condition.True(condition.ReasonDeleting, "the cluster is being deleted")
+		return condition.True(health.Deleting, "the cluster is being deleted")
 	case in.reconciliationPaused:
-		return condition.False(reasonReconciliationPaused, "spec.paused is set: the operator applies no changes and repairs nothing")
+		return condition.False(health.ReconciliationPaused, "spec.paused is set: the operator applies no changes and repairs nothing")
 	case in.maintenance.stopped && len(in.pods) > 0:
-		return condition.True(reasonStopping, "%d pods are stopping", len(in.pods))
+		return condition.True(health.Stopping, "%d pods are stopping", len(in.pods))
 	case in.maintenance.stopped:
-		return condition.False(reasonStopped, "the volumes and the cluster record are kept; set spec.stopped to false to start the cluster")
+		return condition.False(health.Stopped, "the volumes and the cluster record are kept; set spec.stopped to false to start the cluster")
 	case in.maintenance.stopBlocker != "":
-		return condition.True(reasonStopping, "the pods will stop once all replicas are in sync: %s", in.maintenance.stopBlocker)
+		return condition.True(health.Stopping, "the pods will stop once all replicas are in sync: %s", in.maintenance.stopBlocker)
 	case in.maintenance.replacing != "":
-		return condition.True(reasonReplacingVolume, "%s", in.afterPendingClaims(in.maintenance.replacing))
+		return condition.True(health.ReplacingVolume, "%s", in.afterPendingClaims(in.maintenance.replacing))
 	case len(obstacles) > 0:
 		return condition.False(obstacles[0].Reason, "%s", summarizeFindings(obstacles))
 	case p == nil:
 		return in.notObserved()
 	case in.restoring != nil:
-		return condition.True(string(coordinator.ReasonRestoring), "%s", in.restoringMessage())
+		return condition.True(health.Restoring, "%s", in.restoringMessage())
 	case !p.Initialized || in.maintenance.starting:
-		return condition.True(reasonStarting, "%s", in.startingMessage())
+		return condition.True(health.Starting, "%s", in.startingMessage())
 	case in.unreachableReadyPods() != "" && !in.anyUp():
-		return condition.Unknown(condition.ReasonNodesUnreachable, "%s", in.unreachableReadyPods())
+		return condition.Unknown(health.NodesUnreachable, "%s", in.unreachableReadyPods())
 	case in.paused && p.Progress.Active && p.Progress.Running == 0:
 		if pods := in.podProgress(); pods.Status == metav1.ConditionTrue {
 			return pods
 		}
-		return condition.False(reasonPaused, "%d moves are pending: spec.rebalance.paused is set", p.Progress.MovesTotal-p.Progress.MovesDone)
+		return condition.False(health.Paused, "%d moves are pending: spec.rebalance.paused is set", p.Progress.MovesTotal-p.Progress.MovesDone)
 	case p.Progress.Splitting != "":
-		return condition.True(reasonSplitting, "%s", p.Progress.Splitting)
+		return condition.True(health.Splitting, "%s", p.Progress.Splitting)
 	case p.Progress.Merges > 0 && !p.Progress.Active:
-		return condition.True(reasonMerging, "merging %d partitions that are no longer needed", p.Progress.Merges)
+		return condition.True(health.Merging, "merging %d partitions that are no longer needed", p.Progress.Merges)
 	case p.Progress.Active || p.Progress.Cleanups > 0:
-		return condition.True(reasonMoving, "%s", in.movingMessage())
+		return condition.True(health.Moving, "%s", in.movingMessage())
 	case p.Progress.Layout != "":
-		return condition.True(reasonChangingDatabases, "%s", p.Progress.Layout)
+		return condition.True(health.ChangingDatabases, "%s", p.Progress.Layout)
 	case in.replicas > in.wanted || in.has(cluster.MemberLeaving):
-		return condition.True(reasonScalingIn, "scaling in to %d nodes, %d still have a pod%s", in.wanted, max(in.replicas, len(in.pods)),
+		return condition.True(health.ScalingIn, "scaling in to %d nodes, %d still have a pod%s", in.wanted, max(in.replicas, len(in.pods)),
 			in.keptMessage())
 	case len(in.pods) < in.replicas || len(in.joining()) > 0:
-		return condition.True(reasonScalingOut, "scaling out to %d nodes; not yet members: %s", in.wanted, joinLimited(in.joining()))
+		return condition.True(health.ScalingOut, "scaling out to %d nodes; not yet members: %s", in.wanted, joinLimited(in.joining()))
 	case len(in.pods) > in.replicas:
-		return condition.True(reasonScalingIn, "%d pods are stopping", len(in.pods)-in.replicas)
+		return condition.True(health.ScalingIn, "%d pods are stopping", len(in.pods)-in.replicas)
 	}
 	return in.podProgress()
 }
@@ -210,23 +149,23 @@ func (in conditionInput) progressing() condition.Value {
 func (in conditionInput) podProgress() condition.Value {
 	switch {
 	case in.checkingImage != "":
-		return condition.True(reasonCheckingImage, "checking that image %s can read the cluster's data", in.checkingImage)
+		return condition.True(health.CheckingImage, "checking that image %s can read the cluster's data", in.checkingImage)
 	case len(in.maintenance.pending) > 0:
-		return condition.True(reasonRestarting, "%s", in.restartMessage())
+		return condition.True(health.Restarting, "%s", in.restartMessage())
 	case len(in.growing) > 0:
-		return condition.True(reasonResizingVolumes, "%s", joinLimited(in.growing))
+		return condition.True(health.ResizingVolumes, "%s", joinLimited(in.growing))
 	case len(in.notReady()) > 0:
-		return condition.True(reasonPodsStarting, "%s", in.afterPendingClaims("not ready: "+joinLimited(in.notReady())))
+		return condition.True(health.PodsStarting, "%s", in.afterPendingClaims("not ready: "+joinLimited(in.notReady())))
 	case in.routing.remaining > 0:
-		return condition.True(reasonPodsStarting, "%s", in.routing.available().Message)
+		return condition.True(health.PodsStarting, "%s", in.routing.available().Message)
 	case len(in.unexposed) > 0:
-		return condition.True(reasonExposingNodes, "waiting for the external address of Service %s", joinLimited(in.unexposed))
+		return condition.True(health.ExposingNodes, "waiting for the external address of Service %s", joinLimited(in.unexposed))
 	case in.applying != "":
-		return condition.True(reasonApplying, "%s", in.applying)
+		return condition.True(health.Applying, "%s", in.applying)
 	case in.warmUp.replacements() != "":
-		return condition.True(reasonWarmingUp, "%s", in.warmUp.replacements())
+		return condition.True(health.WarmingUp, "%s", in.warmUp.replacements())
 	default:
-		return condition.False(reasonComplete, "the cluster matches its spec")
+		return condition.False(health.Complete, "the cluster matches its spec")
 	}
 }
 
@@ -236,54 +175,54 @@ func (in conditionInput) rebalanced() condition.Value {
 	p := in.result
 	switch {
 	case in.deleting:
-		return condition.False(condition.ReasonDeleting, "the cluster is being deleted")
+		return condition.False(health.Deleting, "the cluster is being deleted")
 	case in.maintenance.stopped:
-		return condition.False(reasonStopped, "the nodes are stopped, so the state of the replicas is unknown")
+		return condition.False(health.Stopped, "the nodes are stopped, so the state of the replicas is unknown")
 	case p == nil:
 		return in.notObserved()
 	case in.restoring != nil:
-		return condition.False(string(coordinator.ReasonRestoring), "%s", in.restoringMessage())
+		return condition.False(health.Restoring, "%s", in.restoringMessage())
 	case !p.Initialized || in.maintenance.starting:
-		return condition.False(reasonStarting, "%s", in.startingMessage())
+		return condition.False(health.Starting, "%s", in.startingMessage())
 	}
 	obstacles := in.coordinatorBlockers()
 	if missing := in.missingReplicas(); missing != "" {
-		obstacles = sortBySeverity(append(obstacles, condition.Finding{Reason: reasonCopiesMissing, Message: missing}))
+		obstacles = health.SortBySeverity(append(obstacles, health.Problemf(health.CopiesMissing, "%s", missing)))
 	}
 	switch {
 	case len(obstacles) > 0:
 		return condition.False(obstacles[0].Reason, "%s", summarizeFindings(obstacles))
 	case p.Progress.Active && in.paused && p.Progress.Running == 0:
-		return condition.False(reasonPaused, "%d moves are pending: spec.rebalance.paused is set", p.Progress.MovesTotal-p.Progress.MovesDone)
+		return condition.False(health.Paused, "%d moves are pending: spec.rebalance.paused is set", p.Progress.MovesTotal-p.Progress.MovesDone)
 	case p.Progress.Splitting != "":
-		return condition.False(reasonSplitting, "%s", p.Progress.Splitting)
+		return condition.False(health.Splitting, "%s", p.Progress.Splitting)
 	case p.Progress.Merges > 0 && !p.Progress.Active:
-		return condition.False(reasonMerging, "merging %d partitions that are no longer needed", p.Progress.Merges)
+		return condition.False(health.Merging, "merging %d partitions that are no longer needed", p.Progress.Merges)
 	case p.Progress.Active || p.Progress.Cleanups > 0:
-		return condition.False(reasonMoving, "%s", in.movingMessage())
+		return condition.False(health.Moving, "%s", in.movingMessage())
 	case p.Progress.Layout != "":
-		return condition.False(reasonChangingDatabases, "%s", p.Progress.Layout)
+		return condition.False(health.ChangingDatabases, "%s", p.Progress.Layout)
 	case in.replicas > in.wanted || in.has(cluster.MemberLeaving):
-		return condition.False(reasonScalingIn, "scaling in to %d nodes, %d still have a pod%s", in.wanted, in.replicas, in.keptMessage())
+		return condition.False(health.ScalingIn, "scaling in to %d nodes, %d still have a pod%s", in.wanted, in.replicas, in.keptMessage())
 	case len(in.joining()) > 0:
-		return condition.False(reasonScalingOut, "not yet members: %s", joinLimited(in.joining()))
+		return condition.False(health.ScalingOut, "not yet members: %s", joinLimited(in.joining()))
 	case len(p.Health.BrokenLinks) > 0 && (!in.maintenance.settling || in.maintenance.disconnectedFor >= electionGrace):
-		return condition.False(reasonNodesDisconnected, "%s%s", describeBrokenLinks(p, ""), doNotRemoveWarning)
+		return condition.False(health.NodesDisconnected, "%s%s", describeBrokenLinks(p, ""), doNotRemoveWarning)
 	case !p.Health.AllFull() && in.maintenance.settling:
 		// An election is in progress. Replicas that were in sync a moment ago still are.
 	case !p.Health.AllAvailable():
-		return condition.Unknown(condition.ReasonNodesUnreachable, "the replicas of %d of %d partitions are unknown: they have no reachable "+
+		return condition.Unknown(health.NodesUnreachable, "the replicas of %d of %d partitions are unknown: they have no reachable "+
 			"leader", p.Health.Partitions-p.Health.Available, p.Health.Partitions)
 	case !p.Health.AllFull():
-		return condition.False(reasonCopiesMissing, "%d of %d partitions are not confirmed to have all replicas in sync%s",
+		return condition.False(health.CopiesMissing, "%d of %d partitions are not confirmed to have all replicas in sync%s",
 			p.Health.Partitions-p.Health.Full, p.Health.Partitions, doNotRemoveWarning)
 	}
-	return condition.True(reasonBalanced, "every partition is fully replicated on its assigned nodes (epoch %d)", p.Epoch)
+	return condition.True(health.Balanced, "every partition is fully replicated on its assigned nodes (epoch %d)", p.Epoch)
 }
 
 func (in conditionInput) notObserved() condition.Value {
 	if in.coordinatorErr != "" {
-		return condition.Unknown(string(coordinator.ReasonRecordUnreadable), "%s", in.coordinatorErr)
+		return condition.Unknown(health.RecordUnreadable, "%s", in.coordinatorErr)
 	}
-	return condition.Unknown(condition.ReasonNotObserved, "the operator has not observed the nodes yet")
+	return condition.Unknown(health.NotObserved, "the operator has not observed the nodes yet")
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
@@ -128,7 +129,7 @@ func TestConditions(t *testing.T) {
 		}),
 			[4]string{"False Starting", "True Starting", "False Starting", "True NodesDown"}, "CrashLoopBackOff"},
 		"an object is refused": {with(healthyCluster(), func(s *conditionInput) {
-			s.refusals = []condition.Finding{{Reason: reasonApplyFailed, Message: "invalid affinity"}}
+			s.refusals = []health.Finding{{Reason: health.ApplyFailed, Message: "invalid affinity"}}
 		}),
 			[4]string{"True AllPartitionsAvailable", "False ApplyFailed", "True Balanced", "True ApplyFailed"}, "invalid affinity"},
 		"moving": {healthyCluster().moving(),
@@ -199,13 +200,13 @@ func TestConditions(t *testing.T) {
 			[4]string{"True AllPartitionsAvailable", "True Moving", "False Moving", "False AsExpected"}, ""},
 		"a volume waits to be replaced": {with(healthyCluster(), func(s *conditionInput) {
 			s.maintenance.replacing = "raise replicationFactor first"
-			s.refusals = []condition.Finding{{Reason: reasonStorageRefused, Message: "cannot grow"}}
+			s.refusals = []health.Finding{{Reason: health.StorageRefused, Message: "cannot grow"}}
 		}),
 			[4]string{"True AllPartitionsAvailable", "True ReplacingVolume", "True Balanced",
 				"True StorageRefused"}, "raise replicationFactor first"},
 		"the worst problem is first": {with(healthyCluster().withNodeDown(1).blocked(coordinator.ReasonQuorumLost, "partitions 3, 4"),
 			func(s *conditionInput) {
-				s.refusals = []condition.Finding{{Reason: reasonStorageRefused, Message: "data-demo-0 cannot grow"}}
+				s.refusals = []health.Finding{{Reason: health.StorageRefused, Message: "data-demo-0 cannot grow"}}
 				s.pods[1] = newTestPod("demo-1", crashing)
 			}),
 			[4]string{"True AllPartitionsAvailable", "False QuorumLost", "False QuorumLost", "True QuorumLost"},
@@ -253,9 +254,15 @@ func TestConditions(t *testing.T) {
 		"growing volumes": {with(healthyCluster(), func(s *conditionInput) { s.growing = []string{"data-demo-0 grows"} }),
 			[4]string{"True AllPartitionsAvailable", "True ResizingVolumes", "True Balanced", "False AsExpected"}, "data-demo-0 grows"},
 		"a node reports a problem": {with(healthyCluster(), func(s *conditionInput) {
-			s.result.Members[2].Problems = []string{"the disk is full"}
+			sc := newScope(&v1alpha1.KVCluster{}, noon)
+			sc.pods, sc.result = s.pods, s.result
+			sc.nodeStatuses = map[string]cluster.NodeStatus{
+				"demo-1": {Problems: []string{"a cold"}}, "demo-2": {Problems: []string{"the disk is full"}},
+			}
+			s.nodeFindings = sc.checkNodes()
 		}),
-			[4]string{"True AllPartitionsAvailable", "False Complete", "True Balanced", "True NodeProblems"}, "demo-2: the disk is full"},
+			[4]string{"True AllPartitionsAvailable", "False Complete", "True Balanced", "True NodeProblems"},
+			"node demo-1: a cold; node demo-2: the disk is full"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := conditions(c.in)
@@ -272,6 +279,14 @@ func TestConditions(t *testing.T) {
 			require.Contains(t, strings.Join(messages, "\n"), c.wantText)
 		})
 	}
+}
+
+func TestRejectedNodeReportsNoProblems(t *testing.T) {
+	in := healthyCluster().withNodeDown(1)
+	s := newScope(&v1alpha1.KVCluster{}, noon)
+	s.pods, s.result = in.pods, in.result
+	s.nodeStatuses = map[string]cluster.NodeStatus{"demo-1": {ClusterID: "another", Problems: []string{"the disk is full"}}}
+	require.Empty(t, s.checkNodes())
 }
 
 func TestConditionMessageIsTruncated(t *testing.T) {
@@ -293,8 +308,8 @@ func TestGracePeriods(t *testing.T) {
 		s.applyGracePeriods(runner, &coordinator.Result{Initialized: true, Health: h}, now)
 		return s
 	}
-	available := newCondition(v1alpha1.ConditionAvailable, reasonAllPartitionsAvailable, metav1.ConditionTrue)
-	balanced := newCondition(v1alpha1.ConditionRebalanced, reasonBalanced, metav1.ConditionTrue)
+	available := newCondition(v1alpha1.ConditionAvailable, health.AllPartitionsAvailable, metav1.ConditionTrue)
+	balanced := newCondition(v1alpha1.ConditionRebalanced, health.Balanced, metav1.ConditionTrue)
 	healthy := coordinator.Health{Partitions: 64, Available: 64, Full: 64}
 
 	require.False(t, observe(0, healthy, available, balanced).electing)
@@ -310,7 +325,7 @@ func TestGracePeriods(t *testing.T) {
 
 	observe(0, healthy)
 	require.True(t, observe(0, unhealthy).maintenance.starting, "there is no previous condition")
-	starts := newCondition(v1alpha1.ConditionAvailable, reasonStarting, metav1.ConditionFalse)
+	starts := newCondition(v1alpha1.ConditionAvailable, health.Starting, metav1.ConditionFalse)
 	require.True(t, observe(startGrace-1, unhealthy, starts).maintenance.starting)
 	require.False(t, observe(1, unhealthy, starts).maintenance.starting)
 }

@@ -5,14 +5,13 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
 // A change of layout pauses database 0, so only an edit of spec.databases starts one. A value that differs from the data when the
 // operator first sees both is not an edit: the KVCluster has adopted retained volumes, and may even have the default of an older schema.
 // status.databases is therefore set only once the spec has agreed with the data, and the spec is followed only from then on.
-
-const reasonLayoutDiffers = "LayoutDiffers"
 
 // followsDatabases reports whether the cluster is to be converted to spec.databases.
 func (s *scope) followsDatabases() bool {
@@ -32,7 +31,7 @@ func (s *scope) databasesStatus() (v1alpha1.DatabaseLayout, *condition.Value) {
 	if wanted == "" || wanted == s.layout || s.followsDatabases() {
 		return s.layout, nil
 	}
-	return "", ptr.To(condition.True(reasonLayoutDiffers, "spec.databases is %s, but the existing data is %s and was not converted. "+
+	return "", ptr.To(condition.True(health.LayoutDiffers, "spec.databases is %s, but the existing data is %s and was not converted. "+
 		"To convert it, set spec.databases to %[2]s, wait for this condition to disappear, and set it to %[1]s", wanted, s.layout))
 }
 

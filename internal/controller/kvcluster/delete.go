@@ -12,10 +12,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // delete finalizes a KVCluster that is being deleted:
@@ -198,7 +198,7 @@ func (r *Reconciler) keepRecord(ctx context.Context, s *scope, record *corev1.Co
 	if err := kubeutil.PreventPruning(ctx, r, record); err != nil {
 		return err
 	}
-	if err := r.retainPassword(ctx, s, record); err != nil && condition.AsFinding(err) == nil { // refused in a namespace that is being deleted
+	if err := r.retainPassword(ctx, s, record); err != nil && health.AsFinding(err) == nil { // refused in a namespace that is being deleted
 		return err
 	}
 	if s.awaitsCollector {

@@ -259,16 +259,6 @@ func podProblem(pod *corev1.Pod) string {
 	return ""
 }
 
-// problems returns the problems that the nodes report.
-func (in conditionInput) problems() (out []string) {
-	for _, m := range in.result.Members {
-		for _, p := range m.Problems {
-			out = append(out, m.Name+": "+p)
-		}
-	}
-	return out
-}
-
 // causes formats the remaining moves by cause: " (left: Repair 3, Balance 12)".
 func causes(by map[coordinator.Cause]int) string {
 	var out []string

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
@@ -37,7 +38,7 @@ func (r *Reconciler) recordTransitions(s *scope, before, after []metav1.Conditio
 		if !reported || was != nil && was.Status == c.Status && was.Reason == c.Reason {
 			continue
 		}
-		planned := isPlanned(c.Reason)
+		planned := health.IsPlanned(c.Reason)
 		if was != nil && was.Status == c.Status && c.Status == wanted || planned && c.Type != v1alpha1.ConditionAvailable {
 			continue // still healthy, or covered by another condition
 		}
@@ -47,12 +48,6 @@ func (r *Reconciler) recordTransitions(s *scope, before, after []metav1.Conditio
 		}
 		r.event(s, eventType, c.Reason, c.Type, "%s is %s: %s", c.Type, c.Status, c.Message)
 	}
-}
-
-// isPlanned reports whether a reason is a normal stage in the life of a cluster.
-func isPlanned(reason string) bool {
-	return reason == reasonStarting || reason == string(coordinator.ReasonRestoring) || reason == reasonFirstBackup ||
-		reason == reasonStopped || reason == condition.ReasonDeleting
 }
 
 // event emits an event on the KVCluster.

@@ -1,70 +1,85 @@
 package kvcluster
 
 import (
-	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
-// severity lists reasons from most to least severe. Reasons not listed describe a part of the spec that cannot be
-// honored; they cause no harm and sort last.
-var severity = []string{
-	reasonClaimsDeleted,
-	reasonDataFound,
-	reasonSuperseded,
-	string(coordinator.ReasonDataLost),
-	string(coordinator.ReasonQuorumLost),
-	reasonPartitionsUnavailable,
-	string(coordinator.ReasonRecordUnreadable),
-	string(coordinator.ReasonStaleRecord),
-	string(coordinator.ReasonForeignData),
-	string(coordinator.ReasonVolumeAbandoned),
-	reasonVolumeLost,
-	reasonPodsRefused,
-	reasonNodesDown,
-	reasonNodesDisconnected,
-	reasonCopiesMissing,
-	string(coordinator.ReasonReplicaRefused),
-	reasonWritesRejected,
-	reasonKeysFillMemory,
-	reasonNothingToEvict,
-	reasonNodeProblems,
-	string(coordinator.ReasonWaiting),
-	reasonCertificateUnusable,
-	condition.ReasonCredentialsUnusable,
-	reasonImageTooOld,
-	reasonImageUnusable,
-	reasonUsersNotInForce,
-	reasonCertificateExpires,
-	reasonNotOurs,
-	reasonApplyFailed,
+// checkNodes returns the findings that every program derives from the nodes' status. A node that the coordinator has rejected, for
+// example because it belongs to another cluster, counts as not responding.
+func (s *scope) checkNodes() []health.Finding {
+	if s.result == nil {
+		return nil
+	}
+	o := health.Observation{Format: s.logFormat(), HoldFormat: s.kvc.Spec.HoldFormat}
+	for _, name := range s.podNames() {
+		node := health.Node{Name: name}
+		status, ok := s.nodeStatuses[name]
+		if ok && slices.ContainsFunc(s.result.Members, func(m coordinator.MemberStatus) bool { return m.Name == name && m.Up }) {
+			node.Status = &status
+		}
+		o.Nodes = append(o.Nodes, node)
+	}
+	if s.maintenance.disconnectedFor > podGrace {
+		o.BrokenLinks = s.result.Health.BrokenLinks
+	}
+	return health.Check(o, health.Commands{
+		Program:   fmt.Sprintf("kubectl kv -n %s --cluster %s ", s.kvc.Namespace, s.kvc.Name),
+		Namespace: s.kvc.Namespace, Object: "kvcluster/" + s.kvc.Name,
+	})
 }
 
-func sortBySeverity(findings []condition.Finding) []condition.Finding {
-	rank := func(r condition.Finding) int {
-		if i := slices.Index(severity, r.Reason); i >= 0 {
-			return i
+// notice returns a True condition for the finding with the given reason, or nil if there is none.
+func notice(findings []health.Finding, reason string) *condition.Value {
+	for _, f := range findings {
+		if f.Reason == reason {
+			return new(condition.True(reason, "%s", withAdvice(f)))
 		}
-		return len(severity)
 	}
-	slices.SortStableFunc(findings, func(a, b condition.Finding) int { return cmp.Compare(rank(a), rank(b)) })
-	return findings
+	return nil
+}
+
+func withAdvice(f health.Finding) string {
+	if f.Advice == "" {
+		return f.Message
+	}
+	return f.Message + "; " + f.Advice
+}
+
+// problemsByReason returns the problems among findings, with one entry per reason, so that many nodes do not crowd out other reasons.
+func problemsByReason(findings []health.Finding) (out []health.Finding) {
+	messages := map[string][]string{}
+	for _, f := range findings {
+		if !f.Problem {
+			continue
+		}
+		if messages[f.Reason] == nil {
+			out = append(out, f)
+		}
+		messages[f.Reason] = append(messages[f.Reason], f.Message)
+	}
+	for i, f := range out {
+		out[i].Message = joinLimited(messages[f.Reason])
+	}
+	return out
 }
 
 // summarizeFindings returns the message of the first finding followed by shortened messages of the rest, so that none
-// is hidden.
-func summarizeFindings(findings []condition.Finding) string {
+// is hidden. It is for people: programs read status.problems.
+func summarizeFindings(findings []health.Finding) string {
 	if len(findings) == 1 {
-		return findings[0].Message
+		return withAdvice(findings[0])
 	}
 	var b strings.Builder
-	b.WriteString(condition.Truncate(findings[0].Message, 700))
+	b.WriteString(condition.Truncate(withAdvice(findings[0]), 700))
 	for i, f := range findings[1:] {
 		if i == 0 {
 			b.WriteString(". Besides: ")
@@ -76,88 +91,81 @@ func summarizeFindings(findings []condition.Finding) string {
 	return b.String()
 }
 
-// degraded computes the Degraded condition: there is a problem that the work in progress will not resolve.
-func (in conditionInput) degraded() condition.Value {
+// degradations returns the problems that make the cluster Degraded, most severe first.
+func (in conditionInput) degradations() []health.Finding {
 	switch {
 	case in.deletedClaims != nil && (in.maintenance.stopped || len(in.maintenance.rescueSteps) > 0):
-		return condition.True(in.deletedClaims.Reason, "%s", in.deletedClaims.Message) // alone, so that no command is cut off
+		return []health.Finding{*in.deletedClaims} // alone, so that no command is cut off
+	case in.deleting, in.maintenance.stopped:
+		return nil
+	}
+	return in.findings()
+}
+
+// degraded computes the Degraded condition: there is a problem that the work in progress will not resolve.
+func (in conditionInput) degraded() condition.Value {
+	switch problems := in.degradations(); {
+	case len(problems) > 0:
+		return condition.True(problems[0].Reason, "%s", summarizeFindings(problems))
 	case in.deleting:
-		return condition.False(condition.ReasonDeleting, "the cluster is being deleted")
+		return condition.False(health.Deleting, "the cluster is being deleted")
 	case in.maintenance.stopped:
-		return condition.False(reasonStopped, "the cluster is stopped because spec.stopped is set")
-	}
-	if findings := in.findings(); len(findings) > 0 {
-		return condition.True(findings[0].Reason, "%s", summarizeFindings(findings))
-	}
-	switch {
+		return condition.False(health.Stopped, "the cluster is stopped because spec.stopped is set")
 	case in.result == nil:
 		return in.notObserved()
 	case in.restoring != nil:
-		return condition.False(string(coordinator.ReasonRestoring), "%s", in.restoringMessage())
+		return condition.False(health.Restoring, "%s", in.restoringMessage())
 	case !in.result.Initialized || in.maintenance.starting:
-		return condition.False(reasonStarting, "%s", in.startingMessage())
+		return condition.False(health.Starting, "%s", in.startingMessage())
 	}
 	if available := in.available(); available.Status == metav1.ConditionUnknown {
 		return available
 	}
-	return condition.False(reasonAsExpected, "no problems found")
+	return condition.False(health.AsExpected, "no problems found")
 }
 
 // findings returns all problems, most severe first.
-func (in conditionInput) findings() []condition.Finding {
+func (in conditionInput) findings() []health.Finding {
 	found := append(in.obstacles(), in.warnings...)
 	add := func(reason, message string) {
-		found = append(found, condition.Finding{Reason: reason, Message: message})
+		found = append(found, health.Problemf(reason, "%s", message))
 	}
 	if in.deletedClaims != nil {
 		found = append(found, *in.deletedClaims)
 	}
 	if in.result == nil {
 		if in.coordinatorErr != "" {
-			add(string(coordinator.ReasonRecordUnreadable), in.coordinatorErr)
+			add(health.RecordUnreadable, in.coordinatorErr)
 		}
-		return sortBySeverity(found)
+		return health.SortBySeverity(found)
 	}
 	available := in.available()
-	if available.Reason == reasonPartitionsUnavailable {
+	if available.Reason == health.PartitionsUnavailable {
 		add(available.Reason, available.Message)
 	}
 	if lost := in.unexpectedlyLost(); len(lost) > 0 && !in.isBlockedBy(coordinator.ReasonDataLost, coordinator.ReasonQuorumLost,
-		coordinator.ReasonVolumeAbandoned, reasonDataFound) {
-		add(reasonVolumeLost, "the volume of "+joinLimited(lost)+" is lost; its replicas are being rebuilt from the other nodes")
+		coordinator.ReasonVolumeAbandoned, health.DataFound) {
+		add(health.VolumeLost, "the volume of "+joinLimited(lost)+" is lost; its replicas are being rebuilt from the other nodes")
 	}
 	down := in.down(available.Status == metav1.ConditionUnknown)
 	if len(down) > 0 {
-		add(reasonNodesDown, in.afterPendingClaims(joinLimited(down)))
-	}
-	if in.maintenance.disconnectedFor > podGrace {
-		add(reasonNodesDisconnected, describeBrokenLinks(in.result, ""))
+		add(health.NodesDown, in.afterPendingClaims(joinLimited(down)))
 	}
 	if missing := in.missingReplicas(); missing != "" && len(down) == 0 && in.maintenance.missingLong && !in.result.Progress.Active {
-		add(reasonCopiesMissing, missing)
+		add(health.CopiesMissing, missing)
 	}
-	if len(in.memoryFull) > 0 {
-		add(reasonWritesRejected, "writes fail with OOM, because the memory limit is reached on "+joinLimited(in.memoryFull)+
-			": raise resources.limits.memory, delete keys, or add nodes in every zone")
-	}
-	if len(in.nothingToEvict) > 0 {
-		add(reasonNothingToEvict, "writes fail with OOM, because keys that the eviction policies do not allow to evict fill the memory of "+
-			joinLimited(in.nothingToEvict)+": give keys a TTL, use an allkeys policy, delete keys, or raise resources.limits.memory")
-	}
-	found = append(found, in.tiering.findings()...)
-	if problems := in.problems(); len(problems) > 0 {
-		add(reasonNodeProblems, joinLimited(problems))
-	}
-	if found = sortBySeverity(found); in.classMissing { // a claim that is merely unbound may be waiting for the scheduler
-		return causeFirst(found, reasonStorageRefused, reasonNodesDown)
+	found = append(found, problemsByReason(in.nodeFindings)...)
+	found = health.SortBySeverity(found)
+	if in.classMissing { // a claim that is merely unbound may be waiting for the scheduler
+		return causeFirst(found, health.StorageRefused, health.NodesDown)
 	}
 	return found
 }
 
 // causeFirst moves the finding with the reason cause in front of the one with the reason effect, if there are both.
-func causeFirst(findings []condition.Finding, cause, effect string) []condition.Finding {
-	from := slices.IndexFunc(findings, func(f condition.Finding) bool { return f.Reason == cause })
-	to := slices.IndexFunc(findings, func(f condition.Finding) bool { return f.Reason == effect })
+func causeFirst(findings []health.Finding, cause, effect string) []health.Finding {
+	from := slices.IndexFunc(findings, func(f health.Finding) bool { return f.Reason == cause })
+	to := slices.IndexFunc(findings, func(f health.Finding) bool { return f.Reason == effect })
 	if to < 0 || from < to {
 		return findings
 	}
@@ -165,16 +173,16 @@ func causeFirst(findings []condition.Finding, cause, effect string) []condition.
 }
 
 // obstacles returns the problems that keep the operator from converging on the spec, most severe first.
-func (in conditionInput) obstacles() []condition.Finding {
+func (in conditionInput) obstacles() []health.Finding {
 	found := append(slices.Clone(in.refusals), in.coordinatorBlockers()...)
 	if failing := in.failingSidecars(); len(failing) > 0 {
-		found = append(found, condition.Findingf(reasonSidecarFailing, "%s", joinLimited(failing)))
+		found = append(found, health.Problemf(health.SidecarFailing, "%s", joinLimited(failing)))
 	}
-	return sortBySeverity(found)
+	return health.SortBySeverity(found)
 }
 
 // coordinatorBlockers returns the problems that block the coordinator and do not resolve by waiting, most severe first.
-func (in conditionInput) coordinatorBlockers() (out []condition.Finding) {
+func (in conditionInput) coordinatorBlockers() (out []health.Finding) {
 	if in.result == nil {
 		return nil
 	}
@@ -188,9 +196,9 @@ func (in conditionInput) coordinatorBlockers() (out []condition.Finding) {
 				continue
 			}
 		}
-		out = append(out, condition.Finding{Reason: string(b.Reason), Message: b.Message})
+		out = append(out, health.FromBlocked(b))
 	}
-	return sortBySeverity(out)
+	return health.SortBySeverity(out)
 }
 
 // isBlockedBy reports whether the coordinator is blocked for one of the reasons.

@@ -5,9 +5,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/utils/ptr"
 
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
@@ -84,32 +82,6 @@ func (s *scope) logFormat() int {
 		return s.result.Format
 	}
 	return int(s.oldStatus.LogFormat)
-}
-
-// upgradePending returns the UpgradePending condition, or nil if it does not apply.
-func (s *scope) upgradePending() *condition.Value {
-	format := s.logFormat()
-	if format == 0 || len(s.pods) == 0 {
-		return nil
-	}
-	waitsForStandby := false
-	for _, pod := range s.pods {
-		node := s.nodeStatuses[pod.Name]
-		if node.BatchFormat <= format {
-			return nil
-		}
-		waitsForStandby = waitsForStandby || node.WaitsForStandbyUpgrade(format)
-	}
-	switch {
-	case s.kvc.Spec.HoldFormat:
-	case waitsForStandby:
-		return ptr.To(condition.True(reasonFormatHeld, "the cluster still writes log format %d, because its standby could not follow a "+
-			"newer one: upgrade the standby, and finalize its upgrade", format))
-	default:
-		return nil
-	}
-	return ptr.To(condition.True(reasonFormatHeld, "all nodes support a newer log format than %d, and commands that need it are "+
-		"rejected. When you no longer need to roll back, finalize the upgrade: set spec.holdFormat to false", format))
 }
 
 func templateImage(set *appsv1.StatefulSet) string { return podImage(&set.Spec.Template.Spec) }

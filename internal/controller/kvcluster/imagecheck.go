@@ -12,10 +12,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
-	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 )
 
@@ -42,7 +41,7 @@ type imageCheck struct {
 	format   int
 	// refused is the last image that failed, with the reason. It stands while the check is repeated.
 	refused string
-	refusal *condition.Finding
+	refusal *health.Finding
 	hasJob  bool
 }
 
@@ -50,7 +49,7 @@ type imageCheck struct {
 type imageVerdict struct {
 	pending     bool
 	unscheduled bool // it is pending for a reason that is unrelated to the image
-	refusal     *condition.Finding
+	refusal     *health.Finding
 }
 
 // checkImage sets s.heldImage if the nodes must not get the desired image, or not yet.
@@ -68,7 +67,7 @@ func (r *Reconciler) checkImage(ctx context.Context, s *scope) error {
 		runner.timers.since("image check", false, r.Clock())
 		// A node's cached status may briefly outlive the replacement of its pod.
 		if s.outdatedImage = s.describeOutdatedNode(format); runner.timers.since("outdated node", s.outdatedImage != "", r.Clock()) >= podGrace {
-			s.refuse(reasonImageTooOld, s.outdatedImage)
+			s.refuse(health.ImageTooOld, s.outdatedImage)
 		}
 		return r.deleteImageCheck(ctx, s, check)
 	}
@@ -140,7 +139,7 @@ func (r *Reconciler) judgeImage(ctx context.Context, s *scope, check *imageCheck
 // verdictOf interprets the status of the Job's pod.
 func verdictOf(pod *corev1.Pod, image string, format int) imageVerdict {
 	unusable := func(why string) imageVerdict {
-		f := condition.Findingf(reasonImageUnusable, "image %s cannot be run, so the nodes keep their image: %s", image, why)
+		f := health.Problemf(health.ImageUnusable, "image %s cannot be run, so the nodes keep their image: %s", image, why)
 		return imageVerdict{refusal: &f}
 	}
 	for _, c := range pod.Status.ContainerStatuses {
@@ -164,14 +163,14 @@ func verdictOf(pod *corev1.Pod, image string, format int) imageVerdict {
 	return imageVerdict{pending: true, unscheduled: pod.Spec.NodeName == "" || pod.Status.Phase == corev1.PodFailed}
 }
 
-func imageTooOld(image string, format int) *condition.Finding {
-	f := condition.Findingf(reasonImageTooOld, "image %s cannot read log format %d, which this cluster writes, so the nodes keep their "+
+func imageTooOld(image string, format int) *health.Finding {
+	f := health.Problemf(health.ImageTooOld, "image %s cannot read log format %d, which this cluster writes, so the nodes keep their "+
 		"image: revert spec.image. To return to that version, restore a backup that it took into a new cluster", image, format)
 	return &f
 }
 
-func formatTooOld(image string, format int) *condition.Finding {
-	f := condition.Findingf(string(coordinator.ReasonFormatTooOld), "image %s cannot join a running cluster that writes log format %d, so "+
+func formatTooOld(image string, format int) *health.Finding {
+	f := health.Problemf(health.FormatTooOld, "image %s cannot join a running cluster that writes log format %d, so "+
 		"the nodes keep their image: first upgrade them to %s and finalize that upgrade, or set spec.stopped until all pods are gone",
 		image, format, formats.MinimumRelease)
 	return &f

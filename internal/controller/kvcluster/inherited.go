@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
@@ -27,7 +28,7 @@ type passwordDifferences struct {
 func (r *Reconciler) previewAccess(ctx context.Context, s *scope, runner *coordinatorRunner) error {
 	change, _, err := r.desiredAccess(ctx, s)
 	if err != nil {
-		if condition.AsFinding(err) == nil {
+		if health.AsFinding(err) == nil {
 			return err
 		}
 		runner.accessSync = userSync{at: r.Clock(), differs: true} // the Secret is needed only after a promotion
@@ -81,7 +82,7 @@ func (s *scope) passwordsDiffer() *condition.Value {
 	case s.role() == cluster.Superseded:
 		return nil
 	case s.isStandby() && desired != nil && desired.Mode == v1alpha1.AccessRequired && mode != "" && mode != desired.Mode:
-		return new(condition.True("LoginRequiredAfterPromotion", "the primary serves clients that do not log in, and this cluster would "+
+		return new(condition.True(health.LoginRequiredAfterPromotion, "the primary serves clients that do not log in, and this cluster would "+
 			"refuse them after a promotion: set spec.access.mode to %s", mode))
 	case users == "":
 		return nil

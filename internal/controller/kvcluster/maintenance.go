@@ -12,6 +12,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
@@ -70,8 +71,8 @@ func (s *scope) applyGracePeriods(runner *coordinatorRunner, seen *coordinator.R
 	waitReason := slices.ContainsFunc(seen.Blocked, func(b coordinator.Blocked) bool { return b.Reason == coordinator.ReasonWaiting })
 
 	u := &s.maintenance
-	if c := meta.FindStatusCondition(s.oldStatus.Conditions, v1alpha1.ConditionAvailable); c == nil || c.Reason == reasonStarting ||
-		c.Reason == reasonStopped {
+	available := meta.FindStatusCondition(s.oldStatus.Conditions, v1alpha1.ConditionAvailable)
+	if available == nil || available.Reason == health.Starting || available.Reason == health.Stopped {
 		u.starting = !h.AllAvailable() && leaderless < startGrace
 	}
 	notFull := runner.timers.since("not whole", seen.Initialized && !h.AllFull(), now)
@@ -99,7 +100,7 @@ func (r *Reconciler) reportDisruption(ctx context.Context, s *scope) error {
 		return nil
 	}
 	before, next := s.kvc.DeepCopy(), *s.oldStatus.DeepCopy()
-	c := condition.False(reasonCopiesMissing, "%s", missing).WithType(v1alpha1.ConditionRebalanced)
+	c := condition.False(health.CopiesMissing, "%s", missing).WithType(v1alpha1.ConditionRebalanced)
 	c.ObservedGeneration = s.kvc.Generation
 	meta.SetStatusCondition(&next.Conditions, c)
 	before.Status, s.kvc.Status = s.oldStatus, next

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // podEvent caches the StatefulSet controller's reason for failing to create a pod.
@@ -38,7 +39,7 @@ func (r *Reconciler) explainMissingPods(ctx context.Context, s *scope) error {
 		runner.podFailure.text, err = r.podCreateFailure(ctx, s, missing)
 	}
 	why := cmp.Or(runner.podFailure.text, "no event gives a reason, see kubectl describe statefulset "+objects.StatefulSetName(s.kvc.Name))
-	s.refuse(reasonPodsRefused, fmt.Sprintf("Kubernetes has not created %s: %s", joinLimited(missing), why))
+	s.refuse(health.PodsRefused, fmt.Sprintf("Kubernetes has not created %s: %s", joinLimited(missing), why))
 	return err
 }
 

@@ -13,9 +13,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
 
@@ -49,7 +49,7 @@ func (r *Reconciler) newAccessSecret(ctx context.Context, s *scope) (*corev1.Sec
 		return nil, errNoPasswordYet
 	}
 	if kept == nil && !s.mayGeneratePassword() {
-		return nil, condition.Findingf(condition.ReasonCredentialsUnusable, "Secret %[1]s not found, so the password has not changed: "+
+		return nil, health.Problemf(health.CredentialsUnusable, "Secret %[1]s not found, so the password has not changed: "+
 			"create it with a password, or set spec.access.secretName to %[1]s to generate a new one", s.accessSecret())
 	}
 	data, err := r.Secrets.Credentials(ctx, secrets.AsServed(s.kvc, s.servedTLS()), access.DefaultName, password)

@@ -14,11 +14,11 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/pki"
@@ -99,13 +99,13 @@ func (r *Reconciler) reconcilePeerTLS(ctx context.Context, s *scope) error {
 
 // reportCredentialError records err as a finding if the user can fix it, and reports whether it did.
 func (s *scope) reportCredentialError(err error) bool {
-	var refused condition.Finding
+	var refused health.Finding
 	var foreign *kubeutil.NotOwnedError
 	switch {
 	case errors.As(err, &refused):
 		s.refuse(refused.Reason, refused.Message)
 	case errors.As(err, &foreign):
-		s.refuse(reasonNotOurs, foreign.Error())
+		s.refuse(health.NotOurs, foreign.Error())
 	default:
 		return false
 	}
@@ -143,8 +143,8 @@ func (r *Reconciler) reconcilePeerCerts(ctx context.Context, s *scope, runner *c
 		if last := runner.peers.Load(); last != nil && last.Identity != nil {
 			return last.Identity, nil
 		}
-		return nil, condition.Finding{Reason: reasonCertificateUnusable, Message: "the operator's certificate is no longer available: " +
-			"keep secretName and operatorSecretName in spec.peerTLS until status.peerTLS.mode is Disabled"}
+		return nil, health.Problemf(health.CertificateUnusable, "the operator's certificate is no longer available: "+
+			"keep secretName and operatorSecretName in spec.peerTLS until status.peerTLS.mode is Disabled")
 	}
 	sign, err := r.signer(ctx, s, desired.IssuerSecretName, name)
 	if err != nil {
@@ -188,7 +188,7 @@ func (r *Reconciler) readIdentity(
 		return nil, nil, err
 	}
 	if found == nil {
-		return nil, nil, condition.Findingf(reasonCertificateUnusable,
+		return nil, nil, health.Problemf(health.CertificateUnusable,
 			"Secret %s not found: create it with a certificate for %s, or omit spec.peerTLS.secretName", secret, name.DNS(role))
 	}
 	i, err := parseUserCert(secret, found.Data, name, role, r.Clock())
@@ -205,7 +205,7 @@ func (r *Reconciler) signer(ctx context.Context, s *scope, issuer string, name p
 			return nil, err
 		}
 		if found == nil {
-			return nil, condition.Findingf(reasonCertificateUnusable, "CA Secret %s not found: create it, or omit spec.peerTLS.issuerSecretName",
+			return nil, health.Problemf(health.CertificateUnusable, "CA Secret %s not found: create it, or omit spec.peerTLS.issuerSecretName",
 				issuer)
 		}
 		return readSigner(found, name, now)
@@ -213,7 +213,7 @@ func (r *Reconciler) signer(ctx context.Context, s *scope, issuer string, name p
 	fresh := func() (*corev1.Secret, error) { return secrets.NewAuthority(s.kvc, "ringkv "+name.String(), now) }
 	secret, _, err := r.Secrets.Ensure(ctx, s.kvc, objects.AuthorityName(s.kvc.Name), fresh)
 	if err != nil {
-		return nil, suggestOwnSecret(err, reasonCertificateUnusable, "spec.peerTLS.secretName and operatorSecretName")
+		return nil, suggestOwnSecret(err, health.CertificateUnusable, "spec.peerTLS.secretName and operatorSecretName")
 	}
 	sign, err := readSigner(secret, name, now)
 	if err != nil || sign.authority.Expires().Sub(now) > caRenewBefore {
@@ -232,10 +232,10 @@ func (r *Reconciler) signer(ctx context.Context, s *scope, issuer string, name p
 func readSigner(secret *corev1.Secret, name pki.Name, now time.Time) (*signer, error) {
 	sign, err := newSigner(secret.Data[corev1.TLSCertKey], secret.Data[corev1.TLSPrivateKeyKey], name, now)
 	if err != nil {
-		return nil, condition.Findingf(reasonCertificateUnusable, "Secret %s cannot be used: %v", secret.Name, err)
+		return nil, health.Problemf(health.CertificateUnusable, "Secret %s cannot be used: %v", secret.Name, err)
 	}
 	if !now.Before(sign.authority.Expires()) {
-		return nil, condition.Findingf(reasonCertificateUnusable, "the CA in Secret %s expired at %s: renew it", secret.Name,
+		return nil, health.Problemf(health.CertificateUnusable, "the CA in Secret %s expired at %s: renew it", secret.Name,
 			sign.authority.Expires().UTC().Format(time.RFC3339))
 	}
 	return sign, nil
@@ -244,7 +244,7 @@ func readSigner(secret *corev1.Secret, name pki.Name, now time.Time) (*signer, e
 // suggestOwnSecret turns secrets.ErrNoSecret into a finding that tells the user to provide the Secret.
 func suggestOwnSecret(err error, reason, fields string) error {
 	if errors.Is(err, secrets.ErrNoSecret) {
-		return condition.Findingf(reason, "%v: create the Secret yourself and reference it in %s", err, fields)
+		return health.Problemf(reason, "%v: create the Secret yourself and reference it in %s", err, fields)
 	}
 	return err
 }
@@ -260,7 +260,7 @@ func (r *Reconciler) ensureNodeCert(ctx context.Context, s *scope, sign *signer,
 		return objects.Secret(s.kvc, corev1.SecretTypeTLS, has), err
 	})
 	if err != nil {
-		return nil, suggestOwnSecret(err, reasonCertificateUnusable, "spec.peerTLS.secretName and operatorSecretName")
+		return nil, suggestOwnSecret(err, health.CertificateUnusable, "spec.peerTLS.secretName and operatorSecretName")
 	}
 	has, err := sign.nextNodeCert(secret.Data, reports)
 	if err != nil {
@@ -301,7 +301,7 @@ func (r *Reconciler) ensureMutualTrust(ctx context.Context, s *scope, name pki.N
 			continue
 		}
 		if verifier.Labels[objects.LabelManagedBy] != objects.Manager {
-			return condition.Findingf(reasonCertificateUnusable, "ca.crt in Secret %s lacks the CA that signed the certificate in Secret %s: "+
+			return health.Problemf(health.CertificateUnusable, "ca.crt in Secret %s lacks the CA that signed the certificate in Secret %s: "+
 				"add that CA and keep it until all pods are replaced", verifier.Name, other.Name)
 		}
 		data := maps.Clone(verifier.Data)
@@ -316,7 +316,7 @@ func (r *Reconciler) ensureMutualTrust(ctx context.Context, s *scope, name pki.N
 	}
 	for _, print := range authorities.Authorities() {
 		if !reports.allTrust(print) {
-			return condition.Findingf(reasonCertificateUnusable,
+			return health.Problemf(health.CertificateUnusable,
 				"the nodes have not loaded all CAs from Secret %s yet: Kubernetes updates mounted files within two minutes", next.Name)
 		}
 	}
@@ -365,7 +365,7 @@ func (s *scope) warnOfExpiry(i *pki.Identity, holder, secret string) {
 	if desired := s.kvc.Spec.PeerTLS; desired != nil && desired.IssuerSecretName != "" {
 		what, secret = "the issuer of the "+holder+" certificate", desired.IssuerSecretName
 	}
-	s.warnings = append(s.warnings, condition.Findingf(reasonCertificateExpires,
+	s.warnings = append(s.warnings, health.Problemf(health.CertificateExpires,
 		"%s in Secret %s expires at %s: renew the certificate and its CA. After that, new connections to the nodes fail",
 		what, secret, i.Expires().UTC().Format(time.RFC3339)))
 }

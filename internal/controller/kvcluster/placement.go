@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/units"
@@ -58,7 +59,7 @@ func (r *Reconciler) checkPlacement(ctx context.Context, s *scope) error {
 			units.Plural(s.result.Health.Colocated[machine], "partition"), machine, units.List(pods, ", ")))
 	}
 	s.warnings = append(s.warnings,
-		condition.Findingf(reasonReplicasColocated, "%s. Move one of these pods to another machine", joinLimited(found)))
+		health.Problemf(health.ReplicasColocated, "%s. Move one of these pods to another machine", joinLimited(found)))
 	return nil
 }
 
@@ -81,7 +82,7 @@ func (s *scope) zonesUneven() *condition.Value {
 	if uneven == "" {
 		return nil
 	}
-	return ptr.To(condition.True(reasonUnevenNodeCounts, "%s", uneven))
+	return ptr.To(condition.True(health.UnevenNodeCounts, "%s", uneven))
 }
 
 // dependsOnZone returns the DependsOnZone condition, or nil if it does not apply.
@@ -90,6 +91,6 @@ func (s *scope) dependsOnZone() *condition.Value {
 	if len(critical) == 0 {
 		return nil
 	}
-	return ptr.To(condition.True(reasonQuorumInOneZone, "partitions would lose their quorum if zone %s failed: spread the nodes across "+
+	return ptr.To(condition.True(health.QuorumInOneZone, "partitions would lose their quorum if zone %s failed: spread the nodes across "+
 		"more zones, as ringkv's docs/operate/size.md#zones describes", strings.Join(critical, " or ")))
 }

@@ -9,30 +9,24 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
-	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // stallGrace is how long a problem may last before the cluster is Stalled, unless it is known to be permanent. Deployment tools
 // give up on a Stalled resource, but a Secret may be about to be issued, or a machine to be added for a pod.
 const stallGrace = 5 * time.Minute
 
-// permanent lists the problems that only a user can resolve.
-var permanent = []string{
-	string(coordinator.ReasonDataLost), string(coordinator.ReasonQuorumLost), string(coordinator.ReasonForeignData),
-	string(coordinator.ReasonInvalidSpec), string(coordinator.ReasonTooFewNodes), string(coordinator.ReasonCopiesDiffer),
-	string(coordinator.ReasonFormatTooOld), reasonImageTooOld, reasonDataFound, reasonPromoteSet, reasonSuperseded,
-}
-
 // readinessProblems returns the findings that keep a cluster from being ready, most severe first. Warnings do not.
-func (in conditionInput) readinessProblems() []condition.Finding {
+func (in conditionInput) readinessProblems() []health.Finding {
 	if in.deleting || in.maintenance.stopped || in.reconciliationPaused {
 		return nil
 	}
 	in.warnings = nil
 	problems := in.findings()
 	// These waits depend on other controllers, which report no failure if they never act.
-	if p := in.progressing(); p.Reason == reasonExposingNodes || p.Reason == reasonCheckingImage {
-		problems = append(problems, condition.Finding{Reason: p.Reason, Message: p.Message})
+	p := in.progressing()
+	if p.Reason == health.ExposingNodes || p.Reason == health.CheckingImage {
+		problems = append(problems, health.Problemf(p.Reason, "%s", p.Message))
 	}
 	return problems
 }
@@ -51,10 +45,10 @@ func (in conditionInput) ready() condition.Value {
 	case in.deletedClaims != nil:
 		return notReady(in.degraded())
 	case in.maintenance.stopped:
-		return condition.True(reasonStopped, "the cluster is stopped as requested")
+		return condition.True(health.Stopped, "the cluster is stopped as requested")
 	case available.Status != metav1.ConditionTrue:
 		return notReady(available)
-	case rebalanced.Status != metav1.ConditionTrue && (progressing.Reason != reasonPaused || in.missingReplicas() != ""):
+	case rebalanced.Status != metav1.ConditionTrue && (progressing.Reason != health.Paused || in.missingReplicas() != ""):
 		return notReady(rebalanced)
 	}
 	return condition.True(progressing.Reason, "%s", progressing.Message)
@@ -69,7 +63,7 @@ func (in conditionInput) readiness(problemAge time.Duration) []metav1.Condition 
 	switch {
 	case ready.Status == metav1.ConditionTrue, in.reconciliationPaused:
 	case len(problems) > 0 && problemAge >= stallGrace,
-		slices.ContainsFunc(problems, func(f condition.Finding) bool { return slices.Contains(permanent, f.Reason) }):
+		slices.ContainsFunc(problems, func(f health.Finding) bool { return health.IsPermanent(f.Reason) }):
 		stalled = condition.True(ready.Reason, "%s", ready.Message)
 	default:
 		reconciling = condition.True(ready.Reason, "%s", ready.Message)

@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/pki"
@@ -50,11 +50,11 @@ func TestReadiness(t *testing.T) {
 		}), 0, "Reconciling PartitionsUnavailable"},
 		"reconciliation is paused": {with(healthyCluster(), func(s *conditionInput) { s.reconciliationPaused = true }), stallGrace, ""},
 		"a warning": {with(healthyCluster(), func(s *conditionInput) {
-			s.warnings = []condition.Finding{{Reason: reasonCertificateExpires}}
+			s.warnings = []health.Finding{{Reason: health.CertificateExpires}}
 		}), stallGrace, "Ready Complete"},
 		"a misspelled StorageClass": {with(healthyCluster().withNodeDown(1), func(s *conditionInput) {
 			s.pods[1], s.classMissing = newTestPod("demo-1", crashing), true
-			s.refusals = []condition.Finding{{Reason: reasonStorageRefused, Message: "StorageClass nope does not exist"}}
+			s.refusals = []health.Finding{{Reason: health.StorageRefused, Message: "StorageClass nope does not exist"}}
 		}), 0, "Reconciling StorageRefused StorageClass nope does not exist. Besides: NodesDown"},
 		"a recent crash":     {oomKilled, stallGrace - 1, "Reconciling NodesDown"},
 		"a persistent crash": {oomKilled, stallGrace, "Stalled NodesDown .*OOMKilled"},

@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/record"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
@@ -70,9 +71,9 @@ func TestConditionsNamePendingClaim(t *testing.T) {
 		pod       func(*corev1.Pod)
 		replacing string
 	}{
-		reasonReplacingVolume: {starting, "the volume of demo-1 will be replaced once all other replicas are in sync"},
-		reasonPodsStarting:    {starting, ""},
-		reasonNodesDown:       {unschedulable, ""},
+		health.ReplacingVolume: {starting, "the volume of demo-1 will be replaced once all other replicas are in sync"},
+		health.PodsStarting:    {starting, ""},
+		health.NodesDown:       {unschedulable, ""},
 	} {
 		t.Run(reason, func(t *testing.T) {
 			healthy := healthyCluster().withNodeDown(0)

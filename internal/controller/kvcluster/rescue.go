@@ -16,9 +16,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
@@ -67,7 +67,7 @@ func (s *scope) isDetached(ordinal int) bool {
 }
 
 // deletedClaimsFinding describes the deleted claims and what happens next, or returns nil.
-func (s *scope) deletedClaimsFinding() *condition.Finding {
+func (s *scope) deletedClaimsFinding() *health.Finding {
 	var names []string
 	for _, n := range s.deletedClaims() {
 		names = append(names, s.claims[n].Name)
@@ -84,7 +84,7 @@ func (s *scope) deletedClaimsFinding() *condition.Finding {
 	case s.maintenance.stopped:
 		next = "Set spec.stopped to false, so that the operator rescues the data"
 	}
-	return new(condition.Findingf(reasonClaimsDeleted, "volume claims with data were deleted: %s. %s", joinLimited(names), next))
+	return new(health.Problemf(health.ClaimsDeleted, "volume claims with data were deleted: %s. %s", joinLimited(names), next))
 }
 
 // holdClaims gives the finalizer to the claims of the members, and takes it from all others.

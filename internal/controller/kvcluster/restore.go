@@ -10,9 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/units"
@@ -39,7 +39,7 @@ func (r *Reconciler) decideRestore(
 	if m := record.Map; m != nil {
 		if conflict := objects.RestoreConflict(s.kvc, m); conflict != "" && s.oldStatus.ClusterID == "" && runner.store.Inherited() {
 			s.restoreConflict = true
-			return nil, &coordinator.Blocked{Reason: reasonDataFound, Message: conflict}
+			return nil, &coordinator.Blocked{Reason: health.DataFound, Message: conflict}
 		}
 		return m.Restore, nil
 	}
@@ -55,7 +55,7 @@ func (r *Reconciler) decideRestore(
 			err = noBucketSecret(spec.SecretName)
 		}
 		if err != nil {
-			return nil, &coordinator.Blocked{Reason: condition.ReasonCredentialsUnusable, Message: err.Error()}
+			return nil, &coordinator.Blocked{Reason: health.CredentialsUnusable, Message: err.Error()}
 		}
 	}
 	desired := objects.RestoreRequest(s.kvc)

@@ -15,6 +15,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
@@ -60,7 +61,7 @@ func (r *Reconciler) restoreSettings(ctx context.Context, s *scope, found *clust
 		r.event(s, corev1.EventTypeNormal, "SettingsRestored", "Restore", "applied these settings from backup %s to the spec: %s",
 			found.Restore.Backup, names)
 	case !apierrors.IsConflict(err):
-		return &coordinator.Blocked{Reason: reasonApplyFailed, Message: fmt.Sprintf(
+		return &coordinator.Blocked{Reason: health.ApplyFailed, Message: fmt.Sprintf(
 			"the settings of backup %s cannot be applied; to restore without them, remove the annotation %s: %v",
 			found.Restore.Backup, objects.AnnotationRestoreSettings, err)}
 	}

@@ -14,9 +14,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // In a foreground deletion the garbage collector deletes a KVCluster's dependents at once, without waiting for the operator's
@@ -88,7 +88,7 @@ func (r *Reconciler) releaseDependents(ctx context.Context, s *scope, record *co
 	}
 	for _, key := range peerSecrets(s) {
 		r.Secrets.Forget(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}})
-		if _, err := r.Secrets.Get(ctx, key); err != nil && condition.AsFinding(err) == nil {
+		if _, err := r.Secrets.Get(ctx, key); err != nil && health.AsFinding(err) == nil {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // routingDelay is the time allowed for a ready pod to receive traffic from the client Service. Kubernetes does not report when that
@@ -25,7 +26,7 @@ type serviceRouting struct {
 // isStarting reports whether the cluster has not been available since it was created, restored or resumed.
 func isStarting(conditions []metav1.Condition) bool {
 	available := meta.FindStatusCondition(conditions, v1alpha1.ConditionAvailable)
-	return available == nil || isPlanned(available.Reason)
+	return available == nil || health.IsPlanned(available.Reason)
 }
 
 // observeRouting derives the state of the client Service from the pods and the previous conditions.
@@ -50,9 +51,9 @@ func observeRouting(pods map[int]*corev1.Pod, previous []metav1.Condition, timer
 
 // available computes the Available condition of a cluster whose partitions are all available.
 func (r serviceRouting) available() condition.Value {
-	reason := reasonNoEndpoints
+	reason := health.NoEndpoints
 	if r.starting {
-		reason = reasonStarting
+		reason = health.Starting
 	}
 	switch {
 	case r.noReadyPod:
@@ -60,5 +61,5 @@ func (r serviceRouting) available() condition.Value {
 	case r.remaining > 0:
 		return condition.False(reason, "waiting for the client Service to route to the first ready pod")
 	}
-	return condition.True(reasonAllPartitionsAvailable, "every partition has a leader and a quorum")
+	return condition.True(health.AllPartitionsAvailable, "every partition has a leader and a quorum")
 }

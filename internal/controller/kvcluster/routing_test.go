@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 func TestAvailableWaitsForTheClientService(t *testing.T) {
@@ -17,7 +18,7 @@ func TestAvailableWaitsForTheClientService(t *testing.T) {
 		return func(p *corev1.Pod) { p.Status.Conditions[0].LastTransitionTime = metav1.NewTime(noon.Add(-d)) }
 	}
 	const up = "True AllPartitionsAvailable"
-	wasStarting, wasUp := condition.False(reasonStarting, ""), condition.True(reasonAllPartitionsAvailable, "")
+	wasStarting, wasUp := condition.False(health.Starting, ""), condition.True(health.AllPartitionsAvailable, "")
 	for name, c := range map[string]struct {
 		was        condition.Value
 		pod        func(*corev1.Pod)
@@ -27,9 +28,9 @@ func TestAvailableWaitsForTheClientService(t *testing.T) {
 		"new, just ready":             {wasStarting, readyFor(0), "False Starting", up},
 		"timestamp rounded down":      {wasStarting, readyFor(routingDelay), "False Starting", up},
 		"kubelet's clock ahead":       {wasStarting, readyFor(-time.Hour), "False Starting", up},
-		"restored":                    {condition.False("Restoring", ""), readyFor(0), "False Starting", up},
-		"after an outage":             {condition.False(reasonPartitionsUnavailable, ""), readyFor(0), "False NoEndpoints", up},
-		"ready throughout an outage":  {condition.False(reasonPartitionsUnavailable, ""), readyFor(time.Hour), up, up},
+		"restored":                    {condition.False(health.Restoring, ""), readyFor(0), "False Starting", up},
+		"after an outage":             {condition.False(health.PartitionsUnavailable, ""), readyFor(0), "False NoEndpoints", up},
+		"ready throughout an outage":  {condition.False(health.PartitionsUnavailable, ""), readyFor(time.Hour), up, up},
 		"already available":           {wasUp, readyFor(0), up, up},
 		"last pod is no longer ready": {wasUp, crashing, "False NoEndpoints", "False NoEndpoints"},
 	} {

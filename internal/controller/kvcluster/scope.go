@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
@@ -46,10 +46,10 @@ type scope struct {
 	mayBeNew    bool // the record is unreadable, and nothing else says whether clients need a password
 
 	// Set by reconcilePeerTLS.
-	peerTLS     bool                // whether peer TLS is desired
-	peerSecret  string              // name of the Secret with the node certificate
-	peerExpires *metav1.Time        // expiry of that certificate
-	warnings    []condition.Finding // problems that will occur without intervention
+	peerTLS     bool             // whether peer TLS is desired
+	peerSecret  string           // name of the Secret with the node certificate
+	peerExpires *metav1.Time     // expiry of that certificate
+	warnings    []health.Finding // problems that will occur without intervention
 	// mayCreateSecrets is Reconciler.ManageSecrets.
 	mayCreateSecrets bool
 	// noPeerCertificate is why a pod started now could not authenticate to its peers, or empty if it could.
@@ -115,7 +115,7 @@ type scope struct {
 	// awaitsCollector is true until Kubernetes has deleted the retained password of a deleted record, so that it can be created again.
 	awaitsCollector bool
 
-	refusals     []condition.Finding
+	refusals     []health.Finding
 	requeueAfter time.Duration
 	// skipStatus leaves the status unchanged, because a transient error ended the pass before it observed anything.
 	skipStatus bool
@@ -148,7 +148,7 @@ func (s *scope) liveReplicas() int {
 func (s *scope) isStopped() bool { return s.kvc.Spec.Stopped && s.liveReplicas() == 0 }
 
 func (s *scope) refuse(reason, message string) {
-	s.refusals = append(s.refusals, condition.Finding{Reason: reason, Message: message})
+	s.refusals = append(s.refusals, health.Problemf(reason, "%s", message))
 }
 
 // podNamed returns the cluster's pod with the given name, or nil.

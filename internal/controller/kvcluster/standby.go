@@ -13,6 +13,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
@@ -22,9 +23,6 @@ import (
 
 // standbyPollInterval is how often a cluster with a standby is reconciled, because no Kubernetes object shows a change of role.
 const standbyPollInterval = time.Second
-
-// reasonSuperseded is the condition reason of a cluster with that role.
-const reasonSuperseded = string(cluster.Superseded)
 
 func applyStandbySpec(settings *cluster.Settings, spec *v1alpha1.KVClusterSpec) {
 	settings.Follow = objects.Follow(spec.Follow)
@@ -39,7 +37,7 @@ func applyStandbySpec(settings *cluster.Settings, spec *v1alpha1.KVClusterSpec) 
 // decideFollow is the part of decideRestore for a new cluster with spec.follow. It cannot start empty.
 func (r *Reconciler) decideFollow(ctx context.Context, s *scope, runner *coordinatorRunner) (*cluster.Restore, *coordinator.Blocked) {
 	if s.kvc.Spec.Promote != nil { // it is left over from an earlier cluster
-		return nil, &coordinator.Blocked{Reason: reasonPromoteSet,
+		return nil, &coordinator.Blocked{Reason: health.PromoteSet,
 			Message: "spec.promote could make the new standby replace its primary: remove that field"}
 	}
 	f := objects.Follow(s.kvc.Spec.Follow)
@@ -98,7 +96,7 @@ func (s *scope) timelineID(clusterID string) string {
 // reportSuperseded reports a former primary that a failover has replaced. It needs a user, although its nodes are healthy.
 func reportSuperseded(_ context.Context, s *scope) error {
 	if s.role() == cluster.Superseded {
-		s.refuse(reasonSuperseded, "a standby has taken over, and this cluster refuses all writes: send the clients to the new primary, "+
+		s.refuse(health.Superseded, "a standby has taken over, and this cluster refuses all writes: send the clients to the new primary, "+
 			"and see ringkv's docs/operate/standby.md#recover-the-lost-writes")
 	}
 	return nil
@@ -152,13 +150,13 @@ func (s *scope) reportStandby(next *v1alpha1.KVClusterStatus, now metav1.Time) {
 	case status == nil && next.Standby == nil:
 		return
 	case !status.IsConfirmed():
-		following = condition.Unknown(condition.ReasonNotObserved, "the nodes have not reported the state of replication")
+		following = condition.Unknown(health.NotObserved, "the nodes have not reported the state of replication")
 	case status.Reason != "":
 		following = condition.False(string(status.Reason), "%s", status.Message)
 	case !status.HasLag():
-		following = condition.False("NoStandby", "no standby follows this primary")
+		following = condition.False(health.NoStandby, "no standby follows this primary")
 	default:
-		following = condition.True("Following", "the standby follows the primary")
+		following = condition.True(health.Following, "the standby follows the primary")
 	}
 	s.setNotice(&next.Conditions, v1alpha1.ConditionFollowing, &following, now)
 	if !status.IsConfirmed() {

@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
 
@@ -88,6 +89,7 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 		c.LastTransitionTime = now // SetStatusCondition ignores it if the status is unchanged
 		meta.SetStatusCondition(&next.Conditions, c)
 	}
+	next.Problems = problemsStatus(in.degradations())
 	if s.kvc.Spec.Backup == nil {
 		meta.RemoveStatusCondition(&next.Conditions, v1alpha1.ConditionBackedUp)
 		next.Backup = nil
@@ -112,7 +114,7 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 		s.setNotice(&next.Conditions, v1alpha1.ConditionDatabasesIgnored, ignored, now)
 	}
 	if p := s.result; p != nil {
-		s.setNotice(&next.Conditions, v1alpha1.ConditionUpgradePending, s.upgradePending(), now)
+		s.setNotice(&next.Conditions, v1alpha1.ConditionUpgradePending, notice(in.nodeFindings, health.FormatHeld), now)
 		s.setNotice(&next.Conditions, v1alpha1.ConditionZonesUneven, s.zonesUneven(), now)
 		s.setNotice(&next.Conditions, v1alpha1.ConditionDependsOnZone, s.dependsOnZone(), now)
 		next.ClusterID = cmp.Or(p.ClusterID, next.ClusterID)
@@ -140,20 +142,8 @@ func (s *scope) setNotice(conditions *[]metav1.Condition, conditionType string, 
 }
 
 func (s *scope) situation() conditionInput {
-	var memoryFull, nothingToEvict []string
-	var tiering tieringProblems
-	for _, name := range s.podNames() {
-		n := s.nodeStatuses[name]
-		switch tiering.add(name, &n); {
-		case !n.MemoryFull() || n.HasTiering():
-		case n.HasEvictionPolicy:
-			nothingToEvict = append(nothingToEvict, name)
-		default:
-			memoryFull = append(memoryFull, name)
-		}
-	}
 	return conditionInput{
-		checkingImage: s.checkingImage, applying: s.applying(), memoryFull: memoryFull, nothingToEvict: nothingToEvict, tiering: tiering,
+		checkingImage: s.checkingImage, applying: s.applying(), nodeFindings: s.checkNodes(),
 		generation: s.kvc.Generation, deleting: !s.kvc.DeletionTimestamp.IsZero(),
 		wanted: s.wanted(), replicas: s.replicas, refusals: s.refusals, warnings: s.warnings, locked: s.locked, pods: s.pods,
 		claims: s.claims, maintenance: s.maintenance, growing: s.growing, classMissing: s.classMissing, paused: s.kvc.Spec.Rebalance.Paused,
@@ -162,6 +152,14 @@ func (s *scope) situation() conditionInput {
 		backups: s.backups, restoring: s.restoring, isStandby: s.isStandby(), routing: s.routing, warmUp: s.warmUp,
 		electing: s.electing && meta.IsStatusConditionTrue(s.oldStatus.Conditions, v1alpha1.ConditionAvailable),
 	}
+}
+
+// problemsStatus converts the findings behind the Degraded condition to status.problems.
+func problemsStatus(findings []health.Finding) (out []v1alpha1.Problem) {
+	for _, f := range findings {
+		out = append(out, v1alpha1.Problem{Reason: f.Reason, Message: condition.Truncate(f.Message, condition.MaxMessageBytes)})
+	}
+	return out
 }
 
 // members converts the coordinator's view of each node to status.members.
@@ -216,7 +214,7 @@ func rebalance(p *coordinator.Result, now time.Time) v1alpha1.RebalanceStatus {
 		out.ETA = &metav1.Time{Time: now.Add(p.Progress.ETA).Truncate(time.Second)}
 	}
 	if len(p.Blocked) > 0 {
-		out.Blocked = string(p.Blocked[0].Reason) + ": " + p.Blocked[0].Message
+		out.Blocked = health.FromBlocked(p.Blocked[0]).Line()
 	}
 	return out
 }
@@ -250,7 +248,7 @@ func progress(conditions []metav1.Condition, p *coordinator.Result) string {
 		return "Unknown"
 	case p.Progress.Active:
 		return fmt.Sprintf("%d%%", p.Progress.Percent)
-	case c.Reason == reasonStopped || c.Reason == reasonCopiesMissing:
+	case c.Reason == health.Stopped || c.Reason == health.CopiesMissing:
 		return c.Reason
 	default:
 		return "Pending"
@@ -282,6 +280,7 @@ func essentialStatus(s v1alpha1.KVClusterStatus) v1alpha1.KVClusterStatus {
 	for i := range s.Conditions {
 		s.Conditions[i].Message = ""
 	}
+	s.Problems = nil // Degraded has the most severe reason
 	s.Rebalance = v1alpha1.RebalanceStatus{}
 	if s.Restore != nil {
 		s.Restore.Percent, s.Restore.ETA = 0, nil

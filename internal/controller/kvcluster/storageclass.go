@@ -11,6 +11,8 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // A running cluster moves to another storage class in three steps, each of which is safe to repeat after a crash:
@@ -66,7 +68,7 @@ func (r *Reconciler) changeStorageClass(ctx context.Context, s *scope) (bool, er
 	}
 	if refusal, err := r.storageClassRefusal(ctx, s); refusal != "" || err != nil {
 		if refusal != "" {
-			s.refuse(reasonStorageRefused, refusal)
+			s.refuse(health.StorageRefused, refusal)
 		}
 		return false, err
 	}

@@ -8,29 +8,23 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/condition"
-)
-
-// Reasons of the Unprotected condition, besides reasonOpenLoadBalancer.
-const (
-	reasonNoPassword     = "NoPassword"
-	reasonPeerPortOpen   = "PeerPortOpen"
-	reasonPlainPortsOpen = "PlainPortsOpen"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // unprotected returns the Unprotected condition, or nil if it does not apply. applied is the mode that the nodes enforce, if known.
 func (s *scope) unprotected(applied v1alpha1.AccessMode) *condition.Value {
-	var problems []condition.Finding
+	var problems []health.Finding
 	spec := s.kvc.Spec
 	spec.TLS = s.desiredTLS()
 	if open := openToClients(&spec, applied); open != nil {
 		problems = append(problems, *open)
 	}
 	if remedy := s.peerPortRemedy(); remedy != "" {
-		problems = append(problems, condition.Findingf(reasonPeerPortOpen,
+		problems = append(problems, health.Problemf(health.PeerPortOpen,
 			"the peer port needs no certificate, so anyone who can reach it can read and destroy all data, and change users: %s", remedy))
 	}
 	if tls := spec.TLS; tls != nil && tls.ClientAuth == v1alpha1.ClientAuthRequire && tls.Plain == v1alpha1.PlainAllowed {
-		problems = append(problems, condition.Findingf(reasonPlainPortsOpen,
+		problems = append(problems, health.Problemf(health.PlainPortsOpen,
 			"the plaintext ports serve clients without the required certificate: set spec.tls.plain to Refused once all clients use TLS"))
 	}
 	if len(problems) == 0 {
@@ -41,7 +35,7 @@ func (s *scope) unprotected(applied v1alpha1.AccessMode) *condition.Value {
 
 // openToClients returns a finding if clients need neither a password nor a certificate, and otherwise nil. Many clouds give a load
 // balancer a public address by default, and no portable field tells whether one has.
-func openToClients(spec *v1alpha1.KVClusterSpec, applied v1alpha1.AccessMode) *condition.Finding {
+func openToClients(spec *v1alpha1.KVClusterSpec, applied v1alpha1.AccessMode) *health.Finding {
 	needsCertificate := spec.TLS != nil && spec.TLS.ClientAuth == v1alpha1.ClientAuthRequire
 	if applied == "" || applied == v1alpha1.AccessRequired || (needsCertificate && spec.TLS.Plain == v1alpha1.PlainRefused) {
 		return nil
@@ -53,10 +47,10 @@ func openToClients(spec *v1alpha1.KVClusterSpec, applied v1alpha1.AccessMode) *c
 	case e != nil && admitsAll(e.Type, e.LoadBalancerSourceRanges) && !needsCertificate:
 		field = "spec.externalAccess"
 	default:
-		return new(condition.Findingf(reasonNoPassword, "clients need no password, so anyone who can reach the cluster can read and write "+
+		return new(health.Problemf(health.NoPassword, "clients need no password, so anyone who can reach the cluster can read and write "+
 			"its data: set spec.access.mode to Optional, give the applications the password, and then set it to Required"))
 	}
-	return new(condition.Findingf(reasonOpenLoadBalancer, "the load balancer of %[1]s may be reachable from the internet, and clients need "+
+	return new(health.Problemf(health.OpenLoadBalancer, "the load balancer of %[1]s may be reachable from the internet, and clients need "+
 		"no password: set spec.access.mode to Required, or set %[1]s.loadBalancerSourceRanges", field))
 }
 

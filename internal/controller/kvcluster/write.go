@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // decideSize sets the desired number of pods. It never scales down if the nodes could not be observed.
@@ -109,9 +110,9 @@ func (r *Reconciler) reportWriteError(s *scope, err error) bool {
 	var foreign *kubeutil.NotOwnedError
 	switch {
 	case errors.As(err, &foreign):
-		s.refuse(reasonNotOurs, foreign.Error())
+		s.refuse(health.NotOurs, foreign.Error())
 	case apierrors.IsInvalid(err), apierrors.IsForbidden(err), apierrors.IsBadRequest(err):
-		s.refuse(reasonApplyFailed, err.Error())
+		s.refuse(health.ApplyFailed, err.Error())
 	default:
 		return false
 	}

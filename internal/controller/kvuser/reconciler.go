@@ -36,6 +36,7 @@ import (
 	"github.com/ringkv/ringkv/internal/controller/nodeclient"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/controller/secrets"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 )
@@ -113,7 +114,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (ctrl.Resu
 		return ctrl.Result{}, err
 	}
 	revision, err := r.applyUser(ctx, u, kvc)
-	var refused condition.Finding
+	var refused health.Finding
 	switch {
 	case err == nil:
 		ready := condition.True(userApplied, "the user can log in on all nodes")
@@ -138,17 +139,17 @@ func ownerName(u *v1alpha1.KVUser) string { return nodeclient.KVUserOwner(u.Name
 func (r *Reconciler) applyUser(ctx context.Context, u *v1alpha1.KVUser, kvc *v1alpha1.KVCluster) (uint64, error) {
 	switch {
 	case u.Name == access.DefaultName:
-		return 0, condition.Finding{Reason: userNameTaken,
-			Message: "the default user is managed by the KVCluster, whose spec.access sets its password. Choose another name"}
+		return 0, health.Problemf(userNameTaken,
+			"the default user is managed by the KVCluster, whose spec.access sets its password. Choose another name")
 	case kvc == nil || !kvc.DeletionTimestamp.IsZero():
-		return 0, condition.Findingf(condition.ReasonNoSuchCluster, "KVCluster %s not found in namespace %s", u.Spec.Cluster, u.Namespace)
+		return 0, health.Problemf(health.NoSuchCluster, "KVCluster %s not found in namespace %s", u.Spec.Cluster, u.Namespace)
 	}
 	rules, err := access.ParsePermissions(u.Spec.Rules)
 	if err == nil {
 		rules, err = access.LimitToDatabases(rules, u.Spec.Databases)
 	}
 	if err != nil {
-		return 0, condition.Finding{Reason: userRulesInvalid, Message: err.Error()}
+		return 0, health.Problemf(userRulesInvalid, "%v", err)
 	}
 	// Applications start as soon as their Secret exists, so the nodes get a generated password first.
 	existing, err := r.Secrets.Get(ctx, types.NamespacedName{Namespace: u.Namespace, Name: secretOf(u)})
@@ -185,9 +186,9 @@ func (r *Reconciler) applyUser(ctx context.Context, u *v1alpha1.KVUser, kvc *v1a
 	var foreign *kubeutil.NotOwnedError
 	switch {
 	case errors.Is(err, secrets.ErrNoSecret):
-		return 0, condition.Findingf(condition.ReasonCredentialsUnusable, "Secret %s not found: create it with a password", secretOf(u))
+		return 0, health.Problemf(health.CredentialsUnusable, "Secret %s not found: create it with a password", secretOf(u))
 	case errors.As(err, &foreign):
-		return 0, condition.Finding{Reason: condition.ReasonCredentialsUnusable, Message: foreign.Error()}
+		return 0, health.Problemf(health.CredentialsUnusable, "%v", foreign)
 	case err != nil:
 		return 0, err
 	}
@@ -221,11 +222,11 @@ func (r *Reconciler) sendUser(
 	}
 	nodeConn := r.Nodes.Of(kvc).Client()
 	if nodeConn != nil && !nodeConn.Secure && kvc.Status.PeerTLS.Mode == v1alpha1.PeerTLSDisabled {
-		return 0, condition.Findingf(userNoPeerTLS,
+		return 0, health.Problemf(userNoPeerTLS,
 			"KVCluster %s has no TLS between nodes, which is required to protect passwords: see its condition Unprotected", kvc.Name)
 	}
 	if nodeConn == nil {
-		return 0, condition.Findingf(userNotApplied, "the nodes of KVCluster %s are not responding yet", kvc.Name)
+		return 0, health.Problemf(userNotApplied, "the nodes of KVCluster %s are not responding yet", kvc.Name)
 	}
 	change := cluster.ChangeUsers{ClusterID: nodeConn.ClusterID, By: ownerName(u), Preview: nodeConn.IsStandby, Set: []cluster.SetUser{{
 		Name: u.Name, Owner: ownerName(u), Rules: slices.Concat([]string{"reset", "on"}, passwords, rules),
@@ -263,11 +264,11 @@ func (r *Reconciler) sendUser(
 	case errors.Is(err, nodeclient.ErrBusy):
 		return 0, err
 	case errors.Is(err, cluster.ErrConflict):
-		return 0, condition.Finding{Reason: userNameTaken, Message: err.Error()}
+		return 0, health.Problemf(userNameTaken, "%v", err)
 	case errors.Is(err, cluster.ErrInvalid):
-		return 0, condition.Finding{Reason: userRulesInvalid, Message: err.Error()}
+		return 0, health.Problemf(userRulesInvalid, "%v", err)
 	}
-	return 0, condition.Findingf(userNotApplied, "cannot update the nodes of KVCluster %s right now: %v", kvc.Name, err)
+	return 0, health.Problemf(userNotApplied, "cannot update the nodes of KVCluster %s right now: %v", kvc.Name, err)
 }
 
 // applyMetadata applies spec.secretMetadata to the user's Secret, if the operator created it for this user.
@@ -277,7 +278,7 @@ func (r *Reconciler) applyMetadata(ctx context.Context, u *v1alpha1.KVUser, secr
 	}
 	err := r.Secrets.SetMetadata(ctx, secret, u.Spec.SecretMetadata)
 	if apierrors.IsInvalid(err) || apierrors.IsForbidden(err) {
-		return condition.Findingf(condition.ReasonCredentialsUnusable, "cannot apply spec.secretMetadata: %v", err)
+		return health.Problemf(health.CredentialsUnusable, "cannot apply spec.secretMetadata: %v", err)
 	}
 	return err
 }

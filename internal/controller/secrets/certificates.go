@@ -13,8 +13,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
@@ -36,10 +36,10 @@ func (s *Store) readClientCA(secret *corev1.Secret) (*clientCA, error) {
 	cert := secret.Data[corev1.TLSCertKey]
 	authority, err := pki.ReadAuthority(cert, secret.Data[corev1.TLSPrivateKeyKey])
 	if err != nil {
-		return nil, condition.Findingf(condition.ReasonCertificateUnusable, "Secret %s cannot be used: %v", secret.Name, err)
+		return nil, health.Problemf(health.CertificateUnusable, "Secret %s cannot be used: %v", secret.Name, err)
 	}
 	if !s.clock().Before(authority.Expires()) {
-		return nil, condition.Findingf(condition.ReasonCertificateUnusable,
+		return nil, health.Problemf(health.CertificateUnusable,
 			"the CA in Secret %s has expired: delete the Secret, and give the new ca.crt to your applications", secret.Name)
 	}
 	return &clientCA{authority, cert, s.clock()}, nil

@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // minPasswordLength is the minimum length of a password in characters. Nodes store unsalted SHA-256 hashes, which
@@ -28,7 +28,7 @@ func PasswordRules(secret *corev1.Secret) (rules []string, trailingNewline bool,
 	for hash := range strings.FieldsSeq(string(secret.Data[objects.PasswordHashesKey])) {
 		sum, err := hex.DecodeString(strings.TrimPrefix(hash, "#"))
 		if err != nil || len(sum) != sha256.Size {
-			return nil, false, condition.Findingf(condition.ReasonCredentialsUnusable,
+			return nil, false, health.Problemf(health.CredentialsUnusable,
 				"%s in Secret %s must contain only SHA-256 hashes of 64 hexadecimal digits, separated by spaces",
 				objects.PasswordHashesKey, secret.Name)
 		}
@@ -40,12 +40,12 @@ func PasswordRules(secret *corev1.Secret) (rules []string, trailingNewline bool,
 		trailingNewline = trailingNewline || password != content
 		switch n := utf8.RuneCountInString(password); {
 		case n == 0 && key == objects.PasswordKey:
-			return nil, false, condition.Findingf(condition.ReasonCredentialsUnusable,
+			return nil, false, health.Problemf(health.CredentialsUnusable,
 				"Secret %s has a missing or empty %s: it must have at least %d characters", secret.Name, key, minPasswordLength)
 		case n == 0:
 			continue
 		case n < minPasswordLength:
-			return nil, false, condition.Findingf(condition.ReasonCredentialsUnusable, "%s in Secret %s has %d characters: it must have at least %d",
+			return nil, false, health.Problemf(health.CredentialsUnusable, "%s in Secret %s has %d characters: it must have at least %d",
 				key, secret.Name, n, minPasswordLength)
 		}
 		sum := sha256.Sum256([]byte(password))

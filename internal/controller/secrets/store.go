@@ -17,9 +17,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
-	"github.com/ringkv/ringkv/internal/controller/condition"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 )
 
 // CacheTTL is how long a Secret is cached. The operator may not watch Secrets, so it is not notified of changes.
@@ -74,7 +74,7 @@ func (s *Store) Get(ctx context.Context, key types.NamespacedName) (*corev1.Secr
 	case apierrors.IsNotFound(err):
 		return nil, nil
 	case apierrors.IsForbidden(err):
-		return nil, condition.Findingf(condition.ReasonCredentialsUnusable, "the operator is not allowed to read Secret %s: update its RBAC role",
+		return nil, health.Problemf(health.CredentialsUnusable, "the operator is not allowed to read Secret %s: update its RBAC role",
 			key.Name)
 	case err != nil:
 		return nil, fmt.Errorf("read Secret %s: %w", key.Name, err)
@@ -134,7 +134,7 @@ func (s *Store) Ensure(ctx context.Context, owner client.Object, name string,
 	err = s.client.Create(ctx, secret, client.FieldOwner(kubeutil.FieldOwner))
 	switch {
 	case apierrors.IsForbidden(err), apierrors.IsInvalid(err):
-		return nil, false, condition.Findingf(condition.ReasonCredentialsUnusable, "cannot create Secret %s: %v", name, err)
+		return nil, false, health.Problemf(health.CredentialsUnusable, "cannot create Secret %s: %v", name, err)
 	case err != nil: // including AlreadyExists: the next pass reads it
 		return nil, false, fmt.Errorf("create Secret %s: %w", name, err)
 	}
