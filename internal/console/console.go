@@ -18,8 +18,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/ops/doctor"
 )
 
 // Node is the console's view of the local node.
@@ -192,7 +192,7 @@ func (c *Console) watch(w http.ResponseWriter, r *http.Request) {
 		if n := len(overview.History); n > 0 {
 			since = overview.History[n-1].At
 		}
-		overview.Findings = slices.DeleteFunc(overview.Findings, func(f doctor.Finding) bool { return f.NamesKeys && hideKeys })
+		overview.Findings = slices.DeleteFunc(overview.Findings, func(f health.Finding) bool { return f.NamesKeys && hideKeys })
 		partitions = overview.omitUnchanged(partitions)
 		b, err := json.Marshal(overview)
 		if err != nil {

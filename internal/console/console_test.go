@@ -16,8 +16,12 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/ops/doctor"
 	"github.com/ringkv/ringkv/internal/ops/forecast"
+	"github.com/ringkv/ringkv/internal/ops/target"
+	"github.com/ringkv/ringkv/internal/ops/target/targettest"
 )
 
 // fakeNode is the local node, "a". It leads the only partition of the cluster in m.
@@ -168,11 +172,24 @@ func TestHealthSummary(t *testing.T) {
 	o = firstOverview(t, newTestHandler(t, &fakeNode{m: twoNodeMap()}, &fakePeer{down: errors.New("connection refused")}))
 	require.Equal(t, "bad", o.Severity)
 	require.Equal(t, "Node n-b is down. All keys are still available.", o.Summary)
-	require.Contains(t, o.Findings[0].What, "n-b is down: connection refused")
+	require.Contains(t, o.Findings[0].Message, "n-b is down: connection refused")
 
 	o = firstOverview(t, newTestHandler(t, &fakeNode{notReady: errors.New("waiting")}, nil))
 	require.Equal(t, "busy", o.Severity)
 	require.Equal(t, "This node is waiting to join a cluster.", o.Summary)
+}
+
+func TestProblemIsNoTransition(t *testing.T) {
+	severity := func(o *target.Observation) string {
+		got, _ := headline(o, o.Partitions(), health.Healthy(doctor.Examine(o, "kvctl ")))
+		return got
+	}
+	o := targettest.Observe(3, 1, 3)
+	leader := targettest.Replica(o, o.Partitions()[0].Leader.Name, 0)
+	leader.LastIndex += 1000
+	require.Equal(t, "busy", severity(o), "the followers are catching up")
+	o.Nodes[0].Status.MemoryUsed = o.Nodes[0].Status.MemoryLimit
+	require.Equal(t, "bad", severity(o), "and writes fail")
 }
 
 func TestOverviewOmitsUnchangedPartitions(t *testing.T) {

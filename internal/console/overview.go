@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/ops/doctor"
 	"github.com/ringkv/ringkv/internal/ops/ringview"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -25,7 +26,7 @@ type Overview struct {
 	// Severity is "good", "bad", or "busy" during a transition that needs no intervention.
 	Severity          string           `json:"mood"`
 	Summary           string           `json:"sentence"`
-	Findings          []doctor.Finding `json:"findings"`
+	Findings          []health.Finding `json:"findings"`
 	Standby           string           `json:"standby,omitempty"` // the role and the replication lag
 	ReplicationFactor int              `json:"copies"`
 	Keys              uint64           `json:"keys"`  // not counting replicas
@@ -135,11 +136,8 @@ func (col *collector) overview(ctx context.Context, since int64) *Overview {
 		out.Partitions = append(out.Partitions, arc)
 	}
 	slices.SortFunc(out.Partitions, func(a, b Partition) int { return a.From - b.From })
-	out.Findings = append([]doctor.Finding{}, doctor.Examine(o, col.console.commandPrefix())...)
-	out.Severity, out.Summary = summarizeHealth(o, partitions)
-	if out.Severity == "good" && !doctor.Healthy(out.Findings) {
-		out.Severity, out.Summary = "bad", "The cluster is available, but needs attention."
-	}
+	out.Findings = append([]health.Finding{}, doctor.Examine(o, col.console.commandPrefix())...)
+	out.Severity, out.Summary = headline(o, partitions, health.Healthy(out.Findings))
 	return out
 }
 
@@ -160,8 +158,8 @@ func (o *Overview) omitUnchanged(before []Partition) []Partition {
 	return all
 }
 
-// summarizeHealth describes the cluster's state in a sentence, giving priority to what clients notice.
-func summarizeHealth(o *target.Observation, partitions []target.Partition) (severity, sentence string) {
+// headline describes the cluster's state in a sentence, giving priority to what clients notice. The findings decide whether it is healthy.
+func headline(o *target.Observation, partitions []target.Partition, healthy bool) (severity, sentence string) {
 	down, leaderless, electing := []string{}, 0, 0
 	for i := range o.Nodes {
 		if !o.Nodes[i].Up() {
@@ -197,7 +195,12 @@ func summarizeHealth(o *target.Observation, partitions []target.Partition) (seve
 	case downPrefix != "":
 		return "bad", downPrefix + "All keys are still available."
 	}
-	if lacking := o.DegradedReason(""); lacking != "" {
+	switch lacking := o.DegradedReason(""); {
+	case !healthy && lacking != "":
+		return "bad", "The cluster is available, but needs attention. " + lacking + "."
+	case !healthy:
+		return "bad", "The cluster is available, but needs attention."
+	case lacking != "":
 		return "busy", "All keys are available, but replication is incomplete. " + lacking + "."
 	}
 	nodes := "All " + units.Count(len(o.Nodes)) + " nodes are up"

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kvctl/cli/session"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -32,7 +33,7 @@ func degradedCluster() *target.Observation {
 	o.Settled, o.Available = false, true
 	o.Progress = target.Progress{MovesDone: 3, MovesTotal: 12, BytesDone: 19_392, BytesTotal: 77_568, ETA: 9e9}
 	o.Notes = []string{"n4 leaves: its copies move to the other nodes"}
-	o.Blocked = []string{"Waiting: n2 does not answer"}
+	o.Blocked = []health.Finding{health.FromLine("Waiting: n2 does not answer")}
 	return o
 }
 

@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/nodehttp"
@@ -161,7 +161,7 @@ func (s *Status) describe(r *coordinator.Result) {
 	s.ETASeconds = int(r.Progress.ETA.Seconds())
 	s.Notes, s.Merges = r.Notes, r.Merges
 	for _, b := range r.Blocked {
-		s.Blocked = append(s.Blocked, fmt.Sprintf("%s: %s", b.Reason, b.Message))
+		s.Blocked = append(s.Blocked, health.FromBlocked(b).Line())
 	}
 }
 

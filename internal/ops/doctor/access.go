@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
@@ -25,7 +26,7 @@ func (ch *checker) checkAccess() {
 	}
 	ch.checkLockout(newest)
 	if ch.o.PasswordsDiffer != "" {
-		ch.note("see ringkv's docs/operate/authentication.md#passwords-after-a-promotion-or-restore", "%s", ch.o.PasswordsDiffer)
+		ch.note(ch.commands.Advice(health.InheritedPasswordsValid), "%s", ch.o.PasswordsDiffer)
 	}
 	ch.checkClientPorts()
 	ch.checkPeerPorts()

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
@@ -32,17 +33,18 @@ func (ch *checker) checkBackups() {
 	}
 	until := target.DescribeRestorable(s, ch.o.At)
 	if p := s.Problem; p != nil {
-		ch.problem(ch.adviceFor(string(p.Reason)), "%s: %s; %s", p.Reason, p.Message, until)
+		ch.problem(ch.commands.Advice(string(p.Reason), health.Backups), "%s: %s; %s", p.Reason, p.Message, until)
 	}
 	if warning := s.EarlierBackups(); warning != "" && !ch.o.IgnoresEarlierBackups {
-		ch.problem(ch.adviceFor("EarlierBackupsFound"), "%s", warning)
+		ch.problem(ch.commands.Advice(health.EarlierBackupsFound), "%s", warning)
 	}
 	ch.checkFirstBackup()
 	ch.checkBackupAge()
 	ch.checkOldLog()
 	for _, b := range s.Backups {
 		if b.Damage != "" {
-			ch.problem(ch.adviceFor("BackupDamaged"), "backup %s is damaged: %s; %s", b.Name, b.Damage, until)
+			ch.problem(ch.commands.Advice(string(cluster.BackupDamaged), health.Backups),
+				"backup %s is damaged: %s; %s", b.Name, b.Damage, until)
 			break // report only the newest
 		}
 	}

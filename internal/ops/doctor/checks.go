@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
@@ -24,80 +25,48 @@ func (ch *checker) checkOperator() {
 		if ch.o.DegradedReason("") != "" && !ch.o.Stopped {
 			report = ch.problem
 		}
-		report(ch.adviceFor("ReconciliationPaused"), "spec.paused is set: changes are not applied, and lost replicas are not rebuilt")
+		report(ch.commands.Advice(health.ReconciliationPaused), "spec.paused is set: changes are not applied, and lost replicas are not rebuilt")
 	}
 }
 
-// checkCoordinator reports the coordinator's own faults, and whether its status is current.
-func (ch *checker) checkCoordinator() {
-	ch.checkOperator()
-	if ch.o.RecordErr != nil {
-		ch.problem(ch.recordAdvice(), "the cluster record cannot be read: %v", ch.o.RecordErr)
+// checkStopped reports a cluster that has stopped on request, and returns whether it has.
+func (ch *checker) checkStopped() bool {
+	if !ch.o.Stopped || slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Up() }) {
+		return false
 	}
-	for _, b := range ch.o.Blocked {
-		for _, fault := range splitFaults(b) {
-			switch reason, _, _ := strings.Cut(fault, ": "); {
-			case slices.Contains(transientReasons, reason):
-				ch.note("", "%s", fault)
-			case !ch.isCoveredByOtherCheck(fault):
-				ch.problem(ch.adviceFor(fault), "%s", fault)
-			}
-		}
+	start := ch.commands.Advice(health.Stopped)
+	deleted := ch.o.BlockedBy(health.ClaimsDeleted)
+	if deleted != nil {
+		ch.problem(start, "%s", deleted.Line())
+	} else {
+		ch.note(start, "the cluster is stopped: no nodes are running, and the data is kept on the volumes")
+	}
+	return true
+}
+
+// checkCoordinator reports an unreadable record, and moves in progress.
+func (ch *checker) checkCoordinator() {
+	if ch.o.RecordErr != nil { // without the reason, because the operator's report says what the rebuild waits for
+		ch.problem(ch.commands.Advice(health.RecordUnreadable), "the cluster record cannot be read: %v", ch.o.RecordErr)
 	}
 	if ch.isRebalancing() {
 		ch.note("", "rebalancing: %d of %d replicas moved", ch.o.Progress.MovesDone, ch.o.Progress.MovesTotal)
 	}
 }
 
-// transientReasons resolve on their own unless another fault is present.
-var transientReasons = []string{"Starting", "Restoring", "NotObserved", "Deleting"}
-
-// isCoveredByOtherCheck reports whether another check detects the given fault directly and describes it in more detail.
-func (ch *checker) isCoveredByOtherCheck(what string) bool {
-	node := func(is func(*target.Node) bool) bool {
-		return slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return is(&n) })
-	}
-	switch reason, _, _ := strings.Cut(what, ": "); reason {
-	case "NodesDown", "CopiesMissing":
-		return node(func(n *target.Node) bool { return !n.Up() })
-	case "PartitionsUnavailable", "Unavailable":
-		return slices.ContainsFunc(ch.partitions, func(p target.Partition) bool { return p.Leader == nil })
-	case "WritesRejected", "KeysFillMemory", "NothingToEvict":
-		return node(func(n *target.Node) bool { return n.Status != nil && n.Status.MemoryFull() })
-	case "Superseded":
-		return ch.o.Standby() != nil && ch.o.Standby().Role == cluster.Superseded
-	case "VolumeAbandoned", "WaitingForNodes":
-		return node(func(n *target.Node) bool { return n.Abandoned })
-	case "NodesDisconnected":
-		return len(ch.brokenLinks()) > 0
-	case "NodeProblems":
-		return node(func(n *target.Node) bool { return n.Status != nil && len(n.Status.Problems) > 0 })
-	}
-	return false
-}
-
-// checkNodes reports nodes that are down, not ready, or report problems themselves.
+// checkNodes reports nodes that are down or not ready.
 func (ch *checker) checkNodes() {
 	for i := range ch.o.Nodes {
 		n := &ch.o.Nodes[i]
 		switch {
-		case n.PodUID == "" && ch.o.Object != "" && ch.o.Stale != "":
-			continue // no operator to create its pod
+		case n.PodUID == "" && ch.o.Object != "" && ch.o.Stale != "": // no operator to create its pod
 		case n.Abandoned:
-			ch.problem(ch.abandonedAdvice(n.Name), "node %s needs an empty volume: %s", n.Name, cluster.AbandonedVolume)
-			continue
+			ch.add(health.Problemf(health.VolumeAbandoned, "node %s needs an empty volume: %s", n.Name, cluster.AbandonedVolume),
+				ch.abandonedAdvice(n.Name))
 		case !n.Up():
-			ch.problem(ch.downNodeAdvice(n), "node %s is down: %v", n.Name, n.Err)
+			ch.add(health.Problemf(health.NodesDown, "node %s is down: %v", n.Name, n.Err), ch.downNodeAdvice(n))
 		case n.NotReady != "":
 			ch.problem("if this persists, check the partitions listed below and the node's log", "node %s is not ready: %s", n.Name, n.NotReady)
-		}
-		if n.Status == nil {
-			continue
-		}
-		for _, p := range n.Status.Problems {
-			if !strings.HasPrefix(p, cluster.DiskFullPrefix) { // reported by checkCapacity
-				ch.problem("", "node %s: %s", n.Name, p)
-			}
 		}
 	}
 }
@@ -149,6 +118,10 @@ func (ch *checker) checkBlockedDrains() {
 	}
 }
 
+// electionAdvice is the advice for leaderless partitions whose nodes are all up.
+const electionAdvice = "a leader election takes about a second and a half, so check again; if the problem persists, check the network " +
+	"between the nodes"
+
 // checkLeaders reports partitions without a leader, which can be neither read nor written.
 func (ch *checker) checkLeaders() {
 	if ch.o.ClusterID() == "" {
@@ -172,18 +145,18 @@ func (ch *checker) checkLeaders() {
 	}
 	if len(lost) > 0 {
 		advice := "wait until the nodes have started; if one reports a missing file, put that back and restart the node"
-		if ch.blockedBy("DataLost") != "" {
+		if ch.o.BlockedBy(health.DataLost) != nil {
 			advice = "" // the nodes are back, but empty
 		} else if len(down) > 0 {
 			advice = "bring back " + joinNames(slices.Sorted(maps.Keys(down))) + ", or enough of them to give each partition a quorum. " +
 				"If they are gone for good: " + ch.waysOut()
 		}
-		ch.problem(advice, "%s unavailable for reads and writes, because a majority of replicas is down: %s",
-			units.Plural(len(lost), "partition"), namePartitions(lost))
+		ch.add(health.Problemf(health.PartitionsUnavailable, "%s unavailable for reads and writes, because a majority of replicas is down: %s",
+			units.Plural(len(lost), "partition"), namePartitions(lost)), advice)
 	}
 	if len(leaderless) > 0 {
-		ch.problem(electionAdvice, "%s without a leader, although a majority of replicas is up: %s", units.Plural(len(leaderless), "partition"),
-			namePartitions(leaderless))
+		ch.add(health.Problemf(health.PartitionsUnavailable, "%s without a leader, although a majority of replicas is up: %s",
+			units.Plural(len(leaderless), "partition"), namePartitions(leaderless)), electionAdvice)
 	}
 }
 
@@ -201,15 +174,15 @@ func (ch *checker) checkReplication() {
 		}
 	}
 	if len(last) > 0 {
-		ch.problem("keep the node with that replica running, and bring back the others", "only one healthy replica is left for %s",
-			namePartitions(last))
+		ch.add(health.Problemf(health.CopiesMissing, "only one healthy replica is left for %s", namePartitions(last)),
+			"keep the node with that replica running, and bring back the others")
 	}
 	if len(few) > 0 {
-		advice := "bring back the nodes that are down"
+		advice := ch.commands.Advice(health.CopiesMissing)
 		if ch.isRebalancing() {
 			advice = "wait for the missing replicas to be rebuilt"
 		}
-		ch.problem(advice, "fewer than %d healthy replicas for %s", wanted, namePartitions(few))
+		ch.add(health.Problemf(health.CopiesMissing, "fewer than %d healthy replicas for %s", wanted, namePartitions(few)), advice)
 	}
 }
 
@@ -246,6 +219,7 @@ func isDiskBelow(s *cluster.NodeStatus, fraction float64) bool {
 	return float64(s.DiskFree) < fraction*float64(s.DiskTotal) && s.DiskFree < max(volumeFactor*data, minVolume)
 }
 
+// checkCapacity reports nodes that are close to a limit. health.Check reports those that have reached one.
 func (ch *checker) checkCapacity() {
 	for _, n := range ch.o.Nodes {
 		s := n.Status
@@ -254,18 +228,13 @@ func (ch *checker) checkCapacity() {
 		}
 		free := fmt.Sprintf("%s of %s free", units.Bytes(s.DiskFree), units.Bytes(s.DiskTotal))
 		data := fmt.Sprintf("%s of data, and has snapshot space for %s", units.Bytes(s.DiskData), units.Bytes(s.DiskDataLimit))
-		full := slices.IndexFunc(s.Problems, func(p string) bool { return strings.HasPrefix(p, cluster.DiskFullPrefix) })
+		diskFull := slices.ContainsFunc(s.Problems, func(p string) bool { return strings.HasPrefix(p, cluster.DiskFullPrefix) })
 		// A node that cannot spill fills its memory too, but what it needs is disk space.
 		cannotSpill := s.HasTiering() && s.Tier.Full
 		switch {
-		case full >= 0:
-			_, advice, _ := strings.Cut(s.Problems[full], "; ")
-			advice = cmp.Or(advice, "expand its volume, add nodes, or delete other files from the volume")
-			if cannotSpill {
-				ch.problem(advice, "%s rejects writes because it has no space for more cold values", n.Name)
-				continue
-			}
-			ch.problem(advice, "%s rejects writes because its disk is almost full: %s", n.Name, free)
+		case cannotSpill && (diskFull || s.MemoryFull()):
+			continue
+		case diskFull:
 		case isDiskBelow(s, criticalDiskFraction):
 			ch.problem("expand its volume or add nodes: writes are rejected before the disk is completely full", "the disk of %s is almost full: %s",
 				n.Name, free)
@@ -281,7 +250,8 @@ func (ch *checker) checkCapacity() {
 		case isDiskBelow(s, lowDiskFraction):
 			ch.note("plan for a larger volume or more nodes", "the disk of %s is filling up: %s", n.Name, free)
 		}
-		if used := float64(s.MemoryRetained()) / float64(s.MemoryLimit); s.MemoryLimit > 0 && used > 1-lowMemoryFraction {
+		used := float64(s.MemoryRetained()) / float64(s.MemoryLimit)
+		if s.MemoryLimit > 0 && used > 1-lowMemoryFraction && !s.MemoryFull() {
 			ch.problem("give it more memory, delete keys, or add nodes in every zone: at the limit, writes to all its partitions fail with OOM",
 				"%s uses %s of its %s memory limit", n.Name, units.Bytes(s.MemoryRetained()), units.Bytes(s.MemoryLimit))
 		}
@@ -299,9 +269,9 @@ func (ch *checker) checkClusterMaps() {
 		switch {
 		case s == nil:
 		case s.ClusterID != "" && s.ClusterID != m.ClusterID:
-			ch.problem(foreignAdvice, "node %s belongs to another cluster: %s", n.Name, s.ClusterID)
+			ch.addWithAdvice(health.Problemf(health.ForeignData, "node %s belongs to another cluster: %s", n.Name, s.ClusterID))
 		case s.Revision > m.Revision:
-			ch.problem(ch.recordAdvice(),
+			ch.problem(ch.commands.Advice(health.RecordUnreadable),
 				"node %s has map revision %d, but the cluster record has only revision %d", n.Name, s.Revision, m.Revision)
 		case s.Revision < m.Revision:
 			ch.note("", "node %s has map revision %d and has not received revision %d yet", n.Name, s.Revision, m.Revision)
@@ -309,9 +279,7 @@ func (ch *checker) checkClusterMaps() {
 	}
 	for _, member := range m.Members {
 		if member.State == cluster.MemberLost && !m.IsAbandoned(member.ID) {
-			ch.problem("find out why; its replicas are rebuilt automatically from the other nodes", "the volume of node %s (%s) is lost",
-				member.Name,
-				member.ID.Short())
+			ch.addWithAdvice(health.Problemf(health.VolumeLost, "the volume of node %s (%s) is lost", member.Name, member.ID.Short()))
 		}
 	}
 }
@@ -375,32 +343,18 @@ func (ch *checker) checkVersions() {
 	}
 }
 
-// checkFormat reports an upgrade that is waiting to be finalized.
-func (ch *checker) checkFormat() {
-	if ch.o.Record == nil || ch.o.Record.Map == nil {
-		return
-	}
-	format := ch.o.Record.Map.Format()
-	switch {
-	case slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Status == nil || n.Status.BatchFormat <= format }):
-	case slices.ContainsFunc(ch.o.Nodes, func(n target.Node) bool { return n.Status.WaitsForStandbyUpgrade(format) }):
-		ch.note("upgrade the standby, and finalize its upgrade",
-			"the cluster still writes log format %d, because its standby could not follow a newer one", format)
-	case ch.o.Desired.HoldFormat:
-		ch.note("when you no longer need to roll back: PROGRAM upgrade finalize",
-			"the upgrade is not finalized: the cluster still writes log format %d, and rejects commands that need a newer one", format)
-	}
-}
-
-// cutOffNodes returns the unreachable nodes if the fault is probably in this program's own connections: their pods are ready, and
-// without them the cluster would have an outage that the operator does not see.
-func (ch *checker) cutOffNodes() (down []target.Node) {
+// checkCutOff reports unreachable nodes if the fault is probably in this program's own connections: their pods are ready, and
+// without them the cluster would have an outage that the operator does not see. It returns whether that is so.
+func (ch *checker) checkCutOff() bool {
 	if ch.o.Object == "" || !ch.o.Available || ch.o.Stale != "" {
-		return nil
+		return false
 	}
-	down = slices.DeleteFunc(slices.Clone(ch.o.Nodes), func(n target.Node) bool { return n.Up() })
+	down := slices.DeleteFunc(slices.Clone(ch.o.Nodes), func(n target.Node) bool { return n.Up() })
 	if 2*len(down) <= len(ch.o.Nodes) || slices.ContainsFunc(down, func(n target.Node) bool { return n.PodUID == "" || n.NotReady != "" }) {
-		return nil
+		return false
 	}
-	return down
+	ch.problem("try again; if it persists, check that this works: KUBECTL port-forward "+down[0].Name+" 7000",
+		"cannot reach %d of %d nodes from here, although the operator reports the cluster as available: %v",
+		len(down), len(ch.o.Nodes), down[0].Err)
+	return true
 }

@@ -1,69 +1,43 @@
-// Package doctor diagnoses problems in a cluster and suggests fixes. It does no I/O: all findings are derived from a
-// single observation.
+// Package doctor diagnoses a cluster from one observation, and does no I/O. It adds what a tool sees from outside to the findings of
+// package health and of the operator.
 package doctor
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
 
-// Finding is one result of a diagnosis.
-type Finding struct {
-	// Problem is true if something is wrong now, and false for a risk or an operation in progress.
-	Problem bool   `json:"problem"`
-	What    string `json:"what"`
-	Advice  string `json:"advice,omitempty"` // empty if no action is needed
-	// NamesKeys is set if the texts have parts of key names.
-	NamesKeys bool `json:"-"`
-}
-
 // checker collects the findings for one observation.
 type checker struct {
 	o          *target.Observation
-	program    string
+	commands   health.Commands
 	partitions []target.Partition
-	findings   []Finding
+	findings   []health.Finding
 }
 
 // Examine returns the findings for o, problems first. program is the prefix for commands suggested in the advice, such
 // as "kubectl kv -n shop ".
-func Examine(o *target.Observation, program string) []Finding {
-	e := &checker{o: o, program: program, partitions: o.Partitions()}
-	if o.Stopped && !slices.ContainsFunc(o.Nodes, func(n target.Node) bool { return n.Up() }) {
-		e.checkOperator()
-		deleted := e.blockedBy("ClaimsDeleted")
-		if deleted != "" {
-			e.problem("PROGRAM start", "%s", deleted)
-			return e.findings
-		}
-		e.note("PROGRAM start", "the cluster is stopped: no nodes are running, and the data is kept on the volumes")
-		return e.findings
+func Examine(o *target.Observation, program string) []health.Finding {
+	ch := &checker{o: o, commands: health.Commands{Program: program, Namespace: o.Namespace, Object: o.Object}, partitions: o.Partitions()}
+	ch.checkOperator()
+	if ch.checkStopped() || ch.checkCutOff() || ch.checkQuorumLoss() {
+		return ch.findings // anything else would be a consequence
 	}
-	if down := e.cutOffNodes(); len(down) > 0 {
-		e.problem("try again; if it persists, check that this works: KUBECTL port-forward "+down[0].Name+" 7000",
-			"cannot reach %d of %d nodes from here, although the operator reports the cluster as available: %v",
-			len(down), len(o.Nodes), down[0].Err)
-		return e.findings
-	}
-	if e.checkQuorumLoss() {
-		return e.findings
-	}
-	for _, check := range []func(*checker){
-		(*checker).checkCoordinator, (*checker).checkNodes, (*checker).checkLinks, (*checker).checkBlockedDrains, (*checker).checkLeaders,
-		(*checker).checkReplication, (*checker).checkCorruption, (*checker).checkCapacity, (*checker).checkClusterMaps,
-		(*checker).checkRestarts, (*checker).checkLag, (*checker).checkZones, (*checker).checkReplicationFactor,
-		(*checker).checkVersions, (*checker).checkAccess, (*checker).checkCertificates, (*checker).checkBackups,
-		(*checker).checkTime, (*checker).checkStandby, (*checker).checkOrigin,
-		(*checker).checkMachines, (*checker).checkFormat, (*checker).checkTraffic, (*checker).checkMerges,
-		(*checker).checkStandbyBalance,
+	aboutOperator := len(ch.findings)
+	for _, check := range []func(){
+		ch.checkCoordinator, ch.checkNodes, ch.checkNodeReports, ch.checkBlockedDrains, ch.checkLeaders, ch.checkReplication,
+		ch.checkCorruption, ch.checkCapacity, ch.checkClusterMaps, ch.checkRestarts, ch.checkLag, ch.checkZones, ch.checkReplicationFactor,
+		ch.checkVersions, ch.checkAccess, ch.checkCertificates, ch.checkBackups, ch.checkTime, ch.checkStandby, ch.checkOrigin,
+		ch.checkMachines, ch.checkTraffic, ch.checkMerges, ch.checkStandbyBalance,
 	} {
-		check(e)
+		check()
 	}
-	slices.SortStableFunc(e.findings, func(a, b Finding) int {
+	// An operator that is away comes first, because its reports may be outdated and no other fix takes effect without it.
+	findings := slices.Concat(ch.findings[:aboutOperator], health.Merge(ch.reported(), ch.findings[aboutOperator:]))
+	slices.SortStableFunc(findings, func(a, b health.Finding) int {
 		switch {
 		case a.Problem == b.Problem:
 			return 0
@@ -73,31 +47,27 @@ func Examine(o *target.Observation, program string) []Finding {
 			return 1
 		}
 	})
-	return e.findings
+	return findings
 }
 
-// Healthy reports whether none of the findings is a problem.
-func Healthy(findings []Finding) bool {
-	return !slices.ContainsFunc(findings, func(f Finding) bool { return f.Problem })
-}
-
+// problem adds a problem. advice may have the placeholders of health.Commands.
 func (ch *checker) problem(advice, format string, args ...any) {
-	ch.findings = append(ch.findings, Finding{Problem: true, What: fmt.Sprintf(format, args...), Advice: ch.expandCommands(advice)})
+	ch.add(health.Problemf("", format, args...), advice)
 }
 
+// note adds a finding that is no problem.
 func (ch *checker) note(advice, format string, args ...any) {
-	ch.findings = append(ch.findings, Finding{What: fmt.Sprintf(format, args...), Advice: ch.expandCommands(advice)})
+	ch.add(health.Notef("", format, args...), advice)
 }
 
-// blockedBy returns the coordinator's or operator's message that starts with a reason, or "".
-func (ch *checker) blockedBy(reason string) string {
-	for _, message := range ch.o.Blocked {
-		if strings.HasPrefix(message, reason+": ") {
-			return message
-		}
-	}
-	return ""
+// add adds a finding. If it has a reason, it replaces what the operator or the coordinator reports for that reason.
+func (ch *checker) add(f health.Finding, advice string) {
+	f.Advice = ch.commands.Expand(advice)
+	ch.findings = append(ch.findings, f)
 }
+
+// addWithAdvice adds a finding with the advice for its reason.
+func (ch *checker) addWithAdvice(f health.Finding) { ch.add(f, ch.commands.Advice(f.Reason)) }
 
 // isRebalancing reports whether replica moves are in progress, which can explain missing replicas.
 func (ch *checker) isRebalancing() bool {

@@ -1,11 +1,13 @@
 package doctor
 
 import (
+	"errors"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
@@ -25,11 +27,27 @@ func TestALargeSharedDiskWithEnoughSpaceIsHealthy(t *testing.T) {
 func TestWrongClockOfASingleNodeIsAProblem(t *testing.T) {
 	o := targettest.Observe(1, 1, 1)
 	o.Nodes[0].Status.Clock.Now = cluster.MillisOf(o.At.Add(-30 * time.Second))
-	require.True(t, Healthy(Examine(o, "kvctl")))
+	require.True(t, health.Healthy(Examine(o, "kvctl")))
 	o.Nodes[0].Status.Clock.Now = cluster.MillisOf(o.At.Add(-time.Hour))
 	findings := Examine(o, "kvctl")
-	require.False(t, Healthy(findings))
-	require.Contains(t, findings[0].What, "but this machine has")
+	require.False(t, health.Healthy(findings))
+	require.Contains(t, findings[0].Message, "but this machine has")
+}
+
+// reported returns the problems in the lines of a coordinator's status.
+func reported(lines ...string) (findings []health.Finding) {
+	for _, line := range lines {
+		findings = append(findings, health.FromLine(line))
+	}
+	return findings
+}
+
+// report returns all the text of the findings.
+func report(findings []health.Finding) (text string) {
+	for _, f := range findings {
+		text += f.Message + "\n" + f.Advice + "\n"
+	}
+	return text
 }
 
 func onAllNodes(change func(*cluster.NodeStatus)) func(*target.Observation) {
@@ -150,7 +168,7 @@ func TestExamineFindings(t *testing.T) {
 				o.Nodes[2].Status.Problems = []string{cluster.DiskFullPrefix + ": writes are refused"}
 				o.Nodes[2].Status.DiskFree = 5 << 30
 			},
-			want: []string{"n3 rejects writes because its disk is almost full: 5.0 GiB of 100.0 GiB free"},
+			want: []string{"node n3: the volume is almost full: writes are refused"},
 		},
 		"the value files are full, and therefore the memory": {
 			inject: func(o *target.Observation) {
@@ -160,10 +178,16 @@ func TestExamineFindings(t *testing.T) {
 				}
 				o.Nodes[0].Status.Problems = []string{cluster.DiskFullPrefix + ": writes are refused"}
 			},
-			want: []string{"n1 rejects writes because it has no space for more cold values", "the disk of n2 holds 9.0 GiB of cold values"},
+			want: []string{"DISKFULL, because the volume of n1, n2 has no space for more cold values", "node n1: the volume is almost full"},
+		},
+		"the value files are almost full": {
+			inject: func(o *target.Observation) {
+				o.Nodes[1].Status.Tier = &cluster.TierStatus{Enabled: true, ColdBytes: 9 << 30, FileBytes: 9 << 30, FileLimit: 10 << 30}
+			},
+			want: []string{"the disk of n2 holds 9.0 GiB of cold values"},
 		},
 		"the coordinator is blocked": {
-			inject: func(o *target.Observation) { o.Blocked = []string{"TooFewNodes: ask for more"} },
+			inject: func(o *target.Observation) { o.Blocked = reported("TooFewNodes: ask for more") },
 			want:   []string{"TooFewNodes: ask for more"},
 		},
 		"the record is outdated": {
@@ -202,12 +226,34 @@ func TestExamineFindings(t *testing.T) {
 			inject: func(o *target.Observation) { o.Stale = "the operator has not answered for 2 minutes" },
 			want:   []string{"the operator has not answered for 2 minutes: changes are not applied"},
 		},
-		"several faults in one condition": {
+		"the operator has several problems, of which one is visible from here": {
 			inject: func(o *target.Observation) {
-				o.Blocked = []string{"DataLost: all is gone; restore it. Besides: StorageRefused: data-demo-0 cannot grow; it has 1Gi; NotOurs: " +
-					"Service demo"}
+				o.Nodes[2].Status.Problems = []string{"it has a cold"}
+				o.Blocked = reported("DataLost: all is gone; NotOurs: is no reason here", "NodeProblems: n3", "StorageRefused: cannot grow")
 			},
-			want: []string{"DataLost: all is gone; restore it", "StorageRefused: data-demo-0 cannot grow; it has 1Gi", "NotOurs: Service demo"},
+			want: []string{"DataLost: all is gone; NotOurs: is no reason here", "StorageRefused: cannot grow", "node n3: it has a cold"},
+		},
+		"the operator is down, and has left a report": {
+			inject: func(o *target.Observation) { o.Stale, o.Blocked = "the operator is away", reported("NodesDown: n2") },
+			want:   []string{"the operator is away", "NodesDown: n2"},
+		},
+		"a newer operator has a reason that is unknown here": {
+			inject: func(o *target.Observation) { o.Blocked = []health.Finding{health.Problemf("Haunted", "n2")} },
+			want:   []string{"Haunted: n2"},
+		},
+		"the rebuild of the record waits": {
+			inject: func(o *target.Observation) {
+				o.Record, o.RecordErr = nil, errors.New("not found")
+				o.Blocked = reported("RecordUnreadable: waiting for n2")
+			},
+			want: []string{"RecordUnreadable: waiting for n2", "the cluster record cannot be read"},
+		},
+		"memory is full": {
+			inject: func(o *target.Observation) {
+				o.Nodes[0].Status.MemoryUsed = o.Nodes[0].Status.MemoryLimit
+				o.Blocked = reported("WritesRejected: n1")
+			},
+			want: []string{"writes fail with OOM, because the memory limit is reached on n1"},
 		},
 		"a drain that cannot finish": {
 			inject: func(o *target.Observation) {
@@ -236,7 +282,7 @@ func TestExamineFindings(t *testing.T) {
 					targettest.SetDown(o, o.Nodes[i].Name)
 				}
 				o.Nodes[0].Volume, o.Record = &target.Volume{Claim: "data-n1", Unbound: true}, nil
-				o.Blocked = []string{"Starting: the cluster is made when all of its nodes answer"}
+				o.Blocked = reported("Starting: the cluster is made when all of its nodes answer")
 			},
 			want: []string{"node n1 is down", "node n2 is down", "node n3 is down", "Starting: the cluster is made when all of its nodes answer"},
 		},
@@ -336,7 +382,8 @@ func TestExamineFindings(t *testing.T) {
 		},
 		"two replicas on one machine, although there are others": {
 			inject: func(o *target.Observation) {
-				o.Nodes[0].Machine, o.Nodes[1].Machine, o.Blocked = "m1", "m1", []string{"ReplicasColocated: machine m1"}
+				o.Nodes[0].Machine, o.Nodes[1].Machine = "m1", "m1"
+				o.Blocked = reported("ReplicasColocated: machine m1")
 			},
 			want: []string{"ReplicasColocated: machine m1"},
 		},
@@ -391,10 +438,10 @@ func TestExamineFindings(t *testing.T) {
 			o := targettest.Observe(3, 16, 3)
 			test.inject(o)
 			findings := Examine(o, "kvctl")
-			require.Equal(t, test.healthy, Healthy(findings))
-			require.Len(t, findings, len(test.want), "%+v", findings)
+			require.Equal(t, test.healthy, health.Healthy(findings))
+			require.Len(t, findings, len(test.want), report(findings))
 			for i, want := range test.want {
-				require.Contains(t, findings[i].What, want)
+				require.Contains(t, findings[i].Message, want)
 				if i > 0 {
 					require.False(t, findings[i].Problem && !findings[i-1].Problem, "problems come first")
 				}
@@ -406,16 +453,18 @@ func TestExamineFindings(t *testing.T) {
 func TestAdviceExpandsCommands(t *testing.T) {
 	for _, test := range []struct{ program, object, blocked, want string }{
 		{"kubectl kv -n shop ", "kvcluster/demo", "StorageRefused: x",
-			"set spec.storage to a value that the message allows: kubectl -n shop edit kvcluster/demo"},
+			"revert spec.storage, or use another StorageClass: kubectl -n shop edit kvcluster/demo"},
 		{"kubectl kv -n shop ", "kvcluster/demo", "Paused: x",
 			"resume rebalancing: kubectl -n shop patch kvcluster/demo --type merge -p '{\"spec\":{\"rebalance\":{\"paused\":false}}}'"},
-		{"kvctl --dir x ", "", "NotEnoughRoom: x", "run more nodes: kvctl --dir x addnode; or give the nodes larger volumes or more memory"},
-		{"", "", "NotEnoughRoom: x", "run more nodes: addnode; or give the nodes larger volumes or more memory"},
+		{"kvctl --dir x ", "", "NotEnoughRoom: x", "run more nodes: kvctl --dir x addnode; or give them larger volumes or more memory"},
+		{"", "", "NotEnoughRoom: x", "run more nodes: addnode; or give them larger volumes or more memory"},
 		{"kvctl ", "", "Unavailable: x", electionAdvice},
-		{"kvctl ", "", "FormatTooOld: x", "follow ringkv's docs/operate/versions.md#upgrade-from-an-older-release"},
+		{"kvctl ", "", "FormatTooOld: x",
+			"upgrade in two steps, or stop and start; see ringkv's docs/operate/versions.md#upgrade-from-an-older-release"},
 	} {
 		o := targettest.Observe(3, 16, 3)
-		o.Namespace, o.Object, o.Blocked = "shop", test.object, []string{test.blocked}
+		o.Namespace, o.Object = "shop", test.object
+		o.Blocked = reported(test.blocked)
 		require.Equal(t, test.want, Examine(o, test.program)[0].Advice)
 	}
 }
@@ -437,7 +486,7 @@ func TestReplicationAdviceSuggestsAddingNodes(t *testing.T) {
 }
 
 func TestCommandsThatTheNextNodeWouldSlowDownAreNoted(t *testing.T) {
-	examine := func(partitions int) []Finding {
+	examine := func(partitions int) []health.Finding {
 		o := targettest.Observe(3, partitions, 3)
 		o.Nodes[1].Status.MultiSlot = &cluster.MultiSlotTraffic{
 			Commands: 1000, Spanning: []uint64{200, 100}, Undeclared: 50,
@@ -449,8 +498,23 @@ func TestCommandsThatTheNextNodeWouldSlowDownAreNoted(t *testing.T) {
 	findings := examine(1)
 	require.Len(t, findings, 1)
 	require.False(t, findings[0].Problem)
-	require.Regexp(t, `with 4 partitions, 30% of recent commands would span partitions, and 5% .*"queues:"`, findings[0].What)
+	require.Regexp(t, `with 4 partitions, 30% of recent commands would span partitions, and 5% .*"queues:"`, findings[0].Message)
 	require.Regexp(t, `hash tag.* plan --nodes 4$`, findings[0].Advice)
+}
+
+func TestProposedKeyGroupIsQuotedUnchanged(t *testing.T) {
+	o := targettest.Observe(3, 16, 3)
+	o.Nodes[0].Status.MultiSlot = &cluster.MultiSlotTraffic{Commands: 1000, Rules: []cluster.RuleTraffic{
+		{Rule: "OBJECT:*", Commands: 500, Largest: &cluster.GroupSize{}},
+	}}
+	require.Regexp(t, `kvctl setkeygroups .?OBJECT:\*`, report(Examine(o, "kvctl ")))
+}
+
+func TestStandbyReasonDoesNotHideTheOperators(t *testing.T) {
+	o := targettest.Observe(3, 16, 3)
+	o.Nodes[0].Status.Standby = &cluster.StandbyStatus{Reason: cluster.StandbyNotEnoughRoom, Message: "the standby is full"}
+	o.Blocked = reported("NotEnoughRoom: n3 cannot leave")
+	require.Regexp(t, "(?s)n3 cannot leave.*the standby is full\nrun more nodes", report(Examine(o, "kvctl ")))
 }
 
 func TestPartitionsThatHaveNotMergedAreNoted(t *testing.T) {
@@ -459,16 +523,16 @@ func TestPartitionsThatHaveNotMergedAreNoted(t *testing.T) {
 	findings := Examine(o, "kvctl ")
 	require.Len(t, findings, 1)
 	require.False(t, findings[0].Problem)
-	require.Contains(t, findings[0].What, o.Merges)
+	require.Contains(t, findings[0].Message, o.Merges)
 }
 
 func TestStandbyThatCannotBeBalanced(t *testing.T) {
-	examine := func(partitions int, isWritable bool) []Finding {
+	examine := func(partitions int, isWritable bool) []health.Finding {
 		o := targettest.Observe(4, partitions, 3)
 		o.Nodes[0].Status.Standby = &cluster.StandbyStatus{Writable: isWritable}
 		return Examine(o, "kvctl")
 	}
 	require.Empty(t, examine(16, false))
 	require.Empty(t, examine(2, true))
-	require.Contains(t, examine(2, false)[0].What, "a node holds 100% of the slots where 75% would be even")
+	require.Contains(t, examine(2, false)[0].Message, "a node holds 100% of the slots where 75% would be even")
 }

@@ -3,6 +3,7 @@ package doctor
 import (
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/tcp"
@@ -16,7 +17,7 @@ func (ch *checker) checkClientPorts() {
 	switch {
 	case len(reachable) == 0:
 	case slices.ContainsFunc(reachable, admitsAnyone):
-		ch.note("require a password: see ringkv's docs/operate/authentication.md#enable-authentication-on-a-running-cluster",
+		ch.note(ch.commands.Advice(health.NoPassword),
 			"authentication is disabled: anyone who can reach a node can read and modify all data")
 	case slices.ContainsFunc(reachable, needsNoLogin):
 		advice := "to serve them, set a password: PROGRAM user recover default"
@@ -33,8 +34,8 @@ func (ch *checker) checkClientPorts() {
 // checkUnprotected reports what only the operator knows to be open.
 func (ch *checker) checkUnprotected() {
 	c := ch.o.Unprotected
-	if c.Reason == "OpenLoadBalancer" || c.Reason == "PlainPortsOpen" {
-		ch.note(ch.adviceFor(c.Reason), "%s", c.Message)
+	if c.Reason == health.OpenLoadBalancer || c.Reason == health.PlainPortsOpen {
+		ch.note(ch.commands.Advice(c.Reason), "%s", c.Message)
 	}
 }
 
@@ -71,7 +72,7 @@ func (ch *checker) checkPeerPorts() {
 		}
 	}
 	if len(open) > 0 {
-		report("require certificates: see ringkv's docs/operate/tls.md#tls-between-nodes",
+		report(ch.commands.Advice(health.PeerPortOpen),
 			"the peer port of %s requires no certificate: anyone who can reach it controls all data and users", joinNames(open))
 	}
 }

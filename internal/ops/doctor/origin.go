@@ -13,6 +13,7 @@ func (ch *checker) checkOrigin() {
 	case hold.Reason == cluster.BackupDrill:
 		ch.note("", "%s", hold.Message)
 	default:
-		ch.problem(ch.adviceFor(string(hold.Reason)), "%s: %s", hold.Reason, strings.ReplaceAll(hold.Message, "kvctl ", ch.program))
+		ch.problem(ch.commands.Advice(string(hold.Reason)),
+			"%s: %s", hold.Reason, strings.ReplaceAll(hold.Message, "kvctl ", ch.commands.Program))
 	}
 }

@@ -4,14 +4,12 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
-
-const zonesAdvice = "run nodes in at least three zones: see ringkv's docs/operate/size.md#zones"
 
 // checkZones reports zones of different sizes, and partitions that would not survive the loss of one zone.
 func (ch *checker) checkZones() {
@@ -22,8 +20,9 @@ func (ch *checker) checkZones() {
 		}
 	}
 	if uneven := coordinator.UnevenZones(zones, ch.o.ReplicationFactor()); uneven != "" {
-		ch.note("preview the change with PROGRAM plan --nodes N", "%s", uneven)
+		ch.addWithAdvice(health.Notef(health.UnevenNodeCounts, "%s", uneven))
 	}
+	zonesAdvice := ch.commands.Advice(health.QuorumInOneZone)
 	all, majority := ch.concentrated((*target.Node).EffectiveZone)
 	if !slices.ContainsFunc(zones, func(zone string) bool { return zone != zones[0] }) {
 		if len(zones) > 0 && len(all[zones[0]]) > 0 {
@@ -45,13 +44,10 @@ func (ch *checker) checkZones() {
 // checkMachines reports partitions that would not survive the loss of one machine. This is only a note, because a small
 // Kubernetes cluster leaves no choice. If there is a choice, the operator reports it as a problem.
 func (ch *checker) checkMachines() {
-	if slices.ContainsFunc(ch.o.Blocked, func(b string) bool { return strings.Contains(b, "ReplicasColocated: ") }) {
-		return
-	}
 	_, majority := ch.concentrated(func(n *target.Node) string { return n.Machine })
 	for _, machine := range slices.Sorted(maps.Keys(majority)) {
-		ch.note("run each node on a machine of its own", "%s would be unavailable if machine %s failed",
-			units.Plural(len(majority[machine]), "partition"), machine)
+		ch.add(health.Notef(health.ReplicasColocated, "%s would be unavailable if machine %s failed",
+			units.Plural(len(majority[machine]), "partition"), machine), "run each node on a machine of its own")
 	}
 }
 

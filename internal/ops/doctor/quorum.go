@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
@@ -29,7 +30,6 @@ func (ch *checker) checkQuorumLoss() bool {
 	if len(lost) == 0 {
 		return false
 	}
-	ch.checkOperator()
 	ch.problem("reattach an old volume if you still have one, which loses nothing. Otherwise: "+ch.waysOut(),
 		"%s unavailable until you act, because a majority of the replicas is lost or damaged, on %s: %s",
 		units.Plural(len(lost), "partition"), joinNames(slices.Sorted(maps.Keys(gone))), namePartitions(lost))
@@ -58,7 +58,7 @@ func (ch *checker) waysOut() string {
 // abandonedAdvice returns the advice for a node whose volume a recovery has continued without.
 func (ch *checker) abandonedAdvice(node string) string {
 	if ch.o.Object == "" {
-		return "move its data directory away, and restart it"
+		return ch.commands.Advice(health.VolumeAbandoned)
 	}
 	return "PROGRAM replacevolume " + node
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/ops/target/targettest"
@@ -29,7 +30,7 @@ func TestLostMajorityIsOneProblemWithItsWaysOut(t *testing.T) {
 	o.Record.Map.Settings.Backups.Location.URL = "s3://backups"
 	findings := Examine(o, "kvctl ")
 	require.Len(t, findings, 1)
-	require.Contains(t, findings[0].What, "4 partitions unavailable until you act")
+	require.Contains(t, findings[0].Message, "4 partitions unavailable until you act")
 	require.Contains(t, findings[0].Advice, "kvctl recover; or restore a backup")
 	require.Equal(t, "n3", o.NodesForReading()[0].Name, "dump --stale must not pick an empty node")
 	require.False(t, o.HasScatteredSurvivors())
@@ -39,7 +40,8 @@ func TestAbandonedNodeNeedsAnEmptyVolume(t *testing.T) {
 	o := targettest.Observe(3, 4, 3)
 	o.Object, o.Record.Map.Abandoned = "kvcluster/demo", []cluster.NodeID{targettest.NodeID(0)}
 	o.MarkAbandoned()
-	require.Contains(t, Examine(o, "kubectl kv "), Finding{
-		Problem: true, What: "node n1 needs an empty volume: " + cluster.AbandonedVolume, Advice: "kubectl kv replacevolume n1",
+	require.Contains(t, Examine(o, "kubectl kv "), health.Finding{
+		Reason: health.VolumeAbandoned, Problem: true,
+		Message: "node n1 needs an empty volume: " + cluster.AbandonedVolume, Advice: "kubectl kv replacevolume n1",
 	})
 }

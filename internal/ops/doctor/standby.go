@@ -4,18 +4,21 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/ringkv/ringkv/internal/health"
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 )
 
 // checkStandby reports why the replication to a standby is not in its steady state.
 func (ch *checker) checkStandby() {
-	const advice = "see ringkv's docs/operate/troubleshoot.md#standby-reasons"
 	switch s := ch.o.Standby(); {
 	case s == nil || s.Reason == "":
 	case s.Reason.IsTransient():
 		ch.note("", "standby replication: %s", s.Message)
-	default:
-		ch.problem(advice, "standby replication: %s: %s", s.Reason, s.Message)
+	case s.Reason == cluster.StandbySuperseded:
+		ch.addWithAdvice(health.Problemf(health.Superseded, "standby replication: %s: %s", s.Reason, s.Message))
+	default: // without the reason, which means something else in the operator's reports
+		ch.problem(ch.commands.Advice(string(s.Reason), health.Standbys), "standby replication: %s: %s", s.Reason, s.Message)
 	}
 }
 

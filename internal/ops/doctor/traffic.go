@@ -3,6 +3,7 @@ package doctor
 import (
 	"fmt"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 )
@@ -27,7 +28,10 @@ func (ch *checker) checkTraffic() {
 	}
 	proposals := coordinator.ProposeKeyGroups(statuses, ch.o.KeyGroups()...)
 	for _, p := range proposals { // the command replaces all rules
-		ch.note("PROGRAM setkeygroups "+coordinator.KeyGroupArguments(ch.o.KeyGroups(), proposals...), "%s", p)
-		ch.findings[len(ch.findings)-1].NamesKeys = true
+		note := health.Notef("", "%s", p)
+		// Key prefixes may look like placeholders, so this advice is not expanded.
+		note.Advice = ch.commands.Program + "setkeygroups " + coordinator.KeyGroupArguments(ch.o.KeyGroups(), proposals...)
+		note.NamesKeys = true
+		ch.findings = append(ch.findings, note)
 	}
 }

@@ -83,7 +83,7 @@ func Changes(before, after *Observation) []Change {
 func addStateChanges(before, after *Observation, add func(kind ChangeKind, format string, args ...any)) {
 	for _, b := range after.Blocked {
 		if !slices.Contains(before.Blocked, b) {
-			add(ClusterState, "blocked: %s", b)
+			add(ClusterState, "blocked: %s", b.Line())
 		}
 	}
 	if len(after.Blocked) == 0 && len(before.Blocked) > 0 {

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -72,9 +73,12 @@ func (l *Local) observeOnce(ctx context.Context) (*Observation, error) {
 			ReplicationFactor: s.ReplicationFactor, Partitions: s.Partitions, VirtualNodes: s.VirtualNodes, HoldFormat: s.HoldFormat,
 			Goal: s.Goal,
 		},
-		Available: s.Available, Settled: s.Settled, Notes: s.Notes, Blocked: s.Blocked, Merges: s.Merges,
+		Available: s.Available, Settled: s.Settled, Notes: s.Notes, Merges: s.Merges,
 		Progress: Progress{MovesDone: s.MovesDone, MovesTotal: s.MovesTotal, BytesDone: s.BytesDone, BytesTotal: s.BytesTotal,
 			ETA: time.Duration(s.ETASeconds) * time.Second},
+	}
+	for _, line := range s.Blocked {
+		o.Blocked = append(o.Blocked, health.FromLine(line))
 	}
 	for _, n := range s.Nodes {
 		if !n.Leaving {

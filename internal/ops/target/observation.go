@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -40,9 +41,9 @@ type Observation struct {
 	Available bool // every partition has a leader that a quorum follows
 	Settled   bool // members, replicas and placement match the desired state
 	Progress  Progress
-	Notes     []string // current activities and waits
-	Blocked   []string // obstacles to progress
-	Merges    string   // why there are more partitions than the nodes need, if there are
+	Notes     []string         // current activities and waits
+	Blocked   []health.Finding // obstacles to progress, and the operator's problems
+	Merges    string           // why there are more partitions than the nodes need, if there are
 	// Stale, if not empty, explains why the coordinator's status may be outdated and new changes are not applied.
 	// Remedy then suggests what to check.
 	Stale  string
@@ -137,6 +138,16 @@ func (o *Observation) Node(name string) *Node {
 
 // Ready reports whether the cluster is available and in its desired state.
 func (o *Observation) Ready() bool { return o.Available && o.Settled }
+
+// BlockedBy returns the entry of Blocked that has one of the reasons, or nil.
+func (o *Observation) BlockedBy(reasons ...string) *health.Finding {
+	for i, b := range o.Blocked {
+		if slices.Contains(reasons, b.Reason) {
+			return &o.Blocked[i]
+		}
+	}
+	return nil
+}
 
 // RestoreProgress returns the progress of a new cluster's restore, or nil if none is running.
 func (o *Observation) RestoreProgress() *cluster.RestoreProgress {

@@ -96,11 +96,14 @@ func (o *Observation) Summarize() *Summary {
 		Available:    o.Available, Settled: o.Settled, ObservedAt: o.At,
 		MovesDone: o.Progress.MovesDone, MovesTotal: o.Progress.MovesTotal,
 		BytesDone: o.Progress.BytesDone, BytesTotal: o.Progress.BytesTotal, ETASeconds: int(o.Progress.ETA.Seconds()),
-		Notes: o.Notes, Blocked: o.Blocked, Merges: o.Merges, Stale: o.Stale, Remedy: o.Remedy, Stopped: o.Stopped,
+		Notes: o.Notes, Merges: o.Merges, Stale: o.Stale, Remedy: o.Remedy, Stopped: o.Stopped,
 		Backups: o.Backups, Standby: o.Standby(), Restore: o.RestoreProgress(), IndexBuilds: o.IndexBuilds(),
 	}
 	if o.Record != nil && o.Record.Map != nil {
 		s.Epoch, s.Databases, s.KeyGroups = o.Record.Map.Epoch, o.Record.Map.Layout().WithoutKeyGroups(), o.KeyGroups()
+	}
+	for _, b := range o.Blocked {
+		s.Blocked = append(s.Blocked, b.Line())
 	}
 	for i := range o.Nodes {
 		s.Nodes = append(s.Nodes, summarizeNode(&o.Nodes[i]))

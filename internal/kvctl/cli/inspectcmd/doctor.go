@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kvctl/cli/cmdline"
 	"github.com/ringkv/ringkv/internal/kvctl/cli/display"
 	"github.com/ringkv/ringkv/internal/kvctl/cli/session"
@@ -28,13 +29,13 @@ The exit code is 1 if a problem is found. Notes point out risks and operations i
 		s.LoadBackupStatus(cmd.Context(), o)
 		findings := doctor.Examine(o, s.Program(cmd))
 		if findings == nil {
-			findings = []doctor.Finding{} // encode as [] rather than null
+			findings = []health.Finding{} // encode as [] rather than null
 		}
-		done, err := out.WriteStructured(w, map[string]any{"healthy": doctor.Healthy(findings), "findings": findings})
+		done, err := out.WriteStructured(w, map[string]any{"healthy": health.Healthy(findings), "findings": findings})
 		if !done {
 			printFindings(w, o, findings)
 		}
-		if err == nil && !doctor.Healthy(findings) {
+		if err == nil && !health.Healthy(findings) {
 			err = cmdline.ErrReported
 		}
 		return err
@@ -42,18 +43,18 @@ The exit code is 1 if a problem is found. Notes point out risks and operations i
 	return cmd
 }
 
-func printFindings(w io.Writer, o *target.Observation, findings []doctor.Finding) {
+func printFindings(w io.Writer, o *target.Observation, findings []health.Finding) {
 	for _, f := range findings {
 		kind := "note"
 		if f.Problem {
 			kind = "PROBLEM"
 		}
-		fmt.Fprintf(w, "%-8s %s\n", kind, f.What)
+		fmt.Fprintf(w, "%-8s %s\n", kind, f.Message)
 		if f.Advice != "" {
 			fmt.Fprintf(w, "         what to do: %s\n", f.Advice)
 		}
 	}
-	if doctor.Healthy(findings) && !o.Stopped {
+	if health.Healthy(findings) && !o.Stopped {
 		s := o.Summarize()
 		fmt.Fprintf(w, "%s is healthy: %s, %s with a leader and %s each\n",
 			o.Name, units.Plural(len(s.Nodes), "node"), units.Plural(s.Partitions, "partition"), units.Plural(s.ReplicationFactor, "replica"))

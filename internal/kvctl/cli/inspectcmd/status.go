@@ -3,15 +3,16 @@ package inspectcmd
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kvctl/cli/display"
 	"github.com/ringkv/ringkv/internal/kvctl/cli/session"
+	"github.com/ringkv/ringkv/internal/ops/doctor"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/units"
 )
@@ -37,16 +38,16 @@ With -o json or -o yaml, the output is the same as that of show.`,
 		if done, err := out.WriteStructured(w, summary); done {
 			return err
 		}
-		return printStatus(w, summary)
+		return printStatus(w, o, summary)
 	})
 	return cmd
 }
 
-func printStatus(w io.Writer, s *target.Summary) error {
+func printStatus(w io.Writer, o *target.Observation, s *target.Summary) error {
 	up := nodesUp(s)
 	fmt.Fprintf(w, "%s: %d of %s up, %s, %s each\n", s.Cluster, up, units.Plural(len(s.Nodes), "node"),
 		units.Plural(s.Partitions, "partition"), units.Plural(s.ReplicationFactor, "replica"))
-	for _, line := range stateLines(s) {
+	for _, line := range stateLines(o, s) {
 		fmt.Fprintln(w, line)
 	}
 	if s.Stopped && up == 0 {
@@ -118,8 +119,8 @@ func compactBytes(n uint64) string {
 	return strings.Replace(strings.TrimSuffix(units.Bytes(n), "iB"), " ", "", 1)
 }
 
-// stateLines describes the state of the cluster.
-func stateLines(s *target.Summary) (lines []string) {
+// stateLines describes the state of the cluster, of which s is the summary. It says "healthy" only if doctor does.
+func stateLines(o *target.Observation, s *target.Summary) (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
 	if r := s.Restore; r != nil {
 		add("restoring: %s; clients are served once the restore completes", new(display.EtaEstimator).Text(r.Done, r.Total, s.ObservedAt))
@@ -138,8 +139,8 @@ func stateLines(s *target.Summary) (lines []string) {
 		add("%s no leader right now", partitionsHave(s.Leaderless))
 	case !s.Available:
 		add("some nodes are down or not ready")
-	case s.Settled && slices.ContainsFunc(s.Nodes, func(n target.NodeSummary) bool { return n.Problem != "" }):
-		add("all replicas are in place, but some nodes report problems: run the doctor command")
+	case s.Settled && !health.Healthy(doctor.Examine(o, "")):
+		add("all replicas are in place, but there are problems: run the doctor command")
 	case s.Settled:
 		add("healthy and balanced")
 	}
@@ -157,11 +158,11 @@ func stateLines(s *target.Summary) (lines []string) {
 	if s.Merges != "" && !s.Stopped {
 		add("%s", s.Merges)
 	}
-	for _, b := range s.Blocked {
-		if strings.HasPrefix(b, "NodesDown: ") && nodesUp(s) < len(s.Nodes) {
+	for _, b := range o.Blocked {
+		if b.Reason == health.NodesDown && nodesUp(s) < len(s.Nodes) {
 			continue // the node list already shows each problem
 		}
-		add("blocked: %s", b)
+		add("blocked: %s", b.Line())
 	}
 	lines = append(lines, indexLines(s)...)
 	if s.Standby != nil {

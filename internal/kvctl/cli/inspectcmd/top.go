@@ -163,7 +163,7 @@ func (v *topView) show(w io.Writer, o *target.Observation) error {
 	var b strings.Builder
 	s := o.Summarize()
 	fmt.Fprintf(&b, "%s  %s  %s, %s\n", s.Cluster, o.At.Format(time.TimeOnly), units.Plural(s.Keys, "key"), units.Bytes(s.Bytes))
-	for _, line := range stateLines(s) {
+	for _, line := range stateLines(o, s) {
 		fmt.Fprintln(&b, line)
 	}
 	fmt.Fprintln(&b)

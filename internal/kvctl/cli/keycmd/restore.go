@@ -2,7 +2,6 @@ package keycmd
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -10,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"sigs.k8s.io/yaml"
 
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kvctl/cli/cmdline"
 	"github.com/ringkv/ringkv/internal/kvctl/cli/display"
@@ -222,7 +222,7 @@ func (r *clusterRestore) localCommand() string {
 // options.
 var permanentRestoreFailures = []string{
 	string(cluster.BackupNotFound), string(cluster.BackupDamaged), string(cluster.BackupTooNew),
-	string(cluster.BackupNotCovered), string(cluster.BackupInsufficientCapacity), string(cluster.BackupAmbiguous), "DataFound",
+	string(cluster.BackupNotCovered), string(cluster.BackupInsufficientCapacity), string(cluster.BackupAmbiguous), health.DataFound,
 }
 
 // await waits until the new cluster serves the restored data.
@@ -235,11 +235,10 @@ func (r *clusterRestore) await(cmd *cobra.Command, s *session.Session, t target.
 		CancelNote: "the restore continues; " + s.Program(cmd) + "status shows the progress",
 	}
 	o, err := a.Until(cmd.Context(), func(o *target.Observation) string {
-		for _, blocked := range o.Blocked {
-			if reason, _, _ := strings.Cut(blocked, ": "); slices.Contains(permanentRestoreFailures, reason) {
-				why = blocked
-				return ""
-			}
+		failure := o.BlockedBy(permanentRestoreFailures...)
+		if failure != nil {
+			why = failure.Line()
+			return ""
 		}
 		switch progress := o.RestoreProgress(); {
 		case progress != nil && progress.Problem != nil:

@@ -73,7 +73,7 @@ func activityLine(o *target.Observation, elapsed time.Duration) (key, line strin
 	p, merges := o.Progress, mergeLine(o)
 	switch {
 	case len(o.Blocked) > 0:
-		line = "waiting: " + o.Blocked[0]
+		line = "waiting: " + o.Blocked[0].Line()
 	case p.MovesDone < p.MovesTotal:
 		s := o.Summarize()
 		return fmt.Sprint("tenth ", int(10*display.ShareDone(s))), display.ProgressLine(s)

@@ -69,10 +69,11 @@ func OperatorStatus(o *target.Observation) string {
 	if o.Paused {
 		return ": spec.paused is set, so the operator applies no changes until you set it to false"
 	}
-	for _, lastReport := range [][]string{o.Notes, o.Blocked} {
-		if len(lastReport) > 0 {
-			return ": " + lastReport[0]
-		}
+	switch {
+	case len(o.Notes) > 0:
+		return ": " + o.Notes[0]
+	case len(o.Blocked) > 0:
+		return ": " + o.Blocked[0].Line()
 	}
 	return ""
 }

@@ -19,6 +19,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/protocol/admin"
 	"github.com/ringkv/ringkv/internal/ops/target"
@@ -181,11 +182,30 @@ func TestObserveReportsOperatorProgress(t *testing.T) {
 	o, err := k.Observe(t.Context())
 	require.NoError(t, err)
 	require.False(t, o.Settled)
-	require.Equal(t, []string{"waiting for demo-3", "NodeDown: demo-2 is down"}, o.Blocked)
+	require.Equal(t, []string{"waiting for demo-3", "NodeDown: demo-2 is down"}, o.Summarize().Blocked)
 	require.Equal(t, "2 nodes joined", o.Notes[0])
 	require.Equal(t, 5, o.Progress.MovesTotal)
 	require.InDelta(t, time.Minute.Seconds(), o.Progress.ETA.Seconds(), 10)
 	require.Contains(t, o.Stale, "the operator has not reconciled the spec")
+}
+
+func TestReportedProblems(t *testing.T) {
+	status := func(degraded metav1.ConditionStatus, reason string) *v1alpha1.KVClusterStatus {
+		return &v1alpha1.KVClusterStatus{
+			Conditions: []metav1.Condition{
+				{Type: v1alpha1.ConditionAvailable, Status: metav1.ConditionFalse, Reason: health.PartitionsUnavailable, Message: "1 of 4"},
+				{Type: v1alpha1.ConditionDegraded, Status: degraded, Reason: reason, Message: "a summary"},
+			},
+			Problems: []v1alpha1.Problem{{Reason: health.PartitionsUnavailable, Message: "1 of 4"}, {Reason: health.NotOurs, Message: "a Service"}},
+		}
+	}
+	unavailable := health.Problemf(health.PartitionsUnavailable, "1 of 4")
+	require.Equal(t, []health.Finding{unavailable, health.Problemf(health.NotOurs, "a Service")},
+		reportedProblems(status(metav1.ConditionTrue, health.PartitionsUnavailable)))
+	// After a rollback of the operator, nothing updates or removes the list.
+	require.Equal(t, []health.Finding{unavailable}, reportedProblems(status(metav1.ConditionFalse, health.AsExpected)))
+	require.Equal(t, []health.Finding{unavailable, health.Problemf(health.DataLost, "a summary")},
+		reportedProblems(status(metav1.ConditionTrue, health.DataLost)))
 }
 
 func TestScalingUpdatesSpec(t *testing.T) {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/objects"
+	"github.com/ringkv/ringkv/internal/health"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
@@ -80,9 +81,6 @@ func (cl *Cluster) pollNodes(ctx context.Context, o *target.Observation) {
 	})
 }
 
-// reasonStopped is the condition reason of a cluster that was stopped on purpose. It does not count as blocked.
-const reasonStopped = "Stopped"
-
 // observationFromStatus builds an observation from the KVCluster's spec and status.
 func observationFromStatus(kvc *v1alpha1.KVCluster) *target.Observation {
 	s := &kvc.Status
@@ -121,17 +119,33 @@ func observationFromStatus(kvc *v1alpha1.KVCluster) *target.Observation {
 	if c := meta.FindStatusCondition(s.Conditions, v1alpha1.ConditionProgressing); c != nil && c.Status == metav1.ConditionTrue {
 		o.Notes = append(o.Notes, c.Message)
 	}
-	if s.Rebalance.Blocked != "" {
-		o.Blocked = append(o.Blocked, s.Rebalance.Blocked) // already prefixed with its reason
-	}
-	for _, c := range s.Conditions {
-		bad := c.Type == v1alpha1.ConditionDegraded && c.Status == metav1.ConditionTrue ||
-			c.Type == v1alpha1.ConditionAvailable && c.Status == metav1.ConditionFalse
-		if text := c.Reason + ": " + c.Message; bad && c.Reason != reasonStopped && !slices.Contains(o.Blocked, text) {
-			o.Blocked = append(o.Blocked, text)
+	o.Blocked = reportedProblems(s)
+	return o
+}
+
+// reportedProblems returns what the operator says is wrong, or keeps the cluster from serving. A requested stop is neither.
+func reportedProblems(s *v1alpha1.KVClusterStatus) (found []health.Finding) {
+	add := func(f health.Finding) {
+		if f.Reason != health.Stopped && !slices.Contains(found, f) {
+			found = append(found, f)
 		}
 	}
-	return o
+	if s.Rebalance.Blocked != "" {
+		add(health.FromLine(s.Rebalance.Blocked))
+	}
+	for _, c := range s.Conditions {
+		isDegraded := c.Type == v1alpha1.ConditionDegraded && c.Status == metav1.ConditionTrue
+		isUnavailable := c.Type == v1alpha1.ConditionAvailable && c.Status == metav1.ConditionFalse
+		switch {
+		case isDegraded && len(s.Problems) > 0 && s.Problems[0].Reason == c.Reason:
+			for _, p := range s.Problems {
+				add(health.Problemf(p.Reason, "%s", p.Message))
+			}
+		case isDegraded, isUnavailable:
+			add(health.Problemf(c.Reason, "%s", c.Message))
+		}
+	}
+	return found
 }
 
 // nodesOf returns a node for every pod that is desired, exists, or is still a cluster member.
