@@ -1,5 +1,5 @@
-// Command reference generates docs/operate/kvcluster.md from the CRDs, and docs/operate/flags.md
-// from the --help output of the programs.
+// Command reference generates docs/operate/kvcluster.md from the CRDs, docs/operate/flags.md from the --help output of the programs, and
+// the tables of reasons in docs/operate/troubleshoot.md from package health.
 //
 //	go run ./hack/reference BIN     # the directory with kvnode, kvctl and manager
 package main
@@ -18,8 +18,9 @@ func main() {
 	}
 	fields, err := fieldsPage("config/crd/bases")
 	flags, flagsErr := flagsPage(os.Args[1])
-	if err = errors.Join(err, flagsErr); err == nil {
-		err = errors.Join(write("kvcluster.md", fields), write("flags.md", flags))
+	reasons, reasonsErr := reasonsPage("docs/operate/troubleshoot.md")
+	if err = errors.Join(err, flagsErr, reasonsErr); err == nil {
+		err = errors.Join(write("kvcluster.md", fields), write("flags.md", flags), write("troubleshoot.md", reasons))
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "reference:", err)
