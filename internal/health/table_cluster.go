@@ -96,7 +96,8 @@ var Problems = Table{
 	{Reason: SidecarFailing, Meaning: "Another container keeps a node's pod from being ready",
 		Advice: "correct or remove that container in `spec.pod`", Kubectl: edit},
 	{Reason: ReplicasColocated, Meaning: "Partitions would lose their quorum if one Kubernetes node failed",
-		Advice: "add or uncordon a Kubernetes node, then delete one of those pods or, if its volume is local: `PROGRAM replacevolume NODE`"},
+		Advice: "add or uncordon a Kubernetes node, then delete one of those pods or, if [its volume is local](scale.md#replace-a-volume): " +
+			"`PROGRAM replacevolume NODE`"},
 }
 
 // Notices has the reasons of the conditions that are present only while they are True, apart from Unprotected.
