@@ -150,6 +150,7 @@ linters:
           list-mode: lax
           files:
             - "**/internal/kv/recovery/**"
+            - "!**/backuptest/**"
             - "!$test"
           allow:
             - github.com/ringkv/ringkv/internal/kv/cluster

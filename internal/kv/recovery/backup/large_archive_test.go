@@ -13,8 +13,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 )
 
-const ()
-
 // The archive has no summary, as if an earlier release had written it.
 func TestFindingABackupInAMonthOfArchiveTakesFewRequests(t *testing.T) {
 	for name, every := range map[string][2]time.Duration{

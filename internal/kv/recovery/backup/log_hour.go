@@ -18,8 +18,10 @@ const (
 	MaxSkewMillis cluster.Millis = 10 * 60_000
 	// sealAge is the age after which an hour of the archive receives no more objects.
 	sealAge = 2 * time.Hour
-	// Concurrency limits: the first is for listings and small reads, the second for whole objects.
-	maxConcurrentReads, MaxConcurrentDownloads = 32, 16
+	// maxConcurrentReads limits listings and small reads.
+	maxConcurrentReads = 32
+	// MaxConcurrentDownloads limits the reads of whole objects.
+	MaxConcurrentDownloads = 16
 )
 
 // LogPrefix returns the name prefix of the log objects written at t.

@@ -153,7 +153,7 @@ func (r *userRecorder) write(ctx context.Context, b bucket.Bucket, generation ui
 		Format: backup.UserRecordFormat, Version: o.Version, At: cluster.MillisOf(o.Now()), Identity: m.Settings.Backups.Identity,
 		RestoredFrom: restoredFrom(m), Users: users.Encode(),
 	}
-	key := backup.UserRecordKey{r.clusterID, generation, users.Revision()}
+	key := backup.UserRecordKey{ClusterID: r.clusterID, Generation: generation, Revision: users.Revision()}
 	if err := record.Save(ctx, b, key); err != nil {
 		return err
 	}

@@ -121,7 +121,7 @@ func TestEveryChangeOfUsersIsRecorded(t *testing.T) {
 		expect("again")
 
 		t.Log("the last record is damaged")
-		b.Objects[backup.UserRecordKey{"a", 1, 3}.Name()] = nil
+		b.Objects[backup.UserRecordKey{ClusterID: "a", Generation: 1, Revision: 3}.Name()] = nil
 		time.Sleep(usersCheckInterval)
 		synctest.Wait()
 		expect("again")
@@ -140,7 +140,7 @@ func TestRecordsOfUsersExpireWithTheBackupsExceptTheLast(t *testing.T) {
 			time.Sleep(48 * time.Hour)
 			stop()
 			require.Len(t, b.Objects, want)
-			require.Equal(t, backup.UserRecordKey{"a", 0, 3}.Name(), slices.Max(slices.Collect(maps.Keys(b.Objects))))
+			require.Equal(t, backup.UserRecordKey{ClusterID: "a", Revision: 3}.Name(), slices.Max(slices.Collect(maps.Keys(b.Objects))))
 		})
 	}
 }
