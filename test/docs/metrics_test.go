@@ -26,7 +26,7 @@ func TestEveryMetricIsInTheManual(t *testing.T) {
 		{"internal/kv/protocol/resp/metrics.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/protocol/resp/metrics_login.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kv/protocol/httpapi/metrics.go", `Name: "(ringkv_[a-z_]+)"`, ""},
-		{"internal/kv/recovery/backup/manager_metrics.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
+		{"internal/kv/recovery/backup/manager/metrics.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"cmd/manager/conditions.go", `NewDesc\("(ringkv_[a-z_]+)"`, ""},
 		{"internal/kvnode/metrics.go", `Name: "(ringkv_[a-z_]+)"`, ""},
 	} {
