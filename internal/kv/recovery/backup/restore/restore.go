@@ -1,6 +1,6 @@
 // Package restore turns a backup and its archived log into the stores of a point in time.
 //
-// A PointInTime yields the partitions as they were, and a Restorer distributes their keys over those of a new cluster. Verify reads
+// A PointInTime yields the partitions as they were, and a Restorer distributes their keys in a new cluster. Verify reads
 // a backup without keeping it.
 package restore
 
