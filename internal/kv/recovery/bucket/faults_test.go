@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -110,6 +111,21 @@ func TestMultipartUploadSurvivesAFaultInAnyRequest(t *testing.T) {
 	want := randomBytes(4 << 20)
 	faults := long.Pick(map[string]retrytest.Fault{"unanswered": retrytest.Unanswered}, allFaults)
 	injectEverywhere(t, faults, func(ctx context.Context, b bucket.Bucket) error { return roundTrip(ctx, b, want) })
+}
+
+// Google's library sends an object that is smaller than a part in one request.
+func TestResumableUploadSurvivesAFaultInAnyRequest(t *testing.T) {
+	t.Parallel()
+	buckettest.ForEachService(t, func(t *testing.T, start buckettest.Service) {
+		if !strings.HasPrefix(start(t).Options.URL, "gs:") {
+			return
+		}
+		want := randomBytes(16<<20 + 1)
+		scenario := func(ctx context.Context, b bucket.Bucket) error { return roundTrip(ctx, b, want) }
+		for name, fault := range allFaults { // one at a time, because each run holds several copies of the object
+			injectInto(t, start, map[string]retrytest.Fault{name: fault}, scenario)
+		}
+	})
 }
 
 func TestEarlierObjectDoesNotPassForALostUpload(t *testing.T) {

@@ -1,32 +1,31 @@
 package bucket
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
-	"net/url"
 	"os"
 	"regexp"
 	"strconv"
 	"strings"
-	"time"
+
+	"cloud.google.com/go/storage"
+	"google.golang.org/api/iterator"
+	"google.golang.org/api/option"
 
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
 
-// gcs is the service of Google Cloud Storage. It calls the JSON API directly, because even the smaller of Google's clients links gRPC and
-// adds 9 MB to each program.
+// gcs is the service of Google Cloud Storage.
 type gcs struct {
-	objectsURL, uploadURL string
-	kmsKey                string
-	credentials           *gcsCredentials
-	usual, part           *retry.Policy
+	bucket  *storage.BucketHandle // sends each request once
+	uploads *storage.BucketHandle // for large objects; its transport repeats the requests
+	kmsKey  string
+	usual   *retry.Policy
 }
 
 var gcsBucketName = regexp.MustCompile(`^[a-z0-9][-a-z0-9._]{1,220}[a-z0-9]$`)
@@ -41,130 +40,79 @@ func openGCS(bucket, dirName string, o Options, transport *http.Transport) (Buck
 		}
 	}
 	endpoint := strings.TrimRight(cmp.Or(o.Endpoint, "https://storage.googleapis.com"), "/")
-	_, secure, err := parseEndpoint(endpoint)
+	host, secure, err := parseEndpoint(endpoint)
 	if err != nil {
 		return nil, err
 	}
-	client, objects := &http.Client{Transport: withCustomCA(transport, o.Credentials, "")}, "/storage/v1/b/"+bucket+"/o"
-	g := &gcs{
-		objectsURL: endpoint + objects, uploadURL: endpoint + "/upload" + objects, kmsKey: o.KMSKey,
-		credentials: &gcsCredentials{client: client, dir: o.Credentials, anonymous: !secure},
+	client := &http.Client{Transport: withCustomCA(transport, o.Credentials, "")}
+	once := gcsTransport{credentials: &gcsCredentials{client: client, dir: o.Credentials, anonymous: !secure}, host: host}
+	usual, part := newPolicies(client, gcsStatus)
+	g := &gcs{kmsKey: o.KMSKey, usual: usual}
+	if g.bucket, err = newGCSHandle(endpoint, bucket, once); err != nil {
+		return nil, err
 	}
-	g.usual, g.part = newPolicies(client, gcsStatus)
+	if g.uploads, err = newGCSHandle(endpoint, bucket, gcsUploadTransport{once: once, policy: part}); err != nil {
+		return nil, err
+	}
 	return newRemote(g, "gs://"+bucket, dirName, o.Endpoint), nil
 }
 
-// gcsRequest is a call of the API.
-type gcsRequest struct {
-	method, url string
-	header      http.Header
-	body        []byte
-	notFound    error // what the status 404 means, if anything
-}
-
-// gcsReply is a successful response with its body.
-type gcsReply struct {
-	header http.Header
-	body   []byte
-}
-
-// send makes one attempt. The caller closes the body of the response.
-func (g *gcs) send(ctx context.Context, r gcsRequest) (*http.Response, error) {
-	sender, err := g.credentials.sender()
+// newGCSHandle returns a handle that leaves credentials and retries to others, and makes no request of its own accord.
+func newGCSHandle(endpoint, bucket string, transport http.RoundTripper) (*storage.BucketHandle, error) {
+	client, err := storage.NewClient(context.Background(),
+		option.WithEndpoint(endpoint+"/storage/v1/"),
+		option.WithHTTPClient(&http.Client{Transport: transport}),
+		option.WithoutAuthentication(), // even with an HTTP client, the library would look for a metadata server
+		storage.WithDisabledClientMetrics(),
+		storage.WithJSONReads(), // the default API for downloads has errors of another form
+	)
 	if err != nil {
 		return nil, err
 	}
-	request, err := http.NewRequestWithContext(ctx, r.method, r.url, bytes.NewReader(r.body))
-	if err != nil {
-		return nil, err
-	}
-	maps.Copy(request.Header, r.header)
-	response, err := sender.Do(request)
-	if err != nil || response.StatusCode < http.StatusMultipleChoices {
-		return response, err
-	}
-	defer response.Body.Close()
-	return nil, readGCSError(response, r.notFound)
-}
-
-// exchange makes one attempt, and reads the response.
-func (g *gcs) exchange(ctx context.Context, r gcsRequest) (gcsReply, error) {
-	response, err := g.send(ctx, r)
-	if err != nil {
-		return gcsReply{}, err
-	}
-	defer response.Body.Close()
-	body, err := io.ReadAll(retry.Track(ctx, response.Body))
-	return gcsReply{response.Header, body}, err
-}
-
-// call repeats a small request until it is answered.
-func (g *gcs) call(ctx context.Context, r gcsRequest) (gcsReply, error) {
-	return retry.Do(ctx, g.usual, func(ctx context.Context) (gcsReply, error) { return g.exchange(ctx, r) })
-}
-
-// objectURL escapes all reserved characters of the key, as the API requires.
-func (g *gcs) objectURL(key string) string {
-	return g.objectsURL + "/" + strings.ReplaceAll(url.QueryEscape(key), "+", "%20")
+	client.SetRetry(storage.WithPolicy(storage.RetryNever))
+	return client.Bucket(bucket), nil
 }
 
 func (g *gcs) get(ctx context.Context, key string) (io.ReadCloser, error) {
 	return retry.Open(ctx, g.usual, retry.SourceFunc(func(ctx context.Context, offset int64, generation string,
 	) (io.ReadCloser, string, error) {
-		r := gcsRequest{method: http.MethodGet, url: g.objectURL(key) + "?alt=media", notFound: ErrNotFound}
-		if offset > 0 {
-			r.header = http.Header{"Range": {fmt.Sprintf("bytes=%d-", offset)}}
-		}
-		response, err := g.send(ctx, r)
+		r, err := g.bucket.Object(key).NewRangeReader(withOneRequest(ctx), offset, -1)
 		if err != nil {
 			return nil, "", err
 		}
-		current := response.Header.Get("X-Goog-Generation")
-		if offset > 0 && (current != generation || response.StatusCode != http.StatusPartialContent) {
-			return nil, "", errors.Join(errors.New("the object has changed during the download"), response.Body.Close())
+		// Google ignores the offset for an object that it decompresses, such as a copy that was uploaded with gzip.
+		current := strconv.FormatInt(r.Attrs.Generation, 10)
+		if offset > 0 && (current != generation || r.Attrs.StartOffset != offset) {
+			return nil, "", errors.Join(errors.New("the object has changed during the download"), r.Close())
 		}
-		return response.Body, current, nil
+		return r, current, nil
 	}))
 }
 
 func (g *gcs) list(ctx context.Context, q listQuery) (page, error) {
-	query := url.Values{
-		"prefix": {q.prefix}, "maxResults": {strconv.Itoa(pageSize)},
-		"fields": {"items(name,size,timeCreated),prefixes,nextPageToken"}, "prettyPrint": {"false"},
-	}
+	query := &storage.Query{Prefix: q.prefix, Projection: storage.ProjectionNoACL}
 	if q.dirs {
-		query.Set("delimiter", "/")
+		query.Delimiter = "/"
 	}
-	if q.cursor != "" {
-		query.Set("pageToken", q.cursor)
-	}
-	reply, err := g.call(ctx, gcsRequest{method: http.MethodGet, url: g.objectsURL + "?" + query.Encode(), notFound: ErrNoBucket})
-	if err != nil {
+	if err := query.SetAttrSelection([]string{"Name", "Size", "Created"}); err != nil {
 		return page{}, err
 	}
-	var listing struct {
-		Items []struct {
-			Name        string
-			Size        int64 `json:",string"`
-			TimeCreated time.Time
+	p, err := retry.Do(ctx, g.usual, func(ctx context.Context) (page, error) {
+		var items []*storage.ObjectAttrs
+		next, err := iterator.NewPager(g.bucket.Objects(ctx, query), pageSize, q.cursor).NextPage(&items)
+		p := page{next: next}
+		for _, item := range items {
+			p.entries = append(p.entries, Object{Name: cmp.Or(item.Name, item.Prefix), Size: item.Size, Modified: item.Created})
 		}
-		Prefixes      []string
-		NextPageToken string
-	}
-	if err := json.Unmarshal(reply.body, &listing); err != nil {
+		return p, err
+	})
+	if errors.As(err, new(*json.SyntaxError)) {
 		return page{}, fmt.Errorf("invalid listing (%w): check the endpoint", err)
 	}
-	p := page{next: listing.NextPageToken}
-	for _, item := range listing.Items {
-		p.entries = append(p.entries, Object{Name: item.Name, Size: item.Size, Modified: item.TimeCreated})
-	}
-	for _, prefix := range listing.Prefixes {
-		p.entries = append(p.entries, Object{Name: prefix})
-	}
-	return p, nil
+	return p, err
 }
 
 func (g *gcs) delete(ctx context.Context, key string) error {
-	_, err := g.call(ctx, gcsRequest{method: http.MethodDelete, url: g.objectURL(key), notFound: ErrNotFound})
+	_, err := retry.Do(ctx, g.usual, func(ctx context.Context) (struct{}, error) { return struct{}{}, g.bucket.Object(key).Delete(ctx) })
 	return err
 }

@@ -92,7 +92,7 @@ func TestUploadThatIsDamagedOnTheWayFails(t *testing.T) {
 			r.Body = io.NopCloser(bytes.NewReader(bytes.Replace(body, []byte("intact"), []byte("broken"), 1)))
 			return false
 		}
-		for _, count := range []int{1, 1 << 20} {
+		for _, count := range []int{1, 1 << 20, 3 << 20} {
 			require.Error(t, s.Open(t).Put(t.Context(), "a", strings.NewReader(strings.Repeat("intact", count))), count)
 		}
 	})

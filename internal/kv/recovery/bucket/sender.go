@@ -43,7 +43,7 @@ func (s *sender) Do(r *http.Request) (*http.Response, error) {
 		}
 		r.Header.Set("Authorization", "Bearer "+t.value)
 	}
-	if r.ContentLength > 0 {
+	if r.Body != nil && r.Body != http.NoBody {
 		r.Body = io.NopCloser(retry.Track(r.Context(), r.Body))
 	}
 	response, err := s.client.Do(r)
