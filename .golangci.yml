@@ -61,11 +61,12 @@ linters:
           files:
             - "**/api/**"
             - "**/client/*.go"
-            - "**/internal/keywatch/*.go"
+            - "**/internal/nodehttp/*.go"
             - "!$test"
           allow:
             - github.com/ringkv/ringkv/api
-            - github.com/ringkv/ringkv/internal/keywatch
+            - github.com/ringkv/ringkv/internal/kv/recovery/retry
+            - github.com/ringkv/ringkv/internal/nodehttp
             - github.com/ringkv/ringkv/internal/kv/cluster/ring
           deny:
             - pkg: github.com/ringkv/ringkv

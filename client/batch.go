@@ -159,7 +159,7 @@ func resultOf(r *kvv1.OperationResult) Result {
 	case *kvv1.OperationResult_Increment:
 		return Result{Sum: r.Increment.GetValue(), Version: r.Increment.GetVersion()}
 	case *kvv1.OperationResult_Error:
-		return Result{Err: meaningOf(r.Error.GetDetail(), r.Error.GetMessage())}
+		return Result{Err: meaningOf(r.Error.GetDetail(), r.Error.GetMessage(), nil)}
 	default:
 		return Result{Err: errors.New("the node returned a result that this client version does not support")}
 	}

@@ -20,11 +20,13 @@ import (
 
 // Client is a client for one cluster. It is safe for concurrent use. Create one with [New] or [NewWithOptions].
 type Client struct {
-	http    *http.Client
-	scheme  string
-	timeout time.Duration
-	login   *login
-	route   *route
+	// rpc calls the gRPC API, and rest the HTTP API.
+	rpc, rest *http.Client
+	scheme    string
+	timeout   time.Duration
+	login     *login
+	route     *route
+	picker    *picker // nil without Options.PickNode
 	// database is the database that all calls use.
 	database uint32
 	// interceptors wrap every request.
@@ -34,10 +36,14 @@ type Client struct {
 // defaultTimeout applies to calls whose context has no deadline.
 const defaultTimeout = 10 * time.Second
 
-// Options configure a [Client]. Only Addresses is required. Future versions may add fields.
+// Options configure a [Client]. Only Addresses or PickNode is required. Future versions may add fields.
 type Options struct {
 	// Addresses lists the HTTP address (host:port) of at least one node.
 	Addresses []string
+	// PickNode is an alternative to Addresses for nodes that are reached through tunnels, such as forwarded ports. All calls go to
+	// the host:port that it returns, until one fails there. It is then called with that error, which is nil the first time. If it
+	// returns an error, the call ends with it, unless it matches [ErrUnavailable]. It is never called concurrently.
+	PickNode func(ctx context.Context, failure error) (address string, err error)
 	// User and Password are the client's credentials. An empty User means the default user. The client sends them to
 	// Addresses and to the nodes that the cluster advertises. With TLS, it never sends them to a plaintext port.
 	User, Password string
@@ -67,8 +73,11 @@ func New(addresses ...string) (*Client, error) {
 
 // NewWithOptions is like [New], but takes [Options].
 func NewWithOptions(o Options) (*Client, error) {
-	if len(o.Addresses) == 0 {
+	if len(o.Addresses) == 0 && o.PickNode == nil {
 		return nil, errors.New("client: no address: specify the host:port of at least one node")
+	}
+	if len(o.Addresses) > 0 && o.PickNode != nil {
+		return nil, errors.New("client: set either Addresses or PickNode, not both")
 	}
 	for _, a := range o.Addresses {
 		if _, _, err := net.SplitHostPort(a); err != nil {
@@ -89,64 +98,36 @@ func NewWithOptions(o Options) (*Client, error) {
 		scheme: "http", timeout: cmp.Or(o.Timeout, defaultTimeout), login: l, route: &route{}, database: uint32(o.Database),
 		interceptors: connect.WithInterceptors(o.Interceptors...),
 	}
-	var protocols http.Protocols
+	var rpc, rest http.Protocols
+	rest.SetHTTP1(true) // which every proxy speaks
 	if o.TLS != nil {
 		c.scheme = "https"
-		protocols.SetHTTP1(true)
-		protocols.SetHTTP2(true)
+		rest.SetHTTP2(true)
+		rpc = rest
 	} else {
-		protocols.SetUnencryptedHTTP2(true)
+		rpc.SetUnencryptedHTTP2(true)
 	}
-	var transport http.RoundTripper = &http.Transport{
-		Protocols:       &protocols,
-		TLSClientConfig: o.TLS.Clone(),
-		DialContext:     (&net.Dialer{Timeout: time.Second}).DialContext,
-		IdleConnTimeout: time.Minute,
-		// Pings detect a node that lost power, which neither responds nor closes the connection.
-		HTTP2: &http.HTTP2Config{SendPingTimeout: 2 * time.Second, PingTimeout: 2 * time.Second},
-	}
-	transport = withHeader{transport, l.add}
-	if o.Header != nil { // runs first, so its headers take precedence
-		transport = withHeader{transport, o.Header}
-	}
-	// Nodes never redirect, and following a redirect could leak the credentials.
-	c.http = &http.Client{Transport: transport, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	c.rpc = newHTTPClient(&o, l, rpc)
+	c.rest = newHTTPClient(&o, l, rest)
 	c.route.init(o.Addresses, o.TLS != nil)
+	if o.PickNode != nil {
+		c.picker = &picker{pick: o.PickNode}
+	}
 	return c, nil
 }
 
-// withHeader adds headers to each request.
-type withHeader struct {
-	http.RoundTripper
-	add func(context.Context, http.Header) error
-}
-
-// RoundTrip implements http.RoundTripper.
-func (h withHeader) RoundTrip(r *http.Request) (*http.Response, error) {
-	r = r.Clone(r.Context())
-	if err := h.add(r.Context(), r.Header); err != nil {
-		if r.Body != nil {
-			_ = r.Body.Close() // required by http.RoundTripper
-		}
-		return nil, notSentError{fmt.Errorf("build the request header: %w", err)}
-	}
-	return h.RoundTripper.RoundTrip(r)
-}
-
-// CloseIdleConnections forwards the call from http.Client to the underlying transport.
-func (h withHeader) CloseIdleConnections() {
-	(&http.Client{Transport: h.RoundTripper}).CloseIdleConnections()
-}
-
 // Close closes the client's idle connections.
-func (c *Client) Close() { c.http.CloseIdleConnections() }
+func (c *Client) Close() {
+	c.rpc.CloseIdleConnections()
+	c.rest.CloseIdleConnections()
+}
 
 // serviceConstructor creates a generated client.
 type serviceConstructor[S any] func(connect.HTTPClient, string, ...connect.ClientOption) S
 
 // at returns a client for one node that accepts responses of up to longest bytes.
 func (newService serviceConstructor[S]) at(c *Client, address string, longest int) S {
-	return newService(c.http, c.scheme+"://"+address, connect.WithReadMaxBytes(longest), c.interceptors)
+	return newService(c.rpc, c.scheme+"://"+address, connect.WithReadMaxBytes(longest), c.interceptors)
 }
 
 // service is serviceConstructor.at for the KV service.

@@ -86,7 +86,7 @@ var meanings = map[kvv1.Reason]error{
 type failure struct {
 	kind  error
 	says  string
-	cause error // nil if the error came from a node
+	cause error // nil for an operation of a batch
 	// executed is set for an unknown outcome that no retry can resolve.
 	executed bool
 }
@@ -143,7 +143,7 @@ func translate(err error, read bool) error {
 	}
 	if e := new(connect.Error); errors.As(err, &e) {
 		if d := detailOf(e); d != nil {
-			return meaningOf(d, e.Message())
+			return meaningOf(d, e.Message(), e)
 		}
 		switch e.Code() { // the error came from a proxy
 		case connect.CodeInvalidArgument:
@@ -165,7 +165,7 @@ func translate(err error, read bool) error {
 	return because(ErrOutcomeUnknown, err)
 }
 
-func meaningOf(d *kvv1.ErrorDetail, message string) error {
+func meaningOf(d *kvv1.ErrorDetail, message string, cause error) error {
 	if d.GetReason() == kvv1.Reason_REASON_CONDITION_NOT_MET {
 		return &ConditionError{CurrentVersion: d.GetCurrentVersion()}
 	}
@@ -173,7 +173,7 @@ func meaningOf(d *kvv1.ErrorDetail, message string) error {
 	if !known {
 		return errors.New(message)
 	}
-	return &failure{kind: meaning, says: message, executed: d.GetExecuted()}
+	return &failure{kind: meaning, says: message, cause: cause, executed: d.GetExecuted()}
 }
 
 // detailOf returns the error's ErrorDetail, or nil if the error did not come from a node.

@@ -4,9 +4,10 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"time"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/internal/keywatch"
+	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
 )
 
 // Change is one change reported by a watch.
@@ -66,36 +67,67 @@ func (c *Client) watch(ctx context.Context, r *kvv1.WatchRequest, options []Watc
 	for _, o := range options {
 		o(r)
 	}
-	about(c, r)
 	return func(yield func(Change, error) bool) {
-		failures, pause := 0, firstPause
-		a := attempt{login: c.login}
-		for {
-			c.refresh(ctx)
-			candidates := c.route.candidates("")
-			a.begins()
-			node := c.service(candidates[failures%len(candidates)], longestValue)
-			err := keywatch.Receive(ctx, node, r, func(m *kvv1.WatchResponse) bool {
-				a.worked()
-				if len(m.GetEvents()) > 0 {
-					failures, pause = 0, firstPause
-				}
-				return yieldChanges(m, yield)
-			})
-			if err == nil {
-				return
-			}
-			failures++
-			if err = translate(err, true); a.again(err) {
-				continue
-			}
-			if !errors.Is(err, ErrUnavailable) || failures > maxFailures || wait(ctx, &pause) != nil {
+		for m, err := range c.WatchMessages(ctx, r) {
+			if err != nil {
 				yield(Change{}, err)
 				return
 			}
-			c.route.suspect()
+			if !yieldChanges(m, yield) {
+				return
+			}
 		}
 	}
+}
+
+// WatchMessages is like [Client.Watch], but iterates over the messages of the gRPC API. These include heartbeats, whose tokens let an
+// application resume after a long time without changes. It updates request, which thus always resumes after the last message.
+func (c *Client) WatchMessages(ctx context.Context, request *kvv1.WatchRequest) iter.Seq2[*kvv1.WatchResponse, error] {
+	about(c, request)
+	return func(yield func(*kvv1.WatchResponse, error) bool) {
+		err := c.stream(ctx, func(node kvv1connect.KVClient, progress func()) error {
+			first := true
+			return receive(ctx, node, request, func(m *kvv1.WatchResponse) bool {
+				if !first || len(m.GetEvents()) > 0 { // even a node that fails at once confirms the watch
+					progress()
+				}
+				first = false
+				return yield(m, nil)
+			})
+		})
+		if err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
+// silenceLimit is three heartbeat intervals. A node that cannot reach a leader sends nothing, and another node may be able to reach it.
+const silenceLimit = 15 * time.Second
+
+// receive passes the messages of one node to yield. It returns nil once yield returns false, and an error if the stream ends, breaks or
+// stays silent.
+func receive(ctx context.Context, node kvv1connect.KVClient, request *kvv1.WatchRequest, yield func(*kvv1.WatchResponse) bool) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	silence := time.AfterFunc(silenceLimit, cancel)
+	defer silence.Stop()
+	stream, err := node.Watch(ctx, request)
+	if err != nil {
+		return err
+	}
+	defer stream.Close()
+	for stream.Receive() {
+		silence.Stop() // a slow caller is not a silent node
+		request.Start = &kvv1.WatchRequest_ResumeToken{ResumeToken: stream.Msg().GetResumeToken()}
+		if !yield(stream.Msg()) {
+			return nil
+		}
+		silence.Reset(silenceLimit)
+	}
+	if err := stream.Err(); err != nil {
+		return err
+	}
+	return errors.New("the node closed the watch")
 }
 
 // yieldChanges passes the changes of a message to yield, and reports whether the caller wants more.

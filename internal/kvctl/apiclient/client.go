@@ -1,27 +1,21 @@
-// Package apiclient is kvctl's client for the HTTP port of a cluster. It finds the nodes through a target.Target, stays with one until
-// that fails, and then repeats the request on another.
-//
-// Package client cannot take its place: that dials the addresses that the nodes advertise, which kvctl does not reach from outside
-// Kubernetes, and has only the gRPC API, which lacks restores, users, libraries, usage and reads of the past.
+// Package apiclient is kvctl's use of the public Go client. It finds the nodes through a target.Target, calls the parts of the HTTP API
+// that kvctl needs, and converts errors to those that decide kvctl's exit code.
 package apiclient
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
-	"github.com/ringkv/ringkv/internal/nodehttp"
+	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/ops/target"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
@@ -35,7 +29,8 @@ const (
 	MaxConcurrentRequests = 128
 )
 
-// Client sends requests to any node that responds. It is safe for concurrent use while its fields do not change.
+// Client sends requests to any node that responds. It is safe for concurrent use while its fields do not change. Only Database and At
+// may change after the first request.
 type Client struct {
 	Target target.Target
 	// Login returns the user's credentials. Concurrent requests do not call it concurrently.
@@ -47,16 +42,12 @@ type Client struct {
 	// Endpoint, if not nil, receives the requests instead of the target's nodes.
 	Endpoint *Endpoint
 
-	mu      sync.Mutex // also held while picking a node and calling Login
-	address string     // current node; "" means pick one
-	attempt int
+	retryTimeout time.Duration // replaces RetryTimeout in tests
+	picks        atomic.Int64  // how many nodes have been picked
+
+	mu     sync.Mutex
+	shared *client.Client // nil until the next request
 }
-
-// pooled keeps enough idle connections for a restore.
-var pooled = &http.Transport{MaxIdleConnsPerHost: MaxConcurrentRequests, IdleConnTimeout: time.Minute}
-
-// retries ends long before the nodes forget an idempotency key, which they keep for at least five minutes.
-var retries = retry.Schedule{Delay: RetryInterval, Timeout: RetryTimeout}
 
 // Write sends a request that changes something. It carries an idempotency key, so it executes once even if several nodes receive it.
 // Only a replacement of users or of a restored value can be repeated, which ends as if the request had arrived later. Remembering every
@@ -87,7 +78,7 @@ func (c *Client) Read(ctx context.Context, path string, read func(io.Reader) err
 		if !errors.Is(err, ErrTruncated) || truncations == maxTruncations || ctx.Err() != nil {
 			return err
 		}
-		c.resetNode()
+		c.leaveNode()
 	}
 }
 
@@ -101,93 +92,39 @@ func (c *Client) readJSON(ctx context.Context, path string, into any) error {
 	})
 }
 
-// open sends a request to one node after another, until one accepts it or the error is permanent.
-func (c *Client) open(ctx context.Context, method, path string, body []byte) (response io.ReadCloser, err error) {
-	isWrite, header := method != http.MethodGet, http.Header{}
-	if isWrite {
-		header.Set("Idempotency-Key", rand.Text())
+func (c *Client) open(ctx context.Context, method, path string, body []byte) (io.ReadCloser, error) {
+	shared, err := c.sharedClient()
+	if err != nil {
+		return nil, err
 	}
-	uncertain := false
-	for range retries.Attempts(ctx) {
-		var node nodehttp.Caller
-		if node, err = c.node(ctx); err == nil {
-			node.Header = header
-			if response, err = node.Open(ctx, method, c.scopedPath(path), body); err == nil {
-				return response, nil
-			}
-			uncertain = uncertain || (isWrite && mayHaveExecuted(err))
-		}
-		if !isRetryable(err) {
-			break
-		}
-		c.resetNode()
+	if !c.At.IsZero() {
+		path = "/v1/past/" + url.PathEscape(c.At.UTC().Format(time.RFC3339Nano)) + strings.TrimPrefix(path, "/v1")
 	}
-	switch {
-	case uncertain: // even after a refusal, which says nothing about the attempts before it
-		return nil, fmt.Errorf("%w (%w)", target.ErrOutcomeUnknown, err)
-	case isRetryable(err):
-		return nil, fmt.Errorf("%w: %w", target.ErrNoNode, err)
-	}
-	return nil, err
+	response, err := shared.Database(c.Database).Request(ctx, method, path, body)
+	return response, explain(err)
 }
 
-// node returns the caller for the next request.
-func (c *Client) node(ctx context.Context) (nodehttp.Caller, error) {
+// sharedClient returns the Go client of all requests, which stays with one node until that fails.
+func (c *Client) sharedClient() (_ *client.Client, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.pickNodeLocked(ctx); err != nil {
-		return nodehttp.Caller{}, err
+	if c.shared == nil {
+		c.shared, err = c.connect(stopUnlessPrimary)
 	}
-	to := cmp.Or(c.Endpoint, &Endpoint{"http://" + c.address, pooled})
-	l, err := c.Login(ctx)
-	return nodehttp.Caller{URL: to.url, Transport: to.transport, User: l.User, Password: l.Password, Refusal: errorOf}, err
+	return c.shared, err
 }
 
-// pickNodeLocked sets the current node if there is none. The caller must hold mu.
-func (c *Client) pickNodeLocked(ctx context.Context) (err error) {
-	if c.address != "" {
-		return nil
-	}
-	if c.address, err = Address(ctx, c.Target, c.attempt); err == nil {
-		c.attempt++
-	}
-	return err
-}
-
-// resetNode makes the next request go to another node.
-func (c *Client) resetNode() {
+// leaveNode makes the next request go to another node.
+func (c *Client) leaveNode() {
 	c.mu.Lock()
-	c.address = ""
-	c.mu.Unlock()
+	defer c.mu.Unlock()
+	c.shared = nil
 }
 
-// Address returns the HTTP address of a node that is up. Successive attempts start at different nodes.
-func Address(ctx context.Context, t target.Target, attempt int) (string, error) {
-	o, err := t.Observe(ctx)
-	if err != nil {
-		return "", err
+// stopUnlessPrimary keeps a request from being retried in a cluster that is not the primary, which rarely changes soon.
+func stopUnlessPrimary(_ context.Context, failure error) error {
+	if IsNotPrimary(failure) {
+		return failure
 	}
-	nodes := o.NodesForReading()
-	for i := range nodes {
-		address, err := t.Address(ctx, nodes[(i+attempt)%len(nodes)].Name, target.HTTP)
-		if err == nil {
-			return address, nil
-		}
-	}
-	return "", errNoNodeResponds
-}
-
-// scopedPath adds the client's database and point in time to an API path.
-func (c *Client) scopedPath(path string) string {
-	if c.Database != 0 {
-		separator := "?"
-		if strings.Contains(path, "?") {
-			separator = "&"
-		}
-		path += separator + "db=" + strconv.Itoa(c.Database)
-	}
-	if c.At.IsZero() {
-		return path
-	}
-	return "/v1/past/" + url.PathEscape(c.At.UTC().Format(time.RFC3339Nano)) + strings.TrimPrefix(path, "/v1")
+	return nil
 }

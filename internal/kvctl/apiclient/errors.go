@@ -1,52 +1,58 @@
 package apiclient
 
 import (
-	"encoding/json"
 	"errors"
-	"net/http"
+	"fmt"
+	"net/url"
 	"strings"
 
 	"connectrpc.com/connect"
 
+	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/ops/target"
-	"github.com/ringkv/ringkv/internal/respclient"
 )
 
-// Error is an error response from a node.
+// Error is an error response, in the words of the node or proxy that sent it.
 type Error struct {
-	Status  int    `json:"-"`
-	Reason  string `json:"reason"`
-	Message string `json:"message"`
-	// Executed is set if the write has been executed, but no retry can get its result.
-	Executed bool `json:"executed"`
+	Code    connect.Code
+	Message string
+
+	cause error // from the Go client
 }
 
 // Error implements error.
 func (e *Error) Error() string { return e.Message }
 
-// errorOf returns the Error in a response, which has no reason if it is from a proxy.
-func errorOf(response *http.Response, body []byte) error {
-	answer := &Error{Status: response.StatusCode}
-	if json.Unmarshal(body, answer) != nil {
-		answer.Message = response.Status
-	}
-	if answer.Status == http.StatusNotFound && answer.Reason == "INVALID" {
-		answer.Message = "the node's version does not support this request: upgrade all nodes"
-	}
-	return answer
+// Is matches the errors of package client, except ErrUnavailable: that client has already retried, and must not do so again.
+func (e *Error) Is(other error) bool {
+	return other != client.ErrUnavailable && errors.Is(e.cause, other)
 }
 
-// isUndecided reports whether the response leaves open what has become of the request.
-func (e *Error) isUndecided() bool {
-	return e.Reason == "OUTCOME_UNKNOWN" || (e.Reason == "" && e.Status >= http.StatusInternalServerError)
+// explain converts an error of the Go client, or nil.
+func explain(err error) error {
+	switch {
+	case errors.Is(err, client.ErrOutcomeUnknown):
+		return fmt.Errorf("%w (%w)", target.ErrOutcomeUnknown, detailsOf(err))
+	case errors.Is(err, client.ErrUnavailable):
+		return fmt.Errorf("%w: %w", target.ErrNoNode, detailsOf(err))
+	}
+	return detailsOf(err)
 }
 
-// mayHaveExecuted reports whether a write may have been executed although sending it has failed with err. A failure to connect is no
-// exception, because net/http sends a request with an idempotency key again by itself when a used connection breaks.
-func mayHaveExecuted(err error) bool {
-	refusal, refused := errors.AsType[*Error](err)
-	return !refused || refusal.isUndecided()
+// detailsOf returns what the node or the network has reported, without the Go client's summary.
+func detailsOf(err error) error {
+	if broken, ok := errors.AsType[*url.Error](err); ok {
+		return broken
+	}
+	refusal, ok := errors.AsType[*connect.Error](err)
+	switch {
+	case !ok:
+		return err
+	case refusal.Code() == connect.CodeNotFound && errors.Is(err, client.ErrInvalid):
+		return &Error{refusal.Code(), "the node's version does not support this request: upgrade all nodes", err}
+	}
+	return &Error{refusal.Code(), refusal.Message(), err}
 }
 
 // ErrTruncated means that a response ended early, usually because its node failed.
@@ -54,32 +60,8 @@ var ErrTruncated = errors.New("the node's response was truncated")
 
 // IsDatabaseDenied reports whether err means that the user is limited to other databases.
 func IsDatabaseDenied(err error) bool {
-	r, refused := errors.AsType[*Error](err)
-	return refused && r.Reason == "NOPERM" && strings.HasSuffix(r.Message, "access database")
+	return errors.Is(err, client.ErrPermissionDenied) && strings.HasSuffix(err.Error(), "access database")
 }
 
 // IsNotPrimary reports whether the cluster has refused a request because it is not the primary.
 func IsNotPrimary(err error) bool { return strings.Contains(err.Error(), command.NotPrimaryText) }
-
-// errNoNodeResponds is retryable, because nodes may recover.
-var errNoNodeResponds = errors.New("no node responds")
-
-// isRetryable reports whether a request may succeed later or on another node.
-func isRetryable(err error) bool {
-	if refusal, ok := errors.AsType[*Error](err); ok {
-		isTemporary := refusal.Reason == "NOT_EXECUTED" && !IsNotPrimary(refusal)
-		return isTemporary || (refusal.isUndecided() && !refusal.Executed)
-	}
-	if errors.Is(err, target.ErrUnreachable) {
-		return false
-	}
-	if _, refused := errors.AsType[respclient.ServerError](err); refused {
-		return false
-	}
-	switch connect.CodeOf(err) {
-	case connect.CodeInvalidArgument, connect.CodeUnimplemented, connect.CodeOutOfRange, connect.CodeFailedPrecondition, connect.CodeNotFound,
-		connect.CodeUnauthenticated, connect.CodePermissionDenied:
-		return false
-	}
-	return true
-}

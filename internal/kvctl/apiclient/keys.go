@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/respclient"
 )
 
@@ -18,12 +19,11 @@ func (c *Client) Get(ctx context.Context, key string) (value []byte, found bool,
 		value, err = io.ReadAll(response)
 		return err
 	})
-	refusal, refused := errors.AsType[*Error](err)
 	switch {
-	case refused && refusal.Reason == "KEY_NOT_FOUND":
+	case errors.Is(err, client.ErrNotFound):
 		return nil, false, nil
-	case refused && refusal.Reason == "WRONG_TYPE":
-		return nil, false, respclient.ServerError("WRONGTYPE " + refusal.Message)
+	case errors.Is(err, client.ErrWrongType):
+		return nil, false, respclient.ServerError("WRONGTYPE " + err.Error())
 	}
 	return value, err == nil, err
 }

@@ -4,12 +4,16 @@ import (
 	"context"
 	"io"
 	"net"
+	"sync"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
 // Proxy forwards browser connections to a node until ctx is done. It sticks to one node until that node fails, because a console
 // login is valid on only one node.
-func (c *Client) Proxy(ctx context.Context, from net.Listener) error {
+func Proxy(ctx context.Context, from net.Listener, to target.Target) error {
+	nodes := &stickyDialer{target: to}
 	defer context.AfterFunc(ctx, func() { _ = from.Close() })()
 	for {
 		browser, err := from.Accept()
@@ -21,7 +25,7 @@ func (c *Client) Proxy(ctx context.Context, from net.Listener) error {
 		}
 		go func() {
 			defer browser.Close()
-			node, err := c.dial(ctx)
+			node, err := nodes.dial(ctx)
 			if err != nil {
 				return // the browser reports the failed connection
 			}
@@ -36,19 +40,30 @@ func (c *Client) Proxy(ctx context.Context, from net.Listener) error {
 	}
 }
 
-// dial connects to the current node, failing over to another if necessary.
-func (c *Client) dial(ctx context.Context) (conn net.Conn, err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+// stickyDialer connects to one node until that fails.
+type stickyDialer struct {
+	target target.Target
+
+	mu       sync.Mutex
+	address  string // "" means pick one
+	attempts int
+}
+
+func (s *stickyDialer) dial(ctx context.Context) (conn net.Conn, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	dialer := net.Dialer{Timeout: time.Second}
 	for range 5 {
-		if err := c.pickNodeLocked(ctx); err != nil {
-			return nil, err
+		if s.address == "" {
+			if s.address, err = Address(ctx, s.target, s.attempts); err != nil {
+				return nil, err
+			}
+			s.attempts++
 		}
-		if conn, err = dialer.DialContext(ctx, "tcp", c.address); err == nil {
+		if conn, err = dialer.DialContext(ctx, "tcp", s.address); err == nil {
 			return conn, nil
 		}
-		c.address = ""
+		s.address = ""
 	}
 	return nil, err
 }

@@ -30,7 +30,7 @@ func TestProxyFailsOver(t *testing.T) {
 	require.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan error, 1)
-	go func() { ended <- (&Client{Target: &targettest.Target{Observation: seen}}).Proxy(ctx, listener) }()
+	go func() { ended <- Proxy(ctx, listener, &targettest.Target{Observation: seen}) }()
 	browser := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	ask := func() string {
 		response, err := browser.Get("http://" + listener.Addr().String())

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/url"
 
+	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 )
 
@@ -31,9 +32,8 @@ func (c *Client) MeasureUsage(ctx context.Context, first, last int, query url.Va
 	var denial error
 	for c.Database = first; c.Database <= last; c.Database++ {
 		result, err := c.measureDatabase(ctx, query, progress)
-		refusal, refused := errors.AsType[*Error](err)
 		switch {
-		case refused && refusal.Reason == "NOPERM":
+		case errors.Is(err, client.ErrPermissionDenied):
 			if report.Denied = append(report.Denied, c.Database); denial == nil || !IsDatabaseDenied(err) {
 				denial = err
 			}

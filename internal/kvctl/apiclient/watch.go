@@ -2,12 +2,11 @@ package apiclient
 
 import (
 	"context"
+	"errors"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
-	"github.com/ringkv/ringkv/api/kv/v1/kvv1connect"
-	"github.com/ringkv/ringkv/internal/keywatch"
+	"github.com/ringkv/ringkv/client"
 	"github.com/ringkv/ringkv/internal/kv/cluster"
-	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 	"github.com/ringkv/ringkv/internal/ops/target"
 )
 
@@ -17,30 +16,34 @@ import (
 func (c *Client) Watch(
 	ctx context.Context, request *kvv1.WatchRequest, receive func(*kvv1.WatchResponse) error, onRetry func(error),
 ) error {
-	var receiveErr error
 	reported := false
-	yield := func(m *kvv1.WatchResponse) bool {
-		reported = false
-		receiveErr = receive(m)
-		return receiveErr == nil
+	watcher, err := c.connect(func(ctx context.Context, failure error) error {
+		if IsNotPrimary(failure) && isStandby(ctx, c.Target) {
+			return failure
+		}
+		if !reported {
+			onRetry(failure)
+		}
+		reported = true
+		return nil
+	})
+	if err != nil {
+		return err
 	}
-	for range (retry.Schedule{Delay: RetryInterval}).Attempts(ctx) {
-		node, err := c.node(ctx)
-		if err == nil {
-			err = keywatch.Receive(ctx, kvv1connect.NewKVClient(node, node.URL), request, yield)
+	defer watcher.Close()
+	for ctx.Err() == nil { // the Go client gives up after some seconds
+		for m, err := range watcher.WatchMessages(ctx, request) {
+			if err != nil && (ctx.Err() != nil || errors.Is(err, client.ErrUnavailable)) {
+				break
+			}
+			if err != nil {
+				return detailsOf(err)
+			}
+			reported = false
+			if err := receive(m); err != nil {
+				return err
+			}
 		}
-		switch {
-		case ctx.Err() != nil:
-			return nil
-		case receiveErr != nil:
-			return receiveErr
-		case !isRetryable(err), IsNotPrimary(err) && isStandby(ctx, c.Target):
-			return err
-		case !reported:
-			onRetry(err)
-			reported = true
-		}
-		c.resetNode()
 	}
 	return nil
 }

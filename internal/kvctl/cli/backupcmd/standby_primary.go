@@ -46,5 +46,8 @@ func (f *primaryFlags) endpoint() (*apiclient.Endpoint, error) {
 			return nil, cmdline.Invalidf("--primary-ca must be a file with a PEM certificate, and requires an https:// --primary")
 		}
 	}
-	return apiclient.NewEndpoint(address, config), nil
+	if u.Scheme != "https" {
+		config = nil
+	}
+	return &apiclient.Endpoint{Address: u.Host + strings.TrimSuffix(u.EscapedPath(), "/"), TLS: config}, nil
 }

@@ -44,7 +44,7 @@ replaced, and is reachable only from this machine.`,
 				return fmt.Errorf("%w: choose another port with --port", err)
 			}
 			address = listener.Addr().String()
-			wait = func() error { return s.API(0).Proxy(cmd.Context(), listener) }
+			wait = func() error { return apiclient.Proxy(cmd.Context(), listener, t) }
 		}
 		url := "http://" + address + "/"
 		if _, err := fmt.Fprintln(cmd.OutOrStdout(), url); err != nil {

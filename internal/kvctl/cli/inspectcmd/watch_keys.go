@@ -9,7 +9,6 @@ import (
 	"io"
 	"time"
 
-	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
 	kvv1 "github.com/ringkv/ringkv/api/kv/v1"
@@ -93,9 +92,6 @@ func watchKeys(ctx context.Context, cmd *cobra.Command, a *apiclient.Client, r *
 	}
 	if token := r.GetResumeToken(); format != "json" && (err == nil || apiclient.IsNotPrimary(err)) && started {
 		fmt.Fprintf(errOut, "to continue from here: --resume %s\n", display.EncodeToken(token))
-	}
-	if e, ok := errors.AsType[*connect.Error](err); ok {
-		err = errors.New(e.Message())
 	}
 	return err
 }

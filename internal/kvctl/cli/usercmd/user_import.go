@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"connectrpc.com/connect"
 	"github.com/spf13/cobra"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
@@ -119,10 +120,10 @@ func replaceUsers(cmd *cobra.Command, s *session.Session, list httpapi.UserList)
 	err = s.API(0).Write(cmd.Context(), http.MethodPost, "/v1/users", body)
 	s.Resolved = nil // the session's own password may have changed
 	if refused, ok := errors.AsType[*apiclient.Error](err); ok && !errors.Is(err, target.ErrOutcomeUnknown) {
-		switch refused.Status {
-		case http.StatusMethodNotAllowed:
+		switch refused.Code {
+		case connect.CodeUnimplemented:
 			return errors.New("the node's version cannot import users: upgrade all nodes. Nothing was changed")
-		case http.StatusPreconditionFailed:
+		case connect.CodeFailedPrecondition:
 			return fmt.Errorf("%w. Nothing was changed; see --skip and --force", err)
 		}
 	}
