@@ -55,8 +55,9 @@ func (v *view) holdings() (arcs ring.Placement) {
 // assignment returns the desired replica locations of each group.
 func (v *view) assignment() [][]string {
 	out := v.holders()
+	sets := ring.NewCompleter(v.arrangeInput(v.m, v.active, v.m.ReplicationFactor))
 	for i, g := range v.groups {
-		out[i] = v.replicaSetOf(g, out[i])
+		out[i] = v.replicaSetOf(g, out[i], sets)
 	}
 	return out
 }

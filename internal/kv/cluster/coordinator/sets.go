@@ -100,7 +100,7 @@ func (v *view) arrangeInput(m *cluster.Map, members []cluster.Member, replicas i
 
 // replicaSetOf returns the nodes that should hold a group. One with slots of several arcs cannot go to any of their sets until it is split,
 // so it keeps the holders that it can.
-func (v *view) replicaSetOf(g *group, holders []string) []string {
+func (v *view) replicaSetOf(g *group, holders []string, sets *ring.Completer) []string {
 	arcs := v.m.Placement.Within(g.slots)
 	if len(arcs) == 1 {
 		return arcs[0].Nodes
@@ -108,7 +108,7 @@ func (v *view) replicaSetOf(g *group, holders []string) []string {
 	for _, arc := range arcs {
 		holders = slices.Concat(holders, arc.Nodes)
 	}
-	return ring.Complete(v.arrangeInput(v.m, v.active, v.m.ReplicationFactor), holders, g.slots.First)
+	return sets.Complete(holders, g.slots.First)
 }
 
 // straddles reports whether the group has slots of several arcs.

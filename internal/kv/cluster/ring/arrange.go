@@ -79,10 +79,22 @@ func Rearrange(target Placement, in ArrangeInput) Placement {
 	return target
 }
 
+// Completer fills up sets of nodes. It builds the ring once, at its first use.
+type Completer struct {
+	in       ArrangeInput
+	arranger *arranger
+}
+
+// NewCompleter returns a Completer for the members of in.
+func NewCompleter(in ArrangeInput) *Completer { return &Completer{in: in} }
+
 // Complete returns as many members as a set has, spread across the zones. It takes the first candidates that fit, and then follows the ring
 // from a slot.
-func Complete(in ArrangeInput, candidates []string, slot int) []string {
-	a := newArranger(in)
+func (c *Completer) Complete(candidates []string, slot int) []string {
+	if c.arranger == nil {
+		c.arranger = newArranger(c.in)
+	}
+	a := c.arranger
 	var chosen []int
 	for _, m := range append(a.indexes(candidates), a.ring.order(slotPoint(uint16(slot)))...) {
 		if a.fits(chosen, m, a.low, a.high) {

@@ -188,5 +188,5 @@ func TestTransportFindsTheLeastCost(t *testing.T) {
 
 func TestCompleteKeepsWhatTheZonesAllow(t *testing.T) {
 	in := ArrangeInput{Members: members(6, threeZones...), ReplicationFactor: 3}
-	require.Equal(t, []string{"n0", "n1", "n5"}, Complete(in, []string{"gone", "n0", "n3", "n1", "n5", "n2"}, 0))
+	require.Equal(t, []string{"n0", "n1", "n5"}, NewCompleter(in).Complete([]string{"gone", "n0", "n3", "n1", "n5", "n2"}, 0))
 }
