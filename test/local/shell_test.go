@@ -76,6 +76,9 @@ func TestPutGetDelReportEveryReplica(t *testing.T) {
 	}
 	_, code = c.exitCode("", "del", "apple")
 	require.Equal(t, 1, code, "the key does not exist")
+
+	c.mustKvctl("put", "--json", "--", "", `{"type":"set","elements":[{"name":"of the empty key"}]}`)
+	require.Contains(t, c.mustKvctl("get", "--", ""), "of the empty key")
 	c.stop()
 }
 

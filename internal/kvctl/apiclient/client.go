@@ -78,7 +78,7 @@ func (c *Client) Read(ctx context.Context, path string, read func(io.Reader) err
 		if !errors.Is(err, ErrTruncated) || truncations == maxTruncations || ctx.Err() != nil {
 			return err
 		}
-		c.leaveNode()
+		c.Close() // so that the next request goes to another node
 	}
 }
 
@@ -114,11 +114,14 @@ func (c *Client) sharedClient() (_ *client.Client, err error) {
 	return c.shared, err
 }
 
-// leaveNode makes the next request go to another node.
-func (c *Client) leaveNode() {
+// Close closes the idle connections. A later request picks the next node.
+func (c *Client) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.shared = nil
+	if c.shared != nil {
+		c.shared.Close()
+		c.shared = nil
+	}
 }
 
 // stopUnlessPrimary keeps a request from being retried in a cluster that is not the primary, which rarely changes soon.

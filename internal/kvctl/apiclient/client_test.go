@@ -74,6 +74,7 @@ func TestWriteReportsWhetherItMayHaveBeenExecuted(t *testing.T) {
 		full       = respond(http.StatusInsufficientStorage, `{"code":"resource_exhausted","reason":"OUT_OF_MEMORY","message":"full"}`)
 		undecided  = respond(http.StatusConflict, `{"code":"aborted","reason":"OUTCOME_UNKNOWN","message":"leader lost"}`)
 		resultLost = respond(http.StatusConflict, `{"code":"aborted","reason":"OUTCOME_UNKNOWN","message":"result lost","executed":true}`)
+		oldNode    = respond(http.StatusNotFound, `{"code":"unimplemented","reason":"INVALID","message":"unknown path"}`)
 		badGateway = respond(http.StatusBadGateway, "<html>")
 		redirect   = http.RedirectHandler("/elsewhere", http.StatusTemporaryRedirect).ServeHTTP
 		hangUp     = func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
@@ -92,6 +93,7 @@ func TestWriteReportsWhetherItMayHaveBeenExecuted(t *testing.T) {
 		"executed in the end":       {answers{hangUp, undecided, noLeader, done}, 4, "", nil},
 		"refused":                   {answers{noLeader, full}, 2, "full", nil},
 		"redirected":                {answers{redirect}, 1, "307 Temporary Redirect", nil},
+		"unknown to the node":       {answers{oldNode}, 1, "the node's version does not support this request: upgrade all nodes", nil},
 		"never accepted":            {answers{noLeader}, whileItMay, notAccepted + ": no leader", target.ErrNoNode},
 		"not the primary":           {answers{standby}, 1, command.NotPrimaryText, nil},
 		"not accepted again":        {answers{undecided, noLeader}, whileItMay, unknown + " (leader lost)", target.ErrOutcomeUnknown},
@@ -107,7 +109,7 @@ func TestWriteReportsWhetherItMayHaveBeenExecuted(t *testing.T) {
 			if test.requests == whileItMay {
 				c.retryTimeout = 200 * time.Millisecond
 			}
-			err := c.Write(t.Context(), http.MethodPost, ElementsPath("list"), []byte("{}"))
+			err := c.Write(t.Context(), http.MethodPost, "/v1/elements/list", []byte("{}"))
 			if test.want == "" {
 				require.NoError(t, err)
 			} else {
@@ -152,6 +154,9 @@ type closingNode struct {
 
 func (closingNode) Watch(ctx context.Context, r *kvv1.WatchRequest, stream *connect.ServerStream[kvv1.WatchResponse]) error {
 	call, _ := connect.CallInfoForHandlerContext(ctx)
+	if call.RequestHeader().Get("Connect-Timeout-Ms") != "" {
+		return connect.NewError(connect.CodeInvalidArgument, errors.New("the node would end the watch early"))
+	}
 	user, password, _ := (&http.Request{Header: call.RequestHeader()}).BasicAuth()
 	return stream.Send(&kvv1.WatchResponse{ResumeToken: fmt.Appendf(r.GetResumeToken(), "[%s:%s]", user, password)})
 }
@@ -168,7 +173,9 @@ func TestWatchResumesOnAnotherNode(t *testing.T) {
 		return nil
 	}
 	c := clientOf(t, node, respond(http.StatusBadGateway, ""))
-	err := c.Watch(t.Context(), &kvv1.WatchRequest{}, receive, func(err error) { log = append(log, err.Error()) })
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	err := c.Watch(ctx, &kvv1.WatchRequest{}, receive, func(err error) { log = append(log, err.Error()) })
 	require.ErrorIs(t, err, errEnough)
 	require.Equal(t, []string{"[default:secret]", "not executed: the node closed the watch", "[default:secret][default:secret]"}, log)
 }

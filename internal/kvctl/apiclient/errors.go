@@ -49,7 +49,7 @@ func detailsOf(err error) error {
 	switch {
 	case !ok:
 		return err
-	case refusal.Code() == connect.CodeNotFound && errors.Is(err, client.ErrInvalid):
+	case refusal.Code() == connect.CodeUnimplemented:
 		return &Error{refusal.Code(), "the node's version does not support this request: upgrade all nodes", err}
 	}
 	return &Error{refusal.Code(), refusal.Message(), err}

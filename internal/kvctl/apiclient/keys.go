@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strings"
 	"time"
 
 	"github.com/ringkv/ringkv/client"
@@ -15,7 +16,7 @@ import (
 
 // Get reads a string value. For other types, the error is the WRONGTYPE reply that a Redis command would get.
 func (c *Client) Get(ctx context.Context, key string) (value []byte, found bool, err error) {
-	err = c.Read(ctx, "/v1/keys/"+url.PathEscape(key), func(response io.Reader) (err error) {
+	err = c.Read(ctx, KeyPath(key, url.Values{}), func(response io.Reader) (err error) {
 		value, err = io.ReadAll(response)
 		return err
 	})
@@ -41,17 +42,27 @@ type Collection struct {
 	Elements  []json.RawMessage `json:"elements"`
 }
 
-// ElementsPath returns the path of a collection.
-func ElementsPath(key string) string { return "/v1/elements/" + url.PathEscape(key) }
+// KeyPath returns the path of a key, with a query.
+func KeyPath(key string, query url.Values) string { return pathOf("/v1/keys/", key, query) }
+
+func elementsPath(key string, query url.Values) string { return pathOf("/v1/elements/", key, query) }
+
+// pathOf may change query, because the empty key is a parameter.
+func pathOf(resource, key string, query url.Values) string {
+	if key == "" {
+		query.Set("key", "")
+	}
+	return resource + url.PathEscape(key) + strings.TrimSuffix("?"+query.Encode(), "?")
+}
 
 // ReadPage reads one page of a key's elements, starting at token.
 func (c *Client) ReadPage(ctx context.Context, key, token string) (*Collection, error) {
-	path := ElementsPath(key)
+	query := url.Values{}
 	if token != "" {
-		path += "?page=" + url.QueryEscape(token)
+		query.Set("page", token)
 	}
 	page := new(Collection)
-	if err := c.readJSON(ctx, path, page); err != nil {
+	if err := c.readJSON(ctx, elementsPath(key, query), page); err != nil {
 		return nil, err
 	}
 	return page, nil
@@ -62,18 +73,18 @@ const maxElementsPerRequest = 5000
 // PutCollection stores value under key. A large collection is not written atomically: the first request replaces the old value, and
 // later requests append the remaining elements.
 func (c *Client) PutCollection(ctx context.Context, key string, value *Collection, ttl time.Duration) error {
-	method, path := http.MethodPut, ElementsPath(key)
+	method, query := http.MethodPut, url.Values{}
 	if ttl > 0 {
-		path += "?ttl=" + url.QueryEscape(ttl.String())
+		query.Set("ttl", ttl.String())
 	}
-	for rest := value.Elements; method == http.MethodPut || len(rest) > 0; method, path = http.MethodPost, ElementsPath(key) {
+	for rest := value.Elements; method == http.MethodPut || len(rest) > 0; method, query = http.MethodPost, (url.Values{}) {
 		part := Collection{Type: value.Type, Elements: rest[:min(len(rest), maxElementsPerRequest)]}
 		rest = rest[len(part.Elements):]
 		body, err := json.Marshal(part)
 		if err != nil {
 			return err
 		}
-		if err := c.Write(ctx, method, path, body); err != nil {
+		if err := c.Write(ctx, method, elementsPath(key, query), body); err != nil {
 			return err
 		}
 	}

@@ -16,6 +16,11 @@ import (
 func (c *Client) Watch(
 	ctx context.Context, request *kvv1.WatchRequest, receive func(*kvv1.WatchResponse) error, onRetry func(error),
 ) error {
+	// A node that knew the deadline would end the stream just before it, which looks like a failure.
+	deadline := ctx
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(deadline, cancel)()
 	reported := false
 	watcher, err := c.connect(func(ctx context.Context, failure error) error {
 		if IsNotPrimary(failure) && isStandby(ctx, c.Target) {

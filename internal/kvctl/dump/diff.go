@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -92,7 +93,7 @@ func (d *Diff) DeleteExpired(ctx context.Context, api *apiclient.Client) error {
 	deletes.SetLimit(apiclient.MaxConcurrentRequests)
 	for name := range d.Expired {
 		deletes.Go(func() error {
-			return api.Write(ctx, http.MethodDelete, "/v1/keys/"+url.PathEscape(name.Key)+"?"+queryFor(name).Encode(), nil)
+			return api.Write(ctx, http.MethodDelete, apiclient.KeyPath(name.Key, url.Values{"db": {strconv.Itoa(name.DB)}}), nil)
 		})
 	}
 	return deletes.Wait()

@@ -9,8 +9,6 @@ import (
 	"hash/fnv"
 	"io"
 	"net/http"
-	"net/url"
-	"strconv"
 	"sync/atomic"
 	"time"
 
@@ -250,18 +248,6 @@ func (r *Restorer) writeBatch(ctx context.Context, batch []*dumpfile.Record) err
 		r.keys.Add(keys)
 	}
 	return err
-}
-
-// queryFor returns the parameters that a request for one key needs besides its path.
-func queryFor(name dumpfile.Name) url.Values {
-	query := url.Values{}
-	if name.Key == "" {
-		query.Set("key", "")
-	}
-	if name.DB != 0 {
-		query.Set("db", strconv.Itoa(name.DB))
-	}
-	return query
 }
 
 // load writes a stream or a library.

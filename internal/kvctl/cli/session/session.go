@@ -36,6 +36,8 @@ type Session struct {
 	InShell, Interactive bool
 	Database             int // selected database
 	Shell                shellConnection
+
+	api *apiclient.Client // the latest result of API
 }
 
 // DefaultDir is the default directory of a local cluster.
@@ -102,12 +104,17 @@ func (s *Session) Close() {
 	}
 }
 
-// API returns a client for a database of the cluster, which must be open.
+// API returns a client for a database of the cluster, which must be open. It closes the idle connections of the previous one, so that
+// they do not pile up in the shell.
 func (s *Session) API(database int) *apiclient.Client {
-	return &apiclient.Client{
+	if s.api != nil {
+		s.api.Close()
+	}
+	s.api = &apiclient.Client{
 		Target: s.Target, Database: database,
 		Login: func(ctx context.Context) (respclient.Login, error) { return s.Login(ctx, s.Target) },
 	}
+	return s.api
 }
 
 // WithTarget returns a RunE that opens the cluster and calls run.
