@@ -34,7 +34,7 @@ func TestMain(m *testing.M) {
 	case "stubborn":
 		signal.Ignore(syscall.SIGTERM)
 		fmt.Println("started")
-		select {}
+		time.Sleep(time.Hour) // the runtime would end an empty select as a deadlock
 	case "broken":
 		fmt.Println("cannot work like this")
 		os.Exit(3)
