@@ -4,7 +4,7 @@ project_name: ringkv
 dist: build/dist
 
 # Local settings must not affect the binaries.
-env: [CGO_ENABLED=0, GOFLAGS=-trimpath, GOWORK=off, GOEXPERIMENT=]
+env: [CGO_ENABLED=0, GOFLAGS=-trimpath -tags=disable_grpc_modules, GOWORK=off, GOEXPERIMENT=]
 
 before:
   hooks:

@@ -20,9 +20,10 @@ DB           ?= https://vuln.go.dev
 # The kind cluster has its own kubeconfig, so the user's is never changed.
 kind_config := $(CURDIR)/build/kubeconfig
 
-# Binaries, tests, the linter and the tools are compiled alike, so each dependency is compiled once, and without a C compiler.
+# Binaries, tests, the linter and the tools are compiled alike, so each dependency is compiled once, and without a C compiler. The tag
+# omits the gRPC plug-ins of Google's storage library, which no bucket uses, and which would cost each node 9 MiB of memory.
 export CGO_ENABLED := 0
-export GOFLAGS     := $(sort -trimpath $(shell go env GOFLAGS))
+export GOFLAGS     := $(sort -trimpath -tags=disable_grpc_modules $(shell go env GOFLAGS))
 
 go_build    := go build -ldflags '-s -w'
 programs    := ./cmd/kvnode ./cmd/manager ./cmd/kvctl

@@ -46,7 +46,7 @@ func compile(root string, platforms []platform, progress io.Writer) (*build, err
 	for _, p := range platforms {
 		fmt.Fprintf(progress, "Compiling for %s/%s (a few minutes on first use)\n", p.os, p.arch)
 		dir := filepath.Join(root, "build", "deploy", p.String())
-		cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", dir+"/")
+		cmd := exec.Command("go", "build", "-trimpath", "-tags=disable_grpc_modules", "-ldflags=-s -w", "-o", dir+"/")
 		cmd.Dir, cmd.Stderr = root, progress
 		cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.os, "GOARCH="+p.arch)
 		b.binaries[p] = map[string]string{}

@@ -39,13 +39,13 @@ func gcPercent(live uint64) int {
 
 const (
 	// programBytes is the memory that Go's limit does not count: the resident part of the executable, and a margin.
-	programBytes = 30 << 20
+	programBytes = 38 << 20
 	// minHeapSlack is the room above the live heap that keeps the garbage collector from running continuously.
 	minHeapSlack = 12 << 20
 	// minAllocation is the room for new objects that goalFloor leaves between two collections.
 	minAllocation = 6 << 20
 	// goalMargin leaves room for programBytes and for a late collection within 64 MiB above the size of the container.
-	goalMargin = 24 << 20
+	goalMargin = 16 << 20
 )
 
 // heapLimit returns the argument for debug.SetMemoryLimit. ceiling is the limit at startup, normally nine tenths of the container's. In

@@ -36,7 +36,7 @@ var build = sync.OnceValues(func() (string, error) {
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
 	}
-	cmd := exec.Command("go", "build", "-ldflags=-w", "-o", dir, "./cmd/kvnode", "./cmd/kvctl")
+	cmd := exec.Command("go", "build", "-tags=disable_grpc_modules", "-ldflags=-w", "-o", dir, "./cmd/kvnode", "./cmd/kvctl")
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%s: %w\n%s", cmd, err, out)
