@@ -268,10 +268,13 @@ func TestCommandRunsAfterClientDisconnects(t *testing.T) {
 	client := new(command.Client)
 	client.Disconnect()
 	for _, s := range nodes {
-		c := s.newCall("MSET", keyOf(0, 2), s.name, keyOf(1, 2), s.name)
-		c.Client = client
-		require.Equal(t, "+OK\r\n", s.submit(c))
-		require.Equal(t, "*2\r\n"+bulk(s.name)+bulk(s.name), s.do("MGET", keyOf(0, 2), keyOf(1, 2)))
+		a, b := keyOf(0, 2), keyOf(1, 2)
+		for _, args := range [][]string{{"MSET", a, s.name, b, s.name}, {"APPEND", a, "!"}, {"APPEND", b, "!"}} {
+			c := s.newCall(args...)
+			c.Client = client
+			s.submit(c)
+		}
+		require.Equal(t, "*2\r\n"+bulk(s.name+"!")+bulk(s.name+"!"), s.do("MGET", a, b))
 	}
 }
 
