@@ -65,7 +65,7 @@ func TestClusterOf64PartitionsFormsReplicaSets(t *testing.T) {
 	all.Wait()
 	for i, n := range counters {
 		n.check(t)
-		require.Zero(t, n.unknown)
+		require.NoError(t, n.lastUnknown)
 		for text := range n.refused {
 			require.Contains(t, text, "LOADING")
 		}

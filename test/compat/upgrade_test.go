@@ -124,6 +124,7 @@ type counter struct {
 	retryingClient
 	command, read  []string
 	added, unknown int
+	lastUnknown    error
 	refused        map[string]int
 	longestPause   time.Duration // between two successful increments
 }
@@ -137,6 +138,7 @@ func (c *counter) run(ctx context.Context, done func()) {
 		switch {
 		case errors.Is(err, errUnknownOutcome):
 			c.unknown++
+			c.lastUnknown = fmt.Errorf("at %s, %v after the last success: %w", time.Now().Format(time.StampMilli), time.Since(last), err)
 		case err != nil:
 		case integerReply.MatchString(text):
 			c.added++
