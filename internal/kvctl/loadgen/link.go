@@ -95,6 +95,10 @@ func (l *link) connect(ctx context.Context) error {
 	l.address = (*list)[(l.first+l.failovers)%len(*list)]
 	conn, err := l.dial(ctx)
 	if err != nil {
+		deadline, ok := ctx.Deadline()
+		if ok && time.Until(deadline) <= 0 {
+			<-ctx.Done() // a dial notices the end of the run before ctx does, and must not look like a failure
+		}
 		return err
 	}
 	l.conn, l.onAnswer = conn, l.answer

@@ -41,6 +41,19 @@ func send(ctx context.Context, o Options, kinds ...Kind) (batch []*Command) {
 	return batch
 }
 
+// lateContext is past its deadline before it is done, as any context is for a moment.
+type lateContext struct{ context.Context }
+
+func (lateContext) Deadline() (time.Time, bool) { return time.Unix(1, 0), true }
+
+func TestDialAtTheEndOfARunFailsOnlyOnceThatIsOver(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	batch := send(lateContext{ctx}, serve(t, func(net.Conn) {}), Write)
+	require.Equal(t, Unsent, batch[0].Outcome)
+	require.Error(t, ctx.Err())
+}
+
 func TestOutcomeSaysWhetherACommandMayHaveBeenExecuted(t *testing.T) {
 	for _, test := range []struct {
 		kind    Kind
