@@ -171,7 +171,7 @@ func (p *planner) keptReason(g *group) string {
 	case !ok:
 		return neededByNodes
 	case slots.First/unit != (slots.End-1)/unit:
-		return fmt.Sprintf("at least %d are requested (spec.partitions)", equal)
+		return fmt.Sprintf("at least %d are requested (spec.partitions, or a default from before 0.5.0); for fewer, %s", equal, goalRemedy)
 	case p.bytesIn(slots) > limit:
 		return fmt.Sprintf("partitions %d and %d hold more than %s together", g.before.partition, g.partition, units.Bytes(limit))
 	case g.leader != nil && g.leader.Keys > maxAbsorbedKeys:

@@ -49,6 +49,7 @@ func TestPartitionsMergeAfterScaleIn(t *testing.T) {
 	w.idle(coordinator.DefaultMergeDelay / 2)
 	require.Equal(t, 2, w.last.Health.Partitions, "the spec is a floor")
 	require.Contains(t, w.last.Merges, "at least 2 are requested")
+	require.Contains(t, w.last.Merges, "--goal FewestPartitions")
 
 	w.spec.Partitions = 0
 	w.co.SetSpec(w.spec)
