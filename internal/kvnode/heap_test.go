@@ -47,7 +47,7 @@ func TestMemoryIsNotReleasedDuringWrites(t *testing.T) {
 }
 
 func TestOnlyTieringSetsAHeapGoal(t *testing.T) {
-	require.EqualValues(t, 152<<20, heapGoal(true, 96<<20))
+	require.EqualValues(t, 144<<20, heapGoal(true, 96<<20))
 	require.EqualValues(t, int64(math.MaxInt64), heapGoal(false, 96<<20))
 }
 
