@@ -362,10 +362,11 @@ func (f *flags) level() (slog.Level, error) {
 func (f *flags) logger(minLevel slog.Level) *slog.Logger {
 	level, _ := f.level() // already validated
 	o := &slog.HandlerOptions{Level: max(level, minLevel)}
+	out := &logWriter{out: os.Stderr}
 	if f.logFormat == "json" {
-		return slog.New(slog.NewJSONHandler(os.Stderr, o))
+		return slog.New(slog.NewJSONHandler(out, o))
 	}
-	return slog.New(slog.NewTextHandler(os.Stderr, o))
+	return slog.New(slog.NewTextHandler(out, o))
 }
 
 // loggers returns the loggers for the program and for the node. The node logs per-partition events, which are noise to
