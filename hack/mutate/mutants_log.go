@@ -11,13 +11,13 @@ var logMutants = []mutant{
 	{
 		name: "acknowledge before the sync", breaks: "nothing is acknowledged before it is on stable storage",
 		file: "internal/kv/storage/wal/writer.go", in: "func (w *writer) flush(",
-		old: "\tif w.wantsSync() {\n", new: `	for i := range w.batch {
+		old: "\tif syncs {\n", new: `	for i := range w.batch {
 		if done := w.batch[i].Done; done != nil {
 			done()
 			w.batch[i].Write = &Write{}
 		}
 	}
-	if w.wantsSync() {
+	if syncs {
 `,
 		killers: []killer{{walTests, "TestCrashAtAnyPointKeepsAcknowledgedWrites|TestFailedWriteOrSyncIsFatal"}},
 	},

@@ -12,7 +12,7 @@ var usersMutants = []mutant{
 	{
 		name: "lose the users in a restart", breaks: "a restarted node knows the users without contacting a peer",
 		file: "internal/kv/node/users/service.go", in: "func (s *Service) save(",
-		old: "if !s.unsaved {", new: "if true {",
+		old: "if encoded == nil {", new: "if true {",
 		killers: []killer{{nodeTests, "TestUsersSurviveRestartWithoutPeers"}},
 	},
 	{

@@ -15,6 +15,7 @@ const (
 	CredentialsUnusable   = "CredentialsUnusable"
 	DataFound             = "DataFound"
 	DataLost              = string(coordinator.ReasonDataLost)
+	DisksSlow             = "DisksSlow"
 	ForeignData           = string(coordinator.ReasonForeignData)
 	FormatTooOld          = string(coordinator.ReasonFormatTooOld)
 	ImageTooOld           = "ImageTooOld"

@@ -44,6 +44,8 @@ var Problems = Table{
 	{Reason: NodesDisconnected, Meaning: "Running nodes cannot reach each other. Restarts and drains wait",
 		Advice: "check the network and its policies for port 7000, or delete one of the two pods",
 		Local:  "check the network and any firewall between the peer ports of those nodes"},
+	{Reason: DisksSlow, Meaning: "A node's volume [hangs or is very slow](../use/guarantees.md#a-disk-hangs-or-is-very-slow)",
+		Advice: "check that volume and its machine, and disrupt no other node"},
 	{Reason: CopiesMissing, Meaning: "A node is down or still catching up. `Degraded` reports this after two minutes",
 		Advice: "bring back the nodes that are down, and disrupt no other node or volume"},
 	{Reason: string(coordinator.ReasonReplicaRefused), Meaning: "A corrupt replica cannot be replaced yet",

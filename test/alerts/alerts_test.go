@@ -126,6 +126,12 @@ func TestAlertsFireWhenSomethingMustBeDone(t *testing.T) {
 		{"no writes", "RingkvDiskSlow", `load 1m
   ringkv_log_syncs_total{namespace="web", pod="shop-0"} 10x90
   ringkv_log_sync_seconds_total{namespace="web", pod="shop-0"} 9x90`, 30 * time.Minute, ""},
+		{"a hung disk", "RingkvDiskHung", `load 1m
+  ringkv_disk_stalled_seconds{namespace="web", pod="shop-0"} 0x90
+  ringkv_disk_stalled_seconds{namespace="web", pod="shop-1"} 0+60x90`, 5 * time.Minute,
+			"The disk of shop-1 in KVCluster web/shop does not respond: check the storage"},
+		{"hiccups", "RingkvDiskHung", `load 1m
+  ringkv_disk_stalled_seconds{namespace="web", pod="shop-0"} 2x90`, 30 * time.Minute, ""},
 		{"a day is left", "RingkvCertificateEnds", `load 1m
   ringkv_certificate_expiry_seconds{namespace="web", pod="shop-0", use="clients"} 86400x90`, 70 * time.Minute,
 			"The certificate for clients of KVCluster web/shop expires in 1d 0h 0m 0s: renew its Secret"},

@@ -83,7 +83,8 @@ var faultKinds = []faultKind{
 		m.fs.SetSize(int64(4+f.N%8) * w.config.Segment)
 		w.after(f.For, nil, func() { m.fs.SetSize(unlimitedDisk) })
 	}, false, false},
-	{"slow disk", 3, func(w *world, f Fault, m *machine) {
+	{hungDisk, 0, func(w *world, f Fault, m *machine) { m.hungUntil = w.now + int64(f.For) }, false, false},
+	{slowDisk, 3, func(w *world, f Fault, m *machine) {
 		m.diskSlowdown = int64(10 + f.N%200)
 		w.after(f.For, nil, func() { m.diskSlowdown = 1 })
 	}, false, false},
@@ -250,6 +251,7 @@ func generateSchedule(c Config) []Fault {
 		}
 		out = append(out, f)
 	}
+	addHungDisks(out)
 	if c.Scaling {
 		addScalingFaults(c.Seed, out)
 	}

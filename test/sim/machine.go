@@ -34,6 +34,7 @@ type machine struct {
 	clockRate    float64 // speed of the monotonic clock
 	clockOffset  int64   // wall clock offset in milliseconds
 	diskSlowdown int64   // disk latency multiplier
+	hungUntil    int64   // the log makes no progress before this simulated time
 	oldVersion   bool    // it runs an earlier version
 	killAtStop   bool    // when its disk stops, only the process dies
 	tiering      machineTiering
@@ -368,7 +369,11 @@ func (p *process) workIn(d time.Duration) {
 	p.workID++
 	id := p.workID
 	p.w.after(d, p, func() {
-		if p.workID == id {
+		switch {
+		case p.workID != id:
+		case p.w.now < p.m.hungUntil:
+			p.workIn(hangPoll)
+		default:
 			p.workNow()
 		}
 	})

@@ -124,6 +124,7 @@ type Result struct {
 	Tiering        TieringResult
 	Search         SearchResult
 	Resends        ResendResult
+	Availability   Availability
 	// WatchedAfterGap counts the writes that the watchers had to receive, in a run in which they missed others.
 	WatchedAfterGap int
 	// MergeFaults counts the faults that took effect at each stage of a merge.
@@ -250,6 +251,7 @@ func Run(c Config) Result {
 		w.resends.check()
 	}
 	failure, blocked, tiering := w.failure, w.blocked(), w.tieringResult()
+	availability := w.availability()
 	w.drain()
 	r := Result{
 		Config: c, Failure: failure, Trace: w.trace.Sum64(), Simulated: time.Duration(w.now), Events: w.count, Faults: w.faults, Pauses: w.pauses,
@@ -258,7 +260,7 @@ func Run(c Config) Result {
 		Snapshots: w.snapshotter.count(), BlockingPops: w.blocking.successfulPops(), Recovery: recovery, Blocked: blocked,
 		ReplyGaps: w.clients.longestReplyGaps(), LayoutChanges: w.layouts.latest().Count, Tiering: tiering,
 		Mixed: w.mixed.summary, CachedBytes: w.clients.cachedBytes, Merges: w.slotMap().Merges(), MergeFaults: w.merges.faults,
-		Search: w.searches.summary(), Resends: w.resends.result,
+		Search: w.searches.summary(), Resends: w.resends.result, Availability: availability,
 	}
 	for _, o := range w.clients.ops {
 		if o.outcome == answered {
@@ -295,7 +297,7 @@ func (w *world) endFaults() {
 	for _, m := range w.machines {
 		m.fs.SetSize(unlimitedDisk)
 		m.fs.Heal()
-		m.diskSlowdown = 1
+		m.diskSlowdown, m.hungUntil = 1, 0
 		if p := m.process; p != nil {
 			p.pauseCountdown = 0
 		}

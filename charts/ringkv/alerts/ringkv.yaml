@@ -91,6 +91,14 @@ groups:
           summary: "A disk of KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} takes {{ $value | humanizeDuration }} per fsync on average: check the storage"
           description: "Run: kubectl kv top --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
           runbook: docs/operate/runbook.md#ringkvdiskslow
+      - alert: RingkvDiskHung
+        expr: max by (namespace, kvcluster, pod) (label_replace(ringkv_disk_stalled_seconds, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) > 10
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.pod }} in KVCluster {{ $labels.namespace }}/{{ $labels.kvcluster }} does not respond: check the storage"
+          description: "Run: kubectl kv doctor --namespace {{ $labels.namespace }} --cluster {{ $labels.kvcluster }}"
+          runbook: docs/operate/runbook.md#ringkvdiskhung
       - alert: RingkvCertificateEnds
         expr: min by (namespace, kvcluster, use) (label_replace(ringkv_certificate_expiry_seconds unless ringkv_certificate_renewal_seconds > 0, "kvcluster", "$1", "pod", "(.+)-[0-9]+")) < 7 * 86400
         for: 1h

@@ -30,11 +30,11 @@ type BrokenLink struct {
 func (l BrokenLink) String() string { return l.From + " and " + l.To }
 
 // BrokenLinks returns each pair of the given nodes of which one reports the other as unreachable. It ignores nodes that are stopping
-// or have not joined yet. Nodes before 0.5.0 report nothing.
+// or have not joined yet, and those with a hung disk, which cannot learn of new members. Nodes before 0.5.0 report nothing.
 func BrokenLinks(nodes []*NodeStatus) (links []BrokenLink) {
 	running := map[NodeID]*NodeStatus{}
 	for _, n := range nodes {
-		if n.Revision > 0 && !n.Draining {
+		if n.Revision > 0 && !n.Draining && !n.Disk.IsHung() {
 			running[n.Node] = n
 		}
 	}

@@ -53,6 +53,8 @@ type NodeStatus struct {
 	// would not fit. Both are 0 from nodes that do not know them.
 	DiskData      uint64 `json:"diskData,omitempty"`
 	DiskDataLimit uint64 `json:"diskDataLimit,omitempty"`
+	// Disk says how promptly the volume responds. Releases before 0.6.0 do not report it.
+	Disk DiskStatus `json:"disk,omitzero"`
 	// Draining is true from a call of Drain until the process exits. The node transfers its leaderships and accepts no
 	// new ones.
 	Draining bool `json:"draining,omitempty"`

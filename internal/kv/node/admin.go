@@ -43,6 +43,7 @@ func (n *Node) Status(context.Context) (*cluster.NodeStatus, error) {
 	}
 	usage := n.log.Usage()
 	s.DiskTotal, s.DiskFree, s.LogBytes = usage.Total, usage.Free, uint64(usage.Log)
+	s.Disk = n.disks.Status()
 	storage := n.admission.ledger.Storage(n.clock.Monotonic())
 	s.DiskData, s.DiskDataLimit = uint64(storage.Used), uint64(max(storage.Limit, 0))
 	if advice := n.diskProblem(); advice != "" {
@@ -93,7 +94,9 @@ func (n *Node) CreateReplica(_ context.Context, req cluster.CreateReplica) error
 		return fmt.Errorf("partition %d (of %d) or replica ID %d (1 to %d) is out of range: %w",
 			req.Partition, n.router.View().Map.Count(), req.ID, uint64(cluster.MaxReplicaID), cluster.ErrInvalid)
 	}
-	n.mapMu.Lock()
+	if err := n.lockMap(); err != nil {
+		return err
+	}
 	defer n.mapMu.Unlock()
 	n.replicas.mu.RLock()
 	have, smallest := n.replicas.byPartition[req.Partition], n.replicas.tombstones[req.Partition]
@@ -159,7 +162,9 @@ func (n *Node) RemoveReplica(ctx context.Context, req cluster.RemoveReplica) err
 	if err := n.role.AwaitRelease(ctx, req.Partition); err != nil {
 		return err
 	}
-	n.mapMu.Lock()
+	if err := n.lockMap(); err != nil {
+		return err
+	}
 	defer n.mapMu.Unlock()
 	r := n.replica(req.Partition)
 	if r == nil {

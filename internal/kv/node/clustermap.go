@@ -120,7 +120,9 @@ func (n *Node) PublishMap(_ context.Context, m *cluster.Map) error {
 	if err := checkMap(m); err != nil {
 		return err
 	}
-	n.mapMu.Lock()
+	if err := n.lockMap(); err != nil {
+		return err
+	}
 	defer n.mapMu.Unlock()
 	have, member := n.router.View(), n.membership.Load()
 	switch {
@@ -159,6 +161,15 @@ func (n *Node) PublishMap(_ context.Context, m *cluster.Map) error {
 	}
 	n.applyMap(m)
 	n.logger.Info("cluster map applied", "epoch", m.Epoch, "revision", m.Revision, "members", len(m.Members))
+	return nil
+}
+
+// lockMap locks mapMu for a change that must be stored, unless the disk is stalled. The coordinator's attempts would then pile up.
+func (n *Node) lockMap() error {
+	if n.disks.IsStalled() {
+		return errors.New("the node's disk does not respond")
+	}
+	n.mapMu.Lock()
 	return nil
 }
 

@@ -5,16 +5,19 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/router"
+	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
 )
 
 // compactor decides which replicas must write a snapshot so that the node's log, which they share, can be truncated.
 type compactor struct {
+	rt       *service.Runtime
 	log      *wal.Log
 	replicas *replicaSet
 	volume   *volume
 	ledger   *capacity.Ledger
 
+	measuring   service.DiskJob
 	newChildren newChildren
 	running     atomic.Bool // set while a replica writes a snapshot
 }
@@ -25,6 +28,15 @@ func (c *compactor) begin() bool {
 }
 
 func (c *compactor) end() { c.running.Store(false) }
+
+// freeSpace measures the volume, and requests the snapshots that are due.
+func (c *compactor) freeSpace(now int64, v *router.View) {
+	c.measuring.Run(c.rt, housekeepingInterval, func() {
+		tight := c.compactForDiskSpace(now)
+		isLong := c.compactLongLog(v)
+		c.snapshotNewChildren(now, isLong || tight)
+	})
+}
 
 // compactLongLog compacts the partition that pins the oldest log segment once the log is as large as the data, and
 // reports whether it is. Snapshotting more often would dominate the work of a loaded node, and at this rate a restart

@@ -94,6 +94,9 @@ func (s *shard) Lost(id cluster.NodeID) bool {
 	return m != nil && m.State == cluster.MemberLost
 }
 
+// Disk implements replica.Host.
+func (s *shard) Disk(id cluster.NodeID) cluster.DiskCondition { return s.node.disks.Condition(id) }
+
 // Format implements replica.Host.
 func (s *shard) Format() int { return s.node.Format() }
 

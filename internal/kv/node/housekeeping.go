@@ -41,10 +41,10 @@ func (n *Node) runHousekeeping() {
 
 // manageSpace measures memory and disk use, and frees what it can.
 func (n *Node) manageSpace(now int64) {
-	tight := n.compactor.compactForDiskSpace(now)
-	n.admission.tick(now, n.router.View())
+	view := n.router.View()
+	n.compactor.freeSpace(now, view)
+	n.admission.tick(now, view)
 	n.budget.RetryWaiters()
-	n.compactor.snapshotNewChildren(now, n.compactor.compactLongLog(n.router.View()) || tight)
 	n.clearUnverifiedTail()
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
 	"github.com/ringkv/ringkv/internal/kv/node/cpuload"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
+	"github.com/ringkv/ringkv/internal/kv/node/diskwatch"
 	"github.com/ringkv/ringkv/internal/kv/node/indexes"
 	"github.com/ringkv/ringkv/internal/kv/node/keystats"
 	"github.com/ringkv/ringkv/internal/kv/node/origin"
@@ -153,6 +154,7 @@ type Node struct {
 	eviction    *Eviction
 	tiering     *tiering.Service // nil without tiering and value files
 	volume      volume
+	diskReads   diskwatch.Reads
 	budget      *budget.Budget
 
 	// The services; see wire.
@@ -171,6 +173,7 @@ type Node struct {
 	role          *role.Service
 	origin        *origin.Service
 	stalls        *stall.Tracker
+	disks         *diskwatch.Monitor
 	keyStats      *keystats.Stats
 	groupSizes    keystats.GroupSizes
 	cpuLoad       *cpuload.Meter

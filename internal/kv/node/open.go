@@ -57,13 +57,14 @@ func Open(o Options) (*Node, error) {
 	crand.Read(seed[:]) // never fails
 	random := rand.New(rand.NewChaCha8(seed))
 	n := &Node{
-		opts: o, fs: o.FS, dir: o.Dir, logger: o.Logger, clock: systemClock{base: time.Now()},
+		opts: o, dir: o.Dir, logger: o.Logger, clock: systemClock{base: time.Now()},
 		timing: o.Timing, rt: service.NewRuntime(o.Driver),
 		replicas:       newReplicaSet(),
 		replayOrder:    replica.NewReplayOrder(int64(o.MemoryLimit)),
 		housekeepingCh: make(chan struct{}, 1),
 		stopped:        make(chan struct{}),
 	}
+	n.fs = n.diskReads.In(o.FS)
 	suspended := walltime.Suspended
 	if o.Driver != nil {
 		n.clock, suspended = o.Driver, nil

@@ -158,8 +158,12 @@ func (s *shard) run() {
 	}
 }
 
-// repeatHeartbeats sends the heartbeats again that were current when a stall began. Any goroutine may call it.
+// repeatHeartbeats sends the heartbeats again that were current when a stall began, unless the shard may be waiting for a stalled
+// disk. Any goroutine may call it.
 func (s *shard) repeatHeartbeats(stalledSince int64) {
+	if s.node.disks.IsStalled() {
+		return
+	}
 	t := s.node.timing
 	for to, messages := range s.heartbeats.since(stalledSince - int64(t.ElectionTicks)*t.Tick.Nanoseconds()) {
 		s.transmit(to, messages)

@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
 	"github.com/ringkv/ringkv/internal/kv/node/cpuload"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
+	"github.com/ringkv/ringkv/internal/kv/node/diskwatch"
 	"github.com/ringkv/ringkv/internal/kv/node/indexes"
 	"github.com/ringkv/ringkv/internal/kv/node/keystats"
 	"github.com/ringkv/ringkv/internal/kv/node/merges"
@@ -35,6 +36,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	n.peers = &peerSet{rt: n.rt, transport: n.transport, mux: n.mux, departed: map[cluster.NodeID]departedPeer{}}
 	n.mux.HandleNotice(peer.CapacityReport, n.admission.receive)
 	n.stalls = stall.NewTracker(n.rt, n.mux, n.notifyMembers)
+	n.disks = diskwatch.New(n.rt, n.mux, n.log, &n.diskReads)
 	n.keyStats, n.cpuLoad = keystats.New(), cpuload.New(n.opts.Shards, runtime.GOMAXPROCS(0), n.opts.CPUTime)
 	n.router = router.New(router.Config{
 		Runtime: n.rt, Mux: n.mux, Replicas: n.replicas, Budget: n.budget, Stalls: n.stalls, KeyStats: n.keyStats,
@@ -47,7 +49,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	})
 	n.time.Attach(walltime.Config{Runtime: n.rt, Mux: n.mux, Router: n.router, Replicas: n.replicas})
 	n.announcer = &announcer{self: n.id, transport: n.transport, router: n.router, replicas: n.replicas, random: random}
-	n.compactor = &compactor{log: n.log, replicas: n.replicas, volume: &n.volume, ledger: n.admission.ledger}
+	n.compactor = &compactor{rt: n.rt, log: n.log, replicas: n.replicas, volume: &n.volume, ledger: n.admission.ledger}
 	n.availability = &availability{self: n.id, transport: n.transport, router: n.router, replicas: n.replicas}
 	n.pubsub = pubsub.New(n.rt, n.mux)
 	n.users = users.New(users.Config{
@@ -101,6 +103,11 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	// Events are delivered in this order.
 	n.services = []service.Service{
 		n.time,
+		n.disks,
+		service.Periodic(func(int64) {
+			n.admission.ledger.SetDiskStalled(n.disks.IsStalled())
+			n.router.SetDiskStalled(n.disks.IsStalled())
+		}),
 		service.Periodic(n.availability.sample),
 		n.keyStats,
 		n.cpuLoad,

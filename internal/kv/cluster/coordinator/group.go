@@ -169,8 +169,16 @@ func (g *group) inSync(id uint64) bool {
 	if own := g.report(id); own != nil && own.IsCatchingUp() {
 		return false
 	}
+	if g.hasHungDisk(id) {
+		return false
+	}
 	p, ok := g.progress[id]
 	return ok && p.Active && !p.Snapshot && g.isCaughtUp(p.Match)
+}
+
+// hasHungDisk reports whether a replica could not store another entry. In an idle group, it still looks in sync to its leader.
+func (g *group) hasHungDisk(id uint64) bool {
+	return slices.ContainsFunc(g.reports, func(r replicaReport) bool { return r.ID == id && r.node.status.Disk.IsHung() })
 }
 
 // isCaughtUp reports whether a replica whose log ends at last is within CatchUpLag of the leader. A replica that is
@@ -231,7 +239,7 @@ func (g *group) fullyReplicated(rf int) bool {
 	return full
 }
 
-// unhealthyVoters returns the member slots of the voters that are unreachable, broken or lagging. A newly elected
+// unhealthyVoters returns the member slots of the voters that are unreachable, broken, hung or lagging. A newly elected
 // leader has not heard from its followers yet, so a follower's own reported position also counts.
 func (g *group) unhealthyVoters() (memberSlots []string) {
 	if g.config == nil {
@@ -239,6 +247,10 @@ func (g *group) unhealthyVoters() (memberSlots []string) {
 	}
 	for _, r := range g.config.Voters {
 		n := g.v.nodes[r.Node]
+		if n != nil && n.status.Disk.IsHung() {
+			memberSlots = append(memberSlots, g.v.displayName(r.Node))
+			continue
+		}
 		if n != nil && g.brokenReason(r) == "" {
 			own := g.replicaOn(n)
 			if g.leader == nil || g.inSync(r.ID) || own != nil && !own.IsCatchingUp() && g.isCaughtUp(own.LastIndex) {

@@ -98,6 +98,9 @@ func (p *planner) isStable() bool {
 		if n == nil || !n.active() || n.status.Draining || n.slot.WarmingUp || n.status.Revision != p.m.Revision {
 			return false
 		}
+		if n.status.Disk.Condition != cluster.DiskFine {
+			return false
+		}
 		up := p.in.Observation[n.slot.Name].UpSince
 		if up.IsZero() || p.in.Now.Sub(up) < p.limits.LeaderBalanceDelay {
 			return false

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -364,15 +365,20 @@ func (mv *move) unsafeToRemove(old cluster.Replica, voters []cluster.Replica) st
 	return ""
 }
 
-// transferLeadership transfers leadership to the eligible remaining voter whose node leads the fewest partitions. It
-// reports whether there is one.
+// isBetterLeader prefers the node with the better disk, and then the one that leads fewer partitions.
+func (mv *move) isBetterLeader(a, b cluster.NodeID) bool {
+	byDisk := cmp.Compare(mv.p.nodes[a].status.Disk.Condition, mv.p.nodes[b].status.Disk.Condition)
+	return cmp.Or(byDisk, cmp.Compare(mv.p.leaderCount(a), mv.p.leaderCount(b))) < 0
+}
+
+// transferLeadership transfers leadership to the best of the eligible remaining voters. It reports whether there is one.
 func (mv *move) transferLeadership() bool {
 	var to *cluster.Replica
 	for _, r := range mv.config.Voters {
 		if r.ID == mv.leader.ID || !slices.Contains(mv.want, r.Node) || !mv.mayLead(r) || mv.isWarmingUp(r) {
 			continue
 		}
-		if to == nil || mv.p.leaderCount(r.Node) < mv.p.leaderCount(to.Node) {
+		if to == nil || mv.isBetterLeader(r.Node, to.Node) {
 			to = &r
 		}
 	}

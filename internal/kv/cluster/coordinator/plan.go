@@ -104,11 +104,11 @@ func (p *planner) converged() bool {
 func (v *view) targetReplicas() int { return min(v.m.ReplicationFactor, len(v.active)) }
 
 // publish sends the map to nodes that have an older one. A node without a cluster receives it only if the map lists it,
-// because applying a map joins the node to the cluster.
+// because applying a map joins the node to the cluster. A node whose disk hangs could not store it.
 func (p *planner) publish() {
 	for _, n := range p.sortedNodes() {
 		isStranger := n.member == nil && n.status.ClusterID == ""
-		if n.status.Revision < p.m.Revision && !isStranger && (!p.isLoading(n) || p.mayJoin(n)) {
+		if n.status.Revision < p.m.Revision && !isStranger && !n.status.Disk.IsHung() && (!p.isLoading(n) || p.mayJoin(n)) {
 			p.step(Step{MemberSlot: n.slot.Name, Map: p.m, Note: fmt.Sprintf("it has revision %d", n.status.Revision)})
 		}
 	}

@@ -121,6 +121,8 @@ func (p *planner) absentMemberReason() string {
 			return member.Name + " is not responding"
 		case n.status.Draining:
 			return member.Name + " is draining"
+		case n.status.Disk.IsHung(): // it could not store the map that routes its clients to the new partitions
+			return "the disk of " + member.Name + " does not respond"
 		}
 	}
 	return ""

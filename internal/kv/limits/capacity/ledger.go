@@ -40,6 +40,7 @@ type Ledger struct {
 	projectedCredit int64 // credit as of the last projection
 	claim           claim
 	nearlyFull      bool
+	isDiskStalled   bool
 	periodAt        int64 // start of the logPeriod
 
 	sent   []byte // the last report
@@ -89,8 +90,21 @@ func (l *Ledger) SetMemoryLimit(bytes int64) {
 func (l *Ledger) SetDisk(d Disk) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	d.Tight = d.Tight && !l.isDiskStalled
 	if d != l.self.Disk {
 		l.self.Disk, l.stale, l.credit = d, true, 0
+	}
+}
+
+// SetDiskStalled records whether the volume does not respond. No snapshot can then free its log, so leaders must not wait for one. The
+// node falls behind instead, as if it were down.
+func (l *Ledger) SetDiskStalled(isStalled bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.isDiskStalled = isStalled
+	if isStalled && l.self.Disk.Tight {
+		l.self.Disk.Tight = false
+		l.stale = true
 	}
 }
 

@@ -127,6 +127,7 @@ type Router struct {
 	writeOrder writeOrder
 	rejections rejections
 	rerouted   rerouted
+	coldReads  coldReads
 	// onWrongLayout is retryWrongLayout as a function value, so that it is allocated only once.
 	onWrongLayout func(*command.Call) bool
 	// orderByPartition caches the cluster setting command.PipelineOrderSetting.

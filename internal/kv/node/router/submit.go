@@ -323,24 +323,29 @@ func (r *Router) Execute(req *replica.Request) {
 	case tryShortRead(local, req.Call, r.rt.Clock.Monotonic()):
 		r.OnReplicaOutcome(req, replica.Done)
 	case req.Call.NeedsOffload:
-		r.offload(req, func() { r.runLongRead(local, req) })
+		r.startLongRead(local, req)
 	case !local.Submit(req):
 		r.handleOutcome(req, replica.NotExecuted)
 	}
 }
 
-// runLongRead serves a read that is long or needs cold values. It runs on its own goroutine so that it blocks no other work.
-func (r *Router) runLongRead(local *replica.Replica, req *replica.Request) {
-	answered := retryCold(req, func() bool {
+// startLongRead serves a read that is long or needs cold values. It runs on its own goroutine so that it blocks no other work.
+func (r *Router) startLongRead(local *replica.Replica, req *replica.Request) {
+	try := func() bool {
 		watchdog := r.stalls.Watch(nil)
 		defer watchdog.Stop()
 		return local.TryRead(req.Call, r.rt.Clock.Monotonic())
-	})
-	if answered {
-		r.OnReplicaOutcome(req, replica.Done)
-	} else if req.Call.Loads.HandOver(); !local.Submit(req) {
-		r.handleOutcome(req, replica.NotExecuted)
 	}
+	r.offload(req, try, func(answered bool) {
+		if answered {
+			r.OnReplicaOutcome(req, replica.Done)
+			return
+		}
+		req.Call.Loads.HandOver()
+		if !local.Submit(req) {
+			r.handleOutcome(req, replica.NotExecuted)
+		}
+	})
 }
 
 // rejectInvalid reports whether a call must not reach the local replica, and if so sets its error reply. Capacity is

@@ -92,6 +92,7 @@ type Service struct {
 	isFull    atomic.Bool  // see spiller.stop
 	recalled  atomic.Int64 // since the last tick
 	isStarted atomic.Bool  // all replicas have been recovered
+	measuring service.DiskJob
 	isWorking atomic.Bool
 
 	// mu is held during each step. It guards the fields below.
@@ -191,11 +192,14 @@ func (s *Service) mayDetach() bool {
 	return s.config.Ledger.Usage().Live < s.config.Spare()/2
 }
 
+// measurePatience is how long Tick waits for the size of the volume.
+const measurePatience = 100 * time.Millisecond
+
 // Tick implements service.Service.
 func (s *Service) Tick(int64) {
 	s.isStarted.Store(true)
 	s.recalled.Store(0)
-	s.updateLimit()
+	s.measuring.Run(s.config.Runtime, measurePatience, s.updateLimit)
 	s.start()
 }
 

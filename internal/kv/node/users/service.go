@@ -64,6 +64,9 @@ type Service struct {
 	applied       atomic.Pointer[access.Users]
 	lastConfirmed atomic.Int64 // monotonic time of the last update from partition 0's leader
 
+	unsaved atomic.Pointer[[]byte] // the applied list, until it is on the volume
+	saving  service.DiskJob
+
 	// applyMu is held while a user list is applied, so that listeners see changes in order.
 	applyMu   sync.Mutex
 	listeners []func(*access.Users) // guarded by applyMu
@@ -77,7 +80,6 @@ type Service struct {
 	// encoded is the encoded form of the applied list, or nil. It is passed on verbatim, because it may have fields
 	// that this version does not know.
 	encoded    []byte
-	unsaved    bool   // encoded has not been written to the volume yet
 	unreadable []byte // the last document that this version could not decode
 	restored   int64  // monotonic time of the last writeBack attempt
 }
@@ -197,7 +199,8 @@ func (s *Service) applyDocument(encoded []byte) {
 	}
 	if have := s.Users().Revision(); next.Revision() > have || next.Revision() == have && !bytes.Equal(encoded, s.encoded) {
 		s.apply(next)
-		s.encoded, s.unsaved = encoded, true
+		s.encoded = encoded
+		s.unsaved.Store(&encoded)
 	}
 }
 
@@ -214,17 +217,23 @@ func (s *Service) applyStored() uint64 {
 	return revision
 }
 
-// save writes the user list to the volume. If that fails, it is retried later and the list stays applied: a full
+// savePatience is how long the confirmation of a user list waits for the volume.
+const savePatience = 500 * time.Millisecond
+
+// save writes the user list to the volume. If that fails or hangs, it is retried later and the list stays applied: a sick
 // disk must not preserve a revoked user's access.
 func (s *Service) save() {
-	if !s.unsaved {
+	encoded := s.unsaved.Load()
+	if encoded == nil {
 		return
 	}
-	if err := s.storage.Save(s.encoded); err != nil {
-		s.rt.Logger.Warn("applied the user list, but failed to write it to the volume; will retry", "error", err)
-		return
-	}
-	s.unsaved = false
+	s.saving.Run(s.rt, savePatience, func() {
+		if err := s.storage.Save(*encoded); err != nil {
+			s.rt.Logger.Warn("applied the user list, but failed to write it to the volume; will retry", "error", err)
+			return
+		}
+		s.unsaved.CompareAndSwap(encoded, nil)
+	})
 }
 
 // writeBack writes the applied user list back to partition 0 if that has an older one, as happens when the partition

@@ -37,6 +37,7 @@ type Notice uint64
 //	LogUploaded     see backups/archive_uploads.go
 //	LogDelayed      see backups/archive_delays.go
 //	OriginClaim     see origin/notices.go
+//	DiskReport      one byte, the sender's cluster.DiskCondition
 const (
 	CapacityReport Notice = 0
 	StallReport    Notice = 0x5354414c4c5f4d53 // "STALL_MS"
@@ -48,6 +49,7 @@ const (
 	LogUploaded    Notice = 0x4c4f475f53454e54 // "LOG_SENT"
 	LogDelayed     Notice = 0x4c4f475f4c415445 // "LOG_LATE"
 	OriginClaim    Notice = 0x4f524947494e414c // "ORIGINAL"
+	DiskReport     Notice = 0x4449534b5f4c4147 // "DISK_LAG"
 )
 
 // namePrefix starts the name of every request that is not a command. It spares forwarded commands a map lookup.

@@ -4,7 +4,7 @@
 // It guarantees the following, regardless of crashes:
 //
 //   - A request finishes with Done only after its entry is on stable storage on a
-//     quorum of voters and has been applied locally.
+//     quorum of voters, which need not include the leader, and has been applied locally.
 //   - A request finishes with NotExecuted only if it is not in the group's log and
 //     never will be. It is safe to retry elsewhere.
 //   - Every other request finishes with Unknown.
@@ -24,6 +24,8 @@
 //
 //	lease, voter       the leader's and the follower's side of lease reads
 //	fastFailover       an early election when the connection to the leader breaks
+//	succession         moves leadership away from a slow or stalled disk
+//	pendingWrites      what may and may not happen before a log write is synced
 //	tailRecovery       withholds votes after the end of the log was lost
 //	validator          drops messages that would make raft panic
 //	commitNotices      defers messages that carry only a commit index

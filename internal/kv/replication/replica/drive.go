@@ -26,6 +26,13 @@ func (r *Replica) Tick() {
 	}
 	r.tickRaft()
 	r.failover.maybeCampaign()
+	appended := r.writes.takeAppended()
+	if appended != nil {
+		r.step(appended)
+	}
+	if r.succession.shouldResign(r.progress) && !r.IsTransferringLeadership() {
+		r.TransferToBestVoter()
+	}
 	r.expirePause()
 	for _, h := range r.hooks.All {
 		h.Tick(now)
@@ -85,6 +92,10 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 			return
 		}
 		r.voter.favorSoleVoter(raftMsg)
+	case raftpb.MsgVoteResp:
+		if r.writes.holdsVote(raftMsg) {
+			return
+		}
 	case raftpb.MsgHeartbeat:
 		// A heartbeat's commit index never exceeds what this replica has acknowledged.
 		if last := r.log.LastIndex(); raftMsg.GetCommit() > last {
@@ -104,7 +115,7 @@ func (r *Replica) Step(from cluster.NodeID, m Message) {
 			return
 		}
 		r.replay.leaderCommit = raftMsg.GetCommit()
-		if !r.limits.acceptEntries(raftMsg.GetEntries()) {
+		if r.writes.isFull() || !r.limits.acceptEntries(raftMsg.GetEntries()) {
 			return
 		}
 		if n := len(raftMsg.GetEntries()); n > 0 {
@@ -301,7 +312,7 @@ func (r *Replica) deliver(m *raftpb.Message) {
 	out := Message{Raft: m, Deferrable: r.isDeferrable(m)}
 	switch m.GetType() {
 	case raftpb.MsgVote, raftpb.MsgPreVote:
-		if r.cannotCampaign() {
+		if r.cannotCampaign() || (m.GetType() == raftpb.MsgPreVote && r.succession.defersCampaign()) {
 			return
 		}
 	case raftpb.MsgHeartbeat:
@@ -347,6 +358,8 @@ func (r *Replica) persist(m *raftpb.Message) {
 	if own {
 		r.proposals.unsynced++
 	}
+	pending := pendingWrite{isBarrier: w.ForceSync || install != nil, hasTerm: mustSync}
+	r.writes.begin(pending, responses)
 	generation := r.generation
 	w.Done = func() {
 		r.host.Post(r, func() {
@@ -366,6 +379,9 @@ func (r *Replica) persist(m *raftpb.Message) {
 				} else {
 					r.send(resp)
 				}
+			}
+			for _, vote := range r.writes.end(pending) {
+				r.step(vote)
 			}
 		})
 	}

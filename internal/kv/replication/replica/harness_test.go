@@ -42,6 +42,8 @@ type harness struct {
 	published []string // the texts of messages
 	losses    int      // calls of LoseMessages
 
+	disks map[cluster.NodeID]cluster.DiskCondition
+
 	allowQuarantine bool // quarantine does not fail the test
 	format          int  // of the cluster map; 0 means formats.Latest
 
@@ -274,6 +276,9 @@ func (hs *harness) Changed(*Replica) {}
 
 // LongPolls implements Host.
 func (hs *harness) LongPolls() LongPolls { return nil }
+
+// Disk implements Host.
+func (hs *harness) Disk(node cluster.NodeID) cluster.DiskCondition { return hs.disks[node] }
 
 func (hs *harness) Proposed()                {}
 func (hs *harness) StartChild(*Child)        {}

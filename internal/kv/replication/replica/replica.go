@@ -51,6 +51,7 @@ type Replica struct {
 	// Everything below belongs to the owner.
 
 	hard    hardState
+	writes  pendingWrites
 	commits commitNotices
 	reason  string // why the replica is quarantined
 	// unsupported describes the entry that this version cannot apply, and unapplied holds the apply responses withheld
@@ -65,6 +66,7 @@ type Replica struct {
 	answered          []uint64 // voters that answered a heartbeat in this round
 	voter             voter
 	failover          fastFailover
+	succession        succession
 	truncatedTo       uint64 // see recordPendingTruncation; 0 if none
 
 	reported            cluster.Config // latest config whose commit is on stable storage
@@ -203,6 +205,7 @@ func (r *Replica) startRaft(hard *raftpb.HardState) error {
 		return fmt.Errorf("partition %d replica %d: start raft: %w", r.partition, r.id, err)
 	}
 	r.rn, r.limits.postponed = &rawNode{rn, stored}, nil
+	r.writes = pendingWrites{}
 	r.hard = hardState{newest: wal.HardState{Term: hard.GetTerm(), Vote: hard.GetVote(), Commit: hard.GetCommit()}}
 	r.raftTerm, r.raftLeader, r.raftRole, r.leading = hard.GetTerm(), 0, raft.StateFollower, false
 	return nil
@@ -251,6 +254,7 @@ func newReplica(o Options) *Replica {
 	r.voter = voter{member: m}
 	r.recovery = tailRecovery{member: m, onEnd: func() { r.statusStale = true }}
 	r.failover = fastFailover{member: m, voter: &r.voter, recovery: &r.recovery}
+	r.succession = succession{member: m, voter: &r.voter, failover: &r.failover}
 	r.validator = validator{member: m, reads: &r.reads}
 	r.SetPartitions(o.Partitions)
 	if o.Hooks != nil {

@@ -33,6 +33,10 @@ func (r *Replica) snapshotMeta() SnapshotMeta {
 // sendSnapshot streams the applied state to a replica that is too far behind for the log. Raft's message carries no
 // data.
 func (r *Replica) sendSnapshot(to cluster.NodeID, m *raftpb.Message) {
+	if r.host.Disk(to) == cluster.DiskStalled { // the transfer would only pin memory and the log here; raft tries again
+		r.rn.ReportSnapshot(m.GetTo(), raft.SnapshotFailure)
+		return
+	}
 	h := SnapshotHeader{
 		Partition: r.partition, From: r.id, To: m.GetTo(),
 		RaftTerm: m.GetTerm(), Term: r.appliedTerm, Index: r.applied, Meta: r.snapshotMeta(),

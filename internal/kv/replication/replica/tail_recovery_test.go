@@ -64,6 +64,9 @@ func (rr *recoveringReplica) SnapshotStored(*Replica)    {}
 func (rr *recoveringReplica) Lost(n cluster.NodeID) bool { return rr.lost[n] }
 func (rr *recoveringReplica) Format() int                { return 0 }
 
+// Disk implements Host.
+func (rr *recoveringReplica) Disk(cluster.NodeID) cluster.DiskCondition { return cluster.DiskFine }
+
 // Write implements Host.
 func (rr *recoveringReplica) Write(w *wal.Write) { rr.log.Append(w) }
 

@@ -26,6 +26,7 @@ type Log struct {
 	// appended and written count the bytes of the records passed to Append and of those the writer has added to a
 	// segment.
 	appended, written atomic.Int64
+	accepted          atomic.Uint64 // see Progress
 
 	wake    chan struct{} // signals that the queue is not empty
 	quit    chan struct{} // closed by Close
@@ -110,6 +111,7 @@ func (l *Log) Append(ws ...*Write) {
 		if q, ok := l.admit(w); ok {
 			l.queue = append(l.queue, q)
 			l.appended.Add(encodedSize(w))
+			l.accepted.Add(1)
 		}
 	}
 	l.queueMu.Unlock()

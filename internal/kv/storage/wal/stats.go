@@ -34,10 +34,24 @@ func (l *Log) Stats() Stats {
 	}
 }
 
+// Progress counts Writes since the log was opened. They complete in the order in which they were accepted.
+type Progress struct {
+	Accepted, Completed uint64
+	// Synced counts the batches whose Writes have waited for a sync.
+	Synced uint64
+}
+
+// Progress returns the current counts.
+func (l *Log) Progress() Progress {
+	completed := l.stats.writes.Load() // first, so that it never exceeds Accepted
+	return Progress{Accepted: l.accepted.Load(), Completed: completed, Synced: l.stats.syncedBatches.Load()}
+}
+
 // stats holds the counters. Only the writer updates them.
 type stats struct {
 	writes, batches, bytes    atomic.Uint64
 	syncs, syncNanos, syncMax atomic.Uint64
+	syncedBatches             atomic.Uint64
 }
 
 func (s *stats) synced(d time.Duration) {

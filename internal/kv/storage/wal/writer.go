@@ -263,7 +263,8 @@ func (w *writer) flush() error {
 		w.publish()
 		w.fileManager.paceFill(w.end)
 	}
-	if w.wantsSync() {
+	syncs := w.wantsSync()
+	if syncs {
 		if err := w.sync(); err != nil {
 			return err
 		}
@@ -275,6 +276,9 @@ func (w *writer) flush() error {
 			return err
 		}
 		w.termUnmarked = false
+	}
+	if syncs || w.syncForced {
+		w.stats.syncedBatches.Add(1)
 	}
 	w.stats.writes.Add(uint64(len(w.batch)))
 	for i := range w.batch {

@@ -128,6 +128,7 @@ func stateLines(o *target.Observation, s *target.Summary) (lines []string) {
 			add("restore is blocked: %s: %s", r.Problem.Reason, r.Problem.Message)
 		}
 	}
+	findings := doctor.Examine(o, "")
 	switch {
 	case s.Stopped && nodesUp(s) > 0:
 		add("stopping as requested: the data is kept on the volumes")
@@ -139,10 +140,15 @@ func stateLines(o *target.Observation, s *target.Summary) (lines []string) {
 		add("%s no leader right now", partitionsHave(s.Leaderless))
 	case !s.Available:
 		add("some nodes are down or not ready")
-	case s.Settled && !health.Healthy(doctor.Examine(o, "")):
+	case s.Settled && !health.Healthy(findings):
 		add("all replicas are in place, but there are problems: run the doctor command")
 	case s.Settled:
 		add("healthy and balanced")
+	}
+	for _, f := range findings {
+		if f.Problem && f.Reason == health.DisksSlow { // the table shows such a node as up
+			add("%s", f.Message)
+		}
 	}
 	if s.Incomplete > 0 && !s.Stopped && s.ClusterID != "" {
 		add("%s fewer than %d healthy replicas", partitionsHave(s.Incomplete), s.ReplicationFactor)

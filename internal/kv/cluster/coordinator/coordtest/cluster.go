@@ -78,6 +78,7 @@ type node struct {
 	users      uint64 // revision of the applied user list
 	restore    restore
 	load       Load
+	disk       cluster.DiskStatus
 	multiSlot  *cluster.MultiSlotTraffic
 
 	unreachable  []cluster.UnreachablePeer
@@ -271,6 +272,13 @@ func (c *Cluster) SetBytes(partition uint32, bytes uint64) {
 type Load struct {
 	Keys                           []uint32
 	Shards, ShardPercent, IdleCPUs int
+}
+
+// SetDisk sets the condition of the disk that a node reports. Its replicas keep working.
+func (c *Cluster) SetDisk(slot string, disk cluster.DiskStatus) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.nodes[slot].disk = disk
 }
 
 // SetLoad sets the load that a node reports.

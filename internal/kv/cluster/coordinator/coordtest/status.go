@@ -13,7 +13,7 @@ func (n *node) status() *cluster.NodeStatus {
 		PeerAddress: n.name + ":7000", RESPAddress: n.name + ":6379", ClusterAddress: n.name + ":6380", HTTPAddress: n.name + ":8080",
 		DiskTotal: n.diskTotal, DiskFree: n.diskFree, MemoryLimit: n.memory, Draining: n.draining, BatchFormat: n.format, UsersRevision: n.users,
 		Load: n.load.Keys, Replicas: []cluster.ReplicaStatus{}, BackupFormat: 1, Restore: n.restoreProgress(),
-		LayoutChange: n.layout, LayoutAttempt: n.layoutAttempt,
+		LayoutChange: n.layout, LayoutAttempt: n.layoutAttempt, Disk: n.disk,
 		Shards: n.load.Shards, IdleCPUs: n.load.IdleCPUs, MultiSlot: n.multiSlot, Unreachable: n.unreachablePeers(),
 	}
 	if n.m != nil {

@@ -236,4 +236,5 @@ func (host) StartChild(*replica.Child)                        {}
 func (host) Proposed()                                        {}
 func (host) SnapshotStored(*replica.Replica)                  {}
 func (host) Lost(cluster.NodeID) bool                         { return false }
+func (host) Disk(cluster.NodeID) cluster.DiskCondition        { return cluster.DiskFine }
 func (host) Format() int                                      { return formats.Latest }

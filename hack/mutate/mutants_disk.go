@@ -1,0 +1,29 @@
+package main
+
+// diskMutants break what a node does while its disk is slow or hangs.
+var diskMutants = []mutant{
+	{
+		name: "lead before the term is stored", breaks: "a term has one log, even if its leader crashes",
+		file: "internal/kv/replication/replica/pending_writes.go", in: "func (p *pendingWrites) holdsVote(",
+		old: "p.terms == 0", new: "p.terms >= 0",
+		killers: []killer{{replicaTests, "TestCandidateLeadsOnlyOnceItsTermIsStored"}},
+	},
+	{
+		name: "apply only what is synced locally", breaks: "a write that the followers have committed gets its reply",
+		file: "internal/kv/replication/replica/pending_writes.go", in: "func (p *pendingWrites) takeAppended(",
+		old: "p.barriers == 0", new: "p.barriers < 0",
+		killers: []killer{{simTests, "TestEveryCallSucceedsBesideOneSickDisk"}},
+	},
+	{
+		name: "resign for equally slow disks", breaks: "leadership stays if all disks are slow",
+		file: "internal/kv/replication/replica/succession.go", in: "func (s *succession) shouldResign(",
+		old: "s.disk(p.ID) <= worst", new: "s.disk(p.ID) <= max(worst, own)",
+		killers: []killer{{simTests, "TestLeadershipStaysIfAllDisksAreSlow"}},
+	},
+	{
+		name: "wait for a hung disk in housekeeping", breaks: "a node with a hung disk keeps serving its clients",
+		file: "internal/kv/node/service/disk_job.go", in: "func (j *DiskJob) Run(",
+		old: "time.After(patience)", new: "time.After(patience + time.Hour)",
+		killers: []killer{{nodeTests, "TestClusterServesWhileTheLeadersVolumeHangs"}},
+	},
+}

@@ -1,0 +1,66 @@
+package replica
+
+import (
+	"slices"
+
+	"github.com/ringkv/ringkv/internal/kv/cluster"
+)
+
+// succession keeps leadership away from a node whose disk is slow or stalled. A leader proposes its next entry only when the last one
+// is on its own disk, so it would delay all writes.
+//
+// The leader resigns only if a majority of the voters would do better without it. If all disks are slow, it stays.
+type succession struct {
+	*member
+	voter    *voter
+	failover *fastFailover
+
+	// target is where the leader's log ended when it wanted to resign, or 0. A voter that has stored that entry has a working disk,
+	// whatever has become of its reports.
+	target uint64
+	// retryAt is the earliest tick for the next attempt. Writes wait during a transfer, even one that fails.
+	retryAt uint64
+}
+
+// disk returns the condition of a voter's disk.
+func (m *member) disk(id uint64) cluster.DiskCondition { return m.host.Disk(nodeOf(&m.config, id)) }
+
+// shouldResign reports whether the leader should transfer leadership now. It calls progress only if its disk is sick.
+func (s *succession) shouldResign(progress func() []cluster.Progress) bool {
+	own := cluster.DiskFine
+	if s.leading {
+		own = s.host.Disk(s.node)
+	}
+	if !own.IsSick() || s.ticks < s.retryAt {
+		s.target = 0
+		return false
+	}
+	if s.target == 0 {
+		s.target = s.log.LastIndex()
+	}
+	// A leader that is only slow does not count on disks that were just as slow a moment ago.
+	worst := cluster.DiskFine
+	if own == cluster.DiskStalled {
+		worst = cluster.DiskRecovering
+	}
+	better := 0
+	for _, p := range progress() {
+		if p.Active && p.Match >= s.target && contains(s.config.Voters, p.ID) && s.disk(p.ID) <= worst {
+			better++
+		}
+	}
+	if better <= len(s.config.Voters)/2 {
+		return false
+	}
+	s.retryAt = s.ticks + 2*uint64(s.timing.ElectionTicks)
+	return true
+}
+
+// defersCampaign reports whether the replica leaves an election to voters with better disks. It campaigns once they have had their
+// chance, or have shown that they lack entries.
+func (s *succession) defersCampaign() bool {
+	if !s.host.Disk(s.node).IsSick() || s.failover.ahead || s.ticks-s.voter.lastContact > 2*uint64(s.timing.ElectionTicks) {
+		return false
+	}
+	return slices.ContainsFunc(s.config.Voters, func(v cluster.Replica) bool { return !s.host.Disk(v.Node).IsSick() })
+}
