@@ -17,6 +17,9 @@ import (
 
 func supportsPowerLoss(m *capabilities) bool { return m.noSandbox == "" && m.noFUSE == "" }
 
+// hangDuration is enough to move leadership. A process cannot be killed while its disk hangs, so other faults may have to wait that long.
+const hangDuration = 3 * time.Second
+
 // diskKinds are the disk faults that preserve all synced data.
 var diskKinds = []*faultKind{
 	{name: "full disk", weight: 3, supported: func(m *capabilities) bool { return m.noSandbox == "" && m.noTmpfs == "" },
@@ -58,6 +61,16 @@ var diskKinds = []*faultKind{
 			}
 			return nil
 		}},
+	{name: "hung disk", weight: 3, supported: supportsPowerLoss, inject: func(c *chaos, f fault, _ *machine, _ func()) error {
+		m := c.pick(f, hasVolumeKind(volumeCrashFS))
+		if m == nil {
+			return errNotApplicable
+		}
+		m.disk.hang.Lock()
+		defer m.disk.hang.Unlock()
+		time.Sleep(hangDuration)
+		return nil
+	}},
 	{name: "failing sync", weight: 2, supported: supportsPowerLoss, inject: func(c *chaos, f fault, _ *machine, wait func()) error {
 		m := c.pick(f, hasVolumeKind(volumeCrashFS))
 		if m == nil {

@@ -28,6 +28,9 @@ type crashDisk struct {
 	mountPoint string
 	server     *fuse.Server
 
+	// hang is write-locked while writes and syncs must wait.
+	hang sync.RWMutex
+
 	mu    sync.Mutex
 	files *crashfs.FS // replaced by a power loss; guarded by mu
 }
@@ -286,6 +289,8 @@ func (n *inode) Read(_ context.Context, f fs.FileHandle, into []byte, off int64)
 
 // Write implements fs.NodeWriter.
 func (n *inode) Write(_ context.Context, f fs.FileHandle, data []byte, off int64) (uint32, syscall.Errno) {
+	n.disk.hang.RLock()
+	defer n.disk.hang.RUnlock()
 	written, err := f.(*handle).WriteAt(data, off)
 	if written > 0 {
 		err = nil // as write(2) does
@@ -295,6 +300,8 @@ func (n *inode) Write(_ context.Context, f fs.FileHandle, data []byte, off int64
 
 // Fsync implements fs.NodeFsyncer. f is nil for a directory.
 func (n *inode) Fsync(_ context.Context, f fs.FileHandle, _ uint32) syscall.Errno {
+	n.disk.hang.RLock()
+	defer n.disk.hang.RUnlock()
 	if h, open := f.(*handle); open {
 		return errno(h.Sync())
 	}
