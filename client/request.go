@@ -32,7 +32,7 @@ func (c *Client) Request(ctx context.Context, method, path string, body []byte) 
 	header := http.Header{}
 	if !read {
 		// With the canonical spelling, net/http would resend the request by itself, and then report only that it cannot connect.
-		header["idempotency-key"] = []string{rand.Text()} //nolint:staticcheck // see above
+		header["idempotency-key"] = []string{rand.Text()}
 	}
 	schedule := backoff
 	if _, ok := ctx.Deadline(); !ok {
