@@ -65,7 +65,7 @@ func (f *failover) send(ctx context.Context, schedule retry.Schedule, try func(a
 			if err = try(address); err == nil {
 				return nil
 			}
-			if !f.goesOn(address, started, err) {
+			if !f.continues(address, started, err) {
 				return err
 			}
 		}
@@ -80,8 +80,8 @@ func (f *failover) send(ctx context.Context, schedule retry.Schedule, try func(a
 	return over(ctx, err)
 }
 
-// goesOn records a failed attempt, and reports whether another one may succeed.
-func (f *failover) goesOn(address string, started time.Time, err error) bool {
+// continues records a failed attempt, and reports whether another one may succeed.
+func (f *failover) continues(address string, started time.Time, err error) bool {
 	switch {
 	case f.login.again(err):
 		return true
@@ -126,7 +126,7 @@ func (c *Client) stream(ctx context.Context, read func(node kvv1connect.KVClient
 			if addresses, err = f.candidates(ctx); err == nil {
 				f.login.begins()
 				err = translate(read(c.service(addresses[0], longestValue), progress), true)
-				if err == nil || !f.goesOn(addresses[0], time.Now(), err) {
+				if err == nil || !f.continues(addresses[0], time.Now(), err) {
 					return err
 				}
 			} else if !errors.Is(err, ErrUnavailable) {

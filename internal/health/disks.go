@@ -41,7 +41,7 @@ func (o Observation) checkDisks() (found []Finding) {
 	return found
 }
 
-// blockedByDisks returns the partitions in which no write can commit, because the disk of the leader or those of too many voters hang.
+// blockedByDisks returns the partitions in which no write can commit, because the leader's disk or too many voters' disks hang.
 func (o Observation) blockedByDisks() (partitions []uint32) {
 	isHung := map[cluster.NodeID]bool{}
 	for _, n := range o.Nodes {

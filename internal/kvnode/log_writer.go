@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	// logPatience is how long a log line may delay the goroutine that writes it.
-	logPatience = 100 * time.Millisecond
+	// logTimeout is how long a log line may delay the goroutine that writes it.
+	logTimeout = 100 * time.Millisecond
 	// maxLogBacklog bounds the lines that wait for a blocked output. Later ones are dropped.
 	maxLogBacklog = 1 << 20
 )
@@ -44,7 +44,7 @@ func (w *logWriter) Write(line []byte) (int, error) {
 	}()
 	select {
 	case <-done:
-	case <-time.After(logPatience):
+	case <-time.After(logTimeout):
 	}
 	return len(line), nil
 }

@@ -19,7 +19,7 @@ func TestBlockedOutputDelaysOnlyTheFirstLogLine(t *testing.T) {
 			_, err := io.WriteString(w, line)
 			require.NoError(t, err)
 		}
-		require.Equal(t, logPatience, time.Since(start))
+		require.Equal(t, logTimeout, time.Since(start))
 
 		var out strings.Builder
 		go func() { _, _ = io.Copy(&out, reader) }()

@@ -147,7 +147,7 @@ func TestHungVolumesOfAnIdleClusterAreReported(t *testing.T) {
 
 func TestColdValuesAreServedWhileTheLeadersReadsHang(t *testing.T) {
 	t.Parallel()
-	for name, isForwarded := range map[string]bool{"to its own clients": false, "to those of another node": true} {
+	for name, isForwarded := range map[string]bool{"to its own clients": false, "to another node's": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			nodes := startWithHangingVolumes(t, 1, func(n *nodetest.Node) { n.Options.Tiering, n.Options.MemoryLimit = true, 4<<20 })

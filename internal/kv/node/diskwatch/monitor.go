@@ -29,7 +29,7 @@ type Log interface {
 	Append(...*wal.Write)
 }
 
-// Monitor knows the condition of this node's disk, and of those of its peers. It is safe for concurrent use.
+// Monitor knows the condition of this node's disk and its peers' disks. It is safe for concurrent use.
 type Monitor struct {
 	service.Base
 	rt    *service.Runtime

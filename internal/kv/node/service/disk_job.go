@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// DiskJob lets Service.Tick use the volume. If the disk hangs there, the other services must go on, because the node still forwards
+// DiskJob lets Service.Tick use the volume. If the disk hangs there, the other services must continue, because the node still forwards
 // commands. The zero value is ready for use.
 type DiskJob struct{ running atomic.Bool }
 
-// Run calls job on another goroutine, and waits for it until patience has passed. It does nothing while an earlier job is running.
-func (j *DiskJob) Run(rt *Runtime, patience time.Duration, job func()) {
+// Run calls job on another goroutine, and waits for it until timeout has passed. It does nothing while an earlier job is running.
+func (j *DiskJob) Run(rt *Runtime, timeout time.Duration, job func()) {
 	if rt.IsSimulated() {
 		job()
 		return
@@ -26,6 +26,6 @@ func (j *DiskJob) Run(rt *Runtime, patience time.Duration, job func()) {
 	})
 	select {
 	case <-done:
-	case <-time.After(patience):
+	case <-time.After(timeout):
 	}
 }

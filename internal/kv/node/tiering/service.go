@@ -192,14 +192,14 @@ func (s *Service) mayDetach() bool {
 	return s.config.Ledger.Usage().Live < s.config.Spare()/2
 }
 
-// measurePatience is how long Tick waits for the size of the volume.
-const measurePatience = 100 * time.Millisecond
+// measureTimeout is how long Tick waits for the size of the volume.
+const measureTimeout = 100 * time.Millisecond
 
 // Tick implements service.Service.
 func (s *Service) Tick(int64) {
 	s.isStarted.Store(true)
 	s.recalled.Store(0)
-	s.measuring.Run(s.config.Runtime, measurePatience, s.updateLimit)
+	s.measuring.Run(s.config.Runtime, measureTimeout, s.updateLimit)
 	s.start()
 }
 

@@ -217,8 +217,8 @@ func (s *Service) applyStored() uint64 {
 	return revision
 }
 
-// savePatience is how long the confirmation of a user list waits for the volume.
-const savePatience = 500 * time.Millisecond
+// saveTimeout is how long the confirmation of a user list waits for the volume.
+const saveTimeout = 500 * time.Millisecond
 
 // save writes the user list to the volume. If that fails or hangs, it is retried later and the list stays applied: a sick
 // disk must not preserve a revoked user's access.
@@ -227,7 +227,7 @@ func (s *Service) save() {
 	if encoded == nil {
 		return
 	}
-	s.saving.Run(s.rt, savePatience, func() {
+	s.saving.Run(s.rt, saveTimeout, func() {
 		if err := s.storage.Save(*encoded); err != nil {
 			s.rt.Logger.Warn("applied the user list, but failed to write it to the volume; will retry", "error", err)
 			return
