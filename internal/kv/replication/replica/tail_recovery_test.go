@@ -11,6 +11,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 	"github.com/ringkv/ringkv/internal/kv/storage/wal"
@@ -62,7 +63,7 @@ func (rr *recoveringReplica) Proposed()                  {}
 func (rr *recoveringReplica) StartChild(*Child)          {}
 func (rr *recoveringReplica) SnapshotStored(*Replica)    {}
 func (rr *recoveringReplica) Lost(n cluster.NodeID) bool { return rr.lost[n] }
-func (rr *recoveringReplica) Format() int                { return 0 }
+func (rr *recoveringReplica) Format() int                { return formats.Latest }
 
 // Disk implements Host.
 func (rr *recoveringReplica) Disk(cluster.NodeID) cluster.DiskCondition { return cluster.DiskFine }
