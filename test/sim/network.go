@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"net"
 	"net/http"
 	"net/netip"
 	"slices"
@@ -366,8 +367,10 @@ func (t *simTransport) Linked(to cluster.NodeID) bool {
 // HintAddress implements node.Transport. Simulated machines have only names.
 func (t *simTransport) HintAddress(cluster.NodeID, netip.Addr) {}
 
-// Address implements node.Transport.
-func (t *simTransport) Address(id cluster.NodeID) string { return t.peer(id).address }
+// Dial implements node.Transport. Simulated nodes make their further calls without sockets.
+func (t *simTransport) Dial(context.Context, cluster.NodeID, string) (net.Conn, error) {
+	return nil, errors.ErrUnsupported
+}
 
 // SetSnapshotRate implements node.Transport.
 func (t *simTransport) SetSnapshotRate(int64) {}

@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"net/netip"
 	"time"
@@ -18,7 +19,7 @@ import (
 type Transport interface {
 	SetPeers(addresses map[cluster.NodeID]string)
 	HintAddress(id cluster.NodeID, ip netip.Addr)
-	Address(id cluster.NodeID) string
+	Dial(ctx context.Context, to cluster.NodeID, address string) (net.Conn, error)
 	SetSnapshotRate(bytesPerSecond int64)
 	Send(to cluster.NodeID, msgs []transport.Message)
 	SendForward(to cluster.NodeID, req *transport.ForwardRequest) error

@@ -76,21 +76,25 @@ func (p *peerSet) connect() {
 	p.transport.SetPeers(addresses)
 }
 
-// unreachable returns the members that this node should be connected with, but is not.
+// unreachable returns the members that this node should be connected with directly, but is not.
 func (p *peerSet) unreachable() (peers []cluster.UnreachablePeer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.m == nil || p.m.Member(p.rt.ID) == nil {
 		return nil
 	}
-	stats := sync.OnceValue(p.transport.Stats)
+	stats := p.transport.Stats()
 	for _, member := range p.m.Members {
-		if member.ID == p.rt.ID || member.State == cluster.MemberLost || p.transport.Linked(member.ID) {
+		link, isLinked := stats.Peers[member.ID], p.transport.Linked(member.ID)
+		if member.ID == p.rt.ID || member.State == cluster.MemberLost || (isLinked && link.Relay == "") {
 			continue
 		}
 		unreachable := cluster.UnreachablePeer{Node: member.ID}
-		if err := stats().Peers[member.ID].DialError; err != nil {
-			unreachable.Error = err.Error()
+		if isLinked {
+			unreachable.Relay = link.Relay
+		}
+		if link.DialError != nil {
+			unreachable.Error = link.DialError.Error()
 		}
 		peers = append(peers, unreachable)
 	}

@@ -129,7 +129,8 @@ func (g *group) hasCurrentSlots(r replicaReport) bool {
 func (v *view) connectedTo(member cluster.Member) *node {
 	for _, n := range v.sortedNodes() {
 		reportsLinks := n.member != nil && v.hasCurrentEpoch(n) && member.State != cluster.MemberLost
-		if reportsLinks && !slices.ContainsFunc(n.status.Unreachable, func(u cluster.UnreachablePeer) bool { return u.Node == member.ID }) {
+		isCutOff := func(u cluster.UnreachablePeer) bool { return u.Node == member.ID && u.Relay == "" }
+		if reportsLinks && !slices.ContainsFunc(n.status.Unreachable, isCutOff) {
 			return n
 		}
 	}

@@ -40,20 +40,16 @@ func NewClient(address string) *Client { return NewTLSClient(address, nil, nil) 
 // NewTLSClient is like NewClient but uses TLS, unless config is nil. It calls config (see pki.ClientConfig) for every connection. If
 // the node does not support TLS, the client falls back to plaintext only if plain is not nil and returns true.
 func NewTLSClient(address string, config func() *tls.Config, plain func() bool) *Client {
-	return newClient(address, "/admin/", func() (string, error) { return address, nil }, config, plain)
+	dial := func(ctx context.Context) (net.Conn, error) {
+		return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
+	}
+	return newClient(address, "/admin/", dial, config, plain)
 }
 
 const dialTimeout = 2 * time.Second
 
-// newClient returns a client for the calls under prefix of the node named address. It calls target for the host:port of each connection.
-func newClient(address, prefix string, target func() (string, error), config func() *tls.Config, plain func() bool) *Client {
-	dial := func(ctx context.Context) (net.Conn, error) {
-		to, err := target()
-		if err != nil {
-			return nil, err
-		}
-		return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", to)
-	}
+// newClient returns a client for the calls under prefix of the node named address. It calls dial for each connection.
+func newClient(address, prefix string, dial func(context.Context) (net.Conn, error), config func() *tls.Config, plain func() bool) *Client {
 	t := &http.Transport{
 		MaxIdleConnsPerHost: 2, IdleConnTimeout: 30 * time.Second,
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },

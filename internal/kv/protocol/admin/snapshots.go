@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -105,9 +104,9 @@ var _ manager.Remote = Peer{}
 
 // PeerDialer creates the clients with which a node calls other members.
 type PeerDialer struct {
-	// Address returns the host:port at which the node reaches a member, or "" to use the one in the cluster map. The name in the map
-	// may still resolve to the member's previous pod.
-	Address func(cluster.NodeID) string
+	// Connect opens a connection to a member in the way that the node reaches it. The address is the one in the cluster map, which may
+	// still resolve to the member's previous pod, or lead over a broken link.
+	Connect func(ctx context.Context, to cluster.NodeID, address string) (net.Conn, error)
 	// MayCall, if not nil, reports whether the node may connect to a member. The map of a copy can have the addresses of its original.
 	MayCall func(cluster.NodeID) bool
 	// TLS is nil if the node has no certificate. AllowsPlain reports whether it may fall back to plaintext.
@@ -118,11 +117,11 @@ type PeerDialer struct {
 // Dial returns a client for a member. It does not connect.
 func (d PeerDialer) Dial(clusterID string, m *cluster.Member) Peer {
 	id, address := m.ID, m.PeerAddress
-	c := newClient(address, "/peer/", func() (string, error) {
+	c := newClient(address, "/peer/", func(ctx context.Context) (net.Conn, error) {
 		if d.MayCall != nil && !d.MayCall(id) {
-			return "", &net.OpError{Op: "dial", Net: "tcp", Err: fmt.Errorf("node %s is not connected", id.Short())}
+			return nil, &net.OpError{Op: "dial", Net: "tcp", Err: fmt.Errorf("node %s is not connected", id.Short())}
 		}
-		return cmp.Or(d.Address(id), address), nil
+		return d.Connect(ctx, id, address)
 	}, d.TLS, d.AllowsPlain)
 	c.caller.Header = http.Header{headerCluster: {clusterID}, headerTo: {string(m.ID)}}
 	return Peer{c}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"path"
 	"path/filepath"
 	"strconv"
@@ -331,7 +332,9 @@ func TestPeerCallsCheckRecipient(t *testing.T) {
 	nodes := startCluster(t, 3, 1, 3)
 	m, _ := nodes[0].Node.Cluster()
 	member := *m.Member(nodes[1].Node.ID())
-	peers := admin.PeerDialer{Address: func(cluster.NodeID) string { return "" }}
+	peers := admin.PeerDialer{Connect: func(ctx context.Context, _ cluster.NodeID, address string) (net.Conn, error) {
+		return new(net.Dialer).DialContext(ctx, "tcp", address)
+	}}
 	_, err := peers.Dial(m.ClusterID, &member).LedPartitions(context.Background())
 	require.NoError(t, err)
 	_, err = peers.Dial("another", &member).LedPartitions(context.Background())

@@ -99,7 +99,7 @@ func (b apiBackend) AwaitUnpaused(ctx context.Context, writes bool) bool {
 // PeerDialer returns the dialer for calls from n, which was opened with o, to the peer ports of other members.
 func PeerDialer(n *node.Node, o *node.Options) admin.PeerDialer {
 	return admin.PeerDialer{
-		Address: n.Transport().Address, TLS: o.DialTLS, AllowsPlain: func() bool { return !n.RequiresPeerTLS() },
+		Connect: n.Transport().Dial, TLS: o.DialTLS, AllowsPlain: func() bool { return !n.RequiresPeerTLS() },
 		MayCall: func(id cluster.NodeID) bool { return n.Origin().IsWhereItWas() || n.Transport().Linked(id) },
 	}
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"net"
 	"net/netip"
 	"slices"
@@ -24,7 +25,7 @@ import (
 const maxHandshakeHints = 32
 
 // HintAddress makes the next attempt to connect to a peer try ip, with the peer's configured port. It does nothing if the peer is
-// connected or not listed in SetPeers.
+// connected directly, or not listed in SetPeers.
 func (t *Transport) HintAddress(id cluster.NodeID, ip netip.Addr) {
 	p := t.peer(id)
 	if p == nil {
@@ -32,42 +33,33 @@ func (t *Transport) HintAddress(id cluster.NodeID, ip netip.Addr) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.out == nil && p.address != "" {
+	isDirect := p.out != nil && p.out.path.Load().relay == nil
+	if !isDirect && p.address != "" {
 		p.hint = ip
 		p.skipBackoff()
 	}
 }
 
-// Address returns the host:port for a further connection to a peer: the one that it is connected at, or else the configured one. It
-// returns "" if the peer is not listed in SetPeers.
-func (t *Transport) Address(id cluster.NodeID) string {
-	target, _ := t.dialTarget(id)
-	return target
+// Dial opens a further connection to a peer's port, without TLS. It takes the route of the stream, or dials address if there is none.
+func (t *Transport) Dial(ctx context.Context, to cluster.NodeID, address string) (net.Conn, error) {
+	return t.connectPlain(ctx, to, t.routeTo(to, address))
 }
 
-// dialTarget returns the result of Address, and the peer's configured address.
-func (t *Transport) dialTarget(to cluster.NodeID) (target, address string) {
-	p := t.peer(to)
-	if p == nil {
-		return "", ""
+func (t *Transport) routeTo(to cluster.NodeID, address string) route {
+	path := t.peer(to).outPath()
+	if path == nil {
+		return route{target: address}
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.out != nil {
-		return p.out.conn.RemoteAddr().String(), p.address
-	}
-	return p.address, p.address
+	return route{target: path.conn.RemoteAddr().String(), relay: path.relay}
 }
 
 // takeTargets returns the addresses to try in one round of dialing, and uses up the hint. The configured address comes last, because
 // the address of a deleted pod is silent, so that trying it takes the whole DialTimeout.
-func (p *peer) takeTargets(configured string) (targets []string) {
+func (p *peer) takeTargets() (targets []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	ips := []netip.Addr{p.hint}
-	if p.in != nil {
-		ips = append(ips, remoteIP(p.in.conn))
-	}
+	configured := p.address
+	ips := []netip.Addr{p.hint, p.sourceIP()}
 	p.hint = netip.Addr{}
 	_, port, err := net.SplitHostPort(configured)
 	for _, ip := range slices.Compact(ips) {
@@ -89,8 +81,9 @@ func (t *Transport) encodeHints(dialer cluster.NodeID) string {
 	t.mu.RLock()
 	for id, p := range t.peers {
 		p.mu.Lock()
-		if id != dialer && p.in != nil {
-			arrivals = append(arrivals, arrival{string(id) + "=" + remoteIP(p.in.conn).String(), p.in.since})
+		ip := p.sourceIP()
+		if id != dialer && ip.IsValid() {
+			arrivals = append(arrivals, arrival{string(id) + "=" + ip.String(), p.in.since})
 		}
 		p.mu.Unlock()
 	}
@@ -113,8 +106,15 @@ func (t *Transport) applyHints(header string) {
 	}
 }
 
-// remoteIP returns the IP address of a connection's other end, or the zero Addr if it has none.
-func remoteIP(conn net.Conn) netip.Addr {
-	address, _ := netip.ParseAddrPort(conn.RemoteAddr().String())
+// sourceIP returns the IP address from which the peer is connected, or the zero Addr if that is unknown. p.mu must be held.
+func (p *peer) sourceIP() netip.Addr {
+	if p.in == nil {
+		return netip.Addr{}
+	}
+	path := p.in.path.Load()
+	if path.isRelayed {
+		return netip.Addr{}
+	}
+	address, _ := netip.ParseAddrPort(path.conn.RemoteAddr().String())
 	return address.Addr()
 }

@@ -50,11 +50,15 @@ func TestHintConnectsPeersThatDNSDoesNot(t *testing.T) {
 	a.SetPeers(map[cluster.NodeID]string{b.id: b.staleName()})
 	b.SetPeers(map[cluster.NodeID]string{a.id: a.staleName()})
 	require.Eventually(t, func() bool { return errors.Is(a.Stats().Peers[b.id].DialError, errStaleDNS) }, waitTimeout, time.Millisecond)
-	require.Equal(t, b.staleName(), a.Address(b.id))
+	_, err := a.Dial(t.Context(), b.id, b.staleName())
+	require.ErrorIs(t, err, errStaleDNS)
 
 	a.HintAddress(b.id, loopback)
 	a.waitLinked(b)
-	require.Equal(t, b.address(), a.Address(b.id))
+	conn, err := a.Dial(t.Context(), b.id, b.staleName())
+	require.NoError(t, err)
+	defer conn.Close()
+	require.Equal(t, b.address(), conn.RemoteAddr().String())
 	require.NoError(t, a.Stats().Peers[b.id].DialError)
 }
 
@@ -69,8 +73,8 @@ func TestHintIsTriedOnceBeforeTheConfiguredAddress(t *testing.T) {
 		p := transport.peerLocked(nodeID(2))
 		p.address = "pod:7000" // without starting to dial
 		transport.applyHints(strings.ReplaceAll(header, "ID", string(p.id)))
-		require.Equal(t, want, p.takeTargets(p.address), header)
-		require.Equal(t, []string{"pod:7000"}, p.takeTargets(p.address), header)
+		require.Equal(t, want, p.takeTargets(), header)
+		require.Equal(t, []string{"pod:7000"}, p.takeTargets(), header)
 		transport.Close()
 	}
 }
@@ -78,9 +82,13 @@ func TestHintIsTriedOnceBeforeTheConfiguredAddress(t *testing.T) {
 func TestHandshakeOfALargeClusterHasTheLatestHints(t *testing.T) {
 	transport := New(Config{Self: nodeID(0)})
 	defer transport.Close()
-	conn, _ := net.Pipe()
+	conn, err := net.Dial("tcp", newTestNode(t, 1).address())
+	require.NoError(t, err)
+	defer conn.Close()
 	for i := 1; i <= 512; i++ {
-		transport.peerLocked(nodeID(i)).in = &inStream{conn: conn, since: time.Unix(int64(i), 0)}
+		s := &inStream{since: time.Unix(int64(i), 0)}
+		s.path.Store(&inPath{conn: conn})
+		transport.peerLocked(nodeID(i)).in = s
 	}
 	hints := transport.encodeHints(nodeID(512))
 	require.True(t, strings.HasPrefix(hints, string(nodeID(511))+"="), hints)

@@ -53,8 +53,11 @@ type Timing struct {
 	// that dials this node is dialed back immediately.
 	RetryMin, RetryMax time.Duration
 	// HeartbeatInterval is the longest that a healthy connection is idle in either direction. A connection is closed
-	// after IdleTimeout without data. Defaults: 500 ms and 2 s.
+	// after IdleTimeout without data. Defaults: 250 ms and 2 s.
 	HeartbeatInterval, IdleTimeout time.Duration
+	// A stream moves to a relay when its path has been silent for MoveAfter, and stays there for at least ReturnAfter. Defaults: a
+	// quarter of IdleTimeout, and 10 s.
+	MoveAfter, ReturnAfter time.Duration
 	// SnapshotStall is the idle timeout of a snapshot stream. SnapshotInstall bounds the wait for the receiver's
 	// response after the stream ends. Defaults: 30 s and 2 min.
 	SnapshotStall, SnapshotInstall time.Duration
@@ -70,7 +73,7 @@ type Limits struct {
 	ForwardBytes, ForwardRequests, ReplyBytes int
 	// Streams bounds the connections from nodes not passed to SetPeers, which include members that this node has not
 	// learned of yet. Known peers are exempt. Default: 1,024, twice the largest cluster size, since a broken connection
-	// may still be open when its replacement arrives.
+	// may still be open when its replacement arrives. The connections that the node relays have the same limit.
 	Streams int
 	// SnapshotsOut and SnapshotsIn bound the concurrent snapshot transfers. Defaults: 4 and 4.
 	SnapshotsOut, SnapshotsIn int
@@ -88,8 +91,10 @@ func (c *Config) setDefaults() {
 	setDefault(&t.HandshakeTimeout, 2*time.Second)
 	setDefault(&t.RetryMin, 25*time.Millisecond)
 	setDefault(&t.RetryMax, time.Second)
-	setDefault(&t.HeartbeatInterval, 500*time.Millisecond)
+	setDefault(&t.HeartbeatInterval, 250*time.Millisecond)
 	setDefault(&t.IdleTimeout, 2*time.Second)
+	setDefault(&t.MoveAfter, t.IdleTimeout/4)
+	setDefault(&t.ReturnAfter, 10*time.Second)
 	setDefault(&t.SnapshotStall, 30*time.Second)
 	setDefault(&t.SnapshotInstall, 2*time.Minute)
 	l := &c.Limits

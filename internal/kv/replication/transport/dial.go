@@ -15,6 +15,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/pki"
 )
 
@@ -24,7 +25,7 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 	backoff := t.RetryMin
 	down := time.Now()
 	for ctx.Err() == nil {
-		s, err := p.dialAny(ctx, address)
+		path, err := p.dialAny(ctx)
 		if err != nil {
 			if ctx.Err() != nil {
 				return
@@ -33,12 +34,12 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 		} else {
 			p.logLimiter.reset()
 			up := time.Now()
-			err := s.run(ctx)
+			err := p.runStream(ctx, path)
 			if down = time.Now(); down.Sub(up) > t.RetryMax {
 				backoff = t.RetryMin
 			}
 			if ctx.Err() == nil {
-				p.t.config.Logger.Info("lost connection to peer", "peer", p.id.Short(), "address", s.conn.RemoteAddr().String(), "error", err)
+				p.t.config.Logger.Info("lost connection to peer", "peer", p.id.Short(), "address", path.conn.RemoteAddr().String(), "error", err)
 			}
 		}
 		wait := time.NewTimer(backoff/2 + rand.N(backoff/2+1))
@@ -53,17 +54,35 @@ func (p *peer) dialLoop(ctx context.Context, address string) {
 	}
 }
 
-// dialAny tries each known address of the peer once. If all fail, it returns the error for the configured one.
-func (p *peer) dialAny(ctx context.Context, address string) (s *outStream, err error) {
-	for _, target := range p.takeTargets(address) {
-		if s, err = p.dial(ctx, target, address); err == nil || ctx.Err() != nil {
-			return s, err
+// dialAny opens the first path of a stream: directly, or else through a relay. If both fail, it returns the error of the former.
+func (p *peer) dialAny(ctx context.Context) (*outPath, error) {
+	open := func(ctx context.Context, r route) (*outPath, error) { return p.dial(ctx, r, streamPath, http.Header{}) }
+	path, err := p.dialDirect(ctx, open)
+	refused, hasAnswered := errors.AsType[*refusal](err)
+	if err == nil || (hasAnswered && refused.status != http.StatusMisdirectedRequest) {
+		return path, err
+	}
+	relay, found := p.t.chooseRelay(p)
+	if !found {
+		return nil, err
+	}
+	path, relayErr := open(ctx, relay)
+	if relayErr != nil {
+		return nil, err
+	}
+	return path, nil
+}
+
+// dialDirect tries each known address of the peer once. If all fail, it returns the error for the configured one.
+func (p *peer) dialDirect(ctx context.Context, open func(context.Context, route) (*outPath, error)) (path *outPath, err error) {
+	for _, target := range p.takeTargets() {
+		path, err = open(ctx, route{target: target})
+		if err == nil || ctx.Err() != nil {
+			return path, err
 		}
 		p.counters.dialFailures.Add(1)
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.dialError = err
+	p.setDialError(err)
 	return nil, err
 }
 
@@ -84,17 +103,24 @@ func (p *peer) logDialFailure(address string, down time.Time, err error) {
 // maxHandshakeBytes bounds the handshake response.
 const maxHandshakeBytes = 16 << 10
 
-// dial connects to target and performs the handshake. address is the peer's configured one.
-func (p *peer) dial(ctx context.Context, target, address string) (*outStream, error) {
+// dial connects to the peer and performs the handshake at an endpoint. It adds to header.
+func (p *peer) dial(ctx context.Context, r route, endpoint string, header http.Header) (*outPath, error) {
 	if p.t.config.ClusterID() == "" {
 		return nil, errors.New("this node is not part of a cluster yet")
 	}
-	conn, err := p.t.connect(ctx, target)
+	conn, err := p.t.connect(ctx, p.id, r)
 	if err != nil {
 		return nil, err
 	}
+	p.t.setHandshakeHeaders(header, p.id)
+	if r.relay != nil {
+		header.Set(headerRelayed, "true")
+	}
+	if r.relay != nil || header.Get(headerContinues) != "" {
+		header.Set(headerProtocol, protocolVersion) // a stream of the previous one could never return to a direct path
+	}
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
-	s, err := p.handshake(conn, address)
+	path, err := p.handshake(conn, endpoint, header)
 	if !stop() && err == nil {
 		err = ctx.Err()
 	}
@@ -102,41 +128,36 @@ func (p *peer) dial(ctx context.Context, target, address string) (*outStream, er
 		conn.Close()
 		return nil, fmt.Errorf("handshake: %w", err)
 	}
-	_, s.secure = conn.(*tls.Conn)
-	return s, nil
+	path.route = r
+	_, path.secure = conn.(*tls.Conn)
+	return path, nil
 }
 
-// connect opens a connection to target, using TLS if both ends support it.
-func (t *Transport) connect(ctx context.Context, target string) (net.Conn, error) {
+// connect opens a connection to a peer, using TLS if both ends support it.
+func (t *Transport) connect(ctx context.Context, to cluster.NodeID, r route) (net.Conn, error) {
 	if t.config.TLS == nil {
 		if t.requiresTLS() {
 			return nil, errors.New("the cluster requires TLS between nodes, but this node was started without a certificate")
 		}
-		return t.connectPlain(ctx, target)
+		return t.connectPlain(ctx, to, r)
 	}
 	ctx, cancel := context.WithTimeout(ctx, t.config.Timing.DialTimeout+t.config.Timing.HandshakeTimeout)
 	defer cancel()
-	return pki.Dial(ctx, func(ctx context.Context) (net.Conn, error) { return t.connectPlain(ctx, target) }, t.config.TLS(), !t.requiresTLS())
-}
-
-func (t *Transport) connectPlain(ctx context.Context, target string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, t.config.Timing.DialTimeout)
-	defer cancel()
-	return t.config.Dial(ctx, "tcp", target) // the error already names the address
+	return pki.Dial(ctx, func(ctx context.Context) (net.Conn, error) { return t.connectPlain(ctx, to, r) }, t.config.TLS(), !t.requiresTLS())
 }
 
 func (t *Transport) requiresTLS() bool { return t.config.RequireTLS != nil && t.config.RequireTLS() }
 
-// handshake upgrades a new connection to a stream.
-func (p *peer) handshake(conn net.Conn, address string) (*outStream, error) {
+// handshake upgrades a new connection.
+func (p *peer) handshake(conn net.Conn, endpoint string, header http.Header) (*outPath, error) {
 	tuneStream(conn, p.t.config.Timing.IdleTimeout)
 	if err := conn.SetDeadline(time.Now().Add(p.t.config.Timing.HandshakeTimeout)); err != nil {
 		return nil, err
 	}
-	req := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: streamPath}, Host: address, Header: http.Header{}}
+	address, _ := p.presence()
+	req := &http.Request{Method: http.MethodGet, URL: &url.URL{Path: endpoint}, Host: address, Header: header}
 	req.Header.Set("Connection", "Upgrade")
 	req.Header.Set("Upgrade", upgradeName)
-	p.t.setHandshakeHeaders(req.Header, p.id)
 	if err := req.Write(conn); err != nil {
 		return nil, err
 	}
@@ -158,7 +179,7 @@ func (p *peer) handshake(conn net.Conn, address string) (*outStream, error) {
 	}
 	h := resp.Header
 	switch {
-	case !strings.EqualFold(h.Get("Upgrade"), upgradeName) || h.Get(headerProtocol) != protocolVersion || !isSession(h.Get(headerSession)):
+	case !strings.EqualFold(h.Get("Upgrade"), upgradeName) || !offers(offeredVersions, h.Get(headerProtocol)) || !isSession(h.Get(headerSession)):
 		return nil, errors.New("the response is not from a ringkv peer port")
 	case h.Get(headerFrom) != string(p.id):
 		return nil, refuse(http.StatusMisdirectedRequest, "expected node %s, but %.40q answered", p.id.Short(), h.Get(headerFrom))
@@ -169,7 +190,10 @@ func (p *peer) handshake(conn net.Conn, address string) (*outStream, error) {
 	limited.N = math.MaxInt64
 	p.t.isDuplicate.Store(false)
 	p.t.applyHints(h.Get(headerHints))
-	return &outStream{p: p, conn: conn, idleReader: live, r: r, session: h.Get(headerSession), since: time.Now()}, nil
+	return &outPath{
+		conn: conn, idleReader: live, r: r, session: h.Get(headerSession), attempt: header.Get(headerAttempt),
+		canMove: h.Get(headerProtocol) == protocolVersion,
+	}, nil
 }
 
 // readRefusal converts a peer's error response to an error.

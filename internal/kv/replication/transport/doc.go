@@ -17,8 +17,9 @@
 //     fit or has no connection fails with an error and is not sent. Every accepted
 //     request gets a reply or, if the connection in either direction breaks, is
 //     covered by one call of Handler.Unreachable.
-//   - A silently failed link is detected within Timing.IdleTimeout, because each
-//     end sends at least every Timing.HeartbeatInterval.
+//   - If a link fails silently and a third node reaches both ends, the streams move
+//     there without loss (out_path.go). Otherwise they break within Timing.IdleTimeout,
+//     because each end sends at least every Timing.HeartbeatInterval.
 //   - Network input is validated before use. It cannot cause a panic, or hold more
 //     memory than a small multiple of the bytes actually received.
 //

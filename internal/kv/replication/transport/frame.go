@@ -25,7 +25,7 @@ import (
 //
 // The frame types and their records are:
 //
-//	1 heartbeat    none
+//	1 heartbeat    none; in the reverse direction, the payload is the number of bytes read (u64)
 //	2 raft         Raft messages         (raft_encode.go)
 //	3 requests     forwarded commands    (forward_codec.go)
 //	4 replies      their replies         (forward_codec.go)
@@ -86,7 +86,7 @@ func sealFrame(b []byte, typ frameType, count int, rest ...[]byte) {
 func (t frameType) maxBytes() uint32 {
 	switch t {
 	case frameHeartbeat:
-		return 0
+		return offsetBytes
 	case frameLeaderships:
 		return maxLeadershipFrameBytes
 	}

@@ -93,7 +93,7 @@ func TestInvalidFrameHeaders(t *testing.T) {
 		"type 0":                    set(8, 0),
 		"unknown type":              set(8, frameTypes),
 		"reserved bits":             set(8, uint32(frameRaft)|1<<20),
-		"heartbeat with a payload":  set(8, uint32(frameHeartbeat)),
+		"long heartbeat":            sealed(frameHeartbeat, 0, make([]byte, offsetBytes+1)),
 		"announcement of 2 MiB":     sealed(frameLeaderships, 1, make([]byte, 2<<20)),
 	} {
 		t.Run(name, func(t *testing.T) {

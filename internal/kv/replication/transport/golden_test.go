@@ -69,10 +69,10 @@ func goldenFrames(t *testing.T) []byte {
 	}, nil)
 }
 
-// TestFramesOfThisProtocolMatchGolden checks that all builds with the same protocolVersion are compatible. A new
-// version gets a new golden file, and older files stay for as long as their version is supported.
+// TestFramesOfThisProtocolMatchGolden checks that all builds with the same protocolVersion are compatible. Version 2 sends the frames of
+// version 1. A version with other frames gets a new golden file, and older files stay for as long as their version is supported.
 func TestFramesOfThisProtocolMatchGolden(t *testing.T) {
-	golden.Read(t, "frames-of-protocol-"+protocolVersion, goldenFrames, func(t *testing.T, content []byte) {
+	golden.Read(t, "frames-of-protocol-"+previousProtocolVersion, goldenFrames, func(t *testing.T, content []byte) {
 		require.Equal(t, content, goldenFrames(t), "frames must stay readable by earlier versions")
 		r := newFrameReader(bufio.NewReader(bytes.NewReader(content)))
 		seen := map[frameType]bool{}
@@ -110,7 +110,7 @@ func TestFramesOfThisProtocolMatchGolden(t *testing.T) {
 func TestSnapshotStreamsOfThisProtocolMatchGolden(t *testing.T) {
 	body := bytes.Repeat([]byte("state"), 14_000)
 	write := func(t *testing.T) []byte { return encodeSnapshot(t, testHeader, body) }
-	golden.Read(t, "snapshot-of-protocol-"+protocolVersion, write, func(t *testing.T, content []byte) {
+	golden.Read(t, "snapshot-of-protocol-"+previousProtocolVersion, write, func(t *testing.T, content []byte) {
 		require.True(t, bytes.Equal(content, write(t)), "snapshot streams must stay readable by earlier versions")
 		h, got, err := decodeSnapshot(bytes.NewReader(content))
 		require.NoError(t, err)

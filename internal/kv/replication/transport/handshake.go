@@ -14,7 +14,7 @@ import (
 //	GET /peer/stream HTTP/1.1           HTTP/1.1 101 Switching Protocols
 //	Connection: Upgrade                 Connection: Upgrade
 //	Upgrade: ringkv-peer                Upgrade: ringkv-peer
-//	Ringkv-Protocol: 1                  Ringkv-Protocol: 1
+//	Ringkv-Protocol: 2,1                Ringkv-Protocol: 2
 //	Ringkv-Cluster: 0123456789abcdef    Ringkv-From: <responding node>
 //	Ringkv-From: <dialing node>         Ringkv-Session: <its process>
 //	Ringkv-To: <expected node>          Ringkv-Hints: <node>=<IP address>,...
@@ -28,19 +28,27 @@ import (
 // Each process numbers its attempts, so that an abandoned attempt that is handled late does not replace a newer
 // connection.
 //
+// These headers occur only in some requests:
+//
+//	Ringkv-Continues: 12       the connection is a spare path for the stream that began with this attempt; see out_path.go
+//	Ringkv-Relay-To: <node>    with GET /peer/relay: the other end of the tunnel; see relay.go
+//	Ringkv-Relayed: true       the request comes through a tunnel, so its source address is not the dialer's
+//
 // A rejection has one of these statuses and a one-line reason:
 //
 //	400  not a peer, or an invalid header
 //	403  different cluster, or either node has no cluster yet
-//	409  superseded by a later attempt
+//	409  superseded by a later attempt, or the stream to continue has ended
 //	410  the cluster has recovered without the dialing node
 //	421  the address belongs to a different node
 //	423  the dialing process is not the member that it claims to be; see duplicates.go
 //	426  no common protocol version
 //	429  too many concurrent snapshots
+//	502  the relay does not reach the other node
 //	503  too many connections, or shutting down
 const (
 	streamPath   = "/peer/stream"
+	relayPath    = "/peer/relay"
 	snapshotPath = "/peer/snapshot"
 	upgradeName  = "ringkv-peer"
 
@@ -53,10 +61,16 @@ const (
 	headerAddress   = "Ringkv-Address"   // optional
 	headerDuplicate = "Ringkv-Duplicate" // in a rejection; see refusal.isDuplicate
 	headerHints     = "Ringkv-Hints"     // optional; see address.go
+	headerContinues = "Ringkv-Continues"
+	headerRelayTo   = "Ringkv-Relay-To"
+	headerRelayed   = "Ringkv-Relayed"
 
 	// protocolVersion is incremented when the frame or snapshot format changes. A dialer that supports several versions
 	// lists them, separated by commas, and the responder chooses.
-	protocolVersion = "1"
+	protocolVersion = "2"
+	// previousProtocolVersion is that of the release from which an upgrade rolls. Its streams cannot move.
+	previousProtocolVersion = "1"
+	offeredVersions         = protocolVersion + "," + previousProtocolVersion
 )
 
 // refusal is a rejected handshake.
@@ -75,7 +89,7 @@ func refuse(status int, format string, args ...any) *refusal {
 
 // setHandshakeHeaders sets the headers of a request to a peer.
 func (t *Transport) setHandshakeHeaders(h http.Header, to cluster.NodeID) {
-	h.Set(headerProtocol, protocolVersion)
+	h.Set(headerProtocol, offeredVersions)
 	mark, address := t.ownMark()
 	h.Set(headerCluster, strings.TrimSpace(t.config.ClusterID()+" "+mark))
 	if address != "" {
@@ -113,9 +127,9 @@ func (t *Transport) checkIdentities(h http.Header) (cluster.NodeID, *refusal) {
 	theirs, _, _ := strings.Cut(h.Get(headerCluster), " ") // a mark may follow
 	ours := t.config.ClusterID()
 	switch {
-	case !offers(h.Get(headerProtocol), protocolVersion):
+	case !offers(h.Get(headerProtocol), protocolVersion) && !offers(h.Get(headerProtocol), previousProtocolVersion):
 		return "", refuse(http.StatusUpgradeRequired, "unsupported peer protocol %.16q: this node uses %s; upgrade the older of "+
-			"the two nodes", h.Get(headerProtocol), protocolVersion)
+			"the two nodes", h.Get(headerProtocol), offeredVersions)
 	case !isNodeID(from) || !isNodeID(to):
 		return "", refuse(http.StatusBadRequest, "%s and %s must be node IDs", headerFrom, headerTo)
 	case to != t.config.Self:

@@ -110,7 +110,7 @@ var attempts atomic.Uint64
 // headers returns the headers of a valid request from node 9 to node 1, with changes applied.
 func headers(changes map[string]string) map[string]string {
 	h := map[string]string{
-		"Connection": "Upgrade", "Upgrade": upgradeName, headerProtocol: protocolVersion, headerCluster: testCluster,
+		"Connection": "Upgrade", "Upgrade": upgradeName, headerProtocol: previousProtocolVersion, headerCluster: testCluster,
 		headerFrom: string(nodeID(9)), headerTo: string(nodeID(1)), headerSession: "0011223344556677",
 		headerAttempt: fmt.Sprint(attempts.Add(1)),
 	}
@@ -152,7 +152,7 @@ func TestInvalidHandshakes(t *testing.T) {
 		"good":              {nil, http.StatusSwitchingProtocols},
 		"two versions":      {map[string]string{headerProtocol: "2, 1"}, http.StatusSwitchingProtocols},
 		"no upgrade":        {map[string]string{"Upgrade": "websocket"}, http.StatusBadRequest},
-		"newer version":     {map[string]string{headerProtocol: "2"}, http.StatusUpgradeRequired},
+		"newer version":     {map[string]string{headerProtocol: "3"}, http.StatusUpgradeRequired},
 		"no version":        {map[string]string{headerProtocol: ""}, http.StatusUpgradeRequired},
 		"no node ID":        {map[string]string{headerFrom: ""}, http.StatusBadRequest},
 		"malformed node ID": {map[string]string{headerFrom: strings.Repeat("Z", 40)}, http.StatusBadRequest},

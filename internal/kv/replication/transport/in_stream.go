@@ -14,59 +14,74 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 )
 
-// inStream is a connection dialed by a peer. This node receives on it and sends only heartbeats.
+// inStream is a stream from a peer. This node receives on it and sends only heartbeats.
 type inStream struct {
+	pathReader
 	p       *peer
-	conn    net.Conn
 	session string // of the dialing process
-	attempt uint64 // attempt number within that session
+	attempt uint64 // of its first path, within that session
+	name    string // the same, as the peer has written it
+	canMove bool   // the peer speaks protocolVersion
 	since   time.Time
-	secure  bool          // uses TLS
+	ctx     context.Context // ends with the stream
+	close   context.CancelFunc
 	done    chan struct{} // closed after the last frame is handled
 
-	// The receiving goroutine owns these.
-	lastFrame time.Time
-	isStale   bool // see checkSender
+	lastFrame time.Time // owned by the receiving goroutine
+	stalePath *inPath   // likewise; see checkSender
 }
 
 // longPause is a time between two frames after which checkSender asks the kernel. A busy stream thus never pays for the system call.
 const longPause = 50 * time.Millisecond
 
+// serveUpgrade returns a handler that checks a handshake, and then calls serve as a task of the transport.
+func (t *Transport) serveUpgrade(serve func(http.ResponseWriter, *http.Request, dialerInfo) *refusal) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodGet || !strings.EqualFold(r.Header.Get("Upgrade"), upgradeName) {
+			t.writeRefusal(w, r, "", refuse(http.StatusBadRequest, "%s requires GET with Upgrade: %s", r.Pattern, upgradeName))
+			return
+		}
+		from, refused := t.checkDialer(r)
+		if refused == nil && !t.beginTask() {
+			refused = refuse(http.StatusServiceUnavailable, "this node is stopping")
+		}
+		if refused == nil {
+			defer t.tasks.Done()
+			refused = serve(w, r, from)
+		}
+		if refused != nil {
+			t.writeRefusal(w, r, from.node, refused)
+		}
+	}
+}
+
 // serveStream handles GET /peer/stream.
-func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request) {
-	if r.Method != http.MethodGet || !strings.EqualFold(r.Header.Get("Upgrade"), upgradeName) {
-		t.writeRefusal(w, r, "", refuse(http.StatusBadRequest, "%s requires GET with Upgrade: %s", streamPath, upgradeName))
-		return
-	}
-	from, refused := t.checkDialer(r)
-	if refused == nil && !t.beginTask() {
-		refused = refuse(http.StatusServiceUnavailable, "this node is stopping")
-	}
-	if refused != nil {
-		t.writeRefusal(w, r, from.node, refused)
-		return
-	}
-	defer t.tasks.Done()
+func (t *Transport) serveStream(w http.ResponseWriter, r *http.Request, from dialerInfo) *refusal {
 	p, refused := t.admitInbound(from.node)
 	if refused != nil {
-		t.writeRefusal(w, r, from.node, refused)
-		return
+		return refused
 	}
 	defer t.releaseInbound(p)
+	if r.Header.Get(headerContinues) != "" {
+		return p.serveSpare(w, r, from)
+	}
 	if !p.isLatest(from) {
-		t.writeRefusal(w, r, from.node, refuse(http.StatusConflict, "superseded by a newer connection attempt"))
-		return
+		return refuse(http.StatusConflict, "superseded by a newer connection attempt")
 	}
-	conn, rw, err := http.NewResponseController(w).Hijack()
-	if err != nil {
-		t.writeRefusal(w, r, from.node, refuse(http.StatusBadRequest, "cannot hijack the connection: %v", err))
-		return
-	}
-	defer conn.Close()
 	s := &inStream{
-		p: p, conn: conn, session: from.session, attempt: from.attempt, since: time.Now(), secure: r.TLS != nil, done: make(chan struct{}),
+		p: p, session: from.session, attempt: from.attempt, name: r.Header.Get(headerAttempt), since: time.Now(), done: make(chan struct{}),
+		canMove: offers(r.Header.Get(headerProtocol), protocolVersion),
 	}
-	s.run(rw.Reader)
+	s.ctx, s.close = context.WithCancel(t.ctx)
+	defer s.close()
+	path, refused := t.acceptPath(s.ctx, w, r, from)
+	if refused != nil {
+		return refused
+	}
+	s.due = make(chan struct{}, 1)
+	s.path.Store(path)
+	s.run()
+	return nil
 }
 
 // maxInboundPerPeer bounds the connections from one node: the active one and older ones that are closing.
@@ -112,24 +127,23 @@ func (t *Transport) releaseInbound(p *peer) {
 	t.forgetLocked(p)
 }
 
-// run receives until the connection breaks.
-func (s *inStream) run(r *bufio.Reader) {
-	t := s.p.t
-	log := t.config.Logger.With("peer", s.p.id.Short(), "address", s.conn.RemoteAddr())
-	tuneStream(s.conn, t.config.Timing.IdleTimeout)
-	stop := context.AfterFunc(t.ctx, func() { s.conn.Close() })
-	defer stop()
+// run receives until the stream breaks.
+func (s *inStream) run() {
+	t, conn := s.p.t, s.path.Load().conn
+	log := t.config.Logger.With("peer", s.p.id.Short(), "address", conn.RemoteAddr())
 	if !s.p.setIn(s) {
 		return
 	}
-	err := s.acceptHandshake()
+	version := previousProtocolVersion
+	if s.canMove {
+		version = protocolVersion
+	}
+	err := t.acceptHandshake(conn, version, t.encodeHints(s.p.id))
 	if err == nil {
-		ended := make(chan struct{})
 		var heartbeats sync.WaitGroup
-		heartbeats.Go(func() { s.sendHeartbeats(ended) })
-		err = s.receive(r)
-		s.conn.Close()
-		close(ended)
+		heartbeats.Go(s.sendHeartbeats)
+		err = s.receive()
+		s.close()
 		heartbeats.Wait()
 	}
 	s.p.clearIn(s)
@@ -143,62 +157,29 @@ func (s *inStream) run(r *bufio.Reader) {
 	}
 }
 
-// acceptHandshake sends the handshake response, after which the connection carries frames.
-func (s *inStream) acceptHandshake() error {
-	t := s.p.t
-	if err := s.conn.SetDeadline(time.Now().Add(t.config.Timing.HandshakeTimeout)); err != nil {
+// acceptHandshake sends the response that upgrades a connection.
+func (t *Transport) acceptHandshake(conn net.Conn, version, hints string) error {
+	if err := conn.SetDeadline(time.Now().Add(t.config.Timing.HandshakeTimeout)); err != nil {
 		return err
 	}
 	var b strings.Builder
 	b.WriteString("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + upgradeName + "\r\n")
-	for _, h := range [][2]string{{headerProtocol, protocolVersion}, {headerFrom, string(t.config.Self)}, {headerSession, t.session}} {
+	for _, h := range [][2]string{{headerProtocol, version}, {headerFrom, string(t.config.Self)}, {headerSession, t.session}} {
 		b.WriteString(h[0] + ": " + h[1] + "\r\n")
 	}
-	if hints := t.encodeHints(s.p.id); hints != "" {
+	if hints != "" {
 		b.WriteString(headerHints + ": " + hints + "\r\n")
 	}
 	b.WriteString("\r\n")
-	if _, err := io.WriteString(s.conn, b.String()); err != nil {
+	if _, err := io.WriteString(conn, b.String()); err != nil {
 		return err
 	}
-	return s.conn.SetDeadline(time.Time{})
-}
-
-// sendHeartbeats sends heartbeat frames until the stream ends.
-func (s *inStream) sendHeartbeats(ended <-chan struct{}) {
-	t := &s.p.t.config.Timing
-	ticker := time.NewTicker(t.HeartbeatInterval)
-	defer ticker.Stop()
-	b := make([]byte, frameHeaderBytes)
-	sealFrame(b, frameHeartbeat, 0)
-	for {
-		select {
-		case <-ended:
-			return
-		case <-ticker.C:
-		}
-		err := s.conn.SetWriteDeadline(time.Now().Add(t.IdleTimeout))
-		if err == nil {
-			_, err = s.conn.Write(b)
-		}
-		if err != nil {
-			s.conn.Close()
-			return
-		}
-	}
+	return conn.SetDeadline(time.Time{})
 }
 
 // receive handles frames until reading or decoding fails.
-func (s *inStream) receive(r *bufio.Reader) error {
-	live := io.Reader(&idleTimeoutReader{conn: s.conn, timeout: s.p.t.config.Timing.IdleTimeout})
-	if n := r.Buffered(); n > 0 { // bytes that arrived with the handshake
-		early, err := r.Peek(n)
-		if err != nil {
-			return err
-		}
-		live = io.MultiReader(strings.NewReader(string(early)), live)
-	}
-	frames := newFrameReader(bufio.NewReaderSize(live, 64<<10))
+func (s *inStream) receive() error {
+	frames := newFrameReader(bufio.NewReaderSize(&s.pathReader, 64<<10))
 	var decoder raftDecoder
 	for {
 		if err := s.receiveFrame(frames, &decoder); err != nil {
@@ -225,8 +206,10 @@ func (s *inStream) receiveFrame(frames *frameReader, d *raftDecoder) error {
 	if err != nil {
 		return err
 	}
-	s.checkSender()
-	if s.isStale && f.typ == frameRequests {
+	if err := s.checkSender(); err != nil {
+		return err
+	}
+	if s.stalePath != nil && f.typ == frameRequests {
 		frames.recycle(payload)
 		return nil
 	}
@@ -237,15 +220,19 @@ func (s *inStream) receiveFrame(frames *frameReader, d *raftDecoder) error {
 	return err
 }
 
-// checkSender sets isStale if the unread frames are from a peer that has gone while this node was frozen. That peer's clients have sent
+// checkSender sets stalePath if the unread frames are from a peer that has gone while this node was frozen. That peer's clients have sent
 // their writes again by now, so its requests are dropped as if the network had lost them. Reading on would find the end of the stream only
 // after they had been proposed.
-func (s *inStream) checkSender() {
-	now := time.Now()
-	if now.Sub(s.lastFrame) >= longPause && hasHungUp(s.conn) {
-		s.isStale = true
+func (s *inStream) checkSender() error {
+	now, path := time.Now(), s.path.Load()
+	if s.stalePath == nil && now.Sub(s.lastFrame) >= longPause && hasHungUp(path.conn) {
+		s.stalePath = path
 	}
 	s.lastFrame = now
+	if s.stalePath != nil && s.stalePath != path { // only the end of the stream tells the peer of the loss
+		return errors.New("the stream has moved after its connection was closed")
+	}
+	return nil
 }
 
 // deliver decodes a frame and passes its records to h. It reports whether they alias the payload.

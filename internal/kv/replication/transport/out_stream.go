@@ -1,81 +1,67 @@
 package transport
 
 import (
-	"bufio"
 	"context"
+	"encoding/binary"
 	"fmt"
-	"io"
 	"net"
 	"runtime"
+	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// outStream is an established connection to a peer. This node sends on it and receives only heartbeats.
+// outStream is an established stream to a peer. This node sends on it and receives only heartbeats.
 type outStream struct {
-	p          *peer
-	conn       net.Conn
-	idleReader *idleTimeoutReader
-	r          *bufio.Reader // wraps idleReader
-	session    string        // of the responding process
-	since      time.Time
-	secure     bool   // uses TLS
-	packed     []byte // buffer for coalescing small frames under TLS
+	p       *peer
+	session string // of the responding process
+	attempt string // of its first path, which names it
+	since   time.Time
+	ctx     context.Context // ends with the stream
+	cancel  context.CancelCauseFunc
+	tasks   sync.WaitGroup
+
+	path         atomic.Pointer[outPath] // see out_path.go
+	acknowledged atomic.Uint64           // how many bytes the peer has read
+	progress     chan struct{}           // signaled when path or acknowledged has changed
+
+	// The writer owns these.
+	backlog backlog
+	writing *outPath // has been sent everything before written
+	written uint64
+	buffers net.Buffers
 }
 
 // maxWriteBytes bounds how much one write takes from each queue, so that a long queue does not delay the others.
 const maxWriteBytes = 1 << 20
 
-// run sends until the connection breaks or ctx is done, and returns the cause.
-func (s *outStream) run(ctx context.Context) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	stop := context.AfterFunc(ctx, func() { s.conn.Close() })
-	defer stop()
-	listening := make(chan struct{})
-	go func() {
-		defer close(listening)
-		cancel(s.readHeartbeats())
-	}()
-	s.p.setOut(s)
-	s.p.t.config.Logger.Info("connected to peer", "peer", s.p.id.Short(), "address", s.conn.RemoteAddr())
-	s.p.t.config.Handler.Connected(s.p.id)
-	err := s.write(ctx)
-	s.conn.Close()
-	<-listening
-	s.p.clearOut()
-	return err
-}
-
-// readHeartbeats returns when the peer times out or closes the connection.
-func (s *outStream) readHeartbeats() error {
-	s.idleReader.timeout = s.p.t.config.Timing.IdleTimeout
-	header := make([]byte, frameHeaderBytes)
-	for {
-		if _, err := io.ReadFull(s.r, header); err != nil {
-			return fmt.Errorf("receive: %w", err)
-		}
-		f, err := parseFrameHeader(header)
-		if err != nil {
-			return err
-		}
-		if f.typ != frameHeartbeat {
-			return malformed("unexpected frame of type %d on an outgoing stream", f.typ)
-		}
-	}
+// runStream sends a stream that begins on the given path until it breaks or ctx is done, and returns the cause.
+func (p *peer) runStream(ctx context.Context, path *outPath) error {
+	s := &outStream{p: p, session: path.session, attempt: path.attempt, since: time.Now(), progress: make(chan struct{}, 1), writing: path}
+	s.ctx, s.cancel = context.WithCancelCause(ctx)
+	s.prepare(path)
+	s.path.Store(path)
+	p.setOut(s)
+	p.logPath(path)
+	s.watch(path, nil)
+	p.t.config.Handler.Connected(p.id)
+	s.cancel(s.write())
+	s.tasks.Wait()
+	p.clearOut()
+	return context.Cause(s.ctx)
 }
 
 // write sends queued frames and heartbeats.
-func (s *outStream) write(ctx context.Context) error {
+func (s *outStream) write() error {
 	heartbeat := time.NewTicker(s.p.t.config.Timing.HeartbeatInterval)
 	defer heartbeat.Stop()
 	var frames []*frame
-	var buffers net.Buffers
 	for {
 		frames = s.p.takeFrames(frames)
-		if len(frames) == 0 {
+		if len(frames) == 0 && s.writing == s.path.Load() {
 			select {
-			case <-ctx.Done():
-				return context.Cause(ctx)
+			case <-s.ctx.Done():
+				return s.ctx.Err()
 			case <-s.p.wake:
 				runtime.Gosched() // let other runnable senders join this write
 				continue
@@ -83,53 +69,79 @@ func (s *outStream) write(ctx context.Context) error {
 				frames = append(frames, newFrame(frameHeartbeat))
 			}
 		}
-		var err error
-		buffers, err = s.writeFrames(buffers[:0], frames)
+		err := s.writeFrames(frames)
 		s.p.releaseFrames(frames, err)
 		clear(frames)
 		frames = frames[:0]
 		if err != nil {
-			if ctx.Err() != nil {
-				return context.Cause(ctx) // the reason the connection was closed
-			}
 			return fmt.Errorf("send: %w", err)
 		}
 	}
 }
 
-// writeFrames seals frames and sends them in one write. It returns buffers for reuse.
-func (s *outStream) writeFrames(buffers net.Buffers, frames []*frame) (net.Buffers, error) {
+// writeFrames seals frames and sends them, in one write if the backlog has room.
+func (s *outStream) writeFrames(frames []*frame) error {
 	for _, f := range frames {
 		sealFrame(f.buf, f.typ, f.records, f.rest...)
-		buffers = append(append(buffers, f.buf), f.rest...)
+		if err := s.add(f.buf); err != nil {
+			return err
+		}
+		for _, part := range f.rest {
+			if err := s.add(part); err != nil {
+				return err
+			}
+		}
 	}
-	if s.secure {
-		buffers = s.pack(buffers)
-	}
-	rest := buffers // it is consumed
-	_, err := writeBuffers(s.conn, &rest)
-	clear(buffers)
-	return buffers, err
+	return s.flush()
 }
 
-// maxTLSRecord is the largest TLS record payload.
-const maxTLSRecord = 16 << 10
+// add copies b to the backlog. While that is full, it sends it and waits for the peer to acknowledge some.
+func (s *outStream) add(b []byte) error {
+	for {
+		b = s.backlog.add(b)
+		if len(b) == 0 {
+			return nil
+		}
+		if err := s.flush(); err != nil {
+			return err
+		}
+		if s.backlog.isFull() {
+			select {
+			case <-s.ctx.Done():
+				return s.ctx.Err()
+			case <-s.progress:
+			}
+		}
+	}
+}
 
-// pack coalesces small buffers, because TLS makes a separate record and write for each.
-func (s *outStream) pack(buffers net.Buffers) net.Buffers {
-	size := 0
-	for _, b := range buffers {
-		size += len(b)
+// flush writes what the current path has not been sent, and discards what will not be needed again.
+func (s *outStream) flush() error {
+	path := s.path.Load()
+	err := s.writeBacklog(path)
+	switch {
+	case s.path.Load() != path:
+		return s.flush()
+	case path.canMove:
+		s.backlog.discard(s.acknowledged.Load())
+	default:
+		s.backlog.discard(s.written)
 	}
-	if len(buffers) < 2 || size > maxTLSRecord {
-		return buffers
+	return err
+}
+
+func (s *outStream) writeBacklog(path *outPath) error {
+	s.buffers = s.buffers[:0]
+	if path != s.writing {
+		s.writing, s.written = path, s.backlog.start
+		s.buffers = append(s.buffers, binary.LittleEndian.AppendUint64(nil, s.written))
 	}
-	s.packed = s.packed[:0]
-	for i, b := range buffers {
-		s.packed = append(s.packed, b...)
-		buffers[i] = nil
-	}
-	return append(buffers[:0], s.packed)
+	s.buffers = s.backlog.appendFrom(s.buffers, s.written)
+	s.written = s.backlog.end
+	unsent := s.buffers // it is consumed
+	_, err := writeBuffers(path.conn, &unsent)
+	clear(s.buffers)
+	return err
 }
 
 // takeFrames takes the frames for the next write from all queues.

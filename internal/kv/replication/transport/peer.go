@@ -29,7 +29,7 @@ type peer struct {
 	mu            sync.Mutex
 	address       string                // "" unless listed in SetPeers; guarded by mu, like all fields below
 	hint          netip.Addr            // for the next round of dialing; see address.go
-	dialError     error                 // of the last round; nil while connected
+	dialError     error                 // why the last direct path failed; nil while one is in use
 	stop          context.CancelFunc    // stops dialLoop
 	stopped       chan struct{}         // closed when dialLoop has returned; nil if never started
 	queues        [frameTypes]sendQueue // by frame type
@@ -113,10 +113,31 @@ func (p *peer) linked() bool {
 func (p *peer) setOut(s *outStream) {
 	p.mu.Lock()
 	p.out, p.breakReported = s, false
-	p.hint, p.dialError = netip.Addr{}, nil
+	if s.path.Load().relay == nil {
+		p.hint, p.dialError = netip.Addr{}, nil
+	}
 	p.upgradeToTLS()
 	p.mu.Unlock()
 	p.counters.connects.Add(1)
+}
+
+// outPath returns the path of the outbound stream, or nil. p may be nil.
+func (p *peer) outPath() *outPath {
+	if p == nil {
+		return nil
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.out == nil {
+		return nil
+	}
+	return p.out.path.Load()
+}
+
+func (p *peer) setDialError(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.dialError = err
 }
 
 // clearOut records that the outbound connection broke.
@@ -145,7 +166,7 @@ func (p *peer) setIn(s *inStream) bool {
 			return false
 		}
 		p.mu.Unlock()
-		old.conn.Close()
+		old.close()
 		<-old.done
 		p.mu.Lock()
 	}
@@ -197,12 +218,7 @@ func (p *peer) dropRequests() {
 	p.counters.repliesDropped.Add(uint64(p.queues[frameReplies].clear()))
 }
 
-func (p *peer) skipBackoff() {
-	select {
-	case p.redial <- struct{}{}:
-	default:
-	}
-}
+func (p *peer) skipBackoff() { signal(p.redial) }
 
 func (p *peer) unreachable() {
 	if p.t.ctx.Err() == nil {
@@ -210,12 +226,7 @@ func (p *peer) unreachable() {
 	}
 }
 
-func (p *peer) wakeWriter() {
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
-}
+func (p *peer) wakeWriter() { signal(p.wake) }
 
 // staleAfter is how long Raft messages stay queued without a connection.
 const staleAfter = 500 * time.Millisecond

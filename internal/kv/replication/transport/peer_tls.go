@@ -1,10 +1,14 @@
 package transport
 
+import "errors"
+
+var errPlaintext = errors.New("the connection is replaced by one with TLS")
+
 // upgradeToTLS closes a plaintext outbound connection if the same remote process has connected with TLS, so that it is
 // redialed with TLS. p.mu must be held.
 func (p *peer) upgradeToTLS() {
-	if p.t.config.TLS != nil && p.linked() && p.in.secure && !p.out.secure {
-		p.out.conn.Close()
+	if p.t.config.TLS != nil && p.linked() && p.in.path.Load().secure && !p.out.path.Load().secure {
+		p.out.cancel(errPlaintext)
 	}
 }
 
@@ -12,11 +16,11 @@ func (p *peer) upgradeToTLS() {
 func (p *peer) closePlaintext() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.out != nil && !p.out.secure {
-		p.out.conn.Close()
+	if p.out != nil && !p.out.path.Load().secure {
+		p.out.cancel(errPlaintext)
 	}
-	if p.in != nil && !p.in.secure {
-		p.in.conn.Close()
+	if p.in != nil && !p.in.path.Load().secure {
+		p.in.close()
 	}
 }
 
@@ -24,10 +28,10 @@ func (p *peer) closePlaintext() {
 func (p *peer) plaintextConns() (n int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.out != nil && !p.out.secure {
+	if p.out != nil && !p.out.path.Load().secure {
 		n++
 	}
-	if p.in != nil && !p.in.secure {
+	if p.in != nil && !p.in.path.Load().secure {
 		n++
 	}
 	return n

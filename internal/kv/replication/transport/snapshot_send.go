@@ -15,10 +15,10 @@ import (
 
 // snapshotClient returns a client for posting one snapshot. Snapshots are rare and long, so each gets its own
 // connection.
-func (t *Transport) snapshotClient(target string) *http.Client {
+func (t *Transport) snapshotClient(to cluster.NodeID, address string) *http.Client {
 	return &http.Client{Transport: &http.Transport{
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
-			conn, err := t.connect(ctx, target)
+			conn, err := t.connect(ctx, to, t.routeTo(to, address))
 			if err != nil {
 				return nil, err
 			}
@@ -59,7 +59,7 @@ func (t *Transport) sendSnapshot(ctx context.Context, to cluster.NodeID, header 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	target, address := t.dialTarget(to)
+	address, _ := t.peer(to).presence()
 	if address == "" {
 		return ErrNotConnected
 	}
@@ -79,7 +79,7 @@ func (t *Transport) sendSnapshot(ctx context.Context, to cluster.NodeID, header 
 	req.Header.Set("Content-Type", "application/octet-stream")
 	req.Header.Set("Expect", "100-continue") // get any rejection before sending the body
 	t.setHandshakeHeaders(req.Header, to)
-	resp, err := t.snapshotClient(target).Do(req)
+	resp, err := t.snapshotClient(to, address).Do(req)
 	switch {
 	case t.ctx.Err() != nil && err != nil:
 		return ErrClosed

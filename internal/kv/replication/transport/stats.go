@@ -36,7 +36,9 @@ type PeerStats struct {
 	// Connects counts the connections made to the peer, DialFailures the
 	// attempts that failed, Broken the connections that broke.
 	Connects, DialFailures, Broken uint64
-	// DialError is why the last attempt to connect failed. It is nil while the outbound connection is up.
+	// Relay is the node through which the outbound connection leads, or "".
+	Relay cluster.NodeID
+	// DialError is why the last direct connection failed. It is nil while one is up.
 	DialError       error
 	FramesSent      uint64 // excluding heartbeats
 	MessagesSent    uint64 // Raft messages
@@ -107,6 +109,10 @@ func (p *peer) stats() PeerStats {
 	s.Connected, s.Linked, s.DialError = p.out != nil, p.linked(), p.dialError
 	if p.out != nil {
 		s.OutSince = p.out.since
+		relay := p.out.path.Load().relay
+		if relay != nil {
+			s.Relay = relay.id
+		}
 	}
 	if p.in != nil {
 		s.InSince = p.in.since

@@ -37,6 +37,7 @@ type Transport struct {
 	snapshotRate *rateLimit
 	sending      chan struct{} // semaphore for outgoing snapshots
 	receiving    chan struct{} // semaphore for incoming snapshots
+	tunnels      chan struct{} // semaphore for the connections that this node relays
 }
 
 // New returns a Transport that has no peers yet. It must be closed.
@@ -49,6 +50,7 @@ func New(c Config) *Transport {
 		snapshotRate: newRateLimit(),
 		sending:      make(chan struct{}, c.Limits.SnapshotsOut),
 		receiving:    make(chan struct{}, c.Limits.SnapshotsIn),
+		tunnels:      make(chan struct{}, c.Limits.Streams),
 	}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t
@@ -182,10 +184,11 @@ func (t *Transport) SendLeaderships(to cluster.NodeID, leaderships []cluster.Lea
 	}
 }
 
-// Handler returns the HTTP handler for /peer/stream and /peer/snapshot.
+// Handler returns the HTTP handler for /peer/stream, /peer/relay and /peer/snapshot.
 func (t *Transport) Handler() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc(streamPath, t.serveStream)
+	mux.HandleFunc(streamPath, t.serveUpgrade(t.serveStream))
+	mux.HandleFunc(relayPath, t.serveUpgrade(t.serveRelay))
 	mux.HandleFunc(snapshotPath, t.serveSnapshot)
 	return mux
 }

@@ -1,0 +1,193 @@
+package transport
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"time"
+)
+
+// A stream outlives its TCP connection, which is called its path. If a path stops delivering, the sender moves the stream to a path through
+// another node (relay.go), and later back. So one broken link is only a short pause to everything above the transport.
+//
+//  1. The receiver's heartbeats say how many bytes it has read, and the sender keeps the rest (backlog.go).
+//  2. The receiver omits its heartbeats while it waits in vain. So a fault in either direction shows as silence at the sender.
+//  3. The sender opens a spare path, whose handshake names the stream. That has no effect on the stream.
+//  4. If the old path is still silent, the sender writes the offset of its backlog to the spare one (u64), and then the backlog.
+//  5. The receiver closes the old path, and skips what it has read already (in_path.go).
+//
+// A move loses and repeats nothing, so a needless one does no harm. A path that is closed ends the stream, because that is the quickest sign
+// of a process that has died.
+
+// outPath is a connection that this node has dialed.
+type outPath struct {
+	route
+	conn       net.Conn
+	idleReader *idleTimeoutReader
+	r          *bufio.Reader // wraps idleReader
+	session    string        // of the responding process
+	attempt    string        // see headerAttempt
+	secure     bool          // uses TLS
+	canMove    bool          // the peer speaks protocolVersion
+
+	// outStream.prepare sets these.
+	ctx      context.Context
+	close    context.CancelFunc
+	heardAt  atomic.Pointer[time.Time]
+	patience time.Duration // the silence that counts as a fault
+	silent   *time.Timer   // fires when the patience is used up
+}
+
+func (path *outPath) markHeard() {
+	path.heardAt.Store(new(time.Now()))
+	path.silent.Reset(path.patience)
+}
+
+func (path *outPath) isSilent() bool { return time.Since(*path.heardAt.Load()) >= path.patience }
+
+// prepare ties a path to the stream's lifetime.
+func (s *outStream) prepare(path *outPath) {
+	path.ctx, path.close = context.WithCancel(s.ctx)
+	context.AfterFunc(path.ctx, func() { path.conn.Close() })
+	path.patience = s.p.t.config.Timing.MoveAfter
+	path.silent = time.NewTimer(path.patience)
+	path.markHeard()
+}
+
+// watch starts the goroutines of the stream's new path. previous is nil for the first one.
+func (s *outStream) watch(path, previous *outPath) {
+	s.tasks.Go(func() {
+		err := s.readHeartbeats(path, previous)
+		if s.path.Load() == path {
+			s.cancel(err)
+		}
+	})
+	if path.canMove {
+		s.tasks.Go(func() { s.avoidSilence(path) })
+	}
+	if path.relay != nil {
+		s.tasks.Go(func() { s.returnToDirect(path, previous != nil) })
+	}
+}
+
+// readHeartbeats returns when the peer times out or closes the connection.
+func (s *outStream) readHeartbeats(path, previous *outPath) error {
+	path.idleReader.timeout = s.p.t.config.Timing.IdleTimeout
+	frames := newFrameReader(path.r)
+	for {
+		f, err := frames.nextHeader()
+		if err != nil {
+			return fmt.Errorf("receive: %w", err)
+		}
+		if f.typ != frameHeartbeat {
+			return malformed("unexpected frame of type %d on an outgoing stream", f.typ)
+		}
+		payload, err := frames.verifiedPayload(f)
+		if err != nil {
+			return fmt.Errorf("receive: %w", err)
+		}
+		path.markHeard()
+		if len(payload) == offsetBytes && s.path.Load() == path {
+			s.acknowledged.Store(binary.LittleEndian.Uint64(payload))
+			signal(s.progress)
+		}
+		frames.recycle(payload)
+		if previous != nil {
+			previous.close() // any earlier, the receiver could have taken that for the end of the stream
+			previous = nil
+		}
+	}
+}
+
+// avoidSilence moves the stream to a relay when its path is silent.
+func (s *outStream) avoidSilence(path *outPath) {
+	for s.path.Load() == path {
+		select {
+		case <-path.ctx.Done():
+			return
+		case <-path.silent.C:
+		}
+		path.silent.Reset(path.patience / 5) // for the next try
+		relay, found := s.p.t.chooseRelay(s.p)
+		if !found {
+			continue
+		}
+		spare, err := s.openSpare(path.ctx, relay)
+		if err != nil {
+			continue
+		}
+		// If one of the two processes was only held up, the old path comes alive at about the same moment.
+		if sleep(path.ctx, path.patience/5, nil) && path.isSilent() {
+			s.move(path, spare, fmt.Errorf("%s has not acknowledged any data for %v", path.target, path.patience))
+		} else {
+			spare.conn.Close()
+		}
+	}
+}
+
+// returnToDirect moves a relayed stream to a direct path as soon as one can be opened. If the stream has fled from one, it waits first,
+// because a lossy link passes a handshake.
+func (s *outStream) returnToDirect(path *outPath, hasFled bool) {
+	t := &s.p.t.config.Timing
+	if hasFled && !sleep(path.ctx, t.ReturnAfter, nil) {
+		return
+	}
+	for backoff := t.RetryMin; sleep(path.ctx, backoff, s.p.redial); backoff = min(2*backoff, t.RetryMax) {
+		spare, err := s.p.dialDirect(path.ctx, s.openSpare)
+		if err == nil {
+			s.move(path, spare, nil)
+			return
+		}
+	}
+}
+
+func (s *outStream) openSpare(ctx context.Context, r route) (*outPath, error) {
+	return s.p.dial(ctx, r, streamPath, http.Header{headerContinues: {s.attempt}})
+}
+
+// move continues the stream on another path, unless it has left the given one already. cause is the fault of the direct link, if any.
+func (s *outStream) move(from, to *outPath, cause error) {
+	s.prepare(to)
+	if !s.path.CompareAndSwap(from, to) {
+		to.close()
+		return
+	}
+	s.p.setDialError(cause)
+	s.p.logPath(to)
+	s.watch(to, from)
+	_ = from.conn.SetWriteDeadline(time.Unix(1, 0)) // interrupts the writer; if it fails, so has the write
+	signal(s.progress)
+	s.p.wakeWriter()
+}
+
+// logPath reports which way the stream to the peer takes from now on.
+func (p *peer) logPath(path *outPath) {
+	log := p.t.config.Logger.With("peer", p.id.Short(), "address", path.conn.RemoteAddr())
+	if path.relay == nil {
+		log.Info("connected to peer")
+	} else {
+		log.Warn("connected to peer through another node, because the direct link does not work", "relay", path.relay.id.Short())
+	}
+}
+
+// sleep waits for d, or until skip is signaled. It returns false if ctx is done.
+func sleep(ctx context.Context, d time.Duration, skip <-chan struct{}) bool {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	case <-skip:
+	}
+	return ctx.Err() == nil
+}
+
+// signal wakes the goroutine that waits on c, now or the next time. c must have a buffer of one.
+func signal(c chan<- struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
