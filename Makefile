@@ -48,7 +48,7 @@ runs_binaries := test\/binaries|localtest
 lazy_gc        = $(if $(filter 0,$(RINGKV_MEASURE)),GOGC=400)
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages stores stores-packages gitops sim sim-standby sim-tiering sim-search mixed chaos soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages stores stores-packages gitops sim sim-standby sim-tiering sim-search mixed chaos half-failures soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -122,6 +122,9 @@ models: ## Check the protocol models in test/models in all their states (needs s
 
 chaos: ## Inject faults into real processes for TIME: kills, network partitions, power loss (Linux; best as root)
 	hack/go-test ./test/chaos -count=1 -timeout 0 -run Promises -budget '$(TIME)' $(CHAOS_ARGS)
+
+half-failures: ## Break one link or disk at a time, for TIME in all, and check that every call succeeds and health names the cause (Linux, as root)
+	hack/go-test ./test/chaos -count=1 -timeout 0 -run HalfFailure -budget '$(TIME)' $(CHAOS_ARGS)
 
 fuzz-lua: ## Compare PROGRAMS random Lua programs with redis-server, such as PROGRAMS=100000; SEED=n repeats a run
 	hack/go-test ./internal/kv/commands/lua -run 'RandomProgramsGive|SparseTables' -timeout 0 -lua-programs '$(or $(PROGRAMS),100000)' -lua-seed '$(or $(SEED),$(shell date +%s))'

@@ -16,6 +16,7 @@ const (
 	DataFound             = "DataFound"
 	DataLost              = string(coordinator.ReasonDataLost)
 	DisksSlow             = "DisksSlow"
+	KeysLocked            = "KeysLocked"
 	ForeignData           = string(coordinator.ReasonForeignData)
 	FormatTooOld          = string(coordinator.ReasonFormatTooOld)
 	ImageTooOld           = "ImageTooOld"

@@ -99,8 +99,10 @@ type NodeStatus struct {
 	Clock ClockStatus `json:"clock,omitzero"`
 	// Origin is nil from releases up to 0.4.0.
 	Origin *OriginStatus `json:"origin,omitempty"`
-	// Unreachable lists the members that the node is not connected with, sorted by ID.
+	// Unreachable lists the members that the node is not connected with directly, sorted by ID.
 	Unreachable []UnreachablePeer `json:"unreachable,omitempty"`
+	// Stranded is about the partitions that the node leads, and sorted.
+	Stranded []StrandedLocks `json:"stranded,omitempty"`
 	// Problems are human-readable descriptions of faults, such as a full disk (see DiskFullPrefix) or a corrupt log.
 	Problems []string `json:"problems,omitempty"`
 

@@ -16,10 +16,8 @@ const electionGrace = 3 * time.Second
 
 // availability tracks whether the node can serve any key.
 type availability struct {
-	self      cluster.NodeID
-	transport Transport
-	router    *router.Router
-	replicas  *replicaSet
+	router   *router.Router
+	replicas *replicaSet
 
 	lastServed atomic.Int64 // monotonic time at which canServe was last true; 0 if never
 }
@@ -28,7 +26,7 @@ type availability struct {
 // leader.
 func (a *availability) canServe(v *router.View) bool {
 	for p := range v.Leaders.Count() {
-		if leader := v.Leaders.Leader(uint32(p)); leader == a.self || leader != "" && a.transport.Linked(leader) {
+		if a.router.Reaches(v.Leaders.Leader(uint32(p))) {
 			return true
 		}
 	}

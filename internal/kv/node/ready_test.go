@@ -47,7 +47,7 @@ func TestNodeIsReadyIfAnyPartitionIsServable(t *testing.T) {
 			clock := &stoppedClock{now: now}
 			n := &Node{id: "self", clock: clock, transport: stubTransport{up: c.up}, fence: new(fence)}
 			n.users = users.New(users.Config{Mux: peer.NewMux(nil, 0), Storage: jsonFile{crashfs.New(), "/", usersFile}})
-			n.router = router.New(router.Config{Runtime: &service.Runtime{ID: "self", Clock: clock}, Mux: peer.NewMux(nil, 0)})
+			n.router = router.New(router.Config{Runtime: &service.Runtime{ID: "self", Clock: clock}, Mux: peer.NewMux(n.transport, 0)})
 			n.router.SetMap(&cluster.Map{Partitions: 2, BatchFormat: formats.Latest})
 			for p, leader := range c.leaders {
 				if leader != "" {
@@ -57,7 +57,7 @@ func TestNodeIsReadyIfAnyPartitionIsServable(t *testing.T) {
 				}
 			}
 			n.draining.Store(c.draining)
-			n.availability = &availability{self: n.id, transport: n.transport, router: n.router}
+			n.availability = &availability{router: n.router}
 			n.availability.lastServed.Store(int64(c.served))
 			ready, reason := n.Ready()
 			require.Equal(t, c.reason == "", ready, reason)

@@ -48,9 +48,11 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 		},
 	})
 	n.time.Attach(walltime.Config{Runtime: n.rt, Mux: n.mux, Router: n.router, Replicas: n.replicas})
-	n.announcer = &announcer{self: n.id, transport: n.transport, router: n.router, replicas: n.replicas, random: random}
+	n.announcer = &announcer{
+		self: n.id, transport: n.transport, router: n.router, replicas: n.replicas, random: random, led: map[uint32]*tenure{},
+	}
 	n.compactor = &compactor{rt: n.rt, log: n.log, replicas: n.replicas, volume: &n.volume, ledger: n.admission.ledger}
-	n.availability = &availability{self: n.id, transport: n.transport, router: n.router, replicas: n.replicas}
+	n.availability = &availability{router: n.router, replicas: n.replicas}
 	n.pubsub = pubsub.New(n.rt, n.mux)
 	n.users = users.New(users.Config{
 		Runtime: n.rt, Mux: n.mux, Router: n.router, Replicas: n.replicas, Storage: jsonFile{n.fs, n.dir, usersFile},

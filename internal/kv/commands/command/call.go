@@ -70,6 +70,8 @@ type Call struct {
 	Sequential, Rerouted bool
 	// Atomic makes a command with Spec.IsAtomicOnRequest run as a transaction if its keys span partitions.
 	Atomic bool
+	// AvoidsLocks makes a call run in a workspace, where it waits only for the locks on the keys that it uses.
+	AvoidsLocks bool
 	// Admitted marks a write whose client has been blocked. It was accepted then, so it is served even if memory has run out since.
 	// It also marks a transaction whose scripts have been told that the node is full.
 	Admitted bool
@@ -265,7 +267,7 @@ func NewCall(spec *Spec, args [][]byte, proto uint8) *Call {
 func (c *Call) Reset(spec *Spec, args [][]byte, proto uint8) {
 	c.Spec, c.Args = spec, args
 	c.Inline, c.NeedsOffload, c.Locked, c.Extent, c.Merges, c.WrongPartition = false, false, false, 0, 0, false
-	c.NodeScope = nil
+	c.NodeScope, c.AvoidsLocks = nil, false
 	c.ReadAny, c.Cluster, c.Listener, c.Client, c.Deadline, c.OnComplete = false, false, ListenerInternal, nil, time.Time{}, nil
 	c.Observer, c.OnRoute, c.NoTouch, c.OnStandby, c.Layout = nil, nil, false, false, LayoutState{}
 	c.Sequential, c.Rerouted, c.Atomic = false, false, false

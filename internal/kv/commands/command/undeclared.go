@@ -30,6 +30,19 @@ func (s *Spec) UsesUndeclaredKeys(args [][]byte) bool {
 	return slices.ContainsFunc(s.KeySpecs, func(k KeySpec) bool { return k.ReadsPatternKeys != nil && k.ReadsPatternKeys(args) })
 }
 
+// DiscoversKeys reports whether a write waits for a partition without locks only because its keys are not known in advance. Unlike a flush,
+// it may turn out to use none of the locked ones.
+func (s *Spec) DiscoversKeys(args [][]byte) bool {
+	if s.Program == nil {
+		return s.IsWrite() && s.MayAccessUndeclared && s.UsesUndeclaredKeys(args)
+	}
+	discovers := false
+	s.forEachCommand(args, func(s *Spec, args [][]byte) {
+		discovers = discovers || (s.MayAccessUndeclared && s.UsesUndeclaredKeys(args))
+	})
+	return s.IsWrite() && discovers
+}
+
 // blocksRead reports whether a read of key must wait for a transaction that may have committed in its primary partition
 // but is not yet applied in this one. The anchor key of a single-partition database stands for all of its keys.
 func blocksRead(st *store.Store, partition uint32, key []byte) bool {

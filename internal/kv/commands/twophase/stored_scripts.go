@@ -41,13 +41,13 @@ type StoredScripts struct {
 	hash  []byte
 }
 
-// Refresh returns the request for a newer copy.
-func (s *StoredScripts) Refresh(r *routing.Router) Request {
+// Refresh returns the request for a newer copy, which every partition has.
+func (s *StoredScripts) Refresh(r *routing.Router, partition uint32) Request {
 	var hash []byte
 	if s != nil {
 		hash = s.hash
 	}
-	return request(0, sourcesSpec, nil, r.PartitionLockKey(0), hash)
+	return request(partition, sourcesSpec, nil, r.PartitionLockKey(partition), hash)
 }
 
 // Updated returns the current copy according to the reply to Refresh, or nil if the request has failed.

@@ -117,7 +117,7 @@ var noLeader cluster.Leadership
 // update applies news if it is newer than the current entry, and reports whether the entry changed. It is newer if it
 // has a later term or, within a term, names a previously unknown leader or has a later configuration. A local voting
 // replica can also report that it has lost the leader. That is ignored if the replica never knew the leader in this
-// term, as happens in a new partition.
+// term, as happens in a new partition. Otherwise only the leader itself reports that it has stepped down.
 //
 // A leader announces itself once it can serve. Other nodes may have learned of it earlier and had their calls rejected,
 // so an announcement wakes waiting calls even if nothing changed.
@@ -133,13 +133,14 @@ func (l *Leaders) update(updates cluster.Leadership, local bool) bool {
 		return false
 	}
 	old := entry.Load()
-	if !local && (old == nil || updates.Term >= old.Term) {
+	isResignation := !local && updates.Leader.Node == ""
+	if !local && !isResignation && (old == nil || updates.Term >= old.Term) {
 		at.lastAnnounced.Store(l.monotonic())
 	}
 	if local && updates.Leader.Node != "" {
 		at.followedTerm = updates.Term
 	}
-	changed := old == nil || newer(&updates, old, local && at.followedTerm == old.Term && l.votesIn(old))
+	changed := old == nil || newer(&updates, old, isResignation || (local && at.followedTerm == old.Term && l.votesIn(old)))
 	if !changed && (local || updates.Term < old.Term) {
 		l.mu.Unlock()
 		return false
@@ -179,13 +180,13 @@ func (l *Leaders) votesIn(known *cluster.Leadership) bool {
 	return len(known.Voters) == 0 || slices.ContainsFunc(known.Voters, func(v cluster.Replica) bool { return v.Node == l.self })
 }
 
-func newer(a, b *cluster.Leadership, local bool) bool {
+func newer(a, b *cluster.Leadership, mayRemoveLeader bool) bool {
 	switch {
 	case a.Term != b.Term:
 		return a.Term > b.Term
 	case a.Leader.Node != b.Leader.Node:
 		// Within a term there is at most one leader.
-		return b.Leader.Node == "" || local
+		return b.Leader.Node == "" || mayRemoveLeader
 	default:
 		return a.ConfIndex > b.ConfIndex
 	}

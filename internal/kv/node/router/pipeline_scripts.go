@@ -12,9 +12,9 @@ import (
 // and a log entry, of its own. That is slow for job queues, which pipeline many scripts that stay in their partition. Such scripts
 // therefore first run together as a tentative transaction. If one of them leaves the partition, that has no effect, and they run in stages.
 
-// mayLeavePartition reports whether a call can turn out to need partitions that its keys do not show.
+// mayLeavePartition reports whether a call can end up in a workspace, although its keys do not show that.
 func mayLeavePartition(c *command.Call) bool {
-	return c.Spec.AccessesUndeclared != nil && !c.Cluster && c.Spec.AccessesUndeclared(c.Spec, c.Args)
+	return c.AvoidsLocks || (c.Spec.AccessesUndeclared != nil && !c.Cluster && c.Spec.AccessesUndeclared(c.Spec, c.Args))
 }
 
 // mergeScripts starts the first calls as one tentative transaction, and reports whether that was worthwhile.
@@ -39,7 +39,7 @@ func scriptsToMerge(v *View, calls []*command.Call) (n, size int) {
 	var first uint32
 	for ; n < len(calls); n++ {
 		c := calls[n]
-		if c.Spec.Group != "scripting" || !c.Spec.HasKeys() || !c.Spec.IsWrite() || c.Cluster || c.Observer != nil {
+		if c.Spec.Group != "scripting" || !c.Spec.HasKeys() || !c.Spec.IsWrite() || c.Cluster || c.Observer != nil || c.AvoidsLocks {
 			break
 		}
 		partition, one := v.Keys.OnePartition(c.Spec, c.Args)

@@ -128,6 +128,7 @@ type Router struct {
 	rejections rejections
 	rerouted   rerouted
 	coldReads  coldReads
+	outage     outage
 	// onWrongLayout is retryWrongLayout as a function value, so that it is allocated only once.
 	onWrongLayout func(*command.Call) bool
 	// orderByPartition caches the cluster setting command.PipelineOrderSetting.
@@ -161,6 +162,7 @@ func (r *Router) Tick(now int64) {
 	r.expireForwards(now)
 	r.expireQueued(now)
 	r.checkBlockedForwards(now)
+	r.checkOutage(now)
 	r.orderByPartition.Store(r.setting(command.PipelineOrderSetting) == command.OrderByPartition)
 }
 

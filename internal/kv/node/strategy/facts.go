@@ -77,7 +77,7 @@ func (f *Facts) Describe(c *command.Call, keys *routing.Router) {
 	f.Writes, f.Grows, f.Blocks = s.IsWrite(), s.Flags&command.DenyOOM != 0, s.MayBlock(c.Args)
 	f.VisitsPartitions, f.Lists = s.Scope == command.Partitions || s.Scope == command.OnePartition, s.IsListing()
 	f.Discovers, f.ChecksAllKeys = s.MayAccessUndeclared, s.ChecksAllKeys
-	f.Spans = s.NodeCoordinated || f.Lists && f.Atomic && len(keys.AllPartitions()) > 1
+	f.Spans = s.NodeCoordinated || c.AvoidsLocks || (f.Lists && f.Atomic && len(keys.AllPartitions()) > 1)
 	if f.Scoped = c.NodeScope != nil; f.Scoped && c.NodeScope.NeedsWorkspace {
 		f.Spans = true
 	}
@@ -89,7 +89,7 @@ func (f *Facts) Describe(c *command.Call, keys *routing.Router) {
 // IsOpaque reports whether a plan cannot know enough about a call in advance: which keys its scripts use, whether what they add fits,
 // or what a SWAPDB leaves for the other commands.
 func IsOpaque(c *command.Call) bool {
-	if c.NodeScope != nil || c.Spec.MayAccessUndeclared || c.Spec.IsDeferrable(c.Args) {
+	if c.NodeScope != nil || c.AvoidsLocks || c.Spec.MayAccessUndeclared || c.Spec.IsDeferrable(c.Args) {
 		return true
 	}
 	if !c.Spec.NodeCoordinated {

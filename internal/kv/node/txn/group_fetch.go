@@ -75,7 +75,7 @@ func (g *commitGroup) Await(f func()) {
 }
 
 // CopyScripts implements workspace.Cluster. Every leader has all acknowledged scripts and libraries, but a follower may be behind or
-// still empty. A node that leads no partition therefore asks the leader of partition 0.
+// still empty. A node that leads no partition therefore asks one that does.
 func (g *commitGroup) CopyScripts(to *store.Store) error {
 	s := g.svc
 	for _, r := range s.replicas.All() {
@@ -86,7 +86,8 @@ func (g *commitGroup) CopyScripts(to *store.Store) error {
 		}
 	}
 	known := s.fetchedScripts.Load()
-	r := g.Read(known.Refresh(g.router))[0]
+	partition, _ := s.firstAvailable()
+	r := g.Read(known.Refresh(g.router, partition))[0]
 	current := known.Updated(r.Reply)
 	if current == nil {
 		return &workspace.Failure{Result: r}

@@ -106,7 +106,7 @@ func (o *outbox) takeReady(now int64, ended *endings) (ready []*submitted) {
 // take removes the first waiting call, and those that can be submitted with it.
 func (o *outbox) take(now int64, ended *endings) *submitted {
 	s := &submitted{outbox: o, id: o.svc.peers.NextID(), sentAt: now}
-	s.primary, s.sequencer = o.chooseSequencer()
+	s.primary, s.sequencer = o.svc.firstAvailable()
 	s.locking = o.waiting[0].locking
 	o.waiting = slices.DeleteFunc(o.waiting, func(c *sharedCall) bool {
 		switch {
@@ -122,10 +122,9 @@ func (o *outbox) take(now int64, ended *endings) *submitted {
 	return s
 }
 
-// chooseSequencer returns the first partition that has a leader within reach, and that leader, or "" without one. So the partition's
-// elections replace a sequencer that has failed.
-func (o *outbox) chooseSequencer() (primary uint32, leader cluster.NodeID) {
-	s := o.svc
+// firstAvailable returns the first partition that has a leader within reach, and that leader, or "" without one. That is the sequencer, so
+// the partition's elections replace one that has failed.
+func (s *Service) firstAvailable() (partition uint32, leader cluster.NodeID) {
 	keys := s.router.Keys()
 	for p := range keys.Partitions {
 		if leader := s.router.Leader(p); keys.Exists(p) && leader != "" && (leader == s.rt.ID || s.peers.Linked(leader)) {

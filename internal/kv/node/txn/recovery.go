@@ -37,14 +37,18 @@ const (
 // recovery is the state for deleting commit records and resolving abandoned cross-partition transactions. Each
 // leader resolves the transactions that left locks or commit records in its partition.
 type recovery struct {
-	seen     map[pendingTxnKey]int64 // monotonic time first seen; owned by housekeeping
-	nextScan int64                   // monotonic; owned by housekeeping
+	seen     map[pendingTxnKey]sighting // owned by housekeeping
+	nextScan int64                      // monotonic; owned by housekeeping
 
-	queuedBytes atomic.Int64 // see dropRecord
+	queuedBytes atomic.Int64                            // see dropRecord
+	stranded    atomic.Pointer[[]cluster.StrandedLocks] // as of the last scan
 
 	mu       sync.Mutex
 	cleanups map[cleanupKey][][]byte // transaction IDs; guarded by mu
 }
+
+// sighting is when a transaction was first seen, and since when it counts as abandoned. The times omit long commands.
+type sighting struct{ first, since int64 }
 
 // pendingTxnKey identifies a transaction's locks or commit record in one partition.
 type pendingTxnKey struct {
@@ -88,7 +92,8 @@ func (s *Service) recoverAbandoned(now int64) {
 	if now < s.recovery.nextScan {
 		return
 	}
-	seen, locks := map[pendingTxnKey]int64{}, 0
+	seen, locks := map[pendingTxnKey]sighting{}, 0
+	var stranded []cluster.StrandedLocks
 	active := now - s.stalls.InCommands() // a transaction that waits for a long command is not abandoned
 	for _, r := range s.replicas.All() {
 		if _, leading := r.Leadership(); !leading {
@@ -98,20 +103,25 @@ func (s *Service) recoverAbandoned(now int64) {
 		old := s.rt.Time.WallMillis() - commitRecordTTL.Milliseconds()
 		r.State().View(func(st *store.Store) { pending = pendingTxnsIn(st, r.Partition(), old) })
 		for _, x := range pending {
-			since, known := s.recovery.seen[x.pendingTxnKey]
+			at, known := s.recovery.seen[x.pendingTxnKey]
 			if !known {
-				if since = active; x.decision.IsEpoch() { // many calls wait for its keys, and its sequencer loses no reply to recovery
-					since -= (abandonedTxnTimeout - disconnectedTxnTimeout).Nanoseconds()
+				at = sighting{first: active, since: active}
+				if x.decision.IsEpoch() { // many calls wait for its keys, and its sequencer loses no reply to recovery
+					at.since -= (abandonedTxnTimeout - disconnectedTxnTimeout).Nanoseconds()
 				}
 			}
-			if active-since >= s.abandonTimeout(x).Nanoseconds() {
-				since = active // retry after another timeout if this fails
+			if x.isStranded(time.Duration(active - at.first)) {
+				stranded = x.addTo(stranded)
+			}
+			if active-at.since >= s.abandonTimeout(x).Nanoseconds() {
+				at.since = active // retry after another timeout if this fails
 				x.resolve(s)
 			}
-			seen[x.pendingTxnKey] = since
+			seen[x.pendingTxnKey] = at
 			locks += len(x.lockedKeys)
 		}
 	}
+	s.recovery.stranded.Store(&stranded)
 	s.recovery.seen, s.recovery.nextScan = seen, now+min(time.Duration(locks)*scanPausePerLock, maxScanPause).Nanoseconds()
 }
 

@@ -32,6 +32,8 @@ type Router interface {
 	Route(*replica.Request)
 	// Leader returns the node that leads a partition, as far as this one knows.
 	Leader(partition uint32) cluster.NodeID
+	// IsAvailable reports whether a partition has a leader within reach.
+	IsAvailable(partition uint32) bool
 	// Keys returns the current mapping of keys to partitions.
 	Keys() *routing.Router
 	// Layout returns the latest change of the database layout that the node knows.

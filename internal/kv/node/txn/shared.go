@@ -26,7 +26,7 @@ func (t *txn) canShare() bool {
 func (t *txn) share() (again bool) {
 	s, plan := t.svc, t.plan
 	for _, at := range plan.Participants {
-		if s.router.Leader(at.Partition) == "" { // it would hold up the other calls of its epoch
+		if !s.router.IsAvailable(at.Partition) { // it would hold up the other calls of its epoch
 			return t.awaitLeader(at.Partition)
 		}
 	}

@@ -7,6 +7,7 @@
 //   - Nothing is proposed after an entry that may lock keys until it is applied and its locks are known.
 //   - A transaction that may hold other locks waits only for younger ones, and not for parked writes (wait_die.go).
 //   - An epoch takes the keys that are free, and lets parked writes go first only if they could starve (yield.go).
+//   - A write that needs all keys holds back the later ones only while the locks that it waits for come and go (yield.go).
 //   - All parked writes are retried after every transaction step, and after a lock that has not reached the log.
 //
 // The same queue holds the writes that wait for keys reserved for blocked clients (reserved.go), so that a pipeline keeps its order.
@@ -35,6 +36,8 @@ type Queue struct {
 	sources      map[replica.Source]struct{} // their sources
 	since        int64                       // their earliest ParkedAt
 	allKeys      bool                        // a parked write may touch any key, and holds back all later ones
+	allKeysSince int64                       // when allKeys was set
+	isStuck      bool                        // that has been in vain, and no transaction has made a step since
 	isYielding   bool                        // the lock of an epoch is parked
 	lockInFlight bool                        // an entry that may lock keys is not applied yet
 }
@@ -66,15 +69,21 @@ func (q *Queue) Dropped(batch []*replica.Request) []*replica.Request {
 // Applied implements replica.Hook.
 func (q *Queue) Applied(e replica.Applied) {
 	if e.TxnProgressed && q.leader.IsLeading() {
+		q.isStuck = false
 		q.requeue()
 	}
 }
 
 // Tick implements replica.Hook.
 func (q *Queue) Tick(now int64) {
-	if q.leader.ExpireLockWaits(&q.writes, now); q.isYielding {
+	q.leader.ExpireLockWaits(&q.writes, now)
+	switch {
+	case q.allKeys && q.leader.Now()-q.allKeysSince >= maxHoldBack.Milliseconds():
+		q.isStuck = true
 		q.requeue()
-	} else if len(q.writes) > 0 {
+	case q.isYielding:
+		q.requeue()
+	case len(q.writes) > 0:
 		q.settleLock()
 	}
 }
@@ -255,7 +264,9 @@ func (q *Queue) park(st *store.Store, req *replica.Request) {
 	}
 	q.writes, q.keys = append(q.writes, req), withKeys(q.keys, req)
 	// A lock on the partition may be held for long, and leave most keys free. The write is the first to be retried when it ends.
-	q.allKeys = q.allKeys || touchesAnyKey(req.Call) && !command.IsPartitionLocked(st)
+	if !q.allKeys && !q.isStuck && touchesAnyKey(req.Call) && !command.IsPartitionLocked(st) {
+		q.allKeys, q.allKeysSince = true, q.leader.Now()
+	}
 	if req.Call.Spec.Step == command.NoStep {
 		if q.sources == nil {
 			q.sources = map[replica.Source]struct{}{}

@@ -11,6 +11,10 @@ import (
 // maxYield is how long an epoch waits for parked writes. They may in turn wait for a transaction that needs its keys in another partition.
 const maxYield = 100 * time.Millisecond
 
+// maxHoldBack is how long a write that needs all keys holds back the others without a step of any transaction. The locks may be waiting
+// for a partition that is lost.
+const maxHoldBack = 300 * time.Millisecond
+
 // yieldOrProceed decides on the lock request of an epoch that does not wait for locks. Epochs overlap, so a partition is never without
 // locks unless they pause. A write that needs all keys would starve, and so could one that needs many.
 func (q *Queue) yieldOrProceed(st *store.Store, req *replica.Request) verdict {
