@@ -38,9 +38,9 @@ var halfFailures = []halfFailure{
 			back()
 		}
 	}},
-	{"link that loses 40 %", health.NodesDisconnected, func(c *chaos, a, b *machine) func() {
-		return c.network.filter(b.number, "-s", address(a.number), "-m", "statistic", "--mode", "random", "--probability", "0.4")
-	}},
+	{"link that loses 40 %", health.NodesDisconnected, lossyLink("0.4")},
+	{"link that loses 15 %", health.NodesDisconnected, lossyLink("0.15")},
+	{"a twentieth of the CPU", health.NodesDisconnected, func(_ *chaos, a, _ *machine) func() { return a.throttle() }},
 	{"hung disk", health.DisksSlow, func(c *chaos, _, _ *machine) func() {
 		machines := c.currentMachines()
 		disk := machines[slices.IndexFunc(machines, hasVolumeKind(volumeCrashFS))].disk
@@ -54,6 +54,29 @@ var halfFailures = []halfFailure{
 		}
 		return end
 	}},
+}
+
+func lossyLink(share string) func(c *chaos, a, b *machine) func() {
+	return func(c *chaos, a, b *machine) func() {
+		return c.network.filter(b.number, "-s", address(a.number), "-m", "statistic", "--mode", "random", "--probability", share)
+	}
+}
+
+// throttle lets the process run for 5 ms of every 100, as the kernel does with a CPU limit of 50m.
+func (p *process) throttle() (end func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var throttling sync.WaitGroup
+	throttling.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(5 * time.Millisecond) {
+			resume := p.pause()
+			time.Sleep(95 * time.Millisecond)
+			resume()
+		}
+	})
+	return func() {
+		cancel()
+		throttling.Wait()
+	}
 }
 
 func TestEveryCallSucceedsBesideOneHalfFailure(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -16,8 +17,9 @@ import (
 //
 //  1. The receiver's heartbeats say how many bytes it has read, and the sender keeps the rest (backlog.go).
 //  2. The receiver omits its heartbeats while it waits in vain. So a fault in either direction shows as silence at the sender.
+//     A path that loses many packets is faulty too (loss.go).
 //  3. The sender opens a spare path, whose handshake names the stream. That has no effect on the stream.
-//  4. If the old path is still silent, the sender writes the offset of its backlog to the spare one (u64), and then the backlog.
+//  4. If the old path is still faulty, the sender writes the offset of its backlog to the spare one (u64), and then the backlog.
 //  5. The receiver closes the old path, and skips what it has read already (in_path.go).
 //
 // A move loses and repeats nothing, so a needless one does no harm. A path that is closed ends the stream, because that is the quickest sign
@@ -38,23 +40,42 @@ type outPath struct {
 	ctx      context.Context
 	close    context.CancelFunc
 	heardAt  atomic.Pointer[time.Time]
+	isLossy  atomic.Bool
 	patience time.Duration // the silence that counts as a fault
-	silent   *time.Timer   // fires when the patience is used up
+	suspect  *time.Timer   // fires when the path may be faulty
 }
 
 func (path *outPath) markHeard() {
 	path.heardAt.Store(new(time.Now()))
-	path.silent.Reset(path.patience)
+	if path.isLossy.Load() {
+		path.suspect.Reset(0)
+	} else {
+		path.suspect.Reset(path.patience)
+	}
 }
 
-func (path *outPath) isSilent() bool { return time.Since(*path.heardAt.Load()) >= path.patience }
+var (
+	errSilent = errors.New("the direct link has stopped delivering data")
+	errLossy  = errors.New("the direct link loses many packets")
+)
+
+// fault returns what is wrong with the path, or nil.
+func (path *outPath) fault() error {
+	switch {
+	case time.Since(*path.heardAt.Load()) >= path.patience:
+		return errSilent
+	case path.isLossy.Load():
+		return errLossy
+	}
+	return nil
+}
 
 // prepare ties a path to the stream's lifetime.
 func (s *outStream) prepare(path *outPath) {
 	path.ctx, path.close = context.WithCancel(s.ctx)
 	context.AfterFunc(path.ctx, func() { path.conn.Close() })
 	path.patience = s.p.t.config.Timing.MoveAfter
-	path.silent = time.NewTimer(path.patience)
+	path.suspect = time.NewTimer(path.patience)
 	path.markHeard()
 }
 
@@ -67,7 +88,7 @@ func (s *outStream) watch(path, previous *outPath) {
 		}
 	})
 	if path.canMove {
-		s.tasks.Go(func() { s.avoidSilence(path) })
+		s.tasks.Go(func() { s.avoidFaults(path) })
 	}
 	if path.relay != nil {
 		s.tasks.Go(func() { s.returnToDirect(path, previous != nil) })
@@ -78,6 +99,7 @@ func (s *outStream) watch(path, previous *outPath) {
 func (s *outStream) readHeartbeats(path, previous *outPath) error {
 	path.idleReader.timeout = s.p.t.config.Timing.IdleTimeout
 	frames := newFrameReader(path.r)
+	var losses lossMeter
 	for {
 		f, err := frames.nextHeader()
 		if err != nil {
@@ -90,6 +112,7 @@ func (s *outStream) readHeartbeats(path, previous *outPath) error {
 		if err != nil {
 			return fmt.Errorf("receive: %w", err)
 		}
+		path.isLossy.Store(losses.observe(countSegments(path.conn)))
 		path.markHeard()
 		if len(payload) == offsetBytes && s.path.Load() == path {
 			s.acknowledged.Store(binary.LittleEndian.Uint64(payload))
@@ -103,15 +126,15 @@ func (s *outStream) readHeartbeats(path, previous *outPath) error {
 	}
 }
 
-// avoidSilence moves the stream to a relay when its path is silent.
-func (s *outStream) avoidSilence(path *outPath) {
+// avoidFaults moves the stream to a relay when its path is faulty.
+func (s *outStream) avoidFaults(path *outPath) {
 	for s.path.Load() == path {
 		select {
 		case <-path.ctx.Done():
 			return
-		case <-path.silent.C:
+		case <-path.suspect.C:
 		}
-		path.silent.Reset(path.patience / 5) // for the next try
+		path.suspect.Reset(path.patience / 5) // for the next try
 		relay, found := s.p.t.chooseRelay(s.p)
 		if !found {
 			continue
@@ -121,8 +144,10 @@ func (s *outStream) avoidSilence(path *outPath) {
 			continue
 		}
 		// If one of the two processes was only held up, the old path comes alive at about the same moment.
-		if sleep(path.ctx, path.patience/5, nil) && path.isSilent() {
-			s.move(path, spare, fmt.Errorf("%s has not acknowledged any data for %v", path.target, path.patience))
+		isOpen := sleep(path.ctx, path.patience/5, nil)
+		fault := path.fault()
+		if isOpen && fault != nil {
+			s.move(path, spare, fault)
 		} else {
 			spare.conn.Close()
 		}

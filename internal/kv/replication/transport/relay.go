@@ -41,7 +41,7 @@ func (t *Transport) chooseRelay(to *peer) (r route, found bool) {
 // directTarget returns the host:port at which the peer responds without a relay, or "". p may be nil.
 func (p *peer) directTarget() string {
 	path := p.outPath()
-	if path == nil || path.relay != nil || !path.canMove || path.isSilent() {
+	if path == nil || path.relay != nil || !path.canMove || path.fault() != nil {
 		return ""
 	}
 	return path.conn.RemoteAddr().String()

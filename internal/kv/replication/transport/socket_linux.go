@@ -24,6 +24,18 @@ func hasHungUp(conn net.Conn) (closed bool) {
 	return closed
 }
 
+// countSegments returns the kernel's counts for a connection, or zeros.
+func countSegments(conn net.Conn) (counts segmentCounts) {
+	withSocket(conn, func(fd uintptr) {
+		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+		if err == nil {
+			// A segment that arrived twice was only acknowledged late, which is common on a busy machine.
+			counts = segmentCounts{sent: info.Data_segs_out, lost: info.Total_retrans - info.Dsack_dups}
+		}
+	})
+	return counts
+}
+
 // withSocket calls f with the socket beneath a connection, if it has one and is open.
 func withSocket(conn net.Conn, f func(fd uintptr)) {
 	switch c := conn.(type) {

@@ -12,3 +12,5 @@ func tuneStream(net.Conn, time.Duration) {}
 
 // hasHungUp cannot tell on this platform before the last frame has been read.
 func hasHungUp(net.Conn) bool { return false }
+
+func countSegments(net.Conn) segmentCounts { return segmentCounts{} }
