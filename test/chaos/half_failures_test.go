@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -25,8 +26,12 @@ const maxPause = 3 * time.Second
 // halfFailure is a fault that leaves every partition a healthy majority. a leads the first partition, and b is another node.
 type halfFailure struct {
 	name   string
-	reason string // with which the health report must name it
+	named  string // a reason or text that the health report must have
 	inject func(c *chaos, a, b *machine) (end func())
+}
+
+func (f halfFailure) isNamedBy(found health.Finding) bool {
+	return found.Reason == f.named || strings.Contains(found.Message, f.named)
 }
 
 var halfFailures = []halfFailure{
@@ -40,7 +45,7 @@ var halfFailures = []halfFailure{
 	}},
 	{"link that loses 40 %", health.NodesDisconnected, lossyLink("0.4")},
 	{"link that loses 15 %", health.NodesDisconnected, lossyLink("0.15")},
-	{"a twentieth of the CPU", health.NodesDisconnected, func(_ *chaos, a, _ *machine) func() { return a.throttle() }},
+	{"a twentieth of the CPU", "wait for a CPU", func(_ *chaos, a, _ *machine) func() { return a.throttle() }},
 	{"hung disk", health.DisksSlow, func(c *chaos, _, _ *machine) func() {
 		machines := c.currentMachines()
 		disk := machines[slices.IndexFunc(machines, hasVolumeKind(volumeCrashFS))].disk
@@ -95,21 +100,22 @@ func TestEveryCallSucceedsBesideOneHalfFailure(t *testing.T) {
 		end := f.inject(c, a, b)
 		isNamed := false
 		for until := time.Now().Add(*budget / time.Duration(len(halfFailures))); time.Now().Before(until); time.Sleep(time.Second) {
-			isNamed = isNamed || slices.ContainsFunc(c.findings(), func(found health.Finding) bool { return found.Reason == f.reason })
+			isNamed = isNamed || slices.ContainsFunc(c.findings(), f.isNamedBy)
 		}
 		end()
-		assert.Eventually(t, func() bool { return len(c.findings()) == 0 }, time.Minute, time.Second, "%s is still reported", f.name)
+		isCleared := func() bool { return !slices.ContainsFunc(c.findings(), f.isNamedBy) }
+		assert.Eventually(t, isCleared, time.Minute, time.Second, "%s is still reported", f.name)
 		result := stop()
 		c.logf("%s: %d calls, the slowest took %v", f.name, result.calls, result.slowest.Round(time.Millisecond))
 		assert.Empty(t, result.failures, f.name)
 		assert.Less(t, result.slowest, maxPause, f.name)
-		assert.True(t, isNamed, "%s was not reported as %s", f.name, f.reason)
+		assert.True(t, isNamed, "%s was not reported as %s", f.name, f.named)
 		require.NoError(t, c.awaitHealthy(t.Context()))
 	}
 	require.Empty(t, c.problems)
 }
 
-// findings returns the problems that doctor would derive from the nodes' reports.
+// findings returns what doctor would derive from the nodes' reports.
 func (c *chaos) findings() []health.Finding {
 	var o health.Observation
 	var statuses []*cluster.NodeStatus
@@ -121,7 +127,7 @@ func (c *chaos) findings() []health.Finding {
 		o.Nodes = append(o.Nodes, health.Node{Name: m.name, Status: status})
 	}
 	o.BrokenLinks = cluster.BrokenLinks(statuses)
-	return slices.DeleteFunc(health.Check(o, health.Commands{}), func(f health.Finding) bool { return !f.Problem })
+	return health.Check(o, health.Commands{})
 }
 
 // probeResult is what the probers have seen.

@@ -55,6 +55,8 @@ type NodeStatus struct {
 	DiskDataLimit uint64 `json:"diskDataLimit,omitempty"`
 	// Disk says how promptly the volume responds. Releases before 0.6.0 do not report it.
 	Disk DiskStatus `json:"disk,omitzero"`
+	// CPUWaitMillis is how long the process has typically waited for a CPU in the last ten seconds.
+	CPUWaitMillis int64 `json:"cpuWaitMillis,omitempty"`
 	// Draining is true from a call of Drain until the process exits. The node transfers its leaderships and accepts no
 	// new ones.
 	Draining bool `json:"draining,omitempty"`

@@ -1,0 +1,26 @@
+package health
+
+import (
+	"fmt"
+
+	"github.com/ringkv/ringkv/internal/units"
+)
+
+// starvedMillis is a wait for a CPU that dominates the latency of every command.
+const starvedMillis = 25
+
+// checkCPU notes the nodes that lack CPU time. That is not a problem of the cluster: writes commit, and the cause may be the load.
+func (o Observation) checkCPU() []Finding {
+	var starved []string
+	for _, n := range o.Nodes {
+		if n.Status != nil && n.Status.CPUWaitMillis >= starvedMillis {
+			starved = append(starved, fmt.Sprintf("%s (%d ms each time)", n.Name, n.Status.CPUWaitMillis))
+		}
+	}
+	if len(starved) == 0 {
+		return nil
+	}
+	f := Notef("", "commands wait for a CPU on %s", units.List(starved, ", "))
+	f.Advice = "raise the CPU limit and request of the nodes, or move other work off that machine"
+	return []Finding{f}
+}
