@@ -11,7 +11,7 @@ var dnsMutants = []mutant{
 	{
 		name: "call a peer by name", breaks: "backups work while DNS is stale",
 		file: "internal/kv/protocol/admin/snapshots.go", in: "func (d PeerDialer) Dial(",
-		old: "d.Address(id), address", new: "address, d.Address(id)",
+		old: "d.Connect(ctx, id, address)", new: `d.Connect(ctx, "", address)`,
 		killers: []killer{{"./internal/kv/protocol/server", "TestClusterWorksWhileNoNameResolves"}},
 	},
 	{

@@ -15,7 +15,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/node/backups"
 	"github.com/ringkv/ringkv/internal/kv/node/blocking"
 	"github.com/ringkv/ringkv/internal/kv/node/cpuload"
-	"github.com/ringkv/ringkv/internal/kv/node/cpuwatch"
 	"github.com/ringkv/ringkv/internal/kv/node/discovery"
 	"github.com/ringkv/ringkv/internal/kv/node/diskwatch"
 	"github.com/ringkv/ringkv/internal/kv/node/indexes"
@@ -175,7 +174,7 @@ type Node struct {
 	origin        *origin.Service
 	stalls        *stall.Tracker
 	disks         *diskwatch.Monitor
-	cpu           cpuwatch.Meter
+	cpuWait       cpuload.WaitMeter
 	keyStats      *keystats.Stats
 	groupSizes    keystats.GroupSizes
 	cpuLoad       *cpuload.Meter
@@ -242,7 +241,7 @@ func (n *Node) run() {
 		shards.Go(s.run)
 	}
 	n.rt.Background(n.housekeepingLoop)
-	n.rt.Background(func() { n.cpu.Run(n.rt.Stopping()) })
+	n.rt.Background(func() { n.cpuWait.Run(n.rt.Stopping()) })
 	go func() {
 		shards.Wait()
 		close(n.stopped)

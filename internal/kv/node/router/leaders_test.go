@@ -41,7 +41,8 @@ func TestRoutingAppliesOnlyNewerUpdates(t *testing.T) {
 		"a later configuration":  {have: newLeadership(3, 1, "a"), updates: newLeadership(3, 2, "a"), taken: true},
 		"unchanged":              {have: newLeadership(3, 1, "a"), updates: newLeadership(3, 1, "a")},
 		"first leader of a term": {have: newLeadership(3, 1, ""), updates: newLeadership(3, 1, "a"), taken: true},
-		"peer lost its leader":   {have: newLeadership(3, 1, "a"), updates: newLeadership(3, 1, "")},
+		"the leader resigns":     {have: newLeadership(3, 1, "a"), updates: newLeadership(3, 1, ""), taken: true},
+		"an earlier one resigns": {have: newLeadership(3, 1, "a"), updates: newLeadership(2, 1, "")},
 		"local replica lost its leader": {
 			have: newLeadership(3, 1, "a"), updates: newLeadership(3, 1, ""), local: true, taken: true,
 		},

@@ -12,48 +12,34 @@ import (
 // names waits for a partition without any locks, so it would fail everywhere. During an outage, it runs in a workspace instead, which waits
 // only for the keys that it uses. The client's node decides that in advance, so that the script keeps its place in a pipeline.
 
-const (
-	// outageAfter is how long a partition must have been out of reach. Leadership transfers and splits take less.
-	outageAfter = 300 * time.Millisecond
-	// maxAftermath is how long the locks can outlast an outage, until their next attempt at recovery.
-	maxAftermath = 4 * time.Second
-)
+// outageAfter is how long a partition must have been out of reach. Leadership transfers and splits take less.
+const outageAfter = 300 * time.Millisecond
 
 // outage tracks whether some partition is out of this node's reach.
 type outage struct {
-	beganAt, endsAt int64       // monotonic; owned by Tick. beganAt is 0 while all partitions are within reach
-	isActive        atomic.Bool // there is an outage, or its aftermath
-}
-
-func (o *outage) observe(now int64, isComplete bool) {
-	switch {
-	case isComplete:
-		o.beganAt = 0
-	case o.beganAt == 0:
-		o.beganAt = now
-	case now-o.beganAt >= outageAfter.Nanoseconds():
-		o.endsAt = max(o.endsAt, now+min(now-o.beganAt, maxAftermath.Nanoseconds()))
-	}
-	o.isActive.Store(now < o.endsAt)
+	beganAt  int64 // monotonic, or 0; owned by Tick
+	isActive atomic.Bool
 }
 
 // checkOutage runs in Tick.
 func (r *Router) checkOutage(now int64) {
-	v := r.view.Load()
-	if v == nil {
-		return
+	o, v := &r.outage, r.view.Load()
+	switch {
+	case v == nil || r.reachesAll(v):
+		o.beganAt = 0
+	case o.beganAt == 0:
+		o.beganAt = now
 	}
-	reached, missing := 0, 0
+	o.isActive.Store(o.beganAt != 0 && now-o.beganAt >= outageAfter.Nanoseconds())
+}
+
+func (r *Router) reachesAll(v *View) bool {
 	for p := range v.Keys.Partitions {
-		switch {
-		case !v.Keys.Exists(p):
-		case r.Reaches(v.Leaders.Leader(p)):
-			reached++
-		default:
-			missing++
+		if v.Keys.Exists(p) && !r.Reaches(v.Leaders.Leader(p)) {
+			return false
 		}
 	}
-	r.outage.observe(now, missing == 0 || reached == 0) // with none in reach, as at the start, no script can run anyway
+	return true
 }
 
 // Reaches reports whether a node, which may be "", is this one or connected to it.
@@ -63,6 +49,11 @@ func (r *Router) Reaches(id cluster.NodeID) bool { return id == r.rt.ID || r.mux
 func (r *Router) IsAvailable(partition uint32) bool {
 	leader := r.Leader(partition)
 	return leader != "" && (!r.outage.isActive.Load() || r.Reaches(leader))
+}
+
+// mustAvoidLocks returns command.Call.AvoidsLocks for a new call.
+func (r *Router) mustAvoidLocks(v *View, c *command.Call) bool {
+	return r.outage.isActive.Load() && dependsOnOtherKeys(c) && len(v.Keys.AllPartitions()) > 1 && !r.reachesAll(v)
 }
 
 // dependsOnOtherKeys reports whether a call that is sent to a partition may fail there because of keys that it does not use.

@@ -48,13 +48,12 @@ func (r *Router) Submit(calls []*command.Call) {
 		calls = refuseOnStandby(calls)
 	}
 	b := localWrites{router: r, view: v, now: r.rt.Clock.Monotonic(), remaining: len(calls)}
-	hasOutage := r.outage.isActive.Load()
 	for len(calls) > 0 {
 		calls[0].Client.OnAbandoned(&r.services.OnAbandoned)
 		n := 0
 		for ; n < len(calls) && calls[n].Client == calls[0].Client; n++ {
 			r.adapt(v, calls[n])
-			calls[n].AvoidsLocks = hasOutage && dependsOnOtherKeys(calls[n])
+			calls[n].AvoidsLocks = r.mustAvoidLocks(v, calls[n])
 			if n > 0 && r.isSequential(calls[n]) && !mayLeavePartition(calls[n]) {
 				r.keyStats.RecordAfter(calls[n-1], calls[n], b.now)
 			} else {

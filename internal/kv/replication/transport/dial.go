@@ -82,7 +82,9 @@ func (p *peer) dialDirect(ctx context.Context, open func(context.Context, route)
 		}
 		p.counters.dialFailures.Add(1)
 	}
-	p.setDialError(err)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.dialError = err
 	return nil, err
 }
 

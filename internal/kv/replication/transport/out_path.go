@@ -177,11 +177,16 @@ func (s *outStream) openSpare(ctx context.Context, r route) (*outPath, error) {
 // move continues the stream on another path, unless it has left the given one already. cause is the fault of the direct link, if any.
 func (s *outStream) move(from, to *outPath, cause error) {
 	s.prepare(to)
-	if !s.path.CompareAndSwap(from, to) {
+	s.p.mu.Lock()
+	hasMoved := s.path.CompareAndSwap(from, to)
+	if hasMoved {
+		s.p.dialError = cause
+	}
+	s.p.mu.Unlock()
+	if !hasMoved {
 		to.close()
 		return
 	}
-	s.p.setDialError(cause)
 	s.p.logPath(to)
 	s.watch(to, from)
 	_ = from.conn.SetWriteDeadline(time.Unix(1, 0)) // interrupts the writer; if it fails, so has the write

@@ -134,12 +134,6 @@ func (p *peer) outPath() *outPath {
 	return p.out.path.Load()
 }
 
-func (p *peer) setDialError(err error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.dialError = err
-}
-
 // clearOut records that the outbound connection broke.
 func (p *peer) clearOut() {
 	p.mu.Lock()
