@@ -64,6 +64,7 @@ func TestLostSetAffectsOnlyItsKeysAndThoseInFlight(t *testing.T) {
 				require.Equal(t, "+OK\r\n", s.submit(s.newAtomic("MSET "+b+" 1 "+c+" 1")))
 				require.Equal(t, ":1", s.script(computes, "1", b, s.name))
 				require.Equal(t, ":7", s.script("return 7", "0"))
+				require.Equal(t, "*1\r\n:0\r\n", s.do("ringkv.scripts", "script", "exists", "0123"))
 				script := append(scriptArgs("ringkv.run", computes, b), s.name)
 				require.Equal(t, "*2\r\n:2\r\n:3\r\n", s.do(multi([]string{"INCR", b + s.name}, script)...))
 

@@ -58,6 +58,10 @@ func (r *Router) mustAvoidLocks(v *View, c *command.Call) bool {
 
 // dependsOnOtherKeys reports whether a call that is sent to a partition may fail there because of keys that it does not use.
 func dependsOnOtherKeys(c *command.Call) bool {
-	hasKeys := c.Spec.AnyKey(c.Args, func([]byte) bool { return true })
-	return c.Spec.DiscoversKeys(c.Args) || (c.Spec.MayAccessUndeclared && !hasKeys) // the latter goes to the first partition
+	s := c.Spec
+	if s.AnyKey(c.Args, func([]byte) bool { return true }) {
+		return s.DiscoversKeys(c.Args)
+	}
+	// Without keys, a script or a question about scripts would go to the first partition.
+	return s.Scope == command.Key && s.Group == "scripting" && (s.MayAccessUndeclared || !s.IsWrite())
 }
