@@ -1,5 +1,5 @@
 // Command mutate runs mutation tests. Each mutant is a named source change that violates an invariant. The command
-// applies one mutant at a time and runs the tests that should detect it. A surviving mutant indicates a missing test.
+// turns on one mutant at a time and runs the tests that should detect it. A surviving mutant indicates a missing test.
 //
 //	go run ./hack/mutate              # run all mutants
 //	go run ./hack/mutate -run lease   # run those whose name matches
@@ -15,6 +15,7 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"slices"
 	"time"
 )
 
@@ -39,14 +40,31 @@ func run(ctx context.Context, only string) error {
 	if err != nil {
 		return fmt.Errorf("-run: %w", err)
 	}
+	var selected []*mutant
+	for i := range mutants {
+		if pattern.MatchString(mutants[i].name) {
+			selected = append(selected, &mutants[i])
+		}
+	}
+	files, unswitched, err := switchedFiles(".", selected)
+	if err != nil {
+		return err
+	}
+	shared, err := newBuild(files)
+	if err != nil {
+		return err
+	}
+	defer shared.overlay.remove()
 	var results []result
 	survivors, start := 0, time.Now()
-	for _, m := range mutants {
-		if !pattern.MatchString(m.name) {
-			continue
-		}
+	for _, m := range selected {
 		mutantStart := time.Now()
-		r, err := m.try(ctx, ".")
+		var r result
+		if slices.Contains(unswitched, m) {
+			r, err = m.tryAlone(ctx)
+		} else {
+			r, err = m.try(ctx, shared)
+		}
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.name, err)
 		}

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
 
@@ -27,19 +28,27 @@ const (
 // TestMutantsApplyAndTypeCheck keeps the mutants in sync with the code. The slower `make mutate` checks that the tests
 // detect them.
 func TestMutantsApplyAndTypeCheck(t *testing.T) {
-	c := newChecker(t)
+	var all []*mutant
 	names := map[string]bool{}
-	for _, m := range mutants {
+	for i, m := range mutants {
 		require.False(t, names[m.name], "duplicate mutant name %s", m.name)
 		names[m.name] = true
 		require.NotEqual(t, m.old, m.new, m.name)
+		_, err := m.apply(root)
+		if assert.NoError(t, err, m.name) {
+			all = append(all, &mutants[i])
+		}
+	}
+	files, unswitched, err := switchedFiles(root, all)
+	require.NoError(t, err)
+	c := newChecker(t)
+	for file, content := range files {
+		assert.NoError(t, c.check(file, content))
+	}
+	for _, m := range unswitched {
 		content, err := m.apply(root)
-		if err == nil {
-			err = c.check(m.file, content)
-		}
-		if err != nil {
-			t.Errorf("%s: %v", m.name, err)
-		}
+		require.NoError(t, err)
+		assert.NoError(t, c.check(m.file, content), m.name)
 	}
 }
 

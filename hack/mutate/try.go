@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 )
@@ -32,37 +31,38 @@ func (r result) String() string {
 // testTimeout stops a test that a mutant causes to hang.
 const testTimeout = "5m"
 
-// try runs the mutant's killers until one of them fails: first as make test runs them, and then at their full length.
-func (m *mutant) try(ctx context.Context, root string) (result, error) {
-	r := result{mutant: m}
-	content, err := m.apply(root)
+// tryAlone is like try, in a build with only this mutant.
+func (m *mutant) tryAlone(ctx context.Context) (result, error) {
+	content, err := m.apply(".")
 	if err != nil {
-		return r, err
+		return result{}, err
 	}
-	o, err := newOverlay()
+	b, err := newBuild(map[string]string{m.file: content})
 	if err != nil {
-		return r, err
+		return result{}, err
 	}
-	defer o.remove()
-	if err := o.replace(filepath.Join(root, m.file), content); err != nil {
-		return r, err
-	}
-	changed, err := o.flag()
-	if err != nil {
-		return r, err
-	}
-	if r, err = m.runKillers(ctx, root, changed, false); err != nil || r.killer != "" {
-		return r, err
-	}
-	return m.runKillers(ctx, root, changed, true)
+	defer b.overlay.remove()
+	return m.try(ctx, b)
 }
 
-func (m *mutant) runKillers(ctx context.Context, root, overlayFlag string, long bool) (result, error) {
+// try runs the mutant's killers until one of them fails: first as make test runs them, and then at their full length.
+func (m *mutant) try(ctx context.Context, b *build) (result, error) {
+	r, err := m.runKillers(ctx, b, false)
+	if err != nil || r.killer != "" {
+		return r, err
+	}
+	return m.runKillers(ctx, b, true)
+}
+
+func (m *mutant) runKillers(ctx context.Context, b *build, long bool) (result, error) {
 	r := result{mutant: m, long: long}
 	for _, k := range m.killers {
-		cmd := exec.CommandContext(ctx, "go", "test", overlayFlag, "-vet=off", "-count=1", "-failfast", "-v", "-timeout", testTimeout,
-			"-run", k.tests, k.dir)
-		cmd.Dir, cmd.Env = root, append(os.Environ(), "RINGKV_LONG=0")
+		binary, err := b.testBinary(ctx, k.dir)
+		if err != nil {
+			return r, err
+		}
+		cmd := exec.CommandContext(ctx, binary, "-test.failfast", "-test.v", "-test.timeout", testTimeout, "-test.run", k.tests)
+		cmd.Dir, cmd.Env = k.dir, append(os.Environ(), mutantVariable+"="+m.name, "RINGKV_LONG=0")
 		if long {
 			cmd.Env = append(cmd.Env, "RINGKV_LONG=1")
 		}
@@ -76,10 +76,10 @@ func (m *mutant) runKillers(ctx context.Context, root, overlayFlag string, long 
 		case err == nil:
 			continue
 		case !errors.As(err, &failed):
-			return r, fmt.Errorf("run go test: %w", err)
+			return r, fmt.Errorf("run the tests: %w", err)
 		}
 		if r.killer = failingTest(string(out)); r.killer == "" {
-			return r, fmt.Errorf("no test failed, but go test did:\n%s", out)
+			return r, fmt.Errorf("no test failed, but their process did:\n%s", out)
 		}
 		r.dir = strings.TrimPrefix(k.dir, "./")
 		return r, nil
