@@ -48,7 +48,7 @@ runs_binaries := test\/binaries|localtest
 lazy_gc        = $(if $(filter 0,$(RINGKV_MEASURE)),GOGC=400)
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages stores stores-packages gitops sim sim-standby sim-tiering sim-search mixed chaos half-failures soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
+.PHONY: help build demo test test-quick test-measured test-quarantined test-long qualify nightly compat compat-long compat-packages console-packages stores stores-packages gitops sim sim-standby sim-tiering sim-search mixed chaos half-failures soak limits fuzz fuzz-lua mutate test-race lint fmt bench bench-compare bench-pauses bench-peers generate golden image e2e e2e-long release release-check release-push bundle version docker-engine kind-up kind-down kind-load deploy push install uninstall vulncheck sbom sign clean
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^##@/ {printf "\n%s\n", substr($$0, 5)} /^[a-z0-9-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -183,6 +183,9 @@ bench: ## Run the benchmarks; BENCH=pattern selects benchmarks
 
 bench-compare: ## Compare the benchmarks with those of an earlier commit; BASE=commit (default: the one before the last change)
 	BENCH='$(BENCH)' hack/bench-compare $(BASE)
+
+bench-pauses: ## Print the table of pauses under half failures in docs/performance.md, beside etcd's (Linux, as root; needs micromamba)
+	hack/go-test ./test/chaos -count=1 -timeout 0 -run PausesBesideEtcd -budget 10s -etcd "$$(hack/tool etcd)"
 
 bench-peers: build ## Compare with Redis, Valkey and etcd, and update docs/performance.md; ONLY=group,... ROUNDS=n TIME=2s (needs redis-benchmark and micromamba)
 	@mkdir -p build/bench

@@ -106,7 +106,7 @@ func TestNothingGrowsForever(t *testing.T) {
 // runRounds starts the cluster and the load, and runs rounds of faults until the time budget is spent.
 func (c *chaos) runRounds(t *testing.T) {
 	ctx := t.Context()
-	require.NoError(t, c.start(ctx))
+	require.NoError(t, c.start(ctx, nodes-1, partitions))
 	c.logf("the cluster serves")
 	if c.soak != nil {
 		require.NoError(t, c.soak.start(ctx))

@@ -36,8 +36,9 @@ type chaos struct {
 	dir       string // holds all files of the run
 	binaries  string
 	caps      *capabilities
-	network   *network // nil without a sandbox
-	basePort  int      // used only without a sandbox
+	network   *network   // nil without a sandbox
+	basePort  int        // used only without a sandbox
+	volumes   volumeKind // of all machines, or "" for the rotation of kindOf
 	startTime time.Time
 	print     func(string)
 
@@ -125,9 +126,9 @@ func (c *chaos) allocateNumber() int {
 }
 
 // start creates the cluster and waits until it is healthy.
-func (c *chaos) start(ctx context.Context) error {
+func (c *chaos) start(ctx context.Context, nodes, partitions int) error {
 	var seeds []string
-	for range nodes - 1 {
+	for range nodes {
 		m, err := c.addMachine()
 		if err != nil {
 			return err

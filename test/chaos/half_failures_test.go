@@ -43,8 +43,8 @@ var halfFailures = []halfFailure{
 			back()
 		}
 	}},
-	{"link that loses 40 %", health.NodesDisconnected, lossyLink("0.4")},
-	{"link that loses 15 %", health.NodesDisconnected, lossyLink("0.15")},
+	{"link that loses 40 %", health.NodesDisconnected, lossyLink(0.4)},
+	{"link that loses 15 %", health.NodesDisconnected, lossyLink(0.15)},
 	{"a twentieth of the CPU", "wait for a CPU", func(_ *chaos, a, _ *machine) func() { return a.throttle() }},
 	{"hung disk", health.DisksSlow, func(c *chaos, _, _ *machine) func() {
 		machines := c.currentMachines()
@@ -61,10 +61,8 @@ var halfFailures = []halfFailure{
 	}},
 }
 
-func lossyLink(share string) func(c *chaos, a, b *machine) func() {
-	return func(c *chaos, a, b *machine) func() {
-		return c.network.filter(b.number, "-s", address(a.number), "-m", "statistic", "--mode", "random", "--probability", share)
-	}
+func lossyLink(share float64) func(c *chaos, a, b *machine) func() {
+	return func(c *chaos, a, b *machine) func() { return c.network.dropSomeFrom(b.number, a.number, share) }
 }
 
 // throttle lets the process run for 5 ms of every 100, as the kernel does with a CPU limit of 50m.
@@ -90,7 +88,7 @@ func TestEveryCallSucceedsBesideOneHalfFailure(t *testing.T) {
 	}
 	c := newChaos(t)
 	require.Empty(t, c.caps.missingRequired(), "this test requires root, iproute2, iptables and FUSE")
-	require.NoError(t, c.start(t.Context()))
+	require.NoError(t, c.start(t.Context(), nodes-1, partitions))
 	for _, f := range halfFailures {
 		machines := c.currentMachines()
 		a := c.leaderOf(0, machines[0])

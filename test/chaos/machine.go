@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -68,7 +69,7 @@ func mountTmpfs(at string) error { return unix.Mount("tmpfs", at, "tmpfs", 0, "s
 
 // newMachine creates and starts a machine with an empty volume.
 func (c *chaos) newMachine(number int) (*machine, error) {
-	m := &machine{number: number, kind: kindOf(number, c.caps), dir: filepath.Join(c.dir, namespace(number))}
+	m := &machine{number: number, kind: cmp.Or(c.volumes, kindOf(number, c.caps)), dir: filepath.Join(c.dir, namespace(number))}
 	m.volume = filepath.Join(m.dir, "volume")
 	if err := os.MkdirAll(m.volume, 0o755); err != nil {
 		return nil, err

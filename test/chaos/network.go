@@ -120,6 +120,11 @@ func (n *network) reportError(err error) {
 // dropFrom drops all packets that node receives from another node.
 func (n *network) dropFrom(node, from int) (end func()) { return n.filter(node, "-s", address(from)) }
 
+// dropSomeFrom is like dropFrom for the given fraction of the packets.
+func (n *network) dropSomeFrom(node, from int, share float64) (end func()) {
+	return n.filter(node, "-s", address(from), "-m", "statistic", "--mode", "random", "--probability", strconv.FormatFloat(share, 'f', 2, 64))
+}
+
 // dropRandomly drops the given fraction of a node's incoming packets.
 func (n *network) dropRandomly(node int, share float64) (end func()) {
 	return n.filter(node, "-i", "eth0", "-m", "statistic", "--mode", "random", "--probability", strconv.FormatFloat(share, 'f', 2, 64))
