@@ -65,4 +65,16 @@ var backupMutants = []mutant{
 		old: "s.frozen.Sort()", new: "_ = s",
 		killers: []killer{{"./internal/kv/node/tiering", "TestSecondBackupFromAnotherReplica"}},
 	},
+	{
+		name: "look for duplicate keys in one range of hashes", breaks: "verification finds all damage with little memory",
+		file: "internal/kv/recovery/backup/restore/verify_count.go", in: "func scanAndCount(",
+		old: "owner == pass &&", new: "owner == pass && pass == 0 &&",
+		killers: []killer{{backupTests + "/restore", "TestVerificationFindsADuplicateKeyWithAnyMemory"}},
+	},
+	{
+		name: "forget a child partition in a swap", breaks: "a replay has the same result with little memory",
+		file: "internal/kv/storage/store/split.go", in: "func (s *Store) Split(",
+		old: "s.swap.Add(t)", new: "",
+		killers: []killer{{backupTests + "/restore", "TestReplayInASwapHasTheSameResult"}},
+	},
 }

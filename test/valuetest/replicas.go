@@ -10,6 +10,7 @@ import (
 
 	"github.com/ringkv/ringkv/internal/kv/commands/catalog/catalogtest"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/store/storetest"
 	"github.com/ringkv/ringkv/internal/kv/storage/valuefile"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 	"github.com/ringkv/ringkv/test/long"
@@ -111,6 +112,14 @@ var replicas = map[string]func(t *testing.T, st *store.Store) func(line string) 
 				}
 				require.NoError(t, loads.Fetch())
 			}
+		}
+	},
+	"in the files of a swap": func(t *testing.T, st *store.Store) func(string) string {
+		swap := storetest.NewSwap(t, 0)
+		swap.Add(st)
+		return func(line string) string {
+			require.NoError(t, swap.Pass())
+			return runOn(t, st, line)
 		}
 	},
 	"borrowed by a transaction": func(t *testing.T, st *store.Store) func(string) string {

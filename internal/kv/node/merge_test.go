@@ -25,6 +25,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/replication/replica"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/store/storetest"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
@@ -547,6 +548,9 @@ func TestPointInTimeRecoveryAcrossMerges(t *testing.T) {
 	for n, at := range moments {
 		past, err := restore.At(t.Context(), b, at, t.TempDir(), m.ClusterID)
 		require.NoError(t, err)
+		if n%2 == 1 {
+			past.SetNewStore(storetest.NewSwap(t, 16<<10).NewStore)
+		}
 		total := 0
 		for _, p := range set.Existing() {
 			st, err := past.Store(t.Context(), p)

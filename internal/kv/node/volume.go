@@ -41,15 +41,16 @@ type volume struct {
 	// writes that leaders have admitted.
 	reserved, proposed atomic.Int64
 	segment            int64
-	// end is the log position up to which the volume has space, even if the limit is lifted. largeEntryWaits is set if an
-	// entry did not fit since the last check.
-	end             atomic.Int64
-	largeEntryWaits atomic.Bool
+	// end is the log position up to which the volume has space, even if the limit is lifted. spaceWanted is set if an entry
+	// or a temporary file did not fit since the last check.
+	end         atomic.Int64
+	spaceWanted atomic.Bool
 	// values returns the size of the value files and their reserve. It is nil without tiering. spare is the last capacity.Plan.LogHeadroom.
 	values func() (size, reserve int64)
 	spare  atomic.Int64
 	// failure is set if the snapshot that frees the oldest segment has failed since the last check.
 	failure atomic.Pointer[snapshotFailure]
+	scratch Scratch
 }
 
 // snapshotFailure describes an attempt to write a snapshot.
@@ -67,6 +68,7 @@ func (f *snapshotFailure) needsDeletes(estimate int64) bool {
 // open starts watching the log's volume. Until the first check, the log may grow by one segment.
 func (v *volume) open(now int64, log *wal.Log, ledger *capacity.Ledger, spools *spool.Dir, segment int64) {
 	v.log, v.ledger, v.spools, v.segment = log, ledger, spools, segment
+	v.scratch.volume = v
 	v.limit.Update(now, capacity.LogState{Segment: segment, Fits: true})
 }
 
@@ -85,7 +87,7 @@ func (v *volume) fits(bytes int64) bool {
 	if bytes <= v.segment || 2*(bytes-v.segment) <= v.end.Load()-v.position() {
 		return true
 	}
-	v.largeEntryWaits.Store(true)
+	v.spaceWanted.Store(true)
 	return false
 }
 
@@ -114,10 +116,13 @@ func (v *volume) snapshotFailed(partition uint32, written int64, err error) {
 // check measures the volume. If space is tight it returns the partitions whose next snapshot frees some, best first.
 func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint32) {
 	before, valueReserve := v.sideFiles()
+	scratch := v.scratch.used.Load()
 	s, err := v.log.Space()
 	after, _ := v.sideFiles()
+	scratch = min(scratch, v.scratch.used.Load())
 	if err != nil || s.Total == 0 {
 		v.spare.Store(math.MaxInt64)
+		v.scratch.limit.Store(math.MaxInt64)
 		// The log reports the error and detects a full volume by itself.
 		v.ledger.SetDisk(capacity.Disk{Tight: v.log.Full()})
 		v.limit.Update(now, capacity.LogState{})
@@ -127,7 +132,9 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 	oldest, _, holds := v.log.OldestPin()
 	replicas, next := v.ledger.Replicas(), int64(0) // next is the snapshot that frees the oldest segment
 	var round capacity.SnapshotRound
+	var data, largest int64
 	for _, r := range replicas {
+		data, largest = data+r.Data, max(largest, r.Data)
 		if round.Add(r.Data, v.snapshotBytes(r.Partition)); holds && r.Partition == oldest {
 			next = r.Data
 		}
@@ -141,9 +148,10 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 	slack := plan.SnapshotSpace - next
 	v.ledger.SetDisk(plan.Disk)
 	v.spare.Store(plan.LogHeadroom - s.Retained)
+	v.scratch.limit.Store(max(plan.DataLimit-data-largest+scratch, 0))
 	v.end.Store(s.Written + plan.LogHeadroom - s.Retained)
-	largeEntryWaits := v.largeEntryWaits.Swap(false)
-	v.log.SetTrimming(plan.Trim || largeEntryWaits)
+	spaceWanted := v.spaceWanted.Swap(false)
+	v.log.SetTrimming(plan.Trim || spaceWanted)
 	v.log.LendReserve(holds && slack > 0 && slack < s.Ballast+s.Segment)
 	headroom := min(plan.LogHeadroom/entrySpaceFactor, plan.LogHeadroom-s.Retained)
 	failure := v.failure.Swap(nil)
@@ -153,7 +161,7 @@ func (v *volume) check(now int64, snapshotting bool) (tight bool, compact []uint
 		Fits:    slack > 0 || s.SnapshotUnsynced, // until the sync, slack counts both the snapshot and the log that it replaces
 		Delayed: s.SnapshotUnsynced || failure != nil && !failure.needsDeletes(next),
 	})
-	if !plan.Tight && !largeEntryWaits && !v.logLimitReached() {
+	if !plan.Tight && !spaceWanted && !v.logLimitReached() {
 		return false, nil
 	}
 	shrunk, most := uint32(0), s.Segment/4
@@ -180,7 +188,7 @@ func (v *volume) sideFiles() (size, valueReserve int64) {
 	if v.values != nil {
 		size, valueReserve = v.values()
 	}
-	return size + v.spools.Bytes(), valueReserve
+	return size + v.spools.Bytes() + v.scratch.used.Load(), valueReserve
 }
 
 // spaceForData returns how much of the volume is left for snapshots and for further value files, given what the log needs.

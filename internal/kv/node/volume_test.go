@@ -159,7 +159,7 @@ func TestFollowerRejectsAnEntryThatItsVolumeCannotHold(t *testing.T) {
 	waitForSmallVolume(t, capacity.Admit, nodes[:2]...)
 	require.Equal(t, ":0\r\n", s.do("HDEL", "k", strings.Repeat("v", 25*mib)))
 	small.start()
-	require.Eventually(t, small.node.volume.largeEntryWaits.Load, testTimeout, time.Millisecond)
+	require.Eventually(t, small.node.volume.spaceWanted.Load, testTimeout, time.Millisecond)
 	require.False(t, small.node.log.Full())
 
 	small.fs.(*crashfs.FS).SetSize(96 * mib)

@@ -63,7 +63,7 @@ func (n *Node) wire(random *rand.Rand, stored *cluster.Map) {
 	backupConfig := backups.Config{
 		Runtime: n.rt, Router: n.router, Replicas: n.replicas, Memory: n.admission.ledger, NewPacer: n.newPacer,
 		Tiered: n.opts.Tiering, IsSuperseded: func() bool { return n.role.IsSuperseded() },
-		HasStandby: func() bool { return n.role.IsInvolved() }, Open: n.origin.Guard(n.opts.OpenBackups),
+		HasStandby: func() bool { return n.role.IsInvolved() }, Open: n.origin.Guard(n.opts.OpenBackups), Budget: n.budget,
 	}
 	n.snapshots = backups.NewSnapshots(backupConfig)
 	n.archiver = backups.NewArchiver(backupConfig, n.mux, n.log, n.opts.Version, n.origin.Hold)

@@ -36,12 +36,13 @@ const (
 	Backlog                 // pub/sub, MONITOR and invalidation messages that clients have not read
 	Tracking                // the table of client-side caching
 	Watches                 // subscriptions and the fixed cost of open watches; the changes that a watch reads are Replies
+	Backups                 // a verification, and the partition that historical reads have loaded
 	Kinds     = iota        // number of kinds
 )
 
 // String returns the name used in metrics and INFO.
 func (k Kind) String() string {
-	return [Kinds]string{"replies", "forwarded", "requests", "backlog", "tracking", "watches"}[k]
+	return [Kinds]string{"replies", "forwarded", "requests", "backlog", "tracking", "watches", "backups"}[k]
 }
 
 const (
@@ -97,6 +98,9 @@ func (b *Budget) Capacity() int64 {
 // OverdraftLimit returns the most that one consumer may reserve by force if it can be refused instead. On a full node, that is
 // most of the memory that the pod has left.
 func (b *Budget) OverdraftLimit() int64 { return max(b.Capacity(), b.limit/4, 3*minCapacity) }
+
+// BackupShare returns how much one reader of a backup should reserve at most. Such a reader can work with any amount, and does not wait.
+func (b *Budget) BackupShare() int64 { return b.Capacity() / 4 }
 
 // Limit is Capacity for display: 0 means no limit.
 func (b *Budget) Limit() int64 {

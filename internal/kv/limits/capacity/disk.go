@@ -36,7 +36,7 @@ type Disk struct {
 type Files struct {
 	// Capacity is the free space plus all files of the node, except for Side.
 	Capacity int64
-	// Side is the size of the value files and the spools. ValueReserve is the space that the cleaner of the value files needs.
+	// Side is the size of the value files and the temporary files. ValueReserve is the space that the cleaner of the value files needs.
 	Side, ValueReserve int64
 	// Snapshots is the size of the current snapshots. Log is the size of the segments needed until a replica writes a
 	// new snapshot, and Retained is the size of the segments that could be deleted now.

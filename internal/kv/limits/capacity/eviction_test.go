@@ -31,8 +31,6 @@ func TestLeaderEvictsForTheHoldOfAFollower(t *testing.T) {
 		})
 		return l.Excess(now, 0, false)
 	}
-	require.True(t, peer.CanHold(90*mib))
-	require.False(t, peer.CanHold(91*mib))
 	release := peer.Hold(20 * mib)
 	require.False(t, peer.HoldsAreFree())
 	require.EqualValues(t, 12*mib, excess(0))

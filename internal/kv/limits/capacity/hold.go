@@ -1,16 +1,8 @@
 package capacity
 
-// A hold sets memory aside for work on this node that needs it besides the data, such as reading a partition from a backup.
+// A hold sets memory aside for work on this node that needs it besides the data, such as the snapshots of a backup.
 // The node reports its holds, so the leaders evict to make room for them, and it compacts its garbage as if they were data.
 // Holds never cause a write to be refused.
-
-// CanHold reports whether that many more bytes are free, or would be after eviction.
-func (l *Ledger) CanHold(bytes int64) bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	h := &l.heap
-	return h.Limit == 0 || h.Live-h.Evictable+h.held+bytes <= h.Limit
-}
 
 // Hold sets memory aside until release is called, which must happen once. The memory is available when HoldsAreFree returns true.
 func (l *Ledger) Hold(bytes int64) (release func()) {

@@ -2,6 +2,7 @@ package backups
 
 import (
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/limits/capacity"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
@@ -30,7 +31,6 @@ type Memory interface {
 	Usage() capacity.Usage
 	Footprint() uint64
 	IsStarved() bool
-	CanHold(bytes int64) bool
 	Hold(bytes int64) (release func())
 	HoldsAreFree() bool
 }
@@ -44,6 +44,7 @@ type Config struct {
 	Router   Router
 	Replicas Replicas
 	Memory   Memory
+	Budget   *budget.Budget
 	// Tiered is set if the node keeps cold values on its volume.
 	Tiered bool
 	// IsSuperseded reports whether a standby has taken over from the cluster by a failover.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/service"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/manager"
@@ -26,6 +27,7 @@ type Snapshots struct {
 	router       Router
 	replicas     Replicas
 	memory       Memory
+	budget       *budget.Budget
 	openLocation Opener
 	newPacer     func(ratio int) func()
 	headroom     *snapshotHeadroom
@@ -39,7 +41,7 @@ type Snapshots struct {
 func NewSnapshots(c Config) *Snapshots {
 	return &Snapshots{
 		rt: c.Runtime, router: c.Router, replicas: c.Replicas, memory: c.Memory, openLocation: c.Open, newPacer: c.NewPacer,
-		headroom: &snapshotHeadroom{memory: c.Memory}, open: map[string]*snapshotSet{}, tiered: c.Tiered,
+		headroom: &snapshotHeadroom{memory: c.Memory}, open: map[string]*snapshotSet{}, tiered: c.Tiered, budget: c.Budget,
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
 )
@@ -45,16 +46,5 @@ func TestKeysAreReadFromABackupLargerThanMemory(t *testing.T) {
 		require.Equal(t, value(count-1, 0), readAt(t, n, at, "/keys/"+key(count-1)))
 		require.Greater(t, len(readAt(t, n, at, "/elements/list")), 20*valueBytes)
 	}
-	require.Greater(t, status(t, n).Tier.FileBytes, uint64(count*valueBytes*3/2), "the partition is on the volume")
-}
-
-func TestReadFromABackupNeedsSpaceOnTheVolume(t *testing.T) {
-	t.Parallel()
-	n := nodetest.Start(t, nodetest.Options{Configure: func(n *nodetest.Node) {
-		withBackups(t, true)(n)
-		n.Options.TieringLimit = 4 * memoryLimit
-	}})[0]
-	setStrings(t, n, 2*memoryLimit/valueBytes, 0)
-	taken := enableBackups(t, 0, n).backUp("cold").Taken
-	require.Contains(t, readAt(t, n, taken, "/keys/"+key(7)), "of free space for value files, but loading these keys from the backup needs")
+	require.Less(t, n.Node.Budget().UsedFor(budget.Backups), int64(memoryLimit), "the partition is on the volume")
 }

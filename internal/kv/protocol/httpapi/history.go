@@ -29,8 +29,9 @@ type HistoricalView interface {
 	SlotMap() *ring.SlotMap
 	// Layout reports which databases were single-partition.
 	Layout() ring.Layout
-	// WithStore calls look with the partition's contents. The store is read-only and valid only until look returns.
-	WithStore(ctx context.Context, partition uint32, look func(*store.Store)) error
+	// WithStore calls look with the partition's contents, which may lack the keys whose names in their databases do not begin with prefix.
+	// The store is read-only and valid only until look returns.
+	WithStore(ctx context.Context, partition uint32, prefix string, look func(*store.Store)) error
 }
 
 // historyPath is the prefix for point-in-time reads: /v1/past/2026-12-21T14:03:00Z/keys/{key} returns what
@@ -122,12 +123,23 @@ func (b *historicalBackend) run(c *command.Call) {
 			empty := store.New(0) // the database is in another partition, so this one need not be downloaded
 			empty.Slots.Set(slotMap.Ranges[part.Partition], 0)
 			run(empty)
-		} else if err := past.WithStore(b.ctx, part.Partition, run); err != nil {
+		} else if err := past.WithStore(b.ctx, part.Partition, namePrefix(c), run); err != nil {
 			part.Call.Fail("ERR " + err.Error())
 			continue
 		}
 		part.Call.Finish()
 	}
+}
+
+// namePrefix returns a prefix of the names of all keys that a call can read.
+func namePrefix(c *command.Call) string {
+	stored := scanPrefix(c)
+	keys := c.Spec.KeyArgs(c.Args)
+	if c.Spec.Scope == command.Keys && len(keys) == 1 {
+		stored = c.Args[keys[0].Index]
+	}
+	_, name := ring.ParseStoredKey(stored)
+	return string(name)
 }
 
 // scanPrefix returns the stored prefix of a scan, or nil for another call.

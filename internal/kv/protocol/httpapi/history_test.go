@@ -36,7 +36,7 @@ func (h *fakeHistory) SlotMap() *ring.SlotMap { return ring.NewSlotMap(len(h.par
 
 func (h *fakeHistory) Layout() ring.Layout { return h.layout }
 
-func (h *fakeHistory) WithStore(_ context.Context, partition uint32, visit func(*store.Store)) error {
+func (h *fakeHistory) WithStore(_ context.Context, partition uint32, _ string, visit func(*store.Store)) error {
 	visit(h.parts[partition])
 	return nil
 }

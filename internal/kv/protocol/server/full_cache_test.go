@@ -97,7 +97,7 @@ func TestBackupEvictsWhenWritesOutrunIt(t *testing.T) {
 	require.NotZero(t, c.awaitBackup().Keys)
 }
 
-func TestReadingABackupEvictsButVerifyingItDoesNot(t *testing.T) {
+func TestVerifyingAndReadingABackupEvictNothing(t *testing.T) {
 	t.Parallel()
 	c := startBackedUpCache(t, 1)
 	require.Equal(t, "OK", c.do("SET", "kept", "old"))
@@ -109,8 +109,6 @@ func TestReadingABackupEvictsButVerifyingItDoesNot(t *testing.T) {
 	require.NotZero(t, c.awaitBackup().Verified)
 	require.Equal(t, keys, c.do("DBSIZE"))
 
-	require.Empty(t, c.fill("again", 8*64))
-	require.Greater(t, c.usedMemory(), 7*mib, "the cache gets the memory back")
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+c.node.Options.HTTPAddress+"/v1/past/"+taken+"/keys/kept", nil)
 	require.NoError(t, err)
 	response, err := http.DefaultClient.Do(r)
@@ -119,7 +117,8 @@ func TestReadingABackupEvictsButVerifyingItDoesNot(t *testing.T) {
 	body, err := io.ReadAll(response.Body)
 	require.NoError(t, err)
 	require.Equal(t, "old", string(body))
-	require.Less(t, c.usedMemory(), 7*mib)
+	require.Equal(t, keys, c.do("DBSIZE"))
+	require.Greater(t, c.usedMemory(), 7*mib)
 }
 
 func TestWriteThatCanNeverFitEvictsNothing(t *testing.T) {

@@ -1,33 +1,33 @@
 package server
 
 import (
-	"cmp"
+	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
+	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/kv/protocol/httpapi"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
-	"github.com/ringkv/ringkv/internal/units"
 )
 
 // historyNode adds historical reads to a node, using the cluster's backups. It keeps one historical partition at a time, for
-// historyCacheTTL after its last use. With tiering, its values go to the volume.
+// historyCacheTTL after its last use. What exceeds a share of the memory budget goes to temporary files.
 type historyNode struct {
 	*node.Node
 	cluster.BackupAdmin
 	httpapi.Replicator
 	open func(cluster.BackupLocation) (bucket.Bucket, error)
-	dir  string // scratch space for the archived log
+	name string // of the node
+	dir  string // for the temporary files
 
 	mu     sync.Mutex
 	cached *historicalState // nil if there was no recent read; guarded by mu
@@ -39,20 +39,70 @@ const historyCacheTTL = time.Minute
 // historicalState is the cluster's state at a point in time. It is guarded by historyNode.mu.
 type historicalState struct {
 	*restore.PointInTime
-	at        cluster.Millis
-	partition uint32       // the partition loaded into store
+	at     cluster.Millis
+	usedAt time.Time
+	room   historyRoom
+	swap   *store.Swap
+
 	store     *store.Store // nil until a partition is loaded
-	release   func()       // returns the memory that is reserved for store
-	usedAt    time.Time
+	partition uint32
+	prefix    string // store has at least the keys whose names begin with it
 }
 
-// unload drops the loaded partition, if any.
-func (s *historicalState) unload() {
-	if s.store != nil {
-		s.store.CloseFiles()
-		s.release()
-		s.store, s.release = nil, nil
+// has reports whether the keys with a prefix are loaded.
+func (s *historicalState) has(partition uint32, prefix string) bool {
+	return s.store != nil && s.partition == partition && strings.HasPrefix(prefix, s.prefix)
+}
+
+// load reads the keys of a partition that have a prefix, and possibly others. After an error, the state must be closed.
+func (s *historicalState) load(ctx context.Context, partition uint32, prefix string) error {
+	tooLarge := s.room.check(&s.Manifest.Partitions[partition])
+	switch {
+	case s.HasLog():
+		prefix = ""
+	case s.store != nil && tooLarge == nil: // a client that reads key after key must not cause a download for each
+		for !strings.HasPrefix(s.prefix, prefix) {
+			prefix = prefix[:len(prefix)-1]
+		}
 	}
+	if prefix == "" && tooLarge != nil {
+		return tooLarge
+	}
+	if s.store != nil { // several partitions may be needed, so fetch the log once for all
+		s.store.CloseFiles()
+		s.store = nil
+		all := make([]int, s.Partitions())
+		for i := range all {
+			all[i] = i
+		}
+		if err := s.Fetch(ctx, all); err != nil {
+			return backup.ProblemOf(err)
+		}
+	}
+	s.room.ctx = ctx
+	wanted := []byte(prefix)
+	loaded, err := s.StoreWith(ctx, int(partition), func(key []byte) bool {
+		_, name := ring.ParseStoredKey(key)
+		return bytes.HasPrefix(name, wanted)
+	})
+	if err == nil {
+		err = s.swap.Pass() // settles the memory that stays reserved
+	}
+	if err != nil {
+		return backup.ProblemOf(err)
+	}
+	loaded.Slots.Set(s.Manifest.SlotMap().Ranges[partition], 0)
+	s.store = loaded
+	s.partition, s.prefix = partition, prefix
+	s.usedAt = time.Now() // loading can take longer than the TTL
+	return nil
+}
+
+func (s *historicalState) close() {
+	_ = s.Close() // read-only
+	s.swap.Close()
+	s.store = nil
+	s.room.memory.Close()
 }
 
 // historyView refers to a historicalState, which is reopened if it has been evicted.
@@ -79,11 +129,12 @@ func (n *historyNode) At(ctx context.Context, at cluster.Millis) (httpapi.Histor
 // holds mu.
 func (n *historyNode) layoutOf(ctx context.Context, p *historicalState) (ring.Layout, error) {
 	m := p.Manifest
-	if t, _ := n.Placement(); p.at <= m.Taken || m.ClusterID == t.Map.ClusterID && m.Partitions[0].LayoutChange == t.LayoutChange {
+	t, _ := n.Placement()
+	if !p.HasLog() || (m.ClusterID == t.Map.ClusterID && m.Partitions[0].LayoutChange == t.LayoutChange) {
 		return m.Databases, nil
 	}
 	if p.store == nil {
-		if err := n.load(ctx, p, 0); err != nil {
+		if err := n.load(ctx, p, 0, ""); err != nil {
 			return m.Databases, err
 		}
 	}
@@ -97,17 +148,16 @@ func (v historyView) SlotMap() *ring.SlotMap { return v.slotMap }
 func (v historyView) Layout() ring.Layout { return v.layout }
 
 // WithStore implements httpapi.HistoricalView.
-func (v historyView) WithStore(ctx context.Context, partition uint32, fn func(*store.Store)) (err error) {
+func (v historyView) WithStore(ctx context.Context, partition uint32, prefix string, fn func(*store.Store)) error {
 	v.node.mu.Lock()
 	defer v.node.mu.Unlock()
 	state, err := v.node.openState(ctx, v.at)
-	if err == nil && (state.store == nil || state.partition != partition || state.store.Tiering.Failure() != nil) {
-		err = v.node.load(ctx, state, partition)
+	if err == nil && !state.has(partition, prefix) {
+		err = v.node.load(ctx, state, partition, prefix)
 	}
 	if err != nil {
 		return err
 	}
-	defer store.CatchFailure(&err)
 	fn(state.store)
 	return nil
 }
@@ -137,9 +187,13 @@ func (n *historyNode) openState(ctx context.Context, at cluster.Millis) (*histor
 		return nil, backup.ProblemOf(err)
 	}
 	n.dropCached()
-	n.cached = &historicalState{PointInTime: opened, at: at, usedAt: time.Now()}
-	n.expire(n.cached)
-	return n.cached, nil
+	s := &historicalState{PointInTime: opened, at: at, usedAt: time.Now(), room: historyRoom{node: n.name, scratch: n.Scratch()}}
+	s.room.memory.Init(n.Budget(), budget.Backups)
+	s.swap = store.NewSwap(n.dir, &s.room)
+	s.SetNewStore(s.swap.NewStore)
+	n.cached = s
+	n.expire(s)
+	return s, nil
 }
 
 // expire drops a cached state once it has been unused for historyCacheTTL. The caller holds mu.
@@ -162,69 +216,16 @@ func (n *historyNode) expire(s *historicalState) {
 // dropCached releases the cached state. The caller holds mu.
 func (n *historyNode) dropCached() {
 	if n.cached != nil {
-		n.cached.unload()
-		_ = n.cached.Close() // read-only
+		n.cached.close()
 		n.cached = nil
 	}
 }
 
-// load reads a partition. The caller holds mu.
-func (n *historyNode) load(ctx context.Context, p *historicalState, partition uint32) error {
-	if p.store != nil { // several partitions are needed, so fetch the log once for all
-		p.unload()
-		all := make([]int, p.Partitions())
-		for i := range all {
-			all[i] = i
-		}
-		if err := p.Fetch(ctx, all); err != nil {
-			return backup.ProblemOf(err)
-		}
-	}
-	release, err := n.makeRoom(ctx, p, partition)
+// load loads keys into the cached state, and drops that if it fails. The caller holds mu.
+func (n *historyNode) load(ctx context.Context, s *historicalState, partition uint32, prefix string) error {
+	err := s.load(ctx, partition, prefix)
 	if err != nil {
-		return err
+		n.dropCached()
 	}
-	s, err := p.Store(ctx, int(partition))
-	if err != nil {
-		release()
-		return backup.ProblemOf(err)
-	}
-	s.Slots.Set(p.Manifest.SlotMap().Ranges[partition], 0)
-	p.store, p.partition, p.release, p.usedAt = s, partition, release, time.Now() // loading can take longer than the TTL
-	return nil
-}
-
-// makeRoom reserves the memory for loading a partition, and chooses the kind of store for it. It waits for eviction or spilling.
-func (n *historyNode) makeRoom(ctx context.Context, p *historicalState, partition uint32) (release func(), err error) {
-	s, err := n.Status(ctx)
-	if err != nil {
-		return nil, err
-	}
-	lacks := func(resource string, used, limit, needs uint64) error {
-		return fmt.Errorf("node %s has %s of free %s, but loading these keys from the backup needs %s: "+
-			"restore the backup into a new cluster instead",
-			cmp.Or(s.Name, s.Node.Short()), units.Bytes(limit-min(used, limit)), resource, units.Bytes(needs))
-	}
-	size := &p.Manifest.Partitions[partition]
-	whole, keys := size.Bytes+size.Bytes/4, cluster.TieredMemory(size.Keys, size.Bytes)
-	space := whole
-	if p.at > p.Manifest.Taken {
-		space = 2 * size.Bytes // the keys that later splits have moved are copied back
-	}
-	switch {
-	case !s.HasTiering():
-		err = lacks("memory", s.MemoryRetained(), s.MemoryLimit, whole)
-	case s.Tier.FileBytes+space > s.Tier.FileLimit:
-		err = lacks("space for value files", s.Tier.FileBytes, s.Tier.FileLimit, space)
-	case s.MemoryRetained()+keys > s.MemoryLimit:
-		err = lacks("memory", s.MemoryRetained(), s.MemoryLimit, keys)
-	default: // even for a small partition, to which the archived log may add any amount
-		p.SetNewStore(n.Tiering().NewSpillingStore)
-		return n.Backups().ReserveMemory(ctx, keys)
-	}
-	if !n.Backups().HasMemoryFor(whole) {
-		return nil, err
-	}
-	p.SetNewStore(nil)
-	return n.Backups().ReserveMemory(ctx, whole)
+	return err
 }

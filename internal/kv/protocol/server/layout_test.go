@@ -299,6 +299,12 @@ func TestScansStartOverAfterALayoutChange(t *testing.T) {
 }
 
 func httpGet(t *testing.T, n *nodetest.Node, path string) string {
+	status, body := tryHTTPGet(t, n, path)
+	require.Equal(t, http.StatusOK, status, body)
+	return body
+}
+
+func tryHTTPGet(t *testing.T, n *nodetest.Node, path string) (status int, _ string) {
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+n.Options.HTTPAddress+path, nil)
 	require.NoError(t, err)
 	response, err := http.DefaultClient.Do(r)
@@ -306,8 +312,7 @@ func httpGet(t *testing.T, n *nodetest.Node, path string) string {
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	require.NoError(t, err)
-	require.Equal(t, http.StatusOK, response.StatusCode, string(body))
-	return string(body)
+	return response.StatusCode, string(body)
 }
 
 func TestLayoutChangeIsRefusedWithoutRoom(t *testing.T) {

@@ -3,6 +3,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -77,7 +78,10 @@ func New(n *node.Node, o Options) *Server {
 		})
 	}
 
-	api := &historyNode{Node: n, BackupAdmin: s.Backups, Replicator: s.Standby, open: o.Node.OpenBackups, dir: o.Node.Dir}
+	api := &historyNode{
+		Node: n, BackupAdmin: s.Backups, Replicator: s.Standby, open: o.Node.OpenBackups, dir: o.Node.Dir,
+		name: cmp.Or(o.Node.Name, n.Backups().ID().Short()),
+	}
 	s.API = httpapi.NewAPIServer(apiBackend{api, s.RESP}, o.Audit)
 	return s
 }

@@ -14,6 +14,7 @@ import (
 	. "github.com/ringkv/ringkv/internal/kv/recovery/backup/backuptest"
 	"github.com/ringkv/ringkv/internal/kv/recovery/backup/restore"
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
+	"github.com/ringkv/ringkv/internal/kv/storage/store/storetest"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/golden"
 )
 
@@ -122,16 +123,19 @@ func TestAbsorbingPartitionIsReplayedOnce(t *testing.T) {
 	for _, order := range [][]int{{0, 1}, {1, 0}} {
 		past, err := restore.At(t.Context(), h.Location, At(Second(9)), t.TempDir(), ClusterA)
 		require.NoError(t, err)
-		replays := 0
-		past.SetNewStore(func() *store.Store { replays++; return store.New(0) })
+		replays, swap := 0, storetest.NewSwap(t, 0)
+		past.SetNewStore(func() *store.Store { replays++; return swap.NewStore() })
 		for _, p := range order {
 			s, err := past.Store(t.Context(), p)
 			require.NoError(t, err)
 			it, _ := s.Get([]byte([]string{"b", high}[p]))
 			require.Equal(t, []string{"0", "2"}[p], string(it.Value), order)
 			require.Equal(t, 1, s.Len(), order)
+			s.CloseFiles()
 		}
 		require.Equal(t, []int{1, 3}[order[0]], replays, order)
 		require.NoError(t, past.Close())
+		require.NoError(t, swap.Pass())
+		require.Zero(t, swap.Disk, "every store was closed")
 	}
 }

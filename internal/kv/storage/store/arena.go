@@ -38,6 +38,7 @@ type arena struct {
 	allocated int64      // capacity of all chunks
 	used      int64      // size of all records, live or dead
 	live      int64      // size of all live records
+	sincePass int64      // capacity of the chunks that were added since the last pass of a Swap
 
 	// coldKeys is the number of live stubs, stubBytes their size, and coldBytes the size of their values.
 	coldKeys             int
@@ -198,6 +199,7 @@ func (a *arena) addChunk(size int, epoch uint32) uint32 {
 	size = allocatedSize(size)
 	a.chunks[n] = chunk{data: make([]byte, 0, size), epoch: epoch, minSlot: ring.Slots}
 	a.allocated += int64(size)
+	a.sincePass += int64(size)
 	return n
 }
 

@@ -64,11 +64,8 @@ func (in *snapshotReader) distribute(to func(key []byte) (*Store, []byte), shift
 	}
 	return in.eachItem(func(it *storedItem) error {
 		s, name := to(it.key)
-		switch {
-		case s == nil && it.HasTrees():
-			return in.skipBlocks(int(it.Value[0] & treesMask))
-		case s == nil:
-			return nil
+		if s == nil {
+			return in.skipTrees(it)
 		}
 		it.key = name
 		if s.index.count == 0 {

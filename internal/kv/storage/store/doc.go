@@ -29,7 +29,7 @@
 //	Staging   builds values that arrive in several log entries
 //	Incoming  builds the copy of a child partition, from the pieces of an Exporter
 //
-// A Partial is a store that borrows keys from others.
+// A Partial is a store that borrows keys from others. A Swap holds stores that do not fit in memory, for reads from backups.
 //
 // A Store has no lock. Package state guards the stores that goroutines share, and each method documents whether it then
 // needs the read or the write lock. The slices that a Store returns are valid only while that lock is held.

@@ -116,7 +116,7 @@ func (in *Incoming) AddFragment(fragment []byte, endsPiece bool) error {
 
 // startCopy reads the first piece.
 func (in *Incoming) startCopy(snapshot io.Reader, changes []byte) error {
-	c, err := loadChildCopy(snapshot, in.status, in.tiering.tier, false)
+	c, err := loadChildCopy(snapshot, in.status, loadOptions{tier: in.tiering.tier}, false)
 	if err != nil {
 		return err
 	}
@@ -130,12 +130,13 @@ func (in *Incoming) startCopy(snapshot io.Reader, changes []byte) error {
 }
 
 // loadChildCopy reads the snapshot of a copy, which shares the files of its parent. It may have stubs only if the parent's snapshot has.
-func loadChildCopy(snapshot io.Reader, status CopyStatus, t *tier, allowsStubs bool) (*Store, error) {
+func loadChildCopy(snapshot io.Reader, status CopyStatus, o loadOptions, allowsStubs bool) (*Store, error) {
 	in, err := openAnySnapshot(snapshot, allowsStubs)
 	if err != nil {
 		return nil, err
 	}
-	if in.tier, in.isNested = t, true; in.format == formatWithCopy {
+	in.loadOptions, in.isNested = o, true
+	if in.format == formatWithCopy {
 		return nil, fmt.Errorf("the copy of a partition contains another: %w", ErrCorrupt)
 	}
 	c, err := in.load(firstEpoch)
@@ -278,7 +279,7 @@ func (in *mergeCopy) load(from *snapshotReader) error {
 			err = fmt.Errorf("the copy of a partition contains another: %w", ErrCorrupt)
 		}
 		if err == nil {
-			in.store, err = loadChildCopy(nested, in.status, from.tier, from.format == formatWithStubs)
+			in.store, err = loadChildCopy(nested, in.status, loadOptions{tier: from.tier, swap: from.swap}, from.format == formatWithStubs)
 		}
 		return err
 	}

@@ -26,6 +26,8 @@ type index struct {
 	// splitEpoch is the epoch of the last split. Anything older may be permanently shared with another store; see
 	// Store.Split.
 	splitEpoch uint32
+	// sincePass is about the size of the segments that were allocated since the last pass of a Swap.
+	sincePass int64
 }
 
 func newIndex(epoch uint32) index {
@@ -65,6 +67,7 @@ func (x *index) writable(n uint32) *segment {
 
 // accountReplaced accounts for the slots of a segment that are about to be replaced.
 func (x *index) accountReplaced(seg *segment) {
+	x.sincePass += int64(len(seg.slots)+moreSlots) * 8
 	if x.isFrozen(seg.epoch) {
 		x.copied += int64(len(seg.slots)) * 8
 	}
@@ -112,6 +115,7 @@ func (x *index) refill(n uint32, entries []entry) {
 	}
 	x.count += fresh.count - seg.count
 	x.slots += len(fresh.slots) - len(seg.slots)
+	x.sincePass += int64(len(fresh.slots)) * 8
 	*seg = fresh
 }
 
@@ -216,6 +220,7 @@ func (x *index) merge(n, tag uint32) bool {
 		}
 	}
 	x.slots += len(joined.slots) - len(seg.slots) - len(h.slots)
+	x.sincePass += int64(slots) * 8
 	x.maxSegmentSlots = max(x.maxSegmentSlots, slots)
 	x.segments[n] = joined
 	x.segments[other] = segment{}

@@ -56,7 +56,7 @@ const (
 // errAbandoned ends a command that has run for long enough with placeholders.
 var errAbandoned = errors.New("store: the attempt has missed")
 
-// readFailure is the panic for a cold value that cannot be read; see CatchFailure.
+// readFailure is the panic for a cold value that cannot be read, or a failed pass of a Swap; see CatchFailure.
 type readFailure struct{ error }
 
 // CatchFailure must be deferred by code that reads cold values outside an attempt. It sets *err if one cannot be read.

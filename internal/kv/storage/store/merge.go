@@ -28,6 +28,8 @@ func (s *Store) Absorb() error {
 		return errors.New("there is no complete copy of the adjacent partition")
 	}
 	s.Incoming.mergeCopy = mergeCopy{}
+	s.swap.Add(child) // its blocks are needed until the end
+	defer s.swap.remove(child)
 	s.Slots.Prune(math.MaxInt) // the stale copies of the child's keys would become visible again
 	both := ring.Range{First: s.splitLeftovers.own.First, End: status.Slots().End}
 	s.Slots.Set(both, s.Slots.extent.Resized(s.splitLeftovers.own, both))
@@ -88,6 +90,7 @@ func (s *Store) adoptKeys(child *Store) {
 	ours, theirs := s.Evictor.codec(), child.Evictor.codec()
 	var withTrees [][]byte
 	for n := range child.index.segments {
+		s.swap.relieve()
 		from := &child.index.segments[n]
 		for i, e := range from.slots {
 			if e == 0 {

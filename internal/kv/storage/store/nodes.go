@@ -17,6 +17,7 @@ type nodeTable struct {
 	used      int64          // total length of the nodes
 	allocated int64          // total capacity of the nodes
 	cold      int64          // total length of the leaves that are in files
+	sincePass int64          // capacity of the nodes that were allocated since the last pass of a Swap
 }
 
 // idAllocator allocates the IDs of one class of nodes. Inner nodes are few and are visited by every search, so they
@@ -67,6 +68,7 @@ func (t *treeNodes) Edit(id uint32) []byte {
 			t.accountPinned(*epoch, cap(body))
 		}
 		body = append(make([]byte, 0, cap(body)), body...)
+		t.nodes.sincePass += int64(cap(body))
 		t.writablePage(id)[id%pageNodes], *epoch = body, t.index.epoch
 	}
 	return body
@@ -95,6 +97,7 @@ func (t *treeNodes) Put(id uint32, body []byte) {
 	t.accountPinned(*epoch, cap(*old))
 	t.nodes.used += int64(len(body) - len(*old))
 	t.nodes.allocated += int64(cap(body) - cap(*old))
+	t.nodes.sincePass += int64(cap(body))
 	t.nodes.cold += coldLength(body) - coldLength(*old)
 	*old, *epoch = body, t.index.epoch
 }

@@ -23,6 +23,7 @@ func (sl *Slots) Prune(limit int) (more bool) {
 			sl.next = 0 // concurrent writes have moved some keys to segments already pruned
 		}
 		work += sl.pruneSegment(sl.next)
+		sl.keys.swap.relieve()
 	}
 	sl.endPruning()
 	return !sl.IsPruned()

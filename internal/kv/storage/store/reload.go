@@ -202,7 +202,7 @@ func (in *snapshotReader) reloadKey(s *Store) error {
 }
 
 func (in *snapshotReader) reloadRest(s *Store) error {
-	rest, err := load(in.r, nil, nil, firstEpoch)
+	rest, err := load(in.r, loadOptions{}, firstEpoch)
 	if err != nil {
 		return err
 	}

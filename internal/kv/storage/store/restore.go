@@ -27,8 +27,12 @@ var errNoValueFiles = fmt.Errorf("it refers to value files, which are missing: %
 // All input is validated, and no length is trusted before its bytes have been read. On failure the store is unchanged.
 //
 // The new content is built separately, so both are in memory for a while. The caller must hold the write lock.
-func (s *Store) Restore(r io.Reader) error {
-	fresh, err := load(r, s.Tiering.tier, s.spool, s.index.epoch) // no open snapshot references the new content
+func (s *Store) Restore(r io.Reader) error { return s.RestoreOnly(r, nil) }
+
+// RestoreOnly is like Restore, but leaves out the keys for which keep, unless it is nil, returns false.
+func (s *Store) RestoreOnly(r io.Reader, keep func(key []byte) bool) error {
+	o := loadOptions{tier: s.Tiering.tier, spool: s.spool, swap: s.swap, keep: keep}
+	fresh, err := load(r, o, s.index.epoch) // no open snapshot references the new content
 	if err != nil {
 		return fmt.Errorf("restore snapshot: %w", err)
 	}
@@ -47,14 +51,22 @@ func (s *Store) Restore(r io.Reader) error {
 	return nil
 }
 
-// load builds a store from a snapshot, with memory of the given epoch. t and blocks may be nil.
-func load(src io.Reader, t *tier, blocks *spool.Spool, epoch uint32) (_ *Store, err error) {
+// loadOptions describes the store that load builds. Each field may be nil.
+type loadOptions struct {
+	tier  *tier
+	spool *spool.Spool
+	swap  *Swap
+	keep  func(key []byte) bool
+}
+
+// load builds a store from a snapshot, with memory of the given epoch.
+func load(src io.Reader, o loadOptions, epoch uint32) (_ *Store, err error) {
 	defer CatchFailure(&err)
 	in, err := openAnySnapshot(src, true) // format 9 need not have a stub, and then needs no files
 	if err != nil {
 		return nil, err
 	}
-	in.tier, in.spool = t, blocks
+	in.loadOptions = o
 	return in.load(epoch)
 }
 
@@ -62,10 +74,18 @@ func (in *snapshotReader) load(epoch uint32) (*Store, error) {
 	fresh := New(in.seed)
 	fresh.index, fresh.revision, fresh.spool = newIndex(epoch), in.revision, in.spool
 	fresh.Tiering.setTier(in.tier)
+	in.swap.Add(fresh)
+	defer in.swap.remove(fresh) // its content becomes a part of another store
 	if err := in.loadTombstones(fresh); err != nil {
 		return nil, err
 	}
-	if err := in.eachItem(func(it *storedItem) error { return in.add(fresh, it, 0) }); err != nil {
+	err := in.eachItem(func(it *storedItem) error {
+		if in.keep != nil && !in.keep(it.key) {
+			return in.skipTrees(it)
+		}
+		return in.add(fresh, it, 0)
+	})
+	if err != nil {
 		return nil, err
 	}
 	if err := in.loadRest(fresh); err != nil {
@@ -110,11 +130,10 @@ func (in *snapshotReader) loadRest(fresh *Store) error {
 // snapshotReader reads a snapshot whose header has been parsed.
 type snapshotReader struct {
 	*checksumReader
+	loadOptions
 	format, tombstoneCount uint32
 	seed, revision, count  uint64
-	tier                   *tier        // for the store that load builds; may be nil
-	spool                  *spool.Spool // likewise
-	dropsSeeds             bool         // the trees get the seed of their new store
+	dropsSeeds             bool // the trees get the seed of their new store
 	hasRequestIDs          bool
 	isNested               bool // it is the copy of a child in another snapshot
 }
@@ -344,6 +363,14 @@ func (in *snapshotReader) eachBlock(f func(tree.Elements) error) error {
 			return err
 		}
 	}
+}
+
+// skipTrees skips the tree elements that follow a key.
+func (in *snapshotReader) skipTrees(it *storedItem) error {
+	if it.Kind&coldKind != 0 || !it.HasTrees() {
+		return nil
+	}
+	return in.skipBlocks(int(it.Value[0] & treesMask))
 }
 
 // skipBlocks skips n sequences of blocks.

@@ -119,6 +119,7 @@ func (s *Store) Split(own, others ring.Range, into uint32) *Store {
 	s.compact.victim, s.compact.notBefore = 0, 0
 	t := New(s.seed)
 	t.table, t.Tiering.tier, t.revision, t.startRevision = s.table.clone(), s.Tiering.tier.clone(), s.revision, s.revision
+	s.swap.Add(t)
 	t.tombstones, t.requests, t.blocks = s.tombstones, s.requests.clone(), s.blocks.clone()
 	if s.Evictor != nil {
 		t.replaceEvictor(s.Evictor, s.Evictor.policies)

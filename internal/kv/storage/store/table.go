@@ -25,6 +25,7 @@ type table struct {
 	splitLeftovers splitLeftovers
 	undo           *undoLog // nil outside Begin and Commit or Rollback
 	partial        *Partial // nil unless the store was created by NewPartial
+	swap           *Swap    // nil unless the store was added to a Swap
 }
 
 // Len returns the number of keys, including expired ones. The caller must hold the read lock.

@@ -144,6 +144,7 @@ func (t *tier) clone() *tier {
 // CloseFiles releases the store's files. Its cold values cannot be read afterwards, except through open snapshots. It needs no lock.
 func (s *Store) CloseFiles() {
 	s.blocks.close()
+	s.swap.remove(s)
 	if s.Tiering.tier != nil {
 		s.Tiering.tier.files.Close()
 		s.Tiering.tier.writer.Close()
@@ -256,8 +257,10 @@ func (ti *Tiering) SetRelief(relief func(*Store)) {
 	}
 }
 
-// Relieve records that the store has grown by about that many bytes, and calls the function from SetRelief if that is due.
+// Relieve records that the store has grown by about that many bytes, and calls the function from SetRelief or runs a pass of the
+// store's Swap if that is due.
 func (s *Store) Relieve(bytes int) {
+	s.swap.relieve()
 	if t := s.Tiering.tier; t != nil && t.relief != nil && s.undo == nil {
 		if t.grown += bytes; t.grown >= reliefBytes {
 			t.grown = 0

@@ -26,6 +26,8 @@ func (h fakeHost) Cluster() (*cluster.Map, cluster.NodeID) { return h.m, "n1" }
 
 func (fakeHost) Pace() func() { return func() {} }
 
+func (fakeHost) BorrowMemory(wanted int64) (int64, func()) { return wanted, func() {} }
+
 func newTestManager(b bucket.Bucket, m *cluster.Map) *Manager {
 	open := func(cluster.BackupLocation) (bucket.Bucket, error) { return b, nil }
 	return New(Options{Host: fakeHost{m: m}, OpenBackups: open, OpenRestore: open, Logger: slog.New(slog.DiscardHandler)})

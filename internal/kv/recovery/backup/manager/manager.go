@@ -31,6 +31,8 @@ type Host interface {
 	Cluster() (m *cluster.Map, manager cluster.NodeID)
 	// Pace returns a function that background work calls between small steps to yield to client requests.
 	Pace() (rest func())
+	// BorrowMemory reserves the wanted bytes of memory, or as many as the node can spare, until release is called.
+	BorrowMemory(wanted int64) (granted int64, release func())
 }
 
 // Remote is a client for another node. Its BackupAdmin methods succeed only if that node's manager is active.

@@ -302,7 +302,9 @@ func (am *activeManager) startVerifying(ctx context.Context, b cluster.Backup) (
 			throttled := pacedBucket{location, am.manager.opts.Host.Pace()}
 			now, _ := am.manager.opts.Host.Cluster()
 			scope := restore.LogScope{Until: am.nextIntactAfter(m.Taken), Archiving: now.Settings.Backups.LogSeconds > 0}
-			return restore.VerifyWith(ctx, throttled, m, scope, func(done uint64) { am.setProgress(done, b.Bytes) })
+			memory, release := am.manager.opts.Host.BorrowMemory(restore.VerifyMemory(m))
+			defer release()
+			return restore.VerifyWith(ctx, throttled, m, scope, memory, func(done uint64) { am.setProgress(done, b.Bytes) })
 		}, nil
 	})
 }

@@ -88,7 +88,9 @@ func (p *PointInTime) joinLineages(ctx context.Context, partition int) (all *lin
 		if last, err = p.recoverLineage(ctx, int(before)); err != nil {
 			return nil, false, err
 		}
-		if first = slots.First(before); last.end <= wanted.First {
+		first = slots.First(before)
+		if last.end <= wanted.First {
+			last.store.CloseFiles()
 			continue
 		}
 		if last.end < all.end {
@@ -96,6 +98,8 @@ func (p *PointInTime) joinLineages(ctx context.Context, partition int) (all *lin
 			if err := addKeys(last.store, all.store); err != nil {
 				return nil, false, err
 			}
+		} else {
+			all.store.CloseFiles()
 		}
 		all, hasEarlier = &lineage{store: last.store, end: max(all.end, last.end)}, true
 	}

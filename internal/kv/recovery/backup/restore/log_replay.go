@@ -42,7 +42,8 @@ func (l *recoveryLog) replay(partition int, s *store.Store, plan *replayPlan) (*
 	}
 	for _, r := range all[1:] {
 		if slices.Contains(absorbed, r.partition) {
-			continue // it was replayed only for its children, and for the outcomes of its transactions
+			r.store.CloseFiles() // it was replayed only for its children, and for the outcomes of its transactions
+			continue
 		}
 		if err := addKeys(s, r.store); err != nil {
 			return nil, err
@@ -81,9 +82,10 @@ func (l *recoveryLog) replayFrom(s *store.Store, plan *replayPlan, partition uin
 	return all, nil
 }
 
-// addKeys copies the keys of a store with other slots into s, and the index catalogs that go with those slots.
+// addKeys copies the keys of a store with other slots into s, and the index catalogs that go with those slots. It closes child.
 func addKeys(s, child *store.Store) error {
 	s.AdoptIndexCatalogs(child, child.Slots.Range())
+	revision := max(s.Revision(), child.Revision())
 	snapshot := snapshotReader(child)
 	defer snapshot.Close()
 	s.Slots.Prune(math.MaxInt)
@@ -91,7 +93,7 @@ func addKeys(s, child *store.Store) error {
 	if _, err := store.Distribute(snapshot, func([]byte) *store.Store { return s }, 0); err != nil {
 		return err
 	}
-	s.StartAtRevision(max(s.Revision(), child.Revision()))
+	s.StartAtRevision(revision)
 	return nil
 }
 
@@ -246,7 +248,9 @@ func (r *replay) apply() error {
 	}
 	r.replayed = r.replayed.next(r.applied, &b)
 	before := r.store.Bytes()
+	r.store.SuspendSwap()
 	effects, err := r.machine.Apply(r.state, state.Entry{Batch: b}, r)
+	r.store.ResumeSwap()
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"slices"
+	"sync"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -60,7 +61,7 @@ func (p *PointInTime) Partitions() int { return len(p.Manifest.Partitions) }
 // Fetch downloads the archived log of several partitions in one pass. Without it, the whole log is read again for each
 // partition.
 func (p *PointInTime) Fetch(ctx context.Context, partitions []int) error {
-	if p.until <= p.Manifest.Taken || p.log != nil {
+	if !p.HasLog() || p.log != nil {
 		return nil
 	}
 	var err error
@@ -92,11 +93,21 @@ func (p *PointInTime) fetchUpTo(ctx context.Context, partition int) error {
 // Store returns the state of a partition. Transactions are atomic across the stores of all partitions. After merges, it is fastest in
 // slot order.
 func (p *PointInTime) Store(ctx context.Context, partition int) (*store.Store, error) {
-	if p.until <= p.Manifest.Taken {
-		return p.load(ctx, partition)
+	return p.StoreWith(ctx, partition, nil)
+}
+
+// StoreWith is like Store, but may leave out the keys for which wanted, unless it is nil, returns false. It never does if HasLog is true,
+// because the result of a logged command can depend on any other key.
+func (p *PointInTime) StoreWith(ctx context.Context, partition int, wanted func(key []byte) bool) (_ *store.Store, err error) {
+	defer store.CatchFailure(&err)
+	if !p.HasLog() {
+		return p.load(ctx, partition, wanted)
 	}
 	return p.followMerges(ctx, partition)
 }
+
+// HasLog reports whether the recovery point is after the backup.
+func (p *PointInTime) HasLog() bool { return p.until > p.Manifest.Taken }
 
 // recoverLineage replays a partition of the backup up to the recovery point.
 func (p *PointInTime) recoverLineage(ctx context.Context, partition int) (*lineage, error) {
@@ -126,7 +137,10 @@ func (p *PointInTime) execute(ctx context.Context, partition int, txns map[uint6
 		return err
 	}
 	defer release()
-	_, err = p.replay(ctx, t, partition, &replayPlan{resolution: resolution{ends: t.firstUnreplayed()}, outcomes: txns})
+	l, err := p.replay(ctx, t, partition, &replayPlan{resolution: resolution{ends: t.firstUnreplayed()}, outcomes: txns})
+	if err == nil {
+		l.store.CloseFiles()
+	}
 	return err
 }
 
@@ -140,7 +154,7 @@ func (p *PointInTime) logFor(ctx context.Context, partition int) (t *recoveryLog
 }
 
 func (p *PointInTime) replay(ctx context.Context, t *recoveryLog, partition int, plan *replayPlan) (*lineage, error) {
-	s, err := p.load(ctx, partition)
+	s, err := p.load(ctx, partition, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -151,9 +165,12 @@ func (p *PointInTime) replay(ctx context.Context, t *recoveryLog, partition int,
 	return l, nil
 }
 
-func (p *PointInTime) load(ctx context.Context, partition int) (*store.Store, error) {
+func (p *PointInTime) load(ctx context.Context, partition int, wanted func(key []byte) bool) (*store.Store, error) {
 	s := p.newStore()
-	if err := LoadPartition(ctx, p.bucket, p.Manifest, partition, s, p.noteRead); err != nil {
+	restore := func(snapshot io.Reader) error {
+		return s.RestoreOnly(backup.WithProgress(snapshot, p.noteRead), wanted)
+	}
+	if err := readSnapshot(ctx, p.bucket, p.Manifest, partition, restore); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -178,17 +195,22 @@ func (p *PointInTime) newStore() *store.Store {
 func LoadPartition(
 	ctx context.Context, b bucket.Bucket, m *backup.Manifest, partition int, s *store.Store, onRead func(bytes int) error,
 ) error {
+	return readSnapshot(ctx, b, m, partition, func(snapshot io.Reader) error { return s.Restore(backup.WithProgress(snapshot, onRead)) })
+}
+
+// readSnapshot passes a partition's snapshot to use.
+func readSnapshot(ctx context.Context, b bucket.Bucket, m *backup.Manifest, partition int, use func(io.Reader) error) error {
 	r, err := backup.OpenSnapshot(ctx, b, m, partition)
 	if err != nil {
-		return err
+		return backup.ClassifyReadError(m, partition, err)
 	}
 	defer r.Close()
-	return backup.ClassifyReadError(m, partition, s.Restore(backup.WithProgress(r, onRead)))
+	return backup.ClassifyReadError(m, partition, use(r))
 }
 
 // Open returns the state of a partition in the same format as OpenSnapshot.
 func (p *PointInTime) Open(ctx context.Context, partition int) (io.ReadCloser, error) {
-	if p.until <= p.Manifest.Taken {
+	if !p.HasLog() {
 		return backup.OpenSnapshot(ctx, p.bucket, p.Manifest, partition)
 	}
 	s, err := p.Store(ctx, partition)
@@ -198,17 +220,32 @@ func (p *PointInTime) Open(ctx context.Context, partition int) (io.ReadCloser, e
 	return snapshotReader(s), nil
 }
 
+// storeReader streams a snapshot of a store.
+type storeReader struct {
+	*io.PipeReader
+	store    *store.Store
+	snapshot *store.Snapshot
+	writer   sync.WaitGroup
+}
+
 // snapshotReader streams a snapshot of s. The caller must not use s afterwards.
 func snapshotReader(s *store.Store) io.ReadCloser {
-	r, w := io.Pipe()
-	snapshot := s.Snapshot()
-	go func() {
-		_, err := snapshot.WriteTo(w)
-		snapshot.Release()
-		s.CloseFiles()
-		_ = w.CloseWithError(err) // nil yields io.EOF
-	}()
+	from, to := io.Pipe()
+	r := &storeReader{PipeReader: from, store: s, snapshot: s.Snapshot()}
+	r.writer.Go(func() {
+		_, err := r.snapshot.WriteTo(to)
+		_ = to.CloseWithError(err) // nil yields io.EOF
+	})
 	return r
+}
+
+// Close closes the store. It first waits for the writer, which may be reading the files of a store.Swap.
+func (r *storeReader) Close() error {
+	err := r.PipeReader.Close()
+	r.writer.Wait()
+	r.snapshot.Release()
+	r.store.CloseFiles()
+	return err
 }
 
 // Close deletes the downloaded log.

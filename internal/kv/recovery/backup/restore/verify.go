@@ -21,18 +21,18 @@ type LogScope struct {
 // the result in the backup location. Damage to the log is not an error; List reports it. Errors other than damage leave the stored
 // result unchanged. progress is called with the number of key and value bytes read so far.
 func Verify(ctx context.Context, b bucket.Bucket, m *backup.Manifest, progress func(done uint64)) error {
-	return VerifyWith(ctx, b, m, LogScope{}, progress)
+	return VerifyWith(ctx, b, m, LogScope{}, VerifyMemory(m), progress)
 }
 
-// VerifyWith is Verify for a part of the log.
-func VerifyWith(ctx context.Context, b bucket.Bucket, m *backup.Manifest, scope LogScope, progress func(uint64)) error {
+// VerifyWith is Verify for a part of the log, and with about that many bytes of memory; see VerifyMemory.
+func VerifyWith(ctx context.Context, b bucket.Bucket, m *backup.Manifest, scope LogScope, memory int64, progress func(uint64)) error {
 	done := uint64(0)
 	slotMap := m.SlotMap()
 	for i, p := range m.Partitions {
 		if slotMap.IsMerged(uint32(i)) {
 			continue
 		}
-		if err := verifyPartition(ctx, b, m, i); err != nil {
+		if err := verifyPartition(ctx, b, m, i, memory); err != nil {
 			cause, isDamage := backup.DamageOf(err)
 			if isDamage {
 				result := backup.VerificationRecord{Damage: cause, Layer: findCorruptLayer(ctx, b, m, i), Archiving: scope.Archiving}
@@ -50,19 +50,14 @@ func VerifyWith(ctx context.Context, b bucket.Bucket, m *backup.Manifest, scope 
 	return saveVerification(ctx, b, m, backup.VerificationRecord{Log: log, Archiving: scope.Archiving})
 }
 
-func verifyPartition(ctx context.Context, b bucket.Bucket, m *backup.Manifest, partition int) error {
-	keys, revision, err := scanAndCount(func(use func(io.Reader) error) error {
-		r, err := backup.OpenSnapshot(ctx, b, m, partition)
-		if err != nil {
-			return err
-		}
-		defer r.Close()
-		return use(r)
-	})
+func verifyPartition(ctx context.Context, b bucket.Bucket, m *backup.Manifest, partition int, memory int64) error {
+	want := m.Partitions[partition]
+	read := func(use func(io.Reader) error) error { return readSnapshot(ctx, b, m, partition, use) }
+	keys, revision, err := scanAndCount(read, want.Keys, memory)
 	if err != nil {
-		return backup.ClassifyReadError(m, partition, err)
+		return err
 	}
-	if want := m.Partitions[partition]; keys != want.Keys || revision != want.Revision {
+	if keys != want.Keys || revision != want.Revision {
 		return backup.Damaged(m.Name, "partition %d has %d keys at revision %d, expected %d keys at revision %d",
 			partition, keys, revision, want.Keys, want.Revision)
 	}

@@ -3,6 +3,7 @@ package restore
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"testing"
@@ -12,18 +13,32 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/store"
 )
 
-func TestVerificationFindsADuplicateKey(t *testing.T) {
+func TestVerificationFindsADuplicateKeyWithAnyMemory(t *testing.T) {
+	const count = 1000
 	s := store.New(0)
-	s.Set([]byte("key-a"), []byte("1"), 0)
-	s.Set([]byte("key-b"), []byte("2"), 0)
+	for i := range count {
+		s.Set(fmt.Appendf(nil, "key-%03d", i), []byte("1"), 0)
+	}
 	intact, err := io.ReadAll(snapshotReader(s))
 	require.NoError(t, err)
-	repeated := bytes.Replace(intact[:len(intact)-crc32.Size], []byte("key-b"), []byte("key-a"), 1)
-	repeated = binary.LittleEndian.AppendUint32(repeated, crc32.Checksum(repeated, castagnoli))
-	keys, _, err := scanAndCount(func(use func(io.Reader) error) error { return use(bytes.NewReader(intact)) })
-	require.NoError(t, err)
-	require.Equal(t, uint64(2), keys)
-	_, _, err = scanAndCount(func(use func(io.Reader) error) error { return use(bytes.NewReader(repeated)) })
-	require.ErrorIs(t, err, store.ErrCorrupt)
-	require.ErrorContains(t, err, "duplicate key")
+	for memory, wantPasses := range map[int64]int{maxVerifyMemory: 1, count * hashBytes / 4: 5} {
+		passes := 0
+		scan := func(snapshot []byte) (keys uint64, err error) {
+			keys, _, err = scanAndCount(func(use func(io.Reader) error) error {
+				passes++
+				return use(bytes.NewReader(snapshot))
+			}, count, memory)
+			return keys, err
+		}
+		keys, err := scan(intact)
+		require.NoError(t, err)
+		require.Equal(t, uint64(count), keys)
+		require.Equal(t, wantPasses, passes)
+		for i := 1; i < count; i += 20 { // their hashes belong to different passes
+			repeated := bytes.Replace(intact[:len(intact)-crc32.Size], []byte("key-000"), fmt.Appendf(nil, "key-%03d", i), 1)
+			_, err = scan(binary.LittleEndian.AppendUint32(repeated, crc32.Checksum(repeated, castagnoli)))
+			require.ErrorIs(t, err, store.ErrCorrupt)
+			require.ErrorContains(t, err, "duplicate key")
+		}
+	}
 }
