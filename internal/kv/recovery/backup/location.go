@@ -48,7 +48,7 @@ func ProblemOf(err error) *cluster.BackupProblem {
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return problem(cluster.BackupCertificateUntrusted,
 			": check the endpoint, or add the store's CA certificate as ca.crt to the Secret or directory with the credentials")
-	case errors.As(err, &netErr):
+	case errors.As(err, &netErr), errors.Is(err, bucket.ErrTokenService):
 		return problem(cluster.BackupBucketUnreachable, ": will retry")
 	default:
 		return problem(cluster.BackupFailed, "")

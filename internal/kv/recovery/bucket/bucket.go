@@ -20,6 +20,8 @@ var (
 	ErrFull         = errors.New("the backup location is full")
 	// ErrWrongRegion means that the bucket is not in the configured region.
 	ErrWrongRegion = errors.New("wrong region")
+	// ErrTokenService means that the service that issues credentials is overloaded or has failed. The call may be retried.
+	ErrTokenService = errors.New("the token service is unavailable")
 	// ErrKMS is an ErrAccessDenied for the encryption key rather than the bucket.
 	ErrKMS = fmt.Errorf("%w for the KMS key", ErrAccessDenied)
 )

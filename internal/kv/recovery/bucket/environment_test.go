@@ -2,9 +2,11 @@ package bucket_test
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -47,6 +49,36 @@ func TestPrivateCAWithKeysInTheEnvironment(t *testing.T) {
 
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "misspelled"), nil, 0o600))
 	require.ErrorContains(t, createVia(t, bucket.Options{Endpoint: "https://store.test", Credentials: dir}, address), "needs the keys")
+}
+
+func TestWebIdentityBehindAPrivateCA(t *testing.T) {
+	dir, store := clearEnvironment(t), buckettest.New(t)
+	podToken := filepath.Join(t.TempDir(), "token")
+	require.NoError(t, os.WriteFile(podToken, []byte("of the pod"), 0o600))
+	t.Setenv("AWS_WEB_IDENTITY_TOKEN_FILE", podToken)
+	t.Setenv("AWS_ROLE_ARN", "arn:aws:iam::1:role/shop")
+	var isUp atomic.Bool
+	address, certificate := serveTLS(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Host == "store.test":
+			store.ServeHTTP(w, r)
+		case !isUp.Load():
+			w.WriteHeader(http.StatusServiceUnavailable)
+		default:
+			_, _ = fmt.Fprintf(w, `<AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">
+				<AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>%s</AccessKeyId><SecretAccessKey>%s</SecretAccessKey>
+				<Expiration>2100-01-01T00:00:00Z</Expiration></Credentials></AssumeRoleWithWebIdentityResult>
+				</AssumeRoleWithWebIdentityResponse>`, buckettest.AccessKeyID, buckettest.SecretAccessKey)
+		}
+	}), "store.test", "sts.amazonaws.com")
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "ca.crt"), certificate, 0o600))
+	options := bucket.Options{Endpoint: "https://store.test", Credentials: dir}
+
+	err := createVia(t, options, address)
+	require.ErrorIs(t, err, bucket.ErrTokenService)
+	require.NotErrorIs(t, err, bucket.ErrAccessDenied)
+	isUp.Store(true)
+	require.NoError(t, createVia(t, options, address))
 }
 
 func TestCredentialsFromTheAWSConfiguration(t *testing.T) {

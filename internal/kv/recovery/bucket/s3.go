@@ -61,7 +61,8 @@ func openS3(bucket, dirName string, o Options, transport *http.Transport) (Bucke
 		region = os.Getenv("AWS_REGION")
 		s.regional.guessed.Store(region != "")
 	}
-	creds, roundTripper := credentialsOf(o.Credentials), withCustomCA(transport, o.Credentials, os.Getenv("AWS_CA_BUNDLE"))
+	roundTripper := withCustomCA(transport, o.Credentials, os.Getenv("AWS_CA_BUNDLE"))
+	creds := credentialsOf(o.Credentials, roundTripper)
 	s.policies = newS3Policies((&http.Client{Transport: roundTripper}).CloseIdleConnections)
 	s.regional.connect = func(region string) (*minio.Core, error) {
 		c, err := minio.NewCore(host, &minio.Options{

@@ -10,11 +10,14 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
 
-// credentialsOf returns the credentials in a directory, or those from the environment if it is "".
-func credentialsOf(dirName string) *credentials.Credentials {
-	environment := &wrappingProvider{Provider: defaultProvider()}
+// credentialsOf returns the credentials in a directory, or those from the environment if it is "". transport reaches the token
+// services.
+func credentialsOf(dirName string, transport http.RoundTripper) *credentials.Credentials {
+	environment := &wrappingProvider{Provider: defaultProvider(transport)}
 	if dirName != "" {
 		return credentials.New(secretDir{dirName, credentials.New(environment)})
 	}
@@ -64,8 +67,8 @@ func (d secretDir) Retrieve() (credentials.Value, error) { return d.RetrieveWith
 func (d secretDir) IsExpired() bool { return true }
 
 // defaultProvider selects a credential source in the same order as the AWS tools.
-func defaultProvider() credentials.Provider {
-	var identity credentials.Provider = &credentials.IAM{Client: &http.Client{Timeout: 5 * time.Second}}
+func defaultProvider(transport http.RoundTripper) credentials.Provider {
+	var identity credentials.Provider = &credentials.IAM{Client: &http.Client{Transport: tokenTransport{transport}, Timeout: 5 * time.Second}}
 	switch {
 	case os.Getenv("AWS_ACCESS_KEY_ID") != "":
 		return &credentials.EnvAWS{}
@@ -80,6 +83,19 @@ func defaultProvider() credentials.Provider {
 		return &profileOr{otherwise: identity}
 	}
 	return identity
+}
+
+// tokenTransport turns a temporary status into an ErrTokenService. The library's errors do not have the status.
+type tokenTransport struct{ base http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (t tokenTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := t.base.RoundTrip(r)
+	if err != nil || !retry.IsTemporaryStatus(response.StatusCode) {
+		return response, err
+	}
+	_ = response.Body.Close() // only the status matters
+	return nil, fmt.Errorf("%w: %s", ErrTokenService, response.Status)
 }
 
 // hasTokenService reports whether the environment names a service that issues credentials to the pod.
@@ -129,12 +145,12 @@ func (p *profileOr) IsExpired() bool {
 	return p.profile.IsExpired()
 }
 
-// wrappingProvider wraps a provider's errors in ErrAccessDenied, with an explanation.
+// wrappingProvider wraps a provider's errors in ErrAccessDenied, with an explanation, unless the token service is unavailable.
 type wrappingProvider struct{ credentials.Provider }
 
 func (p *wrappingProvider) RetrieveWithCredContext(c *credentials.CredContext) (credentials.Value, error) {
 	v, err := p.Provider.RetrieveWithCredContext(c)
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrTokenService) {
 		err = fmt.Errorf("%w: no credentials were found in the environment or through the identity of this pod or machine: %w",
 			ErrAccessDenied, err)
 	}

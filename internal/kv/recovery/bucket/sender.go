@@ -11,6 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cloud.google.com/go/compute/metadata"
+	"github.com/Azure/azure-sdk-for-go/sdk/azidentity"
+	"golang.org/x/oauth2"
+
 	"github.com/ringkv/ringkv/internal/kv/recovery/retry"
 )
 
@@ -61,21 +65,45 @@ func (s *sender) token(ctx context.Context) (token, error) {
 		return *t, nil
 	}
 	t, err := s.issue(ctx)
-	if err != nil {
-		return t, tokenError{err}
+	if err == nil {
+		s.cached.Store(&t)
+		return t, nil
 	}
-	s.cached.Store(&t)
-	return t, nil
+	old := s.cached.Load()
+	if old != nil && time.Now().Before(old.expiry) {
+		return *old, nil
+	}
+	return t, tokenError{err}
 }
 
-// tokenError is the ErrAccessDenied of a request for a token.
+// tokenError is the ErrTokenService or the ErrAccessDenied of a request for a token.
 type tokenError struct{ cause error }
 
 func (e tokenError) Error() string {
-	return fmt.Sprintf("%s: cannot get a token: %.1000q", ErrAccessDenied, strings.Join(strings.Fields(e.cause.Error()), " "))
+	return fmt.Sprintf("%s: cannot get a token: %.1000q", e.Unwrap(), strings.Join(strings.Fields(e.cause.Error()), " "))
 }
 
-func (tokenError) Unwrap() error { return ErrAccessDenied }
+// Unwrap takes the lack of a response for ErrAccessDenied, because that is also what a machine without an identity gets.
+func (e tokenError) Unwrap() error {
+	if retry.IsTemporaryStatus(tokenStatus(e.cause)) {
+		return ErrTokenService
+	}
+	return ErrAccessDenied
+}
+
+// tokenStatus returns the HTTP status with which a token service has failed, or 0.
+func tokenStatus(err error) int {
+	if failure, ok := errors.AsType[*metadata.Error](err); ok {
+		return failure.Code
+	}
+	if failure, ok := errors.AsType[*oauth2.RetrieveError](err); ok && failure.Response != nil {
+		return failure.Response.StatusCode
+	}
+	if failure, ok := errors.AsType[*azidentity.AuthenticationFailedError](err); ok && failure.RawResponse != nil {
+		return failure.RawResponse.StatusCode
+	}
+	return 0
+}
 
 // newPolicies returns the policies for a sender's small requests, and for the parts of a large object. statusOf returns the HTTP status in
 // a vendor's error, or 0.

@@ -28,6 +28,7 @@ type cloud struct {
 	store            http.HandlerFunc // by default, it accepts every deletion
 	firstToken       retrytest.Fault  // may be nil
 	tokens           atomic.Int32
+	tokenFailure     atomic.Int32                 // if not 0, the status of every request for a token
 	last             atomic.Pointer[http.Request] // to the store
 }
 
@@ -56,6 +57,8 @@ func (c *cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case strings.HasSuffix(r.URL.Path, "/openid-configuration"):
 		_, _ = fmt.Fprintf(w, `{"issuer":"%s/v2.0","token_endpoint":"%[1]s/token","authorization_endpoint":"%[1]s/auth"}`, c.url+"/tenant")
+	case strings.HasSuffix(r.URL.Path, "/token") && c.tokenFailure.Load() != 0:
+		http.Error(w, `{"error":"no"}`, int(c.tokenFailure.Load()))
 	case strings.HasSuffix(r.URL.Path, "/token"):
 		number := c.tokens.Add(1)
 		issue := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -144,6 +147,28 @@ func TestRequestForATokenIsRepeated(t *testing.T) {
 			require.Equal(t, "Bearer 2", c.authorization(t, b))
 		})
 	}
+}
+
+func TestTokenIsUsedUntilItExpiresIfThereIsNoNewOne(t *testing.T) {
+	forEachIdentity(t, func(t *testing.T, c *cloud, b bucket.Bucket) {
+		c.firstToken = func(w http.ResponseWriter, _ *http.Request, _ http.Handler) {
+			_, _ = io.WriteString(w, `{"access_token":"old","token_type":"Bearer","expires_in":100}`)
+		}
+		require.Equal(t, "Bearer old", c.authorization(t, b))
+		c.tokenFailure.Store(http.StatusRequestTimeout)
+		require.Equal(t, "Bearer old", c.authorization(t, b))
+	})
+}
+
+func TestOnlyARefusalOfATokenDeniesAccess(t *testing.T) {
+	forEachIdentity(t, func(t *testing.T, c *cloud, b bucket.Bucket) {
+		c.tokenFailure.Store(http.StatusRequestTimeout) // unlike 503, Google's library does not retry it by itself
+		err := b.Delete(t.Context(), "a")
+		require.ErrorIs(t, err, bucket.ErrTokenService)
+		require.NotErrorIs(t, err, bucket.ErrAccessDenied)
+		c.tokenFailure.Store(http.StatusForbidden)
+		require.ErrorIs(t, b.Delete(t.Context(), "a"), bucket.ErrAccessDenied)
+	})
 }
 
 func TestTokenIsNotSentWithoutTLS(t *testing.T) {
