@@ -108,6 +108,12 @@ func ArchivingEnabled(m *cluster.Map) bool {
 		(m.Restore == nil || m.Restore.Finished)
 }
 
+// isDrill reports whether the cluster is a drill. That archives nothing, so there is no point in waiting for it.
+func (a *Archiver) isDrill() bool {
+	hold := a.hold()
+	return hold != nil && hold.Reason == cluster.BackupDrill
+}
+
 // Tick implements service.Service. It starts a round if one is due.
 func (a *Archiver) Tick(now int64) {
 	m := a.router.Map()

@@ -119,7 +119,7 @@ func (a *Archiver) shipFormer(ctx context.Context, clusterID string) error {
 // waits only for a merged partition, whose entries no other replica will keep.
 func (a *Archiver) AwaitRelease(ctx context.Context, partition uint32) error {
 	m := a.router.Map()
-	if !ArchivingEnabled(m) || a.openLocation == nil {
+	if !ArchivingEnabled(m) || a.openLocation == nil || a.isDrill() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, removalWait)

@@ -57,7 +57,7 @@ func (r *sendRequests) delays(serial uint64, now int64, limit time.Duration) boo
 // AwaitArchived returns when the entries that the local replica of a partition has applied are archived, so that its snapshot can be
 // sent to a voter or a learner. It gives up if that takes too long, or ctx ends.
 func (a *Archiver) AwaitArchived(ctx context.Context, partition uint32, forLearner bool) {
-	if !a.isEnabled() {
+	if !a.isEnabled() || a.isDrill() {
 		return
 	}
 	limit := maxVoterDelay

@@ -1,13 +1,17 @@
 package server_test
 
 import (
+	"context"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/stretchr/testify/require"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster"
 	"github.com/ringkv/ringkv/internal/kv/protocol/server"
+	"github.com/ringkv/ringkv/internal/kv/recovery/backup"
+	"github.com/ringkv/ringkv/internal/kv/recovery/bucket"
 	"github.com/ringkv/ringkv/internal/kv/storage/vfs/crashfs"
 	"github.com/ringkv/ringkv/test/nodetest"
 	"github.com/ringkv/ringkv/test/nodetest/fixture"
@@ -33,6 +37,25 @@ func TestCopyOfANodeThatIsDownReachesNoMember(t *testing.T) {
 	// It was no copy, but has moved.
 	nodetest.UpdateMap(t, func(m *cluster.Map) { *m.Member(id) = drill.Member() }, nodes[1], nodes[2], drill)
 	fixture.WaitFor(t, "the node to rejoin", func() bool { return peer.Transport().Linked(id) && drill.Node.Origin().Hold() == nil })
+}
+
+func TestDrillDoesNotWaitForTheArchive(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, nodetest.Options{
+		Configure: func(n *nodetest.Node) {
+			n.Options.Drill = true
+			n.Options.OpenBackups = func(d cluster.BackupLocation) (bucket.Bucket, error) { return backup.OpenLocation(d, "") }
+		},
+		EditMap: func(m *cluster.Map) {
+			m.Settings.Backups = cluster.Backups{Location: cluster.BackupLocation{URL: "file://" + t.TempDir()}, LogSeconds: 1}
+		},
+	})[0]
+	dial(t, n, "SET a 1")
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	n.Node.Archiver().AwaitArchived(ctx, 0, true)
+	require.NoError(t, ctx.Err())
+	require.NoError(t, n.Node.Archiver().AwaitRelease(ctx, 0))
 }
 
 func TestDrillIsInTheMetrics(t *testing.T) {
