@@ -70,6 +70,9 @@ func scan(c *command.Context, args [][]byte, r *command.Reply) {
 		pos = store.CursorEnd // all keys are in another partition
 	}
 	found, database := 0, ring.Database(prefix)
+	if c.Store.Database(database).Keys == 0 {
+		pos = store.CursorEnd // a dump scans every database, and most are empty
+	}
 	items := command.Reply{Buf: c.Scratch()}
 	next := c.Store.Scan(pos, int(min(count, math.MaxInt32)), func(key []byte, it store.Item) bool {
 		if it.Expired(c.Now) || !hasPrefix(key, prefix) || ring.Database(key) != database {
