@@ -71,7 +71,8 @@ func TestLostSetAffectsOnlyItsKeysAndThoseInFlight(t *testing.T) {
 				pipeline := append(s.newPipeline(true, "SET "+b+s.name+" 10"), s.newCall(script...))
 				pipeline = append(pipeline, s.newPipeline(true, "INCR "+b+s.name)...)
 				for _, call := range pipeline {
-					call.Client, call.Sequential, call.Ordered = pipeline[0].Client, true, true
+					call.Client = pipeline[0].Client
+					call.Sequential, call.Ordered = true, true
 				}
 				s.node.Submit(pipeline)
 				require.Equal(t, "+OK, :11, :12", repliesOf(pipeline))

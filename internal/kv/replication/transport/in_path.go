@@ -33,7 +33,8 @@ func (t *Transport) acceptPath(ctx context.Context, w http.ResponseWriter, r *ht
 	tuneStream(conn, t.config.Timing.IdleTimeout)
 	path := &inPath{conn: conn, attempt: from.attempt, secure: r.TLS != nil, isRelayed: r.Header.Get(headerRelayed) != ""}
 	path.r = &idleTimeoutReader{conn: conn, timeout: t.config.Timing.IdleTimeout}
-	if early := rw.Reader.Buffered(); early > 0 { // bytes that arrived with the handshake
+	early := rw.Reader.Buffered() // bytes that arrived with the handshake
+	if early > 0 {
 		path.r = io.MultiReader(io.LimitReader(rw.Reader, int64(early)), path.r)
 	}
 	ctx, path.close = context.WithCancel(ctx)
