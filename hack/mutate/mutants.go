@@ -7,7 +7,7 @@ var mutants = slices.Concat(
 	logMutants, replicaMutants, splitMutants, mergeMutants, setMutants, typesMutants, recoveryMutants, nodeMutants, clusterMutants,
 	usersMutants, accessMutants, layoutMutants, standbyMutants, dnsMutants, clockMutants, operatorMutants,
 	txnMutants, readMutants, epochMutants, httpMutants, backupMutants, trackingMutants, capacityMutants, tieringMutants, feedMutants,
-	searchMutants, abandonedMutants, diskMutants, linkMutants,
+	searchMutants, abandonedMutants, diskMutants, linkMutants, repairMutants,
 )
 
 // The test packages that detect most mutants.

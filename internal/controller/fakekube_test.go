@@ -22,6 +22,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	toolscache "k8s.io/client-go/tools/cache"
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -43,19 +44,20 @@ type fakeKube struct {
 	// identities holds the certificates that were parsed, by the resource version of their Secret, and those that were checked.
 	identities sync.Map
 
-	mu            sync.Mutex
-	seen          namespaceObjects
-	standby       *cluster.StandbyStatus
-	unschedulable map[string]bool   // pods that cannot be scheduled
-	slowStart     map[string]bool   // pods that are scheduled, but whose containers do not start yet
-	setsIgnored   bool              // the StatefulSet controller is behind
-	badImages     map[string]bool   // images that cannot be pulled
-	quota         string            // if set, pod creation fails with this message
-	restarts      []string          // pods that were stopped, in order
-	maxNotReady   int               // peak number of unready pods while watching is set
-	deadMachine   map[string]bool   // pods whose kubelet is gone
-	machines      map[string]string // the Kubernetes node of each pod, if not the default
-	watching      bool
+	mu             sync.Mutex
+	seen           namespaceObjects
+	standby        *cluster.StandbyStatus
+	unschedulable  map[string]bool      // pods that cannot be scheduled
+	slowStart      map[string]bool      // pods that are scheduled, but whose containers do not start yet
+	setsIgnored    bool                 // the StatefulSet controller is behind
+	badImages      map[string]bool      // images that cannot be pulled
+	quota          string               // if set, pod creation fails with this message
+	restarts       []string             // pods that were stopped, in order
+	maxNotReady    int                  // peak number of unready pods while watching is set
+	deadMachine    map[string]bool      // pods whose kubelet is gone
+	machines       map[string]string    // the Kubernetes node of each pod, if not the default
+	strandedClaims map[string]types.UID // by pod: a claim whose volume no machine can mount
+	watching       bool
 
 	nodesMu      sync.Mutex                // guards the fields below
 	nodes        map[string]corev1.PodSpec // specs of the running pods
@@ -325,7 +327,7 @@ func (k *fakeKube) kubelet(ctx context.Context, pod *corev1.Pod, sets []appsv1.S
 		return false, k.write(api.Delete(ctx, pod, client.GracePeriodSeconds(0)))
 	case ownerGone:
 		return false, k.write(api.Delete(ctx, pod))
-	case pod.Spec.NodeName == "" && k.unschedulable[pod.Name]:
+	case pod.Spec.NodeName == "" && (k.unschedulable[pod.Name] || k.isStranded(pod)):
 		return false, k.podStatus(ctx, pod, corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{{
 			Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: corev1.PodReasonUnschedulable, Message: "no worker has room"}}})
 	case pod.Spec.NodeName == "":
@@ -363,6 +365,14 @@ func (k *fakeKube) kubelet(ctx context.Context, pod *corev1.Pod, sets []appsv1.S
 		HostIP: hostIP, HostIPs: []corev1.HostIP{{IP: hostIP}},
 		Conditions:        []corev1.PodCondition{{Type: corev1.PodReady, Status: conditionStatus(ready)}},
 		ContainerStatuses: containers,
+	})
+}
+
+// isStranded reports whether a pod still has a claim in strandedClaims, or has not got its new one yet.
+func (k *fakeKube) isStranded(pod *corev1.Pod) bool {
+	old, stranded := k.strandedClaims[pod.Name]
+	return stranded && !slices.ContainsFunc(k.seen.claims.Items, func(c corev1.PersistentVolumeClaim) bool {
+		return c.Name == "data-"+pod.Name && c.UID != old
 	})
 }
 

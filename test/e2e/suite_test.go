@@ -96,6 +96,7 @@ var _ = Describe("A KVCluster under load", Ordered, ContinueOnFailure, func() {
 	orphanSpecs()
 	exposureSpecs()
 	mistakeSpecs()
+	goneMachineSpecs()
 	backupSpecs()
 	standbySpecs()
 	rolloutSpecs()

@@ -11,6 +11,7 @@ The rules are in files/role.yaml, which `make generate` generates from the marke
 {{- end }}
 {{- if has "persistentvolumes" .resources }}
 {{- /* An operator for some namespaces may not change the volumes of others. It asks an administrator instead. */}}
+{{- $clusterWide = append $clusterWide (merge (dict "verbs" (list "get")) .) }}
 {{- else if has (first .resources) $clusterScoped }}
 {{- $clusterWide = append $clusterWide . }}
 {{- else }}

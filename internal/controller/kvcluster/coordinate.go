@@ -39,6 +39,7 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 	now := r.Clock()
 	runner.arrivals.update(s.pods, record.Map, isStarting(s.oldStatus.Conditions), now)
 	s.warmUp = runner.arrivals.warmUp(s.pods, s.kvc.Spec.MinReady(), now)
+	s.stranded = runner.stranded
 	if !s.isStopped() { // a stopped cluster has no nodes to query
 		s.slots = r.memberSlots(ctx, s, record.Map, runner.last)
 	}
@@ -131,7 +132,7 @@ func (r *Reconciler) memberSlots(ctx context.Context, s *scope, m *cluster.Map, 
 			continue
 		}
 		slots[i].Replace, slots[i].OutsideAddress = pod == replace, s.externalAddress(i)
-		slots[i].Machine = pod.Spec.NodeName
+		slots[i].Machine, slots[i].Down = pod.Spec.NodeName, s.isDown(i)
 		slots[i].WarmingUp = s.warmUp.includes(name) || exposed && slots[i].OutsideAddress == ""
 		// Use the pod's IP, because DNS may still return its previous address.
 		if ip := pod.Status.PodIP; ip != "" {

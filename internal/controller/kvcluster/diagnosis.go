@@ -205,7 +205,10 @@ const (
 func (in conditionInput) down(cutOff bool) (out []string) {
 	for _, m := range in.result.Members {
 		pod := podNamed(in.pods, m.Name)
+		machine := in.maintenance.machines[m.Name].problem
 		switch {
+		case m.State != cluster.MemberLost && machine != "": // its pod looks like one that is starting or stopping
+			out = append(out, m.Name+": "+machine)
 		case m.State == cluster.MemberLost || m.Up || pod == nil || cutOff && podReady(pod):
 		case in.maintenance.now.Sub(m.Since) < electionGrace || in.maintenance.now.Sub(pod.CreationTimestamp.Time) < podGrace:
 		case !isStartingOrStopping(pod):

@@ -29,6 +29,8 @@ type maintenanceState struct {
 	replaced     map[cluster.NodeID]bool
 	losingVolume []string // pods whose volume claim is being deleted
 	rescueSteps  []string // what a user must do to rescue the data of deleted claims
+	// machines describes the machines of the members that do not respond, by pod name.
+	machines map[string]machineCheck
 
 	// starting is true while a new or resumed cluster elects its first leaders. settling is true for a short time after
 	// replicas that were in sync can no longer be confirmed.

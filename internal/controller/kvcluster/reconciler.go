@@ -114,6 +114,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.decideAccess,     // what applies without spec.access
 		r.reconcilePeerTLS, // certificates of the nodes and the operator
 		r.coordinate,       // node status and the next data moves
+		r.checkMachines,    // of the nodes that are down
 		r.decideSize,       // number of pods
 		r.addPodsInGroups,  // so that they are scheduled in order
 		r.decideStop,       // no pods if spec.stopped is set
@@ -144,7 +145,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, req ctrl.Request) (result ct
 		r.growVolumes,           // if storage.size was raised
 		r.restartPods,           // at most one, if the template changed
 		r.rescueVolumes,         // whose claims were deleted
-		r.replaceVolume,         // at most one, if a pod is annotated, its claim deleted, or the storage class changed
+		r.replaceVolume,         // at most one, if a pod is annotated, its claim deleted, its machine gone, or the storage class changed
 		r.adoptSecrets,          // after an orphaning deletion
 		r.prepareForDeletion,    // objects that must outlive the KVCluster
 		r.applyMetadata,         // labels and annotations of claims and Secrets
@@ -197,7 +198,8 @@ func (r *Reconciler) chooseRequeue(_ context.Context, s *scope) error {
 		s.requeueAfter = s.result.RequeueAfter
 	case s.checkingImage != "" || s.maintenance.replacing != "" || len(s.deletedClaims()) > 0 || s.awaitsCollector:
 		s.requeueAfter = 2 * time.Second
-	case len(s.refusals) > 0 || len(s.maintenance.pending) > 0 || len(s.growing) > 0 || s.securityPending || s.replicas != s.wanted():
+	case len(s.refusals) > 0 || len(s.maintenance.pending) > 0 || len(s.growing) > 0 || s.securityPending || s.replicas != s.wanted(),
+		len(s.maintenance.machines) > 0:
 		s.requeueAfter = 5 * time.Second
 	case s.backups != nil && s.backups.status != nil && s.backups.status.Running != nil:
 		s.requeueAfter = nodeclient.BackupFastPollInterval

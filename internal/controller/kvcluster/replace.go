@@ -15,6 +15,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/ringkv/ringkv/api/v1alpha1"
 	"github.com/ringkv/ringkv/internal/controller/kubeutil"
 	"github.com/ringkv/ringkv/internal/controller/objects"
 	"github.com/ringkv/ringkv/internal/kv/cluster/coordinator"
@@ -35,16 +36,17 @@ func (s *scope) toReplace() *corev1.Pod {
 	nextRank := 0
 	for _, n := range slices.Sorted(maps.Keys(s.pods)) {
 		pod, claim := s.pods[n], s.claims[n]
-		moves := s.isMarkedForMove(claim) && s.createsWantedClass()
+		moves := s.isMovingNow(claim)
 		deleted, rank := claim != nil && claim.DeletionTimestamp != nil, 0
 		switch {
-		case pod.Annotations[objects.AnnotationReplaceVolume] != "true" && !moves && !deleted, n >= s.wanted():
+		case !s.isReplacementRequested(n) && !s.isStranded(claim):
+		case n >= s.wanted() && !s.blocksScaleIn(n):
 		case isUnbound(claim), s.isDetached(n): // see rescueVolumes
 		case moves && claim.Spec.VolumeName == "": // an earlier move could not provision it, and the others wait for this node
 			return pod
 		case pod.DeletionTimestamp != nil:
 			return pod
-		case !podReady(pod):
+		case s.isDown(n):
 			rank = 3
 		case deleted:
 			rank = 2
@@ -56,6 +58,26 @@ func (s *scope) toReplace() *corev1.Pod {
 		}
 	}
 	return next
+}
+
+// isReplacementRequested reports whether a user's action calls for a new volume for the pod with an ordinal. The pod must exist.
+func (s *scope) isReplacementRequested(ordinal int) bool {
+	claim := s.claims[ordinal]
+	deleted := claim != nil && claim.DeletionTimestamp != nil
+	return deleted || s.isMovingNow(claim) || s.pods[ordinal].Annotations[objects.AnnotationReplaceVolume] == "true"
+}
+
+// isMovingNow reports whether a claim is marked for another storage class, and its successor would get that class.
+func (s *scope) isMovingNow(claim *corev1.PersistentVolumeClaim) bool {
+	return s.isMarkedForMove(claim) && s.createsWantedClass()
+}
+
+// blocksScaleIn reports whether a pod that is no longer wanted is down, and is still a member. It can leave only once a node responds
+// in its place.
+func (s *scope) blocksScaleIn(ordinal int) bool {
+	name := s.pods[ordinal].Name
+	isLeaving := func(m v1alpha1.MemberStatus) bool { return m.Name == name && m.NodeID != "" && !m.Up }
+	return ordinal < s.liveReplicas() && s.isDown(ordinal) && slices.ContainsFunc(s.oldStatus.Members, isLeaving)
 }
 
 // replaceVolume deletes the claim that toReplace selects and then the pod, once there is fresh proof that all its replicas
@@ -97,17 +119,30 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 			s.maintenance.replacing = "the volume of " + pod.Name + " has been replaced"
 			return nil
 		}
-		if !proof.Abandoned { // the pods of several abandoned nodes may be stuck, and would wait for each other
+		switch {
+		case proof.Abandoned: // the pods of several abandoned nodes may be stuck, and would wait for each other
+		case proof.ByQuorum:
+			waitReason = s.respondersMissing()
+		default:
 			waitReason = s.othersMissing(pod.Name)
 		}
 	}
 	if waitReason != "" {
-		s.maintenance.replacing = fmt.Sprintf("the volume of %s will be replaced once all other replicas are in sync: %s", pod.Name, waitReason)
+		needed := "all other replicas are in sync"
+		if proof.ByQuorum {
+			needed = "its partitions have a quorum without it"
+		}
+		s.maintenance.replacing = fmt.Sprintf("the volume of %s will be replaced once %s: %s", pod.Name, needed, waitReason)
 		return nil
+	}
+	ordinal, _ := objects.Ordinal(s.kvc.Name, pod.Name)
+	if !s.isReplacementRequested(ordinal) {
+		if ok, err := r.confirmStranded(ctx, s, ordinal, proof); !ok {
+			return err
+		}
 	}
 	r.runners.getOrStart(s.kvc).replaced[proof.Node] = true
 	r.recordReplaced(ctx, s)
-	ordinal, _ := objects.Ordinal(s.kvc.Name, pod.Name)
 	if claim := s.claims[ordinal]; claim != nil {
 		if err := r.setHeld(ctx, claim, false); err != nil {
 			return err
@@ -135,6 +170,20 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 	r.event(s, corev1.EventTypeNormal, "VolumeReplaced", "Replace",
 		"replacing the volume of %s and rebuilding its replicas from the other nodes: %s", pod.Name, coordinator.Describe(proof.Proof))
 	return nil
+}
+
+// confirmStranded reports whether a volume may be replaced although no user has asked for that, and announces it. The machine may have
+// returned since it was checked. An abandoned volume may have the only copy of some writes, so it is never given up unasked.
+func (r *Reconciler) confirmStranded(ctx context.Context, s *scope, ordinal int, proof coordinator.Removal) (bool, error) {
+	if !proof.ByQuorum {
+		return false, nil
+	}
+	gone, err := r.describeGoneHost(ctx, s.claims[ordinal])
+	if gone == "" {
+		return false, err
+	}
+	r.event(s, corev1.EventTypeWarning, "MachineGone", "Replace", "%s gets a new volume: %s", proof.MemberSlot, gone)
+	return true, nil
 }
 
 // replacementOf returns the coordinator's proof that the volume of a pod can be replaced.
@@ -188,13 +237,23 @@ func (r *Reconciler) recordReplaced(ctx context.Context, s *scope) {
 
 // othersMissing describes another pod that is missing or being deleted, or returns "".
 func (s *scope) othersMissing(pod string) string {
+	return s.describeMissing(func(other string) bool { return other != pod })
+}
+
+// respondersMissing is othersMissing for the pods whose nodes have responded, which are all that a proof by quorum relies on.
+func (s *scope) respondersMissing() string {
+	return s.describeMissing(func(pod string) bool { return isNodeUp(s.result, pod) })
+}
+
+// describeMissing describes a pod that matters and is missing or being deleted, or returns "".
+func (s *scope) describeMissing(matters func(pod string) bool) string {
 	for n := range s.liveReplicas() {
-		name, other := objects.PodName(s.kvc.Name, n), s.pods[n]
+		name, pod := objects.PodName(s.kvc.Name, n), s.pods[n]
 		switch {
-		case name == pod:
-		case other == nil:
+		case !matters(name):
+		case pod == nil:
 			return "there is no pod " + name
-		case other.DeletionTimestamp != nil:
+		case pod.DeletionTimestamp != nil:
 			return name + " is stopping"
 		}
 	}

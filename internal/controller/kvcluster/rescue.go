@@ -52,7 +52,7 @@ func (s *scope) deletedClaims() (ordinals []int) {
 		claim, pod := s.claims[n], s.pods[n]
 		// An operator before 0.6.0 has set no finalizer.
 		inUse := s.oldStatus.ClusterID != "" && pod != nil && pod.DeletionTimestamp == nil &&
-			pod.Annotations[objects.AnnotationReplaceVolume] != "true" && !s.isMarkedForMove(claim)
+			pod.Annotations[objects.AnnotationReplaceVolume] != "true" && !s.isMarkedForMove(claim) && !s.isStranded(claim)
 		if claim.DeletionTimestamp != nil && (isHeld(claim) || inUse) {
 			ordinals = append(ordinals, n)
 		}

@@ -54,6 +54,9 @@ type coordinatorRunner struct {
 	replaced   map[cluster.NodeID]bool
 	podFailure podEvent
 	arrivals   podArrivals
+	// machines, by pod name, and stranded, by claim, are the last results of checkMachines.
+	machines map[string]machineCheck
+	stranded map[types.UID]bool
 	// backupSearch is the last search for the backup to restore, or nil.
 	backupSearch *backupSearch
 	// onOpenShift is true once the namespace is known to have a range of user IDs.

@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
 // The scheduler spreads pods in the order in which it gets to them, and a scale-in removes the highest ordinals. If six pods are
@@ -43,5 +45,5 @@ func (s *scope) admittedPods(members []int) int {
 // isPlaced reports whether the scheduler has chosen a machine for a pod. The pod shows that only once its volume is provisioned.
 func (s *scope) isPlaced(ordinal int) bool {
 	pod, claim := s.pods[ordinal], s.claims[ordinal]
-	return pod != nil && (pod.Spec.NodeName != "" || claim != nil && claim.Annotations[annotationSelectedNode] != "")
+	return pod != nil && (pod.Spec.NodeName != "" || claim != nil && claim.Annotations[objects.AnnotationSelectedNode] != "")
 }

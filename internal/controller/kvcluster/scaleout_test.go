@@ -7,6 +7,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
 func TestPodsAreAdmittedInGroups(t *testing.T) {
@@ -40,7 +41,7 @@ func TestPodsAreAdmittedInGroups(t *testing.T) {
 				case 's':
 					s.pods[n].Spec.NodeName = "worker"
 				case 'v':
-					s.claims[n].Annotations = map[string]string{annotationSelectedNode: "worker"}
+					s.claims[n].Annotations = map[string]string{objects.AnnotationSelectedNode: "worker"}
 				case 'P':
 					members = append(members, n)
 				case '-':

@@ -63,6 +63,7 @@ type scope struct {
 	electing       bool // partitions are leaderless, but within electionGrace
 	routing        serviceRouting
 	warmUp         warmUp
+	stranded       map[types.UID]bool // see isStranded
 	// mapRequiresTLS is true if the cluster map makes nodes reject peers without a certificate.
 	mapRequiresTLS bool
 	// layout is the database layout in the cluster map, or "" if there is no map or it was not read.

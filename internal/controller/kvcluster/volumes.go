@@ -11,6 +11,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/ringkv/ringkv/api/v1alpha1"
+	"github.com/ringkv/ringkv/internal/controller/objects"
 )
 
 // annotationLeft marks the claim of a departed node with the proof that it is empty. It is set before the StatefulSet
@@ -127,7 +128,7 @@ const provisioningTimeout = 2 * time.Minute
 // the pod is scheduled, because the scheduler reports its own failures.
 func provisioningProblem(claim *corev1.PersistentVolumeClaim, class *storagev1.StorageClass, now time.Time) string {
 	scheduled := class == nil || ptr.Deref(class.VolumeBindingMode, storagev1.VolumeBindingImmediate) == storagev1.VolumeBindingImmediate ||
-		claim.Annotations[annotationSelectedNode] != ""
+		claim.Annotations[objects.AnnotationSelectedNode] != ""
 	switch {
 	case claim.DeletionTimestamp != nil || claim.Spec.VolumeName != "":
 		return ""
@@ -140,9 +141,6 @@ func provisioningProblem(claim *corev1.PersistentVolumeClaim, class *storagev1.S
 	}
 	return ""
 }
-
-// annotationSelectedNode is set by the scheduler to the node for which a volume should be provisioned.
-const annotationSelectedNode = "volume.kubernetes.io/selected-node"
 
 func className(claim *corev1.PersistentVolumeClaim) string {
 	switch name := claim.Spec.StorageClassName; {

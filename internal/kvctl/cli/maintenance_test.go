@@ -57,6 +57,18 @@ func TestMaintenanceRequiresHealthyReplicas(t *testing.T) {
 			args: "emptymachine m2", inject: func(o *target.Observation) { down("n2")(o); o.Node("n2").MachineDown = true },
 			requests: []string{"close m2", "replace n2"}, wantText: "no nodes remain on machine m2",
 		},
+		"a dead machine with two nodes": {
+			args: "emptymachine m1", copies: 5, inject: down("n1", "n4"),
+			requests: []string{"close m1", "replace n1", "replace n4"}, wantText: "its replicas are being rebuilt; n4 is still down",
+		},
+		"a deleted machine with two nodes": {
+			args: "emptymachine m1", copies: 5, inject: func(o *target.Observation) {
+				down("n1", "n4")(o)
+				o.Node("n1").Volume.MachineDeleted, o.Node("n4").Volume.MachineDeleted = true, true
+			},
+			requests: []string{"replace n1", "replace n4"}, wantText: "no nodes remain on machine m1",
+		},
+		"a dead machine with a majority": {args: "emptymachine m1", inject: down("n1", "n4"), wantText: "n1 is still needed"},
 		"a dead machine with an attached volume": {
 			args: "emptymachine m2", inject: func(o *target.Observation) {
 				down("n2")(o)
@@ -78,7 +90,7 @@ func TestMaintenanceRequiresHealthyReplicas(t *testing.T) {
 			if copies == 0 {
 				copies = 3
 			}
-			k := targettest.NewMaintainer(targettest.Observe(4, 16, copies), 3, true)
+			k := targettest.NewMaintainer(targettest.Observe(max(4, copies), 16, copies), 3, true)
 			if test.inject != nil {
 				test.inject(k.Observation)
 			}
@@ -101,10 +113,12 @@ func TestMaintenanceRequiresHealthyReplicas(t *testing.T) {
 	}
 }
 
-// down returns a function that takes a node down and elects new leaders.
-func down(node string) func(*target.Observation) {
+// down returns a function that takes nodes down and elects new leaders.
+func down(nodes ...string) func(*target.Observation) {
 	return func(o *target.Observation) {
-		targettest.SetDown(o, node)
+		for _, node := range nodes {
+			targettest.SetDown(o, node)
+		}
 		targettest.ElectLeaders(o)
 	}
 }

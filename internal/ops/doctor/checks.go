@@ -79,6 +79,9 @@ func (ch *checker) downNodeAdvice(n *target.Node) string {
 			return fmt.Sprintf("its process exited (%s): check its log and restart it with its volume", n.LastExit)
 		}
 		return "check its log and restart it with its volume"
+	case n.Volume != nil && n.Volume.MachineDeleted:
+		return "the operator replaces that volume after a minute, if every partition has a quorum; to do it now: PROGRAM emptymachine " +
+			n.Volume.Machine
 	case n.MachineDown && n.Volume != nil && n.Volume.Machine == n.Machine:
 		return fmt.Sprintf("its machine %s is not ready; if that machine is not coming back: PROGRAM emptymachine %[1]s", n.Machine)
 	case n.MachineDown:

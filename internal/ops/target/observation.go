@@ -113,6 +113,8 @@ type Volume struct {
 	// Machine is empty if the volume can be attached elsewhere or its location is unknown.
 	Machine  string
 	Cordoned bool
+	// MachineDeleted is true if that machine's Kubernetes node no longer exists.
+	MachineDeleted bool
 }
 
 // EffectiveZone returns the zone that the coordinator uses for the node: the configured one, or else the one it reports.

@@ -73,6 +73,29 @@ func (o *Observation) missingReason(node string) string {
 	return "that node is down"
 }
 
+// HasQuorumWithout reports whether each partition of a node has a majority of its replicas in sync on other nodes. All partitions need
+// a leader, because only a leader knows where its replicas are.
+func (o *Observation) HasQuorumWithout(node string) bool {
+	partitions := o.Partitions()
+	for _, p := range partitions {
+		voters, inSync := 0, 0
+		for _, c := range p.Replicas {
+			if c.Learner {
+				continue
+			}
+			voters++
+			if c.Node != node && c.Responding && !c.ReceivingSnapshot && c.QuarantineReason == "" && c.Lag <= coordinator.DefaultCatchUpLag {
+				inSync++
+			}
+		}
+		isHere := slices.ContainsFunc(p.Replicas, func(c Replica) bool { return c.Node == node })
+		if p.Leader == nil || (isHere && inSync <= voters/2) {
+			return false
+		}
+	}
+	return len(partitions) > 0
+}
+
 // MinOtherReplicas returns the smallest number of voters on other nodes among the partitions that node holds. If it is
 // 0, losing the node loses data; if it is 1, writes block without the node. For a node without replicas, it returns the
 // replication factor.

@@ -269,4 +269,6 @@ type Removal struct {
 	Node       cluster.NodeID // the identity that the proof is about; empty if unknown
 	Proof      []Check
 	Abandoned  bool // a recovery has continued without the volume, so no other replica matters
+	// ByQuorum is true if the node is down, and the proof relies only on the nodes that respond. Others may be down too.
+	ByQuorum bool
 }

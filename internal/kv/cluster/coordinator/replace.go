@@ -17,6 +17,9 @@ import (
 //
 // In addition, all other replicas must be in sync. The volume is then deleted, an empty node joins in the same slot,
 // and the replicas are rebuilt on it.
+//
+// The replicas of a node that is down are missing already, so its partitions need only have a quorum without it. Otherwise two nodes
+// on a dead machine would wait for each other.
 
 // replacePredicates must hold to delete a volume with all its replicas. The node itself need not respond, since its
 // disk may have failed.
@@ -72,18 +75,23 @@ var othersInSync = predicate{"OthersWhole", func(s subject) (string, bool) {
 	return fmt.Sprintf("all other replicas of the %d partitions are present and in sync", len(s.groups)), len(s.groups) > 0
 }}
 
-// quorumElsewhere must hold to delete a detached volume. A confirmed leader has every committed entry, and so has a voter that is in sync.
+// quorumElsewhere must hold to delete the volume of a node that is down. A confirmed leader has every committed entry, and with a majority
+// in sync it can rebuild the rest. The other partitions need a leader too, because only a leader can confirm that it has no replica there.
 var quorumElsewhere = predicate{"QuorumElsewhere", func(s subject) (string, bool) {
 	if s.byName[s.slot] != nil {
 		return s.slot + " still responds", false
 	}
 	for _, g := range s.groups {
+		if g.leader != nil && s.id != "" && !configIncludesNode(g.config, s.id) {
+			continue
+		}
 		if g.leader == nil || g.config.Joint() {
 			return fmt.Sprintf("partition %d has no leader, or its replicas are moving", g.partition), false
 		}
 		good := 0
 		for _, r := range g.config.Voters {
-			if s.nodes[r.Node] != nil && g.inSync(r.ID) && g.brokenReason(r) == "" {
+			n := s.nodes[r.Node]
+			if n != nil && !n.status.Draining && g.inSync(r.ID) && g.brokenReason(r) == "" {
 				good++
 			}
 		}
@@ -91,7 +99,7 @@ var quorumElsewhere = predicate{"QuorumElsewhere", func(s subject) (string, bool
 			return fmt.Sprintf("partition %d has no majority of replicas in sync without %s", g.partition, s.slot), false
 		}
 	}
-	return fmt.Sprintf("each of the %d partitions has a majority of replicas in sync on other nodes", len(s.groups)), len(s.groups) > 0
+	return "each partition of " + s.slot + " has a majority of replicas in sync on other nodes", len(s.groups) > 0
 }}
 
 // planReplacements decides which volumes are safe to replace.
@@ -107,10 +115,11 @@ func (p *planner) planReplacements() {
 			}
 		}
 		predicates := replacePredicates
-		if slot.Detached {
+		byQuorum := slot.Detached || (slot.Down && p.byName[slot.Name] == nil)
+		if byQuorum {
 			predicates = []predicate{quorumElsewhere}
 		}
-		removal := Removal{MemberSlot: slot.Name, Node: id, Proof: p.check(predicates, id, slot.Name)}
+		removal := Removal{MemberSlot: slot.Name, Node: id, Proof: p.check(predicates, id, slot.Name), ByQuorum: byQuorum}
 		if p.isSlotAbandoned(slot.Name) {
 			removal = Removal{MemberSlot: slot.Name, Proof: p.abandonedVolumeProof(slot.Name), Abandoned: true}
 		}

@@ -98,6 +98,96 @@ func TestVolumeKeptWhileItsReplicasAreNeeded(t *testing.T) {
 	}
 }
 
+// replaceDown is replace for a node that the platform reports as down.
+func (h *harness) replaceDown(slot string) {
+	h.spec.MemberSlots = slices.Clone(h.spec.MemberSlots)
+	for i := range h.spec.MemberSlots {
+		h.spec.MemberSlots[i].Down = h.spec.MemberSlots[i].Name == slot
+	}
+	h.replace(slot, true)
+}
+
+func TestNodesOfADeadMachineDoNotWaitForEachOther(t *testing.T) {
+	for _, c := range []struct{ nodes, copies int }{{6, 3}, {5, 5}} {
+		t.Run(fmt.Sprintf("%d replicas on %d nodes", c.copies, c.nodes), func(t *testing.T) {
+			w := newHarness(t, smallSpec())
+			w.setSpec(c.copies, makeSlots(c.nodes, "a", "b", "c")...)
+			w.runUntilConverged(100)
+			w.c.Write(3000, 1000)
+			w.c.Stop("n0")
+			w.c.Stop("n3")
+			for _, slot := range []string{"n0", "n3"} {
+				w.replaceDown(slot)
+				proven := false
+				for i := 0; i < 100 && !proven; i++ {
+					r := w.pass()
+					proven = len(r.Replacements) == 1 && coordinator.Proven(r.Replacements[0].Proof)
+				}
+				require.True(t, proven, "%+v", w.last.Replacements)
+				w.c.LoseVolume(slot)
+			}
+			w.replace("", false)
+			w.runUntilConverged(300)
+			w.requireConverged()
+		})
+	}
+}
+
+func TestVolumeOfADownNodeNeedsAQuorumElsewhere(t *testing.T) {
+	silence := func(in *coordinator.Input, slot string) { in.Observation[slot] = coordinator.Probe{At: in.Now} }
+	for name, c := range map[string]struct {
+		change   func(in *coordinator.Input, follower string)
+		wantText string
+	}{
+		"a quorum remains":     {func(*coordinator.Input, string) {}, ""},
+		"a follower is silent": {silence, "no majority"},
+		"a follower stops":     {func(in *coordinator.Input, follower string) { in.Observation[follower].Status.Draining = true }, "no majority"},
+		"a follower is not in sync": {func(in *coordinator.Input, _ string) {
+			_, l := leader(t, in, 0)
+			for i := range l.Progress {
+				l.Progress[i].Active = l.Progress[i].ID == l.ID
+			}
+		}, "no majority"},
+		"there is no leader": {func(in *coordinator.Input, _ string) {
+			_, l := leader(t, in, 0)
+			l.Progress = nil
+		}, "no leader"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newHarness(t, smallSpec())
+			w.setSpec(3, makeSlots(3)...)
+			w.runUntilConverged(100)
+			w.c.Stop("n1")
+			w.replaceDown("n1")
+			for range 50 {
+				w.pass()
+			}
+			in := w.input()
+			follower := "n0"
+			if slot, _ := leader(t, &in, 0); slot == follower {
+				follower = "n2"
+			}
+			c.change(&in, follower)
+			proof := coordinator.Plan(in).Replacements[0].Proof
+			require.Equal(t, c.wantText == "", coordinator.Proven(proof), "%+v", proof)
+			require.Contains(t, coordinator.DescribeFailures(proof), c.wantText)
+		})
+	}
+}
+
+func TestNodeIsDownOnlyIfBothObserversAgree(t *testing.T) {
+	w := newHarness(t, smallSpec())
+	w.setSpec(3, makeSlots(3)...)
+	w.runUntilConverged(100)
+	w.replaceDown("n1")
+	in := w.input()
+	require.False(t, coordinator.Plan(in).Replacements[0].ByQuorum, "it responds")
+	in.Observation["n1"] = coordinator.Probe{At: in.Now}
+	require.True(t, coordinator.Plan(in).Replacements[0].ByQuorum)
+	in.Spec.MemberSlots[1].Down = false
+	require.False(t, coordinator.Plan(in).Replacements[0].ByQuorum, "only the coordinator may be cut off")
+}
+
 func TestVolumesAreReplacedOneAtATime(t *testing.T) {
 	w := newHarness(t, smallSpec())
 	w.setSpec(3, makeSlots(3)...)

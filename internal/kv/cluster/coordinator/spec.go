@@ -29,6 +29,9 @@ type MemberSlot struct {
 	// Detached is like Replace, for a volume on which no node can run again. Its replicas are missing already, so the others need only
 	// have a quorum.
 	Detached bool
+	// Down is true if the platform reports that the node does not serve. If it does not respond either, Replace needs only what Detached
+	// needs.
+	Down bool
 	// WarmingUp is true while clients may not reach the node at its advertised addresses yet. It gets replicas, but no leadership.
 	WarmingUp bool
 }

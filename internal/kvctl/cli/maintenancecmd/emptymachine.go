@@ -23,8 +23,8 @@ Pods move one at a time, and only while all other replicas are in sync. If a pod
 evicted, as with kubectl drain. A volume that is local to the machine is replaced by a new volume on another machine and rebuilt
 from the other nodes. In that case, kubectl drain alone would wait forever.
 
-If the machine is down, local volumes are replaced in the same way. Other volumes stay attached to it until you confirm that it is
-shut down; the command tells you how.
+If the machine is down or its Kubernetes node was deleted, local volumes are replaced as soon as their partitions have a quorum
+without them. Other volumes stay attached to it until you confirm that it is shut down; the command tells you how.
 
 The machine stays cordoned. Other workloads are not moved: run kubectl drain for those.`,
 		Example: "  kubectl kv emptymachine worker-2",
@@ -53,6 +53,7 @@ The machine stays cordoned. Other workloads are not moved: run kubectl drain for
 // changes anything.
 func (m *maintenance) emptyMachine(clusters []target.Maintainer, machine string) error {
 	var affected []*maintenance
+	deleted := false
 	for _, c := range clusters {
 		one := *m
 		one.Maintainer = c
@@ -64,6 +65,7 @@ func (m *maintenance) emptyMachine(clusters []target.Maintainer, machine string)
 			continue
 		}
 		for _, n := range leaving {
+			deleted = deleted || (n.Volume != nil && n.Volume.MachineDeleted && n.Volume.Machine == machine)
 			if n.MachineDown && (n.Volume == nil || n.Volume.Machine != machine) {
 				return one.refuse("machine %s is not ready, so Kubernetes cannot stop %s or detach its volume. Make sure that the machine is shut "+
 					"down, then run: %s", machine, n.Name, target.OutOfServiceCommand(machine))
@@ -78,17 +80,22 @@ func (m *maintenance) emptyMachine(clusters []target.Maintainer, machine string)
 		}
 		affected = append(affected, &one)
 	}
-	if err := m.Cordon(m.cmd.Context(), machine); err != nil {
-		return err
+	if !deleted {
+		if err := m.Cordon(m.cmd.Context(), machine); err != nil {
+			return err
+		}
+		m.printf("machine %s cordoned", machine)
 	}
-	m.printf("machine %s cordoned", machine)
 	for _, one := range affected {
 		if err := one.drain(machine); err != nil {
 			return err
 		}
 	}
-	m.printf("no nodes remain on machine %s, and every partition is fully replicated. The machine stays cordoned; move its other pods "+
-		"with kubectl drain %[1]s", machine)
+	if deleted {
+		m.printf("no nodes remain on machine %s", machine)
+		return nil
+	}
+	m.printf("no nodes remain on machine %s. The machine stays cordoned; move its other pods with kubectl drain %[1]s", machine)
 	return nil
 }
 
@@ -131,7 +138,7 @@ func (m *maintenance) drain(machine string) error {
 			err = m.evict(o, n.Name)
 		}
 		if err != nil {
-			return fmt.Errorf("%w; %s is cordoned, run the same command to resume", err, machine)
+			return fmt.Errorf("%w; run the same command to resume emptying %s", err, machine)
 		}
 	}
 }

@@ -85,7 +85,8 @@ Give a node a new, empty volume and rebuild its data from the other nodes. Use t
 or is on a machine that is being removed.
 
 The operator deletes the old volume only after confirming that all other replicas of every partition are in sync. If another
-replica is missing, the command fails and changes nothing.`,
+replica is missing, the command fails and changes nothing. If the node is down, it is enough that its partitions have a quorum
+without it.`,
 		Example:           "  kubectl kv replacevolume demo-1",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: session.FirstArgOnly(s.NodeNames),
@@ -109,11 +110,12 @@ func (m *maintenance) replaceVolume(o *target.Observation, node string) error {
 	if err := m.ReplaceVolume(m.cmd.Context(), node); err != nil {
 		return err
 	}
-	m.printf("Replacing the volume of %s. The operator deletes the old volume after confirming that all other replicas are in sync", node)
+	m.printf("Replacing the volume of %s. The operator deletes the old volume after confirming that it is not needed", node)
 	if m.noWait {
 		return nil
 	}
-	kept, next := false, ""
+	kept, next, alsoDown := false, "", ""
+	wasDown := downNodes(o)
 	err := m.wait(node+" still gets a new volume", func(o *target.Observation) string {
 		n := o.Node(node)
 		switch {
@@ -129,6 +131,12 @@ func (m *maintenance) replaceVolume(o *target.Observation, node string) error {
 			next = o.Nodes[i].Name // the cluster cannot become complete without it
 			return ""
 		}
+		for _, name := range downNodes(o) {
+			if slices.Contains(wasDown, name) {
+				alsoDown = name // likewise
+				return ""
+			}
+		}
 		return session.PendingWork(o)
 	})
 	switch {
@@ -137,6 +145,9 @@ func (m *maintenance) replaceVolume(o *target.Observation, node string) error {
 	case next != "" && !kept:
 		m.printf("%s has an empty volume; %s needs one too: %sreplacevolume %[2]s", node, next, m.program)
 		return nil
+	case alsoDown != "":
+		m.printf("%s has an empty volume, and its replicas are being rebuilt; %s is still down", node, alsoDown)
+		return nil
 	case kept:
 		return fmt.Errorf("%s restarted with its old volume because its pod was replaced at the same time; run the command again", node)
 	}
@@ -144,8 +155,21 @@ func (m *maintenance) replaceVolume(o *target.Observation, node string) error {
 	return nil
 }
 
+// downNodes returns the names of the nodes that do not respond.
+func downNodes(o *target.Observation) (names []string) {
+	for i := range o.Nodes {
+		if !o.Nodes[i].Up() {
+			names = append(names, o.Nodes[i].Name)
+		}
+	}
+	return names
+}
+
 // checkVolumeRemovable returns an error if the cluster currently needs the node's volume.
 func (m *maintenance) checkVolumeRemovable(o *target.Observation, node string) error {
+	if n := o.Node(node); n != nil && !n.Up() && !o.Stopped && o.HasQuorumWithout(node) {
+		return nil
+	}
 	if err := m.checkNodeRemovable(o, node); err != nil {
 		return err
 	}

@@ -201,6 +201,12 @@ func TestObserveExplainsPendingVolumes(t *testing.T) {
 	require.Contains(t, o.Nodes[4].Problem(), "its volume claim data-demo-4 is waiting for a volume of storage class slow: its pod is Pending")
 	require.Equal(t, "its volume (claim data-demo-5) is on machine w2, which is cordoned", o.Nodes[5].Problem())
 	require.Equal(t, &target.Volume{Claim: "data-demo-5", Class: "slow", Machine: "w2", Cordoned: true}, o.Nodes[5].Volume)
+
+	require.NoError(t, c.Delete(t.Context(), machine("w2", true)))
+	o, err = k.Observe(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, "its volume (claim data-demo-5) is on machine w2, which no longer exists", o.Nodes[5].Problem())
+	require.Equal(t, &target.Volume{Claim: "data-demo-5", Class: "slow", Machine: "w2", MachineDeleted: true}, o.Nodes[5].Volume)
 }
 
 func TestMaintenanceOperations(t *testing.T) {

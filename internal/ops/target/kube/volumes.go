@@ -28,9 +28,11 @@ func (cl *Cluster) LoadVolumes(ctx context.Context, o *target.Observation) error
 		return fmt.Errorf("list the volume claims of %s: %w", cl, err)
 	}
 	var machines corev1.NodeList
-	if err := cl.client.List(ctx, &machines); err != nil && !apierrors.IsForbidden(err) {
+	err = cl.client.List(ctx, &machines)
+	if err != nil && !apierrors.IsForbidden(err) {
 		return fmt.Errorf("list Kubernetes nodes: %w", err)
 	}
+	knowsMachines := err == nil
 	for i := range o.Nodes {
 		n := &o.Nodes[i]
 		n.MachineDown = slices.ContainsFunc(machines.Items, func(m corev1.Node) bool { return m.Name == n.Machine && isDown(&m) })
@@ -55,6 +57,8 @@ func (cl *Cluster) LoadVolumes(ctx context.Context, o *target.Observation) error
 		}
 		if m := pinnedMachine(pv, machines.Items); m != nil {
 			n.Volume.Machine, n.Volume.Cordoned = m.Name, m.Spec.Unschedulable
+		} else if host := objects.HostOf(pv, claim); host != nil && knowsMachines && isDeleted(host, machines.Items) {
+			n.Volume.Machine, n.Volume.MachineDeleted = host.Name, true
 		}
 	}
 	return nil
@@ -62,11 +66,14 @@ func (cl *Cluster) LoadVolumes(ctx context.Context, o *target.Observation) error
 
 // isDown reports whether a machine is not ready, and lacks the taint that lets Kubernetes delete its pods without the kubelet.
 func isDown(m *corev1.Node) bool {
-	notReady := func(c corev1.NodeCondition) bool {
-		return c.Type == corev1.NodeReady && c.Status != corev1.ConditionTrue
-	}
-	outOfService := func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeOutOfService }
-	return slices.ContainsFunc(m.Status.Conditions, notReady) && !slices.ContainsFunc(m.Spec.Taints, outOfService)
+	return objects.IsMachineNotReady(m) && !objects.IsMachineOutOfService(m)
+}
+
+// isDeleted reports whether none of the machines is the host.
+func isDeleted(host *objects.VolumeHost, machines []corev1.Node) bool {
+	return !slices.ContainsFunc(machines, func(m corev1.Node) bool {
+		return m.Name == host.Name || (host.Labels != nil && labels.SelectorFromSet(host.Labels).Matches(labels.Set(m.Labels)))
+	})
 }
 
 // pinnedMachine returns the only machine that satisfies the volume's node affinity, or nil.
@@ -123,6 +130,8 @@ func (cl *Cluster) explainVolumes(ctx context.Context, o *target.Observation) {
 			continue
 		}
 		switch class := n.Volume.Class; {
+		case n.Volume.MachineDeleted:
+			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, which no longer exists", n.Volume.Claim, n.Volume.Machine)
 		case n.Volume.Machine != "" && n.Volume.Cordoned:
 			n.Err = fmt.Errorf("its volume (claim %s) is on machine %s, which is cordoned", n.Volume.Claim, n.Volume.Machine)
 		case n.Volume.Machine != "":
