@@ -66,4 +66,16 @@ var repairMutants = []mutant{
 		old: "!proof.ByQuorum", new: "false",
 		killers: []killer{{kvclusterTests, "TestStrandedVolumeIsConfirmedBeforeItIsDeleted"}},
 	},
+	{
+		name: "repair a scale-out by deleting an unchecked volume", breaks: "a volume is deleted only if its node has confirmed that it is empty",
+		file: "internal/controller/kvcluster/scale.go", in: "func (s *scope) refusedDeparture(",
+		old: `empty: claim == nil || claim.Spec.VolumeName == ""`, new: "empty: true",
+		killers: []killer{{kvclusterTests, "TestDeparturesRequireProof"}},
+	},
+	{
+		name: "repair a scale-out by removing a silent pod", breaks: "a silent node is unknown, never empty",
+		file: "internal/controller/kvcluster/scale.go", in: "func (s *scope) refusedDeparture(",
+		old: " && s.pods[ordinal] == nil", new: "",
+		killers: []killer{{kvclusterTests, "TestDeparturesRequireProof"}},
+	},
 }

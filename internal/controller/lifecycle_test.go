@@ -221,6 +221,19 @@ func TestLifecycle(t *testing.T) {
 		b.waitConverged(ctx)
 	})
 
+	t.Run("takes back a scale-out that a quota refuses", func(t *testing.T) {
+		ctx, b := newTestEnv(t)
+		b.create(ctx, "")
+		b.waitConverged(ctx)
+		b.kube.set(func(k *fakeKube) { k.quota = "exceeded quota: team, requested: pods=1" })
+		b.scale(ctx, 6)
+		b.Eventually(b.claims).WithArguments(ctx).Should(HaveLen(6))
+		b.scale(ctx, 3)
+		b.passTime(ctx, 2*podGrace)
+		b.waitConverged(ctx)
+		b.Eventually(b.claims).WithArguments(ctx).Should(HaveLen(3))
+	})
+
 	t.Run("keeps its data while stopped and applies spec changes when it starts", func(t *testing.T) {
 		ctx, b := newTestEnv(t)
 		b.create(ctx, `{failover: {onQuorumLoss: PromoteSurvivor}, replicationFactor: 2}`)

@@ -52,10 +52,11 @@ func replicas(wanted, live int, members []int, departures []departure) int {
 
 // departures returns the ordinals whose pods can be removed:
 //
-//   - those that the coordinator has proven to be empty and unneeded, and
+//   - those that the coordinator has proven to be empty and unneeded,
 //   - non-members whose containers never started, provided that every partition
 //     is fully replicated without them. This covers pods that cannot be scheduled
-//     or cannot pull their image, and so never report a status.
+//     or cannot pull their image, and so never report a status, and
+//   - non-members whose pods Kubernetes does not create; see refusedDeparture.
 //
 // Only a running node can tell whether a provisioned volume is empty. If such a volume is to be deleted, its pod gets startTimeout to
 // start. After that the pod is removed and the volume is kept.
@@ -80,6 +81,10 @@ func departures(s *scope, now time.Time) []departure {
 			continue
 		}
 		pod, claim := s.pods[ordinal], s.claims[ordinal]
+		if d, ok := s.refusedDeparture(ordinal); ok {
+			out = append(out, d)
+			continue
+		}
 		if !result.Health.AllFull() || !neverRan(pod) {
 			continue
 		}
@@ -100,6 +105,30 @@ func departures(s *scope, now time.Time) []departure {
 		out = append(out, d)
 	}
 	return out
+}
+
+// refusedDeparture returns the departure of a non-member whose pod Kubernetes does not create, for example because of a quota. Without
+// a volume, the ordinal has nothing to lose. A volume is kept, because a pod may have run on it before.
+func (s *scope) refusedDeparture(ordinal int) (departure, bool) {
+	claim := s.claims[ordinal]
+	d := departure{
+		ordinal: ordinal, empty: claim == nil || claim.Spec.VolumeName == "",
+		why: objects.PodName(s.kvc.Name, ordinal) + " has no pod and is not a member",
+	}
+	if !d.empty {
+		d.why += fmt.Sprintf("; %s is kept, because no node confirmed that it is empty", claim.Name)
+	}
+	return d, s.podsRefused && s.pods[ordinal] == nil && (d.empty || s.result.Health.AllFull())
+}
+
+// lacksUnwantedPod reports whether the StatefulSet has an ordinal that is no longer wanted and has no pod.
+func (s *scope) lacksUnwantedPod() bool {
+	for n := s.wanted(); n < s.liveReplicas(); n++ {
+		if s.pods[n] == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // mayStillStart reports whether a pod, or the successor of a terminating pod, has had less than startTimeout to start.

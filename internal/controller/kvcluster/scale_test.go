@@ -86,6 +86,10 @@ func TestDeparturesRequireProof(t *testing.T) {
 		neverRan(l)
 		l.pods[3].CreationTimestamp = now
 	}
+	refused := func(l *scope) {
+		l.result.Removable, l.podsRefused = nil, true
+		delete(l.pods, 3)
+	}
 	for name, c := range map[string]struct {
 		change func(*scope)
 		want   want
@@ -137,6 +141,20 @@ func TestDeparturesRequireProof(t *testing.T) {
 				p.Status.ContainerStatuses[0].LastTerminationState.Terminated = &corev1.ContainerStateTerminated{}
 			})
 		}, want{}},
+		"refused, has a volume": {refused, want{true, false}},
+		"refused, has a volume, and a partition is not full": {func(l *scope) {
+			refused(l)
+			l.result.Health.Full = 63
+		}, want{}},
+		"refused, has no claim, and a partition is not full": {func(l *scope) {
+			refused(l)
+			l.result.Health.Full, l.claims = 63, nil
+		}, want{true, true}},
+		"refused, but a member": {func(l *scope) {
+			refused(l)
+			l.result.Members[3].State = cluster.MemberLeaving
+		}, want{}},
+		"silent, while another pod is refused": {func(l *scope) { l.result.Removable, l.podsRefused = nil, true }, want{}},
 		"the pod is not there": {func(l *scope) {
 			l.result.Removable = nil
 			delete(l.pods, 3)
@@ -169,6 +187,7 @@ func TestScalingInDoesNotRelyOnStaleCache(t *testing.T) {
 	r.applier.seen["set"] = applied{generation: 2}
 
 	s := newScaleInFixture()
+	r.runners = newIdleReconciler(r.Client, s.kvc).runners
 	require.NoError(t, r.observe(t.Context(), s))
 	require.Equal(t, 4, s.liveReplicas())
 	require.NoError(t, r.decideSize(t.Context(), s))

@@ -81,6 +81,8 @@ type scope struct {
 	// Set by decideSize.
 	departures []departure
 	replicas   int
+	// podsRefused is true if an unwanted pod has been missing for so long that Kubernetes is not just about to create it.
+	podsRefused bool
 
 	// Set by checkImage. heldImage is the image that the nodes keep because the desired one is refused or still being checked.
 	// checkingImage is the desired one in the second case. outdatedImage describes a node that runs an image that is too old.

@@ -25,6 +25,7 @@ func (r *Reconciler) decideSize(ctx context.Context, s *scope) error {
 	if s.result != nil {
 		members = memberOrdinals(s.kvc.Name, s.result.Members)
 	}
+	s.podsRefused = r.runners.getOrStart(s.kvc).timers.since("unwanted pods missing", s.lacksUnwantedPod(), r.Clock()) > podGrace
 	if len(departures(s, r.Clock())) > 0 {
 		// A claim that the cache does not show yet would not be marked, and would be left behind.
 		if err := r.observePods(ctx, r.Reader, s); err != nil {
