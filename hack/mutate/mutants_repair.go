@@ -3,6 +3,7 @@ package main
 const (
 	quorumBeforeRepair = "the volume of a node that is down is replaced only if its partitions have a quorum without it"
 	goneIsStated       = "a volume is replaced unasked only if Kubernetes states that its only machine is gone"
+	successorFirst     = "no pod is stopped if its successor would be rejected"
 )
 
 var (
@@ -77,5 +78,23 @@ var repairMutants = []mutant{
 		file: "internal/controller/kvcluster/scale.go", in: "func (s *scope) refusedDeparture(",
 		old: " && s.pods[ordinal] == nil", new: "",
 		killers: []killer{{kvclusterTests, "TestDeparturesRequireProof"}},
+	},
+	{
+		name: "stop a pod whose successor is rejected", breaks: successorFirst,
+		file: "internal/controller/kvcluster/rollout.go", in: "func (r *Reconciler) restartPods(",
+		old: `r.successorRefusal(ctx, s, pod) != ""`, new: "false",
+		killers: []killer{{kvclusterTests, "TestPodKeepsRunningIfItsSuccessorIsRejected"}},
+	},
+	{
+		name: "drain a pod whose successor is rejected", breaks: successorFirst,
+		file: "internal/controller/kvcluster/budget.go", in: "func (s *scope) toleratesDisruption(",
+		old: ", s.rejectsPods:", new: ":",
+		killers: []killer{{kvclusterTests, "TestBudgetAllowsOnlySafeDisruptions"}},
+	},
+	{
+		name: "check a successor against only one quota", breaks: successorFirst,
+		file: "internal/controller/kvcluster/quota.go", in: "func exceededQuota(",
+		old: " && (len(quota.Spec.Scopes) > 0 || quota.Spec.ScopeSelector != nil)", new: "",
+		killers: []killer{{kvclusterTests, "TestQuotaCountsTheSuccessorInsteadOfTheOldPod"}},
 	},
 }

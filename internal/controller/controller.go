@@ -25,7 +25,7 @@ import (
 	"github.com/ringkv/ringkv/internal/tasks"
 )
 
-// The operator's permissions. config/rbac and the chart are generated from these markers.
+// The operator's permissions. config/rbac and the chart are generated from these markers. It creates pods only as a dry run.
 //
 // +kubebuilder:rbac:groups=ringkv.dev,resources=kvclusters,verbs=get;list;watch;update;patch
 // +kubebuilder:rbac:groups=ringkv.dev,resources=kvclusters/status,verbs=update;patch
@@ -44,7 +44,8 @@ import (
 // +kubebuilder:rbac:groups=policy,resources=poddisruptionbudgets,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=networking.k8s.io,resources=networkpolicies,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;create;update;patch;delete
-// +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch;patch;delete
+// +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch;create;patch;delete
+// +kubebuilder:rbac:groups="",resources=resourcequotas,verbs=list
 // +kubebuilder:rbac:groups="",resources=pods/eviction,verbs=create
 // +kubebuilder:rbac:groups="",resources=persistentvolumeclaims,verbs=get;list;watch;patch;delete
 // +kubebuilder:rbac:groups="",resources=persistentvolumes,verbs=get;patch

@@ -25,7 +25,7 @@ func TestPermissions(t *testing.T) {
 			"watch secrets":           func() error { _, err := operator.Watch(ctx, &corev1.SecretList{}); return err },
 			"replace secrets":         func() error { return operator.Update(ctx, &corev1.Secret{ObjectMeta: meta}) },
 			"list config maps":        func() error { return operator.List(ctx, &corev1.ConfigMapList{}) },
-			"make pods":               func() error { return operator.Create(ctx, &corev1.Pod{ObjectMeta: meta}) },
+			"create quotas":           func() error { return operator.Create(ctx, &corev1.ResourceQuota{ObjectMeta: meta}) },
 			"make deployments":        func() error { return operator.Create(ctx, &appsv1.Deployment{ObjectMeta: meta}) },
 			"create volume claims":    func() error { return operator.Create(ctx, &corev1.PersistentVolumeClaim{ObjectMeta: meta}) },
 			"delete service accounts": func() error { return operator.Delete(ctx, &corev1.ServiceAccount{ObjectMeta: meta}) },

@@ -37,7 +37,7 @@ var Problems = Table{
 		Advice: "for each node: `PROGRAM replacevolume NODE`", Local: "move the node's data directory away, and restart it"},
 	{Reason: VolumeLost, Meaning: "A node restarted with an empty volume",
 		Advice: "check your storage; the replicas are rebuilt automatically"},
-	{Reason: PodsRefused, Meaning: "Kubernetes rejected a pod",
+	{Reason: PodsRefused, Meaning: "Kubernetes rejected a pod, or would reject it after a restart",
 		Advice: "fix that ResourceQuota, LimitRange or PriorityClass, or set `spec.resources`", Kubectl: edit},
 	{Reason: NodesDown, Meaning: "Nodes do not respond, and are not merely starting",
 		Advice: "check those pods", Kubectl: "get events --sort-by=.lastTimestamp"},

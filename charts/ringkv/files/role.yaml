@@ -18,6 +18,7 @@ rules:
   - ""
   resources:
   - events
+  - resourcequotas
   verbs:
   - list
 - apiGroups:
@@ -38,7 +39,6 @@ rules:
   - ""
   resources:
   - persistentvolumeclaims
-  - pods
   verbs:
   - delete
   - get
@@ -52,6 +52,18 @@ rules:
   verbs:
   - get
   - patch
+- apiGroups:
+  - ""
+  resources:
+  - pods
+  - services
+  verbs:
+  - create
+  - delete
+  - get
+  - list
+  - patch
+  - watch
 - apiGroups:
   - ""
   resources:
@@ -72,17 +84,6 @@ rules:
   - serviceaccounts
   verbs:
   - create
-  - get
-  - list
-  - patch
-  - watch
-- apiGroups:
-  - ""
-  resources:
-  - services
-  verbs:
-  - create
-  - delete
   - get
   - list
   - patch

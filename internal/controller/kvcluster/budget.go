@@ -87,7 +87,7 @@ func (s *scope) stopDelay(pod string) string {
 func (s *scope) toleratesDisruption() bool {
 	p, unchanged := s.result, s.isBudgetOpen()
 	switch {
-	case len(s.deletedClaims()) > 0:
+	case len(s.deletedClaims()) > 0, s.rejectsPods:
 		return false
 	case p == nil:
 		return unchanged

@@ -31,6 +31,7 @@ func TestBudgetAllowsOnlySafeDisruptions(t *testing.T) {
 		"a replica lags":                   {func(s *scope) { s.result.Health.Lacking["demo-1"] = 1 }, false},
 		"a pod is stopping":                {func(s *scope) { stopping(s.pods[1]) }, false},
 		"a claim is being deleted":         {func(s *scope) { s.maintenance.losingVolume = []string{"demo-1"} }, false},
+		"a new pod would be rejected":      {func(s *scope) { s.rejectsPods = true }, false},
 		"a volume is about to be replaced": {func(s *scope) { s.result.Replacements = []coordinator.Removal{{}} }, false},
 		"a replacement is refused": {func(s *scope) {
 			s.result.Replacements = []coordinator.Removal{{Proof: []coordinator.Check{{Message: "the only replica"}}}}

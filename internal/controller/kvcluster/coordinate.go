@@ -39,7 +39,7 @@ func (r *Reconciler) coordinate(ctx context.Context, s *scope) error {
 	now := r.Clock()
 	runner.arrivals.update(s.pods, record.Map, isStarting(s.oldStatus.Conditions), now)
 	s.warmUp = runner.arrivals.warmUp(s.pods, s.kvc.Spec.MinReady(), now)
-	s.stranded = runner.stranded
+	s.stranded, s.rejectsPods = runner.stranded, runner.successor.isRefusing(s.statefulSet, now)
 	if !s.isStopped() { // a stopped cluster has no nodes to query
 		s.slots = r.memberSlots(ctx, s, record.Map, runner.last)
 	}
@@ -120,7 +120,7 @@ func (r *Reconciler) memberSlots(ctx context.Context, s *scope, m *cluster.Map, 
 		}
 	}
 	replace, exposed := s.toReplace(), len(s.externalHosts()) > 0
-	if replace != nil && s.replacementDelay(replace, last) != "" {
+	if replace != nil && (s.replacementDelay(replace, last) != "" || r.replacementRefusal(ctx, s, replace) != "") {
 		replace = nil // with two replicas, the coordinator would remove one at once
 	}
 	slots := make([]coordinator.MemberSlot, n)

@@ -105,6 +105,10 @@ func (r *Reconciler) replaceVolume(ctx context.Context, s *scope) error {
 		s.maintenance.replacing = fmt.Sprintf("the volume of %s will be replaced next; first, %s", pod.Name, delay)
 		return nil
 	}
+	if r.replacementRefusal(ctx, s, pod) != "" || (s.templateUnseen && up) {
+		s.maintenance.replacing = "the volume of " + pod.Name + " will be replaced once Kubernetes would admit its new pod"
+		return nil
+	}
 	proof := s.replacementOf(pod.Name)
 	waitReason := coordinator.DescribeFailures(proof.Proof)
 	if waitReason == "" && !s.drainsBlocked {
@@ -196,6 +200,15 @@ func (s *scope) replacementOf(pod string) coordinator.Removal {
 		}
 	}
 	return coordinator.Removal{Proof: []coordinator.Check{{Message: "the status of the nodes is unavailable"}}}
+}
+
+// replacementRefusal is successorRefusal for a pod that still serves. One that is down has nothing to lose.
+func (r *Reconciler) replacementRefusal(ctx context.Context, s *scope, pod *corev1.Pod) string {
+	ordinal, _ := objects.Ordinal(s.kvc.Name, pod.Name)
+	if pod.DeletionTimestamp != nil || s.isDown(ordinal) {
+		return ""
+	}
+	return r.successorRefusal(ctx, s, pod)
 }
 
 // replacementDelay describes the pods that must warm up before the volume of pod is replaced, or returns "". A node that is down or

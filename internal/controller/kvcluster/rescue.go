@@ -135,7 +135,7 @@ func (r *Reconciler) rescueVolumes(ctx context.Context, s *scope) error {
 		proof := s.replacementOf(name).Proof
 		isServing := pod != nil && podReady(pod)
 		switch {
-		case isUnbound(claim) && (!isServing || s.mayRestartForRescue(name)):
+		case isUnbound(claim) && (!isServing || (s.mayRestartForRescue(name) && r.successorRefusal(ctx, s, pod) == "")):
 			r.event(s, corev1.EventTypeNormal, "VolumeReattached", "Rescue", "restarting %s with a new claim for its volume %s",
 				name, claim.Spec.VolumeName)
 			return errors.Join(append(failures, r.letGo(ctx, claim, pod))...)

@@ -51,6 +51,10 @@ func (r *Reconciler) restartPods(ctx context.Context, s *scope) error {
 		s.maintenance.waiting = pod.Name + " must get its new volume first"
 		return nil
 	}
+	if (podReady(pod) || isNodeUp(s.result, pod.Name)) && r.successorRefusal(ctx, s, pod) != "" {
+		s.maintenance.waiting = "Kubernetes would reject the new pod"
+		return nil
+	}
 	if s.budgetUnseen && !s.maintenance.broken {
 		// The API server would answer an eviction with Retry-After, which blocks the client for ten seconds. The budget's next status
 		// triggers another pass.

@@ -55,8 +55,9 @@ type coordinatorRunner struct {
 	podFailure podEvent
 	arrivals   podArrivals
 	// machines, by pod name, and stranded, by claim, are the last results of checkMachines.
-	machines map[string]machineCheck
-	stranded map[types.UID]bool
+	machines  map[string]machineCheck
+	stranded  map[types.UID]bool
+	successor successorCheck
 	// backupSearch is the last search for the backup to restore, or nil.
 	backupSearch *backupSearch
 	// onOpenShift is true once the namespace is known to have a range of user IDs.

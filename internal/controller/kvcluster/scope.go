@@ -64,6 +64,9 @@ type scope struct {
 	routing        serviceRouting
 	warmUp         warmUp
 	stranded       map[types.UID]bool // see isStranded
+	// rejectsPods is true if a recent dry run has shown that a pod would not be created again. successorRefused is true once this pass
+	// has reported that.
+	rejectsPods, successorRefused bool
 	// mapRequiresTLS is true if the cluster map makes nodes reject peers without a certificate.
 	mapRequiresTLS bool
 	// layout is the database layout in the cluster map, or "" if there is no map or it was not read.
