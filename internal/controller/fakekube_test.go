@@ -353,6 +353,7 @@ func (k *fakeKube) kubelet(ctx context.Context, pod *corev1.Pod, sets []appsv1.S
 	var containers []corev1.ContainerStatus
 	for _, c := range pod.Spec.Containers {
 		status := corev1.ContainerStatus{Name: c.Name, Ready: ready && !k.badImages[c.Image], Started: ptr.To(!k.badImages[c.Image])}
+		status.Resources = &c.Resources // shows the API server that the kubelet can resize pods
 		if k.badImages[c.Image] {
 			status.State.Waiting = &corev1.ContainerStateWaiting{Reason: "ImagePullBackOff"}
 		} else {

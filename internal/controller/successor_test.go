@@ -32,6 +32,20 @@ func (e *testEnv) limitMemory(ctx context.Context, maximum string) *corev1.Limit
 	return limits
 }
 
+func TestPodResizedInPlaceIsNotRestarted(t *testing.T) {
+	ctx, e := newTestEnv(t)
+	e.create(ctx, `{resources: {limits: {memory: 256Mi}}}`)
+	e.waitConverged(ctx)
+	before, pod := e.pods(ctx), e.pod(ctx, 1)
+	pod.Spec.Containers[0].Resources.Limits = memory("512Mi")
+	pod.ResourceVersion = ""
+	e.Expect(api.SubResource("resize").Update(ctx, pod)).To(Succeed())
+	e.passTime(ctx, podGrace)
+	e.waitConverged(ctx)
+	e.Expect(e.pods(ctx)).To(Equal(before))
+	e.Expect(e.pod(ctx, 1).Spec.Containers[0].Resources.Limits.Memory().String()).To(Equal("512Mi"))
+}
+
 func TestRejectedSuccessor(t *testing.T) {
 	t.Parallel()
 

@@ -8,7 +8,6 @@ import (
 	"math"
 	"net"
 	"os"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"time"
@@ -20,7 +19,6 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
 	"github.com/ringkv/ringkv/internal/kv/commands/access"
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
-	"github.com/ringkv/ringkv/internal/kv/commands/types/scripts"
 	"github.com/ringkv/ringkv/internal/kv/node"
 	"github.com/ringkv/ringkv/internal/tcp"
 )
@@ -377,24 +375,4 @@ func (f *flags) loggers() (program, nodeLogger *slog.Logger) {
 		return program, f.logger(slog.LevelWarn)
 	}
 	return program, program
-}
-
-// configureMemory returns the memory limit for data. It sets the garbage collector's limit from the container's, and sizes the caches.
-func (f *flags) configureMemory() (uint64, error) {
-	container, err := cgroupMemory(os.DirFS("/"))
-	if err != nil {
-		return 0, fmt.Errorf("read the cgroup memory limit (or set --memory-limit): %w", err)
-	}
-	if container > 0 && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(int64(container / 10 * 9))
-	}
-	limit := container / 4 * 3
-	if f.memoryLimit != 0 {
-		limit = uint64(max(f.memoryLimit, 0))
-	}
-	if f.tiering && limit == 0 {
-		return 0, errors.New("--tiering needs a memory limit: set --memory-limit, or run in a container that has one")
-	}
-	scripts.ScaleCaches(int64(limit))
-	return limit, nil
 }

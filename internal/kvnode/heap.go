@@ -48,7 +48,7 @@ const (
 	goalMargin = 16 << 20
 )
 
-// heapLimit returns the argument for debug.SetMemoryLimit. ceiling is the limit at startup, normally nine tenths of the container's. In
+// heapLimit returns the argument for debug.SetMemoryLimit. ceiling is normally nine tenths of the container's limit. In
 // a small container, the last tenth cannot hold the executable, so the limit is lower while the live heap allows that.
 func heapLimit(ceiling, live int64) int64 {
 	return min(ceiling, max(ceiling-max(0, programBytes-ceiling/9), live+minHeapSlack))
@@ -79,14 +79,6 @@ func heapOverhead() int64 {
 	return int64(s[0].Value.Uint64() - s[1].Value.Uint64() - s[2].Value.Uint64() - s[3].Value.Uint64())
 }
 
-// usualHeapLimit returns the limit that heapLimit keeps while the live heap allows that, or 0 if the runtime has no limit.
-func usualHeapLimit() int64 {
-	if ceiling := debug.SetMemoryLimit(-1); ceiling != math.MaxInt64 {
-		return heapLimit(ceiling, 0)
-	}
-	return 0
-}
-
 // idleDetector detects the end of a load.
 type idleDetector struct{ seen, released, writes uint64 }
 
@@ -102,26 +94,30 @@ func (d *idleDetector) shouldRelease(allocated, writes uint64) bool {
 	return true
 }
 
+// isGCTuned reports whether tuneGC is in charge of the garbage collector's settings.
+func isGCTuned() bool { return os.Getenv("GOGC") == "" }
+
 // tuneGC adapts the garbage collector to the size of the live heap until ctx ends, and releases memory after a load. It
-// does nothing if GOGC is set. The heap stays below goal unless the live heap needs more.
-func tuneGC(ctx context.Context, running *atomic.Pointer[node.Node], goal int64) {
-	if os.Getenv("GOGC") != "" {
+// does nothing if GOGC is set. The heap stays below its goal unless the live heap needs more.
+func tuneGC(ctx context.Context, running *atomic.Pointer[node.Node], limits *atomic.Pointer[memoryLimits]) {
+	if !isGCTuned() {
 		return
 	}
 	ticker := time.NewTicker(gcTuneInterval)
 	defer ticker.Stop()
 	sample := []metrics.Sample{{Name: liveHeapBytes}, {Name: allocatedBytes}}
 	var load idleDetector
-	ceiling := debug.SetMemoryLimit(-1)
-	defer debug.SetMemoryLimit(ceiling)
+	defer func() { debug.SetMemoryLimit(limits.Load().ceiling) }()
 	collected := make(chan struct{}, 1)
 	signalAfterGC(collected)
-	for set, limit, ticked := 0, ceiling, true; ; {
+	for set, limit, ticked := 0, debug.SetMemoryLimit(-1), true; ; {
 		metrics.Read(sample)
 		live := int64(sample[0].Value.Uint64())
-		if want := min(heapLimit(ceiling, live), max(goal, goalFloor(live, heapOverhead()))); want != limit {
-			debug.SetMemoryLimit(want)
-			limit = want
+		now := limits.Load()
+		wanted := min(heapLimit(now.ceiling, live), max(now.goal, goalFloor(live, heapOverhead())))
+		if wanted != limit {
+			debug.SetMemoryLimit(wanted)
+			limit = wanted
 		}
 		if n := running.Load(); ticked && n != nil && load.shouldRelease(sample[1].Value.Uint64(), n.Log().Stats().Writes) {
 			n.Log().EvictCache()

@@ -133,13 +133,15 @@ func run(ctx context.Context, f *flags) error {
 		return err
 	}
 	defer listeners.close()
-	limit, err := f.configureMemory()
+	memory := &memoryWatcher{flags: f, root: os.DirFS("/")}
+	limits, err := memory.refresh()
 	if err != nil {
 		return err
 	}
-	heap := usualHeapLimit() // before tuneGC changes the limit
+	limit, heap := limits.data, limits.usualHeap()
 	var running atomic.Pointer[node.Node]
-	go tuneGC(ctx, &running, heapGoal(f.tiering, limit))
+	go tuneGC(ctx, &running, &memory.limits)
+	go memory.follow(ctx, &running, limits, logger)
 	isReclaiming := func() bool {
 		n := running.Load()
 		return n != nil && n.IsReclaiming()

@@ -24,9 +24,8 @@ type Eviction struct {
 	// clusterMap returns the current map or nil, and setting a setting that clients have stored.
 	clusterMap func() *cluster.Map
 	setting    func(name string) string
-	// defaults and ownLimit come from the node's options.
-	defaults eviction.Settings
-	ownLimit int64
+	defaults   eviction.Settings // from the node's options
+	ownLimit   atomic.Int64      // changed only with mu held
 
 	evicted [ring.Databases]atomic.Uint64
 
@@ -35,8 +34,8 @@ type Eviction struct {
 }
 
 func newEviction(n *Node) *Eviction {
-	return &Eviction{
-		ledger: n.admission.ledger, setting: n.Setting, ownLimit: int64(n.opts.MemoryLimit),
+	e := &Eviction{
+		ledger: n.admission.ledger, setting: n.Setting,
 		defaults: eviction.Settings{Policy: n.opts.EvictionPolicy, Databases: n.opts.EvictionDatabases},
 		clusterMap: func() *cluster.Map {
 			if v := n.router.View(); v != nil {
@@ -45,6 +44,17 @@ func newEviction(n *Node) *Eviction {
 			return nil
 		},
 	}
+	e.ownLimit.Store(int64(n.opts.MemoryLimit))
+	return e
+}
+
+// SetMemoryLimits changes Options.MemoryLimit and Options.HeapLimit while the node runs. The log's cache, the send windows of existing
+// replicas and the limits for reading cold values keep their sizes.
+func (n *Node) SetMemoryLimits(data uint64, heap int64) {
+	n.eviction.setOwnLimit(int64(data))
+	n.admission.ledger.SetHeapLimit(heap)
+	n.budget.SetMemoryLimit(data)
+	n.budget.SetHeapLimit(heap)
 }
 
 // Eviction returns the node's eviction settings and counters.
@@ -74,7 +84,16 @@ func (e *Eviction) EvictedKeys() (keys uint64) {
 }
 
 // OwnMemoryLimit returns the node's memory limit without regard to CONFIG SET maxmemory; 0 means no limit.
-func (e *Eviction) OwnMemoryLimit() int64 { return e.ownLimit }
+func (e *Eviction) OwnMemoryLimit() int64 { return e.ownLimit.Load() }
+
+// setOwnLimit changes the node's own limit. A lower one that clients have stored still applies.
+func (e *Eviction) setOwnLimit(bytes int64) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	e.ownLimit.Store(bytes)
+	e.ledger.SetOwnLimit(bytes)
+	e.ledger.SetMemoryLimit(eviction.MemoryLimit(bytes, e.storedLimit))
+}
 
 // RefreshMemoryLimit applies the limit that clients have stored. The node also calls it periodically.
 func (e *Eviction) RefreshMemoryLimit() {
@@ -82,7 +101,7 @@ func (e *Eviction) RefreshMemoryLimit() {
 	defer e.mu.Unlock()
 	if stored := e.setting(eviction.LimitSetting); stored != e.storedLimit {
 		e.storedLimit = stored
-		e.ledger.SetMemoryLimit(eviction.MemoryLimit(e.ownLimit, stored))
+		e.ledger.SetMemoryLimit(eviction.MemoryLimit(e.ownLimit.Load(), stored))
 	}
 }
 

@@ -258,9 +258,10 @@ func (n *Node) finishJoin(m *cluster.Map) error {
 
 func (n *Node) replicaOptions(p uint32, id uint64) replica.Options {
 	settings, partitions, slots, databases := cluster.DefaultSettings(), uint32(0), ring.Range{}, ring.Spread
-	window := sendWindow(n.opts.MemoryLimit, 1)
+	memoryLimit := uint64(n.eviction.OwnMemoryLimit())
+	window := sendWindow(memoryLimit, 1)
 	if v := n.router.View(); v != nil {
-		window = sendWindow(n.opts.MemoryLimit, uint32(v.SlotMap.Partitions()))
+		window = sendWindow(memoryLimit, uint32(v.SlotMap.Partitions()))
 		settings, partitions, databases = v.Map.Settings, uint32(v.Map.Count()), v.Map.Databases
 		if int(p) < v.Map.Partitions {
 			slots = v.SlotMap.RangeAt(p, 0)

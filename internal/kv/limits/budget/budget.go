@@ -58,7 +58,7 @@ const (
 
 // Budget is the memory budget of one node. It is safe for concurrent use.
 type Budget struct {
-	limit int64
+	limit atomic.Int64
 	data  func() uint64
 
 	used    atomic.Int64
@@ -71,7 +71,7 @@ type Budget struct {
 	collecting atomic.Bool
 	collect    func()
 
-	maxHeap   int64 // 0: none; see heap.go
+	maxHeap   atomic.Int64 // 0: none; see heap.go
 	heapInUse func() int64
 
 	waiting atomic.Int32 // len(queue)
@@ -83,28 +83,39 @@ type Budget struct {
 // New returns the budget for a node whose data is limited to memoryLimit bytes (0 for no limit). data returns the
 // current data size.
 func New(memoryLimit uint64, data func() uint64) *Budget {
-	return &Budget{limit: int64(min(memoryLimit, Unlimited)), data: data, collect: runtime.GC, heapInUse: heapInUse, maxWait: MaxWait}
+	b := &Budget{data: data, collect: runtime.GC, heapInUse: heapInUse, maxWait: MaxWait}
+	b.SetMemoryLimit(memoryLimit)
+	return b
+}
+
+// SetMemoryLimit changes the limit that was passed to New. Reservations that no longer fit stay until they are released.
+func (b *Budget) SetMemoryLimit(bytes uint64) {
+	b.limit.Store(int64(min(bytes, Unlimited)))
+	if b.waiting.Load() > 0 {
+		b.processQueue()
+	}
 }
 
 // Capacity returns how many bytes may be reserved in total. The memory limit is three quarters of the pod's memory. The
 // budget gets half of the remaining quarter, and borrows three quarters of the limit that the data does not use.
 func (b *Budget) Capacity() int64 {
-	if b.limit == 0 {
+	limit := b.limit.Load()
+	if limit == 0 {
 		return Unlimited
 	}
-	return max(minCapacity, b.limit/6) + max(0, b.limit-int64(b.data()))/4*3
+	return max(minCapacity, limit/6) + max(0, limit-int64(b.data()))/4*3
 }
 
 // OverdraftLimit returns the most that one consumer may reserve by force if it can be refused instead. On a full node, that is
 // most of the memory that the pod has left.
-func (b *Budget) OverdraftLimit() int64 { return max(b.Capacity(), b.limit/4, 3*minCapacity) }
+func (b *Budget) OverdraftLimit() int64 { return max(b.Capacity(), b.limit.Load()/4, 3*minCapacity) }
 
 // BackupShare returns how much one reader of a backup should reserve at most. Such a reader can work with any amount, and does not wait.
 func (b *Budget) BackupShare() int64 { return b.Capacity() / 4 }
 
 // Limit is Capacity for display: 0 means no limit.
 func (b *Budget) Limit() int64 {
-	if b.limit == 0 {
+	if b.limit.Load() == 0 {
 		return 0
 	}
 	return b.Capacity()
@@ -152,7 +163,7 @@ func (b *Budget) Add(k Kind, n int64) {
 
 // CountGarbage records that a block of n bytes was dropped. Releasing a reservation does so too.
 func (b *Budget) CountGarbage(n int64) {
-	if n >= largeBytes && b.limit > 0 {
+	if n >= largeBytes && b.limit.Load() > 0 {
 		b.garbage.Add(n)
 	}
 }

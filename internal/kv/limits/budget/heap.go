@@ -8,18 +8,20 @@ import "runtime/metrics"
 // spareBytes is the part of a pod that the heap must leave free, for the executable and for small allocations during a collection.
 const spareBytes = 40 << 20
 
-// SetHeapLimit tells the budget how much memory the Go runtime may use; 0 means that the node is not in a pod. It must be called before
-// the first reservation.
+// SetHeapLimit tells the budget how much memory the Go runtime may use; 0 means that the node is not in a pod. Call it again after
+// SetMemoryLimit.
 func (b *Budget) SetHeapLimit(bytes int64) {
 	if bytes > 0 {
-		pod := max(bytes/9*10, b.limit/3*4) // the user may have lowered either limit
-		b.maxHeap = max(bytes, pod-spareBytes)
+		pod := max(bytes/9*10, b.limit.Load()/3*4) // the user may have lowered either limit
+		bytes = max(bytes, pod-spareBytes)
 	}
+	b.maxHeap.Store(bytes)
 }
 
 // mustCollectBefore reports whether allocating n bytes now would risk an OOM kill.
 func (b *Budget) mustCollectBefore(n int64) bool {
-	return n >= largeBytes && b.maxHeap > 0 && b.heapInUse()+n > b.maxHeap
+	maxHeap := b.maxHeap.Load()
+	return n >= largeBytes && maxHeap > 0 && b.heapInUse()+n > maxHeap
 }
 
 // heapInUse returns the memory of the Go runtime, including garbage but not free pages.

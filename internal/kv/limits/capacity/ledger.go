@@ -86,6 +86,13 @@ func (l *Ledger) SetMemoryLimit(bytes int64) {
 	l.self.CacheMargin = l.heap.cacheMargin()
 }
 
+// SetOwnLimit changes Report.OwnLimit, which peers apply while this node is down.
+func (l *Ledger) SetOwnLimit(bytes int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.self.OwnLimit, l.stale = bytes, true
+}
+
 // SetDisk changes the limits of this node's volume.
 func (l *Ledger) SetDisk(d Disk) {
 	l.mu.Lock()

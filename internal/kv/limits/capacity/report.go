@@ -23,7 +23,7 @@ type Report struct {
 	Ticket, LastTicket int64
 	// CacheMargin is the additional memory that eviction keeps free. See cache_space.go.
 	CacheMargin int64
-	// OwnLimit is the memory limit that the node was started with. Unlike MemoryLimit, clients cannot change it.
+	// OwnLimit is the memory limit from the node's flags or container. Unlike MemoryLimit, clients cannot change it.
 	OwnLimit int64
 	// Absent lists the peers that have stopped reporting. See absent.go.
 	Absent []AbsentNode
@@ -59,7 +59,7 @@ type Replica struct {
 // If memory is held, heldTag and its size follow.
 // Once a ticket has been drawn, ticketsTag follows, then Ticket and LastTicket.
 // If there is a cache margin, marginTag and its size follow.
-// If the node was started with a limit, ownLimitTag and that limit follow. If peers are absent, absentTag and their number follow,
+// If the node has a limit of its own, ownLimitTag and that limit follow. If peers are absent, absentTag and their number follow,
 // then the ID, name and limit of each. With tiering or cold data, tierTag follows, then its flags, the spillable memory, the cold
 // limit and the cold size of each replica. If memory is wanted, wantedTag and the number of partitions follow, then the number and
 // size of each. If a replica has an outlook for eviction, outlookTag follows, then three varints for each replica.
