@@ -12,9 +12,11 @@ import (
 // +kubebuilder:subresource:status
 // +kubebuilder:subresource:scale:specpath=.spec.nodes,statuspath=.status.nodes,selectorpath=.status.selector
 // +kubebuilder:resource:path=kvclusters,singular=kvcluster,shortName=kvc,categories=ringkv
-// +kubebuilder:printcolumn:name="Desired",type=integer,JSONPath=`.spec.nodes`,description="Number of nodes in the spec"
-// +kubebuilder:printcolumn:name="Ready",type=integer,JSONPath=`.status.readyNodes`,description="Number of nodes whose pods are ready"
+// +kubebuilder:printcolumn:name="Desired",type=integer,JSONPath=`.status.desiredNodes`,description="Number of nodes that the spec calls for"
+// +kubebuilder:printcolumn:name="Up",type=integer,JSONPath=`.status.readyNodes`,description="Number of nodes whose pods are ready"
 // +kubebuilder:printcolumn:name="RF",type=integer,JSONPath=`.status.replicationFactor`,description="Replication factor"
+// +kubebuilder:printcolumn:name="Ready",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="True if the cluster matches its spec, accepts writes and has all its replicas"
+// +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`,description="Reason of the Ready condition"
 // +kubebuilder:printcolumn:name="Rebalance",type=string,JSONPath=`.status.rebalance.progress`,description="Progress of the rebalance"
 // +kubebuilder:printcolumn:name="Available",type=string,JSONPath=`.status.conditions[?(@.type=="Available")].status`,description="True if every key can be read and written"
 // +kubebuilder:printcolumn:name="Access",type=string,JSONPath=`.status.access.mode`,description="Authentication mode: Required, Optional or Open"

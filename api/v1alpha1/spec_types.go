@@ -10,7 +10,7 @@ import (
 
 // KVClusterSpec is the desired state of a cluster.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.replicationFactor) || !has(self.nodes) || self.replicationFactor <= self.nodes",message="each replica needs its own node: replicationFactor must not be larger than nodes (to use fewer nodes, lower replicationFactor first)"
+// +kubebuilder:validation:XValidation:rule="!has(self.replicationFactor) || !has(self.nodes) || self.replicationFactor <= self.nodes",message="each replica needs its own node: replicationFactor must not be larger than nodes (to use fewer nodes, lower replicationFactor first; to stop all nodes, set spec.stopped)"
 // +kubebuilder:validation:XValidation:rule="!has(self.access) || self.access.mode == 'Open' || !has(self.peerTLS) || self.peerTLS.mode != 'Disabled'",message="access requires TLS between the nodes to protect passwords: peerTLS.mode can be Disabled only if access.mode is Open"
 // +kubebuilder:validation:XValidation:rule="!has(self.storage) || !has(self.storage.tiering) || !self.storage.tiering || has(self.resources) && has(self.resources.limits) && 'memory' in self.resources.limits",message="storage.tiering needs resources.limits.memory: it determines how much data stays in memory"
 // +kubebuilder:validation:XValidation:rule="!has(self.externalAccess) || !has(self.service) || !has(self.service.outsideAddress)",message="externalAccess and service.outsideAddress are mutually exclusive: move the host name to externalAccess.host"

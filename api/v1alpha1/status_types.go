@@ -27,6 +27,10 @@ type KVClusterStatus struct {
 	// +optional
 	Problems []Problem `json:"problems,omitempty"`
 
+	// Number of nodes that the spec calls for: `nodes`, rounded up to `nodesMultipleOf`.
+	// +optional
+	DesiredNodes int32 `json:"desiredNodes,omitempty"`
+
 	// Number of pods.
 	// +optional
 	Nodes int32 `json:"nodes"`
@@ -141,8 +145,9 @@ type RebalanceStatus struct {
 	Reason string `json:"reason,omitempty"`
 
 	// Human-readable progress: "100%" when the cluster is balanced, a lower percentage during a
-	// rebalance, "Pending" before moves can start, "CopiesMissing" while replicas are missing,
-	// "Stopped", or "Unknown" if the operator cannot determine it.
+	// rebalance, "Pending" before moves can start, "Finishing" while old replicas are deleted,
+	// "Splitting", "Merging" or "ScalingIn" during those steps, "CopiesMissing" while replicas are
+	// missing, "Stopped", or "Unknown" if the operator cannot determine it.
 	// +optional
 	Progress string `json:"progress,omitempty"`
 

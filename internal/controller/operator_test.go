@@ -247,6 +247,7 @@ func (e *testEnv) waitConverged(ctx context.Context) *v1alpha1.KVCluster {
 		g.Expect(conditionSummary(c, v1alpha1.ConditionRebalanced)).To(Equal("True Balanced"))
 		g.Expect(conditionSummary(c, v1alpha1.ConditionDegraded)).To(Equal("False AsExpected"))
 		g.Expect(conditionSummary(c, v1alpha1.ConditionReady)).To(Equal("True Complete"))
+		g.Expect(c.Status.DesiredNodes).To(Equal(c.Spec.DesiredNodes()))
 		g.Expect(c.Status.Nodes).To(Equal(c.Spec.DesiredNodes()))
 		g.Expect(c.Status.ReadyNodes).To(Equal(c.Spec.DesiredNodes()))
 		g.Expect(c.Status.Members).To(HaveLen(int(c.Spec.DesiredNodes())))

@@ -238,6 +238,7 @@ func TestSchema(t *testing.T) {
 		err := scale(2)
 		b.Expect(apierrors.IsInvalid(err)).To(BeTrue(), "got %v", err)
 		b.Expect(err.Error()).To(ContainSubstring("lower replicationFactor first"))
+		b.Expect(scale(0)).To(MatchError(ContainSubstring("set spec.stopped")))
 		b.Expect(api.Get(ctx, client.ObjectKeyFromObject(c), c)).To(Succeed())
 		b.Expect(c.Spec.Nodes).To(BeEquivalentTo(4))
 	})

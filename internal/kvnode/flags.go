@@ -8,6 +8,7 @@ import (
 	"math"
 	"net"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -185,7 +186,7 @@ func (f *flags) register(s *pflag.FlagSet) {
 func fromEnvironment(s *pflag.FlagSet) error {
 	var err error
 	s.VisitAll(func(f *pflag.Flag) {
-		name := "RINGKV_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+		name := variableOf(f)
 		if v, ok := os.LookupEnv(name); ok && !f.Changed && err == nil {
 			if e := s.Set(f.Name, v); e != nil {
 				err = fmt.Errorf("environment variable %s: %w", name, explainFlag(e))
@@ -193,6 +194,31 @@ func fromEnvironment(s *pflag.FlagSet) error {
 		}
 	})
 	return err
+}
+
+// reexecEnv is the environment variable that marks the process that relaxTimers has re-executed.
+const reexecEnv = "RINGKV_STARTED_AGAIN"
+
+func variableOf(f *pflag.Flag) string {
+	return "RINGKV_" + strings.ToUpper(strings.ReplaceAll(f.Name, "-", "_"))
+}
+
+// unknownVariables returns the names in environ that look like settings, but set nothing. It returns nil outside Kubernetes, where a
+// node inherits variables that are meant for other programs.
+func unknownVariables(s *pflag.FlagSet, environ []string) (unknown []string) {
+	if !slices.ContainsFunc(environ, func(v string) bool { return strings.HasPrefix(v, "KUBERNETES_SERVICE_HOST=") }) {
+		return nil
+	}
+	// The last two are for kvctl in the same container.
+	known := []string{initialPasswordVariable, reexecEnv, "RINGKV_USER", "RINGKV_PASSWORD"}
+	s.VisitAll(func(f *pflag.Flag) { known = append(known, variableOf(f)) })
+	for _, v := range environ {
+		name, _, _ := strings.Cut(v, "=")
+		if strings.HasPrefix(name, "RINGKV_") && !slices.Contains(known, name) {
+			unknown = append(unknown, name)
+		}
+	}
+	return unknown
 }
 
 // typeDescriptions describes the values that flags accept, by pflag type name.

@@ -95,3 +95,11 @@ func TestSizeFlagAcceptsUnits(t *testing.T) {
 		require.Equal(t, want, f.memoryLimit, given)
 	}
 }
+
+func TestMisspelledVariablesAreNamedInAPod(t *testing.T) {
+	s := pflag.NewFlagSet("kvnode", pflag.ContinueOnError)
+	new(flags).register(s)
+	environ := []string{"RINGKV_MAX_CONECTIONS=1", "RINGKV_MAX_CONNECTIONS=1", "RINGKV_INITIAL_PASSWORD=x", "HOME=/"}
+	require.Empty(t, unknownVariables(s, environ))
+	require.Equal(t, []string{"RINGKV_MAX_CONECTIONS"}, unknownVariables(s, append(environ, "KUBERNETES_SERVICE_HOST=192.0.2.1")))
+}

@@ -96,6 +96,10 @@ instead of dashes: RINGKV_RESP_PORT=7777.`,
 				return usageError{err}
 			}
 			_ = relaxTimers(syscall.Exec) // best effort; it only saves CPU time
+			for _, name := range unknownVariables(cmd.Flags(), os.Environ()) {
+				logger, _ := f.loggers()
+				logger.Warn("ignoring an unknown environment variable; see kvnode --help", "name", name)
+			}
 			ctx, stop := signal.NotifyContext(cmd.Context(), syscall.SIGTERM, syscall.SIGINT)
 			defer stop()
 			return run(ctx, &f)

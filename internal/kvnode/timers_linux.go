@@ -15,9 +15,6 @@ import (
 // and slow syncs do not block a thread (see package vfs).
 const timerSlack = 4 * time.Millisecond
 
-// reexecEnv is the environment variable that marks the re-executed process.
-const reexecEnv = "RINGKV_STARTED_AGAIN"
-
 // parentDeathSignal is the signal that the parent asked the kernel to send when it dies, as kvctl local does. Only the
 // main thread has it, and packages are initialized on that thread.
 var parentDeathSignal = threadParentDeathSignal()

@@ -1,3 +1,13 @@
+{{- /* Operators in one namespace share a lease, so a second one would never become the leader. */ -}}
+{{- if .Release.IsInstall }}
+{{- range (lookup "apps/v1" "Deployment" .Release.Namespace "").items }}
+{{- $labels := .metadata.labels | default dict }}
+{{- $isOperator := and (eq (get $labels "app.kubernetes.io/name") "ringkv") (eq (get $labels "app.kubernetes.io/component") "manager") }}
+{{- if and $isOperator (ne .metadata.name (include "ringkv.fullname" $)) }}
+{{- fail (printf "namespace %s already has the ringkv operator %s: install this release into another namespace, or add to the value namespaces of the existing one" $.Release.Namespace .metadata.name) }}
+{{- end }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata:

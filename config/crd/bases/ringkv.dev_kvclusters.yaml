@@ -21,18 +21,27 @@ spec:
   scope: Namespaced
   versions:
   - additionalPrinterColumns:
-    - description: Number of nodes in the spec
-      jsonPath: .spec.nodes
+    - description: Number of nodes that the spec calls for
+      jsonPath: .status.desiredNodes
       name: Desired
       type: integer
     - description: Number of nodes whose pods are ready
       jsonPath: .status.readyNodes
-      name: Ready
+      name: Up
       type: integer
     - description: Replication factor
       jsonPath: .status.replicationFactor
       name: RF
       type: integer
+    - description: True if the cluster matches its spec, accepts writes and has all
+        its replicas
+      jsonPath: .status.conditions[?(@.type=="Ready")].status
+      name: Ready
+      type: string
+    - description: Reason of the Ready condition
+      jsonPath: .status.conditions[?(@.type=="Ready")].reason
+      name: Reason
+      type: string
     - description: Progress of the rebalance
       jsonPath: .status.rebalance.progress
       name: Rebalance
@@ -5553,7 +5562,7 @@ spec:
             x-kubernetes-validations:
             - message: 'each replica needs its own node: replicationFactor must not
                 be larger than nodes (to use fewer nodes, lower replicationFactor
-                first)'
+                first; to stop all nodes, set spec.stopped)'
               rule: '!has(self.replicationFactor) || !has(self.nodes) || self.replicationFactor
                 <= self.nodes'
             - message: 'access requires TLS between the nodes to protect passwords:
@@ -5716,6 +5725,11 @@ spec:
                 - Spread
                 - Whole
                 type: string
+              desiredNodes:
+                description: 'Number of nodes that the spec calls for: `nodes`, rounded
+                  up to `nodesMultipleOf`.'
+                format: int32
+                type: integer
               epoch:
                 description: Version of the cluster's membership. It increases when
                   nodes join or leave.
@@ -5904,8 +5918,9 @@ spec:
                   progress:
                     description: |-
                       Human-readable progress: "100%" when the cluster is balanced, a lower percentage during a
-                      rebalance, "Pending" before moves can start, "CopiesMissing" while replicas are missing,
-                      "Stopped", or "Unknown" if the operator cannot determine it.
+                      rebalance, "Pending" before moves can start, "Finishing" while old replicas are deleted,
+                      "Splitting", "Merging" or "ScalingIn" during those steps, "CopiesMissing" while replicas are
+                      missing, "Stopped", or "Unknown" if the operator cannot determine it.
                     type: string
                   reason:
                     description: Cause of the rebalance. Empty if none is in progress.

@@ -63,7 +63,7 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 	next := *s.oldStatus.DeepCopy()
 	next.ObservedGeneration = s.kvc.Generation
 	next.Selector = objects.Selector(s.kvc.Name).String()
-	next.Nodes = int32(len(s.pods))
+	next.DesiredNodes, next.Nodes = int32(s.wanted()), int32(len(s.pods))
 	next.ReadyNodes = 0
 	for _, pod := range s.pods {
 		if podReady(pod) && pod.DeletionTimestamp == nil {
@@ -124,7 +124,7 @@ func (r *Reconciler) makeStatus(s *scope) v1alpha1.KVClusterStatus {
 		next.Rebalance = rebalance(p, now.Time)
 	}
 	next.Rebalance.Progress = progress(next.Conditions, s.result)
-	if next.Rebalance.Progress == "Pending" {
+	if next.Rebalance.Progress == "Pending" || next.Rebalance.Progress == health.Splitting {
 		next.Rebalance.Percent = 0
 	}
 	return next
@@ -248,7 +248,9 @@ func progress(conditions []metav1.Condition, p *coordinator.Result) string {
 		return "Unknown"
 	case p.Progress.Active:
 		return fmt.Sprintf("%d%%", p.Progress.Percent)
-	case c.Reason == health.Stopped || c.Reason == health.CopiesMissing:
+	case c.Reason == health.Moving:
+		return "Finishing"
+	case slices.Contains([]string{health.Stopped, health.CopiesMissing, health.Splitting, health.Merging, health.ScalingIn}, c.Reason):
 		return c.Reason
 	default:
 		return "Pending"

@@ -97,6 +97,9 @@ func TestProgressColumn(t *testing.T) {
 	}
 	require.Equal(t, "100%", column(healthyCluster()))
 	require.Equal(t, "40%", column(healthyCluster().moving()))
+	cleaning := healthyCluster()
+	cleaning.result.Progress.Cleanups = 1
+	require.Equal(t, "Finishing", column(cleaning))
 	require.Equal(t, "Pending", column(healthyCluster().blocked(coordinator.ReasonNotEnoughRoom, "full")))
 	blind := healthyCluster()
 	blind.result = nil

@@ -229,6 +229,10 @@ func (ch *checker) checkCapacity() {
 		if s == nil {
 			continue
 		}
+		if s.HasEvictionPolicy && s.MemoryLimit == 0 {
+			ch.note("set a memory limit; see ringkv's docs/operate/size.md#memory", "%s has an eviction policy but no memory limit, so it "+
+				"never evicts keys", n.Name)
+		}
 		free := fmt.Sprintf("%s of %s free", units.Bytes(s.DiskFree), units.Bytes(s.DiskTotal))
 		data := fmt.Sprintf("%s of data, and has snapshot space for %s", units.Bytes(s.DiskData), units.Bytes(s.DiskDataLimit))
 		diskFull := slices.ContainsFunc(s.Problems, func(p string) bool { return strings.HasPrefix(p, cluster.DiskFullPrefix) })

@@ -155,6 +155,13 @@ func TestExamineFindings(t *testing.T) {
 			},
 			want: []string{"cannot be restored: the archived log has a gap"},
 		},
+		"an eviction policy without a memory limit": {
+			healthy: true,
+			inject: func(o *target.Observation) {
+				o.Nodes[0].Status.HasEvictionPolicy, o.Nodes[0].Status.MemoryLimit = true, 0
+			},
+			want: []string{"n1 has an eviction policy but no memory limit"},
+		},
 		"memory is almost full": {
 			inject: func(o *target.Observation) { o.Nodes[0].Status.MemoryUsed = 900 << 20 },
 			want:   []string{"n1 uses 900.0 MiB of its 1.0 GiB memory limit"},
