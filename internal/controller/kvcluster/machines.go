@@ -37,7 +37,7 @@ type machineCheck struct {
 	podVersion string
 	claim      types.UID
 
-	problem   string    // such as "machine worker-2 is not ready"; empty if there is none
+	problem   string    // such as "machine worker-2 is not ready", or empty
 	goneSince time.Time // zero unless the volume is local to a machine that is gone
 }
 
