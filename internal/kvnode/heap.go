@@ -110,7 +110,8 @@ func tuneGC(ctx context.Context, running *atomic.Pointer[node.Node], limits *ato
 	defer func() { debug.SetMemoryLimit(limits.Load().ceiling) }()
 	collected := make(chan struct{}, 1)
 	signalAfterGC(collected)
-	for set, limit, ticked := 0, debug.SetMemoryLimit(-1), true; ; {
+	limit := debug.SetMemoryLimit(-1)
+	for set, ticked := 0, true; ; {
 		metrics.Read(sample)
 		live := int64(sample[0].Value.Uint64())
 		now := limits.Load()

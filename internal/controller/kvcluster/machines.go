@@ -66,7 +66,8 @@ func (r *Reconciler) checkMachines(ctx context.Context, s *scope) error {
 			stranded[claim.UID] = true
 		}
 	}
-	runner.machines, runner.stranded, s.maintenance.machines = checks, stranded, checks
+	runner.machines, runner.stranded = checks, stranded
+	s.maintenance.machines = checks
 	return nil
 }
 

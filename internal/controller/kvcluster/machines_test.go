@@ -80,7 +80,8 @@ func newStrandedFixture(t *testing.T) (*Reconciler, *scope) {
 	r := newIdleReconciler(newFakeClient(t, volume), kvc)
 	r.Events = &events.FakeRecorder{}
 	s := newScope(kvc, noon)
-	s.result, s.pods, s.claims = in.result, in.pods, map[int]*corev1.PersistentVolumeClaim{0: claim}
+	s.result, s.pods = in.result, in.pods
+	s.claims = map[int]*corev1.PersistentVolumeClaim{0: claim}
 	s.pods[0] = newTestPod("demo-0", unschedulable)
 	s.statefulSet = &appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Replicas: new(int32(3))}}
 	return r, s

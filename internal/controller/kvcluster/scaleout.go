@@ -45,5 +45,5 @@ func (s *scope) admittedPods(members []int) int {
 // isPlaced reports whether the scheduler has chosen a machine for a pod. The pod shows that only once its volume is provisioned.
 func (s *scope) isPlaced(ordinal int) bool {
 	pod, claim := s.pods[ordinal], s.claims[ordinal]
-	return pod != nil && (pod.Spec.NodeName != "" || claim != nil && claim.Annotations[objects.AnnotationSelectedNode] != "")
+	return pod != nil && (pod.Spec.NodeName != "" || (claim != nil && claim.Annotations[objects.AnnotationSelectedNode] != ""))
 }

@@ -85,7 +85,8 @@ func (r *Reconciler) admitSuccessor(ctx context.Context, set *appsv1.StatefulSet
 	if err := r.Reader.List(ctx, &quotas, client.InNamespace(pod.Namespace)); err != nil {
 		return fmt.Errorf("list the quotas: %w", err)
 	}
-	if why := exceededQuota(quotas.Items, refusal, pod, next); why != "" {
+	why := exceededQuota(quotas.Items, refusal, pod, next)
+	if why != "" {
 		return errors.New(why)
 	}
 	return nil

@@ -32,7 +32,8 @@ func TestPodKeepsRunningIfItsSuccessorIsRejected(t *testing.T) {
 		"a webhook is down":      {apierrors.NewInternalError(errors.New("failed calling webhook")), false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			kvc, healthy, stopped := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Name: "demo"}}, healthyCluster(), false
+			kvc, healthy := &v1alpha1.KVCluster{ObjectMeta: metav1.ObjectMeta{Name: "demo"}}, healthyCluster()
+			stopped := false
 			r := newIdleReconciler(interceptor.NewClient(newFakeClient(t).(client.WithWatch), interceptor.Funcs{
 				Create: func(_ context.Context, _ client.WithWatch, _ client.Object, options ...client.CreateOption) error {
 					require.Contains(t, options, client.DryRunAll)

@@ -164,7 +164,8 @@ func TestVolumeOfADownNodeNeedsAQuorumElsewhere(t *testing.T) {
 			}
 			in := w.input()
 			follower := "n0"
-			if slot, _ := leader(t, &in, 0); slot == follower {
+			slot, _ := leader(t, &in, 0)
+			if slot == follower {
 				follower = "n2"
 			}
 			c.change(&in, follower)

@@ -162,7 +162,8 @@ func withStandby(s *session.Session, cmd *cobra.Command, timeout time.Duration, 
 			}
 		}
 		if r.clusterID == "" {
-			if i := slices.IndexFunc(o.Nodes, func(n target.Node) bool { return n.Err != nil }); i >= 0 {
+			i := slices.IndexFunc(o.Nodes, func(n target.Node) bool { return n.Err != nil })
+			if i >= 0 {
 				n := &o.Nodes[i]
 				return fmt.Errorf("no node that has joined %s responds (%s: %s): try again, or see kvctl status", t, n.Name, n.Problem())
 			}

@@ -114,8 +114,8 @@ func (m *maintenance) replaceVolume(o *target.Observation, node string) error {
 	if m.noWait {
 		return nil
 	}
-	kept, next, alsoDown := false, "", ""
-	wasDown := downNodes(o)
+	kept, next := false, ""
+	wasDown, alsoDown := downNodes(o), ""
 	err := m.wait(node+" still gets a new volume", func(o *target.Observation) string {
 		n := o.Node(node)
 		switch {
@@ -167,7 +167,8 @@ func downNodes(o *target.Observation) (names []string) {
 
 // checkVolumeRemovable returns an error if the cluster currently needs the node's volume.
 func (m *maintenance) checkVolumeRemovable(o *target.Observation, node string) error {
-	if n := o.Node(node); n != nil && !n.Up() && !o.Stopped && o.HasQuorumWithout(node) {
+	n := o.Node(node)
+	if n != nil && !n.Up() && !o.Stopped && o.HasQuorumWithout(node) {
 		return nil
 	}
 	if err := m.checkNodeRemovable(o, node); err != nil {

@@ -55,9 +55,10 @@ func (cl *Cluster) LoadVolumes(ctx context.Context, o *target.Observation) error
 			}
 			return fmt.Errorf("read the volume of %s: %w", claim.Name, err)
 		}
+		host := objects.HostOf(pv, claim)
 		if m := pinnedMachine(pv, machines.Items); m != nil {
 			n.Volume.Machine, n.Volume.Cordoned = m.Name, m.Spec.Unschedulable
-		} else if host := objects.HostOf(pv, claim); host != nil && knowsMachines && isDeleted(host, machines.Items) {
+		} else if host != nil && knowsMachines && isDeleted(host, machines.Items) {
 			n.Volume.Machine, n.Volume.MachineDeleted = host.Name, true
 		}
 	}
