@@ -137,6 +137,9 @@ const (
 	RequestsByTime = 8
 	// BorrowedTimes marks the keys that a transaction writes at another partition's time in the future, so that a reset can find them.
 	BorrowedTimes = 8
+	// BoundedWork gives a JSON command one limit for all its work, and limits the memory of its filters. Before, each path and document has
+	// a limit of its own.
+	BoundedWork = 8
 	// NumberedReports changes nothing in the log. A primary that writes it reads only the numbered reports of its standby.
 	NumberedReports = 8
 )

@@ -52,11 +52,15 @@ func Shortest(count int64, n int, length func(i int) int) int {
 	return shortest
 }
 
-func (r *Reply) refuseLong(from int, advice string) {
-	if r.Buf = r.Buf[:from]; from == r.start {
+func (r *Reply) refuseLong(from int, advice string) { r.Fail(from, replyTooLong+advice) }
+
+// Fail replaces the reply of a command, which began when Buf had the length from, with an error.
+func (r *Reply) Fail(from int, message string) {
+	r.Buf = r.Buf[:from]
+	if from == r.start {
 		r.skipped = 0 // all skipped bytes belonged to this command
 	}
-	r.Error(replyTooLong + advice)
+	r.Error(message)
 }
 
 var replyTooLong = "ERR the reply would have more than " + strconv.Itoa(MaxReplyBytes>>20) + " MiB: "

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/ring"
@@ -96,6 +97,16 @@ func (r *Reply) BulkOf(parts ...[]byte) {
 	for _, p := range parts {
 		r.Buf = append(r.Buf, p...)
 	}
+	r.crlf()
+}
+
+// BulkFrom adds a bulk string of n bytes, which write appends to its argument. It does not call write if the reply is only measured.
+func (r *Reply) BulkFrom(n int, write func(dst []byte) []byte) {
+	if !r.hasRoom(int64(n), n+2) {
+		return
+	}
+	r.head('$', n)
+	r.Buf = write(slices.Grow(r.Buf, n+2))
 	r.crlf()
 }
 

@@ -195,11 +195,21 @@ func (o *OpResult) append(r *command.Reply) {
 	r.BulkOf(head[:], o.Value)
 }
 
-// Reply adds an array of only this result, whose value continues with the parts in more.
-func (o *OpResult) Reply(r *command.Reply, more ...[]byte) {
+// Reply adds an array of only this result.
+func (o *OpResult) Reply(r *command.Reply) {
 	head := o.head()
 	r.Array(1)
-	r.BulkOf(append([][]byte{head[:], o.Value}, more...)...)
+	r.BulkOf(head[:], o.Value)
+}
+
+// ReplyFrom is like Reply for a value that continues with n bytes from write; see command.Reply.BulkFrom.
+func (o *OpResult) ReplyFrom(r *command.Reply, n int, write func(dst []byte) []byte) {
+	head := o.head()
+	r.Array(1)
+	r.BulkFrom(len(head)+len(o.Value)+n, func(dst []byte) []byte {
+		dst = append(dst, head[:]...)
+		return write(append(dst, o.Value...))
+	})
 }
 
 // head encodes everything but the value.

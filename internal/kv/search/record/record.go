@@ -73,13 +73,13 @@ func (r *Record) AppendValues(dst []Value, f *schema.Field) (_ []Value, isList b
 			err = fmt.Errorf("a %s field cannot hold a JSON %s", f.Type, t)
 		}
 	}
-	eachElement(matches, add)
-	return dst, len(matches) > 1 || (len(matches) == 1 && matches[0].Type() == document.Array), err
+	eachElement(&matches, add)
+	return dst, matches.Len() > 1 || (matches.Len() == 1 && matches.First().Type() == document.Array), err
 }
 
 // eachElement calls visit with the matches of a path, and with the elements in place of an array.
-func eachElement(matches []document.Value, visit func(document.Value)) {
-	for _, match := range matches {
+func eachElement(matches *document.Matches, visit func(document.Value)) {
+	for match := range matches.All() {
 		if match.Type() != document.Array {
 			visit(match)
 			continue
@@ -118,7 +118,7 @@ func (r *Record) EachVector(f *schema.Field, buf *[]float64, visit func([]float6
 		return err
 	}
 	matches, err := document.NewSearch(r.text).Find(f.Path)
-	for _, match := range matches {
+	for match := range matches.All() {
 		if match.Type() == document.Null {
 			continue
 		}

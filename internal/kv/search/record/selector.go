@@ -47,13 +47,13 @@ func (r *Record) Get(s *Selector) (Value, error) {
 		return Value{}, nil
 	}
 	matches, err := document.NewSearch(r.text).Find(*s.path)
-	if len(matches) == 0 {
+	if matches.Len() == 0 {
 		return Value{}, err
 	}
 	if s.AsJSON {
-		return jsonOf(matches, s.path.IsSingular())
+		return jsonOf(&matches, s.path.IsSingular())
 	}
-	return valueOf(matches[0]), nil
+	return valueOf(matches.First()), nil
 }
 
 // Visit is like Get, but calls visit with every match, and with the elements in place of an array.
@@ -64,7 +64,7 @@ func (r *Record) Visit(s *Selector, visit func(Value)) error {
 		return err
 	}
 	matches, err := document.NewSearch(r.text).Find(*s.path)
-	eachElement(matches, func(v document.Value) { visit(valueOf(v)) })
+	eachElement(&matches, func(v document.Value) { visit(valueOf(v)) })
 	return err
 }
 
@@ -86,12 +86,12 @@ func valueOf(v document.Value) Value {
 	}
 }
 
-func jsonOf(matches []document.Value, isSingular bool) (Value, error) {
+func jsonOf(matches *document.Matches, isSingular bool) (Value, error) {
 	if isSingular {
-		return Value{Kind: String, Text: matches[0].AppendTo(nil)}, nil
+		return Value{Kind: String, Text: matches.First().AppendTo(nil)}, nil
 	}
 	text := []byte{'['}
-	for _, v := range matches {
+	for v := range matches.All() {
 		if len(text)+v.Size() > document.MaxBytes {
 			return Value{}, fmt.Errorf("a path matches more than %d MiB: return one that matches less", document.MaxBytes>>20)
 		}

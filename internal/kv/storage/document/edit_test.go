@@ -100,16 +100,17 @@ func (g generator) edit(t *testing.T, e *Edit, targets []place) {
 
 // targets picks values that are not within each other: a few anywhere, or a run of neighbors.
 func (g generator) targets(places []place) (targets []place) {
-	values, first := []Value(nil), g.IntN(len(places))
+	var values Matches
+	first := g.IntN(len(places))
 	if g.IntN(2) == 0 {
 		for _, p := range places[first:min(first+pick(g, 3, 30, 1000), len(places))] {
-			values = append(values, p.Value)
+			values.add(p.Value)
 		}
 	}
 	for range g.IntN(4) {
-		values = append(values, places[g.IntN(1+g.IntN(len(places)))].Value)
+		values.add(places[g.IntN(1+g.IntN(len(places)))].Value)
 	}
-	for _, v := range Outermost(values) {
+	for v := range values.Outermost() {
 		i, _ := slices.BinarySearchFunc(places, v.start, func(p place, start int) int { return p.start - start })
 		targets = append(targets, places[i])
 	}

@@ -3,6 +3,8 @@ package document
 import (
 	"fmt"
 	"strings"
+
+	"github.com/ringkv/ringkv/internal/kv/storage/unicode15"
 )
 
 // maxNesting limits the nesting of filters and parentheses.
@@ -78,7 +80,11 @@ func (p *pathParser) checkPattern(pattern comparand, start int) {
 	if pattern.kind != String {
 		return // it matches nothing
 	}
-	if _, ok := compilePattern(pattern.text); !ok {
+	if err := p.work.Add(compileSteps*min(len(pattern.text), maxPatternBytes) + classesWork(pattern.text)); err != nil {
+		p.err, p.i = err, len(p.src)
+		return
+	}
+	if len(pattern.text) > maxPatternBytes || unicode15.Check(string(pattern.text)) != nil {
 		p.i = start
 		p.fail(fmt.Sprintf("expected a regular expression in the syntax of RE2, of at most %d bytes", maxPatternBytes))
 	}

@@ -207,8 +207,10 @@ func find(t testing.TB, text *Text, path string) []Value {
 	require.NoError(t, err, path)
 	matches, err := NewSearch(text).Find(p)
 	require.NoError(t, err, path)
-	return matches
+	return valuesOf(matches)
 }
+
+func valuesOf(m Matches) []Value { return slices.Collect(m.All()) }
 
 func textsOf(values []Value) []string {
 	texts := []string{}

@@ -1,5 +1,7 @@
 package document
 
+import "bytes"
+
 // operand is a constant, or a path that starts at the root or at the entry that the filter tests. A filter has one operand for all uses of
 // the same path, so that a list such as @.id==1 || @.id==2 reads each entry once.
 type operand struct {
@@ -17,6 +19,7 @@ type comparand struct {
 	text []byte
 	// container is set until the fingerprint is needed.
 	container *Value
+	owner     *evaluation // of a container
 }
 
 func comparandOf(v Value) comparand {
@@ -36,7 +39,12 @@ func constantOf(v Value) *operand { return &operand{constant: []comparand{compar
 
 // resolve computes the fingerprint of a container.
 func (s *Search) resolve(c *comparand) bool {
-	if c.container != nil && s.spend(fingerprintSteps*c.container.Size()) {
+	if c.container == nil {
+		return s.err == nil
+	}
+	size := c.container.Size()
+	if s.spend(fingerprintSteps*size) && s.hold(size) {
+		c.owner.bytes += size
 		c.text, c.container = c.container.appendFingerprint(nil, true), nil
 	}
 	return s.err == nil
@@ -46,6 +54,32 @@ func (s *Search) resolve(c *comparand) bool {
 type evaluation struct {
 	of      Value
 	matches []comparand
+	bytes   int // of the texts that the matches have copied
+	longest int // the most matches that it has had
+}
+
+// comparandBytes is about the memory of a comparand, without its text.
+const comparandBytes = 80
+
+// addMatch adds a value to an evaluation, unless the search has no memory for it.
+func (s *Search) addMatch(e *evaluation, v Value) {
+	more := 0
+	if !v.isContainer() {
+		s.text.work.add(v.Size())
+		if bytes.IndexByte(v.token(), '\\') >= 0 {
+			more = v.Size()
+		}
+	}
+	e.bytes += more
+	if len(e.matches) == e.longest {
+		e.longest++
+		more += comparandBytes
+	}
+	if s.hold(more) {
+		c := comparandOf(v)
+		c.owner = e
+		e.matches = append(e.matches, c)
+	}
 }
 
 // valuesOf returns the values of an operand. They are valid until it is evaluated for another entry.
@@ -60,6 +94,8 @@ func (s *Search) valuesOf(o *operand, entry Value) []comparand {
 	if last.of, last.matches = entry, last.matches[:0]; o.isAbsolute {
 		last.of = s.text.Root()
 	}
-	s.eachMatch(last.of, o.segments, func(v Value) { last.matches = append(last.matches, comparandOf(v)) })
+	s.hold(-last.bytes)
+	last.bytes = 0
+	s.eachMatch(last.of, o.segments, func(v Value) { s.addMatch(last, v) })
 	return last.matches
 }

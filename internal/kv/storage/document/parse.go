@@ -19,9 +19,19 @@ type Literal struct {
 // Value returns the literal as the root of a document.
 func (l Literal) Value() Value { return Small(l.Text).Root() }
 
+// ValueWith is like Value, and adds all work on the value to w.
+func (l Literal) ValueWith(w *Work) Value {
+	v := l.Value()
+	v.text.work = w
+	return v
+}
+
 // Parse validates JSON (RFC 8259) and makes it compact. Of members with the same name, the first keeps its place and gets the value of
 // the last. The result aliases src if that is already compact. Otherwise it uses buf, which must be empty, as far as that has room.
-func Parse(src, buf []byte) (Literal, error) {
+func Parse(src, buf []byte) (Literal, error) { return (*Work)(nil).Parse(src, buf) }
+
+// Parse is like the function Parse, and accounts for the removal of repeated names, which reads nested values again at every level.
+func (w *Work) Parse(src, buf []byte) (Literal, error) {
 	p := parser{src: src, out: buf}
 	if bytes.HasPrefix(src, []byte(byteOrderMark)) {
 		p.copied = len(byteOrderMark)
@@ -39,7 +49,10 @@ func Parse(src, buf []byte) (Literal, error) {
 		l.Text = append(p.out, l.Text...)
 	}
 	if p.mayHaveDuplicates {
-		l.Text, l.Depth = appendWithoutDuplicates(nil, l.Value())
+		l.Text, l.Depth = appendWithoutDuplicates(make([]byte, 0, len(l.Text)), l.ValueWith(w))
+		if err := w.Err(); err != nil {
+			return Literal{}, err
+		}
 	}
 	if len(l.Text) > MaxBytes {
 		return Literal{}, ErrTooLarge
@@ -76,6 +89,9 @@ func (p *parser) at(i int) byte {
 
 // omit leaves src[from:to] out of the compact text.
 func (p *parser) omit(from, to int) {
+	if cap(p.out) == 0 {
+		p.out = make([]byte, 0, len(p.src))
+	}
 	p.out, p.copied = append(p.out, p.src[p.copied:from]...), to
 }
 
@@ -167,7 +183,11 @@ func (p *parser) members(i, depth int) int {
 		if i = p.value(i, depth); i == failed {
 			return failed
 		}
-		if hashes = append(hashes, hash); p.at(i) == ',' {
+		if len(hashes) == cap(hashes) {
+			hashes = append(make([]uint64, 0, 2*len(hashes)), hashes...) // append would grow by only a quarter
+		}
+		hashes = append(hashes, hash)
+		if p.at(i) == ',' {
 			continue
 		}
 		switch i = p.space(i); p.at(i) {
@@ -341,21 +361,22 @@ func appendWithoutDuplicates(dst []byte, v Value) (_ []byte, depth int) {
 	if !v.isContainer() {
 		return v.AppendTo(dst), 0
 	}
-	entries := v.Entries()
+	var members memberIndex
 	if v.Type() == Object {
-		var members []Value
-		places := map[string]int{}
-		for m := range entries {
-			if i, exists := places[string(m.label())]; exists {
-				members[i] = m
-			} else {
-				places[string(m.label())], members = len(members), append(members, m)
-			}
-		}
-		entries = slices.Values(members)
+		members = indexMembers(v)
 	}
 	dst = append(dst, v.firstByte())
-	for e := range entries {
+	for e := range v.Entries() {
+		if v.text.work.Err() != nil {
+			break
+		}
+		if members.slots != nil {
+			last, isFirst := members.take(e.label())
+			if !isFirst {
+				continue
+			}
+			e = last
+		}
 		var below int
 		dst, below = appendWithoutDuplicates(append(appendSeparator(dst), e.label()...), e)
 		depth = max(depth, below)

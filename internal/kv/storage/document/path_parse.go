@@ -9,11 +9,13 @@ import (
 )
 
 // ParsePath parses a JSONPath or a legacy path. The result does not alias src.
-func ParsePath(src []byte) (Path, error) {
+func ParsePath(src []byte) (Path, error) { return parsePath(src, nil) }
+
+func parsePath(src []byte, work *Work) (Path, error) {
 	if len(src) == 1 && (src[0] == '$' || src[0] == '.') {
 		return Path{IsLegacy: src[0] == '.'}, nil
 	}
-	p := pathParser{src: src}
+	p := pathParser{src: src, work: work}
 	var path Path
 	switch {
 	case len(src) == 0:
@@ -45,6 +47,7 @@ type pathParser struct {
 	i       int
 	nesting int // of filters and parentheses
 	err     error
+	work    *Work
 
 	operands     map[string]*operand // the paths in the current filter, by their spelling
 	operandCount int                 // in all filters

@@ -16,8 +16,8 @@ const (
 	fingerprintSteps = 32
 )
 
-// Search evaluates paths on one document, with one limit for all their work. Each match counts with its size, so the limit also bounds
-// the work of a caller that reads them all.
+// Search evaluates paths on one document, with one limit for all their steps. Each match counts with its size, so the limit also bounds
+// the work of a caller that reads them all. If the document has a Work (see Text.CountWork), that is the limit instead.
 type Search struct {
 	// PairwiseInequality makes != hold only if a match of each side differs, as it does in old log entries.
 	PairwiseInequality bool
@@ -27,6 +27,7 @@ type Search struct {
 	err         error
 	evaluations []evaluation // by operand.index
 	patterns    patternCache
+	held        int // the bytes of both, as far as they count toward maxFilterBytes
 }
 
 // NewSearch starts a search of a document.
@@ -38,11 +39,12 @@ func allowedSteps(t *Text) int64 { return baseSteps + maxPasses*int64(t.Len()) }
 func (s *Search) Steps() int64 { return allowedSteps(s.text) - s.steps }
 
 // Find returns the matches of a path in the order of RFC 9535. A union can match a value more than once.
-func (s *Search) Find(p Path) ([]Value, error) {
-	var matches []Value
+func (s *Search) Find(p Path) (matches Matches, err error) {
 	s.evaluations = make([]evaluation, p.operands)
-	if s.eachMatch(s.text.Root(), p.segments, func(v Value) { matches = append(matches, v) }); s.err != nil {
-		return nil, s.err
+	s.held = s.patterns.bytes
+	s.eachMatch(s.text.Root(), p.segments, matches.add)
+	if s.err != nil {
+		return Matches{}, s.err
 	}
 	return matches, nil
 }
@@ -57,14 +59,34 @@ func (s *Search) eachMatch(from Value, segments []segment, f func(Value)) {
 		}
 		v = v.measured()
 		f(v)
-		return s.charge(v.Size())
+		return s.pass(v.Size())
 	})
 }
 
 // spend accounts for steps. Like the methods below, it returns false if the search must stop.
 func (s *Search) spend(steps int) bool {
-	if s.steps -= int64(steps); s.steps < 0 && s.err == nil {
+	s.steps -= int64(steps)
+	switch {
+	case s.err != nil:
+	case s.text.work != nil:
+		s.err = s.text.work.Add(steps)
+	case s.steps < 0:
 		s.err = ErrTooMuchWork
+	}
+	return s.err == nil
+}
+
+// pass accounts for a visit, and for bytes that it passes over. Those count as Work only if they are scanned.
+func (s *Search) pass(bytes int) bool {
+	s.steps -= int64(bytes)
+	return s.spend(visitSteps)
+}
+
+// hold accounts for memory that a filter is about to use, or has freed.
+func (s *Search) hold(bytes int) bool {
+	s.held += bytes
+	if s.held > maxFilterBytes && s.text.work != nil && s.err == nil {
+		s.err = ErrFilterTooLarge
 	}
 	return s.err == nil
 }
@@ -91,7 +113,7 @@ func (s *Search) walk(v Value, segments []segment, emit func(Value) bool) bool {
 
 func (s *Search) eachEntry(container Value, f func(Value) bool) bool {
 	for e := range container.Entries() {
-		if !s.charge(e.end-e.head) || !f(e) {
+		if !s.pass(e.end-e.head) || !f(e) {
 			return false
 		}
 	}
@@ -110,7 +132,7 @@ func (s *Search) apply(sel *selector, container Value, emit func(Value) bool) bo
 		})
 	case sel.kind == byName && !isArray:
 		m, ok := container.member(sel.label)
-		return s.charge(m.start-container.start) && (!ok || emit(m))
+		return s.pass(m.start-container.start) && (!ok || emit(m))
 	case sel.kind == byIndex && isArray:
 		return s.applyIndex(sel.index, container, emit)
 	case sel.kind == bySlice && isArray:
@@ -121,20 +143,24 @@ func (s *Search) apply(sel *selector, container Value, emit func(Value) bool) bo
 
 func (s *Search) applyIndex(i int, array Value, emit func(Value) bool) bool {
 	if i < 0 {
-		if i += array.Len(); !s.charge(array.Size()) || i < 0 {
+		i += array.Len()
+		if !s.pass(array.Size()) || i < 0 {
 			return s.err == nil
 		}
 	}
 	e, ok := array.Element(i)
-	return s.charge(e.start-array.start) && (!ok || emit(e))
+	return s.pass(e.start-array.start) && (!ok || emit(e))
 }
 
 func (s *Search) applySlice(sl *slice, array Value, emit func(Value) bool) bool {
 	lowest, count := sl.bounds(array.Len())
-	if !s.charge(array.Size()) || count == 0 {
+	if !s.pass(array.Size()) || count == 0 {
 		return s.err == nil
 	}
-	var backward []Value
+	var backward []uint32 // the offsets of the elements
+	if sl.step < 0 {
+		backward = make([]uint32, 0, min(count, MaxMatches))
+	}
 	i := 0
 	for e := range array.ElementsFrom(lowest) {
 		isSelected := i%sl.step == 0
@@ -149,14 +175,14 @@ func (s *Search) applySlice(sl *slice, array Value, emit func(Value) bool) bool 
 			s.err = ErrTooManyMatches
 			return false
 		case sl.step < 0:
-			backward = append(backward, e)
+			backward = append(backward, uint32(e.start))
 		}
 		if count--; count == 0 {
 			break
 		}
 	}
-	for _, e := range slices.Backward(backward) {
-		if !emit(e) {
+	for _, start := range slices.Backward(backward) {
+		if !emit(Value{text: array.text, head: int(start), start: int(start), depth: array.depth + 1}) {
 			return false
 		}
 	}

@@ -203,7 +203,7 @@ func TestPiecesChangeNeitherMatchesNorSteps(t *testing.T) {
 			want, wantErr := whole.Find(path)
 			got, err := cut.Find(path)
 			require.Equal(t, wantErr, err)
-			require.Equal(t, textsOf(want), textsOf(got), spelling)
+			require.Equal(t, textsOf(valuesOf(want)), textsOf(valuesOf(got)), spelling)
 			require.Equal(t, whole.steps, cut.steps, spelling)
 		}
 	}
@@ -261,7 +261,7 @@ func TestOrdinaryPathsStayFarBelowTheLimit(t *testing.T) {
 		s.steps -= baseSteps // leaves what a much larger document would have
 		matches, err := s.Find(path)
 		require.NoError(t, err, spelling)
-		require.GreaterOrEqual(t, len(matches), 1000, spelling)
+		require.GreaterOrEqual(t, matches.Len(), 1000, spelling)
 	}
 }
 
@@ -276,7 +276,7 @@ func TestListOfValuesFitsADocumentOfAnySize(t *testing.T) {
 	s.steps -= baseSteps
 	matches, err := s.Find(path)
 	require.NoError(t, err)
-	require.Equal(t, []string{"0", "10", "20", "30", "40"}, textsOf(matches))
+	require.Equal(t, []string{"0", "10", "20", "30", "40"}, textsOf(valuesOf(matches)))
 }
 
 func TestFilterReadsEachOperandOnce(t *testing.T) {
@@ -310,7 +310,7 @@ func FuzzPath(f *testing.F) {
 		want, wantErr := NewSearch(Small(whole)).Find(path)
 		got, err := NewSearch(large.text()).Find(path)
 		require.Equal(t, wantErr, err)
-		require.Equal(t, textsOf(want), textsOf(got))
+		require.Equal(t, textsOf(valuesOf(want)), textsOf(valuesOf(got)))
 	})
 }
 

@@ -46,6 +46,9 @@ func unquote(quoted []byte) []byte {
 		case i < 0:
 			return append(out, rest...)
 		}
+		if out == nil {
+			out = make([]byte, 0, len(rest))
+		}
 		r, size := decodeEscape(rest[i:])
 		out, rest = append(append(out, rest[:i]...), byte(r)), rest[i+size:]
 	}

@@ -18,17 +18,29 @@ type Pieces interface {
 type Text struct {
 	directory directory // nil for a small document
 	pieces    Pieces
+	work      *Work
 
 	// The piece that was read last, or all of a small document.
 	window       []byte
 	index, start int
+	setWindow    func(piece []byte) bool // for Pieces.Each; a new closure for each piece would be allocated
 }
 
 // Small returns the document with the given compact text.
 func Small(text []byte) *Text { return &Text{window: text} }
 
 // Large returns the document with the given pieces. head is Update.Head.
-func Large(head []byte, pieces Pieces) *Text { return &Text{directory: head, pieces: pieces} }
+func Large(head []byte, pieces Pieces) *Text {
+	t := &Text{directory: head, pieces: pieces}
+	t.setWindow = func(piece []byte) bool {
+		t.window = piece
+		return false
+	}
+	return t
+}
+
+// CountWork adds all further work on the document to w, and makes w the limit of its searches.
+func (t *Text) CountWork(w *Work) { t.work = w }
 
 // Len returns the length of the compact text.
 func (t *Text) Len() int {
@@ -58,10 +70,7 @@ func (t *Text) from(offset int) []byte {
 
 func (t *Text) load(i int) {
 	t.window, t.index, t.start = nil, i, t.directory.start(i)
-	t.pieces.Each(i, func(piece []byte) bool {
-		t.window = piece
-		return false
-	})
+	t.pieces.Each(i, t.setWindow)
 	if !t.matches(i, t.window) {
 		panic(errMismatch)
 	}
@@ -87,6 +96,8 @@ func (t *Text) eachPartOfPieces(from, to int, f func(part []byte)) {
 		start := t.directory.start(i)
 		if isIntact = isIntact && t.matches(i, piece); isIntact {
 			f(piece[max(from-start, 0):min(to-start, len(piece))])
+			t.window, t.index = piece, i // the next range probably continues here
+			t.start = start
 		}
 		i++
 		return t.directory.start(i) < to
@@ -97,13 +108,26 @@ func (t *Text) eachPartOfPieces(from, to int, f func(part []byte)) {
 }
 
 func (t *Text) appendRange(dst []byte, from, to int) []byte {
-	dst = slices.Grow(dst, max(to-from, 0))
-	t.eachPart(from, to, func(part []byte) { dst = append(dst, part...) })
-	return dst
+	if from == to {
+		return dst
+	}
+	if from >= t.start && to <= t.start+len(t.window) {
+		return append(dst, t.window[from-t.start:to-t.start]...)
+	}
+	grown := slices.Grow(dst, max(to-from, 0)) // unlike dst, it escapes
+	t.eachPartOfPieces(from, to, func(part []byte) { grown = append(grown, part...) })
+	return grown
 }
 
 // position is an offset outside of strings, with the number of arrays and objects that are open there.
 type position struct{ offset, depth int }
+
+// A byte that is scanned is a unit of Work.
+const (
+	summaryWork   = 2 // for a piece that is skipped with the directory
+	memberWork    = 8 // for a member whose label is compared
+	searchedBytes = 8 // per unit, when a piece is searched for a label
+)
 
 // skip moves through the array or object whose entries have the given depth. It stops after n commas between those entries, or at the
 // closing bracket, and returns that offset and the number of commas that it has passed. n must be positive.
@@ -119,11 +143,13 @@ func (t *Text) skip(from position, depth, n int) (offset, passed int) {
 				open++
 			case ']', '}':
 				if open--; open < depth {
+					t.work.add(i)
 					return offset + i, passed
 				}
 			case ',':
 				if open == depth {
 					if passed++; passed == n {
+						t.work.add(i)
 						return offset + i + 1, passed
 					}
 				}
@@ -139,6 +165,7 @@ func (t *Text) skip(from position, depth, n int) (offset, passed int) {
 				passed += s.commas
 			}
 		}
+		t.work.add(len(b) + (next-t.index)*summaryWork)
 		offset, open = t.directory.start(next), t.directory.at(next).depth
 	}
 }
@@ -147,7 +174,9 @@ func (t *Text) skip(from position, depth, n int) (offset, passed int) {
 func (t *Text) valueEnd(start position) int {
 	switch b := t.from(start.offset); b[0] {
 	case '"':
-		return start.offset + stringEnd(b, 0)
+		size := stringEnd(b, 0)
+		t.work.add(size)
+		return start.offset + size
 	case '[', '{':
 		closer, _ := t.skip(position{start.offset + 1, start.depth + 1}, start.depth+1, math.MaxInt)
 		return closer + 1
@@ -156,6 +185,7 @@ func (t *Text) valueEnd(start position) int {
 		for i < len(b) && b[i] != ',' && !isCloser(b[i]) {
 			i++
 		}
+		t.work.add(i)
 		return start.offset + i
 	}
 }
@@ -168,7 +198,8 @@ func (t *Text) findMember(first position, label []byte) (offset int, found bool)
 		b := t.from(p.offset)
 		if t.directory != nil && t.index != searched {
 			// Searching a piece for the label is much faster than visiting its members. The quote is too common to start with.
-			if searched = t.index; t.directory.at(t.index).least >= depth && !bytes.Contains(b, label[1:]) {
+			searched = t.index
+			if t.directory.at(t.index).least >= depth && !t.contains(b, label[1:]) {
 				p = position{p.offset + len(b), t.directory.at(t.index + 1).depth}
 				if p.depth == depth {
 					continue
@@ -179,12 +210,24 @@ func (t *Text) findMember(first position, label []byte) (offset int, found bool)
 		if bytes.HasPrefix(b, label) {
 			return p.offset, true
 		}
+		t.work.add(memberWork)
 		next, passed := t.skip(p, depth, 1)
 		if passed == 0 {
 			return next, false
 		}
 		p = position{next, depth}
 	}
+}
+
+// contains is bytes.Contains, and accounts for its work.
+func (t *Text) contains(b, part []byte) bool {
+	i := bytes.Index(b, part)
+	if i < 0 {
+		t.work.add(len(b) / searchedBytes)
+	} else {
+		t.work.add(i / searchedBytes)
+	}
+	return i >= 0
 }
 
 func isOpener(c byte) bool { return c == '[' || c == '{' }

@@ -1,5 +1,7 @@
 package document
 
+import "math"
+
 // Update describes how to store a new or edited document.
 type Update struct {
 	// Head is the text of a small document, or the directory of a large one.
@@ -30,33 +32,42 @@ func New(text []byte) Update {
 	return Update{Head: d, Runs: []Run{{Pieces: pieces}}}
 }
 
-// update applies sorted splices that do not overlap, and that result in the given size.
-func (t *Text) update(splices []splice, size int) Update {
+// update applies splices that result in the given size.
+func (t *Text) update(splices *spliceCursor, size int) Update {
 	if t.directory == nil || size <= maxSmall/2 {
-		return New(t.appendSpliced(make([]byte, 0, size), 0, t.Len(), splices))
+		t.work.add(rewriteWork * size)
+		return New(t.appendSpliced(make([]byte, 0, size), 0, t.Len(), splices, math.MaxInt))
 	}
 	old, kept := t.directory, 0
+	t.work.add(len(old))
 	d, u := make(directory, 0, len(old)+entryBytes), Update{KeepsPieces: true}
-	for len(splices) > 0 {
-		first, last, n, size := old.firstRun(splices)
-		text := t.appendSpliced(make([]byte, 0, size), old.start(first), old.end(last), splices[:n])
+	for !splices.isDone {
+		first, last, n, size := old.firstRun(*splices)
+		t.work.add(rewriteWork * size)
+		text := t.appendSpliced(make([]byte, 0, size), old.start(first), old.end(last), splices, n)
 		run := Run{Index: first, Count: last + 1 - first}
 		d, run.Pieces = d.appendMoved(old, kept, first).appendCut(text, old.at(first).depth)
-		u.Runs, splices, kept = append(u.Runs, run), splices[n:], last+1
+		u.Runs, kept = append(u.Runs, run), last+1
 	}
 	u.Head = d.appendMoved(old, kept, old.len())
 	return u
 }
 
-// firstRun returns the pieces that must be cut again for the first n splices, and the size of their new text. The last piece reaches
+// rewriteWork is the Work for a byte that is copied, cut and stored.
+const rewriteWork = 1
+
+// firstRun returns the pieces that must be cut again for the next n splices, and the size of their new text. The last piece reaches
 // beyond those splices, so the text still ends with a comma.
-func (d directory) firstRun(splices []splice) (first, last, n, size int) {
-	first = d.find(splices[0].from)
+func (d directory) firstRun(s spliceCursor) (first, last, n, size int) {
+	first = d.find(s.from)
 	last, growth := first, 0
 	for ; ; last++ {
-		for ; n < len(splices) && splices[n].from < d.end(last); n++ {
-			s := &splices[n]
-			last, growth = max(last, d.find(s.to)), growth+s.growth()
+		for ; !s.isDone && s.from < d.end(last); s.advance() {
+			if s.to >= d.end(last) {
+				last = d.find(s.to)
+			}
+			growth += s.growth()
+			n++
 		}
 		size = d.end(last) - d.start(first) + growth
 		if size >= minPiece || last == d.len()-1 || size+d.end(last+1)-d.end(last) > maxPiece {
@@ -65,13 +76,15 @@ func (d directory) firstRun(splices []splice) (first, last, n, size int) {
 	}
 }
 
-// appendSpliced appends the text between two offsets, with the splices that lie between them.
-func (t *Text) appendSpliced(dst []byte, from, to int, splices []splice) []byte {
-	for _, s := range splices {
-		if dst = t.appendRange(dst, from, s.from); s.kind == afterComma {
+// appendSpliced appends the text between two offsets, with up to n splices that are between them. It advances the cursor past those.
+func (t *Text) appendSpliced(dst []byte, from, to int, s *spliceCursor, n int) []byte {
+	for ; n > 0 && !s.isDone; n-- {
+		dst = t.appendRange(dst, from, s.from)
+		if s.kind == afterComma {
 			dst = append(dst, ',')
 		}
 		dst, from = append(dst, s.text...), s.to
+		s.advance()
 	}
 	return t.appendRange(dst, from, to)
 }

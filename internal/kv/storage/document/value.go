@@ -86,7 +86,7 @@ func (v Value) AppendParts(parts [][]byte) [][]byte {
 	return parts
 }
 
-// token returns the text of a value that is not a container.
+// token returns the text of a value that is not a container, or of any value in a Literal.
 func (v Value) token() []byte {
 	size := v.Size()
 	return v.text.from(v.start)[:size]
@@ -140,13 +140,18 @@ func (v Value) ElementsFrom(i int) iter.Seq[Value] {
 	}
 }
 
+// entryWork is the Work for a visit to an entry, besides its text.
+const entryWork = 16
+
 func (t *Text) eachEntry(first position, areMembers bool, yield func(Value) bool) {
 	for offset := first.offset; ; {
 		e := Value{text: t, head: offset, start: offset, depth: first.depth}
 		if areMembers {
 			e.start += stringEnd(t.from(offset), 0) + len(":")
 		}
-		if e = e.measured(); !yield(e) || t.at(e.end) != ',' {
+		t.work.add(entryWork + e.start - e.head)
+		e = e.measured()
+		if !yield(e) || t.at(e.end) != ',' {
 			return
 		}
 		offset = e.end + 1

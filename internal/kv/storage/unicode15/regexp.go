@@ -10,20 +10,37 @@ import (
 // Compile is regexp.Compile with the properties of Unicode 15.0. Only \p, \P and the flag i consult Go's tables, so it compiles a
 // pattern in which explicit classes replace them.
 func Compile(pattern string) (*regexp.Regexp, error) {
+	rewritten, err := rewrite(pattern)
+	if err != nil {
+		return nil, err
+	}
+	return regexp.Compile(rewritten)
+}
+
+// Check returns the error of Compile. It builds no program, whose size the counts in a pattern can multiply by a thousand.
+func Check(pattern string) error {
+	rewritten, err := rewrite(pattern)
+	if err == nil {
+		_, err = syntax.Parse(rewritten, syntax.Perl)
+	}
+	return err
+}
+
+func rewrite(pattern string) (string, error) {
 	if !needsTables.MatchString(pattern) {
-		return regexp.Compile(pattern)
+		return pattern, nil
 	}
 	if _, err := syntax.Parse(pattern, syntax.Perl); err != nil {
-		return nil, err
+		return "", err
 	}
 	r := rewriter{rest: pattern}
 	for r.rest != "" {
 		r.rewriteToken()
 	}
 	if r.unknown != "" {
-		return nil, &syntax.Error{Code: syntax.ErrInvalidCharRange, Expr: r.unknown}
+		return "", &syntax.Error{Code: syntax.ErrInvalidCharRange, Expr: r.unknown}
 	}
-	return regexp.Compile(string(r.out))
+	return string(r.out), nil
 }
 
 // needsTables finds a property, or the flag i before a character that may not be ASCII. The cases of ASCII letters do not change, and

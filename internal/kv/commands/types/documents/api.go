@@ -29,16 +29,15 @@ func readPath(c *command.Context, args [][]byte, r *command.Reply) {
 		result.Reply(r)
 		return
 	}
-	switch t, ok := find(c, args[1], args[2], r); {
+	switch t, ok := begin(c).find(args[1], args[2], r); {
 	case !ok:
-	case !t.Exists() || len(t.matches) == 0 && t.path.IsSingular():
+	case !t.Exists() || (t.matches.Len() == 0 && t.path.IsSingular()):
 		result.Status = operations.OpNoPath
 		result.Reply(r)
-	case sizeOf(t.matches) > command.MaxReplyBytes:
+	case t.matches.Size() > command.MaxReplyBytes:
 		r.Error(errReplyTooLong)
 	default:
-		var json jsonParts
-		json.addValues(t.matches, !t.path.IsSingular())
-		result.Reply(r, append(json.parts, json.tail)...)
+		values := selection{matches: t.matches, asArray: !t.path.IsSingular()}
+		result.ReplyFrom(r, values.size(), values.appendTo)
 	}
 }

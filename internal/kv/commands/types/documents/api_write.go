@@ -124,7 +124,7 @@ func (o *Op) assign(c *command.Context, exists bool, r *command.Reply) outcome {
 			return skipped
 		}
 	}
-	return assignment{merges: o.Action == Merge}.run(c, o.Key, o.Path, o.JSON, r)
+	return assignment{merges: o.Action == Merge}.run(begin(c), o.Key, o.Path, o.JSON, r)
 }
 
 // allow reports whether a key meets the conditions.

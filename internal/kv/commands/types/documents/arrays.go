@@ -59,14 +59,15 @@ func arrInsert(c *command.Context, args [][]byte, r *command.Reply) {
 // insert adds values to each matching array, before the index that follows from its length.
 func insert(c *command.Context, args, values [][]byte, indexFor func(n int) int, r *command.Reply) {
 	var elements document.Entries
+	x := begin(c)
 	for _, json := range values {
-		l, err := document.Parse(json, nil)
+		l, err := x.work.Parse(json, nil)
 		if !succeeded(err, r) {
 			return
 		}
 		elements.AddElement(l)
 	}
-	t, ok := findExisting(c, args[1], args[2], r)
+	t, ok := x.findExisting(args[1], args[2], r)
 	if !ok {
 		return
 	}
@@ -89,32 +90,46 @@ func insert(c *command.Context, args, values [][]byte, indexFor func(n int) int,
 
 // JSON.ARRPOP key [path [index]]
 func arrPop(c *command.Context, args [][]byte, r *command.Reply) {
-	index, size := -1, 0
+	index := -1
 	if !hasAtMost(4, args, r) || !indexes(args, 3, r, &index) {
 		return
 	}
-	t, ok := findExisting(c, args[1], optionalPath(args, 2), r)
+	t, ok := begin(c).findExisting(args[1], optionalPath(args, 2), r)
 	if !ok {
 		return
 	}
-	change[[][]byte]{
+	poppedFrom := func(array document.Value) document.Value { return element(array, nearest(index, array.Len())) }
+	if t.matches.Size() > command.MaxReplyBytes { // the matches may be nested or repeated
+		size := 0
+		for v := range t.matches.All() {
+			if v.Type() == document.Array && !v.IsEmpty() && size <= command.MaxReplyBytes {
+				size += poppedFrom(v).Size()
+			}
+		}
+		if size > command.MaxReplyBytes {
+			fail(errPopTooLarge, r)
+			return
+		}
+	}
+	type pop struct {
+		value  document.Value
+		exists bool
+	}
+	change[pop]{
 		want: anArray,
-		edit: func(e *document.Edit, array document.Value) (parts [][]byte, _ error) {
+		edit: func(e *document.Edit, array document.Value) (pop, error) {
 			if array.IsEmpty() {
-				return nil, nil
+				return pop{}, nil
 			}
-			popped := element(array, nearest(index, array.Len()))
-			if size += popped.Size(); size > command.MaxReplyBytes { // the matches may be nested or repeated
-				return nil, errPopTooLarge
-			}
+			popped := poppedFrom(array)
 			e.Remove(popped, popped)
-			return popped.AppendParts(nil), nil
+			return pop{popped, true}, nil
 		},
-		reply: func(r *command.Reply, parts [][]byte) {
-			if parts == nil {
-				r.Null()
+		reply: func(r *command.Reply, p pop) {
+			if p.exists {
+				r.BulkFrom(p.value.Size(), p.value.AppendTo)
 			} else {
-				r.BulkOf(parts...)
+				r.Null()
 			}
 		},
 	}.run(t, r)
@@ -126,7 +141,7 @@ func arrTrim(c *command.Context, args [][]byte, r *command.Reply) {
 	if !indexes(args, 3, r, &start, &stop) {
 		return
 	}
-	t, ok := findExisting(c, args[1], args[2], r)
+	t, ok := begin(c).findExisting(args[1], args[2], r)
 	if !ok {
 		return
 	}
@@ -152,26 +167,34 @@ func arrTrim(c *command.Context, args [][]byte, r *command.Reply) {
 	}.run(t, r)
 }
 
+// comparisonWork is the document.Work for comparing an element, besides reading it.
+const comparisonWork = 64
+
 // JSON.ARRINDEX key path value [start [stop]]
 func arrIndex(c *command.Context, args [][]byte, r *command.Reply) {
 	var start, stop int
 	if !hasAtMost(6, args, r) || !indexes(args, 4, r, &start, &stop) {
 		return
 	}
-	value, err := document.Parse(args[3], nil)
+	x := begin(c)
+	if c.ShouldOffload(len(args[3]) / bytesPerElement) {
+		return
+	}
+	value, err := x.work.Parse(args[3], nil)
 	if !succeeded(err, r) {
 		return
 	}
-	t, ok := findExisting(c, args[1], args[2], r)
+	t, ok := x.findExisting(args[1], args[2], r)
 	if !ok {
 		return
 	}
-	wanted, kind, have := value.Value().AppendFingerprint(nil), value.Value().Type(), []byte(nil)
+	wanted, kind := value.ValueWith(x.work).AppendFingerprint(nil), value.Value().Type()
+	var have []byte
 	t.read(anArray, r, func(array document.Value) {
 		n := array.Len()
 		i, end := nearest(start, n), fromStart(stop, n)
 		for e := range array.ElementsFrom(i) {
-			if stop != 0 && i >= end {
+			if (stop != 0 && i >= end) || t.work.Add(comparisonWork) != nil {
 				break
 			}
 			if e.Type() == kind {

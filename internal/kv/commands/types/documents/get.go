@@ -15,8 +15,12 @@ const errReplyFormat = "ERR FORMAT is not supported: the reply is always JSON te
 
 // query is what JSON.GET and JSON.MGET read from a document.
 type query struct {
+	execution
 	spellings [][]byte
-	paths     []document.Path
+	// first is the first path. The others are parsed again when they are used, because a path takes many times its length.
+	first document.Path
+	// slowest is a path that is not linear, if there is one.
+	slowest document.Path
 	// isLegacy is set if all paths are. Each then yields its first match, and otherwise an array of all matches.
 	isLegacy bool
 	format   document.Format
@@ -27,7 +31,7 @@ func get(c *command.Context, args [][]byte, r *command.Reply) {
 	if path := optionalPath(args, 2); len(args) <= 3 && isRoot(path) && getWhole(c, args[1], path[0] == '$', r) {
 		return
 	}
-	var q query
+	q := query{execution: begin(c)}
 	if !q.parseOptions(args[2:], r) || !q.parsePaths(r) {
 		return
 	}
@@ -37,10 +41,13 @@ func get(c *command.Context, args [][]byte, r *command.Reply) {
 		r.Null()
 	case !q.format.IsCompact() && c.ShouldOffload(math.MaxInt):
 	default:
-		if text := d.Text(); !shouldOffload(c, text, 1, q.paths...) {
-			if missing := q.reply(c, text, r); missing != nil {
-				r.Error(errNoPath(missing))
-			}
+		text := q.textOf(&d)
+		if shouldOffload(c, text, len(q.spellings), q.slowest) {
+			return
+		}
+		missing := q.reply(text, r)
+		if missing != nil {
+			r.Error(errNoPath(missing))
 		}
 	}
 }
@@ -66,7 +73,7 @@ func getWhole(c *command.Context, key []byte, asArray bool, r *command.Reply) (r
 
 // JSON.MGET key [key ...] path
 func mGet(c *command.Context, args [][]byte, r *command.Reply) {
-	keys, q := args[1:len(args)-1], query{spellings: args[len(args)-1:]}
+	keys, q := args[1:len(args)-1], query{execution: begin(c), spellings: args[len(args)-1:]}
 	if !q.parsePaths(r) {
 		return
 	}
@@ -74,16 +81,22 @@ func mGet(c *command.Context, args [][]byte, r *command.Reply) {
 	texts := make([]*document.Text, len(keys))
 	for i, key := range keys {
 		if d, ok := c.Document(key, &wrongType); ok && d.Exists() {
-			if texts[i] = d.Text(); shouldOffload(c, texts[i], len(keys), q.paths...) {
+			texts[i] = q.textOf(&d)
+			if shouldOffload(c, texts[i], len(keys), q.first) {
 				return
 			}
 		}
 		wrongType.Reset()
 	}
+	from := len(r.Buf)
 	r.Array(len(keys))
 	for _, text := range texts {
-		if text == nil || q.reply(c, text, r) != nil {
+		if text == nil || q.reply(text, r) != nil {
 			r.Null()
+		}
+		if err := q.work.Err(); err != nil {
+			failFrom(from, err, r)
+			return
 		}
 	}
 }
@@ -124,59 +137,73 @@ func isReplyFormat(arg []byte) bool {
 	return slices.ContainsFunc([]string{"STRING", "STRINGS", "EXPAND", "EXPAND1"}, func(name string) bool { return command.Is(arg, name) })
 }
 
+// parsePaths returns false if it has written an error, or the command must be offloaded.
 func (q *query) parsePaths(r *command.Reply) (ok bool) {
-	q.isLegacy, q.paths = true, make([]document.Path, len(q.spellings))
+	q.isLegacy = true
 	for i, spelling := range q.spellings {
-		var err error
-		if q.paths[i], err = document.ParsePath(spelling); !succeeded(err, r) {
+		if q.ShouldOffload(max(parsingCost(spelling), len(spelling)*len(q.spellings))) {
 			return false
 		}
-		q.isLegacy = q.isLegacy && q.paths[i].IsLegacy
+		path, err := q.work.ParsePath(spelling)
+		if !succeeded(err, r) {
+			return false
+		}
+		if i == 0 {
+			q.first = path
+		}
+		if !path.IsLinear() {
+			q.slowest = path
+		}
+		q.isLegacy = q.isLegacy && path.IsLegacy
 	}
 	return true
 }
 
+// find returns the matches of path i.
+func (q *query) find(search *document.Search, i int) (_ document.Matches, err error) {
+	path := q.first
+	if i > 0 {
+		path, err = q.work.ParsePath(q.spellings[i])
+	}
+	if err != nil {
+		return document.Matches{}, err
+	}
+	return q.search(search, path)
+}
+
 // reply writes JSON text or an error. If a legacy path has no match, it instead returns that path.
-func (q *query) reply(c *command.Context, text *document.Text, r *command.Reply) (missing []byte) {
-	var json jsonParts
+func (q *query) reply(text *document.Text, r *command.Reply) (missing []byte) {
+	json := jsonReply{isObject: len(q.spellings) > 1}
+	defer json.release(r)
 	search, seen := document.NewSearch(text), map[string]bool{}
-	for i, path := range q.paths {
-		if len(q.paths) > 1 && !json.beginMember(q.spellings[i], seen) {
-			continue
+	for i, spelling := range q.spellings {
+		if json.isObject {
+			if seen[string(spelling)] {
+				continue
+			}
+			seen[string(spelling)] = true
 		}
-		matches, err := findCounting(c, search, path)
+		matches, err := q.find(search, i)
 		switch {
 		case !succeeded(err, r):
 			return nil
-		case q.isLegacy && len(matches) == 0:
-			return q.spellings[i]
+		case q.isLegacy && matches.Len() == 0:
+			return spelling
 		case q.isLegacy:
-			matches = matches[:1]
+			matches.KeepFirst()
 		}
-		if json.size+sizeOf(matches) > command.MaxReplyBytes {
-			r.Error(errReplyTooLong)
+		if !json.add(spelling, selection{matches: matches, asArray: !q.isLegacy}, r) {
 			return nil
 		}
-		json.addValues(matches, !q.isLegacy)
 	}
-	if len(q.paths) > 1 {
-		json.add([]byte("}"))
-	}
-	json.reply(&q.format, r)
+	json.write(&q.format, q.work, r)
 	return nil
 }
 
-// shown returns the matches that a read replies with.
-func (t *target) shown() []document.Value {
-	if t.path.IsLegacy {
-		return t.matches[:min(len(t.matches), 1)]
+// shownSize returns the size of the matches that a read replies with.
+func (t *target) shownSize() int {
+	if t.path.IsLegacy && t.matches.Len() > 0 {
+		return t.matches.First().Size()
 	}
-	return t.matches
-}
-
-func sizeOf(values []document.Value) (size int) {
-	for _, v := range values {
-		size += v.Size()
-	}
-	return size
+	return t.matches.Size()
 }

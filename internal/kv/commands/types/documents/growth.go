@@ -13,23 +13,27 @@ import (
 // A path with several matches multiplies what a write adds. The functions here are the Spec.Multiplies and Spec.Length of such writes.
 
 // pluralPath parses a path if it is valid and can have several matches.
-func pluralPath(spelling []byte) (path document.Path, ok bool) {
-	if isRoot(spelling) || !bytes.ContainsAny(spelling, "*,:?") && !bytes.Contains(spelling, []byte("..")) {
+func pluralPath(spelling []byte, work *document.Work) (path document.Path, ok bool) {
+	if !mayBePlural(spelling) {
 		return path, false // most paths need no parsing
 	}
-	path, err := document.ParsePath(spelling)
+	path, err := work.ParsePath(spelling)
 	return path, err == nil && !path.IsSingular()
 }
 
+func mayBePlural(spelling []byte) bool {
+	return bytes.ContainsAny(spelling, "*,:?") || bytes.Contains(spelling, []byte(".."))
+}
+
 func pathMultiplies(args [][]byte) bool {
-	_, ok := pluralPath(args[2])
-	return ok
+	return mayBePlural(args[2]) && new(document.PathClassifier).IsPlural(args[2])
 }
 
 // anyPathMultiplies is for the triples of JSON.MSET.
 func anyPathMultiplies(args [][]byte) bool {
+	var paths document.PathClassifier
 	for ; len(args) > 3; args = args[3:] {
-		if pathMultiplies(args) {
+		if mayBePlural(args[2]) && paths.IsPlural(args[2]) {
 			return true
 		}
 	}
@@ -44,7 +48,7 @@ type estimate func(e *estimator, st *store.Store, args [][]byte) int64
 
 // length implements Spec.Length. It attributes the growth of all keys to the first.
 func (f estimate) length(st *store.Store, args [][]byte) (key []byte, length int64) {
-	return command.LengthAfter(st, args, f(&estimator{}, st, args))
+	return command.LengthAfter(st, args, f(&estimator{work: new(document.Work)}, st, args))
 }
 
 // legacyLength implements Spec.LegacyLength.
@@ -82,34 +86,41 @@ func addsAtMost(each int) estimate {
 // estimator estimates the growth of the paths of one command.
 type estimator struct {
 	added              map[string]int64 // by key: the bytes that earlier paths add, in which a later one can find matches
+	work               *document.Work   // nil for old log entries, which count steps
 	steps              int64
+	hasGuessed         bool // a path was evaluated without the changes of earlier ones
 	pairwiseInequality bool // see document.Search
 }
 
 // growth returns what a write adds beyond its arguments, if it adds that many bytes to each match.
 func (e *estimator) growth(st *store.Store, key, spelling []byte, each int) int64 {
-	path, ok := pluralPath(spelling)
-	if !ok {
+	path, ok := pluralPath(spelling, e.work)
+	switch {
+	case e.work.Err() != nil && e.hasGuessed && mayBePlural(spelling):
+		return document.MaxBytes
+	case !ok: // which includes that the command will exceed its limit of work too
 		return 0
-	}
-	if e.steps > maxCommandSteps {
+	case e.work == nil && e.steps > maxCommandSteps:
 		return document.MaxBytes
 	}
 	added, isChanged := e.added[string(key)]
 	if isChanged {
 		path = path.WithoutFilters() // the change can make a filter match anything
+		e.hasGuessed = true
 	}
 	const minMatchBytes = len("0,")
 	count := added / int64(minMatchBytes)
 	if it, _ := st.Get(key); it.Exists() && it.Kind == store.Document {
 		d := keyspace.OpenDocument(st, key, it)
-		search := document.NewSearch(d.Text())
+		text := d.Text()
+		text.CountWork(e.work)
+		search := document.NewSearch(text)
 		search.PairwiseInequality = e.pairwiseInequality
 		matches, err := search.Find(path) // a write that fails adds nothing
 		if err != nil && isChanged {      // but this one may succeed
 			count += document.MaxMatches
 		}
-		count, e.steps = count+int64(len(matches)), e.steps+search.Steps()
+		count, e.steps = count+int64(matches.Len()), e.steps+search.Steps()
 	}
 	return min(max(count-1, 0)*int64(each), document.MaxBytes)
 }

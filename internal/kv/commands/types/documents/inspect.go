@@ -26,7 +26,7 @@ func (in inspection) run(c *command.Context, args [][]byte, r *command.Reply) {
 	t, ok := findOptional(c, args, r)
 	switch {
 	case !ok:
-	case t.path.IsLegacy && (!t.Exists() || len(t.matches) == 0 && in.isNullWithoutMatch):
+	case t.path.IsLegacy && (!t.Exists() || (t.matches.Len() == 0 && in.isNullWithoutMatch)):
 		r.Null()
 	case !t.Exists():
 		r.Error(errNoKey)
@@ -40,7 +40,7 @@ func findOptional(c *command.Context, args [][]byte, r *command.Reply) (t *targe
 	if !hasAtMost(3, args, r) {
 		return nil, false
 	}
-	return find(c, args[1], optionalPath(args, 2), r)
+	return begin(c).find(args[1], optionalPath(args, 2), r)
 }
 
 func replyEntries(r *command.Reply, container document.Value) { replyLength(r, container.Len()) }
@@ -61,7 +61,7 @@ func typeOf(c *command.Context, args [][]byte, r *command.Reply) {
 	if r.Proto >= 3 {
 		r.Array(1)
 	}
-	if !t.Exists() || t.path.IsLegacy && len(t.matches) == 0 {
+	if !t.Exists() || (t.path.IsLegacy && t.matches.Len() == 0) {
 		r.Null()
 		return
 	}
@@ -85,14 +85,21 @@ func resp(c *command.Context, args [][]byte, r *command.Reply) {
 	case !ok:
 	case !t.Exists():
 		r.Null()
-	case sizeOf(t.shown()) > command.MaxReplyBytes:
+	case t.shownSize() > command.MaxReplyBytes:
 		r.Error(errReplyTooLong)
 	default:
-		t.read(anyValue, r, func(v document.Value) { replyTree(r, v) })
+		t.read(anyValue, r, func(v document.Value) { replyTree(r, v, t.work) })
 	}
 }
 
-func replyTree(r *command.Reply, v document.Value) {
+// replyWork is the document.Work for an element of a reply.
+const replyWork = 32
+
+// replyTree stops if the work reaches its limit.
+func replyTree(r *command.Reply, v document.Value, work *document.Work) {
+	if work.Add(replyWork) != nil {
+		return
+	}
 	switch v.Type() {
 	case document.Null:
 		r.Null()
@@ -106,14 +113,14 @@ func replyTree(r *command.Reply, v document.Value) {
 		r.Array(1 + v.Len())
 		r.Simple("[")
 		for e := range v.Entries() {
-			replyTree(r, e)
+			replyTree(r, e, work)
 		}
 	case document.Object:
 		r.Array(1 + 2*v.Len())
 		r.Simple("{")
 		for m := range v.Entries() {
 			r.Bulk(m.Name())
-			replyTree(r, m)
+			replyTree(r, m, work)
 		}
 	}
 }

@@ -17,12 +17,11 @@ func del(c *command.Context, args [][]byte, r *command.Reply) {
 
 // deletePath removes the values at a path, and returns their number. If it returns false, it has written an error.
 func deletePath(c *command.Context, key, path []byte, r *command.Reply) (deleted int, ok bool) {
-	t, ok := find(c, key, path, r)
+	t, ok := begin(c).find(key, path, r)
 	if !ok {
 		return 0, false
 	}
-	matches := document.Outermost(t.matches)
-	if len(matches) == 0 {
+	if t.matches.Len() == 0 {
 		return 0, true
 	}
 	if t.path.IsRoot() {
@@ -30,8 +29,9 @@ func deletePath(c *command.Context, key, path []byte, r *command.Reply) (deleted
 		return 1, true
 	}
 	var edit document.Edit
-	for _, v := range matches {
+	for v := range t.matches.Outermost() {
 		edit.Remove(v, v)
+		deleted++
 	}
 	u, err := edit.Finish(t.text)
 	switch {
@@ -42,7 +42,7 @@ func deletePath(c *command.Context, key, path []byte, r *command.Reply) (deleted
 	default:
 		t.Apply(u)
 	}
-	return len(matches), true
+	return deleted, true
 }
 
 var zero = document.Literal{Text: []byte("0")}
@@ -52,13 +52,13 @@ func clearValues(c *command.Context, args [][]byte, r *command.Reply) {
 	if !hasAtMost(3, args, r) {
 		return
 	}
-	t, ok := findExisting(c, args[1], optionalPath(args, 2), r)
+	t, ok := begin(c).findExisting(args[1], optionalPath(args, 2), r)
 	if !ok {
 		return
 	}
 	var edit document.Edit
 	cleared := 0
-	for _, v := range document.Outermost(t.matches) {
+	for v := range t.matches.Outermost() {
 		switch kind := v.Type(); {
 		case kind.IsNumber() && v.Number().Float != 0:
 			edit.Replace(v, zero)
@@ -69,5 +69,7 @@ func clearValues(c *command.Context, args [][]byte, r *command.Reply) {
 		}
 		cleared++
 	}
-	t.commit(&edit, r, func() { replyLength(r, cleared) })
+	if succeeded(t.commit(&edit), r) {
+		replyLength(r, cleared)
+	}
 }

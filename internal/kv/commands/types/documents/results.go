@@ -1,6 +1,8 @@
 package documents
 
 import (
+	"cmp"
+
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 )
@@ -25,24 +27,28 @@ var (
 )
 
 // read writes the reply of a read. With a JSONPath, that is an array with the result of each match, or null if it has another type. With
-// a legacy path, it is the result of the first match.
+// a legacy path, it is the result of the first match. result may stop early if the command's work reaches its limit.
 func (t *target) read(want accepted, r *command.Reply, result func(document.Value)) {
+	from := len(r.Buf)
 	switch {
 	case !t.path.IsLegacy:
-		r.Array(len(t.matches))
-		for _, v := range t.matches {
-			if want.accept(v.Type()) {
+		r.Array(t.matches.Len())
+		for v := range t.matches.All() {
+			if t.work.Err() == nil && want.accept(v.Type()) {
 				result(v)
 			} else {
 				r.Null()
 			}
 		}
-	case len(t.matches) == 0:
+	case t.matches.Len() == 0:
 		r.Error(errNoPath(t.spelling))
-	case !want.accept(t.matches[0].Type()):
-		r.Error("WRONGTYPE wrong type of path value - expected " + want.name + " but found " + t.matches[0].Type().String())
+	case !want.accept(t.matches.First().Type()):
+		r.Error("WRONGTYPE wrong type of path value - expected " + want.name + " but found " + t.matches.First().Type().String())
 	default:
-		result(t.matches[0])
+		result(t.matches.First())
+	}
+	if err := t.work.Err(); err != nil {
+		failFrom(from, err, r)
 	}
 }
 
@@ -55,51 +61,59 @@ type change[T any] struct {
 
 // run makes the change. With a JSONPath, the reply is an array, as for a read. With a legacy path, it is the last result.
 func (ch change[T]) run(t *target, r *command.Reply) {
-	var edit document.Edit
-	if results, ok := ch.collect(t, &edit, r); ok {
-		t.commit(&edit, r, func() { ch.replyWith(results, t.path.IsLegacy, r) })
+	if t.path.IsLegacy {
+		ch.runWithLast(t, r)
+	} else {
+		ch.runWithArray(t, r)
 	}
 }
 
-// collect edits the matches. It returns a result for each, which is nil if the match has another type.
-func (ch change[T]) collect(t *target, edit *document.Edit, r *command.Reply) (results []*T, ok bool) {
-	results = make([]*T, len(t.matches))
-	for i, v := range t.matches {
-		if ch.want.accept(v.Type()) {
-			result, err := ch.edit(edit, v)
-			if !succeeded(err, r) {
-				return nil, false
-			}
-			results[i] = &result
-		}
-	}
-	if t.path.IsLegacy && lastOf(results) == nil {
-		r.Error(errNoPath(t.spelling) + " or not " + ch.want.name)
-		return nil, false
-	}
-	return results, true
+func (ch change[T]) runWithLast(t *target, r *command.Reply) {
+	ch.apply(t, r, len(r.Buf), func(*T) {}, func(last T) { ch.reply(r, last) })
 }
 
-func (ch change[T]) replyWith(results []*T, onlyLast bool, r *command.Reply) {
-	if onlyLast {
-		ch.reply(r, *lastOf(results))
-		return
-	}
-	r.Array(len(results))
-	for _, result := range results {
+func (ch change[T]) runWithArray(t *target, r *command.Reply) {
+	from := len(r.Buf)
+	r.Array(t.matches.Len())
+	add := func(result *T) {
 		if result == nil {
 			r.Null()
 		} else {
 			ch.reply(r, *result)
 		}
 	}
+	ch.apply(t, r, from, add, func(T) {})
 }
 
-func lastOf[T any](results []*T) (last *T) {
-	for i := len(results) - 1; i >= 0 && last == nil; i-- {
-		last = results[i]
+// apply edits the matches. It keeps no results, because those of a million matches would take much more memory than their reply. It calls
+// add with each, which is nil if the match has another type, and then finish with the last that is not nil. Both may write the reply and
+// read the old values. If the change fails, an error replaces the reply, which begins at the offset from.
+func (ch change[T]) apply(t *target, r *command.Reply, from int, add func(result *T), finish func(last T)) {
+	var edit document.Edit
+	var last T
+	var err error
+	hasResult := false
+	for v := range t.matches.All() {
+		if !ch.want.accept(v.Type()) {
+			add(nil)
+			continue
+		}
+		last, err = ch.edit(&edit, v)
+		if err = cmp.Or(err, t.work.Err()); err != nil {
+			failFrom(from, err, r)
+			return
+		}
+		add(&last)
+		hasResult = true
 	}
-	return last
+	if t.path.IsLegacy && !hasResult {
+		r.Fail(from, errNoPath(t.spelling)+" or not "+ch.want.name)
+		return
+	}
+	finish(last)
+	if err := t.commit(&edit); err != nil {
+		failFrom(from, err, r)
+	}
 }
 
 func replyLength(r *command.Reply, n int) { r.Int(int64(n)) }

@@ -2,6 +2,7 @@ package documents
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 
 	"github.com/ringkv/ringkv/internal/kv/cluster/formats"
@@ -9,16 +10,18 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/storage/document"
 )
 
+var negations = map[bool]document.Literal{false: {Text: []byte("true")}, true: {Text: []byte("false")}}
+
 // JSON.TOGGLE key path
 func toggle(c *command.Context, args [][]byte, r *command.Reply) {
-	t, ok := findExisting(c, args[1], args[2], r)
+	t, ok := begin(c).findExisting(args[1], args[2], r)
 	if !ok {
 		return
 	}
 	change[bool]{
 		want: aBoolean,
 		edit: func(e *document.Edit, v document.Value) (bool, error) {
-			e.Replace(v, document.Literal{Text: strconv.AppendBool(nil, !v.Bool())})
+			e.Replace(v, negations[v.Bool()])
 			return !v.Bool(), nil
 		},
 		reply: func(r *command.Reply, isTrue bool) {
@@ -35,8 +38,8 @@ func toggle(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 // parseArgument parses an argument that must be JSON of one type.
-func parseArgument(json []byte, want accepted, example string, r *command.Reply) (l document.Literal, ok bool) {
-	l, err := document.Parse(json, nil)
+func (x execution) parseArgument(json []byte, want accepted, example string, r *command.Reply) (l document.Literal, ok bool) {
+	l, err := x.work.Parse(json, nil)
 	if !succeeded(err, r) {
 		return l, false
 	}
@@ -53,11 +56,12 @@ func strAppend(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	last := len(args) - 1
-	suffix, ok := parseArgument(args[last], aString, `"text"`, r)
+	x := begin(c)
+	suffix, ok := x.parseArgument(args[last], aString, `"text"`, r)
 	if !ok {
 		return
 	}
-	t, ok := findExisting(c, args[1], optionalPath(args[:last], 2), r)
+	t, ok := x.findExisting(args[1], optionalPath(args[:last], 2), r)
 	if !ok {
 		return
 	}
@@ -74,11 +78,12 @@ func strAppend(c *command.Context, args [][]byte, r *command.Reply) {
 // arithmetic returns the function for JSON.NUMINCRBY or JSON.NUMMULTBY key path value.
 func arithmetic(operation func(a, b document.Number) (document.Number, error)) func(*command.Context, [][]byte, *command.Reply) {
 	return func(c *command.Context, args [][]byte, r *command.Reply) {
-		argument, ok := parseArgument(args[3], aNumber, "-1.5", r)
+		x := begin(c)
+		argument, ok := x.parseArgument(args[3], aNumber, "-1.5", r)
 		if !ok {
 			return
 		}
-		t, ok := findExisting(c, args[1], args[2], r)
+		t, ok := x.findExisting(args[1], args[2], r)
 		if !ok {
 			return
 		}
@@ -90,25 +95,20 @@ func arithmetic(operation func(a, b document.Number) (document.Number, error)) f
 				if errors.Is(err, document.ErrOverflow) && !c.Allows(formats.IntegerOverflow) {
 					n, err = operation(v.Number(), operand.AsFloat())
 				}
-				e.Replace(v, document.Literal{Text: n.AppendTo(nil)})
+				e.ReplaceWithNumber(v, n)
 				return n, err
 			},
 		}
-		var edit document.Edit
-		results, ok := ch.collect(t, &edit, r)
-		if !ok {
-			return
+		switch {
+		case r.Proto >= 3:
+			ch.runWithArray(t, r)
+		case t.path.IsLegacy:
+			ch.reply = func(r *command.Reply, n document.Number) { r.Bulk(n.AppendTo(nil)) }
+			ch.runWithLast(t, r)
+		default:
+			json := numberArray{'['}
+			ch.apply(t, r, len(r.Buf), json.add, func(document.Number) { r.Bulk(append(json, ']')) })
 		}
-		t.commit(&edit, r, func() {
-			switch {
-			case r.Proto >= 3:
-				ch.replyWith(results, false, r)
-			case t.path.IsLegacy:
-				r.Bulk(lastOf(results).AppendTo(nil))
-			default:
-				r.Bulk(numbersAsJSON(results))
-			}
-		})
 	}
 }
 
@@ -120,17 +120,21 @@ func replyNumber(r *command.Reply, n document.Number) {
 	}
 }
 
-func numbersAsJSON(numbers []*document.Number) []byte {
-	json := []byte{'['}
-	for i, n := range numbers {
-		if i > 0 {
-			json = append(json, ',')
-		}
-		if n == nil {
-			json = append(json, "null"...)
-		} else {
-			json = n.AppendTo(json)
-		}
+// numberArray is a JSON array without its closing bracket.
+type numberArray []byte
+
+// add appends a number, or null for nil.
+func (a *numberArray) add(n *document.Number) {
+	json := *a
+	if cap(json)-len(json) < maxNumberBytes+len(",]") {
+		json = slices.Grow(json, max(len(json), 2*maxNumberBytes)) // append would grow by only a quarter
 	}
-	return append(json, ']')
+	if len(json) > len("[") {
+		json = append(json, ',')
+	}
+	if n == nil {
+		*a = append(json, "null"...)
+	} else {
+		*a = n.AppendTo(json)
+	}
 }

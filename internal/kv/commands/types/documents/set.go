@@ -1,6 +1,7 @@
 package documents
 
 import (
+	"iter"
 	"slices"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
@@ -45,7 +46,7 @@ func merge(c *command.Context, args [][]byte, r *command.Reply) {
 }
 
 func (a assignment) runAlone(c *command.Context, args [][]byte, r *command.Reply) {
-	switch a.run(c, args[1], args[2], args[3], r) {
+	switch a.run(begin(c), args[1], args[2], args[3], r) {
 	case assigned:
 		r.OK()
 	case skipped:
@@ -61,10 +62,12 @@ func mSet(c *command.Context, args [][]byte, r *command.Reply) {
 		return
 	}
 	var growth []int64
+	x := begin(c)
 	c.Store.Begin()
 	for i := 1; i < len(args); i += 3 {
 		before := lengthInWorkspace(c, args[i])
-		if outcome := (assignment{}).run(c, args[i], args[i+1], args[i+2], r); outcome != assigned {
+		outcome := assignment{}.run(x, args[i], args[i+1], args[i+2], r)
+		if outcome != assigned {
 			if outcome == skipped {
 				r.Error(errNoPath(args[i+1]) + ", and cannot be created: no key was changed")
 			}
@@ -96,6 +99,9 @@ func lengthInWorkspace(c *command.Context, key []byte) int64 {
 	return 0
 }
 
+// maxBuffered is the length up to which a value is parsed into the context's buffer. A longer one needs no memory if it is compact.
+const maxBuffered = 256 << 10
+
 type outcome uint8
 
 const (
@@ -104,33 +110,40 @@ const (
 	refused          // the reply is an error
 )
 
-func (a assignment) run(c *command.Context, key, path, json []byte, r *command.Reply) outcome {
-	value, err := document.Parse(json, c.Buffer(len(json))[:0])
+func (a assignment) run(x execution, key, path, json []byte, r *command.Reply) outcome {
+	var buf []byte
+	if len(json) <= maxBuffered {
+		buf = x.Buffer(len(json))[:0]
+	}
+	value, err := x.work.Parse(json, buf)
 	if !succeeded(err, r) {
 		return refused
 	}
 	if isRoot(path) && !a.merges {
-		return a.replaceDocument(c, key, value, r) // it needs no search
+		return a.replaceDocument(x.Context, key, value, r) // it needs no search
 	}
-	t, ok := find(c, key, path, r)
+	t, ok := x.find(key, path, r)
 	switch {
 	case !ok:
 		return refused
 	case !t.Exists() && !t.path.IsRoot():
 		r.Error(errNotAtRoot)
 		return refused
-	case len(t.matches) > 0 && a.ifMissing, len(t.matches) == 0 && a.ifExists:
+	case t.matches.Len() > 0 && a.ifMissing, t.matches.Len() == 0 && a.ifExists:
 		return skipped
-	case len(t.matches) > 0:
+	case t.matches.Len() > 0:
 		return a.replaceMatches(t, value, r)
 	case a.merges:
-		value = value.WithoutNulls()
+		value, err = value.WithoutNulls(x.work)
+		if !succeeded(err, r) {
+			return refused
+		}
 	}
 	if !t.Exists() {
 		t.Apply(document.New(value.Text))
 		return assigned
 	}
-	return addMember(c, t, value, r)
+	return addMember(x, t, value, r)
 }
 
 func (a assignment) replaceDocument(c *command.Context, key []byte, value document.Literal, r *command.Reply) outcome {
@@ -147,45 +160,55 @@ func (a assignment) replaceDocument(c *command.Context, key []byte, value docume
 
 func (a assignment) replaceMatches(t *target, value document.Literal, r *command.Reply) outcome {
 	var edit document.Edit
-	matches := document.Outermost(t.matches)
-	if a.merges && len(matches) > document.MaxBytes/len(value.Text) { // the patch is read again for each match
+	matches := t.matches.Outermost()
+	if a.merges && count(matches) > document.MaxBytes/len(value.Text) { // the patch is read again for each match
 		fail(document.ErrTooLarge, r)
 		return refused
 	}
-	for _, v := range matches {
+	for v := range matches {
 		if a.merges {
 			edit.Merge(v, value)
 		} else {
 			edit.Replace(v, value)
 		}
+		if !succeeded(t.work.Err(), r) {
+			return refused
+		}
 	}
 	return t.assign(&edit, r)
 }
 
+func count(values iter.Seq[document.Value]) (n int) {
+	for range values {
+		n++
+	}
+	return n
+}
+
 // addMember creates the value at a path without matches.
-func addMember(c *command.Context, t *target, value document.Literal, r *command.Reply) outcome {
+func addMember(x execution, t *target, value document.Literal, r *command.Reply) outcome {
 	if !t.path.IsSingular() {
 		r.Error(errDynamicPath)
 		return refused
 	}
 	path, isMember := t.path.Parent()
-	parents, err := findCounting(c, document.NewSearch(t.text), path)
+	parents, err := x.search(document.NewSearch(t.text), path)
 	switch {
 	case !succeeded(err, r):
 		return refused
-	case len(parents) > 0 && !isMember && parents[0].Type() == document.Array:
+	case parents.Len() > 0 && !isMember && parents.First().Type() == document.Array:
 		fail(errIndexOutOfBounds, r)
 		return refused
-	case len(parents) == 0 || !isMember || parents[0].Type() != document.Object:
+	case parents.Len() == 0 || !isMember || parents.First().Type() != document.Object:
 		return skipped
 	}
 	var edit document.Edit
-	edit.Append(parents[0], t.path.Member(value))
+	edit.Append(parents.First(), t.path.Member(value))
 	return t.assign(&edit, r)
 }
 
 func (t *target) assign(edit *document.Edit, r *command.Reply) outcome {
-	if !t.commit(edit, r, func() {}) {
+	if !succeeded(t.commit(edit), r) {
 		return refused
 	}
 	return assigned
