@@ -90,8 +90,11 @@ func (a *Account) Detach(n int64) int64 {
 
 // HandOver returns everything that is reserved, for memory that another account is about to reserve. So it does not count as garbage, and
 // is not offered to waiters.
-func (a *Account) HandOver() {
-	n := a.Detach(Unlimited)
+func (a *Account) HandOver() { a.HandOverPart(Unlimited) }
+
+// HandOverPart is HandOver for up to n bytes.
+func (a *Account) HandOverPart(n int64) {
+	n = a.Detach(n)
 	a.budget.byKind[a.kind].Add(-n)
 	a.budget.used.Add(-n)
 }

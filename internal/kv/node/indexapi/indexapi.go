@@ -44,6 +44,12 @@ type Caller struct {
 	Client *command.Client
 	// Authorize returns an error unless the caller may use an index.
 	Authorize func(*schema.Definition) error
+
+	// ReplyCopies is how many copies of its reply the caller holds at once, if that is more than one. A query waits for their memory, and
+	// hands it to the caller's own account: before the caller uses the answer if ReservesReply is set, or else when it calls OnReply.
+	ReplyCopies   int
+	ReservesReply bool
+	OnReply       func()
 }
 
 // Answer is the result of a job.

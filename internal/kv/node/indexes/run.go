@@ -10,6 +10,7 @@ import (
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
 	"github.com/ringkv/ringkv/internal/kv/node/indexapi"
 	"github.com/ringkv/ringkv/internal/kv/node/router"
+	"github.com/ringkv/ringkv/internal/kv/search/aggregate"
 	"github.com/ringkv/ringkv/internal/kv/search/execute"
 )
 
@@ -21,23 +22,39 @@ func (s *Service) Run(caller *indexapi.Caller, kind execute.Kind, name string, a
 	err := s.config.retry(func() error {
 		t := newTask(s.config, budget.Replies, 0, caller.Client)
 		defer t.end()
-		answer, err := r.attempt(t)
-		if errors.Is(err, errStaleCatalog) {
-			if r.catalog, _, err = s.catalogs.read(caller); err == nil {
-				r.isConfirmed = true
-				answer, err = r.attempt(t)
+		var answer *indexapi.Answer
+		err := t.withMemory(func() (err error) {
+			answer, err = r.attempt(t)
+			if errors.Is(err, errStaleCatalog) {
+				if r.catalog, _, err = s.catalogs.read(caller); err == nil {
+					r.isConfirmed = true
+					answer, err = r.attempt(t)
+				}
 			}
-		}
+			return err
+		})
 		if err == nil && answer.Request != nil && answer.Request.Cursor != nil {
 			err = s.cursors.keepRest(caller, answer)
 		}
 		if err == nil {
-			use(answer)
+			r.reply(t, answer, use)
 		}
 		return err
 	})
 	s.metrics.observe(time.Duration(s.config.Runtime.Clock.Monotonic()-r.began), err)
 	return err
+}
+
+// reply passes an answer to the caller, along with the memory for its reply.
+func (r *round) reply(t *task, answer *indexapi.Answer, use func(*indexapi.Answer)) {
+	if r.caller.ReservesReply {
+		t.account.HandOverPart(r.replyBytes)
+	}
+	use(answer)
+	if r.caller.OnReply != nil {
+		t.account.HandOverPart(r.replyBytes)
+		r.caller.OnReply()
+	}
 }
 
 // growStack gives a new goroutine the stack that a query needs. Growing it later, with many frames to move, took a tenth of a short query.
@@ -58,7 +75,8 @@ type round struct {
 	began  int64 // monotonic
 
 	catalog     *catalog
-	isConfirmed bool // the catalog has been read from its home since the command began
+	isConfirmed bool  // the catalog has been read from its home since the command began
+	replyBytes  int64 // the part of the task's memory that is for the reply
 }
 
 // prepare parses and authorizes the command.
@@ -75,7 +93,20 @@ func (r *round) prepare() (job *execute.Job, err error) {
 	return job, err
 }
 
+// parsingBytes estimates the memory for parsing a command. The words of its query are decoded, folded and stemmed.
+func parsingBytes(args [][]byte) int64 {
+	const queryCopies = 16
+	if len(args) == 0 {
+		return 0
+	}
+	return queryCopies * int64(len(args[0]))
+}
+
 func (r *round) attempt(t *task) (*indexapi.Answer, error) {
+	t.deadline, t.held = r.began+indexapi.DefaultTimeout.Nanoseconds(), 0 // until the command has been parsed
+	if err := t.reserve(parsingBytes(r.args)); err != nil {
+		return nil, err
+	}
 	job, err := r.prepare()
 	if err != nil {
 		return nil, err
@@ -84,7 +115,7 @@ func (r *round) attempt(t *task) (*indexapi.Answer, error) {
 	if job.Request != nil {
 		timeout = cmp.Or(job.Request.Timeout, timeout)
 	}
-	t.deadline, t.held = r.began+timeout.Nanoseconds(), 0
+	t.deadline = r.began + timeout.Nanoseconds()
 	v, err := r.config.view()
 	if err == nil {
 		err = t.check()
@@ -121,13 +152,53 @@ func (r *round) attempt(t *task) (*indexapi.Answer, error) {
 // merge runs a request in all partitions, and merges their parts.
 func (r *round) merge(t *task, v *router.View, q request, job *execute.Job) (*execute.Result, error) {
 	parts, err := r.run(t, v, q, job)
-	if err == nil {
-		err = t.hold(2 * t.held) // for the result, and the reply
-	}
 	if err != nil {
 		return nil, err
 	}
-	return job.Merge(parts, max(r.config.Budget.Available()/3, t.held, reserveStep))
+	needs, copies := job.MemoryFor(parts), int64(max(r.caller.ReplyCopies, 1))
+	if job.Kind == execute.Aggregate {
+		return r.mergeAggregation(t, job, parts, needs.Result, copies)
+	}
+	r.replyBytes = copies * needs.Reply
+	if err := t.hold(needs.Result + r.replyBytes); err != nil {
+		return nil, err
+	}
+	return job.Merge(parts, 0)
+}
+
+// aggregationCopies is how often an aggregation holds its rows at once: as the input and the output of a step, and as the result.
+const aggregationCopies = 3
+
+// mergeAggregation merges with more and more memory, because the size of each step's rows is known only once it has run.
+func (r *round) mergeAggregation(t *task, job *execute.Job, parts [][]byte, guess, copies int64) (*execute.Result, error) {
+	b := r.config.Budget
+	most := largestShare(b) - t.held
+	room := max(min(guess, most/2), t.account.Reserved()-t.held)
+	for {
+		if err := t.reserve(room); err != nil {
+			return nil, err
+		}
+		maxBytes := max(room/aggregationCopies, reserveStep)
+		if b.Limit() == 0 {
+			maxBytes = most
+		}
+		result, err := job.Merge(parts, maxBytes)
+		switch {
+		case errors.Is(err, aggregate.ErrTooLarge) && room < most:
+			room = min(4*aggregationCopies*maxBytes, most)
+			continue
+		case err != nil:
+			return nil, err
+		}
+		size := result.RowBytes()
+		r.replyBytes = copies * size
+		if job.Request.Cursor != nil {
+			r.replyBytes = copies * size / int64(max(len(result.Rows)/max(job.Request.Cursor.Count, 1), 1))
+		}
+		t.held = size // the parts are garbage now
+		t.account.Release(t.account.Reserved() - t.held - r.replyBytes - reserveStep)
+		return result, t.hold(r.replyBytes)
+	}
 }
 
 // sharesOf returns the partitions that have the keys of a database.
@@ -155,6 +226,7 @@ func (r *round) run(t *task, v *router.View, q request, job *execute.Job) (parts
 		}
 	}
 	calls := make([]peerCall, len(nodes))
+	t.usesPeers = t.usesPeers || len(nodes) > 0
 	for i, node := range nodes {
 		q.partitions, calls[i] = led[node], peerCall{deadline: t.deadline, client: t.client, partitions: led[node]}
 		r.peers.start(node, q.encode(), &calls[i])

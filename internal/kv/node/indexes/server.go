@@ -57,10 +57,7 @@ func (s *server) handle(from cluster.NodeID, req *transport.ForwardRequest) bool
 		var parts [][]byte
 		job, err := s.parse(q)
 		if err == nil {
-			parts, err = s.serve(t, q, job)
-		}
-		if err == nil {
-			err = t.reserve(t.held) // for the outcome
+			parts, err = s.servePeer(t, q, job)
 		}
 		if err != nil && (s.config.Runtime.IsStopping() || client.IsDisconnected()) {
 			err = errRetry // the client's node may still be waiting
@@ -68,6 +65,18 @@ func (s *server) handle(from cluster.NodeID, req *transport.ForwardRequest) bool
 		s.config.reply(from, req.ID, parts, err)
 	})
 	return true
+}
+
+// servePeer is serve, and waits for memory.
+func (s *server) servePeer(t *task, q *request, job *execute.Job) (parts [][]byte, err error) {
+	err = t.withMemory(func() (err error) {
+		parts, err = s.serve(t, q, job)
+		if err == nil {
+			err = t.reserve(t.held) // for the outcome
+		}
+		return err
+	})
+	return parts, err
 }
 
 func (s *server) parse(q *request) (job *execute.Job, err error) {

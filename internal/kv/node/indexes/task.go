@@ -2,7 +2,6 @@ package indexes
 
 import (
 	"errors"
-	"fmt"
 
 	"github.com/ringkv/ringkv/internal/kv/commands/command"
 	"github.com/ringkv/ringkv/internal/kv/limits/budget"
@@ -18,13 +17,13 @@ type task struct {
 	client   *command.Client
 	account  budget.Account
 	held     int64 // bytes of finished parts
+	need     int64 // bytes of the latest reservation, including held
+	// isForPeer is set if the command came from another node, and usesPeers once it has been sent to one.
+	isForPeer, usesPeers bool
 }
 
-// reserveStep is the amount of memory that a task may use without a reservation, and by which it reserves more.
-const reserveStep = 128 << 10
-
 func newTask(c *Config, kind budget.Kind, deadline int64, client *command.Client) *task {
-	t := &task{config: c, deadline: deadline, client: client}
+	t := &task{config: c, deadline: deadline, client: client, isForPeer: kind == budget.Forwarded}
 	t.account.Init(c.Budget, kind)
 	return t
 }
@@ -40,23 +39,6 @@ func (t *task) check() error {
 		return budget.ErrClosed
 	}
 	return nil
-}
-
-// reserve is the index.Reading.Reserve of the part that is being made.
-func (t *task) reserve(bytes int64) error {
-	if bytes += t.held; bytes <= reserveStep {
-		return nil
-	}
-	if lacks := bytes - t.account.Reserved(); lacks > 0 && !t.account.TryOverdraw(lacks+reserveStep) {
-		return fmt.Errorf("OOM %w; lower the LIMIT of the search, or return fewer fields", t.config.Budget.Refuse(bytes))
-	}
-	return nil
-}
-
-// hold reserves memory until the task ends.
-func (t *task) hold(bytes int64) error {
-	t.held += bytes
-	return t.reserve(0)
 }
 
 func (t *task) end() { t.account.Close() }

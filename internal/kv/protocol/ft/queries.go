@@ -113,6 +113,11 @@ func addPage(r *command.Reply, rows []execute.Row, cursor uint64) {
 }
 
 func addRows(r *command.Reply, total int, rows []execute.Row) {
+	size := 0
+	for _, row := range rows {
+		size += row.ReplyBytes()
+	}
+	r.Buf = slices.Grow(r.Buf, size)
 	if r.Proto >= 3 {
 		addResults(r, total, len(rows), func(i int) {
 			r.Map(2)

@@ -81,6 +81,7 @@ func runQuery[R any](
 	}
 	memory := memoryOf(c.ctx)
 	defer memory.limitResponse()
+	c.ReplyCopies, c.ReservesReply = resultCopies, true
 	reserve := func(bytes int) error {
 		if err := memory.reserveReply(resultCopies * bytes); err != nil {
 			return outOfMemory(errors.New(err.Message() + "; lower the limit, or return fewer fields"))

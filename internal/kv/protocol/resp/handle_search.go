@@ -35,7 +35,10 @@ func searchHandler(handle ft.Handler) handler {
 		}
 		session, source := c.searchSession(spec, args), c.auditSource()
 		answer := func(r *command.Reply) {
+			charge := c.chargerOf(r)
+			session.OnReply = charge
 			err := handle(session, args, r)
+			charge()
 			if denied := (*access.Denied)(nil); errors.As(err, &denied) {
 				c.server.audit.Denied(denied, source)
 			}
@@ -45,6 +48,18 @@ func searchHandler(handle ft.Handler) handler {
 		}
 		if !c.replyAsync(r, answer) {
 			c.replyAfterExec(r, answer)
+		}
+	}
+}
+
+// chargerOf returns a function that charges what a reply has grown by to the connection, until the client has read it. Any goroutine may
+// call it.
+func (c *conn) chargerOf(r *command.Reply) func() {
+	charged := max(cap(r.Buf), replySlack)
+	return func() {
+		if cap(r.Buf) > charged {
+			c.backpressure.account.Force(int64(cap(r.Buf) - charged))
+			charged = cap(r.Buf)
 		}
 	}
 }

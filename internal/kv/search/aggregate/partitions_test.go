@@ -90,7 +90,7 @@ func bits(result Result) []byte {
 func runDivided(t *testing.T, plan *Plan, parts [][]document) (Result, error) {
 	merge := func(into, from *Partial) {
 		encoded := from.AppendTo(nil)
-		require.NoError(t, into.Merge(encoded))
+		require.NoError(t, into.Merge(encoded, 0))
 		clear(encoded)
 	}
 	nodes := [2]*Partial{plan.NewPartial()}
@@ -178,8 +178,8 @@ func encodeBooks(t testing.TB, pipeline string) (*Plan, []byte) {
 
 // mergeAnything checks that whatever Merge accepts can be encoded again and finished.
 func mergeAnything(t *testing.T, plan *Plan, encoded []byte) {
-	if a := plan.NewPartial(); a.Merge(encoded) == nil {
-		require.NoError(t, plan.NewPartial().Merge(a.AppendTo(nil)))
+	if a := plan.NewPartial(); a.Merge(encoded, 0) == nil {
+		require.NoError(t, plan.NewPartial().Merge(a.AppendTo(nil), 0))
 		_, err := a.Finish(0)
 		require.NoError(t, err)
 	}
@@ -189,10 +189,10 @@ func TestMergeSurvivesCorruptInput(t *testing.T) {
 	for i, pipeline := range encodedPipelines {
 		plan, encoded := encodeBooks(t, pipeline)
 		_, foreign := encodeBooks(t, encodedPipelines[(i+1)%len(encodedPipelines)])
-		require.ErrorIs(t, plan.NewPartial().Merge(foreign), errEncoding)
-		require.ErrorIs(t, plan.NewPartial().Merge(append(slices.Clone(encoded), 0)), errEncoding)
+		require.ErrorIs(t, plan.NewPartial().Merge(foreign, 0), errEncoding)
+		require.ErrorIs(t, plan.NewPartial().Merge(append(slices.Clone(encoded), 0), 0), errEncoding)
 		for offset := range encoded {
-			require.ErrorIs(t, plan.NewPartial().Merge(encoded[:offset]), errEncoding)
+			require.ErrorIs(t, plan.NewPartial().Merge(encoded[:offset], 0), errEncoding)
 			for _, patch := range []string{"\x00", "\x04", "\xf0\x7f", "\xff\xff\xff\xff\xff\xff\xff\xff\x7f"} {
 				corrupt := slices.Clone(encoded)
 				copy(corrupt[offset:], patch)

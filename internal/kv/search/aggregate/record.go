@@ -90,3 +90,6 @@ func orNull(v Value) Value {
 	}
 	return v
 }
+
+// SizeOf returns the approximate memory of a row of a Result.
+func SizeOf(row []Field) int64 { return sizeOfFields(row) }

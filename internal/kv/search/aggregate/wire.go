@@ -34,11 +34,15 @@ func (a *Partial) AppendTo(dst []byte) []byte {
 	return a.first.appendTo(appendCount(append(dst, wireVersion), len(a.first.current.values)))
 }
 
-// Merge adds the documents of an encoded Partial. It does not keep encoded.
-func (a *Partial) Merge(encoded []byte) error {
-	d := decoder{rest: String(encoded).Text()}
+// Merge adds the documents of an encoded Partial. It does not keep encoded. It returns ErrTooLarge as soon as the Partial exceeds maxBytes,
+// unless that is 0.
+func (a *Partial) Merge(encoded []byte, maxBytes int64) error {
+	d := decoder{rest: String(encoded).Text(), isFull: func() bool { return maxBytes > 0 && a.Size() > maxBytes }}
 	if d.check(d.byte() == wireVersion && d.uvarint() == uint64(len(a.first.current.values))) {
 		a.first.merge(&d)
+	}
+	if d.isFull() {
+		return ErrTooLarge
 	}
 	if !d.check(d.rest == "") {
 		return errEncoding
@@ -95,6 +99,7 @@ func appendRecord(dst []byte, r *record) []byte {
 type decoder struct {
 	rest   string
 	failed bool
+	isFull func() bool // if set, it ends the items
 }
 
 // check fails unless valid, and reports whether the input has been valid so far.
@@ -139,6 +144,7 @@ func (d *decoder) addTo(total int64) int64 {
 func (d *decoder) items(yield func() bool) {
 	n := d.uvarint()
 	for d.check(n <= uint64(len(d.rest))) && n > 0 && yield() {
+		d.check(d.isFull == nil || !d.isFull())
 		n--
 	}
 }

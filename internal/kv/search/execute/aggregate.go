@@ -76,11 +76,8 @@ func (j *Job) mergeAggregation(parts [][]byte, maxBytes int64) (*Result, error) 
 		}
 	}
 	for _, part := range parts {
-		if err := p.Merge(part); err != nil {
+		if err := p.Merge(part, maxBytes); err != nil {
 			return nil, err
-		}
-		if p.Size() > maxBytes {
-			return nil, aggregate.ErrTooLarge
 		}
 	}
 	result, err := p.Finish(maxBytes)

@@ -121,7 +121,7 @@ func (r *run) fill(rows []row, c *contents) error {
 	write := func(i int, rec *record.Record) error {
 		w := &c.chunk
 		if len(w.Buf) >= chunkBytes {
-			w.Buf = nil
+			w.Buf = make([]byte, 0, chunkBytes+chunkBytes/4)
 		}
 		from, others := len(w.Buf), c.size-len(rows[i].content) // a row may be loaded again
 		for n := range r.Outputs {
@@ -134,10 +134,15 @@ func (r *run) fill(rows []row, c *contents) error {
 			}
 		}
 		if r.OutputsAll {
-			rec.Each(func(name, value []byte) {
-				w.Bytes(name)
-				w.Bytes(value)
-			})
+			before := func(bytes int) error {
+				if len(w.Buf)+bytes < 2*chunkBytes {
+					return nil
+				}
+				return c.onGrowth(others + len(w.Buf) - from + bytes)
+			}
+			if err := writeAll(w, rec, before); err != nil {
+				return err
+			}
 		}
 		rows[i].content, c.size = w.Buf[from:], others+len(w.Buf)-from
 		return c.onGrowth(c.size)
@@ -151,6 +156,24 @@ func (r *run) fill(rows []row, c *contents) error {
 		}
 	}
 	return r.view.Interrupt()
+}
+
+// writeAll writes the names and values of all fields. It calls before with the size of each, and stops at its error.
+func writeAll(w *wire.Writer, rec *record.Record, before func(bytes int) error) error {
+	err := before(rec.DocumentSize())
+	if err != nil {
+		return err
+	}
+	rec.Each(func(name, value []byte) {
+		if err == nil {
+			err = before(len(name) + len(value))
+		}
+		if err == nil {
+			w.Bytes(name)
+			w.Bytes(value)
+		}
+	})
+	return err
 }
 
 func (r *run) writeOutput(w *wire.Writer, o *query.Output, of *row, rec *record.Record) error {

@@ -51,18 +51,51 @@ func (r *run) load(rows []row, l Loading) (loaded []row, size int, err error) {
 			rows[i], rows[n], loaded = rows[n], rows[i], rows[:n+1]
 		}
 	}
+	hold := func(size int) error { return r.view.Hold(len(rows)*rowOverhead + contentCopies*size) }
 	content := contents{onGrowth: func(size int) error {
 		if l.MaxBytes > 0 && size > l.MaxBytes {
 			return errOverMaxBytes
 		}
-		return r.view.Hold(len(rows)*rowOverhead + 2*size) // with its copy in the part
+		return hold(size)
 	}}
+	done, isReserved := 0, l.MaxBytes > 0
 	for batch := range slices.Chunk(loaded, batchRows) {
-		if err := r.fill(batch, &content); errors.Is(err, errOverMaxBytes) {
+		err := r.fill(batch, &content)
+		done += len(batch)
+		if err == nil && !isReserved && content.size >= sampleBytes {
+			isReserved = true
+			err = r.reserveRest(loaded, done, content.size, hold)
+		}
+		switch {
+		case errors.Is(err, errOverMaxBytes):
 			return nil, 0, nil
-		} else if err != nil {
+		case err != nil:
 			return nil, 0, err
 		}
 	}
 	return loaded, content.size, nil
+}
+
+const (
+	// contentCopies is how often the content of a search is in memory: in its rows, in the part, and in the reply or the outcome.
+	contentCopies = 3
+	// sampleBytes is the content from which the size of the remaining rows is estimated.
+	sampleBytes = 16 << 10
+)
+
+// reserveRest reserves the memory for all rows, of which the first have been loaded with the given size. If its estimate does not fit, it
+// measures the others. So a search that must wait knows for how much, and one that can never fit is refused before it has built its result.
+func (r *run) reserveRest(rows []row, done, size int, hold func(size int) error) error {
+	if done == len(rows) || hold(size/done*len(rows)) == nil {
+		return nil
+	}
+	for i := done; i < len(rows); i += batchRows {
+		batch := slices.Clone(rows[i:min(i+batchRows, len(rows))])
+		content := contents{onGrowth: r.view.Hold}
+		if err := r.fill(batch, &content); err != nil {
+			return err
+		}
+		size += content.size
+	}
+	return hold(size)
 }

@@ -24,6 +24,33 @@ func (row Row) Cells() (cells []Cell) {
 	return cells
 }
 
+// ReplyBytes returns about the size of the row in a reply, and no less than its own memory.
+func (row Row) ReplyBytes() int {
+	const rowBytes = 48
+	size := rowBytes + cap(row)
+	for r := wire.NewReader(row); r.More(); {
+		r.Bytes()
+		r.Bool()
+		texts := r.Count()
+		for range texts {
+			r.Bytes()
+		}
+		size += (1 + texts) * textReplyBytes / 2
+	}
+	return size
+}
+
+// RowBytes returns about the memory of the rows of an aggregation, which is also that of a reply with all of them.
+func (r *Result) RowBytes() (bytes int64) {
+	for _, row := range r.Rows {
+		bytes += int64(row.ReplyBytes())
+	}
+	for _, fields := range r.TypedRows {
+		bytes += aggregate.SizeOf(fields)
+	}
+	return bytes
+}
+
 func encodeRows(rows [][]aggregate.Field) []Row {
 	encoded := make([]Row, len(rows))
 	var text []byte

@@ -166,17 +166,24 @@ func (r *row) writeTo(w *wire.Writer) {
 	}
 }
 
+func readRow(r *wire.Reader) row {
+	hit, order := index.Hit{Key: r.Bytes(), Score: r.Float(), Distance: r.Float()}, readValue(r)
+	next := row{Hit: hit, order: order.Text, hasOrder: order.Kind != record.Missing, isLoaded: r.Bool()}
+	if next.isLoaded {
+		next.content = r.Bytes()
+	}
+	return next
+}
+
 // readRows returns the rows of all parts and the number of matches. Of a search for the nearest, it keeps only those.
 func (j *Job) readRows(parts [][]byte) (rows []row, total int, err error) {
 	for _, part := range parts {
 		r := wire.NewReader(part)
 		for total += r.Int(); r.More(); {
-			hit, order := index.Hit{Key: r.Bytes(), Score: r.Float(), Distance: r.Float()}, readValue(r)
-			next := row{Hit: hit, order: order.Text, hasOrder: order.Kind != record.Missing, isLoaded: r.Bool()}
-			if next.isLoaded {
-				next.content = r.Bytes()
+			if len(rows) == cap(rows) {
+				rows = slices.Grow(rows, len(rows)) // append would grow by only a quarter
 			}
-			rows = append(rows, next)
+			rows = append(rows, readRow(r))
 		}
 		if !r.IsDone() {
 			return nil, 0, errMalformed

@@ -113,5 +113,13 @@ func (r *Record) Each(visit func(name, value []byte)) {
 	})
 }
 
+// DocumentSize returns the length of the text that Each copies from a document, or 0 for a hash.
+func (r *Record) DocumentSize() int {
+	if r.text == nil {
+		return 0
+	}
+	return r.text.Len()
+}
+
 // IsEmpty reports whether the record is a hash whose fields have all expired.
 func (r *Record) IsEmpty() bool { return r.text == nil && r.hash.Len() == 0 }
